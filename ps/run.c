@@ -5,7 +5,6 @@
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "common/base/clock.h"
 #include "common/base/mem.h"
@@ -20,9 +19,6 @@ struct visitor {
     bool left;
 };
 
-/* Shorter gaps are polled through; longer sleeps would keep requests waiting. */
-static const double MIN_REST = 400e-6, MAX_REST = 3e-3;
-
 struct run {
     struct server *server;
     struct transport *net;
@@ -32,8 +28,6 @@ struct run {
     size_t *dims;
     struct visitor *visitors; /* [n_workers] */
     struct inbox *boxes;      /* [2 n_workers] */
-    double answered; /* when the last step's answers were sent; 0 = the next has begun */
-    double gap_s;    /* from there to the first message of the next step, smoothed */
     size_t n_left;
     struct wire_buffer squares;
     double *all_squares; /* of all blocks, with clipping */
@@ -176,8 +170,7 @@ static enum status do_step(struct run *r, struct error *err)
     }
     threads_run(r->threads, apply_phase, r);
     TRY(answer_all(r, err));
-    r->answered = clock_seconds();
-    s->stats.busy_s += r->answered - start;
+    s->stats.busy_s += clock_seconds() - start;
     return ST_OK;
 }
 
@@ -234,30 +227,6 @@ static size_t worker_of(const struct run *r, int rank)
     return w;
 }
 
-/* While workers compute, a server that polls takes their cores. It has seen how
- * long they take: sleep through the first half of that, once its answers have
- * left (a sleeping rank moves no data). */
-static enum status rest(struct run *r, struct error *err)
-{
-    if (r->server->spec.ahead || !r->answered || r->gap_s < MIN_REST) return ST_OK;
-    enum status st = transport_flush(r->net, err);
-    if (st != ST_OK)
-        return error_wrap(err, st, "answers of step %llu", (unsigned long long)r->server->step);
-    double left = r->answered + r->gap_s / 2 - clock_seconds();
-    if (left > MAX_REST) left = MAX_REST;
-    if (left > 0) nanosleep(&(struct timespec){.tv_nsec = (long)(1e9 * left)}, NULL);
-    return ST_OK;
-}
-
-/* The first message of a step: how long after the answers of the one before? */
-static void note_gap(struct run *r)
-{
-    if (!r->answered) return;
-    double gap = clock_seconds() - r->answered;
-    r->gap_s = gap < r->gap_s || !r->gap_s ? gap : r->gap_s + (gap - r->gap_s) / 8;
-    r->answered = 0;
-}
-
 static enum status serve(struct run *r, struct error *err)
 {
     while (r->n_left < r->server->spec.n_workers) {
@@ -266,12 +235,10 @@ static enum status serve(struct run *r, struct error *err)
         snprintf(what, sizeof what, "step %llu or a request",
                  (unsigned long long)(r->server->step + 1));
         double start = clock_seconds();
-        TRY(rest(r, err));
         TRY(transport_wait(r->net, r->boxes, n, what, &which, err));
         r->server->stats.wait_s += clock_seconds() - start;
         size_t w = worker_of(r, r->boxes[which].peer);
         if (r->boxes[which].channel == CHANNEL_STEP) {
-            note_gap(r);
             TRY(take_step(r, w, err));
         } else {
             TRY(take_request(r, w, err));
@@ -330,13 +297,11 @@ enum status server_run(struct server *s, struct transport *t,
                     .topology = topology,
                     .threads = threads,
                     .requests = requests};
-    transport_calm(t, s->spec.ahead);
     s->progress = on_progress;
     s->progress_arg = t;
     enum status st = run_make(&r, err);
     if (st == ST_OK) st = serve(&r, err);
     run_close(&r);
-    transport_calm(t, false);
     server_save_stop(s); /* its thread tells of progress, too */
     s->progress = NULL;
     return st;

@@ -341,11 +341,7 @@ static enum status take_answers(struct client *c, struct error *err)
 enum status client_step_end(struct client *c, struct wire_answer *out, struct error *err)
 {
     assert(c->n_ended < c->n_begun);
-    bool calm = c->net && c->depth > 1; /* a server may wait for this core */
-    if (calm) transport_calm(c->net, true);
-    enum status st = c->n_here == c->n_ended ? take_answers(c, err) : ST_OK;
-    if (calm) transport_calm(c->net, false);
-    TRY(st);
+    if (c->n_here == c->n_ended) TRY(take_answers(c, err));
     *out = c->exchanges[c->n_ended++ % c->depth].answer;
     return ST_OK;
 }

@@ -6,15 +6,16 @@
  * Work counts as progress while its thread uses a processor or any thread reports it
  * (transport_progress), and for `patience` seconds without: a file system may take that long
  * for one call. After that the rank lives, but makes no progress. */
-#include <errno.h>
+#include <math.h>
 #include <signal.h>
 #include <time.h>
 
 #include "common/base/clock.h"
 #include "common/net/transport_impl.h"
 
-static const double MAX_GAP = 0.5;    /* s between two looks */
-static const double CARRY_GAP = 1e-3; /* the same while messages are on their way */
+static const double MAX_GAP = 0.5; /* s between two looks */
+/* The same while a message is partly on its way; while one is awaited gaps grow to the second. */
+static const double CARRY_GAP = 1e-3, AWAIT_GAP = 16e-3;
 
 /* Processor time of the rank's own thread. */
 static double work_s(const struct keeper *k)
@@ -50,34 +51,46 @@ static double gap_s(const struct transport *t)
     return gap < MAX_GAP ? gap : MAX_GAP;
 }
 
-/* Until the next look; *carries: it is only to move messages. False when the transport closes. */
-static bool nap(struct transport *t, bool *carries)
+/* Until the next look; moving: as the last one found. False when the transport closes. */
+static bool nap(struct transport *t, bool moving)
 {
     struct keeper *k = &t->keeper;
     pthread_mutex_lock(&k->mutex);
-    *carries = k->carries;
-    double until = clock_seconds() + (*carries ? CARRY_GAP : gap_s(t));
-    struct timespec at = {(time_t)until, (long)(1e9 * (until - (double)(time_t)until))};
-    while (!k->ends && k->carries == *carries &&
-           pthread_cond_timedwait(&k->wake, &k->mutex, &at) != ETIMEDOUT) {
+    double now = clock_seconds(), gap = gap_s(t);
+    if (k->carries > 0)
+        gap =
+            fmin(gap, moving ? CARRY_GAP : fmin(CARRY_GAP + now - k->carries, AWAIT_GAP));
+    for (k->until = now + gap; !k->ends && clock_seconds() < k->until;) {
+        struct timespec at = {(time_t)k->until,
+                              (long)(1e9 * (k->until - floor(k->until)))};
+        pthread_cond_timedwait(&k->wake, &k->mutex, &at);
     }
     bool ends = k->ends;
     pthread_mutex_unlock(&k->mutex);
     return !ends;
 }
 
+/* Takes in what the kernel holds; a poll reads a segment of each peer. */
+static void carry(struct transport *t)
+{
+    enum { MAX_POLLS = 64 };
+    t->ops->poll(t);
+    for (int i = 0; i < MAX_POLLS && t->ops->sleep(t, 0); i++) t->ops->poll(t);
+}
+
 static void *keep(void *arg)
 {
     struct transport *t = arg;
     double answered = 0;
-    for (bool carries; nap(t, &carries);) {
+    for (bool moving = false; nap(t, moving);) {
+        moving = false;
         if (pthread_mutex_trylock(&t->mutex)) continue; /* the owner is here itself */
-        if (!carries || clock_seconds() - answered >= gap_s(t)) {
+        carry(t);
+        if (clock_seconds() - answered >= gap_s(t)) {
             answer(t);
             answered = clock_seconds();
-        } else {
-            t->ops->poll(t);
         }
+        moving = t->ops->moving(t);
         pthread_mutex_unlock(&t->mutex);
     }
     return NULL;
@@ -86,10 +99,17 @@ static void *keep(void *arg)
 void transport_carry(struct transport *t, bool on)
 {
     struct keeper *k = &t->keeper;
-    if (!k->runs || k->carries == on) return;
+    if (!k->runs) return;
+    pthread_mutex_lock(&t->mutex);
+    double now = clock_seconds(),
+           latest = now + (on && t->ops->moving(t) ? CARRY_GAP : AWAIT_GAP);
+    pthread_mutex_unlock(&t->mutex);
     pthread_mutex_lock(&k->mutex);
-    k->carries = on;
-    if (on) pthread_cond_signal(&k->wake);
+    k->carries = on ? now : 0;
+    if (on && k->until > latest) {
+        k->until = now + CARRY_GAP;
+        pthread_cond_signal(&k->wake);
+    }
     pthread_mutex_unlock(&k->mutex);
 }
 

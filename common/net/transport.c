@@ -8,11 +8,17 @@
 #include "common/base/mem.h"
 #include "common/net/transport_impl.h"
 
-enum { NAPS_BEFORE_LONGER = 400, CALM_NAP = 50000 /* ns */, GIB = 1 << 30 };
+enum {
+    POLLS = 2,       /* between two sleeps: what one takes in, the next answers */
+    MAX_WAKES = 256, /* in a row; beyond, a socket that nobody reads may be the cause */
+    BEATS_PER_S = 8, /* that a rank sends, unless the deadline needs more */
+    GIB = 1 << 30
+};
 
+/* s; naps where nothing ends a sleep, and the shortest sleep where everything does */
+static const double MIN_NAP = 1e-6, MAX_NAP = 200e-6, MIN_SLEEP = 4e-3;
 static const double MAX_TICK = 1.0; /* see struct transport */
 static const double BEATS_PER_DEADLINE = 8;
-static const double MAX_BEAT_GAP = 1.0;     /* s */
 static const double CHECK_GAP = 0.02;       /* s between looks at who is alive */
 static const double DEFAULT_DEADLINE = 120, DEFAULT_PATIENCE = 600; /* s */
 /* Last words: for others' to arrive; between looks; at most until a job has ended (s). */
@@ -28,7 +34,6 @@ enum status transport_init(struct transport *t, const struct transport_ops *ops,
     t->size = size;
     t->segment_limit = GIB;
     t->share = true;
-    t->spins = 2000;
     t->deadline = DEFAULT_DEADLINE;
     t->patience = DEFAULT_PATIENCE;
     t->clock = clock_seconds();
@@ -101,11 +106,6 @@ void transport_segment_limit(struct transport *t, size_t bytes)
     t->segment_limit = bytes < GIB ? bytes : GIB;
 }
 
-void transport_calm(struct transport *t, bool on)
-{
-    t->calm = on;
-}
-
 void transport_share(struct transport *t, bool on)
 {
     t->share = on;
@@ -134,8 +134,8 @@ uint64_t transport_own_progress(const struct transport *t)
  * message is on its way to a rank: a rank that does not read gets no more. */
 static void send_beats(struct transport *t)
 {
-    double gap = t->deadline / BEATS_PER_DEADLINE;
-    t->next_beat = t->now + (gap < MAX_BEAT_GAP ? gap : MAX_BEAT_GAP);
+    double gap = t->deadline / BEATS_PER_DEADLINE, usual = 1 + (double)t->size / BEATS_PER_S;
+    t->next_beat = t->now + (gap < usual ? gap : usual);
     uint64_t progress = t->ends ? ENDS : transport_own_progress(t);
     for (int r = 0; r < t->size; r++) {
         if (r == t->rank || !t->ops->sent(t, r, CHANNEL_BEAT)) continue;
@@ -178,6 +178,7 @@ void transport_poll(struct transport *t)
 {
     t->ops->poll(t);
     tick(t);
+    t->peers[t->rank].sign = t->now;
     if (t->now >= t->next_beat) send_beats(t);
     t->checked = t->now >= t->next_check;
     if (!t->checked) return;
@@ -249,25 +250,40 @@ static enum status check_alive(struct transport *t, const struct inbox *boxes, s
                      t->deadline, self, what, who);
 }
 
-static void nap(const struct transport *t, unsigned n)
+/* A wait for one of several peers. */
+struct wait {
+    const struct inbox *boxes;
+    size_t n;
+    const char *what;
+    double start;
+    unsigned polls, wakes;
+};
+
+static double within(double x, double low, double high)
 {
-    long ns = t->calm ? CALM_NAP : n < NAPS_BEFORE_LONGER ? 1000 : 20000;
-    nanosleep(&(struct timespec){.tv_sec = 0, .tv_nsec = ns}, NULL);
+    return x < low ? low : x > high ? high : x;
 }
 
-/* One round of waiting: spin first, then sleep about a microsecond at a time. */
-static enum status wait_round(struct transport *t, unsigned *round,
-                              const struct inbox *boxes, size_t n, const char *what,
-                              double *start, struct error *err)
+/* Where messages wake nobody, naps add a 32nd to the wait at most. */
+static void rest(struct transport *t, struct wait *w)
+{
+    double waited = t->now - w->start, nap = within(waited / 32, MIN_NAP, MAX_NAP);
+    if (w->wakes > MAX_WAKES) nanosleep(&(struct timespec){.tv_nsec = (long)(1e9 * nap)}, NULL);
+    double limit = t->ops->wakes(t) ? within(waited, MIN_SLEEP, CHECK_GAP) : nap;
+    w->wakes = t->ops->sleep(t, limit) ? w->wakes + 1 : 0;
+}
+
+/* One round of waiting; ends with a poll. */
+static enum status wait_round(struct transport *t, struct wait *w, struct error *err)
 {
     if (t->broken != ST_OK) {
         if (err) *err = t->broken_err;
         return t->broken;
     }
-    if (!*round) *start = t->now;
-    if ((*round)++ < (t->calm ? 1 : t->spins)) return ST_OK;
-    if (t->checked) TRY(check_alive(t, boxes, n, what, *start, err));
-    nap(t, *round - t->spins);
+    if (w->polls && t->checked) TRY(check_alive(t, w->boxes, w->n, w->what, w->start, err));
+    if (w->polls && w->polls % POLLS == 0) rest(t, w);
+    transport_poll(t);
+    if (!w->polls++) w->start = t->now;
     return ST_OK;
 }
 
@@ -276,26 +292,21 @@ static enum status wait_round(struct transport *t, unsigned *round,
 static enum status wait_box(struct transport *t, const struct inbox *boxes, size_t n,
                             const char *what, size_t *which, struct error *err)
 {
-    double start = 0;
-    for (unsigned round = 0;;) {
-        transport_poll(t);
+    for (struct wait w = {.boxes = boxes, .n = n, .what = what};;) {
+        TRY(wait_round(t, &w, err));
         for (size_t i = 0; i < n; i++) {
             if (!t->ops->ready(t, boxes[i].peer, boxes[i].channel)) continue;
             *which = i;
             return ST_OK;
         }
-        TRY(wait_round(t, &round, boxes, n, what, &start, err));
     }
 }
 
 static enum status wait_sent(struct transport *t, int peer, int ch, struct error *err)
 {
-    double start = 0;
     const struct inbox box = {peer, (enum channel)ch};
-    for (unsigned round = 0; !t->ops->sent(t, peer, ch);) {
-        transport_poll(t);
-        TRY(wait_round(t, &round, &box, 1, "a message to be taken", &start, err));
-    }
+    struct wait w = {.boxes = &box, .n = 1, .what = "a message to be taken"};
+    while (!t->ops->sent(t, peer, ch)) TRY(wait_round(t, &w, err));
     return ST_OK;
 }
 
@@ -341,15 +352,14 @@ enum status transport_recv_on(struct transport *t, int peer, int ch, const char 
 enum status transport_send(struct transport *t, int peer, enum channel ch,
                            const struct piece *pieces, size_t n, struct error *err)
 {
-    assert(peer != t->rank && peer >= 0 && peer < t->size);
+    assert(peer >= 0 && peer < t->size);
     return transport_send_on(t, peer, ch, pieces, n, err);
 }
 
 static enum status flush(struct transport *t, struct error *err)
 {
     for (int r = 0; r < t->size; r++)
-        for (int ch = 0; ch < CHANNEL_BEAT; ch++)
-            if (r != t->rank) TRY(wait_sent(t, r, ch, err));
+        for (int ch = 0; ch < CHANNEL_BEAT; ch++) TRY(wait_sent(t, r, ch, err));
     return ST_OK;
 }
 

@@ -6,8 +6,8 @@
  *
  * Messages between two ranks on one channel arrive in the order sent. A message
  * may have any size; it is cut in segments below 1 GiB. Only the thread that
- * opened a transport may call it; waiting polls, spins briefly, then sleeps about a
- * microsecond, and never blocks inside MPI. While that thread works elsewhere a thread
+ * opened a transport may call it; waiting polls, sleeps until something comes
+ * (wake.h), and never blocks inside MPI. While that thread works elsewhere a thread
  * of the transport's own answers for the rank (transport_keep), so that no rank has to
  * come back in time. */
 #ifndef MTPS_NET_TRANSPORT_H
@@ -48,7 +48,7 @@ long transport_pid(const struct transport *t, int rank);
 /* Begin sending the concatenation of the pieces. The pieces stay borrowed until
  * transport_flush() or until a later message from that peer on that channel has
  * been received; sending again to the same peer and channel first waits for the
- * previous message. */
+ * previous message. The peer may be this rank. */
 enum status transport_send(struct transport *t, int peer, enum channel ch,
                            const struct piece *pieces, size_t n,
                            struct error *err) MUST_USE;
@@ -90,10 +90,8 @@ void transport_patience(struct transport *t, double seconds,
                         void (*say)(double waited, double patience));
 
 /* Messages are on their way while the owner works elsewhere: until it is off again, the transport's
- * thread moves them. Open MPI sends more than 64 KiB over TCP only while somebody is in a call. */
+ * thread moves them. What the kernel's buffers do not hold moves only while somebody polls. */
 void transport_carry(struct transport *t, bool on);
-/* Nothing is urgent, and others compute on the same cores: waits take longer naps. */
-void transport_calm(struct transport *t, bool on);
 
 /* Role and number of a rank ("server 1"), for error texts; copied. */
 void transport_name(struct transport *t, int rank, const char *name);

@@ -24,6 +24,9 @@ struct transport_ops {
                  int ch); /* nothing of ours is in flight */
     enum status (*send)(struct transport *t, int peer, int ch, const struct piece *pieces,
                         size_t n, struct error *err); /* after sent */
+    bool (*moving)(const struct transport *t);           /* a message is partly on its way */
+    bool (*wakes)(struct transport *t);                  /* whatever comes ends a sleep */
+    bool (*sleep)(struct transport *t, double seconds);  /* true: woken before the time */
     bool (*gone)(const struct transport *t,
                  int peer); /* its process is known to have ended */
     NORETURN void (*abort)(struct transport *t, int code);
@@ -44,9 +47,10 @@ struct transport_peer {
 /* Speaks for the rank while its own thread is elsewhere (keeper.c). */
 struct keeper {
     bool runs, ends;
-    bool carries;      /* messages are on their way: looks often */
+    double carries;    /* since when messages are on their way: looks often; 0: none are */
+    double until;      /* its nap lasts */
     pthread_t thread;
-    pthread_mutex_t mutex; /* of `ends` and `carries` */
+    pthread_mutex_t mutex; /* of `ends`, `carries` and `until` */
     pthread_cond_t wake;
     clockid_t owner;   /* processor time of the rank's own thread */
     double work;       /* that, at the last look */
@@ -65,8 +69,6 @@ struct transport {
     size_t segment_limit;
     bool share;                   /* big messages may go through shared memory */
     uint64_t n_shared;            /* messages sent that way */
-    unsigned spins;               /* polls before the first nap */
-    bool calm;                    /* longer naps */
     struct transport_peer *peers; /* [size] */
     double deadline;
     _Atomic uint64_t counter; /* of transport_progress */

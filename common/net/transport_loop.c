@@ -5,6 +5,7 @@
  * those of one peer on one channel stay in order. */
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "common/base/mem.h"
 #include "common/base/rng.h"
@@ -195,6 +196,25 @@ static enum status loop_send(struct transport *t, int peer, int ch,
     return st;
 }
 
+static bool loop_moving(const struct transport *t)
+{
+    (void)t;
+    return true;
+}
+
+static bool loop_wakes(struct transport *t)
+{
+    (void)t;
+    return false;
+}
+
+static bool loop_sleep(struct transport *t, double seconds)
+{
+    (void)t;
+    nanosleep(&(struct timespec){.tv_nsec = (long)(1e9 * seconds)}, NULL);
+    return false;
+}
+
 static bool loop_gone(const struct transport *t, int peer)
 {
     (void)t;
@@ -219,6 +239,9 @@ static const struct transport_ops loop_ops = {.poll = loop_poll,
                                               .release = loop_release,
                                               .sent = loop_sent,
                                               .send = loop_send,
+                                              .moving = loop_moving,
+                                              .wakes = loop_wakes,
+                                              .sleep = loop_sleep,
                                               .gone = loop_gone,
                                               .abort = loop_abort,
                                               .close = loop_close};
@@ -228,7 +251,6 @@ static enum status make_rank(struct loop *l, int rank, struct error *err)
     struct loop_transport *t = &l->ranks[rank];
     t->loop = l;
     TRY(transport_init(&t->base, &loop_ops, rank, l->n, err));
-    t->base.spins = 50;
     for (int r = 0; r < l->n; r++)
         memcpy(t->base.peers[r].host, "loopback", sizeof "loopback");
     return ST_OK;

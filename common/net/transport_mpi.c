@@ -8,31 +8,35 @@
  * stand; small ones are packed together first. A receive for the next head of
  * every peer and channel is always posted; two places per peer and channel take
  * turns, so that a message can be used while the next one comes in. */
+#include <dlfcn.h>
 #include <errno.h>
 #include <mpi.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "common/base/mem.h"
+#include "common/net/identity.h"
 #include "common/net/transport_impl.h"
 #include "common/net/transport_shared.h"
+#include "common/net/wake.h"
 
 enum {
-    HEAD_BYTES = 8192,
+    HEAD_BYTES = 3968, /* Open MPI hands up to 4 KiB to a rank of the same host at once */
     HEAD_WORDS = 8, /* before segment sizes or the message itself */
     MAX_SEGMENTS = HEAD_BYTES / 8 - HEAD_WORDS,
     BIG_PIECE = 32 * 1024, /* sent from where it stands */
-    FEW_SPINS = 50,        /* when ranks outnumber the cores */
+    /* Over TCP Open MPI hands up to 64 KiB to the kernel, which sends them while both ranks
+     * compute; for more it first waits until the receiver has polled. */
+    EAGER_BYTES = 63 * 1024,
     MIN_START = 15,        /* s for coming to MPI: starting takes its time */
     MAX_LIMIT = 24 * 3600, /* s for coming to MPI and for leaving it */
 };
+
+static const double MAX_WATCH_GAP = 2; /* s between two looks for new sockets */
 
 #define HEAD_MAGIC UINT64_C(0x444145485350544d) /* "MTPSHEAD" */
 
@@ -70,6 +74,7 @@ struct lane {
     size_t packed_capacity;
     MPI_Request *out;
     size_t n_out, max_out;
+    bool eager; /* the last large message was cut for it */
     struct shared_in shared_in;
     struct shared_out shared_out;
 };
@@ -78,13 +83,18 @@ struct mpi_transport {
     struct transport base; /* first: a transport is its first member */
     MPI_Comm comm;
     struct lane *lanes;   /* [size * CHANNEL_ALL] */
-    MPI_Request *heads;   /* [size * CHANNEL_ALL], null where none is posted */
-    int *done;            /* [size * CHANNEL_ALL] scratch of a poll */
+    MPI_Request *heads;   /* [size * CHANNEL_ALL + 1], null where none is posted */
+    int *done;            /* [size * CHANNEL_ALL + 1] scratch of a poll */
     MPI_Status *statuses; /* the same */
     int *bodies;          /* lanes with segments coming in */
     int n_bodies;
     long *pids;            /* [size]; 0 = on another host */
     unsigned char *shares; /* [size]; 1 = that rank can map memory of this one */
+    struct wake wake;
+    int *wake_of;       /* [size] for wake_up; -1 = none */
+    uint64_t far_bytes; /* received from ranks that cannot call wake_up */
+    bool woken;         /* all of them came over sockets, so every message ends a sleep */
+    double next_watch;
 };
 
 static struct mpi_transport *mpi_of(const struct transport *t)
@@ -110,6 +120,28 @@ static bool mpi_ok(struct mpi_transport *m, int code, const char *what)
 {
     if (code != MPI_SUCCESS) mpi_broken(m, code, what);
     return code == MPI_SUCCESS;
+}
+
+/* A test that finds no request complete moves messages, and does not say what came of it: a rank
+ * could then go to sleep beside a message. So a poll moves messages once, at its start, and every
+ * test has this request among its own. */
+static MPI_Request complete_request(const struct mpi_transport *m)
+{
+    MPI_Request r = MPI_REQUEST_NULL;
+    MPI_Irecv(NULL, 0, MPI_BYTE, MPI_PROC_NULL, 0, m->comm, &r);
+    return r;
+}
+
+/* Takes complete requests from the end of v[*n]; true when none is left. */
+static bool all_complete(struct mpi_transport *m, const MPI_Request *v, size_t *n, const char *what)
+{
+    for (; *n; --*n) {
+        MPI_Request two[2] = {v[*n - 1], complete_request(m)};
+        int n_done, done[2];
+        if (!mpi_ok(m, MPI_Testsome(2, two, &n_done, done, MPI_STATUSES_IGNORE), what)) *n = 0;
+        if (!*n || two[0] != MPI_REQUEST_NULL) return false;
+    }
+    return true;
 }
 
 /* ---- receiving ---- */
@@ -255,37 +287,43 @@ static void on_head(struct mpi_transport *m, int lane, const MPI_Status *status)
     post_head(m, lane);
 }
 
-static void poll_bodies(struct mpi_transport *m)
+/* True when a message is complete. */
+static bool take_bodies(struct mpi_transport *m)
 {
-    int kept = 0;
-    for (int i = 0; i < m->n_bodies; i++) {
-        int lane = m->bodies[i], done = 0;
+    int before = m->n_bodies;
+    m->n_bodies = 0;
+    for (int i = 0; i < before; i++) {
+        int lane = m->bodies[i];
         struct place *p = body_of(&m->lanes[lane]);
-        if (!mpi_ok(
-                m,
-                MPI_Testall((int)p->n_segments, p->segments, &done, MPI_STATUSES_IGNORE),
-                "receive a segment"))
-            return;
-        if (!done) {
-            m->bodies[kept++] = lane;
+        if (!all_complete(m, p->segments, &p->n_segments, "receive a segment")) {
+            m->bodies[m->n_bodies++] = lane;
             continue;
         }
         p->state = PLACE_READY;
         post_head(m, lane);
     }
-    m->n_bodies = kept;
+    return m->n_bodies < before;
+}
+
+/* True when a head has come. */
+static bool take_heads(struct mpi_transport *m)
+{
+    int n = m->base.size * CHANNEL_ALL, n_done = 0;
+    m->heads[n] = complete_request(m);
+    if (!mpi_ok(m, MPI_Testsome(n + 1, m->heads, &n_done, m->done, m->statuses), "poll"))
+        return false;
+    for (int i = 0; i < n_done; i++)
+        if (m->done[i] < n) on_head(m, m->done[i], &m->statuses[i]);
+    return n_done > 1;
 }
 
 static void mpi_poll(struct transport *t)
 {
     struct mpi_transport *m = mpi_of(t);
-    int n = t->size * CHANNEL_ALL, n_done = 0;
-    if (t->broken != ST_OK) return;
-    if (m->n_bodies) poll_bodies(m);
-    if (!mpi_ok(m, MPI_Testsome(n, m->heads, &n_done, m->done, m->statuses), "poll"))
-        return;
-    if (n_done == MPI_UNDEFINED) return;
-    for (int i = 0; i < n_done; i++) on_head(m, m->done[i], &m->statuses[i]);
+    int found; /* never: no message has this tag */
+    mpi_ok(m, MPI_Iprobe(t->rank, CHANNEL_ALL, m->comm, &found, MPI_STATUS_IGNORE), "poll");
+    while (t->broken == ST_OK && (take_heads(m) || take_bodies(m))) {
+    }
 }
 
 static bool mpi_ready(const struct transport *t, int peer, int ch)
@@ -299,6 +337,7 @@ static void mpi_take(struct transport *t, int peer, int ch, struct message *out)
     struct lane *l = &mpi_of(t)->lanes[lane_index(peer, ch)];
     struct place *p = &l->in[l->taking];
     *out = (struct message){.data = p->data, .bytes = p->bytes};
+    if (!mpi_of(t)->shares[peer]) mpi_of(t)->far_bytes += p->bytes;
     p->state = PLACE_TAKEN;
     l->taking ^= 1;
 }
@@ -322,13 +361,7 @@ static bool mpi_sent(const struct transport *t, int peer, int ch)
 {
     struct mpi_transport *m = mpi_of(t);
     struct lane *l = &m->lanes[lane_index(peer, ch)];
-    int done = 1;
-    if (l->n_out &&
-        !mpi_ok(m, MPI_Testall((int)l->n_out, l->out, &done, MPI_STATUSES_IGNORE),
-                "send"))
-        return false;
-    if (done) l->n_out = 0;
-    return done;
+    return all_complete(m, l->out, &l->n_out, "send");
 }
 
 static bool isend(struct mpi_transport *m, int lane, const void *data, size_t bytes)
@@ -408,6 +441,8 @@ static enum status send_large(struct mpi_transport *m, int lane, const struct pi
 {
     struct lane *l = &m->lanes[lane];
     struct cutter c = {.limit = m->base.segment_limit};
+    l->eager = !m->shares[lane / CHANNEL_ALL] && bytes / EAGER_BYTES < MAX_SEGMENTS / 2;
+    if (l->eager && c.limit > EAGER_BYTES) c.limit = EAGER_BYTES;
     size_t small = 0;
     for (size_t i = 0; i < n; i++) small += v[i].bytes < BIG_PIECE ? v[i].bytes : 0;
     if (!grow_bytes(&l->packed, &l->packed_capacity, small))
@@ -438,7 +473,7 @@ static bool send_shared(struct mpi_transport *m, int lane, const struct piece *v
 {
     struct lane *l = &m->lanes[lane];
     struct head h = {HEAD_MAGIC, bytes, IN_SHARED_MEMORY, {0}};
-    if (!m->shares[lane / CHANNEL_ALL] || !m->base.share || bytes < BIG_PIECE ||
+    if (!m->shares[lane / CHANNEL_ALL] || !m->base.share ||
         !shared_write(&l->shared_out, v, n, bytes, &h.note))
         return false;
     memcpy(l->out_head, &h, sizeof h);
@@ -457,9 +492,51 @@ static enum status mpi_send(struct transport *t, int peer, int ch,
         send_small(m, lane, pieces, n, bytes);
     else if (!send_shared(m, lane, pieces, n, bytes))
         TRY(send_large(m, lane, pieces, n, bytes, err));
+    if (m->wake_of[peer] >= 0) wake_up(m->wake_of[peer]);
     if (t->broken == ST_OK) return ST_OK;
     if (err) *err = t->broken_err;
     return t->broken;
+}
+
+/* ---- sleeping ---- */
+
+static bool mpi_moving(const struct transport *t)
+{
+    for (int i = 0; i < t->size * CHANNEL_ALL; i++)
+        if (mpi_of(t)->lanes[i].n_out && !mpi_sent(t, i / CHANNEL_ALL, i % CHANNEL_ALL)) return true;
+    return mpi_of(t)->n_bodies > 0;
+}
+
+static bool mpi_wakes(struct transport *t)
+{
+    struct mpi_transport *m = mpi_of(t);
+    if (t->now >= m->next_watch) { /* most connections are made early */
+        m->woken = wake_watch_sockets(&m->wake) >= m->far_bytes;
+        m->next_watch = t->now + (t->now / 2 < MAX_WATCH_GAP ? t->now / 2 : MAX_WATCH_GAP);
+    }
+    /* Segments that are not eager go on by polls, for which nobody is woken. */
+    for (int i = 0; i < m->n_bodies; i++)
+        if (m->shares[m->bodies[i] / CHANNEL_ALL]) return false;
+    for (int i = 0; i < t->size * CHANNEL_ALL; i++) {
+        const struct lane *l = &m->lanes[i];
+        if (l->n_out && !l->eager && !mpi_sent(t, i / CHANNEL_ALL, i % CHANNEL_ALL)) return false;
+    }
+    return m->woken;
+}
+
+static bool mpi_sleep(struct transport *t, double seconds)
+{
+    return wake_sleep(&mpi_of(t)->wake, seconds);
+}
+
+/* With more ranks than cores Open MPI gives up the core at every poll that finds nothing,
+ * for a whole time slice. That suits its own waits at the start; ours sleep. */
+static void stop_yielding(void)
+{
+    bool (*set)(bool);
+    void *symbol = dlsym(RTLD_DEFAULT, "opal_progress_set_yield_when_idle");
+    memcpy(&set, &symbol, sizeof set);
+    if (symbol) set(false);
 }
 
 /* ---- start and end ---- */
@@ -499,6 +576,10 @@ static void free_all(struct mpi_transport *m)
     mem_free(m->done);
     mem_free(m->statuses);
     mem_free(m->bodies);
+    for (int r = 0; m->wake_of && r < m->base.size; r++)
+        if (m->wake_of[r] >= 0) close(m->wake_of[r]);
+    mem_free(m->wake_of);
+    wake_close(&m->wake);
     mem_free(m->pids);
     mem_free(m->shares);
     transport_fini(&m->base);
@@ -558,6 +639,9 @@ static const struct transport_ops mpi_ops = {.poll = mpi_poll,
                                              .release = mpi_release,
                                              .sent = mpi_sent,
                                              .send = mpi_send,
+                                             .moving = mpi_moving,
+                                             .wakes = mpi_wakes,
+                                             .sleep = mpi_sleep,
                                              .gone = mpi_gone,
                                              .abort = mpi_abort,
                                              .close = mpi_close};
@@ -585,76 +669,28 @@ long transport_mpi_strangers(void)
     return n > 1 ? n : 0;
 }
 
-/* Who runs where: process numbers mean something in the same process namespace of the same
- * running system. Hosts may share a name. */
-struct identity {
-    char host[256], boot[40];
-    uint64_t pid, pid_namespace, secret;
-    struct shared_note note; /* of memory that holds the secret; none: capacity 0 */
-};
-
-static void own_identity(struct identity *id, struct shared_out *trial)
-{
-    struct stat st;
-    memset(id, 0, sizeof *id);
-    gethostname(id->host, sizeof id->host - 1);
-    id->pid = (uint64_t)getpid();
-    FILE *boot = fopen("/proc/sys/kernel/random/boot_id", "r");
-    if (boot && !fgets(id->boot, sizeof id->boot, boot)) id->boot[0] = '\0';
-    if (boot) fclose(boot);
-    if (stat("/proc/self/ns/pid", &st) == 0) id->pid_namespace = (uint64_t)st.st_ino;
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    id->secret = ((uint64_t)now.tv_nsec << 32) ^ (uint64_t)now.tv_sec ^ id->pid << 20;
-    const struct piece piece = {&id->secret, sizeof id->secret};
-    if (!shared_write(trial, &piece, 1, piece.bytes, &id->note)) id->note.capacity = 0;
-}
-
-/* Can this rank read memory of that one? */
-static bool try_sharing(const struct identity *id)
-{
-    struct shared_in in = {0};
-    const unsigned char *data;
-    struct error err;
-    bool ok = id->note.capacity && shared_read(&in, (long)id->pid, &id->note,
-                                               sizeof id->secret, &data, &err) == ST_OK;
-    ok = ok && !memcmp(data, &id->secret, sizeof id->secret);
-    shared_in_close(&in);
-    return ok;
-}
-
-/* That this rank may use. */
-static long cores(void)
-{
-    cpu_set_t set;
-    CPU_ZERO(&set);
-    return sched_getaffinity(0, sizeof set, &set) ? sysconf(_SC_NPROCESSORS_ONLN) : CPU_COUNT(&set);
-}
-
 /* readable[r]: this rank can read memory of rank r. */
 static void learn_peers(struct mpi_transport *m, const struct identity *all,
                         unsigned char *readable)
 {
     struct transport *t = &m->base;
     const struct identity *own = &all[t->rank];
-    long here = 0;
     for (int r = 0; r < t->size; r++) {
         memcpy(t->peers[r].host, all[r].host, sizeof t->peers[r].host);
-        bool local =
-            !strcmp(all[r].host, own->host) && !strcmp(all[r].boot, own->boot) &&
-            all[r].pid_namespace == own->pid_namespace;
-        m->pids[r] = t->peers[r].pid = local && r != t->rank ? (long)all[r].pid : 0;
-        readable[r] = m->pids[r] && try_sharing(&all[r]);
-        here += local;
+        m->pids[r] = identity_same_host(&all[r], own) ? (long)all[r].pid : 0;
+        readable[r] = m->pids[r] && identity_can_read(&all[r]);
+        if (r == t->rank) continue;
+        t->peers[r].pid = m->pids[r];
+        if (readable[r]) m->wake_of[r] = wake_connect(m->pids[r], all[r].wake_pipe);
     }
-    if (here > cores()) t->spins = FEW_SPINS;
 }
 
 static bool meet(struct mpi_transport *m, struct identity *all, unsigned char *readable)
 {
     struct identity own;
     struct shared_out trial = {0};
-    own_identity(&own, &trial);
+    identity_make(&own, &trial);
+    own.wake_pipe = m->wake.pipe[1];
     bool ok = MPI_Allgather(&own, sizeof own, MPI_BYTE, all, sizeof own, MPI_BYTE,
                             m->comm) == MPI_SUCCESS;
     if (ok) learn_peers(m, all, readable);
@@ -681,18 +717,19 @@ static enum status make_lanes(struct mpi_transport *m, struct error *err)
 {
     size_t n = (size_t)m->base.size * CHANNEL_ALL;
     m->lanes = mem_zeroed(n, sizeof *m->lanes);
-    m->heads = mem_array(n, sizeof *m->heads);
-    m->done = mem_array(n, sizeof *m->done);
-    m->statuses = mem_array(n, sizeof *m->statuses);
+    m->heads = mem_array(n + 1, sizeof *m->heads);
+    m->done = mem_array(n + 1, sizeof *m->done);
+    m->statuses = mem_array(n + 1, sizeof *m->statuses);
     m->bodies = mem_array(n, sizeof *m->bodies);
     m->pids = mem_zeroed((size_t)m->base.size, sizeof *m->pids);
     m->shares = mem_zeroed((size_t)m->base.size, sizeof *m->shares);
+    m->wake_of = mem_array((size_t)m->base.size, sizeof *m->wake_of);
+    for (int r = 0; m->wake_of && r < m->base.size; r++) m->wake_of[r] = -1;
     bool ok = m->lanes && m->heads && m->done && m->statuses && m->bodies && m->pids &&
-              m->shares;
+              m->shares && m->wake_of;
     for (size_t i = 0; ok && i < n; i++) {
         struct lane *l = &m->lanes[i];
         m->heads[i] = MPI_REQUEST_NULL;
-        if ((int)(i / CHANNEL_ALL) == m->base.rank) continue;
         l->in[0].head = mem_alloc(HEAD_BYTES);
         l->in[1].head = mem_alloc(HEAD_BYTES);
         l->out_head = mem_alloc(HEAD_BYTES);
@@ -733,6 +770,7 @@ enum status transport_mpi_open(double deadline, struct transport **out, struct e
 {
     struct mpi_transport *m = mem_zeroed(1, sizeof *m);
     if (!m) return mem_error(err, "transport", sizeof *m);
+    wake_open(&m->wake);
     limit_start(deadline);
     enum status st = open_world(m, err);
     alarm(0);
@@ -742,8 +780,8 @@ enum status transport_mpi_open(double deadline, struct transport **out, struct e
     }
     /* Naps of a microsecond take what they say, not 50 more. */
     prctl(PR_SET_TIMERSLACK, 1);
-    for (int i = 0; i < m->base.size * CHANNEL_ALL; i++)
-        if (i / CHANNEL_ALL != m->base.rank) post_head(m, i);
+    stop_yielding();
+    for (int i = 0; i < m->base.size * CHANNEL_ALL; i++) post_head(m, i);
     *out = &m->base;
     return transport_keep(&m->base, err);
 }

@@ -1,0 +1,42 @@
+#include "common/net/identity.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+void identity_make(struct identity *id, struct shared_out *trial)
+{
+    struct stat st;
+    memset(id, 0, sizeof *id);
+    gethostname(id->host, sizeof id->host - 1);
+    id->pid = (uint64_t)getpid();
+    FILE *boot = fopen("/proc/sys/kernel/random/boot_id", "r");
+    if (boot && !fgets(id->boot, sizeof id->boot, boot)) id->boot[0] = '\0';
+    if (boot) fclose(boot);
+    if (stat("/proc/self/ns/pid", &st) == 0) id->pid_namespace = (uint64_t)st.st_ino;
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    id->secret = ((uint64_t)now.tv_nsec << 32) ^ (uint64_t)now.tv_sec ^ id->pid << 20;
+    const struct piece piece = {&id->secret, sizeof id->secret};
+    if (!shared_write(trial, &piece, 1, piece.bytes, &id->note)) id->note.capacity = 0;
+}
+
+bool identity_same_host(const struct identity *a, const struct identity *b)
+{
+    return !strcmp(a->host, b->host) && !strcmp(a->boot, b->boot) &&
+           a->pid_namespace == b->pid_namespace;
+}
+
+bool identity_can_read(const struct identity *id)
+{
+    struct shared_in in = {0};
+    const unsigned char *data;
+    struct error err;
+    bool ok = id->note.capacity && shared_read(&in, (long)id->pid, &id->note,
+                                               sizeof id->secret, &data, &err) == ST_OK;
+    ok = ok && !memcmp(data, &id->secret, sizeof id->secret);
+    shared_in_close(&in);
+    return ok;
+}

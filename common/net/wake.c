@@ -1,0 +1,85 @@
+#include "common/net/wake.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/tcp.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum { AT_ONCE = 256 }; /* events and wake-ups that one call takes */
+
+void wake_open(struct wake *w)
+{
+    w->readable = epoll_create1(EPOLL_CLOEXEC);
+    w->writable = epoll_create1(EPOLL_CLOEXEC);
+    if (pipe2(w->pipe, O_CLOEXEC | O_NONBLOCK)) w->pipe[0] = w->pipe[1] = -1;
+}
+
+void wake_close(struct wake *w)
+{
+    const int all[] = {w->readable, w->writable, w->pipe[0], w->pipe[1]};
+    for (size_t i = 0; i < sizeof all / sizeof *all; i++)
+        if (all[i] >= 0) close(all[i]);
+}
+
+/* A socket leaves the set when its owner closes it. */
+static bool watch(int set, int fd, uint32_t events)
+{
+    struct epoll_event e = {.events = events};
+    return epoll_ctl(set, EPOLL_CTL_ADD, fd, &e) == 0 || errno == EEXIST;
+}
+
+uint64_t wake_watch_sockets(struct wake *w)
+{
+    uint64_t bytes = 0;
+    DIR *open_files = opendir("/proc/self/fd");
+    if (!open_files) return 0;
+    for (const struct dirent *e; (e = readdir(open_files));) {
+        int fd = (int)strtol(e->d_name, NULL, 10);
+        struct tcp_info info = {0};
+        socklen_t size = sizeof info;
+        if (fd <= STDERR_FILENO || getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size))
+            continue;
+        if (watch(w->readable, fd, EPOLLIN) && watch(w->writable, fd, EPOLLOUT | EPOLLET))
+            bytes += info.tcpi_bytes_received;
+    }
+    closedir(open_files);
+    return bytes;
+}
+
+bool wake_sleep(struct wake *w, double seconds)
+{
+    enum { READABLE, WRITABLE, PIPE, ALL };
+    struct pollfd v[ALL] = {[READABLE] = {.fd = w->readable, .events = POLLIN},
+                            [WRITABLE] = {.fd = w->writable, .events = POLLIN},
+                            [PIPE] = {.fd = w->pipe[0], .events = POLLIN}};
+    struct timespec limit = {.tv_sec = (time_t)seconds};
+    limit.tv_nsec = (long)(1e9 * (seconds - (double)limit.tv_sec));
+    if (ppoll(v, ALL, &limit, NULL) <= 0) return false;
+    struct epoll_event events[AT_ONCE];
+    char calls[AT_ONCE];
+    if (v[WRITABLE].revents) epoll_wait(w->writable, events, AT_ONCE, 0);
+    while (v[PIPE].revents && read(w->pipe[0], calls, AT_ONCE) == AT_ONCE) {
+    }
+    return true;
+}
+
+int wake_connect(long pid, int their_pipe)
+{
+    char path[64];
+    snprintf(path, sizeof path, "/proc/%ld/fd/%d", pid, their_pipe);
+    /* As a reader too: no SIGPIPE when that process has ended. */
+    return open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
+}
+
+void wake_up(int connected)
+{
+    ssize_t written = write(connected, "", 1);
+    (void)written; /* a full pipe wakes its reader as well */
+}
