@@ -235,7 +235,7 @@ void server_apply(struct server *s, size_t shard)
         round16_to(h->dense.end - h->dense.first, s->params + h->dense.first,
                       s->sent + h->dense.first);
     for (size_t t = 0; t < s->spec.n_tables; t++)
-        for (size_t w = 0; w < s->spec.n_workers; w++)
+        for (size_t w = 0; w < s->n_senders; w++)
             answer_pull(s, h, &s->workers[w], t);
 }
 

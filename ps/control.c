@@ -3,6 +3,7 @@
  * the server goes on. Pulls change nothing and may run in several threads at once;
  * everything else comes when no step is at work. */
 #include <string.h>
+#include <sys/resource.h>
 
 #include "common/base/mem.h"
 #include "ps/server_impl.h"
@@ -145,6 +146,8 @@ static enum status handle_stats(struct server *s, struct wire_reader *r,
 {
     TRY(wire_close(r, err));
     struct wire_stats stats = s->stats;
+    struct rusage usage;
+    if (getrusage(RUSAGE_SELF, &usage) == 0) stats.resident = (uint64_t)usage.ru_maxrss << 10;
     stats.updates = s->updates;
     stats.bytes = server_bytes(s);
     stats.file_bytes = server_file_bytes(s);

@@ -176,16 +176,26 @@ static const float *join_two(const struct join_work *w, size_t i, size_t n, bool
     return sum;
 }
 
+/* Where they stand, or widened into room. */
+static const float *dense_of(const struct wire_part *part, struct range floats, float *room)
+{
+    if (!part->dense16) return part->dense + floats.first;
+    round16_unpack(floats.end - floats.first, part->dense16 + floats.first, room);
+    return room;
+}
+
 /* Runs the program over w->values, one pointer per part, NULL when the part has
  * nothing here. The sum goes to `out`; when only one part has something, its own
- * pointer comes back. */
-static const float *run_plan(const struct join_plan *p, struct join_work *w, size_t n,
-                             float *out)
+ * pointer comes back. dense: these floats of the parts' dense gradients instead. */
+ALWAYS_INLINE const float *run_plan(const struct join_plan *p, struct join_work *w, size_t n,
+                                    const struct range *dense, float *out)
 {
     size_t top = 0;
     for (size_t i = 0; i < p->n_ops; i++) {
         if (p->ops[i] != JOIN_ADD) {
-            w->slots[top++] = w->values[p->ops[i]];
+            w->slots[top] = dense ? dense_of(p->parts[p->ops[i]], *dense, place(w, top, out))
+                                  : w->values[p->ops[i]];
+            top++;
             continue;
         }
         assert(top > 1);
@@ -200,8 +210,7 @@ static const float *run_plan(const struct join_plan *p, struct join_work *w, siz
 const float *join_dense(const struct join_plan *p, struct join_work *w, size_t first,
                         size_t n)
 {
-    for (size_t i = 0; i < p->n_parts; i++) w->values[i] = p->parts[i]->dense + first;
-    return run_plan(p, w, n, w->block);
+    return run_plan(p, w, n, &(struct range){first, first + n}, w->block);
 }
 
 /* ---- runs ---- */
@@ -268,7 +277,7 @@ static void take_key(const struct join_plan *p, struct join_work *w, uint64_t ke
     size_t i = out->n++;
     out->keys[i] = key;
     out->counts[i] = count;
-    out->grads[i] = run_plan(p, w, dim, w->sums + i * dim);
+    out->grads[i] = run_plan(p, w, dim, NULL, w->sums + i * dim);
 }
 
 void join_runs_next(const struct join_plan *p, struct join_work *w, size_t dim,

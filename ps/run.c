@@ -8,13 +8,12 @@
 
 #include "common/base/clock.h"
 #include "common/base/mem.h"
+#include "ps/relay.h"
+#include "ps/sender.h"
 #include "ps/server_impl.h"
 
-/* What belongs to one worker of the loop. */
+/* A worker as far as its requests go. */
 struct visitor {
-    struct wire_room room;
-    struct wire_pieces pieces[2]; /* take turns: the last answer may still be on its way */
-    unsigned turn;
     struct wire_buffer reply;
     bool left;
 };
@@ -27,9 +26,14 @@ struct run {
     const struct topology *topology;
     size_t *dims;
     struct visitor *visitors; /* [n_workers] */
-    struct inbox *boxes;      /* [2 n_workers] */
+    struct sender *senders;   /* [n_senders] */
+    struct relay *relay;      /* NULL: the workers of this host send for themselves */
+    struct range relayed;     /* its workers */
+    struct changes_sender changes; /* of parameters that travel as bfloat16 */
+    struct inbox *boxes;      /* [RELAY_INBOXES + n_senders + n_workers] */
+    size_t *owners;           /* the same: number of the sender or worker */
     size_t n_left;
-    struct wire_buffer squares;
+    struct wire_buffer squares, failure;
     double *all_squares; /* of all blocks, with clipping */
 };
 
@@ -108,38 +112,39 @@ static enum status exchange_norm(struct run *r, struct error *err)
 
 /* ---- steps ---- */
 
-/* A step that failed here: every worker gets the reason as its answer. */
-static void answer_failure(struct run *r, enum status st, const struct error *err)
+/* A step that failed here: all that wait for this rank get the reason as their answer. */
+static enum status answer_failure(struct run *r, enum status why, const struct error *err)
 {
     struct error ignored;
-    for (size_t w = 0; w < r->server->spec.n_workers; w++) {
-        struct wire_buffer *reply = &r->visitors[w].reply;
-        wire_begin_reply(reply, st, err);
-        if (wire_finish(reply, &ignored) != ST_OK) continue;
-        const struct piece piece = {reply->data, reply->bytes};
-        if (transport_send(r->net, rank_of(r, w), CHANNEL_STEP, &piece, 1, &ignored) !=
-            ST_OK)
-            return;
-    }
-    if (transport_flush(r->net, &ignored) != ST_OK) return;
+    struct wire_buffer *reply = &r->failure;
+    wire_begin_reply(reply, why, err);
+    enum status st = wire_finish(reply, &ignored);
+    const struct piece piece = {reply->data, reply->bytes};
+    for (size_t w = r->relayed.first; st == ST_OK && w < r->relayed.end; w++)
+        st = transport_send(r->net, rank_of(r, w), CHANNEL_STEP, &piece, 1, &ignored);
+    for (const struct sender *s = r->senders; st == ST_OK && s < r->senders + r->server->n_senders; s++)
+        st = transport_send(r->net, s->rank, sender_answer_channel(s), &piece, 1, &ignored);
+    if (st == ST_OK) st = transport_flush(r->net, &ignored);
+    return why;
 }
 
+/* Each server begins with another sender, and ends with the one of its own host. */
 static enum status answer_all(struct run *r, struct error *err)
 {
-    for (size_t w = 0; w < r->server->spec.n_workers; w++) {
-        struct visitor *v = &r->visitors[w];
+    struct server *s = r->server;
+    size_t n = s->n_senders, first = partition_part(n, s->spec.index, s->spec.n_servers).end;
+    struct changes changes;
+    if (s->sent) changes = changes_find(&r->changes, s->sent);
+    s->stats.traffic = 0;
+    for (size_t k = 0; k < n; k++) {
+        size_t i = (first + k) % n;
         struct wire_answer a;
-        enum status st = server_answer(r->server, w, &a, err);
-        if (st != ST_OK) {
-            answer_failure(r, st, err);
-            return st;
-        }
-        struct wire_pieces *pieces = &v->pieces[v->turn++ % 2];
-        TRY(wire_encode_answer(&a, r->dims, pieces, err));
-        st = transport_send(r->net, rank_of(r, w), CHANNEL_STEP, pieces->v, pieces->n, err);
-        if (st != ST_OK)
-            return error_wrap(err, st, "answer of step %llu", (unsigned long long)a.step);
-        transport_release(r->net, rank_of(r, w), CHANNEL_STEP);
+        enum status st = server_answer(s, i, &a, err);
+        if (st != ST_OK) return answer_failure(r, st, err);
+        if (s->sent) a.changes = &changes;
+        TRY(sender_answer(&r->senders[i], &a, err));
+        sender_release(&r->senders[i]);
+        s->stats.traffic += r->senders[i].bytes;
     }
     return ST_OK;
 }
@@ -161,7 +166,6 @@ static void apply_phase(void *arg, size_t thread)
 static enum status do_step(struct run *r, struct error *err)
 {
     struct server *s = r->server;
-    double start = clock_seconds();
     assert(server_step_ready(s)); /* no float is added before all workers' parts are here */
     if (r->requests) s->flags |= r->requests() & WIRE_REQUESTS;
     if (server_clips(s) && s->pushing) {
@@ -169,20 +173,15 @@ static enum status do_step(struct run *r, struct error *err)
         TRY(exchange_norm(r, err));
     }
     threads_run(r->threads, apply_phase, r);
-    TRY(answer_all(r, err));
-    s->stats.busy_s += clock_seconds() - start;
-    return ST_OK;
+    return answer_all(r, err);
 }
 
-static enum status take_step(struct run *r, size_t w, struct error *err)
+static enum status take_step(struct run *r, size_t i, struct error *err)
 {
-    struct message m;
     struct wire_step step;
-    TRY(transport_recv(r->net, rank_of(r, w), CHANNEL_STEP, "a step", &m, err));
-    enum status st = wire_decode_step(&m, r->dims, r->server->n_dense,
-                                      &r->visitors[w].room, &step, err);
-    if (st == ST_OK) st = server_accept(r->server, w, &step, err);
-    if (st != ST_OK) return error_wrap(err, st, "worker %zu", w);
+    TRY(sender_receive(&r->senders[i], r->server->n_dense, &step, err));
+    enum status st = server_accept(r->server, i, &step, err);
+    if (st != ST_OK) return error_wrap(err, st, "rank %d", r->senders[i].rank);
     return server_step_ready(r->server) ? do_step(r, err) : ST_OK;
 }
 
@@ -205,77 +204,93 @@ static enum status take_request(struct run *r, size_t w, struct error *err)
     return ST_OK;
 }
 
-/* Whose step is here already is asked for nothing but requests. */
-static size_t list_boxes(struct run *r)
+/* Behind the first n boxes. Whose step is here already is asked for nothing but requests. */
+static size_t list_boxes(struct run *r, size_t n)
 {
-    size_t n = 0;
     for (size_t w = 0; w < r->server->spec.n_workers; w++) {
         if (r->visitors[w].left) continue;
+        r->owners[n] = w;
         r->boxes[n++] = (struct inbox){rank_of(r, w), CHANNEL_CONTROL};
-        if (turn_awaits(r->server, w))
-            r->boxes[n++] = (struct inbox){rank_of(r, w), CHANNEL_STEP};
     }
-    assert(n); /* else every worker has left */
+    for (size_t i = 0; i < r->server->n_senders; i++) {
+        if (!turn_awaits(r->server, i)) continue;
+        r->owners[n] = i;
+        r->boxes[n++] = sender_inbox(&r->senders[i]);
+    }
     return n;
 }
 
-static size_t worker_of(const struct run *r, int rank)
+static enum status take_next(struct run *r, struct error *err)
 {
-    size_t w = 0;
-    while (rank_of(r, w) != rank) w++;
-    assert(w < r->server->spec.n_workers); /* list_boxes asks workers alone */
-    return w;
+    struct wire_stats *stats = &r->server->stats;
+    size_t i, of_relay = r->relay ? relay_inboxes(r->relay, r->boxes) : 0;
+    char what[64];
+    snprintf(what, sizeof what, "step %llu or a request", (unsigned long long)(r->server->step + 1));
+    double start = clock_seconds();
+    TRY(transport_wait(r->net, r->boxes, list_boxes(r, of_relay), what, &i, err));
+    double came = clock_seconds();
+    stats->wait_s += came - start;
+    if (r->boxes[i].channel == CHANNEL_CONTROL) return take_request(r, r->owners[i], err);
+    TRY(i < of_relay ? relay_take(r->relay, r->boxes[i], err) : take_step(r, r->owners[i], err));
+    stats->busy_s += clock_seconds() - came;
+    return ST_OK;
 }
 
 static enum status serve(struct run *r, struct error *err)
 {
-    while (r->n_left < r->server->spec.n_workers) {
-        size_t which, n = list_boxes(r);
-        char what[64];
-        snprintf(what, sizeof what, "step %llu or a request",
-                 (unsigned long long)(r->server->step + 1));
-        double start = clock_seconds();
-        TRY(transport_wait(r->net, r->boxes, n, what, &which, err));
-        r->server->stats.wait_s += clock_seconds() - start;
-        size_t w = worker_of(r, r->boxes[which].peer);
-        if (r->boxes[which].channel == CHANNEL_STEP) {
-            TRY(take_step(r, w, err));
-        } else {
-            TRY(take_request(r, w, err));
-        }
-    }
+    while (r->n_left < r->server->spec.n_workers) TRY(take_next(r, err));
     return transport_flush(r->net, err);
 }
 
 /* ---- start and end ---- */
+
+static enum status open_sender(struct run *r, size_t i, struct error *err)
+{
+    const struct topology_sender *s = &r->topology->senders[i];
+    const struct server_spec *spec = &r->server->spec;
+    r->senders[i] = (struct sender){
+        .net = r->net, .rank = s->rank, .is_relay = s->is_relay, .dim = r->dims, .copies = spec->ahead};
+    TRY(sender_open(&r->senders[i], spec, err));
+    if (s->rank != transport_rank(r->net)) return ST_OK;
+    r->relayed = s->workers;
+    const struct relay_spec relay = {.server = spec,
+                                     .topology = r->topology,
+                                     .workers = s->workers,
+                                     .dim = r->dims,
+                                     .borders = r->server->borders,
+                                     .net = r->net,
+                                     .threads = r->threads};
+    return relay_create(&relay, &r->relay, err);
+}
 
 static enum status run_make(struct run *r, struct error *err)
 {
     const struct server_spec *spec = &r->server->spec;
     r->dims = mem_array(spec->n_tables, sizeof *r->dims);
     r->visitors = mem_zeroed(spec->n_workers, sizeof *r->visitors);
-    r->boxes = mem_array(2 * spec->n_workers, sizeof *r->boxes);
+    size_t n_senders = r->server->n_senders = r->topology->n_senders;
+    r->senders = mem_zeroed(n_senders, sizeof *r->senders);
+    r->boxes = mem_array(RELAY_INBOXES + n_senders + spec->n_workers, sizeof *r->boxes);
+    r->owners = mem_array(RELAY_INBOXES + n_senders + spec->n_workers, sizeof *r->owners);
     size_t n_blocks = all_blocks(spec);
     r->all_squares = mem_array(n_blocks, sizeof *r->all_squares);
-    if (!r->dims || !r->visitors || !r->boxes || !r->all_squares)
+    if (!r->dims || !r->visitors || !r->senders || !r->boxes || !r->owners || !r->all_squares)
         return mem_error(err, "server loop", n_blocks * sizeof *r->all_squares);
     for (size_t t = 0; t < spec->n_tables; t++) r->dims[t] = r->server->tables[t].dim;
-    for (size_t w = 0; w < spec->n_workers; w++) {
-        struct visitor *v = &r->visitors[w];
-        v->pieces[0].copies = v->pieces[1].copies = spec->ahead;
-        TRY(wire_room_make(spec->n_lanes, spec->n_tables, &v->room, err));
-    }
-    return ST_OK;
+    for (size_t i = 0; i < n_senders; i++) TRY(open_sender(r, i, err));
+    return spec->bf16 ? changes_sender_make(r->server->n_dense, &r->changes, err) : ST_OK;
 }
 
 static void run_close(struct run *r)
 {
-    for (size_t w = 0; r->visitors && w < r->server->spec.n_workers; w++) {
-        wire_room_close(&r->visitors[w].room);
-        wire_pieces_close(&r->visitors[w].pieces[0]);
-        wire_pieces_close(&r->visitors[w].pieces[1]);
+    for (size_t w = 0; r->visitors && w < r->server->spec.n_workers; w++)
         wire_buffer_close(&r->visitors[w].reply);
-    }
+    for (size_t i = 0; r->senders && i < r->server->n_senders; i++) sender_close(&r->senders[i]);
+    relay_destroy(r->relay);
+    changes_sender_close(&r->changes);
+    mem_free(r->senders);
+    mem_free(r->owners);
+    wire_buffer_close(&r->failure);
     wire_buffer_close(&r->squares);
     mem_free(r->all_squares);
     mem_free(r->visitors);

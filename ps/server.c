@@ -49,7 +49,8 @@ bool server_is_part(const struct server *s, size_t f, size_t *end)
 static enum status make_dense(struct server *s, struct error *err)
 {
     TRY(float_array(&s->params, s->n_dense, err));
-    if (s->spec.bf16) TRY(float_array(&s->sent, s->n_dense, err));
+    if (s->spec.bf16 && !(s->sent = mem_zeroed(s->n_dense, sizeof *s->sent)))
+        return mem_error(err, "dense parameters", s->n_dense * sizeof *s->sent);
     const struct dense_part *part = &s->spec.dense_part;
     s->n_slots = optim_layout(s->spec.dense_optimizer.kind, 1).n_slots;
     size_t n = optim_layout(part->optimizer.kind, 1).n_slots;
@@ -139,6 +140,11 @@ static enum status fill(struct server *s, const struct server_spec *spec,
     s->dense = partition_dense(spec->n_dense, spec->index, spec->n_servers);
     s->n_dense = s->dense.end - s->dense.first;
     s->n_blocks = (s->n_dense + DENSE_BLOCK - 1) / DENSE_BLOCK;
+    s->n_senders = spec->n_workers;
+    s->borders = mem_zeroed(spec->n_servers + 1, sizeof *s->borders);
+    if (!s->borders) return mem_error(err, "server", spec->n_servers * sizeof *s->borders);
+    for (size_t i = 0; i < spec->n_servers; i++)
+        s->borders[i + 1] = partition_buckets(i, spec->n_servers).end;
     TRY(copy_tables(s, spec, err));
     TRY(make_dense(s, err));
     s->shards = mem_zeroed(spec->n_shards, sizeof *s->shards);
@@ -194,6 +200,7 @@ void server_destroy(struct server *s)
         mem_free(s->tables[t].waiting);
     }
     mem_free(s->tables);
+    mem_free(s->borders);
     mem_free(s->shards);
     mem_free(s->workers);
     mem_free(s->params);
@@ -272,7 +279,7 @@ static enum status plan_step(struct server *s, struct error *err)
     for (size_t i = 0; i < s->spec.n_shards; i++) s->shards[i].status = ST_OK;
     if (s->flags & WIRE_NONFINITE) s->pushing = false;
     if (!s->pushing) return ST_OK;
-    for (size_t w = 0; w < s->spec.n_workers; w++) {
+    for (size_t w = 0; w < s->n_senders; w++) {
         const struct wire_step *m = &s->workers[w].view;
         for (size_t i = 0; i < m->n_parts; i++)
             TRY(join_plan_add(&s->plan, &m->parts[i], err));
@@ -345,7 +352,8 @@ enum status server_answer(struct server *s, size_t worker, struct wire_answer *o
                                 .updates = s->updates,
                                 .n_tables = s->spec.n_tables,
                                 .n_dense = s->n_dense,
-                                .dense = s->sent ? s->sent : s->params,
+                                .dense = s->sent ? NULL : s->params,
+                                .dense16 = s->sent,
                                 .rows = slot->answer,
                                 .n_rows = slot->n_rows};
     return ST_OK;
@@ -363,7 +371,7 @@ uint64_t server_rows(const struct server *s, size_t table)
 
 uint64_t server_bytes(const struct server *s)
 {
-    uint64_t n = (s->sent ? 2 : 1) * s->n_dense * sizeof *s->params;
+    uint64_t n = s->n_dense * (sizeof *s->params + (s->sent ? sizeof *s->sent : 0));
     for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++)
         n += s->slots[i] ? s->n_dense * sizeof(float) : 0;
     for (size_t i = 0; i < s->spec.n_shards; i++)

@@ -61,9 +61,10 @@ struct server {
     struct server_table *tables;
     struct range buckets, dense; /* of the whole; dense in floats */
     size_t n_dense, n_blocks;
+    size_t *borders; /* [n_servers + 1] first bucket of each server */
 
     float *params;                 /* [n_dense] */
-    float *sent;                   /* [n_dense] params as they travel; NULL: as they are */
+    uint16_t *sent;                /* [n_dense] params as they travel; NULL: as they are */
     float *slots[OPTIM_MAX_SLOTS]; /* [n_dense] or NULL; both optimisers' */
     size_t n_slots;
     float *decay;                  /* [n_dense] of 0 and 1, or NULL */
@@ -77,6 +78,7 @@ struct server {
 
     struct shard *shards;
     struct worker_slot *workers;
+    size_t n_senders; /* slots in use: a relay stands for all workers of its host */
     struct join_plan plan;
     struct optim dense_step, part_step;
 

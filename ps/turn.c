@@ -11,9 +11,9 @@
 enum status turn_check(const struct server *s, size_t worker, const struct wire_step *m,
                        struct error *err)
 {
-    if (worker >= s->spec.n_workers)
+    if (worker >= s->n_senders)
         return error_set(err, ST_PEER, "a step message from worker %zu of %zu", worker,
-                         s->spec.n_workers);
+                         s->n_senders);
     if (s->workers[worker].here)
         return error_set(err, ST_PEER, "worker %zu sent step %llu twice", worker,
                          (unsigned long long)m->step);
@@ -44,14 +44,14 @@ void turn_take(struct server *s, size_t worker, const struct wire_step *m)
         s->step_known = true;
     }
     s->flags |= m->flags & STEP_FLAGS;
-    assert(s->n_here < s->spec.n_workers);
+    assert(s->n_here < s->n_senders);
     s->workers[worker].here = true;
     s->n_here++;
 }
 
 bool server_step_ready(const struct server *s)
 {
-    return s->n_here == s->spec.n_workers;
+    return s->n_here == s->n_senders;
 }
 
 bool turn_awaits(const struct server *s, size_t worker)

@@ -1,35 +1,53 @@
 #include <assert.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/round16.h"
 #include "worker/client_impl.h"
-
-/* Answers on their way at most. A rank holds two messages of a peer that nobody has taken: with one
- * more, server and worker could wait for each other. */
-enum { MAX_AWAITED = 2 };
 
 /* ---- create ---- */
 
-static enum status make_link(struct client *c, size_t i, struct error *err)
+/* For share i of n. */
+static enum status open_link(struct client *c, struct link *l, size_t i, size_t n, struct error *err)
 {
-    struct link *l = &c->links[i];
-    size_t parts = c->spec.max_parts, tables = c->spec.n_tables;
-    l->buckets = partition_buckets(i, c->n_links);
-    l->dense = partition_dense(c->spec.n_dense, i, c->n_links);
-    l->pieces[0].copies = l->pieces[1].copies = c->depth > 1;
-    l->parts = mem_array(parts, sizeof *l->parts);
-    l->runs = mem_array(parts * tables, sizeof *l->runs);
-    l->pulls = mem_array(tables, sizeof *l->pulls);
-    if (!l->parts || !l->runs || !l->pulls)
-        return mem_error(err, "client link", parts * tables * sizeof *l->runs);
-    return wire_room_make(1, tables, &l->room, err);
+    *l = (struct link){.spec = &c->link_spec,
+                       .server = i,
+                       .buckets = partition_buckets(i, n),
+                       .dense = partition_dense(c->spec.n_dense, i, n)};
+    return link_open(l, err);
 }
 
-/* Answers stay in the message, or in the server, unless there are several to lay side by side. */
+static enum status open_links(struct client *c, const struct topology *topology, struct error *err)
+{
+    c->link_spec = (struct link_spec){.net = c->net,
+                                      .out = CHANNEL_STEP,
+                                      .in = CHANNEL_STEP,
+                                      .n_tables = c->spec.n_tables,
+                                      .max_parts = c->spec.max_parts,
+                                      .dim = c->dim,
+                                      .copies = c->depth > 1,
+                                      .bf16 = c->spec.bf16};
+    for (size_t i = 0; i < c->n_links; i++) TRY(open_link(c, &c->links[i], i, c->n_links, err));
+    c->route = c->links;
+    c->n_route = c->n_links;
+    if (!topology) return ST_OK;
+    for (size_t i = 0; i < c->n_links; i++) c->links[i].rank = topology->server_rank[i];
+    const struct topology_sender *sender = topology_sender_of(topology, c->spec.worker);
+    c->first_sent = sender->server + 1; /* the message that stays on this host comes last */
+    if (!sender->is_relay) return ST_OK;
+    TRY(open_link(c, &c->relay, 0, 1, err));
+    c->relay.server = sender->server;
+    c->relay.rank = sender->rank;
+    c->route = &c->relay;
+    c->n_route = 1;
+    return ST_OK;
+}
+
+/* Answers stay in the message, or in the server, unless there are several to lay side by side, or
+ * floats to widen. */
 static bool copies(const struct client *c)
 {
-    return c->n_links > 1 || c->depth > 1;
+    return c->n_route > 1 || c->depth > 1 || c->spec.bf16;
 }
 
 static enum status make_exchange(struct client *c, struct exchange *x, struct error *err)
@@ -44,31 +62,34 @@ static enum status make_exchange(struct client *c, struct exchange *x, struct er
     return x->dense ? ST_OK : mem_error(err, "dense parameters", c->spec.n_dense * sizeof *x->dense);
 }
 
-static enum status fill(struct client *c, const struct client_spec *spec, size_t n_links,
-                        struct error *err)
+static enum status fill(struct client *c, const struct client_spec *spec,
+                        const struct topology *topology, struct error *err)
 {
+    size_t n_links = topology ? topology->n_servers : 1;
     c->spec = *spec;
     c->spec.dim = NULL;
     c->dim = mem_array(spec->n_tables, sizeof *c->dim);
     c->done = mem_zeroed(spec->n_tables, sizeof *c->done);
     c->links = mem_zeroed(n_links, sizeof *c->links);
+    c->calls = mem_zeroed(n_links, sizeof *c->calls);
     c->depth = spec->depth ? spec->depth : 1;
     c->exchanges = mem_zeroed(c->depth, sizeof *c->exchanges);
-    if (!c->dim || !c->done || !c->links || !c->exchanges)
+    if (!c->dim || !c->done || !c->links || !c->calls || !c->exchanges)
         return mem_error(err, "client", n_links * sizeof *c->links);
     memcpy(c->dim, spec->dim, spec->n_tables * sizeof *c->dim);
     c->n_links = n_links;
-    for (size_t i = 0; i < n_links; i++) TRY(make_link(c, i, err));
+    TRY(open_links(c, topology, err));
     for (size_t i = 0; i < c->depth; i++) TRY(make_exchange(c, &c->exchanges[i], err));
     return ST_OK;
 }
 
-static enum status create(const struct client_spec *spec, size_t n_links,
-                          struct client **out, struct error *err)
+static enum status create(const struct client_spec *spec, struct transport *net,
+                          const struct topology *topology, struct client **out, struct error *err)
 {
     struct client *c = mem_zeroed(1, sizeof *c);
     if (!c) return mem_error(err, "client", sizeof *c);
-    enum status st = fill(c, spec, n_links, err);
+    c->net = net;
+    enum status st = fill(c, spec, topology, err);
     if (st == ST_OK)
         *out = c;
     else
@@ -80,9 +101,8 @@ enum status client_create_local(const struct client_spec *spec,
                                 const struct server_port *port, struct client **out,
                                 struct error *err)
 {
-    TRY(create(spec, 1, out, err));
+    TRY(create(spec, NULL, NULL, out, err));
     (*out)->port = port;
-    (*out)->links[0].rank = -1;
     return ST_OK;
 }
 
@@ -90,23 +110,7 @@ enum status client_create_remote(const struct client_spec *spec, struct transpor
                                  const struct topology *topology, struct client **out,
                                  struct error *err)
 {
-    TRY(create(spec, topology->n_servers, out, err));
-    (*out)->net = t;
-    for (size_t i = 0; i < topology->n_servers; i++)
-        (*out)->links[i].rank = topology->server_rank[i];
-    return ST_OK;
-}
-
-static void close_link(struct link *l)
-{
-    mem_free(l->parts);
-    mem_free(l->runs);
-    mem_free(l->pulls);
-    wire_pieces_close(&l->pieces[0]);
-    wire_pieces_close(&l->pieces[1]);
-    wire_room_close(&l->room);
-    wire_buffer_close(&l->request);
-    wire_buffer_close(&l->reply);
+    return create(spec, t, topology, out, err);
 }
 
 static void close_exchange(const struct client *c, struct exchange *x)
@@ -121,9 +125,15 @@ static void close_exchange(const struct client *c, struct exchange *x)
 void client_destroy(struct client *c)
 {
     if (!c) return;
-    for (size_t i = 0; i < c->n_links; i++) close_link(&c->links[i]);
+    for (size_t i = 0; i < c->n_links; i++) {
+        link_close(&c->links[i]);
+        wire_buffer_close(&c->calls[i].request);
+        wire_buffer_close(&c->calls[i].reply);
+    }
+    link_close(&c->relay);
     for (size_t i = 0; c->exchanges && i < c->depth; i++) close_exchange(c, &c->exchanges[i]);
     mem_free(c->links);
+    mem_free(c->calls);
     mem_free(c->dim);
     mem_free(c->done);
     mem_free(c->exchanges);
@@ -135,76 +145,15 @@ size_t client_n_servers(const struct client *c)
     return c->n_links;
 }
 
-/* ---- cutting ---- */
-
-/* Places [first, end) of keys that this link's server owns. */
-static struct range cut(const struct client *c, const struct link *l,
-                        const uint64_t *keys, size_t n)
-{
-    if (c->n_links == 1) return (struct range){0, n};
-    return (struct range){partition_lower(keys, n, l->buckets.first),
-                          partition_lower(keys, n, l->buckets.end)};
-}
-
-struct wire_keys client_cut_keys(const struct client *c, const struct link *l,
-                                 const struct wire_keys *k)
-{
-    struct range r = cut(c, l, k->keys, k->n);
-    return (struct wire_keys){.n = r.end - r.first, .keys = k->keys + r.first};
-}
-
-static void cut_part(const struct client *c, struct link *l, size_t i,
-                     const struct wire_part *p)
-{
-    size_t n_tables = c->spec.n_tables;
-    struct wire_run *runs = l->runs + i * n_tables;
-    for (size_t t = 0; t < n_tables; t++) {
-        const struct wire_run *whole = &p->runs[t];
-        struct range r = cut(c, l, whole->keys, whole->n);
-        runs[t] = (struct wire_run){.n = r.end - r.first,
-                                    .keys = whole->keys + r.first,
-                                    .counts = whole->counts + r.first,
-                                    .grads = whole->grads + r.first * c->dim[t]};
-    }
-    l->parts[i] = (struct wire_part){
-        .node = p->node, .dense = p->dense + l->dense.first, .runs = runs};
-}
-
-static struct wire_step cut_step(const struct client *c, struct link *l,
-                                 const struct wire_step *m)
-{
-    struct wire_step out = *m;
-    if (c->spec.bf16) out.flags |= WIRE_BF16;
-    out.n_parts = m->flags & WIRE_NO_PUSH ? 0 : m->n_parts;
-    out.n_dense = l->dense.end - l->dense.first;
-    out.parts = l->parts;
-    out.pulls = m->flags & WIRE_NO_PULL || !m->pulls ? NULL : l->pulls;
-    for (size_t i = 0; i < out.n_parts; i++) cut_part(c, l, i, &m->parts[i]);
-    for (size_t t = 0; out.pulls && t < m->n_tables; t++)
-        l->pulls[t] = client_cut_keys(c, l, &m->pulls[t]);
-    return out;
-}
-
 /* ---- steps ---- */
 
 static enum status take_answers(struct client *c, struct error *err);
 
 static enum status send_step(struct client *c, const struct wire_step *m, struct error *err)
 {
-    for (size_t i = 0; i < c->n_links; i++) {
-        struct link *l = &c->links[i];
-        struct wire_pieces *pieces = &l->pieces[c->n_begun % 2];
-        struct wire_step part = cut_step(c, l, m);
-        if (c->port) {
-            TRY(c->port->accept(c->port->server, c->spec.worker, &part, err));
-            continue;
-        }
-        TRY(wire_encode_step(&part, c->dim, pieces, err));
-        enum status st = transport_send(c->net, l->rank, CHANNEL_STEP, pieces->v, pieces->n, err);
-        if (st != ST_OK)
-            return error_wrap(err, st, "message of step %llu", (unsigned long long)m->step);
-    }
-    return ST_OK;
+    if (!c->port) return link_send_all(c->route, c->n_route, c->first_sent, m, err);
+    struct wire_step whole = link_cut(c->route, m);
+    return c->port->accept(c->port->server, c->spec.worker, &whole, err);
 }
 
 enum status client_step_begin(struct client *c, const struct wire_step *m,
@@ -213,7 +162,7 @@ enum status client_step_begin(struct client *c, const struct wire_step *m,
     assert(c->n_begun - c->n_ended < c->depth && m->n_tables == c->spec.n_tables &&
            m->n_dense == c->spec.n_dense);
     assert(m->flags & WIRE_NO_PUSH || m->n_parts <= c->spec.max_parts);
-    while (c->n_begun - c->n_here >= MAX_AWAITED) TRY(take_answers(c, err));
+    while (c->n_begun - c->n_here >= LINK_MAX_AWAITED) TRY(take_answers(c, err));
     struct exchange *x = &c->exchanges[c->n_begun % c->depth];
     bool pull = m->pulls && !(m->flags & WIRE_NO_PULL);
     x->step = m->step;
@@ -249,34 +198,10 @@ void client_apply(struct client *c, size_t shard)
     c->port->apply(c->port->server, shard);
 }
 
-static enum status receive(struct client *c, struct link *l, size_t i, uint64_t step,
-                           struct error *err)
+static enum status receive(struct client *c, struct link *l, uint64_t step, struct error *err)
 {
     if (c->port) return c->port->answer(c->port->server, c->spec.worker, &l->answer, err);
-    char what[64];
-    snprintf(what, sizeof what, "the answer of step %llu",
-             (unsigned long long)step);
-    struct message m;
-    TRY(transport_recv(c->net, l->rank, CHANNEL_STEP, what, &m, err));
-    enum status st = wire_decode_answer(&m, c->dim, l->dense.end - l->dense.first,
-                                        &l->room, &l->answer, err);
-    if (st != ST_OK) return error_wrap(err, st, "server %zu", i);
-    if (l->answer.step == step) return ST_OK;
-    return error_set(err, ST_PEER, "server %zu answered step %llu, asked was step %llu",
-                     i, (unsigned long long)l->answer.step, (unsigned long long)step);
-}
-
-static enum status check_rows(const struct client *c, const struct exchange *x, struct error *err)
-{
-    for (size_t t = 0; t < c->spec.n_tables; t++) {
-        size_t n = 0;
-        for (size_t i = 0; i < c->n_links; i++) n += c->links[i].answer.n_rows[t];
-        if (n != x->asked[t])
-            return error_set(err, ST_PEER,
-                             "%zu rows of table %zu were asked for, %zu came",
-                             x->asked[t], t, n);
-    }
-    return ST_OK;
+    return link_receive(l, step, err);
 }
 
 static enum status make_room(const struct client *c, struct exchange *x, size_t t,
@@ -296,17 +221,20 @@ static enum status make_room(const struct client *c, struct exchange *x, size_t 
 /* Answers of several servers, laid end to end. */
 static enum status lay_out(struct client *c, struct exchange *x, struct error *err)
 {
-    for (size_t i = 0; i < c->n_links; i++) {
-        const struct link *l = &c->links[i];
-        memcpy(x->dense + l->dense.first, l->answer.dense,
-               l->answer.n_dense * sizeof *x->dense);
+    for (size_t i = 0; i < c->n_route; i++) {
+        const struct link *l = &c->route[i];
+        const struct wire_answer *a = &l->answer;
+        if (a->flags & WIRE_BF16)
+            round16_unpack(a->n_dense, a->dense16, x->dense + l->dense.first);
+        else
+            memcpy(x->dense + l->dense.first, a->dense, a->n_dense * sizeof *x->dense);
     }
     for (size_t t = 0; t < c->spec.n_tables; t++) {
         TRY(make_room(c, x, t, err));
         float *at = x->rows[t];
-        for (size_t i = 0; i < c->n_links; i++) {
-            size_t n = c->links[i].answer.n_rows[t] * c->dim[t];
-            if (n) memcpy(at, c->links[i].answer.rows[t], n * sizeof *at);
+        for (size_t i = 0; i < c->n_route; i++) {
+            size_t n = c->route[i].answer.n_rows[t] * c->dim[t];
+            if (n) memcpy(at, c->route[i].answer.rows[t], n * sizeof *at);
             at += n;
         }
     }
@@ -323,16 +251,16 @@ static enum status take_answers(struct client *c, struct error *err)
     struct exchange *x = &c->exchanges[c->n_here % c->depth];
     uint32_t flags = 0;
     assert(c->n_here < c->n_begun);
-    for (size_t i = 0; i < c->n_links; i++) {
-        TRY(receive(c, &c->links[i], i, x->step, err));
-        flags |= c->links[i].answer.flags;
+    for (size_t i = 0; i < c->n_route; i++) {
+        TRY(receive(c, &c->route[i], x->step, err));
+        flags |= c->route[i].answer.flags;
     }
-    TRY(check_rows(c, x, err));
-    x->answer = c->links[0].answer;
+    for (size_t t = 0; t < c->spec.n_tables; t++)
+        TRY(link_check_rows(c->route, c->n_route, t, x->asked[t], err));
+    x->answer = c->route[0].answer;
     x->answer.flags = flags;
     if (copies(c)) TRY(lay_out(c, x, err));
-    for (size_t i = 0; c->net && c->depth > 1 && i < c->n_links; i++)
-        transport_release(c->net, c->links[i].rank, CHANNEL_STEP);
+    for (size_t i = 0; c->net && copies(c) && i < c->n_route; i++) link_release(&c->route[i]);
     c->n_here++;
     if (c->net && c->n_here == c->n_begun) transport_carry(c->net, false);
     return ST_OK;

@@ -11,7 +11,8 @@
  * Local: the server is in this process, nothing is copied; the answer points into
  * the server's memory. Remote: one message per server and step. Keys are globally
  * in (bucket, key) order and servers own contiguous bucket ranges, so answers
- * laid end to end are in the order asked.
+ * laid end to end are in the order asked. Where a server sends for all workers of its
+ * host (common/net/topology.h), steps go to that one whole.
  *
  * One thread owns a client (client_apply apart). */
 #ifndef MTPS_WORKER_CLIENT_H
@@ -108,6 +109,10 @@ enum status client_save_end(struct client *c, struct ckpt_file_info *info, struc
 /* Added up over servers (times: the largest). */
 enum status client_stats(struct client *c, struct wire_stats *s,
                          struct error *err) MUST_USE;
+
+/* Of each: out[n_servers]. */
+enum status client_stats_each(struct client *c, struct wire_stats *out, struct error *err) MUST_USE;
+struct wire_stats client_stats_sum(const struct wire_stats *each, size_t n);
 
 /* Goodbye: servers return from server_run when all workers have said it. */
 enum status client_bye(struct client *c, struct error *err) MUST_USE;

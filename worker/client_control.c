@@ -6,17 +6,18 @@
 #include "common/base/mem.h"
 #include "worker/client_impl.h"
 
-static enum status ask_one(struct client *c, struct link *l, struct error *err)
+static enum status ask_one(struct client *c, size_t i, struct error *err)
 {
-    TRY(wire_finish(&l->request, err));
-    const struct message request = {.data = l->request.data, .bytes = l->request.bytes};
+    struct call *call = &c->calls[i];
+    TRY(wire_finish(&call->request, err));
+    const struct message request = {.data = call->request.data, .bytes = call->request.bytes};
     if (c->port) {
-        TRY(c->port->control(c->port->server, &request, &l->reply, err));
-        l->got = (struct message){.data = l->reply.data, .bytes = l->reply.bytes};
+        TRY(c->port->control(c->port->server, &request, &call->reply, err));
+        call->got = (struct message){.data = call->reply.data, .bytes = call->reply.bytes};
         return ST_OK;
     }
     const struct piece piece = {request.data, request.bytes};
-    return transport_send(c->net, l->rank, CHANNEL_CONTROL, &piece, 1, err);
+    return transport_send(c->net, c->links[i].rank, CHANNEL_CONTROL, &piece, 1, err);
 }
 
 /* Send the requests of all links and wait for all replies; the first failure is
@@ -24,12 +25,12 @@ static enum status ask_one(struct client *c, struct link *l, struct error *err)
 static enum status ask(struct client *c, const char *what, struct wire_reader *r,
                        struct error *err)
 {
-    for (size_t i = 0; i < c->n_links; i++) TRY(ask_one(c, &c->links[i], err));
+    for (size_t i = 0; i < c->n_links; i++) TRY(ask_one(c, i, err));
     for (size_t i = 0; c->net && i < c->n_links; i++)
         TRY(transport_recv(c->net, c->links[i].rank, CHANNEL_CONTROL, what,
-                           &c->links[i].got, err));
+                           &c->calls[i].got, err));
     for (size_t i = 0; i < c->n_links; i++) {
-        enum status st = wire_open_reply(&c->links[i].got, &r[i], err);
+        enum status st = wire_open_reply(&c->calls[i].got, &r[i], err);
         if (st == ST_OK) continue;
         return c->n_links > 1 ? error_wrap(err, st, "server %zu", i) : st;
     }
@@ -68,13 +69,13 @@ enum status client_pull(struct client *c, const struct wire_keys *keys,
 {
     for (size_t i = 0; i < c->n_links; i++) {
         struct link *l = &c->links[i];
-        wire_begin(&l->request, WIRE_PULL);
-        wire_put(&l->request, dense != NULL);
-        wire_put(&l->request, c->spec.n_tables);
+        wire_begin(&c->calls[i].request, WIRE_PULL);
+        wire_put(&c->calls[i].request, dense != NULL);
+        wire_put(&c->calls[i].request, c->spec.n_tables);
         for (size_t t = 0; t < c->spec.n_tables; t++) {
-            l->pulls[t] = client_cut_keys(c, l, &keys[t]);
-            wire_put(&l->request, l->pulls[t].n);
-            wire_put_bytes(&l->request, l->pulls[t].keys,
+            l->pulls[t] = link_cut_keys(l, &keys[t]);
+            wire_put(&c->calls[i].request, l->pulls[t].n);
+            wire_put_bytes(&c->calls[i].request, l->pulls[t].keys,
                            l->pulls[t].n * sizeof(uint64_t));
         }
     }
@@ -102,8 +103,8 @@ static enum status ask_plain(struct client *c, const char *what, struct error *e
 static void begin_all(struct client *c, enum wire_kind kind, const char *text)
 {
     for (size_t i = 0; i < c->n_links; i++) {
-        wire_begin(&c->links[i].request, kind);
-        if (text) wire_put_text(&c->links[i].request, text);
+        wire_begin(&c->calls[i].request, kind);
+        if (text) wire_put_text(&c->calls[i].request, text);
     }
 }
 
@@ -119,8 +120,8 @@ enum status client_dense_put(struct client *c, const struct wire_dense *d,
         for (size_t k = 0; k < d->n_slots; k++)
             part.slots[k] = d->slots[k] + l->dense.first;
         if (d->decay) part.decay = d->decay + l->dense.first;
-        wire_begin(&l->request, WIRE_DENSE_PUT);
-        wire_put_dense(&l->request, &part);
+        wire_begin(&c->calls[i].request, WIRE_DENSE_PUT);
+        wire_put_dense(&c->calls[i].request, &part);
     }
     return ask_plain(c, "dense parameters to be taken", err);
 }
@@ -169,8 +170,8 @@ enum status client_rates(struct client *c, const struct wire_rates *r, struct er
         struct wire_rates part = *r;
         part.n_dense = l->dense.end - l->dense.first;
         part.dense = r->dense + l->dense.first;
-        wire_begin(&l->request, WIRE_RATES);
-        wire_put_rates(&l->request, &part);
+        wire_begin(&c->calls[i].request, WIRE_RATES);
+        wire_put_rates(&c->calls[i].request, &part);
     }
     return ask_plain(c, "rates to be taken", err);
 }
@@ -185,9 +186,9 @@ enum status client_load_tables(struct client *c, const char *ckpt_path,
 {
     begin_all(c, WIRE_LOAD, ckpt_path);
     for (size_t i = 0; i < c->n_links; i++) {
-        wire_put(&c->links[i].request, loads ? c->spec.n_tables : 0);
+        wire_put(&c->calls[i].request, loads ? c->spec.n_tables : 0);
         for (size_t t = 0; loads && t < c->spec.n_tables; t++)
-            wire_put_load(&c->links[i].request, &loads[t]);
+            wire_put_load(&c->calls[i].request, &loads[t]);
     }
     return ask_plain(c, "rows to be loaded from a checkpoint", err);
 }
@@ -212,7 +213,7 @@ enum status client_save_as(struct client *c, const char *temp, const struct wire
 {
     c->files_saved = (size_t)how->files;
     begin_all(c, WIRE_SAVE, temp);
-    for (size_t i = 0; i < c->n_links; i++) wire_put_save(&c->links[i].request, how);
+    for (size_t i = 0; i < c->n_links; i++) wire_put_save(&c->calls[i].request, how);
     return ask_plain(c, "a checkpoint to be begun", err);
 }
 
@@ -243,6 +244,8 @@ static void add_stats(struct wire_stats *sum, const struct wire_stats *s)
     sum->skipped = s->skipped > sum->skipped ? s->skipped : sum->skipped;
     sum->keys_pulled += s->keys_pulled;
     sum->keys_pushed += s->keys_pushed;
+    sum->traffic += s->traffic;
+    sum->resident += s->resident;
     sum->rows += s->rows;
     sum->bytes += s->bytes;
     sum->evicted += s->evicted;
@@ -252,18 +255,32 @@ static void add_stats(struct wire_stats *sum, const struct wire_stats *s)
     sum->wait_s = s->wait_s > sum->wait_s ? s->wait_s : sum->wait_s;
 }
 
+struct wire_stats client_stats_sum(const struct wire_stats *each, size_t n)
+{
+    struct wire_stats sum = {0};
+    for (size_t i = 0; i < n; i++) add_stats(&sum, &each[i]);
+    return sum;
+}
+
 enum status client_stats(struct client *c, struct wire_stats *s, struct error *err)
 {
-    *s = (struct wire_stats){0};
+    struct wire_stats *each = mem_zeroed(c->n_links, sizeof *each);
+    if (!each) return mem_error(err, "statistics of servers", c->n_links * sizeof *each);
+    enum status st = client_stats_each(c, each, err);
+    *s = client_stats_sum(each, c->n_links);
+    mem_free(each);
+    return st;
+}
+
+enum status client_stats_each(struct client *c, struct wire_stats *out, struct error *err)
+{
     begin_all(c, WIRE_STATS, NULL);
     struct wire_reader *r;
     TRY(readers(c, &r, err));
     enum status st = ask(c, "the statistics of a server", r, err);
     for (size_t i = 0; st == ST_OK && i < c->n_links; i++) {
-        struct wire_stats part;
-        wire_get_stats(&r[i], &part);
+        wire_get_stats(&r[i], &out[i]);
         st = wire_close(&r[i], err);
-        add_stats(s, &part);
     }
     mem_free(r);
     return st;

@@ -58,12 +58,9 @@ static size_t find_parts(size_t first, size_t end, struct part *out)
 {
     size_t n = 0;
     for (size_t a = first; a < end;) {
-        uint32_t level = 0;
-        while (a % ((size_t)2 << level) == 0 && a + ((size_t)2 << level) <= end) level++;
-        out[n++] = (struct part){.node = {level, (uint32_t)(a >> level)},
-                                 .first = a - first,
-                                 .end = a - first + ((size_t)1 << level)};
-        a += (size_t)1 << level;
+        struct wire_node node = wire_largest_node(a, end);
+        out[n++] = (struct part){node, a - first, a - first + ((size_t)1 << node.level)};
+        a += (size_t)1 << node.level;
     }
     return n;
 }
@@ -281,8 +278,18 @@ static size_t reduce_dense(const struct slot *slot, size_t first, size_t end, fl
     size_t right = reduce_dense(slot, middle, end, grad, r, bf16);
     if (left == NO_ROW) return right;
     if (right == NO_ROW) return left;
-    (bf16 ? round16_add : vec_add)(r.end - r.first, grad[right] + r.first, grad[left] + r.first);
+    (bf16 ? round16_add_both : vec_add)(r.end - r.first, grad[right] + r.first, grad[left] + r.first);
     return left;
+}
+
+/* Sums round what they add; this is for a part in which one lane alone has rows. */
+static void round_single(const struct slot *slot, const struct part *p, float *const *grad,
+                         struct range r)
+{
+    size_t n = 0, single = 0;
+    for (size_t lane = p->first; lane < p->end; lane++)
+        if (present(slot, lane) && !n++) single = lane;
+    if (n == 1) round16(r.end - r.first, grad[single] + r.first);
 }
 
 /* Long rows are summed piece by piece; the tree is the same for each float. train.lanes is
@@ -348,6 +355,7 @@ void lanes_reduce(struct lanes *l, size_t s, float *const *grad, float *const *c
     struct range dense = partition_part(l->n_params, thread, n_threads);
     for (size_t p = 0; p < l->n_parts; p++) {
         const struct part *part = &l->parts[p];
+        if (l->bf16) round_single(slot, part, grad, dense);
         if (part->end - part->first == 1) continue;
         reduce_dense(slot, part->first, part->end, grad, dense, l->bf16);
         for (size_t t = 0; t < l->n_tables; t++) {
@@ -376,7 +384,7 @@ const struct wire_part *lanes_parts(struct lanes *l, size_t s, float *const *gra
                           ? (struct wire_run){bt->n, bt->keys, bt->count, row_grad[part->first][t]}
                           : (struct wire_run){run->n, run->keys, run->counts, run->grads};
         }
-        l->wire_parts[n++] = (struct wire_part){part->node, grad[holder], runs};
+        l->wire_parts[n++] = (struct wire_part){.node = part->node, .dense = grad[holder], .runs = runs};
     }
     *n_parts = n;
     return l->wire_parts;

@@ -24,7 +24,7 @@ struct lanes_spec {
     const size_t *max_keys; /* [n_tables] distinct keys of one lane at most */
     size_t n_params;
     size_t n_slots; /* steps in flight */
-    bool bf16; /* sums are rounded (common/base/round16.h), as the lanes' gradients are */
+    bool bf16; /* dense gradients and all sums are rounded (common/base/round16.h); rows come so */
 };
 
 struct lanes;

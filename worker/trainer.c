@@ -270,11 +270,10 @@ static void unite_phase(void *arg, size_t thread)
         lanes_unite(t->lanes, t->built % t->n_slots, i);
 }
 
-/* A lane's gradients as they travel, before any sum. */
+/* The gradients of a lane's rows as they travel, before any sum. */
 static void round_lane(const struct trainer *t, struct lane *lane, const struct batch *b)
 {
     const struct session *s = t->spec.session;
-    round16(model_n_params(s->model), lane->grad);
     for (size_t i = 0; i < t->n_tables; i++)
         round16(b->tables[i].n * s->tables->dim[i], lane->row_grad[i]);
 }
@@ -481,7 +480,7 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
         message.flags |= WIRE_NONFINITE;
     } else if (t->n_local) {
         start = clock_seconds();
-        if (t->n_local > 1) threads_run(t->spec.threads, reduce_phase, t);
+        if (t->n_local > 1 || t->bf16) threads_run(t->spec.threads, reduce_phase, t);
         message.parts = lanes_parts(t->lanes, slot, t->grads, t->row_grads, &message.n_parts);
         t->times.keys += clock_seconds() - start;
     }

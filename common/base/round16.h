@@ -8,11 +8,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-void round16(size_t n, float *x);                     /* x = round(x) */
-void round16_to(size_t n, const float *x, float *y);  /* y = round(x) */
-void round16_add(size_t n, const float *x, float *y); /* y = round(x + y) */
-void round16_sum(size_t n, const float *a, const float *b,
-                 float *y); /* y = round(a + b) */
+void round16(size_t n, float *x);                       /* x = round(x) */
+void round16_to(size_t n, const float *x, uint16_t *y); /* y = the bits of round(x) */
+void round16_add(size_t n, const float *x, float *y);   /* y = round(x + y) */
+/* y = round(a + b) */
+void round16_sum(size_t n, const float *a, const float *b, float *y);
+/* y = round(round(x) + round(y)) in one pass; x and y are finite, and so is their sum. */
+void round16_add_both(size_t n, const float *x, float *y);
 
 /* Of rounded floats, and back: exact. */
 void round16_pack(size_t n, const float *x, uint16_t *out);

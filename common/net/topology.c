@@ -8,7 +8,8 @@ static enum status allocate(int size, struct topology *t, bool **server,
     *server = mem_zeroed((size_t)size, sizeof **server);
     t->server_rank = mem_array((size_t)size, sizeof *t->server_rank);
     t->worker_rank = mem_array((size_t)size, sizeof *t->worker_rank);
-    if (*server && t->server_rank && t->worker_rank) return ST_OK;
+    t->senders = mem_array((size_t)size, sizeof *t->senders);
+    if (*server && t->server_rank && t->worker_rank && t->senders) return ST_OK;
     mem_free(*server);
     topology_close(t);
     return mem_error(err, "topology", (size_t)size * sizeof *t->server_rank);
@@ -38,6 +39,36 @@ static bool place_servers(int size, const int *host, size_t n_servers, bool *ser
         server[rank] = true;
     }
     return true;
+}
+
+/* Workers stand behind the last one of their host. */
+static void add_worker(struct topology *t, const int *host, int rank)
+{
+    size_t at = t->n_workers;
+    while (at && host[t->worker_rank[at - 1]] != host[rank]) at--;
+    if (!at) at = t->n_workers;
+    for (size_t i = t->n_workers++; i > at; i--) t->worker_rank[i] = t->worker_rank[i - 1];
+    t->worker_rank[at] = rank;
+}
+
+/* That of worker w, which is the first without one. */
+static struct topology_sender next_sender(const struct topology *t, const int *host, size_t w)
+{
+    struct topology_sender s = {.rank = t->worker_rank[w], .workers = {w, w + 1}, .server = w};
+    int here = host[s.rank];
+    size_t servers_here = 0, end = w;
+    for (size_t i = 0; i < t->n_servers; i++)
+        if (host[t->server_rank[i]] == here && !servers_here++) s.server = i;
+    while (end < t->n_workers && host[t->worker_rank[end]] == here) end++;
+    if (end - w < 2 || !servers_here || servers_here == t->n_servers) return s;
+    return (struct topology_sender){t->server_rank[s.server], {w, end}, true, s.server};
+}
+
+const struct topology_sender *topology_sender_of(const struct topology *t, size_t worker)
+{
+    const struct topology_sender *s = t->senders;
+    while (s->workers.end <= worker) s++;
+    return s;
 }
 
 size_t topology_servers(int size, const int *host)
@@ -81,13 +112,15 @@ enum status topology_make(int size, int rank, const int *host, size_t n_servers,
         return error_hint(err, ST_USAGE, "rank 0 is never a server; name more hosts, or start more ranks there");
     }
     for (int r = 0; r < size; r++) {
-        size_t *n = server[r] ? &out->n_servers : &out->n_workers;
-        if (r == rank) {
-            out->is_server = server[r];
-            out->index = *n;
-        }
-        (server[r] ? out->server_rank : out->worker_rank)[(*n)++] = r;
+        if (server[r])
+            out->server_rank[out->n_servers++] = r;
+        else
+            add_worker(out, host, r);
     }
+    out->is_server = server[rank];
+    while ((out->is_server ? out->server_rank : out->worker_rank)[out->index] != rank) out->index++;
+    for (size_t w = 0; w < out->n_workers; w = out->senders[out->n_senders++].workers.end)
+        out->senders[out->n_senders] = next_sender(out, host, w);
     mem_free(server);
     return ST_OK;
 }
@@ -96,5 +129,7 @@ void topology_close(struct topology *t)
 {
     mem_free(t->server_rank);
     mem_free(t->worker_rank);
+    mem_free(t->senders);
+    t->senders = NULL;
     t->server_rank = t->worker_rank = NULL;
 }

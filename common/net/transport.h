@@ -25,7 +25,14 @@ struct transport;
 enum { TRANSPORT_PROTOCOL = 1 };
 
 /* Independent lanes of messages between the same two ranks. */
-enum channel { CHANNEL_STEP, CHANNEL_CONTROL, CHANNEL_WORKERS, CHANNEL_COUNT };
+enum channel {
+    CHANNEL_STEP,
+    CHANNEL_CONTROL,
+    CHANNEL_WORKERS,
+    CHANNEL_HOST_STEP, /* from a server that sends for the workers of its host, and back */
+    CHANNEL_HOST_ANSWER,
+    CHANNEL_COUNT
+};
 
 struct piece {
     const void *data;

@@ -44,6 +44,14 @@ size_t wire_put_room(struct wire_buffer *b, size_t bytes)
     return at;
 }
 
+void *wire_scratch(struct wire_buffer *b, size_t bytes)
+{
+    b->bytes = 0;
+    b->failed = false;
+    wire_put_room(b, bytes + 1);
+    return b->failed ? NULL : b->data;
+}
+
 void wire_put_bytes(struct wire_buffer *b, const void *data, size_t bytes)
 {
     size_t at = wire_put_room(b, bytes);
@@ -367,7 +375,7 @@ void wire_get_file(struct wire_reader *r, struct wire_file *f)
 
 #define STATS_COUNTS(F)                                                                  \
     F(steps) F(updates) F(skipped) F(keys_pulled) F(keys_pushed) F(rows) F(bytes)     \
-    F(evicted) F(file_bytes) F(changed_bytes)
+    F(evicted) F(file_bytes) F(changed_bytes) F(traffic) F(resident)
 #define PUT_COUNT(name) wire_put(b, s->name);
 #define GET_COUNT(name) s->name = wire_get(r);
 

@@ -14,7 +14,8 @@
  *          each table; per table the number of keys asked for. Sections: per part the dense
  *          gradient, and per table keys, counts, gradients; then per table the keys asked for
  * answer:  server -> worker. Fields: step, flags, updates, n_tables, n_dense, per table the
- *          number of rows. Sections: parameters, per table rows in the order asked
+ *          number of rows. Sections: parameters, per table rows in the order asked. With
+ *          WIRE_CHANGES parameters are the field n_whole and the sections of struct changes
  *
  * Control requests and their replies (kinds from WIRE_PULL on) go on
  * CHANNEL_CONTROL; every reply starts with a status, and with the error text when
@@ -27,6 +28,7 @@
 #include <stdint.h>
 
 #include "common/base/status.h"
+#include "common/net/changes.h"
 #include "common/net/transport.h"
 
 enum { WIRE_VERSION = TRANSPORT_PROTOCOL };
@@ -41,6 +43,7 @@ enum wire_flags {
     WIRE_VALIDATE = 64,  /* so is validation */
     WIRE_SAVING = 128,   /* a server still writes its file of a checkpoint */
     WIRE_BF16 = 256,     /* floats of this message are rounded (round16.h) and have two bytes */
+    WIRE_CHANGES = 512,  /* parameters come as changes since the last answer; no view has it */
 
     WIRE_REQUESTS = WIRE_CHECKPOINT | WIRE_STOP | WIRE_REPORT | WIRE_VALIDATE
 };
@@ -69,6 +72,14 @@ struct wire_node {
     uint32_t level, index;
 };
 
+/* The largest node that begins at this lane and ends by `end`. */
+static inline struct wire_node wire_largest_node(size_t lane, size_t end)
+{
+    uint32_t level = 0;
+    while (lane % ((size_t)2 << level) == 0 && lane + ((size_t)2 << level) <= end) level++;
+    return (struct wire_node){level, (uint32_t)(lane >> level)};
+}
+
 struct wire_keys {
     size_t n;
     const uint64_t *keys; /* (bucket, key) order */
@@ -86,6 +97,7 @@ struct wire_part {
     struct wire_node node;
     const float *dense;          /* [n_dense of this server] */
     const struct wire_run *runs; /* [n_tables] */
+    const uint16_t *dense16;     /* in place of `dense` in a decoded message with WIRE_BF16 */
 };
 
 struct wire_step {
@@ -102,6 +114,8 @@ struct wire_answer {
     uint64_t updates; /* optimiser updates done so far (skipped steps do not count) */
     size_t n_tables, n_dense;
     const float *dense;       /* [n_dense] parameters */
+    const uint16_t *dense16;  /* in their place with WIRE_BF16 */
+    const struct changes *changes; /* not NULL: these are encoded in place of dense16 */
     const float *const *rows; /* [n_tables] -> [n, dim] */
     const size_t *n_rows;     /* [n_tables] */
 };
@@ -115,6 +129,8 @@ struct wire_buffer {
     bool failed;
 };
 void wire_buffer_close(struct wire_buffer *b);
+/* The buffer as plain memory of so many bytes; what it held is lost. NULL: out of memory. */
+void *wire_scratch(struct wire_buffer *b, size_t bytes);
 
 /* ---- step and answer ---- */
 
@@ -144,8 +160,9 @@ struct wire_room {
     struct wire_keys *pulls; /* [n_tables] */
     const float **rows;      /* [n_tables] */
     size_t *n_rows;          /* [n_tables] */
-    float *floats;           /* [capacity] of a message with WIRE_BF16 */
+    float *floats;           /* [capacity] rows of a message with WIRE_BF16 */
     size_t n_floats, capacity;
+    uint16_t *params; /* [n_dense] as all answers with WIRE_CHANGES so far have left them */
 };
 enum status wire_room_make(size_t max_parts, size_t n_tables, struct wire_room *out,
                            struct error *err) MUST_USE;
@@ -277,6 +294,8 @@ struct wire_stats {
     uint64_t steps, updates,
         skipped; /* step messages handled; of these applied; skipped */
     uint64_t keys_pulled, keys_pushed;
+    uint64_t traffic;      /* bytes of step messages and their answers */
+    uint64_t resident;     /* peak memory of the process, bytes */
     uint64_t rows, bytes;  /* rows held; memory */
     uint64_t evicted;      /* rows deleted since max_rows was reached */
     uint64_t file_bytes;   /* of these rows in a checkpoint, about; and of those alone that */

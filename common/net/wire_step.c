@@ -121,16 +121,32 @@ enum status wire_encode_step(const struct wire_step *m, const size_t *dims,
     return finish_pieces(out, WIRE_STEP, err);
 }
 
-enum status wire_encode_answer(const struct wire_answer *m, const size_t *dims,
+static void put_params(struct wire_pieces *p, const struct wire_answer *m)
+{
+    const struct changes *c = m->changes;
+    if (!(m->flags & WIRE_BF16)) {
+        put_section(p, m->dense, m->n_dense * sizeof *m->dense);
+    } else if (!c) {
+        put_section(p, m->dense16, m->n_dense * sizeof *m->dense16);
+    } else {
+        wire_put(&p->head, c->n_whole);
+        put_section(p, c->differences, c->n_whole < c->n ? c->n : 0);
+        put_section(p, c->whole, c->n_whole * sizeof *c->whole);
+    }
+}
+
+enum status wire_encode_answer(const struct wire_answer *view, const size_t *dims,
                                struct wire_pieces *out, struct error *err)
 {
+    struct wire_answer flagged = *view, *m = &flagged;
+    if (m->changes) m->flags |= WIRE_CHANGES;
     TRY(reserve_pieces(out, 1 + 2 * (1 + m->n_tables), err));
     struct wire_buffer *head = &out->head;
     wire_begin(head, WIRE_ANSWER);
     ANSWER_FIELDS(PUT_FIELD)
     for (size_t t = 0; t < m->n_tables; t++) wire_put(head, m->n_rows[t]);
     TRY(begin_sections(out, m->flags, err));
-    put_floats(out, m->flags, m->dense, m->n_dense);
+    put_params(out, m);
     for (size_t t = 0; t < m->n_tables; t++)
         put_floats(out, m->flags, m->rows[t], m->n_rows[t] * dims[t]);
     return finish_pieces(out, WIRE_ANSWER, err);
@@ -158,6 +174,7 @@ void wire_room_close(struct wire_room *r)
     mem_free(r->rows);
     mem_free(r->n_rows);
     mem_free(r->floats);
+    mem_free(r->params);
     *r = (struct wire_room){0};
 }
 
@@ -187,6 +204,26 @@ static const float *get_floats(struct wire_reader *r, struct wire_room *room, ui
     round16_unpack((size_t)n * floats, x, out);
     room->n_floats += (size_t)n * floats;
     return out;
+}
+
+/* Dense floats stay as they came: who uses them widens them while they are in the cache. */
+static void get_dense(struct wire_reader *r, uint64_t flags, size_t n, const float **dense,
+                      const uint16_t **dense16)
+{
+    *dense = flags & WIRE_BF16 ? NULL : wire_get_array(r, n, sizeof **dense);
+    *dense16 = flags & WIRE_BF16 ? wire_get_array(r, n, sizeof **dense16) : NULL;
+}
+
+static enum status get_changes(struct wire_reader *r, struct wire_room *room, size_t n,
+                               struct error *err)
+{
+    struct changes c = {.n = n, .n_whole = (size_t)wire_get(r)};
+    c.differences = wire_get_array(r, c.n_whole == n ? 0 : n, sizeof *c.differences);
+    c.whole = wire_get_array(r, c.n_whole, sizeof *c.whole);
+    if (!room->params && !(room->params = mem_zeroed(n, sizeof *room->params)))
+        return mem_error(err, "dense parameters", n * sizeof *room->params);
+    if (!r->bad && !changes_apply(&c, room->params)) r->bad = true;
+    return ST_OK;
 }
 
 static enum status wrong(struct error *err, const char *what, uint64_t is,
@@ -221,7 +258,7 @@ static void get_step_sections(struct wire_reader *r, struct wire_room *room, uin
                               size_t n_parts, size_t n_dense, const size_t *dims)
 {
     for (size_t i = 0; i < n_parts; i++) {
-        room->parts[i].dense = get_floats(r, room, flags, n_dense, 1);
+        get_dense(r, flags, n_dense, &room->parts[i].dense, &room->parts[i].dense16);
         for (size_t t = 0; t < room->n_tables; t++) {
             struct wire_run *run = &room->runs[i * room->n_tables + t];
             run->keys = wire_get_array(r, run->n, sizeof *run->keys);
@@ -277,16 +314,24 @@ enum status wire_decode_answer(const struct message *msg, const size_t *dims,
     if (n_dense != expect_dense) return wrong(err, "dense floats", n_dense, expect_dense);
     for (size_t t = 0; t < room->n_tables; t++) room->n_rows[t] = (size_t)wire_get(&r);
     TRY(reserve_floats(room, flags, msg->bytes, err));
-    const float *dense = get_floats(&r, room, flags, expect_dense, 1);
+    const float *dense = NULL;
+    const uint16_t *dense16;
+    if (flags & WIRE_BF16 && flags & WIRE_CHANGES) {
+        TRY(get_changes(&r, room, expect_dense, err));
+        dense16 = room->params;
+    } else {
+        get_dense(&r, flags, expect_dense, &dense, &dense16);
+    }
     for (size_t t = 0; t < room->n_tables; t++)
         room->rows[t] = get_floats(&r, room, flags, room->n_rows[t], dims[t]);
     TRY(wire_close(&r, err));
     *out = (struct wire_answer){.step = step,
-                                .flags = (uint32_t)flags,
+                                .flags = (uint32_t)flags & ~(uint32_t)WIRE_CHANGES,
                                 .updates = updates,
                                 .n_tables = room->n_tables,
                                 .n_dense = expect_dense,
                                 .dense = dense,
+                                .dense16 = dense16,
                                 .rows = room->rows,
                                 .n_rows = room->n_rows};
     return ST_OK;

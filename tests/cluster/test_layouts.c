@@ -92,6 +92,53 @@ static void test_ranks_without_work(void **state)
     toy_state_close(&expected);
 }
 
+/* Servers that send for the workers of their hosts change no bit: with lanes that are no subtree,
+ * hosts with one worker or without a server, workers without lanes, rounding, clipping and a
+ * skipped step. */
+static void test_relays_do_not_change_a_bit(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 24; seed++) {
+        struct toy t;
+        struct toy_state expected, got;
+        toy_make(&t, 100 + seed);
+        t.server.n_lanes = (size_t)16 >> seed % 4;
+        t.server.bf16 = seed / 4 % 2;
+        t.server.clip_norm = seed % 5 ? 0 : 0.7;
+        t.nonfinite_step = 3;
+        const struct toy_job job = {
+            .toy = &t, .n_servers = 2 + seed / 12, .n_shards = 1 + seed % 3, .n_hosts = 2 + (int)(seed / 3 % 2)};
+        toy_reference(&t, &expected);
+        toy_cluster(&job, 7 + (int)(seed % 5), seed, &got, NULL);
+        toy_state_equal(&t, &expected, &got);
+        toy_state_close(&got);
+        toy_state_close(&expected);
+    }
+}
+
+static enum status note_stats(void *arg, struct client *c, struct error *err)
+{
+    return client_stats(c, arg, err);
+}
+
+/* Four workers on each of two hosts send and get the very bytes that one on each does. */
+static void test_a_host_sends_as_one_worker(void **state)
+{
+    (void)state;
+    struct toy t;
+    struct wire_stats seen;
+    toy_make(&t, 27);
+    struct toy_job job = {
+        .toy = &t, .n_servers = 2, .n_shards = 1, .n_hosts = 2, .last = note_stats, .arg = &seen};
+    toy_cluster(&job, 4, 0, NULL, NULL);
+    uint64_t of_two = seen.traffic;
+    toy_cluster(&job, 10, 0, NULL, NULL);
+    assert_int_equal(seen.traffic, of_two);
+    job.n_hosts = 1;
+    toy_cluster(&job, 10, 0, NULL, NULL);
+    assert_true(seen.traffic > 3 * of_two);
+}
+
 /* A sum that overflows at a server ends the job on every rank with the server's
  * own words. */
 static void test_server_failure_reaches_workers(void **state)
@@ -117,6 +164,8 @@ int main(void)
         cmocka_unit_test(test_rounding_on_any_layout),
         cmocka_unit_test(test_clipping_over_servers),
         cmocka_unit_test(test_ranks_without_work),
+        cmocka_unit_test(test_relays_do_not_change_a_bit),
+        cmocka_unit_test(test_a_host_sends_as_one_worker),
         cmocka_unit_test(test_server_failure_reaches_workers),
     };
     return cmocka_run_group_tests_name("layouts", tests, NULL, NULL);

@@ -112,6 +112,7 @@ enum status toy_job_rank(const struct toy_job *job, struct transport *t,
 {
     int size = transport_size(t), *host = mem_zeroed((size_t)size, sizeof *host);
     if (!host) return mem_error(err, "hosts", (size_t)size);
+    for (int r = 0; job->n_hosts && r < size; r++) host[r] = r % job->n_hosts;
     struct topology topology;
     enum status st =
         topology_make(size, transport_rank(t), host, job->n_servers, &topology, err);

@@ -11,6 +11,7 @@
 struct toy_job {
     const struct toy *toy;
     size_t n_servers, n_shards;
+    int n_hosts; /* ranks are dealt to so many in turn; 0 is 1 */
     /* Called by workers before each message (NULL: nothing). */
     void (*before)(void *arg, struct transport *t, uint64_t step);
     void *arg;

@@ -72,8 +72,13 @@ static void test_sums(void **state)
     round16_add(33, a, to);
     for (int i = 0; i < 33; i++)
         assert_true(sum[i] == rounded(a[i] + b[i]) && to[i] == sum[i]);
-    round16_to(33, a, to);
-    assert_memory_equal(to, a, sizeof a);
+    uint16_t bits[33];
+    for (int i = 0; i < 33; i++) to[i] = b[i] = 1 / (a[i] *= 1.01f);
+    round16_add_both(33, a, to);
+    round16_to(33, a, bits);
+    round16_unpack(33, bits, sum);
+    for (int i = 0; i < 33; i++)
+        assert_true(sum[i] == rounded(a[i]) && to[i] == rounded(sum[i] + rounded(b[i])));
 }
 
 int main(void)

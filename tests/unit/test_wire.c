@@ -7,6 +7,7 @@
 
 #include "common/base/mem.h"
 #include "common/base/rng.h"
+#include "common/base/round16.h"
 #include "common/net/wire.h"
 
 enum { TABLES = 2, DENSE = 5 };
@@ -130,7 +131,9 @@ static void test_rounded_floats_come_back(void **state)
     for (int i = 0; i < 2; i++) {
         assert_int_equal(wire_decode_step(&m, dims, DENSE, &room, &got, NULL), ST_OK);
         for (size_t p = 0; p < 2; p++) {
-            assert_memory_equal(got.parts[p].dense, s.parts[p].dense, DENSE * sizeof(float));
+            float dense[DENSE];
+            round16_unpack(DENSE, got.parts[p].dense16, dense);
+            assert_memory_equal(dense, s.parts[p].dense, sizeof dense);
             for (size_t t = 0; t < TABLES; t++)
                 if (s.runs[p][t].n)
                     assert_memory_equal(got.parts[p].runs[t].grads, s.runs[p][t].grads,

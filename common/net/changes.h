@@ -1,0 +1,39 @@
+/* A vector of bfloat16 as its changes since it was sent last, without loss. An update moves
+ * most parameters by a few units of their last place, so the difference of their bits fits
+ * a byte; the others travel whole. Sender and receiver both start from zeros, and the
+ * receiver must see every message. */
+#ifndef MTPS_NET_CHANGES_H
+#define MTPS_NET_CHANGES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/status.h"
+
+enum { CHANGES_WHOLE = INT8_MIN };
+
+/* Never more bytes than the vector: where that would be so, n_whole is n and there are no
+ * differences. */
+struct changes {
+    size_t n, n_whole;
+    const int8_t *differences; /* [n]; CHANGES_WHOLE: the next of `whole` */
+    const uint16_t *whole;     /* [n_whole] */
+};
+
+struct changes_sender {
+    size_t n;
+    uint16_t *last, *whole;
+    int8_t *differences;
+};
+enum status changes_sender_make(size_t n, struct changes_sender *s,
+                                struct error *err) MUST_USE;
+void changes_sender_close(struct changes_sender *s); /* also after a failed make */
+
+/* From the vector of the last call to x[n]; valid until the next call. */
+struct changes changes_find(struct changes_sender *s, const uint16_t *x);
+
+/* x[n] becomes the sender's vector. False: n_whole does not fit the differences. */
+bool changes_apply(const struct changes *c, uint16_t *x) MUST_USE;
+
+#endif

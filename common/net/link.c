@@ -1,0 +1,117 @@
+#include "common/net/link.h"
+
+#include <stdio.h>
+
+#include "common/base/mem.h"
+
+enum status link_open(struct link *l, struct error *err)
+{
+    size_t parts = l->spec->max_parts, tables = l->spec->n_tables;
+    l->pieces[0].copies = l->pieces[1].copies = l->spec->copies;
+    l->parts = mem_array(parts, sizeof *l->parts);
+    l->runs = mem_array(parts * tables, sizeof *l->runs);
+    l->pulls = mem_array(tables, sizeof *l->pulls);
+    if (!l->parts || !l->runs || !l->pulls)
+        return mem_error(err, "link to a server", parts * tables * sizeof *l->runs);
+    return wire_room_make(1, tables, &l->room, err);
+}
+
+void link_close(struct link *l)
+{
+    mem_free(l->parts);
+    mem_free(l->runs);
+    mem_free(l->pulls);
+    wire_pieces_close(&l->pieces[0]);
+    wire_pieces_close(&l->pieces[1]);
+    wire_room_close(&l->room);
+}
+
+/* Places of the keys that the server owns. */
+static struct range owned(const struct link *l, const uint64_t *keys, size_t n)
+{
+    size_t first = l->buckets.first, end = l->buckets.end;
+    return (struct range){first ? partition_lower(keys, n, first) : 0,
+                          end < N_BUCKETS ? partition_lower(keys, n, end) : n};
+}
+
+struct wire_keys link_cut_keys(const struct link *l, const struct wire_keys *k)
+{
+    struct range r = owned(l, k->keys, k->n);
+    return (struct wire_keys){.n = r.end - r.first, .keys = k->keys + r.first};
+}
+
+static void cut_part(struct link *l, size_t i, const struct wire_part *p)
+{
+    struct wire_run *runs = l->runs + i * l->spec->n_tables;
+    for (size_t t = 0; t < l->spec->n_tables; t++) {
+        const struct wire_run *whole = &p->runs[t];
+        struct range r = owned(l, whole->keys, whole->n);
+        runs[t] = (struct wire_run){.n = r.end - r.first,
+                                    .keys = whole->keys + r.first,
+                                    .counts = whole->counts + r.first,
+                                    .grads = whole->grads + r.first * l->spec->dim[t]};
+    }
+    l->parts[i] = (struct wire_part){
+        .node = p->node, .dense = p->dense + l->dense.first, .runs = runs};
+}
+
+struct wire_step link_cut(struct link *l, const struct wire_step *m)
+{
+    struct wire_step out = *m;
+    if (l->spec->bf16) out.flags |= WIRE_BF16;
+    out.n_parts = m->flags & WIRE_NO_PUSH ? 0 : m->n_parts;
+    out.n_dense = l->dense.end - l->dense.first;
+    out.parts = l->parts;
+    out.pulls = m->flags & WIRE_NO_PULL || !m->pulls ? NULL : l->pulls;
+    for (size_t i = 0; i < out.n_parts; i++) cut_part(l, i, &m->parts[i]);
+    for (size_t t = 0; out.pulls && t < m->n_tables; t++)
+        l->pulls[t] = link_cut_keys(l, &m->pulls[t]);
+    return out;
+}
+
+enum status link_send_all(struct link *links, size_t n, size_t first,
+                          const struct wire_step *m, struct error *err)
+{
+    for (size_t i = 0; i < n; i++) {
+        struct link *l = &links[(first + i) % n];
+        struct wire_pieces *p = &l->pieces[l->turn++ % 2];
+        struct wire_step share = link_cut(l, m);
+        TRY(wire_encode_step(&share, l->spec->dim, p, err));
+        enum status st =
+            transport_send(l->spec->net, l->rank, l->spec->out, p->v, p->n, err);
+        if (st != ST_OK)
+            return error_wrap(err, st, "message of step %llu",
+                              (unsigned long long)m->step);
+    }
+    return ST_OK;
+}
+
+enum status link_receive(struct link *l, uint64_t step, struct error *err)
+{
+    char what[64];
+    struct message m;
+    snprintf(what, sizeof what, "the answer of step %llu", (unsigned long long)step);
+    TRY(transport_recv(l->spec->net, l->rank, l->spec->in, what, &m, err));
+    enum status st = wire_decode_answer(&m, l->spec->dim, l->dense.end - l->dense.first,
+                                        &l->room, &l->answer, err);
+    if (st != ST_OK) return error_wrap(err, st, "server %zu", l->server);
+    if (l->answer.step == step) return ST_OK;
+    return error_set(err, ST_PEER, "server %zu answered step %llu, asked was step %llu",
+                     l->server, (unsigned long long)l->answer.step,
+                     (unsigned long long)step);
+}
+
+void link_release(struct link *l)
+{
+    transport_release(l->spec->net, l->rank, l->spec->in);
+}
+
+enum status link_check_rows(const struct link *links, size_t n, size_t table,
+                            size_t asked, struct error *err)
+{
+    size_t came = 0;
+    for (size_t i = 0; i < n; i++) came += links[i].answer.n_rows[table];
+    if (came == asked) return ST_OK;
+    return error_set(err, ST_PEER, "%zu rows of table %zu were asked for, %zu came",
+                     asked, table, came);
+}

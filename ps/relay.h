@@ -1,0 +1,37 @@
+/* A server that sends for the workers of its host (common/net/topology.h says where).
+ *
+ *   worker 0 --+  whole messages,              one message a server    +-- server 0
+ *   worker 1 --+------------------ relay ------------------------------+-- server 1
+ *   worker 2 --+  in shared memory          itself among them          +-- server 2
+ *
+ * So the dense part crosses the network once a host instead of once a worker, both ways.
+ * To its workers the relay is the only server, to the servers it is a worker. It is part of
+ * the server's loop and never waits for a message, so no worker waits for another. */
+#ifndef MTPS_PS_RELAY_H
+#define MTPS_PS_RELAY_H
+
+#include "ps/server.h"
+
+struct relay_spec { /* all borrowed */
+    const struct server_spec *server;
+    const struct topology *topology;
+    struct range workers;
+    const size_t *dim; /* [n_tables] */
+    const size_t
+        *borders; /* [n_servers + 1] first bucket of each; may change between steps */
+    struct transport *net;
+    struct threads *threads;
+};
+
+struct relay;
+enum status relay_create(const struct relay_spec *spec, struct relay **out,
+                         struct error *err) MUST_USE;
+void relay_destroy(struct relay *r);
+
+/* The messages that it can take now; gives their number. */
+enum { RELAY_INBOXES = 2 };
+size_t relay_inboxes(const struct relay *r, struct inbox out[RELAY_INBOXES]);
+/* One of these has come: takes it, and sends what is then complete. */
+enum status relay_take(struct relay *r, struct inbox from, struct error *err) MUST_USE;
+
+#endif

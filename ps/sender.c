@@ -1,0 +1,52 @@
+#include "ps/sender.h"
+
+enum status sender_open(struct sender *s, const struct server_spec *spec,
+                        struct error *err)
+{
+    s->pieces[0].copies = s->pieces[1].copies = s->copies;
+    return wire_room_make(spec->n_lanes, spec->n_tables, &s->room, err);
+}
+
+void sender_close(struct sender *s)
+{
+    wire_room_close(&s->room);
+    wire_pieces_close(&s->pieces[0]);
+    wire_pieces_close(&s->pieces[1]);
+}
+
+struct inbox sender_inbox(const struct sender *s)
+{
+    return (struct inbox){s->rank, s->is_relay ? CHANNEL_HOST_STEP : CHANNEL_STEP};
+}
+
+enum channel sender_answer_channel(const struct sender *s)
+{
+    return s->is_relay ? CHANNEL_HOST_ANSWER : CHANNEL_STEP;
+}
+
+enum status sender_receive(struct sender *s, size_t n_dense, struct wire_step *out,
+                           struct error *err)
+{
+    struct message m;
+    TRY(transport_recv(s->net, s->rank, sender_inbox(s).channel, "a step", &m, err));
+    s->bytes += m.bytes;
+    enum status st = wire_decode_step(&m, s->dim, n_dense, &s->room, out, err);
+    return st == ST_OK ? st : error_wrap(err, st, "rank %d", s->rank);
+}
+
+void sender_release(struct sender *s)
+{
+    transport_release(s->net, s->rank, sender_inbox(s).channel);
+}
+
+enum status sender_answer(struct sender *s, const struct wire_answer *a,
+                          struct error *err)
+{
+    struct wire_pieces *p = &s->pieces[s->turn++ % 2];
+    TRY(wire_encode_answer(a, s->dim, p, err));
+    for (size_t i = 0; i < p->n; i++) s->bytes += p->v[i].bytes;
+    enum status st =
+        transport_send(s->net, s->rank, sender_answer_channel(s), p->v, p->n, err);
+    if (st == ST_OK) return st;
+    return error_wrap(err, st, "answer of step %llu", (unsigned long long)a->step);
+}
