@@ -12,11 +12,13 @@
 
 #include "common/base/mem.h"
 #include "common/store/file.h"
+#include "common/store/fletcher.h"
 #include "common/store/h5_names.h"
 #include "common/store/h5_why.h"
 
 enum {
     CHUNK_BYTES = 1 << 20,
+    DIRECT_BYTES = 16 << 10, /* whole chunks from this size on bypass the library's filter */
     TEXT_LIMIT = 60 * 1024 /* an attribute must fit its object's header (64 KiB) */
 };
 
@@ -33,6 +35,8 @@ struct h5 {
         int rank; /* 0: none was */
     } made;
     uint64_t bytes; /* of the file when it was opened */
+    char *chunk;    /* [max_chunk] one with its checksum, as it is stored */
+    size_t max_chunk;
     bool writing;
     char why[1400]; /* the first write that failed; empty = none */
     int why_system; /* its errno, or 0 */
@@ -44,6 +48,7 @@ struct h5_data {
     hid_t id;
     enum dtype type;
     size_t rows, cols; /* cols 0 = one-dimensional */
+    size_t chunk_rows; /* 0 unless chunks hold whole rows and a checksum */
     bool fixed;        /* has its final size from the start */
     char name[];
 };
@@ -316,6 +321,7 @@ enum status h5_close(struct h5 *f, struct error *err)
         file_hint(err, st, f->why_system);
     }
     H5Eclear2(H5E_DEFAULT);
+    mem_free(f->chunk);
     mem_free(f);
     return leave(st);
 }
@@ -465,7 +471,8 @@ static enum status data_create(struct h5 *f, const char *name, enum dtype type,
     size_t rows = CHUNK_BYTES / row_bytes(d);
     if (chunk_rows) rows = chunk_rows;
     d->fixed = all_rows > 0;
-    d->id = create_dataset(d, group, last, all_rows, rows ? rows : 1);
+    d->chunk_rows = rows ? rows : 1;
+    d->id = create_dataset(d, group, last, all_rows, d->chunk_rows);
     if (d->id < 0) {
         enum status st = fail(f, ST_IO, err, "dataset %s: cannot create it", name);
         mem_free(d);
@@ -530,6 +537,10 @@ static enum status check_storage(struct h5_data *d, const hsize_t *size, int ran
     hid_t creation = H5Dget_create_plist(d->id);
     uint64_t expected = expected_storage(creation, size, rank, dtype_bytes(d->type));
     bool empty = size[0] == 0;
+    hsize_t chunk[2] = {0, 0};
+    if (expected && H5Pget_nfilters(creation) == 1 && H5Pget_chunk(creation, rank, chunk) == rank &&
+        chunk[1] == d->cols)
+        d->chunk_rows = chunk[0];
     H5Pclose(creation);
     if (expected == 0 && !empty)
         return fail(d->file, ST_NOINPUT, err,
@@ -663,8 +674,8 @@ size_t h5_data_cols(const struct h5_data *d)
 }
 
 /* Rows [first, first + rows): into the file from `from`, or out of it to `to`. */
-static herr_t transfer(const struct h5_data *d, size_t first, size_t rows,
-                       const void *from, void *to)
+static herr_t transfer_rows(const struct h5_data *d, size_t first, size_t rows,
+                            const void *from, void *to)
 {
     hsize_t start[2] = {first, 0}, count[2] = {rows, d->cols};
     hid_t type = memory_type(d->type), file = H5Dget_space(d->id);
@@ -679,10 +690,70 @@ static herr_t transfer(const struct h5_data *d, size_t first, size_t rows,
     return done;
 }
 
+static herr_t write_chunk(const struct h5_data *d, size_t first, const void *from)
+{
+    const hsize_t start[2] = {first, 0};
+    size_t bytes = d->chunk_rows * row_bytes(d);
+    uint32_t sum = fletcher32(from, bytes);
+    memcpy(mempcpy(d->file->chunk, from, bytes), &sum, sizeof sum);
+    return H5Dwrite_chunk(d->id, H5P_DEFAULT, 0, start, bytes + sizeof sum, d->file->chunk);
+}
+
+/* A chunk that is not as expected is left to the library, which says what is wrong. */
+static herr_t read_chunk(const struct h5_data *d, size_t first, void *to)
+{
+    const struct h5 *f = d->file;
+    hsize_t start[2] = {first, 0}, stored = 0;
+    size_t bytes = d->chunk_rows * row_bytes(d);
+    uint32_t skipped_filters, sum;
+    if (H5Dget_chunk_storage_size(d->id, start, &stored) < 0) return -1;
+    if (stored == bytes + sizeof sum) {
+        if (H5Dread_chunk(d->id, H5P_DEFAULT, start, &skipped_filters, f->chunk) < 0) return -1;
+        memcpy(to, f->chunk, bytes);
+        memcpy(&sum, f->chunk + bytes, sizeof sum);
+        if (f->transfer != H5P_DEFAULT || sum == fletcher32(f->chunk, bytes)) return 0;
+    }
+    return transfer_rows(d, first, d->chunk_rows, NULL, to);
+}
+
+static bool is_direct(const struct h5_data *d, size_t rows)
+{
+    return rows >= d->chunk_rows && d->chunk_rows * row_bytes(d) >= DIRECT_BYTES;
+}
+
+/* Before transfer() of so many rows. */
+static enum status reserve_chunk(const struct h5_data *d, size_t rows, struct error *err)
+{
+    struct h5 *f = d->file;
+    size_t bytes = d->chunk_rows * row_bytes(d) + sizeof(uint32_t);
+    if (!is_direct(d, rows) || bytes <= f->max_chunk) return ST_OK;
+    mem_free(f->chunk);
+    f->chunk = mem_alloc(bytes);
+    f->max_chunk = f->chunk ? bytes : 0;
+    return f->chunk ? ST_OK : mem_error(err, d->name, bytes);
+}
+
+/* As transfer_rows(). */
+static herr_t transfer(const struct h5_data *d, size_t first, size_t rows, const char *from, char *to)
+{
+    if (!is_direct(d, rows)) return transfer_rows(d, first, rows, from, to);
+    herr_t done = 0;
+    for (size_t n, end = first + rows; first < end && done >= 0; first += n) {
+        n = d->chunk_rows - first % d->chunk_rows;
+        if (n > end - first) n = end - first;
+        if (n < d->chunk_rows) done = transfer_rows(d, first, n, from, to);
+        else done = from ? write_chunk(d, first, from) : read_chunk(d, first, to);
+        if (from) from += n * row_bytes(d);
+        else to += n * row_bytes(d);
+    }
+    return done;
+}
+
 static enum status data_append(struct h5_data *d, const void *values, size_t rows,
                                struct error *err)
 {
     if (rows == 0) return ST_OK;
+    TRY(reserve_chunk(d, rows, err));
     hsize_t size[2] = {d->rows + rows, d->cols};
     if ((!d->fixed && H5Dset_extent(d->id, size) < 0) ||
         transfer(d, d->rows, rows, values, NULL) < 0)
@@ -706,6 +777,7 @@ static enum status data_read(struct h5_data *d, size_t first, size_t rows, void 
         return error_set(err, ST_NOINPUT,
                          "%s: dataset %s: rows %zu to %zu asked for, it has %zu",
                          d->file->path, d->name, first, first + rows, d->rows);
+    TRY(reserve_chunk(d, rows, err));
     if (rows && transfer(d, first, rows, NULL, out) < 0)
         return fail(d->file, ST_NOINPUT, err, "dataset %s: cannot read rows %zu to %zu",
                     d->name, first, first + rows);

@@ -34,6 +34,7 @@ static enum status read_whole(struct h5_data *d, const char *name, enum dtype ty
     size_t n = h5_data_rows(d), width = h5_data_cols(d);
     /* h5_data_open has compared rows * columns with what the file stores. */
     void *block = mem_array(n * (width ? width : 1), dtype_bytes(type));
+    mem_large(block, n * (width ? width : 1) * dtype_bytes(type));
     enum status st = block ? h5_data_read(d, 0, n, block, err) : mem_error(err, name, n);
     if (st == ST_OK) {
         *rows = n;

@@ -481,12 +481,45 @@ static void test_small_arrays_take_little_room(void **state)
     assert_int_equal(h5_close(h, &f->err), ST_OK);
 }
 
+/* Whole chunks get their checksum from fletcher.c, parts of chunks from the library: each reads
+ * what the other wrote, and a changed byte is found. */
+static void test_checksums_are_the_librarys(void **state)
+{
+    enum { CHUNK = 70001, N = 3 * CHUNK }; /* zeros, all bits set, and a mix */
+    struct fixture *f = *state;
+    static uint8_t values[N], back[N];
+    for (size_t i = CHUNK; i < N; i++) values[i] = i < 2 * CHUNK - 1 ? 255 : (uint8_t)(i * i >> 5);
+    struct h5 *h = create(f);
+    struct h5_data *d;
+    assert_int_equal(h5_data_create(h, "a", DTYPE_U8, 0, CHUNK, &d, &f->err), ST_OK);
+    assert_int_equal(h5_data_append(d, values, N, &f->err), ST_OK);
+    assert_int_equal(h5_data_append(d, values, 7, &f->err), ST_OK);
+    assert_int_equal(h5_data_append(d, values + 7, N - 7, &f->err), ST_OK);
+    h5_data_close(d);
+    h = open_again(f, h);
+    assert_int_equal(h5_data_open(h, "a", DTYPE_U8, &d, &f->err), ST_OK);
+    for (size_t at = 0; at < N; at += CHUNK) {
+        assert_int_equal(h5_data_read(d, at, CHUNK - 1, back, &f->err), ST_OK);
+        assert_memory_equal(back, values + at, CHUNK - 1);
+    }
+    assert_int_equal(h5_data_read(d, N, N, back, &f->err), ST_OK);
+    assert_memory_equal(back, values, N);
+    h5_data_close(d);
+    FILE *file = fopen(f->path, "r+");
+    assert_true(file && !fseek(file, CHUNK / 2, SEEK_SET) && fputc(1, file) == 1 && !fclose(file));
+    assert_int_equal(h5_data_open(h, "a", DTYPE_U8, &d, &f->err), ST_OK);
+    assert_int_equal(h5_data_read(d, 0, N, back, &f->err), ST_NOINPUT);
+    h5_data_close(d);
+    close_file(f, h);
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         T(test_every_type_round_trips),
         T(test_appended_rows_read_from_anywhere),
+        T(test_checksums_are_the_librarys),
         T(test_empty_arrays_round_trip),
         T(test_attributes_round_trip),
         T(test_texts_round_trip),

@@ -1,0 +1,11 @@
+/* Fletcher32 as HDF5 stores it behind a chunk. The library computes it one word at a time,
+ * under its lock; this one uses vector instructions. Internal to common/store. */
+#ifndef MTPS_STORE_FLETCHER_H
+#define MTPS_STORE_FLETCHER_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+uint32_t fletcher32(const void *bytes, size_t n);
+
+#endif
