@@ -139,14 +139,38 @@ static void warn_bad_rows(const struct bad_rows *b)
     for (size_t i = 0; i < b->n_shown; i++) log_line(LOG_WARN, "data", "%s", b->shown[i]);
 }
 
-static enum status prepare_source(const struct data_args *a, const struct schema *schema,
-                                  const struct named_source *source, char **path,
-                                  struct bad_rows *bad, struct error *err)
+struct statistics {
+    const struct schema *schema;
+    const struct source_cfg *source;
+    bool made;
+};
+
+/* What the first training would read all rows for. What is wrong with them it says itself. */
+static void prepare_statistics(void *arg, const char *path)
 {
-    struct prepare_options opt = {.force = a->force, .progress = on_progress};
+    struct statistics *s = arg;
+    struct dataset *train;
+    struct fit *fit;
+    if (s->made || dataset_open(path, s->schema, s->source, USE_TRAIN, &train, NULL) != ST_OK) return;
+    s->made = true;
+    if (fit_compute(train, session_lane_rows(s->schema->settings), NULL, &fit, NULL) == ST_OK)
+        fit_destroy(fit);
+    dataset_close(train);
+}
+
+static enum status prepare_source(const struct data_args *a, const struct schema *schema,
+                                  const struct named_source *source, bool with_statistics,
+                                  char **path, struct bad_rows *bad, struct error *err)
+{
+    struct statistics statistics = {schema, source->cfg, false};
+    struct prepare_options opt = {.force = a->force,
+                                  .progress = on_progress,
+                                  .written = with_statistics ? prepare_statistics : NULL,
+                                  .arg = &statistics};
     bad_rows_init(bad, &schema->settings->data);
     enum status st = prepare(schema, source->cfg, &opt, path, bad, err);
     warn_bad_rows(bad);
+    if (st == ST_OK && with_statistics) prepare_statistics(&statistics, *path);
     return st == ST_OK ? st : error_wrap(err, st, "data.%s", source->name);
 }
 
@@ -164,18 +188,6 @@ static json_t *integer(uint64_t v)
 
 /* ---- prepare ---- */
 
-/* What the first training would read all rows for. What is wrong with them it says itself. */
-static void prepare_statistics(const struct schema *schema, const struct source_cfg *source,
-                               const char *path)
-{
-    struct dataset *train;
-    struct fit *fit;
-    if (dataset_open(path, schema, source, USE_TRAIN, &train, NULL) != ST_OK) return;
-    if (fit_compute(train, session_lane_rows(schema->settings), NULL, &fit, NULL) == ST_OK)
-        fit_destroy(fit);
-    dataset_close(train);
-}
-
 static enum status prepare_one(const struct data_args *a, const struct settings *s,
                                const struct named_source *source, json_t *done,
                                struct error *err)
@@ -184,8 +196,7 @@ static enum status prepare_one(const struct data_args *a, const struct settings 
     struct bad_rows bad;
     char *path = NULL;
     TRY(open_schema(s, source, &schema, err));
-    enum status st = prepare_source(a, schema, source, &path, &bad, err);
-    if (st == ST_OK && source->use == USE_TRAIN) prepare_statistics(schema, source->cfg, path);
+    enum status st = prepare_source(a, schema, source, source->use == USE_TRAIN, &path, &bad, err);
     if (st == ST_OK && a->common.json)
         json_array_append_new(done,
                               json_pack("{s:s, s:s, s:I, s:I}", "source", source->name,
@@ -527,7 +538,7 @@ static enum status stats_of(const struct data_args *a, const struct schema *sche
     struct dataset *d = NULL;
     struct dataset_stats stats;
     char *path = NULL;
-    TRY(prepare_source(a, schema, source, &path, &bad, err));
+    TRY(prepare_source(a, schema, source, false, &path, &bad, err));
     enum status st = dataset_open(path, schema, source->cfg, source->use, &d, err);
     mem_free(path);
     if (st == ST_OK) st = dataset_stats(d, &stats, err);

@@ -36,6 +36,9 @@ struct prepare_options {
     void (*progress)(void *arg, uint64_t done, uint64_t total, uint64_t rows,
                      const char *phase);
     bool (*stop)(void *arg); /* asked after every block of rows; true: ST_STOPPED */
+    /* A new file is complete under this temporary name: time for other work with it
+     * while the disk catches up. */
+    void (*written)(void *arg, const char *path);
     void *arg;
 };
 

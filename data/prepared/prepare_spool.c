@@ -13,19 +13,53 @@
 
 enum { AT_ONCE = 256, ALIGN = 8 }; /* parts of one system call */
 
+/* Records fill one file after another, so that space is freed while they are read. A file
+ * takes FIRST_BYTES and a part of all before it, which keeps their number small. */
+enum { FIRST_BYTES = 16 << 20, GROWTH = 8, MOST_FILES = 128 };
+
+struct spool_file {
+    int fd;
+    uint64_t bytes;
+    _Atomic size_t unread; /* records; the file is closed with the last one */
+};
+
 /* uint64_t n, then n lengths, then the parts, each filled up to ALIGN bytes. */
 struct place {
+    struct spool_file *file;
     uint64_t offset, bytes;
 };
 
 struct spool {
     const char *dir;
-    int fd;
     pthread_mutex_t lock; /* of all below */
     struct place *places; /* [n] */
     size_t n, max;
-    uint64_t end;
+    struct spool_file files[MOST_FILES];
+    size_t n_files;
+    uint64_t bytes;
 };
+
+static enum status add_file(struct spool *s, struct error *err)
+{
+    int fd = open(s->dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        char path[4096];
+        snprintf(path, sizeof path, "%s/spool-XXXXXX", s->dir);
+        fd = mkostemp(path, O_CLOEXEC);
+        if (fd >= 0) unlink(path);
+    }
+    if (fd < 0)
+        return error_set(err, ST_CANTCREATE, "%s: cannot make a temporary file: %s",
+                         s->dir, strerror(errno));
+    s->files[s->n_files++].fd = fd;
+    return ST_OK;
+}
+
+static void close_file(struct spool_file *f)
+{
+    if (f->fd >= 0) close(f->fd);
+    f->fd = -1;
+}
 
 enum status spool_create(const char *dir, struct spool **out, struct error *err)
 {
@@ -33,27 +67,18 @@ enum status spool_create(const char *dir, struct spool **out, struct error *err)
     if (!s) return mem_error(err, "temporary file", sizeof *s);
     s->dir = dir;
     pthread_mutex_init(&s->lock, NULL);
-    s->fd = open(dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    if (s->fd < 0) {
-        char path[4096];
-        snprintf(path, sizeof path, "%s/spool-XXXXXX", dir);
-        s->fd = mkostemp(path, O_CLOEXEC);
-        if (s->fd >= 0) unlink(path);
-    }
-    if (s->fd >= 0) {
+    enum status st = add_file(s, err);
+    if (st == ST_OK)
         *out = s;
-        return ST_OK;
-    }
-    int why = errno;
-    spool_destroy(s);
-    return error_set(err, ST_CANTCREATE, "%s: cannot make a temporary file: %s", dir,
-                     strerror(why));
+    else
+        spool_destroy(s);
+    return st;
 }
 
 void spool_destroy(struct spool *s)
 {
     if (!s) return;
-    if (s->fd >= 0) close(s->fd);
+    for (size_t i = 0; i < s->n_files; i++) close_file(&s->files[i]);
     pthread_mutex_destroy(&s->lock);
     mem_free(s->places);
     mem_free(s);
@@ -69,15 +94,15 @@ static enum status cannot_write(const struct spool *s, struct error *err)
     return file_hint(err, ST_IO, why);
 }
 
-/* All bytes of v, which is changed. */
+/* All bytes of v, which is changed; at moves on. */
 static enum status write_all(const struct spool *s, struct iovec *v, size_t n,
-                             uint64_t offset, struct error *err)
+                             struct place *at, struct error *err)
 {
     while (n) {
-        ssize_t done = pwritev(s->fd, v, (int)n, (off_t)offset);
+        ssize_t done = pwritev(at->file->fd, v, (int)n, (off_t)at->offset);
         if (done < 0 && errno == EINTR) continue;
         if (done < 0) return cannot_write(s, err);
-        offset += (uint64_t)done;
+        at->offset += (uint64_t)done;
         size_t left = (size_t)done;
         for (; n && left >= v->iov_len; v++, n--) left -= v->iov_len;
         if (!n) break;
@@ -92,36 +117,33 @@ static size_t padded(size_t n)
     return (n + ALIGN - 1) / ALIGN * ALIGN;
 }
 
+/* With the lock held. */
 static enum status take_place(struct spool *s, uint64_t index, uint64_t bytes,
-                              uint64_t *offset, struct error *err)
+                              struct place *out, struct error *err)
 {
-    pthread_mutex_lock(&s->lock);
-    enum status st = ST_OK;
     if (index >= s->max) {
         size_t max = 2 * (size_t)index + 64;
         struct place *places = mem_resize(s->places, max, sizeof *places);
-        if (places) {
-            s->places = places;
-            s->max = max;
-        } else {
-            st = mem_error(err, "temporary file", max * sizeof *places);
-        }
+        if (!places) return mem_error(err, "temporary file", max * sizeof *places);
+        s->places = places;
+        s->max = max;
     }
-    if (st == ST_OK) {
-        *offset = s->end;
-        s->places[index] = (struct place){s->end, bytes};
-        s->end += bytes;
-        if (index >= s->n) s->n = (size_t)index + 1;
-    }
-    pthread_mutex_unlock(&s->lock);
-    return st;
+    bool full = s->files[s->n_files - 1].bytes >= FIRST_BYTES + s->bytes / GROWTH;
+    if (full && s->n_files < MOST_FILES) TRY(add_file(s, err));
+    struct spool_file *f = &s->files[s->n_files - 1];
+    *out = s->places[index] = (struct place){f, f->bytes, bytes};
+    f->unread++;
+    f->bytes += bytes;
+    s->bytes += bytes;
+    if (index >= s->n) s->n = (size_t)index + 1;
+    return ST_OK;
 }
 
 enum status spool_write(struct spool *s, uint64_t index, const struct iovec *parts,
                         size_t n, struct error *err)
 {
     static char nothing[ALIGN];
-    uint64_t offset, bytes = (n + 1) * sizeof(uint64_t);
+    uint64_t bytes = (n + 1) * sizeof(uint64_t);
     uint64_t *head = mem_array(n + 1, sizeof *head);
     if (!head) return mem_error(err, "temporary file", bytes);
     head[0] = n;
@@ -129,22 +151,23 @@ enum status spool_write(struct spool *s, uint64_t index, const struct iovec *par
         head[i + 1] = parts[i].iov_len;
         bytes += padded(parts[i].iov_len);
     }
-    enum status st = take_place(s, index, bytes, &offset, err);
+    struct place at = {0};
+    pthread_mutex_lock(&s->lock);
+    enum status st = take_place(s, index, bytes, &at, err);
+    pthread_mutex_unlock(&s->lock);
     struct iovec some[2 * AT_ONCE + 1];
-    size_t m = 0, some_bytes = (n + 1) * sizeof *head;
-    some[m++] = (struct iovec){head, some_bytes};
+    size_t m = 0;
+    some[m++] = (struct iovec){head, (n + 1) * sizeof *head};
     for (size_t i = 0; i < n && st == ST_OK; i++) {
         size_t length = parts[i].iov_len;
         if (length) some[m++] = parts[i];
         if (padded(length) > length)
             some[m++] = (struct iovec){nothing, padded(length) - length};
-        some_bytes += padded(length);
         if (m + 2 <= sizeof some / sizeof *some) continue;
-        st = write_all(s, some, m, offset, err);
-        offset += some_bytes;
-        m = some_bytes = 0;
+        st = write_all(s, some, m, &at, err);
+        m = 0;
     }
-    if (st == ST_OK) st = write_all(s, some, m, offset, err);
+    if (st == ST_OK) st = write_all(s, some, m, &at, err);
     mem_free(head);
     return st;
 }
@@ -156,11 +179,12 @@ uint64_t spool_records(const struct spool *s)
 
 /* ---- reading ---- */
 
-static enum status read_all(const struct spool *s, char *to, size_t n, uint64_t offset,
+static enum status read_all(const struct spool *s, const struct place *p, char *to,
                             struct error *err)
 {
+    uint64_t n = p->bytes, offset = p->offset;
     while (n) {
-        ssize_t got = pread(s->fd, to, n, (off_t)offset);
+        ssize_t got = pread(p->file->fd, to, n, (off_t)offset);
         if (got < 0 && errno == EINTR) continue;
         if (got <= 0)
             return error_set(err, ST_IO, "%s: temporary file of prepared rows: %s",
@@ -183,7 +207,8 @@ enum status spool_read(struct spool *s, uint64_t index, struct spool_record *to,
         if (!to->bytes) return mem_error(err, "temporary file", p->bytes + p->bytes / 4);
         to->max = p->bytes + p->bytes / 4;
     }
-    TRY(read_all(s, to->bytes, p->bytes, p->offset, err));
+    TRY(read_all(s, p, to->bytes, err));
+    if (--p->file->unread == 0) close_file(p->file);
     const uint64_t *head = (const uint64_t *)(const void *)to->bytes;
     to->n = head[0];
     if (to->n > to->max_parts) {

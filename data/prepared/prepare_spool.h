@@ -1,5 +1,5 @@
-/* Records of bytes in a temporary file: written in any order, read by number. Any thread may
- * call. */
+/* Records of bytes in temporary files: all are written, in any order, then each is read once,
+ * by number, which frees its space. Any thread may call. */
 #ifndef MTPS_DATA_PREPARE_SPOOL_H
 #define MTPS_DATA_PREPARE_SPOOL_H
 
@@ -10,7 +10,7 @@
 #include "common/base/status.h"
 
 struct spool;
-/* A file without a name in dir, which is borrowed. */
+/* Files without a name in dir, which is borrowed. */
 enum status spool_create(const char *dir, struct spool **out, struct error *err) MUST_USE;
 void spool_destroy(struct spool *s);
 /* The parts of record `index`, of any length each. */

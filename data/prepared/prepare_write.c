@@ -218,39 +218,17 @@ static enum status write_file(struct prep *p, struct h5 *h5, const char *base,
     if (st == ST_OK) st = filled_write(p->filled, h5, err);
     if (st == ST_OK) st = write_aux(p, h5, err);
     ranks_close(&r, p->schema);
+    dictionaries_close(p);
     /* The last thing written: a file without it was cut short. */
     if (st == ST_OK) st = h5_set_u64(h5, "", "complete", 1, err);
     return st;
 }
 
-/* What is left to do at once when all is written. */
-struct ending {
-    struct prep *p;
-    const char *path;
-    enum status st;
-    struct error *err;
-    _Atomic int next;
-};
-
-static void end_some(void *arg, size_t thread)
+static enum status sync_file(const struct prep *p, const char *path, struct error *err)
 {
-    struct ending *e = arg;
-    (void)thread;
-    for (int i; (i = atomic_fetch_add(&e->next, 1)) < 2;) {
-        if (i == 0) {
-            e->st = file_fsync(e->path, e->err);
-        } else {
-            spool_destroy(e->p->spool); /* as large as the file: takes a while */
-            e->p->spool = NULL;
-        }
-    }
-}
-
-static enum status sync_file(struct prep *p, const char *path, struct error *err)
-{
-    struct ending e = {.p = p, .path = path, .err = err};
-    threads_run(p->pool, end_some, &e);
-    return e.st;
+    file_write_out(p->file);
+    if (p->opt->written) p->opt->written(p->opt->arg, path);
+    return file_fsync(path, err);
 }
 
 /* Written under another name first: readers see all of it or nothing. */
