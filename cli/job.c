@@ -152,7 +152,7 @@ enum status job_tell(struct job *j, char **text, struct error *err)
 
 /* ---- data ---- */
 
-/* The leader reads the rows; the others get to know what it has made of them. */
+/* The other workers get to know what the leader has made of the rows. */
 static enum status open_others(struct job *j, const struct session_spec *spec, struct error *err)
 {
     struct session_spec own = *spec;
@@ -184,7 +184,9 @@ enum status job_data(struct job *j, const struct session_spec *spec, struct erro
     enum status st = ST_OK;
     layout_say(j);
     TRY(make_texts(j, spec, err));
-    if (j->leader) st = session_open(spec, &j->session, err);
+    if (j->leader) st = session_lead(spec, &j->crew, &j->session, err);
+    else if (!j->is_server) st = session_help(spec, &j->crew, threads_size(j->threads), err);
+    if (st == ST_PEER) return st;
     TRY(job_agree(j, st, "preparing data", err));
     return j->net ? job_agree(j, open_others(j, spec, err), "opening data", err) : ST_OK;
 }

@@ -14,6 +14,7 @@
 #include "worker/epochs.h"
 #include "worker/hot_statistics.h"
 #include "worker/rates.h"
+#include "worker/session_share.h"
 #include "worker/signals.h"
 
 /* ---- data ---- */
@@ -22,7 +23,7 @@ static void on_prepare(void *arg, uint64_t done, uint64_t total, uint64_t rows, 
 {
     struct session *s = arg;
     if (s->spec.net) transport_progress(s->spec.net, done);
-    if (!total) return;
+    if (!total || s->spec.found) return; /* the leader tells of all shares */
     char text[128], time[DURATION_SIZE], left[64] = "";
     double part = (double)done / (double)total, took = clock_seconds() - s->preparing_since;
     snprintf(text, sizeof text, "%s  %.0f%%  %llu rows", phase, 100 * part, (unsigned long long)rows);
@@ -42,16 +43,32 @@ static const char *const use_names[] = {[USE_TRAIN] = "data.train",
                                         [USE_VALID] = "data.valid",
                                         [USE_INPUT] = "--input"};
 
-static enum status open_source(struct session *s, const struct source_cfg *source, enum use use,
-                               struct dataset **out, struct error *err)
+static const struct source_cfg *source_of(const struct session_spec *spec, enum use use)
 {
-    struct prepare_options opt = {.labels_optional = use == USE_INPUT,
-                                  .keep = s->spec.keep,
-                                  .keep_option = s->spec.keep_option,
-                                  .n_keep = use == USE_EVAL || use == USE_INPUT ? s->spec.n_keep : 0,
-                                  .progress = on_prepare,
-                                  .stop = on_stop,
-                                  .arg = s};
+    const struct data_cfg *data = &spec->settings->data;
+    if (use == USE_INPUT) return spec->input;
+    if (use == USE_EVAL) return &data->eval;
+    return use == USE_VALID && data->valid.source.files.n ? &data->valid.source : &data->train;
+}
+
+static struct prepare_options options_of(struct session *s, enum use use)
+{
+    return (struct prepare_options){.labels_optional = use == USE_INPUT,
+                                    .keep = s->spec.keep,
+                                    .keep_option = s->spec.keep_option,
+                                    .n_keep = use == USE_EVAL || use == USE_INPUT ? s->spec.n_keep : 0,
+                                    .progress = on_prepare,
+                                    .stop = on_stop,
+                                    .arg = s};
+}
+
+static enum status open_source(struct session *s, enum use use, struct dataset **out, struct error *err)
+{
+    const struct source_cfg *source = source_of(&s->spec, use);
+    struct session_share share = {s, use};
+    const struct prepare_crew crew = session_share_crew(&share);
+    struct prepare_options opt = options_of(s, use);
+    opt.crew = &crew;
     char *path = s->files[use];
     struct bad_rows bad;
     if (path) return dataset_open(path, s->schema, source, use, out, err);
@@ -160,16 +177,15 @@ static enum status open_data(struct session *s, struct error *err)
     unsigned uses = s->spec.uses;
     TRY(build_schema(s, err));
     if (uses & SESSION_EVAL && data->eval.files.n)
-        TRY(open_source(s, &data->eval, USE_EVAL, &s->eval, err));
+        TRY(open_source(s, USE_EVAL, &s->eval, err));
     TRY(some_rows(s->eval, "eval", "measure on", err));
-    if (uses & SESSION_INPUT) TRY(open_source(s, s->spec.input, USE_INPUT, &s->eval, err));
+    if (uses & SESSION_INPUT) TRY(open_source(s, USE_INPUT, &s->eval, err));
     if (uses & SESSION_VALID && data->valid.given) {
-        bool own = data->valid.source.files.n > 0;
-        TRY(open_source(s, own ? &data->valid.source : &data->train, USE_VALID, &s->valid, err));
+        TRY(open_source(s, USE_VALID, &s->valid, err));
         TRY(some_rows(s->valid, "valid", "measure on", err));
     }
     if (uses & SESSION_TRAIN) {
-        TRY(open_source(s, &data->train, USE_TRAIN, &s->train, err));
+        TRY(open_source(s, USE_TRAIN, &s->train, err));
         TRY(some_rows(s->train, "train", "train on", err));
         TRY(make_digest(s, err));
     }
@@ -190,6 +206,20 @@ enum status session_open(const struct session_spec *spec, struct session **out, 
     }
     *out = s;
     return ST_OK;
+}
+
+enum status session_read_share(const struct session_spec *spec, enum use use, size_t n_threads,
+                               struct text request, char **answer, size_t *n, struct error *err)
+{
+    struct session *s = mem_zeroed(1, sizeof *s);
+    if (!s) return mem_error(err, "session", sizeof *s);
+    s->spec = *spec;
+    struct prepare_options opt = options_of(s, use);
+    opt.threads = n_threads;
+    enum status st = build_schema(s, err);
+    if (st == ST_OK) st = prepare_share(s->schema, source_of(spec, use), &opt, request, answer, n, err);
+    session_close(s);
+    return st;
 }
 
 void session_close(struct session *s)

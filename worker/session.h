@@ -1,6 +1,7 @@
 /* What a worker holds besides the servers: the data it reads, the statistics
  * that are part of the model, and the model. Built the same way for train, eval,
- * predict and bench. The leader prepares data; other workers find it in the cache. */
+ * predict and bench. The leader prepares data with the help of the other workers, which then find it
+ * in the cache. */
 #ifndef MTPS_WORKER_SESSION_H
 #define MTPS_WORKER_SESSION_H
 
@@ -8,12 +9,14 @@
 #include "common/net/transport.h"
 #include "data/prepared/dataset.h"
 #include "model/tables.h"
+#include "worker/crew.h"
 
 enum session_use { SESSION_TRAIN = 1, SESSION_VALID = 2, SESSION_EVAL = 4, SESSION_INPUT = 8 };
 
 struct session_spec {
     const struct settings *settings; /* borrowed, as everything here */
     struct transport *net;           /* NULL in one process */
+    const struct crew *crew;         /* set by session_lead() */
     unsigned uses;
     const char *found;               /* what the leader's session has found (session_found), or */
     size_t n_found;                  /* NULL: then no raw file is read */
@@ -48,6 +51,13 @@ enum status session_make_texts(const struct session_spec *spec, size_t part, siz
 /* Read headers, prepare (or find) the files in use, open and select. */
 enum status session_open(const struct session_spec *spec, struct session **out, struct error *err) MUST_USE;
 void session_close(struct session *s);
+
+/* session_open() by the leader, while all other workers are in session_help() and parse their shares
+ * of the text. These fail only with ST_PEER: what one cannot read, the leader reads. */
+enum status session_lead(const struct session_spec *spec, const struct crew *crew, struct session **out,
+                         struct error *err) MUST_USE;
+enum status session_help(const struct session_spec *spec, const struct crew *crew, size_t n_threads,
+                         struct error *err) MUST_USE;
 
 /* Names of the columns and of the prepared files in one block (mem_free), for the sessions of
  * other workers. */

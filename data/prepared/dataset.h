@@ -23,7 +23,19 @@
 
 enum use { USE_TRAIN, USE_EVAL, USE_VALID, USE_INPUT };
 
+/* Workers 1 .. n_workers - 1, which parse a share of the text each. Called by the thread that calls
+ * prepare(); a failure is ST_PEER. */
+struct prepare_crew {
+    size_t n_workers;
+    /* Have the worker call prepare_share(), without waiting for it. */
+    enum status (*ask)(void *arg, size_t worker, struct text request, struct error *err);
+    /* Wait for its answer, which is borrowed until the next call; empty when it has failed. */
+    enum status (*hear)(void *arg, size_t worker, struct text *answer, struct error *err);
+    void *arg;
+};
+
 struct prepare_options {
+    const struct prepare_crew *crew; /* NULL: this process reads all text */
     bool labels_optional;
     const char *const *keep; /* columns whose text is kept */
     size_t n_keep;
@@ -50,6 +62,12 @@ struct prepare_options {
 enum status prepare(const struct schema *schema, const struct source_cfg *source,
                     const struct prepare_options *opt, char **path, struct bad_rows *bad,
                     struct error *err) MUST_USE;
+
+/* What a worker of a crew does, with the schema, source and columns to keep of the leader's
+ * prepare(). *answer: [*n], mem_free. */
+enum status prepare_share(const struct schema *schema, const struct source_cfg *source,
+                          const struct prepare_options *opt, struct text request, char **answer,
+                          size_t *n, struct error *err) MUST_USE;
 
 /* ---- opened and selected ---- */
 

@@ -4,6 +4,7 @@
  *   prepare.c        cache: key, looking up, checking, giving out
  *   prepare_aux.c    which columns are kept for selections
  *   prepare_read.c   first pass: pieces of the raw files -> spool, by all threads
+ *   share*.c         the same by several workers (share.h)
  *   prepare_part.c   what one owner (main rows or a join) decides of a row
  *   prepare_rows.c   the rows of a piece, by column
  *   prepare_code.c   dictionaries: keys and texts to codes, in the order of the rows
@@ -29,6 +30,7 @@
 #include "data/prepared/dataset.h"
 #include "data/prepared/dataset_block.h"
 #include "data/prepared/dataset_keys.h"
+#include "data/prepared/parcel.h"
 #include "data/prepared/prepare_spool.h"
 #include "data/prepared/turns.h"
 #include "data/prepared/visits.h"
@@ -118,6 +120,8 @@ void rows_clear(struct rows *r);
 /* Room for one more row, and for n. */
 enum status rows_reserve(struct rows *r, struct error *err) MUST_USE;
 enum status rows_reserve_all(struct rows *r, size_t n, struct error *err) MUST_USE;
+/* Room for n keys in all. */
+enum status id_column_reserve(struct id_column *c, bool weighted, size_t n, struct error *err) MUST_USE;
 /* weights: NULL, always or never. */
 enum status id_column_add(struct id_column *c, const uint64_t *keys, const float *weights, size_t n,
                           struct error *err) MUST_USE;
@@ -185,6 +189,7 @@ struct prep_thread {
     char *copy; /* the text as it was, when reading it again may be needed */
     size_t max_copy;
     struct rows rows;
+    struct parcel parcel; /* the same between two workers */
     struct filled *filled;
     uint64_t *max_length, *n_values; /* [M] */
     struct block *taken; /* of an earlier file */
@@ -208,6 +213,7 @@ struct file_rows {
 };
 
 struct inputs;
+struct share_file;
 struct taken;
 /* One preparation. */
 struct prep {
@@ -228,6 +234,8 @@ struct prep {
     uint64_t *ignored;       /* [n_ignored] hashes of names in slot text, sorted */
     size_t n_ignored;
     struct spool *spool;
+    struct share_file *for_leader;  /* not NULL: rows go there, without codes, not to the spool */
+    struct share_file *from_worker; /* not NULL: rows come from there, not from text */
     int file; /* the prepared one, while it is written; -1: cannot be opened twice */
     struct turns *turns;   /* to be settled */
     struct visits *visits; /* to the dictionaries */
@@ -318,6 +326,10 @@ enum status taken_read(struct prep_thread *t, struct error *err) MUST_USE;
 /* ---- both passes ---- */
 
 enum status prepare_read(struct prep *p, struct error *err) MUST_USE;
+/* Its steps: open everything; all threads work until no piece is left; add up their counts. */
+enum status prepare_begin(struct prep *p, struct error *err) MUST_USE;
+enum status prepare_pieces(struct prep *p, struct error *err) MUST_USE;
+enum status prepare_add_up(struct prep *p, struct error *err) MUST_USE;
 enum status prepare_write(struct prep *p, const char *path, const char *base,
                           struct error *err) MUST_USE;
 void prepare_close(struct prep *p);

@@ -96,7 +96,7 @@ static bool has_codes(const struct prep_thread *t)
 static enum status code_ids(struct prep_thread *t, struct dictionary *d, bool limited,
                             struct error *err)
 {
-    if (d->keyed || has_codes(t)) return ST_OK;
+    if (t->p->for_leader || d->keyed || has_codes(t)) return ST_OK;
     for (size_t i = 0; i < d->n_features; i++) {
         struct id_column *c = &t->rows.ids[d->features[i]];
         if (!key_set_add_all(&d->set, c->keys, c->n, c->codes))
@@ -150,6 +150,8 @@ static void look_at_texts(const struct prep *p, struct aux_column *a, size_t fir
         a->all_numbers = aux_number(p, text_set_get(&a->texts, i), &number);
 }
 
+/* Other workers need no codes, but learn here when a column has too many texts. By then it has so
+ * at the leader, which has seen the same ones and more. */
 static enum status code_kept(struct prep_thread *t, size_t column, struct error *err)
 {
     struct aux_column *a = &t->p->aux.v[column];
@@ -224,5 +226,5 @@ enum status dictionaries_code(void *thread, size_t i, struct error *err)
     i -= n_levels;
     if (i < p->parts[0].n_aux) return code_kept(t, p->parts[0].aux[i], err);
     struct part *part = &p->parts[1 + i - p->parts[0].n_aux];
-    return part->n_aux ? code_side(t, part, err) : ST_OK;
+    return part->n_aux && !p->for_leader ? code_side(t, part, err) : ST_OK;
 }

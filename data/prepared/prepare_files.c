@@ -50,7 +50,8 @@ enum status files_count(struct prep_thread *t, struct error *err)
     f->n_bad += t->bad.n_bad;
     f->n_ignored += ignored - t->n_ignored;
     t->n_ignored = ignored;
-    if (t->piece.stands == 1) f->n_ignored += taken_ignored(t->p->taken, t->piece.file);
+    if (t->p->taken && t->piece.stands == 1)
+        f->n_ignored += taken_ignored(t->p->taken, t->piece.file);
     for (size_t i = 0; i < t->bad.n_shown && f->n_shown < BAD_ROWS_SHOWN; i++) {
         char *copy = mem_strdup(t->bad.shown[i]);
         if (!copy) return mem_error(err, "bad rows", strlen(t->bad.shown[i]));

@@ -76,6 +76,7 @@ static enum status look_at(struct hashing *h, const char *cache, const struct ra
     const struct raw_made *made;
     TRY(raw_made_find(form, f->path, &made, err));
     if (!made) return contents(h, cache, f, may_leave, err);
+    f->is_made = true;
     f->hash = made->hash;
     f->bytes = made->bytes;
     return ST_OK;
@@ -125,6 +126,20 @@ enum status inputs_list(const struct schema *s, const struct source_cfg *source,
     enum status st = list(s, source, opt, out, err);
     if (st != ST_OK) inputs_close(out);
     return st;
+}
+
+enum status inputs_names(const struct source_cfg *source, struct inputs *in, struct error *err)
+{
+    size_t n;
+    in->paths = mem_zeroed(1, sizeof *in->paths);
+    if (!in->paths) return mem_error(err, "input files", sizeof *in->paths);
+    TRY(raw_expand(source, in->paths, &n, err));
+    in->n_lists = 1;
+    in->v = mem_zeroed(n, sizeof *in->v);
+    if (!in->v) return mem_error(err, "input files", n * sizeof *in->v);
+    in->n = in->n_main = n;
+    for (size_t i = 0; i < n; i++) in->v[i].path = in->paths[0][i];
+    return ST_OK;
 }
 
 void inputs_close(struct inputs *in)

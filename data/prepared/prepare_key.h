@@ -12,6 +12,7 @@ struct input_file {
     const char *path;
     uint64_t bytes; /* of the file, or of the text that is made of it */
     struct source_hash hash;
+    bool is_made; /* its text is (raw_made.h) */
     bool is_new; /* never read: the hash is not known */
 };
 
@@ -28,6 +29,8 @@ struct inputs {
 enum status inputs_list(const struct schema *s, const struct source_cfg *source,
                         const struct prepare_options *opt, struct inputs *out,
                         struct error *err) MUST_USE;
+/* Only the paths of the source's own files. in: {0}, to be closed also after a failure. */
+enum status inputs_names(const struct source_cfg *source, struct inputs *in, struct error *err) MUST_USE;
 void inputs_close(struct inputs *in);
 /* None of the files is new. */
 void inputs_key(const struct inputs *in, const struct schema *s, const struct source_cfg *source,

@@ -9,6 +9,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "data/prepared/prepare_taken.h"
+#include "data/prepared/share.h"
 
 /* Of the first pieces all values are looked at for notes, of others a part (feature_notes.c). */
 enum { WHY_BYTES = 256, WORTH_A_THREAD = 2 << 20, WATCHED_PIECES = 4 };
@@ -103,6 +104,7 @@ static void close_thread(struct prep_thread *t)
     skipped_close(&t->skipped);
     mem_free(t->copy);
     rows_close(&t->rows);
+    mem_free(t->parcel.bytes);
     block_destroy(t->taken);
     filled_destroy(t->filled);
     mem_free(t->max_length);
@@ -116,7 +118,7 @@ static void close_threads(struct prep *p)
     p->threads = NULL;
 }
 
-static enum status start(struct prep *p, struct error *err)
+enum status prepare_begin(struct prep *p, struct error *err)
 {
     const struct schema *s = p->schema;
     p->told = clock_seconds();
@@ -138,7 +140,7 @@ static enum status start(struct prep *p, struct error *err)
     if (p->taken) TRY(taken_begin(p, err));
     TRY(filled_create(p, &p->filled, err));
     TRY(turns_create(&p->turns, err));
-    TRY(spool_create(s->settings->data.cache, &p->spool, err));
+    if (!p->for_leader) TRY(spool_create(s->settings->data.cache, &p->spool, err));
     p->max_length = mem_zeroed(s->plan->n_multi, sizeof *p->max_length);
     p->n_values = mem_zeroed(s->plan->n_multi, sizeof *p->n_values);
     p->n_threads = choose_threads(p);
@@ -274,14 +276,19 @@ static enum status one_row(struct prep_thread *t, const struct raw_row *row, str
 
 /* ---- pieces ---- */
 
-static enum status read_rows(struct prep_thread *t, struct error *err)
+static void clear_rows(struct prep_thread *t)
 {
-    const struct raw_row *row;
     rows_clear(&t->rows);
     /* A limit is for all pieces together. */
     t->bad = (struct bad_rows){.max = INFINITY};
     skipped_close(&t->skipped);
+}
+
+static enum status read_rows(struct prep_thread *t, struct error *err)
+{
+    const struct raw_row *row;
     uint64_t bad = 0;
+    clear_rows(t);
     TRY(raw_take(t->raw, &t->piece, err));
     for (uint64_t seen = 0;; seen++) {
         if (seen % BLOCK_ROWS == 0) TRY(tell(t->p, err));
@@ -343,7 +350,7 @@ static enum status settle(struct prep_thread *t, struct error *err)
     struct raw_piece *piece = &t->piece;
     if (p->rest.n) TRY(read_again(t, err));
     uint64_t line;
-    size_t cut = piece->stands ? 0 : raw_cut(t->raw, &line);
+    size_t cut = piece->stands || p->from_worker ? 0 : raw_cut(t->raw, &line);
     p->rest.n = 0;
     if (cut) {
         TRY(raw_piece_prepend(&p->rest, piece->bytes + piece->n - cut, cut, line, err));
@@ -376,23 +383,31 @@ static void tell_values(void *unused, const char *line)
     log_line(LOG_WARN, "data", "%s", line);
 }
 
-static enum status do_piece(struct prep_thread *t, struct error *err)
+static enum status make_rows(struct prep_thread *t, struct error *err)
 {
     struct prep *p = t->p;
     clear_notes(t);
-    if (t->piece.stands) {
-        TRY(tell(p, err));
-        TRY(taken_read(t, err));
-    } else {
+    if (!t->piece.stands && !p->from_worker) {
         TRY(keep_copy(t, err));
-        TRY(read_rows(t, err));
+        return read_rows(t, err);
     }
+    TRY(tell(p, err));
+    if (p->for_leader) clear_rows(t); /* the leader has them in an earlier file */
+    return t->piece.stands && p->taken ? taken_read(t, err) : ST_OK;
+}
+
+static enum status do_piece(struct prep_thread *t, struct error *err)
+{
+    struct prep *p = t->p;
+    TRY(make_rows(t, err));
     if (!turns_enter(p->turns, t->piece.index)) return ST_OK;
     TRY(settle(t, err));
     turns_leave(p->turns);
     count_rows(t);
     TRY(visits_make(p->visits, (size_t)(t - p->threads), t->piece.index, t, err));
-    return turns_failed(p->turns) ? ST_OK : rows_spool(&t->rows, p, t->piece.index, err);
+    if (turns_failed(p->turns)) return ST_OK;
+    return p->for_leader ? share_file_write(p->for_leader, t, err)
+                         : rows_spool(&t->rows, p, t->piece.index, err);
 }
 
 static void work(void *arg, size_t thread)
@@ -402,7 +417,8 @@ static void work(void *arg, size_t thread)
     struct error why;
     bool got = true;
     while (!turns_failed(p->turns)) {
-        enum status st = raw_pieces_next(p->pieces, &t->piece, &got, &why);
+        enum status st = p->from_worker ? share_file_next(p->from_worker, t, &got, &why)
+                                        : raw_pieces_next(p->pieces, &t->piece, &got, &why);
         if (st == ST_OK && !got) return;
         if (st == ST_OK) st = do_piece(t, &why);
         if (st == ST_OK) continue;
@@ -411,8 +427,14 @@ static void work(void *arg, size_t thread)
     }
 }
 
+enum status prepare_pieces(struct prep *p, struct error *err)
+{
+    threads_run(p->pool, work, p);
+    return turns_result(p->turns, err);
+}
+
 /* What threads have counted does not depend on who counted it. */
-static enum status add_up(struct prep *p, struct error *err)
+enum status prepare_add_up(struct prep *p, struct error *err)
 {
     for (size_t i = 0; i < p->n_threads; i++) {
         const struct prep_thread *t = &p->threads[i];
@@ -431,10 +453,10 @@ static enum status add_up(struct prep *p, struct error *err)
 
 enum status prepare_read(struct prep *p, struct error *err)
 {
-    TRY(start(p, err));
-    threads_run(p->pool, work, p);
-    TRY(turns_result(p->turns, err));
-    TRY(add_up(p, err));
+    const struct prepare_crew *crew = p->opt->crew;
+    TRY(prepare_begin(p, err));
+    TRY(crew && crew->n_workers > 1 ? share_lead(p, err) : prepare_pieces(p, err));
+    TRY(prepare_add_up(p, err));
     TRY(bad_rows_check(p->bad, true, err));
     feature_tell(p->schema, p->scratch, tell_values, NULL);
     /* Dictionaries and spool are all that the second pass needs. */

@@ -62,8 +62,8 @@ void rows_clear(struct rows *r)
     for (size_t i = 0; i < r->n_ids; i++) r->ids[i].n = 0;
 }
 
-static enum status reserve_ids(struct id_column *c, bool weighted, size_t n,
-                               struct error *err)
+enum status id_column_reserve(struct id_column *c, bool weighted, size_t n,
+                              struct error *err)
 {
     if (n <= c->max) return ST_OK;
     size_t max = 2 * n < FIRST_ROWS ? FIRST_ROWS : 2 * n;
@@ -84,7 +84,7 @@ static enum status reserve_ids(struct id_column *c, bool weighted, size_t n,
 enum status id_column_add(struct id_column *c, const uint64_t *keys, const float *weights,
                           size_t n, struct error *err)
 {
-    TRY(reserve_ids(c, weights != NULL, c->n + n, err));
+    TRY(id_column_reserve(c, weights != NULL, c->n + n, err));
     if (n) memcpy(c->keys + c->n, keys, n * sizeof *keys);
     if (n && weights) memcpy(c->weights + c->n, weights, n * sizeof *weights);
     c->n += n;

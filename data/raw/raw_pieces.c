@@ -31,6 +31,7 @@ struct raw_pieces {
     const char **files;
     struct piece_file *about; /* [n_files] */
     size_t n_files, next_file;
+    struct raw_place from, to;  /* what is read */
     size_t n_ahead;             /* files that are unpacked at once */
     struct piece_file *current; /* next_file - 1; NULL between files */
     struct raw_piece text; /* what was read and is not given out yet, as the next piece */
@@ -83,6 +84,7 @@ enum status raw_pieces_open(const struct source_cfg *source, size_t piece_bytes,
     }
     for (size_t i = 0; i < p->n_files; i++)
         p->total += p->about[i].bytes = raw_made_bytes(source, p->files[i]);
+    p->to.file = p->n_files;
     *out = p;
     return ST_OK;
 }
@@ -137,6 +139,34 @@ void raw_pieces_hashed(const struct raw_pieces *p, size_t file, struct source_ha
     *before = p->about[file].before;
 }
 
+/* ---- ranges ---- */
+
+size_t raw_place_files(const struct raw_place *place)
+{
+    return place->file + (place->offset > 0);
+}
+
+void raw_pieces_range(struct raw_pieces *p, const struct raw_place *from,
+                      const struct raw_place *to)
+{
+    p->from = *from;
+    p->to = *to;
+    p->next_file = from->file;
+}
+
+uint64_t raw_pieces_pass(struct raw_pieces *p, uint64_t n)
+{
+    p->done_before = p->to.offset;
+    for (size_t i = 0; i < p->to.file; i++) p->done_before += p->about[i].bytes;
+    p->text.index += n;
+    return p->text.index - n;
+}
+
+size_t raw_pieces_size(const struct raw_pieces *p)
+{
+    return p->piece_bytes;
+}
+
 /* ---- reading ---- */
 
 /* A line that is longer than any accepted one keeps one byte more than those may have, so that
@@ -185,7 +215,7 @@ static enum status fill(struct raw_pieces *p, struct error *err)
     return ST_OK;
 }
 
-static size_t count(const char *s, size_t n, char what)
+size_t raw_piece_count(const char *s, size_t n, char what)
 {
     size_t total = 0, i = 0;
     for (; i + 128 <= n; i += 128) {
@@ -207,7 +237,8 @@ static size_t choose_cut(const struct raw_pieces *p)
     const char *end = memchr(text->bytes + from, '\n', text->n - from);
     if (!end) end = memrchr(text->bytes, '\n', from);
     if (!end) return text->n;
-    size_t cut = (size_t)(end - text->bytes) + 1, n_quotes = count(text->bytes, cut, '"');
+    size_t cut = (size_t)(end - text->bytes) + 1,
+           n_quotes = raw_piece_count(text->bytes, cut, '"');
     for (size_t i = cut; i > 0 && cut - i < LOOK_BACK; i--) {
         char c = text->bytes[i - 1];
         if (c == '"') n_quotes--;
@@ -221,11 +252,16 @@ static enum status open_file(struct raw_pieces *p, size_t i, struct error *err)
     const char *path;
     struct piece_file *f = &p->about[i];
     if (f->file || f->stands) return ST_OK;
+    uint64_t begin = i == p->from.file ? p->from.offset : 0;
+    uint64_t end = i == p->to.file ? p->to.offset : UINT64_MAX;
+    bool whole = !begin && end == UINT64_MAX;
+    f->hash &= whole;
     TRY(raw_made_path(&p->form, p->files[i], &path, err));
     if (f->hash && stat(path, &f->before))
         return error_set(err, ST_NOINPUT, "%s: %s", path, strerror(errno));
     TRY(source_file_open(path, p->form.source.encoding, &f->file, err));
     enum status st = f->hash ? source_file_hash(f->file, err) : ST_OK;
+    if (!whole) st = source_file_range(f->file, begin, end, err);
     if (st == ST_OK && p->n_ahead && source_file_is_packed(f->file))
         st = source_ahead_start(f->file, &f->ahead, err);
     if (st != ST_OK) close_file(f);
@@ -238,13 +274,13 @@ static enum status begin_file(struct raw_pieces *p, struct error *err)
     TRY(open_file(p, i, err));
     p->current = &p->about[i];
     /* What is wrong with a later file is said when its turn comes. */
-    for (size_t k = 1; k < p->n_ahead && i + k < p->n_files; k++)
+    for (size_t k = 1; k < p->n_ahead && i + k < raw_place_files(&p->to); k++)
         if (open_file(p, i + k, NULL) != ST_OK) break;
     p->text.path = p->files[i];
     p->text.file = p->next_file++;
-    p->text.first = true;
+    p->text.first = i != p->from.file || !p->from.offset;
     p->text.last = false;
-    p->text.line = 1;
+    p->text.line = p->text.first ? 1 : p->from.line;
     p->text.n = 0;
     p->text.damage[0] = '\0';
     return ST_OK;
@@ -289,7 +325,7 @@ static enum status next(struct raw_pieces *p, struct raw_piece *piece, bool *got
     piece->index = text->index;
     *got = false;
     if (!p->current) {
-        if (p->next_file == p->n_files) return ST_OK;
+        if (p->next_file >= raw_place_files(&p->to)) return ST_OK;
         if (p->about[p->next_file].stands) {
             stand_in(p, piece);
             *got = true;
@@ -304,15 +340,16 @@ static enum status next(struct raw_pieces *p, struct raw_piece *piece, bool *got
     to.bytes = piece->bytes;
     to.max = piece->max;
     to.n = cut;
-    to.last = text->last && cut == text->n;
+    bool ended = text->last && cut == text->n;
+    to.last = ended && to.file != p->to.file;
     if (cut) memcpy(to.bytes, text->bytes, cut);
     *piece = to;
     text->index++;
     text->first = false;
-    text->line += count(to.bytes, cut, '\n');
+    text->line += raw_piece_count(to.bytes, cut, '\n');
     text->n -= cut;
     if (text->n) memmove(text->bytes, text->bytes + cut, text->n);
-    if (to.last) TRY(end_file(p, err));
+    if (ended) TRY(end_file(p, err));
     *got = true;
     return ST_OK;
 }

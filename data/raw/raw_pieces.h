@@ -35,6 +35,17 @@ void raw_piece_close(struct raw_piece *piece);
 enum status raw_piece_prepend(struct raw_piece *piece, const char *bytes, size_t n,
                               uint64_t line, struct error *err) MUST_USE;
 
+/* How many of n bytes are `what`. */
+size_t raw_piece_count(const char *s, size_t n, char what);
+
+/* The start of a file (offset 0), or of a line within one (raw_cuts.h). */
+struct raw_place {
+    size_t file;
+    uint64_t offset, line;
+};
+/* How many files begin before it. */
+size_t raw_place_files(const struct raw_place *place);
+
 struct raw_pieces;
 /* piece_bytes: about that long, but never without a whole line; 0 for a good size. source is
  * borrowed. */
@@ -52,6 +63,14 @@ void raw_pieces_hashed(const struct raw_pieces *p, size_t file, struct source_ha
                        uint64_t *bytes, struct stat *before);
 /* Before the first piece: unpack so many compressed files at once, before their text is needed. */
 void raw_pieces_read_ahead(struct raw_pieces *p, size_t n_files);
+/* Before the first piece, or when all were given out: the next ones are those of [from, to). Their
+ * numbers go on. A file is hashed only when it is read whole. */
+void raw_pieces_range(struct raw_pieces *p, const struct raw_place *from,
+                      const struct raw_place *to);
+/* Another process has read this range, in n pieces: gives the number of the first. */
+uint64_t raw_pieces_pass(struct raw_pieces *p, uint64_t n);
+/* Bytes of a piece, about. */
+size_t raw_pieces_size(const struct raw_pieces *p);
 /* The next piece, into the memory of an earlier one or {0}; its index is set also on a failure.
  * *got false: no more. */
 enum status raw_pieces_next(struct raw_pieces *p, struct raw_piece *piece, bool *got,

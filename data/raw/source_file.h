@@ -30,6 +30,12 @@ enum status source_file_hash(struct source_file *f, struct error *err) MUST_USE;
 enum status source_file_hashed(struct source_file *f, struct source_hash *hash, uint64_t *bytes,
                                struct error *err) MUST_USE;
 
+/* After the first read: the text can also be read from the start of any line on. */
+bool source_file_can_seek(const struct source_file *f);
+/* Before the first read of such a file: only its bytes [begin, end) are read. */
+enum status source_file_range(struct source_file *f, uint64_t begin, uint64_t end,
+                              struct error *err) MUST_USE;
+
 bool source_file_is_packed(const struct source_file *f);
 /* Bytes of the file itself read so far. */
 uint64_t source_file_bytes_in(const struct source_file *f);

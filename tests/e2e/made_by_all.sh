@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Text that a command makes of each file: under mpirun every worker makes a part of it, once.
+# Each parses a share of large files, too.
 . "${TOP:?}/tests/e2e/lib.sh"
 command -v mpirun >/dev/null || skip "there is no mpirun"
 small_data
@@ -49,4 +50,42 @@ for leader in 0 1 2; do # servers may have any rank
     if [ "$code" = 0 ]; then break; fi
 done
 same "a worker without the program does not matter" "$(digest runs/one)" "$(digest runs/mine)"
+
+# ---- shares of text
+mkdir packed elsewhere
+rows 1 8000 | awk '{ printf "%s,", $0; for (i = 0; i < 200; i++) printf "%d", rand() * 1e9; print "" }' |
+    sed '1s/[0-9]*$/pad/' >large.csv
+for part in 0 1 2; do awk -v p=$part 'NR == 1 || NR % 3 == p' large.csv | gzip -1 >packed/$part.csv.gz; done
+shares() { grep -c 'worker . has read [1-9]' "$err" || true; }
+large() { # NAME FILES: sets $train
+    train=("$MTPS" train -c "$work/small.yaml" --run-dir "$work/runs/$1" --set "data.cache=$work/$1"
+        --set "data.train=$2" --set train.max_steps=5)
+}
+for files in packed large.csv; do
+    large "$files-1" $files
+    expect_exit 0 "one process reads $files" "${train[@]}"
+    large "$files-3" $files
+    expect_exit 0 "so do three workers" ranks 4 "${train[@]}" --servers 1
+    same "  a share each" 2 "$(shares)"
+    same "  to the same prepared files" "$(prepared "$files-1")" "$(prepared "$files-3")"
+    same "  and nothing else" "$(ls "$files-1")" "$(ls "$files-3")"
+done
+want=$(prepared large.csv-1)
+expect_exit 0 "one process scores them" "$MTPS" predict --ckpt runs/large.csv-1 --input large.csv --keep pad -o 1.csv
+expect_exit 0 "and two workers" ranks 3 "$MTPS" predict --ckpt runs/large.csv-3 --input large.csv --keep pad -o 3.csv --servers 1
+same "  a share each" 1 "$(shares)"
+check "  alike" cmp 1.csv 3.csv
+
+large blind large.csv
+expect_exit 0 "only the leader sees the raw files" \
+    ranks 3 sh -c '[ "$OMPI_COMM_WORLD_RANK" = "$(cat leader)" ] || cd elsewhere; exec "$@"' _ "${train[@]}" --servers 1
+check "  and reads them" grep -q 'the leader reads the share of worker 1' "$err"
+same "  to the same prepared files" "$want" "$(prepared blind)"
+
+for line in 10 7000; do
+    sed "${line}s/,.*//" large.csv >broken.csv
+    large "broken$line" broken.csv
+    expect_error 65 "broken.csv:$line:" "a bad row in line $line is named" ranks 3 "${train[@]}" --servers 1 --set data.bad_rows.max=0
+    check "  and no share is left" test -z "$(find "broken$line" -name '*.tmp')"
+done
 finish

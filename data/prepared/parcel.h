@@ -1,0 +1,31 @@
+/* Bytes for another process of the same build: put one after another, got in the same order.
+ * After a failure (no memory, too few bytes) calls do nothing, so one check at the end will do. */
+#ifndef MTPS_DATA_PARCEL_H
+#define MTPS_DATA_PARCEL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct parcel {
+    char *bytes; /* [max]; mem_free */
+    size_t n, max;
+    bool failed;
+};
+/* n more bytes, for the caller to fill; NULL on a failure. */
+void *parcel_grow(struct parcel *p, size_t n);
+void parcel_put(struct parcel *p, const void *bytes, size_t n);
+void parcel_put_number(struct parcel *p, uint64_t number);
+
+struct parcel_reader {
+    const char *at;
+    size_t left;
+    bool failed;
+};
+/* The next n bytes where they stand, not aligned; NULL on a failure. */
+const char *parcel_view(struct parcel_reader *r, size_t n);
+/* Zeros on a failure. */
+void parcel_get(struct parcel_reader *r, void *to, size_t n);
+uint64_t parcel_get_number(struct parcel_reader *r);
+
+#endif
