@@ -222,7 +222,7 @@ static enum status run(const struct args *a, struct job *j, const char *path, st
         data.n_keep = i + 1;
     }
     st = job_agree(j, st, "--by", err);
-    if (st == ST_OK) st = scoring_open(j, &data, path, err);
+    if (st == ST_OK) st = scoring_open(j, &data, path, a->scoring.ckpt, err);
     if (st == ST_OK && !j->is_server) st = measure(a, j, by ? &text : NULL, err);
     expr_destroy(by);
     return st;

@@ -219,7 +219,7 @@ static enum status run(struct args *a, struct job *j, const char *path, struct e
     if (st == ST_OK && j->leader) st = check_vectors(a, j->settings, err);
     if (st == ST_OK && j->leader) st = check_output(a, j->settings, &input, path, err);
     TRY(job_agree(j, st, "--keep, --vectors and -o", err));
-    TRY(scoring_open(j, &data, path, err));
+    TRY(scoring_open(j, &data, path, a->scoring.ckpt, err));
     if (j->is_server) return ST_OK;
     struct predict_spec spec = {
         .scorer = {j->session, j->session->eval, j->client, &j->crew, j->threads,

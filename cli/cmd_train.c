@@ -111,6 +111,12 @@ static void make_uuid(char out[40])
     }
 }
 
+static enum status none_usable(const char *dir, size_t n, struct error *err)
+{
+    error_set(err, ST_NOINPUT, "%s: none of %zu checkpoints is usable", dir, n);
+    return error_hint(err, ST_NOINPUT, "restore a copy, or start anew with --run-dir NEW");
+}
+
 /* The newest valid checkpoint, when the run may and must go on from it. Checkpoints
  * that are all damaged are somebody's work too: no run starts afresh over them. */
 static enum status find_checkpoint(const struct args *a, const char *dir, char **path, struct error *err)
@@ -119,16 +125,13 @@ static enum status find_checkpoint(const struct args *a, const char *dir, char *
     *path = NULL;
     if (file_is_dir(dir)) {
         TRY(ckpt_sweep(dir, err));
-        TRY(ckpt_newest(dir, warn_skipped, &skipped, path, err));
+        TRY(ckpt_newest_to_load(dir, warn_skipped, &skipped, path, err));
     }
     if ((*path || skipped) && a->resume == RESUME_NEVER) {
         error_set(err, ST_CANTCREATE, "--resume never: %s holds checkpoints already", dir);
         return error_hint(err, ST_CANTCREATE, "name another folder with --run-dir");
     }
-    if (!*path && skipped) {
-        error_set(err, ST_NOINPUT, "%s: none of %zu checkpoints is usable", dir, skipped);
-        return error_hint(err, ST_NOINPUT, "restore a copy, or start anew with --run-dir NEW");
-    }
+    if (!*path && skipped) return none_usable(dir, skipped, err);
     if (!*path && a->resume == RESUME_REQUIRE)
         return error_set(err, ST_NOINPUT, "--resume require: no usable checkpoint in %s", dir);
     return ST_OK;
@@ -265,17 +268,45 @@ static enum status renew_early_stop(const struct settings *now, const struct ckp
     return ST_OK;
 }
 
-/* The leader puts the starting point on the servers; then all workers know it is there. */
-static enum status load_start(struct job *j, const char *path, struct ckpt *ckpt,
-                              const struct hot_start *hot, struct train_state *start,
-                              struct error *err)
+/* Another checkpoint takes the place of a damaged one. */
+static enum status replace(struct ckpt **ckpt, const char *path, struct error *err)
 {
-    if (j->leader && ckpt) {
-        TRY(saver_load(j->session, j->client, path, ckpt, start, err));
-        TRY(renew_early_stop(j->settings, ckpt, path, start, err));
+    struct ckpt *damaged = *ckpt;
+    TRY(ckpt_open(path, false, ckpt, err));
+    enum status st = saver_check_older(damaged, *ckpt, err);
+    ckpt_close(damaged);
+    return st;
+}
+
+/* Damage in a large checkpoint shows while it is loaded; then hashes tell which one is valid. */
+static enum status load_resumed(struct job *j, struct ckpt **ckpt, struct train_state *start, struct error *err)
+{
+    char dir[4096], *path;
+    size_t skipped = 0;
+    enum status st = saver_load(j->session, j->client, ckpt_path(*ckpt), *ckpt, start, err);
+    if (!saver_may_be_damage(st)) return st;
+    snprintf(dir, sizeof dir, "%s/checkpoints", j->settings->run_dir);
+    TRY(ckpt_newest(dir, warn_skipped, &skipped, &path, err));
+    st = path ? replace(ckpt, path, err) : none_usable(dir, skipped, err);
+    if (st == ST_OK) st = saver_load(j->session, j->client, path, *ckpt, start, err);
+    mem_free(path);
+    return st;
+}
+
+/* The leader puts the starting point on the servers; then all workers know it is there. */
+static enum status load_start(struct job *j, struct ckpt **ckpt, const struct hot_start *hot,
+                              struct train_state *start, struct error *err)
+{
+    char path[4096] = "";
+    if (j->leader && *ckpt) {
+        TRY(load_resumed(j, ckpt, start, err));
+        snprintf(path, sizeof path, "%s", ckpt_path(*ckpt));
+        TRY(renew_early_stop(j->settings, *ckpt, path, start, err));
     }
     if (j->leader && hot->plan) TRY(hot_start_load(hot, j->session, j->client, start, err));
-    if (j->leader && !ckpt && !hot->plan) TRY(saver_init(j->session, j->client, err));
+    if (j->leader && !*ckpt && !hot->plan) TRY(saver_init(j->session, j->client, err));
+    if (*ckpt) TRY(crew_tell(&j->crew, path, sizeof path, "the starting point", err));
+    if (*ckpt && strcmp(path, ckpt_path(*ckpt)) != 0) TRY(replace(ckpt, path, err));
     return crew_tell(&j->crew, start, sizeof *start, "the starting point", err);
 }
 
@@ -299,11 +330,13 @@ static void print_result(const struct args *a, const json_t *result)
     printf("checkpoint    %s\n", json_string_value(json_object_get(result, "checkpoint")));
 }
 
-static enum status work(const struct args *a, struct job *j, const struct place *p, const char *resume,
-                        struct ckpt *ckpt, struct error *err)
+static enum status work(const struct args *a, struct job *j, const struct place *p,
+                        struct ckpt **from, struct error *err)
 {
     struct train_state start = {0};
-    TRY(load_start(j, resume, ckpt, &p->hot, &start, err));
+    TRY(load_start(j, from, &p->hot, &start, err));
+    struct ckpt *ckpt = *from;
+    const char *resume = ckpt ? ckpt_path(ckpt) : NULL;
     if (ckpt && j->leader)
         log_line(LOG_INFO, "train", "resumed from %s at step %llu", resume,
                  (unsigned long long)start.step);
@@ -414,7 +447,6 @@ static enum status train(const struct args *a, struct job *j, struct place *p, s
     if (s->data.eval.files.n) data.uses |= SESSION_EVAL;
     if (st == ST_OK) st = job_data(j, &data, err);
     if (st == ST_OK) {
-        /* Its hashes were compared when it was found. */
         enum status open = resume && !j->is_server ? ckpt_open(resume, false, &ckpt, err) : ST_OK;
         if (ckpt && open == ST_OK) open = session_same_data(j->session, ckpt, err);
         st = job_agree(j, open, "opening the checkpoint", err);
@@ -423,7 +455,7 @@ static enum status train(const struct args *a, struct job *j, struct place *p, s
     else if (st == ST_OK) st = make_model(j, p, resume, ckpt, err);
     if (st == ST_OK && !j->is_server && !a->dry_run) {
         describe(j);
-        st = work(a, j, p, resume, ckpt, err);
+        st = work(a, j, p, &ckpt, err);
     }
     ckpt_close(ckpt);
     mem_free(resume);

@@ -115,7 +115,7 @@ static enum status score_with_trainer(struct job *j, const char *ckpt, const cha
         error_set(err, ST_USAGE, "data.eval is not given: its rows are what is compared");
         return error_hint(err, ST_USAGE, "name its files: --set 'data.eval={files: [FILE]}'");
     }
-    TRY(scoring_open(j, &data, ckpt, err));
+    TRY(scoring_open(j, &data, ckpt, ckpt, err));
     if (j->is_server) return ST_OK;
     struct predict_spec spec = {.scorer = {j->session, j->session->eval, j->client, &j->crew, j->threads},
                                 .format = SCORE_TSV,
@@ -364,6 +364,7 @@ int cmd_verify_export(int argc, char **argv)
     bool kept = true;
     enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
     if (st == ST_OK) st = predict_bundle_open(a.bundle, a.precision, &a.scoring.common, &model, &own, &err);
+    a.scoring.hash_first = true; /* as export has chosen */
     if (st == ST_OK) st = scoring_settings(&a.scoring, &path, &settings, &err);
     if (st == ST_OK) st = check_checkpoint(model, path, &err);
     if (st == ST_OK) st = temp_file(scores, sizeof scores, &err);

@@ -72,7 +72,7 @@ enum status scoring_settings(const struct scoring_args *a, char **path, struct s
                              struct error *err)
 {
     struct ckpt *ckpt;
-    TRY(ckpt_resolve(a->ckpt, cli_warn, NULL, path, err));
+    TRY((a->hash_first ? ckpt_resolve : ckpt_resolve_to_load)(a->ckpt, cli_warn, NULL, path, err));
     TRY(ckpt_open(*path, false, &ckpt, err));
     enum status st = scoring_settings_from(&a->common, ckpt_meta(ckpt)->config, *path, out, err);
     ckpt_close(ckpt);
@@ -90,15 +90,27 @@ struct source_cfg scoring_files(const struct settings *s, const char **files, si
     return source;
 }
 
+static enum status load(struct job *j, struct ckpt *ckpt, const char *given, struct error *err)
+{
+    struct ckpt *valid;
+    enum status st = saver_load(j->session, j->client, ckpt_path(ckpt), ckpt, NULL, err);
+    if (!saver_may_be_damage(st)) return st;
+    TRY(ckpt_open_resolved(given, cli_warn, NULL, &valid, err));
+    st = saver_check_older(ckpt, valid, err);
+    if (st == ST_OK) st = saver_load(j->session, j->client, ckpt_path(valid), valid, NULL, err);
+    ckpt_close(valid);
+    return st;
+}
+
 enum status scoring_open(struct job *j, const struct session_spec *data, const char *path,
-                         struct error *err)
+                         const char *given, struct error *err)
 {
     struct ckpt *ckpt = NULL;
     TRY(job_data(j, data, err));
-    enum status st = j->is_server ? ST_OK : ckpt_open(path, j->leader, &ckpt, err);
+    enum status st = j->is_server ? ST_OK : ckpt_open_to_load(path, &ckpt, err);
     st = job_agree(j, st, "opening the checkpoint", err);
     if (st == ST_OK) st = job_model(j, ckpt, err);
-    if (st == ST_OK && j->leader) st = saver_load(j->session, j->client, path, ckpt, NULL, err);
+    if (st == ST_OK && j->leader) st = load(j, ckpt, given, err);
     uint8_t ready = 1;
     if (st == ST_OK && !j->is_server)
         st = crew_tell(&j->crew, &ready, sizeof ready, "the tables", err);

@@ -9,6 +9,7 @@ struct scoring_args {
     struct common_args common;
     const char *ckpt; /* checkpoint or run directory */
     bool ckpt_optional;
+    bool hash_first;  /* the choice of scoring_settings is final */
     size_t servers;   /* SIZE_MAX: as configured */
 };
 
@@ -31,8 +32,9 @@ struct source_cfg scoring_files(const struct settings *s, const char **files, si
                                 const char *option);
 
 /* Data, model and tables of the checkpoint at `path`, up to ready clients. On
- * server ranks returns when the job is over. */
+ * server ranks returns when the job is over. given: the user's path, where an older checkpoint is
+ * looked for when this one turns out to be damaged. */
 enum status scoring_open(struct job *j, const struct session_spec *data, const char *path,
-                         struct error *err) MUST_USE;
+                         const char *given, struct error *err) MUST_USE;
 
 #endif

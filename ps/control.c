@@ -109,9 +109,8 @@ static enum status handle_load(struct server *s, struct wire_reader *r,
     if (n && !loads) return mem_error(err, "tables to load", (size_t)n * sizeof *loads);
     for (size_t t = 0; t < n; t++) wire_get_load(r, &loads[t]);
     enum status st = wire_close(r, err);
-    if (st == ST_OK) st = server_load(s, path, loads, err);
+    if (st == ST_OK) st = server_load(s, path, loads, reply, err);
     mem_free(loads);
-    if (st == ST_OK) wire_begin_reply(reply, ST_OK, NULL);
     return st;
 }
 

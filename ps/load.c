@@ -214,6 +214,25 @@ struct loading {
     atomic_uint_fast64_t rows;
 };
 
+static bool has_table(const struct server *s, const char *name)
+{
+    for (size_t t = 0; t < s->spec.n_tables; t++) {
+        const struct server_table *table = &s->tables[t];
+        if (!strcmp(table->name, name) ||
+            (table->waiting && !strcmp(table->waiting, name)))
+            return true;
+    }
+    return false;
+}
+
+static enum status sink_nothing(void *arg, const struct ckpt_rows *rows,
+                                struct error *err)
+{
+    (void)err;
+    tell(arg, rows);
+    return ST_OK;
+}
+
 static enum status load_tables(struct loading *l, struct shard *shard, struct error *err)
 {
     struct sink sink = {.server = l->server, .shard = shard, .rows = &l->rows};
@@ -221,6 +240,10 @@ static enum status load_tables(struct loading *l, struct shard *shard, struct er
         sink.how = l->loads ? &l->loads[sink.table] : NULL;
         TRY(load_table(&sink, l->ckpt, err));
     }
+    /* A file's digest covers all its tables. */
+    for (size_t i = 0; !l->loads && i < ckpt_n_tables(l->ckpt); i++)
+        if (!has_table(l->server, ckpt_table(l->ckpt, i)->name))
+            TRY(ckpt_read_rows(l->ckpt, i, shard->buckets, sink_nothing, &sink, err));
     return ST_OK;
 }
 
@@ -246,15 +269,35 @@ static enum status load_all(struct loading *l, struct error *err)
     return ST_OK;
 }
 
-/* The leader has compared every file's hash when it chose this checkpoint. */
+/* The leader adds up the sums of all servers and compares them (client_load). Where tables are chosen,
+ * it has compared every file's hash before. */
+static enum status load_and_reply(struct loading *l, struct wire_buffer *reply,
+                                  struct error *err)
+{
+    size_t n = l->loads ? 0 : ckpt_n_sums(l->ckpt);
+    struct digest *sums = mem_zeroed(n, sizeof *sums);
+    if (!sums) return mem_error(err, "digests", n * sizeof *sums);
+    if (l->loads)
+        ckpt_trust(l->ckpt);
+    else
+        ckpt_sum_rows(l->ckpt, sums);
+    enum status st = load_all(l, err);
+    if (st == ST_OK) wire_begin_reply(reply, ST_OK, NULL);
+    for (size_t i = 0; i < n && st == ST_OK; i++) {
+        wire_put(reply, sums[i].low);
+        wire_put(reply, sums[i].high);
+    }
+    mem_free(sums);
+    return st;
+}
+
 enum status server_load(struct server *s, const char *path, const struct wire_load *loads,
-                        struct error *err)
+                        struct wire_buffer *reply, struct error *err)
 {
     struct loading l = {.server = s, .loads = loads};
     TRY(ckpt_open(path, false, &l.ckpt, err));
-    ckpt_trust(l.ckpt);
     server_clear(s);
-    enum status st = load_all(&l, err);
+    enum status st = load_and_reply(&l, reply, err);
     if (st != ST_OK) server_clear(s);
     ckpt_close(l.ckpt);
     return st == ST_OK ? st : error_wrap(err, st, "%s", path);

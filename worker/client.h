@@ -91,7 +91,7 @@ enum status client_rates(struct client *c, const struct wire_rates *r,
                          struct error *err) MUST_USE;
 
 /* Every server loads the rows of its buckets from this checkpoint folder; its
- * tables start empty. */
+ * tables start empty. Rows are checked on the way: after ST_NOINPUT they must not be used. */
 enum status client_load(struct client *c, const char *ckpt_path,
                         struct error *err) MUST_USE;
 /* The same, each table as its entry says: loads[n_tables]. */

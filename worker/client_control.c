@@ -176,6 +176,29 @@ enum status client_rates(struct client *c, const struct wire_rates *r, struct er
     return ask_plain(c, "rates to be taken", err);
 }
 
+/* What the servers have read must add up to what was written. */
+static enum status check_loaded(const struct client *c, struct wire_reader *r, const char *path,
+                                struct error *err)
+{
+    struct ckpt *ckpt;
+    TRY(ckpt_open(path, false, &ckpt, err));
+    size_t n = ckpt_n_sums(ckpt);
+    struct digest *sums = mem_zeroed(n, sizeof *sums), part;
+    enum status st = sums ? ST_OK : mem_error(err, "digests", n * sizeof *sums);
+    for (size_t i = 0; st == ST_OK && i < c->n_links; i++) {
+        for (size_t k = 0; k < n; k++) {
+            part.low = wire_get(&r[i]);
+            part.high = wire_get(&r[i]);
+            digest_add(&sums[k], &part);
+        }
+        st = wire_close(&r[i], err);
+    }
+    if (st == ST_OK) st = ckpt_check_sums(ckpt, sums, err);
+    mem_free(sums);
+    ckpt_close(ckpt);
+    return st;
+}
+
 enum status client_load(struct client *c, const char *ckpt_path, struct error *err)
 {
     return client_load_tables(c, ckpt_path, NULL, err);
@@ -190,7 +213,14 @@ enum status client_load_tables(struct client *c, const char *ckpt_path,
         for (size_t t = 0; loads && t < c->spec.n_tables; t++)
             wire_put_load(&c->calls[i].request, &loads[t]);
     }
-    return ask_plain(c, "rows to be loaded from a checkpoint", err);
+    const char *what = "rows to be loaded from a checkpoint";
+    if (loads && c->spec.n_tables) return ask_plain(c, what, err);
+    struct wire_reader *r;
+    TRY(readers(c, &r, err));
+    enum status st = ask(c, what, r, err);
+    if (st == ST_OK) st = check_loaded(c, r, ckpt_path, err);
+    mem_free(r);
+    return st;
 }
 
 static void read_file(struct wire_reader *r, struct ckpt_file_info *info)

@@ -483,7 +483,7 @@ static enum status load_best(struct run *r, struct error *err)
         snprintf(path, sizeof path, "%s/checkpoints/step-%012llu", r->spec->run_dir,
                  (unsigned long long)r->state.best_step);
         struct ckpt *ckpt;
-        TRY(ckpt_open(path, true, &ckpt, err));
+        TRY(ckpt_open_to_load(path, &ckpt, err));
         enum status st = saver_load(r->spec->session, r->spec->client, path, ckpt, NULL, err);
         ckpt_close(ckpt);
         TRY(st);

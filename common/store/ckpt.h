@@ -12,8 +12,8 @@
  *   leader    ckpt_retire          keeps the newest n (and a named best), deletes others
  * Any failure: ckpt_abandon removes the temp folder; what was committed before stays.
  *
- * Loading never opens an HDF5 file before size and SHA-256 agree with the
- * manifest and the manifest's own SHA-256 holds. */
+ * No HDF5 file is opened before the manifest's own SHA-256 holds and all sizes agree with it. Its
+ * SHA-256 is compared first, too, unless its rows are checked as they are read (ckpt_sum_rows). */
 #ifndef MTPS_STORE_CKPT_H
 #define MTPS_STORE_CKPT_H
 
@@ -148,6 +148,21 @@ enum status ckpt_open_resolved(const char *path, void (*warn)(void *, const char
 /* Another rank of this job has compared all hashes: they need not be compared here. */
 void ckpt_trust(struct ckpt *c);
 void ckpt_close(struct ckpt *c);
+
+/* For who loads all rows, so that each file is read once: as the functions above, but sparse files are
+ * hashed only where they are small. Damage in others shows in ckpt_check_sums. */
+enum status ckpt_resolve_to_load(const char *path, void (*warn)(void *, const char *), void *arg,
+                                 char **ckpt_path, struct error *err) MUST_USE;
+enum status ckpt_newest_to_load(const char *dir, void (*warn)(void *, const char *), void *arg,
+                                char **path, struct error *err) MUST_USE;
+enum status ckpt_open_to_load(const char *path, struct ckpt **out, struct error *err) MUST_USE;
+/* Before any row is read: rows come unchecked, and their digests are added to sums[ckpt_n_sums], one
+ * for each file of c and its bases. sums is borrowed. */
+size_t ckpt_n_sums(const struct ckpt *c);
+void ckpt_sum_rows(struct ckpt *c, struct digest *sums);
+/* sums: added up over processes that have read each bucket of each table once. ST_NOINPUT names
+ * the file whose rows are not those that were written. */
+enum status ckpt_check_sums(struct ckpt *c, const struct digest *sums, struct error *err) MUST_USE;
 
 const char *ckpt_path(const struct ckpt *c); /* of its folder */
 const char *ckpt_sha256(const struct ckpt *c); /* of its manifest: names these contents */

@@ -137,6 +137,13 @@ void ckpt_digest_rows(struct digest *d, const struct ckpt_table *t,
     }
 }
 
+/* As rows without values, of a step that none has. */
+void ckpt_digest_removed(struct digest *d, const struct ckpt_table *t, const uint64_t *keys, size_t n)
+{
+    uint64_t table = hash_id(t->name, strlen(t->name));
+    for (size_t i = 0; i < n; i++) digest_row(d, table, keys[i], UINT64_MAX, 0, NULL, 0);
+}
+
 /* All exponent bits set. */
 static bool nonfinite(float v)
 {

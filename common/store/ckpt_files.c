@@ -64,11 +64,11 @@ static enum status open_shared(struct ckpt *c, size_t file, struct shared_file *
     struct manifest_file *mf = &m->files[file];
     char path[CKPT_PATH];
     TRY(manifest_path(ckpt_path(c), mf->info.name, path, sizeof path, err));
-    if (!mf->trusted) /* before libhdf5 sees a byte */
+    if (!mf->trusted && !mf->sum) /* before libhdf5 sees a byte */
         TRY(manifest_check_file(ckpt_path(c), mf, true, err));
     TRY(h5_open(path, &s->h5, err));
     atomic_fetch_add(&n_open, 1);
-    if (mf->hashed) h5_trust(s->h5);
+    if (mf->hashed || mf->sum) h5_trust(s->h5);
     enum status st = check_place(s->h5, path, file, m, err);
     if (st != ST_OK) close_shared(s);
     return st;
@@ -88,10 +88,12 @@ enum status ckpt_file_take(struct ckpt *c, size_t file, struct h5 **out,
     return st;
 }
 
-void ckpt_file_give(struct ckpt *c, size_t file)
+void ckpt_file_give(struct ckpt *c, size_t file, const struct digest *read)
 {
+    struct digest *sum = ckpt_manifest(c)->files[file].sum;
     struct shared_file *s = &ckpt_files(c)->v[file];
     pthread_mutex_lock(&s->lock);
+    if (sum) digest_add(sum, read);
     if (--s->users == 0 && atomic_load(&n_open) > MOST_KEPT) close_shared(s);
     pthread_mutex_unlock(&s->lock);
 }

@@ -58,6 +58,9 @@ size_t ckpt_row_floats(const struct ckpt_table *t);
 void ckpt_digest_rows(struct digest *d, const struct ckpt_table *t, const struct ckpt_rows *rows,
                       float *scratch);
 
+/* The same of keys that the table has lost. */
+void ckpt_digest_removed(struct digest *d, const struct ckpt_table *t, const uint64_t *keys, size_t n);
+
 /* Index of the first value that is infinite or not a number, or n. */
 size_t ckpt_find_nonfinite(const float *v, size_t n);
 
@@ -91,7 +94,8 @@ void ckpt_files_free(struct ckpt_files *f);
 struct ckpt_files *ckpt_files(struct ckpt *c);
 /* Borrowed until it is given back. */
 enum status ckpt_file_take(struct ckpt *c, size_t file, struct h5 **out, struct error *err) MUST_USE;
-void ckpt_file_give(struct ckpt *c, size_t file);
+/* read: digest of what was read of it, for ckpt_sum_rows. */
+void ckpt_file_give(struct ckpt *c, size_t file, const struct digest *read);
 
 struct manifest *ckpt_manifest(struct ckpt *c);
 struct ckpt *ckpt_below(struct ckpt *c); /* its base, or NULL */

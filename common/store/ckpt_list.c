@@ -66,6 +66,12 @@ static enum status join(const char *dir, const char *name, char **out, struct er
 
 /* ---- newest, resolve ---- */
 
+struct search {
+    void (*warn)(void *, const char *);
+    void *arg;
+    bool to_load;
+};
+
 /* Not the checkpoint's fault: looking at an older one would hide the trouble. */
 static bool must_stop(enum status st)
 {
@@ -74,32 +80,33 @@ static bool must_stop(enum status st)
 
 /* The newest that holds, hashes and all; *out NULL: none. */
 static enum status first_valid(const char *dir, const struct listing *l,
-                               void (*warn)(void *, const char *), void *arg, struct ckpt **out,
+                               const struct search *how, struct ckpt **out,
                                struct error *err)
 {
     for (size_t i = 0; i < l->n; i++) {
         char *candidate;
         struct error why;
         TRY(join(dir, l->v[i].name, &candidate, err));
-        enum status st = ckpt_open(candidate, true, out, &why);
+        enum status st =
+            how->to_load ? ckpt_open_to_load(candidate, out, &why) : ckpt_open(candidate, true, out, &why);
         mem_free(candidate);
         if (st == ST_OK) return ST_OK;
-        if (warn) {
+        if (how->warn) {
             error_wrap(&why, st, "checkpoint %s skipped", l->v[i].name);
-            warn(arg, why.text);
+            how->warn(how->arg, why.text);
         }
         if (must_stop(st)) return error_set(err, st, "%s", why.text);
     }
     return ST_OK;
 }
 
-static enum status open_newest(const char *dir, void (*warn)(void *, const char *), void *arg,
+static enum status open_newest(const char *dir, const struct search *how,
                                struct ckpt **out, struct error *err)
 {
     struct listing l;
     *out = NULL;
     TRY(list_steps(dir, &l, err));
-    enum status st = first_valid(dir, &l, warn, arg, out, err);
+    enum status st = first_valid(dir, &l, how, out, err);
     listing_close(&l);
     return st;
 }
@@ -113,12 +120,23 @@ static enum status close_for_path(struct ckpt *c, char **path, struct error *err
     return st;
 }
 
+static enum status newest_path(const char *dir, const struct search *how, char **path, struct error *err)
+{
+    struct ckpt *c;
+    TRY(open_newest(dir, how, &c, err));
+    return close_for_path(c, path, err);
+}
+
 enum status ckpt_newest(const char *dir, void (*warn)(void *, const char *), void *arg,
                         char **path, struct error *err)
 {
-    struct ckpt *c;
-    TRY(open_newest(dir, warn, arg, &c, err));
-    return close_for_path(c, path, err);
+    return newest_path(dir, &(struct search){warn, arg, false}, path, err);
+}
+
+enum status ckpt_newest_to_load(const char *dir, void (*warn)(void *, const char *), void *arg,
+                                char **path, struct error *err)
+{
+    return newest_path(dir, &(struct search){warn, arg, true}, path, err);
 }
 
 /* The checkpoint that DIR/best.json names; *path NULL when there is no such file. */
@@ -145,13 +163,13 @@ static enum status read_best(const char *dir, const char *ckpt_dir, char **path,
 
 /* The best one by its path, or the newest, open. */
 static enum status find_in(const char *run, const char *dir,
-                           void (*warn)(void *, const char *), void *arg, char **best,
+                           const struct search *how, char **best,
                            struct ckpt **newest, struct error *err)
 {
     TRY(read_best(dir, dir, best, err));
     if (!*best && strcmp(run, dir)) TRY(read_best(run, dir, best, err));
     if (*best) return ST_OK;
-    TRY(open_newest(dir, warn, arg, newest, err));
+    TRY(open_newest(dir, how, newest, err));
     if (*newest) return ST_OK;
     error_set(err, ST_NOINPUT, "%s: holds no usable checkpoint", dir);
     return error_hint(err, ST_NOINPUT, "`mtps ckpt ls %s` says what is wrong with each",
@@ -174,7 +192,7 @@ bool ckpt_is(const char *path)
 }
 
 /* One of the two: the path of the one that is meant, or the newest, open. */
-static enum status find(const char *path, void (*warn)(void *, const char *), void *arg,
+static enum status find(const char *path, const struct search *how,
                         char **named, struct ckpt **newest, struct error *err)
 {
     char inner[CKPT_PATH];
@@ -189,23 +207,34 @@ static enum status find(const char *path, void (*warn)(void *, const char *), vo
         return *named ? ST_OK : mem_error(err, path, strlen(path));
     }
     TRY(manifest_path(path, "checkpoints", inner, sizeof inner, err));
-    return find_in(path, file_is_dir(inner) ? inner : path, warn, arg, named, newest, err);
+    return find_in(path, file_is_dir(inner) ? inner : path, how, named, newest, err);
+}
+
+static enum status resolve(const char *path, const struct search *how, char **out, struct error *err)
+{
+    struct ckpt *newest;
+    *out = NULL;
+    TRY(find(path, how, out, &newest, err));
+    return *out ? ST_OK : close_for_path(newest, out, err);
 }
 
 enum status ckpt_resolve(const char *path, void (*warn)(void *, const char *), void *arg,
                          char **out, struct error *err)
 {
-    struct ckpt *newest;
-    *out = NULL;
-    TRY(find(path, warn, arg, out, &newest, err));
-    return *out ? ST_OK : close_for_path(newest, out, err);
+    return resolve(path, &(struct search){warn, arg, false}, out, err);
+}
+
+enum status ckpt_resolve_to_load(const char *path, void (*warn)(void *, const char *), void *arg,
+                                 char **out, struct error *err)
+{
+    return resolve(path, &(struct search){warn, arg, true}, out, err);
 }
 
 enum status ckpt_open_resolved(const char *path, void (*warn)(void *, const char *), void *arg,
                                struct ckpt **out, struct error *err)
 {
     char *named;
-    TRY(find(path, warn, arg, &named, out, err));
+    TRY(find(path, &(struct search){warn, arg, false}, &named, out, err));
     if (!named) return ST_OK;
     enum status st = ckpt_open(named, true, out, err);
     mem_free(named);

@@ -6,6 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Which sparse files are hashed when a folder is opened. Small ones take a few milliseconds. */
+enum hashes { HASH_NONE, HASH_SMALL, HASH_ALL };
+enum { SMALL_BYTES = 8 << 20 }; /* of all sparse files of the folder */
+
 struct array_list {
     struct named_array *v;
     size_t n, capacity;
@@ -61,7 +65,7 @@ static enum status compare_hash(void *arg, size_t i, struct error *err)
     return manifest_check_file(c->path, &c->m.files[i], true, err);
 }
 
-static enum status open_files(struct ckpt *c, bool hashes, struct error *err)
+static enum status open_files(struct ckpt *c, enum hashes hashes, struct error *err)
 {
     TRY(manifest_read(c->path, &c->m, err));
     TRY(check_name(c, err));
@@ -70,7 +74,10 @@ static enum status open_files(struct ckpt *c, bool hashes, struct error *err)
     /* All sizes first: they cost nothing. */
     for (size_t i = 0; i < c->m.n_files; i++)
         TRY(manifest_check_file(c->path, &c->m.files[i], false, err));
-    return ckpt_in_threads(hashes ? 0 : c->m.n_sparse, c->m.n_files, compare_hash, c, err);
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < c->m.n_sparse; i++) bytes += c->m.files[i].info.bytes;
+    bool all = hashes == HASH_ALL || (hashes == HASH_SMALL && bytes <= SMALL_BYTES);
+    return ckpt_in_threads(all ? 0 : c->m.n_sparse, c->m.n_files, compare_hash, c, err);
 }
 
 void ckpt_trust(struct ckpt *c)
@@ -80,7 +87,7 @@ void ckpt_trust(struct ckpt *c)
 }
 
 /* One folder, without its base. */
-static enum status open_one(const char *path, bool hashes, struct ckpt **out, struct error *err)
+static enum status open_one(const char *path, enum hashes hashes, struct ckpt **out, struct error *err)
 {
     size_t n = strlen(path);
     while (n > 1 && path[n - 1] == '/') n--;
@@ -131,7 +138,7 @@ static enum status check_base(const struct ckpt *c, const struct ckpt *base, str
 }
 
 /* Steps fall from base to base, so this ends. */
-static enum status open_bases(struct ckpt *c, bool hashes, struct error *err)
+static enum status open_bases(struct ckpt *c, enum hashes hashes, struct error *err)
 {
     char path[CKPT_PATH];
     for (; c->m.meta.base; c = c->base) {
@@ -143,7 +150,7 @@ static enum status open_bases(struct ckpt *c, bool hashes, struct error *err)
     return ST_OK;
 }
 
-enum status ckpt_open(const char *path, bool hashes, struct ckpt **out, struct error *err)
+static enum status open_chain(const char *path, enum hashes hashes, struct ckpt **out, struct error *err)
 {
     struct ckpt *c;
     TRY(open_one(path, hashes, &c, err));
@@ -153,6 +160,16 @@ enum status ckpt_open(const char *path, bool hashes, struct ckpt **out, struct e
     else
         ckpt_close(c);
     return st;
+}
+
+enum status ckpt_open(const char *path, bool hashes, struct ckpt **out, struct error *err)
+{
+    return open_chain(path, hashes ? HASH_ALL : HASH_NONE, out, err);
+}
+
+enum status ckpt_open_to_load(const char *path, struct ckpt **out, struct error *err)
+{
+    return open_chain(path, HASH_SMALL, out, err);
 }
 
 struct ckpt *ckpt_below(struct ckpt *c)

@@ -22,6 +22,8 @@ struct ckpt_reader {
     struct h5_data *columns[CKPT_COLUMNS];
     void *buffers[CKPT_COLUMNS];
     size_t n_columns, rows, chunk, at;
+    float *scratch; /* a row, where rows are summed; else NULL */
+    struct digest sum;
 };
 
 static const struct ckpt_table *table_of(const struct ckpt_reader *r)
@@ -37,8 +39,9 @@ static void close_file(struct ckpt_reader *r)
         r->columns[i] = NULL;
         r->buffers[i] = NULL;
     }
-    if (r->h5) ckpt_file_give(r->ckpt, r->open);
+    if (r->h5) ckpt_file_give(r->ckpt, r->open, &r->sum);
     r->h5 = NULL;
+    r->sum = (struct digest){0};
 }
 
 static enum status open_column(struct ckpt_reader *r, const struct ckpt_column *c, size_t i,
@@ -102,6 +105,10 @@ static enum status open_file(struct ckpt_reader *r, size_t file, struct error *e
     r->rows = r->part == CKPT_REMOVED ? mf->removed[r->table] : mf->rows[r->table];
     r->at = 0;
     TRY(open_columns(r, err));
+    if (mf->sum && !r->scratch) {
+        r->scratch = mem_array(ckpt_row_floats(table_of(r)), sizeof *r->scratch);
+        if (!r->scratch) return mem_error(err, "row buffer", ckpt_row_floats(table_of(r)));
+    }
     return r->buckets.first > mf->buckets.first ? lower_bound(r, r->buckets.first, &r->at, err) : ST_OK;
 }
 
@@ -126,6 +133,8 @@ static enum status read_chunk(struct ckpt_reader *r, struct ckpt_rows *rows, str
                                .count = r->buffers[2],
                                .weights = r->buffers[3],
                                .slots = {r->buffers[4], r->buffers[5]}};
+    if (r->scratch && r->part == CKPT_ROWS) ckpt_digest_rows(&r->sum, table_of(r), rows, r->scratch);
+    if (r->scratch && r->part == CKPT_REMOVED) ckpt_digest_removed(&r->sum, table_of(r), keys, n);
     return ST_OK;
 }
 
@@ -178,5 +187,6 @@ void ckpt_reader_close(struct ckpt_reader *r)
 {
     if (!r) return;
     close_file(r);
+    mem_free(r->scratch);
     mem_free(r);
 }

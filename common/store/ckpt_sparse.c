@@ -109,6 +109,7 @@ static enum status end_removed(struct writer *w, const struct ckpt_table *t, str
     struct ckpt_column keys[CKPT_COLUMNS], removed;
     if (!w->source->removed) return ST_OK;
     pass_removed(w, NULL);
+    ckpt_digest_removed(&w->info->digest, t, w->gone, w->n_gone);
     if (!ckpt_columns(t, keys) || !ckpt_removed_column(t, &removed))
         return error_set(err, ST_CANTCREATE, "table %s: the name is too long", t->name);
     TRY(h5_set_u64(w->file, keys[0].name, CKPT_TABLE_ROWS, w->removed.table_rows, err));

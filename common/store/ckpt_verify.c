@@ -57,6 +57,7 @@ static enum status check_part(struct ckpt *c, size_t file, size_t table, enum ck
     enum status st = ckpt_reader_next(r, &rows, err);
     while (st == ST_OK && rows.n) {
         if (part == CKPT_ROWS) st = check_rows(k, &rows, err);
+        else ckpt_digest_removed(&k->digest, k->table, rows.keys, rows.n);
         if (st == ST_OK) st = ckpt_reader_next(r, &rows, err);
     }
     ckpt_reader_close(r);

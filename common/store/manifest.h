@@ -24,6 +24,7 @@ struct manifest_file {
     struct range buckets; /* sparse files only */
     bool hashed;         /* its SHA-256 was compared in this process */
     bool trusted;        /* or by another rank of the job */
+    struct digest *sum;  /* not NULL: of the rows read, which checks it instead (ckpt_sum_rows) */
 };
 
 struct manifest_tensor {

@@ -76,4 +76,34 @@ same "once" 1 "$(grep -c "$(basename "$newest") skipped" "$err")"
 mkdir -p $run_dir/checkpoints/.tmp-step-000000099999-a0001-x && touch $run_dir/checkpoints/.tmp-step-000000099999-a0001-x/dense.h5
 expect_exit 0 "an unfinished checkpoint" "$MTPS" ckpt ls $run_dir
 check "is never the newest" test "$(digest $run_dir)" = "$(digest runs/one)"
+
+# ---- large ones are read once, so that damage shows while they are loaded
+awk -F, -v OFS=, 'NR > 1 { $2 = "u" NR } 1' train.csv >many.csv
+large=("$MTPS" train -c small.yaml --set data.train=many.csv --set tables.user.dim=512 --set train.staleness=1
+    --set 'checkpoint.every=25 steps')
+expect_exit 0 "a run with large checkpoints" "${large[@]}" --run-dir runs/large
+last=checkpoints/step-000000000032
+file=$last/sparse-00000-of-00001.h5
+size=$(stat -c %s runs/large/$file)
+if [ -r /proc/self/io ]; then
+    bytes=$(bash -c '"$MTPS" eval -q runs/large --set cluster.threads=1 >/dev/null; sed -n "s/^rchar: //p" /proc/$$/io; :')
+    check "eval reads its rows once" test "$bytes" -gt $((size / 2)) -a "$bytes" -lt $((size * 3 / 2))
+fi
+older=$("$MTPS" eval -q runs/large/checkpoints/step-000000000025)
+spoil() { printf damage | dd of="$1" bs=1 seek=3000000 conv=notrunc status=none; }
+for layout in "" "ranks 4"; do
+    rm -rf hurt && cp -r runs/large hurt && spoil hurt/$file
+    servers=(${layout:+--servers 2})
+    expect_exit 0 "eval passes over a damaged one ${layout}" $layout "$MTPS" eval -q hurt "${servers[@]}"
+    same "  for the one before" "$older" "$(cat "$out")"
+    expect_error 66 "$file: changed" "  unless it is named" $layout "$MTPS" eval hurt/$last "${servers[@]}"
+    expect_exit 0 "  and so does train" $layout "${large[@]}" --run-dir hurt "${servers[@]}"
+    same "  which says so" 1 "$(grep -c "${last#*/} skipped" "$err")"
+    same "  and comes to the same model" "$(digest runs/large)" "$(digest hurt)"
+done
+for file in hurt/checkpoints/step-*/sparse-00000*; do spoil "$file"; done
+expect_error 66 'none of 2 checkpoints' "all are damaged" "${large[@]}" --run-dir hurt
+expect_exit 75 "another training" "${large[@]}" --run-dir runs/other --set seed=8 --until 2
+cp -r runs/other/checkpoints/step-* hurt/checkpoints
+expect_error 78 'of another training' "does not take their place" "${large[@]}" --run-dir hurt
 finish

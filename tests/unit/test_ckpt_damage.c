@@ -542,6 +542,54 @@ static void test_changed_rows_are_not_read(void **state)
     ckpt_close(c);
 }
 
+static enum status hash_rows(void *arg, const struct ckpt_rows *rows, struct error *err)
+{
+    uint64_t *hash = arg;
+    (void)err;
+    *hash = hash_bytes(rows->keys, rows->n * sizeof *rows->keys, *hash);
+    *hash = hash_bytes(rows->count, rows->n * sizeof *rows->count, *hash);
+    *hash = hash_bytes(rows->weights, rows->n * sizeof *rows->weights, *hash);
+    return ST_OK;
+}
+
+/* As three servers load the files of two. */
+static enum status load_summed(struct fixture *f, uint64_t *hash)
+{
+    struct ckpt *c;
+    struct digest sums[N_FILES] = {{0}};
+    enum status st = ST_OK;
+    *hash = 0;
+    OK(f, ckpt_open(f->path, false, &c, &f->err));
+    ckpt_sum_rows(c, sums);
+    for (size_t i = 0; i < 3 * SAMPLE_TABLES && st == ST_OK; i++)
+        st = ckpt_read_rows(c, i / 3, partition_buckets(i % 3, 3), hash_rows, hash, &f->err);
+    if (st == ST_OK) st = ckpt_check_sums(c, sums, &f->err);
+    ckpt_close(c);
+    return st;
+}
+
+/* Without a hash beforehand a flipped bit is found and named, or changes no row. */
+static void test_rows_checked_while_read(void **state)
+{
+    struct fixture *f = *state;
+    size_t n, by_digest = 0;
+    uint64_t sound, hash;
+    char *data = load(f, files[4], &n);
+    OK(f, load_summed(f, &sound));
+    for (size_t at = 0; at < n; at += 97) {
+        data[at] = (char)(data[at] ^ 1 << at % 8);
+        store(f, files[4], data, n);
+        data[at] = (char)(data[at] ^ 1 << at % 8);
+        enum status st = load_summed(f, &hash);
+        if (st == ST_OK && hash == sound) continue;
+        assert_int_equal(st, ST_NOINPUT);
+        assert_non_null(strstr(f->err.text, files[4]));
+        by_digest += strstr(f->err.text, "digest") != NULL;
+    }
+    assert_true(by_digest > 0);
+    mem_free(data);
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -554,6 +602,7 @@ int main(void)
         T(test_edited_entries),       T(test_tables_without_weights),
         T(test_signed_nonsense),
         T(test_faults_of_the_writer), T(test_changed_rows_are_not_read),
+        T(test_rows_checked_while_read),
         T(test_a_tensor_that_is_no_number),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
