@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "common/base/control_group.h"
+#include "common/base/memory_use.h"
 #include "tests/lib/tmpdir.h"
 
 static void put(const struct tmpdir *d, const char *name, const char *text)
@@ -75,10 +76,28 @@ static void processors_count_whole(void **state)
     tmpdir_remove(&d);
 }
 
+static void available_memory_is_the_less_of_host_and_group(void **state)
+{
+    (void)state;
+    struct tmpdir d;
+    tmpdir_create(&d);
+    assert_int_equal(memory_use_available(d.path), 0);
+    put(&d, "proc/meminfo", "MemFree:  1 kB\nMemAvailable:   8 kB\n");
+    assert_int_equal(memory_use_available(d.path), 8192);
+    put(&d, "proc/self/cgroup", "0::/job\n");
+    put(&d, "sys/fs/cgroup/job/memory.max", "5000\n");
+    put(&d, "sys/fs/cgroup/job/memory.current", "1000\n");
+    assert_int_equal(memory_use_available(d.path), 4000);
+    put(&d, "proc/7/status", "VmHWM:\t 9 kB\nVmRSS:\t 3 kB\n");
+    assert_int_equal(memory_use_resident(d.path, 7), 3072);
+    tmpdir_remove(&d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_group_and_those_above_count),
+        cmocka_unit_test(available_memory_is_the_less_of_host_and_group),
         cmocka_unit_test(so_do_groups_of_the_first_version),
         cmocka_unit_test(processors_count_whole),
     };
