@@ -1,4 +1,5 @@
 /* mtps train: from raw data to a committed checkpoint and its metrics. */
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,7 +22,7 @@
 #include "worker/saver.h"
 #include "worker/signals.h"
 
-enum { LOCK_WAIT_S = 3 };
+enum { LOCK_WAIT_S = 3, KEY_PAUSE_FD = 0x200 };
 
 enum resume { RESUME_AUTO, RESUME_REQUIRE, RESUME_NEVER };
 
@@ -32,6 +33,7 @@ struct args {
     enum resume resume;
     bool dry_run;
     uint64_t until; /* 0: the end */
+    int pause_fd;   /* 0: none */
 };
 
 static error_t parse(int key, char *arg, struct argp_state *state)
@@ -49,6 +51,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case 'u':
         a->until = cli_whole(state, "--until", arg, 1, UINT64_MAX);
+        return 0;
+    case KEY_PAUSE_FD:
+        a->pause_fd = (int)cli_whole(state, "--pause-fd", arg, 3, INT_MAX);
         return 0;
     case 'o':
         if (snprintf(a->servers_on, sizeof a->servers_on, "cluster.servers_on=[%s]", arg) >=
@@ -74,6 +79,7 @@ static const struct argp_option options[] = {
     {"until", 'u', "STEP", 0,
      "stop after this step with a checkpoint, metrics on data.valid and exit code 75; the same command without it goes on",
      0},
+    {"pause-fd", KEY_PAUSE_FD, "FD", OPTION_HIDDEN, "for mtps compare: see worker/pause.h", 0},
     {"resume", 'r', "auto|require|never", 0,
      "go on from the newest checkpoint of the run directory (default: auto)", 0},
     {0}};
@@ -352,7 +358,8 @@ static enum status work(const struct args *a, struct job *j, const struct place 
                             .start = start,
                             .start_path = resume,
                             .start_ckpt = ckpt,
-                            .until = a->until};
+                            .until = a->until,
+                            .pause_fd = j->net ? 0 : a->pause_fd};
     json_t *result = NULL;
     TRY(run_train(&spec, &result, err));
     if (result) print_result(a, result);

@@ -20,17 +20,14 @@ static bool is_kind(const json_t *line, const char *kind)
 }
 
 /* Put a line behind those of its step and before; one of its kind at its step it replaces.
- * Training and validation void what is behind them. An evaluation does not: it comes last
- * and is about the step of the best checkpoint. */
-static void add_line(json_t *lines, json_t *line)
+ * voids: lines of later steps are removed. */
+static void insert_line(json_t *lines, json_t *line, bool voids)
 {
-    bool eval = is_kind(line, "eval");
-    bool curve = eval || is_kind(line, "train") || is_kind(line, "valid");
-    if (!curve || !json_is_number(json_object_get(line, "step"))) return;
+    if (!json_is_number(json_object_get(line, "step"))) return;
     size_t n = json_array_size(lines);
     while (n && step_of(json_array_get(lines, n - 1)) > step_of(line)) {
         n--;
-        if (!eval) json_array_remove(lines, n);
+        if (voids) json_array_remove(lines, n);
     }
     const char *kind = json_string_value(json_object_get(line, "kind"));
     for (size_t i = n; i-- > 0;) {
@@ -44,7 +41,21 @@ static void add_line(json_t *lines, json_t *line)
     json_array_insert(lines, n, line);
 }
 
-enum status curves_read(const char *run_dir, json_t **out, struct error *err)
+/* Training and validation void what is behind them. An evaluation does not: it comes last
+ * and is about the step of the best checkpoint. */
+static void add_any(json_t *lines, json_t *line)
+{
+    bool voids = is_kind(line, "train") || is_kind(line, "valid");
+    if (voids || is_kind(line, "eval")) insert_line(lines, line, voids);
+}
+
+static void add_valid(json_t *lines, json_t *line)
+{
+    if (is_kind(line, "valid")) insert_line(lines, line, false);
+}
+
+static enum status read_lines(const char *run_dir, void (*add_line)(json_t *, json_t *),
+                              json_t **out, struct error *err)
 {
     char path[4096];
     snprintf(path, sizeof path, "%s/metrics.jsonl", run_dir);
@@ -65,4 +76,14 @@ enum status curves_read(const char *run_dir, json_t **out, struct error *err)
     mem_free(text);
     *out = lines;
     return ST_OK;
+}
+
+enum status curves_read(const char *run_dir, json_t **out, struct error *err)
+{
+    return read_lines(run_dir, add_any, out, err);
+}
+
+enum status curves_read_valid(const char *run_dir, json_t **out, struct error *err)
+{
+    return read_lines(run_dir, add_valid, out, err);
 }

@@ -11,4 +11,9 @@
  * written of them before is left out. So is a line that is cut off or no JSON. */
 enum status curves_read(const char *run_dir, json_t **out, struct error *err) MUST_USE;
 
+/* The same for validation lines alone, with those of steps that the run has since gone back
+ * behind: they stay true while the configuration is the same. */
+enum status curves_read_valid(const char *run_dir, json_t **out,
+                              struct error *err) MUST_USE;
+
 #endif

@@ -181,6 +181,7 @@ static void put_state(struct report *r, const char *state, uint64_t step, const 
 void report_state(struct report *r, const char *state, uint64_t step, const char *message)
 {
     if (!r) return;
+    if (!strcmp(state, "paused")) r->began_s = 0; /* waiting says nothing of the speed */
     if (!r->began_s && !strcmp(state, "running")) {
         r->began_s = clock_seconds();
         r->first_step = step;

@@ -10,6 +10,7 @@
 #include "worker/early_stop.h"
 #include "worker/epochs.h"
 #include "worker/evaluator.h"
+#include "worker/pause.h"
 #include "worker/signals.h"
 #include "worker/trainer.h"
 
@@ -26,6 +27,7 @@ struct run {
     struct dwa *dwa; /* NULL: another balance */
     struct train_state state;
     uint64_t total_steps, steps_per_epoch;
+    uint64_t until;          /* step of the next pause; 0 = none */
     uint64_t last_commit;    /* step of the newest checkpoint; UINT64_MAX = none */
     char *path;              /* of the newest checkpoint (leader) */
     struct saving *saving;   /* a checkpoint on its way (leader), or NULL */
@@ -429,7 +431,7 @@ static enum status name_best(const struct run *r, struct error *err)
 /* The run was asked to go no further than this step, for now. */
 static bool paused(const struct run *r)
 {
-    return r->spec->until && r->state.step >= r->spec->until;
+    return r->until && r->state.step >= r->until;
 }
 
 /* Metrics for who decides whether the run goes on. Its state knows nothing of them: it would
@@ -438,6 +440,33 @@ static enum status look_at_pause(struct run *r, struct error *err)
 {
     if (!r->spec->session->valid || r->looked || r->state.step == r->total_steps) return ST_OK;
     return measure(r, r->spec->session->valid, "valid", r->state.step, err);
+}
+
+/* Waits for the parent's decision; the run's clocks stand still meanwhile. Adds WIRE_STOP to
+ * flags when the run shall stop with its checkpoint. */
+static enum status wait_at_pause(struct run *r, uint32_t *flags, struct error *err)
+{
+    uint64_t step = r->state.step;
+    if (step == r->total_steps || r->state.stopped_early) return ST_OK;
+    TRY(settle(r, err));
+    report_state(r->spec->report, "paused", step, NULL);
+    double since = clock_seconds();
+    uint64_t answer = pause_wait(r->spec->pause_fd);
+    if (answer == PAUSE_DROP)
+        return error_set(err, ST_STOPPED, "stopped at step %llu of %llu by the search",
+                         (unsigned long long)step, (unsigned long long)r->total_steps);
+    if (answer == PAUSE_SAVE) {
+        *flags |= WIRE_STOP;
+        return r->last_commit == step ? ST_OK : commit(r, true, err);
+    }
+    double waited = clock_seconds() - since;
+    r->started_s += waited;
+    r->reported_s += waited;
+    r->last_commit_s += waited;
+    r->last_valid_s += waited;
+    r->until = answer;
+    report_state(r->spec->report, "running", step, NULL);
+    return ST_OK;
 }
 
 static enum status loop(struct run *r, struct error *err)
@@ -459,9 +488,10 @@ static enum status loop(struct run *r, struct error *err)
     while (r->state.step < r->total_steps && !r->state.stopped_early) {
         uint32_t flags = WIRE_STOP;
         if (!paused(r)) TRY(one_step(r, &flags, err));
-        if (paused(r)) flags |= WIRE_STOP;
+        if (paused(r) && !r->spec->pause_fd) flags |= WIRE_STOP;
         TRY(edge(r, flags, err));
         if (paused(r)) TRY(look_at_pause(r, err));
+        if (paused(r) && !(flags & WIRE_STOP)) TRY(wait_at_pause(r, &flags, err));
         if (flags & WIRE_STOP && r->state.step < r->total_steps) {
             TRY(settle(r, err));
             error_set(err, ST_STOPPED, "stopped at step %llu of %llu after a committed checkpoint",
@@ -572,6 +602,7 @@ static enum status prepare_run(struct run *r, struct error *err)
     const struct session *s = r->spec->session;
     r->settings = s->spec.settings;
     r->state = r->spec->start;
+    r->until = r->spec->until;
     r->started_s = clock_seconds();
     if (r->spec->start_ckpt) saver_base_make(r->spec->start_ckpt, &r->base);
     r->last_commit = r->spec->start_path ? r->state.step : UINT64_MAX;

@@ -25,6 +25,7 @@ struct run_spec {
     const char *start_path;   /* the checkpoint it came from, or NULL */
     struct ckpt *start_ckpt; /* the same, open, its state read */
     uint64_t until; /* stop as on request after this step, with metrics on data.valid; 0: do not */
+    int pause_fd;   /* wait there instead (pause.h), in a job of one process; 0: do not */
 };
 
 /* Trains to the end (ST_OK) or to a request to stop (ST_STOPPED, after a

@@ -83,6 +83,7 @@ struct compare_run {
     uint64_t steps;
     json_t *metrics[N_ON]; /* {TASK: {METRIC: x}}; NULL when not measured */
     json_t *lines;         /* metrics.jsonl, an array in order of steps */
+    json_t *valid_lines;   /* by curves_read_valid; with --halving only */
 };
 
 struct compare {
@@ -116,6 +117,8 @@ enum status compare_train(struct compare *c, struct error *err) MUST_USE;
 /* A run's files: result.json (training's own) and eval-SET.json. */
 const char *compare_run_file(struct compare *c, const struct compare_run *r,
                              const char *name);
+/* Are finished runs measured on these rows? --halving needs data.valid, asked for or not. */
+bool compare_measures(const struct compare *c, enum compare_on on);
 /* True when everything that is asked of the run is there. */
 bool compare_is_finished(struct compare *c, const struct compare_run *r);
 

@@ -5,6 +5,7 @@
 
 #include "cli/compare/compare_summary.h"
 #include "common/base/log.h"
+#include "common/store/file.h"
 #include "worker/curves.h"
 
 /* With the last whole epoch, if there is one: metrics are lower amid a later one, by more for
@@ -28,14 +29,14 @@ static double metric_of(const json_t *metrics, const char *name)
     return metric_better(name) == BETTER_LOWER ? -x : x;
 }
 
-/* Of a line of metrics.jsonl. */
-static double line_score(const struct compare_cell *cell, json_t *line)
+/* tasks: {TASK: {METRIC: x}}. */
+static double tasks_score(const struct compare_cell *cell, json_t *tasks)
 {
     const char *task;
     json_t *metrics;
     double sum = 0;
     size_t n = 0;
-    json_object_foreach(json_object_get(line, "tasks"), task, metrics)
+    json_object_foreach(tasks, task, metrics)
     {
         if (cell->watch_task && strcmp(cell->watch_task, task) != 0) continue;
         double x = metric_of(metrics, cell->watch_metric ? cell->watch_metric : "auc");
@@ -52,12 +53,6 @@ static json_int_t step_of(const json_t *line)
     return json_integer_value(json_object_get(line, "step"));
 }
 
-static bool is_valid_line(const json_t *line)
-{
-    const char *kind = json_string_value(json_object_get(line, "kind"));
-    return kind && !strcmp(kind, "valid");
-}
-
 /* With early stopping the best checkpoint counts, else the last. */
 static double run_score(const struct compare_cell *cell, const json_t *lines,
                         uint64_t step)
@@ -67,8 +62,8 @@ static double run_score(const struct compare_cell *cell, const json_t *lines,
     json_t *line;
     json_array_foreach(lines, i, line)
     {
-        if (!is_valid_line(line) || step_of(line) > (json_int_t)step) continue;
-        double x = line_score(cell, line);
+        if (step_of(line) > (json_int_t)step) continue;
+        double x = tasks_score(cell, json_object_get(line, "tasks"));
         score = cell->early_stop ? fmax(score, x) : x;
     }
     return score;
@@ -78,30 +73,42 @@ double halving_score(const struct compare *c, size_t cell, uint64_t step)
 {
     double sum = 0;
     for (size_t k = 0; k < c->n_seeds; k++)
-        sum += run_score(&c->cells[cell], c->runs[cell * c->n_seeds + k].lines, step);
+        sum +=
+            run_score(&c->cells[cell], c->runs[cell * c->n_seeds + k].valid_lines, step);
     return sum / (double)c->n_seeds;
 }
 
 /* ---- rounds ---- */
 
+/* How far it has been, which may be further than this round asks for. */
+static uint64_t trained_steps(const struct compare_run *r)
+{
+    size_t n = json_array_size(r->valid_lines);
+    return n ? (uint64_t)step_of(json_array_get(r->valid_lines, n - 1)) : 0;
+}
+
 static bool has_reached(const struct compare_run *r, uint64_t step)
 {
-    size_t i;
-    json_t *line;
-    json_array_foreach(r->lines, i,
-                       line) if (is_valid_line(line) &&
-                                 step_of(line) >= (json_int_t)step) return true;
-    return false;
+    return trained_steps(r) >= step;
+}
+
+static enum status read_valid(struct compare_run *r, struct error *err)
+{
+    json_decref(r->valid_lines);
+    r->valid_lines = NULL;
+    return curves_read_valid(r->dir, &r->valid_lines, err);
 }
 
 static enum status read_lines(struct compare *c, struct error *err)
 {
-    for (size_t i = 0; i < c->n_runs; i++) {
-        json_decref(c->runs[i].lines);
-        c->runs[i].lines = NULL;
-        TRY(curves_read(c->runs[i].dir, &c->runs[i].lines, err));
-    }
+    for (size_t i = 0; i < c->n_runs; i++) TRY(read_valid(&c->runs[i], err));
     return ST_OK;
+}
+
+enum status halving_paused(struct compare_run *r, struct error *err)
+{
+    r->state = RUN_PAUSED;
+    return read_valid(r, err);
 }
 
 enum status halving_begin(struct compare *c, size_t round, struct error *err)
@@ -110,6 +117,8 @@ enum status halving_begin(struct compare *c, size_t round, struct error *err)
     for (size_t i = 0; i < c->n_runs; i++) {
         struct compare_run *r = &c->runs[i];
         if (r->state != RUN_WAITING && r->state != RUN_PAUSED) continue;
+        const char *result = compare_run_file(c, r, "result.json");
+        if (result && file_exists(result)) continue; /* it waits for an evaluation only */
         r->until = round < HALVING_ROUNDS ? round_step(&c->cells[r->cell], round) : 0;
         r->state = r->until && has_reached(r, r->until) ? RUN_PAUSED : RUN_WAITING;
     }
@@ -125,14 +134,48 @@ static bool is_in_play(const struct compare *c, size_t cell)
     return true;
 }
 
-/* How far it is, which may be further than this round asked for. */
-static uint64_t trained_steps(const struct compare_run *r)
+static size_t cells_kept(size_t n)
 {
-    json_int_t last = 0;
-    size_t i;
-    json_t *line;
-    json_array_foreach(r->lines, i, line) if (step_of(line) > last) last = step_of(line);
-    return (uint64_t)last;
+    return n < HALVING_KEEP ? 1 : (n + HALVING_KEEP / 2) / HALVING_KEEP;
+}
+
+/* NaN for a cell that is not in play. */
+static double round_score(const struct compare *c, size_t round, size_t cell)
+{
+    if (!is_in_play(c, cell)) return NAN;
+    return halving_score(c, cell, round_step(&c->cells[cell], round));
+}
+
+static bool is_pending(const struct compare *c, size_t cell)
+{
+    for (size_t k = 0; k < c->n_seeds; k++) {
+        enum run_state state = c->runs[cell * c->n_seeds + k].state;
+        if (state == RUN_WAITING || state == RUN_ACTIVE) return true;
+    }
+    return false;
+}
+
+bool halving_is_beaten(const struct compare *c, size_t round, size_t cell)
+{
+    double own = round_score(c, round, cell);
+    size_t n = 0, better = 0;
+    for (size_t i = 0; i < c->n_cells; i++) {
+        n += is_in_play(c, i) || is_pending(c, i);
+        better += round_score(c, round, i) > own;
+    }
+    return better >= cells_kept(n);
+}
+
+/* False for a cell that passed the round's step unvalidated, in a study without --halving. */
+static bool is_measured(const struct compare *c, size_t round, size_t cell)
+{
+    for (size_t k = 0; k < c->n_seeds; k++) {
+        const json_t *first =
+            json_array_get(c->runs[cell * c->n_seeds + k].valid_lines, 0);
+        if (!first || (uint64_t)step_of(first) > round_step(&c->cells[cell], round))
+            return false;
+    }
+    return true;
 }
 
 static void drop(struct compare *c, size_t cell)
@@ -163,21 +206,17 @@ enum status halving_end(struct compare *c, size_t round, struct error *err)
     if (compare_count(c, RUN_STOPPED)) return ST_OK;
     double *score = mem_array(c->n_cells, sizeof *score);
     if (!score) return mem_error(err, "scores", c->n_cells * sizeof *score);
-    size_t n = 0, dropped = 0;
+    size_t n = 0;
     for (size_t i = 0; i < c->n_cells; i++) {
-        score[i] =
-            is_in_play(c, i) ? halving_score(c, i, round_step(&c->cells[i], round)) : NAN;
+        score[i] = round_score(c, round, i);
         n += !isnan(score[i]);
     }
-    size_t keep = n < HALVING_KEEP ? 1 : (n + HALVING_KEEP / 2) / HALVING_KEEP;
+    size_t keep = n ? cells_kept(n) : 0;
     for (size_t i = 0; i < c->n_cells; i++) {
-        if (!is_in_play(c, i) ||
-            (!isnan(score[i]) && rank_of(score, c->n_cells, i) < keep))
-            continue;
-        drop(c, i);
-        dropped++;
+        if (!is_in_play(c, i) || !is_measured(c, round, i)) continue;
+        if (isnan(score[i]) || rank_of(score, c->n_cells, i) >= keep) drop(c, i);
     }
-    log_line(LOG_INFO, "compare", "%zu of %zu cells go on", n - dropped, n);
+    if (n) log_line(LOG_INFO, "compare", "%zu of %zu cells go on", keep, n);
     mem_free(score);
     return ST_OK;
 }
@@ -187,10 +226,10 @@ size_t halving_best(const struct compare *c)
     size_t best = 0;
     double most = -INFINITY;
     for (size_t i = 0; i < c->n_cells; i++) {
-        size_t done = 0;
+        double score = 0; /* NaN when a run is not done */
         for (size_t k = 0; k < c->n_seeds; k++)
-            done += c->runs[i * c->n_seeds + k].state == RUN_DONE;
-        double score = done == c->n_seeds ? halving_score(c, i, INT64_MAX) : NAN;
+            score +=
+                tasks_score(&c->cells[i], c->runs[i * c->n_seeds + k].metrics[ON_VALID]);
         if (!(score > most)) continue;
         most = score;
         best = i;

@@ -14,6 +14,12 @@ enum { HALVING_ROUNDS = 2, HALVING_KEEP = 3 /* one of so many */ };
  * are left wait for training to the end. */
 enum status halving_begin(struct compare *c, size_t round, struct error *err) MUST_USE;
 
+/* During it: a run has paused; reads its metrics. */
+enum status halving_paused(struct compare_run *r, struct error *err) MUST_USE;
+
+/* True when so many cells are better already that the rest of the round cannot save this one. */
+bool halving_is_beaten(const struct compare *c, size_t round, size_t cell);
+
 /* After it: RUN_DROPPED are the runs of all cells but the best. A run that did not get to the
  * round's last step is RUN_STOPPED; then nothing is decided. */
 enum status halving_end(struct compare *c, size_t round, struct error *err) MUST_USE;
@@ -23,7 +29,7 @@ enum status halving_end(struct compare *c, size_t round, struct error *err) MUST
  * NaN: not measured. */
 double halving_score(const struct compare *c, size_t cell, uint64_t step);
 
-/* Of the cells whose runs are all done the best on data.valid; 0 when there is none. */
+/* Of the cells whose runs are all done the best on data.valid at their end; 0 when there is none. */
 size_t halving_best(const struct compare *c);
 
 /* Share of the steps of all trainings that were made. */

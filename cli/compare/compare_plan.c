@@ -561,6 +561,7 @@ void compare_close(struct compare *c)
 {
     for (size_t i = 0; i < c->n_runs; i++) {
         json_decref(c->runs[i].lines);
+        json_decref(c->runs[i].valid_lines);
         for (size_t k = 0; k < N_ON; k++) json_decref(c->runs[i].metrics[k]);
     }
     if (c->arena) arena_destroy(c->arena);

@@ -33,6 +33,13 @@ static enum status read_eval(struct compare *c, struct compare_run *r, enum comp
     return ST_OK;
 }
 
+bool compare_measures(const struct compare *c, enum compare_on on)
+{
+    for (size_t i = 0; i < c->n_on; i++)
+        if (c->on[i] == on) return true;
+    return on == ON_VALID && c->args->halving;
+}
+
 enum status compare_read_run(struct compare *c, struct compare_run *r, struct error *err)
 {
     json_t *result;
@@ -44,11 +51,11 @@ enum status compare_read_run(struct compare *c, struct compare_run *r, struct er
     r->train_s = speed > 0 ? rows / speed : 0;
     r->steps = (uint64_t)json_integer_value(json_object_get(result, "steps"));
     json_decref(result);
-    for (size_t i = 0; i < c->n_on; i++) {
+    for (enum compare_on on = 0; on < N_ON; on++) {
         char name[32];
-        if (c->on[i] == ON_EVAL) continue;
-        snprintf(name, sizeof name, "eval-%s.json", compare_on_names[c->on[i]]);
-        TRY(read_eval(c, r, c->on[i], name, NULL, err));
+        if (on == ON_EVAL || !compare_measures(c, on)) continue;
+        snprintf(name, sizeof name, "eval-%s.json", compare_on_names[on]);
+        TRY(read_eval(c, r, on, name, NULL, err));
     }
     if (r->metrics[c->on[0]]) return ST_OK;
     return error_set(err, ST_NOINPUT, "%s: no metrics on %s", r->dir,

@@ -6,24 +6,35 @@
  *     cell.yaml          the whole configuration: mtps train -c cell.yaml does the same
  *     result.json        written by training when it is over
  *     eval-train.json    metrics on further rows, one file each
- *     output.log         what the children said */
+ *     output.log         what the children said
+ *
+ * Between the rounds of a search children wait in memory (worker/pause.h). That only saves
+ * time: a run whose child is gone starts again from its last checkpoint, or from step 0. */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "cli/compare/compare.h"
 #include "cli/compare/compare_halving.h"
 #include "common/base/log.h"
+#include "common/base/memory_use.h"
 #include "common/store/file.h"
+#include "worker/pause.h"
 
 enum { EXEC_FAILED = 127, MAX_RESULT = 16 * 1024 * 1024, MAX_ARGV = 12 };
+enum {
+    MAX_PAUSED = 128, /* children that wait in memory */
+    PAUSED_SHARE = 4  /* together they hold a quarter of the available memory at most */
+};
 
 /* What a run needs next. */
 enum step { STEP_TRAIN, STEP_EVAL, STEP_NONE };
@@ -32,17 +43,26 @@ struct need {
     enum compare_on on; /* STEP_EVAL */
 };
 
+/* LEAVING: it was paused and has been told to stop; it counts as one of the jobs. */
+enum phase { CHILD_WORKING, CHILD_PAUSED, CHILD_LEAVING };
+
 struct child {
     pid_t pid; /* 0: the place is free */
     struct compare_run *run;
     struct need need;
     long log_start; /* of this child's lines in output.log */
+    enum phase phase;
+    int pause_fd; /* -1: none */
 };
 
 struct crowd {
     struct compare *c;
-    struct child *children; /* [jobs] */
-    size_t jobs, threads;
+    struct child *children; /* [places] */
+    struct pollfd *polled;  /* [places + 1] their sockets, and signal_fd */
+    size_t places, jobs, threads;
+    size_t round;          /* of a search */
+    uint64_t paused_limit; /* bytes */
+    int signal_fd;
     sigset_t caught, before;
     int signals; /* requests to stop so far */
     struct error *err;
@@ -64,9 +84,9 @@ static struct need next_need(struct compare *c, const struct compare_run *r)
 {
     if (!is_there(compare_run_file(c, r, "result.json")))
         return (struct need){STEP_TRAIN, ON_EVAL};
-    for (size_t i = 0; i < c->n_on; i++)
-        if (c->on[i] != ON_EVAL && !is_there(eval_file(c, r, c->on[i])))
-            return (struct need){STEP_EVAL, c->on[i]};
+    for (enum compare_on on = 0; on < N_ON; on++)
+        if (on != ON_EVAL && compare_measures(c, on) && !is_there(eval_file(c, r, on)))
+            return (struct need){STEP_EVAL, on};
     return (struct need){STEP_NONE, ON_EVAL};
 }
 
@@ -126,6 +146,7 @@ static enum status write_config(struct crowd *w, const struct compare_run *r)
 struct launch {
     const char *argv[MAX_ARGV];
     const char *out, *log;
+    int pause_fd; /* the child's end; -1: none */
 };
 
 static enum status make_launch(struct crowd *w, const struct child *ch, struct launch *l)
@@ -143,6 +164,8 @@ static enum status make_launch(struct crowd *w, const struct child *ch, struct l
             l->argv[n++] = "--until";
             l->argv[n++] = arena_printf(c->arena, "%llu", (unsigned long long)r->until);
         }
+        if (l->pause_fd >= 0)
+            l->argv[n++] = arena_printf(c->arena, "--pause-fd=%d", l->pause_fd);
     } else {
         l->argv[n++] = "eval";
         l->argv[n++] = "--ckpt";
@@ -171,6 +194,7 @@ static void become(const struct crowd *w, const struct launch *l, pid_t parent)
     dup2(in, STDIN_FILENO);
     dup2(out, STDOUT_FILENO);
     dup2(log, STDERR_FILENO);
+    if (l->pause_fd >= 0) fcntl(l->pause_fd, F_SETFD, 0);
     sigprocmask(SIG_SETMASK, &w->before, NULL);
     execv("/proc/self/exe", (char *const *)l->argv);
     _exit(EXEC_FAILED);
@@ -182,12 +206,10 @@ static long end_of(const char *path)
     return file_exists(path) && file_size(path, &bytes, NULL) == ST_OK ? (long)bytes : 0;
 }
 
-static enum status start(struct crowd *w, struct child *ch, struct compare_run *r,
-                         struct need need)
+static enum status spawn(struct crowd *w, struct child *ch, int pause_fd)
 {
-    *ch = (struct child){.run = r, .need = need};
-    struct launch l;
-    if (need.step == STEP_TRAIN) TRY(write_config(w, r));
+    struct compare_run *r = ch->run;
+    struct launch l = {.pause_fd = pause_fd};
     TRY(make_launch(w, ch, &l));
     ch->log_start = end_of(l.log);
     fflush(NULL);
@@ -200,6 +222,26 @@ static enum status start(struct crowd *w, struct child *ch, struct compare_run *
     r->state = RUN_ACTIVE;
     log_line(LOG_DEBUG, "compare", "%s: %s (process %d)", r->dir, l.argv[1], (int)pid);
     return ST_OK;
+}
+
+static void close_pause(struct child *ch)
+{
+    if (ch->pause_fd >= 0) close(ch->pause_fd);
+    ch->pause_fd = -1;
+}
+
+static enum status start(struct crowd *w, struct child *ch, struct compare_run *r,
+                         struct need need)
+{
+    *ch = (struct child){.run = r, .need = need, .pause_fd = -1};
+    if (need.step != STEP_TRAIN) return spawn(w, ch, -1);
+    TRY(write_config(w, r));
+    int other_end;
+    if (!r->until || !pause_open(&ch->pause_fd, &other_end)) return spawn(w, ch, -1);
+    enum status st = spawn(w, ch, other_end);
+    close(other_end);
+    if (st != ST_OK) close_pause(ch);
+    return st;
 }
 
 /* ---- ending ---- */
@@ -314,10 +356,12 @@ static enum status go_on(struct crowd *w, struct child *ch)
 static enum status take_end(struct crowd *w, struct child *ch, int how)
 {
     struct compare_run *r = ch->run;
+    close_pause(ch);
     if (WIFEXITED(how) && WEXITSTATUS(how) == 0) return go_on(w, ch);
     ch->pid = 0;
     bool stopped = WIFEXITED(how) ? WEXITSTATUS(how) == status_exit_code(ST_STOPPED)
                                   : w->signals > 0;
+    if (ch->phase != CHILD_WORKING && (stopped || WIFSIGNALED(how))) return ST_OK;
     if (stopped) {
         r->state = r->until && !w->signals ? RUN_PAUSED : RUN_STOPPED;
         return ST_OK;
@@ -336,6 +380,72 @@ static enum status take_end(struct crowd *w, struct child *ch, int how)
     return ST_OK;
 }
 
+/* ---- pausing ---- */
+
+static bool is_paused(const struct child *ch)
+{
+    return ch->pid && ch->phase == CHILD_PAUSED;
+}
+
+/* answer: PAUSE_SAVE or PAUSE_DROP. */
+static void dismiss(struct child *ch, uint64_t answer)
+{
+    pause_answer(ch->pause_fd, answer);
+    ch->phase = CHILD_LEAVING;
+}
+
+static void dismiss_all(struct crowd *w)
+{
+    for (size_t i = 0; i < w->places; i++)
+        if (is_paused(&w->children[i])) dismiss(&w->children[i], PAUSE_SAVE);
+}
+
+static void dismiss_beaten(struct crowd *w)
+{
+    for (struct child *ch = w->children; ch < w->children + w->places; ch++)
+        if (is_paused(ch) && halving_is_beaten(w->c, w->round, ch->run->cell))
+            dismiss(ch, PAUSE_DROP);
+}
+
+static void dismiss_dropped(struct crowd *w)
+{
+    for (struct child *ch = w->children; ch < w->children + w->places; ch++)
+        if (is_paused(ch) && ch->run->state == RUN_DROPPED) dismiss(ch, PAUSE_DROP);
+}
+
+static bool paused_fit(const struct crowd *w)
+{
+    size_t n = 0;
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < w->places; i++) {
+        if (!is_paused(&w->children[i])) continue;
+        n++;
+        bytes += memory_use_resident("", w->children[i].pid);
+    }
+    return n <= MAX_PAUSED && bytes < w->paused_limit;
+}
+
+/* The child's socket is readable. */
+static enum status take_pause(struct crowd *w, struct child *ch)
+{
+    if (!pause_receive(ch->pause_fd)) {
+        close_pause(ch);
+        return ST_OK;
+    }
+    ch->phase = CHILD_PAUSED;
+    TRY(halving_paused(ch->run, w->err));
+    dismiss_beaten(w);
+    if (is_paused(ch) && (w->signals || !paused_fit(w))) dismiss(ch, PAUSE_SAVE);
+    return ST_OK;
+}
+
+static void resume(struct child *ch)
+{
+    bool alive = pause_answer(ch->pause_fd, ch->run->until);
+    ch->phase = alive ? CHILD_WORKING : CHILD_LEAVING;
+    if (alive) ch->run->state = RUN_ACTIVE;
+}
+
 /* ---- the loop ---- */
 
 /* First request: children finish their step, commit and leave. Second: at once. */
@@ -346,13 +456,14 @@ static void take_signal(struct crowd *w, int sig)
         log_line(LOG_WARN, "compare", "%s: ending %zu runs%s", strsignal(sig),
                  compare_count(w->c, RUN_ACTIVE),
                  w->signals > 1 ? " at once" : " after a checkpoint each");
-    for (size_t i = 0; i < w->jobs; i++)
+    for (size_t i = 0; i < w->places; i++)
         if (w->children[i].pid) kill(w->children[i].pid, pass_on);
+    dismiss_all(w);
 }
 
 static enum status reap(struct crowd *w)
 {
-    for (size_t i = 0; i < w->jobs; i++) {
+    for (size_t i = 0; i < w->places; i++) {
         int how;
         struct child *ch = &w->children[i];
         if (ch->pid && waitpid(ch->pid, &how, WNOHANG) == ch->pid)
@@ -361,50 +472,94 @@ static enum status reap(struct crowd *w)
     return ST_OK;
 }
 
-static enum status fill(struct crowd *w, size_t *next)
+static size_t count_jobs(const struct crowd *w)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < w->places; i++)
+        n += w->children[i].pid && !is_paused(&w->children[i]);
+    return n;
+}
+
+/* The run's child, else a free place: there is one while a job is free. */
+static struct child *place_of(struct crowd *w, const struct compare_run *r)
+{
+    struct child *place = w->children;
+    for (struct child *ch = w->children; ch < w->children + w->places; ch++) {
+        if (ch->pid && ch->run == r) return ch;
+        if (!ch->pid) place = ch;
+    }
+    return place;
+}
+
+static enum status fill(struct crowd *w)
 {
     struct compare *c = w->c;
-    for (size_t i = 0; i < w->jobs && !w->signals; i++) {
-        while (*next < c->n_runs && c->runs[*next].state != RUN_WAITING) ++*next;
-        if (w->children[i].pid || *next == c->n_runs) continue;
-        struct compare_run *r = &c->runs[(*next)++];
-        TRY(start(w, &w->children[i], r, next_need(c, r)));
+    for (struct compare_run *r = c->runs; r < c->runs + c->n_runs && !w->signals; r++) {
+        if (r->state != RUN_WAITING) continue;
+        if (count_jobs(w) >= w->jobs) break;
+        struct child *ch = place_of(w, r);
+        if (is_paused(ch)) resume(ch);
+        if (!ch->pid) TRY(start(w, ch, r, next_need(c, r)));
     }
     return ST_OK;
 }
 
+static enum status cannot_wait(struct error *err)
+{
+    return error_set(err, ST_INTERNAL, "cannot wait for the runs: %s", strerror(errno));
+}
+
+/* Blocks until a signal comes or a child pauses or ends. */
+static enum status take_events(struct crowd *w)
+{
+    for (size_t i = 0; i < w->places; i++) {
+        int fd = w->children[i].pid ? w->children[i].pause_fd : -1;
+        w->polled[i] = (struct pollfd){.fd = fd, .events = POLLIN};
+    }
+    w->polled[w->places] = (struct pollfd){.fd = w->signal_fd, .events = POLLIN};
+    if (poll(w->polled, w->places + 1, -1) < 0 && errno != EINTR)
+        return cannot_wait(w->err);
+    struct signalfd_siginfo info;
+    while (read(w->signal_fd, &info, sizeof info) == sizeof info)
+        if (info.ssi_signo != SIGCHLD) take_signal(w, (int)info.ssi_signo);
+    for (size_t i = 0; i < w->places; i++)
+        if (w->polled[i].revents) TRY(take_pause(w, &w->children[i]));
+    return reap(w);
+}
+
 static enum status run_all(struct crowd *w)
 {
-    size_t next = 0;
     for (;;) {
-        TRY(fill(w, &next));
-        if (!compare_count(w->c, RUN_ACTIVE)) return ST_OK;
-        int sig = sigwaitinfo(&w->caught, NULL);
-        if (sig > 0 && sig != SIGCHLD) take_signal(w, sig);
-        TRY(reap(w));
+        TRY(fill(w));
+        if (!count_jobs(w)) return ST_OK;
+        TRY(take_events(w));
     }
 }
 
 /* With --halving few are trained to the end. */
 static enum status run_rounds(struct crowd *w)
 {
-    for (size_t round = 0; w->c->args->halving && round <= HALVING_ROUNDS; round++) {
-        TRY(halving_begin(w->c, round, w->err));
-        if (round == HALVING_ROUNDS) break;
+    for (w->round = 0; w->c->args->halving; w->round++) {
+        TRY(halving_begin(w->c, w->round, w->err));
+        if (w->round == HALVING_ROUNDS) break;
         TRY(run_all(w));
         if (w->signals) return ST_OK;
-        TRY(halving_end(w->c, round, w->err));
+        TRY(halving_end(w->c, w->round, w->err));
         if (compare_count(w->c, RUN_STOPPED)) return ST_OK;
+        dismiss_dropped(w);
     }
     return run_all(w);
 }
 
-/* After an error of our own nobody is left behind. */
+/* Nobody is left behind: after an error of our own, or paused in a search that stops. */
 static void end_children(struct crowd *w)
 {
-    for (size_t i = 0; i < w->jobs; i++)
-        if (w->children[i].pid) kill(w->children[i].pid, SIGTERM);
-    for (size_t i = 0; i < w->jobs; i++)
+    for (size_t i = 0; i < w->places; i++) {
+        if (!w->children[i].pid) continue;
+        kill(w->children[i].pid, SIGTERM);
+        close_pause(&w->children[i]);
+    }
+    for (size_t i = 0; i < w->places; i++)
         if (w->children[i].pid) waitpid(w->children[i].pid, NULL, 0);
 }
 
@@ -451,8 +606,12 @@ enum status compare_train(struct compare *c, struct error *err)
     size_t done = find_finished(c);
     if (done == c->n_runs) return ST_OK;
     share_cores(&w, c->n_runs - done);
-    w.children = arena_take(c->arena, w.jobs, sizeof *w.children);
-    if (!w.children) return mem_error(err, "runs", w.jobs * sizeof *w.children);
+    w.places = w.jobs + (c->args->halving ? MAX_PAUSED : 0);
+    w.paused_limit = memory_use_available("") / PAUSED_SHARE;
+    w.children = arena_take(c->arena, w.places, sizeof *w.children);
+    w.polled = arena_take(c->arena, w.places + 1, sizeof *w.polled);
+    if (!w.children || !w.polled)
+        return mem_error(err, "runs", w.places * sizeof *w.children);
     log_line(LOG_INFO, "compare",
              "%zu cells x %zu seeds, %zu finished; %zu side by side, %zu "
              "threads each",
@@ -461,9 +620,12 @@ enum status compare_train(struct compare *c, struct error *err)
     sigemptyset(&w.caught);
     for (size_t i = 0; i < sizeof caught / sizeof *caught; i++)
         sigaddset(&w.caught, caught[i]);
+    w.signal_fd = signalfd(-1, &w.caught, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (w.signal_fd < 0) return cannot_wait(err);
     sigprocmask(SIG_BLOCK, &w.caught, &w.before);
     enum status st = run_rounds(&w);
-    if (st != ST_OK) end_children(&w);
+    end_children(&w);
+    close(w.signal_fd);
     sigprocmask(SIG_SETMASK, &w.before, NULL);
     return st == ST_OK ? verdict(&w) : st;
 }

@@ -26,6 +26,10 @@ expect_exit 0 "the same again" "$MTPS" compare "${search[@]}" --random 9 --halvi
 same "is the same" "$(cat some.json)" "$(cat "$out")"
 check "the page has those that were stopped" grep -q '"state":"dropped"' runs/small-compare/compare.html
 tr '{' '\n' <some.json | sed -n '/"state":"dropped"/s/.*"run_dir":"\([^"]*\)".*/\1/p' >stopped.txt
+checkpoints() { find "$@" -name 'step-*' | wc -l | tr -d ' '; }
+mapfile -t dropped <stopped.txt
+same "those that were stopped wrote no checkpoint" 0 "$(checkpoints "${dropped[@]}")"
+same "and no run was started twice" 9 "$(cat runs/small-compare/cells/*/*/output.log | grep -c 'rows to train on')"
 stopped=$(head -n 1 stopped.txt)/cell.yaml
 expect_error 75 'stopped at step 40 of 75' "one of the stopped trains further" "$MTPS" train -c "$stopped" --until 40
 expect_exit 0 "more cells" "$MTPS" compare "${search[@]}" --random 15 --halving
@@ -43,6 +47,46 @@ runs = [r for r in json.load(open(sys.argv[1]))["runs"] if r["state"] == "done"]
 print(max(runs, key=lambda r: sum(t["auc"] for t in r["eval"].values()))["run_dir"])' "$1"
 }
 if command -v python3 >/dev/null; then same "and has the same winner" "$(best some.json)" "$(best "$out")"; fi
+
+# ---- waiting in memory changes no bit, with late updates and early stopping neither
+late=("${cosine[@]}" --set train.staleness=2)
+expect_exit 0 "a search of one cell" "$MTPS" compare "${late[@]}" --halving --out runs/one
+one=$(echo runs/one/cells/*/seed-*)
+expect_exit 0 "and its training alone" "$MTPS" train -c "$one/cell.yaml" --run-dir runs/alone
+same "have the same bits" "$(digest runs/alone)" "$(digest "$one")"
+
+# ---- the best is the best at the end, where training has not validated
+rates=(-c small.yaml "${valid[@]}" --out runs/rates --json --vary 'train.optimizer.adam.lr=1e-7,1e-2')
+expect_exit 0 "two finished cells" "$MTPS" compare "${rates[@]}"
+expect_exit 0 "in a search" "$MTPS" compare "${rates[@]}" --halving
+same "are judged by their last checkpoints" 1 "$(json baseline <"$out")"
+half=$(echo runs/rates/cells/1e-2-*/seed-*)
+rm -r "$half"/{checkpoints,result.json,eval-valid.json,metrics.jsonl}
+expect_exit 75 "one that is beyond the first round" "$MTPS" train -c "$half/cell.yaml" --until 40
+expect_exit 0 "when the search begins" "$MTPS" compare "${rates[@]}" --halving
+same "is not dropped for that" 1 "$(json baseline <"$out")"
+
+# ---- a trial that was dropped comes back, and trains from step 0
+back=(-c small.yaml "${valid[@]}" --out runs/back --json --halving --vary)
+more=train.optimizer.adam.lr=1e-2,5e-3,1e-7,2e-7,3e-7,4e-7
+expect_exit 0 "two good cells" "$MTPS" compare "${back[@]}" train.optimizer.adam.lr=1e-2,5e-3
+expect_exit 0 "and four bad ones" "$MTPS" compare "${back[@]}" "$more"
+cp "$out" back.json
+check "the second best goes into the second round" grep -q '"steps":25,' back.json
+expect_exit 0 "the same again" "$MTPS" compare "${back[@]}" "$more"
+same "decides the same" "$(cat back.json)" "$(cat "$out")"
+
+# ---- no work is lost with the search: the second cell never gets to its pause
+two_are() { [ "$(cat "runs/$signal"/cells/*/*/status.json | grep -cE "\"($1)\"")" = 2 ]; }
+for signal in TERM KILL; do
+    in_background "$MTPS" compare -c small.yaml --set 'data.valid={fraction: 0.2}' --vary train.epochs=3,1000000 \
+        --halving --jobs 1 --out "runs/$signal"
+    until_true two_are 'paused|running'
+    kill -$signal "$job"
+    wait "$job" 2>/dev/null || true
+    until_true two_are stopped
+    same "after SIG$signal the paused and the running trial have checkpoints" 2 "$(checkpoints "runs/$signal")"
+done
 
 # ---- as many parameters as asked for
 for form in '--equal-params=5000' '--equal-params 5000'; do

@@ -1,0 +1,35 @@
+/* A training that waits in memory at the step of --until for the process that started it.
+ * A search so needs no checkpoint of a trial that it drops, and no second start of one that
+ * it keeps.
+ *
+ * The two share a socket pair. The training sends one byte when it pauses; the answer is one
+ * number. A closed socket means "write a checkpoint and stop", so no work is lost with the
+ * parent. */
+#ifndef MTPS_WORKER_PAUSE_H
+#define MTPS_WORKER_PAUSE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Answers. Any other number is the step of the next pause; 0: train to the end. */
+#define PAUSE_SAVE UINT64_MAX       /* stop after a checkpoint */
+#define PAUSE_DROP (UINT64_MAX - 1) /* stop without one */
+
+/* ---- the training ---- */
+
+/* Announces the pause and blocks for the answer. PAUSE_SAVE also when the socket fails or a
+ * signal requests a stop. */
+uint64_t pause_wait(int fd);
+
+/* ---- its parent ---- */
+
+/* Both ends close on exec. False, with nothing set, when the system has no sockets left. */
+bool pause_open(int *parent, int *child);
+
+/* For a readable socket: true when the training has paused, false when it has ended. */
+bool pause_receive(int fd);
+
+/* False when the training has ended. */
+bool pause_answer(int fd, uint64_t answer);
+
+#endif
