@@ -152,6 +152,15 @@ unsigned cli_precision(const struct argp_state *state, const char *arg)
     return 0;
 }
 
+double cli_positive(const struct argp_state *state, const char *option, const char *arg, double max)
+{
+    char *end;
+    double v = strtod(arg, &end);
+    if (!*arg || *end || !(v > 0 && v <= max))
+        argp_error(state, "%s: '%s' is not a positive number up to %.0f", option, arg, max);
+    return v;
+}
+
 size_t cli_servers(const struct argp_state *state, const char *arg)
 {
     enum { MOST = 65536 }; /* as cluster.servers */

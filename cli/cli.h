@@ -43,6 +43,8 @@ enum status cli_settings(const struct common_args *args, struct settings **out, 
  * else is a usage error that names the option. */
 uint64_t cli_whole(const struct argp_state *state, const char *option, const char *arg,
                    uint64_t min, uint64_t max);
+/* The same for a number above 0. */
+double cli_positive(const struct argp_state *state, const char *option, const char *arg, double max);
 /* Value of --precision: flags of mtps_open. */
 unsigned cli_precision(const struct argp_state *state, const char *arg);
 #define CLI_PRECISION_HELP "operands of matrix products, bf16 for processors with AMX or AVX-512 BF16 (default: f32)"

@@ -5,6 +5,8 @@
 
 #include "cli/cli.h"
 #include "cli/estimate.h"
+#include "cli/step_advice.h"
+#include "cli/step_trial.h"
 #include "common/base/mem.h"
 #include "common/math/blas.h"
 
@@ -13,6 +15,7 @@ enum { MOST = 1000000, LEAST_ROWS = 64 /* of a lane */ };
 struct args {
     struct common_args common;
     size_t hosts, cores, memory;
+    double gbit, latency_us;
 };
 
 static error_t parse(int key, char *arg, struct argp_state *state)
@@ -31,6 +34,12 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case 'm':
         a->memory = (size_t)cli_whole(state, "--memory", arg, 1, MOST);
         return 0;
+    case 'b':
+        a->gbit = cli_positive(state, "--bandwidth", arg, MOST);
+        return 0;
+    case 'l':
+        a->latency_us = cli_positive(state, "--latency", arg, MOST);
+        return 0;
     default:
         return ARGP_ERR_UNKNOWN;
     }
@@ -40,17 +49,21 @@ static const struct argp_option options[] = {
     {"hosts", 'n', "N", 0, "hosts (default: 1)", 0},
     {"cores", 'k', "N", 0, "cores of each (default: 8)", 0},
     {"memory", 'm', "GIB", 0, "memory of each (default: 32)", 0},
+    {"bandwidth", 'b', "GBIT", 0, "of each host's link, in Gbit/s (default: 10)", 0},
+    {"latency", 'l', "US", 0, "from host to host, in microseconds (default: 50)", 0},
     {0}};
 static const struct argp_child children[] = {{&cli_common_argp, 0, NULL, 0}, {0}};
-static const struct argp argp = {options,
-                                 parse,
-                                 "FILE",
-                                 "Says what a training needs: rows and bytes of its "
-                                 "tables, memory, traffic, size and time of "
-                                 "a checkpoint; and how to start it on these hosts.",
-                                 children,
-                                 NULL,
-                                 NULL};
+static const struct argp argp = {
+    options,
+    parse,
+    "FILE",
+    "Says what a training needs: rows and bytes of its "
+    "tables, memory, traffic, size and time of "
+    "a checkpoint, the time of a step; and how to start it "
+    "on these hosts. It measures a few steps on this machine.",
+    children,
+    NULL,
+    NULL};
 
 /* As a training would choose them for all threads of these hosts. */
 static size_t lanes_for(const struct settings *s, size_t threads)
@@ -62,8 +75,15 @@ static size_t lanes_for(const struct settings *s, size_t threads)
     return lanes;
 }
 
+static void advise_launch(const struct args *a, const struct step_advice *speed)
+{
+    printf("advice            mtps launch --hosts HOSTS train -c %s", a->common.config);
+    for (size_t i = 1; i < speed->n; i++) printf(" --set %s", speed->options[i].set);
+    putchar('\n');
+}
+
 static void advise(const struct args *a, const struct settings *s,
-                   const struct estimate *e)
+                   const struct estimate *e, const struct step_advice *speed)
 {
     size_t threads = a->hosts * a->cores, lanes = s->train.lanes;
     uint64_t host = a->memory << 30, need = (e->memory + e->step) / a->hosts + e->worker;
@@ -76,16 +96,48 @@ static void advise(const struct args *a, const struct settings *s,
         printf("advice            %zu of %zu cores have work: take %zu hosts, or "
                "train.batch_size %zu\n",
                lanes, threads, (lanes + a->cores - 1) / a->cores, threads * LEAST_ROWS);
-    else
-        printf("advice            mtps launch --hosts HOSTS train -c %s\n",
+    else if (speed->options[speed->n - 1].rows_per_s < speed->one_host && a->hosts > 1 &&
+             e->memory + e->step + a->hosts * e->worker <= host)
+        printf("advice            one host is faster: mtps train -c %s\n",
                a->common.config);
+    else
+        advise_launch(a, speed);
+}
+
+static enum status print_plan(const struct args *a, struct settings *s,
+                              struct session *session, const struct estimate *e,
+                              struct error *err)
+{
+    const struct train_cfg *t = &s->train;
+    const struct step_setup setup = {
+        .hosts = a->hosts,
+        .cores = a->cores,
+        .servers = s->cluster.servers ? s->cluster.servers : a->hosts,
+        .lanes = t->lanes,
+        .bytes_per_s = a->gbit * 1e9 / 8,
+        .latency_s = a->latency_us / 1e6,
+        .staleness =
+            t->staleness < t->network_staleness ? t->staleness : t->network_staleness,
+        .bf16 = s->cluster.wire == WIRE_FORMAT_BF16};
+    struct step_cost cost;
+    TRY(step_trial(session, s, a->hosts, &cost, err));
+    struct step_advice speed =
+        step_advice(cost, setup, t->batch_size, session_total_steps(session));
+    if (a->common.json) {
+        estimate_json(e, session, setup.servers, a->hosts, step_advice_json(&speed));
+        return ST_OK;
+    }
+    estimate_print(e, session, setup.servers, a->hosts, s->data.cache);
+    step_advice_print(&speed);
+    advise(a, s, e, &speed);
+    return ST_OK;
 }
 
 static enum status plan(const struct args *a, struct settings *s, struct error *err)
 {
     struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN};
     struct session *session;
-    struct estimate e;
+    struct estimate e = {0};
     size_t least;
     if (settings_lanes_auto(s, &least))
         TRY(settings_set_lanes(s, lanes_for(s, a->hosts * a->cores), err));
@@ -93,21 +145,15 @@ static enum status plan(const struct args *a, struct settings *s, struct error *
     TRY(session_open(&spec, &session, err));
     enum status st = session_model(session, NULL, err);
     if (st == ST_OK) st = estimate_make(session, a->hosts, &e, err);
-    size_t servers = s->cluster.servers ? s->cluster.servers : a->hosts;
-    if (st == ST_OK && a->common.json) {
-        estimate_json(&e, session, servers, a->hosts);
-    } else if (st == ST_OK) {
-        estimate_print(&e, session, servers, a->hosts, s->data.cache);
-        advise(a, s, &e);
-    }
-    if (st == ST_OK) estimate_close(&e);
+    if (st == ST_OK) st = print_plan(a, s, session, &e, err);
+    estimate_close(&e);
     session_close(session);
     return st;
 }
 
 int cmd_plan(int argc, char **argv)
 {
-    struct args a = {.hosts = 1, .cores = 8, .memory = 32};
+    struct args a = {.hosts = 1, .cores = 8, .memory = 32, .gbit = 10, .latency_us = 50};
     struct settings *settings = NULL;
     struct error err = {0};
     enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);

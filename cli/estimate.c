@@ -165,7 +165,7 @@ void estimate_print(const struct estimate *e, const struct session *s, size_t se
 }
 
 void estimate_json(const struct estimate *e, const struct session *s, size_t servers,
-                   size_t workers)
+                   size_t workers, json_t *speed)
 {
     json_t *tables = json_array();
     for (size_t t = 0; t < e->n; t++)
@@ -184,7 +184,8 @@ void estimate_json(const struct estimate *e, const struct session *s, size_t ser
                   (json_int_t)((e->memory + e->step) / servers), "worker_memory",
                   (json_int_t)e->worker, "step_bytes", (json_int_t)e->step,
                   "checkpoint_bytes", (json_int_t)e->file);
-    json_dumpf(doc, stdout, JSON_COMPACT);
+    if (speed) json_object_set_new(doc, "speed", speed);
+    json_dumpf(doc, stdout, JSON_COMPACT | JSON_REAL_PRECISION(6));
     putchar('\n');
     json_decref(doc);
 }

@@ -2,6 +2,8 @@
 #ifndef MTPS_CLI_ESTIMATE_H
 #define MTPS_CLI_ESTIMATE_H
 
+#include <jansson.h>
+
 #include "worker/session.h"
 
 struct estimate_table {
@@ -30,8 +32,8 @@ void estimate_close(struct estimate *e);
 /* Prints it for so many servers and workers. run_dir: where the speed of a save is measured. */
 void estimate_print(const struct estimate *e, const struct session *s, size_t servers,
                     size_t workers, const char *run_dir);
-/* The same as a line of JSON, in bytes; no disk is measured. */
+/* The same as a line of JSON, in bytes; no disk is measured. speed (or NULL) is taken over. */
 void estimate_json(const struct estimate *e, const struct session *s, size_t servers,
-                   size_t workers);
+                   size_t workers, json_t *speed);
 
 #endif

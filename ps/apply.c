@@ -220,6 +220,7 @@ static void answer_pull(struct server *s, struct shard *h, struct worker_slot *s
     float *out = slot->rows + (slot->answer[t] - slot->rows) + first * s->tables[t].dim;
     copy_rows(h->tables[t], h->memo, t, end - first, k->keys + first, out);
     if (s->spec.bf16) round16((end - first) * s->tables[t].dim, out);
+    if (s->spec.n_servers > 1) move_count(s, t, k->keys + first, end - first);
     h->keys_pulled += end - first;
 }
 

@@ -3,9 +3,9 @@
  * the server goes on. Pulls change nothing and may run in several threads at once;
  * everything else comes when no step is at work. */
 #include <string.h>
-#include <sys/resource.h>
 
 #include "common/base/mem.h"
+#include "common/base/memory_use.h"
 #include "ps/server_impl.h"
 
 /* Rows of keys for evaluation: {dense wanted, tables, per table n and keys} ->
@@ -145,8 +145,7 @@ static enum status handle_stats(struct server *s, struct wire_reader *r,
 {
     TRY(wire_close(r, err));
     struct wire_stats stats = s->stats;
-    struct rusage usage;
-    if (getrusage(RUSAGE_SELF, &usage) == 0) stats.resident = (uint64_t)usage.ru_maxrss << 10;
+    stats.resident = memory_use_peak();
     stats.updates = s->updates;
     stats.bytes = server_bytes(s);
     stats.file_bytes = server_file_bytes(s);
@@ -166,18 +165,17 @@ static enum status handle_bye(struct server *s, struct wire_reader *r,
     return ST_OK;
 }
 
-typedef enum status (*handler)(struct server *, struct wire_reader *,
-                               struct wire_buffer *, struct error *);
-
 enum status server_control(struct server *s, const struct message *request,
                            struct wire_buffer *reply, struct error *err)
 {
-    static const handler handlers[WIRE_KIND_END] = {
+    static request_handler *const handlers[WIRE_KIND_END] = {
         [WIRE_PULL] = handle_pull,   [WIRE_DENSE_GET] = handle_dense_get,
         [WIRE_LOAD] = handle_load,   [WIRE_DENSE_PUT] = handle_dense_put,
         [WIRE_SAVE] = handle_save,   [WIRE_STATS] = handle_stats,
         [WIRE_RATES] = handle_rates, [WIRE_BYE] = handle_bye,
-        [WIRE_SAVED] = handle_saved,
+        [WIRE_SAVED] = handle_saved, [WIRE_LOADS] = move_loads,
+        [WIRE_MOVE_IN] = move_in,    [WIRE_BORDERS] = move_borders,
+        [WIRE_MOVE_OUT] = move_out,
     };
     struct wire_reader r;
     TRY(wire_open(request, &r, err));

@@ -118,12 +118,9 @@ static enum status next_rows(void *arg, size_t table, struct ckpt_rows *rows,
     return ST_OK;
 }
 
-/* Those of the server are cut as evenly as all are between servers, so files lie end to end. */
 static struct range file_buckets(const struct save *v, size_t file)
 {
-    const struct server_spec *spec = &v->server->spec;
-    return partition_buckets(spec->index * v->how.files + file,
-                             spec->n_servers * v->how.files);
+    return partition_buckets(v->how.first + file, v->how.all);
 }
 
 /* Of an incremental checkpoint: shards are in order, so their lists one after another are, too. */
@@ -167,10 +164,9 @@ static enum status write_one(struct save *v, size_t file)
         cut_until(v->cuts[i], last ? N_BUCKETS : end);
     v->file = file;
     v->table = SIZE_MAX;
-    return ckpt_sparse_write(v->temp, spec->index * v->how.files + file,
-                             spec->n_servers * v->how.files, v->tables, v->n_tables,
-                             &rows, v->server->progress, v->server->progress_arg,
-                             &v->info[file], &v->err);
+    return ckpt_sparse_write(v->temp, v->how.first + file, v->how.all, v->tables,
+                             v->n_tables, &rows, v->server->progress,
+                             v->server->progress_arg, &v->info[file], &v->err);
 }
 
 static void *write_file(void *arg)

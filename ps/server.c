@@ -76,13 +76,17 @@ static struct range shard_dense(const struct server *s, size_t i)
     return r;
 }
 
+struct range server_shard_buckets(const struct server *s, size_t shard)
+{
+    struct range r = partition_part(s->buckets.end - s->buckets.first, shard, s->spec.n_shards);
+    return (struct range){s->buckets.first + r.first, s->buckets.first + r.end};
+}
+
 static enum status make_shard(struct server *s, size_t i, const struct server_spec *spec,
                               struct error *err)
 {
     struct shard *h = &s->shards[i];
-    h->buckets = partition_part(s->buckets.end - s->buckets.first, i, spec->n_shards);
-    h->buckets.first += s->buckets.first;
-    h->buckets.end += s->buckets.first;
+    h->buckets = server_shard_buckets(s, i);
     /* Shards lie end to end: every bucket of this server has one owning thread. */
     assert(h->buckets.first == (i ? s->shards[i - 1].buckets.end : s->buckets.first));
     h->dense = shard_dense(s, i);

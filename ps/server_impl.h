@@ -56,6 +56,13 @@ struct worker_slot {
     size_t *n_rows;       /* [n_tables] */
 };
 
+/* Loads of buckets, and how far rows have left after new borders (move.c). */
+struct move {
+    uint64_t bucket_bytes[N_BUCKETS]; /* each written by the thread of its shard */
+    uint64_t counted_since;           /* stats.steps */
+    size_t place, cursor;
+};
+
 struct server {
     struct server_spec spec; /* tables, dense optimiser and schedule copied */
     struct server_table *tables;
@@ -91,6 +98,7 @@ struct server {
     bool finished;  /* counters moved on already */
     struct wire_stats stats;
     uint64_t marked;   /* step of the newest cut or load, as rows' last_step */
+    struct move move;
     struct save *save; /* at work (save.c), or NULL */
 
     /* Called while saving and loading; NULL in one process. */
@@ -118,6 +126,15 @@ void rates_before(const struct server *s, size_t first, size_t n, struct rates_b
 void rates_after(struct server *s, size_t first, size_t n, const struct rates_block *b);
 struct rate_now rates_of_table(const struct server *s, size_t table);
 enum status rates_set(struct server *s, const struct wire_rates *r, struct error *err) MUST_USE;
+
+/* Reads a request and makes its reply; a failure becomes the reply (control.c). */
+typedef enum status request_handler(struct server *s, struct wire_reader *r,
+                                    struct wire_buffer *reply, struct error *err);
+request_handler move_loads, move_borders, move_out, move_in;
+/* These keys are pulled in a step. */
+void move_count(struct server *s, size_t table, const uint64_t *keys, size_t n);
+/* An equal part of the server's. */
+struct range server_shard_buckets(const struct server *s, size_t shard);
 
 /* Tables start empty, dense slots fresh. */
 void server_clear(struct server *s);

@@ -286,6 +286,22 @@ static enum status divide(struct table *t, size_t n_slots, struct error *err)
     return ST_OK;
 }
 
+enum status table_add_parts(struct table *t, struct range buckets, struct error *err)
+{
+    size_t n = buckets.end - buckets.first;
+    struct part *parts = make_parts(n, FIRST_OF_BUCKET);
+    if (!parts) return no_room(t, n * sizeof *parts, err);
+    for (size_t i = 0; i < t->n_parts; i++) {
+        struct part *p = &parts[t->buckets.first - buckets.first + i];
+        mem_free(p->slots);
+        *p = t->parts[i];
+    }
+    mem_free(t->parts);
+    t->parts = parts;
+    t->n_parts = n;
+    return ST_OK;
+}
+
 /* Whether each bucket gets a part when the table has so many rows. */
 static bool is_large(const struct table *t, uint64_t rows)
 {

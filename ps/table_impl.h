@@ -1,4 +1,4 @@
-/* Inside of a table: shared by table.c and cut.c alone. */
+/* Inside of a table: shared by the files of tables and cuts alone. */
 #ifndef MTPS_PS_TABLE_IMPL_H
 #define MTPS_PS_TABLE_IMPL_H
 
@@ -80,6 +80,10 @@ static inline uint64_t bucket_limit(const struct table *t, size_t bucket)
     struct range r = partition_part(t->max_rows, bucket, N_BUCKETS);
     return r.end - r.first;
 }
+
+/* Where each bucket has a part: empty ones for those of a wider range. */
+enum status table_add_parts(struct table *t, struct range buckets,
+                            struct error *err) MUST_USE;
 
 /* After a cut: rows move to the places of those removed meanwhile. */
 void table_fill_removed(struct table *t);

@@ -192,7 +192,7 @@ enum status bench_step(const struct bench_spec *spec, json_t **result, struct er
                                  .threads = spec->threads,
                                  .worker = spec->crew->worker,
                                  .n_workers = spec->crew->n_workers,
-                                 .end_step = UINT64_MAX / 2}; /* never; steps ahead of it are counted, too */
+                                 .end_step = TRAINER_NO_END};
     struct bound bound = {0};
     struct trainer *t = NULL;
     enum status st = trainer_create(&train, &t, err);

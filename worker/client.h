@@ -98,13 +98,16 @@ enum status client_load(struct client *c, const char *ckpt_path,
 enum status client_load_tables(struct client *c, const char *ckpt_path,
                                const struct wire_load *loads, struct error *err) MUST_USE;
 /* Every server writes its rows as they are now into its file in this folder, while steps go on:
- * their answers say WIRE_SAVING as long. The end waits; info[n_servers * files of each]. A begin that
+ * their answers say WIRE_SAVING as long. The end waits; info[client_save_files()]. A begin that
  * fails may have begun at some servers: their next one, or the end, puts that right. */
 enum status client_save_begin(struct client *c, const char *temp, struct error *err) MUST_USE;
 /* The same with several files a server, or with changes alone: `base` is a checkpoint that was begun, or
  * loaded, by these servers. */
 enum status client_save_as(struct client *c, const char *temp, const struct wire_save *how,
                            struct error *err) MUST_USE;
+/* Files of all servers. A checkpoint's files have equal ranges of buckets: so where buckets have
+ * moved there is one a slice, whatever `how` says. */
+size_t client_save_files(const struct client *c, const struct wire_save *how);
 enum status client_save_end(struct client *c, struct ckpt_file_info *info, struct error *err) MUST_USE;
 /* Added up over servers (times: the largest). */
 enum status client_stats(struct client *c, struct wire_stats *s,
@@ -113,6 +116,19 @@ enum status client_stats(struct client *c, struct wire_stats *s,
 /* Of each: out[n_servers]. */
 enum status client_stats_each(struct client *c, struct wire_stats *out, struct error *err) MUST_USE;
 struct wire_stats client_stats_sum(const struct wire_stats *each, size_t n);
+
+/* borders[n_servers + 1]: the first bucket of each server, as this client cuts its messages. */
+void client_borders(const struct client *c, size_t *borders);
+void client_set_borders(struct client *c, const size_t *borders);
+/* Bytes of steps since the last call: dense[n_servers], and of the rows of each bucket. *tight: the
+ * host of a server has less memory left than twice what the fullest server holds. */
+enum status client_loads(struct client *c, uint64_t *dense, uint64_t buckets[N_BUCKETS], bool *tight,
+                         struct error *err) MUST_USE;
+/* Leader, with no step or checkpoint on its way: rows go to their new servers, in pieces of about
+ * so many bytes. Borders lie between slices; the other workers must set them, too. After a failure
+ * rows are missing. */
+enum status client_move(struct client *c, const size_t *borders, size_t piece_bytes,
+                        struct error *err) MUST_USE;
 
 /* Goodbye: servers return from server_run when all workers have said it. */
 enum status client_bye(struct client *c, struct error *err) MUST_USE;

@@ -20,20 +20,34 @@ static enum status ask_one(struct client *c, size_t i, struct error *err)
     return transport_send(c->net, c->links[i].rank, CHANNEL_CONTROL, &piece, 1, err);
 }
 
+static enum status await_reply(struct client *c, size_t i, const char *what, struct error *err)
+{
+    if (!c->net) return ST_OK;
+    return transport_recv(c->net, c->links[i].rank, CHANNEL_CONTROL, what, &c->calls[i].got, err);
+}
+
+static enum status open_reply(struct client *c, size_t i, struct wire_reader *r, struct error *err)
+{
+    enum status st = wire_open_reply(&c->calls[i].got, r, err);
+    return st != ST_OK && c->n_links > 1 ? error_wrap(err, st, "server %zu", i) : st;
+}
+
+enum status client_call(struct client *c, size_t server, const char *what, struct wire_reader *r,
+                        struct error *err)
+{
+    TRY(ask_one(c, server, err));
+    TRY(await_reply(c, server, what, err));
+    return open_reply(c, server, r, err);
+}
+
 /* Send the requests of all links and wait for all replies; the first failure is
  * reported after every reply is here. r[n_links] are opened replies. */
 static enum status ask(struct client *c, const char *what, struct wire_reader *r,
                        struct error *err)
 {
     for (size_t i = 0; i < c->n_links; i++) TRY(ask_one(c, i, err));
-    for (size_t i = 0; c->net && i < c->n_links; i++)
-        TRY(transport_recv(c->net, c->links[i].rank, CHANNEL_CONTROL, what,
-                           &c->calls[i].got, err));
-    for (size_t i = 0; i < c->n_links; i++) {
-        enum status st = wire_open_reply(&c->calls[i].got, &r[i], err);
-        if (st == ST_OK) continue;
-        return c->n_links > 1 ? error_wrap(err, st, "server %zu", i) : st;
-    }
+    for (size_t i = 0; i < c->n_links; i++) TRY(await_reply(c, i, what, err));
+    for (size_t i = 0; i < c->n_links; i++) TRY(open_reply(c, i, &r[i], err));
     return ST_OK;
 }
 
@@ -238,12 +252,31 @@ static void read_file(struct wire_reader *r, struct ckpt_file_info *info)
     memcpy(info->sha256, f.sha256, sizeof info->sha256);
 }
 
+static bool has_moved(const struct client *c)
+{
+    for (size_t i = 0; i < c->n_links; i++)
+        if (c->links[i].buckets.end != partition_buckets(i, c->n_links).end) return true;
+    return false;
+}
+
+size_t client_save_files(const struct client *c, const struct wire_save *how)
+{
+    return has_moved(c) ? partition_slices(c->n_links) : c->n_links * how->files;
+}
+
 enum status client_save_as(struct client *c, const char *temp, const struct wire_save *how,
                            struct error *err)
 {
-    c->files_saved = (size_t)how->files;
+    struct wire_save own = *how;
+    bool moved = has_moved(c);
+    own.first = 0;
+    own.all = client_save_files(c, how);
     begin_all(c, WIRE_SAVE, temp);
-    for (size_t i = 0; i < c->n_links; i++) wire_put_save(&c->calls[i].request, how);
+    for (size_t i = 0; i < c->n_links; i++, own.first += own.files) {
+        if (moved) own.files = (c->links[i].buckets.end * own.all + N_BUCKETS - 1) / N_BUCKETS - own.first;
+        c->calls[i].files_saved = own.files;
+        wire_put_save(&c->calls[i].request, &own);
+    }
     return ask_plain(c, "a checkpoint to be begun", err);
 }
 
@@ -260,7 +293,7 @@ enum status client_save_end(struct client *c, struct ckpt_file_info *info, struc
     TRY(readers(c, &r, err));
     enum status st = ask(c, "a server's checkpoint file", r, err);
     for (size_t i = 0; st == ST_OK && i < c->n_links; i++) {
-        for (size_t k = 0; k < c->files_saved; k++) read_file(&r[i], info++);
+        for (size_t k = 0; k < c->calls[i].files_saved; k++) read_file(&r[i], info++);
         st = wire_close(&r[i], err);
     }
     mem_free(r);

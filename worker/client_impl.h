@@ -9,6 +9,7 @@
 struct call {
     struct wire_buffer request, reply; /* reply only when local */
     struct message got;
+    size_t files_saved; /* by the newest save */
 };
 
 /* A step from its begin until its answer is done with. */
@@ -30,7 +31,6 @@ struct client {
     struct link_spec link_spec;
     struct link *links; /* [n_links], one a server */
     struct call *calls; /* [n_links] */
-    size_t files_saved; /* of each server, by the newest save */
     size_t n_links;
     struct link relay;  /* to the server that sends for this host, where one does */
     struct link *route; /* [n_route] of steps: the links, or the relay alone */
@@ -41,5 +41,9 @@ struct client {
     uint64_t n_begun, n_here, n_ended; /* steps sent, answered, and answered to the caller */
     size_t *done; /* [n_tables] rows copied so far */
 };
+
+/* Sends the request of one server and opens its reply. */
+enum status client_call(struct client *c, size_t server, const char *what, struct wire_reader *r,
+                        struct error *err) MUST_USE;
 
 #endif

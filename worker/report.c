@@ -288,6 +288,7 @@ void report_progress(struct report *r, const struct progress *p)
         json_object_set_new(line, "staleness",
                             json_pack("{s:I, s:I}", "rows", (json_int_t)p->late_rows, "network",
                                       (json_int_t)p->late_network));
+    if (p->ranks) json_object_update(line, p->ranks);
     append_metrics(r, "train", p->step, line);
     report_state(r, "running", p->step, NULL);
 }

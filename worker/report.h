@@ -31,6 +31,7 @@ struct progress {
     struct stage_times times;
     uint64_t late_rows, late_network; /* updates that the last step's rows and dense part lacked */
     const struct wire_stats *servers; /* of all */
+    json_t *ranks; /* more keys for metrics.jsonl (waits.h), borrowed; NULL in one process */
 };
 
 struct report;

@@ -11,8 +11,10 @@
 #include "worker/epochs.h"
 #include "worker/evaluator.h"
 #include "worker/pause.h"
+#include "worker/rebalance.h"
 #include "worker/signals.h"
 #include "worker/trainer.h"
+#include "worker/waits.h"
 
 enum {
     FIRST_REPORTS = 1024,    /* steps until which reports come sooner */
@@ -25,6 +27,7 @@ struct run {
     const struct settings *settings;
     struct trainer *trainer;
     struct dwa *dwa; /* NULL: another balance */
+    struct waits *waits; /* at the leader of several ranks; else NULL */
     struct train_state state;
     uint64_t total_steps, steps_per_epoch;
     uint64_t until;          /* step of the next pause; 0 = none */
@@ -108,14 +111,21 @@ struct share {
     double loss[];
 };
 
+struct gathering {
+    struct share *sum;
+    struct waits *waits;
+};
+
 static enum status add_share(void *arg, size_t worker, const struct message *m, struct error *err)
 {
-    struct share *sum = arg;
+    const struct gathering *g = arg;
+    struct share *sum = g->sum;
     const struct share *s = (const void *)m->data;
     if (m->bytes < sizeof *s)
         return error_set(err, ST_PEER, "progress of worker %zu: %zu bytes", worker, m->bytes);
     sum->rows += s->rows;
     sum->loss_rows += s->loss_rows;
+    if (g->waits) waits_note(g->waits, worker, &s->times);
     if (worker == 0) sum->times = s->times;
     size_t n = (m->bytes - sizeof *s) / sizeof *s->loss;
     for (size_t k = 0; k < n; k++) sum->loss[k] += s->loss[k];
@@ -125,7 +135,8 @@ static enum status add_share(void *arg, size_t worker, const struct message *m, 
 static enum status say_progress(struct run *r, struct share *sum, struct error *err)
 {
     struct wire_stats servers;
-    TRY(client_stats(r->spec->client, &servers, err));
+    TRY(r->waits ? waits_end_period(r->waits, r->spec->client, &servers, err)
+                 : client_stats(r->spec->client, &servers, err));
     double now = clock_seconds();
     size_t n = r->settings->n_tasks;
     for (size_t k = 0; k < n && sum->loss_rows; k++) sum->loss[k] /= (double)sum->loss_rows;
@@ -140,9 +151,14 @@ static enum status say_progress(struct run *r, struct share *sum, struct error *
                          .loss = sum->loss,
                          .weight = dwa_weight(r->dwa),
                          .times = sum->times,
-                         .servers = &servers};
+                         .servers = &servers,
+                         .ranks = r->waits ? waits_json(r->waits) : NULL};
     trainer_late(r->trainer, &p.late_rows, &p.late_network);
     report_progress(r->spec->report, &p);
+    json_decref(p.ranks);
+    const struct train_cfg *t = &r->settings->train;
+    bool last = p.step == p.total_steps, fresh = t->staleness && p.step <= t->fresh_steps;
+    if (r->waits && (last || !fresh)) waits_say(r->waits, last);
     r->reported_rows = sum->rows;
     return ST_OK;
 }
@@ -157,7 +173,8 @@ static enum status progress(struct run *r, struct error *err)
         own->rows = trainer_rows(r->trainer);
         trainer_times(r->trainer, &own->times);
         trainer_take_losses(r->trainer, own->loss, &own->loss_rows);
-        st = crew_gather(r->spec->crew, own, bytes, "progress", add_share, sum, err);
+        struct gathering g = {sum, r->waits};
+        st = crew_gather(r->spec->crew, own, bytes, "progress", add_share, &g, err);
     }
     if (st == ST_OK && leads(r)) st = say_progress(r, sum, err);
     r->reported_s = clock_seconds();
@@ -396,6 +413,19 @@ static enum status one_step(struct run *r, uint32_t *flags, struct error *err)
     return check_skipped(r, skipped, err);
 }
 
+static enum status level_servers(struct run *r, struct error *err)
+{
+    uint64_t steps = r->state.step - r->spec->start.step;
+    struct rebalance plan;
+    if (!rebalance_due(r->spec->client, steps)) return ST_OK;
+    TRY(trainer_settle(r->trainer, err));
+    TRY(rebalance_plan(r->spec->client, r->spec->crew, steps, &plan, err));
+    if (!plan.moves) return ST_OK;
+    TRY(settle(r, err));
+    r->base = (struct saver_base){0};
+    return rebalance_move(r->spec->client, r->spec->crew, &plan, err);
+}
+
 /* What may happen at the edge after a step. */
 static enum status edge(struct run *r, uint32_t flags, struct error *err)
 {
@@ -405,6 +435,7 @@ static enum status edge(struct run *r, uint32_t flags, struct error *err)
     bool last = step == r->total_steps;
     if (dwa_ends(r->dwa, step)) TRY(trainer_settle(r->trainer, err));
     TRY(dwa_edge(r->dwa, step, err));
+    if (!last && !(flags & WIRE_STOP)) TRY(level_servers(r, err));
     const struct every_cfg *reports = &r->settings->log.every;
     bool report_due = due(r, reports, step) || begins(reports, step) || flags & WIRE_REPORT;
     if (last || report_due) TRY(progress(r, err));
@@ -482,6 +513,7 @@ static enum status loop(struct run *r, struct error *err)
                                 .ckpt = r->spec->start_ckpt};
     TRY(trainer_create(&spec, &r->trainer, err));
     TRY(say_messages(r, err));
+    if (leads(r) && r->spec->crew->net) TRY(waits_create(r->settings, r->spec->crew, &r->waits, err));
     TRY(trainer_begin(r->trainer, err));
     r->reported_s = r->last_commit_s = r->last_valid_s = clock_seconds();
     report_state(r->spec->report, "running", r->state.step, NULL);
@@ -645,6 +677,7 @@ enum status run_train(const struct run_spec *spec, json_t **result, struct error
     if (st == ST_OK) st = finish(&r, train, result, err);
     leave_saving(&r, st);
     trainer_destroy(r.trainer);
+    waits_destroy(r.waits);
     dwa_destroy(r.dwa);
     mem_free(r.path);
     mem_free(r.results);

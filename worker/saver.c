@@ -321,7 +321,7 @@ static enum status plan_files(struct saving *g, struct error *err)
     if (g->how.files > most) g->how.files = most ? most : 1;
     g->how.changes = g->changes;
     g->how.base = g->base.step;
-    g->n_sparse = n * g->how.files;
+    g->n_sparse = client_save_files(g->spec.client, &g->how);
     g->files = mem_zeroed(g->n_sparse + 2, sizeof *g->files);
     return g->files ? ST_OK : mem_error(err, "file list", g->n_sparse * sizeof *g->files);
 }

@@ -1,6 +1,7 @@
 #include "worker/trainer.h"
 
 #include <string.h>
+#include <time.h>
 
 #include "common/base/round16.h"
 #include "common/base/clock.h"
@@ -461,6 +462,14 @@ static uint64_t note_losses(struct trainer *t)
     return rows;
 }
 
+static void sleep_instead(struct trainer *t)
+{
+    struct timespec time = {.tv_sec = (time_t)t->spec.sleep_s};
+    time.tv_nsec = (long)(1e9 * (t->spec.sleep_s - (double)time.tv_sec));
+    nanosleep(&time, NULL);
+    for (size_t i = 0; i < t->n_local; i++) t->lane[i].finite = true;
+}
+
 enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
 {
     size_t slot = t->step % t->n_slots;
@@ -473,7 +482,10 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
     double start = clock_seconds();
     for (size_t k = 0; k < t->n_tasks; k++)
         t->scale_now[k] = t->scale[k] * rates_loss(t->spec.session->rates, k, t->step);
-    threads_run(t->spec.threads, compute_phase, t);
+    if (t->spec.sleep_s > 0)
+        sleep_instead(t);
+    else
+        threads_run(t->spec.threads, compute_phase, t);
     t->times.model += clock_seconds() - start;
     t->rows += note_losses(t);
     if (!all_finite(t)) {
@@ -507,6 +519,11 @@ enum status trainer_cut(struct trainer *t, const struct crew *crew, struct late 
 uint64_t trainer_message_bytes(const struct trainer *t)
 {
     return lanes_message_bytes(t->lanes);
+}
+
+const struct wire_keys *trainer_keys(const struct trainer *t)
+{
+    return t->n_local ? lanes_pull(t->lanes, t->step % t->n_slots) : NULL;
 }
 
 uint64_t trainer_next_step(const struct trainer *t)

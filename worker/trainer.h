@@ -27,7 +27,11 @@ struct trainer_spec {
     uint64_t start_step, end_step; /* steps [start, end) */
     struct dwa *dwa;               /* gets the lanes' losses, gives weights; NULL: none */
     struct ckpt *ckpt;             /* that start_step is from, its state read; NULL: none */
+    double sleep_s; /* benchmarks: a step sleeps so long in place of the model; gradients are 0 */
 };
+
+/* As end_step. Steps ahead of it are counted, too. */
+#define TRAINER_NO_END (UINT64_MAX / 2)
 
 struct trainer;
 enum status trainer_create(const struct trainer_spec *spec, struct trainer **out, struct error *err) MUST_USE;
@@ -47,6 +51,8 @@ enum status trainer_cut(struct trainer *t, const struct crew *crew, struct late 
                         struct error *err) MUST_USE;
 
 uint64_t trainer_message_bytes(const struct trainer *t); /* of a step message, at most */
+/* Keys of the next step, [n_tables]; NULL: a worker without lanes. */
+const struct wire_keys *trainer_keys(const struct trainer *t);
 uint64_t trainer_next_step(const struct trainer *t); /* steps done so far, from 0 */
 uint64_t trainer_updates(const struct trainer *t);   /* as the servers count them */
 /* Updates that the last step's rows and dense part lacked (train.staleness). */

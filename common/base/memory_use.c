@@ -1,6 +1,7 @@
 #include "common/base/memory_use.h"
 
 #include <stdio.h>
+#include <sys/resource.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -34,4 +35,10 @@ uint64_t memory_use_resident(const char *root, int pid)
     char path[PATH];
     snprintf(path, sizeof path, "%s/proc/%d/status", root, pid);
     return read_bytes(path, "VmRSS:");
+}
+
+uint64_t memory_use_peak(void)
+{
+    struct rusage usage;
+    return getrusage(RUSAGE_SELF, &usage) ? 0 : (uint64_t)usage.ru_maxrss << 10;
 }

@@ -11,4 +11,7 @@ uint64_t memory_use_available(const char *root);
 /* Resident bytes of a process; 0 when unknown. */
 uint64_t memory_use_resident(const char *root, int pid);
 
+/* The most that this process has had resident, in bytes; 0: not known. */
+uint64_t memory_use_peak(void);
+
 #endif

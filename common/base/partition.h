@@ -21,6 +21,11 @@ struct range {
     size_t first, end; /* [first, end) */
 };
 
+static inline bool range_has(struct range r, size_t x)
+{
+    return x >= r.first && x < r.end;
+}
+
 static inline uint32_t partition_bucket(uint64_t key)
 {
     return (uint32_t)(hash_mix(key) >> 54);
@@ -58,6 +63,14 @@ static inline struct range partition_part(size_t total, size_t i, size_t n)
 static inline struct range partition_buckets(size_t s, size_t n)
 {
     return partition_part(N_BUCKETS, s, n);
+}
+
+/* Buckets move between n servers in slices: so many equal ranges, of which every server begins
+ * with the same number. */
+static inline size_t partition_slices(size_t n)
+{
+    enum { OF_SERVER = 16 };
+    return n * (N_BUCKETS / n < OF_SERVER ? N_BUCKETS / n : OF_SERVER);
 }
 
 static inline struct range partition_dense(size_t n_dense, size_t s, size_t n)

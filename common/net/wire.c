@@ -343,6 +343,8 @@ void wire_put_save(struct wire_buffer *b, const struct wire_save *s)
     wire_put(b, s->files);
     wire_put(b, s->changes);
     wire_put(b, s->base);
+    wire_put(b, s->first);
+    wire_put(b, s->all);
 }
 
 void wire_get_save(struct wire_reader *r, struct wire_save *s)
@@ -350,6 +352,9 @@ void wire_get_save(struct wire_reader *r, struct wire_save *s)
     s->files = wire_get(r);
     s->changes = wire_get(r);
     s->base = wire_get(r);
+    s->first = wire_get(r);
+    s->all = wire_get(r);
+    if (s->first >= s->all) r->bad = true;
     if (s->files < 1 || s->files > N_BUCKETS || s->changes > 1) r->bad = true;
 }
 

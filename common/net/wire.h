@@ -64,6 +64,10 @@ enum wire_kind {
     WIRE_SQUARES, /* server to server: sums of squares per dense block */
     WIRE_RATES,   /* how parameters learn, struct wire_rates */
     WIRE_SAVED,   /* waits until WIRE_SAVE has written the files, and describes each */
+    WIRE_LOADS,   /* these four move buckets between servers (ps/move.c) */
+    WIRE_BORDERS,
+    WIRE_MOVE_OUT,
+    WIRE_MOVE_IN,
     WIRE_KIND_END
 };
 
@@ -79,6 +83,9 @@ static inline struct wire_node wire_largest_node(size_t lane, size_t end)
     while (lane % ((size_t)2 << level) == 0 && lane + ((size_t)2 << level) <= end) level++;
     return (struct wire_node){level, (uint32_t)(lane >> level)};
 }
+
+/* Of a key that is pulled and pushed, beside its floats: itself twice, and its count. */
+enum { WIRE_KEY_BYTES = 2 * sizeof(uint64_t) + sizeof(uint32_t) };
 
 struct wire_keys {
     size_t n;
@@ -275,6 +282,7 @@ struct wire_save {
     uint64_t files;   /* its rows are cut into so many, each with as many buckets */
     uint64_t changes; /* 1: rows changed since the checkpoint of step `base` alone; 0: all */
     uint64_t base;
+    uint64_t first, all; /* number of its first file, of so many; the client sets them */
 };
 void wire_put_save(struct wire_buffer *b, const struct wire_save *s);
 void wire_get_save(struct wire_reader *r, struct wire_save *s);

@@ -1,6 +1,6 @@
 /* Tables of every kind against a plain map (toy_reference): optimisers, admission, eviction and
  * widths of weights drawn at random, on random layouts, with a checkpoint somewhere in the middle
- * that other servers load. MTPS_THOROUGH: many more. */
+ * that other servers load, and buckets that move. MTPS_THOROUGH: many more. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -62,12 +62,15 @@ static void check(uint64_t seed, uint64_t *evicted)
     const struct toy_job one = {.toy = &first,
                                 .n_servers = servers,
                                 .n_shards = 1 + draw(&d, 3),
+                                .n_hosts = 2,
+                                .moves = seed % 2,
                                 .last = half_save,
                                 .arg = &h};
     toy_cluster(&one, (int)(servers + 1 + draw(&d, 3)), 0, NULL, NULL);
     const struct toy_job two = {.toy = &t,
                                 .n_servers = others,
                                 .n_shards = 1 + draw(&d, 3),
+                                .moves = seed % 3,
                                 .first = half_load,
                                 .arg = &h,
                                 .first_step = first.steps};

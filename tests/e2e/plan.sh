@@ -11,6 +11,11 @@ check "finds that a batch is too small for the cores" grep -q 'advice .*4 of 8 c
 expect_exit 0 "plan as JSON, with servers of the configuration" "$MTPS" plan -c small.yaml --hosts 2 --set cluster.servers=3 --json
 check "has the same rows" grep -qE "\"name\":\"user\",\"dim\":8,\"rows\":$users," "$out"
 check "and that layout" grep -q '"servers":3,"workers":2,' "$out"
+check "and the time of a step" grep -q '"speed":\[{"set":"","compute_ms":' "$out"
+expect_exit 0 "plan for a very slow network" "$MTPS" plan -c small.yaml --hosts 2 --cores 2 --bandwidth 0.00001
+check "says what half the bytes gain" grep -q '^+ cluster.wire=bf16' "$out"
+check "and that one host is faster" grep -q '^advice .*one host is faster' "$out"
+expect_error 64 'bandwidth' "a bandwidth with a unit" "$MTPS" plan -c small.yaml --bandwidth 10gbit
 expect_error 64 'cores' "cores that are no number" "$MTPS" plan -c small.yaml --cores many
 
 expect_exit 0 "a dry run" ranks 3 "$MTPS" train -c small.yaml --dry-run --run-dir runs/dry

@@ -7,6 +7,7 @@
 #   host_cut I; host_mend I    take the host's cable out, and put it back
 #   host_kill I                the host loses its power: all its processes are killed
 #   host_pids I                its processes
+#   hosts_rate RATE            limit all cables, such as to 1gbit; a full bucket lets BURST pass at once
 #   HIDE="I FOLDER" hosts_up   host I sees an empty folder of its own in that place (`unshare -m`
 #                              has to work, which it does not in a chroot)
 # shellcheck shell=bash
@@ -81,4 +82,12 @@ host_pids() { ip netns pids "$hosts_prefix-$1" 2>/dev/null | tr '\n' ' '; }
 host_kill() {
     host_cut "$1"
     host_pids "$1" | xargs -r kill -KILL 2>/dev/null || true
+}
+
+hosts_rate() { # RATE: of every cable, in both directions
+    local i limit=(root tbf rate "$1" burst "${BURST:-256kb}" latency 20ms)
+    for i in $(seq "$n_hosts"); do
+        nsenter --net="/run/netns/$hosts_prefix-$i" tc qdisc replace dev eth0 "${limit[@]}"
+        nsenter --net="/run/netns/$hosts_prefix-sw" tc qdisc replace dev "p$i" "${limit[@]}"
+    done
 }

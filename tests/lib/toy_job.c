@@ -72,6 +72,21 @@ static enum status meet(struct transport *t, const struct topology *topology,
     return ST_OK;
 }
 
+static enum status move_buckets(const struct toy_job *job, struct transport *t,
+                                const struct topology *topology, struct client *c, uint64_t step,
+                                struct error *err)
+{
+    size_t n = job->n_servers, slices = partition_slices(n), borders[N_BUCKETS + 1] = {0}, at = 0;
+    for (size_t i = 1; i < n; i++) {
+        at += 1 + hash_mix(job->toy->server.seed * 1000 + step * n + i) % (slices - at - (n - i));
+        borders[i] = partition_buckets(at, slices).first;
+    }
+    borders[n] = N_BUCKETS;
+    if (!transport_rank(t)) TRY(client_move(c, borders, 1000, err));
+    client_set_borders(c, borders);
+    return meet(t, topology, err);
+}
+
 static enum status train(const struct toy_job *job, struct transport *t,
                          const struct topology *topology, struct client *c,
                          struct toy_worker *w, struct toy_state *out, struct error *err)
@@ -80,8 +95,10 @@ static enum status train(const struct toy_job *job, struct transport *t,
     bool leader = !transport_rank(t);
     if (leader && job->first) TRY(job->first(job->arg, c, err));
     TRY(meet(t, topology, err));
-    for (uint64_t step = job->first_step; step <= job->toy->steps; step++)
+    for (uint64_t step = job->first_step; step <= job->toy->steps; step++) {
         TRY(one_step(job, t, c, w, step, &answer, err));
+        if (job->moves && step % 2) TRY(move_buckets(job, t, topology, c, step, err));
+    }
     if (leader && job->last) TRY(job->last(job->arg, c, err));
     if (out) TRY(fetch_state(job->toy, c, out, err));
     return client_bye(c, err);

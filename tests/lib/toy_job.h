@@ -16,6 +16,7 @@ struct toy_job {
     void (*before)(void *arg, struct transport *t, uint64_t step);
     void *arg;
     bool count_memory; /* warm steps of workers must not allocate */
+    bool moves;        /* buckets move at random after every second step */
     uint64_t first_step;
     /* Called on rank 0 alone before the first step and after the last one (NULL:
      * nothing), while the other workers wait. */

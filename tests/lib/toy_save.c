@@ -54,10 +54,10 @@ static enum status name_base(const struct half *h, struct wire_save *how,
 static enum status commit(struct half *h, struct client *c, struct ckpt_save *save,
                           struct error *err)
 {
-    struct ckpt_file_info files[8] = {0};
+    struct ckpt_file_info files[N_BUCKETS + 2] = {0};
     struct ckpt_table tables[2 * TOY_TABLES];
     struct wire_save how = {.files = h->n_servers < 4 ? 2 : 1}; /* of each server */
-    size_t n = h->n_servers * how.files;
+    size_t n = client_save_files(c, &how);
     char sha256[SHA256_HEX];
     struct ckpt_meta meta = {.step = h->step,
                              .updates = h->updates,

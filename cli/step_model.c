@@ -1,0 +1,56 @@
+#include "cli/step_model.h"
+
+#include <math.h>
+
+#include "common/net/wire.h"
+
+/* Measured on the machine of docs/results.md. */
+static const double COPY_S =
+    0.25e-9; /* a byte of a worker's messages: packing, copies, sums */
+static const double SOCKET_S = 0.35e-9; /* more for one that leaves its host */
+static const double ROW_FLOAT =
+    8; /* a row's float takes a server as long as so many dense ones */
+static const double CHANGE_BYTES = 1.05; /* of a parameter that travels as its change */
+
+static const double PAYLOAD = 1448.0 / 1514; /* of Ethernet frames with TCP */
+static const double SERVER_THREADS = 8;      /* at most, unless configured */
+
+/* Time of the optimisers for these shares of the dense part and of one worker's rows. */
+static double apply_s(const struct step_cost *c, double dense, double rows)
+{
+    double of_rows = ROW_FLOAT * c->row_floats;
+    return c->apply_s * (dense * c->params + rows * of_rows) /
+           fmax(c->params + of_rows, 1);
+}
+
+struct step_time step_model(const struct step_cost *c, const struct step_setup *s)
+{
+    double hosts = (double)s->hosts, cores = (double)s->cores;
+    double serving = fmin((double)s->servers, hosts); /* hosts with servers */
+    struct step_time t = {
+        .compute = c->lane_s * ceil(ceil((double)s->lanes / hosts) / cores),
+        .serve = apply_s(c, 1 / serving, hosts / serving) / fmin(cores, SERVER_THREADS)};
+    t.step = t.compute + t.serve;
+    if (s->hosts == 1) return t;
+
+    double width = s->bf16 ? 2 : 4, rate = PAYLOAD * s->bytes_per_s;
+    double push = width * (c->params + c->row_floats) + WIRE_KEY_BYTES * c->keys;
+    double answer = (s->bf16 ? CHANGE_BYTES : width) * c->params + width * c->row_floats;
+    /* Whole messages that pass the link of a server's host: of other workers, and of its own. */
+    double others = (hosts - 1) / serving, own = 1 - 1 / serving;
+    t.copy = (push + answer) *
+             (COPY_S * (1 + hosts / serving) + SOCKET_S * (others + own)) / 2;
+    t.wire = others * (push + answer) / rate + 2 * s->latency_s;
+    double busy = t.step + t.copy, link = (others * push + own * answer) / rate;
+    t.step = fmax(fmax(busy, link), (busy + t.wire) / (double)(s->staleness + 1));
+    return t;
+}
+
+struct step_cost step_cost_scaled(const struct step_cost *c, double rows)
+{
+    return (struct step_cost){.lane_s = rows * c->lane_s,
+                              .apply_s = apply_s(c, 1, rows),
+                              .params = c->params,
+                              .keys = rows * c->keys,
+                              .row_floats = rows * c->row_floats};
+}

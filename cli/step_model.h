@@ -1,0 +1,37 @@
+/* How long a step takes on several hosts with a worker each, from what it costs on one core.
+ * Arithmetic alone; docs/scaling.md has the equations, and how well they hold. */
+#ifndef MTPS_CLI_STEP_MODEL_H
+#define MTPS_CLI_STEP_MODEL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* Of one worker's share of a batch. */
+struct step_cost {
+    double lane_s;  /* batch, model and sums of one lane on one core */
+    double apply_s; /* optimisers on one core: the whole dense part, and these rows */
+    double params;  /* dense floats */
+    double keys, row_floats; /* distinct keys, and the floats of their rows */
+};
+
+struct step_setup {
+    size_t hosts, cores, servers, lanes;
+    double bytes_per_s, latency_s; /* of a host's link, each way */
+    size_t staleness;
+    bool bf16;
+};
+
+/* Seconds. */
+struct step_time {
+    double compute, serve, copy; /* of a host's processors */
+    double wire;                 /* on the busiest link, there and back */
+    double step;
+};
+
+struct step_time step_model(const struct step_cost *c, const struct step_setup *s);
+
+/* The same model with so many times the rows in each lane. An upper bound: ids repeat more in
+ * larger batches. */
+struct step_cost step_cost_scaled(const struct step_cost *c, double rows);
+
+#endif

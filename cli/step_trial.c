@@ -1,0 +1,79 @@
+#include "cli/step_trial.h"
+
+#include "cli/job.h"
+#include "common/base/clock.h"
+#include "worker/bench.h"
+#include "worker/saver.h"
+#include "worker/trainer.h"
+
+enum { FEWEST_STEPS = 5, MOST_STEPS = 200 };
+static const double TRIAL_S = 1;
+
+/* Medians leave out the first steps, which add most rows, and short batches. */
+struct samples {
+    double compute[MOST_STEPS], apply[MOST_STEPS], keys[MOST_STEPS], floats[MOST_STEPS];
+    size_t n;
+};
+
+static enum status sample(struct trainer *t, const struct model_tables *tables,
+                          struct samples *s, struct error *err)
+{
+    struct stage_times before, after;
+    uint32_t flags = 0;
+    for (size_t i = 0; i < tables->n; i++) {
+        size_t keys = trainer_keys(t)[i].n;
+        s->keys[s->n] += (double)keys;
+        s->floats[s->n] += (double)(keys * tables->dim[i]);
+    }
+    trainer_times(t, &before);
+    TRY(trainer_step(t, &flags, err));
+    trainer_times(t, &after);
+    s->compute[s->n] = after.model + after.keys - before.model - before.keys;
+    s->apply[s->n++] = after.apply - before.apply;
+    return ST_OK;
+}
+
+static enum status train(struct job *j, size_t workers, struct samples *s,
+                         struct error *err)
+{
+    TRY(threads_create(1, &j->threads, err));
+    TRY(job_serve(j, err));
+    TRY(saver_init(j->session, j->client, err));
+    const struct trainer_spec spec = {.session = j->session,
+                                      .client = j->client,
+                                      .threads = j->threads,
+                                      .worker = workers - 1, /* none has more lanes */
+                                      .n_workers = workers,
+                                      .end_step = TRAINER_NO_END};
+    struct trainer *t;
+    TRY(trainer_create(&spec, &t, err));
+    enum status st = trainer_begin(t, err);
+    double end = clock_seconds() + TRIAL_S;
+    while (st == ST_OK && s->n < (clock_seconds() < end ? MOST_STEPS : FEWEST_STEPS))
+        st = sample(t, j->session->tables, s, err);
+    trainer_destroy(t);
+    return st;
+}
+
+enum status step_trial(struct session *session, struct settings *settings, size_t workers,
+                       struct step_cost *out, struct error *err)
+{
+    struct job j = {.settings = settings,
+                    .leader = true,
+                    .crew = {.n_workers = 1},
+                    .session = session};
+    struct samples s = {0};
+    enum status st = train(&j, workers, &s, err);
+    client_destroy(j.client);
+    server_destroy(j.server);
+    threads_destroy(j.threads);
+    TRY(st);
+    struct range lanes = partition_part(settings->train.lanes, workers - 1, workers);
+    *out = (struct step_cost){.lane_s = bench_median(s.compute, s.n) /
+                                        (double)(lanes.end - lanes.first),
+                              .apply_s = bench_median(s.apply, s.n),
+                              .params = (double)model_n_params(session->model),
+                              .keys = bench_median(s.keys, s.n),
+                              .row_floats = bench_median(s.floats, s.n)};
+    return ST_OK;
+}

@@ -1,0 +1,13 @@
+/* What a step costs on this machine, for step_model.h: about a second of real steps. */
+#ifndef MTPS_CLI_STEP_TRIAL_H
+#define MTPS_CLI_STEP_TRIAL_H
+
+#include "cli/step_model.h"
+#include "worker/session.h"
+
+/* Trains the lanes of one of so many workers on one thread, with a server of its own that is gone
+ * afterwards. After session_model; settings are the session's. */
+enum status step_trial(struct session *session, struct settings *settings, size_t workers,
+                       struct step_cost *out, struct error *err) MUST_USE;
+
+#endif

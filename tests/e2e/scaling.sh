@@ -1,0 +1,38 @@
+#!/usr/bin/env bash
+# Several workers on a host, and servers with unequal loads: the model is that of one process.
+. "${TOP:?}/tests/e2e/lib.sh"
+. "$TOP/tests/lib/hosts.sh"
+small_data
+SLOTS=4 hosts_up 3
+mpi() { # RANKS mtps-arguments...: ranks are dealt to the hosts in turn
+    on_host 1 mpirun --allow-run-as-root --hostfile hosts --map-by node --bind-to none -n "$1" "$MTPS" "${@:2}"
+}
+# Ten days with wide rows are in every batch, and do not spread evenly over three servers.
+sed -i 's/day % 7/day + 10/' small.yaml
+job=(-c small.yaml --set tables.day.dim=4096 --set model.type=share_bottom --set 'model.bottom={layers: [2], activation: tanh}'
+    --set train.lanes=8 --set train.fresh_steps=3 --set cluster.threads=1 --set tables.user.admit.min_count=8)
+saves=(--set 'checkpoint.every=[5 steps]' --set checkpoint.increments=4 --set checkpoint.keep=9)
+
+for options in "" "train.staleness=1 cluster.wire=bf16" "train.staleness=3"; do
+    sets=()
+    for option in $options; do sets+=(--set "$option"); done
+    rm -rf one many
+    expect_exit 0 "${options:-plain steps} in one process" "$MTPS" train "${job[@]}" "${sets[@]}" --run-dir one
+    expect_exit 0 "on hosts with three, two and two workers" mpi 10 train "${job[@]}" "${sets[@]}" "${saves[@]}" --run-dir many
+    check "buckets move" grep -q 'buckets move: the busiest server' "$err"
+    check "a line says what workers wait for" grep -qE 'workers wait [0-9]+% of their time' "$err"
+    same "the model is the same" "$(digest one)" "$(digest many)"
+    rm -r many/checkpoints/step-00000000003?
+    expect_exit 0 "a checkpoint after the move is whole" "$MTPS" ckpt verify many
+    expect_exit 0 "one process goes on from it" "$MTPS" train "${job[@]}" "${sets[@]}" --run-dir many
+    same "to the same model" "$(digest one)" "$(digest many)"
+done
+same "metrics have the load of each server" 3 \
+    "$(grep -m 1 '"servers"' many/metrics.jsonl | grep -oE '"bytes_per_s":[1-9][^}]*"keys_per_s":[1-9]' | wc -l)"
+
+expect_exit 0 "workers that sleep instead of computing" mpi 9 bench cluster -q -c small.yaml --compute 1 --slow node2:20 --steps 3 --json
+same "are six" 6 "$(json workers <"$out")"
+check "and add rows at the servers" grep -q '"rows":[1-9]' "$out"
+expect_error 64 "no worker runs on 'node9'" "a slow host that is none" mpi 2 bench cluster -c small.yaml --slow node9:5
+expect_error 64 "one process" "no cluster" "$MTPS" bench cluster -c small.yaml
+finish
