@@ -7,8 +7,8 @@ SLOTS=4 hosts_up 3
 mpi() { # RANKS mtps-arguments...: ranks are dealt to the hosts in turn
     on_host 1 mpirun --allow-run-as-root --hostfile hosts --map-by node --bind-to none -n "$1" "$MTPS" "${@:2}"
 }
-# Ten days with wide rows are in every batch, and do not spread evenly over three servers.
-sed -i 's/day % 7/day + 10/' small.yaml
+# Ten ids with wide rows are in every batch, and do not spread evenly over three servers.
+sed -i 's/day % 7/length % 10 + 11/' small.yaml
 job=(-c small.yaml --set tables.day.dim=4096 --set model.type=share_bottom --set 'model.bottom={layers: [2], activation: tanh}'
     --set train.lanes=8 --set train.fresh_steps=3 --set cluster.threads=1 --set tables.user.admit.min_count=8)
 saves=(--set 'checkpoint.every=[5 steps]' --set checkpoint.increments=4 --set checkpoint.keep=9)
