@@ -1,69 +1,112 @@
 #!/usr/bin/env bash
-# What stands around training, at one size of the data and at ten times that: seconds to prepare
-# it on one core and on all, how many times faster the latter is, and processor time on one; seconds
-# to save a checkpoint at the end, and to load it and evaluate 1,000 rows. "Pause": of a checkpoint
-# written during training, how much longer than the median the longest step took, in percent of the
-# time that writing took. The last line compares the two sizes.
+# What stands around training, at one size of the data and at ten times that. Times are seconds.
 #
-#   tests/bench/scale.sh [ROWS] [DIR]    (default: 300000 rows, then 3000000; DIR gets about 5 GB, default: /tmp)
+#   tests/bench/scale.sh [ROWS] [DIR]    (default: 300000 rows, then 3000000; DIR gets about 6 GB, default: /tmp)
 #
-# MTPS names the program. Nothing else should run; where something does, the processor time still
-# tells. Needs jq and taskset.
+# Part "prepare": on one core and on all, the least of three rounds.
+# Part "checkpoints", of a training that writes one after its first epoch and goes on:
+#   pause   how much longer than the median the longest step took, in percent of the time of writing
+#   lost    how much longer all steps took until it was written; cost: that in percent of the default interval
+#   save    a checkpoint at the end;  load: that one, with an evaluation of 1,000 rows
+#   chain   the same after increments that come close to checkpoint.increments_share
+#
+# MTPS names the program, PARTS one of the parts, DATA a folder that keeps the generated data for the next
+# time. Nothing else should run. Needs jq and taskset.
 set -euo pipefail
+shopt -s inherit_errexit
 export LC_ALL=C
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 for tool in jq taskset; do
     command -v $tool >/dev/null || { echo "scale.sh: $tool is missing" >&2; exit 69; }
 done
-rows=${1:-300000}
+sizes=("${1:-300000}" $((10 * ${1:-300000})))
+batch=4096 ids=8 links=8
+interval=600                                       # the default of checkpoint.every
 core=$(taskset -cp $$ | sed 's/.*: //; s/[,-].*//') # the first that this process may use
 mtps=$(realpath "${MTPS:-build/release/bin/mtps}")
 work=$(mktemp -d "${2:-/tmp}/mtps-scale-XXXXXX")
 [ -n "${KEEP:-}" ] || trap 'rm -rf "$work"' EXIT
 
-seconds() { # command...: its wall time
+calc() { jq -n "$1"; }
+
+quietly() { # command...: it ends, or stops as it was asked to
+    "$@" >"$work/log" 2>&1 || [ $? = 75 ] || { cat "$work/log" >&2; return 1; }
+}
+
+least() { # SECONDS command...: the less of these and its wall time
     local start=$EPOCHREALTIME
-    "$@" >"$work/log" 2>&1 || { cat "$work/log" >&2; return 1; }
-    awk -v a="$start" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.2f", b - a }'
+    quietly "${@:2}"
+    calc "[$1, $EPOCHREALTIME - $start] | min"
 }
 
-processor() { # command...: its processor time
-    local TIMEFORMAT='%U %S'
-    { time "$@" >"$work/log" 2>&1; } 2>&1 | awk '{ printf "%.2f", $1 + $2 }'
+use_data() { # ROWS: sets $data and $options
+    data=${DATA:-$work}/$1
+    [ -f "$data/config.yaml" ] || quietly "$mtps" data synth tasks -n "$1" --eval-rows 1000 --id-features $ids \
+        --ids "$1" --zipf 0.6 --dense 4 -o "$data"
+    options=(-q -c "$data/config.yaml" --set "vars.dir=$data" --set "data.cache=$data/cache"
+        --set tables.default.dim=16 --set train.batch_size=$batch)
 }
 
-pause() { # RUN: see above; a step's record is written when it has ended
-    jq -s '
-        [.[] | select(.kind == "train")] as $steps
-        | (map(select(.kind == "checkpoint"))[0]) as $saved
+part_prepare() {
+    local n one all times=()
+    echo "| rows | text MB | prepare, one core | all cores | faster by |"
+    echo "| --- | --- | --- | --- | --- |"
+    for n in "${sizes[@]}"; do
+        use_data "$n"
+        one=infinite all=infinite
+        for _ in 1 2 3; do
+            rm -rf "$data/cache"
+            one=$(least "$one" taskset -c "$core" "$mtps" data prepare "${options[@]}" --source train)
+            rm -rf "$data/cache"
+            all=$(least "$all" "$mtps" data prepare "${options[@]}" --source train)
+        done
+        times+=("$all")
+        printf '| %d | %d | %.2f | %.2f | %.2f |\n' "$n" $(($(stat -c %s "$data/train.csv") / 1000000)) \
+            "$one" "$all" "$(calc "$one / $all")"
+    done
+    printf '\nTen times the rows take %.1f times as long to prepare.\n\n' "$(calc "${times[1]} / ${times[0]}")"
+}
+
+figures() { # RUN: last step, table rows, bytes a row, pause, lost, save. A step's record is written at its end.
+    jq -rs '
+        map(select(.kind == "train")) as $steps
+        | map(select(.kind == "checkpoint")) as [$during, $last]
         | [range(1; $steps | length) | {step: $steps[.].step, since: $steps[. - 1].t, s: ($steps[.].t - $steps[. - 1].t)}] as $took
-        | ($took | map(.s) | sort | .[length / 2 | floor]) as $median
-        | ($took | map(select(.step > $saved.step and .since <= $saved.t) | .s) | max) as $longest
-        | 1000 * ($longest - $median) / $saved.seconds | round / 10' "$1/metrics.jsonl"
+        | ($took | map(select(.step <= $during.step).s) | sort | .[length / 2 | floor]) as $median
+        | ($took | map(select(.step > $during.step and .since <= $during.t) | .s - $median)) as $longer
+        | $steps[-1]
+        | [.step, .tables.rows, .tables.bytes / .tables.rows, 100 * ($longer | max) / $during.seconds,
+           ($longer | add) + ([$during.t - .t, 0] | max), $last.seconds] | @tsv' "$1/metrics.jsonl"
 }
 
-echo "| rows | text MB | prepare, one core | prepare, all | faster by | processor time | save | pause, % | checkpoint MB | load and eval |"
-echo "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |"
-for n in "$rows" $((10 * rows)); do
-    dir=$work/$n
-    "$mtps" data synth tasks -n "$n" --eval-rows 1000 --id-features 8 --ids "$n" --zipf 0.6 --dense 4 \
-        -o "$dir" >/dev/null 2>&1
-    set=(-q -c "$dir/config.yaml" --set "vars.dir=$dir" --set "data.cache=$dir/cache")
-    prepare=("$mtps" data prepare "${set[@]}" --set tables.default.dim=16 --source train --force)
-    processor=$(processor taskset -c "$core" "${prepare[@]}")
-    one=$(seconds taskset -c "$core" "${prepare[@]}")
-    all=$(seconds "${prepare[@]}")
-    [ "${smaller:-}" ] || smaller="$all $processor"
-    "$mtps" train "${set[@]}" --set tables.default.dim=16 --set train.batch_size=4096 --run-dir "$dir/run" \
-        --set 'log.every=1 steps' --set 'checkpoint.every=0.5 epochs' >"$work/log" 2>&1 || { cat "$work/log" >&2; exit 1; }
-    save=$(sed -n 's/.*"kind":"checkpoint".*"seconds":\([0-9.]*\).*/\1/p' "$dir/run/metrics.jsonl" | tail -n 1)
-    load=$(seconds "$mtps" eval -q "$dir/run")
-    printf '| %d | %d | %.2f | %.2f | %s | %.2f | %.2f | %.1f | %d | %.2f |\n' "$n" $(($(stat -c %s "$dir/train.csv") / 1000000)) \
-        "$one" "$all" "$(awk -v a="$one" -v b="$all" 'BEGIN { printf "%.2f", a / b }')" "$processor" "$save" "$(pause "$dir/run")" "$(du -sm "$dir/run/checkpoints/step-"* | tail -n 1 | cut -f 1)" "$load"
-    rm -rf "$dir"
-done
-echo
-awk -v before="$smaller" -v all="$all" -v processor="$processor" 'BEGIN {
-    split(before, b, " ")
-    printf "Ten times the rows: %.1f times the time to prepare them, %.1f times the processor time\n", all / b[1], processor / b[2]
-}'
+checkpoints_of() { # ROWS
+    local run=$work/run step rows bytes pause lost save every full chain load=infinite restore=infinite
+    local train=("$mtps" train "${options[@]}" --run-dir "$run" --set checkpoint.keep=2)
+    quietly "${train[@]}" --set train.epochs=1.6 --set 'log.every=1 steps' --set 'checkpoint.every=1 epochs'
+    read -r step rows bytes pause lost save < <(figures "$run")
+    full=$run/checkpoints/$(cat "$run/checkpoints/LATEST")
+    every=$(calc "[0.4 * $rows / $links / $ids / $batch | floor, 1] | max")
+    quietly "${train[@]}" --set train.epochs=100 --set checkpoint.increments=$links --set checkpoint.increments_share=10 \
+        --set "checkpoint.every=$every steps" --until $(((step / every + links) * every))
+    chain=("$run"/checkpoints/step-*)
+    for _ in 1 2; do
+        load=$(least "$load" "$mtps" eval -q "$full")
+        restore=$(least "$restore" "$mtps" eval -q "${chain[-1]}")
+    done
+    printf '| %d | %d | %.1f | %.1f | %.2f | %.2f | %d | %.2f | %.2f | %d | %d | %.2f |\n' "$1" "$rows" "$bytes" \
+        "$pause" "$lost" "$(calc "100 * $lost / $interval")" "$(du -sm "$full" | cut -f 1)" "$save" "$load" \
+        $((${#chain[@]} - 1)) "$(du -sm "$run/checkpoints" | cut -f 1)" "$(calc "$restore / $load")"
+    rm -rf "$run"
+}
+
+part_checkpoints() {
+    local n
+    echo "| rows | table rows | bytes a row | pause, % | lost | cost, % | MiB | save | load | increments | chain MiB | chain / load |"
+    echo "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |"
+    for n in "${sizes[@]}"; do
+        use_data "$n"
+        checkpoints_of "$n"
+    done
+}
+
+for part in ${PARTS:-prepare checkpoints}; do "part_$part"; done
