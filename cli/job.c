@@ -255,6 +255,7 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
         .dense_part = {{wide_part(plan, 0), wide_part(plan, 1)}, wide_part(plan, 2), s->model.wide_optimizer},
         .schedule = s->train.schedule,
         .total_steps = (uint64_t)json_integer_value(json_object_get(plan, "total_steps")),
+        .table_memory = s->train.table_memory,
         .clip_norm = s->train.clip_norm,
         .increments = s->checkpoint.increments > 0,
         .ahead = s->train.staleness || s->train.network_staleness,

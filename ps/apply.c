@@ -231,6 +231,9 @@ void server_apply(struct server *s, size_t shard)
     if (s->pushing && h->status == ST_OK) {
         apply_dense(s, h);
         for (size_t t = 0; t < s->spec.n_tables; t++) apply_table(s, h, t);
+        if (s->spec.table_memory && h->status == ST_OK)
+            h->status = table_evict_bytes(h->tables, 2 * s->spec.n_tables, s->spec.table_memory,
+                                          &h->evicted, &h->err);
     }
     if (s->sent)
         round16_to(h->dense.end - h->dense.first, s->params + h->dense.first,

@@ -90,10 +90,9 @@ static enum status make_shard(struct server *s, size_t i, const struct server_sp
     /* Shards lie end to end: every bucket of this server has one owning thread. */
     assert(h->buckets.first == (i ? s->shards[i - 1].buckets.end : s->buckets.first));
     h->dense = shard_dense(s, i);
-    h->tables = mem_zeroed(spec->n_tables, sizeof(struct table *));
-    h->waiting = mem_zeroed(spec->n_tables, sizeof(struct table *));
-    if (!h->tables || !h->waiting)
-        return mem_error(err, "shard", spec->n_tables * sizeof(struct table *));
+    h->tables = mem_zeroed(2 * spec->n_tables, sizeof(struct table *));
+    if (!h->tables) return mem_error(err, "shard", spec->n_tables * sizeof(struct table *));
+    h->waiting = h->tables + spec->n_tables; /* one list for table_evict_bytes */
     size_t max_dim = 1;
     for (size_t t = 0; t < spec->n_tables; t++) {
         const struct table_spec *ts = &spec->tables[t];
@@ -105,10 +104,13 @@ static enum status make_shard(struct server *s, size_t i, const struct server_sp
                                     .init = ts->init,
                                     .seed = spec->seed,
                                     .buckets = h->buckets,
-                                    .max_rows = ts->max_rows};
+                                    .max_rows = ts->max_rows,
+                                    .shares_memory = spec->table_memory > 0};
         TRY(table_create(&shape, &h->tables[t], err));
+        if (spec->table_memory) TRY(table_check_memory(h->tables[t], spec->table_memory, err));
         const struct table_shape keys = {
-            .name = s->tables[t].waiting, .buckets = h->buckets, .max_rows = ts->max_rows};
+            .name = s->tables[t].waiting, .buckets = h->buckets, .max_rows = ts->max_rows,
+            .shares_memory = shape.shares_memory};
         if (keys.name) TRY(table_create(&keys, &h->waiting[t], err));
         if (ts->dim > max_dim) max_dim = ts->dim;
     }
@@ -180,7 +182,6 @@ static void close_shard(struct shard *h, size_t n_tables)
     for (size_t t = 0; h->tables && t < n_tables; t++) table_destroy(h->tables[t]);
     for (size_t t = 0; h->waiting && t < n_tables; t++) table_destroy(h->waiting[t]);
     mem_free(h->tables);
-    mem_free(h->waiting);
     memo_destroy(h->memo);
     mem_free(h->grad);
     mem_free(h->before);

@@ -51,6 +51,7 @@ struct server_spec {
     struct schedule_cfg schedule; /* of dense and sparse learning rates alike */
     uint64_t total_steps;         /* planned; for cosine decay */
     double clip_norm;
+    uint64_t table_memory; /* bytes of all tables on all servers; 0: no limit */
     bool increments; /* checkpoints may hold changes alone: removed keys are noted */
     bool ahead; /* workers send the next step's message before they have the answer */
     bool bf16; /* gradients come and answers go rounded (common/base/round16.h) */

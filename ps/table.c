@@ -18,6 +18,9 @@ enum {
     ROW_ALIGNMENT = 32,
     HUGE_PAGE = 2 << 20,
     PREFETCH_GROUP = 64,
+    PAGE = 4096,
+    INDEX_BYTES = 13, /* a row's, with slots 60 to 75 % full */
+    SPARE = 32,       /* this part of a slab may stay without rows */
 };
 
 /* Big blocks are walked at random: ask for huge pages on their whole part. */
@@ -86,7 +89,7 @@ enum status table_create(const struct table_shape *shape, struct table **out,
     size_t bytes = sizeof(struct row) + t->n_values * sizeof(float);
     t->stride = (bytes + ROW_ALIGNMENT - 1) / ROW_ALIGNMENT * ROW_ALIGNMENT;
     t->name = mem_strdup(shape->name);
-    t->n_parts = t->max_rows ? t->buckets.end - t->buckets.first : 1;
+    t->n_parts = t->max_rows || shape->shares_memory ? t->buckets.end - t->buckets.first : 1;
     size_t n_slots = t->n_parts > 1 ? FIRST_OF_BUCKET : FIRST_SLOTS;
     t->parts = make_parts(t->n_parts, n_slots);
     if (!t->name || !t->parts) {
@@ -151,6 +154,11 @@ uint64_t table_bytes(const struct table *t)
     uint64_t n_slots = 0;
     for (size_t i = 0; i < t->n_parts; i++) n_slots += t->parts[i].n_slots;
     return n_slots * sizeof(struct slot) + t->most_rows * t->stride;
+}
+
+size_t table_row_bytes(const struct table *t)
+{
+    return t->stride + INDEX_BYTES;
 }
 
 /* The top bits of the hash choose server, shard and part, so slots use the low ones. In the order
@@ -427,6 +435,27 @@ enum status table_remove(struct table *t, uint64_t key, struct error *err)
     p->n_rows--;
     if (!t->cut) fill_place(t, number);
     return ST_OK;
+}
+
+/* The pages of rows [n_rows, most_rows) go back to the system; their blocks stay. */
+static void release_rows(struct table *t)
+{
+    for (size_t b = 0, first = 0; first < t->most_rows; first += block_rows(b++)) {
+        size_t used = t->n_rows > first ? t->n_rows - first : 0;
+        uintptr_t block = (uintptr_t)t->blocks[b];
+        uintptr_t from = (block + used * t->stride + PAGE - 1) / PAGE * PAGE;
+        uintptr_t end = (block + block_rows(b) * t->stride) / PAGE * PAGE;
+        if (from < end) (void)madvise((void *)from, end - from, MADV_DONTNEED);
+    }
+    t->most_rows = t->n_rows;
+}
+
+enum status table_shrink(struct table *t, struct part *p, struct error *err)
+{
+    if (t->most_rows - t->n_rows > t->n_rows / SPARE + PAGE / t->stride) release_rows(t);
+    size_t rows = p->n_rows;
+    if (p->n_slots <= 2 * (rows + FIRST_OF_BUCKET)) return ST_OK;
+    return grow_part(t, p, rows + rows / 2 + FIRST_OF_BUCKET, err);
 }
 
 static int falling(const void *a, const void *b)

@@ -45,6 +45,7 @@ struct table_shape {
     uint64_t seed;
     struct range buckets; /* of its keys; {0, 0}: all */
     uint64_t max_rows;    /* of the table over all shards (table_evict); 0: any number */
+    bool shares_memory;   /* it will be given to table_evict_bytes */
 };
 
 struct table;
@@ -101,6 +102,16 @@ enum status table_remove(struct table *t, uint64_t key, struct error *err) MUST_
  * same step those with the lowest count, then the lowest key. So what goes depends on the rows
  * alone, not on how buckets are dealt to shards. Adds to *evicted. */
 enum status table_evict(struct table *t, uint64_t *evicted, struct error *err) MUST_USE;
+
+/* Memory that a row counts for, with its part of the index. */
+size_t table_row_bytes(const struct table *t);
+/* ST_USAGE when a bucket could not keep a row of it. */
+enum status table_check_memory(const struct table *t, uint64_t max_bytes, struct error *err) MUST_USE;
+/* The rule of table_evict for n tables of one shard (NULL entries are left out) that have max_bytes together,
+ * over all shards: a bucket beyond its share loses the least recently used rows of any table until
+ * 97 % is left. A table that shrinks gives memory back. Ids without weights do not count in *evicted. */
+enum status table_evict_bytes(struct table *const *tables, size_t n, uint64_t max_bytes,
+                              uint64_t *evicted, struct error *err) MUST_USE;
 
 /* The weights that the row of this key has when it is born: w[dim]. */
 void table_initial(const struct table *t, uint64_t key, float *w);

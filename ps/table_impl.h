@@ -41,7 +41,7 @@ struct table {
     uint64_t max_rows;
     bool over; /* a bucket may have more than its share of max_rows */
 
-    size_t n_rows, most_rows; /* now, and ever: memory behind them was never touched */
+    size_t n_rows, most_rows; /* now, and at most: memory behind them is not in use */
     size_t stride;            /* bytes of a row */
     unsigned char **blocks;
     size_t n_blocks, max_blocks;
@@ -84,6 +84,9 @@ static inline uint64_t bucket_limit(const struct table *t, size_t bucket)
 /* Where each bucket has a part: empty ones for those of a wider range. */
 enum status table_add_parts(struct table *t, struct range buckets,
                             struct error *err) MUST_USE;
+
+/* Gives back memory that removed rows have left, of one part of the index and of the slab. */
+enum status table_shrink(struct table *t, struct part *p, struct error *err) MUST_USE;
 
 /* After a cut: rows move to the places of those removed meanwhile. */
 void table_fill_removed(struct table *t);

@@ -417,6 +417,7 @@ static enum status level_servers(struct run *r, struct error *err)
 {
     uint64_t steps = r->state.step - r->spec->start.step;
     struct rebalance plan;
+    if (r->settings->train.table_memory) return ST_OK; /* servers keep equal parts of it */
     if (!rebalance_due(r->spec->client, steps)) return ST_OK;
     TRY(trainer_settle(r->trainer, err));
     TRY(rebalance_plan(r->spec->client, r->spec->crew, steps, &plan, err));

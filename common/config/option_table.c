@@ -586,6 +586,9 @@ static const struct option train_rows[] = {
     {"clip_norm", OPTION_REAL, .def = "0", .min = 0, .max = 1e9, AT(train_cfg, clip_norm),
      .help = "Largest norm of the whole dense gradient; longer ones are scaled down. 0: no "
              "limit."},
+    {"table_memory", OPTION_BYTES, .def = "0", UP_TO_ANY, .unit = "bytes", AT(train_cfg, table_memory),
+     .help = "Memory of all tables together; each server holds an equal part. Beyond it the least "
+             "recently used rows of any table are deleted. 0: no limit."},
     {"form", OPTION_ENUM, .def = "auto", .names = forms, AT(train_cfg, form),
      .help = "How training computes the first layer of id features. gather: rows first, "
              "then the product; project: the product of every distinct row first; auto: "

@@ -428,6 +428,7 @@ struct train_cfg {
     uint64_t fresh_steps; /* that come first and lack none */
     struct optimizer_cfg optimizer; /* dense part */
     struct schedule_cfg schedule;
+    uint64_t table_memory; /* bytes of all tables on all servers; 0 = no limit */
     double clip_norm; /* global norm of the dense gradient; 0 = off */
     enum layer1_form form;
     enum precision precision; /* of matrix products */

@@ -196,6 +196,7 @@ key train.schedule.warmup_steps 4
 key train.schedule.decay.cosine '{}'
 key train.schedule.decay.step '{every: 3}'
 key train.clip_norm 0.01
+key train.table_memory '220 KiB'
 key train.precision bf16
 on train.form=project
 key train.form gather

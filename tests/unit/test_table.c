@@ -320,12 +320,49 @@ static void test_out_of_memory(void **state)
     table_destroy(t);
 }
 
+/* New ids come to a narrow table, then to a wide one, which takes over its memory. */
+static void test_tables_share_memory(void **state)
+{
+    (void)state;
+    enum { BUCKETS = 4, BYTES = 4 << 20, KEYS = 200000, STEP = 100 };
+    struct table_shape narrow = shape;
+    narrow.buckets = (struct range){0, BUCKETS};
+    narrow.shares_memory = true;
+    struct table_shape wide = narrow;
+    wide.dim = 40;
+    struct table *tables[] = {make(&narrow), NULL, make(&wide)};
+    uint64_t evicted = 0, key = 0, *keys = mem_array(KEYS, sizeof *keys);
+    for (size_t i = 0; i < KEYS; i++) {
+        struct row *r;
+        while (partition_bucket(++key) >= BUCKETS) continue;
+        assert_int_equal(table_insert(tables[i < KEYS / 2 ? 0 : 2], keys[i] = key, NULL, &r, NULL), ST_OK);
+        table_touch(r, i);
+        if (i % STEP) continue;
+        assert_int_equal(table_evict_bytes(tables, 3, BYTES / BUCKETS * N_BUCKETS, &evicted, NULL), ST_OK);
+        if (evicted)
+            assert_in_range(table_bytes(tables[0]) + table_bytes(tables[2]), BYTES / 100 * 95, BYTES / 100 * 105);
+    }
+    assert_int_equal(table_rows(tables[0]), 0);
+    assert_int_equal(table_rows(tables[2]), KEYS - evicted);
+    /* Of each bucket the newest are left, unharmed. */
+    bool kept[BUCKETS] = {false};
+    for (size_t i = KEYS / 2; i < KEYS; i++) {
+        const struct row *r = find_one(tables[2], keys[i]);
+        assert_true(r ? r->last_step == i : !kept[partition_bucket(keys[i])]);
+        kept[partition_bucket(keys[i])] = r != NULL;
+    }
+    mem_free(keys);
+    table_destroy(tables[0]);
+    table_destroy(tables[2]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_agrees_with_a_plain_map),
         cmocka_unit_test(test_many_rows),
         cmocka_unit_test(test_holds_so_many_rows),
+        cmocka_unit_test(test_tables_share_memory),
         cmocka_unit_test(test_removal_agrees_with_a_plain_map),
         cmocka_unit_test(test_rows_stay_where_they_are),
         cmocka_unit_test(test_extreme_keys),
