@@ -187,7 +187,9 @@ static enum status open_predicting(struct predicting *p, struct error *err)
     p->task_labels = mem_array(s->n_tasks, sizeof *p->task_labels);
     if (!p->scores || !p->logits || !p->labels || !p->weights || !p->task_labels)
         return mem_error(err, "scores", n * sizeof *p->scores);
-    return metric_create(s->n_scores, &p->metric, err);
+    TRY(metric_create(s->n_scores, &p->metric, err));
+    metric_set_top_k(p->metric, s->metrics.top_k);
+    return ST_OK;
 }
 
 static void close_predicting(struct predicting *p)

@@ -28,6 +28,7 @@ struct block {
 struct metric {
     size_t n_tasks, n_blocks, cap;
     struct block *blocks;
+    struct sizes_cfg top_k;
 };
 
 /* ---- collecting ---- */
@@ -38,6 +39,11 @@ enum status metric_create(size_t n_tasks, struct metric **out, struct error *err
     if (m == NULL) return mem_error(err, "metrics", sizeof *m);
     m->n_tasks = n_tasks;
     return ST_OK;
+}
+
+void metric_set_top_k(struct metric *m, struct sizes_cfg top_k)
+{
+    m->top_k = top_k;
 }
 
 static void block_free(struct block *b)
@@ -250,6 +256,7 @@ struct rows {
     uint32_t *order, *spare;
     uint32_t *pair_label, *pair_score; /* of rows whose pairs are counted */
     double *pair_weight;               /* the same, and room for as many; NULL without weights */
+    struct metric_top_row *top;        /* rows of one group; NULL without groups or top_k */
 };
 
 static double weight_of(const struct rows *r, uint32_t row)
@@ -406,6 +413,27 @@ static void rank_task(struct rows *r, struct metric_result *out)
     if (r->group != NULL) out->gxauc = grouped(r, pairs, &groups);
 }
 
+/* The rows of each group are together in order[], as rank_task leaves them. */
+static void rank_tops(const struct rows *r, struct metric_result *out)
+{
+    struct metric_top sums[MOST_TOP_K] = {0};
+    for (size_t i = 0; i < out->n_top; i++) sums[i].k = out->top[i].k;
+    size_t n_groups = 0, n = 0;
+    for (size_t i = 0; i < r->n; i++) {
+        uint32_t row = r->order[i];
+        if (r->label[row] < 0) return;
+        r->top[n++] = (struct metric_top_row){r->score[row], r->label[row],
+                                              (float)weight_of(r, row)};
+        if (i + 1 < r->n && r->group[r->order[i + 1]] == r->group[row]) continue;
+        n_groups += metric_top_add(r->top, n, sums, out->n_top);
+        n = 0;
+    }
+    for (size_t i = 0; i < out->n_top && n_groups > 0; i++) {
+        out->top[i].ndcg = sums[i].ndcg / (double)n_groups;
+        out->top[i].recall = sums[i].recall / (double)n_groups;
+    }
+}
+
 static void collect(const struct metric *m, size_t k, struct rows *r)
 {
     r->n = 0;
@@ -452,9 +480,14 @@ static void finish_task(const struct metric *m, size_t k, struct rows *r,
                                   .mae = s.absolute / n,
                                   .rmse = __builtin_sqrt(s.squared / n),
                                   .positives = s.positives,
-                                  .rows = s.rows};
+                                  .rows = s.rows,
+                                  .n_top = m->top_k.n};
+    for (size_t i = 0; i < out->n_top; i++)
+        out->top[i] = (struct metric_top){m->top_k.v[i], (double)NAN, (double)NAN};
     collect(m, k, r);
-    if (can_rank(r)) rank_task(r, out);
+    if (!can_rank(r)) return;
+    rank_task(r, out);
+    if (r->top != NULL) rank_tops(r, out);
 }
 
 enum status metric_finalize(struct metric *m, struct metric_result *out,
@@ -480,6 +513,10 @@ enum status metric_finalize(struct metric *m, struct metric_result *out,
                      .pair_score = mem_array(n, sizeof(uint32_t))};
     bool ok = r.score && r.label && r.key && r.order && r.spare && r.pair_label &&
               r.pair_score && (!groups || r.group) && (!weights || (r.weight && r.pair_weight));
+    if (ok && groups && m->top_k.n > 0) {
+        r.top = mem_array(n, sizeof *r.top);
+        ok = r.top != NULL;
+    }
     for (size_t k = 0; k < m->n_tasks && ok; k++) finish_task(m, k, &r, &out[k]);
     mem_free(r.score);
     mem_free(r.label);
@@ -491,5 +528,6 @@ enum status metric_finalize(struct metric *m, struct metric_result *out,
     mem_free(r.spare);
     mem_free(r.pair_label);
     mem_free(r.pair_score);
+    mem_free(r.top);
     return ok ? ST_OK : mem_error(err, "metrics", n * 40);
 }

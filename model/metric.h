@@ -14,6 +14,8 @@
  *            in the labels' order; equal predictions count one half
  *   gxauc    mean of the groups' xaucs weighted by their rows; groups with one label
  *            are left out
+ *   top      means of the groups' nDCG@k and recall@k (metric_top.h), each group counted
+ *            once; groups with one label are left out. NaN with a label below 0
  *   tenths   means of predictions and labels in each tenth of the rows, in order of their
  *            predictions: a calibrated model has equal ones
  *
@@ -30,6 +32,8 @@
 #include <stdint.h>
 
 #include "common/base/status.h"
+#include "common/config/settings.h"
+#include "model/metric_top.h"
 
 enum { METRIC_TENTHS = 10 };
 
@@ -38,6 +42,8 @@ struct metric_result {
     double positives; /* sum of labels, unweighted */
     uint64_t rows;    /* with a label */
     uint64_t groups;  /* that count in gauc */
+    struct metric_top top[MOST_TOP_K]; /* [n_top], as metric_set_top_k asked */
+    size_t n_top;
     struct metric_tenth {
         double prediction, label;
     } tenths[METRIC_TENTHS]; /* of labels in [0, 1]; both 0 with fewer than ten rows */
@@ -48,6 +54,8 @@ struct metric; /* rows of all tasks */
 enum status metric_create(size_t n_tasks, struct metric **out,
                           struct error *err) MUST_USE;
 void metric_destroy(struct metric *m);
+/* Asks metric_finalize for `top` at these k, at most MOST_TOP_K. Borrowed. */
+void metric_set_top_k(struct metric *m, struct sizes_cfg top_k);
 
 /* A row block, once. scores (what users see), logits, labels: [n, n_tasks]; weights: the
  * same, at least 0, or NULL (then in all blocks): 1; group: [n] hashes, or NULL when there

@@ -3,8 +3,13 @@
 #include <math.h>
 #include <string.h>
 
-static double metric_of(const struct metric_result *m, const char *name)
+static double metric_of(const struct settings *s, const struct metric_result *m)
 {
+    const char *name = s->train.early_stop_metric;
+    size_t ndcg = settings_top_index(s, "ndcg", name);
+    size_t recall = settings_top_index(s, "recall", name);
+    if (ndcg != SIZE_MAX) return m->top[ndcg].ndcg;
+    if (recall != SIZE_MAX) return m->top[recall].recall;
     if (!strcmp(name, "logloss")) return m->logloss;
     if (!strcmp(name, "gauc")) return m->gauc;
     if (!strcmp(name, "mae")) return m->mae;
@@ -25,7 +30,7 @@ double early_stop_value(const struct settings *s, const struct metric_result *re
         undefined[k] = false;
         if (mean ? c->given != SCORE_OF_TASK : strcmp(s->train.early_stop_task, c->name) != 0)
             continue;
-        double value = metric_of(&results[k], s->train.early_stop_metric);
+        double value = metric_of(s, &results[k]);
         undefined[k] = !isfinite(value);
         if (undefined[k]) continue;
         sum += value;
@@ -38,7 +43,7 @@ bool early_stop_rises(const struct settings *s)
 {
     const char *name = s->train.early_stop_metric;
     size_t n = strlen(name);
-    return n >= 3 && !strcmp(name + n - 3, "auc");
+    return strchr(name, '@') != NULL || (n >= 3 && !strcmp(name + n - 3, "auc"));
 }
 
 bool early_stop_better(const struct settings *s, double value, double than)

@@ -80,6 +80,7 @@ void evaluator_drop_meaningless(const struct settings *s, struct metric_result *
             continue;
         }
         r->auc = r->logloss = r->gauc = NAN;
+        for (size_t j = 0; j < r->n_top; j++) r->top[j].recall = NAN;
         if (!target_is_time(loss)) r->pcoc = NAN;
     }
 }
@@ -105,6 +106,7 @@ enum status evaluate_exchanged(const struct scorer_spec *spec, const struct scan
     if (weighs) e.weights = mem_array(n, sizeof *e.weights);
     if (!e.scores || !e.logits || !e.labels || (weighs && !e.weights)) st = mem_error(err, "scores", n * sizeof *e.scores);
     if (st == ST_OK) st = metric_create(e.n, &e.metric, err);
+    if (st == ST_OK) metric_set_top_k(e.metric, settings->metrics.top_k);
     if (st == ST_OK) st = scorer_run_exchanged(spec, what, add_block, &e, err);
     if (st == ST_OK) st = gather(spec->crew, &e, err);
     if (st == ST_OK) st = gather_health(spec->crew, spec->health, err);

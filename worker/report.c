@@ -309,6 +309,13 @@ json_t *report_metric_json(const struct metric_result *m)
     set_number(o, "rmse", m->rmse);
     set_number(o, "xauc", m->xauc);
     set_number(o, "gxauc", m->gxauc);
+    for (size_t i = 0; i < m->n_top; i++) {
+        char name[TOP_NAME_BYTES];
+        snprintf(name, sizeof name, "ndcg@%zu", m->top[i].k);
+        set_number(o, name, m->top[i].ndcg);
+        snprintf(name, sizeof name, "recall@%zu", m->top[i].k);
+        set_number(o, name, m->top[i].recall);
+    }
     json_object_set_new(o, "rows", json_integer((json_int_t)m->rows));
     return o;
 }
@@ -354,15 +361,14 @@ json_t *report_calibration_json(const struct settings *s, const struct metric_re
 
 char *report_metric_line(const char *task, const struct metric_result *m)
 {
-    static const char *const names[] = {"auc", "logloss", "pcoc",  "gauc",
-                                        "mae", "rmse",    "xauc", "gxauc"};
-    const double values[] = {m->auc, m->logloss, m->pcoc, m->gauc,
-                             m->mae, m->rmse,    m->xauc, m->gxauc};
-    char text[512];
+    json_t *metrics = report_metric_json(m), *value;
+    const char *name;
+    char text[1024];
     int n = snprintf(text, sizeof text, "%-12s", task);
-    for (size_t i = 0; i < sizeof values / sizeof *values; i++)
-        if (isfinite(values[i]) && n > 0 && (size_t)n < sizeof text)
-            n += snprintf(text + n, sizeof text - (size_t)n, "  %s %.5f", names[i], values[i]);
+    json_object_foreach(metrics, name, value)
+        if (json_is_real(value) && n > 0 && (size_t)n < sizeof text)
+            n += snprintf(text + n, sizeof text - (size_t)n, "  %s %.5f", name, json_real_value(value));
+    json_decref(metrics);
     if (n > 0 && (size_t)n < sizeof text)
         snprintf(text + n, sizeof text - (size_t)n, "  rows %llu", (unsigned long long)m->rows);
     return mem_strdup(text);

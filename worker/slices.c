@@ -37,7 +37,9 @@ static enum status bin_of(struct slicing *s, struct text value, size_t *bin, str
     b->value = mem_strndup(value.s, value.n);
     if (!b->value) return mem_error(err, "--by", value.n);
     s->n++;
-    return metric_create(s->n_scores, &b->metric, err);
+    TRY(metric_create(s->n_scores, &b->metric, err));
+    metric_set_top_k(b->metric, s->spec->session->spec.settings->metrics.top_k);
+    return ST_OK;
 }
 
 static enum status add_bin(struct slicing *s, size_t bin, uint64_t block, const struct batch *b,

@@ -88,7 +88,7 @@ static const struct {
                   {"network_staleness", "0", NULL},
                   {"dtype", "f32", NULL},         {"max_rows", "0", NULL},
                   {"items", "not given", NULL},
-                  {"members", "1", NULL}};
+                  {"members", "1", NULL},         {"top_k", "", NULL}};
 
 static void put_line(struct buffer *text, const struct flat_line *line)
 {

@@ -351,6 +351,7 @@ static enum status check_lanes(struct settings *s, struct error *err)
 
 static bool metric_fits(const char *metric, const struct task_cfg *t)
 {
+    if (!strncmp(metric, "ndcg@", strlen("ndcg@"))) return true;
     bool regression = !strcmp(metric, "mae") || !strcmp(metric, "rmse") ||
                       !strcmp(metric, "xauc") || !strcmp(metric, "gxauc");
     return regression == (t->loss != LOSS_BCE);
@@ -381,9 +382,11 @@ static enum status check_metric(const struct settings *s, struct error *err)
     struct origin at = config_origin(s, "train.early_stop.metric", &is_default);
     size_t m = 0;
     while (m < N_METRICS && strcmp(metrics[m], metric) != 0) m++;
-    if (m == N_METRICS) {
+    if (m == N_METRICS && settings_top_index(s, "ndcg", metric) == SIZE_MAX &&
+        settings_top_index(s, "recall", metric) == SIZE_MAX) {
         config_fail(err, at, "train.early_stop.metric: '%s' is unknown: expected auc | logloss "
-                    "| gauc | mae | rmse | xauc | gxauc", metric);
+                    "| gauc | mae | rmse | xauc | gxauc, or ndcg@K | recall@K with a K of "
+                    "metrics.top_k", metric);
         const char *nearest = nearest_word(metric, metrics, N_METRICS);
         return nearest ? error_hint(err, ST_USAGE, "did you mean '%s'?", nearest) : ST_USAGE;
     }
@@ -395,7 +398,7 @@ static enum status check_metric(const struct settings *s, struct error *err)
         if (metric_fits(metric, t)) continue;
         config_fail(err, at, "train.early_stop.metric: %s does not fit the loss of task %s",
                     metric, t->name);
-        return error_hint(err, ST_USAGE, "auc, logloss and gauc are for bce; mae, rmse, xauc and "
+        return error_hint(err, ST_USAGE, "auc, logloss, gauc and recall@K are for bce; mae, rmse, xauc and "
                                          "gxauc for the other losses%s",
                           mean ? "; name one task in train.early_stop.task" : "");
     }
@@ -436,6 +439,7 @@ enum status check_settings(struct settings *s, struct error *err)
     TRY(check_model(s, err));
     TRY(check_wide(s, err));
     TRY(check_funnel(s, err));
+    TRY(check_metrics(s, err));
     TRY(check_train(s, err));
     TRY(check_hot_start(s, err));
     return check_columns(s, err);

@@ -83,6 +83,8 @@ void check_values(struct settings *s);
 enum status check_wide(struct settings *s, struct error *err) MUST_USE;
 /* check_features.c, called by it. */
 enum status check_features(struct settings *s, struct error *err) MUST_USE;
+/* check_metrics.c, called by it. */
+enum status check_metrics(const struct settings *s, struct error *err) MUST_USE;
 /* check_hot_start.c, called by it: also fills what follows from the mode. */
 enum status check_hot_start(struct settings *s, struct error *err) MUST_USE;
 /* The parts of two_tower (sides.c): both are there, with vectors of one width, and share

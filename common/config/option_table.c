@@ -542,7 +542,7 @@ static const struct option early_stop_rows[] = {
     {"metric", OPTION_STRING, .def = "auc", AT(train_cfg, early_stop_metric),
      .flags = OPTION_NOT_EMPTY,
      .help = "auc, logloss, gauc (needs data.group); mae, rmse, xauc, gxauc (needs data.group) "
-             "for the other losses."},
+             "for the other losses; ndcg@K and recall@K with a K of metrics.top_k."},
     {"patience", OPTION_COUNT, .def = "2", .min = 0, .max = 1e6, .unit = "evaluations",
      AT(train_cfg, early_stop_patience),
      .help = "Evaluations in a row without a better value before training stops."},
@@ -666,6 +666,13 @@ static const struct option log_rows[] = {
 };
 static const struct option_group logging = {ROWS(log_rows)};
 
+static const struct option metrics_rows[] = {
+    {"top_k", OPTION_SIZES, .def = "[]", .min = 1, .max = 100000, .unit = "rows",
+     AT(metrics_cfg, top_k),
+     .help = "Adds ndcg@K and recall@K within data.group for each K of the list, at most 8."},
+};
+static const struct option_group metrics = {ROWS(metrics_rows)};
+
 static const struct option root_rows[] = {
     {"version", OPTION_FIXED, .def = "1", .help = "Version of the configuration's language."},
     {"name", OPTION_STRING, .def_text = "the file's name without its ending",
@@ -702,6 +709,8 @@ static const struct option root_rows[] = {
      FLAG(settings, hot_start.given), .def_text = "a start from nothing",
      .help = "Start from what an older checkpoint has learned (docs/hot-start.md). A run that "
              "resumes has started already and ignores all of it."},
+    {"metrics", OPTION_GROUP, .group = &metrics, AT(settings, metrics),
+     .def_text = "the usual metrics", .help = "More metrics in evaluations (docs/metrics.md)."},
     {"checkpoint", OPTION_GROUP, .group = &checkpoint, AT(settings, checkpoint),
      .help = "Saving."},
     {"cluster", OPTION_GROUP, .group = &cluster, AT(settings, cluster),

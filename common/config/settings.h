@@ -435,7 +435,8 @@ struct train_cfg {
     struct every_cfg eval_every; /* on data.valid */
     bool early_stop;
     const char *early_stop_task; /* a score's name or "mean" (of the tasks) */
-    const char *early_stop_metric; /* auc | logloss | gauc | mae | rmse | xauc | gxauc */
+    const char *early_stop_metric; /* auc | logloss | gauc | mae | rmse | xauc | gxauc |
+                                      ndcg@K | recall@K */
     size_t early_stop_patience;
 };
 
@@ -511,6 +512,12 @@ struct hot_start_cfg {
     struct new_task_cfg new_task;
 };
 
+enum { MOST_TOP_K = 8, TOP_NAME_BYTES = 32 /* of "recall@K" */ };
+
+struct metrics_cfg {
+    struct sizes_cfg top_k; /* at most MOST_TOP_K, all different */
+};
+
 struct settings {
     const char *name;
     uint64_t seed;
@@ -526,6 +533,7 @@ struct settings {
     size_t n_scores;
     struct model_cfg model;
     struct train_cfg train;
+    struct metrics_cfg metrics;
     struct checkpoint_cfg checkpoint;
     struct cluster_cfg cluster;
     struct log_cfg log;
@@ -592,6 +600,9 @@ enum status settings_parse_flow(const char *text, size_t n, const char *name, st
 bool settings_lanes_auto(const struct settings *s, size_t *least);
 /* The training's choice, which the effective configuration then has. */
 enum status settings_set_lanes(struct settings *s, size_t lanes, struct error *err) MUST_USE;
+
+/* The index of K in metrics.top_k when name is "KIND@K", else SIZE_MAX. */
+size_t settings_top_index(const struct settings *s, const char *kind, const char *name);
 
 /* The model's type as it is written. */
 const char *settings_model_name(const struct settings *s);

@@ -1,0 +1,33 @@
+/* Rules for `metrics`, and the names of the metrics that it adds. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/config/config.h"
+
+size_t settings_top_index(const struct settings *s, const char *kind, const char *name)
+{
+    for (size_t i = 0; i < s->metrics.top_k.n; i++) {
+        char known[TOP_NAME_BYTES];
+        snprintf(known, sizeof known, "%s@%zu", kind, s->metrics.top_k.v[i]);
+        if (strcmp(known, name) == 0) return i;
+    }
+    return SIZE_MAX;
+}
+
+enum status check_metrics(const struct settings *s, struct error *err)
+{
+    const struct sizes_cfg *top_k = &s->metrics.top_k;
+    bool is_default;
+    struct origin at = config_origin(s, "metrics.top_k", &is_default);
+    if (top_k->n > MOST_TOP_K)
+        return config_fail(err, at, "metrics.top_k: %zu values, at most %d are allowed",
+                           top_k->n, MOST_TOP_K);
+    for (size_t i = 0; i < top_k->n; i++)
+        for (size_t j = 0; j < i; j++)
+            if (top_k->v[i] == top_k->v[j])
+                return config_fail(err, at, "metrics.top_k: %zu is given twice",
+                                   top_k->v[i]);
+    if (top_k->n == 0 || s->data.group.text != NULL) return ST_OK;
+    config_fail(err, at, "metrics.top_k needs data.group");
+    return error_hint(err, ST_USAGE, "for example data.group: user_id");
+}
