@@ -34,6 +34,7 @@ struct args {
     bool dry_run;
     uint64_t until; /* 0: the end */
     int pause_fd;   /* 0: none */
+    bool pretraining; /* its result is not printed */
 };
 
 static error_t parse(int key, char *arg, struct argp_state *state)
@@ -210,7 +211,7 @@ static enum status take_place(const struct args *a, struct job *j, struct place 
     TRY(find_checkpoint(a, dir, &p->resume, err));
     TRY(choose_lanes(j, p->resume, err));
     if (p->resume) TRY(check_config(s, p->resume, err));
-    if (!p->resume && s->hot_start.given) TRY(hot_start_find(s, &p->hot, err));
+    if (!p->resume && s->hot_start.from) TRY(hot_start_find(s, &p->hot, err));
     char logs[4096];
     snprintf(logs, sizeof logs, "%s/logs", s->run_dir);
     TRY(file_mkdirs(logs, err));
@@ -362,7 +363,7 @@ static enum status work(const struct args *a, struct job *j, const struct place 
                             .pause_fd = j->net ? 0 : a->pause_fd};
     json_t *result = NULL;
     TRY(run_train(&spec, &result, err));
-    if (result) print_result(a, result);
+    if (result && !a->pretraining) print_result(a, result);
     json_decref(result);
     return ST_OK;
 }
@@ -433,6 +434,30 @@ static enum status make_model(struct job *j, struct place *p, const char *resume
     return job_serve(j, err);
 }
 
+static enum status train(const struct args *a, struct job *j, struct place *p, struct error *err);
+
+/* A whole training on the same ranks, which resumes as any other; then the leader finds its
+ * checkpoint for the hot start. */
+static enum status pretrain(const struct args *a, struct job *j, struct place *p, struct error *err)
+{
+    struct settings *s = j->settings;
+    struct args own = *a;
+    struct place place = {0};
+    own.until = 0;
+    own.pause_fd = 0;
+    own.pretraining = true;
+    j->settings = s->pretrain.settings;
+    if (j->leader) log_line(LOG_INFO, "train", "pretraining in %s", j->settings->run_dir);
+    enum status st = job_outcome(j, train(&own, j, &place, err), err);
+    st = job_reset(j, st, err);
+    leave_place(j, &place, st, err);
+    j->settings = s;
+    open_log_file(j);
+    if (st != ST_OK) return error_wrap(err, st, "pretrain");
+    if (j->leader && !a->dry_run) st = hot_start_find(s, &p->hot, err);
+    return job_agree(j, st, "opening the pretrained checkpoint", err);
+}
+
 static enum status train(const struct args *a, struct job *j, struct place *p, struct error *err)
 {
     const struct settings *s = j->settings;
@@ -449,6 +474,7 @@ static enum status train(const struct args *a, struct job *j, struct place *p, s
     open_log_file(j);
     char *resume = p->resume ? mem_strdup(p->resume) : NULL;
     st = job_tell(j, &resume, err);
+    if (st == ST_OK && !resume && s->pretrain.settings) st = pretrain(a, j, p, err);
     struct ckpt *ckpt = NULL;
     struct session_spec data = {.settings = s, .net = j->net, .uses = SESSION_TRAIN | SESSION_VALID};
     if (s->data.eval.files.n) data.uses |= SESSION_EVAL;

@@ -357,11 +357,29 @@ static enum status say_bye(struct job *j, enum status st, struct error *err)
     return left;
 }
 
-static void free_all(struct job *j)
+static void free_training(struct job *j)
 {
     client_destroy(j->client);
     session_close(j->session);
     server_destroy(j->server);
+    j->client = NULL;
+    j->session = NULL;
+    j->server = NULL;
+}
+
+enum status job_reset(struct job *j, enum status st, struct error *err)
+{
+    st = say_bye(j, st, err);
+    if (!orderly(st)) return st;
+    j->serving = false;
+    TRY(job_agree(j, st, "ending a training", err));
+    free_training(j);
+    return ST_OK;
+}
+
+static void free_all(struct job *j)
+{
+    free_training(j);
     mem_free(j->places);
     threads_destroy(j->threads);
     topology_close(&j->topology);

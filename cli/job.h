@@ -56,6 +56,11 @@ enum status job_model(struct job *j, struct ckpt *ckpt, struct error *err) MUST_
 enum status job_make_model(struct job *j, struct ckpt *ckpt, struct error *err) MUST_USE;
 enum status job_serve(struct job *j, struct error *err) MUST_USE;
 
+/* Between two trainings of one job, with this rank's outcome of the first: servers leave,
+ * data and model are freed, and all ranks get the worst outcome. After ST_OK the job is as
+ * job_open left it; after anything else job_close follows. */
+enum status job_reset(struct job *j, enum status st, struct error *err) MUST_USE;
+
 /* Does this rank's outcome end the whole job at once? When servers serve, or a rank
  * is lost, the others are in no state to agree on anything. */
 bool job_aborts(const struct job *j, enum status st);

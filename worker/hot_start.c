@@ -24,12 +24,14 @@ static void warn_skipped(void *unused, const char *text)
 
 enum status hot_start_find(const struct settings *s, struct hot_start *h, struct error *err)
 {
-    const char *from = s->hot_start.from;
+    const struct settings *pretrain = s->pretrain.settings;
+    const char *from = pretrain ? pretrain->run_dir : s->hot_start.from;
     if (!from) return ST_OK;
     enum status st = ckpt_open_resolved(from, warn_skipped, NULL, &h->ckpt, err);
     if (st == ST_OK && !(h->path = mem_strdup(ckpt_path(h->ckpt)))) st = mem_error(err, "path", strlen(from));
     if (st == ST_OK) return st;
-    error_wrap(err, st, "hot_start.from");
+    error_wrap(err, st, "%s", pretrain ? "pretrain" : "hot_start.from");
+    if (pretrain) return error_hint(err, st, "mtps train makes this checkpoint first");
     return error_hint(err, st, "name a checkpoint or a run directory; mtps ckpt verify says what is "
                       "wrong with one");
 }

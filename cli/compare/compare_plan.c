@@ -88,7 +88,8 @@ static const struct {
                   {"network_staleness", "0", NULL},
                   {"dtype", "f32", NULL},         {"max_rows", "0", NULL},
                   {"items", "not given", NULL},
-                  {"members", "1", NULL},         {"top_k", "", NULL}};
+                  {"members", "1", NULL},         {"top_k", "", NULL},
+                  {"pretrain", "not given", NULL}};
 
 static void put_line(struct buffer *text, const struct flat_line *line)
 {
@@ -310,6 +311,17 @@ static void set_deviations(struct planner *p)
 
 /* ---- the folder, and what a curve needs ---- */
 
+/* Of the rows of a pretraining, which this prepares for all runs of the cell. */
+static enum status pretrain_digest(const struct settings *s, char hex[33], struct error *err)
+{
+    struct session *session = NULL;
+    struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN};
+    enum status st = session_open(&spec, &session, err);
+    if (st == ST_OK) snprintf(hex, 33, "%.32s", session->data_digest);
+    session_close(session);
+    return st == ST_OK ? st : error_wrap(err, st, "pretrain");
+}
+
 /* Of the checkpoint that the cell starts from: data like any other. "" when there is none,
  * or none that can be read, which training will say. */
 static enum status start_digest(const struct settings *s, char hex[33], struct error *err)
@@ -320,6 +332,7 @@ static enum status start_digest(const struct settings *s, char hex[33], struct e
     struct ckpt *c = NULL;
     char *path = NULL;
     hex[0] = '\0';
+    if (s->pretrain.settings) return pretrain_digest(s->pretrain.settings, hex, err);
     if (!h->given || !h->from || h->mode == HOT_COLD) return ST_OK;
     enum status st = ckpt_resolve(h->from, NULL, NULL, &path, &ignored);
     if (st == ST_OK) st = ckpt_open(path, false, &c, &ignored);

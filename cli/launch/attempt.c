@@ -212,6 +212,17 @@ static int watch(struct attempt *a, pid_t mpirun, struct hearing *h,
     }
 }
 
+/* A pretraining has its own status and checkpoints. */
+static void add_pretraining(struct attempt *a, bool own)
+{
+    char dir[4000];
+    struct state first;
+    snprintf(dir, sizeof dir, "%s/pretrain", a->run_dir);
+    a->pretrain_commit = attempt_commit(dir);
+    if (own && a->commit == 0 && read_state(dir, &first))
+        a->trained |= first.step > 0 || a->pretrain_commit > 0;
+}
+
 /* The job's own word counts (heard: the last error that it printed), then mpirun's code. */
 static void conclude(struct attempt *a, const struct state *s, const char *heard,
                      bool own, bool cut)
@@ -221,6 +232,8 @@ static void conclude(struct attempt *a, const struct state *s, const char *heard
     a->commit = attempt_commit(a->run_dir);
     /* status.json is as old as the last line of the log. */
     if (own && a->step < a->commit && (a->step || had < a->commit)) a->step = a->commit;
+    a->trained = a->step > 0;
+    add_pretraining(a, own);
     bool failed = own && !strcmp(s->name, "failed");
     a->st = policy_status(a->code);
     if (cut)
@@ -228,7 +241,7 @@ static void conclude(struct attempt *a, const struct state *s, const char *heard
                 : !strcmp(s->name, "stopped") ? ST_STOPPED
                                               : ST_PEER;
     if (failed && s->code) a->st = policy_status(s->code);
-    if (a->st == ST_PEER && stop_requested && !a->step) {
+    if (a->st == ST_PEER && stop_requested && !a->trained) {
         a->st = ST_STOPPED;
         snprintf(a->message, sizeof a->message, "stopped before it trained");
         return;

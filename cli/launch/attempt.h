@@ -22,6 +22,8 @@ struct attempt {
     int code;        /* of mpirun; 128 + a signal when that killed it */
     uint64_t step;   /* that training has come to; 0: it did not begin */
     uint64_t commit; /* step of the newest checkpoint */
+    uint64_t pretrain_commit; /* the same of the pretraining */
+    bool trained;             /* training or pretraining has begun */
     double seconds;
     char message[600]; /* why it ended, from status.json or as far as its end tells */
     bool said;         /* the job has printed that itself */

@@ -44,8 +44,8 @@ static enum status known_names(struct settings *s, const char ***out, size_t *n,
     return ST_OK;
 }
 
-static enum status check_known(const struct list_cfg *list, const char *key,
-                               const char *const *names, size_t n, struct error *err)
+enum status check_known(const struct list_cfg *list, const char *key,
+                        const char *const *names, size_t n, struct error *err)
 {
     for (size_t i = 0; i < list->n; i++) {
         const struct list_cfg entry = {&list->v[i], 1, list->at};

@@ -81,6 +81,9 @@ enum status check_settings(struct settings *s, struct error *err) MUST_USE;
 void check_values(struct settings *s);
 /* check_wide.c, called by it: the names of model.wide. */
 enum status check_wide(struct settings *s, struct error *err) MUST_USE;
+/* check_wide.c: each entry of the list, which is `key`, fits one of the n feature names. */
+enum status check_known(const struct list_cfg *list, const char *key,
+                        const char *const *names, size_t n, struct error *err) MUST_USE;
 /* check_features.c, called by it. */
 enum status check_features(struct settings *s, struct error *err) MUST_USE;
 /* check_metrics.c, called by it. */
@@ -94,6 +97,13 @@ enum status check_sides(struct settings *s, struct error *err) MUST_USE;
 enum status check_funnel(struct settings *s, struct error *err) MUST_USE;
 /* Warn about features that read what a label reads (check_columns.c). */
 enum status check_columns(struct settings *s, struct error *err) MUST_USE;
+
+/* pretrain.c. Before binding: a tree with `pretrain` gets a `hot_start`, which loads the
+ * pretrained tables. After checking: fills s->pretrain.settings. */
+enum status pretrain_imply_hot_start(struct arena *a, struct node *written,
+                                     struct error *err) MUST_USE;
+enum status pretrain_derive(struct settings *s, const struct node *written,
+                            struct error *err) MUST_USE;
 
 /* Add a warning line. */
 enum status config_warn(struct settings *s, struct error *err, struct origin at,

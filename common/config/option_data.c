@@ -117,7 +117,7 @@ static const struct option source_rows[] = {
          "Makes a row of each item of a list (docs/hot-start.md). A row that cannot be "
          "read ends the run."},
 };
-static const struct option_group source = {ROWS(source_rows), .shared = &reading,
+const struct option_group option_source = {ROWS(source_rows), .shared = &reading,
                                            .shared_inherits = true,
                                            .at = offsetof(struct source_cfg, at) + 1};
 
@@ -216,12 +216,12 @@ static const struct option bad_rows_rows[] = {
 static const struct option_group bad_rows = {ROWS(bad_rows_rows)};
 
 static const struct option data_rows[] = {
-    {"train", OPTION_GROUP, .group = &source, AT(data_cfg, train),
+    {"train", OPTION_GROUP, .group = &option_source, AT(data_cfg, train),
      .flags = OPTION_REQUIRED | OPTION_SOURCE,
      .help = "Rows to train on. `train: FILE` is short for `train: {files: FILE}`, as in "
              "eval."},
-    {"eval", OPTION_GROUP, .group = &source, AT(data_cfg, eval), .flags = OPTION_SOURCE,
-     .def_text = "no evaluation",
+    {"eval", OPTION_GROUP, .group = &option_source, AT(data_cfg, eval),
+     .flags = OPTION_SOURCE, .def_text = "no evaluation",
      .help = "Held-out rows for the final metrics. They never choose anything: early "
              "stopping uses data.valid."},
     {"valid", OPTION_GROUP, .group = &valid, AT(data_cfg, valid),

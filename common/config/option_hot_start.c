@@ -69,7 +69,7 @@ static const struct option new_task_rows[] = {
 static const struct option_group new_task = {ROWS(new_task_rows)};
 
 static const struct option hot_start_rows[] = {
-    {"from", OPTION_STRING, .def_text = "none; an error unless mode is cold",
+    {"from", OPTION_STRING, .def_text = "the pretraining; without one an error unless mode is cold",
      AT(hot_start_cfg, from), .flags = OPTION_NOT_EMPTY,
      .help = "Checkpoint, or run directory (its best checkpoint when it stopped early, else the "
              "newest)."},

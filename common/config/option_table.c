@@ -705,6 +705,10 @@ static const struct option root_rows[] = {
      .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
      .help = "What is learnt, by name. Keys of a task override those of the model."},
     {"train", OPTION_GROUP, .group = &train, AT(settings, train), .help = "Training."},
+    {"pretrain", OPTION_GROUP, .group = &option_pretrain, AT(settings, pretrain),
+     FLAG(settings, pretrain.given), .def_text = "no pretraining",
+     .help = "Train the embeddings on other rows first, in the same run (docs/hot-start.md). "
+             "Skipped when hot_start.from is given or hot_start.mode is cold."},
     {"hot_start", OPTION_GROUP, .group = &option_hot_start, AT(settings, hot_start),
      FLAG(settings, hot_start.given), .def_text = "a start from nothing",
      .help = "Start from what an older checkpoint has learned (docs/hot-start.md). A run that "

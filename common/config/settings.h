@@ -493,7 +493,7 @@ struct new_task_cfg {
 
 struct hot_start_cfg {
     bool given;
-    const char *from; /* NULL only when nothing is loaded */
+    const char *from; /* NULL: the pretraining, or nothing is loaded */
     enum hot_mode mode;
     struct list_cfg include, exclude; /* patterns */
     struct pairs_cfg rename;          /* new: old */
@@ -510,6 +510,19 @@ struct hot_start_cfg {
     struct pairs_cfg lr_scale; /* pattern: factor */
     double *lr_factor;         /* [lr_scale.n] */
     struct new_task_cfg new_task;
+};
+
+struct pretrain_cfg {
+    bool given;
+    struct source_cfg data;
+    struct pairs_cfg labels;
+    struct list_cfg features;
+    double epochs, weight;
+    size_t batch_size; /* 0 = train.batch_size */
+    struct sizes_cfg layers;
+    /* All this as a training of its own, in RUN_DIR/pretrain. Owned by the settings that hold
+     * it. NULL when there is no pretraining or it is skipped, and in bundles. */
+    struct settings *settings;
 };
 
 enum { MOST_TOP_K = 8, TOP_NAME_BYTES = 32 /* of "recall@K" */ };
@@ -537,6 +550,7 @@ struct settings {
     struct checkpoint_cfg checkpoint;
     struct cluster_cfg cluster;
     struct log_cfg log;
+    struct pretrain_cfg pretrain;
     struct hot_start_cfg hot_start;
 
     struct arena *arena;  /* owns everything above */

@@ -29,10 +29,12 @@ static enum status fill(struct settings *s, struct node *root, const char *file,
     for (size_t i = 0; i < n_sets; i++) TRY(set_apply(s->arena, root, sets[i], err));
     TRY(vars_substitute(s->arena, root, err));
     TRY(default_name(s->arena, root, file, err));
+    TRY(pretrain_imply_hot_start(s->arena, root, err));
     TRY(bind_settings(s, root, err));
     if (!s->run_dir) s->run_dir = arena_printf(s->arena, "runs/%s", s->name);
     if (!s->run_dir) return config_no_memory(err);
-    return check_settings(s, err);
+    TRY(check_settings(s, err));
+    return pretrain_derive(s, root, err);
 }
 
 static enum status load(const char *file, const char *text, const char *const *sets,

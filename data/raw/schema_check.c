@@ -87,6 +87,10 @@ enum status schema_check(const struct settings *s, char **unread, struct error *
 {
     const struct data_cfg *d = &s->data;
     *unread = NULL;
+    if (s->pretrain.settings) {
+        enum status st = schema_check(s->pretrain.settings, unread, err);
+        if (st != ST_OK) return error_wrap(err, st, "pretrain");
+    }
     TRY(check_words(s, err));
     for (size_t i = 0; i < d->n_joins; i++)
         TRY(check_text(&d->joins[i].source.where, NULL, err));

@@ -80,6 +80,11 @@ void export_card_training(const struct export *e, struct buffer *b)
     bytes_sha256(m->config, strlen(m->config), hex);
     buffer_puts(b, "\n## Training\n\n| | |\n| --- | --- |\n");
     put_data(b, e);
+    if (e->settings->pretrain.settings) {
+        buffer_puts(b, "| embeddings pretrained on | ");
+        put_source(b, &e->settings->pretrain.data);
+        buffer_puts(b, " |\n");
+    }
     if (hot->given && hot->from) {
         buffer_puts(b, "| went on from | ");
         export_put_code(b, hot->from);

@@ -1,0 +1,183 @@
+/* `pretrain`: the settings of the training that comes first. They are made from a copy
+ * of the written tree and then bound and checked as any others, so errors point at what
+ * the user wrote. */
+#include <string.h>
+
+#include "common/config/config.h"
+
+struct rewrite {
+    struct arena *arena;
+    const struct settings *main;
+    const struct node *pretrain; /* effective: with its defaults */
+    struct node *root;           /* what is rewritten */
+    struct error *err;
+};
+
+/* Keys that concern the main training's rows, tasks or length; and the new network. */
+static const char *const fixed_changes[] = {
+    "pretrain=",
+    "hot_start=",
+    "metrics=",
+    "data.eval=",
+    "data.valid=",
+    "data.group=",
+    "train.max_steps=",
+    "train.schedule=",
+    "train.eval_every=",
+    "train.early_stop=",
+    "tasks={}",
+    "model={type: share_bottom, bottom: {norm: layer}, towers: {layers: []}}"};
+
+/* value NULL: it could not be allocated. */
+static enum status put(const struct rewrite *w, struct node *map, const char *key,
+                       struct node *value)
+{
+    if (value != NULL && node_put(w->arena, map, key, value->at, value)) return ST_OK;
+    return config_no_memory(w->err);
+}
+
+/* Copies pretrain.KEY to map.KEY, if it has a value. */
+static enum status hand_on(const struct rewrite *w, struct node *map, const char *key)
+{
+    struct node *value = node_get(w->pretrain, key);
+    return value != NULL ? put(w, map, key, value) : ST_OK;
+}
+
+static enum status write_tasks(const struct rewrite *w)
+{
+    const struct node *labels = node_get(w->pretrain, "labels");
+    if (labels->n == 0)
+        return config_fail(w->err, labels->at, "pretrain.labels: none is given");
+    for (size_t i = 0; i < labels->n; i++) {
+        struct node *task = node_map(w->arena, labels->keys[i]->at);
+        TRY(put(w, node_get(w->root, "tasks"), labels->keys[i]->text, task));
+        TRY(put(w, task, "label", labels->items[i]));
+        TRY(hand_on(w, task, "weight"));
+    }
+    return ST_OK;
+}
+
+/* Appends the element to `kept` with those of its names that pretrain.features has. */
+static enum status keep_names(const struct rewrite *w, struct node *element,
+                              struct node *kept)
+{
+    struct name_list names = {0};
+    TRY(element_names(w->arena, element, &names, w->err));
+    struct node *list = node_list(w->arena, element->at);
+    if (list == NULL) return config_no_memory(w->err);
+    for (size_t i = 0; i < names.n; i++) {
+        if (!settings_names_fit(&w->main->pretrain.features, names.v[i])) continue;
+        struct node *name =
+            node_scalar(w->arena, names.v[i], strlen(names.v[i]), false, element->at);
+        if (name == NULL || !node_append(w->arena, list, NULL, name))
+            return config_no_memory(w->err);
+    }
+    if (list->n == 0) return ST_OK;
+    if (list->n < names.n) TRY(put(w, element, "names", list));
+    return node_append(w->arena, kept, NULL, element) ? ST_OK : config_no_memory(w->err);
+}
+
+static enum status write_features(const struct rewrite *w)
+{
+    const struct node *all = node_get(w->root, "features");
+    struct node *kept = node_list(w->arena, all->at);
+    struct name_list known = {0};
+    TRY(put(w, w->root, "features", kept));
+    for (size_t i = 0; i < all->n; i++) {
+        TRY(element_names(w->arena, all->items[i], &known, w->err));
+        TRY(keep_names(w, all->items[i], kept));
+    }
+    return check_known(&w->main->pretrain.features, "pretrain.features", known.v, known.n,
+                       w->err);
+}
+
+static bool share_file(const struct list_cfg *a, const struct list_cfg *b)
+{
+    for (size_t i = 0; i < a->n; i++)
+        for (size_t j = 0; j < b->n; j++)
+            if (strcmp(a->v[i], b->v[j]) == 0 && strcmp(a->v[i], SOURCE_STREAM) != 0)
+                return true;
+    return false;
+}
+
+/* Side tables made from the pretraining's own files would give its labels away. */
+static enum status write_data(const struct rewrite *w)
+{
+    const struct settings *s = w->main;
+    struct node *data = node_get(w->root, "data");
+    for (size_t j = s->data.n_joins; j-- > 0;)
+        if (share_file(&s->data.joins[j].source.files, &s->pretrain.data.files))
+            node_remove(node_get(data, "joins"), j);
+    return put(w, data, "train", node_get(w->pretrain, "data"));
+}
+
+static enum status rewrite(const struct rewrite *w)
+{
+    for (size_t i = 0; i < sizeof fixed_changes / sizeof *fixed_changes; i++)
+        TRY(set_apply(w->arena, w->root, fixed_changes[i], w->err));
+    struct node *model = node_get(w->root, "model");
+    TRY(put(w, model, "members", config_node(w->main, "model.members")));
+    TRY(hand_on(w, node_get(model, "bottom"), "layers"));
+    TRY(hand_on(w, node_get(w->root, "train"), "epochs"));
+    TRY(hand_on(w, node_get(w->root, "train"), "batch_size"));
+    TRY(write_data(w));
+    TRY(write_features(w));
+    TRY(write_tasks(w));
+    const char *dir = arena_printf(w->arena, "%s/pretrain", w->main->run_dir);
+    if (dir == NULL) return config_no_memory(w->err);
+    return put(w, w->root, "run_dir",
+               node_scalar(w->arena, dir, strlen(dir), false, w->pretrain->at));
+}
+
+static enum status check_use(const struct settings *s, struct error *err)
+{
+    struct origin at = config_node(s, "pretrain")->at;
+    if (s->model.type == MODEL_LR) {
+        config_fail(err, at, "pretrain: model type lr has no embeddings to pretrain");
+        return error_hint(err, ST_USAGE, "set pretrain=null, or take another type");
+    }
+    if (s->hot_start.mode == HOT_SPARSE) return ST_OK;
+    config_fail(err, at,
+                "pretrain: only embeddings are pretrained, but hot_start.mode is %s",
+                hot_mode_name(s->hot_start.mode));
+    return error_hint(err, ST_USAGE, "set hot_start.mode=sparse, or give hot_start.from");
+}
+
+static bool is_written(const struct node *root, const char *key)
+{
+    const struct node *value = node_get(root, key);
+    return value != NULL && !node_is_null(value);
+}
+
+enum status pretrain_imply_hot_start(struct arena *a, struct node *written,
+                                     struct error *err)
+{
+    if (!is_written(written, "pretrain") || is_written(written, "hot_start"))
+        return ST_OK;
+    struct node *empty = node_map(a, node_get(written, "pretrain")->at);
+    if (empty != NULL && node_put(a, written, "hot_start", empty->at, empty))
+        return ST_OK;
+    return config_no_memory(err);
+}
+
+enum status pretrain_derive(struct settings *s, const struct node *written,
+                            struct error *err)
+{
+    if (!s->pretrain.given) return ST_OK;
+    TRY(names_expand_list(s->arena, &s->pretrain.features, err));
+    if (s->hot_start.from != NULL || s->hot_start.mode == HOT_COLD) return ST_OK;
+    TRY(check_use(s, err));
+
+    struct rewrite w = {s->arena, s, config_node(s, "pretrain"),
+                        node_copy(s->arena, written), err};
+    struct settings *first = arena_take(s->arena, 1, sizeof *first);
+    struct config *tree = arena_take(s->arena, 1, sizeof *tree);
+    if (w.root == NULL || first == NULL || tree == NULL) return config_no_memory(err);
+    *first = (struct settings){.arena = s->arena, .tree = tree};
+    TRY(rewrite(&w));
+    enum status st = bind_settings(first, w.root, err);
+    if (st == ST_OK) st = check_settings(first, err);
+    if (st != ST_OK) return error_wrap(err, st, "pretrain");
+    s->pretrain.settings = first;
+    return ST_OK;
+}
