@@ -1,0 +1,45 @@
+/* The matrix products of training in f32, fused with the elementwise steps around them.
+ * Row-major; any size may be 0; thread-safe.
+ *
+ * Results have the bits of blas_gemm followed by plain loops. BLAS copies both operands
+ * and clears c in every call, which costs a fifth of the time at the sizes of a layer. So
+ * gemm_avx2.h computes the product where a test at the first call finds that it gives
+ * the bits of the installed BLAS. */
+#ifndef MTPS_MATH_GEMM_H
+#define MTPS_MATH_GEMM_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct gemm_operand {
+    const float *v;
+    size_t ld;
+    bool trans; /* stored transposed */
+};
+
+/* c[m, n] = start + a[m, k] b[k, n], then bias, relu and mask in this order. What is NULL
+ * or false is left out. c overlaps no input, but start may be c. */
+struct gemm {
+    size_t m, n, k;
+    struct gemm_operand a, b;
+    float *c;
+    size_t ldc;
+    const float *start; /* [m, n] */
+    size_t ld_start;    /* 0: one row for all */
+    const float *bias;  /* [n] added to every row */
+    bool relu;
+    const float *mask; /* [m, n] with stride ldc: c is 0 where mask is not above 0 */
+};
+
+void gemm_run(const struct gemm *g);
+/* The same by BLAS alone: the reference. */
+void gemm_run_blas(const struct gemm *g);
+/* Does gemm_run use gemm_avx2.h on this machine? */
+bool gemm_is_fused(void);
+
+/* The steps before and after a product that is computed elsewhere. gemm_begin copies
+ * start to c, if there is one; gemm_end applies bias, relu and mask. */
+void gemm_begin(const struct gemm *g);
+void gemm_end(const struct gemm *g);
+
+#endif

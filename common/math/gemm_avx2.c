@@ -1,0 +1,234 @@
+#pragma GCC target("avx2,fma")
+#include "common/math/gemm_avx2.h"
+
+#include <immintrin.h>
+
+#include "common/base/compiler.h"
+#include "common/math/transpose.h"
+
+enum {
+    VW = 8,      /* floats of a vector, columns of a strip of b */
+    LINE = 16,   /* floats of a cache line */
+    BLOCK = 320, /* most k, and most columns, of a block */
+    ROWS = 6,    /* of a tile */
+    LAST_ROWS = 4,
+    GROUP = 2 * ROWS
+};
+
+/* ---- packing ---- */
+
+/* Floats from one strip [k, VW] to the next. The gap spreads them over the cache's sets. */
+static size_t strip_floats(size_t k)
+{
+    return k * VW + LINE;
+}
+
+static void pack_b(size_t k, size_t n, const float *b, size_t ldb, float *to)
+{
+    for (size_t p = 0; p < k; p += 4, b += 4 * ldb, to += 4 * VW)
+        for (size_t j = 0; j < n / VW; j++)
+            for (size_t i = 0; i < 4; i++) {
+                PREFETCH(b + (i + 8) * ldb + j * VW);
+                _mm256_store_ps(to + j * strip_floats(k) + i * VW,
+                                _mm256_loadu_ps(b + i * ldb + j * VW));
+            }
+}
+
+static void pack_b_transposed(size_t k, size_t n, const float *b, size_t ldb, float *to)
+{
+    for (size_t j = 0; j < n; j += VW, b += VW * ldb, to += strip_floats(k)) {
+        for (size_t p = 0; p < k; p += VW) {
+            for (size_t i = 0; i < VW && p % LINE == 0; i++)
+                PREFETCH(b + (VW + i) * ldb + p);
+            transpose_8x8(b + p, ldb, to + p * VW, VW);
+        }
+    }
+}
+
+/* to[k, GROUP]: some rows of a transposed a, which would crowd a few sets of the cache. */
+ALWAYS_INLINE void pack_a(const size_t rows, size_t k, const float *a, size_t lda,
+                          float *to)
+{
+    for (size_t p = 0; p < k; p++, a += lda, to += GROUP)
+        for (size_t i = 0; i < rows; i += 4) _mm_store_ps(to + i, _mm_loadu_ps(a + i));
+}
+
+/* ---- tiles ---- */
+
+struct tile {
+    size_t rows, vectors; /* constants where a tile is computed */
+    size_t i, j;          /* its first output */
+    const float *a;       /* a[i + r, p] is at a + r * row_step + p * k_step */
+    size_t row_step, k_step;
+};
+
+#define EACH_SUM(t)                                                                      \
+    _Pragma("GCC unroll 6") for (size_t r = 0; r < (t).rows; r++)                        \
+        _Pragma("GCC unroll 2") for (size_t v = 0; v < (t).vectors; v++)
+
+ALWAYS_INLINE void store_tile(const struct gemm *g, const struct tile t,
+                              __m256 s[ROWS][2])
+{
+    const __m256 zero = _mm256_setzero_ps();
+    const size_t ldc = g->ldc, at = t.i * ldc + t.j;
+    if (g->start != NULL) {
+        const float *start = g->start + t.i * g->ld_start + t.j;
+        EACH_SUM(t) s[r][v] += _mm256_loadu_ps(start + r * g->ld_start + v * VW);
+    } else {
+        EACH_SUM(t) s[r][v] += zero; /* -0 becomes +0, as in a cleared c */
+    }
+    if (g->bias != NULL) {
+        EACH_SUM(t) s[r][v] += _mm256_loadu_ps(g->bias + t.j + v * VW);
+    }
+    if (g->relu) { /* NaN stays NaN */
+        EACH_SUM(t)
+        s[r][v] = _mm256_and_ps(s[r][v], _mm256_cmp_ps(s[r][v], zero, _CMP_NLE_UQ));
+    }
+    if (g->mask != NULL) {
+        EACH_SUM(t)
+        {
+            __m256 mask = _mm256_loadu_ps(g->mask + at + r * ldc + v * VW);
+            s[r][v] = _mm256_and_ps(s[r][v], _mm256_cmp_ps(zero, mask, _CMP_LT_OQ));
+        }
+    }
+    float *c = g->c + at;
+    EACH_SUM(t) _mm256_storeu_ps(c + r * ldc + v * VW, s[r][v]);
+}
+
+/* Up to two sums a row: of two strips, or two chains of one. g->b is packed. */
+ALWAYS_INLINE void run_tile(const struct gemm *g, struct tile t, const size_t vectors,
+                            const size_t chains)
+{
+    const size_t second = vectors == 2 ? g->b.ld : VW;
+    const float *a = t.a, *b = g->b.v + t.j / VW * g->b.ld, *end = b + g->k * VW;
+    __m256 s[ROWS][2];
+    for (size_t r = 0; r < t.rows; r++) {
+        s[r][0] = s[r][1] = _mm256_setzero_ps();
+        PREFETCH(g->c + (t.i + r) * g->ldc + t.j + vectors * VW - 1);
+    }
+#pragma GCC unroll 2
+    for (; b != end; a += chains * t.k_step, b += chains * VW) {
+        __m256 y0 = _mm256_load_ps(b), y1 = _mm256_load_ps(b + second);
+#pragma GCC unroll 6
+        for (size_t r = 0; r < t.rows; r++) {
+            const float *x = a + r * t.row_step;
+            s[r][0] = _mm256_fmadd_ps(_mm256_set1_ps(x[0]), y0, s[r][0]);
+            if (vectors * chains == 1) continue;
+            s[r][1] =
+                _mm256_fmadd_ps(_mm256_set1_ps(x[(chains - 1) * t.k_step]), y1, s[r][1]);
+        }
+    }
+    for (size_t r = 0; r < t.rows && chains == 2; r++) s[r][0] += s[r][1];
+    t.vectors = vectors;
+    store_tile(g, t, s);
+}
+
+/* All tiles of t's rows. */
+ALWAYS_INLINE void run_rows(const struct gemm *g, struct tile t)
+{
+    for (t.j = 0; t.j < g->n;) {
+        if ((t.j == 0 && t.i % GROUP == 0) || t.j + VW == g->n) {
+            run_tile(g, t, 1, 2);
+            t.j += VW;
+        } else {
+            run_tile(g, t, 2, 1);
+            t.j += 2 * VW;
+        }
+    }
+}
+
+ALWAYS_INLINE void run_last_rows(const struct gemm *g, struct tile t, bool first_columns)
+{
+    if (first_columns || g->m % GROUP == LAST_ROWS) {
+        for (; t.j < g->n; t.j += VW) run_tile(g, t, 1, 2);
+    } else {
+        for (; t.j + VW < g->n; t.j += 2 * VW) run_tile(g, t, 2, 1);
+        if (t.j < g->n) run_tile(g, t, 1, 1);
+    }
+}
+
+/* ---- blocks ---- */
+
+static void run_block(const struct gemm *g, bool first_columns)
+{
+    const size_t lda = g->a.ld, whole = g->m / GROUP * GROUP;
+    for (size_t i = 0; i < whole; i += ROWS)
+        run_rows(g, (struct tile){ROWS, 0, i, 0, g->a.v + i * lda, lda, 1});
+    for (size_t i = whole; i < g->m; i += LAST_ROWS)
+        run_last_rows(g, (struct tile){LAST_ROWS, 0, i, 0, g->a.v + i * lda, lda, 1},
+                      first_columns);
+}
+
+static void run_block_transposed(const struct gemm *g, bool first_columns)
+{
+    _Alignas(64) float a[BLOCK * GROUP];
+    const size_t whole = g->m / GROUP * GROUP;
+    for (size_t i = 0; i < whole; i += ROWS) {
+        if (i % GROUP == 0) pack_a(GROUP, g->k, g->a.v + i, g->a.ld, a);
+        run_rows(g, (struct tile){ROWS, 0, i, 0, a + i % GROUP, 1, GROUP});
+    }
+    for (size_t i = whole; i < g->m; i += LAST_ROWS) {
+        pack_a(LAST_ROWS, g->k, g->a.v + i, g->a.ld, a);
+        run_last_rows(g, (struct tile){LAST_ROWS, 0, i, 0, a, 1, GROUP}, first_columns);
+    }
+}
+
+static size_t block_size(size_t left)
+{
+    if (left >= 2 * BLOCK) return BLOCK;
+    return left > BLOCK ? (left / 2 + VW - 1) / VW * VW : left;
+}
+
+/* The block of g that begins at k = p and at column j. */
+static struct gemm block_at(const struct gemm *g, size_t p, size_t j)
+{
+    struct gemm part = *g;
+    part.k = block_size(g->k - p);
+    part.n = block_size(g->n - j);
+    part.a.v += g->a.trans ? p * g->a.ld : p;
+    part.b.v += g->b.trans ? j * g->b.ld + p : p * g->b.ld + j;
+    part.c += j;
+    if (p > 0) {
+        part.start = part.c;
+        part.ld_start = part.ldc;
+    } else if (g->start != NULL) {
+        part.start += j;
+    }
+    bool last = p + part.k == g->k;
+    part.bias = last && g->bias != NULL ? g->bias + j : NULL;
+    part.relu = last && g->relu;
+    part.mask = last && g->mask != NULL ? g->mask + j : NULL;
+    return part;
+}
+
+static void run_blocks(const struct gemm *g, float *packed)
+{
+    for (size_t j = 0; j < g->n; j += block_size(g->n - j))
+        for (size_t p = 0; p < g->k; p += block_size(g->k - p)) {
+            struct gemm part = block_at(g, p, j);
+            (g->b.trans ? pack_b_transposed : pack_b)(part.k, part.n, part.b.v, part.b.ld,
+                                                      packed);
+            part.b = (struct gemm_operand){packed, strip_floats(part.k), false};
+            (g->a.trans ? run_block_transposed : run_block)(&part, j == 0);
+        }
+}
+
+/* Two sizes of stack frame: a hardened build touches every page of a frame in each call. */
+enum { SMALL_FLOATS = 10 * 1024, LARGE_FLOATS = BLOCK / VW * (BLOCK * VW + LINE) };
+
+static void run_small(const struct gemm *g)
+{
+    _Alignas(64) float packed[SMALL_FLOATS];
+    run_blocks(g, packed);
+}
+
+static void run_large(const struct gemm *g)
+{
+    _Alignas(64) float packed[LARGE_FLOATS];
+    run_blocks(g, packed);
+}
+
+void gemm_avx2_run(const struct gemm *g)
+{
+    (g->n / VW * strip_floats(g->k) <= SMALL_FLOATS ? run_small : run_large)(g);
+}
