@@ -6,6 +6,7 @@
 
 #include "common/base/compiler.h"
 #include "common/math/bf16_kernels.h"
+#include "common/math/transpose.h"
 
 /* Rows and pairs of a that are packed at a time: with a panel of b they stay in the nearest
  * caches. Sums go on through c, which keeps every bit of a float. */
@@ -29,9 +30,7 @@ ALWAYS_INLINE uint32_t rounded(float x)
 {
     uint32_t u;
     memcpy(&u, &x, sizeof u);
-    uint32_t nan = (u & 0x7fffffffu) > 0x7f800000u ? 0x400000u : 0,
-             up = 0x7fffu + (u >> 16 & 1);
-    return (u + (nan ? 0 : up)) | nan;
+    return isnan(x) ? u | 0x400000u : u + 0x7fffu + (u >> 16 & 1);
 }
 
 ALWAYS_INLINE uint32_t pair(float first, float second)
@@ -49,32 +48,79 @@ VECTOR_CLONES void bf16_round(size_t n, const float *x, float *y)
 
 /* ---- packing: pairs of rows, or of columns, and zeros behind the last ---- */
 
-/* to[p * step + j] = the pair of rows 2 p and 2 p + 1 of x[rows, n] in column j. */
+/* The pair of rows 2 p and 2 p + 1 of x[rows, n] in column j goes to to[p * step + j]; after
+ * every BF16_PANEL columns, to moves on by panel_step instead. x is read as it lies. */
 VECTOR_CLONES
 static void pair_rows(size_t rows, size_t n, const float *x, size_t ldx, size_t step,
-                      size_t step_j, uint32_t *to)
+                      size_t panel_step, uint32_t *restrict to)
 {
-    for (size_t r = 0; r + 1 < rows; r += 2, x += 2 * ldx, to += step) {
-        if (step_j == 1)
-            for (size_t j = 0; j < n; j++) to[j] = pair(x[j], x[ldx + j]);
-        else
-            for (size_t j = 0; j < n; j++) to[j * step_j] = pair(x[j], x[ldx + j]);
+    enum { AHEAD = 4 };
+    for (size_t r = 0; r < rows; r += 2, x += 2 * ldx, to += step) {
+        size_t j = 0;
+        for (; j + BF16_PANEL <= n && r + 1 < rows; j += BF16_PANEL) {
+            uint32_t *panel = to + j / BF16_PANEL * panel_step;
+            PREFETCH(x + AHEAD * ldx + j);
+            PREFETCH(x + (AHEAD + 1) * ldx + j);
+#pragma GCC                                                                              \
+    unroll 2 /* of vectors; gcc makes none of a loop that it has unrolled in full */
+            for (size_t i = 0; i < BF16_PANEL; i++)
+                panel[i] = pair(x[j + i], x[ldx + j + i]);
+        }
+        for (; j < n; j++)
+            to[j / BF16_PANEL * panel_step + j % BF16_PANEL] =
+                pair(x[j], r + 1 < rows ? x[ldx + j] : 0);
     }
-    for (size_t j = 0; j < n && rows % 2; j++) to[j * step_j] = pair(x[j], 0);
 }
 
-/* to[r * step + p * step_p] = the pair of columns 2 p and 2 p + 1 of row r of x[rows, n]. */
+/* to[r * step + p] = the pair of columns 2 p and 2 p + 1 of row r of x[rows, n]. */
 VECTOR_CLONES
 static void pair_columns(size_t rows, size_t n, const float *x, size_t ldx, size_t step,
-                         size_t step_p, uint32_t *to)
+                         uint32_t *restrict to)
 {
     for (size_t r = 0; r < rows; r++, x += ldx, to += step) {
-        if (step_p == 1)
-            for (size_t p = 0; p < n / 2; p++) to[p] = pair(x[2 * p], x[2 * p + 1]);
-        else
-            for (size_t p = 0; p < n / 2; p++)
-                to[p * step_p] = pair(x[2 * p], x[2 * p + 1]);
-        if (n % 2) to[n / 2 * step_p] = pair(x[n - 1], 0);
+        for (size_t p = 0; p < n / 2; p++) to[p] = pair(x[2 * p], x[2 * p + 1]);
+        if (n % 2) to[n / 2] = pair(x[n - 1], 0);
+    }
+}
+
+/* A transposed operand is paired as it lies, a piece at a time, and then turned. */
+enum { PIECE_ROWS = BF16_PANEL, PIECE_COLS = ROWS };
+
+/* to[j * step + i] = piece[i, j], for rows x n pairs. */
+VECTOR_CLONES
+static void turn(size_t rows, size_t n, const uint32_t *piece, size_t step, uint32_t *to)
+{
+    size_t whole_rows = rows / 8 * 8, whole_n = n / 8 * 8;
+    for (size_t j = 0; j < whole_n; j += 8)
+        for (size_t i = 0; i < whole_rows; i += 8)
+            transpose_8x8(piece + i * PIECE_COLS + j, PIECE_COLS, to + j * step + i,
+                          step);
+    for (size_t i = 0; i < rows; i++)
+        for (size_t j = i < whole_rows ? whole_n : 0; j < n; j++)
+            to[j * step + i] = piece[i * PIECE_COLS + j];
+}
+
+/* pair_rows, to[j * step + p]; n <= PIECE_COLS. */
+static void pair_rows_turned(size_t rows, size_t n, const float *x, size_t ldx,
+                             size_t step, uint32_t *to)
+{
+    _Alignas(64) uint32_t piece[PIECE_ROWS * PIECE_COLS];
+    for (size_t r = 0; r < rows; r += 2 * PIECE_ROWS) {
+        size_t part = rows - r < 2 * PIECE_ROWS ? rows - r : 2 * PIECE_ROWS;
+        pair_rows(part, n, x + r * ldx, ldx, PIECE_COLS, BF16_PANEL, piece);
+        turn((part + 1) / 2, n, piece, step, to + r / 2);
+    }
+}
+
+/* pair_columns, to[p * step + r]; rows <= PIECE_ROWS. */
+static void pair_columns_turned(size_t rows, size_t n, const float *x, size_t ldx,
+                                size_t step, uint32_t *to)
+{
+    _Alignas(64) uint32_t piece[PIECE_ROWS * PIECE_COLS];
+    for (size_t j = 0; j < n; j += 2 * PIECE_COLS) {
+        size_t part = n - j < 2 * PIECE_COLS ? n - j : 2 * PIECE_COLS;
+        pair_columns(rows, part, x + j, ldx, PIECE_COLS, piece);
+        turn(rows, (part + 1) / 2, piece, step, to + j / 2 * step);
     }
 }
 
@@ -87,20 +133,19 @@ void bf16_pack(bool trans, size_t k, size_t n, const float *b, size_t ldb,
                uint32_t *packed)
 {
     size_t pairs = round_up(k, BF16_DEPTH) / 2, all = round_up(n, BF16_MAX_COLS);
-    for (size_t j = 0; j < all; j += BF16_PANEL, packed += pairs * BF16_PANEL) {
+    for (size_t j = 0; j < all; j += BF16_PANEL) {
+        uint32_t *panel = packed + j * pairs;
         size_t cols = j >= n               ? 0
                       : n - j < BF16_PANEL ? n - j
                                            : BF16_PANEL,
                filled = (k + 1) / 2;
         if (cols < BF16_PANEL) filled = 0;
-        memset(packed + filled * BF16_PANEL, 0,
+        memset(panel + filled * BF16_PANEL, 0,
                (pairs - filled) * BF16_PANEL * sizeof *packed);
-        if (cols == 0) continue;
-        if (trans)
-            pair_columns(cols, k, b + j * ldb, ldb, 1, BF16_PANEL, packed);
-        else
-            pair_rows(k, cols, b + j, ldb, BF16_PANEL, 1, packed);
+        if (trans && cols > 0)
+            pair_columns_turned(cols, k, b + j * ldb, ldb, BF16_PANEL, panel);
     }
+    if (!trans) pair_rows(k, n, b, ldb, BF16_PANEL, pairs * BF16_PANEL, packed);
 }
 
 /* Rows [i, i + m) and columns [p, p + k) of a[m, k], as rows of `pairs` pairs. */
@@ -112,9 +157,9 @@ static void pack_a(bool trans, size_t m, size_t k, const float *a, size_t lda,
             memset(to + i * pairs + k / 2, 0, (pairs - k / 2) * sizeof *to);
     memset(to + m * pairs, 0, (all_rows - m) * pairs * sizeof *to);
     if (trans)
-        pair_rows(k, m, a, lda, 1, pairs, to);
+        pair_rows_turned(k, m, a, lda, pairs, to);
     else
-        pair_columns(m, k, a, lda, pairs, 1, to);
+        pair_columns(m, k, a, lda, pairs, to);
 }
 
 /* ---- products ---- */
@@ -151,28 +196,59 @@ static void blocks(const struct bf16_kernels *kernels, size_t m, size_t n, size_
     }
 }
 
+/* Rows of g from i on, ROWS at most. */
+static struct gemm rows_from(const struct gemm *g, size_t i)
+{
+    struct gemm part = *g;
+    part.m = g->m - i < ROWS ? g->m - i : ROWS;
+    part.a.v += g->a.trans ? i : i * g->a.ld;
+    part.c += i * g->ldc;
+    if (g->start != NULL) part.start += i * g->ld_start;
+    if (g->mask != NULL) part.mask += i * g->ldc;
+    return part;
+}
+
+static void run_rows(const struct bf16_kernels *kernels, const struct gemm *g,
+                     const uint32_t *packed)
+{
+    _Alignas(64) uint32_t rows[ROWS * PAIRS];
+    size_t all_pairs = round_up(g->k, BF16_DEPTH) / 2;
+    for (size_t i = 0; i < g->m && g->start == NULL; i++)
+        memset(g->c + i * g->ldc, 0, g->n * sizeof *g->c);
+    gemm_begin(g);
+    for (size_t p = 0; p < all_pairs; p += PAIRS) {
+        size_t pairs = all_pairs - p < PAIRS ? all_pairs - p : PAIRS;
+        size_t depth = g->k - 2 * p < 2 * pairs ? g->k - 2 * p : 2 * pairs;
+        const float *from = g->a.v + 2 * p * (g->a.trans ? g->a.ld : 1);
+        pack_a(g->a.trans, g->m, depth, from, g->a.ld, pairs,
+               round_up(g->m, kernels->rows), rows);
+        blocks(kernels, g->m, g->n, pairs, rows, packed + p * BF16_PANEL,
+               all_pairs * BF16_PANEL, g->c, g->ldc);
+    }
+    gemm_end(g);
+}
+
+void bf16_run(const struct bf16_kernels *kernels, const struct gemm *g,
+              const uint32_t *packed)
+{
+    if (g->m == 0 || g->n == 0) return;
+    if (kernels->begin) kernels->begin();
+    for (size_t i = 0; i < g->m; i += ROWS) {
+        struct gemm part = rows_from(g, i);
+        run_rows(kernels, &part, packed);
+    }
+    if (kernels->end) kernels->end();
+}
+
 void bf16_gemm(const struct bf16_kernels *kernels, bool trans, size_t m, size_t n,
                size_t k, const float *a, size_t lda, const uint32_t *packed, bool add,
                float *c, size_t ldc)
 {
-    _Alignas(64) uint32_t rows[ROWS * PAIRS];
-    size_t all_pairs = round_up(k, BF16_DEPTH) / 2;
-    for (size_t i = 0; i < m && !add; i++) memset(c + i * ldc, 0, n * sizeof *c);
-    if (m == 0 || n == 0 || k == 0) return;
-    if (kernels->begin) kernels->begin();
-    for (size_t p = 0; p < all_pairs; p += PAIRS) {
-        size_t pairs = all_pairs - p < PAIRS ? all_pairs - p : PAIRS;
-        size_t depth = k - 2 * p < 2 * pairs ? k - 2 * p : 2 * pairs;
-        for (size_t i = 0; i < m; i += ROWS) {
-            size_t height = m - i < ROWS ? m - i : ROWS;
-            const float *from = trans ? a + 2 * p * lda + i : a + i * lda + 2 * p;
-            pack_a(trans, height, depth, from, lda, pairs,
-                   round_up(height, kernels->rows), rows);
-            blocks(kernels, height, n, pairs, rows, packed + p * BF16_PANEL,
-                   all_pairs * BF16_PANEL, c + i * ldc, ldc);
-        }
-    }
-    if (kernels->end) kernels->end();
+    struct gemm g = {
+        .m = m, .n = n, .k = k, .a = {a, lda, trans}, .ldc = ldc, .ld_start = ldc};
+    g.c = c;
+    g.start = add ? c : NULL;
+    bf16_run(kernels, &g, packed);
 }
 _Static_assert(ROWS % BF16_MAX_ROWS == 0, "whole blocks of packed rows");
 

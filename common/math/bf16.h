@@ -11,6 +11,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/math/gemm.h"
+
 /* The best ones of this processor. Instructions whose products are not those of plain loops are left
  * out: *refused (may be NULL) names them, else it is NULL. Asks Linux for tiles, which holds for all
  * threads of the process. */
@@ -24,7 +26,11 @@ const char *bf16_name(const struct bf16_kernels *kernels);
 size_t bf16_packed(size_t k, size_t n);
 void bf16_pack(bool trans, size_t k, size_t n, const float *b, size_t ldb,
                uint32_t *packed);
-/* c[m, n] = a b; add: c += a b. a is [m, k]; trans: given as [k, m]. */
+/* The product g with `packed` in place of g->b. Rows of a are rounded, and rows of c get
+ * their bias, relu and mask, a few at a time while they are in the cache. */
+void bf16_run(const struct bf16_kernels *kernels, const struct gemm *g,
+              const uint32_t *packed);
+/* Its plain case: c[m, n] = a b; add: c += a b. a is [m, k]; trans: given as [k, m]. */
 void bf16_gemm(const struct bf16_kernels *kernels, bool trans, size_t m, size_t n,
                size_t k, const float *a, size_t lda, const uint32_t *packed, bool add,
                float *c, size_t ldc);
