@@ -7,11 +7,16 @@
 
 /* With e = exp(-|z|): softplus(z) = max(z, 0) + log1p(e), sigmoid(z) = 1/(1+e) or
  * e/(1+e). */
+static double bce_of_terms(double z, double y, double e, double log1p_e, double *dz)
+{
+    *dz = (z < 0 ? e : 1) / (1 + e) - y;
+    return (z > 0 ? z : 0) + log1p_e - y * z;
+}
+
 static double bce(double z, double y, double *dz)
 {
     double e = fmath_exp(z < 0 ? z : -z);
-    *dz = (z < 0 ? e : 1) / (1 + e) - y;
-    return (z > 0 ? z : 0) + fmath_log1p(e) - y * z;
+    return bce_of_terms(z, y, e, fmath_log1p(e), dz);
 }
 
 /* (1 + y) softplus(z) - y z: y softplus(-z) is y (softplus(z) - z). */
@@ -77,18 +82,36 @@ void loss_constraint(double alpha, const struct loss_rows *rows, const float *z_
     }
 }
 
+/* Outputs of the next rows; for a cross entropy also its terms, which vectors compute. */
+enum { TERMS = 64 };
+struct terms {
+    double z[TERMS], e[TERMS], log1p_e[TERMS];
+};
+
+static void next_terms(const struct loss_rows *rows, size_t first, bool share, struct terms *t)
+{
+    size_t n = rows->n - first < TERMS ? rows->n - first : TERMS;
+    for (size_t i = 0; i < n; i++) t->z[i] = (double)rows->z[(first + i) * rows->ldz];
+    if (share) fmath_logistic_terms(n, t->z, t->e, t->log1p_e);
+}
+
 void loss_forward_backward(enum loss_kind kind, double delta,
                            const struct loss_rows *rows, double scale, double task_weight,
                            double *sum, float *dz)
 {
+    bool share = target_is_share(kind);
+    struct terms t;
     for (size_t r = 0; r < rows->n; r++) {
+        size_t i = r % TERMS;
+        if (i == 0) next_terms(rows, r, share, &t);
         float label = rows->label[r * rows->ld];
         double d = 0;
         if (!isnan(label)) {
             double w = (double)rows->weight[r * rows->ld] * scale;
             double duration = rows->duration ? (double)rows->duration[r * rows->ld] : 0;
             double y = target_of_label(kind, (double)label, duration);
-            *sum += w * loss_value(kind, delta, (double)rows->z[r * rows->ldz], y, &d);
+            *sum += w * (share ? bce_of_terms(t.z[i], y, t.e[i], t.log1p_e[i], &d)
+                               : loss_value(kind, delta, t.z[i], y, &d));
             d *= w * task_weight;
         }
         dz[r * rows->ldz] = (float)d;

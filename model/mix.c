@@ -1,8 +1,10 @@
 #include "model/mix.h"
 
+#include <stdbool.h>
 #include <string.h>
 
 #include "common/base/compiler.h"
+#include "common/math/transpose.h"
 
 typedef float v8 VECTOR_OF(32);
 
@@ -27,63 +29,79 @@ void mix_forward(size_t rows, size_t n, size_t width, struct mix_rows g,
     for (size_t r = 0; r < rows; r++) {
         const float *gr = g.p + r * g.ld;
         size_t c = 0;
+        for (; c + 64 <= width; c += 64) MIX_COLUMNS(8);
         for (; c + 32 <= width; c += 32) MIX_COLUMNS(4);
         for (; c < width; c += 8) MIX_COLUMNS(1);
     }
 }
 
-/* Sum of eight lanes in a fixed tree. */
-#define SUM8(v)                                                                          \
-    ((((v)[0] + (v)[4]) + ((v)[2] + (v)[6])) + (((v)[1] + (v)[5]) + ((v)[3] + (v)[7])))
+enum { USES = 4 }; /* that go through together, so that f is loaded once for them */
 
-/* One row, up to four uses at a time, so that f is loaded once for them. */
-ALWAYS_INLINE void backward_row(size_t n, size_t width, size_t r, const float *f,
-                                const struct mix_use *use, float *df, int add)
+/* sums[j]: the sum of the lanes of q[j], ((0 + 4) + (2 + 6)) + ((1 + 5) + (3 + 7)). */
+ALWAYS_INLINE void add_lanes(const v8 q[USES], float sums[USES])
 {
-    const float *d[4];
-    float g[4];
-    v8 q[4];
-    for (size_t j = 0; j < n; j++) {
-        d[j] = use[j].d.p + r * use[j].d.ld;
-        g[j] = use[j].factor * use[j].g.p[r * use[j].g.ld];
-        q[j] = (v8){0};
-    }
-    for (size_t c = 0; c < width; c += 8) {
-        v8 fc = *(const v8 *)(f + c);
-        v8 sum = add ? *(const v8 *)(df + c) : (v8){0};
+    v8 a = TRANSPOSE_PICK(q[0], q[2], 0, 1, 2, 3, 8, 9, 10, 11) +
+           TRANSPOSE_PICK(q[0], q[2], 4, 5, 6, 7, 12, 13, 14, 15);
+    v8 b = TRANSPOSE_PICK(q[1], q[3], 0, 1, 2, 3, 8, 9, 10, 11) +
+           TRANSPOSE_PICK(q[1], q[3], 4, 5, 6, 7, 12, 13, 14, 15);
+    v8 c = TRANSPOSE_PICK(a, b, 0, 1, 8, 9, 4, 5, 12, 13) +
+           TRANSPOSE_PICK(a, b, 2, 3, 10, 11, 6, 7, 14, 15);
+    c += TRANSPOSE_PICK(c, c, 1, 0, 3, 2, 5, 4, 7, 6);
+#pragma GCC unroll 4
+    for (size_t j = 0; j < USES; j++) sums[j] = c[2 * j];
+}
+
+ALWAYS_INLINE void backward_rows(const size_t n, size_t rows, size_t width, struct mix_rows f,
+                                 const struct mix_use *use, struct mix_rows df, bool add)
+{
+    for (size_t r = 0; r < rows; r++, f.p += f.ld, df.p += df.ld) {
+        const float *d[USES];
+        float g[USES], sums[USES];
+        v8 q[USES] = {{0}};
+#pragma GCC unroll 4
         for (size_t j = 0; j < n; j++) {
-            v8 dc = *(const v8 *)(d[j] + c);
-            q[j] = q[j] + dc * fc;
-            sum = sum + dc * g[j];
+            d[j] = use[j].d.p + r * use[j].d.ld;
+            g[j] = use[j].factor * use[j].g.p[r * use[j].g.ld];
         }
-        *(v8 *)(df + c) = sum;
+        for (size_t c = 0; c < width; c += 8) {
+            v8 fc = *(const v8 *)(f.p + c);
+            v8 sum = add ? *(const v8 *)(df.p + c) : (v8){0};
+            PREFETCH(f.p + width + c); /* experts often lie side by side */
+            PREFETCH(df.p + width + c);
+#pragma GCC unroll 4
+            for (size_t j = 0; j < n; j++) {
+                v8 dc = *(const v8 *)(d[j] + c);
+                q[j] = q[j] + dc * fc;
+                sum = sum + dc * g[j];
+            }
+            *(v8 *)(df.p + c) = sum;
+        }
+        add_lanes(q, sums);
+#pragma GCC unroll 4
+        for (size_t j = 0; j < n; j++) use[j].q.p[r * use[j].q.ld] = sums[j];
     }
-    for (size_t j = 0; j < n; j++) use[j].q.p[r * use[j].q.ld] = SUM8(q[j]);
 }
 
 VECTOR_CLONES
 void mix_backward(size_t rows, size_t n, size_t width, struct mix_rows f,
                   const struct mix_use *use, struct mix_rows df)
 {
-    for (size_t r = 0; r < rows; r++) {
-        const float *fr = f.p + r * f.ld;
-        float *dr = df.p + r * df.ld;
-        if (n == 0) memset(dr, 0, width * sizeof *dr);
-        for (size_t j = 0; j < n; j += 4) {
-            switch (n - j) {
-            case 1:
-                backward_row(1, width, r, fr, use + j, dr, j > 0);
-                break;
-            case 2:
-                backward_row(2, width, r, fr, use + j, dr, j > 0);
-                break;
-            case 3:
-                backward_row(3, width, r, fr, use + j, dr, j > 0);
-                break;
-            default:
-                backward_row(4, width, r, fr, use + j, dr, j > 0);
-                break;
-            }
+    for (size_t r = 0; r < rows && n == 0; r++)
+        memset(df.p + r * df.ld, 0, width * sizeof *df.p);
+    for (size_t j = 0; j < n; j += USES) {
+        switch (n - j) {
+        case 1:
+            backward_rows(1, rows, width, f, use + j, df, j > 0);
+            break;
+        case 2:
+            backward_rows(2, rows, width, f, use + j, df, j > 0);
+            break;
+        case 3:
+            backward_rows(3, rows, width, f, use + j, df, j > 0);
+            break;
+        default:
+            backward_rows(USES, rows, width, f, use + j, df, j > 0);
+            break;
         }
     }
 }

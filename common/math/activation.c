@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/compiler.h"
+#include "common/math/transpose.h"
 #include "common/math/vec.h"
 #include "common/math/vec_impl.h"
 
@@ -184,8 +185,36 @@ ALWAYS_INLINE void softmax_row(size_t n, float *x)
     for (size_t i = 0; i < n; i++) x[i] /= sum;
 }
 
+/* Short rows, such as those of gates, go through side by side: a row in each lane of a
+ * vector, with the operations of softmax_row. */
+enum { SIDE = 8, SHORT = 16 };
+typedef float side VECTOR_OF(32);
+
+ALWAYS_INLINE void softmax_side_by_side(size_t n, float *x, size_t ld)
+{
+    _Alignas(32) float t[SHORT * SIDE], most[SIDE];
+    side *column = (side *)t, sum = {0};
+    size_t whole = n / SIDE * SIDE;
+    for (size_t i = 0; i < whole; i += SIDE) transpose_8x8(x + i, ld, column + i, SIDE);
+    for (size_t i = whole; i < n; i++)
+        for (size_t r = 0; r < SIDE; r++) t[i * SIDE + r] = x[r * ld + i];
+    memcpy(most, t, sizeof most);
+    for (const float *v = t + SIDE; v < t + n * SIDE; v += SIDE)
+#pragma GCC unroll 1 /* a loop becomes one vector instruction; unrolled it does not */
+        for (size_t r = 0; r < SIDE; r++) most[r] = v[r] > most[r] ? v[r] : most[r];
+    for (size_t i = 0; i < n; i++) column[i] -= *(side *)most;
+    for (size_t i = 0; i < n * SIDE; i++) t[i] = exp_of(t[i]);
+    for (size_t i = 0; i < n; i++) sum += column[i];
+    for (size_t i = 0; i < n; i++) column[i] /= sum;
+    for (size_t i = 0; i < whole; i += SIDE) transpose_8x8(column + i, SIDE, x + i, ld);
+    for (size_t i = whole; i < n; i++)
+        for (size_t r = 0; r < SIDE; r++) x[r * ld + i] = t[i * SIDE + r];
+}
+
 VECTOR_CLONES void vec_softmax_rows(size_t rows, size_t n, float *x, size_t ld)
 {
     if (n == 0) return;
-    for (size_t i = 0; i < rows; i++) softmax_row(n, x + i * ld);
+    size_t i = 0;
+    for (; i + SIDE <= rows && n <= SHORT; i += SIDE) softmax_side_by_side(n, x + i * ld, ld);
+    for (; i < rows; i++) softmax_row(n, x + i * ld);
 }

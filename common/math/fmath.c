@@ -5,14 +5,16 @@
 #include <stdint.h>
 #include <string.h>
 
-static double from_bits(uint64_t b)
+#include "common/base/compiler.h"
+
+ALWAYS_INLINE double from_bits(uint64_t b)
 {
     double x;
     memcpy(&x, &b, sizeof x);
     return x;
 }
 
-static uint64_t to_bits(double x)
+ALWAYS_INLINE uint64_t to_bits(double x)
 {
     uint64_t b;
     memcpy(&b, &x, sizeof b);
@@ -21,11 +23,8 @@ static uint64_t to_bits(double x)
 
 /* x = k ln 2 + r, |r| <= ln 2 / 2, e^x = 2^k e^r; e^r by its Taylor series, whose
  * 14th term is below 2^-60. ln 2 in two parts keeps r exact to 2^-90. */
-double fmath_exp(double x)
+ALWAYS_INLINE double exp_of(double x)
 {
-    if (x != x) return x;
-    if (x > 709.782712893384) return INFINITY;
-    if (x < -745.2) return 0;
     static const double ln2_high = 0x1.62e42fee00000p-1, ln2_low = 0x1.a39ef35793c76p-33;
     double k = floor(x * 0x1.71547652b82fep+0 + 0.5);
     double r = (x - k * ln2_high) - k * ln2_low;
@@ -38,6 +37,14 @@ double fmath_exp(double x)
     p = 1 + (r + r * r * p);
     int n = (int)k, half = n / 2; /* two factors, so that results near 0 round once */
     return p * from_bits((uint64_t)(1023 + half) << 52) * from_bits((uint64_t)(1023 + n - half) << 52);
+}
+
+double fmath_exp(double x)
+{
+    if (x != x) return x;
+    if (x > 709.782712893384) return INFINITY;
+    if (x < -745.2) return 0;
+    return exp_of(x);
 }
 
 /* x = 2^k m, sqrt(1/2) <= m < sqrt(2), for a finite x > 0. */
@@ -57,9 +64,10 @@ static double split(double x, int *k)
 }
 
 /* log(2^k m) with log m = 2 atanh(f), f = (m-1)/(m+1). */
-static double log_of(double m, int k)
+ALWAYS_INLINE double log_of(double m, double k)
 {
     double f = (m - 1) / (m + 1), s = f * f, p = 0;
+#pragma GCC unroll 11
     for (int i = 23; i >= 3; i -= 2) p = p * s + 1.0 / i;
     /* 2f + 2f s p; with d = m - 1: 2f = d - f d, exact enough where m is near 1. */
     double d = m - 1;
@@ -103,6 +111,22 @@ double fmath_sigmoid(double z)
 double fmath_softplus(double z)
 {
     return z > 0 ? z + fmath_log1p(fmath_exp(-z)) : fmath_log1p(fmath_exp(z));
+}
+
+/* Without branches as far as 1 < 1 + e <= 2; the few others are computed again. */
+VECTOR_CLONES void fmath_logistic_terms(size_t n, const double *z, double *e, double *log1p_e)
+{
+    const double far = 36;
+    for (size_t i = 0; i < n; i++) e[i] = exp_of(fabs(z[i]) < far ? -fabs(z[i]) : -far);
+    for (size_t i = 0; i < n; i++) {
+        double u = 1 + e[i], k = u <= 0x1.6a09e667f3bcdp+0 ? 0 : 1;
+        log1p_e[i] = log_of(u * (1 - 0.5 * k), k) + (e[i] - (u - 1)) / u;
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (fabs(z[i]) < far) continue;
+        e[i] = fmath_exp(-fabs(z[i]));
+        log1p_e[i] = fmath_log1p(e[i]);
+    }
 }
 
 /* Near 0 by Kahan's 1 - u = -x (1 - u) / log(u): what rounding u = e^x lost cancels. */

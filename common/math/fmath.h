@@ -7,12 +7,17 @@
 #ifndef MTPS_MATH_FMATH_H
 #define MTPS_MATH_FMATH_H
 
+#include <stddef.h>
+
 double fmath_exp(double x);
 double fmath_log(double x);   /* log(0) = -inf; NaN below */
 double fmath_log1p(double x); /* log1p(-1) = -inf; NaN below */
 double fmath_log2(double x);
 double fmath_sigmoid(double z);
 double fmath_softplus(double z); /* log(1 + e^z), no overflow */
+/* What logistic losses need, of many z at once: e = fmath_exp(-|z|) and log1p_e =
+ * fmath_log1p(e), with their bits. The arrays do not overlap. */
+void fmath_logistic_terms(size_t n, const double *z, double *e, double *log1p_e);
 /* log(1 - e^x), x <= 0: the log of what is left of a probability e^x. -inf at 0. */
 double fmath_log1mexp(double x);
 /* Quantile of the standard normal at p in [0, 1] (Wichura, AS 241). */

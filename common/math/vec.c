@@ -89,21 +89,23 @@ VECTOR_CLONES void vec_mul_add(size_t n, const float *a, const float *b, float *
 /* Sixteen running sums, then pairwise: the sequence depends on n alone. */
 enum { SUMS = 16 };
 
-static float add_up(const float *s)
+ALWAYS_INLINE float add_up(const float *s)
 {
-    float t[SUMS];
-    memcpy(t, s, sizeof t);
-    for (size_t half = SUMS / 2; half; half /= 2)
-        for (size_t i = 0; i < half; i++) t[i] += t[i + half];
-    return t[0];
+    v8 t = *(const v8 *)s + *(const v8 *)(s + V8);
+    return ((t[0] + t[4]) + (t[2] + t[6])) + ((t[1] + t[5]) + (t[3] + t[7]));
 }
 
 VECTOR_CLONES float vec_dot(size_t n, const float *a, const float *b)
 {
-    float s[SUMS] = {0};
+    v8 low = {0}, high = {0};
     size_t i = 0;
-    for (; i + SUMS <= n; i += SUMS)
-        for (size_t j = 0; j < SUMS; j++) s[j] += a[i + j] * b[i + j];
+    for (; i + SUMS <= n; i += SUMS) {
+        low += *(const v8 *)(a + i) * *(const v8 *)(b + i);
+        high += *(const v8 *)(a + i + V8) * *(const v8 *)(b + i + V8);
+    }
+    float s[SUMS];
+    *(v8 *)s = low;
+    *(v8 *)(s + V8) = high;
     for (size_t j = 0; i + j < n; j++) s[j] += a[i + j] * b[i + j];
     return add_up(s);
 }
@@ -132,11 +134,13 @@ VECTOR_CLONES double vec_sum_squares(size_t n, const float *x)
 VECTOR_CLONES bool vec_is_moderate(size_t n, const float *x)
 {
     const uint32_t limit = (uint32_t)(127 + 50) << 23; /* 2^50 */
-    uint32_t bad = 0;
+    uint32_t most = 0;
+#pragma GCC unroll 4
     for (size_t i = 0; i < n; i++) {
         uint32_t b;
         memcpy(&b, &x[i], sizeof b);
-        bad |= (b & UINT32_C(0x7fffffff)) >= limit;
+        b &= UINT32_C(0x7fffffff);
+        most = b > most ? b : most;
     }
-    return bad == 0;
+    return most < limit;
 }

@@ -334,9 +334,30 @@ static void test_softmax_keeps_nan_in_its_row(void **state)
     }
 }
 
+/* Also beside rows that are not finite; the gap between rows is left alone. */
+static void test_softmax_of_a_row_is_the_same_among_others(void **state)
+{
+    (void)state;
+    enum { HEIGHT = 19, STRIDE = 21 };
+    for (size_t n = 1; n < STRIDE; n++) {
+        float x[HEIGHT * STRIDE], y[HEIGHT * STRIDE];
+        for (size_t i = 0; i < HEIGHT * STRIDE; i++) x[i] = (float)(i * 37 % 101) / 7 - 5;
+        x[n - 1] = NAN;
+        x[2 * STRIDE] = INFINITY;
+        x[4 * STRIDE + n / 2] = -INFINITY;
+        x[6 * STRIDE + n / 2] = 1e30f;
+        for (size_t i = 0; i < HEIGHT * STRIDE; i++) y[i] = x[i];
+        vec_softmax_rows(HEIGHT, n, x, STRIDE);
+        for (size_t r = 0; r < HEIGHT; r++) vec_softmax_rows(1, n, y + r * STRIDE, STRIDE);
+        for (size_t i = 0; i < HEIGHT * STRIDE; i++)
+            assert_true(x[i] == y[i] || (isnan(x[i]) && isnan(y[i])));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_softmax_of_a_row_is_the_same_among_others),
         cmocka_unit_test(test_errors_stay_within_the_documented_bounds),
         cmocka_unit_test(test_gelu_follows_its_formula),
         cmocka_unit_test(test_exp_uses_the_whole_range),

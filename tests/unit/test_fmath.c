@@ -186,9 +186,22 @@ static void test_cos_pi(void **state)
     assert_true(fmath_cos_pi(0) == 1 && fmath_cos_pi(0.5) == 0 && fmath_cos_pi(1) == -1);
 }
 
+static void test_logistic_terms_have_the_bits_of_single_calls(void **state)
+{
+    (void)state;
+    enum { N = 8003, EDGES = 9 };
+    double z[N] = {NAN, 0, -0.0, 1e-300, 36, -36, 800, INFINITY, -INFINITY}, e[N], l[N];
+    for (size_t i = EDGES; i < N; i++) z[i] = (double)i * 0.0100003 - 40;
+    fmath_logistic_terms(N, z, e, l);
+    assert_true(isnan(e[0]) && isnan(l[0]));
+    for (size_t i = 1; i < N; i++)
+        assert_true(e[i] == fmath_exp(-fabs(z[i])) && l[i] == fmath_log1p(e[i]));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_logistic_terms_have_the_bits_of_single_calls),
         cmocka_unit_test(test_errors_stay_within_the_documented_bounds),
         cmocka_unit_test(test_log2_of_powers_of_two_is_exact),
         cmocka_unit_test(test_log2_above_a_power_is_not_below_it),
