@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/compiler.h"
 #include "common/math/vec.h"
 
 float gather_scale(enum pool pool, size_t n)
@@ -31,6 +32,23 @@ void gather_pooled(const struct batch_id *f, const struct model_input *in,
                 out);
     if (in->pool != POOL_SUM && end > first)
         vec_scale(in->width, gather_scale(in->pool, end - first), out);
+}
+
+VECTOR_CLONES
+void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
+                        const struct model_rows *rows, size_t first, size_t n, float *out,
+                        size_t ld)
+{
+    size_t width = in->width;
+    if (f->off != NULL || f->factor != NULL || width % 8 != 0) {
+        for (size_t r = 0; r < n; r++) gather_pooled(f, in, rows, first + r, out + r * ld);
+        return;
+    }
+    typedef float v8 LOOSE_VECTOR_OF(32);
+    for (size_t r = first; r < first + n; r++, out += ld) {
+        const float *row = gather_row(rows, in->table, f->row[f->idx[r]], width);
+        for (size_t j = 0; j < width; j += 8) *(v8 *)(out + j) = 0.0f + *(const v8 *)(row + j);
+    }
 }
 
 /* row_grad += factor * d for each occurrence of example r. */

@@ -37,6 +37,10 @@ static inline float gather_factor(const struct batch_id *f, size_t o, float scal
  * An empty list gives zeros. */
 void gather_pooled(const struct batch_id *f, const struct model_input *in,
                    const struct model_rows *rows, size_t r, float *out);
+/* The same for examples [first, first + n), into rows with stride ld. */
+void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
+                        const struct model_rows *rows, size_t first, size_t n, float *out,
+                        size_t ld);
 
 /* The input stage of rows [first, first + c->n): x into the buffers net.x_buf of its
  * parts, features at m->x_offset; and its gradient on to row_grad (added to), rows in order, features in

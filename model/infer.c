@@ -224,15 +224,11 @@ static void gather_segment(const struct infer *f, const struct segment *s,
     size_t col = s->row;
     for (size_t i = s->first; i < s->first + s->n_inputs; i++) {
         const struct model_input *in = &m->inputs[f->order[i]];
-        for (size_t r = 0; r < n; r++) {
-            float *out = x + r * m->n_x + col;
-            if (in->kind == INPUT_ID) {
-                gather_pooled(&b->ids[in->place], in, rows, first + r, out);
-            } else {
-                memcpy(out, b->dense + (first + r) * b->n_dense + in->place,
-                       in->width * sizeof *out);
-            }
-        }
+        if (in->kind == INPUT_ID)
+            gather_pooled_rows(&b->ids[in->place], in, rows, first, n, x + col, m->n_x);
+        for (size_t r = 0; r < n && in->kind != INPUT_ID; r++)
+            memcpy(x + r * m->n_x + col, b->dense + (first + r) * b->n_dense + in->place,
+                   in->width * sizeof *x);
         col += in->width;
     }
 }
