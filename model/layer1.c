@@ -4,9 +4,10 @@
 
 #include "common/base/mem.h"
 #include "common/math/bf16.h"
-#include "common/math/blas.h"
+#include "common/math/gemm.h"
 #include "common/math/vec.h"
 #include "model/layer1_impl.h"
+#include "model/layers.h"
 
 /* ---- making ---- */
 
@@ -76,6 +77,13 @@ void layer1_destroy(struct layer1 *l)
 void layer1_use_bf16(struct layer1 *l, const struct bf16_kernels *kernels)
 {
     l->bf16 = kernels;
+    l->n_packed = 0;
+    for (size_t i = 0; i < l->n_runs; i++) {
+        struct layer1_run *run = &l->runs[i];
+        run->forward = l->n_packed;
+        run->back = run->forward + bf16_packed(run->width, l->n_out);
+        l->n_packed = run->back + bf16_packed(l->n_out, run->width);
+    }
 }
 
 static size_t padded_dim(const struct layer1 *l, size_t input)
@@ -84,17 +92,12 @@ static size_t padded_dim(const struct layer1 *l, size_t input)
     return (dim + DIM_MULTIPLE - 1) / DIM_MULTIPLE * DIM_MULTIPLE;
 }
 
-/* The second operands: W of a run, either way round, and dy. */
+/* The second operands: W of every run, either way round, and dy. */
 static bool make_packed(const struct layer1 *l, struct layer1_work *w)
 {
-    size_t n = bf16_packed(w->max_rows, l->n_out);
-    for (size_t i = 0; i < l->n_runs; i++) {
-        size_t forward = bf16_packed(l->runs[i].width, l->n_out), back = bf16_packed(l->n_out, l->runs[i].width);
-        if (forward > n) n = forward;
-        if (back > n) n = back;
-    }
-    w->packed = mem_array(n, sizeof *w->packed);
-    return w->packed != NULL;
+    w->packed_w = mem_array(l->n_packed, sizeof *w->packed_w);
+    w->packed_dy = mem_array(bf16_packed(w->max_rows, l->n_out), sizeof *w->packed_dy);
+    return w->packed_w && w->packed_dy;
 }
 
 enum status layer1_work_create(const struct layer1 *l, const struct model_caps *caps,
@@ -115,10 +118,10 @@ enum status layer1_work_create(const struct layer1 *l, const struct model_caps *
     w->e = mem_zeroed(n_packed, sizeof *w->e);
     w->de = mem_zeroed(n_packed, sizeof *w->de);
     w->p = mem_array(n_rows * KERNEL_COLS, sizeof *w->p);
-    w->dy = mem_array(B * KERNEL_COLS, sizeof *w->dy);
+    w->block = mem_array(B * KERNEL_COLS, sizeof *w->block);
     w->index = mem_array(B * l->n_project, sizeof *w->index);
     w->features = mem_zeroed(l->n_project, sizeof *w->features);
-    if (!w->x || !w->dx || !w->scale || !w->e || !w->de || !w->p || !w->dy || !w->index || !w->features ||
+    if (!w->x || !w->dx || !w->scale || !w->e || !w->de || !w->p || !w->block || !w->index || !w->features ||
         (l->bf16 && !make_packed(l, w))) {
         layer1_work_destroy(w);
         return mem_error(err, "layer 1", n_rows * KERNEL_COLS * sizeof *w->p);
@@ -136,10 +139,11 @@ void layer1_work_destroy(struct layer1_work *w)
     mem_free(w->e);
     mem_free(w->de);
     mem_free(w->p);
-    mem_free(w->dy);
+    mem_free(w->block);
     mem_free(w->index);
     mem_free(w->features);
-    mem_free(w->packed);
+    mem_free(w->packed_w);
+    mem_free(w->packed_dy);
     mem_free(w);
 }
 
@@ -216,56 +220,60 @@ static void one_hot_forward(const struct layer1 *l, const float *W, size_t ldw, 
 
 /* ---- a run's products ---- */
 
-static void run_forward(const struct layer1 *l, const struct layer1_run *run, size_t B, const float *W, size_t ldw,
-                        struct layer1_work *w, float *y, size_t ldy)
+void layer1_set_weights(const struct layer1 *l, const float *W, size_t ldw, struct layer1_work *w)
 {
-    if (l->bf16) {
-        bf16_pack(false, run->width, l->n_out, W, ldw, w->packed);
-        bf16_gemm(l->bf16, false, B, l->n_out, run->width, w->x, run->width, w->packed, true, y, ldy);
-    } else {
-        blas_gemm(false, false, B, l->n_out, run->width, 1, w->x, run->width, W, ldw, 1, y, ldy);
+    for (size_t i = 0; i < l->n_runs && l->bf16; i++) {
+        const struct layer1_run *run = &l->runs[i];
+        bf16_pack(false, run->width, l->n_out, W + run->offset * ldw, ldw, w->packed_w + run->forward);
+        bf16_pack(true, l->n_out, run->width, W + run->offset * ldw, ldw, w->packed_w + run->back);
     }
 }
 
-static void run_weights_backward(const struct layer1 *l, const struct layer1_run *run, size_t B,
-                                 struct layer1_work *w, const float *dy, size_t ldy, float *dW, size_t ldw)
+/* On bf16 the second operand is at packed + at. */
+static void multiply(const struct layer1 *l, const struct gemm *g, const uint32_t *packed, size_t at)
 {
-    if (l->bf16) {
-        bf16_pack(false, B, l->n_out, dy, ldy, w->packed);
-        bf16_gemm(l->bf16, true, run->width, l->n_out, B, w->x, run->width, w->packed, false, dW, ldw);
-    } else {
-        blas_gemm(true, false, run->width, l->n_out, B, 1, w->x, run->width, dy, ldy, 0, dW, ldw);
-    }
-}
-
-static void run_rows_backward(const struct layer1 *l, const struct layer1_run *run, size_t B, const float *W,
-                              size_t ldw, struct layer1_work *w, const float *dy, size_t ldy)
-{
-    if (l->bf16) {
-        bf16_pack(true, l->n_out, run->width, W, ldw, w->packed);
-        bf16_gemm(l->bf16, false, B, run->width, l->n_out, dy, ldy, w->packed, false, w->dx, run->width);
-    } else {
-        blas_gemm(false, true, B, run->width, l->n_out, 1, dy, ldy, W, ldw, 0, w->dx, run->width);
-    }
+    if (l->bf16)
+        bf16_run(l->bf16, g, packed + at);
+    else
+        gemm_run(g);
 }
 
 void layer1_forward(const struct layer1 *l, const float *W, size_t ldw, const float *bias,
                     const struct batch *b, const struct model_rows *rows, struct layer1_work *w,
                     float *y, size_t ldy)
 {
-    for (size_t s = 0; s < b->n_rows; s++) memcpy(y + s * ldy, bias, l->n_out * sizeof *y);
+    /* The first term is added to the bias, later ones to y. */
+    struct gemm g = {.m = b->n_rows, .n = l->n_out, .c = y, .ldc = ldy, .start = bias};
     for (size_t i = 0; i < l->n_runs; i++) {
         const struct layer1_run *run = &l->runs[i];
         fill_x(l, run, b, rows, w);
-        run_forward(l, run, b->n_rows, W + run->offset * ldw, ldw, w, y, ldy);
+        g.k = run->width;
+        g.a = (struct gemm_operand){w->x, run->width, false};
+        g.b = (struct gemm_operand){W + run->offset * ldw, ldw, false};
+        multiply(l, &g, w->packed_w, run->forward);
+        g.start = y;
+        g.ld_start = ldy;
     }
-    if (l->n_project) layer1_project_forward(l, W, ldw, b, rows, w, y, ldy);
+    if (l->n_project)
+        layer1_project_forward(l, W, ldw, b, rows, w, (struct kernel_sums){g.start, g.ld_start, y, ldy});
+    else
+        gemm_begin(&g);
     one_hot_forward(l, W, ldw, b, y, ldy);
 }
 
 /* ---- backward ---- */
 
+/* vec_axpy without a call, which costs more than a short row. */
+ALWAYS_INLINE void add_row(size_t n, float a, const float *x, float *y)
+{
+    typedef float v8 LOOSE_VECTOR_OF(32);
+    size_t i = 0;
+    for (; i + 8 <= n; i += 8) *(v8 *)(y + i) += a * *(const v8 *)(x + i);
+    if (i < n) vec_axpy(n - i, a, x + i, y + i);
+}
+
 /* Rows' gradients of a run, occurrences in (row, feature, position) order. */
+VECTOR_CLONES
 static void scatter(const struct layer1 *l, const struct layer1_run *run, const struct batch *b,
                     const struct layer1_work *w, float *const *row_grad)
 {
@@ -280,7 +288,7 @@ static void scatter(const struct layer1 *l, const struct layer1_run *run, const 
             bool scaled = id->off && in->pool != POOL_SUM && !id->factor;
             float factor = scaled ? w->scale[i * w->max_rows + s] : 1;
             for (size_t o = first; o < end; o++)
-                vec_axpy(dim, id->factor ? id->factor[o] : factor, dx, row_grad[in->table] + (size_t)id->row[id->idx[o]] * dim);
+                add_row(dim, id->factor ? id->factor[o] : factor, dx, row_grad[in->table] + (size_t)id->row[id->idx[o]] * dim);
         }
 }
 
@@ -291,9 +299,15 @@ static void run_backward(const struct layer1 *l, const struct layer1_run *run, c
     bool has_ids = false;
     for (size_t i = run->first; i < run->end; i++) has_ids |= l->inputs[i].kind == INPUT_ID;
     if (l->n_runs > 1) fill_x(l, run, b, rows, w); /* else x is still that of forward */
-    run_weights_backward(l, run, b->n_rows, w, dy, ldy, dW + run->offset * ldw, ldw);
+    const struct gemm dw = {.m = run->width, .n = l->n_out, .k = b->n_rows,
+                            .a = {w->x, run->width, true}, .b = {dy, ldy, false},
+                            .c = dW + run->offset * ldw, .ldc = ldw};
+    const struct gemm dx = {.m = b->n_rows, .n = run->width, .k = l->n_out,
+                            .a = {dy, ldy, false}, .b = {W + run->offset * ldw, ldw, true},
+                            .c = w->dx, .ldc = run->width};
+    multiply(l, &dw, w->packed_dy, 0);
     if (!has_ids) return;
-    run_rows_backward(l, run, b->n_rows, W + run->offset * ldw, ldw, w, dy, ldy);
+    multiply(l, &dx, w->packed_w, run->back);
     scatter(l, run, b, w, row_grad);
 }
 
@@ -316,10 +330,11 @@ void layer1_backward(const struct layer1 *l, const float *W, size_t ldw, const s
                      float *dW, float *dbias, float *const *row_grad)
 {
     memset(dbias, 0, l->n_out * sizeof *dbias);
-    for (size_t s = 0; s < b->n_rows; s++) vec_add(l->n_out, dy + s * ldy, dbias);
+    if (!l->n_project) layers_sum_rows(b->n_rows, l->n_out, dy, ldy, dbias);
+    if (l->bf16 && l->n_runs) bf16_pack(false, b->n_rows, l->n_out, dy, ldy, w->packed_dy);
     for (size_t i = 0; i < l->n_runs; i++)
         run_backward(l, &l->runs[i], W, ldw, b, rows, w, dy, ldy, dW, row_grad);
-    if (l->n_project) layer1_project_backward(l, W, ldw, b, w, dy, ldy, dW, row_grad);
+    if (l->n_project) layer1_project_backward(l, W, ldw, b, w, dy, ldy, dW, dbias, row_grad);
     one_hot_backward(l, b, dy, ldy, dW, ldw);
 }
 

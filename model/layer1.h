@@ -16,7 +16,7 @@
 #include "model/model.h"
 
 struct layer1; /* shapes; read-only */
-struct layer1_work; /* scratch of one lane */
+struct layer1_work; /* scratch of one lane at a time */
 
 /* inputs are copied; offset of input i in x is the sum of the widths before it. */
 enum status layer1_create(const struct model_input *inputs, size_t n_inputs, const size_t *table_dim,
@@ -31,6 +31,8 @@ enum status layer1_work_create(const struct layer1 *l, const struct model_caps *
                                struct layer1_work **out, struct error *err) MUST_USE;
 void layer1_work_destroy(struct layer1_work *w);
 
+/* bf16: rounds and packs W for the calls below, whenever it has changed. f32 needs no call. */
+void layer1_set_weights(const struct layer1 *l, const float *W, size_t ldw, struct layer1_work *w);
 /* y[B, ldy >= N] = x W + b. W is [D, ldw], b [N]. */
 void layer1_forward(const struct layer1 *l, const float *W, size_t ldw, const float *bias,
                     const struct batch *b, const struct model_rows *rows, struct layer1_work *w,

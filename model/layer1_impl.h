@@ -12,6 +12,7 @@ struct layer1_run {
     size_t first, end; /* inputs; those of another form are not in the run's way: they end it */
     size_t offset;     /* first row of W */
     size_t width;
+    size_t forward, back; /* bf16: its W, and W transposed, in layer1_work.packed_w */
 };
 
 struct layer1 {
@@ -25,6 +26,7 @@ struct layer1 {
     size_t n_project;
     const struct layer1_kernels *kernels;
     const struct bf16_kernels *bf16; /* NULL: f32 */
+    size_t n_packed;                 /* pairs of layer1_work.packed_w */
 };
 
 /* One project feature of the current batch. */
@@ -32,6 +34,8 @@ struct layer1_feature {
     struct kernel_rows rows;
     size_t base; /* first of its rows in p */
     size_t input;
+    bool single; /* one id in every row of the batch */
+    bool closes; /* it ends a group, and another follows (layer1_project.c) */
 };
 
 struct layer1_work {
@@ -40,22 +44,25 @@ struct layer1_work {
     float *scale;    /* [n_inputs, B] pooling factors, where pool is not sum */
     float *e, *de;   /* packed rows of all project features, and their gradients */
     float *p;        /* [sum of U_f, KERNEL_COLS] */
-    float *dy;       /* [B, KERNEL_COLS] one block of dy, packed */
+    float *block;    /* [B, KERNEL_COLS] one block of y or dy, packed */
     uint32_t *index; /* [B, n_project] rows of p, single-valued features */
     struct layer1_feature *features; /* [n_project] */
-    uint32_t *packed; /* bf16: the second operand of a product; else NULL */
+    uint32_t *packed_w, *packed_dy; /* bf16: the second operands of products; else NULL */
+    _Alignas(64) float rounded[MAX_PROJECT_DIM * KERNEL_COLS]; /* bf16: a block of a feature's W */
+    float space[(KERNEL_SUMMED + MAX_PROJECT_DIM) * KERNEL_COLS]; /* kernel_rows.space */
 };
 
 /* Pooling factors of a multi-valued feature into scale[B]; NULL for sum or single-valued. */
 const float *layer1_scale(const struct layer1 *l, const struct batch *b, size_t input,
                           struct layer1_work *w);
 
-/* Project features: y += their part; dW of their part; row_grad += their part. */
+/* Project features: y.to = y.from + their part; dW of their part; row_grad += their part;
+ * dbias += column sums of dy, which passes through the cache there anyway. */
 void layer1_project_forward(const struct layer1 *l, const float *W, size_t ldw, const struct batch *b,
-                            const struct model_rows *rows, struct layer1_work *w, float *y, size_t ldy);
+                            const struct model_rows *rows, struct layer1_work *w, struct kernel_sums y);
 void layer1_project_backward(const struct layer1 *l, const float *W, size_t ldw, const struct batch *b,
                              struct layer1_work *w, const float *dy, size_t ldy, float *dW,
-                             float *const *row_grad);
+                             float *dbias, float *const *row_grad);
 
 /* Row u of an id feature in the pulled rows. */
 static inline const float *layer1_row(const struct layer1 *l, const struct batch *b,

@@ -8,7 +8,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { KERNEL_COLS = 64 /* widest block */ };
+enum {
+    KERNEL_COLS = 64,  /* widest block */
+    KERNEL_SUMMED = 48 /* distinct rows that go through backward together */
+};
 
 /* Distinct rows of one feature and where they occur. */
 struct kernel_rows {
@@ -19,6 +22,21 @@ struct kernel_rows {
     const float *scale;      /* [B] factor of each batch row (mean, sqrtn); NULL = 1 */
     const float *factor;     /* beside t_row: that of each occurrence, instead; or NULL */
     bool bf16;               /* S is rounded before it is multiplied, as e and W have been */
+    float *space;            /* [KERNEL_SUMMED + ld, KERNEL_COLS] scratch of backward */
+};
+
+/* Rows that something is added to: read at `from`, written at `to`, which may be the same. */
+struct kernel_sums {
+    const float *from;
+    size_t ld_from; /* 0: one row for all */
+    float *to;
+    size_t ld_to;
+};
+
+/* Rows of p for F single-valued features: that of batch row s and feature f is row[s * ld + f]. */
+struct kernel_index {
+    size_t B, F, ld;
+    const uint32_t *row;
 };
 
 struct layer1_kernels {
@@ -26,15 +44,14 @@ struct layer1_kernels {
     size_t multiple; /* columns must be a multiple of this */
     /* p[U, cols] = e W; W [dim, ldw] at the block's first column. */
     void (*product)(const struct kernel_rows *r, const float *W, size_t ldw, size_t cols, float *p);
-    /* y[s] += sum over f of p[index[s, f]], in order of f. y [B, ldy]. */
-    void (*gather)(size_t B, size_t F, const uint32_t *index, const float *p, size_t cols, float *y,
-                   size_t ldy);
+    /* y[s] += sum over f of p[index[s, f]], in order of f. F may be 0: a copy. */
+    void (*gather)(struct kernel_index index, const float *p, size_t cols, struct kernel_sums y);
     /* y[s] += scale[s] * sum over occurrences [off[s], off[s+1]) of factor * p[idx]; factor
      * and scale may be NULL. */
     void (*gather_multi)(size_t B, const uint32_t *off, const uint32_t *idx, const float *factor,
                          const float *scale, const float *p, size_t cols, float *y, size_t ldy);
-    /* S[u] = sum of scale or factor * dy over u's rows; dW += e^T S; de += S W^T. */
-    void (*backward)(const struct kernel_rows *r, const float *dy, size_t ldy, const float *W, size_t ldw,
+    /* S[u] = sum of scale or factor * dy over u's rows; dW = e^T S; de += S W^T. dy [B, cols]. */
+    void (*backward)(const struct kernel_rows *r, const float *dy, const float *W, size_t ldw,
                      size_t cols, float *dW, size_t lddw);
 };
 

@@ -12,8 +12,7 @@
 #define MUL(a, b) _mm256_mul_ps(a, b)
 #define KERNELS layer1_kernels_avx2
 #define NAME "avx2"
-/* 16 registers: 6 x 2 accumulators of products, 8 rows of dW. */
+/* 16 registers: 6 x 2 accumulators of products. */
 #define STRIP_ROWS 6
 #define STRIP_VECTORS 2
-#define ACC_DIMS 8
 #include "model/layer1_kernels_vector.inc"

@@ -12,8 +12,7 @@
 #define MUL(a, b) _mm512_mul_ps(a, b)
 #define KERNELS layer1_kernels_avx512
 #define NAME "avx512"
-/* 32 registers: 4 x 4 accumulators of products, 16 rows of dW. */
+/* 32 registers: 4 x 4 accumulators of products. */
 #define STRIP_ROWS 4
 #define STRIP_VECTORS 4
-#define ACC_DIMS 16
 #include "model/layer1_kernels_vector.inc"

@@ -14,13 +14,13 @@ static void product(const struct kernel_rows *r, const float *W, size_t ldw, siz
             for (size_t c = 0; c < cols; c++) p[u * cols + c] += r->e[u * r->ld + d] * W[d * ldw + c];
 }
 
-static void gather(size_t B, size_t F, const uint32_t *index, const float *p, size_t cols, float *y,
-                   size_t ldy)
+static void gather(struct kernel_index index, const float *p, size_t cols, struct kernel_sums y)
 {
-    for (size_t s = 0; s < B; s++)
-        for (size_t f = 0; f < F; f++)
-            for (size_t c = 0; c < cols; c++)
-                y[s * ldy + c] += p[(size_t)index[s * F + f] * cols + c];
+    for (size_t s = 0; s < index.B; s++) {
+        float *to = memmove(y.to + s * y.ld_to, y.from + s * y.ld_from, cols * sizeof *to);
+        for (size_t f = 0; f < index.F; f++)
+            for (size_t c = 0; c < cols; c++) to[c] += p[(size_t)index.row[s * index.ld + f] * cols + c];
+    }
 }
 
 static void gather_multi(size_t B, const uint32_t *off, const uint32_t *idx, const float *factor,
@@ -35,14 +35,15 @@ static void gather_multi(size_t B, const uint32_t *off, const uint32_t *idx, con
     }
 }
 
-static void backward(const struct kernel_rows *r, const float *dy, size_t ldy, const float *W, size_t ldw,
+static void backward(const struct kernel_rows *r, const float *dy, const float *W, size_t ldw,
                      size_t cols, float *dW, size_t lddw)
 {
+    for (size_t d = 0; d < r->dim; d++) memset(dW + d * lddw, 0, cols * sizeof *dW);
     for (size_t u = 0; u < r->n; u++) {
         float s[KERNEL_COLS] = {0};
         for (uint32_t o = r->t_off[u]; o < r->t_off[u + 1]; o++) {
             float factor = r->factor ? r->factor[o] : r->scale ? r->scale[r->t_row[o]] : 1.0f;
-            for (size_t c = 0; c < cols; c++) s[c] += factor * dy[(size_t)r->t_row[o] * ldy + c];
+            for (size_t c = 0; c < cols; c++) s[c] += factor * dy[(size_t)r->t_row[o] * cols + c];
         }
         if (r->bf16) bf16_round(cols, s, s);
         for (size_t d = 0; d < r->dim; d++) {

@@ -1,21 +1,29 @@
 /* Project -> gather: E[u] W_f once per distinct row, then sums per example; and
  * backward S[u] = sum of dy, dW_f = E^T S, dE = S W_f^T. Column block by column
- * block, so that projected rows stay in the second-level cache. */
+ * block, and forward group by group of features, so that projected rows stay in the
+ * second-level cache. */
 #include <string.h>
 
+#include "common/base/compiler.h"
 #include "common/math/bf16.h"
+#include "common/math/vec.h"
 #include "model/layer1_impl.h"
+#include "model/layers.h"
+
+enum {
+    GROUP_ROWS = 640, /* a group ends with the feature that brings its distinct rows to this */
+    LINE = 16         /* floats of a cache line */
+};
 
 static size_t padded(size_t dim)
 {
     return (dim + DIM_MULTIPLE - 1) / DIM_MULTIPLE * DIM_MULTIPLE;
 }
 
-/* Pack every feature's distinct rows; say where they lie in p. Gives their number. */
-static size_t pack(const struct layer1 *l, const struct batch *b, const struct model_rows *rows,
-                   struct layer1_work *w)
+/* Pack every feature's distinct rows. */
+static void pack(const struct layer1 *l, const struct batch *b, const struct model_rows *rows,
+                 struct layer1_work *w)
 {
-    size_t base = 0;
     float *e = w->e, *de = w->de;
     for (size_t i = 0; i < l->n_project; i++) {
         size_t input = l->project[i];
@@ -24,47 +32,59 @@ static size_t pack(const struct layer1 *l, const struct batch *b, const struct m
         size_t dim = l->table_dim[in->table], ld = padded(dim);
         w->features[i] = (struct layer1_feature){
             .rows = {id->n_distinct, dim, ld, e, de, id->t_off, id->t_row, layer1_scale(l, b, input, w), id->t_factor,
-                     l->bf16 != NULL},
-            .base = base,
+                     l->bf16 != NULL, w->space},
+            .single = id->off == NULL,
             .input = input};
         for (size_t u = 0; u < id->n_distinct; u++) {
             memcpy(e + u * ld, layer1_row(l, b, rows, in, u), dim * sizeof *e);
-            memset(e + u * ld + dim, 0, (ld - dim) * sizeof *e);
+            if (ld > dim) memset(e + u * ld + dim, 0, (ld - dim) * sizeof *e);
         }
         if (l->bf16) bf16_round(id->n_distinct * ld, e, e);
-        base += id->n_distinct;
         e += id->n_distinct * ld;
         de += id->n_distinct * ld;
     }
-    return base;
 }
 
-/* index[s, f]: row of p for each single-valued feature. Gives their number. */
+/* Cuts the single-valued features in groups that fill p together; index[s, f]: the row of p.
+ * Gives the number of these features. */
 static size_t index_rows(const struct layer1 *l, const struct batch *b, struct layer1_work *w)
 {
-    size_t n_single = 0, f = 0;
-    for (size_t i = 0; i < l->n_project; i++) n_single += !b->ids[l->inputs[l->project[i]].place].off;
+    size_t n_single = 0, column = 0, base = 0;
+    for (size_t i = 0; i < l->n_project; i++) n_single += w->features[i].single;
     for (size_t i = 0; i < l->n_project; i++) {
-        const struct batch_id *id = &b->ids[l->inputs[l->project[i]].place];
-        if (id->off) continue;
-        uint32_t base = (uint32_t)w->features[i].base;
-        for (size_t s = 0; s < b->n_rows; s++) w->index[s * n_single + f] = base + id->idx[s];
-        f++;
+        struct layer1_feature *f = &w->features[i];
+        const uint32_t *idx = b->ids[l->inputs[f->input].place].idx;
+        if (!f->single) continue;
+        for (size_t s = 0; s < b->n_rows; s++) w->index[s * n_single + column] = (uint32_t)base + idx[s];
+        column++;
+        f->base = base;
+        f->closes = base + f->rows.n >= GROUP_ROWS && column < n_single;
+        base = f->closes ? 0 : base + f->rows.n;
     }
     return n_single;
 }
 
-/* The next block: 64, 32 or 16 columns by vector kernels, fewer by plain ones. Blocks are
- * narrower when many rows are projected: p of a block should fit half a megabyte. */
-static size_t next_block(const struct layer1 *l, size_t left, size_t n_rows,
-                         const struct layer1_kernels **k)
+/* Columns [first, first + cols): 64, 32 or 16 by vector kernels, fewer by plain ones. */
+struct block {
+    size_t first, cols;
+    const struct layer1_kernels *kernels;
+};
+
+static struct block block_at(const struct layer1 *l, size_t first)
 {
-    *k = l->kernels;
-    size_t widest = n_rows * KERNEL_COLS * sizeof(float) > (768u << 10) ? 32 : KERNEL_COLS;
-    for (size_t cols = widest; cols >= 16; cols /= 2)
-        if (left >= cols) return cols;
-    *k = &layer1_kernels_plain;
-    return left;
+    for (size_t cols = KERNEL_COLS; cols >= 16; cols /= 2)
+        if (l->n_out - first >= cols) return (struct block){first, cols, l->kernels};
+    return (struct block){first, l->n_out - first, &layer1_kernels_plain};
+}
+
+/* Feature i's part of a block of W or dW: its pieces are too short for the processor to
+ * fetch them ahead by itself. */
+ALWAYS_INLINE void prefetch(const struct layer1 *l, size_t i, struct block k, const float *W, size_t ldw)
+{
+    if (i == l->n_project) return;
+    W += l->offset[l->project[i]] * ldw + k.first;
+    for (size_t d = 0; d < l->inputs[l->project[i]].width; d++, W += ldw)
+        for (size_t c = 0; c < k.cols; c += LINE) PREFETCH(W + c);
 }
 
 /* A feature's weights of one block of columns; on bf16 rounded, by way of `space`. */
@@ -77,53 +97,73 @@ static const float *operand(const struct layer1 *l, const struct layer1_feature 
     return space;
 }
 
-void layer1_project_forward(const struct layer1 *l, const float *W, size_t ldw, const struct batch *b,
-                            const struct model_rows *rows, struct layer1_work *w, float *y, size_t ldy)
+/* Feature i's distinct rows times its weights, into p. */
+static void project(const struct layer1 *l, size_t i, struct block k, const float *W, size_t ldw,
+                    struct layer1_work *w)
 {
-    size_t n_rows = pack(l, b, rows, w), n_single = index_rows(l, b, w);
-    const struct layer1_kernels *k;
-    _Alignas(64) float space[MAX_PROJECT_DIM * KERNEL_COLS];
-    for (size_t c = 0, cols; c < l->n_out; c += cols) {
-        cols = next_block(l, l->n_out - c, n_rows, &k);
-        for (size_t i = 0; i < l->n_project; i++) {
-            const struct layer1_feature *f = &w->features[i];
-            size_t ld = ldw;
-            const float *Wf = operand(l, f, W + l->offset[f->input] * ldw + c, &ld, cols, space);
-            k->product(&f->rows, Wf, ld, cols, w->p + f->base * cols);
-        }
-        if (n_single) k->gather(b->n_rows, n_single, w->index, w->p, cols, y + c, ldy);
+    const struct layer1_feature *f = &w->features[i];
+    prefetch(l, i + 1, k, W, ldw);
+    W = operand(l, f, W + l->offset[f->input] * ldw + k.first, &ldw, k.cols, w->rounded);
+    k.kernels->product(&f->rows, W, ldw, k.cols, w->p + f->base * k.cols);
+}
+
+/* Between two groups the sums wait in w->block. */
+static void add_singles(const struct layer1 *l, struct block k, const float *W, size_t ldw,
+                        struct kernel_index index, struct layer1_work *w, struct kernel_sums y)
+{
+    for (size_t i = 0; i < l->n_project; i++) {
+        if (!w->features[i].single) continue;
+        project(l, i, k, W, ldw, w);
+        index.F++;
+        if (!w->features[i].closes) continue;
+        k.kernels->gather(index, w->p, k.cols, (struct kernel_sums){y.from, y.ld_from, w->block, k.cols});
+        y.from = w->block;
+        y.ld_from = k.cols;
+        index.row += index.F;
+        index.F = 0;
+    }
+    k.kernels->gather(index, w->p, k.cols, y);
+}
+
+void layer1_project_forward(const struct layer1 *l, const float *W, size_t ldw, const struct batch *b,
+                            const struct model_rows *rows, struct layer1_work *w, struct kernel_sums y)
+{
+    pack(l, b, rows, w);
+    const struct kernel_index index = {.B = b->n_rows, .ld = index_rows(l, b, w), .row = w->index};
+    for (struct block k = block_at(l, 0); k.cols > 0; k = block_at(l, k.first + k.cols)) {
+        add_singles(l, k, W, ldw, index, w, y);
         for (size_t i = 0; i < l->n_project; i++) {
             const struct layer1_feature *f = &w->features[i];
             const struct batch_id *id = &b->ids[l->inputs[f->input].place];
-            if (id->off)
-                k->gather_multi(b->n_rows, id->off, id->idx, id->factor, f->rows.scale, w->p + f->base * cols, cols,
-                                y + c, ldy);
+            if (f->single) continue;
+            project(l, i, k, W, ldw, w);
+            k.kernels->gather_multi(b->n_rows, id->off, id->idx, id->factor, f->rows.scale, w->p, k.cols,
+                                    y.to, y.ld_to);
         }
+        y.from += k.cols;
+        y.to += k.cols;
     }
 }
 
 void layer1_project_backward(const struct layer1 *l, const float *W, size_t ldw, const struct batch *b,
                              struct layer1_work *w, const float *dy, size_t ldy, float *dW,
-                             float *const *row_grad)
+                             float *dbias, float *const *row_grad)
 {
     for (size_t i = 0; i < l->n_project; i++) {
         const struct kernel_rows *r = &w->features[i].rows;
         memset(r->de, 0, r->n * r->ld * sizeof *r->de);
-        float *slice = dW + l->offset[w->features[i].input] * ldw;
-        for (size_t d = 0; d < r->dim; d++) memset(slice + d * ldw, 0, l->n_out * sizeof *slice);
     }
-    const struct layer1_kernels *k;
-    _Alignas(64) float space[MAX_PROJECT_DIM * KERNEL_COLS];
-    for (size_t c = 0, cols; c < l->n_out; c += cols) {
-        cols = next_block(l, l->n_out - c, 0, &k);
-        for (size_t s = 0; s < b->n_rows; s++)
-            memcpy(w->dy + s * cols, dy + s * ldy + c, cols * sizeof *dy);
+    for (struct block k = block_at(l, 0); k.cols > 0; k = block_at(l, k.first + k.cols)) {
+        const struct kernel_sums copy = {dy + k.first, ldy, w->block, k.cols};
+        k.kernels->gather((struct kernel_index){.B = b->n_rows}, NULL, k.cols, copy);
+        layers_sum_rows(b->n_rows, k.cols, w->block, k.cols, dbias + k.first);
         for (size_t i = 0; i < l->n_project; i++) {
             const struct layer1_feature *f = &w->features[i];
-            size_t at = l->offset[f->input] * ldw + c;
-            size_t ld = ldw;
-            const float *Wf = operand(l, f, W + at, &ld, cols, space);
-            k->backward(&f->rows, w->dy, cols, Wf, ld, cols, dW + at, ldw);
+            size_t at = l->offset[f->input] * ldw + k.first, ld = ldw;
+            prefetch(l, i + 1, k, W, ldw);
+            prefetch(l, i, k, dW, ldw);
+            const float *Wf = operand(l, f, W + at, &ld, k.cols, w->rounded);
+            k.kernels->backward(&f->rows, w->block, Wf, ld, k.cols, dW + at, ldw);
         }
     }
     for (size_t i = 0; i < l->n_project; i++) {
@@ -131,7 +171,6 @@ void layer1_project_backward(const struct layer1 *l, const float *W, size_t ldw,
         const struct model_input *in = &l->inputs[w->features[i].input];
         const uint32_t *row = b->ids[in->place].row;
         float *grad = row_grad[in->table];
-        for (size_t u = 0; u < r->n; u++)
-            for (size_t d = 0; d < r->dim; d++) grad[row[u] * r->dim + d] += r->de[u * r->ld + d];
+        for (size_t u = 0; u < r->n; u++) vec_add(r->dim, r->de + u * r->ld, grad + row[u] * r->dim);
     }
 }

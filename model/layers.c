@@ -4,45 +4,78 @@
 #include <string.h>
 
 #include "common/base/compiler.h"
-#include "common/math/blas.h"
+#include "common/math/gemm.h"
 #include "common/math/vec.h"
+#include "model/rounded.h"
 
 /* ---- product ---- */
 
-VECTOR_CLONES
-void layers_add_bias(size_t rows, size_t n, const float *b, float *y, size_t ldy)
+static bool is_column(const struct layers_dense *d)
 {
-    for (size_t r = 0; r < rows; r++)
-        for (size_t j = 0; j < n; j++) y[r * ldy + j] += b[j];
+    return d->rounded == NULL && d->out == 1 && d->ldw == 1;
+}
+
+void layers_dense_forward(const struct layers_dense *d, enum product kind, bool relu, float *y,
+                          size_t ldy)
+{
+    struct gemm g = {.m = d->rows, .n = d->out, .k = d->in,
+                     .a = {d->x, d->ldx, false}, .b = {d->w, d->ldw, false},
+                     .c = y, .ldc = ldy, .bias = d->b, .relu = relu};
+    if (d->rounded != NULL) {
+        bf16_run(d->rounded->kernels, &g, d->rounded->forward);
+    } else if (kind == PRODUCT_CHAIN) {
+        chain_gemm(g.m, g.n, g.k, d->x, d->ldx, d->w, d->ldw, d->b, false, y, ldy);
+        if (relu) layers_activate(ACT_RELU, g.m, g.n, y, NULL, ldy);
+    } else if (is_column(d)) {
+        for (size_t r = 0; r < g.m; r++)
+            y[r * ldy] = vec_dot(g.k, d->x + r * d->ldx, d->w) + (d->b != NULL ? d->b[0] : 0);
+        if (relu) layers_activate(ACT_RELU, g.m, g.n, y, NULL, ldy);
+    } else {
+        gemm_run(&g);
+    }
 }
 
 void layers_product(enum product kind, size_t rows, size_t in, size_t out, const float *x,
                     size_t ldx, const float *w, size_t ldw, const float *b, float *y,
                     size_t ldy)
 {
-    if (kind == PRODUCT_CHAIN) {
-        chain_gemm(rows, out, in, x, ldx, w, ldw, b, false, y, ldy);
-    } else if (out == 1 && ldw == 1) {
-        for (size_t r = 0; r < rows; r++)
-            y[r * ldy] = vec_dot(in, x + r * ldx, w) + (b != NULL ? b[0] : 0);
-    } else {
-        blas_gemm(false, false, rows, out, in, 1, x, ldx, w, ldw, 0, y, ldy);
-        if (b != NULL) layers_add_bias(rows, out, b, y, ldy);
-    }
+    const struct layers_dense d = {rows, in, out, x, w, b, ldx, ldw, NULL};
+    layers_dense_forward(&d, kind, false, y, ldy);
+}
+
+typedef float v8 LOOSE_VECTOR_OF(32);
+
+ALWAYS_INLINE void sum_columns(const size_t vectors, size_t rows, const float *dy, size_t ldy,
+                               float *db)
+{
+    v8 s[8];
+#pragma GCC unroll 8
+    for (size_t j = 0; j < vectors; j++) s[j] = ((v8 *)db)[j];
+    for (size_t r = 0; r < rows; r++, dy += ldy)
+#pragma GCC unroll 8
+        for (size_t j = 0; j < vectors; j++) s[j] += ((const v8 *)dy)[j];
+#pragma GCC unroll 8
+    for (size_t j = 0; j < vectors; j++) ((v8 *)db)[j] = s[j];
 }
 
 VECTOR_CLONES
 void layers_sum_rows(size_t rows, size_t n, const float *dy, size_t ldy, float *db)
 {
-    for (size_t r = 0; r < rows; r++)
-        for (size_t j = 0; j < n; j++) db[j] += dy[r * ldy + j];
+    size_t j = 0;
+    for (; j + 64 <= n; j += 64) sum_columns(8, rows, dy + j, ldy, db + j);
+    for (; j + 16 <= n; j += 16) sum_columns(2, rows, dy + j, ldy, db + j);
+    for (; j < n; j++) {
+        float s = db[j];
+        for (size_t r = 0; r < rows; r++) s += dy[r * ldy + j];
+        db[j] = s;
+    }
 }
 
 /* One output: dw += dy x, dx = dy w, row by row. */
 VECTOR_CLONES
 static void column_backward(bool add, size_t rows, size_t in, const float *x, size_t ldx,
-                            const float *w, const float *dy, size_t ldy, float *dx,
-                            size_t lddx, float *dw)
+                            const float *w, const float *dy, size_t ldy,
+                            float *restrict dx, size_t lddx, float *restrict dw)
 {
     for (size_t r = 0; r < rows; r++) {
         float d = dy[r * ldy];
@@ -54,18 +87,37 @@ static void column_backward(bool add, size_t rows, size_t in, const float *x, si
     }
 }
 
+void layers_dense_backward(const struct layers_dense *d, const struct layers_grads *g)
+{
+    const struct gemm dw = {.m = d->in, .n = d->out, .k = d->rows,
+                            .a = {d->x, d->ldx, true}, .b = {g->dy, g->ldy, false},
+                            .c = g->dw, .ldc = d->ldw, .start = g->dw, .ld_start = d->ldw};
+    const struct gemm dx = {.m = g->dx != NULL ? d->rows : 0, .n = d->in, .k = d->out,
+                            .a = {g->dy, g->ldy, false}, .b = {d->w, d->ldw, true},
+                            .c = g->dx, .ldc = g->lddx,
+                            .start = g->add ? g->dx : NULL, .ld_start = g->lddx,
+                            .mask = g->relu ? d->x : NULL};
+    if (g->db != NULL) layers_sum_rows(d->rows, d->out, g->dy, g->ldy, g->db);
+    if (d->rounded != NULL) {
+        bf16_pack(false, d->rows, d->out, g->dy, g->ldy, d->rounded->space);
+        bf16_run(d->rounded->kernels, &dw, d->rounded->space);
+        bf16_run(d->rounded->kernels, &dx, d->rounded->back);
+    } else if (is_column(d)) {
+        column_backward(g->add, d->rows, d->in, d->x, d->ldx, d->w, g->dy, g->ldy, g->dx,
+                        g->lddx, g->dw);
+        gemm_end(&dx);
+    } else {
+        gemm_run(&dw);
+        gemm_run(&dx);
+    }
+}
+
 void layers_product_backward(bool add, size_t rows, size_t in, size_t out, const float *x,
                              size_t ldx, const float *w, size_t ldw, const float *dy,
                              size_t ldy, float *dx, size_t lddx, float *dw, float *db)
 {
-    if (db != NULL) layers_sum_rows(rows, out, dy, ldy, db);
-    if (out == 1 && ldw == 1) {
-        column_backward(add, rows, in, x, ldx, w, dy, ldy, dx, lddx, dw);
-        return;
-    }
-    blas_gemm(true, false, in, out, rows, 1, x, ldx, dy, ldy, 1, dw, ldw);
-    if (dx != NULL)
-        blas_gemm(false, true, rows, in, out, 1, dy, ldy, w, ldw, add, dx, lddx);
+    const struct layers_dense d = {rows, in, out, x, w, NULL, ldx, ldw, NULL};
+    layers_dense_backward(&d, &(struct layers_grads){dy, dx, dw, db, ldy, lddx, add, false});
 }
 
 /* ---- activation ---- */

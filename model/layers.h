@@ -25,8 +25,26 @@ void layers_product_backward(bool add, size_t rows, size_t in, size_t out, const
                              size_t ldx, const float *w, size_t ldw, const float *dy,
                              size_t ldy, float *dx, size_t lddx, float *dw, float *db);
 
-/* Their parts: y += b in every row; db += column sums, rows in order. */
-void layers_add_bias(size_t rows, size_t n, const float *b, float *y, size_t ldy);
+/* The same two, also on bf16, and with a relu computed while results are stored. */
+struct rounded_weights;
+struct layers_dense {
+    size_t rows, in, out;
+    const float *x, *w, *b;
+    size_t ldx, ldw;
+    const struct rounded_weights *rounded; /* w for products on bf16; NULL: f32 */
+};
+struct layers_grads {
+    const float *dy;
+    float *dx, *dw, *db;
+    size_t ldy, lddx;
+    bool add;
+    bool relu; /* x is a relu's output: dx is the gradient of its input. lddx = ldx */
+};
+void layers_dense_forward(const struct layers_dense *d, enum product kind, bool relu, float *y,
+                          size_t ldy);
+void layers_dense_backward(const struct layers_dense *d, const struct layers_grads *g);
+
+/* db += column sums of dy, rows in order. */
 void layers_sum_rows(size_t rows, size_t n, const float *dy, size_t ldy, float *db);
 
 /* y = f(y). pre (stride ldy, may be NULL unless gelu or silu) keeps the input. */

@@ -8,7 +8,7 @@
 #include "common/math/vec.h"
 #include "model/surgery.h"
 
-enum { MIX_ROWS = 16 }; /* rows whose branches' gradients stay in the first-level cache */
+enum { MIX_ROWS = 8 }; /* rows whose experts and branches stay in the first-level cache */
 
 /* ---- memory ---- */
 
@@ -140,21 +140,53 @@ static const struct net_layer *first_layer(const struct net *net,
     return &net->layers[net->units[b->first_unit + i].first];
 }
 
+/* A relu is computed by the products next to it: forward by that of its own layer, unless a
+ * norm stands between; backward by that of the unit's next layer. */
+static bool is_relu(const struct net_layer *l)
+{
+    return !l->linear && l->act == ACT_RELU;
+}
+
+static bool block_fuses_forward(const struct net *net, const struct net_block *b)
+{
+    for (size_t i = 0; i < b->n_units; i++) {
+        const struct net_layer *l = first_layer(net, b, i);
+        if (!is_relu(l) || l->norm != NET_NONE) return false;
+    }
+    return b->src != NET_X;
+}
+
+static bool block_fuses_backward(const struct net *net, const struct net_block *b)
+{
+    for (size_t i = 0; i < b->n_units; i++) {
+        const struct net_layer *l = first_layer(net, b, i);
+        bool has_next = net->units[b->first_unit + i].n_layers > 1;
+        if (!l->linear && !(is_relu(l) && has_next)) return false;
+    }
+    return true;
+}
+
+static struct layers_dense block_dense(const struct net *net, const struct net_block *b,
+                                       const float *params, const struct level_chunk *c)
+{
+    return (struct layers_dense){
+        .rows = c->n, .in = b->in, .out = b->n,
+        .x = c->act[b->src], .ldx = net->buffers[b->src].width,
+        .w = params + b->w, .ldw = b->n, .b = params + b->b,
+        .rounded = rounded_block(c->rounded, (size_t)(b - net->blocks))};
+}
+
 static void block_forward(const struct net *net, const struct net_block *b,
                           const float *params, enum product kind, struct level_chunk *c)
 {
-    const struct rounded_weights *w = rounded_block(c->rounded, (size_t)(b - net->blocks));
-    if (w != NULL) {
-        rounded_product(w, c->n, c->act[b->src], net->buffers[b->src].width, params + b->b, c->act[b->dst],
-                        net->buffers[b->dst].width);
-    } else if (b->src != NET_X) {
-        layers_product(kind, c->n, b->in, b->n, c->act[b->src],
-                       net->buffers[b->src].width, params + b->w, b->n, params + b->b,
-                       c->act[b->dst], net->buffers[b->dst].width);
+    bool fused = block_fuses_forward(net, b);
+    if (b->src != NET_X) {
+        struct layers_dense d = block_dense(net, b, params, c);
+        layers_dense_forward(&d, kind, fused, c->act[b->dst], net->buffers[b->dst].width);
     }
     for (size_t i = 0; i < b->n_units; i++)
         layer_norm(net, first_layer(net, b, i), params, c);
-    for (size_t i = 0; i < b->n_runs; i++) activate(net, &b->runs[i], b->dst, c);
+    for (size_t i = 0; i < b->n_runs && !fused; i++) activate(net, &b->runs[i], b->dst, c);
     for (size_t i = 0; i < b->n_units; i++)
         layer_dropout(net, first_layer(net, b, i), c, c->act);
 }
@@ -162,62 +194,63 @@ static void block_forward(const struct net *net, const struct net_block *b,
 static void block_backward(const struct net *net, const struct net_block *b,
                            const float *params, struct level_chunk *c, float *grad)
 {
+    bool fused = block_fuses_backward(net, b);
     for (size_t i = 0; i < b->n_units; i++)
         layer_dropout(net, first_layer(net, b, i), c, c->grad);
-    for (size_t i = 0; i < b->n_runs; i++) activate_backward(net, &b->runs[i], b->dst, c);
+    for (size_t i = 0; i < b->n_runs && !fused; i++)
+        activate_backward(net, &b->runs[i], b->dst, c);
     for (size_t i = 0; i < b->n_units; i++)
         layer_norm_backward(net, first_layer(net, b, i), params, c, grad);
     if (b->src == NET_X) return;
     bool meeting = c->surgery != NULL && b->meeting;
-    const struct rounded_weights *w = rounded_block(c->rounded, (size_t)(b - net->blocks));
-    const float *x = c->act[b->src], *dy = c->grad[b->dst];
-    size_t ldx = net->buffers[b->src].width, ldy = net->buffers[b->dst].width;
-    float *dx = meeting ? NULL : c->grad[b->src];
-    if (w != NULL)
-        rounded_product_backward(w, b->add, c->n, x, ldx, dy, ldy, dx, ldx, grad + b->w, grad + b->b);
-    else
-        layers_product_backward(b->add, c->n, b->in, b->n, x, ldx, params + b->w, b->n, dy, ldy, dx, ldx,
-                                grad + b->w, grad + b->b);
+    struct layers_dense d = block_dense(net, b, params, c);
+    struct layers_grads g = {.dy = c->grad[b->dst], .ldy = net->buffers[b->dst].width,
+                             .dx = meeting ? NULL : c->grad[b->src], .lddx = d.ldx,
+                             .dw = grad + b->w, .db = grad + b->b, .add = b->add};
+    layers_dense_backward(&d, &g);
     if (meeting) surgery_towers(net, b, params, c);
+}
+
+static struct layers_dense layer_dense(const struct net *net, const struct net_layer *l,
+                                       const float *params, const struct level_chunk *c)
+{
+    return (struct layers_dense){
+        .rows = c->n, .in = l->in, .out = l->out,
+        .x = c->act[l->src] + l->src_col, .ldx = net->buffers[l->src].width,
+        .w = params + l->w, .ldw = l->ldw, .b = params + l->b,
+        .rounded = rounded_layer(c->rounded, (size_t)(l - net->layers))};
 }
 
 static void layer_forward(const struct net *net, const struct net_layer *l,
                           const float *params, enum product kind, struct level_chunk *c)
 {
-    size_t ldx = net->buffers[l->src].width, ldy = net->buffers[l->dst].width;
-    float *y = c->act[l->dst] + l->dst_col;
-    const float *x = c->act[l->src] + l->src_col;
-    const struct rounded_weights *w = rounded_layer(c->rounded, (size_t)(l - net->layers));
-    if (w != NULL)
-        rounded_product(w, c->n, x, ldx, params + l->b, y, ldy);
-    else
-        layers_product(kind, c->n, l->in, l->out, x, ldx, params + l->w, l->ldw, params + l->b, y, ldy);
+    bool fused = is_relu(l) && l->norm == NET_NONE;
+    struct layers_dense d = layer_dense(net, l, params, c);
+    layers_dense_forward(&d, kind, fused, c->act[l->dst] + l->dst_col,
+                         net->buffers[l->dst].width);
     layer_norm(net, l, params, c);
     if (l->linear) return;
     struct net_run all = run_of(l);
-    activate(net, &all, l->dst, c);
+    if (!fused) activate(net, &all, l->dst, c);
     layer_dropout(net, l, c, c->act);
 }
 
-static void layer_backward(const struct net *net, const struct net_layer *l,
+/* l is not the first layer of its unit; last: it is the last one. */
+static void layer_backward(const struct net *net, const struct net_layer *l, bool last,
                            const float *params, struct level_chunk *c, float *grad)
 {
-    size_t ldx = net->buffers[l->src].width, ldy = net->buffers[l->dst].width;
-    float *dy = c->grad[l->dst] + l->dst_col;
     if (!l->linear) {
         struct net_run all = run_of(l);
         layer_dropout(net, l, c, c->grad);
-        activate_backward(net, &all, l->dst, c);
+        if (last || !is_relu(l)) activate_backward(net, &all, l->dst, c);
     }
     layer_norm_backward(net, l, params, c, grad);
-    const float *x = c->act[l->src] + l->src_col;
-    float *dx = c->grad[l->src] + l->src_col;
-    const struct rounded_weights *w = rounded_layer(c->rounded, (size_t)(l - net->layers));
-    if (w != NULL)
-        rounded_product_backward(w, false, c->n, x, ldx, dy, ldy, dx, ldx, grad + l->w, grad + l->b);
-    else
-        layers_product_backward(false, c->n, l->in, l->out, x, ldx, params + l->w, l->ldw, dy, ldy, dx, ldx,
-                                grad + l->w, grad + l->b);
+    struct layers_dense d = layer_dense(net, l, params, c);
+    struct layers_grads g = {.dy = c->grad[l->dst] + l->dst_col,
+                             .ldy = net->buffers[l->dst].width,
+                             .dx = c->grad[l->src] + l->src_col, .lddx = d.ldx,
+                             .dw = grad + l->w, .db = grad + l->b, .relu = is_relu(l - 1)};
+    layers_dense_backward(&d, &g);
 }
 
 /* ---- mixtures ---- */
@@ -229,20 +262,27 @@ static struct mix_rows rows_of(const struct net *net, float *const *base, size_t
     return (struct mix_rows){base[buf] + row * ld + col, ld};
 }
 
+static void mix_rows_forward(const struct net *net, const struct net_level *level,
+                             const struct net_mix *m, size_t row, size_t n,
+                             struct level_chunk *c)
+{
+    struct mix_rows g = rows_of(net, c->act, m->gate_buf, m->gate_col, row);
+    vec_softmax_rows(n, m->n, g.p, g.ld);
+    for (size_t i = 0; i < m->n; i++) {
+        const struct net_expert *e = &net->experts[m->expert[i]];
+        c->rows[i] = rows_of(net, c->act, e->buf, e->col, row);
+    }
+    mix_forward(n, m->n, level->width, g, c->rows, rows_of(net, c->act, m->dst, 0, row));
+}
+
 /* w = softmax(gate); branch = sum of w_i * expert_i. The gate's output becomes w. */
 static void mixes_forward(const struct net *net, const struct net_level *level,
                           struct level_chunk *c)
 {
-    for (size_t j = 0; j < level->n_mixes; j++) {
-        const struct net_mix *m = &net->mixes[level->first_mix + j];
-        struct mix_rows g = rows_of(net, c->act, m->gate_buf, m->gate_col, 0);
-        vec_softmax_rows(c->n, m->n, g.p, g.ld);
-        for (size_t i = 0; i < m->n; i++) {
-            const struct net_expert *e = &net->experts[m->expert[i]];
-            c->rows[i] = rows_of(net, c->act, e->buf, e->col, 0);
-        }
-        mix_forward(c->n, m->n, level->width, g, c->rows,
-                    rows_of(net, c->act, m->dst, 0, 0));
+    for (size_t row = 0; row < c->n; row += MIX_ROWS) {
+        size_t n = c->n - row < MIX_ROWS ? c->n - row : MIX_ROWS;
+        for (size_t j = 0; j < level->n_mixes; j++)
+            mix_rows_forward(net, level, &net->mixes[level->first_mix + j], row, n, c);
     }
 }
 
@@ -312,7 +352,8 @@ void level_backward(const struct net *net, const struct net_level *level,
     for (size_t i = level->n_units; i-- > 0;) {
         const struct net_unit *u = &net->units[level->first_unit + i];
         for (size_t j = u->n_layers; j-- > 1;)
-            layer_backward(net, &net->layers[u->first + j], params, c, grad);
+            layer_backward(net, &net->layers[u->first + j], j + 1 == u->n_layers, params, c,
+                           grad);
     }
     for (size_t i = level->n_blocks; i-- > 0;)
         block_backward(net, &net->blocks[level->first_block + i], params, c, grad);

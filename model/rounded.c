@@ -1,7 +1,5 @@
 #include "model/rounded.h"
 
-#include "model/layers.h"
-
 struct rounded {
     struct arena *arena;
     size_t n, n_blocks;
@@ -112,23 +110,4 @@ const struct rounded_weights *rounded_block(const struct rounded *r, size_t i)
 const struct rounded_weights *rounded_layer(const struct rounded *r, size_t i)
 {
     return r ? weights_of(r, r->n_blocks + i) : NULL;
-}
-
-void rounded_product(const struct rounded_weights *w, size_t rows, const float *x,
-                     size_t ldx, const float *b, float *y, size_t ldy)
-{
-    bf16_gemm(w->kernels, false, rows, w->out, w->in, x, ldx, w->forward, false, y, ldy);
-    if (b) layers_add_bias(rows, w->out, b, y, ldy);
-}
-
-void rounded_product_backward(const struct rounded_weights *w, bool add, size_t rows,
-                              const float *x, size_t ldx, const float *dy, size_t ldy,
-                              float *dx, size_t lddx, float *dw, float *db)
-{
-    if (db) layers_sum_rows(rows, w->out, dy, ldy, db);
-    bf16_pack(false, rows, w->out, dy, ldy, w->space);
-    bf16_gemm(w->kernels, true, w->in, w->out, rows, x, ldx, w->space, true, dw, w->ldw);
-    if (dx)
-        bf16_gemm(w->kernels, false, rows, w->in, w->out, dy, ldy, w->back, add, dx,
-                  lddx);
 }

@@ -30,11 +30,4 @@ struct rounded_weights {
 const struct rounded_weights *rounded_block(const struct rounded *r, size_t i);
 const struct rounded_weights *rounded_layer(const struct rounded *r, size_t i);
 
-/* layers_product and layers_product_backward (layers.h) on bf16. */
-void rounded_product(const struct rounded_weights *w, size_t rows, const float *x,
-                     size_t ldx, const float *b, float *y, size_t ldy);
-void rounded_product_backward(const struct rounded_weights *w, bool add, size_t rows,
-                              const float *x, size_t ldx, const float *dy, size_t ldy,
-                              float *dx, size_t lddx, float *dw, float *db);
-
 #endif

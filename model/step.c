@@ -114,6 +114,14 @@ void model_work_weigh(struct model_work *w, const double *weight)
 
 /* ---- a step ---- */
 
+static void pack_weights(const struct model *m, const float *params, struct model_work *w)
+{
+    rounded_set(w->rounded, params);
+    if (m->layer1 == NULL) return;
+    const struct net_block *x = &m->net.blocks[m->net.x_block];
+    layer1_set_weights(m->layer1, params + x->w, x->n, w->layer1);
+}
+
 static void input_forward(const struct model *m, const float *params,
                           const struct batch *b, const struct model_rows *rows,
                           struct model_work *w)
@@ -320,7 +328,7 @@ bool model_step(const struct model *m, const float *params, const struct batch *
     }
     zero_grad(m, grad);
     step_factors(m, params, w);
-    if (w->rounded != NULL) rounded_set(w->rounded, params);
+    if (w->rounded != NULL) pack_weights(m, params, w);
     if (w->surgery != NULL)
         surgery_begin(w->surgery, &(struct surgery_turn){m->seed, b->step, b->row[0]});
     if (w->attention != NULL)
