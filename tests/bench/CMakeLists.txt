@@ -8,6 +8,15 @@ target_link_libraries(bench_synth_mmoe PRIVATE mtps_options mtps::synth mtps::pr
 add_executable(bench_infer bench_infer.c)
 target_link_libraries(bench_infer PRIVATE mtps_options mtps::infer_core mtps::math)
 
+# MTPS_BENCH_PEERS needs oneDNN 2 and libxsmm 1 (libdnnl-dev, libxsmm-dev).
+add_executable(bench_gemm bench_gemm.c)
+target_link_libraries(bench_gemm PRIVATE mtps_options mtps::math m)
+option(MTPS_BENCH_PEERS "bench_gemm also times oneDNN and libxsmm" OFF)
+if(MTPS_BENCH_PEERS)
+  target_compile_definitions(bench_gemm PRIVATE MTPS_BENCH_PEERS)
+  target_link_libraries(bench_gemm PRIVATE dnnl xsmm PkgConfig::OPENBLAS ${CMAKE_DL_LIBS})
+endif()
+
 # Experiments with a verdict: long, outside of the default set.
 add_test(NAME bench.synth_mmoe COMMAND bench_synth_mmoe)
 set_tests_properties(bench.synth_mmoe PROPERTIES
