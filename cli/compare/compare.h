@@ -56,6 +56,8 @@ struct compare_cell {
     size_t threads;   /* as configured; 0 = auto */
     uint64_t steps;   /* of a whole training */
     uint64_t epoch_steps;
+    const char **scores; /* [n_scores] names of the tasks' scores, as configured */
+    size_t n_scores;
     bool early_stop;
     const char *watch_task, *watch_metric; /* of early stopping; NULL: the mean, any */
 };
@@ -119,6 +121,10 @@ const char *compare_run_file(struct compare *c, const struct compare_run *r,
                              const char *name);
 /* Are finished runs measured on these rows? --halving needs data.valid, asked for or not. */
 bool compare_measures(const struct compare *c, enum compare_on on);
+/* Writes eval-valid.json of a trained run from its curve, if training has validated the
+ * checkpoint that counts: no process then has to load and score it again. */
+enum status compare_reuse_valid(struct compare *c, const struct compare_run *r,
+                                struct error *err) MUST_USE;
 /* True when everything that is asked of the run is there. */
 bool compare_is_finished(struct compare *c, const struct compare_run *r);
 

@@ -384,6 +384,19 @@ static enum status describe_training(struct planner *p, struct compare_cell *cel
     return (mean || cell->watch_task) && cell->watch_metric ? ST_OK : no_memory(p->err);
 }
 
+static enum status name_scores(struct planner *p, struct compare_cell *cell,
+                               const struct settings *s)
+{
+    cell->n_scores = s->n_scores;
+    cell->scores = arena_take(p->c->arena, s->n_scores, sizeof *cell->scores);
+    if (!cell->scores) return no_memory(p->err);
+    for (size_t k = 0; k < s->n_scores; k++) {
+        cell->scores[k] = arena_strdup(p->c->arena, s->scores[k].name);
+        if (!cell->scores[k]) return no_memory(p->err);
+    }
+    return ST_OK;
+}
+
 /* A learning curve needs points; a progress line changes nothing else. */
 static enum status set_progress(struct planner *p, struct compare_cell *cell,
                                 const struct settings *s)
@@ -405,6 +418,7 @@ static enum status describe_cell(struct planner *p, struct compare_cell *cell)
     if (st == ST_OK) st = load_cell(p, cell, &final);
     if (st == ST_OK) st = name_cell(p, cell, final);
     if (st == ST_OK) st = describe_training(p, cell, final);
+    if (st == ST_OK) st = name_scores(p, cell, final);
     if (st == ST_OK) st = set_progress(p, cell, final);
     if (st == ST_OK) cell->threads = final->cluster.threads;
     settings_destroy(final);

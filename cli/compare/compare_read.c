@@ -1,9 +1,12 @@
 /* What runs left: metrics and times from JSON files, curves from metrics.jsonl. */
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "cli/compare/compare.h"
 #include "common/store/file.h"
 #include "worker/curves.h"
+#include "worker/report.h"
 
 static enum status load_json(const char *path, json_t **out, struct error *err)
 {
@@ -72,4 +75,66 @@ enum status compare_read(struct compare *c, struct error *err)
         TRY(curves_read(r->dir, &r->lines, err));
     }
     return ST_OK;
+}
+
+/* ---- validation that training has done ---- */
+
+/* Step of the checkpoint that result.json names, as in ".../step-000000000151"; -1: none. */
+static json_int_t result_step(const struct compare_run *r)
+{
+    json_t *result = report_last_result(r->dir);
+    const char *name = json_string_value(json_object_get(result, "checkpoint"));
+    const char *dash = name ? strrchr(name, '-') : NULL;
+    json_int_t step = dash ? strtoll(dash + 1, NULL, 10) : -1;
+    json_decref(result);
+    return step;
+}
+
+/* metrics.jsonl sorts its keys; tables show tasks and metrics in the order of `mtps eval`. */
+static json_t *in_order(const struct compare_cell *cell, const json_t *tasks)
+{
+    json_t *all = json_object(), *order = report_metric_json(&(struct metric_result){0});
+    for (size_t k = 0; k < cell->n_scores; k++) {
+        json_t *from = json_object_get(tasks, cell->scores[k]), *to = json_object(), *zero;
+        const char *name;
+        json_object_foreach(order, name, zero)
+        {
+            json_t *value = json_object_get(from, name);
+            if (value) json_object_set(to, name, value);
+        }
+        json_object_update_missing(to, from);
+        json_object_set_new(all, cell->scores[k], to);
+    }
+    json_decref(order);
+    return all;
+}
+
+static enum status write_valid(struct compare *c, const struct compare_run *r,
+                               const json_t *tasks, struct error *err)
+{
+    const char *path = compare_run_file(c, r, "eval-valid.json");
+    json_t *doc = json_pack("{s:o}", "eval", in_order(&c->cells[r->cell], tasks));
+    char *text = json_dumps(doc, JSON_COMPACT | JSON_REAL_PRECISION(12));
+    enum status st = path && text ? file_write_atomic(path, text, strlen(text), err)
+                                  : mem_error(err, "metrics", 1);
+    free(text);
+    json_decref(doc);
+    return st;
+}
+
+enum status compare_reuse_valid(struct compare *c, const struct compare_run *r,
+                                struct error *err)
+{
+    json_t *lines, *line;
+    TRY(curves_read_valid(r->dir, &lines, err));
+    json_int_t step = result_step(r);
+    enum status st = ST_OK;
+    size_t i;
+    json_array_foreach(lines, i, line)
+    {
+        if (json_integer_value(json_object_get(line, "step")) == step)
+            st = write_valid(c, r, json_object_get(line, "tasks"), err);
+    }
+    json_decref(lines);
+    return st;
 }

@@ -330,12 +330,14 @@ static enum status go_on(struct crowd *w, struct child *ch)
     struct compare_run *r = ch->run;
     struct error err;
     ch->pid = 0;
-    if (ch->need.step == STEP_EVAL) {
-        enum status st = keep_output(w, ch, &err);
-        if (st != ST_OK) {
-            fail_run(w, ch, st, arena_strdup(c->arena, err.text));
-            return ST_OK;
-        }
+    enum status st = ST_OK;
+    if (ch->need.step == STEP_EVAL)
+        st = keep_output(w, ch, &err);
+    else if (compare_measures(c, ON_VALID))
+        st = compare_reuse_valid(c, r, &err);
+    if (st != ST_OK) {
+        fail_run(w, ch, st, arena_strdup(c->arena, err.text));
+        return ST_OK;
     }
     struct need next = next_need(c, r);
     if (next.step == ch->need.step && next.on == ch->need.on) {

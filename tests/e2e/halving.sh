@@ -48,6 +48,13 @@ print(max(runs, key=lambda r: sum(t["auc"] for t in r["eval"].values()))["run_di
 }
 if command -v python3 >/dev/null; then same "and has the same winner" "$(best some.json)" "$(best "$out")"; fi
 
+# ---- what training has validated is not scored again
+finished=$(dirname "$stopped")
+check "by a second process" bash -c '! grep -q health "$1"' _ "$finished/eval-valid.json"
+expect_exit 0 "mtps eval" "$MTPS" eval --ckpt "$finished" --on valid --json
+metrics() { sed -E 's/.*"eval"://; s/\}\}.*//; s/([0-9]{9})[0-9]*/\1/g' "$1"; }
+same "gives the same metrics in the same order" "$(metrics "$out")" "$(metrics "$finished/eval-valid.json")"
+
 # ---- waiting in memory changes no bit, with late updates and early stopping neither
 late=("${cosine[@]}" --set train.staleness=2)
 expect_exit 0 "a search of one cell" "$MTPS" compare "${late[@]}" --halving --out runs/one
@@ -56,7 +63,7 @@ expect_exit 0 "and its training alone" "$MTPS" train -c "$one/cell.yaml" --run-d
 same "have the same bits" "$(digest runs/alone)" "$(digest "$one")"
 
 # ---- the best is the best at the end, where training has not validated
-rates=(-c small.yaml "${valid[@]}" --out runs/rates --json --vary 'train.optimizer.adam.lr=1e-7,1e-2')
+rates=(-c small.yaml "${valid[@]}" --set 'train.eval_every=100 steps' --out runs/rates --json --vary 'train.optimizer.adam.lr=1e-7,1e-2')
 expect_exit 0 "two finished cells" "$MTPS" compare "${rates[@]}"
 expect_exit 0 "in a search" "$MTPS" compare "${rates[@]}" --halving
 same "are judged by their last checkpoints" 1 "$(json baseline <"$out")"
