@@ -57,6 +57,14 @@
   // Tables: every row as wide as its head; the difference of the runs is named.
   const ragged = all("table").filter((t) => new Set(all("tr", t).map((r) => r.children.length)).size !== 1);
   fact(all("table").length > 6 && !ragged.length, "tables have equal rows", ragged.length);
+  const torn = all("td, th").flatMap((cell) => [...cell.childNodes]).filter((n) => n instanceof Text).flatMap((text) =>
+    [...text.data.matchAll(/[a-z0-9]+/gi)].filter((word) => {
+      const range = new Range();
+      range.setStart(text, word.index);
+      range.setEnd(text, word.index + word[0].length);
+      return range.getClientRects().length > 1;
+    }));
+  fact(!torn.length, "no word or number is split over two lines", torn.slice(0, 5));
   const other = all("table", section("configuration"))[0];
   const keys = all("tbody tr", other).map((r) => r.firstChild.textContent);
   fact(keys.includes("model.experts.count") && !keys.includes("train.batch_size"), "settings that differ are listed, others are not", keys);
