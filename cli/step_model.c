@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+#include "common/base/partition.h"
 #include "common/net/wire.h"
 
 /* Measured on the machine of docs/results.md. */
@@ -23,6 +24,16 @@ static double apply_s(const struct step_cost *c, double dense, double rows)
            fmax(c->params + of_rows, 1);
 }
 
+/* Dense gradients that a worker sends: one for each subtree of its lanes. */
+static double parts_of(const struct step_setup *s, size_t worker)
+{
+    struct range lanes = partition_part(s->lanes, worker, s->hosts);
+    size_t n = 0;
+    for (; lanes.first < lanes.end; n++)
+        lanes.first += (size_t)1 << wire_largest_node(lanes.first, lanes.end).level;
+    return (double)n;
+}
+
 struct step_time step_model(const struct step_cost *c, const struct step_setup *s)
 {
     double hosts = (double)s->hosts, cores = (double)s->cores;
@@ -34,7 +45,9 @@ struct step_time step_model(const struct step_cost *c, const struct step_setup *
     if (s->hosts == 1) return t;
 
     double width = s->bf16 ? 2 : 4, rate = PAYLOAD * s->bytes_per_s;
-    double push = width * (c->params + c->row_floats) + WIRE_KEY_BYTES * c->keys;
+    double parts = 1;
+    for (size_t w = 0; w < s->hosts; w++) parts = fmax(parts, parts_of(s, w));
+    double push = width * (parts * c->params + c->row_floats) + WIRE_KEY_BYTES * c->keys;
     double answer = (s->bf16 ? CHANGE_BYTES : width) * c->params + width * c->row_floats;
     /* Whole messages that pass the link of a server's host: of other workers, and of its own. */
     double others = (hosts - 1) / serving, own = 1 - 1 / serving;

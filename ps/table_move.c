@@ -10,7 +10,8 @@ enum status table_widen(struct table *t, struct range buckets, struct error *err
     assert(!t->cut);
     if (buckets.first > t->buckets.first) buckets.first = t->buckets.first;
     if (buckets.end < t->buckets.end) buckets.end = t->buckets.end;
-    if (t->n_parts > 1 || t->max_rows) TRY(table_add_parts(t, buckets, err));
+    if (t->n_parts == t->buckets.end - t->buckets.first)
+        TRY(table_add_parts(t, buckets, err));
     t->buckets = buckets;
     return ST_OK;
 }

@@ -35,6 +35,8 @@ static void test_times_add_up_or_overlap(void **state)
     s.servers = 1; /* three whole messages each way */
     s.staleness = 3;
     assert_us(step_model(&cost, &s).step, 120000);
+    s.hosts = 3; /* lanes 5 to 9 are three subtrees */
+    assert_us(step_model(&cost, &s).step, 240000);
     s.hosts = 1;
     assert_us(step_model(&cost, &s).step, 81000);
 }
