@@ -11,10 +11,11 @@
 
 #include "common/base/mem.h"
 #include "common/math/blas.h"
-#include "model/layer1.h"
+#include "model/layer1_impl.h"
 #include "tests/lib/random_batch.h"
+#include "tests/unit/layer1_wide.h"
 
-enum { MAX_INPUTS = 8 };
+enum { MAX_INPUTS = 8, MANY_ROWS = 1000 /* from here on ids of the first feature seldom repeat */ };
 
 /* A layer over: two single-valued features of one table, a multi-valued one of each
  * pooling, a one_hot feature and three dense numbers in two places. In some, items of two
@@ -48,7 +49,7 @@ static float *random_floats(size_t n, unsigned seed)
 static void fixture_open(struct fixture *f, size_t B, size_t dim, size_t N, unsigned project)
 {
     bool weighted = N % 2 == 0 && dim % 2 == 0;
-    const struct random_id ids[] = {{0, 40, 2, 0, false},
+    const struct random_id ids[] = {{0, B < MANY_ROWS ? 40 : 5000, 2, 0, false},
                                     {0, 25, 1, 0, false},
                                     {1, 30, 1, 3, false},
                                     {2, 9, 1, 4, weighted},
@@ -225,6 +226,45 @@ static void test_bits_do_not_depend_on_memory(void **state)
     }
 }
 
+/* So many distinct rows that forward makes two groups of features, and backward many turns. */
+static void test_many_distinct_rows_follow_the_definition(void **state)
+{
+    (void)state;
+    struct fixture f;
+    fixture_open(&f, MANY_ROWS, 16, 85, 31);
+    for (size_t i = 0; i < MANY_ROWS * f.N; i++) f.dy[i] /= 16; /* sums of the usual size */
+    run(&f);
+    assert_true(f.work->features[0].closes);
+    check_definition(&f);
+    fixture_close(&f);
+}
+
+static void check_wide_kernels(size_t B, size_t dim, size_t N)
+{
+    struct fixture f, g;
+    fixture_open(&f, B, dim, N, 31);
+    fixture_open(&g, B, dim, N, 31);
+    g.layer->kernels = &layer1_wide_kernels;
+    run(&f);
+    run(&g);
+    assert_memory_equal(f.y, g.y, B * N * sizeof *f.y);
+    assert_memory_equal(f.dW, g.dW, width_before(&f, MAX_INPUTS) * N * sizeof *f.dW);
+    for (size_t t = 0; t < 3; t++)
+        assert_memory_equal(f.row_grad[t], g.row_grad[t], f.r.tables[t].n * f.dims[t] * sizeof(float));
+    fixture_close(&f);
+    fixture_close(&g);
+}
+
+/* Vectors and tiles of AVX-512's sizes give the bits of this machine's vector kernels. */
+static void test_bits_do_not_depend_on_the_width_of_vectors(void **state)
+{
+    (void)state;
+    static const size_t rows[] = {1, 2, 3, 7, 13, 130, MANY_ROWS}, dims[] = {1, 6, 16, 33, 64};
+    if (layer1_kernels_pick() == &layer1_kernels_plain) skip();
+    for (size_t b = 0; b < sizeof rows / sizeof *rows; b++)
+        for (size_t d = 0; d < sizeof dims / sizeof *dims; d++) check_wide_kernels(rows[b], dims[d], 112);
+}
+
 /* Ids that repeat are projected, ids that do not are gathered. */
 static void test_the_form_follows_repetition(void **state)
 {
@@ -266,6 +306,8 @@ int main(void)
         cmocka_unit_test(test_every_mix_of_forms_follows_the_definition),
         cmocka_unit_test(test_one_wrong_index_is_seen),
         cmocka_unit_test(test_bits_do_not_depend_on_memory),
+        cmocka_unit_test(test_many_distinct_rows_follow_the_definition),
+        cmocka_unit_test(test_bits_do_not_depend_on_the_width_of_vectors),
         cmocka_unit_test(test_the_form_follows_repetition),
         cmocka_unit_test(test_creation_survives_failing_allocations),
     };
