@@ -189,6 +189,11 @@ void members_work_weigh(struct members_work *w, const double *weight)
     for (size_t i = 0; i < w->n; i++) model_work_weigh(w->work[i], weight);
 }
 
+void members_work_same_params(struct members_work *w)
+{
+    for (size_t i = 0; i < w->n; i++) model_work_same_params(w->work[i]);
+}
+
 /* The member's gradients of rows into its floats of them. */
 static void put_rows(const struct model_part *part, size_t dim, size_t n,
                      const float *own, float *all)

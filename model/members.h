@@ -45,6 +45,7 @@ enum status members_work_create(const struct model *m, const struct model_caps *
                                 struct members_work **out, struct error *err) MUST_USE;
 void members_work_destroy(struct members_work *w);
 void members_work_weigh(struct members_work *w, const double *weight);
+void members_work_same_params(struct members_work *w);
 /* As model_step; losses are means over the members. */
 bool members_step(const struct model *m, const float *params, const struct batch *b,
                   const struct model_rows *rows, const double *scale,

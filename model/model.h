@@ -186,6 +186,9 @@ void model_work_destroy(struct model_work *w);
 /* dwa: factors of the tasks' losses besides their weights, [K], from the next step on
  * (copied); 1 at first. */
 void model_work_weigh(struct model_work *w, const double *weight);
+/* The next model_step gets the parameters of the last one, unchanged, as the lanes of a step
+ * do: weights that were packed for bf16 are used again. */
+void model_work_same_params(struct model_work *w);
 
 /* One lane, forward and backward. Never allocates. Dropout and pcgrad's order follow from
  * the model's seed, the batch's step and its rows' numbers (dropout.h, balance.h).

@@ -27,6 +27,7 @@ struct model_work {
     double *weight; /* [K] of dwa */
     double *factor; /* [K] of the step: what multiplies a task's gradient */
     struct rounded *rounded; /* NULL: products in f32 */
+    bool same_params;        /* the next step need not pack its weights */
     struct surgery *surgery; /* NULL: balance does without */
 };
 
@@ -110,6 +111,14 @@ void model_work_weigh(struct model_work *w, const double *weight)
         members_work_weigh(w->members, weight);
     else
         memcpy(w->weight, weight, w->m->n_tasks * sizeof *weight);
+}
+
+void model_work_same_params(struct model_work *w)
+{
+    if (w->members != NULL)
+        members_work_same_params(w->members);
+    else
+        w->same_params = true;
 }
 
 /* ---- a step ---- */
@@ -322,13 +331,14 @@ bool model_step(const struct model *m, const float *params, const struct batch *
     assert((!m->net.dropout && w->surgery == NULL) || b->row != NULL);
     memset(loss, 0, m->n_tasks * sizeof *loss);
     zero_row_grad(m, b, row_grad);
+    if (w->rounded != NULL && !w->same_params) pack_weights(m, params, w);
+    w->same_params = false;
     if (b->n_rows == 0) {
         memset(grad, 0, m->net.n_params * sizeof *grad);
         return true;
     }
     zero_grad(m, grad);
     step_factors(m, params, w);
-    if (w->rounded != NULL) pack_weights(m, params, w);
     if (w->surgery != NULL)
         surgery_begin(w->surgery, &(struct surgery_turn){m->seed, b->step, b->row[0]});
     if (w->attention != NULL)

@@ -13,7 +13,7 @@
 
 /* What one lane owns. */
 struct lane {
-    struct model_work *work;
+    struct model_work *work; /* of a thread's first lane, for all its lanes; else NULL */
     float *grad;      /* [P] */
     float **row_grad; /* [n_tables] -> [max_keys, dim] */
     struct batch_view *views; /* [n_slots] */
@@ -71,7 +71,8 @@ static enum status make_lane(struct trainer *t, struct lane *lane, const struct 
 {
     const struct session *s = t->spec.session;
     enum status st = ST_OK;
-    TRY(model_work_create(s->model, &caps->caps, &lane->work, err));
+    if ((size_t)(lane - t->lane) < threads_size(t->spec.threads))
+        TRY(model_work_create(s->model, &caps->caps, &lane->work, err));
     lane->grad = zeroed(model_n_params(s->model), sizeof *lane->grad, &st, err);
     lane->loss = zeroed(t->n_tasks, sizeof *lane->loss, &st, err);
     lane->row_grad = zeroed(t->n_tables, sizeof *lane->row_grad, &st, err);
@@ -287,9 +288,11 @@ static void compute_phase(void *arg, size_t thread)
     for (size_t i = thread; i < t->n_local; i += threads_size(t->spec.threads)) {
         struct lane *lane = &t->lane[i];
         struct model_rows rows = {.rows = t->pulled, .place = lanes_place(t->lanes, slot, i)};
-        if (t->spec.dwa) model_work_weigh(lane->work, dwa_weight(t->spec.dwa));
+        struct model_work *work = t->lane[thread].work;
+        if (i != thread) model_work_same_params(work);
+        if (t->spec.dwa) model_work_weigh(work, dwa_weight(t->spec.dwa));
         lane->finite = model_step(s->model, t->dense, t->batches[slot][i], &rows, t->scale_now,
-                                  lane->work, lane->grad, lane->row_grad, lane->loss);
+                                  work, lane->grad, lane->row_grad, lane->loss);
         if (t->bf16 && lane->finite) round_lane(t, lane, t->batches[slot][i]);
     }
 }
