@@ -210,10 +210,12 @@ static void unite_part(const struct slot *slot, const struct part *p, size_t tab
         const struct batch_table *t = &slot->batches[lane]->tables[table];
         uint32_t *at = run->at[lane - p->first];
         uint32_t i = 0;
-        for (size_t u = 0; u < run->n; u++) {
-            bool has = i < t->n && t->keys[i] == run->keys[u];
-            at[u] = has ? i : NO_ROW;
-            if (has) run->counts[u] += t->count[i++];
+        memset(at, 0xff, run->n * sizeof *at); /* NO_ROW */
+        for (size_t u = 0; u < run->n && i < t->n; u++) {
+            uint32_t has = t->keys[i] == run->keys[u]; /* at random: no branch on it */
+            at[u] = i | (has - 1);
+            run->counts[u] += has * t->count[i];
+            i += has;
         }
         assert(i == t->n); /* the union holds every key of its lanes, in their order */
     }
@@ -245,7 +247,8 @@ void lanes_unite(struct lanes *l, size_t s, size_t table)
         uint32_t i = 0;
         for (uint32_t k = 0; i < t->n; k++) {
             assert(k < u->n); /* the union holds every key of its lanes, in their order */
-            if (u->keys[k] == t->keys[i]) u->place[lane][i++] = k;
+            u->place[lane][i] = k;
+            i += u->keys[k] == t->keys[i];
         }
         slot->place[lane * l->n_tables + table] = u->place[lane];
     }
@@ -332,6 +335,18 @@ static const float *reduce_row(const struct row_sum *r, size_t first, size_t end
     return space;
 }
 
+/* The key's row where one lane alone has it, as most rare ids are; else NULL. */
+static const float *only_row(const struct row_sum *r)
+{
+    size_t n = 0, only = 0;
+    for (size_t lane = 0; lane < r->part->end - r->part->first; lane++) {
+        size_t has = r->run->at[lane][r->place] != NO_ROW;
+        n += has;
+        only += has * lane;
+    }
+    return n == 1 ? row_of_lane(r, only) : NULL;
+}
+
 static void reduce_rows(const struct part *p, struct part_run *run, size_t table, size_t dim,
                         float *const *const *row_grad, struct range r, bool bf16)
 {
@@ -342,11 +357,14 @@ static void reduce_rows(const struct part *p, struct part_run *run, size_t table
     for (row.from = 0; row.from < dim; row.from += ROW_PIECE) {
         row.n = dim - row.from < ROW_PIECE ? dim - row.from : ROW_PIECE;
         for (row.place = r.first; row.place < r.end; row.place++) {
-            const float *sum = reduce_row(&row, 0, p->end - p->first, space);
+            const float *sum = only_row(&row);
+            if (!sum) sum = reduce_row(&row, 0, p->end - p->first, space);
             memcpy(run->grads + row.place * dim + row.from, sum, row.n * sizeof *sum);
         }
     }
 }
+
+enum { DENSE_PIECE = 8192 }; /* floats that go up the whole tree while they are in the cache */
 
 void lanes_reduce(struct lanes *l, size_t s, float *const *grad, float *const *const *row_grad,
                   size_t thread, size_t n_threads)
@@ -357,7 +375,10 @@ void lanes_reduce(struct lanes *l, size_t s, float *const *grad, float *const *c
         const struct part *part = &l->parts[p];
         if (l->bf16) round_single(slot, part, grad, dense);
         if (part->end - part->first == 1) continue;
-        reduce_dense(slot, part->first, part->end, grad, dense, l->bf16);
+        for (struct range piece = dense; piece.first < dense.end; piece.first = piece.end) {
+            piece.end = dense.end - piece.first > DENSE_PIECE ? piece.first + DENSE_PIECE : dense.end;
+            reduce_dense(slot, part->first, part->end, grad, piece, l->bf16);
+        }
         for (size_t t = 0; t < l->n_tables; t++) {
             struct part_run *run = &slot->runs[p * l->n_tables + t];
             reduce_rows(part, run, t, l->dim[t], row_grad,
