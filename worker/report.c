@@ -15,6 +15,8 @@
 #include "common/store/file.h"
 #include "worker/events.h"
 
+#define REDRAW_S 0.25 /* between two lines of progress on a terminal */
+
 struct report {
     const struct settings *settings; /* borrowed */
     char *dir;
@@ -24,8 +26,9 @@ struct report {
     uint64_t total_steps;      /* of the run; 0: not known yet */
     uint64_t first_step;       /* where this process began to train, at began_s */
     double began_s, left_s;    /* left_s: until the last step, at the speed since then */
-    char left[2 * DURATION_SIZE + 32], progress[1024]; /* latest line of progress */
-    char valid[256];               /* and of its validation, for terminals */
+    double epoch_steps, drawn_s;
+    char measured[1024]; /* speed, losses and times of the latest report */
+    char valid[256];     /* the latest validation, for terminals */
     bool warned;
 };
 
@@ -189,11 +192,6 @@ void report_state(struct report *r, const char *state, uint64_t step, const char
     put_state(r, state, step, message, strcmp(state, "done") ? ST_COUNT : ST_OK);
 }
 
-void report_at(struct report *r, uint64_t step)
-{
-    if (r) r->step = step;
-}
-
 void report_end(struct report *r, enum status st, const char *message)
 {
     if (r) put_state(r, st == ST_STOPPED ? "stopped" : "failed", r->step, message, st);
@@ -238,14 +236,45 @@ static void tell_left(struct report *r, const struct progress *p, char *out, siz
         snprintf(out + n, size - (size_t)n, ", %s of the epoch", duration_text(epoch_s, epoch));
 }
 
+/* logged: in pipes and the log file too. */
+static void draw_progress(struct report *r, const struct progress *p, bool logged)
+{
+    char left[2 * DURATION_SIZE + 32], text[sizeof r->measured + 128];
+    tell_left(r, p, left, sizeof left);
+    snprintf(text, sizeof text, "step %llu/%llu  epoch %.2f  %s", (unsigned long long)p->step,
+             (unsigned long long)p->total_steps, p->epoch, r->measured);
+    if (logged) log_progress("train", left, r->valid, text);
+    else log_progress_again(left, r->valid, text);
+    r->drawn_s = clock_seconds();
+}
+
+/* Between reports, step and time left move on. */
+static void redraw_progress(struct report *r)
+{
+    if (!r->total_steps) {
+        if (*r->valid) log_progress_again("", r->valid, "");
+        r->drawn_s = clock_seconds();
+        return;
+    }
+    struct progress p = {.step = r->step,
+                         .total_steps = r->total_steps,
+                         .epoch = (double)r->step / r->epoch_steps};
+    draw_progress(r, &p, false);
+}
+
+void report_at(struct report *r, uint64_t step)
+{
+    if (!r) return;
+    r->step = step;
+    if (clock_seconds() - r->drawn_s >= REDRAW_S) redraw_progress(r);
+}
+
 static void say_progress(struct report *r, const struct progress *p)
 {
     const struct settings *s = r->settings;
-    char *text = r->progress;
-    const size_t size = sizeof r->progress;
-    int n = snprintf(text, size, "step %llu/%llu  epoch %.2f  %.1fk rows/s",
-                     (unsigned long long)p->step, (unsigned long long)p->total_steps, p->epoch,
-                     p->rows_per_s / 1e3);
+    char *text = r->measured;
+    const size_t size = sizeof r->measured;
+    int n = snprintf(text, size, "%.1fk rows/s", p->rows_per_s / 1e3);
     for (size_t k = 0; k < s->n_tasks && n > 0 && (size_t)n < size; k++)
         n += snprintf(text + n, size - (size_t)n, "  loss.%s %.4f", s->tasks[k].name,
                       p->loss[k]);
@@ -256,7 +285,7 @@ static void say_progress(struct report *r, const struct progress *p)
                  "  time read %.0f%% keys %.0f%% wait %.0f%% model %.0f%% apply %.0f%%",
                  100 * t->read / all, 100 * t->keys / all, 100 * t->wait / all,
                  100 * t->model / all, 100 * t->apply / all);
-    log_progress("train", r->left, r->valid, text);
+    draw_progress(r, p, true);
 }
 
 static json_t *per_task(const struct settings *s, const double *v)
@@ -270,7 +299,7 @@ static json_t *per_task(const struct settings *s, const double *v)
 void report_progress(struct report *r, const struct progress *p)
 {
     if (!r) return;
-    tell_left(r, p, r->left, sizeof r->left);
+    r->epoch_steps = round((double)p->step / p->epoch);
     say_progress(r, p);
     json_t *line = json_pack("{s:f, s:I, s:I, s:I, s:f, s:o}", "epoch", p->epoch, "rows",
                              (json_int_t)p->rows, "updates", (json_int_t)p->updates, "skipped",
@@ -384,7 +413,7 @@ static void show_valid(struct report *r, const struct metric_result *results)
         n += (size_t)snprintf(r->valid + n, sizeof r->valid - n, " %s %.4f",
                               r->settings->scores[k].name, auc);
     }
-    log_progress_again(r->left, r->valid, r->progress);
+    redraw_progress(r);
 }
 
 void report_metrics(struct report *r, const char *kind, uint64_t step,

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,12 +11,15 @@
 #include <time.h>
 #include <unistd.h>
 
+#define ERASE_LAST_LINE "\r\033[1A\033[2K"
+
 static struct {
     pthread_mutex_t lock;
     char who[16];
     enum log_level level;
     int quiet_terminal;
-    int moving; /* the last line on the terminal is one of progress */
+    atomic_int moving; /* the last line on the terminal is one of progress */
+    int unfinished;    /* it says a time left, so a newer one will come */
     int file; /* -1: none */
 } sink = {.lock = PTHREAD_MUTEX_INITIALIZER, .level = LOG_INFO, .file = -1};
 
@@ -76,6 +80,7 @@ static void write_line(int file, enum log_level level, const char *topic, const 
 
 void log_apart(enum log_level level, const char *topic, const char *text)
 {
+    sink.moving = 0;
     write_line(STDERR_FILENO, level, topic, text);
 }
 
@@ -91,6 +96,7 @@ void log_line(enum log_level level, const char *topic, const char *fmt, ...)
     pthread_mutex_lock(&sink.lock);
     if (level <= sink.level) {
         if (!sink.quiet_terminal || level <= LOG_WARN) {
+            if (sink.moving && sink.unfinished) fputs(ERASE_LAST_LINE, stderr);
             write_line(STDERR_FILENO, level, topic, text);
             sink.moving = 0;
         }
@@ -125,9 +131,10 @@ static void show_in_place(const char *left, const char *said, const char *text, 
     if (sink.level < LOG_INFO || sink.quiet_terminal) return;
     snprintf(line, sizeof line, "%s%s%s%s%s", left, *left ? "  " : "", said, *said ? "  " : "", text);
     cut(line, columns - 1); /* a line that wraps would leave its head behind */
-    fprintf(stderr, "%s%s\n", sink.moving ? "\033[1A\033[2K" : "", line);
+    fprintf(stderr, "%s%s\n", sink.moving ? ERASE_LAST_LINE : "", line);
     fflush(stderr);
     sink.moving = 1;
+    sink.unfinished = *left != '\0';
 }
 
 void log_progress_again(const char *left, const char *said, const char *text)

@@ -27,9 +27,10 @@ void log_apart(enum log_level level, const char *topic, const char *text);
 
 /* A line of progress, INFO. Where stderr is a terminal the next one takes its place, and begins with
  * the time left ("12 min left", or "") and with what other lines have said already (or ""). Pipes and
- * the file get the text with the time left behind it. */
+ * the file get the text with the time left behind it. While time is left, any other log line takes its
+ * place too, so that no outdated one stays on the screen. */
 void log_progress(const char *topic, const char *left, const char *said, const char *text);
-/* The latest line of progress once more, after something new was said: on a terminal alone. */
+/* A line of progress between those that are logged: on a terminal alone. */
 void log_progress_again(const char *left, const char *said, const char *text);
 /* INFO that the line of progress sums up: as log_line, but not on a terminal. */
 void log_aside(const char *topic, const char *text);

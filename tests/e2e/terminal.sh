@@ -26,9 +26,13 @@ same "and have what the pipe has" "$(lines "$err" | cksum)" "$(lines runs/pipe/l
 same "status.json has the steps of the run" 640 "$(json total_steps <runs/pipe/status.json)"
 
 valid="$options --set 'data.valid={fraction: 0.2}' --set 'train.eval_every=20 steps' --set data.eval=null"
+valid+=" --set 'checkpoint.every=200 steps'"
 TERM=xterm run script -qec "stty cols 120; '$MTPS' train $valid --run-dir runs/valid" screen.txt
 check "evaluations during training show in the line of progress" \
     grep -qE $'\e\\[2K.* left  valid auc click 0[.][0-9]{4} like 0[.][0-9]{4} .*  step [0-9]+/' screen.txt
-check "and not in lines of their own" bash -c "! grep -qE ' I w00 valid ' screen.txt"
+check "with their own step, also between two reports" grep -qE 'valid auc .*  step 20/' screen.txt
+same "lines of checkpoints leave no outdated progress behind" 0 \
+    "$(awk 'left && !/\033\[1A/ { n++ } { left = / left.* step / } END { print n + 0 }' screen.txt)"
+check "evaluations are not in lines of their own" bash -c "! grep -qE ' I w00 valid ' screen.txt"
 check "which the log file has" grep -qE ' I w00 valid +click +auc 0' runs/valid/logs/rank-000.worker.log
 finish
