@@ -277,6 +277,7 @@ VECTOR_CLONES
 static void scatter(const struct layer1 *l, const struct layer1_run *run, const struct batch *b,
                     const struct layer1_work *w, float *const *row_grad)
 {
+    enum { AHEAD = 8 };
     for (size_t s = 0; s < b->n_rows; s++)
         for (size_t i = run->first; i < run->end; i++) {
             const struct model_input *in = &l->inputs[i];
@@ -287,6 +288,7 @@ static void scatter(const struct layer1 *l, const struct layer1_run *run, const 
             size_t first = id->off ? id->off[s] : s, end = id->off ? id->off[s + 1] : s + 1;
             bool scaled = id->off && in->pool != POOL_SUM && !id->factor;
             float factor = scaled ? w->scale[i * w->max_rows + s] : 1;
+            if (end + AHEAD < id->n) PREFETCH(row_grad[in->table] + (size_t)id->row[id->idx[end + AHEAD]] * dim);
             for (size_t o = first; o < end; o++)
                 add_row(dim, id->factor ? id->factor[o] : factor, dx, row_grad[in->table] + (size_t)id->row[id->idx[o]] * dim);
         }

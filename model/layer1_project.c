@@ -77,7 +77,7 @@ static struct block block_at(const struct layer1 *l, size_t first)
     return (struct block){first, l->n_out - first, &layer1_kernels_plain};
 }
 
-/* Feature i's part of a block of W or dW: its pieces are too short for the processor to
+/* Feature i's part of a block of W: its pieces are too short for the processor to
  * fetch them ahead by itself. */
 ALWAYS_INLINE void prefetch(const struct layer1 *l, size_t i, struct block k, const float *W, size_t ldw)
 {
@@ -161,7 +161,6 @@ void layer1_project_backward(const struct layer1 *l, const float *W, size_t ldw,
             const struct layer1_feature *f = &w->features[i];
             size_t at = l->offset[f->input] * ldw + k.first, ld = ldw;
             prefetch(l, i + 1, k, W, ldw);
-            prefetch(l, i, k, dW, ldw);
             const float *Wf = operand(l, f, W + at, &ld, k.cols, w->rounded);
             k.kernels->backward(&f->rows, w->block, Wf, ld, k.cols, dW + at, ldw);
         }
