@@ -7,6 +7,7 @@
 # PEERS=DIR of torch_deep.py, torch_mtl.py, prep.py and infer.py adds PyTorch and ONNX Runtime (PYTHON has torch, numpy,
 # pandas, onnx and onnxruntime; PEERS_DATA keeps their arrays). MTPS and BENCH_INFER name the programs (bench_infer: a
 # build with -DMTPS_TESTS=ON). Nothing else should run: compare figures of one run alone.
+# bf16 is timed where the processor has instructions for it, or with PRECISIONS='f32 bf16'.
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -20,6 +21,8 @@ peers=${PEERS:-}
 mkdir -p "$dir"
 dir=$(realpath "$dir")
 export PEERS_DATA=${PEERS_DATA:-$dir/peers}
+instructions=$(grep -m 1 -owE 'amx_bf16|avx512_bf16' /proc/cpuinfo | paste -sd ' ' || true)
+precisions=${PRECISIONS:-f32${instructions:+ bf16}}
 table=$dir/figures
 : >"$table"
 
@@ -59,42 +62,62 @@ zstd -dcq datasets/kuairand-pure/log_standard*.csv.zst | tr -d '"' | awk -F, -v 
     NR == 1 { for (i = 1; i <= NF; i++) if ($i == "user_id") user = i; print; next }
     $1 == "user_id" || rows == 40 * n { next }
     { if (rows++ % n == 0) one = $user; $user = one; print }' >"$dir/candidates.csv"
-rank() { # BUNDLE option...: microseconds of a request with prepared keys
-    local bundle=$1
-    shift
-    taskset -c 0 "$bench" "$dir/$bundle/1/model.mtps" $candidates "$@" <"$dir/candidates.csv" |
-        sed -nE "s/.*keys.batch$candidates\",\"value\":([0-9.]+).*/\1/p"
+score() { # NAME BUNDLE option...: microseconds of a request, and of 256 rows, with prepared keys
+    local name=$1 bundle=$2 out
+    shift 2
+    out=$(taskset -c 0 "$bench" "$dir/$bundle/1/model.mtps" $candidates "$@" <"$dir/candidates.csv")
+    note "rank-$name" "$(grep "keys.batch$candidates" <<<"$out" | number value)"
+    [ "$bundle" != plain ] || note "batch-$name" "$(grep keys.batch256 <<<"$out" | number value)"
 }
 
 for round in $(seq "$rounds"); do
     echo "round $round"
     for cores in 1 2; do
-        for precision in f32 bf16; do
+        for precision in $precisions; do
             option=()
             [ "$precision" = f32 ] || option=(--bf16)
-            note "deep-$cores-mtps-$precision" "$(steps $cores $precision "${deep[@]}")"
+            note "deep-$cores-mtps-$precision" "$(steps $cores "$precision" "${deep[@]}")"
             [ -z "$peers" ] || note "deep-$cores-torch-$precision" "$(torch $cores torch_deep.py "${option[@]}")"
+            if [ "$precision" = bf16 ]; then # the project form multiplies rounded numbers as f32
+                note "deep-$cores-gather-bf16" "$(steps $cores bf16 "${deep[@]}" --form gather)"
+            fi
             [ $cores = 2 ] || continue
-            note "w2-2-mtps-$precision" "$(steps 2 $precision -c configs/kuairand-w2.yaml)"
+            note "w2-2-mtps-$precision" "$(steps 2 "$precision" -c configs/kuairand-w2.yaml)"
             [ -z "$peers" ] || note "w2-2-torch-$precision" "$(torch 2 torch_mtl.py --workload w2 --bench 4 "${option[@]}")"
         done
     done
-    note rank-plain "$(rank plain)"
-    note rank-shared "$(rank shared)"
-    note rank-shared-bf16 "$(rank shared bf16)"
-    note rank-projected-shared "$(rank projected)"
+    score plain plain
+    score shared shared
+    score projected-shared projected
+    if [[ $precisions = *bf16* ]]; then
+        score plain-bf16 plain bf16
+        score shared-bf16 shared bf16
+    fi
     if [ -n "$peers" ]; then # it times 256 rows
-        note rank-onnx "$(taskset -c 0 "$python" "$peers/infer.py" | tr '{' '\n' | grep onnxruntime | grep '"batch": 256' | number p50 |
-            awk -v n=$candidates '{ print $1 * n / 256 }')"
+        onnx=$(taskset -c 0 "$python" -W ignore "$peers/infer.py" | grep onnxruntime | grep '"batch": 256' | number p50)
+        note batch-onnx "$onnx"
+        note rank-onnx "$(awk -v n=$candidates '{ print $1 * n / 256 }' <<<"$onnx")"
     fi
 done
 
 median() { awk -v n="$1" '$1 == n { print $2 }' "$table" | sort -g | awk '{ v[NR] = $1 } END { if (NR) printf "%.0f", v[int((NR + 1) / 2)]; else printf "-" }'; }
-echo "medians of $rounds rounds on $(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1), $(grep -m 1 -owE 'amx_bf16|avx512_bf16' /proc/cpuinfo || echo 'no bf16 instructions')"
-printf '%-24s %12s %12s %12s %12s\n' samples/s "mtps f32" "mtps bf16" "PyTorch f32" "PyTorch bf16"
+ratio() { awk -v a="$(median "$1")" -v b="$(median "$2")" 'BEGIN { if (a + 0 && b + 0) printf "%.2f", a / b; else printf "-" }'; }
+row() {
+    printf '%-20s' "$1"
+    shift
+    printf ' %14s' "$@"
+    echo
+}
+echo "medians of $rounds rounds on $(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1), ${instructions:-no bf16 instructions}"
+row samples/s "mtps f32" "PyTorch f32" ratio "mtps bf16" "PyTorch bf16" ratio "bf16, gather"
 for case in deep-1 deep-2 w2-2; do
-    printf '%-24s %12s %12s %12s %12s\n' "$case cores" "$(median "$case-mtps-f32")" "$(median "$case-mtps-bf16")" \
-        "$(median "$case-torch-f32")" "$(median "$case-torch-bf16")"
+    cells=()
+    for p in f32 bf16; do
+        cells+=("$(median "$case-mtps-$p")" "$(median "$case-torch-$p")" "$(ratio "$case-mtps-$p" "$case-torch-$p")")
+    done
+    row "$case cores" "${cells[@]}" "$(median "$case-gather-bf16")"
 done
-printf '%-24s %12s\n' "us for $candidates candidates" ""
-for case in plain shared shared-bf16 projected-shared onnx; do printf '%-24s %12s\n' "  $case" "$(median "rank-$case")"; done
+row microseconds "$candidates candidates" "ONNX / this" "256 rows"
+for case in plain plain-bf16 shared shared-bf16 projected-shared onnx; do
+    row "$case" "$(median "rank-$case")" "$(ratio rank-onnx "rank-$case")" "$(median "batch-$case")"
+done
