@@ -66,6 +66,7 @@ struct stream {
     bool reading;
     pthread_mutex_t lock;
     pthread_cond_t changed;
+    pthread_cond_t builder_free; /* apart, so that it does not wake the reader */
     bool stop;
     enum status status;
     struct error err;
@@ -303,6 +304,7 @@ enum status stream_open(struct dataset *train, const struct fit *fit,
     s->order.epoch = UINT64_MAX;
     pthread_mutex_init(&s->lock, NULL);
     pthread_cond_init(&s->changed, NULL);
+    pthread_cond_init(&s->builder_free, NULL);
     set_sizes(s);
     enum status st = fill(s, fit, err);
     if (st != ST_OK) {
@@ -348,6 +350,7 @@ void stream_close(struct stream *s)
     loading_destroy(s->loading);
     pthread_mutex_destroy(&s->lock);
     pthread_cond_destroy(&s->changed);
+    pthread_cond_destroy(&s->builder_free);
     mem_free(s);
 }
 
@@ -377,7 +380,7 @@ static enum status take_window(struct stream *s, struct lane *l, uint64_t window
     wait_for_window(s, *out);
     enum status st = (*out)->ready ? ST_OK : s->status;
     if (st != ST_OK && err) *err = s->err;
-    while (st == ST_OK && !s->n_free) pthread_cond_wait(&s->changed, &s->lock);
+    while (st == ST_OK && !s->n_free) pthread_cond_wait(&s->builder_free, &s->lock);
     if (st == ST_OK) *builder = s->free_builders[--s->n_free];
     pthread_mutex_unlock(&s->lock);
     return st;
@@ -386,7 +389,7 @@ static enum status take_window(struct stream *s, struct lane *l, uint64_t window
 static void give_builder(struct stream *s, struct builder *builder)
 {
     pthread_mutex_lock(&s->lock);
-    if (!s->n_free) pthread_cond_broadcast(&s->changed);
+    if (!s->n_free) pthread_cond_broadcast(&s->builder_free);
     s->free_builders[s->n_free++] = builder;
     pthread_mutex_unlock(&s->lock);
 }
