@@ -88,25 +88,57 @@ static void tell(struct sink *sink, const struct ckpt_rows *rows)
     if (s->progress) s->progress(s->progress_arg, done);
 }
 
+/* older: the row as a base of the checkpoint has it, or NULL. */
+static enum status put_row(const struct sink *sink, const struct ckpt_rows *rows,
+                           size_t i, struct row *older, struct error *err)
+{
+    struct table *table = sink->shard->tables[sink->table];
+    const float *weights = make_weights(sink, table, rows, i);
+    struct row *r = older;
+    if (!older) TRY(table_insert(table, rows->keys[i], weights, &r, err));
+    r->last_step = rows->last_step[i];
+    r->count = rows->count[i];
+    float *state, *w = table_change(table, r, sink->row, &state);
+    if (older) {
+        memcpy(w, weights, table_dim(table) * sizeof *w);
+        table_changed(table, r, w);
+    }
+    if (!sink->how || sink->how->keep_state) fill_state(sink, rows, i, state);
+    return ST_OK;
+}
+
 static enum status sink_rows(void *arg, const struct ckpt_rows *rows, struct error *err)
 {
-    struct sink *sink = arg;
-    struct table *table = sink->shard->tables[sink->table];
-    const struct wire_load *how = sink->how;
     enum { AHEAD = 16 };
+    struct sink *sink = arg;
+    const struct table *table = sink->shard->tables[sink->table];
     for (size_t i = 0; i < rows->n; i++) {
         if (i + AHEAD < rows->n) table_expect(table, rows->keys[i + AHEAD]);
-        if (is_left_out(sink, rows, i)) continue;
-        struct row *r;
-        TRY(table_insert(table, rows->keys[i], make_weights(sink, table, rows, i), &r,
-                         err));
-        r->last_step = rows->last_step[i];
-        r->count = rows->count[i];
-        float *state;
-        (void)table_change(table, r, sink->row, &state);
-        if (!how || how->keep_state) fill_state(sink, rows, i, state);
+        if (!is_left_out(sink, rows, i)) TRY(put_row(sink, rows, i, NULL, err));
     }
     tell(sink, rows);
+    return ST_OK;
+}
+
+static enum status change_rows(void *arg, const struct ckpt_rows *rows, struct error *err)
+{
+    enum { GROUP = 64 };
+    struct sink *sink = arg;
+    struct row *older[GROUP];
+    for (size_t first = 0; first < rows->n; first += GROUP) {
+        size_t n = smaller(GROUP, rows->n - first);
+        table_find(sink->shard->tables[sink->table], n, rows->keys + first, older);
+        for (size_t i = 0; i < n; i++) TRY(put_row(sink, rows, first + i, older[i], err));
+    }
+    tell(sink, rows);
+    return ST_OK;
+}
+
+static enum status drop_rows(void *arg, const struct ckpt_rows *rows, struct error *err)
+{
+    const struct sink *sink = arg;
+    for (size_t i = 0; i < rows->n; i++)
+        TRY(table_remove(sink->shard->tables[sink->table], rows->keys[i], err));
     return ST_OK;
 }
 
@@ -202,7 +234,11 @@ static enum status load_table(struct sink *sink, struct ckpt *c, struct error *e
     sink->row = mem_array(s->tables[sink->table].dim, sizeof *sink->row);
     if (!sink->row)
         return mem_error(err, "a row", s->tables[sink->table].dim * sizeof(float));
-    enum status st = ckpt_read_rows(c, from, sink->shard->buckets, sink_rows, sink, err);
+    /* Rules for rows look at their newest version alone. */
+    const struct ckpt_replay replay = {sink_rows, drop_rows, change_rows, sink};
+    enum status st =
+        sink->how ? ckpt_read_rows(c, from, sink->shard->buckets, sink_rows, sink, err)
+                  : ckpt_replay(c, from, sink->shard->buckets, &replay, err);
     mem_free(sink->row);
     return st == ST_OK ? load_waiting(sink, c, err) : st;
 }

@@ -204,7 +204,18 @@ enum status ckpt_read_rows(struct ckpt *c, size_t table, struct range buckets,
                            enum status (*visit)(void *arg, const struct ckpt_rows *rows, struct error *err),
                            void *arg, struct error *err) MUST_USE;
 
-/* The same, asked for. next: borrowed until the next call; n = 0 at the end. keys_only: the
+/* For who keeps rows by their keys, which is faster than merging a chain: the rows of the full
+ * checkpoint go to put, then of each increment in turn its removed keys to drop and its rows to change. */
+struct ckpt_replay {
+    enum status (*put)(void *arg, const struct ckpt_rows *rows, struct error *err);
+    enum status (*drop)(void *arg, const struct ckpt_rows *keys, struct error *err);
+    enum status (*change)(void *arg, const struct ckpt_rows *rows, struct error *err);
+    void *arg;
+};
+enum status ckpt_replay(struct ckpt *c, size_t table, struct range buckets, const struct ckpt_replay *to,
+                        struct error *err) MUST_USE;
+
+/* As ckpt_read_rows, asked for. next: borrowed until the next call; n = 0 at the end. keys_only: the
  * other columns are NULL. */
 struct ckpt_walk;
 enum status ckpt_walk_open(struct ckpt *c, size_t table, struct range buckets, bool keys_only,

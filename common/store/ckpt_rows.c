@@ -114,7 +114,8 @@ static enum status open_file(struct ckpt_reader *r, size_t file, struct error *e
 
 static enum status read_chunk(struct ckpt_reader *r, struct ckpt_rows *rows, struct error *err)
 {
-    size_t n = r->rows - r->at < r->chunk ? r->rows - r->at : r->chunk;
+    size_t most = r->chunk - r->at % r->chunk; /* whole chunks of the file are read fastest */
+    size_t n = r->rows - r->at < most ? r->rows - r->at : most;
     TRY(h5_data_read(r->columns[0], r->at, n, r->buffers[0], err));
     const uint64_t *keys = r->buffers[0];
     size_t wrong = ckpt_order_check(&r->order, keys, n);
@@ -126,7 +127,7 @@ static enum status read_chunk(struct ckpt_reader *r, struct ckpt_rows *rows, str
     while (n && partition_bucket(keys[n - 1]) >= r->buckets.end) n--;
     for (size_t i = 1; i < r->n_columns && n; i++)
         TRY(h5_data_read(r->columns[i], r->at, n, r->buffers[i], err));
-    r->at = n < r->chunk ? r->rows : r->at + n;
+    r->at = n < most ? r->rows : r->at + n;
     *rows = (struct ckpt_rows){.n = n,
                                .keys = keys,
                                .last_step = r->buffers[1],

@@ -233,3 +233,35 @@ enum status ckpt_read_rows(struct ckpt *c, size_t table, struct range buckets,
     ckpt_walk_close(w);
     return st;
 }
+
+static enum status replay_part(struct ckpt *c, size_t table, struct range buckets,
+                               enum ckpt_part part, const struct ckpt_replay *to,
+                               struct error *err)
+{
+    const struct range files = {0, ckpt_manifest(c)->n_sparse};
+    struct ckpt_reader *r;
+    struct ckpt_rows rows;
+    TRY(ckpt_reader_open(c, files, table, buckets, part, &r, err));
+    enum status st = ckpt_reader_next(r, &rows, err);
+    while (st == ST_OK && rows.n) {
+        st = part == CKPT_REMOVED ? to->drop(to->arg, &rows, err)
+             : ckpt_base(c)       ? to->change(to->arg, &rows, err)
+                                  : to->put(to->arg, &rows, err);
+        if (st == ST_OK) st = ckpt_reader_next(r, &rows, err);
+    }
+    ckpt_reader_close(r);
+    return st;
+}
+
+enum status ckpt_replay(struct ckpt *c, size_t table, struct range buckets,
+                        const struct ckpt_replay *to, struct error *err)
+{
+    for (struct ckpt *done = NULL; done != c;) {
+        struct ckpt *link = c;
+        while (ckpt_below(link) != done) link = ckpt_below(link);
+        if (done) TRY(replay_part(link, table, buckets, CKPT_REMOVED, to, err));
+        TRY(replay_part(link, table, buckets, CKPT_ROWS, to, err));
+        done = link;
+    }
+    return ST_OK;
+}
