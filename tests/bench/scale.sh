@@ -44,7 +44,7 @@ use_data() { # ROWS: sets $data and $options
     [ -f "$data/config.yaml" ] || quietly "$mtps" data synth tasks -n "$1" --eval-rows 1000 --id-features $ids \
         --ids "$1" --zipf 0.6 --dense 4 -o "$data"
     options=(-q -c "$data/config.yaml" --set "vars.dir=$data" --set "data.cache=$data/cache"
-        --set tables.default.dim=16 --set train.batch_size=$batch)
+        --set tables.default.dim=16 --set "train.batch_size=$batch")
 }
 
 part_prepare() {
