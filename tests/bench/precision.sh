@@ -77,13 +77,13 @@ for round in $(seq "$rounds"); do
             option=()
             [ "$precision" = f32 ] || option=(--bf16)
             note "deep-$cores-mtps-$precision" "$(steps $cores "$precision" "${deep[@]}")"
-            [ -z "$peers" ] || note "deep-$cores-torch-$precision" "$(torch $cores torch_deep.py "${option[@]}")"
+            [ -z "$peers" ] || note "deep-$cores-torch-$precision" "$(torch $cores torch_deep.py --seconds 3 "${option[@]}")"
             if [ "$precision" = bf16 ]; then # the project form multiplies rounded numbers as f32
                 note "deep-$cores-gather-bf16" "$(steps $cores bf16 "${deep[@]}" --form gather)"
             fi
             [ $cores = 2 ] || continue
             note "w2-2-mtps-$precision" "$(steps 2 "$precision" -c configs/kuairand-w2.yaml)"
-            [ -z "$peers" ] || note "w2-2-torch-$precision" "$(torch 2 torch_mtl.py --workload w2 --bench 4 "${option[@]}")"
+            [ -z "$peers" ] || note "w2-2-torch-$precision" "$(torch 2 torch_mtl.py --workload w2 --bench 3 "${option[@]}")"
         done
     done
     score plain plain
