@@ -143,31 +143,13 @@ static enum status load_cell(struct planner *p, const struct compare_cell *cell,
     return error_wrap(p->err, st, "cell %s", cell->label);
 }
 
-static bool another_key_ends(const struct compare *c, size_t k, const char *end)
-{
-    for (size_t i = 0; i < c->n_keys; i++) {
-        size_t n = strlen(c->keys[i]), m = strlen(end);
-        if (i != k && n >= m && !strcmp(c->keys[i] + n - m, end)) return true;
-    }
-    return false;
-}
-
-/* The last part of a key; distinct: as many parts as tell it from the others ("adam.lr"). */
-static const char *short_key(const struct compare *c, size_t k, bool distinct)
-{
-    const char *key = c->keys[k];
-    for (const char *at = key + strlen(key); at > key; at--)
-        if (*at == '.' && !(distinct && another_key_ends(c, k, at))) return at + 1;
-    return key;
-}
-
 /* "mmoe", or "type=mmoe count=8" when several keys vary. */
-static const char *make_label(const struct compare *c, const char *const *values,
-                              bool distinct)
+static const char *make_label(const struct compare *c, const char *const *values)
 {
     const char *label = c->n_keys ? "" : "as configured";
     for (size_t k = 0; k < c->n_keys && label; k++) {
-        const char *name = short_key(c, k, distinct);
+        const char *dot = strrchr(c->keys[k], '.');
+        const char *name = dot ? dot + 1 : c->keys[k];
         bool alone = c->n_keys == 1;
         label = arena_printf(c->arena, "%s%s%s%s%s", label, k ? " " : "",
                              alone ? "" : name, alone ? "" : "=", values[k]);
@@ -185,7 +167,7 @@ static enum status start_cell(struct planner *p, const char *const *values,
                                   .values =
                                       arena_take(c->arena, c->n_keys + 1, sizeof(char *)),
                                   .sets = arena_take(c->arena, n, sizeof(char *)),
-                                  .label = make_label(c, values, true)};
+                                  .label = make_label(c, values)};
     if (!cell->values || !cell->sets || !cell->label) return no_memory(p->err);
     memcpy(cell->values, values, c->n_keys * sizeof *values);
     for (size_t i = 0; i < args->n_sets; i++) cell->sets[cell->n_sets++] = args->sets[i];
@@ -372,10 +354,8 @@ static enum status name_cell(struct planner *p, struct compare_cell *cell,
              session->valid ? dataset_digest(session->valid) : "", *start ? " " : "",
              start);
     TRY(hash_settings(p->c, s, counts_for_model, more, hex, p->err));
-    const char *label = make_label(p->c, cell->values, false); /* as released folders have it */
-    if (!label) return no_memory(p->err);
     size_t n = 0;
-    for (const char *t = label; *t && n < MAX_SLUG; t++)
+    for (const char *t = cell->label; *t && n < MAX_SLUG; t++)
         slug[n++] =
             strspn(t,
                    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.=+-")

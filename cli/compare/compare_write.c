@@ -12,7 +12,7 @@
 #include "common/config/yaml.h"
 #include "common/store/file.h"
 
-enum { MAX_LABEL = 96, NUMBER = 32 };
+enum { MAX_LABEL = 48, NUMBER = 32 };
 
 static const char *const state_names[] = {"waiting", "active", "done",   "stopped",
                                           "failed",  "paused", "dropped"};

@@ -95,10 +95,6 @@ for signal in TERM KILL; do
     same "after SIG$signal the paused and the running trial have checkpoints" 2 "$(checkpoints "runs/$signal")"
 done
 
-expect_exit 0 "keys that end alike" "$MTPS" compare -c small.yaml --dry-run --vary model.type=mmoe \
-    --vary 'model.experts.layers=[8]' --vary 'model.towers.layers=[4]'
-check "are told apart" grep -qF ' type=mmoe experts.layers=[8] towers.layers=[4] ' "$out"
-
 # ---- as many parameters as asked for
 for form in '--equal-params=5000' '--equal-params 5000'; do
     # shellcheck disable=SC2086
