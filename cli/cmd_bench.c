@@ -25,6 +25,7 @@ struct args {
 static void parse_slow(struct argp_state *state, char *arg, struct args *a)
 {
     char *colon = strrchr(arg, ':');
+    if (a->slow_host) argp_error(state, "--slow: given twice; one host can be slow");
     if (!colon) {
         argp_error(state, "--slow: '%s' is not HOST:MS, such as node3:80", arg);
         return;

@@ -1,4 +1,5 @@
 /* mtps plan: what a training will need, and a layout for it. */
+#include <ctype.h>
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -75,61 +76,118 @@ static size_t lanes_for(const struct settings *s, size_t threads)
     return lanes;
 }
 
-static void advise_launch(const struct args *a, const struct step_advice *speed)
+/* An option with its value as one word of a shell. */
+static void print_option(const char *option, const char *value)
 {
-    printf("advice            mtps launch --hosts HOSTS train -c %s", a->common.config);
-    for (size_t i = 1; i < speed->n; i++) printf(" --set %s", speed->options[i].set);
+    bool plain = true;
+    for (const char *c = value; *c; c++)
+        plain = plain && (isalnum((unsigned char)*c) || strchr("_-./=,:", *c));
+    printf(" %s %s", option, plain ? "" : "'");
+    for (; *value; value++)
+        if (*value == '\'')
+            fputs("'\\''", stdout);
+        else
+            putchar(*value);
+    if (!plain) putchar('\'');
+}
+
+static void advise_command(const struct args *a, const struct step_advice *speed,
+                           bool fits_one)
+{
+    bool one = a->hosts == 1 ||
+               (fits_one && speed->options[speed->n - 1].rows_per_s < speed->one_host);
+    printf("advice            %smtps%s train",
+           one && a->hosts > 1 ? "one host is faster: " : "",
+           one ? "" : " launch --hosts HOSTS");
+    print_option("-c", a->common.config);
+    for (size_t i = 0; i < a->common.n_sets; i++)
+        print_option("--set", a->common.sets[i]);
+    for (size_t i = 1; !one && i < speed->n; i++)
+        print_option("--set", speed->options[i].set);
     putchar('\n');
 }
 
-static void advise(const struct args *a, const struct settings *s,
+/* A core computes whole lanes. */
+static void advise_lanes(const struct args *a, const struct settings *s, uint64_t steps)
+{
+    size_t threads = a->hosts * a->cores, lanes = s->train.lanes,
+           batch = s->train.batch_size;
+    size_t more = lanes_for(s, threads), hosts = (lanes + a->cores - 1) / a->cores;
+    if (lanes >= threads) return;
+    printf("advice            %zu of %zu cores have work", lanes, threads);
+    for (; more < threads && steps / 2 >= STEP_ADVICE_FEWEST_STEPS; steps /= 2) {
+        more *= 2;
+        batch *= 2;
+    }
+    if (more > lanes)
+        printf(": plan again with --set train.lanes=%zu", more);
+    else if (hosts < a->hosts)
+        printf(": plan again with --hosts %zu", hosts);
+    if (batch > s->train.batch_size) printf(" --set train.batch_size=%zu", batch);
+    putchar('\n');
+}
+
+static void advise(const struct args *a, const struct session *session,
                    const struct estimate *e, const struct step_advice *speed)
 {
-    size_t threads = a->hosts * a->cores, lanes = s->train.lanes;
-    uint64_t host = a->memory << 30, need = (e->memory + e->step) / a->hosts + e->worker;
-    if (need > host)
+    uint64_t host = a->memory << 30, servers = e->memory + e->step;
+    if (servers / a->hosts + e->worker > host) {
         printf("advice            too much for %zu hosts of %zu GiB: take %.0f or more\n",
                a->hosts, a->memory,
-               ceil((double)(e->memory + e->step) /
-                    (double)(host > e->worker ? host - e->worker : 1)));
-    else if (lanes < threads)
-        printf("advice            %zu of %zu cores have work: take %zu hosts, or "
-               "train.batch_size %zu\n",
-               lanes, threads, (lanes + a->cores - 1) / a->cores, threads * LEAST_ROWS);
-    else if (speed->options[speed->n - 1].rows_per_s < speed->one_host && a->hosts > 1 &&
-             e->memory + e->step + a->hosts * e->worker <= host)
-        printf("advice            one host is faster: mtps train -c %s\n",
-               a->common.config);
-    else
-        advise_launch(a, speed);
+               ceil((double)servers / (double)(host > e->worker ? host - e->worker : 1)));
+        return;
+    }
+    advise_lanes(a, session->spec.settings, session_total_steps(session));
+    advise_command(a, speed, servers + a->hosts * e->worker <= host);
+}
+
+/* limit 0: none. */
+static size_t at_most(size_t n, size_t limit)
+{
+    return limit && limit < n ? limit : n;
+}
+
+static size_t servers_of(const struct args *a, const struct cluster_cfg *c)
+{
+    return c->servers ? c->servers : at_most(a->hosts, c->servers_on.n);
+}
+
+static struct step_setup setup_of(const struct args *a, const struct settings *s,
+                                  uint64_t steps)
+{
+    const struct train_cfg *t = &s->train;
+    return (struct step_setup){
+        .hosts = a->hosts,
+        .cores = at_most(a->cores, s->cluster.threads),
+        .servers = at_most(servers_of(a, &s->cluster), s->cluster.servers_on.n),
+        .lanes = t->lanes,
+        .bytes_per_s = a->gbit * 1e9 / 8,
+        .latency_s = a->latency_us / 1e6,
+        .staleness =
+            t->staleness < t->network_staleness ? t->staleness : t->network_staleness,
+        .fresh = t->fresh_steps < steps ? (double)t->fresh_steps / (double)steps : 1,
+        .bf16 = s->cluster.wire == WIRE_FORMAT_BF16,
+        .placed = s->cluster.servers_on.n > 0,
+        .rows_late = t->staleness > 0};
 }
 
 static enum status print_plan(const struct args *a, struct settings *s,
                               struct session *session, const struct estimate *e,
                               struct error *err)
 {
-    const struct train_cfg *t = &s->train;
-    const struct step_setup setup = {
-        .hosts = a->hosts,
-        .cores = a->cores,
-        .servers = s->cluster.servers ? s->cluster.servers : a->hosts,
-        .lanes = t->lanes,
-        .bytes_per_s = a->gbit * 1e9 / 8,
-        .latency_s = a->latency_us / 1e6,
-        .staleness =
-            t->staleness < t->network_staleness ? t->staleness : t->network_staleness,
-        .bf16 = s->cluster.wire == WIRE_FORMAT_BF16};
+    uint64_t steps = session_total_steps(session);
     struct step_cost cost;
     TRY(step_trial(session, s, a->hosts, &cost, err));
     struct step_advice speed =
-        step_advice(cost, setup, t->batch_size, session_total_steps(session));
+        step_advice(cost, setup_of(a, s, steps), s->train.batch_size, steps);
     if (a->common.json) {
-        estimate_json(e, session, setup.servers, a->hosts, step_advice_json(&speed));
+        estimate_json(e, session, servers_of(a, &s->cluster), a->hosts,
+                      step_advice_json(&speed));
         return ST_OK;
     }
-    estimate_print(e, session, setup.servers, a->hosts, s->data.cache);
+    estimate_print(e, session, servers_of(a, &s->cluster), a->hosts, s->data.cache);
     step_advice_print(&speed);
-    advise(a, s, e, &speed);
+    advise(a, session, e, &speed);
     return ST_OK;
 }
 

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-enum { FEWEST_STEPS = 1000, LARGEST_BATCH = 1 << 20 };
+enum { LARGEST_BATCH = 1 << 20 };
 static const double LEAST_GAIN = 1.1;
 
 struct trial {
@@ -43,7 +43,8 @@ static void consider(struct step_advice *a, struct trial *best, struct trial *ne
 /* Twice the rows, as long as that pays. */
 static struct trial larger_batch(struct trial t, uint64_t steps)
 {
-    for (; steps / 2 >= FEWEST_STEPS && 2 * t.batch <= LARGEST_BATCH; steps /= 2) {
+    for (; steps / 2 >= STEP_ADVICE_FEWEST_STEPS && 2 * t.batch <= LARGEST_BATCH;
+         steps /= 2) {
         const struct trial twice = {step_cost_scaled(&t.cost, 2), t.setup, 2 * t.batch};
         if (!pays(&t, &twice)) break;
         t = twice;
@@ -63,11 +64,13 @@ struct step_advice step_advice(struct step_cost cost, struct step_setup setup,
     struct step_advice a = {.one_host = rows_per_s(&alone)};
     add(&a, &best, "");
     next.setup.servers = setup.hosts;
-    consider(&a, &best, &next, "cluster.servers=auto");
+    consider(&a, &best, &next,
+             setup.placed ? "cluster.servers_on=[]" : "cluster.servers=auto");
     next.setup.bf16 = true;
     consider(&a, &best, &next, "cluster.wire=bf16");
-    if (steps >= FEWEST_STEPS) next.setup.staleness = 1;
-    consider(&a, &best, &next, "train.staleness=1");
+    if (steps >= STEP_ADVICE_FEWEST_STEPS) next.setup.staleness = 1;
+    consider(&a, &best, &next,
+             setup.rows_late ? "train.network_staleness=1" : "train.staleness=1");
     next = larger_batch(best, steps);
     snprintf(set, sizeof set, "train.batch_size=%zu", next.batch);
     consider(&a, &best, &next, set);

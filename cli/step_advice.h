@@ -7,6 +7,8 @@
 
 #include "cli/step_model.h"
 
+enum { STEP_ADVICE_FEWEST_STEPS = 1000 };
+
 /* The job as configured, then changes that build on each other, each a tenth faster at least.
  * Those that cost the model least come first: servers, wire, staleness, batch. */
 struct step_advice {
@@ -19,7 +21,7 @@ struct step_advice {
     double one_host; /* rows a second of the configured job on one of the hosts */
 };
 
-/* steps: of the whole training. One of fewer than 1,000 loses too much by late updates, and no
+/* steps: of the whole training. One of fewer than the fewest loses too much by late updates, and no
  * larger batch is advised that would leave fewer. */
 struct step_advice step_advice(struct step_cost cost, struct step_setup setup,
                                size_t batch, uint64_t steps);

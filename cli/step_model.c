@@ -56,6 +56,7 @@ struct step_time step_model(const struct step_cost *c, const struct step_setup *
     t.wire = others * (push + answer) / rate + 2 * s->latency_s;
     double busy = t.step + t.copy, link = (others * push + own * answer) / rate;
     t.step = fmax(fmax(busy, link), (busy + t.wire) / (double)(s->staleness + 1));
+    t.step += s->fresh * (busy + t.wire - t.step);
     return t;
 }
 

@@ -17,8 +17,11 @@ struct step_cost {
 struct step_setup {
     size_t hosts, cores, servers, lanes;
     double bytes_per_s, latency_s; /* of a host's link, each way */
-    size_t staleness;
+    size_t staleness;              /* of both rows and the dense part */
+    double fresh;                  /* share of the steps that have none */
     bool bf16;
+    bool placed,
+        rows_late; /* for advice: servers are held to some hosts; rows alone are stale */
 };
 
 /* Seconds. */

@@ -1,5 +1,7 @@
 #include "worker/bench_cluster.h"
 
+#include <math.h>
+
 #include "common/base/clock.h"
 #include "common/base/mem.h"
 #include "common/base/memory_use.h"
@@ -94,6 +96,8 @@ enum status bench_cluster(const struct bench_spec *spec, uint64_t steps, double 
                                        .n_workers = spec->crew->n_workers,
                                        .end_step = TRAINER_NO_END,
                                        .sleep_s = compute_s};
+    /* A worker that sleeps is not stuck in a file system. */
+    transport_patience(spec->crew->net, INFINITY, NULL);
     struct bench b = {.spec = spec};
     enum status st = trainer_create(&train, &b.trainer, err);
     if (st == ST_OK)

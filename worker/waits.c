@@ -124,6 +124,21 @@ static bool on_one_host(const struct transport *t)
     return true;
 }
 
+static double lanes_of(const struct waits *w, size_t worker)
+{
+    struct range r = partition_part(w->settings->train.lanes, worker, w->crew->n_workers);
+    return (double)(r.end - r.first);
+}
+
+/* Is the slowest worker further above the mean in its lanes than in its time for one lane? */
+static bool has_more_lanes(const struct waits *w)
+{
+    double n = (double)w->crew->n_workers, all = 0;
+    for (size_t i = 0; i < w->crew->n_workers; i++) all += working(&w->workers[i]);
+    double lanes = n * lanes_of(w, w->verdict.who) / (double)w->settings->train.lanes;
+    return lanes * lanes * all > n * working(&w->workers[w->verdict.who]);
+}
+
 static const char *remedy(const struct waits *w)
 {
     const struct settings *s = w->settings;
@@ -132,12 +147,12 @@ static const char *remedy(const struct waits *w)
     if (cause == WAIT_READING) return "put data.cache on a faster disk";
     if (on_one_host(w->crew->net)) return "on one host, train without mpirun";
     if (cause == WAIT_WORKER) {
-        if (s->train.lanes % w->crew->n_workers)
-            return "take a number of workers that divides train.lanes";
+        if (has_more_lanes(w)) return "take a number of workers that divides train.lanes";
         if (overlaps) return "leave that host out";
         return "leave that host out, or set train.staleness=1 if it only stalls at times";
     }
-    if (!overlaps) return "set train.staleness=1";
+    if (!s->train.staleness) return "set train.staleness=1";
+    if (!overlaps) return "set train.network_staleness=1";
     if (cause == WAIT_SERVER)
         return "raise cluster.server_threads, cluster.servers or train.batch_size";
     return s->cluster.wire == WIRE_FORMAT_BF16 ? "raise train.batch_size"

@@ -15,6 +15,12 @@ check "and the time of a step" grep -q '"speed":\[{"set":"","compute_ms":' "$out
 expect_exit 0 "plan for a very slow network" "$MTPS" plan -c small.yaml --hosts 2 --cores 2 --bandwidth 0.00001
 check "says what half the bytes gain" grep -q '^+ cluster.wire=bf16' "$out"
 check "and that one host is faster" grep -q '^advice .*one host is faster' "$out"
+expect_exit 0 "plan with settings" "$MTPS" plan -c small.yaml --cores 8 --set train.batch_size=512 --set "data.cache=it's; here"
+check "names the key that gives all cores work" grep -q 'plan again with --set train.lanes=8$' "$out"
+expect_exit 0 "its command runs as printed" env "PATH=${MTPS%/*}:$PATH" bash -c "$(sed -n 's/^advice *mtps/mtps/p' "$out")"
+check "with those settings" grep -q 'step-000000000008$' "$out"
+expect_exit 0 "plan with servers on one of four hosts" "$MTPS" plan -c small.yaml --hosts 4 --bandwidth 0.00001 --set 'cluster.servers_on=[a]'
+check "says what servers on all gain" grep -qF '+ cluster.servers_on=[]' "$out"
 expect_error 64 'bandwidth' "a bandwidth with a unit" "$MTPS" plan -c small.yaml --bandwidth 10gbit
 expect_error 64 'cores' "cores that are no number" "$MTPS" plan -c small.yaml --cores many
 
