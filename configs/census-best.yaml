@@ -1,14 +1,16 @@
 # The best shipped configuration for Census-Income: census-mmoe.yaml with its numbers as
-# ids too (a capital gain of 99,999 is a code, not an amount), cross layers below the
-# experts, and dropout.
+# ids too (a capital gain of 99,999 is a code, not an amount) and on a second scale, and
+# four small networks with cross layers in place of the experts.
 #
 #   mtps train -c configs/census-best.yaml
 #
-# Chosen on a tenth of the training rows (data.valid), which stays apart here, too. A learning rate that falls
-# to the end takes the place of early stopping.
+# Chosen on a part of the training rows that was kept apart. Here all of them train: a
+# learning rate that falls to the end takes the place of early stopping.
 version: 1
 name: census-best
 include: census-mmoe.yaml
+
+data: {valid: null}
 
 features:
   - {name: age_id, column: age}
@@ -18,17 +20,33 @@ features:
   - {name: wage_id, column: wage_per_hour, bucketize: 50}
   - {name: weeks_id, column: weeks_worked_in_year}
   - {name: employer_id, column: num_persons_worked_for_employer}
+  - {name: age_linear, kind: dense, column: age, transform: [standardize]}
+  - {name: weeks_linear, kind: dense, column: weeks_worked_in_year, transform: [standardize]}
+  - {name: dividends_root, kind: dense, expr: "sqrt(dividends_from_stocks) / 50"}
+  - {name: gains_root, kind: dense, expr: "sqrt(capital_gains) / 50"}
+  - {name: yearly_pay, kind: dense, expr: "min(wage_per_hour, 4000) * weeks_worked_in_year / 52000"}
 
 tables:
-  default: {optimizer: {adam: {lr: 0.002}}}
+  default: {dim: 4, l2: 3e-4, optimizer: {adam: {lr: 0.005}}}
+  education: {dim: 8}
+  detailed_occupation_recode: {dim: 8}
+  # Rare amounts that say much: larger steps, less l2.
+  gains_id: {dim: 8, l2: 1e-5, optimizer: {adam: {lr: 0.02}}}
+  losses_id: {dim: 8, l2: 1e-5, optimizer: {adam: {lr: 0.02}}}
+
+tasks: {never_married: {weight: 0.3}}
 
 model:
-  cross: {layers: 2, rank: 32}
-  experts: {layers: [64, 32], dropout: 0.2}
-  towers: {layers: [16]}
+  type: share_bottom
+  members: 4
+  cross: {layers: 2, rank: 16}
+  bottom: {layers: [64, 32], norm: layer, dropout: 0.1}
+  towers: {layers: []}
 
 train:
   batch_size: 1024
-  epochs: 10
+  epochs: 6
+  optimizer: {adam: {lr: 0.01, weight_decay: 0.05}}
   schedule: {decay: {cosine: {floor: 0.02}}}
+  eval_every: null
   early_stop: null

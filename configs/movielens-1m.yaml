@@ -2,6 +2,10 @@
 # probabilities and a number from one model. Users and movies are side tables, parted
 # by "::", without a header line.
 #
+# It has what matrix factorisation has: products of user and movie vectors (deepfm), l2 on
+# these vectors, and high learning rates that fall to 0. Chosen on a twentieth of the
+# training rows; here all of them train.
+#
 #   mtps train -c configs/movielens-1m.yaml --set vars.dir=DIR
 version: 1
 name: movielens-1m
@@ -13,7 +17,7 @@ data:
   # These ratings have no time: a tenth, by a hash of user and movie, is the test.
   train: {files: ["${dir}/ratings.csv.zst"], where: "(user_id * 1000003 + movie_id * 7919) % 10 != 9"}
   eval: {files: ["${dir}/ratings.csv.zst"], where: "(user_id * 1000003 + movie_id * 7919) % 10 == 9"}
-  valid: {fraction: 0.05}         # leaves training; chooses the epoch
+  shuffle_window: 1000000         # all rows: the file is sorted by user
   joins:
     - {files: ["${dir}/users.dat.zst"], key: user_id, delimiter: "::",
        columns: [user_id, gender, age, occupation, zip_code]}
@@ -24,37 +28,36 @@ data:
 features:
   # Age is one of seven codes, occupation one of 21.
   - {names: [user_id, movie_id, gender, age, occupation]}
-  - {name: area, expr: "substr(zip_code, 0, 3)"}
   - {name: genres, split: "|", pool: mean}
   # "Toy Story (1995)"
   - {name: year, expr: "substr(title, -5, 4)"}
 
 tables:
   default:
-    dim: 16
-    init: {normal: 0.01}
-    optimizer: {adam: {lr: 0.001}}
-  gender: {dim: 2}
-  age: {dim: 4}
+    dim: 32
+    init: {normal: 0.02}
+    l2: 9e-5
+    optimizer: {adam: {lr: 0.06}}
 
 tasks:
   like: {label: "rating >= 4"}
   love: {label: "rating == 5"}
-  rating: {label: rating, loss: mse, weight: 0.1}    # mae and rmse, in stars
+  rating: {label: rating, loss: mse}    # mae and rmse, in stars
 
 model:
-  type: mmoe
+  type: deepfm
+  bottom: {layers: [32], dropout: 0.1}
+  wide: {optimizer: {adagrad: {lr: 0.05}}}
   # Sizes for other types, too: --set model.type=cgc --run-dir runs/cgc
   experts: {count: 6, own: 1, shared: 3, levels: 1, layers: [64]}
   gates: {layers: []}
   towers: {layers: [32]}
-  bottom: {layers: [256]}
 
 train:
-  batch_size: 2048
+  batch_size: 16384
   lanes: 4
-  epochs: 10                      # at most
-  optimizer: {adam: {lr: 0.001}}
-  early_stop: {task: like, metric: auc, patience: 1}
+  epochs: 12
+  optimizer: {adam: {lr: 0.004, weight_decay: 0.3}}
+  schedule: {decay: cosine}
 
 checkpoint: {every: [10 min], keep: 3}

@@ -76,6 +76,15 @@ balance() { compare balance auc -c configs/kuairand-mmoe.yaml --vary 'model.bala
 best_kuairand() { compare best_kuairand auc -c configs/kuairand-mmoe.yaml configs/kuairand-best.yaml; }
 best_census() { compare best_census auc -c configs/census-mmoe.yaml configs/census-best.yaml; }
 
+histories() {
+    local four cold
+    four=$(overlay four-members kuairand-histories <<<'model: {members: 4}')
+    cold=$(overlay no-pretraining kuairand-histories <<<'pretrain: null')
+    compare histories auc -c configs/kuairand-histories.yaml "$four" "$cold" configs/kuairand-best.yaml \
+        --set 'metrics.top_k=[1, 5]'
+}
+members_census() { compare members_census auc -c configs/census-best.yaml --vary model.members=1,4; }
+
 # ---- multi-task against single-task models ----
 
 # One model of four tasks, and a model of each task alone with as many parameters.

@@ -15,10 +15,8 @@ done
 expect_exit 0 "kuairand-hot goes on from kuairand-hot-base" "$MTPS" train -c configs/kuairand-hot.yaml -q \
     --set hot_start.from="$work/kuairand-hot-base" --run-dir "$work/kuairand-hot" --set train.max_steps=4 \
     --set data.eval=null --set data.valid=null --set data.cache="$work/cache"
-expect_exit 0 "kuairand-lists trains some steps" "$MTPS" train -c configs/kuairand-lists.yaml -q \
-    --run-dir "$work/kuairand-lists" --set train.max_steps=4 --set data.eval=null --set data.cache="$work/cache"
-expect_exit 0 "kuairand-histories goes on from it" "$MTPS" train -c configs/kuairand-histories.yaml -q \
-    --set hot_start.from="$work/kuairand-lists" --run-dir "$work/kuairand-histories" --set train.max_steps=4 \
+expect_exit 0 "kuairand-histories pretrains and trains some steps" "$MTPS" train -c configs/kuairand-histories.yaml -q \
+    --set pretrain.epochs=0.005 --run-dir "$work/kuairand-histories" --set train.max_steps=4 \
     --set data.eval=null --set data.cache="$work/cache"
 
 # check says what training would say, without reading rows.
