@@ -1,0 +1,41 @@
+#!/usr/bin/env bash
+# What model.members costs on one thread: time of a step, bytes of a checkpoint and of a
+# bundle, and microseconds a scored row, alone and in a batch of 256. One member and K
+# take turns; the better of two rounds counts. Needs jq.
+#
+#   tests/bench/members.sh [K] [CONFIG]      (default: 4 configs/kuairand-best.yaml)
+#
+# BUILD names a build with -DMTPS_TESTS=ON. Nothing else should run.
+set -euo pipefail
+export LC_ALL=C
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+members=${1:-4}
+config=${2:-configs/kuairand-best.yaml}
+steps=100
+bin=${BUILD:-build/tests}/bin
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+measure() { # MEMBERS: one line of JSON
+    rm -rf "$work/run" "$work/bundles"
+    "$bin/mtps" train -c "$config" --json --run-dir "$work/run" --set log.level=error \
+        --set "model.members=$1" --set cluster.threads=1 --set data.eval=null \
+        --set "train.max_steps=$steps" >"$work/train.json"
+    "$bin/mtps" export --ckpt "$work/run" -o "$work/bundles" >/dev/null
+    local bundle=$work/bundles/$steps/model.mtps
+    "$bin/bench_infer" "$bundle" </dev/null | jq -sc --slurpfile train "$work/train.json" \
+        --argjson members "$1" --argjson bundle "$(stat -c %s "$bundle")" \
+        --argjson checkpoint "$(du -sb "$work/run/checkpoints" | cut -f1)" '
+        def a_row($n): first(.[] | select(.name == "infer.keys.batch\($n)")).value / $n;
+        {$members, step_ms: ($train[0] | 1000 * .rows / .steps / .samples_per_s),
+         checkpoint_mb: ($checkpoint / 1e6), bundle_mb: ($bundle / 1e6),
+         row_us: a_row(1), row_in_batch_us: a_row(256)}'
+}
+
+for _ in 1 2; do
+    measure 1
+    measure "$members"
+done | jq -sr '
+    group_by(.members) as $runs | (.[0] | keys_unsorted[]) as $key
+    | ($runs | map(map(.[$key]) | min)) as $best
+    | [$key, ($best[0], $best[-1], $best[-1] / $best[0] | . * 100 | round / 100)] | @tsv'
