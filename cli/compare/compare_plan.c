@@ -88,8 +88,8 @@ static const struct {
                   {"network_staleness", "0", NULL},
                   {"dtype", "f32", NULL},         {"max_rows", "0", NULL},
                   {"items", "not given", NULL},
-                  {"members", "1", NULL},         {"top_k", "", NULL},
-                  {"pretrain", "not given", NULL}};
+                  {"members", "1", NULL},         {"top_k", "[]", NULL},
+                  {"pretrain", "not given", NULL}, {"table_memory", "0", NULL}};
 
 static void put_line(struct buffer *text, const struct flat_line *line)
 {
