@@ -39,6 +39,10 @@ void bad_rows_allow_half(struct bad_rows *b);
 /* Count one; the text is made safe to print (escaped, cut). column 0 = unknown. */
 void bad_rows_add(struct bad_rows *b, const char *file, uint64_t line, uint64_t column,
                   const char *why, struct text excerpt);
+/* Where a line goes among *n_shown others, which it counts; BAD_ROWS_SHOWN: nowhere. A file that
+ * cannot be read to its end loses any number of rows, so it takes the last place if none is free. */
+#define BAD_ROWS_DAMAGE "the rest of the file cannot be read"
+size_t bad_rows_place(size_t *n_shown, const char *line);
 /* ST_DATA when over the limit: an absolute limit at once, a share only when
  * `at_end` (or when it cannot be met any more). */
 enum status bad_rows_check(const struct bad_rows *b, bool at_end,

@@ -46,7 +46,8 @@ struct raw_reader {
 static uint64_t bytes_of(const struct raw_reader *r)
 {
     uint64_t total = 0;
-    for (size_t i = 0; i < r->n_files; i++) total += raw_made_bytes(&r->form.source, r->files[i]);
+    for (size_t i = 0; i < r->n_files; i++)
+        total += raw_made_bytes(&r->form.source, r->files[i]);
     return total;
 }
 
@@ -177,7 +178,7 @@ static enum status add_bad_line(struct raw_reader *r, enum source_line kind,
     if (kind == LINE_TOO_LONG)
         snprintf(fault.why, sizeof fault.why, "the line is longer than 1 MiB");
     else
-        snprintf(fault.why, sizeof fault.why, "the rest of the file cannot be read: %s",
+        snprintf(fault.why, sizeof fault.why, BAD_ROWS_DAMAGE ": %s",
                  source_lines_damage(r->lines));
     return add_bad(r, &fault, err);
 }
@@ -195,8 +196,8 @@ static enum status skip_lines(struct raw_reader *r, enum source_line *kind,
 }
 
 /* Read what stands before the rows of a file. *kind LINE_OK: rows may follow. */
-static enum status begin_file(struct raw_reader *r, const char *path, enum source_line *kind,
-                              struct error *err)
+static enum status begin_file(struct raw_reader *r, const char *path,
+                              enum source_line *kind, struct error *err)
 {
     TRY(skip_lines(r, kind, err));
     if (*kind == LINE_OK && r->csv)
@@ -223,7 +224,8 @@ static enum status open_file(struct raw_reader *r, enum source_line *kind,
 }
 
 /* What is wrong with the beginning of a file. */
-static enum status check_begin(struct raw_reader *r, enum source_line kind, struct error *err)
+static enum status check_begin(struct raw_reader *r, enum source_line kind,
+                               struct error *err)
 {
     struct raw_fault fault;
     if (kind == LINE_OK && r->csv && raw_csv_header_fault(r->csv, &fault))
@@ -247,8 +249,9 @@ static enum status read_header(struct raw_reader *r, const char *path, struct er
     TRY(open_lines(r, path, err));
     TRY(begin_file(r, path, &kind, err));
     close_file(r);
-    return kind == LINE_OK ? ST_OK
-                           : error_set(err, ST_NOINPUT, "%s: changed while it was read", path);
+    return kind == LINE_OK
+               ? ST_OK
+               : error_set(err, ST_NOINPUT, "%s: changed while it was read", path);
 }
 
 enum status raw_reader_piece(struct raw_reader *r, const struct raw_piece *piece,
@@ -259,7 +262,8 @@ enum status raw_reader_piece(struct raw_reader *r, const struct raw_piece *piece
                                            .n = piece->n,
                                            .line = piece->line,
                                            .last = piece->last,
-                                           .damage = piece->damage[0] ? piece->damage : NULL};
+                                           .damage =
+                                               piece->damage[0] ? piece->damage : NULL};
     close_file(r);
     r->cut = 0;
     r->path = piece->path;
@@ -303,7 +307,8 @@ static void not_text(struct text record, struct raw_fault *fault)
 {
     struct text rest = record;
     for (size_t n; (n = raw_text_character(rest)); rest.n -= n) rest.s += n;
-    snprintf(fault->why, sizeof fault->why, "this is not UTF-8: set data.encoding (%s, as it seems)",
+    snprintf(fault->why, sizeof fault->why,
+             "this is not UTF-8: set data.encoding (%s, as it seems)",
              source_decode_guess(record));
     fault->offset = (size_t)(rest.s - record.s);
     fault->excerpt = record;
@@ -392,11 +397,13 @@ static enum status csv_names(struct raw_reader *r, struct raw_names *out,
 static enum status value_names(struct raw_reader *r, struct raw_names *out,
                                struct error *err)
 {
-    const struct list_cfg *fixed = r->slot ? &r->want.slot->fixed : &r->want.source->columns;
+    const struct list_cfg *fixed =
+        r->slot ? &r->want.slot->fixed : &r->want.source->columns;
     const char *const *names = fixed->v;
     size_t n = fixed->n, place;
     if (r->sparse) names = raw_sparse_plain(r->want.source, &n);
-    for (size_t i = 0; i < n; i++) TRY(raw_names_add(out, raw_text_of(names[i]), &place, err));
+    for (size_t i = 0; i < n; i++)
+        TRY(raw_names_add(out, raw_text_of(names[i]), &place, err));
     bool got = true;
     for (size_t row = 0; row < NAMES_FROM_ROWS && got; row++)
         TRY(raw_reader_next(r, &got, err));
