@@ -50,11 +50,17 @@ static void fill_tables(const struct session *s, const struct key_set *sets,
                floats = dim + optim_layout(cfg.optimizer.kind, dim).floats;
         size_t row = (ROW_HEAD + floats * sizeof(float) + LINE - 1) / LINE * LINE + PLACE;
         uint64_t rows = sets[s->tables->source[t]].n;
+        if (cfg.evict.max_rows && rows > cfg.evict.max_rows) rows = cfg.evict.max_rows;
         e->tables[t] =
             (struct estimate_table){s->tables->name[t], dim, rows, rows * row,
                                     rows * (COUNTERS + floats * sizeof(float))};
         e->memory += e->tables[t].memory;
         e->file += e->tables[t].file;
+    }
+    uint64_t limit = s->spec.settings->train.table_memory;
+    if (limit && e->memory > limit) { /* which table keeps how many is not known */
+        e->file = (uint64_t)((double)e->file * (double)limit / (double)e->memory);
+        e->memory = limit;
     }
     /* Copies while a checkpoint is written take at most so much more (ps/cut.h). */
     e->memory += e->memory / 4;

@@ -21,6 +21,11 @@ expect_exit 0 "its command runs as printed" env "PATH=${MTPS%/*}:$PATH" bash -c 
 check "with those settings" grep -q 'step-000000000008$' "$out"
 expect_exit 0 "plan with servers on one of four hosts" "$MTPS" plan -c small.yaml --hosts 4 --bandwidth 0.00001 --set 'cluster.servers_on=[a]'
 check "says what servers on all gain" grep -qF '+ cluster.servers_on=[]' "$out"
+wide=(plan -c small.yaml --json --set tables.user.dim=64 --set data.train.files=many.csv)
+rows 1 40000 | awk -F, -v OFS=, 'NR > 1 { $2 = NR } 1' >many.csv
+for limit in train.table_memory=2MiB tables.user.evict.max_rows=4096; do
+    check "$limit bounds a checkpoint of 20 MB" test "$("$MTPS" "${wide[@]}" --set $limit 2>"$err" | json checkpoint_bytes)" -lt 3000000
+done
 expect_error 64 'bandwidth' "a bandwidth with a unit" "$MTPS" plan -c small.yaml --bandwidth 10gbit
 expect_error 64 'cores' "cores that are no number" "$MTPS" plan -c small.yaml --cores many
 
