@@ -81,6 +81,10 @@ void key_search(const char *where, const char *word, struct key_search *out)
         .where = where ? where : "", .word = rate ? "lr" : word, .out = out};
     out->n = 0;
     option_walk(look, &s);
+    /* Of a key that both have, that of training is meant. */
+    if (out->n > 1 && is_below(out->path[0], "train") &&
+        is_below(out->path[out->n - 1], "pretrain"))
+        out->n--;
 }
 
 const char *key_search_text(const struct key_search *found, char *out, size_t size)
