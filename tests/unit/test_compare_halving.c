@@ -48,13 +48,14 @@ static int make(void **state)
         s.runs[i] = (struct compare_run){.cell = i / SEEDS, .dir = s.paths[i]};
     }
     *state = &s;
-    return 0;
+    return arena_create(&s.c.arena, NULL) == ST_OK ? 0 : -1;
 }
 
 static int drop(void **state)
 {
     struct study *s = *state;
-    for (size_t i = 0; i < RUNS; i++) json_decref(s->runs[i].lines);
+    for (size_t i = 0; i < RUNS; i++) json_decref(s->runs[i].valid_lines);
+    arena_destroy(s->c.arena);
     tmpdir_remove(&s->dir);
     return 0;
 }

@@ -22,11 +22,12 @@ struct one_run {
 static int make(void **state)
 {
     static struct one_run r;
+    static struct compare_args args;
     struct error err;
     tmpdir_create(&r.dir);
     r.run = (struct compare_run){.dir = r.dir.path, .state = RUN_DONE};
     r.c = (struct compare){
-        .runs = &r.run, .n_runs = 1, .n_seeds = 1, .on = {ON_EVAL}, .n_on = 1};
+        .args = &args, .runs = &r.run, .n_runs = 1, .n_seeds = 1, .on = {ON_EVAL}, .n_on = 1};
     *state = &r;
     return arena_create(&r.c.arena, &err) == ST_OK ? 0 : -1;
 }

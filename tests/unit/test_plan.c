@@ -169,6 +169,10 @@ static void the_order_within_a_level_does_not_matter(void **state)
             reverse(net->blocks + level->first_block, level->n_blocks,
                     sizeof *net->blocks);
             reverse(net->units + level->first_unit, level->n_units, sizeof *net->units);
+            for (size_t i = 0; i < level->n_blocks; i++) { /* blocks keep their units */
+                struct net_block *b = &net->blocks[level->first_block + i];
+                b->first_unit = 2 * level->first_unit + level->n_units - b->first_unit - b->n_units;
+            }
             reverse(net->mixes + level->first_mix, level->n_mixes, sizeof *net->mixes);
         }
         score(&t, other);
