@@ -217,9 +217,10 @@ static enum status work(struct launch *l, struct error *err)
         /* A job that was ended by a signal says nothing more itself. */
         if (a.st == ST_PEER && (a.placed || !a.hosts))
             report_failed(l->settings->run_dir, a.st, a.message);
-        bool again = !is_taken(l, &a) &&
-                     policy_again(&l->policy, a.st, a.pretrain_commit + a.commit, a.trained) &&
-                     !attempt_stopping();
+        bool again =
+            !is_taken(l, &a) &&
+            policy_again(&l->policy, a.st, a.pretrain_commit + a.commit, a.trained) &&
+            !attempt_stopping();
         write_attempt(l, &a, again);
         mem_free((char *)a.hosts);
         l->said = a.said && !again;

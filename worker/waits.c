@@ -134,8 +134,8 @@ static double lanes_of(const struct waits *w, size_t worker)
 static bool has_more_lanes(const struct waits *w)
 {
     double n = (double)w->crew->n_workers, all = 0;
-    for (size_t i = 0; i < w->crew->n_workers; i++) all += working(&w->workers[i]);
     double lanes = n * lanes_of(w, w->verdict.who) / (double)w->settings->train.lanes;
+    for (size_t i = 0; i < w->crew->n_workers; i++) all += working(&w->workers[i]);
     return lanes * lanes * all > n * working(&w->workers[w->verdict.who]);
 }
 

@@ -18,10 +18,10 @@ struct attempt {
     double deadline_s;   /* cluster.deadline */
 
     /* Filled in. */
-    enum status st;  /* ST_STOPPED when it was asked to stop and did */
-    int code;        /* of mpirun; 128 + a signal when that killed it */
-    uint64_t step;   /* that training has come to; 0: it did not begin */
-    uint64_t commit; /* step of the newest checkpoint */
+    enum status st;           /* ST_STOPPED when it was asked to stop and did */
+    int code;                 /* of mpirun; 128 + a signal when that killed it */
+    uint64_t step;            /* that training has come to; 0: it did not begin */
+    uint64_t commit;          /* step of the newest checkpoint */
     uint64_t pretrain_commit; /* the same of the pretraining */
     bool trained;             /* training or pretraining has begun */
     double seconds;

@@ -172,7 +172,7 @@ static enum status find_in(const char *run, const char *dir,
     TRY(open_newest(dir, how, newest, err));
     if (*newest) return ST_OK;
     error_set(err, ST_NOINPUT, "%s: holds no usable checkpoint", dir);
-    return error_hint(err, ST_NOINPUT, "`mtps ckpt ls %s` says what is wrong with each",
+    return error_hint(err, ST_NOINPUT, "`mtps ckpt verify %s` says what is wrong",
                       run);
 }
 

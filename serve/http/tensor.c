@@ -76,7 +76,7 @@ static bool read_size(struct jsonin *r, size_t *out)
 
 static bool read_shape(struct jsonin *r, struct tensor *t)
 {
-    size_t size;
+    size_t size = 0;
     t->rank = 0;
     t->shape[0] = t->shape[1] = 1;
     jsonin_array(r);

@@ -5,7 +5,8 @@
 #
 #   tests/bench/search.sh [kuairand] [census]    (default: both, about 5 minutes of processor time)
 #
-# MTPS names the program; with KEEP set the studies are not removed. Needs jq.
+# MTPS names the program, FULL another one for the full search, such as an older release;
+# with KEEP set the studies are not removed. Needs jq.
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -30,8 +31,9 @@ measure() { # NAME OPTION...
     local name=$1 halving full
     shift
     search "$name-plan" "$@" --dry-run >/dev/null # prepares the data
+    [ -z "${FULL:-}" ] || mtps=$(realpath "$FULL") search "$name-full" "$@" --dry-run >/dev/null
     halving=$(search "$name-halving" "$@" --halving)
-    full=$(search "$name-full" "$@")
+    full=$(mtps=$(realpath "${FULL:-$mtps}") search "$name-full" "$@")
     jq -rs --arg name "$name" --argjson halving "$halving" --argjson full "$full" '
         .[0].baseline as $winner
         | (.[1].runs | sort_by(-([.eval[].auc] | add)) | map(.cell) | index($winner) + 1) as $place
