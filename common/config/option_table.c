@@ -618,7 +618,7 @@ static const struct option checkpoint_rows[] = {
      AT(checkpoint_cfg, increments),
      .help = "So many checkpoints in a row hold only the rows changed since the one before; then "
              "one holds all rows again. 0: all do. For tables of gigabytes: 8."},
-    {"increments_share", OPTION_SHARE, .def = "40%", .min = 0, .max = 10,
+    {"increments_share", OPTION_SHARE, .def = "20%", .min = 0, .max = 10,
      AT(checkpoint_cfg, increments_share),
      .help = "All rows are written again, too, before the changes take more than this share of the bytes "
              "that the last full checkpoint takes: what is read to resume stays bounded."},

@@ -85,7 +85,7 @@ checkpoints_of() { # ROWS
     quietly "${train[@]}" --set train.epochs=1.6 --set 'log.every=1 steps' --set 'checkpoint.every=1 epochs'
     read -r step rows bytes pause lost save < <(figures "$run")
     full=$run/checkpoints/$(cat "$run/checkpoints/LATEST")
-    every=$(calc "[0.4 * $rows / $links / $ids / $batch | floor, 1] | max")
+    every=$(calc "[0.2 * $rows / $links / $ids / $batch | floor, 1] | max")
     quietly "${train[@]}" --set train.epochs=100 --set checkpoint.increments=$links --set checkpoint.increments_share=10 \
         --set "checkpoint.every=$every steps" --until $(((step / every + links) * every))
     chain=("$run"/checkpoints/step-*)
