@@ -5,7 +5,7 @@
 #include "common/base/partition.h"
 #include "common/net/wire.h"
 
-/* Measured on the machine of docs/results.md. */
+/* Estimates for the machine of docs/results.md. */
 static const double COPY_S =
     0.25e-9; /* a byte of a worker's messages: packing, copies, sums */
 static const double SOCKET_S = 0.35e-9; /* more for one that leaves its host */
