@@ -3,15 +3,14 @@
 enum status sender_open(struct sender *s, const struct server_spec *spec,
                         struct error *err)
 {
-    s->pieces[0].copies = s->pieces[1].copies = s->copies;
+    s->pieces.copies = s->copies;
     return wire_room_make(spec->n_lanes, spec->n_tables, &s->room, err);
 }
 
 void sender_close(struct sender *s)
 {
     wire_room_close(&s->room);
-    wire_pieces_close(&s->pieces[0]);
-    wire_pieces_close(&s->pieces[1]);
+    wire_pieces_close(&s->pieces);
 }
 
 struct inbox sender_inbox(const struct sender *s)
@@ -42,11 +41,10 @@ void sender_release(struct sender *s)
 enum status sender_answer(struct sender *s, const struct wire_answer *a,
                           struct error *err)
 {
-    struct wire_pieces *p = &s->pieces[s->turn++ % 2];
-    TRY(wire_encode_answer(a, s->dim, p, err));
-    for (size_t i = 0; i < p->n; i++) s->bytes += p->v[i].bytes;
+    TRY(wire_encode_answer(a, s->dim, &s->pieces, err));
+    s->bytes += s->pieces.bytes;
     enum status st =
-        transport_send(s->net, s->rank, sender_answer_channel(s), p->v, p->n, err);
+        wire_send(&s->pieces, s->net, s->rank, sender_answer_channel(s), err);
     if (st == ST_OK) return st;
     return error_wrap(err, st, "answer of step %llu", (unsigned long long)a->step);
 }

@@ -14,9 +14,7 @@ struct sender {
 
     uint64_t bytes; /* of its messages and their answers so far */
     struct wire_room room;
-    struct wire_pieces
-        pieces[2]; /* take turns: the last answer may still be on its way */
-    unsigned turn;
+    struct wire_pieces pieces;
 };
 
 /* s: zeroed but for the first five fields. Close it also after a failure. */

@@ -20,7 +20,9 @@ void identity_make(struct identity *id, struct shared_out *trial)
     clock_gettime(CLOCK_REALTIME, &now);
     id->secret = ((uint64_t)now.tv_nsec << 32) ^ (uint64_t)now.tv_sec ^ id->pid << 20;
     const struct piece piece = {&id->secret, sizeof id->secret};
-    if (!shared_write(trial, &piece, 1, piece.bytes, &id->note)) id->note.capacity = 0;
+    const struct pieces all = {&piece, 1};
+    const struct message_writer w = transport_writer(&all);
+    if (!shared_write(trial, &w, &id->note)) id->note.capacity = 0;
 }
 
 bool identity_same_host(const struct identity *a, const struct identity *b)

@@ -7,7 +7,7 @@
 enum status link_open(struct link *l, struct error *err)
 {
     size_t parts = l->spec->max_parts, tables = l->spec->n_tables;
-    l->pieces[0].copies = l->pieces[1].copies = l->spec->copies;
+    l->pieces.copies = l->spec->copies;
     l->parts = mem_array(parts, sizeof *l->parts);
     l->runs = mem_array(parts * tables, sizeof *l->runs);
     l->pulls = mem_array(tables, sizeof *l->pulls);
@@ -21,8 +21,7 @@ void link_close(struct link *l)
     mem_free(l->parts);
     mem_free(l->runs);
     mem_free(l->pulls);
-    wire_pieces_close(&l->pieces[0]);
-    wire_pieces_close(&l->pieces[1]);
+    wire_pieces_close(&l->pieces);
     wire_room_close(&l->room);
 }
 
@@ -74,11 +73,9 @@ enum status link_send_all(struct link *links, size_t n, size_t first,
 {
     for (size_t i = 0; i < n; i++) {
         struct link *l = &links[(first + i) % n];
-        struct wire_pieces *p = &l->pieces[l->turn++ % 2];
         struct wire_step share = link_cut(l, m);
-        TRY(wire_encode_step(&share, l->spec->dim, p, err));
-        enum status st =
-            transport_send(l->spec->net, l->rank, l->spec->out, p->v, p->n, err);
+        TRY(wire_encode_step(&share, l->spec->dim, &l->pieces, err));
+        enum status st = wire_send(&l->pieces, l->spec->net, l->rank, l->spec->out, err);
         if (st != ST_OK)
             return error_wrap(err, st, "message of step %llu",
                               (unsigned long long)m->step);

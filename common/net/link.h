@@ -32,9 +32,7 @@ struct link {
     struct wire_part *parts; /* [max_parts] */
     struct wire_run *runs;   /* [max_parts, n_tables] */
     struct wire_keys *pulls; /* [n_tables] */
-    struct wire_pieces
-        pieces[2]; /* take turns: the last message may still be on its way */
-    unsigned turn;
+    struct wire_pieces pieces;
     struct wire_room room;
 };
 

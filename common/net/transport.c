@@ -48,6 +48,8 @@ enum status transport_init(struct transport *t, const struct transport_ops *ops,
 void transport_fini(struct transport *t)
 {
     if (t->peers) pthread_mutex_destroy(&t->mutex);
+    for (int r = 0; t->peers && r < t->size; r++)
+        for (int ch = 0; ch < CHANNEL_COUNT; ch++) mem_free(t->peers[r].out[ch].data);
     mem_free(t->peers);
     t->peers = NULL;
 }
@@ -57,6 +59,18 @@ void transport_break(struct transport *t, enum status st, const struct error *er
     if (t->broken != ST_OK) return;
     t->broken = st;
     t->broken_err = *err;
+}
+
+bool transport_grow(unsigned char **v, size_t *capacity, size_t n)
+{
+    if (n <= *capacity) return true;
+    size_t larger = n + n / 2;
+    unsigned char *p = mem_alloc(larger);
+    if (!p) return false;
+    mem_free(*v);
+    *v = p;
+    *capacity = larger;
+    return true;
 }
 
 int transport_rank(const struct transport *t)
@@ -273,13 +287,16 @@ static void rest(struct transport *t, struct wait *w)
     w->wakes = t->ops->sleep(t, limit) ? w->wakes + 1 : 0;
 }
 
+static enum status check_broken(const struct transport *t, struct error *err)
+{
+    if (t->broken != ST_OK && err) *err = t->broken_err;
+    return t->broken;
+}
+
 /* One round of waiting; ends with a poll. */
 static enum status wait_round(struct transport *t, struct wait *w, struct error *err)
 {
-    if (t->broken != ST_OK) {
-        if (err) *err = t->broken_err;
-        return t->broken;
-    }
+    TRY(check_broken(t, err));
     if (w->polls && t->checked) TRY(check_alive(t, w->boxes, w->n, w->what, w->start, err));
     if (w->polls && w->polls % POLLS == 0) rest(t, w);
     transport_poll(t);
@@ -310,19 +327,52 @@ static enum status wait_sent(struct transport *t, int peer, int ch, struct error
     return ST_OK;
 }
 
-static enum status send_on(struct transport *t, int peer, int ch, const struct piece *pieces,
-                           size_t n, struct error *err)
+static void write_pieces(const void *arg, unsigned char *to)
+{
+    const struct pieces *p = arg;
+    for (size_t i = 0; i < p->n; to += p->v[i++].bytes)
+        if (p->v[i].bytes) memcpy(to, p->v[i].data, p->v[i].bytes);
+}
+
+struct message_writer transport_writer(const struct pieces *p)
+{
+    struct message_writer w = {.write = write_pieces, .arg = p};
+    for (size_t i = 0; i < p->n; i++) w.bytes += p->v[i].bytes;
+    return w;
+}
+
+/* borrowed: the same message as pieces that stay where they are, or NULL. */
+static enum status send_on(struct transport *t, int peer, int ch, const struct message_writer *w,
+                           const struct pieces *borrowed, struct error *err)
 {
     TRY(wait_sent(t, peer, ch, err));
     t->events++;
-    return t->ops->send(t, peer, ch, pieces, n, err);
+    if (t->ops->share && t->ops->share(t, peer, ch, w)) return check_broken(t, err);
+    if (borrowed) return t->ops->send(t, peer, ch, borrowed->v, borrowed->n, err);
+    struct outbox *out = &t->peers[peer].out[ch];
+    if (!transport_grow(&out->data, &out->capacity, w->bytes))
+        return mem_error(err, "a message", w->bytes);
+    w->write(w->arg, out->data);
+    return t->ops->send(t, peer, ch, &(struct piece){out->data, w->bytes}, 1, err);
+}
+
+enum status transport_write(struct transport *t, int peer, enum channel ch,
+                            const struct message_writer *w, struct error *err)
+{
+    assert(peer >= 0 && peer < t->size);
+    pthread_mutex_lock(&t->mutex);
+    enum status st = send_on(t, peer, ch, w, NULL, err);
+    pthread_mutex_unlock(&t->mutex);
+    return st;
 }
 
 enum status transport_send_on(struct transport *t, int peer, int ch,
                               const struct piece *pieces, size_t n, struct error *err)
 {
+    const struct pieces all = {pieces, n};
+    const struct message_writer w = transport_writer(&all);
     pthread_mutex_lock(&t->mutex);
-    enum status st = send_on(t, peer, ch, pieces, n, err);
+    enum status st = send_on(t, peer, ch, &w, &all, err);
     pthread_mutex_unlock(&t->mutex);
     return st;
 }

@@ -59,6 +59,21 @@ long transport_pid(const struct transport *t, int rank);
 enum status transport_send(struct transport *t, int peer, enum channel ch,
                            const struct piece *pieces, size_t n,
                            struct error *err) MUST_USE;
+/* A message that is made where it leaves from, such as in memory shared with the peer. */
+struct message_writer {
+    size_t bytes;
+    void (*write)(const void *arg, unsigned char *to); /* must not call the transport */
+    const void *arg;
+};
+/* Lays pieces end to end; borrows its argument. */
+struct pieces {
+    const struct piece *v;
+    size_t n;
+};
+struct message_writer transport_writer(const struct pieces *p);
+/* As transport_send, but nothing stays borrowed. */
+enum status transport_write(struct transport *t, int peer, enum channel ch,
+                            const struct message_writer *w, struct error *err) MUST_USE;
 /* Wait until all sent messages may be overwritten. */
 enum status transport_flush(struct transport *t, struct error *err) MUST_USE;
 

@@ -24,6 +24,8 @@ struct transport_ops {
                  int ch); /* nothing of ours is in flight */
     enum status (*send)(struct transport *t, int peer, int ch, const struct piece *pieces,
                         size_t n, struct error *err); /* after sent */
+    /* Instead of send, through shared memory; false: not this message. May be NULL. */
+    bool (*share)(struct transport *t, int peer, int ch, const struct message_writer *w);
     bool (*moving)(const struct transport *t);           /* a message is partly on its way */
     bool (*wakes)(struct transport *t);                  /* whatever comes ends a sleep */
     bool (*sleep)(struct transport *t, double seconds);  /* true: woken before the time */
@@ -31,6 +33,12 @@ struct transport_ops {
                  int peer); /* its process is known to have ended */
     NORETURN void (*abort)(struct transport *t, int code);
     void (*close)(struct transport *t); /* frees t */
+};
+
+/* Holds a message of transport_write while it is on its way. */
+struct outbox {
+    unsigned char *data;
+    size_t capacity;
 };
 
 /* What is known of another rank. */
@@ -42,6 +50,7 @@ struct transport_peer {
     uint64_t counter;      /* progress it reported last */
     unsigned char beat[8]; /* the sign of life on its way to it */
     bool ends;             /* it gives up and ends the job */
+    struct outbox out[CHANNEL_COUNT];
 };
 
 /* Speaks for the rank while its own thread is elsewhere (keeper.c). */
@@ -91,6 +100,9 @@ enum status transport_init(struct transport *t, const struct transport_ops *ops,
 void transport_fini(struct transport *t);
 /* The first failure counts; all later waits report it. */
 void transport_break(struct transport *t, enum status st, const struct error *err);
+
+/* Room for n bytes; what *v held is lost. False: out of memory. */
+bool transport_grow(unsigned char **v, size_t *capacity, size_t n) MUST_USE;
 
 /* For the keeper, which holds the mutex: progress on everything, signs of life both ways; how
  * far this rank is. */

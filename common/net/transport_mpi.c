@@ -178,18 +178,6 @@ static bool grow_segments(MPI_Request **v, size_t *max, size_t n)
     return true;
 }
 
-static bool grow_bytes(unsigned char **v, size_t *capacity, size_t n)
-{
-    if (n <= *capacity) return true;
-    size_t larger = n + n / 2;
-    unsigned char *p = mem_alloc(larger);
-    if (!p) return false;
-    mem_free(*v);
-    *v = p;
-    *capacity = larger;
-    return true;
-}
-
 static void bad_head(struct mpi_transport *m, int lane, const char *why)
 {
     struct error err;
@@ -217,7 +205,7 @@ static void start_body(struct mpi_transport *m, int lane, struct place *p,
         bad_head(m, lane, "has segments that do not add up");
         return;
     }
-    if (!grow_bytes(&p->body, &p->capacity, (size_t)total) ||
+    if (!transport_grow(&p->body, &p->capacity, (size_t)total) ||
         !grow_segments(&p->segments, &p->max_segments, n)) {
         struct error err;
         transport_break(&m->base, mem_error(&err, "a message", (size_t)total), &err);
@@ -445,11 +433,11 @@ static enum status send_large(struct mpi_transport *m, int lane, const struct pi
     if (l->eager && c.limit > EAGER_BYTES) c.limit = EAGER_BYTES;
     size_t small = 0;
     for (size_t i = 0; i < n; i++) small += v[i].bytes < BIG_PIECE ? v[i].bytes : 0;
-    if (!grow_bytes(&l->packed, &l->packed_capacity, small))
+    if (!transport_grow(&l->packed, &l->packed_capacity, small))
         return mem_error(err, "a message", small);
     cut_pieces(&c, l->packed, v, n, BIG_PIECE);
     if (c.full) { /* very many big pieces: pack them all */
-        if (!grow_bytes(&l->packed, &l->packed_capacity, bytes))
+        if (!transport_grow(&l->packed, &l->packed_capacity, bytes))
             return mem_error(err, "a message", bytes);
         cut_pieces(&c, l->packed, v, n, SIZE_MAX);
     }
@@ -467,17 +455,22 @@ static enum status send_large(struct mpi_transport *m, int lane, const struct pi
     return ST_OK;
 }
 
-/* False when the message cannot go through shared memory now. */
-static bool send_shared(struct mpi_transport *m, int lane, const struct piece *v,
-                        size_t n, size_t bytes)
+static bool fits_head(size_t bytes)
 {
-    struct lane *l = &m->lanes[lane];
-    struct head h = {HEAD_MAGIC, bytes, IN_SHARED_MEMORY, {0}};
-    if (!m->shares[lane / CHANNEL_ALL] || !m->base.share ||
-        !shared_write(&l->shared_out, v, n, bytes, &h.note))
+    return bytes <= HEAD_BYTES - HEAD_WORDS * 8;
+}
+
+static bool mpi_share(struct transport *t, int peer, int ch, const struct message_writer *w)
+{
+    struct mpi_transport *m = mpi_of(t);
+    struct lane *l = &m->lanes[lane_index(peer, ch)];
+    struct head h = {HEAD_MAGIC, w->bytes, IN_SHARED_MEMORY, {0}};
+    if (fits_head(w->bytes) || !m->shares[peer] || !t->share ||
+        !shared_write(&l->shared_out, w, &h.note))
         return false;
     memcpy(l->out_head, &h, sizeof h);
-    m->base.n_shared += isend(m, lane, l->out_head, HEAD_WORDS * 8);
+    t->n_shared += isend(m, lane_index(peer, ch), l->out_head, HEAD_WORDS * 8);
+    if (m->wake_of[peer] >= 0) wake_up(m->wake_of[peer]);
     return true;
 }
 
@@ -488,9 +481,9 @@ static enum status mpi_send(struct transport *t, int peer, int ch,
     int lane = lane_index(peer, ch);
     size_t bytes = 0;
     for (size_t i = 0; i < n; i++) bytes += pieces[i].bytes;
-    if (bytes <= HEAD_BYTES - HEAD_WORDS * 8)
+    if (fits_head(bytes))
         send_small(m, lane, pieces, n, bytes);
-    else if (!send_shared(m, lane, pieces, n, bytes))
+    else
         TRY(send_large(m, lane, pieces, n, bytes, err));
     if (m->wake_of[peer] >= 0) wake_up(m->wake_of[peer]);
     if (t->broken == ST_OK) return ST_OK;
@@ -639,6 +632,7 @@ static const struct transport_ops mpi_ops = {.poll = mpi_poll,
                                              .release = mpi_release,
                                              .sent = mpi_sent,
                                              .send = mpi_send,
+                                             .share = mpi_share,
                                              .moving = mpi_moving,
                                              .wakes = mpi_wakes,
                                              .sleep = mpi_sleep,

@@ -100,16 +100,11 @@ static size_t find(struct shared_out *out, size_t bytes)
     return SHARED_BUFFERS;
 }
 
-bool shared_write(struct shared_out *out, const struct piece *pieces, size_t n,
-                  size_t bytes, struct shared_note *note)
+bool shared_write(struct shared_out *out, const struct message_writer *w, struct shared_note *note)
 {
-    size_t i = find(out, bytes);
+    size_t i = find(out, w->bytes);
     if (i == SHARED_BUFFERS) return false;
-    unsigned char *at = (unsigned char *)out->buffers[i].head + HEAD_BYTES;
-    for (size_t k = 0; k < n; k++) {
-        if (pieces[k].bytes) memcpy(at, pieces[k].data, pieces[k].bytes);
-        at += pieces[k].bytes;
-    }
+    w->write(w->arg, (unsigned char *)out->buffers[i].head + HEAD_BYTES);
     atomic_store_explicit(&out->buffers[i].head->full, 1, memory_order_release);
     *note = (struct shared_note){.buffer = i,
                                  .version = out->buffers[i].version,

@@ -59,11 +59,11 @@ struct shared_in {
     } buffers[SHARED_BUFFERS];
 };
 
-/* Copy the pieces, `bytes` together, into a buffer that the receiver does not hold,
+/* Write the message into a buffer that the receiver does not hold,
  * and fill in the note. False when there is none or its memory is refused; nothing
  * has changed then. */
-bool shared_write(struct shared_out *out, const struct piece *pieces, size_t n,
-                  size_t bytes, struct shared_note *note) MUST_USE;
+bool shared_write(struct shared_out *out, const struct message_writer *w,
+                  struct shared_note *note) MUST_USE;
 /* The message of a note from process `pid`; it stays until shared_release. *data is
  * 64-byte aligned. Fails when the memory cannot be mapped or is smaller than the
  * note says. */

@@ -142,13 +142,15 @@ void *wire_scratch(struct wire_buffer *b, size_t bytes);
 /* ---- step and answer ---- */
 
 /* Pieces of one message to send; arrays grow and stay. The pieces point into
- * head and into the buffers of the encoded view, which stay borrowed; with `copies`, and with
- * WIRE_BF16, everything is copied into head. */
+ * head and into the buffers of the encoded view. */
 struct wire_pieces {
-    bool copies, packs; /* packs: of this message */
+    bool copies; /* when sent; else the view stays borrowed as transport_send says */
+    bool bf16;   /* of this message, which is then copied too */
     struct wire_buffer head;
     struct piece *v;
+    bool *narrow; /* the piece stands for floats, of which the upper halves travel */
     size_t n, capacity;
+    size_t bytes; /* of the message */
 };
 void wire_pieces_close(struct wire_pieces *p);
 
@@ -157,6 +159,10 @@ enum status wire_encode_step(const struct wire_step *m, const size_t *dims,
                              struct wire_pieces *out, struct error *err) MUST_USE;
 enum status wire_encode_answer(const struct wire_answer *m, const size_t *dims,
                                struct wire_pieces *out, struct error *err) MUST_USE;
+
+void wire_write(const struct wire_pieces *p, unsigned char *to); /* p->bytes */
+enum status wire_send(const struct wire_pieces *p, struct transport *t, int peer, enum channel ch,
+                      struct error *err) MUST_USE;
 
 /* Room for views, made once. What is decoded stays valid until the next decode
  * with the same room, and while the message does. */

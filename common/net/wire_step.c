@@ -12,73 +12,82 @@ void wire_pieces_close(struct wire_pieces *p)
 {
     wire_buffer_close(&p->head);
     mem_free(p->v);
+    mem_free(p->narrow);
     *p = (struct wire_pieces){0};
 }
 
 static enum status reserve_pieces(struct wire_pieces *p, size_t n, struct error *err)
 {
-    p->n = 0;
+    p->n = p->bytes = 0;
     if (n <= p->capacity) return ST_OK;
     mem_free(p->v);
+    mem_free(p->narrow);
     p->capacity = 0;
     p->v = mem_array(n, sizeof *p->v);
-    if (!p->v) return mem_error(err, "message pieces", n * sizeof *p->v);
+    p->narrow = mem_array(n, sizeof *p->narrow);
+    if (!p->v || !p->narrow) return mem_error(err, "message pieces", n * sizeof *p->v);
     p->capacity = n;
     return ST_OK;
 }
 
-/* Appends a section; one that goes on where the last piece ends makes it longer. */
-static void add_section(struct wire_pieces *p, const void *data, size_t bytes)
+/* One that goes on where the last piece ends makes it longer. */
+static void put_piece(struct wire_pieces *p, const void *data, size_t bytes, bool narrow)
 {
-    const struct piece parts[2] = {{data, bytes}, {zeros, wire_padded(bytes) - bytes}};
-    for (size_t i = 0; i < 2; i++) {
-        if (!parts[i].bytes) continue;
-        struct piece *last = p->n ? &p->v[p->n - 1] : NULL;
-        if (last && (const unsigned char *)last->data + last->bytes == parts[i].data)
-            last->bytes += parts[i].bytes;
-        else
-            p->v[p->n++] = parts[i];
+    struct piece *last = p->n && !narrow && !p->narrow[p->n - 1] ? &p->v[p->n - 1] : NULL;
+    p->bytes += bytes;
+    if (last && (const unsigned char *)last->data + last->bytes == data) {
+        last->bytes += bytes;
+    } else if (bytes) {
+        p->narrow[p->n] = narrow;
+        p->v[p->n++] = (struct piece){data, bytes};
     }
 }
 
-/* The head is there; what follows is sent from where it stands, or copied behind it. */
-static enum status begin_sections(struct wire_pieces *p, uint32_t flags, struct error *err)
+static void put_padding(struct wire_pieces *p)
 {
-    p->packs = p->copies || flags & WIRE_BF16;
-    if (p->packs) return ST_OK;
-    TRY(wire_finish(&p->head, err));
-    add_section(p, p->head.data, p->head.bytes);
-    return ST_OK;
+    put_piece(p, zeros, wire_padded(p->bytes) - p->bytes, false);
 }
 
 static void put_section(struct wire_pieces *p, const void *data, size_t bytes)
 {
-    if (p->packs)
-        wire_put_bytes(&p->head, data, bytes);
-    else
-        add_section(p, data, bytes);
+    put_piece(p, data, bytes, false);
+    put_padding(p);
 }
 
-static void put_floats(struct wire_pieces *p, uint32_t flags, const float *x, size_t n)
+static void put_floats(struct wire_pieces *p, const float *x, size_t n)
 {
-    if (!(flags & WIRE_BF16)) {
-        put_section(p, x, n * sizeof *x);
-        return;
-    }
-    size_t at = wire_put_room(&p->head, n * sizeof(uint16_t));
-    if (!p->head.failed) round16_pack(n, x, (uint16_t *)(void *)(p->head.data + at));
+    put_piece(p, x, n * (p->bf16 ? sizeof(uint16_t) : sizeof *x), p->bf16);
+    put_padding(p);
 }
 
-static enum status finish_pieces(struct wire_pieces *p, enum wire_kind kind, struct error *err)
+/* After the last field. */
+static enum status put_head(struct wire_pieces *p, uint32_t flags, struct error *err)
 {
-    uint64_t bytes = 0;
-    if (p->packs) {
-        TRY(wire_finish(&p->head, err));
-        p->v[p->n++] = (struct piece){p->head.data, p->head.bytes};
-    }
-    for (size_t i = 0; i < p->n; i++) bytes += p->v[i].bytes;
-    wire_put_prefix(p->head.data, kind, bytes);
+    p->bf16 = flags & WIRE_BF16;
+    TRY(wire_finish(&p->head, err));
+    put_section(p, p->head.data, p->head.bytes);
     return ST_OK;
+}
+
+void wire_write(const struct wire_pieces *p, unsigned char *to)
+{
+    for (size_t i = 0; i < p->n; to += p->v[i++].bytes)
+        if (p->narrow[i])
+            round16_pack(p->v[i].bytes / sizeof(uint16_t), p->v[i].data, (uint16_t *)(void *)to);
+        else
+            memcpy(to, p->v[i].data, p->v[i].bytes);
+}
+
+static void write_message(const void *pieces, unsigned char *to)
+{
+    wire_write(pieces, to);
+}
+
+enum status wire_send(const struct wire_pieces *p, struct transport *t, int peer, enum channel ch,
+                      struct error *err)
+{
+    if (!p->copies && !p->bf16) return transport_send(t, peer, ch, p->v, p->n, err);
+    return transport_write(t, peer, ch, &(struct message_writer){p->bytes, write_message, p}, err);
 }
 
 /* Fields in the order in which both sides handle them. */
@@ -106,19 +115,20 @@ enum status wire_encode_step(const struct wire_step *m, const size_t *dims,
     size_t n_runs = m->n_parts * m->n_tables;
     TRY(reserve_pieces(out, 1 + 2 * (m->n_parts + 3 * n_runs + m->n_tables), err));
     put_step_head(&out->head, m);
-    TRY(begin_sections(out, m->flags, err));
+    TRY(put_head(out, m->flags, err));
     for (size_t i = 0; i < m->n_parts; i++) {
-        put_floats(out, m->flags, m->parts[i].dense, m->n_dense);
+        put_floats(out, m->parts[i].dense, m->n_dense);
         for (size_t t = 0; t < m->n_tables; t++) {
             const struct wire_run *run = &m->parts[i].runs[t];
             put_section(out, run->keys, run->n * sizeof *run->keys);
             put_section(out, run->counts, run->n * sizeof *run->counts);
-            put_floats(out, m->flags, run->grads, run->n * dims[t]);
+            put_floats(out, run->grads, run->n * dims[t]);
         }
     }
     for (size_t t = 0; m->pulls && t < m->n_tables; t++)
         put_section(out, m->pulls[t].keys, m->pulls[t].n * sizeof *m->pulls[t].keys);
-    return finish_pieces(out, WIRE_STEP, err);
+    wire_put_prefix(out->head.data, WIRE_STEP, out->bytes);
+    return ST_OK;
 }
 
 static void put_params(struct wire_pieces *p, const struct wire_answer *m)
@@ -129,7 +139,6 @@ static void put_params(struct wire_pieces *p, const struct wire_answer *m)
     } else if (!c) {
         put_section(p, m->dense16, m->n_dense * sizeof *m->dense16);
     } else {
-        wire_put(&p->head, c->n_whole);
         put_section(p, c->differences, c->n_whole < c->n ? c->n : 0);
         put_section(p, c->whole, c->n_whole * sizeof *c->whole);
     }
@@ -140,16 +149,18 @@ enum status wire_encode_answer(const struct wire_answer *view, const size_t *dim
 {
     struct wire_answer flagged = *view, *m = &flagged;
     if (m->changes) m->flags |= WIRE_CHANGES;
-    TRY(reserve_pieces(out, 1 + 2 * (1 + m->n_tables), err));
+    TRY(reserve_pieces(out, 1 + 2 * (2 + m->n_tables), err));
     struct wire_buffer *head = &out->head;
     wire_begin(head, WIRE_ANSWER);
     ANSWER_FIELDS(PUT_FIELD)
     for (size_t t = 0; t < m->n_tables; t++) wire_put(head, m->n_rows[t]);
-    TRY(begin_sections(out, m->flags, err));
+    if (m->changes) wire_put(head, m->changes->n_whole);
+    TRY(put_head(out, m->flags, err));
     put_params(out, m);
     for (size_t t = 0; t < m->n_tables; t++)
-        put_floats(out, m->flags, m->rows[t], m->n_rows[t] * dims[t]);
-    return finish_pieces(out, WIRE_ANSWER, err);
+        put_floats(out, m->rows[t], m->n_rows[t] * dims[t]);
+    wire_put_prefix(out->head.data, WIRE_ANSWER, out->bytes);
+    return ST_OK;
 }
 
 enum status wire_room_make(size_t max_parts, size_t n_tables, struct wire_room *out,

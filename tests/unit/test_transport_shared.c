@@ -39,12 +39,20 @@ static bool is_message(unsigned i, const unsigned char *data, size_t bytes)
     return !bytes || data[bytes - 1] == (unsigned char)(i * 7);
 }
 
+static bool write_pieces(struct shared_out *out, const struct piece *v, size_t n,
+                         struct shared_note *note)
+{
+    const struct pieces all = {v, n};
+    const struct message_writer w = transport_writer(&all);
+    return shared_write(out, &w, note);
+}
+
 static bool write_message(struct shared_out *out, unsigned i, size_t bytes,
                           struct shared_note *note)
 {
     struct piece pieces[4];
     size_t n = cut(i, bytes, pieces);
-    return shared_write(out, pieces, n, bytes, note);
+    return write_pieces(out, pieces, n, note);
 }
 
 static void expect_message(struct shared_in *in, unsigned i, size_t bytes,
@@ -346,8 +354,8 @@ static void a_message_beyond_a_memory_limit_is_refused(void **state)
         struct shared_out out = {0};
         struct shared_note note;
         if (!join_group(group)) _exit(2);
-        if (!shared_write(&out, pieces, 1, sizeof text, &note)) _exit(3);
-        _exit(shared_write(&out, pieces, N, N * sizeof text, &note));
+        if (!write_pieces(&out, pieces, 1, &note)) _exit(3);
+        _exit(write_pieces(&out, pieces, N, &note));
     }
     int how;
     assert_int_equal(waitpid(pid, &how, 0), pid);

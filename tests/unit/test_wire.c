@@ -52,14 +52,10 @@ static void make_sample(struct sample *s)
  * sees every read past the end. */
 static unsigned char *flatten(const struct wire_pieces *p, size_t *bytes)
 {
-    *bytes = 0;
-    for (size_t i = 0; i < p->n; i++) *bytes += p->v[i].bytes;
-    unsigned char *data = mem_alloc(*bytes), *at = data;
+    *bytes = p->bytes;
+    unsigned char *data = mem_alloc(*bytes);
     assert_non_null(data);
-    for (size_t i = 0; i < p->n; i++) {
-        memcpy(at, p->v[i].data, p->v[i].bytes);
-        at += p->v[i].bytes;
-    }
+    wire_write(p, data);
     return data;
 }
 
@@ -410,7 +406,7 @@ static void test_out_of_memory(void **state)
         if (st == ST_OK) st = wire_room_make(2, TABLES, &room, NULL);
         if (st == ST_OK) wire_room_close(&room);
         mem_fail_at(0);
-        assert_int_equal(st, k <= 7 ? ST_NOMEM : ST_OK);
+        assert_int_equal(st, k <= 8 ? ST_NOMEM : ST_OK);
         wire_pieces_close(&pieces);
     }
 }
