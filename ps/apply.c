@@ -52,22 +52,34 @@ static void apply_floats(struct server *s, size_t f, size_t n, const float *g)
     }
 }
 
-static void apply_dense(struct server *s, struct shard *h)
+static void apply_block(struct server *s, struct shard *h, size_t f, size_t n)
 {
-    if (!s->plan.n_parts) return; /* no lane had a row */
+    const float *g = s->joined ? s->joined + f : join_dense(&s->plan, &h->work, f, n);
+    if (s->joined && s->clip_scale != 1.0f) vec_scale(n, s->clip_scale, s->joined + f);
+    if (!is_finite(n, g)) {
+        fail_not_finite(s, h, "the dense parameters");
+        return;
+    }
+    struct rates_block before;
+    rates_before(s, f, n, &before);
+    apply_floats(s, f, n, g);
+    rates_after(s, f, n, &before);
+}
+
+static void round_block(struct server *s, size_t f, size_t n)
+{
+    uint16_t bits[DENSE_BLOCK];
+    round16_to(n, s->params + f, bits);
+    changes_note(&s->sent, f, n, bits);
+}
+
+static void step_dense(struct server *s, struct shard *h)
+{
+    bool learns = s->pushing && s->plan.n_parts; /* no parts: no lane had a row */
     for (size_t f = h->dense.first; f < h->dense.end; f += DENSE_BLOCK) {
-        size_t n = h->dense.end - f < DENSE_BLOCK ? h->dense.end - f : DENSE_BLOCK;
-        const float *g = s->joined ? s->joined + f : join_dense(&s->plan, &h->work, f, n);
-        if (s->joined && s->clip_scale != 1.0f)
-            vec_scale(n, s->clip_scale, s->joined + f);
-        if (!is_finite(n, g)) {
-            fail_not_finite(s, h, "the dense parameters");
-            return;
-        }
-        struct rates_block before;
-        rates_before(s, f, n, &before);
-        apply_floats(s, f, n, g);
-        rates_after(s, f, n, &before);
+        size_t n = smaller(h->dense.end - f, DENSE_BLOCK);
+        if (learns && h->status == ST_OK) apply_block(s, h, f, n);
+        if (s->spec.bf16) round_block(s, f, n);
     }
 }
 
@@ -228,16 +240,13 @@ void server_apply(struct server *s, size_t shard)
 {
     struct shard *h = &s->shards[shard];
     assert(shard < s->spec.n_shards && server_step_ready(s));
+    step_dense(s, h);
     if (s->pushing && h->status == ST_OK) {
-        apply_dense(s, h);
         for (size_t t = 0; t < s->spec.n_tables; t++) apply_table(s, h, t);
         if (s->spec.table_memory && h->status == ST_OK)
             h->status = table_evict_bytes(h->tables, 2 * s->spec.n_tables, s->spec.table_memory,
                                           &h->evicted, &h->err);
     }
-    if (s->sent)
-        round16_to(h->dense.end - h->dense.first, s->params + h->dense.first,
-                      s->sent + h->dense.first);
     for (size_t t = 0; t < s->spec.n_tables; t++)
         for (size_t w = 0; w < s->n_senders; w++)
             answer_pull(s, h, &s->workers[w], t);

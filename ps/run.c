@@ -29,7 +29,6 @@ struct run {
     struct sender *senders;   /* [n_senders] */
     struct relay *relay;      /* NULL: the workers of this host send for themselves */
     struct range relayed;     /* its workers */
-    struct changes_sender changes; /* of parameters that travel as bfloat16 */
     struct inbox *boxes;      /* [RELAY_INBOXES + n_senders + n_workers] */
     size_t *owners;           /* the same: number of the sender or worker */
     size_t n_left;
@@ -134,14 +133,14 @@ static enum status answer_all(struct run *r, struct error *err)
     struct server *s = r->server;
     size_t n = s->n_senders, first = partition_part(n, s->spec.index, s->spec.n_servers).end;
     struct changes changes;
-    if (s->sent) changes = changes_find(&r->changes, s->sent);
+    if (s->spec.bf16) changes = changes_find(&s->sent);
     s->stats.traffic = 0;
     for (size_t k = 0; k < n; k++) {
         size_t i = (first + k) % n;
         struct wire_answer a;
         enum status st = server_answer(s, i, &a, err);
         if (st != ST_OK) return answer_failure(r, st, err);
-        if (s->sent) a.changes = &changes;
+        if (s->spec.bf16) a.changes = &changes;
         TRY(sender_answer(&r->senders[i], &a, err));
         sender_release(&r->senders[i]);
         s->stats.traffic += r->senders[i].bytes;
@@ -278,7 +277,7 @@ static enum status run_make(struct run *r, struct error *err)
         return mem_error(err, "server loop", n_blocks * sizeof *r->all_squares);
     for (size_t t = 0; t < spec->n_tables; t++) r->dims[t] = r->server->tables[t].dim;
     for (size_t i = 0; i < n_senders; i++) TRY(open_sender(r, i, err));
-    return spec->bf16 ? changes_sender_make(r->server->n_dense, &r->changes, err) : ST_OK;
+    return ST_OK;
 }
 
 static void run_close(struct run *r)
@@ -287,7 +286,6 @@ static void run_close(struct run *r)
         wire_buffer_close(&r->visitors[w].reply);
     for (size_t i = 0; r->senders && i < r->server->n_senders; i++) sender_close(&r->senders[i]);
     relay_destroy(r->relay);
-    changes_sender_close(&r->changes);
     mem_free(r->senders);
     mem_free(r->owners);
     wire_buffer_close(&r->failure);

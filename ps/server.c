@@ -49,8 +49,7 @@ bool server_is_part(const struct server *s, size_t f, size_t *end)
 static enum status make_dense(struct server *s, struct error *err)
 {
     TRY(float_array(&s->params, s->n_dense, err));
-    if (s->spec.bf16 && !(s->sent = mem_zeroed(s->n_dense, sizeof *s->sent)))
-        return mem_error(err, "dense parameters", s->n_dense * sizeof *s->sent);
+    if (s->spec.bf16) TRY(changes_sender_make(s->n_dense, &s->sent, err));
     const struct dense_part *part = &s->spec.dense_part;
     s->n_slots = optim_layout(s->spec.dense_optimizer.kind, 1).n_slots;
     size_t n = optim_layout(part->optimizer.kind, 1).n_slots;
@@ -209,7 +208,7 @@ void server_destroy(struct server *s)
     mem_free(s->shards);
     mem_free(s->workers);
     mem_free(s->params);
-    mem_free(s->sent);
+    changes_sender_close(&s->sent);
     for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++) mem_free(s->slots[i]);
     mem_free(s->decay);
     mem_free(s->rates);
@@ -353,12 +352,12 @@ enum status server_answer(struct server *s, size_t worker, struct wire_answer *o
     struct worker_slot *slot = &s->workers[worker];
     turn_leave(s, worker);
     *out = (struct wire_answer){.step = slot->view.step,
-                                .flags = s->flags | (s->sent ? WIRE_BF16 : 0),
+                                .flags = s->flags | (s->spec.bf16 ? WIRE_BF16 : 0),
                                 .updates = s->updates,
                                 .n_tables = s->spec.n_tables,
                                 .n_dense = s->n_dense,
-                                .dense = s->sent ? NULL : s->params,
-                                .dense16 = s->sent,
+                                .dense = s->spec.bf16 ? NULL : s->params,
+                                .dense16 = s->sent.last,
                                 .rows = slot->answer,
                                 .n_rows = slot->n_rows};
     return ST_OK;
@@ -376,7 +375,7 @@ uint64_t server_rows(const struct server *s, size_t table)
 
 uint64_t server_bytes(const struct server *s)
 {
-    uint64_t n = s->n_dense * (sizeof *s->params + (s->sent ? sizeof *s->sent : 0));
+    uint64_t n = s->n_dense * (sizeof *s->params + (s->spec.bf16 ? 2 * sizeof *s->sent.last : 0));
     for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++)
         n += s->slots[i] ? s->n_dense * sizeof(float) : 0;
     for (size_t i = 0; i < s->spec.n_shards; i++)

@@ -71,7 +71,7 @@ struct server {
     size_t *borders; /* [n_servers + 1] first bucket of each server */
 
     float *params;                 /* [n_dense] */
-    uint16_t *sent;                /* [n_dense] params as they travel; NULL: as they are */
+    struct changes_sender sent;    /* params as they travel, with spec.bf16 */
     float *slots[OPTIM_MAX_SLOTS]; /* [n_dense] or NULL; both optimisers' */
     size_t n_slots;
     float *decay;                  /* [n_dense] of 0 and 1, or NULL */

@@ -218,17 +218,18 @@ static enum status make_room(const struct client *c, struct exchange *x, size_t 
     return ST_OK;
 }
 
-/* Answers of several servers, laid end to end. */
+static void copy_dense(const struct link *l, struct exchange *x)
+{
+    const struct wire_answer *a = &l->answer;
+    if (a->flags & WIRE_BF16)
+        round16_unpack(a->n_dense, a->dense16, x->dense + l->dense.first);
+    else
+        memcpy(x->dense + l->dense.first, a->dense, a->n_dense * sizeof *x->dense);
+}
+
+/* Rows of several servers, laid end to end. */
 static enum status lay_out(struct client *c, struct exchange *x, struct error *err)
 {
-    for (size_t i = 0; i < c->n_route; i++) {
-        const struct link *l = &c->route[i];
-        const struct wire_answer *a = &l->answer;
-        if (a->flags & WIRE_BF16)
-            round16_unpack(a->n_dense, a->dense16, x->dense + l->dense.first);
-        else
-            memcpy(x->dense + l->dense.first, a->dense, a->n_dense * sizeof *x->dense);
-    }
     for (size_t t = 0; t < c->spec.n_tables; t++) {
         TRY(make_room(c, x, t, err));
         float *at = x->rows[t];
@@ -245,15 +246,18 @@ static enum status lay_out(struct client *c, struct exchange *x, struct error *e
     return ST_OK;
 }
 
-/* Of the next step, of all servers. */
+/* Of the next step, of all servers. That of this host comes first, and is copied while the
+ * others travel. */
 static enum status take_answers(struct client *c, struct error *err)
 {
     struct exchange *x = &c->exchanges[c->n_here % c->depth];
     uint32_t flags = 0;
     assert(c->n_here < c->n_begun);
     for (size_t i = 0; i < c->n_route; i++) {
-        TRY(receive(c, &c->route[i], x->step, err));
-        flags |= c->route[i].answer.flags;
+        struct link *l = &c->route[(c->first_sent + c->n_route - 1 - i) % c->n_route];
+        TRY(receive(c, l, x->step, err));
+        if (copies(c)) copy_dense(l, x);
+        flags |= l->answer.flags;
     }
     for (size_t t = 0; t < c->spec.n_tables; t++)
         TRY(link_check_rows(c->route, c->n_route, t, x->asked[t], err));

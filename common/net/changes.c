@@ -45,13 +45,17 @@ static size_t next_whole(const struct changes *c, size_t at)
     return p ? (size_t)(p - c->differences) : c->n;
 }
 
-struct changes changes_find(struct changes_sender *s, const uint16_t *x)
+void changes_note(struct changes_sender *s, size_t first, size_t n, const uint16_t *x)
+{
+    subtract(n, x, s->last + first, s->differences + first);
+}
+
+struct changes changes_find(struct changes_sender *s)
 {
     struct changes c = {.n = s->n, .differences = s->differences, .whole = s->whole};
-    subtract(c.n, x, s->last, s->differences);
     for (size_t i = next_whole(&c, 0); i < c.n; i = next_whole(&c, i + 1)) {
         if (c.n_whole == c.n / 2) return (struct changes){c.n, c.n, NULL, s->last};
-        s->whole[c.n_whole++] = x[i];
+        s->whole[c.n_whole++] = s->last[i];
     }
     return c;
 }

@@ -23,15 +23,19 @@ struct changes {
 
 struct changes_sender {
     size_t n;
-    uint16_t *last, *whole;
+    uint16_t *last; /* [n] the vector as noted */
+    uint16_t *whole;
     int8_t *differences;
 };
 enum status changes_sender_make(size_t n, struct changes_sender *s,
                                 struct error *err) MUST_USE;
 void changes_sender_close(struct changes_sender *s); /* also after a failed make */
 
-/* From the vector of the last call to x[n]; valid until the next call. */
-struct changes changes_find(struct changes_sender *s, const uint16_t *x);
+/* Places [first, first + n) are x[n] now. Once for each place and message; threads may note
+ * different places at the same time. */
+void changes_note(struct changes_sender *s, size_t first, size_t n, const uint16_t *x);
+/* When all places are noted; valid until the next note. */
+struct changes changes_find(struct changes_sender *s);
 
 /* x[n] becomes the sender's vector. False: n_whole does not fit the differences. */
 bool changes_apply(const struct changes *c, uint16_t *x) MUST_USE;

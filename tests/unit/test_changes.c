@@ -27,7 +27,9 @@ static void test_receiver_follows_sender(void **state)
                 uint64_t change = r % 10 < round % 11 ? r >> 32 : (r >> 32) % 261 - 130;
                 x[i] = (uint16_t)(x[i] + change);
             }
-            struct changes c = changes_find(&s, x);
+            changes_note(&s, n / 3, n - n / 3, x + n / 3);
+            changes_note(&s, 0, n / 3, x);
+            struct changes c = changes_find(&s);
             assert_true(changes_apply(&c, got));
             assert_memory_equal(got, x, sizeof x);
             assert_true(c.n_whole == n || n + 2 * c.n_whole <= 2 * n);
@@ -43,7 +45,8 @@ static void test_small_changes_take_a_byte(void **state)
     uint16_t got[6] = {0};
     struct changes_sender s;
     assert_int_equal(changes_sender_make(6, &s, NULL), ST_OK);
-    struct changes c = changes_find(&s, x);
+    changes_note(&s, 0, 6, x);
+    struct changes c = changes_find(&s);
     assert_int_equal(c.n_whole, 2);
     for (c.n_whole = 1; c.n_whole <= 3; c.n_whole += 2)
         assert_false(changes_apply(&c, got));
