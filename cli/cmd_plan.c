@@ -177,9 +177,9 @@ static enum status print_plan(const struct args *a, struct settings *s,
 {
     uint64_t steps = session_total_steps(session);
     struct step_cost cost;
-    TRY(step_trial(session, s, a->hosts, &cost, err));
-    struct step_advice speed =
-        step_advice(cost, setup_of(a, s, steps), s->train.batch_size, steps);
+    const struct step_setup setup = setup_of(a, s, steps);
+    TRY(step_trial(session, s, &setup, &cost, err));
+    struct step_advice speed = step_advice(cost, setup, s->train.batch_size, steps);
     if (a->common.json) {
         estimate_json(e, session, servers_of(a, &s->cluster), a->hosts,
                       step_advice_json(&speed));

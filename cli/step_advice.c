@@ -79,14 +79,14 @@ struct step_advice step_advice(struct step_cost cost, struct step_setup setup,
 
 void step_advice_print(const struct step_advice *a)
 {
-    printf("%-26s %8s %7s %7s %7s %8s %10s %11s\n", "time of a step, ms", "compute",
-           "serve", "copy", "wire", "step", "rows/s", "x one host");
+    printf("%-26s %8s %7s %7s %8s %7s %8s %10s %11s\n", "time of a step, ms", "compute",
+           "serve", "copy", "slowest", "wire", "step", "rows/s", "x one host");
     for (const struct step_option *o = a->options; o < a->options + a->n; o++)
-        printf("%c %-24s %8.2f %7.2f %7.2f %7.2f %8.2f %10.0f %11.2f\n",
+        printf("%c %-24s %8.2f %7.2f %7.2f %8.2f %7.2f %8.2f %10.0f %11.2f\n",
                *o->set ? '+' : ' ', *o->set ? o->set : "as configured",
                1e3 * o->time.compute, 1e3 * o->time.serve, 1e3 * o->time.copy,
-               1e3 * o->time.wire, 1e3 * o->time.step, o->rows_per_s,
-               o->rows_per_s / a->one_host);
+               1e3 * o->time.slowest, 1e3 * o->time.wire, 1e3 * o->time.step,
+               o->rows_per_s, o->rows_per_s / a->one_host);
 }
 
 json_t *step_advice_json(const struct step_advice *a)
@@ -95,9 +95,10 @@ json_t *step_advice_json(const struct step_advice *a)
     for (const struct step_option *o = a->options; o < a->options + a->n; o++)
         json_array_append_new(
             list,
-            json_pack("{s:s, s:f, s:f, s:f, s:f, s:f, s:f}", "set", o->set, "compute_ms",
-                      1e3 * o->time.compute, "serve_ms", 1e3 * o->time.serve, "copy_ms",
-                      1e3 * o->time.copy, "wire_ms", 1e3 * o->time.wire, "step_ms",
+            json_pack("{s:s, s:f, s:f, s:f, s:f, s:f, s:f, s:f}", "set", o->set,
+                      "compute_ms", 1e3 * o->time.compute, "serve_ms",
+                      1e3 * o->time.serve, "copy_ms", 1e3 * o->time.copy, "slowest_ms",
+                      1e3 * o->time.slowest, "wire_ms", 1e3 * o->time.wire, "step_ms",
                       1e3 * o->time.step, "rows_per_s", o->rows_per_s));
     return list;
 }

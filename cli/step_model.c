@@ -5,10 +5,11 @@
 #include "common/base/partition.h"
 #include "common/net/wire.h"
 
-/* Estimates for the machine of docs/results.md. */
-static const double COPY_S =
-    0.25e-9; /* a byte of a worker's messages: packing, copies, sums */
-static const double SOCKET_S = 0.35e-9; /* more for one that leaves its host */
+/* In plain copies of as many bytes; fitted to tests/bench/hosts.sh. */
+static const double FLOAT_COPIES =
+    2; /* packing, unpacking and summing a message's floats */
+static const double SOCKET_COPIES = 4; /* sending or receiving over TCP */
+
 static const double ROW_FLOAT =
     8; /* a row's float takes a server as long as so many dense ones */
 static const double CHANGE_BYTES = 1.05; /* of a parameter that travels as its change */
@@ -34,6 +35,12 @@ static double parts_of(const struct step_setup *s, size_t worker)
     return (double)n;
 }
 
+/* The expected largest of n >= 2 standard normal numbers, within 5 % up to n = 1,000. */
+static double largest_of(double n)
+{
+    return 1.47 * sqrt(log(n)) - 0.68;
+}
+
 struct step_time step_model(const struct step_cost *c, const struct step_setup *s)
 {
     double hosts = (double)s->hosts, cores = (double)s->cores;
@@ -51,12 +58,18 @@ struct step_time step_model(const struct step_cost *c, const struct step_setup *
     double answer = (s->bf16 ? CHANGE_BYTES : width) * c->params + width * c->row_floats;
     /* Whole messages that pass the link of a server's host: of other workers, and of its own. */
     double others = (hosts - 1) / serving, own = 1 - 1 / serving;
-    t.copy = (push + answer) *
-             (COPY_S * (1 + hosts / serving) + SOCKET_S * (others + own)) / 2;
+    double floats = (parts + 1) * c->params + 2 * c->row_floats;
+    t.copy =
+        c->byte_s * (FLOAT_COPIES * sizeof(float) * floats * (1 + hosts / serving) / 2 +
+                     SOCKET_COPIES * (push + answer) * (others + own));
     t.wire = others * (push + answer) / rate + 2 * s->latency_s;
+
     double busy = t.step + t.copy, link = (others * push + own * answer) / rate;
-    t.step = fmax(fmax(busy, link), (busy + t.wire) / (double)(s->staleness + 1));
-    t.step += s->fresh * (busy + t.wire - t.step);
+    double slowest = largest_of(hosts) * c->spread * t.compute;
+    double plain = busy + slowest + t.wire, overlap = (double)(s->staleness + 1);
+    t.slowest = slowest / sqrt(overlap);
+    t.step = fmax(fmax(busy + t.slowest, link), plain / overlap);
+    t.step += s->fresh * (plain - t.step);
     return t;
 }
 
@@ -64,6 +77,8 @@ struct step_cost step_cost_scaled(const struct step_cost *c, double rows)
 {
     return (struct step_cost){.lane_s = rows * c->lane_s,
                               .apply_s = apply_s(c, 1, rows),
+                              .spread = c->spread,
+                              .byte_s = c->byte_s,
                               .params = c->params,
                               .keys = rows * c->keys,
                               .row_floats = rows * c->row_floats};

@@ -1,4 +1,4 @@
-/* How long a step takes on several hosts with a worker each, from what it costs on one core.
+/* How long a step takes on several hosts with a worker each, from what it costs on one.
  * Arithmetic alone; docs/scaling.md has the equations, and how well they hold. */
 #ifndef MTPS_CLI_STEP_MODEL_H
 #define MTPS_CLI_STEP_MODEL_H
@@ -10,6 +10,8 @@
 struct step_cost {
     double lane_s;  /* batch, model and sums of one lane on one core */
     double apply_s; /* optimisers on one core: the whole dense part, and these rows */
+    double spread;  /* standard deviation of the time of computing, over that time */
+    double byte_s;  /* copying a byte that is in no cache */
     double params;  /* dense floats */
     double keys, row_floats; /* distinct keys, and the floats of their rows */
 };
@@ -27,7 +29,8 @@ struct step_setup {
 /* Seconds. */
 struct step_time {
     double compute, serve, copy; /* of a host's processors */
-    double wire;                 /* on the busiest link, there and back */
+    double slowest; /* by which the slowest host of a step exceeds the mean */
+    double wire;    /* on the busiest link, there and back */
     double step;
 };
 

@@ -1,7 +1,11 @@
 #include "cli/step_trial.h"
 
-#include "cli/job.h"
+#include <math.h>
+#include <string.h>
+
+#include "cli/layout.h"
 #include "common/base/clock.h"
+#include "common/base/mem.h"
 #include "worker/bench.h"
 #include "worker/saver.h"
 #include "worker/trainer.h"
@@ -36,7 +40,6 @@ static enum status sample(struct trainer *t, const struct model_tables *tables,
 static enum status train(struct job *j, size_t workers, struct samples *s,
                          struct error *err)
 {
-    TRY(threads_create(1, &j->threads, err));
     TRY(job_serve(j, err));
     TRY(saver_init(j->session, j->client, err));
     const struct trainer_spec spec = {.session = j->session,
@@ -55,25 +58,56 @@ static enum status train(struct job *j, size_t workers, struct samples *s,
     return st;
 }
 
-enum status step_trial(struct session *session, struct settings *settings, size_t workers,
-                       struct step_cost *out, struct error *err)
+/* Standard deviation over median, from the median distance to the median. */
+static double spread_of(double *x, size_t n)
+{
+    static const double NORMAL_MAD = 0.6745;
+    double distances[MOST_STEPS], median = bench_median(x, n);
+    for (size_t i = 0; i < n; i++) distances[i] = fabs(x[i] - median);
+    return bench_median(distances, n) / NORMAL_MAD / median;
+}
+
+/* Pieces as large as messages, from all over more memory than caches hold. */
+static enum status time_copies(double *byte_s, struct error *err)
+{
+    enum { PIECE = 256 << 10, PIECES = 128, HALF = PIECE * PIECES };
+    unsigned char *memory = mem_zeroed(2, HALF);
+    double times[PIECES];
+    if (!memory) return mem_error(err, "a trial of copies", 2 * (size_t)HALF);
+    for (size_t i = 0; i < PIECES; i++) {
+        double start = clock_seconds();
+        memcpy(memory + HALF + i * PIECE, memory + i * PIECE, PIECE);
+        times[i] = clock_seconds() - start;
+    }
+    mem_free(memory);
+    *byte_s = bench_median(times, PIECES) / PIECE;
+    return ST_OK;
+}
+
+enum status step_trial(struct session *session, struct settings *settings,
+                       const struct step_setup *setup, struct step_cost *out,
+                       struct error *err)
 {
     struct job j = {.settings = settings,
                     .leader = true,
                     .crew = {.n_workers = 1},
                     .session = session};
     struct samples s = {0};
-    enum status st = train(&j, workers, &s, err);
+    struct range own = partition_part(setup->lanes, setup->hosts - 1, setup->hosts);
+    double lanes = (double)(own.end - own.first);
+    double threads = fmin(lanes, fmin((double)setup->cores, (double)layout_threads(&j)));
+    TRY(threads_create((size_t)threads, &j.threads, err));
+    enum status st = train(&j, setup->hosts, &s, err);
     client_destroy(j.client);
     server_destroy(j.server);
     threads_destroy(j.threads);
     TRY(st);
-    struct range lanes = partition_part(settings->train.lanes, workers - 1, workers);
-    *out = (struct step_cost){.lane_s = bench_median(s.compute, s.n) /
-                                        (double)(lanes.end - lanes.first),
-                              .apply_s = bench_median(s.apply, s.n),
-                              .params = (double)model_n_params(session->model),
-                              .keys = bench_median(s.keys, s.n),
-                              .row_floats = bench_median(s.floats, s.n)};
-    return ST_OK;
+    *out =
+        (struct step_cost){.lane_s = bench_median(s.compute, s.n) / ceil(lanes / threads),
+                           .apply_s = bench_median(s.apply, s.n) * threads,
+                           .spread = spread_of(s.compute, s.n),
+                           .params = (double)model_n_params(session->model),
+                           .keys = bench_median(s.keys, s.n),
+                           .row_floats = bench_median(s.floats, s.n)};
+    return time_copies(&out->byte_s, err);
 }

@@ -5,9 +5,11 @@
 #include "cli/step_model.h"
 #include "worker/session.h"
 
-/* Trains the lanes of one of so many workers on one thread, with a server of its own that is gone
- * afterwards. After session_model; settings are the session's. */
-enum status step_trial(struct session *session, struct settings *settings, size_t workers,
-                       struct step_cost *out, struct error *err) MUST_USE;
+/* Trains the lanes of one host with a server of its own that is gone afterwards, on as many of the
+ * host's cores as this process has: they share caches and memory. After session_model; settings are
+ * the session's. */
+enum status step_trial(struct session *session, struct settings *settings,
+                       const struct step_setup *setup, struct step_cost *out,
+                       struct error *err) MUST_USE;
 
 #endif

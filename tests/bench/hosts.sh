@@ -2,8 +2,8 @@
 # Training on two emulated hosts of one core each, a worker and a server on both, against one
 # process on one core: how many times as fast, and in brackets by how much `mtps plan` misses the time
 # of a step. "Bound": two processes side by side with half a batch each, which exchange nothing. A core
-# with 1 Gbit/s stands for a host of 16 cores with 16 Gbit/s. No steps come first fresh: the speed is
-# that of a long run. Medians of rounds in which all take turns.
+# with 1 Gbit/s stands for a host of 16 cores with 16 Gbit/s. The speed is that of a long run: no steps
+# come first fresh, and the first epoch is left out. Medians of the ratios of rounds in which all take turns.
 #
 #   tests/bench/hosts.sh [GBIT...]    (default: "" 1; "": as fast as it goes)
 #
@@ -18,7 +18,8 @@ MTPS=$(realpath "${MTPS:-$TOP/build/release/bin/mtps}")
 links=("" 1)
 [ $# = 0 ] || links=("$@")
 set=(-q -c "${CONFIG:-configs/kuairand-w2.yaml}" --set "data.cache=$work/cache" --set data.eval=null
-    --set "train.epochs=${EPOCHS:-3}" --set train.lanes=4 --set cluster.threads=1 --set 'checkpoint.every=never' --set train.fresh_steps=0)
+    --set "train.epochs=${EPOCHS:-3}" --set train.lanes=4 --set cluster.threads=1 --set 'checkpoint.every=never' --set train.fresh_steps=0
+    --set 'log.every=1 epoch')
 variants=("" "train.staleness=1" "cluster.wire=bf16" "train.staleness=1 cluster.wire=bf16")
 
 # Host i computes on core i - 1 alone.
@@ -29,27 +30,34 @@ chmod +x "$work/pinned"
 speed() { # RUN command...: rows a second
     rm -rf "${work:?}/$1"
     (cd "$TOP" && "${@:2}" train "${set[@]}" "${options[@]}" --run-dir "$work/$1" >"$out" 2>&1 </dev/null) || { cat "$out" >&2; exit 1; }
-    jq .samples_per_s "$work/$1/result.json"
+    jq -s 'map(select(.kind == "train") | 1 / .rows_per_s) | .[1:] | length / add' "$work/$1/metrics.jsonl"
 }
 
-planned() { # GBIT: rows a second
-    (cd "$TOP" && "$MTPS" plan "${set[@]}" "${options[@]}" --hosts 2 --cores 1 --bandwidth "${1:-1000}" --latency 20 --json 2>"$err") |
-        jq '.speed[0].rows_per_s'
+plan() { # CORE GBIT
+    (cd "$TOP" && taskset -c "$1" "$MTPS" plan "${set[@]}" "${options[@]}" --hosts 2 --cores 1 --bandwidth "${2:-1000}" \
+        --latency 20 --json 2>"$err") | jq '.speed[0].rows_per_s'
 }
+
+# The hosts share one processor's cache and memory, so both are at work whenever one is measured.
+slower() { jq -s min; }
+planned() { { plan 0 "$1" & plan 1 "$1" && wait $!; } | slower; }
+halves() { { speed beside taskset -c 1 "$MTPS" & speed run taskset -c 0 "$MTPS" && wait $!; } | slower; }
+note() { jq -n "$2" >>"figures/$1"; } # NAME EXPRESSION
 
 round() { # GBIT BATCH: a line more in each file of figures/
-    local i option
+    local i option half one two
     options=(--set "train.batch_size=$(($2 / 2))" --set train.lanes=2 --set train.epochs=2)
-    speed beside taskset -c 1 "$MTPS" >>figures/half &
-    speed run taskset -c 0 "$MTPS" >>figures/half
-    wait
-    options=(--set "train.batch_size=$2")
-    speed run taskset -c 0 "$MTPS" >>figures/one
+    half=$(halves)
+    options=(--set "train.batch_size=$2" --set train.epochs=2)
+    one=$(speed run taskset -c 0 "$MTPS")
+    note one "$one"
+    note bound "2 * $half / $one"
     for i in "${!variants[@]}"; do
         options=(--set "train.batch_size=$2")
         for option in ${variants[i]}; do options+=(--set "$option"); done
-        planned "$1" >>"figures/planned$i"
-        speed run "${mpi[@]}" >>"figures/$i"
+        two=$(speed run "${mpi[@]}")
+        note "faster$i" "$two / $one"
+        note "missed$i" "100 * ($two / $(planned "$1") - 1)"
     done
 }
 
@@ -64,11 +72,11 @@ for gbit in "${links[@]}"; do
     [ -z "$gbit" ] || hosts_rate "${gbit}gbit"
     for batch in ${BATCHES:-1024 8192}; do
         rm -rf figures && mkdir figures
-        for _ in $(seq "${ROUNDS:-3}"); do round "$gbit" "$batch"; done
+        for _ in $(seq "${ROUNDS:-5}"); do round "$gbit" "$batch"; done
         show "| ${gbit:-as fast as it goes}${gbit:+ Gbit/s} | $batch | %.0f |" "$(median one)"
         for i in "${!variants[@]}"; do
-            show " %.2f (%+.0f %%) |" "$(median "$i") / $(median one), 100 * ($(median "$i") / $(median "planned$i") - 1)"
+            show " %.2f (%+.0f %%) |" "$(median "faster$i"), $(median "missed$i")"
         done
-        show ' %.2f |\n' "2 * $(median half) / $(median one)"
+        show ' %.2f |\n' "$(median bound)"
     done
 done

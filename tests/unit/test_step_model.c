@@ -8,7 +8,8 @@
 #include "cli/step_advice.h"
 
 /* A million parameters; links carry a million bytes of messages in 10 ms. */
-static const struct step_cost cost = {.lane_s = 10e-3, .apply_s = 2e-3, .params = 1e6};
+static const struct step_cost cost = {
+    .lane_s = 10e-3, .apply_s = 2e-3, .byte_s = 1e-10, .params = 1e6};
 static const struct step_setup four = {.hosts = 4,
                                        .cores = 2,
                                        .servers = 4,
@@ -41,6 +42,24 @@ static void test_times_add_up_or_overlap(void **state)
     assert_us(step_model(&cost, &s).step, 81000);
 }
 
+static void test_hosts_wait_for_the_slowest(void **state)
+{
+    (void)state;
+    static const struct {
+        size_t hosts;
+        double deviations; /* from tables of normal order statistics */
+    } cases[] = {{2, 0.564}, {4, 1.029}, {16, 1.766}, {100, 2.508}, {1000, 3.241}};
+    const struct step_cost uneven = {.lane_s = 1, .spread = 0.1};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct step_setup s = {.cores = 1, .servers = 1, .bytes_per_s = 1};
+        s.hosts = s.lanes = cases[i].hosts;
+        double more = 0.1 * cases[i].deviations;
+        assert_in_range(100 * (step_model(&uneven, &s).step - 1) / more, 95, 104);
+        s.staleness = 3; /* the mean of four steps varies half as much */
+        assert_in_range(200 * (step_model(&uneven, &s).step - 1) / more, 95, 104);
+    }
+}
+
 static void test_advice_is_what_pays(void **state)
 {
     (void)state;
@@ -62,6 +81,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_times_add_up_or_overlap),
+        cmocka_unit_test(test_hosts_wait_for_the_slowest),
         cmocka_unit_test(test_advice_is_what_pays),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
