@@ -15,6 +15,7 @@ MTPS=$(realpath "${MTPS:-$TOP/build/release/bin/mtps}")
 . "$TOP/tests/e2e/lib.sh"
 . "$TOP/tests/lib/hosts.sh"
 [ "$(nproc --all)" -ge 2 ] || skip "two cores are needed"
+BURST=${BURST:-72kb} # one large segment: an idle cable saves up no bandwidth
 links=("" 1)
 [ $# = 0 ] || links=("$@")
 set=(-q -c "${CONFIG:-configs/kuairand-w2.yaml}" --set "data.cache=$work/cache" --set data.eval=null

@@ -30,7 +30,9 @@ static void test_times_add_up_or_overlap(void **state)
     assert_us(t.compute, 20000);
     assert_us(t.serve, 250);
     assert_us(t.wire, 62000); /* three quarters of 4 MB, twice */
-    assert_us(t.step - t.copy, 82250);
+    assert_us(t.copy,
+              1600 + 4800); /* the second part, of sockets, hides behind the wire */
+    assert_us(t.step, 20000 + 250 + 1600 + 62000);
     s.staleness = 1;
     assert_us(step_model(&cost, &s).step, 60000);
     s.servers = 1; /* three whole messages each way */
