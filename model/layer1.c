@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "common/math/bf16.h"
 #include "common/math/gemm.h"
 #include "common/math/vec.h"
 #include "model/layer1_impl.h"
@@ -33,6 +32,7 @@ static void lay_out(struct layer1 *l)
             l->runs[l->n_runs++] = (struct layer1_run){.first = i, .offset = l->offset[i]};
         struct layer1_run *run = &l->runs[l->n_runs - 1];
         run->end = i + 1;
+        run->has_ids |= l->inputs[i].kind == INPUT_ID;
         run->width += l->inputs[i].width;
         if (run->width > l->x_width) l->x_width = run->width;
     }
@@ -77,27 +77,17 @@ void layer1_destroy(struct layer1 *l)
 void layer1_use_bf16(struct layer1 *l, const struct bf16_kernels *kernels)
 {
     l->bf16 = kernels;
-    l->n_packed = 0;
-    for (size_t i = 0; i < l->n_runs; i++) {
-        struct layer1_run *run = &l->runs[i];
-        run->forward = l->n_packed;
-        run->back = run->forward + bf16_packed(run->width, l->n_out);
-        l->n_packed = run->back + bf16_packed(l->n_out, run->width);
-    }
+}
+
+bool layer1_is_bf16(const struct layer1 *l)
+{
+    return l->bf16 != NULL;
 }
 
 static size_t padded_dim(const struct layer1 *l, size_t input)
 {
     size_t dim = l->table_dim[l->inputs[input].table];
     return (dim + DIM_MULTIPLE - 1) / DIM_MULTIPLE * DIM_MULTIPLE;
-}
-
-/* The second operands: W of every run, either way round, and dy. */
-static bool make_packed(const struct layer1 *l, struct layer1_work *w)
-{
-    w->packed_w = mem_array(l->n_packed, sizeof *w->packed_w);
-    w->packed_dy = mem_array(bf16_packed(w->max_rows, l->n_out), sizeof *w->packed_dy);
-    return w->packed_w && w->packed_dy;
 }
 
 enum status layer1_work_create(const struct layer1 *l, const struct model_caps *caps,
@@ -121,8 +111,9 @@ enum status layer1_work_create(const struct layer1 *l, const struct model_caps *
     w->block = mem_array(B * KERNEL_COLS, sizeof *w->block);
     w->index = mem_array(B * l->n_project, sizeof *w->index);
     w->features = mem_zeroed(l->n_project, sizeof *w->features);
+    if (l->bf16) w->bf16 = layer1_bf16_create(l, caps);
     if (!w->x || !w->dx || !w->scale || !w->e || !w->de || !w->p || !w->block || !w->index || !w->features ||
-        (l->bf16 && !make_packed(l, w))) {
+        (l->bf16 && !w->bf16)) {
         layer1_work_destroy(w);
         return mem_error(err, "layer 1", n_rows * KERNEL_COLS * sizeof *w->p);
     }
@@ -142,8 +133,7 @@ void layer1_work_destroy(struct layer1_work *w)
     mem_free(w->block);
     mem_free(w->index);
     mem_free(w->features);
-    mem_free(w->packed_w);
-    mem_free(w->packed_dy);
+    layer1_bf16_destroy(w->bf16);
     mem_free(w);
 }
 
@@ -190,7 +180,7 @@ static void gather_id(const struct layer1 *l, const struct batch *b, const struc
     }
 }
 
-static void fill_x(const struct layer1 *l, const struct layer1_run *run, const struct batch *b,
+void layer1_fill_x(const struct layer1 *l, const struct layer1_run *run, const struct batch *b,
                    const struct model_rows *rows, struct layer1_work *w)
 {
     for (size_t i = run->first; i < run->end; i++) {
@@ -205,8 +195,8 @@ static void fill_x(const struct layer1 *l, const struct layer1_run *run, const s
     }
 }
 
-static void one_hot_forward(const struct layer1 *l, const float *W, size_t ldw, const struct batch *b,
-                            float *y, size_t ldy)
+void layer1_one_hot_forward(const struct layer1 *l, size_t n, const float *W, size_t ldw,
+                            const struct batch *b, float *y, size_t ldy)
 {
     for (size_t i = 0; i < l->n_inputs; i++) {
         const struct model_input *in = &l->inputs[i];
@@ -214,28 +204,8 @@ static void one_hot_forward(const struct layer1 *l, const float *W, size_t ldw, 
         const uint32_t *level = b->one_hot[in->place];
         for (size_t s = 0; s < b->n_rows; s++)
             if (level[s] != ONE_HOT_NONE)
-                vec_add(l->n_out, W + (l->offset[i] + level[s]) * ldw, y + s * ldy);
+                vec_add(n, W + (l->offset[i] + level[s]) * ldw, y + s * ldy);
     }
-}
-
-/* ---- a run's products ---- */
-
-void layer1_set_weights(const struct layer1 *l, const float *W, size_t ldw, struct layer1_work *w)
-{
-    for (size_t i = 0; i < l->n_runs && l->bf16; i++) {
-        const struct layer1_run *run = &l->runs[i];
-        bf16_pack(false, run->width, l->n_out, W + run->offset * ldw, ldw, w->packed_w + run->forward);
-        bf16_pack(true, l->n_out, run->width, W + run->offset * ldw, ldw, w->packed_w + run->back);
-    }
-}
-
-/* On bf16 the second operand is at packed + at. */
-static void multiply(const struct layer1 *l, const struct gemm *g, const uint32_t *packed, size_t at)
-{
-    if (l->bf16)
-        bf16_run(l->bf16, g, packed + at);
-    else
-        gemm_run(g);
 }
 
 void layer1_forward(const struct layer1 *l, const float *W, size_t ldw, const float *bias,
@@ -246,11 +216,11 @@ void layer1_forward(const struct layer1 *l, const float *W, size_t ldw, const fl
     struct gemm g = {.m = b->n_rows, .n = l->n_out, .c = y, .ldc = ldy, .start = bias};
     for (size_t i = 0; i < l->n_runs; i++) {
         const struct layer1_run *run = &l->runs[i];
-        fill_x(l, run, b, rows, w);
+        layer1_fill_x(l, run, b, rows, w);
         g.k = run->width;
         g.a = (struct gemm_operand){w->x, run->width, false};
         g.b = (struct gemm_operand){W + run->offset * ldw, ldw, false};
-        multiply(l, &g, w->packed_w, run->forward);
+        gemm_run(&g);
         g.start = y;
         g.ld_start = ldy;
     }
@@ -258,7 +228,7 @@ void layer1_forward(const struct layer1 *l, const float *W, size_t ldw, const fl
         layer1_project_forward(l, W, ldw, b, rows, w, (struct kernel_sums){g.start, g.ld_start, y, ldy});
     else
         gemm_begin(&g);
-    one_hot_forward(l, W, ldw, b, y, ldy);
+    layer1_one_hot_forward(l, l->n_out, W, ldw, b, y, ldy);
 }
 
 /* ---- backward ---- */
@@ -274,7 +244,7 @@ ALWAYS_INLINE void add_row(size_t n, float a, const float *x, float *y)
 
 /* Rows' gradients of a run, occurrences in (row, feature, position) order. */
 VECTOR_CLONES
-static void scatter(const struct layer1 *l, const struct layer1_run *run, const struct batch *b,
+void layer1_scatter(const struct layer1 *l, const struct layer1_run *run, const struct batch *b,
                     const struct layer1_work *w, float *const *row_grad)
 {
     enum { AHEAD = 8 };
@@ -298,32 +268,30 @@ static void run_backward(const struct layer1 *l, const struct layer1_run *run, c
                          const struct batch *b, const struct model_rows *rows, struct layer1_work *w,
                          const float *dy, size_t ldy, float *dW, float *const *row_grad)
 {
-    bool has_ids = false;
-    for (size_t i = run->first; i < run->end; i++) has_ids |= l->inputs[i].kind == INPUT_ID;
-    if (l->n_runs > 1) fill_x(l, run, b, rows, w); /* else x is still that of forward */
+    if (l->n_runs > 1) layer1_fill_x(l, run, b, rows, w); /* else x is still that of forward */
     const struct gemm dw = {.m = run->width, .n = l->n_out, .k = b->n_rows,
                             .a = {w->x, run->width, true}, .b = {dy, ldy, false},
                             .c = dW + run->offset * ldw, .ldc = ldw};
     const struct gemm dx = {.m = b->n_rows, .n = run->width, .k = l->n_out,
                             .a = {dy, ldy, false}, .b = {W + run->offset * ldw, ldw, true},
                             .c = w->dx, .ldc = run->width};
-    multiply(l, &dw, w->packed_dy, 0);
-    if (!has_ids) return;
-    multiply(l, &dx, w->packed_w, run->back);
-    scatter(l, run, b, w, row_grad);
+    gemm_run(&dw);
+    if (!run->has_ids) return;
+    gemm_run(&dx);
+    layer1_scatter(l, run, b, w, row_grad);
 }
 
-static void one_hot_backward(const struct layer1 *l, const struct batch *b, const float *dy, size_t ldy,
-                             float *dW, size_t ldw)
+void layer1_one_hot_backward(const struct layer1 *l, size_t n, const struct batch *b,
+                             const float *dy, size_t ldy, float *dW, size_t ldw)
 {
     for (size_t i = 0; i < l->n_inputs; i++) {
         const struct model_input *in = &l->inputs[i];
         if (in->kind != INPUT_ONE_HOT) continue;
         float *slice = dW + l->offset[i] * ldw;
-        for (size_t r = 0; r < in->width; r++) memset(slice + r * ldw, 0, l->n_out * sizeof *slice);
+        for (size_t r = 0; r < in->width; r++) memset(slice + r * ldw, 0, n * sizeof *slice);
         const uint32_t *level = b->one_hot[in->place];
         for (size_t s = 0; s < b->n_rows; s++)
-            if (level[s] != ONE_HOT_NONE) vec_add(l->n_out, dy + s * ldy, slice + level[s] * ldw);
+            if (level[s] != ONE_HOT_NONE) vec_add(n, dy + s * ldy, slice + level[s] * ldw);
     }
 }
 
@@ -333,11 +301,10 @@ void layer1_backward(const struct layer1 *l, const float *W, size_t ldw, const s
 {
     memset(dbias, 0, l->n_out * sizeof *dbias);
     if (!l->n_project) layers_sum_rows(b->n_rows, l->n_out, dy, ldy, dbias);
-    if (l->bf16 && l->n_runs) bf16_pack(false, b->n_rows, l->n_out, dy, ldy, w->packed_dy);
     for (size_t i = 0; i < l->n_runs; i++)
         run_backward(l, &l->runs[i], W, ldw, b, rows, w, dy, ldy, dW, row_grad);
     if (l->n_project) layer1_project_backward(l, W, ldw, b, w, dy, ldy, dW, dbias, row_grad);
-    one_hot_backward(l, b, dy, ldy, dW, ldw);
+    layer1_one_hot_backward(l, l->n_out, b, dy, ldy, dW, ldw);
 }
 
 /* ---- reference ---- */

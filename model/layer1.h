@@ -22,17 +22,11 @@ struct layer1_work; /* scratch of one lane at a time */
 enum status layer1_create(const struct model_input *inputs, size_t n_inputs, const size_t *table_dim,
                           size_t n_tables, size_t n_out, struct layer1 **out, struct error *err) MUST_USE;
 void layer1_destroy(struct layer1 *l);
-/* Operands of all products are rounded to bf16 (bf16.h): rows, W, and sums of dy. The gather form
- * multiplies by these kernels, the project form in f32. Before any work is made; NULL: f32. */
-struct bf16_kernels;
-void layer1_use_bf16(struct layer1 *l, const struct bf16_kernels *kernels);
 
 enum status layer1_work_create(const struct layer1 *l, const struct model_caps *caps,
                                struct layer1_work **out, struct error *err) MUST_USE;
 void layer1_work_destroy(struct layer1_work *w);
 
-/* bf16: rounds and packs W for the calls below, whenever it has changed. f32 needs no call. */
-void layer1_set_weights(const struct layer1 *l, const float *W, size_t ldw, struct layer1_work *w);
 /* y[B, ldy >= N] = x W + b. W is [D, ldw], b [N]. */
 void layer1_forward(const struct layer1 *l, const float *W, size_t ldw, const float *bias,
                     const struct batch *b, const struct model_rows *rows, struct layer1_work *w,
@@ -42,6 +36,20 @@ void layer1_forward(const struct layer1 *l, const float *W, size_t ldw, const fl
 void layer1_backward(const struct layer1 *l, const float *W, size_t ldw, const struct batch *b,
                      const struct model_rows *rows, struct layer1_work *w, const float *dy, size_t ldy,
                      float *dW, float *dbias, float *const *row_grad);
+
+/* The layer on bf16 (bf16.h). Both forms multiply by these kernels, which round rows, W and
+ * sums of dy; y and dy are stored as bf16. Before any work is made; NULL: f32. */
+struct bf16_kernels;
+void layer1_use_bf16(struct layer1 *l, const struct bf16_kernels *kernels);
+bool layer1_is_bf16(const struct layer1 *l);
+/* Rounds and packs W for the next two calls, whenever it has changed. All strides are N. */
+void layer1_bf16_set(const struct layer1 *l, const float *W, struct layer1_work *w);
+/* Writes y or, where that is NULL, the same as floats to `wide`. */
+void layer1_bf16_forward(const struct layer1 *l, const float *W, const float *bias,
+                         const struct batch *b, const struct model_rows *rows,
+                         struct layer1_work *w, uint16_t *y, float *wide);
+void layer1_bf16_backward(const struct layer1 *l, const struct batch *b, struct layer1_work *w,
+                          const uint16_t *dy, float *dW, float *dbias, float *const *row_grad);
 
 /* Plain loops, for tests and model_forward_reference. x[B, D]. */
 void layer1_input_reference(const struct layer1 *l, const struct batch *b, const struct model_rows *rows,

@@ -12,7 +12,7 @@ struct layer1_run {
     size_t first, end; /* inputs; those of another form are not in the run's way: they end it */
     size_t offset;     /* first row of W */
     size_t width;
-    size_t forward, back; /* bf16: its W, and W transposed, in layer1_work.packed_w */
+    bool has_ids;
 };
 
 struct layer1 {
@@ -26,7 +26,6 @@ struct layer1 {
     size_t n_project;
     const struct layer1_kernels *kernels;
     const struct bf16_kernels *bf16; /* NULL: f32 */
-    size_t n_packed;                 /* pairs of layer1_work.packed_w */
 };
 
 /* One project feature of the current batch. */
@@ -46,10 +45,10 @@ struct layer1_work {
     float *p;        /* [sum of U_f, KERNEL_COLS] */
     float *block;    /* [B, KERNEL_COLS] one block of y or dy, packed */
     uint32_t *index; /* [B, n_project] rows of p, single-valued features */
+    size_t n_single; /* ... of which there are so many */
     struct layer1_feature *features; /* [n_project] */
-    uint32_t *packed_w, *packed_dy; /* bf16: the second operands of products; else NULL */
-    _Alignas(64) float rounded[MAX_PROJECT_DIM * KERNEL_COLS]; /* bf16: a block of a feature's W */
-    float space[(KERNEL_SUMMED + MAX_PROJECT_DIM) * KERNEL_COLS]; /* kernel_rows.space */
+    struct layer1_bf16 *bf16;        /* NULL: f32 */
+    _Alignas(64) float space[(KERNEL_SUMMED + MAX_PROJECT_DIM) * KERNEL_COLS]; /* kernel_rows.space */
 };
 
 /* Pooling factors of a multi-valued feature into scale[B]; NULL for sum or single-valued. */
@@ -63,6 +62,42 @@ void layer1_project_forward(const struct layer1 *l, const float *W, size_t ldw, 
 void layer1_project_backward(const struct layer1 *l, const float *W, size_t ldw, const struct batch *b,
                              struct layer1_work *w, const float *dy, size_t ldy, float *dW,
                              float *dbias, float *const *row_grad);
+
+/* ---- steps that f32 and bf16 share ---- */
+
+/* Columns [first, first + cols) of y, and the kernels for so many. */
+struct layer1_block {
+    size_t first, cols;
+    const struct layer1_kernels *kernels;
+};
+/* 64, 32 or 16 columns for vector kernels, fewer for plain ones; none at the end. */
+struct layer1_block layer1_block_at(const struct layer1 *l, size_t first);
+
+/* w->x = the run's inputs; row_grad += w->dx. Their stride is the run's width. */
+void layer1_fill_x(const struct layer1 *l, const struct layer1_run *run, const struct batch *b,
+                   const struct model_rows *rows, struct layer1_work *w);
+void layer1_scatter(const struct layer1 *l, const struct layer1_run *run, const struct batch *b,
+                    const struct layer1_work *w, float *const *row_grad);
+/* Levels, in the first n columns of the given matrices. */
+void layer1_one_hot_forward(const struct layer1 *l, size_t n, const float *W, size_t ldw,
+                            const struct batch *b, float *y, size_t ldy);
+void layer1_one_hot_backward(const struct layer1 *l, size_t n, const struct batch *b,
+                             const float *dy, size_t ldy, float *dW, size_t ldw);
+/* The project form: begin packs distinct rows and clears their gradients, block adds the
+ * features' part to a block of y, end adds the gradients to row_grad. */
+void layer1_project_begin(const struct layer1 *l, const struct batch *b,
+                          const struct model_rows *rows, struct layer1_work *w);
+void layer1_project_block(const struct layer1 *l, struct layer1_block k, const float *W, size_t ldw,
+                          const struct batch *b, struct layer1_work *w, struct kernel_sums y);
+void layer1_project_end(const struct layer1 *l, const struct batch *b, const struct layer1_work *w,
+                        float *const *row_grad);
+
+/* layer1_bf16.c. NULL: out of memory. */
+struct layer1_bf16 *layer1_bf16_create(const struct layer1 *l, const struct model_caps *caps);
+void layer1_bf16_destroy(struct layer1_bf16 *h);
+/* Project feature i's distinct rows times a block of its weights, into w->p. */
+void layer1_bf16_product(const struct layer1 *l, size_t i, struct layer1_block k,
+                         struct layer1_work *w);
 
 /* Row u of an id feature in the pulled rows. */
 static inline const float *layer1_row(const struct layer1 *l, const struct batch *b,

@@ -21,7 +21,6 @@ struct kernel_rows {
     const uint32_t *t_off, *t_row; /* rows of the batch that hold u */
     const float *scale;      /* [B] factor of each batch row (mean, sqrtn); NULL = 1 */
     const float *factor;     /* beside t_row: that of each occurrence, instead; or NULL */
-    bool bf16;               /* S is rounded before it is multiplied, as e and W have been */
     float *space;            /* [KERNEL_SUMMED + ld, KERNEL_COLS] scratch of backward */
 };
 
@@ -50,7 +49,11 @@ struct layer1_kernels {
      * and scale may be NULL. */
     void (*gather_multi)(size_t B, const uint32_t *off, const uint32_t *idx, const float *factor,
                          const float *scale, const float *p, size_t cols, float *y, size_t ldy);
-    /* S[u] = sum of scale or factor * dy over u's rows; dW = e^T S; de += S W^T. dy [B, cols]. */
+    /* S[u] = sum of scale or factor * dy[B, cols] over u's rows; s[n, KERNEL_COLS] gets those
+     * from `first` on. */
+    void (*sum)(const struct kernel_rows *r, size_t first, size_t n, const float *dy, size_t cols,
+                float *s);
+    /* dW = e^T S; de += S W^T. */
     void (*backward)(const struct kernel_rows *r, const float *dy, const float *W, size_t ldw,
                      size_t cols, float *dW, size_t lddw);
 };

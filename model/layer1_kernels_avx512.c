@@ -1,5 +1,7 @@
+#ifndef MTPS_EMULATED_AVX512 /* tests bring their own intrinsics */
 #pragma GCC target("avx512f")
 #include <immintrin.h>
+#endif
 
 #define VW 16
 #define V __m512

@@ -4,8 +4,6 @@
 
 #include <string.h>
 
-#include "common/math/bf16.h"
-
 static void product(const struct kernel_rows *r, const float *W, size_t ldw, size_t cols, float *p)
 {
     memset(p, 0, r->n * cols * sizeof *p);
@@ -35,17 +33,25 @@ static void gather_multi(size_t B, const uint32_t *off, const uint32_t *idx, con
     }
 }
 
+static void sum_rows(const struct kernel_rows *r, size_t first, size_t n, const float *dy,
+                     size_t cols, float *s)
+{
+    for (size_t u = first; u < first + n; u++, s += KERNEL_COLS) {
+        memset(s, 0, cols * sizeof *s);
+        for (uint32_t o = r->t_off[u]; o < r->t_off[u + 1]; o++) {
+            float factor = r->factor ? r->factor[o] : r->scale ? r->scale[r->t_row[o]] : 1.0f;
+            for (size_t c = 0; c < cols; c++) s[c] += factor * dy[(size_t)r->t_row[o] * cols + c];
+        }
+    }
+}
+
 static void backward(const struct kernel_rows *r, const float *dy, const float *W, size_t ldw,
                      size_t cols, float *dW, size_t lddw)
 {
     for (size_t d = 0; d < r->dim; d++) memset(dW + d * lddw, 0, cols * sizeof *dW);
     for (size_t u = 0; u < r->n; u++) {
-        float s[KERNEL_COLS] = {0};
-        for (uint32_t o = r->t_off[u]; o < r->t_off[u + 1]; o++) {
-            float factor = r->factor ? r->factor[o] : r->scale ? r->scale[r->t_row[o]] : 1.0f;
-            for (size_t c = 0; c < cols; c++) s[c] += factor * dy[(size_t)r->t_row[o] * cols + c];
-        }
-        if (r->bf16) bf16_round(cols, s, s);
+        float s[KERNEL_COLS];
+        sum_rows(r, u, 1, dy, cols, s);
         for (size_t d = 0; d < r->dim; d++) {
             float sum = 0, x = r->e[u * r->ld + d];
             for (size_t c = 0; c < cols; c++) {
@@ -57,7 +63,8 @@ static void backward(const struct kernel_rows *r, const float *dy, const float *
     }
 }
 
-const struct layer1_kernels layer1_kernels_plain = {"plain", 1, product, gather, gather_multi, backward};
+const struct layer1_kernels layer1_kernels_plain = {
+    "plain", 1, product, gather, gather_multi, sum_rows, backward};
 
 const struct layer1_kernels *layer1_kernels_pick(void)
 {

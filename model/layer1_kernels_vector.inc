@@ -6,7 +6,6 @@
  *   KERNELS, NAME   the table's identifier and name
  * Every sum is one chain in a fixed order, so the bits depend on none of these. */
 #include "common/base/compiler.h"
-#include "common/math/bf16.h"
 #include "common/math/transpose.h"
 #include "model/layer1_kernels.h"
 
@@ -162,7 +161,6 @@ ALWAYS_INLINE void sum_rows(const size_t vectors, const bool weighted, const str
             }
         }
         UNROLLED(j, vectors) STORE(s + j * VW, acc[j]);
-        if (r.bf16) bf16_round(vectors * VW, s, s);
     }
 }
 
@@ -206,4 +204,4 @@ static void backward(const struct kernel_rows *r, const float *dy, const float *
     } while (u < r->n);
 }
 
-const struct layer1_kernels KERNELS = {NAME, LINE, product, gather, gather_multi, backward};
+const struct layer1_kernels KERNELS = {NAME, LINE, product, gather, gather_multi, sum_block, backward};

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "common/base/compiler.h"
-#include "common/math/bf16.h"
 #include "common/math/vec.h"
 #include "model/layer1_impl.h"
 #include "model/layers.h"
@@ -32,14 +31,14 @@ static void pack(const struct layer1 *l, const struct batch *b, const struct mod
         size_t dim = l->table_dim[in->table], ld = padded(dim);
         w->features[i] = (struct layer1_feature){
             .rows = {id->n_distinct, dim, ld, e, de, id->t_off, id->t_row, layer1_scale(l, b, input, w), id->t_factor,
-                     l->bf16 != NULL, w->space},
+                     w->space},
             .single = id->off == NULL,
             .input = input};
         for (size_t u = 0; u < id->n_distinct; u++) {
             memcpy(e + u * ld, layer1_row(l, b, rows, in, u), dim * sizeof *e);
             if (ld > dim) memset(e + u * ld + dim, 0, (ld - dim) * sizeof *e);
         }
-        if (l->bf16) bf16_round(id->n_distinct * ld, e, e);
+        memset(de, 0, id->n_distinct * ld * sizeof *de);
         e += id->n_distinct * ld;
         de += id->n_distinct * ld;
     }
@@ -64,22 +63,23 @@ static size_t index_rows(const struct layer1 *l, const struct batch *b, struct l
     return n_single;
 }
 
-/* Columns [first, first + cols): 64, 32 or 16 by vector kernels, fewer by plain ones. */
-struct block {
-    size_t first, cols;
-    const struct layer1_kernels *kernels;
-};
+void layer1_project_begin(const struct layer1 *l, const struct batch *b,
+                          const struct model_rows *rows, struct layer1_work *w)
+{
+    pack(l, b, rows, w);
+    w->n_single = index_rows(l, b, w);
+}
 
-static struct block block_at(const struct layer1 *l, size_t first)
+struct layer1_block layer1_block_at(const struct layer1 *l, size_t first)
 {
     for (size_t cols = KERNEL_COLS; cols >= 16; cols /= 2)
-        if (l->n_out - first >= cols) return (struct block){first, cols, l->kernels};
-    return (struct block){first, l->n_out - first, &layer1_kernels_plain};
+        if (l->n_out - first >= cols) return (struct layer1_block){first, cols, l->kernels};
+    return (struct layer1_block){first, l->n_out - first, &layer1_kernels_plain};
 }
 
 /* Feature i's part of a block of W: its pieces are too short for the processor to
  * fetch them ahead by itself. */
-ALWAYS_INLINE void prefetch(const struct layer1 *l, size_t i, struct block k, const float *W, size_t ldw)
+ALWAYS_INLINE void prefetch(const struct layer1 *l, size_t i, struct layer1_block k, const float *W, size_t ldw)
 {
     if (i == l->n_project) return;
     W += l->offset[l->project[i]] * ldw + k.first;
@@ -87,28 +87,22 @@ ALWAYS_INLINE void prefetch(const struct layer1 *l, size_t i, struct block k, co
         for (size_t c = 0; c < k.cols; c += LINE) PREFETCH(W + c);
 }
 
-/* A feature's weights of one block of columns; on bf16 rounded, by way of `space`. */
-static const float *operand(const struct layer1 *l, const struct layer1_feature *f, const float *W, size_t *ldw,
-                            size_t cols, float *space)
-{
-    if (!l->bf16) return W;
-    for (size_t d = 0; d < f->rows.dim; d++) bf16_round(cols, W + d * *ldw, space + d * cols);
-    *ldw = cols;
-    return space;
-}
-
 /* Feature i's distinct rows times its weights, into p. */
-static void project(const struct layer1 *l, size_t i, struct block k, const float *W, size_t ldw,
+static void project(const struct layer1 *l, size_t i, struct layer1_block k, const float *W, size_t ldw,
                     struct layer1_work *w)
 {
     const struct layer1_feature *f = &w->features[i];
+    if (l->bf16) {
+        layer1_bf16_product(l, i, k, w);
+        return;
+    }
     prefetch(l, i + 1, k, W, ldw);
-    W = operand(l, f, W + l->offset[f->input] * ldw + k.first, &ldw, k.cols, w->rounded);
+    W += l->offset[f->input] * ldw + k.first;
     k.kernels->product(&f->rows, W, ldw, k.cols, w->p + f->base * k.cols);
 }
 
 /* Between two groups the sums wait in w->block. */
-static void add_singles(const struct layer1 *l, struct block k, const float *W, size_t ldw,
+static void add_singles(const struct layer1 *l, struct layer1_block k, const float *W, size_t ldw,
                         struct kernel_index index, struct layer1_work *w, struct kernel_sums y)
 {
     for (size_t i = 0; i < l->n_project; i++) {
@@ -125,21 +119,28 @@ static void add_singles(const struct layer1 *l, struct block k, const float *W, 
     k.kernels->gather(index, w->p, k.cols, y);
 }
 
+void layer1_project_block(const struct layer1 *l, struct layer1_block k, const float *W, size_t ldw,
+                          const struct batch *b, struct layer1_work *w, struct kernel_sums y)
+{
+    const struct kernel_index index = {.B = b->n_rows, .ld = w->n_single, .row = w->index};
+    add_singles(l, k, W, ldw, index, w, y);
+    for (size_t i = 0; i < l->n_project; i++) {
+        const struct layer1_feature *f = &w->features[i];
+        const struct batch_id *id = &b->ids[l->inputs[f->input].place];
+        if (f->single) continue;
+        project(l, i, k, W, ldw, w);
+        k.kernels->gather_multi(b->n_rows, id->off, id->idx, id->factor, f->rows.scale, w->p, k.cols,
+                                y.to, y.ld_to);
+    }
+}
+
 void layer1_project_forward(const struct layer1 *l, const float *W, size_t ldw, const struct batch *b,
                             const struct model_rows *rows, struct layer1_work *w, struct kernel_sums y)
 {
-    pack(l, b, rows, w);
-    const struct kernel_index index = {.B = b->n_rows, .ld = index_rows(l, b, w), .row = w->index};
-    for (struct block k = block_at(l, 0); k.cols > 0; k = block_at(l, k.first + k.cols)) {
-        add_singles(l, k, W, ldw, index, w, y);
-        for (size_t i = 0; i < l->n_project; i++) {
-            const struct layer1_feature *f = &w->features[i];
-            const struct batch_id *id = &b->ids[l->inputs[f->input].place];
-            if (f->single) continue;
-            project(l, i, k, W, ldw, w);
-            k.kernels->gather_multi(b->n_rows, id->off, id->idx, id->factor, f->rows.scale, w->p, k.cols,
-                                    y.to, y.ld_to);
-        }
+    layer1_project_begin(l, b, rows, w);
+    for (struct layer1_block k = layer1_block_at(l, 0); k.cols > 0;
+         k = layer1_block_at(l, k.first + k.cols)) {
+        layer1_project_block(l, k, W, ldw, b, w, y);
         y.from += k.cols;
         y.to += k.cols;
     }
@@ -149,22 +150,24 @@ void layer1_project_backward(const struct layer1 *l, const float *W, size_t ldw,
                              struct layer1_work *w, const float *dy, size_t ldy, float *dW,
                              float *dbias, float *const *row_grad)
 {
-    for (size_t i = 0; i < l->n_project; i++) {
-        const struct kernel_rows *r = &w->features[i].rows;
-        memset(r->de, 0, r->n * r->ld * sizeof *r->de);
-    }
-    for (struct block k = block_at(l, 0); k.cols > 0; k = block_at(l, k.first + k.cols)) {
+    for (struct layer1_block k = layer1_block_at(l, 0); k.cols > 0;
+         k = layer1_block_at(l, k.first + k.cols)) {
         const struct kernel_sums copy = {dy + k.first, ldy, w->block, k.cols};
         k.kernels->gather((struct kernel_index){.B = b->n_rows}, NULL, k.cols, copy);
         layers_sum_rows(b->n_rows, k.cols, w->block, k.cols, dbias + k.first);
         for (size_t i = 0; i < l->n_project; i++) {
             const struct layer1_feature *f = &w->features[i];
-            size_t at = l->offset[f->input] * ldw + k.first, ld = ldw;
+            size_t at = l->offset[f->input] * ldw + k.first;
             prefetch(l, i + 1, k, W, ldw);
-            const float *Wf = operand(l, f, W + at, &ld, k.cols, w->rounded);
-            k.kernels->backward(&f->rows, w->block, Wf, ld, k.cols, dW + at, ldw);
+            k.kernels->backward(&f->rows, w->block, W + at, ldw, k.cols, dW + at, ldw);
         }
     }
+    layer1_project_end(l, b, w, row_grad);
+}
+
+void layer1_project_end(const struct layer1 *l, const struct batch *b, const struct layer1_work *w,
+                        float *const *row_grad)
+{
     for (size_t i = 0; i < l->n_project; i++) {
         const struct kernel_rows *r = &w->features[i].rows;
         const struct model_input *in = &l->inputs[w->features[i].input];

@@ -22,7 +22,8 @@ void layers_dense_forward(const struct layers_dense *d, enum product kind, bool 
                      .a = {d->x, d->ldx, false}, .b = {d->w, d->ldw, false},
                      .c = y, .ldc = ldy, .bias = d->b, .relu = relu};
     if (d->rounded != NULL) {
-        bf16_run(d->rounded->kernels, &g, d->rounded->forward);
+        bf16_run(d->rounded->kernels, &g,
+                 (struct bf16_operands){.b = d->rounded->forward, .a = d->x16, .c = d->y16});
     } else if (kind == PRODUCT_CHAIN) {
         chain_gemm(g.m, g.n, g.k, d->x, d->ldx, d->w, d->ldw, d->b, false, y, ldy);
         if (relu) layers_activate(ACT_RELU, g.m, g.n, y, NULL, ldy);
@@ -39,7 +40,7 @@ void layers_product(enum product kind, size_t rows, size_t in, size_t out, const
                     size_t ldx, const float *w, size_t ldw, const float *b, float *y,
                     size_t ldy)
 {
-    const struct layers_dense d = {rows, in, out, x, w, b, ldx, ldw, NULL};
+    const struct layers_dense d = {rows, in, out, x, w, b, ldx, ldw, NULL, NULL, NULL};
     layers_dense_forward(&d, kind, false, y, ldy);
 }
 
@@ -87,6 +88,19 @@ static void column_backward(bool add, size_t rows, size_t in, const float *x, si
     }
 }
 
+static void rounded_backward(const struct layers_dense *d, const struct layers_grads *g,
+                             const struct gemm *dw, const struct gemm *dx)
+{
+    const struct rounded_weights *w = d->rounded;
+    if (g->dy16 != NULL)
+        bf16_pack_narrow(d->rows, d->out, g->dy16, g->ldy, w->space);
+    else
+        bf16_pack(false, d->rows, d->out, g->dy, g->ldy, w->space);
+    bf16_run(w->kernels, dw, (struct bf16_operands){.b = w->space, .a = d->x16});
+    bf16_run(w->kernels, dx,
+             (struct bf16_operands){w->back, g->dy16, g->dx16, g->relu ? d->x16 : NULL});
+}
+
 void layers_dense_backward(const struct layers_dense *d, const struct layers_grads *g)
 {
     const struct gemm dw = {.m = d->in, .n = d->out, .k = d->rows,
@@ -97,11 +111,12 @@ void layers_dense_backward(const struct layers_dense *d, const struct layers_gra
                             .c = g->dx, .ldc = g->lddx,
                             .start = g->add ? g->dx : NULL, .ld_start = g->lddx,
                             .mask = g->relu ? d->x : NULL};
-    if (g->db != NULL) layers_sum_rows(d->rows, d->out, g->dy, g->ldy, g->db);
+    if (g->db != NULL && g->dy16 != NULL)
+        bf16_sum_rows(d->rows, d->out, g->dy16, g->ldy, g->db);
+    else if (g->db != NULL)
+        layers_sum_rows(d->rows, d->out, g->dy, g->ldy, g->db);
     if (d->rounded != NULL) {
-        bf16_pack(false, d->rows, d->out, g->dy, g->ldy, d->rounded->space);
-        bf16_run(d->rounded->kernels, &dw, d->rounded->space);
-        bf16_run(d->rounded->kernels, &dx, d->rounded->back);
+        rounded_backward(d, g, &dw, &dx);
     } else if (is_column(d)) {
         column_backward(g->add, d->rows, d->in, d->x, d->ldx, d->w, g->dy, g->ldy, g->dx,
                         g->lddx, g->dw);
@@ -116,8 +131,8 @@ void layers_product_backward(bool add, size_t rows, size_t in, size_t out, const
                              size_t ldx, const float *w, size_t ldw, const float *dy,
                              size_t ldy, float *dx, size_t lddx, float *dw, float *db)
 {
-    const struct layers_dense d = {rows, in, out, x, w, NULL, ldx, ldw, NULL};
-    layers_dense_backward(&d, &(struct layers_grads){dy, dx, dw, db, ldy, lddx, add, false});
+    const struct layers_dense d = {rows, in, out, x, w, NULL, ldx, ldw, NULL, NULL, NULL};
+    layers_dense_backward(&d, &(struct layers_grads){dy, dx, dw, db, ldy, lddx, add, false, NULL, NULL});
 }
 
 /* ---- activation ---- */

@@ -9,6 +9,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "common/config/settings.h"
 
@@ -32,6 +33,8 @@ struct layers_dense {
     const float *x, *w, *b;
     size_t ldx, ldw;
     const struct rounded_weights *rounded; /* w for products on bf16; NULL: f32 */
+    const uint16_t *x16; /* with rounded: x and y where they are stored as bf16, else NULL */
+    uint16_t *y16;
 };
 struct layers_grads {
     const float *dy;
@@ -39,6 +42,8 @@ struct layers_grads {
     size_t ldy, lddx;
     bool add;
     bool relu; /* x is a relu's output: dx is the gradient of its input. lddx = ldx */
+    const uint16_t *dy16; /* in place of dy and dx, where there are y16 and x16 */
+    uint16_t *dx16;
 };
 void layers_dense_forward(const struct layers_dense *d, enum product kind, bool relu, float *y,
                           size_t ldy);

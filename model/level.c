@@ -48,16 +48,33 @@ enum status level_chunk_create(const struct net *net, bool backward, size_t rows
     c->max = rows;
     c->act = mem_zeroed(net->n_buffers, sizeof *c->act);
     c->grad = mem_zeroed(net->n_buffers, sizeof *c->grad);
+    c->act16 = mem_zeroed(net->n_buffers, sizeof *c->act16);
+    c->grad16 = mem_zeroed(net->n_buffers, sizeof *c->grad16);
     c->pre = mem_zeroed(net->n_buffers, sizeof *c->pre);
     c->norm = mem_zeroed(net->n_norms, sizeof *c->norm);
     c->rows = mem_zeroed(most_experts(net), sizeof *c->rows);
     c->uses = mem_zeroed(net->n_mixes, sizeof *c->uses);
     if (c->act && c->grad && c->pre && c->norm && c->rows && c->uses &&
-        alloc_buffers(net, backward, c))
+        c->act16 && c->grad16 && alloc_buffers(net, backward, c))
         return ST_OK;
     level_chunk_destroy(c, net);
     *out = NULL;
     return mem_error(err, "activations", 0);
+}
+
+enum status level_chunk_round(struct level_chunk *c, const struct net *net,
+                              const struct rounded *rounded, struct error *err)
+{
+    c->rounded = rounded;
+    for (size_t i = 0; i < net->n_layers; i++) {
+        size_t buf = net->layers[i].dst, n = net->buffers[buf].width * c->max;
+        if (!rounded_narrow(rounded, i) || buf == NET_Y || c->act16[buf] != NULL) continue;
+        c->act16[buf] = mem_zeroed(n, sizeof **c->act16);
+        c->grad16[buf] = mem_zeroed(c->grad[buf] != NULL ? n : 0, sizeof **c->grad16);
+        if (c->act16[buf] == NULL || c->grad16[buf] == NULL)
+            return mem_error(err, "activations", n * sizeof **c->act16);
+    }
+    return ST_OK;
 }
 
 void level_chunk_destroy(struct level_chunk *c, const struct net *net)
@@ -66,11 +83,15 @@ void level_chunk_destroy(struct level_chunk *c, const struct net *net)
     for (size_t i = 0; i < net->n_buffers; i++) {
         if (i != NET_Y && c->act != NULL) mem_free(c->act[i]);
         if (i != NET_Y && c->grad != NULL) mem_free(c->grad[i]);
+        if (i != NET_Y && c->act16 != NULL) mem_free(c->act16[i]);
+        if (i != NET_Y && c->grad16 != NULL) mem_free(c->grad16[i]);
         if (c->pre != NULL) mem_free(c->pre[i]);
     }
     for (size_t i = 0; i < net->n_norms && c->norm != NULL; i++) mem_free(c->norm[i]);
     mem_free(c->act);
     mem_free(c->grad);
+    mem_free(c->act16);
+    mem_free(c->grad16);
     mem_free(c->pre);
     mem_free(c->norm);
     mem_free(c->rows);
@@ -147,6 +168,66 @@ static bool is_relu(const struct net_layer *l)
     return !l->linear && l->act == ACT_RELU;
 }
 
+/* What follows a layer's product. */
+static void after_product(const struct net *net, const struct net_layer *l, bool activated,
+                          const float *params, struct level_chunk *c)
+{
+    layer_norm(net, l, params, c);
+    if (l->linear) return;
+    struct net_run all = run_of(l);
+    if (!activated) activate(net, &all, l->dst, c);
+    layer_dropout(net, l, c, c->act);
+}
+
+/* last: l is the last layer of its unit. */
+static void after_product_backward(const struct net *net, const struct net_layer *l, bool last,
+                                   const float *params, struct level_chunk *c, float *grad)
+{
+    if (!l->linear) {
+        struct net_run all = run_of(l);
+        layer_dropout(net, l, c, c->grad);
+        if (last || !is_relu(l)) activate_backward(net, &all, l->dst, c);
+    }
+    layer_norm_backward(net, l, params, c, grad);
+}
+
+/* The layer's columns of act16 or grad16; NULL: they are floats. */
+static uint16_t *narrow(const struct net *net, const struct net_layer *l,
+                        const struct level_chunk *c, uint16_t *const *base)
+{
+    bool has = base[l->dst] != NULL && rounded_narrow(c->rounded, (size_t)(l - net->layers));
+    return has ? base[l->dst] + l->dst_col : NULL;
+}
+
+/* The block that reads x, where layer 1 writes bf16: units that need floats get a copy. */
+static void narrow_y_forward(const struct net *net, const struct net_block *b,
+                             const float *params, struct level_chunk *c)
+{
+    for (size_t i = 0; i < b->n_units; i++) {
+        const struct net_layer *l = first_layer(net, b, i);
+        uint16_t *y = c->act16[NET_Y] + l->dst_col;
+        if (narrow(net, l, c, c->act16) != NULL) {
+            bf16_relu(c->n, l->out, y, b->n);
+            continue;
+        }
+        bf16_widen(c->n, l->out, y, b->n, c->act[NET_Y] + l->dst_col, b->n);
+        after_product(net, l, false, params, c);
+    }
+}
+
+static void narrow_y_backward(const struct net *net, const struct net_block *b,
+                              const float *params, struct level_chunk *c, float *grad)
+{
+    for (size_t i = 0; i < b->n_units; i++) {
+        const struct net_layer *l = first_layer(net, b, i);
+        bool last = net->units[b->first_unit + i].n_layers == 1;
+        if (narrow(net, l, c, c->grad16) != NULL) continue;
+        after_product_backward(net, l, last, params, c, grad);
+        bf16_narrow(c->n, l->out, c->grad[NET_Y] + l->dst_col, b->n,
+                    c->grad16[NET_Y] + l->dst_col, b->n);
+    }
+}
+
 static bool block_fuses_forward(const struct net *net, const struct net_block *b)
 {
     for (size_t i = 0; i < b->n_units; i++) {
@@ -173,12 +254,17 @@ static struct layers_dense block_dense(const struct net *net, const struct net_b
         .rows = c->n, .in = b->in, .out = b->n,
         .x = c->act[b->src], .ldx = net->buffers[b->src].width,
         .w = params + b->w, .ldw = b->n, .b = params + b->b,
-        .rounded = rounded_block(c->rounded, (size_t)(b - net->blocks))};
+        .rounded = rounded_block(c->rounded, (size_t)(b - net->blocks)),
+        .y16 = c->act16[b->dst]};
 }
 
 static void block_forward(const struct net *net, const struct net_block *b,
                           const float *params, enum product kind, struct level_chunk *c)
 {
+    if (b->src == NET_X && c->act16[NET_Y] != NULL) {
+        narrow_y_forward(net, b, params, c);
+        return;
+    }
     bool fused = block_fuses_forward(net, b);
     if (b->src != NET_X) {
         struct layers_dense d = block_dense(net, b, params, c);
@@ -194,6 +280,10 @@ static void block_forward(const struct net *net, const struct net_block *b,
 static void block_backward(const struct net *net, const struct net_block *b,
                            const float *params, struct level_chunk *c, float *grad)
 {
+    if (b->src == NET_X && c->act16[NET_Y] != NULL) {
+        narrow_y_backward(net, b, params, c, grad);
+        return;
+    }
     bool fused = block_fuses_backward(net, b);
     for (size_t i = 0; i < b->n_units; i++)
         layer_dropout(net, first_layer(net, b, i), c, c->grad);
@@ -206,7 +296,8 @@ static void block_backward(const struct net *net, const struct net_block *b,
     struct layers_dense d = block_dense(net, b, params, c);
     struct layers_grads g = {.dy = c->grad[b->dst], .ldy = net->buffers[b->dst].width,
                              .dx = meeting ? NULL : c->grad[b->src], .lddx = d.ldx,
-                             .dw = grad + b->w, .db = grad + b->b, .add = b->add};
+                             .dw = grad + b->w, .db = grad + b->b, .add = b->add,
+                             .dy16 = c->grad16[b->dst]};
     layers_dense_backward(&d, &g);
     if (meeting) surgery_towers(net, b, params, c);
 }
@@ -218,7 +309,8 @@ static struct layers_dense layer_dense(const struct net *net, const struct net_l
         .rows = c->n, .in = l->in, .out = l->out,
         .x = c->act[l->src] + l->src_col, .ldx = net->buffers[l->src].width,
         .w = params + l->w, .ldw = l->ldw, .b = params + l->b,
-        .rounded = rounded_layer(c->rounded, (size_t)(l - net->layers))};
+        .rounded = rounded_layer(c->rounded, (size_t)(l - net->layers)),
+        .x16 = narrow(net, l - 1, c, c->act16), .y16 = narrow(net, l, c, c->act16)};
 }
 
 static void layer_forward(const struct net *net, const struct net_layer *l,
@@ -228,28 +320,21 @@ static void layer_forward(const struct net *net, const struct net_layer *l,
     struct layers_dense d = layer_dense(net, l, params, c);
     layers_dense_forward(&d, kind, fused, c->act[l->dst] + l->dst_col,
                          net->buffers[l->dst].width);
-    layer_norm(net, l, params, c);
-    if (l->linear) return;
-    struct net_run all = run_of(l);
-    if (!fused) activate(net, &all, l->dst, c);
-    layer_dropout(net, l, c, c->act);
+    after_product(net, l, fused, params, c);
 }
 
 /* l is not the first layer of its unit; last: it is the last one. */
 static void layer_backward(const struct net *net, const struct net_layer *l, bool last,
                            const float *params, struct level_chunk *c, float *grad)
 {
-    if (!l->linear) {
-        struct net_run all = run_of(l);
-        layer_dropout(net, l, c, c->grad);
-        if (last || !is_relu(l)) activate_backward(net, &all, l->dst, c);
-    }
-    layer_norm_backward(net, l, params, c, grad);
+    after_product_backward(net, l, last, params, c, grad);
     struct layers_dense d = layer_dense(net, l, params, c);
     struct layers_grads g = {.dy = c->grad[l->dst] + l->dst_col,
                              .ldy = net->buffers[l->dst].width,
                              .dx = c->grad[l->src] + l->src_col, .lddx = d.ldx,
-                             .dw = grad + l->w, .db = grad + l->b, .relu = is_relu(l - 1)};
+                             .dw = grad + l->w, .db = grad + l->b, .relu = is_relu(l - 1),
+                             .dy16 = narrow(net, l, c, c->grad16),
+                             .dx16 = narrow(net, l - 1, c, c->grad16)};
     layers_dense_backward(&d, &g);
 }
 

@@ -13,6 +13,10 @@
 struct level_chunk {
     size_t n, max; /* rows now, and at most */
     float **act, **grad;   /* [n_buffers] */
+    /* [n_buffers] in place of these, the columns of narrow layers (rounded.h); NULL where there
+     * is none. Those of NET_Y are the caller's: if set, they are what layer 1 writes and reads,
+     * and act and grad of NET_Y are scratch for the other columns. */
+    uint16_t **act16, **grad16;
     float **pre;           /* [n_buffers], NULL where not needed */
     const uint64_t *keys;  /* [n] the rows' keys of dropout; NULL: none, as in scoring */
     float **norm;          /* [n_norms] memory of norm.h; NULL without a backward pass */
@@ -26,6 +30,9 @@ struct level_chunk {
  * padding stays 0. */
 enum status level_chunk_create(const struct net *net, bool backward, size_t rows,
                                struct level_chunk **out, struct error *err) MUST_USE;
+/* Products of this chunk are on bf16 from now on, unless rounded is NULL. Once a chunk. */
+enum status level_chunk_round(struct level_chunk *c, const struct net *net,
+                              const struct rounded *rounded, struct error *err) MUST_USE;
 void level_chunk_destroy(struct level_chunk *c, const struct net *net);
 
 /* act[NET_Y] holds layer 1 before activation; afterwards every act is filled and

@@ -4,6 +4,7 @@ struct rounded {
     struct arena *arena;
     size_t n, n_blocks;
     struct rounded_weights *weights; /* [n]: blocks, then layers; kernels NULL: f32 */
+    bool *narrow;                    /* [layers] */
 };
 
 bool rounded_has(const struct net *net, size_t block)
@@ -36,27 +37,61 @@ static void choose(const struct net *net, const struct bf16_kernels *kernels,
     }
 }
 
+static void choose_narrow_layers(const struct net *net, struct rounded *r)
+{
+    for (size_t i = 0; i < net->n_units; i++) {
+        const struct net_unit *u = &net->units[i];
+        for (size_t j = u->first; j + 1 < u->first + u->n_layers; j++) {
+            const struct net_layer *l = &net->layers[j];
+            r->narrow[j] = !l->linear && l->act == ACT_RELU && l->norm == NET_NONE &&
+                           l->dropout.below == 0 && rounded_layer(r, j + 1) != NULL;
+        }
+    }
+}
+
+/* One product writes the first layers of a block, all or none of them as bf16. Where tasks
+ * meet, surgery.h reads their gradients as floats. */
+static void choose_narrow_blocks(const struct net *net, struct rounded *r)
+{
+    for (size_t i = 0; i < net->n_blocks; i++) {
+        const struct net_block *b = &net->blocks[i];
+        const struct net_unit *units = &net->units[b->first_unit];
+        bool all = !b->meeting;
+        if (b->src == NET_X) continue;
+        for (size_t j = 0; j < b->n_units; j++) all &= r->narrow[units[j].first];
+        for (size_t j = 0; j < b->n_units; j++) r->narrow[units[j].first] = all;
+    }
+}
+
+/* At the start of a cache line: a row of a tile is one line. */
 static enum status take(struct rounded *r, size_t n, uint32_t **out, struct error *err)
 {
-    *out = arena_take(r->arena, n, sizeof **out);
-    return *out ? ST_OK : mem_error(err, "rounded weights", n * sizeof **out);
+    enum { LINE = 64 };
+    uint32_t *p = arena_take(r->arena, n + LINE / sizeof *p, sizeof *p);
+    if (!p) return mem_error(err, "rounded weights", n * sizeof *p);
+    *out = p + -(uintptr_t)p % LINE / sizeof *p;
+    return ST_OK;
 }
 
 static enum status make(const struct net *net, const struct bf16_kernels *kernels,
                         size_t rows, struct rounded *r, struct error *err)
 {
     size_t widest = 0;
-    uint32_t *space;
+    uint32_t *space = NULL;
     TRY(arena_create(&r->arena, err));
     r->n_blocks = net->n_blocks;
     r->n = net->n_blocks + net->n_layers;
     r->weights = arena_take(r->arena, r->n, sizeof *r->weights);
-    if (!r->weights) return mem_error(err, "rounded weights", r->n * sizeof *r->weights);
+    r->narrow = arena_take(r->arena, net->n_layers, sizeof *r->narrow);
+    if (!r->weights || !r->narrow)
+        return mem_error(err, "rounded weights", r->n * sizeof *r->weights);
     choose(net, kernels, r);
+    choose_narrow_layers(net, r);
+    choose_narrow_blocks(net, r);
     for (size_t i = 0; i < r->n; i++)
         if (r->weights[i].kernels && r->weights[i].out > widest)
             widest = r->weights[i].out;
-    TRY(take(r, bf16_packed(rows, widest) + 1, &space, err));
+    TRY(take(r, bf16_packed(rows, widest), &space, err));
     for (size_t i = 0; i < r->n; i++) {
         struct rounded_weights *w = &r->weights[i];
         if (!w->kernels) continue;
@@ -110,4 +145,9 @@ const struct rounded_weights *rounded_block(const struct rounded *r, size_t i)
 const struct rounded_weights *rounded_layer(const struct rounded *r, size_t i)
 {
     return r ? weights_of(r, r->n_blocks + i) : NULL;
+}
+
+bool rounded_narrow(const struct rounded *r, size_t i)
+{
+    return r != NULL && r->narrow[i];
 }

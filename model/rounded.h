@@ -29,5 +29,8 @@ struct rounded_weights {
 /* Of net->blocks[i] and of net->layers[i]; NULL: its products stay f32. r may be NULL. */
 const struct rounded_weights *rounded_block(const struct rounded *r, size_t i);
 const struct rounded_weights *rounded_layer(const struct rounded *r, size_t i);
+/* May the output of net->layers[i], and its gradient, be stored as bf16 alone? Yes for a relu
+ * without norm and dropout between two products on bf16. r may be NULL. */
+bool rounded_narrow(const struct rounded *r, size_t i);
 
 #endif

@@ -21,7 +21,8 @@ struct model_work {
     struct layer1_work *layer1;
     struct attention_work *attention; /* NULL: none */
     struct level_chunk *chunk;
-    float *y, *dy;            /* [max_rows, N] */
+    float *y, *dy;            /* [max_rows, N]; beside y16, the rows of a chunk */
+    uint16_t *y16, *dy16;     /* [max_rows, N] or NULL: see make_y */
     uint64_t *keys;           /* [rows of a chunk] of dropout */
     size_t max_rows;
     double *weight; /* [K] of dwa */
@@ -47,11 +48,37 @@ static enum status make_chunk(const struct model *m, struct model_work *w,
     for (size_t k = 0; k < m->n_tasks; k++) w->weight[k] = 1;
     TRY(level_chunk_create(&m->net, true, rows, &w->chunk, err));
     if (m->bf16 != NULL) TRY(rounded_create(&m->net, m->bf16, rows, &w->rounded, err));
-    w->chunk->rounded = w->rounded;
+    TRY(level_chunk_round(w->chunk, &m->net, w->rounded, err));
     if (!surgery) return ST_OK;
     TRY(surgery_create(&m->net, m->n_tasks, kind, rows, &w->surgery, err));
     w->chunk->surgery = w->surgery;
     return ST_OK;
+}
+
+static bool y_has_norm(const struct net *net)
+{
+    for (size_t i = 0; i < net->n_layers; i++)
+        if (net->layers[i].dst == NET_Y && net->layers[i].norm != NET_NONE) return true;
+    return false;
+}
+
+/* Layer 1's output and its gradient, as bf16 where its products are. A norm reads floats: it
+ * subtracts the mean, which would magnify the rounding. */
+static enum status make_y(const struct model *m, struct model_work *w, struct error *err)
+{
+    size_t width = m->net.buffers[NET_Y].width, n = w->max_rows * width;
+    if (m->layer1 != NULL && layer1_is_bf16(m->layer1)) {
+        w->dy16 = mem_zeroed(n, sizeof *w->dy16);
+        if (w->dy16 == NULL) return mem_error(err, "lane", n * sizeof *w->dy16);
+    }
+    if (w->dy16 != NULL && !y_has_norm(&m->net)) {
+        w->y16 = mem_zeroed(n, sizeof *w->y16);
+        if (w->y16 == NULL) return mem_error(err, "lane", n * sizeof *w->y16);
+        n = w->chunk->max * width;
+    }
+    w->chunk->act[NET_Y] = w->y = mem_zeroed(n, sizeof *w->y);
+    w->chunk->grad[NET_Y] = w->dy = mem_zeroed(n, sizeof *w->dy);
+    return w->y && w->dy ? ST_OK : mem_error(err, "lane", n * sizeof *w->y);
 }
 
 enum status model_work_create(const struct model *m, const struct model_caps *caps,
@@ -60,7 +87,6 @@ enum status model_work_create(const struct model *m, const struct model_caps *ca
     *out = NULL;
     struct model_work *w = mem_zeroed(1, sizeof *w);
     if (w == NULL) return mem_error(err, "lane", sizeof *w);
-    size_t n = caps->max_rows * m->net.buffers[NET_Y].width;
     w->m = m;
     if (m->members != NULL) {
         enum status st = members_work_create(m, caps, &w->members, err);
@@ -69,10 +95,8 @@ enum status model_work_create(const struct model *m, const struct model_caps *ca
         return st;
     }
     w->max_rows = caps->max_rows;
-    w->y = mem_zeroed(n, sizeof *w->y);
-    w->dy = mem_zeroed(n, sizeof *w->dy);
-    enum status st = w->y && w->dy ? ST_OK : mem_error(err, "lane", n * sizeof *w->y);
-    if (st == ST_OK) st = make_chunk(m, w, err);
+    enum status st = make_chunk(m, w, err);
+    if (st == ST_OK) st = make_y(m, w, err);
     if (st == ST_OK && m->layer1 != NULL)
         st = layer1_work_create(m->layer1, caps, &w->layer1, err);
     if (st == ST_OK) st = attention_work_create(m, caps->max_rows, &w->attention, err);
@@ -102,6 +126,8 @@ void model_work_destroy(struct model_work *w)
     mem_free(w->keys);
     mem_free(w->y);
     mem_free(w->dy);
+    mem_free(w->y16);
+    mem_free(w->dy16);
     mem_free(w);
 }
 
@@ -126,9 +152,9 @@ void model_work_same_params(struct model_work *w)
 static void pack_weights(const struct model *m, const float *params, struct model_work *w)
 {
     rounded_set(w->rounded, params);
-    if (m->layer1 == NULL) return;
+    if (w->dy16 == NULL) return;
     const struct net_block *x = &m->net.blocks[m->net.x_block];
-    layer1_set_weights(m->layer1, params + x->w, x->n, w->layer1);
+    layer1_bf16_set(m->layer1, params + x->w, w->layer1);
 }
 
 static void input_forward(const struct model *m, const float *params,
@@ -138,7 +164,10 @@ static void input_forward(const struct model *m, const float *params,
     if (m->net.x_block == NET_NONE) return;
     const struct net_block *x = &m->net.blocks[m->net.x_block];
     size_t ld = m->net.buffers[NET_Y].width;
-    if (m->layer1 != NULL) {
+    if (w->dy16 != NULL) {
+        layer1_bf16_forward(m->layer1, params + x->w, params + x->b, b, rows, w->layer1,
+                            w->y16, w->y);
+    } else if (m->layer1 != NULL) {
         layer1_forward(m->layer1, params + x->w, x->n, params + x->b, b, rows, w->layer1,
                        w->y, ld);
     } else {
@@ -161,7 +190,11 @@ static void input_backward(const struct model *m, const float *params,
     if (m->net.x_block == NET_NONE) return;
     const struct net_block *x = &m->net.blocks[m->net.x_block];
     size_t ld = m->net.buffers[NET_Y].width;
-    if (m->layer1 != NULL) {
+    if (w->dy16 != NULL) {
+        if (w->y16 == NULL) bf16_narrow(b->n_rows, ld, w->dy, ld, w->dy16, ld);
+        layer1_bf16_backward(m->layer1, b, w->layer1, w->dy16, grad + x->w, grad + x->b,
+                             row_grad);
+    } else if (m->layer1 != NULL) {
         layer1_backward(m->layer1, params + x->w, x->n, b, rows, w->layer1, w->dy, ld,
                         grad + x->w, grad + x->b, row_grad);
     } else {
@@ -302,8 +335,13 @@ static void lane_step(const struct model *m, const float *params, const struct b
     for (size_t first = 0; first < b->n_rows; first += w->chunk->max) {
         size_t left = b->n_rows - first;
         w->chunk->n = left < w->chunk->max ? left : w->chunk->max;
-        w->chunk->act[NET_Y] = w->y + first * ld;
-        w->chunk->grad[NET_Y] = w->dy + first * ld;
+        if (w->y16 != NULL) {
+            w->chunk->act16[NET_Y] = w->y16 + first * ld;
+            w->chunk->grad16[NET_Y] = w->dy16 + first * ld;
+        } else {
+            w->chunk->act[NET_Y] = w->y + first * ld;
+            w->chunk->grad[NET_Y] = w->dy + first * ld;
+        }
         chunk_step(m, params, b, rows, first, scale, w, grad, row_grad, loss);
     }
     input_backward(m, params, b, rows, w, grad, row_grad);

@@ -1,7 +1,7 @@
 # All but BLAS: what scoring needs.
 mtps_library(math_core
   SOURCES activation.c blas_reference.c chain.c chain_kernels_avx2.c chain_kernels_avx512.c
-          chain_kernels_plain.c bf16.c bf16_kernels_amx.c bf16_kernels_avx2.c
+          chain_kernels_plain.c bf16.c bf16_pack.c bf16_kernels_amx.c bf16_kernels_avx2.c
           bf16_kernels_avx512.c bf16_kernels_plain.c fmath.c funnel.c gemm_steps.c half.c optim.c row_init.c target.c vec.c
   PUBLIC mtps::base mtps::config_core)
 mtps_library(math SOURCES blas.c gemm.c gemm_avx2.c PUBLIC mtps::math_core PRIVATE PkgConfig::OPENBLAS)

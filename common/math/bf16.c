@@ -6,11 +6,11 @@
 
 #include "common/base/compiler.h"
 #include "common/math/bf16_kernels.h"
-#include "common/math/transpose.h"
+#include "common/math/vec_impl.h"
 
-/* Rows and pairs of a that are packed at a time: with a panel of b they stay in the nearest
- * caches. Sums go on through c, which keeps every bit of a float. */
-enum { ROWS = 64, PAIRS = 256 };
+/* c is computed a part at a time, whose sums stay in the first-level cache until they are
+ * stored. Its rows of a are packed once, unless they are longer than DEPTH. */
+enum { ROWS = BF16_MAX_ROWS, COLS = 4 * BF16_MAX_COLS, DEPTH = 1024 };
 
 const struct bf16_kernels *const bf16_kernels_all[] = {
 #if defined(__x86_64__)
@@ -18,225 +18,118 @@ const struct bf16_kernels *const bf16_kernels_all[] = {
 #endif
     &bf16_kernels_plain, NULL};
 
-static size_t round_up(size_t n, size_t multiple)
-{
-    return (n + multiple - 1) / multiple * multiple;
-}
-
-/* ---- rounding ---- */
-
-/* The upper half is the number; NaN stays NaN. */
-ALWAYS_INLINE uint32_t rounded(float x)
-{
-    uint32_t u;
-    memcpy(&u, &x, sizeof u);
-    return isnan(x) ? u | 0x400000u : u + 0x7fffu + (u >> 16 & 1);
-}
-
-ALWAYS_INLINE uint32_t pair(float first, float second)
-{
-    return rounded(first) >> 16 | (rounded(second) & 0xffff0000u);
-}
-
-VECTOR_CLONES void bf16_round(size_t n, const float *x, float *y)
-{
-    for (size_t i = 0; i < n; i++) {
-        uint32_t u = rounded(x[i]) & 0xffff0000u;
-        memcpy(&y[i], &u, sizeof u);
-    }
-}
-
-/* ---- packing: pairs of rows, or of columns, and zeros behind the last ---- */
-
-/* The pair of rows 2 p and 2 p + 1 of x[rows, n] in column j goes to to[p * step + j]; after
- * every BF16_PANEL columns, to moves on by panel_step instead. x is read as it lies. */
-VECTOR_CLONES
-static void pair_rows(size_t rows, size_t n, const float *x, size_t ldx, size_t step,
-                      size_t panel_step, uint32_t *restrict to)
-{
-    enum { AHEAD = 4 };
-    for (size_t r = 0; r < rows; r += 2, x += 2 * ldx, to += step) {
-        size_t j = 0;
-        for (; j + BF16_PANEL <= n && r + 1 < rows; j += BF16_PANEL) {
-            uint32_t *panel = to + j / BF16_PANEL * panel_step;
-            PREFETCH(x + AHEAD * ldx + j);
-            PREFETCH(x + (AHEAD + 1) * ldx + j);
-#pragma GCC                                                                              \
-    unroll 2 /* of vectors; gcc makes none of a loop that it has unrolled in full */
-            for (size_t i = 0; i < BF16_PANEL; i++)
-                panel[i] = pair(x[j + i], x[ldx + j + i]);
-        }
-        for (; j < n; j++)
-            to[j / BF16_PANEL * panel_step + j % BF16_PANEL] =
-                pair(x[j], r + 1 < rows ? x[ldx + j] : 0);
-    }
-}
-
-/* to[r * step + p] = the pair of columns 2 p and 2 p + 1 of row r of x[rows, n]. */
-VECTOR_CLONES
-static void pair_columns(size_t rows, size_t n, const float *x, size_t ldx, size_t step,
-                         uint32_t *restrict to)
-{
-    for (size_t r = 0; r < rows; r++, x += ldx, to += step) {
-        for (size_t p = 0; p < n / 2; p++) to[p] = pair(x[2 * p], x[2 * p + 1]);
-        if (n % 2) to[n / 2] = pair(x[n - 1], 0);
-    }
-}
-
-/* A transposed operand is paired as it lies, a piece at a time, and then turned. */
-enum { PIECE_ROWS = BF16_PANEL, PIECE_COLS = ROWS };
-
-/* to[j * step + i] = piece[i, j], for rows x n pairs. */
-VECTOR_CLONES
-static void turn(size_t rows, size_t n, const uint32_t *piece, size_t step, uint32_t *to)
-{
-    size_t whole_rows = rows / 8 * 8, whole_n = n / 8 * 8;
-    for (size_t j = 0; j < whole_n; j += 8)
-        for (size_t i = 0; i < whole_rows; i += 8)
-            transpose_8x8(piece + i * PIECE_COLS + j, PIECE_COLS, to + j * step + i,
-                          step);
-    for (size_t i = 0; i < rows; i++)
-        for (size_t j = i < whole_rows ? whole_n : 0; j < n; j++)
-            to[j * step + i] = piece[i * PIECE_COLS + j];
-}
-
-/* pair_rows, to[j * step + p]; n <= PIECE_COLS. */
-static void pair_rows_turned(size_t rows, size_t n, const float *x, size_t ldx,
-                             size_t step, uint32_t *to)
-{
-    _Alignas(64) uint32_t piece[PIECE_ROWS * PIECE_COLS];
-    for (size_t r = 0; r < rows; r += 2 * PIECE_ROWS) {
-        size_t part = rows - r < 2 * PIECE_ROWS ? rows - r : 2 * PIECE_ROWS;
-        pair_rows(part, n, x + r * ldx, ldx, PIECE_COLS, BF16_PANEL, piece);
-        turn((part + 1) / 2, n, piece, step, to + r / 2);
-    }
-}
-
-/* pair_columns, to[p * step + r]; rows <= PIECE_ROWS. */
-static void pair_columns_turned(size_t rows, size_t n, const float *x, size_t ldx,
-                                size_t step, uint32_t *to)
-{
-    _Alignas(64) uint32_t piece[PIECE_ROWS * PIECE_COLS];
-    for (size_t j = 0; j < n; j += 2 * PIECE_COLS) {
-        size_t part = n - j < 2 * PIECE_COLS ? n - j : 2 * PIECE_COLS;
-        pair_columns(rows, part, x + j, ldx, PIECE_COLS, piece);
-        turn(rows, (part + 1) / 2, piece, step, to + j / 2 * step);
-    }
-}
-
-size_t bf16_packed(size_t k, size_t n)
-{
-    return round_up(k, BF16_DEPTH) / 2 * round_up(n, BF16_MAX_COLS);
-}
-
-void bf16_pack(bool trans, size_t k, size_t n, const float *b, size_t ldb,
-               uint32_t *packed)
-{
-    size_t pairs = round_up(k, BF16_DEPTH) / 2, all = round_up(n, BF16_MAX_COLS);
-    for (size_t j = 0; j < all; j += BF16_PANEL) {
-        uint32_t *panel = packed + j * pairs;
-        size_t cols = j >= n               ? 0
-                      : n - j < BF16_PANEL ? n - j
-                                           : BF16_PANEL,
-               filled = (k + 1) / 2;
-        if (cols < BF16_PANEL) filled = 0;
-        memset(panel + filled * BF16_PANEL, 0,
-               (pairs - filled) * BF16_PANEL * sizeof *packed);
-        if (trans && cols > 0)
-            pair_columns_turned(cols, k, b + j * ldb, ldb, BF16_PANEL, panel);
-    }
-    if (!trans) pair_rows(k, n, b, ldb, BF16_PANEL, pairs * BF16_PANEL, packed);
-}
-
-/* Rows [i, i + m) and columns [p, p + k) of a[m, k], as rows of `pairs` pairs. */
-static void pack_a(bool trans, size_t m, size_t k, const float *a, size_t lda,
-                   size_t pairs, size_t all_rows, uint32_t *to)
-{
-    if (2 * pairs != k)
-        for (size_t i = 0; i < m; i++)
-            memset(to + i * pairs + k / 2, 0, (pairs - k / 2) * sizeof *to);
-    memset(to + m * pairs, 0, (all_rows - m) * pairs * sizeof *to);
-    if (trans)
-        pair_rows_turned(k, m, a, lda, pairs, to);
-    else
-        pair_columns(m, k, a, lda, pairs, to);
-}
-
 /* ---- products ---- */
 
-/* A block at the edge of c: by way of a whole one. */
-static void edge_block(const struct bf16_kernels *kernels, size_t rows, size_t cols,
-                       size_t pairs, const uint32_t *a, const uint32_t *b, size_t ldb,
-                       float *c, size_t ldc)
+struct part {
+    size_t i, j, m, n; /* its first row and column in c, and their numbers */
+    float *sums;       /* [ROWS, COLS] */
+    uint32_t *a;       /* [ROWS, DEPTH / 2] */
+};
+
+static size_t smaller(size_t a, size_t b)
 {
-    float whole[BF16_MAX_ROWS * BF16_MAX_COLS] = {0};
-    for (size_t i = 0; i < rows; i++)
-        memcpy(whole + i * kernels->cols, c + i * ldc, cols * sizeof *c);
-    kernels->block(pairs, a, pairs, b, ldb, whole, kernels->cols);
-    for (size_t i = 0; i < rows; i++)
-        memcpy(c + i * ldc, whole + i * kernels->cols, cols * sizeof *c);
+    return a < b ? a : b;
 }
 
-/* c[m, n] += a b of packed operands; ldb: pairs from panel to panel. */
-static void blocks(const struct bf16_kernels *kernels, size_t m, size_t n, size_t pairs,
-                   const uint32_t *a, const uint32_t *b, size_t ldb, float *c, size_t ldc)
+size_t bf16_depth(const struct bf16_kernels *kernels, size_t k)
 {
-    for (size_t j = 0; j < n; j += kernels->cols) {
-        const uint32_t *panel = b + j / BF16_PANEL * ldb;
-        size_t cols = n - j < kernels->cols ? n - j : kernels->cols;
-        for (size_t i = 0; i < m; i += kernels->rows) {
-            size_t rows = m - i < kernels->rows ? m - i : kernels->rows;
-            if (rows == kernels->rows && cols == kernels->cols)
-                kernels->block(pairs, a + i * pairs, pairs, panel, ldb, c + i * ldc + j,
-                               ldc);
-            else
-                edge_block(kernels, rows, cols, pairs, a + i * pairs, panel, ldb,
-                           c + i * ldc + j, ldc);
+    return bf16_round_up(k, kernels->depth);
+}
+
+/* The part's rows of a from column p on: in place if they are whole blocks of bf16. */
+static struct bf16_block rows_of_a(const struct bf16_kernels *kernels,
+                                   const struct gemm *g, const uint16_t *narrow,
+                                   const struct part *t, size_t p)
+{
+    size_t k = smaller(g->k - p, DEPTH), depth = bf16_depth(kernels, k);
+    struct bf16_source a = {g->a.v, narrow, g->a.ld};
+    a = g->a.trans ? bf16_source_at(a, p, t->i) : bf16_source_at(a, t->i, p);
+    if (narrow != NULL && !g->a.trans && k == depth && t->m % kernels->rows == 0)
+        return (struct bf16_block){.depth = depth, .a = a.narrow, .lda = a.ld};
+    if (t->j == 0 || g->k > DEPTH) bf16_pack_rows(kernels, g->a.trans, t->m, k, a, t->a);
+    return (struct bf16_block){.depth = depth, .a = (uint16_t *)t->a, .lda = depth};
+}
+
+static void multiply_part(const struct bf16_kernels *kernels, const struct gemm *g,
+                          const struct bf16_operands *x, const struct part *t)
+{
+    if (g->k == 0) memset(t->sums, 0, t->m * COLS * sizeof *t->sums);
+    for (size_t p = 0; p < g->k; p += DEPTH) {
+        struct bf16_block block = rows_of_a(kernels, g, x->a, t, p);
+        const uint16_t *a = block.a;
+        block.ldb = bf16_packed(g->k, BF16_PANEL);
+        block.ldc = COLS;
+        block.go_on = p > 0;
+        for (size_t j = 0; j < t->n; j += kernels->cols) {
+            block.b = x->b + (t->j + j) / BF16_PANEL * block.ldb + p / 2 * BF16_PANEL;
+            block.one_panel = t->n - j <= BF16_PANEL;
+            for (size_t i = 0; i < t->m; i += kernels->rows) {
+                block.a = a + i * block.lda;
+                block.c = t->sums + i * COLS + j;
+                kernels->block(&block);
+            }
         }
     }
 }
 
-/* Rows of g from i on, ROWS at most. */
-static struct gemm rows_from(const struct gemm *g, size_t i)
+/* to = sums with start, bias and relu, in one pass; to may be sums or start. */
+VECTOR_CLONES
+static void finish_part(const struct gemm *g, const struct part *t, float *to, size_t ld)
 {
-    struct gemm part = *g;
-    part.m = g->m - i < ROWS ? g->m - i : ROWS;
-    part.a.v += g->a.trans ? i : i * g->a.ld;
-    part.c += i * g->ldc;
-    if (g->start != NULL) part.start += i * g->ld_start;
-    if (g->mask != NULL) part.mask += i * g->ldc;
-    return part;
+    static const float zeros[COLS];
+    const float *bias = g->bias != NULL ? g->bias + t->j : zeros, *sums = t->sums;
+    const float least = g->relu ? 0 : -INFINITY;
+    for (size_t i = t->i; i < t->i + t->m; i++, sums += COLS, to += ld) {
+        const float *start = g->start != NULL ? g->start + i * g->ld_start + t->j : zeros;
+        ELEMENTWISE
+        for (size_t j = 0; j < t->n; j++) {
+            float y = start[j] + sums[j] + bias[j];
+            to[j] = y < least ? least : y; /* NaN stays */
+        }
+    }
 }
 
-static void run_rows(const struct bf16_kernels *kernels, const struct gemm *g,
-                     const uint32_t *packed)
+VECTOR_CLONES
+static void mask_narrow(size_t m, size_t n, const uint16_t *mask, uint16_t *restrict c,
+                        size_t ld)
 {
-    _Alignas(64) uint32_t rows[ROWS * PAIRS];
-    size_t all_pairs = round_up(g->k, BF16_DEPTH) / 2;
-    for (size_t i = 0; i < g->m && g->start == NULL; i++)
-        memset(g->c + i * g->ldc, 0, g->n * sizeof *g->c);
-    gemm_begin(g);
-    for (size_t p = 0; p < all_pairs; p += PAIRS) {
-        size_t pairs = all_pairs - p < PAIRS ? all_pairs - p : PAIRS;
-        size_t depth = g->k - 2 * p < 2 * pairs ? g->k - 2 * p : 2 * pairs;
-        const float *from = g->a.v + 2 * p * (g->a.trans ? g->a.ld : 1);
-        pack_a(g->a.trans, g->m, depth, from, g->a.ld, pairs,
-               round_up(g->m, kernels->rows), rows);
-        blocks(kernels, g->m, g->n, pairs, rows, packed + p * BF16_PANEL,
-               all_pairs * BF16_PANEL, g->c, g->ldc);
+    enum { PLUS_INFINITY = 0x7f80 };
+    for (size_t i = 0; i < m; i++, mask += ld, c += ld)
+        for (size_t j = 0; j < n; j++)
+            c[j] &= mask[j] > 0 && mask[j] <= PLUS_INFINITY ? UINT16_MAX : 0;
+}
+
+static void store_part(const struct gemm *g, const struct bf16_operands *x,
+                       const struct part *t)
+{
+    size_t at = t->i * g->ldc + t->j;
+    if (x->c != NULL) {
+        if (g->start != NULL || g->bias != NULL || g->relu)
+            finish_part(g, t, t->sums, COLS);
+        bf16_narrow(t->m, t->n, t->sums, COLS, x->c + at, g->ldc);
+        if (x->mask != NULL) mask_narrow(t->m, t->n, x->mask + at, x->c + at, g->ldc);
+        return;
     }
-    gemm_end(g);
+    finish_part(g, t, g->c + at, g->ldc);
+    if (g->mask == NULL) return;
+    gemm_end(&(struct gemm){
+        .m = t->m, .n = t->n, .c = g->c + at, .ldc = g->ldc, .mask = g->mask + at});
 }
 
 void bf16_run(const struct bf16_kernels *kernels, const struct gemm *g,
-              const uint32_t *packed)
+              struct bf16_operands x)
 {
+    _Alignas(64) float sums[ROWS * COLS];
+    _Alignas(64) uint32_t a[ROWS * DEPTH / 2];
     if (g->m == 0 || g->n == 0) return;
     if (kernels->begin) kernels->begin();
-    for (size_t i = 0; i < g->m; i += ROWS) {
-        struct gemm part = rows_from(g, i);
-        run_rows(kernels, &part, packed);
-    }
+    for (size_t i = 0; i < g->m; i += ROWS)
+        for (size_t j = 0; j < g->n; j += COLS) {
+            struct part t = {i,    j, smaller(g->m - i, ROWS), smaller(g->n - j, COLS),
+                             sums, a};
+            multiply_part(kernels, g, &x, &t);
+            store_part(g, &x, &t);
+        }
     if (kernels->end) kernels->end();
 }
 
@@ -248,9 +141,8 @@ void bf16_gemm(const struct bf16_kernels *kernels, bool trans, size_t m, size_t 
         .m = m, .n = n, .k = k, .a = {a, lda, trans}, .ldc = ldc, .ld_start = ldc};
     g.c = c;
     g.start = add ? c : NULL;
-    bf16_run(kernels, &g, packed);
+    bf16_run(kernels, &g, (struct bf16_operands){.b = packed});
 }
-_Static_assert(ROWS % BF16_MAX_ROWS == 0, "whole blocks of packed rows");
 
 /* ---- the choice ---- */
 

@@ -26,16 +26,39 @@ const char *bf16_name(const struct bf16_kernels *kernels);
 size_t bf16_packed(size_t k, size_t n);
 void bf16_pack(bool trans, size_t k, size_t n, const float *b, size_t ldb,
                uint32_t *packed);
-/* The product g with `packed` in place of g->b. Rows of a are rounded, and rows of c get
- * their bias, relu and mask, a few at a time while they are in the cache. */
+void bf16_pack_narrow(size_t k, size_t n, const uint16_t *b, size_t ldb,
+                      uint32_t *packed);
+
+/* Matrices that are stored as bf16 ("narrow"). Each takes the place of the one of a struct
+ * gemm, with its stride; NULL: that one holds floats. mask has the type of c. */
+struct bf16_operands {
+    const uint32_t *b; /* packed; never NULL */
+    const uint16_t *a;
+    uint16_t *c;
+    const uint16_t *mask;
+};
+/* The product g. Start, bias, relu, mask and the rounding of a narrow c are applied while
+ * the sums are in the first-level cache. Needs 90 KB of stack. */
 void bf16_run(const struct bf16_kernels *kernels, const struct gemm *g,
-              const uint32_t *packed);
-/* Its plain case: c[m, n] = a b; add: c += a b. a is [m, k]; trans: given as [k, m]. */
+              struct bf16_operands x);
+/* The next k at which a narrow a is read without a copy. Rows of a that are filled up to it
+ * with zeros fit the same packed b. */
+size_t bf16_depth(const struct bf16_kernels *kernels, size_t k);
+/* The plain case: c[m, n] = a b; add: c += a b. a is [m, k]; trans: given as [k, m]. */
 void bf16_gemm(const struct bf16_kernels *kernels, bool trans, size_t m, size_t n,
                size_t k, const float *a, size_t lda, const uint32_t *packed, bool add,
                float *c, size_t ldc);
 
 /* x rounded, as a float again. */
 void bf16_round(size_t n, const float *x, float *y);
+/* y[rows, n] = x, rounded or exact. */
+void bf16_narrow(size_t rows, size_t n, const float *x, size_t ldx, uint16_t *y,
+                 size_t ldy);
+void bf16_widen(size_t rows, size_t n, const uint16_t *x, size_t ldx, float *y,
+                size_t ldy);
+/* sum[n] += the rows of x, in order. */
+void bf16_sum_rows(size_t rows, size_t n, const uint16_t *x, size_t ldx, float *sum);
+/* In place; NaN stays. */
+void bf16_relu(size_t rows, size_t n, uint16_t *x, size_t ldx);
 
 #endif

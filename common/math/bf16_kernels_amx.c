@@ -42,24 +42,39 @@ static void tiles_end(void)
 
 enum { TILE = 16 /* rows of a tile; floats and pairs of a row */ };
 
-/* 2 x 2 tiles of c; a tile of b is 16 pairs of rows of a panel. */
-static void block(size_t pairs, const uint32_t *a, size_t lda, const uint32_t *b,
-                  size_t ldb, float *c, size_t ldc)
+static void start_sums(const struct bf16_block *t)
 {
-    const size_t row_a = lda * sizeof *a, row_c = ldc * sizeof *c,
+    if (t->go_on) {
+        const size_t row_c = t->ldc * sizeof *t->c;
+        _tile_loadd(0, t->c, row_c);
+        _tile_loadd(1, t->c + TILE, row_c);
+        _tile_loadd(2, t->c + TILE * t->ldc, row_c);
+        _tile_loadd(3, t->c + TILE * t->ldc + TILE, row_c);
+    } else {
+        _tile_zero(0);
+        _tile_zero(1);
+        _tile_zero(2);
+        _tile_zero(3);
+    }
+}
+
+/* 2 x 2 tiles of c; a tile of b is 16 pairs of rows of a panel. */
+static void block(const struct bf16_block *t)
+{
+    const uint32_t *b = t->b;
+    float *c = t->c;
+    const size_t ldc = t->ldc, row_a = t->lda * sizeof *t->a, row_c = ldc * sizeof *c,
                  row_b = BF16_PANEL * sizeof *b;
-    _tile_loadd(0, c, row_c);
-    _tile_loadd(1, c + TILE, row_c);
-    _tile_loadd(2, c + TILE * ldc, row_c);
-    _tile_loadd(3, c + TILE * ldc + TILE, row_c);
-    for (size_t p = 0; p < pairs; p += TILE) {
-        _tile_loadd(4, a + p, row_a);
-        _tile_loadd(6, b + p * BF16_PANEL, row_b);
+    start_sums(t);
+    for (size_t p = 0; p < t->depth; p += 2 * TILE, b += TILE * BF16_PANEL) {
+        _tile_loadd(4, t->a + p, row_a);
+        _tile_loadd(6, b, row_b);
         _tile_dpbf16ps(0, 4, 6);
-        _tile_loadd(7, b + ldb + p * BF16_PANEL, row_b);
-        _tile_dpbf16ps(1, 4, 7);
-        _tile_loadd(5, a + TILE * lda + p, row_a);
+        _tile_loadd(5, t->a + TILE * t->lda + p, row_a);
         _tile_dpbf16ps(2, 5, 6);
+        if (t->one_panel) continue;
+        _tile_loadd(7, b + t->ldb, row_b);
+        _tile_dpbf16ps(1, 4, 7);
         _tile_dpbf16ps(3, 5, 7);
     }
     _tile_stored(0, c, row_c);
@@ -71,6 +86,7 @@ static void block(size_t pairs, const uint32_t *a, size_t lda, const uint32_t *b
 const struct bf16_kernels bf16_kernels_amx = {.name = "amx",
                                               .rows = 2 * TILE,
                                               .cols = 2 * TILE,
+                                              .depth = 2 * TILE,
                                               .runs_here = tiles_here,
                                               .begin = tiles_begin,
                                               .end = tiles_end,

@@ -1,6 +1,8 @@
 #if defined(__x86_64__)
+#ifndef MTPS_EMULATED_AVX512 /* tests bring their own intrinsics */
 #pragma GCC target("avx512f,avx512bf16")
 #include <immintrin.h>
+#endif
 
 #define VW 16
 #define V __m512

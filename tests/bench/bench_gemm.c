@@ -3,8 +3,9 @@
  *
  *   OMP_NUM_THREADS=1 bench_gemm
  *
- * -DMTPS_BENCH_PEERS=ON adds oneDNN and libxsmm. Operands lie as in training; what a kernel
- * packs or turns is timed, generating its code is not. Every result is checked.
+ * -DMTPS_BENCH_PEERS=ON adds oneDNN and libxsmm. Operands lie as in training, as floats or
+ * as bf16. What a kernel packs or turns is timed; not timed are generating code, and packing
+ * weights for oneDNN and for the kernels on bf16. Every result is checked.
  * "-": the kernel does not run on this processor. */
 #include <math.h>
 #include <stdio.h>
@@ -47,11 +48,13 @@ static double by_mtps(UNUSED struct space *s, const struct gemm *g)
     return clock_seconds() - start;
 }
 
+/* b is dy where a is transposed, else weights, which are packed once a step. */
 static double by_mtps_bf16(struct space *s, const struct gemm *g)
 {
+    if (!g->a.trans) bf16_pack(g->b.trans, g->k, g->n, g->b.v, g->b.ld, s->packed);
     double start = clock_seconds();
-    bf16_pack(g->b.trans, g->k, g->n, g->b.v, g->b.ld, s->packed);
-    bf16_run(s->bf16, g, s->packed);
+    if (g->a.trans) bf16_pack_narrow(g->k, g->n, s->b16, g->b.ld, s->packed);
+    bf16_run(s->bf16, g, (struct bf16_operands){.b = s->packed, .a = s->a16});
     return clock_seconds() - start;
 }
 
@@ -72,42 +75,61 @@ static dnnl_memory_desc_t matrix(size_t rows, size_t cols, bool trans,
     return d;
 }
 
-static double execute(dnnl_engine_t engine, dnnl_primitive_desc_t plan,
-                      const dnnl_memory_desc_t d[3], void *const data[3])
+/* Destroys the plan. */
+static double execute(dnnl_engine_t engine, dnnl_primitive_desc_t plan, int n,
+                      const dnnl_exec_arg_t *args)
 {
-    dnnl_exec_arg_t args[] = {
-        {DNNL_ARG_SRC, NULL}, {DNNL_ARG_WEIGHTS, NULL}, {DNNL_ARG_DST, NULL}};
     dnnl_primitive_t primitive;
     dnnl_stream_t stream;
     need(dnnl_primitive_create(&primitive, plan));
     need(dnnl_stream_create(&stream, engine, dnnl_stream_default_flags));
-    for (size_t i = 0; i < 3; i++)
-        need(dnnl_memory_create(&args[i].memory, &d[i], engine, data[i]));
     double start = clock_seconds();
-    need(dnnl_primitive_execute(primitive, stream, 3, args));
+    need(dnnl_primitive_execute(primitive, stream, n, args));
     need(dnnl_stream_wait(stream));
     double seconds = clock_seconds() - start;
-    for (size_t i = 0; i < 3; i++) dnnl_memory_destroy(args[i].memory);
     dnnl_stream_destroy(stream);
     dnnl_primitive_destroy(primitive);
+    dnnl_primitive_desc_destroy(plan);
     return seconds;
 }
 
+/* d and data: a, b, c. Outside of the time, b is copied to the layout of the plan. */
+static double execute_matmul(dnnl_engine_t engine, dnnl_primitive_desc_t plan,
+                             const dnnl_memory_desc_t d[3], void *const data[3])
+{
+    const dnnl_memory_desc_t *best =
+        dnnl_primitive_desc_query_md(plan, dnnl_query_weights_md, 0);
+    dnnl_memory_t m[4];
+    dnnl_primitive_desc_t copy;
+    for (size_t i = 0; i < 3; i++)
+        need(dnnl_memory_create(&m[i], &d[i], engine, data[i]));
+    need(dnnl_memory_create(&m[3], best, engine, DNNL_MEMORY_ALLOCATE));
+    need(dnnl_reorder_primitive_desc_create(&copy, &d[1], engine, best, engine, NULL));
+    execute(engine, copy, 2,
+            (dnnl_exec_arg_t[]){{DNNL_ARG_FROM, m[1]}, {DNNL_ARG_TO, m[3]}});
+    const dnnl_exec_arg_t args[] = {
+        {DNNL_ARG_SRC, m[0]}, {DNNL_ARG_WEIGHTS, m[3]}, {DNNL_ARG_DST, m[2]}};
+    double seconds = execute(engine, plan, 3, args);
+    for (size_t i = 0; i < 4; i++) dnnl_memory_destroy(m[i]);
+    return seconds;
+}
+
+/* It may choose the layout of weights. */
 static double matmul(const struct gemm *g, dnnl_data_type_t type, void *a, void *b)
 {
     const dnnl_memory_desc_t d[] = {matrix(g->m, g->k, g->a.trans, type),
                                     matrix(g->k, g->n, g->b.trans, type),
                                     matrix(g->m, g->n, false, dnnl_f32)};
+    dnnl_memory_desc_t any;
     dnnl_engine_t engine;
     dnnl_matmul_desc_t op;
     dnnl_primitive_desc_t plan;
     double seconds = NAN;
     need(dnnl_engine_create(&engine, dnnl_cpu, 0));
-    need(dnnl_matmul_desc_init(&op, &d[0], &d[1], NULL, &d[2]));
-    if (dnnl_primitive_desc_create(&plan, &op, NULL, engine, NULL) == dnnl_success) {
-        seconds = execute(engine, plan, d, (void *[]){a, b, g->c});
-        dnnl_primitive_desc_destroy(plan);
-    }
+    need(dnnl_memory_desc_init_by_tag(&any, 2, d[1].dims, type, dnnl_format_tag_any));
+    need(dnnl_matmul_desc_init(&op, &d[0], g->a.trans ? &d[1] : &any, NULL, &d[2]));
+    if (dnnl_primitive_desc_create(&plan, &op, NULL, engine, NULL) == dnnl_success)
+        seconds = execute_matmul(engine, plan, d, (void *[]){a, b, g->c});
     dnnl_engine_destroy(engine);
     return seconds;
 }
@@ -117,7 +139,6 @@ static double by_onednn(struct space *s, const struct gemm *g)
     return matmul(g, dnnl_f32, s->a, s->b);
 }
 
-/* Its operands are bf16 already. */
 static double by_onednn_bf16(struct space *s, const struct gemm *g)
 {
     return matmul(g, dnnl_bf16, s->a16, s->b16);
@@ -138,17 +159,50 @@ static double by_libxsmm(struct space *s, const struct gemm *g)
     kernel(g->b.trans ? s->turned : g->b.v, g->a.v, g->c);
     return clock_seconds() - start;
 }
+
+/* to[k / 2, n]: pairs of rows of b. */
+VECTOR_CLONES static void pair_rows(const struct gemm *g, const uint16_t *b, uint32_t *to)
+{
+    const size_t n = g->n, k = g->k;
+    for (size_t p = 0; p < k; p += 2, to += n)
+        for (size_t j = 0; j < n; j++)
+            to[j] = g->b.trans ? b[j * k + p] | (uint32_t)b[j * k + p + 1] << 16
+                               : b[p * n + j] | (uint32_t)b[(p + 1) * n + j] << 16;
+}
+
+/* Version 1 needs AVX-512 for it, uses no tiles, and takes no transposed operand. */
+static double by_libxsmm_bf16(struct space *s, const struct gemm *g)
+{
+    const int m = (int)g->m, n = (int)g->n, k = (int)g->k;
+    const int flags = LIBXSMM_GEMM_FLAG_VNNI_A, prefetch = LIBXSMM_GEMM_PREFETCH_NONE;
+    const float one = 1, zero = 0;
+    libxsmm_bsmmfunction kernel =
+        libxsmm_bsmmdispatch(n, m, k, &n, &k, &n, &one, &zero, &flags, &prefetch);
+    if (kernel == NULL || libxsmm_get_target_archid() < LIBXSMM_X86_AVX512_CORE)
+        return NAN;
+    if (!g->a.trans) pair_rows(g, s->b16, s->packed);
+    double start = clock_seconds();
+    if (g->a.trans) {
+        pair_rows(g, s->b16, s->packed);
+        libxsmm_otrans(s->turned, s->a16, sizeof *s->a16, m, k, m, k);
+    }
+    kernel((void *)s->packed, g->a.trans ? (void *)s->turned : s->a16, g->c);
+    return clock_seconds() - start;
+}
 #endif
 
 static const struct {
     const char *name;
     double (*run)(struct space *s, const struct gemm *g);
-} kernels[] = {
-    {"mtps", by_mtps},          {"OpenBLAS", by_blas},
+} kernels[] = {{"mtps", by_mtps},
+               {"OpenBLAS", by_blas},
 #ifdef MTPS_BENCH_PEERS
-    {"oneDNN", by_onednn},      {"libxsmm", by_libxsmm}, {"oneDNN bf16", by_onednn_bf16},
+               {"oneDNN", by_onednn},
+               {"libxsmm", by_libxsmm},
+               {"oneDNN bf16", by_onednn_bf16},
+               {"libxsmm bf16", by_libxsmm_bf16},
 #endif
-    {"mtps bf16", by_mtps_bf16}};
+               {"mtps bf16", by_mtps_bf16}};
 enum { KERNELS = sizeof kernels / sizeof *kernels };
 
 /* ---- timing ---- */

@@ -78,7 +78,7 @@ for round in $(seq "$rounds"); do
             [ "$precision" = f32 ] || option=(--bf16)
             note "deep-$cores-mtps-$precision" "$(steps $cores "$precision" "${deep[@]}")"
             [ -z "$peers" ] || note "deep-$cores-torch-$precision" "$(torch $cores torch_deep.py --seconds 3 "${option[@]}")"
-            if [ "$precision" = bf16 ]; then # the project form multiplies rounded numbers as f32
+            if [ "$precision" = bf16 ]; then # faster products favour the gather form
                 note "deep-$cores-gather-bf16" "$(steps $cores bf16 "${deep[@]}" --form gather)"
             fi
             [ $cores = 2 ] || continue

@@ -1,6 +1,6 @@
 /* Tile instructions on processors without them: a handler of SIGILL reads the operands and does what
  * Intel's "Architecture Instruction Set Extensions Programming Reference" says. So the compiled
- * kernels are what is tested. It knows the five instructions that they have. */
+ * kernels are what is tested. It knows the six instructions that they have. */
 #include "tests/unit/bf16_tiles.h"
 
 #include <signal.h>
@@ -139,6 +139,8 @@ static void on_illegal(int signal, siginfo_t *info, void *context)
         give_up("tiles without a shape\n");
     else if (in.opcode == 0x49 && in.prefix == NONE)
         configured = false;
+    else if (in.opcode == 0x49 && in.prefix == F2)
+        memset(&tiles[in.reg], 0, sizeof *tiles);
     else if (in.opcode == 0x4b && in.prefix == F2)
         for (size_t r = 0; r < ROWS; r++)
             memcpy(tiles[in.reg].row[r], in.base + r * in.stride, ROW_BYTES);

@@ -2,6 +2,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -9,9 +10,10 @@
 #include "common/base/mem.h"
 #include "common/base/rng.h"
 #include "common/math/bf16_kernels.h"
+#include "tests/unit/avx512.h"
 #include "tests/unit/bf16_tiles.h"
 
-enum { MAX_M = 140, MAX_N = 70, MAX_K = 1100, GAP = 3 };
+enum { MAX_M = 140, MAX_N = 150, MAX_K = 1100, GAP = 3 };
 static const float guard = -12345.5f; /* where nothing may be written */
 
 struct space {
@@ -58,14 +60,14 @@ static void reference(struct space *s, struct shape d, size_t lda, size_t ldb, s
 {
     for (size_t i = 0; i < d.m; i++)
         for (size_t j = 0; j < d.n; j++) {
-            float sum = d.add ? s->c[i * ldc + j] : 0, size = fabsf(sum);
+            float start = d.add ? s->c[i * ldc + j] : 0, sum = 0, size = fabsf(start);
             for (size_t p = 0; p < d.k; p++) {
                 float x = rounded(s->a[d.trans_a ? p * lda + i : i * lda + p]);
                 float y = rounded(s->b[d.trans_b ? j * ldb + p : p * ldb + j]);
                 sum = fmaf(x, y, sum);
                 size += fabsf(x * y);
             }
-            s->want[i * ldc + j] = sum;
+            s->want[i * ldc + j] = start + sum;
             s->bound[i * ldc + j] = 2 * (float)d.k * size * 0x1p-24f;
         }
 }
@@ -103,6 +105,7 @@ static void every_kernel(struct space *s, struct shape d)
 {
     use_tiles();
     same_as_reference(s, &bf16_kernels_amx, d, false);
+    same_as_reference(s, &avx512_bf16, d, false);
     for (const struct bf16_kernels *const *k = bf16_kernels_all; *k; k++) {
         bool f32 = !strcmp((*k)->name, "plain") || !strcmp((*k)->name, "avx2");
         if ((*k)->runs_here()) same_as_reference(s, *k, d, f32);
@@ -114,8 +117,8 @@ static void every_kernel(struct space *s, struct shape d)
 static void test_products_are_those_of_plain_loops(void **state)
 {
     static const size_t shapes[][3] = {
-        {32, 32, 32},   {64, 64, 128}, {1, 1, 1},    {1, 64, 17},  {33, 35, 31},
-        {128, 64, 192}, {5, 16, 2},    {37, 70, 70}, {2, 3, 1100}, {140, 33, 513}};
+        {32, 32, 32},   {64, 64, 128}, {1, 1, 1},    {1, 64, 17},    {33, 35, 31},
+        {128, 64, 192}, {5, 16, 2},    {37, 70, 70}, {2, 150, 1100}, {140, 33, 513}};
     for (size_t i = 0; i < sizeof shapes / sizeof *shapes; i++)
         for (unsigned form = 0; form < 8; form++)
             every_kernel(*state, (struct shape){shapes[i][0], shapes[i][1], shapes[i][2],
@@ -128,6 +131,72 @@ static void test_a_product_of_nothing_is_zero_or_what_was_there(void **state)
     every_kernel(*state, (struct shape){3, 5, 0, false, false, true});
     every_kernel(*state, (struct shape){0, 5, 4, false, false, false});
     every_kernel(*state, (struct shape){3, 0, 4, false, false, false});
+}
+
+/* A copy that ends with its last number, so that a sanitizer sees what is read behind it. */
+static uint16_t *narrowed(size_t rows, size_t n, const float *x)
+{
+    uint16_t *y = malloc(rows * n * sizeof *y);
+    assert_non_null(y);
+    bf16_narrow(rows, n, x, n, y, n);
+    return y;
+}
+
+static void same_when_narrow(struct space *s, const struct bf16_kernels *kernels,
+                             struct gemm g)
+{
+    uint16_t *a = narrowed(g.m, g.k, s->a), *b = narrowed(g.k, g.n, s->b);
+    uint16_t *c = narrowed(g.m, g.n, s->a),
+             *mask = g.mask ? narrowed(g.m, g.n, g.mask) : NULL;
+    g.a = (struct gemm_operand){s->a, g.a.trans ? g.m : g.k, g.a.trans};
+    g.c = s->want;
+    g.ldc = g.n;
+    bf16_pack(false, g.k, g.n, s->b, g.n, s->packed);
+    bf16_run(kernels, &g, (struct bf16_operands){.b = s->packed});
+    bf16_round(g.m * g.n, s->want, s->want);
+    g.a.v = g.mask = g.c = NULL;
+    memset(s->packed, 0xff, sizeof s->packed);
+    bf16_pack_narrow(g.k, g.n, b, g.n, s->packed);
+    bf16_run(kernels, &g, (struct bf16_operands){s->packed, a, c, mask});
+    bf16_widen(g.m, g.n, c, g.n, s->c, g.n);
+    assert_memory_equal(s->c, s->want, g.m * g.n * sizeof *s->c);
+    free(a);
+    free(b);
+    free(c);
+    free(mask);
+}
+
+/* Matrices that are stored as bf16, read in place or not, give the rounded result of floats. */
+static void test_narrow_matrices_give_the_same_bits(void **state)
+{
+    static const size_t shapes[][3] = {
+        {1, 1, 1}, {64, 48, 64}, {37, 135, 33}, {40, 7, 1058}};
+    const struct bf16_kernels *kernels[] = {&bf16_kernels_amx, &avx512_bf16,
+                                            bf16_pick(NULL), &bf16_kernels_plain};
+    struct space *s = *state;
+    use_tiles();
+    for (size_t i = 0; i < 4 * 4; i++)
+        for (unsigned form = 0; form < 8; form++) {
+            const size_t *size = shapes[i % 4];
+            struct gemm g = {
+                .m = size[0], .n = size[1], .k = size[2], .a.trans = form & 1};
+            g.relu = form & 2;
+            g.bias = g.relu ? s->b + 5 : NULL;
+            g.mask = form & 4 ? s->a + 9 : NULL;
+            same_when_narrow(s, kernels[i / 4], g);
+        }
+}
+
+static void test_relu_of_every_number(void **state)
+{
+    (void)state;
+    for (uint32_t bits = 0; bits <= UINT16_MAX; bits++) {
+        uint16_t y = (uint16_t)bits;
+        float x;
+        bf16_widen(1, 1, &y, 1, &x, 1);
+        bf16_relu(1, 1, &y, 1);
+        assert_int_equal(y, x <= 0 ? 0 : bits);
+    }
 }
 
 /* A row's bits are the same alone and among others: scoring relies on it. */
@@ -175,10 +244,11 @@ static void test_rounding(void **state)
 }
 
 /* The self-test of the start passes on what this machine has, and finds a wrong product. */
-static void wrong_block(size_t pairs, const uint32_t *a, size_t lda, const uint32_t *b,
-                        size_t ldb, float *c, size_t ldc)
+static void wrong_block(const struct bf16_block *t)
 {
-    bf16_kernels_plain.block(pairs / 2, a, lda, b, ldb, c, ldc);
+    struct bf16_block shorter = *t;
+    shorter.depth -= 2;
+    bf16_kernels_plain.block(&shorter);
 }
 
 static void test_kernels_with_wrong_products_are_found(void **state)
@@ -204,6 +274,9 @@ int main(void)
             test_a_product_of_nothing_is_zero_or_what_was_there, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_row_does_not_depend_on_its_neighbours,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_narrow_matrices_give_the_same_bits, set_up,
+                                        tear_down),
+        cmocka_unit_test(test_relu_of_every_number),
         cmocka_unit_test(test_rounding),
         cmocka_unit_test(test_kernels_with_wrong_products_are_found),
     };

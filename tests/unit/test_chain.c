@@ -10,6 +10,7 @@
 #include "common/base/rng.h"
 #include "common/math/chain.h"
 #include "common/math/chain_kernels.h"
+#include "tests/unit/avx512.h"
 
 enum { MAX_M = 27, MAX_N = 300, MAX_K = 600, SHIFTS = 17, GAP = 3 };
 static const float guard = -12345.5f; /* where nothing may be written */
@@ -74,6 +75,7 @@ static void every_kernel(struct space *s, struct shape d)
 {
     for (const struct chain_kernels *const *k = chain_kernels_all; *k; k++)
         if ((*k)->runs_here()) same_as_reference(s, *k, d);
+    if (!chain_kernels_avx512.runs_here()) same_as_reference(s, &avx512_chain, d);
 }
 
 /* Every instruction set gives the bits of three plain loops of fmaf, for tiles whole

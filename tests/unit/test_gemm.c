@@ -104,7 +104,7 @@ static void check_definition(struct space *s, const struct bf16_kernels *bf16,
     check_got(s, &g);
     g = product(s, shape, form, s->got);
     bf16_pack(g.b.trans, g.k, g.n, g.b.v, g.b.ld, s->packed);
-    bf16_run(bf16, &g, s->packed);
+    bf16_run(bf16, &g, (struct bf16_operands){.b = s->packed});
     check_got(s, &g);
     if (!gemm_avx2_runs_here() || !gemm_avx2_takes(&g)) return;
     g = product(s, shape, form, s->got);

@@ -13,7 +13,8 @@
 #include "common/math/blas.h"
 #include "model/layer1_impl.h"
 #include "tests/lib/random_batch.h"
-#include "tests/unit/layer1_wide.h"
+#include "tests/unit/avx512.h"
+#include "tests/unit/bf16_tiles.h"
 
 enum { MAX_INPUTS = 8, MANY_ROWS = 1000 /* from here on ids of the first feature seldom repeat */ };
 
@@ -46,7 +47,8 @@ static float *random_floats(size_t n, unsigned seed)
     return v;
 }
 
-static void fixture_open(struct fixture *f, size_t B, size_t dim, size_t N, unsigned project)
+static void fixture_open_on(const struct bf16_kernels *bf16, struct fixture *f, size_t B, size_t dim,
+                            size_t N, unsigned project)
 {
     bool weighted = N % 2 == 0 && dim % 2 == 0;
     const struct random_id ids[] = {{0, B < MANY_ROWS ? 40 : 5000, 2, 0, false},
@@ -72,6 +74,7 @@ static void fixture_open(struct fixture *f, size_t B, size_t dim, size_t N, unsi
     memcpy(f->inputs, inputs, sizeof inputs);
     struct error err;
     assert_int_equal(layer1_create(inputs, MAX_INPUTS, f->dims, 3, N, &f->layer, &err), ST_OK);
+    layer1_use_bf16(f->layer, bf16);
     size_t distinct[5], occurrences[5];
     for (size_t i = 0; i < 5; i++) {
         distinct[i] = f->r.ids[i].n_distinct;
@@ -87,6 +90,11 @@ static void fixture_open(struct fixture *f, size_t B, size_t dim, size_t N, unsi
     f->dW = random_floats(D * N, 5); /* overwritten: junk must not survive */
     f->dbias = random_floats(N, 6);
     for (size_t t = 0; t < 3; t++) f->row_grad[t] = random_floats(f->r.tables[t].n * f->dims[t], 7);
+}
+
+static void fixture_open(struct fixture *f, size_t B, size_t dim, size_t N, unsigned project)
+{
+    fixture_open_on(NULL, f, B, dim, N, project);
 }
 
 static void run(struct fixture *f)
@@ -244,7 +252,7 @@ static void check_wide_kernels(size_t B, size_t dim, size_t N)
     struct fixture f, g;
     fixture_open(&f, B, dim, N, 31);
     fixture_open(&g, B, dim, N, 31);
-    g.layer->kernels = &layer1_wide_kernels;
+    g.layer->kernels = &avx512_layer1;
     run(&f);
     run(&g);
     assert_memory_equal(f.y, g.y, B * N * sizeof *f.y);
@@ -255,7 +263,7 @@ static void check_wide_kernels(size_t B, size_t dim, size_t N)
     fixture_close(&g);
 }
 
-/* Vectors and tiles of AVX-512's sizes give the bits of this machine's vector kernels. */
+/* The AVX-512 kernels give the bits of this machine's vector kernels. */
 static void test_bits_do_not_depend_on_the_width_of_vectors(void **state)
 {
     (void)state;
@@ -263,6 +271,57 @@ static void test_bits_do_not_depend_on_the_width_of_vectors(void **state)
     if (layer1_kernels_pick() == &layer1_kernels_plain) skip();
     for (size_t b = 0; b < sizeof rows / sizeof *rows; b++)
         for (size_t d = 0; d < sizeof dims / sizeof *dims; d++) check_wide_kernels(rows[b], dims[d], 112);
+}
+
+static void run_on_bf16(struct fixture *f)
+{
+    size_t B = f->r.batch.n_rows, N = f->N;
+    uint16_t *narrow = mem_array(B * N, sizeof *narrow);
+    for (size_t t = 0; t < 3; t++)
+        memset(f->row_grad[t], 0, f->r.tables[t].n * f->dims[t] * sizeof(float));
+    layer1_bf16_set(f->layer, f->W, f->work);
+    layer1_bf16_forward(f->layer, f->W, f->bias, &f->r.batch, &f->r.model_rows, f->work, narrow, NULL);
+    bf16_widen(B, N, narrow, N, f->y, N);
+    bf16_narrow(B, N, f->dy, N, narrow, N);
+    layer1_bf16_backward(f->layer, &f->r.batch, f->work, narrow, f->dW, f->dbias, f->row_grad);
+    mem_free(narrow);
+}
+
+/* Three roundings by up to 2^-8, measured by the largest value. */
+static void check_near(const float *got, const float *want, size_t n)
+{
+    double largest = 0;
+    for (size_t i = 0; i < n; i++) largest = fmax(largest, fabs((double)want[i]));
+    for (size_t i = 0; i < n; i++) assert_true(gap(got + i, want + i, 1) <= 3 * 0x1p-8 * largest);
+}
+
+static void check_bf16(const struct bf16_kernels *kernels, const size_t size[3], unsigned project)
+{
+    struct fixture f, g;
+    fixture_open(&f, size[0], size[1], size[2], project);
+    fixture_open_on(kernels, &g, size[0], size[1], size[2], project);
+    run(&f);
+    run_on_bf16(&g);
+    check_near(g.y, f.y, size[0] * f.N);
+    check_near(g.dW, f.dW, width_before(&f, MAX_INPUTS) * f.N);
+    check_near(g.dbias, f.dbias, f.N);
+    for (size_t t = 0; t < 3; t++) check_near(g.row_grad[t], f.row_grad[t], f.r.tables[t].n * f.dims[t]);
+    fixture_close(&f);
+    fixture_close(&g);
+}
+
+/* Both forms by the kernels of every processor. Sizes: rows, dim, outputs. */
+static void test_bf16_is_near_f32(void **state)
+{
+    (void)state;
+    static const size_t sizes[][3] = {{0, 4, 16},   {1, 1, 16},     {7, 33, 24},
+                                      {64, 16, 128}, {130, 17, 119}, {MANY_ROWS, 16, 80}};
+    static const unsigned projects[] = {0, 31, 6};
+    const struct bf16_kernels *kernels[] = {&bf16_kernels_amx, &avx512_bf16, bf16_pick(NULL)};
+    assert_true(bf16_kernels_amx.runs_here() || tiles_emulate());
+    for (size_t k = 0; k < 3; k++)
+        for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
+            for (size_t p = 0; p < 3; p++) check_bf16(kernels[k], sizes[i], projects[p]);
 }
 
 /* Ids that repeat are projected, ids that do not are gathered. */
@@ -290,6 +349,7 @@ static void test_creation_survives_failing_allocations(void **state)
         struct error err;
         mem_fail_at(k);
         enum status st = layer1_create(&in, 1, &dim, 1, 32, &l, &err);
+        if (st == ST_OK) layer1_use_bf16(l, &bf16_kernels_plain); /* all of f32, and more */
         if (st == ST_OK) st = layer1_work_create(l, &caps, &w, &err);
         mem_fail_at(0);
         layer1_work_destroy(w);
@@ -308,6 +368,7 @@ int main(void)
         cmocka_unit_test(test_bits_do_not_depend_on_memory),
         cmocka_unit_test(test_many_distinct_rows_follow_the_definition),
         cmocka_unit_test(test_bits_do_not_depend_on_the_width_of_vectors),
+        cmocka_unit_test(test_bf16_is_near_f32),
         cmocka_unit_test(test_the_form_follows_repetition),
         cmocka_unit_test(test_creation_survives_failing_allocations),
     };

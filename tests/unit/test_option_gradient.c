@@ -1,4 +1,5 @@
 /* Gradients of the parts that any type may have against central differences. */
+#include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -343,6 +344,48 @@ static void test_gradient_on_bf16(void **state)
     toy_check_bf16(&c);
 }
 
+/* A dropout too small to drop anything keeps all activations in f32. Products round them anyway,
+ * so only gradients of biases may differ: they add up rounded numbers. */
+static void check_narrow_layers(struct toy_cfg c)
+{
+    struct toy t[2];
+    size_t n, differ = 0;
+    for (size_t i = 0; i < 2; i++, c.dropout = 1e-9) {
+        toy_create(&t[i], &c);
+        toy_randomise(&t[i]);
+        assert_true(toy_step(&t[i]));
+    }
+    assert_memory_equal(t[0].loss, t[1].loss, c.n_tasks * sizeof *t->loss);
+    for (const struct model_tensor *x = model_tensors(t->model, &n); n > 0; n--, x++) {
+        float off = 0, size = 0;
+        for (size_t j = 0; j < x->rows * x->cols; j++) {
+            size_t at = x->offset + j / x->cols * x->stride + j % x->cols;
+            off += fabsf(t[0].grad[at] - t[1].grad[at]);
+            size += fabsf(t[1].grad[at]);
+        }
+        if (!(off <= (x->rows == 1 ? 0x1p-6f * size : 0))) fail_msg("%s differs", x->name);
+        differ += off > 0;
+    }
+    assert_true(differ > 0);
+    toy_destroy(&t[0]);
+    toy_destroy(&t[1]);
+}
+
+static void test_activations_stored_as_bf16(void **state)
+{
+    (void)state;
+    static const enum model_type types[] = {MODEL_MMOE, MODEL_PLE, MODEL_SHARE_BOTTOM, MODEL_DNN};
+    struct toy_cfg c = {.n_rows = 140, .n_tasks = 2, .seed = 7, .act = ACT_RELU, .bf16 = true,
+                        .count = 3, .own = 1, .shared = 1, .levels = 2,
+                        .bottom = {17, 32, 8}, .experts = {9, 32, 6}, .towers = {13, 8, 5}};
+    for (size_t i = 0; i < 8; i++) {
+        c.type = types[i / 2];
+        c.gates[0] = i % 2 ? 5 : 0;
+        c.balance.kind = i % 2 && c.type != MODEL_DNN ? BALANCE_PCGRAD : 0;
+        check_narrow_layers(c);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -359,6 +402,7 @@ int main(void)
         cmocka_unit_test(test_gradient_funnel_with_options),
         cmocka_unit_test(test_gradient_towers_of_their_own),
         cmocka_unit_test(test_gradient_on_bf16),
+        cmocka_unit_test(test_activations_stored_as_bf16),
     };
     return cmocka_run_group_tests(tests, toy_setup, NULL);
 }
