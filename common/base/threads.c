@@ -1,14 +1,20 @@
 #include "common/base/threads.h"
 
 #include <pthread.h>
+#include <sched.h>
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
 
+#include "common/base/clock.h"
 #include "common/base/mem.h"
 
 /* A phase of a step lasts 0.1 to 10 ms: spinning this long (some 20 us) hides
  * the wake-up between phases and costs little while a message is waited for. */
 enum { SPINS = 4000 };
+/* A thread that has done its share stays awake for the others as long as its share took, and
+ * this long at most. Waking an idle processor is slow, most of all in a virtual machine. */
+static const double AWAKE_S = 8e-3;
 
 struct threads {
     size_t n;
@@ -16,7 +22,7 @@ struct threads {
     pthread_mutex_t lock;
     pthread_cond_t start, done;
     _Atomic uint64_t run;     /* number of the current run */
-    _Atomic size_t remaining; /* helpers that have not finished it */
+    _Atomic size_t remaining; /* threads that have not finished it */
     _Atomic int quit;
     void (*work)(void *, size_t);
     void *arg;
@@ -28,6 +34,27 @@ static void pause_cpu(void)
 #if defined(__x86_64__)
     __builtin_ia32_pause();
 #endif
+}
+
+static bool is_over(struct threads *p, uint64_t run)
+{
+    return atomic_load(&p->remaining) == 0 || atomic_load(&p->run) != run;
+}
+
+/* Does a thread's share of the run, and waits a while for the others. */
+static void take_part(struct threads *p, size_t index, uint64_t run)
+{
+    double start = clock_seconds();
+    p->work(p->arg, index);
+    if (atomic_fetch_sub(&p->remaining, 1) == 1) {
+        pthread_mutex_lock(&p->lock);
+        pthread_cond_signal(&p->done);
+        pthread_mutex_unlock(&p->lock);
+        return;
+    }
+    double now = clock_seconds(), end = now + (now - start < AWAKE_S ? now - start : AWAKE_S);
+    for (int i = 0; i < SPINS && !is_over(p, run); i++) pause_cpu();
+    while (!is_over(p, run) && clock_seconds() < end) sched_yield();
 }
 
 static void wait_for_run(struct threads *p, uint64_t seen)
@@ -50,19 +77,14 @@ static void *helper_main(void *arg)
         wait_for_run(p, seen);
         seen++;
         if (atomic_load(&p->quit)) return NULL;
-        p->work(p->arg, index);
-        if (atomic_fetch_sub(&p->remaining, 1) == 1) {
-            pthread_mutex_lock(&p->lock);
-            pthread_cond_signal(&p->done);
-            pthread_mutex_unlock(&p->lock);
-        }
+        take_part(p, index, seen);
     }
 }
 
 static void start_run(struct threads *p)
 {
     pthread_mutex_lock(&p->lock);
-    atomic_store(&p->remaining, p->n - 1);
+    atomic_store(&p->remaining, p->n);
     atomic_fetch_add(&p->run, 1);
     pthread_cond_broadcast(&p->start);
     pthread_mutex_unlock(&p->lock);
@@ -77,11 +99,8 @@ void threads_run(struct threads *p, void (*work)(void *, size_t), void *arg)
     p->work = work;
     p->arg = arg;
     start_run(p);
-    work(arg, 0);
-    for (int i = 0; i < SPINS; i++) {
-        if (atomic_load_explicit(&p->remaining, memory_order_acquire) == 0) return;
-        pause_cpu();
-    }
+    take_part(p, 0, atomic_load(&p->run));
+    if (atomic_load(&p->remaining) == 0) return;
     pthread_mutex_lock(&p->lock);
     while (atomic_load(&p->remaining)) pthread_cond_wait(&p->done, &p->lock);
     pthread_mutex_unlock(&p->lock);
