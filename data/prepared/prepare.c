@@ -65,10 +65,12 @@ static enum status try_file(const char *path, const struct schema *s, const stru
                             const char *key, struct bad_rows *bad, bool *fits,
                             struct error *err)
 {
-    struct prepared *p;
+    struct prepared *p = NULL;
     struct error why;
     *fits = false;
     enum status st = prepared_open(path, s, &p, &why);
+    if (st == ST_OK) st = prepared_check_whole(p, &why);
+    if (st != ST_OK) prepared_close(p);
     if (st == ST_NOMEM || st == ST_IO) { /* not the file's fault */
         if (err) *err = why;
         return st;

@@ -189,6 +189,16 @@ enum status prepared_ledger(const struct prepared *p, struct bad_rows *b,
     return ST_OK;
 }
 
+enum status prepared_check_whole(const struct prepared *p, struct error *err)
+{
+    struct bad_rows b;
+    TRY(prepared_ledger(p, &b, err));
+    for (size_t i = 0; i < b.n_shown; i++)
+        if (strstr(b.shown[i], ": the rest of the file cannot be read: "))
+            return error_set(err, ST_NOINPUT, "%s: holds only a part of a compressed file", p->path);
+    return ST_OK;
+}
+
 static enum status is_there(struct prepared *p, const char *name, bool *there, struct error *err)
 {
     enum dtype type;

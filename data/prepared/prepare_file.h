@@ -52,6 +52,9 @@ enum status prepared_texts(const struct prepared *p, size_t column, char **bytes
 /* Codes of a join's kept columns [rows, n]; the last row is "no match". */
 enum status prepared_side(const struct prepared *p, int owner, uint32_t **codes,
                           size_t *rows, size_t *n, struct error *err) MUST_USE;
+/* Earlier versions counted the rest of a damaged compressed file as one bad row. ST_NOINPUT
+ * when the ledger shows such a row: the file must not be used. */
+enum status prepared_check_whole(const struct prepared *p, struct error *err) MUST_USE;
 /* The ledger of bad rows into b (its limit stays). */
 enum status prepared_ledger(const struct prepared *p, struct bad_rows *b,
                             struct error *err) MUST_USE;

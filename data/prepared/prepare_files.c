@@ -52,14 +52,10 @@ enum status files_count(struct prep_thread *t, struct error *err)
     t->n_ignored = ignored;
     if (t->p->taken && t->piece.stands == 1)
         f->n_ignored += taken_ignored(t->p->taken, t->piece.file);
-    for (size_t i = 0; i < t->bad.n_shown; i++) {
-        size_t n = f->n_shown, at = bad_rows_place(&n, t->bad.shown[i]);
-        if (at == BAD_ROWS_SHOWN) continue;
+    for (size_t i = 0; i < t->bad.n_shown && f->n_shown < BAD_ROWS_SHOWN; i++) {
         char *copy = mem_strdup(t->bad.shown[i]);
         if (!copy) return mem_error(err, "bad rows", strlen(t->bad.shown[i]));
-        if (at < f->n_shown) mem_free(f->shown[at]);
-        f->shown[at] = copy;
-        f->n_shown = n;
+        f->shown[f->n_shown++] = copy;
     }
     return ST_OK;
 }

@@ -126,6 +126,7 @@ static enum status open_earlier(struct earlier *e, const char *path,
                                 const struct schema *s, struct error *err)
 {
     TRY(prepared_open(path, s, &e->file, err));
+    TRY(prepared_check_whole(e->file, err));
     TRY(file_list_read(e->file->h5, &e->list, err));
     return adds_up(e) ? ST_OK
                       : error_set(err, ST_NOINPUT, "%s: files do not fit the rows", path);

@@ -5,10 +5,10 @@
  *   slot       a row has any number of texts per name; of other formats one
  *
  * A row that cannot be read (broken quote, missing column, invalid UTF-8 in a
- * name, over-long line, damaged compression, binary junk) is counted in the
+ * name, over-long line, binary junk) is counted in the
  * ledger and left out; so is a row that the caller rejects with raw_reject().
- * Where a compressed stream is damaged the rest of that file counts as one bad
- * row. A quote that is never closed costs its own line when a line behind it is a
+ * A truncated or corrupt compressed file is ST_DATA, whatever the limit.
+ * A quote that is never closed costs its own line when a line behind it is a
  * whole row by itself. Empty lines are no rows, unless a row is one column. Memory is
  * bounded by the longest accepted line (1 MiB) and the side tables (data.join_memory).
  *
@@ -39,10 +39,6 @@ void bad_rows_allow_half(struct bad_rows *b);
 /* Count one; the text is made safe to print (escaped, cut). column 0 = unknown. */
 void bad_rows_add(struct bad_rows *b, const char *file, uint64_t line, uint64_t column,
                   const char *why, struct text excerpt);
-/* Where a line goes among *n_shown others, which it counts; BAD_ROWS_SHOWN: nowhere. A file that
- * cannot be read to its end loses any number of rows, so it takes the last place if none is free. */
-#define BAD_ROWS_DAMAGE "the rest of the file cannot be read"
-size_t bad_rows_place(size_t *n_shown, const char *line);
 /* ST_DATA when over the limit: an absolute limit at once, a share only when
  * `at_end` (or when it cannot be met any more). */
 enum status bad_rows_check(const struct bad_rows *b, bool at_end,

@@ -19,22 +19,15 @@ void bad_rows_allow_half(struct bad_rows *b)
     if (b->max_is_share && b->max < 0.5) b->max = 0.5;
 }
 
-size_t bad_rows_place(size_t *n_shown, const char *line)
-{
-    if (*n_shown < BAD_ROWS_SHOWN) return (*n_shown)++;
-    return strstr(line, BAD_ROWS_DAMAGE) ? BAD_ROWS_SHOWN - 1 : BAD_ROWS_SHOWN;
-}
-
 void bad_rows_add(struct bad_rows *b, const char *file, uint64_t line, uint64_t column,
                   const char *why, struct text excerpt)
 {
     if (!b->n_bad++) b->n_before = b->n_good;
-    size_t at = bad_rows_place(&b->n_shown, why);
-    if (at == BAD_ROWS_SHOWN) return;
+    if (b->n_shown == BAD_ROWS_SHOWN) return;
     char place[32] = "", text[4 * EXCERPT_COLUMNS + 8];
     if (column) snprintf(place, sizeof place, ":%llu", (unsigned long long)column);
     raw_text_print(excerpt, EXCERPT_COLUMNS, text, sizeof text);
-    char *out = b->shown[at];
+    char *out = b->shown[b->n_shown++];
     /* A very long path is cut at its front, the telling end stays. */
     size_t n = strlen(file), keep = 180;
     snprintf(out, sizeof b->shown[0], "%s:%llu%s: %s: '%s'",
@@ -47,10 +40,8 @@ enum status bad_rows_join(struct bad_rows *b, const struct bad_rows *more, struc
     uint64_t good = b->n_good;
     bool first = !b->n_bad && more->n_bad;
     if (first) b->n_before = good + more->n_before;
-    for (size_t i = 0; i < more->n_shown; i++) {
-        size_t at = bad_rows_place(&b->n_shown, more->shown[i]);
-        if (at < BAD_ROWS_SHOWN) memcpy(b->shown[at], more->shown[i], sizeof b->shown[0]);
-    }
+    for (size_t i = 0; i < more->n_shown && b->n_shown < BAD_ROWS_SHOWN; i++)
+        memcpy(b->shown[b->n_shown++], more->shown[i], sizeof b->shown[0]);
     b->n_bad += more->n_bad;
     b->n_good += more->n_good;
     if (!more->n_bad || bad_rows_check(b, false, NULL) == ST_OK) return ST_OK;

@@ -170,16 +170,18 @@ static enum status add_bad(struct raw_reader *r, const struct raw_fault *fault,
     return bad_rows_check(r->bad, false, err);
 }
 
-/* Lines that never become rows: over-long ones and what damage left over. */
-static enum status add_bad_line(struct raw_reader *r, enum source_line kind,
-                                struct text text, struct error *err)
+/* Any number of rows is lost, and those before may be wrong: no limit of bad rows covers it. */
+static enum status damaged(const struct raw_reader *r, struct error *err)
 {
-    struct raw_fault fault = {.offset = SIZE_MAX, .excerpt = text};
-    if (kind == LINE_TOO_LONG)
-        snprintf(fault.why, sizeof fault.why, "the line is longer than 1 MiB");
-    else
-        snprintf(fault.why, sizeof fault.why, BAD_ROWS_DAMAGE ": %s",
-                 source_lines_damage(r->lines));
+    error_set(err, ST_DATA, "%s: the compressed file is truncated or corrupt: %s",
+              raw_reader_file(r), source_lines_damage(r->lines));
+    return error_hint(err, ST_DATA, "copy or write the file again, or leave it out");
+}
+
+static enum status add_long_line(struct raw_reader *r, struct error *err)
+{
+    const struct raw_fault fault = {
+        .offset = SIZE_MAX, .excerpt = r->record, .why = "the line is longer than 1 MiB"};
     return add_bad(r, &fault, err);
 }
 
@@ -230,7 +232,7 @@ static enum status check_begin(struct raw_reader *r, enum source_line kind,
     struct raw_fault fault;
     if (kind == LINE_OK && r->csv && raw_csv_header_fault(r->csv, &fault))
         TRY(add_bad(r, &fault, err));
-    if (kind == LINE_DAMAGED) TRY(add_bad_line(r, kind, r->record, err));
+    if (kind == LINE_DAMAGED) return damaged(r, err);
     if (kind != LINE_OK) close_file(r);
     return ST_OK;
 }
@@ -370,8 +372,11 @@ enum status raw_reader_next(struct raw_reader *r, bool *got, struct error *err)
             *got = true;
             return ST_OK;
         }
-        if (kind != LINE_END) TRY(add_bad_line(r, kind, r->record, err));
-        if (kind != LINE_TOO_LONG) close_file(r);
+        if (kind == LINE_DAMAGED) return damaged(r, err);
+        if (kind == LINE_TOO_LONG)
+            TRY(add_long_line(r, err));
+        else
+            close_file(r);
     }
 }
 
@@ -379,17 +384,15 @@ enum status raw_reader_next(struct raw_reader *r, bool *got, struct error *err)
 static enum status csv_names(struct raw_reader *r, struct raw_names *out,
                              struct error *err)
 {
-    char why[160] = "it is empty";
     while (r->next_file < r->n_files) {
         enum source_line kind;
         TRY(open_file(r, &kind, err));
         if (kind == LINE_OK) return raw_csv_names(r->csv, out, err);
-        if (kind == LINE_DAMAGED)
-            snprintf(why, sizeof why, "%s", source_lines_damage(r->lines));
+        if (kind == LINE_DAMAGED) return damaged(r, err);
         close_file(r);
     }
-    return error_set(err, ST_NOINPUT, "%s: a header line is expected: %s", r->files[0],
-                     why);
+    return error_set(err, ST_NOINPUT, "%s: a header line is expected: it is empty",
+                     r->files[0]);
 }
 
 /* Listed names first: rows may have others that are rare, and expressions read plain values that

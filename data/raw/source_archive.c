@@ -102,6 +102,16 @@ static bool set_up(struct archive *a)
            archive_read_support_format_empty(a) == ARCHIVE_OK;
 }
 
+/* libarchive hands on as plain bytes what has a broken header. Only bzip2's "BZh" may be text. */
+static void check_header(struct source_archive *a)
+{
+    char first;
+    if (a->damaged || archive_filter_code(a->archive, 0) != ARCHIVE_FILTER_NONE) return;
+    if (pread(a->fd, &first, 1, 0) != 1 || first == 'B') return;
+    a->damaged = true;
+    snprintf(a->reason, sizeof a->reason, "its header is not valid");
+}
+
 enum status source_archive_open(const char *path, int fd, struct source_archive **out,
                                 struct error *err)
 {
@@ -132,6 +142,7 @@ enum status source_archive_open(const char *path, int fd, struct source_archive 
         a->ended = true;
     else if (got != ARCHIVE_OK && got != ARCHIVE_WARN)
         set_damaged(a);
+    check_header(a);
     a->is_gzip = archive_filter_code(a->archive, 0) == ARCHIVE_FILTER_GZIP &&
                  archive_filter_code(a->archive, 1) == ARCHIVE_FILTER_NONE;
     if (a->is_gzip) gzip_check_begin(&a->gzip, fd);

@@ -43,6 +43,9 @@ expect_error 65 'broken.jsonl:2:18: no JSON: ' "a broken line is a bad row with 
     "$MTPS" data stats -c small.yaml --set 'data={format: jsonl, train: {files: [broken.jsonl]}}' --set 'features=[{names: [a]}]' --set 'tasks={click: {label: click}}'
 { head -n 1 train.csv && seq 12 && rows 1 40000 | tail -n +2; } | gzip >cut.csv.gz
 truncate -s -100 cut.csv.gz
-expect_exit 0 "a compressed file that is cut off behind twelve bad rows" "$MTPS" data prepare -c small.yaml --set data.train.files=cut.csv.gz
-check "is named though only ten are shown" grep -q 'cut.csv.gz.*the rest of the file cannot be read' "$err"
+for command in "data prepare" train; do
+    # shellcheck disable=SC2086
+    expect_error 65 'cut.csv.gz: the compressed file is truncated or corrupt' "a compressed file that is cut off ends $command" \
+        "$MTPS" $command -c small.yaml --set data.train.files=cut.csv.gz --set data.bad_rows.max=100% --set run_dir=runs/cut
+done
 finish

@@ -43,10 +43,9 @@ same "give the same model" "$(digest runs/later-once)" "$(digest runs/later)"
 rows 1 60000 >plain.csv
 gzip -c plain.csv >packed.gz
 zstd -qc plain.csv >packed.zst
-head -c 400000 packed.gz >cut.gz
-for file in plain.csv packed.gz packed.zst cut.gz; do
+for file in plain.csv packed.gz packed.zst; do
     check "$file is larger than the sample" test "$(stat -c %s "$file")" -gt 262144
-    prepare=("$MTPS" data prepare -c days.yaml --set "data.train=$file" --set data.bad_rows.max=1 --set "data.cache=of-$file")
+    prepare=("$MTPS" data prepare -c days.yaml --set "data.train=$file" --set "data.cache=of-$file")
     expect_exit 0 "a new file" "${prepare[@]}"
     first=$(cd "of-$file" && echo *.h5)
     rm "of-$file"/*.h5

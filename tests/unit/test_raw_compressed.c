@@ -1,4 +1,4 @@
-/* data/raw: compressed files are told by their content; damage costs one row. */
+/* data/raw: compressed files are told by their content; damage is an error. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -132,8 +132,7 @@ static void test_joined_streams(void **state)
     free(out);
 }
 
-/* A stream cut off anywhere: complete lines before the cut are read, the rest of
- * the file is one bad row, and the next file is read as ever. */
+/* A stream cut off anywhere: complete lines before the cut are read, then it is an error. */
 static void test_truncated(void **state)
 {
     struct raw_sample *s = *state;
@@ -146,11 +145,9 @@ static void test_truncated(void **state)
         for (size_t part = 1; part <= 4; part++) {
             raw_sample_bytes(s, "a.in", out, part < 4 ? bytes * part / 4 : bytes - 3);
             size_t rows = count_rows(s);
-            assert_int_equal(s->status, ST_OK);
+            assert_int_equal(s->status, ST_DATA);
             assert_true(rows >= last && rows < ROWS + (part == 4));
-            assert_int_equal(s->bad.n_bad, 1);
-            assert_non_null(
-                strstr(s->bad.shown[0], "the rest of the file cannot be read: "));
+            assert_non_null(strstr(s->err.text, "a.in: the compressed file is truncated"));
             last = rows;
         }
         assert_true(last > ROWS / 2);
@@ -159,7 +156,20 @@ static void test_truncated(void **state)
     free(out);
 }
 
-/* Bytes changed inside: the stream ends there with a bad row, and nothing crashes. */
+static enum status read_to_end(struct raw_sample *s)
+{
+    struct raw *r;
+    const struct raw_row *row;
+    bad_rows_init(&s->bad, &s->data);
+    TRY(raw_open(&s->data, s->source, (const char *[]){"a"}, NULL, 1, &s->bad, &r, &s->err));
+    enum status st;
+    do st = raw_next(r, &row, &s->err);
+    while (st == ST_OK && row);
+    raw_close(r);
+    return st;
+}
+
+/* Bytes changed inside: the stream ends with an error, and nothing crashes. */
 static void test_corrupt(void **state)
 {
     struct raw_sample *s = *state;
@@ -170,17 +180,7 @@ static void test_corrupt(void **state)
         size_t bytes = squeeze(i, text, n, out);
         memset(out + bytes / 4 * 3, 0xa5, 64); /* bz2: behind its first block */
         raw_sample_bytes(s, "a.in", out, bytes);
-        struct raw *r;
-        const struct raw_row *row;
-        bad_rows_init(&s->bad, &s->data);
-        assert_int_equal(raw_open(&s->data, s->source, (const char *[]){"a"}, NULL, 1,
-                                  &s->bad, &r, &s->err),
-                         ST_OK);
-        do assert_int_equal(raw_next(r, &row, &s->err), ST_OK);
-        while (row);
-        raw_close(r);
-        assert_true(s->bad.n_bad > 0);
-        assert_true(s->bad.n_good < ROWS);
+        assert_int_equal(read_to_end(s), ST_DATA);
     }
     free(text);
     free(out);
@@ -198,19 +198,11 @@ static void test_each_bit_of_gzip_counts(void **state)
     size_t bytes = squeeze(0, text, n, out);
     raw_sample_columns(s, "a,b");
     for (size_t bit = 8 * HEADER; bit < 8 * bytes; bit++) {
-        struct raw *r;
-        const struct raw_row *row;
         if (bit / 8 == bytes - TRAILER - 1) continue;
         out[bit / 8] = (char)(out[bit / 8] ^ 1 << bit % 8);
         raw_sample_bytes(s, "a.in", out, bytes);
         out[bit / 8] = (char)(out[bit / 8] ^ 1 << bit % 8);
-        bad_rows_init(&s->bad, &s->data);
-        assert_int_equal(raw_open(&s->data, s->source, (const char *[]){"a"}, NULL, 1, &s->bad,
-                                  &r, &s->err), ST_OK);
-        do assert_int_equal(raw_next(r, &row, &s->err), ST_OK);
-        while (row);
-        raw_close(r);
-        if (!s->bad.n_bad) fail_msg("bit %zu of %zu changed without notice", bit, 8 * bytes);
+        if (read_to_end(s) != ST_DATA) fail_msg("bit %zu of %zu changed without notice", bit, 8 * bytes);
     }
     free(text);
     free(out);
@@ -234,7 +226,7 @@ static void test_checksum_of_gzip(void **state)
     }
 }
 
-/* A stream that breaks inside quotes is still one bad row. */
+/* A stream that breaks inside quotes is the same error. */
 static void test_truncated_in_quotes(void **state)
 {
     struct raw_sample *s = *state;
@@ -246,7 +238,7 @@ static void test_truncated_in_quotes(void **state)
     size_t bytes = squeeze(0, text, (size_t)(at - text), out);
     raw_sample_bytes(s, "a.in", out, bytes / 2);
     assert_int_equal(count_rows(s), 1);
-    assert_int_equal(s->bad.n_bad, 1);
+    assert_int_equal(s->status, ST_DATA);
     free(text);
     free(out);
 }
@@ -261,18 +253,17 @@ static void test_only_a_head(void **state)
                                         "7zXZ",
                                         "BZh9"};
     for (size_t i = 0; i < 5; i++) {
+        enum status expected = i < 4 ? ST_DATA : ST_OK; /* the last one may be text */
         char text[64];
         size_t n = (size_t)snprintf(text, sizeof text, "%s", heads[i]) + (i == 3);
         raw_sample_bytes(s, "a.in", text, n);
         raw_sample_columns(s, "a,b");
         count_rows(s);
-        assert_int_equal(s->status, ST_OK);
-        assert_int_equal(s->bad.n_bad, 1);
+        assert_int_equal(s->status, expected);
         memset(text + n, 'y', sizeof text - n);
         raw_sample_bytes(s, "a.in", text, sizeof text);
         count_rows(s);
-        assert_int_equal(s->status, ST_OK);
-        assert_int_equal(s->bad.n_bad, 1);
+        assert_int_equal(s->status, expected);
     }
 }
 
