@@ -77,6 +77,12 @@ void saver_base_make(const struct ckpt *ckpt, struct saver_base *out)
     }
 }
 
+/* The best checkpoint is the run's result and stays for long: it is full, and holds no chain. */
+static bool is_best(const struct train_state *s)
+{
+    return s->has_best && s->best_step == s->step;
+}
+
 /* Bounds what has to be read to go on from the checkpoint. changed: bytes that it would have. */
 static bool may_build(const struct saver_spec *s, uint64_t changed)
 {
@@ -229,7 +235,7 @@ static enum status expect_bytes(struct saving *g, uint64_t *out, struct error *e
     TRY(client_stats(s->client, &stats, err));
     size_t n;
     model_tensors(s->session->model, &n);
-    g->changes = may_build(s, stats.changed_bytes);
+    g->changes = !is_best(&g->state) && may_build(s, stats.changed_bytes);
     if (g->changes) g->base = *s->base;
     uint64_t rows = g->changes ? stats.changed_bytes : stats.file_bytes;
     g->how.files = 1 + rows / client_n_servers(s->client) / FILE_BYTES;
@@ -261,7 +267,7 @@ static enum status retire(const struct saving *g, struct error *err)
     char dir[4096], best[32];
     checkpoints_dir(&g->spec, dir, sizeof dir);
     snprintf(best, sizeof best, "step-%012llu", (unsigned long long)s->best_step);
-    if (s->has_best && s->best_step == s->step) TRY(saver_mark_best(&g->spec, s, err));
+    if (is_best(s)) TRY(saver_mark_best(&g->spec, s, err));
     return ckpt_retire(dir, g->spec.session->spec.settings->checkpoint.keep,
                        s->has_best ? best : NULL, err);
 }

@@ -121,7 +121,7 @@ enum status ckpt_commit(struct ckpt_save *s, const struct ckpt_meta *meta,
                         bool (*still_ours)(void *), void *arg, char **path, struct error *err) MUST_USE;
 void ckpt_abandon(struct ckpt_save *s);
 /* Keep the newest `keep` (at least 2 valid ones), the one named best (its path or name,
- * or NULL), and the bases that these need. */
+ * or NULL), the bases that these need, and the two newest full ones. */
 enum status ckpt_retire(const char *dir, size_t keep, const char *best, struct error *err) MUST_USE;
 /* Remove temp and trash folders of dead attempts. */
 enum status ckpt_sweep(const char *dir, struct error *err) MUST_USE;

@@ -297,17 +297,27 @@ static bool mark_needed(const char *dir, const struct listing *l, size_t i)
     return ok;
 }
 
+static bool is_full(const char *dir, const char *name)
+{
+    char base[CKPT_BASE_NAME];
+    return looks_valid(dir, name, base) && !base[0];
+}
+
 enum status ckpt_retire(const char *dir, size_t keep, const char *best, struct error *err)
 {
     enum { LEAST = 2 };
     struct listing l;
-    size_t valid = 0;
+    size_t valid = 0, full = 0;
     enum status st = ST_OK;
     if (keep < LEAST) keep = LEAST;
     TRY(list_steps(dir, &l, err));
     /* From the newest on, so that none is without its base at any moment. */
     for (size_t i = 0; i < l.n && st == ST_OK; i++) {
         bool is_best = best && !strcmp(base_name(best), l.v[i].name);
+        if (full < LEAST && is_full(dir, l.v[i].name)) {
+            l.v[i].needed = true; /* damage in one base must not cost the whole run */
+            full++;
+        }
         if (valid < keep)
             valid += mark_needed(dir, &l, i);
         else if (is_best)

@@ -89,6 +89,10 @@ checkpoints_of() { # ROWS
     quietly "${train[@]}" --set train.epochs=100 --set checkpoint.increments=$links --set checkpoint.increments_share=10 \
         --set "checkpoint.every=$every steps" --until $(((step / every + links) * every))
     chain=("$run"/checkpoints/step-*)
+    while [ "${chain[0]}" != "$full" ]; do # an older full one is no part of it
+        rm -r "${chain[0]}"
+        chain=("${chain[@]:1}")
+    done
     for _ in 1 2; do
         load=$(least "$load" "$mtps" eval -q "$full")
         restore=$(least "$restore" "$mtps" eval -q "${chain[-1]}")

@@ -74,6 +74,7 @@ expect_exit 75 "after a crash a run goes on from an increment, on two servers" r
 check "which it says" grep -q 'resumed from .*step-000000000008' "$err"
 check "the next one builds on it" has_base runs/crash 12
 expect_exit 0 "and to the end in one process" "$MTPS" train "${chain[@]}" "${keep[@]}" --run-dir runs/crash
+check "links from before a resume count for the chain's length" grep -q 'committed step=20 .*step-0*20$' "$err"
 for step in 8 12 16 20 32; do
     same "step $step is that of the run without a crash" "$(digest "$(of_step runs/full $step)")" "$(digest "$(of_step runs/crash $step)")"
 done
@@ -87,4 +88,13 @@ expect_error 66 'step-000000000004, which is not beside it' "without the base it
     "$MTPS" ckpt digest "$(of_step runs/two 14)"
 expect_error 66 'none of .* checkpoints is usable' "and no run starts afresh over it" \
     "$MTPS" train "${chain[@]}" --run-dir runs/two
+expect_exit 75 "a run in its second chain" "$MTPS" train "${chain[@]}" --set checkpoint.keep=2 --until 30 --run-dir runs/second
+same "has dropped the first, but for its full checkpoint" "4 24 28 30" "$(cd runs/second/checkpoints && echo step-* | sed 's/step-0*//g')"
+truncate -s -1 "$(of_step runs/second 24)"/sparse*
+expect_exit 0 "so it outlives a damaged base" "$MTPS" train "${chain[@]}" --run-dir runs/second
+same "(the same model)" "$(digest runs/full)" "$(digest runs/second)"
+expect_exit 75 "a run with early stopping" "$MTPS" train "${chain[@]}" --set data.valid.fraction=0.1 --until 14 \
+    --set 'train.eval_every=6 steps' --set train.early_stop.patience=9 --run-dir runs/best
+cp -r "runs/best/checkpoints/$(json checkpoint <runs/best/checkpoints/best.json)" best
+expect_exit 0 "has a best checkpoint that needs no other" "$MTPS" ckpt verify best
 finish

@@ -384,7 +384,7 @@ static void test_bases_stay_as_long_as_they_are_needed(void **state)
         paths[i] = save(m, dir.path, i + 1, 2, i % 3 ? paths[i - 1] : NULL);
     }
     check(ckpt_retire(dir.path, 2, NULL, &err), &err);
-    assert_int_equal(count(dir.path), 3); /* 6, 5, and 4 that they need */
+    assert_int_equal(count(dir.path), 4); /* 6, 5, their base 4, and the full 1 */
     check(ckpt_verify(paths[5], &err), &err);
     check(file_remove_tree(paths[3], &err), &err);
     assert_int_equal(ckpt_open(paths[5], false, &c, &err), ST_NOINPUT);
