@@ -12,8 +12,11 @@
 /* The two checkpoints; results are printed, or go into the lists. */
 struct diff {
     struct ckpt *a, *b;
-    json_t *tables, *tensors; /* NULL: text */
-    size_t n_changed;         /* tables and tensors that are not the same */
+    const char *second; /* the path that means b */
+    bool json;
+    struct ckpt_changes *changes; /* [tables of a] */
+    json_t *tables, *tensors;     /* NULL: text */
+    size_t n_changed;             /* tables and tensors that are not the same */
 };
 
 static json_t *number(uint64_t v)
@@ -72,17 +75,29 @@ static void print_changes(const struct ckpt_changes *c, const char *name, uint64
                c->largest[i].distance);
 }
 
-static enum status diff_table(struct diff *d, size_t a, size_t b, struct error *err)
+/* All rows are read and checked before anything is printed. */
+static enum status compare_rows(struct diff *d, struct error *err)
+{
+    for (size_t a = 0; a < ckpt_n_tables(d->a); a++) {
+        const struct ckpt_table *t = ckpt_table(d->a, a);
+        size_t b = find_table(d->b, t->name);
+        if (b != SIZE_MAX && t->dim == ckpt_table(d->b, b)->dim)
+            TRY(ckpt_diff_rows(d->a, a, d->b, b, &d->changes[a], err));
+    }
+    TRY(ckpt_check_rest(d->a, err));
+    return ckpt_check_rest(d->b, err);
+}
+
+static void diff_table(struct diff *d, size_t a, size_t b)
 {
     const struct ckpt_table *t = ckpt_table(d->a, a);
-    struct ckpt_changes c;
+    const struct ckpt_changes c = d->changes[a];
     if (t->dim != ckpt_table(d->b, b)->dim) {
         char what[64];
         snprintf(what, sizeof what, "dim %zu -> %zu", t->dim, ckpt_table(d->b, b)->dim);
         say(d, d->tables, "table ", t->name, what);
-        return ST_OK;
+        return;
     }
-    TRY(ckpt_diff_rows(d->a, a, d->b, b, &c, err));
     double n = (double)c.changed * (double)t->dim, rms = n > 0 ? sqrt(c.squares / n) : 0;
     uint64_t before = ckpt_table_rows(d->a, a), after = ckpt_table_rows(d->b, b);
     d->n_changed += c.added || c.removed || c.changed;
@@ -90,10 +105,9 @@ static enum status diff_table(struct diff *d, size_t a, size_t b, struct error *
         json_array_append_new(d->tables, changes_json(&c, t->name, before, after, rms));
     else
         print_changes(&c, t->name, before, after, rms);
-    return ST_OK;
 }
 
-static enum status diff_tables(struct diff *d, struct error *err)
+static void diff_tables(struct diff *d)
 {
     for (size_t i = 0; i < ckpt_n_tables(d->a); i++) {
         const char *name = ckpt_table(d->a, i)->name;
@@ -101,14 +115,13 @@ static enum status diff_tables(struct diff *d, struct error *err)
         if (other == SIZE_MAX)
             say(d, d->tables, "table ", name, "only in the first");
         else
-            TRY(diff_table(d, i, other, err));
+            diff_table(d, i, other);
     }
     for (size_t i = 0; i < ckpt_n_tables(d->b); i++) {
         const char *name = ckpt_table(d->b, i)->name;
         if (find_table(d->a, name) == SIZE_MAX)
             say(d, d->tables, "table ", name, "only in the second");
     }
-    return ST_OK;
 }
 
 /* ---- tensors ---- */
@@ -178,31 +191,42 @@ static enum status print_json(const struct diff *d, struct error *err)
     return failed ? cli_not_written(err) : ST_OK;
 }
 
-static enum status diff_open(struct diff *d, bool json, struct error *err)
+static enum status diff_both(void *arg, struct ckpt *b, struct error *err)
 {
-    if (json) {
+    struct diff *d = arg;
+    d->b = b;
+    TRY(compare_rows(d, err));
+    if (d->json) {
         d->tables = json_array();
         d->tensors = json_array();
     } else {
         printf("%s, step %" PRIu64 "\n%s, step %" PRIu64 "\n", ckpt_path(d->a),
                ckpt_meta(d->a)->step, ckpt_path(d->b), ckpt_meta(d->b)->step);
     }
-    TRY(diff_tables(d, err));
+    diff_tables(d);
     TRY(diff_tensors(d, err));
-    if (json) return print_json(d, err);
+    if (d->json) return print_json(d, err);
     if (!d->n_changed) puts("no row and no tensor differs");
     return ST_OK;
 }
 
+static enum status diff_first(void *arg, struct ckpt *a, struct error *err)
+{
+    struct diff *d = arg;
+    d->a = a;
+    d->changes = mem_zeroed(ckpt_n_tables(a), sizeof *d->changes);
+    if (!d->changes)
+        return mem_error(err, "tables", ckpt_n_tables(a) * sizeof *d->changes);
+    enum status st = ckpt_use(d->second, cli_warn, diff_both, d, err);
+    mem_free(d->changes);
+    return st;
+}
+
 enum status ckpt_diff(const char *a, const char *b, bool json, struct error *err)
 {
-    struct diff d = {0};
-    TRY(ckpt_open_resolved(a, cli_warn, NULL, &d.a, err));
-    enum status st = ckpt_open_resolved(b, cli_warn, NULL, &d.b, err);
-    if (st == ST_OK) st = diff_open(&d, json, err);
+    struct diff d = {.second = b, .json = json};
+    enum status st = ckpt_use(a, cli_warn, diff_first, &d, err);
     json_decref(d.tables);
     json_decref(d.tensors);
-    ckpt_close(d.a);
-    ckpt_close(d.b);
     return st;
 }

@@ -34,24 +34,27 @@ static enum status find_table(const struct ckpt *c, const char *name, size_t *ou
     return error_hint(err, ST_NOINPUT, "mtps ckpt show PATH lists its tables");
 }
 
-enum status ckpt_table_dump(const struct ckpt_table_args *a, struct error *err)
+static enum status dump(void *arg, struct ckpt *c, struct error *err)
 {
-    struct ckpt *c;
+    const struct ckpt_table_args *a = arg;
     struct output *out;
     size_t table;
+    TRY(find_table(c, a->table, &table, err));
+    if (output_is_stream(a->output)) TRY(ckpt_check_rest(c, err));
+    TRY(output_open(a->output, &out, err));
+    enum status st = table_csv_write(c, table, output_stream(out), err);
+    if (st == ST_OK) st = ckpt_check_rest(c, err);
+    return output_close(out, st, err);
+}
+
+enum status ckpt_table_dump(const struct ckpt_table_args *a, struct error *err)
+{
+    struct ckpt_table_args own = *a;
     if (!a->table) return missing("dump", "--table", err);
     if (!a->path) return missing("dump", "the path of a checkpoint", err);
-    const char *path = a->output ? a->output : "-";
-    TRY(output_check(path, err));
-    TRY(ckpt_open_resolved(a->path, cli_warn, NULL, &c, err));
-    enum status st = find_table(c, a->table, &table, err);
-    if (st == ST_OK) st = output_open(path, &out, err);
-    if (st == ST_OK) {
-        st = table_csv_write(c, table, output_stream(out), err);
-        st = output_close(out, st, err);
-    }
-    ckpt_close(c);
-    return st;
+    if (!own.output) own.output = "-";
+    TRY(output_check(own.output, err));
+    return ckpt_use(a->path, cli_warn, dump, &own, err);
 }
 
 static void print_import(const struct ckpt_table_args *a, const struct table_csv *rows,
@@ -76,24 +79,31 @@ static bool is_name(const char *name)
     return n > 0 && n <= 255;
 }
 
+struct importing {
+    const struct ckpt_table_args *args;
+    struct table_csv rows;
+};
+
+static enum status import_into(void *arg, struct ckpt *base, struct error *err)
+{
+    const struct importing *g = arg;
+    const struct ckpt_import spec = {g->args->table, &g->rows, base, g->args->output, MTPS_BUILD_ID};
+    char *path;
+    TRY(ckpt_import(&spec, &path, err));
+    print_import(g->args, &g->rows, path);
+    mem_free(path);
+    return ST_OK;
+}
+
 enum status ckpt_table_import(const struct ckpt_table_args *a, struct error *err)
 {
-    struct table_csv rows;
-    struct ckpt *base = NULL;
-    char *path = NULL;
+    struct importing g = {.args = a};
     if (!a->table) return missing("import", "--table", err);
     if (!a->csv) return missing("import", "--csv", err);
     if (!a->output) return missing("import", "-o", err);
     if (!is_name(a->table)) return error_set(err, ST_USAGE, "--table: '%s' is not a valid name", a->table);
-    if (a->path) TRY(ckpt_open_resolved(a->path, cli_warn, NULL, &base, err));
-    enum status st = table_csv_read(a->csv, &rows, err);
-    if (st == ST_OK) {
-        struct ckpt_import spec = {a->table, &rows, base, a->output, MTPS_BUILD_ID};
-        st = ckpt_import(&spec, &path, err);
-        if (st == ST_OK) print_import(a, &rows, path);
-        table_csv_close(&rows);
-    }
-    mem_free(path);
-    ckpt_close(base);
+    TRY(table_csv_read(a->csv, &g.rows, err));
+    enum status st = a->path ? ckpt_use(a->path, cli_warn, import_into, &g, err) : import_into(&g, NULL, err);
+    table_csv_close(&g.rows);
     return st;
 }

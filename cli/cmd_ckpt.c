@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/ckpt_diff.h"
 #include "cli/ckpt_table.h"
@@ -301,14 +302,14 @@ static enum status show(const struct ckpt_args *a, struct ckpt *c, const char *p
 
 /* ---- digest, verify ---- */
 
-static enum status print_digest(const struct ckpt_args *a, struct ckpt *c,
-                                const char *path, struct error *err)
+static enum status print_digest(void *arg, struct ckpt *c, struct error *err)
 {
+    const struct ckpt_args *a = arg;
     struct digest d;
     char hex[33];
     struct ckpt_counts n = ckpt_count_rows(c);
-    (void)path;
     TRY(ckpt_digest(c, &d, err));
+    TRY(ckpt_check_rest(c, err));
     digest_hex(&d, hex);
     if (a->common.json)
         return print_json(json_pack("{s:s, s:o, s:o, s:o}", "digest", hex, "rows",
@@ -405,15 +406,14 @@ static enum status run_verify(const struct ckpt_args *a, struct error *err)
 
 struct verb {
     const char *name;
-    bool verify, hashes;
+    bool verify;
     enum status (*print)(const struct ckpt_args *a, struct ckpt *c,
                          const char *path, struct error *err);
 };
 
 static const struct verb verbs[] = {
-    {"show", false, false, show},
-    {"verify", true, false, print_verified},
-    {"digest", false, true, print_digest}, /* of what is there, so the hashes must hold */
+    {"show", false, show},
+    {"verify", true, print_verified},
 };
 
 static enum status run_on_checkpoint(const struct ckpt_args *a, const struct verb *verb,
@@ -423,7 +423,7 @@ static enum status run_on_checkpoint(const struct ckpt_args *a, const struct ver
     struct ckpt *c;
     TRY(ckpt_resolve(a->path, cli_warn, NULL, &path, err));
     enum status st = verb->verify ? ckpt_verify(path, err) : ST_OK;
-    if (st == ST_OK) st = ckpt_open(path, verb->hashes, &c, err);
+    if (st == ST_OK) st = ckpt_open(path, false, &c, err);
     if (st == ST_OK) {
         st = verb->print(a, c, path, err);
         ckpt_close(c);
@@ -451,10 +451,10 @@ static enum status check_verb(const char *verb, struct error *err)
 
 /* ---- merge ---- */
 
-static enum status run_merge(const struct ckpt_args *a, struct error *err)
+static enum status merge(void *arg, struct ckpt *c, struct error *err)
 {
+    const struct ckpt_args *a = arg;
     char dir[4096], *path = NULL;
-    struct ckpt *c;
     if (!a->table.output) {
         error_set(err, ST_USAGE, "ckpt merge: -o is missing");
         return error_hint(err, ST_USAGE, "mtps ckpt merge PATH -o RUN, a run directory without checkpoints");
@@ -466,18 +466,17 @@ static enum status run_merge(const struct ckpt_args *a, struct error *err)
         error_set(err, ST_CANTCREATE, "%s: holds checkpoints already", a->table.output);
         return error_hint(err, ST_CANTCREATE, "name another folder with -o");
     }
-    TRY(ckpt_open_resolved(a->path, cli_warn, NULL, &c, err));
     enum status st = ckpt_merge(c, dir, &path, err);
+    if (st != ST_OK) rmdir(dir); /* it would be in the way of the next try */
     if (st == ST_OK && a->common.json)
         st = print_json(json_pack("{s:s, s:o}", "checkpoint", path, "rows", number(ckpt_count_rows(c).rows)), err);
     else if (st == ST_OK)
         printf("%" PRIu64 " rows: %s\n", ckpt_count_rows(c).rows, path);
-    ckpt_close(c);
     mem_free(path);
     return st;
 }
 
-static enum status run(const struct ckpt_args *a, struct error *err)
+static enum status run(struct ckpt_args *a, struct error *err)
 {
     TRY(check_verb(a->verb, err));
     struct ckpt_table_args table = a->table;
@@ -491,7 +490,8 @@ static enum status run(const struct ckpt_args *a, struct error *err)
         return error_hint(err, ST_USAGE, "%s", usage);
     }
     if (!strcmp(a->verb, "ls")) return run_ls(a, err);
-    if (!strcmp(a->verb, "merge")) return run_merge(a, err);
+    if (!strcmp(a->verb, "merge")) return ckpt_use(a->path, cli_warn, merge, a, err);
+    if (!strcmp(a->verb, "digest")) return ckpt_use(a->path, cli_warn, print_digest, a, err);
     if (!strcmp(a->verb, "diff")) {
         if (a->second) return ckpt_diff(a->path, a->second, a->common.json, err);
         return error_set(err, ST_USAGE, "ckpt diff: give the paths of two checkpoints or run directories");

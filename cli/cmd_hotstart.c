@@ -89,7 +89,7 @@ static enum status plan(const struct args *a, const struct settings *s, struct h
         error_set(err, ST_USAGE, "hotstart plan: the configuration has no hot_start");
         return error_hint(err, ST_USAGE, "give --from PATH");
     }
-    TRY(hot_start_find(s, h, err));
+    TRY(hot_start_find(s, true, h, err));
     struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN};
     TRY(session_open(&spec, session, err));
     (*session)->hot = h->ckpt;

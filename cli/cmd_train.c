@@ -211,7 +211,7 @@ static enum status take_place(const struct args *a, struct job *j, struct place 
     TRY(find_checkpoint(a, dir, &p->resume, err));
     TRY(choose_lanes(j, p->resume, err));
     if (p->resume) TRY(check_config(s, p->resume, err));
-    if (!p->resume && s->hot_start.from) TRY(hot_start_find(s, &p->hot, err));
+    if (!p->resume && s->hot_start.from) TRY(hot_start_find(s, a->dry_run, &p->hot, err));
     char logs[4096];
     snprintf(logs, sizeof logs, "%s/logs", s->run_dir);
     TRY(file_mkdirs(logs, err));
@@ -300,8 +300,33 @@ static enum status load_resumed(struct job *j, struct ckpt **ckpt, struct train_
     return st;
 }
 
+static enum status report_hot(const struct job *j, const struct hot_start *hot, struct error *err)
+{
+    struct hot_coverage *coverage = NULL;
+    if (hot->plan->n_loaded) TRY(hot_coverage_make(hot, j->session, j->net, &coverage, err));
+    enum status st = hot_report_run(hot, coverage, j->settings->run_dir, err);
+    hot_coverage_destroy(coverage);
+    return st;
+}
+
+/* Reading has failed with st, which stands unless the checkpoint is damaged. */
+static enum status replace_hot(struct job *j, struct hot_start *hot, enum status st, struct error *err)
+{
+    if (!saver_may_be_damage(st) || !hot->path || !ckpt_is_damaged(hot->path)) return st;
+    TRY(hot_start_replace(hot, j->session, err));
+    return report_hot(j, hot, err);
+}
+
+static enum status load_hot(struct job *j, struct hot_start *hot, struct train_state *start, struct error *err)
+{
+    enum status st = hot_start_load(hot, j->session, j->client, start, err);
+    if (st == ST_OK) return st;
+    TRY(replace_hot(j, hot, st, err));
+    return hot_start_load(hot, j->session, j->client, start, err);
+}
+
 /* The leader puts the starting point on the servers; then all workers know it is there. */
-static enum status load_start(struct job *j, struct ckpt **ckpt, const struct hot_start *hot,
+static enum status load_start(struct job *j, struct ckpt **ckpt, struct hot_start *hot,
                               struct train_state *start, struct error *err)
 {
     char path[4096] = "";
@@ -310,7 +335,7 @@ static enum status load_start(struct job *j, struct ckpt **ckpt, const struct ho
         snprintf(path, sizeof path, "%s", ckpt_path(*ckpt));
         TRY(renew_early_stop(j->settings, *ckpt, path, start, err));
     }
-    if (j->leader && hot->plan) TRY(hot_start_load(hot, j->session, j->client, start, err));
+    if (j->leader && hot->plan) TRY(load_hot(j, hot, start, err));
     if (j->leader && !*ckpt && !hot->plan) TRY(saver_init(j->session, j->client, err));
     if (*ckpt) TRY(crew_tell(&j->crew, path, sizeof path, "the starting point", err));
     if (*ckpt && strcmp(path, ckpt_path(*ckpt)) != 0) TRY(replace(ckpt, path, err));
@@ -337,7 +362,7 @@ static void print_result(const struct args *a, const json_t *result)
     printf("checkpoint    %s\n", json_string_value(json_object_get(result, "checkpoint")));
 }
 
-static enum status work(const struct args *a, struct job *j, const struct place *p,
+static enum status work(const struct args *a, struct job *j, struct place *p,
                         struct ckpt **from, struct error *err)
 {
     struct train_state start = {0};
@@ -397,11 +422,8 @@ static enum status plan_hot(struct job *j, struct place *p, struct error *err)
     TRY(hot_start_plan(&p->hot, j->session, err));
     TRY(session_rates(j->session, NULL, p->hot.plan, err));
     if (!j->leader) return ST_OK;
-    struct hot_coverage *coverage = NULL;
-    if (p->hot.plan->n_loaded) TRY(hot_coverage_make(&p->hot, j->session, j->net, &coverage, err));
-    enum status st = hot_report_run(&p->hot, coverage, j->settings->run_dir, err);
-    hot_coverage_destroy(coverage);
-    return st;
+    enum status st = report_hot(j, &p->hot, err);
+    return st == ST_OK ? st : replace_hot(j, &p->hot, st, err);
 }
 
 /* Everything is there but the servers. */
@@ -454,7 +476,7 @@ static enum status pretrain(const struct args *a, struct job *j, struct place *p
     j->settings = s;
     open_log_file(j);
     if (st != ST_OK) return error_wrap(err, st, "pretrain");
-    if (j->leader && !a->dry_run) st = hot_start_find(s, &p->hot, err);
+    if (j->leader && !a->dry_run) st = hot_start_find(s, false, &p->hot, err);
     return job_agree(j, st, "opening the pretrained checkpoint", err);
 }
 

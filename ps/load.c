@@ -81,8 +81,9 @@ static bool is_left_out(const struct sink *sink, const struct ckpt_rows *rows, s
     return how && (rows->count[i] < how->min_count || rows->last_step[i] < how->min_step);
 }
 
-static void tell(struct sink *sink, const struct ckpt_rows *rows)
+static void tell(void *arg, const struct ckpt_rows *rows)
 {
+    struct sink *sink = arg;
     struct server *s = sink->server;
     uint64_t done = atomic_fetch_add(sink->rows, rows->n) + rows->n;
     if (s->progress) s->progress(s->progress_arg, done);
@@ -250,25 +251,6 @@ struct loading {
     atomic_uint_fast64_t rows;
 };
 
-static bool has_table(const struct server *s, const char *name)
-{
-    for (size_t t = 0; t < s->spec.n_tables; t++) {
-        const struct server_table *table = &s->tables[t];
-        if (!strcmp(table->name, name) ||
-            (table->waiting && !strcmp(table->waiting, name)))
-            return true;
-    }
-    return false;
-}
-
-static enum status sink_nothing(void *arg, const struct ckpt_rows *rows,
-                                struct error *err)
-{
-    (void)err;
-    tell(arg, rows);
-    return ST_OK;
-}
-
 static enum status load_tables(struct loading *l, struct shard *shard, struct error *err)
 {
     struct sink sink = {.server = l->server, .shard = shard, .rows = &l->rows};
@@ -276,11 +258,7 @@ static enum status load_tables(struct loading *l, struct shard *shard, struct er
         sink.how = l->loads ? &l->loads[sink.table] : NULL;
         TRY(load_table(&sink, l->ckpt, err));
     }
-    /* A file's digest covers all its tables. */
-    for (size_t i = 0; !l->loads && i < ckpt_n_tables(l->ckpt); i++)
-        if (!has_table(l->server, ckpt_table(l->ckpt, i)->name))
-            TRY(ckpt_read_rows(l->ckpt, i, shard->buckets, sink_nothing, &sink, err));
-    return ST_OK;
+    return ckpt_sum_rest(l->ckpt, shard->buckets, tell, &sink, err);
 }
 
 static void load_shard(void *arg, size_t i)
@@ -305,19 +283,15 @@ static enum status load_all(struct loading *l, struct error *err)
     return ST_OK;
 }
 
-/* The leader adds up the sums of all servers and compares them (client_load). Where tables are chosen,
- * it has compared every file's hash before. */
+/* The leader adds up the sums of all servers and compares them (client_load). */
 static enum status load_and_reply(struct loading *l, struct wire_buffer *reply,
                                   struct error *err)
 {
-    size_t n = l->loads ? 0 : ckpt_n_sums(l->ckpt);
+    size_t n = ckpt_n_sums(l->ckpt);
     struct digest *sums = mem_zeroed(n, sizeof *sums);
     if (!sums) return mem_error(err, "digests", n * sizeof *sums);
-    if (l->loads)
-        ckpt_trust(l->ckpt);
-    else
-        ckpt_sum_rows(l->ckpt, sums);
-    enum status st = load_all(l, err);
+    enum status st = ckpt_sum_rows(l->ckpt, sums, err);
+    if (st == ST_OK) st = load_all(l, err);
     if (st == ST_OK) wire_begin_reply(reply, ST_OK, NULL);
     for (size_t i = 0; i < n && st == ST_OK; i++) {
         wire_put(reply, sums[i].low);

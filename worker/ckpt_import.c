@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/base/mem.h"
 #include "common/config/settings.h"
@@ -254,6 +255,7 @@ static enum status write_all(struct importing *g, struct ckpt_save *save, char *
     const char *temp = ckpt_save_path(save);
     const struct ckpt_row_source rows = {.arg = g, .next = next};
     TRY(ckpt_sparse_write(temp, 0, 1, g->tables, g->n_tables, &rows, NULL, NULL, &files[0], err));
+    if (g->spec->base) TRY(ckpt_check_rest(g->spec->base, err));
     TRY(write_dense(g->spec->base, temp, &files[1], err));
     TRY(write_state(g->spec->base, temp, &files[2], err));
     return commit(g, save, files, path, err);
@@ -274,7 +276,9 @@ static enum status write_checkpoint(struct importing *g, char **path, struct err
     if (spec->base) bytes += ckpt_full_bytes(spec->base);
     TRY(ckpt_begin(dir, spec->base ? ckpt_meta(spec->base)->step : 0, 1, bytes, &save, err));
     enum status st = write_all(g, save, path, err);
-    if (st != ST_OK) ckpt_abandon(save);
+    if (st == ST_OK) return st;
+    ckpt_abandon(save);
+    rmdir(dir); /* it would be in the way of the next try */
     return st;
 }
 

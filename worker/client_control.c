@@ -228,7 +228,6 @@ enum status client_load_tables(struct client *c, const char *ckpt_path,
             wire_put_load(&c->calls[i].request, &loads[t]);
     }
     const char *what = "rows to be loaded from a checkpoint";
-    if (loads && c->spec.n_tables) return ask_plain(c, what, err);
     struct wire_reader *r;
     TRY(readers(c, &r, err));
     enum status st = ask(c, what, r, err);

@@ -43,9 +43,8 @@ static void tell(struct covering *c, uint64_t n)
 
 /* ---- loaded keys ---- */
 
-static enum status take_rows(void *arg, const struct ckpt_rows *rows, struct error *err)
+static enum status take_rows(struct covering *c, const struct ckpt_rows *rows, struct error *err)
 {
-    struct covering *c = arg;
     struct table_keys *t = &c->tables[c->table];
     const struct hot_plan *p = c->h->plan;
     for (size_t i = 0; i < rows->n; i++) {
@@ -73,14 +72,27 @@ static enum status check_some(const struct covering *c, struct error *err)
                       "hot_start.rows.max_age and evict.unseen_days");
 }
 
+static enum status read_keys(struct covering *c, size_t place, struct error *err)
+{
+    struct ckpt_walk *w;
+    struct ckpt_rows rows;
+    TRY(ckpt_walk_uses(c->h->ckpt, place, (struct range){0, N_BUCKETS}, &w, err));
+    enum status st = ckpt_walk_next(w, &rows, err);
+    while (st == ST_OK && rows.n) {
+        st = take_rows(c, &rows, err);
+        if (st == ST_OK) st = ckpt_walk_next(w, &rows, err);
+    }
+    ckpt_walk_close(w);
+    return st;
+}
+
 static enum status read_tables(struct covering *c, struct error *err)
 {
-    const struct range all = {0, N_BUCKETS};
     for (c->table = 0; c->table < c->out->n_tables; c->table++) {
         const struct hot_target *t = &c->h->plan->targets[c->table];
         struct table_keys *keys = &c->tables[c->table];
         if (t->action != HOT_LOADED) continue;
-        TRY(ckpt_read_rows(c->h->ckpt, t->place, all, take_rows, c, err));
+        TRY(read_keys(c, t->place, err));
         keys->n_loaded = keys->set.n;
         c->out->rows[c->table] = keys->set.n;
     }

@@ -22,13 +22,15 @@ static void warn_skipped(void *unused, const char *text)
     log_line(LOG_WARN, "ckpt", "%s", text);
 }
 
-enum status hot_start_find(const struct settings *s, struct hot_start *h, struct error *err)
+enum status hot_start_find(const struct settings *s, bool hashes, struct hot_start *h, struct error *err)
 {
     const struct settings *pretrain = s->pretrain.settings;
     const char *from = pretrain ? pretrain->run_dir : s->hot_start.from;
     if (!from) return ST_OK;
-    enum status st = ckpt_open_resolved(from, warn_skipped, NULL, &h->ckpt, err);
-    if (st == ST_OK && !(h->path = mem_strdup(ckpt_path(h->ckpt)))) st = mem_error(err, "path", strlen(from));
+    enum status st = (hashes ? ckpt_resolve : ckpt_resolve_to_load)(from, warn_skipped, NULL, &h->path, err);
+    if (st == ST_OK)
+        st = hashes ? ckpt_open(h->path, true, &h->ckpt, err) : ckpt_open_to_load(h->path, &h->ckpt, err);
+    if (st == ST_OK) ckpt_trust(h->ckpt);
     if (st == ST_OK) return st;
     error_wrap(err, st, "%s", pretrain ? "pretrain" : "hot_start.from");
     if (pretrain) return error_hint(err, st, "mtps train makes this checkpoint first");
@@ -107,6 +109,17 @@ enum status hot_start_plan(struct hot_start *h, const struct session *s, struct 
     if (h->ckpt) TRY(ckpt_read_state(h->ckpt, err));
     TRY(hot_plan_make(s->spec.settings, &m, h->ckpt, h->path, &h->plan, err));
     return check_levels(h, s, err);
+}
+
+enum status hot_start_replace(struct hot_start *h, struct session *s, struct error *err)
+{
+    struct hot_start damaged = *h;
+    *h = (struct hot_start){0};
+    enum status st = hot_start_find(s->spec.settings, true, h, err);
+    if (st == ST_OK) st = saver_check_older(damaged.ckpt, h->ckpt, err);
+    hot_start_close(&damaged);
+    s->hot = h->ckpt;
+    return st == ST_OK ? hot_start_plan(h, s, err) : st;
 }
 
 /* ---- tensors ---- */

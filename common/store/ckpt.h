@@ -145,7 +145,7 @@ enum status ckpt_open(const char *path, bool hashes, struct ckpt **out, struct e
 /* What ckpt_resolve finds, open, with every hash checked once. */
 enum status ckpt_open_resolved(const char *path, void (*warn)(void *, const char *), void *arg,
                                struct ckpt **out, struct error *err) MUST_USE;
-/* Another rank of this job has compared all hashes: they need not be compared here. */
+/* Its rows are checked elsewhere in this job: no sparse file is hashed here. */
 void ckpt_trust(struct ckpt *c);
 void ckpt_close(struct ckpt *c);
 
@@ -157,12 +157,28 @@ enum status ckpt_newest_to_load(const char *dir, void (*warn)(void *, const char
                                 char **path, struct error *err) MUST_USE;
 enum status ckpt_open_to_load(const char *path, struct ckpt **out, struct error *err) MUST_USE;
 /* Before any row is read: rows come unchecked, and their digests are added to sums[ckpt_n_sums], one
- * for each file of c and its bases. sums is borrowed. */
+ * for each file of c and its bases. A row counts once, however often it is read. sums is borrowed. */
 size_t ckpt_n_sums(const struct ckpt *c);
-void ckpt_sum_rows(struct ckpt *c, struct digest *sums);
+enum status ckpt_sum_rows(struct ckpt *c, struct digest *sums, struct error *err) MUST_USE;
+/* Reads the rows of these buckets that are not in the sums yet. seen: for progress, or NULL. */
+enum status ckpt_sum_rest(struct ckpt *c, struct range buckets,
+                          void (*seen)(void *arg, const struct ckpt_rows *rows), void *arg,
+                          struct error *err) MUST_USE;
 /* sums: added up over processes that have read each bucket of each table once. ST_NOINPUT names
  * the file whose rows are not those that were written. */
 enum status ckpt_check_sums(struct ckpt *c, const struct digest *sums, struct error *err) MUST_USE;
+
+/* After a failure: whether the files are to blame, by their hashes. */
+bool ckpt_is_damaged(const char *path);
+
+/* The same in one process: calls use() with the checkpoint that path means (ckpt_resolve), whose rows
+ * are checked as they are read. use() calls ckpt_check_rest before it lets a result out. When the
+ * newest checkpoint of a run turns out to be damaged, use() is called again with the newest valid one. */
+enum status ckpt_use(const char *path, void (*warn)(void *, const char *),
+                     enum status (*use)(void *arg, struct ckpt *c, struct error *err), void *arg,
+                     struct error *err) MUST_USE;
+/* Reads what has not been checked yet, in all threads. ST_OK: all that was read is as it was written. */
+enum status ckpt_check_rest(struct ckpt *c, struct error *err) MUST_USE;
 
 const char *ckpt_path(const struct ckpt *c); /* of its folder */
 const char *ckpt_sha256(const struct ckpt *c); /* of its manifest: names these contents */
@@ -199,7 +215,7 @@ const struct named_array *ckpt_find_state(struct ckpt *c, const char *name);
 const struct named_array *ckpt_state(const struct ckpt *c, size_t *n); /* all of them, once read */
 /* Rows of a table whose bucket is in [buckets.first, buckets.end), chunk by chunk,
  * in (bucket, key) order, from all files and bases. Checks order, owner and duplicates. Threads may
- * read from one checkpoint at a time once its hashes are compared, or trusted. */
+ * read from one checkpoint at a time once its hashes are compared, or trusted, or its rows summed. */
 enum status ckpt_read_rows(struct ckpt *c, size_t table, struct range buckets,
                            enum status (*visit)(void *arg, const struct ckpt_rows *rows, struct error *err),
                            void *arg, struct error *err) MUST_USE;
@@ -222,6 +238,9 @@ enum status ckpt_walk_open(struct ckpt *c, size_t table, struct range buckets, b
                            struct ckpt_walk **out, struct error *err) MUST_USE;
 enum status ckpt_walk_next(struct ckpt_walk *w, struct ckpt_rows *rows, struct error *err) MUST_USE;
 void ckpt_walk_close(struct ckpt_walk *w);
+/* Keys, last_step and count alone. */
+enum status ckpt_walk_uses(struct ckpt *c, size_t table, struct range buckets, struct ckpt_walk **out,
+                           struct error *err) MUST_USE;
 /* Only what has changed since one of its bases, or since c itself: the rows, or the keys that were
  * removed and did not come back. */
 enum status ckpt_walk_changes(struct ckpt *c, const struct ckpt *since, size_t table,

@@ -88,12 +88,46 @@ enum status ckpt_file_take(struct ckpt *c, size_t file, struct h5 **out,
     return st;
 }
 
-void ckpt_file_give(struct ckpt *c, size_t file, const struct digest *read)
+void ckpt_file_give(struct ckpt *c, size_t file)
 {
-    struct digest *sum = ckpt_manifest(c)->files[file].sum;
     struct shared_file *s = &ckpt_files(c)->v[file];
     pthread_mutex_lock(&s->lock);
-    if (sum) digest_add(sum, read);
     if (--s->users == 0 && atomic_load(&n_open) > MOST_KEPT) close_shared(s);
+    pthread_mutex_unlock(&s->lock);
+}
+
+static uint64_t *summed(const struct manifest_file *f, const struct ckpt_span *span)
+{
+    return f->summed[2 * span->table + (span->part == CKPT_REMOVED)].bits;
+}
+
+static bool lacks(const struct manifest_file *f, const struct ckpt_span *span)
+{
+    if (!f->sum || (span->part != CKPT_ROWS && span->part != CKPT_REMOVED)) return false;
+    for (size_t b = span->buckets.first; b < span->buckets.end; b++)
+        if (summed(f, span)[b / 64] >> b % 64 & 1) return false;
+    return true;
+}
+
+bool ckpt_file_lacks(struct ckpt *c, const struct ckpt_span *span)
+{
+    struct shared_file *s = &ckpt_files(c)->v[span->file];
+    pthread_mutex_lock(&s->lock);
+    bool lacking = lacks(&ckpt_manifest(c)->files[span->file], span);
+    pthread_mutex_unlock(&s->lock);
+    return lacking;
+}
+
+void ckpt_file_add(struct ckpt *c, const struct ckpt_span *span,
+                   const struct digest *read)
+{
+    const struct manifest_file *f = &ckpt_manifest(c)->files[span->file];
+    struct shared_file *s = &ckpt_files(c)->v[span->file];
+    pthread_mutex_lock(&s->lock);
+    if (lacks(f, span)) {
+        digest_add(f->sum, read);
+        for (size_t b = span->buckets.first; b < span->buckets.end; b++)
+            summed(f, span)[b / 64] |= UINT64_C(1) << b % 64;
+    }
     pthread_mutex_unlock(&s->lock);
 }

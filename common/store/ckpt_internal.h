@@ -76,6 +76,7 @@ bool ckpt_parse_name(const char *name, uint64_t *step);
 enum ckpt_part {
     CKPT_ROWS,
     CKPT_KEYS,   /* without the other columns */
+    CKPT_USES,   /* keys, last_step and count */
     CKPT_REMOVED /* keys of rows that are gone, from an incremental one */
 };
 struct ckpt_reader;
@@ -94,8 +95,18 @@ void ckpt_files_free(struct ckpt_files *f);
 struct ckpt_files *ckpt_files(struct ckpt *c);
 /* Borrowed until it is given back. */
 enum status ckpt_file_take(struct ckpt *c, size_t file, struct h5 **out, struct error *err) MUST_USE;
-/* read: digest of what was read of it, for ckpt_sum_rows. */
-void ckpt_file_give(struct ckpt *c, size_t file, const struct digest *read);
+void ckpt_file_give(struct ckpt *c, size_t file);
+
+/* Some of a file, for ckpt_sum_rows. */
+struct ckpt_span {
+    size_t file, table;
+    enum ckpt_part part;
+    struct range buckets;
+};
+/* The file's sum takes such rows and has none of these. */
+bool ckpt_file_lacks(struct ckpt *c, const struct ckpt_span *span);
+/* All of the span was read: its digest is added, if the sum still lacks it. */
+void ckpt_file_add(struct ckpt *c, const struct ckpt_span *span, const struct digest *read);
 
 struct manifest *ckpt_manifest(struct ckpt *c);
 struct ckpt *ckpt_below(struct ckpt *c); /* its base, or NULL */

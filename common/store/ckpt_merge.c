@@ -103,6 +103,7 @@ static enum status merge_all(struct merging *m, struct ckpt_save *save, char **p
     for (size_t t = 0; t < m->n_tables; t++) m->tables[t] = *ckpt_table(m->ckpt, t);
     m->temp = ckpt_save_path(save);
     TRY(ckpt_in_threads(0, m->n_files, merge_file, m, err));
+    TRY(ckpt_check_rest(m->ckpt, err));
     TRY(ckpt_copy_dense(m->ckpt, m->temp, &m->files[m->n_files], err));
     TRY(ckpt_copy_state(m->ckpt, m->temp, &m->files[m->n_files + 1], err));
     return ckpt_commit(save, &meta, m->tables, m->n_tables, m->files, m->n_files + 2,

@@ -10,7 +10,7 @@ enum status ckpt_copy_dense(struct ckpt *c, const char *temp, struct ckpt_file_i
 enum status ckpt_copy_state(struct ckpt *c, const char *temp, struct ckpt_file_info *info,
                             struct error *err) MUST_USE;
 
-/* One checkpoint in the folder DIR of all that c, whose hashes are compared, and its bases hold.
+/* One checkpoint in the folder DIR of all that c and its bases hold, checked.
  * Gives its path (mem_free). */
 enum status ckpt_merge(struct ckpt *c, const char *dir, char **path,
                        struct error *err) MUST_USE;

@@ -16,7 +16,7 @@ struct ckpt_reader {
 
     /* The open file, or NULL. */
     struct h5 *h5;
-    size_t open; /* its number */
+    struct ckpt_span span; /* what is read of it */
     char path[CKPT_PATH];
     struct ckpt_order order;
     struct h5_data *columns[CKPT_COLUMNS];
@@ -39,7 +39,9 @@ static void close_file(struct ckpt_reader *r)
         r->columns[i] = NULL;
         r->buffers[i] = NULL;
     }
-    if (r->h5) ckpt_file_give(r->ckpt, r->open, &r->sum);
+    if (r->h5) ckpt_file_give(r->ckpt, r->span.file);
+    mem_free(r->scratch);
+    r->scratch = NULL;
     r->h5 = NULL;
     r->sum = (struct digest){0};
 }
@@ -70,7 +72,7 @@ static enum status open_columns(struct ckpt_reader *r, struct error *err)
     r->n_columns = ckpt_columns(t, columns);
     if (r->n_columns == 0)
         return error_set(err, ST_NOINPUT, "%s: table %s: the name is too long", r->path, t->name);
-    if (r->part != CKPT_ROWS) r->n_columns = 1;
+    if (r->part != CKPT_ROWS) r->n_columns = r->part == CKPT_USES ? 3 : 1;
     if (r->part == CKPT_REMOVED) ckpt_removed_column(t, &columns[0]);
     for (size_t i = 0; i < r->n_columns; i++) TRY(open_column(r, &columns[i], i, err));
     return ST_OK;
@@ -100,12 +102,12 @@ static enum status open_file(struct ckpt_reader *r, size_t file, struct error *e
     const struct manifest_file *mf = &m->files[file];
     TRY(manifest_path(ckpt_path(r->ckpt), mf->info.name, r->path, sizeof r->path, err));
     TRY(ckpt_file_take(r->ckpt, file, &r->h5, err));
-    r->open = file;
+    r->span = (struct ckpt_span){file, r->table, r->part, r->buckets};
     r->order = (struct ckpt_order){.buckets = mf->buckets};
     r->rows = r->part == CKPT_REMOVED ? mf->removed[r->table] : mf->rows[r->table];
     r->at = 0;
     TRY(open_columns(r, err));
-    if (mf->sum && !r->scratch) {
+    if (ckpt_file_lacks(r->ckpt, &r->span)) {
         r->scratch = mem_array(ckpt_row_floats(table_of(r)), sizeof *r->scratch);
         if (!r->scratch) return mem_error(err, "row buffer", ckpt_row_floats(table_of(r)));
     }
@@ -155,6 +157,7 @@ enum status ckpt_reader_next(struct ckpt_reader *r, struct ckpt_rows *rows, stru
             TRY(read_chunk(r, rows, err));
             if (rows->n) return ST_OK;
         }
+        if (r->scratch) ckpt_file_add(r->ckpt, &r->span, &r->sum);
         close_file(r);
         while (r->file < r->end_file && !has_rows(r, r->file)) r->file++;
         if (r->file == r->end_file) return ST_OK;
@@ -188,6 +191,5 @@ void ckpt_reader_close(struct ckpt_reader *r)
 {
     if (!r) return;
     close_file(r);
-    mem_free(r->scratch);
     mem_free(r);
 }

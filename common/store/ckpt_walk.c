@@ -19,7 +19,7 @@ struct stream {
 
 struct ckpt_walk {
     const struct ckpt_table *table;
-    bool keys_only;
+    enum ckpt_part part;
     bool removed;             /* the keys that are gone are asked for */
     const struct ckpt *since; /* bases from this one on are left out; NULL: none */
     struct stream *streams;   /* the newest first */
@@ -77,8 +77,7 @@ static enum status open_streams(struct ckpt_walk *w, struct ckpt *c, size_t tabl
     w->streams = mem_zeroed(n + 1, sizeof *w->streams);
     if (!w->streams) return mem_error(err, ckpt_path(c), n * sizeof *w->streams);
     for (struct ckpt *link = c; link != w->since; link = ckpt_below(link)) {
-        TRY(add_stream(w, link, table, buckets, w->keys_only ? CKPT_KEYS : CKPT_ROWS,
-                       err));
+        TRY(add_stream(w, link, table, buckets, w->part, err));
         if (has_removed(link, table))
             TRY(add_stream(w, link, table, buckets, CKPT_REMOVED, err));
     }
@@ -94,9 +93,11 @@ static enum status make_buffers(struct ckpt_walk *w, struct error *err)
     const struct ckpt_table *t = w->table;
     if (is_plain(w)) return ST_OK; /* the reader's own are handed over */
     bool all = (w->keys = mem_array(MERGED_ROWS, sizeof *w->keys)) != NULL;
-    if (!w->keys_only) {
+    if (w->part != CKPT_KEYS) {
         all = all && (w->last_step = mem_array(MERGED_ROWS, sizeof *w->last_step));
         all = all && (w->count = mem_array(MERGED_ROWS, sizeof *w->count));
+    }
+    if (w->part == CKPT_ROWS) {
         all = all && (w->weights = mem_array(MERGED_ROWS * (t->dim + 1), sizeof(float)));
         for (size_t i = 0; i < t->n_slots && all; i++)
             all =
@@ -127,7 +128,15 @@ enum status ckpt_walk_open(struct ckpt *c, size_t table, struct range buckets,
                            bool keys_only, struct ckpt_walk **out, struct error *err)
 {
     struct ckpt_walk *w = mem_zeroed(1, sizeof *w);
-    if (w) w->keys_only = keys_only;
+    if (w) w->part = keys_only ? CKPT_KEYS : CKPT_ROWS;
+    return open_walk(w, c, table, buckets, out, err);
+}
+
+enum status ckpt_walk_uses(struct ckpt *c, size_t table, struct range buckets,
+                           struct ckpt_walk **out, struct error *err)
+{
+    struct ckpt_walk *w = mem_zeroed(1, sizeof *w);
+    if (w) w->part = CKPT_USES;
     return open_walk(w, c, table, buckets, out, err);
 }
 
@@ -137,7 +146,8 @@ enum status ckpt_walk_changes(struct ckpt *c, const struct ckpt *since, size_t t
 {
     struct ckpt_walk *w = mem_zeroed(1, sizeof *w);
     if (w) {
-        w->keys_only = w->removed = removed;
+        w->part = removed ? CKPT_KEYS : CKPT_ROWS;
+        w->removed = removed;
         w->since = since;
     }
     return open_walk(w, c, table, buckets, out, err);
@@ -162,9 +172,10 @@ static void copy_row(const struct ckpt_walk *w, const struct stream *s, size_t t
     const struct ckpt_rows *rows = &s->rows;
     size_t from = s->at;
     w->keys[to] = s->key;
-    if (w->keys_only) return;
+    if (w->part == CKPT_KEYS) return;
     w->last_step[to] = rows->last_step[from];
     w->count[to] = rows->count[from];
+    if (w->part == CKPT_USES) return;
     if (t->dim)
         memcpy(w->weights + to * t->dim, rows->weights + from * t->dim,
                t->dim * sizeof(float));

@@ -16,6 +16,10 @@ enum { MANIFEST_VERSION = 1, MANIFEST_INCREMENTAL = 2, PARTITION_VERSION = 1 };
 
 enum file_role { ROLE_SPARSE, ROLE_DENSE, ROLE_STATE, ROLE_COUNT };
 
+struct bucket_set {
+    uint64_t bits[N_BUCKETS / 64];
+};
+
 struct manifest_file {
     struct ckpt_file_info info;
     enum file_role role;
@@ -25,6 +29,7 @@ struct manifest_file {
     bool hashed;         /* its SHA-256 was compared in this process */
     bool trusted;        /* or by another rank of the job */
     struct digest *sum;  /* not NULL: of the rows read, which checks it instead (ckpt_sum_rows) */
+    struct bucket_set *summed; /* [n_tables, 2] whose rows, and whose removed keys, are in it */
 };
 
 struct manifest_tensor {

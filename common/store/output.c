@@ -80,6 +80,13 @@ bool output_is_stdout(const char *path)
     return look_at(path, &place, &s, NULL) == ST_OK && place == PLACE_STDOUT;
 }
 
+bool output_is_stream(const char *path)
+{
+    enum place place = PLACE_NONE;
+    struct stat s;
+    return look_at(path, &place, &s, NULL) == ST_OK && (place == PLACE_STDOUT || place == PLACE_STREAM);
+}
+
 bool output_is_file(const char *path, const char *file)
 {
     struct stat a, b;

@@ -18,6 +18,8 @@ struct output;
 enum status output_check(const char *path, struct error *err) MUST_USE;
 /* Is writing to path writing to standard output ("-", /dev/stdout, ...)? */
 bool output_is_stdout(const char *path);
+/* Is it written straight to, so that nothing can be taken back? */
+bool output_is_stream(const char *path);
 /* Do both names lead to one regular file? */
 bool output_is_file(const char *path, const char *file);
 /* Would path be a file somewhere below this folder? */

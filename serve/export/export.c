@@ -28,7 +28,6 @@ static void close_export(struct export *e)
     model_tables_destroy(e->kinds);
     schema_destroy(e->schema);
     settings_destroy(e->settings);
-    ckpt_close(e->ckpt);
 }
 
 enum status export_columns(struct export *e, struct error *err)
@@ -85,7 +84,6 @@ static uint64_t all_steps(struct ckpt *c)
 
 static enum status open_export(struct export *e, struct error *err)
 {
-    TRY(ckpt_open_resolved(e->spec->ckpt, e->spec->warn, NULL, &e->ckpt, err));
     TRY(settings_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), NULL, 0, &e->settings, err));
     TRY(ckpt_read_state(e->ckpt, err));
     TRY(export_columns(e, err));
@@ -356,6 +354,7 @@ static enum status fill_folder(struct export *e, const char *temp, struct export
     TRY(join_path(plain, temp, "plain.mtps", err));
     bool further = e->spec->project || e->spec->onnx;
     TRY(write_file(e, further ? plain : path, out, err));
+    TRY(ckpt_check_rest(e->ckpt, err));
     if (e->spec->project) TRY(project_file(e, plain, path, out, err));
     if (e->spec->onnx) {
         TRY(export_onnx(e, plain, temp, out, err));
@@ -492,12 +491,18 @@ static enum status check_shared(const struct export *e, struct error *err)
     return ST_OK;
 }
 
-enum status export_bundle(const struct export_spec *spec, struct export_result *out,
-                          struct error *err)
+struct request {
+    const struct export_spec *spec;
+    struct export_result *out;
+};
+
+static enum status export_from(void *arg, struct ckpt *ckpt, struct error *err)
 {
-    struct export e = {.spec = spec};
+    const struct request *r = arg;
+    const struct export_spec *spec = r->spec;
+    struct export_result *out = r->out;
+    struct export e = {.spec = spec, .ckpt = ckpt};
     *out = (struct export_result){0};
-    TRY(check_spec(spec, err));
     enum status st = open_export(&e, err);
     if (st == ST_OK) st = check_vectors(&e, err);
     if (st == ST_OK) st = check_shared(&e, err);
@@ -514,4 +519,12 @@ enum status export_bundle(const struct export_spec *spec, struct export_result *
     }
     close_export(&e);
     return st;
+}
+
+enum status export_bundle(const struct export_spec *spec, struct export_result *out,
+                          struct error *err)
+{
+    *out = (struct export_result){0};
+    TRY(check_spec(spec, err));
+    return ckpt_use(spec->ckpt, spec->warn, export_from, &(struct request){spec, out}, err);
 }

@@ -176,22 +176,21 @@ static bool is_run(const char *path)
     return n > 0 && (size_t)n < sizeof below && file_is_dir(below);
 }
 
+static enum status read_digest(void *digest, struct ckpt *c, struct error *err)
+{
+    TRY(ckpt_digest(c, digest, err));
+    return ckpt_check_rest(c, err);
+}
+
 /* The version in -o that was exported from a checkpoint; 0: none. */
 static enum status version_of_checkpoint(const struct export *e, uint64_t *out, struct error *err)
 {
-    char *path, hex[33];
-    struct ckpt *ckpt = NULL;
+    char hex[33];
     struct digest digest;
     struct candidates c;
-    TRY(ckpt_resolve(e->spec->delta_from, e->spec->warn, NULL, &path, err));
-    enum status st = ckpt_open(path, false, &ckpt, err);
-    mem_free(path);
-    TRY(st);
-    st = ckpt_digest(ckpt, &digest, err);
-    ckpt_close(ckpt);
-    TRY(st);
+    TRY(ckpt_use(e->spec->delta_from, e->spec->warn, read_digest, &digest, err));
     digest_hex(&digest, hex);
-    st = list_candidates(e, e->spec->dir, &c, err);
+    enum status st = list_candidates(e, e->spec->dir, &c, err);
     *out = pick(&c, hex);
     mem_free(c.v);
     TRY(st);

@@ -101,6 +101,34 @@ for layout in "" "ranks 4"; do
     same "  which says so" 1 "$(grep -c "${last#*/} skipped" "$err")"
     same "  and comes to the same model" "$(digest runs/large)" "$(digest hurt)"
 done
+# Other readers of the checkpoint $1. Each writes to ./made and prints what tells its result.
+hot() { ${layout:-} "${large[@]}" --run-dir made --set "hot_start.from=$1" --set train.max_steps=0 --set data.eval=null \
+    --set cluster.threads=1 "${@:2}" >/dev/null && json digest <made/checkpoints/step-*/MANIFEST.json; }
+hot_part() { hot "$1" --set 'hot_start.exclude=[table/user]'; }
+hot_ranks() { layout="ranks 3" hot "$1" --servers 2; }
+bundle() { "$MTPS" export --ckpt "$1" -o made >/dev/null && ls made; }
+merge() { "$MTPS" ckpt merge "$1" -o made; }
+import() { "$MTPS" ckpt import "$1" --table item --csv items.csv -o made; }
+dump() { "$MTPS" ckpt dump "$1" --table item -o made && cksum made; }
+pipe() { "$MTPS" ckpt dump "$1" --table item; }
+differ() { "$MTPS" ckpt diff "$1" "$1" --json | sed 's/.*"steps"//'; }
+layout=
+pipe runs/large >items.csv
+rm -rf hurt && cp -r runs/large hurt && spoil hurt/$file
+for reader in hot hot_part hot_ranks bundle merge import dump pipe differ; do
+    rm -rf made && older=$($reader runs/large/checkpoints/step-000000000025 2>/dev/null </dev/null) && rm -rf made
+    expect_error 66 "$file: changed" "$reader refuses a damaged one" $reader hurt/$last
+    check "  and prints nothing of it" test ! -s "$out"
+    expect_exit 0 "  in a run it takes the one before" $reader hurt
+    same "  to the same result" "$older" "$(cat "$out")"
+done
+bytes_read() { sed -n 's/^rchar: //p' /proc/$$/io; }
+for reader in hot:2 bundle:1 merge:2 dump:1; do # a new checkpoint is read once for its hash
+    [ -r /proc/self/io ] || break
+    rm -rf made && before=$(bytes_read)
+    run "${reader%:*}" runs/large
+    same "${reader%:*} reads the rows once" "${reader#*:}" $((($(bytes_read) - before + size / 4) / size))
+done
 for file in hurt/checkpoints/step-*/sparse-00000*; do spoil "$file"; done
 expect_error 66 'none of 2 checkpoints' "all are damaged" "${large[@]}" --run-dir hurt
 expect_exit 75 "another training" "${large[@]}" --run-dir runs/other --set seed=8 --until 2

@@ -560,7 +560,7 @@ static enum status load_summed(struct fixture *f, uint64_t *hash)
     enum status st = ST_OK;
     *hash = 0;
     OK(f, ckpt_open(f->path, false, &c, &f->err));
-    ckpt_sum_rows(c, sums);
+    assert_int_equal(ckpt_sum_rows(c, sums, NULL), ST_OK);
     for (size_t i = 0; i < 3 * SAMPLE_TABLES && st == ST_OK; i++)
         st = ckpt_read_rows(c, i / 3, partition_buckets(i % 3, 3), hash_rows, hash, &f->err);
     if (st == ST_OK) st = ckpt_check_sums(c, sums, &f->err);
