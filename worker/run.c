@@ -82,7 +82,9 @@ static uint32_t due_by_time(const struct run *r)
     const struct settings *s = r->settings;
     if (!leads(r)) return 0;
     bool valid = r->spec->session->valid && elapsed(&s->train.eval_every, r->last_valid_s);
-    return (elapsed(&s->checkpoint.every, r->last_commit_s) ? WIRE_CHECKPOINT : 0) |
+    /* The full checkpoint that ends a chain may take many intervals: training does not wait. */
+    bool save = !r->saving && elapsed(&s->checkpoint.every, r->last_commit_s);
+    return (save ? WIRE_CHECKPOINT : 0) |
            (elapsed(&s->log.every, r->reported_s) ? WIRE_REPORT : 0) |
            (valid ? WIRE_VALIDATE : 0);
 }

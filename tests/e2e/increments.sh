@@ -79,6 +79,14 @@ for step in 8 12 16 20 32; do
     same "step $step is that of the run without a crash" "$(digest "$(of_step runs/full $step)")" "$(digest "$(of_step runs/crash $step)")"
 done
 
+# ---- a full one that takes longer than the interval
+in_background env LD_PRELOAD="$faults" FAULTS='fsync sparse 600000 -1 0;' "$MTPS" train "${chain[@]}" --run-dir runs/slow \
+    --set checkpoint.every=0.001s --set 'log.every=100 steps' --set train.epochs=10
+until_true grep -q '"step":300' runs/slow/metrics.jsonl
+check "training goes on while it is written" bash -c 'ls -d runs/slow/checkpoints/.tmp-step-*'
+kill -KILL "$job"
+wait "$job" 2>/dev/null || true
+
 # ---- what stays
 expect_exit 75 "a run that keeps two" "$MTPS" train "${chain[@]}" --set checkpoint.keep=2 --until 14 --run-dir runs/two
 expect_exit 0 "has the base of both, too" "$MTPS" ckpt verify runs/two
