@@ -139,6 +139,7 @@ static enum status say_progress(struct run *r, struct share *sum, struct error *
     struct wire_stats servers;
     TRY(r->waits ? waits_end_period(r->waits, r->spec->client, &servers, err)
                  : client_stats(r->spec->client, &servers, err));
+    servers.evicted += r->state.evicted;
     double now = clock_seconds();
     size_t n = r->settings->n_tasks;
     for (size_t k = 0; k < n && sum->loss_rows; k++) sum->loss[k] /= (double)sum->loss_rows;

@@ -233,6 +233,7 @@ static enum status expect_bytes(struct saving *g, uint64_t *out, struct error *e
     const struct saver_spec *s = &g->spec;
     struct wire_stats stats;
     TRY(client_stats(s->client, &stats, err));
+    g->state.evicted += stats.evicted;
     size_t n;
     model_tensors(s->session->model, &n);
     g->changes = !is_best(&g->state) && may_build(s, stats.changed_bytes);

@@ -9,13 +9,16 @@ size_t train_state_list(const struct train_state *s, struct train_state_arrays *
         .counts = {s->step, s->updates, s->skipped, s->stale, s->best_step,
                    (uint64_t)s->has_best | (uint64_t)s->stopped_early << 1},
         .past = {s->past.steps, s->past.sparse_updates, s->past.dense_updates},
+        .evicted = s->evicted,
         .reals = {s->epoch, s->best}};
     out[0] = (struct named_array){"counts", DTYPE_U64, TRAIN_STATE_COUNTS, 0, 0, m->counts};
     out[1] = (struct named_array){"reals", DTYPE_F64, TRAIN_STATE_REALS, 0, 0, m->reals};
     out[2] = (struct named_array){"past", DTYPE_U64, TRAIN_STATE_PAST, 0, 0, m->past};
     memcpy(m->days, s->days, s->n_days * sizeof *s->days);
-    out[3] = (struct named_array){"days", DTYPE_U64, s->n_days, 0, 0, m->days};
-    return s->n_days ? 4 : 3;
+    size_t n = 3;
+    if (s->n_days) out[n++] = (struct named_array){"days", DTYPE_U64, s->n_days, 0, 0, m->days};
+    if (s->evicted) out[n++] = (struct named_array){"evicted", DTYPE_U64, 1, 0, 0, &m->evicted};
+    return n;
 }
 
 static const void *find(struct ckpt *ckpt, const char *name, enum dtype type, size_t rows)
@@ -44,6 +47,8 @@ enum status train_state_read(struct ckpt *ckpt, struct train_state *s, struct er
                               .epoch = reals[0],
                               .best = reals[1]};
     if (past) s->past = (struct wire_past){past[0], past[1], past[2]};
+    const uint64_t *evicted = find(ckpt, "evicted", DTYPE_U64, 1);
+    if (evicted) s->evicted = *evicted;
     const struct named_array *days = ckpt_find_state(ckpt, "days");
     if (!days) return ST_OK;
     if (days->type != DTYPE_U64 || days->cols || days->rows > TRAIN_STATE_DAYS)

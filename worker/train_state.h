@@ -10,6 +10,7 @@ enum { TRAIN_STATE_DAYS = 366 };
 /* What is kept besides tensors and rows. */
 struct train_state {
     uint64_t step, updates, skipped;
+    uint64_t evicted; /* rows; while training runs, those before its start: the servers count the rest */
     double epoch;
     /* early stopping: the best value so far, its step, evaluations since */
     bool has_best;
@@ -24,9 +25,9 @@ struct train_state {
 };
 
 /* Counters and early stopping in arrays, so that a reader needs no schema. */
-enum { TRAIN_STATE_ARRAYS = 4, TRAIN_STATE_COUNTS = 6, TRAIN_STATE_REALS = 2, TRAIN_STATE_PAST = 3 };
+enum { TRAIN_STATE_ARRAYS = 5, TRAIN_STATE_COUNTS = 6, TRAIN_STATE_REALS = 2, TRAIN_STATE_PAST = 3 };
 struct train_state_arrays {
-    uint64_t counts[TRAIN_STATE_COUNTS], past[TRAIN_STATE_PAST], days[TRAIN_STATE_DAYS];
+    uint64_t counts[TRAIN_STATE_COUNTS], past[TRAIN_STATE_PAST], days[TRAIN_STATE_DAYS], evicted;
     double reals[TRAIN_STATE_REALS];
 };
 /* Fills out[TRAIN_STATE_ARRAYS], views into memory; gives their number. */

@@ -48,14 +48,20 @@ static bool can_tell(const struct table_cfg *cfg)
     return cfg->init.kind != INIT_ZERO || cfg->optimizer.kind != OPT_FTRL;
 }
 
+static size_t table_of(const struct session *s, size_t feature)
+{
+    const struct model_tables *t = s->tables;
+    return (t->deep[feature] ? t->deep_table
+                             : t->wide_table)[s->schema->features[feature].table];
+}
+
 static void add_feature(struct unseen *u, size_t feature, const struct batch *b,
                         const float *const *rows)
 {
     const struct session *s = u->session;
     const struct schema_feature *f = &s->schema->features[feature];
     const struct model_tables *tables = s->tables;
-    size_t t =
-        (tables->deep[feature] ? tables->deep_table : tables->wide_table)[f->table];
+    size_t t = table_of(s, feature);
     const struct table_cfg cfg = model_tables_cfg(s->spec.settings, tables->name[t]);
     if (!can_tell(&cfg)) return;
     struct rng rng = row_init_rng(s->spec.settings->seed, tables->name[t]);
@@ -86,12 +92,33 @@ struct unseen_count unseen_count(const struct unseen *u, size_t feature)
     return u->counts[feature];
 }
 
+/* The setting by which a trained id may have no row; NULL: none. */
+static const char *limit_of(const struct session *s, size_t feature)
+{
+    const struct settings *settings = s->spec.settings;
+    const struct table_cfg cfg =
+        model_tables_cfg(settings, s->tables->name[table_of(s, feature)]);
+    if (cfg.evict.max_rows) return "evict.max_rows";
+    if (settings->train.table_memory) return "train.table_memory";
+    if (cfg.admit.min_count > 1) return "admit.min_count";
+    return cfg.evict.unseen_days ? "evict.unseen_days" : NULL;
+}
+
 void unseen_warn(const struct unseen *u, const char *what)
 {
     const struct schema *schema = u->session->schema;
     for (size_t i = 0; i < schema->n_features; i++) {
         const struct unseen_count *c = &u->counts[i];
         if (c->met < FEWEST || c->known >= (c->met + 99) / 100) continue;
+        const char *limit = limit_of(u->session, i);
+        if (limit) {
+            log_line(LOG_WARN, "data",
+                     "%s: feature %s: %llu of %llu ids have a trained row; either %s "
+                     "keeps too few, or its column differs from the training files",
+                     what, schema->features[i].name, (unsigned long long)c->known,
+                     (unsigned long long)c->met, limit);
+            continue;
+        }
         log_line(LOG_WARN, "data",
                  "%s: feature %s: %llu of %llu ids were ever trained; is its column "
                  "written as "

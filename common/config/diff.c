@@ -23,7 +23,7 @@ static bool compared_for_resume(const char *key)
         "run_dir",          "train.epochs", "train.max_steps", "train.early_stop",
         "train.eval_every", "checkpoint",   "cluster",         "data.eval",
         "data.cache",       "data.verify",  "hot_start",       "log",
-        "train.precision",  "metrics"};
+        "train.precision",  "metrics",      "train.table_memory"};
     for (size_t i = 0; i < sizeof free_keys / sizeof *free_keys; i++)
         if (is_under(key, free_keys[i])) return false;
     return true;

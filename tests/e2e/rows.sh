@@ -36,6 +36,7 @@ same "the same rows go" "$(digest runs/held)" "$(digest runs/ranks)"
 expect_exit 75 "stopped in the middle" train parts "${limit[@]}" --until 120 --set checkpoint.increments=3
 expect_exit 0 "resumed on 3 servers" on_ranks 4 3 parts "${limit[@]}" --set checkpoint.increments=3
 same "the same, too, by way of increments" "$(digest runs/held)" "$(digest runs/parts)"
+same "and the count goes on" "$(tables held | tail -n 1 | json evicted)" "$(tables parts | tail -n 1 | json evicted)"
 expect_exit 0 "ids that wait for a row are held, too" train wait "${limit[@]}" --set tables.user.admit.min_count=3
 check "to as many" test "$(rows_of user/waiting runs/wait)" -le 10000
 expect_error 78 'max_rows' "another limit is another training" train held "${limit[@]}" --set tables.user.evict.max_rows=9k
@@ -48,6 +49,8 @@ same "but none that are used often" "$(rows_of item runs/all)" "$(rows_of item r
 expect_exit 75 "stopped on 3 servers" on_ranks 4 3 memory-parts "${memory[@]}" --until 220 --set checkpoint.increments=3
 expect_exit 0 "and resumed" train memory-parts "${memory[@]}"
 same "they lose the same" "$(digest runs/memory)" "$(digest runs/memory-parts)"
+expect_exit 0 "a run goes on with less memory" train memory-parts "${memory[@]}" --set train.table_memory=1MiB --set train.epochs=1.1
+check "and fewer rows" test "$(rows_of user runs/memory-parts)" -lt $(($(rows_of user runs/memory) * 2 / 3))
 expect_error 64 'table_memory: too small' "a limit that keeps nothing is refused" train none --set train.table_memory=64
 
 # ---- weights of 16 bits

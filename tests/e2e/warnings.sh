@@ -20,6 +20,9 @@ warns 'data.eval: feature user: 0 of [0-9]+ ids were ever trained' "and are warn
 expect_exit 0 "also in predictions" "$MTPS" predict --ckpt runs/small --input renamed.csv -o scores.csv
 warns '--input: feature user: 0 of [0-9]+ ids were ever trained' "are they warned of"
 
+expect_exit 0 "a table that admits nobody" "$MTPS" train -c small.yaml --run-dir runs/few --set tables.user.admit.min_count=1000
+warns 'feature user: 0 of [0-9]+ ids have a trained row; either admit.min_count' "is named as a cause"
+
 # How many ids that were: those of the first 16,384 rows, as often as they stand there, without the
 # missing ones. One thread, as each takes its first rows from a part of its own.
 rows 4001 22000 | awk -F, -v OFS=, 'NR > 1 { $2 = NR % 10 ? "u-" $2 : ""; gsub(/t/, "tag-", $4) } { print }' >many.csv
