@@ -139,38 +139,16 @@ static void warn_bad_rows(const struct bad_rows *b)
     for (size_t i = 0; i < b->n_shown; i++) log_line(LOG_WARN, "data", "%s", b->shown[i]);
 }
 
-struct statistics {
-    const struct schema *schema;
-    const struct source_cfg *source;
-    bool made;
-};
-
-/* What the first training would read all rows for. What is wrong with them it says itself. */
-static void prepare_statistics(void *arg, const char *path)
-{
-    struct statistics *s = arg;
-    struct dataset *train;
-    struct fit *fit;
-    if (s->made || dataset_open(path, s->schema, s->source, USE_TRAIN, &train, NULL) != ST_OK) return;
-    s->made = true;
-    if (fit_compute(train, session_lane_rows(s->schema->settings), NULL, &fit, NULL) == ST_OK)
-        fit_destroy(fit);
-    dataset_close(train);
-}
-
 static enum status prepare_source(const struct data_args *a, const struct schema *schema,
                                   const struct named_source *source, bool with_statistics,
                                   char **path, struct bad_rows *bad, struct error *err)
 {
-    struct statistics statistics = {schema, source->cfg, false};
-    struct prepare_options opt = {.force = a->force,
-                                  .progress = on_progress,
-                                  .written = with_statistics ? prepare_statistics : NULL,
-                                  .arg = &statistics};
+    struct prepare_options opt = {.force = a->force, .progress = on_progress};
+    if (with_statistics) opt.lane_rows = session_lane_rows(schema->settings);
     bad_rows_init(bad, &schema->settings->data);
     enum status st = prepare(schema, source->cfg, &opt, path, bad, err);
     warn_bad_rows(bad);
-    if (st == ST_OK && with_statistics) prepare_statistics(&statistics, *path);
+    if (st == ST_OK && with_statistics) fit_prepare(*path, schema, opt.lane_rows);
     return st == ST_OK ? st : error_wrap(err, st, "data.%s", source->name);
 }
 

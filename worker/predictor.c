@@ -81,24 +81,27 @@ static void put_scores(struct writer *w, const float *values, size_t width)
 
 /* Rows before this one that cannot be scored have a line, too, with empty scores; not where
  * rows are selected, since nobody knows whether they would have been. */
-static void put_skipped(struct writer *w, uint64_t row, size_t width)
+static enum status put_skipped(struct writer *w, uint64_t row, size_t width, struct error *err)
 {
     const struct predict_spec *spec = w->spec;
-    const struct dataset *d = spec->scorer.data;
+    struct dataset *d = spec->scorer.data;
     for (; spec->every_row && w->skipped < dataset_skipped(d); w->skipped++) {
-        if (dataset_skipped_at(d, w->skipped) > row) return;
+        uint64_t at;
+        TRY(dataset_skipped_at(d, w->skipped, &at, err));
+        if (at > row) break;
         for (size_t i = 0; i < spec->n_keep; i++)
             score_text_field(&w->text, spec->keep[i],
                              dataset_skipped_text(d, w->skipped, spec->keep[i]));
         put_scores(w, w->nothing, width);
     }
+    return ST_OK;
 }
 
 static enum status put_row(struct writer *w, uint64_t row, const float *values, size_t width,
                            struct error *err)
 {
     const struct predict_spec *spec = w->spec;
-    put_skipped(w, row, width);
+    TRY(put_skipped(w, row, width, err));
     for (size_t i = 0; i < spec->n_keep; i++) {
         struct text t;
         TRY(dataset_kept(spec->scorer.data, spec->keep[i], row, &t, err));
@@ -166,7 +169,7 @@ static enum status write_file(const struct predict_spec *spec, const void *own, 
     w.text = (struct score_text){.file = output_stream(w.output), .format = spec->format};
     put_header(&w);
     st = crew_gather(spec->scorer.crew, own, bytes, "scores", write_scores, &w, err);
-    if (st == ST_OK) put_skipped(&w, UINT64_MAX, width);
+    if (st == ST_OK) st = put_skipped(&w, UINT64_MAX, width, err);
     *rows = w.rows;
     mem_free(w.nothing);
     if (w.text.not_utf8)

@@ -69,6 +69,7 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
     const struct prepare_crew crew = session_share_crew(&share);
     struct prepare_options opt = options_of(s, use);
     opt.crew = &crew;
+    if (s->spec.uses & SESSION_TRAIN) opt.lane_rows = session_lane_rows(s->spec.settings);
     char *path = s->files[use];
     struct bad_rows bad;
     if (path) return dataset_open(path, s->schema, source, use, out, err);

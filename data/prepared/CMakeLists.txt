@@ -5,6 +5,6 @@ mtps_library(prepared
           prepare.c prepare_aux.c prepare_code.c prepare_file.c prepare_files.c prepare_filled.c prepare_final.c
           prepare_key.c prepare_part.c prepare_read.c prepare_rows.c prepare_skipped.c
           prepare_spool.c prepare_taken.c prepare_taken_rows.c prepare_write.c scan.c stream.c turns.c visits.c
-          parcel.c share_file.c share_help.c share_lead.c share_plan.c
+          parcel.c share_file.c share_help.c share_lead.c share_plan.c spill.c fit_levels.c fit_sample.c
   PUBLIC mtps::base mtps::config mtps::feature mtps::raw
   PRIVATE mtps::store mtps::math)

@@ -3,7 +3,7 @@
 #include "common/base/mem.h"
 #include "data/prepared/dataset_impl.h"
 
-static void count_blocks(struct dataset *d)
+void dataset_count_blocks(struct dataset *d)
 {
     d->before[0] = 0;
     for (uint64_t b = 0; b < d->file->n_blocks; b++) {
@@ -15,13 +15,22 @@ static void count_blocks(struct dataset *d)
     }
 }
 
-static enum status fill(struct dataset *d, const char *path, struct error *err)
+enum status dataset_create(struct prepared *file, const struct source_cfg *source,
+                           enum use use, struct dataset **out, struct error *err)
 {
-    TRY(prepared_open(path, d->schema, &d->file, err));
-    d->before = mem_zeroed(d->file->n_blocks + 1, sizeof *d->before);
-    if (!d->before) return mem_error(err, "selection of rows", d->file->n_blocks * 8);
-    TRY(dataset_select(d, err));
-    count_blocks(d);
+    size_t n = file->n_blocks + 1;
+    struct dataset *d = mem_zeroed(1, sizeof *d);
+    if (!d || !(d->before = mem_array(n, sizeof *d->before))) {
+        mem_free(d);
+        prepared_close(file);
+        return mem_error(err, "data set", n * sizeof(uint64_t));
+    }
+    d->file = file;
+    d->schema = file->schema;
+    d->source = source;
+    d->use = use;
+    dataset_count_blocks(d);
+    *out = d;
     return ST_OK;
 }
 
@@ -29,12 +38,11 @@ enum status dataset_open(const char *path, const struct schema *schema,
                          const struct source_cfg *source, enum use use,
                          struct dataset **out, struct error *err)
 {
-    struct dataset *d = mem_zeroed(1, sizeof *d);
-    if (!d) return mem_error(err, "data set", sizeof *d);
-    d->schema = schema;
-    d->source = source;
-    d->use = use;
-    enum status st = fill(d, path, err);
+    struct prepared *file;
+    struct dataset *d = NULL;
+    TRY(prepared_open(path, schema, &file, err));
+    TRY(dataset_create(file, source, use, &d, err));
+    enum status st = dataset_select(d, err);
     if (st == ST_OK)
         *out = d;
     else
@@ -47,6 +55,7 @@ void dataset_close(struct dataset *d)
     if (!d) return;
     for (size_t i = 0; d->kept && i < d->file->n_kept; i++) kept_close(&d->kept[i]);
     mem_free(d->kept);
+    text_page_close(&d->skipped.texts);
     block_destroy(d->block);
     mem_free(d->selected);
     mem_free(d->before);

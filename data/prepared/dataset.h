@@ -40,6 +40,9 @@ struct prepare_options {
     const char *const *keep; /* columns whose text is kept */
     size_t n_keep;
     const char *keep_option; /* who asks for them: "--keep" */
+    /* Not 0: where the files are those of data.train, the training rows are selected and counted
+     * while they are written, so that fit_compute() with this argument reads no row. */
+    size_t lane_rows;
     bool force; /* make it again */
     size_t threads;     /* 0: as many as the process may use and the files are worth */
     size_t piece_bytes; /* of raw text that a thread takes at once; 0: a good size */
@@ -48,9 +51,6 @@ struct prepare_options {
     void (*progress)(void *arg, uint64_t done, uint64_t total, uint64_t rows,
                      const char *phase);
     bool (*stop)(void *arg); /* asked after every block of rows; true: ST_STOPPED */
-    /* A new file is complete under this temporary name: time for other work with it
-     * while the disk catches up. */
-    void (*written)(void *arg, const char *path);
     void *arg;
 };
 
@@ -91,9 +91,9 @@ const uint64_t *dataset_joined(const struct dataset *d);
 /* Most occurrences of id feature i on one row. */
 size_t dataset_max_per_row(const struct dataset *d, size_t id);
 /* Rows that were left out because they cannot be read: how many there are, how many accepted
- * rows stand before the i-th, and the text of a kept column of it ("" when it had none). */
+ * rows stand before the i-th, and after that call the text of a kept column of it ("" when it had none). */
 size_t dataset_skipped(const struct dataset *d);
-uint64_t dataset_skipped_at(const struct dataset *d, size_t i);
+enum status dataset_skipped_at(struct dataset *d, size_t i, uint64_t *out, struct error *err) MUST_USE;
 struct text dataset_skipped_text(const struct dataset *d, size_t i, const char *column);
 /* Text of a kept or auxiliary column on a (prepared) row; valid until the next call. */
 enum status dataset_kept(struct dataset *d, const char *column, uint64_t row,
@@ -120,6 +120,9 @@ enum status row_values_text(struct row_values *v, uint64_t row, struct text *out
 enum status fit_compute(struct dataset *train, size_t lane_rows,
                         const struct fit_source *past, struct fit **out,
                         struct error *err) MUST_USE;
+
+/* The same ahead of training, for it to find; what is wrong with the rows it reports itself. */
+void fit_prepare(const char *path, const struct schema *schema, size_t lane_rows);
 
 /* ---- training order: stream.c ---- */
 

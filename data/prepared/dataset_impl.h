@@ -16,9 +16,7 @@
 struct kept {
     const struct prepared *file;
     const struct kept_column *column;
-    char *bytes;
-    uint64_t *offsets;
-    size_t n; /* texts; codes below n */
+    struct text_page texts; /* all, or one page (aux_page) */
     uint32_t *side;
     size_t side_rows, side_width;
 };
@@ -30,12 +28,19 @@ void kept_close(struct kept *k);
 /* A block with the columns that kept values need. */
 enum status kept_block(const struct prepared *p, struct block **out,
                        struct error *err) MUST_USE;
-/* Code on row i of a block; KEPT_MISSING = missing (or damaged). AUX_TEXT only. */
+static inline bool kept_has_pages(const struct kept *k)
+{
+    return k->column && k->column->page != SIZE_MAX;
+}
+/* Code on row i of a block as the file has it. AUX_TEXT only. */
+uint32_t kept_stored(const struct kept *k, const struct block *b, size_t i);
+/* Reads the page of such a code, unless it is at hand. */
+enum status kept_seek(struct kept *k, uint32_t stored, struct error *err) MUST_USE;
+/* The same code within that page; KEPT_MISSING = missing (or damaged). */
 uint32_t kept_code(const struct kept *k, const struct block *b, size_t i);
 static inline struct text kept_text(const struct kept *k, uint32_t code)
 {
-    return (struct text){k->bytes + k->offsets[code],
-                         (size_t)(k->offsets[code + 1] - k->offsets[code])};
+    return text_page_get(&k->texts, code);
 }
 /* AUX_NUMBER: the number; NaN = missing. */
 double kept_number(const struct kept *k, const struct block *b, size_t i);
@@ -53,6 +58,7 @@ struct dataset {
     struct kept *kept; /* [n_kept], opened on demand */
     struct block *block;
     char number[32];
+    struct skipped_page skipped;
 };
 
 static inline bool dataset_is_selected(const struct dataset *d, uint64_t row)
@@ -60,8 +66,24 @@ static inline bool dataset_is_selected(const struct dataset *d, uint64_t row)
     return !d->selected || (d->selected[row / 64] >> row % 64 & 1);
 }
 
-/* Set selected[]. */
+/* All rows of a file, which it takes over, also when it fails. */
+enum status dataset_create(struct prepared *file, const struct source_cfg *source,
+                           enum use use, struct dataset **out,
+                           struct error *err) MUST_USE;
+/* before[] from selected[]. */
+void dataset_count_blocks(struct dataset *d);
+/* Set both. */
 enum status dataset_select(struct dataset *d, struct error *err) MUST_USE;
+
+/* The same, without warnings, for who has the rows in hand. *out NULL: all are selected; close it
+ * also when opening failed. rows begin with row `first` of the file. */
+struct selection;
+enum status selection_open(struct dataset *d, struct selection **out,
+                           struct error *err) MUST_USE;
+enum status selection_add(struct selection *s, const struct block *rows, uint64_t first,
+                          struct error *err) MUST_USE;
+void selection_finish(struct selection *s);
+void selection_close(struct selection *s);
 
 /* ---- rows in memory ---- */
 

@@ -1,15 +1,30 @@
 #include <math.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/mem.h"
 #include "data/prepared/dataset_impl.h"
+
+static enum status read_texts(struct kept *k, size_t first, struct error *err)
+{
+    char name[32];
+    snprintf(name, sizeof name, "aux/%td", k->column - k->file->kept);
+    return text_page_read(&k->texts, k->file->h5, name, first, k->column->page, err);
+}
+
+enum status kept_seek(struct kept *k, uint32_t stored, struct error *err)
+{
+    if (stored == KEPT_MISSING || stored - k->texts.first < k->texts.n) return ST_OK;
+    return kept_has_pages(k) ? read_texts(k, stored - stored % k->column->page, err)
+                             : ST_OK;
+}
 
 enum status kept_open(const struct prepared *p, size_t column, struct kept *out,
                       struct error *err)
 {
     *out = (struct kept){.file = p, .column = &p->kept[column]};
     if (out->column->kind == AUX_NUMBER) return ST_OK;
-    TRY(prepared_texts(p, column, &out->bytes, &out->offsets, &out->n, err));
+    TRY(read_texts(out, 0, err));
     int owner = out->column->owner;
     if (owner < 0) return ST_OK;
     enum status st =
@@ -23,8 +38,7 @@ enum status kept_open(const struct prepared *p, size_t column, struct kept *out,
 
 void kept_close(struct kept *k)
 {
-    mem_free(k->bytes);
-    mem_free(k->offsets);
+    text_page_close(&k->texts);
     mem_free(k->side);
     *k = (struct kept){0};
 }
@@ -38,7 +52,7 @@ enum status kept_block(const struct prepared *p, struct block **out, struct erro
     return block_create(&shape, out, err);
 }
 
-uint32_t kept_code(const struct kept *k, const struct block *b, size_t i)
+uint32_t kept_stored(const struct kept *k, const struct block *b, size_t i)
 {
     uint32_t code;
     if (k->column->owner < 0) {
@@ -50,7 +64,13 @@ uint32_t kept_code(const struct kept *k, const struct block *b, size_t i)
         if (row >= k->side_rows) row = (uint32_t)k->side_rows - 1;
         code = k->side[row * k->side_width + k->column->at];
     }
-    return code < k->n ? code : KEPT_MISSING;
+    return code;
+}
+
+uint32_t kept_code(const struct kept *k, const struct block *b, size_t i)
+{
+    size_t code = kept_stored(k, b, i) - k->texts.first;
+    return code < k->texts.n ? (uint32_t)code : KEPT_MISSING;
 }
 
 double kept_number(const struct kept *k, const struct block *b, size_t i)
@@ -90,6 +110,7 @@ enum status dataset_kept(struct dataset *d, const char *column, uint64_t row,
         if (!isnan(v)) *out = value_id_text(&number, d->number);
         return ST_OK;
     }
+    TRY(kept_seek(k, kept_stored(k, d->block, row % BLOCK_ROWS), err));
     uint32_t code = kept_code(k, d->block, row % BLOCK_ROWS);
     if (code != KEPT_MISSING) *out = kept_text(k, code);
     return ST_OK;
@@ -100,18 +121,20 @@ size_t dataset_skipped(const struct dataset *d)
     return d->file->n_skipped;
 }
 
-uint64_t dataset_skipped_at(const struct dataset *d, size_t i)
+enum status dataset_skipped_at(struct dataset *d, size_t i, uint64_t *out,
+                               struct error *err)
 {
-    return d->file->skipped[i];
+    TRY(prepared_skipped(d->file, i, &d->skipped, err));
+    *out = d->skipped.at[i - d->skipped.first];
+    return ST_OK;
 }
 
 struct text dataset_skipped_text(const struct dataset *d, size_t i, const char *column)
 {
     const struct prepared *p = d->file;
     for (size_t k = 0; k < p->n_skipped_names; k++)
-        if (!strcmp(p->skipped_names[k], column)) {
-            const char *text = p->skipped_texts[i * p->n_skipped_names + k];
-            return (struct text){text, strlen(text)};
-        }
+        if (!strcmp(p->skipped_names[k], column))
+            return text_page_get(&d->skipped.texts,
+                                 (i - d->skipped.first) * p->n_skipped_names + k);
     return (struct text){"", 0};
 }

@@ -26,10 +26,11 @@ static enum status type_texts(struct rule *r, size_t i, struct error *err)
 {
     const struct kept *k = &r->kept[i];
     bool text_use = values_normalized(r->cfg) || (expr_column_is_string(r->expr, i) && !expr_is_column(r->expr));
-    r->values[i] = mem_array(k->n + 1, sizeof *r->values[i]);
+    mem_free(r->values[i]);
+    r->values[i] = mem_array(k->texts.n + 1, sizeof *r->values[i]);
     if (!r->values[i])
-        return mem_error(err, "texts of a selection", k->n * sizeof(struct value));
-    for (uint32_t c = 0; c < k->n; c++) {
+        return mem_error(err, "texts of a selection", k->texts.n * sizeof(struct value));
+    for (uint32_t c = 0; c < k->texts.n; c++) {
         struct value *v = &r->values[i][c];
         struct text t = kept_text(k, c);
         if (text_use || !text_number(t, v))
@@ -67,8 +68,22 @@ enum status rule_open(const struct dataset *d, const struct text_cfg *text,
     TRY(expr_scratch_create(&r->scratch, err));
     TRY(find_columns(r, p, err));
     if (r->n == 1 && r->values[0]) {
-        r->known = mem_zeroed(r->kept[0].n + 1, 1);
-        if (!r->known) return mem_error(err, "selection", r->kept[0].n);
+        r->known = mem_zeroed(r->kept[0].texts.n + 1, 1);
+        if (!r->known) return mem_error(err, "selection", r->kept[0].texts.n);
+    }
+    return ST_OK;
+}
+
+/* The pages that have the row's texts. None is larger than the first. */
+static enum status turn_pages(struct rule *r, const struct block *b, size_t i, struct error *err)
+{
+    for (size_t c = 0; c < r->n; c++) {
+        struct kept *k = &r->kept[c];
+        size_t before = k->texts.first;
+        if (kept_has_pages(k)) TRY(kept_seek(k, kept_stored(k, b, i), err));
+        if (k->texts.first == before) continue;
+        TRY(type_texts(r, c, err));
+        if (r->known) memset(r->known, 0, k->texts.n + 1);
     }
     return ST_OK;
 }
@@ -101,7 +116,7 @@ static enum status rule_value(struct rule *r, const struct block *b, size_t i,
     }
     enum status st = expr_eval_values(r->expr, r->inputs, r->scratch, out, err);
     const char *unread = r->told ? NULL : expr_unread_time(r->scratch);
-    if (unread)
+    if (unread && !r->quiet)
         log_line(LOG_WARN, "data", "%s: the time '%s' counts as missing; data.values: normalized reads it (docs/values.md)",
                  r->what, unread);
     r->told |= unread != NULL;
@@ -118,12 +133,13 @@ enum status rule_truth(struct rule *r, const struct block *b, size_t i,
                               bool *truth, struct error *err)
 {
     struct value v;
+    TRY(turn_pages(r, b, i, err));
     if (!r->known) {
         TRY(rule_value(r, b, i, &v, err));
         return decide(r, &v, truth, err);
     }
     uint32_t code = kept_code(&r->kept[0], b, i);
-    int8_t *known = &r->known[code == KEPT_MISSING ? r->kept[0].n : code];
+    int8_t *known = &r->known[code == KEPT_MISSING ? r->kept[0].texts.n : code];
     if (!*known) {
         TRY(rule_value(r, b, i, &v, err));
         TRY(decide(r, &v, truth, err));
@@ -137,6 +153,7 @@ enum status rule_text(struct rule *r, const struct block *b, size_t i, struct te
                       struct error *err)
 {
     *out = (struct text){"missing", 7};
+    TRY(turn_pages(r, b, i, err));
     if (r->n == 1 && r->values[0] && expr_is_column(r->expr)) {
         uint32_t code = kept_code(&r->kept[0], b, i);
         if (code != KEPT_MISSING) *out = values_id_by(r->cfg, kept_text(&r->kept[0], code), r->buf); /* not its number */

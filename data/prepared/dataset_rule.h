@@ -19,6 +19,7 @@ struct rule {
     int8_t *known; /* one text column: truth per code and one for missing; 0 = not yet */
     const char *what; /* for errors; borrowed */
     bool told;        /* of a time that is not read */
+    bool quiet;       /* that is noted, not logged */
     char buf[RULE_TEXT];
 };
 

@@ -12,6 +12,7 @@ enum { SELECTION_VERSION = 1 };
 /* ---- which rows ---- */
 
 struct selection {
+    struct dataset *d;
     struct rule where, valid, by;
     bool has_where, has_valid, has_by;
     double fraction;
@@ -46,13 +47,14 @@ static enum status is_selected(struct selection *s, const struct block *b, size_
 }
 
 /* What is asked for; open_rules() makes it ready. */
-static struct selection selection_of(const struct dataset *d)
+static struct selection selection_of(struct dataset *d)
 {
     const struct settings *settings = d->schema->settings;
     const struct valid_cfg *v = &settings->data.valid;
     bool part =
         (d->use == USE_TRAIN || d->use == USE_VALID) && v->given && !v->source.files.n;
-    struct selection s = {.has_where = d->source->where.text != NULL,
+    struct selection s = {.d = d,
+                          .has_where = d->source->where.text != NULL,
                           .has_valid = part && v->where.text,
                           .want_valid = d->use == USE_VALID,
                           .rng = rng_make(settings->seed, RNG_VALID, 0)};
@@ -76,17 +78,14 @@ static bool reads_rows(const struct selection *s)
     return s->has_where || s->has_valid || s->has_by;
 }
 
-static enum status select_block(struct dataset *d, struct selection *s, struct block *b,
-                                uint64_t index, struct error *err)
+enum status selection_add(struct selection *s, const struct block *rows, uint64_t first,
+                          struct error *err)
 {
-    uint64_t first = index * BLOCK_ROWS, left = d->file->rows - first;
-    size_t n = left < BLOCK_ROWS ? (size_t)left : BLOCK_ROWS;
-    if (reads_rows(s)) TRY(prepared_read(d->file, index, b, err));
-    for (size_t i = 0; i < n; i++) {
+    for (size_t i = 0; i < rows->n; i++) {
         uint64_t row = first + i;
         bool selected;
-        TRY(is_selected(s, b, i, row, &selected, err));
-        if (selected) d->selected[row / 64] |= UINT64_C(1) << row % 64;
+        TRY(is_selected(s, rows, i, row, &selected, err));
+        if (selected) s->d->selected[row / 64] |= UINT64_C(1) << row % 64;
     }
     return ST_OK;
 }
@@ -113,50 +112,89 @@ static struct source_hash inputs_of(const struct dataset *d, const struct select
     return h;
 }
 
-static bool recall(struct dataset *d, size_t words, const struct source_hash *inputs)
+static size_t count_words(const struct dataset *d)
+{
+    return d->file->n_blocks * (BLOCK_ROWS / 64);
+}
+
+static bool recall(const struct selection *s)
 {
     struct findings f;
-    if (!findings_open(d->file, "rows", inputs, &f)) return false;
+    struct dataset *d = s->d;
+    const struct source_hash inputs = inputs_of(d, s);
+    if (!reads_rows(s) || !findings_open(d->file, "rows", &inputs, &f)) return false;
     const struct named_array *a = findings_find(&f, "selected");
-    bool ok = a && a->type == DTYPE_U64 && a->rows == words && !a->cols;
-    if (ok && words) memcpy(d->selected, a->data, words * sizeof *d->selected);
+    bool ok = a && a->type == DTYPE_U64 && a->rows == count_words(d) && !a->cols;
+    if (ok && a->rows) memcpy(d->selected, a->data, a->rows * sizeof *d->selected);
+    if (ok) dataset_count_blocks(d);
     findings_close(&f);
     return ok;
 }
 
-/* Not where a rule has warned of a value: it is to do so every time. */
-static void keep(struct dataset *d, const struct selection *s, size_t words,
-                 const struct source_hash *inputs)
+/* Not kept where a rule warns of a value: it is to do so every time. */
+void selection_finish(struct selection *s)
 {
-    const struct named_array a = {"selected", DTYPE_U64, words, 0, 0, d->selected};
-    if (!s->where.told && !s->valid.told && !s->by.told) findings_keep(d->file, "rows", inputs, &a, 1);
+    const struct named_array a = {"selected", DTYPE_U64, count_words(s->d), 0, 0, s->d->selected};
+    const struct source_hash inputs = inputs_of(s->d, s);
+    dataset_count_blocks(s->d);
+    if (reads_rows(s) && !s->where.told && !s->valid.told && !s->by.told)
+        findings_keep(s->d->file, "rows", &inputs, &a, 1);
 }
 
-static enum status select_rows(struct dataset *d, struct selection *s, struct error *err)
+/* ---- the whole ---- */
+
+static enum status create(struct dataset *d, struct selection **out, struct error *err)
 {
-    struct block *b;
+    const struct selection s = selection_of(d);
+    *out = NULL;
+    if (!reads_rows(&s) && s.fraction <= 0) return ST_OK; /* all */
+    d->selected = mem_zeroed(count_words(d), sizeof *d->selected);
+    if (d->selected) *out = mem_alloc(sizeof s);
+    if (!*out) return mem_error(err, "selection of rows", count_words(d) * sizeof *d->selected);
+    **out = s;
+    return ST_OK;
+}
+
+enum status selection_open(struct dataset *d, struct selection **out, struct error *err)
+{
+    TRY(create(d, out, err));
+    struct selection *s = *out;
+    if (!s) return ST_OK;
     TRY(open_rules(d, s, err));
-    TRY(kept_block(d->file, &b, err));
+    s->where.quiet = s->valid.quiet = s->by.quiet = true;
+    return ST_OK;
+}
+
+void selection_close(struct selection *s)
+{
+    if (!s) return;
+    rule_close(&s->where);
+    rule_close(&s->valid);
+    rule_close(&s->by);
+    mem_free(s);
+}
+
+static enum status select_rows(struct selection *s, struct error *err)
+{
+    const struct prepared *file = s->d->file;
+    struct block *b;
+    TRY(open_rules(s->d, s, err));
+    TRY(reads_rows(s) ? kept_block(file, &b, err) : block_create(&(struct block_shape){0}, &b, err));
     enum status st = ST_OK;
-    for (uint64_t i = 0; i < d->file->n_blocks && st == ST_OK; i++)
-        st = select_block(d, s, b, i, err);
+    for (uint64_t i = 0; i < file->n_blocks && st == ST_OK; i++) {
+        st = prepared_read(file, i, b, err);
+        if (st == ST_OK) st = selection_add(s, b, i * BLOCK_ROWS, err);
+    }
+    if (st == ST_OK) selection_finish(s);
     block_destroy(b);
     return st;
 }
 
 enum status dataset_select(struct dataset *d, struct error *err)
 {
-    struct selection s = selection_of(d);
-    size_t words = d->file->n_blocks * (BLOCK_ROWS / 64);
-    if (!reads_rows(&s) && s.fraction <= 0) return ST_OK; /* all */
-    d->selected = mem_zeroed(words, sizeof *d->selected);
-    if (!d->selected) return mem_error(err, "selection of rows", words * sizeof *d->selected);
-    struct source_hash inputs = inputs_of(d, &s);
-    if (reads_rows(&s) && recall(d, words, &inputs)) return ST_OK;
-    enum status st = select_rows(d, &s, err);
-    if (st == ST_OK && reads_rows(&s)) keep(d, &s, words, &inputs);
-    rule_close(&s.where);
-    rule_close(&s.valid);
-    rule_close(&s.by);
+    struct selection *s;
+    TRY(create(d, &s, err));
+    enum status st = !s || recall(s) ? ST_OK : select_rows(s, err);
+    selection_close(s);
     return st;
 }

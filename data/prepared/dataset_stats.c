@@ -107,10 +107,12 @@ static bool count_levels(struct counting *c, size_t i)
     const uint32_t *codes = block_u32(c->block, COL_ONE_HOT) + i * s->n_one_hot;
     for (size_t k = 0; k < s->n_one_hot; k++) {
         size_t f = s->plan->one_hot[k];
-        if (codes[k] >= c->d->file->n_levels[k]) continue;
+        uint64_t key;
+        if (!prepared_level(c->d->file, c->block, i, k, &key)) continue;
         c->out->features[f].filled++;
         c->out->features[f].values++;
-        if (!met_add(&c->features[f], codes[k])) return false;
+        if (!met_add(&c->features[f], c->d->file->levels[k] ? codes[k] : key))
+            return false;
     }
     return true;
 }
@@ -193,6 +195,7 @@ static bool open_met(struct counting *c)
                    : g->kind == FEATURE_ID    ? p->n_keys[g->table]
                                               : 0;
         if (g->kind == FEATURE_ID && p->keyed[g->table]) continue;
+        if (g->kind == FEATURE_ONE_HOT && !p->levels[g->place]) continue;
         if (!met_open(&c->features[f], n)) return false;
     }
     return true;

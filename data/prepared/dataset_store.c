@@ -32,6 +32,7 @@ struct loading {
     struct list *lists; /* [M] */
     struct record record;
     uint32_t **level; /* [O][n_levels of the dictionary] level or ONE_HOT_NONE */
+    uint64_t **level_keys; /* [O] where the file has no dictionary: one of the fit's levels */
     bool plain;       /* ids are id/codes as they stand */
 };
 
@@ -83,11 +84,29 @@ static enum status map_singles(struct loading *l, struct error *err)
     return ST_OK;
 }
 
+static enum status sort_levels(struct loading *l, size_t i, struct error *err)
+{
+    const struct key_set set = {.keys = l->fit->levels[i], .n = l->fit->n_levels[i]};
+    uint32_t *rank = mem_array(set.n, sizeof *rank);
+    l->level[i] = mem_array(set.n, sizeof **l->level);
+    l->level_keys[i] = mem_array(set.n, sizeof **l->level_keys);
+    enum status st = rank && l->level[i] && l->level_keys[i]
+                         ? key_set_rank(&set, rank, l->level_keys[i], err)
+                         : mem_error(err, "levels", set.n * sizeof **l->level_keys);
+    for (uint32_t k = 0; k < set.n && st == ST_OK; k++) l->level[i][rank[k]] = k;
+    mem_free(rank);
+    return st;
+}
+
 static enum status map_levels(struct loading *l, struct error *err)
 {
     const struct schema *s = l->dataset->schema;
     const struct prepared *file = l->dataset->file;
     for (size_t i = 0; i < s->n_one_hot; i++) {
+        if (!file->levels[i]) {
+            TRY(sort_levels(l, i, err));
+            continue;
+        }
         l->level[i] = mem_array(file->n_levels[i], sizeof **l->level);
         if (!l->level[i]) return mem_error(err, "levels", file->n_levels[i] * 4);
         for (size_t c = 0; c < file->n_levels[i]; c++) l->level[i][c] = ONE_HOT_NONE;
@@ -130,7 +149,8 @@ static enum status fill(struct loading *l, struct error *err)
     l->singles = mem_zeroed(s->n_ids, sizeof *l->singles);
     l->lists = mem_zeroed(s->plan->n_multi, sizeof *l->lists);
     l->level = mem_zeroed(s->n_one_hot, sizeof *l->level);
-    if (!l->singles || !l->lists || !l->level)
+    l->level_keys = mem_zeroed(s->n_one_hot, sizeof *l->level_keys);
+    if (!l->singles || !l->lists || !l->level || !l->level_keys)
         return mem_error(err, "data set", s->n_ids * sizeof *l->singles);
     for (size_t m = 0; m < s->plan->n_multi; m++) {
         l->lists[m].table = s->features[s->plan->multi[m]].table;
@@ -164,6 +184,9 @@ void loading_destroy(struct loading *l)
         mem_free(l->singles[i].bucket);
     for (size_t i = 0; l->level && i < l->dataset->schema->n_one_hot; i++)
         mem_free(l->level[i]);
+    for (size_t i = 0; l->level_keys && i < l->dataset->schema->n_one_hot; i++)
+        mem_free(l->level_keys[i]);
+    mem_free(l->level_keys);
     mem_free(l->singles);
     mem_free(l->lists);
     mem_free(l->level);
@@ -376,9 +399,14 @@ static void load_levels(struct cursor *c, size_t i, uint32_t *to)
     const struct prepared *file = c->s->file;
     size_t n = file->schema->n_one_hot;
     const uint32_t *from = block_u32(c->b, COL_ONE_HOT) + i * n;
-    for (size_t k = 0; k < n; k++)
-        to[k] =
-            from[k] < file->n_levels[k] ? c->s->loading->level[k][from[k]] : ONE_HOT_NONE;
+    const struct loading *l = c->s->loading;
+    for (size_t k = 0; k < n; k++) {
+        size_t code = from[k] < file->n_levels[k] ? from[k] : SIZE_MAX;
+        uint64_t key;
+        if (!file->levels[k] && prepared_level(file, c->b, i, k, &key))
+            code = keys_find(l->level_keys[k], l->fit->n_levels[k], key);
+        to[k] = code == SIZE_MAX ? ONE_HOT_NONE : l->level[k][code];
+    }
 }
 
 static void load_numbers(struct cursor *c, size_t i, uint32_t *to)

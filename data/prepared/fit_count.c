@@ -6,10 +6,13 @@
 
 #include "common/base/mem.h"
 #include "common/math/target.h"
+#include "data/prepared/fit_levels.h"
 
 /* Quantiles are exact up to this many numbers; beyond it they are those of an
  * evenly spaced part of the rows. */
 enum { MAX_QUANTILE_VALUES = 4 << 20 };
+/* So many levels are counted in one pass, however low data.dictionary_limit is. */
+enum { LEAST_LEVELS = 1 << 17 };
 
 static enum status no_memory(struct error *err)
 {
@@ -23,44 +26,25 @@ struct moments {
     uint64_t n;
 };
 
-struct fitting {
+struct counter {
     struct fit *fit;
     const struct dataset *d;
-    struct block *block;
-    uint64_t index; /* of the block */
-    uint64_t n_rows;
+    const struct block *block; /* being added */
+    size_t pass;
+    uint64_t nth;            /* selected rows of the pass so far */
     struct moments *moments; /* [n_dense] of the pass */
+    struct moments *raw;     /* [n_dense] of the numbers that are not missing */
     size_t *stage;           /* [n_dense] transforms whose statistics are known */
     bool *mean_known;        /* [n_dense] default mean */
     bool *second;   /* [n_dense] standardize: the mean is known, now the deviation */
     float **values; /* [n_features] of bucketized ones */
     size_t *n_values;
-    uint64_t **level_count;     /* [n_one_hot] */
+    bool needs_values;
+    uint64_t stride;            /* of the rows that give them; 0: none do in this pass */
+    struct level_count *levels; /* [n_one_hot] */
     struct label_count *labels; /* [n_tasks] */
     uint64_t *occurrences;      /* [M] */
-    /* rows of a lane batch, evenly spaced; only their blocks are read with ids */
-    size_t lane_rows, n_sample;
-    struct block *ids;
-    struct key_set *distinct; /* [n_ids] */
 };
-
-typedef enum status visit_row(struct fitting *g, size_t i, uint64_t nth,
-                              struct error *err);
-
-/* Call visit for every training row: i in the block, nth among the selected. */
-static enum status each_row(struct fitting *g, visit_row *visit, struct error *err)
-{
-    uint64_t nth = 0;
-    for (uint64_t b = 0; b < g->d->file->n_blocks; b++) {
-        if (g->d->before[b] == g->d->before[b + 1]) continue;
-        g->index = b;
-        TRY(prepared_read(g->d->file, b, g->block, err));
-        for (size_t i = 0; i < g->block->n; i++)
-            if (dataset_is_selected(g->d, b * BLOCK_ROWS + i))
-                TRY(visit(g, i, nth++, err));
-    }
-    return ST_OK;
-}
 
 /* ---- numbers ---- */
 
@@ -70,7 +54,7 @@ static bool needs_statistics(const struct transform_cfg *t)
 }
 
 /* Transforms of column k that are settled: up to the next one with statistics. */
-static size_t settled(const struct fitting *g, size_t k)
+static size_t settled(const struct counter *g, size_t k)
 {
     const struct feature_cfg *c = g->fit->columns[k].cfg;
     size_t i = g->stage[k];
@@ -78,42 +62,43 @@ static size_t settled(const struct fitting *g, size_t k)
     return i;
 }
 
-static bool is_done(const struct fitting *g, size_t k)
+static bool is_done(const struct counter *g, size_t k)
 {
     const struct feature_cfg *c = g->fit->columns[k].cfg;
     return g->mean_known[k] && settled(g, k) == c->n_transforms;
 }
 
-static enum status visit_numbers(struct fitting *g, size_t i, uint64_t nth,
-                                 struct error *err)
+static void add_number(struct moments *m, double x, double away)
 {
-    (void)nth;
-    (void)err;
-    const struct schema *s = g->fit->schema;
-    const float *raw = block_f32(g->block, COL_NUMBERS) + i * s->plan->n_number;
-    for (size_t k = 0; k < s->n_dense; k++) {
-        const struct fit_column *c = &g->fit->columns[k];
-        if (is_done(g, k)) continue;
-        struct moments *m = &g->moments[k];
-        double x = raw[k];
-        if (g->mean_known[k])
-            x = fit_transform_first(c, x, settled(g, k));
-        else if (isnan(x))
-            continue;
-        double away = g->second[k] ? x - c->stat[settled(g, k)][0] : 0;
-        if (!m->n || x < m->low) m->low = x;
-        if (!m->n || x > m->high) m->high = x;
-        m->sum += x;
-        m->sum2 += away * away;
-        m->n++;
-    }
-    return ST_OK;
+    if (!m->n || x < m->low) m->low = x;
+    if (!m->n || x > m->high) m->high = x;
+    m->sum += x;
+    m->sum2 += away * away;
+    m->n++;
 }
 
-static void take_statistics(struct fitting *g, size_t k)
+/* A pass settles one statistic of a column: first the default mean, then the transforms
+ * in their order (standardize takes two: mean, deviation). */
+static void count_numbers(struct counter *g, size_t k, uint64_t first)
+{
+    const struct fit_column *c = &g->fit->columns[k];
+    size_t t = settled(g, k), width = g->fit->schema->plan->n_number;
+    bool raw = !g->pass && (c->cfg->default_mean || c->cfg->n_transforms);
+    bool transformed = g->mean_known[k] && !is_done(g, k);
+    for (size_t i = 0; (raw || transformed) && i < g->block->n; i++) {
+        if (!dataset_is_selected(g->d, first + i)) continue;
+        double x = block_f32(g->block, COL_NUMBERS)[i * width + k];
+        if (raw && !isnan(x)) add_number(&g->raw[k], x, 0);
+        if (!transformed) continue;
+        x = fit_transform_first(c, x, t);
+        add_number(&g->moments[k], x, g->second[k] ? x - c->stat[t][0] : 0);
+    }
+}
+
+static void take_statistics(struct counter *g, size_t k)
 {
     struct fit_column *c = &g->fit->columns[k];
-    const struct moments *m = &g->moments[k];
+    const struct moments *m = g->mean_known[k] ? &g->moments[k] : &g->raw[k];
     double n = m->n ? (double)m->n : 1;
     if (!g->mean_known[k]) {
         c->default_value = m->sum / n;
@@ -136,35 +121,18 @@ static void take_statistics(struct fitting *g, size_t k)
     g->stage[k] = i + 1;
 }
 
-/* A pass settles one statistic of every column: first the default mean, then
- * the transforms in their order (standardize takes two: mean, deviation). */
-static enum status fit_numbers(struct fitting *g, struct error *err)
-{
-    size_t n = g->fit->schema->n_dense;
-    for (size_t k = 0; k < n; k++)
-        g->mean_known[k] = !g->fit->columns[k].cfg->default_mean;
-    for (;;) {
-        bool done = true;
-        for (size_t k = 0; k < n; k++) done &= is_done(g, k);
-        if (done) return ST_OK;
-        memset(g->moments, 0, n * sizeof *g->moments);
-        TRY(each_row(g, visit_numbers, err));
-        for (size_t k = 0; k < n; k++)
-            if (!is_done(g, k)) take_statistics(g, k);
-    }
-}
-
-/* ---- everything that one pass gives ---- */
-
-static enum status check_logs(const struct fitting *g, size_t i, struct error *err)
+/* Transforms keep the order of numbers, so the lowest one tells. */
+static enum status check_logs(const struct counter *g, struct error *err)
 {
     const struct schema *s = g->fit->schema;
-    const float *raw = block_f32(g->block, COL_NUMBERS) + i * s->plan->n_number;
     for (size_t k = 0; k < s->n_dense; k++) {
         const struct fit_column *c = &g->fit->columns[k];
+        double low = g->raw[k].n ? g->raw[k].low : c->default_value;
+        if (g->raw[k].n < dataset_rows(g->d) && c->default_value < low)
+            low = c->default_value;
         for (size_t t = 0; t < c->cfg->n_transforms; t++) {
             if (c->cfg->transform[t].kind != TRANSFORM_LOG1P) continue;
-            double x = fit_transform_first(c, raw[k], t);
+            double x = fit_transform_first(c, low, t);
             if (x > -1) continue;
             const char *name = "";
             for (size_t f = 0; f < s->n_features; f++)
@@ -181,7 +149,9 @@ static enum status check_logs(const struct fitting *g, size_t i, struct error *e
     return ST_OK;
 }
 
-static void count_labels(struct fitting *g, size_t i)
+/* ---- rows ---- */
+
+static void count_labels(struct counter *g, size_t i)
 {
     const struct settings *settings = g->fit->schema->settings;
     size_t n = settings->n_tasks;
@@ -202,62 +172,9 @@ static void count_labels(struct fitting *g, size_t i)
     }
 }
 
-static uint64_t value_of_single(const struct fitting *g, size_t feature, size_t i)
-{
-    const struct prepared *p = g->d->file;
-    size_t at = p->place[feature];
-    if (p->keyed[g->fit->schema->features[feature].table])
-        return block_u64(g->ids, COL_KEYS)[i * p->shape.width[COL_KEYS] + at];
-    return block_u32(g->ids, COL_CODES)[i * p->shape.width[COL_CODES] + at];
-}
-
-static bool sample_lists(struct fitting *g, size_t i)
-{
-    const struct schema_plan *plan = g->fit->schema->plan;
-    size_t at[N_VALUES] = {0};
-    const uint32_t *lengths = block_u32(g->block, COL_LENGTHS);
-    /* Where the row's values begin: behind those of all rows before it. */
-    for (size_t r = 0; r <= i; r++)
-        for (size_t m = 0; m < plan->n_multi; m++) {
-            size_t f = plan->multi[m], n = lengths[r * plan->n_multi + m];
-            bool keyed = g->d->file->keyed[g->fit->schema->features[f].table];
-            const struct block_values *v = &g->ids->values[keyed];
-            if (at[keyed] + n > v->n) return true;
-            for (size_t j = 0; r == i && j < n; j++) {
-                uint64_t value = keyed ? ((uint64_t *)v->v)[at[keyed] + j]
-                                       : ((uint32_t *)v->v)[at[keyed] + j];
-                size_t id = g->fit->schema->features[f].place;
-                if (key_set_add(&g->distinct[id], value) == KEY_SET_FULL) return false;
-            }
-            at[keyed] += n;
-        }
-    return true;
-}
-
-/* Rows j * N / B of the selected rows stand for a lane's batch. */
-static enum status sample_row(struct fitting *g, size_t i, uint64_t nth,
-                              struct error *err)
-{
-    const struct schema_plan *plan = g->fit->schema->plan;
-    uint64_t next = (uint64_t)((__uint128_t)g->n_sample * g->n_rows / g->lane_rows);
-    if (g->n_sample == g->lane_rows || nth != next) return ST_OK;
-    g->n_sample++;
-    TRY(prepared_read(g->d->file, g->index, g->ids, err));
-    bool ok = true;
-    for (size_t k = 0; ok && k < plan->n_single; k++) {
-        size_t f = plan->single[k], id = g->fit->schema->features[f].place;
-        ok = key_set_add(&g->distinct[id], value_of_single(g, f, i)) != KEY_SET_FULL;
-    }
-    if (ok && plan->n_multi) ok = sample_lists(g, i);
-    return ok ? ST_OK : no_memory(err);
-}
-
-static void take_quantile_values(struct fitting *g, size_t i, uint64_t nth)
+static void take_quantile_values(struct counter *g, size_t i)
 {
     const struct schema *s = g->fit->schema;
-    /* Every stride-th row, so that all parts of the data count alike. */
-    uint64_t stride = (g->n_rows + MAX_QUANTILE_VALUES - 1) / MAX_QUANTILE_VALUES;
-    if (nth % stride) return;
     for (size_t f = 0; f < s->n_features; f++) {
         if (!g->values[f]) continue;
         float v = block_f32(g->block,
@@ -266,18 +183,32 @@ static void take_quantile_values(struct fitting *g, size_t i, uint64_t nth)
     }
 }
 
-static enum status visit_all(struct fitting *g, size_t i, uint64_t nth, struct error *err)
+static bool count_row(struct counter *g, size_t i)
 {
-    const struct schema *s = g->fit->schema;
-    count_labels(g, i);
-    take_quantile_values(g, i, nth);
-    const uint32_t *level = block_u32(g->block, COL_ONE_HOT) + i * s->n_one_hot;
-    for (size_t k = 0; k < s->n_one_hot; k++)
-        if (level[k] < g->d->file->n_levels[k]) g->level_count[k][level[k]]++;
-    const uint32_t *lengths = block_u32(g->block, COL_LENGTHS) + i * s->plan->n_multi;
-    for (size_t m = 0; m < s->plan->n_multi; m++) g->occurrences[m] += lengths[m];
-    TRY(check_logs(g, i, err));
-    return sample_row(g, i, nth, err);
+    const struct schema_plan *plan = g->fit->schema->plan;
+    uint64_t key;
+    if (!g->pass) count_labels(g, i);
+    for (size_t m = 0; !g->pass && m < plan->n_multi; m++)
+        g->occurrences[m] += block_u32(g->block, COL_LENGTHS)[i * plan->n_multi + m];
+    if (g->stride && g->nth % g->stride == 0) take_quantile_values(g, i);
+    g->nth++;
+    for (size_t k = 0; k < plan->n_one_hot; k++) {
+        if (g->levels[k].done || !prepared_level(g->d->file, g->block, i, k, &key))
+            continue;
+        if (!level_count_add(&g->levels[k], key)) return false;
+    }
+    return true;
+}
+
+enum status counter_add(struct counter *g, const struct block *rows, uint64_t first,
+                        struct error *err)
+{
+    g->block = rows;
+    for (size_t k = 0; k < g->fit->schema->n_dense; k++) count_numbers(g, k, first);
+    for (size_t i = 0; i < rows->n; i++)
+        if (dataset_is_selected(g->d, first + i) && !count_row(g, i))
+            return no_memory(err);
+    return ST_OK;
 }
 
 /* ---- results ---- */
@@ -289,7 +220,7 @@ static int compare_floats(const void *a, const void *b)
 }
 
 /* Border i of n buckets is the smallest number that i/n of the numbers lie below. */
-static enum status take_borders(struct fitting *g, struct error *err)
+static enum status take_borders(struct counter *g, struct error *err)
 {
     const struct schema *s = g->fit->schema;
     for (size_t f = 0; f < s->n_features; f++) {
@@ -305,37 +236,13 @@ static enum status take_borders(struct fitting *g, struct error *err)
     return ST_OK;
 }
 
-struct level {
-    uint64_t count;
-    size_t code;
-};
-
-static int compare_levels(const void *a, const void *b)
+static enum status take_levels(struct counter *g, struct error *err)
 {
-    const struct level *x = a, *y = b;
-    if (x->count != y->count) return x->count > y->count ? -1 : 1;
-    return (x->code > y->code) - (x->code < y->code);
-}
-
-/* The most frequent values first; equally frequent ones in the order of keys. */
-static enum status take_levels(struct fitting *g, struct error *err)
-{
-    const struct schema *s = g->fit->schema;
-    for (size_t k = 0; k < s->n_one_hot; k++) {
-        size_t n = 0, all = g->d->file->n_levels[k];
-        size_t most = s->features[s->plan->one_hot[k]].cfg->max_levels;
-        struct level *level = mem_array(all, sizeof *level);
-        if (!level) return no_memory(err);
-        for (size_t c = 0; c < all; c++)
-            if (g->level_count[k][c])
-                level[n++] = (struct level){g->level_count[k][c], c};
-        qsort(level, n, sizeof *level, compare_levels);
-        if (most && n > most) n = most;
+    for (size_t k = 0; k < g->fit->schema->n_one_hot; k++) {
+        size_t n = g->levels[k].n_best;
         uint64_t *keys = arena_take(g->fit->arena, n + 1, sizeof *keys);
-        for (size_t i = 0; keys && i < n; i++)
-            keys[i] = g->d->file->levels[k][level[i].code];
-        mem_free(level);
         if (!keys) return no_memory(err);
+        for (size_t i = 0; i < n; i++) keys[i] = g->levels[k].v[i].key;
         if (!n) keys[n++] = feature_missing_key(); /* a level that no row has */
         g->fit->levels[k] = keys;
         g->fit->n_levels[k] = n;
@@ -343,22 +250,14 @@ static enum status take_levels(struct fitting *g, struct error *err)
     return ST_OK;
 }
 
-static void take_shares(struct fitting *g)
+static void take_lengths(struct counter *g)
 {
     const struct schema *s = g->fit->schema;
-    double rows = g->n_sample ? (double)g->n_sample : 1;
+    double rows = (double)dataset_rows(g->d);
     for (size_t i = 0; i < s->n_ids; i++) {
-        size_t f = s->plan->ids[i];
-        const struct feature_plan *p = &s->plan->features[f];
-        size_t n = g->distinct[i].n;
-        if (p->store == STORE_NUMBER) {
-            size_t buckets = s->features[f].cfg->bucketize + 1;
-            n = buckets < g->n_sample ? buckets : g->n_sample;
-        }
-        g->fit->distinct_share[i] = (double)n / rows;
-        g->fit->mean_per_row[i] = p->store == STORE_MULTI
-                                      ? (double)g->occurrences[p->at] / (double)g->n_rows
-                                      : 1;
+        const struct feature_plan *p = &s->plan->features[s->plan->ids[i]];
+        g->fit->mean_per_row[i] =
+            p->store == STORE_MULTI ? (double)g->occurrences[p->at] / rows : 1;
     }
 }
 
@@ -371,7 +270,7 @@ static void *take(size_t n, size_t size, bool *ok)
     return p;
 }
 
-static bool fitting_open(struct fitting *g)
+static bool allocate(struct counter *g)
 {
     const struct schema *s = g->fit->schema;
     bool ok = true;
@@ -381,80 +280,120 @@ static bool fitting_open(struct fitting *g)
     g->second = take(s->n_dense, sizeof *g->second, &ok);
     g->values = take(s->n_features, sizeof *g->values, &ok);
     g->n_values = take(s->n_features, sizeof *g->n_values, &ok);
-    g->level_count = take(s->n_one_hot, sizeof *g->level_count, &ok);
+    g->levels = take(s->n_one_hot, sizeof *g->levels, &ok);
     g->occurrences = take(s->plan->n_multi, sizeof *g->occurrences, &ok);
-    g->distinct = take(s->n_ids, sizeof *g->distinct, &ok);
-    size_t n = g->n_rows < MAX_QUANTILE_VALUES ? (size_t)g->n_rows : MAX_QUANTILE_VALUES;
-    for (size_t f = 0; ok && f < s->n_features; f++)
-        if (s->features[f].kind == FEATURE_ID &&
-            s->plan->features[f].store == STORE_NUMBER)
-            g->values[f] = take(n + 1, sizeof **g->values, &ok);
-    for (size_t k = 0; ok && k < s->n_one_hot; k++)
-        g->level_count[k] = take(g->d->file->n_levels[k], sizeof **g->level_count, &ok);
+    g->raw = take(s->n_dense, sizeof *g->raw, &ok);
+    uint64_t rows = g->d->file->rows;
+    size_t n = rows < MAX_QUANTILE_VALUES ? (size_t)rows : MAX_QUANTILE_VALUES;
+    for (size_t f = 0; ok && f < s->n_features; f++) {
+        if (s->features[f].kind != FEATURE_ID ||
+            s->plan->features[f].store != STORE_NUMBER)
+            continue;
+        g->values[f] = take(n + 1, sizeof **g->values, &ok);
+        g->needs_values = true;
+    }
     return ok;
 }
 
-static void fitting_close(struct fitting *g)
+/* Every stride-th row, so that all parts of the data count alike. */
+static void choose_stride(struct counter *g, uint64_t rows)
+{
+    g->stride =
+        g->needs_values ? (rows + MAX_QUANTILE_VALUES - 1) / MAX_QUANTILE_VALUES : 0;
+}
+
+enum status counter_create(const struct dataset *train, struct fit *f,
+                           struct label_count *labels, struct counter **out,
+                           struct error *err)
+{
+    const struct schema *s = train->schema;
+    struct counter *g = mem_alloc(sizeof *g);
+    if (!g) return no_memory(err);
+    *g = (struct counter){.fit = f, .d = train, .labels = labels};
+    if (!allocate(g)) {
+        counter_destroy(g);
+        return no_memory(err);
+    }
+    size_t room = s->settings->data.dictionary_limit;
+    for (size_t k = 0; k < s->n_one_hot; k++)
+        g->levels[k] = level_count_make(s->features[s->plan->one_hot[k]].cfg->max_levels,
+                                        room > LEAST_LEVELS ? room : LEAST_LEVELS);
+    for (size_t k = 0; k < s->n_dense; k++)
+        g->mean_known[k] = !f->columns[k].cfg->default_mean;
+    for (size_t k = 0; k < s->settings->n_tasks; k++)
+        labels[k] = (struct label_count){.low = INFINITY, .high = -INFINITY};
+    if (!train->selected || train->file->rows <= MAX_QUANTILE_VALUES)
+        choose_stride(g, train->file->rows);
+    *out = g;
+    return ST_OK;
+}
+
+void counter_destroy(struct counter *g)
+{
+    if (!g) return;
+    const struct schema *s = g->d->schema;
+    for (size_t f = 0; g->values && f < s->n_features; f++) mem_free(g->values[f]);
+    for (size_t k = 0; g->levels && k < s->n_one_hot; k++)
+        level_count_close(&g->levels[k]);
+    void *blocks[] = {g->moments, g->raw,      g->stage,  g->mean_known,  g->second,
+                      g->values,  g->n_values, g->levels, g->occurrences, g};
+    for (size_t i = 0; i < sizeof blocks / sizeof *blocks; i++) mem_free(blocks[i]);
+}
+
+static void end_pass(struct counter *g)
 {
     const struct schema *s = g->fit->schema;
-    for (size_t f = 0; g->values && f < s->n_features; f++) mem_free(g->values[f]);
-    for (size_t k = 0; g->level_count && k < s->n_one_hot; k++)
-        mem_free(g->level_count[k]);
-    for (size_t i = 0; g->distinct && i < s->n_ids; i++) key_set_close(&g->distinct[i]);
-    void *blocks[] = {g->moments,  g->stage,       g->mean_known,  g->second,  g->values,
-                      g->n_values, g->level_count, g->occurrences, g->distinct};
-    for (size_t i = 0; i < sizeof blocks / sizeof *blocks; i++) mem_free(blocks[i]);
-    block_destroy(g->block);
-    block_destroy(g->ids);
+    for (size_t k = 0; k < s->n_dense; k++)
+        if (!is_done(g, k)) take_statistics(g, k);
+    memset(g->moments, 0, s->n_dense * sizeof *g->moments);
+    for (size_t k = 0; k < s->n_one_hot; k++)
+        if (!g->levels[k].done) level_count_end_pass(&g->levels[k]);
+    if (g->stride) g->needs_values = false;
+    g->nth = 0;
+    g->pass++;
 }
 
-/* Numbers alone, as often as transforms need them. */
-static enum status count_numbers(struct fitting *g, struct error *err)
+/* The columns of the next pass; false: none is needed. */
+static bool next_pass(const struct counter *g, struct block_shape *shape)
 {
-    const struct block_shape shape = {
-        .width = {[COL_NUMBERS] = g->d->file->shape.width[COL_NUMBERS]}};
-    TRY(block_create(&shape, &g->block, err));
-    TRY(fit_numbers(g, err));
-    block_destroy(g->block);
-    g->block = NULL;
-    return ST_OK;
+    const struct prepared *p = g->d->file;
+    bool needed[N_COLUMNS] = {[COL_NUMBERS] = g->needs_values}, any = false;
+    for (int c = COL_LENGTHS; !g->pass && c <= COL_DURATIONS; c++) needed[c] = true;
+    for (size_t k = 0; k < p->schema->n_dense; k++) needed[COL_NUMBERS] |= !is_done(g, k);
+    for (size_t k = 0; k < p->schema->n_one_hot; k++) {
+        needed[COL_ONE_HOT] |= !g->levels[k].done;
+        needed[COL_KEYS] |= !g->levels[k].done && !p->levels[k];
+    }
+    for (int c = 0; c < N_COLUMNS; c++) {
+        shape->width[c] = needed[c] ? p->shape.width[c] : 0;
+        any |= needed[c];
+    }
+    return any;
 }
 
-static enum status count_rows(struct fitting *g, struct error *err)
+static enum status read_pass(struct counter *g, const struct block_shape *shape,
+                             struct error *err)
 {
-    const struct block_shape *all = &g->d->file->shape;
-    struct block_shape ids = {
-        .width = {
-            [COL_CODES] = all->width[COL_CODES], [COL_KEYS] = all->width[COL_KEYS]}};
-    ids.values[BLOCK_CODES] = all->values[BLOCK_CODES];
-    ids.values[BLOCK_KEYS] = all->values[BLOCK_KEYS];
-    struct block_shape shape = {0};
-    for (int c = COL_LENGTHS; c <= COL_DURATIONS; c++) shape.width[c] = all->width[c];
-    TRY(block_create(&shape, &g->block, err));
-    TRY(block_create(&ids, &g->ids, err));
-    return each_row(g, visit_all, err);
-}
-
-static enum status run(struct fitting *g, struct error *err)
-{
-    if (!fitting_open(g)) return no_memory(err);
-    TRY(count_numbers(g, err));
-    TRY(count_rows(g, err));
-    TRY(take_borders(g, err));
-    TRY(take_levels(g, err));
-    take_shares(g);
-    return ST_OK;
-}
-
-enum status fit_count(const struct dataset *train, size_t lane_rows, struct fit *f,
-                      struct label_count *labels, struct error *err)
-{
-    struct fitting g = {
-        .fit = f, .d = train, .labels = labels, .n_rows = dataset_rows(train)};
-    g.lane_rows = g.n_rows < lane_rows ? (size_t)g.n_rows : lane_rows;
-    for (size_t k = 0; k < train->schema->settings->n_tasks; k++)
-        labels[k] = (struct label_count){.low = INFINITY, .high = -INFINITY};
-    enum status st = run(&g, err);
-    fitting_close(&g);
+    struct block *rows;
+    TRY(block_create(shape, &rows, err));
+    choose_stride(g, dataset_rows(g->d));
+    enum status st = ST_OK;
+    for (uint64_t b = 0; b < g->d->file->n_blocks && st == ST_OK; b++) {
+        if (g->d->before[b] == g->d->before[b + 1]) continue;
+        st = prepared_read(g->d->file, b, rows, err);
+        if (st == ST_OK) st = counter_add(g, rows, b * BLOCK_ROWS, err);
+    }
+    block_destroy(rows);
     return st;
+}
+
+enum status counter_finish(struct counter *g, struct error *err)
+{
+    if (g->nth) end_pass(g);
+    for (struct block_shape shape = {0}; next_pass(g, &shape); end_pass(g))
+        TRY(read_pass(g, &shape, err));
+    TRY(check_logs(g, err));
+    take_lengths(g);
+    TRY(take_borders(g, err));
+    return take_levels(g, err);
 }

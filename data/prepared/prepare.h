@@ -14,9 +14,9 @@
  *   prepare_taken_rows.c  taking these instead of reading their text
  *   prepare_files.c  what the file tells of each raw file, so that a later one can
  *   prepare_write.c  second pass: the prepared file
- *   prepare_final.c  its rows: from the spool, with final codes
+ *   prepare_final.c  its rows: from the spool, with final codes; statistics count them (fit_feed.h)
  *
- * Raw text is read once. A table with more keys than data.dictionary_limit, or a column with
+ * Raw text is read once. A table or one_hot with more keys than data.dictionary_limit, or a column with
  * too many texts to keep, changes its form between two pieces: `changed` tells from which piece
  * on it has the new one, and the second pass gives all rows the last form. */
 #ifndef MTPS_DATA_PREPARE_H
@@ -30,8 +30,10 @@
 #include "data/prepared/dataset.h"
 #include "data/prepared/dataset_block.h"
 #include "data/prepared/dataset_keys.h"
+#include "data/prepared/fit_feed.h"
 #include "data/prepared/parcel.h"
 #include "data/prepared/prepare_spool.h"
+#include "data/prepared/spill.h"
 #include "data/prepared/turns.h"
 #include "data/prepared/visits.h"
 #include "data/raw/raw_pieces.h"
@@ -57,6 +59,7 @@ struct aux_column {
     _Atomic enum aux_kind kind;
     bool all_numbers;
     struct text_set texts;
+    struct text_spill pages; /* earlier texts, of a column that must keep them (aux_page) */
     _Atomic uint64_t changed; /* first piece with numbers, not codes; UINT64_MAX: none yet */
     double *numbers;  /* of the codes in pieces before that; [n_numbers] */
     size_t n_numbers;
@@ -65,6 +68,7 @@ struct aux {
     struct aux_column *v;
     size_t n, max;
     struct arena *arena;
+    bool for_training; /* the files are those of data.train, whose selections are covered */
 };
 
 /* Columns that the source's selections need (and `keep`), then those worth
@@ -75,6 +79,13 @@ enum status aux_collect(const struct schema *s, const struct source_cfg *source,
 void aux_close(struct aux *a);
 /* Is column `name` of a file, of this kind, enough for need? */
 bool aux_covers(const struct aux_column *need, enum aux_kind kind, bool all_numbers);
+
+/* A column whose texts are needed keeps them, in pages of so many: when its dictionary is full an
+ * empty one begins, and codes count on. Rows in their order need one page at a time. SIZE_MAX: the
+ * column has no pages. */
+size_t aux_page(const struct aux_column *a, const struct schema *s);
+/* Moves its texts to its pages. */
+enum status aux_spill(struct aux_column *a, const char *dir, struct error *err) MUST_USE;
 
 struct filled;
 struct earlier;
@@ -237,6 +248,7 @@ struct prep {
     struct share_file *for_leader;  /* not NULL: rows go there, without codes, not to the spool */
     struct share_file *from_worker; /* not NULL: rows come from there, not from text */
     int file; /* the prepared one, while it is written; -1: cannot be opened twice */
+    struct fit_feed *feed; /* gets the rows that are written to it, or NULL */
     struct turns *turns;   /* to be settled */
     struct visits *visits; /* to the dictionaries */
     struct threads *pool;
@@ -251,7 +263,8 @@ struct prep {
     /* in the order of pieces */
     uint64_t rows;
     _Atomic uint64_t told_rows; /* the same, for others to look at */
-    struct skipped skipped;
+    struct spill skipped_at; /* struct skipped of all pieces */
+    struct text_spill skipped_texts;
     struct feature_scratch *scratch; /* its notes are those of all rows so far */
     struct raw_piece rest; /* what the last piece has left for the next one */
 
@@ -296,10 +309,9 @@ enum status dictionaries_code(void *thread, size_t i, struct error *err) MUST_US
 /* n rows were left out behind `rows` accepted ones; row: what could be read of one, or NULL. */
 enum status skipped_add(struct skipped *s, const struct prep *p, uint64_t rows, uint64_t n,
                         const struct raw_row *row, struct error *err) MUST_USE;
-/* Those of a piece, which has `rows` accepted ones before it. */
-enum status skipped_join(struct skipped *s, const struct prep *p, uint64_t rows,
-                         const struct skipped *piece, struct error *err) MUST_USE;
-enum status skipped_write(const struct prep *p, struct h5 *h5, struct error *err) MUST_USE;
+/* Those of the piece that follows p->rows accepted ones. */
+enum status skipped_join(struct prep *p, const struct skipped *piece, struct error *err) MUST_USE;
+enum status skipped_write(struct prep *p, struct h5 *h5, struct error *err) MUST_USE;
 void skipped_close(struct skipped *s);
 
 /* Rows on which features have a value and joins a side row. */
@@ -322,6 +334,14 @@ enum status files_write(const struct prep *p, struct h5 *h5, struct error *err) 
 
 /* The rows of a piece that stands for text (raw_pieces.h). */
 enum status taken_read(struct prep_thread *t, struct error *err) MUST_USE;
+
+/* Its rows that were left out, as skipped_join(). */
+enum status taken_skipped(struct prep_thread *t, struct error *err) MUST_USE;
+/* A kept column with pages comes with the earlier file's codes. In the order of pieces: gives rows
+ * [first, *end), as many as are on one page, their texts, which are valid until the next call. */
+bool taken_has_pages(const struct prep_thread *t, size_t column);
+enum status taken_page(struct prep_thread *t, size_t column, size_t first, size_t *end,
+                       struct error *err) MUST_USE;
 
 /* ---- both passes ---- */
 

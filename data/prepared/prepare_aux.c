@@ -154,7 +154,7 @@ enum status aux_collect(const struct schema *s, const struct source_cfg *source,
                         const struct prepare_options *opt, struct aux *out,
                         struct error *err)
 {
-    *out = (struct aux){0};
+    *out = (struct aux){.for_training = same_files(source, &s->settings->data.train)};
     struct raw_columns c;
     TRY(raw_columns_read(&s->settings->data, source, &c, err));
     enum status st = arena_create(&out->arena, err);
@@ -170,6 +170,7 @@ void aux_close(struct aux *a)
 {
     for (size_t i = 0; i < a->n; i++) {
         text_set_close(&a->v[i].texts);
+        text_spill_close(&a->v[i].pages);
         mem_free(a->v[i].numbers);
     }
     mem_free(a->v);
@@ -181,4 +182,20 @@ bool aux_covers(const struct aux_column *need, enum aux_kind kind, bool all_numb
 {
     if (need->as_text && kind != AUX_TEXT) return false;
     return !need->as_number || !need->strict || kind == AUX_NUMBER || all_numbers;
+}
+
+size_t aux_page(const struct aux_column *a, const struct schema *s)
+{
+    size_t limit = s->settings->data.dictionary_limit;
+    /* Where yes, no and times answer as well, one may come that is no number. */
+    if (a->owner >= 0 || !(a->as_text || (a->as_number && !a->strict))) return SIZE_MAX;
+    return limit > BLOCK_ROWS ? limit : BLOCK_ROWS;
+}
+
+enum status aux_spill(struct aux_column *a, const char *dir, struct error *err)
+{
+    for (size_t i = 0; i < a->texts.n; i++)
+        TRY(text_spill_add(&a->pages, dir, text_set_get(&a->texts, i), err));
+    text_set_close(&a->texts);
+    return ST_OK;
 }

@@ -93,7 +93,7 @@ static bool has_codes(const struct prep_thread *t)
     return t->piece.stands && taken_has_codes(t->p->taken, t->piece.file);
 }
 
-static enum status code_ids(struct prep_thread *t, struct dictionary *d, bool limited,
+static enum status code_ids(struct prep_thread *t, struct dictionary *d,
                             struct error *err)
 {
     if (t->p->for_leader || d->keyed || has_codes(t)) return ST_OK;
@@ -102,7 +102,7 @@ static enum status code_ids(struct prep_thread *t, struct dictionary *d, bool li
         if (!key_set_add_all(&d->set, c->keys, c->n, c->codes))
             return mem_error(err, "dictionary", d->set.n * sizeof(uint64_t));
     }
-    if (limited) limit_table(t->p, d, t->piece.index + 1);
+    limit_table(t->p, d, t->piece.index + 1);
     return ST_OK;
 }
 
@@ -122,8 +122,7 @@ static enum status limit_texts(const struct prep *p, struct aux_column *a, uint6
 {
     size_t most = p->opt->kept_texts ? p->opt->kept_texts : KEPT_TEXTS;
     bool over = a->texts.n > most || a->texts.n_bytes > KEPT_BYTES;
-    /* Where yes, no and times answer as well, one may come that is no number. */
-    if (!over || a->as_text || (a->as_number && !a->strict)) return ST_OK;
+    if (!over || aux_page(a, p->schema) != SIZE_MAX) return ST_OK;
     if (!a->all_numbers) {
         drop(a);
         return ST_OK;
@@ -150,19 +149,57 @@ static void look_at_texts(const struct prep *p, struct aux_column *a, size_t fir
         a->all_numbers = aux_number(p, text_set_get(&a->texts, i), &number);
 }
 
+static enum status too_many_texts(const struct aux_column *a, struct error *err)
+{
+    error_set(err, ST_DATA, "column %s: more than 2^32 texts to keep", a->name);
+    return error_hint(err, ST_DATA,
+                      "raise data.dictionary_limit, or use a column with fewer values");
+}
+
+/* Of rows [first, end). A page ends at the row that fills it, wherever pieces end. */
+static enum status code_texts(struct prep_thread *t, size_t column, size_t first,
+                              size_t end, struct error *err)
+{
+    const struct prep *p = t->p;
+    struct aux_column *a = &p->aux.v[column];
+    struct kept_rows *k = &t->rows.kept[column];
+    size_t page = aux_page(a, p->schema);
+    if (p->for_leader && page != SIZE_MAX) return ST_OK;
+    for (size_t n; first < end; first += n) {
+        size_t before = a->texts.n;
+        n = end - first < page - before ? end - first : page - before;
+        if (!text_set_add_all(&a->texts, k->texts + first, n, k->codes + first))
+            return mem_error(err, a->name, a->texts.n_bytes);
+        if (a->pages.n + a->texts.n >= TEXT_MISSING) return too_many_texts(a, err);
+        look_at_texts(p, a, before);
+        for (size_t i = first; a->pages.n && i < first + n; i++)
+            if (k->codes[i] != TEXT_MISSING) k->codes[i] += (uint32_t)a->pages.n;
+        if (a->texts.n == page) TRY(aux_spill(a, p->schema->settings->data.cache, err));
+    }
+    return ST_OK;
+}
+
+static enum status code_pages(struct prep_thread *t, size_t column, struct error *err)
+{
+    for (size_t first = 0, end = 0; first < t->rows.fixed->n; first = end) {
+        TRY(taken_page(t, column, first, &end, err));
+        TRY(code_texts(t, column, first, end, err));
+    }
+    return ST_OK;
+}
+
 /* Other workers need no codes, but learn here when a column has too many texts. By then it has so
  * at the leader, which has seen the same ones and more. */
 static enum status code_kept(struct prep_thread *t, size_t column, struct error *err)
 {
     struct aux_column *a = &t->p->aux.v[column];
     struct kept_rows *k = &t->rows.kept[column];
-    size_t n = t->rows.fixed->n, before = a->texts.n;
+    size_t n = t->rows.fixed->n;
     if (!n || a->kind == AUX_DROPPED) return ST_OK;
+    if (taken_has_pages(t, column)) return code_pages(t, column, err);
     if (a->kind == AUX_TEXT && has_codes(t)) return ST_OK;
     if (a->kind == AUX_TEXT) {
-        if (!text_set_add_all(&a->texts, k->texts, n, k->codes))
-            return mem_error(err, a->name, a->texts.n_bytes);
-        look_at_texts(t->p, a, before);
+        TRY(code_texts(t, column, 0, n, err));
         return limit_texts(t->p, a, t->piece.index + 1, err);
     }
     if (!k->as_numbers) {
@@ -220,9 +257,9 @@ enum status dictionaries_code(void *thread, size_t i, struct error *err)
     struct prep_thread *t = thread;
     struct prep *p = t->p;
     size_t n_tables = p->schema->n_tables, n_levels = p->schema->n_one_hot;
-    if (i < n_tables) return code_ids(t, &p->tables[i], true, err);
+    if (i < n_tables) return code_ids(t, &p->tables[i], err);
     i -= n_tables;
-    if (i < n_levels) return code_ids(t, &p->levels[i], false, err);
+    if (i < n_levels) return code_ids(t, &p->levels[i], err);
     i -= n_levels;
     if (i < p->parts[0].n_aux) return code_kept(t, p->parts[0].aux[i], err);
     struct part *part = &p->parts[1 + i - p->parts[0].n_aux];

@@ -15,11 +15,28 @@ static enum status damaged(struct error *err, const char *what)
     return error_set(err, ST_NOINPUT, "prepared data: %s does not fit the rest", what);
 }
 
+static enum status is_there(struct prepared *p, const char *name, bool *there, struct error *err)
+{
+    enum dtype type;
+    size_t rows, cols;
+    enum status st = h5_describe(p->h5, name, &type, &rows, &cols, err);
+    *there = st == ST_OK;
+    return st == ST_NOMEM ? st : ST_OK;
+}
+
+static enum status remove_if_damaged(const struct prepared *p, enum status st, struct error *err)
+{
+    if (st == ST_OK || st == ST_NOMEM || st == ST_IO) return st;
+    unlink(p->path);
+    return error_hint(err, st, "the prepared file is removed: run the same command again, which "
+                               "makes it again");
+}
+
 /* ---- head ---- */
 
 static enum status read_head(struct prepared *p, struct error *err)
 {
-    uint64_t version, hash_version, complete;
+    uint64_t version, hash_version, complete = 1;
     char *format;
     TRY(h5_get_text(p->h5, "", "format", &format, err));
     bool ours = !strcmp(format, "mtps prepared data");
@@ -27,7 +44,7 @@ static enum status read_head(struct prepared *p, struct error *err)
     if (!ours) return damaged(err, "format");
     TRY(h5_get_u64(p->h5, "", "version", &version, err));
     TRY(h5_get_u64(p->h5, "", "hash_version", &hash_version, err));
-    TRY(h5_get_u64(p->h5, "", "complete", &complete, err));
+    if (!p->borrowed) TRY(h5_get_u64(p->h5, "", "complete", &complete, err));
     if (version != PREPARED_VERSION || hash_version != HASH_VERSION || complete != 1)
         return error_set(err, ST_NOINPUT, "prepared data: made by another version");
     TRY(h5_get_text(p->h5, "", "key", &p->key, err));
@@ -73,6 +90,16 @@ static enum status read_keys(struct prepared *p, const char *name, uint64_t **ke
 
 static enum status read_dictionaries(struct prepared *p, struct error *err)
 {
+    char name[64];
+    for (size_t t = 0; t < p->schema->n_tables; t++) {
+        snprintf(name, sizeof name, "tables/%zu/keys", t);
+        if (!p->keyed[t]) TRY(read_keys(p, name, &p->keys[t], &p->n_keys[t], err));
+    }
+    return ST_OK;
+}
+
+static enum status read_forms(struct prepared *p, struct error *err)
+{
     const struct schema *s = p->schema;
     char name[64];
     uint32_t *keyed = NULL;
@@ -80,13 +107,11 @@ static enum status read_dictionaries(struct prepared *p, struct error *err)
         TRY(read_array(p, "tables/keyed", DTYPE_U32, s->n_tables, (void **)&keyed, err));
     for (size_t t = 0; t < s->n_tables; t++) p->keyed[t] = keyed[t] != 0;
     mem_free(keyed);
-    for (size_t t = 0; t < s->n_tables; t++) {
-        snprintf(name, sizeof name, "tables/%zu/keys", t);
-        if (!p->keyed[t]) TRY(read_keys(p, name, &p->keys[t], &p->n_keys[t], err));
-    }
     for (size_t i = 0; i < s->n_one_hot; i++) {
         snprintf(name, sizeof name, "one_hot/%zu/keys", i);
-        TRY(read_keys(p, name, &p->levels[i], &p->n_levels[i], err));
+        bool coded;
+        TRY(is_there(p, name, &coded, err));
+        if (coded) TRY(read_keys(p, name, &p->levels[i], &p->n_levels[i], err));
     }
     if (!s->plan->n_multi) return ST_OK;
     return read_array(p, "multi/max", DTYPE_U64, s->plan->n_multi,
@@ -114,7 +139,7 @@ static enum status fill_kept(struct prepared *p, size_t n, struct error *err)
         const uint32_t *from = info + i * INFO_WIDTH;
         ok = info_ok(p, from);
         p->kept[i] = (struct kept_column){p->kept_names[i], (int)from[0] - 1,
-                                          (enum aux_kind)from[1], from[2] != 0, from[3]};
+                                          (enum aux_kind)from[1], from[2] != 0, from[3], SIZE_MAX};
         if (ok && from[0] == 0)
             p->shape.width[from[1] == AUX_NUMBER ? COL_AUX_NUMBER : COL_AUX_TEXT]++;
     }
@@ -122,11 +147,27 @@ static enum status fill_kept(struct prepared *p, size_t n, struct error *err)
     return ok ? ST_OK : damaged(err, "aux/info");
 }
 
+static enum status read_page_size(struct prepared *p, size_t column, struct error *err)
+{
+    char name[64];
+    bool there;
+    uint64_t *size = NULL;
+    snprintf(name, sizeof name, "aux/%zu/page", column);
+    TRY(is_there(p, name, &there, err));
+    if (!there) return ST_OK;
+    enum status st = read_array(p, name, DTYPE_U64, 1, (void **)&size, err);
+    if (st == ST_OK) p->kept[column].page = *size;
+    mem_free(size);
+    return p->kept[column].page ? st : damaged(err, name);
+}
+
 static enum status read_kept(struct prepared *p, struct error *err)
 {
     size_t n;
     TRY(h5_read_texts(p->h5, "aux/names", &p->kept_names, &n, err));
-    return n <= MAX_KEPT ? fill_kept(p, n, err) : damaged(err, "aux/names");
+    TRY(n <= MAX_KEPT ? fill_kept(p, n, err) : damaged(err, "aux/names"));
+    for (size_t i = 0; i < n; i++) TRY(read_page_size(p, i, err));
+    return ST_OK;
 }
 
 size_t prepared_kept(const struct prepared *p, const char *name)
@@ -134,34 +175,6 @@ size_t prepared_kept(const struct prepared *p, const char *name)
     for (size_t i = 0; i < p->n_kept; i++)
         if (!strcmp(p->kept[i].name, name)) return i;
     return SIZE_MAX;
-}
-
-enum status prepared_texts(const struct prepared *p, size_t column, char **bytes,
-                           uint64_t **offsets, size_t *n, struct error *err)
-{
-    char name[64];
-    size_t n_bytes, cols;
-    *bytes = NULL;
-    *offsets = NULL;
-    snprintf(name, sizeof name, "aux/%zu/bytes", column);
-    TRY(h5_read(p->h5, name, DTYPE_U8, &n_bytes, &cols, (void **)bytes, err));
-    snprintf(name, sizeof name, "aux/%zu/offsets", column);
-    enum status st = h5_read(p->h5, name, DTYPE_U64, n, &cols, (void **)offsets, err);
-    if (st == ST_OK) {
-        const uint64_t *o = *offsets;
-        bool ok = *n >= 1 && o[0] == 0 && o[*n - 1] == n_bytes;
-        for (size_t i = 1; ok && i < *n; i++) ok = o[i - 1] <= o[i];
-        if (!ok) st = damaged(err, name);
-    }
-    if (st != ST_OK) {
-        mem_free(*bytes);
-        mem_free(*offsets);
-        *bytes = NULL;
-        *offsets = NULL;
-        return st;
-    }
-    --*n;
-    return ST_OK;
 }
 
 enum status prepared_side(const struct prepared *p, int owner, uint32_t **codes,
@@ -199,15 +212,6 @@ enum status prepared_check_whole(const struct prepared *p, struct error *err)
     return ST_OK;
 }
 
-static enum status is_there(struct prepared *p, const char *name, bool *there, struct error *err)
-{
-    enum dtype type;
-    size_t rows, cols;
-    enum status st = h5_describe(p->h5, name, &type, &rows, &cols, err);
-    *there = st == ST_OK;
-    return st == ST_NOMEM ? st : ST_OK;
-}
-
 /* Files of earlier releases have no such counts. */
 static enum status read_filled(struct prepared *p, struct error *err)
 {
@@ -224,15 +228,27 @@ static enum status read_filled(struct prepared *p, struct error *err)
 /* Files of earlier releases do not say where rows were left out. */
 static enum status read_skipped(struct prepared *p, struct error *err)
 {
-    size_t rows, cols, n;
     bool there;
     TRY(is_there(p, "skipped/at", &there, err));
     if (!there) return ST_OK;
-    TRY(h5_read(p->h5, "skipped/at", DTYPE_U64, &rows, &cols, (void **)&p->skipped, err));
-    TRY(h5_read_texts(p->h5, "skipped/names", &p->skipped_names, &p->n_skipped_names, err));
-    TRY(h5_read_texts(p->h5, "skipped/texts", &p->skipped_texts, &n, err));
-    if (cols || n != rows * p->n_skipped_names) return damaged(err, "skipped");
-    p->n_skipped = rows;
+    TRY(h5_data_open(p->h5, "skipped/at", DTYPE_U64, &p->skipped, err));
+    if (h5_data_cols(p->skipped)) return damaged(err, "skipped");
+    p->n_skipped = h5_data_rows(p->skipped);
+    return h5_read_texts(p->h5, "skipped/names", &p->skipped_names, &p->n_skipped_names, err);
+}
+
+enum status prepared_skipped(const struct prepared *p, size_t i, struct skipped_page *page,
+                             struct error *err)
+{
+    if (i >= page->first && i < page->first + page->n) return ST_OK;
+    size_t n = p->n_skipped - i < BLOCK_ROWS ? p->n_skipped - i : BLOCK_ROWS, width = p->n_skipped_names;
+    page->n = 0;
+    enum status st = h5_data_read(p->skipped, i, n, page->at, err);
+    if (st == ST_OK) st = text_page_read(&page->texts, p->h5, "skipped/texts", i * width, n * width, err);
+    if (st == ST_OK && page->texts.n != n * width) st = damaged(err, "skipped");
+    if (st != ST_OK) return remove_if_damaged(p, st, err);
+    page->first = i;
+    page->n = n;
     return ST_OK;
 }
 
@@ -248,6 +264,8 @@ static void place(struct prepared *p)
         bool keyed = p->keyed[s->features[f].table];
         p->place[f] = shape->width[keyed ? COL_KEYS : COL_CODES]++;
     }
+    for (size_t i = 0; i < plan->n_one_hot; i++)
+        if (!p->levels[i]) p->place[plan->one_hot[i]] = shape->width[COL_KEYS]++;
     for (size_t i = 0; i < plan->n_multi; i++) {
         const struct schema_feature *f = &s->features[plan->multi[i]];
         shape->values[p->keyed[f->table] ? BLOCK_KEYS : BLOCK_CODES] = true;
@@ -274,25 +292,45 @@ static enum status fill(struct prepared *p, const char *path, struct error *err)
     p->place = mem_zeroed(s->n_features, sizeof *p->place);
     if (!p->keyed || !p->keys || !p->n_keys || !p->levels || !p->n_levels || !p->place)
         return mem_error(err, "prepared data", s->n_features * sizeof *p->place);
-    TRY(h5_open(path, &p->h5, err));
+    if (!p->borrowed) TRY(h5_open(path, &p->h5, err));
     TRY(read_head(p, err));
     TRY(check_schema(p, err));
-    TRY(read_dictionaries(p, err));
+    TRY(read_forms(p, err));
     TRY(read_kept(p, err));
     TRY(read_filled(p, err));
-    TRY(read_skipped(p, err));
     place(p);
+    return ST_OK;
+}
+
+enum status prepared_open_head(struct h5 *writing, const char *path, const struct schema *s,
+                               struct prepared **out, struct error *err)
+{
+    struct prepared *p = mem_alloc(sizeof *p);
+    if (!p) return mem_error(err, "prepared data", sizeof *p);
+    *p = (struct prepared){.path = mem_strdup(path), .h5 = writing, .borrowed = writing != NULL, .schema = s};
+    enum status st = p->path ? fill(p, path, err) : mem_error(err, path, strlen(path));
+    if (st == ST_OK)
+        *out = p;
+    else
+        prepared_close(p);
+    return st;
+}
+
+enum status prepared_open_rows(struct prepared *p, struct error *err)
+{
+    if (p->borrowed) TRY(h5_open(p->path, &p->h5, err));
+    p->borrowed = false;
+    TRY(read_skipped(p, err));
     return block_file_open(p->h5, &p->shape, p->rows, &p->rows_file, err);
 }
 
 enum status prepared_open(const char *path, const struct schema *s, struct prepared **out,
                           struct error *err)
 {
-    struct prepared *p = mem_zeroed(1, sizeof *p);
-    if (!p) return mem_error(err, "prepared data", sizeof *p);
-    p->schema = s;
-    p->path = mem_strdup(path);
-    enum status st = p->path ? fill(p, path, err) : mem_error(err, path, strlen(path));
+    struct prepared *p = NULL;
+    enum status st = prepared_open_head(NULL, path, s, &p, err);
+    if (st == ST_OK) st = read_dictionaries(p, err);
+    if (st == ST_OK) st = prepared_open_rows(p, err);
     if (st == ST_OK) {
         *out = p;
         return ST_OK;
@@ -305,11 +343,7 @@ enum status prepared_open(const char *path, const struct schema *s, struct prepa
 enum status prepared_read(const struct prepared *p, uint64_t index, struct block *b,
                           struct error *err)
 {
-    enum status st = block_file_read(p->rows_file, index, b, err);
-    if (st == ST_OK || st == ST_NOMEM || st == ST_IO) return st;
-    unlink(p->path);
-    return error_hint(err, st, "the prepared file is removed: run the same command again, which "
-                               "makes it again");
+    return remove_if_damaged(p, block_file_read(p->rows_file, index, b, err), err);
 }
 
 void prepared_close(struct prepared *p)
@@ -324,9 +358,8 @@ void prepared_close(struct prepared *p)
     mem_free(p->levels);
     mem_free(p->n_levels);
     mem_free(p->max_length);
-    mem_free(p->skipped);
+    h5_data_close(p->skipped);
     mem_free(p->skipped_names);
-    mem_free(p->skipped_texts);
     mem_free(p->filled);
     mem_free(p->joined);
     mem_free(p->place);
@@ -335,7 +368,7 @@ void prepared_close(struct prepared *p)
     mem_free(p->key);
     mem_free(p->path);
     /* Nothing was written, so closing has nothing to report. */
-    enum status closed = h5_close(p->h5, NULL);
+    enum status closed = h5_close(p->borrowed ? NULL : p->h5, NULL);
     (void)closed;
     mem_free(p);
 }

@@ -15,7 +15,7 @@ struct finishing {
     struct block *rows;
     uint64_t piece;
     const struct iovec *ids, *weights, *kept; /* parts of the record */
-    size_t *at; /* [n_features] next value of a list or a one_hot */
+    size_t *at;                               /* [n_features] next value of a list */
 };
 
 struct final {
@@ -25,8 +25,8 @@ struct final {
     size_t *place; /* [n_features] column of a single id among codes or among keys */
     struct block_list *lists; /* [M] */
     struct finishing *threads;
-    _Atomic uint64_t next; /* piece */
-    struct turns *turns;
+    _Atomic uint64_t next;          /* piece */
+    struct turns *turns, *counting; /* one piece is written while another is counted */
     /* in the order of pieces */
     struct block *block;
     struct block_file *file;
@@ -45,6 +45,8 @@ static void place_features(struct final *w)
         size_t f = plan->single[i];
         w->place[f] = shape->width[prep_is_keyed(p, f) ? COL_KEYS : COL_CODES]++;
     }
+    for (size_t o = 0; o < plan->n_one_hot; o++)
+        if (p->levels[o].keyed) w->place[plan->one_hot[o]] = shape->width[COL_KEYS]++;
     for (size_t m = 0; m < plan->n_multi; m++) {
         w->lists[m] = (struct block_list){prep_is_keyed(p, plan->multi[m]),
                                           p->schema->features[plan->multi[m]].weighted};
@@ -80,17 +82,22 @@ static void put_single(const struct final *w, struct finishing *t, size_t f)
         to[i * width] = coded ? d->set.keys[codes[i]] : keys[i];
 }
 
-static void put_levels(const struct final *w, struct finishing *t)
+static void put_level(const struct final *w, struct finishing *t, size_t o)
 {
     const struct schema_plan *plan = w->p->schema->plan;
-    uint32_t *level = block_u32(t->rows, COL_ONE_HOT);
-    for (size_t i = 0; i < t->rows->n; i++)
-        for (size_t o = 0; o < plan->n_one_hot; o++, level++) {
-            size_t f = plan->one_hot[o];
-            if (*level == ONE_HOT_NONE) continue;
-            const uint32_t *codes = t->ids[f].iov_base;
-            *level = w->ranks->level[o][codes[t->at[f]++]];
-        }
+    const struct dictionary *d = &w->p->levels[o];
+    size_t f = plan->one_hot[o];
+    const uint32_t *codes = t->ids[f].iov_base;
+    const uint64_t *keys = t->ids[f].iov_base;
+    for (size_t i = 0; i < t->rows->n; i++) {
+        uint32_t *level = block_u32(t->rows, COL_ONE_HOT) + i * plan->n_one_hot + o;
+        bool present = *level != ONE_HOT_NONE;
+        if (present) *level = d->keyed ? 0 : w->ranks->level[o][*codes++];
+        if (!d->keyed) continue;
+        uint64_t key = 0;
+        if (present) key = t->piece < d->changed ? d->set.keys[*codes++] : *keys++;
+        block_u64(t->rows, COL_KEYS)[i * w->shape.width[COL_KEYS] + w->place[f]] = key;
+    }
 }
 
 /* n values of a list, in its table's final form. */
@@ -185,7 +192,7 @@ static enum status finish_piece(const struct final *w, struct finishing *t,
     if (!n) return ST_OK;
     memset(t->at, 0, s->n_features * sizeof *t->at);
     for (size_t i = 0; i < s->plan->n_single; i++) put_single(w, t, s->plan->single[i]);
-    put_levels(w, t);
+    for (size_t o = 0; o < s->n_one_hot; o++) put_level(w, t, o);
     put_kept(w, t);
     return s->plan->n_multi ? put_lists(w, t, err) : ST_OK;
 }
@@ -233,6 +240,10 @@ static void work(void *arg, size_t thread)
             if (st == ST_OK) turns_leave(w->turns);
             if (t->piece % SOME_PIECES == SOME_PIECES - 1) file_write_out(w->p->file);
         }
+        if (st == ST_OK && turns_enter(w->counting, t->piece)) {
+            fit_feed_add(w->p->feed, t->rows);
+            turns_leave(w->counting);
+        }
         if (st != ST_OK) turns_fail(w->turns, t->piece, st, &why);
     }
 }
@@ -256,6 +267,7 @@ static enum status start(struct final *w, struct h5 *h5, struct error *err)
         if (!t->at) return mem_error(err, "prepared file", s->n_features * sizeof *t->at);
     }
     TRY(turns_create(&w->turns, err));
+    TRY(turns_create(&w->counting, err));
     TRY(block_create(&w->shape, &w->block, err));
     uint64_t total[N_VALUES] = {0};
     for (size_t m = 0; m < s->plan->n_multi; m++) {
@@ -276,6 +288,7 @@ static void close_all(struct final *w)
     mem_free(w->place);
     mem_free(w->lists);
     turns_destroy(w->turns);
+    turns_destroy(w->counting);
     block_destroy(w->block);
     block_file_close(w->file);
 }

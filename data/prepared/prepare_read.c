@@ -164,7 +164,8 @@ void prepare_close(struct prep *p)
     raw_close(p->raw);
     feature_scratch_destroy(p->scratch);
     raw_piece_close(&p->rest);
-    skipped_close(&p->skipped);
+    spill_close(&p->skipped_at);
+    text_spill_close(&p->skipped_texts);
     parts_close(p);
     dictionaries_close(p);
     filled_destroy(p->filled);
@@ -356,7 +357,10 @@ static enum status settle(struct prep_thread *t, struct error *err)
         TRY(raw_piece_prepend(&p->rest, piece->bytes + piece->n - cut, cut, line, err));
         p->rest.first = piece->first && cut == piece->n;
     }
-    TRY(skipped_join(&p->skipped, p, p->rows, &t->skipped, err));
+    if (piece->stands && p->taken)
+        TRY(taken_skipped(t, err));
+    else if (!p->for_leader)
+        TRY(skipped_join(p, &t->skipped, err));
     p->rows += t->rows.fixed->n;
     p->told_rows = p->rows;
     join_notes(t);

@@ -43,36 +43,30 @@ enum status skipped_add(struct skipped *s, const struct prep *p, uint64_t rows,
     return ST_OK;
 }
 
-enum status skipped_join(struct skipped *s, const struct prep *p, uint64_t rows,
-                         const struct skipped *piece, struct error *err)
+enum status skipped_join(struct prep *p, const struct skipped *piece, struct error *err)
 {
+    const char *dir = p->schema->settings->data.cache;
     for (size_t k = 0; k < piece->n; k++) {
-        TRY(make_room(s, p->aux.n, err));
-        for (size_t i = 0; i < p->aux.n; i++) {
-            const char *text = arena_strdup(s->arena, piece->texts[k * p->aux.n + i]);
-            if (!text) return mem_error(err, "rows left out", 0);
-            s->texts[s->n * p->aux.n + i] = text;
-        }
-        s->at[s->n++] = rows + piece->at[k];
+        uint64_t at = p->rows + piece->at[k];
+        TRY(spill_add(&p->skipped_at, dir, &at, sizeof at, err));
+    }
+    for (size_t i = 0; i < piece->n * p->aux.n; i++) {
+        const struct text t = {piece->texts[i], strlen(piece->texts[i])};
+        TRY(text_spill_add(&p->skipped_texts, dir, t, err));
     }
     return ST_OK;
 }
 
-enum status skipped_write(const struct prep *p, struct h5 *h5, struct error *err)
+enum status skipped_write(struct prep *p, struct h5 *h5, struct error *err)
 {
-    const struct skipped *s = &p->skipped;
     if (!p->bad->n_bad) return ST_OK;
+    TRY(spill_write(&p->skipped_at, h5, "skipped/at", DTYPE_U64, err));
+    TRY(text_spill_write(&p->skipped_texts, p->schema->settings->data.cache, h5,
+                         "skipped/texts", err));
     const char **names = mem_array(p->aux.n + 1, sizeof *names);
     if (!names) return mem_error(err, "rows left out", p->aux.n * sizeof *names);
-    for (size_t i = 0; i < p->aux.n; i++) {
-        names[i] = p->aux.v[i].name;
-        for (size_t k = 0; k < s->n && p->aux.v[i].kind == AUX_DROPPED; k++)
-            s->texts[k * p->aux.n + i] = "";
-    }
-    enum status st = h5_write(h5, "skipped/at", DTYPE_U64, s->n, 0, s->at, err);
-    if (st == ST_OK) st = h5_write_texts(h5, "skipped/names", names, p->aux.n, err);
-    if (st == ST_OK)
-        st = h5_write_texts(h5, "skipped/texts", s->texts, s->n * p->aux.n, err);
+    for (size_t i = 0; i < p->aux.n; i++) names[i] = p->aux.v[i].name;
+    enum status st = h5_write_texts(h5, "skipped/names", names, p->aux.n, err);
     mem_free(names);
     return st;
 }

@@ -204,6 +204,7 @@ void taken_close(struct taken *t)
     if (!t) return;
     for (size_t i = 0; i < t->n; i++) close_earlier(t->v[i]);
     mem_free(t->v);
+    text_page_close(&t->skipped.texts);
     mem_free(t->files);
     mem_free(t);
 }
@@ -212,9 +213,9 @@ void taken_close(struct taken *t)
 
 static enum status hash_texts(const struct kept *k, uint64_t **hashes, struct error *err)
 {
-    *hashes = mem_array(k->n, sizeof **hashes);
-    if (!*hashes) return mem_error(err, k->column->name, k->n * sizeof **hashes);
-    for (size_t i = 0; i < k->n; i++) {
+    *hashes = mem_array(k->texts.n, sizeof **hashes);
+    if (!*hashes) return mem_error(err, k->column->name, k->texts.n * sizeof **hashes);
+    for (size_t i = 0; i < k->texts.n; i++) {
         struct text text = kept_text(k, (uint32_t)i);
         (*hashes)[i] = hash_id(text.s, text.n);
     }
@@ -225,7 +226,7 @@ static enum status hash_texts(const struct kept *k, uint64_t **hashes, struct er
 static enum status put_texts(const struct kept *k, const uint64_t *hashes,
                              struct aux_column *a, struct error *err)
 {
-    for (size_t i = 0; i < k->n; i++) {
+    for (size_t i = 0; i < k->texts.n; i++) {
         struct text text = kept_text(k, (uint32_t)i);
         uint32_t code;
         if (!text_set_add_all(&a->texts, &(struct hashed_text){text.s, text.n, hashes[i]},
@@ -247,6 +248,7 @@ static enum status begin_column(struct earlier *e, size_t i, struct aux_column *
         return ST_OK;
     }
     TRY(kept_open(e->file, place, &e->kept[i], err));
+    if (kept_has_pages(&e->kept[i])) return ST_OK;
     if (e->kept[i].column->kind != AUX_NUMBER)
         return hash_texts(&e->kept[i], &e->hashes[i], err);
     if (a->kind == AUX_TEXT) a->kind = AUX_NUMBER;
@@ -265,10 +267,16 @@ static enum status begin_columns(struct earlier *e, struct aux *aux, struct erro
     return ST_OK;
 }
 
-/* The dictionary so far is that of the earlier file, with the same codes. */
+/* The dictionary so far is that of the earlier file, with the same codes. keys NULL: it has none. */
 static enum status put_keys(struct dictionary *d, const uint64_t *keys, size_t n,
                             struct error *err)
 {
+    if (!keys) {
+        d->keyed = true;
+        d->changed = 0;
+        key_set_freeze(&d->set);
+        return ST_OK;
+    }
     uint32_t *codes = mem_array(n, sizeof *codes);
     key_set_clear(&d->set);
     bool ok = codes && key_set_add_all(&d->set, keys, n, codes);
@@ -279,18 +287,24 @@ static enum status put_keys(struct dictionary *d, const uint64_t *keys, size_t n
 static enum status begin_dictionaries(struct prep *p, const struct prepared *file,
                                       struct error *err)
 {
-    for (size_t t = 0; t < p->schema->n_tables; t++) {
-        struct dictionary *d = &p->tables[t];
-        if (!file->keyed[t]) {
-            TRY(put_keys(d, file->keys[t], file->n_keys[t], err));
-        } else if (!d->keyed) {
-            d->keyed = true;
-            d->changed = 0;
-            key_set_freeze(&d->set);
-        }
-    }
+    for (size_t t = 0; t < p->schema->n_tables; t++)
+        TRY(put_keys(&p->tables[t], file->keys[t], file->n_keys[t], err));
     for (size_t i = 0; i < p->schema->n_one_hot; i++)
         TRY(put_keys(&p->levels[i], file->levels[i], file->n_levels[i], err));
+    return ST_OK;
+}
+
+/* Another version, or another use of a column, may have kept it in another form. */
+static enum status check_pages(const struct prep *p, const struct earlier *e,
+                               struct error *err)
+{
+    for (size_t i = 0; i < p->aux.n; i++) {
+        const struct aux_column *a = &p->aux.v[i];
+        size_t page = a->kind == AUX_TEXT ? aux_page(a, p->schema) : SIZE_MAX;
+        if (kept_has_pages(&e->kept[i]) != (e->kept[i].texts.n >= page))
+            return error_set(err, ST_NOINPUT, "%s: column %s is kept in another form",
+                             e->file->path, a->name);
+    }
     return ST_OK;
 }
 
@@ -300,10 +314,11 @@ enum status taken_begin(struct prep *p, struct error *err)
     for (size_t k = 0; k < t->n; k++) TRY(begin_columns(t->v[k], &p->aux, err));
     for (size_t k = 0; k < t->n; k++) {
         const struct earlier *e = t->v[k];
+        TRY(check_pages(p, e, err));
         if (!e->is_first) continue;
         TRY(begin_dictionaries(p, e->file, err));
         for (size_t i = 0; i < p->aux.n; i++)
-            if (e->kept[i].file && p->aux.v[i].kind == AUX_TEXT)
+            if (e->hashes[i] && p->aux.v[i].kind == AUX_TEXT)
                 TRY(put_texts(&e->kept[i], e->hashes[i], &p->aux.v[i], err));
     }
     return ST_OK;

@@ -13,7 +13,7 @@ struct earlier {
     struct file_list list;
     bool is_first;     /* its files are the source's first ones, in the same order */
     struct kept *kept; /* [n_kept] columns of struct aux; file NULL: not there */
-    uint64_t **hashes; /* [n_kept] of their texts; NULL: numbers */
+    uint64_t **hashes; /* [n_kept] of their texts; NULL: numbers, or pages */
     size_t n_kept;
 };
 
@@ -30,7 +30,8 @@ struct taken {
     size_t n;
     struct taken_file *files; /* [n_files] of the source */
     size_t n_files;
-    uint64_t bytes; /* of text that is not read */
+    uint64_t bytes;              /* of text that is not read */
+    struct skipped_page skipped; /* of taken_skipped() */
 };
 
 #endif

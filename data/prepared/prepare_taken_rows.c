@@ -67,9 +67,9 @@ static enum status take_levels(struct prep_thread *t, size_t first, size_t n,
         size_t m = 0;
         for (size_t i = 0; i < n; i++, code += plan->n_one_hot) {
             if (*code == ONE_HOT_NONE) continue;
-            if (*code >= file->n_levels[o]) return damaged(err);
-            codes[m] = *code;
-            keys[m++] = file->levels[o][*code];
+            if (!prepared_level(file, t->taken, first + i, o, &keys[m]))
+                return damaged(err);
+            codes[m++] = *code;
         }
         TRY(add_ids(t, plan->one_hot[o], keys, codes, NULL, m, err));
     }
@@ -146,6 +146,10 @@ static void take_kept(struct prep_thread *t, size_t first, size_t n)
                 rows->numbers[to + i] = kept_number(from, t->taken, first + i);
                 continue;
             }
+            if (kept_has_pages(from)) {
+                rows->codes[to + i] = kept_stored(from, t->taken, first + i);
+                continue;
+            }
             uint32_t code = kept_code(from, t->taken, first + i);
             rows->codes[to + i] = code; /* KEPT_MISSING is TEXT_MISSING */
             /* A column that has numbers from the start gets them from the text. */
@@ -157,6 +161,28 @@ static void take_kept(struct prep_thread *t, size_t first, size_t n)
             *text = (struct hashed_text){s.s, s.n, earlier->hashes[main->aux[k]][code]};
         }
     }
+}
+
+bool taken_has_pages(const struct prep_thread *t, size_t column)
+{
+    return t->piece.stands && kept_has_pages(&from_of(t)->kept[column]);
+}
+
+enum status taken_page(struct prep_thread *t, size_t column, size_t first, size_t *end,
+                       struct error *err)
+{
+    struct kept *from = &from_of(t)->kept[column];
+    struct kept_rows *rows = &t->rows.kept[column];
+    TRY(kept_seek(from, rows->codes[first], err));
+    for (*end = first; *end < t->rows.fixed->n; ++*end) {
+        size_t at = rows->codes[*end] - from->texts.first;
+        rows->texts[*end] = (struct hashed_text){0};
+        if (rows->codes[*end] == KEPT_MISSING) continue;
+        if (at >= from->texts.n) break;
+        struct text s = text_page_get(&from->texts, at);
+        rows->texts[*end] = (struct hashed_text){s.s, s.n, hash_id(s.s, s.n)};
+    }
+    return *end > first ? ST_OK : damaged(err);
 }
 
 /* Rows [first, first + n) of the block that was read. */
@@ -179,22 +205,27 @@ static enum status take_rows(struct prep_thread *t, size_t first, size_t n,
     return ST_OK;
 }
 
-/* Rows left out before rows [first, end) of the earlier file, and behind the last one of a file. */
-static enum status take_skipped(struct prep_thread *t, const struct taken_file *f,
-                                uint64_t first, uint64_t end, struct error *err)
+/* A file's first piece brings all of them. */
+enum status taken_skipped(struct prep_thread *t, struct error *err)
 {
-    const struct prepared *file = from_of(t)->file;
-    size_t from = f->skipped, to, all = f->skipped + (size_t)f->n_bad;
-    while (from < all && file->skipped[from] < first) from++;
-    for (to = from; to < all && (t->piece.last || file->skipped[to] < end);) to++;
-    if (from == to) return ST_OK;
-    if (file->n_skipped_names != t->p->aux.n) return damaged(err);
-    const struct skipped some = {.at = file->skipped + from,
-                                 .texts =
-                                     file->skipped_texts + from * file->n_skipped_names,
-                                 .n = to - from};
-    return skipped_join(&t->skipped, t->p, 0 - first, &some,
-                        err); /* counted from the piece */
+    struct prep *p = t->p;
+    const struct taken_file *f = &p->taken->files[t->piece.file];
+    const char *dir = p->schema->settings->data.cache;
+    struct skipped_page *page = &p->taken->skipped;
+    if (t->piece.stands != 1 || !f->n_bad) return ST_OK;
+    if (f->from->file->n_skipped_names != p->aux.n) return damaged(err);
+    page->n = 0; /* it may be of another file */
+    for (size_t i = f->skipped; i < f->skipped + f->n_bad; i++) {
+        TRY(prepared_skipped(f->from->file, i, page, err));
+        size_t row = i - page->first;
+        uint64_t before = page->at[row] - f->first, at = p->rows + before;
+        if (i == f->skipped) t->bad.n_before = before;
+        TRY(spill_add(&p->skipped_at, dir, &at, sizeof at, err));
+        for (size_t k = row * p->aux.n; k < (row + 1) * p->aux.n; k++)
+            TRY(text_spill_add(&p->skipped_texts, dir, text_page_get(&page->texts, k),
+                               err));
+    }
+    return ST_OK;
 }
 
 /* The first piece of a file has its ledger. */
@@ -203,7 +234,6 @@ static void take_ledger(struct prep_thread *t, const struct taken_file *f)
     const struct earlier *from = f->from;
     t->bad.n_good = f->n;
     t->bad.n_bad = f->n_bad;
-    t->bad.n_before = f->n_bad ? from->file->skipped[f->skipped] - f->first : 0;
     t->bad.n_shown = f->n_shown;
     for (size_t i = 0; i < f->n_shown; i++)
         snprintf(t->bad.shown[i], sizeof t->bad.shown[i], "%s",
@@ -230,10 +260,8 @@ enum status taken_read(struct prep_thread *t, struct error *err)
     if (end > f->first + f->n) end = f->first + f->n;
     rows_clear(&t->rows);
     t->bad = (struct bad_rows){0};
-    skipped_close(&t->skipped);
     TRY(make_block(t, f->from, err));
     if (t->piece.stands == 1) take_ledger(t, f);
-    TRY(take_skipped(t, f, from, end, err));
     for (uint64_t row = from; row < end;) {
         size_t first = row % BLOCK_ROWS, n = BLOCK_ROWS - first;
         if (n > end - row) n = (size_t)(end - row);

@@ -84,6 +84,7 @@ static void list_dictionaries(struct prep *p, struct ranks *r, struct sorting *s
         snprintf(to->name, sizeof to->name, "tables/%zu/keys", t);
     }
     for (size_t i = 0; i < p->schema->n_one_hot; i++) {
+        if (p->levels[i].keyed) continue;
         struct sorted *to = &s->all[s->n++];
         *to = (struct sorted){&p->levels[i], &r->level[i], ""};
         snprintf(to->name, sizeof to->name, "one_hot/%zu/keys", i);
@@ -126,15 +127,19 @@ static enum status write_dictionaries(struct prep *p, struct h5 *h5, struct rank
 
 /* ---- columns kept for selections ---- */
 
-static enum status write_texts(struct h5 *h5, size_t i, const struct text_set *set,
+static enum status write_texts(const struct prep *p, struct h5 *h5, size_t i, struct aux_column *a,
                                struct error *err)
 {
     char name[64];
-    static const uint64_t none[1] = {0};
-    snprintf(name, sizeof name, "aux/%zu/bytes", i);
-    TRY(h5_write(h5, name, DTYPE_U8, set->n_bytes, 0, set->bytes ? set->bytes : "", err));
-    snprintf(name, sizeof name, "aux/%zu/offsets", i);
-    return h5_write(h5, name, DTYPE_U64, set->n + 1, 0, set->n ? set->start : none, err);
+    const char *dir = p->schema->settings->data.cache;
+    uint64_t page = aux_page(a, p->schema);
+    snprintf(name, sizeof name, "aux/%zu/page", i);
+    if (a->pages.n) TRY(h5_write(h5, name, DTYPE_U64, 1, 0, &page, err));
+    TRY(aux_spill(a, dir, err));
+    snprintf(name, sizeof name, "aux/%zu", i);
+    TRY(text_spill_write(&a->pages, dir, h5, name, err));
+    text_spill_close(&a->pages);
+    return ST_OK;
 }
 
 /* Per kept column {owner + 1, kind, all_numbers, place among its like}. */
@@ -150,7 +155,7 @@ static enum status write_aux(struct prep *p, struct h5 *h5, struct error *err)
     for (size_t j = 0; j < p->n_parts && st == ST_OK; j++) {
         uint32_t texts = 0, numbers = 0;
         for (size_t i = 0; i < p->parts[j].n_aux && st == ST_OK; i++) {
-            const struct aux_column *a = &p->aux.v[p->parts[j].aux[i]];
+            struct aux_column *a = &p->aux.v[p->parts[j].aux[i]];
             if (a->kind == AUX_DROPPED) continue;
             uint32_t *to = info + n * INFO_WIDTH;
             names[n] = a->name;
@@ -158,7 +163,7 @@ static enum status write_aux(struct prep *p, struct h5 *h5, struct error *err)
             to[1] = a->kind;
             to[2] = a->all_numbers;
             to[3] = a->kind == AUX_NUMBER ? numbers++ : texts++;
-            if (a->kind == AUX_TEXT) st = write_texts(h5, n, &a->texts, err);
+            if (a->kind == AUX_TEXT) st = write_texts(p, h5, n, a, err);
             n++;
         }
         char name[64];
@@ -186,7 +191,7 @@ static enum status write_ledger(const struct prep *p, struct h5 *h5, struct erro
     return h5_write_texts(h5, "bad_rows", shown, p->bad->n_shown, err);
 }
 
-static enum status write_head(const struct prep *p, struct h5 *h5, const char *base,
+static enum status write_head(struct prep *p, struct h5 *h5, const char *base,
                               struct error *err)
 {
     const struct schema *s = p->schema;
@@ -208,15 +213,17 @@ static enum status write_head(const struct prep *p, struct h5 *h5, const char *b
     return write_ledger(p, h5, err);
 }
 
-static enum status write_file(struct prep *p, struct h5 *h5, const char *base,
+static enum status write_file(struct prep *p, struct h5 *h5, const char *path, const char *base,
                               struct error *err)
 {
     struct ranks r = {0};
     TRY(write_head(p, h5, base, err));
     enum status st = write_dictionaries(p, h5, &r, err);
-    if (st == ST_OK) st = prepare_final(p, h5, &r, err);
     if (st == ST_OK) st = filled_write(p->filled, h5, err);
     if (st == ST_OK) st = write_aux(p, h5, err);
+    if (st == ST_OK && p->aux.for_training && p->opt->lane_rows)
+        p->feed = fit_feed_open(h5, path, p->schema, p->opt->lane_rows);
+    if (st == ST_OK) st = prepare_final(p, h5, &r, err);
     ranks_close(&r, p->schema);
     dictionaries_close(p);
     /* The last thing written: a file without it was cut short. */
@@ -227,7 +234,7 @@ static enum status write_file(struct prep *p, struct h5 *h5, const char *base,
 static enum status sync_file(const struct prep *p, const char *path, struct error *err)
 {
     file_write_out(p->file);
-    if (p->opt->written) p->opt->written(p->opt->arg, path);
+    fit_feed_finish(p->feed); /* while the disk catches up */
     return file_fsync(path, err);
 }
 
@@ -246,7 +253,7 @@ enum status prepare_write(struct prep *p, const char *path, const char *base,
         TRY(h5_close(h5, err));
     }
     p->file = held;
-    enum status st = write_file(p, h5, base, err);
+    enum status st = write_file(p, h5, temp, base, err);
     struct error closing;
     enum status close_st = h5_close(h5, &closing);
     if (st == ST_OK && close_st != ST_OK) {
@@ -254,6 +261,7 @@ enum status prepare_write(struct prep *p, const char *path, const char *base,
         if (err) *err = closing;
     }
     if (st == ST_OK) st = sync_file(p, temp, err);
+    fit_feed_close(p->feed);
     if (st == ST_OK && rename(temp, path))
         st = error_set(err, ST_IO, "%s: cannot be renamed to %s: %s", temp, path, strerror(errno));
     if (st == ST_OK) st = file_fsync(p->schema->settings->data.cache, err);

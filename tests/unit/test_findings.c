@@ -69,13 +69,13 @@ static uint64_t hash_of(const struct data_sample *s)
 static void test_same_bits(void **state)
 {
     struct data_sample *s = *state;
-    static const char *const kinds[] = {"rows", "statistics"};
+    static const char *const kinds[] = {"rows", "statistics", "sample"};
     data_sample_rows(s, "a.csv", 0, 3000);
     train(s, NULL);
     uint64_t rows = dataset_rows(s->data), fit = hash_of(s),
              batches = data_sample_hash(s, 64);
     assert_int_equal(rows, 2000);
-    for (size_t k = 0; k < 2; k++) {
+    for (size_t k = 0; k < 3; k++) {
         char path[1024], *data;
         size_t n;
         assert_int_equal(find(s, kinds[k], NULL, path), 1);
@@ -111,8 +111,8 @@ static void test_is_read(void **state)
     assert_int_equal(dataset_rows(s->data), 1000);
 }
 
-/* Other transforms, lanes, tasks or rows have statistics of their own; another learning rate has
- * not. */
+/* Other transforms, tasks or rows have statistics of their own; another learning rate has
+ * not, and other lanes only another sample. */
 static void test_inputs(void **state)
 {
     struct data_sample *s = *state;
@@ -127,7 +127,52 @@ static void test_inputs(void **state)
     train(s, SETS("data.train.where=row < 100"));
     assert_int_equal(find(s, "statistics", NULL, path), 3);
     expect_ok(s, data_sample_fit(s, 32));
-    assert_int_equal(find(s, "statistics", NULL, path), 4);
+    assert_int_equal(find(s, "statistics", NULL, path), 3);
+    assert_int_equal(find(s, "sample", NULL, path), 4);
+}
+
+static void forget(const struct data_sample *s, const char *kind)
+{
+    char path[1024];
+    while (find(s, kind, NULL, path)) assert_int_equal(unlink(path), 0);
+}
+
+/* Preparing leaves the statistics that counting the columns gives, for any threads, pieces,
+ * selection and form of columns, and when days are added. */
+static void test_counted_while_prepared(void **state)
+{
+    struct data_sample *s = *state;
+    static const char *const cases[][2] = {
+        {"data.train.where=null", "seed=1"},
+        {"data.train.where=row % 3 > 0", "data.dictionary_limit=20"},
+        {"data.train.where=null", "data.valid.fraction=0.3"},
+        {"data.valid={fraction: 0.3, by: row}", "data.dictionary_limit=0"}};
+    char path[1024];
+    data_sample_rows(s, "day1.csv", 0, 5000);
+    data_sample_rows(s, "day2.csv", 5000, 4500);
+    for (size_t i = 0; i < 8; i++) {
+        const char *days = i % 2 ? "data.train.files=[\"${dir}/day?.csv\"]"
+                                 : "data.train.files=[\"${dir}/day1.csv\"]";
+        s->opt = (struct prepare_options){
+            .lane_rows = 50, .threads = 1 + i % 3, .piece_bytes = 9000 * i};
+        expect_ok(
+            s, data_sample_config(s, BODY, SETS(days, cases[i / 2][0], cases[i / 2][1])));
+        expect_ok(s, data_sample_open(s, USE_TRAIN));
+        assert_int_equal(find(s, "statistics", NULL, path), 1);
+        struct block_file *rows = s->data->file->rows_file;
+        s->data->file->rows_file = NULL; /* none may be read */
+        expect_ok(s, data_sample_fit(s, 50));
+        s->data->file->rows_file = rows;
+        uint64_t fed = hash_of(s);
+        forget(s, "rows");
+        forget(s, "statistics");
+        forget(s, "sample");
+        expect_ok(s, data_sample_open(s, USE_TRAIN));
+        expect_ok(s, data_sample_fit(s, 50));
+        assert_true(hash_of(s) == fed);
+        forget(s, "statistics");
+        if (i % 2) forget(s, "h5");
+    }
 }
 
 /* A folder that cannot be written to is no failure. */
@@ -155,6 +200,7 @@ static void test_no_folder(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(test_same_bits), TEST(test_is_read),
-                                       TEST(test_inputs), TEST(test_no_folder)};
+                                       TEST(test_inputs), TEST(test_no_folder),
+                                       TEST(test_counted_while_prepared)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,6 +7,7 @@
 #include "common/store/ckpt.h"
 #include "data/feature/fit_impl.h"
 #include "tests/lib/failing.h"
+#include "data/prepared/fit_levels.h"
 #include "tests/unit/data_sample.h"
 
 #define TEST(f)                                                                          \
@@ -162,6 +163,24 @@ static void test_log_domain(void **state)
     expect_ok(s, data_sample_open(s, USE_TRAIN));
     assert_int_equal(data_sample_fit(s, 16), ST_DATA);
     assert_non_null(strstr(s->err.text, "feature x"));
+}
+
+/* Levels that are counted some at a time are those that one pass gives. */
+static void test_levels_in_passes(void **state)
+{
+    (void)state;
+    enum { MOST = 40, ROWS = 5000 };
+    struct level_count both[] = {level_count_make(MOST, ROWS), level_count_make(MOST, 30)};
+    for (struct level_count *c = both; c < both + 2; c++)
+        for (; !c->done; level_count_end_pass(c))
+            for (uint64_t i = 0; i < ROWS; i++) {
+                assert_true(level_count_add(c, i * i % 2003 % 700));
+                assert_true(c->set.n <= c->room);
+            }
+    assert_int_equal(both[1].n_best, MOST);
+    assert_memory_equal(both[0].v, both[1].v, MOST * sizeof(struct level));
+    level_count_close(&both[0]);
+    level_count_close(&both[1]);
 }
 
 /* Levels: the most frequent first, ties in the order of keys, at most max_levels;
@@ -445,7 +464,7 @@ int main(void)
         TEST(test_large_offset),
         TEST(test_training_rows_only),
         TEST(test_log_domain),
-        TEST(test_levels),
+        TEST(test_levels), TEST(test_levels_in_passes),
         TEST(test_buckets),
         TEST(test_bucket_search),
         TEST(test_presence_and_base),
