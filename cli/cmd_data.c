@@ -9,13 +9,15 @@
 
 #include "cli/cli.h"
 #include "cli/cmd_data.h"
+#include "cli/start_check.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/config/nearest.h"
+#include "common/store/file.h"
 #include "data/feature/feature.h"
 #include "data/feature/raw_text.h"
 #include "data/prepared/dataset_stats.h"
-#include "worker/session.h"
+#include "worker/session_share.h"
 
 enum { HEAD_ROWS = 10, KEY_FORCE = 1, KEY_SOURCE };
 
@@ -24,6 +26,7 @@ struct data_args {
     const char *verb, *source;
     uint64_t rows;
     bool force;
+    const struct crew *crew; /* under mpirun; else NULL */
 };
 
 /* One source of the configuration. */
@@ -122,10 +125,10 @@ static enum status open_schema(const struct settings *s,
     return st;
 }
 
-static void on_progress(void *arg, uint64_t done, uint64_t total, uint64_t rows,
+static void on_progress(void *net, uint64_t done, uint64_t total, uint64_t rows,
                         const char *phase)
 {
-    (void)arg;
+    if (net) transport_progress(net, done);
     if (total)
         log_line(LOG_INFO, "prepare", "%s  %.0f%%  %" PRIu64 " rows", phase,
                  100.0 * (double)done / (double)total, rows);
@@ -139,11 +142,14 @@ static void warn_bad_rows(const struct bad_rows *b)
     for (size_t i = 0; i < b->n_shown; i++) log_line(LOG_WARN, "data", "%s", b->shown[i]);
 }
 
-static enum status prepare_source(const struct data_args *a, const struct schema *schema,
+static enum status prepare_source(const struct data_args *a, struct schema *schema,
                                   const struct named_source *source, bool with_statistics,
                                   char **path, struct bad_rows *bad, struct error *err)
 {
-    struct prepare_options opt = {.force = a->force, .progress = on_progress};
+    struct session_share share = {a->crew, schema, source->use};
+    const struct prepare_crew crew = session_share_crew(&share);
+    struct prepare_options opt = {
+        .crew = &crew, .force = a->force, .progress = on_progress, .arg = a->crew ? a->crew->net : NULL};
     if (with_statistics) opt.lane_rows = session_lane_rows(schema->settings);
     bad_rows_init(bad, &schema->settings->data);
     enum status st = prepare(schema, source->cfg, &opt, path, bad, err);
@@ -209,6 +215,41 @@ static enum status run_prepare(const struct data_args *a, const struct settings 
     else
         json_decref(done);
     return st;
+}
+
+/* ---- prepare under mpirun ---- */
+
+static unsigned uses_of(const char *source)
+{
+    if (!source) return SESSION_TRAIN | SESSION_EVAL | SESSION_VALID;
+    if (!strcmp(source, "train")) return SESSION_TRAIN;
+    return !strcmp(source, "eval") ? SESSION_EVAL : SESSION_VALID;
+}
+
+/* The ranks have the roles of a training. */
+static enum status prepare_by_all(struct data_args *a, struct job *j, struct error *err)
+{
+    const struct data_cfg *data = &j->settings->data;
+    struct session_spec spec = {.settings = j->settings, .net = j->net, .uses = uses_of(a->source)};
+    enum status st = j->leader ? file_mkdirs(data->cache, err) : ST_OK;
+    TRY(job_agree(j, st, "the folder of prepared data", err));
+    TRY(start_check_shared(j, data->cache, "the folder of prepared data (data.cache)", err));
+    if (!j->is_server) st = session_make_texts(&spec, j->crew.worker, j->crew.n_workers, err);
+    TRY(job_agree(j, st, "making the text of data", err));
+    a->crew = &j->crew;
+    spec.uses = data->train.files.n ? SESSION_TRAIN : SESSION_EVAL; /* as in open_schema() */
+    if (j->leader) st = session_share_end(&j->crew, run_prepare(a, j->settings, err), err);
+    else if (!j->is_server) st = session_help(&spec, &j->crew, threads_size(j->threads), err);
+    return st == ST_PEER ? st : job_agree(j, st, "preparing data", err);
+}
+
+/* st: of reading the configuration. Gives the exit code. */
+static int run_job(struct data_args a, struct settings *s, enum status st, struct error *err)
+{
+    struct job job;
+    st = job_open(&job, s, SIZE_MAX, st, err);
+    if (st == ST_OK) st = prepare_by_all(&a, &job, err);
+    return job_close(&job, st, err);
 }
 
 /* ---- head ---- */
@@ -509,7 +550,7 @@ static void stats_text(const struct schema *s, const struct dataset_stats *d,
                d->ignored_names, d->ignored_values);
 }
 
-static enum status stats_of(const struct data_args *a, const struct schema *schema,
+static enum status stats_of(const struct data_args *a, struct schema *schema,
                             const struct named_source *source, struct error *err)
 {
     struct bad_rows bad;
@@ -587,8 +628,9 @@ int cmd_data(int argc, char **argv)
     if (st == ST_OK) st = check_verb(&a, &err);
     if (st == ST_OK) st = cli_settings(&a.common, &settings, &err);
     if (st == ST_OK) log_setup("", 0, (enum log_level)settings->log.level);
-    if (st == ST_OK) st = run(&a, settings, &err);
-    int code = cli_finish(st, &err);
+    bool shared = a.verb && !strcmp(a.verb, "prepare") && transport_mpi_launched();
+    if (st == ST_OK && !shared) st = run(&a, settings, &err);
+    int code = shared ? run_job(a, settings, st, &err) : cli_finish(st, &err);
     settings_destroy(settings);
     mem_free(a.common.sets);
     return code;

@@ -65,7 +65,7 @@ static struct prepare_options options_of(struct session *s, enum use use)
 static enum status open_source(struct session *s, enum use use, struct dataset **out, struct error *err)
 {
     const struct source_cfg *source = source_of(&s->spec, use);
-    struct session_share share = {s, use};
+    struct session_share share = {s->spec.crew, s->schema, use};
     const struct prepare_crew crew = session_share_crew(&share);
     struct prepare_options opt = options_of(s, use);
     opt.crew = &crew;

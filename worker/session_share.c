@@ -35,12 +35,12 @@ static enum status ask(void *arg, size_t worker, struct text request, struct err
     const struct session_share *share = arg;
     char *found;
     size_t n;
-    TRY(session_found(share->session, &found, &n, err));
+    TRY(session_found(&(struct session){.schema = share->schema}, &found, &n, err));
     const struct head head = {share->use, n};
     const struct piece pieces[] = {
         {&head, sizeof head}, {found, n}, {request.s, request.n}};
-    enum status st = send_to(share->session->spec.crew, worker, pieces,
-                             sizeof pieces / sizeof *pieces, err);
+    enum status st =
+        send_to(share->crew, worker, pieces, sizeof pieces / sizeof *pieces, err);
     mem_free(found);
     return st;
 }
@@ -48,12 +48,12 @@ static enum status ask(void *arg, size_t worker, struct text request, struct err
 static enum status hear(void *arg, size_t worker, struct text *answer, struct error *err)
 {
     const struct session_share *share = arg;
-    return receive(share->session->spec.crew, worker, answer, err);
+    return receive(share->crew, worker, answer, err);
 }
 
 struct prepare_crew session_share_crew(struct session_share *share)
 {
-    const struct crew *c = share->session->spec.crew;
+    const struct crew *c = share->crew;
     return (struct prepare_crew){c ? c->n_workers : 1, ask, hear, share};
 }
 
@@ -61,9 +61,13 @@ enum status session_lead(const struct session_spec *spec, const struct crew *cre
                          struct session **out, struct error *err)
 {
     struct session_spec own = *spec;
-    struct head end = {0};
     own.crew = crew;
-    enum status st = session_open(&own, out, err);
+    return session_share_end(crew, session_open(&own, out, err), err);
+}
+
+enum status session_share_end(const struct crew *crew, enum status st, struct error *err)
+{
+    struct head end = {0};
     if (st != ST_PEER) TRY(crew_tell(crew, &end, sizeof end, "preparing data", err));
     return st;
 }

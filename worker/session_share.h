@@ -1,5 +1,5 @@
 /* Carries the requests and answers of prepare() (struct prepare_crew) between workers.
- * Inside worker/session*.c. */
+ * For sessions, and for who prepares data without one. */
 #ifndef MTPS_WORKER_SESSION_SHARE_H
 #define MTPS_WORKER_SESSION_SHARE_H
 
@@ -7,11 +7,16 @@
 
 /* The source that the leader prepares. */
 struct session_share {
-    const struct session *session;
+    const struct crew *crew; /* NULL: it is alone */
+    struct schema *schema;
     enum use use;
 };
 /* share is borrowed. */
 struct prepare_crew session_share_crew(struct session_share *share);
+/* No more requests come: the others leave session_help(). Gives st, the leader's outcome, unless
+ * one of them is lost. */
+enum status session_share_end(const struct crew *crew, enum status st,
+                              struct error *err) MUST_USE;
 
 /* prepare_share() of the source of this use, with the schema of spec->found. */
 enum status session_read_share(const struct session_spec *spec, enum use use,

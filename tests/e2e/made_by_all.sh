@@ -71,6 +71,14 @@ for files in packed large.csv; do
     same "  and nothing else" "$(ls "$files-1")" "$(ls "$files-3")"
 done
 want=$(prepared large.csv-1)
+alone=(ranks 4 "$MTPS" data prepare -c small.yaml --set data.cache=alone)
+expect_exit 0 "three workers prepare without training" "${alone[@]}" --set data.train=large.csv
+same "  a share each" 2 "$(shares)"
+same "  to the same prepared files" "$want" "$(prepared alone)"
+same "  and statistics" "$(cat large.csv-1/*.statistics | cksum)" "$(cat alone/*.statistics | cksum)"
+same "  which one of them names" 2 "$(wc -l <"$out")"
+truncate -s -9 packed/2.csv.gz
+expect_error 65 'packed/2.csv.gz: the compressed file is truncated' "damage in a share ends them all" "${alone[@]}" --set data.train=packed
 expect_exit 0 "one process scores them" "$MTPS" predict --ckpt runs/large.csv-1 --input large.csv --keep pad -o 1.csv
 expect_exit 0 "and two workers" ranks 3 "$MTPS" predict --ckpt runs/large.csv-3 --input large.csv --keep pad -o 3.csv --servers 1
 same "  a share each" 1 "$(shares)"
