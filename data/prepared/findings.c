@@ -14,7 +14,7 @@
 struct head {
     char magic[8];
     uint64_t n, bytes;       /* arrays; of all that follows */
-    struct source_hash hash; /* of the same */
+    struct source_hash hash; /* of n and all that follows */
 };
 struct entry {
     uint64_t type, rows, cols, name_bytes;
@@ -41,10 +41,11 @@ static bool file_name(const struct prepared *p, const char *kind,
     return n > 0 && (size_t)n < size;
 }
 
-static struct source_hash hash_of(const char *bytes, size_t n)
+static struct source_hash hash_of(const struct head *head, const char *file)
 {
     struct source_hash h = source_hash_contents();
-    source_hash_add(&h, bytes, n);
+    source_hash_add(&h, &head->n, sizeof head->n);
+    source_hash_add(&h, file + sizeof *head, head->bytes);
     return h;
 }
 
@@ -81,7 +82,7 @@ bool findings_open(const struct prepared *p, const char *kind,
     if (n >= sizeof head) memcpy(&head, out->bytes, sizeof head);
     bool ok = !memcmp(head.magic, magic, sizeof magic) && head.bytes == n - sizeof head;
     if (ok) {
-        struct source_hash h = hash_of(out->bytes + sizeof head, head.bytes);
+        struct source_hash h = hash_of(&head, out->bytes);
         ok = !memcmp(&h, &head.hash, sizeof h) && list(out, &head);
     }
     if (!ok) findings_close(out);
@@ -125,7 +126,7 @@ static char *pack(const struct named_array *v, size_t n, size_t *bytes)
     }
     struct head head = {.n = n, .bytes = *bytes - sizeof head};
     memcpy(head.magic, magic, sizeof magic);
-    head.hash = hash_of(all + sizeof head, head.bytes);
+    head.hash = hash_of(&head, all);
     memcpy(all, &head, sizeof head);
     return all;
 }
