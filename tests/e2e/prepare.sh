@@ -46,7 +46,7 @@ expect_exit 0 "a label of two columns, one of them infinite" "$MTPS" train -c sm
     --set 'data.train={files: [infinite.csv]}' --set data.bad_rows.max=1 --run-dir runs/infinite
 check "names the place and the text" grep -qE "infinite\.csv:1500:16: .*'inf'" "$err"
 rows 1 60000 | gzip -c >truncated.gz && truncate -s 300000 truncated.gz
-expect_error 65 'rows are bad.*truncated\.gz' "a truncated gzip file is not read to half in silence" \
+expect_error 65 'truncated\.gz: the compressed file is truncated' "a truncated gzip file is not read to half in silence" \
     "$MTPS" train -c small.yaml --set 'data.train={files: [truncated.gz]}' --set data.bad_rows.max=0 --run-dir runs/truncated
 truncate -s 5000 truncated.gz
 expect_error "65|66" 'truncated\.gz' "nor one that ends before its first row" \
