@@ -280,7 +280,9 @@ static const struct option data_rows[] = {
     {"dictionary_limit", OPTION_COUNT, .def = "4M", UP_TO_ANY, .unit = "keys",
      AT(data_cfg, dictionary_limit),
      .help = "Distinct keys of a table up to which prepared data hold codes beside keys, "
-             "which saves hashing in training."},
+             "which saves hashing in training. Also the most levels of a one_hot, and "
+             "texts of a "
+             "column, that preparing holds in memory."},
     {"shuffle_window", OPTION_COUNT, .def = "65536", .min = 1, .max = 1e9, .unit = "rows",
      AT(data_cfg, shuffle_window),
      .help = "Rows permuted together. Blocks of 4,096 rows are permuted over the whole "
