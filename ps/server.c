@@ -12,13 +12,15 @@ static enum status copy_tables(struct server *s, const struct server_spec *spec,
                                struct error *err)
 {
     s->tables = mem_zeroed(spec->n_tables, sizeof *s->tables);
-    if (!s->tables)
+    s->rows16 = mem_zeroed(spec->n_tables, sizeof *s->rows16);
+    if (!s->tables || !s->rows16)
         return mem_error(err, "server tables", spec->n_tables * sizeof *s->tables);
     for (size_t i = 0; i < spec->n_tables; i++) {
         struct server_table *t = &s->tables[i];
         t->name = mem_strdup(spec->tables[i].name);
         if (!t->name) return mem_error(err, "table name", strlen(spec->tables[i].name));
         t->dim = spec->tables[i].dim;
+        s->rows16[i] = spec->tables[i].bf16;
         t->optimizer = spec->tables[i].optimizer;
         t->layout = optim_layout(t->optimizer.kind, t->dim);
         t->l2 = spec->tables[i].l2;
@@ -204,6 +206,7 @@ void server_destroy(struct server *s)
         mem_free(s->tables[t].waiting);
     }
     mem_free(s->tables);
+    mem_free(s->rows16);
     mem_free(s->borders);
     mem_free(s->shards);
     mem_free(s->workers);
@@ -359,6 +362,7 @@ enum status server_answer(struct server *s, size_t worker, struct wire_answer *o
                                 .dense = s->spec.bf16 ? NULL : s->params,
                                 .dense16 = s->sent.last,
                                 .rows = slot->answer,
+                                .rows16 = s->rows16,
                                 .n_rows = slot->n_rows};
     return ST_OK;
 }

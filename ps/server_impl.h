@@ -66,6 +66,7 @@ struct move {
 struct server {
     struct server_spec spec; /* tables, dense optimiser and schedule copied */
     struct server_table *tables;
+    bool *rows16; /* [n_tables] weights are bf16, and travel so */
     struct range buckets, dense; /* of the whole; dense in floats */
     size_t n_dense, n_blocks;
     size_t *borders; /* [n_servers + 1] first bucket of each server */

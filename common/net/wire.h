@@ -15,7 +15,8 @@
  *          gradient, and per table keys, counts, gradients; then per table the keys asked for
  * answer:  server -> worker. Fields: step, flags, updates, n_tables, n_dense, per table the
  *          number of rows. Sections: parameters, per table rows in the order asked. With
- *          WIRE_CHANGES parameters are the field n_whole and the sections of struct changes
+ *          WIRE_CHANGES parameters are the field n_whole and the sections of struct changes.
+ *          The top bit of a number of rows: they have two bytes a value also without WIRE_BF16
  *
  * Control requests and their replies (kinds from WIRE_PULL on) go on
  * CHANNEL_CONTROL; every reply starts with a status, and with the error text when
@@ -125,6 +126,7 @@ struct wire_answer {
     const struct changes *changes; /* not NULL: these are encoded in place of dense16 */
     const float *const *rows; /* [n_tables] -> [n, dim] */
     const size_t *n_rows;     /* [n_tables] */
+    const bool *rows16;       /* to encode, [n_tables] or NULL: the rows are bf16 values */
 };
 
 /* A growable byte buffer for encoded messages; reused, so that nothing is
@@ -145,7 +147,7 @@ void *wire_scratch(struct wire_buffer *b, size_t bytes);
  * head and into the buffers of the encoded view. */
 struct wire_pieces {
     bool copies; /* when sent; else the view stays borrowed as transport_send says */
-    bool bf16;   /* of this message, which is then copied too */
+    bool bf16;   /* floats of this message are narrowed; it is then copied too */
     struct wire_buffer head;
     struct piece *v;
     bool *narrow; /* the piece stands for floats, of which the upper halves travel */

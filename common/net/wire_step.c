@@ -7,6 +7,7 @@
 #include "common/net/wire_impl.h"
 
 static const unsigned char zeros[8];
+static const uint64_t ROWS16 = UINT64_C(1) << 63; /* in the number of rows of an answer */
 
 void wire_pieces_close(struct wire_pieces *p)
 {
@@ -54,9 +55,10 @@ static void put_section(struct wire_pieces *p, const void *data, size_t bytes)
     put_padding(p);
 }
 
-static void put_floats(struct wire_pieces *p, const float *x, size_t n)
+static void put_floats(struct wire_pieces *p, const float *x, size_t n, bool narrow)
 {
-    put_piece(p, x, n * (p->bf16 ? sizeof(uint16_t) : sizeof *x), p->bf16);
+    p->bf16 |= narrow;
+    put_piece(p, x, n * (narrow ? sizeof(uint16_t) : sizeof *x), narrow);
     put_padding(p);
 }
 
@@ -117,12 +119,12 @@ enum status wire_encode_step(const struct wire_step *m, const size_t *dims,
     put_step_head(&out->head, m);
     TRY(put_head(out, m->flags, err));
     for (size_t i = 0; i < m->n_parts; i++) {
-        put_floats(out, m->parts[i].dense, m->n_dense);
+        put_floats(out, m->parts[i].dense, m->n_dense, out->bf16);
         for (size_t t = 0; t < m->n_tables; t++) {
             const struct wire_run *run = &m->parts[i].runs[t];
             put_section(out, run->keys, run->n * sizeof *run->keys);
             put_section(out, run->counts, run->n * sizeof *run->counts);
-            put_floats(out, run->grads, run->n * dims[t]);
+            put_floats(out, run->grads, run->n * dims[t], out->bf16);
         }
     }
     for (size_t t = 0; m->pulls && t < m->n_tables; t++)
@@ -144,6 +146,11 @@ static void put_params(struct wire_pieces *p, const struct wire_answer *m)
     }
 }
 
+static bool has_rows16(const struct wire_answer *m, size_t table)
+{
+    return m->rows16 && m->rows16[table];
+}
+
 enum status wire_encode_answer(const struct wire_answer *view, const size_t *dims,
                                struct wire_pieces *out, struct error *err)
 {
@@ -153,12 +160,13 @@ enum status wire_encode_answer(const struct wire_answer *view, const size_t *dim
     struct wire_buffer *head = &out->head;
     wire_begin(head, WIRE_ANSWER);
     ANSWER_FIELDS(PUT_FIELD)
-    for (size_t t = 0; t < m->n_tables; t++) wire_put(head, m->n_rows[t]);
+    for (size_t t = 0; t < m->n_tables; t++)
+        wire_put(head, m->n_rows[t] | (has_rows16(m, t) ? ROWS16 : 0));
     if (m->changes) wire_put(head, m->changes->n_whole);
     TRY(put_head(out, m->flags, err));
     put_params(out, m);
     for (size_t t = 0; t < m->n_tables; t++)
-        put_floats(out, m->rows[t], m->n_rows[t] * dims[t]);
+        put_floats(out, m->rows[t], m->n_rows[t] * dims[t], m->flags & WIRE_BF16 || has_rows16(m, t));
     wire_put_prefix(out->head.data, WIRE_ANSWER, out->bytes);
     return ST_OK;
 }
@@ -309,6 +317,21 @@ enum status wire_decode_step(const struct message *msg, const size_t *dims,
     return ST_OK;
 }
 
+/* room->n_rows are as the message has them. */
+static enum status get_rows(struct wire_reader *r, struct wire_room *room, uint64_t flags,
+                            const size_t *dims, struct error *err)
+{
+    uint64_t any = 0;
+    for (size_t t = 0; t < room->n_tables; t++) any |= room->n_rows[t] & ROWS16;
+    TRY(reserve_floats(room, any ? WIRE_BF16 : flags, r->bytes, err));
+    for (size_t t = 0; t < room->n_tables; t++) {
+        uint64_t form = room->n_rows[t] & ROWS16 ? WIRE_BF16 : flags;
+        room->n_rows[t] &= ~ROWS16;
+        room->rows[t] = get_floats(r, room, form, room->n_rows[t], dims[t]);
+    }
+    return ST_OK;
+}
+
 enum status wire_decode_answer(const struct message *msg, const size_t *dims,
                                size_t expect_dense, struct wire_room *room,
                                struct wire_answer *out, struct error *err)
@@ -324,7 +347,6 @@ enum status wire_decode_answer(const struct message *msg, const size_t *dims,
     if (n_tables != room->n_tables) return wrong(err, "tables", n_tables, room->n_tables);
     if (n_dense != expect_dense) return wrong(err, "dense floats", n_dense, expect_dense);
     for (size_t t = 0; t < room->n_tables; t++) room->n_rows[t] = (size_t)wire_get(&r);
-    TRY(reserve_floats(room, flags, msg->bytes, err));
     const float *dense = NULL;
     const uint16_t *dense16;
     if (flags & WIRE_BF16 && flags & WIRE_CHANGES) {
@@ -333,8 +355,7 @@ enum status wire_decode_answer(const struct message *msg, const size_t *dims,
     } else {
         get_dense(&r, flags, expect_dense, &dense, &dense16);
     }
-    for (size_t t = 0; t < room->n_tables; t++)
-        room->rows[t] = get_floats(&r, room, flags, room->n_rows[t], dims[t]);
+    TRY(get_rows(&r, room, flags, dims, err));
     TRY(wire_close(&r, err));
     *out = (struct wire_answer){.step = step,
                                 .flags = (uint32_t)flags & ~(uint32_t)WIRE_CHANGES,

@@ -182,6 +182,33 @@ static void test_answer_comes_back(void **state)
     mem_free(data);
 }
 
+/* Rows of a bf16 table take half the bytes and lose nothing; those of others stay floats. */
+static void test_rows_of_16_bits(void **state)
+{
+    (void)state;
+    static const float narrow[12] = {1, -2.5f, 0x1p-20f, [11] = 3}, wide[12] = {0.1f, 0.2f};
+    const float *const rows[TABLES] = {narrow, wide};
+    const size_t n_rows[TABLES] = {4, 2};
+    struct wire_answer got, a = {.n_tables = TABLES, .rows = rows, .n_rows = n_rows};
+    struct wire_pieces pieces = {0};
+    struct wire_room room;
+    assert_int_equal(wire_encode_answer(&a, dims, &pieces, NULL), ST_OK);
+    size_t bytes, before = pieces.bytes;
+    a.rows16 = (const bool[TABLES]){true, false};
+    assert_int_equal(wire_encode_answer(&a, dims, &pieces, NULL), ST_OK);
+    unsigned char *data = flatten(&pieces, &bytes);
+    assert_int_equal(before - bytes, sizeof narrow / 2);
+    assert_int_equal(wire_room_make(1, TABLES, &room, NULL), ST_OK);
+    assert_int_equal(wire_decode_answer(&(struct message){data, bytes}, dims, 0, &room, &got, NULL), ST_OK);
+    for (size_t t = 0; t < TABLES; t++) {
+        assert_int_equal(got.n_rows[t], n_rows[t]);
+        assert_memory_equal(got.rows[t], rows[t], n_rows[t] * dims[t] * sizeof(float));
+    }
+    wire_room_close(&room);
+    wire_pieces_close(&pieces);
+    mem_free(data);
+}
+
 /* Rows that stand one after another are one piece: they are sent from where they
  * stand. */
 static void test_neighbouring_sections_become_one_piece(void **state)
@@ -417,6 +444,7 @@ int main(void)
         cmocka_unit_test(test_step_comes_back),
         cmocka_unit_test(test_rounded_floats_come_back),
         cmocka_unit_test(test_answer_comes_back),
+        cmocka_unit_test(test_rows_of_16_bits),
         cmocka_unit_test(test_neighbouring_sections_become_one_piece),
         cmocka_unit_test(test_every_truncation_is_refused),
         cmocka_unit_test(test_changed_bytes_never_crash),
