@@ -318,6 +318,12 @@ bool text_set_add_all(struct text_set *s, const struct hashed_text *texts, size_
     return true;
 }
 
+void text_set_clear(struct text_set *s)
+{
+    if (s->slots) memset(s->slots, 0, s->n_slots * sizeof *s->slots);
+    s->n = s->n_bytes = 0;
+}
+
 void text_set_close(struct text_set *s)
 {
     mem_free(s->bytes);

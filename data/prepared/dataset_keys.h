@@ -63,6 +63,8 @@ static inline struct text text_set_get(const struct text_set *s, size_t i)
 {
     return (struct text){s->bytes + s->start[i], (size_t)(s->start[i + 1] - s->start[i])};
 }
+/* Forget the members, keep the memory. */
+void text_set_clear(struct text_set *s);
 void text_set_close(struct text_set *s);
 
 #endif

@@ -26,8 +26,7 @@ static enum status type_texts(struct rule *r, size_t i, struct error *err)
 {
     const struct kept *k = &r->kept[i];
     bool text_use = values_normalized(r->cfg) || (expr_column_is_string(r->expr, i) && !expr_is_column(r->expr));
-    mem_free(r->values[i]);
-    r->values[i] = mem_array(k->texts.n + 1, sizeof *r->values[i]);
+    if (!r->values[i]) r->values[i] = mem_array(k->texts.n + 1, sizeof *r->values[i]);
     if (!r->values[i])
         return mem_error(err, "texts of a selection", k->texts.n * sizeof(struct value));
     for (uint32_t c = 0; c < k->texts.n; c++) {

@@ -196,6 +196,6 @@ enum status aux_spill(struct aux_column *a, const char *dir, struct error *err)
 {
     for (size_t i = 0; i < a->texts.n; i++)
         TRY(text_spill_add(&a->pages, dir, text_set_get(&a->texts, i), err));
-    text_set_close(&a->texts);
+    text_set_clear(&a->texts);
     return ST_OK;
 }

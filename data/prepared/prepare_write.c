@@ -136,6 +136,7 @@ static enum status write_texts(const struct prep *p, struct h5 *h5, size_t i, st
     snprintf(name, sizeof name, "aux/%zu/page", i);
     if (a->pages.n) TRY(h5_write(h5, name, DTYPE_U64, 1, 0, &page, err));
     TRY(aux_spill(a, dir, err));
+    text_set_close(&a->texts);
     snprintf(name, sizeof name, "aux/%zu", i);
     TRY(text_spill_write(&a->pages, dir, h5, name, err));
     text_spill_close(&a->pages);

@@ -95,19 +95,29 @@ static enum status damaged(struct error *err)
     return error_set(err, ST_NOINPUT, "prepared data: offsets do not fit their texts");
 }
 
+/* A block of at least n bytes in place of the old one, or NULL. */
+static void *make_room(void *old, size_t *room, size_t n)
+{
+    if (n <= *room) return old;
+    mem_free(old);
+    *room = n + n / 4;
+    return mem_alloc(*room);
+}
+
 static enum status read_page(struct text_page *p, struct h5_data *offsets,
                              struct h5_data *bytes, size_t most, struct error *err)
 {
     if (h5_data_rows(offsets) <= p->first || h5_data_cols(offsets) || h5_data_cols(bytes))
         return damaged(err);
     size_t left = h5_data_rows(offsets) - 1 - p->first, n = left < most ? left : most;
-    uint64_t *o = p->offsets = mem_array(n + 1, sizeof *o);
+    uint64_t *o = p->offsets =
+        make_room(p->offsets, &p->offsets_room, (n + 1) * sizeof *o);
     if (!o) return mem_error(err, "kept texts", n * sizeof *o);
     TRY(h5_data_read(offsets, p->first, n + 1, o, err));
     bool ok = o[n] <= h5_data_rows(bytes);
     for (size_t i = 0; ok && i < n; i++) ok = o[i] <= o[i + 1];
     if (!ok) return damaged(err);
-    p->bytes = mem_alloc(o[n] - o[0] + 1);
+    p->bytes = make_room(p->bytes, &p->bytes_room, o[n] - o[0] + 1);
     if (!p->bytes) return mem_error(err, "kept texts", o[n] - o[0]);
     p->n = n;
     return h5_data_read(bytes, o[0], o[n] - o[0], p->bytes, err);
@@ -118,7 +128,7 @@ enum status text_page_read(struct text_page *p, struct h5 *h5, const char *name,
 {
     char part[NAME];
     struct h5_data *offsets, *bytes = NULL;
-    text_page_close(p);
+    p->n = 0;
     p->first = first;
     TRY(h5_data_open(h5, part_name(name, "offsets", part), DTYPE_U64, &offsets, err));
     enum status st =

@@ -36,6 +36,8 @@ struct text_page {
     char *bytes;
     uint64_t *offsets; /* [n + 1] */
     size_t first, n;
+    size_t bytes_room,
+        offsets_room; /* reused: threads that take turns would fragment the heap */
 };
 /* Replaces them by up to `most` from `first` on. */
 enum status text_page_read(struct text_page *p, struct h5 *h5, const char *name,
