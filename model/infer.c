@@ -171,7 +171,8 @@ enum status infer_work_create(const struct infer *f, size_t max_rows,
     }
     w->x = mem_zeroed(NET_CHUNK * f->m->n_x, sizeof *w->x);
     w->y = mem_zeroed(NET_CHUNK * ld, sizeof *w->y);
-    enum status st = w->x && w->y ? ST_OK : mem_error(err, "inference", NET_CHUNK * ld);
+    w->user = mem_array(ld + f->m->n_x, sizeof *w->user);
+    enum status st = w->x && w->y && w->user ? ST_OK : mem_error(err, "inference", NET_CHUNK * ld);
     if (st == ST_OK) st = level_chunk_create(&f->m->net, false, NET_CHUNK, &w->chunk, err);
     if (st == ST_OK) st = level_chunk_round(w->chunk, &f->m->net, f->rounded, err);
     if (st == ST_OK) st = attention_work_create(f->m, NET_CHUNK, &w->attention, err);
@@ -197,6 +198,7 @@ void infer_work_destroy(struct infer_work *w)
     infer_lists_destroy(w->lists);
     mem_free(w->x);
     mem_free(w->y);
+    mem_free(w->user);
     mem_free(w);
 }
 
@@ -335,13 +337,52 @@ static void layer1_shared(const struct infer *f, const struct batch *b,
     infer_spread(f, n, w);
 }
 
+/* Candidates of one user: all shared inputs are ids, each with one row of its table. */
+static bool is_one_user(const struct infer *f, const struct batch *b, size_t first, size_t n)
+{
+    for (size_t i = 0; i < f->n_shared; i++) {
+        const struct model_input *in = &f->m->inputs[f->order[i]];
+        if (in->kind != INPUT_ID) return false;
+        const struct batch_id *id = &b->ids[in->place];
+        if (id->off != NULL || id->factor != NULL ||
+            memcmp(id->idx + first, id->idx + first + 1, (n - 1) * sizeof *id->idx) != 0)
+            return false;
+    }
+    return f->n_shared > 0;
+}
+
+/* Their part of y, which is kept for the next chunk. */
+static const float *user_part(const struct infer *f, const struct batch *b,
+                              const struct model_rows *rows, size_t row, struct infer_work *w)
+{
+    size_t ld = f->m->net.buffers[NET_Y].width, bytes = f->segments[0].k * sizeof *w->x;
+    gather_segment(f, &f->segments[0], b, rows, row, 1, w->x);
+    if (w->has_user && memcmp(w->user + ld, w->x, bytes) == 0) return w->user;
+    multiply_segment(f, &f->segments[0], 1, w, false);
+    memcpy(w->user + ld, w->x, bytes);
+    w->has_user = true;
+    return memcpy(w->user, w->y, ld * sizeof *w->y);
+}
+
 static void layer1_chain(const struct infer *f, const struct batch *b,
                          const struct model_rows *rows, size_t first, size_t n,
                          struct infer_work *w)
 {
     size_t ld = f->m->net.buffers[NET_Y].width;
     if (f->n_segments == 0) memset(w->y, 0, n * ld * sizeof *w->y);
-    if (f->n_shared_segments > 0) layer1_shared(f, b, rows, first, n, w);
+    if (n >= PACKED_FROM && is_one_user(f, b, first, n)) {
+        const float *user = user_part(f, b, rows, first, w);
+        const struct segment *s = &f->segments[1];
+        if (f->n_segments == 2 && s->kind == SEGMENT_DENSE && f->rounded_w == NULL) {
+            gather_segment(f, s, b, rows, first, n, w->x);
+            chain_gemm_from(user, n, ld, s->k, w->x + s->row, f->m->n_x, f->packed + s->row * ld,
+                            f->bias, w->y, ld);
+            return;
+        }
+        for (size_t r = 0; r < n; r++) memcpy(w->y + r * ld, user, ld * sizeof *w->y);
+    } else if (f->n_shared_segments > 0) {
+        layer1_shared(f, b, rows, first, n, w);
+    }
     for (size_t i = f->n_shared_segments; i < f->n_segments; i++)
         infer_add_segment(f, &f->segments[i], b, rows, first, n, i > 0, w);
     infer_add_bias(f, n, w);

@@ -43,6 +43,8 @@ struct infer_work {
     struct attention_work *attention; /* NULL: none */
     float *x; /* [NET_CHUNK, D] pooled rows and numbers in name order */
     float *y; /* [NET_CHUNK, N] */
+    float *user; /* [N + D] the last user: its part of y, then its part of x */
+    bool has_user;
     uint32_t leader[NET_CHUNK]; /* rows of the chunk whose shared values are not those of the row before */
     uint32_t group[NET_CHUNK];  /* of each row: which leader's they are */
     struct infer_lists *lists; /* NULL: the model has no projected rows */

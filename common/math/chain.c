@@ -20,9 +20,11 @@ const struct chain_kernels *const chain_kernels_all[] = {
 static void pack(size_t k, const float *b, size_t ldb, size_t cols, size_t padded,
                  float *to)
 {
+    if (cols < padded) memset(to, 0, k * padded * sizeof *to);
     for (size_t p = 0; p < k; p++) {
-        memcpy(to + p * padded, b + p * ldb, cols * sizeof *to);
-        for (size_t j = cols; j < padded; j++) to[p * padded + j] = 0;
+        size_t j = 0; /* a call of memcpy would cost more than these short rows */
+        for (; j + 8 <= cols; j += 8) memcpy(to + p * padded + j, b + p * ldb + j, 8 * sizeof *to);
+        for (; j < cols; j++) to[p * padded + j] = b[p * ldb + j];
     }
 }
 
@@ -43,20 +45,22 @@ static void narrow_panel(const struct chain_kernels *kernels, struct chain_panel
 {
     size_t padded = kernels->vector, ldc = t.ldc;
     _Alignas(64) float b[K_BLOCK * MAX_VECTOR], c[CHAIN_ROWS * MAX_VECTOR],
-        bias[MAX_VECTOR];
+        bias[MAX_VECTOR], start[MAX_VECTOR];
     float *to = t.c;
     pack(t.k, t.b, t.ldb, cols, padded, b);
     if (t.bias) pack(1, t.bias, 0, cols, padded, bias);
+    if (t.start) pack(1, t.start, 0, cols, padded, start);
+    t.start = t.start ? start : NULL;
     t.b = b;
     t.ldb = t.ldc = padded;
     t.bias = t.bias ? bias : NULL;
     t.c = c;
     for (size_t i = 0; i < m; i += CHAIN_ROWS, t.a += CHAIN_ROWS * t.lda) {
         size_t rows = m - i < CHAIN_ROWS ? m - i : CHAIN_ROWS;
-        if (t.go_on) pack(rows, to + i * ldc, ldc, cols, padded, c);
+        if (t.go_on && !t.start) pack(rows, to + i * ldc, ldc, cols, padded, c);
         kernels->panel(&t, rows, padded);
-        for (size_t r = 0; r < rows; r++)
-            memcpy(to + (i + r) * ldc, c + r * padded, cols * sizeof *c);
+        for (size_t j = 0; j < cols; j++)
+            for (size_t r = 0; r < rows; r++) to[(i + r) * ldc + j] = c[r * padded + j];
     }
 }
 
@@ -86,7 +90,8 @@ void chain_gemm_with(const struct chain_kernels *kernels, size_t m, size_t n, si
                 .b = b.packed ? b.v + first * n + rows * j : b.v + first * b.ld + j,
                 .ldb = b.packed ? cols : b.ld,
                 .bias = bias && !accumulate && end == k ? bias + j : NULL,
-                .go_on = accumulate || first > 0,
+                .go_on = accumulate || first > 0 || b.start,
+                .start = b.start && first == 0 ? b.start + j : NULL,
                 .c = c + j,
                 .ldc = ldc,
             };
@@ -124,7 +129,7 @@ static const struct chain_kernels *best(void)
 void chain_gemm(size_t m, size_t n, size_t k, const float *a, size_t lda, const float *b,
                 size_t ldb, const float *bias, bool accumulate, float *c, size_t ldc)
 {
-    chain_gemm_with(best(), m, n, k, a, lda, (struct chain_matrix){b, ldb, false}, bias,
+    chain_gemm_with(best(), m, n, k, a, lda, (struct chain_matrix){b, ldb, false, NULL}, bias,
                     accumulate, c, ldc);
 }
 
@@ -137,8 +142,15 @@ void chain_gemm_packed(size_t m, size_t n, size_t k, const float *a, size_t lda,
                        const float *packed, const float *bias, bool accumulate, float *c,
                        size_t ldc)
 {
-    chain_gemm_with(best(), m, n, k, a, lda, (struct chain_matrix){packed, 0, true}, bias,
+    chain_gemm_with(best(), m, n, k, a, lda, (struct chain_matrix){packed, 0, true, NULL}, bias,
                     accumulate, c, ldc);
+}
+
+void chain_gemm_from(const float *start, size_t m, size_t n, size_t k, const float *a,
+                     size_t lda, const float *packed, const float *bias, float *c, size_t ldc)
+{
+    chain_gemm_with(best(), m, n, k, a, lda, (struct chain_matrix){packed, 0, true, start}, bias,
+                    false, c, ldc);
 }
 
 void chain_gemm_reference(size_t m, size_t n, size_t k, const float *a, size_t lda,

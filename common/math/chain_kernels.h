@@ -17,6 +17,7 @@ struct chain_panel {
     size_t lda, ldb;
     const float *bias; /* NULL: none */
     bool go_on;        /* chains start from c, not from +0 */
+    const float *start; /* with go_on: from this one row instead; or NULL */
     float *c;
     size_t ldc;
 };
@@ -44,6 +45,7 @@ struct chain_matrix {
     const float *v;
     size_t ld; /* unless packed */
     bool packed;
+    const float *start; /* as in chain_gemm_from; or NULL */
 };
 /* chain_gemm, chain_gemm_packed and chain_pack with given kernels (tests). */
 void chain_gemm_with(const struct chain_kernels *kernels, size_t m, size_t n, size_t k,

@@ -14,19 +14,25 @@ ALWAYS_INLINE void tile(const struct chain_panel *t, const size_t rows, const si
                         const float *a, float *c)
 {
     V s[CHAIN_ROWS][WIDE_VECTORS];
+    const float *from = t->start ? t->start : c;
+    const size_t ld_from = t->start ? 0 : t->ldc;
 #pragma GCC unroll 8
     for (size_t i = 0; i < rows; i++)
 #pragma GCC unroll 8
         for (size_t j = 0; j < vectors; j++)
-            s[i][j] = t->go_on ? LOAD(c + i * t->ldc + j * VW) : (V)ZERO();
+            s[i][j] = t->go_on ? LOAD(from + i * ld_from + j * VW) : (V)ZERO();
+#pragma GCC unroll 8
+    for (size_t i = 0; i < rows; i++) PREFETCH(c + (rows + i) * t->ldc);
     const float *b = t->b;
-    for (size_t p = 0; p < t->k; p++, b += t->ldb) {
+    const size_t lda = t->lda, ldb = t->ldb;
+#pragma GCC unroll 2
+    for (const float *end = a + t->k; a != end; a++, b += ldb) {
         V y[WIDE_VECTORS];
 #pragma GCC unroll 8
         for (size_t j = 0; j < vectors; j++) y[j] = LOAD(b + j * VW);
 #pragma GCC unroll 8
         for (size_t i = 0; i < rows; i++) {
-            V x = BROADCAST(a[i * t->lda + p]);
+            V x = BROADCAST(a[i * lda]);
 #pragma GCC unroll 8
             for (size_t j = 0; j < vectors; j++) s[i][j] = FMA(x, y[j], s[i][j]);
         }

@@ -1,5 +1,7 @@
 /* Where the rows are that a chunk's keys ask for: in the file where it holds them as floats,
  * else unpacked or made; or the file's projected rows. */
+#include <string.h>
+
 #include "model/tables.h"
 #include "serve/infer/chunk.h"
 
@@ -54,13 +56,13 @@ static bool make_room(struct mtps_scorer *s)
     return grow_identity(s, occurrences);
 }
 
-/* Keys of id feature i are asked of one of the model's tables. */
-static void request(struct mtps_scorer *s, size_t i, size_t table, size_t slot, size_t **place)
+/* The first n keys of id feature i are asked of one of the model's tables. */
+static void request(struct mtps_scorer *s, size_t i, size_t n, size_t table, size_t slot, size_t **place)
 {
     const struct chunk_ids *ids = &s->ids[i];
-    s->requests[s->n_requests] = (struct lookup_request){&s->model->tables[table], ids->keys, ids->n, *place};
+    s->requests[s->n_requests] = (struct lookup_request){&s->model->tables[table], ids->keys, n, *place};
     s->wanted[s->n_requests++] = (struct chunk_wanted){i, table, slot};
-    *place += ids->n;
+    *place += n;
 }
 
 static void request_rows(struct mtps_scorer *s)
@@ -75,13 +77,16 @@ static void request_rows(struct mtps_scorer *s)
         size_t feature = schema->plan->ids[i], t = schema->features[feature].table, slot = s->n_slots[t];
         struct chunk_ids *ids = &s->ids[i];
         if (m->projected[feature]) {
-            request(s, i, kinds->deep_table[t], SIZE_MAX, &place);
+            request(s, i, ids->n, kinds->deep_table[t], SIZE_MAX, &place);
             continue;
         }
-        for (size_t j = 0; j < ids->n; j++) ids->idx[j] = (uint32_t)(slot + j);
-        if (kinds->deep[feature]) request(s, i, kinds->deep_table[t], slot, &place);
-        if (kinds->wide[feature]) request(s, i, kinds->wide_table[t], slot, &place);
-        s->n_slots[t] += ids->n;
+        /* One key in all rows, as a user's are among candidates, is looked up once. */
+        bool one = ids->n > 1 && !memcmp(ids->keys, ids->keys + 1, (ids->n - 1) * sizeof *ids->keys);
+        size_t n = one ? 1 : ids->n;
+        for (size_t j = 0; j < ids->n; j++) ids->idx[j] = (uint32_t)(slot + (one ? 0 : j));
+        if (kinds->deep[feature]) request(s, i, n, kinds->deep_table[t], slot, &place);
+        if (kinds->wide[feature]) request(s, i, n, kinds->wide_table[t], slot, &place);
+        s->n_slots[t] += n;
     }
 }
 

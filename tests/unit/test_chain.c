@@ -55,7 +55,7 @@ static void same_as_reference(struct space *s, const struct chain_kernels *kerne
     const float *a = s->a + d.shift, *b = s->b + d.shift,
                 *bias = d.bias ? s->bias + d.shift : NULL;
     float *c = s->c + d.shift, *want = s->want + d.shift;
-    struct chain_matrix forms[] = {{b, ldb, false}, {s->packed, 0, true}};
+    struct chain_matrix forms[] = {{b, ldb, false, NULL}, {s->packed, 0, true, NULL}};
     chain_pack_with(kernels, d.n, d.k, b, ldb, s->packed);
     for (size_t i = 0; i < size; i++)
         want[i] = i % ldc < d.n ? (float)(i % 89) - 44.3f : guard;
@@ -69,6 +69,13 @@ static void same_as_reference(struct space *s, const struct chain_kernels *kerne
             fail_msg("%s m %zu n %zu k %zu shift %zu bias %d accumulate %d packed %zu",
                      kernels->name, d.m, d.n, d.k, d.shift, d.bias, d.accumulate, f);
     }
+    if (!d.accumulate || !d.bias) return;
+    forms[1].start = a; /* one row that all chains go on from */
+    for (size_t i = 0; i < d.m; i++) memcpy(want + i * ldc, a, d.n * sizeof *a);
+    chain_gemm_reference(d.m, d.n, d.k, a, lda, b, ldb, NULL, true, want, ldc);
+    for (size_t i = 0; i < size; i++) want[i] += i % ldc < d.n ? bias[i % ldc] : 0;
+    chain_gemm_with(kernels, d.m, d.n, d.k, a, lda, forms[1], bias, false, c, ldc);
+    assert_memory_equal(c, want, size * sizeof *c);
 }
 
 static void every_kernel(struct space *s, struct shape d)

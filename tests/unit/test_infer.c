@@ -303,6 +303,33 @@ static void test_infer_on_bf16_and_with_shared_inputs(void **state)
         }
 }
 
+/* One user has all rows, or another begins in the first chunk or with the second. Three inputs
+ * leave one product after the user's, seven leave several. */
+static void test_candidates_of_one_user_have_the_bits_of_single_rows(void **state)
+{
+    (void)state;
+    static const size_t changes[] = {ROWS, 127, 128};
+    for (size_t i = 0; i < 12; i++) {
+        const struct how how = {i / 6, 1};
+        float all[ROWS * 2], one[2];
+        struct toy t;
+        toy_create(&t, &(struct toy_cfg){.type = MODEL_MMOE, .n_rows = ROWS, .n_tasks = 2, .count = 3,
+                                         .experts = {9}, .n_inputs = i % 2 ? 3 : 7, .seed = 3});
+        toy_randomise(&t);
+        uint32_t *user = (uint32_t *)(uintptr_t)t.batch.ids[t.inputs[0].place].idx;
+        for (size_t r = 0; r < ROWS; r++) user[r] = r >= changes[i % 3];
+        infer_as(&t, how, &t.batch, &t.rows, all);
+        for (size_t r = 1; r < ROWS; r += 9) {
+            struct toy_part p;
+            toy_part_create(&t, r, 1, &p);
+            infer_as(&t, how, &p.batch, &p.rows, one);
+            assert_memory_equal(one, all + 2 * r, sizeof one);
+            toy_part_destroy(&p);
+        }
+        toy_destroy(&t);
+    }
+}
+
 /* Features are added in order of name, whatever order the configuration has. */
 static void test_infer_bits_do_not_depend_on_feature_order(void **state)
 {
@@ -683,6 +710,7 @@ int main(void)
         cmocka_unit_test(test_infer_agrees_with_the_reference),
         cmocka_unit_test(test_infer_bits_do_not_depend_on_neighbours),
         cmocka_unit_test(test_infer_on_bf16_and_with_shared_inputs),
+        cmocka_unit_test(test_candidates_of_one_user_have_the_bits_of_single_rows),
         cmocka_unit_test(test_infer_bits_do_not_depend_on_feature_order),
         cmocka_unit_test(test_infer_new_feature_with_zero_weights_changes_nothing),
         cmocka_unit_test(test_infer_new_task_leaves_the_others),
