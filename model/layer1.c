@@ -8,6 +8,8 @@
 #include "model/layer1_impl.h"
 #include "model/layers.h"
 
+enum { AHEAD = 12 }; /* rows between a prefetch and its use */
+
 /* ---- making ---- */
 
 static bool in_project(const struct layer1 *l, size_t input)
@@ -29,12 +31,13 @@ static void lay_out(struct layer1 *l)
         if (in_project(l, i)) l->project[l->n_project++] = i;
         if (!in_run(l, i)) continue;
         if (i == 0 || !in_run(l, i - 1))
-            l->runs[l->n_runs++] = (struct layer1_run){.first = i, .offset = l->offset[i]};
+            l->runs[l->n_runs++] =
+                (struct layer1_run){.first = i, .offset = l->offset[i], .before = l->x_width};
         struct layer1_run *run = &l->runs[l->n_runs - 1];
         run->end = i + 1;
         run->has_ids |= l->inputs[i].kind == INPUT_ID;
         run->width += l->inputs[i].width;
-        if (run->width > l->x_width) l->x_width = run->width;
+        l->x_width += l->inputs[i].width;
     }
 }
 
@@ -161,8 +164,11 @@ static void gather_id(const struct layer1 *l, const struct batch *b, const struc
     const struct batch_id *id = &b->ids[in->place];
     size_t dim = l->table_dim[in->table];
     if (!id->off) {
-        for (size_t s = 0; s < b->n_rows; s++)
-            memcpy(x + s * ldx, layer1_row(l, b, rows, in, id->idx[s]), dim * sizeof *x);
+        for (size_t s = 0; s < b->n_rows; s++) {
+            if (s + AHEAD < b->n_rows) PREFETCH(layer1_row(l, b, rows, in, id->idx[s + AHEAD]));
+            PREFETCH(x + (s + AHEAD) * ldx);
+            layer1_copy_row(dim, layer1_row(l, b, rows, in, id->idx[s]), x + s * ldx);
+        }
         return;
     }
     const float *scale = layer1_scale(l, b, input, w);
@@ -180,12 +186,17 @@ static void gather_id(const struct layer1 *l, const struct batch *b, const struc
     }
 }
 
-void layer1_fill_x(const struct layer1 *l, const struct layer1_run *run, const struct batch *b,
-                   const struct model_rows *rows, struct layer1_work *w)
+static float *x_of(const struct layer1_run *run, const struct layer1_work *w)
+{
+    return w->x + run->before * w->max_rows;
+}
+
+const float *layer1_fill_x(const struct layer1 *l, const struct layer1_run *run, const struct batch *b,
+                           const struct model_rows *rows, struct layer1_work *w)
 {
     for (size_t i = run->first; i < run->end; i++) {
         const struct model_input *in = &l->inputs[i];
-        float *x = w->x + (l->offset[i] - run->offset);
+        float *x = x_of(run, w) + (l->offset[i] - run->offset);
         if (in->kind == INPUT_ID) {
             gather_id(l, b, rows, i, w, x, run->width);
             continue;
@@ -193,6 +204,7 @@ void layer1_fill_x(const struct layer1 *l, const struct layer1_run *run, const s
         for (size_t s = 0; s < b->n_rows; s++)
             memcpy(x + s * run->width, b->dense + s * b->n_dense + in->place, in->width * sizeof *x);
     }
+    return x_of(run, w);
 }
 
 void layer1_one_hot_forward(const struct layer1 *l, size_t n, const float *W, size_t ldw,
@@ -216,9 +228,8 @@ void layer1_forward(const struct layer1 *l, const float *W, size_t ldw, const fl
     struct gemm g = {.m = b->n_rows, .n = l->n_out, .c = y, .ldc = ldy, .start = bias};
     for (size_t i = 0; i < l->n_runs; i++) {
         const struct layer1_run *run = &l->runs[i];
-        layer1_fill_x(l, run, b, rows, w);
         g.k = run->width;
-        g.a = (struct gemm_operand){w->x, run->width, false};
+        g.a = (struct gemm_operand){layer1_fill_x(l, run, b, rows, w), run->width, false};
         g.b = (struct gemm_operand){W + run->offset * ldw, ldw, false};
         gemm_run(&g);
         g.start = y;
@@ -247,7 +258,6 @@ VECTOR_CLONES
 void layer1_scatter(const struct layer1 *l, const struct layer1_run *run, const struct batch *b,
                     const struct layer1_work *w, float *const *row_grad)
 {
-    enum { AHEAD = 8 };
     for (size_t s = 0; s < b->n_rows; s++)
         for (size_t i = run->first; i < run->end; i++) {
             const struct model_input *in = &l->inputs[i];
@@ -265,12 +275,11 @@ void layer1_scatter(const struct layer1 *l, const struct layer1_run *run, const 
 }
 
 static void run_backward(const struct layer1 *l, const struct layer1_run *run, const float *W, size_t ldw,
-                         const struct batch *b, const struct model_rows *rows, struct layer1_work *w,
+                         const struct batch *b, struct layer1_work *w,
                          const float *dy, size_t ldy, float *dW, float *const *row_grad)
 {
-    if (l->n_runs > 1) layer1_fill_x(l, run, b, rows, w); /* else x is still that of forward */
     const struct gemm dw = {.m = run->width, .n = l->n_out, .k = b->n_rows,
-                            .a = {w->x, run->width, true}, .b = {dy, ldy, false},
+                            .a = {x_of(run, w), run->width, true}, .b = {dy, ldy, false},
                             .c = dW + run->offset * ldw, .ldc = ldw};
     const struct gemm dx = {.m = b->n_rows, .n = run->width, .k = l->n_out,
                             .a = {dy, ldy, false}, .b = {W + run->offset * ldw, ldw, true},
@@ -296,13 +305,13 @@ void layer1_one_hot_backward(const struct layer1 *l, size_t n, const struct batc
 }
 
 void layer1_backward(const struct layer1 *l, const float *W, size_t ldw, const struct batch *b,
-                     const struct model_rows *rows, struct layer1_work *w, const float *dy, size_t ldy,
+                     struct layer1_work *w, const float *dy, size_t ldy,
                      float *dW, float *dbias, float *const *row_grad)
 {
     memset(dbias, 0, l->n_out * sizeof *dbias);
     if (!l->n_project) layers_sum_rows(b->n_rows, l->n_out, dy, ldy, dbias);
     for (size_t i = 0; i < l->n_runs; i++)
-        run_backward(l, &l->runs[i], W, ldw, b, rows, w, dy, ldy, dW, row_grad);
+        run_backward(l, &l->runs[i], W, ldw, b, w, dy, ldy, dW, row_grad);
     if (l->n_project) layer1_project_backward(l, W, ldw, b, w, dy, ldy, dW, dbias, row_grad);
     layer1_one_hot_backward(l, l->n_out, b, dy, ldy, dW, ldw);
 }

@@ -34,7 +34,7 @@ void layer1_forward(const struct layer1 *l, const float *W, size_t ldw, const fl
 /* dW[D, ldw] and dbias[N] are overwritten, row_grad[t][U_t, dim] is added to.
  * Must follow the forward of the same batch with the same work. */
 void layer1_backward(const struct layer1 *l, const float *W, size_t ldw, const struct batch *b,
-                     const struct model_rows *rows, struct layer1_work *w, const float *dy, size_t ldy,
+                     struct layer1_work *w, const float *dy, size_t ldy,
                      float *dW, float *dbias, float *const *row_grad);
 
 /* The layer on bf16 (bf16.h). Both forms multiply by these kernels, which round rows, W and

@@ -129,8 +129,8 @@ static void round_inputs(const struct layer1 *l, const struct batch *b,
 {
     const struct term *t = w->bf16->terms;
     for (size_t i = 0; i < l->n_runs; i++, t++) {
-        layer1_fill_x(l, &l->runs[i], b, rows, w);
-        bf16_narrow(b->n_rows, t->width, w->x, t->width, t->x, t->ld);
+        const float *x = layer1_fill_x(l, &l->runs[i], b, rows, w);
+        bf16_narrow(b->n_rows, t->width, x, t->width, t->x, t->ld);
     }
     layer1_project_begin(l, b, rows, w);
     for (size_t i = 0; i < l->n_project; i++, t++) {

@@ -2,6 +2,8 @@
 #ifndef MTPS_MODEL_LAYER1_IMPL_H
 #define MTPS_MODEL_LAYER1_IMPL_H
 
+#include <string.h>
+
 #include "model/layer1.h"
 #include "model/layer1_kernels.h"
 
@@ -12,6 +14,7 @@ struct layer1_run {
     size_t first, end; /* inputs; those of another form are not in the run's way: they end it */
     size_t offset;     /* first row of W */
     size_t width;
+    size_t before; /* width of the runs before it */
     bool has_ids;
 };
 
@@ -21,7 +24,7 @@ struct layer1 {
     size_t *offset;    /* [n_inputs] first row of W */
     size_t *table_dim; /* [n_tables] */
     struct layer1_run *runs;
-    size_t n_runs, x_width; /* widest run */
+    size_t n_runs, x_width; /* of all runs */
     size_t *project;        /* inputs in project form, config order */
     size_t n_project;
     const struct layer1_kernels *kernels;
@@ -39,7 +42,7 @@ struct layer1_feature {
 
 struct layer1_work {
     size_t max_rows;
-    float *x, *dx;   /* [B, x_width] */
+    float *x, *dx;   /* [B, width] x of one run after the other; dx of one run */
     float *scale;    /* [n_inputs, B] pooling factors, where pool is not sum */
     float *e, *de;   /* packed rows of all project features, and their gradients */
     float *p;        /* [sum of U_f, KERNEL_COLS] */
@@ -73,9 +76,9 @@ struct layer1_block {
 /* 64, 32 or 16 columns for vector kernels, fewer for plain ones; none at the end. */
 struct layer1_block layer1_block_at(const struct layer1 *l, size_t first);
 
-/* w->x = the run's inputs; row_grad += w->dx. Their stride is the run's width. */
-void layer1_fill_x(const struct layer1 *l, const struct layer1_run *run, const struct batch *b,
-                   const struct model_rows *rows, struct layer1_work *w);
+/* Gives the run's inputs; row_grad += w->dx. Their stride is the run's width. */
+const float *layer1_fill_x(const struct layer1 *l, const struct layer1_run *run, const struct batch *b,
+                           const struct model_rows *rows, struct layer1_work *w);
 void layer1_scatter(const struct layer1 *l, const struct layer1_run *run, const struct batch *b,
                     const struct layer1_work *w, float *const *row_grad);
 /* Levels, in the first n columns of the given matrices. */
@@ -109,6 +112,14 @@ static inline const float *layer1_row(const struct layer1 *l, const struct batch
     size_t row = place ? place[at] : at;
     if (!rows->part) return rows->rows[in->table] + row * l->table_dim[in->table];
     return rows->rows[in->table] + row * rows->part[in->table].width + rows->part[in->table].first;
+}
+
+/* memcpy without a call, so that the cache misses of many short rows overlap. */
+static inline void layer1_copy_row(size_t n, const float *from, float *to)
+{
+    size_t i = 0;
+    for (; i + 8 <= n; i += 8) memcpy(to + i, from + i, 8 * sizeof *to);
+    if (i < n) memcpy(to + i, from + i, (n - i) * sizeof *to);
 }
 
 #endif

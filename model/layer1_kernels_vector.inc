@@ -47,6 +47,7 @@ ALWAYS_INLINE void small_rows(const size_t rows, const size_t vectors, struct sm
         if (t.go_on) {
             UNROLLED(i, rows) UNROLLED(j, vectors) acc[i][j] = LOAD(c + i * t.ldc + j * VW);
         }
+#pragma GCC unroll 2
         for (size_t p = 0; p < t.k; p++, a += t.k_step, b += t.ldb) {
             V y[STRIP_VECTORS];
             UNROLLED(j, vectors) y[j] = LOAD(b + j * VW);
@@ -85,11 +86,21 @@ ALWAYS_INLINE void small_product(struct small t)
 
 /* ---- forward ---- */
 
-static void product(const struct kernel_rows *r, const float *W, size_t ldw, size_t cols, float *p)
+ALWAYS_INLINE void product_of(const size_t ld, const size_t cols, const struct kernel_rows *r,
+                              const float *W, size_t ldw, float *p)
 {
     small_product((struct small){.m = r->n, .n = cols, .k = r->dim,
-                                 .a = r->e, .row_step = r->ld, .k_step = 1,
+                                 .a = r->e, .row_step = ld, .k_step = 1,
                                  .b = W, .ldb = ldw, .c = p, .ldc = cols});
+}
+
+/* Here and backward, the usual strides as constants save a third of the instructions. */
+static void product(const struct kernel_rows *r, const float *W, size_t ldw, size_t cols, float *p)
+{
+    if (r->ld == LINE && cols == KERNEL_COLS)
+        product_of(LINE, KERNEL_COLS, r, W, ldw, p);
+    else
+        product_of(r->ld, cols, r, W, ldw, p);
 }
 
 ALWAYS_INLINE void gather_block(const size_t vectors, struct kernel_index index, const float *p,
@@ -102,6 +113,7 @@ ALWAYS_INLINE void gather_block(const size_t vectors, struct kernel_index index,
             PREFETCH(y.to + AHEAD * y.ld_to + j * LINE);
         }
         UNROLLED(j, vectors) acc[j] = LOAD(y.from + j * VW);
+#pragma GCC unroll 2
         for (size_t f = 0; f < index.F; f++) {
             const float *from = p + (size_t)index.row[s * index.ld + f] * vectors * VW;
             UNROLLED(j, vectors) acc[j] = ADD(acc[j], LOAD(from + j * VW));
@@ -174,34 +186,44 @@ static void sum_block(const struct kernel_rows *r, size_t first, size_t n, const
 }
 
 /* wt[cols, ld] = the block's columns of W[dim, ldw], transposed; zeros from dim on. */
-static void transpose_block(const struct kernel_rows *r, const float *W, size_t ldw, size_t cols, float *wt)
+ALWAYS_INLINE void transpose_block(const size_t ld, const struct kernel_rows *r, const float *W,
+                                   size_t ldw, size_t cols, float *wt)
 {
-    size_t d = 0, ld = r->ld;
+    size_t d = 0;
     for (; d + 8 <= r->dim; d += 8)
         for (size_t c = 0; c < cols; c += 8) transpose_8x8(W + d * ldw + c, ldw, wt + c * ld + d, ld);
     for (; d < ld; d++)
         for (size_t c = 0; c < cols; c++) wt[c * ld + d] = d < r->dim ? W[d * ldw + c] : 0;
 }
 
-static void backward(const struct kernel_rows *r, const float *dy, const float *W, size_t ldw,
-                     size_t cols, float *dW, size_t lddw)
+ALWAYS_INLINE void backward_of(const size_t ld, const size_t cols, const struct kernel_rows *r,
+                               const float *dy, const float *W, size_t ldw, float *dW, size_t lddw)
 {
     float *s = r->space, *wt = s + KERNEL_SUMMED * KERNEL_COLS;
-    transpose_block(r, W, ldw, cols, wt);
+    transpose_block(ld, r, W, ldw, cols, wt);
     size_t u = 0;
     do { /* also once without rows, which clears dW */
         size_t n = r->n - u < KERNEL_SUMMED ? r->n - u : KERNEL_SUMMED;
         sum_block(r, u, n, dy, cols, s);
         small_product((struct small){.m = r->dim, .n = cols, .k = n,
-                                     .a = r->e + u * r->ld, .row_step = 1, .k_step = r->ld,
+                                     .a = r->e + u * ld, .row_step = 1, .k_step = ld,
                                      .b = s, .ldb = KERNEL_COLS,
                                      .c = dW, .ldc = lddw, .go_on = u > 0});
-        small_product((struct small){.m = n, .n = r->ld, .k = cols,
+        small_product((struct small){.m = n, .n = ld, .k = cols,
                                      .a = s, .row_step = KERNEL_COLS, .k_step = 1,
-                                     .b = wt, .ldb = r->ld,
-                                     .c = r->de + u * r->ld, .ldc = r->ld, .go_on = true});
+                                     .b = wt, .ldb = ld,
+                                     .c = r->de + u * ld, .ldc = ld, .go_on = true});
         u += n;
     } while (u < r->n);
+}
+
+static void backward(const struct kernel_rows *r, const float *dy, const float *W, size_t ldw,
+                     size_t cols, float *dW, size_t lddw)
+{
+    if (r->ld == LINE && cols == KERNEL_COLS)
+        backward_of(LINE, KERNEL_COLS, r, dy, W, ldw, dW, lddw);
+    else
+        backward_of(r->ld, cols, r, dy, W, ldw, dW, lddw);
 }
 
 const struct layer1_kernels KERNELS = {NAME, LINE, product, gather, gather_multi, sum_block, backward};

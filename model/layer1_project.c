@@ -35,7 +35,7 @@ static void pack(const struct layer1 *l, const struct batch *b, const struct mod
             .single = id->off == NULL,
             .input = input};
         for (size_t u = 0; u < id->n_distinct; u++) {
-            memcpy(e + u * ld, layer1_row(l, b, rows, in, u), dim * sizeof *e);
+            layer1_copy_row(dim, layer1_row(l, b, rows, in, u), e + u * ld);
             if (ld > dim) memset(e + u * ld + dim, 0, (ld - dim) * sizeof *e);
         }
         memset(de, 0, id->n_distinct * ld * sizeof *de);

@@ -20,7 +20,7 @@ void layers_dense_forward(const struct layers_dense *d, enum product kind, bool 
 {
     struct gemm g = {.m = d->rows, .n = d->out, .k = d->in,
                      .a = {d->x, d->ldx, false}, .b = {d->w, d->ldw, false},
-                     .c = y, .ldc = ldy, .bias = d->b, .relu = relu};
+                     .c = y, .ldc = ldy, .bias = d->b, .relu = relu, .cache = d->caches};
     if (d->rounded != NULL) {
         bf16_run(d->rounded->kernels, &g,
                  (struct bf16_operands){.b = d->rounded->forward, .a = d->x16, .c = d->y16});
@@ -40,7 +40,7 @@ void layers_product(enum product kind, size_t rows, size_t in, size_t out, const
                     size_t ldx, const float *w, size_t ldw, const float *b, float *y,
                     size_t ldy)
 {
-    const struct layers_dense d = {rows, in, out, x, w, b, ldx, ldw, NULL, NULL, NULL};
+    const struct layers_dense d = {rows, in, out, x, w, b, ldx, ldw, NULL, NULL, NULL, NULL};
     layers_dense_forward(&d, kind, false, y, ldy);
 }
 
@@ -110,7 +110,8 @@ void layers_dense_backward(const struct layers_dense *d, const struct layers_gra
                             .a = {g->dy, g->ldy, false}, .b = {d->w, d->ldw, true},
                             .c = g->dx, .ldc = g->lddx,
                             .start = g->add ? g->dx : NULL, .ld_start = g->lddx,
-                            .mask = g->relu ? d->x : NULL};
+                            .mask = g->relu ? d->x : NULL,
+                            .cache = d->caches != NULL ? &d->caches[1] : NULL};
     if (g->db != NULL && g->dy16 != NULL)
         bf16_sum_rows(d->rows, d->out, g->dy16, g->ldy, g->db);
     else if (g->db != NULL)
@@ -131,7 +132,7 @@ void layers_product_backward(bool add, size_t rows, size_t in, size_t out, const
                              size_t ldx, const float *w, size_t ldw, const float *dy,
                              size_t ldy, float *dx, size_t lddx, float *dw, float *db)
 {
-    const struct layers_dense d = {rows, in, out, x, w, NULL, ldx, ldw, NULL, NULL, NULL};
+    const struct layers_dense d = {rows, in, out, x, w, NULL, ldx, ldw, NULL, NULL, NULL, NULL};
     layers_dense_backward(&d, &(struct layers_grads){dy, dx, dw, db, ldy, lddx, add, false, NULL, NULL});
 }
 

@@ -27,6 +27,7 @@ void layers_product_backward(bool add, size_t rows, size_t in, size_t out, const
                              size_t ldy, float *dx, size_t lddx, float *dw, float *db);
 
 /* The same two, also on bf16, and with a relu computed while results are stored. */
+struct gemm_cache;
 struct rounded_weights;
 struct layers_dense {
     size_t rows, in, out;
@@ -35,6 +36,7 @@ struct layers_dense {
     const struct rounded_weights *rounded; /* w for products on bf16; NULL: f32 */
     const uint16_t *x16; /* with rounded: x and y where they are stored as bf16, else NULL */
     uint16_t *y16;
+    struct gemm_cache *caches; /* [2] of w and of w transposed (gemm.h), or NULL */
 };
 struct layers_grads {
     const float *dy;

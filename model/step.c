@@ -28,6 +28,9 @@ struct model_work {
     double *weight; /* [K] of dwa */
     double *factor; /* [K] of the step: what multiplies a task's gradient */
     struct rounded *rounded; /* NULL: products in f32 */
+    struct gemm_cache *caches; /* f32: those of the chunk, or NULL */
+    size_t n_caches;
+    float *packed;           /* their memory */
     bool same_params;        /* the next step need not pack its weights */
     struct surgery *surgery; /* NULL: balance does without */
 };
@@ -55,6 +58,39 @@ static enum status make_chunk(const struct model *m, struct model_work *w,
     return ST_OK;
 }
 
+/* Floats of cache i. First layers are multiplied by their blocks, or by layer 1. */
+static size_t cache_floats(const struct net *net, size_t i)
+{
+    size_t in, out;
+    if (i / 2 < net->n_blocks) {
+        const struct net_block *b = &net->blocks[i / 2];
+        in = b->src != NET_X ? b->in : 0;
+        out = b->n;
+    } else {
+        const struct net_layer *l = &net->layers[i / 2 - net->n_blocks];
+        in = l->in;
+        out = l->out;
+        for (size_t u = 0; u < net->n_units; u++)
+            if (l == &net->layers[net->units[u].first]) return 0;
+    }
+    return i % 2 == 0 ? gemm_cache_floats(in, out) : gemm_cache_floats(out, in);
+}
+
+/* Weights are packed once a step where several chunks read them. */
+static enum status make_caches(const struct net *net, struct model_work *w, struct error *err)
+{
+    size_t floats = 0;
+    if (w->rounded != NULL || w->max_rows <= w->chunk->max) return ST_OK;
+    w->n_caches = 2 * (net->n_blocks + net->n_layers);
+    for (size_t i = 0; i < w->n_caches; i++) floats += cache_floats(net, i);
+    w->chunk->caches = w->caches = mem_zeroed(w->n_caches, sizeof *w->caches);
+    w->packed = mem_hot(floats, sizeof *w->packed);
+    if (!w->caches || !w->packed) return mem_error(err, "lane", floats * sizeof *w->packed);
+    for (size_t i = 0, at = 0; i < w->n_caches; at += cache_floats(net, i++))
+        w->caches[i].packed = w->packed + at;
+    return ST_OK;
+}
+
 static bool y_has_norm(const struct net *net)
 {
     for (size_t i = 0; i < net->n_layers; i++)
@@ -76,8 +112,8 @@ static enum status make_y(const struct model *m, struct model_work *w, struct er
         if (w->y16 == NULL) return mem_error(err, "lane", n * sizeof *w->y16);
         n = w->chunk->max * width;
     }
-    w->chunk->act[NET_Y] = w->y = mem_zeroed(n, sizeof *w->y);
-    w->chunk->grad[NET_Y] = w->dy = mem_zeroed(n, sizeof *w->dy);
+    w->chunk->act[NET_Y] = w->y = mem_hot(n, sizeof *w->y);
+    w->chunk->grad[NET_Y] = w->dy = mem_hot(n, sizeof *w->dy);
     return w->y && w->dy ? ST_OK : mem_error(err, "lane", n * sizeof *w->y);
 }
 
@@ -97,6 +133,7 @@ enum status model_work_create(const struct model *m, const struct model_caps *ca
     w->max_rows = caps->max_rows;
     enum status st = make_chunk(m, w, err);
     if (st == ST_OK) st = make_y(m, w, err);
+    if (st == ST_OK) st = make_caches(&m->net, w, err);
     if (st == ST_OK && m->layer1 != NULL)
         st = layer1_work_create(m->layer1, caps, &w->layer1, err);
     if (st == ST_OK) st = attention_work_create(m, caps->max_rows, &w->attention, err);
@@ -126,6 +163,8 @@ void model_work_destroy(struct model_work *w)
     mem_free(w->keys);
     mem_free(w->y);
     mem_free(w->dy);
+    mem_free(w->caches);
+    mem_free(w->packed);
     mem_free(w->y16);
     mem_free(w->dy16);
     mem_free(w);
@@ -151,7 +190,8 @@ void model_work_same_params(struct model_work *w)
 
 static void pack_weights(const struct model *m, const float *params, struct model_work *w)
 {
-    rounded_set(w->rounded, params);
+    for (size_t i = 0; i < w->n_caches; i++) w->caches[i].filled = false;
+    if (w->rounded != NULL) rounded_set(w->rounded, params);
     if (w->dy16 == NULL) return;
     const struct net_block *x = &m->net.blocks[m->net.x_block];
     layer1_bf16_set(m->layer1, params + x->w, w->layer1);
@@ -184,8 +224,8 @@ static void zero_row_grad(const struct model *m, const struct batch *b,
 }
 
 static void input_backward(const struct model *m, const float *params,
-                           const struct batch *b, const struct model_rows *rows,
-                           struct model_work *w, float *grad, float *const *row_grad)
+                           const struct batch *b, struct model_work *w, float *grad,
+                           float *const *row_grad)
 {
     if (m->net.x_block == NET_NONE) return;
     const struct net_block *x = &m->net.blocks[m->net.x_block];
@@ -195,7 +235,7 @@ static void input_backward(const struct model *m, const float *params,
         layer1_bf16_backward(m->layer1, b, w->layer1, w->dy16, grad + x->w, grad + x->b,
                              row_grad);
     } else if (m->layer1 != NULL) {
-        layer1_backward(m->layer1, params + x->w, x->n, b, rows, w->layer1, w->dy, ld,
+        layer1_backward(m->layer1, params + x->w, x->n, b, w->layer1, w->dy, ld,
                         grad + x->w, grad + x->b, row_grad);
     } else {
         for (size_t r = 0; r < b->n_rows; r++) vec_add(ld, w->dy + r * ld, grad + x->b);
@@ -344,7 +384,7 @@ static void lane_step(const struct model *m, const float *params, const struct b
         }
         chunk_step(m, params, b, rows, first, scale, w, grad, row_grad, loss);
     }
-    input_backward(m, params, b, rows, w, grad, row_grad);
+    input_backward(m, params, b, w, grad, row_grad);
 }
 
 /* The same where lists are pooled by attention: before it and after it. */
@@ -369,7 +409,7 @@ bool model_step(const struct model *m, const float *params, const struct batch *
     assert((!m->net.dropout && w->surgery == NULL) || b->row != NULL);
     memset(loss, 0, m->n_tasks * sizeof *loss);
     zero_row_grad(m, b, row_grad);
-    if (w->rounded != NULL && !w->same_params) pack_weights(m, params, w);
+    if (!w->same_params) pack_weights(m, params, w);
     w->same_params = false;
     if (b->n_rows == 0) {
         memset(grad, 0, m->net.n_params * sizeof *grad);

@@ -37,13 +37,18 @@ static int must_fail(void)
     return 1;
 }
 
-void *mem_alloc(size_t bytes)
+static void *allocate(size_t alignment, size_t bytes)
 {
-    if (must_fail() || bytes > SIZE_MAX - ALIGNMENT) return NULL;
-    size_t rounded = (bytes + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
-    void *p = aligned_alloc(ALIGNMENT, rounded ? rounded : ALIGNMENT);
+    if (must_fail() || bytes > SIZE_MAX - alignment) return NULL;
+    size_t rounded = (bytes + alignment - 1) / alignment * alignment;
+    void *p = aligned_alloc(alignment, rounded ? rounded : alignment);
     if (p) atomic_fetch_add(&live_bytes, malloc_usable_size(p));
     return p;
+}
+
+void *mem_alloc(size_t bytes)
+{
+    return allocate(ALIGNMENT, bytes);
 }
 
 void *mem_array(size_t n, size_t size)
@@ -66,6 +71,15 @@ void mem_large(void *block, size_t bytes)
     if (!block || first >= end) return;
     /* Without them it is only slower. */
     (void)madvise((char *)block + (first - (size_t)block), end - first, MADV_HUGEPAGE);
+}
+
+void *mem_hot(size_t n, size_t size)
+{
+    if (size && n > SIZE_MAX / size) return NULL;
+    if (n * size < LARGE_PAGE / 2) return mem_zeroed(n, size);
+    void *p = allocate(LARGE_PAGE, n * size);
+    mem_large(p, n * size + LARGE_PAGE / 2);
+    return p ? memset(p, 0, n * size) : NULL;
 }
 
 void *mem_resize(void *block, size_t n, size_t size)

@@ -22,6 +22,9 @@ void mem_free(void *block);
 /* Ask for large pages where the block is so big that it is worth it: for memory that is used at
  * random, or at once. Before its first use. */
 void mem_large(void *block, size_t bytes);
+/* mem_zeroed for the few blocks that every step goes through: from 1 MiB on they lie on large
+ * pages, which adds up to 1 MiB. */
+void *mem_hot(size_t n, size_t size) MUST_USE;
 
 /* Says "out of memory: WHAT: N bytes" and gives ST_NOMEM. */
 enum status mem_error(struct error *err, const char *what, size_t bytes);

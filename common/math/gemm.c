@@ -59,6 +59,12 @@ bool gemm_is_fused(void)
     return fused;
 }
 
+size_t gemm_cache_floats(size_t k, size_t n)
+{
+    const struct gemm g = {.m = GEMM_AVX2_MAX_ROWS, .n = n, .k = k};
+    return gemm_avx2_takes(&g) && gemm_is_fused() ? gemm_avx2_packed(k, n) : 0;
+}
+
 void gemm_run(const struct gemm *g)
 {
     if (gemm_avx2_takes(g) && gemm_is_fused())

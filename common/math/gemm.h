@@ -17,6 +17,14 @@ struct gemm_operand {
     bool trans; /* stored transposed */
 };
 
+/* Keeps b packed for products that have the same one. Clear `filled` when b changes. */
+struct gemm_cache {
+    float *packed; /* [gemm_cache_floats(k, n)], 64-byte aligned */
+    bool filled;
+};
+/* A multiple of 16; 0 where products would not use a cache. */
+size_t gemm_cache_floats(size_t k, size_t n);
+
 /* c[m, n] = start + a[m, k] b[k, n], then bias, relu and mask in this order. What is NULL
  * or false is left out. c overlaps no input, but start may be c. */
 struct gemm {
@@ -29,6 +37,7 @@ struct gemm {
     const float *bias;  /* [n] added to every row */
     bool relu;
     const float *mask; /* [m, n] with stride ldc: c is 0 where mask is not above 0 */
+    struct gemm_cache *cache;
 };
 
 void gemm_run(const struct gemm *g);

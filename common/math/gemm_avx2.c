@@ -123,10 +123,14 @@ ALWAYS_INLINE void run_tile(const struct gemm *g, struct tile t, const size_t ve
     store_tile(g, t, s);
 }
 
-/* All tiles of t's rows. */
+/* All tiles of t's rows. Each prefetches a few of the lines of a transposed a that are
+ * packed next. */
 ALWAYS_INLINE void run_rows(const struct gemm *g, struct tile t)
 {
+    size_t p = t.i % GROUP == 0 ? 0 : g->k / 2, end = p + g->k / 2;
     for (t.j = 0; t.j < g->n;) {
+        for (size_t i = 0; t.k_step != 1 && i < 8 && p < end; i++, p++)
+            PREFETCH(g->a.v + p * g->a.ld + (t.i / GROUP + 2) * GROUP - 1);
         if ((t.j == 0 && t.i % GROUP == 0) || t.j + VW == g->n) {
             run_tile(g, t, 1, 2);
             t.j += VW;
@@ -206,11 +210,21 @@ static void run_blocks(const struct gemm *g, float *packed)
     for (size_t j = 0; j < g->n; j += block_size(g->n - j))
         for (size_t p = 0; p < g->k; p += block_size(g->k - p)) {
             struct gemm part = block_at(g, p, j);
-            (g->b.trans ? pack_b_transposed : pack_b)(part.k, part.n, part.b.v, part.b.ld,
-                                                      packed);
+            if (g->cache == NULL || !g->cache->filled)
+                (g->b.trans ? pack_b_transposed : pack_b)(part.k, part.n, part.b.v,
+                                                          part.b.ld, packed);
             part.b = (struct gemm_operand){packed, strip_floats(part.k), false};
             (g->a.trans ? run_block_transposed : run_block)(&part, j == 0);
+            if (g->cache != NULL) packed += part.n / VW * part.b.ld;
         }
+    if (g->cache != NULL) g->cache->filled = true;
+}
+
+size_t gemm_avx2_packed(size_t k, size_t n)
+{
+    size_t floats = 0;
+    for (; k > 0; k -= block_size(k)) floats += n / VW * strip_floats(block_size(k));
+    return floats;
 }
 
 /* Two sizes of stack frame: a hardened build touches every page of a frame in each call. */
@@ -230,5 +244,8 @@ static void run_large(const struct gemm *g)
 
 void gemm_avx2_run(const struct gemm *g)
 {
-    (g->n / VW * strip_floats(g->k) <= SMALL_FLOATS ? run_small : run_large)(g);
+    if (g->cache != NULL)
+        run_blocks(g, g->cache->packed);
+    else
+        (g->n / VW * strip_floats(g->k) <= SMALL_FLOATS ? run_small : run_large)(g);
 }

@@ -28,6 +28,8 @@ static inline bool gemm_avx2_takes(const struct gemm *g)
            g->n > 8 && g->m <= GEMM_AVX2_MAX_ROWS;
 }
 
+/* Floats of all blocks of a packed b. */
+size_t gemm_avx2_packed(size_t k, size_t n);
 /* Needs 420 KB of stack. */
 void gemm_avx2_run(const struct gemm *g);
 

@@ -17,3 +17,8 @@ void gemm_run(const struct gemm *g)
                         g->b.ld, g->start != NULL ? 1 : 0, g->c, g->ldc);
     gemm_end(g);
 }
+
+size_t gemm_cache_floats(UNUSED size_t k, UNUSED size_t n)
+{
+    return 0;
+}

@@ -96,7 +96,7 @@ int main(int argc, char **argv)
             t0 = now_ms();
             layer1_forward(layer[form], a.W, N, a.bias, &r.batch, &r.model_rows, work[form], a.y, N);
             double t1 = now_ms();
-            layer1_backward(layer[form], a.W, N, &r.batch, &r.model_rows, work[form], a.dy, N, a.dW, a.dbias,
+            layer1_backward(layer[form], a.W, N, &r.batch, work[form], a.dy, N, a.dW, a.dbias,
                             a.row_grad);
             ms[1 + 2 * form][round] = t1 - t0;
             ms[2 + 2 * form][round] = now_ms() - t1;

@@ -154,12 +154,29 @@ static void test_arena_out_of_memory(void **state)
     arena_destroy(NULL);
 }
 
+static void test_hot_blocks_are_zero_and_begin_a_large_page(void **state)
+{
+    (void)state;
+    uint64_t live = mem_live_bytes();
+    for (size_t n = 0; n < 5 << 20; n += 700001) {
+        char *p = mem_hot(n, 1);
+        assert_non_null(p);
+        assert_int_equal((uintptr_t)p % (n < 1 << 20 ? 64 : 2 << 20), 0);
+        assert_true(n == 0 || (p[0] == 0 && memcmp(p, p + 1, n - 1) == 0));
+        mem_free(memset(p, 1, n));
+    }
+    assert_null(mem_hot(SIZE_MAX / 2, 4));
+    assert_null(mem_hot(SIZE_MAX - 100, 1));
+    assert_int_equal(mem_live_bytes(), live);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_blocks_are_aligned),
         cmocka_unit_test(test_overflow_is_refused),
         cmocka_unit_test(test_zero_bytes),
+        cmocka_unit_test(test_hot_blocks_are_zero_and_begin_a_large_page),
         cmocka_unit_test(test_resize_keeps_contents),
         cmocka_unit_test(test_call_k_fails),
         cmocka_unit_test(test_counts),

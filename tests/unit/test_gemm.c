@@ -134,6 +134,17 @@ static void check_bits(struct space *s, const size_t shape[3], unsigned form)
     gemm_run(&got);
     gemm_run_blas(&want);
     assert_memory_equal(s->got, s->want, (got.m + 1) * got.ldc * sizeof(float));
+    size_t floats = gemm_cache_floats(got.k, got.n);
+    struct gemm_cache cache = {mem_zeroed(floats + 1, sizeof(float)), false};
+    for (size_t use = 0; use < 2; use++) {
+        got = product(s, shape, form, s->got);
+        got.cache = &cache;
+        if (cache.filled) got.b.v = s->numbers; /* other numbers, which are not read */
+        gemm_run(&got);
+        assert_memory_equal(s->got, s->want, (got.m + 1) * got.ldc * sizeof(float));
+    }
+    assert_true(cache.packed[floats] == 0);
+    mem_free(cache.packed);
 }
 
 /* Every remainder of tiles and blocks, and sizes next to them that are left to BLAS. */

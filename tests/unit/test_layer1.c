@@ -103,7 +103,7 @@ static void run(struct fixture *f)
     for (size_t t = 0; t < 3; t++)
         memset(f->row_grad[t], 0, f->r.tables[t].n * f->dims[t] * sizeof(float));
     layer1_forward(f->layer, f->W, f->N, f->bias, &f->r.batch, &f->r.model_rows, f->work, f->y, f->N);
-    layer1_backward(f->layer, f->W, f->N, &f->r.batch, &f->r.model_rows, f->work, f->dy, f->N, f->dW,
+    layer1_backward(f->layer, f->W, f->N, &f->r.batch, f->work, f->dy, f->N, f->dW,
                     f->dbias, f->row_grad);
     assert_int_equal(mem_calls(), calls);
 }
