@@ -270,12 +270,34 @@ static bool present(const struct slot *slot, size_t lane)
     return slot->batches[lane]->n_rows > 0;
 }
 
+/* Two levels of the tree in one pass over memory. */
+VECTOR_CLONES
+static void add_four(struct range r, float *restrict a, const float *b, const float *c, const float *d)
+{
+    typedef float v8 LOOSE_VECTOR_OF(32);
+    size_t i = r.first;
+    for (; i + 8 <= r.end; i += 8)
+        *(v8 *)(a + i) =
+            (*(v8 *)(a + i) + *(const v8 *)(b + i)) + (*(const v8 *)(c + i) + *(const v8 *)(d + i));
+    for (; i < r.end; i++) a[i] = (a[i] + b[i]) + (c[i] + d[i]);
+}
+
+static bool all_present(const struct slot *slot, size_t first, size_t end)
+{
+    while (first < end && present(slot, first)) first++;
+    return first == end;
+}
+
 /* Sum grad[lanes of p][first..end) up the tree in place; NO_ROW when no lane is present, else the
  * lane that holds the sum. */
 static size_t reduce_dense(const struct slot *slot, size_t first, size_t end, float *const *grad,
                            struct range r, bool bf16)
 {
     if (end - first == 1) return present(slot, first) ? first : NO_ROW;
+    if (end - first == 4 && !bf16 && all_present(slot, first, end)) {
+        add_four(r, grad[first], grad[first + 1], grad[first + 2], grad[first + 3]);
+        return first;
+    }
     size_t middle = first + (end - first) / 2;
     size_t left = reduce_dense(slot, first, middle, grad, r, bf16);
     size_t right = reduce_dense(slot, middle, end, grad, r, bf16);

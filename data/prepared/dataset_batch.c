@@ -494,10 +494,36 @@ static size_t occurrences(const struct builder *b, const struct batch_buffer *to
     return multi ? to->id[id].off[rows] : rows;
 }
 
+/* With few distinct ids each count would wait for the one before. So the quarters of the
+ * rows go through side by side, with counters of their own. */
+enum { FEW = 32, QUARTERS = 4 };
+
+static void transpose_few(struct id_memory *m, size_t quarter, size_t n_distinct)
+{
+    uint32_t at[QUARTERS][FEW] = {{0}}, next = 0;
+    const uint32_t *idx = m->idx;
+    for (size_t r = 0; r < quarter; r++)
+        for (size_t q = 0; q < QUARTERS; q++) at[q][idx[q * quarter + r]]++;
+    m->t_off[0] = 0;
+    for (size_t u = 0; u < n_distinct; m->t_off[++u] = next)
+        for (size_t q = 0; q < QUARTERS; q++) {
+            uint32_t count = at[q][u];
+            at[q][u] = next;
+            next += count;
+        }
+    for (size_t r = 0; r < quarter; r++)
+        for (size_t q = 0; q < QUARTERS; q++)
+            m->t_row[at[q][idx[q * quarter + r]]++] = (uint32_t)(q * quarter + r);
+}
+
 /* idx[] holds places; t_off[], t_row[] and t_factor[] follow from it. n_distinct places. */
 static void transpose(struct id_memory *m, bool multi, size_t rows, size_t n,
                       size_t n_distinct)
 {
+    if (!multi && n_distinct <= FEW && n % QUARTERS == 0) {
+        transpose_few(m, n / QUARTERS, n_distinct);
+        return;
+    }
     uint32_t *end = m->t_off + 1; /* end[u]: where the next occurrence of u goes */
     const uint32_t *idx = m->idx;
     memset(m->t_off, 0, (n_distinct + 2) * sizeof *m->t_off);
