@@ -187,7 +187,7 @@ void model_work_destroy(struct model_work *w);
  * (copied); 1 at first. */
 void model_work_weigh(struct model_work *w, const double *weight);
 /* The next model_step gets the parameters of the last one, unchanged, as the lanes of a step
- * do: weights that were packed for bf16 are used again. */
+ * do: weights that were packed are used again. */
 void model_work_same_params(struct model_work *w);
 
 /* One lane, forward and backward. Never allocates. Dropout and pcgrad's order follow from

@@ -33,7 +33,7 @@ static enum status copy_tables(struct server *s, const struct server_spec *spec,
 
 static enum status float_array(float **out, size_t n, struct error *err)
 {
-    *out = mem_zeroed(n, sizeof **out);
+    *out = mem_hot(n, sizeof **out);
     return *out ? ST_OK : mem_error(err, "dense parameters", n * sizeof **out);
 }
 

@@ -1,5 +1,6 @@
 #include "worker/trainer.h"
 
+#include <stdatomic.h>
 #include <string.h>
 #include <time.h>
 
@@ -41,6 +42,8 @@ struct trainer {
     size_t n_slots;                      /* steps whose batches are held */
     const struct batch ***batches;       /* [n_slots] -> [n_local] */
     uint64_t built;                      /* next step whose batches are to be built */
+    _Atomic size_t next_lane, next_table; /* of that step, for the next free thread */
+    _Atomic size_t computing;            /* threads that still have lanes to compute */
     double *scale;                       /* [n_tasks] of a loss, without what rises */
     double *scale_now;                   /* [n_tasks] of this step */
     uint64_t step;                       /* next one to compute */
@@ -73,7 +76,8 @@ static enum status make_lane(struct trainer *t, struct lane *lane, const struct 
     enum status st = ST_OK;
     if ((size_t)(lane - t->lane) < threads_size(t->spec.threads))
         TRY(model_work_create(s->model, &caps->caps, &lane->work, err));
-    lane->grad = zeroed(model_n_params(s->model), sizeof *lane->grad, &st, err);
+    lane->grad = mem_hot(model_n_params(s->model), sizeof *lane->grad);
+    if (!lane->grad) return mem_error(err, "trainer", model_n_params(s->model) * sizeof *lane->grad);
     lane->loss = zeroed(t->n_tasks, sizeof *lane->loss, &st, err);
     lane->row_grad = zeroed(t->n_tables, sizeof *lane->row_grad, &st, err);
     for (size_t i = 0; i < t->n_tables && st == ST_OK; i++)
@@ -234,21 +238,32 @@ void trainer_destroy(struct trainer *t)
 
 /* ---- phases, each run by all threads ---- */
 
-static void build_thread(struct trainer *t, size_t thread)
+/* One batch of step t->built; false: all are taken. */
+static bool build_lane(struct trainer *t)
 {
-    size_t slot = t->built % t->n_slots;
-    for (size_t i = thread; i < t->n_local; i += threads_size(t->spec.threads)) {
-        struct lane *lane = &t->lane[i];
-        const struct batch **b = &t->batches[slot][i];
-        lane->status = stream_next(t->stream, t->first_lane + i, slot, b, &lane->err);
-        if (lane->status == ST_OK)
-            *b = batch_view_set(&lane->views[slot], t->spec.session->tables, *b);
-    }
+    size_t slot = t->built % t->n_slots, i = atomic_fetch_add(&t->next_lane, 1);
+    if (i >= t->n_local) return false;
+    struct lane *lane = &t->lane[i];
+    const struct batch **b = &t->batches[slot][i];
+    lane->status = stream_next(t->stream, t->first_lane + i, slot, b, &lane->err);
+    if (lane->status == ST_OK)
+        *b = batch_view_set(&lane->views[slot], t->spec.session->tables, *b);
+    return true;
 }
 
-static void build_phase(void *arg, size_t thread)
+static void build_phase(void *arg, UNUSED size_t thread)
 {
-    build_thread(arg, thread);
+    while (build_lane(arg)) continue;
+}
+
+/* Cores differ in speed: a thread that is done builds batches instead of waiting. Not with
+ * other ranks, where the slot's last message may still be on its way. */
+static void build_meanwhile(struct trainer *t)
+{
+    atomic_fetch_sub(&t->computing, 1);
+    if (!client_shards(t->spec.client) || t->built >= answers_ahead(t->answers, t->step + 2))
+        return;
+    while (atomic_load(&t->computing) > 0 && build_lane(t)) continue;
 }
 
 static void join_phase(void *arg, size_t thread)
@@ -265,10 +280,10 @@ static void apply_phase(void *arg, size_t thread)
         client_apply(t->spec.client, i);
 }
 
-static void unite_phase(void *arg, size_t thread)
+static void unite_phase(void *arg, UNUSED size_t thread)
 {
     struct trainer *t = arg;
-    for (size_t i = thread; i < t->n_tables; i += threads_size(t->spec.threads))
+    for (size_t i; (i = atomic_fetch_add(&t->next_table, 1)) < t->n_tables;)
         lanes_unite(t->lanes, t->built % t->n_slots, i);
 }
 
@@ -295,6 +310,7 @@ static void compute_phase(void *arg, size_t thread)
                                   work, lane->grad, lane->row_grad, lane->loss);
         if (t->bf16 && lane->finite) round_lane(t, lane, t->batches[slot][i]);
     }
+    build_meanwhile(t);
 }
 
 static void reduce_phase(void *arg, size_t thread)
@@ -306,12 +322,20 @@ static void reduce_phase(void *arg, size_t thread)
 
 /* ---- steps ---- */
 
+/* Seconds since start, without waits for the reader: these go to times.read. */
+static double busy_since(struct trainer *t, double start)
+{
+    double before = t->times.read;
+    if (t->stream) t->times.read = stream_wait_s(t->stream);
+    return clock_seconds() - start - (t->times.read - before);
+}
+
 /* Batches of the next step and the union of their keys. */
 static enum status build(struct trainer *t, struct error *err)
 {
     size_t slot = t->built % t->n_slots;
-    double start = clock_seconds(), waited = stream_wait_s(t->stream);
-    threads_run(t->spec.threads, build_phase, t);
+    double start = clock_seconds();
+    if (t->next_lane < t->n_local) threads_run(t->spec.threads, build_phase, t);
     for (size_t i = 0; i < t->n_local; i++)
         if (t->lane[i].status != ST_OK) {
             if (err) *err = t->lane[i].err;
@@ -320,9 +344,8 @@ static enum status build(struct trainer *t, struct error *err)
     lanes_set(t->lanes, slot, t->batches[slot]);
     threads_run(t->spec.threads, unite_phase, t);
     t->built++;
-    waited = stream_wait_s(t->stream) - waited;
-    t->times.read += waited;
-    t->times.keys += clock_seconds() - start - waited;
+    t->next_lane = t->next_table = 0;
+    t->times.keys += busy_since(t, start);
     return ST_OK;
 }
 
@@ -485,11 +508,12 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
     double start = clock_seconds();
     for (size_t k = 0; k < t->n_tasks; k++)
         t->scale_now[k] = t->scale[k] * rates_loss(t->spec.session->rates, k, t->step);
+    t->computing = threads_size(t->spec.threads);
     if (t->spec.sleep_s > 0)
         sleep_instead(t);
     else
         threads_run(t->spec.threads, compute_phase, t);
-    t->times.model += clock_seconds() - start;
+    t->times.model += busy_since(t, start);
     t->rows += note_losses(t);
     if (!all_finite(t)) {
         message.flags |= WIRE_NONFINITE;
