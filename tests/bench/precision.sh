@@ -37,10 +37,10 @@ note() { # NAME VALUE
     printf '%-28s %s\n' "$1" "$2"
     echo "$1 $2" >>"$table"
 }
-steps() { # CORES PRECISION option...: samples/s
+steps() { # CORES PRECISION option...: samples/s, over 3 s like PyTorch
     local cores=$1 precision=$2
     shift 2
-    taskset -c "0-$((cores - 1))" "$mtps" bench step -q --json --rounds 3 "$@" --set "data.cache=$dir/cache" \
+    taskset -c "0-$((cores - 1))" "$mtps" bench step -q --json --rounds 6 "$@" --set "data.cache=$dir/cache" \
         --set "cluster.threads=$cores" --set "train.precision=$precision" 2>/dev/null | number samples_per_s
 }
 torch() { # CORES SCRIPT option...: samples/s
