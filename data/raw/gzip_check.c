@@ -33,16 +33,21 @@ static bool is_header(const unsigned char *b)
     return b[0] == 0x1f && b[1] == 0x8b && b[2] == 8 && !(b[3] & 0xe0) && speed && system;
 }
 
-/* Does a second stream begin somewhere? Compressed bytes look like a header by chance at one
- * place in 2^37. */
-static bool has_another_stream(const struct gzip_check *c)
+static bool is_trailer(const struct gzip_check *c, const unsigned char *b)
+{
+    return number(b) == c->crc && number(b + 4) == (uint32_t)c->n;
+}
+
+/* Is the stream followed by padding, or by a second one? Compressed bytes look like a header by
+ * chance at one place in 2^37, like the trailer at one in 2^64. */
+static bool ends_earlier(const struct gzip_check *c)
 {
     unsigned char window[WINDOW];
     for (uint64_t at = 1; at + HEADER <= c->file_bytes;) {
         ssize_t got = pread(c->fd, window, sizeof window, (off_t)at);
         if (got < HEADER) return true; /* it cannot be told */
         for (ssize_t i = 0; i + HEADER <= got; i++)
-            if (is_header(window + i)) return true;
+            if (is_header(window + i) || is_trailer(c, window + i + HEADER - TRAILER)) return true;
         at += (uint64_t)got - HEADER + 1;
     }
     return false;
@@ -54,6 +59,5 @@ bool gzip_check_holds(const struct gzip_check *c)
     if (c->file_bytes < TRAILER ||
         pread(c->fd, end, TRAILER, (off_t)(c->file_bytes - TRAILER)) != TRAILER)
         return true;
-    if (number(end) == c->crc && number(end + 4) == (uint32_t)c->n) return true;
-    return has_another_stream(c);
+    return is_trailer(c, end) || ends_earlier(c);
 }

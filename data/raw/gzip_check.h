@@ -18,7 +18,7 @@ struct gzip_check {
 void gzip_check_begin(struct gzip_check *c, int fd);
 /* The next n decompressed bytes. */
 void gzip_check_add(struct gzip_check *c, const void *data, size_t n);
-/* Does all that was added agree with the file's end? True also where that cannot be told:
+/* Does all that was added agree with the stream's end? True also where that cannot be told:
  * of several streams in one file each has an end of its own, and only the last is at hand. */
 bool gzip_check_holds(const struct gzip_check *c);
 

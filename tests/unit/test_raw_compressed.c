@@ -208,6 +208,27 @@ static void test_each_bit_of_gzip_counts(void **state)
     free(out);
 }
 
+/* Tapes, block devices and `echo >>` leave bytes behind a whole stream. */
+static void test_padded_gzip_is_whole(void **state)
+{
+    struct raw_sample *s = *state;
+    enum { ROWS = 100 };
+    static const size_t paddings[] = {1, 2, 8, 511, 70000};
+    size_t n;
+    char *text = table(ROWS, &n), *out = calloc(1, ROOM);
+    size_t bytes = squeeze(0, text, n, out);
+    for (size_t i = 0; i < sizeof paddings / sizeof *paddings; i++) {
+        raw_sample_bytes(s, "a.in", out, bytes + paddings[i]);
+        assert_int_equal(count_rows(s), ROWS);
+        assert_int_equal(s->status, ST_OK);
+    }
+    out[bytes - 5] ^= 1;
+    raw_sample_bytes(s, "a.in", out, bytes + 8);
+    assert_int_equal(read_to_end(s), ST_DATA);
+    free(text);
+    free(out);
+}
+
 /* The check value of CRC-32, and the same for any cut of the bytes. */
 static void test_checksum_of_gzip(void **state)
 {
@@ -331,7 +352,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_every_compression),   TEST(test_joined_streams),
         TEST(test_truncated),           TEST(test_corrupt),
-        TEST(test_each_bit_of_gzip_counts), cmocka_unit_test(test_checksum_of_gzip),
+        TEST(test_each_bit_of_gzip_counts),
+        TEST(test_padded_gzip_is_whole), cmocka_unit_test(test_checksum_of_gzip),
         TEST(test_truncated_in_quotes), TEST(test_only_a_head),
         cmocka_unit_test(test_read_that_fails), TEST(test_read_ahead),
     };
