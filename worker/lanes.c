@@ -201,23 +201,31 @@ static size_t unite(const struct batch *const *batches, size_t table, size_t fir
     return merge_keys(scratch, left, scratch + left, right, keys);
 }
 
+static void find_places(const struct batch_table *t, const uint64_t *all, size_t n, uint32_t *place)
+{
+    uint32_t i = 0;
+    for (uint32_t k = 0; k < n && i < t->n; k++) {
+        place[i] = k;
+        i += all[k] == t->keys[i]; /* at random: no branch on it */
+    }
+    assert(i == t->n); /* a union holds every key of its lanes, in their order */
+}
+
+/* place[lane]: where each of its keys stands in the run. */
 static void unite_part(const struct slot *slot, const struct part *p, size_t table,
-                       struct part_run *run, uint64_t *scratch)
+                       struct part_run *run, uint32_t *const *place, uint64_t *scratch)
 {
     run->n = unite(slot->batches, table, p->first, p->end, run->keys, scratch);
     memset(run->counts, 0, run->n * sizeof *run->counts);
     for (size_t lane = p->first; lane < p->end; lane++) {
         const struct batch_table *t = &slot->batches[lane]->tables[table];
         uint32_t *at = run->at[lane - p->first];
-        uint32_t i = 0;
+        find_places(t, run->keys, run->n, place[lane]);
         memset(at, 0xff, run->n * sizeof *at); /* NO_ROW */
-        for (size_t u = 0; u < run->n && i < t->n; u++) {
-            uint32_t has = t->keys[i] == run->keys[u]; /* at random: no branch on it */
-            at[u] = i | (has - 1);
-            run->counts[u] += has * t->count[i];
-            i += has;
+        for (uint32_t i = 0; i < t->n; i++) {
+            at[place[lane][i]] = i;
+            run->counts[place[lane][i]] += t->count[i];
         }
-        assert(i == t->n); /* the union holds every key of its lanes, in their order */
     }
 }
 
@@ -233,7 +241,7 @@ void lanes_unite(struct lanes *l, size_t s, size_t table)
     for (size_t p = 0; p < l->n_parts; p++)
         if (l->parts[p].end - l->parts[p].first > 1)
             unite_part(slot, &l->parts[p], table, &slot->runs[p * l->n_tables + table],
-                       l->scratch[table]);
+                       slot->unions[table].place, l->scratch[table]);
     struct table_union *u = &slot->unions[table];
     const struct part_run *whole = &slot->runs[table];
     if (l->n_parts == 1) { /* the part is all lanes: its keys are the union */
@@ -243,13 +251,8 @@ void lanes_unite(struct lanes *l, size_t s, size_t table)
         u->n = unite(slot->batches, table, 0, l->n_local, u->keys, l->scratch[table]);
     }
     for (size_t lane = 0; lane < l->n_local; lane++) {
-        const struct batch_table *t = &slot->batches[lane]->tables[table];
-        uint32_t i = 0;
-        for (uint32_t k = 0; i < t->n; k++) {
-            assert(k < u->n); /* the union holds every key of its lanes, in their order */
-            u->place[lane][i] = k;
-            i += u->keys[k] == t->keys[i];
-        }
+        if (l->n_parts > 1)
+            find_places(&slot->batches[lane]->tables[table], u->keys, u->n, u->place[lane]);
         slot->place[lane * l->n_tables + table] = u->place[lane];
     }
     slot->pull[table] = (struct wire_keys){u->n, u->keys};
