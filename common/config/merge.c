@@ -37,12 +37,28 @@ static size_t identity_count(const struct node *node)
     return node->kind == NODE_LIST ? node->n : 1;
 }
 
+/* Both have a text for this key, and not the same one. */
+static bool disagree(const struct node *a, const struct node *b, const char *key)
+{
+    const struct node *x = node_get(a, key), *y = node_get(b, key);
+    return x && y && x->kind == NODE_SCALAR && y->kind == NODE_SCALAR &&
+           strcmp(x->text, y->text) != 0;
+}
+
+/* Statistics of a side table stand beside the table itself, and beside those of another
+ * list or by another key. */
+static bool other_statistics(const struct node *a, const struct node *b)
+{
+    const struct node *x = node_get(a, "items"), *y = node_get(b, "items");
+    if (!x || !y) return x != y;
+    return disagree(a, b, "key") || disagree(x, y, "of");
+}
+
 static bool same_identity(const struct node *a, const struct node *b)
 {
     const struct node *x = identity(a), *y = identity(b);
     if (!x || !y || x->kind == NODE_MAP || y->kind == NODE_MAP) return false;
-    /* Statistics of a side table stand beside the table itself. */
-    if (!node_get(a, "items") != !node_get(b, "items")) return false;
+    if (other_statistics(a, b)) return false;
     size_t n = identity_count(x);
     if (n != identity_count(y)) return false;
     for (size_t i = 0; i < n; i++) {

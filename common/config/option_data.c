@@ -235,7 +235,7 @@ static const struct option data_rows[] = {
      .flags = OPTION_JOIN, .def_text = "none",
      .help =
          "Side tables whose columns are added to every row, by a key column. Included "
-         "files merge by `files`."},
+         "files merge by `files`; those with `items` also by `key` and `items.of`."},
     {"counters", OPTION_LIST, .group = &counter, AT(data_cfg, counters),
      N_AT(data_cfg, n_counters), .def_text = "none",
      .help =

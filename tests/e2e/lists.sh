@@ -55,6 +55,18 @@ awk -F, 'NR > 1 { n = split($2, seen, " "); m = split($3, l, " "); split("", in_
 tail -n +2 want.csv | awk -F, '{ printf "%s,%d,%.9f\n", $2, $3, $4 }' | sort -u >made.csv
 check "are as counted by hand" cmp by_hand.csv made.csv
 
+cat >more.yaml <<'YAML'
+include: log.yaml
+data:
+  joins:
+    - {files: [users.csv], items: {smooth: 5}}
+    - {files: [users.csv], key: user, items: {of: seen, name: item, count: n_seen}}
+    - {files: [users.csv], key: item, items: {of: liked, name: item, count: n_likes}}
+features: [{names: [n_seen, n_likes], kind: dense}]
+YAML
+expect_exit 0 "statistics by another key or of another list stand beside the included ones" \
+    "$MTPS" config check -c more.yaml
+
 expect_exit 0 "a bundle with side tables" "$MTPS" export --ckpt runs/log -o bundles --with-joins
 rm users.csv
 expect_exit 0 "needs no lists" "$MTPS" predict --bundle bundles -o got.csv
