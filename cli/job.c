@@ -202,10 +202,12 @@ static char *plan_text(const struct job *j)
         json_array_append_new(tables, json_pack("{s:s, s:I}", "name", s->tables->name[t], "dim",
                                                 (json_int_t)s->tables->dim[t]));
     uint64_t steps = s->train ? session_total_steps(s) : 0;
+    uint64_t epoch_steps = s->train ? session_epoch_steps(s) : 0;
     struct model_direct direct = model_direct_params(s->model);
-    json_t *doc = json_pack("{s:I, s:I, s:[I, I, I], s:o}", "n_dense",
+    json_t *doc = json_pack("{s:I, s:I, s:I, s:[I, I, I], s:o}", "n_dense",
                             (json_int_t)model_n_params(s->model), "total_steps",
-                            (json_int_t)steps, "wide", (json_int_t)direct.first,
+                            (json_int_t)steps, "epoch_steps", (json_int_t)epoch_steps,
+                            "wide", (json_int_t)direct.first,
                             (json_int_t)direct.end, (json_int_t)direct.every, "tables", tables);
     char *dumped = doc ? json_dumps(doc, JSON_COMPACT) : NULL;
     char *text = dumped ? mem_strdup(dumped) : NULL;
@@ -225,6 +227,7 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
     const struct settings *s = j->settings;
     const json_t *tables = json_object_get(plan, "tables");
     size_t n = json_array_size(tables);
+    uint64_t epoch_steps = (uint64_t)json_integer_value(json_object_get(plan, "epoch_steps"));
     struct table_spec *specs = mem_zeroed(n + 1, sizeof *specs);
     if (!specs) return mem_error(err, "tables", n * sizeof *specs);
     for (size_t t = 0; t < n; t++) {
@@ -239,7 +242,8 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
             .optimizer = cfg.optimizer,
             .l2 = (float)cfg.l2,
             .admit = cfg.admit.min_count,
-            .max_rows = cfg.evict.max_rows};
+            .max_rows = cfg.evict.max_rows,
+            .empty_every = cfg.evict.each_epoch ? epoch_steps : 0};
     }
     struct server_spec spec = {
         .index = j->net ? j->topology.index : 0,

@@ -236,11 +236,27 @@ static void answer_pull(struct server *s, struct shard *h, struct worker_slot *s
     h->keys_pulled += end - first;
 }
 
+/* With the first step of an epoch, skipped or not, rather than after the last one:
+ * evaluations and checkpoints between two epochs have the rows. */
+static enum status empty_tables(const struct server *s, struct shard *h)
+{
+    if (s->step == 0 || s->workers[0].view.flags & WIRE_NO_PUSH) return ST_OK;
+    for (size_t t = 0; t < s->spec.n_tables; t++) {
+        uint64_t every = s->tables[t].empty_every;
+        if (every == 0 || s->step % every != 0) continue;
+        if (rates_of_table(s, t).kind == RATE_FROZEN) continue;
+        if (h->waiting[t]) TRY(table_evict_all(h->waiting[t], &h->err));
+        TRY(table_evict_all(h->tables[t], &h->err));
+    }
+    return ST_OK;
+}
+
 void server_apply(struct server *s, size_t shard)
 {
     struct shard *h = &s->shards[shard];
     assert(shard < s->spec.n_shards && server_step_ready(s));
     step_dense(s, h);
+    if (h->status == ST_OK) h->status = empty_tables(s, h);
     if (s->pushing && h->status == ST_OK) {
         for (size_t t = 0; t < s->spec.n_tables; t++) apply_table(s, h, t);
         if (s->spec.table_memory && h->status == ST_OK)

@@ -99,6 +99,19 @@ enum status table_evict(struct table *t, uint64_t *evicted, struct error *err)
     return st;
 }
 
+enum status table_evict_all(struct table *t, struct error *err)
+{
+    for (size_t i = 0; i < t->n_parts; i++) {
+        const struct part *p = &t->parts[i];
+        struct use *uses = mem_array(p->n_rows + 1, sizeof *uses);
+        if (!uses) return mem_error(err, t->name, p->n_rows * sizeof *uses);
+        enum status st = evict_from(t, p, p->n_rows, uses, err);
+        mem_free(uses);
+        TRY(st);
+    }
+    return ST_OK;
+}
+
 /* ---- tables that share memory ---- */
 
 /* One bucket of all tables. */

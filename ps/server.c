@@ -24,6 +24,7 @@ static enum status copy_tables(struct server *s, const struct server_spec *spec,
         t->optimizer = spec->tables[i].optimizer;
         t->layout = optim_layout(t->optimizer.kind, t->dim);
         t->l2 = spec->tables[i].l2;
+        t->empty_every = spec->tables[i].empty_every;
         t->admit = spec->tables[i].admit;
         if (t->admit > 1 && !(t->waiting = ckpt_waiting_name(t->name)))
             return mem_error(err, "table name", strlen(t->name));
@@ -285,6 +286,7 @@ static enum status plan_step(struct server *s, struct error *err)
     s->finished = false;
     for (size_t i = 0; i < s->spec.n_shards; i++) s->shards[i].status = ST_OK;
     if (s->flags & WIRE_NONFINITE) s->pushing = false;
+    rates_step(s);
     if (!s->pushing) return ST_OK;
     for (size_t w = 0; w < s->n_senders; w++) {
         const struct wire_step *m = &s->workers[w].view;
@@ -292,7 +294,6 @@ static enum status plan_step(struct server *s, struct error *err)
             TRY(join_plan_add(&s->plan, &m->parts[i], err));
     }
     TRY(join_plan_finish(&s->plan, err));
-    rates_step(s);
     const struct server_spec *spec = &s->spec;
     uint64_t t = s->updates + 1;
     const struct optimizer_cfg *o = &spec->dense_optimizer;
@@ -305,6 +306,7 @@ static enum status plan_step(struct server *s, struct error *err)
     for (size_t i = 0; i < spec->n_tables; i++) {
         o = &s->tables[i].optimizer;
         lr = optim_lr(&spec->schedule, o->lr, s->updates, spec->total_steps);
+        if (s->tables[i].empty_every) lr = o->lr;
         s->tables[i].step = optim_make(o, lr, s->past.sparse_updates + t);
     }
     return ST_OK;

@@ -17,7 +17,7 @@ struct server_table {
     struct optim_layout layout;
     struct optim step; /* numbers of the step at work */
     float l2;
-    uint64_t admit;
+    uint64_t admit, empty_every;
     char *waiting; /* name of the ids that wait for a row; NULL: none do */
     uint8_t rate;      /* place in the server's rates */
 };

@@ -102,6 +102,8 @@ enum status table_remove(struct table *t, uint64_t key, struct error *err) MUST_
  * same step those with the lowest count, then the lowest key. So what goes depends on the rows
  * alone, not on how buckets are dealt to shards. Adds to *evicted. */
 enum status table_evict(struct table *t, uint64_t *evicted, struct error *err) MUST_USE;
+/* table_remove of every key: unlike table_clear it goes with cuts and increments. */
+enum status table_evict_all(struct table *t, struct error *err) MUST_USE;
 
 /* Memory that a row counts for, with its part of the index. */
 size_t table_row_bytes(const struct table *t);

@@ -373,11 +373,16 @@ enum status session_rates(struct session *s, struct ckpt *ckpt, const struct hot
     return ckpt ? rates_read(ckpt, &m, &s->rates, err) : rates_make(plan, &m, &s->rates, err);
 }
 
+uint64_t session_epoch_steps(const struct session *s)
+{
+    const struct train_cfg *t = &s->spec.settings->train;
+    return stream_steps_per_epoch(dataset_rows(s->train), t->batch_size, t->lanes);
+}
+
 uint64_t session_total_steps(const struct session *s)
 {
     const struct train_cfg *t = &s->spec.settings->train;
-    uint64_t per_epoch = stream_steps_per_epoch(dataset_rows(s->train), t->batch_size, t->lanes);
-    uint64_t steps = epochs_steps(t->epochs, per_epoch);
+    uint64_t steps = epochs_steps(t->epochs, session_epoch_steps(s));
     return t->has_max_steps && t->max_steps < steps ? t->max_steps : steps;
 }
 

@@ -77,8 +77,9 @@ enum status session_rates(struct session *s, struct ckpt *ckpt, const struct hot
 enum status session_same_data(const struct session *s, const struct ckpt *ckpt,
                               struct error *err) MUST_USE;
 
-/* Rows of a full lane batch, and steps that training will take. */
+/* Rows of a full lane batch, steps of an epoch, and steps that training will take. */
 size_t session_lane_rows(const struct settings *s);
+uint64_t session_epoch_steps(const struct session *s);
 uint64_t session_total_steps(const struct session *s);
 
 /* Dense parameters (what checkpoints hold, no padding) of the model that these

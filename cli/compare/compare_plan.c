@@ -87,7 +87,7 @@ static const struct {
                   {"staleness", "0", NULL},       {"fresh_steps", "100", NULL},
                   {"network_staleness", "0", NULL},
                   {"dtype", "f32", NULL},         {"max_rows", "0", NULL},
-                  {"items", "not given", NULL},
+                  {"items", "not given", NULL},   {"each_epoch", "false", NULL},
                   {"members", "1", NULL},         {"top_k", "[]", NULL},
                   {"pretrain", "not given", NULL}, {"table_memory", "0", NULL}};
 

@@ -408,9 +408,26 @@ static enum status check_metric(const struct settings *s, struct error *err)
     return ST_OK;
 }
 
+/* A table that is emptied in each epoch holds what the last one has taught it. */
+static enum status check_last_epoch(const struct settings *s, struct error *err)
+{
+    double epochs = s->train.epochs;
+    if (epochs < 1 || epochs == (double)(uint64_t)epochs) return ST_OK;
+    for (size_t i = 0; i < s->n_tables; i++) {
+        if (!s->tables[i].evict.each_epoch) continue;
+        config_fail(err, config_node(s, "train.epochs")->at,
+                    "tables.%s.evict.each_epoch: after %g epochs the table would know only "
+                    "a part of the rows",
+                    s->tables[i].name, epochs);
+        return error_hint(err, ST_USAGE, "give a whole number of epochs");
+    }
+    return ST_OK;
+}
+
 static enum status check_train(struct settings *s, struct error *err)
 {
     TRY(check_lanes(s, err));
+    TRY(check_last_epoch(s, err));
     bool is_default;
     bool every = config_given(s, "train.eval_every");
     if (!every && s->data.valid.given) s->train.eval_every.epochs = 1;

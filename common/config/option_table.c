@@ -244,6 +244,10 @@ static const struct option evict_rows[] = {
              "whose last use is longest ago lose theirs, 5 % at a time, and begin anew when they "
              "come back. Each 1,024th of the ids has its share. As many ids at most wait for a "
              "row. 0: any number."},
+    {"each_epoch", OPTION_BOOL, .def = "false", AT(table_cfg, evict.each_epoch),
+     .help = "All rows are deleted when the second and each later epoch begins, and "
+             "train.schedule does not apply to the table. The network can then train for "
+             "several epochs without overfitting on rare ids (docs/models.md)."},
 };
 static const struct option_group evict = {ROWS(evict_rows)};
 
@@ -266,7 +270,7 @@ static const struct option table_rows[] = {
              "gradient of each row that the batch holds, once however often it does. The "
              "loss that is reported is without it."},
     {"admit", OPTION_GROUP, .group = &admit, .help = "Which ids get a row."},
-    {"evict", OPTION_GROUP, .group = &evict, .help = "When unused rows are deleted."},
+    {"evict", OPTION_GROUP, .group = &evict, .help = "When rows are deleted."},
 };
 static const struct option_group table = {ROWS(table_rows), ELEMENT(table_cfg),
                                           .max_elements = 4096, .element = "TABLE"};

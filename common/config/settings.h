@@ -287,6 +287,7 @@ struct table_cfg {
     struct {
         size_t unseen_days; /* a hot start leaves such rows behind; 0: none */
         size_t max_rows;    /* 0: any number */
+        bool each_epoch;    /* all rows go when another epoch begins */
     } evict;
     struct origin at;
 };
