@@ -1,6 +1,6 @@
 # kuairand-best.yaml with more of what its files hold: embeddings pretrained on the
-# histories, how often a video was watched and liked in them, and how much a user has been
-# shown before. Chosen on the last three training days.
+# histories, statistics of users and videos in them, and what a user has been shown before.
+# Chosen on the last two training days.
 #
 #   mtps train -c configs/kuairand-histories.yaml
 version: 1
@@ -13,13 +13,19 @@ data:
     - files: ["${dir}/user_sequences*.csv.zst"]
       key: video_id
       items: {of: watch_seq, name: video_id, in: {like_share: like_seq, long_share: long_watch_seq}, count: times_watched}
+    - files: ["${dir}/user_sequences*.csv.zst"]
+      key: video_id
+      items: {of: long_watch_seq, name: video_id, count: times_long}
+    - files: ["${dir}/user_sequences*.csv.zst"]
+      key: user_id
+      items: {of: watch_seq, name: video_id, in: {user_likes: like_seq, user_longs: long_watch_seq}, smooth: 5}
   counters:
     - {name: shown_today, of: [user_id, date], time: time_ms}
     - {name: shown_now, of: user_id, time: time_ms, gap: 30 min}
-    - {name: shown_ever, of: user_id, time: time_ms}
     - {name: shown_video, of: [user_id, video_id], time: time_ms}
     - {name: shown_in_tab, of: [user_id, tab], time: time_ms}
     - {name: since_shown, of: user_id, time: time_ms, gives: seconds}
+    - {name: since_tab, of: [user_id, tab], time: time_ms, gives: seconds}
 
 pretrain:                         # a row for each video that a user watched before the log
   data:
@@ -31,39 +37,66 @@ pretrain:                         # a row for each video that a user watched bef
   batch_size: 1024
   layers: [32]
 
+# A second epoch would overfit on rare ids. So their pretrained tables are frozen, and those
+# that learn from the log start anew in each epoch (`each_epoch` below).
+hot_start:
+  freeze: [{names: [table/user_id, table/video_id, table/author_id, table/onehot_feat3, table/onehot_feat8]}]
+
 features:
-  - {names: [times_watched, shown_today, shown_now, shown_ever, shown_video, shown_in_tab, since_shown],
+  - {name: log_user, column: user_id}
+  - {name: log_video, column: video_id}
+  - {name: log_watched, column: watch_seq, split: " ", pool: sqrtn}
+  - {name: log_long, column: long_watch_seq, split: " ", pool: sqrtn}
+  # Counters.
+  - {names: [shown_today, shown_now, shown_video, shown_in_tab, since_shown, times_watched],
      kind: dense, transform: [log1p, standardize]}
-  - {names: [like_share, long_share], kind: dense, default: mean, transform: [standardize]}
+  - {names: [since_tab, video_duration, follow_user_num, fans_user_num, friend_user_num],
+     kind: dense, default: mean, transform: [log1p, standardize]}
   - {name: since_bucket, column: since_shown, bucketize: 16}
+  - {name: since_tab_bucket, column: since_tab, bucketize: 16}
   - {name: duration_quantile, column: video_duration, bucketize: 32}
-  - {name: video_duration, kind: dense, default: mean, transform: [log1p, standardize]}
-  - {name: history_age, kind: dense, expr: "max(0, time_ms - last_time_ms) / 3600000",
-     default: mean, transform: [log1p, standardize]}
+  # The video in all histories.
+  - {name: long_share, kind: dense, default: mean, transform: [standardize]}
+  - {name: video_likes, kind: dense, expr: "log(like_share)", default: mean, transform: [standardize]}
+  - {name: video_longs, kind: dense, expr: "log((coalesce(times_long, 0) + 7) / (times_watched + 20))",
+     default: mean, transform: [standardize]}
+  # The user's history.
+  - {name: history_len, transform: [log1p, standardize]}
+  - {name: n_watched, transform: [log1p, standardize]}
+  - {name: n_long_watched, transform: [log1p, standardize]}
+  - {name: recent_likes, kind: dense, expr: "log(user_likes)", default: mean, transform: [standardize]}
+  - {name: recent_longs, kind: dense, expr: "log(user_longs / (1 - user_longs))", default: mean, transform: [standardize]}
   - {name: likes_per_view, kind: dense, expr: 'log((n_items(like_seq, " ") + 0.1) / (history_len + 5))',
      default: mean, transform: [standardize]}
   - {name: longs_per_view, kind: dense, expr: 'log((n_items(long_watch_seq, " ") + 1) / (history_len + 3))',
      default: mean, transform: [standardize]}
   - {name: watched_before, expr: 'contains(concat(" ", watch_seq, " "), concat(" ", video_id, " "))'}
 
-# Larger steps for users and videos, which have few rows each; smaller ones for the thirty
-# attributes, whose ids are in every batch.
 tables:
-  default: {optimizer: {adagrad: {lr: 0.05}}}
-  user_id: {optimizer: {adagrad: {lr: 0.1}}}
-  video_id: {optimizer: {adagrad: {lr: 0.15}}}
+  default: {dim: 4, optimizer: {adagrad: {lr: 0.05}}}    # thirty attributes with few values
+  tag: {dim: 16}
+  duration_quantile: {dim: 16}
+  tab: {dim: 16, optimizer: {adagrad: {lr: 0.1}}}
+  user_id: {dim: 16, optimizer: {adagrad: {lr: 0.1}}}
+  video_id: {dim: 16, optimizer: {adagrad: {lr: 0.15}}}
   author_id: {optimizer: {adagrad: {lr: 0.02}}}
-  tab: {optimizer: {adagrad: {lr: 0.1}}}
+  log_user: {dim: 16, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.09, initial_accumulator: 1e-6}}}
+  log_video: {dim: 16, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.2, initial_accumulator: 1e-6}}}
+  log_watched: {dim: 16, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.05, initial_accumulator: 1e-6}}}
+  log_long: {dim: 16, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.07, initial_accumulator: 1e-6}}}
+  music_id: {evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.02}}}
 
-tasks: {like: {weight: 2.5}}      # few positives
+tasks: {like: {weight: 5}}        # few positives
 
 model:
   type: share_bottom
-  cross: {layers: 1, rank: 16}
-  bottom: {layers: [64], activation: silu}
+  cross: {layers: 2, rank: 32}
+  bottom: {layers: [128], activation: silu}
+  towers: {layers: []}
 
 train:
   batch_size: 256
   lanes: 2
-  optimizer: {adam: {lr: 0.002}}
-  schedule: {decay: {step: {every: 500, factor: 0.2}}}    # for the last sixth of the steps
+  epochs: 2
+  optimizer: {adam: {lr: 0.0014, beta1: 0.6, weight_decay: 0.8}}
+  schedule: {warmup_steps: 20, decay: cosine}

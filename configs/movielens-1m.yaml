@@ -36,13 +36,15 @@ tables:
   default:
     dim: 32
     init: {normal: 0.02}
-    l2: 9e-5
-    optimizer: {adam: {lr: 0.06}}
+    l2: 7e-5
+    optimizer: {adam: {lr: 0.01}}       # attributes, which many rows share
+  user_id: {optimizer: {adam: {lr: 0.12}}}
+  movie_id: {optimizer: {adam: {lr: 0.12}}}
 
 tasks:
-  like: {label: "rating >= 4"}
+  like: {label: "rating >= 4", weight: 1.5}
   love: {label: "rating == 5"}
-  rating: {label: rating, loss: mse}    # mae and rmse, in stars
+  rating: {label: rating, loss: mse, weight: 0.8}    # mae and rmse, in stars
 
 model:
   type: deepfm
@@ -56,7 +58,7 @@ model:
 train:
   batch_size: 16384
   lanes: 4
-  epochs: 12
+  epochs: 16
   optimizer: {adam: {lr: 0.004, weight_decay: 0.3}}
   schedule: {decay: cosine}
 
