@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # What model.members costs on one thread: time of a step, bytes of a checkpoint and of a
 # bundle, and microseconds a scored row, alone and in a batch of 256. One member and K
-# take turns; the better of two rounds counts. Needs jq.
+# take turns for ROUNDS=5 rounds. Prints the medians of each and of their ratio, and the
+# ratio's range. Needs jq.
 #
 #   tests/bench/members.sh [K] [CONFIG]      (default: 4 configs/kuairand-best.yaml)
 #
@@ -32,10 +33,11 @@ measure() { # MEMBERS: one line of JSON
          row_us: a_row(1), row_in_batch_us: a_row(256)}'
 }
 
-for _ in 1 2; do
+for _ in $(seq "${ROUNDS:-5}"); do
     measure 1
     measure "$members"
 done | jq -sr '
+    def median: sort | .[length / 2 | floor];
     group_by(.members) as $runs | (.[0] | keys_unsorted[]) as $key
-    | ($runs | map(map(.[$key]) | min)) as $best
-    | [$key, ($best[0], $best[-1], $best[-1] / $best[0] | . * 100 | round / 100)] | @tsv'
+    | [$runs[0, -1] | map(.[$key])] | (transpose | map(.[1] / .[0])) as $ratios
+    | [$key, ((.[] | median), ($ratios | median, min, max) | . * 100 | round / 100)] | @tsv'
