@@ -12,6 +12,7 @@
 #include "common/base/mem.h"
 #include "common/config/key_search.h"
 #include "common/config/nearest.h"
+#include "common/math/bf16.h"
 #include "serve/infer/include/mtps.h"
 
 enum { MAX_KNOWN = 64 };
@@ -143,6 +144,16 @@ uint64_t cli_whole(const struct argp_state *state, const char *option, const cha
         argp_error(state, "%s: '%s' is not a whole number from %" PRIu64 " to %" PRIu64, option,
                    arg, min, max);
     return v;
+}
+
+void cli_say_bf16(void)
+{
+    const char *refused;
+    const struct bf16_kernels *kernels = bf16_pick(&refused);
+    if (refused)
+        log_line(LOG_WARN, "job", "%s gives wrong products here: it is not used",
+                 refused);
+    log_line(LOG_INFO, "job", "products on bf16  %s", bf16_name(kernels));
 }
 
 unsigned cli_precision(const struct argp_state *state, const char *arg)

@@ -45,6 +45,8 @@ uint64_t cli_whole(const struct argp_state *state, const char *option, const cha
                    uint64_t min, uint64_t max);
 /* The same for a number above 0. */
 double cli_positive(const struct argp_state *state, const char *option, const char *arg, double max);
+/* Logs the instructions that multiply bf16 here, and warns of those that failed their check. */
+void cli_say_bf16(void);
 /* Value of --precision: flags of mtps_open. */
 unsigned cli_precision(const struct argp_state *state, const char *arg);
 #define CLI_PRECISION_HELP "operands of matrix products, bf16 for processors with AMX or AVX-512 BF16 (default: f32)"

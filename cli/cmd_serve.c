@@ -187,6 +187,7 @@ int cmd_serve(int argc, char **argv)
     enum status st = parse_all(argc, argv, &a, &err);
     if (st != ST_OK) return cli_finish(st, &err);
     log_setup("", 0, a.verbosity < 0 ? LOG_WARN : LOG_INFO);
+    if (a.spec.open_flags & MTPS_BF16) cli_say_bf16();
     sigemptyset(&signals);
     sigaddset(&signals, SIGTERM);
     sigaddset(&signals, SIGINT);

@@ -197,6 +197,15 @@ static enum status tell_lanes(struct job *j, struct error *err)
     return settings_set_lanes(j->settings, (size_t)lanes, err);
 }
 
+static void open_log_file(const struct job *j)
+{
+    char path[4096];
+    int rank = j->net ? transport_rank(j->net) : 0;
+    snprintf(path, sizeof path, "%s/logs/rank-%03d.%s.log", j->settings->run_dir, rank,
+             j->is_server ? "server" : "worker");
+    if (!log_file(path)) log_line(LOG_WARN, "job", "%s cannot be opened: no log file", path);
+}
+
 /* Leader: take the run directory and decide what to go on from. */
 static enum status take_place(const struct args *a, struct job *j, struct place *p, struct error *err)
 {
@@ -205,6 +214,10 @@ static enum status take_place(const struct args *a, struct job *j, struct place 
     snprintf(dir, sizeof dir, "%s/checkpoints", s->run_dir);
     TRY(file_mkdirs(s->run_dir, err));
     TRY(lock_take(s->run_dir, LOCK_WAIT_S, &p->lock, err));
+    char logs[4096];
+    snprintf(logs, sizeof logs, "%s/logs", s->run_dir);
+    TRY(file_mkdirs(logs, err));
+    open_log_file(j);
     if (lock_is_weak(p->lock))
         log_line(LOG_WARN, "job", "%s: its file system has no locks; a second job on another host would take "
                  "the folder over, and this one end at its next checkpoint", s->run_dir);
@@ -212,9 +225,6 @@ static enum status take_place(const struct args *a, struct job *j, struct place 
     TRY(choose_lanes(j, p->resume, err));
     if (p->resume) TRY(check_config(s, p->resume, err));
     if (!p->resume && s->hot_start.from) TRY(hot_start_find(s, a->dry_run, &p->hot, err));
-    char logs[4096];
-    snprintf(logs, sizeof logs, "%s/logs", s->run_dir);
-    TRY(file_mkdirs(logs, err));
     if (!a->dry_run) TRY(report_open(s->run_dir, s, &p->report, err)); /* it leaves what a run said */
     report_state(p->report, "preparing", 0, NULL);
     make_uuid(p->uuid);
@@ -253,15 +263,6 @@ static void leave_place(const struct job *j, struct place *p, enum status st,
     lock_release(p->lock);
     mem_free(p->resume);
     hot_start_close(&p->hot);
-}
-
-static void open_log_file(const struct job *j)
-{
-    char path[4096];
-    int rank = j->net ? transport_rank(j->net) : 0;
-    snprintf(path, sizeof path, "%s/logs/rank-%03d.%s.log", j->settings->run_dir, rank,
-             j->is_server ? "server" : "worker");
-    if (!log_file(path)) log_line(LOG_WARN, "job", "%s cannot be opened: no log file", path);
 }
 
 /* train.early_stop may be another one than that of the checkpoint. */
@@ -493,7 +494,7 @@ static enum status train(const struct args *a, struct job *j, struct place *p, s
     if (j->leader) st = file_mkdirs(s->data.cache, err);
     TRY(job_agree(j, st, "the folder of prepared data", err));
     TRY(start_check_shared(j, s->data.cache, "the folder of prepared data (data.cache)", err));
-    open_log_file(j);
+    if (!j->leader) open_log_file(j);
     char *resume = p->resume ? mem_strdup(p->resume) : NULL;
     st = job_tell(j, &resume, err);
     if (st == ST_OK && !resume && s->pretrain.settings) st = pretrain(a, j, p, err);

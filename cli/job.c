@@ -183,6 +183,8 @@ enum status job_data(struct job *j, const struct session_spec *spec, struct erro
 {
     enum status st = ST_OK;
     layout_say(j);
+    if (j->leader && spec->uses & SESSION_TRAIN && j->settings->train.precision == PRECISION_BF16)
+        cli_say_bf16();
     TRY(make_texts(j, spec, err));
     if (j->leader) st = session_lead(spec, &j->crew, &j->session, err);
     else if (!j->is_server) st = session_help(spec, &j->crew, threads_size(j->threads), err);

@@ -9,7 +9,6 @@
 #include "common/base/control_group.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
-#include "common/math/bf16.h"
 #include "common/math/blas.h"
 
 enum {
@@ -172,16 +171,6 @@ static void say_hosts(const struct job *j)
         log_line(LOG_INFO, "job", "and %zu more hosts", hosts - MOST_HOSTS);
 }
 
-static void say_precision(void)
-{
-    const char *refused;
-    const struct bf16_kernels *kernels = bf16_pick(&refused);
-    if (refused)
-        log_line(LOG_WARN, "job", "%s gives wrong products here: it is not used",
-                 refused);
-    log_line(LOG_INFO, "job", "products on bf16  %s", bf16_name(kernels));
-}
-
 void layout_say(const struct job *j)
 {
     size_t lanes = j->settings->train.lanes, workers = j->crew.n_workers;
@@ -195,7 +184,6 @@ void layout_say(const struct job *j)
                  j->topology.n_servers, workers, j->all_threads, lanes, blas_describe());
         say_hosts(j);
     }
-    if (j->settings->train.precision == PRECISION_BF16) say_precision();
     if (workers > lanes)
         log_line(LOG_WARN, "job", "%zu workers share %zu lanes: some have nothing to do",
                  workers, lanes);

@@ -30,6 +30,7 @@ enum status predict_bundle_open(const char *path, unsigned flags, const struct c
 {
     char *text;
     TRY(loaded_open(path, BUNDLE_CHECK_ALL, model, err));
+    if (flags & MTPS_BF16) cli_say_bf16();
     enum status st = flags & MTPS_BF16 ? infer_use_bf16((*model)->infer, err) : ST_OK;
     if (st == ST_OK) st = settings_print((*model)->settings, false, &text, err);
     if (st == ST_OK) {
