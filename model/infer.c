@@ -92,8 +92,8 @@ enum status infer_create_shared(const struct model *m, const float *params, cons
         return st;
     }
     f->params = mem_alloc(bytes);
-    f->w = mem_zeroed(m->n_x * n, sizeof *f->w);
-    f->packed = mem_zeroed(m->n_x * n, sizeof *f->packed);
+    f->w = mem_hot(m->n_x * n, sizeof *f->w);
+    f->packed = mem_hot(m->n_x * n, sizeof *f->packed);
     f->order = mem_array(m->n_inputs, sizeof *f->order);
     f->direct = mem_array(m->n_inputs, sizeof *f->direct);
     f->segments = mem_array(m->n_inputs, sizeof *f->segments);
@@ -206,7 +206,7 @@ enum status infer_work_show(struct infer_work *w, infer_see *see, void *arg,
                             struct error *err)
 {
     struct level_chunk *with_gradients;
-    if (w->members != NULL) return infer_work_show(w->members[0], see, arg, err);
+    if (w->members != NULL) return infer_work_show(w->members, see, arg, err);
     TRY(level_chunk_create(&w->f->m->net, true, NET_CHUNK, &with_gradients, err));
     level_chunk_destroy(w->chunk, &w->f->m->net);
     with_gradients->rounded = w->f->rounded;

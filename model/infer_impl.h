@@ -37,7 +37,7 @@ struct infer {
 
 struct infer_work {
     const struct infer *f;
-    struct infer_work **members; /* the same */
+    struct infer_work *members;  /* the same; one serves them all */
     float **logits;              /* [n members] -> [max_rows, K] */
     struct level_chunk *chunk;
     struct attention_work *attention; /* NULL: none */

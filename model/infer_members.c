@@ -1,4 +1,5 @@
-/* Scoring with several members: each scores by itself, then their mean is taken. */
+/* Scoring with several members: each scores by itself, then their mean is taken.
+ * They take turns in one infer_work, which stays in the cache. */
 #include "model/infer_impl.h"
 #include "model/members.h"
 
@@ -30,25 +31,21 @@ enum status infer_members_work(const struct infer *f, size_t max_rows,
                                struct infer_work *w, struct error *err)
 {
     size_t n = f->m->members->n, floats = max_rows * f->m->n_tasks;
-    w->members = mem_zeroed(n, sizeof(struct infer_work *));
     w->logits = mem_zeroed(n, sizeof(float *));
-    if (!w->members || !w->logits) return mem_error(err, "inference", n);
+    if (w->logits == NULL) return mem_error(err, "inference", n);
     for (size_t i = 0; i < n; i++) {
         w->logits[i] = mem_zeroed(floats, sizeof(float));
         if (w->logits[i] == NULL)
             return mem_error(err, "inference", floats * sizeof(float));
-        TRY(infer_work_create(f->members[i], max_rows, &w->members[i], err));
     }
-    return ST_OK;
+    return infer_work_create(f->members[0], max_rows, &w->members, err);
 }
 
 void infer_members_work_destroy(struct infer_work *w)
 {
     size_t n = w->f->m->members->n;
-    for (size_t i = 0; w->members != NULL && i < n; i++)
-        infer_work_destroy(w->members[i]);
+    infer_work_destroy(w->members);
     for (size_t i = 0; w->logits != NULL && i < n; i++) mem_free(w->logits[i]);
-    mem_free(w->members);
     mem_free(w->logits);
 }
 
@@ -57,10 +54,16 @@ void infer_members_forward(const struct infer *f, const struct batch *b,
                            float *logits)
 {
     const struct members *m = f->m->members;
+    struct infer_work *shared = w->members;
+    infer_see *see = shared->see;
     for (size_t i = 0; i < m->n; i++) {
         struct model_rows own = members_rows(m, i, rows);
-        infer_forward(f->members[i], b, &own, w->members[i], w->logits[i]);
+        shared->chunk->rounded = f->members[i]->rounded;
+        shared->has_user = false;
+        infer_forward(f->members[i], b, &own, shared, w->logits[i]);
+        shared->see = NULL; /* the first member is the one that is watched */
     }
+    shared->see = see;
     members_mean(f->m, (const float *const *)w->logits, b->n_rows, logits);
 }
 

@@ -122,6 +122,9 @@ void members_mean(const struct model *m, const float *const *z, size_t n_rows,
 
 /* ---- a lane ---- */
 
+/* Members have one shape and take turns, so one model_work serves all and stays in the
+ * cache. With products on bf16 each has its own, which keeps its rounded weights from
+ * lane to lane. */
 struct members_work {
     struct arena *arena;
     size_t n;
@@ -155,7 +158,7 @@ static enum status make_work(const struct model *m, const struct model_caps *cap
         w->row_grad[t] = arena_take(w->arena, floats, sizeof(float));
         if (w->row_grad[t] == NULL) return mem_error(err, "members", floats);
     }
-    for (; w->n < m->members->n; w->n++)
+    for (; w->n < (m->bf16 != NULL ? m->members->n : 1); w->n++)
         TRY(model_work_create(m->members->model[w->n], caps, &w->work[w->n], err));
     return ST_OK;
 }
@@ -191,6 +194,7 @@ void members_work_weigh(struct members_work *w, const double *weight)
 
 void members_work_same_params(struct members_work *w)
 {
+    if (w->n == 1) return; /* it holds the weights of the last member */
     for (size_t i = 0; i < w->n; i++) model_work_same_params(w->work[i]);
 }
 
@@ -214,8 +218,8 @@ bool members_step(const struct model *m, const float *params, const struct batch
         const struct model *own = members->model[i];
         struct model_rows part = members_rows(members, i, rows);
         size_t at = i * members->n_params, used = own->net.n_params;
-        finite &= model_step(own, params + at, b, &part, scale, w->work[i], grad + at,
-                             w->row_grad, w->loss);
+        finite &= model_step(own, params + at, b, &part, scale, w->work[i % w->n],
+                             grad + at, w->row_grad, w->loss);
         memset(grad + at + used, 0, (members->n_params - used) * sizeof *grad);
         for (size_t t = 0; t < m->n_tables; t++)
             put_rows(&members->part[i][t], own->table_dim[t], b->tables[t].n,

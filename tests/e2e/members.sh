@@ -10,6 +10,16 @@ expect_exit 0 "each member has metrics of its own" "$MTPS" eval --ckpt runs/one
 check "beside those of the mean" grep -qE '^click +members auc( 0[.][0-9]+){3}$' "$out"
 check "a run keeps them" grep -q '"kind":"eval".*"members":{"click":\[{"auc"' runs/one/metrics.jsonl
 
+# Long lanes pack their weights, which a thread's next lane must not take for another member's.
+for precision in f32 bf16; do
+    for threads in 1 2; do
+        expect_exit 0 "two long lanes in $precision, $threads threads" "$MTPS" train -c small.yaml "${options[@]}" \
+            --set train.batch_size=512 --set train.lanes=2 --set "train.precision=$precision" \
+            --set 'model.towers.layers=[32, 32]' --set "cluster.threads=$threads" --run-dir "runs/$precision-$threads"
+    done
+    same "give the same bits" "$(digest "runs/$precision-1")" "$(digest "runs/$precision-2")"
+done
+
 expect_exit 75 "a run that is stopped" "$MTPS" train -c small.yaml "${options[@]}" --until 5 --run-dir runs/half
 expect_exit 0 "is gone on with" "$MTPS" train -c small.yaml "${options[@]}" --run-dir runs/half
 same "to the same model" "$(digest runs/one)" "$(digest runs/half)"

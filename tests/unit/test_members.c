@@ -166,6 +166,38 @@ static void test_scores_are_the_mean(void **state)
     }
 }
 
+static void score_on_bf16(const struct model *m, const float *params,
+                          const struct batch *batch, const struct model_rows *rows,
+                          float *last_member)
+{
+    struct error err;
+    struct infer *infer;
+    struct infer_work *work;
+    assert_int_equal(infer_create(m, params, &infer, &err), ST_OK);
+    assert_int_equal(infer_use_bf16(infer, &err), ST_OK);
+    assert_int_equal(infer_work_create(infer, ROWS, &work, &err), ST_OK);
+    infer_forward(infer, batch, rows, work, last_member);
+    if (model_n_members(m) > 0)
+        memcpy(last_member, infer_member(work, N - 1),
+               ROWS * batch->n_tasks * sizeof(float));
+    infer_work_destroy(work);
+    infer_destroy(infer);
+}
+
+/* Members share their scratch memory, but not their rounded weights. */
+static void test_members_score_as_if_alone_on_bf16(void **state)
+{
+    (void)state;
+    struct both b;
+    float among[ROWS * TASKS] = {0}, alone[ROWS * TASKS] = {0};
+    create(&b, &(struct toy_cfg){MMOE});
+    score_on_bf16(b.all, b.params, &b.toy.batch, &b.at, among);
+    become(&b, N - 1);
+    score_on_bf16(b.toy.model, b.toy.params, &b.toy.batch, &b.toy.rows, alone);
+    assert_memory_equal(among, alone, sizeof alone);
+    destroy(&b);
+}
+
 /* Sure members stay sure: shares near 0 and 1 keep their digits. */
 static void test_mean_of_sure_members(void **state)
 {
@@ -201,6 +233,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_members_learn_as_if_alone),
         cmocka_unit_test(test_scores_are_the_mean),
+        cmocka_unit_test(test_members_score_as_if_alone_on_bf16),
         cmocka_unit_test(test_mean_of_sure_members),
         cmocka_unit_test(test_tensors_have_names_of_their_own),
     };
