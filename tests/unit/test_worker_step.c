@@ -115,7 +115,7 @@ static void job_open(struct job *j, size_t n_threads, const char *const *sets, s
                                         schema->tables[t]->init, schema->tables[t]->optimizer,
                                         (float)schema->tables[t]->l2,
                                         schema->tables[t]->admit.min_count,
-                                        schema->tables[t]->evict.max_rows};
+                                        schema->tables[t]->evict.max_rows, 0};
     struct server_spec server = {.n_servers = 1,
                                  .n_workers = 1,
                                  .n_lanes = j->settings->train.lanes,
