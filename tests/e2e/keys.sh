@@ -114,7 +114,7 @@ key tables.user.l2 0.01
 key tables.user.admit.min_count 4
 key tables.user.evict.max_rows 100
 elsewhere tables.TABLE.evict.unseen_days # of a hot start: e2e.hot_start
-on train.epochs=2
+on train.epochs=2 train.max_steps=40
 key tables.user.evict.each_epoch true
 
 # ---- the model
