@@ -36,7 +36,7 @@ tables:
   default:
     dim: 32
     init: {normal: 0.02}
-    l2: 7e-5
+    l2: 6.5e-5
     optimizer: {adam: {lr: 0.01}}       # attributes, which many rows share
   user_id: {optimizer: {adam: {lr: 0.12}}}
   movie_id: {optimizer: {adam: {lr: 0.12}}}
@@ -44,11 +44,11 @@ tables:
 tasks:
   like: {label: "rating >= 4", weight: 1.5}
   love: {label: "rating == 5"}
-  rating: {label: rating, loss: mse, weight: 0.8}    # mae and rmse, in stars
+  rating: {label: rating, loss: mse}    # mae and rmse, in stars
 
 model:
   type: deepfm
-  bottom: {layers: [32], dropout: 0.1}
+  bottom: {layers: [32]}
   wide: {optimizer: {adagrad: {lr: 0.05}}}
   # Sizes for other types, too: --set model.type=cgc --run-dir runs/cgc
   experts: {count: 6, own: 1, shared: 3, levels: 1, layers: [64]}
