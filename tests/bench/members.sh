@@ -2,7 +2,8 @@
 # What model.members costs on one thread: time of a step, bytes of a checkpoint and of a
 # bundle, and microseconds a scored row, alone and in a batch of 256. One member and K
 # take turns for ROUNDS=5 rounds. Prints the medians of each and of their ratio, and the
-# ratio's range. Needs jq.
+# ratio's range. Needs jq. Rows are scored from prepared keys and from texts; for another
+# CONFIG, ROWS names a csv file without quotes, or there are keys alone.
 #
 #   tests/bench/members.sh [K] [CONFIG]      (default: 4 configs/kuairand-best.yaml)
 #
@@ -16,6 +17,11 @@ steps=100
 bin=${BUILD:-build/tests}/bin
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+rows=${ROWS:-/dev/null}
+if [ $# -lt 2 ]; then
+    rows=$work/rows.csv
+    zstd -dcq datasets/kuairand-pure/log_standard*.csv.zst | tr -d '"' | awk 'NR <= 20000' >"$rows"
+fi
 
 measure() { # MEMBERS: one line of JSON
     rm -rf "$work/run" "$work/bundles"
@@ -23,14 +29,16 @@ measure() { # MEMBERS: one line of JSON
         --set "model.members=$1" --set cluster.threads=1 --set data.eval=null \
         --set "train.max_steps=$steps" >"$work/train.json"
     "$bin/mtps" export --ckpt "$work/run" -o "$work/bundles" >/dev/null
+    "$bin/mtps" export --ckpt "$work/run" -o "$work/bundles" --version 1 --with-joins >/dev/null
     local bundle=$work/bundles/$steps/model.mtps
-    "$bin/bench_infer" "$bundle" </dev/null | jq -sc --slurpfile train "$work/train.json" \
+    "$bin/bench_infer" "$work/bundles/1/model.mtps" <"$rows" | jq -sc --slurpfile train "$work/train.json" \
         --argjson members "$1" --argjson bundle "$(stat -c %s "$bundle")" \
         --argjson checkpoint "$(du -sb "$work/run/checkpoints" | cut -f1)" '
-        def a_row($n): first(.[] | select(.name == "infer.keys.batch\($n)")).value / $n;
+        def a_row($from; $n): .[] | select(.name == "infer.\($from).batch\($n)").value / $n;
         {$members, step_ms: ($train[0] | 1000 * .rows / .steps / .samples_per_s),
          checkpoint_mb: ($checkpoint / 1e6), bundle_mb: ($bundle / 1e6),
-         row_us: a_row(1), row_in_batch_us: a_row(256)}'
+         row_us: a_row("keys"; 1), row_in_batch_us: a_row("keys"; 256)}
+        + ({text_row_us: a_row("texts"; 1), text_row_in_batch_us: a_row("texts"; 256)} // {})'
 }
 
 for _ in $(seq "${ROUNDS:-5}"); do
