@@ -69,7 +69,7 @@ static const struct argp argp = {
     "wrong with it\n"
     "show    tables, tensors and files of a checkpoint\n"
     "verify  read all of it and check every hash, row and number: exit 0, or 66; of a run "
-    "directory every checkpoint\n"
+    "directory every checkpoint. It finds damage inside large files, which ls and show may miss\n"
     "digest  a number that depends on the contents only, not on the number of servers\n"
     "diff    what changed from one to the other: rows of each table, and the ones that moved most, tensors\n"
     "merge   one full checkpoint of an incremental one and its bases, in a run directory of its own\n"

@@ -292,13 +292,14 @@ static enum status load_resumed(struct job *j, struct ckpt **ckpt, struct train_
     char dir[4096], *path;
     size_t skipped = 0;
     enum status st = saver_load(j->session, j->client, ckpt_path(*ckpt), *ckpt, start, err);
-    if (!saver_may_be_damage(st)) return st;
     snprintf(dir, sizeof dir, "%s/checkpoints", j->settings->run_dir);
+    if (st == ST_OK) return ckpt_mark_skipped(dir, *ckpt, err);
+    if (!saver_may_be_damage(st)) return st;
     TRY(ckpt_newest(dir, warn_skipped, &skipped, &path, err));
     st = path ? replace(ckpt, path, err) : none_usable(dir, skipped, err);
     if (st == ST_OK) st = saver_load(j->session, j->client, path, *ckpt, start, err);
     mem_free(path);
-    return st;
+    return st == ST_OK ? ckpt_mark_skipped(dir, *ckpt, err) : st;
 }
 
 static enum status report_hot(const struct job *j, const struct hot_start *hot, struct error *err)

@@ -333,12 +333,25 @@ static enum status plan_files(struct saving *g, struct error *err)
     return g->files ? ST_OK : mem_error(err, "file list", g->n_sparse * sizeof *g->files);
 }
 
+static enum status add_padding(const struct saving *g, uint64_t *bytes, struct error *err)
+{
+    struct ckpt_table *tables = NULL;
+    size_t n = 0;
+    struct arena *arena;
+    TRY(arena_create(&arena, err));
+    enum status st = describe_tables(g->spec.session, arena, &tables, &n, err);
+    if (st == ST_OK) *bytes += ckpt_padding_bytes(tables, n, g->n_sparse, *bytes);
+    arena_destroy(arena);
+    return st;
+}
+
 static enum status begin_in(struct saving *g, const char *dir, struct error *err)
 {
     uint64_t bytes;
     TRY(file_mkdirs(dir, err));
     TRY(expect_bytes(g, &bytes, err));
     TRY(plan_files(g, err));
+    TRY(add_padding(g, &bytes, err));
     TRY(ckpt_begin(dir, g->state.step, lock_attempt(g->spec.lock), bytes, &g->save, err));
     enum status st = cut(g, err);
     if (st == ST_OK && pthread_create(&g->thread, NULL, write_checkpoint, g))

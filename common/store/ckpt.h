@@ -83,6 +83,10 @@ struct ckpt_meta { /* what the manifest says besides its files */
 };
 
 /* ---- saving ---- */
+/* What n_files sparse files take beyond the row_bytes of all their rows, at most: a dataset's last
+ * chunk is stored whole. */
+uint64_t ckpt_padding_bytes(const struct ckpt_table *tables, size_t n_tables, size_t n_files,
+                            uint64_t row_bytes);
 struct ckpt_save;
 enum status ckpt_begin(const char *dir, uint64_t step, uint64_t attempt, uint64_t expect_bytes,
                        struct ckpt_save **out, struct error *err) MUST_USE;
@@ -123,6 +127,12 @@ void ckpt_abandon(struct ckpt_save *s);
 /* Keep the newest `keep` (at least 2 valid ones), the one named best (its path or name,
  * or NULL), the bases that these need, and the two newest full ones. */
 enum status ckpt_retire(const char *dir, size_t keep, const char *best, struct error *err) MUST_USE;
+/* A run goes on from `resumed`, the newest valid one of dir. ckpt_retire() reads no contents, so
+ * the newer ones get a mark by which it knows that they do not count. */
+struct ckpt;
+enum status ckpt_mark_skipped(const char *dir, const struct ckpt *resumed, struct error *err) MUST_USE;
+/* It and its bases have turned out valid, as after a restored file. */
+void ckpt_unmark_skipped(const struct ckpt *c);
 /* Remove temp and trash folders of dead attempts. */
 enum status ckpt_sweep(const char *dir, struct error *err) MUST_USE;
 

@@ -27,13 +27,13 @@ static enum status check_space(const char *dir, uint64_t expect_bytes, struct er
         return error_set(err, ST_IO, "%s: cannot ask for free space: %s", dir,
                          strerror(errno));
     uint64_t free_bytes = (uint64_t)s.f_bavail * s.f_frsize;
-    uint64_t need, more = expect_bytes / 50 + (1 << 20); /* what the format adds */
+    uint64_t need, more = expect_bytes / 500 + (1 << 20); /* indexes of chunks, small files */
     if (__builtin_add_overflow(expect_bytes, more, &need)) need = UINT64_MAX;
     if (free_bytes >= need) return ST_OK;
     error_set(err, ST_IO,
               "%s: a checkpoint needs about %" PRIu64 " bytes, %" PRIu64 " are free", dir,
               need, free_bytes);
-    return error_hint(err, ST_IO, "free space, or lower checkpoint.keep");
+    return error_hint(err, ST_IO, "make room on this disk, or use another");
 }
 
 static enum status make_temp(struct ckpt_save *s, uint64_t attempt, struct error *err)
@@ -290,6 +290,7 @@ static enum status settle_existing(const struct ckpt_save *s, const char *final,
     struct error why;
     if (ckpt_open(final, true, &old, &why) == ST_OK) {
         enum status st = same_state(old, s->temp, done, err);
+        ckpt_unmark_skipped(old);
         ckpt_close(old);
         TRY(st);
         if (*done) return ST_OK;

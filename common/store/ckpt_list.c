@@ -266,6 +266,21 @@ static enum status remove_checkpoint(const char *dir, const char *name, struct e
     return ST_OK;
 }
 
+static const char skipped_name[] = "SKIPPED";
+
+static bool was_skipped(const char *path)
+{
+    char mark[CKPT_PATH];
+    return manifest_path(path, skipped_name, mark, sizeof mark, NULL) == ST_OK && file_exists(mark);
+}
+
+void ckpt_unmark_skipped(const struct ckpt *c)
+{
+    char mark[CKPT_PATH];
+    for (; c; c = ckpt_base(c))
+        if (manifest_path(ckpt_path(c), skipped_name, mark, sizeof mark, NULL) == ST_OK) unlink(mark);
+}
+
 /* Manifest and sizes only: retention runs after every save. Gives the base's name, "" for none. */
 static bool looks_valid(const char *dir, const char *name, char base[CKPT_BASE_NAME])
 {
@@ -274,12 +289,35 @@ static bool looks_valid(const char *dir, const char *name, char base[CKPT_BASE_N
     base[0] = '\0';
     if (manifest_path(dir, name, path, sizeof path, NULL) != ST_OK) return false;
     if (manifest_read(path, &m, NULL) != ST_OK) return false;
-    bool ok = true;
+    bool ok = !was_skipped(path);
     for (size_t i = 0; i < m.n_files && ok; i++)
         ok = manifest_check_file(path, &m.files[i], false, NULL) == ST_OK;
     if (m.meta.base) snprintf(base, CKPT_BASE_NAME, "%s", m.meta.base);
     manifest_close(&m);
     return ok;
+}
+
+static enum status mark_skipped(const char *dir, const char *name, struct error *err)
+{
+    char path[CKPT_PATH], mark[CKPT_PATH], base[CKPT_BASE_NAME];
+    if (!looks_valid(dir, name, base)) return ST_OK;
+    TRY(manifest_path(dir, name, path, sizeof path, err));
+    TRY(manifest_path(path, skipped_name, mark, sizeof mark, err));
+    return file_write_atomic(mark, "", 0, err);
+}
+
+enum status ckpt_mark_skipped(const char *dir, const struct ckpt *resumed, struct error *err)
+{
+    struct listing l;
+    enum status st = ST_OK;
+    ckpt_unmark_skipped(resumed);
+    TRY(list_steps(dir, &l, err));
+    for (size_t i = 0; i < l.n && st == ST_OK; i++) {
+        if (!strcmp(l.v[i].name, base_name(ckpt_path(resumed)))) break;
+        st = mark_skipped(dir, l.v[i].name, err);
+    }
+    listing_close(&l);
+    return st;
 }
 
 /* Marks what this one builds on; false when one of them is not usable. Bases are older, so they

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { CHUNK_BYTES = 1 << 20, LEAST_CHUNK_ROWS = 256 };
+enum { CHUNK_BYTES = 1 << 20, LEAST_CHUNK_ROWS = 256, MOST_CHUNK_ROWS = 8192 };
 
 struct writer {
     struct h5 *file;
@@ -28,7 +28,25 @@ static size_t chunk_rows(const struct ckpt_column *c, size_t first_rows)
     size_t most = CHUNK_BYTES / (dtype_bytes(c->type) * (c->cols ? c->cols : 1));
     size_t rows = first_rows < LEAST_CHUNK_ROWS ? LEAST_CHUNK_ROWS : first_rows;
     if (rows > most) rows = most;
+    if (rows > MOST_CHUNK_ROWS) rows = MOST_CHUNK_ROWS;
     return rows ? rows : 1;
+}
+
+uint64_t ckpt_padding_bytes(const struct ckpt_table *tables, size_t n_tables, size_t n_files,
+                            uint64_t row_bytes)
+{
+    enum { DATASET_BYTES = 4096 }; /* its header and the root of its index */
+    uint64_t least = 0, most = 0;
+    for (size_t t = 0; t < n_tables; t++) {
+        struct ckpt_column c[CKPT_COLUMNS];
+        for (size_t i = 0, n = ckpt_columns(&tables[t], c); i < n; i++) {
+            uint64_t width = dtype_bytes(c[i].type) * (c[i].cols ? c[i].cols : 1);
+            least += n_files * (DATASET_BYTES + width * chunk_rows(&c[i], 0));
+            most += n_files * (DATASET_BYTES + width * chunk_rows(&c[i], SIZE_MAX));
+        }
+    }
+    /* A chunk of more than the least size is no larger than its dataset. */
+    return most < least + row_bytes ? most : least + row_bytes;
 }
 
 static void close_columns(struct h5_data **columns, size_t n)

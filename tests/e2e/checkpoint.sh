@@ -101,6 +101,19 @@ for layout in "" "ranks 4"; do
     same "  which says so" 1 "$(grep -c "${last#*/} skipped" "$err")"
     same "  and comes to the same model" "$(digest runs/large)" "$(digest hurt)"
 done
+rm -rf hurt && cp -r runs/large hurt && spoil hurt/$file
+for step in 27 34; do
+    expect_exit 75 "a run that keeps two, to step $step" "${large[@]}" --run-dir hurt --set checkpoint.keep=2 \
+        --set train.epochs=9 --until $step
+    expect_exit 0 "  counts no skipped one among them" "$MTPS" ckpt verify hurt/checkpoints/step-0000000000$((step == 27 ? 25 : 27))
+done
+head -n 2100 many.csv >some.csv # a little more than whole chunks
+some=("${large[@]}" --set data.train=some.csv --run-dir runs/some)
+expect_error 74 'needs about' "a full disk is refused" \
+    env LD_PRELOAD="$BUILD/tests/libmtps_faults.so" FAULTS='statvfs checkpoints ENOSPC -1 0;' "${some[@]}"
+asked=$(grep -oP 'needs about \K[0-9]+' "$err" | tail -n 1)
+expect_exit 0 "  with room it is written" "${some[@]}"
+check "  in no more than was asked for" test "$(cat runs/some/checkpoints/step-*/* | wc -c)" -le "$asked"
 # Other readers of the checkpoint $1. Each writes to ./made and prints what tells its result.
 hot() { ${layout:-} "${large[@]}" --run-dir made --set "hot_start.from=$1" --set train.max_steps=0 --set data.eval=null \
     --set cluster.threads=1 "${@:2}" >/dev/null && json digest <made/checkpoints/step-*/MANIFEST.json; }
