@@ -1,5 +1,6 @@
 #include "data/raw/source_archive.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,7 +18,9 @@ struct source_archive {
     struct archive *archive;
     const char *block; /* decompressed, libarchive's */
     size_t n_block, used;
-    bool ended;
+    char *held; /* or ours: the first block of bzip2 */
+    bool ended; /* for this decoder */
+    bool finished; /* and nothing is left for another */
     bool damaged;
     bool is_gzip; /* and nothing else around or inside */
     struct gzip_check gzip;
@@ -25,6 +28,8 @@ struct source_archive {
     /* the compressed bytes */
     const char *path; /* borrowed */
     int fd;
+    uint64_t start, at; /* where this decoder began; what it gets next */
+    uint64_t n_read;    /* the offset of fd: an earlier decoder may have read beyond `at` */
     int failed; /* errno of a read that failed: not damage, but a disk or a network */
     char *in;   /* [READ_BLOCK] */
     struct source_hashing *hashing; /* gets them too; NULL: nobody asks */
@@ -63,13 +68,18 @@ static la_ssize_t read_in(struct archive *archive, void *arg, const void **block
 {
     struct source_archive *a = arg;
     ssize_t n;
-    do n = read(a->fd, a->in, READ_BLOCK);
+    size_t again = a->n_read - a->at < READ_BLOCK ? (size_t)(a->n_read - a->at) : READ_BLOCK;
+    do n = again ? pread(a->fd, a->in, again, (off_t)a->at) : read(a->fd, a->in, READ_BLOCK);
     while (n < 0 && errno == EINTR);
     if (n < 0) {
         a->failed = errno;
         archive_set_error(archive, errno, "%s", strerror(errno));
     }
-    if (a->hashing && n > 0) source_hashing_add(a->hashing, a->in, (size_t)n);
+    if (n > 0) a->at += (uint64_t)n;
+    if (n > 0 && !again) {
+        a->n_read = a->at;
+        if (a->hashing) source_hashing_add(a->hashing, a->in, (size_t)n);
+    }
     *block = a->in;
     return n;
 }
@@ -102,14 +112,51 @@ static bool set_up(struct archive *a)
            archive_read_support_format_empty(a) == ARCHIVE_OK;
 }
 
-/* libarchive hands on as plain bytes what has a broken header. Only bzip2's "BZh" may be text. */
+/* Up to n bytes of the file, aside from the decoder. */
+static size_t peek(struct source_archive *a, uint64_t at, void *to, size_t n)
+{
+    ssize_t got;
+    do got = pread(a->fd, to, n, (off_t)at);
+    while (got < 0 && errno == EINTR);
+    if (got < 0) a->failed = errno;
+    return got < 0 ? 0 : (size_t)got;
+}
+
+/* libarchive hands on as plain bytes what has a broken header. Only bzip2's "BZh" may be text,
+ * unless the magic number of a block follows. */
 static void check_header(struct source_archive *a)
 {
-    char first;
+    char head[10];
     if (a->damaged || archive_filter_code(a->archive, 0) != ARCHIVE_FILTER_NONE) return;
-    if (pread(a->fd, &first, 1, 0) != 1 || first == 'B') return;
+    size_t n = peek(a, a->start, head, sizeof head);
+    if (!n || (head[0] == 'B' && (n <= 4 || memcmp(head + 4, "1AY&SY", n - 4) != 0))) return;
     a->damaged = true;
     snprintf(a->reason, sizeof a->reason, "its header is not valid");
+}
+
+/* A new decoder, for the bytes from `start` on. */
+static enum status begin_at(struct source_archive *a, uint64_t start, struct error *err)
+{
+    struct archive_entry *entry;
+    const void *passed;
+    struct archive *fresh = archive_read_new();
+    if (!fresh) return mem_error(err, "decompression", 0);
+    archive_read_free(a->archive);
+    a->archive = fresh;
+    if (!set_up(a->archive))
+        return error_set(err, ST_INTERNAL, "%s: libarchive lacks a compression: %s", a->path,
+                         archive_error_string(a->archive));
+    while (a->n_read < start && read_in(a->archive, a, &passed) > 0) continue;
+    a->start = a->at = start;
+    int got = archive_read_open(a->archive, a, NULL, read_in, NULL);
+    if (got == ARCHIVE_OK) got = archive_read_next_header(a->archive, &entry);
+    a->ended = got == ARCHIVE_EOF;
+    if (!a->ended && got != ARCHIVE_OK && got != ARCHIVE_WARN) set_damaged(a);
+    check_header(a);
+    a->is_gzip = archive_filter_code(a->archive, 0) == ARCHIVE_FILTER_GZIP &&
+                 archive_filter_code(a->archive, 1) == ARCHIVE_FILTER_NONE;
+    if (a->is_gzip) gzip_check_begin(&a->gzip, a->fd);
+    return check_reads(a, err);
 }
 
 enum status source_archive_open(const char *path, int fd, struct source_archive **out,
@@ -117,36 +164,10 @@ enum status source_archive_open(const char *path, int fd, struct source_archive 
 {
     struct source_archive *a = mem_zeroed(1, sizeof *a);
     if (!a) return mem_error(err, "decompression", sizeof *a);
-    a->archive = archive_read_new();
-    if (!a->archive) {
-        mem_free(a);
-        return mem_error(err, "decompression", 0);
-    }
-    if (!set_up(a->archive)) {
-        error_set(err, ST_INTERNAL, "%s: libarchive lacks a compression: %s", path,
-                  archive_error_string(a->archive));
-        source_archive_close(a);
-        return ST_INTERNAL;
-    }
-    struct archive_entry *entry;
     a->path = path;
     a->fd = fd;
     a->in = mem_alloc(READ_BLOCK);
-    if (!a->in) {
-        source_archive_close(a);
-        return mem_error(err, "decompression", READ_BLOCK);
-    }
-    int got = archive_read_open(a->archive, a, NULL, read_in, NULL);
-    if (got == ARCHIVE_OK) got = archive_read_next_header(a->archive, &entry);
-    if (got == ARCHIVE_EOF)
-        a->ended = true;
-    else if (got != ARCHIVE_OK && got != ARCHIVE_WARN)
-        set_damaged(a);
-    check_header(a);
-    a->is_gzip = archive_filter_code(a->archive, 0) == ARCHIVE_FILTER_GZIP &&
-                 archive_filter_code(a->archive, 1) == ARCHIVE_FILTER_NONE;
-    if (a->is_gzip) gzip_check_begin(&a->gzip, fd);
-    enum status st = check_reads(a, err);
+    enum status st = a->in ? begin_at(a, 0, err) : mem_error(err, "decompression", READ_BLOCK);
     if (st == ST_OK)
         *out = a;
     else
@@ -158,6 +179,7 @@ void source_archive_close(struct source_archive *a)
 {
     if (!a) return;
     archive_read_free(a->archive);
+    mem_free(a->held);
     mem_free(a->in);
     mem_free(a);
 }
@@ -183,11 +205,75 @@ static void next_block(struct source_archive *a)
     }
 }
 
+/* Damage anywhere in a block of bzip2 garbles all of it, and shows only at its end. So the block
+ * with the header line is held back until the decoder takes more input. */
+static enum status hold_first_block(struct source_archive *a, struct error *err)
+{
+    la_int64_t taken = archive_filter_bytes(a->archive, 1);
+    size_t n = 0;
+    do {
+        next_block(a);
+        char *held = mem_resize(a->held, n + a->n_block + 1, 1);
+        if (!held) return mem_error(err, "decompression", n + a->n_block);
+        a->held = held;
+        if (a->n_block) memcpy(held + n, a->block, a->n_block);
+        n += a->n_block;
+    } while (a->n_block && archive_filter_bytes(a->archive, 1) == taken);
+    a->block = a->held;
+    a->n_block = a->damaged ? 0 : n;
+    return ST_OK;
+}
+
+/* Zeros and white space up to the file's end, as tapes and `echo >>` leave them. */
+static bool is_padding(struct source_archive *a, uint64_t at)
+{
+    for (size_t n; (n = peek(a, at, a->in, READ_BLOCK)) > 0; at += n)
+        for (size_t i = 0; i < n; i++)
+            if (a->in[i] && !strchr(" \t\r\n", a->in[i])) return false;
+    return true;
+}
+
+/* Moves *at behind whole skippable frames. Does a frame of lz4 begin there? */
+static bool find_lz4_frame(struct source_archive *a, uint64_t *at)
+{
+    enum { FRAME = 0x184d2204, LEGACY = 0x184c2102, SKIPPABLE = 0x184d2a50 };
+    uint32_t head[2];
+    char last;
+    while (peek(a, *at, head, sizeof head) == sizeof head) {
+        uint32_t magic = le32toh(head[0]);
+        if ((magic & ~15u) != SKIPPABLE) return magic == FRAME || magic == LEGACY;
+        uint64_t end = *at + sizeof head + le32toh(head[1]);
+        if (!peek(a, end - 1, &last, 1)) break;
+        *at = end;
+    }
+    return false;
+}
+
+/* libarchive ends without an error at bytes that begin no stream, and at an empty frame of lz4. */
+static enum status look_behind_end(struct source_archive *a, struct error *err)
+{
+    uint64_t at = source_archive_bytes_in(a);
+    if (at > a->start && find_lz4_frame(a, &at)) return begin_at(a, at, err);
+    a->finished = true;
+    a->damaged = !is_padding(a, at);
+    if (a->damaged)
+        snprintf(a->reason, sizeof a->reason,
+                 "what follows byte %llu is neither a stream nor padding", (unsigned long long)at);
+    return ST_OK;
+}
+
 enum status source_archive_read(struct source_archive *a, char *to, size_t capacity, size_t *n,
                                 const char **damage, struct error *err)
 {
     *n = 0;
-    while (a->used == a->n_block && !a->ended && !a->damaged) next_block(a);
+    while (a->used == a->n_block && !a->finished && !a->damaged) {
+        if (a->ended)
+            TRY(look_behind_end(a, err));
+        else if (!a->held && archive_filter_code(a->archive, 0) == ARCHIVE_FILTER_BZIP2)
+            TRY(hold_first_block(a, err));
+        else
+            next_block(a);
+    }
     TRY(check_reads(a, err));
     if (a->damaged) *damage = a->reason;
     size_t left = a->n_block - a->used;
@@ -205,5 +291,5 @@ void source_archive_hash(struct source_archive *a, struct source_hashing *to)
 uint64_t source_archive_bytes_in(const struct source_archive *a)
 {
     la_int64_t n = archive_filter_bytes(a->archive, -1);
-    return n > 0 ? (uint64_t)n : 0;
+    return a->start + (n > 0 ? (uint64_t)n : 0);
 }

@@ -229,6 +229,75 @@ static void test_padded_gzip_is_whole(void **state)
     free(out);
 }
 
+/* gz, lz4 and bz2: their decoders stop without an error where no stream begins. */
+static void test_nothing_but_padding_stays_unread(void **state)
+{
+    struct raw_sample *s = *state;
+    size_t n;
+    char *text = table(100, &n), *out = malloc(2 * ROOM);
+    for (size_t i = 0; i < N_FILTERS; i += 2) {
+        size_t first = squeeze(i, text, n, out), second = squeeze(i, text, n, out + first);
+        for (size_t cut = 1; cut < 16; cut++) {
+            raw_sample_bytes(s, "a.in", out, first + cut);
+            assert_int_equal(read_to_end(s), ST_DATA);
+        }
+        for (size_t hole = 1; hole < second; hole *= 8) {
+            memset(out + first, 0, hole);
+            raw_sample_bytes(s, "a.in", out, first + second);
+            assert_int_equal(read_to_end(s), ST_DATA);
+        }
+        out[first] = '\n';
+        for (size_t padding = 1; padding <= 64; padding *= 8) {
+            raw_sample_bytes(s, "a.in", out, first + padding);
+            assert_int_equal(count_rows(s), 100);
+            assert_int_equal(s->status, ST_OK);
+        }
+    }
+    free(text);
+    free(out);
+}
+
+static void test_empty_lz4_frames(void **state)
+{
+    struct raw_sample *s = *state;
+    enum { ROWS = 60000, LZ4 = 2 };
+    static const char empty[] = "\x04\x22\x4d\x18\x64\x40\xa7\0\0\0\0\x05\x5d\xcc\x02",
+                      skippable[] = "\x5e\x2a\x4d\x18\2\0\0\0xy";
+    size_t n;
+    char *text = table(ROWS, &n), *out = malloc(2 * ROOM);
+    char *at = mempcpy(out, empty, sizeof empty - 1);
+    at += squeeze(LZ4, text, n / 2, at);
+    for (int i = 0; i < 2; i++) at = mempcpy(at, empty, sizeof empty - 1);
+    at = mempcpy(at, skippable, sizeof skippable - 1);
+    at += squeeze(LZ4, text + n / 2, n - n / 2, at);
+    at = mempcpy(at, empty, sizeof empty - 1);
+    at = mempcpy(at, skippable, sizeof skippable - 1);
+    raw_sample_bytes(s, "a.in", out, (size_t)(at - out));
+    assert_int_equal(count_rows(s), ROWS);
+    assert_int_equal(s->status, ST_OK);
+    raw_sample_bytes(s, "a.in", out, (size_t)(at - out) - 1);
+    assert_int_equal(read_to_end(s), ST_DATA);
+    free(text);
+    free(out);
+}
+
+/* It is no header line with other columns. */
+static void test_damage_in_first_block_of_bzip2(void **state)
+{
+    struct raw_sample *s = *state;
+    enum { BZ2 = 4, START_OF_TEXT = 16 }; /* where a block says at which byte its text begins */
+    size_t n;
+    char *text = table(10000, &n), *out = malloc(ROOM);
+    size_t bytes = squeeze(BZ2, text, n, out);
+    out[START_OF_TEXT] ^= 16;
+    raw_sample_bytes(s, "a.in", out, bytes);
+    assert_int_equal(read_to_end(s), ST_DATA);
+    raw_sample_bytes(s, "a.in", out, 12);
+    assert_int_equal(read_to_end(s), ST_DATA);
+    free(text);
+    free(out);
+}
+
 /* The check value of CRC-32, and the same for any cut of the bytes. */
 static void test_checksum_of_gzip(void **state)
 {
@@ -354,6 +423,8 @@ int main(void)
         TEST(test_truncated),           TEST(test_corrupt),
         TEST(test_each_bit_of_gzip_counts),
         TEST(test_padded_gzip_is_whole), cmocka_unit_test(test_checksum_of_gzip),
+        TEST(test_nothing_but_padding_stays_unread),
+        TEST(test_empty_lz4_frames),    TEST(test_damage_in_first_block_of_bzip2),
         TEST(test_truncated_in_quotes), TEST(test_only_a_head),
         cmocka_unit_test(test_read_that_fails), TEST(test_read_ahead),
     };
