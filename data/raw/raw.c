@@ -29,9 +29,7 @@ struct counted {
     size_t *which;              /* [n] of data->counters */
     size_t n;
     struct raw_counters_place place;
-    char (*room)[COUNTER_TEXT]; /* [n] of the current row, as are these */
-    struct text *texts;
-    struct raw_field *fields;
+    struct raw_counters_row row; /* the current one */
 };
 
 /* Where column i is: wanted column `place` of its owner. */
@@ -69,10 +67,11 @@ static void close_joined(struct joined *j)
 
 static void close_counted(struct counted *c)
 {
+    raw_counters_place_close(&c->place);
     mem_free(c->which);
-    mem_free(c->room);
-    mem_free(c->texts);
-    mem_free(c->fields);
+    mem_free(c->row.room);
+    mem_free(c->row.texts);
+    mem_free(c->row.fields);
 }
 
 void raw_close(struct raw *r)
@@ -98,12 +97,12 @@ static enum status allocate_counted(struct counted *c, size_t n, struct error *e
 {
     if (!n) return ST_OK;
     c->which = mem_zeroed(n, sizeof *c->which);
-    c->room = mem_zeroed(n, sizeof *c->room);
-    c->texts = mem_zeroed(n, sizeof *c->texts);
-    c->fields = mem_zeroed(n, sizeof *c->fields);
-    return c->which && c->room && c->texts && c->fields
+    c->row.room = mem_zeroed(n, sizeof *c->row.room);
+    c->row.texts = mem_zeroed(n, sizeof *c->row.texts);
+    c->row.fields = mem_zeroed(n, sizeof *c->row.fields);
+    return c->which && c->row.room && c->row.texts && c->row.fields
                ? ST_OK
-               : mem_error(err, "counters", n * sizeof *c->room);
+               : mem_error(err, "counters", n * sizeof *c->row.room);
 }
 
 /* Every owner may be wanted for each column and each join's key. */
@@ -245,7 +244,7 @@ static enum status set_up(struct raw *r, const struct source_cfg *source,
     TRY(st);
     TRY(read_sides(r, err));
     if (r->counted.n)
-        TRY(raw_counters_create(r->data, source, r->counted.which, r->counted.n, r->bad,
+        TRY(raw_counters_create(r->data, source, r->counted.which, r->counted.n,
                                 &r->counted.table, err));
     struct raw_wanted wanted = {.source = source,
                                 .slot = &r->data->slot,
@@ -376,10 +375,20 @@ static void join_row(struct raw *r, const struct raw_field *main)
     }
 }
 
-static void count_row(struct raw *r)
+/* The next main row whose counters can be read. */
+static enum status next_main(struct raw *r, bool *got, struct error *err)
 {
     struct counted *c = &r->counted;
-    raw_counters_get(c->table, &c->place, r->row.file, r->row.line, c->room, c->texts, c->fields);
+    for (;;) {
+        TRY(raw_reader_next(r->main, got, err));
+        if (!*got) return ST_OK;
+        r->row.file = raw_reader_file(r->main);
+        r->row.line = raw_reader_line(r->main);
+        if (c->n) TRY(raw_counters_get(c->table, &c->place, &r->row, &c->row, err));
+        if (!c->row.fault) return ST_OK;
+        bad_rows_add(r->bad, r->row.file, r->row.line, 0, c->row.fault, (struct text){0});
+        TRY(bad_rows_check(r->bad, false, err));
+    }
 }
 
 enum status raw_next(struct raw *r, const struct raw_row **row, struct error *err)
@@ -388,16 +397,13 @@ enum status raw_next(struct raw *r, const struct raw_row **row, struct error *er
     *row = NULL;
     if (r->rejected) TRY(bad_rows_check(r->bad, false, err));
     r->rejected = false;
-    TRY(raw_reader_next(r->main, &got, err));
+    TRY(next_main(r, &got, err));
     if (!got) return ST_OK;
     const struct raw_field *main = raw_reader_fields(r->main);
-    r->row.file = raw_reader_file(r->main);
-    r->row.line = raw_reader_line(r->main);
     if (r->data->n_joins) join_row(r, main);
-    if (r->counted.n) count_row(r);
     for (size_t i = 0; i < r->n; i++) {
         struct column c = r->columns[i];
-        r->fields[i] = c.owner == COLUMN_OF_COUNTER ? r->counted.fields[c.place]
+        r->fields[i] = c.owner == COLUMN_OF_COUNTER ? r->counted.row.fields[c.place]
                        : c.owner < 0                ? main[c.place]
                                                     : r->joins[c.owner].fields[c.place];
     }
@@ -411,7 +417,7 @@ void raw_reject(struct raw *r, size_t column, const char *why)
     r->bad->n_good--;
     r->rejected = true;
     if (column == SIZE_MAX) {
-        bad_rows_add(r->bad, r->row.file, r->row.line, 0, why, (struct text){"", 0});
+        bad_rows_add(r->bad, r->row.file, r->row.line, 0, why, (struct text){0});
         return;
     }
     const struct raw_field *field = &r->fields[column];

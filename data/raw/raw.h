@@ -36,7 +36,8 @@ void bad_rows_init(struct bad_rows *b, const struct data_cfg *cfg);
 /* For predictions, which have a line for every row: a share in the configuration is raised to
  * one half, beyond which it is the wrong file. A number of rows stays. */
 void bad_rows_allow_half(struct bad_rows *b);
-/* Count one; the text is made safe to print (escaped, cut). column 0 = unknown. */
+/* Count one; the text is made safe to print (escaped, cut). column 0 = unknown;
+ * excerpt.s NULL = there is none. */
 void bad_rows_add(struct bad_rows *b, const char *file, uint64_t line, uint64_t column,
                   const char *why, struct text excerpt);
 /* ST_DATA when over the limit: an absolute limit at once, a share only when

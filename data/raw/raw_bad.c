@@ -24,15 +24,15 @@ void bad_rows_add(struct bad_rows *b, const char *file, uint64_t line, uint64_t 
 {
     if (!b->n_bad++) b->n_before = b->n_good;
     if (b->n_shown == BAD_ROWS_SHOWN) return;
-    char place[32] = "", text[4 * EXCERPT_COLUMNS + 8];
+    char place[32] = "", text[4 * EXCERPT_COLUMNS + 8] = "";
     if (column) snprintf(place, sizeof place, ":%llu", (unsigned long long)column);
-    raw_text_print(excerpt, EXCERPT_COLUMNS, text, sizeof text);
+    if (excerpt.s) raw_text_print(excerpt, EXCERPT_COLUMNS, text, sizeof text);
     char *out = b->shown[b->n_shown++];
     /* A very long path is cut at its front, the telling end stays. */
     size_t n = strlen(file), keep = 180;
-    snprintf(out, sizeof b->shown[0], "%s:%llu%s: %s: '%s'",
+    snprintf(out, sizeof b->shown[0], "%s:%llu%s: %s%s%s%s",
              n > keep ? file + n - keep : file, (unsigned long long)line, place, why,
-             text);
+             excerpt.s ? ": '" : "", text, excerpt.s ? "'" : "");
 }
 
 enum status bad_rows_join(struct bad_rows *b, const struct bad_rows *more, struct error *err)

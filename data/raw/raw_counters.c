@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
@@ -10,22 +11,27 @@
 #include "data/feature/raw_text.h"
 #include "data/feature/values.h"
 #include "data/raw/raw_names.h"
+#include "data/raw/records.h"
 
-enum { FIRST_ROWS = 4096 };
+enum {
+    PAGE_ROWS = 256,
+    MEMORY_PARTS = 4 /* rows, moments, results, and what sorting takes */
+};
 
-/* Of a counter on a row: what its rows have in common, then the counter. */
+/* A row is its line, which rises within a file, and then its counters. */
 union cell {
-    uint64_t key; /* 0: none */
-    double value; /* NaN: missing */
+    uint64_t line;
+    double
+        value; /* NaN: missing. The first one of a bad row is -1 - its place in `faults` */
 };
 
 struct raw_counters {
     size_t n;
     struct raw_names files;
-    size_t *first;     /* [files] row, and one more */
-    uint64_t *line;    /* [rows] rising within a file */
-    union cell *cells; /* [rows, n] */
-    size_t rows, capacity;
+    size_t *first;        /* [files] row, and one more */
+    struct records *rows; /* of 1 + n cells */
+    struct error faults[BAD_ROWS_SHOWN];
+    size_t n_faults; /* also those beyond */
 };
 
 void raw_counters_destroy(struct raw_counters *c)
@@ -33,10 +39,21 @@ void raw_counters_destroy(struct raw_counters *c)
     if (!c) return;
     raw_names_close(&c->files);
     mem_free(c->first);
-    mem_free(c->line);
-    mem_free(c->cells);
+    records_destroy(c->rows);
     mem_free(c);
 }
+
+/* Of a counter on a row. */
+struct moment {
+    uint64_t key; /* of the counter and what its rows have in common; 0: none */
+    double time;
+    size_t cell; /* among those of all rows */
+};
+
+struct result {
+    size_t cell;
+    double value;
+};
 
 /* ---- what is read ---- */
 
@@ -52,14 +69,16 @@ struct counting {
     struct data_cfg data;
     const struct source_cfg *source;
     const size_t *which;
-    struct bad_rows *bad;
     struct values_cfg times;
     struct arena *arena;
     struct raw_names columns;
     struct input *time, **of; /* [n], [n][] */
     struct text *values;
     struct expr_scratch *scratch;
-    double *moments; /* [rows, n] */
+    union cell *row;    /* [1 + n] the last one */
+    struct moment *now; /* [n] of that row */
+    struct records *moments;
+    struct records *results; /* wait here where the rows are on the disk */
     struct raw *raw;
 };
 
@@ -121,31 +140,6 @@ static enum status parse_all(struct counting *g, struct error *err)
 
 /* ---- rows ---- */
 
-static enum status grow(struct counting *g, struct error *err)
-{
-    struct raw_counters *c = g->out;
-    size_t max = c->capacity ? 2 * c->capacity : FIRST_ROWS, cells = max * c->n;
-    uint64_t bytes =
-        max * sizeof *c->line + cells * (sizeof *c->cells + sizeof *g->moments);
-    if (bytes > g->data.join_memory) {
-        error_set(
-            err, ST_NOMEM,
-            "data.counters: need more than data.join_memory: %llu bytes after %zu rows, "
-            "allowed are %llu",
-            (unsigned long long)bytes, c->rows, (unsigned long long)g->data.join_memory);
-        return error_hint(err, ST_NOMEM, "raise data.join_memory");
-    }
-    uint64_t *line = mem_resize(c->line, max, sizeof *line);
-    if (line) c->line = line;
-    union cell *cell = mem_resize(c->cells, cells, sizeof *cell);
-    if (cell) c->cells = cell;
-    double *moments = mem_resize(g->moments, cells, sizeof *moments);
-    if (moments) g->moments = moments;
-    if (!line || !cell || !moments) return mem_error(err, "counters", bytes);
-    c->capacity = max;
-    return ST_OK;
-}
-
 static enum status evaluate(struct counting *g, const struct input *in,
                             const struct raw_row *row, struct value *out,
                             struct error *err)
@@ -182,7 +176,7 @@ static enum status read_key(struct counting *g, size_t i, const struct raw_row *
                             uint64_t *out, struct error *err)
 {
     const struct counter_cfg *c = counter_at(g, i);
-    uint64_t key = 0;
+    uint64_t key = hash_mix(i);
     *out = 0;
     for (size_t k = 0; k < c->of.n; k++) {
         struct value v;
@@ -196,41 +190,55 @@ static enum status read_key(struct counting *g, size_t i, const struct raw_row *
     return ST_OK;
 }
 
+static enum status read_moments(struct counting *g, const struct raw_row *row,
+                                struct error *err)
+{
+    for (size_t i = 0; i < g->out->n; i++) {
+        struct moment *m = &g->now[i];
+        m->cell = records_count(g->out->rows) * (1 + g->out->n) + 1 + i;
+        enum status st = read_time(g, i, row, &m->time, err);
+        if (st == ST_OK) st = read_key(g, i, row, &m->key, err);
+        if (st != ST_OK)
+            return error_wrap(err, st, "data.counters, %s", counter_at(g, i)->name);
+    }
+    return ST_OK;
+}
+
 static enum status add_row(struct counting *g, const struct raw_row *row,
                            struct error *err)
 {
     struct raw_counters *c = g->out;
-    if (c->rows == c->capacity) TRY(grow(g, err));
-    union cell *cell = c->cells + c->rows * c->n;
-    double *moment = g->moments + c->rows * c->n;
+    struct error why;
+    enum status st = read_moments(g, row, &why);
+    if (st != ST_OK && st != ST_DATA) return error_set(err, st, "%s", why.text);
+    g->row[0].line = row->line;
     for (size_t i = 0; i < c->n; i++) {
-        struct error why;
-        enum status st = read_time(g, i, row, &moment[i], &why);
-        if (st == ST_OK) st = read_key(g, i, row, &cell[i].key, &why);
-        if (st == ST_OK) continue;
-        if (st != ST_DATA) return error_set(err, st, "%s", why.text);
-        cell[i].key = 0;
-        error_wrap(&why, st, "data.counters, %s", counter_at(g, i)->name);
-        bad_rows_add(g->bad, row->file, row->line, 0, why.text, (struct text){"", 0});
-        TRY(bad_rows_check(g->bad, false, err));
+        const struct moment *m = &g->now[i];
+        g->row[1 + i].value = NAN;
+        if (st == ST_OK && m->key && !isnan(m->time))
+            TRY(records_add(g->moments, m, err));
     }
-    c->line[c->rows++] = row->line;
-    return ST_OK;
+    if (st == ST_DATA) {
+        if (c->n_faults < BAD_ROWS_SHOWN) c->faults[c->n_faults] = why;
+        g->row[1].value = -1 - (double)c->n_faults++;
+    }
+    return records_add(c->rows, g->row, err);
 }
 
 /* Is the row the first of a file, or one of a file that was read already? */
-static enum status place_row(struct raw_counters *c, const struct raw_row *row,
-                             bool *again, struct error *err)
+static enum status place_row(struct counting *g, const struct raw_row *row, bool *again,
+                             struct error *err)
 {
+    struct raw_counters *c = g->out;
     size_t file, before = c->files.n;
     TRY(raw_names_add(&c->files, raw_text_of(row->file), &file, err));
-    *again = file + 1 < c->files.n ||
-             (c->files.n == before && row->line <= c->line[c->rows - 1]);
+    *again =
+        file + 1 < c->files.n || (c->files.n == before && row->line <= g->row[0].line);
     if (c->files.n == before) return ST_OK;
     size_t *first = mem_resize(c->first, c->files.n + 1, sizeof *first);
     if (!first) return mem_error(err, "counters", c->files.n * sizeof *first);
     c->first = first;
-    first[file] = c->rows;
+    first[file] = records_count(c->rows);
     return ST_OK;
 }
 
@@ -245,20 +253,14 @@ static enum status read_rows(struct counting *g, struct error *err)
     for (;;) {
         TRY(raw_next(g->raw, &row, err));
         if (!row) break;
-        TRY(place_row(g->out, row, &again, err));
+        TRY(place_row(g, row, &again, err));
         if (!again) TRY(add_row(g, row, err));
     }
-    if (g->out->files.n) g->out->first[g->out->files.n] = g->out->rows;
+    if (g->out->files.n) g->out->first[g->out->files.n] = records_count(g->out->rows);
     return ST_OK;
 }
 
 /* ---- counting ---- */
-
-struct moment {
-    uint64_t key;
-    double time;
-    size_t row;
-};
 
 static int compare_moments(const void *a, const void *b)
 {
@@ -267,42 +269,79 @@ static int compare_moments(const void *a, const void *b)
     return (x->time > y->time) - (x->time < y->time);
 }
 
-/* m: in the order of keys, then of times. */
-static void count(const struct counter_cfg *cfg, const struct moment *m, size_t n,
-                  union cell *cells, size_t n_cells)
+static int compare_results(const void *a, const void *b)
 {
-    size_t begin = 0;
-    for (size_t i = 0; i < n;) {
-        size_t now = i;
-        bool first = !i || m[i - 1].key != m[i].key;
-        double since = first ? INFINITY : m[i].time - m[i - 1].time;
-        if (first || (cfg->gap > 0 && since > cfg->gap)) begin = i;
-        double value = cfg->gives == COUNTER_ROWS ? (double)(now - begin)
-                       : begin == now             ? NAN
-                                                  : round(since * 1e6) / 1e6;
-        for (; i < n && m[i].key == m[now].key && m[i].time == m[now].time; i++)
-            cells[m[i].row * n_cells].value = value;
+    const struct result *x = a, *y = b;
+    return (x->cell > y->cell) - (x->cell < y->cell);
+}
+
+static enum status put_result(struct raw_counters *c, const struct result *r,
+                              struct error *err)
+{
+    return records_change(c->rows, r->cell * sizeof(union cell), &r->value,
+                          sizeof r->value, err);
+}
+
+/* Moments come in the order of keys, then of times. */
+static enum status count(struct counting *g, struct error *err)
+{
+    struct raw_counters *c = g->out;
+    struct moment m, last = {0};
+    struct result r = {0};
+    for (size_t i = 0, begin = 0; i < records_count(g->moments); i++, last = m) {
+        TRY(records_next(g->moments, &m, err));
+        r.cell = m.cell;
+        if (compare_moments(&m, &last) != 0) {
+            const struct counter_cfg *cfg = counter_at(g, m.cell % (1 + c->n) - 1);
+            double since = m.time - last.time;
+            if (m.key != last.key || (cfg->gap > 0 && since > cfg->gap)) begin = i;
+            r.value = cfg->gives == COUNTER_ROWS ? (double)(i - begin)
+                      : begin == i               ? NAN
+                                                 : round(since * 1e6) / 1e6;
+        }
+        TRY(records_in_memory(c->rows) ? put_result(c, &r, err)
+                                       : records_add(g->results, &r, err));
     }
+    return ST_OK;
 }
 
 static enum status count_all(struct counting *g, struct error *err)
 {
-    struct raw_counters *c = g->out;
-    struct moment *m = mem_array(c->rows + 1, sizeof *m);
-    if (!m) return mem_error(err, "counters", c->rows * sizeof *m);
-    for (size_t i = 0; i < c->n; i++) {
-        size_t n = 0;
-        for (size_t r = 0; r < c->rows; r++) {
-            union cell *cell = &c->cells[r * c->n + i];
-            double time = g->moments[r * c->n + i];
-            if (cell->key && !isnan(time)) m[n++] = (struct moment){cell->key, time, r};
-            cell->value = NAN;
-        }
-        qsort(m, n, sizeof *m, compare_moments);
-        count(counter_at(g, i), m, n, c->cells + i, c->n);
+    TRY(records_finish(g->moments, err));
+    TRY(count(g, err));
+    TRY(records_finish(g->results, err));
+    for (size_t i = 0; i < records_count(g->results); i++) {
+        struct result r;
+        TRY(records_next(g->results, &r, err));
+        TRY(put_result(g->out, &r, err));
     }
-    mem_free(m);
-    return ST_OK;
+    return records_finish(g->out->rows, err);
+}
+
+/* Rows are also read where nothing is prepared. */
+static const char *temporary_dir(const struct data_cfg *data)
+{
+    if (data->cache && access(data->cache, W_OK) == 0) return data->cache;
+    const char *dir = getenv("TMPDIR");
+    return dir && *dir ? dir : "/tmp";
+}
+
+static enum status make_lists(struct counting *g, struct error *err)
+{
+    size_t n = g->out->n;
+    uint64_t memory = g->data.join_memory / MEMORY_PARTS;
+    const char *dir = temporary_dir(&g->data);
+    const struct records_spec rows = {(1 + n) * sizeof(union cell), NULL, memory, dir},
+                              moments = {sizeof(struct moment), compare_moments, memory,
+                                         dir},
+                              results = {sizeof(struct result), compare_results, memory,
+                                         dir};
+    g->row = arena_take(g->arena, 1 + n, sizeof *g->row);
+    g->now = arena_take(g->arena, n, sizeof *g->now);
+    if (!g->row || !g->now) return mem_error(err, "counters", n * sizeof *g->now);
+    TRY(records_create(&rows, &g->out->rows, err));
+    TRY(records_create(&moments, &g->moments, err));
+    return records_create(&results, &g->results, err);
 }
 
 static void close_counting(struct counting *g)
@@ -315,7 +354,8 @@ static void close_counting(struct counting *g)
     }
     raw_names_close(&g->columns);
     expr_scratch_destroy(g->scratch);
-    mem_free(g->moments);
+    records_destroy(g->moments);
+    records_destroy(g->results);
     arena_destroy(g->arena);
 }
 
@@ -325,24 +365,20 @@ static enum status make(struct counting *g, struct error *err)
     TRY(raw_names_init(&g->columns, err));
     TRY(raw_names_init(&g->out->files, err));
     TRY(parse_all(g, err));
+    TRY(make_lists(g, err));
     TRY(read_rows(g, err));
     return count_all(g, err);
 }
 
 enum status raw_counters_create(const struct data_cfg *data,
                                 const struct source_cfg *source, const size_t *which,
-                                size_t n, struct bad_rows *bad, struct raw_counters **out,
-                                struct error *err)
+                                size_t n, struct raw_counters **out, struct error *err)
 {
     struct raw_counters *c = mem_zeroed(1, sizeof *c);
     if (!c) return mem_error(err, "counters", sizeof *c);
     c->n = n;
-    struct counting g = {.out = c,
-                         .data = *data,
-                         .source = source,
-                         .which = which,
-                         .bad = bad,
-                         .times = data->values};
+    struct counting g = {
+        .out = c, .data = *data, .source = source, .which = which, .times = data->values};
     g.data.n_counters = 0;
     g.times.reading = READ_NORMALIZED;
     enum status st = make(&g, err);
@@ -365,34 +401,67 @@ static void find_file(const struct raw_counters *c, struct raw_counters_place *p
     p->to = i == SIZE_MAX ? 0 : c->first[i + 1];
 }
 
-static bool find_row(const struct raw_counters *c, struct raw_counters_place *p,
-                     uint64_t line)
+void raw_counters_place_close(struct raw_counters_place *place)
 {
-    if (p->at < p->to && c->line[p->at] == line) return true;
-    size_t low = p->from, high = p->to;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (c->line[middle] < line)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    p->at = low;
-    return low < p->to && c->line[low] == line;
+    mem_free(place->page);
 }
 
-void raw_counters_get(const struct raw_counters *c, struct raw_counters_place *place,
-                      const char *file, uint64_t line, char (*room)[COUNTER_TEXT],
-                      struct text *texts, struct raw_field *fields)
+static enum status row_at(const struct raw_counters *c, struct raw_counters_place *p,
+                          size_t i, const union cell **out, struct error *err)
 {
-    if (place->file != file) find_file(c, place, file);
-    bool found = find_row(c, place, line);
-    for (size_t i = 0; i < c->n; i++) {
-        double value = found ? c->cells[place->at * c->n + i].value : NAN;
-        fields[i] = (struct raw_field){&texts[i], !isnan(value)};
-        if (fields[i].n)
-            texts[i] =
-                value_id_text(&(struct value){.kind = VALUE_FLOAT, .f = value}, room[i]);
+    size_t size = (1 + c->n) * sizeof **out, first = i - i % PAGE_ROWS;
+    if (!p->page || p->page_first != first) {
+        size_t left = records_count(c->rows) - first;
+        if (!p->page) p->page = mem_array(PAGE_ROWS, size);
+        if (!p->page) return mem_error(err, "counters", PAGE_ROWS * size);
+        p->page_first = SIZE_MAX;
+        TRY(records_read(c->rows, first, left < PAGE_ROWS ? left : PAGE_ROWS, p->page,
+                         err));
+        p->page_first = first;
     }
-    place->at += found;
+    *out = (const union cell *)p->page + (i - first) * (1 + c->n);
+    return ST_OK;
+}
+
+/* Bisection, which tries the row behind the last one first. *out NULL: there is none. */
+static enum status find_row(const struct raw_counters *c, struct raw_counters_place *p,
+                            uint64_t line, const union cell **out, struct error *err)
+{
+    size_t low = p->from, high = p->to;
+    for (size_t i = p->at < high ? p->at : low; low < high; i = low + (high - low) / 2) {
+        TRY(row_at(c, p, i, out, err));
+        p->at = i + 1;
+        if ((*out)->line == line) return ST_OK;
+        if ((*out)->line < line)
+            low = i + 1;
+        else
+            high = i;
+    }
+    *out = NULL;
+    return ST_OK;
+}
+
+static const char *fault_of(const struct raw_counters *c, const union cell *row)
+{
+    if (!row || !(row[1].value < 0)) return NULL;
+    size_t i = (size_t)(-1 - row[1].value);
+    return i < BAD_ROWS_SHOWN ? c->faults[i].text
+                              : "data.counters: a time or a value cannot be read";
+}
+
+enum status raw_counters_get(const struct raw_counters *c,
+                             struct raw_counters_place *place, const struct raw_row *row,
+                             struct raw_counters_row *out, struct error *err)
+{
+    const union cell *cells = NULL;
+    if (place->file != row->file) find_file(c, place, row->file);
+    TRY(find_row(c, place, row->line, &cells, err));
+    out->fault = fault_of(c, cells);
+    for (size_t i = 0; i < c->n; i++) {
+        const struct value v = {.kind = VALUE_FLOAT,
+                                .f = cells ? cells[1 + i].value : NAN};
+        out->fields[i] = (struct raw_field){&out->texts[i], !isnan(v.f)};
+        if (out->fields[i].n) out->texts[i] = value_id_text(&v, out->room[i]);
+    }
+    return ST_OK;
 }

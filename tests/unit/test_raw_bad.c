@@ -277,7 +277,7 @@ static void test_reject(void **state)
     assert_int_equal(s->bad.n_good, 0);
     assert_int_equal(s->bad.n_bad, 2);
     assert_string_equal(shown(s, 0), "a.in:3:4: not a number: 'abc'");
-    assert_string_equal(shown(s, 1), "a.in:4: label 7 is not 0 to 1: ''");
+    assert_string_equal(shown(s, 1), "a.in:4: label 7 is not 0 to 1");
 }
 
 /* A rejected row counts at once for a limit in rows. */

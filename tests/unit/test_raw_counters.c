@@ -145,18 +145,39 @@ static void test_faults(void **state)
     assert_int_equal(s->status, ST_USAGE);
     assert_non_null(strstr(s->err.hint, "may also bring the column all"));
     raw_sample_file(s, "a.in", "user,t\n7,soon\n7,1650844800\n");
-    assert_string_equal(raw_sample_read(s, "all"), "~\n0\n");
+    assert_string_equal(raw_sample_read(s, "all"), "0\n");
+    assert_int_equal(s->bad.n_good, 1);
+    assert_null(strstr(s->bad.shown[0], "''"));
     assert_int_equal(s->bad.n_bad, 1);
     assert_non_null(strstr(s->bad.shown[0], "a.in:2: data.counters, all: 'soon'"));
-    s->data.join_memory = 1000;
-    assert_non_null(strstr(raw_sample_read(s, "all"), "data.join_memory"));
-    assert_int_equal(s->status, ST_NOMEM);
+}
+
+/* Only the moments go to the disk, then the rows too, at last each record by itself. */
+static void test_same_in_little_memory(void **state)
+{
+    struct raw_sample *s = *state;
+    enum { ROWS = 700 };
+    static const uint64_t memory[] = {150000, 20000, 1000, 1};
+    char text[32 * ROWS], *at = stpcpy(text, "user,t\n");
+    for (unsigned i = 0; i < ROWS; i++)
+        at += sprintf(at, "%u,%u%s\n", i * i % 11, 1650844800 + i * 7919 % 211 * 600,
+                      i % 50 ? "" : "x");
+    set_counters(s);
+    s->data.cache = s->dir.path;
+    raw_sample_file(s, "a.in", text);
+    char *want = strdup(raw_sample_read(s, "all,today,session,since"));
+    for (size_t i = 0; i < sizeof memory / sizeof *memory; i++) {
+        s->data.join_memory = memory[i];
+        assert_string_equal(raw_sample_read(s, "all,today,session,since"), want);
+        assert_int_equal(s->bad.n_good, ROWS - ROWS / 50);
+    }
+    free(want);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(test_counters), TEST(test_order_of_files),
                                        TEST(test_pieces), TEST(test_rows_bring_it),
-                                       TEST(test_faults)};
+                                       TEST(test_faults), TEST(test_same_in_little_memory)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
