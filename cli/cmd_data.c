@@ -76,7 +76,8 @@ static const struct argp argp = {
     "prepare|head|stats -c FILE, or synth mmoe|tasks|funnel -o DIR",
     "Prepare raw files and look at them."
     "\v"
-    "prepare  make the columnar files that training reads, or find them in data.cache\n"
+    "prepare  make the columnar files that training reads, or find them in data.cache; under mpirun "
+    "the workers share the text (three ranks or more; --set cluster.servers=N)\n"
     "head     the first rows as features and labels see them\n"
     "stats    of the selected rows: label rates; per feature fill rate, values, distinct "
     "ids\n"

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "common/base/log.h"
 #include "common/base/mem.h"
+#include "data/prepared/share.h"
 
 /* A message of the leader: this, what session_found() gives, and the request. */
 struct head {
@@ -93,11 +93,15 @@ enum status session_help(const struct session_spec *spec, const struct crew *cre
         struct error why;
         char *answer = NULL;
         size_t n = 0;
-        if (session_read_share(&own, (enum use)head.use, n_threads, request, &answer, &n,
-                               &why) != ST_OK)
-            log_line(LOG_INFO, "prepare", "left to the leader: %s", why.text);
-        enum status st =
-            send_to(crew, 0, &(struct piece){answer ? answer : "", n}, 1, err);
+        const struct share_answer none = {0};
+        struct piece pieces[] = {{&none, sizeof none}, {why.text, 0}};
+        bool failed = session_read_share(&own, (enum use)head.use, n_threads, request,
+                                         &answer, &n, &why) != ST_OK;
+        if (failed)
+            pieces[1] = (struct piece){why.text, strlen(why.text) + 1};
+        else
+            pieces[0] = (struct piece){answer, n};
+        enum status st = send_to(crew, 0, pieces, failed ? 2 : 1, err);
         mem_free(answer);
         TRY(st);
     }

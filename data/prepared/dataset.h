@@ -29,7 +29,7 @@ struct prepare_crew {
     size_t n_workers;
     /* Have the worker call prepare_share(), without waiting for it. */
     enum status (*ask)(void *arg, size_t worker, struct text request, struct error *err);
-    /* Wait for its answer, which is borrowed until the next call; empty when it has failed. */
+    /* Wait for its answer, which is borrowed until the next call. */
     enum status (*hear)(void *arg, size_t worker, struct text *answer, struct error *err);
     void *arg;
 };

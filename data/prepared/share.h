@@ -31,7 +31,8 @@ struct share_wish {
 };
 
 /* An answer: this, a struct share_piece for each piece, a struct share_result for each file,
- * the hashes of ignored names, and the notes on values. */
+ * the hashes of ignored names, and the notes on values. After a failure: this, zeroed, and the
+ * reason with its 0 byte. */
 struct share_answer {
     struct source_hash signature;
     uint64_t n_pieces, ignored_values, ignored_names;

@@ -120,11 +120,13 @@ static enum status take_remarks(struct prep *p, const struct share_answer *a,
 
 /* Why the worker's rows cannot be used; NULL: they can. */
 static const char *objection(const struct prep *p, const struct share *s,
-                             const struct share_answer *a)
+                             const struct share_answer *a,
+                             const struct parcel_reader *rest)
 {
     struct source_hash own;
     if (p->rest.n) return "it begins within a record";
-    if (!a->n_pieces) return "the worker could not (its log says why)";
+    if (!a->n_pieces)
+        return rest->left && !rest->at[rest->left - 1] ? rest->at : "it has no rows";
     bool same = share_signature(p, &s->request, &own, NULL) == ST_OK &&
                 own.a == a->signature.a && own.b == a->signature.b;
     return same ? NULL : "the worker sees other files (size, time or contents)";
@@ -139,7 +141,7 @@ static enum status take(struct prep *p, struct share *s, struct error *err)
     if (!s->asked) return prepare_pieces(p, err);
     TRY(hear(p, s, &r, err));
     parcel_get(&r, &answer, sizeof answer);
-    const char *why = objection(p, s, &answer);
+    const char *why = objection(p, s, &answer, &r);
     if (why) {
         log_line(LOG_INFO, "prepare", "the leader reads the share of worker %zu: %s",
                  s->worker, why);
