@@ -21,6 +21,10 @@ for tool in jq taskset; do
 done
 sizes=("${1:-300000}" $((10 * ${1:-300000})))
 batch=4096 ids=8 links=8
+if [[ ${PARTS:-checkpoints} = *checkpoints* ]] && ((sizes[0] < 4 * batch)); then
+    echo "scale.sh: timing steps around a checkpoint takes $((4 * batch)) rows or more; or set PARTS=prepare" >&2
+    exit 64
+fi
 interval=600                                       # the default of checkpoint.every
 core=$(taskset -cp $$ | sed 's/.*: //; s/[,-].*//') # the first that this process may use
 mtps=$(realpath "${MTPS:-build/release/bin/mtps}")
