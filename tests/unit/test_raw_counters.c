@@ -176,8 +176,9 @@ static void test_same_in_little_memory(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {TEST(test_counters), TEST(test_order_of_files),
-                                       TEST(test_pieces), TEST(test_rows_bring_it),
-                                       TEST(test_faults), TEST(test_same_in_little_memory)};
+    const struct CMUnitTest tests[] = {
+        TEST(test_counters), TEST(test_order_of_files),
+        TEST(test_pieces),   TEST(test_rows_bring_it),
+        TEST(test_faults),   TEST(test_same_in_little_memory)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
