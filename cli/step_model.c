@@ -6,8 +6,7 @@
 #include "common/net/wire.h"
 
 /* In plain copies of as many bytes; from a profile, checked by tests/bench/hosts.sh. */
-static const double FLOAT_COPIES =
-    2; /* packing, unpacking and summing a message's floats */
+static const double FLOAT_COPIES = 2;  /* packing, unpacking and summing floats */
 static const double SOCKET_COPIES = 4; /* sending or receiving over TCP */
 
 static const double ROW_FLOAT =

@@ -65,11 +65,11 @@ struct message_writer {
     void (*write)(const void *arg, unsigned char *to); /* must not call the transport */
     const void *arg;
 };
-/* Lays pieces end to end; borrows its argument. */
 struct pieces {
     const struct piece *v;
     size_t n;
 };
+/* Lays pieces end to end; borrows its argument. */
 struct message_writer transport_writer(const struct pieces *p);
 /* As transport_send, but nothing stays borrowed. */
 enum status transport_write(struct transport *t, int peer, enum channel ch,

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/mem.h"
+#include "common/base/scratch.h"
 #include "common/store/file.h"
 
 enum { AT_ONCE = 256, ALIGN = 8 }; /* parts of one system call */
@@ -41,17 +42,8 @@ struct spool {
 
 static enum status add_file(struct spool *s, struct error *err)
 {
-    int fd = open(s->dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    if (fd < 0) {
-        char path[4096];
-        snprintf(path, sizeof path, "%s/spool-XXXXXX", s->dir);
-        fd = mkostemp(path, O_CLOEXEC);
-        if (fd >= 0) unlink(path);
-    }
-    if (fd < 0)
-        return error_set(err, ST_CANTCREATE, "%s: cannot make a temporary file: %s",
-                         s->dir, strerror(errno));
-    s->files[s->n_files++].fd = fd;
+    TRY(scratch_open(s->dir, &s->files[s->n_files].fd, err));
+    s->n_files++;
     return ST_OK;
 }
 

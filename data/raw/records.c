@@ -1,14 +1,12 @@
 #include "data/raw/records.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/base/mem.h"
+#include "common/base/scratch.h"
 
 enum { FIRST_RECORDS = 4096 };
 
@@ -65,22 +63,10 @@ bool records_in_memory(const struct records *r)
 
 /* ---- the file ---- */
 
-static enum status make_file(struct records *r, struct error *err)
-{
-    char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/records-XXXXXX", r->spec.dir);
-    r->fd = mkostemp(path, O_CLOEXEC);
-    if (r->fd < 0)
-        return error_set(err, ST_CANTCREATE, "%s: cannot make a temporary file: %s",
-                         r->spec.dir, strerror(errno));
-    unlink(path);
-    return ST_OK;
-}
-
 static enum status write_buffer(struct records *r, struct error *err)
 {
     size_t size = r->spec.size;
-    if (r->fd < 0) TRY(make_file(r, err));
+    if (r->fd < 0) TRY(scratch_open(r->spec.dir, &r->fd, err));
     for (size_t done = 0; done < r->held * size;) {
         ssize_t n = pwrite(r->fd, r->buffer + done, r->held * size - done,
                            (off_t)(r->first * size + done));
