@@ -24,14 +24,14 @@ if [ $# -lt 2 ]; then
 fi
 
 measure() { # MEMBERS: one line of JSON
-    rm -rf "$work/run" "$work/bundles"
+    rm -rf "$work/run" "$work/bundles" "$work/joined"
     "$bin/mtps" train -c "$config" --json --run-dir "$work/run" --set log.level=error \
         --set "model.members=$1" --set cluster.threads=1 --set data.eval=null \
         --set "train.max_steps=$steps" >"$work/train.json"
     "$bin/mtps" export --ckpt "$work/run" -o "$work/bundles" >/dev/null
-    "$bin/mtps" export --ckpt "$work/run" -o "$work/bundles" --version 1 --with-joins >/dev/null
+    "$bin/mtps" export --ckpt "$work/run" -o "$work/joined" --version 1 --with-joins >/dev/null
     local bundle=$work/bundles/$steps/model.mtps
-    "$bin/bench_infer" "$work/bundles/1/model.mtps" <"$rows" | jq -sc --slurpfile train "$work/train.json" \
+    "$bin/bench_infer" "$work/joined/1/model.mtps" <"$rows" | jq -sc --slurpfile train "$work/train.json" \
         --argjson members "$1" --argjson bundle "$(stat -c %s "$bundle")" \
         --argjson checkpoint "$(du -sb "$work/run/checkpoints" | cut -f1)" '
         def a_row($from; $n): .[] | select(.name == "infer.\($from).batch\($n)").value / $n;
