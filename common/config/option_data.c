@@ -277,7 +277,8 @@ static const struct option data_rows[] = {
          "its bytes (docs/running.md)."},
     {"join_memory", OPTION_BYTES, .def = "1 GiB", .min = 1, UP_TO_ANY, .unit = "bytes",
      AT(data_cfg, join_memory),
-     .help = "Memory that side tables may take. Counters take as much, and sort on disk beyond it."},
+     .help = "Memory that side tables may take. Counters take as much, and sort on disk "
+             "beyond it."},
     {"dictionary_limit", OPTION_COUNT, .def = "4M", UP_TO_ANY, .unit = "keys",
      AT(data_cfg, dictionary_limit),
      .help = "Distinct keys of a table up to which prepared data hold codes beside keys, "
