@@ -268,7 +268,7 @@ static void view_rows(const struct model *m, const struct model_rows *rows,
         memset(w->pooled[i], 0, bytes);
         memset(w->grad[i], 0, bytes);
     }
-    w->view.rows = (struct model_rows){w->rows, w->place, w->at, w->part};
+    w->view.rows = (struct model_rows){w->rows, w->place, w->at, w->part, NULL};
     w->view.row_grad = w->row_grad;
 }
 

@@ -17,6 +17,12 @@ void gather_pooled(const struct batch_id *f, const struct model_input *in,
                    const struct model_rows *rows, size_t r, float *out)
 {
     size_t first = gather_first(f, r), end = gather_first(f, r + 1);
+    if (rows->pooled != NULL && rows->pooled[in->place] != NULL) {
+        const struct model_part part = rows->part[in->table];
+        memcpy(out, rows->pooled[in->place] + r * part.width + part.first,
+               in->width * sizeof *out);
+        return;
+    }
     if (end - first == 1 && f->factor == NULL) {
         const float *row = gather_row(rows, in->table, f->row[f->idx[first]], in->width);
         for (size_t j = 0; j < in->width; j++) out[j] = 0.0f + row[j];

@@ -39,6 +39,8 @@ struct infer_work {
     const struct infer *f;
     struct infer_work *members;  /* the same; one serves them all */
     float **logits;              /* [n members] -> [max_rows, K] */
+    float **pooled;              /* members: model_rows.pooled */
+    float *pooled_floats;        /* [max_rows, n members * D] its memory */
     struct level_chunk *chunk;
     struct attention_work *attention; /* NULL: none */
     float *x; /* [NET_CHUNK, D] pooled rows and numbers in name order */

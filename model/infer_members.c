@@ -1,5 +1,7 @@
 /* Scoring with several members: each scores by itself, then their mean is taken.
- * They take turns in one infer_work, which stays in the cache. */
+ * They take turns in one infer_work, which stays in the cache, and lists are pooled once
+ * for all. */
+#include "model/gather.h"
 #include "model/infer_impl.h"
 #include "model/members.h"
 
@@ -27,6 +29,22 @@ void infer_members_destroy(struct infer *f)
     mem_free(f->members);
 }
 
+static enum status make_pooled(const struct model *m, size_t max_rows,
+                               struct infer_work *w, struct error *err)
+{
+    size_t n_ids = 0, floats = 0;
+    for (size_t i = 0; i < m->n_inputs; i++) {
+        const struct model_input *in = &m->inputs[i];
+        if (in->kind != INPUT_ID) continue;
+        if (in->place >= n_ids) n_ids = in->place + 1;
+        floats += max_rows * m->members->n * in->width;
+    }
+    w->pooled = mem_zeroed(n_ids, sizeof(float *));
+    w->pooled_floats = mem_array(floats, sizeof(float));
+    if (w->pooled != NULL && w->pooled_floats != NULL) return ST_OK;
+    return mem_error(err, "inference", floats * sizeof(float));
+}
+
 enum status infer_members_work(const struct infer *f, size_t max_rows,
                                struct infer_work *w, struct error *err)
 {
@@ -38,6 +56,7 @@ enum status infer_members_work(const struct infer *f, size_t max_rows,
         if (w->logits[i] == NULL)
             return mem_error(err, "inference", floats * sizeof(float));
     }
+    TRY(make_pooled(f->m, max_rows, w, err));
     return infer_work_create(f->members[0], max_rows, &w->members, err);
 }
 
@@ -47,6 +66,26 @@ void infer_members_work_destroy(struct infer_work *w)
     infer_work_destroy(w->members);
     for (size_t i = 0; w->logits != NULL && i < n; i++) mem_free(w->logits[i]);
     mem_free(w->logits);
+    mem_free(w->pooled);
+    mem_free(w->pooled_floats);
+}
+
+/* Whole rows: each float has the bits that its member would give it. A model with
+ * attention reads a batch of its own, and pools by itself. */
+static void pool_lists(const struct model *m, const struct batch *b,
+                       const struct model_rows *rows, struct infer_work *w)
+{
+    float *to = w->pooled_floats;
+    for (size_t i = 0; i < m->n_inputs && m->n_attention == 0; i++) {
+        struct model_input all = m->inputs[i];
+        if (all.kind != INPUT_ID || all.direct) continue;
+        const struct batch_id *id = &b->ids[all.place];
+        w->pooled[all.place] = id->off != NULL ? to : NULL;
+        if (id->off == NULL) continue;
+        all.width *= m->members->n;
+        gather_pooled_rows(id, &all, rows, 0, b->n_rows, to, all.width);
+        to += b->n_rows * all.width;
+    }
 }
 
 void infer_members_forward(const struct infer *f, const struct batch *b,
@@ -56,8 +95,10 @@ void infer_members_forward(const struct infer *f, const struct batch *b,
     const struct members *m = f->m->members;
     struct infer_work *shared = w->members;
     infer_see *see = shared->see;
+    pool_lists(f->m, b, rows, w);
     for (size_t i = 0; i < m->n; i++) {
         struct model_rows own = members_rows(m, i, rows);
+        own.pooled = w->pooled;
         shared->chunk->rounded = f->members[i]->rounded;
         shared->has_user = false;
         infer_forward(f->members[i], b, &own, shared, w->logits[i]);

@@ -161,7 +161,7 @@ void model_decay_mask(const struct model *m, uint8_t *mask);
 /* Pulled rows of each table, as the lane sees them: row u of table t is
  * rows[t] + place[t][u] * dim (place NULL: row u itself). The inference forward also takes
  * rows that lie anywhere: at[t][u]. A member of several reads its part of every row: from
- * float `first` of `width` on. */
+ * float `first` of `width` on; in the inference forward also of lists that were pooled for all. */
 struct model_part {
     size_t first, width;
 };
@@ -170,6 +170,7 @@ struct model_rows {
     const uint32_t *const *place;  /* [n_tables][U_t] or NULL entries; or NULL */
     const float *const *const *at; /* [n_tables][U_t] or NULL entries; or NULL */
     const struct model_part *part; /* [n_tables]; NULL: rows are read whole */
+    float *const *pooled;          /* [n_ids] -> [B, part's width] or NULL entries; or NULL */
 };
 
 /* Memory of one lane: activations and gradients, sized once. */
