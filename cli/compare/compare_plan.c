@@ -78,7 +78,7 @@ static bool counts_for_data(const struct compare *c, const char *key)
  * at their defaults: nothing, or what stood there. So a comparison goes on after an upgrade. */
 static const struct {
     const char *key, *value, *was;
-} later_keys[] = {{"verify", "false", NULL},
+} later_keys[] = {{"verify", "false", NULL},      {"shuffle", "true", NULL},
                   {"quotes", "double", NULL},     {"backslash", "false", NULL},
                   {"short_rows", "false", NULL},  {"command", "", NULL},
                   {"values", "as_written", NULL}, {"decimal", "open", NULL},

@@ -285,10 +285,14 @@ static const struct option data_rows[] = {
              "which saves hashing in training. Also the most levels of a one_hot, and "
              "texts of a "
              "column, that preparing holds in memory."},
+    {"shuffle", OPTION_BOOL, .def = "true", AT(data_cfg, shuffle),
+     .help = "false: training takes the rows in the order of the files, in every epoch. "
+             "For logs that are sorted by time (docs/models.md). The rows of `pretrain` "
+             "are always shuffled."},
     {"shuffle_window", OPTION_COUNT, .def = "65536", .min = 1, .max = 1e9, .unit = "rows",
      AT(data_cfg, shuffle_window),
      .help = "Rows permuted together. Blocks of 4,096 rows are permuted over the whole "
-             "epoch before that."},
+             "epoch before that. With shuffle: false, rows read together."},
 };
 const struct option_group option_data = {ROWS(data_rows), .shared = &reading,
                                          .shared_offset =

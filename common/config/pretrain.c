@@ -21,6 +21,7 @@ static const char *const fixed_changes[] = {
     "data.eval=",
     "data.valid=",
     "data.group=",
+    "data.shuffle=",
     "train.max_steps=",
     "train.schedule=",
     "train.eval_every=",

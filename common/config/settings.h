@@ -195,6 +195,7 @@ struct data_cfg {
     bool verify;              /* read raw files whole to see whether they have changed */
     uint64_t join_memory;     /* bytes that side tables may take */
     size_t dictionary_limit;  /* distinct keys per table beyond which codes are not stored */
+    bool shuffle;             /* false: training rows come as the files have them */
     size_t shuffle_window;    /* rows permuted together, 65,536 */
 };
 

@@ -143,8 +143,9 @@ void stream_close(struct stream *s);
 uint64_t stream_steps_per_epoch(uint64_t rows, size_t batch_size, size_t n_lanes);
 /* Build the batch of a lane for the lane's next step into one of `slots` buffers
  * (from 0): valid until the same (lane, slot) is built again. Different lanes may be
- * called at once from different threads. Never allocates once warm. Waits when the
- * window is not read yet (stream_wait_s counts). */
+ * called at once from different threads; all build one step before any builds the next.
+ * Never allocates once warm. Waits when the window is not read yet
+ * (stream_wait_s counts). */
 enum { STREAM_SLOTS = 3 };
 enum status stream_next(struct stream *s, size_t lane, size_t slot,
                         const struct batch **out, struct error *err) MUST_USE;

@@ -10,7 +10,11 @@
  * Each lane holds up to two windows: the one it builds batches from, and the next
  * one, which the reading thread fills. When all rows together need no more memory
  * than these windows, they are read once and a window is an order of them; the
- * batches are the same. */
+ * batches are the same.
+ *
+ * Without data.shuffle a batch is the next rows of the files, and lanes are its parts from
+ * left to right. A window is then shuffle_window rows of whole batches, in a store that the
+ * worker's first lane reads for all its lanes. */
 #include <pthread.h>
 #include <unistd.h>
 
@@ -23,7 +27,8 @@
 
 /* Rows of one window, and their order. */
 struct window {
-    struct store *store; /* of its own, or the one of all rows */
+    struct store *store; /* its own, the first lane's, or the one of all rows */
+    bool owns_store;
     uint32_t *order;
     bool ready;
 };
@@ -47,6 +52,7 @@ struct epoch_order {
 struct stream {
     struct dataset *data;
     struct stream_spec spec;
+    bool shuffle;
     uint64_t n_rows, steps_per_epoch,
         last_window; /* of the last step; windows end there */
     size_t lane_rows, window_rows;
@@ -74,6 +80,11 @@ struct stream {
     size_t n_waiting;
     double wait_s, wait_start;
 };
+
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
 
 uint64_t stream_steps_per_epoch(uint64_t rows, size_t batch_size, size_t n_lanes)
 {
@@ -135,8 +146,8 @@ static enum status read_rows(struct stream *s, struct store *store, uint64_t fir
     return store_seal(store, err);
 }
 
-static enum status read_window(struct stream *s, size_t lane, uint64_t window,
-                               struct error *err)
+static enum status read_shuffled(struct stream *s, size_t lane, uint64_t window,
+                                 struct error *err)
 {
     struct lane *l = &s->lanes[lane];
     struct window *w = &l->window[window % 2];
@@ -157,13 +168,35 @@ static enum status read_window(struct stream *s, size_t lane, uint64_t window,
     return ST_OK;
 }
 
-/* The next window to read: of the lane that needs it soonest. SIZE_MAX: none has room. */
+static enum status read_in_order(struct stream *s, size_t lane, uint64_t window,
+                                 struct error *err)
+{
+    struct window *w = &s->lanes[lane].window[window % 2];
+    uint64_t from;
+    size_t n = rows_in_window(s, &s->lanes[lane], window, &from);
+    size_t left = (s->spec.lane_first + lane) * s->lane_rows;
+    for (size_t i = 0; i < n; i++)
+        w->order[i] =
+            (uint32_t)(i / s->lane_rows * s->spec.batch_size + left + i % s->lane_rows);
+    if (!w->owns_store) return ST_OK;
+    uint64_t end = smaller((from + s->window_rows) * s->spec.n_lanes, s->n_rows);
+    store_clear(w->store);
+    TRY(dataset_load(s->data, NULL, s->data->before, from * s->spec.n_lanes, end,
+                     w->store, s->scratch, err));
+    return store_seal(w->store, err);
+}
+
+/* The next window to read: of the first lane that needs it soonest. SIZE_MAX: none has
+ * room. Lanes that share their stores have room only together. */
 static size_t lane_to_read(const struct stream *s)
 {
     size_t best = SIZE_MAX;
+    uint64_t oldest = UINT64_MAX;
+    for (size_t i = 0; i < s->n_local; i++) oldest = smaller(oldest, s->lanes[i].current);
     for (size_t i = 0; i < s->n_local; i++) {
         const struct lane *l = &s->lanes[i];
-        if (l->loading > s->last_window || l->loading > l->current + 1) continue;
+        uint64_t in_use = s->shuffle ? l->current : oldest;
+        if (l->loading > s->last_window || l->loading > in_use + 1) continue;
         if (best == SIZE_MAX || l->loading < s->lanes[best].loading) best = i;
     }
     return best;
@@ -182,7 +215,8 @@ static void *reader_main(void *arg)
         uint64_t window = s->lanes[lane].loading;
         pthread_mutex_unlock(&s->lock);
         struct error err;
-        enum status st = read_window(s, lane, window, &err);
+        enum status st =
+            (s->shuffle ? read_shuffled : read_in_order)(s, lane, window, &err);
         pthread_mutex_lock(&s->lock);
         if (st != ST_OK) {
             s->status = st;
@@ -199,14 +233,25 @@ static void *reader_main(void *arg)
 
 /* ---- making ---- */
 
-static enum status make_window(struct stream *s, const struct lane *l, struct window *w,
+static enum status make_window(struct stream *s, struct lane *l, size_t which,
                                struct error *err)
 {
-    size_t n = (size_t)(l->n < s->window_rows ? l->n : s->window_rows);
-    w->store = s->all;
-    if (!s->all) TRY(store_create(s->loading, n ? n : 1, &w->store, err));
+    struct window *w = &l->window[which];
+    size_t n = smaller(l->n, s->window_rows);
+    size_t held = s->shuffle ? n : smaller(s->n_rows, s->window_rows * s->spec.n_lanes);
+    w->store = s->shuffle ? s->all : s->lanes[0].window[which].store;
+    w->owns_store = w->store == NULL;
+    if (w->owns_store) TRY(store_create(s->loading, held ? held : 1, &w->store, err));
     w->order = mem_array(n, sizeof *w->order);
     return w->order ? ST_OK : mem_error(err, "window", n * sizeof *w->order);
+}
+
+/* A lane's rows of an epoch when the last batch, too, is filled from the left. */
+static uint64_t rows_in_order(const struct stream *s, size_t number)
+{
+    uint64_t last = s->n_rows % s->spec.batch_size;
+    last -= smaller(last, number * s->lane_rows);
+    return s->n_rows / s->spec.batch_size * s->lane_rows + smaller(last, s->lane_rows);
 }
 
 static enum status make_lane(struct stream *s, struct lane *l, size_t number,
@@ -214,12 +259,12 @@ static enum status make_lane(struct stream *s, struct lane *l, size_t number,
 {
     struct range part = partition_part(s->n_rows, number, s->spec.n_lanes);
     l->first = part.first;
-    l->n = part.end - part.first;
+    l->n = s->shuffle ? part.end - part.first : rows_in_order(s, number);
     l->step = s->spec.start_step;
     l->current = l->loading = first_window;
     size_t n_windows = s->last_window > first_window ? 2 : 1;
     for (size_t i = 0; i < n_windows; i++)
-        TRY(make_window(s, l, &l->window[(first_window + i) % 2], err));
+        TRY(make_window(s, l, (first_window + i) % 2, err));
     l->buffer = mem_zeroed(s->spec.n_slots, sizeof(struct batch_buffer *));
     if (!l->buffer) return mem_error(err, "batches", s->spec.n_slots * sizeof(void *));
     for (size_t i = 0; i < s->spec.n_slots; i++)
@@ -262,7 +307,7 @@ static enum status fill(struct stream *s, const struct fit *fit, struct error *e
     s->lanes = mem_zeroed(s->n_local, sizeof *s->lanes);
     if (!s->order.blocks || !s->order.before || !s->lanes)
         return mem_error(err, "row order", n_blocks * sizeof *s->order.before);
-    TRY(make_all(s, err));
+    if (s->shuffle) TRY(make_all(s, err));
     TRY(make_builders(s, err));
     uint64_t first = window_of_step(s, s->spec.start_step);
     for (size_t i = 0; i < s->n_local; i++)
@@ -280,6 +325,7 @@ static void set_sizes(struct stream *s)
     size_t window = s->data->schema->settings->data.shuffle_window;
     uint64_t longest = (s->n_rows + spec->n_lanes - 1) / spec->n_lanes;
     s->lane_rows = spec->batch_size / spec->n_lanes;
+    if (!s->shuffle) window /= spec->n_lanes;
     s->window_rows = window / s->lane_rows * s->lane_rows;
     if (!s->window_rows) s->window_rows = s->lane_rows;
     s->steps_per_epoch =
@@ -299,6 +345,7 @@ enum status stream_open(struct dataset *train, const struct fit *fit,
     s->data = train;
     s->spec = *spec;
     if (!spec->n_slots) s->spec.n_slots = STREAM_SLOTS;
+    s->shuffle = train->schema->settings->data.shuffle;
     s->n_rows = dataset_rows(train);
     s->n_local = spec->lane_end - spec->lane_first;
     s->order.epoch = UINT64_MAX;
@@ -334,7 +381,7 @@ void stream_close(struct stream *s)
         for (size_t j = 0; l->buffer && j < s->spec.n_slots; j++) batch_buffer_destroy(l->buffer[j]);
         mem_free(l->buffer);
         for (size_t j = 0; j < 2; j++) {
-            if (!s->all) store_destroy(l->window[j].store);
+            if (l->window[j].owns_store) store_destroy(l->window[j].store);
             mem_free(l->window[j].order);
         }
     }

@@ -80,6 +80,45 @@ static void test_each_row_once(void **state)
     }
 }
 
+/* Of the rows that `row % 5 > 0` selects, a step has the next ones. */
+static void expect_file_order(struct data_sample *s, struct stream_spec spec)
+{
+    const uint64_t selected = ROWS / 5 * 4, lane_rows = spec.batch_size / spec.n_lanes;
+    const uint64_t per_epoch = (selected + spec.batch_size - 1) / spec.batch_size;
+    spec.end_step = spec.start_step + 2 * per_epoch;
+    struct stream *stream = open_stream(s, spec);
+    for (uint64_t step = spec.start_step; step < spec.end_step; step++)
+        for (size_t i = spec.lane_first; i < spec.lane_end; i++) {
+            size_t l = step % 3 ? i : spec.lane_first + spec.lane_end - 1 - i;
+            uint64_t at = step % per_epoch * spec.batch_size + l * lane_rows, n = 0;
+            const struct batch *b;
+            expect_ok(s, stream_next(stream, l, 0, &b, &s->err));
+            batch_check(b);
+            for (; n < lane_rows && at < selected; n++, at++)
+                assert_int_equal(b->row[n], at / 4 * 5 + at % 4 + 1);
+            assert_int_equal(b->n_rows, n);
+        }
+    stream_close(stream);
+}
+
+/* For any window, lanes of a worker and first step; also when lanes stay empty. */
+static void test_file_order(void **state)
+{
+    struct data_sample *s = *state;
+    data_sample_rows(s, "a.csv", 0, ROWS);
+    static const char *const windows[] = {
+        "data.shuffle_window=65536", "data.shuffle_window=700", "data.shuffle_window=1"};
+    static const struct stream_spec specs[] = {{5, 1, 0, 1, 100, 0, 0, 0},
+                                               {6, 8, 0, 8, 192, 0, 0, 0},
+                                               {7, 8, 5, 8, 192, 40, 0, 0},
+                                               {8, 4, 2, 4, 20000, 1, 0, 0}};
+    for (size_t w = 0; w < 3; w++) {
+        data_sample_train(
+            s, BODY, SETS("data.shuffle=false", "data.train.where=row % 5 > 0", windows[w]));
+        for (size_t i = 0; i < 4; i++) expect_file_order(s, specs[i]);
+    }
+}
+
 /* A lane's batches do not depend on which lanes the same worker reads: also not
  * on whether the worker holds all rows or windows of them. */
 static void test_lanes_are_independent(void **state)
@@ -417,6 +456,7 @@ int main(void)
         TEST(test_resuming),
         TEST(test_seeds),
         TEST(test_each_window_has_its_order),
+        TEST(test_file_order),
         TEST(test_each_epoch_has_its_order_of_blocks),
         TEST(test_fewer_rows_than_lanes),
         TEST(test_short_ends),
