@@ -1,6 +1,6 @@
 # kuairand-best.yaml with more of what its files hold: embeddings pretrained on the
 # histories, statistics of users and videos in them, and what a user has been shown before.
-# Chosen on the last two training days.
+# Chosen on the last four training days.
 #
 #   mtps train -c configs/kuairand-histories.yaml
 version: 1
@@ -8,7 +8,8 @@ name: kuairand-histories
 include: kuairand-best.yaml
 
 data:
-  shuffle_window: 1000000         # all rows: those of the lists come user by user
+  shuffle: false                  # the log is sorted by time
+  shuffle_window: 1000000         # all rows of `pretrain`, which come user by user
   joins:
     - files: ["${dir}/user_sequences*.csv.zst"]
       key: video_id
@@ -22,6 +23,7 @@ data:
   counters:
     - {name: shown_today, of: [user_id, date], time: time_ms}
     - {name: shown_now, of: user_id, time: time_ms, gap: 30 min}
+    - {name: shown_ever, of: user_id, time: time_ms}
     - {name: shown_video, of: [user_id, video_id], time: time_ms}
     - {name: shown_in_tab, of: [user_id, tab], time: time_ms}
     - {name: since_shown, of: user_id, time: time_ms, gives: seconds}
@@ -47,7 +49,12 @@ features:
   - {name: log_video, column: video_id}
   - {name: log_watched, column: watch_seq, split: " ", pool: sqrtn}
   - {name: log_long, column: long_watch_seq, split: " ", pool: sqrtn}
+  - {name: tab_duration, cross: [tab, duration_bucket]}
+  # Numbers, not an id: in a sorted log its row would learn the noise of the last batches.
+  - {name: hour, kind: dense, expr: "(hourmin / 100 + 19) % 24", transform: [standardize]}    # since 5:00
+  - {name: night, kind: dense, expr: "abs((hourmin / 100 + 19) % 24 - 12)", transform: [standardize]}
   # Counters.
+  - {name: tab_share, kind: dense, expr: "(shown_in_tab + 0.5) / (shown_ever + 1)", transform: [log1p, standardize]}
   - {names: [shown_today, shown_now, shown_video, shown_in_tab, since_shown, times_watched],
      kind: dense, transform: [log1p, standardize]}
   - {names: [since_tab, video_duration, follow_user_num, fans_user_num, friend_user_num],
@@ -71,22 +78,26 @@ features:
   - {name: longs_per_view, kind: dense, expr: 'log((n_items(long_watch_seq, " ") + 1) / (history_len + 3))',
      default: mean, transform: [standardize]}
   - {name: watched_before, expr: 'contains(concat(" ", watch_seq, " "), concat(" ", video_id, " "))'}
+  - {name: met_before, expr: 'concat(contains(concat(" ", long_watch_seq, " "), concat(" ", video_id, " ")), min(shown_video, 2))'}
 
 tables:
   default: {dim: 4, optimizer: {adagrad: {lr: 0.05}}}    # thirty attributes with few values
   tag: {dim: 16}
   duration_quantile: {dim: 16}
-  tab: {dim: 16, optimizer: {adagrad: {lr: 0.1}}}
-  user_id: {dim: 16, optimizer: {adagrad: {lr: 0.1}}}
-  video_id: {dim: 16, optimizer: {adagrad: {lr: 0.15}}}
+  tab: {dim: 32, init: {normal: 0.3}, optimizer: {adagrad: {lr: 0.1}}}
+  user_id: {dim: 16}
+  video_id: {dim: 16, optimizer: {adagrad: {lr: 0.08}}}
   author_id: {optimizer: {adagrad: {lr: 0.02}}}
-  log_user: {dim: 16, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.09, initial_accumulator: 1e-6}}}
+  log_user: {dim: 32, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.13, initial_accumulator: 1e-6}}}
   log_video: {dim: 16, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.2, initial_accumulator: 1e-6}}}
   log_watched: {dim: 16, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.05, initial_accumulator: 1e-6}}}
   log_long: {dim: 16, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.07, initial_accumulator: 1e-6}}}
   music_id: {evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.02}}}
 
-tasks: {like: {weight: 5}}        # few positives
+tasks:
+  click: {weight: 2}
+  like: {weight: 5}               # few positives
+  finish: {weight: 1.5}
 
 model:
   type: share_bottom
@@ -95,8 +106,8 @@ model:
   towers: {layers: []}
 
 train:
-  batch_size: 256
+  batch_size: 512
   lanes: 2
   epochs: 2
-  optimizer: {adam: {lr: 0.0014, beta1: 0.6, weight_decay: 0.8}}
+  optimizer: {adam: {lr: 0.003, beta1: 0.8, weight_decay: 0.3}}
   schedule: {warmup_steps: 20, decay: cosine}

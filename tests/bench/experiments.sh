@@ -77,12 +77,13 @@ best_kuairand() { compare best_kuairand auc -c configs/kuairand-mmoe.yaml config
 best_census() { compare best_census auc -c configs/census-mmoe.yaml configs/census-best.yaml; }
 
 histories() {
-    local four cold once
+    local four shuffled cold once
     four=$(overlay four-members kuairand-histories <<<'model: {members: 4}')
+    shuffled=$(overlay shuffled kuairand-histories <<<'data: {shuffle: true}')
     cold=$(overlay one-epoch-no-pretraining kuairand-histories \
         <<<$'pretrain: null\nhot_start: null\ntrain: {epochs: 1}')
     once=$(overlay one-epoch kuairand-histories <<<'train: {epochs: 1}')
-    compare histories auc -c configs/kuairand-histories.yaml "$four" "$once" "$cold" \
+    compare histories auc -c configs/kuairand-histories.yaml "$four" "$shuffled" "$once" "$cold" \
         configs/kuairand-best.yaml --set 'metrics.top_k=[1, 5]'
 }
 members_census() { compare members_census auc -c configs/census-best.yaml --vary model.members=1,4; }
