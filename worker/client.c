@@ -58,7 +58,7 @@ static enum status make_exchange(struct client *c, struct exchange *x, struct er
     x->rows_floats = mem_zeroed(n, sizeof *x->rows_floats);
     if (!x->asked || !x->rows || !x->rows_floats) return mem_error(err, "client", n * 8);
     if (!copies(c)) return ST_OK;
-    x->dense = mem_zeroed(c->spec.n_dense, sizeof *x->dense);
+    x->dense = mem_hot(c->spec.n_dense, sizeof *x->dense);
     return x->dense ? ST_OK : mem_error(err, "dense parameters", c->spec.n_dense * sizeof *x->dense);
 }
 
