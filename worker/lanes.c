@@ -37,10 +37,11 @@ struct slot {
     struct part_run *runs;        /* [n_parts * n_tables] */
     struct wire_keys *pull;       /* [n_tables] */
     const uint32_t **place;       /* [n_local * n_tables] */
+    bool *has_dense;              /* [n_local] a dense gradient that is in no other lane's sum */
 };
 
 struct lanes {
-    size_t n_local, n_tables, n_params, n_parts;
+    size_t first, n_local, n_tables, n_params, n_parts;
     bool bf16;
     size_t *dim, *max_keys;
     struct part *parts;
@@ -106,6 +107,7 @@ static enum status make_slots(struct lanes *l, struct error *err)
     for (size_t s = 0; s < l->n_slots; s++) {
         struct slot *slot = &l->slots[s];
         TRY(take(l->arena, &slot->batches, l->n_local, sizeof *slot->batches, err));
+        TRY(take(l->arena, &slot->has_dense, l->n_local, sizeof *slot->has_dense, err));
         TRY(take(l->arena, &slot->unions, l->n_tables, sizeof *slot->unions, err));
         TRY(take(l->arena, &slot->runs, l->n_parts * l->n_tables, sizeof *slot->runs, err));
         TRY(take(l->arena, &slot->pull, l->n_tables, sizeof *slot->pull, err));
@@ -142,6 +144,7 @@ enum status lanes_create(const struct lanes_spec *spec, struct lanes **out, stru
     struct lanes *l = mem_zeroed(1, sizeof *l);
     if (!l) return mem_error(err, "lanes", sizeof *l);
     assert(spec->first <= spec->end && spec->end <= spec->n_lanes); /* a worker may have none */
+    l->first = spec->first;
     l->n_local = spec->end - spec->first;
     l->n_tables = spec->n_tables;
     l->n_params = spec->n_params;
@@ -165,7 +168,10 @@ void lanes_destroy(struct lanes *l)
 
 void lanes_set(struct lanes *l, size_t slot, const struct batch *const *batches)
 {
-    for (size_t i = 0; i < l->n_local; i++) l->slots[slot].batches[i] = batches[i];
+    for (size_t i = 0; i < l->n_local; i++) {
+        l->slots[slot].batches[i] = batches[i];
+        l->slots[slot].has_dense[i] = batches[i]->n_rows > 0;
+    }
 }
 
 /* out = sorted union of a and b, in (bucket, key) order. out may not overlap. */
@@ -285,9 +291,9 @@ static void add_four(struct range r, float *restrict a, const float *b, const fl
     for (; i < r.end; i++) a[i] = (a[i] + b[i]) + (c[i] + d[i]);
 }
 
-static bool all_present(const struct slot *slot, size_t first, size_t end)
+static bool all_have_dense(const struct slot *slot, size_t first, size_t end)
 {
-    while (first < end && present(slot, first)) first++;
+    while (first < end && slot->has_dense[first]) first++;
     return first == end;
 }
 
@@ -296,8 +302,8 @@ static bool all_present(const struct slot *slot, size_t first, size_t end)
 static size_t reduce_dense(const struct slot *slot, size_t first, size_t end, float *const *grad,
                            struct range r, bool bf16)
 {
-    if (end - first == 1) return present(slot, first) ? first : NO_ROW;
-    if (end - first == 4 && !bf16 && all_present(slot, first, end)) {
+    if (end - first == 1) return slot->has_dense[first] ? first : NO_ROW;
+    if (end - first == 4 && !bf16 && all_have_dense(slot, first, end)) {
         add_four(r, grad[first], grad[first + 1], grad[first + 2], grad[first + 3]);
         return first;
     }
@@ -391,6 +397,26 @@ static void reduce_rows(const struct part *p, struct part_run *run, size_t table
 
 enum { DENSE_PIECE = 8192 }; /* floats that go up the whole tree while they are in the cache */
 
+static void reduce_pieces(const struct slot *slot, size_t first, size_t end, float *const *grad,
+                          struct range r, bool bf16)
+{
+    for (struct range piece = r; piece.first < r.end; piece.first = piece.end) {
+        piece.end = r.end - piece.first > DENSE_PIECE ? piece.first + DENSE_PIECE : r.end;
+        reduce_dense(slot, first, end, grad, piece, bf16);
+    }
+}
+
+void lanes_reduce_own(struct lanes *l, size_t s, float *const *grad, struct range own)
+{
+    const struct slot *slot = &l->slots[s];
+    for (size_t lane = own.first, end; lane < own.end; lane = end) {
+        end = lane + ((size_t)1 << wire_largest_node(l->first + lane, l->first + own.end).level);
+        reduce_pieces(slot, lane, end, grad, (struct range){0, l->n_params}, l->bf16);
+        while (lane < end && !slot->has_dense[lane]) lane++;
+        while (++lane < end) slot->has_dense[lane] = false;
+    }
+}
+
 void lanes_reduce(struct lanes *l, size_t s, float *const *grad, float *const *const *row_grad,
                   size_t thread, size_t n_threads)
 {
@@ -400,10 +426,7 @@ void lanes_reduce(struct lanes *l, size_t s, float *const *grad, float *const *c
         const struct part *part = &l->parts[p];
         if (l->bf16) round_single(slot, part, grad, dense);
         if (part->end - part->first == 1) continue;
-        for (struct range piece = dense; piece.first < dense.end; piece.first = piece.end) {
-            piece.end = dense.end - piece.first > DENSE_PIECE ? piece.first + DENSE_PIECE : dense.end;
-            reduce_dense(slot, part->first, part->end, grad, piece, l->bf16);
-        }
+        reduce_pieces(slot, part->first, part->end, grad, dense, l->bf16);
         for (size_t t = 0; t < l->n_tables; t++) {
             struct part_run *run = &slot->runs[p * l->n_tables + t];
             reduce_rows(part, run, t, l->dim[t], row_grad,

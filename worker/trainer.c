@@ -14,7 +14,7 @@
 
 /* What one lane owns. */
 struct lane {
-    struct model_work *work; /* of a thread's first lane, for all its lanes; else NULL */
+    struct model_work *work; /* of the thread with this lane's number; NULL: there is none */
     float *grad;      /* [P] */
     float **row_grad; /* [n_tables] -> [max_keys, dim] */
     struct batch_view *views; /* [n_slots] */
@@ -295,21 +295,31 @@ static void round_lane(const struct trainer *t, struct lane *lane, const struct 
         round16(b->tables[i].n * s->tables->dim[i], lane->row_grad[i]);
 }
 
+/* Neighbours in the tree of lanes. */
+static struct range lanes_of(const struct trainer *t, size_t thread)
+{
+    size_t n = threads_size(t->spec.threads);
+    if (n > t->n_local) n = t->n_local;
+    return thread < n ? partition_part(t->n_local, thread, n) : (struct range){0, 0};
+}
+
 static void compute_phase(void *arg, size_t thread)
 {
     struct trainer *t = arg;
     const struct session *s = t->spec.session;
     size_t slot = t->step % t->n_slots;
-    for (size_t i = thread; i < t->n_local; i += threads_size(t->spec.threads)) {
+    struct range own = lanes_of(t, thread);
+    for (size_t i = own.first; i < own.end; i++) {
         struct lane *lane = &t->lane[i];
         struct model_rows rows = {.rows = t->pulled, .place = lanes_place(t->lanes, slot, i)};
         struct model_work *work = t->lane[thread].work;
-        if (i != thread) model_work_same_params(work);
+        if (i != own.first) model_work_same_params(work);
         if (t->spec.dwa) model_work_weigh(work, dwa_weight(t->spec.dwa));
         lane->finite = model_step(s->model, t->dense, t->batches[slot][i], &rows, t->scale_now,
                                   work, lane->grad, lane->row_grad, lane->loss);
         if (t->bf16 && lane->finite) round_lane(t, lane, t->batches[slot][i]);
     }
+    lanes_reduce_own(t->lanes, slot, t->grads, own);
     build_meanwhile(t);
 }
 

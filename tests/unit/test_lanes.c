@@ -88,6 +88,8 @@ static void check(size_t n_lanes, size_t first, size_t end, uint32_t empty_mask,
     uint64_t allocations = mem_calls();
     lanes_set(l, 1, batches);
     lanes_unite(l, 1, 0);
+    for (size_t thread = 0; thread < seed % 4; thread++)
+        lanes_reduce_own(l, 1, grad, partition_part(f->n, thread, seed % 4));
     lanes_reduce(l, 1, grad, row_grad, 0, 2);
     lanes_reduce(l, 1, grad, row_grad, 1, 2);
     size_t n_parts;
