@@ -9,6 +9,8 @@
 #define LIKELY(x) __builtin_expect(!!(x), 1)
 #define UNLIKELY(x) __builtin_expect(!!(x), 0)
 #define PREFETCH(p) __builtin_prefetch(p)
+/* The same into the second-level cache, for what is not needed at once. */
+#define PREFETCH_FAR(p) __builtin_prefetch(p, 0, 2)
 /* A function whose body must be part of its caller, such as of each VECTOR_CLONES variant. */
 #define ALWAYS_INLINE static inline __attribute__((always_inline))
 /* A vector type in place of an array: typedef float v8 VECTOR_OF(32); may alias floats. */

@@ -3,7 +3,7 @@
  *
  * Results have the bits of blas_gemm followed by plain loops. BLAS copies both operands
  * and clears c in every call, which costs a fifth of the time at the sizes of a layer. So
- * gemm_avx2.h computes the product where a test at the first call finds that it gives
+ * gemm_kernel.h computes the product where a test at the first call finds that it gives
  * the bits of the installed BLAS. */
 #ifndef MTPS_MATH_GEMM_H
 #define MTPS_MATH_GEMM_H
@@ -43,8 +43,8 @@ struct gemm {
 void gemm_run(const struct gemm *g);
 /* The same by BLAS alone: the reference. */
 void gemm_run_blas(const struct gemm *g);
-/* Does gemm_run use gemm_avx2.h on this machine? */
-bool gemm_is_fused(void);
+/* What gemm_run uses on this machine: "avx512", "avx2" or "BLAS". */
+const char *gemm_name(void);
 
 /* The steps before and after a product that is computed elsewhere. gemm_begin copies
  * start to c, if there is one; gemm_end applies bias, relu and mask. */

@@ -1,16 +1,28 @@
+/* gemm.h for AVX2. It reads a in place, packs b alone and writes c once. Where a
+ * has many zeros it passes over them (gemm_zeros.h).
+ *
+ * Sums follow the order that OpenBLAS has on Haswell and Zen:
+ *   - k and the columns are cut in blocks of 320.
+ *   - A tile of 6 x 16 outputs is one chain of fused multiply-adds each. A tile of 8
+ *     columns has two chains, over even and over odd k, which are added at the end.
+ *   - Of 12 rows, the upper 6 begin with a tile of 8 columns. The rows after the last 12
+ *     have only such tiles; but 8 such rows have one chain after the first block of
+ *     columns. */
 #pragma GCC target("avx2,fma")
-#include "common/math/gemm_avx2.h"
-
 #include <immintrin.h>
 
 #include "common/base/compiler.h"
+#include "common/math/gemm_kernel.h"
+#include "common/math/gemm_zeros.h"
 #include "common/math/transpose.h"
 
 enum {
-    VW = 8,      /* floats of a vector, columns of a strip of b */
-    LINE = 16,   /* floats of a cache line */
-    BLOCK = 320, /* most k, and most columns, of a block */
-    ROWS = 6,    /* of a tile */
+    VW = 8,          /* floats of a vector, columns of a strip of b */
+    LINE = 16,       /* floats of a cache line */
+    GAP = 5 * LINE,  /* between two strips */
+    BLOCK = 320,     /* most k, and most columns, of a block */
+    ROWS = 6,        /* of a tile */
+    MAX_ROWS = 8192, /* of a: BLAS cuts far longer matrices in blocks, too */
     LAST_ROWS = 4,
     GROUP = 2 * ROWS
 };
@@ -20,7 +32,7 @@ enum {
 /* Floats from one strip [k, VW] to the next. The gap spreads them over the cache's sets. */
 static size_t strip_floats(size_t k)
 {
-    return k * VW + LINE;
+    return k * VW + GAP;
 }
 
 static void pack_b(size_t k, size_t n, const float *b, size_t ldb, float *to)
@@ -151,23 +163,61 @@ ALWAYS_INLINE void run_last_rows(const struct gemm *g, struct tile t, bool first
     }
 }
 
-/* ---- blocks ---- */
+/* ---- tiles without the zeros of a ---- */
 
-static void run_block(const struct gemm *g, bool first_columns)
+_Static_assert(ZEROS_ROWS % GROUP == 0 && (int)ZEROS_K == BLOCK,
+               "whole groups of a block");
+
+/* z has the sums of one chain from output (i, j) on. Tiles of two chains are computed. */
+static void store_sums(const struct gemm *g, const struct gemm_zeros *z, size_t i,
+                       size_t j)
+{
+    for (size_t row = 0; row < z->rows; row += ROWS)
+        for (size_t col = 0; col < ZEROS_COLUMNS; col += VW) {
+            const struct tile t = {ROWS,   1, i + row, j + col, z->a + row * z->lda,
+                                   z->lda, 1};
+            if (row % GROUP == 0 && (t.j == 0 || t.j + VW == g->n)) {
+                run_tile(g, t, 1, 2);
+                continue;
+            }
+            __m256 s[ROWS][2];
+            EACH_SUM(t) s[r][v] = _mm256_load_ps(&z->sums[row + r][col]);
+            store_tile(g, t, s);
+        }
+}
+
+/* All whole groups of rows; gives their number of rows. */
+static size_t run_without_zeros(const struct gemm *g)
+{
+    struct gemm_zeros z;
+    const size_t whole = g->m / GROUP * GROUP;
+    for (size_t i = 0; i < whole; i += ZEROS_ROWS) {
+        gemm_zeros_find(g, i, whole - i < ZEROS_ROWS ? whole - i : ZEROS_ROWS, &z);
+        for (size_t j = 0; j < g->n; j += ZEROS_COLUMNS) {
+            gemm_zeros_sum(&z, g->b.v + j / VW * g->b.ld, g->b.ld);
+            store_sums(g, &z, i, j);
+        }
+    }
+    return whole;
+}
+
+/* ---- blocks, from row `first` on ---- */
+
+static void run_block(const struct gemm *g, size_t first, bool first_columns)
 {
     const size_t lda = g->a.ld, whole = g->m / GROUP * GROUP;
-    for (size_t i = 0; i < whole; i += ROWS)
+    for (size_t i = first; i < whole; i += ROWS)
         run_rows(g, (struct tile){ROWS, 0, i, 0, g->a.v + i * lda, lda, 1});
     for (size_t i = whole; i < g->m; i += LAST_ROWS)
         run_last_rows(g, (struct tile){LAST_ROWS, 0, i, 0, g->a.v + i * lda, lda, 1},
                       first_columns);
 }
 
-static void run_block_transposed(const struct gemm *g, bool first_columns)
+static void run_block_transposed(const struct gemm *g, size_t first, bool first_columns)
 {
     _Alignas(64) float a[BLOCK * GROUP];
     const size_t whole = g->m / GROUP * GROUP;
-    for (size_t i = 0; i < whole; i += ROWS) {
+    for (size_t i = first; i < whole; i += ROWS) {
         if (i % GROUP == 0) pack_a(GROUP, g->k, g->a.v + i, g->a.ld, a);
         run_rows(g, (struct tile){ROWS, 0, i, 0, a + i % GROUP, 1, GROUP});
     }
@@ -179,48 +229,27 @@ static void run_block_transposed(const struct gemm *g, bool first_columns)
 
 static size_t block_size(size_t left)
 {
-    if (left >= 2 * BLOCK) return BLOCK;
-    return left > BLOCK ? (left / 2 + VW - 1) / VW * VW : left;
-}
-
-/* The block of g that begins at k = p and at column j. */
-static struct gemm block_at(const struct gemm *g, size_t p, size_t j)
-{
-    struct gemm part = *g;
-    part.k = block_size(g->k - p);
-    part.n = block_size(g->n - j);
-    part.a.v += g->a.trans ? p * g->a.ld : p;
-    part.b.v += g->b.trans ? j * g->b.ld + p : p * g->b.ld + j;
-    part.c += j;
-    if (p > 0) {
-        part.start = part.c;
-        part.ld_start = part.ldc;
-    } else if (g->start != NULL) {
-        part.start += j;
-    }
-    bool last = p + part.k == g->k;
-    part.bias = last && g->bias != NULL ? g->bias + j : NULL;
-    part.relu = last && g->relu;
-    part.mask = last && g->mask != NULL ? g->mask + j : NULL;
-    return part;
+    return gemm_block_size(left, BLOCK, VW);
 }
 
 static void run_blocks(const struct gemm *g, float *packed)
 {
     for (size_t j = 0; j < g->n; j += block_size(g->n - j))
         for (size_t p = 0; p < g->k; p += block_size(g->k - p)) {
-            struct gemm part = block_at(g, p, j);
+            struct gemm part =
+                gemm_block(g, p, block_size(g->k - p), j, block_size(g->n - j));
             if (g->cache == NULL || !g->cache->filled)
                 (g->b.trans ? pack_b_transposed : pack_b)(part.k, part.n, part.b.v,
                                                           part.b.ld, packed);
             part.b = (struct gemm_operand){packed, strip_floats(part.k), false};
-            (g->a.trans ? run_block_transposed : run_block)(&part, j == 0);
+            size_t done = gemm_zeros_pay(&part) ? run_without_zeros(&part) : 0;
+            (g->a.trans ? run_block_transposed : run_block)(&part, done, j == 0);
             if (g->cache != NULL) packed += part.n / VW * part.b.ld;
         }
     if (g->cache != NULL) g->cache->filled = true;
 }
 
-size_t gemm_avx2_packed(size_t k, size_t n)
+static size_t packed_floats(size_t k, size_t n)
 {
     size_t floats = 0;
     for (; k > 0; k -= block_size(k)) floats += n / VW * strip_floats(block_size(k));
@@ -228,7 +257,7 @@ size_t gemm_avx2_packed(size_t k, size_t n)
 }
 
 /* Two sizes of stack frame: a hardened build touches every page of a frame in each call. */
-enum { SMALL_FLOATS = 10 * 1024, LARGE_FLOATS = BLOCK / VW * (BLOCK * VW + LINE) };
+enum { SMALL_FLOATS = 12 * 1024, LARGE_FLOATS = BLOCK / VW * (BLOCK * VW + GAP) };
 
 static void run_small(const struct gemm *g)
 {
@@ -242,10 +271,19 @@ static void run_large(const struct gemm *g)
     run_blocks(g, packed);
 }
 
-void gemm_avx2_run(const struct gemm *g)
+static void run(const struct gemm *g)
 {
     if (g->cache != NULL)
         run_blocks(g, g->cache->packed);
     else
         (g->n / VW * strip_floats(g->k) <= SMALL_FLOATS ? run_small : run_large)(g);
 }
+
+/* Whole tiles. BLAS sums 8 columns alone in yet another order. */
+static bool takes(const struct gemm *g)
+{
+    return g->m % LAST_ROWS == 0 && g->n % VW == 0 && g->k % VW == 0 && g->k > 0 &&
+           g->m > 0 && g->n > VW && g->m <= MAX_ROWS;
+}
+
+const struct gemm_kernel gemm_haswell = {"avx2", takes, packed_floats, run};

@@ -284,8 +284,8 @@ int main(void)
     s->bf16 = bf16_pick(NULL);
     fill(19, s->a, s->a16);
     fill(23, s->b, s->b16);
-    printf("%s; mtps: %s, bf16 by %s\nrows   in  out", blas_describe(),
-           gemm_is_fused() ? "avx2" : "BLAS", bf16_name(s->bf16));
+    printf("%s; mtps: %s, bf16 by %s\nrows   in  out", blas_describe(), gemm_name(),
+           bf16_name(s->bf16));
     for (size_t i = 0; i < KERNELS; i++) printf(" %12s", kernels[i].name);
     printf("\n");
     for (size_t i = 0; i < sizeof layers / sizeof *layers; i++)

@@ -11,7 +11,8 @@
 #include "common/base/rng.h"
 #include "common/math/bf16.h"
 #include "common/math/blas.h"
-#include "common/math/gemm_avx2.h"
+#include "common/math/gemm_kernel.h"
+#include "common/math/gemm_zeros.h"
 
 enum { FLOATS = 1 << 20, GAP = 3 };
 enum {
@@ -106,18 +107,20 @@ static void check_definition(struct space *s, const struct bf16_kernels *bf16,
     bf16_pack(g.b.trans, g.k, g.n, g.b.v, g.b.ld, s->packed);
     bf16_run(bf16, &g, (struct bf16_operands){.b = s->packed});
     check_got(s, &g);
-    if (!gemm_avx2_runs_here() || !gemm_avx2_takes(&g)) return;
-    g = product(s, shape, form, s->got);
-    gemm_avx2_run(&g);
-    check_got(s, &g);
+    for (size_t i = 0; gemm_kernel_at(i) != NULL; i++) {
+        g = product(s, shape, form, s->got);
+        if (!gemm_kernel_at(i)->takes(&g)) continue;
+        gemm_kernel_at(i)->run(&g);
+        check_got(s, &g);
+    }
 }
 
 /* On numbers that bf16 holds, so that all ways have one result. */
 static void test_every_form_follows_the_definition(void **state)
 {
-    static const size_t shapes[][3] = {{0, 16, 8},   {4, 0, 8},    {4, 16, 0},
-                                       {5, 7, 3},    {4, 16, 8},   {76, 40, 24},
-                                       {20, 344, 8}, {16, 24, 648}};
+    static const size_t shapes[][3] = {{0, 16, 8},   {4, 0, 8},     {4, 16, 0},
+                                       {5, 7, 3},    {4, 16, 8},    {76, 40, 24},
+                                       {20, 344, 8}, {16, 24, 648}, {17, 112, 21}};
     struct space *s = *state;
     const struct bf16_kernels *bf16 = bf16_pick(NULL);
     bf16_round(FLOATS, s->numbers, s->numbers);
@@ -150,23 +153,47 @@ static void check_bits(struct space *s, const size_t shape[3], unsigned form)
 /* Every remainder of tiles and blocks, and sizes next to them that are left to BLAS. */
 static void test_results_have_the_bits_of_blas(void **state)
 {
-    static const size_t sizes[] = {8, 12, 16, 24, 64, 320, 328, 344, 640, 680};
+    static const size_t sizes[] = {8,   12,  16,  24,  64,  112, 320,
+                                   328, 344, 464, 640, 680, 897};
     enum { N = sizeof sizes / sizeof *sizes };
     unsigned form = 0;
-    for (size_t m = 2; m <= 36; m += 2)
+    for (size_t m = 1; m <= 36; m += m < 8 ? 1 : 2)
         for (size_t i = 0; i < N * N; i++, form += 37)
             check_bits(*state, (size_t[]){m, sizes[i % N], sizes[i / N]}, form % FORMS);
-    check_bits(*state, (size_t[]){GEMM_AVX2_MAX_ROWS, 40, 16}, 0);
+    check_bits(*state, (size_t[]){8192, 40, 16}, 0);
+    check_bits(*state, (size_t[]){9001, 48, 17}, TRANS_A);
 }
 
-/* Else a kernel that lost the order of sums would only be slow, and pass the test above. */
+/* As after a relu, with more rows than are summed together. */
+static void test_zeros_of_a_change_no_bit(void **state)
+{
+    static const size_t rows[] = {32, 36, 128, 132, 256}, terms[] = {64, 72, 320, 648};
+    struct space *s = *state;
+    unsigned form = 0;
+    for (size_t i = 0; i < FLOATS; i++)
+        if (fabsf(s->numbers[i]) < 0.3f) s->numbers[i] *= 0;
+    s->numbers[0] = NAN;
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        for (size_t j = 0; j < sizeof terms / sizeof *terms; j++)
+            for (size_t n = 64; n <= 384; n += 64, form += 37) {
+                const size_t shape[] = {rows[i], n, terms[j]};
+                const struct gemm g = product(s, shape, form % FORMS, s->got);
+                if (strcmp(gemm_name(), "avx2") == 0) assert_true(gemm_zeros_pay(&g));
+                check_bits(s, shape, form % FORMS);
+            }
+}
+
+/* Else a kernel that lost the order of sums would only be slow, and pass the tests above. */
 static void test_the_fused_kernel_is_chosen_where_it_is_known_to_fit(void **state)
 {
     (void)state;
-    if (!strstr(blas_describe(), "0.3.21 Zen") &&
-        !strstr(blas_describe(), "0.3.21 Haswell"))
+    const char *blas = blas_describe();
+    if (strstr(blas, "0.3.21 Zen") || strstr(blas, "0.3.21 Haswell"))
+        assert_string_equal(gemm_name(), "avx2");
+    else if (strstr(blas, "0.3.21 SkylakeX") || strstr(blas, "0.3.21 Cooperlake"))
+        assert_string_equal(gemm_name(), "avx512");
+    else
         skip();
-    assert_true(gemm_is_fused());
 }
 
 int main(void)
@@ -176,6 +203,7 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_results_have_the_bits_of_blas, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(test_zeros_of_a_change_no_bit, set_up, tear_down),
         cmocka_unit_test(test_the_fused_kernel_is_chosen_where_it_is_known_to_fit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
