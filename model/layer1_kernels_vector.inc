@@ -156,33 +156,65 @@ static void gather_multi(size_t B, const uint32_t *off, const uint32_t *idx, con
 
 /* ---- backward ---- */
 
-/* s[n, KERNEL_COLS] = S of the distinct rows from `first` on. */
-ALWAYS_INLINE void sum_rows(const size_t vectors, const bool weighted, const struct kernel_rows r,
-                            size_t first, size_t n, const float *dy, float *s)
+/* A block of W and of dW that is fetched while rows are summed, a cache line of each for every
+ * PACE of them. All at once, the processor would stand still until they have come. */
+enum { PACE = 4, BLOCK_LINES = KERNEL_COLS / LINE };
+struct ahead {
+    const float *W, *dW;
+    size_t rows, ld;
+};
+
+ALWAYS_INLINE void fetch_line(struct ahead ahead, size_t line)
 {
-    for (size_t u = first; u < first + n; u++, s += KERNEL_COLS) {
-        V acc[MAX_VECTORS];
-        UNROLLED(j, vectors) acc[j] = ZERO();
-        for (size_t o = r.t_off[u]; o < r.t_off[u + 1]; o++) {
-            const float *from = dy + (size_t)r.t_row[o] * vectors * VW;
-            if (weighted) {
-                V factor = BROADCAST(r.factor ? r.factor[o] : r.scale[r.t_row[o]]);
-                UNROLLED(j, vectors) acc[j] = FMA(factor, LOAD(from + j * VW), acc[j]);
-            } else {
-                UNROLLED(j, vectors) acc[j] = ADD(acc[j], LOAD(from + j * VW));
-            }
-        }
-        UNROLLED(j, vectors) STORE(s + j * VW, acc[j]);
+    size_t at = line / BLOCK_LINES * ahead.ld + line % BLOCK_LINES * LINE;
+    if (line >= ahead.rows * BLOCK_LINES) return;
+    PREFETCH_FAR(ahead.W + at);
+    PREFETCH_FAR(ahead.dW + at);
+}
+
+ALWAYS_INLINE void add_occurrence(const size_t vectors, const bool weighted,
+                                  const struct kernel_rows r, size_t o, const float *dy, V *acc)
+{
+    const float *from = dy + (size_t)r.t_row[o] * vectors * VW;
+    if (weighted) {
+        V factor = BROADCAST(r.factor ? r.factor[o] : r.scale[r.t_row[o]]);
+        UNROLLED(j, vectors) acc[j] = FMA(factor, LOAD(from + j * VW), acc[j]);
+    } else {
+        UNROLLED(j, vectors) acc[j] = ADD(acc[j], LOAD(from + j * VW));
     }
 }
 
+/* s[n, KERNEL_COLS] = S of the distinct rows from `first` on. */
+ALWAYS_INLINE void sum_rows(const size_t vectors, const bool weighted, const struct kernel_rows r,
+                            size_t first, size_t n, const float *dy, float *s, struct ahead ahead)
+{
+    size_t o = n > 0 ? r.t_off[first] : 0, line = o / PACE;
+    for (size_t u = first; u < first + n; u++, s += KERNEL_COLS) {
+        V acc[MAX_VECTORS];
+        UNROLLED(j, vectors) acc[j] = ZERO();
+        for (; o + PACE <= r.t_off[u + 1]; o += PACE) {
+            fetch_line(ahead, line++);
+            UNROLLED(i, PACE) add_occurrence(vectors, weighted, r, o + i, dy, acc);
+        }
+        for (; o < r.t_off[u + 1]; o++) add_occurrence(vectors, weighted, r, o, dy, acc);
+        UNROLLED(j, vectors) STORE(s + j * VW, acc[j]);
+    }
+    while (line < o / PACE) fetch_line(ahead, line++);
+}
+
 static void sum_block(const struct kernel_rows *r, size_t first, size_t n, const float *dy, size_t cols,
-                      float *s)
+                      float *s, struct ahead ahead)
 {
     if (r->factor || r->scale)
-        WITH_VECTORS(cols, sum_rows, true, *r, first, n, dy, s);
+        WITH_VECTORS(cols, sum_rows, true, *r, first, n, dy, s, ahead);
     else
-        WITH_VECTORS(cols, sum_rows, false, *r, first, n, dy, s);
+        WITH_VECTORS(cols, sum_rows, false, *r, first, n, dy, s, ahead);
+}
+
+static void sum(const struct kernel_rows *r, size_t first, size_t n, const float *dy, size_t cols,
+                float *s)
+{
+    sum_block(r, first, n, dy, cols, s, (struct ahead){0});
 }
 
 /* wt[cols, ld] = the block's columns of W[dim, ldw], transposed; zeros from dim on. */
@@ -201,10 +233,12 @@ ALWAYS_INLINE void backward_of(const size_t ld, const size_t cols, const struct 
 {
     float *s = r->space, *wt = s + KERNEL_SUMMED * KERNEL_COLS;
     transpose_block(ld, r, W, ldw, cols, wt);
+    /* The next feature mostly follows this one, and is as wide. */
+    const struct ahead next = {W + r->dim * ldw, dW + r->dim * lddw, r->dim, ldw};
     size_t u = 0;
     do { /* also once without rows, which clears dW */
         size_t n = r->n - u < KERNEL_SUMMED ? r->n - u : KERNEL_SUMMED;
-        sum_block(r, u, n, dy, cols, s);
+        sum_block(r, u, n, dy, cols, s, next);
         small_product((struct small){.m = r->dim, .n = cols, .k = n,
                                      .a = r->e + u * ld, .row_step = 1, .k_step = ld,
                                      .b = s, .ldb = KERNEL_COLS,
@@ -226,4 +260,4 @@ static void backward(const struct kernel_rows *r, const float *dy, const float *
         backward_of(r->ld, cols, r, dy, W, ldw, dW, lddw);
 }
 
-const struct layer1_kernels KERNELS = {NAME, LINE, product, gather, gather_multi, sum_block, backward};
+const struct layer1_kernels KERNELS = {NAME, LINE, product, gather, gather_multi, sum, backward};

@@ -158,7 +158,6 @@ void layer1_project_backward(const struct layer1 *l, const float *W, size_t ldw,
         for (size_t i = 0; i < l->n_project; i++) {
             const struct layer1_feature *f = &w->features[i];
             size_t at = l->offset[f->input] * ldw + k.first;
-            prefetch(l, i + 1, k, W, ldw);
             k.kernels->backward(&f->rows, w->block, W + at, ldw, k.cols, dW + at, ldw);
         }
     }
