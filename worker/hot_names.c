@@ -3,6 +3,7 @@
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "worker/hot_plan_impl.h"
@@ -19,10 +20,34 @@ static bool is_level(struct hot_part p)
     return p.n > 5 && !strncmp(p.at, "level", 5) && strspn(p.at + 5, "0123456789") == p.n - 5;
 }
 
+static const char member_word[] = "member";
+
+static bool names_member(const char *text)
+{
+    return !strncmp(text, member_word, strlen(member_word));
+}
+
+struct hot_part hot_member(const char *name)
+{
+    size_t n = component(name).n;
+    return (struct hot_part){name, names_member(name) && name[n] ? n + 1 : 0};
+}
+
+size_t hot_member_of(const char *name)
+{
+    return hot_member(name).n ? strtoul(name + strlen(member_word), NULL, 10) : 0;
+}
+
+/* What of a name is held against a pattern, or a side of a rename. */
+static const char *seen_by(const char *pattern, const char *name)
+{
+    return names_member(pattern) ? name : name + hot_member(name).n;
+}
+
 struct hot_part hot_task(const char *name)
 {
     const struct hot_part none = {name, 0};
-    struct hot_part p = component(name);
+    struct hot_part p = component(name + hot_member(name).n);
     if (hot_part_is(p, "table") || !p.at[p.n]) return none;
     p = component(p.at + p.n + 1);
     if (!is_level(p)) return p;
@@ -83,6 +108,7 @@ bool hot_fits(const char *pattern, const char *name, const struct settings *s)
             if (glob(pattern + 8, p[i].at, p[i].n)) return true;
         return false;
     }
+    name = seen_by(pattern, name);
     for (const char *end = name; *end;) {
         end += strcspn(end, "/");
         if (glob(pattern, name, (size_t)(end - name))) return true;
@@ -107,6 +133,7 @@ static struct hot_part named_part(const char *side, const char *name)
             if (hot_part_is(p[i], side + 8)) return p[i];
         return none;
     }
+    name = seen_by(side, name);
     size_t n = strlen(side);
     bool begins = !strncmp(name, side, n) && (!name[n] || name[n] == '/');
     return (struct hot_part){name, begins ? n : 0};
@@ -168,7 +195,8 @@ const char *hot_renamed(struct arena *a, const struct pairs_cfg *renames, const 
     for (size_t i = 0; i < renames->n; i++) {
         const char *new = renames->key[i], *with = renames->value[i];
         if (value_of(new) != new || !named_part(new, name).n) continue;
-        const char *result = replace(a, name, named_part(new, name), value_of(with));
+        struct hot_part part = named_part(new, name);
+        const char *result = replace(a, names_member(with) ? part.at : name, part, value_of(with));
         if (!result) return NULL;
         if (!whole) {
             whole = result;

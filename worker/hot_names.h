@@ -1,5 +1,7 @@
 /* Names of tables and tensors taken apart, and patterns over them (docs/hot-start.md):
  * table/NAME, tower/TASK/layer0/w, expert/level0/{shared|TASK}/2/layer0/w/FEATURE.
+ * Tensors of members after the first have member1/ and so on in front; patterns and renames
+ * pass over that, unless they begin with "member" themselves.
  * Names alone say what a tensor is of; no type of model is known here. */
 #ifndef MTPS_WORKER_HOT_NAMES_H
 #define MTPS_WORKER_HOT_NAMES_H
@@ -18,6 +20,10 @@ struct hot_part {
     size_t n;
 };
 
+/* "member2/" at the beginning of a name; the first member has none. */
+struct hot_part hot_member(const char *name);
+/* Its number, from 0. */
+size_t hot_member_of(const char *name);
 /* The component in a task's place: the second, or the third behind level0; "shared",
  * layer0 and the like when the tensor is no task's. */
 struct hot_part hot_task(const char *name);

@@ -16,6 +16,11 @@ const char *hot_action_name(enum hot_action a)
 
 /* ---- the two sides ---- */
 
+static size_t members_of(const struct hot_side *side)
+{
+    return side->settings->model.members > 1 ? side->settings->model.members : 1;
+}
+
 static enum status list_now(struct planning *pl, const struct hot_model *m)
 {
     struct hot_plan *p = pl->p;
@@ -218,6 +223,10 @@ static enum status plan_tensor(struct planning *pl, struct hot_target *t)
     bool wanted = is_wanted(pl, t->name, false, &reason);
     t->reason = !wanted ? reason : is_new ? "new task" : "not in the checkpoint";
     if (!wanted) return ST_OK;
+    if (!t->source && hot_member_of(t->name) >= members_of(&pl->then)) {
+        t->reason = "new member";
+        return ST_OK;
+    }
     if (!t->source) return is_new && hot_is_gate(t->name) ? plan_new_gate(pl, t) : ST_OK;
     t->reason = "";
     t->action = HOT_LOADED;

@@ -231,7 +231,7 @@ enum status hot_check_dense(struct planning *pl)
     bool wide = false;
     for (size_t i = 0; i < pl->p->n; i++) {
         const struct hot_target *t = &pl->p->targets[i];
-        wide |= t->action == HOT_LOADED && !strncmp(t->name, "wide/", 5);
+        wide |= t->action == HOT_LOADED && !strncmp(t->name + hot_member(t->name).n, "wide/", 5);
     }
     bool same = has_slots(pl->ckpt, s->train.optimizer.kind) &&
                 (!wide || has_slots(pl->ckpt, s->model.wide_optimizer.kind));

@@ -11,12 +11,14 @@
 
 /* gate/level0/GROUP/layer1/w/FEATURE in parts. */
 struct gate_name {
-    struct hot_part level, group;
+    struct hot_part member, level, group;
     size_t layer;
 };
 
 static bool parse(const char *name, struct gate_name *g)
 {
+    g->member = hot_member(name);
+    name += g->member.n;
     if (strncmp(name, "gate/level", 10) != 0) return false;
     g->level = (struct hot_part){name + 5, strcspn(name + 5, "/")};
     g->group = hot_task(name);
@@ -49,13 +51,13 @@ static bool is_last_layer(const struct hot_side *side, const char *name,
 }
 
 /* Names of units, expert/level0/GROUP/0 ..., appended to out[max]. */
-static size_t group_experts(const struct hot_side *side, struct hot_part level,
+static size_t group_experts(const struct hot_side *side, const struct gate_name *g,
                             struct hot_part group, char (*out)[HOT_NAME], size_t n, size_t max)
 {
     for (size_t i = 0; n < max; i++) {
         char slash[HOT_NAME];
-        snprintf(slash, sizeof slash, "expert/%.*s/%.*s/%zu/", (int)level.n, level.at,
-                 (int)group.n, group.at, i);
+        snprintf(slash, sizeof slash, "%.*sexpert/%.*s/%.*s/%zu/", (int)g->member.n, g->member.at,
+                 (int)g->level.n, g->level.at, (int)group.n, group.at, i);
         if (!begins(side, slash)) break;
         slash[strlen(slash) - 1] = '\0';
         memcpy(out[n++], slash, strlen(slash) + 1);
@@ -69,13 +71,13 @@ static size_t gate_experts(const struct hot_side *side, const struct gate_name *
     const struct hot_part shared = {"shared", 6};
     size_t n = 0;
     if (!hot_part_is(group, "shared"))
-        return group_experts(side, g->level, shared, out,
-                             group_experts(side, g->level, group, out, 0, max), max);
+        return group_experts(side, g, shared, out,
+                             group_experts(side, g, group, out, 0, max), max);
     for (size_t k = 0; k < side->settings->n_tasks; k++) {
         const char *task = side->settings->tasks[k].name;
-        n = group_experts(side, g->level, (struct hot_part){task, strlen(task)}, out, n, max);
+        n = group_experts(side, g, (struct hot_part){task, strlen(task)}, out, n, max);
     }
-    return group_experts(side, g->level, shared, out, n, max);
+    return group_experts(side, g, shared, out, n, max);
 }
 
 /* ---- the new task's gate ---- */
