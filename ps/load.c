@@ -38,6 +38,28 @@ static void copy_columns(const struct wire_load *how, size_t n, size_t old,
         if (how->from[j] < old) w[j] = saved[how->from[j]];
 }
 
+/* The members that a row and the saved one both have, and the floats of each in these. */
+struct parts {
+    size_t n, dim, old;
+};
+
+static struct parts parts_of(const struct sink *sink)
+{
+    const struct wire_load *how = sink->how;
+    size_t dim = sink->server->tables[sink->table].dim, old = sink->saved->dim;
+    if (!how || !how->members || !how->source_members || how->members > dim)
+        return (struct parts){1, dim, old};
+    return (struct parts){smaller(how->members, how->source_members), dim / how->members,
+                          old / how->source_members};
+}
+
+static void copy_members(const struct sink *sink, const float *saved, float *w)
+{
+    struct parts p = parts_of(sink);
+    for (size_t m = 0; m < p.n; m++)
+        copy_columns(sink->how, p.dim, p.old, saved + m * p.old, w + m * p.dim);
+}
+
 /* What is beyond the saved width stays fresh. */
 static void fill_state(const struct sink *sink, const struct ckpt_rows *rows, size_t i,
                        float *state)
@@ -45,33 +67,40 @@ static void fill_state(const struct sink *sink, const struct ckpt_rows *rows, si
     const struct server_table *table = &sink->server->tables[sink->table];
     for (size_t k = 0; k < table->layout.n_slots; k++) {
         size_t width = table->layout.width[k], old = sink->saved->slot_width[k];
-        copy_columns(sink->how, width, old, rows->slots[k] + i * old, state);
+        const float *saved = rows->slots[k] + i * old;
+        if (width == table->dim && old == sink->saved->dim)
+            copy_members(sink, saved, state);
+        else /* one value for the whole row */
+            copy_columns(sink->how, width, old, saved, state);
         state += width;
     }
 }
 
 /* w = shrink w + noise z, z a normal number that depends on seed, table, key and place. */
-static void perturb_row(const struct sink *sink, uint64_t key, size_t n, float *w)
+static void perturb_row(const struct sink *sink, uint64_t key, float *w)
 {
     const struct wire_load *how = sink->how;
-    for (size_t j = 0; j < n; j++)
-        if (!how->n_columns || how->from[j] != WIRE_FRESH)
+    struct parts p = parts_of(sink);
+    for (size_t j = 0; j < p.n * p.dim; j++) {
+        size_t column = j % p.dim;
+        if ((how->n_columns == p.dim ? how->from[column] : column) < p.old)
             w[j] = (float)(how->shrink * (double)w[j] +
                            how->noise * perturb_noise(&sink->noise, key, (uint32_t)j));
+    }
 }
 
 static const float *make_weights(const struct sink *sink, const struct table *table,
                                  const struct ckpt_rows *rows, size_t i)
 {
-    size_t dim = table_dim(table), old = sink->saved->dim, n = smaller(dim, old);
+    size_t dim = table_dim(table), old = sink->saved->dim;
     const float *saved = rows->weights + i * old;
     const struct wire_load *how = sink->how;
     bool perturbed = how && (how->shrink != 1 || how->noise != 0);
     bool mapped = how && how->n_columns;
     if (dim == old && !perturbed && !mapped) return saved;
     if (dim > old || mapped) table_initial(table, rows->keys[i], sink->row);
-    copy_columns(how, dim, old, saved, sink->row);
-    if (perturbed) perturb_row(sink, rows->keys[i], mapped ? dim : n, sink->row);
+    copy_members(sink, saved, sink->row);
+    if (perturbed) perturb_row(sink, rows->keys[i], sink->row);
     return sink->row;
 }
 

@@ -45,6 +45,7 @@ static enum status list_now(struct planning *pl, const struct hot_model *m)
         t->action = HOT_INITIALISED;
         t->task = hot_task_of(p->settings, t->name);
         t->shrink = 1;
+        t->members = t->source_members = 1;
         side->names[side->n] = t->name;
     }
     p->n_tables = m->n_tables;
@@ -150,9 +151,13 @@ static void choose_perturb(struct planning *pl, struct hot_target *t)
 
 static enum status other_shape(struct planning *pl, const struct hot_target *t)
 {
-    if (t->is_table)
+    size_t dim = t->cols / t->members, old = t->source_cols / t->source_members;
+    if (t->members != t->source_members)
+        error_set(pl->err, ST_MISMATCH, "hot_start: %s: model.members is %zu with dim %zu, in the "
+                  "checkpoint %zu with dim %zu", t->name, t->members, dim, t->source_members, old);
+    else if (t->is_table)
         error_set(pl->err, ST_MISMATCH, "hot_start: %s: dim is %zu, in the checkpoint %zu",
-                  t->name, t->cols, t->source_cols);
+                  t->name, dim, old);
     else
         error_set(pl->err, ST_MISMATCH, "hot_start: %s: shape is [%zu, %zu], in the checkpoint "
                   "[%zu, %zu]", t->name, t->rows, t->cols, t->source_rows, t->source_cols);
@@ -163,9 +168,12 @@ static enum status other_shape(struct planning *pl, const struct hot_target *t)
 /* Columns that follow names are of no number. */
 static enum status check_shape(struct planning *pl, struct hot_target *t)
 {
-    size_t cols = t->columns ? t->source_cols : t->cols;
-    bool rows_less = !t->is_table && t->rows < t->source_rows, cols_less = cols < t->source_cols;
-    bool rows_more = !t->is_table && t->rows > t->source_rows, cols_more = cols > t->source_cols;
+    size_t old_cols = t->source_cols / t->source_members;
+    size_t cols = t->columns ? old_cols : t->cols / t->members;
+    size_t rows = t->is_table ? t->members : t->rows; /* a table's row is [members, dim] */
+    size_t old_rows = t->is_table ? t->source_members : t->source_rows;
+    bool rows_less = rows < old_rows, cols_less = cols < old_cols;
+    bool rows_more = rows > old_rows, cols_more = cols > old_cols;
     if (!rows_less && !cols_less && !rows_more && !cols_more) return ST_OK;
     bool fits = pl->h->resize == HOT_RESIZE_PAD   ? !rows_less && !cols_less
                 : pl->h->resize == HOT_RESIZE_CUT ? !rows_more && !cols_more
@@ -174,6 +182,15 @@ static enum status check_shape(struct planning *pl, struct hot_target *t)
     t->resized = true;
     t->reason = pl->h->resize == HOT_RESIZE_PAD ? "padded" : "cut";
     return ST_OK;
+}
+
+/* Rows that were imported without a model are those of all members when they are as wide. */
+static void count_members(const struct planning *pl, struct hot_target *t)
+{
+    bool of_all = !ckpt_n_tensors(pl->ckpt) && t->source_cols == t->cols;
+    size_t old = members_of(of_all ? &pl->now : &pl->then);
+    t->members = members_of(&pl->now);
+    t->source_members = t->source_cols % old ? 1 : old;
 }
 
 static enum status plan_table(struct planning *pl, struct hot_target *t)
@@ -191,9 +208,9 @@ static enum status plan_table(struct planning *pl, struct hot_target *t)
     /* A table without state (imported, or of sgd) has none to keep. */
     t->keep_state = pl->h->state_sparse == HOT_KEEP && ckpt_table(pl->ckpt, t->place)->n_slots;
     choose_perturb(pl, t);
-    bool by_task;
-    TRY(hot_task_columns(pl, t, &by_task));
-    if (!by_task) TRY(check_shape(pl, t));
+    count_members(pl, t);
+    TRY(hot_task_columns(pl, t));
+    TRY(check_shape(pl, t));
     return hot_check_table(pl, t);
 }
 
@@ -314,6 +331,8 @@ static void list_skipped(struct planning *pl)
                                  .is_table = table,
                                  .action = HOT_SKIPPED,
                                  .task = SIZE_MAX,
+                                 .members = 1,
+                                 .source_members = 1,
                                  .shrink = 1};
         set_source(pl, t, i);
         bool wanted = is_wanted(pl, t->name, t->is_table, &reason);

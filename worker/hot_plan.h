@@ -28,6 +28,8 @@ struct hot_target {
     const char *source; /* its name in the checkpoint; NULL when it has none */
     size_t place;       /* of the source among the checkpoint's tables or tensors */
     size_t source_rows, source_cols; /* of a table: rows there, dim */
+    size_t members, source_members;  /* that share the cols of a loaded table, whose `columns` are
+                                        those of one member; else 1 */
     const int *columns; /* [cols] the source's column or HOT_CLOSED: of loaded gates, and of tables
                            with a column per task that are others now; else NULL */
     bool zero;          /* initialised with zeros */

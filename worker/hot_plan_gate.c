@@ -207,15 +207,15 @@ static enum status old_column(struct planning *pl, const char *task, int *out)
     return ST_OK;
 }
 
-enum status hot_task_columns(struct planning *pl, struct hot_target *t, bool *known)
+enum status hot_task_columns(struct planning *pl, struct hot_target *t)
 {
-    *known = has_all_tasks(&pl->now, t->name, t->cols) &&
-             has_all_tasks(&pl->then, t->source, t->source_cols);
-    if (!*known) return ST_OK;
-    int *columns = arena_take(pl->p->arena, t->cols, sizeof *columns);
+    size_t cols = t->cols / t->members, old = t->source_cols / t->source_members;
+    if (!has_all_tasks(&pl->now, t->name, cols) || !has_all_tasks(&pl->then, t->source, old))
+        return ST_OK;
+    int *columns = arena_take(pl->p->arena, cols, sizeof *columns);
     if (!columns) return hot_no_memory(pl);
-    bool moved = t->cols != t->source_cols, fresh = false;
-    for (size_t j = 0; j < t->cols; j++) {
+    bool moved = cols != old, fresh = false;
+    for (size_t j = 0; j < cols; j++) {
         TRY(old_column(pl, pl->now.settings->tasks[j].name, &columns[j]));
         moved |= columns[j] != (int)j;
         fresh |= columns[j] == HOT_CLOSED;

@@ -44,7 +44,7 @@ enum status hot_gate_columns(struct planning *pl, struct hot_target *t, bool *kn
 bool hot_is_by_task(const struct hot_side *side, const char *name);
 /* Rows of those have a column per task: they follow the tasks' names. Fills
  * t->columns unless all are in their places. */
-enum status hot_task_columns(struct planning *pl, struct hot_target *t, bool *known) MUST_USE;
+enum status hot_task_columns(struct planning *pl, struct hot_target *t) MUST_USE;
 
 /* Place of a name on a side, or SIZE_MAX. */
 size_t hot_side_find(const struct hot_side *side, const char *name);

@@ -251,13 +251,15 @@ static enum status load_rows(const struct hot_start *h, struct client *client, s
         const struct hot_target *t = &p->targets[i];
         loads[i] = (struct wire_load){.keep_state = t->keep_state,
                                       .resize = t->resized,
+                                      .members = t->members,
+                                      .source_members = t->source_members,
                                       .min_count = p->settings->hot_start.rows.min_count,
                                       .min_step = t->min_step,
                                       .shrink = t->shrink,
                                       .noise = t->noise};
         if (t->action != HOT_LOADED) continue;
         snprintf(loads[i].source, sizeof loads[i].source, "%s", t->source + strlen("table/"));
-        loads[i].n_columns = t->columns ? t->cols : 0;
+        loads[i].n_columns = t->columns ? t->cols / t->members : 0;
         for (size_t j = 0; j < loads[i].n_columns; j++)
             loads[i].from[j] = t->columns[j] == HOT_CLOSED ? WIRE_FRESH : (uint32_t)t->columns[j];
     }

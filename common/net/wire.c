@@ -271,6 +271,8 @@ void wire_put_load(struct wire_buffer *b, const struct wire_load *l)
     wire_put_text(b, l->source);
     wire_put(b, l->keep_state);
     wire_put(b, l->resize);
+    wire_put(b, l->members);
+    wire_put(b, l->source_members);
     wire_put(b, l->n_columns);
     for (size_t j = 0; j < l->n_columns; j++) wire_put(b, l->from[j]);
     wire_put(b, l->min_count);
@@ -284,6 +286,8 @@ void wire_get_load(struct wire_reader *r, struct wire_load *l)
     wire_get_text(r, l->source, sizeof l->source);
     l->keep_state = wire_get(r) != 0;
     l->resize = wire_get(r) != 0;
+    l->members = (size_t)wire_get(r);
+    l->source_members = (size_t)wire_get(r);
     uint64_t n = wire_get(r);
     if (n > WIRE_MAX_COLUMNS) r->bad = true;
     l->n_columns = n > WIRE_MAX_COLUMNS ? 0 : (size_t)n;

@@ -275,6 +275,9 @@ struct wire_load {
     char source[WIRE_TABLE_NAME]; /* the table's name there; empty: starts without rows */
     bool keep_state;              /* of the optimiser; else fresh */
     bool resize;                  /* rows are cut or get their first values behind the end */
+    /* Equal parts of a row here and in the checkpoint; 0 counts as 1. Each is resized, and has its
+     * columns moved, as a row of its own. Those that the checkpoint lacks stay fresh. */
+    size_t members, source_members;
     /* Column j comes from column from[j], or stays fresh (WIRE_FRESH); n_columns 0: all from
      * their own places. */
     size_t n_columns;

@@ -44,4 +44,32 @@ done
 run hot 'hot_start.perturb={tower: {shrink: 0}}'
 same "perturb" "0.50000 0.50000 0.50000" "$(aucs new)"
 expect_exit 0 "a new member has no gate to copy" hot model.members=4 hot_start.resize=pad "$long" hot_start.new_task.gate=click
+
+# Rows: each member has its own columns.
+columns() { "$MTPS" ckpt dump --table item "$1" 2>/dev/null | tail -n +2 | cut -d, -f4- | cut -d, -f"$2" | cksum; }
+keeps "a larger dim" tables.default.dim=12 hot_start.resize=pad
+run hot tables.default.dim=2 model.members=2 hot_start.resize=cut
+same "a smaller dim and fewer members" "$(columns old 1,2,9,10)" "$(columns new 1-)"
+run hot tables.default.dim=9 hot_start.resize=pad
+mv new padded
+run hot hot_start.from=padded hot_start.resize=cut
+mv new back
+run hot
+same "pad and cut give back rows and their state" "$(digest new)" "$(digest back)"
+run hot tables.default.dim=9 hot_start.resize=pad 'hot_start.perturb={table: {shrink: 0.5}}'
+same "new columns are not perturbed" "$(columns padded 9,18,27)" "$(columns new 9,18,27)"
+expect_error 78 'model.members is 1 with dim 24, in the checkpoint 3 with dim 8' "three members are not one of their width" \
+    hot hot_start.mode=sparse model.members=1 tables.default.dim=24
+"$MTPS" ckpt dump --table item old -o item.csv >/dev/null 2>&1
+run "$MTPS" ckpt import --table item --csv item.csv -o imported
+run hot hot_start.from=imported hot_start.mode=sparse
+same "imported rows may be those of all members" "$(columns old 1-)" "$(columns new 1-)"
+for type in lr deepfm; do
+    rm -r old
+    run train old model.type=$type
+    keeps "$type: columns follow a new task" model.type=$type "$long"
+    run hot model.type=$type tasks.click=null
+    same "$type: and a removed one" "$(aucs old like)" "$(aucs new like)"
+    expect_error 78 'model.members is 2' "$type: fewer members need resize" hot model.type=$type model.members=2
+done
 finish
