@@ -20,7 +20,7 @@ void warn_empty(const struct dataset *d, const char *what)
     unsigned long long rows = dataset_rows_all(d);
     if (rows < FEWEST_ROWS) return;
     for (size_t j = 0; joined && j < data->n_joins; j++) {
-        if (joined[j] * 100 >= rows) continue;
+        if (joined[j] == JOIN_UNREAD || joined[j] * 100 >= rows) continue;
         log_line(
             LOG_WARN, "data",
             "%s: %llu of %llu rows have their %s in %s; is it written alike in both?",

@@ -86,6 +86,7 @@ const char *dataset_digest(const struct dataset *d); /* hex key of the prepared 
 const struct schema *dataset_schema(const struct dataset *d);
 /* Accepted rows on which each feature has a value, and on which each join found its side
  * row: [n_features], [n_joins]; NULL when the file does not say. */
+#define JOIN_UNREAD UINT64_MAX /* for the count of a side table that nothing reads */
 const uint64_t *dataset_filled(const struct dataset *d);
 const uint64_t *dataset_joined(const struct dataset *d);
 /* Most occurrences of id feature i on one row. */

@@ -24,6 +24,8 @@ enum status filled_create(const struct prep *p, struct filled **out, struct erro
         filled_destroy(f);
         return mem_error(err, "counts", p->schema->n_features * sizeof *f->features);
     }
+    for (size_t j = 0; j < f->n_joins; j++)
+        if (!raw_reads_side(p->raw, j)) f->joins[j] = JOIN_UNREAD;
     *out = f;
     return ST_OK;
 }
@@ -89,14 +91,16 @@ void filled_add(struct filled *f, const struct rows *rows)
     }
     for (size_t i = 0; i < b->n; i++)
         for (size_t j = 0; j < f->n_joins; j++)
-            f->joins[j] += block_u32(b, COL_SIDE)[i * f->n_joins + j] != RAW_NO_MATCH;
+            if (f->joins[j] != JOIN_UNREAD)
+                f->joins[j] += block_u32(b, COL_SIDE)[i * f->n_joins + j] != RAW_NO_MATCH;
 }
 
 void filled_join(struct filled *f, const struct filled *other)
 {
     for (size_t k = 0; k < f->schema->n_features; k++)
         f->features[k] += other->features[k];
-    for (size_t j = 0; j < f->n_joins; j++) f->joins[j] += other->joins[j];
+    for (size_t j = 0; j < f->n_joins; j++)
+        if (f->joins[j] != JOIN_UNREAD) f->joins[j] += other->joins[j];
 }
 
 enum status filled_write(const struct filled *f, struct h5 *h5, struct error *err)

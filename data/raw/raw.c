@@ -449,6 +449,11 @@ size_t raw_side_rows(const struct raw *r, size_t join)
     return r->joins[join].table ? raw_join_rows(r->joins[join].table) : 0;
 }
 
+bool raw_reads_side(const struct raw *r, size_t join)
+{
+    return r->joins[join].table != NULL;
+}
+
 void raw_progress(const struct raw *r, uint64_t *done, uint64_t *total)
 {
     raw_reader_progress(r->main, done, total);

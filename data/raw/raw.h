@@ -105,6 +105,8 @@ void raw_reject(struct raw *r, size_t column, const char *why);
  * are: lets a caller work out what depends on a side row once per side row. */
 int raw_column_owner(const struct raw *r, size_t column);
 size_t raw_side_rows(const struct raw *r, size_t join);
+/* False when no column of the side table is needed, so that no row is looked up in it. */
+bool raw_reads_side(const struct raw *r, size_t join);
 
 /* Another reader of the same rows, for another thread, over the side tables of r, which must
  * outlive it. It reads pieces (raw_pieces.h) instead of files: after raw_take() raw_next()

@@ -67,6 +67,9 @@ YAML
 expect_exit 0 "statistics by another key or of another list stand beside the included ones" \
     "$MTPS" config check -c more.yaml
 
+expect_exit 0 "a side table that nothing reads" "$MTPS" train -c log.yaml --run-dir runs/unread --set 'features=[{name: item}]'
+same "is not said to lack keys" 0 "$(grep -c 'rows have their' "$err")"
+
 expect_exit 0 "a bundle with side tables" "$MTPS" export --ckpt runs/log -o bundles --with-joins
 rm users.csv
 expect_exit 0 "needs no lists" "$MTPS" predict --bundle bundles -o got.csv
