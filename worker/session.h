@@ -38,6 +38,7 @@ struct session {
     char *files[4];    /* prepared ones, by enum use */
     double preparing_since; /* of the source that is prepared, clock_seconds */
     char *data_digest; /* of what training reads; its session alone has one */
+    uint64_t *lists;   /* [n_joins] TALLY_DIGESTS; NULL without lists, and on all but the leader */
     struct rates *rates; /* of a hot start, or NULL: everything learns plainly */
     struct ckpt *hot;  /* borrowed: the checkpoint that training starts hot from, or NULL */
 };

@@ -7,7 +7,9 @@
 
 #include "common/base/hash.h"
 #include "common/config/flow.h"
+#include "common/store/ckpt.h"
 #include "data/raw/raw_join.h"
+#include "data/raw/raw_tally.h"
 #include "serve/infer/lookup.h"
 
 /* A row's key and its place in the table. */
@@ -102,6 +104,7 @@ enum status export_read_joins(struct export *e, struct error *err)
     if (!e->spec->with_joins) return ST_OK;
     TRY(make_joins(e, err));
     bad_rows_init(&bad, d);
+    const struct named_array *trained = ckpt_find_state(e->ckpt, TALLY_DIGESTS);
     for (size_t j = 0; j < d->n_joins; j++) {
         struct export_join *x = &e->joins[j];
         if (!x->n) continue;
@@ -109,6 +112,7 @@ enum status export_read_joins(struct export *e, struct error *err)
         TRY(raw_join_create(&spec, &bad, &x->table, err));
         TRY(bad_rows_check(&bad, true, err));
         TRY(sort_rows(x, d->joins[j].key.text, err));
+        if (trained && trained->type == DTYPE_U64) TRY(raw_tally_compare(&d->joins[j], trained->data, trained->rows, err));
     }
     return ST_OK;
 }

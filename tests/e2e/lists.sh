@@ -71,6 +71,20 @@ expect_exit 0 "a side table that nothing reads" "$MTPS" train -c log.yaml --run-
 same "is not said to lack keys" 0 "$(grep -c 'rows have their' "$err")"
 
 expect_exit 0 "a bundle with side tables" "$MTPS" export --ckpt runs/log -o bundles --with-joins
+expect_exit 0 "and one without" "$MTPS" export --ckpt runs/log -o bare
+warnings() { # how many, sentence
+    local command
+    for command in 'eval --ckpt runs/log' 'predict --ckpt runs/log -i log.csv' 'predict --bundle bare' \
+        "export --ckpt runs/log --with-joins -o again$1"; do
+        # shellcheck disable=SC2086
+        run "$MTPS" $command
+        same "$command: $2" "0 $1" "$code $(grep -c 'users.csv.*not as in training' "$err")"
+    done
+}
+touch users.csv
+warnings 0 "the same lists pass"
+sed -i '$d' users.csv
+warnings 1 "other lists are named"
 rm users.csv
 expect_exit 0 "needs no lists" "$MTPS" predict --bundle bundles -o got.csv
 check "and scores as the checkpoint" cmp <(cut -d, -f5 want.csv) got.csv
