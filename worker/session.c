@@ -39,10 +39,12 @@ static bool on_stop(void *arg)
     return signals_stopping();
 }
 
-static const char *const use_names[] = {[USE_TRAIN] = "data.train",
-                                        [USE_EVAL] = "data.eval",
-                                        [USE_VALID] = "data.valid",
-                                        [USE_INPUT] = "--input"};
+static const char *use_name(const struct session *s, enum use use)
+{
+    static const char *const names[] = {
+        [USE_EVAL] = "data.eval", [USE_VALID] = "data.valid", [USE_INPUT] = "--input"};
+    return use == USE_TRAIN ? settings_train_key(s->spec.settings) : names[use];
+}
 
 static const struct source_cfg *source_of(const struct session_spec *spec, enum use use)
 {
@@ -85,7 +87,7 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
     if (first) warn_bad_rows(&bad);
     s->bad = bad;
     enum status st = dataset_open(path, s->schema, source, use, out, err);
-    if (st == ST_OK && first) warn_empty(*out, use_names[use]);
+    if (st == ST_OK && first) warn_empty(*out, use_name(s, use));
     return st;
 }
 
@@ -142,7 +144,7 @@ static enum status build_schema(struct session *s, struct error *err)
     const struct source_cfg *source = header_source(&s->spec);
     if (!source->files.n)
         return error_set(err, ST_USAGE, "%s is not given: name its files in the configuration",
-                         s->spec.uses & SESSION_TRAIN ? "data.train" : "data.eval");
+                         use_name(s, s->spec.uses & SESSION_TRAIN ? USE_TRAIN : USE_EVAL));
     struct raw_columns columns;
     if (s->spec.found) TRY(take_found(s, &columns, err));
     else TRY(raw_columns_read(&settings->data, source, &columns, err));
@@ -181,7 +183,7 @@ static enum status some_rows(const struct dataset *d, const char *name, const ch
                              struct error *err)
 {
     if (!d || dataset_rows(d)) return ST_OK;
-    return error_set(err, ST_DATA, "data.%s: no row is left to %s (%llu rows in the files)",
+    return error_set(err, ST_DATA, "%s: no row is left to %s (%llu rows in the files)",
                      name, what, (unsigned long long)dataset_rows_all(d));
 }
 
@@ -192,15 +194,15 @@ static enum status open_data(struct session *s, struct error *err)
     TRY(build_schema(s, err));
     if (uses & SESSION_EVAL && data->eval.files.n)
         TRY(open_source(s, USE_EVAL, &s->eval, err));
-    TRY(some_rows(s->eval, "eval", "measure on", err));
+    TRY(some_rows(s->eval, use_name(s, USE_EVAL), "measure on", err));
     if (uses & SESSION_INPUT) TRY(open_source(s, USE_INPUT, &s->eval, err));
     if (uses & SESSION_VALID && data->valid.given) {
         TRY(open_source(s, USE_VALID, &s->valid, err));
-        TRY(some_rows(s->valid, "valid", "measure on", err));
+        TRY(some_rows(s->valid, use_name(s, USE_VALID), "measure on", err));
     }
     if (uses & SESSION_TRAIN) {
         TRY(open_source(s, USE_TRAIN, &s->train, err));
-        TRY(some_rows(s->train, "train", "train on", err));
+        TRY(some_rows(s->train, use_name(s, USE_TRAIN), "train on", err));
         TRY(make_digest(s, err));
     }
     return s->spec.found ? ST_OK : digest_lists(s, err);
@@ -302,8 +304,8 @@ enum status session_same_data(const struct session *s, const struct ckpt *ckpt,
     size_t train = strcspn(meta->data_digest, "+"), now = strcspn(s->data_digest, "+");
     bool same_train = train == now && !strncmp(s->data_digest, meta->data_digest, now);
     error_set(err, ST_MISMATCH,
-              "%s: the files are not those of the checkpoint at step %llu (digest %s, then %s)",
-              same_train ? "data.valid" : "data.train or data.joins",
+              "%s%s: the files are not those of the checkpoint at step %llu (digest %s, then %s)",
+              use_name(s, same_train ? USE_VALID : USE_TRAIN), same_train ? "" : " or data.joins",
               (unsigned long long)meta->step, s->data_digest, meta->data_digest);
     return error_hint(err, ST_MISMATCH,
                       "use a new run directory (--run-dir NEW), or restore the old files");

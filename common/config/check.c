@@ -57,7 +57,7 @@ static enum status check_counters(const struct data_cfg *d, struct error *err)
 static enum status check_data(struct settings *s, struct error *err)
 {
     struct data_cfg *d = &s->data;
-    TRY(check_layout(&d->train, "data.train", err));
+    TRY(check_layout(&d->train, settings_train_key(s), err));
     TRY(check_layout(&d->eval, "data.eval", err));
     for (size_t i = 0; i < d->n_joins; i++)
         TRY(check_layout(&d->joins[i].source, "data.joins", err));
@@ -335,14 +335,15 @@ static enum status check_lanes(struct settings *s, struct error *err)
         config_fail(err, lanes_at, "train.lanes: %zu is not a power of two", lanes);
         return error_hint(err, ST_USAGE, "write %zu or %zu", below, below * 2);
     }
-    struct origin at = lanes_default ? batch_at : lanes_at;
+    bool of_pretrain = s->made_of && s->made_of->batch_size;
+    const char *key = of_pretrain ? "pretrain.batch_size" : "train.batch_size";
+    struct origin at = lanes_default || of_pretrain ? batch_at : lanes_at;
     if (batch < lanes) {
-        config_fail(err, at, "train.batch_size: %zu rows are fewer than %zu lanes", batch, lanes);
+        config_fail(err, at, "%s: %zu rows are fewer than %zu lanes", key, batch, lanes);
         return error_hint(err, ST_USAGE, "make the batch larger, or set train.lanes");
     }
     if (batch % lanes) {
-        config_fail(err, at, "train.batch_size: %zu rows cannot be cut into %zu equal lanes",
-                    batch, lanes);
+        config_fail(err, at, "%s: %zu rows cannot be cut into %zu equal lanes", key, batch, lanes);
         return error_hint(err, ST_USAGE, "the batch must be a multiple of the lanes: write %zu",
                           (batch / lanes + 1) * lanes);
     }

@@ -7,7 +7,8 @@ static const struct option pretrain_rows[] = {
      .help = "Rows to pretrain on. Side tables are joined to them, except those made "
              "from the same files."},
     {"labels", OPTION_PAIRS, AT(pretrain_cfg, labels), .flags = OPTION_REQUIRED,
-     .help = "TASK: column or expression, with values from 0 to 1."},
+     .help = "NAME: column or expression, with values from 0 to 1. The names are the "
+             "pretraining's own and need not be those of tasks."},
     {"features", OPTION_STRINGS, AT(pretrain_cfg, features),
      .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
      .help = "Features that these rows have: names as `features` writes them, ranges "

@@ -174,7 +174,7 @@ enum status pretrain_derive(struct settings *s, const struct node *written,
     struct settings *first = arena_take(s->arena, 1, sizeof *first);
     struct config *tree = arena_take(s->arena, 1, sizeof *tree);
     if (w.root == NULL || first == NULL || tree == NULL) return config_no_memory(err);
-    *first = (struct settings){.arena = s->arena, .tree = tree};
+    *first = (struct settings){.arena = s->arena, .tree = tree, .made_of = &s->pretrain};
     TRY(rewrite(&w));
     enum status st = bind_settings(first, w.root, err);
     if (st == ST_OK) st = check_settings(first, err);

@@ -537,6 +537,7 @@ struct settings {
     const char *name;
     uint64_t seed;
     const char *run_dir; /* default runs/NAME */
+    const struct pretrain_cfg *made_of; /* in the settings of a pretraining; else NULL */
     struct data_cfg data;
     struct feature_cfg *features;
     size_t n_features;
@@ -633,5 +634,11 @@ enum status settings_diff_resume(const struct settings *checkpoint, const struct
  * its features are compared. */
 enum status settings_diff_model(const struct settings *checkpoint, const struct settings *now,
                                 char **out, size_t *n_diff, struct error *err) MUST_USE;
+
+/* The key under which the user wrote the training rows, for messages. */
+static inline const char *settings_train_key(const struct settings *s)
+{
+    return s->made_of ? "pretrain.data" : "data.train";
+}
 
 #endif

@@ -98,9 +98,11 @@ refused 'pretrain.features=[itme]' "no feature 'itme'"
 refused 'pretrain.features=[hour]' 'pretrain: .*hour'
 refused 'pretrain.features=[liked]' 'pretrain: .*liked' # it holds the labels
 refused 'pretrain.labels={}' 'none is given'
-refused 'pretrain.batch_size=7' 'pretrain: .*lanes'
+refused 'pretrain.batch_size=7' '--set: pretrain.batch_size: .*lanes'
 refused 'model.type=lr' 'no embeddings'
 refused 'hot_start.mode=all' 'only embeddings'
 expect_error 66 'pretrain: .*absent.csv' "a missing file ends all ranks" \
     ranks 3 "${train[@]}" --run-dir absent --set pretrain.data.files=absent.csv
+expect_error 65 'pretrain.data: no row' "errors name the key that was written" \
+    "${train[@]}" --run-dir none --set 'pretrain.data.where=user < 0'
 finish
