@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "data/raw/raw_command.h"
 #include "data/raw/raw_tally.h"
+#include "data/raw/schema_check.h"
 #include "model/assemble.h"
 #include "model/layer1.h"
 #include "worker/data_warnings.h"
@@ -192,6 +193,7 @@ static enum status open_data(struct session *s, struct error *err)
     const struct data_cfg *data = &s->spec.settings->data;
     unsigned uses = s->spec.uses;
     TRY(build_schema(s, err));
+    if (!s->spec.found) TRY(schema_check_pretrain(s->schema, err));
     if (uses & SESSION_EVAL && data->eval.files.n)
         TRY(open_source(s, USE_EVAL, &s->eval, err));
     TRY(some_rows(s->eval, use_name(s, USE_EVAL), "measure on", err));

@@ -238,3 +238,33 @@ enum status raw_expand(const struct source_cfg *source, const char ***files, siz
     mem_free(list.v);
     return st;
 }
+
+static enum status find_common(const char *const *a, size_t n_a, const char *const *b, size_t n_b,
+                               bool *shared, struct error *err)
+{
+    struct stat *known = mem_array(n_a + 1, sizeof *known), s;
+    size_t n = 0;
+    if (!known) return mem_error(err, "input files", n_a * sizeof *known);
+    for (size_t i = 0; i < n_a; i++) n += stat(a[i], &known[n]) == 0;
+    for (size_t k = 0; k < n_b && !*shared; k++) {
+        if (stat(b[k], &s) != 0) continue;
+        for (size_t i = 0; i < n; i++)
+            *shared |= known[i].st_dev == s.st_dev && known[i].st_ino == s.st_ino;
+    }
+    mem_free(known);
+    return ST_OK;
+}
+
+enum status raw_common_file(const struct source_cfg *a, const struct source_cfg *b, bool *shared,
+                            struct error *err)
+{
+    const char **of_a = NULL, **of_b = NULL;
+    size_t n_a = 0, n_b = 0;
+    *shared = false;
+    enum status st = raw_expand(a, &of_a, &n_a, err);
+    if (st == ST_OK) st = raw_expand(b, &of_b, &n_b, err);
+    if (st == ST_OK) st = find_common(of_a, n_a, of_b, n_b, shared, err);
+    mem_free(of_a);
+    mem_free(of_b);
+    return st == ST_NOMEM ? st : ST_OK;
+}

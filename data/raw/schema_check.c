@@ -3,6 +3,7 @@
 
 #include "common/base/mem.h"
 #include "data/feature/expr.h"
+#include "data/feature/schema_plan.h"
 #include "data/raw/raw.h"
 #include "data/raw/schema_check.h"
 
@@ -32,12 +33,32 @@ static enum status check_words(const struct settings *s, struct error *err)
     return ST_OK;
 }
 
+enum status schema_check_pretrain(const struct schema *schema, struct error *err)
+{
+    const struct data_cfg *d = &schema->settings->data;
+    const struct schema_plan *p = schema->plan;
+    for (size_t j = 0; schema->settings->made_of && j < d->n_joins; j++) {
+        const struct source_cfg *side = &d->joins[j].source;
+        bool shared = false;
+        size_t c = 0;
+        while (c < p->n_columns && p->columns[c].owner != (int)j) c++;
+        if (c < p->n_columns) TRY(raw_common_file(side, &d->train, &shared, err));
+        if (!shared) continue;
+        config_fail(err, side->at, "column %s is of side table %s, which shares a file with "
+                    "pretrain.data and would give its labels away", p->columns[c].name, side->files.v[0]);
+        return error_hint(err, ST_USAGE, "take what reads it out of pretrain.features");
+    }
+    return ST_OK;
+}
+
 static enum status check_header(const struct settings *s, const struct source_cfg *source,
                                 const struct raw_columns *c, struct error *err)
 {
     struct schema *schema = NULL;
     TRY(schema_build(s, c, false, &schema, err));
+    enum status st = schema_check_pretrain(schema, err);
     schema_destroy(schema);
+    TRY(st);
     TRY(check_text(&source->where, c, err));
     if (source != &s->data.train || s->data.valid.source.files.n) return ST_OK;
     TRY(check_text(&s->data.valid.where, c, err));

@@ -11,4 +11,10 @@
 enum status schema_check(const struct settings *s, char **unread,
                          struct error *err) MUST_USE;
 
+/* ST_USAGE when a pretraining reads a side table made of its own files. The configuration leaves
+ * out those that are written alike; other names of a file show only where the files are. */
+struct schema;
+enum status schema_check_pretrain(const struct schema *schema,
+                                  struct error *err) MUST_USE;
+
 #endif
