@@ -7,6 +7,7 @@
 #include "common/base/duration.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "data/raw/counter_warnings.h"
 #include "data/raw/raw_command.h"
 #include "data/raw/raw_tally.h"
 #include "data/raw/schema_check.h"
@@ -66,6 +67,16 @@ static struct prepare_options options_of(struct session *s, enum use use)
                                     .arg = s};
 }
 
+static void warn_source(const struct session *s, enum use use, const struct dataset *d)
+{
+    const struct raw_columns columns = schema_columns(s->schema);
+    warn_empty(d, use_name(s, use));
+    if (use == USE_TRAIN)
+        counter_warn_labels(s->schema);
+    else
+        counter_warn_restart(s->schema, source_of(&s->spec, use), &columns);
+}
+
 static enum status open_source(struct session *s, enum use use, struct dataset **out, struct error *err)
 {
     const struct source_cfg *source = source_of(&s->spec, use);
@@ -88,7 +99,7 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
     if (first) warn_bad_rows(&bad);
     s->bad = bad;
     enum status st = dataset_open(path, s->schema, source, use, out, err);
-    if (st == ST_OK && first) warn_empty(*out, use_name(s, use));
+    if (st == ST_OK && first) warn_source(s, use, *out);
     return st;
 }
 

@@ -6,6 +6,7 @@
 #include "common/base/hash.h"
 #include "common/config/nearest.h"
 #include "data/feature/values.h"
+#include "data/raw/counter_warnings.h"
 #include "data/raw/raw_tally.h"
 #include "serve/export/score_columns.h"
 #include "serve/infer/chunk.h"
@@ -164,6 +165,7 @@ static enum status open_rows(struct scoring *s, struct bad_rows *ledger, struct 
     if (made != MTPS_OK) return error_set(err, ST_NOMEM, "%s", api.text);
     TRY(raw_open(&s->files.data, &s->files.source, s->names, s->missing, s->n_names,
                  ledger, &s->raw, err));
+    counter_warn_restart(s->model->schema, &s->files.source, &s->files.columns);
     return compare_lists(s, err);
 }
 

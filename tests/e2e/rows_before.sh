@@ -26,7 +26,10 @@ model: {type: dnn, bottom: {layers: [8]}}
 train: {batch_size: 64, epochs: 3, lanes: 4}
 YAML
 expect_exit 0 "a model with counters" "$MTPS" train -c c.yaml -q
+same "has no warning of them" 0 "$(grep -c 'counter' "$err")"
 want=$(digest runs/c)
+expect_exit 0 "a counter by the label" "$MTPS" train -c c.yaml -q --run-dir runs/leak --set 'data.counters.0.of=[user, "click > 0"]'
+check "is warned of" grep -q 'counter now .*click.*label' "$err"
 expect_exit 0 "one server and two workers" ranks 3 "$MTPS" train -c c.yaml -q --run-dir runs/ranks --set data.cache=other
 same "train the same bits" "$want" "$(digest runs/ranks)"
 
@@ -53,6 +56,15 @@ cut -d, -f1,2 want.csv >bare.csv
 expect_error 64 "data.counters, now: .*no column" "rows with neither times nor counters are refused" \
     "$MTPS" predict --bundle bundles --input bare.csv -o none.csv
 check "with what to do" grep -q "^hint: .*may also bring the column" "$err"
+
+for model in --ckpt=runs/c --bundle=bundles; do
+    for case in b.csv:1 ./log.csv:0 values.csv:0; do
+        run "$MTPS" predict "$model" -i "${case%:*}"
+        same "$model warns of counters that start anew in $case times" "0 ${case#*:}" "$code $(grep -c 'start at zero' "$err")"
+    done
+done
+run "$MTPS" eval --ckpt runs/c --set data.eval.files=b.csv
+check "and so does eval" grep -q 'start at zero' "$err"
 
 command -v curl >/dev/null || { finish; exit; }
 "$MTPS" serve --port 0 --json --bundle bundles >serve.out 2>serve.err </dev/null &
