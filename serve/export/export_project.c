@@ -41,6 +41,10 @@ static enum status make_plan(struct projecting *p, struct error *err)
         n++;
     }
     if (n) return ST_OK;
+    if (model_n_members(p->from->model)) {
+        error_set(err, ST_USAGE, "--project: a model of %zu members cannot be projected", model_n_members(p->from->model));
+        return error_hint(err, ST_USAGE, "leave --project out, or train with model.members=1");
+    }
     error_set(err, ST_USAGE, "--project: the model has no first layer that reads the rows of ids as they are");
     return error_hint(err, ST_USAGE, "leave --project out: lr, two_tower, wide parts, cross layers and attention pooling cannot be projected");
 }
