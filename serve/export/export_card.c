@@ -70,6 +70,37 @@ static void put_inputs(struct buffer *b, const struct export *e, const struct mt
     }
 }
 
+static void put_counter(struct buffer *b, const struct counter_cfg *c)
+{
+    buffer_puts(b, "| ");
+    export_put_code(b, c->name);
+    buffer_printf(b, " | %s | ", c->gives == COUNTER_ROWS ? "number of earlier rows" : "seconds since the last row");
+    for (size_t k = 0; k < c->of.n; k++) {
+        buffer_puts(b, k ? ", " : "");
+        export_put_code(b, c->of.v[k]);
+    }
+    buffer_puts(b, " | ");
+    export_put_code(b, c->time.text);
+    if (c->gap > 0)
+        buffer_printf(b, " | %.15g s |\n", c->gap);
+    else
+        buffer_puts(b, " | never |\n");
+}
+
+static void put_counters(struct buffer *b, const struct export *e, const struct mtps_model *m)
+{
+    const struct data_cfg *d = &e->settings->data;
+    for (size_t i = 0, shown = 0; i < d->n_counters; i++) {
+        if (mtps_find_input(m, d->counters[i].name) < 0) continue;
+        if (!shown++)
+            buffer_puts(b, "\n## Counters\n\nThe caller counts these inputs. Only rows with an earlier time count; without "
+                           "one, the number is 0 and the seconds are missing.\n\n"
+                           "| input | is | with the same | time | starts anew after a pause over |\n"
+                           "| --- | --- | --- | --- | --- |\n");
+        put_counter(b, &d->counters[i]);
+    }
+}
+
 static void put_tasks(struct buffer *b, const struct export *e)
 {
     buffer_puts(b, "\n## Outputs\n\n| task | score | label in training |\n| --- | --- | --- |\n");
@@ -214,7 +245,11 @@ enum status export_card(const struct export *e, const struct mtps_model *m, cons
                   e->version, settings_model_name(e->settings), e->schema->n_features, e->settings->n_tasks,
                   meta->step, meta->updates, meta->epoch, meta->batch_size, hex, meta->build, e->spec->build, e->spec->onnx ? "model.onnx" : BUNDLE_FILE,
                   r->bytes, *r->id ? ", id " : "", r->id);
+    if (e->settings->model.members > 1)
+        buffer_printf(&b, "| members | %zu: a score is the mean of theirs, and a table's dim is that of all together |\n",
+                      e->settings->model.members);
     put_inputs(&b, e, m);
+    put_counters(&b, e, m);
     if (e->spec->onnx) put_onnx(&b, e);
     put_tasks(&b, e);
     put_tables(&b, e);

@@ -46,6 +46,7 @@ same "have the same counters" "$(digest runs/once)" "$(digest runs/ab)"
 keep=(--keep "user,item,now,today,since")
 expect_exit 0 "scores of the checkpoint" "$MTPS" predict --ckpt runs/c "${keep[@]}" -o want.csv
 expect_exit 0 "a bundle" "$MTPS" export --ckpt runs/c -o bundles
+check "whose card defines the counters" grep -qF '| `now` | number of earlier rows | `user` | `t` | 600 s |' bundles/*/MODEL_CARD.md
 expect_exit 0 "scores of the bundle" "$MTPS" predict --bundle bundles "${keep[@]}" -o got.csv
 check "are the same" cmp want.csv got.csv
 # want.csv has the counters: a file of rows as requests carry them, in another order.
