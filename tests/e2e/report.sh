@@ -10,7 +10,7 @@ sed 's/count: 4/count: 2/' named.yaml >two.yaml
 options=(--set 'data.valid={fraction: 0.2}' --set 'train.eval_every=8 steps' --set 'log.every=4 steps')
 expect_exit 0 "a run with a task of markup" "$MTPS" train -c named.yaml "${options[@]}" --run-dir runs/one
 check "leaves its page" grep -q '</html>' runs/one/report.html
-expect_exit 0 "another one" "$MTPS" train -c two.yaml "${options[@]}" --run-dir "$second"
+expect_exit 0 "another one" "$MTPS" train -c two.yaml "${options[@]}" --set model.members=2 --run-dir "$second"
 echo '12:04:31.950 W w00 data     <i>careful</i></script>' >>runs/one/logs/rank-000.worker.log
 expect_exit 0 "a run of a few seconds, reported each ten minutes" \
     "$MTPS" train -c small.yaml --run-dir runs/short --set data.eval=null --set train.epochs=60 --set 'log.every=10 min'

@@ -72,6 +72,10 @@
   fact(rows.some((r) => r.startsWith("user8211")), "tables have their rows", rows);
   fact(section("warnings").textContent.includes("<i>careful</i></script>"), "warnings of the log are there", section("warnings").textContent);
 
+  const members = Object.values(data.runs[1].lines.findLast((l) => l.members).members).flat();
+  const shown = all("#members tbody tr").map((r) => r.textContent);
+  fact(shown.length === 6 && members.every((m) => shown.some((r) => r.includes(m.auc.toFixed(5)))), "each member has its metrics", shown);
+
   // In print all settings are open, and closed again afterwards.
   const details = document.querySelector("details");
   window.dispatchEvent(new Event("beforeprint"));
