@@ -274,7 +274,7 @@ static enum status read_header(struct guess *g, const struct grid *grid,
     struct raw_names seen;
     TRY(raw_names_init(&seen, err));
     bool typed = true;
-    enum guess_said said;
+    enum guess_said said = SAID_TOKEN;
     for (size_t k = 0; k < grid->fields; k++)
         typed &= typed_name(name_cell(grid, k), &said) > 0;
     *clean = !typed;
