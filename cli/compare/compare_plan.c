@@ -114,7 +114,7 @@ static enum status hash_settings(const struct compare *c, const struct settings 
     struct buffer text = {0};
     char *all = NULL;
     TRY(arena_create(&a, err));
-    enum status st = flat_make(a, s, &flat, err);
+    enum status st = flat_make_to_hash(a, s, &flat, err);
     for (size_t i = 0; st == ST_OK && i < flat.n; i++)
         if (counts(c, flat.lines[i].key)) put_line(&text, &flat.lines[i]);
     if (st == ST_OK) buffer_puts(&text, more);

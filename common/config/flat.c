@@ -13,6 +13,7 @@ struct flattening {
     struct flat *out;
     struct buffer value; /* of the line at hand */
     enum feature_kind kind;
+    bool to_hash;
     struct error *err;
 };
 
@@ -39,10 +40,12 @@ static enum status add(struct flattening *f, const char *key)
 
 /* ---- values ---- */
 
-static void put_real(struct buffer *out, double x)
+static void put_real(struct flattening *f, double x)
 {
     char text[40];
-    buffer_puts(out, value_print_real(x, text, sizeof text));
+    value_print_real(x, text, sizeof text);
+    if (!f->to_hash && strstr(text, "e+") && x > -1e15 && x < 1e15) snprintf(text, sizeof text, "%.0f", x);
+    buffer_puts(&f->value, text);
 }
 
 static void put_strings(struct buffer *out, const struct list_cfg *list)
@@ -57,12 +60,13 @@ static void put_sizes(struct buffer *out, const struct sizes_cfg *list)
     buffer_puts(out, "]");
 }
 
-static void put_period(struct buffer *out, const struct every_cfg *every)
+static void put_period(struct flattening *f, const struct every_cfg *every)
 {
+    struct buffer *out = &f->value;
     buffer_printf(out, "%llu steps, ", (unsigned long long)every->steps);
-    put_real(out, every->epochs);
+    put_real(f, every->epochs);
     buffer_puts(out, " epochs, ");
-    put_real(out, every->seconds);
+    put_real(f, every->seconds);
     buffer_puts(out, " s");
 }
 
@@ -72,22 +76,24 @@ static void put_pairs(struct buffer *out, const struct pairs_cfg *pairs)
         buffer_printf(out, "%s%s: %s", i ? ", " : "", pairs->key[i], pairs->value[i]);
 }
 
-static void put_transforms(struct buffer *out, const struct feature_cfg *feature)
+static void put_transforms(struct flattening *f, const struct feature_cfg *feature)
 {
+    struct buffer *out = &f->value;
     static const char *const words[] = {"log1p", "standardize", "minmax", "clip"};
     for (size_t i = 0; i < feature->n_transforms; i++) {
         const struct transform_cfg *t = &feature->transform[i];
         buffer_printf(out, "%s%s", i ? ", " : "", words[t->kind]);
         if (t->kind != TRANSFORM_CLIP) continue;
         buffer_puts(out, " ");
-        put_real(out, t->low);
+        put_real(f, t->low);
         buffer_puts(out, " ");
-        put_real(out, t->high);
+        put_real(f, t->high);
     }
 }
 
-static void put_value(struct buffer *out, const struct option *o, const void *field, bool flag)
+static void put_value(struct flattening *f, const struct option *o, const void *field, bool flag)
 {
+    struct buffer *out = &f->value;
     const char *text;
     switch (o->type) {
     case OPTION_BOOL:
@@ -107,7 +113,7 @@ static void put_value(struct buffer *out, const struct option *o, const void *fi
         if (o->word && flag)
             buffer_puts(out, o->word);
         else
-            put_real(out, *(const double *)field);
+            put_real(f, *(const double *)field);
         if (o->type == OPTION_COUNT_OR_SHARE && flag) buffer_puts(out, " of all");
         return;
     case OPTION_STRING:
@@ -125,13 +131,13 @@ static void put_value(struct buffer *out, const struct option *o, const void *fi
         put_sizes(out, field);
         return;
     case OPTION_PERIOD:
-        put_period(out, field);
+        put_period(f, field);
         return;
     case OPTION_PAIRS:
         put_pairs(out, field);
         return;
     case OPTION_TRANSFORMS:
-        put_transforms(out, field);
+        put_transforms(f, field);
         return;
     default:
         return;
@@ -156,7 +162,7 @@ static enum status flat_choice(struct flattening *f, const struct option *o, con
     snprintf(inside, sizeof inside, "%.250s.%s", key, chosen->key);
     const char *part = base + o->offset_n;
     if (chosen->type == OPTION_GROUP) return flat_group(f, chosen->group, part, inside);
-    put_value(&f->value, chosen, part + chosen->offset, false);
+    put_value(f, chosen, part + chosen->offset, false);
     return add(f, inside);
 }
 
@@ -267,7 +273,7 @@ static enum status flat_option(struct flattening *f, const struct option_row *ro
     case OPTION_NAMED:
         return flat_list(f, o, base, key);
     default:
-        put_value(&f->value, o, o->type == OPTION_TRANSFORMS ? base : base + o->offset, flag);
+        put_value(f, o, o->type == OPTION_TRANSFORMS ? base : base + o->offset, flag);
         return add(f, key);
     }
 }
@@ -285,12 +291,24 @@ static enum status flat_group(struct flattening *f, const struct option_group *g
     return ST_OK;
 }
 
-enum status flat_make(struct arena *a, const struct settings *s, struct flat *out,
-                      struct error *err)
+static enum status make(struct arena *a, const struct settings *s, bool to_hash, struct flat *out,
+                        struct error *err)
 {
     *out = (struct flat){.arena = a};
-    struct flattening f = {.s = s, .out = out, .err = err};
+    struct flattening f = {.s = s, .out = out, .to_hash = to_hash, .err = err};
     enum status st = flat_group(&f, &option_root, (const char *)s, "");
     buffer_close(&f.value);
     return st;
+}
+
+enum status flat_make(struct arena *a, const struct settings *s, struct flat *out,
+                      struct error *err)
+{
+    return make(a, s, false, out, err);
+}
+
+enum status flat_make_to_hash(struct arena *a, const struct settings *s, struct flat *out,
+                              struct error *err)
+{
+    return make(a, s, true, out, err);
 }

@@ -55,6 +55,9 @@ awk -F, 'NR > 1 { n = split($2, seen, " "); m = split($3, l, " "); split("", in_
 tail -n +2 want.csv | awk -F, '{ printf "%s,%d,%.9f\n", $2, $3, $4 }' | sort -u >made.csv
 check "are as counted by hand" cmp by_hand.csv made.csv
 
+expect_error 78 'smooth: 20 .* 300 ' "a resume names other smoothing in plain numbers" \
+    "$MTPS" train -c log.yaml --set data.joins.0.items.smooth=300
+
 cat >more.yaml <<'YAML'
 include: log.yaml
 data:
