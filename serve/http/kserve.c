@@ -178,6 +178,7 @@ static enum ask_status place_tensors(struct reading *in, struct error *err)
         size_t input = names_input(names, t->name, last);
         bool lengths = input == SIZE_MAX;
         if (lengths) input = input_of_lengths(names, t->name, last - 1);
+        if (input == SIZE_MAX && names_is_time(names, t->name)) continue;
         if (input == SIZE_MAX) {
             names_unknown_input(names, t->name, err);
             return ASK_BAD;
@@ -218,6 +219,7 @@ static enum ask_status count_rows(struct reading *in, struct error *err)
         if (t->shape[0] != rows) return tensor_bad(t, err, "%zu rows, the inputs before have %zu", t->shape[0], rows);
         ASK_TRY(ask_count(in->a, c->values->count, err));
     }
+    if (rows == SIZE_MAX) return ask_bad(err, "inputs: none of the model, so that the number of rows is not known");
     return ask_make_rows(in->a, rows, err);
 }
 
@@ -317,7 +319,7 @@ static enum ask_status fill(struct reading *in, struct error *err)
 
 enum ask_status kserve_read(struct ask *a, const struct ask_body *body, struct error *err)
 {
-    struct reading in = {.a = a, .max = 2 * a->names->n_inputs};
+    struct reading in = {.a = a, .max = 2 * a->names->n_inputs + a->names->n_times};
     struct jsonin r;
     in.tensors = pad_take(a->pad, in.max + 1, sizeof *in.tensors);
     in.columns = pad_take(a->pad, a->names->n_inputs + 1, sizeof *in.columns);

@@ -7,7 +7,9 @@
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "common/config/nearest.h"
+#include "data/feature/expr.h"
 #include "data/feature/raw_text.h"
+#include "serve/infer/loaded.h"
 
 enum {
     SHOWN = 64,    /* bytes of a name in a message */
@@ -17,6 +19,35 @@ enum {
 static size_t home(const struct names *n, struct text name)
 {
     return hash_bytes(name.s, name.n, 0) & n->mask;
+}
+
+bool names_is_time(const struct names *n, struct text name)
+{
+    for (size_t i = 0; i < n->n_times; i++)
+        if (raw_text_equal(name, raw_text_of(n->times[i]))) return true;
+    return false;
+}
+
+static enum status add_time(struct names *n, const char *column, struct error *err)
+{
+    if (names_is_time(n, raw_text_of(column))) return ST_OK;
+    char **times = mem_resize(n->times, n->n_times + 1, sizeof *times);
+    if (times) n->times = times;
+    if (!times || !(times[n->n_times] = mem_strdup(column))) return mem_error(err, "names of inputs", strlen(column));
+    n->n_times++;
+    return ST_OK;
+}
+
+/* A bundle does not say whether `event-time` was a column or an expression: both are taken. */
+static enum status add_times(struct names *n, const struct text_cfg *time, struct error *err)
+{
+    struct expr *e;
+    TRY(add_time(n, time->text, err));
+    enum status st = expr_parse(time, NULL, 0, &e, err);
+    if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
+    for (size_t i = 0; st == ST_OK && i < expr_n_columns(e); i++) st = add_time(n, expr_column(e, i), err);
+    expr_destroy(e);
+    return st;
 }
 
 enum status names_open(struct names *n, const struct mtps_model *model, struct error *err)
@@ -38,11 +69,18 @@ enum status names_open(struct names *n, const struct mtps_model *model, struct e
         n->places[at] = (uint32_t)i + 1;
         n->n_bytes[i] = name.n;
     }
-    return ST_OK;
+    const struct data_cfg *data = &model->settings->data;
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < data->n_counters; i++) st = add_times(n, &data->counters[i].time, err);
+    if (st != ST_OK) names_close(n);
+    return st;
 }
 
 void names_close(struct names *n)
 {
+    while (n->n_times) mem_free(n->times[--n->n_times]);
+    mem_free(n->times);
+    n->times = NULL;
     mem_free(n->places);
     mem_free(n->n_bytes);
     n->places = NULL;

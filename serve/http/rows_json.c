@@ -120,6 +120,10 @@ enum ask_status rows_json_row(struct ask *a, struct jsonin *r, struct mtps_value
     jsonin_object(r);
     while (jsonin_key(r, &key)) {
         input = names_input(a->names, key, input);
+        if (input == SIZE_MAX && names_is_time(a->names, key)) {
+            jsonin_skip(r);
+            continue;
+        }
         if (input == SIZE_MAX) {
             names_unknown_input(a->names, key, err);
             return ASK_BAD;
@@ -178,8 +182,12 @@ static enum ask_status read_columns(struct ask *a, struct jsonin *r, struct erro
     if (!seen) return ask_no_memory(err);
     memset(seen, 0, a->names->n_inputs + 1);
     jsonin_object(r);
-    for (; jsonin_key(r, &key); n++) {
+    while (jsonin_key(r, &key)) {
         input = names_input(a->names, key, input);
+        if (input == SIZE_MAX && names_is_time(a->names, key)) {
+            jsonin_skip(r);
+            continue;
+        }
         if (input == SIZE_MAX) {
             names_unknown_input(a->names, key, err);
             return ASK_BAD;
@@ -187,6 +195,7 @@ static enum ask_status read_columns(struct ask *a, struct jsonin *r, struct erro
         if (seen[input]) return ask_bad(err, "%s: is given twice", mtps_input(a->names->model, input)->name);
         seen[input] = true;
         ASK_TRY(read_column(a, input, r, !n, err));
+        n++;
     }
     if (r->why) return ask_not_json(r, err);
     return n ? ASK_OK : ask_bad(err, "inputs: empty, so that the number of rows is not known");

@@ -77,6 +77,14 @@ IFS=, read -r user item now today since score <<<"$(awk -F, '$3 > 0 && $5 != ""'
 text=$(curl -s -m 60 -H 'Content-Type: application/json' "$url/v1/models/c:predict" \
     -d "{\"instances\":[{\"user\":$user,\"item\":$item,\"now\":$now,\"today\":$today,\"since\":$since}]}")
 same "a request has the score of its row" "$score" "$(sed 's/.*"click":\([0-9.e-]*\).*/\1/' <<<"$text")"
+ask() { curl -s -m 60 -H 'Content-Type: application/json' "$url/$1" -d "$2"; }
+row="\"t\":1650990000,\"user\":$user,\"item\":$item,\"now\":$now,\"today\":$today,\"since\":$since"
+same "it may carry the time, too" "$text" "$(ask v1/models/c:predict "{\"instances\":[{$row}]}")"
+check "in columns" grep -qF "$score" <(ask v1/models/c:predict "{\"inputs\":{$(sed -E 's/:([^,]+)/:[\1]/g' <<<"$row")}}")
+tensors() { ask v2/models/c/infer "{\"inputs\":[$(sed -E 's/("[a-z]+"):([^,]+)/{"name":\1,"datatype":"FP64","shape":[1],"data":[\2]}/g' <<<"$1")]}"; }
+check "and in tensors" grep -qF "$score" <(tensors "$row")
+check "but not alone" grep -q 'number of rows is not known' <(tensors '"t":1')
+check "other names are refused" grep -q 'no such input' <(ask v1/models/c:predict '{"instances":[{"tt":1}]}')
 kill "$pid"
 wait "$pid" || true
 finish
