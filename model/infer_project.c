@@ -118,20 +118,13 @@ static void add_projected(const struct infer *f, const struct batch *b,
     add_waiting(p, far, w->y, ld);
 }
 
-/* Do rows r and r - 1 of the batch have the same projected rows for all shared inputs? */
-static bool same_as_before(const struct infer *f, const struct batch *b,
-                           const struct infer_projected *projected, size_t r)
+/* Do rows r and r - 1 of the batch have the same projected rows of an input? */
+static bool same_as_before(const struct batch_id *ids, const float *const *row, size_t r)
 {
-    for (size_t i = 0; i < f->n_shared; i++) {
-        const struct batch_id *ids = &b->ids[f->m->inputs[f->order[i]].place];
-        const float *const *row = projected[f->order[i]].row;
-        if (row == NULL) continue;
-        size_t before = gather_first(ids, r - 1), begin = gather_first(ids, r), n = gather_first(ids, r + 1) - begin;
-        if (begin - before != n || memcmp(row + before, row + begin, n * sizeof *row) != 0) return false;
-        if (ids->factor != NULL && memcmp(ids->factor + before, ids->factor + begin, n * sizeof(float)) != 0)
-            return false;
-    }
-    return true;
+    if (ids->off == NULL && ids->factor == NULL) return row[r] == row[r - 1];
+    size_t before = gather_first(ids, r - 1), begin = gather_first(ids, r), n = gather_first(ids, r + 1) - begin;
+    if (begin - before != n || memcmp(row + before, row + begin, n * sizeof *row) != 0) return false;
+    return ids->factor == NULL || memcmp(ids->factor + before, ids->factor + begin, n * sizeof(float)) == 0;
 }
 
 /* The sums of shared inputs, once for rows that follow one another with the same ones. */
@@ -139,11 +132,19 @@ static void add_shared(const struct infer *f, const struct batch *b,
                        const struct infer_projected *projected, size_t first, size_t n,
                        struct infer_work *w)
 {
+    bool leads[NET_CHUNK] = {true};
+    for (size_t i = 0; i < f->n_shared; i++) {
+        const float *const *row = projected[f->order[i]].row;
+        if (row == NULL) continue;
+        const struct batch_id ids = b->ids[f->m->inputs[f->order[i]].place];
+        for (size_t r = 1; r < n; r++) leads[r] |= !same_as_before(&ids, row, first + r);
+    }
     size_t leaders = 0;
     for (size_t r = 0; r < n; r++) {
-        if (r == 0 || !same_as_before(f, b, projected, first + r)) w->leader[leaders++] = (uint32_t)r;
+        if (leads[r]) w->leader[leaders++] = (uint32_t)r;
         w->group[r] = (uint32_t)leaders - 1;
     }
+    memset(w->y, 0, leaders * f->m->net.buffers[NET_Y].width * sizeof *w->y);
     add_projected(f, b, projected, (struct summed){0, f->n_shared, false, w->leader}, first, leaders, w);
     add_projected(f, b, projected, (struct summed){0, f->n_shared, true, w->leader}, first, leaders, w);
     infer_spread(f, n, w);
@@ -154,8 +155,10 @@ static void layer1_sums(const struct infer *f, const struct batch *b,
                         size_t first, size_t n, struct infer_work *w)
 {
     size_t row = 0;
-    memset(w->y, 0, n * f->m->net.buffers[NET_Y].width * sizeof *w->y);
-    if (f->n_shared > 0) add_shared(f, b, projected, first, n, w);
+    if (f->n_shared > 0)
+        add_shared(f, b, projected, first, n, w);
+    else
+        memset(w->y, 0, n * f->m->net.buffers[NET_Y].width * sizeof *w->y);
     add_projected(f, b, projected, (struct summed){f->n_shared, f->n_order, false, NULL}, first, n, w);
     add_projected(f, b, projected, (struct summed){f->n_shared, f->n_order, true, NULL}, first, n, w);
     for (size_t i = 0; i < f->n_order; i++) {

@@ -108,6 +108,15 @@ double fmath_sigmoid(double z)
     return e / (1 + e);
 }
 
+VECTOR_CLONES void fmath_sigmoids(size_t n, const float *z, float *p)
+{
+    const double far = 200; /* beyond it a float is 0 or 1 */
+    for (size_t i = 0; i < n; i++) {
+        double x = (double)z[i], e = exp_of(fabs(x) < far ? -fabs(x) : -far);
+        p[i] = (float)((x >= 0 ? 1 : x < 0 ? e : x) / (1 + e));
+    }
+}
+
 double fmath_softplus(double z)
 {
     return z > 0 ? z + fmath_log1p(fmath_exp(-z)) : fmath_log1p(fmath_exp(z));

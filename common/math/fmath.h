@@ -14,6 +14,8 @@ double fmath_log(double x);   /* log(0) = -inf; NaN below */
 double fmath_log1p(double x); /* log1p(-1) = -inf; NaN below */
 double fmath_log2(double x);
 double fmath_sigmoid(double z);
+/* p = fmath_sigmoid(z) of many, with its bits. The arrays do not overlap. */
+void fmath_sigmoids(size_t n, const float *z, float *p);
 double fmath_softplus(double z); /* log(1 + e^z), no overflow */
 /* What logistic losses need, of many z at once: e = fmath_exp(-|z|) and log1p_e =
  * fmath_log1p(e), with their bits. The arrays do not overlap. */

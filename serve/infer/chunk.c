@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/math/fmath.h"
 #include "data/feature/feature.h"
 #include "model/tables.h"
 
@@ -167,10 +168,13 @@ static void describe_ids(struct mtps_scorer *s)
 static void write_scores(const struct mtps_scorer *s, float *scores)
 {
     size_t tasks = s->model->settings->n_tasks;
-    for (size_t i = 0; i < s->n_rows * tasks; i++) {
-        size_t k = i % tasks;
-        scores[i] = model_link(s->model->model, k, s->logits[i]);
-        if (s->model->settings->tasks[k].loss == LOSS_COMPLETION) scores[i] *= s->durations[i];
+    fmath_sigmoids(s->n_rows * tasks, s->logits, scores); /* the link of most tasks */
+    for (size_t k = 0; k < tasks; k++) {
+        enum loss_kind loss = s->model->settings->tasks[k].loss;
+        for (size_t i = k; loss != LOSS_BCE && i < s->n_rows * tasks; i += tasks) {
+            scores[i] = model_link(s->model->model, k, s->logits[i]);
+            if (loss == LOSS_COMPLETION) scores[i] *= s->durations[i];
+        }
     }
 }
 

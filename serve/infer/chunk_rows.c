@@ -76,13 +76,13 @@ static void request_rows(struct mtps_scorer *s)
     for (size_t i = 0; i < schema->n_ids; i++) {
         size_t feature = schema->plan->ids[i], t = schema->features[feature].table, slot = s->n_slots[t];
         struct chunk_ids *ids = &s->ids[i];
-        if (m->projected[feature]) {
-            request(s, i, ids->n, kinds->deep_table[t], SIZE_MAX, &place);
-            continue;
-        }
         /* One key in all rows, as a user's are among candidates, is looked up once. */
         bool one = ids->n > 1 && !memcmp(ids->keys, ids->keys + 1, (ids->n - 1) * sizeof *ids->keys);
         size_t n = one ? 1 : ids->n;
+        if (m->projected[feature]) {
+            request(s, i, n, kinds->deep_table[t], SIZE_MAX, &place);
+            continue;
+        }
         for (size_t j = 0; j < ids->n; j++) ids->idx[j] = (uint32_t)(slot + (one ? 0 : j));
         if (kinds->deep[feature]) request(s, i, n, kinds->deep_table[t], slot, &place);
         if (kinds->wide[feature]) request(s, i, n, kinds->wide_table[t], slot, &place);
@@ -145,6 +145,7 @@ static void point_at_projected(struct mtps_scorer *s, const struct lookup_reques
         ids->projected[j] = *born;
         *born += width;
     }
+    for (size_t j = r->n; j < ids->n; j++) ids->projected[j] = ids->projected[0];
 }
 
 enum status chunk_find_rows(struct mtps_scorer *s, struct error *err)

@@ -198,10 +198,22 @@ static void test_logistic_terms_have_the_bits_of_single_calls(void **state)
         assert_true(e[i] == fmath_exp(-fabs(z[i])) && l[i] == fmath_log1p(e[i]));
 }
 
+static void test_sigmoids_have_the_bits_of_single_calls(void **state)
+{
+    (void)state;
+    enum { N = 8003, EDGES = 7 };
+    float z[N] = {NAN, 0, -0.0f, 1e-30f, -800, INFINITY, -INFINITY}, p[N];
+    for (size_t i = EDGES; i < N; i++) z[i] = (float)i * 0.031f - 210;
+    fmath_sigmoids(N, z, p);
+    assert_true(isnan(p[0]));
+    for (size_t i = 1; i < N; i++) assert_true(p[i] == (float)fmath_sigmoid((double)z[i]));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_logistic_terms_have_the_bits_of_single_calls),
+        cmocka_unit_test(test_sigmoids_have_the_bits_of_single_calls),
         cmocka_unit_test(test_errors_stay_within_the_documented_bounds),
         cmocka_unit_test(test_log2_of_powers_of_two_is_exact),
         cmocka_unit_test(test_log2_above_a_power_is_not_below_it),
