@@ -100,8 +100,11 @@ for round in $(seq "$rounds"); do
     fi
 done
 
-median() { awk -v n="$1" '$1 == n { print $2 }' "$table" | sort -g | awk '{ v[NR] = $1 } END { if (NR) printf "%.0f", v[int((NR + 1) / 2)]; else printf "-" }'; }
-ratio() { awk -v a="$(median "$1")" -v b="$(median "$2")" 'BEGIN { if (a + 0 && b + 0) printf "%.2f", a / b; else printf "-" }'; }
+values() { awk -v n="$1" '$1 == n { print $2 }' "$table"; }
+middle() { sort -g | awk -v f="$1" '{ v[NR] = $1 } END { if (NR) printf f, v[int((NR + 1) / 2)]; else printf "-" }'; }
+median() { values "$1" | middle %.0f; }
+# Within each round: a shared machine changes its speed between them.
+ratio() { paste <(values "$1") <(values "$2") | awk '$1 && $2 { print $1 / $2 }' | middle %.2f; }
 row() {
     printf '%-20s' "$1"
     shift
