@@ -299,7 +299,7 @@ static enum status choose_forms(struct session *s, struct error *err)
     for (size_t i = 0; i < s->schema->n_features && width > 0; i++) {
         const struct schema_feature *f = &s->schema->features[i];
         if (f->kind != FEATURE_ID || !s->tables->deep[i] || form == FORM_GATHER) continue;
-        size_t dim = s->tables->dim[s->tables->deep_table[f->table]];
+        size_t dim = s->tables->dim[s->tables->deep_table[f->table]] / s->spec.settings->model.members;
         s->project[i] = form == FORM_PROJECT ||
                         layer1_prefers_project(fit_distinct_share(s->fit, f->place),
                                                fit_mean_per_row(s->fit, f->place),

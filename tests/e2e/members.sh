@@ -10,6 +10,17 @@ expect_exit 0 "each member has metrics of its own" "$MTPS" eval --ckpt runs/one
 check "beside those of the mean" grep -qE '^click +members auc( 0[.][0-9]+){3}$' "$out"
 check "a run keeps them" grep -q '"kind":"eval".*"members":{"click":\[{"auc"' runs/one/metrics.jsonl
 
+forms() { # members, dim
+    "$MTPS" train -c small.yaml --set "model.members=$1" --set "tables.default.dim=$2" --set train.epochs=0 \
+        --set train.batch_size=1024 --set train.lanes=1 --run-dir "runs/forms-$1-$2" >/dev/null 2>&1
+    h5dump -d /state/layer1_project "runs/forms-$1-$2"/checkpoints/step-*/train_state.h5 | grep '(0)' || echo "none of $1"
+}
+if command -v h5dump >/dev/null; then
+    for dim in 2 32; do
+        same "members of dim $dim compute layer 1 in the forms of one model" "$(forms 1 $dim)" "$(forms 8 $dim)"
+    done
+fi
+
 # Long lanes pack their weights, which a thread's next lane must not take for another member's.
 for precision in f32 bf16; do
     for threads in 1 2; do
