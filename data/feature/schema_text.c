@@ -113,10 +113,11 @@ static void put_tasks(struct writing *w, const struct schema *s)
 }
 
 /* How the rows are made is in their text. */
-static void put_tally(struct writing *w, const struct items_cfg *items)
+static void put_tally(struct writing *w, const struct source_cfg *s)
 {
-    put(w, " smooth=%.17g", items->smooth);
-    put_text(w, "count", items->count);
+    put(w, " smooth=%.17g", s->items.smooth);
+    put_text(w, "count", s->items.count);
+    if (s->where.text) put_text(w, "where", s->where.text);
 }
 
 static void put_counters(struct writing *w, const struct data_cfg *data)
@@ -141,7 +142,7 @@ const char *schema_describe(const struct schema *s)
         put(&w, "join");
         put_text(&w, "key", data->joins[j].key.text);
         put_source(&w, &data->joins[j].source);
-        if (data->joins[j].source.items.given) put_tally(&w, &data->joins[j].source.items);
+        if (data->joins[j].source.items.given) put_tally(&w, &data->joins[j].source);
         put(&w, "\n");
     }
     put_counters(&w, data);
