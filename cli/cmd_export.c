@@ -10,7 +10,7 @@
 #include "common/base/mem.h"
 #include "serve/export/export.h"
 
-enum { KEY_JSON = 1000, KEY_VERSION, KEY_ROWS, KEY_MIN_COUNT, KEY_MAX_AGE, KEY_WITH_JOINS, KEY_PROJECT, KEY_DELTA_FROM, KEY_TO, KEY_ONNX_ROWS, KEY_ITEM_VECTORS, KEY_ITEM_KEY, KEY_SHARED, MAX_FILES = 4096, MAX_SHARED = 4096 };
+enum { KEY_JSON = 1000, KEY_VERSION, KEY_ROWS, KEY_MIN_COUNT, KEY_MAX_AGE, KEY_WITH_JOINS, KEY_RECOUNT, KEY_PROJECT, KEY_DELTA_FROM, KEY_TO, KEY_ONNX_ROWS, KEY_ITEM_VECTORS, KEY_ITEM_KEY, KEY_SHARED, MAX_FILES = 4096, MAX_SHARED = 4096 };
 
 struct args {
     struct export_spec spec;
@@ -41,6 +41,7 @@ static void check_usage(struct argp_state *state, const struct args *a)
 {
     if (!a->spec.ckpt) argp_error(state, "--ckpt is missing: name a checkpoint or a run directory");
     if (!a->spec.dir) argp_error(state, "-o is missing: name the folder that gets the version's folder");
+    if (a->spec.recount && !a->spec.with_joins) argp_error(state, "--recount goes with --with-joins");
     if (a->onnx_rows_given && !a->spec.onnx) argp_error(state, "--onnx-rows is for --to onnx and --to triton");
 }
 
@@ -68,6 +69,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_WITH_JOINS:
         a->spec.with_joins = true;
+        return 0;
+    case KEY_RECOUNT:
+        a->spec.recount = true;
         return 0;
     case KEY_PROJECT:
         a->spec.project = true;
@@ -126,6 +130,7 @@ static const struct argp_option options[] = {
     {"min-count", KEY_MIN_COUNT, "N", 0, "leave out ids that occurred less often", 0},
     {"max-age", KEY_MAX_AGE, "STEPS", 0, "leave out ids that did not occur in that many last steps", 0},
     {"with-joins", KEY_WITH_JOINS, NULL, 0, "put the side tables of data.joins into the bundle, so that requests need not carry their columns", 0},
+    {"recount", KEY_RECOUNT, NULL, 0, "with --with-joins: count statistics of lists from the present files (default: those of training)", 0},
     {"project", KEY_PROJECT, NULL, 0, "also keep rows multiplied by the first layer: scoring is faster, the file larger, scores within 1e-6", 0},
     {"shared", KEY_SHARED, "FEATURE,...", 0, "features that the rows of a request to be ranked have in common, such as the user's; patterns as user_* are taken. Their part of the first layer is computed once for rows that follow one another; scores within 1e-6", 0},
     {"delta-from", KEY_DELTA_FROM, "PATH", 0, "write only the rows that differ from another version in -o, and the dense part. PATH: that version, which may be such a delta, too; or a folder of versions, of which the newest complete one is taken; or the checkpoint that a complete one was exported from", 0},

@@ -24,6 +24,16 @@ struct predicting {
     float *task_labels;              /* [n_tasks] */
 };
 
+static enum status find_lists(void *model, const char *name, struct text *out, struct error *err)
+{
+    const struct mtps_model *m = model;
+    const char *full = arena_printf(m->arena, "state/%s", name);
+    if (!full) return mem_error(err, name, strlen(name));
+    const struct bundle_section *s = bundle_find(m->bundle, full);
+    if (s && s->type == SECTION_U8) *out = (struct text){s->data, s->bytes};
+    return ST_OK;
+}
+
 enum status predict_bundle_open(const char *path, unsigned flags, const struct common_args *common,
                                 struct mtps_model **model, struct settings **settings,
                                 struct error *err)
@@ -34,7 +44,8 @@ enum status predict_bundle_open(const char *path, unsigned flags, const struct c
     enum status st = flags & MTPS_BF16 ? infer_use_bf16((*model)->infer, err) : ST_OK;
     if (st == ST_OK) st = settings_print((*model)->settings, false, &text, err);
     if (st == ST_OK) {
-        st = scoring_settings_from(common, text, (*model)->bundle->path, settings, err);
+        const struct lists_source lists = {find_lists, *model};
+        st = scoring_settings_from(common, text, (*model)->bundle->path, lists, settings, err);
         mem_free(text);
     }
     if (st == ST_OK) return ST_OK;
@@ -219,7 +230,8 @@ static enum status check_commands(const struct score_rows_spec *rows, struct err
     const struct data_cfg *data = &rows->settings->data;
     const char *bundle = rows->model->bundle->path;
     TRY(check_command(rows->source, bundle, err));
-    for (size_t j = 0; j < data->n_joins; j++) TRY(check_command(&data->joins[j].source, bundle, err));
+    for (size_t j = 0; j < data->n_joins; j++)
+        if (!data->joins[j].kept) TRY(check_command(&data->joins[j].source, bundle, err));
     return ST_OK;
 }
 

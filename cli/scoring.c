@@ -50,7 +50,7 @@ static enum status check_model(const struct settings *then, const struct setting
 }
 
 enum status scoring_settings_from(const struct common_args *c, const char *text, const char *what,
-                                  struct settings **out, struct error *err)
+                                  struct lists_source lists, struct settings **out, struct error *err)
 {
     struct settings *then = NULL, *now = NULL;
     enum status st = settings_parse(text, what, NULL, 0, &then, err);
@@ -58,6 +58,7 @@ enum status scoring_settings_from(const struct common_args *c, const char *text,
         st = c->config ? settings_load(c->config, c->sets, c->n_sets, &now, err)
                        : settings_parse(text, what, c->sets, c->n_sets, &now, err);
     if (st == ST_OK) st = check_model(then, now, what, err);
+    if (st == ST_OK) st = lists_attach(then, lists, now, err);
     settings_destroy(then);
     if (st != ST_OK) {
         settings_destroy(now);
@@ -74,7 +75,7 @@ enum status scoring_settings(const struct scoring_args *a, char **path, struct s
     struct ckpt *ckpt;
     TRY((a->hash_first ? ckpt_resolve : ckpt_resolve_to_load)(a->ckpt, cli_warn, NULL, path, err));
     TRY(ckpt_open(*path, false, &ckpt, err));
-    enum status st = scoring_settings_from(&a->common, ckpt_meta(ckpt)->config, *path, out, err);
+    enum status st = scoring_settings_from(&a->common, ckpt_meta(ckpt)->config, *path, lists_of_ckpt(ckpt), out, err);
     ckpt_close(ckpt);
     return st;
 }

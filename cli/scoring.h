@@ -4,6 +4,7 @@
 
 #include "cli/cli.h"
 #include "cli/job.h"
+#include "data/prepared/lists.h"
 
 struct scoring_args {
     struct common_args common;
@@ -18,13 +19,14 @@ struct scoring_args {
 extern const struct argp scoring_argp;
 
 /* Configuration of the checkpoint with -c and --set applied: ST_MISMATCH when
- * they change the model. *path (mem_free): the checkpoint folder. */
+ * they change the model. *path (mem_free): the checkpoint folder. Joins have the checkpoint's
+ * statistics of lists (lists_attach). */
 enum status scoring_settings(const struct scoring_args *a, char **path, struct settings **out,
                              struct error *err) MUST_USE;
 
 /* The same for a configuration that came with a model as text; what: for messages. */
 enum status scoring_settings_from(const struct common_args *c, const char *text, const char *what,
-                                  struct settings **out, struct error *err) MUST_USE;
+                                  struct lists_source lists, struct settings **out, struct error *err) MUST_USE;
 
 /* Other files than data.eval's (or data.train's where that is not given), read like them:
  * every row. option: what gave them, for messages. */

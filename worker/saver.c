@@ -10,7 +10,6 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
-#include "data/raw/raw_tally.h"
 #include "worker/dense.h"
 #include "worker/rates.h"
 
@@ -124,7 +123,7 @@ static enum status write_state(const struct saver_spec *s, const struct train_st
     char *names;
     size_t n_names;
     TRY(raw_columns_pack(&columns, &names, &n_names, err));
-    struct named_array *all = mem_array(n + TRAIN_STATE_ARRAYS + 6 + n_rates + LATE_ARRAYS, sizeof *all);
+    struct named_array *all = mem_array(n + TRAIN_STATE_ARRAYS + 5 + session->n_lists + n_rates + LATE_ARRAYS, sizeof *all);
     if (!all) {
         mem_free(names);
         return mem_error(err, "state", n * sizeof *all);
@@ -136,8 +135,7 @@ static enum status write_state(const struct saver_spec *s, const struct train_st
                                     session->project};
     all[n++] = (struct named_array){"columns", DTYPE_U8, n_names, 0, 0, names};
     all[n++] = (struct named_array){"data_rows", DTYPE_U64, 1, 0, 0, &rows};
-    if (session->lists)
-        all[n++] = (struct named_array){TALLY_DIGESTS, DTYPE_U64, settings->data.n_joins, 0, 0, session->lists};
+    for (size_t i = 0; i < session->n_lists; i++) all[n++] = session->lists[i];
     if (n_rates) memcpy(all + n, rates->arrays, n_rates * sizeof *all);
     n += n_rates;
     if (s->balance) all[n++] = *s->balance;

@@ -7,9 +7,9 @@
 #include "common/base/duration.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "data/prepared/lists.h"
 #include "data/raw/counter_warnings.h"
 #include "data/raw/raw_command.h"
-#include "data/raw/raw_tally.h"
 #include "data/raw/schema_check.h"
 #include "model/assemble.h"
 #include "model/layer1.h"
@@ -178,14 +178,15 @@ static enum status make_digest(struct session *s, struct error *err)
     return s->data_digest ? ST_OK : mem_error(err, "data digest", sizeof text);
 }
 
-static enum status digest_lists(struct session *s, struct error *err)
+static enum status count_lists(struct session *s, struct error *err)
 {
     const struct data_cfg *data = &s->spec.settings->data;
+    struct arena *arena = s->schema->arena;
     for (size_t j = 0; j < data->n_joins; j++) {
-        if (!data->joins[j].source.items.given) continue;
-        if (!s->lists) s->lists = mem_zeroed(data->n_joins, sizeof *s->lists);
-        if (!s->lists) return mem_error(err, "data digest", data->n_joins * sizeof *s->lists);
-        TRY(raw_tally_digest(&data->joins[j], &s->lists[j], err));
+        if (!data->joins[j].source.items.given || data->joins[j].kept) continue;
+        if (!s->lists) s->lists = arena_take(arena, data->n_joins, sizeof *s->lists);
+        if (!s->lists) return mem_error(err, "statistics of lists", data->n_joins * sizeof *s->lists);
+        TRY(lists_count(data, j, arena, &s->lists[s->n_lists++], err));
     }
     return ST_OK;
 }
@@ -214,11 +215,12 @@ static enum status open_data(struct session *s, struct error *err)
         TRY(some_rows(s->valid, use_name(s, USE_VALID), "measure on", err));
     }
     if (uses & SESSION_TRAIN) {
+        if (!s->spec.found) TRY(count_lists(s, err));
         TRY(open_source(s, USE_TRAIN, &s->train, err));
         TRY(some_rows(s->train, use_name(s, USE_TRAIN), "train on", err));
         TRY(make_digest(s, err));
     }
-    return s->spec.found ? ST_OK : digest_lists(s, err);
+    return ST_OK;
 }
 
 enum status session_open(const struct session_spec *spec, struct session **out, struct error *err)
@@ -265,7 +267,6 @@ void session_close(struct session *s)
     model_tables_destroy(s->tables);
     for (size_t u = 0; u < N_USES; u++) mem_free(s->files[u]);
     mem_free(s->data_digest);
-    mem_free(s->lists);
     mem_free(s);
 }
 
@@ -346,19 +347,6 @@ static enum status fit_from(struct session *s, struct ckpt *ckpt, struct error *
     return st == ST_OK ? ST_OK : error_wrap(err, st, "checkpoint");
 }
 
-static enum status compare_lists(const struct session *s, struct ckpt *ckpt, struct error *err)
-{
-    const struct data_cfg *data = &s->spec.settings->data;
-    const struct named_array *trained = ckpt_find_state(ckpt, TALLY_DIGESTS);
-    const struct dataset *d = s->eval ? s->eval : s->valid ? s->valid : s->train;
-    if (!s->lists || !d || !trained || trained->type != DTYPE_U64) return ST_OK;
-    const uint64_t *joined = dataset_joined(d);
-    for (size_t j = 0; j < data->n_joins; j++)
-        if (!joined || joined[j] != JOIN_UNREAD)
-            TRY(raw_tally_compare(&data->joins[j], trained->data, trained->rows, err));
-    return ST_OK;
-}
-
 enum status session_model(struct session *s, struct ckpt *ckpt, struct error *err)
 {
     const struct schema *schema = s->schema;
@@ -370,7 +358,6 @@ enum status session_model(struct session *s, struct ckpt *ckpt, struct error *er
         TRY(ckpt_read_state(ckpt, err));
         TRY(fit_from(s, ckpt, err));
         TRY(forms_from(s, ckpt, err));
-        TRY(compare_lists(s, ckpt, err));
     } else {
         struct hot_past past = {settings, s->hot};
         struct fit_source tasks = {hot_past_task, &past};

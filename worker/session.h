@@ -38,7 +38,8 @@ struct session {
     char *files[4];    /* prepared ones, by enum use */
     double preparing_since; /* of the source that is prepared, clock_seconds */
     char *data_digest; /* of what training reads; its session alone has one */
-    uint64_t *lists;   /* [n_joins] TALLY_DIGESTS; NULL without lists, and on all but the leader */
+    struct named_array *lists; /* [n_lists] statistics of lists for checkpoints, in the schema's */
+    size_t n_lists;            /* arena; the leader of a training alone has them */
     struct rates *rates; /* of a hot start, or NULL: everything learns plainly */
     struct ckpt *hot;  /* borrowed: the checkpoint that training starts hot from, or NULL */
 };

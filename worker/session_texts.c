@@ -34,6 +34,7 @@ enum status session_make_texts(const struct session_spec *spec, size_t part,
     for (size_t i = 0; i < N_SOURCES; i++)
         if (sources[i]) TRY(make_part(sources[i], part, n_parts, err));
     for (size_t i = 0; i < data->n_joins; i++)
-        TRY(make_part(&data->joins[i].source, part, n_parts, err));
+        if (!data->joins[i].kept)
+            TRY(make_part(&data->joins[i].source, part, n_parts, err));
     return ST_OK;
 }

@@ -151,6 +151,8 @@ bool source_is_command(const struct source_cfg *source);
 struct join_cfg {
     struct source_cfg source;
     struct text_cfg key; /* column present in the main rows and in the side table */
+    const char *kept;    /* [n_kept] the table that a model brings, which is read in place */
+    size_t n_kept;       /* of the files (data/raw/raw_kept.h); NULL: none */
 };
 
 /* A column made of the rows before a row (data/raw/raw_counters.h). */

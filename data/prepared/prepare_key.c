@@ -12,6 +12,7 @@
 #include "common/base/mem.h"
 #include "data/prepared/contents.h"
 #include "data/raw/raw.h"
+#include "data/raw/raw_kept.h"
 #include "data/raw/raw_made.h"
 
 /* Files that are hashed, as their reader sees it. */
@@ -103,6 +104,22 @@ static enum status add_files(struct hashing *h, const char *cache, const struct 
     return ST_OK;
 }
 
+/* The files as they were when the table was counted. */
+static enum status add_kept(const struct join_cfg *join, struct inputs *in, struct error *err)
+{
+    struct raw_kept kept;
+    TRY(raw_kept_open(join, &kept, err));
+    struct input_file *v = mem_resize(in->v, in->n + kept.n_files, sizeof *v);
+    if (!v) return mem_error(err, "input files", (in->n + kept.n_files) * sizeof *v);
+    in->v = v;
+    for (size_t i = 0; i < kept.n_files; i++) {
+        struct raw_made made = raw_kept_file(&kept);
+        v[in->n++] = (struct input_file){
+            .path = made.path, .bytes = made.bytes, .hash = made.hash, .is_made = true};
+    }
+    return ST_OK;
+}
+
 static enum status list(const struct schema *s, const struct source_cfg *source,
                         const struct prepare_options *opt, struct inputs *in,
                         struct error *err)
@@ -114,7 +131,8 @@ static enum status list(const struct schema *s, const struct source_cfg *source,
     TRY(add_files(&h, data->cache, source, true, in, err));
     in->n_main = in->n;
     for (size_t j = 0; j < data->n_joins; j++)
-        TRY(add_files(&h, data->cache, &data->joins[j].source, false, in, err));
+        TRY(data->joins[j].kept ? add_kept(&data->joins[j], in, err)
+                                : add_files(&h, data->cache, &data->joins[j].source, false, in, err));
     return ST_OK;
 }
 

@@ -56,7 +56,10 @@ enum status share_signature(const struct prep *p, const struct share_request *r,
     for (size_t i = r->from.file; i < raw_place_files(&r->to); i++)
         TRY(sign_file(out, p->inputs->v[i].path, err));
     for (size_t j = 0; j < data->n_joins; j++)
-        TRY(sign_source(out, &data->joins[j].source, err));
+        if (data->joins[j].kept)
+            source_hash_add(out, data->joins[j].kept, data->joins[j].n_kept);
+        else
+            TRY(sign_source(out, &data->joins[j].source, err));
     return ST_OK;
 }
 
@@ -86,7 +89,7 @@ static enum status can_share(const struct prep *p, bool *shared, struct error *e
     /* Each worker would count all rows; and data.verify does not trust a signature. */
     *shared = !data->n_counters && !data->verify;
     for (size_t j = 0; j < data->n_joins; j++)
-        TRY(check_source(&data->joins[j].source, shared, err));
+        if (!data->joins[j].kept) TRY(check_source(&data->joins[j].source, shared, err));
     return check_source(p->source, shared, err);
 }
 

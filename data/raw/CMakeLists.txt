@@ -7,7 +7,7 @@ add_custom_command(OUTPUT ${parquet_c}
   COMMENT "Putting parquet.py into the program" VERBATIM)
 mtps_library(raw
   SOURCES counter_warnings.c gzip_check.c raw.c raw_bad.c raw_cells.c raw_columns.c raw_command.c raw_counters.c raw_csv.c raw_cuts.c raw_files.c raw_head.c raw_items.c raw_join.c
-          raw_json.c raw_lists.c raw_made.c raw_made_share.c raw_names.c
+          raw_json.c raw_kept.c raw_lists.c raw_made.c raw_made_share.c raw_names.c
           raw_parquet.c raw_path.c raw_pieces.c raw_reader.c raw_slot.c raw_sparse.c raw_split.c raw_tally.c schema_check.c
           records.c source_ahead.c source_archive.c source_decode.c source_file.c source_hash.c source_lines.c
           source_pack.c ${parquet_c}

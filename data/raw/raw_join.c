@@ -8,6 +8,7 @@
 #include "data/feature/expr.h"
 #include "data/feature/raw_text.h"
 #include "data/feature/values.h"
+#include "data/raw/raw_kept.h"
 #include "data/raw/raw_reader.h"
 #include "data/raw/raw_tally.h"
 
@@ -112,7 +113,7 @@ struct loader {
     struct raw_join *join;
     const struct raw_join_spec *spec;
     struct bad_rows *bad;
-    struct raw_reader *reader;
+    struct raw_reader *reader; /* NULL: the table is a kept one */
     struct raw_tally *tally; /* rows with the same key are one; NULL: they are an error */
     const char **names; /* [n] */
     const struct list_cfg **missing;
@@ -121,6 +122,17 @@ struct loader {
     struct expr_scratch *scratch;
     struct text *inputs;
 };
+
+static const char *file_of(const struct loader *l)
+{
+    return l->reader ? raw_reader_file(l->reader) : l->spec->cfg->source.files.v[0];
+}
+
+/* Statistics are of no one line. */
+static uint64_t line_of(const struct loader *l)
+{
+    return l->spec->cfg->source.items.given ? 0 : raw_reader_line(l->reader);
+}
 
 /* Take memory for the table, old block and new one together: that is the peak. */
 static enum status grow(struct loader *l, void **block, size_t n, size_t size,
@@ -133,7 +145,7 @@ static enum status grow(struct loader *l, void **block, size_t n, size_t size,
             err, ST_NOMEM,
             "side table %s (key %s): needs more than data.join_memory: %llu bytes with "
             "the other tables after %zu rows, allowed are %llu",
-            raw_reader_file(l->reader), spec->cfg->key.text,
+            file_of(l), spec->cfg->key.text,
             (unsigned long long)(*spec->used + more), l->join->rows,
             (unsigned long long)spec->limit);
         return error_hint(err, ST_NOMEM,
@@ -153,7 +165,7 @@ static enum status grow_rows(struct loader *l, struct error *err)
     size_t old = j->capacity, n = old ? 2 * old : FIRST_ROWS;
     if (n >= RAW_NO_MATCH / 2)
         return error_set(err, ST_DATA, "side table %s: has more than %zu rows",
-                         raw_reader_file(l->reader), old);
+                         file_of(l), old);
     TRY(grow(l, (void **)&j->base, n, sizeof *j->base, old, err));
     TRY(grow(l, (void **)&j->ends, n, (j->n + 1) * sizeof *j->ends, old, err));
     TRY(grow(l, (void **)&j->origin, n, sizeof *j->origin, old, err));
@@ -185,7 +197,7 @@ static enum status twice(struct loader *l, struct text key, uint32_t row,
     raw_text_print(key, 40, shown, sizeof shown);
     error_set(err, ST_DATA,
               "%s:%llu: key %s '%s' appears twice in the side table: first at %s:%llu",
-              raw_reader_file(l->reader), (unsigned long long)raw_reader_line(l->reader),
+              file_of(l), (unsigned long long)line_of(l),
               l->spec->cfg->key.text, shown, file, (unsigned long long)line);
     if (l->spec->cfg->source.format == SOURCE_ALICCP)
         return error_hint(
@@ -237,8 +249,8 @@ static enum status add_row(struct loader *l, const struct raw_field *fields,
         ends[i] = fields[i].n ? at : at | MISSING;
     }
     size_t file;
-    TRY(raw_names_add(&j->files, raw_text_of(raw_reader_file(l->reader)), &file, err));
-    uint64_t line = l->tally ? 0 : raw_reader_line(l->reader);
+    TRY(raw_names_add(&j->files, raw_text_of(file_of(l)), &file, err));
+    uint64_t line = line_of(l);
     j->origin[j->rows] = (struct origin_of_row){
         (uint32_t)file, line < UINT32_MAX ? (uint32_t)line : UINT32_MAX};
     j->base[j->rows] = j->n_bytes;
@@ -263,7 +275,7 @@ static enum status is_wanted(struct loader *l, const struct raw_field *fields,
     *wanted &= st == ST_OK;
     if (st == ST_OK) return ST_OK;
     if (st != ST_DATA) return error_set(err, st, "%s", why.text);
-    bad_rows_add(l->bad, raw_reader_file(l->reader), raw_reader_line(l->reader), 0,
+    bad_rows_add(l->bad, file_of(l), raw_reader_line(l->reader), 0,
                  why.text, (struct text){"", 0});
     return bad_rows_check(l->bad, false, err);
 }
@@ -305,6 +317,7 @@ static enum status parse_where(struct loader *l, struct error *err)
 
 static enum status list_columns(struct loader *l, struct error *err)
 {
+    static const struct list_cfg nothing; /* statistics are the same whoever reads them */
     const struct raw_join_spec *spec = l->spec;
     size_t n_where = l->where ? expr_n_columns(l->where) : 0, n = 1 + spec->n + n_where;
     l->names = mem_zeroed(n, sizeof *l->names);
@@ -318,7 +331,7 @@ static enum status list_columns(struct loader *l, struct error *err)
     for (size_t i = 0; i < spec->n; i++) {
         bool counts = items->count && !strcmp(items->count, spec->names[i]);
         l->names[1 + i] = counts ? l->names[0] : spec->names[i]; /* a row counts by its key */
-        l->missing[1 + i] = spec->missing[i];
+        l->missing[1 + i] = items->given ? &nothing : spec->missing[i];
     }
     for (size_t i = 0; i < n_where; i++)
         l->names[1 + spec->n + i] = expr_column(l->where, i);
@@ -335,6 +348,28 @@ static enum status read_table(struct loader *l, struct error *err)
                               .n = l->n};
     TRY(raw_reader_open(&want, l->bad, &l->reader, err));
     return load(l, err);
+}
+
+static enum status read_kept(struct loader *l, struct error *err)
+{
+    struct raw_kept kept;
+    size_t n = 1 + l->spec->n;
+    TRY(raw_kept_open(l->spec->cfg, &kept, err));
+    l->names = mem_zeroed(n, sizeof *l->names);
+    l->inputs = mem_zeroed(n, sizeof *l->inputs);
+    struct raw_field *fields = l->names && l->inputs ? mem_zeroed(n, sizeof *fields) : NULL;
+    if (!fields) return mem_error(err, "side table", n * sizeof *fields);
+    for (size_t i = 0; i < n; i++) {
+        l->names[i] = i ? l->spec->names[i - 1] : l->spec->cfg->key.text;
+        fields[i] = (struct raw_field){&l->inputs[i], 1};
+    }
+    enum status st = ST_OK;
+    for (size_t r = 0; r < kept.n_rows && st == ST_OK; r++) {
+        raw_kept_row(&kept, l->names, n, l->inputs);
+        st = add_row(l, fields, err);
+    }
+    mem_free(fields);
+    return st;
 }
 
 static void close_loader(struct loader *l)
@@ -357,7 +392,7 @@ enum status raw_join_create(const struct raw_join_spec *spec, struct bad_rows *b
     j->values = spec->cfg->source.values;
     enum status st = raw_names_init(&j->files, err);
     struct loader l = {.join = j, .spec = spec, .bad = bad};
-    if (st == ST_OK) st = read_table(&l, err);
+    if (st == ST_OK) st = spec->cfg->kept ? read_kept(&l, err) : read_table(&l, err);
     close_loader(&l);
     if (st != ST_OK) {
         raw_join_destroy(j);

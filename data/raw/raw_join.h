@@ -15,7 +15,7 @@ struct raw_join;
 struct raw_join_spec {
     const struct join_cfg *cfg;
     const char *const *names;              /* [n] columns */
-    const struct list_cfg *const *missing; /* [n] */
+    const struct list_cfg *const *missing; /* [n]; not read with `items` */
     size_t n;
     uint64_t limit; /* data.join_memory, of all side tables together ... */
     uint64_t *used; /* ... and what they take so far */

@@ -2,12 +2,10 @@
 
 #include <string.h>
 
-#include "common/base/log.h"
 #include "common/base/mem.h"
 #include "data/feature/expr.h"
 #include "data/feature/raw_text.h"
 #include "data/feature/values.h"
-#include "data/raw/raw_made.h"
 #include "data/raw/raw_names.h"
 
 enum { NUMBER_TEXT = 48, FIRST_KEYS = 1024 };
@@ -116,54 +114,4 @@ const struct raw_field *raw_tally_row(struct raw_tally *t, size_t row)
         t->texts[i] = value_id_text(&v, t->room[i - 1]);
     }
     return t->fields;
-}
-
-/* ---- whether they are those of training ---- */
-
-/* Rows of lists are made once and have a hash then. The order of files changes no count. */
-static enum status sum_files(const struct source_cfg *source, const char *const *files,
-                             size_t n, uint64_t *sum, struct error *err)
-{
-    struct raw_form form;
-    TRY(raw_made_form(source, files, n, &form, err));
-    for (size_t i = 0; i < n; i++) {
-        const struct raw_made *made;
-        TRY(raw_made_find(&form, files[i], &made, err));
-        if (made) *sum += made->hash.a;
-    }
-    return ST_OK;
-}
-
-enum status raw_tally_digest(const struct join_cfg *join, uint64_t *out,
-                             struct error *err)
-{
-    const struct source_cfg *source = &join->source;
-    struct source_hash h = source_hash_contents();
-    const char **files;
-    size_t n;
-    *out = 0;
-    if (!source->items.given) return ST_OK;
-    source_hash_text(&h, join->key.text);
-    source_hash_text(&h, source->where.text ? source->where.text : "");
-    source_hash_add(&h, &source->items.smooth, sizeof source->items.smooth);
-    TRY(raw_expand(source, &files, &n, err));
-    enum status st = sum_files(source, files, n, &h.a, err);
-    mem_free(files);
-    *out = h.a | 1;
-    return st;
-}
-
-enum status raw_tally_compare(const struct join_cfg *join, const uint64_t *trained,
-                              size_t n, struct error *err)
-{
-    uint64_t now;
-    TRY(raw_tally_digest(join, &now, err));
-    if (!now) return ST_OK;
-    for (size_t i = 0; i < n; i++)
-        if (trained[i] == now) return ST_OK;
-    log_line(LOG_WARN, "data",
-             "side table %s is not as in training: statistics of its list %s are counted "
-             "anew, so scores may differ; restore it unless that is meant",
-             join->source.files.v[0], join->source.items.of);
-    return ST_OK;
 }

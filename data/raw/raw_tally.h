@@ -24,13 +24,4 @@ enum status raw_tally_add(struct raw_tally *t, const struct raw_field *fields,
 size_t raw_tally_rows(const struct raw_tally *t);
 const struct raw_field *raw_tally_row(struct raw_tally *t, size_t row);
 
-/* Checkpoints and bundles keep a digest of what each such table was made of: u64 [n_joins], 0 for
- * other side tables. It covers the rows and how they are counted, not the names of files. */
-#define TALLY_DIGESTS "fit/lists"
-enum status raw_tally_digest(const struct join_cfg *join, uint64_t *out,
-                             struct error *err) MUST_USE;
-/* Logs a warning when the join has `items` and its digest is none of trained[n]. */
-enum status raw_tally_compare(const struct join_cfg *join, const uint64_t *trained,
-                              size_t n, struct error *err) MUST_USE;
-
 #endif

@@ -12,6 +12,7 @@
 
 #include "common/config/flow.h"
 #include "common/store/ckpt.h"
+#include "data/prepared/lists.h"
 #include "data/raw/raw.h"
 #include "model/tables.h"
 
@@ -196,9 +197,10 @@ static enum status make_head(const struct export *e, bool projected, char **out,
     return buffer_take(&b, out, err);
 }
 
+/* Those of lists go with the side tables, as they may be counted anew. */
 static bool is_statistic(const char *name)
 {
-    return !strncmp(name, "fit/", 4);
+    return !strncmp(name, "fit/", 4) && strncmp(name, LISTS_PREFIX, strlen(LISTS_PREFIX)) != 0;
 }
 
 /* Arrays of the checkpoint's state, of which statistics go into the bundle. */

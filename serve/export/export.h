@@ -21,6 +21,7 @@ struct export_spec {
     struct list_cfg shared; /* names and patterns of features that rows to be ranked have in common: their part of
                                layer 1 is computed once for them; scores within 1e-6; empty: none */
     bool with_joins;        /* side tables go into the bundle */
+    bool recount;           /* statistics of lists are those of the present files, not training's */
     bool onnx;              /* model.onnx in place of the bundle */
     bool triton;            /* and DIR/config.pbtxt, so that DIR is a model of Triton's repository */
     uint64_t onnx_rows;     /* tables go inside up to so many rows in all; else files beside it */

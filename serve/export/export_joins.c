@@ -7,9 +7,8 @@
 
 #include "common/base/hash.h"
 #include "common/config/flow.h"
-#include "common/store/ckpt.h"
+#include "data/prepared/lists.h"
 #include "data/raw/raw_join.h"
-#include "data/raw/raw_tally.h"
 #include "serve/infer/lookup.h"
 
 /* A row's key and its place in the table. */
@@ -96,15 +95,29 @@ static enum status sort_rows(struct export_join *x, const char *key, struct erro
     return ST_OK;
 }
 
+static enum status recount(struct settings *s, struct error *err)
+{
+    for (size_t j = 0; j < s->data.n_joins; j++) {
+        struct join_cfg *join = &s->data.joins[j];
+        struct named_array a;
+        if (!join->source.items.given) continue;
+        TRY(lists_count(&s->data, j, s->arena, &a, err));
+        join->kept = a.data;
+        join->n_kept = a.rows;
+    }
+    return ST_OK;
+}
+
 enum status export_read_joins(struct export *e, struct error *err)
 {
     const struct data_cfg *d = &e->settings->data;
     struct bad_rows bad;
     uint64_t used = 0;
+    if (e->spec->recount) TRY(recount(e->settings, err));
+    else TRY(lists_attach(e->settings, lists_of_ckpt(e->ckpt), e->settings, err));
     if (!e->spec->with_joins) return ST_OK;
     TRY(make_joins(e, err));
     bad_rows_init(&bad, d);
-    const struct named_array *trained = ckpt_find_state(e->ckpt, TALLY_DIGESTS);
     for (size_t j = 0; j < d->n_joins; j++) {
         struct export_join *x = &e->joins[j];
         if (!x->n) continue;
@@ -112,7 +125,6 @@ enum status export_read_joins(struct export *e, struct error *err)
         TRY(raw_join_create(&spec, &bad, &x->table, err));
         TRY(bad_rows_check(&bad, true, err));
         TRY(sort_rows(x, d->joins[j].key.text, err));
-        if (trained && trained->type == DTYPE_U64) TRY(raw_tally_compare(&d->joins[j], trained->data, trained->rows, err));
     }
     return ST_OK;
 }
@@ -168,6 +180,12 @@ static enum status plan_join(const struct export *e, size_t join, struct bundle_
 
 enum status export_plan_joins(const struct export *e, struct bundle_plan *p, struct error *err)
 {
+    for (size_t j = 0; j < e->settings->data.n_joins; j++) {
+        const struct join_cfg *join = &e->settings->data.joins[j];
+        char name[64];
+        snprintf(name, sizeof name, "state/" LISTS_PREFIX "%zu", j);
+        if (join->kept) TRY(bundle_plan_add(p, name, SECTION_U8, join->n_kept, 0, err));
+    }
     for (size_t j = 0; e->joins && j < e->settings->data.n_joins; j++)
         if (e->joins[j].table) TRY(plan_join(e, j, p, err));
     return ST_OK;
@@ -210,6 +228,12 @@ static enum status write_cells(const struct export_join *x, size_t join, struct 
 
 enum status export_write_joins(const struct export *e, struct bundle_writer *w, struct error *err)
 {
+    for (size_t j = 0; j < e->settings->data.n_joins; j++) {
+        const struct join_cfg *join = &e->settings->data.joins[j];
+        char name[64];
+        snprintf(name, sizeof name, "state/" LISTS_PREFIX "%zu", j);
+        if (join->kept) TRY(bundle_writer_add(w, name, join->kept, join->n_kept, err));
+    }
     for (size_t j = 0; e->joins && j < e->settings->data.n_joins; j++) {
         const struct export_join *x = &e->joins[j];
         if (!x->table) continue;

@@ -7,7 +7,6 @@
 #include "common/config/nearest.h"
 #include "data/feature/values.h"
 #include "data/raw/counter_warnings.h"
-#include "data/raw/raw_tally.h"
 #include "serve/export/score_columns.h"
 #include "serve/infer/chunk.h"
 
@@ -142,17 +141,6 @@ static enum status open_columns(struct scoring *s, struct error *err)
     return ST_OK;
 }
 
-/* Of a bundle without side tables, whose statistics of lists come from the files. */
-static enum status compare_lists(const struct scoring *s, struct error *err)
-{
-    const struct data_cfg *data = &s->files.data;
-    const struct bundle_section *trained = bundle_find(s->model->bundle, "state/" TALLY_DIGESTS);
-    if (s->model->joins || !trained || trained->type != SECTION_U64) return ST_OK;
-    for (size_t j = 0; j < data->n_joins; j++)
-        if (raw_reads_side(s->raw, j)) TRY(raw_tally_compare(&data->joins[j], trained->data, trained->rows, err));
-    return ST_OK;
-}
-
 static enum status open_rows(struct scoring *s, struct bad_rows *ledger, struct error *err)
 {
     TRY(open_columns(s, err));
@@ -163,10 +151,8 @@ static enum status open_rows(struct scoring *s, struct bad_rows *ledger, struct 
     struct mtps_error api;
     enum mtps_status made = mtps_scorer_create(s->spec->model, &s->scorer, &api);
     if (made != MTPS_OK) return error_set(err, ST_NOMEM, "%s", api.text);
-    TRY(raw_open(&s->files.data, &s->files.source, s->names, s->missing, s->n_names,
-                 ledger, &s->raw, err));
-    counter_warn_restart(s->model->schema, &s->files.source, &s->files.columns);
-    return compare_lists(s, err);
+    return raw_open(&s->files.data, &s->files.source, s->names, s->missing, s->n_names,
+                    ledger, &s->raw, err);
 }
 
 static void close_rows(struct scoring *s)

@@ -78,20 +78,53 @@ check "does not take the data prepared for all" test "$(digest runs/log)" != "$(
 
 expect_exit 0 "a bundle with side tables" "$MTPS" export --ckpt runs/log -o bundles --with-joins
 expect_exit 0 "and one without" "$MTPS" export --ckpt runs/log -o bare
-warnings() { # how many, sentence
-    local command
-    for command in 'eval --ckpt runs/log' 'predict --ckpt runs/log -i log.csv' 'predict --bundle bare' \
-        "export --ckpt runs/log --with-joins -o again$1"; do
-        # shellcheck disable=SC2086
-        run "$MTPS" $command
-        same "$command: $2" "0 $1" "$code $(grep -c 'users.csv.*not as in training' "$err")"
-    done
+"$MTPS" eval runs/log --json -q >want.json
+same "eval finds the data that training prepared" "$(find . -name '*.h5' | sort)" \
+    "$("$MTPS" eval runs/log --on train -q >/dev/null && find . -name '*.h5' | sort)"
+scores() { # file that is expected, sentence, command
+    run "${@:3}" --keep user,item,times,like_share -o got.csv
+    same "$2" "0 $(cksum <"$1")" "$code $(cksum <got.csv)"
 }
-touch users.csv
-warnings 0 "the same lists pass"
-sed -i '$d' users.csv
-warnings 1 "other lists are named"
+as_trained() { # state of the lists, which also names a new cache
+    run "$MTPS" eval runs/log --json --set "data.cache=$1-eval"
+    check "lists $1: eval is as in training" cmp want.json "$out"
+    scores want.csv "so is predict" "$MTPS" predict runs/log --set "data.cache=$1"
+    scores want.csv "with the configuration" "$MTPS" predict runs/log -c log.yaml
+    scores want.csv "on three ranks" ranks 3 "$MTPS" predict runs/log --set "data.cache=$1-ranks"
+    scores want.csv "of a bundle without side tables" "$MTPS" predict --bundle bare -c log.yaml
+    expect_exit 0 "an export" "$MTPS" export runs/log --with-joins -o "$1-bundles"
+    scores want.csv "has training's statistics" "$MTPS" predict --bundle "$1-bundles"
+}
+
+steps=(-c log.yaml --run-dir runs/steps --set 'checkpoint={every: 10 steps, increments: 20, increments_share: 10}')
+expect_exit 75 "a training with increments stops" "$MTPS" train "${steps[@]}" --until 15
+check "its statistics are cached" test -n "$(find . -name '*.lists')"
+find . -name '*.lists' -exec sed -i 's/0[.]/1./g' {} +
+expect_exit 0 "it goes on, on three ranks and with that cache damaged" ranks 3 "$MTPS" train "${steps[@]}"
+
+sed -i '200,$d' users.csv
+as_trained changed
+newer=(--set 'data.joins.0.files=[users.csv]')
+expect_exit 0 "files that are named" "$MTPS" predict runs/log "${newer[@]}" --set data.cache=changed \
+    --keep user,item,times,like_share -o newer.csv
+check "are counted anew" grep -q 'users.csv.*counted anew' "$err"
+expect_exit 1 "to other values" cmp -s want.csv newer.csv
+scores newer.csv "for a bundle, too" "$MTPS" predict --bundle bare "${newer[@]}"
+expect_exit 0 "an export that counts anew" "$MTPS" export runs/log --with-joins --recount -o newer
+expect_exit 64 "needs --with-joins" "$MTPS" export runs/log --recount -o never
+expect_exit 0 "other smoothing" "$MTPS" eval runs/log --set data.joins.0.items.smooth=1
+check "is counted anew" grep -q 'users.csv.*counted anew' "$err"
+expect_exit 0 "a training on the newer lists" "$MTPS" train -c log.yaml --run-dir runs/newer
+
 rm users.csv
-expect_exit 0 "needs no lists" "$MTPS" predict --bundle bundles -o got.csv
-check "and scores as the checkpoint" cmp <(cut -d, -f5 want.csv) got.csv
+as_trained gone
+scores newer.csv "the recounted bundle has the newer values" "$MTPS" predict --bundle newer
+run "$MTPS" predict runs/newer --keep user,item,times,like_share --set data.cache=gone
+check "as has the newer training" cmp <(cut -d, -f1-4 newer.csv) <(cut -d, -f1-4 "$out")
+expect_exit 0 "verify-export needs no lists" "$MTPS" verify-export --ckpt runs/log --bundle bare
+expect_exit 0 "nor a side table that nothing reads" "$MTPS" eval runs/unread
+scores want.csv "an increment has the statistics" "$MTPS" predict runs/steps --set data.cache=steps
+expect_exit 0 "it is merged" "$MTPS" ckpt merge runs/steps -o runs/merged
+expect_exit 0 "and verified" "$MTPS" ckpt verify runs/merged
+scores want.csv "with them" "$MTPS" predict runs/merged --set data.cache=merged
 finish

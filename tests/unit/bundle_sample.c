@@ -140,7 +140,7 @@ static void plan_whole(struct bundle_sample *s, const struct infer *f, struct bu
     must(s, bundle_plan_add(p, "join/0/hashes", SECTION_U64, SAMPLE_ITEMS, 0, &s->err));
     must(s, bundle_plan_add(p, "join/0/offsets", SECTION_U64, SAMPLE_ITEMS + 1, 0, &s->err));
     must(s, bundle_plan_add(p, "join/0/bytes", SECTION_U8, bytes, 0, &s->err));
-    must(s, bundle_plan_add(p, "state/fit/lists", SECTION_U64, 1, 0, &s->err));
+    must(s, bundle_plan_add(p, "state/fit/join/0", SECTION_U8, 1, 0, &s->err));
     for (size_t i = 0; i < s->schema->n_features; i++) {
         if (!infer_projects(f, i)) continue;
         snprintf(name, sizeof name, "projected/%s", s->schema->features[i].name);
@@ -154,7 +154,7 @@ static void write_whole(struct bundle_sample *s, const struct infer *f, struct b
     uint64_t at = 0;
     size_t width = infer_projected_width(f);
     float *row = mem_array(width, sizeof *row);
-    add(s, w, "state/fit", "lists", &(uint64_t){0}, sizeof(uint64_t));
+    add(s, w, "state/fit", "join/0", "", 1);
     write_keys(s, w, "join/0", "hashes", SAMPLE_ITEMS, v);
     add(s, w, "join/0", "offsets", &at, sizeof at);
     for (size_t i = 0; i < SAMPLE_ITEMS; i++) {

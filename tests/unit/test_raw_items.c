@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "data/raw/raw_kept.h"
 #include "tests/unit/raw_sample.h"
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, raw_sample_setup, raw_sample_teardown)
@@ -85,6 +86,36 @@ static void test_side_table(void **state)
     assert_string_equal(raw_sample_read(s, "times,is_liked"), "4|0.25\n~|~\n");
 }
 
+/* A kept table gives what its files gave, whatever its keys hold. */
+static void test_kept(void **state)
+{
+    static const char want[] = "1|1\n0|2\n0|1\n~|~\n";
+    struct raw_sample *s = *state;
+    struct join_cfg *join = raw_sample_join(s, "u.csv", "user");
+    join->source.items = items();
+    join->source.items.count = "times";
+    join->source.items.smooth = 0;
+    raw_sample_file(
+        s, "u.csv",
+        "user,seen,liked,long\n\"a,b\",x,x,\n\"c\"\"d\",x y,,\n\"e\nf\",y,,\n");
+    raw_sample_file(s, "a.in", "user\n\"a,b\"\n\"c\"\"d\"\n\"e\nf\"\ng\n");
+    assert_string_equal(raw_sample_read(s, "is_liked,times"), want);
+    struct buffer b = {0};
+    assert_int_equal(raw_kept_put_files(join, &b, &s->err), ST_OK);
+    assert_int_equal(raw_kept_put_rows(join, UINT64_MAX, &b, &s->err), ST_OK);
+    raw_sample_file(s, "u.csv", "");
+    join->kept = b.text;
+    join->n_kept = b.n;
+    assert_string_equal(raw_sample_read(s, "is_liked,times"), want);
+
+    /* Cut short it is a table only behind its names, its first row and its second. */
+    size_t whole = 0;
+    struct raw_kept k;
+    while (join->n_kept--) whole += raw_kept_open(join, &k, &s->err) == ST_OK;
+    assert_int_equal(whole, 3);
+    buffer_close(&b);
+}
+
 static void test_faults(void **state)
 {
     struct raw_sample *s = *state;
@@ -100,6 +131,7 @@ static void test_faults(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(test_rows), TEST(test_json),
-                                       TEST(test_side_table), TEST(test_faults)};
+                                       TEST(test_side_table), TEST(test_kept),
+                                       TEST(test_faults)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
