@@ -8,6 +8,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "data/prepared/lists.h"
+#include "data/prepared/prepare_key.h"
 #include "data/raw/counter_warnings.h"
 #include "data/raw/raw_command.h"
 #include "data/raw/schema_check.h"
@@ -171,9 +172,10 @@ static enum status make_digest(struct session *s, struct error *err)
 {
     const struct valid_cfg *valid = &s->spec.settings->data.valid;
     bool own = s->valid && valid->source.files.n > 0;
-    char text[256];
-    snprintf(text, sizeof text, "%s%s%s", dataset_digest(s->train), own ? "+" : "",
-             own ? dataset_digest(s->valid) : "");
+    char text[256], train[PREPARE_KEY_HEX], apart[PREPARE_KEY_HEX] = "";
+    inputs_digest(dataset_digest(s->train), &s->spec.settings->data, train);
+    if (own) inputs_digest(dataset_digest(s->valid), &s->spec.settings->data, apart);
+    snprintf(text, sizeof text, "%s%s%s", train, own ? "+" : "", apart);
     s->data_digest = mem_strdup(text);
     return s->data_digest ? ST_OK : mem_error(err, "data digest", sizeof text);
 }

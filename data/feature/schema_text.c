@@ -59,6 +59,7 @@ static void put_source(struct writing *w, const struct source_cfg *s)
     put(w, " format=%d header=%d skip=%zu trim=%d encoding=%d", (int)s->format, s->header,
         s->skip_lines, s->trim, (int)s->encoding);
     if (s->quotes != QUOTES_DOUBLE || s->backslash) put(w, " quotes=%d backslash=%d", (int)s->quotes, s->backslash);
+    if (s->short_rows) put(w, " short_rows=1");
     put_text(w, "delimiter", s->delimiter);
     put_list(w, "columns", &s->columns);
     put_list(w, "missing", &s->missing);
@@ -117,7 +118,6 @@ static void put_tally(struct writing *w, const struct source_cfg *s)
 {
     put(w, " smooth=%.17g", s->items.smooth);
     put_text(w, "count", s->items.count);
-    if (s->where.text) put_text(w, "where", s->where.text);
 }
 
 static void put_counters(struct writing *w, const struct data_cfg *data)

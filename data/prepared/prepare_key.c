@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -194,9 +195,27 @@ static void add_contents(struct source_hash *m, const struct input_file *f, size
     }
 }
 
-static void put_key(const struct source_hash *m, char key[PREPARE_KEY_HEX])
+/* Hash of the side tables' `where`; 0 when none has one. */
+static uint64_t filters(const struct data_cfg *data)
 {
-    snprintf(key, PREPARE_KEY_HEX, "%016" PRIx64 "%016" PRIx64, m->a, m->b);
+    struct source_hash m = {0, 0};
+    for (size_t j = 0; j < data->n_joins; j++) {
+        if (!data->joins[j].source.where.text) continue;
+        source_hash_add(&m, &j, sizeof j);
+        source_hash_text(&m, data->joins[j].source.where.text);
+    }
+    return m.a;
+}
+
+void inputs_digest(const char *key, const struct data_cfg *data, char digest[PREPARE_KEY_HEX])
+{
+    uint64_t second = strtoull(key + PREPARE_KEY_HEX / 2, NULL, 16);
+    snprintf(digest, PREPARE_KEY_HEX, "%.16s%016" PRIx64, key, second ^ filters(data));
+}
+
+static void put_key(const struct source_hash *m, const struct schema *s, char key[PREPARE_KEY_HEX])
+{
+    snprintf(key, PREPARE_KEY_HEX, "%016" PRIx64 "%016" PRIx64, m->a, m->b ^ filters(&s->settings->data));
 }
 
 void inputs_key(const struct inputs *in, const struct schema *s, const struct source_cfg *source,
@@ -206,7 +225,7 @@ void inputs_key(const struct inputs *in, const struct schema *s, const struct so
     source_hash_text(&m, s->plan->text);
     add_source(&m, source);
     add_contents(&m, in->v, in->n);
-    put_key(&m, key);
+    put_key(&m, s, key);
 }
 
 void inputs_rules(const struct inputs *in, const struct schema *s, const struct source_cfg *source,
@@ -218,5 +237,5 @@ void inputs_rules(const struct inputs *in, const struct schema *s, const struct 
     add_source(&m, source);
     source_hash_add(&m, limits, sizeof limits);
     add_contents(&m, in->v + in->n_main, in->n - in->n_main);
-    put_key(&m, rules);
+    put_key(&m, s, rules);
 }

@@ -35,6 +35,9 @@ void inputs_close(struct inputs *in);
 /* None of the files is new. */
 void inputs_key(const struct inputs *in, const struct schema *s, const struct source_cfg *source,
                 char key[PREPARE_KEY_HEX]);
+/* What a checkpoint keeps of a key. In format 1 that leaves out the side tables' `where`,
+ * which a resume compares as a setting. */
+void inputs_digest(const char *key, const struct data_cfg *data, char digest[PREPARE_KEY_HEX]);
 /* Hash of what shapes a row beside the source's own files: schema, reading, side tables. */
 void inputs_rules(const struct inputs *in, const struct schema *s, const struct source_cfg *source,
                   const struct prepare_options *opt, char rules[PREPARE_KEY_HEX]);
