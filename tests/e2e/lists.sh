@@ -58,7 +58,8 @@ check "are as counted by hand" cmp by_hand.csv made.csv
 expect_error 78 'smooth: 20 .* 300 ' "a resume names other smoothing in plain numbers" \
     "$MTPS" train -c log.yaml --set data.joins.0.items.smooth=300
 
-plain=(train -c log.yaml --set 'data.joins=[{files: [users.csv], key: user}]' --set 'features=[{name: liked, split: " "}]')
+plain=(train -c log.yaml --set hot_start=null
+    --set 'data.joins=[{files: [users.csv], key: user}]' --set 'features=[{name: liked, split: " "}]')
 expect_exit 0 "a plain side table" "$MTPS" "${plain[@]}" --run-dir runs/plain
 expect_exit 0 "and some of its rows" "$MTPS" "${plain[@]}" --run-dir runs/part --set "data.joins.0.where=user < 50"
 check "are prepared apart" test "$(digest runs/plain)" != "$(digest runs/part)"
