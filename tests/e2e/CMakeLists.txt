@@ -1,3 +1,8 @@
+# Scripts that look at no clock and send no signal run beside one another. All others have the
+# machine alone, or deadlines mean nothing.
+set(untimed admit balance by_hand ckpt_table configs cross delta each_epoch file_order funnel health hot_start
+  importance keys lists members members_hot optimizers options released same_bits synth top_k two_tower warnings watch)
+
 # The program as a user runs it. mtps_e2e(NAME [args]): NAME.sh as test e2e.NAME.
 function(mtps_e2e name script)
   cmake_parse_arguments(ARG "THOROUGH" "TIMEOUT" "ARGS" ${ARGN})
@@ -9,10 +14,16 @@ function(mtps_e2e name script)
     list(APPEND labels thorough)
   endif()
   add_test(NAME e2e.${name} COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/${script}.sh ${ARG_ARGS})
-  # Scripts start mpirun: alone on the machine, or deadlines mean nothing.
+  if(script IN_LIST untimed)
+    math(EXPR ARG_TIMEOUT "2 * ${ARG_TIMEOUT}")
+    # Two mpiruns would race to make and remove one session folder.
+    set(apart OMPI_MCA_orte_tmpdir_base=${CMAKE_CURRENT_BINARY_DIR}/${name}.mpi)
+  else()
+    set_tests_properties(e2e.${name} PROPERTIES PROCESSORS 2 RUN_SERIAL TRUE)
+  endif()
   set_tests_properties(e2e.${name} PROPERTIES
-    LABELS "${labels}" TIMEOUT ${ARG_TIMEOUT} SKIP_RETURN_CODE 77 PROCESSORS 2 RUN_SERIAL TRUE
-    ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;TOP=${CMAKE_SOURCE_DIR};BUILD=${CMAKE_BINARY_DIR}")
+    LABELS "${labels}" TIMEOUT ${ARG_TIMEOUT} SKIP_RETURN_CODE 77
+    ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;TOP=${CMAKE_SOURCE_DIR};BUILD=${CMAKE_BINARY_DIR};${apart}")
 endfunction()
 
 mtps_e2e(configs configs)
