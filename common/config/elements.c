@@ -1,4 +1,5 @@
-/* Elements of `features`: many may be written as one group with `names`. */
+/* Elements of `features` and `hot_start.freeze`: many may be written as one group with
+ * `names`. */
 #include <string.h>
 
 #include "common/config/config.h"
@@ -42,26 +43,29 @@ static enum status group_part(struct arena *a, const struct node *group,
     return ST_OK;
 }
 
-enum status element_of_one(struct arena *a, const struct node *group, const char *name,
-                           struct node **out, struct error *err)
+enum status element_of_one(struct arena *a, const struct option_group *keys,
+                           const struct node *group, const char *name, struct node **out,
+                           struct error *err)
 {
+    const char *key = option_find(keys, "name") ? "name" : "names";
     struct node *own = node_copy(a, group);
     struct node *text = own ? node_scalar(a, name, strlen(name), true, group->at) : NULL;
     if (!text) return config_no_memory(err);
     drop(own, "names");
     drop(own, "except");
     *out = own;
-    return node_put(a, own, "name", group->at, text) ? ST_OK : config_no_memory(err);
+    return node_put(a, own, key, group->at, text) ? ST_OK : config_no_memory(err);
 }
 
-enum status element_own(struct arena *a, struct node *list, size_t *at,
-                        const struct name_list *names, size_t k, struct error *err)
+enum status element_own(struct arena *a, const struct option_group *keys,
+                        struct node *list, size_t *at, const struct name_list *names,
+                        size_t k, struct error *err)
 {
     const struct node *group = list->items[*at];
     if (!node_get(group, "names")) return ST_OK;
     struct node *before, *own, *behind;
     TRY(group_part(a, group, names, 0, k, &before, err));
-    TRY(element_of_one(a, group, names->v[k], &own, err));
+    TRY(element_of_one(a, keys, group, names->v[k], &own, err));
     TRY(group_part(a, group, names, k + 1, names->n, &behind, err));
     list->items[*at] = own;
     if (behind && !node_insert(a, list, *at + 1, behind)) return config_no_memory(err);

@@ -71,15 +71,16 @@ static bool same_identity(const struct node *a, const struct node *b)
 }
 
 /* The element of base that has the name, on its own; base->n when there is none. */
-static enum status find_name(struct arena *a, struct node *base, const char *name,
-                             size_t *at, struct error *err)
+static enum status find_name(struct arena *a, const struct option_group *group,
+                             struct node *base, const char *name, size_t *at,
+                             struct error *err)
 {
     for (*at = 0; *at < base->n; ++*at) {
         struct name_list names = {0};
         TRY(element_names(a, base->items[*at], &names, err));
         for (size_t k = 0; k < names.n; k++)
             if (!strcmp(names.v[k], name))
-                return element_own(a, base, at, &names, k, err);
+                return element_own(a, group, base, at, &names, k, err);
     }
     return ST_OK;
 }
@@ -94,8 +95,8 @@ static enum status merge_names(struct arena *a, const struct option_group *group
     for (size_t i = 0; i < names.n; i++) {
         struct node *one;
         size_t k;
-        TRY(element_of_one(a, over, names.v[i], &one, err));
-        TRY(find_name(a, base, names.v[i], &k, err));
+        TRY(element_of_one(a, group, over, names.v[i], &one, err));
+        TRY(find_name(a, group, base, names.v[i], &k, err));
         if (k < base->n)
             TRY(merge_group(a, group, base->items[k], one, err));
         else if (!node_append(a, base, NULL, one))

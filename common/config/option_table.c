@@ -689,8 +689,8 @@ static const struct option root_rows[] = {
      .help = "Folder for everything that a training writes. Also --run-dir."},
     {"include", OPTION_PRELUDE, .def_text = "none",
      .help = "A file, or a list of files, that this one builds on; paths start at this "
-             "file's folder. Mappings are merged, `features` and `joins` merge by name and "
-             "by files, other lists are replaced; null takes a key away."},
+             "file's folder. Mappings are merged; `features`, `counters` and `freeze` merge "
+             "by name, `joins` by files; other lists are replaced; null takes a key away."},
     {"vars", OPTION_PRELUDE, .def_text = "none",
      .help = "Values by name: ${name} in any text stands for one, $${ for a plain ${. "
              "${seed} is always there."},

@@ -113,7 +113,7 @@ static enum status find_element(struct set *s, const struct option *o, struct no
         TRY(element_names(s->arena, list->items[*at], &names, s->err));
         for (size_t k = 0; k < names.n; k++) {
             if (!take_name(s, names.v[k])) continue;
-            TRY(element_own(s->arena, list, at, &names, k, s->err));
+            TRY(element_own(s->arena, o->group, list, at, &names, k, s->err));
             *out = list->items[*at];
             return ST_OK;
         }

@@ -308,6 +308,49 @@ static void names_of_included_groups_are_merged(void **state)
     settings_destroy(s);
 }
 
+/* The update from which a pattern of hot_start.freeze learns; it stands in one rule. */
+static uint64_t thaws_at(const struct settings *s, const char *pattern)
+{
+    uint64_t until = 0;
+    size_t found = 0;
+    for (size_t i = 0; i < s->hot_start.n_freeze; i++) {
+        const struct freeze_cfg *rule = &s->hot_start.freeze[i];
+        for (size_t k = 0; k < rule->names.n; k++) {
+            if (strcmp(rule->names.v[k], pattern) != 0) continue;
+            until = rule->until;
+            found++;
+        }
+    }
+    assert_int_equal(found, 1);
+    return until;
+}
+
+/* Rules of hot_start.freeze have `names` as groups of features do, but no `name`. */
+static void one_pattern_of_a_freeze_rule_can_be_changed(void **state)
+{
+    (void)state;
+    tmpdir_write(&dir, "frozen.yaml",
+                 "include: base.yaml\n"
+                 "hot_start: {from: old, freeze: [{names: [table/a, table/b], until: 5}]}\n");
+    tmpdir_write(&dir, "more.yaml",
+                 "include: frozen.yaml\n"
+                 "hot_start: {freeze: [{names: [table/b, bottom], until: 9}]}\n");
+    struct settings *s;
+    struct error err;
+    if (load("more.yaml", &s, &err) != ST_OK) fail_msg("%s", err.text);
+    assert_int_equal(thaws_at(s, "table/a"), 5);
+    assert_int_equal(thaws_at(s, "table/b"), 9);
+    assert_int_equal(thaws_at(s, "bottom"), 9);
+    settings_destroy(s);
+
+    s = config_parse(config_least,
+                     SETS("hot_start={from: old, freeze: [{names: [table/a, bottom], until: 5}]}",
+                          "hot_start.freeze.bottom.until=7"));
+    assert_int_equal(thaws_at(s, "table/a"), 5);
+    assert_int_equal(thaws_at(s, "bottom"), 7);
+    settings_destroy(s);
+}
+
 /* Errors in an included file name that file. */
 static void errors_name_the_included_file(void **state)
 {
@@ -366,6 +409,7 @@ int main(void)
         cmocka_unit_test(unknown_variables_are_errors),
         cmocka_unit_test(included_files_are_merged),
         cmocka_unit_test(names_of_included_groups_are_merged),
+        cmocka_unit_test(one_pattern_of_a_freeze_rule_can_be_changed),
         cmocka_unit_test(errors_name_the_included_file),
         cmocka_unit_test(a_missing_included_file_is_no_input),
         cmocka_unit_test(circles_of_includes_are_errors),
