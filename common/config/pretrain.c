@@ -144,6 +144,33 @@ static enum status check_use(const struct settings *s, struct error *err)
     return error_hint(err, ST_USAGE, "set hot_start.mode=sparse, or give hot_start.from");
 }
 
+static enum status check_part(const struct settings *s, const char *feature,
+                              const char *part, struct error *err)
+{
+    const struct list_cfg *listed = &s->pretrain.features;
+    if (!settings_names_fit(listed, feature) || settings_names_fit(listed, part))
+        return ST_OK;
+    config_fail(err, listed->at, "pretrain.features: '%s' needs the feature '%s'",
+                feature, part);
+    return error_hint(err, ST_USAGE, "add '%s' to this list, or leave '%s' out", part,
+                      feature);
+}
+
+/* A cross needs its two features, attention its target. */
+static enum status check_parts(const struct settings *s, struct error *err)
+{
+    for (size_t i = 0; i < s->n_features; i++) {
+        const struct feature_cfg *f = &s->features[i];
+        for (size_t k = 0; k < f->names.n; k++) {
+            for (size_t j = 0; j < f->cross.n; j++)
+                TRY(check_part(s, f->names.v[k], f->cross.v[j], err));
+            if (f->pool == POOL_ATTENTION)
+                TRY(check_part(s, f->names.v[k], f->attention.target, err));
+        }
+    }
+    return ST_OK;
+}
+
 static bool is_written(const struct node *root, const char *key)
 {
     const struct node *value = node_get(root, key);
@@ -168,6 +195,7 @@ enum status pretrain_derive(struct settings *s, const struct node *written,
     TRY(names_expand_list(s->arena, &s->pretrain.features, err));
     if (s->hot_start.from != NULL || s->hot_start.mode == HOT_COLD) return ST_OK;
     TRY(check_use(s, err));
+    TRY(check_parts(s, err));
 
     struct rewrite w = {s->arena, s, config_node(s, "pretrain"),
                         node_copy(s->arena, written), err};

@@ -97,6 +97,12 @@ refused() { expect_error 64 "$2" "refused: $1" "$MTPS" config check -c one.yaml 
 refused 'pretrain.features=[itme]' "no feature 'itme'"
 refused 'pretrain.features=[hour]' 'pretrain: .*hour'
 refused 'pretrain.features=[liked]' 'pretrain: .*liked' # it holds the labels
+needs() { # what, the feature `made`
+    expect_error 64 "pretrain.features: 'made' needs the feature 'user'" "$1" "$MTPS" config check -c one.yaml \
+        --set "features=[{names: [user, item]}, {name: made, $2}]" --set 'pretrain.features=[item, "m*"]'
+}
+needs "a cross is not pretrained without its parts" 'cross: [item, user]'
+needs "nor attention without its target" 'column: item, split: " ", pool: {attention: {target: user}}'
 refused 'pretrain.labels={}' 'none is given'
 refused 'pretrain.batch_size=7' '--set: pretrain.batch_size: .*lanes'
 refused 'model.type=lr' 'no embeddings'
