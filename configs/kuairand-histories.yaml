@@ -50,6 +50,10 @@ features:
   - {name: log_watched, column: watch_seq, split: " ", pool: sqrtn}
   - {name: log_long, column: long_watch_seq, split: " ", pool: sqrtn}
   - {name: tab_duration, cross: [tab, duration_bucket]}
+  - {name: first_tag, expr: 'item(tag, ",", 0)'}
+  - {name: user_tab, cross: [user_id, tab]}
+  - {name: user_duration, cross: [user_id, duration_bucket]}
+  - {name: user_tag, cross: [user_id, first_tag]}
   # Numbers, not an id: in a sorted log its row would learn the noise of the last batches.
   - {name: hour, kind: dense, expr: "(hourmin / 100 + 19) % 24", transform: [standardize]}    # since 5:00
   - {name: night, kind: dense, expr: "abs((hourmin / 100 + 19) % 24 - 12)", transform: [standardize]}
@@ -57,7 +61,7 @@ features:
   - {name: tab_share, kind: dense, expr: "(shown_in_tab + 0.5) / (shown_ever + 1)", transform: [log1p, standardize]}
   - {names: [shown_today, shown_now, shown_video, shown_in_tab, since_shown, times_watched],
      kind: dense, transform: [log1p, standardize]}
-  - {names: [since_tab, video_duration, follow_user_num, fans_user_num, friend_user_num],
+  - {names: [since_tab, video_duration, follow_user_num, fans_user_num, friend_user_num, register_days],
      kind: dense, default: mean, transform: [log1p, standardize]}
   - {name: since_bucket, column: since_shown, bucketize: 16}
   - {name: since_tab_bucket, column: since_tab, bucketize: 16}
@@ -69,6 +73,8 @@ features:
      default: mean, transform: [standardize]}
   # The user's history.
   - {name: history_len, transform: [log1p, standardize]}
+  - {name: history_age, kind: dense, expr: "(time_ms - last_time_ms) / 86400000",    # days
+     default: mean, transform: [log1p, standardize]}
   - {name: n_watched, transform: [log1p, standardize]}
   - {name: n_long_watched, transform: [log1p, standardize]}
   - {name: recent_likes, kind: dense, expr: "log(user_likes)", default: mean, transform: [standardize]}
@@ -85,19 +91,26 @@ tables:
   tag: {dim: 16}
   duration_quantile: {dim: 16}
   tab: {dim: 32, init: {normal: 0.3}, optimizer: {adagrad: {lr: 0.1}}}
-  user_id: {dim: 16}
-  video_id: {dim: 16, optimizer: {adagrad: {lr: 0.08}}}
+  user_id: {dim: 16, l2: 3e-4}
+  video_id: {dim: 16, l2: 1e-4, optimizer: {adagrad: {lr: 0.08}}}
   author_id: {optimizer: {adagrad: {lr: 0.02}}}
-  log_user: {dim: 32, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.13, initial_accumulator: 1e-6}}}
+  log_user: {dim: 32, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.45, initial_accumulator: 1e-5}}}
   log_video: {dim: 16, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.2, initial_accumulator: 1e-6}}}
-  log_watched: {dim: 16, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.05, initial_accumulator: 1e-6}}}
-  log_long: {dim: 16, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.07, initial_accumulator: 1e-6}}}
+  log_watched: {dim: 16, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.07, initial_accumulator: 1e-6}}}
+  log_long: {dim: 16, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.1, initial_accumulator: 1e-6}}}
+  user_tab: {dim: 8, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.16, initial_accumulator: 1e-6}}}
+  user_tag: {dim: 8, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.16, initial_accumulator: 1e-6}}}
+  user_duration: {dim: 8, evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.1, initial_accumulator: 1e-6}}}
   music_id: {evict: {each_epoch: true}, optimizer: {adagrad: {lr: 0.02}}}
 
 tasks:
   click: {weight: 2}
-  like: {weight: 5}               # few positives
+  like: {weight: 6}               # few positives
   finish: {weight: 1.5}
+  # Two more tasks, for the sake of the others: a click is 7 s of play and a long view 18 s, and
+  # what a user does before and after these says more about that user.
+  stay: {label: "play_time_ms >= 2400", weight: 1.2}
+  stay_long: {label: "play_time_ms >= 35000"}
 
 model:
   type: share_bottom
