@@ -72,10 +72,12 @@ static void warn_source(const struct session *s, enum use use, const struct data
 {
     const struct raw_columns columns = schema_columns(s->schema);
     warn_empty(d, use_name(s, use));
-    if (use == USE_TRAIN)
+    if (use == USE_TRAIN) {
         counter_warn_labels(s->schema);
-    else
+        counter_warn_hidden(s->schema);
+    } else {
         counter_warn_restart(s->schema, source_of(&s->spec, use), &columns);
+    }
 }
 
 static enum status open_source(struct session *s, enum use use, struct dataset **out, struct error *err)

@@ -6,15 +6,22 @@
 #include "data/feature/schema_plan.h"
 #include "data/raw/raw.h"
 
-static bool is_counted(const struct schema_plan *p, const struct raw_columns *columns,
-                       const char *name)
+/* Place among the columns of one that the schema reads, or SIZE_MAX. */
+static size_t find_read(const struct schema_plan *p, const struct raw_columns *columns,
+                        const char *name)
 {
     bool read = false;
     for (size_t i = 0; i < p->n_columns; i++) read |= !strcmp(p->columns[i].name, name);
     for (size_t i = 0; read && i < columns->n; i++)
-        if (!strcmp(columns->names[i], name))
-            return columns->owner[i] == COLUMN_OF_COUNTER;
-    return false;
+        if (!strcmp(columns->names[i], name)) return i;
+    return SIZE_MAX;
+}
+
+static bool is_counted(const struct schema_plan *p, const struct raw_columns *columns,
+                       const char *name)
+{
+    size_t i = find_read(p, columns, name);
+    return i != SIZE_MAX && columns->owner[i] == COLUMN_OF_COUNTER;
 }
 
 /* The first task whose label reads the column, or NULL. */
@@ -29,9 +36,10 @@ static const char *task_of(const struct schema *s, const char *column)
 }
 
 static void warn_label(const struct schema *s, const struct counter_cfg *c,
-                       const char *of)
+                       const char *key, const char *expression)
 {
-    const struct text_cfg text = {.text = of, .at = c->of.at, .values = c->time.values};
+    const struct text_cfg text = {
+        .text = expression, .at = c->of.at, .values = c->time.values};
     struct error ignored; /* counting says what is wrong */
     struct expr *e;
     if (expr_parse(&text, s->plan->known, s->plan->n_known, &e, &ignored) != ST_OK)
@@ -42,8 +50,8 @@ static void warn_label(const struct schema *s, const struct counter_cfg *c,
             log_line(LOG_WARN, "data",
                      "counter %s counts by column %s, which the label of task %s reads: "
                      "it gives the label away unless the column is known before the "
-                     "outcome; take it out of `of`",
-                     c->name, expr_column(e, i), task);
+                     "outcome; take it out of `%s`",
+                     c->name, expr_column(e, i), task, key);
     }
     expr_destroy(e);
 }
@@ -55,7 +63,33 @@ void counter_warn_labels(const struct schema *schema)
     for (size_t i = 0; i < data->n_counters; i++) {
         const struct counter_cfg *c = &data->counters[i];
         if (!is_counted(schema->plan, &columns, c->name)) continue;
-        for (size_t k = 0; k < c->of.n; k++) warn_label(schema, c, c->of.v[k]);
+        for (size_t k = 0; k < c->of.n; k++) warn_label(schema, c, "of", c->of.v[k]);
+        warn_label(schema, c, "time", c->time.text);
+    }
+}
+
+static void warn_hidden(const struct schema *s, const char *what, const char *name,
+                        int owner)
+{
+    const struct raw_columns columns = schema_columns(s);
+    size_t i = find_read(s->plan, &columns, name);
+    if (i == SIZE_MAX || columns.owner[i] == owner) return;
+    log_line(LOG_WARN, "data",
+             "%s %s is not used: the rows have a column of this name, which is read "
+             "instead; if that is another value, rename the %s",
+             what, name, what);
+}
+
+void counter_warn_hidden(const struct schema *schema)
+{
+    const struct data_cfg *data = &schema->settings->data;
+    for (size_t i = 0; i < data->n_counters; i++)
+        warn_hidden(schema, "counter", data->counters[i].name, COLUMN_OF_COUNTER);
+    for (size_t j = 0; j < data->n_joins; j++) {
+        const struct items_cfg *items = &data->joins[j].source.items;
+        if (items->count) warn_hidden(schema, "statistic", items->count, (int)j);
+        for (size_t i = 0; i < items->in.n; i++)
+            warn_hidden(schema, "statistic", items->in.key[i], (int)j);
     }
 }
 
