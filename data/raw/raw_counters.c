@@ -11,6 +11,7 @@
 #include "data/feature/raw_text.h"
 #include "data/feature/values.h"
 #include "data/raw/raw_names.h"
+#include "data/raw/raw_reader.h"
 #include "data/raw/records.h"
 
 enum {
@@ -225,6 +226,28 @@ static enum status add_row(struct counting *g, const struct raw_row *row,
     return records_add(c->rows, g->row, err);
 }
 
+/* The first file decides which counters are made. Values that a later one brings would be
+ * replaced. */
+static enum status check_later_file(const struct counting *g, const char *file,
+                                    struct error *err)
+{
+    struct source_cfg one = *g->source;
+    one.files = (struct list_cfg){&file, 1, one.files.at};
+    const struct raw_wanted want = {.source = &one, .slot = &g->data.slot};
+    struct raw_names names;
+    TRY(raw_names_init(&names, err));
+    enum status st = raw_reader_names(&want, &names, err);
+    for (size_t i = 0; st == ST_OK && i < g->out->n; i++) {
+        const char *name = counter_at(g, i)->name;
+        if (raw_names_find(&names, raw_text_of(name)) == SIZE_MAX) continue;
+        error_set(err, ST_DATA, "%s: has the column '%s', which is counted for %s", file,
+                  name, g->out->files.v[0]);
+        st = error_hint(err, ST_DATA, "all files bring a counter's values, or none does");
+    }
+    raw_names_close(&names);
+    return st;
+}
+
 /* Is the row the first of a file, or one of a file that was read already? */
 static enum status place_row(struct counting *g, const struct raw_row *row, bool *again,
                              struct error *err)
@@ -239,7 +262,7 @@ static enum status place_row(struct counting *g, const struct raw_row *row, bool
     if (!first) return mem_error(err, "counters", c->files.n * sizeof *first);
     c->first = first;
     first[file] = records_count(c->rows);
-    return ST_OK;
+    return file > 0 ? check_later_file(g, row->file, err) : ST_OK;
 }
 
 static enum status read_rows(struct counting *g, struct error *err)

@@ -33,7 +33,8 @@ static enum status first_file(const struct source_cfg *source, char **out, struc
     return *out ? ST_OK : mem_error(err, "a file's name", 1);
 }
 
-/* Rows of JSON Lines leave out what they have not: where some input is there, all are columns. */
+/* Rows of JSON Lines leave out what they have not: where some input is there, the others become
+ * columns too. Those that side tables or counters give stay theirs. */
 static enum status add_inputs(struct score_columns *c, const struct score_rows_spec *spec,
                               struct error *err)
 {
@@ -50,8 +51,9 @@ static enum status add_inputs(struct score_columns *c, const struct score_rows_s
     c->inputs = mem_array(listed + m->n_inputs, sizeof *c->inputs);
     if (!c->inputs) return mem_error(err, "columns", m->n_inputs * sizeof *c->inputs);
     for (size_t i = 0; i < listed; i++) c->inputs[i] = c->source.columns.v[i];
-    for (size_t i = 0; i < m->n_inputs; i++) c->inputs[listed + i] = m->inputs[i].name;
-    c->source.columns = (struct list_cfg){c->inputs, listed + m->n_inputs, {0}};
+    for (size_t i = 0; i < m->n_inputs; i++)
+        if (!score_columns_have(c, m->inputs[i].name)) c->inputs[listed++] = m->inputs[i].name;
+    c->source.columns = (struct list_cfg){c->inputs, listed, {0}};
     if (spec->warn) {
         char text[512], more[64] = "";
         if (m->n_inputs - there > 1)

@@ -1,6 +1,6 @@
 /* Which columns the files of score_rows() have. A model that holds its side tables reads
- * them from itself; labels, conditions, the group and kept columns that are columns of a
- * side table are read from its files, when these are there. */
+ * them from itself; labels, conditions, counters, the group and kept columns read a side
+ * table's columns from its files, when these are there. */
 #ifndef MTPS_SERVE_SCORE_COLUMNS_H
 #define MTPS_SERVE_SCORE_COLUMNS_H
 

@@ -151,8 +151,9 @@ static enum status open_rows(struct scoring *s, struct bad_rows *ledger, struct 
     struct mtps_error api;
     enum mtps_status made = mtps_scorer_create(s->spec->model, &s->scorer, &api);
     if (made != MTPS_OK) return error_set(err, ST_NOMEM, "%s", api.text);
-    TRY(raw_open(&s->files.data, &s->files.source, s->names, s->missing, s->n_names,
-                 ledger, &s->raw, err));
+    enum status st = raw_open(&s->files.data, &s->files.source, s->names, s->missing,
+                              s->n_names, ledger, &s->raw, err);
+    TRY(score_columns_fault(&s->files, st, err));
     counter_warn_restart(s->model->schema, &s->files.source, &s->files.columns);
     return ST_OK;
 }

@@ -30,6 +30,16 @@ same "has no warning of them" 0 "$(grep -c 'counter' "$err")"
 want=$(digest runs/c)
 expect_exit 0 "a counter by the label" "$MTPS" train -c c.yaml -q --run-dir runs/leak --set 'data.counters.0.of=[user, "click > 0"]'
 check "is warned of" grep -q 'counter now .*click.*label' "$err"
+expect_exit 0 "a time that reads the label" "$MTPS" train -c c.yaml -q --run-dir runs/late --set 'data.counters.0.time=t + click'
+check "is warned of, too" grep -q 'counter now .*click.*label.*`time`' "$err"
+expect_exit 0 "a counter named as a column of the rows" "$MTPS" train -c c.yaml -q --run-dir runs/hidden \
+    --set data.counters.now.name=item --set features.now=null
+check "is said not to be counted" grep -q 'counter item is not used' "$err"
+printf 'user,seen\n1,3 4\n2,4\n' >users.csv
+expect_exit 0 "a statistic named as a column of the rows" "$MTPS" train -c c.yaml -q --run-dir runs/unused \
+    --set 'data.joins=[{files: users.csv, key: item, items: {of: seen, name: item, count: t}}]' \
+    --set 'features.now={kind: dense, column: t, transform: [standardize]}'
+check "likewise" grep -q 'statistic t is not used' "$err"
 expect_exit 0 "one server and two workers" ranks 3 "$MTPS" train -c c.yaml -q --run-dir runs/ranks --set data.cache=other
 same "train the same bits" "$want" "$(digest runs/ranks)"
 
@@ -57,6 +67,28 @@ cut -d, -f1,2 want.csv >bare.csv
 expect_error 64 "data.counters, now: .*no column" "rows with neither times nor counters are refused" \
     "$MTPS" predict --bundle bundles --input bare.csv -o none.csv
 check "with what to do" grep -q "^hint: .*may also bring the column" "$err"
+
+awk '{ print $0 "," (NR == 1 ? "today" : 1) }' b.csv >own.csv
+for model in --ckpt=runs/c --bundle=bundles; do
+    expect_error 65 "own.csv: has the column 'today'.*a.csv" "$model does not count over a later file's own values" \
+        "$MTPS" predict "$model" -i a.csv -i own.csv -o none.csv
+done
+
+# JSON Lines may leave out an input; the counters are made all the same.
+awk -F, 'NR > 1 { printf "{\"user\": %d, \"item\": %d, \"t\": %d, \"click\": %d}\n", $1, $2, $3, $4 }' log.csv >log.jsonl
+sed 's/"item": [0-9]*, //' log.jsonl >less.jsonl
+expect_exit 0 "a model of JSON Lines" "$MTPS" "${later[@]}" --run-dir runs/json --set data.format=jsonl --set data.train.files=log.jsonl
+expect_exit 0 "its bundle" "$MTPS" export --ckpt runs/json -o json
+today() { "$MTPS" predict --bundle json -i "$1" --keep today 2>/dev/null | cut -d, -f1 | cksum; }
+same "counts in rows that lack another input" "$(today log.jsonl)" "$(today less.jsonl)"
+
+printf 'user,age\n1,30\n2,30\n' >ages.csv
+expect_exit 0 "a counter by a side table's column" "$MTPS" "${later[@]}" --run-dir runs/age \
+    --set 'data.joins=[{files: ages.csv, key: user}]' --set data.counters.now.of=age
+expect_exit 0 "a bundle with that table" "$MTPS" export --ckpt runs/age -o age --with-joins
+rm ages.csv
+expect_error 64 "no column 'age'" "cannot count without its file" "$MTPS" predict --bundle age -i log.csv
+check "and names it" grep -q '^hint: .*ages.csv is not there' "$err"
 
 for model in --ckpt=runs/c --bundle=bundles; do
     for case in b.csv:1 ./log.csv:0 values.csv:0; do
