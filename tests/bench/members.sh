@@ -23,29 +23,45 @@ if [ $# -lt 2 ]; then
     zstd -dcq datasets/kuairand-pure/log_standard*.csv.zst | tr -d '"' | awk 'NR <= 20000' >"$rows"
 fi
 
-measure() { # MEMBERS: one line of JSON
-    rm -rf "$work/run" "$work/bundles" "$work/joined"
-    "$bin/mtps" train -c "$config" --json --run-dir "$work/run" --set log.level=error \
+train() { # MEMBERS: milliseconds a step
+    rm -rf "$work/$1/run"
+    "$bin/mtps" train -c "$config" --json --run-dir "$work/$1/run" --set log.level=error \
         --set "model.members=$1" --set cluster.threads=1 --set data.eval=null \
-        --set "train.max_steps=$steps" >"$work/train.json"
-    "$bin/mtps" export --ckpt "$work/run" -o "$work/bundles" >/dev/null
-    "$bin/mtps" export --ckpt "$work/run" -o "$work/joined" --version 1 --with-joins >/dev/null
-    local bundle=$work/bundles/$steps/model.mtps
-    "$bin/bench_infer" "$work/joined/1/model.mtps" <"$rows" | jq -sc --slurpfile train "$work/train.json" \
-        --argjson members "$1" --argjson bundle "$(stat -c %s "$bundle")" \
-        --argjson checkpoint "$(du -sb "$work/run/checkpoints" | cut -f1)" '
+        --set "train.max_steps=$steps" |
+        jq -c --argjson members "$1" '{$members, step_ms: (1000 * .rows / .steps / .samples_per_s)}'
+}
+
+sizes() { # MEMBERS: exports the last training
+    local dir=$work/$1
+    "$bin/mtps" export --ckpt "$dir/run" -o "$dir/plain" --version 1 >/dev/null
+    "$bin/mtps" export --ckpt "$dir/run" -o "$dir/joined" --version 1 --with-joins >/dev/null
+    jq -nc --argjson members "$1" --argjson bundle "$(stat -c %s "$dir/plain/1/model.mtps")" \
+        --argjson checkpoint "$(du -sb "$dir/run/checkpoints" | cut -f1)" \
+        '{$members, checkpoint_mb: ($checkpoint / 1e6), bundle_mb: ($bundle / 1e6)}'
+}
+
+score() { # MEMBERS: microseconds a row
+    "$bin/bench_infer" "$work/$1/joined/1/model.mtps" <"$rows" | jq -sc --argjson members "$1" '
         def a_row($from; $n): .[] | select(.name == "infer.\($from).batch\($n)").value / $n;
-        {$members, step_ms: ($train[0] | 1000 * .rows / .steps / .samples_per_s),
-         checkpoint_mb: ($checkpoint / 1e6), bundle_mb: ($bundle / 1e6),
-         row_us: a_row("keys"; 1), row_in_batch_us: a_row("keys"; 256)}
+        {$members, row_us: a_row("keys"; 1), row_in_batch_us: a_row("keys"; 256)}
         + ({text_row_us: a_row("texts"; 1), text_row_in_batch_us: a_row("texts"; 256)} // {})'
 }
 
-for _ in $(seq "${ROUNDS:-5}"); do
-    measure 1
-    measure "$members"
-done | jq -sr '
+# What a ratio compares runs back to back: a shared machine's speed drifts within a minute.
+in_turn() { # FUNCTION ROUNDS
+    for _ in $(seq "$2"); do
+        "$1" 1
+        "$1" "$members"
+    done
+}
+
+{
+    in_turn train "${ROUNDS:-5}"
+    in_turn sizes 1
+    in_turn score "${ROUNDS:-5}"
+} | jq -sr '
     def median: sort | .[length / 2 | floor];
-    group_by(.members) as $runs | (.[0] | keys_unsorted[]) as $key
-    | [$runs[0, -1] | map(.[$key])] | (transpose | map(.[1] / .[0])) as $ratios
+    group_by(.members) as $runs
+    | (reduce .[] as $line ({}; . + $line) | keys_unsorted[]) as $key
+    | [$runs[0, -1] | map(.[$key] | numbers)] | (transpose | map(.[1] / .[0])) as $ratios
     | [$key, ((.[] | median), ($ratios | median, min, max) | . * 100 | round / 100)] | @tsv'
