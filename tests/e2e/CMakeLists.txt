@@ -1,7 +1,8 @@
 # Scripts that look at no clock and send no signal run beside one another. All others have the
 # machine alone, or deadlines mean nothing.
-set(untimed admit balance by_hand ckpt_table configs cross delta each_epoch file_order funnel health hot_start
-  importance keys lists members members_hot optimizers options released same_bits synth top_k two_tower warnings watch)
+set(untimed admit balance by_hand checkpoint ckpt_table configs cross delta each_epoch export file_order formats funnel
+  habits health hot_start importance keys lists members members_hot models onnx optimizers options precision released
+  rows same_bits score synth top_k two_tower validation warnings watch)
 
 # The program as a user runs it. mtps_e2e(NAME [args]): NAME.sh as test e2e.NAME.
 function(mtps_e2e name script)
