@@ -7,12 +7,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/installed.h"
+#include "common/base/os/installed.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
-#include "common/config/key_search.h"
-#include "common/config/nearest.h"
-#include "common/math/bf16.h"
+#include "common/config/table/key_search.h"
+#include "common/base/text/nearest.h"
+#include "common/math/bf16/bf16.h"
 #include "serve/infer/include/mtps.h"
 
 enum { MAX_KNOWN = 64 };

@@ -7,7 +7,7 @@
 
 #include "build_id.h"
 #include "cli/cli.h"
-#include "common/config/nearest.h"
+#include "common/base/text/nearest.h"
 
 struct command {
     const char *name;

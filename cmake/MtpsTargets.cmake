@@ -65,8 +65,8 @@ function(mtps_vector_file file)
   endif()
 endfunction()
 
-# mtps_test(KIND NAME LINK targets [SOURCES more.c]): tests/KIND/test_NAME.c,
-# CTest name KIND.NAME, label KIND.
+# mtps_test(KIND NAME LINK targets [SOURCES more.c]): test_NAME.c of the calling folder is the
+# test KIND.NAME. Its labels are KIND and the folder's name, which is the room that it tests.
 function(mtps_test kind name)
   cmake_parse_arguments(ARG "" "TIMEOUT" "LINK;SOURCES" ${ARGN})
   set(target test_${kind}_${name})
@@ -76,5 +76,6 @@ function(mtps_test kind name)
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 120)
   endif()
-  set_tests_properties(${kind}.${name} PROPERTIES LABELS ${kind} TIMEOUT ${ARG_TIMEOUT})
+  get_filename_component(room ${CMAKE_CURRENT_SOURCE_DIR} NAME)
+  set_tests_properties(${kind}.${name} PROPERTIES LABELS "${kind};${room}" TIMEOUT ${ARG_TIMEOUT})
 endfunction()

@@ -1,10 +1,20 @@
 mtps_library(model
-  SOURCES model.c step.c plan.c plan_block.c plan_level.c plan_two_tower.c plan_funnel.c tensors.c level.c layers.c rounded.c
-          norm.c dropout.c attention.c mix.c op_sum.c op_cross.c op_match.c op_fm.c op_joint.c op_transfer.c gather.c loss.c balance.c surgery.c infer.c infer_project.c members.c infer_members.c watch.c health.c
-          reference.c metric.c metric_pairs.c metric_top.c layer1.c layer1_bf16.c layer1_project.c layer1_kernels_avx512.c
-          layer1_kernels_avx2.c layer1_kernels_plain.c
+  SOURCES
+    level.c members.c model.c
+    infer/infer.c infer/infer_members.c infer/infer_project.c
+    layer1/layer1.c layer1/layer1_bf16.c layer1/layer1_kernels_avx2.c layer1/layer1_kernels_avx512.c
+    layer1/layer1_kernels_plain.c layer1/layer1_project.c
+    layers/attention.c layers/bf16_weights.c layers/dropout.c layers/gather.c layers/layers.c layers/mix.c
+    layers/norm.c
+    metrics/health.c metrics/metric.c metrics/metric_pairs.c metrics/metric_top.c metrics/watch.c
+    ops/op_cross.c ops/op_fm.c ops/op_joint.c ops/op_match.c ops/op_sum.c ops/op_transfer.c
+    plan/plan.c plan/plan_block.c plan/plan_funnel.c plan/plan_level.c plan/plan_two_tower.c plan/tensors.c
+    train/balance.c train/loss.c train/step.c train/surgery.c
   PUBLIC mtps::base mtps::math)
 # The meeting point of data and model: features and statistics -> a model.
-mtps_library(assemble SOURCES assemble.c tables.c PUBLIC mtps::model mtps::feature PRIVATE mtps::math_core)
-mtps_vector_file(layer1_kernels_avx2.c -mavx2 -mfma)
-mtps_vector_file(layer1_kernels_avx512.c -mavx512f -mfma)
+mtps_library(assemble
+  SOURCES
+    assemble/assemble.c assemble/tables.c
+  PUBLIC mtps::model mtps::feature PRIVATE mtps::math_core)
+mtps_vector_file(layer1/layer1_kernels_avx2.c -mavx2 -mfma)
+mtps_vector_file(layer1/layer1_kernels_avx512.c -mavx512f -mfma)

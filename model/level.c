@@ -2,11 +2,11 @@
 
 #include <string.h>
 
-#include "model/norm.h"
-#include "model/op.h"
+#include "model/layers/norm.h"
+#include "model/ops/op.h"
 
 #include "common/math/vec.h"
-#include "model/surgery.h"
+#include "model/train/surgery.h"
 
 enum { MIX_ROWS = 8 }; /* rows whose experts and branches stay in the first-level cache */
 

@@ -3,17 +3,17 @@
 #ifndef MTPS_MODEL_LEVEL_H
 #define MTPS_MODEL_LEVEL_H
 
-#include "model/layers.h"
-#include "model/mix.h"
+#include "model/layers/layers.h"
+#include "model/layers/mix.h"
 #include "model/net.h"
-#include "model/rounded.h"
+#include "model/layers/bf16_weights.h"
 
 /* A chunk of rows of every buffer, [n, buffer.width]. act of NET_Y points into
  * layer 1's output; grad is all NULL when there is no backward pass. */
 struct level_chunk {
     size_t n, max; /* rows now, and at most */
     float **act, **grad;   /* [n_buffers] */
-    /* [n_buffers] in place of these, the columns of narrow layers (rounded.h); NULL where there
+    /* [n_buffers] in place of these, the columns of narrow layers (bf16_weights.h); NULL where there
      * is none. Those of NET_Y are the caller's: if set, they are what layer 1 writes and reads,
      * and act and grad of NET_Y are scratch for the other columns. */
     uint16_t **act16, **grad16;

@@ -1,7 +1,7 @@
 /* A model's creation from its specification, and small questions about it. */
-#include "model/attention.h"
+#include "model/layers/attention.h"
 #include "model/members.h"
-#include "model/rounded.h"
+#include "model/layers/bf16_weights.h"
 
 #include <string.h>
 

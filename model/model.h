@@ -207,11 +207,6 @@ bool model_step(const struct model *m, const float *params, const struct batch *
                 const struct model_rows *rows, const double *scale, struct model_work *w,
                 float *grad, float *const *row_grad, double *loss);
 
-/* The same arithmetic, plain loops, gather form only, for tests: logits[B, K]. */
-void model_forward_reference(const struct model *m, const float *params,
-                             const struct batch *b, const struct model_rows *rows,
-                             float *logits);
-
 /* The inference forward: a row's bits depend on the row and
  * the parameters alone. logits[B, K]; apply model_link() for what users see.
  *   infer_create copies and reorders params once (features by name); it must be

@@ -28,8 +28,8 @@
 #define MTPS_MODEL_NET_H
 
 #include "common/base/mem.h"
-#include "model/dropout.h"
-#include "model/layer1.h"
+#include "model/layers/dropout.h"
+#include "model/layer1/layer1.h"
 #include "model/model.h"
 
 enum {

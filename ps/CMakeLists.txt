@@ -1,5 +1,7 @@
 mtps_library(ps
-  SOURCES apply.c combine.c control.c cut.c evict.c join.c load.c memo.c move.c port.c rates.c relay.c removals.c run.c save.c
-    sender.c server.c table.c table_move.c turn.c
+  SOURCES
+    apply.c bucket_move.c control.c join.c load.c port.c rates.c run.c save.c sender.c server.c step_sync.c
+    relay/combine.c relay/relay.c
+    table/evict.c table/memo.c table/removals.c table/snapshot.c table/table.c table/table_move.c
   PUBLIC mtps::base mtps::config mtps::net mtps::store
   PRIVATE mtps::math m)

@@ -6,7 +6,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "common/base/round16.h"
+#include "common/base/bfloat16.h"
 #include "common/math/vec.h"
 #include "ps/server_impl.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "common/base/memory_use.h"
+#include "common/base/os/memory_use.h"
 #include "ps/server_impl.h"
 
 /* Rows of keys for evaluation: {dense wanted, tables, per table n and keys} ->

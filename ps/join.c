@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "common/base/round16.h"
+#include "common/base/bfloat16.h"
 #include "common/base/mem.h"
 
 /* Reads one part's run. */

@@ -15,7 +15,7 @@
 enum { JOIN_ADD = -1 };
 struct join_plan {
     size_t n_lanes, max_parts;
-    bool bf16; /* sums are rounded (common/base/round16.h), as parts are */
+    bool bf16; /* sums are rounded (common/base/bfloat16.h), as parts are */
     const struct wire_part **parts; /* [n_parts], by first lane */
     size_t n_parts;
     int *ops; /* [n_ops] */

@@ -6,7 +6,7 @@
 #include "common/base/mem.h"
 #include "common/base/rng.h"
 #include "common/math/perturb.h"
-#include "common/store/ckpt.h"
+#include "common/store/ckpt/ckpt.h"
 #include "ps/server_impl.h"
 
 /* A shard's tables on their way from a checkpoint, each shard by a thread of its own. */

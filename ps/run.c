@@ -8,7 +8,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/mem.h"
-#include "ps/relay.h"
+#include "ps/relay/relay.h"
 #include "ps/sender.h"
 #include "ps/server_impl.h"
 

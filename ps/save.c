@@ -1,12 +1,12 @@
 /* Tables into a checkpoint, by a thread of their own while training goes on. Rows leave in
- * (bucket, key) order over all shards, as they were when the save began (cut.h). */
+ * (bucket, key) order over all shards, as they were when the save began (snapshot.h). */
 #include <assert.h>
 #include <stdatomic.h>
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "common/store/ckpt.h"
-#include "ps/cut.h"
+#include "common/store/ckpt/ckpt.h"
+#include "ps/table/snapshot.h"
 #include "ps/server_impl.h"
 
 enum {

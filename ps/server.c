@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "common/store/ckpt.h"
+#include "common/store/ckpt/ckpt.h"
 
 /* ---- create ---- */
 

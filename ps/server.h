@@ -57,7 +57,7 @@ struct server_spec {
     uint64_t table_memory; /* bytes of all tables on all servers; 0: no limit */
     bool increments; /* checkpoints may hold changes alone: removed keys are noted */
     bool ahead; /* workers send the next step's message before they have the answer */
-    bool bf16; /* gradients come and answers go rounded (common/base/round16.h) */
+    bool bf16; /* gradients come and answers go rounded (common/base/bfloat16.h) */
 };
 
 struct server;

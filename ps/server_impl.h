@@ -4,9 +4,9 @@
 
 #include "common/math/optim.h"
 #include "ps/join.h"
-#include "ps/memo.h"
+#include "ps/table/memo.h"
 #include "ps/server.h"
-#include "ps/table.h"
+#include "ps/table/table.h"
 
 enum { STEP_FLAGS = WIRE_NONFINITE | WIRE_REQUESTS };
 
@@ -107,7 +107,7 @@ struct server {
     void *progress_arg;
 };
 
-/* The turns of the workers (turn.c): may this message come now; it has; is one of this worker to
+/* The turns of the workers (step_sync.c): may this message come now; it has; is one of this worker to
  * come; its answer is made. */
 enum status turn_check(const struct server *s, size_t worker, const struct wire_step *m,
                        struct error *err) MUST_USE;

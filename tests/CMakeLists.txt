@@ -3,6 +3,10 @@ add_library(mtps_testlib STATIC lib/tmpdir.c)
 add_library(mtps::testlib ALIAS mtps_testlib)
 target_link_libraries(mtps_testlib PUBLIC mtps_options mtps::base cmocka::cmocka)
 
+# The plain reference of every model, and ranks that are threads of one process.
+mtps_library(reference SOURCES lib/reference.c PUBLIC mtps::model)
+mtps_library(loopback SOURCES lib/transport_loop.c PUBLIC mtps::net)
+
 # A library that tests preload: calls that are slow or fail.
 add_library(mtps_faults MODULE lib/faults.c)
 target_link_libraries(mtps_faults PRIVATE mtps_options)

@@ -1,5 +1,17 @@
 mtps_library(worker
-  SOURCES answers.c bench.c bench_cluster.c bench_data.c ckpt_import.c client.c client_control.c client_move.c crew.c curves.c data_warnings.c dense.c dwa.c early_stop.c evaluator.c events.c hot_coverage.c hot_names.c hot_plan.c hot_plan_check.c
-    hot_plan_gate.c hot_report.c hot_start.c hot_statistics.c importance.c lanes.c late.c pause.c predictor.c rates.c rebalance.c report.c report_health.c run.c saver.c saver_older.c score_text.c scorer.c session.c session_share.c session_texts.c signals.c slices.c table_csv.c train_state.c trainer.c unseen.c waits.c
+  SOURCES
+    early_stop.c pause.c run.c
+    bench/bench.c bench/bench_cluster.c bench/bench_data.c
+    ckpt/ckpt_import.c ckpt/dense.c ckpt/saver.c ckpt/saver_fallback.c ckpt/table_csv.c
+    client/client.c client/client_control.c client/client_move.c client/crew.c
+    eval/evaluator.c eval/importance.c eval/predictor.c eval/score_text.c eval/scorer.c eval/slices.c
+    eval/unseen_ids.c
+    hot/hot_coverage.c hot/hot_report.c hot/hot_start.c
+    hot/plan/hot_names.c hot/plan/hot_plan.c hot/plan/hot_plan_check.c hot/plan/hot_plan_gate.c
+    hot/plan/hot_statistics.c hot/plan/rates.c
+    report/curves.c report/report.c report/report_health.c report/tensorboard.c report/wait_times.c
+    session/data_warnings.c session/session.c session/session_convert.c session/session_prepare.c
+    session/signals.c session/train_state.c
+    step/dwa.c step/lanes.c step/rebalance.c step/reply_queue.c step/stale_state.c step/trainer.c
   PUBLIC mtps::base mtps::config mtps::net mtps::store mtps::prepared mtps::assemble mtps::model PkgConfig::JANSSON
   PRIVATE mtps::math)

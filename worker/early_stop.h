@@ -3,8 +3,8 @@
 #define MTPS_WORKER_EARLY_STOP_H
 
 #include "common/config/settings.h"
-#include "model/metric.h"
-#include "worker/train_state.h"
+#include "model/metrics/metric.h"
+#include "worker/session/train_state.h"
 
 /* The watched metric of results[n_scores]: of one score, or the mean over the tasks that
  * have it. A score has none when it is not defined on these rows (an AUC of labels that

@@ -3,7 +3,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include "worker/signals.h"
+#include "worker/session/signals.h"
 
 enum { POLL_MS = 200 }; /* a signal may go to another thread and not interrupt poll */
 

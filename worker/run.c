@@ -1,4 +1,4 @@
-#include "worker/data_warnings.h"
+#include "worker/session/data_warnings.h"
 #include "worker/run.h"
 
 #include <math.h>
@@ -8,13 +8,13 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "worker/early_stop.h"
-#include "worker/epochs.h"
-#include "worker/evaluator.h"
+#include "worker/session/epochs.h"
+#include "worker/eval/evaluator.h"
 #include "worker/pause.h"
-#include "worker/rebalance.h"
-#include "worker/signals.h"
-#include "worker/trainer.h"
-#include "worker/waits.h"
+#include "worker/step/rebalance.h"
+#include "worker/session/signals.h"
+#include "worker/step/trainer.h"
+#include "worker/report/wait_times.h"
 
 enum {
     FIRST_REPORTS = 1024,    /* steps until which reports come sooner */

@@ -6,10 +6,11 @@
 
 #include <jansson.h>
 
-#include "common/store/file.h"
-#include "worker/report.h"
-#include "worker/saver.h"
-#include "worker/scorer.h"
+#include "common/base/os/file.h"
+#include "common/store/lock.h"
+#include "worker/report/report.h"
+#include "worker/ckpt/saver.h"
+#include "worker/eval/scorer.h"
 
 struct run_spec {
     const struct session *session; /* train, valid and eval opened; model made */

@@ -5,8 +5,8 @@
 
 #include "cli/compare/compare_summary.h"
 #include "common/base/log.h"
-#include "common/store/file.h"
-#include "worker/curves.h"
+#include "common/base/os/file.h"
+#include "worker/report/curves.h"
 
 /* With the last whole epoch, if there is one: metrics are lower amid a later one, by more for
  * models that learn rows by heart, and those of an epoch's end are measured anyway. */

@@ -5,11 +5,12 @@
 #include "cli/compare/compare.h"
 #include "cli/compare/compare_vary.h"
 #include "common/base/log.h"
-#include "common/config/buffer.h"
-#include "common/config/flat.h"
-#include "common/store/ckpt.h"
-#include "common/store/file.h"
-#include "worker/session.h"
+#include "common/base/containers/buffer.h"
+#include "common/config/print/flat.h"
+#include "common/store/ckpt/ckpt.h"
+#include "common/base/os/file.h"
+#include "common/store/sha256.h"
+#include "worker/session/session.h"
 
 enum {
     MAX_CELLS = 10000,

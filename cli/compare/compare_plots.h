@@ -4,7 +4,7 @@
 #define MTPS_CLI_COMPARE_PLOTS_H
 
 #include "cli/compare/compare_summary.h"
-#include "common/config/buffer.h"
+#include "common/base/containers/buffer.h"
 
 /* Colours and strokes of all plots: the inside of a <style>, for light and dark pages. */
 extern const char plot_style[];

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "cli/compare/compare.h"
-#include "common/store/file.h"
-#include "worker/curves.h"
-#include "worker/report.h"
+#include "common/base/os/file.h"
+#include "worker/report/curves.h"
+#include "worker/report/report.h"
 
 static enum status load_json(const char *path, json_t **out, struct error *err)
 {

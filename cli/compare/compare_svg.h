@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-#include "common/config/buffer.h"
+#include "common/base/containers/buffer.h"
 
 /* Text with & < > " ' as entities and without control characters. */
 void svg_text(struct buffer *out, const char *text);

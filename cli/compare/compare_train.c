@@ -26,8 +26,8 @@
 #include "cli/compare/compare.h"
 #include "cli/compare/compare_halving.h"
 #include "common/base/log.h"
-#include "common/base/memory_use.h"
-#include "common/store/file.h"
+#include "common/base/os/memory_use.h"
+#include "common/base/os/file.h"
 #include "worker/pause.h"
 
 enum { EXEC_FAILED = 127, MAX_RESULT = 16 * 1024 * 1024, MAX_ARGV = 12 };

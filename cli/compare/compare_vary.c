@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "common/base/rng.h"
-#include "common/config/value.h"
+#include "common/base/text/number.h"
 #include "common/math/fmath.h"
 
 enum { MAX_VALUES = 4096, MAX_DEPTH = 16, MAX_NUMBER = 64 };
@@ -111,7 +111,7 @@ static bool read_range(const char *text, struct vary *v)
     char *colon = strchr(high, ':');
     if (colon && strcmp(colon, ":log") != 0) return false;
     if (colon) *colon = '\0';
-    if (!value_real(low, &v->low) || !value_real(high, &v->high)) return false;
+    if (!number_real(low, &v->low) || !number_real(high, &v->high)) return false;
     v->log = colon != NULL;
     v->whole = is_whole(low) && is_whole(high);
     return true;
@@ -183,7 +183,7 @@ static const char *draw_number(struct arena *a, const struct vary *v, double u)
     snprintf(text, sizeof text, "%.6g",
              x); /* digits that nobody needs would fill every table */
     x = fmin(fmax(strtod(text, NULL), v->low), v->high);
-    return arena_strdup(a, value_print_real(x, text, sizeof text));
+    return arena_strdup(a, number_print_real(x, text, sizeof text));
 }
 
 enum status vary_draw(struct arena *a, const struct vary *v, size_t n, uint64_t seed,

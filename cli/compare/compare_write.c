@@ -8,9 +8,9 @@
 #include "cli/compare/compare_halving.h"
 #include "cli/compare/compare_plots.h"
 #include "cli/report/run_page.h"
-#include "common/config/value.h"
-#include "common/config/yaml.h"
-#include "common/store/file.h"
+#include "common/base/text/number.h"
+#include "common/config/load/yaml.h"
+#include "common/base/os/file.h"
 
 enum { MAX_LABEL = 48, NUMBER = 32 };
 
@@ -29,8 +29,8 @@ static json_t *scalar_json(const struct node *node)
     double x;
     bool b;
     if (node_is_null(node)) return json_null();
-    if (node->plain && value_bool(node->text, &b)) return json_boolean(b);
-    if (!node->plain || !value_real(node->text, &x)) return json_string(node->text);
+    if (node->plain && number_bool(node->text, &b)) return json_boolean(b);
+    if (!node->plain || !number_real(node->text, &x)) return json_string(node->text);
     bool whole = !strpbrk(node->text, ".eE") && strlen(node->text) < 18;
     return whole ? json_integer(strtoll(node->text, NULL, 10)) : json_real(x);
 }
@@ -222,7 +222,7 @@ static void csv_run(const struct compare *c, const struct compare_run *r,
         buffer_puts(out, ",");
         put_field(out, metric);
         buffer_printf(out, ",%s\n",
-                      value_print_real(json_number_value(value), text, sizeof text));
+                      number_print_real(json_number_value(value), text, sizeof text));
     }
 }
 

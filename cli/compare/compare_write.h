@@ -3,7 +3,7 @@
 #define MTPS_CLI_COMPARE_WRITE_H
 
 #include "cli/compare/compare_summary.h"
-#include "common/config/buffer.h"
+#include "common/base/containers/buffer.h"
 
 /* {"runs":[{"set":…,"seed":…,"params":…,"eval":…}…],"cells":[…]}. New reference. */
 enum status compare_json(const struct compare *c, json_t **out,

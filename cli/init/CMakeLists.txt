@@ -1,7 +1,16 @@
 # Drafts of configurations, from the head of data files or from a PaddleRec YAML.
 mtps_library(init
-  SOURCES guess_above.c easyrec.c easyrec_features.c easyrec_left.c easyrec_model.c easyrec_train.c entries.c guess.c guess_cuts.c guess_features.c guess_head.c guess_joins.c guess_json.c guess_kind.c guess_label.c guess_labels.c guess_layout.c guess_leak.c
-          guess_lines.c guess_names.c guess_profile.c guess_run.c guess_sparse.c guess_split.c guess_table.c guess_tally.c guess_task.c guess_text.c guess_tools.c guess_trial.c guess_truth.c guess_values.c guess_yaml.c
-          paddlerec.c paddlerec_data.c paddlerec_kind.c paddlerec_layout.c paddlerec_model.c prototext.c
+  SOURCES
+    guess.c guess_tools.c
+    columns/guess_boolean.c columns/guess_kind.c columns/guess_label.c columns/guess_label_values.c
+    columns/guess_leak.c columns/guess_names.c columns/guess_profile.c columns/guess_split.c
+    columns/guess_tally.c columns/guess_task.c
+    import/easyrec.c import/easyrec_features.c import/easyrec_model.c import/easyrec_train.c
+    import/easyrec_unsupported.c import/imported_entries.c import/paddlerec.c import/paddlerec_data.c
+    import/paddlerec_kind.c import/paddlerec_layout.c import/paddlerec_model.c import/prototext.c
+    sniff/guess_head.c sniff/guess_joins.c sniff/guess_json.c sniff/guess_layout.c sniff/guess_lines.c
+    sniff/guess_locale.c sniff/guess_sparse.c sniff/guess_table.c sniff/guess_title_lines.c
+    tune/guess_bin_edges.c tune/guess_search.c tune/guess_trial_runner.c
+    write/guess_features.c write/guess_text.c write/guess_yaml.c
   PUBLIC mtps::base mtps::config mtps::raw
   PRIVATE mtps::store PkgConfig::JANSSON)

@@ -9,9 +9,9 @@
  *   guess_label.c    which value of a label is 1
  *   guess_kind.c     id, list of ids, number, time, or left out
  *   guess_leak.c     columns that give a label away
- *   guess_cuts.c     where trees would part a number
- *   guess_run.c      short trainings of a draft
- *   guess_trial.c    what short trainings say of sizes, rates and columns
+ *   guess_bin_edges.c     where trees would part a number
+ *   guess_trial_runner.c      short trainings of a draft
+ *   guess_search.c    what short trainings say of sizes, rates and columns
  *   guess_split.c    rows to evaluate on, when there is no file of them
  *   guess_yaml.c     all of it as text; the features in guess_features.c
  *

@@ -5,9 +5,9 @@
 #define MTPS_DATA_GUESS_IMPL_H
 
 #include "cli/init/guess.h"
-#include "cli/init/guess_tally.h"
+#include "cli/init/columns/guess_tally.h"
 #include "common/base/mem.h"
-#include "data/feature/expr.h"
+#include "data/feature/expr/expr.h"
 #include "data/raw/raw.h"
 
 /* ---- what a name says (guess_names.c) ---- */
@@ -67,7 +67,7 @@ struct guess_profile {
     uint64_t numbers, whole, zeros, negatives, zero_led, keys, tokens;
     uint64_t times[TIME_OTHER]; /* values that read as one */
     bool token_seen[GUESS_TOKENS];
-    /* What settles data.decimal and data.dates (guess_values.c). */
+    /* What settles data.decimal and data.dates (guess_locale.c). */
     uint64_t forms[N_FORMS], day_first, month_first, dates_unclear;
     double low, high, sum; /* of the numbers */
     uint64_t bytes;
@@ -97,7 +97,7 @@ enum status guess_head_next(struct guess_head *h, const struct raw_row **row,
 /* What was read: rows, bad rows, and an estimate of all there are. */
 void guess_head_count(const struct guess_head *h, struct guess *g);
 
-/* ---- labels of raw rows (guess_labels.c) ---- */
+/* ---- labels of raw rows (guess_label_values.c) ---- */
 
 struct guess_labels;
 enum status guess_labels_open(struct guess *g, struct guess_labels **out,
@@ -149,7 +149,7 @@ const char *guess_row_hash(struct guess *g);
 /* Are the training files small enough to be read once more? */
 bool guess_is_small(const struct guess *g);
 
-/* Borders of the numbers' parts, c->cuts, as trees would part them (guess_cuts.c). */
+/* Borders of the numbers' parts, c->cuts, as trees would part them (guess_bin_edges.c). */
 enum status guess_cuts(struct guess *g, struct error *err) MUST_USE;
 
 /* `features:` of the configuration, appended (guess_features.c). */

@@ -11,12 +11,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/launch/guard.h"
-#include "cli/launch/hear.h"
-#include "cli/launch/policy.h"
+#include "cli/launch/daemon_guard.h"
+#include "cli/launch/stderr_relay.h"
+#include "cli/launch/restart_policy.h"
 #include "common/base/clock.h"
 #include "common/base/mem.h"
-#include "common/store/file.h"
+#include "common/base/os/file.h"
 
 /* s: for mpirun to end once the job says that it failed; between two requests to stop (one that
  * comes before mpirun listens is lost); until a second Ctrl-C counts. */

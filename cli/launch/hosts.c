@@ -13,7 +13,7 @@
 #include "cli/launch/attempt.h"
 #include "common/base/clock.h"
 #include "common/base/mem.h"
-#include "common/store/file.h"
+#include "common/base/os/file.h"
 
 enum { MOST_BYTES = 16 << 20, WORDS = 16 };
 /* A host that is so many times slower than the others, and this many seconds, does not answer. */

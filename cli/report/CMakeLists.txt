@@ -6,6 +6,7 @@ add_custom_command(OUTPUT ${run_page_c}
   DEPENDS run_page.html ${CMAKE_SOURCE_DIR}/cmake/Embed.cmake
   COMMENT "Putting run_page.html into the program" VERBATIM)
 mtps_library(report
-  SOURCES run_by.c run_facts.c run_page.c ${run_page_c}
+  SOURCES
+    ${run_page_c} run_page.c run_slices.c run_summary.c
   PUBLIC mtps::base mtps::config PkgConfig::JANSSON
   PRIVATE mtps::worker mtps::store)

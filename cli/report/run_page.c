@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/report/run_facts.h"
+#include "cli/report/run_summary.h"
 #include "common/base/mem.h"
 #include "common/store/output.h"
 

@@ -10,13 +10,13 @@
 #include "common/base/status.h"
 
 /* Write it to path, as common/store/output.h writes files. program: who made it, "mtps 1.0".
- * by: an array with what run_by.h says of each run, or NULL.
+ * by: an array with what run_slices.h says of each run, or NULL.
  * ST_NOINPUT when one of the folders is no run directory. */
 enum status run_page_write(const char *const *run_dirs, size_t n, const json_t *by,
                            const char *program, const char *path,
                            struct error *err) MUST_USE;
 
-/* Write a page with these data: {"program", "runs": [of run_facts.h]}, or {"runs": [], "compare":
+/* Write a page with these data: {"program", "runs": [of run_summary.h]}, or {"runs": [], "compare":
  * of cli/compare/compare_write.h}. */
 enum status run_page_put(const json_t *data, const char *path,
                          struct error *err) MUST_USE;

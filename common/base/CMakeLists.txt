@@ -1,2 +1,8 @@
-mtps_library(base SOURCES round16.c scratch.c status.c duration.c mem.c memory_use.c control_group.c hash.c rng.c log.c threads.c input.c installed.c utf8.c sha256.c PUBLIC Threads::Threads m)
-set_source_files_properties(round16.c PROPERTIES COMPILE_OPTIONS -O3) # its loops become vector code
+mtps_library(base
+  SOURCES
+    bfloat16.c hash.c log.c mem.c rng.c sha256.c status.c threads.c
+    containers/buffer.c
+    os/atomic_file.c os/control_group.c os/file.c os/input.c os/installed.c os/memory_use.c os/scratch.c
+    text/duration.c text/jsonin.c text/nearest.c text/number.c text/raw_text.c text/utf8.c
+  PUBLIC Threads::Threads m)
+set_source_files_properties(bfloat16.c PROPERTIES COMPILE_OPTIONS -O3) # its loops become vector code

@@ -1,5 +1,5 @@
 /* SHA-256 (FIPS 180-4) in plain C, for what needs nothing but the C library. Files, which are
- * large, go through libcrypto (common/store/file.h). */
+ * large, go through libcrypto (common/base/os/file.h). */
 #ifndef MTPS_BASE_SHA256_H
 #define MTPS_BASE_SHA256_H
 

@@ -1,9 +1,16 @@
 # The typed settings without a YAML library: what scoring needs.
 mtps_library(config_core
-  SOURCES bind.c buffer.c check.c check_columns.c check_features.c check_funnel.c check_hot_start.c check_metrics.c check_values.c check_wide.c command.c flow.c key_search.c names.c nearest.c
-          node.c option_data.c option_hot_start.c option_pretrain.c option_table.c options.c read.c settings.c settings_flow.c sides.c value.c
+  SOURCES
+    names.c settings.c
+    check/check.c check/check_columns.c check/check_features.c check/check_funnel.c check/check_hot_start.c
+    check/check_metrics.c check/check_values.c check/check_wide.c check/command.c check/sides.c
+    table/key_search.c table/option_data.c table/option_hot_start.c table/option_pretrain.c
+    table/option_table.c table/options.c
+    tree/bind.c tree/flow.c tree/node.c tree/read.c tree/settings_flow.c
   PUBLIC mtps::base)
 mtps_library(config
-  SOURCES diff.c docs.c docs_schema.c elements.c flat.c merge.c pretrain.c print.c set.c settings_load.c vars.c yaml.c
+  SOURCES
+    load/elements.c load/merge.c load/pretrain.c load/set.c load/settings_load.c load/vars.c load/yaml.c
+    print/diff.c print/docs.c print/docs_schema.c print/flat.c print/print.c
   PUBLIC mtps::base mtps::config_core
   PRIVATE PkgConfig::FYAML PkgConfig::JANSSON)

@@ -7,8 +7,8 @@
 #ifndef MTPS_CONFIG_CONFIG_H
 #define MTPS_CONFIG_CONFIG_H
 
-#include "common/config/node.h"
-#include "common/config/options.h"
+#include "common/config/tree/node.h"
+#include "common/config/table/options.h"
 #include "common/config/settings.h"
 
 struct config {

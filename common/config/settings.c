@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/config/config.h"
-#include "common/config/key_search.h"
+#include "common/config/table/key_search.h"
 
 /* ---- errors and warnings ---- */
 

@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "common/base/status.h"
+#include "common/base/text/number.h"
 
 /* Where a value was written; file is "--set" or "default" otherwise. */
 struct origin {
@@ -25,7 +26,7 @@ struct origin {
 enum status config_fail(struct error *err, struct origin at, const char *fmt, ...)
     PRINTF_LIKE(3, 4);
 
-/* What a value means (data/feature/values.h). Sources and expressions lead to that of
+/* What a value means (data/feature/values/values.h). Sources and expressions lead to that of
  * `data`; NULL is as_written. */
 enum value_reading { READ_AS_WRITTEN, READ_NORMALIZED };
 enum decimal_sign { DECIMAL_OPEN, DECIMAL_POINT, DECIMAL_COMMA };
@@ -61,7 +62,7 @@ enum source_format {
     SOURCE_TSV,
     SOURCE_SLOT,
     SOURCE_JSONL,
-    SOURCE_LIBSVM, /* these four: data/raw/raw_sparse.c */
+    SOURCE_LIBSVM, /* these four: data/raw/format/raw_sparse.c */
     SOURCE_LIBFFM,
     SOURCE_VW,
     SOURCE_ALICCP
@@ -103,7 +104,7 @@ struct pairs_cfg {
     size_t n;
 };
 
-/* A row of each item of a list (data/raw/raw_items.h); of a side table their statistics. */
+/* A row of each item of a list (data/raw/convert/raw_items.h); of a side table their statistics. */
 struct items_cfg {
     bool given;
     const char *of, *split; /* the column, what parts its items */
@@ -152,10 +153,10 @@ struct join_cfg {
     struct source_cfg source;
     struct text_cfg key; /* column present in the main rows and in the side table */
     const char *kept;    /* [n_kept] the table that a model brings, which is read in place */
-    size_t n_kept;       /* of the files (data/raw/raw_kept.h); NULL: none */
+    size_t n_kept;       /* of the files (data/raw/join/stored_stats.h); NULL: none */
 };
 
-/* A column made of the rows before a row (data/raw/raw_counters.h). */
+/* A column made of the rows before a row (data/raw/join/raw_counters.h). */
 enum counter_gives { COUNTER_ROWS, COUNTER_SECONDS };
 struct counter_cfg {
     const char *name;
@@ -207,7 +208,7 @@ enum feature_kind { FEATURE_ID, FEATURE_DENSE, FEATURE_ONE_HOT };
 enum keep_side { KEEP_FIRST, KEEP_LAST };
 enum pool { POOL_SUM, POOL_MEAN, POOL_SQRTN, POOL_ATTENTION };
 enum activation { ACT_RELU, ACT_GELU, ACT_SILU, ACT_TANH };
-/* How a list is pooled against another feature (model/attention.h). */
+/* How a list is pooled against another feature (model/layers/attention.h). */
 struct attention_cfg {
     const char *target; /* name of a single-valued id feature */
     struct sizes_cfg layers;
@@ -410,13 +411,6 @@ struct schedule_cfg {
     double decay_factor;      /* ... lr *= factor */
 };
 
-/* A period: any of the three may be set (0 = not). */
-struct every_cfg {
-    uint64_t steps;
-    double epochs;
-    double seconds;
-};
-
 enum layer1_form { FORM_AUTO, FORM_GATHER, FORM_PROJECT };
 enum precision { PRECISION_F32, PRECISION_BF16 };
 
@@ -607,7 +601,7 @@ const struct list_cfg *settings_warnings(const struct settings *s);
 enum status settings_print(const struct settings *s, bool origins, char **out,
                            struct error *err) MUST_USE;
 
-/* The same as one line of flow text (common/config/flow.h), which loads without a YAML
+/* The same as one line of flow text (common/config/tree/flow.h), which loads without a YAML
  * library: what bundles carry. name is used in messages. ST_USAGE when it says what
  * the option table does not allow. */
 enum status settings_print_flow(const struct settings *s, char **out, struct error *err) MUST_USE;

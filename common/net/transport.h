@@ -179,13 +179,4 @@ long transport_mpi_strangers(void);
  * seconds (15 at least), the process ends with exit code 76. */
 enum status transport_mpi_open(double deadline, struct transport **out, struct error *err) MUST_USE;
 
-/* Loopback: n virtual ranks in this process; rank i is used by one thread.
- * delay_seed 0: no delay. Otherwise every message is held back for a random
- * number of polls (0..max_delay), which reorders messages of different peers. */
-struct loop;
-enum status loop_create(int n, uint64_t delay_seed, unsigned max_delay, struct loop **out,
-                        struct error *err) MUST_USE;
-struct transport *loop_rank(struct loop *l, int rank);
-void loop_destroy(struct loop *l);
-
 #endif

@@ -53,7 +53,7 @@ struct transport_peer {
     struct outbox out[CHANNEL_COUNT];
 };
 
-/* Speaks for the rank while its own thread is elsewhere (keeper.c). */
+/* Speaks for the rank while its own thread is elsewhere (progress_thread.c). */
 struct keeper {
     bool runs, ends;
     double carries;    /* since when messages are on their way: looks often; 0: none are */

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/control_group.h"
+#include "common/base/os/control_group.h"
 
 enum {
     HEAD_BYTES = 4096,     /* a page before the message */

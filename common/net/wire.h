@@ -29,7 +29,7 @@
 #include <stdint.h>
 
 #include "common/base/status.h"
-#include "common/net/changes.h"
+#include "common/net/dense_delta.h"
 #include "common/net/transport.h"
 
 enum { WIRE_VERSION = TRANSPORT_PROTOCOL };
@@ -43,7 +43,7 @@ enum wire_flags {
     WIRE_REPORT = 32,    /* progress is due at the edge of the next step */
     WIRE_VALIDATE = 64,  /* so is validation */
     WIRE_SAVING = 128,   /* a server still writes its file of a checkpoint */
-    WIRE_BF16 = 256,     /* floats of this message are rounded (round16.h) and have two bytes */
+    WIRE_BF16 = 256,     /* floats of this message are rounded (bfloat16.h) and have two bytes */
     WIRE_CHANGES = 512,  /* parameters come as changes since the last answer; no view has it */
 
     WIRE_REQUESTS = WIRE_CHECKPOINT | WIRE_STOP | WIRE_REPORT | WIRE_VALIDATE
@@ -65,7 +65,7 @@ enum wire_kind {
     WIRE_SQUARES, /* server to server: sums of squares per dense block */
     WIRE_RATES,   /* how parameters learn, struct wire_rates */
     WIRE_SAVED,   /* waits until WIRE_SAVE has written the files, and describes each */
-    WIRE_LOADS,   /* these four move buckets between servers (ps/move.c) */
+    WIRE_LOADS,   /* these four move buckets between servers (ps/bucket_move.c) */
     WIRE_BORDERS,
     WIRE_MOVE_OUT,
     WIRE_MOVE_IN,

@@ -2,7 +2,7 @@
  * stand, and read in place. */
 #include <string.h>
 
-#include "common/base/round16.h"
+#include "common/base/bfloat16.h"
 #include "common/base/mem.h"
 #include "common/net/wire_impl.h"
 

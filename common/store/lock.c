@@ -1,7 +1,7 @@
-/* The lock of a run directory (file.h). flock() on DIR/LOCK decides; the record
+/* The lock of a run directory (lock.h). flock() on DIR/LOCK decides; the record
  * in the file tells people and old attempts who holds it. The kernel drops a
  * flock when its process dies, so nothing stale is left behind. */
-#include "common/store/file.h"
+#include "common/base/os/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,6 +15,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/mem.h"
+#include "common/store/lock.h"
 
 enum { RECORD_BYTES = 512, POLL_MS = 50 };
 

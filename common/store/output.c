@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "common/base/mem.h"
-#include "common/base/unique.h"
-#include "common/store/file.h"
+#include "common/base/os/unique.h"
+#include "common/base/os/file.h"
 
 struct output {
     FILE *file;

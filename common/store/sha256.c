@@ -1,5 +1,5 @@
-/* SHA-256 of files and memory (file.h). The only file that includes OpenSSL. */
-#include "common/store/file.h"
+/* SHA-256 of files and memory (sha256.h). The only file that includes OpenSSL. */
+#include "common/base/os/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,6 +11,7 @@
 #include <openssl/evp.h>
 
 #include "common/base/mem.h"
+#include "common/store/sha256.h"
 
 enum { READ_BYTES = 1 << 20, SHA256_BYTES = 32 };
 

@@ -9,7 +9,7 @@
 #include "common/math/target.h"
 #include "data/feature/feature_notes.h"
 #include "data/feature/item_weights.h"
-#include "data/feature/values.h"
+#include "data/feature/values/values.h"
 
 enum { ID_TEXT = 64 };
 

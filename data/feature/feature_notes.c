@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "data/feature/raw_text.h"
-#include "data/feature/values.h"
+#include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
 
 /* The first rows of a pass, then a part of them: a file that has such values has many. */
 enum { ALL_OF = 1 << 14, ONE_OF = 16, SHOWN = 40, LONG = 19, NAMED = 2, ALIKE = 160 };

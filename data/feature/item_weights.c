@@ -3,7 +3,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "data/feature/values.h"
+#include "data/feature/values/values.h"
 
 enum { SHOWN = 60 }; /* bytes of an item in a message */
 

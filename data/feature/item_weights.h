@@ -6,7 +6,7 @@
 
 #include "common/base/status.h"
 #include "common/config/settings.h"
-#include "data/feature/text.h"
+#include "common/base/text/text.h"
 
 /* Cuts the weight off an item at the last `split`; without one it is 1. ST_DATA: the text
  * behind it is no number; the message begins with the feature's name. */

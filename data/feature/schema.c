@@ -6,7 +6,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
-#include "common/config/nearest.h"
+#include "common/base/text/nearest.h"
 
 static enum status no_memory(struct error *err)
 {

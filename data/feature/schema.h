@@ -9,7 +9,7 @@
 
 #include "common/base/status.h"
 #include "common/config/settings.h"
-#include "data/feature/text.h"
+#include "common/base/text/text.h"
 
 /* Values of one column on one row. n = 0: missing. csv has n <= 1. */
 struct raw_field {

@@ -7,7 +7,7 @@
 #ifndef MTPS_FEATURE_SCHEMA_PLAN_H
 #define MTPS_FEATURE_SCHEMA_PLAN_H
 
-#include "data/feature/expr.h"
+#include "data/feature/expr/expr.h"
 #include "data/feature/schema.h"
 
 /* A column as raw_open() delivers it; missing NULL = the source's texts. */

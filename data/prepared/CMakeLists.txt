@@ -1,10 +1,16 @@
 # Rows made ready once, and read many times: prepared files, selections, batches.
 mtps_library(prepared
-  SOURCES contents.c dataset.c dataset_batch.c dataset_block.c dataset_kept.c dataset_keys.c dataset_load.c
-          dataset_rule.c dataset_select.c dataset_stats.c dataset_store.c findings.c fit_compute.c fit_count.c
-          lists.c prepare.c prepare_aux.c prepare_code.c prepare_file.c prepare_files.c prepare_filled.c prepare_final.c
-          prepare_key.c prepare_part.c prepare_read.c prepare_rows.c prepare_skipped.c
-          prepare_spool.c prepare_taken.c prepare_taken_rows.c prepare_write.c scan.c stream.c turns.c visits.c
-          parcel.c share_file.c share_help.c share_lead.c share_plan.c spill.c fit_levels.c fit_sample.c
+  SOURCES
+    dataset.c
+    cache/contents.c cache/findings.c cache/prepare_files.c cache/prepare_key.c cache/prepare_taken.c
+    cache/prepare_taken_rows.c
+    file/dataset_block.c file/dataset_keys.c file/prepare_file.c
+    fit/fit_compute.c fit/fit_count.c fit/fit_levels.c fit/fit_sample.c fit/lists.c
+    read/dataset_batch.c read/dataset_kept.c read/dataset_load.c read/dataset_rule.c read/dataset_select.c
+    read/dataset_stats.c read/dataset_store.c read/scan.c read/stream.c
+    write/parcel.c write/prepare.c write/prepare_aux.c write/prepare_code.c write/prepare_filled.c
+    write/prepare_final.c write/prepare_part.c write/prepare_read.c write/prepare_rows.c
+    write/prepare_skipped.c write/prepare_spool.c write/prepare_write.c write/share_file.c write/share_help.c
+    write/share_lead.c write/share_plan.c write/spill.c write/turns.c write/visits.c
   PUBLIC mtps::base mtps::config mtps::feature mtps::raw
   PRIVATE mtps::store mtps::math)

@@ -1,7 +1,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "data/prepared/dataset_impl.h"
+#include "data/prepared/read/dataset_impl.h"
 
 void dataset_count_blocks(struct dataset *d)
 {

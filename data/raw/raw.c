@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "common/config/nearest.h"
-#include "data/feature/raw_text.h"
-#include "data/raw/raw_counters.h"
-#include "data/raw/raw_join.h"
+#include "common/base/text/nearest.h"
+#include "common/base/text/raw_text.h"
+#include "data/raw/join/raw_counters.h"
+#include "data/raw/join/raw_join.h"
 #include "data/raw/raw_reader.h"
 
 /* One join of an open raw. */

@@ -113,7 +113,7 @@ size_t raw_side_rows(const struct raw *r, size_t join);
 bool raw_reads_side(const struct raw *r, size_t join);
 
 /* Another reader of the same rows, for another thread, over the side tables of r, which must
- * outlive it. It reads pieces (raw_pieces.h) instead of files: after raw_take() raw_next()
+ * outlive it. It reads pieces (raw_chunks.h) instead of files: after raw_take() raw_next()
  * gives the rows of one, then raw_cut() the bytes at its end that belong in front of the next
  * piece, with their line number. bad: a ledger of its own. */
 struct raw_piece;

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "data/feature/raw_text.h"
+#include "common/base/text/raw_text.h"
 #include "data/raw/raw.h"
 
 enum { EXCERPT_COLUMNS = 60 };

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "data/feature/raw_text.h"
-#include "data/raw/raw_head.h"
+#include "common/base/text/raw_text.h"
+#include "data/raw/raw_missing_column.h"
 #include "data/raw/raw_path.h"
 #include "data/raw/raw_reader.h"
 

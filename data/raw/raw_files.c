@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-#include "common/base/installed.h"
+#include "common/base/os/installed.h"
 #include "common/base/mem.h"
 #include "data/raw/raw.h"
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/base/hash.h"
-#include "data/feature/raw_text.h"
+#include "common/base/text/raw_text.h"
 
 enum { FIRST_CAPACITY = 64 };
 

@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "common/base/mem.h"
-#include "data/feature/text.h"
+#include "common/base/text/text.h"
 
 struct raw_names {
     struct arena *arena; /* holds the strings */

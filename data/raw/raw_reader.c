@@ -7,11 +7,11 @@
 
 #include "common/base/compiler.h"
 #include "common/base/mem.h"
-#include "data/feature/raw_text.h"
-#include "data/feature/values.h"
-#include "data/raw/raw_made.h"
+#include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
+#include "data/raw/convert/raw_convert.h"
 #include "data/raw/raw_path.h"
-#include "data/raw/source_decode.h"
+#include "data/raw/io/source_decode.h"
 
 enum { NAMES_FROM_ROWS = 10000 }; /* slot text: rows that tell which names there are */
 

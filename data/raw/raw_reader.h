@@ -11,8 +11,8 @@
 
 #include "data/raw/raw.h"
 #include "data/raw/raw_names.h"
-#include "data/raw/raw_pieces.h"
-#include "data/raw/source_lines.h"
+#include "data/raw/raw_chunks.h"
+#include "data/raw/io/source_lines.h"
 
 /* What is wrong with a record. */
 struct raw_fault {

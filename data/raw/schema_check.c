@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "data/feature/expr.h"
+#include "data/feature/expr/expr.h"
 #include "data/feature/schema_plan.h"
 #include "data/raw/raw.h"
 #include "data/raw/schema_check.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/store/file.h"
+#include "common/base/os/file.h"
 #include "data/synth/synth_impl.h"
 
 /* How hard the tasks are depends on the function. The runs that tests/bench/synth_mmoe.c is

@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "common/base/hash.h"
-#include "common/config/flow.h"
-#include "common/store/file.h"
+#include "common/config/tree/flow.h"
+#include "common/base/os/file.h"
 #include "serve/infer/bundle_layout.h"
 
 enum { PIECE_BYTES = 1 << 20 };

@@ -4,7 +4,7 @@
 #ifndef MTPS_SERVE_BUNDLE_WRITE_H
 #define MTPS_SERVE_BUNDLE_WRITE_H
 
-#include "common/config/buffer.h"
+#include "common/base/containers/buffer.h"
 #include "serve/infer/bundle.h"
 
 /* Sections that a bundle will have. Name, type, rows and cols count. */

@@ -10,11 +10,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/config/flow.h"
-#include "common/store/ckpt.h"
-#include "data/prepared/lists.h"
+#include "common/config/tree/flow.h"
+#include "common/store/ckpt/ckpt.h"
+#include "common/store/sha256.h"
+#include "data/prepared/fit/lists.h"
 #include "data/raw/raw.h"
-#include "model/tables.h"
+#include "model/assemble/tables.h"
 
 /* ---- the checkpoint ---- */
 

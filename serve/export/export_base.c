@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/store/ckpt.h"
+#include "common/store/ckpt/ckpt.h"
 
 enum { MAX_SHOWN = 5 /* versions in a hint */ };
 

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "common/store/ckpt.h"
+#include "common/store/ckpt/ckpt.h"
 #include "serve/infer/lookup.h"
 
 static const char *kind_name(const struct schema_feature *f)

@@ -3,7 +3,7 @@
 #define MTPS_SERVE_EXPORT_IMPL_H
 
 #include "data/feature/schema_plan.h"
-#include "model/tables.h"
+#include "model/assemble/tables.h"
 #include "serve/export/bundle_write.h"
 #include "serve/export/export.h"
 #include "serve/infer/loaded.h"

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "common/base/hash.h"
-#include "common/config/flow.h"
-#include "data/prepared/lists.h"
-#include "data/raw/raw_join.h"
+#include "common/config/tree/flow.h"
+#include "data/prepared/fit/lists.h"
+#include "data/raw/join/raw_join.h"
 #include "serve/infer/lookup.h"
 
 /* A row's key and its place in the table. */

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/store/file.h"
-#include "serve/export/onnx.h"
+#include "common/base/os/file.h"
+#include "serve/export/onnx/onnx.h"
 
 enum { MAX_CONFIG = 16 << 20 };
 

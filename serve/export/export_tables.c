@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "common/base/partition.h"
-#include "common/store/ckpt.h"
+#include "common/store/ckpt/ckpt.h"
 #include "serve/infer/lookup.h"
 
 enum { PIECE_ROWS = 4096, BUCKET_BITS = 10 };

@@ -10,8 +10,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "common/config/flow.h"
-#include "common/store/ckpt.h"
+#include "common/config/tree/flow.h"
+#include "common/store/ckpt/ckpt.h"
+#include "common/store/sha256.h"
 
 enum { MAX_FILES_SHOWN = 20 };
 

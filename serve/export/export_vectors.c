@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "serve/export/score_rows.h"
+#include "serve/score/score_rows.h"
 
 struct writing {
     FILE *ids, *vectors;

@@ -1,4 +1,4 @@
-# The server: all but http.c knows nothing of sockets. page.html becomes a part of the program.
+# The server: all but transport/http.c knows nothing of sockets. page.html becomes a part of the program.
 set(page_c ${CMAKE_BINARY_DIR}/generated/page_html.c)
 add_custom_command(OUTPUT ${page_c}
   COMMAND ${CMAKE_COMMAND} -DINPUT=${CMAKE_CURRENT_SOURCE_DIR}/page.html -DOUTPUT=${page_c} -DNAME=page_html
@@ -6,6 +6,10 @@ add_custom_command(OUTPUT ${page_c}
   DEPENDS page.html ${CMAKE_SOURCE_DIR}/cmake/Embed.cmake
   COMMENT "Putting page.html into the program" VERBATIM)
 mtps_library(http
-  SOURCES ask.c batcher.c closing.c counts.c deadlines.c describe.c door.c head.c http.c jsonout.c kserve.c metrics.c models.c names.c pad.c
-          router.c rows_json.c served.c server.c service.c target.c tensor.c ${page_c}
+  SOURCES
+    ${page_c} batcher.c counts.c metrics.c models.c router.c served.c server.c service.c
+    protocol/ask.c protocol/describe.c protocol/jsonout.c protocol/kserve.c protocol/names.c protocol/pad.c
+    protocol/rows_json.c protocol/tensor.c
+    transport/closing.c transport/deadlines.c transport/door.c transport/head.c transport/http.c
+    transport/target.c
   PUBLIC mtps::infer_core Threads::Threads PRIVATE PkgConfig::MICROHTTPD)

@@ -5,7 +5,7 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-#include "serve/http/jsonout.h"
+#include "serve/http/protocol/jsonout.h"
 
 enum { COUNTS_CODES = 16, COUNTS_BUCKETS = 16 };
 

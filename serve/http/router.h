@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "data/feature/text.h"
+#include "common/base/text/text.h"
 
 enum route_operation {
     ROUTE_PAGE,

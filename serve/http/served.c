@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/input.h"
+#include "common/base/os/input.h"
 #include "common/base/mem.h"
-#include "serve/http/rows_json.h"
+#include "serve/http/protocol/rows_json.h"
 
 enum { BATCH = 128 }; /* rows of the largest piece that the library scores at once */
 

@@ -9,7 +9,7 @@
 #include <time.h>
 
 #include "serve/http/counts.h"
-#include "serve/http/names.h"
+#include "serve/http/protocol/names.h"
 
 struct served_spec {
     size_t n_scorers;    /* that score at the same time */

@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "common/base/mem.h"
-#include "serve/http/closing.h"
+#include "serve/http/transport/closing.h"
 
 enum { MIB = 1 << 20, OTHER_FILES = 256 + CLOSING_MOST };
 

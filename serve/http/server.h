@@ -2,7 +2,7 @@
 #ifndef MTPS_SERVE_HTTP_SERVER_H
 #define MTPS_SERVE_HTTP_SERVER_H
 
-#include "serve/http/http.h"
+#include "serve/http/transport/http.h"
 
 /* Whole numbers that the command line sets; server_options names them. */
 struct server_numbers {

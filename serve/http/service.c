@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "common/base/clock.h"
-#include "data/feature/raw_text.h"
-#include "serve/http/describe.h"
-#include "serve/http/kserve.h"
+#include "common/base/text/raw_text.h"
+#include "serve/http/protocol/describe.h"
+#include "serve/http/protocol/kserve.h"
 #include "serve/http/page.h"
-#include "serve/http/rows_json.h"
+#include "serve/http/protocol/rows_json.h"
 
 enum {
     MAX_ERROR = 600, /* bytes of an error's text */

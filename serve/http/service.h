@@ -4,7 +4,7 @@
 #ifndef MTPS_SERVE_HTTP_SERVICE_H
 #define MTPS_SERVE_HTTP_SERVICE_H
 
-#include "serve/http/ask.h"
+#include "serve/http/protocol/ask.h"
 #include "serve/http/batcher.h"
 #include "serve/http/metrics.h"
 #include "serve/http/models.h"

@@ -13,7 +13,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/sha256.h"
-#include "common/config/flow.h"
+#include "common/config/tree/flow.h"
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "bundles are read in place");
 

@@ -18,7 +18,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/config/node.h"
+#include "common/config/tree/node.h"
 
 #define BUNDLE_FILE "model.mtps"
 

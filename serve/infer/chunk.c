@@ -5,7 +5,7 @@
 
 #include "common/math/fmath.h"
 #include "data/feature/feature.h"
-#include "model/tables.h"
+#include "model/assemble/tables.h"
 
 /* ---- making ---- */
 

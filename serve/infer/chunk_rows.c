@@ -2,7 +2,7 @@
  * else unpacked or made; or the file's projected rows. */
 #include <string.h>
 
-#include "model/tables.h"
+#include "model/assemble/tables.h"
 #include "serve/infer/chunk.h"
 
 /* ---- rows of tables ---- */

@@ -8,8 +8,8 @@
 #include "common/base/hash.h"
 #include "data/feature/feature.h"
 #include "data/feature/item_weights.h"
-#include "data/feature/raw_text.h"
-#include "data/feature/values.h"
+#include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
 #include "serve/infer/chunk.h"
 
 enum { NUMBER_TEXT = VALUES_ID };

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "data/feature/feature.h"
-#include "model/assemble.h"
+#include "model/assemble/assemble.h"
 
 enum mtps_status loaded_fail(enum status st, const struct error *err, struct mtps_error *out)
 {

@@ -14,9 +14,9 @@
 
 #include "common/base/clock.h"
 #include "common/base/mem.h"
-#include "common/math/bf16.h"
-#include "common/math/blas.h"
-#include "common/math/gemm.h"
+#include "common/math/bf16/bf16.h"
+#include "common/math/gemm/blas.h"
+#include "common/math/gemm/gemm.h"
 
 #ifdef MTPS_BENCH_PEERS
 #include <dnnl.h>

@@ -10,8 +10,8 @@
 #include <time.h>
 
 #include "common/base/mem.h"
-#include "common/math/blas.h"
-#include "model/layer1.h"
+#include "common/math/gemm/blas.h"
+#include "model/layer1/layer1.h"
 #include "tests/lib/random_batch.h"
 
 enum { FEATURES = 37, DIM = 16, N = 544, D = FEATURES * DIM, ROUNDS = 31 };

@@ -17,7 +17,7 @@
 #include <time.h>
 
 #include "common/base/mem.h"
-#include "common/math/blas.h"
+#include "common/math/gemm/blas.h"
 #include "common/math/optim.h"
 #include "data/synth/synth.h"
 #include "model/model.h"

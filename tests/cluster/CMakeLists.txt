@@ -1,10 +1,10 @@
 # The whole protocol in one process: ranks are threads, messages go over loopback
 # with seeded delays.
 set(toy_sources ../lib/toy.c ../lib/toy_job.c ../lib/toy_cluster.c)
-mtps_test(cluster layouts LINK mtps::ps mtps::worker mtps::math SOURCES ${toy_sources})
-mtps_test(cluster snapshot LINK mtps::ps mtps::worker mtps::math mtps::store
+mtps_test(cluster layouts LINK mtps::loopback mtps::ps mtps::worker mtps::math SOURCES ${toy_sources})
+mtps_test(cluster snapshot LINK mtps::loopback mtps::ps mtps::worker mtps::math mtps::store
           SOURCES ${toy_sources} ../lib/toy_save.c ../lib/rows_digest.c)
-mtps_test(cluster tables LINK mtps::ps mtps::worker mtps::math mtps::store
+mtps_test(cluster tables LINK mtps::loopback mtps::ps mtps::worker mtps::math mtps::store
           SOURCES ${toy_sources} ../lib/toy_save.c ../lib/rows_digest.c)
 add_test(NAME cluster.tables_all COMMAND test_cluster_tables WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(cluster.tables_all PROPERTIES LABELS thorough TIMEOUT 1800 ENVIRONMENT "MTPS_THOROUGH=1")

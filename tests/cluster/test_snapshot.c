@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
-#include "common/store/ckpt_merge.h"
+#include "common/store/ckpt/ckpt_merge.h"
 #include "tests/lib/toy_cluster.h"
 #include "tests/lib/toy_save.h"
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "serve/http/kserve.h"
-#include "serve/http/rows_json.h"
+#include "serve/http/protocol/kserve.h"
+#include "serve/http/protocol/rows_json.h"
 #include "serve/http/served.h"
 #include "tests/fuzz/fuzz.h"
 

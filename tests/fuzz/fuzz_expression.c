@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "data/feature/expr.h"
+#include "data/feature/expr/expr.h"
 #include "tests/fuzz/fuzz.h"
 
 enum { ROWS = 6, COLUMNS = 8 };

@@ -2,7 +2,7 @@
  * Every row comes out whole or is counted as bad. */
 #include <string.h>
 
-#include "data/feature/expr.h"
+#include "data/feature/expr/expr.h"
 #include "data/raw/raw.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -1,2 +1,2 @@
 # Against tensors of an independent implementation; generate.py wrote them.
-mtps_test(golden golden LINK mtps::model SOURCES golden_file.c)
+mtps_test(golden golden LINK mtps::reference SOURCES golden_file.c)

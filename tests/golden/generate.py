@@ -89,7 +89,7 @@ CASES = [  # name, type, activation, parts
 ]
 CONSTRAINT = 0.6
 # Values that dropout keeps: of each layer, in steps 0, 1 and 2, the columns of rows 0 to 5.
-# They are what model/dropout.h says for seed 9; the test checks that.
+# They are what model/layers/dropout.h says for seed 9; the test checks that.
 MASKS = {
     "bottom/layer0": (
         "11110 11111 01111 11110 10110 11001",

@@ -10,13 +10,14 @@
 
 #include <cmocka.h>
 
-#include "common/math/bf16.h"
-#include "common/math/blas.h"
+#include "common/math/bf16/bf16.h"
+#include "common/math/gemm/blas.h"
 #include "common/math/optim.h"
 #include "tests/golden/golden_file.h"
-#include "model/balance.h"
-#include "model/dropout.h"
+#include "model/train/balance.h"
+#include "model/layers/dropout.h"
 #include "model/model.h"
+#include "tests/lib/reference.h"
 
 enum {
     B = 6,

@@ -13,7 +13,7 @@
 #include "common/base/mem.h"
 #include "common/base/partition.h"
 #include "common/math/optim.h"
-#include "ps/table.h"
+#include "ps/table/table.h"
 
 static int by_place(const void *a, const void *b)
 {

@@ -1,4 +1,5 @@
 #include "tests/lib/toy_cluster.h"
+#include "tests/lib/transport_loop.h"
 
 #include <pthread.h>
 #include <setjmp.h>

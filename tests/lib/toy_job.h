@@ -6,7 +6,7 @@
 
 #include "common/net/topology.h"
 #include "tests/lib/toy.h"
-#include "worker/client.h"
+#include "worker/client/client.h"
 
 struct toy_job {
     const struct toy *toy;

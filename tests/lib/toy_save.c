@@ -4,6 +4,7 @@
 
 #include "common/base/mem.h"
 #include "common/math/optim.h"
+#include "common/store/sha256.h"
 #include "tests/lib/rows_digest.h"
 
 enum status half_measure(struct client *c, struct digest *d, uint64_t *rows,

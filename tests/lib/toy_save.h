@@ -2,7 +2,7 @@
 #ifndef MTPS_TESTS_TOY_SAVE_H
 #define MTPS_TESTS_TOY_SAVE_H
 
-#include "common/store/ckpt.h"
+#include "common/store/ckpt/ckpt.h"
 #include "tests/lib/tmpdir.h"
 #include "tests/lib/toy_job.h"
 

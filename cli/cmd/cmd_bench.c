@@ -1,0 +1,224 @@
+/* mtps bench: how fast the parts are, beside what the machine can do. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/cli.h"
+#include "cli/job/job.h"
+#include "common/base/mem.h"
+#include "worker/bench/bench_cluster.h"
+#include "worker/ckpt/saver.h"
+
+enum { MAX_ROUNDS = 1000000, MAX_TIME = 1000000 };
+
+enum { OPT_COMPUTE = 2000, OPT_STEPS, OPT_SLOW };
+
+struct args {
+    struct common_args common;
+    size_t servers, rounds, steps;
+    double seconds, compute_ms, slow_ms;
+    const char *slow_host;
+    char form_set[64]; /* --form as an assignment */
+    enum benchmark { BENCH_NONE, BENCH_STEP, BENCH_DATA, BENCH_CLUSTER } what;
+};
+
+static void parse_slow(struct argp_state *state, char *arg, struct args *a)
+{
+    char *colon = strrchr(arg, ':');
+    if (a->slow_host) argp_error(state, "--slow: given twice; one host can be slow");
+    if (!colon) {
+        argp_error(state, "--slow: '%s' is not HOST:MS, such as node3:80", arg);
+        return;
+    }
+    a->slow_ms = cli_positive(state, "--slow", colon + 1, MAX_TIME);
+    a->slow_host = arg;
+    *colon = '\0';
+}
+
+static error_t parse(int key, char *arg, struct argp_state *state)
+{
+    struct args *a = state->input;
+    switch (key) {
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = &a->common;
+        return 0;
+    case 's':
+        a->servers = cli_servers(state, arg);
+        return 0;
+    case 'n':
+        a->rounds = (size_t)cli_whole(state, "--rounds", arg, 1, MAX_ROUNDS);
+        return 0;
+    case 't':
+        a->seconds = cli_positive(state, "--seconds", arg, MAX_TIME);
+        return 0;
+    case OPT_COMPUTE:
+        a->compute_ms = cli_positive(state, "--compute", arg, MAX_TIME);
+        return 0;
+    case OPT_STEPS:
+        a->steps = (size_t)cli_whole(state, "--steps", arg, 1, MAX_ROUNDS);
+        return 0;
+    case OPT_SLOW:
+        parse_slow(state, arg, a);
+        return 0;
+    case 'f':
+        if (strcmp(arg, "gather") && strcmp(arg, "project") && strcmp(arg, "auto"))
+            argp_error(state, "--form: '%s' is none of gather, project, auto", arg);
+        snprintf(a->form_set, sizeof a->form_set, "train.form=%s", arg);
+        return 0;
+    case ARGP_KEY_ARG:
+        if (a->what != BENCH_NONE) return ARGP_ERR_UNKNOWN;
+        if (!strcmp(arg, "step")) a->what = BENCH_STEP;
+        else if (!strcmp(arg, "data")) a->what = BENCH_DATA;
+        else if (!strcmp(arg, "cluster")) a->what = BENCH_CLUSTER;
+        else argp_error(state, "there is no benchmark '%s'; there are: step, data, cluster", arg);
+        return 0;
+    case ARGP_KEY_END:
+        if (a->what == BENCH_NONE) argp_error(state, "which benchmark? there are: step, data, cluster");
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp_option options[] = {
+    {"form", 'f', "gather|project|auto", 0, "form of layer 1 (default: as configured)", 0},
+    {"rounds", 'n', "N", 0, "rounds that medians are taken of (default: 7)", 0},
+    {"seconds", 't', "S", 0, "length of a round's half (default: 0.5)", 0},
+    {"servers", 's', "S", 0, "ranks that are parameter servers (under mpirun)", 0},
+    {"compute", OPT_COMPUTE, "MS", 0, "cluster: time that a worker sleeps in each step (default: 50)", 0},
+    {"slow", OPT_SLOW, "HOST:MS", 0, "cluster: the same for the workers of one host", 0},
+    {"steps", OPT_STEPS, "N", 0, "cluster: steps that are measured (default: 50)", 0},
+    {0}};
+static const struct argp_child children[] = {{&cli_common_argp, 0, NULL, 0}, {0}};
+static const struct argp argp = {
+    options, parse, "step|data|cluster FILE",
+    "Measure this machine."
+    "\v"
+    "step  the training step, in turn with the model's matrix products on one core (the bound)\n"
+    "data  preparing the raw rows of data.train and reading the prepared ones, on one thread;\n"
+    "      without mpirun\n"
+    "cluster  servers and messages under workers that sleep instead of computing; under mpirun\n",
+    children, NULL, NULL};
+
+static void print_json(const json_t *r)
+{
+    json_dumpf(r, stdout, JSON_COMPACT | JSON_REAL_PRECISION(8));
+    putchar('\n');
+}
+
+static double number(const json_t *object, const char *key)
+{
+    return json_number_value(json_object_get(object, key));
+}
+
+static void print_cluster(const json_t *r)
+{
+    size_t i;
+    json_t *s;
+    printf("step   %.2f ms, %.0f samples/s; %.0f workers, worker 0 has %.0f MiB\n", number(r, "step_ms"),
+           number(r, "samples_per_s"), number(r, "workers"), number(r, "worker_resident") / 0x1p20);
+    printf("%6s %10s %12s %6s %12s %8s\n", "server", "MB/s", "keys/s", "busy", "rows", "MiB");
+    json_array_foreach(json_object_get(r, "servers"), i, s)
+        printf("%6zu %10.1f %12.0f %5.0f%% %12.0f %8.0f\n", i, number(s, "bytes_per_s") / 1e6,
+               number(s, "keys_per_s"), 100 * number(s, "busy"), number(s, "rows"),
+               number(s, "resident") / 0x1p20);
+    puts(json_string_value(json_object_get(r, "advice")));
+}
+
+static void print_step(const json_t *r)
+{
+    printf("step   %.0f samples/s", json_number_value(json_object_get(r, "samples_per_s")));
+    if (json_is_null(json_object_get(r, "ratio")))
+        puts("; the model has no matrix products, so there is no bound");
+    else
+        printf(", %.2f x the bound of %.0f samples/s\n",
+               json_number_value(json_object_get(r, "ratio")),
+               json_number_value(json_object_get(r, "bound_samples_per_s")));
+    const char *stage;
+    json_t *us;
+    json_object_foreach(json_object_get(r, "stages"), stage, us)
+        printf("%-8s %.0f us a step\n", stage, json_number_value(us));
+}
+
+static bool is_slow(const struct args *a, const struct job *j, size_t worker)
+{
+    return a->slow_host && !strcmp(a->slow_host, transport_host(j->net, j->topology.worker_rank[worker]));
+}
+
+/* All ranks come to the same result. */
+static enum status check_cluster(const struct args *a, const struct job *j, struct error *err)
+{
+    if (!j->net) {
+        error_set(err, ST_USAGE, "bench cluster: there is one process, and no messages to measure");
+        return error_hint(err, ST_USAGE, "start it under mpirun with two ranks or more");
+    }
+    for (size_t w = 0; w < j->topology.n_workers; w++)
+        if (!a->slow_host || is_slow(a, j, w)) return ST_OK;
+    error_set(err, ST_USAGE, "--slow: no worker runs on '%s'", a->slow_host);
+    return error_hint(err, ST_USAGE, "name it as `hostname` does there, such as %s", transport_host(j->net, 0));
+}
+
+static enum status run(const struct args *a, struct job *j, struct error *err)
+{
+    struct session_spec data = {.settings = j->settings, .net = j->net, .uses = SESSION_TRAIN};
+    bool cluster = a->what == BENCH_CLUSTER;
+    if (cluster) TRY(check_cluster(a, j, err));
+    if (cluster) j->settings->train.fresh_steps = 0; /* the speed of a long run */
+    TRY(job_data(j, &data, err));
+    TRY(job_model(j, NULL, err));
+    if (j->is_server) return ST_OK;
+    uint8_t ready = 1;
+    if (j->leader) TRY(saver_init(j->session, j->client, err));
+    TRY(crew_tell(&j->crew, &ready, sizeof ready, "the parameters", err));
+    struct bench_spec spec = {j->session, j->client, &j->crew, j->threads, a->rounds, a->seconds};
+    json_t *result = NULL;
+    double ms = cluster && is_slow(a, j, j->crew.worker) ? a->slow_ms : a->compute_ms;
+    TRY(cluster ? bench_cluster(&spec, a->steps, ms / 1e3, &result, err) : bench_step(&spec, &result, err));
+    if (result) (a->common.json ? print_json : cluster ? print_cluster : print_step)(result);
+    json_decref(result);
+    return ST_OK;
+}
+
+static int run_step(const struct args *a, struct settings *settings, enum status st,
+                    struct error *err)
+{
+    struct job job;
+    st = job_open(&job, settings, a->servers, st, err);
+    if (st == ST_OK) st = run(a, &job, err);
+    return job_close(&job, st, err);
+}
+
+static int run_data(const struct args *a, const struct settings *settings, enum status st,
+                    struct error *err)
+{
+    json_t *lines = NULL, *line;
+    size_t i;
+    if (st == ST_OK) st = bench_data(settings, a->rounds, &lines, err);
+    json_array_foreach(lines, i, line)
+    {
+        if (a->common.json) {
+            print_json(line);
+        } else {
+            printf("%-8s %.0f rows/s\n", json_string_value(json_object_get(line, "name")),
+                   json_number_value(json_object_get(line, "value")));
+        }
+    }
+    json_decref(lines);
+    return cli_finish(st, err);
+}
+
+int cmd_bench(int argc, char **argv)
+{
+    struct args a = {.servers = SIZE_MAX, .rounds = 7, .seconds = 0.5, .steps = 50, .compute_ms = 50};
+    struct settings *settings = NULL;
+    struct error err = {0};
+    enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
+    /* --form took a place of argv, so there is one among the assignments. */
+    if (st == ST_OK && a.form_set[0]) a.common.sets[a.common.n_sets++] = a.form_set;
+    if (st == ST_OK) st = cli_settings(&a.common, &settings, &err);
+    int code = a.what == BENCH_DATA ? run_data(&a, settings, st, &err)
+                                    : run_step(&a, settings, st, &err);
+    settings_destroy(settings);
+    free(a.common.sets);
+    return code;
+}

@@ -1,0 +1,514 @@
+/* mtps ckpt: look at checkpoints, take rows out and in. Without MPI. */
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/cmd/ckpt_diff.h"
+#include "cli/cmd/ckpt_table.h"
+#include "common/base/mem.h"
+#include "common/store/ckpt/ckpt.h"
+#include "common/store/ckpt/ckpt_merge.h"
+
+struct ckpt_args {
+    struct common_args common;
+    const char *verb, *path, *second; /* diff has two paths */
+    struct ckpt_table_args table; /* dump, import */
+};
+
+static error_t parse(int key, char *arg, struct argp_state *state)
+{
+    struct ckpt_args *a = state->input;
+    switch (key) {
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = &a->common;
+        return 0;
+    case 't':
+        a->table.table = arg;
+        return 0;
+    case 'F':
+        a->table.csv = arg;
+        return 0;
+    case 'o':
+        a->table.output = arg;
+        return 0;
+    case ARGP_KEY_ARG:
+        if (!a->verb)
+            a->verb = arg;
+        else if (!a->path)
+            a->path = arg;
+        else if (!strcmp(a->verb, "diff") && !a->second)
+            a->second = arg;
+        else
+            argp_error(state, "unexpected argument '%s'", arg);
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp_option options[] = {
+    {"table", 't', "T", 0, "dump, import: the table", 0},
+    {"csv", 'F', "FILE", 0, "import: rows, a header line like id,w0,w1 or key,w0,w1 first", 0},
+    {"output", 'o', "PATH", 0, "dump: file (default: standard output); import, merge: run directory of "
+                               "the new checkpoint", 0},
+    {0}};
+static const struct argp_child children[] = {{&cli_common_argp, 0, NULL, 0}, {0}};
+static const struct argp argp = {
+    options,
+    parse,
+    "ls DIR\nshow PATH\nverify PATH\ndigest PATH\ndiff PATH PATH\nmerge PATH -o RUN\ndump --table T PATH\n"
+    "import --table T --csv FILE [PATH] -o RUN",
+    "Look at checkpoints, take rows of a table out and in. PATH is a checkpoint or a run "
+    "directory (its best checkpoint when one is named, else the newest); DIR is a run directory "
+    "or its folder of checkpoints."
+    "\v"
+    "ls      every checkpoint with its step, rows, bytes, the base of an incremental one, and what is "
+    "wrong with it\n"
+    "show    tables, tensors and files of a checkpoint\n"
+    "verify  read all of it and check every hash, row and number: exit 0, or 66; of a run "
+    "directory every checkpoint. It finds damage inside large files, which ls and show may miss\n"
+    "digest  a number that depends on the contents only, not on the number of servers\n"
+    "diff    what changed from one to the other: rows of each table, and the ones that moved most, tensors\n"
+    "merge   one full checkpoint of an incremental one and its bases, in a run directory of its own\n"
+    "dump    rows of a table as csv: key, count, last_step, weights\n"
+    "import  a checkpoint with the rows of a csv, and all that PATH holds besides, which "
+    "stays as it is; hot_start.from takes it",
+    children,
+    NULL,
+    NULL};
+
+static uint64_t total_bytes(const struct ckpt *c)
+{
+    uint64_t n = 0;
+    for (size_t i = 0; i < ckpt_n_files(c); i++) n += ckpt_file(c, i)->bytes;
+    return n;
+}
+
+static enum status print_json(json_t *doc, struct error *err)
+{
+    if (!doc) return error_set(err, ST_INTERNAL, "the result cannot be printed as JSON");
+    int failed = json_dumpf(doc, stdout, JSON_COMPACT | JSON_REAL_PRECISION(17));
+    json_decref(doc);
+    putchar('\n');
+    return failed ? cli_not_written(err) : ST_OK;
+}
+
+static json_t *number(uint64_t v)
+{
+    return json_integer((json_int_t)v);
+}
+
+/* ---- ls ---- */
+
+static enum status folder_of(const char *path, char *out, size_t size, struct error *err)
+{
+    int n = snprintf(out, size, "%s/checkpoints", path);
+    if (n < 0 || (size_t)n >= size)
+        return error_set(err, ST_NOINPUT, "%s: the path is too long", path);
+    if (!file_is_dir(out)) snprintf(out, size, "%s", path);
+    if (file_is_dir(out)) return ST_OK;
+    return error_set(err, ST_NOINPUT, "%s: no such folder", path);
+}
+
+/* One line, or one object added to the list. */
+static void list_one(const char *dir, const char *name, json_t *list)
+{
+    char path[4096 + 300];
+    struct error why = {0};
+    struct ckpt *c = NULL;
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    bool ok = ckpt_open(path, false, &c, &why) == ST_OK;
+    uint64_t rows = ok ? ckpt_count_rows(c).rows : 0, bytes = ok ? total_bytes(c) : 0;
+    if (list) {
+        json_t *o = json_pack("{s:s, s:b}", "path", path, "valid", ok);
+        if (ok) {
+            json_object_set_new(o, "step", number(ckpt_meta(c)->step));
+            json_object_set_new(o, "rows", number(rows));
+            json_object_set_new(o, "bytes", number(bytes));
+            if (ckpt_base(c)) json_object_set_new(o, "base", json_string(ckpt_meta(c)->base));
+        } else {
+            json_object_set_new(o, "error", json_string(why.text));
+        }
+        json_array_append_new(list, o);
+    } else if (ok) {
+        const char *base = ckpt_meta(c)->base;
+        printf("%-20s  step %-12" PRIu64 "  %12" PRIu64 " rows  %14" PRIu64 " bytes%s%s\n", name,
+               ckpt_meta(c)->step, rows, bytes, base ? "  since " : "", base ? base : "");
+    } else {
+        printf("%-20s  not usable: %s\n", name, why.text);
+    }
+    ckpt_close(c);
+}
+
+/* PATH where a folder of checkpoints is asked for. */
+static enum status holds_none(const char *path, struct error *err)
+{
+    if (!ckpt_is(path)) return error_set(err, ST_NOINPUT, "%s: holds no checkpoint", path);
+    error_set(err, ST_NOINPUT, "%s: is a checkpoint, not a folder of them", path);
+    return error_hint(err, ST_NOINPUT, "`mtps ckpt show %s` describes it", path);
+}
+
+static enum status run_ls(const struct ckpt_args *a, struct error *err)
+{
+    char dir[4096];
+    const char **names;
+    size_t n, n_seen = 0;
+    TRY(folder_of(a->path, dir, sizeof dir, err));
+    TRY(file_list(dir, &names, &n, err));
+    json_t *list = a->common.json ? json_array() : NULL;
+    for (size_t i = 0; i < n; i++)
+        if (!strncmp(names[i], "step-", 5)) {
+            list_one(dir, names[i], list);
+            n_seen++;
+        }
+    mem_free(names);
+    struct error none;
+    if (!n_seen && holds_none(dir, &none) != ST_OK) cli_warn(NULL, none.text); /* no error: a run may have none yet */
+    return list ? print_json(list, err) : ST_OK;
+}
+
+/* ---- show ---- */
+
+static json_t *tables_json(const struct ckpt *c)
+{
+    json_t *list = json_array();
+    for (size_t t = 0; t < ckpt_n_tables(c); t++) {
+        const struct ckpt_table *table = ckpt_table(c, t);
+        json_t *slots = json_array();
+        for (size_t i = 0; i < table->n_slots; i++)
+            json_array_append_new(slots, json_string(table->slot_name[i]));
+        json_array_append_new(list,
+                              json_pack("{s:s, s:o, s:o, s:o}", "name", table->name,
+                                        "dim", number(table->dim), "rows",
+                                        number(ckpt_table_rows(c, t)), "slots", slots));
+    }
+    return list;
+}
+
+static json_t *tensors_json(const struct ckpt *c)
+{
+    json_t *list = json_array();
+    for (size_t i = 0; i < ckpt_n_tensors(c); i++) {
+        struct named_array a = ckpt_tensor_shape(c, i);
+        json_array_append_new(list, json_pack("{s:s, s:[o, o]}", "name", a.name, "shape",
+                                              number(a.rows), number(a.cols)));
+    }
+    return list;
+}
+
+static json_t *files_json(const struct ckpt *c)
+{
+    json_t *list = json_array();
+    for (size_t i = 0; i < ckpt_n_files(c); i++) {
+        const struct ckpt_file_info *f = ckpt_file(c, i);
+        json_array_append_new(list, json_pack("{s:s, s:o, s:o, s:s}", "name", f->name,
+                                              "bytes", number(f->bytes), "rows",
+                                              number(f->rows), "sha256", f->sha256));
+    }
+    return list;
+}
+
+/* That of an incremental checkpoint takes reading it and its bases: `digest` does. */
+static enum status known_digest(struct ckpt *c, char hex[33], struct error *err)
+{
+    struct digest d;
+    hex[0] = '\0';
+    if (ckpt_base(c)) return ST_OK;
+    TRY(ckpt_digest(c, &d, err));
+    digest_hex(&d, hex);
+    return ST_OK;
+}
+
+static json_t *bases_json(const struct ckpt *c)
+{
+    json_t *list = json_array();
+    for (const struct ckpt *b = ckpt_base(c); b; b = ckpt_base(b))
+        json_array_append_new(list, json_string(ckpt_path(b)));
+    return list;
+}
+
+static json_t *show_json(const struct ckpt *c, const char *path, const char *digest)
+{
+    const struct ckpt_meta *m = ckpt_meta(c);
+    char seed[24];
+    snprintf(seed, sizeof seed, "%" PRIu64, m->seed);
+    json_t *slots = json_array();
+    for (size_t i = 0; i < ckpt_n_slots(c); i++)
+        json_array_append_new(slots, json_string(ckpt_slot(c, i)));
+    return json_pack("{s:s, s:o, s:o, s:f, s:s, s:o, s:o, s:o, s:s, s:s, s:s, s:o, s:o, s:o, "
+                     "s:o, s:o, s:o, s:s}",
+                     "path", path, "step", number(m->step), "updates", number(m->updates),
+                     "epoch", m->epoch, "seed", seed, "lanes", number(m->lanes),
+                     "batch_size", number(m->batch_size), "attempt", number(m->attempt),
+                     "run_uuid", m->run_uuid, "build", m->build, "data_digest",
+                     m->data_digest, "digest", *digest ? json_string(digest) : json_null(), "bases",
+                     bases_json(c), "tables", tables_json(c), "tensors",
+                     tensors_json(c), "dense_slots", slots, "files", files_json(c),
+                     "config", m->config);
+}
+
+static void print_tables(const struct ckpt *c)
+{
+    for (size_t t = 0; t < ckpt_n_tables(c); t++) {
+        const struct ckpt_table *table = ckpt_table(c, t);
+        if (!table->dim) {
+            printf("ids     %-32s %" PRIu64 "\n", table->name, ckpt_table_rows(c, t));
+            continue;
+        }
+        printf("table   %-32s dim %-5zu rows %-12" PRIu64 " slots", table->name,
+               table->dim, ckpt_table_rows(c, t));
+        for (size_t i = 0; i < table->n_slots; i++) printf(" %s", table->slot_name[i]);
+        puts(table->n_slots ? "" : " none");
+    }
+}
+
+static void print_summary(const struct ckpt *c, const char *path, const char *digest)
+{
+    const struct ckpt_meta *m = ckpt_meta(c);
+    printf("checkpoint %s\n", path);
+    printf("step %" PRIu64 "  updates %" PRIu64 "  epoch %g  seed %" PRIu64
+           "  lanes %" PRIu64 "  batch_size %" PRIu64 "\n",
+           m->step, m->updates, m->epoch, m->seed, m->lanes, m->batch_size);
+    printf("run %s  attempt %" PRIu64 "  build %s\n", m->run_uuid, m->attempt, m->build);
+    if (*digest) printf("digest %s\n", digest);
+    for (const struct ckpt *b = ckpt_base(c); b; b = ckpt_base(b)) printf("base %s\n", ckpt_path(b));
+    print_tables(c);
+    for (size_t i = 0; i < ckpt_n_tensors(c); i++) {
+        struct named_array a = ckpt_tensor_shape(c, i);
+        printf("tensor  %-32s [%zu, %zu]\n", a.name, a.rows, a.cols);
+    }
+    printf("slots of the tensors:");
+    for (size_t i = 0; i < ckpt_n_slots(c); i++) printf(" %s", ckpt_slot(c, i));
+    puts(ckpt_n_slots(c) ? "" : " none");
+    for (size_t i = 0; i < ckpt_n_files(c); i++) {
+        const struct ckpt_file_info *f = ckpt_file(c, i);
+        printf("file    %-32s %14" PRIu64 " bytes %12" PRIu64 " rows\n", f->name,
+               f->bytes, f->rows);
+    }
+}
+
+static enum status show(const struct ckpt_args *a, struct ckpt *c, const char *path,
+                        struct error *err)
+{
+    char digest[33];
+    TRY(known_digest(c, digest, err));
+    if (a->common.json) return print_json(show_json(c, path, digest), err);
+    print_summary(c, path, digest);
+    return ST_OK;
+}
+
+/* ---- digest, verify ---- */
+
+static enum status print_digest(void *arg, struct ckpt *c, struct error *err)
+{
+    const struct ckpt_args *a = arg;
+    struct digest d;
+    char hex[33];
+    struct ckpt_counts n = ckpt_count_rows(c);
+    TRY(ckpt_digest(c, &d, err));
+    TRY(ckpt_check_rest(c, err));
+    digest_hex(&d, hex);
+    if (a->common.json)
+        return print_json(json_pack("{s:s, s:o, s:o, s:o}", "digest", hex, "rows",
+                                    number(n.rows), "waiting", number(n.waiting), "step",
+                                    number(ckpt_meta(c)->step)),
+                          err);
+    puts(hex);
+    return ST_OK;
+}
+
+static json_t *verified_json(const struct ckpt *c, const char *path)
+{
+    return json_pack("{s:s, s:b, s:o, s:o, s:o}", "path", path, "valid", 1, "step",
+                     number(ckpt_meta(c)->step), "rows", number(ckpt_count_rows(c).rows), "bytes",
+                     number(total_bytes(c)));
+}
+
+static void print_valid(const struct ckpt *c, const char *path)
+{
+    printf("%s: valid, step %" PRIu64 ", %" PRIu64 " rows, %" PRIu64 " bytes\n", path,
+           ckpt_meta(c)->step, ckpt_count_rows(c).rows, total_bytes(c));
+}
+
+static enum status print_verified(const struct ckpt_args *a, struct ckpt *c,
+                                  const char *path, struct error *err)
+{
+    if (a->common.json) return print_json(verified_json(c, path), err);
+    print_valid(c, path);
+    return ST_OK;
+}
+
+/* ---- verify a run directory ---- */
+
+/* One line, or one object added to the list. A failure that is not the file's ends it. */
+static enum status verify_one(const char *path, json_t *list, struct error *err)
+{
+    struct ckpt *c;
+    enum status st = ckpt_verify_one(path, err); /* its bases have their turn */
+    if (st == ST_OK) st = ckpt_open(path, false, &c, err);
+    if (st != ST_OK) {
+        if (list)
+            json_array_append_new(list, json_pack("{s:s, s:b, s:s}", "path", path, "valid", 0,
+                                                  "error", err->text));
+        else
+            printf("%s: damaged\n", path);
+        return st;
+    }
+    if (list)
+        json_array_append_new(list, verified_json(c, path));
+    else
+        print_valid(c, path);
+    ckpt_close(c);
+    return ST_OK;
+}
+
+/* The first failure is the error; the others are said where they are found. */
+static enum status verify_all(const char *dir, json_t *list, struct error *err)
+{
+    const char **names;
+    size_t n, n_seen = 0, n_bad = 0;
+    enum status worst = ST_OK;
+    TRY(file_list(dir, &names, &n, err));
+    for (size_t i = 0; i < n; i++) {
+        char path[4096 + 300];
+        struct error why;
+        if (strncmp(names[i], "step-", 5)) continue;
+        snprintf(path, sizeof path, "%s/%s", dir, names[i]);
+        n_seen++;
+        enum status st = verify_one(path, list, &why);
+        if (st != ST_OK && !n_bad++) {
+            worst = st;
+            *err = why;
+        }
+    }
+    mem_free(names);
+    if (!n_seen) return holds_none(dir, err);
+    if (n_bad) error_hint(err, worst, "%zu of %zu checkpoints are damaged", n_bad, n_seen);
+    return worst;
+}
+
+static enum status run_verify(const struct ckpt_args *a, struct error *err)
+{
+    char dir[4096];
+    TRY(folder_of(a->path, dir, sizeof dir, err));
+    json_t *list = a->common.json ? json_array() : NULL;
+    enum status st = verify_all(dir, list, err);
+    if (!list) return st;
+    struct error ignored;
+    enum status printed = print_json(json_pack("{s:s, s:b, s:o}", "path", a->path, "valid",
+                                               st == ST_OK, "checkpoints", list),
+                                     st == ST_OK ? err : &ignored);
+    return st == ST_OK ? printed : st;
+}
+
+struct verb {
+    const char *name;
+    bool verify;
+    enum status (*print)(const struct ckpt_args *a, struct ckpt *c,
+                         const char *path, struct error *err);
+};
+
+static const struct verb verbs[] = {
+    {"show", false, show},
+    {"verify", true, print_verified},
+};
+
+static enum status run_on_checkpoint(const struct ckpt_args *a, const struct verb *verb,
+                                     struct error *err)
+{
+    char *path;
+    struct ckpt *c;
+    TRY(ckpt_resolve(a->path, cli_warn, NULL, &path, err));
+    enum status st = verb->verify ? ckpt_verify(path, err) : ST_OK;
+    if (st == ST_OK) st = ckpt_open(path, false, &c, err);
+    if (st == ST_OK) {
+        st = verb->print(a, c, path, err);
+        ckpt_close(c);
+    }
+    mem_free(path);
+    return st;
+}
+
+static const char usage[] = "mtps ckpt ls|show|verify|digest|diff|merge|dump|import PATH";
+
+static enum status check_verb(const char *verb, struct error *err)
+{
+    static const char *const known[] = {"ls",   "show",  "verify", "digest",
+                                        "diff", "merge", "dump",   "import"};
+    for (size_t i = 0; verb && i < sizeof known / sizeof *known; i++)
+        if (!strcmp(verb, known[i])) return ST_OK;
+    if (!verb)
+        error_set(err, ST_USAGE, "ckpt: give a command");
+    else if (file_exists(verb) || file_is_dir(verb))
+        error_set(err, ST_USAGE, "ckpt: a command is missing before '%s'", verb);
+    else
+        error_set(err, ST_USAGE, "ckpt: unknown command '%s'", verb);
+    return error_hint(err, ST_USAGE, "%s", usage);
+}
+
+/* ---- merge ---- */
+
+static enum status merge(void *arg, struct ckpt *c, struct error *err)
+{
+    const struct ckpt_args *a = arg;
+    char dir[4096], *path = NULL;
+    if (!a->table.output) {
+        error_set(err, ST_USAGE, "ckpt merge: -o is missing");
+        return error_hint(err, ST_USAGE, "mtps ckpt merge PATH -o RUN, a run directory without checkpoints");
+    }
+    int n = snprintf(dir, sizeof dir, "%s/checkpoints", a->table.output);
+    if (n < 0 || (size_t)n >= sizeof dir)
+        return error_set(err, ST_CANTCREATE, "%s: the path is too long", a->table.output);
+    if (file_is_dir(dir)) {
+        error_set(err, ST_CANTCREATE, "%s: holds checkpoints already", a->table.output);
+        return error_hint(err, ST_CANTCREATE, "name another folder with -o");
+    }
+    enum status st = ckpt_merge(c, dir, &path, err);
+    if (st != ST_OK) rmdir(dir); /* it would be in the way of the next try */
+    if (st == ST_OK && a->common.json)
+        st = print_json(json_pack("{s:s, s:o}", "checkpoint", path, "rows", number(ckpt_count_rows(c).rows)), err);
+    else if (st == ST_OK)
+        printf("%" PRIu64 " rows: %s\n", ckpt_count_rows(c).rows, path);
+    mem_free(path);
+    return st;
+}
+
+static enum status run(struct ckpt_args *a, struct error *err)
+{
+    TRY(check_verb(a->verb, err));
+    struct ckpt_table_args table = a->table;
+    table.path = a->path;
+    table.json = a->common.json;
+    if (!strcmp(a->verb, "dump")) return ckpt_table_dump(&table, err);
+    if (!strcmp(a->verb, "import")) return ckpt_table_import(&table, err);
+    if (!a->path) {
+        error_set(err, ST_USAGE,
+                  "ckpt %s: give the path of a checkpoint or run directory", a->verb);
+        return error_hint(err, ST_USAGE, "%s", usage);
+    }
+    if (!strcmp(a->verb, "ls")) return run_ls(a, err);
+    if (!strcmp(a->verb, "merge")) return ckpt_use(a->path, cli_warn, merge, a, err);
+    if (!strcmp(a->verb, "digest")) return ckpt_use(a->path, cli_warn, print_digest, a, err);
+    if (!strcmp(a->verb, "diff")) {
+        if (a->second) return ckpt_diff(a->path, a->second, a->common.json, err);
+        return error_set(err, ST_USAGE, "ckpt diff: give the paths of two checkpoints or run directories");
+    }
+    if (!strcmp(a->verb, "verify") && file_is_dir(a->path) && !ckpt_is(a->path))
+        return run_verify(a, err);
+    const struct verb *verb = verbs;
+    while (strcmp(a->verb, verb->name) != 0) verb++;
+    return run_on_checkpoint(a, verb, err);
+}
+
+int cmd_ckpt(int argc, char **argv)
+{
+    struct ckpt_args a = {0};
+    struct error err = {0};
+    enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
+    if (st == ST_OK) st = run(&a, &err);
+    free(a.common.sets);
+    return cli_finish(st, &err);
+}

@@ -1,0 +1,249 @@
+/* mtps eval: metrics of a checkpoint on data.eval, or on other rows. */
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/job/scoring.h"
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "data/feature/expr/expr.h"
+#include "worker/session/data_warnings.h"
+#include "worker/eval/evaluator.h"
+#include "worker/report/report.h"
+#include "worker/eval/slices.h"
+
+enum { MAX_COLUMNS = 64, MAX_FILES = 4096 };
+
+/* Rows to measure on. */
+struct rows {
+    const char *name, *what;
+    enum session_use use;
+    unsigned open; /* the training rows' header line names the columns of both */
+};
+static const struct rows all_rows[] = {{"eval", "data.eval", SESSION_EVAL, SESSION_EVAL},
+                                       {"valid", "data.valid", SESSION_VALID, SESSION_VALID | SESSION_TRAIN},
+                                       {"train", "data.train", SESSION_TRAIN, SESSION_TRAIN}};
+static const struct rows given_rows = {"eval", "FILE", SESSION_EVAL, SESSION_EVAL};
+
+struct args {
+    struct scoring_args scoring;
+    const char *by; /* expression, or NULL */
+    const struct rows *on; /* NULL: not said */
+    const char *files[MAX_FILES]; /* in place of data.eval's */
+    size_t n_files;
+};
+
+static void add_file(struct args *a, const char *file, const struct argp_state *state)
+{
+    if (a->n_files == MAX_FILES) argp_error(state, "more than %d files", MAX_FILES);
+    a->files[a->n_files++] = file;
+}
+
+static void choose_rows(struct args *a, const char *name, const struct argp_state *state)
+{
+    a->on = NULL;
+    for (size_t i = 0; i < sizeof all_rows / sizeof *all_rows; i++)
+        if (!strcmp(name, all_rows[i].name)) a->on = &all_rows[i];
+    if (!a->on) argp_error(state, "--on: '%s' is none of eval, valid, train", name);
+}
+
+static error_t parse(int key, char *arg, struct argp_state *state)
+{
+    struct args *a = state->input;
+    switch (key) {
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = &a->scoring;
+        return 0;
+    case ARGP_KEY_ARG:
+        if (!a->scoring.ckpt || cli_is_config(arg)) return ARGP_ERR_UNKNOWN;
+        add_file(a, arg, state);
+        return 0;
+    case 'i':
+        add_file(a, arg, state);
+        return 0;
+    case 'b':
+        a->by = arg;
+        return 0;
+    case 'o':
+        choose_rows(a, arg, state);
+        return 0;
+    case ARGP_KEY_END:
+        if (a->on && a->n_files) argp_error(state, "--on goes without files");
+        if (!a->on) a->on = a->n_files ? &given_rows : &all_rows[0];
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp_option options[] = {
+    {"data", 'i', "FILE...", 0, "files to measure on, - for standard input; '--data' may be left out", 0},
+    {"by", 'b', "EXPR", 0, "also per value of an expression over the data's columns", 0},
+    {"on", 'o', "eval|valid|train", 0,
+     "rows to measure on: data.eval, the validation rows, or the training rows without them "
+     "(default: eval)", 0},
+    {0}};
+static const struct argp_child children[] = {{&scoring_argp, 0, NULL, 0}, {0}};
+static const struct argp argp = {
+    options, parse, "PATH [FILE...]",
+    "Metrics of a checkpoint on data.eval, on every row of other files (FILE), or on rows of the "
+    "training (--on). The configuration is the one inside the checkpoint; -c and --set change it.",
+    children, NULL, NULL};
+
+static json_t *tasks_json(const struct settings *s, const struct metric_result *results)
+{
+    json_t *tasks = json_object();
+    for (size_t k = 0; k < s->n_scores; k++)
+        json_object_set_new(tasks, s->scores[k].name, report_metric_json(&results[k]));
+    return tasks;
+}
+
+static void print_tasks(const struct settings *s, const struct metric_result *results, const char *indent)
+{
+    for (size_t k = 0; k < s->n_scores; k++) {
+        char *line = report_metric_line(s->scores[k].name, &results[k]);
+        if (line) printf("%s%s\n", indent, line);
+        mem_free(line);
+    }
+}
+
+static void print_text(const struct settings *s, const struct metric_result *results,
+                       size_t n_members, const struct slice *slices, size_t n)
+{
+    print_tasks(s, results, "");
+    for (size_t k = 0; n_members && k < s->n_scores; k++) {
+        char *line = report_members_line(s, results, n_members, k);
+        if (line) printf("%s\n", line);
+        mem_free(line);
+    }
+    for (size_t i = 0; i < n; i++) {
+        printf("%s\n", slices[i].value);
+        print_tasks(s, slices[i].results, "  ");
+    }
+}
+
+static void print_json(const struct settings *s, uint64_t rows, const struct metric_result *results,
+                       size_t n_members, const struct health_result *health, bool by, const struct slice *slices,
+                       size_t n)
+{
+    json_t *doc = json_pack("{s:I, s:o}", "rows", (json_int_t)rows, "eval", tasks_json(s, results));
+    if (n_members) json_object_set_new(doc, "members", report_members_json(s, results, n_members));
+    json_t *values = json_object();
+    for (size_t i = 0; i < n; i++)
+        json_object_set_new(values, slices[i].value, tasks_json(s, slices[i].results));
+    if (by) json_object_set(doc, "by", values);
+    json_decref(values);
+    json_t *found = json_object();
+    report_health_json(s, health, found);
+    json_object_set_new(doc, "health", found);
+    json_dumpf(doc, stdout, JSON_COMPACT | JSON_REAL_PRECISION(12));
+    putchar('\n');
+    json_decref(doc);
+}
+
+static struct dataset *data_of(const struct args *a, const struct session *s)
+{
+    if (a->on->use == SESSION_VALID) return s->valid;
+    return a->on->use == SESSION_TRAIN ? s->train : s->eval;
+}
+
+static enum status print(const struct args *a, const struct job *j, uint64_t rows,
+                         const struct metric_result *results, struct health *health,
+                         const struct slice *slices, size_t n, struct error *err)
+{
+    struct health_result found;
+    char text[512];
+    size_t members = model_n_members(j->session->model);
+    TRY(health_finalize(health, &found, err));
+    report_health_line(j->settings, &found, text, sizeof text);
+    if (*text) log_line(LOG_INFO, a->on->name, "%s", text);
+    if (a->scoring.common.json)
+        print_json(j->settings, rows, results, members, &found, a->by != NULL, slices, n);
+    else
+        print_text(j->settings, results, members, slices, n);
+    return ST_OK;
+}
+
+static enum status measure(const struct args *a, struct job *j, const struct text_cfg *by,
+                           struct error *err)
+{
+    size_t n_results = j->settings->n_scores * (1 + model_n_members(j->session->model));
+    struct metric_result *results = mem_zeroed(n_results, sizeof *results);
+    if (!results) return mem_error(err, "results", sizeof *results);
+    struct scorer_spec scorer = {.session = j->session,
+                                 .data = data_of(a, j->session),
+                                 .client = j->client,
+                                 .crew = &j->crew,
+                                 .threads = j->threads},
+                       watched = scorer;
+    struct slice *slices = NULL;
+    size_t n = 0;
+    watched.members = true;
+    enum status st = health_create(j->session->model, &watched.health, err);
+    if (st == ST_OK) st = unseen_create(j->session, &watched.unseen, err);
+    if (st == ST_OK) st = evaluate(&watched, results, err);
+    if (st == ST_OK && j->leader) {
+        unseen_warn(watched.unseen, a->on->what);
+        warn_results(j->settings, results, a->on->what);
+    }
+    if (st == ST_OK && by) st = evaluate_slices(&scorer, by, &slices, &n, err);
+    if (st == ST_OK && j->leader)
+        st = print(a, j, dataset_rows(scorer.data), results, watched.health, slices, n, err);
+    health_destroy(watched.health);
+    unseen_destroy(watched.unseen);
+    slices_free(slices, n);
+    mem_free(results);
+    return st;
+}
+
+static enum status check_rows(const struct args *a, const struct settings *s, struct error *err)
+{
+    if (a->on->use == SESSION_VALID && !s->data.valid.given)
+        return error_set(err, ST_USAGE, "--on valid: data.valid is not given in the configuration");
+    if (a->by && a->on->use != SESSION_EVAL)
+        return error_set(err, ST_USAGE, "--by works on data.eval only, not with --on %s", a->on->name);
+    return ST_OK;
+}
+
+static enum status run(const struct args *a, struct job *j, const char *path, struct error *err)
+{
+    struct expr *by = NULL; /* parsed here for its columns alone */
+    const char *keep[MAX_COLUMNS];
+    struct session_spec data = {.settings = j->settings, .net = j->net, .uses = a->on->open,
+                                .keep = keep, .keep_option = "--by"};
+    struct text_cfg text = {.text = a->by, .at = {"--by", 1, 1}, .values = &j->settings->data.values};
+    enum status st = check_rows(a, j->settings, err);
+    if (st == ST_OK && a->by) st = expr_parse(&text, NULL, 0, &by, err);
+    if (by && expr_n_columns(by) > MAX_COLUMNS)
+        st = error_set(err, ST_USAGE, "--by: more than %d columns", MAX_COLUMNS);
+    for (size_t i = 0; st == ST_OK && by && i < expr_n_columns(by); i++) {
+        keep[i] = expr_column(by, i);
+        data.n_keep = i + 1;
+    }
+    st = job_agree(j, st, "--by", err);
+    if (st == ST_OK) st = scoring_open(j, &data, path, a->scoring.ckpt, err);
+    if (st == ST_OK && !j->is_server) st = measure(a, j, by ? &text : NULL, err);
+    expr_destroy(by);
+    return st;
+}
+
+int cmd_eval(int argc, char **argv)
+{
+    static struct args a = {.scoring = {.servers = SIZE_MAX}};
+    struct settings *settings = NULL;
+    struct error err = {0};
+    struct job job;
+    char *path = NULL;
+    enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
+    if (st == ST_OK) st = scoring_settings(&a.scoring, &path, &settings, &err);
+    if (st == ST_OK && a.n_files)
+        settings->data.eval = scoring_files(settings, a.files, a.n_files, "FILE");
+    st = job_open(&job, settings, a.scoring.servers, st, &err);
+    if (st == ST_OK) st = run(&a, &job, path, &err);
+    int code = job_close(&job, st, &err);
+    settings_destroy(settings);
+    mem_free(path);
+    free(a.scoring.common.sets);
+    return code;
+}

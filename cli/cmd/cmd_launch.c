@@ -1,0 +1,300 @@
+/* mtps launch: start a training on many hosts, watch it, and start it again from its last
+ * checkpoint without what was lost. */
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cli/cli.h"
+#include "cli/launch/attempt.h"
+#include "cli/launch/daemon_guard.h"
+#include "cli/launch/hosts.h"
+#include "cli/launch/restart_policy.h"
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "common/net/transport.h"
+#include "common/base/os/file.h"
+#include "worker/report/report.h"
+
+enum {
+    KEY_GUARD = 2000,
+    MOST_RANKS = 4096,
+    MOST_RETRIES = 1000000,
+    LONGEST_WAIT = 86400
+};
+static const double ASK_S = 10; /* for hosts to answer */
+
+struct args {
+    const char *hosts;
+    size_t use, per_host, retries, wait;
+};
+
+static error_t parse(int key, char *arg, struct argp_state *state)
+{
+    struct args *a = state->input;
+    switch (key) {
+    case 'H':
+        a->hosts = arg;
+        return 0;
+    case 'u':
+        a->use = (size_t)cli_whole(state, "--use", arg, 1, MOST_RANKS);
+        return 0;
+    case 'r':
+        a->per_host = (size_t)cli_whole(state, "--ranks-per-host", arg, 1, MOST_RANKS);
+        return 0;
+    case 't':
+        a->retries = (size_t)cli_whole(state, "--retries", arg, 0, MOST_RETRIES);
+        return 0;
+    case 'w':
+        a->wait = (size_t)cli_whole(state, "--wait", arg, 0, LONGEST_WAIT);
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp_option options[] = {
+    {"hosts", 'H', "LIST|FILE", 0,
+     "hosts with commas between, or a file with one a line (default: those of the Slurm "
+     "or PBS "
+     "allocation, else this one)",
+     0},
+    {"use", 'u', "N", 0, "so many hosts at a time; the others are spares (default: all)",
+     0},
+    {"ranks-per-host", 'r', "N", 0, "default: 2, a worker and a server", 0},
+    {"retries", 't', "N", 0,
+     "attempts in a row that may end without a new checkpoint (default: 5)", 0},
+    {"wait", 'w', "SECONDS", 0,
+     "at the first start, for hosts that do not answer yet (default: 0)", 0},
+    {0}};
+static const struct argp argp = {options,
+                                 parse,
+                                 "train TRAIN-OPTION...",
+                                 "Train on many hosts, and go on from the last "
+                                 "checkpoint when a rank, a host or a link is "
+                                 "lost. What ends every attempt is written to "
+                                 "attempts.jsonl in the run directory. SIGTERM, "
+                                 "SIGINT and SIGUSR2 stop the job after a checkpoint "
+                                 "(exit code 75), SIGUSR1 has it write one.",
+                                 NULL,
+                                 NULL,
+                                 NULL};
+
+struct launch {
+    struct args args;
+    char **command; /* of a rank; NULL at the end */
+    struct settings *settings;
+    struct hosts hosts;
+    struct policy policy;
+    size_t n;  /* attempts so far */
+    bool said; /* the job itself has printed why it ended */
+    /* What the last attempt wrote when it took the run directory. */
+    char owner[OWNER_SIZE];
+};
+
+/* The same program on every host, with the arguments from "train" on. */
+static enum status make_command(struct launch *l, int argc, char **argv,
+                                struct error *err)
+{
+    char program[4096];
+    ssize_t n = readlink("/proc/self/exe", program, sizeof program - 1);
+    program[n > 0 ? n : 0] = '\0';
+    l->command = mem_zeroed((size_t)argc + 2, sizeof *l->command);
+    if (!l->command || !(l->command[0] = mem_strdup(program)))
+        return mem_error(err, "command", sizeof program);
+    memcpy(l->command + 1, argv, (size_t)argc * sizeof *argv);
+    return ST_OK;
+}
+
+/* One line for each attempt. */
+static void write_attempt(const struct launch *l, const struct attempt *a, bool again)
+{
+    char path[4096];
+    snprintf(path, sizeof path, "%s/attempts.jsonl", l->settings->run_dir);
+    json_t *doc = json_pack(
+        "{s:I, s:I, s:f, s:s, s:I, s:i, s:i, s:I, s:I, s:s, s:b}", "attempt",
+        (json_int_t)l->n, "end", (json_int_t)time(NULL), "seconds", a->seconds, "hosts",
+        a->hosts ? a->hosts : "", "ranks", (json_int_t)a->n_ranks, "code",
+        status_exit_code(a->st), "mpirun", a->code, "step", (json_int_t)a->step,
+        "checkpoint", (json_int_t)a->commit, "message", a->message, "again", again);
+    FILE *f = fopen(path, "a");
+    bool written =
+        doc && f && json_dumpf(doc, f, JSON_COMPACT) == 0 && fputc('\n', f) != EOF;
+    if (f && fclose(f)) written = false;
+    if (!written) log_line(LOG_WARN, "launch", "%s cannot be written", path);
+    json_decref(doc);
+}
+
+static void pause_s(double seconds)
+{
+    for (double end = clock_seconds() + seconds;
+         clock_seconds() < end && !attempt_stopping();)
+        nanosleep(&(struct timespec){.tv_nsec = 50000000}, NULL);
+}
+
+/* The job's outcome, to be reported as its own. */
+static enum status end_with(const struct attempt *a, struct error *err)
+{
+    if (a->st == ST_OK) return ST_OK;
+    error_set(err, a->st, "%s", a->message);
+    if (a->st == ST_STOPPED)
+        return error_hint(err, a->st, "run the same command again to go on");
+    return a->placed ? error_hint(err, a->st,
+                                  "the log of every rank is in the run directory's logs/")
+                     : a->st;
+}
+
+/* Asks until all that are wanted answer; at the first start hosts may still come up. */
+static void ask_hosts(struct launch *l)
+{
+    double end = clock_seconds() + (l->n ? 0 : (double)l->args.wait);
+    for (size_t answer = 0;; answer = 0) {
+        hosts_ask(&l->hosts, ASK_S);
+        for (size_t i = 0; i < l->hosts.n; i++) answer += l->hosts.v[i].answers;
+        if (answer == l->hosts.n || answer >= l->args.use || clock_seconds() > end ||
+            attempt_stopping())
+            break;
+        pause_s(1);
+    }
+    if (attempt_stopping()) return;
+    for (size_t i = 0; i < l->hosts.n; i++)
+        if (!l->hosts.v[i].answers)
+            log_line(LOG_WARN, "launch", "%s does not answer: the job goes without it",
+                     l->hosts.v[i].name);
+}
+
+static enum status stopped(const char *when, struct error *err)
+{
+    error_set(err, ST_STOPPED, "stopped %s", when);
+    return error_hint(err, ST_STOPPED, "run the same command again to go on");
+}
+
+static enum status one_attempt(struct launch *l, struct attempt *a, struct error *err)
+{
+    char *hosts;
+    size_t n;
+    ask_hosts(l);
+    if (attempt_stopping()) return stopped("while it waited for hosts", err);
+    enum status st =
+        hosts_line(&l->hosts, l->args.use, l->args.per_host, &hosts, &n, err);
+    if (st == ST_PEER && l->n) { /* they did before: wait for them */
+        a->st = st;
+        a->commit = attempt_commit(l->settings->run_dir);
+        snprintf(a->message, sizeof a->message, "%s", err->text);
+        l->n++;
+        return ST_OK;
+    }
+    TRY(st);
+    *a = (struct attempt){.hosts = hosts,
+                          .n_ranks = n * l->args.per_host,
+                          .command = l->command,
+                          .run_dir = l->settings->run_dir,
+                          .deadline_s = l->settings->cluster.deadline_s};
+    l->n++;
+    log_line(LOG_INFO, "launch", "attempt %zu: %zu ranks on %s", l->n, a->n_ranks, hosts);
+    return attempt_run(a, err);
+}
+
+/* Ranks of the attempt before may hold the run directory until they die; another job keeps it. */
+static bool is_taken(struct launch *l, const struct attempt *a)
+{
+    if (a->placed) memcpy(l->owner, a->owner, sizeof l->owner);
+    return a->st == ST_BUSY && strcmp(a->owner, l->owner) != 0;
+}
+
+static enum status work(struct launch *l, struct error *err)
+{
+    for (;;) {
+        struct attempt a = {0};
+        enum status st = one_attempt(l, &a, err);
+        if (st != ST_OK) {
+            mem_free((char *)a.hosts);
+            return st;
+        }
+        /* A job that was ended by a signal says nothing more itself. */
+        if (a.st == ST_PEER && (a.placed || !a.hosts))
+            report_failed(l->settings->run_dir, a.st, a.message);
+        bool again =
+            !is_taken(l, &a) &&
+            policy_again(&l->policy, a.st, a.pretrain_commit + a.commit, a.trained) &&
+            !attempt_stopping();
+        write_attempt(l, &a, again);
+        mem_free((char *)a.hosts);
+        l->said = a.said && !again;
+        if (!again) return end_with(&a, err);
+        log_line(LOG_WARN, "launch",
+                 "attempt %zu ended after %.0f s at step %llu: %s; going on from "
+                 "step %llu in %.0f s",
+                 l->n, a.seconds, (unsigned long long)a.step, a.message,
+                 (unsigned long long)a.commit, l->policy.pause_s);
+        pause_s(l->policy.pause_s);
+        if (attempt_stopping()) return stopped("between two attempts", err);
+    }
+}
+
+/* Started by srun or mpirun several times, each would start the whole job. In the shell of
+ * `srun --pty` it is one. */
+static enum status check_alone(struct error *err)
+{
+    const char *task = getenv("SLURM_TASK_PID");
+    bool in_shell =
+        getenv("SLURM_PTY_PORT") && task && strtol(task, NULL, 10) != getpid();
+    if (in_shell || (!transport_mpi_launched() && !transport_mpi_strangers()))
+        return ST_OK;
+    static const char *const ranks[] = {"OMPI_COMM_WORLD_RANK", "PMI_RANK",
+                                        "SLURM_PROCID"};
+    const char *rank = NULL;
+    for (size_t i = 0; !rank && i < sizeof ranks / sizeof *ranks; i++)
+        rank = getenv(ranks[i]);
+    if (rank &&
+        strcmp(rank, "0") != 0) { /* one says it, before it is ended with the others */
+        sleep(1);
+        _exit(status_exit_code(ST_USAGE));
+    }
+    error_set(err, ST_USAGE,
+              "mtps launch starts all ranks itself, and was started several "
+              "times by srun or mpirun");
+    return error_hint(
+        err, ST_USAGE,
+        "'mtps launch train ...' in the batch script, without srun or mpirun; "
+        "or 'srun --mpi=pmix ... mtps train ...'");
+}
+
+static enum status start(struct launch *l, int argc, char **argv, struct error *err)
+{
+    if (!argc) {
+        error_set(err, ST_USAGE, "mtps launch: what is to be started is not given");
+        return error_hint(err, ST_USAGE, "mtps launch --hosts a,b train -c FILE");
+    }
+    TRY(check_alone(err));
+    TRY(make_command(l, argc, argv, err));
+    TRY(train_settings(argc, argv, &l->settings, err));
+    TRY(hosts_read(l->args.hosts, &l->hosts, err));
+    TRY(file_mkdirs(l->settings->run_dir, err));
+    l->policy = (struct policy){.retries = l->args.retries,
+                                .step = attempt_commit(l->settings->run_dir)};
+    attempt_signals();
+    /* For srun, mpirun's too: it would wait for the step before, which Slurm still ends on a
+     * lost host. */
+    setenv("SLURM_OVERLAP", "1", 0);
+    return work(l, err);
+}
+
+int cmd_launch(int argc, char **argv)
+{
+    struct launch l = {.args = {.use = SIZE_MAX, .per_host = 2, .retries = 5}};
+    struct error err = {0};
+    if (argc > 2 && !strcmp(argv[1], "--guard")) return guard_run(argv + 2);
+    int own = 1;
+    while (own < argc && strcmp(argv[own], "train") != 0) own++;
+    enum status st = cli_parse(&argp, own, argv, &l.args, NULL, &err);
+    if (st == ST_OK) st = start(&l, argc - own, argv + own, &err);
+    hosts_close(&l.hosts);
+    settings_destroy(l.settings);
+    if (l.command) mem_free(l.command[0]);
+    mem_free(l.command);
+    return st != ST_OK && l.said ? status_exit_code(st) : cli_finish(st, &err);
+}

@@ -1,0 +1,223 @@
+/* mtps plan: what a training will need, and a layout for it. */
+#include <ctype.h>
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/cli.h"
+#include "cli/plan/estimate.h"
+#include "cli/plan/step_advice.h"
+#include "cli/plan/step_trial.h"
+#include "common/base/mem.h"
+#include "common/math/gemm/blas.h"
+
+enum { MOST = 1000000, LEAST_ROWS = 64 /* of a lane */ };
+
+struct args {
+    struct common_args common;
+    size_t hosts, cores, memory;
+    double gbit, latency_us;
+};
+
+static error_t parse(int key, char *arg, struct argp_state *state)
+{
+    struct args *a = state->input;
+    switch (key) {
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = &a->common;
+        return 0;
+    case 'n':
+        a->hosts = (size_t)cli_whole(state, "--hosts", arg, 1, MOST);
+        return 0;
+    case 'k':
+        a->cores = (size_t)cli_whole(state, "--cores", arg, 1, MOST);
+        return 0;
+    case 'm':
+        a->memory = (size_t)cli_whole(state, "--memory", arg, 1, MOST);
+        return 0;
+    case 'b':
+        a->gbit = cli_positive(state, "--bandwidth", arg, MOST);
+        return 0;
+    case 'l':
+        a->latency_us = cli_positive(state, "--latency", arg, MOST);
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp_option options[] = {
+    {"hosts", 'n', "N", 0, "hosts (default: 1)", 0},
+    {"cores", 'k', "N", 0, "cores of each (default: 8)", 0},
+    {"memory", 'm', "GIB", 0, "memory of each (default: 32)", 0},
+    {"bandwidth", 'b', "GBIT", 0, "of each host's link, in Gbit/s (default: 10)", 0},
+    {"latency", 'l', "US", 0, "from host to host, in microseconds (default: 50)", 0},
+    {0}};
+static const struct argp_child children[] = {{&cli_common_argp, 0, NULL, 0}, {0}};
+static const struct argp argp = {
+    options,
+    parse,
+    "FILE",
+    "Says what a training needs: rows and bytes of its "
+    "tables, memory, traffic, size and time of "
+    "a checkpoint, the time of a step; and how to start it "
+    "on these hosts. It measures a few steps on this machine.",
+    children,
+    NULL,
+    NULL};
+
+/* As a training would choose them for all threads of these hosts. */
+static size_t lanes_for(const struct settings *s, size_t threads)
+{
+    size_t lanes = s->train.lanes, batch = s->train.batch_size;
+    while (lanes < threads && batch % (2 * lanes) == 0 &&
+           batch / (2 * lanes) >= LEAST_ROWS)
+        lanes *= 2;
+    return lanes;
+}
+
+/* An option with its value as one word of a shell. */
+static void print_option(const char *option, const char *value)
+{
+    bool plain = true;
+    for (const char *c = value; *c; c++)
+        plain = plain && (isalnum((unsigned char)*c) || strchr("_-./=,:", *c));
+    printf(" %s %s", option, plain ? "" : "'");
+    for (; *value; value++)
+        if (*value == '\'')
+            fputs("'\\''", stdout);
+        else
+            putchar(*value);
+    if (!plain) putchar('\'');
+}
+
+static void advise_command(const struct args *a, const struct step_advice *speed,
+                           bool fits_one)
+{
+    bool one = a->hosts == 1 ||
+               (fits_one && speed->options[speed->n - 1].rows_per_s < speed->one_host);
+    printf("advice            %smtps%s train",
+           one && a->hosts > 1 ? "one host is faster: " : "",
+           one ? "" : " launch --hosts HOSTS");
+    print_option("-c", a->common.config);
+    for (size_t i = 0; i < a->common.n_sets; i++)
+        print_option("--set", a->common.sets[i]);
+    for (size_t i = 1; !one && i < speed->n; i++)
+        print_option("--set", speed->options[i].set);
+    putchar('\n');
+}
+
+/* A core computes whole lanes. */
+static void advise_lanes(const struct args *a, const struct settings *s, uint64_t steps)
+{
+    size_t threads = a->hosts * a->cores, lanes = s->train.lanes,
+           batch = s->train.batch_size;
+    size_t more = lanes_for(s, threads), hosts = (lanes + a->cores - 1) / a->cores;
+    if (lanes >= threads) return;
+    printf("advice            %zu of %zu cores have work", lanes, threads);
+    for (; more < threads && steps / 2 >= STEP_ADVICE_FEWEST_STEPS; steps /= 2) {
+        more *= 2;
+        batch *= 2;
+    }
+    if (more > lanes)
+        printf(": plan again with --set train.lanes=%zu", more);
+    else if (hosts < a->hosts)
+        printf(": plan again with --hosts %zu", hosts);
+    if (batch > s->train.batch_size) printf(" --set train.batch_size=%zu", batch);
+    putchar('\n');
+}
+
+static void advise(const struct args *a, const struct session *session,
+                   const struct estimate *e, const struct step_advice *speed)
+{
+    uint64_t host = a->memory << 30, servers = e->memory + e->step;
+    if (servers / a->hosts + e->worker > host) {
+        printf("advice            too much for %zu hosts of %zu GiB: take %.0f or more\n",
+               a->hosts, a->memory,
+               ceil((double)servers / (double)(host > e->worker ? host - e->worker : 1)));
+        return;
+    }
+    advise_lanes(a, session->spec.settings, session_total_steps(session));
+    advise_command(a, speed, servers + a->hosts * e->worker <= host);
+}
+
+/* limit 0: none. */
+static size_t at_most(size_t n, size_t limit)
+{
+    return limit && limit < n ? limit : n;
+}
+
+static size_t servers_of(const struct args *a, const struct cluster_cfg *c)
+{
+    return c->servers ? c->servers : at_most(a->hosts, c->servers_on.n);
+}
+
+static struct step_setup setup_of(const struct args *a, const struct settings *s,
+                                  uint64_t steps)
+{
+    const struct train_cfg *t = &s->train;
+    return (struct step_setup){
+        .hosts = a->hosts,
+        .cores = at_most(a->cores, s->cluster.threads),
+        .servers = at_most(servers_of(a, &s->cluster), s->cluster.servers_on.n),
+        .lanes = t->lanes,
+        .bytes_per_s = a->gbit * 1e9 / 8,
+        .latency_s = a->latency_us / 1e6,
+        .staleness =
+            t->staleness < t->network_staleness ? t->staleness : t->network_staleness,
+        .fresh = t->fresh_steps < steps ? (double)t->fresh_steps / (double)steps : 1,
+        .bf16 = s->cluster.wire == WIRE_FORMAT_BF16,
+        .placed = s->cluster.servers_on.n > 0,
+        .rows_late = t->staleness > 0};
+}
+
+static enum status print_plan(const struct args *a, struct settings *s,
+                              struct session *session, const struct estimate *e,
+                              struct error *err)
+{
+    uint64_t steps = session_total_steps(session);
+    struct step_cost cost;
+    const struct step_setup setup = setup_of(a, s, steps);
+    TRY(step_trial(session, s, &setup, &cost, err));
+    struct step_advice speed = step_advice(cost, setup, s->train.batch_size, steps);
+    if (a->common.json) {
+        estimate_json(e, session, servers_of(a, &s->cluster), a->hosts,
+                      step_advice_json(&speed));
+        return ST_OK;
+    }
+    estimate_print(e, session, servers_of(a, &s->cluster), a->hosts, s->data.cache);
+    step_advice_print(&speed);
+    advise(a, session, e, &speed);
+    return ST_OK;
+}
+
+static enum status plan(const struct args *a, struct settings *s, struct error *err)
+{
+    struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN};
+    struct session *session;
+    struct estimate e = {0};
+    size_t least;
+    if (settings_lanes_auto(s, &least))
+        TRY(settings_set_lanes(s, lanes_for(s, a->hosts * a->cores), err));
+    TRY(blas_setup(err));
+    TRY(session_open(&spec, &session, err));
+    enum status st = session_model(session, NULL, err);
+    if (st == ST_OK) st = estimate_make(session, a->hosts, &e, err);
+    if (st == ST_OK) st = print_plan(a, s, session, &e, err);
+    estimate_close(&e);
+    session_close(session);
+    return st;
+}
+
+int cmd_plan(int argc, char **argv)
+{
+    struct args a = {.hosts = 1, .cores = 8, .memory = 32, .gbit = 10, .latency_us = 50};
+    struct settings *settings = NULL;
+    struct error err = {0};
+    enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
+    if (st == ST_OK) st = cli_settings(&a.common, &settings, &err);
+    if (st == ST_OK) st = plan(&a, settings, &err);
+    settings_destroy(settings);
+    mem_free(a.common.sets);
+    return cli_finish(st, &err);
+}

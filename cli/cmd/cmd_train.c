@@ -1,0 +1,550 @@
+/* mtps train: from raw data to a committed checkpoint and its metrics. */
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "build_id.h"
+#include "cli/cli.h"
+#include "cli/plan/estimate.h"
+#include "cli/job/job.h"
+#include "cli/job/layout.h"
+#include "cli/report/run_page.h"
+#include "cli/job/start_check.h"
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "common/base/rng.h"
+#include "common/base/os/file.h"
+#include "common/store/lock.h"
+#include "worker/early_stop.h"
+#include "worker/hot/hot_report.h"
+#include "worker/report/report.h"
+#include "worker/run.h"
+#include "worker/ckpt/saver.h"
+#include "worker/session/signals.h"
+
+enum { LOCK_WAIT_S = 3, KEY_PAUSE_FD = 0x200 };
+
+enum resume { RESUME_AUTO, RESUME_REQUIRE, RESUME_NEVER };
+
+struct args {
+    struct common_args common;
+    size_t servers; /* SIZE_MAX: as configured */
+    char servers_on[4096]; /* as an assignment */
+    enum resume resume;
+    bool dry_run;
+    uint64_t until; /* 0: the end */
+    int pause_fd;   /* 0: none */
+    bool pretraining; /* its result is not printed */
+};
+
+static error_t parse(int key, char *arg, struct argp_state *state)
+{
+    struct args *a = state->input;
+    switch (key) {
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = &a->common;
+        return 0;
+    case 's':
+        a->servers = cli_servers(state, arg);
+        return 0;
+    case 'd':
+        a->dry_run = true;
+        return 0;
+    case 'u':
+        a->until = cli_whole(state, "--until", arg, 1, UINT64_MAX);
+        return 0;
+    case KEY_PAUSE_FD:
+        a->pause_fd = (int)cli_whole(state, "--pause-fd", arg, 3, INT_MAX);
+        return 0;
+    case 'o':
+        if (snprintf(a->servers_on, sizeof a->servers_on, "cluster.servers_on=[%s]", arg) >=
+            (int)sizeof a->servers_on)
+            argp_error(state, "--servers-on: too many hosts; name them in cluster.servers_on");
+        a->common.sets[a->common.n_sets++] = a->servers_on;
+        return 0;
+    case 'r':
+        if (!strcmp(arg, "auto")) a->resume = RESUME_AUTO;
+        else if (!strcmp(arg, "require")) a->resume = RESUME_REQUIRE;
+        else if (!strcmp(arg, "never")) a->resume = RESUME_NEVER;
+        else argp_error(state, "--resume: '%s' is none of auto, require, never", arg);
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp_option options[] = {
+    {"servers", 's', "S", 0, "ranks that are parameter servers (under mpirun)", 0},
+    {"servers-on", 'o', "HOSTS", 0, "hosts of the servers, with commas between", 0},
+    {"dry-run", 'd', NULL, 0, "prepare the data, say what the job needs, and end", 0},
+    {"until", 'u', "STEP", 0,
+     "stop after this step with a checkpoint, metrics on data.valid and exit code 75; the same command without it goes on",
+     0},
+    {"pause-fd", KEY_PAUSE_FD, "FD", OPTION_HIDDEN, "for mtps compare: see worker/pause.h", 0},
+    {"resume", 'r', "auto|require|never", 0,
+     "go on from the newest checkpoint of the run directory (default: auto)", 0},
+    {0}};
+static const struct argp_child children[] = {{&cli_common_argp, 0, NULL, 0}, {0}};
+static const struct argp argp = {
+    options, parse, "FILE",
+    "Train a model. Resumes when the run directory holds a checkpoint of the same configuration; "
+    "evaluates at the end when data.eval is given.",
+    children, NULL, NULL};
+
+/* What the leader holds for the run directory. */
+struct place {
+    struct lock *lock;
+    struct report *report;
+    char uuid[40];
+    char *resume; /* checkpoint to go on from, or NULL */
+    struct hot_start hot;
+};
+
+static void warn_skipped(void *n_skipped, const char *text)
+{
+    ++*(size_t *)n_skipped;
+    log_line(LOG_WARN, "ckpt", "%s", text);
+}
+
+static void make_uuid(char out[40])
+{
+    unsigned char b[16] = {0};
+    FILE *f = fopen("/dev/urandom", "rb");
+    if (!f || fread(b, 1, sizeof b, f) != sizeof b) b[0] = 1;
+    if (f) fclose(f);
+    for (size_t i = 0, n = 0; i < sizeof b; i++) {
+        n += (size_t)snprintf(out + n, 40 - n, "%02x", b[i]);
+        if (i == 3 || i == 5 || i == 7 || i == 9) out[n++] = '-';
+    }
+}
+
+static enum status none_usable(const char *dir, size_t n, struct error *err)
+{
+    error_set(err, ST_NOINPUT, "%s: none of %zu checkpoints is usable", dir, n);
+    return error_hint(err, ST_NOINPUT, "restore a copy, or start anew with --run-dir NEW");
+}
+
+/* The newest valid checkpoint, when the run may and must go on from it. Checkpoints
+ * that are all damaged are somebody's work too: no run starts afresh over them. */
+static enum status find_checkpoint(const struct args *a, const char *dir, char **path, struct error *err)
+{
+    size_t skipped = 0;
+    *path = NULL;
+    if (file_is_dir(dir)) {
+        TRY(ckpt_sweep(dir, err));
+        TRY(ckpt_newest_to_load(dir, warn_skipped, &skipped, path, err));
+    }
+    if ((*path || skipped) && a->resume == RESUME_NEVER) {
+        error_set(err, ST_CANTCREATE, "--resume never: %s holds checkpoints already", dir);
+        return error_hint(err, ST_CANTCREATE, "name another folder with --run-dir");
+    }
+    if (!*path && skipped) return none_usable(dir, skipped, err);
+    if (!*path && a->resume == RESUME_REQUIRE)
+        return error_set(err, ST_NOINPUT, "--resume require: no usable checkpoint in %s", dir);
+    return ST_OK;
+}
+
+/* A checkpoint of another configuration is refused, naming each difference. */
+static enum status check_config(const struct settings *now, const char *path, struct error *err)
+{
+    struct ckpt *ckpt;
+    struct settings *then = NULL;
+    char *diff = NULL;
+    size_t n_diff = 0;
+    TRY(ckpt_open(path, false, &ckpt, err));
+    enum status st = settings_parse(ckpt_meta(ckpt)->config, path, NULL, 0, &then, err);
+    if (st == ST_OK) st = settings_diff_resume(then, now, &diff, &n_diff, err);
+    if (st == ST_OK && then->train.precision != now->train.precision)
+        log_line(LOG_WARN, "train", "train.precision is %s from here on: the checkpoint was trained with the other one",
+                 now->train.precision == PRECISION_BF16 ? "bf16" : "f32");
+    if (st == ST_OK && n_diff) {
+        st = error_set(err, ST_MISMATCH, "%s does not fit the configuration: %s", path, diff);
+        error_hint(err, st, "use a new run directory (--run-dir NEW), or undo the change");
+    }
+    mem_free(diff);
+    settings_destroy(then);
+    ckpt_close(ckpt);
+    return st;
+}
+
+/* Lanes that the configuration leaves open are those of the checkpoint, or chosen now. */
+static enum status choose_lanes(struct job *j, const char *resume, struct error *err)
+{
+    size_t least, lanes;
+    struct ckpt *ckpt;
+    if (!settings_lanes_auto(j->settings, &least)) return ST_OK;
+    if (resume) {
+        TRY(ckpt_open(resume, false, &ckpt, err));
+        lanes = (size_t)ckpt_meta(ckpt)->lanes;
+        ckpt_close(ckpt);
+    } else {
+        lanes = layout_lanes(j, least);
+    }
+    return settings_set_lanes(j->settings, lanes, err);
+}
+
+/* The leader's choice on all ranks. */
+static enum status tell_lanes(struct job *j, struct error *err)
+{
+    uint64_t lanes = j->settings->train.lanes;
+    void *data = &lanes;
+    size_t bytes = sizeof lanes;
+    if (!j->net) return ST_OK;
+    TRY(transport_bcast(j->net, j->topology.worker_rank[0], &data, &bytes, err));
+    if (j->leader) return ST_OK;
+    if (bytes == sizeof lanes) memcpy(&lanes, data, sizeof lanes);
+    mem_free(data);
+    return settings_set_lanes(j->settings, (size_t)lanes, err);
+}
+
+static void open_log_file(const struct job *j)
+{
+    char path[4096];
+    int rank = j->net ? transport_rank(j->net) : 0;
+    snprintf(path, sizeof path, "%s/logs/rank-%03d.%s.log", j->settings->run_dir, rank,
+             j->is_server ? "server" : "worker");
+    if (!log_file(path)) log_line(LOG_WARN, "job", "%s cannot be opened: no log file", path);
+}
+
+/* Leader: take the run directory and decide what to go on from. */
+static enum status take_place(const struct args *a, struct job *j, struct place *p, struct error *err)
+{
+    const struct settings *s = j->settings;
+    char dir[4096];
+    snprintf(dir, sizeof dir, "%s/checkpoints", s->run_dir);
+    TRY(file_mkdirs(s->run_dir, err));
+    TRY(lock_take(s->run_dir, LOCK_WAIT_S, &p->lock, err));
+    char logs[4096];
+    snprintf(logs, sizeof logs, "%s/logs", s->run_dir);
+    TRY(file_mkdirs(logs, err));
+    open_log_file(j);
+    if (lock_is_weak(p->lock))
+        log_line(LOG_WARN, "job", "%s: its file system has no locks; a second job on another host would take "
+                 "the folder over, and this one end at its next checkpoint", s->run_dir);
+    TRY(find_checkpoint(a, dir, &p->resume, err));
+    TRY(choose_lanes(j, p->resume, err));
+    if (p->resume) TRY(check_config(s, p->resume, err));
+    if (!p->resume && s->hot_start.from) TRY(hot_start_find(s, a->dry_run, &p->hot, err));
+    if (!a->dry_run) TRY(report_open(s->run_dir, s, &p->report, err)); /* it leaves what a run said */
+    report_state(p->report, "preparing", 0, NULL);
+    make_uuid(p->uuid);
+    return ST_OK;
+}
+
+/* A rank that ends the whole job does so perhaps before the leader has noticed
+ * anything: then it writes the status. */
+/* report.html, which the run does not need: trouble with it is a warning. Metrics that take
+ * more than a second and 100 MB to read are left to `mtps report`. */
+static void write_page(const char *run_dir)
+{
+    enum { MAX_METRICS = 16 << 20 };
+    char metrics[4096], page[4096];
+    struct error err;
+    uint64_t bytes;
+    snprintf(metrics, sizeof metrics, "%s/metrics.jsonl", run_dir);
+    snprintf(page, sizeof page, "%s/report.html", run_dir);
+    if (file_size(metrics, &bytes, &err) != ST_OK) return;
+    if (bytes > MAX_METRICS) {
+        log_line(LOG_INFO, "report", "metrics.jsonl is long: 'mtps report %s' makes the page", run_dir);
+        return;
+    }
+    if (run_page_write(&run_dir, 1, NULL, "mtps " MTPS_VERSION, page, &err) != ST_OK)
+        log_line(LOG_WARN, "report", "no page of the run: %s", err.text);
+}
+
+static void leave_place(const struct job *j, struct place *p, enum status st,
+                        const struct error *err)
+{
+    if (st != ST_OK) report_end(p->report, st, err->text);
+    if (job_aborts(j, st) && !p->report && j->settings)
+        report_failed(j->settings->run_dir, st, err->text);
+    if (st == ST_OK && p->report) write_page(j->settings->run_dir);
+    report_close(p->report);
+    lock_release(p->lock);
+    mem_free(p->resume);
+    hot_start_close(&p->hot);
+}
+
+/* train.early_stop may be another one than that of the checkpoint. */
+static enum status renew_early_stop(const struct settings *now, const struct ckpt *ckpt,
+                                    const char *path, struct train_state *state, struct error *err)
+{
+    struct settings *then;
+    TRY(settings_parse(ckpt_meta(ckpt)->config, path, NULL, 0, &then, err));
+    early_stop_resume(then, now, state);
+    settings_destroy(then);
+    return ST_OK;
+}
+
+/* Another checkpoint takes the place of a damaged one. */
+static enum status replace(struct ckpt **ckpt, const char *path, struct error *err)
+{
+    struct ckpt *damaged = *ckpt;
+    TRY(ckpt_open(path, false, ckpt, err));
+    enum status st = saver_check_older(damaged, *ckpt, err);
+    ckpt_close(damaged);
+    return st;
+}
+
+/* Damage in a large checkpoint shows while it is loaded; then hashes tell which one is valid. */
+static enum status load_resumed(struct job *j, struct ckpt **ckpt, struct train_state *start, struct error *err)
+{
+    char dir[4096], *path;
+    size_t skipped = 0;
+    enum status st = saver_load(j->session, j->client, ckpt_path(*ckpt), *ckpt, start, err);
+    snprintf(dir, sizeof dir, "%s/checkpoints", j->settings->run_dir);
+    if (st == ST_OK) return ckpt_mark_skipped(dir, *ckpt, err);
+    if (!saver_may_be_damage(st)) return st;
+    TRY(ckpt_newest(dir, warn_skipped, &skipped, &path, err));
+    st = path ? replace(ckpt, path, err) : none_usable(dir, skipped, err);
+    if (st == ST_OK) st = saver_load(j->session, j->client, path, *ckpt, start, err);
+    mem_free(path);
+    return st == ST_OK ? ckpt_mark_skipped(dir, *ckpt, err) : st;
+}
+
+static enum status report_hot(const struct job *j, const struct hot_start *hot, struct error *err)
+{
+    struct hot_coverage *coverage = NULL;
+    if (hot->plan->n_loaded) TRY(hot_coverage_make(hot, j->session, j->net, &coverage, err));
+    enum status st = hot_report_run(hot, coverage, j->settings->run_dir, err);
+    hot_coverage_destroy(coverage);
+    return st;
+}
+
+/* Reading has failed with st, which stands unless the checkpoint is damaged. */
+static enum status replace_hot(struct job *j, struct hot_start *hot, enum status st, struct error *err)
+{
+    if (!saver_may_be_damage(st) || !hot->path || !ckpt_is_damaged(hot->path)) return st;
+    TRY(hot_start_replace(hot, j->session, err));
+    return report_hot(j, hot, err);
+}
+
+static enum status load_hot(struct job *j, struct hot_start *hot, struct train_state *start, struct error *err)
+{
+    enum status st = hot_start_load(hot, j->session, j->client, start, err);
+    if (st == ST_OK) return st;
+    TRY(replace_hot(j, hot, st, err));
+    return hot_start_load(hot, j->session, j->client, start, err);
+}
+
+/* The leader puts the starting point on the servers; then all workers know it is there. */
+static enum status load_start(struct job *j, struct ckpt **ckpt, struct hot_start *hot,
+                              struct train_state *start, struct error *err)
+{
+    char path[4096] = "";
+    if (j->leader && *ckpt) {
+        TRY(load_resumed(j, ckpt, start, err));
+        snprintf(path, sizeof path, "%s", ckpt_path(*ckpt));
+        TRY(renew_early_stop(j->settings, *ckpt, path, start, err));
+    }
+    if (j->leader && hot->plan) TRY(load_hot(j, hot, start, err));
+    if (j->leader && !*ckpt && !hot->plan) TRY(saver_init(j->session, j->client, err));
+    if (*ckpt) TRY(crew_tell(&j->crew, path, sizeof path, "the starting point", err));
+    if (*ckpt && strcmp(path, ckpt_path(*ckpt)) != 0) TRY(replace(ckpt, path, err));
+    return crew_tell(&j->crew, start, sizeof *start, "the starting point", err);
+}
+
+static void print_result(const struct args *a, const json_t *result)
+{
+    if (a->common.json) {
+        json_dumpf(result, stdout, JSON_COMPACT | JSON_REAL_PRECISION(12));
+        putchar('\n');
+        return;
+    }
+    const char *task;
+    json_t *metrics, *value;
+    json_object_foreach(json_object_get(result, "eval"), task, metrics)
+    {
+        const char *name;
+        printf("%-12s", task);
+        json_object_foreach(metrics, name, value)
+            printf(json_is_integer(value) ? "  %s %.0f" : "  %s %.5f", name, json_number_value(value));
+        putchar('\n');
+    }
+    printf("checkpoint    %s\n", json_string_value(json_object_get(result, "checkpoint")));
+}
+
+static enum status work(const struct args *a, struct job *j, struct place *p,
+                        struct ckpt **from, struct error *err)
+{
+    struct train_state start = {0};
+    TRY(load_start(j, from, &p->hot, &start, err));
+    struct ckpt *ckpt = *from;
+    const char *resume = ckpt ? ckpt_path(ckpt) : NULL;
+    if (ckpt && j->leader)
+        log_line(LOG_INFO, "train", "resumed from %s at step %llu", resume,
+                 (unsigned long long)start.step);
+    struct run_spec spec = {.session = j->session,
+                            .client = j->client,
+                            .crew = &j->crew,
+                            .threads = j->threads,
+                            .run_dir = j->settings->run_dir,
+                            .lock = p->lock,
+                            .report = p->report,
+                            .run_uuid = p->uuid,
+                            .build = MTPS_BUILD_ID,
+                            .start = start,
+                            .start_path = resume,
+                            .start_ckpt = ckpt,
+                            .until = a->until,
+                            .pause_fd = j->net ? 0 : a->pause_fd};
+    json_t *result = NULL;
+    TRY(run_train(&spec, &result, err));
+    if (result && !a->pretraining) print_result(a, result);
+    json_decref(result);
+    return ST_OK;
+}
+
+static void describe(const struct job *j)
+{
+    char *text;
+    struct error err;
+    if (!j->leader || model_describe(j->session->model, &text, &err) != ST_OK) return;
+    for (char *line = strtok(text, "\n"); line; line = strtok(NULL, "\n"))
+        log_line(LOG_INFO, "model", "%s", line);
+    log_line(LOG_INFO, "data", "%llu rows to train on, %llu steps",
+             (unsigned long long)dataset_rows(j->session->train),
+             (unsigned long long)session_total_steps(j->session));
+    mem_free(text);
+}
+
+/* Every worker has the checkpoint of a hot start and a session that knows of it. */
+static enum status open_hot(struct job *j, struct place *p, const char *path, struct error *err)
+{
+    enum status st = ST_OK;
+    if (j->is_server) return ST_OK;
+    if (path && !p->hot.ckpt) st = hot_start_open(path, &p->hot, err);
+    if (st == ST_OK) j->session->hot = p->hot.ckpt;
+    return st;
+}
+
+/* The plan, and on the leader its report. */
+static enum status plan_hot(struct job *j, struct place *p, struct error *err)
+{
+    TRY(hot_start_plan(&p->hot, j->session, err));
+    TRY(session_rates(j->session, NULL, p->hot.plan, err));
+    if (!j->leader) return ST_OK;
+    enum status st = report_hot(j, &p->hot, err);
+    return st == ST_OK ? st : replace_hot(j, &p->hot, st, err);
+}
+
+/* Everything is there but the servers. */
+static enum status dry_run(struct job *j, struct error *err)
+{
+    struct estimate e;
+    enum status st = ST_OK;
+    TRY(job_make_model(j, NULL, err));
+    if (j->leader) st = estimate_make(j->session, j->crew.n_workers, &e, err);
+    if (j->leader && st == ST_OK) {
+        estimate_print(&e, j->session, j->net ? j->topology.n_servers : 1, j->crew.n_workers, j->settings->run_dir);
+        estimate_close(&e);
+    }
+    return job_agree(j, st, "the dry run", err);
+}
+
+/* The model, and what it starts from when nothing is resumed. */
+static enum status make_model(struct job *j, struct place *p, const char *resume,
+                              struct ckpt *ckpt, struct error *err)
+{
+    char *path = p->hot.path ? mem_strdup(p->hot.path) : NULL;
+    enum status st = job_tell(j, &path, err);
+    if (st == ST_OK) st = job_agree(j, open_hot(j, p, path, err), "opening the checkpoint", err);
+    mem_free(path);
+    TRY(st);
+    TRY(job_make_model(j, ckpt, err));
+    if (!resume && j->settings->hot_start.given && !j->is_server) st = plan_hot(j, p, err);
+    if (ckpt && !j->is_server) st = session_rates(j->session, ckpt, NULL, err);
+    TRY(job_agree(j, st, "planning the hot start", err));
+    return job_serve(j, err);
+}
+
+static enum status train(const struct args *a, struct job *j, struct place *p, struct error *err);
+
+/* A whole training on the same ranks, which resumes as any other; then the leader finds its
+ * checkpoint for the hot start. */
+static enum status pretrain(const struct args *a, struct job *j, struct place *p, struct error *err)
+{
+    struct settings *s = j->settings;
+    struct args own = *a;
+    struct place place = {0};
+    own.until = 0;
+    own.pause_fd = 0;
+    own.pretraining = true;
+    j->settings = s->pretrain.settings;
+    if (j->leader) log_line(LOG_INFO, "train", "pretraining in %s", j->settings->run_dir);
+    enum status st = job_outcome(j, train(&own, j, &place, err), err);
+    st = job_reset(j, st, err);
+    leave_place(j, &place, st, err);
+    j->settings = s;
+    open_log_file(j);
+    if (st != ST_OK) return error_wrap(err, st, "pretrain");
+    if (j->leader && !a->dry_run) st = hot_start_find(s, false, &p->hot, err);
+    return job_agree(j, st, "opening the pretrained checkpoint", err);
+}
+
+static enum status train(const struct args *a, struct job *j, struct place *p, struct error *err)
+{
+    const struct settings *s = j->settings;
+    size_t least;
+    bool lanes_open = settings_lanes_auto(s, &least);
+    enum status st = j->leader ? take_place(a, j, p, err) : ST_OK;
+    TRY(job_agree(j, st, "run directory", err));
+    if (lanes_open) TRY(tell_lanes(j, err));
+    TRY(start_check_clocks(j, err));
+    TRY(start_check_shared(j, s->run_dir, "the run directory", err));
+    if (j->leader) st = file_mkdirs(s->data.cache, err);
+    TRY(job_agree(j, st, "the folder of prepared data", err));
+    TRY(start_check_shared(j, s->data.cache, "the folder of prepared data (data.cache)", err));
+    if (!j->leader) open_log_file(j);
+    char *resume = p->resume ? mem_strdup(p->resume) : NULL;
+    st = job_tell(j, &resume, err);
+    if (st == ST_OK && !resume && s->pretrain.settings) st = pretrain(a, j, p, err);
+    struct ckpt *ckpt = NULL;
+    struct session_spec data = {.settings = s, .net = j->net, .uses = SESSION_TRAIN | SESSION_VALID};
+    if (s->data.eval.files.n) data.uses |= SESSION_EVAL;
+    if (st == ST_OK) st = job_data(j, &data, err);
+    if (st == ST_OK) {
+        enum status open = resume && !j->is_server ? ckpt_open(resume, false, &ckpt, err) : ST_OK;
+        if (ckpt && open == ST_OK) open = session_same_data(j->session, ckpt, err);
+        st = job_agree(j, open, "opening the checkpoint", err);
+    }
+    if (st == ST_OK && a->dry_run) st = dry_run(j, err);
+    else if (st == ST_OK) st = make_model(j, p, resume, ckpt, err);
+    if (st == ST_OK && !j->is_server && !a->dry_run) {
+        describe(j);
+        st = work(a, j, p, &ckpt, err);
+    }
+    ckpt_close(ckpt);
+    mem_free(resume);
+    return st;
+}
+
+enum status train_settings(int argc, char **argv, struct settings **out, struct error *err)
+{
+    struct args a = {.servers = SIZE_MAX};
+    enum status st = cli_parse(&argp, argc, argv, &a, NULL, err);
+    if (st == ST_OK) st = cli_settings(&a.common, out, err);
+    mem_free(a.common.sets);
+    return st;
+}
+
+int cmd_train(int argc, char **argv)
+{
+    struct args a = {.servers = SIZE_MAX};
+    struct settings *settings = NULL;
+    struct error err = {0};
+    struct job job;
+    struct place place = {0};
+    signals_install(); /* before other ranks are waited for */
+    enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
+    if (st == ST_OK) st = cli_settings(&a.common, &settings, &err);
+    st = job_open(&job, settings, a.servers, st, &err);
+    if (st == ST_OK) st = train(&a, &job, &place, &err);
+    st = job_outcome(&job, st, &err);
+    leave_place(&job, &place, st, &err);
+    int code = job_close(&job, st, &err);
+    settings_destroy(settings);
+    free(a.common.sets);
+    return code;
+}

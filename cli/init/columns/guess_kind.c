@@ -1,0 +1,357 @@
+/* What every column is to the model. */
+#include <math.h>
+#include <string.h>
+
+#include "cli/init/guess_impl.h"
+#include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
+
+/* Rows from which "another value on every row" and, in slot text, "always the
+ * same value" mean something. */
+enum { ROWS_UNIQUE = 50, ROWS_CONSTANT = 200 };
+/* Values from which on whole numbers may be amounts, and how large these are at most. */
+enum { FEWEST_AMOUNTS = 6, MOST_AMOUNT = 100000000 };
+
+static bool all(uint64_t part, uint64_t whole)
+{
+    return whole > 0 && part == whole;
+}
+
+/* ---- times ---- */
+
+static enum guess_time time_of(const struct guess_column *c, unsigned hints)
+{
+    const struct guess_profile *p = c->profile;
+    uint64_t values = p->values - p->tokens;
+    if (p->most > 1 || !values) return TIME_NONE;
+    if (all(p->times[TIME_DATE], values)) return TIME_DATE;
+    if (all(p->times[TIME_DATE] + p->times[TIME_TEXT], values)) return TIME_TEXT;
+    if (hints & HINT_ID && !(hints & (HINT_TIME | HINT_DAY))) return TIME_NONE;
+    /* Numbers of nine or ten digits may be ids: the name, or that nearly every row
+     * has its own, decides. */
+    bool fine = hints & (HINT_TIME | HINT_DAY) ||
+                (p->tally.n * 2 > p->values && p->high < 2 * p->low);
+    if (fine && all(p->times[TIME_SECONDS], values)) return TIME_SECONDS;
+    if (fine && all(p->times[TIME_MILLIS], values)) return TIME_MILLIS;
+    if (hints & HINT_TIME && guess_is_number(p) && p->tally.n * 4 > p->values &&
+        p->tally.n > 24)
+        return TIME_OTHER;
+    return TIME_NONE;
+}
+
+/* ---- numbers ---- */
+
+/* Far from even: the mean is far from the middle of the range. */
+static bool is_skewed(const struct guess_profile *p)
+{
+    double mean = p->sum / (double)p->numbers;
+    return p->low >= 0 && p->high > 20 && p->high > 5 * mean;
+}
+
+static bool is_quantity(const struct guess_column *c, unsigned hints)
+{
+    const struct guess_profile *p = c->profile;
+    if (!guess_is_number(p) || p->most > 1 || p->zero_led) return false;
+    if (p->whole < p->numbers) return !(hints & (HINT_USER | HINT_ITEM | HINT_ROW));
+    if (hints & HINT_ID) return false;
+    if (hints & HINT_NUMBER) return true;
+    /* Ids are not negative, but for one or two that stand for unknown. */
+    uint64_t negative = 0;
+    for (size_t i = 0; i < p->tally.n; i++) negative += p->tally.v[i].number < 0;
+    return negative > 2;
+}
+
+/* Whole numbers of which neither the name nor the values say what they are: they are
+ * drafted as ids and as a number. */
+static bool is_unsure(const struct guess_column *c, unsigned hints)
+{
+    const struct guess_profile *p = c->profile;
+    return guess_is_number(p) && p->most <= 1 && !p->zero_led && !(hints & HINT_ID) &&
+           p->tally.n >= FEWEST_AMOUNTS && p->high < MOST_AMOUNT;
+}
+
+static void take_number(struct guess_column *c)
+{
+    c->kind = GUESS_NUMBER;
+    c->width = 1;
+    c->log = is_skewed(c->profile);
+}
+
+/* ---- lists of ids in a cell ---- */
+
+/* Items may lack their weight, which is then 1. */
+static bool is_weighted(const struct list_profile *l)
+{
+    return 2 * l->weighted > l->pieces && 2 * l->clocks < l->pieces;
+}
+
+static bool is_list(const struct guess_profile *p, const struct list_profile *l)
+{
+    if (l->rows < 2 || l->rows * 20 < p->present || l->plain < l->pieces) return false;
+    if (l->weighted) return is_weighted(l);
+    bool combined = l->pieces >= 3 * l->tally.n && l->tally.n < l->cells;
+    bool numbered = all(l->digits, l->pieces) && l->most >= 3 && l->fewest < l->most;
+    return !l->tally.n_more ? combined || numbered : numbered;
+}
+
+/* An object of JSON whose members are ids (guess_json.c). */
+static bool is_mapping(const struct guess *g, const struct guess_column *c)
+{
+    const struct source_cfg *source = &g->data.train;
+    for (size_t i = 0; source->n_features && i < source->features->names.n; i++)
+        if (!strcmp(source->features->names.v[i], c->name)) return true;
+    return false;
+}
+
+static enum status take_list(struct guess *g, struct guess_column *c, bool *taken,
+                             struct error *err)
+{
+    const struct guess_profile *p = c->profile;
+    *taken = false;
+    for (size_t i = 0; i < LIST_SEPARATORS && !*taken; i++) {
+        const struct list_profile *l = &p->lists[i];
+        if (!is_list(p, l) && !(l->rows && is_mapping(g, c))) continue;
+        *taken = true;
+        c->kind = GUESS_LIST;
+        c->split = guess_print(g, "%c", list_separators[i]);
+        c->per_row = (double)(l->pieces + p->present - l->rows) / (double)p->present;
+        c->most = l->most;
+        c->weighted = l->weighted > 0;
+        c->counted = l->large > 0;
+        c->distinct = l->tally.n;
+        c->capped = l->tally.n_more > 0;
+        if (!c->split) return guess_no_memory(err);
+    }
+    return ST_OK;
+}
+
+/* ---- one column ---- */
+
+static enum status decide_text(struct guess *g, struct guess_column *c, unsigned hints,
+                               struct error *err)
+{
+    const struct guess_profile *p = c->profile;
+    bool taken, known = hints & (HINT_USER | HINT_ITEM);
+    TRY(take_list(g, c, &taken, err));
+    if (taken) return ST_OK;
+    bool unique =
+        !known && p->rows >= ROWS_UNIQUE && p->tally.n + p->tally.n_more == p->values;
+    if (unique && 2 * p->dates_unclear > p->values)
+        return guess_leave_out(c, "dates that begin with the day or the month: set data.dates",
+                               err);
+    if (unique && p->tally.n_more == 0)
+        return guess_leave_out(c, "another value on every row", err);
+    if (p->texts[0] && !strncmp(p->texts[0], "[{", 2))
+        return guess_leave_out(c,
+                               "lists of objects: ids with weights are read as "
+                               "[\"id:0.5\"] or {\"id\": 0.5}",
+                               err);
+    double length = (double)p->bytes / (double)p->values;
+    if (!known && length > 40 && 2 * p->tally.n > p->values)
+        return guess_leave_out(c, "free text", err);
+    if (hints & HINT_ROW && p->tally.n * 20 > p->values)
+        return guess_leave_out(c, "named like the id of one row, or of a few", err);
+    c->kind = GUESS_ID;
+    return ST_OK;
+}
+
+/* Slot text: every name may have several values. */
+static void decide_slot(struct guess_column *c)
+{
+    const struct guess_profile *p = c->profile;
+    bool vector = guess_is_number(p) && p->whole < p->numbers && p->fewest == p->most;
+    c->kind = vector ? GUESS_NUMBER : GUESS_LIST;
+    c->width = p->most;
+    c->log = vector && p->most == 1 && is_skewed(p);
+    c->per_row = (double)p->values / (double)p->present;
+    c->most = p->most;
+    c->whole_keys = p->keys == p->values;
+}
+
+/* Columns of sparse text: their format says what they are. */
+static enum status decide_sparse(struct guess *g, struct guess_column *c, struct error *err)
+{
+    enum { RARE = 5 }; /* on less than one row in so many */
+    const struct guess_profile *p = c->profile;
+    if (c->said == SAID_GROUP) {
+        g->group = c->name;
+        return guess_leave_out(c, "the group that GAUC is computed in", err);
+    }
+    if (c->said == SAID_MARK) return guess_leave_out(c, "it belongs to the format, not to the features", err);
+    if (c->said == SAID_WEIGHT) {
+        g->weight = guess_print(g, "coalesce(%s, 1)", c->name);
+        return guess_leave_out(c, "how much the row counts: row_weight", err);
+    }
+    if (c->said == SAID_NUMBER) {
+        take_number(c);
+        c->has_missing = RARE * p->present < p->rows;
+        return ST_OK;
+    }
+    c->kind = GUESS_LIST;
+    c->split = " ";
+    c->per_row = (double)p->values / (double)p->present;
+    c->most = p->most;
+    return ST_OK;
+}
+
+/* Columns whose header says what they hold, as in RecBole's files. */
+static enum status decide_typed(struct guess *g, struct guess_column *c, struct error *err)
+{
+    const struct guess_profile *p = c->profile;
+    bool taken = false;
+    if (c->said == SAID_FLOATS)
+        return guess_leave_out(c, "several numbers in one cell: item() takes one of them", err);
+    if (c->said == SAID_FLOAT) {
+        take_number(c);
+        return ST_OK;
+    }
+    if (c->said == SAID_TOKENS) TRY(take_list(g, c, &taken, err));
+    if (taken) return ST_OK;
+    c->kind = c->said == SAID_TOKEN ? GUESS_ID : GUESS_LIST;
+    if (c->said == SAID_TOKEN) return ST_OK;
+    size_t blank = 0;
+    while (list_separators[blank] != ' ') blank++;
+    const struct list_profile *l = &p->lists[blank];
+    c->split = " ";
+    c->per_row = (double)(l->pieces + p->present - l->rows) / (double)p->present;
+    c->most = l->most;
+    c->distinct = l->tally.n > p->tally.n ? l->tally.n : p->tally.n;
+    return ST_OK;
+}
+
+static bool is_fixed(const struct guess *g, const char *name)
+{
+    const struct list_cfg *fixed = &g->data.slot.fixed;
+    for (size_t i = 0; i < fixed->n; i++)
+        if (!strcmp(fixed->v[i], name)) return true;
+    return false;
+}
+
+static enum status decide(struct guess *g, struct guess_column *c, struct error *err)
+{
+    const struct guess_profile *p = c->profile;
+    unsigned hints = guess_hints(c->name);
+    bool slot = g->data.train.format == SOURCE_SLOT && !is_fixed(g, c->name);
+    c->distinct = p->tally.n;
+    c->capped = p->tally.n_more > 0;
+    c->has_missing = p->present < p->rows || p->tokens > 0;
+    if (c->kind == GUESS_LABEL || c->kind == GUESS_OUT) return ST_OK;
+    if (!p->present) return guess_leave_out(c, "no value on any row", err);
+    if (!*c->name) return guess_leave_out(c, "it has no name", err);
+    if (c->said >= SAID_BAG) return decide_sparse(g, c, err);
+    bool texts = slot || c->said == SAID_TOKEN || c->said == SAID_TOKENS;
+    c->time = texts ? TIME_NONE : time_of(c, hints);
+    c->kind = GUESS_TIME;
+    if (c->time != TIME_NONE) return ST_OK;
+    if (p->tally.n == 1 && !p->tally.n_more && p->present == p->rows &&
+        (!slot || p->rows >= ROWS_CONSTANT))
+        return guess_leave_out(c, guess_print(g, "always '%.40s'", p->texts[0]), err);
+    if (hints & (HINT_OUTCOME | HINT_AMOUNT))
+        return guess_leave_out(c, "named like an outcome: known only after the row",
+                               err);
+    if (slot && p->most == 1 && hints & (HINT_ROW | HINT_TIME) && p->tally.n * 20 > p->values)
+        return guess_leave_out(c, "named like the id or the time of one row, or of a few", err);
+    if (slot) {
+        decide_slot(c);
+        return ST_OK;
+    }
+    if (c->said != SAID_NOTHING) return decide_typed(g, c, err);
+    if (is_quantity(c, hints)) {
+        take_number(c);
+        return ST_OK;
+    }
+    TRY(decide_text(g, c, hints, err));
+    c->unsure = c->kind == GUESS_ID && is_unsure(c, hints);
+    if (c->unsure) c->log = is_skewed(p);
+    return ST_OK;
+}
+
+/* ---- all of them ---- */
+
+/* The column whose rows belong together: a user. */
+static void find_group(struct guess *g)
+{
+    for (size_t i = 0; i < g->n_columns && !g->group; i++) {
+        const struct guess_column *c = &g->columns[i];
+        const struct guess_profile *p = c->profile;
+        if (c->kind == GUESS_ID && guess_hints(c->name) & HINT_USER &&
+            p->tally.n * 10 < p->values * 9)
+            g->group = c->name;
+    }
+}
+
+/* A time that some rows lack is one of something that happened later, if at all. */
+static bool is_of_all_rows(const struct guess_column *c)
+{
+    return c->profile->present == c->profile->rows && !c->profile->tokens;
+}
+
+/* The time of the row, of several: a moment before a day, a good name before others. */
+static int time_rank(const struct guess_column *c)
+{
+    if (c->kind != GUESS_TIME || !is_of_all_rows(c)) return 0;
+    unsigned hints = guess_hints(c->name);
+    int rank = hints & HINT_TIME ? 5 : hints & HINT_DAY ? 3 : 1;
+    return c->time == TIME_DATE || c->time == TIME_OTHER ? rank : rank + 1;
+}
+
+static enum status find_time(struct guess *g, struct error *err)
+{
+    struct guess_column *best = NULL;
+    for (size_t i = 0; i < g->n_columns; i++)
+        if (time_rank(&g->columns[i]) > (best ? time_rank(best) : 0))
+            best = &g->columns[i];
+    if (best) g->when = best->name;
+    for (size_t i = 0; i < g->n_columns; i++) {
+        struct guess_column *c = &g->columns[i];
+        if (c->kind != GUESS_TIME || c == best) continue;
+        const char *why = "a time that some rows lack";
+        if (is_of_all_rows(c)) why = guess_print(g, "a second time beside %s", g->when);
+        TRY(guess_leave_out(c, why, err));
+    }
+    return ST_OK;
+}
+
+/* Words that stand for a missing number or label somewhere mean it everywhere. */
+static enum status take_tokens(struct guess *g, struct error *err)
+{
+    struct list_cfg *missing = &g->data.train.missing;
+    const char **v = arena_take(g->arena, GUESS_TOKENS + 1, sizeof *v);
+    if (!v) return guess_no_memory(err);
+    size_t n = 0;
+    v[n++] = "";
+    for (size_t k = 0; k < GUESS_TOKENS; k++) {
+        bool seen = false;
+        for (size_t i = 0; i < g->n_columns; i++) {
+            const struct guess_column *c = &g->columns[i];
+            bool number = c->kind == GUESS_NUMBER || c->kind == GUESS_TIME || c->read;
+            seen |= number && c->profile->token_seen[k] && guess_has_token(c->profile);
+        }
+        /* Without the usual ones, which data.values: normalized knows. */
+        bool usual = values_missing(raw_text_of(guess_tokens[k])) || !strcmp(guess_tokens[k], "NA");
+        if (seen && !usual) v[n++] = guess_tokens[k];
+    }
+    missing->v = v;
+    missing->n = n;
+    g->data.eval.missing = *missing;
+    return ST_OK;
+}
+
+/* libsvm also holds tables that are full, as those of LETOR are: no row leaves out a 0. */
+static bool is_full(const struct guess *g)
+{
+    for (size_t i = 0; i < g->n_columns; i++) {
+        const struct guess_column *c = &g->columns[i];
+        if (c->said == SAID_NUMBER && c->profile->present < c->profile->rows) return false;
+    }
+    return true;
+}
+
+enum status guess_kinds(struct guess *g, struct error *err)
+{
+    for (size_t i = 0; i < g->n_columns; i++) TRY(decide(g, &g->columns[i], err));
+    if (g->data.train.format == SOURCE_LIBSVM) g->sparse = !is_full(g);
+    TRY(take_tokens(g, err));
+    find_group(g);
+    return find_time(g, err);
+}

@@ -1,0 +1,382 @@
+/* What the values of every column look like: one pass over the head. */
+#include <math.h>
+#include <string.h>
+
+#include "cli/init/guess_impl.h"
+#include "common/base/hash.h"
+#include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
+
+const char list_separators[LIST_SEPARATORS] = {'|', ',', ';', ' ', '#',
+                                                     '\x1d', '\x01', '\x02', '\x03'};
+
+/* Distinct values kept per column share a budget, so that wide data fit too. */
+enum { VALUES_IN_ALL = 4 << 20, VALUES_MOST = 1 << 16, VALUES_LEAST = 256 };
+/* Cells looked at in all. */
+enum { CELLS_MOST = 20 << 20, ROWS_LEAST = 1000 };
+
+struct profiler {
+    struct guess *g;
+    char *room; /* of items in brackets */
+    size_t n_room;
+};
+
+/* ---- times ---- */
+
+/* 1980 to 2040. */
+static bool is_seconds(double x)
+{
+    return x >= 315532800.0 && x < 2208988800.0;
+}
+
+static enum guess_time time_of(const struct profiler *p, struct text t,
+                               const struct value *v)
+{
+    const struct values_cfg *cfg = &p->g->data.values;
+    double seconds;
+    if (v && v->kind != VALUE_INT) return TIME_NONE;
+    if (v && is_seconds((double)v->i)) return TIME_SECONDS;
+    if (v && is_seconds((double)v->i / 1000)) return TIME_MILLIS;
+    if (v && t.n != 8) return TIME_NONE;
+    if (t.n < 8 || t.n > 40 || values_time(cfg, t, &seconds) != VALUES_FIT ||
+        !is_seconds(seconds))
+        return TIME_NONE;
+    /* 14102100 has an hour, 20141021 has none. */
+    bool hour = v && memcmp(t.s, "19", 2) != 0 && memcmp(t.s, "20", 2) != 0;
+    return hour || (!v && memchr(t.s, ':', t.n)) ? TIME_TEXT : TIME_DATE;
+}
+
+/* ---- lists ---- */
+
+static bool is_plain(char c)
+{
+    return (unsigned char)c >= 0x80 || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') ||
+           (c >= 'A' && c <= 'Z') || c == '_' || c == '-' || c == '\'' || c == '.';
+}
+
+/* music:0.8, a weight behind the id. */
+static bool has_weight(struct text piece, struct text *id, double *weight)
+{
+    struct value v;
+    const char *colon = memrchr(piece.s, ':', piece.n);
+    if (!colon || colon == piece.s) return false;
+    struct text number = {colon + 1, (size_t)(piece.s + piece.n - colon - 1)};
+    *id = (struct text){piece.s, (size_t)(colon - piece.s)};
+    return text_number(number, &v) && value_number(&v, weight);
+}
+
+/* 12:30 */
+static bool is_clock(struct text t)
+{
+    if (t.n < 4 || t.n > 5 || t.s[t.n - 3] != ':') return false;
+    for (size_t i = 0; i < t.n; i++)
+        if (i != t.n - 3 && (t.s[i] < '0' || t.s[i] > '9')) return false;
+    return t.s[t.n - 2] < '6' && (t.n == 4 || t.s[0] <= '2');
+}
+
+/* An id that has a weight may be any words. */
+static bool is_word(char c)
+{
+    return is_plain(c) ||
+           (c > 0 && !memchr(list_separators, c, LIST_SEPARATORS) &&
+            !strchr("{}[]\"", c)) ||
+           c == ' ';
+}
+
+/* Large numbers behind a colon are rather ids of a slot or ports, but for those of a mapping. */
+static enum status add_piece(struct list_profile *l, struct text piece, bool mapping,
+                             struct error *err)
+{
+    enum { LARGE = 1000 };
+    bool plain = true, digits = false;
+    double weight = 0;
+    struct text id;
+    l->clocks += is_clock(piece);
+    bool weighted = has_weight(piece, &id, &weight) && (mapping || weight <= LARGE);
+    l->large += weighted && weight > LARGE;
+    if (weighted) {
+        l->weighted++;
+        piece = id;
+    }
+    for (size_t i = 0; i < piece.n; i++) {
+        plain &= weighted ? is_word(piece.s[i]) : is_plain(piece.s[i]);
+        digits |= piece.s[i] >= '0' && piece.s[i] <= '9';
+    }
+    l->pieces++;
+    l->plain += plain;
+    l->digits += digits;
+    size_t place;
+    return tally_add(&l->tally, hash_id(piece.s, piece.n), (double)NAN, &place, err);
+}
+
+/* {"music": 0.8} and [["music", 0.8]] are lists of pairs, whatever parts others. */
+static bool is_mapping(struct text t, struct values_items *items)
+{
+    *items = values_pairs(t, ",", ":");
+    return items->pair && (items->nested || memchr(t.s, ':', t.n));
+}
+
+static enum status add_list(struct profiler *r, struct list_profile *l, char separator,
+                            struct text t, bool fresh, struct error *err)
+{
+    uint64_t before = l->pieces;
+    const char split[] = {separator, '\0'};
+    struct text piece;
+    if (t.n > r->n_room) {
+        char *room = mem_resize(r->room, 2 * t.n, 1);
+        if (!room) return mem_error(err, "items", 2 * t.n);
+        r->room = room;
+        r->n_room = 2 * t.n;
+    }
+    struct values_items items;
+    bool mapping = is_mapping(t, &items);
+    if (!mapping) items = values_items(t, split);
+    while (values_next(&items, r->room, &piece)) TRY(add_piece(l, piece, mapping, err));
+    uint64_t n = l->pieces - before;
+    if (!l->rows || n < l->fewest) l->fewest = n;
+    if (n > l->most) l->most = n;
+    l->rows++;
+    l->cells += fresh;
+    return ST_OK;
+}
+
+/* ---- values ---- */
+
+static void add_number(struct guess_profile *p, struct text t, const struct value *v)
+{
+    double x = v->kind == VALUE_INT ? (double)v->i : v->f;
+    if (!p->numbers || x < p->low) p->low = x;
+    if (!p->numbers || x > p->high) p->high = x;
+    p->numbers++;
+    p->sum += x;
+    p->whole += x == floor(x);
+    p->zeros += x == 0;
+    p->negatives += x < 0;
+    p->zero_led += t.n > 1 && t.s[0] == '0' && t.s[1] >= '0' && t.s[1] <= '9';
+    bool digits = t.n > 0 && t.n < 20;
+    for (size_t i = 0; i < t.n; i++) digits &= t.s[i] >= '0' && t.s[i] <= '9';
+    p->keys += digits;
+}
+
+/* An integer of 20 digits that is below 2^64 is a float to text_number(). */
+static bool is_long_key(struct text t)
+{
+    if (t.n != 20) return false;
+    for (size_t i = 0; i < t.n; i++)
+        if (t.s[i] < '0' || t.s[i] > '9') return false;
+    return memcmp(t.s, "18446744073709551615", 20) <= 0;
+}
+
+static enum status add_value(struct profiler *r, struct guess_profile *p, struct text t,
+                             struct error *err)
+{
+    struct value v;
+    bool plain = text_number(t, &v), number = plain;
+    guess_values_add(p, t, plain);
+    if (!plain && values_truth(t) < 0)
+        number = values_number(&r->g->data.values, t, &v) == VALUES_FIT;
+    size_t place, token = number ? SIZE_MAX : guess_token(t);
+    uint64_t n_before = p->tally.n;
+    double x = !number ? (double)NAN : v.kind == VALUE_INT ? (double)v.i : v.f;
+    TRY(tally_add(&p->tally, hash_id(t.s, t.n), x, &place, err));
+    bool fresh = p->tally.n > n_before;
+    if (fresh && place < SHOWN_TEXTS) {
+        p->texts[place] = arena_strndup(r->g->arena, t.s, t.n);
+        if (!p->texts[place]) return guess_no_memory(err);
+    }
+    p->values++;
+    p->bytes += t.n;
+    if (number) add_number(p, t, &v);
+    p->keys += number && is_long_key(t);
+    if (token != SIZE_MAX) {
+        p->tokens++;
+        p->token_seen[token] = true;
+        return ST_OK;
+    }
+    enum guess_time time = time_of(r, t, plain ? &v : NULL);
+    if (time != TIME_NONE) p->times[time]++;
+    /* 1,234 is one number, once the file's decimal sign is known. */
+    bool one = plain || (number && r->g->data.values.decimal != DECIMAL_OPEN);
+    struct values_items items;
+    bool mapping = !one && is_mapping(t, &items);
+    for (size_t i = 0; !one && i < LIST_SEPARATORS; i++)
+        if (mapping ? list_separators[i] == ','
+                    : memchr(t.s, list_separators[i], t.n) != NULL)
+            TRY(add_list(r, &p->lists[i], list_separators[i], t, fresh, err));
+    return ST_OK;
+}
+
+/* Ids with weights, parted by blanks: the ids are counted. */
+static enum status add_bag(struct guess_profile *p, struct text rest, struct error *err)
+{
+    uint64_t before = p->values;
+    while (rest.n) {
+        const char *end = memchr(rest.s, ' ', rest.n);
+        struct text item = {rest.s, end ? (size_t)(end - rest.s) : rest.n};
+        const char *colon = memrchr(item.s, ':', item.n);
+        struct text id = {item.s, colon ? (size_t)(colon - item.s) : item.n};
+        size_t place;
+        if (item.n) {
+            TRY(tally_add(&p->tally, hash_id(id.s, id.n), (double)NAN, &place, err));
+            p->values++;
+        }
+        rest.s += item.n + (end != NULL);
+        rest.n -= item.n + (end != NULL);
+    }
+    uint64_t n = p->values - before;
+    if (!p->present || n < p->fewest) p->fewest = n;
+    if (n > p->most) p->most = n;
+    p->present++;
+    return ST_OK;
+}
+
+static enum status add_field(struct profiler *r, const struct guess_column *c,
+                             const struct raw_field *f, struct error *err)
+{
+    struct guess_profile *p = c->profile;
+    p->rows++;
+    if (!f->n) return ST_OK;
+    if (c->said == SAID_BAG) return add_bag(p, f->v[0], err);
+    if (!p->present || f->n < p->fewest) p->fewest = f->n;
+    if (f->n > p->most) p->most = f->n;
+    p->present++;
+    for (size_t i = 0; i < f->n; i++) TRY(add_value(r, p, f->v[i], err));
+    return ST_OK;
+}
+
+/* ---- the pass ---- */
+
+static void create_tallies(struct guess_profile *p, size_t limit)
+{
+    tally_init(&p->tally, limit, 0);
+    for (size_t k = 0; k < LIST_SEPARATORS; k++) tally_init(&p->lists[k].tally, limit / 4, 0);
+}
+
+static enum status create_columns(struct guess *g, const struct raw_columns *known,
+                                  struct error *err)
+{
+    g->columns = arena_take(g->arena, known->n, sizeof *g->columns);
+    if (!g->columns) return guess_no_memory(err);
+    size_t limit = VALUES_IN_ALL / (known->n ? known->n : 1);
+    if (limit > VALUES_MOST) limit = VALUES_MOST;
+    if (limit < VALUES_LEAST) limit = VALUES_LEAST;
+    for (size_t i = 0; i < known->n; i++) {
+        struct guess_column *c = &g->columns[i];
+        c->name = arena_strdup(g->arena, known->names[i]);
+        c->of_path = known->owner[i] == COLUMN_OF_PATH;
+        c->profile = arena_take(g->arena, 1, sizeof *c->profile);
+        if (!c->name || !c->profile) return guess_no_memory(err);
+        int join = known->owner[i];
+        c->said = guess_says(g, join < 0 ? &g->data.train : &g->data.joins[join].source, c->name);
+        create_tallies(c->profile, limit);
+        g->n_columns++;
+    }
+    return ST_OK;
+}
+
+/* Everything that was counted. */
+static void forget(struct guess *g)
+{
+    for (size_t i = 0; i < g->n_columns; i++) {
+        struct guess_profile *p = g->columns[i].profile;
+        size_t limit = p->tally.limit;
+        tally_close(&p->tally);
+        for (size_t k = 0; k < LIST_SEPARATORS; k++) tally_close(&p->lists[k].tally);
+        *p = (struct guess_profile){0};
+        create_tallies(p, limit);
+    }
+}
+
+static enum status read_rows(struct profiler *r, uint64_t rows, struct error *err)
+{
+    struct guess *g = r->g;
+    const char **names = arena_take(g->arena, g->n_columns, sizeof *names);
+    if (!names) return guess_no_memory(err);
+    for (size_t i = 0; i < g->n_columns; i++) names[i] = g->columns[i].name;
+    struct guess_head *head;
+    const struct raw_row *row = NULL;
+    TRY(guess_head_open(g, rows, names, g->n_columns, &head, err));
+    enum status st;
+    while ((st = guess_head_next(head, &row, err)) == ST_OK && row)
+        for (size_t i = 0; st == ST_OK && i < g->n_columns; i++)
+            st = add_field(r, &g->columns[i], &row->fields[i], err);
+    if (st == ST_OK) guess_head_count(head, g);
+    guess_head_close(head);
+    return st;
+}
+
+static enum status check_rows(const struct guess *g, struct error *err)
+{
+    const char *file = g->data.train.files.v[0];
+    if (!g->rows_seen) return error_set(err, ST_DATA, "%s: no row can be read", file);
+    if (g->bad_seen * 10 > g->rows_seen)
+        return error_set(err, ST_DATA,
+                         "%s: %llu of %llu rows do not have the columns of the "
+                         "others",
+                         file, (unsigned long long)g->bad_seen,
+                         (unsigned long long)(g->rows_seen + g->bad_seen));
+    return ST_OK;
+}
+
+uint64_t guess_rows(const struct guess *g, uint64_t rows)
+{
+    uint64_t most = CELLS_MOST / (g->n_columns ? g->n_columns : 1);
+    if (most < ROWS_LEAST) most = ROWS_LEAST;
+    if (!rows) rows = GUESS_ROWS;
+    return rows < most ? rows : most;
+}
+
+/* Very many columns of libsvm are one list of ids with weights: a row then takes the room of the
+ * numbers that it has. */
+static void take_as_list(const struct guess *g, struct raw_columns *known)
+{
+    enum { MANY = 1000 };
+    size_t n = 0;
+    if (g->data.train.format != SOURCE_LIBSVM || known->n <= MANY) return;
+    for (size_t i = 0; i < known->n; i++) {
+        if (guess_says(g, &g->data.train, known->names[i]) == SAID_NUMBER) continue;
+        known->owner[n] = known->owner[i];
+        known->names[n++] = known->names[i];
+    }
+    known->owner[n] = -1;
+    known->names[n++] = "features";
+    known->n = n;
+}
+
+enum status guess_profile(struct guess *g, uint64_t rows, struct error *err)
+{
+    struct raw_columns known;
+    struct data_cfg own = g->data;
+    own.n_joins = 0;
+    TRY(raw_columns_read(&own, &own.train, &known, err));
+    take_as_list(g, &known);
+    for (g->n_own = 0; g->n_own < known.n && known.owner[g->n_own] == -1;) g->n_own++;
+    g->found = arena_strdup(g->arena, known.found);
+    g->cause = arena_strdup(g->arena, known.cause);
+    raw_columns_close(&known);
+    if (!g->found || !g->cause) return guess_no_memory(err);
+    TRY(raw_columns_read(&g->data, &g->data.train, &known, err));
+    take_as_list(g, &known);
+    enum status st = create_columns(g, &known, err);
+    raw_columns_close(&known);
+    TRY(st);
+    struct profiler r = {.g = g};
+    st = read_rows(&r, guess_rows(g, rows), err);
+    if (st == ST_OK && guess_values(g)) {
+        forget(g);
+        st = read_rows(&r, guess_rows(g, rows), err);
+    }
+    mem_free(r.room);
+    return st == ST_OK ? check_rows(g, err) : st;
+}
+
+bool guess_is_number(const struct guess_profile *p)
+{
+    uint64_t junk = p->values - p->numbers - p->tokens;
+    return p->numbers > 0 && p->numbers >= p->tokens && junk * 10000 <= p->values;
+}
+
+bool guess_has_token(const struct guess_profile *p)
+{
+    return guess_is_number(p) && p->tokens > 0;
+}

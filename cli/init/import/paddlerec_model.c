@@ -1,0 +1,336 @@
+/* hyper_parameters and runner as model, optimisers and training. */
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "cli/init/import/paddlerec.h"
+#include "common/base/mem.h"
+#include "common/base/text/number.h"
+
+#define HYPER "hyper_parameters."
+
+static enum status no_memory(struct error *err)
+{
+    return mem_error(err, "draft", 0);
+}
+
+/* The key was read, but the draft says something else: it is named as not taken over. */
+static void name_key(struct paddlerec *p, const char *path)
+{
+    for (size_t i = 0; i < p->n; i++)
+        if (!strcmp(p->keys[i].path, path)) p->keys[i].used = node_is_null(p->keys[i].value);
+}
+
+/* ---- sizes ---- */
+
+/* "512, 256" of a list of whole numbers, or of one; NULL when it is not given. */
+static enum status layers(struct paddlerec *p, struct guess *g, const char *path,
+                          const char **out, struct error *err)
+{
+    const struct node *v = paddlerec_value(p, path);
+    if (!v) return ST_OK;
+    size_t n = v->kind == NODE_LIST ? v->n : 1;
+    const char *text = "";
+    for (size_t i = 0; i < n; i++) {
+        const struct node *one = v->kind == NODE_LIST ? v->items[i] : v;
+        uint64_t size;
+        if (one->kind != NODE_SCALAR || !number_count(one->text, &size) || size < 1 ||
+            size > 65536)
+            return error_set(err, ST_USAGE, "%s:%u:%u: %s: widths of layers are expected",
+                             p->file, one->at.line, one->at.column, path);
+        text = arena_printf(g->arena, "%s%s%s", text, i ? ", " : "", one->text);
+        if (!text) return no_memory(err);
+    }
+    *out = text;
+    return ST_OK;
+}
+
+/* DLRM's sizes end with its two outputs. */
+static const char *without_output(struct guess *g, const char *sizes)
+{
+    const char *last = strrchr(sizes, ',');
+    bool output = last && (!strcmp(last, ", 2") || !strcmp(last, ", 1"));
+    return output ? arena_printf(g->arena, "%.*s", (int)(last - sizes), sizes) : sizes;
+}
+
+static enum status dnn_layers(struct paddlerec *p, struct guess *g, struct error *err)
+{
+    static const char *const keys[] = {HYPER "fc_sizes", HYPER "layer_sizes",
+                                       HYPER "layer_sizes_dnn", HYPER "fc_layers",
+                                       HYPER "top_layer_sizes",
+                                       HYPER "dnn_hidden_units"};
+    const char *found = NULL;
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        const char *one = NULL;
+        TRY(layers(p, g, keys[i], &one, err));
+        if (one && !found) found = one;
+        if (one && strcmp(one, found) != 0) name_key(p, keys[i]);
+    }
+    if (found) g->plan.bottom = without_output(g, found);
+    if (!g->plan.bottom) return no_memory(err);
+    g->plan.expert = g->plan.tower = g->plan.gates = NULL;
+    return ST_OK;
+}
+
+/* 256, 64 of both towers; another conversion tower is named as not taken over. */
+static enum status funnel(struct paddlerec *p, struct guess *g, const char *type,
+                          const char *sizes, struct error *err)
+{
+    struct guess_plan *plan = &g->plan;
+    plan->type = type;
+    plan->funnel = true;
+    plan->bottom = plan->expert = plan->gates = NULL;
+    plan->tower = "64";
+    TRY(layers(p, g, sizes, &plan->tower, err));
+    const char *buy = NULL;
+    TRY(layers(p, g, HYPER "cvr_fc_sizes", &buy, err));
+    if (buy && strcmp(buy, plan->tower) != 0) name_key(p, HYPER "cvr_fc_sizes");
+    const struct node *drop = paddlerec_value(p, HYPER "drop_prob");
+    double share;
+    if (drop && drop->kind == NODE_LIST && drop->n &&
+        drop->items[drop->n - 1]->kind == NODE_SCALAR &&
+        number_real(drop->items[drop->n - 1]->text, &share) && share >= 0 && share < 0.95)
+        plan->dropout = share;
+    name_key(p, HYPER "drop_prob"); /* one share stands for several */
+    return ST_OK;
+}
+
+/* Cross layers: those of the first version have vectors for matrices. */
+static void cross(struct paddlerec *p, struct guess *g, bool first_version)
+{
+    g->plan.cross = paddlerec_count(p, HYPER "cross_num");
+    if (!g->plan.cross) g->plan.cross = 2;
+    const char *low = paddlerec_text(p, HYPER "use_low_rank_mixture");
+    size_t rank = paddlerec_count(p, HYPER "low_rank");
+    g->plan.cross_rank = first_version ? 1 : low && !strcasecmp(low, "false") ? 0 : rank;
+}
+
+/* What names dense features, for the wide part. */
+static const char *dense_names(struct guess *g)
+{
+    const char *names = NULL;
+    for (size_t i = 0; i < g->n_columns; i++)
+        if (g->columns[i].kind == GUESS_NUMBER)
+            names = arena_printf(g->arena, "%s%s%s", names ? names : "", names ? ", " : "",
+                                 g->columns[i].name);
+    return names ? names : "\"*\"";
+}
+
+/* Counts are taken to be whole numbers that the option table allows; the draft is
+ * loaded before it is printed. */
+static enum status mixture(struct paddlerec *p, struct guess *g, struct error *err)
+{
+    struct guess_plan *plan = &g->plan;
+    bool ple = paddlerec_has(p, HYPER "exp_per_task");
+    plan->type = ple ? "ple" : "mmoe";
+    plan->bottom = NULL;
+    plan->gates = "";
+    plan->experts = ple ? 0 : paddlerec_count(p, HYPER "expert_num");
+    plan->own = ple ? paddlerec_count(p, HYPER "exp_per_task") : 0;
+    plan->shared = ple ? paddlerec_count(p, HYPER "shared_num") : 0;
+    plan->levels = ple ? paddlerec_count(p, HYPER "level_number") : 0;
+    plan->expert = "64";
+    plan->tower = "32";
+    TRY(layers(p, g, HYPER "expert_size", &plan->expert, err));
+    return layers(p, g, HYPER "tower_size", &plan->tower, err);
+}
+
+static enum status shared_bottom(struct paddlerec *p, struct guess *g, struct error *err)
+{
+    g->plan.type = "share_bottom";
+    g->plan.expert = g->plan.gates = NULL;
+    g->plan.tower = "32";
+    TRY(layers(p, g, HYPER "bottom_size", &g->plan.bottom, err));
+    return layers(p, g, HYPER "tower_size", &g->plan.tower, err);
+}
+
+/* ---- optimisers ---- */
+
+static const char *kind_of(const char *name)
+{
+    if (!strcasecmp(name, "sgd") || !strcasecmp(name, "naive")) return "sgd";
+    if (!strcasecmp(name, "adagrad") || !strcasecmp(name, "stdadagrad")) return "adagrad";
+    return "adam";
+}
+
+/* A number as it was written, when it is one; else the default. */
+static const char *number(struct paddlerec *p, const char *path, const char *fallback)
+{
+    const char *text = paddlerec_text(p, path);
+    double x;
+    return text && number_real(text, &x) && x >= 0 ? text : fallback;
+}
+
+static const char *rule(struct guess *g, const char *kind, const char *lr)
+{
+    return arena_printf(g->arena, "%s: {lr: %s}", kind, lr);
+}
+
+/* The one rule of hyper_parameters is for everything, as in single-machine PaddleRec. */
+static enum status optimizers(struct paddlerec *p, struct guess *g, struct error *err)
+{
+    const char *class = paddlerec_text(p, HYPER "optimizer.class");
+    if (!class) class = paddlerec_text(p, HYPER "optimizer");
+    const char *lr = number(p, HYPER "optimizer.learning_rate", NULL);
+    if (!lr) lr = number(p, HYPER "optimizer.learning_rate_base_lr", NULL);
+    if (!lr) lr = number(p, HYPER "learning_rate_base_lr", NULL);
+    if (!lr) lr = number(p, HYPER "learning_rate", "0.001");
+    const char *kind = class ? kind_of(class) : "adam";
+    if (class && !strcmp(kind, "adam") && strcasecmp(class, "adam") != 0) {
+        name_key(p, HYPER "optimizer.class");
+        name_key(p, HYPER "optimizer");
+    }
+    g->plan.optimizer = g->plan.table_optimizer = rule(g, kind, lr);
+    return g->plan.optimizer ? ST_OK : no_memory(err);
+}
+
+/* table_parameters.NAME.accessor, of the first table. */
+static enum status table_rule(struct paddlerec *p, struct guess *g, struct error *err)
+{
+    char base[256] = "", path[512];
+    for (size_t i = 0; i < p->n && !*base; i++) {
+        const char *at = strstr(p->keys[i].path, ".accessor.embedx_sgd_param.name");
+        if (at && !strncmp(p->keys[i].path, "table_parameters.", 17))
+            snprintf(base, sizeof base, "%.*s.accessor", (int)(at - p->keys[i].path),
+                     p->keys[i].path);
+    }
+    if (!*base) return ST_OK;
+    snprintf(path, sizeof path, "%s.embedx_sgd_param.name", base);
+    const char *name = paddlerec_text(p, path);
+    const char *kind = kind_of(strstr(name ? name : "", "AdaGrad") ? "adagrad"
+                               : strstr(name ? name : "", "Naive") ? "sgd"
+                                                                   : "adam");
+    const char *part = !strcmp(kind, "sgd") ? "naive" : kind;
+    snprintf(path, sizeof path, "%s.embedx_sgd_param.%s.learning_rate", base, part);
+    const char *lr = number(p, path, "0.05");
+    snprintf(path, sizeof path, "%s.embedx_sgd_param.%s.initial_g2sum", base, part);
+    const char *start = !strcmp(kind, "adagrad") ? number(p, path, NULL) : NULL;
+    g->plan.table_optimizer =
+        start ? arena_printf(g->arena, "adagrad: {lr: %s, initial_accumulator: %s}", lr,
+                             start)
+              : rule(g, kind, lr);
+    snprintf(path, sizeof path, "%s.embedx_dim", base);
+    size_t dim = paddlerec_count(p, path);
+    if (dim) g->plan.dim = dim;
+    return g->plan.table_optimizer ? ST_OK : no_memory(err);
+}
+
+/* ---- training ---- */
+
+/* The largest power of two up to 4 that divides the batch: one lane needs a row. */
+static size_t lanes_of(size_t batch)
+{
+    return batch % 4 == 0 ? 4 : batch % 2 == 0 ? 2 : 1;
+}
+
+static enum status training(struct paddlerec *p, struct guess *g, struct error *err)
+{
+    struct guess_plan *plan = &g->plan;
+    size_t batch = paddlerec_count(p, "runner.train_batch_size");
+    if (!batch) batch = paddlerec_count(p, "runner.batch_size");
+    if (batch) plan->batch_size = batch;
+    plan->lanes = lanes_of(plan->batch_size);
+    const char *epochs = number(p, "runner.epochs", NULL);
+    if (epochs) plan->epochs = epochs;
+    plan->early_stop = false; /* the file's epochs, on all rows */
+    g->valid_fraction = 0;
+    g->valid_where = NULL;
+    plan->clip = number(p, HYPER "clip_by_norm", NULL);
+    size_t steps = paddlerec_count(p, "runner.print_interval");
+    if (steps) plan->log_every = arena_printf(g->arena, "%zu steps", steps);
+    if (steps && !plan->log_every) return no_memory(err);
+    if (paddlerec_count(p, "runner.seed")) plan->seed = paddlerec_text(p, "runner.seed");
+    const char *run = paddlerec_text(p, "runner.model_save_path");
+    if (run && *run) plan->run_dir = run;
+    const char *sync = paddlerec_text(p, "runner.sync_mode");
+    for (size_t i = 0; i < p->n && sync; i++) /* the others are named as not taken over */
+        if (!strcmp(p->keys[i].path, "runner.sync_mode"))
+            p->keys[i].used = !strcmp(sync, "sync");
+    return ST_OK;
+}
+
+/* Texts that came from p outlive it. */
+static enum status keep_texts(struct guess *g, struct error *err)
+{
+    const char **texts[] = {&g->plan.epochs, &g->plan.seed, &g->plan.run_dir,
+                            &g->plan.clip};
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        if (!*texts[i]) continue;
+        *texts[i] = arena_strdup(g->arena, *texts[i]);
+        if (!*texts[i]) return no_memory(err);
+    }
+    return ST_OK;
+}
+
+static enum status by_kind(struct paddlerec *p, struct guess *g, struct error *err)
+{
+    static const char *const types[] = {
+        [KIND_OTHER] = "dnn",     [KIND_LR] = "lr",
+        [KIND_FM] = "fm",         [KIND_DEEPFM] = "deepfm",
+        [KIND_DCN] = "dnn",       [KIND_DCN_V2] = "dnn",
+        [KIND_DIN] = "dnn",       [KIND_WIDE_DEEP] = "wide_deep"};
+    const char *lost;
+    enum paddlerec_kind kind = paddlerec_kind(p, &lost);
+    g->plan.dropout = 0;
+    if (kind == KIND_ESMM && g->n_tasks > 1)
+        return funnel(p, g, "esmm", HYPER "ctr_fc_sizes", err);
+    if (kind == KIND_AITM && g->n_tasks > 1) return funnel(p, g, "aitm", HYPER "dims", err);
+    if (kind == KIND_OTHER && paddlerec_has(p, HYPER "expert_size"))
+        return mixture(p, g, err);
+    if (kind == KIND_OTHER && paddlerec_has(p, HYPER "bottom_size"))
+        return shared_bottom(p, g, err);
+    if (kind == KIND_DIN) /* as in the code of din, and in that of dmr */
+        g->plan.bottom = paddlerec_has(p, HYPER "btag_size") ? "512, 256, 128" : "80, 40";
+    TRY(dnn_layers(p, g, err));
+    if (kind == KIND_ESMM || kind == KIND_AITM) kind = KIND_OTHER;
+    g->plan.type = types[kind];
+    if (kind == KIND_LR || kind == KIND_FM) {
+        g->plan.bottom = NULL;
+        name_key(p, HYPER "fc_sizes");
+    }
+    if (kind == KIND_DCN || kind == KIND_DCN_V2) cross(p, g, kind == KIND_DCN);
+    if (kind == KIND_WIDE_DEEP) g->plan.wide = dense_names(g);
+    return ST_OK;
+}
+
+/* The first-order weights are rows of tables, too. */
+static enum status wide_rule(struct guess *g, struct entries *more, struct error *err)
+{
+    const char *type = g->plan.type;
+    if (strcmp(type, "fm") != 0 && strcmp(type, "deepfm") != 0 &&
+        strcmp(type, "wide_deep") != 0)
+        return ST_OK;
+    return entries_add(more, "model", "wide", "optimizer",
+                       arena_printf(g->arena, "{%s}", g->plan.table_optimizer), err);
+}
+
+enum status paddlerec_model(struct paddlerec *p, struct guess *g, struct entries *more,
+                            struct error *err)
+{
+    static const char *const dims[] = {HYPER "sparse_feature_dim", HYPER "emb_dim",
+                                       HYPER "embedding_size", HYPER "embed_size",
+                                       HYPER "item_emb_size", HYPER "cat_emb_size",
+                                       HYPER "latent_dim",
+                                       HYPER "embedding_dim", HYPER "embed_dim",
+                                       HYPER "feature_dim", HYPER "mf_dim",
+                                       HYPER "main_embedding_size"};
+    g->plan.amounts = AMOUNTS_AS_IDS;
+    g->plan.buckets = 0; /* the file says what the features are */
+    TRY(optimizers(p, g, err));
+    TRY(table_rule(p, g, err));
+    for (size_t i = 0; i < sizeof dims / sizeof *dims; i++) {
+        size_t dim = paddlerec_count(p, dims[i]);
+        if (dim) g->plan.dim = dim;
+    }
+    for (size_t i = 0; i < sizeof dims / sizeof *dims; i++) {
+        size_t dim = paddlerec_count(p, dims[i]);
+        if (dim && dim != g->plan.dim) name_key(p, dims[i]);
+    }
+    TRY(by_kind(p, g, err));
+    TRY(wide_rule(g, more, err));
+    TRY(training(p, g, err));
+    /* They say how many labels there are. */
+    paddlerec_count(p, HYPER "task_num");
+    paddlerec_count(p, HYPER "gate_num");
+    return keep_texts(g, err);
+}

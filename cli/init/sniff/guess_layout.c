@@ -1,0 +1,138 @@
+/* How the files are written: JSON Lines, lines whose values carry names, or csv. Judged by the
+ * first lines of one file. */
+#include <string.h>
+
+#include "cli/init/sniff/guess_layout.h"
+#include "common/config/check/command.h"
+#include "data/raw/raw.h"
+#include "data/raw/convert/raw_convert.h"
+
+/* Members of the first rows' objects are the columns. */
+static enum status take_json(struct guess *g, struct source_cfg *source, struct lines *l,
+                             const struct guess_request *q, struct error *err)
+{
+    struct raw_columns found;
+    source->format = SOURCE_JSONL;
+    source->header = false;
+    if (!source->features) TRY(guess_mappings(g, source, l, q, err));
+    TRY(raw_columns_read(&(struct data_cfg){0}, source, &found, err));
+    const char **names = arena_take(g->arena, found.n + 1, sizeof *names);
+    bool ok = names != NULL;
+    for (size_t i = 0; ok && i < found.n; i++)
+        ok = (names[i] = arena_strdup(g->arena, found.names[i])) != NULL;
+    source->columns = (struct list_cfg){names, found.n, {0}};
+    raw_columns_close(&found);
+    return ok ? ST_OK : guess_no_memory(err);
+}
+
+enum status guess_source(struct guess *g, struct source_cfg *source,
+                         const struct guess_request *q, bool *clean, struct error *err)
+{
+    const char **files, *text = NULL;
+    size_t n_files;
+    struct raw_form form;
+    TRY(raw_expand(source, &files, &n_files, err));
+    enum status st = raw_made_form(source, files, n_files, &form, err);
+    if (st == ST_OK) st = raw_made_path(&form, form.first, &text, err);
+    struct lines *l = mem_zeroed(1, sizeof *l);
+    if (st == ST_OK)
+        st = l ? guess_lines(text, source, l, err) : mem_error(err, "lines", sizeof *l);
+    if (st == ST_OK) st = guess_refuse_json(l, form.first, err);
+    bool taken = st == ST_OK && l->v[0].n && l->v[0].s[0] == '{';
+    *clean = true;
+    if (taken) st = take_json(g, source, l, q, err);
+    if (st == ST_OK && form.parquet) { /* csv files of the same table may follow */
+        source->format = SOURCE_CSV;
+        source->delimiter = ",";
+        source->header = true;
+    }
+    if (st == ST_OK && !taken)
+        st = guess_sparse(g, source, l, q, form.first, &taken, err);
+    if (st == ST_OK && !taken) guess_above(l, source);
+    if (st == ST_OK && !taken) st = guess_table(g, source, l, q, form.first, clean, err);
+    if (l) mem_free(l->text);
+    mem_free(l);
+    mem_free(files);
+    return st;
+}
+
+static bool same_names(const struct list_cfg *a, const struct list_cfg *b)
+{
+    if (a->n != b->n) return false;
+    for (size_t i = 0; i < a->n; i++)
+        if (strcmp(a->v[i], b->v[i]) != 0) return false;
+    return true;
+}
+
+/* Training and evaluation files may differ in whether they have a header line;
+ * the names are then listed once. */
+static enum status join_layouts(struct guess *g, bool clean, bool eval_clean,
+                                struct error *err)
+{
+    struct source_cfg *train = &g->data.train, *eval = &g->data.eval;
+    if (train->format != eval->format || strcmp(train->delimiter, eval->delimiter) != 0)
+        return error_set(err, ST_DATA, "%s and %s have different formats",
+                         train->files.v[0], eval->files.v[0]);
+    if (source_is_sparse(train->format)) return ST_OK;
+    bool by_name = clean && eval_clean;
+    /* The longest line of the first ones says how many columns there are. */
+    bool is_short = train->short_rows || eval->short_rows;
+    train->short_rows = eval->short_rows = is_short;
+    if (is_short && train->columns.n < eval->columns.n)
+        train->columns = eval->columns;
+    else if (is_short)
+        eval->columns = train->columns;
+    if (!by_name && train->columns.n != eval->columns.n)
+        return error_set(err, ST_DATA, "%s has %zu columns, %s has %zu",
+                         train->files.v[0], train->columns.n, eval->files.v[0],
+                         eval->columns.n);
+    if (!by_name && train->header && eval->header &&
+        !same_names(&train->columns, &eval->columns))
+        return error_set(err, ST_DATA, "%s and %s have different columns",
+                         train->files.v[0], eval->files.v[0]);
+    g->names_listed = !by_name;
+    if (!train->header) train->columns = eval->columns;
+    eval->trim = train->trim;
+    eval->quotes = train->quotes;
+    return ST_OK;
+}
+
+static enum status look_at_rows(struct guess *g, const struct guess_request *q,
+                                struct error *err)
+{
+    static const char *const nothing[] = {""};
+    struct source_cfg *train = &g->data.train, *eval = &g->data.eval;
+    *train = (struct source_cfg){.delimiter = "",
+                                 .values = &g->data.values,
+                                 .missing = {(const char **)nothing, 1, {0}}};
+    if (q->command)
+        TRY(command_split(g->arena, q->command, (struct origin){0}, "--command",
+                          &train->command, err));
+    *eval = *train;
+    if (!source_command_takes_file(eval)) eval->command = (struct list_cfg){0};
+    TRY(guess_copy_files(g, &q->files, &train->files, err));
+    TRY(guess_copy_files(g, &q->eval, &eval->files, err));
+    TRY(command_check(train, "--command", err));
+    bool clean, eval_clean = true;
+    TRY(guess_source(g, train, q, &clean, err));
+    g->names_listed = !clean;
+    eval->features = train->features;
+    eval->n_features = train->n_features;
+    if (q->eval.n) {
+        TRY(guess_source(g, eval, q, &eval_clean, err));
+        TRY(join_layouts(g, clean, eval_clean, err));
+    }
+    if (source_is_sparse(train->format)) return ST_OK;
+    if (!g->names_listed)
+        train->columns = eval->columns = (struct list_cfg){0};
+    else
+        eval->columns = train->columns;
+    return ST_OK;
+}
+
+enum status guess_layout(struct guess *g, const struct guess_request *q,
+                         struct error *err)
+{
+    TRY(look_at_rows(g, q, err));
+    return guess_joins(g, q, err);
+}

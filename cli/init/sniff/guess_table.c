@@ -1,0 +1,383 @@
+/* csv and tsv: what parts the values, whether quotes mean anything, whether the first line
+ * holds names. */
+#include <string.h>
+
+#include "cli/init/sniff/guess_layout.h"
+#include "common/base/text/raw_text.h"
+#include "data/raw/raw_names.h"
+#include "data/raw/format/raw_split.h"
+
+enum { MAX_FIELDS = 65536 };
+
+/* Cells of the first lines under one delimiter. */
+struct grid {
+    struct raw_split split;
+    struct text *cells; /* [n, fields] */
+    size_t fields, n;   /* of a record; records that have so many */
+    bool cut;           /* empty cells at line ends are not there */
+};
+
+/* The next record from line *i on, which moves behind it; its text is in one piece. */
+static bool cut_record(struct raw_split *s, const struct lines *l, size_t *i,
+                       struct text *record)
+{
+    *record = l->v[*i];
+    enum raw_split_end end = raw_split(s, *record);
+    while (end == SPLIT_OPEN && *i + 1 < l->n) {
+        ++*i;
+        record->n = (size_t)(l->v[*i].s + l->v[*i].n - record->s);
+        end = raw_split_more(s, *record);
+    }
+    ++*i;
+    return end == SPLIT_DONE;
+}
+
+/* How many records have as many fields as most. *share: of them all. */
+static size_t usual_fields(const struct lines *l, struct raw_split *s, double *share,
+                           bool *first_fits)
+{
+    size_t counts[MAX_LINES] = {0}, n = 0, best = 0, most = 0;
+    for (size_t i = 0; i < l->n;) {
+        struct text record;
+        bool good = cut_record(s, l, &i, &record);
+        counts[n++] = good ? s->n : 0;
+    }
+    for (size_t i = 0; i < n; i++) {
+        size_t same = 0;
+        for (size_t k = 0; k < n; k++) same += counts[k] == counts[i];
+        if (counts[i] && same > most) {
+            most = same;
+            best = counts[i];
+        }
+    }
+    *share = (double)most / (double)n;
+    *first_fits = counts[0] == best;
+    return best;
+}
+
+/* Does a quote take in further lines? */
+static bool joins_lines(const struct lines *l, struct raw_split *s)
+{
+    size_t records = 0;
+    for (size_t i = 0; i < l->n; records++) {
+        struct text record;
+        (void)cut_record(s, l, &i, &record);
+    }
+    return records < l->n;
+}
+
+/* Do quotes stand for themselves, as Hive, MySQL and logs write them? Then the lines fit
+ * without their meaning, and with it some do not. */
+static bool are_letters(const struct lines *l, struct raw_split *s)
+{
+    double share, plain_share;
+    bool first;
+    size_t fields = usual_fields(l, s, &share, &first);
+    s->plain = true;
+    size_t plain = usual_fields(l, s, &plain_share, &first);
+    s->plain = false;
+    return plain == fields && plain_share >= 1 && (share < 1 || joins_lines(l, s));
+}
+
+static const char *find_delimiter(const struct lines *l, struct raw_split *s,
+                                  size_t *fields)
+{
+    static const char *const delimiters[] = {"\t", "\001", "::", ",", "|", ";", " "};
+    for (size_t d = 0; d < sizeof delimiters / sizeof *delimiters; d++) {
+        s->delimiter = delimiters[d];
+        s->n_delimiter = strlen(delimiters[d]);
+        double share;
+        bool first_fits;
+        *fields = usual_fields(l, s, &share, &first_fits);
+        if (*fields > 1 && *fields <= MAX_FIELDS && first_fits && share >= 0.9)
+            return delimiters[d];
+    }
+    return NULL;
+}
+
+/* Are empty cells at the end of lines cut off? Then lines are shorter than others, but none ends
+ * in an empty cell. *fields: of the longest line. */
+static bool are_cut(const struct lines *l, struct raw_split *s, const char *delimiter,
+                    size_t *fields)
+{
+    size_t most = 0, full = 0, records = 0, empty = 0, single = 0;
+    s->delimiter = delimiter;
+    s->n_delimiter = 1;
+    for (size_t i = 0; i < l->n; records++) {
+        struct text record;
+        if (!cut_record(s, l, &i, &record)) continue;
+        if (s->n > most) full = 0;
+        if (s->n > most) most = s->n;
+        full += s->n == most;
+        single += s->n == 1;
+        empty += !record.n || record.s[record.n - 1] == delimiter[0];
+    }
+    if (most <= 2 || most > MAX_FIELDS || empty || 2 * single >= records ||
+        20 * (records - full) <= records)
+        return false;
+    *fields = most;
+    return true;
+}
+
+/* What parts the cells. Texts may hold commas and blanks, so that lines of unequal length are a
+ * table only where tabs, or what Hive writes in their place, part them. */
+static bool find_cells(const struct lines *l, struct grid *grid)
+{
+    static const char *const delimiters[] = {"\t", "\001"};
+    const char *found = find_delimiter(l, &grid->split, &grid->fields);
+    for (size_t d = 0; d < 2 && !grid->cut; d++)
+        if (!found || !strcmp(found, delimiters[d]))
+            grid->cut = are_cut(l, &grid->split, delimiters[d], &grid->fields);
+    return found || grid->cut;
+}
+
+static void close_grid(struct grid *grid)
+{
+    mem_free(grid->split.cells);
+    mem_free(grid->cells);
+}
+
+/* Most values behind the first of their line begin with a blank. */
+static bool needs_trim(const struct grid *grid)
+{
+    size_t blanks = 0, all = 0;
+    for (size_t i = 0; i < grid->n; i++)
+        for (size_t k = 1; k < grid->fields; k++) {
+            struct text cell = grid->cells[i * grid->fields + k];
+            all++;
+            blanks += cell.n > 0 && cell.s[0] == ' ';
+        }
+    return 2 * blanks > all;
+}
+
+static enum status fill_grid(struct lines *l, struct grid *grid, const char *path,
+                             struct error *err)
+{
+    grid->split.cells = mem_array(MAX_FIELDS, sizeof *grid->split.cells);
+    if (!grid->split.cells) return mem_error(err, "cells", MAX_FIELDS);
+    grid->split.capacity = MAX_FIELDS;
+    if (!find_cells(l, grid)) {
+        error_set(err, ST_DATA,
+                  "%s: neither csv, tsv nor slot text: no separator splits "
+                  "its first %zu lines into the same number of values",
+                  path, l->n);
+        return error_hint(err, ST_DATA,
+                          "tabs, commas, '|', ';', '::' and blanks were tried; "
+                          "remove lines above the header line");
+    }
+    grid->split.plain = are_letters(l, &grid->split);
+    grid->cells = mem_array(l->n * grid->fields, sizeof *grid->cells);
+    if (!grid->cells) return mem_error(err, "cells", l->n * grid->fields);
+    for (size_t i = 0; i < l->n;) {
+        struct text record;
+        bool good = cut_record(&grid->split, l, &i, &record);
+        size_t there = grid->split.n;
+        if (!good || (grid->cut ? there > grid->fields : there != grid->fields)) continue;
+        for (size_t k = 0; k < grid->fields; k++)
+            grid->cells[grid->n * grid->fields + k] =
+                k < there ? raw_split_text(&grid->split, &grid->split.cells[k],
+                                           (char *)record.s)
+                          : (struct text){"", 0};
+        grid->n++;
+    }
+    return ST_OK;
+}
+
+/* ---- the header line ---- */
+
+static struct text name_cell(const struct grid *grid, size_t k)
+{
+    return raw_text_trim(grid->cells[k]);
+}
+
+/* Does a label that was asked for read a column of this name? */
+static bool label_reads(const struct guess_request *q, struct text name)
+{
+    for (size_t i = 0; i < q->labels.n; i++)
+        if (name.n > 1 && strlen(q->labels.v[i]) == name.n &&
+            !memcmp(q->labels.v[i], name.s, name.n))
+            return true;
+    return false;
+}
+
+/* Does cell k of the first line stand out from the cells below it? 1: it is no number
+ * and they are; -1: it is met again; 0: cannot tell. */
+static int stands_out(const struct grid *grid, size_t k)
+{
+    struct text name = name_cell(grid, k);
+    struct value number;
+    size_t numbers = 0, others = 0;
+    for (size_t i = 1; i < grid->n; i++) {
+        struct text cell = raw_text_trim(grid->cells[i * grid->fields + k]);
+        if (cell.n == 0 || guess_token(cell) != SIZE_MAX) continue;
+        bool is_number = text_number(cell, &number);
+        numbers += is_number;
+        others += !is_number;
+        if (!is_number && raw_text_equal(cell, name)) return -1;
+    }
+    bool named = name.n && guess_token(name) == SIZE_MAX && !text_number(name, &number);
+    return named && numbers && !others;
+}
+
+/* Names are there, differ, and are no numbers where all below are. Without any
+ * column of numbers the first line is a header if it looks like names. */
+static bool has_header(const struct grid *grid, const struct guess_request *q)
+{
+    size_t strong = 0, against = 0, empty = 0, numbers = 0, wordy = 0;
+    for (size_t k = 0; k < grid->fields; k++) {
+        struct text name = name_cell(grid, k);
+        struct value number;
+        if (label_reads(q, name)) return true;
+        int verdict = stands_out(grid, k);
+        strong += verdict > 0;
+        against += verdict < 0;
+        empty += name.n == 0;
+        bool is_number = text_number(name, &number);
+        numbers += is_number;
+        wordy += !is_number && name.n <= 64 && !memchr(name.s, ' ', name.n);
+    }
+    if (against || empty > 1) return false;
+    if (strong) return true;
+    return !numbers && grid->n > 1 && wordy == grid->fields && !empty;
+}
+
+/* RecBole's atomic files say the type behind the name: user_id:token. Bytes of the name, 0: no
+ * type is there. */
+static size_t typed_name(struct text name, enum guess_said *said)
+{
+    static const char *const types[] = {":token", ":token_seq", ":float", ":float_seq"};
+    for (size_t i = 0; i < 4; i++) {
+        size_t n = strlen(types[i]);
+        *said = SAID_TOKEN + (enum guess_said)i;
+        if (name.n > n && !memcmp(name.s + name.n - n, types[i], n)) return name.n - n;
+    }
+    return 0;
+}
+
+/* Of two files with a column of this name the first one counts, as its values do. */
+static enum status keep_type(struct guess *g, const char *name, enum guess_said said,
+                             struct error *err)
+{
+    struct guess_typed **end = &g->typed;
+    while (*end) end = &(*end)->next;
+    *end = arena_take(g->arena, 1, sizeof **end);
+    if (!*end) return guess_no_memory(err);
+    **end = (struct guess_typed){name, said, NULL};
+    return ST_OK;
+}
+
+/* The names of the header line as they are to be called. *clean: they are the
+ * line's own. */
+static enum status read_header(struct guess *g, const struct grid *grid,
+                               struct list_cfg *names, bool *clean, struct error *err)
+{
+    struct raw_names seen;
+    TRY(raw_names_init(&seen, err));
+    bool typed = true;
+    enum guess_said said = SAID_TOKEN;
+    for (size_t k = 0; k < grid->fields; k++)
+        typed &= typed_name(name_cell(grid, k), &said) > 0;
+    *clean = !typed;
+    enum status st = ST_OK;
+    for (size_t k = 0; st == ST_OK && k < grid->fields; k++) {
+        struct text name = name_cell(grid, k);
+        if (typed) name.n = typed_name(name, &said);
+        size_t before = seen.n, place = 0;
+        if (name.n && raw_text_is_utf8(name))
+            st = raw_names_add(&seen, name, &place, err);
+        if (st != ST_OK) break;
+        bool fresh = seen.n > before;
+        if (!fresh) *clean = false;
+        const char *own = fresh ? arena_strndup(g->arena, name.s, name.n)
+                                : guess_print(g, "col%zu", k + 1);
+        if (!own) st = guess_no_memory(err);
+        if (own && typed) st = keep_type(g, own, said, err);
+        names->v[k] = own;
+    }
+    raw_names_close(&seen);
+    return st;
+}
+
+/* ---- Criteo's logs ---- */
+
+enum { CRITEO_NUMBERS = 13, CRITEO_CODES = 26 };
+
+static const char *criteo_name(struct guess *g, size_t k)
+{
+    if (!k) return "label";
+    return k <= CRITEO_NUMBERS ? guess_print(g, "I%zu", k)
+                               : guess_print(g, "C%zu", k - CRITEO_NUMBERS);
+}
+
+static bool is_hash(struct text t)
+{
+    size_t n = 0;
+    while (n < t.n && strchr("0123456789abcdef", t.s[n])) n++;
+    return n == 8 && t.n == 8;
+}
+
+/* A label, 13 whole numbers and 26 hashes, by which people know them. Not when a label is asked
+ * for as col1. */
+static bool is_criteo(const struct grid *grid, const struct guess_request *q)
+{
+    struct value v;
+    if (grid->fields != 1 + CRITEO_NUMBERS + CRITEO_CODES) return false;
+    for (size_t i = 0; i < q->labels.n; i++)
+        if (strstr(q->labels.v[i], "col")) return false;
+    for (size_t i = 0; i < grid->n; i++)
+        for (size_t k = 0; k < grid->fields; k++) {
+            struct text t = grid->cells[i * grid->fields + k];
+            if (k && !t.n) continue;
+            bool fits = k <= CRITEO_NUMBERS ? text_number(t, &v) && v.kind == VALUE_INT
+                                            : is_hash(t);
+            if (!fits || (!k && v.i != 0 && v.i != 1)) return false;
+        }
+    return grid->n > 0;
+}
+
+static enum status take_names(struct guess *g, struct source_cfg *source,
+                              const struct grid *grid, const struct guess_request *q,
+                              const char *path, bool *clean, struct error *err)
+{
+    struct list_cfg names = {.n = grid->fields};
+    names.v = arena_take(g->arena, grid->fields, sizeof *names.v);
+    if (!names.v) return guess_no_memory(err);
+    source->header = has_header(grid, q);
+    *clean = false;
+    if (q->columns.n && q->columns.n != grid->fields)
+        return error_set(err, ST_USAGE, "--columns has %zu names, %s has %zu columns",
+                         q->columns.n, path, grid->fields);
+    if (q->columns.n) {
+        memcpy(names.v, q->columns.v, names.n * sizeof *names.v);
+        for (size_t k = 0; k < names.n && !source->header; k++)
+            source->header = raw_text_equal(name_cell(grid, k), raw_text_of(names.v[k]));
+    } else if (source->header) {
+        TRY(read_header(g, grid, &names, clean, err));
+    } else {
+        bool criteo = is_criteo(grid, q);
+        for (size_t k = 0; k < names.n; k++)
+            if (!(names.v[k] =
+                      criteo ? criteo_name(g, k) : guess_print(g, "col%zu", k + 1)))
+                return guess_no_memory(err);
+    }
+    source->columns = names;
+    return ST_OK;
+}
+
+enum status guess_table(struct guess *g, struct source_cfg *source, struct lines *l,
+                        const struct guess_request *q, const char *path, bool *clean,
+                        struct error *err)
+{
+    struct grid grid = {0};
+    enum status st = fill_grid(l, &grid, path, err);
+    if (st == ST_OK) {
+        source->format = !strcmp(grid.split.delimiter, "\t") ? SOURCE_TSV : SOURCE_CSV;
+        source->delimiter = grid.split.delimiter;
+        source->trim = needs_trim(&grid);
+        source->short_rows = grid.cut;
+        source->quotes = grid.split.plain ? QUOTES_NONE : QUOTES_DOUBLE;
+        st = take_names(g, source, &grid, q, path, clean, err);
+    }
+    close_grid(&grid);
+    return st;
+}

@@ -1,0 +1,420 @@
+#include "cli/job/job.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "build_id.h"
+#include "cli/cli.h"
+#include "cli/job/layout.h"
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "common/math/gemm/blas.h"
+#include "common/store/sha256.h"
+#include "worker/session/signals.h"
+#include "worker/step/staleness.h"
+
+/* Beyond these a step's shards are too small to be worth a wake-up. */
+enum { MOST_SERVER_THREADS = 8 };
+
+/* ---- ranks and roles ---- */
+
+enum status job_agree(struct job *j, enum status mine, const char *what, struct error *err)
+{
+    return j->net ? transport_agree(j->net, mine, what, err) : mine;
+}
+
+static void name_ranks(struct job *j)
+{
+    char name[64];
+    for (size_t i = 0; i < j->topology.n_servers; i++) {
+        snprintf(name, sizeof name, "server %zu", i);
+        transport_name(j->net, j->topology.server_rank[i], name);
+    }
+    for (size_t i = 0; i < j->topology.n_workers; i++) {
+        snprintf(name, sizeof name, "worker %zu", i);
+        transport_name(j->net, j->topology.worker_rank[i], name);
+    }
+}
+
+static enum status make_topology(struct job *j, size_t n_servers, struct error *err)
+{
+    int *host = NULL;
+    TRY(layout_hosts(j, &host, err));
+    if (!n_servers) n_servers = topology_servers(transport_size(j->net), host);
+    enum status st = topology_make(transport_size(j->net), transport_rank(j->net), host, n_servers,
+                                   &j->topology, err);
+    mem_free(host);
+    if (st == ST_OK) name_ranks(j);
+    return st;
+}
+
+static enum status handshake(struct job *j, struct error *err)
+{
+    char *config, hash[SHA256_HEX], servers[32];
+    TRY(settings_print(j->settings, false, &config, err));
+    bytes_sha256(config, strlen(config), hash);
+    mem_free(config);
+    snprintf(servers, sizeof servers, "%zu", j->topology.n_servers);
+    const struct handshake_item items[] = {
+        {"build", MTPS_BUILD_ID}, {"configuration", hash}, {"number of servers", servers}};
+    return transport_handshake(j->net, items, sizeof items / sizeof *items, err);
+}
+
+/* By the transport's thread, while another may hang in writing the log's file. */
+static void say_storage(double waited, double patience)
+{
+    char text[256];
+    snprintf(text, sizeof text, "a read, write or sync of a file has not returned for %.0f s; the job "
+             "waits up to %.0f s (cluster.storage_deadline)", waited, patience);
+    log_apart(LOG_WARN, "job", text);
+}
+
+static enum status open_ranks(struct job *j, size_t n_servers, struct error *err)
+{
+    if (!j->net) {
+        j->crew = (struct crew){.n_workers = 1};
+        j->leader = true;
+        return ST_OK;
+    }
+    transport_deadline(j->net, j->settings->cluster.deadline_s);
+    transport_patience(j->net, j->settings->cluster.storage_deadline_s, say_storage);
+    enum status st = make_topology(
+        j, n_servers == SIZE_MAX ? j->settings->cluster.servers : n_servers, err);
+    TRY(job_agree(j, st, "roles", err));
+    TRY(handshake(j, err));
+    j->is_server = j->topology.is_server;
+    j->crew = (struct crew){j->net, &j->topology, j->topology.index, j->topology.n_workers};
+    j->leader = !j->is_server && j->topology.index == 0;
+    return ST_OK;
+}
+
+static enum status setup(struct job *j, struct error *err)
+{
+    const struct cluster_cfg *c = &j->settings->cluster;
+    size_t threads = j->is_server ? c->server_threads : c->threads, share = layout_threads(j);
+    if (!threads) threads = j->is_server && share > MOST_SERVER_THREADS ? MOST_SERVER_THREADS : share;
+    if (!j->is_server) TRY(blas_setup(err));
+    return threads_create(threads, &j->threads, err);
+}
+
+/* One of the processes says it, before srun ends the others. */
+static enum status check_launcher(struct error *err)
+{
+    long n = transport_mpi_strangers();
+    if (!n) return ST_OK;
+    if (strcmp(getenv("SLURM_PROCID"), "0") != 0) {
+        sleep(1);
+        _exit(status_exit_code(ST_USAGE));
+    }
+    error_set(err, ST_USAGE, "srun has started %ld processes that do not know of each other", n);
+    return error_hint(err, ST_USAGE, "srun --mpi=pmix, or mpirun inside the allocation");
+}
+
+enum status job_open(struct job *j, struct settings *settings, size_t n_servers, enum status mine,
+                     struct error *err)
+{
+    *j = (struct job){.settings = settings, .leader = true};
+    TRY(check_launcher(err));
+    layout_unbind();
+    if (transport_mpi_launched()) {
+        double deadline = settings ? settings->cluster.deadline_s : 0;
+        TRY(transport_mpi_open(deadline, &j->net, err));
+        j->leader = transport_rank(j->net) == 0; /* speaks until roles are known */
+    }
+    TRY(job_agree(j, mine, "configuration", err));
+    TRY(open_ranks(j, n_servers, err));
+    int number = j->is_server ? (int)j->topology.index : (int)j->crew.worker;
+    enum log_level level = (enum log_level)settings->log.level;
+    log_setup(j->is_server ? "s" : "w", number, level);
+    log_quiet_terminal(!j->leader);
+    TRY(job_agree(j, setup(j, err), "starting", err));
+    return layout_learn(j, err);
+}
+
+enum status job_tell(struct job *j, char **text, struct error *err)
+{
+    if (!j->net) return ST_OK;
+    int root = j->topology.worker_rank[0];
+    void *data = j->leader && *text ? *text : "";
+    size_t bytes = j->leader && *text ? strlen(*text) + 1 : 1;
+    TRY(transport_bcast(j->net, root, &data, &bytes, err));
+    if (j->leader) return ST_OK;
+    mem_free(*text);
+    *text = data;
+    if (bytes == 1) {
+        mem_free(*text);
+        *text = NULL;
+    }
+    return ST_OK;
+}
+
+/* ---- data ---- */
+
+/* The other workers get to know what the leader has made of the rows. */
+static enum status open_others(struct job *j, const struct session_spec *spec, struct error *err)
+{
+    struct session_spec own = *spec;
+    char *found = NULL;
+    enum status st = j->leader ? session_found(j->session, &found, &own.n_found, err) : ST_OK;
+    void *data = found;
+    struct error lost;
+    enum status told = transport_bcast(j->net, j->topology.worker_rank[0], &data, &own.n_found, &lost);
+    if (told != ST_OK) {
+        *err = lost;
+        st = told;
+    }
+    own.found = data;
+    if (st == ST_OK && !j->leader && !j->is_server) st = session_open(&own, &j->session, err);
+    mem_free(data);
+    return st;
+}
+
+static enum status make_texts(struct job *j, const struct session_spec *spec, struct error *err)
+{
+    size_t n = j->crew.n_workers;
+    if (!j->net || n < 2) return ST_OK;
+    enum status st = j->is_server ? ST_OK : session_make_texts(spec, j->topology.index, n, err);
+    return job_agree(j, st, "making the text of data", err);
+}
+
+enum status job_data(struct job *j, const struct session_spec *spec, struct error *err)
+{
+    enum status st = ST_OK;
+    layout_say(j);
+    if (j->leader && spec->uses & SESSION_TRAIN && j->settings->train.precision == PRECISION_BF16)
+        cli_say_bf16();
+    TRY(make_texts(j, spec, err));
+    if (j->leader) st = session_lead(spec, &j->crew, &j->session, err);
+    else if (!j->is_server) st = session_help(spec, &j->crew, threads_size(j->threads), err);
+    if (st == ST_PEER) return st;
+    TRY(job_agree(j, st, "preparing data", err));
+    return j->net ? job_agree(j, open_others(j, spec, err), "opening data", err) : ST_OK;
+}
+
+/* ---- servers ---- */
+
+/* What servers must know and only workers can tell, as JSON. */
+static char *plan_text(const struct job *j)
+{
+    const struct session *s = j->session;
+    json_t *tables = json_array();
+    for (size_t t = 0; t < s->tables->n; t++)
+        json_array_append_new(tables, json_pack("{s:s, s:I}", "name", s->tables->name[t], "dim",
+                                                (json_int_t)s->tables->dim[t]));
+    uint64_t steps = s->train ? session_total_steps(s) : 0;
+    uint64_t epoch_steps = s->train ? session_epoch_steps(s) : 0;
+    struct model_direct direct = model_direct_params(s->model);
+    json_t *doc = json_pack("{s:I, s:I, s:I, s:[I, I, I], s:o}", "n_dense",
+                            (json_int_t)model_n_params(s->model), "total_steps",
+                            (json_int_t)steps, "epoch_steps", (json_int_t)epoch_steps,
+                            "wide", (json_int_t)direct.first,
+                            (json_int_t)direct.end, (json_int_t)direct.every, "tables", tables);
+    char *dumped = doc ? json_dumps(doc, JSON_COMPACT) : NULL;
+    char *text = dumped ? mem_strdup(dumped) : NULL;
+    free(dumped);
+    json_decref(doc);
+    return text;
+}
+
+/* First (0) and end (1) of the floats of the wide part in each so many (2). */
+static size_t wide_part(const json_t *plan, size_t i)
+{
+    return (size_t)json_integer_value(json_array_get(json_object_get(plan, "wide"), i));
+}
+
+static enum status make_server(struct job *j, const json_t *plan, struct error *err)
+{
+    const struct settings *s = j->settings;
+    const json_t *tables = json_object_get(plan, "tables");
+    size_t n = json_array_size(tables);
+    uint64_t epoch_steps = (uint64_t)json_integer_value(json_object_get(plan, "epoch_steps"));
+    struct table_spec *specs = mem_zeroed(n + 1, sizeof *specs);
+    if (!specs) return mem_error(err, "tables", n * sizeof *specs);
+    for (size_t t = 0; t < n; t++) {
+        const json_t *item = json_array_get(tables, t);
+        const char *name = json_string_value(json_object_get(item, "name"));
+        struct table_cfg cfg = model_tables_cfg(s, name);
+        specs[t] = (struct table_spec){
+            .name = name,
+            .dim = (size_t)json_integer_value(json_object_get(item, "dim")),
+            .bf16 = cfg.dtype == ROWS_BF16,
+            .init = cfg.init,
+            .optimizer = cfg.optimizer,
+            .l2 = (float)cfg.l2,
+            .admit = cfg.admit.min_count,
+            .max_rows = cfg.evict.max_rows,
+            .empty_every = cfg.evict.each_epoch ? epoch_steps : 0};
+    }
+    struct server_spec spec = {
+        .index = j->net ? j->topology.index : 0,
+        .n_servers = j->net ? j->topology.n_servers : 1,
+        .n_workers = j->crew.n_workers,
+        .n_lanes = s->train.lanes,
+        .n_shards = j->threads ? threads_size(j->threads) : 1,
+        .seed = s->seed,
+        .tables = specs,
+        .n_tables = n,
+        .n_dense = (size_t)json_integer_value(json_object_get(plan, "n_dense")),
+        .dense_optimizer = s->train.optimizer,
+        .dense_part = {{wide_part(plan, 0), wide_part(plan, 1)}, wide_part(plan, 2), s->model.wide_optimizer},
+        .schedule = s->train.schedule,
+        .total_steps = (uint64_t)json_integer_value(json_object_get(plan, "total_steps")),
+        .table_memory = s->train.table_memory,
+        .clip_norm = s->train.clip_norm,
+        .increments = s->checkpoint.increments > 0,
+        .ahead = s->train.staleness || s->train.network_staleness,
+        .bf16 = s->cluster.wire == WIRE_FORMAT_BF16};
+    enum status st = server_create(&spec, &j->server, err);
+    mem_free(specs);
+    return st;
+}
+
+static enum status make_client(struct job *j, struct error *err)
+{
+    const struct session *s = j->session;
+    const struct stale stale = stale_of(&j->settings->train);
+    struct client_spec spec = {.worker = j->crew.worker,
+                               .n_tables = s->tables->n,
+                               .dim = s->tables->dim,
+                               .n_dense = model_n_params(s->model),
+                               .max_parts = j->settings->train.lanes,
+                               .depth = stale_depth(&stale),
+                               .bf16 = j->settings->cluster.wire == WIRE_FORMAT_BF16};
+    if (j->net) return client_create_remote(&spec, j->net, &j->topology, &j->client, err);
+    j->port = server_port(j->server);
+    return client_create_local(&spec, &j->port, &j->client, err);
+}
+
+static enum status make_ends(struct job *j, const char *plan, struct error *err)
+{
+    enum status st = ST_OK;
+    if (j->is_server || !j->net) {
+        json_t *doc = json_loads(plan, 0, NULL);
+        st = doc ? make_server(j, doc, err) : mem_error(err, "plan", strlen(plan));
+        json_decref(doc);
+    }
+    if (st == ST_OK && !j->is_server) st = make_client(j, err);
+    return st;
+}
+
+/* The leader comes first: the others find the statistics of the training rows where it has kept
+ * them. */
+enum status job_make_model(struct job *j, struct ckpt *ckpt, struct error *err)
+{
+    enum status st = j->leader ? session_model(j->session, ckpt, err) : ST_OK;
+    TRY(job_agree(j, st, "making the model", err));
+    if (!j->net) return ST_OK;
+    st = j->leader || j->is_server ? ST_OK : session_model(j->session, ckpt, err);
+    return job_agree(j, st, "making the model", err);
+}
+
+enum status job_model(struct job *j, struct ckpt *ckpt, struct error *err)
+{
+    TRY(job_make_model(j, ckpt, err));
+    return job_serve(j, err);
+}
+
+enum status job_serve(struct job *j, struct error *err)
+{
+    char *plan = j->leader ? plan_text(j) : NULL;
+    enum status st = job_tell(j, &plan, err);
+    if (st == ST_OK) st = plan ? make_ends(j, plan, err) : mem_error(err, "plan", 1024);
+    mem_free(plan);
+    TRY(job_agree(j, st, "starting servers", err));
+    j->serving = true;
+    if (!j->is_server) return ST_OK;
+    return server_run(j->server, j->net, &j->topology, j->threads, signals_take, err);
+}
+
+/* ---- the end ---- */
+
+static bool orderly(enum status st)
+{
+    return st == ST_OK || st == ST_STOPPED;
+}
+
+bool job_aborts(const struct job *j, enum status st)
+{
+    return j->net && (st == ST_PEER || (j->serving && !orderly(st)));
+}
+
+enum status job_outcome(struct job *j, enum status st, struct error *err)
+{
+    if (!j->net || st == ST_PEER || !transport_ended(j->net)) return st;
+    return error_set(err, ST_PEER, "another rank has ended the job");
+}
+
+/* One rank says why. */
+NORETURN static void give_up(struct job *j, enum status st, const struct error *err)
+{
+    transport_take_word(j->net);
+    transport_abort(j->net, cli_finish(st, err));
+}
+
+static enum status say_bye(struct job *j, enum status st, struct error *err)
+{
+    if (!j->serving || j->is_server || !orderly(st)) return st;
+    struct error why;
+    enum status left = client_bye(j->client, &why);
+    if (left == ST_OK) return st;
+    *err = why;
+    return left;
+}
+
+static void free_training(struct job *j)
+{
+    client_destroy(j->client);
+    session_close(j->session);
+    server_destroy(j->server);
+    j->client = NULL;
+    j->session = NULL;
+    j->server = NULL;
+}
+
+enum status job_reset(struct job *j, enum status st, struct error *err)
+{
+    st = say_bye(j, st, err);
+    if (!orderly(st)) return st;
+    j->serving = false;
+    TRY(job_agree(j, st, "ending a training", err));
+    free_training(j);
+    return ST_OK;
+}
+
+static void free_all(struct job *j)
+{
+    free_training(j);
+    mem_free(j->places);
+    threads_destroy(j->threads);
+    topology_close(&j->topology);
+}
+
+/* The exit code that all have agreed on. Servers come with ST_OK: a stop is known
+ * to workers only. */
+static int leave_together(struct job *j, enum status st, int code)
+{
+    struct error err;
+    if (j->serving) {
+        st = transport_agree(j->net, st, "leaving", &err);
+        if (st == ST_PEER) give_up(j, st, &err);
+        code = status_exit_code(st);
+    }
+    free_all(j);
+    if (transport_close(j->net, &err) == ST_OK) return code;
+    if (!orderly(st)) transport_abort(j->net, code); /* the reason has been said */
+    give_up(j, ST_PEER, &err);
+}
+
+int job_close(struct job *j, enum status st, struct error *err)
+{
+    st = say_bye(j, job_outcome(j, st, err), err);
+    if (j->leader) st = cli_flush(st, err);
+    if (job_aborts(j, st)) give_up(j, st, err);
+    int code = j->leader || !j->net ? cli_finish(st, err) : status_exit_code(st);
+    if (j->net) return leave_together(j, st, code);
+    free_all(j);
+    return code;
+}

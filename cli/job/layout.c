@@ -1,0 +1,196 @@
+#include "cli/job/layout.h"
+
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/os/control_group.h"
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "common/math/gemm/blas.h"
+
+enum {
+    FEWEST_LANES = 4,
+    LEAST_ROWS = 64, /* of a lane: fewer are not worth a thread */
+    MOST_HOSTS = 16  /* that get a line of the log each */
+};
+
+/* ---- cores ---- */
+
+void layout_unbind(void)
+{
+    bool bound = getenv("OMPI_MCA_orte_bound_at_launch") != NULL;
+    bool asked = getenv("OMPI_MCA_hwloc_base_binding_policy") ||
+                 getenv("OMPI_MCA_rmaps_base_mapping_policy");
+    if (!bound || asked) return;
+    cpu_set_t all;
+    CPU_ZERO(&all);
+    for (int i = 0; i < CPU_SETSIZE; i++) CPU_SET(i, &all);
+    /* The system leaves out what this process may not have. */
+    if (sched_setaffinity(0, sizeof all, &all))
+        log_line(LOG_WARN, "job",
+                 "this rank stays bound to the cores that mpirun gave it");
+}
+
+/* A container may see many cores and be given the time of a few. */
+static size_t own_cores(cpu_set_t *set)
+{
+    size_t most = processors_allowed("");
+    CPU_ZERO(set);
+    size_t cores =
+        sched_getaffinity(0, sizeof *set, set) == 0 ? (size_t)CPU_COUNT(set) : 1;
+    return cores < most ? cores : most;
+}
+
+/* May a rank of this host use one of these cores? */
+static bool shares(const struct job *j, int rank, const cpu_set_t *own)
+{
+    cpu_set_t theirs, both;
+    long pid = transport_pid(j->net, rank);
+    if (strcmp(transport_host(j->net, rank),
+               transport_host(j->net, transport_rank(j->net))))
+        return false;
+    if (!pid || sched_getaffinity((pid_t)pid, sizeof theirs, &theirs)) return true;
+    CPU_AND(&both, own, &theirs);
+    return CPU_COUNT(&both) > 0;
+}
+
+size_t layout_threads(const struct job *j)
+{
+    cpu_set_t own;
+    size_t cores = own_cores(&own), sharing = 0;
+    if (!j->net) return cores;
+    size_t n = j->is_server ? j->topology.n_servers : j->topology.n_workers;
+    const int *rank = j->is_server ? j->topology.server_rank : j->topology.worker_rank;
+    for (size_t i = 0; i < n; i++) sharing += shares(j, rank[i], &own);
+    return sharing && cores > sharing ? cores / sharing : 1;
+}
+
+/* ---- hosts ---- */
+
+static bool may_serve(const struct list_cfg *names, const char *host)
+{
+    for (size_t i = 0; i < names->n; i++) {
+        size_t length = strcspn(names->v[i], ".");
+        if (!strcmp(names->v[i], host) ||
+            (!strncmp(names->v[i], host, length) && !host[length]))
+            return true;
+    }
+    return !names->n;
+}
+
+enum status layout_hosts(const struct job *j, int **out, struct error *err)
+{
+    const struct transport *t = j->net;
+    int n = transport_size(t), *host = mem_array((size_t)n, sizeof *host), n_hosts = 0;
+    if (!host) return mem_error(err, "hosts", (size_t)n * sizeof *host);
+    for (int r = 0; r < n; r++) {
+        int same = 0;
+        while (same < r && strcmp(transport_host(t, same), transport_host(t, r))) same++;
+        bool serves = may_serve(&j->settings->cluster.servers_on, transport_host(t, r));
+        host[r] = same < r ? host[same] : serves ? n_hosts++ : -1;
+    }
+    *out = host;
+    return ST_OK;
+}
+
+enum status layout_learn(struct job *j, struct error *err)
+{
+    cpu_set_t set;
+    struct rank_place own = {(uint32_t)threads_size(j->threads),
+                             (uint32_t)own_cores(&set)};
+    j->all_threads = own.threads;
+    if (!j->net) return ST_OK;
+    size_t n = (size_t)transport_size(j->net);
+    if (j->leader && !(j->places = mem_zeroed(n, sizeof *j->places)))
+        return mem_error(err, "ranks", n * sizeof *j->places);
+    TRY(transport_gather(j->net, &own, sizeof own, j->places, err));
+    j->all_threads = 0;
+    for (size_t w = 0; j->leader && w < j->topology.n_workers; w++)
+        j->all_threads += j->places[j->topology.worker_rank[w]].threads;
+    return ST_OK;
+}
+
+size_t layout_lanes(const struct job *j, size_t least)
+{
+    size_t batch = j->settings->train.batch_size, lanes = j->settings->train.lanes;
+    while (lanes < least && batch % (2 * lanes) == 0) lanes *= 2;
+    while (lanes >= FEWEST_LANES && lanes < j->all_threads && batch % (2 * lanes) == 0 &&
+           batch / (2 * lanes) >= LEAST_ROWS)
+        lanes *= 2;
+    return lanes;
+}
+
+/* ---- the log ---- */
+
+/* "worker 0 (4 threads), server 0 (2 threads)" of the ranks on one host; *busy: cores that work
+ * at a time. */
+static void describe_host(const struct job *j, int first, char *out, size_t size,
+                          uint32_t *busy)
+{
+    const struct topology *t = &j->topology;
+    uint32_t threads[2] = {0, 0};
+    size_t at = 0;
+    *out = '\0';
+    for (int server = 0; server < 2; server++)
+        for (size_t i = 0; i < (server ? t->n_servers : t->n_workers); i++) {
+            int r = (server ? t->server_rank : t->worker_rank)[i];
+            if (strcmp(transport_host(j->net, r), transport_host(j->net, first)))
+                continue;
+            threads[server] += j->places[r].threads;
+            if (at < size)
+                at += (size_t)snprintf(
+                    out + at, size - at, "%s%s %zu (rank %d, %u threads)", at ? ", " : "",
+                    server ? "server" : "worker", i, r, j->places[r].threads);
+        }
+    *busy = threads[0] > threads[1] ? threads[0] : threads[1];
+}
+
+static void say_hosts(const struct job *j)
+{
+    size_t hosts = 0;
+    for (int r = 0; r < j->topology.size; r++) {
+        char text[600];
+        uint32_t busy;
+        int same = 0;
+        while (strcmp(transport_host(j->net, same), transport_host(j->net, r))) same++;
+        if (same < r || ++hosts > MOST_HOSTS) continue;
+        describe_host(j, r, text, sizeof text, &busy);
+        log_line(LOG_INFO, "job", "%s  %u cores: %s", transport_host(j->net, r),
+                 j->places[r].cores, text);
+        if (busy < j->places[r].cores && !j->settings->cluster.threads)
+            log_line(LOG_WARN, "job",
+                     "%s: %u of %u cores have nothing to do; start a worker and a server "
+                     "on each host",
+                     transport_host(j->net, r), j->places[r].cores - busy,
+                     j->places[r].cores);
+    }
+    if (hosts > MOST_HOSTS)
+        log_line(LOG_INFO, "job", "and %zu more hosts", hosts - MOST_HOSTS);
+}
+
+void layout_say(const struct job *j)
+{
+    size_t lanes = j->settings->train.lanes, workers = j->crew.n_workers;
+    if (!j->leader) return;
+    if (!j->net) {
+        log_line(LOG_INFO, "job", "one process, %zu threads, %zu lanes  %s",
+                 j->all_threads, lanes, blas_describe());
+    } else {
+        log_line(LOG_INFO, "job",
+                 "%zu servers, %zu workers with %zu threads, %zu lanes  %s",
+                 j->topology.n_servers, workers, j->all_threads, lanes, blas_describe());
+        say_hosts(j);
+    }
+    if (workers > lanes)
+        log_line(LOG_WARN, "job", "%zu workers share %zu lanes: some have nothing to do",
+                 workers, lanes);
+    else if (j->all_threads > lanes)
+        log_line(LOG_WARN, "job",
+                 "%zu threads share %zu lanes (train.lanes): %zu have nothing to do; "
+                 "more lanes "
+                 "need a larger train.batch_size",
+                 j->all_threads, lanes, j->all_threads - lanes);
+}

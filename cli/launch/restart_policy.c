@@ -1,0 +1,39 @@
+#include "cli/launch/restart_policy.h"
+
+static const double FIRST_PAUSE = 1, LONGEST_PAUSE = 60; /* s */
+
+enum status policy_status(int code)
+{
+    for (int st = ST_OK; st < ST_COUNT; st++)
+        if (status_exit_code((enum status)st) == code) return (enum status)st;
+    return ST_PEER;
+}
+
+/* The same start would end in the same way. */
+static bool is_final(enum status st, bool has_run)
+{
+    switch (st) {
+    case ST_PEER:
+    case ST_IO:
+        return false;
+    case ST_NOINPUT:
+    case ST_CANTCREATE:
+    case ST_BUSY: /* what was lost may take a moment to die */
+        return !has_run;
+    default:
+        return true;
+    }
+}
+
+bool policy_again(struct policy *p, enum status st, uint64_t step, bool trained)
+{
+    p->has_run = p->has_run || trained;
+    if (is_final(st, p->has_run)) return false;
+    p->failures = step > p->step ? 1 : p->failures + 1;
+    p->step = step;
+    p->pause_s = FIRST_PAUSE;
+    for (size_t i = 1; i < p->failures && p->pause_s < LONGEST_PAUSE; i++)
+        p->pause_s *= 2;
+    if (p->pause_s > LONGEST_PAUSE) p->pause_s = LONGEST_PAUSE;
+    return p->failures <= p->retries;
+}

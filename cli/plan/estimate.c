@@ -1,0 +1,197 @@
+#include "cli/plan/estimate.h"
+
+#include <fcntl.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/mem.h"
+#include "common/base/os/unique.h"
+#include "common/math/optim.h"
+#include "data/prepared/file/dataset_keys.h"
+
+enum {
+    SCAN_ROWS = 4096,
+    COUNTERS = 3 * sizeof(uint64_t), /* key, last step, count */
+    ROW_HEAD = 32,
+    LINE = 64,             /* rows in memory start with it and fill whole lines */
+    PLACE = 32,            /* of a row in its table's index */
+    TRIAL_BYTES = 32 << 20 /* written to measure a disk */
+};
+
+/* ---- counting ---- */
+
+static enum status count_keys(const struct session *s, struct key_set *sets,
+                              struct error *err)
+{
+    struct scan *scan;
+    const struct batch *b;
+    TRY(scan_open(s->train, s->fit, 0, dataset_rows(s->train), SCAN_ROWS, &scan, err));
+    enum status st;
+    while ((st = scan_next(scan, &b, err)) == ST_OK && b)
+        for (size_t t = 0; t < b->n_tables && st == ST_OK; t++)
+            for (size_t i = 0; i < b->tables[t].n; i++)
+                if (key_set_add(&sets[t], b->tables[t].keys[i]) == KEY_SET_FULL) {
+                    scan_close(scan);
+                    return mem_error(err, "ids", 0);
+                }
+    scan_close(scan);
+    return st;
+}
+
+static void fill_tables(const struct session *s, const struct key_set *sets,
+                        struct estimate *e)
+{
+    for (size_t t = 0; t < e->n; t++) {
+        struct table_cfg cfg = model_tables_cfg(s->spec.settings, s->tables->name[t]);
+        size_t dim = s->tables->dim[t],
+               floats = dim + optim_layout(cfg.optimizer.kind, dim).floats;
+        size_t row = (ROW_HEAD + floats * sizeof(float) + LINE - 1) / LINE * LINE + PLACE;
+        uint64_t rows = sets[s->tables->source[t]].n;
+        if (cfg.evict.max_rows && rows > cfg.evict.max_rows) rows = cfg.evict.max_rows;
+        e->tables[t] =
+            (struct estimate_table){s->tables->name[t], dim, rows, rows * row,
+                                    rows * (COUNTERS + floats * sizeof(float))};
+        e->memory += e->tables[t].memory;
+        e->file += e->tables[t].file;
+    }
+    uint64_t limit = s->spec.settings->train.table_memory;
+    if (limit && e->memory > limit) { /* which table keeps how many is not known */
+        e->file = (uint64_t)((double)e->file * (double)limit / (double)e->memory);
+        e->memory = limit;
+    }
+    /* Copies while a checkpoint is written take at most so much more (ps/table/snapshot.h). */
+    e->memory += e->memory / 4;
+}
+
+/* Messages and gradients follow from the distinct ids of a lane at most. */
+static enum status fill_steps(const struct session *s, size_t workers, struct estimate *e,
+                              struct error *err)
+{
+    struct session_caps caps;
+    size_t lanes = s->spec.settings->train.lanes, own = (lanes + workers - 1) / workers;
+    uint64_t grads = e->n_params * sizeof(float), keys = 0;
+    TRY(session_caps_make(s, s->train, session_lane_rows(s->spec.settings), &caps, err));
+    for (size_t t = 0; t < e->n; t++) {
+        uint64_t floats = s->tables->dim[t] * sizeof(float);
+        grads += caps.max_keys[t] * floats;
+        keys += caps.max_keys[t] * (2 * sizeof(uint64_t) + sizeof(uint32_t) + 2 * floats);
+    }
+    session_caps_close(&caps);
+    e->step = lanes * keys + workers * e->n_params * sizeof(float);
+    /* Gradients of a lane, three batches in flight, what is sent and what came. */
+    e->worker = own * (2 * grads + 3 * keys);
+    return ST_OK;
+}
+
+enum status estimate_make(const struct session *s, size_t workers, struct estimate *out,
+                          struct error *err)
+{
+    size_t n = s->schema->n_tables;
+    *out = (struct estimate){.n = s->tables->n, .n_params = model_n_params(s->model)};
+    struct key_set *sets = mem_zeroed(n + 1, sizeof *sets);
+    out->tables = mem_zeroed(out->n + 1, sizeof *out->tables);
+    enum status st =
+        sets && out->tables ? count_keys(s, sets, err) : mem_error(err, "tables", n);
+    if (st == ST_OK && sets) {
+        fill_tables(s, sets, out);
+        size_t slots = optim_layout(s->spec.settings->train.optimizer.kind, 1).n_slots;
+        uint64_t dense = out->n_params * (1 + slots) * sizeof(float);
+        out->memory += dense;
+        out->file += dense;
+        st = fill_steps(s, workers, out, err);
+    }
+    for (size_t t = 0; sets && t < n; t++) key_set_close(&sets[t]);
+    mem_free(sets);
+    if (st != ST_OK) estimate_close(out);
+    return st;
+}
+
+void estimate_close(struct estimate *e)
+{
+    mem_free(e->tables);
+    e->tables = NULL;
+}
+
+/* ---- printing ---- */
+
+/* Bytes a second that this folder takes, synced; 0: not known. */
+static double disk_speed(const char *dir)
+{
+    char path[4200];
+    snprintf(path, sizeof path, "%s/.speed-%08x", dir, unique_number());
+    char *block = mem_zeroed(TRIAL_BYTES, 1);
+    int fd = block ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666) : -1;
+    double start = clock_seconds();
+    bool done = fd >= 0 && write(fd, block, TRIAL_BYTES) == TRIAL_BYTES && fsync(fd) == 0;
+    double seconds = clock_seconds() - start;
+    if (fd >= 0) close(fd);
+    if (fd >= 0) unlink(path);
+    mem_free(block);
+    return done && seconds > 0 ? TRIAL_BYTES / seconds : 0;
+}
+
+static const char *size_text(uint64_t bytes, char out[32])
+{
+    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
+    double v = (double)bytes;
+    size_t u = 0;
+    while (v >= 1000 && u < 4) v /= 1024, u++;
+    snprintf(out, 32, u ? "%.3g %s" : "%.0f %s", v, units[u]);
+    return out;
+}
+
+void estimate_print(const struct estimate *e, const struct session *s, size_t servers,
+                    size_t workers, const char *run_dir)
+{
+    char a[32], b[32];
+    printf("%-24s %6s %14s %12s %12s\n", "table", "dim", "rows", "memory", "checkpoint");
+    for (size_t t = 0; t < e->n; t++)
+        printf("%-24s %6zu %14llu %12s %12s\n", e->tables[t].name, e->tables[t].dim,
+               (unsigned long long)e->tables[t].rows, size_text(e->tables[t].memory, a),
+               size_text(e->tables[t].file, b));
+    printf("dense parameters  %llu\n", (unsigned long long)e->n_params);
+    printf("steps             %llu of %zu rows, %zu lanes\n",
+           (unsigned long long)session_total_steps(s), s->spec.settings->train.batch_size,
+           s->spec.settings->train.lanes);
+    printf("layout            %zu servers, %zu workers\n", servers, workers);
+    printf("a server          about %s\n", size_text((e->memory + e->step) / servers, a));
+    printf("a worker          about %s, and the reader's window of rows\n",
+           size_text(e->worker, a));
+    printf("a step            up to %s between workers and servers\n",
+           size_text(e->step, a));
+    double speed = disk_speed(run_dir);
+    printf("a checkpoint      %s", size_text(e->file, a));
+    if (speed > 0)
+        printf(", about %.1f s at the %s/s measured in %s",
+               (double)e->file / speed + 0.05, size_text((uint64_t)speed, b), run_dir);
+    putchar('\n');
+}
+
+void estimate_json(const struct estimate *e, const struct session *s, size_t servers,
+                   size_t workers, json_t *speed)
+{
+    json_t *tables = json_array();
+    for (size_t t = 0; t < e->n; t++)
+        json_array_append_new(
+            tables,
+            json_pack("{s:s, s:I, s:I, s:I, s:I}", "name", e->tables[t].name, "dim",
+                      (json_int_t)e->tables[t].dim, "rows", (json_int_t)e->tables[t].rows,
+                      "memory", (json_int_t)e->tables[t].memory, "checkpoint",
+                      (json_int_t)e->tables[t].file));
+    json_t *doc =
+        json_pack("{s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "tables", tables,
+                  "parameters", (json_int_t)e->n_params, "steps",
+                  (json_int_t)session_total_steps(s), "lanes",
+                  (json_int_t)s->spec.settings->train.lanes, "servers",
+                  (json_int_t)servers, "workers", (json_int_t)workers, "server_memory",
+                  (json_int_t)((e->memory + e->step) / servers), "worker_memory",
+                  (json_int_t)e->worker, "step_bytes", (json_int_t)e->step,
+                  "checkpoint_bytes", (json_int_t)e->file);
+    if (speed) json_object_set_new(doc, "speed", speed);
+    json_dumpf(doc, stdout, JSON_COMPACT | JSON_REAL_PRECISION(6));
+    putchar('\n');
+    json_decref(doc);
+}

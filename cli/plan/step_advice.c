@@ -1,0 +1,104 @@
+#include "cli/plan/step_advice.h"
+
+#include <stdio.h>
+
+enum { LARGEST_BATCH = 1 << 20 };
+static const double LEAST_GAIN = 1.1;
+
+struct trial {
+    struct step_cost cost;
+    struct step_setup setup;
+    size_t batch;
+};
+
+static double rows_per_s(const struct trial *t)
+{
+    return (double)t->batch / step_model(&t->cost, &t->setup).step;
+}
+
+static bool pays(const struct trial *from, const struct trial *to)
+{
+    return rows_per_s(to) >= LEAST_GAIN * rows_per_s(from);
+}
+
+static void add(struct step_advice *a, const struct trial *t, const char *set)
+{
+    struct step_option *o = &a->options[a->n++];
+    snprintf(o->set, sizeof o->set, "%s", set);
+    o->time = step_model(&t->cost, &t->setup);
+    o->rows_per_s = rows_per_s(t);
+}
+
+/* Afterwards both are the one that is advised. */
+static void consider(struct step_advice *a, struct trial *best, struct trial *next,
+                     const char *set)
+{
+    if (pays(best, next)) {
+        add(a, next, set);
+        *best = *next;
+    }
+    *next = *best;
+}
+
+/* Twice the rows, as long as that pays. */
+static struct trial larger_batch(struct trial t, uint64_t steps)
+{
+    for (; steps / 2 >= STEP_ADVICE_FEWEST_STEPS && 2 * t.batch <= LARGEST_BATCH;
+         steps /= 2) {
+        const struct trial twice = {step_cost_scaled(&t.cost, 2), t.setup, 2 * t.batch};
+        if (!pays(&t, &twice)) break;
+        t = twice;
+    }
+    return t;
+}
+
+struct step_advice step_advice(struct step_cost cost, struct step_setup setup,
+                               size_t batch, uint64_t steps)
+{
+    struct trial best = {cost, setup, batch}, next = best, alone = best;
+    char set[64];
+    alone.cost = step_cost_scaled(
+        &cost, (double)(setup.hosts < setup.lanes ? setup.hosts : setup.lanes));
+    alone.cost.lane_s = cost.lane_s;
+    alone.setup.hosts = 1;
+    struct step_advice a = {.one_host = rows_per_s(&alone)};
+    add(&a, &best, "");
+    next.setup.servers = setup.hosts;
+    consider(&a, &best, &next,
+             setup.placed ? "cluster.servers_on=[]" : "cluster.servers=auto");
+    next.setup.bf16 = true;
+    consider(&a, &best, &next, "cluster.wire=bf16");
+    if (steps >= STEP_ADVICE_FEWEST_STEPS) next.setup.staleness = 1;
+    consider(&a, &best, &next,
+             setup.rows_late ? "train.network_staleness=1" : "train.staleness=1");
+    next = larger_batch(best, steps);
+    snprintf(set, sizeof set, "train.batch_size=%zu", next.batch);
+    consider(&a, &best, &next, set);
+    return a;
+}
+
+void step_advice_print(const struct step_advice *a)
+{
+    printf("%-26s %8s %7s %7s %8s %7s %8s %10s %11s\n", "time of a step, ms", "compute",
+           "serve", "copy", "slowest", "wire", "step", "rows/s", "x one host");
+    for (const struct step_option *o = a->options; o < a->options + a->n; o++)
+        printf("%c %-24s %8.2f %7.2f %7.2f %8.2f %7.2f %8.2f %10.0f %11.2f\n",
+               *o->set ? '+' : ' ', *o->set ? o->set : "as configured",
+               1e3 * o->time.compute, 1e3 * o->time.serve, 1e3 * o->time.copy,
+               1e3 * o->time.slowest, 1e3 * o->time.wire, 1e3 * o->time.step,
+               o->rows_per_s, o->rows_per_s / a->one_host);
+}
+
+json_t *step_advice_json(const struct step_advice *a)
+{
+    json_t *list = json_array();
+    for (const struct step_option *o = a->options; o < a->options + a->n; o++)
+        json_array_append_new(
+            list,
+            json_pack("{s:s, s:f, s:f, s:f, s:f, s:f, s:f, s:f}", "set", o->set,
+                      "compute_ms", 1e3 * o->time.compute, "serve_ms",
+                      1e3 * o->time.serve, "copy_ms", 1e3 * o->time.copy, "slowest_ms",
+                      1e3 * o->time.slowest, "wire_ms", 1e3 * o->time.wire, "step_ms",
+                      1e3 * o->time.step, "rows_per_s", o->rows_per_s));
+    return list;
+}

@@ -1,0 +1,86 @@
+#include "cli/plan/step_model.h"
+
+#include <math.h>
+
+#include "common/base/partition.h"
+#include "common/net/wire.h"
+
+/* In plain copies of as many bytes; from a profile, checked by tests/bench/hosts.sh. */
+static const double FLOAT_COPIES = 2;  /* packing, unpacking and summing floats */
+static const double SOCKET_COPIES = 4; /* sending or receiving over TCP */
+
+static const double ROW_FLOAT =
+    8; /* a row's float takes a server as long as so many dense ones */
+static const double CHANGE_BYTES = 1.05; /* of a parameter that travels as its change */
+
+static const double PAYLOAD = 1448.0 / 1514; /* of Ethernet frames with TCP */
+static const double SERVER_THREADS = 8;      /* at most, unless configured */
+
+/* Time of the optimisers for these shares of the dense part and of one worker's rows. */
+static double apply_s(const struct step_cost *c, double dense, double rows)
+{
+    double of_rows = ROW_FLOAT * c->row_floats;
+    return c->apply_s * (dense * c->params + rows * of_rows) /
+           fmax(c->params + of_rows, 1);
+}
+
+/* Dense gradients that a worker sends: one for each subtree of its lanes. */
+static double parts_of(const struct step_setup *s, size_t worker)
+{
+    struct range lanes = partition_part(s->lanes, worker, s->hosts);
+    size_t n = 0;
+    for (; lanes.first < lanes.end; n++)
+        lanes.first += (size_t)1 << wire_largest_node(lanes.first, lanes.end).level;
+    return (double)n;
+}
+
+/* The expected largest of n >= 2 standard normal numbers, within 5 % up to n = 1,000. */
+static double largest_of(double n)
+{
+    return 1.47 * sqrt(log(n)) - 0.68;
+}
+
+struct step_time step_model(const struct step_cost *c, const struct step_setup *s)
+{
+    double hosts = (double)s->hosts, cores = (double)s->cores;
+    double serving = fmin((double)s->servers, hosts); /* hosts with servers */
+    struct step_time t = {
+        .compute = c->lane_s * ceil(ceil((double)s->lanes / hosts) / cores),
+        .serve = apply_s(c, 1 / serving, hosts / serving) / fmin(cores, SERVER_THREADS)};
+    t.step = t.compute + t.serve;
+    if (s->hosts == 1) return t;
+
+    double width = s->bf16 ? 2 : 4, rate = PAYLOAD * s->bytes_per_s;
+    double parts = 1;
+    for (size_t w = 0; w < s->hosts; w++) parts = fmax(parts, parts_of(s, w));
+    double push = width * (parts * c->params + c->row_floats) + WIRE_KEY_BYTES * c->keys;
+    double answer = (s->bf16 ? CHANGE_BYTES : width) * c->params + width * c->row_floats;
+    /* Whole messages that pass the link of a server's host: of other workers, and of its own. */
+    double others = (hosts - 1) / serving, own = 1 - 1 / serving;
+    double floats = (parts + 1) * c->params + 2 * c->row_floats;
+    double packing = FLOAT_COPIES * sizeof(float) * floats * (1 + hosts / serving) / 2;
+    double sockets = SOCKET_COPIES * (push + answer) * (others + own);
+    t.copy = c->byte_s * (packing + sockets);
+    t.wire = others * (push + answer) / rate + 2 * s->latency_s;
+
+    double busy = t.step + t.copy, link = (others * push + own * answer) / rate;
+    double slowest = largest_of(hosts) * c->spread * t.compute;
+    /* Sockets are at work while their bytes travel. */
+    double plain = busy + slowest + fmax(t.wire - c->byte_s * sockets, 2 * s->latency_s);
+    double overlap = (double)(s->staleness + 1);
+    t.slowest = slowest / sqrt(overlap);
+    t.step = fmax(fmax(busy + t.slowest, link), plain / overlap);
+    t.step += s->fresh * (plain - t.step);
+    return t;
+}
+
+struct step_cost step_cost_scaled(const struct step_cost *c, double rows)
+{
+    return (struct step_cost){.lane_s = rows * c->lane_s,
+                              .apply_s = apply_s(c, 1, rows),
+                              .spread = c->spread,
+                              .byte_s = c->byte_s,
+                              .params = c->params,
+                              .keys = rows * c->keys,
+                              .row_floats = rows * c->row_floats};
+}

@@ -1,0 +1,113 @@
+#include "cli/plan/step_trial.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "cli/job/layout.h"
+#include "common/base/clock.h"
+#include "common/base/mem.h"
+#include "worker/bench/bench.h"
+#include "worker/ckpt/saver.h"
+#include "worker/step/trainer.h"
+
+enum { FEWEST_STEPS = 5, MOST_STEPS = 200 };
+static const double TRIAL_S = 1;
+
+/* Medians leave out the first steps, which add most rows, and short batches. */
+struct samples {
+    double compute[MOST_STEPS], apply[MOST_STEPS], keys[MOST_STEPS], floats[MOST_STEPS];
+    size_t n;
+};
+
+static enum status sample(struct trainer *t, const struct model_tables *tables,
+                          struct samples *s, struct error *err)
+{
+    struct stage_times before, after;
+    uint32_t flags = 0;
+    for (size_t i = 0; i < tables->n; i++) {
+        size_t keys = trainer_keys(t)[i].n;
+        s->keys[s->n] += (double)keys;
+        s->floats[s->n] += (double)(keys * tables->dim[i]);
+    }
+    trainer_times(t, &before);
+    TRY(trainer_step(t, &flags, err));
+    trainer_times(t, &after);
+    s->compute[s->n] = after.model + after.keys - before.model - before.keys;
+    s->apply[s->n++] = after.apply - before.apply;
+    return ST_OK;
+}
+
+static enum status train(struct job *j, size_t workers, struct samples *s,
+                         struct error *err)
+{
+    TRY(job_serve(j, err));
+    TRY(saver_init(j->session, j->client, err));
+    const struct trainer_spec spec = {.session = j->session,
+                                      .client = j->client,
+                                      .threads = j->threads,
+                                      .worker = workers - 1, /* none has more lanes */
+                                      .n_workers = workers,
+                                      .end_step = TRAINER_NO_END};
+    struct trainer *t;
+    TRY(trainer_create(&spec, &t, err));
+    enum status st = trainer_begin(t, err);
+    double end = clock_seconds() + TRIAL_S;
+    while (st == ST_OK && s->n < (clock_seconds() < end ? MOST_STEPS : FEWEST_STEPS))
+        st = sample(t, j->session->tables, s, err);
+    trainer_destroy(t);
+    return st;
+}
+
+/* Standard deviation over median, from the median distance to the median. */
+static double spread_of(double *x, size_t n)
+{
+    static const double NORMAL_MAD = 0.6745;
+    double distances[MOST_STEPS], median = bench_median(x, n);
+    for (size_t i = 0; i < n; i++) distances[i] = fabs(x[i] - median);
+    return bench_median(distances, n) / NORMAL_MAD / median;
+}
+
+/* Pieces as large as messages, from all over more memory than caches hold. */
+static enum status time_copies(double *byte_s, struct error *err)
+{
+    enum { PIECE = 256 << 10, PIECES = 128, HALF = PIECE * PIECES };
+    unsigned char *memory = mem_zeroed(2, HALF);
+    double times[PIECES];
+    if (!memory) return mem_error(err, "a trial of copies", 2 * (size_t)HALF);
+    for (size_t i = 0; i < PIECES; i++) {
+        double start = clock_seconds();
+        memcpy(memory + HALF + i * PIECE, memory + i * PIECE, PIECE);
+        times[i] = clock_seconds() - start;
+    }
+    mem_free(memory);
+    *byte_s = bench_median(times, PIECES) / PIECE;
+    return ST_OK;
+}
+
+enum status step_trial(struct session *session, struct settings *settings,
+                       const struct step_setup *setup, struct step_cost *out,
+                       struct error *err)
+{
+    struct job j = {.settings = settings,
+                    .leader = true,
+                    .crew = {.n_workers = 1},
+                    .session = session};
+    struct samples s = {0};
+    struct range own = partition_part(setup->lanes, setup->hosts - 1, setup->hosts);
+    double lanes = (double)(own.end - own.first);
+    double threads = fmin(lanes, fmin((double)setup->cores, (double)layout_threads(&j)));
+    TRY(threads_create((size_t)threads, &j.threads, err));
+    enum status st = train(&j, setup->hosts, &s, err);
+    client_destroy(j.client);
+    server_destroy(j.server);
+    threads_destroy(j.threads);
+    TRY(st);
+    *out =
+        (struct step_cost){.lane_s = bench_median(s.compute, s.n) / ceil(lanes / threads),
+                           .apply_s = bench_median(s.apply, s.n) * threads,
+                           .spread = spread_of(s.compute, s.n),
+                           .params = (double)model_n_params(session->model),
+                           .keys = bench_median(s.keys, s.n),
+                           .row_floats = bench_median(s.floats, s.n)};
+    return time_copies(&out->byte_s, err);
+}

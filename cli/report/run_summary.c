@@ -1,0 +1,265 @@
+#include "cli/report/run_summary.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "common/config/print/flat.h"
+#include "common/base/os/file.h"
+#include "worker/report/curves.h"
+
+enum { MAX_PATH = 4096, MAX_LOG_LINE = 4096 };
+
+/* A string of any bytes: where they are no UTF-8, those above ASCII become '?'. */
+static json_t *text_json(const char *text)
+{
+    json_t *whole = json_string(text);
+    if (whole) return whole;
+    char *plain = mem_strdup(text);
+    for (char *c = plain; c && *c; c++)
+        if ((unsigned char)*c >= 0x80) *c = '?';
+    whole = plain ? json_string(plain) : NULL;
+    mem_free(plain);
+    return whole;
+}
+
+/* ---- warnings ---- */
+
+/* The same text of many ranks and attempts is one entry. */
+static void add_warning(json_t *warnings, const char *level, const char *text)
+{
+    json_t *message = text_json(text), *entry;
+    size_t i;
+    json_array_foreach(warnings, i, entry)
+    {
+        if (!json_equal(json_object_get(entry, "text"), message)) continue;
+        json_int_t times = json_integer_value(json_object_get(entry, "times"));
+        json_object_set_new(entry, "times", json_integer(times + 1));
+        json_decref(message);
+        return;
+    }
+    if (json_array_size(warnings) < FACTS_MAX_WARNINGS)
+        json_array_append_new(warnings, json_pack("{s:s, s:O, s:i}", "level", level,
+                                                  "text", message, "times", 1));
+    json_decref(message);
+}
+
+/* Lines as common/base/log.h writes them: "12:04:31.950 W s00 table    text". */
+static void read_log(const char *path, json_t *warnings)
+{
+    char line[MAX_LOG_LINE];
+    FILE *f = fopen(path, "re");
+    while (f && fgets(line, sizeof line, f)) {
+        char level, topic[32];
+        int at = 0;
+        line[strcspn(line, "\n")] = '\0';
+        if (sscanf(line, "%*2d:%*2d:%*2d.%*3d %c %*15s %31s %n", &level, topic, &at) !=
+                2 ||
+            !at || (level != 'W' && level != 'E'))
+            continue;
+        char text[MAX_LOG_LINE + sizeof topic];
+        snprintf(text, sizeof text, "%s: %s", topic, line + at);
+        add_warning(warnings, level == 'E' ? "error" : "warning", text);
+    }
+    if (f) fclose(f);
+}
+
+static enum status read_logs(const char *run_dir, json_t *warnings, struct error *err)
+{
+    char dir[MAX_PATH], path[MAX_PATH];
+    const char **names;
+    size_t n;
+    snprintf(dir, sizeof dir, "%s/logs", run_dir);
+    if (!file_is_dir(dir)) return ST_OK;
+    TRY(file_list(dir, &names, &n, err));
+    for (size_t i = 0; i < n; i++)
+        if (snprintf(path, sizeof path, "%s/%s", dir, names[i]) < MAX_PATH)
+            read_log(path, warnings);
+    mem_free(names);
+    return ST_OK;
+}
+
+/* ---- files ---- */
+
+/* Null when it is not there or no JSON object; the latter is said. */
+static json_t *read_object(const char *run_dir, const char *name, json_t *warnings)
+{
+    char path[MAX_PATH], text[MAX_PATH + 256];
+    json_error_t why;
+    snprintf(path, sizeof path, "%s/%s", run_dir, name);
+    if (!file_exists(path)) return json_null();
+    json_t *doc = json_load_file(path, 0, &why);
+    if (json_is_object(doc)) return doc;
+    snprintf(text, sizeof text, "report: %s cannot be read: %s", name,
+             doc ? "it is no JSON object" : why.text);
+    add_warning(warnings, "warning", text);
+    json_decref(doc);
+    return json_null();
+}
+
+static enum status read_config(const char *run_dir, json_t *config, json_t *warnings,
+                               struct error *err)
+{
+    char path[MAX_PATH];
+    struct settings *s;
+    struct flat flat = {0};
+    struct arena *arena;
+    struct error why;
+    snprintf(path, sizeof path, "%s/config.yaml", run_dir);
+    if (!file_exists(path)) return ST_OK;
+    if (settings_load(path, NULL, 0, &s, &why) != ST_OK) {
+        add_warning(warnings, "warning", why.text);
+        return ST_OK;
+    }
+    enum status st = arena_create(&arena, err);
+    if (st == ST_OK) {
+        st = flat_make(arena, s, &flat, err);
+        for (size_t i = 0; st == ST_OK && i < flat.n; i++) {
+            json_t *pair = json_array();
+            json_array_append_new(pair, text_json(flat.lines[i].key));
+            json_array_append_new(pair, text_json(flat.lines[i].value));
+            json_array_append_new(config, pair);
+        }
+        arena_destroy(arena);
+    }
+    settings_destroy(s);
+    return st;
+}
+
+/* Rows of tables, from the manifests of the checkpoints that are kept. */
+static enum status read_checkpoints(const char *run_dir, json_t *checkpoints,
+                                    struct error *err)
+{
+    char dir[MAX_PATH], path[MAX_PATH];
+    const char **names;
+    size_t n;
+    snprintf(dir, sizeof dir, "%s/checkpoints", run_dir);
+    if (!file_is_dir(dir)) return ST_OK;
+    TRY(file_list(dir, &names, &n, err));
+    for (size_t i = 0; i < n; i++) {
+        if (strncmp(names[i], "step-", 5) != 0 ||
+            snprintf(path, sizeof path, "%s/%s/MANIFEST.json", dir, names[i]) >= MAX_PATH)
+            continue;
+        json_t *manifest = json_load_file(path, 0, NULL);
+        json_t *tables = json_object_get(manifest, "tables");
+        if (json_is_array(tables))
+            json_array_append_new(checkpoints,
+                                  json_pack("{s:O, s:O}", "step",
+                                            json_object_get(manifest, "step"), "tables",
+                                            tables));
+        json_decref(manifest);
+    }
+    mem_free(names);
+    return ST_OK;
+}
+
+/* ---- curves ---- */
+
+static double number_at(const json_t *line, const char *key)
+{
+    return json_number_value(json_object_get(line, key));
+}
+
+/* into = its value * share + that of from * (1 - share), for numbers that both have. */
+static void mix(json_t *into, const json_t *from, double share)
+{
+    const char *key;
+    json_t *value;
+    json_object_foreach(into, key, value)
+    {
+        const json_t *other = json_object_get(from, key);
+        if (json_is_real(value) && json_is_number(other))
+            json_real_set(value, json_real_value(value) * share +
+                                     json_number_value(other) * (1 - share));
+    }
+}
+
+/* A line of training stands for the steps since the one before. */
+static void join(json_t *line, const json_t *before, double first_step)
+{
+    double own = number_at(line, "step") - number_at(before, "step");
+    double all = number_at(line, "step") - first_step;
+    if (!(own > 0) || !(all > own)) return;
+    mix(json_object_get(line, "loss"), json_object_get(before, "loss"), own / all);
+    json_t *speed = json_object_get(line, "rows_per_s");
+    if (json_is_real(speed))
+        json_real_set(speed, json_real_value(speed) * (own / all) +
+                                 number_at(before, "rows_per_s") * (1 - own / all));
+}
+
+enum status run_facts_thin(json_t *lines, const char *kind, size_t max, struct error *err)
+{
+    size_t n = 0, i, seen = 0;
+    json_t *line, *before = NULL, *kept = json_array();
+    if (!kept) return mem_error(err, "curves", 1);
+    json_array_foreach(lines, i, line) n +=
+        !strcmp(json_string_value(json_object_get(line, "kind")), kind);
+    double first_step = 0; /* where the group of lines that become one begins */
+    json_array_foreach(lines, i, line)
+    {
+        bool ours = !strcmp(json_string_value(json_object_get(line, "kind")), kind);
+        if (ours && n > max) {
+            if (before) join(line, before, first_step);
+            before = line;
+            seen++;
+            /* Group g of max ends with line (g + 1) n / max. */
+            if (seen * max / n == (seen - 1) * max / n) continue;
+            first_step = number_at(line, "step");
+            before = NULL;
+        }
+        json_array_append(kept, line);
+    }
+    json_array_clear(lines);
+    json_array_extend(lines, kept);
+    json_decref(kept);
+    return ST_OK;
+}
+
+static enum status read_curves(const char *run_dir, json_t *lines, struct error *err)
+{
+    json_t *found;
+    TRY(curves_read(run_dir, &found, err));
+    static const char *const kinds[] = {"train", "valid", "eval"};
+    enum status st = ST_OK;
+    for (size_t k = 0; k < 3 && st == ST_OK; k++)
+        st = run_facts_thin(found, kinds[k], FACTS_MAX_LINES, err);
+    json_array_extend(lines, found);
+    json_decref(found);
+    return st;
+}
+
+static enum status check_dir(const char *run_dir, struct error *err)
+{
+    static const char *const signs[] = {"status.json", "metrics.jsonl"};
+    char path[MAX_PATH];
+    for (size_t i = 0; i < 2; i++) {
+        snprintf(path, sizeof path, "%s/%s", run_dir, signs[i]);
+        if (file_exists(path)) return ST_OK;
+    }
+    error_set(err, ST_NOINPUT,
+              "%s: no run directory: it has neither status.json nor metrics.jsonl",
+              run_dir);
+    return error_hint(err, ST_NOINPUT,
+                      "name the folder that training wrote (run_dir), such as runs/my");
+}
+
+enum status run_facts(const char *run_dir, json_t **out, struct error *err)
+{
+    TRY(check_dir(run_dir, err));
+    json_t *warnings = json_array(), *lines = json_array(), *config = json_array(),
+           *checkpoints = json_array();
+    enum status st = read_logs(run_dir, warnings, err);
+    if (st == ST_OK) st = read_curves(run_dir, lines, err);
+    if (st == ST_OK) st = read_config(run_dir, config, warnings, err);
+    if (st == ST_OK) st = read_checkpoints(run_dir, checkpoints, err);
+    json_t *status = read_object(run_dir, "status.json", warnings);
+    json_t *result = read_object(run_dir, "result.json", warnings);
+    json_t *environment = read_object(run_dir, "environment.json", warnings);
+    *out = json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name",
+                     text_json(run_dir), "status", status, "result", result,
+                     "environment", environment, "lines", lines, "checkpoints",
+                     checkpoints, "config", config, "warnings", warnings);
+    if (st == ST_OK && !*out) st = mem_error(err, "report", 1);
+    if (st != ST_OK) json_decref(*out);
+    return st;
+}

@@ -1,0 +1,131 @@
+#include "common/base/os/control_group.h"
+
+#include <inttypes.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { PATH = 4096 };
+
+/* One number; "max" and what cannot be read are no limit. */
+static uint64_t read_number(const char *dir, const char *name)
+{
+    char path[PATH + 64];
+    uint64_t n = UINT64_MAX;
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    FILE *f = fopen(path, "r");
+    if (!f) return n;
+    if (fscanf(f, "%" SCNu64, &n) != 1) n = UINT64_MAX;
+    fclose(f);
+    return n;
+}
+
+/* File pages that the group gives up when it needs memory; they count as used. */
+static uint64_t reclaimable(const char *dir)
+{
+    char path[PATH + 64], name[64];
+    uint64_t n, found = 0;
+    snprintf(path, sizeof path, "%s/memory.stat", dir);
+    FILE *f = fopen(path, "r");
+    while (f && fscanf(f, "%63s %" SCNu64, name, &n) == 2)
+        if (!strcmp(name, "inactive_file") || !strcmp(name, "total_inactive_file"))
+            found = n;
+    if (f) fclose(f);
+    return found;
+}
+
+/* What a group allows; UINT64_MAX: anything. */
+typedef uint64_t (*limit_fn)(const char *dir, bool first_version);
+
+static uint64_t memory_in(const char *dir, bool first_version)
+{
+    uint64_t limit =
+        read_number(dir, first_version ? "memory.limit_in_bytes" : "memory.max");
+    uint64_t used =
+        read_number(dir, first_version ? "memory.usage_in_bytes" : "memory.current");
+    if (limit >= INT64_MAX / 2 || used == UINT64_MAX)
+        return UINT64_MAX; /* version 1 has a huge one */
+    uint64_t free = reclaimable(dir);
+    used = used > free ? used - free : 0;
+    return limit > used ? limit - used : 0;
+}
+
+/* Processor time of a period, in periods: "200000 100000" is 2. */
+static uint64_t processors_in(const char *dir, bool first_version)
+{
+    char path[PATH + 64];
+    int64_t quota = -1, period = 0;
+    if (first_version) {
+        quota = (int64_t)read_number(dir, "cpu.cfs_quota_us"); /* -1: none */
+        period = (int64_t)read_number(dir, "cpu.cfs_period_us");
+    } else {
+        snprintf(path, sizeof path, "%s/cpu.max", dir);
+        FILE *f = fopen(path, "r");
+        if (f && fscanf(f, "%" SCNd64 " %" SCNd64, &quota, &period) != 2) quota = -1;
+        if (f) fclose(f);
+    }
+    if (quota <= 0 || period <= 0) return UINT64_MAX;
+    return quota < period ? 1 : (uint64_t)(quota / period);
+}
+
+/* The least of a group and those above it. */
+static uint64_t least_above(char *dir, size_t top, bool first_version, limit_fn limit)
+{
+    uint64_t least = UINT64_MAX;
+    for (;;) {
+        uint64_t n = limit(dir, first_version);
+        if (n < least) least = n;
+        char *slash = strrchr(dir, '/');
+        if (!slash || (size_t)(slash - dir) < top) return least;
+        *slash = '\0';
+    }
+}
+
+/* Is it among the names in "4:cpu,cpuacct:/path"? */
+static bool controls(const char *names, size_t length, const char *controller)
+{
+    size_t n = strlen(controller);
+    for (const char *end = names + length; names < end; names++) {
+        size_t name = strcspn(names, ",:");
+        if (name == n && !memcmp(names, controller, n)) return true;
+        names += name;
+    }
+    return false;
+}
+
+static uint64_t least_of(const char *root, const char *controller, limit_fn limit)
+{
+    char line[PATH], dir[2 * PATH + 64];
+    uint64_t least = UINT64_MAX;
+    snprintf(dir, sizeof dir, "%s/proc/self/cgroup", root);
+    FILE *f = fopen(dir, "r");
+    while (f && fgets(line, sizeof line, f)) {
+        line[strcspn(line, "\n")] = '\0';
+        /* "0::/path", or "4:memory:/path" in version 1 */
+        const char *names = strchr(line, ':'),
+                   *path = names ? strchr(names + 1, ':') : NULL;
+        if (!path) continue;
+        bool first_version = controls(names + 1, (size_t)(path - names - 1), controller);
+        if (!first_version && strncmp(line, "0::", 3) != 0) continue;
+        snprintf(dir, sizeof dir, "%s/sys/fs/cgroup%s%s", root, first_version ? "/" : "",
+                 first_version ? controller : "");
+        size_t top = strlen(dir);
+        if (strcmp(path + 1, "/") != 0)
+            snprintf(dir + top, sizeof dir - top, "%s", path + 1);
+        uint64_t n = least_above(dir, top, first_version, limit);
+        if (n < least) least = n;
+    }
+    if (f) fclose(f);
+    return least;
+}
+
+uint64_t memory_left(const char *root)
+{
+    return least_of(root, "memory", memory_in);
+}
+
+size_t processors_allowed(const char *root)
+{
+    uint64_t n = least_of(root, "cpu", processors_in);
+    return n < SIZE_MAX ? (size_t)n : SIZE_MAX;
+}

@@ -1,0 +1,29 @@
+/* Files that survive: whole-file writes are temp + fsync + rename + fsync of the
+ * folder, so that a reader sees the old or the new contents and a crash loses
+ * neither. */
+#ifndef MTPS_STORE_FILE_H
+#define MTPS_STORE_FILE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/status.h"
+
+enum status file_read_all(const char *path, char **data, size_t *bytes, size_t limit, struct error *err) MUST_USE;
+enum status file_write_atomic(const char *path, const void *data, size_t bytes, struct error *err) MUST_USE;
+enum status file_fsync(const char *path, struct error *err) MUST_USE;     /* file or folder */
+/* Have the disk begin with what was written so far, so that a later file_fsync() finds little left. Does not wait. */
+void file_write_out(int fd);
+enum status file_mkdirs(const char *path, struct error *err) MUST_USE;    /* like mkdir -p */
+enum status file_remove_tree(const char *path, struct error *err) MUST_USE; /* gone already = ST_OK */
+/* After error_set: what to do about a write that failed with this errno, where
+ * something is known (a full disk). Gives st back. */
+enum status file_hint(struct error *err, enum status st, int why);
+bool file_exists(const char *path);
+bool file_is_dir(const char *path);
+enum status file_size(const char *path, uint64_t *bytes, struct error *err) MUST_USE;
+/* Names in a folder, sorted; one block (mem_free). */
+enum status file_list(const char *dir, const char ***names, size_t *n, struct error *err) MUST_USE;
+
+#endif

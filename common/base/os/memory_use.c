@@ -1,0 +1,44 @@
+#include "common/base/os/memory_use.h"
+
+#include <stdio.h>
+#include <sys/resource.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/os/control_group.h"
+
+enum { PATH = 4096 };
+
+/* Of a line such as "VmRSS:   1234 kB". */
+static uint64_t read_bytes(const char *path, const char *label)
+{
+    FILE *f = fopen(path, "re");
+    if (!f) return 0;
+    uint64_t kib = 0;
+    size_t n = strlen(label);
+    for (char line[256]; fgets(line, sizeof line, f);)
+        if (!strncmp(line, label, n)) kib = strtoull(line + n, NULL, 10);
+    fclose(f);
+    return kib * 1024;
+}
+
+uint64_t memory_use_available(const char *root)
+{
+    char path[PATH];
+    snprintf(path, sizeof path, "%s/proc/meminfo", root);
+    uint64_t host = read_bytes(path, "MemAvailable:"), group = memory_left(root);
+    return host < group ? host : group;
+}
+
+uint64_t memory_use_resident(const char *root, int pid)
+{
+    char path[PATH];
+    snprintf(path, sizeof path, "%s/proc/%d/status", root, pid);
+    return read_bytes(path, "VmRSS:");
+}
+
+uint64_t memory_use_peak(void)
+{
+    struct rusage usage;
+    return getrusage(RUSAGE_SELF, &usage) ? 0 : (uint64_t)usage.ru_maxrss << 10;
+}

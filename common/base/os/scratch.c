@@ -1,0 +1,24 @@
+#include "common/base/os/scratch.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum status scratch_open(const char *dir, int *fd, struct error *err)
+{
+    char path[PATH_MAX];
+    *fd = open(dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    if (*fd >= 0) return ST_OK;
+    /* NFS, for one, has no O_TMPFILE. */
+    snprintf(path, sizeof path, "%s/scratch-XXXXXX", dir);
+    *fd = mkostemp(path, O_CLOEXEC);
+    if (*fd < 0)
+        return error_set(err, ST_CANTCREATE, "%s: cannot make a temporary file: %s", dir,
+                         strerror(errno));
+    unlink(path);
+    return ST_OK;
+}

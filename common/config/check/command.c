@@ -1,0 +1,153 @@
+#include "common/config/check/command.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "common/config/config.h"
+
+#define PLACE "{file}"
+
+enum { MAX_SHOWN = 40 };
+
+/* ---- one text as arguments ---- */
+
+struct splitting {
+    const char *at;
+    char *to;  /* the argument being read */
+    char bad;  /* a character that only a shell understands */
+    bool open; /* a quote is not closed */
+};
+
+static bool is_blank(char c)
+{
+    return c == ' ' || c == '\t' || c == '\n' || c == '\r';
+}
+
+/* Up to the closing quote, which is passed over. */
+static void read_quoted(struct splitting *s, char quote)
+{
+    for (; *s->at && *s->at != quote; s->at++) {
+        bool escape =
+            quote == '"' && *s->at == '\\' && (s->at[1] == '"' || s->at[1] == '\\');
+        s->at += escape;
+        *s->to++ = *s->at;
+    }
+    s->open = !*s->at;
+    s->at += !s->open;
+}
+
+static void read_argument(struct splitting *s)
+{
+    while (*s->at && !is_blank(*s->at) && !s->open && !s->bad) {
+        char c = *s->at++;
+        if (c == '\'' || c == '"')
+            read_quoted(s, c);
+        else if (c == '\\' && *s->at)
+            *s->to++ = *s->at++;
+        else if (strchr("|&;<>$`", c))
+            s->bad = c;
+        else
+            *s->to++ = c;
+    }
+    *s->to++ = '\0';
+}
+
+enum status command_split(struct arena *a, const char *text, struct origin at,
+                          const char *key, struct list_cfg *out, struct error *err)
+{
+    size_t n = strlen(text);
+    const char **v = arena_take(a, n / 2 + 2, sizeof *v);
+    struct splitting s = {.at = text, .to = arena_take(a, n + 2, 1)};
+    if (!v || !s.to) return config_no_memory(err);
+    *out = (struct list_cfg){v, 0, at};
+    while (!s.open && !s.bad) {
+        while (is_blank(*s.at)) s.at++;
+        if (!*s.at) return ST_OK;
+        v[out->n++] = s.to;
+        read_argument(&s);
+    }
+    if (s.open) return config_fail(err, at, "%s: a quote is not closed", key);
+    config_fail(err, at, "%s: '%c' means something to a shell, and no shell reads this",
+                key, s.bad);
+    return error_hint(
+        err, ST_USAGE,
+        "quote it when it belongs to an argument; a shell is a command as well: "
+        "[sh, -c, 'zcat \"$1\" | sort', sh, \"{file}\"]");
+}
+
+/* ---- {file} ---- */
+
+bool source_command_takes_file(const struct source_cfg *source)
+{
+    for (size_t i = 0; i < source->command.n; i++)
+        if (strstr(source->command.v[i], PLACE)) return true;
+    return false;
+}
+
+bool source_is_command(const struct source_cfg *source)
+{
+    return source->command.n && source->files.n == 1 &&
+           !strcmp(source->files.v[0], SOURCE_STREAM) &&
+           !source_command_takes_file(source);
+}
+
+static bool is_shell(const char *program)
+{
+    static const char *const shells[] = {"sh",  "bash", "dash", "ash",
+                                         "zsh", "ksh",  "fish"};
+    const char *slash = strrchr(program, '/');
+    const char *name = slash ? slash + 1 : program;
+    for (size_t i = 0; i < sizeof shells / sizeof *shells; i++)
+        if (!strcmp(name, shells[i])) return true;
+    return false;
+}
+
+/* Is argument i the text that a shell runs: behind -c, or -lc? */
+static bool is_script(const struct list_cfg *command, size_t i)
+{
+    const char *before = i ? command->v[i - 1] : "";
+    bool shell = false;
+    for (size_t k = 0; k < i; k++) shell |= is_shell(command->v[k]);
+    return shell && before[0] == '-' && before[1] != '-' &&
+           before[strlen(before) - 1] == 'c';
+}
+
+/* The name is an argument, or the end of one like --input={file}: a name inside of a program's
+ * text would be read as a part of the program. */
+static bool is_argument(const char *text)
+{
+    const char *place = strstr(text, PLACE);
+    for (const char *c = text; c < place; c++)
+        if (!isalnum((unsigned char)*c) && !strchr("-_=:@,./+", *c)) return false;
+    return !place[strlen(PLACE)];
+}
+
+enum status command_check(const struct source_cfg *source, const char *name,
+                          struct error *err)
+{
+    const struct list_cfg *command = &source->command;
+    if (!command->n || !source->files.n) return ST_OK;
+    if (!command->v[0][0])
+        return config_fail(err, command->at,
+                           "%s: the command's first argument, its program, is empty",
+                           name);
+    for (size_t i = 0; i < command->n; i++) {
+        const char *text = command->v[i];
+        if (!strstr(text, PLACE) || (i && is_argument(text) && !is_script(command, i)))
+            continue;
+        config_fail(err, command->at,
+                    "%s: command: " PLACE " in '%.*s' would not be an argument", name,
+                    MAX_SHOWN, text);
+        return error_hint(err, ST_USAGE,
+                          "write " PLACE " alone or as in --input=" PLACE
+                          "; a shell gets it as "
+                          "$1: [sh, -c, 'zcat \"$1\" | sort', sh, \"" PLACE "\"]");
+    }
+    if (source_command_takes_file(source) || source_is_command(source)) return ST_OK;
+    config_fail(err, command->at,
+                "%s: the command has no " PLACE ", so it cannot read the files", name);
+    return error_hint(err, ST_USAGE,
+                      "write \"" PLACE
+                      "\" where a file's name belongs, or beside `files` "
+                      "`command: []` when they are read as they are");
+}

@@ -1,0 +1,76 @@
+#include "common/net/dense_delta.h"
+
+#include <string.h>
+
+#include "common/base/mem.h"
+
+enum status changes_sender_make(size_t n, struct changes_sender *s, struct error *err)
+{
+    *s = (struct changes_sender){.n = n,
+                                 .last = mem_zeroed(n, sizeof *s->last),
+                                 .whole = mem_array(n / 2, sizeof *s->whole),
+                                 .differences = mem_array(n, sizeof *s->differences)};
+    if (s->last && s->whole && s->differences) return ST_OK;
+    return mem_error(err, "changes of parameters", n * sizeof *s->last);
+}
+
+void changes_sender_close(struct changes_sender *s)
+{
+    mem_free(s->last);
+    mem_free(s->whole);
+    mem_free(s->differences);
+}
+
+VECTOR_CLONES
+static void subtract(size_t n, const uint16_t *x, uint16_t *restrict last,
+                     int8_t *restrict out)
+{
+    for (size_t i = 0; i < n; i++) {
+        int16_t d = (int16_t)(x[i] - last[i]);
+        out[i] = (int8_t)(d < INT8_MIN || d > INT8_MAX ? CHANGES_WHOLE : d);
+        last[i] = x[i];
+    }
+}
+
+VECTOR_CLONES
+static void add(size_t n, const int8_t *differences, uint16_t *restrict x)
+{
+    for (size_t i = 0; i < n; i++) x[i] = (uint16_t)(x[i] + differences[i]);
+}
+
+/* The first place from `at` on whose value travels whole; n: none. */
+static size_t next_whole(const struct changes *c, size_t at)
+{
+    const int8_t *p = memchr(c->differences + at, CHANGES_WHOLE, c->n - at);
+    return p ? (size_t)(p - c->differences) : c->n;
+}
+
+void changes_note(struct changes_sender *s, size_t first, size_t n, const uint16_t *x)
+{
+    subtract(n, x, s->last + first, s->differences + first);
+}
+
+struct changes changes_find(struct changes_sender *s)
+{
+    struct changes c = {.n = s->n, .differences = s->differences, .whole = s->whole};
+    for (size_t i = next_whole(&c, 0); i < c.n; i = next_whole(&c, i + 1)) {
+        if (c.n_whole == c.n / 2) return (struct changes){c.n, c.n, NULL, s->last};
+        s->whole[c.n_whole++] = s->last[i];
+    }
+    return c;
+}
+
+bool changes_apply(const struct changes *c, uint16_t *x)
+{
+    size_t used = 0;
+    if (c->n_whole == c->n) {
+        memcpy(x, c->whole, c->n * sizeof *x);
+        return true;
+    }
+    add(c->n, c->differences, x);
+    for (size_t i = next_whole(c, 0); i < c->n; i = next_whole(c, i + 1)) {
+        if (used == c->n_whole) return false;
+        x[i] = c->whole[used++];
+    }
+    return used == c->n_whole;
+}

@@ -1,0 +1,133 @@
+/* The sparse files of an open checkpoint. Opening one looks through the names of all its tables,
+ * so that it is done once for all tables, ranges and threads. */
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "common/store/ckpt/ckpt_internal.h"
+
+enum { MOST_KEPT = 128 }; /* files that nobody reads at the moment stay open up to here */
+
+struct shared_file {
+    pthread_mutex_t lock;
+    struct h5 *h5;
+    size_t users;
+};
+
+struct ckpt_files {
+    size_t n;
+    struct shared_file v[];
+};
+
+static atomic_size_t n_open; /* of all checkpoints */
+
+struct ckpt_files *ckpt_files_new(size_t n)
+{
+    struct ckpt_files *f = mem_zeroed(1, sizeof *f + n * sizeof *f->v);
+    if (!f) return NULL;
+    f->n = n;
+    for (size_t i = 0; i < n; i++) pthread_mutex_init(&f->v[i].lock, NULL);
+    return f;
+}
+
+static void close_shared(struct shared_file *s)
+{
+    enum status closed = h5_close(s->h5, NULL);
+    (void)closed; /* was only read */
+    s->h5 = NULL;
+    atomic_fetch_sub(&n_open, 1);
+}
+
+void ckpt_files_free(struct ckpt_files *f)
+{
+    if (!f) return;
+    for (size_t i = 0; i < f->n; i++) {
+        if (f->v[i].h5) close_shared(&f->v[i]);
+        pthread_mutex_destroy(&f->v[i].lock);
+    }
+    mem_free(f);
+}
+
+static enum status check_place(struct h5 *f, const char *path, size_t index,
+                               const struct manifest *m, struct error *err)
+{
+    TRY(ckpt_check_mark(f, path, ckpt_sparse_format(m->meta.base), err));
+    TRY(ckpt_check_number(f, path, "server", index, err));
+    TRY(ckpt_check_number(f, path, "n_servers", m->n_sparse, err));
+    TRY(ckpt_check_number(f, path, "bucket_first", m->files[index].buckets.first, err));
+    return ckpt_check_number(f, path, "bucket_end", m->files[index].buckets.end, err);
+}
+
+static enum status open_shared(struct ckpt *c, size_t file, struct shared_file *s,
+                               struct error *err)
+{
+    const struct manifest *m = ckpt_manifest(c);
+    struct manifest_file *mf = &m->files[file];
+    char path[CKPT_PATH];
+    TRY(manifest_path(ckpt_path(c), mf->info.name, path, sizeof path, err));
+    if (!mf->trusted && !mf->sum) /* before libhdf5 sees a byte */
+        TRY(manifest_check_file(ckpt_path(c), mf, true, err));
+    TRY(h5_open(path, &s->h5, err));
+    atomic_fetch_add(&n_open, 1);
+    if (mf->hashed || mf->sum) h5_trust(s->h5);
+    enum status st = check_place(s->h5, path, file, m, err);
+    if (st != ST_OK) close_shared(s);
+    return st;
+}
+
+enum status ckpt_file_take(struct ckpt *c, size_t file, struct h5 **out,
+                           struct error *err)
+{
+    struct shared_file *s = &ckpt_files(c)->v[file];
+    pthread_mutex_lock(&s->lock);
+    enum status st = s->h5 ? ST_OK : open_shared(c, file, s, err);
+    if (st == ST_OK) {
+        s->users++;
+        *out = s->h5;
+    }
+    pthread_mutex_unlock(&s->lock);
+    return st;
+}
+
+void ckpt_file_give(struct ckpt *c, size_t file)
+{
+    struct shared_file *s = &ckpt_files(c)->v[file];
+    pthread_mutex_lock(&s->lock);
+    if (--s->users == 0 && atomic_load(&n_open) > MOST_KEPT) close_shared(s);
+    pthread_mutex_unlock(&s->lock);
+}
+
+static uint64_t *summed(const struct manifest_file *f, const struct ckpt_span *span)
+{
+    return f->summed[2 * span->table + (span->part == CKPT_REMOVED)].bits;
+}
+
+static bool lacks(const struct manifest_file *f, const struct ckpt_span *span)
+{
+    if (!f->sum || (span->part != CKPT_ROWS && span->part != CKPT_REMOVED)) return false;
+    for (size_t b = span->buckets.first; b < span->buckets.end; b++)
+        if (summed(f, span)[b / 64] >> b % 64 & 1) return false;
+    return true;
+}
+
+bool ckpt_file_lacks(struct ckpt *c, const struct ckpt_span *span)
+{
+    struct shared_file *s = &ckpt_files(c)->v[span->file];
+    pthread_mutex_lock(&s->lock);
+    bool lacking = lacks(&ckpt_manifest(c)->files[span->file], span);
+    pthread_mutex_unlock(&s->lock);
+    return lacking;
+}
+
+void ckpt_file_add(struct ckpt *c, const struct ckpt_span *span,
+                   const struct digest *read)
+{
+    const struct manifest_file *f = &ckpt_manifest(c)->files[span->file];
+    struct shared_file *s = &ckpt_files(c)->v[span->file];
+    pthread_mutex_lock(&s->lock);
+    if (lacks(f, span)) {
+        digest_add(f->sum, read);
+        for (size_t b = span->buckets.first; b < span->buckets.end; b++)
+            summed(f, span)[b / 64] |= UINT64_C(1) << b % 64;
+    }
+    pthread_mutex_unlock(&s->lock);
+}

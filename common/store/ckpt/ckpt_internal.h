@@ -1,0 +1,114 @@
+/* What the parts of a checkpoint's code share. Internal to common/store.
+ *
+ * sparse-IIIII-of-SSSSS.h5   table/NAME/{keys, last_step, count, weights, slot/SLOT}
+ *                            of an incremental one also table/NAME/removed
+ * dense.h5                   tensor/NAME, slot/SLOT/NAME
+ * train_state.h5             state/NAME */
+#ifndef MTPS_STORE_CKPT_INTERNAL_H
+#define MTPS_STORE_CKPT_INTERNAL_H
+
+#include "common/store/h5/h5.h"
+#include "common/store/ckpt/manifest.h"
+
+enum {
+    CKPT_FILE_VERSION = 1,
+    CKPT_CHUNK_ROWS = 16384, /* rows read or written at a time, at most */
+    CKPT_PATH = 4096,
+    CKPT_NAME = 512, /* a dataset's name */
+    CKPT_BASE_NAME = 32, /* "step-" and up to 19 digits */
+    CKPT_COLUMNS = 6 /* keys, last_step, count, weights, two slots */
+};
+
+/* Root attributes of every file: format, version, and a sparse file's place. */
+enum status ckpt_mark_file(struct h5 *f, const char *format, struct error *err) MUST_USE;
+enum status ckpt_check_mark(struct h5 *f, const char *path, const char *format, struct error *err) MUST_USE;
+enum status ckpt_check_number(struct h5 *f, const char *path, const char *name, uint64_t expected,
+                              struct error *err) MUST_USE;
+
+/* Size, SHA-256 by plain reading, then fsync. The HDF5 file is closed already. */
+enum status ckpt_seal_file(const char *path, const char *name, void (*progress)(void *, uint64_t),
+                           void *arg, struct ckpt_file_info *info, struct error *err) MUST_USE;
+
+/* The columns of a table in a file. */
+struct ckpt_column {
+    char name[CKPT_NAME];
+    enum dtype type;
+    size_t cols; /* 0 = one number a row */
+};
+/* Gives the number of columns, 0 when the table's name is too long. */
+size_t ckpt_columns(const struct ckpt_table *t, struct ckpt_column out[CKPT_COLUMNS]);
+
+/* Keys that the table has lost since the base. Gives false when the name is too long. */
+bool ckpt_removed_column(const struct ckpt_table *t, struct ckpt_column *out);
+#define CKPT_TABLE_ROWS "table_rows" /* attribute of keys in an incremental file: all that there are */
+/* Format mark of a sparse file with a base, or without one (NULL). */
+const char *ckpt_sparse_format(const char *base);
+
+/* Rows come in strictly increasing (bucket, key) order, all in `buckets`. */
+struct ckpt_order {
+    struct range buckets;
+    bool any;
+    uint64_t last;
+};
+/* The first row that breaks it, or n. */
+size_t ckpt_order_check(struct ckpt_order *o, const uint64_t *keys, size_t n);
+
+/* Adds rows to a digest; scratch holds dim and slot widths of one row. */
+size_t ckpt_row_floats(const struct ckpt_table *t);
+void ckpt_digest_rows(struct digest *d, const struct ckpt_table *t, const struct ckpt_rows *rows,
+                      float *scratch);
+
+/* The same of keys that the table has lost. */
+void ckpt_digest_removed(struct digest *d, const struct ckpt_table *t, const uint64_t *keys, size_t n);
+
+/* Index of the first value that is infinite or not a number, or n. */
+size_t ckpt_find_nonfinite(const float *v, size_t n);
+
+/* Items [first, end) in all threads; of several that fail the first counts. */
+enum status ckpt_in_threads(size_t first, size_t end,
+                            enum status (*work)(void *arg, size_t i, struct error *err), void *arg,
+                            struct error *err) MUST_USE;
+
+/* "step-" and at least 12 digits; gives the step. */
+bool ckpt_parse_name(const char *name, uint64_t *step);
+
+/* Rows of a table in some of a checkpoint's own files, in order, some at a time. */
+enum ckpt_part {
+    CKPT_ROWS,
+    CKPT_KEYS,   /* without the other columns */
+    CKPT_USES,   /* keys, last_step and count */
+    CKPT_REMOVED /* keys of rows that are gone, from an incremental one */
+};
+struct ckpt_reader;
+enum status ckpt_reader_open(struct ckpt *c, struct range files, size_t table, struct range buckets,
+                             enum ckpt_part part, struct ckpt_reader **out, struct error *err) MUST_USE;
+/* Right behind it: so many rows at a time at most. */
+void ckpt_reader_limit(struct ckpt_reader *r, size_t rows);
+/* Borrowed until the next call; n = 0 at the end. */
+enum status ckpt_reader_next(struct ckpt_reader *r, struct ckpt_rows *rows, struct error *err) MUST_USE;
+void ckpt_reader_close(struct ckpt_reader *r);
+
+/* The checkpoint's own sparse files, checked when they are opened and shared by those who read. */
+struct ckpt_files;
+struct ckpt_files *ckpt_files_new(size_t n) MUST_USE; /* NULL when out of memory */
+void ckpt_files_free(struct ckpt_files *f);
+struct ckpt_files *ckpt_files(struct ckpt *c);
+/* Borrowed until it is given back. */
+enum status ckpt_file_take(struct ckpt *c, size_t file, struct h5 **out, struct error *err) MUST_USE;
+void ckpt_file_give(struct ckpt *c, size_t file);
+
+/* Some of a file, for ckpt_sum_rows. */
+struct ckpt_span {
+    size_t file, table;
+    enum ckpt_part part;
+    struct range buckets;
+};
+/* The file's sum takes such rows and has none of these. */
+bool ckpt_file_lacks(struct ckpt *c, const struct ckpt_span *span);
+/* All of the span was read: its digest is added, if the sum still lacks it. */
+void ckpt_file_add(struct ckpt *c, const struct ckpt_span *span, const struct digest *read);
+
+struct manifest *ckpt_manifest(struct ckpt *c);
+struct ckpt *ckpt_below(struct ckpt *c); /* its base, or NULL */
+
+#endif

@@ -1,0 +1,129 @@
+#include "common/store/ckpt/ckpt_merge.h"
+
+#include "common/store/ckpt/ckpt_internal.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* ---- dense and state, as they are ---- */
+
+/* Optimisers may differ between tensors: a slot has arrays of some of them. */
+static size_t find_slots(struct ckpt *c, const struct named_array *tensors, size_t n,
+                         struct named_array *arrays, struct ckpt_slot *slots)
+{
+    size_t n_slots = ckpt_n_slots(c);
+    for (size_t k = 0; k < n_slots; k++) {
+        slots[k] = (struct ckpt_slot){.name = ckpt_slot(c, k), .arrays = arrays};
+        for (size_t i = 0; i < n; i++) {
+            const struct named_array *a =
+                ckpt_find_slot(c, slots[k].name, tensors[i].name);
+            if (!a) continue;
+            *arrays = *a;
+            arrays++->name = tensors[i].name; /* without the slot's */
+            slots[k].n++;
+        }
+    }
+    return n_slots;
+}
+
+enum status ckpt_copy_dense(struct ckpt *c, const char *temp, struct ckpt_file_info *info,
+                            struct error *err)
+{
+    const struct named_array *tensors = NULL;
+    size_t n = 0;
+    TRY(ckpt_read_dense(c, &tensors, &n, err));
+    struct named_array *arrays = mem_array(n * ckpt_n_slots(c) + 1, sizeof *arrays);
+    struct ckpt_slot *slots = mem_array(ckpt_n_slots(c) + 1, sizeof *slots);
+    enum status st =
+        arrays && slots ? ST_OK : mem_error(err, "tensor list", n * sizeof *arrays);
+    if (st == ST_OK)
+        st = ckpt_dense_write(temp, tensors, n, slots,
+                              find_slots(c, tensors, n, arrays, slots), info, err);
+    mem_free(arrays);
+    mem_free(slots);
+    return st;
+}
+
+enum status ckpt_copy_state(struct ckpt *c, const char *temp, struct ckpt_file_info *info,
+                            struct error *err)
+{
+    size_t n;
+    TRY(ckpt_read_state(c, err));
+    const struct named_array *all = ckpt_state(c, &n);
+    return ckpt_state_write(temp, all, n, info, err);
+}
+
+/* ---- rows ---- */
+
+struct merging {
+    struct ckpt *ckpt;
+    const char *temp;
+    struct ckpt_table *tables;
+    size_t n_tables, n_files; /* sparse ones */
+    struct ckpt_file_info *files;
+};
+
+/* Of one new file. */
+struct merged {
+    const struct merging *m;
+    struct range buckets;
+    struct ckpt_walk *walk;
+    size_t table;
+};
+
+static enum status next_rows(void *arg, size_t table, struct ckpt_rows *rows,
+                             struct error *err)
+{
+    struct merged *g = arg;
+    if (!g->walk || g->table != table) {
+        ckpt_walk_close(g->walk);
+        g->walk = NULL;
+        TRY(ckpt_walk_open(g->m->ckpt, table, g->buckets, false, &g->walk, err));
+        g->table = table;
+    }
+    return ckpt_walk_next(g->walk, rows, err);
+}
+
+static enum status merge_file(void *arg, size_t i, struct error *err)
+{
+    struct merging *m = arg;
+    struct merged g = {.m = m, .buckets = partition_buckets(i, m->n_files)};
+    const struct ckpt_row_source rows = {.arg = &g, .next = next_rows};
+    enum status st = ckpt_sparse_write(m->temp, i, m->n_files, m->tables, m->n_tables,
+                                       &rows, NULL, NULL, &m->files[i], err);
+    ckpt_walk_close(g.walk);
+    return st;
+}
+
+static enum status merge_all(struct merging *m, struct ckpt_save *save, char **path,
+                             struct error *err)
+{
+    struct ckpt_meta meta = *ckpt_meta(m->ckpt);
+    meta.base = meta.base_sha256 = NULL;
+    for (size_t t = 0; t < m->n_tables; t++) m->tables[t] = *ckpt_table(m->ckpt, t);
+    m->temp = ckpt_save_path(save);
+    TRY(ckpt_in_threads(0, m->n_files, merge_file, m, err));
+    TRY(ckpt_check_rest(m->ckpt, err));
+    TRY(ckpt_copy_dense(m->ckpt, m->temp, &m->files[m->n_files], err));
+    TRY(ckpt_copy_state(m->ckpt, m->temp, &m->files[m->n_files + 1], err));
+    return ckpt_commit(save, &meta, m->tables, m->n_tables, m->files, m->n_files + 2,
+                       NULL, NULL, path, err);
+}
+
+enum status ckpt_merge(struct ckpt *c, const char *dir, char **path, struct error *err)
+{
+    struct ckpt_save *save;
+    const struct ckpt_meta *meta = ckpt_meta(c);
+    struct merging m = {
+        .ckpt = c, .n_tables = ckpt_n_tables(c), .n_files = ckpt_manifest(c)->n_sparse};
+    TRY(ckpt_begin(dir, meta->step, meta->attempt, ckpt_full_bytes(c), &save, err));
+    m.tables = mem_array(m.n_tables + 1, sizeof *m.tables);
+    m.files = mem_zeroed(m.n_files + 2, sizeof *m.files);
+    enum status st = m.tables && m.files
+                         ? merge_all(&m, save, path, err)
+                         : mem_error(err, dir, m.n_tables * sizeof *m.tables);
+    mem_free(m.tables);
+    mem_free(m.files);
+    if (st != ST_OK) ckpt_abandon(save);
+    return st;
+}

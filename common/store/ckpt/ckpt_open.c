@@ -1,0 +1,398 @@
+/* An open checkpoint: manifest, tensors and state. */
+#include "common/store/ckpt/ckpt_internal.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Which sparse files are hashed when a folder is opened. Small ones take a few milliseconds. */
+enum hashes { HASH_NONE, HASH_SMALL, HASH_ALL };
+enum { SMALL_BYTES = 8 << 20 }; /* of all sparse files of the folder */
+
+struct array_list {
+    struct named_array *v;
+    size_t n, capacity;
+};
+
+struct ckpt {
+    char *path;
+    struct manifest m;
+    struct ckpt *base; /* of an incremental one */
+    struct ckpt_files *files; /* sparse ones */
+    struct array_list tensors; /* "NAME" */
+    struct array_list slots;   /* "SLOT/NAME" */
+    struct array_list state;
+    bool has_dense, has_state;
+};
+
+static void arrays_free(struct array_list *l)
+{
+    for (size_t i = 0; i < l->n; i++) mem_free(l->v[i].data);
+    mem_free(l->v);
+    *l = (struct array_list){0};
+}
+
+void ckpt_close(struct ckpt *c)
+{
+    while (c) {
+        struct ckpt *base = c->base;
+        arrays_free(&c->tensors);
+        arrays_free(&c->slots);
+        arrays_free(&c->state);
+        ckpt_files_free(c->files);
+        manifest_close(&c->m);
+        mem_free(c->path);
+        mem_free(c);
+        c = base;
+    }
+}
+
+/* A folder called step-N must hold step N. */
+static enum status check_name(const struct ckpt *c, struct error *err)
+{
+    uint64_t step;
+    const char *slash = strrchr(c->path, '/');
+    if (!ckpt_parse_name(slash ? slash + 1 : c->path, &step) || step == c->m.meta.step)
+        return ST_OK;
+    return error_set(err, ST_NOINPUT, "%s: the manifest is of step %" PRIu64, c->path,
+                     c->m.meta.step);
+}
+
+static enum status compare_hash(void *arg, size_t i, struct error *err)
+{
+    struct ckpt *c = arg;
+    return manifest_check_file(c->path, &c->m.files[i], true, err);
+}
+
+static enum status open_files(struct ckpt *c, enum hashes hashes, struct error *err)
+{
+    TRY(manifest_read(c->path, &c->m, err));
+    TRY(check_name(c, err));
+    c->files = ckpt_files_new(c->m.n_sparse);
+    if (!c->files) return mem_error(err, c->path, c->m.n_sparse);
+    /* All sizes first: they cost nothing. */
+    for (size_t i = 0; i < c->m.n_files; i++)
+        TRY(manifest_check_file(c->path, &c->m.files[i], false, err));
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < c->m.n_sparse; i++) bytes += c->m.files[i].info.bytes;
+    bool all = hashes == HASH_ALL || (hashes == HASH_SMALL && bytes <= SMALL_BYTES);
+    return ckpt_in_threads(all ? 0 : c->m.n_sparse, c->m.n_files, compare_hash, c, err);
+}
+
+void ckpt_trust(struct ckpt *c)
+{
+    for (; c; c = c->base)
+        for (size_t i = 0; i < c->m.n_files; i++) manifest_trust_file(c->path, &c->m.files[i]);
+}
+
+/* One folder, without its base. */
+static enum status open_one(const char *path, enum hashes hashes, struct ckpt **out, struct error *err)
+{
+    size_t n = strlen(path);
+    while (n > 1 && path[n - 1] == '/') n--;
+    struct ckpt *c = mem_zeroed(1, sizeof *c);
+    if (!c) return mem_error(err, path, sizeof *c);
+    c->path = mem_strndup(path, n);
+    enum status st = c->path ? open_files(c, hashes, err) : mem_error(err, path, n);
+    if (st == ST_OK)
+        *out = c;
+    else
+        ckpt_close(c);
+    return st;
+}
+
+/* Beside the folder, as it is named or, through a link, as it stands. */
+static enum status base_path(const struct ckpt *c, char out[CKPT_PATH], struct error *err)
+{
+    const char *slash = strrchr(c->path, '/'), *base = c->m.meta.base;
+    if (slash) {
+        int n = snprintf(out, CKPT_PATH, "%.*s/%s", (int)(slash - c->path), c->path, base);
+        if (n > 0 && n < CKPT_PATH && file_is_dir(out)) return ST_OK;
+    }
+    int n = snprintf(out, CKPT_PATH, "%s/../%s", c->path, base);
+    if (n <= 0 || n >= CKPT_PATH) return error_set(err, ST_NOINPUT, "%s: the path is too long", c->path);
+    if (file_is_dir(out)) return ST_OK;
+    error_set(err, ST_NOINPUT, "%s: holds the changes since %s, which is not beside it", c->path, base);
+    return error_hint(err, ST_NOINPUT, "put %s beside it; `mtps ckpt merge` makes one checkpoint of both", base);
+}
+
+static bool same_table(const struct ckpt_table *a, const struct ckpt_table *b)
+{
+    bool same = !strcmp(a->name, b->name) && a->dim == b->dim && a->n_slots == b->n_slots;
+    for (size_t i = 0; same && i < a->n_slots; i++)
+        same = a->slot_width[i] == b->slot_width[i] && !strcmp(a->slot_name[i], b->slot_name[i]);
+    return same;
+}
+
+/* What the manifest says of the base holds for this one. */
+static enum status check_base(const struct ckpt *c, const struct ckpt *base, struct error *err)
+{
+    bool same = c->m.n_tables == base->m.n_tables;
+    if (strcmp(base->m.sha256, c->m.meta.base_sha256) != 0)
+        return error_set(err, ST_NOINPUT, "%s: is not the checkpoint that %s was made from", base->path,
+                         c->path);
+    for (size_t t = 0; same && t < c->m.n_tables; t++) same = same_table(&c->m.tables[t], &base->m.tables[t]);
+    return same ? ST_OK
+                : error_set(err, ST_NOINPUT, "%s: has other tables than its base, %s", c->path, base->path);
+}
+
+/* Steps fall from base to base, so this ends. */
+static enum status open_bases(struct ckpt *c, enum hashes hashes, struct error *err)
+{
+    char path[CKPT_PATH];
+    for (; c->m.meta.base; c = c->base) {
+        TRY(base_path(c, path, err));
+        enum status st = open_one(path, hashes, &c->base, err);
+        if (st == ST_OK) st = check_base(c, c->base, err);
+        if (st != ST_OK) return error_wrap(err, st, "the base of %s", c->path);
+    }
+    return ST_OK;
+}
+
+static enum status open_chain(const char *path, enum hashes hashes, struct ckpt **out, struct error *err)
+{
+    struct ckpt *c;
+    TRY(open_one(path, hashes, &c, err));
+    enum status st = open_bases(c, hashes, err);
+    if (st == ST_OK)
+        *out = c;
+    else
+        ckpt_close(c);
+    return st;
+}
+
+enum status ckpt_open(const char *path, bool hashes, struct ckpt **out, struct error *err)
+{
+    return open_chain(path, hashes ? HASH_ALL : HASH_NONE, out, err);
+}
+
+enum status ckpt_open_to_load(const char *path, struct ckpt **out, struct error *err)
+{
+    return open_chain(path, HASH_SMALL, out, err);
+}
+
+struct ckpt *ckpt_below(struct ckpt *c)
+{
+    return c->base;
+}
+
+const struct ckpt *ckpt_base(const struct ckpt *c)
+{
+    return c->base;
+}
+
+const char *ckpt_sha256(const struct ckpt *c)
+{
+    return c->m.sha256;
+}
+
+struct manifest *ckpt_manifest(struct ckpt *c)
+{
+    return &c->m;
+}
+
+struct ckpt_files *ckpt_files(struct ckpt *c)
+{
+    return c->files;
+}
+
+const char *ckpt_path(const struct ckpt *c)
+{
+    return c->path;
+}
+
+const struct ckpt_meta *ckpt_meta(const struct ckpt *c)
+{
+    return &c->m.meta;
+}
+
+size_t ckpt_n_tables(const struct ckpt *c)
+{
+    return c->m.n_tables;
+}
+
+const struct ckpt_table *ckpt_table(const struct ckpt *c, size_t i)
+{
+    return &c->m.tables[i];
+}
+
+uint64_t ckpt_table_rows(const struct ckpt *c, size_t i)
+{
+    return c->m.table_rows[i];
+}
+
+size_t ckpt_n_files(const struct ckpt *c)
+{
+    return c->m.n_files;
+}
+
+const struct ckpt_file_info *ckpt_file(const struct ckpt *c, size_t i)
+{
+    return &c->m.files[i].info;
+}
+
+struct ckpt_counts ckpt_count_rows(const struct ckpt *c)
+{
+    struct ckpt_counts n = {0, 0};
+    for (size_t t = 0; t < c->m.n_tables; t++)
+        *(c->m.tables[t].dim ? &n.rows : &n.waiting) += c->m.table_rows[t];
+    return n;
+}
+
+size_t ckpt_n_tensors(const struct ckpt *c)
+{
+    return c->m.n_tensors;
+}
+
+struct named_array ckpt_tensor_shape(const struct ckpt *c, size_t i)
+{
+    const struct manifest_tensor *t = &c->m.tensors[i];
+    return (struct named_array){
+        .name = t->name, .type = DTYPE_F32, .rows = t->rows, .cols = t->cols};
+}
+
+size_t ckpt_n_slots(const struct ckpt *c)
+{
+    return c->m.n_slots;
+}
+
+const char *ckpt_slot(const struct ckpt *c, size_t i)
+{
+    return c->m.slots[i];
+}
+
+/* ---- arrays of a file ---- */
+
+struct array_reader {
+    struct ckpt *c;
+    struct h5 *file;
+    const char *prefix; /* "tensor/" */
+    struct array_list *to;
+};
+
+static enum status add_array(void *arg, const char *name, struct error *err)
+{
+    struct array_reader *r = arg;
+    struct array_list *l = r->to;
+    if (l->n == l->capacity) {
+        size_t capacity = 2 * l->capacity + 16;
+        struct named_array *more = mem_resize(l->v, capacity, sizeof *more);
+        if (!more) return mem_error(err, name, capacity * sizeof *more);
+        l->v = more;
+        l->capacity = capacity;
+    }
+    struct named_array *a = &l->v[l->n];
+    *a = (struct named_array){.name =
+                                  arena_strdup(r->c->m.arena, name + strlen(r->prefix))};
+    if (!a->name) return mem_error(err, name, strlen(name));
+    TRY(h5_read_any(r->file, name, &a->type, &a->rows, &a->cols, &a->data, err));
+    a->stride = a->cols;
+    l->n++;
+    return ST_OK;
+}
+
+static enum status read_group(struct ckpt *c, struct h5 *f, const char *group,
+                              const char *prefix, struct array_list *to,
+                              struct error *err)
+{
+    struct array_reader r = {c, f, prefix, to};
+    enum status st = h5_visit(f, group, add_array, &r, err);
+    if (st != ST_OK) arrays_free(to);
+    return st;
+}
+
+/* Opens a file whose hash has been compared. */
+static enum status open_small(struct ckpt *c, const char *name, const char *format,
+                              struct h5 **out, struct error *err)
+{
+    char path[CKPT_PATH];
+    TRY(manifest_path(c->path, name, path, sizeof path, err));
+    TRY(h5_open(path, out, err));
+    enum status st = ckpt_check_mark(*out, path, format, err);
+    if (st == ST_OK) return ST_OK;
+    enum status closed = h5_close(*out, NULL);
+    (void)closed; /* was only read */
+    return st;
+}
+
+static enum status read_dense(struct ckpt *c, struct h5 *f, struct error *err)
+{
+    TRY(read_group(c, f, "tensor", "tensor/", &c->tensors, err));
+    enum status st = read_group(c, f, "slot", "slot/", &c->slots, err);
+    /* Optimisers may share out the tensors, so a tensor need not be in every slot. */
+    size_t most = c->m.n_tensors * c->m.n_slots;
+    if (st == ST_OK && (c->tensors.n != c->m.n_tensors || c->slots.n > most))
+        st = error_set(
+            err, ST_NOINPUT,
+            "%s/dense.h5: %zu tensors and %zu slots, the manifest has %zu and up to %zu",
+            c->path, c->tensors.n, c->slots.n, c->m.n_tensors, most);
+    if (st == ST_OK) return ST_OK;
+    arrays_free(&c->tensors);
+    arrays_free(&c->slots);
+    return st;
+}
+
+enum status ckpt_read_dense(struct ckpt *c, const struct named_array **tensors, size_t *n,
+                            struct error *err)
+{
+    if (!c->has_dense) {
+        struct h5 *f;
+        TRY(open_small(c, "dense.h5", "mtps-dense", &f, err));
+        enum status st = read_dense(c, f, err);
+        enum status closed = h5_close(f, st == ST_OK ? err : NULL);
+        if (st != ST_OK || closed != ST_OK) return st != ST_OK ? st : closed;
+        c->has_dense = true;
+    }
+    if (tensors) *tensors = c->tensors.v;
+    if (n) *n = c->tensors.n;
+    return ST_OK;
+}
+
+enum status ckpt_read_state(struct ckpt *c, struct error *err)
+{
+    if (c->has_state) return ST_OK;
+    struct h5 *f;
+    TRY(open_small(c, "train_state.h5", "mtps-state", &f, err));
+    enum status st = read_group(c, f, "state", "state/", &c->state, err);
+    enum status closed = h5_close(f, st == ST_OK ? err : NULL);
+    if (st != ST_OK || closed != ST_OK) return st != ST_OK ? st : closed;
+    c->has_state = true;
+    return ST_OK;
+}
+
+static int by_name(const void *name, const void *array)
+{
+    return strcmp(name, ((const struct named_array *)array)->name);
+}
+
+/* h5_visit has listed them sorted. */
+static const struct named_array *find(const struct array_list *l, const char *name)
+{
+    return l->n ? bsearch(name, l->v, l->n, sizeof *l->v, by_name) : NULL;
+}
+
+const struct named_array *ckpt_find_tensor(struct ckpt *c, const char *name)
+{
+    return find(&c->tensors, name);
+}
+
+const struct named_array *ckpt_find_slot(struct ckpt *c, const char *slot,
+                                         const char *name)
+{
+    char full[CKPT_NAME];
+    if ((size_t)snprintf(full, sizeof full, "%s/%s", slot, name) >= sizeof full)
+        return NULL;
+    return find(&c->slots, full);
+}
+
+const struct named_array *ckpt_find_state(struct ckpt *c, const char *name)
+{
+    return find(&c->state, name);
+}
+
+const struct named_array *ckpt_state(const struct ckpt *c, size_t *n)
+{
+    *n = c->state.n;
+    return c->state.v;
+}

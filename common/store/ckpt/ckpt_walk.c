@@ -1,0 +1,278 @@
+/* Rows of a whole checkpoint: its own and those of its bases, as one sorted table. Of each key the
+ * newest word counts: a row, or that it was removed. */
+#include "common/store/ckpt/ckpt_internal.h"
+
+#include <string.h>
+
+/* Of each list at a time: there may be many, and fresh memory takes longer than more calls. */
+enum { MERGED_ROWS = 4096 };
+
+/* One sorted list of keys: rows of a checkpoint, or what it removed. */
+struct stream {
+    struct ckpt_reader *reader;
+    struct ckpt_rows rows;
+    size_t at;
+    size_t bucket; /* of the key at hand; N_BUCKETS at the end */
+    uint64_t key;
+    bool removes;
+};
+
+struct ckpt_walk {
+    const struct ckpt_table *table;
+    enum ckpt_part part;
+    bool removed;             /* the keys that are gone are asked for */
+    const struct ckpt *since; /* bases from this one on are left out; NULL: none */
+    struct stream *streams;   /* the newest first */
+    size_t n;
+    /* what is handed over */
+    uint64_t *keys, *last_step, *count;
+    float *weights, *slots[2];
+};
+
+static enum status take_key(struct stream *s, struct error *err)
+{
+    if (s->at == s->rows.n) {
+        TRY(ckpt_reader_next(s->reader, &s->rows, err));
+        s->at = 0;
+    }
+    s->bucket = N_BUCKETS;
+    if (!s->rows.n) return ST_OK;
+    s->key = s->rows.keys[s->at];
+    s->bucket = partition_bucket(s->key);
+    return ST_OK;
+}
+
+/* One list alone is handed over as it is read. */
+static bool is_plain(const struct ckpt_walk *w)
+{
+    return w->n == 1 && !w->removed;
+}
+
+static bool has_removed(struct ckpt *c, size_t table)
+{
+    const struct manifest *m = ckpt_manifest(c);
+    bool any = false;
+    for (size_t i = 0; i < m->n_sparse && m->meta.base; i++)
+        any |= m->files[i].removed[table] > 0;
+    return any;
+}
+
+static enum status add_stream(struct ckpt_walk *w, struct ckpt *c, size_t table,
+                              struct range buckets, enum ckpt_part part,
+                              struct error *err)
+{
+    const struct range files = {0, ckpt_manifest(c)->n_sparse};
+    struct stream *s = &w->streams[w->n];
+    TRY(ckpt_reader_open(c, files, table, buckets, part, &s->reader, err));
+    w->n++;
+    s->removes = part == CKPT_REMOVED;
+    return ST_OK;
+}
+
+static enum status open_streams(struct ckpt_walk *w, struct ckpt *c, size_t table,
+                                struct range buckets, struct error *err)
+{
+    size_t n = 0;
+    for (struct ckpt *link = c; link != w->since; link = ckpt_below(link)) n += 2;
+    w->streams = mem_zeroed(n + 1, sizeof *w->streams);
+    if (!w->streams) return mem_error(err, ckpt_path(c), n * sizeof *w->streams);
+    for (struct ckpt *link = c; link != w->since; link = ckpt_below(link)) {
+        TRY(add_stream(w, link, table, buckets, w->part, err));
+        if (has_removed(link, table))
+            TRY(add_stream(w, link, table, buckets, CKPT_REMOVED, err));
+    }
+    for (size_t i = 0; i < w->n && !is_plain(w); i++) {
+        ckpt_reader_limit(w->streams[i].reader, MERGED_ROWS);
+        TRY(take_key(&w->streams[i], err));
+    }
+    return ST_OK;
+}
+
+static enum status make_buffers(struct ckpt_walk *w, struct error *err)
+{
+    const struct ckpt_table *t = w->table;
+    if (is_plain(w)) return ST_OK; /* the reader's own are handed over */
+    bool all = (w->keys = mem_array(MERGED_ROWS, sizeof *w->keys)) != NULL;
+    if (w->part != CKPT_KEYS) {
+        all = all && (w->last_step = mem_array(MERGED_ROWS, sizeof *w->last_step));
+        all = all && (w->count = mem_array(MERGED_ROWS, sizeof *w->count));
+    }
+    if (w->part == CKPT_ROWS) {
+        all = all && (w->weights = mem_array(MERGED_ROWS * (t->dim + 1), sizeof(float)));
+        for (size_t i = 0; i < t->n_slots && all; i++)
+            all =
+                (w->slots[i] = mem_array(MERGED_ROWS * t->slot_width[i], sizeof(float)));
+    }
+    return all ? ST_OK
+               : mem_error(err, t->name,
+                           MERGED_ROWS * ckpt_row_floats(t) * sizeof(float));
+}
+
+/* Takes over w. */
+static enum status open_walk(struct ckpt_walk *w, struct ckpt *c, size_t table,
+                             struct range buckets, struct ckpt_walk **out,
+                             struct error *err)
+{
+    if (!w) return mem_error(err, ckpt_path(c), sizeof *w);
+    w->table = ckpt_table(c, table);
+    enum status st = open_streams(w, c, table, buckets, err);
+    if (st == ST_OK) st = make_buffers(w, err);
+    if (st == ST_OK)
+        *out = w;
+    else
+        ckpt_walk_close(w);
+    return st;
+}
+
+enum status ckpt_walk_open(struct ckpt *c, size_t table, struct range buckets,
+                           bool keys_only, struct ckpt_walk **out, struct error *err)
+{
+    struct ckpt_walk *w = mem_zeroed(1, sizeof *w);
+    if (w) w->part = keys_only ? CKPT_KEYS : CKPT_ROWS;
+    return open_walk(w, c, table, buckets, out, err);
+}
+
+enum status ckpt_walk_uses(struct ckpt *c, size_t table, struct range buckets,
+                           struct ckpt_walk **out, struct error *err)
+{
+    struct ckpt_walk *w = mem_zeroed(1, sizeof *w);
+    if (w) w->part = CKPT_USES;
+    return open_walk(w, c, table, buckets, out, err);
+}
+
+enum status ckpt_walk_changes(struct ckpt *c, const struct ckpt *since, size_t table,
+                              struct range buckets, bool removed, struct ckpt_walk **out,
+                              struct error *err)
+{
+    struct ckpt_walk *w = mem_zeroed(1, sizeof *w);
+    if (w) {
+        w->part = removed ? CKPT_KEYS : CKPT_ROWS;
+        w->removed = removed;
+        w->since = since;
+    }
+    return open_walk(w, c, table, buckets, out, err);
+}
+
+void ckpt_walk_close(struct ckpt_walk *w)
+{
+    if (!w) return;
+    for (size_t i = 0; i < w->n; i++) ckpt_reader_close(w->streams[i].reader);
+    mem_free(w->streams);
+    mem_free(w->keys);
+    mem_free(w->last_step);
+    mem_free(w->count);
+    mem_free(w->weights);
+    for (size_t i = 0; i < 2; i++) mem_free(w->slots[i]);
+    mem_free(w);
+}
+
+static void copy_row(const struct ckpt_walk *w, const struct stream *s, size_t to)
+{
+    const struct ckpt_table *t = w->table;
+    const struct ckpt_rows *rows = &s->rows;
+    size_t from = s->at;
+    w->keys[to] = s->key;
+    if (w->part == CKPT_KEYS) return;
+    w->last_step[to] = rows->last_step[from];
+    w->count[to] = rows->count[from];
+    if (w->part == CKPT_USES) return;
+    if (t->dim)
+        memcpy(w->weights + to * t->dim, rows->weights + from * t->dim,
+               t->dim * sizeof(float));
+    for (size_t i = 0; i < t->n_slots; i++) {
+        size_t width = t->slot_width[i];
+        memcpy(w->slots[i] + to * width, rows->slots[i] + from * width,
+               width * sizeof(float));
+    }
+}
+
+/* Of the least key the newest stream that has it; NULL at the end. */
+static struct stream *find_least(const struct ckpt_walk *w)
+{
+    struct stream *least = &w->streams[0];
+    if (!w->n) return NULL;
+    for (struct stream *s = least + 1; s < w->streams + w->n; s++)
+        if (s->bucket < least->bucket ||
+            (s->bucket == least->bucket && s->key < least->key))
+            least = s;
+    return least->bucket < N_BUCKETS ? least : NULL;
+}
+
+static enum status pass_key(struct ckpt_walk *w, size_t bucket, uint64_t key,
+                            struct error *err)
+{
+    for (struct stream *s = w->streams; s < w->streams + w->n; s++) {
+        if (s->key != key || s->bucket != bucket) continue;
+        s->at++;
+        TRY(take_key(s, err));
+    }
+    return ST_OK;
+}
+
+enum status ckpt_walk_next(struct ckpt_walk *w, struct ckpt_rows *rows, struct error *err)
+{
+    if (is_plain(w)) return ckpt_reader_next(w->streams[0].reader, rows, err);
+    size_t n = 0;
+    while (n < MERGED_ROWS) {
+        const struct stream *s = find_least(w);
+        if (!s) break;
+        if (s->removes == w->removed) copy_row(w, s, n++);
+        TRY(pass_key(w, s->bucket, s->key, err));
+    }
+    *rows = (struct ckpt_rows){.n = n,
+                               .keys = w->keys,
+                               .last_step = w->last_step,
+                               .count = w->count,
+                               .weights = w->weights,
+                               .slots = {w->slots[0], w->slots[1]}};
+    return ST_OK;
+}
+
+enum status ckpt_read_rows(struct ckpt *c, size_t table, struct range buckets,
+                           enum status (*visit)(void *arg, const struct ckpt_rows *rows,
+                                                struct error *err),
+                           void *arg, struct error *err)
+{
+    struct ckpt_walk *w;
+    struct ckpt_rows rows;
+    TRY(ckpt_walk_open(c, table, buckets, false, &w, err));
+    enum status st = ckpt_walk_next(w, &rows, err);
+    while (st == ST_OK && rows.n) {
+        st = visit(arg, &rows, err);
+        if (st == ST_OK) st = ckpt_walk_next(w, &rows, err);
+    }
+    ckpt_walk_close(w);
+    return st;
+}
+
+static enum status replay_part(struct ckpt *c, size_t table, struct range buckets,
+                               enum ckpt_part part, const struct ckpt_replay *to,
+                               struct error *err)
+{
+    const struct range files = {0, ckpt_manifest(c)->n_sparse};
+    struct ckpt_reader *r;
+    struct ckpt_rows rows;
+    TRY(ckpt_reader_open(c, files, table, buckets, part, &r, err));
+    enum status st = ckpt_reader_next(r, &rows, err);
+    while (st == ST_OK && rows.n) {
+        st = part == CKPT_REMOVED ? to->drop(to->arg, &rows, err)
+             : ckpt_base(c)       ? to->change(to->arg, &rows, err)
+                                  : to->put(to->arg, &rows, err);
+        if (st == ST_OK) st = ckpt_reader_next(r, &rows, err);
+    }
+    ckpt_reader_close(r);
+    return st;
+}
+
+enum status ckpt_replay(struct ckpt *c, size_t table, struct range buckets,
+                        const struct ckpt_replay *to, struct error *err)
+{
+    for (struct ckpt *done = NULL; done != c;) {
+        struct ckpt *link = c;
+        while (ckpt_below(link) != done) link = ckpt_below(link);
+        if (done) TRY(replay_part(link, table, buckets, CKPT_REMOVED, to, err));
+        TRY(replay_part(link, table, buckets, CKPT_ROWS, to, err));
+        done = link;
+    }
+    return ST_OK;
+}

@@ -1,0 +1,58 @@
+#include "common/store/ckpt/verified_files.h"
+#include "common/store/sha256.h"
+
+#include <pthread.h>
+#include <string.h>
+#include <time.h>
+
+enum {
+    PLACES = 1024, /* the newest files */
+    SETTLED_S = 2  /* a file changed later than this may change again without new times */
+};
+
+struct known {
+    dev_t device;
+    ino_t inode;
+    off_t bytes;
+    struct timespec changed, modified;
+    char sha256[SHA256_HEX];
+};
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static struct known all[PLACES];
+static size_t n_added;
+
+static bool same_time(const struct timespec *a, const struct timespec *b)
+{
+    return a->tv_sec == b->tv_sec && a->tv_nsec == b->tv_nsec;
+}
+
+static bool is_file(const struct known *k, const struct stat *f)
+{
+    return k->inode == f->st_ino && k->device == f->st_dev && k->bytes == f->st_size &&
+           same_time(&k->changed, &f->st_ctim) && same_time(&k->modified, &f->st_mtim);
+}
+
+bool known_has(const struct stat *file, const char sha256[SHA256_HEX])
+{
+    bool found = false;
+    pthread_mutex_lock(&lock);
+    for (size_t i = 0; i < PLACES && i < n_added && !found; i++)
+        found = is_file(&all[i], file) && !strcmp(all[i].sha256, sha256);
+    pthread_mutex_unlock(&lock);
+    return found;
+}
+
+void known_add(const struct stat *file, const char sha256[SHA256_HEX])
+{
+    if (time(NULL) - file->st_ctim.tv_sec <= SETTLED_S) return;
+    pthread_mutex_lock(&lock);
+    struct known *k = &all[n_added++ % PLACES];
+    *k = (struct known){.device = file->st_dev,
+                        .inode = file->st_ino,
+                        .bytes = file->st_size,
+                        .changed = file->st_ctim,
+                        .modified = file->st_mtim};
+    memcpy(k->sha256, sha256, SHA256_HEX);
+    pthread_mutex_unlock(&lock);
+}

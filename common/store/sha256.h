@@ -1,0 +1,18 @@
+/* SHA-256 of files and memory, by libcrypto. */
+#ifndef MTPS_STORE_SHA256_H
+#define MTPS_STORE_SHA256_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/status.h"
+
+enum { SHA256_HEX = 65 }; /* with the final 0 */
+
+/* The file is read in blocks; progress (may be NULL) is called between them. */
+enum status file_sha256(const char *path, char hex[SHA256_HEX],
+                        void (*progress)(void *, uint64_t bytes), void *arg,
+                        struct error *err) MUST_USE;
+void bytes_sha256(const void *data, size_t bytes, char hex[SHA256_HEX]);
+
+#endif

@@ -1,0 +1,381 @@
+#include "data/feature/values/values.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "common/base/text/raw_text.h"
+
+static bool is_digit(char c)
+{
+    return c >= '0' && c <= '9';
+}
+
+/* ---- is there a value? ---- */
+
+/* Bytes of the blank that the text begins with. */
+static size_t blank_at_start(struct text t)
+{
+    if (t.n && (unsigned char)t.s[0] <= ' ') return 1;
+    if (t.n >= 2 && !memcmp(t.s, "\xc2\xa0", 2)) return 2; /* no-break space */
+    if (t.n < 3) return 0;
+    bool wide = !memcmp(t.s, "\xe3\x80\x80", 3) || !memcmp(t.s, "\xef\xbb\xbf", 3) ||
+                !memcmp(t.s, "\xe2\x80\xaf", 3) || !memcmp(t.s, "\xe2\x80\x89", 3);
+    return wide ? 3 : 0;
+}
+
+static size_t blank_at_end(struct text t)
+{
+    if (t.n && (unsigned char)t.s[t.n - 1] <= ' ') return 1;
+    for (size_t n = 2; n <= 3 && n <= t.n; n++)
+        if (blank_at_start((struct text){t.s + t.n - n, n}) == n) return n;
+    return 0;
+}
+
+struct text values_trim(struct text t)
+{
+    size_t n;
+    while ((n = blank_at_start(t))) t.s += n, t.n -= n;
+    while ((n = blank_at_end(t))) t.n -= n;
+    return t;
+}
+
+/* Most texts begin and end with a letter or digit of ASCII. */
+static bool may_have_blanks(struct text t)
+{
+    unsigned char first = (unsigned char)t.s[0], last = (unsigned char)t.s[t.n - 1];
+    return first <= ' ' || last <= ' ' || first >= 0x80 || last >= 0x80;
+}
+
+/* Nearly all texts are told by their first character; numbers by their second or a '#'. */
+static bool may_be_missing(struct text t)
+{
+    size_t i = t.s[0] == '-' || t.s[0] == '+';
+    if (i < t.n && is_digit(t.s[i])) return t.n > i + 2 && t.s[i + 2] == '#';
+    switch (t.s[0]) {
+    case 'n':
+    case 'N':
+    case 'i':
+    case 'I':
+    case '-':
+    case '+':
+    case '<':
+    case '(':
+    case '[':
+    case '#':
+    case '\\':
+        return t.n < 10;
+    default:
+        return false;
+    }
+}
+
+bool values_missing(struct text t)
+{
+    /* pandas, numpy, R, SQL, Hive, Excel and LibreOffice, C of Linux and Windows. Not
+     * "NA": in some columns it is Namibia. */
+    static const char *const words[] = {
+        "NaN",     "nan",       "NAN",       "NaT",      "NULL",   "null",
+        "Null",    "None",      "N/A",       "n/a",      "\\N",    "inf",
+        "Inf",     "INF",       "infinity",  "Infinity", "-inf",   "-Inf",
+        "-INF",    "-infinity", "-Infinity", "+inf",     "+Inf",   "+Infinity",
+        "-nan",    "-NaN",      "<NA>",      "<null>",   "<nil>",  "(null)",
+        "[NULL]",  "#N/A",      "#N/A N/A",  "#NA",      "#NV",    "#DIV/0!",
+        "#VALUE!", "#REF!",     "#NAME?",    "#NUM!",    "#NULL!", "1.#INF",
+        "-1.#INF", "1.#QNAN",   "-1.#IND",   "-nan(ind)"};
+    if (t.n == 0) return true;
+    if (!may_be_missing(t)) return false;
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (strlen(words[i]) == t.n && !memcmp(words[i], t.s, t.n)) return true;
+    return false;
+}
+
+bool values_in_list(const struct list_cfg *list, struct text t)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        const char *word = list->v[i];
+        if (word[0] != (t.n ? t.s[0] : '\0')) continue; /* nearly always */
+        if (strncmp(word, t.s, t.n) == 0 && word[t.n] == '\0') return true;
+    }
+    return false;
+}
+
+bool values_take(const struct values_cfg *cfg, const struct list_cfg *missing, bool alone,
+                 struct text *t)
+{
+    if (!values_normalized(cfg)) return !values_in_list(missing, *t);
+    if (t->n && may_have_blanks(*t)) *t = values_trim(*t);
+    if (values_in_list(missing, *t)) return false;
+    return alone || !values_missing(*t);
+}
+
+/* ---- ids ---- */
+
+/* [-] digits [. digits] [e [sign] digits], when that is a whole number: `digits` times
+ * ten to the `zeros`. */
+struct whole {
+    bool negative;
+    size_t n, zeros;
+    char digits[VALUES_ID];
+};
+
+static bool take_exponent(struct text t, size_t i, long *out)
+{
+    if (i == t.n) return true;
+    if (t.s[i] != 'e' && t.s[i] != 'E') return false;
+    bool minus = ++i < t.n && t.s[i] == '-';
+    if (i < t.n && (t.s[i] == '-' || t.s[i] == '+')) i++;
+    size_t first = i;
+    long e = 0;
+    for (; i < t.n && is_digit(t.s[i]); i++)
+        if (e < 1000) e = 10 * e + (t.s[i] - '0');
+    *out = minus ? -e : e;
+    return i == t.n && i > first;
+}
+
+static bool take_whole(struct text t, struct whole *w)
+{
+    size_t i = t.s[0] == '-', first = i;
+    long point = 0, exponent = 0;
+    bool seen = false;
+    *w = (struct whole){.negative = i == 1};
+    for (; i < t.n && (is_digit(t.s[i]) || (t.s[i] == '.' && !seen)); i++) {
+        if (t.s[i] == '.') {
+            seen = true;
+            continue;
+        }
+        if (w->n == sizeof w->digits) return false;
+        w->digits[w->n++] = t.s[i];
+        point += seen;
+    }
+    /* 007 is no number but a code. */
+    if (!w->n || !is_digit(t.s[first]) ||
+        (w->digits[0] == '0' && w->n - (size_t)point > 1))
+        return false;
+    if (!take_exponent(t, i, &exponent)) return false;
+    while (w->n > 1 && w->digits[w->n - 1] == '0') w->n--, point--;
+    if (w->digits[0] == '0' && w->n == 1) point = exponent = 0;
+    if (exponent < point || exponent - point > VALUES_ID) return false;
+    w->zeros = (size_t)(exponent - point);
+    return true;
+}
+
+static struct text whole_id(struct text t, char *buf)
+{
+    struct whole w;
+    if (!take_whole(t, &w) || w.n + w.zeros >= VALUES_ID - 2) return t;
+    size_t n = 0, skip = 0;
+    while (skip + 1 < w.n && w.digits[skip] == '0') skip++;
+    if (w.negative && w.digits[skip] != '0') buf[n++] = '-';
+    memcpy(buf + n, w.digits + skip, w.n - skip);
+    n += w.n - skip;
+    memset(buf + n, '0', w.zeros);
+    return (struct text){buf, n + w.zeros};
+}
+
+struct text values_id(struct text t, char *buf)
+{
+    if (t.n == 0 || t.n > 64) return t;
+    size_t i = t.s[0] == '-';
+    while (i < t.n && is_digit(t.s[i])) i++;
+    if (i == t.n) return t;
+    if (i && (t.s[i] == '.' || t.s[i] == 'e' || t.s[i] == 'E')) return whole_id(t, buf);
+    if (i || t.n < 4 || t.n > 5 || !strchr("tTfF", t.s[0])) return t;
+    static const char *const words[] = {"true",  "True",  "TRUE",
+                                        "false", "False", "FALSE"};
+    for (size_t w = 0; w < sizeof words / sizeof *words; w++)
+        if (strlen(words[w]) == t.n && !memcmp(words[w], t.s, t.n))
+            return (struct text){w < 3 ? "1" : "0", 1};
+    return t;
+}
+
+bool values_differ(struct text t)
+{
+    char buf[VALUES_ID];
+    if (!t.n) return false;
+    if (may_have_blanks(t) && values_trim(t).n != t.n) return true;
+    for (size_t i = 0; i < t.n; i++)
+        if ((unsigned char)t.s[i] >= 0x80) return !raw_text_is_utf8(t);
+    return values_missing(t) || !raw_text_equal(values_id(t, buf), t);
+}
+
+/* ---- truth ---- */
+
+int values_truth(struct text t)
+{
+    static const struct {
+        const char *word;
+        int truth;
+    } words[] = {{"true", 1},  {"yes", 1}, {"on", 1},  {"t", 1}, {"y", 1},
+                 {"false", 0}, {"no", 0},  {"off", 0}, {"f", 0}, {"n", 0}};
+    struct value v;
+    t = values_trim(t);
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        size_t k = 0;
+        while (k < t.n && (t.s[k] | 0x20) == words[i].word[k] && words[i].word[k]) k++;
+        if (k == t.n && k && !words[i].word[k]) return words[i].truth;
+    }
+    return text_number(t, &v) ? value_is_true(&v) : -1;
+}
+
+enum status values_decide(const struct values_cfg *cfg, const struct value *v,
+                          bool *truth, struct error *err)
+{
+    *truth = value_is_true(v);
+    if (!values_normalized(cfg) || v->kind != VALUE_STRING || !v->s.n ||
+        values_truth(v->s) >= 0)
+        return ST_OK;
+    char shown[160];
+    raw_text_print(v->s, 40, shown, sizeof shown);
+    return error_set(err, ST_DATA, "'%s' says neither yes nor no: compare it with a text",
+                     shown);
+}
+
+/* ---- numbers ---- */
+
+/* Numbers from 2^53 on as their digits say, not as the nearest double. */
+static void keep_digits(struct text t, struct value *v)
+{
+    char buf[VALUES_ID];
+    if (fabs(v->f) < 0x1p53) return;
+    struct text id = values_id(t, buf);
+    size_t i = id.s[0] == '-', digits = id.n - i;
+    unsigned __int128 sum = 0;
+    for (; i < id.n && is_digit(id.s[i]); i++) sum = 10 * sum + (unsigned)(id.s[i] - '0');
+    if (i < id.n || digits > 38) return;
+    *v = value_whole(id.s[0] == '-' ? -(__int128)sum : (__int128)sum);
+}
+
+/* Signs inside a number that is written for people. */
+struct signs {
+    size_t commas, points, gaps; /* gaps: blanks and apostrophes between groups */
+    size_t last_comma, last_point;
+    size_t n; /* bytes before an exponent */
+};
+
+/* Bytes of a blank or apostrophe between groups. */
+static size_t gap_at(struct text t)
+{
+    if (t.n && t.s[0] == '\'') return 1;
+    if (t.n >= 3 && !memcmp(t.s, "\xe2\x80\x99", 3)) return 3;
+    return blank_at_start(t);
+}
+
+static bool find_signs(struct text t, struct signs *s)
+{
+    *s = (struct signs){.n = t.n};
+    for (size_t i = 0; i < t.n; i++) {
+        size_t gap = gap_at((struct text){t.s + i, t.n - i});
+        if (gap) {
+            s->gaps++;
+            i += gap - 1;
+        } else if (t.s[i] == ',') {
+            s->commas++;
+            s->last_comma = i;
+        } else if (t.s[i] == '.') {
+            s->points++;
+            s->last_point = i;
+        } else if (t.s[i] == 'e' || t.s[i] == 'E') {
+            s->n = i;
+            return true;
+        } else if (!is_digit(t.s[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Where the fraction begins; SIZE_MAX: nowhere. */
+static enum values_fit find_fraction(const struct values_cfg *cfg, struct text t,
+                                     const struct signs *s, size_t *at)
+{
+    *at = SIZE_MAX;
+    if (s->commas && s->points) {
+        *at = s->last_comma > s->last_point ? s->last_comma : s->last_point;
+        size_t times = s->last_comma > s->last_point ? s->commas : s->points;
+        return times == 1 ? VALUES_FIT : VALUES_MISFIT;
+    }
+    if (s->commas + s->points != 1) return VALUES_FIT; /* all part groups */
+    size_t one = s->commas ? s->last_comma : s->last_point;
+    bool comma = s->commas,
+         group = s->n - one == 4 && one >= 1 && one <= 3 && t.s[0] != '0' && !s->gaps;
+    if (comma && cfg->decimal == DECIMAL_POINT) return group ? VALUES_FIT : VALUES_MISFIT;
+    if (!comma && cfg->decimal == DECIMAL_COMMA && group) return VALUES_FIT;
+    if (comma && group && cfg->decimal == DECIMAL_OPEN) return VALUES_UNCLEAR;
+    *at = one;
+    return VALUES_FIT;
+}
+
+/* The plain form; false when digits do not stand in groups of three (or two, as in
+ * India). */
+static bool write_plain(struct text t, size_t fraction, size_t end, char *out, size_t *n)
+{
+    size_t group = 0, groups = 0;
+    for (size_t i = 0; i < t.n; i++) {
+        if (i == fraction || i == end) {
+            if (groups && group != 3) return false;
+            groups = 0;
+            out[(*n)++] = i == fraction ? '.' : t.s[i];
+        } else if (i > end || is_digit(t.s[i])) {
+            group++;
+            out[(*n)++] = t.s[i];
+        } else {
+            size_t gap = gap_at((struct text){t.s + i, t.n - i});
+            if (group < (groups ? 2 : 1) || group > 3 || (fraction < i)) return false;
+            group = 0;
+            groups++;
+            if (gap) i += gap - 1;
+        }
+    }
+    return !groups || group == 3;
+}
+
+static enum values_fit number_for_people(const struct values_cfg *cfg, struct text t,
+                                         struct value *out)
+{
+    enum { LONGEST = 64 };
+    char plain[LONGEST + 1];
+    size_t n = 0, fraction;
+    struct signs s;
+    if (t.n > LONGEST) return VALUES_MISFIT;
+    size_t minus =
+        t.n > 3 && !memcmp(t.s, "\xe2\x88\x92", 3) ? 3 : t.s[0] == '-' || t.s[0] == '+';
+    if (minus && t.s[0] != '+') plain[n++] = '-';
+    t.s += minus;
+    t.n -= minus;
+    if (!t.n || !find_signs(t, &s)) return VALUES_MISFIT;
+    enum values_fit fit = find_fraction(cfg, t, &s, &fraction);
+    if (fit != VALUES_FIT) return fit;
+    if (!write_plain(t, fraction, s.n, plain, &n)) return VALUES_MISFIT;
+    struct text written = {plain, n};
+    if (!text_number(written, out)) return VALUES_MISFIT;
+    if (out->kind == VALUE_FLOAT) keep_digits(written, out);
+    return VALUES_FIT;
+}
+
+enum values_fit values_number(const struct values_cfg *cfg, struct text t,
+                              struct value *out)
+{
+    if (!values_normalized(cfg)) return text_number(t, out) ? VALUES_FIT : VALUES_MISFIT;
+    if (cfg->decimal != DECIMAL_COMMA && text_number(t, out)) {
+        if (out->kind == VALUE_FLOAT) keep_digits(t, out);
+        return VALUES_FIT;
+    }
+    t = values_trim(t);
+    if (values_missing(t) || (t.n == 2 && !memcmp(t.s, "NA", 2))) return VALUES_NONE;
+    char buf[VALUES_ID];
+    struct text id = values_id(t, buf);
+    if (id.n == 1 && (t.s[0] | 0x20) >= 'a')
+        return text_number(id, out) ? VALUES_FIT : VALUES_MISFIT; /* true, false */
+    return number_for_people(cfg, t, out);
+}
+
+const char *values_why(enum values_fit fit, bool time)
+{
+    if (fit == VALUES_SMALL)
+        return "a year, or a day as spreadsheets count them? Save dates as dates; "
+               "seconds are written x + 0";
+    if (fit == VALUES_UNCLEAR)
+        return time ? "day or month first? Set data.dates: day_first or month_first"
+                    : "thousands or a fraction? Set data.decimal: point or comma";
+    return time ? "not a time" : "not a number";
+}

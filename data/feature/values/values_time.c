@@ -1,0 +1,319 @@
+/* Times as programs and people write them. */
+#include <math.h>
+#include <string.h>
+
+#include "data/feature/values/calendar.h"
+#include "data/feature/values/values.h"
+
+/* What is left of the text. */
+struct rest {
+    const char *s;
+    size_t n;
+};
+
+struct moment {
+    int64_t year, month, day;
+    double of_day; /* seconds */
+    double zone;   /* seconds east of UTC */
+};
+
+static bool is_digit(char c)
+{
+    return c >= '0' && c <= '9';
+}
+
+static void drop(struct rest *r, size_t n)
+{
+    r->s += n;
+    r->n -= n;
+}
+
+static bool take(struct rest *r, const char *word)
+{
+    size_t n = strlen(word);
+    if (r->n < n || memcmp(r->s, word, n) != 0) return false;
+    drop(r, n);
+    return true;
+}
+
+/* A sign of `any`, or '\0'. */
+static char take_sign(struct rest *r, const char *any)
+{
+    char c = r->n && r->s[0] && strchr(any, r->s[0]) ? r->s[0] : '\0';
+    if (c) drop(r, 1);
+    return c;
+}
+
+/* At least `least` and at most `most` digits; how many, or 0. */
+static size_t take_digits(struct rest *r, size_t least, size_t most, int64_t *out)
+{
+    size_t n = 0;
+    *out = 0;
+    for (; n < r->n && n < most && is_digit(r->s[n]); n++)
+        *out = 10 * *out + (r->s[n] - '0');
+    if (n < least) return 0;
+    drop(r, n);
+    return n;
+}
+
+static void skip_blanks(struct rest *r)
+{
+    while (r->n && (r->s[0] == ' ' || r->s[0] == '\t')) drop(r, 1);
+}
+
+/* ---- dates ---- */
+
+/* An English month, short or whole; 0: none. */
+static int64_t take_month(struct rest *r)
+{
+    static const char *const months[] = {"january",   "february", "march",    "april",
+                                         "may",       "june",     "july",     "august",
+                                         "september", "october",  "november", "december"};
+    size_t n = 0;
+    while (n < r->n && (r->s[n] | 0x20) >= 'a' && (r->s[n] | 0x20) <= 'z') n++;
+    for (size_t m = 0; n >= 3 && m < 12; m++) {
+        size_t k = 0;
+        while (k < n && (r->s[k] | 0x20) == months[m][k]) k++;
+        if (k < n || (n > 3 && months[m][n] && !(m == 8 && n == 4))) continue;
+        drop(r, n);
+        take_sign(r, ".");
+        return (int64_t)m + 1;
+    }
+    return 0;
+}
+
+static void skip_weekday(struct rest *r)
+{
+    static const char *const days[] = {"Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"};
+    for (size_t i = 0; i < 7; i++) {
+        if (r->n < 4 || memcmp(r->s, days[i], 3) != 0) continue;
+        size_t n = 3;
+        while (n < r->n && r->s[n] >= 'a' && r->s[n] <= 'z') n++;
+        drop(r, n);
+        take_sign(r, ",");
+        skip_blanks(r);
+        return;
+    }
+}
+
+/* 2026-1-5, 2026/01/05, 2026.1.5, 20260105, 2026年1月5日 */
+static bool year_first(struct rest *r, struct moment *m)
+{
+    if (!take_digits(r, 4, 4, &m->year)) return false;
+    if (take(r, "年"))
+        return take_digits(r, 1, 2, &m->month) && take(r, "月") &&
+               take_digits(r, 1, 2, &m->day) && take(r, "日");
+    char sign = take_sign(r, "-/.");
+    if (!sign) return take_digits(r, 2, 2, &m->month) && take_digits(r, 2, 2, &m->day);
+    return take_digits(r, 1, 2, &m->month) && take_sign(r, "-/.") == sign &&
+           take_digits(r, 1, 2, &m->day);
+}
+
+/* Two digits are of this century up to 68 and of the last one from 69 on, as strptime has
+ * it. */
+static bool take_year(struct rest *r, int64_t *year)
+{
+    size_t n = take_digits(r, 2, 4, year);
+    if (n == 2) *year += *year < 69 ? 2000 : 1900;
+    return n == 2 || n == 4;
+}
+
+/* 5 Jan 2026, 05-JAN-26, 05/Jan/2026 */
+static bool named_month(struct rest *r, struct moment *m, int64_t day)
+{
+    m->day = day;
+    take_sign(r, "-/ ");
+    m->month = take_month(r);
+    take_sign(r, "-/ ,");
+    skip_blanks(r);
+    return m->month && take_year(r, &m->year);
+}
+
+/* Jan 5, 2026; Jan 5 21:10:00 2026 (of ctime) */
+static bool month_first(struct rest *r, struct moment *m)
+{
+    m->month = take_month(r);
+    skip_blanks(r);
+    if (!m->month || !take_digits(r, 1, 2, &m->day)) return false;
+    take_sign(r, ",");
+    skip_blanks(r);
+    const char *colon = r->n > 2 && r->s[2] == ':' ? memrchr(r->s, ' ', r->n) : NULL;
+    if (!colon) return take_year(r, &m->year);
+    struct rest last = {colon + 1, r->n - (size_t)(colon + 1 - r->s)};
+    r->n = (size_t)(colon - r->s);
+    return take_digits(&last, 4, 4, &m->year) && last.n == 0;
+}
+
+/* 05.01.2026, 5/1/2026, 05-01-26: points are day first wherever they are used. */
+static enum values_fit small_first(const struct values_cfg *cfg, struct rest *r,
+                                   struct moment *m, int64_t a)
+{
+    int64_t b;
+    char sign = take_sign(r, "./-");
+    if (!sign || !take_digits(r, 1, 2, &b) || take_sign(r, "./-") != sign ||
+        !take_year(r, &m->year))
+        return VALUES_MISFIT;
+    bool day_first = cfg->dates == DATES_DAY_FIRST || sign == '.' || a > 12;
+    if (cfg->dates == DATES_OPEN && sign != '.' && a <= 12 && b <= 12 && a != b)
+        return VALUES_UNCLEAR;
+    if (cfg->dates == DATES_MONTH_FIRST && sign != '.') day_first = false;
+    if (cfg->dates == DATES_OPEN && b > 12) day_first = false;
+    m->day = day_first ? a : b;
+    m->month = day_first ? b : a;
+    return VALUES_FIT;
+}
+
+static enum values_fit take_date(const struct values_cfg *cfg, struct rest *r,
+                                 struct moment *m)
+{
+    int64_t first;
+    skip_weekday(r);
+    if (!r->n) return VALUES_MISFIT;
+    if (!is_digit(r->s[0])) return month_first(r, m) ? VALUES_FIT : VALUES_MISFIT;
+    if (r->n >= 4 && is_digit(r->s[1]) && is_digit(r->s[2]) && is_digit(r->s[3]))
+        return year_first(r, m) ? VALUES_FIT : VALUES_MISFIT;
+    if (!take_digits(r, 1, 2, &first)) return VALUES_MISFIT;
+    if (r->n > 1 && (r->s[1] | 0x20) >= 'a' && (r->s[1] | 0x20) <= 'z')
+        return named_month(r, m, first) ? VALUES_FIT : VALUES_MISFIT;
+    return small_first(cfg, r, m, first);
+}
+
+/* ---- clocks ---- */
+
+static bool take_half(struct rest *r, int64_t *hour)
+{
+    skip_blanks(r);
+    bool pm = r->n >= 2 && (r->s[0] | 0x20) == 'p',
+         am = r->n >= 2 && (r->s[0] | 0x20) == 'a';
+    if ((!pm && !am) || (r->s[1] | 0x20) != 'm') return true;
+    if (*hour < 1 || *hour > 12) return false;
+    *hour = *hour % 12 + (pm ? 12 : 0);
+    drop(r, 2);
+    return true;
+}
+
+/* 21, 21:10, 9:10:07.25 PM, 211007, 21时10分7秒 */
+static bool take_clock(struct rest *r, struct moment *m)
+{
+    int64_t hour, minute = 0, second = 0, digit;
+    double fraction = 0;
+    if (!take_digits(r, 1, 2, &hour)) return false;
+    bool plain = r->n && is_digit(r->s[0]), words = take(r, "时") || take(r, "時");
+    if (plain || words || take(r, ":")) {
+        if (!take_digits(r, plain ? 2 : 1, 2, &minute) && !words) return false;
+        bool more = plain   ? r->n && is_digit(r->s[0])
+                    : words ? take(r, "分") && r->n && is_digit(r->s[0])
+                            : take(r, ":");
+        if (more && !take_digits(r, plain ? 2 : 1, 2, &second)) return false;
+        (void)(words && take(r, "秒"));
+    }
+    if (r->n > 1 && is_digit(r->s[1]) && take_sign(r, ".,"))
+        for (double place = 0.1; take_digits(r, 1, 1, &digit); place /= 10)
+            fraction += place * (double)digit;
+    if (!take_half(r, &hour) || hour > 24 || minute > 59 || second > 60) return false;
+    if (hour == 24 && (minute || second)) return false;
+    m->of_day = (double)(hour * CALENDAR_HOUR_S + minute * 60 + second) + fraction;
+    return true;
+}
+
+/* Z, UTC, GMT, +08:00, +0800, +08 */
+static bool take_zone(struct rest *r, struct moment *m)
+{
+    int64_t hours, minutes = 0;
+    skip_blanks(r);
+    bool named = take(r, "Z") || take(r, "z") || take(r, "UTC") || take(r, "GMT");
+    char sign = take_sign(r, "+-");
+    if (!sign) return named || r->n == 0;
+    if (!take_digits(r, 1, 2, &hours)) return false;
+    take_sign(r, ":");
+    if (r->n && !take_digits(r, 2, 2, &minutes)) return false;
+    if (hours > 14 || minutes > 59) return false;
+    m->zone = (double)(hours * CALENDAR_HOUR_S + minutes * 60) * (sign == '-' ? -1 : 1);
+    return true;
+}
+
+/* ---- the whole ---- */
+
+static enum values_fit take_moment(const struct values_cfg *cfg, struct text t,
+                                   struct moment *m)
+{
+    struct rest r = {t.s, t.n};
+    *m = (struct moment){0};
+    enum values_fit fit = take_date(cfg, &r, m);
+    if (fit != VALUES_FIT) return fit;
+    if (r.n && !take(&r, "T") && !take(&r, ":") && !take(&r, "_")) {
+        take_sign(&r, ",");
+        size_t before = r.n;
+        skip_blanks(&r);
+        if (r.n == before && !(r.n && is_digit(r.s[0]))) return VALUES_MISFIT;
+    }
+    if (r.n && is_digit(r.s[0]) && !take_clock(&r, m)) return VALUES_MISFIT;
+    return take_zone(&r, m) && r.n == 0 ? VALUES_FIT : VALUES_MISFIT;
+}
+
+enum values_fit values_time_of_number(double number, double *seconds)
+{
+    double size = fabs(number), whole = floor(number);
+    /* The digits of a date, with hour, minute and second behind; nobody means a moment of
+     * August 1970 or of the year 2612. */
+    static const double parts[] = {1, 1e4, 1e6}; /* yyyymmdd, ...hhmm, ...hhmmss */
+    for (size_t i = 0; i < 3 && whole == number; i++) {
+        double date = floor(number / parts[i]);
+        if (date < 19000101 || date > 21001231) continue;
+        int64_t day = (int64_t)date, clock = (int64_t)(number - date * parts[i]);
+        if (i == 1) clock *= 100;
+        int64_t h = clock / 10000, min = clock / 100 % 100, s = clock % 100;
+        if (!calendar_has(day / 10000, day / 100 % 100, day % 100) || h > 23 ||
+            min > 59 || s > 59)
+            continue;
+        *seconds = (double)(calendar_days(day / 10000, day / 100 % 100, day % 100) *
+                                CALENDAR_DAY_S +
+                            h * CALENDAR_HOUR_S + min * 60 + s);
+        return VALUES_FIT;
+    }
+    double unit = size < 1e11 ? 1 : size < 1e14 ? 1e3 : size < 1e17 ? 1e6 : 1e9;
+    *seconds = number / unit;
+    return *seconds >= -62167219200.0 && *seconds < 253402300800.0 ? VALUES_FIT
+                                                                   : VALUES_MISFIT;
+}
+
+/* 14102100: two digits each of year, month, day and hour, as logs of advertisements have it.
+ * What begins with 19 or 20 is the year of a date (20141021). */
+static bool is_hour(struct text t, double *seconds)
+{
+    int64_t part[4];
+    struct rest r = {t.s, t.n};
+    if (t.n != 8) return false;
+    for (size_t i = 0; i < 4; i++)
+        if (!take_digits(&r, 2, 2, &part[i])) return false;
+    int64_t year = part[0] + (part[0] < 69 ? 2000 : 1900);
+    if (part[0] == 19 || part[0] == 20 || part[3] > 23 ||
+        !calendar_has(year, part[1], part[2]))
+        return false;
+    *seconds = (double)(calendar_days(year, part[1], part[2]) * CALENDAR_DAY_S +
+                        part[3] * CALENDAR_HOUR_S);
+    return true;
+}
+
+enum values_fit values_time(const struct values_cfg *cfg, struct text t, double *seconds)
+{
+    struct moment m;
+    struct value v;
+    double number;
+    t = values_trim(t);
+    if (values_missing(t) || (t.n == 2 && !memcmp(t.s, "NA", 2))) return VALUES_NONE;
+    if (is_hour(t, seconds)) return VALUES_FIT;
+    if (text_number(t, &v) && value_number(&v, &number)) {
+        /* 46027.38 is a day of 2026 for a spreadsheet, and in seconds a moment of 1970-01-01. */
+        bool date = number >= 19000101 && number <= 21001231;
+        if (number > 0 && number < 1e8 && !date) return VALUES_SMALL;
+        enum values_fit fit = values_time_of_number(number, seconds);
+        return number == *seconds && number > 0 && number < 1e8 ? VALUES_SMALL : fit;
+    }
+    enum values_fit fit = take_moment(cfg, t, &m);
+    if (fit != VALUES_FIT) return fit;
+    if (!calendar_has(m.year, m.month, m.day)) return VALUES_MISFIT;
+    *seconds = (double)(calendar_days(m.year, m.month, m.day) * CALENDAR_DAY_S) +
+               m.of_day - m.zone;
+    return VALUES_FIT;
+}

@@ -1,0 +1,31 @@
+/* Statistics of lists as a part of the model: training counts them for its checkpoints, and scoring
+ * reads them from there in place of the files. Each join with `items` has one array of bytes
+ * (data/raw/join/stored_stats.h). */
+#ifndef MTPS_DATA_PREPARED_LISTS_H
+#define MTPS_DATA_PREPARED_LISTS_H
+
+#include "common/config/settings.h"
+#include "common/store/ckpt/ckpt.h"
+#include "data/feature/schema.h"
+
+#define LISTS_PREFIX "fit/join/" /* of an array's name; the number of the join follows */
+
+/* The array of data->joins[join] from its present files, in the arena. It is counted once for the
+ * same rows and settings, and found in data.cache from then on. */
+enum status lists_count(const struct data_cfg *data, size_t join, struct arena *arena,
+                        struct named_array *out, struct error *err) MUST_USE;
+
+/* A model's arrays of bytes by name; out->s stays NULL where there is none. */
+struct lists_source {
+    enum status (*find)(void *arg, const char *name, struct text *out, struct error *err);
+    void *arg;
+};
+struct lists_source lists_of_ckpt(struct ckpt *ckpt);
+
+/* Give each join of `now` a copy of the array of the same join of `trained`, which may be `now`.
+ * One that training had not, or whose files --set names, is left to its files with a warning; one
+ * of a model without arrays silently. */
+enum status lists_attach(const struct settings *trained, struct lists_source from,
+                         struct settings *now, struct error *err) MUST_USE;
+
+#endif

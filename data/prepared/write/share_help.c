@@ -1,0 +1,95 @@
+/* A worker parses the share that the leader asks for. */
+#include <fcntl.h>
+#include <math.h>
+
+#include "common/base/mem.h"
+#include "data/prepared/write/share.h"
+
+struct help {
+    struct share_request request;
+    struct parcel_reader wishes;
+    struct share_answer answer;
+    struct share_file file;
+};
+
+static enum status take_wishes(struct help *h, struct prep *p, struct error *err)
+{
+    const struct share_request *r = &h->request;
+    if (raw_place_files(&r->to) > p->inputs->n_main)
+        return error_set(err, ST_NOINPUT, "this worker sees only %zu of the files",
+                         p->inputs->n_main);
+    for (size_t i = r->from.file; i < raw_place_files(&r->to); i++) {
+        struct share_wish wish;
+        parcel_get(&h->wishes, &wish, sizeof wish);
+        p->inputs->v[i].is_new = wish.hash;
+        if (wish.hash) raw_pieces_hash(p->pieces, i);
+        raw_pieces_leave_out(p->pieces, i, wish.stands);
+    }
+    raw_pieces_range(p->pieces, &r->from, &r->to);
+    return h->wishes.failed ? error_set(err, ST_PEER, "the leader's request is cut short")
+                            : ST_OK;
+}
+
+static enum status parse(struct help *h, struct prep *p, struct error *err)
+{
+    TRY(aux_collect(p->schema, p->source, p->opt, &p->aux, err));
+    TRY(inputs_names(p->source, p->inputs, err));
+    TRY(prepare_begin(p, err));
+    TRY(take_wishes(h, p, err));
+    TRY(share_signature(p, &h->request, &h->answer.signature, err));
+    TRY(prepare_pieces(p, err));
+    if (p->rest.n)
+        return error_set(err, ST_DATA, "a record goes on behind this worker's share");
+    return prepare_add_up(p, err);
+}
+
+static void put_answer(struct help *h, const struct prep *p, struct parcel *to)
+{
+    const struct feature_note *notes = p->scratch->notes;
+    h->answer.n_pieces = h->file.pieces.n / sizeof(struct share_piece);
+    h->answer.ignored_values = p->ignored_values;
+    h->answer.ignored_names = p->n_ignored;
+    parcel_put(to, &h->answer, sizeof h->answer);
+    parcel_put(to, h->file.pieces.bytes, h->file.pieces.n);
+    for (size_t i = h->request.from.file; i < raw_place_files(&h->request.to); i++) {
+        const struct input_file *f = &p->inputs->v[i];
+        const struct share_result result = {f->hash, f->bytes, p->files[i].n_ignored};
+        parcel_put(to, &result, sizeof result);
+    }
+    parcel_put(to, p->ignored, p->n_ignored * sizeof *p->ignored);
+    if (notes) parcel_put(to, notes, p->schema->plan->n_columns * sizeof *notes);
+}
+
+enum status prepare_share(const struct schema *schema, const struct source_cfg *source,
+                          const struct prepare_options *opt, struct text request,
+                          char **answer, size_t *n, struct error *err)
+{
+    struct help h = {.wishes = {.at = request.s, .left = request.n}};
+    struct bad_rows bad = {.max = INFINITY}; /* the leader holds them to the limit */
+    struct inputs in = {0};
+    struct parcel out = {0};
+    struct prep p = {.schema = schema,
+                     .source = source,
+                     .opt = opt,
+                     .bad = &bad,
+                     .inputs = &in,
+                     .for_leader = &h.file};
+    parcel_get(&h.wishes, &h.request, sizeof h.request);
+    TRY(share_file_open(&h.file, h.request.path, O_WRONLY, err));
+    pthread_mutex_init(&p.telling, NULL);
+    /* On a network file system closing makes the rows visible to other hosts. */
+    enum status st = share_file_close(&h.file, parse(&h, &p, err), err);
+    if (st == ST_OK) put_answer(&h, &p, &out);
+    prepare_close(&p);
+    pthread_mutex_destroy(&p.telling);
+    aux_close(&p.aux);
+    inputs_close(&in);
+    mem_free(h.file.pieces.bytes);
+    if (out.failed) {
+        mem_free(out.bytes);
+        return mem_error(err, "answer to the leader", out.n);
+    }
+    *answer = out.bytes;
+    *n = out.n;
+    return st;
+}

@@ -1,0 +1,204 @@
+/* The leader hands out shares, and takes their rows in order. */
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "common/base/os/atomic_file.h"
+#include "data/prepared/cache/prepare_taken.h"
+#include "data/prepared/write/share.h"
+
+struct share {
+    size_t worker;
+    struct share_request request; /* path "": there is no file */
+    int held;                     /* the file's lock */
+    bool asked;                   /* an answer is to come */
+};
+
+/* ---- asking ---- */
+
+/* Without one the leader reads the share, and meets what is wrong with the folder. */
+static bool make_file(const struct prep *p, struct share *s)
+{
+    char stem[PATH_MAX], *path = s->request.path;
+    snprintf(stem, sizeof stem, "%s/share", p->schema->settings->data.cache);
+    temporary_name(stem, path, sizeof s->request.path);
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0 || close(fd) || !temporary_hold(path, &s->held)) path[0] = '\0';
+    return path[0];
+}
+
+static void remove_file(struct share *s)
+{
+    if (!s->request.path[0]) return;
+    if (s->held >= 0) close(s->held);
+    unlink(s->request.path);
+    s->request.path[0] = '\0';
+}
+
+static enum status ask(const struct prep *p, struct share *s, struct error *err)
+{
+    const struct prepare_crew *crew = p->opt->crew;
+    const struct share_request *r = &s->request;
+    struct parcel out = {0};
+    if (!make_file(p, s)) return ST_OK;
+    parcel_put(&out, r, sizeof *r);
+    for (size_t i = r->from.file; i < raw_place_files(&r->to); i++) {
+        const struct share_wish wish = {p->taken ? taken_pieces(p->taken, i) : 0,
+                                        p->inputs->v[i].is_new};
+        parcel_put(&out, &wish, sizeof wish);
+    }
+    enum status st = out.failed ? mem_error(err, "request to a worker", out.n)
+                                : crew->ask(crew->arg, s->worker,
+                                            (struct text){out.bytes, out.n}, err);
+    mem_free(out.bytes);
+    s->asked = st == ST_OK;
+    return st;
+}
+
+static enum status hear(const struct prep *p, struct share *s, struct parcel_reader *out,
+                        struct error *err)
+{
+    const struct prepare_crew *crew = p->opt->crew;
+    struct text answer = {0};
+    enum status st = s->asked ? crew->hear(crew->arg, s->worker, &answer, err) : ST_OK;
+    s->asked = false;
+    *out = (struct parcel_reader){.at = answer.s, .left = answer.n};
+    return st;
+}
+
+/* ---- taking ---- */
+
+static enum status take_rows(struct prep *p, const struct share *s, uint64_t n_pieces,
+                             struct parcel_reader *r, struct error *err)
+{
+    struct share_file file;
+    size_t bytes = n_pieces * sizeof(struct share_piece);
+    TRY(share_file_open(&file, s->request.path, O_RDONLY, err));
+    void *pieces = parcel_grow(&file.pieces, bytes);
+    if (!pieces) return share_file_close(&file, mem_error(err, file.path, bytes), err);
+    parcel_get(r, pieces, bytes);
+    file.first = raw_pieces_pass(p->pieces, n_pieces);
+    p->from_worker = &file;
+    enum status st = prepare_pieces(p, err);
+    p->from_worker = NULL;
+    mem_free(file.pieces.bytes);
+    return share_file_close(&file, st, err);
+}
+
+static void take_files(struct prep *p, const struct share *s, struct parcel_reader *r)
+{
+    for (size_t i = s->request.from.file; i < raw_place_files(&s->request.to); i++) {
+        struct input_file *f = &p->inputs->v[i];
+        struct share_result result;
+        parcel_get(r, &result, sizeof result);
+        p->files[i].n_ignored += result.n_ignored;
+        if (!f->is_new) continue;
+        f->hash = result.hash;
+        f->bytes = result.bytes;
+        f->is_new = false;
+    }
+}
+
+static enum status take_remarks(struct prep *p, const struct share_answer *a,
+                                struct parcel_reader *r, struct error *err)
+{
+    struct feature_note *notes = p->scratch->notes, note;
+    TRY(raw_ignore(p->raw, NULL, 0, a->ignored_values, err));
+    for (size_t i = 0; i < a->ignored_names; i++) {
+        uint64_t hash = parcel_get_number(r);
+        TRY(raw_ignore(p->raw, &hash, 1, 0, err));
+    }
+    for (size_t c = 0; notes && c < p->schema->plan->n_columns; c++) {
+        parcel_get(r, &note, sizeof note);
+        if (!notes[c].text[0]) notes[c] = note;
+    }
+    return ST_OK;
+}
+
+/* Why the worker's rows cannot be used; NULL: they can. */
+static const char *objection(const struct prep *p, const struct share *s,
+                             const struct share_answer *a,
+                             const struct parcel_reader *rest)
+{
+    struct source_hash own;
+    if (p->rest.n) return "it begins within a record";
+    if (!a->n_pieces)
+        return rest->left && !rest->at[rest->left - 1] ? rest->at : "it has no rows";
+    bool same = share_signature(p, &s->request, &own, NULL) == ST_OK &&
+                own.a == a->signature.a && own.b == a->signature.b;
+    return same ? NULL : "the worker sees other files (size, time or contents)";
+}
+
+static enum status take(struct prep *p, struct share *s, struct error *err)
+{
+    struct parcel_reader r;
+    struct share_answer answer;
+    uint64_t before = p->rows;
+    raw_pieces_range(p->pieces, &s->request.from, &s->request.to);
+    if (!s->asked) return prepare_pieces(p, err);
+    TRY(hear(p, s, &r, err));
+    parcel_get(&r, &answer, sizeof answer);
+    const char *why = objection(p, s, &answer, &r);
+    if (why) {
+        log_line(LOG_INFO, "prepare", "the leader reads the share of worker %zu: %s",
+                 s->worker, why);
+        remove_file(s);
+        return prepare_pieces(p, err);
+    }
+    TRY(take_rows(p, s, answer.n_pieces, &r, err));
+    remove_file(s);
+    take_files(p, s, &r);
+    TRY(take_remarks(p, &answer, &r, err));
+    if (r.failed)
+        return error_set(err, ST_PEER, "the answer of worker %zu is cut short",
+                         s->worker);
+    log_line(LOG_INFO, "prepare", "worker %zu has read %" PRIu64 " rows", s->worker,
+             p->rows - before);
+    return ST_OK;
+}
+
+/* ---- all shares ---- */
+
+static enum status lead(struct prep *p, struct raw_place *cuts, struct share *shares,
+                        struct error *err)
+{
+    size_t n_cuts = p->opt->crew->n_workers, n = 0;
+    TRY(share_plan(p, cuts, &n_cuts, err));
+    for (size_t i = 0; i < n_cuts; i++) {
+        if (cuts[i].file == cuts[i + 1].file && cuts[i].offset == cuts[i + 1].offset)
+            continue;
+        shares[n] = (struct share){.worker = n, .request = {cuts[i], cuts[i + 1], ""}};
+        n++;
+    }
+    if (n > 1) temporary_sweep(p->schema->settings->data.cache);
+    for (size_t i = 1; i < n; i++) TRY(ask(p, &shares[i], err));
+    for (size_t i = 0; i < n; i++) TRY(take(p, &shares[i], err));
+    return ST_OK;
+}
+
+/* After a failure workers stop, as their files are gone, and no answer is left unread. */
+static enum status dismiss(const struct prep *p, struct share *shares, size_t n,
+                           enum status st, struct error *err)
+{
+    struct parcel_reader unused;
+    for (size_t i = 0; i < n; i++) remove_file(&shares[i]);
+    for (size_t i = 0; i < n && st != ST_PEER; i++)
+        TRY(hear(p, &shares[i], &unused, err));
+    return st;
+}
+
+enum status share_lead(struct prep *p, struct error *err)
+{
+    size_t n = p->opt->crew->n_workers;
+    struct raw_place *cuts = mem_array(n + 1, sizeof *cuts);
+    struct share *shares = mem_zeroed(n, sizeof *shares);
+    enum status st = cuts && shares
+                         ? dismiss(p, shares, n, lead(p, cuts, shares, err), err)
+                         : mem_error(err, "shares of workers", n * sizeof *shares);
+    mem_free(cuts);
+    mem_free(shares);
+    return st;
+}

@@ -1,0 +1,428 @@
+#include "data/raw/convert/raw_convert.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/base/os/input.h"
+#include "common/base/mem.h"
+#include "common/base/os/unique.h"
+#include "data/raw/convert/raw_command.h"
+#include "data/raw/convert/raw_items.h"
+#include "data/raw/convert/raw_parquet.h"
+#include "data/raw/io/source_compress.h"
+
+enum {
+    KEEP_VERSION = 1,
+    WHOLE_BYTES = 64 << 20, /* files up to this size are known by their contents */
+    SETTLED_S = 3           /* a larger one that changed later might change unseen */
+};
+
+/* What a file of a source is. */
+enum kind { AS_IS, OF_COMMAND, OF_PARQUET, OF_STREAM, OF_ITEMS };
+
+struct made {
+    struct made *next;
+    struct source_hash key; /* of this process: what it was made from */
+    struct raw_made text;
+    char path[PATH_MAX + 64];
+};
+
+/* Standard input can be read once, and a command shall run once: whoever asks later, with which
+ * configuration ever, gets what there is. */
+static pthread_mutex_t lock =
+    PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP; /* items may be of such a text */
+static struct made *all;
+
+/* ---- what it is ---- */
+
+static bool starts_as_parquet(const char *path)
+{
+    char head[4];
+    const char *why;
+    int fd = input_open(path, &why);
+    if (fd < 0) return false;
+    ssize_t n = pread(fd, head, sizeof head, 0);
+    close(fd);
+    return n > 0 && raw_parquet_knows(head, (size_t)n);
+}
+
+static enum kind kind_of(const struct source_cfg *source, const char *file)
+{
+    if (source->items.given) return OF_ITEMS;
+    if (!strcmp(file, SOURCE_STREAM))
+        return source_is_command(source) ? OF_COMMAND : OF_STREAM;
+    if (source_command_takes_file(source)) return OF_COMMAND;
+    return starts_as_parquet(file) ? OF_PARQUET : AS_IS;
+}
+
+/* Of the rows that items are made of the form is asked again for these items. */
+static const struct source_cfg *made_of(const struct source_cfg *source)
+{
+    return source->items.rows ? source->items.rows : source;
+}
+
+static bool is_empty(const char *file)
+{
+    struct stat s;
+    return stat(file, &s) == 0 && s.st_size == 0;
+}
+
+enum status raw_made_form(const struct source_cfg *source, const char *const *files,
+                          size_t n, struct raw_form *out, struct error *err)
+{
+    size_t first = 0;
+    while (first + 1 < n && is_empty(files[first])) first++;
+    *out = (struct raw_form){
+        .source = *source, .rows = made_of(source), .first = n ? files[first] : NULL};
+    if (source->items.given) {
+        out->source = raw_items_source(out->rows);
+        return ST_OK;
+    }
+    out->parquet = n && kind_of(source, out->first) == OF_PARQUET;
+    if (!out->parquet) return ST_OK;
+    if (source->format == SOURCE_SLOT)
+        return error_set(err, ST_USAGE,
+                         "%s: is a Parquet file, and the model reads slot text",
+                         out->first);
+    out->source.format = SOURCE_JSONL;
+    out->source.encoding = ENCODING_UTF8;
+    out->source.columns = (struct list_cfg){0};
+    out->source.skip_lines = 0;
+    out->source.header = false;
+    return ST_OK;
+}
+
+/* ---- keys ---- */
+
+static void add_state(struct source_hash *h, const char *path)
+{
+    struct stat s;
+    char state[SOURCE_STATE];
+    if (stat(path, &s)) return;
+    source_state(path, &s, state);
+    source_hash_text(h, state);
+}
+
+static bool of_command(enum kind kind)
+{
+    return kind == OF_COMMAND || kind == OF_ITEMS;
+}
+
+static void add_recipe(struct source_hash *h, const struct source_cfg *source,
+                       enum kind kind, const char *file)
+{
+    const uint64_t what[] = {KEEP_VERSION, (uint64_t)kind, source->command.n};
+    source_hash_add(h, what, sizeof what);
+    if (kind == OF_ITEMS) raw_items_hash(h, source);
+    for (size_t i = 0; of_command(kind) && i < source->command.n; i++)
+        source_hash_text(h, source->command.v[i]);
+    if (kind == OF_PARQUET) source_hash_add(h, parquet_py, parquet_py_bytes);
+    source_hash_text(h, file);
+}
+
+/* False: what is in the file cannot be told for sure. */
+static bool add_contents(struct source_hash *h, const char *path)
+{
+    struct stat s;
+    if (stat(path, &s) || !S_ISREG(s.st_mode)) return false;
+    if (s.st_size > WHOLE_BYTES) {
+        add_state(h, path);
+        return llabs((long long)(time(NULL) - s.st_mtim.tv_sec)) > SETTLED_S;
+    }
+    const char *why;
+    int fd = input_open(path, &why);
+    char *bytes = mem_alloc((size_t)s.st_size + 1);
+    ssize_t n = fd >= 0 && bytes ? pread(fd, bytes, (size_t)s.st_size + 1, 0) : -1;
+    if (n >= 0) source_hash_add(h, bytes, (size_t)n);
+    mem_free(bytes);
+    if (fd >= 0) close(fd);
+    return n == s.st_size;
+}
+
+/* Of a text that is kept: also the scripts that the command names belong to it. */
+static bool keep_key(const struct source_cfg *source, enum kind kind, const char *file,
+                     struct source_hash *h)
+{
+    *h = source_hash_contents();
+    add_recipe(h, source, kind, file);
+    bool sure = add_contents(h, file);
+    for (size_t i = 0; of_command(kind) && i < source->command.n; i++) {
+        struct stat s;
+        if (stat(source->command.v[i], &s) == 0 && S_ISREG(s.st_mode))
+            sure &= add_contents(h, source->command.v[i]);
+    }
+    return sure;
+}
+
+/* ---- making ---- */
+
+static enum status take(void *arg, const char *bytes, size_t n, struct error *err)
+{
+    return source_pack_add(arg, bytes, n, err);
+}
+
+static enum status check_input(const char *block, ssize_t n, struct error *err)
+{
+    if (!n) return error_set(err, ST_NOINPUT, "standard input is empty");
+    if (!raw_parquet_knows(block, (size_t)n)) return ST_OK;
+    error_set(err, ST_NOINPUT,
+              "standard input is a Parquet file, which is read from its end");
+    return error_hint(err, ST_NOINPUT, "name the file");
+}
+
+static enum status read_input(struct source_pack *pack, struct error *err)
+{
+    char *block = mem_alloc(SOURCE_HASH_CHUNK);
+    if (!block) return mem_error(err, "standard input", SOURCE_HASH_CHUNK);
+    enum status st = ST_OK;
+    ssize_t n = 1;
+    for (bool first = true; st == ST_OK && n;) {
+        n = read(STDIN_FILENO, block, SOURCE_HASH_CHUNK);
+        if (n < 0 && errno == EINTR) continue;
+        if (n < 0) st = error_set(err, ST_NOINPUT, "standard input: %s", strerror(errno));
+        if (st == ST_OK && first) st = check_input(block, n, err);
+        if (st == ST_OK && n) st = source_pack_add(pack, block, (size_t)n, err);
+        first = false;
+    }
+    mem_free(block);
+    return st;
+}
+
+/* A name that begins with "-" would be an option. */
+static const char *safe_name(const char *file, char *room, size_t size)
+{
+    if (file[0] != '-') return file;
+    snprintf(room, size, "./%s", file);
+    return room;
+}
+
+static enum status run_command(const struct source_cfg *source, const char *file,
+                               struct source_pack *pack, struct error *err)
+{
+    static const char place[] = "{file}";
+    const struct list_cfg *command = &source->command;
+    char dashed[PATH_MAX + 8];
+    const char *name = safe_name(file, dashed, sizeof dashed);
+    struct arena *arena;
+    TRY(arena_create(&arena, err));
+    const char **argv = arena_take(arena, command->n, sizeof *argv);
+    enum status st = argv ? ST_OK : mem_error(err, "command", command->n * sizeof *argv);
+    for (size_t i = 0; st == ST_OK && i < command->n; i++) {
+        const char *at = strstr(command->v[i], place);
+        int before = at ? (int)(at - command->v[i]) : 0;
+        argv[i] = at ? arena_printf(arena, "%.*s%s", before, command->v[i],
+                                    before ? file : name)
+                     : command->v[i];
+        if (!argv[i]) st = mem_error(err, "command", strlen(file));
+    }
+    bool alone = source_is_command(source);
+    struct raw_command c = {argv, command->n, NULL, alone ? "data.command" : file,
+                            take, pack};
+    int code;
+    if (st == ST_OK) st = raw_command_run(&c, &code, err);
+    arena_destroy(arena);
+    return st;
+}
+
+static enum status fill(const struct source_cfg *source, enum kind kind, const char *file,
+                        int fd, struct raw_made *out, struct error *err)
+{
+    struct source_pack *pack;
+    TRY(source_pack_open(fd, &pack, err));
+    enum status st = kind == OF_STREAM    ? read_input(pack, err)
+                     : kind == OF_ITEMS   ? raw_items_write(source, file, take, pack, err)
+                     : kind == OF_COMMAND ? run_command(source, file, pack, err)
+                                          : raw_parquet_read(file, file, take, pack, err);
+    if (st == ST_OK) st = source_pack_end(pack, &out->bytes, &out->hash, err);
+    source_pack_close(pack);
+    return st;
+}
+
+/* ---- where it is ---- */
+
+static void make_folders(const char *path)
+{
+    char part[PATH_MAX];
+    snprintf(part, sizeof part, "%s/", path);
+    for (char *slash = part + 1; (slash = strchr(slash, '/')); slash++) {
+        *slash = '\0';
+        mkdir(part, 0777); /* what fails is seen when a file is made there */
+        *slash = '/';
+    }
+}
+
+/* A file without a name: in data.cache, where there is room, else where such files go. */
+static enum status make_nameless(const struct source_cfg *source, enum kind kind,
+                                 const char *file, struct made *m, struct error *err)
+{
+    const char *temporary = getenv("TMPDIR");
+    const char *folders[] = {source->cache, temporary, "/var/tmp", "/tmp"};
+    int fd = -1;
+    for (size_t i = 0; i < sizeof folders / sizeof *folders && fd < 0; i++)
+        if (folders[i] && *folders[i])
+            fd = open(folders[i], O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return error_set(err, ST_CANTCREATE, "%s: no folder for a temporary file: %s",
+                         file, strerror(errno));
+    snprintf(m->path, sizeof m->path, "/proc/self/fd/%d", fd);
+    enum status st = fill(source, kind, file, fd, &m->text, err);
+    if (st != ST_OK) close(fd);
+    return st;
+}
+
+/* KEY.rows is the text, KEY.known says how long it is and how long its file; it comes last. */
+static bool find_kept(struct made *m, const char *known)
+{
+    FILE *f = fopen(known, "re");
+    uint64_t size = 0;
+    struct stat s;
+    bool ok = f && fscanf(f, "%" SCNu64 " %" SCNx64 " %" SCNx64 " %" SCNu64,
+                          &m->text.bytes, &m->text.hash.a, &m->text.hash.b, &size) == 4;
+    if (f) fclose(f);
+    return ok && stat(m->path, &s) == 0 && (uint64_t)s.st_size == size;
+}
+
+static void say_known(const struct made *m, const char *known, uint64_t size)
+{
+    char temporary[PATH_MAX + 96];
+    snprintf(temporary, sizeof temporary, "%s.%08x", known, unique_number());
+    FILE *f = fopen(temporary, "we");
+    if (!f) return;
+    bool ok = fprintf(f, "%" PRIu64 " %016" PRIx64 " %016" PRIx64 " %" PRIu64 "\n",
+                      m->text.bytes, m->text.hash.a, m->text.hash.b, size) > 0;
+    ok &= fclose(f) == 0;
+    if (!ok || rename(temporary, known)) unlink(temporary);
+}
+
+static enum status make_kept(const struct source_cfg *source, enum kind kind,
+                             const char *file, const struct source_hash *key,
+                             struct made *m, struct error *err)
+{
+    char known[PATH_MAX + 64], temporary[PATH_MAX + 96];
+    snprintf(m->path, sizeof m->path, "%s/%016" PRIx64 "%016" PRIx64 ".rows",
+             source->cache, key->a, key->b);
+    snprintf(known, sizeof known, "%s/%016" PRIx64 "%016" PRIx64 ".known", source->cache,
+             key->a, key->b);
+    if (find_kept(m, known)) return ST_OK;
+    snprintf(temporary, sizeof temporary, "%s.%08x", m->path, unique_number());
+    make_folders(source->cache);
+    int fd = open(temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    if (fd < 0) return make_nameless(source, kind, file, m, err);
+    struct stat s = {0};
+    enum status st = fill(source, kind, file, fd, &m->text, err);
+    if (st == ST_OK && (fdatasync(fd) || fstat(fd, &s) || rename(temporary, m->path)))
+        st = error_set(err, ST_IO, "%s: %s", m->path, strerror(errno));
+    close(fd);
+    if (st == ST_OK)
+        say_known(m, known, (uint64_t)s.st_size);
+    else
+        unlink(temporary);
+    return st;
+}
+
+static enum status make(const struct source_cfg *source, enum kind kind, const char *file,
+                        struct made *m, struct error *err)
+{
+    struct source_hash key;
+    bool keep = source->cache && strcmp(file, SOURCE_STREAM) != 0 &&
+                keep_key(source, kind, file, &key);
+    enum status st = keep ? make_kept(source, kind, file, &key, m, err)
+                          : make_nameless(source, kind, file, m, err);
+    if (st == ST_IO && source->cache)
+        return error_wrap(err, st, "%s: the text of its rows, in data.cache", file);
+    return st;
+}
+
+/* ---- asking ---- */
+
+static struct made *look_up(const struct source_cfg *source, enum kind kind,
+                            const char *file, struct source_hash *key)
+{
+    static const struct source_cfg nothing = {0};
+    *key = source_hash_contents();
+    add_recipe(key, kind == OF_STREAM ? &nothing : source, kind, file);
+    add_state(key, file);
+    struct made *m = all;
+    while (m && (m->key.a != key->a || m->key.b != key->b)) m = m->next;
+    return m;
+}
+
+static enum status find_or_make(const struct source_cfg *source, enum kind kind,
+                                const char *file, const struct raw_made **out,
+                                struct error *err)
+{
+    struct source_hash key;
+    struct made *m = look_up(source, kind, file, &key);
+    if (!m) {
+        m = mem_zeroed(1, sizeof *m);
+        if (!m) return mem_error(err, file, sizeof *m);
+        m->key = key;
+        m->text.path = m->path;
+        enum status st = make(source, kind, file, m, err);
+        if (st != ST_OK) {
+            mem_free(m);
+            return st;
+        }
+        m->next = all;
+        all = m;
+    }
+    *out = &m->text;
+    return ST_OK;
+}
+
+enum status raw_made_find(const struct raw_form *form, const char *file,
+                          const struct raw_made **out, struct error *err)
+{
+    const struct source_cfg *source = form->rows;
+    enum kind kind = kind_of(source, file);
+    *out = NULL;
+    if ((kind == OF_PARQUET) != form->parquet && !is_empty(file))
+        return error_set(
+            err, ST_DATA,
+            "%s: is %s file, and %s is %s: the files of a source are of one kind", file,
+            form->parquet ? "no Parquet" : "a Parquet", form->first,
+            form->parquet ? "one" : "none");
+    if (kind == AS_IS) return ST_OK;
+    pthread_mutex_lock(&lock);
+    enum status st = find_or_make(source, kind, file, out, err);
+    pthread_mutex_unlock(&lock);
+    return st;
+}
+
+enum status raw_made_path(const struct raw_form *form, const char *file,
+                          const char **path, struct error *err)
+{
+    const struct raw_made *made;
+    TRY(raw_made_find(form, file, &made, err));
+    *path = made ? made->path : file;
+    return ST_OK;
+}
+
+bool raw_made_is_kept(const struct raw_form *form, const char *file)
+{
+    const struct source_cfg *source = form->rows;
+    struct source_hash key;
+    enum kind kind = kind_of(source, file);
+    return kind != AS_IS && source->cache && strcmp(file, SOURCE_STREAM) != 0 &&
+           keep_key(source, kind, file, &key);
+}
+
+uint64_t raw_made_bytes(const struct source_cfg *source, const char *file)
+{
+    struct source_hash key;
+    struct stat s;
+    source = made_of(source);
+    enum kind kind = kind_of(source, file);
+    pthread_mutex_lock(&lock);
+    struct made *m = kind == AS_IS ? NULL : look_up(source, kind, file, &key);
+    pthread_mutex_unlock(&lock);
+    return stat(m ? m->path : file, &s) ? 0 : (uint64_t)s.st_size;
+}

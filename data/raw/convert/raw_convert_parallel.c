@@ -1,0 +1,46 @@
+/* Text that several processes make before one of them reads it. */
+#include <sys/stat.h>
+
+#include "common/base/mem.h"
+#include "data/raw/raw.h"
+#include "data/raw/convert/raw_convert.h"
+
+static size_t least(const uint64_t *bytes, size_t n)
+{
+    size_t part = 0;
+    for (size_t i = 1; i < n; i++)
+        if (bytes[i] < bytes[part]) part = i;
+    return part;
+}
+
+/* Every process goes through all files, so that all come to the same parts. */
+static enum status make_part(const struct raw_form *form, const char *const *files,
+                             size_t n, size_t part, uint64_t *bytes, size_t n_parts,
+                             struct error *err)
+{
+    for (size_t i = 0; i < n; i++) {
+        struct stat s;
+        const struct raw_made *made;
+        size_t whose = least(bytes, n_parts);
+        bytes[whose] += 1 + (stat(files[i], &s) ? 0 : (uint64_t)s.st_size);
+        if (whose == part && raw_made_is_kept(form, files[i]))
+            TRY(raw_made_find(form, files[i], &made, err));
+    }
+    return ST_OK;
+}
+
+enum status raw_made_share(const struct source_cfg *source, size_t part, size_t n_parts,
+                           struct error *err)
+{
+    const char **files;
+    size_t n;
+    struct raw_form form;
+    TRY(raw_expand(source, &files, &n, err));
+    uint64_t *bytes = mem_zeroed(n_parts, sizeof *bytes);
+    enum status st = bytes ? raw_made_form(source, files, n, &form, err)
+                           : mem_error(err, "parts of files", n_parts * sizeof *bytes);
+    if (st == ST_OK) st = make_part(&form, files, n, part, bytes, n_parts, err);
+    mem_free(bytes);
+    mem_free(files);
+    return st;
+}

@@ -1,0 +1,279 @@
+#include "data/raw/convert/raw_items.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/hash.h"
+#include "common/base/mem.h"
+#include "common/base/containers/buffer.h"
+#include "common/base/text/nearest.h"
+#include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
+#include "data/raw/raw_reader.h"
+
+enum { ENOUGH_BYTES = 1 << 16 };
+
+struct source_cfg raw_items_source(const struct source_cfg *rows)
+{
+    struct source_cfg s = *rows;
+    s.format = SOURCE_CSV;
+    s.columns = s.command = (struct list_cfg){0};
+    s.header = true;
+    s.delimiter = ",";
+    s.skip_lines = 0;
+    s.encoding = ENCODING_UTF8;
+    s.quotes = QUOTES_DOUBLE;
+    s.backslash = s.short_rows = false;
+    s.items.rows = rows;
+    return s;
+}
+
+static void hash_list(struct source_hash *h, const struct list_cfg *list)
+{
+    source_hash_add(h, &list->n, sizeof list->n);
+    for (size_t i = 0; i < list->n; i++) source_hash_text(h, list->v[i]);
+}
+
+void raw_items_hash(struct source_hash *h, const struct source_cfg *rows)
+{
+    const struct items_cfg *items = &rows->items;
+    char text[256];
+    snprintf(text, sizeof text, "items %d %d %zu %d %d %d %d %d %d", (int)rows->format,
+             rows->header, rows->skip_lines, rows->trim, (int)rows->encoding,
+             (int)rows->quotes, rows->backslash, rows->short_rows,
+             values_normalized(rows->values));
+    source_hash_text(h, text);
+    source_hash_text(h, rows->delimiter ? rows->delimiter : "");
+    hash_list(h, &rows->columns);
+    hash_list(h, &rows->missing);
+    source_hash_text(h, items->of);
+    source_hash_text(h, items->split);
+    source_hash_text(h, items->name);
+    for (size_t i = 0; i < items->in.n; i++) {
+        source_hash_text(h, items->in.key[i]);
+        source_hash_text(h, items->in.value[i]);
+    }
+}
+
+/* Ids of a list, sorted. */
+struct ids {
+    uint64_t *v;
+    size_t n, max;
+};
+
+struct writing {
+    struct source_cfg rows; /* without `items` */
+    const struct items_cfg *items;
+    struct raw_names there; /* columns of the file */
+    const char **names; /* [n]: the list, those it is compared with, then other columns */
+    size_t n, n_lists;
+    struct raw_reader *reader;
+    struct ids *in; /* [n_lists] the first is not used */
+    char *room;     /* of items with escapes */
+    size_t max_room;
+    struct buffer same, out; /* a row's other columns; text */
+    enum status (*take)(void *arg, const char *bytes, size_t n, struct error *err);
+    void *arg;
+};
+
+/* ---- columns ---- */
+
+static enum status no_list(const struct writing *w, const char *file, const char *name,
+                           struct error *err)
+{
+    config_fail(err, w->rows.at, "items: %s has no column '%s'", file, name);
+    const char *near = nearest_word(name, w->there.v, w->there.n);
+    if (near) return error_hint(err, ST_USAGE, "the nearest column is '%s'", near);
+    return error_hint(err, ST_USAGE,
+                      "rows without a list are read without `items`, as with --set "
+                      "data.train.items=null");
+}
+
+/* Is it a list, or a name that the rows get anew? */
+static bool is_taken(const struct writing *w, const char *name)
+{
+    bool taken = !strcmp(name, w->items->name);
+    for (size_t i = 0; i < w->n_lists; i++) taken |= !strcmp(name, w->names[i]);
+    for (size_t i = 0; i < w->items->in.n; i++)
+        taken |= !strcmp(name, w->items->in.key[i]);
+    return taken;
+}
+
+static enum status list_columns(struct writing *w, const char *file, struct error *err)
+{
+    const struct raw_wanted want = {.source = &w->rows};
+    TRY(raw_names_init(&w->there, err));
+    TRY(raw_reader_names(&want, &w->there, err));
+    w->n_lists = 1 + w->items->in.n;
+    w->names = mem_array(w->n_lists + w->there.n, sizeof *w->names);
+    w->in = mem_zeroed(w->n_lists, sizeof *w->in);
+    if (!w->names || !w->in)
+        return mem_error(err, "items", w->there.n * sizeof *w->names);
+    for (size_t i = 0; i < w->n_lists; i++) {
+        w->names[w->n++] = i ? w->items->in.value[i - 1] : w->items->of;
+        if (raw_names_find(&w->there, raw_text_of(w->names[i])) == SIZE_MAX)
+            return no_list(w, file, w->names[i], err);
+    }
+    for (size_t i = 0; i < w->there.n; i++)
+        if (!is_taken(w, w->there.v[i])) w->names[w->n++] = w->there.v[i];
+    return ST_OK;
+}
+
+/* ---- text ---- */
+
+static void put_cell(struct buffer *b, struct text t)
+{
+    bool plain = true;
+    for (size_t i = 0; i < t.n && plain; i++) plain = !strchr(",\"\n\r", t.s[i]);
+    if (plain) {
+        buffer_add(b, t.s, t.n);
+        return;
+    }
+    buffer_puts(b, "\"");
+    for (size_t i = 0; i < t.n; i++) {
+        if (t.s[i] == '"') buffer_puts(b, "\"");
+        buffer_add(b, t.s + i, 1);
+    }
+    buffer_puts(b, "\"");
+}
+
+static void put_header(struct writing *w)
+{
+    put_cell(&w->out, raw_text_of(w->items->name));
+    for (size_t i = 0; i < w->items->in.n; i++) {
+        buffer_puts(&w->out, ",");
+        put_cell(&w->out, raw_text_of(w->items->in.key[i]));
+    }
+    for (size_t i = w->n_lists; i < w->n; i++) {
+        buffer_puts(&w->out, ",");
+        put_cell(&w->out, raw_text_of(w->names[i]));
+    }
+    buffer_puts(&w->out, "\n");
+}
+
+static enum status give(struct writing *w, size_t enough, struct error *err)
+{
+    if (w->out.failed || w->same.failed) return mem_error(err, "items", w->out.capacity);
+    if (w->out.n < enough) return ST_OK;
+    size_t n = w->out.n;
+    w->out.n = 0;
+    return n ? w->take(w->arg, w->out.text, n, err) : ST_OK;
+}
+
+/* ---- rows ---- */
+
+static int compare_ids(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+    return (x > y) - (x < y);
+}
+
+static uint64_t id_of(const struct writing *w, struct text item)
+{
+    char buf[VALUES_ID];
+    item = values_id_by(w->rows.values, item, buf);
+    return hash_id(item.s, item.n);
+}
+
+static enum status make_room(struct writing *w, size_t n, struct error *err)
+{
+    if (n <= w->max_room) return ST_OK;
+    char *room = mem_resize(w->room, 2 * n, 1);
+    if (!room) return mem_error(err, "items", 2 * n);
+    w->room = room;
+    w->max_room = 2 * n;
+    return ST_OK;
+}
+
+static enum status read_ids(struct writing *w, const struct raw_field *f, struct ids *ids,
+                            struct error *err)
+{
+    struct text item;
+    ids->n = 0;
+    if (!f->n) return ST_OK;
+    TRY(make_room(w, f->v[0].n, err));
+    struct values_items i = values_items(f->v[0], w->items->split);
+    while (values_next(&i, w->room, &item)) {
+        if (ids->n == ids->max) {
+            size_t max = 2 * ids->max + 64;
+            uint64_t *v = mem_resize(ids->v, max, sizeof *v);
+            if (!v) return mem_error(err, "items", max * sizeof *v);
+            ids->v = v;
+            ids->max = max;
+        }
+        ids->v[ids->n++] = id_of(w, item);
+    }
+    if (ids->n) qsort(ids->v, ids->n, sizeof *ids->v, compare_ids);
+    return ST_OK;
+}
+
+static enum status write_row(struct writing *w, const struct raw_field *fields,
+                             struct error *err)
+{
+    const struct list_cfg *missing = &w->rows.missing;
+    struct text item;
+    if (!fields[0].n) return ST_OK;
+    for (size_t i = 1; i < w->n_lists; i++) TRY(read_ids(w, &fields[i], &w->in[i], err));
+    w->same.n = 0;
+    for (size_t i = w->n_lists; i < w->n; i++) {
+        buffer_puts(&w->same, ",");
+        if (fields[i].n)
+            put_cell(&w->same, fields[i].v[0]);
+        else if (missing->n)
+            put_cell(&w->same, raw_text_of(missing->v[0]));
+    }
+    TRY(make_room(w, fields[0].v[0].n, err));
+    struct values_items items = values_items(fields[0].v[0], w->items->split);
+    while (values_next(&items, w->room, &item)) {
+        uint64_t id = id_of(w, item);
+        put_cell(&w->out, item);
+        for (size_t i = 1; i < w->n_lists; i++) {
+            const struct ids *in = &w->in[i];
+            bool is_in = in->n && bsearch(&id, in->v, in->n, sizeof id, compare_ids);
+            buffer_puts(&w->out, is_in ? ",1" : ",0");
+        }
+        if (w->same.n) buffer_add(&w->out, w->same.text, w->same.n);
+        buffer_puts(&w->out, "\n");
+        TRY(give(w, ENOUGH_BYTES, err));
+    }
+    return ST_OK;
+}
+
+static enum status write_all(struct writing *w, const char *file, struct error *err)
+{
+    struct bad_rows none = {.max = 0};
+    bool got = true;
+    TRY(list_columns(w, file, err));
+    const struct raw_wanted want = {.source = &w->rows, .names = w->names, .n = w->n};
+    enum status st = raw_reader_open(&want, &none, &w->reader, err);
+    put_header(w);
+    while (st == ST_OK) {
+        st = raw_reader_next(w->reader, &got, err);
+        if (st != ST_OK || !got) break;
+        st = write_row(w, raw_reader_fields(w->reader), err);
+    }
+    return st == ST_OK ? give(w, 0, err) : st;
+}
+
+enum status raw_items_write(const struct source_cfg *rows, const char *file,
+                            enum status (*take)(void *arg, const char *bytes, size_t n,
+                                                struct error *err),
+                            void *arg, struct error *err)
+{
+    struct writing w = {.rows = *rows, .items = &rows->items, .take = take, .arg = arg};
+    w.rows.items = (struct items_cfg){0};
+    w.rows.where = (struct text_cfg){0};
+    w.rows.files = (struct list_cfg){&file, 1, rows->files.at};
+    w.rows.as_listed = true;
+    enum status st = write_all(&w, file, err);
+    raw_reader_close(w.reader);
+    raw_names_close(&w.there);
+    for (size_t i = 0; w.in && i < w.n_lists; i++) mem_free(w.in[i].v);
+    mem_free(w.in);
+    mem_free(w.names);
+    mem_free(w.room);
+    buffer_close(&w.same);
+    buffer_close(&w.out);
+    return st;
+}

@@ -1,0 +1,442 @@
+/* Records of csv and tsv: header, quoted cells over several lines, field counts. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/compiler.h"
+#include "common/base/mem.h"
+#include "common/base/text/nearest.h"
+#include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
+#include "data/raw/raw_reader.h"
+#include "data/raw/format/raw_split.h"
+
+enum { FIRST_CELLS = 64, NAME_IN_MESSAGE = 64 };
+
+struct raw_csv {
+    struct raw_wanted want;
+    struct raw_split split; /* cells [n_fields + 1] while rows are read */
+    struct text header;     /* line of the file just begun; empty without */
+    bool by_header;         /* its names say where columns are */
+    size_t n_fields;        /* cells of a good row */
+    size_t number;          /* a column that held a number on the first good row; SIZE_MAX: none */
+    bool has_row;
+    uint32_t *place;        /* [n] wanted column -> cell */
+    const struct list_cfg **missing; /* [n] */
+    struct text *texts;              /* [n] */
+    struct raw_field *fields;        /* [n] */
+};
+
+static const char *delimiter_of(const struct source_cfg *s)
+{
+    if (s->delimiter && s->delimiter[0]) return s->delimiter;
+    return s->format == SOURCE_TSV ? "\t" : ",";
+}
+
+enum status raw_csv_create(const struct raw_wanted *want, struct raw_csv **out,
+                           struct error *err)
+{
+    size_t n = want->n;
+    struct raw_csv *c = mem_zeroed(1, sizeof *c);
+    if (!c) return mem_error(err, "csv reader", sizeof *c);
+    c->want = *want;
+    c->split.delimiter = delimiter_of(want->source);
+    c->split.n_delimiter = strlen(c->split.delimiter);
+    c->split.trim = want->source->trim;
+    c->split.plain = want->source->quotes == QUOTES_NONE;
+    c->split.backslash = want->source->backslash;
+    c->place = mem_zeroed(n, sizeof *c->place);
+    c->missing = mem_zeroed(n, sizeof *c->missing);
+    c->texts = mem_zeroed(n, sizeof *c->texts);
+    c->fields = mem_zeroed(n, sizeof *c->fields);
+    if (!c->place || !c->missing || !c->texts || !c->fields) {
+        raw_csv_destroy(c);
+        return mem_error(err, "csv columns", n * sizeof *c->fields);
+    }
+    for (size_t i = 0; i < n; i++) {
+        c->fields[i].v = &c->texts[i];
+        c->missing[i] =
+            want->missing && want->missing[i] ? want->missing[i] : &want->source->missing;
+    }
+    *out = c;
+    return ST_OK;
+}
+
+void raw_csv_destroy(struct raw_csv *c)
+{
+    if (!c) return;
+    mem_free(c->split.cells);
+    mem_free(c->place);
+    mem_free(c->missing);
+    mem_free(c->texts);
+    mem_free(c->fields);
+    mem_free(c);
+}
+
+static enum status reserve_cells(struct raw_csv *c, size_t n, struct error *err)
+{
+    if (n <= c->split.capacity) return ST_OK;
+    struct raw_cell *cells = mem_resize(c->split.cells, n, sizeof *cells);
+    if (!cells) return mem_error(err, "csv cells", n * sizeof *cells);
+    c->split.cells = cells;
+    c->split.capacity = n;
+    return ST_OK;
+}
+
+/* Cells of the header line, however many there are. */
+static enum status split_header(struct raw_csv *c, const char *path, uint64_t line,
+                                struct error *err)
+{
+    TRY(reserve_cells(c, FIRST_CELLS, err));
+    enum raw_split_end end = raw_split(&c->split, c->header);
+    if (end == SPLIT_DONE && c->split.n > c->split.capacity) {
+        TRY(reserve_cells(c, c->split.n, err));
+        end = raw_split(&c->split, c->header);
+    }
+    if (end == SPLIT_DONE) return ST_OK;
+    error_set(err, ST_DATA, "%s:%llu:%zu: broken quote in the header line", path,
+              (unsigned long long)line, c->split.at + 1);
+    if (*c->header.s != '{') return ST_DATA;
+    return error_hint(err, ST_DATA, "it looks like JSON Lines: set format: jsonl beside `files`");
+}
+
+/* Cells of the header line, 0 when its quotes are broken. */
+static size_t count_header(struct raw_csv *c)
+{
+    return raw_split(&c->split, c->header) == SPLIT_DONE ? c->split.n : 0;
+}
+
+static struct text header_name(struct raw_csv *c, size_t i)
+{
+    struct text t = raw_split_text(&c->split, &c->split.cells[i], (char *)c->header.s);
+    return values_normalized(c->want.source->values) ? values_trim(t) : t;
+}
+
+static struct text name_of(struct raw_csv *c, size_t i)
+{
+    return c->by_header ? header_name(c, i) : raw_text_of(c->want.source->columns.v[i]);
+}
+
+/* Is each name of the header one of `columns`, too? Then the file has its own order. A name
+ * that is empty there says nothing, as that of the index that pandas writes. */
+static bool header_has_order(struct raw_csv *c)
+{
+    const struct list_cfg *listed = &c->want.source->columns;
+    bool moved = false;
+    if (c->split.n != listed->n) return false;
+    for (size_t i = 0; i < listed->n; i++) {
+        struct text name = header_name(c, i);
+        size_t k = 0;
+        while (k < listed->n && !raw_text_equal(raw_text_of(listed->v[k]), name)) k++;
+        if (name.n && k == listed->n) return false;
+        /* A name met twice is listed under another one: the places count. */
+        if (name.n && k != i && raw_text_equal(header_name(c, k), name)) return false;
+        moved |= name.n && k != i;
+    }
+    return moved;
+}
+
+enum status raw_csv_names(struct raw_csv *c, struct raw_names *out, struct error *err)
+{
+    size_t place;
+    for (size_t i = 0; i < c->n_fields; i++) {
+        struct text name = name_of(c, i);
+        /* Nobody can ask for the others. */
+        if (name.n && raw_text_is_utf8(name)) TRY(raw_names_add(out, name, &place, err));
+    }
+    return ST_OK;
+}
+
+bool raw_csv_header_fault(const struct raw_csv *c, struct raw_fault *fault)
+{
+    if (c->want.source->columns.n) return false;
+    for (size_t i = 0; i < c->n_fields; i++) {
+        const struct raw_cell *cell = &c->split.cells[i];
+        struct text name = {c->header.s + cell->begin, cell->end - cell->begin};
+        if (raw_text_is_utf8(name)) continue;
+        snprintf(fault->why, sizeof fault->why, "invalid UTF-8 in a column's name");
+        fault->offset = cell->begin;
+        fault->excerpt = name;
+        return true;
+    }
+    return false;
+}
+
+static enum status no_column(struct raw_csv *c, const char *path, const char *name,
+                             struct error *err)
+{
+    struct raw_names known;
+    TRY(raw_names_init(&known, err));
+    enum status st = raw_csv_names(c, &known, err);
+    if (st == ST_OK) {
+        st = error_set(err, ST_DATA, "%s: has no column '%s'", path, name);
+        const char *near = nearest_word(name, known.v, known.n);
+        if (near) error_hint(err, st, "the nearest column is '%s'", near);
+    }
+    raw_names_close(&known);
+    return st;
+}
+
+/* Where the wanted columns stand in this file. */
+static enum status find_columns(struct raw_csv *c, const char *path, struct error *err)
+{
+    for (size_t i = 0; i < c->want.n; i++) {
+        struct text wanted = raw_text_of(c->want.names[i]);
+        size_t found = SIZE_MAX;
+        for (size_t k = 0; k < c->n_fields; k++) {
+            struct text name = name_of(c, k);
+            if (!raw_text_equal(name, wanted)) continue;
+            if (found != SIZE_MAX)
+                return error_set(err, ST_DATA, "%s: has two columns '%s'", path,
+                                 c->want.names[i]);
+            found = k;
+        }
+        if (found == SIZE_MAX) return no_column(c, path, c->want.names[i], err);
+        c->place[i] = (uint32_t)found;
+    }
+    return ST_OK;
+}
+
+static enum status binary_header(const char *path, uint64_t line, size_t column, struct error *err)
+{
+    error_set(err, ST_DATA, "%s:%llu:%zu: the header line is binary data: a zero byte", path,
+              (unsigned long long)line, column);
+    return error_hint(err, ST_DATA, "text is read, plain or compressed by gz, zst, lz4, xz or bz2, "
+                                    "not tar or zip; for UTF-16 without a byte order mark set "
+                                    "data.encoding: utf-16");
+}
+
+enum status raw_csv_begin(struct raw_csv *c, const char *path, struct source_lines *lines,
+                          enum source_line *kind, struct text *record, struct error *err)
+{
+    const struct source_cfg *source = c->want.source;
+    *kind = LINE_OK;
+    c->header = (struct text){"", 0};
+    if (!source->header && !source->columns.n)
+        return error_hint(
+            err, error_set(err, ST_USAGE, "%s: no header line and no columns", path),
+            "list the columns' names under `columns:`, or set `header: true`");
+    if (source->header) {
+        do TRY(source_lines_next(lines, kind, record, err));
+        while (*kind == LINE_OK && record->n == 0);
+        if (*kind == LINE_TOO_LONG)
+            return error_set(err, ST_DATA,
+                             "%s:%llu: the header line is longer than 1 MiB", path,
+                             (unsigned long long)source_lines_number(lines));
+        if (*kind != LINE_OK) return ST_OK;
+        const char *zero = memchr(record->s, '\0', record->n);
+        if (zero)
+            return binary_header(path, source_lines_number(lines), (size_t)(zero - record->s) + 1,
+                                 err);
+        c->header = *record;
+    }
+    c->by_header = !source->columns.n;
+    if (source->header && (c->by_header || source->columns.n == count_header(c))) {
+        TRY(split_header(c, path, source_lines_number(lines), err));
+        c->by_header |= header_has_order(c);
+    }
+    c->n_fields = c->by_header ? c->split.n : source->columns.n;
+    TRY(find_columns(c, path, err));
+    return reserve_cells(c, c->n_fields + 1, err);
+}
+
+/* ---- quotes that are letters ---- */
+
+static void look_at_row(struct raw_csv *c, struct text record)
+{
+    struct value v;
+    c->has_row = true;
+    c->number = SIZE_MAX;
+    for (size_t i = 0; i < c->n_fields; i++) {
+        const struct raw_cell *cell = &c->split.cells[i];
+        if (text_number((struct text){record.s + cell->begin, cell->end - cell->begin}, &v)) c->number = i;
+    }
+}
+
+/* Is the line a row when its quotes are letters? Commas stand in texts, too: a number must be
+ * where other rows have one. Tabs do not. */
+static bool is_plain_row(struct raw_csv *c, struct text line)
+{
+    struct value v;
+    if (line.n && line.s[line.n - 1] == '\r') line.n--;
+    if (raw_split(&c->split, line) != SPLIT_DONE || c->split.n != c->n_fields) return false;
+    if (c->number == SIZE_MAX) return c->split.delimiter[0] == '\t';
+    const struct raw_cell *cell = &c->split.cells[c->number];
+    struct text t = {line.s + cell->begin, cell->end - cell->begin};
+    return t.n == 0 || text_number(t, &v);
+}
+
+/* May the quotes of this record be letters? A blank behind a closing quote, and in csv any text
+ * there, is rather a slip of the pen: such a row is refused. */
+static bool may_be_letters(const struct raw_csv *c, struct text record, enum raw_split_end end)
+{
+    if (c->split.plain || c->split.backslash || c->n_fields < 2) return false;
+    if (end == SPLIT_DONE) return memchr(record.s, '\n', record.n) != NULL;
+    if (c->split.delimiter[0] != '\t') return false;
+    size_t at = end == SPLIT_BROKEN ? c->split.at : 0;
+    while (end == SPLIT_BROKEN && at < record.n && record.s[at] == ' ') at++;
+    return end != SPLIT_BROKEN || (at < record.n && record.s[at] != '\t');
+}
+
+/* Each line that a quote took in is a row without it, or a line has text behind a quote: quotes
+ * are letters. The record is then its first line, split as such. */
+static bool take_plain(struct raw_csv *c, struct source_lines *lines, struct text *record, bool closed)
+{
+    if (!c->has_row) c->number = SIZE_MAX;
+    struct text rest = *record, first = {NULL, 0};
+    bool fits = true;
+    c->split.plain = true;
+    while (fits && rest.s) {
+        const char *end = memchr(rest.s, '\n', rest.n);
+        struct text line = {rest.s, end ? (size_t)(end - rest.s) : rest.n};
+        fits = is_plain_row(c, line);
+        if (!first.s) first = line;
+        if (!closed) break;
+        rest = end ? (struct text){end + 1, rest.n - line.n - 1} : (struct text){NULL, 0};
+    }
+    if (fits) {
+        if (first.n < record->n) source_lines_cut_back(lines);
+        if (first.n && first.n < record->n && first.s[first.n - 1] == '\r') first.n--;
+        *record = first;
+        raw_split(&c->split, first);
+    }
+    c->split.plain = false;
+    return fits;
+}
+
+/* The record is bad. When one of its further lines is a whole row by itself,
+ * the quote of the first line was never meant to reach that far: only the first
+ * line is bad, and reading goes on behind it. False when none is. */
+static bool give_up_quote(struct raw_csv *c, struct source_lines *lines,
+                          struct text record)
+{
+    const char *at = memchr(record.s, '\n', record.n);
+    while (at) {
+        struct text line = {at + 1, record.n - (size_t)(at + 1 - record.s)};
+        at = memchr(line.s, '\n', line.n);
+        if (at) line.n = (size_t)(at - line.s);
+        if (line.n && line.s[line.n - 1] == '\r') line.n--;
+        if (raw_split(&c->split, line) == SPLIT_DONE && c->split.n == c->n_fields) {
+            source_lines_cut_back(lines);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Split, taking in further lines while a quote is open. *cut: they are not in this piece. */
+static enum status split_record(struct raw_csv *c, struct source_lines *lines,
+                                struct text *record, enum raw_split_end *end, bool *cut,
+                                struct error *err)
+{
+    *cut = false;
+    *end = raw_split(&c->split, *record);
+    while (*end == SPLIT_OPEN) {
+        size_t before = record->n;
+        enum source_line kind;
+        TRY(source_lines_extend(lines, &kind, record, err));
+        *cut = kind == LINE_CUT;
+        if (kind != LINE_OK) break;
+        if (memchr(record->s + before, '\0', record->n - before)) break;
+        *end = raw_split_more(&c->split, *record);
+    }
+    return ST_OK;
+}
+
+static void describe(const struct raw_csv *c, enum raw_split_end end, struct text record,
+                     struct raw_fault *fault)
+{
+    fault->excerpt = record;
+    if (end == SPLIT_OPEN) {
+        snprintf(fault->why, sizeof fault->why, "broken quote: it is never closed");
+        fault->offset = c->split.open.begin - 1;
+    } else if (end == SPLIT_BROKEN) {
+        snprintf(fault->why, sizeof fault->why, "broken quote: text behind its end");
+        fault->offset = c->split.at;
+    } else {
+        size_t n = c->split.n;
+        snprintf(fault->why, sizeof fault->why, "%zu columns, %zu expected", n,
+                 c->n_fields);
+        fault->offset = n > c->n_fields ? c->split.cells[c->n_fields].begin : record.n;
+    }
+}
+
+static bool is_spaces(struct text t)
+{
+    size_t i = 0;
+    while (i < t.n && t.s[i] == ' ') i++;
+    return i == t.n;
+}
+
+/* `short_rows`: cells that were cut off at the end of a record of n bytes are empty. */
+static void fill_up(struct raw_csv *c, size_t n)
+{
+    const struct raw_cell empty = {.begin = (uint32_t)n, .end = (uint32_t)n};
+    while (c->split.n < c->n_fields) c->split.cells[c->split.n++] = empty;
+}
+
+enum status raw_csv_parse(struct raw_csv *c, struct source_lines *lines,
+                          struct text *record, enum raw_parsed *parsed,
+                          struct raw_fault *fault, struct error *err)
+{
+    if (c->n_fields > 1 && (record->n == 0 || is_spaces(*record))) {
+        *parsed = PARSED_BLANK;
+        return ST_OK;
+    }
+    enum raw_split_end end;
+    bool goes_on;
+    TRY(split_record(c, lines, record, &end, &goes_on, err));
+    if (goes_on) {
+        *parsed = PARSED_CUT;
+        return ST_OK;
+    }
+    if (UNLIKELY(may_be_letters(c, *record, end)))
+        end = take_plain(c, lines, record, end == SPLIT_DONE) ? SPLIT_DONE : raw_split(&c->split, *record);
+    if (end == SPLIT_DONE && c->want.source->short_rows) fill_up(c, record->n);
+    if (!c->has_row && end == SPLIT_DONE && c->split.n == c->n_fields) look_at_row(c, *record);
+    if (end != SPLIT_DONE || c->split.n != c->n_fields) {
+        *parsed = PARSED_BAD;
+        describe(c, end, *record, fault);
+        /* What the damage behind it took away is reported as that, once. */
+        bool cut = give_up_quote(c, lines, *record);
+        if (!cut && end == SPLIT_OPEN && source_lines_damage(lines))
+            *parsed = PARSED_BLANK;
+        return ST_OK;
+    }
+    const struct values_cfg *values = c->want.source->values;
+    bool loose = values_normalized(values) && !raw_text_is_ascii(*record);
+    *parsed = PARSED_ROW;
+    for (size_t i = 0; i < c->want.n; i++) {
+        struct raw_cell *cell = &c->split.cells[c->place[i]];
+        struct text *t = &c->texts[i];
+        *t = raw_split_text(&c->split, cell, (char *)record->s);
+        if (loose && values_is_loose(*t)) {
+            /* In the record, where another wanted column may look for it. */
+            cell->end = cell->begin + (uint32_t)values_compose((char *)record->s + cell->begin, cell->end - cell->begin);
+            *t = raw_split_text(&c->split, cell, (char *)record->s);
+        }
+        bool alone = c->missing[i] != &c->want.source->missing;
+        c->fields[i].n = values_take(values, c->missing[i], alone, t);
+    }
+    return ST_OK;
+}
+
+void raw_csv_set_number(struct raw_csv *c, bool has_row, size_t number)
+{
+    c->has_row = has_row;
+    c->number = number;
+}
+
+size_t raw_csv_number(const struct raw_csv *c)
+{
+    return c->number;
+}
+
+const struct raw_field *raw_csv_fields(const struct raw_csv *c)
+{
+    return c->fields;
+}
+
+size_t raw_csv_offset(const struct raw_csv *c, size_t column)
+{
+    return c->split.cells[c->place[column]].begin;
+}

@@ -1,0 +1,163 @@
+/* JSON Lines: an object a line, its members are columns. A member of an inner object is called
+ * "outer.inner", unless "outer" itself is a column, as a mapping of ids to weights is; an array, or
+ * such a mapping, is the text of a list, as a csv cell would hold it; null is missing. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "common/base/text/jsonin.h"
+#include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
+#include "data/raw/format/raw_cells.h"
+#include "data/raw/format/raw_lists.h"
+
+enum { NAME_BYTES = 1024 };
+
+struct raw_json {
+    struct raw_cells cells;
+    struct raw_lists lists;
+    struct raw_names
+        mappings; /* where names are collected: objects that are one column */
+    char *line;   /* the row's own copy, in which texts are decoded */
+    size_t capacity;
+    char name[NAME_BYTES]; /* of the member being read, with those around it */
+};
+
+/* Columns of which a feature wants ids with weights. */
+static enum status find_mappings(struct raw_json *j, const struct source_cfg *source,
+                                 struct error *err)
+{
+    size_t place;
+    TRY(raw_names_init(&j->mappings, err));
+    for (size_t i = 0; values_normalized(source->values) && i < source->n_features; i++) {
+        const struct feature_cfg *f = &source->features[i];
+        for (size_t k = 0; f->weight_split && k < (f->column ? 1 : f->names.n); k++)
+            TRY(raw_names_add(&j->mappings,
+                              raw_text_of(f->column ? f->column : f->names.v[k]), &place,
+                              err));
+    }
+    return ST_OK;
+}
+
+enum status raw_json_create(const struct raw_wanted *want, struct raw_json **out,
+                            struct error *err)
+{
+    struct raw_json *j = mem_zeroed(1, sizeof *j);
+    if (!j) return mem_error(err, "JSON reader", sizeof *j);
+    enum status st = raw_cells_init(&j->cells, want, err);
+    if (st == ST_OK) st = raw_lists_init(&j->lists, want->source, &j->cells.names, err);
+    if (st == ST_OK && want->collect) st = find_mappings(j, want->source, err);
+    if (st != ST_OK) {
+        raw_json_destroy(j);
+        return st;
+    }
+    *out = j;
+    return ST_OK;
+}
+
+void raw_json_destroy(struct raw_json *j)
+{
+    if (!j) return;
+    raw_cells_close(&j->cells);
+    raw_lists_close(&j->lists);
+    raw_names_close(&j->mappings);
+    mem_free(j->line);
+    mem_free(j);
+}
+
+static enum status read_members(struct raw_json *j, struct jsonin *r, size_t outer,
+                                struct error *err);
+
+static bool is_column(const struct raw_json *j, struct text name)
+{
+    return raw_names_find(&j->cells.names, name) != SIZE_MAX ||
+           (j->mappings.n && raw_names_find(&j->mappings, name) != SIZE_MAX);
+}
+
+/* A member whose name is j->name[0 .. n). */
+static enum status read_member(struct raw_json *j, struct jsonin *r, size_t n,
+                               struct error *err)
+{
+    struct text name = {j->name, n}, value;
+    if (jsonin_peek(r) == JSONIN_OBJECT && !is_column(j, name))
+        return read_members(j, r, n, err);
+    size_t place;
+    TRY(raw_cells_find(&j->cells, name, &place, err));
+    size_t from = r->at;
+    const char *split = place == SIZE_MAX ? NULL : j->lists.split[place];
+    if (place == SIZE_MAX) {
+        jsonin_skip(r);
+    } else if (split && jsonin_peek(r) == JSONIN_ARRAY) {
+        if (raw_lists_read(&j->lists, r, split, &value))
+            raw_cells_put(&j->cells, place, value, from);
+    } else if (raw_lists_value(r, &value)) {
+        raw_cells_put(&j->cells, place, value, (size_t)(value.s - j->line));
+    }
+    return ST_OK;
+}
+
+/* outer: bytes of the name of the object around it, 0 for the row itself. */
+static enum status read_members(struct raw_json *j, struct jsonin *r, size_t outer,
+                                struct error *err)
+{
+    struct text key;
+    jsonin_object(r);
+    while (jsonin_key(r, &key)) {
+        size_t from = outer ? outer + 1 : 0;
+        if (from + key.n > NAME_BYTES) {
+            jsonin_fault(r, "a column's name is longer than 1 KiB");
+            break;
+        }
+        if (outer) j->name[outer] = '.';
+        memcpy(j->name + from, key.s, key.n);
+        TRY(read_member(j, r, from + key.n, err));
+    }
+    return ST_OK;
+}
+
+static enum status copy_line(struct raw_json *j, struct text record, struct error *err)
+{
+    if (record.n >= j->capacity) {
+        char *line = mem_resize(j->line, 2 * record.n + 64, 1);
+        if (!line) return mem_error(err, "JSON line", 2 * record.n);
+        j->line = line;
+        j->capacity = 2 * record.n + 64;
+    }
+    memcpy(j->line, record.s, record.n);
+    j->line[record.n] = '\0';
+    return ST_OK;
+}
+
+enum status raw_json_parse(struct raw_json *j, struct text record,
+                           enum raw_parsed *parsed, struct raw_fault *fault,
+                           struct error *err)
+{
+    struct jsonin r;
+    *parsed = PARSED_BLANK;
+    if (raw_text_trim(record).n == 0) return ST_OK;
+    TRY(copy_line(j, record, err));
+    TRY(raw_lists_begin(&j->lists, record.n, err));
+    raw_cells_clear(&j->cells);
+    jsonin_open(&r, j->line, record.n);
+    if (jsonin_peek(&r) == JSONIN_OBJECT)
+        TRY(read_members(j, &r, 0, err));
+    else
+        jsonin_fault(&r, "an object is expected, { and members");
+    jsonin_end(&r);
+    *parsed = r.why ? PARSED_BAD : PARSED_ROW;
+    if (!r.why) return ST_OK;
+    snprintf(fault->why, sizeof fault->why, "no JSON: %s", r.why);
+    fault->offset = r.at < record.n ? r.at : record.n - 1;
+    fault->excerpt = (struct text){record.s + fault->offset, record.n - fault->offset};
+    return ST_OK;
+}
+
+const struct raw_field *raw_json_fields(const struct raw_json *j)
+{
+    return j->cells.fields;
+}
+
+size_t raw_json_offset(const struct raw_json *j, size_t column)
+{
+    return j->cells.offset[column];
+}

@@ -1,0 +1,79 @@
+#include "data/raw/format/raw_lists.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "data/feature/values/values.h"
+
+static const char *split_of(const struct source_cfg *source, const char *column)
+{
+    if (values_normalized(source->values)) return NULL;
+    for (size_t i = 0; i < source->n_features; i++) {
+        const struct feature_cfg *f = &source->features[i];
+        for (size_t k = 0; f->split && k < (f->column ? 1 : f->names.n); k++)
+            if (!fnmatch(f->column ? f->column : f->names.v[k], column, 0))
+                return f->split;
+    }
+    return NULL;
+}
+
+enum status raw_lists_init(struct raw_lists *l, const struct source_cfg *source,
+                           const struct raw_names *names, struct error *err)
+{
+    *l = (struct raw_lists){.split = mem_zeroed(names->n + 1, sizeof(void *))};
+    if (!l->split) return mem_error(err, "lists", names->n * sizeof(void *));
+    for (size_t i = 0; i < names->n; i++) {
+        l->split[i] = split_of(source, names->v[i]);
+        size_t n = l->split[i] ? strlen(l->split[i]) : 0;
+        if (n > l->longest) l->longest = n;
+    }
+    return ST_OK;
+}
+
+void raw_lists_close(struct raw_lists *l)
+{
+    mem_free((void *)l->split);
+    mem_free(l->text);
+}
+
+/* No item is longer than it was, and each byte between two of them becomes a split at most. */
+enum status raw_lists_begin(struct raw_lists *l, size_t bytes, struct error *err)
+{
+    size_t most = (bytes + 1) * (l->longest + 1);
+    l->n = 0;
+    if (!l->longest || most <= l->capacity) return ST_OK;
+    char *text = mem_resize(l->text, 2 * most, 1);
+    if (!text) return mem_error(err, "lists of a row", 2 * most);
+    l->text = text;
+    l->capacity = 2 * most;
+    return ST_OK;
+}
+
+bool raw_lists_value(struct jsonin *r, struct text *out)
+{
+    struct jsonin_number number;
+    enum jsonin_kind kind = jsonin_peek(r);
+    size_t from = r->at;
+    if (kind == JSONIN_NULL) return jsonin_null(r) && false;
+    if (kind == JSONIN_STRING) return jsonin_string(r, out);
+    bool good = kind == JSONIN_NUMBER ? jsonin_number(r, &number) : jsonin_skip(r);
+    *out = (struct text){r->text + from, r->at - from};
+    return good;
+}
+
+bool raw_lists_read(struct raw_lists *l, struct jsonin *r, const char *split,
+                    struct text *out)
+{
+    char *begin = l->text + l->n, *at = begin;
+    struct text item;
+    jsonin_array(r);
+    while (jsonin_item(r)) {
+        if (!raw_lists_value(r, &item)) continue;
+        if (at > begin) at = stpcpy(at, split);
+        at = mempcpy(at, item.s, item.n);
+    }
+    *out = (struct text){begin, (size_t)(at - begin)};
+    l->n += out->n;
+    return !r->why;
+}

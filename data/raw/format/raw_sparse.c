@@ -1,0 +1,383 @@
+/* Lines of sparse text as other programs write them: plain values, then items. Those of libsvm
+ * are also one list, `features`, for data of very many columns.
+ *
+ *   libsvm   2 qid:10 1:0.3 7:2 # text        column:value; a comment ends the line
+ *   libffm   1 0:12:0.5 0:13:1                column:id:weight
+ *   vw       1 0.5 tag|user u1 age:3 |a b     |column id:weight ..., as Vowpal Wabbit has it
+ *   aliccp   8,1,0,x,2,101^B12^C0.5^A..       column, id and weight between ^A, ^B and ^C
+ *
+ * Plain values are called as in `columns`. The ids of one column are a list parted by blanks,
+ * "12:0.5 13:1". */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "data/feature/expr/expr.h"
+#include "common/base/text/raw_text.h"
+#include "data/raw/format/raw_cells.h"
+
+enum { FIRST_PIECES = 256, NO_PIECE = UINT32_MAX, WEIGHT_ROOM = 32 };
+
+/* How a format parts what a line has. */
+struct form {
+    char plain;    /* between plain values, */
+    char items;    /* ... items, */
+    char name;     /* ... an item's column and the rest, */
+    char weight;   /* ... its id and its weight; '\0': the rest is one value */
+    bool all;      /* every plain value is there */
+    bool comments; /* behind # at the start of an item */
+};
+
+static const struct form forms[] = {
+    [SOURCE_LIBSVM] = {' ', ' ', ':', '\0', false, true},
+    [SOURCE_LIBFFM] = {' ', ' ', ':', ':', false, true},
+    [SOURCE_ALICCP] = {',', '\001', '\002', '\003', true, false},
+};
+
+/* A part of what a column holds. */
+struct piece {
+    struct text text;
+    uint32_t next; /* of the same column */
+};
+
+/* The pieces of a column: first == NO_PIECE: none. */
+struct chain {
+    uint32_t first, last;
+};
+
+struct raw_sparse {
+    struct raw_cells cells;
+    const char *const *plain; /* names of the plain values */
+    size_t n_plain;
+    struct piece *pieces; /* of the row */
+    size_t n_pieces, capacity;
+    struct chain *chains; /* [names] */
+    char *room;           /* lists whose items are apart in the line */
+    size_t n_room;
+    char *scaled; /* items whose weight is not the line's */
+    size_t n_scaled, scaled_room;
+    struct text record;
+    struct raw_fault *fault;
+    bool bad;
+};
+
+const char *const *raw_sparse_plain(const struct source_cfg *source, size_t *n)
+{
+    static const char *const vw[] = {"label", "importance", "base", "tag"};
+    static const char *const aliccp[] = {"sample_id", "click", "conversion",
+                                         "common_feature_index", "feature_count"};
+    bool is_aliccp = source->format == SOURCE_ALICCP;
+    *n = source->columns.n;
+    if (*n) return source->columns.v;
+    *n = is_aliccp ? 5 : source->format == SOURCE_VW ? 4 : 1;
+    return is_aliccp ? aliccp : vw;
+}
+
+enum status raw_sparse_create(const struct raw_wanted *want, struct raw_sparse **out,
+                              struct error *err)
+{
+    struct raw_sparse *s = mem_zeroed(1, sizeof *s);
+    if (!s) return mem_error(err, "sparse reader", sizeof *s);
+    enum status st = raw_cells_init(&s->cells, want, err);
+    if (st == ST_OK && !(s->chains = mem_array(s->cells.names.n + 1, sizeof *s->chains)))
+        st = mem_error(err, "sparse reader", s->cells.names.n * sizeof *s->chains);
+    if (st != ST_OK) {
+        raw_sparse_destroy(s);
+        return st;
+    }
+    for (size_t i = 0; i < s->cells.names.n; i++) s->chains[i].first = NO_PIECE;
+    s->plain = raw_sparse_plain(want->source, &s->n_plain);
+    *out = s;
+    return ST_OK;
+}
+
+void raw_sparse_destroy(struct raw_sparse *s)
+{
+    if (!s) return;
+    raw_cells_close(&s->cells);
+    mem_free(s->pieces);
+    mem_free(s->chains);
+    mem_free(s->room);
+    mem_free(s->scaled);
+    mem_free(s);
+}
+
+/* The row is bad; what: the part of the record that tells. */
+static enum status refuse(struct raw_sparse *s, struct text what, const char *why)
+{
+    struct raw_fault *fault = s->fault;
+    s->bad = true;
+    snprintf(fault->why, sizeof fault->why, "%s", why);
+    fault->offset = (size_t)(what.s - s->record.s);
+    fault->excerpt = what.n ? what : s->record;
+    return ST_OK;
+}
+
+/* ---- columns from pieces ---- */
+
+static enum status add_piece(struct raw_sparse *s, size_t place, struct text text,
+                             struct error *err)
+{
+    if (s->n_pieces == s->capacity) {
+        size_t capacity = s->capacity ? 2 * s->capacity : FIRST_PIECES;
+        struct piece *pieces = mem_resize(s->pieces, capacity, sizeof *pieces);
+        if (!pieces) return mem_error(err, "items", capacity * sizeof *pieces);
+        s->pieces = pieces;
+        s->capacity = capacity;
+    }
+    struct chain *chain = &s->chains[place];
+    uint32_t i = (uint32_t)s->n_pieces++;
+    s->pieces[i] = (struct piece){text, NO_PIECE};
+    if (chain->first == NO_PIECE)
+        chain->first = i;
+    else
+        s->pieces[chain->last].next = i;
+    chain->last = i;
+    return ST_OK;
+}
+
+static enum status add_named(struct raw_sparse *s, struct text name, struct text text,
+                             struct error *err)
+{
+    size_t place;
+    if (!name.n) return refuse(s, text, "an item without a column");
+    if (!raw_text_is_utf8(name))
+        return refuse(s, name, "invalid UTF-8 in a column's name");
+    TRY(raw_cells_find(&s->cells, name, &place, err));
+    return place == SIZE_MAX ? ST_OK : add_piece(s, place, text, err);
+}
+
+/* Pieces side by side, with a blank between. */
+static struct text join_pieces(struct raw_sparse *s, uint32_t first, char **at)
+{
+    struct text all = {*at, 0};
+    for (uint32_t i = first; i != NO_PIECE; i = s->pieces[i].next) {
+        struct text t = s->pieces[i].text;
+        if (i != first) *(*at)++ = ' ';
+        memcpy(*at, t.s, t.n);
+        *at += t.n;
+    }
+    all.n = (size_t)(*at - all.s);
+    return all;
+}
+
+static enum status fill_cells(struct raw_sparse *s, struct error *err)
+{
+    size_t bytes = 1;
+    for (size_t i = 0; i < s->n_pieces; i++) bytes += s->pieces[i].text.n + 1;
+    if (bytes > s->n_room) {
+        char *room = mem_resize(s->room, 2 * bytes, 1);
+        if (!room) return mem_error(err, "lists", 2 * bytes);
+        s->room = room;
+        s->n_room = 2 * bytes;
+    }
+    char *at = s->room;
+    for (size_t i = 0; i < s->cells.names.n; i++) {
+        uint32_t first = s->chains[i].first;
+        if (first == NO_PIECE) continue;
+        struct text text = s->pieces[first].text;
+        bool inside = text.s >= s->record.s && text.s < s->record.s + s->record.n;
+        size_t offset = inside ? (size_t)(text.s - s->record.s) : 0;
+        if (s->pieces[first].next != NO_PIECE) text = join_pieces(s, first, &at);
+        raw_cells_put(&s->cells, i, text, offset);
+    }
+    return ST_OK;
+}
+
+/* ---- items that name their column ---- */
+
+static struct text cut(struct text *rest, char sign, bool *last)
+{
+    const char *end = memchr(rest->s, sign, rest->n);
+    struct text t = {rest->s, end ? (size_t)(end - rest->s) : rest->n};
+    *last = end == NULL;
+    rest->s += end ? t.n + 1 : t.n;
+    rest->n -= end ? t.n + 1 : t.n;
+    return t;
+}
+
+static enum status read_item(struct raw_sparse *s, const struct form *f, struct text item,
+                             struct error *err)
+{
+    char why[64];
+    char *end = memchr(item.s, f->name, item.n);
+    if (!end) {
+        snprintf(why, sizeof why, "an item without '%s'", f->name == ':' ? ":" : "\\x02");
+        return refuse(s, item, why);
+    }
+    struct text name = {item.s, (size_t)(end - item.s)},
+                rest = {end + 1, item.n - name.n - 1};
+    char *weight = f->weight ? memchr(rest.s, f->weight, rest.n) : NULL;
+    if (weight) *weight = ':';
+    return add_named(s, name, rest, err);
+}
+
+static enum status read_plain(struct raw_sparse *s, const struct form *f,
+                              struct text *rest, bool *last, struct error *err)
+{
+    char why[96];
+    size_t n = 0;
+    while (!*last && n < s->n_plain) {
+        struct text before = *rest, value = cut(rest, f->plain, last);
+        if (!f->all && !value.n) continue;
+        if (!f->all && (value.s[0] == '#' || memchr(value.s, f->name, value.n))) {
+            *rest = before;
+            *last = false;
+            return ST_OK;
+        }
+        TRY(add_named(s, raw_text_of(s->plain[n++]), value, err));
+    }
+    if (!f->all || (n == s->n_plain && !*last)) return ST_OK;
+    snprintf(why, sizeof why, "%zu columns, %zu and a list of features expected", n,
+             s->n_plain);
+    return refuse(s, (struct text){s->record.s + s->record.n, 0}, why);
+}
+
+static enum status read_items(struct raw_sparse *s, const struct form *f,
+                              struct error *err)
+{
+    struct text rest = s->record;
+    bool last = false;
+    TRY(read_plain(s, f, &rest, &last, err));
+    struct text all = {rest.s, 0};
+    while (!last && !s->bad) {
+        struct text item = cut(&rest, f->items, &last);
+        if (!item.n) continue;
+        if (f->comments && item.s[0] == '#') break;
+        bool query = item.n > 4 && !memcmp(item.s, "qid:", 4);
+        if (query) all.s = item.s + item.n;
+        all.n = (size_t)(item.s + item.n - all.s);
+        TRY(read_item(s, f, item, err));
+    }
+    size_t place =
+        f->weight ? SIZE_MAX : raw_names_find(&s->cells.names, raw_text_of("features"));
+    return place == SIZE_MAX || !all.n ? ST_OK
+                                       : add_piece(s, place, raw_text_trim(all), err);
+}
+
+/* ---- Vowpal Wabbit ---- */
+
+/* "1 0.5 tag": the last value is the tag when it touches the bar behind it, or has a quote in
+ * front. */
+static enum status read_head(struct raw_sparse *s, struct text head, struct error *err)
+{
+    bool touches = head.n && head.s[head.n - 1] != ' ', last = false;
+    size_t n = 0, tag = s->n_plain - 1;
+    while (!last) {
+        struct text value = cut(&head, ' ', &last);
+        if (!value.n) continue;
+        bool quoted = value.s[0] == '\'', is_tag = n && last && touches;
+        if (quoted) value = (struct text){value.s + 1, value.n - 1};
+        if (!quoted && !is_tag && n >= tag)
+            return refuse(s, value, "more than a label, an importance, a base and a tag");
+        TRY(add_named(s, raw_text_of(s->plain[quoted || is_tag ? tag : n]), value, err));
+        n++;
+    }
+    return ST_OK;
+}
+
+/* Items of a namespace that has a weight, with their own times this one. */
+static enum status scale(struct raw_sparse *s, struct text *items, struct text factor)
+{
+    struct value v;
+    double by = 1, weight;
+    if (!text_number(factor, &v) || !value_number(&v, &by))
+        return refuse(s, factor, "the weight of a namespace is no number");
+    char *begin = s->scaled + s->n_scaled, *at = begin;
+    bool last = false;
+    while (!last) {
+        struct text item = cut(items, ' ', &last);
+        const char *colon = memrchr(item.s, ':', item.n);
+        struct text own =
+            colon ? (struct text){colon + 1, item.n - (size_t)(colon + 1 - item.s)}
+                  : (struct text){"1", 1};
+        if (!item.n) continue;
+        if (!text_number(own, &v) || !value_number(&v, &weight))
+            return refuse(s, own, "the weight of a feature is no number");
+        size_t n = colon ? (size_t)(colon - item.s) : item.n;
+        if (at > begin) *at++ = ' ';
+        memcpy(at, item.s, n);
+        at += n;
+        at += snprintf(at, WEIGHT_ROOM, ":%.9g", by * weight);
+    }
+    *items = (struct text){begin, (size_t)(at - begin)};
+    s->n_scaled += items->n;
+    return ST_OK;
+}
+
+/* Room for the whole record with a new weight behind every other byte. */
+static enum status reserve_scaled(struct raw_sparse *s, struct error *err)
+{
+    size_t room = (s->record.n / 2 + 1) * (WEIGHT_ROOM + 4);
+    if (room <= s->scaled_room) return ST_OK;
+    char *scaled = mem_resize(s->scaled, room, 1);
+    if (!scaled) return mem_error(err, "items", room);
+    s->scaled = scaled;
+    s->scaled_room = room;
+    return ST_OK;
+}
+
+/* "user u1 age:3", "user:0.5 u1", or " u1 age:3" of the namespace without a name. */
+static enum status read_namespace(struct raw_sparse *s, struct text items,
+                                  struct error *err)
+{
+    bool last;
+    struct text name = cut(&items, ' ', &last);
+    const char *colon = memchr(name.s, ':', name.n);
+    if (colon) {
+        struct text factor = {colon + 1, name.n - (size_t)(colon + 1 - name.s)};
+        if (!s->n_scaled) TRY(reserve_scaled(s, err));
+        name.n = (size_t)(colon - name.s);
+        TRY(scale(s, &items, factor));
+    }
+    items = raw_text_trim(items);
+    if (s->bad || !items.n) return ST_OK;
+    return add_named(s, name.n ? name : raw_text_of("features"), items, err);
+}
+
+static enum status read_vw(struct raw_sparse *s, struct error *err)
+{
+    struct text rest = s->record;
+    bool last;
+    struct text head = cut(&rest, '|', &last);
+    if (last) return refuse(s, head, "no '|' stands before the features");
+    TRY(read_head(s, head, err));
+    while (!last && !s->bad) TRY(read_namespace(s, cut(&rest, '|', &last), err));
+    return ST_OK;
+}
+
+/* ---- the row ---- */
+
+enum status raw_sparse_parse(struct raw_sparse *s, struct text record,
+                             enum raw_parsed *parsed, struct raw_fault *fault,
+                             struct error *err)
+{
+    enum source_format format = s->cells.want.source->format;
+    const struct form *form = &forms[format];
+    struct text trimmed = raw_text_trim(record);
+    *parsed = PARSED_BLANK;
+    if (!trimmed.n || (form->comments && trimmed.s[0] == '#')) return ST_OK;
+    for (char *c = (char *)record.s; format != SOURCE_ALICCP && c < record.s + record.n;
+         c++)
+        if (*c == '\t') *c = ' ';
+    s->record = record;
+    s->fault = fault;
+    s->bad = false;
+    s->n_pieces = s->n_scaled = 0;
+    raw_cells_clear(&s->cells);
+    TRY(format == SOURCE_VW ? read_vw(s, err) : read_items(s, form, err));
+    if (!s->bad) TRY(fill_cells(s, err));
+    for (size_t i = 0; i < s->cells.names.n; i++) s->chains[i].first = NO_PIECE;
+    *parsed = s->bad ? PARSED_BAD : PARSED_ROW;
+    return ST_OK;
+}
+
+const struct raw_field *raw_sparse_fields(const struct raw_sparse *s)
+{
+    return s->cells.fields;
+}
+
+size_t raw_sparse_offset(const struct raw_sparse *s, size_t column)
+{
+    return s->cells.offset[column];
+}

@@ -1,0 +1,101 @@
+#include "data/raw/io/source_decode.h"
+
+#include <errno.h>
+#include <iconv.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+
+struct source_decode {
+    iconv_t tables;
+    char block[DECODE_BLOCK];
+    size_t n; /* bytes that wait */
+    bool at_end;
+    size_t width; /* bytes of a unit */
+};
+
+/* As iconv names them; supersets where programs write these. */
+static const char *const names[] = {
+    [ENCODING_UTF8] = "UTF-8",      [ENCODING_LATIN1] = "ISO-8859-1",
+    [ENCODING_UTF16] = "UTF-16",    [ENCODING_CP1252] = "CP1252",
+    [ENCODING_CP1250] = "CP1250",   [ENCODING_CP1251] = "CP1251",
+    [ENCODING_GBK] = "GB18030",     [ENCODING_BIG5] = "BIG5-HKSCS",
+    [ENCODING_SHIFT_JIS] = "CP932", [ENCODING_EUC_KR] = "CP949"};
+
+enum status source_decode_open(enum encoding from, struct source_decode **out,
+                               struct error *err)
+{
+    struct source_decode *d = mem_zeroed(1, sizeof *d);
+    if (!d) return mem_error(err, "text decoder", sizeof *d);
+    d->width = from == ENCODING_UTF16 ? 2 : 1;
+    d->tables = iconv_open("UTF-8", names[from]);
+    if ((intptr_t)d->tables != -1) {
+        *out = d;
+        return ST_OK;
+    }
+    mem_free(d);
+    error_set(err, ST_USAGE, "this system cannot read text in %s", names[from]);
+    return error_hint(err, ST_USAGE, "convert the files: iconv -f %s -t UTF-8 FILE",
+                      names[from]);
+}
+
+void source_decode_close(struct source_decode *d)
+{
+    if (!d) return;
+    iconv_close(d->tables);
+    mem_free(d);
+}
+
+char *source_decode_room(struct source_decode *d, size_t *n)
+{
+    *n = sizeof d->block - d->n;
+    return d->block + d->n;
+}
+
+void source_decode_add(struct source_decode *d, size_t n, bool at_end)
+{
+    d->n += n;
+    d->at_end = at_end;
+}
+
+size_t source_decode_take(struct source_decode *d, char *to, size_t capacity)
+{
+    char *in = d->block, *out = to;
+    size_t in_left = d->n, out_left = capacity;
+    while (in_left && out_left) {
+        if (iconv(d->tables, &in, &in_left, &out, &out_left) != (size_t)-1 ||
+            errno == E2BIG)
+            break;
+        if (errno == EINVAL && !d->at_end)
+            break; /* the rest of a character is yet to come */
+        size_t skip = d->width < in_left ? d->width : in_left;
+        if (!out_left) break;
+        in += skip;
+        in_left -= skip;
+        *out++ = (char)0xff;
+        out_left--;
+    }
+    memmove(d->block, in, in_left);
+    d->n = in_left;
+    return (size_t)(out - to);
+}
+
+const char *source_decode_guess(struct text t)
+{
+    size_t alone = 0, pairs = 0, kana = 0, korean = 0;
+    for (size_t i = 0; i < t.n; i++) {
+        unsigned char c = (unsigned char)t.s[i],
+                      next = i + 1 < t.n ? (unsigned char)t.s[i + 1] : 0;
+        if (c < 0x80) continue;
+        bool pair = next >= 0x80 || (c >= 0x81 && c <= 0x9f && next >= 0x40);
+        kana += pair && (c == 0x82 || c == 0x83);
+        korean += pair && c >= 0xb0 && c <= 0xc8 && next >= 0xa1;
+        pairs += pair;
+        alone += !pair;
+        i += pair;
+    }
+    if (alone > pairs) return "cp1252";
+    if (2 * kana > pairs) return "shift-jis";
+    return 2 * korean > pairs && korean > 2 ? "gbk, or euc-kr" : "gbk";
+}

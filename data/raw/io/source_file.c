@@ -1,0 +1,256 @@
+#include "data/raw/io/source_file.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/os/input.h"
+#include "common/base/mem.h"
+#include "data/raw/io/source_archive.h"
+#include "data/raw/io/source_decode.h"
+
+enum { HEAD = 6, LATIN1_BLOCK = 64 * 1024 };
+
+struct source_file {
+    const char *path;
+    int fd;
+    struct source_archive *archive; /* NULL: plain */
+    uint64_t bytes_in, most;        /* plain */
+    bool at_start;
+    char *latin1; /* [LATIN1_BLOCK] bytes before conversion, NULL: none needed */
+    struct source_decode *decode; /* of other encodings, NULL: none needed */
+    bool ended;
+    struct source_hashing hashing; /* chunk NULL: nobody asks */
+    bool cr; /* lines end with "\r" alone, as on old Macs */
+};
+
+/* The first bytes tell the compression; then the file starts again. */
+static enum status look_at_head(struct source_file *f, struct error *err)
+{
+    unsigned char head[HEAD];
+    ssize_t n = pread(f->fd, head, sizeof head, 0);
+    if (n < 0) return error_set(err, ST_NOINPUT, "%s: %s", f->path, strerror(errno));
+    if (!source_archive_knows(head, (size_t)n)) return ST_OK;
+    return source_archive_open(f->path, f->fd, &f->archive, err);
+}
+
+enum status source_file_open(const char *path, enum encoding encoding, struct source_file **out,
+                             struct error *err)
+{
+    struct source_file *f = mem_zeroed(1, sizeof *f);
+    if (!f) return mem_error(err, "input file", sizeof *f);
+    *f = (struct source_file){.path = path, .most = UINT64_MAX, .at_start = true};
+    const char *why;
+    f->fd = input_open(path, &why);
+    if (f->fd < 0) {
+        error_set(err, ST_NOINPUT, "%s: %s", path, why);
+        source_file_close(f);
+        return ST_NOINPUT;
+    }
+    enum status st = look_at_head(f, err);
+    if (st == ST_OK && encoding > ENCODING_LATIN1) st = source_decode_open(encoding, &f->decode, err);
+    if (st == ST_OK && encoding == ENCODING_LATIN1) {
+        f->latin1 = mem_alloc(LATIN1_BLOCK);
+        if (!f->latin1) st = mem_error(err, path, LATIN1_BLOCK);
+    }
+    if (st != ST_OK) {
+        source_file_close(f);
+        return st;
+    }
+    *out = f;
+    return ST_OK;
+}
+
+void source_file_close(struct source_file *f)
+{
+    if (!f) return;
+    source_archive_close(f->archive);
+    if (f->fd >= 0) close(f->fd);
+    source_decode_close(f->decode);
+    source_hashing_close(&f->hashing);
+    mem_free(f->latin1);
+    mem_free(f);
+}
+
+static enum status read_bytes(struct source_file *f, char *to, size_t capacity, size_t *n,
+                              const char **damage, struct error *err)
+{
+    if (f->archive)
+        return source_archive_read(f->archive, to, capacity, n, damage, err);
+    if (capacity > f->most - f->bytes_in) capacity = (size_t)(f->most - f->bytes_in);
+    ssize_t got;
+    do got = read(f->fd, to, capacity);
+    while (got < 0 && errno == EINTR);
+    if (got < 0) return error_set(err, ST_IO, "%s: %s", f->path, strerror(errno));
+    *n = (size_t)got;
+    f->bytes_in += *n;
+    if (f->hashing.chunk) source_hashing_add(&f->hashing, to, *n);
+    return ST_OK;
+}
+
+/* Cut the UTF-8 byte order mark off the first block, which is longer than it
+ * unless the file is. */
+static size_t cut_mark(char *s, size_t n)
+{
+    if (n < 3 || memcmp(s, "\xef\xbb\xbf", 3) != 0) return n;
+    memmove(s, s + 3, n - 3);
+    return n - 3;
+}
+
+/* Every latin1 byte is the code point of the same number. */
+static size_t latin1_to_utf8(const char *from, size_t n, char *to)
+{
+    char *at = to;
+    for (size_t i = 0; i < n; i++) {
+        unsigned char c = (unsigned char)from[i];
+        if (c < 0x80) {
+            *at++ = (char)c;
+        } else {
+            *at++ = (char)(0xc0 | c >> 6);
+            *at++ = (char)(0x80 | (c & 0x3f));
+        }
+    }
+    return (size_t)(at - to);
+}
+
+/* Text of another encoding. */
+static enum status read_decoded(struct source_file *f, char *to, size_t capacity, size_t *n,
+                                const char **damage, struct error *err)
+{
+    for (;;) {
+        *n = source_decode_take(f->decode, to, capacity);
+        if (*n || f->ended) break;
+        size_t room, got = 0;
+        char *block = source_decode_room(f->decode, &room);
+        TRY(read_bytes(f, block, room, &got, damage, err));
+        f->ended = got == 0;
+        source_decode_add(f->decode, got, f->ended);
+    }
+    if (f->at_start && *n) *n = cut_mark(to, *n);
+    f->at_start = false;
+    return ST_OK;
+}
+
+/* The first block says that the file is UTF-16: it is read as such from here on. */
+static enum status turn_to_utf16(struct source_file *f, const char *block, size_t n, struct error *err)
+{
+    size_t room;
+    mem_free(f->latin1);
+    f->latin1 = NULL;
+    TRY(source_decode_open(ENCODING_UTF16, &f->decode, err));
+    memcpy(source_decode_room(f->decode, &room), block, n);
+    source_decode_add(f->decode, n, false);
+    return ST_OK;
+}
+
+static bool is_utf16(const char *s, size_t n)
+{
+    return n >= 2 && (!memcmp(s, "\xff\xfe", 2) || !memcmp(s, "\xfe\xff", 2));
+}
+
+/* The first block tells how lines end. */
+static void mend_ends(struct source_file *f, char *s, size_t n, bool first)
+{
+    if (first) f->cr = memchr(s, '\r', n) && !memchr(s, '\n', n);
+    for (char *at = s; f->cr && (at = memchr(at, '\r', n - (size_t)(at - s)));) *at = '\n';
+}
+
+static enum status read_text(struct source_file *f, char *to, size_t capacity, size_t *n,
+                             const char **damage, struct error *err);
+
+enum status source_file_read(struct source_file *f, char *to, size_t capacity, size_t *n,
+                             const char **damage, struct error *err)
+{
+    bool first = f->at_start;
+    TRY(read_text(f, to, capacity, n, damage, err));
+    if (*n && (first || f->cr)) mend_ends(f, to, *n, first);
+    return ST_OK;
+}
+
+static enum status read_text(struct source_file *f, char *to, size_t capacity, size_t *n,
+                             const char **damage, struct error *err)
+{
+    if (f->decode) return read_decoded(f, to, capacity, n, damage, err);
+    char *block = f->latin1 ? f->latin1 : to;
+    size_t room = capacity;
+    if (f->latin1) room = capacity / 2 < LATIN1_BLOCK ? capacity / 2 : LATIN1_BLOCK;
+    if (f->at_start && room > DECODE_BLOCK) room = DECODE_BLOCK;
+    *n = 0;
+    TRY(read_bytes(f, block, room, n, damage, err));
+    if (f->at_start && is_utf16(block, *n)) {
+        char *first = mem_alloc(*n); /* `to` is written over */
+        if (!first) return mem_error(err, f->path, *n);
+        memcpy(first, block, *n);
+        enum status st = turn_to_utf16(f, first, *n, err);
+        mem_free(first);
+        return st == ST_OK ? read_decoded(f, to, capacity, n, damage, err) : st;
+    }
+    if (f->at_start && *n) {
+        f->at_start = false;
+        *n = cut_mark(block, *n); /* 0 when the file is nothing but the mark */
+    }
+    if (f->latin1) *n = latin1_to_utf8(block, *n, to);
+    return ST_OK;
+}
+
+/* ---- hashing ---- */
+
+static enum status hash_bytes_at(struct source_file *f, uint64_t from, uint64_t end, uint64_t *at,
+                                 struct error *err)
+{
+    char block[16 * 1024];
+    for (*at = from; *at < end;) {
+        size_t n = end - *at < sizeof block ? (size_t)(end - *at) : sizeof block;
+        ssize_t got = pread(f->fd, block, n, (off_t)*at);
+        if (got < 0 && errno == EINTR) continue;
+        if (got < 0) return error_set(err, ST_IO, "%s: %s", f->path, strerror(errno));
+        if (!got) break;
+        source_hashing_add(&f->hashing, block, (size_t)got);
+        *at += (uint64_t)got;
+    }
+    return ST_OK;
+}
+
+enum status source_file_hash(struct source_file *f, struct error *err)
+{
+    uint64_t at;
+    if (!source_hashing_begin(&f->hashing)) return mem_error(err, f->path, SOURCE_HASH_CHUNK);
+    if (!f->archive) return ST_OK;
+    /* The decoder has begun to read. */
+    off_t done = lseek(f->fd, 0, SEEK_CUR);
+    if (done < 0) return error_set(err, ST_IO, "%s: %s", f->path, strerror(errno));
+    source_archive_hash(f->archive, &f->hashing);
+    return hash_bytes_at(f, 0, (uint64_t)done, &at, err);
+}
+
+enum status source_file_hashed(struct source_file *f, struct source_hash *hash, uint64_t *bytes,
+                               struct error *err)
+{
+    /* What stands behind a compressed stream, or behind damage. */
+    TRY(hash_bytes_at(f, f->hashing.bytes, UINT64_MAX, bytes, err));
+    *hash = source_hashing_end(&f->hashing);
+    return ST_OK;
+}
+
+bool source_file_can_seek(const struct source_file *f)
+{
+    return !f->archive && !f->decode && !f->cr;
+}
+
+enum status source_file_range(struct source_file *f, uint64_t begin, uint64_t end, struct error *err)
+{
+    f->at_start = begin == 0;
+    f->most = end - begin;
+    if (lseek(f->fd, (off_t)begin, SEEK_SET) >= 0) return ST_OK;
+    return error_set(err, ST_IO, "%s: %s", f->path, strerror(errno));
+}
+
+bool source_file_is_packed(const struct source_file *f)
+{
+    return f->archive != NULL;
+}
+
+uint64_t source_file_bytes_in(const struct source_file *f)
+{
+    return f->archive ? source_archive_bytes_in(f->archive) : f->bytes_in;
+}

@@ -1,0 +1,43 @@
+/* The bytes of one input file, decompressed when its content says so, whatever
+ * its name, and as UTF-8. A byte order mark at the start is left out; that of UTF-16 decides
+ * the encoding.
+ * Not thread-safe. */
+#ifndef MTPS_DATA_SOURCE_FILE_H
+#define MTPS_DATA_SOURCE_FILE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/status.h"
+#include "common/config/settings.h"
+#include "data/raw/io/source_hash.h"
+
+struct source_file;
+/* path is borrowed. ST_NOINPUT when it cannot be opened. */
+enum status source_file_open(const char *path, enum encoding encoding, struct source_file **out,
+                             struct error *err) MUST_USE;
+void source_file_close(struct source_file *f);
+
+/* Up to `capacity` (>= 2) bytes; *n = 0 at the end. Where a compressed stream is
+ * damaged *damage gives the reason (valid until close) and *n = 0. */
+enum status source_file_read(struct source_file *f, char *to, size_t capacity, size_t *n,
+                             const char **damage, struct error *err) MUST_USE;
+
+/* Before the first read: hash the bytes of the file itself as they are read. Then, when nothing more
+ * is wanted of its text: the hash of all of them, and how many there are. */
+enum status source_file_hash(struct source_file *f, struct error *err) MUST_USE;
+enum status source_file_hashed(struct source_file *f, struct source_hash *hash, uint64_t *bytes,
+                               struct error *err) MUST_USE;
+
+/* After the first read: the text can also be read from the start of any line on. */
+bool source_file_can_seek(const struct source_file *f);
+/* Before the first read of such a file: only its bytes [begin, end) are read. */
+enum status source_file_range(struct source_file *f, uint64_t begin, uint64_t end,
+                              struct error *err) MUST_USE;
+
+bool source_file_is_packed(const struct source_file *f);
+/* Bytes of the file itself read so far. */
+uint64_t source_file_bytes_in(const struct source_file *f);
+
+#endif

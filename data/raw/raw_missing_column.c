@@ -1,0 +1,147 @@
+#include "data/raw/raw_missing_column.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "common/base/text/raw_text.h"
+#include "data/raw/raw.h"
+#include "data/raw/convert/raw_convert.h"
+#include "data/raw/io/source_lines.h"
+
+enum { LINES = 4, LINE_BYTES = 4096, NAMES_SHOWN = 8, NAME_COLUMNS = 40 };
+
+struct head {
+    char line[LINES][LINE_BYTES]; /* beginnings of the first lines */
+    size_t n;
+};
+
+static size_t count(const char *line, const char *separator)
+{
+    size_t n = 0, step = strlen(separator);
+    if (!step) return 0;
+    for (const char *at = line; (at = strstr(at, separator)); at += step) n++;
+    return n;
+}
+
+static enum status read_head(const struct raw_form *form, const char *file,
+                             struct head *h, struct error *err)
+{
+    struct source_lines *lines;
+    const char *path;
+    TRY(raw_made_path(form, file, &path, err));
+    TRY(source_lines_open(path, form->source.encoding, &lines, err));
+    enum source_line kind = LINE_OK;
+    struct text t;
+    enum status st = ST_OK;
+    while (h->n < LINES && st == ST_OK && kind == LINE_OK) {
+        st = source_lines_next(lines, &kind, &t, err);
+        if (st != ST_OK || kind != LINE_OK) break;
+        int n = (int)(t.n < LINE_BYTES ? t.n : LINE_BYTES - 1);
+        snprintf(h->line[h->n++], LINE_BYTES, "%.*s", n, t.s);
+    }
+    source_lines_close(lines);
+    return st;
+}
+
+/* Another separator that parts the first lines alike, where the configured one parts nothing. */
+static const char *other_separator(const struct head *h, const char *configured)
+{
+    static const char *const known[] = {";", "\t", ",", "|", "::"};
+    if (h->n < 2 || count(h->line[0], configured)) return NULL;
+    for (size_t i = 0; i < sizeof known / sizeof *known; i++) {
+        size_t n = count(h->line[0], known[i]);
+        if (n && n == count(h->line[1], known[i]) && strcmp(known[i], configured) != 0)
+            return known[i];
+    }
+    return NULL;
+}
+
+static bool ends_with(const char *line, const char *end)
+{
+    size_t n = strlen(line), m = strlen(end);
+    return n >= m && !strcmp(line + n - m, end);
+}
+
+/* Fewer values than the lines behind it, or filled up with empty ones, as spreadsheets do. */
+static bool looks_titled(const struct head *h, const char *separator)
+{
+    if (h->n < 3) return false;
+    size_t first = count(h->line[0], separator), next = count(h->line[1], separator);
+    if (!next || next != count(h->line[2], separator)) return false;
+    return first < next ||
+           (ends_with(h->line[0], separator) && !ends_with(h->line[1], separator));
+}
+
+static void find_cause(const struct source_cfg *source, const struct head *h, char *out,
+                       size_t size)
+{
+    const char *separator = source->delimiter ? source->delimiter : ",";
+    const char *other = other_separator(h, separator);
+    if (!h->n) return;
+    if (!strncmp(h->line[0], "sep=", 4))
+        snprintf(
+            out, size,
+            "its first line names the separator for a spreadsheet: set skip_lines: 1 and "
+            "delimiter: \"%.1s\" beside `files`",
+            h->line[0] + 4);
+    else if (strchr(h->line[0], '\r'))
+        snprintf(
+            out, size,
+            "its lines end in a carriage return alone: save it again with line ends of "
+            "Unix or Windows");
+    else if (h->line[0][0] == '{')
+        snprintf(out, size, "it looks like JSON Lines: set format: jsonl beside `files`");
+    else if (other)
+        snprintf(out, size,
+                 *other == '\t'
+                     ? "its values look separated by tabs: set format: tsv beside `files`"
+                     : "its values look separated by '%s': set delimiter: \"%s\" beside "
+                       "`files`",
+                 other, other);
+    else if (looks_titled(h, separator))
+        snprintf(out, size,
+                 "its first line looks like a title: set skip_lines: 1 beside `files`");
+}
+
+static void list_names(const char *path, const struct raw_columns *c, char *out,
+                       size_t size)
+{
+    size_t own = 0, at;
+    while (own < c->n && c->owner[own] == -1) own++;
+    at = (size_t)snprintf(out, size, "%s has the column%s ", path, own == 1 ? "" : "s");
+    for (size_t i = 0; i < own && i < NAMES_SHOWN && at < size; i++) {
+        char name[4 * NAME_COLUMNS + 8];
+        raw_text_print(raw_text_of(c->names[i]), NAME_COLUMNS, name, sizeof name);
+        at += (size_t)snprintf(out + at, size - at, "%s%s", i ? ", " : "", name);
+    }
+    if (own > NAMES_SHOWN && at < size)
+        snprintf(out + at, size - at, " and %zu more", own - NAMES_SHOWN);
+}
+
+static enum status describe(const struct raw_form *form, const char *path,
+                            struct raw_columns *c, struct error *err)
+{
+    list_names(path, c, c->found, sizeof c->found);
+    if (source_names_values(form->source.format)) return ST_OK;
+    struct head *h = mem_zeroed(1, sizeof *h);
+    if (!h) return mem_error(err, path, sizeof *h);
+    enum status st = read_head(form, path, h, err);
+    if (st == ST_OK) find_cause(&form->source, h, c->cause, sizeof c->cause);
+    mem_free(h);
+    return st;
+}
+
+enum status raw_head_describe(const struct source_cfg *source, struct raw_columns *c,
+                              struct error *err)
+{
+    const char **files = NULL;
+    size_t n = 0;
+    *c->found = *c->cause = 0;
+    enum status st = raw_expand(source, &files, &n, err);
+    struct raw_form form;
+    if (st == ST_OK) st = raw_made_form(source, files, n, &form, err);
+    if (st == ST_OK && n) st = describe(&form, files[0], c, err);
+    mem_free(files);
+    return st == ST_NOMEM ? st : ST_OK;
+}

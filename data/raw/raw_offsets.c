@@ -1,0 +1,114 @@
+#include "data/raw/raw_offsets.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "common/base/os/input.h"
+#include "common/base/mem.h"
+#include "data/raw/io/source_file.h"
+
+enum {
+    LONGEST_QUOTE = 64 << 10
+}; /* a quote that is open for longer counts as a stray one */
+
+struct raw_cuts {
+    const char *path;
+    int fd;
+    bool hashes;
+    struct source_hash hash;
+    uint64_t offset, n_lines, n_quotes; /* passed so far */
+    size_t at, n;                       /* chunk[at, n) is still to pass */
+    char chunk[SOURCE_HASH_CHUNK];
+};
+
+static enum status look_at_start(struct raw_cuts *c, enum encoding encoding,
+                                 bool *can_seek, struct error *err)
+{
+    struct source_file *f;
+    const char *damage;
+    size_t n;
+    TRY(source_file_open(c->path, encoding, &f, err));
+    enum status st = source_file_read(f, c->chunk, sizeof c->chunk, &n, &damage, err);
+    *can_seek = st == ST_OK && source_file_can_seek(f);
+    source_file_close(f);
+    return st;
+}
+
+enum status raw_cuts_open(const char *path, enum encoding encoding, bool hash,
+                          struct raw_cuts **out, struct error *err)
+{
+    const char *why;
+    bool can_seek = false;
+    struct raw_cuts *c = mem_zeroed(1, sizeof *c);
+    if (!c) return mem_error(err, path, sizeof *c);
+    c->path = path;
+    c->hashes = hash;
+    c->hash = source_hash_contents();
+    c->fd = input_open(path, &why);
+    enum status st = c->fd < 0 ? error_set(err, ST_NOINPUT, "%s: %s", path, why)
+                               : look_at_start(c, encoding, &can_seek, err);
+    *out = can_seek ? c : NULL;
+    if (!can_seek) raw_cuts_close(c);
+    return st;
+}
+
+void raw_cuts_close(struct raw_cuts *c)
+{
+    if (c && c->fd >= 0) close(c->fd);
+    mem_free(c);
+}
+
+/* c->n is 0 at the end of the file. */
+static enum status fill(struct raw_cuts *c, struct error *err)
+{
+    if (c->at < c->n) return ST_OK;
+    c->at = c->n = 0;
+    while (c->n < sizeof c->chunk) {
+        ssize_t got = read(c->fd, c->chunk + c->n, sizeof c->chunk - c->n);
+        if (got < 0 && errno == EINTR) continue;
+        if (got < 0) return error_set(err, ST_IO, "%s: %s", c->path, strerror(errno));
+        if (!got) break;
+        c->n += (size_t)got;
+    }
+    if (c->hashes && c->n) source_hash_add(&c->hash, c->chunk, c->n);
+    return ST_OK;
+}
+
+static void pass(struct raw_cuts *c, size_t n)
+{
+    c->n_lines += raw_piece_count(c->chunk + c->at, n, '\n');
+    c->n_quotes += raw_piece_count(c->chunk + c->at, n, '"');
+    c->at += n;
+    c->offset += n;
+}
+
+enum status raw_cuts_skip(struct raw_cuts *c, uint64_t offset, struct error *err)
+{
+    while (c->offset < offset) {
+        TRY(fill(c, err));
+        if (!c->n) break;
+        size_t left = c->n - c->at;
+        pass(c, offset - c->offset < left ? offset - c->offset : left);
+    }
+    return ST_OK;
+}
+
+enum status raw_cuts_next(struct raw_cuts *c, struct raw_place *place, struct error *err)
+{
+    uint64_t give_up = c->offset + LONGEST_QUOTE;
+    for (;;) {
+        TRY(fill(c, err));
+        if (!c->n) break;
+        const char *from = c->chunk + c->at, *end = memchr(from, '\n', c->n - c->at);
+        pass(c, end ? (size_t)(end - from) + 1 : c->n - c->at);
+        if (end && (c->n_quotes % 2 == 0 || c->offset > give_up)) break;
+    }
+    place->offset = c->offset;
+    place->line = c->n_lines + 1;
+    return ST_OK;
+}
+
+struct source_hash raw_cuts_hash(const struct raw_cuts *c)
+{
+    return c->hash;
+}

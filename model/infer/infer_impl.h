@@ -1,0 +1,84 @@
+/* What the files of the inference forward share. */
+#ifndef MTPS_MODEL_INFER_IMPL_H
+#define MTPS_MODEL_INFER_IMPL_H
+
+#include "model/layers/attention.h"
+#include "model/metrics/watch.h"
+
+/* A stretch of the chain. */
+enum segment_kind {
+    SEGMENT_DENSE,  /* k columns of x times k rows of W: ids and dense numbers */
+    SEGMENT_ONE_HOT /* one row of W: fma(1, w, s) = s + w and fma(0, w, s) = s */
+};
+struct segment {
+    enum segment_kind kind;
+    size_t first, n_inputs; /* in infer.order */
+    size_t row, k;          /* in W and, for DENSE, columns [row, row + k) of x */
+    bool packed;            /* infer.packed holds it as it is cut */
+    size_t rounded;         /* on bf16: its place in infer.rounded_w */
+};
+
+struct infer {
+    const struct model *m; /* must outlive the infer */
+    struct infer **members; /* NULL: one model; else there is nothing else */
+    float *params;         /* [P] a copy */
+    float *w;              /* [D, N] rows of layer 1 in name order */
+    float *packed;         /* [D, N] the same, every segment as chain_pack has it */
+    const float *bias;     /* [N] in params */
+    size_t *order;         /* [n_order] inputs of x by name, shared ones first */
+    size_t n_order, n_shared;
+    size_t *direct; /* [m->n_direct] direct inputs by name */
+    struct segment *segments;
+    size_t n_segments, n_shared_segments; /* the first ones, of the shared inputs */
+    const struct bf16_kernels *bf16; /* NULL: f32 */
+    struct rounded *rounded;
+    uint32_t *rounded_w; /* w for products on bf16; NULL: layer 1 gives logits, which stay f32 */
+};
+
+struct infer_work {
+    const struct infer *f;
+    struct infer_work *members;  /* the same; one serves them all */
+    float **logits;              /* [n members] -> [max_rows, K] */
+    float **pooled;              /* members: model_rows.pooled */
+    float *pooled_floats;        /* [max_rows, n members * D] its memory */
+    struct level_chunk *chunk;
+    struct attention_work *attention; /* NULL: none */
+    float *x; /* [NET_CHUNK, D] pooled rows and numbers in name order */
+    float *y; /* [NET_CHUNK, N] */
+    float *user; /* [N + D] the last user: its part of y, then its part of x */
+    bool has_user;
+    uint32_t leader[NET_CHUNK]; /* rows of the chunk whose shared values are not those of the row before */
+    uint32_t group[NET_CHUNK];  /* of each row: which leader's they are */
+    struct infer_lists *lists; /* NULL: the model has no projected rows */
+    infer_see *see; /* NULL: nobody watches */
+    void *see_arg;
+};
+
+/* Segment s of rows [first, first + n), added to w->y; go_on false: as the first, to +0. */
+void infer_add_segment(const struct infer *f, const struct segment *s, const struct batch *b,
+                       const struct model_rows *rows, size_t first, size_t n, bool go_on,
+                       struct infer_work *w);
+void infer_add_bias(const struct infer *f, size_t n, struct infer_work *w);
+/* From w->y of rows [first, first + w->chunk->n) to their logits. */
+void infer_after_layer1(const struct infer *f, const struct batch *b, const struct model_rows *rows,
+                        size_t first, struct infer_work *w, float *logits);
+
+/* Rows with the same shared values computed once, in w->y[0 .. n_leaders): to every row's place. */
+void infer_spread(const struct infer *f, size_t n, struct infer_work *w);
+/* infer_members.c: what infer.c hands on when the model has several members. Those of creation
+ * leave what they made to the destroying ones, also when they fail. */
+enum status infer_members_create(struct infer *f, const float *params, const bool *shared,
+                                 struct error *err) MUST_USE;
+enum status infer_members_use_bf16(struct infer *f, struct error *err) MUST_USE;
+void infer_members_destroy(struct infer *f);
+enum status infer_members_work(const struct infer *f, size_t max_rows, struct infer_work *w,
+                               struct error *err) MUST_USE;
+void infer_members_work_destroy(struct infer_work *w);
+void infer_members_forward(const struct infer *f, const struct batch *b,
+                           const struct model_rows *rows, struct infer_work *w, float *logits);
+
+/* infer_project.c */
+enum status infer_lists_create(struct infer_lists **out, struct error *err) MUST_USE;
+void infer_lists_destroy(struct infer_lists *p);
+
+#endif

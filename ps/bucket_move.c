@@ -1,0 +1,141 @@
+/* Buckets that change their server. The leader asks for it between steps, with no message on
+ * its way and no checkpoint being written (worker/step/rebalance.h):
+ *
+ *   WIRE_LOADS      {} -> {memory held, memory left, and since the last one the bytes of
+ *                   messages for the dense part and for each bucket}
+ *   WIRE_BORDERS    {first bucket of each server}: shards have their new buckets from now on
+ *   WIRE_MOVE_OUT   {bytes} -> {rows}: about so many bytes of rows that belong
+ *                   to other servers, which are gone here; none: all have left
+ *   WIRE_MOVE_IN    {rows}: those of this server's buckets are added
+ *
+ * A row is the number of its store and its bytes; stores are the tables, then their ids that
+ * wait for a row. */
+#include <string.h>
+
+#include "common/base/os/memory_use.h"
+#include "ps/server_impl.h"
+#include "ps/table/table_move.h"
+
+/* NULL: no ids of that table wait. */
+static struct table *store_of(const struct server *s, const struct shard *h, size_t store)
+{
+    size_t n = s->spec.n_tables;
+    return store < n ? h->tables[store] : h->waiting[store - n];
+}
+
+static size_t float_bytes(const struct server *s)
+{
+    return s->spec.bf16 ? sizeof(uint16_t) : sizeof(float);
+}
+
+/* What is pulled is pushed a step later, so pulls count for both. */
+void move_count(struct server *s, size_t table, const uint64_t *keys, size_t n)
+{
+    size_t bytes = WIRE_KEY_BYTES + 2 * s->tables[table].dim * float_bytes(s);
+    for (size_t i = 0; i < n; i++)
+        s->move.bucket_bytes[partition_bucket(keys[i])] += bytes;
+}
+
+enum status move_loads(struct server *s, struct wire_reader *r, struct wire_buffer *reply,
+                       struct error *err)
+{
+    TRY(wire_close(r, err));
+    wire_begin_reply(reply, ST_OK, NULL);
+    wire_put(reply, server_bytes(s));
+    wire_put(reply, memory_use_available(""));
+    uint64_t messages = (s->stats.steps - s->move.counted_since) * s->n_senders;
+    wire_put(reply, 2 * messages * s->n_dense * float_bytes(s));
+    wire_put_bytes(reply, s->move.bucket_bytes, sizeof s->move.bucket_bytes);
+    memset(s->move.bucket_bytes, 0, sizeof s->move.bucket_bytes);
+    s->move.counted_since = s->stats.steps;
+    return ST_OK;
+}
+
+enum status move_borders(struct server *s, struct wire_reader *r,
+                         struct wire_buffer *reply, struct error *err)
+{
+    size_t n = s->spec.n_servers;
+    const size_t *borders = wire_get_array(r, n + 1, sizeof *borders);
+    TRY(wire_close(r, err));
+    bool fit = borders[0] == 0 && borders[n] == N_BUCKETS;
+    for (size_t i = 0; i < n; i++) fit = fit && borders[i] < borders[i + 1];
+    if (!fit || s->n_here)
+        return error_set(err, ST_PEER, "buckets cannot move to these borders now");
+    server_save_stop(s); /* one that failed to begin at another server */
+    memcpy(s->borders, borders, (n + 1) * sizeof *borders);
+    s->buckets = (struct range){borders[s->spec.index], borders[s->spec.index + 1]};
+    for (size_t i = 0; i < s->spec.n_shards; i++) {
+        struct shard *h = &s->shards[i];
+        h->buckets = server_shard_buckets(s, i);
+        for (size_t k = 0; k < 2 * s->spec.n_tables; k++)
+            if (store_of(s, h, k)) TRY(table_widen(store_of(s, h, k), h->buckets, err));
+    }
+    s->move.place = 0;
+    s->move.cursor = SIZE_MAX;
+    wire_begin_reply(reply, ST_OK, NULL);
+    return ST_OK;
+}
+
+static bool is_own(const struct server *s, const struct row *row)
+{
+    return range_has(s->buckets, partition_bucket(row->key));
+}
+
+static enum status adopt(struct server *s, size_t store, const struct row *row,
+                         struct error *err)
+{
+    struct shard *h = s->shards;
+    while (!range_has(h->buckets, partition_bucket(row->key))) h++;
+    return table_adopt(store_of(s, h, store), row, h->weights, err);
+}
+
+/* One row leaves its shard, for another one or for the reply; or the next store is up. */
+static enum status move_next(struct server *s, struct wire_buffer *reply,
+                             struct error *err)
+{
+    struct move *m = &s->move;
+    size_t store = m->place / s->spec.n_shards;
+    const struct shard *h = &s->shards[m->place % s->spec.n_shards];
+    struct table *t = store_of(s, h, store);
+    if (t && m->cursor == SIZE_MAX) m->cursor = table_rows(t);
+    const struct row *row = t ? table_next_outside(t, h->buckets, &m->cursor) : NULL;
+    if (!row) {
+        m->place++;
+        m->cursor = SIZE_MAX;
+        return ST_OK;
+    }
+    if (is_own(s, row)) {
+        TRY(adopt(s, store, row, err));
+    } else {
+        wire_put(reply, store);
+        wire_put_bytes(reply, row, table_stride(t));
+    }
+    return table_remove(t, row->key, err);
+}
+
+enum status move_out(struct server *s, struct wire_reader *r, struct wire_buffer *reply,
+                     struct error *err)
+{
+    uint64_t bytes = wire_get(r), end = 2 * s->spec.n_tables * s->spec.n_shards;
+    TRY(wire_close(r, err));
+    wire_begin_reply(reply, ST_OK, NULL);
+    size_t head = reply->bytes;
+    while (s->move.place < end && !reply->failed && reply->bytes <= head + bytes)
+        TRY(move_next(s, reply, err));
+    return ST_OK;
+}
+
+enum status move_in(struct server *s, struct wire_reader *r, struct wire_buffer *reply,
+                    struct error *err)
+{
+    while (r->at < r->bytes && !r->bad) {
+        uint64_t store = wire_get(r);
+        const struct table *t =
+            store < 2 * s->spec.n_tables ? store_of(s, s->shards, store) : NULL;
+        if (!t) return error_set(err, ST_PEER, "a moved row belongs to no table");
+        const struct row *row = wire_get_array(r, 1, table_stride(t));
+        if (row && is_own(s, row)) TRY(adopt(s, store, row, err));
+    }
+    wire_begin_reply(reply, ST_OK, NULL);
+    return wire_close(r, err);
+}

@@ -1,0 +1,249 @@
+#include "ps/relay/relay.h"
+
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "common/net/link.h"
+#include "ps/relay/combine.h"
+#include "ps/sender.h"
+
+/* A message whose answers are awaited. */
+struct awaited {
+    uint64_t step;
+    struct combine_pull *pulls; /* [n_tables] */
+};
+
+struct relay {
+    struct relay_spec spec;
+    size_t n_workers, n_servers, n_tables;
+    struct sender *workers;     /* [n_workers] */
+    struct wire_step *messages; /* [n_workers]; the first n_messages are here */
+    struct combine *combine;
+    struct link_spec link_spec;
+    struct link *links; /* [n_servers]; the first n_answers have theirs */
+    size_t n_messages, n_answers;
+    struct awaited awaited[LINK_MAX_AWAITED];
+    uint64_t n_sent, n_answered;
+
+    /* The answer to a worker. */
+    void *dense;        /* [n_dense] floats, or bfloat16 */
+    const float **rows; /* [n_tables] into memory */
+    size_t *n_rows;     /* [n_tables] */
+    struct wire_buffer memory;
+};
+
+/* ---- making ---- */
+
+static enum status allocate(struct relay *r, struct error *err)
+{
+    r->workers = mem_zeroed(r->n_workers, sizeof *r->workers);
+    r->messages = mem_zeroed(r->n_workers, sizeof *r->messages);
+    r->links = mem_zeroed(r->n_servers, sizeof *r->links);
+    r->dense = mem_array(r->spec.server->n_dense, sizeof(float));
+    r->rows = mem_array(r->n_tables, sizeof *r->rows);
+    r->n_rows = mem_array(r->n_tables, sizeof *r->n_rows);
+    bool all = r->workers && r->messages && r->links && r->dense && r->rows && r->n_rows;
+    for (size_t i = 0; i < LINK_MAX_AWAITED; i++) {
+        r->awaited[i].pulls = mem_zeroed(r->n_tables, sizeof(struct combine_pull));
+        all = all && r->awaited[i].pulls;
+    }
+    return all ? ST_OK
+               : mem_error(err, "messages of a host",
+                           r->spec.server->n_dense * sizeof(float));
+}
+
+static enum status open_ends(struct relay *r, struct error *err)
+{
+    const struct relay_spec *spec = &r->spec;
+    r->link_spec = (struct link_spec){.net = spec->net,
+                                      .out = CHANNEL_HOST_STEP,
+                                      .in = CHANNEL_HOST_ANSWER,
+                                      .n_tables = r->n_tables,
+                                      .max_parts = spec->server->n_lanes,
+                                      .dim = spec->dim,
+                                      .copies = true,
+                                      .bf16 = spec->server->bf16};
+    for (size_t i = 0; i < r->n_servers; i++) {
+        r->links[i] = (struct link){
+            .spec = &r->link_spec,
+            .server = i,
+            .rank = spec->topology->server_rank[i],
+            .dense = partition_dense(spec->server->n_dense, i, r->n_servers)};
+        TRY(link_open(&r->links[i], err));
+    }
+    for (size_t w = 0; w < r->n_workers; w++) {
+        r->workers[w] =
+            (struct sender){.net = spec->net,
+                            .rank = spec->topology->worker_rank[spec->workers.first + w],
+                            .dim = spec->dim,
+                            .copies = true};
+        TRY(sender_open(&r->workers[w], spec->server, err));
+    }
+    return ST_OK;
+}
+
+static enum status fill(struct relay *r, struct error *err)
+{
+    const struct server_spec *s = r->spec.server;
+    const struct range workers = r->spec.workers;
+    r->n_workers = workers.end - workers.first;
+    r->n_servers = s->n_servers;
+    r->n_tables = s->n_tables;
+    TRY(allocate(r, err));
+    TRY(open_ends(r, err));
+    const struct combine_spec spec = {
+        .n_workers = r->n_workers,
+        .n_lanes = s->n_lanes,
+        .lanes = {partition_part(s->n_lanes, workers.first, s->n_workers).first,
+                  partition_part(s->n_lanes, workers.end - 1, s->n_workers).end},
+        .n_tables = s->n_tables,
+        .n_dense = s->n_dense,
+        .dim = r->spec.dim,
+        .threads = r->spec.threads,
+        .bf16 = s->bf16};
+    return combine_create(&spec, &r->combine, err);
+}
+
+enum status relay_create(const struct relay_spec *spec, struct relay **out,
+                         struct error *err)
+{
+    struct relay *r = mem_zeroed(1, sizeof *r);
+    if (!r) return mem_error(err, "messages of a host", sizeof *r);
+    r->spec = *spec;
+    enum status st = fill(r, err);
+    if (st == ST_OK)
+        *out = r;
+    else
+        relay_destroy(r);
+    return st;
+}
+
+void relay_destroy(struct relay *r)
+{
+    if (!r) return;
+    for (size_t w = 0; r->workers && w < r->n_workers; w++) sender_close(&r->workers[w]);
+    for (size_t i = 0; r->links && i < r->n_servers; i++) link_close(&r->links[i]);
+    for (struct awaited *a = r->awaited; a < r->awaited + LINK_MAX_AWAITED; a++) {
+        for (size_t t = 0; a->pulls && t < r->n_tables; t++)
+            wire_buffer_close(&a->pulls[t].memory);
+        mem_free(a->pulls);
+    }
+    combine_destroy(r->combine);
+    wire_buffer_close(&r->memory);
+    mem_free(r->workers);
+    mem_free(r->messages);
+    mem_free(r->links);
+    mem_free(r->dense);
+    mem_free(r->rows);
+    mem_free(r->n_rows);
+    mem_free(r);
+}
+
+/* ---- to the servers ---- */
+
+static enum status take_message(struct relay *r, struct error *err)
+{
+    size_t w = r->n_messages++;
+    TRY(sender_receive(&r->workers[w], r->spec.server->n_dense, &r->messages[w], err));
+    if (r->n_messages < r->n_workers) return ST_OK;
+    struct awaited *a = &r->awaited[r->n_sent++ % LINK_MAX_AWAITED];
+    struct wire_step all;
+    TRY(combine_steps(r->combine, r->messages, a->pulls, &all, err));
+    a->step = all.step;
+    while (r->n_messages) sender_release(&r->workers[--r->n_messages]);
+    for (size_t i = 0; i < r->n_servers; i++)
+        r->links[i].buckets = (struct range){r->spec.borders[i], r->spec.borders[i + 1]};
+    return link_send_all(r->links, r->n_servers, r->spec.server->index + 1, &all, err);
+}
+
+/* ---- back to the workers ---- */
+
+/* What is the same for all workers. */
+static struct wire_answer common_answer(struct relay *r)
+{
+    struct wire_answer all = {.step = r->links->answer.step,
+                              .updates = r->links->answer.updates,
+                              .n_tables = r->n_tables,
+                              .n_dense = r->spec.server->n_dense,
+                              .dense = r->dense,
+                              .dense16 = r->dense,
+                              .rows = r->rows,
+                              .n_rows = r->n_rows};
+    for (const struct link *l = r->links; l < r->links + r->n_servers; l++) {
+        const struct wire_answer *a = &l->answer;
+        all.flags |= a->flags;
+        if (a->flags & WIRE_BF16)
+            memcpy((uint16_t *)r->dense + l->dense.first, a->dense16,
+                   a->n_dense * sizeof *a->dense16);
+        else
+            memcpy((float *)r->dense + l->dense.first, a->dense,
+                   a->n_dense * sizeof *a->dense);
+    }
+    return all;
+}
+
+/* Places rise, and the servers' rows lie end to end. */
+static void pick_rows(const struct relay *r, size_t table, const uint32_t *places,
+                      size_t n, float *out)
+{
+    const struct link *l = r->links;
+    size_t dim = r->spec.dim[table], before = 0;
+    for (size_t i = 0; i < n; i++) {
+        for (; places[i] >= before + l->answer.n_rows[table]; l++)
+            before += l->answer.n_rows[table];
+        memcpy(out + i * dim, l->answer.rows[table] + (places[i] - before) * dim,
+               dim * sizeof *out);
+    }
+}
+
+static enum status find_rows(struct relay *r, const struct combine_pull *pulls, size_t w,
+                             struct error *err)
+{
+    size_t floats = 0;
+    for (size_t t = 0; t < r->n_tables; t++) {
+        r->n_rows[t] = pulls[t].first[w + 1] - pulls[t].first[w];
+        floats += r->n_rows[t] * r->spec.dim[t];
+    }
+    float *at = wire_scratch(&r->memory, floats * sizeof *at);
+    if (!at) return mem_error(err, "rows of an answer", floats * sizeof *at);
+    for (size_t t = 0; t < r->n_tables; t++) {
+        pick_rows(r, t, pulls[t].places + pulls[t].first[w], r->n_rows[t], at);
+        r->rows[t] = at;
+        at += r->n_rows[t] * r->spec.dim[t];
+    }
+    return ST_OK;
+}
+
+static enum status take_answer(struct relay *r, struct error *err)
+{
+    const struct awaited *a = &r->awaited[r->n_answered % LINK_MAX_AWAITED];
+    TRY(link_receive(&r->links[r->n_answers++], a->step, err));
+    if (r->n_answers < r->n_servers) return ST_OK;
+    for (size_t t = 0; t < r->n_tables; t++)
+        TRY(link_check_rows(r->links, r->n_servers, t, a->pulls[t].n, err));
+    const struct wire_answer answer = common_answer(r);
+    for (size_t w = 0; w < r->n_workers; w++) {
+        TRY(find_rows(r, a->pulls, w, err));
+        TRY(sender_answer(&r->workers[w], &answer, err));
+    }
+    while (r->n_answers) link_release(&r->links[--r->n_answers]);
+    r->n_answered++;
+    return ST_OK;
+}
+
+/* Nothing is sent before all are here, so they are taken in their order. */
+size_t relay_inboxes(const struct relay *r, struct inbox out[RELAY_INBOXES])
+{
+    size_t n = 0;
+    if (r->n_sent > r->n_answered)
+        out[n++] = (struct inbox){r->links[r->n_answers].rank, CHANNEL_HOST_ANSWER};
+    if (r->n_sent - r->n_answered < LINK_MAX_AWAITED)
+        out[n++] = sender_inbox(&r->workers[r->n_messages]);
+    return n;
+}
+
+enum status relay_take(struct relay *r, struct inbox from, struct error *err)
+{
+    return from.channel == CHANNEL_HOST_ANSWER ? take_answer(r, err)
+                                               : take_message(r, err);
+}

@@ -1,0 +1,505 @@
+#include "ps/table/table.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "common/base/mem.h"
+#include "common/math/half.h"
+#include "common/math/row_init.h"
+#include "ps/table/table_impl.h"
+
+enum {
+    FIRST_SLOTS = 128,
+    FIRST_OF_BUCKET = 4, /* slots, where each bucket has a part */
+    PARTED_ROWS = 64,    /* a bucket's, on average, with which it gets one */
+    ROW_ALIGNMENT = 32,
+    HUGE_PAGE = 2 << 20,
+    PREFETCH_GROUP = 64,
+    PAGE = 4096,
+    INDEX_BYTES = 13, /* a row's, with slots 60 to 75 % full */
+    SPARE = 32,       /* this part of a slab may stay without rows */
+};
+
+/* Big blocks are walked at random: ask for huge pages on their whole part. */
+static void advise_huge(void *p, size_t bytes)
+{
+    if (bytes < (size_t)2 * HUGE_PAGE) return;
+    uintptr_t first = ((uintptr_t)p + HUGE_PAGE - 1) / HUGE_PAGE * HUGE_PAGE;
+    uintptr_t end = ((uintptr_t)p + bytes) / HUGE_PAGE * HUGE_PAGE;
+    if (end > first) (void)madvise((void *)first, end - first, MADV_HUGEPAGE);
+}
+
+static size_t block_rows(size_t block)
+{
+    return (size_t)1 << (block < N_GROWING ? FIRST_BLOCK_LOG2 + block : LARGEST_BLOCK_LOG2);
+}
+
+static struct row *row_at(const struct table *t, size_t number)
+{
+    return block_row(t->blocks, t->stride, number);
+}
+
+static size_t capacity(const struct table *t)
+{
+    size_t growing = t->n_blocks < N_GROWING ? t->n_blocks : N_GROWING;
+    size_t rows = ((size_t)1 << (FIRST_BLOCK_LOG2 + growing)) - ((size_t)1 << FIRST_BLOCK_LOG2);
+    return rows + ((t->n_blocks - growing) << LARGEST_BLOCK_LOG2);
+}
+
+static void free_parts(struct part *parts, size_t n)
+{
+    for (size_t i = 0; parts && i < n; i++) mem_free(parts[i].slots);
+    mem_free(parts);
+}
+
+/* Parts of so many slots, at least: one for all buckets, or one for each. */
+static struct part *make_parts(size_t n_parts, size_t n_slots)
+{
+    struct part *parts = mem_zeroed(n_parts, sizeof *parts);
+    for (size_t i = 0; parts && i < n_parts; i++) {
+        parts[i].slots = mem_zeroed(n_slots, sizeof *parts[i].slots);
+        parts[i].n_slots = (uint32_t)n_slots;
+        if (parts[i].slots) continue;
+        free_parts(parts, i);
+        return NULL;
+    }
+    return parts;
+}
+
+enum status table_create(const struct table_shape *shape, struct table **out,
+                         struct error *err)
+{
+    struct table *t = mem_zeroed(1, sizeof *t);
+    if (!t) return mem_error(err, "table", sizeof *t);
+    t->dim = shape->dim;
+    t->n_state = shape->n_state;
+    t->initial_state = shape->initial_state;
+    t->init = shape->init;
+    t->rng = row_init_rng(shape->seed, shape->name);
+    t->buckets = shape->buckets.end ? shape->buckets : (struct range){0, N_BUCKETS};
+    t->max_rows = shape->max_rows;
+    t->bf16 = shape->bf16;
+    if (t->bf16) t->init.dtype = ROWS_BF16;
+    const struct rng rounding = rng_named(shape->seed, RNG_ROUNDING, shape->name);
+    t->rounding = rng_u64(&rounding, 0, 0);
+    t->n_values = (t->bf16 ? (t->dim + 1) / 2 : t->dim) + t->n_state;
+    size_t bytes = sizeof(struct row) + t->n_values * sizeof(float);
+    t->stride = (bytes + ROW_ALIGNMENT - 1) / ROW_ALIGNMENT * ROW_ALIGNMENT;
+    t->name = mem_strdup(shape->name);
+    t->n_parts = t->max_rows || shape->shares_memory ? t->buckets.end - t->buckets.first : 1;
+    size_t n_slots = t->n_parts > 1 ? FIRST_OF_BUCKET : FIRST_SLOTS;
+    t->parts = make_parts(t->n_parts, n_slots);
+    if (!t->name || !t->parts) {
+        size_t wanted = t->n_parts * n_slots * sizeof(struct slot);
+        table_destroy(t);
+        return mem_error(err, "table", wanted);
+    }
+    *out = t;
+    return ST_OK;
+}
+
+static void free_blocks(struct table *t)
+{
+    for (size_t b = 0; b < t->n_blocks; b++) mem_free(t->blocks[b]);
+    t->n_blocks = 0;
+}
+
+void table_destroy(struct table *t)
+{
+    if (!t) return;
+    assert(!t->cut);
+    free_blocks(t);
+    mem_free(t->removed);
+    removals_close(&t->removals);
+    mem_free(t->blocks);
+    free_parts(t->parts, t->n_parts);
+    mem_free(t->name);
+    mem_free(t);
+}
+
+void table_clear(struct table *t)
+{
+    assert(!t->cut);
+    free_blocks(t);
+    for (size_t i = 0; i < t->n_parts; i++) {
+        struct part *p = &t->parts[i];
+        memset(p->slots, 0, p->n_slots * sizeof *p->slots);
+        p->n_rows = 0;
+    }
+    t->n_rows = t->most_rows = 0;
+    t->over = false;
+    removals_close(&t->removals);
+}
+
+void table_mark(struct table *t, uint64_t step)
+{
+    removals_mark(&t->removals, step);
+}
+
+size_t table_dim(const struct table *t)
+{
+    return t->dim;
+}
+
+uint64_t table_rows(const struct table *t)
+{
+    return t->n_rows - t->n_removed;
+}
+
+uint64_t table_bytes(const struct table *t)
+{
+    uint64_t n_slots = 0;
+    for (size_t i = 0; i < t->n_parts; i++) n_slots += t->parts[i].n_slots;
+    return n_slots * sizeof(struct slot) + t->most_rows * t->stride;
+}
+
+size_t table_row_bytes(const struct table *t)
+{
+    return t->stride + INDEX_BYTES;
+}
+
+/* The top bits of the hash choose server, shard and part, so slots use the low ones. In the order
+ * of their hashes, slots move to a larger part from one end to the other. */
+static struct slot *home(const struct part *p, uint32_t hash)
+{
+    return &p->slots[(hash * (uint64_t)p->n_slots) >> 32];
+}
+
+static struct slot *behind(const struct part *p, struct slot *s)
+{
+    return s + 1 == p->slots + p->n_slots ? p->slots : s + 1;
+}
+
+/* The first slot from s on that may be the key's, or a free one. Touches no row. */
+static struct slot *likely(const struct part *p, struct slot *s, uint32_t hash)
+{
+    while (s->row && s->hash != hash) s = behind(p, s);
+    return s;
+}
+
+/* Slot of the key, or the free slot where it would stand, from s on. */
+static struct slot *probe(const struct table *t, const struct part *p, struct slot *s, uint64_t key,
+                          uint32_t hash)
+{
+    s = likely(p, s, hash);
+    while (s->row && row_at(t, s->row - 1)->key != key) s = likely(p, behind(p, s), hash);
+    return s;
+}
+
+static struct slot *slot_of(const struct table *t, uint64_t key, uint64_t hash)
+{
+    const struct part *p = part_of(t, hash);
+    return probe(t, p, home(p, (uint32_t)hash), key, (uint32_t)hash);
+}
+
+static void find_group(const struct table *t, size_t n, const uint64_t *keys,
+                       struct row **rows)
+{
+    struct slot *at[PREFETCH_GROUP];
+    const struct part *parts[PREFETCH_GROUP];
+    uint32_t hashes[PREFETCH_GROUP];
+    for (size_t i = 0; i < n; i++) {
+        uint64_t hash = hash_mix(keys[i]);
+        hashes[i] = (uint32_t)hash;
+        parts[i] = part_of(t, hash);
+        at[i] = home(parts[i], hashes[i]);
+        PREFETCH(at[i]);
+    }
+    for (size_t i = 0; i < n; i++) {
+        at[i] = likely(parts[i], at[i], hashes[i]);
+        if (!at[i]->row) continue;
+        const char *row = (const char *)row_at(t, at[i]->row - 1);
+        PREFETCH(row);
+        PREFETCH(row + 64);
+        PREFETCH(row + 128);
+    }
+    for (size_t i = 0; i < n; i++) {
+        const struct slot *s = probe(t, parts[i], at[i], keys[i], hashes[i]);
+        rows[i] = s->row ? row_at(t, s->row - 1) : NULL;
+    }
+}
+
+void table_find(const struct table *t, size_t n, const uint64_t *keys, struct row **rows)
+{
+    for (size_t i = 0; i < n; i += PREFETCH_GROUP)
+        find_group(t, n - i < PREFETCH_GROUP ? n - i : PREFETCH_GROUP, keys + i,
+                   rows + i);
+}
+
+void table_expect(const struct table *t, uint64_t key)
+{
+    uint64_t hash = hash_mix(key);
+    PREFETCH(home(part_of(t, hash), (uint32_t)hash));
+}
+
+static enum status no_room(const struct table *t, size_t bytes, struct error *err)
+{
+    return error_set(err, ST_NOMEM,
+                     "out of memory: table %s with %zu rows: %zu bytes more", t->name,
+                     t->n_rows, bytes);
+}
+
+/* A free slot from the home on. */
+static void put_slot(const struct part *p, struct slot slot)
+{
+    struct slot *s = home(p, slot.hash);
+    while (s->row) s = behind(p, s);
+    *s = slot;
+}
+
+static enum status grow_part(const struct table *t, struct part *p, size_t n, struct error *err)
+{
+    struct part bigger = {mem_array(n, sizeof(struct slot)), (uint32_t)n, p->n_rows};
+    if (!bigger.slots) return no_room(t, n * sizeof *bigger.slots, err);
+    advise_huge(bigger.slots, n * sizeof *bigger.slots);
+    memset(bigger.slots, 0, n * sizeof *bigger.slots);
+    for (size_t i = 0; i < p->n_slots; i++)
+        if (p->slots[i].row) put_slot(&bigger, p->slots[i]);
+    mem_free(p->slots);
+    *p = bigger;
+    return ST_OK;
+}
+
+/* One more row fits. */
+static enum status make_slot(const struct table *t, struct part *p, struct error *err)
+{
+    if (4 * ((uint64_t)p->n_rows + 1) <= 3 * (uint64_t)p->n_slots) return ST_OK;
+    return grow_part(t, p, p->n_slots + p->n_slots / 4 + 1, err);
+}
+
+/* From one part to one for each bucket, of so many slots to begin with. */
+static enum status divide(struct table *t, size_t n_slots, struct error *err)
+{
+    struct table after = *t;
+    after.n_parts = t->buckets.end - t->buckets.first;
+    after.parts = make_parts(after.n_parts, n_slots);
+    if (!after.parts) return no_room(t, after.n_parts * n_slots * sizeof(struct slot), err);
+    for (size_t i = 0; i < t->parts->n_slots; i++) {
+        struct slot slot = t->parts->slots[i];
+        if (!slot.row) continue;
+        struct part *p = part_of(&after, hash_mix(row_at(t, slot.row - 1)->key));
+        enum status st = make_slot(t, p, err);
+        if (st != ST_OK) {
+            free_parts(after.parts, after.n_parts);
+            return st;
+        }
+        put_slot(p, slot);
+        p->n_rows++;
+    }
+    free_parts(t->parts, 1);
+    *t = after;
+    return ST_OK;
+}
+
+enum status table_add_parts(struct table *t, struct range buckets, struct error *err)
+{
+    size_t n = buckets.end - buckets.first;
+    struct part *parts = make_parts(n, FIRST_OF_BUCKET);
+    if (!parts) return no_room(t, n * sizeof *parts, err);
+    for (size_t i = 0; i < t->n_parts; i++) {
+        struct part *p = &parts[t->buckets.first - buckets.first + i];
+        mem_free(p->slots);
+        *p = t->parts[i];
+    }
+    mem_free(t->parts);
+    t->parts = parts;
+    t->n_parts = n;
+    return ST_OK;
+}
+
+/* Whether each bucket gets a part when the table has so many rows. */
+static bool is_large(const struct table *t, uint64_t rows)
+{
+    size_t n = t->buckets.end - t->buckets.first;
+    return t->n_parts == 1 && n > 1 && rows >= PARTED_ROWS * n;
+}
+
+enum status table_reserve(struct table *t, uint64_t rows, struct error *err)
+{
+    bool large = is_large(t, rows);
+    size_t of_part = (size_t)rows / (large ? t->buckets.end - t->buckets.first : t->n_parts);
+    if (large || t->n_parts > 1) of_part += of_part / 32; /* buckets differ */
+    size_t n = of_part + of_part / 3 + 2; /* at most 3/4 full */
+    if (large) return divide(t, n, err);
+    for (size_t i = 0; i < t->n_parts; i++)
+        if (n > t->parts[i].n_slots) TRY(grow_part(t, &t->parts[i], n, err));
+    return ST_OK;
+}
+
+static enum status grow_slab(struct table *t, struct error *err)
+{
+    size_t bytes = block_rows(t->n_blocks) * t->stride;
+    if (capacity(t) + block_rows(t->n_blocks) >= UINT32_MAX) return no_room(t, bytes, err);
+    if (t->n_blocks == t->max_blocks) {
+        size_t max = 2 * t->max_blocks + N_GROWING;
+        unsigned char **blocks = mem_resize(t->blocks, max, sizeof *blocks);
+        if (!blocks) return no_room(t, max * sizeof *blocks, err);
+        t->blocks = blocks;
+        t->max_blocks = max;
+    }
+    unsigned char *block = mem_alloc(bytes);
+    if (!block) return no_room(t, bytes, err);
+    advise_huge(block, bytes);
+    t->blocks[t->n_blocks++] = block;
+    return ST_OK;
+}
+
+enum status table_insert(struct table *t, uint64_t key, const float *weights,
+                         struct row **out, struct error *err)
+{
+    uint64_t hash = hash_mix(key);
+    if (is_large(t, t->n_rows)) TRY(divide(t, PARTED_ROWS * 3 / 2, err));
+    struct part *p = part_of(t, hash);
+    TRY(make_slot(t, p, err));
+    if (t->n_rows == capacity(t)) TRY(grow_slab(t, err));
+    struct slot *s = slot_of(t, key, hash);
+    if (s->row) { /* the key stood twice in one request */
+        *out = row_at(t, s->row - 1);
+        return ST_OK;
+    }
+    struct row *r = row_at(t, t->n_rows);
+    *s = (struct slot){.hash = (uint32_t)hash, .row = (uint32_t)++t->n_rows};
+    if (t->n_rows > t->most_rows) t->most_rows = t->n_rows;
+    p->n_rows++;
+    if (t->max_rows && p->n_rows > bucket_limit(t, hash >> 54)) t->over = true;
+    memset(r, 0, t->stride);
+    r->key = key;
+    if (t->cut) cut_pass(t->cut, r);
+    float *state = r->values + (t->n_values - t->n_state);
+    for (size_t i = 0; i < t->n_state; i++) state[i] = t->initial_state;
+    *out = r;
+    assert(weights || !t->bf16);
+    if (t->bf16)
+        bf16_bits_nearest(t->dim, weights, (uint16_t *)(void *)r->values);
+    else if (weights)
+        memcpy(r->values, weights, t->dim * sizeof *weights);
+    else
+        table_initial(t, key, r->values);
+    return ST_OK;
+}
+
+/* Steps from one slot on to another. */
+static size_t distance(const struct part *p, const struct slot *from, const struct slot *to)
+{
+    return to >= from ? (size_t)(to - from) : (size_t)(to - from) + p->n_slots;
+}
+
+/* Slots behind a gap move into it unless that would bring them before their home. */
+static void close_gap(const struct part *p, struct slot *gap)
+{
+    for (struct slot *s = behind(p, gap); s->row; s = behind(p, s)) {
+        if (distance(p, home(p, s->hash), s) < distance(p, gap, s)) continue;
+        *gap = *s;
+        gap = s;
+    }
+    gap->row = 0;
+}
+
+/* The last row takes the place of one whose key is gone. */
+static void fill_place(struct table *t, size_t number)
+{
+    size_t last = --t->n_rows;
+    if (number == last) return;
+    const struct row *moved = row_at(t, last);
+    slot_of(t, moved->key, hash_mix(moved->key))->row = (uint32_t)number + 1;
+    memcpy(row_at(t, number), moved, t->stride);
+}
+
+/* While a cut is saved all rows stay where they are. */
+static enum status remove_later(struct table *t, size_t number, struct error *err)
+{
+    if (t->n_removed == t->max_removed) {
+        size_t max = 2 * t->max_removed + 1024;
+        uint32_t *removed = mem_resize(t->removed, max, sizeof *removed);
+        if (!removed) return no_room(t, max * sizeof *removed, err);
+        t->removed = removed;
+        t->max_removed = max;
+    }
+    t->removed[t->n_removed++] = (uint32_t)number;
+    return ST_OK;
+}
+
+enum status table_remove(struct table *t, uint64_t key, struct error *err)
+{
+    uint64_t hash = hash_mix(key);
+    struct part *p = part_of(t, hash);
+    struct slot *s = slot_of(t, key, hash);
+    if (!s->row) return ST_OK;
+    size_t number = s->row - 1;
+    TRY(removals_add(&t->removals, key, err));
+    if (t->cut) TRY(remove_later(t, number, err));
+    close_gap(p, s);
+    p->n_rows--;
+    if (!t->cut) fill_place(t, number);
+    return ST_OK;
+}
+
+/* The pages of rows [n_rows, most_rows) go back to the system; their blocks stay. */
+static void release_rows(struct table *t)
+{
+    for (size_t b = 0, first = 0; first < t->most_rows; first += block_rows(b++)) {
+        size_t used = t->n_rows > first ? t->n_rows - first : 0;
+        uintptr_t block = (uintptr_t)t->blocks[b];
+        uintptr_t from = (block + used * t->stride + PAGE - 1) / PAGE * PAGE;
+        uintptr_t end = (block + block_rows(b) * t->stride) / PAGE * PAGE;
+        if (from < end) (void)madvise((void *)from, end - from, MADV_DONTNEED);
+    }
+    t->most_rows = t->n_rows;
+}
+
+enum status table_shrink(struct table *t, struct part *p, struct error *err)
+{
+    if (t->most_rows - t->n_rows > t->n_rows / SPARE + PAGE / t->stride) release_rows(t);
+    size_t rows = p->n_rows;
+    if (p->n_slots <= 2 * (rows + FIRST_OF_BUCKET)) return ST_OK;
+    return grow_part(t, p, rows + rows / 2 + FIRST_OF_BUCKET, err);
+}
+
+static int falling(const void *a, const void *b)
+{
+    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+    return (x < y) - (x > y);
+}
+
+void table_fill_removed(struct table *t)
+{
+    assert(!t->cut);
+    if (!t->n_removed) return;
+    /* From the last place on, so that the row that moves is one that is still there. */
+    qsort(t->removed, t->n_removed, sizeof *t->removed, falling);
+    for (size_t i = 0; i < t->n_removed; i++) fill_place(t, t->removed[i]);
+    t->n_removed = 0;
+}
+
+const float *table_read(const struct table *t, const struct row *r, float *room,
+                        const float **state)
+{
+    if (state) *state = r->values + (t->n_values - t->n_state);
+    if (!t->bf16) return r->values;
+    bf16_floats(t->dim, (const uint16_t *)(const void *)r->values, room);
+    return room;
+}
+
+float *table_change(struct table *t, struct row *r, float *room, float **state)
+{
+    if (t->cut) cut_keep(t->cut, r);
+    if (state) *state = r->values + (t->n_values - t->n_state);
+    if (!t->bf16) return r->values;
+    bf16_floats(t->dim, (const uint16_t *)(const void *)r->values, room);
+    return room;
+}
+
+void table_changed(const struct table *t, struct row *r, const float *weights)
+{
+    if (!t->bf16) return;
+    uint64_t seed = hash_mix(hash_mix(r->key ^ t->rounding) + r->last_step);
+    bf16_bits_random(t->dim, weights, seed, (uint16_t *)(void *)r->values);
+}
+
+void table_initial(const struct table *t, uint64_t key, float *w)
+{
+    row_init(&t->init, &t->rng, key, t->dim, w);
+}

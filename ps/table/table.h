@@ -1,0 +1,124 @@
+/* One shard of an embedding table: uint64 key -> row of weights and optimiser
+ * state. One thread owns a shard; there are no locks.
+ *
+ *   index: open addressing, 8-byte slots {half of the key's hash, row}, linear probing,
+ *          at most 3/4 full, apart from the rows so that a miss touches one cache line. In a
+ *          large table each bucket (common/base/partition.h) has a part of its own, which
+ *          grows alone: no step waits for the whole index to move
+ *   slab:  rows in blocks, added one at a time; a row stays where it is until one is
+ *          removed, whose place the last one takes
+ *
+ *   row:   | key | last_step | count | cut | weights[dim] state[...] | to 32 bytes
+ *          weights are floats or, with shape.bf16, the upper halves of floats
+ *
+ * While a cut of the table is saved (snapshot.h) rows stay where they are, and what the saving
+ * thread has not read yet is copied before it changes.
+ *
+ * Looking up never inserts. A row is born by table_insert with values that are a
+ * pure function of (seed, table name, key). A table of dim 0 counts keys. */
+#ifndef MTPS_PS_TABLE_H
+#define MTPS_PS_TABLE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/partition.h"
+#include "common/base/status.h"
+#include "common/config/settings.h"
+
+struct row {
+    uint64_t key;
+    uint64_t last_step; /* step of the last push; by table_touch alone while a cut is saved */
+    uint64_t count;     /* occurrences pushed so far */
+    _Atomic uint64_t cut; /* who has what the newest cut needs of this row (snapshot.c) */
+    float values[]; /* by the functions below alone */
+};
+
+struct table_shape {
+    const char *name; /* copied */
+    size_t dim;       /* weights */
+    bool bf16;
+    size_t n_state;   /* floats of optimiser state */
+    float initial_state;
+    struct init_cfg init;
+    uint64_t seed;
+    struct range buckets; /* of its keys; {0, 0}: all */
+    uint64_t max_rows;    /* of the table over all shards (table_evict); 0: any number */
+    bool shares_memory;   /* it will be given to table_evict_bytes */
+};
+
+struct table;
+enum status table_create(const struct table_shape *shape, struct table **out,
+                         struct error *err) MUST_USE;
+void table_destroy(struct table *t);
+
+size_t table_dim(const struct table *t);
+uint64_t table_rows(const struct table *t);
+uint64_t table_bytes(const struct table *t); /* of memory in use */
+
+/* rows[i] = row of keys[i], or NULL when there is none. Prefetches all slots
+ * first, and the rows it finds. Good for some dozens of keys at a time. */
+void table_find(const struct table *t, size_t n, const uint64_t *keys, struct row **rows);
+
+/* Room in the index for so many rows: cheaper than to grow on the way. */
+enum status table_reserve(struct table *t, uint64_t rows, struct error *err) MUST_USE;
+
+/* This key will be inserted soon: fetches its place in the index. */
+void table_expect(const struct table *t, uint64_t key);
+
+/* Adds a row: these weights (NULL, but with bf16: its initial ones), initial state, last_step and
+ * count 0. A row that is there already is given back as it is. ST_NOMEM names the
+ * table and its rows. */
+enum status table_insert(struct table *t, uint64_t key, const float *weights,
+                         struct row **out, struct error *err) MUST_USE;
+
+/* A row's weights: where they stand, or made in room[dim], which tables without bf16 do not need.
+ * *state (or NULL): the optimiser's state, where it stands. */
+const float *table_read(const struct table *t, const struct row *r, float *room,
+                        const float **state);
+/* The same before the row changes, to work on. */
+float *table_change(struct table *t, struct row *r, float *room, float **state);
+/* After its weights have changed, with what table_change gave. Those of bf16 are rounded by a
+ * random number that key and last_step decide: set that first. */
+void table_changed(const struct table *t, struct row *r, const float *weights);
+
+/* Behind table_change: the step of this push. Incremental checkpoints find changed rows by it, so
+ * after a checkpoint of step s no push has one below s. */
+static inline void table_touch(struct row *r, uint64_t step)
+{
+    __atomic_store_n(&r->last_step, step, __ATOMIC_RELEASE); /* a saving thread may look */
+}
+
+/* A checkpoint of this moment may be the base of later ones: from the first call on the keys that
+ * are taken out are noted for cut_changes. step: as last_step of the next push. */
+void table_mark(struct table *t, uint64_t step);
+
+/* Takes a key out, if it is there. Rows found before are no longer valid. */
+enum status table_remove(struct table *t, uint64_t key, struct error *err) MUST_USE;
+
+/* With max_rows: each bucket has its share of them, as even as can be. Where it has more, the rows
+ * that were used least recently go, until 95 % of the share is left; of rows last used in the
+ * same step those with the lowest count, then the lowest key. So what goes depends on the rows
+ * alone, not on how buckets are dealt to shards. Adds to *evicted. */
+enum status table_evict(struct table *t, uint64_t *evicted, struct error *err) MUST_USE;
+/* table_remove of every key: unlike table_clear it goes with cuts and increments. */
+enum status table_evict_all(struct table *t, struct error *err) MUST_USE;
+
+/* Memory that a row counts for, with its part of the index. */
+size_t table_row_bytes(const struct table *t);
+/* ST_USAGE when a bucket could not keep a row of it. */
+enum status table_check_memory(const struct table *t, uint64_t max_bytes, struct error *err) MUST_USE;
+/* The rule of table_evict for n tables of one shard (NULL entries are left out) that have max_bytes together,
+ * over all shards: a bucket beyond its share loses the least recently used rows of any table until
+ * 97 % is left. A table that shrinks gives memory back. Ids without weights do not count in *evicted. */
+enum status table_evict_bytes(struct table *const *tables, size_t n, uint64_t max_bytes,
+                              uint64_t *evicted, struct error *err) MUST_USE;
+
+/* The weights that the row of this key has when it is born: w[dim]. */
+void table_initial(const struct table *t, uint64_t key, float *w);
+
+/* Forget all rows. Not while a cut is saved. */
+void table_clear(struct table *t);
+
+#endif

@@ -1,0 +1,45 @@
+#include "ps/table/table_move.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "ps/table/table_impl.h"
+
+enum status table_widen(struct table *t, struct range buckets, struct error *err)
+{
+    assert(!t->cut);
+    if (buckets.first > t->buckets.first) buckets.first = t->buckets.first;
+    if (buckets.end < t->buckets.end) buckets.end = t->buckets.end;
+    if (t->n_parts == t->buckets.end - t->buckets.first)
+        TRY(table_add_parts(t, buckets, err));
+    t->buckets = buckets;
+    return ST_OK;
+}
+
+size_t table_stride(const struct table *t)
+{
+    return t->stride;
+}
+
+/* From the end, since the last row takes the place of a removed one. */
+const struct row *table_next_outside(const struct table *t, struct range buckets,
+                                     size_t *cursor)
+{
+    assert(!t->cut && *cursor <= t->n_rows);
+    while (*cursor) {
+        const struct row *r = block_row(t->blocks, t->stride, --*cursor);
+        if (!range_has(buckets, partition_bucket(r->key))) return r;
+    }
+    return NULL;
+}
+
+enum status table_adopt(struct table *t, const struct row *r, float *room,
+                        struct error *err)
+{
+    struct row *copy;
+    TRY(table_insert(t, r->key, table_read(t, r, room, NULL), &copy, err));
+    copy->last_step = r->last_step;
+    copy->count = r->count;
+    memcpy(copy->values, r->values, t->n_values * sizeof *r->values);
+    return ST_OK;
+}

@@ -1,0 +1,133 @@
+#include "serve/http/protocol/ask.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+enum ask_status ask_bad(struct error *err, const char *fmt, ...)
+{
+    char text[512];
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(text, sizeof text, fmt, args);
+    va_end(args);
+    error_set(err, ST_DATA, "%s", text);
+    return ASK_BAD;
+}
+
+enum ask_status ask_too_many(struct error *err, const char *what, size_t most)
+{
+    error_set(err, ST_DATA, "more than %zu %s in a request", most, what);
+    return ASK_TOO_LARGE;
+}
+
+enum ask_status ask_no_memory(struct error *err)
+{
+    error_set(err, ST_NOMEM, "request memory limit reached; retry later");
+    return ASK_NO_MEMORY;
+}
+
+enum ask_status ask_not_json(const struct jsonin *r, struct error *err)
+{
+    jsonin_error(r, err);
+    return ASK_BAD;
+}
+
+enum ask_status ask_at_row(enum ask_status st, size_t row, struct error *err)
+{
+    if (st == ASK_BAD) error_wrap(err, ST_DATA, "row %zu", row);
+    return st;
+}
+
+enum ask_status ask_make_rows(struct ask *a, size_t n_rows, struct error *err)
+{
+    if (n_rows > a->limits->rows) return ask_too_many(err, "rows", a->limits->rows);
+    a->n_rows = n_rows;
+    size_t n = n_rows * a->names->n_inputs;
+    a->values = pad_take(a->pad, n + 1, sizeof *a->values);
+    a->scores = pad_take(a->pad, n_rows * a->names->n_tasks + 1, sizeof *a->scores);
+    if (!a->values || !a->scores) return ask_no_memory(err);
+    memset(a->values, 0, n * sizeof *a->values);
+    return ASK_OK;
+}
+
+enum ask_status ask_count(struct ask *a, size_t n, struct error *err)
+{
+    if (n > a->limits->ids - a->n_values) return ask_too_many(err, "values", a->limits->ids);
+    a->n_values += n;
+    return ASK_OK;
+}
+
+static const char no_scalar[] = "a text, a number, true, false or null is expected";
+
+bool ask_is_coded(const struct jsonin *r)
+{
+    static const char key[] = "\"b64\"";
+    struct jsonin at = *r;
+    return jsonin_peek(&at) == JSONIN_OBJECT && jsonin_object(&at) && jsonin_peek(&at) == JSONIN_STRING &&
+           !strncmp(at.text + at.at, key, sizeof key - 1);
+}
+
+/* Over itself; false when it is no base64. */
+static bool decode(struct text *t)
+{
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    char *to = (char *)t->s;
+    size_t n = t->n, n_to = 0;
+    while (n && t->n - n < 2 && t->s[n - 1] == '=') n--;
+    if ((n != t->n && t->n % 4) || n % 4 == 1) return false;
+    uint32_t bits = 0;
+    for (size_t i = 0; i < n; i++) {
+        const char *digit = t->s[i] ? strchr(digits, t->s[i]) : NULL;
+        if (!digit) return false;
+        bits = bits << 6 | (uint32_t)(digit - digits);
+        if (i % 4) to[n_to++] = (char)(bits >> (6 - 2 * (i % 4)) & 0xFF);
+    }
+    t->n = n_to;
+    return true;
+}
+
+static bool coded_text(struct jsonin *r, struct text *out)
+{
+    struct text key;
+    if (!ask_is_coded(r)) return jsonin_fault(r, no_scalar);
+    jsonin_object(r);
+    jsonin_key(r, &key);
+    if (!jsonin_string(r, out)) return false;
+    if (!decode(out)) return jsonin_fault(r, "not base64");
+    if (jsonin_key(r, &key)) return jsonin_fault(r, "\"b64\" stands alone");
+    return !r->why;
+}
+
+bool ask_scalar(struct jsonin *r, struct mtps_value *out)
+{
+    struct jsonin_number number;
+    struct text t;
+    bool yes;
+    switch (jsonin_peek(r)) {
+    case JSONIN_NULL:
+        *out = (struct mtps_value){.kind = MTPS_MISSING};
+        return jsonin_null(r);
+    case JSONIN_BOOL:
+        if (!jsonin_bool(r, &yes)) return false;
+        *out = mtps_integer(yes);
+        return true;
+    case JSONIN_NUMBER:
+        if (!jsonin_number(r, &number)) return false;
+        if (!number.whole)
+            *out = ask_real(number.real);
+        else if (number.fits)
+            *out = mtps_integer(number.integer);
+        else
+            *out = (struct mtps_value){.kind = MTPS_TEXT, .n = number.digits.n, .u.text = number.digits.s};
+        return true;
+    case JSONIN_NOTHING:
+        return jsonin_skip(r); /* says what is wrong */
+    case JSONIN_ARRAY:
+        return jsonin_fault(r, no_scalar);
+    default:
+        if (!(jsonin_peek(r) == JSONIN_OBJECT ? coded_text(r, &t) : jsonin_string(r, &t))) return false;
+        *out = (struct mtps_value){.kind = MTPS_TEXT, .n = t.n, .u.text = t.s};
+        return true;
+    }
+}

@@ -1,0 +1,4 @@
+# Scores the rows of raw files with the inference library.
+mtps_library(score
+  SOURCES score_columns.c score_rows.c
+  PUBLIC mtps::infer_core mtps::prepared mtps::config)

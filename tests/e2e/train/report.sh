@@ -1,0 +1,75 @@
+#!/usr/bin/env bash
+# mtps report: a page about one run or several; what a headless browser makes of it, when
+# there is one (Debian: chromium or chromium-headless-shell).
+. "${TOP:?}/tests/e2e/lib.sh"
+small_data
+name='<b>x<!--<script>'
+second='runs/</script><script>window.broken=1<' # a folder in the folder '<'
+sed "s|^  like:|  \"$name\":|" small.yaml >named.yaml
+sed 's/count: 4/count: 2/' named.yaml >two.yaml
+options=(--set 'data.valid={fraction: 0.2}' --set 'train.eval_every=8 steps' --set 'log.every=4 steps')
+expect_exit 0 "a run with a task of markup" "$MTPS" train -c named.yaml "${options[@]}" --run-dir runs/one
+check "leaves its page" grep -q '</html>' runs/one/report.html
+expect_exit 0 "another one" "$MTPS" train -c two.yaml "${options[@]}" --set model.members=2 --run-dir "$second"
+echo '12:04:31.950 W w00 data     <i>careful</i></script>' >>runs/one/logs/rank-000.worker.log
+expect_exit 0 "a run of a few seconds, reported each ten minutes" \
+    "$MTPS" train -c small.yaml --run-dir runs/short --set data.eval=null --set train.epochs=60 --set 'log.every=10 min'
+check "has curves all the same" test "$(grep -c '"kind":"train"' runs/short/metrics.jsonl)" -ge 3
+
+# ---- what can be wrong
+expect_error 64 "no run directory is given" "a page about nothing" "$MTPS" report
+expect_error 64 "name the page with -o" "several runs need a name of the page" "$MTPS" report runs/one runs/one
+expect_error 66 "runs/none: no run directory" "a folder that is not there" "$MTPS" report runs/one runs/none -o both.html
+check "leaves no page" test ! -e both.html
+expect_error 73 "none/page.html" "a page that cannot be written" "$MTPS" report runs/one -o none/page.html
+
+# ---- by an expression
+expect_error 64 'nobody' "a column that is not there" "$MTPS" report runs/one --by nobody -o by.html
+check "leaves no page either" test ! -e by.html
+expect_exit 0 "metrics by two expressions" "$MTPS" report runs/one "$second" --by 'n_items(tags, " ")' --by 'price > 5' -o by.html
+"$MTPS" eval --ckpt runs/one --by 'price > 5' --json >by.json 2>/dev/null
+auc=$(grep -o '"by":{"[^"]*":{"click":{"auc":0[.][0-9]*' by.json | grep -o '0[.][0-9]*$' | cut -c1-7)
+check "are those of eval --by" grep -q "\"price > 5\":{\"[^\"]*\":{\"click\":{\"auc\":$auc" by.html
+
+# ---- the page
+rm runs/one/report.html
+expect_exit 0 "a page about one run" "$MTPS" report runs/one
+same "is in its folder" "page  runs/one/report.html" "$(cat "$out")"
+expect_exit 0 "a page about both" "$MTPS" report runs/one "$second" -o both.html
+same "names end no script" "$(grep -c '</script>' "$TOP/cli/report/run_page.html")" "$(grep -c '</script>' both.html)"
+
+browser=
+for program in chromium chromium-headless-shell google-chrome; do
+    [ -n "$browser" ] || browser=$(command -v "$program" || true)
+done
+if [ -z "$browser" ]; then
+    echo "      (no Chromium: the pages are not looked at)"
+    finish
+    exit
+fi
+flags=(--headless --disable-gpu --disable-dev-shm-usage --user-data-dir="$work/profile" --virtual-time-budget=2000)
+[ "$(id -u)" != 0 ] || flags+=(--no-sandbox)
+{
+    sed '/<\/body>/d' both.html
+    printf '<script>\n%s\n</script></body></html>\n' "$(cat "$TOP/tests/e2e/train/report_page.js")"
+} >page.html
+for width in 1200 420; do
+    run timeout 60 "$browser" "${flags[@]}" --window-size="$width,900" --dump-dom "file://$work/page.html"
+    sed -n '/<pre id="verdict">/,/<\/pre>/p' "$out" >verdict.txt
+    check "the browser lays the page out at $width pixels" grep -q '^end$' verdict.txt
+    check "no script of the page fails" bash -c '! grep -qiE "uncaught|refused to" "$1"' _ "$err"
+    while read -r outcome sentence; do
+        case $outcome in
+        ok) verdict 0 "$width: $sentence" ;;
+        FAIL) : >"$out" && verdict 1 "$width: $sentence" ;;
+        esac
+    done <verdict.txt
+done
+
+# A run that never trained a step has a page, too.
+mkdir empty && echo '{"state":"failed","step":0,"message":"no <rows>"}' >empty/status.json
+expect_exit 0 "a page about a run that failed" "$MTPS" report empty
+run timeout 60 "$browser" "${flags[@]}" --dump-dom "file://$work/empty/report.html"
+check "says why" grep -q 'failed: no &lt;rows&gt;' "$out"
+check "without a fault" bash -c '! grep -qi uncaught "$1"' _ "$err"
+finish

@@ -1,7 +1,0 @@
-#include "tests/unit/avx512.h"
-#include "tests/unit/avx512_intrinsics.h"
-
-/* NOLINTBEGIN: the kernels' own source, under another name. */
-#define chain_kernels_avx512 avx512_chain
-#include "common/math/chain_kernels_avx512.c"
-/* NOLINTEND */

@@ -1,0 +1,6 @@
+mtps_test(unit compare_vary LINK mtps::compare)
+mtps_test(unit compare_stats LINK mtps::compare)
+mtps_test(unit compare_widths LINK mtps::compare)
+mtps_test(unit compare_page LINK mtps::compare PkgConfig::JANSSON)
+mtps_test(unit compare_halving LINK mtps::compare PkgConfig::JANSSON)
+mtps_test(unit compare_read LINK mtps::compare PkgConfig::JANSSON)

@@ -1,0 +1,284 @@
+#include <math.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/mem.h"
+#include "common/base/rng.h"
+#include "common/math/bf16/bf16_kernels.h"
+#include "tests/unit/math/avx512.h"
+#include "tests/unit/math/bf16_tiles.h"
+
+enum { MAX_M = 140, MAX_N = 150, MAX_K = 1100, GAP = 3 };
+static const float guard = -12345.5f; /* where nothing may be written */
+
+struct space {
+    float a[(MAX_K + GAP) * (MAX_M + GAP)], b[(MAX_K + GAP) * (MAX_N + GAP)],
+        c[MAX_M * (MAX_N + GAP)], want[MAX_M * (MAX_N + GAP)],
+        bound[MAX_M * (MAX_N + GAP)];
+    uint32_t packed[MAX_K * MAX_N * 2];
+};
+
+struct shape {
+    size_t m, n, k;
+    bool trans_a, trans_b, add;
+};
+
+static int set_up(void **state)
+{
+    struct space *s = mem_zeroed(1, sizeof *s);
+    if (!s) return -1;
+    struct rng r = rng_make(1, RNG_TEST, 0);
+    for (size_t i = 0; i < sizeof s->a / sizeof *s->a; i++)
+        s->a[i] = (float)rng_uniform(&r, i, 0) - 0.5f;
+    for (size_t i = 0; i < sizeof s->b / sizeof *s->b; i++)
+        s->b[i] = (float)rng_uniform(&r, i, 1) - 0.5f;
+    *state = s;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    mem_free(*state);
+    return 0;
+}
+
+static float rounded(float x)
+{
+    float y;
+    bf16_round(1, &x, &y);
+    return y;
+}
+
+/* want = a b of rounded operands, pair after pair with one rounding a product; bound: how far
+ * another order of the same sums may be from it. */
+static void reference(struct space *s, struct shape d, size_t lda, size_t ldb, size_t ldc)
+{
+    for (size_t i = 0; i < d.m; i++)
+        for (size_t j = 0; j < d.n; j++) {
+            float start = d.add ? s->c[i * ldc + j] : 0, sum = 0, size = fabsf(start);
+            for (size_t p = 0; p < d.k; p++) {
+                float x = rounded(s->a[d.trans_a ? p * lda + i : i * lda + p]);
+                float y = rounded(s->b[d.trans_b ? j * ldb + p : p * ldb + j]);
+                sum = fmaf(x, y, sum);
+                size += fabsf(x * y);
+            }
+            s->want[i * ldc + j] = start + sum;
+            s->bound[i * ldc + j] = 2 * (float)d.k * size * 0x1p-24f;
+        }
+}
+
+static void same_as_reference(struct space *s, const struct bf16_kernels *kernels,
+                              struct shape d, bool bits)
+{
+    size_t lda = (d.trans_a ? d.m : d.k) + GAP, ldb = (d.trans_b ? d.k : d.n) + GAP,
+           ldc = d.n + GAP;
+    for (size_t i = 0; i < d.m * ldc; i++)
+        s->c[i] = i % ldc < d.n ? (float)(i % 89) / 89 : guard;
+    reference(s, d, lda, ldb, ldc);
+    assert_true(bf16_packed(d.k, d.n) <= sizeof s->packed / sizeof *s->packed);
+    bf16_pack(d.trans_b, d.k, d.n, s->b, ldb, s->packed);
+    bf16_gemm(kernels, d.trans_a, d.m, d.n, d.k, s->a, lda, s->packed, d.add, s->c, ldc);
+    for (size_t i = 0; i < d.m * ldc; i++) {
+        float c = s->c[i], want = i % ldc < d.n ? s->want[i] : guard;
+        float most = i % ldc < d.n && !bits ? s->bound[i] : 0;
+        if (!(fabsf(c - want) <= most))
+            fail_msg(
+                "%s m %zu n %zu k %zu trans %d %d add %d: c[%zu, %zu] %.9g, not %.9g",
+                bf16_name(kernels), d.m, d.n, d.k, d.trans_a, d.trans_b, d.add, i / ldc,
+                i % ldc, (double)c, (double)want);
+    }
+}
+
+/* A processor that has tiles runs them itself; on others their instructions are emulated, in the test
+ * that calls this: cmocka sets handlers of its own around each. */
+static void use_tiles(void)
+{
+    assert_true(bf16_kernels_amx.runs_here() || tiles_emulate());
+}
+
+static void every_kernel(struct space *s, struct shape d)
+{
+    use_tiles();
+    same_as_reference(s, &bf16_kernels_amx, d, false);
+    same_as_reference(s, &avx512_bf16, d, false);
+    for (const struct bf16_kernels *const *k = bf16_kernels_all; *k; k++) {
+        bool f32 = !strcmp((*k)->name, "plain") || !strcmp((*k)->name, "avx2");
+        if ((*k)->runs_here()) same_as_reference(s, *k, d, f32);
+    }
+}
+
+/* Products of whole blocks and of cut ones, in every form that a layer uses: the bits of plain
+ * loops where f32 vectors compute them, the same sums in another order where tiles do. */
+static void test_products_are_those_of_plain_loops(void **state)
+{
+    static const size_t shapes[][3] = {
+        {32, 32, 32},   {64, 64, 128}, {1, 1, 1},    {1, 64, 17},    {33, 35, 31},
+        {128, 64, 192}, {5, 16, 2},    {37, 70, 70}, {2, 150, 1100}, {140, 33, 513}};
+    for (size_t i = 0; i < sizeof shapes / sizeof *shapes; i++)
+        for (unsigned form = 0; form < 8; form++)
+            every_kernel(*state, (struct shape){shapes[i][0], shapes[i][1], shapes[i][2],
+                                                form & 1, form & 2, form & 4});
+}
+
+static void test_a_product_of_nothing_is_zero_or_what_was_there(void **state)
+{
+    every_kernel(*state, (struct shape){3, 5, 0, false, false, false});
+    every_kernel(*state, (struct shape){3, 5, 0, false, false, true});
+    every_kernel(*state, (struct shape){0, 5, 4, false, false, false});
+    every_kernel(*state, (struct shape){3, 0, 4, false, false, false});
+}
+
+/* A copy that ends with its last number, so that a sanitizer sees what is read behind it. */
+static uint16_t *narrowed(size_t rows, size_t n, const float *x)
+{
+    uint16_t *y = malloc(rows * n * sizeof *y);
+    assert_non_null(y);
+    bf16_narrow(rows, n, x, n, y, n);
+    return y;
+}
+
+static void same_when_narrow(struct space *s, const struct bf16_kernels *kernels,
+                             struct gemm g)
+{
+    uint16_t *a = narrowed(g.m, g.k, s->a), *b = narrowed(g.k, g.n, s->b);
+    uint16_t *c = narrowed(g.m, g.n, s->a),
+             *mask = g.mask ? narrowed(g.m, g.n, g.mask) : NULL;
+    g.a = (struct gemm_operand){s->a, g.a.trans ? g.m : g.k, g.a.trans};
+    g.c = s->want;
+    g.ldc = g.n;
+    bf16_pack(false, g.k, g.n, s->b, g.n, s->packed);
+    bf16_run(kernels, &g, (struct bf16_operands){.b = s->packed});
+    bf16_round(g.m * g.n, s->want, s->want);
+    g.a.v = g.mask = g.c = NULL;
+    memset(s->packed, 0xff, sizeof s->packed);
+    bf16_pack_narrow(g.k, g.n, b, g.n, s->packed);
+    bf16_run(kernels, &g, (struct bf16_operands){s->packed, a, c, mask});
+    bf16_widen(g.m, g.n, c, g.n, s->c, g.n);
+    assert_memory_equal(s->c, s->want, g.m * g.n * sizeof *s->c);
+    free(a);
+    free(b);
+    free(c);
+    free(mask);
+}
+
+/* Matrices that are stored as bf16, read in place or not, give the rounded result of floats. */
+static void test_narrow_matrices_give_the_same_bits(void **state)
+{
+    static const size_t shapes[][3] = {
+        {1, 1, 1}, {64, 48, 64}, {37, 135, 33}, {40, 7, 1058}};
+    const struct bf16_kernels *kernels[] = {&bf16_kernels_amx, &avx512_bf16,
+                                            bf16_pick(NULL), &bf16_kernels_plain};
+    struct space *s = *state;
+    use_tiles();
+    for (size_t i = 0; i < 4 * 4; i++)
+        for (unsigned form = 0; form < 8; form++) {
+            const size_t *size = shapes[i % 4];
+            struct gemm g = {
+                .m = size[0], .n = size[1], .k = size[2], .a.trans = form & 1};
+            g.relu = form & 2;
+            g.bias = g.relu ? s->b + 5 : NULL;
+            g.mask = form & 4 ? s->a + 9 : NULL;
+            same_when_narrow(s, kernels[i / 4], g);
+        }
+}
+
+static void test_relu_of_every_number(void **state)
+{
+    (void)state;
+    for (uint32_t bits = 0; bits <= UINT16_MAX; bits++) {
+        uint16_t y = (uint16_t)bits;
+        float x;
+        bf16_widen(1, 1, &y, 1, &x, 1);
+        bf16_relu(1, 1, &y, 1);
+        assert_int_equal(y, x <= 0 ? 0 : bits);
+    }
+}
+
+/* A row's bits are the same alone and among others: scoring relies on it. */
+static void test_a_row_does_not_depend_on_its_neighbours(void **state)
+{
+    struct space *s = *state;
+    enum { M = 45, N = 64, K = 600 };
+    use_tiles();
+    bf16_pack(false, K, N, s->b, N, s->packed);
+    const struct bf16_kernels *kernels[] = {&bf16_kernels_amx, bf16_pick(NULL),
+                                            &bf16_kernels_plain};
+    for (size_t i = 0; i < 3; i++) {
+        bf16_gemm(kernels[i], false, M, N, K, s->a, K, s->packed, false, s->c, N);
+        for (size_t r = 0; r < M; r += 11) {
+            bf16_gemm(kernels[i], false, 1, N, K, s->a + r * K, K, s->packed, false,
+                      s->want, N);
+            assert_memory_equal(s->want, s->c + r * N, N * sizeof(float));
+        }
+    }
+}
+
+/* To the nearest number of 8 significant bits, ties to even, signs and NaN kept. */
+static void test_rounding(void **state)
+{
+    (void)state;
+    static const float cases[][2] = {{1, 1},
+                                     {0x1.01p0f, 0x1p0f},        /* tie: down to even */
+                                     {0x1.03p0f, 0x1.04p0f},     /* tie: up to even */
+                                     {0x1.010002p0f, 0x1.02p0f}, /* above the tie */
+                                     {-0x1.03p-100f, -0x1.04p-100f},
+                                     {0x1.fffffep127f, INFINITY},
+                                     {-INFINITY, -INFINITY},
+                                     {0x1p-149f, 0},
+                                     {-0.0f, -0.0f}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        float y = rounded(cases[i][0]);
+        assert_memory_equal(&y, &cases[i][1], sizeof y);
+    }
+    static const uint32_t nans[] = {0x7f800001, 0xffffffff, 0x7fc00000};
+    for (size_t i = 0; i < 3; i++) {
+        float x;
+        memcpy(&x, &nans[i], sizeof x);
+        assert_true(isnan(rounded(x)));
+    }
+}
+
+/* The self-test of the start passes on what this machine has, and finds a wrong product. */
+static void wrong_block(const struct bf16_block *t)
+{
+    struct bf16_block shorter = *t;
+    shorter.depth -= 2;
+    bf16_kernels_plain.block(&shorter);
+}
+
+static void test_kernels_with_wrong_products_are_found(void **state)
+{
+    (void)state;
+    const char *refused;
+    use_tiles();
+    const struct bf16_kernels *here = bf16_pick(&refused);
+    assert_null(refused);
+    assert_true(bf16_kernels_right(here));
+    assert_true(bf16_kernels_right(&bf16_kernels_amx));
+    struct bf16_kernels wrong = bf16_kernels_plain;
+    wrong.block = wrong_block;
+    assert_false(bf16_kernels_right(&wrong));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_products_are_those_of_plain_loops, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_product_of_nothing_is_zero_or_what_was_there, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_row_does_not_depend_on_its_neighbours,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_narrow_matrices_give_the_same_bits, set_up,
+                                        tear_down),
+        cmocka_unit_test(test_relu_of_every_number),
+        cmocka_unit_test(test_rounding),
+        cmocka_unit_test(test_kernels_with_wrong_products_are_found),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

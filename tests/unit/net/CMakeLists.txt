@@ -1,0 +1,6 @@
+mtps_test(unit dense_delta LINK mtps::net)
+mtps_test(unit wake LINK mtps::net)
+mtps_test(unit wire LINK mtps::net)
+mtps_test(unit topology LINK mtps::net)
+mtps_test(unit transport_loop LINK mtps::loopback)
+mtps_test(unit transport_shared LINK mtps::net)

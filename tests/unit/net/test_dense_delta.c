@@ -1,0 +1,63 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/base/hash.h"
+#include "common/net/dense_delta.h"
+
+enum { N = 1001 };
+
+/* Whatever share of the values jumps, and across every border of a byte's range and of 16
+ * bits, the receiver has the sender's bits, in no more bytes than the vector. */
+static void test_receiver_follows_sender(void **state)
+{
+    (void)state;
+    static const size_t sizes[] = {0, 1, 2, 33, N};
+    for (size_t k = 0; k < sizeof sizes / sizeof *sizes; k++) {
+        size_t n = sizes[k];
+        uint16_t x[N] = {0}, got[N] = {0};
+        struct changes_sender s;
+        assert_int_equal(changes_sender_make(n, &s, NULL), ST_OK);
+        for (uint64_t round = 0; round < 100; round++) {
+            for (size_t i = 0; i < n; i++) {
+                uint64_t r = hash_mix(round * N + i);
+                uint64_t change = r % 10 < round % 11 ? r >> 32 : (r >> 32) % 261 - 130;
+                x[i] = (uint16_t)(x[i] + change);
+            }
+            changes_note(&s, n / 3, n - n / 3, x + n / 3);
+            changes_note(&s, 0, n / 3, x);
+            struct changes c = changes_find(&s);
+            assert_true(changes_apply(&c, got));
+            assert_memory_equal(got, x, sizeof x);
+            assert_true(c.n_whole == n || n + 2 * c.n_whole <= 2 * n);
+        }
+        changes_sender_close(&s);
+    }
+}
+
+static void test_small_changes_take_a_byte(void **state)
+{
+    (void)state;
+    const uint16_t x[6] = {127, UINT16_MAX - 126, 0, 128, UINT16_MAX - 127, 1};
+    uint16_t got[6] = {0};
+    struct changes_sender s;
+    assert_int_equal(changes_sender_make(6, &s, NULL), ST_OK);
+    changes_note(&s, 0, 6, x);
+    struct changes c = changes_find(&s);
+    assert_int_equal(c.n_whole, 2);
+    for (c.n_whole = 1; c.n_whole <= 3; c.n_whole += 2)
+        assert_false(changes_apply(&c, got));
+    changes_sender_close(&s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_receiver_follows_sender),
+        cmocka_unit_test(test_small_changes_take_a_byte),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,249 @@
+/* Cuts of a table: a thread reads them while the owner goes on. */
+#include "ps/table/snapshot.h"
+
+#include <pthread.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/mem.h"
+#include "common/base/rng.h"
+
+enum { SPACE = 6000, DIM = 3, STATE = 3, WIDTH = DIM + STATE, CHUNK = 100 };
+
+/* What the table holds, by number of the key; count 0: it has no row. */
+struct entry {
+    uint64_t last_step, count;
+    float values[WIDTH];
+};
+
+struct model {
+    struct table *table;
+    struct rng rng;
+    uint64_t n_random;
+    struct entry now[SPACE];
+    bool gone[SPACE]; /* removed since the newest cut that was read to its end */
+};
+
+/* What a reader found, as its thread left it. */
+struct reading {
+    const struct table *table;
+    struct cut *cut;
+    struct cut_room *room;
+    size_t most; /* rows to read, then it gives up */
+    uint64_t keys[SPACE];
+    struct entry found[SPACE];
+    size_t n;
+    enum status status;
+};
+
+static uint64_t draw(struct model *m, uint64_t n)
+{
+    return rng_u64(&m->rng, m->n_random++, 0) % n;
+}
+
+static struct model *make(uint64_t seed)
+{
+    const struct table_shape shape = {.name = "user",
+                                      .dim = DIM,
+                                      .n_state = STATE,
+                                      .initial_state = 0.5f,
+                                      .init = {.kind = INIT_NORMAL, .scale = 0.01},
+                                      .seed = 7};
+    struct model *m = mem_zeroed(1, sizeof *m);
+    m->rng = rng_make(seed, RNG_TEST, 0);
+    assert_int_equal(table_create(&shape, &m->table, NULL), ST_OK);
+    return m;
+}
+
+static void destroy(struct model *m)
+{
+    table_destroy(m->table);
+    mem_free(m);
+}
+
+/* A push, or now and then a removal, on the table and on the plain map. */
+static void operate(struct model *m)
+{
+    uint64_t x = draw(m, SPACE), key = hash_mix(x);
+    struct entry *e = &m->now[x];
+    struct row *r;
+    if (draw(m, 8) == 0) {
+        assert_int_equal(table_remove(m->table, key, NULL), ST_OK);
+        m->gone[x] |= e->count > 0;
+        e->count = 0;
+        return;
+    }
+    table_find(m->table, 1, &key, &r);
+    assert_int_equal(r != NULL, e->count > 0);
+    if (!r) assert_int_equal(table_insert(m->table, key, NULL, &r, NULL), ST_OK);
+    float *values = table_change(m->table, r, NULL, NULL);
+    for (size_t i = 0; i < WIDTH; i++) values[i] = (float)draw(m, 1 << 20);
+    table_touch(r, m->n_random);
+    r->count++;
+    *e = (struct entry){.last_step = r->last_step, .count = e->count + 1};
+    memcpy(e->values, values, sizeof e->values);
+}
+
+static void put(void *arg, size_t i, const struct row *r)
+{
+    struct reading *g = arg;
+    i += g->n;
+    if (i >= SPACE) abort();
+    g->keys[i] = r->key;
+    g->found[i] = (struct entry){.last_step = r->last_step, .count = r->count};
+    memcpy(g->found[i].values, table_read(g->table, r, NULL, NULL),
+           sizeof g->found[i].values);
+}
+
+static void *read_all(void *arg)
+{
+    struct reading *g = arg;
+    size_t got = CHUNK;
+    while (got == CHUNK && g->n < g->most && g->status == ST_OK) {
+        g->status = cut_next(g->cut, CHUNK, put, g, &got, NULL);
+        g->n += got;
+    }
+    cut_room_over(g->room);
+    return NULL;
+}
+
+static int by_place(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+    return partition_before(x, y) ? -1 : partition_before(y, x);
+}
+
+/* The rows read are those of `then` that were changed since, in order. */
+static void check(const struct reading *g, const struct entry *then, uint64_t since)
+{
+    uint64_t keys[SPACE];
+    size_t n = 0;
+    for (uint64_t x = 0; x < SPACE; x++)
+        if (then[x].count && then[x].last_step >= since) keys[n++] = hash_mix(x);
+    qsort(keys, n, sizeof *keys, by_place);
+    assert_int_equal(g->status, ST_OK);
+    assert_int_equal(g->n, n);
+    assert_memory_equal(g->keys, keys, n * sizeof *keys);
+    for (uint64_t x = 0; x < SPACE; x++) {
+        if (!then[x].count || then[x].last_step < since) continue;
+        uint64_t key = hash_mix(x);
+        const uint64_t *at = bsearch(&key, g->keys, n, sizeof key, by_place);
+        assert_non_null(at);
+        assert_memory_equal(&g->found[at - g->keys], &then[x], sizeof *then);
+    }
+}
+
+/* Each key removed since, in order; some twice. */
+static void check_removed(const struct cut *c, const struct model *m)
+{
+    size_t n, found = 0, expected = 0;
+    const uint64_t *keys = cut_removed(c, &n);
+    for (size_t i = 0; i < n; i++) {
+        assert_false(i && partition_before(keys[i], keys[i - 1]));
+        found += !i || keys[i] != keys[i - 1];
+    }
+    for (uint64_t x = 0; x < SPACE; x++) {
+        uint64_t key = hash_mix(x);
+        expected += m->gone[x];
+        if (m->gone[x]) assert_non_null(bsearch(&key, keys, n, sizeof key, by_place));
+    }
+    assert_int_equal(found, expected);
+}
+
+/* Between cuts, and while they are read, random pushes and removals go on: each cut has the
+ * rows of its moment, bit for bit, and the table those of now. Some have the changes alone since one
+ * that was read to its end. With little room the owner waits for the reader. A reader that gives up
+ * leaves nothing behind. */
+static void test_cuts_are_exact(void **state)
+{
+    (void)state;
+    enum { CUTS = 24, PUSHES = 15000 };
+    struct model *m = make(3);
+    struct reading *g = mem_alloc(sizeof *g);
+    struct entry *then = mem_array(SPACE, sizeof *then);
+    size_t copied = 0;
+    uint64_t mark = 0; /* of the newest cut that was read to its end */
+    for (size_t i = 0; i < CUTS; i++) {
+        struct cut_room room;
+        pthread_t thread;
+        cut_room_make(&room,
+                      i % 3 ? 1 << 20 : 70000); /* room for all rows, or for a fifth */
+        *g = (struct reading){
+            .table = m->table, .room = &room, .most = i % 4 == 3 ? 500 : SIZE_MAX};
+        for (size_t k = 0; k < (i ? PUSHES / 10 : 0); k++) operate(m);
+        memcpy(then, m->now, SPACE * sizeof *then);
+        assert_int_equal(cut_begin(m->table, &room, &g->cut, NULL), ST_OK);
+        uint64_t since = i % 4 > 1 ? mark : 0, now = m->n_random + 1;
+        if (since) {
+            assert_int_equal(cut_changes(g->cut, since, NULL), ST_OK);
+            check_removed(g->cut, m);
+        }
+        table_mark(m->table, now);
+        if (g->most == SIZE_MAX) {
+            mark = now;
+            memset(m->gone, 0, sizeof m->gone);
+        }
+        if (i % 2)
+            for (size_t k = 0; k < 200; k++) operate(m); /* before the reader has begun */
+        assert_int_equal(pthread_create(&thread, NULL, read_all, g), 0);
+        for (size_t k = 0; k < PUSHES; k++) operate(m);
+        pthread_join(thread, NULL);
+        cut_end(m->table);
+        if (g->most == SIZE_MAX) check(g, then, since);
+        assert_true(room.most <= room.limit && room.used == 0);
+        copied += room.most;
+        cut_room_close(&room);
+    }
+    assert_true(copied > 0);
+    size_t n = 0;
+    for (uint64_t x = 0; x < SPACE; x++) {
+        struct row *r;
+        uint64_t key = hash_mix(x);
+        table_find(m->table, 1, &key, &r);
+        assert_int_equal(r != NULL, m->now[x].count > 0);
+        if (!r) continue;
+        n++;
+        assert_int_equal(r->count, m->now[x].count);
+        assert_memory_equal(table_read(m->table, r, NULL, NULL), m->now[x].values,
+                            sizeof m->now[x].values);
+    }
+    assert_int_equal(table_rows(m->table), n);
+    mem_free(then);
+    mem_free(g);
+    destroy(m);
+}
+
+/* A cut that finds no memory leaves the table as it was. */
+static void test_no_memory(void **state)
+{
+    (void)state;
+    struct model *m = make(4);
+    struct cut_room room;
+    struct cut *c;
+    for (size_t k = 0; k < 1000; k++) operate(m);
+    cut_room_make(&room, 1 << 20);
+    uint64_t live = mem_live_bytes();
+    for (uint64_t k = 1; k <= 4; k++) {
+        mem_fail_at(k);
+        assert_int_equal(cut_begin(m->table, &room, &c, NULL), ST_NOMEM);
+        mem_fail_at(0);
+        assert_int_equal(mem_live_bytes(), live);
+    }
+    for (size_t k = 0; k < 1000; k++) operate(m);
+    cut_room_close(&room);
+    destroy(m);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_cuts_are_exact),
+        cmocka_unit_test(test_no_memory),
+    };
+    return cmocka_run_group_tests_name("cut", tests, NULL, NULL);
+}

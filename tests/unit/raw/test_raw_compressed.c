@@ -1,0 +1,432 @@
+/* data/raw: compressed files are told by their content; damage is an error. */
+#include <fcntl.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <archive.h>
+#include <archive_entry.h>
+#include <cmocka.h>
+
+#include "common/base/hash.h"
+#include "common/base/mem.h"
+#include "data/raw/io/gzip_check.h"
+#include "data/raw/raw_chunks.h"
+#include "data/raw/io/source_archive.h"
+#include "tests/unit/raw/raw_sample.h"
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, raw_sample_setup, raw_sample_teardown)
+
+static const struct {
+    const char *name;
+    int (*add)(struct archive *);
+} filters[] = {
+    {"gz", archive_write_add_filter_gzip},   {"zst", archive_write_add_filter_zstd},
+    {"lz4", archive_write_add_filter_lz4},   {"xz", archive_write_add_filter_xz},
+    {"bz2", archive_write_add_filter_bzip2},
+};
+enum { N_FILTERS = sizeof filters / sizeof *filters, ROOM = 8 << 20 };
+
+/* Compressed text in out[ROOM]; gives its bytes. */
+static size_t squeeze(size_t filter, const char *text, size_t n, char *out)
+{
+    size_t used = 0;
+    struct archive *a = archive_write_new();
+    struct archive_entry *entry = archive_entry_new();
+    assert_int_equal(archive_write_set_format_raw(a), ARCHIVE_OK);
+    assert_int_equal(filters[filter].add(a), ARCHIVE_OK);
+    assert_int_equal(archive_write_set_bytes_in_last_block(a, 1), ARCHIVE_OK);
+    assert_int_equal(archive_write_open_memory(a, out, ROOM, &used), ARCHIVE_OK);
+    archive_entry_set_filetype(entry, AE_IFREG);
+    assert_int_equal(archive_write_header(a, entry), ARCHIVE_OK);
+    assert_int_equal(archive_write_data(a, text, n), n);
+    assert_int_equal(archive_write_close(a), ARCHIVE_OK);
+    archive_write_free(a);
+    archive_entry_free(entry);
+    return used;
+}
+
+/* Rows that do not compress well: the stream has many blocks. */
+static char *table(size_t rows, size_t *n)
+{
+    char *text = malloc(64 * rows + 8), *at = stpcpy(text, "a,b\n");
+    for (size_t i = 0; i < rows; i++)
+        at += sprintf(at, "%zu,%llx\n", i, (unsigned long long)hash_mix(i + 1));
+    *n = (size_t)(at - text);
+    return text;
+}
+
+/* Read a file's rows 0, 1, 2, ...: how many. */
+static size_t count_rows(struct raw_sample *s)
+{
+    struct raw *r;
+    const struct raw_row *row;
+    size_t n = 0;
+    bad_rows_init(&s->bad, &s->data);
+    s->status = raw_open(&s->data, s->source, (const char *[]){"a", "b"}, NULL, 2,
+                         &s->bad, &r, &s->err);
+    if (s->status != ST_OK) return 0;
+    for (;; n++) {
+        s->status = raw_next(r, &row, &s->err);
+        if (s->status != ST_OK || !row) break;
+        char want[64];
+        size_t k = (size_t)sprintf(want, "%llx", (unsigned long long)hash_mix(n + 1));
+        struct text a = row->fields[0].v[0], b = row->fields[1].v[0];
+        if (strtoull(a.s, NULL, 10) != n || b.n != k || memcmp(b.s, want, k) != 0)
+            fail_msg("row %zu is not what was written", n);
+    }
+    raw_close(r);
+    return n;
+}
+
+/* Every compression is found by content under any name, and read as the plain
+ * text; an empty text too. */
+static void test_every_compression(void **state)
+{
+    struct raw_sample *s = *state;
+    enum { ROWS = 60000 };
+    size_t n;
+    char *text = table(ROWS, &n), *out = malloc(ROOM);
+    for (size_t i = 0; i < N_FILTERS; i++) {
+        raw_sample_bytes(s, "a.in", out, squeeze(i, text, n, out));
+        assert_int_equal(count_rows(s), ROWS);
+        assert_int_equal(s->bad.n_bad, 0);
+        static const char small[] = "\xef\xbb\xbf"
+                                    "a,b\n0,5692161d100b05e5";
+        raw_sample_bytes(s, "a.in", out, squeeze(i, small, sizeof small - 1, out));
+        assert_int_equal(count_rows(s), 1);
+        if (i == 2) continue; /* libarchive cannot write an empty lz4 stream */
+        raw_sample_bytes(s, "a.in", out, squeeze(i, "", 0, out));
+        count_rows(s);
+        assert_int_equal(s->status, ST_NOINPUT);
+        assert_non_null(strstr(s->err.text, "a header line is expected: it is empty"));
+    }
+    free(text);
+    free(out);
+}
+
+/* Streams one behind another are one text, as tools that append leave them. */
+static void test_joined_streams(void **state)
+{
+    struct raw_sample *s = *state;
+    enum { ROWS = 1000 };
+    size_t n;
+    char *text = table(ROWS, &n), *out = malloc(ROOM);
+    static const size_t joinable[] = {0, 1, 2, 3, 4};
+    for (size_t i = 0; i < sizeof joinable / sizeof *joinable; i++) {
+        size_t half = n / 2, first = squeeze(joinable[i], text, half, out);
+        char *rest = malloc(ROOM);
+        size_t second = squeeze(joinable[i], text + half, n - half, rest);
+        memcpy(out + first, rest, second);
+        raw_sample_bytes(s, "a.in", out, first + second);
+        assert_int_equal(count_rows(s), ROWS);
+        assert_int_equal(s->bad.n_bad, 0);
+        free(rest);
+    }
+    free(text);
+    free(out);
+}
+
+/* A stream cut off anywhere: complete lines before the cut are read, then it is an error. */
+static void test_truncated(void **state)
+{
+    struct raw_sample *s = *state;
+    enum { ROWS = 60000 };
+    size_t n;
+    char *text = table(ROWS, &n), *out = malloc(ROOM);
+    raw_sample_file(s, "b.in", "a,b\n");
+    for (size_t i = 0; i < N_FILTERS; i++) {
+        size_t bytes = squeeze(i, text, n, out), last = 0;
+        for (size_t part = 1; part <= 4; part++) {
+            raw_sample_bytes(s, "a.in", out, part < 4 ? bytes * part / 4 : bytes - 3);
+            size_t rows = count_rows(s);
+            assert_int_equal(s->status, ST_DATA);
+            assert_true(rows >= last && rows < ROWS + (part == 4));
+            assert_non_null(strstr(s->err.text, "a.in: the compressed file is truncated"));
+            last = rows;
+        }
+        assert_true(last > ROWS / 2);
+    }
+    free(text);
+    free(out);
+}
+
+static enum status read_to_end(struct raw_sample *s)
+{
+    struct raw *r;
+    const struct raw_row *row;
+    bad_rows_init(&s->bad, &s->data);
+    TRY(raw_open(&s->data, s->source, (const char *[]){"a"}, NULL, 1, &s->bad, &r, &s->err));
+    enum status st;
+    do st = raw_next(r, &row, &s->err);
+    while (st == ST_OK && row);
+    raw_close(r);
+    return st;
+}
+
+/* Bytes changed inside: the stream ends with an error, and nothing crashes. */
+static void test_corrupt(void **state)
+{
+    struct raw_sample *s = *state;
+    enum { ROWS = 60000 };
+    size_t n;
+    char *text = table(ROWS, &n), *out = malloc(ROOM);
+    for (size_t i = 0; i < N_FILTERS; i++) {
+        size_t bytes = squeeze(i, text, n, out);
+        memset(out + bytes / 4 * 3, 0xa5, 64); /* bz2: behind its first block */
+        raw_sample_bytes(s, "a.in", out, bytes);
+        assert_int_equal(read_to_end(s), ST_DATA);
+    }
+    free(text);
+    free(out);
+}
+
+/* Every bit of a gzip file counts: a changed one breaks the stream, or the checksum or the
+ * length at its end tells. Only what says when and by what it was written may be anything,
+ * and what fills up the last byte of the stream. */
+static void test_each_bit_of_gzip_counts(void **state)
+{
+    struct raw_sample *s = *state;
+    enum { ROWS = 12, HEADER = 10, TRAILER = 8 };
+    size_t n;
+    char *text = table(ROWS, &n), *out = malloc(ROOM);
+    size_t bytes = squeeze(0, text, n, out);
+    raw_sample_columns(s, "a,b");
+    for (size_t bit = 8 * HEADER; bit < 8 * bytes; bit++) {
+        if (bit / 8 == bytes - TRAILER - 1) continue;
+        out[bit / 8] = (char)(out[bit / 8] ^ 1 << bit % 8);
+        raw_sample_bytes(s, "a.in", out, bytes);
+        out[bit / 8] = (char)(out[bit / 8] ^ 1 << bit % 8);
+        if (read_to_end(s) != ST_DATA) fail_msg("bit %zu of %zu changed without notice", bit, 8 * bytes);
+    }
+    free(text);
+    free(out);
+}
+
+/* Tapes, block devices and `echo >>` leave bytes behind a whole stream. */
+static void test_padded_gzip_is_whole(void **state)
+{
+    struct raw_sample *s = *state;
+    enum { ROWS = 100 };
+    static const size_t paddings[] = {1, 2, 8, 511, 70000};
+    size_t n;
+    char *text = table(ROWS, &n), *out = calloc(1, ROOM);
+    size_t bytes = squeeze(0, text, n, out);
+    for (size_t i = 0; i < sizeof paddings / sizeof *paddings; i++) {
+        raw_sample_bytes(s, "a.in", out, bytes + paddings[i]);
+        assert_int_equal(count_rows(s), ROWS);
+        assert_int_equal(s->status, ST_OK);
+    }
+    out[bytes - 5] ^= 1;
+    raw_sample_bytes(s, "a.in", out, bytes + 8);
+    assert_int_equal(read_to_end(s), ST_DATA);
+    free(text);
+    free(out);
+}
+
+/* gz, lz4 and bz2: their decoders stop without an error where no stream begins. */
+static void test_nothing_but_padding_stays_unread(void **state)
+{
+    struct raw_sample *s = *state;
+    size_t n;
+    char *text = table(100, &n), *out = malloc(2 * ROOM);
+    for (size_t i = 0; i < N_FILTERS; i += 2) {
+        size_t first = squeeze(i, text, n, out), second = squeeze(i, text, n, out + first);
+        for (size_t cut = 1; cut < 16; cut++) {
+            raw_sample_bytes(s, "a.in", out, first + cut);
+            assert_int_equal(read_to_end(s), ST_DATA);
+        }
+        for (size_t hole = 1; hole < second; hole *= 8) {
+            memset(out + first, 0, hole);
+            raw_sample_bytes(s, "a.in", out, first + second);
+            assert_int_equal(read_to_end(s), ST_DATA);
+        }
+        out[first] = '\n';
+        for (size_t padding = 1; padding <= 64; padding *= 8) {
+            raw_sample_bytes(s, "a.in", out, first + padding);
+            assert_int_equal(count_rows(s), 100);
+            assert_int_equal(s->status, ST_OK);
+        }
+    }
+    free(text);
+    free(out);
+}
+
+static void test_empty_lz4_frames(void **state)
+{
+    struct raw_sample *s = *state;
+    enum { ROWS = 60000, LZ4 = 2 };
+    static const char empty[] = "\x04\x22\x4d\x18\x64\x40\xa7\0\0\0\0\x05\x5d\xcc\x02",
+                      skippable[] = "\x5e\x2a\x4d\x18\2\0\0\0xy";
+    size_t n;
+    char *text = table(ROWS, &n), *out = malloc(2 * ROOM);
+    char *at = mempcpy(out, empty, sizeof empty - 1);
+    at += squeeze(LZ4, text, n / 2, at);
+    for (int i = 0; i < 2; i++) at = mempcpy(at, empty, sizeof empty - 1);
+    at = mempcpy(at, skippable, sizeof skippable - 1);
+    at += squeeze(LZ4, text + n / 2, n - n / 2, at);
+    at = mempcpy(at, empty, sizeof empty - 1);
+    at = mempcpy(at, skippable, sizeof skippable - 1);
+    raw_sample_bytes(s, "a.in", out, (size_t)(at - out));
+    assert_int_equal(count_rows(s), ROWS);
+    assert_int_equal(s->status, ST_OK);
+    raw_sample_bytes(s, "a.in", out, (size_t)(at - out) - 1);
+    assert_int_equal(read_to_end(s), ST_DATA);
+    free(text);
+    free(out);
+}
+
+/* It is no header line with other columns. */
+static void test_damage_in_first_block_of_bzip2(void **state)
+{
+    struct raw_sample *s = *state;
+    enum { BZ2 = 4, START_OF_TEXT = 16 }; /* where a block says at which byte its text begins */
+    size_t n;
+    char *text = table(10000, &n), *out = malloc(ROOM);
+    size_t bytes = squeeze(BZ2, text, n, out);
+    out[START_OF_TEXT] ^= 16;
+    raw_sample_bytes(s, "a.in", out, bytes);
+    assert_int_equal(read_to_end(s), ST_DATA);
+    raw_sample_bytes(s, "a.in", out, 12);
+    assert_int_equal(read_to_end(s), ST_DATA);
+    free(text);
+    free(out);
+}
+
+/* The check value of CRC-32, and the same for any cut of the bytes. */
+static void test_checksum_of_gzip(void **state)
+{
+    (void)state;
+    static const char digits[] = "123456789";
+    struct gzip_check whole, cut;
+    gzip_check_begin(&whole, -1);
+    gzip_check_add(&whole, digits, 9);
+    assert_int_equal(whole.crc, 0xcbf43926);
+    for (size_t first = 0; first <= 9; first++) {
+        gzip_check_begin(&cut, -1);
+        gzip_check_add(&cut, digits, first);
+        gzip_check_add(&cut, digits + first, 9 - first);
+        assert_int_equal(cut.crc, whole.crc);
+        assert_int_equal(cut.n, 9);
+    }
+}
+
+/* A stream that breaks inside quotes is the same error. */
+static void test_truncated_in_quotes(void **state)
+{
+    struct raw_sample *s = *state;
+    enum { ROWS = 30000 };
+    char *text = malloc(32 * ROWS), *at = stpcpy(text, "a,b\n0,5692161d100b05e5\n1,\"\n"),
+         *out = malloc(ROOM);
+    for (size_t i = 0; i < ROWS; i++)
+        at += sprintf(at, "%llx\n", (unsigned long long)hash_mix(i + 1));
+    size_t bytes = squeeze(0, text, (size_t)(at - text), out);
+    raw_sample_bytes(s, "a.in", out, bytes / 2);
+    assert_int_equal(count_rows(s), 1);
+    assert_int_equal(s->status, ST_DATA);
+    free(text);
+    free(out);
+}
+
+/* A file whose head says gzip and whose rest is nonsense, or ends there. */
+static void test_only_a_head(void **state)
+{
+    struct raw_sample *s = *state;
+    static const char *const heads[] = {"\x1f\x8b", "\x28\xb5\x2f\xfd",
+                                        "\x04\x22\x4d\x18",
+                                        "\xfd"
+                                        "7zXZ",
+                                        "BZh9"};
+    for (size_t i = 0; i < 5; i++) {
+        enum status expected = i < 4 ? ST_DATA : ST_OK; /* the last one may be text */
+        char text[64];
+        size_t n = (size_t)snprintf(text, sizeof text, "%s", heads[i]) + (i == 3);
+        raw_sample_bytes(s, "a.in", text, n);
+        raw_sample_columns(s, "a,b");
+        count_rows(s);
+        assert_int_equal(s->status, expected);
+        memset(text + n, 'y', sizeof text - n);
+        raw_sample_bytes(s, "a.in", text, sizeof text);
+        count_rows(s);
+        assert_int_equal(s->status, expected);
+    }
+}
+
+/* A read that fails is no damage of the data: an input/output error, at once. */
+static void test_read_that_fails(void **state)
+{
+    (void)state;
+    struct source_archive *a;
+    struct error err;
+    int fd = open("/proc/self/mem", O_RDONLY | O_CLOEXEC); /* nothing is mapped at its start */
+    assert_true(fd >= 0);
+    assert_int_equal(source_archive_open("log.csv.gz", fd, &a, &err), ST_IO);
+    assert_string_equal(err.text, "log.csv.gz: cannot read it: Input/output error");
+    close(fd);
+}
+
+/* A hash of the first `most` pieces and of all that is said of them. */
+static uint64_t hash_pieces(struct raw_sample *s, size_t n_ahead, uint64_t most)
+{
+    struct raw_pieces *pieces;
+    struct raw_piece piece = {0};
+    uint64_t h = 0;
+    bool got = true;
+    assert_int_equal(raw_pieces_open(s->source, 0, &pieces, &s->err), ST_OK);
+    raw_pieces_read_ahead(pieces, n_ahead);
+    while (got && piece.index < most) {
+        assert_int_equal(raw_pieces_next(pieces, &piece, &got, &s->err), ST_OK);
+        if (!got) break;
+        uint64_t about[] = {piece.index, piece.file, piece.line, piece.first, piece.last};
+        h = hash_bytes(piece.bytes, piece.n, hash_bytes(about, sizeof about, h));
+        h = hash_bytes(piece.damage, strlen(piece.damage), h);
+    }
+    uint64_t done, total;
+    raw_pieces_progress(pieces, &done, &total);
+    if (!got) assert_int_equal(done, total);
+    raw_piece_close(&piece);
+    raw_pieces_close(pieces);
+    return h;
+}
+
+/* Pieces are the same however many files are unpacked before their text is needed, damaged ones
+ * too; and nobody waits for those that are never asked for. */
+static void test_read_ahead(void **state)
+{
+    struct raw_sample *s = *state;
+    size_t n;
+    char *text = table(240000, &n), *out = malloc(ROOM);
+    static const char *const names[] = {"a.in", "b.in", "c.in", "d.in"};
+    for (size_t i = 0; i < 4; i++) {
+        size_t bytes = squeeze(i % 3, text, i == 3 ? n / 9 : n, out);
+        raw_sample_bytes(s, names[i], out, i == 1 ? bytes / 2 : bytes);
+    }
+    raw_sample_bytes(s, "e.in", text, n / 5);
+    uint64_t want = hash_pieces(s, 0, UINT64_MAX), start = hash_pieces(s, 0, 2);
+    for (size_t ahead = 1; ahead < 8; ahead += 2) {
+        assert_true(hash_pieces(s, ahead, UINT64_MAX) == want);
+        assert_true(hash_pieces(s, ahead, 2) == start);
+    }
+    free(text);
+    free(out);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_every_compression),   TEST(test_joined_streams),
+        TEST(test_truncated),           TEST(test_corrupt),
+        TEST(test_each_bit_of_gzip_counts),
+        TEST(test_padded_gzip_is_whole), cmocka_unit_test(test_checksum_of_gzip),
+        TEST(test_nothing_but_padding_stays_unread),
+        TEST(test_empty_lz4_frames),    TEST(test_damage_in_first_block_of_bzip2),
+        TEST(test_truncated_in_quotes), TEST(test_only_a_head),
+        cmocka_unit_test(test_read_that_fails), TEST(test_read_ahead),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,1 @@
+mtps_test(unit synth LINK mtps::synth mtps::config mtps::store)

@@ -1,0 +1,519 @@
+#include "worker/ckpt/saver.h"
+
+#include <jansson.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "common/store/lock.h"
+#include "worker/ckpt/dense.h"
+#include "worker/hot/plan/rates.h"
+
+enum {
+    TENSOR_BYTES = 500,     /* in a file, beside its numbers */
+    FILE_BYTES = 256 << 20, /* of rows in a file, at most about: each is checked by a thread when it is read */
+    MOST_FILES = 16         /* of a server */
+};
+
+enum status saver_init(const struct session *session, struct client *client, struct error *err)
+{
+    const struct train_state fresh = {0};
+    struct dense d;
+    TRY(dense_make(session, &d, err));
+    model_init_params(session->model, session->spec.settings->seed, d.params);
+    enum status st = dense_put(session, client, &d, 0, &fresh, err);
+    dense_close(&d);
+    return st;
+}
+
+/* ---- writing ---- */
+
+struct saving {
+    struct saver_spec spec;
+    struct saver_base base, next; /* that it builds on, if it does; that it makes */
+    bool changes;                 /* it holds those since the base alone */
+    struct train_state state;
+    struct named_array balance;
+    struct ckpt_save *save;
+    struct dense dense;
+    struct ckpt_file_info *files; /* the servers', dense, state */
+    size_t n_sparse;              /* files of all servers */
+    struct wire_save how;
+    double begun, paused_s; /* clock_seconds; how long training waited */
+    bool asked;             /* the servers, for their files */
+
+    pthread_t thread;
+    pthread_mutex_t lock;
+    pthread_cond_t told;
+    bool servers_done;          /* with these: */
+    enum status servers_status;
+    struct error servers_err;
+    atomic_bool over;
+    char *path; /* once committed */
+    enum status status;
+    struct error err;
+};
+
+/* Sparse files of the links, and of the full one at their end. */
+void saver_base_make(const struct ckpt *ckpt, struct saver_base *out)
+{
+    const char *slash = strrchr(ckpt_path(ckpt), '/');
+    *out = (struct saver_base){.step = ckpt_meta(ckpt)->step};
+    snprintf(out->name, sizeof out->name, "%s", slash ? slash + 1 : ckpt_path(ckpt));
+    snprintf(out->sha256, sizeof out->sha256, "%s", ckpt_sha256(ckpt));
+    for (const struct ckpt *c = ckpt; c; c = ckpt_base(c)) {
+        uint64_t bytes = 0;
+        for (size_t i = 0; i + 2 < ckpt_n_files(c); i++) bytes += ckpt_file(c, i)->bytes;
+        if (ckpt_base(c)) {
+            out->increments++;
+            out->bytes += bytes;
+        } else {
+            out->full_bytes = bytes;
+        }
+    }
+}
+
+/* The best checkpoint is the run's result and stays for long: it is full, and holds no chain. */
+static bool is_best(const struct train_state *s)
+{
+    return s->has_best && s->best_step == s->step;
+}
+
+/* Bounds what has to be read to go on from the checkpoint. changed: bytes that it would have. */
+static bool may_build(const struct saver_spec *s, uint64_t changed)
+{
+    const struct checkpoint_cfg *cfg = &s->session->spec.settings->checkpoint;
+    const struct saver_base *b = s->base;
+    return !s->full && b && b->name[0] && b->increments < cfg->increments &&
+           (double)(b->bytes + changed) <= cfg->increments_share * (double)b->full_bytes;
+}
+
+static enum status write_dense(struct saving *g, struct ckpt_file_info *info, struct error *err)
+{
+    const struct model *model = g->spec.session->model;
+    size_t n;
+    model_tensors(model, &n);
+    struct named_array *views = mem_array(n * (1 + OPTIM_MAX_SLOTS), sizeof *views);
+    if (!views) return mem_error(err, "tensor list", n * sizeof *views);
+    struct ckpt_slot slots[2 * OPTIM_MAX_SLOTS];
+    dense_views(model, g->dense.params, views);
+    size_t n_slots = dense_slots(model, &g->dense, views + n, slots);
+    enum status st = ckpt_dense_write(ckpt_save_path(g->save), views, n, slots, n_slots, info, err);
+    mem_free(views);
+    return st;
+}
+
+static enum status write_state(const struct saver_spec *s, const struct train_state *state,
+                               const char *temp, struct ckpt_file_info *info, struct error *err)
+{
+    const struct session *session = s->session;
+    const struct settings *settings = session->spec.settings;
+    struct train_state_arrays memory;
+    uint64_t shape[2] = {settings->train.lanes, settings->train.batch_size}, rows = dataset_rows(session->train);
+    size_t n;
+    const struct named_array *fit = fit_arrays(session->fit, &n);
+    const struct rates *rates = session->rates;
+    size_t n_rates = rates ? rates->n_arrays : 0;
+    /* An export needs the names of the columns, and may run where the data is not. */
+    const struct raw_columns columns = schema_columns(session->schema);
+    char *names;
+    size_t n_names;
+    TRY(raw_columns_pack(&columns, &names, &n_names, err));
+    struct named_array *all = mem_array(n + TRAIN_STATE_ARRAYS + 5 + session->n_lists + n_rates + LATE_ARRAYS, sizeof *all);
+    if (!all) {
+        mem_free(names);
+        return mem_error(err, "state", n * sizeof *all);
+    }
+    memcpy(all, fit, n * sizeof *all);
+    n += train_state_list(state, &memory, all + n);
+    all[n++] = (struct named_array){"lanes_batch_size", DTYPE_U64, 2, 0, 0, shape};
+    all[n++] = (struct named_array){"layer1_project", DTYPE_U8, session->schema->n_features, 0, 0,
+                                    session->project};
+    all[n++] = (struct named_array){"columns", DTYPE_U8, n_names, 0, 0, names};
+    all[n++] = (struct named_array){"data_rows", DTYPE_U64, 1, 0, 0, &rows};
+    for (size_t i = 0; i < session->n_lists; i++) all[n++] = session->lists[i];
+    if (n_rates) memcpy(all + n, rates->arrays, n_rates * sizeof *all);
+    n += n_rates;
+    if (s->balance) all[n++] = *s->balance;
+    enum status st = s->late ? late_list(s->late, all + n, err) : ST_OK;
+    if (s->late) n += LATE_ARRAYS;
+    if (st == ST_OK) st = ckpt_state_write(temp, all, n, info, err);
+    mem_free(names);
+    mem_free(all);
+    return st;
+}
+
+static bool still_ours(void *lock)
+{
+    return lock_is_ours(lock);
+}
+
+/* Tables in order, then the ids that wait for a row of one, as the servers write them. */
+static enum status describe_tables(const struct session *s, struct arena *a, struct ckpt_table **out,
+                                   size_t *n_out, struct error *err)
+{
+    size_t n = s->tables->n;
+    struct ckpt_table *tables = arena_take(a, 2 * n + 1, sizeof *tables);
+    if (!tables) return mem_error(err, "table list", 2 * n * sizeof *tables);
+    *n_out = n;
+    for (size_t t = 0; t < n; t++) {
+        struct table_cfg cfg = model_tables_cfg(s->spec.settings, s->tables->name[t]);
+        struct optim_layout layout = optim_layout(cfg.optimizer.kind, s->tables->dim[t]);
+        tables[t] = (struct ckpt_table){.name = s->tables->name[t],
+                                        .dim = s->tables->dim[t],
+                                        .n_slots = layout.n_slots};
+        for (size_t i = 0; i < layout.n_slots; i++) {
+            tables[t].slot_name[i] = layout.name[i];
+            tables[t].slot_width[i] = layout.width[i];
+        }
+        if (cfg.admit.min_count <= 1) continue;
+        const char *name = arena_printf(a, "%s" CKPT_WAITING, s->tables->name[t]);
+        if (!name) return mem_error(err, "table list", 0);
+        tables[(*n_out)++] = (struct ckpt_table){.name = name};
+    }
+    *out = tables;
+    return ST_OK;
+}
+
+/* The next one may build on what is there now, which may be an older one of the same state. One that
+ * cannot be read is no base. */
+static void note_base(struct saving *g)
+{
+    struct ckpt *c;
+    if (!g->spec.session->spec.settings->checkpoint.increments) return;
+    if (ckpt_open(g->path, false, &c, NULL) != ST_OK) return;
+    saver_base_make(c, &g->next);
+    ckpt_close(c);
+}
+
+static enum status commit(const struct saving *g, char **path, struct error *err)
+{
+    const struct saver_spec *s = &g->spec;
+    const struct train_state *state = &g->state;
+    const struct settings *settings = s->session->spec.settings;
+    struct ckpt_table *tables = NULL;
+    size_t n_tables = 0;
+    char *config = NULL;
+    struct arena *arena;
+    TRY(arena_create(&arena, err));
+    enum status st = describe_tables(s->session, arena, &tables, &n_tables, err);
+    if (st == ST_OK) st = settings_print(settings, false, &config, err);
+    if (st == ST_OK) {
+        struct ckpt_meta meta = {.step = state->step,
+                                 .updates = state->updates,
+                                 .seed = settings->seed,
+                                 .lanes = settings->train.lanes,
+                                 .batch_size = settings->train.batch_size,
+                                 .attempt = lock_attempt(s->lock),
+                                 .epoch = state->epoch,
+                                 .config = config,
+                                 .run_uuid = s->run_uuid,
+                                 .data_digest = s->session->data_digest,
+                                 .build = s->build,
+                                 .base = g->changes ? g->base.name : NULL,
+                                 .base_sha256 = g->base.sha256};
+        st = ckpt_commit(g->save, &meta, tables, n_tables, g->files, g->n_sparse + 2, still_ours,
+                         s->lock, path, err);
+    }
+    mem_free(config);
+    arena_destroy(arena);
+    return st;
+}
+
+static void checkpoints_dir(const struct saver_spec *s, char *out, size_t size)
+{
+    snprintf(out, size, "%s/checkpoints", s->run_dir);
+}
+
+static enum status expect_bytes(struct saving *g, uint64_t *out, struct error *err)
+{
+    const struct saver_spec *s = &g->spec;
+    struct wire_stats stats;
+    TRY(client_stats(s->client, &stats, err));
+    g->state.evicted += stats.evicted;
+    size_t n;
+    model_tensors(s->session->model, &n);
+    g->changes = !is_best(&g->state) && may_build(s, stats.changed_bytes);
+    if (g->changes) g->base = *s->base;
+    uint64_t rows = g->changes ? stats.changed_bytes : stats.file_bytes;
+    g->how.files = 1 + rows / client_n_servers(s->client) / FILE_BYTES;
+    *out = rows + 3 * (sizeof(float) * model_n_params(s->session->model) + TENSOR_BYTES * n);
+    return ST_OK;
+}
+
+/* What the leader writes while the servers write theirs, which it hears of last. */
+static enum status write_files(struct saving *g, struct error *err)
+{
+    size_t n = g->n_sparse;
+    enum status st = write_dense(g, &g->files[n], err);
+    if (st == ST_OK)
+        st = write_state(&g->spec, &g->state, ckpt_save_path(g->save), &g->files[n + 1], err);
+    pthread_mutex_lock(&g->lock);
+    while (!g->servers_done) pthread_cond_wait(&g->told, &g->lock);
+    pthread_mutex_unlock(&g->lock);
+    if (st == ST_OK && g->servers_status != ST_OK) {
+        *err = g->servers_err;
+        return g->servers_status;
+    }
+    return st;
+}
+
+/* The best checkpoint and the newest ones stay. */
+static enum status retire(const struct saving *g, struct error *err)
+{
+    const struct train_state *s = &g->state;
+    char dir[4096], best[32];
+    checkpoints_dir(&g->spec, dir, sizeof dir);
+    snprintf(best, sizeof best, "step-%012llu", (unsigned long long)s->best_step);
+    if (is_best(s)) TRY(saver_mark_best(&g->spec, s, err));
+    return ckpt_retire(dir, g->spec.session->spec.settings->checkpoint.keep,
+                       s->has_best ? best : NULL, err);
+}
+
+static void *write_checkpoint(void *arg)
+{
+    struct saving *g = arg;
+    g->status = write_files(g, &g->err);
+    if (g->status == ST_OK) g->status = commit(g, &g->path, &g->err);
+    if (g->status == ST_OK) {
+        note_base(g);
+        g->status = retire(g, &g->err);
+    } else {
+        ckpt_abandon(g->save);
+    }
+    atomic_store(&g->over, true);
+    return NULL;
+}
+
+static void saving_free(struct saving *g)
+{
+    pthread_cond_destroy(&g->told);
+    pthread_mutex_destroy(&g->lock);
+    dense_close(&g->dense);
+    mem_free(g->balance.data);
+    late_destroy(g->spec.late);
+    mem_free(g->files);
+    mem_free(g);
+}
+
+static enum status copy_balance(struct saving *g, struct error *err)
+{
+    if (!g->spec.balance) return ST_OK;
+    struct named_array *a = &g->balance;
+    *a = *g->spec.balance;
+    size_t bytes = a->rows * (a->cols ? a->cols : 1) * dtype_bytes(a->type);
+    const void *from = a->data;
+    if (!(a->data = mem_alloc(bytes))) return mem_error(err, a->name, bytes);
+    memcpy(a->data, from, bytes);
+    g->spec.balance = a;
+    return ST_OK;
+}
+
+/* The checkpoint's contents are those of this moment. */
+static enum status cut(struct saving *g, struct error *err)
+{
+    uint64_t step, updates;
+    TRY(copy_balance(g, err));
+    TRY(dense_make(g->spec.session, &g->dense, err));
+    TRY(client_dense_get(g->spec.client, g->dense.params, g->dense.slots, &step, &updates, err));
+    return client_save_as(g->spec.client, ckpt_save_path(g->save), &g->how, err);
+}
+
+static enum status plan_files(struct saving *g, struct error *err)
+{
+    size_t n = client_n_servers(g->spec.client), most = N_BUCKETS / n < MOST_FILES ? N_BUCKETS / n : MOST_FILES;
+    if (g->how.files > most) g->how.files = most ? most : 1;
+    g->how.changes = g->changes;
+    g->how.base = g->base.step;
+    g->n_sparse = client_save_files(g->spec.client, &g->how);
+    g->files = mem_zeroed(g->n_sparse + 2, sizeof *g->files);
+    return g->files ? ST_OK : mem_error(err, "file list", g->n_sparse * sizeof *g->files);
+}
+
+static enum status add_padding(const struct saving *g, uint64_t *bytes, struct error *err)
+{
+    struct ckpt_table *tables = NULL;
+    size_t n = 0;
+    struct arena *arena;
+    TRY(arena_create(&arena, err));
+    enum status st = describe_tables(g->spec.session, arena, &tables, &n, err);
+    if (st == ST_OK) *bytes += ckpt_padding_bytes(tables, n, g->n_sparse, *bytes);
+    arena_destroy(arena);
+    return st;
+}
+
+static enum status begin_in(struct saving *g, const char *dir, struct error *err)
+{
+    uint64_t bytes;
+    TRY(file_mkdirs(dir, err));
+    TRY(expect_bytes(g, &bytes, err));
+    TRY(plan_files(g, err));
+    TRY(add_padding(g, &bytes, err));
+    TRY(ckpt_begin(dir, g->state.step, lock_attempt(g->spec.lock), bytes, &g->save, err));
+    enum status st = cut(g, err);
+    if (st == ST_OK && pthread_create(&g->thread, NULL, write_checkpoint, g))
+        st = error_set(err, ST_NOMEM, "no thread can be started to write a checkpoint");
+    if (st != ST_OK) ckpt_abandon(g->save);
+    return st;
+}
+
+enum status saver_begin(const struct saver_spec *s, const struct train_state *state,
+                        struct saving **out, struct error *err)
+{
+    char dir[4096];
+    checkpoints_dir(s, dir, sizeof dir);
+    struct saving *g = mem_zeroed(1, sizeof *g);
+    if (!g) {
+        late_destroy(s->late);
+        return mem_error(err, "checkpoint", sizeof *g);
+    }
+    g->spec = *s;
+    g->state = *state;
+    g->begun = clock_seconds();
+    pthread_mutex_init(&g->lock, NULL);
+    pthread_cond_init(&g->told, NULL);
+    enum status st = begin_in(g, dir, err);
+    if (st != ST_OK) {
+        saving_free(g);
+        return st;
+    }
+    g->paused_s = clock_seconds() - g->begun;
+    *out = g;
+    return ST_OK;
+}
+
+static void tell(struct saving *g, enum status st)
+{
+    g->asked = true;
+    pthread_mutex_lock(&g->lock);
+    g->servers_status = st;
+    g->servers_done = true;
+    pthread_cond_signal(&g->told);
+    pthread_mutex_unlock(&g->lock);
+}
+
+static void ask_servers(struct saving *g)
+{
+    if (!g->asked) tell(g, client_save_end(g->spec.client, g->files, &g->servers_err));
+}
+
+bool saver_is_over(struct saving *g, bool servers_write)
+{
+    if (!servers_write) ask_servers(g);
+    return atomic_load(&g->over);
+}
+
+enum status saver_end(struct saving *g, char **path, struct error *err)
+{
+    uint64_t bytes = 0;
+    double start = clock_seconds();
+    ask_servers(g);
+    pthread_join(g->thread, NULL);
+    double now = clock_seconds();
+    enum status st = g->status;
+    *path = g->path;
+    for (size_t i = 0; i < g->n_sparse + 2; i++) bytes += g->files[i].bytes;
+    if (g->path)
+        log_line(LOG_INFO, "ckpt", "committed step=%llu bytes=%llu secs=%.2f paused=%.3f %s%s%s",
+                 (unsigned long long)g->state.step, (unsigned long long)bytes, now - g->begun,
+                 g->paused_s + now - start, g->path, g->changes ? " since " : "",
+                 g->changes ? g->base.name : "");
+    if (g->path && g->spec.base) *g->spec.base = g->next;
+    if (st != ST_OK && err) *err = g->err;
+    saving_free(g);
+    return st;
+}
+
+void saver_drop(struct saving *g)
+{
+    if (!g->asked) {
+        error_set(&g->servers_err, ST_PEER, "a server is lost");
+        tell(g, ST_PEER);
+    }
+    pthread_join(g->thread, NULL);
+    mem_free(g->path);
+    saving_free(g);
+}
+
+enum status saver_mark_best(const struct saver_spec *s, const struct train_state *state,
+                            struct error *err)
+{
+    char dir[4096], path[4200], text[256];
+    checkpoints_dir(s, dir, sizeof dir);
+    snprintf(path, sizeof path, "%s/best.json", dir);
+    snprintf(text, sizeof text, "{\"checkpoint\": \"step-%012llu\", \"value\": %.17g}\n",
+             (unsigned long long)state->best_step, state->best);
+    return file_write_atomic(path, text, strlen(text), err);
+}
+
+/* ---- reading ---- */
+
+/* Copy a stored tensor into its place in the flat vector. */
+static enum status place_tensor(const struct model_tensor *t, const struct named_array *a,
+                                const char *what, float *flat, struct error *err)
+{
+    if (!a) return error_set(err, ST_MISMATCH, "checkpoint: %s%s is missing", what, t->name);
+    if (a->type != DTYPE_F32 || a->rows != t->rows || a->cols != t->cols)
+        return error_set(err, ST_MISMATCH, "checkpoint: %s%s has shape [%zu, %zu], the model [%zu, %zu]",
+                         what, t->name, a->rows, a->cols, t->rows, t->cols);
+    const float *from = a->data;
+    size_t stride = a->stride ? a->stride : a->cols;
+    for (size_t r = 0; r < t->rows; r++)
+        memcpy(flat + t->offset + r * t->stride, from + r * stride, t->cols * sizeof *flat);
+    return ST_OK;
+}
+
+static enum status place_all(const struct session *s, struct ckpt *ckpt, struct dense *d,
+                             struct error *err)
+{
+    size_t n, n_stored;
+    const struct named_array *stored;
+    const struct model_tensor *tensors = model_tensors(s->model, &n);
+    TRY(ckpt_read_dense(ckpt, &stored, &n_stored, err));
+    for (size_t i = 0; i < n; i++) {
+        TRY(place_tensor(&tensors[i], ckpt_find_tensor(ckpt, tensors[i].name), "", d->params, err));
+        const struct optim_layout *layout = dense_layout(d, &tensors[i]);
+        for (size_t k = 0; k < layout->n_slots; k++)
+            TRY(place_tensor(&tensors[i], ckpt_find_slot(ckpt, layout->name[k], tensors[i].name),
+                             "optimiser state of ", d->slots[k], err));
+    }
+    return ST_OK;
+}
+
+static enum status check_tables(const struct session *s, struct ckpt *ckpt, struct error *err)
+{
+    for (size_t t = 0; t < s->tables->n; t++) {
+        const char *name = s->tables->name[t];
+        size_t i = 0;
+        while (i < ckpt_n_tables(ckpt) && strcmp(ckpt_table(ckpt, i)->name, name)) i++;
+        if (i == ckpt_n_tables(ckpt))
+            return error_set(err, ST_MISMATCH, "checkpoint: table %s is missing", name);
+        if (ckpt_table(ckpt, i)->dim != s->tables->dim[t])
+            return error_set(err, ST_MISMATCH, "checkpoint: table %s has dim %zu, the model %zu", name,
+                             ckpt_table(ckpt, i)->dim, s->tables->dim[t]);
+    }
+    return ST_OK;
+}
+
+enum status saver_load(const struct session *session, struct client *client, const char *path,
+                       struct ckpt *ckpt, struct train_state *state, struct error *err)
+{
+    struct train_state read;
+    struct dense d;
+    TRY(check_tables(session, ckpt, err));
+    TRY(train_state_read(ckpt, &read, err));
+    TRY(dense_make(session, &d, err));
+    enum status st = place_all(session, ckpt, &d, err);
+    if (st == ST_OK) st = client_load(client, path, err);
+    if (st == ST_OK)
+        st = dense_put(session, client, &d, d.n_slots, &read, err);
+    if (st == ST_OK && session->rates) st = rates_put(session->rates, client, err);
+    dense_close(&d);
+    if (st == ST_OK && state) *state = read;
+    return st;
+}

@@ -1,0 +1,63 @@
+/* A checkpoint that turns out to be damaged while it is loaded. The model is made by then, so
+ * only one of the same training can take its place. */
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "worker/ckpt/saver.h"
+
+bool saver_may_be_damage(enum status st)
+{
+    return st == ST_NOINPUT || st == ST_IO;
+}
+
+static bool same_array(const struct named_array *a, const struct named_array *b)
+{
+    if (!b || a->type != b->type || a->rows != b->rows || a->cols != b->cols)
+        return false;
+    size_t bytes = a->rows * (a->cols ? a->cols : 1) * dtype_bytes(a->type);
+    return !bytes || !memcmp(a->data, b->data, bytes);
+}
+
+static bool same_statistics(const struct ckpt *a, struct ckpt *b)
+{
+    static const char prefix[] = "fit/";
+    size_t n;
+    const struct named_array *v = ckpt_state(a, &n);
+    for (size_t i = 0; i < n; i++)
+        if (!strncmp(v[i].name, prefix, sizeof prefix - 1) &&
+            !same_array(&v[i], ckpt_find_state(b, v[i].name)))
+            return false;
+    return true;
+}
+
+static enum status count_differences(const struct ckpt *a, const struct ckpt *b,
+                                     size_t *n, struct error *err)
+{
+    struct settings *then = NULL, *now = NULL;
+    char *diff = NULL;
+    enum status st =
+        settings_parse(ckpt_meta(a)->config, ckpt_path(a), NULL, 0, &then, err);
+    if (st == ST_OK)
+        st = settings_parse(ckpt_meta(b)->config, ckpt_path(b), NULL, 0, &now, err);
+    if (st == ST_OK) st = settings_diff_resume(then, now, &diff, n, err);
+    mem_free(diff);
+    settings_destroy(then);
+    settings_destroy(now);
+    return st;
+}
+
+enum status saver_check_older(const struct ckpt *damaged, struct ckpt *older,
+                              struct error *err)
+{
+    const struct ckpt_meta *a = ckpt_meta(damaged), *b = ckpt_meta(older);
+    size_t n = 0;
+    TRY(ckpt_read_state(older, err));
+    TRY(count_differences(older, damaged, &n, err));
+    if (!n && a->lanes == b->lanes && !strcmp(a->data_digest, b->data_digest) &&
+        same_statistics(damaged, older))
+        return ST_OK;
+    error_set(err, ST_MISMATCH, "%s is damaged, and %s is of another training",
+              ckpt_path(damaged), ckpt_path(older));
+    return error_hint(err, ST_MISMATCH,
+                      "restore a copy of the damaged one, or remove it");
+}

@@ -1,0 +1,279 @@
+#include <assert.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "common/base/bfloat16.h"
+#include "worker/client/client_impl.h"
+
+/* ---- create ---- */
+
+/* For share i of n. */
+static enum status open_link(struct client *c, struct link *l, size_t i, size_t n, struct error *err)
+{
+    *l = (struct link){.spec = &c->link_spec,
+                       .server = i,
+                       .buckets = partition_buckets(i, n),
+                       .dense = partition_dense(c->spec.n_dense, i, n)};
+    return link_open(l, err);
+}
+
+static enum status open_links(struct client *c, const struct topology *topology, struct error *err)
+{
+    c->link_spec = (struct link_spec){.net = c->net,
+                                      .out = CHANNEL_STEP,
+                                      .in = CHANNEL_STEP,
+                                      .n_tables = c->spec.n_tables,
+                                      .max_parts = c->spec.max_parts,
+                                      .dim = c->dim,
+                                      .copies = c->depth > 1,
+                                      .bf16 = c->spec.bf16};
+    for (size_t i = 0; i < c->n_links; i++) TRY(open_link(c, &c->links[i], i, c->n_links, err));
+    c->route = c->links;
+    c->n_route = c->n_links;
+    if (!topology) return ST_OK;
+    for (size_t i = 0; i < c->n_links; i++) c->links[i].rank = topology->server_rank[i];
+    const struct topology_sender *sender = topology_sender_of(topology, c->spec.worker);
+    c->first_sent = sender->server + 1; /* the message that stays on this host comes last */
+    if (!sender->is_relay) return ST_OK;
+    TRY(open_link(c, &c->relay, 0, 1, err));
+    c->relay.server = sender->server;
+    c->relay.rank = sender->rank;
+    c->route = &c->relay;
+    c->n_route = 1;
+    return ST_OK;
+}
+
+/* Answers stay in the message, or in the server, unless there are several to lay side by side, or
+ * floats to widen. */
+static bool copies(const struct client *c)
+{
+    return c->n_route > 1 || c->depth > 1 || c->spec.bf16;
+}
+
+static enum status make_exchange(struct client *c, struct exchange *x, struct error *err)
+{
+    size_t n = c->spec.n_tables;
+    x->asked = mem_zeroed(n, sizeof *x->asked);
+    x->rows = mem_zeroed(n, sizeof *x->rows);
+    x->rows_floats = mem_zeroed(n, sizeof *x->rows_floats);
+    if (!x->asked || !x->rows || !x->rows_floats) return mem_error(err, "client", n * 8);
+    if (!copies(c)) return ST_OK;
+    x->dense = mem_hot(c->spec.n_dense, sizeof *x->dense);
+    return x->dense ? ST_OK : mem_error(err, "dense parameters", c->spec.n_dense * sizeof *x->dense);
+}
+
+static enum status fill(struct client *c, const struct client_spec *spec,
+                        const struct topology *topology, struct error *err)
+{
+    size_t n_links = topology ? topology->n_servers : 1;
+    c->spec = *spec;
+    c->spec.dim = NULL;
+    c->dim = mem_array(spec->n_tables, sizeof *c->dim);
+    c->done = mem_zeroed(spec->n_tables, sizeof *c->done);
+    c->links = mem_zeroed(n_links, sizeof *c->links);
+    c->calls = mem_zeroed(n_links, sizeof *c->calls);
+    c->depth = spec->depth ? spec->depth : 1;
+    c->exchanges = mem_zeroed(c->depth, sizeof *c->exchanges);
+    if (!c->dim || !c->done || !c->links || !c->calls || !c->exchanges)
+        return mem_error(err, "client", n_links * sizeof *c->links);
+    memcpy(c->dim, spec->dim, spec->n_tables * sizeof *c->dim);
+    c->n_links = n_links;
+    TRY(open_links(c, topology, err));
+    for (size_t i = 0; i < c->depth; i++) TRY(make_exchange(c, &c->exchanges[i], err));
+    return ST_OK;
+}
+
+static enum status create(const struct client_spec *spec, struct transport *net,
+                          const struct topology *topology, struct client **out, struct error *err)
+{
+    struct client *c = mem_zeroed(1, sizeof *c);
+    if (!c) return mem_error(err, "client", sizeof *c);
+    c->net = net;
+    enum status st = fill(c, spec, topology, err);
+    if (st == ST_OK)
+        *out = c;
+    else
+        client_destroy(c);
+    return st;
+}
+
+enum status client_create_local(const struct client_spec *spec,
+                                const struct server_port *port, struct client **out,
+                                struct error *err)
+{
+    TRY(create(spec, NULL, NULL, out, err));
+    (*out)->port = port;
+    return ST_OK;
+}
+
+enum status client_create_remote(const struct client_spec *spec, struct transport *t,
+                                 const struct topology *topology, struct client **out,
+                                 struct error *err)
+{
+    return create(spec, t, topology, out, err);
+}
+
+static void close_exchange(const struct client *c, struct exchange *x)
+{
+    for (size_t t = 0; x->rows && t < c->spec.n_tables; t++) mem_free(x->rows[t]);
+    mem_free(x->asked);
+    mem_free(x->dense);
+    mem_free(x->rows);
+    mem_free(x->rows_floats);
+}
+
+void client_destroy(struct client *c)
+{
+    if (!c) return;
+    for (size_t i = 0; i < c->n_links; i++) {
+        link_close(&c->links[i]);
+        wire_buffer_close(&c->calls[i].request);
+        wire_buffer_close(&c->calls[i].reply);
+    }
+    link_close(&c->relay);
+    for (size_t i = 0; c->exchanges && i < c->depth; i++) close_exchange(c, &c->exchanges[i]);
+    mem_free(c->links);
+    mem_free(c->calls);
+    mem_free(c->dim);
+    mem_free(c->done);
+    mem_free(c->exchanges);
+    mem_free(c);
+}
+
+size_t client_n_servers(const struct client *c)
+{
+    return c->n_links;
+}
+
+/* ---- steps ---- */
+
+static enum status take_answers(struct client *c, struct error *err);
+
+static enum status send_step(struct client *c, const struct wire_step *m, struct error *err)
+{
+    if (!c->port) return link_send_all(c->route, c->n_route, c->first_sent, m, err);
+    struct wire_step whole = link_cut(c->route, m);
+    return c->port->accept(c->port->server, c->spec.worker, &whole, err);
+}
+
+enum status client_step_begin(struct client *c, const struct wire_step *m,
+                              struct error *err)
+{
+    assert(c->n_begun - c->n_ended < c->depth && m->n_tables == c->spec.n_tables &&
+           m->n_dense == c->spec.n_dense);
+    assert(m->flags & WIRE_NO_PUSH || m->n_parts <= c->spec.max_parts);
+    while (c->n_begun - c->n_here >= LINK_MAX_AWAITED) TRY(take_answers(c, err));
+    struct exchange *x = &c->exchanges[c->n_begun % c->depth];
+    bool pull = m->pulls && !(m->flags & WIRE_NO_PULL);
+    x->step = m->step;
+    for (size_t t = 0; t < m->n_tables; t++) x->asked[t] = pull ? m->pulls[t].n : 0;
+    TRY(send_step(c, m, err));
+    c->n_begun++;
+    if (c->net) transport_carry(c->net, true);
+    return ST_OK;
+}
+
+size_t client_shards(const struct client *c)
+{
+    return c->port ? c->port->n_shards : 0;
+}
+
+bool client_clips(const struct client *c)
+{
+    return c->port && c->port->clips;
+}
+
+void client_join(struct client *c, size_t shard)
+{
+    c->port->join(c->port->server, shard);
+}
+
+void client_norm(struct client *c)
+{
+    c->port->norm(c->port->server);
+}
+
+void client_apply(struct client *c, size_t shard)
+{
+    c->port->apply(c->port->server, shard);
+}
+
+static enum status receive(struct client *c, struct link *l, uint64_t step, struct error *err)
+{
+    if (c->port) return c->port->answer(c->port->server, c->spec.worker, &l->answer, err);
+    return link_receive(l, step, err);
+}
+
+static enum status make_room(const struct client *c, struct exchange *x, size_t t,
+                             struct error *err)
+{
+    size_t floats = x->asked[t] * c->dim[t];
+    if (floats <= x->rows_floats[t]) return ST_OK;
+    size_t capacity = floats + floats / 2;
+    mem_free(x->rows[t]);
+    x->rows_floats[t] = 0;
+    x->rows[t] = mem_array(capacity, sizeof **x->rows);
+    if (!x->rows[t]) return mem_error(err, "pulled rows", capacity * sizeof **x->rows);
+    x->rows_floats[t] = capacity;
+    return ST_OK;
+}
+
+static void copy_dense(const struct link *l, struct exchange *x)
+{
+    const struct wire_answer *a = &l->answer;
+    if (a->flags & WIRE_BF16)
+        round16_unpack(a->n_dense, a->dense16, x->dense + l->dense.first);
+    else
+        memcpy(x->dense + l->dense.first, a->dense, a->n_dense * sizeof *x->dense);
+}
+
+/* Rows of several servers, laid end to end. */
+static enum status lay_out(struct client *c, struct exchange *x, struct error *err)
+{
+    for (size_t t = 0; t < c->spec.n_tables; t++) {
+        TRY(make_room(c, x, t, err));
+        float *at = x->rows[t];
+        for (size_t i = 0; i < c->n_route; i++) {
+            size_t n = c->route[i].answer.n_rows[t] * c->dim[t];
+            if (n) memcpy(at, c->route[i].answer.rows[t], n * sizeof *at);
+            at += n;
+        }
+    }
+    x->answer.n_dense = c->spec.n_dense;
+    x->answer.dense = x->dense;
+    x->answer.rows = (const float *const *)x->rows;
+    x->answer.n_rows = x->asked;
+    return ST_OK;
+}
+
+/* Of the next step, of all servers. That of this host comes first, and is copied while the
+ * others travel. */
+static enum status take_answers(struct client *c, struct error *err)
+{
+    struct exchange *x = &c->exchanges[c->n_here % c->depth];
+    uint32_t flags = 0;
+    assert(c->n_here < c->n_begun);
+    for (size_t i = 0; i < c->n_route; i++) {
+        struct link *l = &c->route[(c->first_sent + c->n_route - 1 - i) % c->n_route];
+        TRY(receive(c, l, x->step, err));
+        if (copies(c)) copy_dense(l, x);
+        flags |= l->answer.flags;
+    }
+    for (size_t t = 0; t < c->spec.n_tables; t++)
+        TRY(link_check_rows(c->route, c->n_route, t, x->asked[t], err));
+    x->answer = c->route[0].answer;
+    x->answer.flags = flags;
+    if (copies(c)) TRY(lay_out(c, x, err));
+    for (size_t i = 0; c->net && copies(c) && i < c->n_route; i++) link_release(&c->route[i]);
+    c->n_here++;
+    if (c->net && c->n_here == c->n_begun) transport_carry(c->net, false);
+    return ST_OK;
+}
+
+enum status client_step_end(struct client *c, struct wire_answer *out, struct error *err)
+{
+    assert(c->n_ended < c->n_begun);
+    if (c->n_here == c->n_ended) TRY(take_answers(c, err));
+    *out = c->exchanges[c->n_ended++ % c->depth].answer;
+    return ST_OK;
+}

@@ -1,0 +1,355 @@
+/* Requests of a worker between steps: sent to every server, then all replies are
+ * awaited. */
+#include <assert.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "worker/client/client_impl.h"
+
+static enum status ask_one(struct client *c, size_t i, struct error *err)
+{
+    struct call *call = &c->calls[i];
+    TRY(wire_finish(&call->request, err));
+    const struct message request = {.data = call->request.data, .bytes = call->request.bytes};
+    if (c->port) {
+        TRY(c->port->control(c->port->server, &request, &call->reply, err));
+        call->got = (struct message){.data = call->reply.data, .bytes = call->reply.bytes};
+        return ST_OK;
+    }
+    const struct piece piece = {request.data, request.bytes};
+    return transport_send(c->net, c->links[i].rank, CHANNEL_CONTROL, &piece, 1, err);
+}
+
+static enum status await_reply(struct client *c, size_t i, const char *what, struct error *err)
+{
+    if (!c->net) return ST_OK;
+    return transport_recv(c->net, c->links[i].rank, CHANNEL_CONTROL, what, &c->calls[i].got, err);
+}
+
+static enum status open_reply(struct client *c, size_t i, struct wire_reader *r, struct error *err)
+{
+    enum status st = wire_open_reply(&c->calls[i].got, r, err);
+    return st != ST_OK && c->n_links > 1 ? error_wrap(err, st, "server %zu", i) : st;
+}
+
+enum status client_call(struct client *c, size_t server, const char *what, struct wire_reader *r,
+                        struct error *err)
+{
+    TRY(ask_one(c, server, err));
+    TRY(await_reply(c, server, what, err));
+    return open_reply(c, server, r, err);
+}
+
+/* Send the requests of all links and wait for all replies; the first failure is
+ * reported after every reply is here. r[n_links] are opened replies. */
+static enum status ask(struct client *c, const char *what, struct wire_reader *r,
+                       struct error *err)
+{
+    for (size_t i = 0; i < c->n_links; i++) TRY(ask_one(c, i, err));
+    for (size_t i = 0; i < c->n_links; i++) TRY(await_reply(c, i, what, err));
+    for (size_t i = 0; i < c->n_links; i++) TRY(open_reply(c, i, &r[i], err));
+    return ST_OK;
+}
+
+static enum status readers(const struct client *c, struct wire_reader **out,
+                           struct error *err)
+{
+    *out = mem_zeroed(c->n_links, sizeof **out);
+    return *out ? ST_OK : mem_error(err, "replies", c->n_links * sizeof **out);
+}
+
+static enum status read_pull(const struct client *c, const struct link *l,
+                             struct wire_reader *r, size_t *done, float *const *rows,
+                             float *dense, struct error *err)
+{
+    uint64_t n_dense = wire_get(r);
+    size_t expected = dense ? l->dense.end - l->dense.first : 0;
+    if (n_dense != expected) r->bad = true;
+    const float *d = wire_get_array(r, n_dense, sizeof *d);
+    if (dense && d) memcpy(dense + l->dense.first, d, expected * sizeof *d);
+    for (size_t t = 0; t < c->spec.n_tables; t++) {
+        uint64_t n = wire_get(r);
+        if (n != l->pulls[t].n) r->bad = true;
+        const float *v = wire_get_array(r, n, c->dim[t] * sizeof *v);
+        if (!v || !n) continue;
+        memcpy(rows[t] + done[t] * c->dim[t], v, (size_t)n * c->dim[t] * sizeof *v);
+        done[t] += (size_t)n;
+    }
+    return wire_close(r, err);
+}
+
+enum status client_pull(struct client *c, const struct wire_keys *keys,
+                        float *const *rows, float *dense, struct error *err)
+{
+    for (size_t i = 0; i < c->n_links; i++) {
+        struct link *l = &c->links[i];
+        wire_begin(&c->calls[i].request, WIRE_PULL);
+        wire_put(&c->calls[i].request, dense != NULL);
+        wire_put(&c->calls[i].request, c->spec.n_tables);
+        for (size_t t = 0; t < c->spec.n_tables; t++) {
+            l->pulls[t] = link_cut_keys(l, &keys[t]);
+            wire_put(&c->calls[i].request, l->pulls[t].n);
+            wire_put_bytes(&c->calls[i].request, l->pulls[t].keys,
+                           l->pulls[t].n * sizeof(uint64_t));
+        }
+    }
+    struct wire_reader *r;
+    TRY(readers(c, &r, err));
+    enum status st = ask(c, "the rows of a pull", r, err);
+    memset(c->done, 0, c->spec.n_tables * sizeof *c->done);
+    for (size_t i = 0; st == ST_OK && i < c->n_links; i++)
+        st = read_pull(c, &c->links[i], &r[i], c->done, rows, dense, err);
+    mem_free(r);
+    return st;
+}
+
+/* Requests without a payload that comes back. */
+static enum status ask_plain(struct client *c, const char *what, struct error *err)
+{
+    struct wire_reader *r;
+    TRY(readers(c, &r, err));
+    enum status st = ask(c, what, r, err);
+    for (size_t i = 0; st == ST_OK && i < c->n_links; i++) st = wire_close(&r[i], err);
+    mem_free(r);
+    return st;
+}
+
+static void begin_all(struct client *c, enum wire_kind kind, const char *text)
+{
+    for (size_t i = 0; i < c->n_links; i++) {
+        wire_begin(&c->calls[i].request, kind);
+        if (text) wire_put_text(&c->calls[i].request, text);
+    }
+}
+
+enum status client_dense_put(struct client *c, const struct wire_dense *d,
+                             struct error *err)
+{
+    assert(d->n == c->spec.n_dense);
+    for (size_t i = 0; i < c->n_links; i++) {
+        struct link *l = &c->links[i];
+        struct wire_dense part = *d;
+        part.n = l->dense.end - l->dense.first;
+        part.params = d->params + l->dense.first;
+        for (size_t k = 0; k < d->n_slots; k++)
+            part.slots[k] = d->slots[k] + l->dense.first;
+        if (d->decay) part.decay = d->decay + l->dense.first;
+        wire_begin(&c->calls[i].request, WIRE_DENSE_PUT);
+        wire_put_dense(&c->calls[i].request, &part);
+    }
+    return ask_plain(c, "dense parameters to be taken", err);
+}
+
+static enum status read_dense(const struct link *l, struct wire_reader *r,
+                              struct wire_dense *d, float *params, float *const *slots,
+                              struct error *err)
+{
+    wire_get_dense(r, d);
+    TRY(wire_close(r, err));
+    if (d->n != l->dense.end - l->dense.first)
+        return error_set(err, ST_PEER, "%zu dense floats came, expected %zu", d->n,
+                         l->dense.end - l->dense.first);
+    memcpy(params + l->dense.first, d->params, d->n * sizeof *params);
+    for (size_t k = 0; slots && k < d->n_slots; k++)
+        memcpy(slots[k] + l->dense.first, d->slots[k], d->n * sizeof *params);
+    return ST_OK;
+}
+
+enum status client_dense_get(struct client *c, float *params, float *const *slots,
+                             uint64_t *step, uint64_t *updates, struct error *err)
+{
+    begin_all(c, WIRE_DENSE_GET, NULL);
+    struct wire_reader *r;
+    TRY(readers(c, &r, err));
+    enum status st = ask(c, "the dense parameters", r, err);
+    for (size_t i = 0; st == ST_OK && i < c->n_links; i++) {
+        struct wire_dense d;
+        st = read_dense(&c->links[i], &r[i], &d, params, slots, err);
+        if (st == ST_OK && i && (d.step != *step || d.updates != *updates))
+            st = error_set(err, ST_INTERNAL,
+                           "server %zu stands at step %llu, server 0 at step %llu", i,
+                           (unsigned long long)d.step, (unsigned long long)*step);
+        *step = d.step;
+        *updates = d.updates;
+    }
+    mem_free(r);
+    return st;
+}
+
+enum status client_rates(struct client *c, const struct wire_rates *r, struct error *err)
+{
+    assert(r->n_dense == c->spec.n_dense && r->n_tables == c->spec.n_tables);
+    for (size_t i = 0; i < c->n_links; i++) {
+        struct link *l = &c->links[i];
+        struct wire_rates part = *r;
+        part.n_dense = l->dense.end - l->dense.first;
+        part.dense = r->dense + l->dense.first;
+        wire_begin(&c->calls[i].request, WIRE_RATES);
+        wire_put_rates(&c->calls[i].request, &part);
+    }
+    return ask_plain(c, "rates to be taken", err);
+}
+
+/* What the servers have read must add up to what was written. */
+static enum status check_loaded(const struct client *c, struct wire_reader *r, const char *path,
+                                struct error *err)
+{
+    struct ckpt *ckpt;
+    TRY(ckpt_open(path, false, &ckpt, err));
+    size_t n = ckpt_n_sums(ckpt);
+    struct digest *sums = mem_zeroed(n, sizeof *sums), part;
+    enum status st = sums ? ST_OK : mem_error(err, "digests", n * sizeof *sums);
+    for (size_t i = 0; st == ST_OK && i < c->n_links; i++) {
+        for (size_t k = 0; k < n; k++) {
+            part.low = wire_get(&r[i]);
+            part.high = wire_get(&r[i]);
+            digest_add(&sums[k], &part);
+        }
+        st = wire_close(&r[i], err);
+    }
+    if (st == ST_OK) st = ckpt_check_sums(ckpt, sums, err);
+    mem_free(sums);
+    ckpt_close(ckpt);
+    return st;
+}
+
+enum status client_load(struct client *c, const char *ckpt_path, struct error *err)
+{
+    return client_load_tables(c, ckpt_path, NULL, err);
+}
+
+enum status client_load_tables(struct client *c, const char *ckpt_path,
+                               const struct wire_load *loads, struct error *err)
+{
+    begin_all(c, WIRE_LOAD, ckpt_path);
+    for (size_t i = 0; i < c->n_links; i++) {
+        wire_put(&c->calls[i].request, loads ? c->spec.n_tables : 0);
+        for (size_t t = 0; loads && t < c->spec.n_tables; t++)
+            wire_put_load(&c->calls[i].request, &loads[t]);
+    }
+    const char *what = "rows to be loaded from a checkpoint";
+    struct wire_reader *r;
+    TRY(readers(c, &r, err));
+    enum status st = ask(c, what, r, err);
+    if (st == ST_OK) st = check_loaded(c, r, ckpt_path, err);
+    mem_free(r);
+    return st;
+}
+
+static void read_file(struct wire_reader *r, struct ckpt_file_info *info)
+{
+    struct wire_file f = {.name = ""};
+    wire_get_file(r, &f);
+    *info =
+        (struct ckpt_file_info){.bytes = f.bytes,
+                                .rows = f.rows,
+                                .digest = {.low = f.digest_low, .high = f.digest_high}};
+    _Static_assert(sizeof info->name == sizeof f.name, "the wire carries the whole name");
+    _Static_assert(sizeof info->sha256 == sizeof f.sha256,
+                   "the wire carries the whole hash");
+    memcpy(info->name, f.name, sizeof info->name);
+    memcpy(info->sha256, f.sha256, sizeof info->sha256);
+}
+
+static bool has_moved(const struct client *c)
+{
+    for (size_t i = 0; i < c->n_links; i++)
+        if (c->links[i].buckets.end != partition_buckets(i, c->n_links).end) return true;
+    return false;
+}
+
+size_t client_save_files(const struct client *c, const struct wire_save *how)
+{
+    return has_moved(c) ? partition_slices(c->n_links) : c->n_links * how->files;
+}
+
+enum status client_save_as(struct client *c, const char *temp, const struct wire_save *how,
+                           struct error *err)
+{
+    struct wire_save own = *how;
+    bool moved = has_moved(c);
+    own.first = 0;
+    own.all = client_save_files(c, how);
+    begin_all(c, WIRE_SAVE, temp);
+    for (size_t i = 0; i < c->n_links; i++, own.first += own.files) {
+        if (moved) own.files = (c->links[i].buckets.end * own.all + N_BUCKETS - 1) / N_BUCKETS - own.first;
+        c->calls[i].files_saved = own.files;
+        wire_put_save(&c->calls[i].request, &own);
+    }
+    return ask_plain(c, "a checkpoint to be begun", err);
+}
+
+enum status client_save_begin(struct client *c, const char *temp, struct error *err)
+{
+    const struct wire_save all = {.files = 1};
+    return client_save_as(c, temp, &all, err);
+}
+
+enum status client_save_end(struct client *c, struct ckpt_file_info *info, struct error *err)
+{
+    begin_all(c, WIRE_SAVED, NULL);
+    struct wire_reader *r;
+    TRY(readers(c, &r, err));
+    enum status st = ask(c, "a server's checkpoint file", r, err);
+    for (size_t i = 0; st == ST_OK && i < c->n_links; i++) {
+        for (size_t k = 0; k < c->calls[i].files_saved; k++) read_file(&r[i], info++);
+        st = wire_close(&r[i], err);
+    }
+    mem_free(r);
+    return st;
+}
+
+static void add_stats(struct wire_stats *sum, const struct wire_stats *s)
+{
+    sum->steps = s->steps > sum->steps ? s->steps : sum->steps;
+    sum->updates = s->updates > sum->updates ? s->updates : sum->updates;
+    sum->skipped = s->skipped > sum->skipped ? s->skipped : sum->skipped;
+    sum->keys_pulled += s->keys_pulled;
+    sum->keys_pushed += s->keys_pushed;
+    sum->traffic += s->traffic;
+    sum->resident += s->resident;
+    sum->rows += s->rows;
+    sum->bytes += s->bytes;
+    sum->evicted += s->evicted;
+    sum->file_bytes += s->file_bytes;
+    sum->changed_bytes += s->changed_bytes;
+    sum->busy_s = s->busy_s > sum->busy_s ? s->busy_s : sum->busy_s;
+    sum->wait_s = s->wait_s > sum->wait_s ? s->wait_s : sum->wait_s;
+}
+
+struct wire_stats client_stats_sum(const struct wire_stats *each, size_t n)
+{
+    struct wire_stats sum = {0};
+    for (size_t i = 0; i < n; i++) add_stats(&sum, &each[i]);
+    return sum;
+}
+
+enum status client_stats(struct client *c, struct wire_stats *s, struct error *err)
+{
+    struct wire_stats *each = mem_zeroed(c->n_links, sizeof *each);
+    if (!each) return mem_error(err, "statistics of servers", c->n_links * sizeof *each);
+    enum status st = client_stats_each(c, each, err);
+    *s = client_stats_sum(each, c->n_links);
+    mem_free(each);
+    return st;
+}
+
+enum status client_stats_each(struct client *c, struct wire_stats *out, struct error *err)
+{
+    begin_all(c, WIRE_STATS, NULL);
+    struct wire_reader *r;
+    TRY(readers(c, &r, err));
+    enum status st = ask(c, "the statistics of a server", r, err);
+    for (size_t i = 0; st == ST_OK && i < c->n_links; i++) {
+        wire_get_stats(&r[i], &out[i]);
+        st = wire_close(&r[i], err);
+    }
+    mem_free(r);
+    return st;
+}
+
+enum status client_bye(struct client *c, struct error *err)
+{
+    begin_all(c, WIRE_BYE, NULL);
+    return ask_plain(c, "goodbye", err);
+}

@@ -1,0 +1,49 @@
+/* Inside of a client: shared by its files. */
+#ifndef MTPS_WORKER_CLIENT_IMPL_H
+#define MTPS_WORKER_CLIENT_IMPL_H
+
+#include "common/net/link.h"
+#include "worker/client/client.h"
+
+/* A request to one server. */
+struct call {
+    struct wire_buffer request, reply; /* reply only when local */
+    struct message got;
+    size_t files_saved; /* by the newest save */
+};
+
+/* A step from its begin until its answer is done with. */
+struct exchange {
+    uint64_t step;
+    size_t *asked; /* [n_tables] rows */
+    struct wire_answer answer;
+    /* Copies: answers of several servers side by side, or of several steps. */
+    float *dense;        /* [P] */
+    float **rows;        /* [n_tables] */
+    size_t *rows_floats; /* [n_tables] capacity */
+};
+
+struct client {
+    struct client_spec spec;
+    size_t *dim;
+    const struct server_port *port; /* local */
+    struct transport *net;          /* remote */
+    struct link_spec link_spec;
+    struct link *links; /* [n_links], one a server */
+    struct call *calls; /* [n_links] */
+    size_t n_links;
+    struct link relay;  /* to the server that sends for this host, where one does */
+    struct link *route; /* [n_route] of steps: the links, or the relay alone */
+    size_t n_route, first_sent;
+
+    struct exchange *exchanges; /* [depth] */
+    size_t depth;
+    uint64_t n_begun, n_here, n_ended; /* steps sent, answered, and answered to the caller */
+    size_t *done; /* [n_tables] rows copied so far */
+};
+
+/* Sends the request of one server and opens its reply. */
+enum status client_call(struct client *c, size_t server, const char *what, struct wire_reader *r,
+                        struct error *err) MUST_USE;
+
+#endif

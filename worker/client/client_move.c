@@ -1,0 +1,73 @@
+/* Requests that move buckets between servers; ps/bucket_move.c has their fields. */
+#include "worker/client/client_impl.h"
+
+void client_borders(const struct client *c, size_t *out)
+{
+    out[0] = 0;
+    for (size_t i = 0; i < c->n_links; i++) out[i + 1] = c->links[i].buckets.end;
+}
+
+void client_set_borders(struct client *c, const size_t *borders)
+{
+    for (size_t i = 0; i < c->n_links; i++)
+        c->links[i].buckets = (struct range){borders[i], borders[i + 1]};
+}
+
+enum status client_loads(struct client *c, uint64_t *dense, uint64_t buckets[N_BUCKETS],
+                         bool *tight, struct error *err)
+{
+    uint64_t most_held = 0, least_left = UINT64_MAX;
+    for (size_t i = 0; i < c->n_links; i++) {
+        struct wire_reader r;
+        wire_begin(&c->calls[i].request, WIRE_LOADS);
+        TRY(client_call(c, i, "the load of a server", &r, err));
+        uint64_t held = wire_get(&r), left = wire_get(&r);
+        if (held > most_held) most_held = held;
+        if (left < least_left) least_left = left;
+        dense[i] = wire_get(&r);
+        const uint64_t *bytes = wire_get_array(&r, N_BUCKETS, sizeof *bytes);
+        TRY(wire_close(&r, err));
+        for (size_t b = c->links[i].buckets.first; b < c->links[i].buckets.end; b++)
+            buckets[b] = bytes[b];
+    }
+    *tight = least_left / 2 < most_held;
+    return ST_OK;
+}
+
+/* Rows of server `from` go to all that get buckets of it. */
+static enum status pass_on(struct client *c, size_t from, const size_t *borders,
+                           struct piece rows, struct error *err)
+{
+    const struct range had = c->links[from].buckets;
+    for (size_t i = 0; i < c->n_links; i++) {
+        struct wire_reader r;
+        if (i == from || borders[i] >= had.end || borders[i + 1] <= had.first) continue;
+        wire_begin(&c->calls[i].request, WIRE_MOVE_IN);
+        wire_put_bytes(&c->calls[i].request, rows.data, rows.bytes);
+        TRY(client_call(c, i, "moved rows to be taken", &r, err));
+    }
+    return ST_OK;
+}
+
+enum status client_move(struct client *c, const size_t *borders, size_t piece_bytes,
+                        struct error *err)
+{
+    struct wire_reader r;
+    for (size_t i = 0; i < c->n_links; i++) {
+        wire_begin(&c->calls[i].request, WIRE_BORDERS);
+        wire_put_bytes(&c->calls[i].request, borders, (c->n_links + 1) * sizeof *borders);
+        TRY(client_call(c, i, "new buckets to be taken", &r, err));
+    }
+    for (size_t i = 0; i < c->n_links;) {
+        wire_begin(&c->calls[i].request, WIRE_MOVE_OUT);
+        wire_put(&c->calls[i].request, piece_bytes);
+        TRY(client_call(c, i, "rows that move", &r, err));
+        if (r.at == r.bytes)
+            i++;
+        else
+            TRY(pass_on(c, i, borders, (struct piece){r.data + r.at, r.bytes - r.at},
+                        err));
+    }
+    client_set_borders(c, borders);
+    return ST_OK;
+}

@@ -1,0 +1,129 @@
+#include "worker/eval/unseen_ids.h"
+
+#include <string.h>
+
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "common/math/row_init.h"
+#include "data/feature/feature.h"
+
+enum { FEWEST = 20 }; /* ids below which nothing can be said */
+
+struct unseen {
+    const struct session *session;
+    uint64_t rows;
+    struct unseen_count *counts; /* [n_features] */
+    float *initial;              /* of the widest table */
+};
+
+enum status unseen_create(const struct session *s, struct unseen **out, struct error *err)
+{
+    size_t widest = 1;
+    for (size_t t = 0; t < s->tables->n; t++)
+        if (s->tables->dim[t] > widest) widest = s->tables->dim[t];
+    struct unseen *u = mem_zeroed(1, sizeof *u);
+    if (!u) return mem_error(err, "ids never trained", sizeof *u);
+    u->session = s;
+    u->counts = mem_zeroed(s->schema->n_features + 1, sizeof *u->counts);
+    u->initial = mem_array(widest, sizeof *u->initial);
+    if (!u->counts || !u->initial) {
+        unseen_destroy(u);
+        return mem_error(err, "ids never trained", widest * sizeof *u->initial);
+    }
+    *out = u;
+    return ST_OK;
+}
+
+void unseen_destroy(struct unseen *u)
+{
+    if (!u) return;
+    mem_free(u->counts);
+    mem_free(u->initial);
+    mem_free(u);
+}
+
+/* FTRL puts weights back to 0, where a wide part's rows begin: nothing can be told. */
+static bool can_tell(const struct table_cfg *cfg)
+{
+    return cfg->init.kind != INIT_ZERO || cfg->optimizer.kind != OPT_FTRL;
+}
+
+static size_t table_of(const struct session *s, size_t feature)
+{
+    const struct model_tables *t = s->tables;
+    return (t->deep[feature] ? t->deep_table
+                             : t->wide_table)[s->schema->features[feature].table];
+}
+
+static void add_feature(struct unseen *u, size_t feature, const struct batch *b,
+                        const float *const *rows)
+{
+    const struct session *s = u->session;
+    const struct schema_feature *f = &s->schema->features[feature];
+    const struct model_tables *tables = s->tables;
+    size_t t = table_of(s, feature);
+    const struct table_cfg cfg = model_tables_cfg(s->spec.settings, tables->name[t]);
+    if (!can_tell(&cfg)) return;
+    struct rng rng = row_init_rng(s->spec.settings->seed, tables->name[t]);
+    const struct batch_id *ids = &b->ids[f->place];
+    const size_t dim = tables->dim[t];
+    for (size_t i = 0; i < ids->n_distinct; i++) {
+        size_t at = ids->row[i], times = ids->t_off[i + 1] - ids->t_off[i];
+        uint64_t key = b->tables[t].keys[at];
+        if (key == feature_missing_key()) continue;
+        row_init(&cfg.init, &rng, key, dim, u->initial);
+        u->counts[feature].met += times;
+        if (memcmp(u->initial, rows[t] + at * dim, dim * sizeof(float)) != 0)
+            u->counts[feature].known += times;
+    }
+}
+
+void unseen_add(struct unseen *u, const struct batch *b, const float *const *rows)
+{
+    if (u->rows >= UNSEEN_ROWS) return;
+    u->rows += b->n_rows;
+    const struct schema *schema = u->session->schema;
+    for (size_t i = 0; i < schema->n_features; i++)
+        if (schema->features[i].kind == FEATURE_ID) add_feature(u, i, b, rows);
+}
+
+struct unseen_count unseen_count(const struct unseen *u, size_t feature)
+{
+    return u->counts[feature];
+}
+
+/* The setting by which a trained id may have no row; NULL: none. */
+static const char *limit_of(const struct session *s, size_t feature)
+{
+    const struct settings *settings = s->spec.settings;
+    const struct table_cfg cfg =
+        model_tables_cfg(settings, s->tables->name[table_of(s, feature)]);
+    if (cfg.evict.max_rows) return "evict.max_rows";
+    if (settings->train.table_memory) return "train.table_memory";
+    if (cfg.admit.min_count > 1) return "admit.min_count";
+    return cfg.evict.unseen_days ? "evict.unseen_days" : NULL;
+}
+
+void unseen_warn(const struct unseen *u, const char *what)
+{
+    const struct schema *schema = u->session->schema;
+    for (size_t i = 0; i < schema->n_features; i++) {
+        const struct unseen_count *c = &u->counts[i];
+        if (c->met < FEWEST || c->known >= (c->met + 99) / 100) continue;
+        const char *limit = limit_of(u->session, i);
+        if (limit) {
+            log_line(LOG_WARN, "data",
+                     "%s: feature %s: %llu of %llu ids have a trained row; either %s "
+                     "keeps too few, or its column differs from the training files",
+                     what, schema->features[i].name, (unsigned long long)c->known,
+                     (unsigned long long)c->met, limit);
+            continue;
+        }
+        log_line(LOG_WARN, "data",
+                 "%s: feature %s: %llu of %llu ids were ever trained; is its column "
+                 "written as "
+                 "in the training files? `mtps data head` shows both",
+                 what, schema->features[i].name, (unsigned long long)c->known,
+                 (unsigned long long)c->met);
+    }
+}

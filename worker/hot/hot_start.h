@@ -1,0 +1,41 @@
+/* A hot start from beginning to end (docs/hot-start.md):
+ *
+ *   hot_start_find    leader: the checkpoint, before all else
+ *   hot_start_open    other workers: the same one
+ *   (session->hot, session_model: statistics and model)
+ *   hot_start_plan    every worker: what is taken from where (worker/hot/plan/hot_plan.h)
+ *   hot_start_load    leader: rows and tensors to the servers, which check the rows as they read
+ *
+ * Nothing depends on the number of servers, workers or threads. */
+#ifndef MTPS_WORKER_HOT_START_H
+#define MTPS_WORKER_HOT_START_H
+
+#include "worker/client/client.h"
+#include "worker/hot/plan/hot_plan.h"
+#include "worker/session/session.h"
+#include "worker/session/train_state.h"
+
+struct hot_start {
+    char *path;         /* of the checkpoint; NULL: mode cold without one */
+    struct ckpt *ckpt;
+    struct hot_plan *plan;
+};
+
+/* ST_NOINPUT when there is no checkpoint, or a damaged or foreign one. Without `hashes` damage in
+ * large files shows only when rows are read. */
+enum status hot_start_find(const struct settings *s, bool hashes, struct hot_start *h,
+                           struct error *err) MUST_USE;
+enum status hot_start_open(const char *path, struct hot_start *h, struct error *err) MUST_USE;
+void hot_start_close(struct hot_start *h);
+
+enum status hot_start_plan(struct hot_start *h, const struct session *s,
+                           struct error *err) MUST_USE;
+/* Leader, when the checkpoint has turned out to be damaged: the newest valid one of the same
+ * training takes its place, with a new plan. */
+enum status hot_start_replace(struct hot_start *h, struct session *s, struct error *err) MUST_USE;
+/* Gives the counters that training starts from. */
+enum status hot_start_load(const struct hot_start *h, const struct session *s,
+                           struct client *client, struct train_state *start,
+                           struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,466 @@
+#include "worker/report/report.h"
+
+#include <errno.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/text/duration.h"
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "common/base/os/file.h"
+#include "worker/report/tensorboard.h"
+
+#define REDRAW_S 0.25 /* between two lines of progress on a terminal */
+
+struct report {
+    const struct settings *settings; /* borrowed */
+    char *dir;
+    FILE *metrics;
+    struct events *events; /* the same for TensorBoard */
+    uint64_t step; /* where training is */
+    uint64_t total_steps;      /* of the run; 0: not known yet */
+    uint64_t first_step;       /* where this process began to train, at began_s */
+    double began_s, left_s;    /* left_s: until the last step, at the speed since then */
+    double epoch_steps, drawn_s;
+    char measured[1024]; /* speed, losses and times of the latest report */
+    char valid[256];     /* the latest validation, for terminals */
+    bool warned;
+};
+
+static double now_s(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_REALTIME, &t);
+    return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
+}
+
+/* Trouble with report files is said once and does not stop the run. */
+static void warn(struct report *r, const char *what, const struct error *err)
+{
+    if (r->warned) return;
+    r->warned = true;
+    log_line(LOG_WARN, "report", "%s cannot be written (%s); going on without", what, err->text);
+}
+
+/* With all digits, so that report_last_result gives the same numbers. */
+static enum status put_json(const char *dir, const char *name, const json_t *doc,
+                            struct error *err)
+{
+    char path[4096];
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    char *text = json_dumps(doc, JSON_INDENT(2) | JSON_REAL_PRECISION(17));
+    if (!text) return mem_error(err, name, 1024);
+    enum status st = file_write_atomic(path, text, strlen(text), err);
+    free(text);
+    return st;
+}
+
+static void write_json(struct report *r, const char *name, const json_t *doc)
+{
+    struct error err;
+    if (put_json(r->dir, name, doc, &err) != ST_OK) warn(r, name, &err);
+}
+
+static void append_metrics(struct report *r, const char *kind, uint64_t step, json_t *line)
+{
+    events_add(r->events, line, kind, step, now_s());
+    json_object_set_new(line, "t", json_real(floor(now_s() * 1e3) / 1e3));
+    json_object_set_new(line, "kind", json_string(kind));
+    json_object_set_new(line, "step", json_integer((json_int_t)step));
+    char *text = json_dumps(line, JSON_COMPACT | JSON_REAL_PRECISION(13) | JSON_SORT_KEYS);
+    if (text && r->metrics) {
+        fprintf(r->metrics, "%s\n", text);
+        if (fflush(r->metrics)) {
+            struct error err;
+            error_set(&err, ST_IO, "%s", "write failed");
+            warn(r, "metrics.jsonl", &err);
+        }
+    }
+    free(text);
+    json_decref(line);
+}
+
+static void write_environment(struct report *r)
+{
+    char host[256] = "";
+    gethostname(host, sizeof host - 1);
+    char cpu[256] = "";
+    FILE *f = fopen("/proc/cpuinfo", "r");
+    for (char line[256]; f && fgets(line, sizeof line, f);)
+        if (sscanf(line, "model name : %255[^\n]", cpu) == 1) break;
+    if (f) fclose(f);
+    json_t *doc = json_pack("{s:s, s:s, s:i, s:i}", "host", host, "cpu", cpu, "cores",
+                            (int)sysconf(_SC_NPROCESSORS_ONLN), "pid", (int)getpid());
+    if (doc) write_json(r, "environment.json", doc);
+    json_decref(doc);
+}
+
+static enum status write_config(struct report *r, struct error *err)
+{
+    char path[4096], *text;
+    TRY(settings_print(r->settings, false, &text, err));
+    snprintf(path, sizeof path, "%s/config.yaml", r->dir);
+    enum status st = file_write_atomic(path, text, strlen(text), err);
+    mem_free(text);
+    return st;
+}
+
+/* Open to append. What a killed run left half written at the end is no line, and goes. */
+static FILE *open_metrics(const char *run_dir)
+{
+    char path[4096];
+    snprintf(path, sizeof path, "%s/metrics.jsonl", run_dir);
+    FILE *f = fopen(path, "a+");
+    if (!f || fseek(f, 0, SEEK_END)) return f;
+    long size = ftell(f), end = size;
+    while (end > 0 && fseek(f, end - 1, SEEK_SET) == 0 && fgetc(f) != '\n') end--;
+    if (end < size && ftruncate(fileno(f), end))
+        log_line(LOG_WARN, "report", "%s: its last line is incomplete", path);
+    fseek(f, 0, SEEK_END);
+    return f;
+}
+
+enum status report_open(const char *run_dir, const struct settings *s, struct report **out,
+                        struct error *err)
+{
+    struct report *r = mem_zeroed(1, sizeof *r);
+    if (!r || !(r->dir = mem_strdup(run_dir))) {
+        mem_free(r);
+        return mem_error(err, "report", sizeof *r);
+    }
+    r->settings = s;
+    enum status st = write_config(r, err);
+    if (st != ST_OK) {
+        report_close(r);
+        return st;
+    }
+    struct error why;
+    r->metrics = open_metrics(run_dir);
+    error_set(&why, ST_IO, "%s", strerror(errno));
+    if (!r->metrics) warn(r, "metrics.jsonl", &why);
+    r->events = events_open(run_dir, now_s());
+    events_settings(r->events, s, now_s());
+    write_environment(r);
+    *out = r;
+    return ST_OK;
+}
+
+void report_close(struct report *r)
+{
+    if (!r) return;
+    if (r->metrics) fclose(r->metrics);
+    events_close(r->events);
+    mem_free(r->dir);
+    mem_free(r);
+}
+
+/* st: how the job ends; ST_COUNT while it runs. */
+static json_t *status_json(const char *state, json_int_t step, const char *message, enum status st)
+{
+    json_t *doc = json_pack("{s:s, s:I, s:f, s:i, s:s}", "state", state, "step", step, "time", now_s(),
+                            "pid", (int)getpid(), "message", message ? message : "");
+    if (doc && st != ST_COUNT) json_object_set_new(doc, "code", json_integer(status_exit_code(st)));
+    return doc;
+}
+
+static void put_state(struct report *r, const char *state, uint64_t step, const char *message,
+                      enum status st)
+{
+    r->step = step;
+    json_t *doc = status_json(state, (json_int_t)step, message, st);
+    if (doc && r->total_steps)
+        json_object_set_new(doc, "total_steps", json_integer((json_int_t)r->total_steps));
+    if (doc && r->total_steps && st == ST_COUNT)
+        json_object_set_new(doc, "left_s", json_real(round(r->left_s)));
+    if (doc) write_json(r, "status.json", doc);
+    json_decref(doc);
+}
+
+void report_state(struct report *r, const char *state, uint64_t step, const char *message)
+{
+    if (!r) return;
+    if (!strcmp(state, "paused")) r->began_s = 0; /* waiting says nothing of the speed */
+    if (!r->began_s && !strcmp(state, "running")) {
+        r->began_s = clock_seconds();
+        r->first_step = step;
+    }
+    put_state(r, state, step, message, strcmp(state, "done") ? ST_COUNT : ST_OK);
+}
+
+void report_end(struct report *r, enum status st, const char *message)
+{
+    if (r) put_state(r, st == ST_STOPPED ? "stopped" : "failed", r->step, message, st);
+}
+
+void report_failed(const char *run_dir, enum status st, const char *message)
+{
+    char path[4096];
+    snprintf(path, sizeof path, "%s/status.json", run_dir);
+    json_t *last = json_load_file(path, 0, NULL);
+    if (!last) return;
+    json_int_t step = json_integer_value(json_object_get(last, "step"));
+    json_t *doc = status_json("failed", step, message, st);
+    struct error ignored;
+    if (doc && put_json(run_dir, "status.json", doc, &ignored) != ST_OK)
+        log_line(LOG_WARN, "report", "status.json: %s", ignored.text);
+    json_decref(doc);
+    json_decref(last);
+}
+
+static json_t *times_json(const struct stage_times *t)
+{
+    return json_pack("{s:f, s:f, s:f, s:f, s:f}", "read", t->read, "keys", t->keys, "wait",
+                     t->wait, "model", t->model, "apply", t->apply);
+}
+
+/* How long it takes, evaluations and checkpoints included; says it for people in out. */
+static void tell_left(struct report *r, const struct progress *p, char *out, size_t size)
+{
+    char run[DURATION_SIZE], epoch[DURATION_SIZE];
+    *out = '\0';
+    r->total_steps = p->total_steps;
+    if (p->step <= r->first_step || p->step >= p->total_steps) {
+        r->left_s = 0;
+        return;
+    }
+    double step_s = (clock_seconds() - r->began_s) / (double)(p->step - r->first_step);
+    r->left_s = step_s * (double)(p->total_steps - p->step);
+    double epoch_s = step_s * (ceil(p->epoch) - p->epoch) * (double)p->step / p->epoch;
+    int n = snprintf(out, size, "%s left", duration_text(r->left_s, run));
+    if (epoch_s >= 1 && epoch_s < 0.99 * r->left_s)
+        snprintf(out + n, size - (size_t)n, ", %s of the epoch", duration_text(epoch_s, epoch));
+}
+
+/* logged: in pipes and the log file too. */
+static void draw_progress(struct report *r, const struct progress *p, bool logged)
+{
+    char left[2 * DURATION_SIZE + 32], text[sizeof r->measured + 128];
+    tell_left(r, p, left, sizeof left);
+    snprintf(text, sizeof text, "step %llu/%llu  epoch %.2f  %s", (unsigned long long)p->step,
+             (unsigned long long)p->total_steps, p->epoch, r->measured);
+    if (logged) log_progress("train", left, r->valid, text);
+    else log_progress_again(left, r->valid, text);
+    r->drawn_s = clock_seconds();
+}
+
+/* Between reports, step and time left move on. */
+static void redraw_progress(struct report *r)
+{
+    if (!r->total_steps) {
+        if (*r->valid) log_progress_again("", r->valid, "");
+        r->drawn_s = clock_seconds();
+        return;
+    }
+    struct progress p = {.step = r->step,
+                         .total_steps = r->total_steps,
+                         .epoch = (double)r->step / r->epoch_steps};
+    draw_progress(r, &p, false);
+}
+
+void report_at(struct report *r, uint64_t step)
+{
+    if (!r) return;
+    r->step = step;
+    if (clock_seconds() - r->drawn_s >= REDRAW_S) redraw_progress(r);
+}
+
+static void say_progress(struct report *r, const struct progress *p)
+{
+    const struct settings *s = r->settings;
+    char *text = r->measured;
+    const size_t size = sizeof r->measured;
+    int n = snprintf(text, size, "%.1fk rows/s", p->rows_per_s / 1e3);
+    for (size_t k = 0; k < s->n_tasks && n > 0 && (size_t)n < size; k++)
+        n += snprintf(text + n, size - (size_t)n, "  loss.%s %.4f", s->tasks[k].name,
+                      p->loss[k]);
+    const struct stage_times *t = &p->times;
+    double all = t->read + t->keys + t->wait + t->model + t->apply;
+    if (all > 0 && n > 0 && (size_t)n < size)
+        snprintf(text + n, size - (size_t)n,
+                 "  time read %.0f%% keys %.0f%% wait %.0f%% model %.0f%% apply %.0f%%",
+                 100 * t->read / all, 100 * t->keys / all, 100 * t->wait / all,
+                 100 * t->model / all, 100 * t->apply / all);
+    draw_progress(r, p, true);
+}
+
+static json_t *per_task(const struct settings *s, const double *v)
+{
+    json_t *o = json_object();
+    for (size_t k = 0; k < s->n_tasks; k++)
+        json_object_set_new(o, s->tasks[k].name, json_real(v[k]));
+    return o;
+}
+
+void report_progress(struct report *r, const struct progress *p)
+{
+    if (!r) return;
+    r->epoch_steps = round((double)p->step / p->epoch);
+    say_progress(r, p);
+    json_t *line = json_pack("{s:f, s:I, s:I, s:I, s:f, s:o}", "epoch", p->epoch, "rows",
+                             (json_int_t)p->rows, "updates", (json_int_t)p->updates, "skipped",
+                             (json_int_t)p->skipped, "rows_per_s", p->rows_per_s, "times",
+                             times_json(&p->times));
+    if (!line) return;
+    json_object_set_new(line, "total_steps", json_integer((json_int_t)p->total_steps));
+    json_object_set_new(line, "batch_size", json_integer((json_int_t)r->settings->train.batch_size));
+    json_object_set_new(line, "loss", per_task(r->settings, p->loss));
+    json_object_set_new(line, "tables",
+                        json_pack("{s:I, s:I, s:I}", "rows", (json_int_t)p->servers->rows, "bytes",
+                                  (json_int_t)p->servers->bytes, "evicted", (json_int_t)p->servers->evicted));
+    if (p->weight) json_object_set_new(line, "weights", per_task(r->settings, p->weight));
+    if (r->settings->train.staleness || r->settings->train.network_staleness)
+        json_object_set_new(line, "staleness",
+                            json_pack("{s:I, s:I}", "rows", (json_int_t)p->late_rows, "network",
+                                      (json_int_t)p->late_network));
+    if (p->ranks) json_object_update(line, p->ranks);
+    append_metrics(r, "train", p->step, line);
+    report_state(r, "running", p->step, NULL);
+}
+
+static void set_number(json_t *object, const char *name, double v)
+{
+    if (isfinite(v)) json_object_set_new(object, name, json_real(v));
+}
+
+json_t *report_metric_json(const struct metric_result *m)
+{
+    json_t *o = json_object();
+    set_number(o, "auc", m->auc);
+    set_number(o, "logloss", m->logloss);
+    set_number(o, "pcoc", m->pcoc);
+    set_number(o, "gauc", m->gauc);
+    set_number(o, "mae", m->mae);
+    set_number(o, "rmse", m->rmse);
+    set_number(o, "xauc", m->xauc);
+    set_number(o, "gxauc", m->gxauc);
+    for (size_t i = 0; i < m->n_top; i++) {
+        char name[TOP_NAME_BYTES];
+        snprintf(name, sizeof name, "ndcg@%zu", m->top[i].k);
+        set_number(o, name, m->top[i].ndcg);
+        snprintf(name, sizeof name, "recall@%zu", m->top[i].k);
+        set_number(o, name, m->top[i].recall);
+    }
+    json_object_set_new(o, "rows", json_integer((json_int_t)m->rows));
+    return o;
+}
+
+json_t *report_members_json(const struct settings *s, const struct metric_result *results, size_t n)
+{
+    json_t *all = json_object();
+    for (size_t k = 0; k < s->n_scores; k++) {
+        json_t *own = json_array();
+        for (size_t i = 0; i < n; i++)
+            json_array_append_new(own, report_metric_json(&results[(i + 1) * s->n_scores + k]));
+        json_object_set_new(all, s->scores[k].name, own);
+    }
+    return all;
+}
+
+char *report_members_line(const struct settings *s, const struct metric_result *results, size_t n,
+                          size_t score)
+{
+    char text[1024];
+    bool has_auc = isfinite(results[score].auc);
+    int at = snprintf(text, sizeof text, "%-12s  members %s", s->scores[score].name, has_auc ? "auc" : "mae");
+    for (size_t i = 0; i < n && at > 0 && (size_t)at < sizeof text; i++) {
+        const struct metric_result *own = &results[(i + 1) * s->n_scores + score];
+        at += snprintf(text + at, sizeof text - (size_t)at, " %.5f", has_auc ? own->auc : own->mae);
+    }
+    return mem_strdup(text);
+}
+
+json_t *report_calibration_json(const struct settings *s, const struct metric_result *results)
+{
+    json_t *all = json_object();
+    for (size_t k = 0; k < s->n_scores; k++) {
+        if (!isfinite(results[k].auc) || results[k].rows < METRIC_TENTHS) continue;
+        json_t *tenths = json_array();
+        for (size_t t = 0; t < METRIC_TENTHS; t++)
+            json_array_append_new(tenths, json_pack("[f, f]", results[k].tenths[t].prediction,
+                                                    results[k].tenths[t].label));
+        json_object_set_new(all, s->scores[k].name, tenths);
+    }
+    return all;
+}
+
+char *report_metric_line(const char *task, const struct metric_result *m)
+{
+    json_t *metrics = report_metric_json(m), *value;
+    const char *name;
+    char text[1024];
+    int n = snprintf(text, sizeof text, "%-12s", task);
+    json_object_foreach(metrics, name, value)
+        if (json_is_real(value) && n > 0 && (size_t)n < sizeof text)
+            n += snprintf(text + n, sizeof text - (size_t)n, "  %s %.5f", name, json_real_value(value));
+    json_decref(metrics);
+    if (n > 0 && (size_t)n < sizeof text)
+        snprintf(text + n, sizeof text - (size_t)n, "  rows %llu", (unsigned long long)m->rows);
+    return mem_strdup(text);
+}
+
+/* "valid auc click 0.7221 like 0.6440" in the line of progress, where that stays in place. */
+static void show_valid(struct report *r, const struct metric_result *results)
+{
+    size_t n = (size_t)snprintf(r->valid, sizeof r->valid, "valid auc");
+    for (size_t k = 0; k < r->settings->n_scores && n < sizeof r->valid; k++) {
+        double auc = isfinite(results[k].auc) ? results[k].auc : results[k].xauc;
+        if (!isfinite(auc)) continue;
+        n += (size_t)snprintf(r->valid + n, sizeof r->valid - n, " %s %.4f",
+                              r->settings->scores[k].name, auc);
+    }
+    redraw_progress(r);
+}
+
+void report_metrics(struct report *r, const char *kind, uint64_t step,
+                    const struct metric_result *results, size_t n_members,
+                    const struct health_result *health)
+{
+    if (!r) return;
+    bool valid = !strcmp(kind, "valid");
+    json_t *line = json_object(), *tasks = json_object();
+    for (size_t k = 0; k < r->settings->n_scores; k++) {
+        const char *task = r->settings->scores[k].name;
+        json_object_set_new(tasks, task, report_metric_json(&results[k]));
+        events_scores(r->events, &results[k], kind, task, step, now_s());
+        char *text = report_metric_line(task, &results[k]);
+        if (valid) log_aside(kind, text ? text : task);
+        else log_line(LOG_INFO, kind, "%s", text ? text : task);
+        mem_free(text);
+        text = n_members ? report_members_line(r->settings, results, n_members, k) : NULL;
+        if (text) log_line(LOG_INFO, kind, "%s", text);
+        mem_free(text);
+    }
+    json_object_set_new(line, "tasks", tasks);
+    if (n_members) json_object_set_new(line, "members", report_members_json(r->settings, results, n_members));
+    report_health_json(r->settings, health, line);
+    char text[512];
+    report_health_line(r->settings, health, text, sizeof text);
+    if (*text && valid) log_aside(kind, text);
+    else if (*text) log_line(LOG_INFO, kind, "%s", text);
+    if (valid) show_valid(r, results);
+    append_metrics(r, kind, step, line);
+}
+
+void report_commit(struct report *r, uint64_t step, const char *path, double seconds)
+{
+    if (!r) return;
+    json_t *line = json_pack("{s:s, s:f}", "path", path, "seconds", seconds);
+    if (line) append_metrics(r, "checkpoint", step, line);
+}
+
+void report_result(struct report *r, const json_t *result)
+{
+    if (r) write_json(r, "result.json", result);
+}
+
+json_t *report_last_result(const char *run_dir)
+{
+    char path[4096];
+    snprintf(path, sizeof path, "%s/result.json", run_dir);
+    return json_load_file(path, 0, NULL);
+}

@@ -1,0 +1,219 @@
+#include "worker/report/wait_times.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/base/mem.h"
+
+static const double LEAST_SHARE = 0.1;
+static const double SAY_GAP = 60; /* s between two lines at least */
+
+struct waits {
+    const struct settings *settings;
+    const struct crew *crew;
+    size_t n_servers;
+    struct stage_times *workers,
+        *worker_totals; /* [n_workers] of the period; since the start */
+    struct wire_stats *servers, *server_totals; /* [n_servers] */
+    double ended, seconds;
+    struct wait_verdict verdict;
+    enum wait_cause before, said; /* WAIT_CAUSES: none yet */
+    double said_at;
+};
+
+static double working(const struct stage_times *t)
+{
+    return t->read + t->keys + t->model;
+}
+
+struct wait_verdict waits_judge(const struct stage_times *workers, size_t n_workers,
+                                const struct wire_stats *servers, size_t n_servers)
+{
+    size_t slowest = 0, busiest = 0;
+    double all = 0, waited = 0, due[WAIT_CAUSES] = {0};
+    for (size_t i = 0; i < n_workers; i++) {
+        if (working(&workers[i]) > working(&workers[slowest])) slowest = i;
+        all += (working(&workers[i]) + workers[i].wait) / (double)n_workers;
+        waited += workers[i].wait / (double)n_workers;
+    }
+    for (size_t i = 0; i < n_servers; i++)
+        if (servers[i].busy_s > servers[busiest].busy_s) busiest = i;
+    due[WAIT_NOTHING] = LEAST_SHARE * all;
+    due[WAIT_READING] = workers[slowest].read;
+    due[WAIT_WORKER] = waited - workers[slowest].wait;
+    due[WAIT_SERVER] = fmin(workers[slowest].wait, servers[busiest].busy_s);
+    due[WAIT_NETWORK] = workers[slowest].wait - due[WAIT_SERVER];
+    enum wait_cause most = WAIT_NOTHING;
+    for (enum wait_cause c = WAIT_NOTHING; c < WAIT_CAUSES; c++)
+        if (due[c] > due[most]) most = c;
+    if (most == WAIT_NOTHING)
+        return (struct wait_verdict){most, all > 0 ? waited / all : 0, 0};
+    return (struct wait_verdict){most, due[most] / all,
+                                 most == WAIT_SERVER ? busiest : slowest};
+}
+
+enum status waits_create(const struct settings *s, const struct crew *crew,
+                         struct waits **out, struct error *err)
+{
+    struct waits *w = mem_alloc(sizeof *w);
+    size_t n = crew->topology->n_servers;
+    if (!w) return mem_error(err, "times of ranks", sizeof *w);
+    *w = (struct waits){.settings = s,
+                        .crew = crew,
+                        .n_servers = n,
+                        .workers = mem_zeroed(2 * crew->n_workers, sizeof *w->workers),
+                        .servers = mem_zeroed(2 * n, sizeof *w->servers),
+                        .ended = clock_seconds(),
+                        .before = WAIT_CAUSES,
+                        .said = WAIT_CAUSES};
+    if (!w->workers || !w->servers) {
+        waits_destroy(w);
+        return mem_error(err, "times of ranks", n * sizeof(struct wire_stats));
+    }
+    w->worker_totals = w->workers + crew->n_workers;
+    w->server_totals = w->servers + n;
+    *out = w;
+    return ST_OK;
+}
+
+void waits_destroy(struct waits *w)
+{
+    if (!w) return;
+    mem_free(w->workers);
+    mem_free(w->servers);
+    mem_free(w);
+}
+
+void waits_note(struct waits *w, size_t worker, const struct stage_times *total)
+{
+    struct stage_times *before = &w->worker_totals[worker];
+    w->workers[worker] = (struct stage_times){.read = total->read - before->read,
+                                              .keys = total->keys - before->keys,
+                                              .wait = total->wait - before->wait,
+                                              .model = total->model - before->model};
+    *before = *total;
+}
+
+enum status waits_end_period(struct waits *w, struct client *c, struct wire_stats *all,
+                             struct error *err)
+{
+    TRY(client_stats_each(c, w->servers, err));
+    *all = client_stats_sum(w->servers, w->n_servers);
+    for (size_t i = 0; i < w->n_servers; i++) {
+        struct wire_stats *s = &w->servers[i], *before = &w->server_totals[i];
+        const struct wire_stats total = *s;
+        s->traffic -= before->traffic;
+        s->keys_pulled -= before->keys_pulled;
+        s->keys_pushed -= before->keys_pushed;
+        s->busy_s -= before->busy_s;
+        *before = total;
+    }
+    w->seconds = clock_seconds() - w->ended;
+    w->ended += w->seconds;
+    w->verdict = waits_judge(w->workers, w->crew->n_workers, w->servers, w->n_servers);
+    return ST_OK;
+}
+
+static bool on_one_host(const struct transport *t)
+{
+    for (int r = 1; r < transport_size(t); r++)
+        if (strcmp(transport_host(t, r), transport_host(t, 0)) != 0) return false;
+    return true;
+}
+
+static double lanes_of(const struct waits *w, size_t worker)
+{
+    struct range r = partition_part(w->settings->train.lanes, worker, w->crew->n_workers);
+    return (double)(r.end - r.first);
+}
+
+/* Is the slowest worker further above the mean in its lanes than in its time for one lane? */
+static bool has_more_lanes(const struct waits *w)
+{
+    double n = (double)w->crew->n_workers, all = 0;
+    double lanes = n * lanes_of(w, w->verdict.who) / (double)w->settings->train.lanes;
+    for (size_t i = 0; i < w->crew->n_workers; i++) all += working(&w->workers[i]);
+    return lanes * lanes * all > n * working(&w->workers[w->verdict.who]);
+}
+
+static const char *remedy(const struct waits *w)
+{
+    const struct settings *s = w->settings;
+    bool overlaps = s->train.staleness && s->train.network_staleness;
+    enum wait_cause cause = w->verdict.cause;
+    if (cause == WAIT_READING) return "put data.cache on a faster disk";
+    if (on_one_host(w->crew->net)) return "on one host, train without mpirun";
+    if (cause == WAIT_WORKER) {
+        if (has_more_lanes(w)) return "take a number of workers that divides train.lanes";
+        if (overlaps) return "leave that host out";
+        return "leave that host out, or set train.staleness=1 if it only stalls at times";
+    }
+    if (!s->train.staleness) return "set train.staleness=1";
+    if (!overlaps) return "set train.network_staleness=1";
+    if (cause == WAIT_SERVER)
+        return "raise cluster.server_threads, cluster.servers or train.batch_size";
+    return s->cluster.wire == WIRE_FORMAT_BF16 ? "raise train.batch_size"
+                                               : "set cluster.wire=bf16";
+}
+
+static const char *const causes[WAIT_CAUSES] = {"nothing", "reading", "worker", "server",
+                                                "network"};
+
+void waits_line(const struct waits *w, char out[WAITS_LINE])
+{
+    const struct wait_verdict *v = &w->verdict;
+    const struct topology *t = w->crew->topology;
+    char what[WAITS_LINE / 2];
+    if (v->cause == WAIT_NOTHING) {
+        snprintf(out, WAITS_LINE,
+                 "workers wait %.0f%% of their time: computing sets the speed",
+                 100 * v->share);
+        return;
+    }
+    int rank = (v->cause == WAIT_SERVER ? t->server_rank : t->worker_rank)[v->who];
+    if (v->cause == WAIT_WORKER || v->cause == WAIT_SERVER)
+        snprintf(what, sizeof what, "%s %zu on %s", causes[v->cause], v->who,
+                 transport_host(w->crew->net, rank));
+    else
+        snprintf(what, sizeof what,
+                 v->cause == WAIT_READING    ? "prepared data"
+                 : on_one_host(w->crew->net) ? "messages"
+                                             : "the network");
+    snprintf(out, WAITS_LINE, "workers wait %.0f%% of their time for %s: %s",
+             100 * v->share, what, remedy(w));
+}
+
+json_t *waits_json(const struct waits *w)
+{
+    json_t *servers = json_array();
+    for (const struct wire_stats *s = w->servers; s < w->servers + w->n_servers; s++)
+        json_array_append_new(
+            servers,
+            json_pack("{s:f, s:f, s:f, s:I, s:I}", "bytes_per_s",
+                      round((double)s->traffic / w->seconds), "keys_per_s",
+                      round((double)(s->keys_pulled + s->keys_pushed) / w->seconds),
+                      "busy", s->busy_s / w->seconds, "rows", (json_int_t)s->rows,
+                      "resident", (json_int_t)s->resident));
+    return json_pack("{s:{s:s, s:f}, s:o}", "waits_for", "cause",
+                     causes[w->verdict.cause], "share", w->verdict.share, "servers",
+                     servers);
+}
+
+void waits_say(struct waits *w, bool last)
+{
+    char line[WAITS_LINE];
+    enum wait_cause cause = w->verdict.cause;
+    bool steady = cause == w->before;
+    bool due = w->said == WAIT_CAUSES ? steady || last
+                                      : steady && cause != w->said &&
+                                            (last || w->ended - w->said_at >= SAY_GAP);
+    w->before = cause;
+    if (!due) return;
+    waits_line(w, line);
+    log_line(LOG_INFO, "job", "%s", line);
+    w->said = cause;
+    w->said_at = w->ended;
+}

@@ -1,0 +1,40 @@
+#include "common/base/log.h"
+#include "data/raw/convert/raw_command.h"
+#include "data/raw/convert/raw_convert.h"
+#include "worker/session/session.h"
+#include "worker/session/signals.h"
+
+enum { N_SOURCES = 4 }; /* beside side tables */
+
+static enum status make_part(const struct source_cfg *source, size_t part, size_t n_parts,
+                             struct error *err)
+{
+    struct error why;
+    if (!source->files.n) return ST_OK;
+    enum status st = raw_made_share(source, part, n_parts, &why);
+    if (st == ST_OK) return ST_OK;
+    if (st == ST_STOPPED) {
+        *err = why;
+        return st;
+    }
+    if (part) log_line(LOG_INFO, "prepare", "left to the leader: %s", why.text);
+    return ST_OK;
+}
+
+enum status session_make_texts(const struct session_spec *spec, size_t part,
+                               size_t n_parts, struct error *err)
+{
+    const struct data_cfg *data = &spec->settings->data;
+    const struct source_cfg *sources[N_SOURCES] = {
+        spec->uses & SESSION_INPUT ? spec->input : NULL,
+        spec->uses & SESSION_TRAIN ? &data->train : NULL,
+        spec->uses & SESSION_VALID && data->valid.given ? &data->valid.source : NULL,
+        spec->uses & SESSION_EVAL ? &data->eval : NULL};
+    raw_command_stop_when(signals_stopping);
+    for (size_t i = 0; i < N_SOURCES; i++)
+        if (sources[i]) TRY(make_part(sources[i], part, n_parts, err));
+    for (size_t i = 0; i < data->n_joins; i++)
+        if (!data->joins[i].kept)
+            TRY(make_part(&data->joins[i].source, part, n_parts, err));
+    return ST_OK;
+}

@@ -1,0 +1,108 @@
+#include "worker/session/session_prepare.h"
+
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "data/prepared/write/share.h"
+
+/* A message of the leader: this, what session_found() gives, and the request. */
+struct head {
+    uint64_t use, n_found; /* n_found 0: no more requests come */
+};
+
+static enum status send_to(const struct crew *c, size_t worker,
+                           const struct piece *pieces, size_t n, struct error *err)
+{
+    TRY(transport_send(c->net, c->topology->worker_rank[worker], CHANNEL_WORKERS, pieces,
+                       n, err));
+    return transport_flush(c->net, err);
+}
+
+static enum status receive(const struct crew *c, size_t worker, struct text *out,
+                           struct error *err)
+{
+    struct message m;
+    TRY(transport_recv(c->net, c->topology->worker_rank[worker], CHANNEL_WORKERS,
+                       "preparing data", &m, err));
+    *out = (struct text){(const char *)m.data, m.bytes};
+    return ST_OK;
+}
+
+/* ---- the leader ---- */
+
+static enum status ask(void *arg, size_t worker, struct text request, struct error *err)
+{
+    const struct session_share *share = arg;
+    char *found;
+    size_t n;
+    TRY(session_found(&(struct session){.schema = share->schema}, &found, &n, err));
+    const struct head head = {share->use, n};
+    const struct piece pieces[] = {
+        {&head, sizeof head}, {found, n}, {request.s, request.n}};
+    enum status st =
+        send_to(share->crew, worker, pieces, sizeof pieces / sizeof *pieces, err);
+    mem_free(found);
+    return st;
+}
+
+static enum status hear(void *arg, size_t worker, struct text *answer, struct error *err)
+{
+    const struct session_share *share = arg;
+    return receive(share->crew, worker, answer, err);
+}
+
+struct prepare_crew session_share_crew(struct session_share *share)
+{
+    const struct crew *c = share->crew;
+    return (struct prepare_crew){c ? c->n_workers : 1, ask, hear, share};
+}
+
+enum status session_lead(const struct session_spec *spec, const struct crew *crew,
+                         struct session **out, struct error *err)
+{
+    struct session_spec own = *spec;
+    own.crew = crew;
+    return session_share_end(crew, session_open(&own, out, err), err);
+}
+
+enum status session_share_end(const struct crew *crew, enum status st, struct error *err)
+{
+    struct head end = {0};
+    if (st != ST_PEER) TRY(crew_tell(crew, &end, sizeof end, "preparing data", err));
+    return st;
+}
+
+/* ---- the others ---- */
+
+enum status session_help(const struct session_spec *spec, const struct crew *crew,
+                         size_t n_threads, struct error *err)
+{
+    for (;;) {
+        struct text m;
+        struct head head = {0};
+        TRY(receive(crew, 0, &m, err));
+        if (m.n >= sizeof head) memcpy(&head, m.s, sizeof head);
+        if (m.n < sizeof head + head.n_found)
+            return error_set(err, ST_PEER, "the leader's request is cut short");
+        if (!head.n_found) return ST_OK;
+        struct session_spec own = *spec;
+        own.found = m.s + sizeof head;
+        own.n_found = head.n_found;
+        const struct text request = {own.found + own.n_found,
+                                     m.n - sizeof head - own.n_found};
+        struct error why;
+        char *answer = NULL;
+        size_t n = 0;
+        const struct share_answer none = {0};
+        struct piece pieces[] = {{&none, sizeof none}, {why.text, 0}};
+        bool failed = session_read_share(&own, (enum use)head.use, n_threads, request,
+                                         &answer, &n, &why) != ST_OK;
+        if (failed)
+            pieces[1] = (struct piece){why.text, strlen(why.text) + 1};
+        else
+            pieces[0] = (struct piece){answer, n};
+        enum status st = send_to(crew, 0, pieces, failed ? 2 : 1, err);
+        mem_free(answer);
+        TRY(st);
+    }
+}

@@ -1,0 +1,603 @@
+#include "worker/step/trainer.h"
+
+#include <stdatomic.h>
+#include <string.h>
+#include <time.h>
+
+#include "common/base/bfloat16.h"
+#include "common/base/clock.h"
+#include "common/base/mem.h"
+#include "common/base/partition.h"
+#include "worker/step/reply_queue.h"
+#include "worker/step/lanes.h"
+#include "worker/hot/plan/rates.h"
+
+/* What one lane owns. */
+struct lane {
+    struct model_work *work; /* of the thread with this lane's number; NULL: there is none */
+    float *grad;      /* [P] */
+    float **row_grad; /* [n_tables] -> [max_keys, dim] */
+    struct batch_view *views; /* [n_slots] */
+    double *loss;     /* [n_tasks] */
+    bool finite;
+    enum status status; /* of building a batch, with its error */
+    struct error err;
+};
+
+/* A step from its message until the answer to it: whether it counts is known then. */
+struct spent {
+    double *loss; /* [n_local, n_tasks] */
+    size_t *rows; /* [n_local] */
+};
+
+struct trainer {
+    struct trainer_spec spec;
+    size_t n_local, first_lane, n_tables, n_tasks;
+    bool bf16;
+    struct lanes *lanes;
+    struct stream *stream;
+    struct lane *lane;                   /* [n_local] */
+    float **grads;                       /* [n_local] = lane[i].grad */
+    float *const **row_grads;            /* [n_local] = lane[i].row_grad */
+    size_t n_slots;                      /* steps whose batches are held */
+    const struct batch ***batches;       /* [n_slots] -> [n_local] */
+    uint64_t built;                      /* next step whose batches are to be built */
+    _Atomic size_t next_lane, next_table; /* of that step, for the next free thread */
+    _Atomic size_t computing;            /* threads that still have lanes to compute */
+    double *scale;                       /* [n_tasks] of a loss, without what rises */
+    double *scale_now;                   /* [n_tasks] of this step */
+    uint64_t step;                       /* next one to compute */
+    struct answers *answers;
+    struct late *late; /* of the checkpoint that this run goes on from, or NULL */
+    const float *dense;                  /* parameters and rows of the step at work */
+    const float *const *pulled;
+    struct spent *spent; /* [n_spent] by step */
+    size_t n_spent;
+    uint32_t flags; /* of the answers since the last edge; WIRE_SAVING when none came */
+    uint64_t rows, skipped, updates, late_rows, late_network;
+    double *loss; /* [n_tasks] of the rows since they were taken */
+    uint64_t loss_rows;
+    struct stage_times times;
+};
+
+/* ---- making ---- */
+
+static void *zeroed(size_t n, size_t size, enum status *st, struct error *err)
+{
+    void *p = mem_zeroed(n ? n : 1, size);
+    if (!p) *st = mem_error(err, "trainer", n * size);
+    return p;
+}
+
+static enum status make_lane(struct trainer *t, struct lane *lane, const struct session_caps *caps,
+                             struct error *err)
+{
+    const struct session *s = t->spec.session;
+    enum status st = ST_OK;
+    if ((size_t)(lane - t->lane) < threads_size(t->spec.threads))
+        TRY(model_work_create(s->model, &caps->caps, &lane->work, err));
+    lane->grad = mem_hot(model_n_params(s->model), sizeof *lane->grad);
+    if (!lane->grad) return mem_error(err, "trainer", model_n_params(s->model) * sizeof *lane->grad);
+    lane->loss = zeroed(t->n_tasks, sizeof *lane->loss, &st, err);
+    lane->row_grad = zeroed(t->n_tables, sizeof *lane->row_grad, &st, err);
+    for (size_t i = 0; i < t->n_tables && st == ST_OK; i++)
+        lane->row_grad[i] =
+            zeroed(caps->max_keys[i] * s->tables->dim[i], sizeof **lane->row_grad, &st, err);
+    lane->views = zeroed(t->n_slots, sizeof *lane->views, &st, err);
+    for (size_t i = 0; i < t->n_slots && st == ST_OK; i++)
+        st = batch_view_make(s->tables, &lane->views[i], err);
+    return st;
+}
+
+static enum status make_lanes(struct trainer *t, const struct session_caps *caps, struct error *err)
+{
+    const struct session *s = t->spec.session;
+    struct lanes_spec spec = {.n_lanes = s->spec.settings->train.lanes,
+                              .first = t->first_lane,
+                              .end = t->first_lane + t->n_local,
+                              .n_tables = t->n_tables,
+                              .dim = s->tables->dim,
+                              .max_keys = caps->max_keys,
+                              .n_params = model_n_params(s->model),
+                              .n_slots = t->n_slots,
+                              .bf16 = t->bf16};
+    TRY(lanes_create(&spec, &t->lanes, err));
+    for (size_t i = 0; i < t->n_local; i++) {
+        TRY(make_lane(t, &t->lane[i], caps, err));
+        t->grads[i] = t->lane[i].grad;
+        t->row_grads[i] = t->lane[i].row_grad;
+    }
+    return ST_OK;
+}
+
+static enum status make_stream(struct trainer *t, struct error *err)
+{
+    const struct session *s = t->spec.session;
+    const struct settings *settings = s->spec.settings;
+    struct stream_spec spec = {.seed = settings->seed,
+                               .n_lanes = settings->train.lanes,
+                               .lane_first = t->first_lane,
+                               .lane_end = t->first_lane + t->n_local,
+                               .batch_size = settings->train.batch_size,
+                               .start_step = t->spec.start_step,
+                               .end_step = answers_ahead(t->answers, t->spec.end_step),
+                               .n_slots = t->n_slots};
+    return stream_open(s->train, s->fit, &spec, &t->stream, err);
+}
+
+static enum status make_answers(struct trainer *t, struct error *err)
+{
+    const struct session *s = t->spec.session;
+    const struct late shape = {
+        .n_params = model_n_params(s->model), .n_tables = t->n_tables, .dim = s->tables->dim};
+    struct answers_spec spec = {.client = t->spec.client,
+                                .stale = stale_of(&s->spec.settings->train),
+                                .start = t->spec.start_step,
+                                .end = t->spec.end_step,
+                                .n_tables = t->n_tables,
+                                .n_params = shape.n_params,
+                                .dim = shape.dim};
+    if (t->spec.ckpt) TRY(late_read(t->spec.ckpt, &shape, &t->late, err));
+    spec.late = t->late;
+    t->n_slots = (size_t)spec.stale.rows + STREAM_SLOTS;
+    t->n_spent = stale_depth(&spec.stale);
+    return answers_create(&spec, &t->answers, err);
+}
+
+static enum status make_spent(struct trainer *t, struct error *err)
+{
+    enum status st = ST_OK;
+    t->spent = zeroed(t->n_spent, sizeof *t->spent, &st, err);
+    for (size_t i = 0; i < t->n_spent && st == ST_OK; i++) {
+        t->spent[i].loss = zeroed(t->n_local * t->n_tasks, sizeof(double), &st, err);
+        t->spent[i].rows = zeroed(t->n_local, sizeof(size_t), &st, err);
+    }
+    return st;
+}
+
+static enum status fill(struct trainer *t, struct error *err)
+{
+    const struct session *s = t->spec.session;
+    const struct settings *settings = s->spec.settings;
+    struct range own =
+        partition_part(settings->train.lanes, t->spec.worker, t->spec.n_workers);
+    t->first_lane = own.first;
+    t->n_local = own.end - own.first;
+    t->n_tables = s->tables->n;
+    t->n_tasks = settings->n_tasks;
+    t->bf16 = settings->cluster.wire == WIRE_FORMAT_BF16;
+    t->step = t->built = t->spec.start_step;
+    TRY(make_answers(t, err));
+    TRY(make_spent(t, err));
+    enum status st = ST_OK;
+    t->lane = zeroed(t->n_local, sizeof *t->lane, &st, err);
+    t->grads = zeroed(t->n_local, sizeof *t->grads, &st, err);
+    t->row_grads = zeroed(t->n_local, sizeof *t->row_grads, &st, err);
+    t->batches = zeroed(t->n_slots, sizeof *t->batches, &st, err);
+    for (size_t i = 0; i < t->n_slots && st == ST_OK; i++)
+        t->batches[i] = zeroed(t->n_local, sizeof **t->batches, &st, err);
+    t->scale = zeroed(t->n_tasks, sizeof *t->scale, &st, err);
+    t->scale_now = zeroed(t->n_tasks, sizeof *t->scale_now, &st, err);
+    t->loss = zeroed(t->n_tasks, sizeof *t->loss, &st, err);
+    if (st != ST_OK) return st;
+    for (size_t k = 0; k < t->n_tasks; k++)
+        t->scale[k] = 1 / ((double)settings->train.batch_size * fit_presence(s->fit, k));
+    struct session_caps caps;
+    TRY(session_caps_make(s, s->train, session_lane_rows(settings), &caps, err));
+    st = make_lanes(t, &caps, err);
+    session_caps_close(&caps);
+    return st == ST_OK && t->n_local ? make_stream(t, err) : st;
+}
+
+enum status trainer_create(const struct trainer_spec *spec, struct trainer **out, struct error *err)
+{
+    struct trainer *t = mem_zeroed(1, sizeof *t);
+    if (!t) return mem_error(err, "trainer", sizeof *t);
+    t->spec = *spec;
+    enum status st = fill(t, err);
+    if (st != ST_OK) {
+        trainer_destroy(t);
+        return st;
+    }
+    *out = t;
+    return ST_OK;
+}
+
+void trainer_destroy(struct trainer *t)
+{
+    if (!t) return;
+    stream_close(t->stream);
+    lanes_destroy(t->lanes);
+    for (size_t i = 0; t->lane && i < t->n_local; i++) {
+        struct lane *lane = &t->lane[i];
+        model_work_destroy(lane->work);
+        for (size_t j = 0; lane->row_grad && j < t->n_tables; j++) mem_free(lane->row_grad[j]);
+        mem_free(lane->row_grad);
+        for (size_t j = 0; lane->views && j < t->n_slots; j++) batch_view_close(&lane->views[j]);
+        mem_free(lane->views);
+        mem_free(lane->grad);
+        mem_free(lane->loss);
+    }
+    mem_free(t->lane);
+    mem_free(t->grads);
+    mem_free(t->row_grads);
+    for (size_t i = 0; t->batches && i < t->n_slots; i++) mem_free(t->batches[i]);
+    mem_free(t->batches);
+    for (size_t i = 0; t->spent && i < t->n_spent; i++) {
+        mem_free(t->spent[i].loss);
+        mem_free(t->spent[i].rows);
+    }
+    mem_free(t->spent);
+    answers_destroy(t->answers);
+    late_destroy(t->late);
+    mem_free(t->scale);
+    mem_free(t->scale_now);
+    mem_free(t->loss);
+    mem_free(t);
+}
+
+/* ---- phases, each run by all threads ---- */
+
+/* One batch of step t->built; false: all are taken. */
+static bool build_lane(struct trainer *t)
+{
+    size_t slot = t->built % t->n_slots, i = atomic_fetch_add(&t->next_lane, 1);
+    if (i >= t->n_local) return false;
+    struct lane *lane = &t->lane[i];
+    const struct batch **b = &t->batches[slot][i];
+    lane->status = stream_next(t->stream, t->first_lane + i, slot, b, &lane->err);
+    if (lane->status == ST_OK)
+        *b = batch_view_set(&lane->views[slot], t->spec.session->tables, *b);
+    return true;
+}
+
+static void build_phase(void *arg, UNUSED size_t thread)
+{
+    while (build_lane(arg)) continue;
+}
+
+/* Cores differ in speed: a thread that is done builds batches instead of waiting. Not with
+ * other ranks, where the slot's last message may still be on its way. */
+static void build_meanwhile(struct trainer *t)
+{
+    atomic_fetch_sub(&t->computing, 1);
+    if (!client_shards(t->spec.client) || t->built >= answers_ahead(t->answers, t->step + 2))
+        return;
+    while (atomic_load(&t->computing) > 0 && build_lane(t)) continue;
+}
+
+static void join_phase(void *arg, size_t thread)
+{
+    struct trainer *t = arg;
+    for (size_t i = thread; i < client_shards(t->spec.client); i += threads_size(t->spec.threads))
+        client_join(t->spec.client, i);
+}
+
+static void apply_phase(void *arg, size_t thread)
+{
+    struct trainer *t = arg;
+    for (size_t i = thread; i < client_shards(t->spec.client); i += threads_size(t->spec.threads))
+        client_apply(t->spec.client, i);
+}
+
+static void unite_phase(void *arg, UNUSED size_t thread)
+{
+    struct trainer *t = arg;
+    for (size_t i; (i = atomic_fetch_add(&t->next_table, 1)) < t->n_tables;)
+        lanes_unite(t->lanes, t->built % t->n_slots, i);
+}
+
+/* The gradients of a lane's rows as they travel, before any sum. */
+static void round_lane(const struct trainer *t, struct lane *lane, const struct batch *b)
+{
+    const struct session *s = t->spec.session;
+    for (size_t i = 0; i < t->n_tables; i++)
+        round16(b->tables[i].n * s->tables->dim[i], lane->row_grad[i]);
+}
+
+/* Neighbours in the tree of lanes. */
+static struct range lanes_of(const struct trainer *t, size_t thread)
+{
+    size_t n = threads_size(t->spec.threads);
+    if (n > t->n_local) n = t->n_local;
+    return thread < n ? partition_part(t->n_local, thread, n) : (struct range){0, 0};
+}
+
+static void compute_phase(void *arg, size_t thread)
+{
+    struct trainer *t = arg;
+    const struct session *s = t->spec.session;
+    size_t slot = t->step % t->n_slots;
+    struct range own = lanes_of(t, thread);
+    for (size_t i = own.first; i < own.end; i++) {
+        struct lane *lane = &t->lane[i];
+        struct model_rows rows = {.rows = t->pulled, .place = lanes_place(t->lanes, slot, i)};
+        struct model_work *work = t->lane[thread].work;
+        if (i != own.first) model_work_same_params(work);
+        if (t->spec.dwa) model_work_weigh(work, dwa_weight(t->spec.dwa));
+        lane->finite = model_step(s->model, t->dense, t->batches[slot][i], &rows, t->scale_now,
+                                  work, lane->grad, lane->row_grad, lane->loss);
+        if (t->bf16 && lane->finite) round_lane(t, lane, t->batches[slot][i]);
+    }
+    lanes_reduce_own(t->lanes, slot, t->grads, own);
+    build_meanwhile(t);
+}
+
+static void reduce_phase(void *arg, size_t thread)
+{
+    struct trainer *t = arg;
+    lanes_reduce(t->lanes, t->step % t->n_slots, t->grads, t->row_grads, thread,
+                 threads_size(t->spec.threads));
+}
+
+/* ---- steps ---- */
+
+/* Seconds since start, without waits for the reader: these go to times.read. */
+static double busy_since(struct trainer *t, double start)
+{
+    double before = t->times.read;
+    if (t->stream) t->times.read = stream_wait_s(t->stream);
+    return clock_seconds() - start - (t->times.read - before);
+}
+
+/* Batches of the next step and the union of their keys. */
+static enum status build(struct trainer *t, struct error *err)
+{
+    size_t slot = t->built % t->n_slots;
+    double start = clock_seconds();
+    if (t->next_lane < t->n_local) threads_run(t->spec.threads, build_phase, t);
+    for (size_t i = 0; i < t->n_local; i++)
+        if (t->lane[i].status != ST_OK) {
+            if (err) *err = t->lane[i].err;
+            return t->lane[i].status;
+        }
+    lanes_set(t->lanes, slot, t->batches[slot]);
+    threads_run(t->spec.threads, unite_phase, t);
+    t->built++;
+    t->next_lane = t->next_table = 0;
+    t->times.keys += busy_since(t, start);
+    return ST_OK;
+}
+
+/* All steps before this one, as far as there are any. */
+static enum status build_until(struct trainer *t, uint64_t step, struct error *err)
+{
+    while (t->n_local && t->built < step) TRY(build(t, err));
+    return ST_OK;
+}
+
+/* A server in this process: its shards belong to the computing threads. */
+static void apply(struct trainer *t)
+{
+    if (client_clips(t->spec.client)) {
+        threads_run(t->spec.threads, join_phase, t);
+        client_norm(t->spec.client);
+    }
+    threads_run(t->spec.threads, apply_phase, t);
+}
+
+static struct wire_step empty_message(const struct trainer *t, uint64_t step)
+{
+    return (struct wire_step){.step = step,
+                              .n_tables = t->n_tables,
+                              .n_dense = model_n_params(t->spec.session->model)};
+}
+
+/* The step counted: its losses do. */
+static void collect_losses(struct trainer *t, uint64_t step)
+{
+    const struct spent *s = &t->spent[step % t->n_spent];
+    for (size_t i = 0; i < t->n_local; i++) {
+        const double *loss = s->loss + i * t->n_tasks;
+        for (size_t k = 0; k < t->n_tasks; k++) t->loss[k] += loss[k];
+        if (t->spec.dwa) dwa_add(t->spec.dwa, t->first_lane + i, loss, s->rows[i]);
+        t->loss_rows += s->rows[i];
+    }
+}
+
+static enum status receive(struct trainer *t, struct error *err)
+{
+    const struct kept *k;
+    double start = clock_seconds();
+    TRY(answers_take(t->answers, &k, err));
+    t->times.wait += clock_seconds() - start;
+    uint32_t flags = k->answer.flags;
+    t->flags = (t->flags & WIRE_REQUESTS) | (flags & (WIRE_REQUESTS | WIRE_SAVING));
+    t->updates = k->answer.updates;
+    if (!k->pushed) return ST_OK;
+    if (flags & WIRE_NONFINITE)
+        t->skipped++;
+    else
+        collect_losses(t, k->updates - 1);
+    return ST_OK;
+}
+
+enum status trainer_settle(struct trainer *t, struct error *err)
+{
+    while (answers_wait(t->answers)) TRY(receive(t, err));
+    return ST_OK;
+}
+
+static enum status send(struct trainer *t, struct wire_step *m, struct error *err)
+{
+    uint64_t rows_of = answers_next(t->answers, m->step);
+    if (rows_of == NO_STEP)
+        m->flags |= WIRE_NO_PULL;
+    else if (t->n_local)
+        m->pulls = lanes_pull(t->lanes, rows_of % t->n_slots);
+    double start = clock_seconds();
+    TRY(client_step_begin(t->spec.client, m, err));
+    answers_sent(t->answers, m, rows_of);
+    if (!client_shards(t->spec.client)) {
+        t->times.wait += clock_seconds() - start;
+        return ST_OK;
+    }
+    apply(t);
+    t->times.apply += clock_seconds() - start;
+    return receive(t, err);
+}
+
+static bool has_answers(const struct trainer *t, uint64_t step)
+{
+    return answers_dense(t->answers, step) && answers_rows(t->answers, step);
+}
+
+/* Send, do what needs no answer, receive what the next step needs. */
+static enum status exchange(struct trainer *t, struct wire_step *m, uint64_t next, struct error *err)
+{
+    TRY(send(t, m, err));
+    /* When updates begin to come late, the rows of several steps are due at once. */
+    while (answers_next(t->answers, m->step) != NO_STEP) {
+        struct wire_step more = empty_message(t, m->step);
+        more.flags = WIRE_NO_PUSH;
+        TRY(send(t, &more, err));
+    }
+    TRY(build_until(t, answers_ahead(t->answers, m->step + 1), err));
+    if (next >= t->spec.end_step) return trainer_settle(t, err);
+    while (!has_answers(t, next)) TRY(receive(t, err));
+    return ST_OK;
+}
+
+static const struct wire_keys *keys_of(void *arg, uint64_t step)
+{
+    const struct trainer *t = arg;
+    return t->n_local ? lanes_pull(t->lanes, step % t->n_slots) : NULL;
+}
+
+enum status trainer_begin(struct trainer *t, struct error *err)
+{
+    TRY(build_until(t, answers_ahead(t->answers, t->step), err));
+    for (uint64_t step = t->step; step < answers_late_end(t->answers); step++)
+        TRY(answers_late(t->answers, step, keys_of(t, step), err));
+    struct wire_step first = empty_message(t, t->step);
+    first.flags = WIRE_NO_PUSH;
+    return exchange(t, &first, t->step, err);
+}
+
+static bool all_finite(const struct trainer *t)
+{
+    for (size_t i = 0; i < t->n_local; i++)
+        if (!t->lane[i].finite) return false;
+    return true;
+}
+
+/* A lane's loss is divided by the rows of a full batch. Gives the rows of the step. */
+static uint64_t note_losses(struct trainer *t)
+{
+    const struct rates *rates = t->spec.session->rates;
+    const struct spent *s = &t->spent[t->step % t->n_spent];
+    double full = (double)t->spec.session->spec.settings->train.batch_size;
+    uint64_t rows = 0;
+    for (size_t i = 0; i < t->n_local; i++) {
+        for (size_t k = 0; k < t->n_tasks; k++)
+            s->loss[i * t->n_tasks + k] =
+                t->lane[i].loss[k] / rates_loss(rates, k, t->step) * full;
+        s->rows[i] = t->batches[t->step % t->n_slots][i]->n_rows;
+        rows += s->rows[i];
+    }
+    return rows;
+}
+
+static void sleep_instead(struct trainer *t)
+{
+    struct timespec time = {.tv_sec = (time_t)t->spec.sleep_s};
+    time.tv_nsec = (long)(1e9 * (t->spec.sleep_s - (double)time.tv_sec));
+    nanosleep(&time, NULL);
+    for (size_t i = 0; i < t->n_local; i++) t->lane[i].finite = true;
+}
+
+enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
+{
+    size_t slot = t->step % t->n_slots;
+    struct wire_step message = empty_message(t, t->step + 1);
+    message.flags = *flags;
+    t->flags = (t->flags & WIRE_REQUESTS) | WIRE_SAVING;
+    t->dense = answers_dense(t->answers, t->step);
+    t->pulled = answers_rows(t->answers, t->step);
+    t->late_rows = answers_lack(t->answers, t->step, &t->late_network);
+    double start = clock_seconds();
+    for (size_t k = 0; k < t->n_tasks; k++)
+        t->scale_now[k] = t->scale[k] * rates_loss(t->spec.session->rates, k, t->step);
+    t->computing = threads_size(t->spec.threads);
+    if (t->spec.sleep_s > 0)
+        sleep_instead(t);
+    else
+        threads_run(t->spec.threads, compute_phase, t);
+    t->times.model += busy_since(t, start);
+    t->rows += note_losses(t);
+    if (!all_finite(t)) {
+        message.flags |= WIRE_NONFINITE;
+    } else if (t->n_local) {
+        start = clock_seconds();
+        if (t->n_local > 1 || t->bf16) threads_run(t->spec.threads, reduce_phase, t);
+        message.parts = lanes_parts(t->lanes, slot, t->grads, t->row_grads, &message.n_parts);
+        t->times.keys += clock_seconds() - start;
+    }
+    TRY(exchange(t, &message, t->step + 1, err));
+    *flags = t->flags;
+    t->flags = 0;
+    t->step++;
+    return ST_OK;
+}
+
+/* ---- checkpoints ---- */
+
+enum status trainer_cut(struct trainer *t, const struct crew *crew, struct late **out, struct error *err)
+{
+    TRY(trainer_settle(t, err));
+    TRY(answers_cut(t->answers, t->step, keys_of, t, out, err));
+    enum status st = *out ? late_gather(*out, crew, err) : ST_OK;
+    if (st == ST_OK && crew->worker == 0) return ST_OK;
+    late_destroy(*out);
+    *out = NULL;
+    return st;
+}
+
+uint64_t trainer_message_bytes(const struct trainer *t)
+{
+    return lanes_message_bytes(t->lanes);
+}
+
+const struct wire_keys *trainer_keys(const struct trainer *t)
+{
+    return t->n_local ? lanes_pull(t->lanes, t->step % t->n_slots) : NULL;
+}
+
+uint64_t trainer_next_step(const struct trainer *t)
+{
+    return t->step;
+}
+
+uint64_t trainer_updates(const struct trainer *t)
+{
+    return t->updates;
+}
+
+void trainer_late(const struct trainer *t, uint64_t *rows, uint64_t *network)
+{
+    *rows = t->late_rows;
+    *network = t->late_network;
+}
+
+uint64_t trainer_skipped(const struct trainer *t)
+{
+    return t->skipped;
+}
+
+uint64_t trainer_rows(const struct trainer *t)
+{
+    return t->rows;
+}
+
+void trainer_take_losses(struct trainer *t, double *loss, uint64_t *rows)
+{
+    memcpy(loss, t->loss, t->n_tasks * sizeof *loss);
+    memset(t->loss, 0, t->n_tasks * sizeof *t->loss);
+    *rows = t->loss_rows;
+    t->loss_rows = 0;
+}
+
+void trainer_times(const struct trainer *t, struct stage_times *out)
+{
+    *out = t->times;
+}
