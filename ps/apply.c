@@ -69,7 +69,7 @@ static void apply_block(struct server *s, struct shard *h, size_t f, size_t n)
 static void round_block(struct server *s, size_t f, size_t n)
 {
     uint16_t bits[DENSE_BLOCK];
-    round16_to(n, s->params + f, bits);
+    bfloat16_from_floats(n, s->params + f, bits);
     changes_note(&s->sent, f, n, bits);
 }
 
@@ -231,7 +231,7 @@ static void answer_pull(struct server *s, struct shard *h, struct worker_slot *s
     if (end <= first) return;
     float *out = slot->rows + (slot->answer[t] - slot->rows) + first * s->tables[t].dim;
     copy_rows(h->tables[t], h->memo, t, end - first, k->keys + first, out);
-    if (s->spec.bf16) round16((end - first) * s->tables[t].dim, out);
+    if (s->spec.bf16) bfloat16_round((end - first) * s->tables[t].dim, out);
     if (s->spec.n_servers > 1) move_count(s, t, k->keys + first, end - first);
     h->keys_pulled += end - first;
 }

@@ -169,9 +169,9 @@ static const float *join_two(const struct join_work *w, size_t i, size_t n, bool
         if (b != place(w, i + 1, out)) return b; /* a part passes through */
         memcpy(sum, b, n * sizeof *sum);
     } else if (a == sum) {
-        (bf16 ? round16_add : add_to)(n, b, sum);
+        (bf16 ? bfloat16_add : add_to)(n, b, sum);
     } else {
-        (bf16 ? round16_sum : add)(n, a, b, sum);
+        (bf16 ? bfloat16_sum : add)(n, a, b, sum);
     }
     return sum;
 }
@@ -180,7 +180,7 @@ static const float *join_two(const struct join_work *w, size_t i, size_t n, bool
 static const float *dense_of(const struct wire_part *part, struct range floats, float *room)
 {
     if (!part->dense16) return part->dense + floats.first;
-    round16_unpack(floats.end - floats.first, part->dense16 + floats.first, room);
+    bfloat16_to_floats(floats.end - floats.first, part->dense16 + floats.first, room);
     return room;
 }
 

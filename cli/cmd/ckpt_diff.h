@@ -1,6 +1,6 @@
 /* mtps ckpt diff: what changed from one checkpoint to another. */
-#ifndef MTPS_CLI_CKPT_DIFF_H
-#define MTPS_CLI_CKPT_DIFF_H
+#ifndef MTPS_CLI_CMD_CKPT_DIFF_H
+#define MTPS_CLI_CMD_CKPT_DIFF_H
 
 #include "cli/cli.h"
 

@@ -1,6 +1,6 @@
 /* mtps ckpt dump and import: rows of one table as csv. */
-#ifndef MTPS_CLI_CKPT_TABLE_H
-#define MTPS_CLI_CKPT_TABLE_H
+#ifndef MTPS_CLI_CMD_CKPT_TABLE_H
+#define MTPS_CLI_CMD_CKPT_TABLE_H
 
 #include "cli/cli.h"
 

@@ -65,14 +65,14 @@ static const struct argp argp = {
     NULL,
     NULL};
 
-/* An array with the metrics of each run; *code as of run_by. */
+/* An array with the metrics of each run; *code as of run_slices. */
 static enum status measure(const struct args *a, json_t **out, int *code,
                            struct error *err)
 {
     *out = json_array();
     for (size_t i = 0; i < a->n_runs && a->n_by && !*code; i++) {
         json_t *values;
-        TRY(run_by(a->runs[i], a->by, a->n_by, &values, code, err));
+        TRY(run_slices(a->runs[i], a->by, a->n_by, &values, code, err));
         if (values) json_array_append_new(*out, values);
     }
     return ST_OK;

@@ -1,6 +1,6 @@
 /* Scores from a bundle, in one process, without preparing anything. */
-#ifndef MTPS_CLI_PREDICT_BUNDLE_H
-#define MTPS_CLI_PREDICT_BUNDLE_H
+#ifndef MTPS_CLI_CMD_PREDICT_BUNDLE_H
+#define MTPS_CLI_CMD_PREDICT_BUNDLE_H
 
 #include <jansson.h>
 

@@ -4,8 +4,8 @@
  *
  * Rows are compared whose ids all have rows in the tables: a graph takes zeros for the
  * others, where this program takes their initial rows. */
-#ifndef MTPS_CLI_VERIFY_ONNX_H
-#define MTPS_CLI_VERIFY_ONNX_H
+#ifndef MTPS_CLI_CMD_VERIFY_ONNX_H
+#define MTPS_CLI_CMD_VERIFY_ONNX_H
 
 #include "serve/infer/loaded.h"
 

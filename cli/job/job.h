@@ -10,8 +10,8 @@
  * Every call is collective over all ranks until the servers serve. A failure on
  * any rank before that is agreed on by all; afterwards, and whenever a rank is
  * lost, it ends the job at once with its exit code: see job_aborts. */
-#ifndef MTPS_CLI_JOB_H
-#define MTPS_CLI_JOB_H
+#ifndef MTPS_CLI_JOB_JOB_H
+#define MTPS_CLI_JOB_JOB_H
 
 #include "common/net/topology.h"
 #include "common/net/transport.h"

@@ -1,6 +1,6 @@
 /* What each rank of a job has: its role, its host, its share of the host's cores. */
-#ifndef MTPS_CLI_LAYOUT_H
-#define MTPS_CLI_LAYOUT_H
+#ifndef MTPS_CLI_JOB_LAYOUT_H
+#define MTPS_CLI_JOB_LAYOUT_H
 
 #include "cli/job/job.h"
 

@@ -1,6 +1,6 @@
 /* What `eval` and `predict` share: a job whose model comes from a checkpoint. */
-#ifndef MTPS_CLI_SCORING_H
-#define MTPS_CLI_SCORING_H
+#ifndef MTPS_CLI_JOB_SCORING_H
+#define MTPS_CLI_JOB_SCORING_H
 
 #include "cli/cli.h"
 #include "cli/job/job.h"

@@ -1,6 +1,6 @@
 /* Tests at the start of a job, within seconds, of what would otherwise show after hours. */
-#ifndef MTPS_CLI_START_CHECK_H
-#define MTPS_CLI_START_CHECK_H
+#ifndef MTPS_CLI_JOB_START_CHECK_H
+#define MTPS_CLI_JOB_START_CHECK_H
 
 #include "cli/job/job.h"
 

@@ -1,6 +1,6 @@
 /* What follows an attempt of a job: a function of how it ended and what it has left. */
-#ifndef MTPS_CLI_LAUNCH_POLICY_H
-#define MTPS_CLI_LAUNCH_POLICY_H
+#ifndef MTPS_CLI_LAUNCH_RESTART_POLICY_H
+#define MTPS_CLI_LAUNCH_RESTART_POLICY_H
 
 #include <stdbool.h>
 #include <stddef.h>

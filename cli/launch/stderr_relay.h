@@ -1,6 +1,6 @@
 /* Passes on what a job prints to stderr, and keeps why it says that it failed. */
-#ifndef MTPS_CLI_LAUNCH_HEAR_H
-#define MTPS_CLI_LAUNCH_HEAR_H
+#ifndef MTPS_CLI_LAUNCH_STDERR_RELAY_H
+#define MTPS_CLI_LAUNCH_STDERR_RELAY_H
 
 #include <stddef.h>
 

@@ -1,6 +1,6 @@
 /* What a training will need, from the statistics of its data: before it runs. */
-#ifndef MTPS_CLI_ESTIMATE_H
-#define MTPS_CLI_ESTIMATE_H
+#ifndef MTPS_CLI_PLAN_ESTIMATE_H
+#define MTPS_CLI_PLAN_ESTIMATE_H
 
 #include <jansson.h>
 

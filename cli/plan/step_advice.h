@@ -1,6 +1,6 @@
 /* Settings that make a job faster by step_model.h, for `mtps plan`. */
-#ifndef MTPS_CLI_STEP_ADVICE_H
-#define MTPS_CLI_STEP_ADVICE_H
+#ifndef MTPS_CLI_PLAN_STEP_ADVICE_H
+#define MTPS_CLI_PLAN_STEP_ADVICE_H
 
 #include <jansson.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* How long a step takes on several hosts with a worker each, from what it costs on one.
  * Arithmetic alone; docs/scaling.md has the equations, and how well they hold. */
-#ifndef MTPS_CLI_STEP_MODEL_H
-#define MTPS_CLI_STEP_MODEL_H
+#ifndef MTPS_CLI_PLAN_STEP_MODEL_H
+#define MTPS_CLI_PLAN_STEP_MODEL_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* What a step costs on this machine, for step_model.h: about a second of real steps. */
-#ifndef MTPS_CLI_STEP_TRIAL_H
-#define MTPS_CLI_STEP_TRIAL_H
+#ifndef MTPS_CLI_PLAN_STEP_TRIAL_H
+#define MTPS_CLI_PLAN_STEP_TRIAL_H
 
 #include "cli/plan/step_model.h"
 #include "worker/session/session.h"

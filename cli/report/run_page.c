@@ -47,7 +47,7 @@ enum status run_page_write(const char *const *run_dirs, size_t n, const json_t *
     enum status st = ST_OK;
     for (size_t i = 0; i < n && st == ST_OK; i++) {
         json_t *run = NULL;
-        st = run_facts(run_dirs[i], &run, err);
+        st = run_summary(run_dirs[i], &run, err);
         if (st != ST_OK) break;
         json_t *values = json_array_get(by, i);
         if (values) json_object_set(run, "by", values);

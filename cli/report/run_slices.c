@@ -40,8 +40,8 @@ static enum status measure(const char *run_dir, const char *expr, json_t **out, 
     return error_set(err, ST_INTERNAL, "%s: 'mtps eval --by' gave no metrics", run_dir);
 }
 
-enum status run_by(const char *run_dir, const char *const *exprs, size_t n, json_t **out,
-                   int *code, struct error *err)
+enum status run_slices(const char *run_dir, const char *const *exprs, size_t n,
+                       json_t **out, int *code, struct error *err)
 {
     enum status st = ST_OK;
     *code = 0;

@@ -187,7 +187,8 @@ static void join(json_t *line, const json_t *before, double first_step)
                                  number_at(before, "rows_per_s") * (1 - own / all));
 }
 
-enum status run_facts_thin(json_t *lines, const char *kind, size_t max, struct error *err)
+enum status run_summary_thin(json_t *lines, const char *kind, size_t max,
+                             struct error *err)
 {
     size_t n = 0, i, seen = 0;
     json_t *line, *before = NULL, *kept = json_array();
@@ -222,7 +223,7 @@ static enum status read_curves(const char *run_dir, json_t *lines, struct error 
     static const char *const kinds[] = {"train", "valid", "eval"};
     enum status st = ST_OK;
     for (size_t k = 0; k < 3 && st == ST_OK; k++)
-        st = run_facts_thin(found, kinds[k], FACTS_MAX_LINES, err);
+        st = run_summary_thin(found, kinds[k], FACTS_MAX_LINES, err);
     json_array_extend(lines, found);
     json_decref(found);
     return st;
@@ -243,7 +244,7 @@ static enum status check_dir(const char *run_dir, struct error *err)
                       "name the folder that training wrote (run_dir), such as runs/my");
 }
 
-enum status run_facts(const char *run_dir, json_t **out, struct error *err)
+enum status run_summary(const char *run_dir, json_t **out, struct error *err)
 {
     TRY(check_dir(run_dir, err));
     json_t *warnings = json_array(), *lines = json_array(), *config = json_array(),

@@ -33,37 +33,37 @@ ALWAYS_INLINE float rounded(float x)
 }
 
 VECTOR_CLONES
-void round16(size_t n, float *x)
+void bfloat16_round(size_t n, float *x)
 {
     for (size_t i = 0; i < n; i++) x[i] = rounded(x[i]);
 }
 
 VECTOR_CLONES
-void round16_to(size_t n, const float *x, uint16_t *restrict y)
+void bfloat16_from_floats(size_t n, const float *x, uint16_t *restrict y)
 {
     for (size_t i = 0; i < n; i++) y[i] = (uint16_t)(bits_of(rounded(x[i])) >> 16);
 }
 
 VECTOR_CLONES
-void round16_add_both(size_t n, const float *x, float *restrict y)
+void bfloat16_add_both(size_t n, const float *x, float *restrict y)
 {
     for (size_t i = 0; i < n; i++) y[i] = nearest(nearest(x[i]) + nearest(y[i]));
 }
 
 VECTOR_CLONES
-void round16_add(size_t n, const float *x, float *restrict y)
+void bfloat16_add(size_t n, const float *x, float *restrict y)
 {
     for (size_t i = 0; i < n; i++) y[i] = rounded(x[i] + y[i]);
 }
 
 VECTOR_CLONES
-void round16_sum(size_t n, const float *a, const float *b, float *restrict y)
+void bfloat16_sum(size_t n, const float *a, const float *b, float *restrict y)
 {
     for (size_t i = 0; i < n; i++) y[i] = rounded(a[i] + b[i]);
 }
 
 VECTOR_CLONES
-void round16_pack(size_t n, const float *x, uint16_t *restrict out)
+void bfloat16_pack(size_t n, const float *x, uint16_t *restrict out)
 {
     for (size_t i = 0; i < n; i++) {
         uint32_t u;
@@ -73,7 +73,7 @@ void round16_pack(size_t n, const float *x, uint16_t *restrict out)
 }
 
 VECTOR_CLONES
-void round16_unpack(size_t n, const uint16_t *x, float *restrict out)
+void bfloat16_to_floats(size_t n, const uint16_t *x, float *restrict out)
 {
     for (size_t i = 0; i < n; i++) {
         uint32_t u = (uint32_t)x[i] << 16;

@@ -2,8 +2,8 @@
  * most parameters by a few units of their last place, so the difference of their bits fits
  * a byte; the others travel whole. Sender and receiver both start from zeros, and the
  * receiver must see every message. */
-#ifndef MTPS_NET_CHANGES_H
-#define MTPS_NET_CHANGES_H
+#ifndef MTPS_NET_DENSE_DELTA_H
+#define MTPS_NET_DENSE_DELTA_H
 
 #include <stdbool.h>
 #include <stddef.h>

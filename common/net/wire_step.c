@@ -75,7 +75,7 @@ void wire_write(const struct wire_pieces *p, unsigned char *to)
 {
     for (size_t i = 0; i < p->n; to += p->v[i++].bytes)
         if (p->narrow[i])
-            round16_pack(p->v[i].bytes / sizeof(uint16_t), p->v[i].data, (uint16_t *)(void *)to);
+            bfloat16_pack(p->v[i].bytes / sizeof(uint16_t), p->v[i].data, (uint16_t *)(void *)to);
         else
             memcpy(to, p->v[i].data, p->v[i].bytes);
 }
@@ -220,7 +220,7 @@ static const float *get_floats(struct wire_reader *r, struct wire_room *room, ui
     const uint16_t *x = wire_get_array(r, n, floats * sizeof *x);
     float *out = room->floats + room->n_floats;
     if (!x) return NULL;
-    round16_unpack((size_t)n * floats, x, out);
+    bfloat16_to_floats((size_t)n * floats, x, out);
     room->n_floats += (size_t)n * floats;
     return out;
 }

@@ -325,7 +325,7 @@ enum status raw_share(const struct raw *r, const struct source_cfg *source, stru
     return ST_OK;
 }
 
-enum status raw_take(struct raw *r, const struct raw_piece *piece, struct error *err)
+enum status raw_take(struct raw *r, const struct raw_chunk *piece, struct error *err)
 {
     r->rejected = false;
     return raw_reader_piece(r->main, piece, err);

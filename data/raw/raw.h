@@ -116,10 +116,10 @@ bool raw_reads_side(const struct raw *r, size_t join);
  * outlive it. It reads pieces (raw_chunks.h) instead of files: after raw_take() raw_next()
  * gives the rows of one, then raw_cut() the bytes at its end that belong in front of the next
  * piece, with their line number. bad: a ledger of its own. */
-struct raw_piece;
+struct raw_chunk;
 enum status raw_share(const struct raw *r, const struct source_cfg *source, struct bad_rows *bad,
                       struct raw **out, struct error *err) MUST_USE;
-enum status raw_take(struct raw *r, const struct raw_piece *piece, struct error *err) MUST_USE;
+enum status raw_take(struct raw *r, const struct raw_chunk *piece, struct error *err) MUST_USE;
 size_t raw_cut(const struct raw *r, uint64_t *line);
 /* Fields of a side row of join j, of the columns that it delivers; RAW_NO_MATCH: all missing.
  * Valid until the next call for this reader. */

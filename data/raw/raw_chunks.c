@@ -24,7 +24,7 @@ struct piece_file {
     struct source_ahead *ahead; /* reads it, or NULL */
 };
 
-struct raw_pieces {
+struct raw_chunks {
     pthread_mutex_t lock;
     struct raw_form form;
     size_t piece_bytes;
@@ -34,17 +34,17 @@ struct raw_pieces {
     struct raw_place from, to;  /* what is read */
     size_t n_ahead;             /* files that are unpacked at once */
     struct piece_file *current; /* next_file - 1; NULL between files */
-    struct raw_piece text; /* what was read and is not given out yet, as the next piece */
+    struct raw_chunk text; /* what was read and is not given out yet, as the next piece */
     uint64_t done_before, total;
 };
 
-void raw_piece_close(struct raw_piece *piece)
+void raw_chunk_close(struct raw_chunk *piece)
 {
     mem_free(piece->bytes);
-    *piece = (struct raw_piece){0};
+    *piece = (struct raw_chunk){0};
 }
 
-static enum status reserve(struct raw_piece *piece, size_t n, struct error *err)
+static enum status reserve(struct raw_chunk *piece, size_t n, struct error *err)
 {
     if (n <= piece->max) return ST_OK;
     char *bytes = mem_resize(piece->bytes, n + n / 4, 1);
@@ -54,7 +54,7 @@ static enum status reserve(struct raw_piece *piece, size_t n, struct error *err)
     return ST_OK;
 }
 
-enum status raw_piece_prepend(struct raw_piece *piece, const char *bytes, size_t n,
+enum status raw_chunk_prepend(struct raw_chunk *piece, const char *bytes, size_t n,
                               uint64_t line, struct error *err)
 {
     TRY(reserve(piece, piece->n + n, err));
@@ -67,23 +67,23 @@ enum status raw_piece_prepend(struct raw_piece *piece, const char *bytes, size_t
 
 /* ---- opening ---- */
 
-enum status raw_pieces_open(const struct source_cfg *source, size_t piece_bytes,
-                            struct raw_pieces **out, struct error *err)
+enum status raw_chunks_open(const struct source_cfg *source, size_t piece_bytes,
+                            struct raw_chunks **out, struct error *err)
 {
-    struct raw_pieces *p = mem_zeroed(1, sizeof *p);
+    struct raw_chunks *p = mem_zeroed(1, sizeof *p);
     if (!p) return mem_error(err, "files of rows", sizeof *p);
     pthread_mutex_init(&p->lock, NULL);
     p->piece_bytes = piece_bytes ? piece_bytes : PIECE_BYTES;
     enum status st = raw_expand(source, &p->files, &p->n_files, err);
-    if (st == ST_OK) st = raw_made_form(source, p->files, p->n_files, &p->form, err);
+    if (st == ST_OK) st = raw_convert_form(source, p->files, p->n_files, &p->form, err);
     if (st == ST_OK && !(p->about = mem_zeroed(p->n_files, sizeof *p->about)))
         st = mem_error(err, "files of rows", p->n_files * sizeof *p->about);
     if (st != ST_OK) {
-        raw_pieces_close(p);
+        raw_chunks_close(p);
         return st;
     }
     for (size_t i = 0; i < p->n_files; i++)
-        p->total += p->about[i].bytes = raw_made_bytes(source, p->files[i]);
+        p->total += p->about[i].bytes = raw_convert_bytes(source, p->files[i]);
     p->to.file = p->n_files;
     *out = p;
     return ST_OK;
@@ -97,11 +97,11 @@ static void close_file(struct piece_file *f)
     f->file = NULL;
 }
 
-void raw_pieces_close(struct raw_pieces *p)
+void raw_chunks_close(struct raw_chunks *p)
 {
     if (!p) return;
     for (size_t i = 0; p->about && i < p->n_files; i++) close_file(&p->about[i]);
-    raw_piece_close(&p->text);
+    raw_chunk_close(&p->text);
     mem_free(p->files);
     mem_free(p->about);
     pthread_mutex_destroy(&p->lock);
@@ -110,28 +110,28 @@ void raw_pieces_close(struct raw_pieces *p)
 
 /* ---- what is wanted of files ---- */
 
-size_t raw_pieces_files(const struct raw_pieces *p, const char *const **paths)
+size_t raw_chunks_files(const struct raw_chunks *p, const char *const **paths)
 {
     *paths = p->files;
     return p->n_files;
 }
 
-void raw_pieces_leave_out(struct raw_pieces *p, size_t file, size_t n)
+void raw_chunks_leave_out(struct raw_chunks *p, size_t file, size_t n)
 {
     p->about[file].stands = n;
 }
 
-void raw_pieces_read_ahead(struct raw_pieces *p, size_t n_files)
+void raw_chunks_read_ahead(struct raw_chunks *p, size_t n_files)
 {
     p->n_ahead = n_files;
 }
 
-void raw_pieces_hash(struct raw_pieces *p, size_t file)
+void raw_chunks_hash(struct raw_chunks *p, size_t file)
 {
     p->about[file].hash = true;
 }
 
-void raw_pieces_hashed(const struct raw_pieces *p, size_t file, struct source_hash *hash,
+void raw_chunks_hashed(const struct raw_chunks *p, size_t file, struct source_hash *hash,
                        uint64_t *bytes, struct stat *before)
 {
     *hash = p->about[file].hashed;
@@ -146,7 +146,7 @@ size_t raw_place_files(const struct raw_place *place)
     return place->file + (place->offset > 0);
 }
 
-void raw_pieces_range(struct raw_pieces *p, const struct raw_place *from,
+void raw_chunks_range(struct raw_chunks *p, const struct raw_place *from,
                       const struct raw_place *to)
 {
     p->from = *from;
@@ -154,7 +154,7 @@ void raw_pieces_range(struct raw_pieces *p, const struct raw_place *from,
     p->next_file = from->file;
 }
 
-uint64_t raw_pieces_pass(struct raw_pieces *p, uint64_t n)
+uint64_t raw_chunks_pass(struct raw_chunks *p, uint64_t n)
 {
     p->done_before = p->to.offset;
     for (size_t i = 0; i < p->to.file; i++) p->done_before += p->about[i].bytes;
@@ -162,7 +162,7 @@ uint64_t raw_pieces_pass(struct raw_pieces *p, uint64_t n)
     return p->text.index - n;
 }
 
-size_t raw_pieces_size(const struct raw_pieces *p)
+size_t raw_chunks_size(const struct raw_chunks *p)
 {
     return p->piece_bytes;
 }
@@ -171,7 +171,7 @@ size_t raw_pieces_size(const struct raw_pieces *p)
 
 /* A line that is longer than any accepted one keeps one byte more than those may have, so that
  * it is seen to be too long; the rest of it is left out, up to its end. */
-static void shorten(struct raw_piece *text, size_t line)
+static void shorten(struct raw_chunk *text, size_t line)
 {
     if (text->n - line > SOURCE_LINE_MAX + 1) text->n = line + SOURCE_LINE_MAX + 1;
 }
@@ -184,9 +184,9 @@ static enum status read_some(struct piece_file *f, char *to, size_t *n,
 }
 
 /* Read until there are enough bytes and a line end among them, or the file ends. */
-static enum status fill(struct raw_pieces *p, struct error *err)
+static enum status fill(struct raw_chunks *p, struct error *err)
 {
-    struct raw_piece *text = &p->text;
+    struct raw_chunk *text = &p->text;
     const char *damage = NULL;
     const char *end = text->n ? memrchr(text->bytes, '\n', text->n) : NULL;
     size_t line =
@@ -215,7 +215,7 @@ static enum status fill(struct raw_pieces *p, struct error *err)
     return ST_OK;
 }
 
-size_t raw_piece_count(const char *s, size_t n, char what)
+size_t raw_chunk_count(const char *s, size_t n, char what)
 {
     size_t total = 0, i = 0;
     for (; i + 128 <= n; i += 128) {
@@ -229,16 +229,16 @@ size_t raw_piece_count(const char *s, size_t n, char what)
 
 /* Behind the first line that ends at piece_bytes or later; better behind an earlier one, when
  * it is near and has an even number of quotes before it. */
-static size_t choose_cut(const struct raw_pieces *p)
+static size_t choose_cut(const struct raw_chunks *p)
 {
-    const struct raw_piece *text = &p->text;
+    const struct raw_chunk *text = &p->text;
     if (text->n <= p->piece_bytes && text->last) return text->n;
     size_t from = text->n < p->piece_bytes ? text->n - 1 : p->piece_bytes - 1;
     const char *end = memchr(text->bytes + from, '\n', text->n - from);
     if (!end) end = memrchr(text->bytes, '\n', from);
     if (!end) return text->n;
     size_t cut = (size_t)(end - text->bytes) + 1,
-           n_quotes = raw_piece_count(text->bytes, cut, '"');
+           n_quotes = raw_chunk_count(text->bytes, cut, '"');
     for (size_t i = cut; i > 0 && cut - i < LOOK_BACK; i--) {
         char c = text->bytes[i - 1];
         if (c == '"') n_quotes--;
@@ -247,7 +247,7 @@ static size_t choose_cut(const struct raw_pieces *p)
     return cut;
 }
 
-static enum status open_file(struct raw_pieces *p, size_t i, struct error *err)
+static enum status open_file(struct raw_chunks *p, size_t i, struct error *err)
 {
     const char *path;
     struct piece_file *f = &p->about[i];
@@ -256,7 +256,7 @@ static enum status open_file(struct raw_pieces *p, size_t i, struct error *err)
     uint64_t end = i == p->to.file ? p->to.offset : UINT64_MAX;
     bool whole = !begin && end == UINT64_MAX;
     f->hash &= whole;
-    TRY(raw_made_path(&p->form, p->files[i], &path, err));
+    TRY(raw_convert_path(&p->form, p->files[i], &path, err));
     if (f->hash && stat(path, &f->before))
         return error_set(err, ST_NOINPUT, "%s: %s", path, strerror(errno));
     TRY(source_file_open(path, p->form.source.encoding, &f->file, err));
@@ -268,7 +268,7 @@ static enum status open_file(struct raw_pieces *p, size_t i, struct error *err)
     return st;
 }
 
-static enum status begin_file(struct raw_pieces *p, struct error *err)
+static enum status begin_file(struct raw_chunks *p, struct error *err)
 {
     size_t i = p->next_file;
     TRY(open_file(p, i, err));
@@ -287,12 +287,12 @@ static enum status begin_file(struct raw_pieces *p, struct error *err)
 }
 
 /* A piece in the place of text that nobody needs. */
-static void stand_in(struct raw_pieces *p, struct raw_piece *piece)
+static void stand_in(struct raw_chunks *p, struct raw_chunk *piece)
 {
     struct piece_file *about = &p->about[p->next_file];
     char *bytes = piece->bytes;
     size_t max = piece->max, n = ++about->stood;
-    *piece = (struct raw_piece){.index = p->text.index++,
+    *piece = (struct raw_chunk){.index = p->text.index++,
                                 .file = p->next_file,
                                 .path = p->files[p->next_file],
                                 .bytes = bytes,
@@ -306,7 +306,7 @@ static void stand_in(struct raw_pieces *p, struct raw_piece *piece)
     p->next_file += piece->last;
 }
 
-static enum status end_file(struct raw_pieces *p, struct error *err)
+static enum status end_file(struct raw_chunks *p, struct error *err)
 {
     struct piece_file *f = p->current;
     source_ahead_stop(f->ahead);
@@ -318,10 +318,10 @@ static enum status end_file(struct raw_pieces *p, struct error *err)
     return ST_OK;
 }
 
-static enum status next(struct raw_pieces *p, struct raw_piece *piece, bool *got,
+static enum status next(struct raw_chunks *p, struct raw_chunk *piece, bool *got,
                         struct error *err)
 {
-    struct raw_piece *text = &p->text;
+    struct raw_chunk *text = &p->text;
     piece->index = text->index;
     *got = false;
     if (!p->current) {
@@ -336,7 +336,7 @@ static enum status next(struct raw_pieces *p, struct raw_piece *piece, bool *got
     TRY(fill(p, err));
     size_t cut = choose_cut(p);
     TRY(reserve(piece, cut, err));
-    struct raw_piece to = *text;
+    struct raw_chunk to = *text;
     to.bytes = piece->bytes;
     to.max = piece->max;
     to.n = cut;
@@ -346,7 +346,7 @@ static enum status next(struct raw_pieces *p, struct raw_piece *piece, bool *got
     *piece = to;
     text->index++;
     text->first = false;
-    text->line += raw_piece_count(to.bytes, cut, '\n');
+    text->line += raw_chunk_count(to.bytes, cut, '\n');
     text->n -= cut;
     if (text->n) memmove(text->bytes, text->bytes + cut, text->n);
     if (ended) TRY(end_file(p, err));
@@ -354,7 +354,7 @@ static enum status next(struct raw_pieces *p, struct raw_piece *piece, bool *got
     return ST_OK;
 }
 
-enum status raw_pieces_next(struct raw_pieces *p, struct raw_piece *piece, bool *got,
+enum status raw_chunks_next(struct raw_chunks *p, struct raw_chunk *piece, bool *got,
                             struct error *err)
 {
     pthread_mutex_lock(&p->lock);
@@ -373,7 +373,7 @@ static uint64_t bytes_in(const struct piece_file *f)
     return f->ahead ? source_ahead_bytes_in(f->ahead) : source_file_bytes_in(f->file);
 }
 
-void raw_pieces_progress(struct raw_pieces *p, uint64_t *done, uint64_t *total)
+void raw_chunks_progress(struct raw_chunks *p, uint64_t *done, uint64_t *total)
 {
     pthread_mutex_lock(&p->lock);
     *done = p->done_before + (p->current ? bytes_in(p->current) : 0);

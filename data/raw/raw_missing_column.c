@@ -29,7 +29,7 @@ static enum status read_head(const struct raw_form *form, const char *file,
 {
     struct source_lines *lines;
     const char *path;
-    TRY(raw_made_path(form, file, &path, err));
+    TRY(raw_convert_path(form, file, &path, err));
     TRY(source_lines_open(path, form->source.encoding, &lines, err));
     enum source_line kind = LINE_OK;
     struct text t;
@@ -140,7 +140,7 @@ enum status raw_head_describe(const struct source_cfg *source, struct raw_column
     *c->found = *c->cause = 0;
     enum status st = raw_expand(source, &files, &n, err);
     struct raw_form form;
-    if (st == ST_OK) st = raw_made_form(source, files, n, &form, err);
+    if (st == ST_OK) st = raw_convert_form(source, files, n, &form, err);
     if (st == ST_OK && n) st = describe(&form, files[0], c, err);
     mem_free(files);
     return st == ST_NOMEM ? st : ST_OK;

@@ -1,7 +1,7 @@
 /* What a person needs to know when a column is not found: which columns the file has, and
  * what its first lines look like when they are not what the configuration says. */
-#ifndef MTPS_RAW_RAW_HEAD_H
-#define MTPS_RAW_RAW_HEAD_H
+#ifndef MTPS_DATA_RAW_RAW_MISSING_COLUMN_H
+#define MTPS_DATA_RAW_RAW_MISSING_COLUMN_H
 
 #include "common/config/settings.h"
 #include "data/feature/schema.h"

@@ -11,7 +11,7 @@ enum {
     LONGEST_QUOTE = 64 << 10
 }; /* a quote that is open for longer counts as a stray one */
 
-struct raw_cuts {
+struct raw_offsets {
     const char *path;
     int fd;
     bool hashes;
@@ -21,7 +21,7 @@ struct raw_cuts {
     char chunk[SOURCE_HASH_CHUNK];
 };
 
-static enum status look_at_start(struct raw_cuts *c, enum encoding encoding,
+static enum status look_at_start(struct raw_offsets *c, enum encoding encoding,
                                  bool *can_seek, struct error *err)
 {
     struct source_file *f;
@@ -34,12 +34,12 @@ static enum status look_at_start(struct raw_cuts *c, enum encoding encoding,
     return st;
 }
 
-enum status raw_cuts_open(const char *path, enum encoding encoding, bool hash,
-                          struct raw_cuts **out, struct error *err)
+enum status raw_offsets_open(const char *path, enum encoding encoding, bool hash,
+                             struct raw_offsets **out, struct error *err)
 {
     const char *why;
     bool can_seek = false;
-    struct raw_cuts *c = mem_zeroed(1, sizeof *c);
+    struct raw_offsets *c = mem_zeroed(1, sizeof *c);
     if (!c) return mem_error(err, path, sizeof *c);
     c->path = path;
     c->hashes = hash;
@@ -48,18 +48,18 @@ enum status raw_cuts_open(const char *path, enum encoding encoding, bool hash,
     enum status st = c->fd < 0 ? error_set(err, ST_NOINPUT, "%s: %s", path, why)
                                : look_at_start(c, encoding, &can_seek, err);
     *out = can_seek ? c : NULL;
-    if (!can_seek) raw_cuts_close(c);
+    if (!can_seek) raw_offsets_close(c);
     return st;
 }
 
-void raw_cuts_close(struct raw_cuts *c)
+void raw_offsets_close(struct raw_offsets *c)
 {
     if (c && c->fd >= 0) close(c->fd);
     mem_free(c);
 }
 
 /* c->n is 0 at the end of the file. */
-static enum status fill(struct raw_cuts *c, struct error *err)
+static enum status fill(struct raw_offsets *c, struct error *err)
 {
     if (c->at < c->n) return ST_OK;
     c->at = c->n = 0;
@@ -74,15 +74,15 @@ static enum status fill(struct raw_cuts *c, struct error *err)
     return ST_OK;
 }
 
-static void pass(struct raw_cuts *c, size_t n)
+static void pass(struct raw_offsets *c, size_t n)
 {
-    c->n_lines += raw_piece_count(c->chunk + c->at, n, '\n');
-    c->n_quotes += raw_piece_count(c->chunk + c->at, n, '"');
+    c->n_lines += raw_chunk_count(c->chunk + c->at, n, '\n');
+    c->n_quotes += raw_chunk_count(c->chunk + c->at, n, '"');
     c->at += n;
     c->offset += n;
 }
 
-enum status raw_cuts_skip(struct raw_cuts *c, uint64_t offset, struct error *err)
+enum status raw_offsets_skip(struct raw_offsets *c, uint64_t offset, struct error *err)
 {
     while (c->offset < offset) {
         TRY(fill(c, err));
@@ -93,7 +93,8 @@ enum status raw_cuts_skip(struct raw_cuts *c, uint64_t offset, struct error *err
     return ST_OK;
 }
 
-enum status raw_cuts_next(struct raw_cuts *c, struct raw_place *place, struct error *err)
+enum status raw_offsets_next(struct raw_offsets *c, struct raw_place *place,
+                             struct error *err)
 {
     uint64_t give_up = c->offset + LONGEST_QUOTE;
     for (;;) {
@@ -108,7 +109,7 @@ enum status raw_cuts_next(struct raw_cuts *c, struct raw_place *place, struct er
     return ST_OK;
 }
 
-struct source_hash raw_cuts_hash(const struct raw_cuts *c)
+struct source_hash raw_offsets_hash(const struct raw_offsets *c)
 {
     return c->hash;
 }

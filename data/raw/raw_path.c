@@ -179,8 +179,9 @@ void raw_path_begin(struct raw_path_columns *p, const char *file)
         int n = raw_path_value(file, p->want.names[i], p->rooms[i]);
         const struct list_cfg *missing = p->want.missing ? p->want.missing[i] : NULL;
         p->texts[i] = (struct text){p->rooms[i], n > 0 ? (size_t)n : 0};
-        bool there = n >= 0 && !values_in_list(missing ? missing : &p->want.source->missing,
-                                            p->texts[i]);
+        bool there =
+            n >= 0 &&
+            !values_in_list(missing ? missing : &p->want.source->missing, p->texts[i]);
         p->fields[i] = (struct raw_field){&p->texts[i], there};
     }
 }

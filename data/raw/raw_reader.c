@@ -47,7 +47,7 @@ static uint64_t bytes_of(const struct raw_reader *r)
 {
     uint64_t total = 0;
     for (size_t i = 0; i < r->n_files; i++)
-        total += raw_made_bytes(&r->form.source, r->files[i]);
+        total += raw_convert_bytes(&r->form.source, r->files[i]);
     return total;
 }
 
@@ -65,7 +65,7 @@ static enum status look_at_files(struct raw_reader *r, const struct raw_wanted *
                                  struct error *err)
 {
     TRY(raw_expand(want->source, &r->files, &r->n_files, err));
-    TRY(raw_made_form(want->source, r->files, r->n_files, &r->form, err));
+    TRY(raw_convert_form(want->source, r->files, r->n_files, &r->form, err));
     struct raw_wanted all = *want;
     all.source = &r->form.source;
     TRY(raw_path_split(&all, r->files, r->n_files, &r->want, &r->paths, err));
@@ -210,7 +210,7 @@ static enum status begin_file(struct raw_reader *r, const char *path,
 static enum status open_lines(struct raw_reader *r, const char *file, struct error *err)
 {
     const char *path;
-    TRY(raw_made_path(&r->form, file, &path, err));
+    TRY(raw_convert_path(&r->form, file, &path, err));
     return source_lines_open(path, r->form.source.encoding, &r->lines, err);
 }
 
@@ -256,7 +256,7 @@ static enum status read_header(struct raw_reader *r, const char *path, struct er
                : error_set(err, ST_NOINPUT, "%s: changed while it was read", path);
 }
 
-enum status raw_reader_piece(struct raw_reader *r, const struct raw_piece *piece,
+enum status raw_reader_piece(struct raw_reader *r, const struct raw_chunk *piece,
                              struct error *err)
 {
     enum source_line kind;

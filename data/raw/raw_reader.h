@@ -116,7 +116,7 @@ enum status raw_reader_open(const struct raw_wanted *want, struct bad_rows *bad,
 enum status raw_reader_open_pieces(const struct raw_wanted *want, struct bad_rows *bad,
                                    struct raw_reader **out, struct error *err) MUST_USE;
 /* piece is borrowed; its text is changed where cells have doubled quotes. */
-enum status raw_reader_piece(struct raw_reader *r, const struct raw_piece *piece,
+enum status raw_reader_piece(struct raw_reader *r, const struct raw_chunk *piece,
                              struct error *err) MUST_USE;
 /* At the end of a piece: how many of its last bytes belong to a record (or to what stands
  * before the rows) that goes on in the next one, and the number of their first line. */

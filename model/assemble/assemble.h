@@ -1,7 +1,7 @@
 /* The model that settings, the features of a schema and the statistics of the training
  * rows make together: the same for training, scoring and the inference library. */
-#ifndef MTPS_MODEL_ASSEMBLE_H
-#define MTPS_MODEL_ASSEMBLE_H
+#ifndef MTPS_MODEL_ASSEMBLE_ASSEMBLE_H
+#define MTPS_MODEL_ASSEMBLE_ASSEMBLE_H
 
 #include "data/feature/fit.h"
 #include "model/assemble/tables.h"

@@ -4,8 +4,8 @@
  * Data has one table per name in the configuration; its batches say which keys of it
  * occur. A model has, of each, the embeddings, or the weights of a wide part, "wide/NAME",
  * with one float per task, or both: then two tables have the same keys. */
-#ifndef MTPS_MODEL_TABLES_H
-#define MTPS_MODEL_TABLES_H
+#ifndef MTPS_MODEL_ASSEMBLE_TABLES_H
+#define MTPS_MODEL_ASSEMBLE_TABLES_H
 
 #include "data/feature/schema.h"
 #include "model/model.h"

@@ -1,6 +1,6 @@
 /* What the files of the inference forward share. */
-#ifndef MTPS_MODEL_INFER_IMPL_H
-#define MTPS_MODEL_INFER_IMPL_H
+#ifndef MTPS_MODEL_INFER_INFER_IMPL_H
+#define MTPS_MODEL_INFER_INFER_IMPL_H
 
 #include "model/layers/attention.h"
 #include "model/metrics/watch.h"

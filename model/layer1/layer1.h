@@ -10,8 +10,8 @@
  * one_hot features add rows of W directly; they are never multiplied.
  * Sums follow one sequence fixed by the batch.
  * The gather form is the oracle of the project form in tests. */
-#ifndef MTPS_MODEL_LAYER1_H
-#define MTPS_MODEL_LAYER1_H
+#ifndef MTPS_MODEL_LAYER1_LAYER1_H
+#define MTPS_MODEL_LAYER1_LAYER1_H
 
 #include "model/model.h"
 

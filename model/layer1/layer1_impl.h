@@ -1,6 +1,6 @@
 /* What the files of layer 1 share. */
-#ifndef MTPS_MODEL_LAYER1_IMPL_H
-#define MTPS_MODEL_LAYER1_IMPL_H
+#ifndef MTPS_MODEL_LAYER1_LAYER1_IMPL_H
+#define MTPS_MODEL_LAYER1_LAYER1_IMPL_H
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* Inner loops of the project form, once per instruction set. All work on a block
  * of `cols` columns of layer 1's output, so that what a block needs stays in the
  * second-level cache. Which set is used is decided once, at layer1_create. */
-#ifndef MTPS_MODEL_LAYER1_KERNELS_H
-#define MTPS_MODEL_LAYER1_KERNELS_H
+#ifndef MTPS_MODEL_LAYER1_LAYER1_KERNELS_H
+#define MTPS_MODEL_LAYER1_LAYER1_KERNELS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -13,8 +13,8 @@
  * theirs. The list itself is not in x.
  *
  * Occurrences go through the MLP in pieces, examples in order, positions in order. */
-#ifndef MTPS_MODEL_ATTENTION_H
-#define MTPS_MODEL_ATTENTION_H
+#ifndef MTPS_MODEL_LAYERS_ATTENTION_H
+#define MTPS_MODEL_LAYERS_ATTENTION_H
 
 #include <stdio.h>
 

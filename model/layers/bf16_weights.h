@@ -1,8 +1,8 @@
 /* Products on bf16: the weights of a step, or of a model that is scored, rounded and packed once for
  * the products of blocks and layers. Last layers of towers, ops and the block that reads x, which
  * layer 1 computes, are not among them. */
-#ifndef MTPS_MODEL_ROUNDED_H
-#define MTPS_MODEL_ROUNDED_H
+#ifndef MTPS_MODEL_LAYERS_BF16_WEIGHTS_H
+#define MTPS_MODEL_LAYERS_BF16_WEIGHTS_H
 
 #include "common/math/bf16/bf16.h"
 #include "model/net.h"

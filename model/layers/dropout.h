@@ -7,8 +7,8 @@
  *   column j        two rounds of a 32-bit mixer over the layer's key and j
  *
  * So nothing is stored: backward computes the same factors again. */
-#ifndef MTPS_MODEL_DROPOUT_H
-#define MTPS_MODEL_DROPOUT_H
+#ifndef MTPS_MODEL_LAYERS_DROPOUT_H
+#define MTPS_MODEL_LAYERS_DROPOUT_H
 
 #include <stdbool.h>
 #include <stddef.h>

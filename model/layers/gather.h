@@ -1,8 +1,8 @@
 /* Pooled embedding rows, one example at a time, occurrences in order: the input stage,
  * which gathers x; and the direct inputs, whose values are weights, one per task, that go
  * straight into the logits. */
-#ifndef MTPS_MODEL_GATHER_H
-#define MTPS_MODEL_GATHER_H
+#ifndef MTPS_MODEL_LAYERS_GATHER_H
+#define MTPS_MODEL_LAYERS_GATHER_H
 
 #include "model/level.h"
 

@@ -4,8 +4,8 @@
  * Shapes: x[rows, in] (stride ldx), w[in, out] (ldw), b[out], y[rows, out] (ldy).
  * b and db may be NULL: no bias. Gradients of parameters are added to what is there; those of activations are
  * overwritten. */
-#ifndef MTPS_MODEL_LAYERS_H
-#define MTPS_MODEL_LAYERS_H
+#ifndef MTPS_MODEL_LAYERS_LAYERS_H
+#define MTPS_MODEL_LAYERS_LAYERS_H
 
 #include <stdbool.h>
 #include <stddef.h>

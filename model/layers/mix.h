@@ -2,8 +2,8 @@
  * eq. 6), forward, backward and the softmax's backward. Rows have strides; widths
  * are multiples of 8 floats and rows are 32-byte aligned. Sums over experts and
  * over columns follow one fixed order, the same for any number of rows. */
-#ifndef MTPS_MODEL_MIX_H
-#define MTPS_MODEL_MIX_H
+#ifndef MTPS_MODEL_LAYERS_MIX_H
+#define MTPS_MODEL_LAYERS_MIX_H
 
 #include <stddef.h>
 

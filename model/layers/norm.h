@@ -5,8 +5,8 @@
  *
  * Sums run in a sequence that depends on n alone, so a row's bits depend on the row and
  * the parameters. Rows have a stride, ld. */
-#ifndef MTPS_MODEL_NORM_H
-#define MTPS_MODEL_NORM_H
+#ifndef MTPS_MODEL_LAYERS_NORM_H
+#define MTPS_MODEL_LAYERS_NORM_H
 
 #include <stddef.h>
 

@@ -14,8 +14,8 @@
  * Whoever scores a block of rows watches it; the block is taken from the watch. Sets of
  * several workers are packed, sent and merged. health_finalize adds up blocks by index, so
  * that the result does not depend on who scored what. Not thread-safe. */
-#ifndef MTPS_MODEL_HEALTH_H
-#define MTPS_MODEL_HEALTH_H
+#ifndef MTPS_MODEL_METRICS_HEALTH_H
+#define MTPS_MODEL_METRICS_HEALTH_H
 
 #include "model/model.h"
 

@@ -24,8 +24,8 @@
  * rows. Values that do not exist (auc of one class or of labels
  * outside [0, 1], xauc of one label, pcoc without positives) are NaN. Not
  * thread-safe. */
-#ifndef MTPS_MODEL_METRIC_H
-#define MTPS_MODEL_METRIC_H
+#ifndef MTPS_MODEL_METRICS_METRIC_H
+#define MTPS_MODEL_METRICS_METRIC_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* Pairs of rows, counted exactly: n log n, after Knight (1966). */
-#ifndef MTPS_MODEL_METRIC_PAIRS_H
-#define MTPS_MODEL_METRIC_PAIRS_H
+#ifndef MTPS_MODEL_METRICS_METRIC_PAIRS_H
+#define MTPS_MODEL_METRICS_METRIC_PAIRS_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -7,8 +7,8 @@
  *
  * Rows with equal scores share their ranks: the result is the mean over their orders. A
  * row of weight w takes w ranks, or that part of one. */
-#ifndef MTPS_MODEL_METRIC_TOP_H
-#define MTPS_MODEL_METRIC_TOP_H
+#ifndef MTPS_MODEL_METRICS_METRIC_TOP_H
+#define MTPS_MODEL_METRICS_METRIC_TOP_H
 
 #include <stdbool.h>
 #include <stddef.h>

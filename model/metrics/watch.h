@@ -1,7 +1,7 @@
 /* What one thread sees of the health of a model while it scores: between infer.c, which
  * has the activations, and health.c. Of several members the first is seen. */
-#ifndef MTPS_MODEL_WATCH_H
-#define MTPS_MODEL_WATCH_H
+#ifndef MTPS_MODEL_METRICS_WATCH_H
+#define MTPS_MODEL_METRICS_WATCH_H
 
 #include "model/metrics/health.h"
 #include "model/level.h"

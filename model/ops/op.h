@@ -14,8 +14,8 @@
  * Rules for forward and backward: at most chunk->max rows, chunk->n of them; never
  * allocate; sums in one fixed order; with PRODUCT_CHAIN (inference) a row's bits depend
  * on the row and the parameters alone. Padding columns of results stay 0. */
-#ifndef MTPS_MODEL_OP_H
-#define MTPS_MODEL_OP_H
+#ifndef MTPS_MODEL_OPS_OP_H
+#define MTPS_MODEL_OPS_OP_H
 
 #include "model/level.h"
 #include "model/ops/op_trace.h"

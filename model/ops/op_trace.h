@@ -1,8 +1,8 @@
 /* What an op computes, as a few kinds of steps over whole values: how others write it down
  * (serve/export/onnx/onnx.c). A value is [rows, n]; its name is that of whoever listens. Steps of two
  * values spread [rows, 1], and constants [n], over the other one. */
-#ifndef MTPS_MODEL_OP_TRACE_H
-#define MTPS_MODEL_OP_TRACE_H
+#ifndef MTPS_MODEL_OPS_OP_TRACE_H
+#define MTPS_MODEL_OPS_OP_TRACE_H
 
 #include <stddef.h>
 

@@ -1,7 +1,7 @@
 /* The parts from which plan.c puts a net together: nodes (plan_block.c) and levels of
  * experts and gates (plan_level.c). For the plan_*.c files alone. */
-#ifndef MTPS_MODEL_PLAN_H
-#define MTPS_MODEL_PLAN_H
+#ifndef MTPS_MODEL_PLAN_PLAN_H
+#define MTPS_MODEL_PLAN_PLAN_H
 
 #include "model/net.h"
 

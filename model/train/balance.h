@@ -2,8 +2,8 @@
  * free of nets and lanes. All sums run over tasks in order, in double.
  *
  * Letters: K tasks, G[K, K] the Gram matrix of the tasks' gradients, G_jk = <g_j, g_k>. */
-#ifndef MTPS_MODEL_BALANCE_H
-#define MTPS_MODEL_BALANCE_H
+#ifndef MTPS_MODEL_TRAIN_BALANCE_H
+#define MTPS_MODEL_TRAIN_BALANCE_H
 
 #include <stddef.h>
 #include <stdint.h>

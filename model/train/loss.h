@@ -8,8 +8,8 @@
  *                      and a negative of weight 1; least where e^z is the mean of y
  *
  * A row whose label is NaN has no loss and a zero gradient. */
-#ifndef MTPS_MODEL_LOSS_H
-#define MTPS_MODEL_LOSS_H
+#ifndef MTPS_MODEL_TRAIN_LOSS_H
+#define MTPS_MODEL_TRAIN_LOSS_H
 
 #include <stddef.h>
 

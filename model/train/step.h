@@ -1,6 +1,6 @@
 /* Of a training step, what others use too. */
-#ifndef MTPS_MODEL_STEP_H
-#define MTPS_MODEL_STEP_H
+#ifndef MTPS_MODEL_TRAIN_STEP_H
+#define MTPS_MODEL_TRAIN_STEP_H
 
 #include "model/level.h"
 

@@ -12,8 +12,8 @@
  * products of the lane (balance.h). Nothing else changes: towers, the tasks' gates and own
  * experts learn as ever, and what a shared gate of ple sends down, a combination made a
  * level above, is added as it is. */
-#ifndef MTPS_MODEL_SURGERY_H
-#define MTPS_MODEL_SURGERY_H
+#ifndef MTPS_MODEL_TRAIN_SURGERY_H
+#define MTPS_MODEL_TRAIN_SURGERY_H
 
 #include "model/level.h"
 

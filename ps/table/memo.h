@@ -3,8 +3,8 @@
  * it, within two steps; drawing normal numbers costs far more than looking here.
  * Entries are values of a pure function of (table, key), so they are never stale;
  * a collision only costs time. One thread owns a memo. */
-#ifndef MTPS_PS_MEMO_H
-#define MTPS_PS_MEMO_H
+#ifndef MTPS_PS_TABLE_MEMO_H
+#define MTPS_PS_TABLE_MEMO_H
 
 #include "ps/table/table.h"
 

@@ -1,7 +1,7 @@
 /* Keys that were taken out of a table, for checkpoints that hold changes alone. Steps are those
  * of last_step (table.h); a change after a cut at step s has one that is not below s. */
-#ifndef MTPS_PS_REMOVALS_H
-#define MTPS_PS_REMOVALS_H
+#ifndef MTPS_PS_TABLE_REMOVALS_H
+#define MTPS_PS_TABLE_REMOVALS_H
 
 #include <stdbool.h>
 #include <stddef.h>

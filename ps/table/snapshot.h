@@ -7,8 +7,8 @@
  *
  * Copies are freed once they are read. They take at most cut_room.limit bytes over all tables
  * of a server; then the owner waits for the reader. */
-#ifndef MTPS_PS_CUT_H
-#define MTPS_PS_CUT_H
+#ifndef MTPS_PS_TABLE_SNAPSHOT_H
+#define MTPS_PS_TABLE_SNAPSHOT_H
 
 #include <pthread.h>
 

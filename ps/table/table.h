@@ -16,8 +16,8 @@
  *
  * Looking up never inserts. A row is born by table_insert with values that are a
  * pure function of (seed, table name, key). A table of dim 0 counts keys. */
-#ifndef MTPS_PS_TABLE_H
-#define MTPS_PS_TABLE_H
+#ifndef MTPS_PS_TABLE_TABLE_H
+#define MTPS_PS_TABLE_TABLE_H
 
 #include <stdbool.h>
 #include <stddef.h>

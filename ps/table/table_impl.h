@@ -1,6 +1,6 @@
 /* Inside of a table: shared by the files of tables and cuts alone. */
-#ifndef MTPS_PS_TABLE_IMPL_H
-#define MTPS_PS_TABLE_IMPL_H
+#ifndef MTPS_PS_TABLE_TABLE_IMPL_H
+#define MTPS_PS_TABLE_TABLE_IMPL_H
 
 #include "common/base/rng.h"
 #include "ps/table/removals.h"

@@ -1,8 +1,8 @@
 /* Rows that go from one shard of a table to another when buckets change their owner. A row
  * travels as the bytes it has in memory: all ranks have the same build. None of this while a
  * cut is saved. */
-#ifndef MTPS_PS_TABLE_MOVE_H
-#define MTPS_PS_TABLE_MOVE_H
+#ifndef MTPS_PS_TABLE_TABLE_MOVE_H
+#define MTPS_PS_TABLE_TABLE_MOVE_H
 
 #include "ps/table/table.h"
 

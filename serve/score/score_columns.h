@@ -1,8 +1,8 @@
 /* Which columns the files of score_rows() have. A model that holds its side tables reads
  * them from itself; labels, conditions, counters, the group and kept columns read a side
  * table's columns from its files, when these are there. */
-#ifndef MTPS_SERVE_SCORE_COLUMNS_H
-#define MTPS_SERVE_SCORE_COLUMNS_H
+#ifndef MTPS_SERVE_SCORE_SCORE_COLUMNS_H
+#define MTPS_SERVE_SCORE_SCORE_COLUMNS_H
 
 #include "serve/score/score_rows.h"
 

@@ -1,7 +1,7 @@
 /* Scores every row of some raw files with the inference library: rows are read, joined
  * and judged as training does it, and come out in blocks in input order. */
-#ifndef MTPS_SERVE_SCORE_ROWS_H
-#define MTPS_SERVE_SCORE_ROWS_H
+#ifndef MTPS_SERVE_SCORE_SCORE_ROWS_H
+#define MTPS_SERVE_SCORE_SCORE_ROWS_H
 
 #include "data/prepared/dataset.h"
 #include "serve/infer/include/mtps.h"

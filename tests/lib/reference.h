@@ -1,6 +1,6 @@
 /* Every model once more, row by row in plain loops: what tests compare the product with. */
-#ifndef MTPS_MODEL_REFERENCE_H
-#define MTPS_MODEL_REFERENCE_H
+#ifndef MTPS_TESTS_LIB_REFERENCE_H
+#define MTPS_TESTS_LIB_REFERENCE_H
 
 #include "model/model.h"
 

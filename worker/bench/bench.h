@@ -1,7 +1,7 @@
 /* Speed of the training step against the machine's limit for matrix products,
  * measured in turn in one run; and of preparing and reading data. */
-#ifndef MTPS_WORKER_BENCH_H
-#define MTPS_WORKER_BENCH_H
+#ifndef MTPS_WORKER_BENCH_BENCH_H
+#define MTPS_WORKER_BENCH_BENCH_H
 
 #include <jansson.h>
 

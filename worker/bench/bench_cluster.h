@@ -1,8 +1,8 @@
 /* Steps in which workers sleep instead of computing the model. Batches, keys, messages, tables
  * and optimisers are real, so a few cores show how servers and the network behave under many
  * workers. */
-#ifndef MTPS_WORKER_BENCH_CLUSTER_H
-#define MTPS_WORKER_BENCH_CLUSTER_H
+#ifndef MTPS_WORKER_BENCH_BENCH_CLUSTER_H
+#define MTPS_WORKER_BENCH_BENCH_CLUSTER_H
 
 #include "worker/bench/bench.h"
 

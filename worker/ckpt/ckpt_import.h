@@ -1,6 +1,6 @@
 /* Rows from outside become part of a checkpoint, which a hot start reads like any other. */
-#ifndef MTPS_WORKER_CKPT_IMPORT_H
-#define MTPS_WORKER_CKPT_IMPORT_H
+#ifndef MTPS_WORKER_CKPT_CKPT_IMPORT_H
+#define MTPS_WORKER_CKPT_CKPT_IMPORT_H
 
 #include "worker/ckpt/table_csv.h"
 

@@ -1,6 +1,6 @@
 /* The dense part of a model in one piece, on its way between checkpoints and servers. */
-#ifndef MTPS_WORKER_DENSE_H
-#define MTPS_WORKER_DENSE_H
+#ifndef MTPS_WORKER_CKPT_DENSE_H
+#define MTPS_WORKER_CKPT_DENSE_H
 
 #include "common/math/optim.h"
 #include "worker/client/client.h"

@@ -1,8 +1,8 @@
 /* Checkpoints of a run as the leader makes and loads them. At the edge of a step the servers
  * cut their tables and the leader copies dense parameters and state; then training goes on,
  * while threads write the files and the leader's commits them. */
-#ifndef MTPS_WORKER_SAVER_H
-#define MTPS_WORKER_SAVER_H
+#ifndef MTPS_WORKER_CKPT_SAVER_H
+#define MTPS_WORKER_CKPT_SAVER_H
 
 #include "common/store/ckpt/ckpt.h"
 #include "common/base/os/file.h"

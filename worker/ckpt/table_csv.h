@@ -5,8 +5,8 @@
  *                                        the number itself; count and last_step may stand there
  *
  * Values have the digits that give their bits back. Only weights: no optimiser state. */
-#ifndef MTPS_WORKER_TABLE_CSV_H
-#define MTPS_WORKER_TABLE_CSV_H
+#ifndef MTPS_WORKER_CKPT_TABLE_CSV_H
+#define MTPS_WORKER_CKPT_TABLE_CSV_H
 
 #include <stdio.h>
 

@@ -222,7 +222,7 @@ static void copy_dense(const struct link *l, struct exchange *x)
 {
     const struct wire_answer *a = &l->answer;
     if (a->flags & WIRE_BF16)
-        round16_unpack(a->n_dense, a->dense16, x->dense + l->dense.first);
+        bfloat16_to_floats(a->n_dense, a->dense16, x->dense + l->dense.first);
     else
         memcpy(x->dense + l->dense.first, a->dense, a->n_dense * sizeof *x->dense);
 }

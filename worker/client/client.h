@@ -15,8 +15,8 @@
  * host (common/net/topology.h), steps go to that one whole.
  *
  * One thread owns a client (client_apply apart). */
-#ifndef MTPS_WORKER_CLIENT_H
-#define MTPS_WORKER_CLIENT_H
+#ifndef MTPS_WORKER_CLIENT_CLIENT_H
+#define MTPS_WORKER_CLIENT_CLIENT_H
 
 #include "common/net/port.h"
 #include "common/net/topology.h"

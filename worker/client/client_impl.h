@@ -1,6 +1,6 @@
 /* Inside of a client: shared by its files. */
-#ifndef MTPS_WORKER_CLIENT_IMPL_H
-#define MTPS_WORKER_CLIENT_IMPL_H
+#ifndef MTPS_WORKER_CLIENT_CLIENT_IMPL_H
+#define MTPS_WORKER_CLIENT_CLIENT_IMPL_H
 
 #include "common/net/link.h"
 #include "worker/client/client.h"

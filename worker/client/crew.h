@@ -2,8 +2,8 @@
  * 0) collects from all and tells all. In one process there is nobody else.
  * Every call is collective over the workers, made in the same order by all; only
  * the thread that owns the transport may call. */
-#ifndef MTPS_WORKER_CREW_H
-#define MTPS_WORKER_CREW_H
+#ifndef MTPS_WORKER_CLIENT_CREW_H
+#define MTPS_WORKER_CLIENT_CREW_H
 
 #include "common/net/topology.h"
 #include "common/net/transport.h"

@@ -1,7 +1,7 @@
 /* Metrics of the current parameters on a data set: every worker scores its
  * blocks, the leader merges and computes, all workers get the results. */
-#ifndef MTPS_WORKER_EVALUATOR_H
-#define MTPS_WORKER_EVALUATOR_H
+#ifndef MTPS_WORKER_EVAL_EVALUATOR_H
+#define MTPS_WORKER_EVAL_EVALUATOR_H
 
 #include "model/metrics/metric.h"
 #include "worker/eval/scorer.h"

@@ -1,7 +1,7 @@
 /* What each feature is worth to a model: how much worse the rows are ranked when the
  * feature's values are moved to other rows (`mtps importance`). */
-#ifndef MTPS_WORKER_IMPORTANCE_H
-#define MTPS_WORKER_IMPORTANCE_H
+#ifndef MTPS_WORKER_EVAL_IMPORTANCE_H
+#define MTPS_WORKER_EVAL_IMPORTANCE_H
 
 #include "model/metrics/metric.h"
 #include "worker/eval/scorer.h"

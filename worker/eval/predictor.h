@@ -1,8 +1,8 @@
 /* Scores as a file: a header, then for every row in input order the kept
  * columns' text and one column per task (probability, or value), or a vector per task
  * (scorer.vectors). */
-#ifndef MTPS_WORKER_PREDICTOR_H
-#define MTPS_WORKER_PREDICTOR_H
+#ifndef MTPS_WORKER_EVAL_PREDICTOR_H
+#define MTPS_WORKER_EVAL_PREDICTOR_H
 
 #include "worker/eval/score_text.h"
 #include "worker/eval/scorer.h"

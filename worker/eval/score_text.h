@@ -3,8 +3,8 @@
  *   csv, tsv  a field with the separator, a quote or a line end in it is quoted as
  *             RFC 4180 says; bytes are copied as they are
  *   jsonl     one object a line; a byte that is no UTF-8 becomes U+FFFD */
-#ifndef MTPS_WORKER_SCORE_TEXT_H
-#define MTPS_WORKER_SCORE_TEXT_H
+#ifndef MTPS_WORKER_EVAL_SCORE_TEXT_H
+#define MTPS_WORKER_EVAL_SCORE_TEXT_H
 
 #include <stdbool.h>
 #include <stdio.h>

@@ -3,8 +3,8 @@
  * contiguous range of blocks, its threads share the range. Rows of tables come by
  * read-only pulls, so tables stay as they are. Collective over the workers only
  * in the sense that each scores its own part. */
-#ifndef MTPS_WORKER_SCORER_H
-#define MTPS_WORKER_SCORER_H
+#ifndef MTPS_WORKER_EVAL_SCORER_H
+#define MTPS_WORKER_EVAL_SCORER_H
 
 #include "common/base/threads.h"
 #include "model/metrics/health.h"

@@ -1,7 +1,7 @@
 /* Metrics per value of an expression (`eval --by`): tab, day, new users. Rows are
  * told apart by the text of the expression's value (row_values_text). */
-#ifndef MTPS_WORKER_SLICES_H
-#define MTPS_WORKER_SLICES_H
+#ifndef MTPS_WORKER_EVAL_SLICES_H
+#define MTPS_WORKER_EVAL_SLICES_H
 
 #include "model/metrics/metric.h"
 #include "worker/eval/scorer.h"

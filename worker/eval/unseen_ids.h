@@ -2,8 +2,8 @@
  * its column is usually written otherwise than in the training files (1005.0 for 1005), and
  * every row scores as if the feature were not there. An id counts as known when its row has
  * left its initial weights. Looks at the first rows of worker 0 alone. */
-#ifndef MTPS_WORKER_UNSEEN_H
-#define MTPS_WORKER_UNSEEN_H
+#ifndef MTPS_WORKER_EVAL_UNSEEN_IDS_H
+#define MTPS_WORKER_EVAL_UNSEEN_IDS_H
 
 #include "worker/session/session.h"
 

@@ -1,7 +1,7 @@
 /* How much of the new training data a hot start's rows cover: of its distinct ids, and of
  * its lookups (an id that stands a thousand times counts a thousand times). */
-#ifndef MTPS_WORKER_HOT_COVERAGE_H
-#define MTPS_WORKER_HOT_COVERAGE_H
+#ifndef MTPS_WORKER_HOT_HOT_COVERAGE_H
+#define MTPS_WORKER_HOT_HOT_COVERAGE_H
 
 #include "worker/hot/hot_start.h"
 

@@ -8,8 +8,8 @@
  *                "lookups_found":…}},"tables":{NAME:{"rows":…, …}}}}
  *
  * The shape of a table is its rows (in the checkpoint; loaded, behind the filters) and dim. */
-#ifndef MTPS_WORKER_HOT_REPORT_H
-#define MTPS_WORKER_HOT_REPORT_H
+#ifndef MTPS_WORKER_HOT_HOT_REPORT_H
+#define MTPS_WORKER_HOT_HOT_REPORT_H
 
 #include <jansson.h>
 

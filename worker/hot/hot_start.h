@@ -7,8 +7,8 @@
  *   hot_start_load    leader: rows and tensors to the servers, which check the rows as they read
  *
  * Nothing depends on the number of servers, workers or threads. */
-#ifndef MTPS_WORKER_HOT_START_H
-#define MTPS_WORKER_HOT_START_H
+#ifndef MTPS_WORKER_HOT_HOT_START_H
+#define MTPS_WORKER_HOT_HOT_START_H
 
 #include "worker/client/client.h"
 #include "worker/hot/plan/hot_plan.h"

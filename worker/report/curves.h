@@ -1,6 +1,6 @@
 /* The curves of a run, from the metrics.jsonl that worker/report/report.h writes. */
-#ifndef MTPS_WORKER_CURVES_H
-#define MTPS_WORKER_CURVES_H
+#ifndef MTPS_WORKER_REPORT_CURVES_H
+#define MTPS_WORKER_REPORT_CURVES_H
 
 #include <jansson.h>
 

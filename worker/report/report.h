@@ -3,8 +3,8 @@
  * object a line), the same for TensorBoard (worker/report/tensorboard.h) and result.json; and progress lines in the log. Only the leader
  * has a report; every call accepts NULL and then does nothing. Problems with
  * these files are warnings: a full log disk does not stop training. */
-#ifndef MTPS_WORKER_REPORT_H
-#define MTPS_WORKER_REPORT_H
+#ifndef MTPS_WORKER_REPORT_REPORT_H
+#define MTPS_WORKER_REPORT_REPORT_H
 
 #include <jansson.h>
 

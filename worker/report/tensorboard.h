@@ -4,8 +4,8 @@
  *   u64 length | u32 check of the length | protobuf Event | u32 check of the Event
  *
  * little-endian, each check a masked CRC-32C; it begins with one that names the version. */
-#ifndef MTPS_WORKER_EVENTS_H
-#define MTPS_WORKER_EVENTS_H
+#ifndef MTPS_WORKER_REPORT_TENSORBOARD_H
+#define MTPS_WORKER_REPORT_TENSORBOARD_H
 
 #include <jansson.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* What the workers of a job wait for most, and how loaded each server is: from the times and
  * counters that the leader collects at every report. */
-#ifndef MTPS_WORKER_WAITS_H
-#define MTPS_WORKER_WAITS_H
+#ifndef MTPS_WORKER_REPORT_WAIT_TIMES_H
+#define MTPS_WORKER_REPORT_WAIT_TIMES_H
 
 #include "worker/client/client.h"
 #include "worker/client/crew.h"

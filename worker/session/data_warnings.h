@@ -1,7 +1,7 @@
 /* What is said about data that trains or scores without an error and still looks wrong: one
  * line each, with the column, the counts, and what to do. For the first rank to call. */
-#ifndef MTPS_WORKER_DATA_WARNINGS_H
-#define MTPS_WORKER_DATA_WARNINGS_H
+#ifndef MTPS_WORKER_SESSION_DATA_WARNINGS_H
+#define MTPS_WORKER_SESSION_DATA_WARNINGS_H
 
 #include "data/prepared/dataset.h"
 #include "model/metrics/metric.h"

@@ -2,8 +2,8 @@
  * that are part of the model, and the model. Built the same way for train, eval,
  * predict and bench. The leader prepares data with the help of the other workers, which then find it
  * in the cache. */
-#ifndef MTPS_WORKER_SESSION_H
-#define MTPS_WORKER_SESSION_H
+#ifndef MTPS_WORKER_SESSION_SESSION_H
+#define MTPS_WORKER_SESSION_SESSION_H
 
 #include "common/net/topology.h"
 #include "common/net/transport.h"

@@ -11,7 +11,7 @@ static enum status make_part(const struct source_cfg *source, size_t part, size_
 {
     struct error why;
     if (!source->files.n) return ST_OK;
-    enum status st = raw_made_share(source, part, n_parts, &why);
+    enum status st = raw_convert_part(source, part, n_parts, &why);
     if (st == ST_OK) return ST_OK;
     if (st == ST_STOPPED) {
         *err = why;

@@ -1,7 +1,7 @@
 /* Carries the requests and answers of prepare() (struct prepare_crew) between workers.
  * For sessions, and for who prepares data without one. */
-#ifndef MTPS_WORKER_SESSION_SHARE_H
-#define MTPS_WORKER_SESSION_SHARE_H
+#ifndef MTPS_WORKER_SESSION_SESSION_PREPARE_H
+#define MTPS_WORKER_SESSION_SESSION_PREPARE_H
 
 #include "worker/session/session.h"
 

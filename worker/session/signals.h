@@ -2,8 +2,8 @@
  * (Ctrl-C) or SIGHUP (the terminal is gone) finish the step, commit, leave with 75; before
  * the first step there is nothing to commit. A second Ctrl-C, a second or more later, ends the
  * process the default way. SIGINT and SIGHUP stay ignored where they are. Any rank may get them, a server as well. Handlers only set flags. */
-#ifndef MTPS_WORKER_SIGNALS_H
-#define MTPS_WORKER_SIGNALS_H
+#ifndef MTPS_WORKER_SESSION_SIGNALS_H
+#define MTPS_WORKER_SESSION_SIGNALS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -12,8 +12,8 @@
  * the last window, and the number of windows; then those of the one before; then the weights
  * of the tasks. Calls marked collective are made by all workers together; the
  * thread that owns the transport makes all of them. */
-#ifndef MTPS_WORKER_DWA_H
-#define MTPS_WORKER_DWA_H
+#ifndef MTPS_WORKER_STEP_DWA_H
+#define MTPS_WORKER_STEP_DWA_H
 
 #include "common/store/ckpt/ckpt.h"
 #include "worker/client/crew.h"

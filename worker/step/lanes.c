@@ -312,7 +312,7 @@ static size_t reduce_dense(const struct slot *slot, size_t first, size_t end, fl
     size_t right = reduce_dense(slot, middle, end, grad, r, bf16);
     if (left == NO_ROW) return right;
     if (right == NO_ROW) return left;
-    (bf16 ? round16_add_both : vec_add)(r.end - r.first, grad[right] + r.first, grad[left] + r.first);
+    (bf16 ? bfloat16_add_both : vec_add)(r.end - r.first, grad[right] + r.first, grad[left] + r.first);
     return left;
 }
 
@@ -323,7 +323,7 @@ static void round_single(const struct slot *slot, const struct part *p, float *c
     size_t n = 0, single = 0;
     for (size_t lane = p->first; lane < p->end; lane++)
         if (present(slot, lane) && !n++) single = lane;
-    if (n == 1) round16(r.end - r.first, grad[single] + r.first);
+    if (n == 1) bfloat16_round(r.end - r.first, grad[single] + r.first);
 }
 
 /* Long rows are summed piece by piece; the tree is the same for each float. train.lanes is
@@ -362,7 +362,7 @@ static const float *reduce_row(const struct row_sum *r, size_t first, size_t end
     if (!left) return right;
     if (!right) return left;
     for (size_t d = 0; d < n; d++) space[d] = left[d] + right[d];
-    if (r->bf16) round16(n, space);
+    if (r->bf16) bfloat16_round(n, space);
     return space;
 }
 

@@ -11,8 +11,8 @@
  * pulled), each lane's place in it, and per part the keys it pushes.
  * lanes_unite() and lanes_reduce() may run for different tables / threads at
  * once. Nothing is allocated after lanes_create(). */
-#ifndef MTPS_WORKER_LANES_H
-#define MTPS_WORKER_LANES_H
+#ifndef MTPS_WORKER_STEP_LANES_H
+#define MTPS_WORKER_STEP_LANES_H
 
 #include "common/base/partition.h"
 #include "common/net/wire.h"

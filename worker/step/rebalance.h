@@ -4,8 +4,8 @@
  *
  * Bytes are counted, no times: the same job moves the same buckets at the same steps. Who owns
  * a row changes no bit of the model. docs/scaling.md has the rule for users. */
-#ifndef MTPS_WORKER_REBALANCE_H
-#define MTPS_WORKER_REBALANCE_H
+#ifndef MTPS_WORKER_STEP_REBALANCE_H
+#define MTPS_WORKER_STEP_REBALANCE_H
 
 #include "worker/client/client.h"
 #include "worker/client/crew.h"

@@ -3,8 +3,8 @@
  * this file says what each asks for, and finds what has come.
  *
  * One thread calls it. */
-#ifndef MTPS_WORKER_ANSWERS_H
-#define MTPS_WORKER_ANSWERS_H
+#ifndef MTPS_WORKER_STEP_REPLY_QUEUE_H
+#define MTPS_WORKER_STEP_REPLY_QUEUE_H
 
 #include "worker/step/stale_state.h"
 #include "worker/step/staleness.h"

@@ -8,8 +8,8 @@
  *   late_counts u64[steps, tables]      rows of the steps from the checkpoint's on
  *   late_keys u64[], late_rows f32[]    these rows one after another: by step, table and (bucket,
  *                                       key) order */
-#ifndef MTPS_WORKER_LATE_H
-#define MTPS_WORKER_LATE_H
+#ifndef MTPS_WORKER_STEP_STALE_STATE_H
+#define MTPS_WORKER_STEP_STALE_STATE_H
 
 #include "worker/client/client.h"
 #include "worker/client/crew.h"

@@ -5,8 +5,8 @@
  *   its updates      0 1 ... F   F       F + 1   F + 2       late, here by one
  *
  * "Updates v" are those of the steps before v. */
-#ifndef MTPS_WORKER_STALE_H
-#define MTPS_WORKER_STALE_H
+#ifndef MTPS_WORKER_STEP_STALENESS_H
+#define MTPS_WORKER_STEP_STALENESS_H
 
 #include "common/config/settings.h"
 

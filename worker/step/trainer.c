@@ -292,7 +292,7 @@ static void round_lane(const struct trainer *t, struct lane *lane, const struct 
 {
     const struct session *s = t->spec.session;
     for (size_t i = 0; i < t->n_tables; i++)
-        round16(b->tables[i].n * s->tables->dim[i], lane->row_grad[i]);
+        bfloat16_round(b->tables[i].n * s->tables->dim[i], lane->row_grad[i]);
 }
 
 /* Neighbours in the tree of lanes. */

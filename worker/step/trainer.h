@@ -9,8 +9,8 @@
  * Where updates come late (staleness.h) the rows are those of a later step, and the answer is received
  * when its step comes. Three batches are in flight, and one for each update that comes late. After
  * the first steps nothing is allocated. Only the thread that made the trainer calls it. */
-#ifndef MTPS_WORKER_TRAINER_H
-#define MTPS_WORKER_TRAINER_H
+#ifndef MTPS_WORKER_STEP_TRAINER_H
+#define MTPS_WORKER_STEP_TRAINER_H
 
 #include "worker/client/client.h"
 #include "common/base/threads.h"

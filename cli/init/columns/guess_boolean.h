@@ -1,6 +1,6 @@
 /* Texts that say yes or no, as people, languages and programs write them. */
-#ifndef MTPS_CLI_GUESS_TRUTH_H
-#define MTPS_CLI_GUESS_TRUTH_H
+#ifndef MTPS_CLI_INIT_COLUMNS_GUESS_BOOLEAN_H
+#define MTPS_CLI_INIT_COLUMNS_GUESS_BOOLEAN_H
 
 #include <stdbool.h>
 #include <stddef.h>

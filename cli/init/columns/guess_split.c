@@ -134,7 +134,7 @@ bool guess_is_small(const struct guess *g)
     struct error unheeded;
     uint64_t total = 0;
     if (raw_expand(&g->data.train, &files, &n, &unheeded) != ST_OK) return false;
-    for (size_t i = 0; i < n; i++) total += raw_made_bytes(&g->data.train, files[i]);
+    for (size_t i = 0; i < n; i++) total += raw_convert_bytes(&g->data.train, files[i]);
     mem_free(files);
     return total <= most_bytes;
 }

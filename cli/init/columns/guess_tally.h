@@ -1,6 +1,6 @@
 /* Counts of distinct values, up to a limit of how many. Not thread-safe. */
-#ifndef MTPS_DATA_GUESS_TALLY_H
-#define MTPS_DATA_GUESS_TALLY_H
+#ifndef MTPS_CLI_INIT_COLUMNS_GUESS_TALLY_H
+#define MTPS_CLI_INIT_COLUMNS_GUESS_TALLY_H
 
 #include <stddef.h>
 #include <stdint.h>

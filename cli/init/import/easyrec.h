@@ -7,8 +7,8 @@
  *   easyrec_model.c     model
  *   easyrec_train.c     optimisers, epochs
  *   easyrec_unsupported.c      what was not read */
-#ifndef MTPS_CLI_EASYREC_H
-#define MTPS_CLI_EASYREC_H
+#ifndef MTPS_CLI_INIT_IMPORT_EASYREC_H
+#define MTPS_CLI_INIT_IMPORT_EASYREC_H
 
 #include <stdint.h>
 

@@ -140,7 +140,8 @@ static enum status take_schedule(struct easyrec *e, struct proto *train,
     double x;
     uint64_t n;
     if (!factor) factor = "0.95"; /* as the schemas say */
-    if (every && number_count(every, &n) && n && number_real(factor, &x) && x > 0 && x <= 1)
+    if (every && number_count(every, &n) && n && number_real(factor, &x) && x > 0 &&
+        x <= 1)
         e->g->plan.schedule =
             guess_print(e->g, "step: {every: %s, factor: %s}", every, factor);
     if (!rise || !number_count(rise, &n) || !n) return ST_OK;

@@ -1,8 +1,8 @@
 /* Entries of a draft that a look at data never gives, only the configuration of another
  * trainer: an optimiser of the wide part, weights of tasks, sides of two towers. They are
  * written into the text of the guess. */
-#ifndef MTPS_CLI_ENTRIES_H
-#define MTPS_CLI_ENTRIES_H
+#ifndef MTPS_CLI_INIT_IMPORT_IMPORTED_ENTRIES_H
+#define MTPS_CLI_INIT_IMPORT_IMPORTED_ENTRIES_H
 
 #include <stddef.h>
 

@@ -7,8 +7,8 @@
  *                     whose columns have no names
  *   paddlerec_kind.c  which model it is
  *   paddlerec_model.c model, optimiser, training */
-#ifndef MTPS_CLI_PADDLEREC_H
-#define MTPS_CLI_PADDLEREC_H
+#ifndef MTPS_CLI_INIT_IMPORT_PADDLEREC_H
+#define MTPS_CLI_INIT_IMPORT_PADDLEREC_H
 
 #include "cli/init/import/imported_entries.h"
 #include "cli/init/guess.h"

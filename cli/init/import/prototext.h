@@ -1,7 +1,7 @@
 /* Protocol buffers as text, as EasyRec's configurations are written: a tree of named fields,
  * of which each may be met more than once. No schema: a scalar is its text. */
-#ifndef MTPS_CLI_PROTOTEXT_H
-#define MTPS_CLI_PROTOTEXT_H
+#ifndef MTPS_CLI_INIT_IMPORT_PROTOTEXT_H
+#define MTPS_CLI_INIT_IMPORT_PROTOTEXT_H
 
 #include <stdbool.h>
 #include <stddef.h>

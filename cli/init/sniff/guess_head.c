@@ -42,7 +42,7 @@ enum status guess_head_open(const struct guess *g, uint64_t rows,
     h->quota = rows / h->n_chosen;
     if (h->quota < LEAST_ROWS && h->n_chosen > 1) h->quota = LEAST_ROWS;
     for (size_t i = 0; i < h->n_files; i++) {
-        h->bytes_all += raw_made_bytes(&g->data.train, h->files[i]);
+        h->bytes_all += raw_convert_bytes(&g->data.train, h->files[i]);
     }
     *out = h;
     return ST_OK;
@@ -76,7 +76,7 @@ enum status guess_head_next(struct guess_head *h, const struct raw_row **row,
         if (!h->raw) {
             h->data.train.files.v = &h->files[h->next * h->n_files / h->n_chosen];
             h->data.train.files.n = 1;
-            h->bytes_of = raw_made_bytes(&h->data.train, h->data.train.files.v[0]);
+            h->bytes_of = raw_convert_bytes(&h->data.train, h->data.train.files.v[0]);
             TRY(raw_open(&h->data, &h->data.train, h->columns, NULL, h->n, &h->bad,
                          &h->raw, err));
             h->of_file = 0;

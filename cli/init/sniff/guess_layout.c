@@ -32,8 +32,8 @@ enum status guess_source(struct guess *g, struct source_cfg *source,
     size_t n_files;
     struct raw_form form;
     TRY(raw_expand(source, &files, &n_files, err));
-    enum status st = raw_made_form(source, files, n_files, &form, err);
-    if (st == ST_OK) st = raw_made_path(&form, form.first, &text, err);
+    enum status st = raw_convert_form(source, files, n_files, &form, err);
+    if (st == ST_OK) st = raw_convert_path(&form, form.first, &text, err);
     struct lines *l = mem_zeroed(1, sizeof *l);
     if (st == ST_OK)
         st = l ? guess_lines(text, source, l, err) : mem_error(err, "lines", sizeof *l);

@@ -1,8 +1,8 @@
 /* What the stages of guess_layout() share: how files are written is judged by their first
  * lines. Inside guess_layout.c, guess_lines.c, guess_title_lines.c, guess_json.c,
  * guess_sparse.c, guess_table.c and guess_joins.c only. */
-#ifndef MTPS_DATA_GUESS_LAYOUT_H
-#define MTPS_DATA_GUESS_LAYOUT_H
+#ifndef MTPS_CLI_INIT_SNIFF_GUESS_LAYOUT_H
+#define MTPS_CLI_INIT_SNIFF_GUESS_LAYOUT_H
 
 #include "cli/init/guess_impl.h"
 

@@ -1,7 +1,7 @@
 /* Choices that rows decide, not rules: the drafted model and some others are trained for
  * seconds on a part of the rows and measured on rows kept apart, for half a minute in all. */
-#ifndef MTPS_CLI_GUESS_TRIAL_H
-#define MTPS_CLI_GUESS_TRIAL_H
+#ifndef MTPS_CLI_INIT_TUNE_GUESS_SEARCH_H
+#define MTPS_CLI_INIT_TUNE_GUESS_SEARCH_H
 
 #include "cli/init/guess.h"
 

@@ -227,8 +227,8 @@ static enum status find_input(struct runner *r, struct error *err)
     const struct source_cfg *source = &r->g->data.train;
     struct raw_form form;
     if (strcmp(source->files.v[0], SOURCE_STREAM) != 0) return ST_OK;
-    TRY(raw_made_form(source, source->files.v, source->files.n, &form, err));
-    return raw_made_path(&form, SOURCE_STREAM, &r->input, err);
+    TRY(raw_convert_form(source, source->files.v, source->files.n, &form, err));
+    return raw_convert_path(&form, SOURCE_STREAM, &r->input, err);
 }
 
 enum status runner_open(struct guess *g, const char *hash, struct runner **out,

@@ -1,8 +1,8 @@
 /* Short trainings of a draft, as children of this process (/proc/self/exe), in a folder
  * below TMPDIR that is removed. SIGINT and SIGTERM wait until runner_close(). Not
  * thread-safe. */
-#ifndef MTPS_CLI_GUESS_RUN_H
-#define MTPS_CLI_GUESS_RUN_H
+#ifndef MTPS_CLI_INIT_TUNE_GUESS_TRIAL_RUNNER_H
+#define MTPS_CLI_INIT_TUNE_GUESS_TRIAL_RUNNER_H
 
 #include "cli/init/guess.h"
 

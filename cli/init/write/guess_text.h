@@ -1,7 +1,7 @@
 /* Pieces of YAML as text: scalars, lists that wrap, comments that wrap. Inside
  * data/guess*.c. */
-#ifndef MTPS_DATA_GUESS_TEXT_H
-#define MTPS_DATA_GUESS_TEXT_H
+#ifndef MTPS_CLI_INIT_WRITE_GUESS_TEXT_H
+#define MTPS_CLI_INIT_WRITE_GUESS_TEXT_H
 
 #include "common/base/containers/buffer.h"
 

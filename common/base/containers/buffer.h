@@ -1,7 +1,7 @@
 /* Text that grows. After a failed allocation it stays empty-handed: add as much
  * as you like and ask once at the end. */
-#ifndef MTPS_CONFIG_BUFFER_H
-#define MTPS_CONFIG_BUFFER_H
+#ifndef MTPS_BASE_CONTAINERS_BUFFER_H
+#define MTPS_BASE_CONTAINERS_BUFFER_H
 
 #include <stdbool.h>
 #include <stddef.h>

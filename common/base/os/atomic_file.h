@@ -1,7 +1,7 @@
 /* Files that are written under a temporary name, PATH.xxxxxxxx.tmp. Their writer holds a lock, by
  * which those that a killed process left behind are known. */
-#ifndef MTPS_STORE_TEMPORARY_H
-#define MTPS_STORE_TEMPORARY_H
+#ifndef MTPS_BASE_OS_ATOMIC_FILE_H
+#define MTPS_BASE_OS_ATOMIC_FILE_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,8 +1,8 @@
 /* Limits that a control group (a container, a batch job) sets and the system does not refuse
  * by: beyond them processes are killed or stand still. Groups of both versions, and all groups
  * above. root: "", or a folder that holds copies of /proc and /sys (tests). */
-#ifndef MTPS_BASE_CONTROL_GROUP_H
-#define MTPS_BASE_CONTROL_GROUP_H
+#ifndef MTPS_BASE_OS_CONTROL_GROUP_H
+#define MTPS_BASE_OS_CONTROL_GROUP_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,8 +1,8 @@
 /* Files that survive: whole-file writes are temp + fsync + rename + fsync of the
  * folder, so that a reader sees the old or the new contents and a crash loses
  * neither. */
-#ifndef MTPS_STORE_FILE_H
-#define MTPS_STORE_FILE_H
+#ifndef MTPS_BASE_OS_FILE_H
+#define MTPS_BASE_OS_FILE_H
 
 #include <stdbool.h>
 #include <stddef.h>

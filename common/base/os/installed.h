@@ -1,6 +1,6 @@
 /* What `cmake --install` puts beside the program: example configurations and their data. */
-#ifndef MTPS_BASE_INSTALLED_H
-#define MTPS_BASE_INSTALLED_H
+#ifndef MTPS_BASE_OS_INSTALLED_H
+#define MTPS_BASE_OS_INSTALLED_H
 
 #include <stdbool.h>
 #include <stddef.h>

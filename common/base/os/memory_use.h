@@ -1,7 +1,7 @@
 /* How much memory the system has to give, and how much a process holds. root: "", or a folder
  * that holds copies of /proc and /sys (tests). */
-#ifndef MTPS_BASE_MEMORY_USE_H
-#define MTPS_BASE_MEMORY_USE_H
+#ifndef MTPS_BASE_OS_MEMORY_USE_H
+#define MTPS_BASE_OS_MEMORY_USE_H
 
 #include <stdint.h>
 

@@ -1,6 +1,6 @@
 /* Files without a name: they go when they are closed, or when the process is killed. */
-#ifndef MTPS_BASE_SCRATCH_H
-#define MTPS_BASE_SCRATCH_H
+#ifndef MTPS_BASE_OS_SCRATCH_H
+#define MTPS_BASE_OS_SCRATCH_H
 
 #include "common/base/status.h"
 

@@ -1,7 +1,7 @@
 /* Numbers for the names of temporary files in folders that many hosts and containers share:
  * process numbers repeat there. */
-#ifndef MTPS_BASE_UNIQUE_H
-#define MTPS_BASE_UNIQUE_H
+#ifndef MTPS_BASE_OS_UNIQUE_H
+#define MTPS_BASE_OS_UNIQUE_H
 
 #include <stdint.h>
 #include <sys/random.h>

@@ -1,6 +1,6 @@
 /* Seconds for people: "45 s", "12 min", "3.2 h". */
-#ifndef MTPS_BASE_DURATION_H
-#define MTPS_BASE_DURATION_H
+#ifndef MTPS_BASE_TEXT_DURATION_H
+#define MTPS_BASE_TEXT_DURATION_H
 
 enum { DURATION_SIZE = 32 };
 

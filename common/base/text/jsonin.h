@@ -12,8 +12,8 @@
  * unchecked until its end. Safe on any bytes; strict: one value, UTF-8, no comment, at most
  * JSONIN_DEPTH levels; but NaN, Infinity and -Infinity are numbers, as Python writes them.
  * Keys that stand twice are the caller's to find. */
-#ifndef MTPS_FEATURE_JSONIN_H
-#define MTPS_FEATURE_JSONIN_H
+#ifndef MTPS_BASE_TEXT_JSONIN_H
+#define MTPS_BASE_TEXT_JSONIN_H
 
 #include <stdbool.h>
 #include <stddef.h>

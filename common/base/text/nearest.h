@@ -1,6 +1,6 @@
 /* "Did you mean": the known word nearest to a misspelt one. */
-#ifndef MTPS_CONFIG_NEAREST_H
-#define MTPS_CONFIG_NEAREST_H
+#ifndef MTPS_BASE_TEXT_NEAREST_H
+#define MTPS_BASE_TEXT_NEAREST_H
 
 #include <stddef.h>
 

@@ -1,6 +1,6 @@
 /* Words of a configuration as numbers, with units; and numbers as words. */
-#ifndef MTPS_CONFIG_VALUE_H
-#define MTPS_CONFIG_VALUE_H
+#ifndef MTPS_BASE_TEXT_NUMBER_H
+#define MTPS_BASE_TEXT_NUMBER_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -15,11 +15,13 @@ struct every_cfg {
 
 /* Each gives false when the whole text is not such a value. */
 bool number_bool(const char *text, bool *out);
-bool number_count(const char *text, uint64_t *out);   /* 1024, 64k, 200M, 2G: thousands */
-bool number_real(const char *text, double *out);      /* finite, decimal */
+bool number_count(const char *text, uint64_t *out); /* 1024, 64k, 200M, 2G: thousands */
+bool number_real(const char *text, double *out);    /* finite, decimal */
 bool number_share(const char *text, double *out, bool *percent);
-bool number_seconds(const char *text, double *out);   /* 90, 90 s, 1.5 min, 2 h, 1 d, 500 ms */
-bool number_bytes(const char *text, uint64_t *out);   /* 4096, 512 MiB, 1G: powers of 1024 */
+bool number_seconds(const char *text,
+                    double *out); /* 90, 90 s, 1.5 min, 2 h, 1 d, 500 ms */
+bool number_bytes(const char *text,
+                  uint64_t *out); /* 4096, 512 MiB, 1G: powers of 1024 */
 /* One period added to *out: 2000 steps, 1 epoch, 10 min. */
 bool number_period(const char *text, struct every_cfg *out);
 

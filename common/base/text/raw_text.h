@@ -1,6 +1,6 @@
 /* Small questions about pieces of text. */
-#ifndef MTPS_DATA_RAW_TEXT_H
-#define MTPS_DATA_RAW_TEXT_H
+#ifndef MTPS_BASE_TEXT_RAW_TEXT_H
+#define MTPS_BASE_TEXT_RAW_TEXT_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* A borrowed piece of text, not ended by 0. */
-#ifndef MTPS_DATA_TEXT_H
-#define MTPS_DATA_TEXT_H
+#ifndef MTPS_BASE_TEXT_TEXT_H
+#define MTPS_BASE_TEXT_TEXT_H
 
 #include <stddef.h>
 

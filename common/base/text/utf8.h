@@ -1,6 +1,6 @@
 /* UTF-8, RFC 3629. */
-#ifndef MTPS_BASE_UTF8_H
-#define MTPS_BASE_UTF8_H
+#ifndef MTPS_BASE_TEXT_UTF8_H
+#define MTPS_BASE_TEXT_UTF8_H
 
 #include <stddef.h>
 #include <stdint.h>

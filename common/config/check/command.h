@@ -1,8 +1,8 @@
 /* A command that makes the rows of a source (`data.command`): a list of arguments, which no
  * shell reads. With {file} among them it runs once for each file of the source, and the file's
  * name takes that place; without it the command is the source. */
-#ifndef MTPS_CONFIG_COMMAND_H
-#define MTPS_CONFIG_COMMAND_H
+#ifndef MTPS_CONFIG_CHECK_COMMAND_H
+#define MTPS_CONFIG_CHECK_COMMAND_H
 
 #include "common/base/mem.h"
 #include "common/config/settings.h"

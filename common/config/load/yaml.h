@@ -1,6 +1,6 @@
 /* YAML text -> tree. The only user of libfyaml. */
-#ifndef MTPS_CONFIG_YAML_H
-#define MTPS_CONFIG_YAML_H
+#ifndef MTPS_CONFIG_LOAD_YAML_H
+#define MTPS_CONFIG_LOAD_YAML_H
 
 #include "common/config/tree/node.h"
 

@@ -1,6 +1,6 @@
 /* What the option table says, for readers: one key, all keys, a schema. */
-#ifndef MTPS_CONFIG_DOCS_H
-#define MTPS_CONFIG_DOCS_H
+#ifndef MTPS_CONFIG_PRINT_DOCS_H
+#define MTPS_CONFIG_PRINT_DOCS_H
 
 #include "common/base/status.h"
 

@@ -1,8 +1,8 @@
 /* Settings as lines "key = value", everything filled in: what is compared. Two
  * configurations that mean the same give the same lines, whatever was written
  * and whatever was left to defaults, to the outer level or to groups of names. */
-#ifndef MTPS_CONFIG_FLAT_H
-#define MTPS_CONFIG_FLAT_H
+#ifndef MTPS_CONFIG_PRINT_FLAT_H
+#define MTPS_CONFIG_PRINT_FLAT_H
 
 #include "common/config/config.h"
 

@@ -1,6 +1,6 @@
 /* Keys by the word that people know them by, wherever they stand: "epochs" is train.epochs. */
-#ifndef MTPS_CONFIG_KEY_SEARCH_H
-#define MTPS_CONFIG_KEY_SEARCH_H
+#ifndef MTPS_CONFIG_TABLE_KEY_SEARCH_H
+#define MTPS_CONFIG_TABLE_KEY_SEARCH_H
 
 #include <stddef.h>
 

@@ -1,6 +1,6 @@
 /* How rows of the option table are written; for the files of the table alone. */
-#ifndef MTPS_CONFIG_OPTION_ROWS_H
-#define MTPS_CONFIG_OPTION_ROWS_H
+#ifndef MTPS_CONFIG_TABLE_OPTION_ROWS_H
+#define MTPS_CONFIG_TABLE_OPTION_ROWS_H
 
 #include "common/config/table/options.h"
 #include "common/config/settings.h"

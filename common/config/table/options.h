@@ -2,8 +2,8 @@
  * place in struct settings, default, range, unit and help; from it come parsing,
  * --set, range errors, `config explain`, docs/configuration.md and the JSON
  * Schema. The rows are in option_table.c. */
-#ifndef MTPS_CONFIG_OPTIONS_H
-#define MTPS_CONFIG_OPTIONS_H
+#ifndef MTPS_CONFIG_TABLE_OPTIONS_H
+#define MTPS_CONFIG_TABLE_OPTIONS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,8 +1,8 @@
 /* Text in flow form -> tree, and back: JSON, and YAML's [a, b] and {key: value} with
  * plain words. For texts that programs write (defaults of the option table, headers of
  * bundles); safe on any bytes. */
-#ifndef MTPS_CONFIG_FLOW_H
-#define MTPS_CONFIG_FLOW_H
+#ifndef MTPS_CONFIG_TREE_FLOW_H
+#define MTPS_CONFIG_TREE_FLOW_H
 
 #include "common/base/containers/buffer.h"
 #include "common/config/tree/node.h"

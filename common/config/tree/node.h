@@ -1,8 +1,8 @@
 /* A configuration text as a tree of plain data: scalars, lists and mappings,
  * each with the place where it was written. Mappings keep the written order.
  * All memory belongs to an arena; nothing is freed alone. */
-#ifndef MTPS_CONFIG_NODE_H
-#define MTPS_CONFIG_NODE_H
+#ifndef MTPS_CONFIG_TREE_NODE_H
+#define MTPS_CONFIG_TREE_NODE_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* One written value -> one field of struct settings, by its row of the table. */
-#ifndef MTPS_CONFIG_READ_H
-#define MTPS_CONFIG_READ_H
+#ifndef MTPS_CONFIG_TREE_READ_H
+#define MTPS_CONFIG_TREE_READ_H
 
 #include "common/config/config.h"
 

@@ -4,8 +4,8 @@
  *
  * A row of the result depends on its row of a and on b alone, in one sequence of sums, not on
  * the number of rows. That sequence differs between AMX, AVX-512 BF16 and the rest. */
-#ifndef MTPS_MATH_BF16_H
-#define MTPS_MATH_BF16_H
+#ifndef MTPS_MATH_BF16_BF16_H
+#define MTPS_MATH_BF16_BF16_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* Inner loops of bf16_gemm, once per instruction set. */
-#ifndef MTPS_MATH_BF16_KERNELS_H
-#define MTPS_MATH_BF16_KERNELS_H
+#ifndef MTPS_MATH_BF16_BF16_KERNELS_H
+#define MTPS_MATH_BF16_BF16_KERNELS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* The product of inference: a matrix kernel whose outputs do not depend on their
  * neighbours, which BLAS does not promise. */
-#ifndef MTPS_MATH_CHAIN_H
-#define MTPS_MATH_CHAIN_H
+#ifndef MTPS_MATH_CHAIN_CHAIN_H
+#define MTPS_MATH_CHAIN_CHAIN_H
 
 #include <stdbool.h>
 #include <stddef.h>

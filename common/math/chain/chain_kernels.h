@@ -1,6 +1,6 @@
 /* Inner loops of chain_gemm, once per instruction set. */
-#ifndef MTPS_MATH_CHAIN_KERNELS_H
-#define MTPS_MATH_CHAIN_KERNELS_H
+#ifndef MTPS_MATH_CHAIN_CHAIN_KERNELS_H
+#define MTPS_MATH_CHAIN_CHAIN_KERNELS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* The few BLAS calls we use, row-major, one BLAS thread per call. blas.c is the
  * only file that includes cblas.h. */
-#ifndef MTPS_MATH_BLAS_H
-#define MTPS_MATH_BLAS_H
+#ifndef MTPS_MATH_GEMM_BLAS_H
+#define MTPS_MATH_GEMM_BLAS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -5,8 +5,8 @@
  * and clears c in every call, which costs a fifth of the time at the sizes of a layer. So
  * gemm_kernel.h computes the product where a test at the first call finds that it gives
  * the bits of the installed BLAS. */
-#ifndef MTPS_MATH_GEMM_H
-#define MTPS_MATH_GEMM_H
+#ifndef MTPS_MATH_GEMM_GEMM_H
+#define MTPS_MATH_GEMM_GEMM_H
 
 #include <stdbool.h>
 #include <stddef.h>

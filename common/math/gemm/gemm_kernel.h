@@ -1,7 +1,7 @@
 /* The kernels behind gemm.h, and what they share. Each sums in the order that OpenBLAS has
  * on some processors, so that a model has the same bits with either. */
-#ifndef MTPS_MATH_GEMM_KERNEL_H
-#define MTPS_MATH_GEMM_KERNEL_H
+#ifndef MTPS_MATH_GEMM_GEMM_KERNEL_H
+#define MTPS_MATH_GEMM_GEMM_KERNEL_H
 
 #include "common/math/gemm/gemm.h"
 

@@ -1,8 +1,8 @@
 /* Sums of a product that pass over the zeros of a, for gemm_avx2.c. A relu leaves half of
  * its outputs zero or more, and so of their gradients. A zero changes no chain of fused
  * multiply-adds while b is finite: the sums are those of all terms. */
-#ifndef MTPS_MATH_GEMM_ZEROS_H
-#define MTPS_MATH_GEMM_ZEROS_H
+#ifndef MTPS_MATH_GEMM_GEMM_ZEROS_H
+#define MTPS_MATH_GEMM_GEMM_ZEROS_H
 
 #include <stdint.h>
 

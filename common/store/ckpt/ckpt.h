@@ -14,8 +14,8 @@
  *
  * No HDF5 file is opened before the manifest's own SHA-256 holds and all sizes agree with it. Its
  * SHA-256 is compared first, too, unless its rows are checked as they are read (ckpt_sum_rows). */
-#ifndef MTPS_STORE_CKPT_H
-#define MTPS_STORE_CKPT_H
+#ifndef MTPS_STORE_CKPT_CKPT_H
+#define MTPS_STORE_CKPT_CKPT_H
 
 #include "common/base/dtype.h"
 #include "common/base/partition.h"

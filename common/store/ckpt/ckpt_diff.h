@@ -1,6 +1,6 @@
 /* What changed in the rows of a table from one checkpoint to another. */
-#ifndef MTPS_STORE_CKPT_DIFF_H
-#define MTPS_STORE_CKPT_DIFF_H
+#ifndef MTPS_STORE_CKPT_CKPT_DIFF_H
+#define MTPS_STORE_CKPT_CKPT_DIFF_H
 
 #include "common/store/ckpt/ckpt.h"
 

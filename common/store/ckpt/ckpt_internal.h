@@ -4,8 +4,8 @@
  *                            of an incremental one also table/NAME/removed
  * dense.h5                   tensor/NAME, slot/SLOT/NAME
  * train_state.h5             state/NAME */
-#ifndef MTPS_STORE_CKPT_INTERNAL_H
-#define MTPS_STORE_CKPT_INTERNAL_H
+#ifndef MTPS_STORE_CKPT_CKPT_INTERNAL_H
+#define MTPS_STORE_CKPT_CKPT_INTERNAL_H
 
 #include "common/store/h5/h5.h"
 #include "common/store/ckpt/manifest.h"

@@ -1,6 +1,6 @@
 /* A checkpoint written once more, as a full one. */
-#ifndef MTPS_STORE_CKPT_MERGE_H
-#define MTPS_STORE_CKPT_MERGE_H
+#ifndef MTPS_STORE_CKPT_CKPT_MERGE_H
+#define MTPS_STORE_CKPT_CKPT_MERGE_H
 
 #include "common/store/ckpt/ckpt.h"
 

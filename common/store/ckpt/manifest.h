@@ -2,8 +2,8 @@
  * Internal to common/store. The text ends with a line of its own SHA-256 over
  * everything before that line, so that any changed byte is noticed before the
  * JSON is looked at. docs/checkpoint-format.md lists the fields. */
-#ifndef MTPS_STORE_MANIFEST_H
-#define MTPS_STORE_MANIFEST_H
+#ifndef MTPS_STORE_CKPT_MANIFEST_H
+#define MTPS_STORE_CKPT_MANIFEST_H
 
 #include "common/base/mem.h"
 #include "common/store/ckpt/ckpt.h"

@@ -1,7 +1,7 @@
 /* Files whose SHA-256 this process has compared, so that each is read once for it. Internal to
  * common/store. Thread-safe. */
-#ifndef MTPS_STORE_KNOWN_H
-#define MTPS_STORE_KNOWN_H
+#ifndef MTPS_STORE_CKPT_VERIFIED_FILES_H
+#define MTPS_STORE_CKPT_VERIFIED_FILES_H
 
 #include <stdbool.h>
 #include <sys/stat.h>

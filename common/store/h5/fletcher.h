@@ -1,7 +1,7 @@
 /* Fletcher32 as HDF5 stores it behind a chunk. The library computes it one word at a time,
  * under its lock; this one uses vector instructions. Internal to common/store. */
-#ifndef MTPS_STORE_FLETCHER_H
-#define MTPS_STORE_FLETCHER_H
+#ifndef MTPS_STORE_H5_FLETCHER_H
+#define MTPS_STORE_H5_FLETCHER_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -8,8 +8,8 @@
  * accepted, with extents checked before anything is allocated.
  *
  * Thread rule: one lock inside; any thread may call. */
-#ifndef MTPS_STORE_H5_H
-#define MTPS_STORE_H5_H
+#ifndef MTPS_STORE_H5_H5_H
+#define MTPS_STORE_H5_H5_H
 
 #include <stdbool.h>
 #include <stddef.h>

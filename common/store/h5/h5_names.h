@@ -1,7 +1,7 @@
 /* Names inside an HDF5 file: what a usable one is, and lists of them. Internal
  * to common/store. */
-#ifndef MTPS_STORE_H5_NAMES_H
-#define MTPS_STORE_H5_NAMES_H
+#ifndef MTPS_STORE_H5_H5_NAMES_H
+#define MTPS_STORE_H5_H5_NAMES_H
 
 #include <stdbool.h>
 #include <stddef.h>

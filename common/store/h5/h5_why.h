@@ -1,6 +1,6 @@
 /* Why a call of the HDF5 library failed: from its stack of errors to one cause. */
-#ifndef MTPS_STORE_H5_WHY_H
-#define MTPS_STORE_H5_WHY_H
+#ifndef MTPS_STORE_H5_H5_WHY_H
+#define MTPS_STORE_H5_H5_WHY_H
 
 #include <stddef.h>
 

@@ -7,8 +7,8 @@
  *
  * A parsed expression is read-only and may be evaluated by any thread, each
  * with its own scratch. */
-#ifndef MTPS_DATA_EXPR_H
-#define MTPS_DATA_EXPR_H
+#ifndef MTPS_DATA_FEATURE_EXPR_EXPR_H
+#define MTPS_DATA_FEATURE_EXPR_EXPR_H
 
 #include <stdbool.h>
 #include <stdint.h>

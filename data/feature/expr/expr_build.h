@@ -4,8 +4,8 @@
  * Whether a column is read as number or string follows from its use, which may
  * stand behind it: `a == b and a > 3`. So every part has a type variable; uses
  * bind variables to a type or to each other. */
-#ifndef MTPS_DATA_EXPR_BUILD_H
-#define MTPS_DATA_EXPR_BUILD_H
+#ifndef MTPS_DATA_FEATURE_EXPR_EXPR_BUILD_H
+#define MTPS_DATA_FEATURE_EXPR_EXPR_BUILD_H
 
 #include "data/feature/expr/expr_code.h"
 

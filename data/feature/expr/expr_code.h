@@ -4,8 +4,8 @@
  *   duration_ms > 0 and tab in [1, 2]
  *     COLUMN 0 | CONST 0 | GREATER | TEST_AND -> end | COLUMN 1 | IN list 0 | AND | end
  */
-#ifndef MTPS_DATA_EXPR_CODE_H
-#define MTPS_DATA_EXPR_CODE_H
+#ifndef MTPS_DATA_FEATURE_EXPR_EXPR_CODE_H
+#define MTPS_DATA_FEATURE_EXPR_EXPR_CODE_H
 
 #include "common/base/mem.h"
 #include "data/feature/expr/expr.h"

@@ -1,6 +1,6 @@
 /* The words of an expression. Inside data/expr_*.c only. */
-#ifndef MTPS_DATA_EXPR_LEX_H
-#define MTPS_DATA_EXPR_LEX_H
+#ifndef MTPS_DATA_FEATURE_EXPR_EXPR_LEX_H
+#define MTPS_DATA_FEATURE_EXPR_EXPR_LEX_H
 
 #include "common/base/mem.h"
 #include "data/feature/expr/expr.h"

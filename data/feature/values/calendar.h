@@ -1,7 +1,7 @@
 /* Days of the proleptic Gregorian calendar, counted from 1970-01-01 in eras of 400 years
  * that begin on March 1st. */
-#ifndef MTPS_FEATURE_CALENDAR_H
-#define MTPS_FEATURE_CALENDAR_H
+#ifndef MTPS_DATA_FEATURE_VALUES_CALENDAR_H
+#define MTPS_DATA_FEATURE_VALUES_CALENDAR_H
 
 #include <stdbool.h>
 #include <stdint.h>

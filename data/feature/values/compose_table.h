@@ -1,8 +1,8 @@
 /* Letters with a mark and the characters that both are together: the canonical compositions of
  * Unicode 15 with marks from U+0300 to U+036F, U+3099 and U+309A. In order of mark, then letter.
  * Inside values_compose.c only. */
-#ifndef MTPS_FEATURE_COMPOSE_TABLE_H
-#define MTPS_FEATURE_COMPOSE_TABLE_H
+#ifndef MTPS_DATA_FEATURE_VALUES_COMPOSE_TABLE_H
+#define MTPS_DATA_FEATURE_VALUES_COMPOSE_TABLE_H
 
 #include <stdint.h>
 

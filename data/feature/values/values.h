@@ -20,8 +20,8 @@
  * name.
  *
  * No memory is taken; any thread. */
-#ifndef MTPS_FEATURE_VALUES_H
-#define MTPS_FEATURE_VALUES_H
+#ifndef MTPS_DATA_FEATURE_VALUES_VALUES_H
+#define MTPS_DATA_FEATURE_VALUES_VALUES_H
 
 #include <stdbool.h>
 #include <stddef.h>

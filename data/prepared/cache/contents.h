@@ -2,8 +2,8 @@
  * A file is the one that was read when its path, size, time (to the second) and a sample of its
  * bytes are the same. Hosts may see different times of one file: each of the last few counts.
  * Inodes, device numbers and times of changed names or rights do not. */
-#ifndef MTPS_DATA_CONTENTS_H
-#define MTPS_DATA_CONTENTS_H
+#ifndef MTPS_DATA_PREPARED_CACHE_CONTENTS_H
+#define MTPS_DATA_PREPARED_CACHE_CONTENTS_H
 
 #include <stdbool.h>
 #include <sys/stat.h>

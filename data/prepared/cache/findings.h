@@ -1,8 +1,8 @@
 /* What reading a whole prepared file has told, kept beside it, so that the next job and the other
  * workers of this one need not read it for that again. A help alone: whoever finds nothing works
  * it out, with the same result, and a folder that cannot be written is no failure. */
-#ifndef MTPS_DATA_FINDINGS_H
-#define MTPS_DATA_FINDINGS_H
+#ifndef MTPS_DATA_PREPARED_CACHE_FINDINGS_H
+#define MTPS_DATA_PREPARED_CACHE_FINDINGS_H
 
 #include "common/base/dtype.h"
 #include "data/prepared/file/prepare_file.h"

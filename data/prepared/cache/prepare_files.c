@@ -13,7 +13,7 @@ static enum status check_files(const struct prep *p, struct error *err)
 {
     const struct inputs *in = p->inputs;
     const char *const *paths;
-    bool same = raw_pieces_files(p->pieces, &paths) == in->n_main;
+    bool same = raw_chunks_files(p->pieces, &paths) == in->n_main;
     for (size_t i = 0; same && i < in->n_main; i++)
         same = !strcmp(paths[i], in->v[i].path);
     if (same) return ST_OK;
@@ -28,8 +28,8 @@ enum status files_begin(struct prep *p, struct error *err)
     if (!p->files)
         return mem_error(err, "files of rows", p->inputs->n_main * sizeof *p->files);
     for (size_t i = 0; i < p->inputs->n_main; i++) {
-        if (p->inputs->v[i].is_new) raw_pieces_hash(p->pieces, i);
-        if (p->taken) raw_pieces_leave_out(p->pieces, i, taken_pieces(p->taken, i));
+        if (p->inputs->v[i].is_new) raw_chunks_hash(p->pieces, i);
+        if (p->taken) raw_chunks_leave_out(p->pieces, i, taken_pieces(p->taken, i));
     }
     return ST_OK;
 }
@@ -66,7 +66,7 @@ enum status files_end(struct prep *p, struct error *err)
         struct input_file *f = &p->inputs->v[i];
         struct stat before;
         if (!f->is_new) continue;
-        raw_pieces_hashed(p->pieces, i, &f->hash, &f->bytes, &before);
+        raw_chunks_hashed(p->pieces, i, &f->hash, &f->bytes, &before);
         f->is_new = false;
         contents_remember(p->schema->settings->data.cache, f->path, &before, &f->hash);
     }

@@ -5,8 +5,8 @@
  *   files/numbers    [n, FILE_NUMBERS]
  *   files/shown      the first bad rows of each
  *   files/ignored    hashes of names in slot text that no feature reads */
-#ifndef MTPS_DATA_PREPARE_FILES_H
-#define MTPS_DATA_PREPARE_FILES_H
+#ifndef MTPS_DATA_PREPARED_CACHE_PREPARE_FILES_H
+#define MTPS_DATA_PREPARED_CACHE_PREPARE_FILES_H
 
 #include "data/prepared/cache/prepare_key.h"
 

@@ -75,8 +75,8 @@ static enum status contents(struct hashing *h, const char *cache, struct input_f
 static enum status look_at(struct hashing *h, const char *cache, const struct raw_form *form,
                            bool may_leave, struct input_file *f, struct error *err)
 {
-    const struct raw_made *made;
-    TRY(raw_made_find(form, f->path, &made, err));
+    const struct raw_converted *made;
+    TRY(raw_convert_find(form, f->path, &made, err));
     if (!made) return contents(h, cache, f, may_leave, err);
     f->is_made = true;
     f->hash = made->hash;
@@ -95,7 +95,7 @@ static enum status add_files(struct hashing *h, const char *cache, const struct 
     if (!v) return mem_error(err, "input files", (in->n + n) * sizeof *v);
     in->v = v;
     struct raw_form form;
-    TRY(raw_made_form(source, files, n, &form, err));
+    TRY(raw_convert_form(source, files, n, &form, err));
     for (size_t i = 0; i < n; i++) {
         struct input_file *f = &in->v[in->n++];
         *f = (struct input_file){.path = files[i]};
@@ -108,13 +108,13 @@ static enum status add_files(struct hashing *h, const char *cache, const struct 
 /* The files as they were when the table was counted. */
 static enum status add_kept(const struct join_cfg *join, struct inputs *in, struct error *err)
 {
-    struct raw_kept kept;
-    TRY(raw_kept_open(join, &kept, err));
+    struct stored_stats kept;
+    TRY(stored_stats_open(join, &kept, err));
     struct input_file *v = mem_resize(in->v, in->n + kept.n_files, sizeof *v);
     if (!v) return mem_error(err, "input files", (in->n + kept.n_files) * sizeof *v);
     in->v = v;
     for (size_t i = 0; i < kept.n_files; i++) {
-        struct raw_made made = raw_kept_file(&kept);
+        struct raw_converted made = stored_stats_file(&kept);
         v[in->n++] = (struct input_file){
             .path = made.path, .bytes = made.bytes, .hash = made.hash, .is_made = true};
     }

@@ -1,7 +1,7 @@
 /* What a prepared file is made from: what is computed (schema), from what (names, sizes and
  * contents of raw files), by which rules (versions). All of it is in its key. */
-#ifndef MTPS_DATA_PREPARE_KEY_H
-#define MTPS_DATA_PREPARE_KEY_H
+#ifndef MTPS_DATA_PREPARED_CACHE_PREPARE_KEY_H
+#define MTPS_DATA_PREPARED_CACHE_PREPARE_KEY_H
 
 #include "data/prepared/write/prepare.h"
 #include "data/raw/io/source_hash.h"

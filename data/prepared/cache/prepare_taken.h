@@ -6,8 +6,8 @@
  * One exception: a column kept for selections that holds so many texts that the earlier file has
  * numbers instead, or nothing, stays like that also when fewer rows are left. Selections see the same
  * values either way. */
-#ifndef MTPS_DATA_PREPARE_TAKEN_H
-#define MTPS_DATA_PREPARE_TAKEN_H
+#ifndef MTPS_DATA_PREPARED_CACHE_PREPARE_TAKEN_H
+#define MTPS_DATA_PREPARED_CACHE_PREPARE_TAKEN_H
 
 #include "data/prepared/cache/prepare_key.h"
 

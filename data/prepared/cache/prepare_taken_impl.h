@@ -1,6 +1,6 @@
 /* Inside prepare_taken*.c: the earlier files, and where each has the rows of a file of the source. */
-#ifndef MTPS_DATA_PREPARE_TAKEN_IMPL_H
-#define MTPS_DATA_PREPARE_TAKEN_IMPL_H
+#ifndef MTPS_DATA_PREPARED_CACHE_PREPARE_TAKEN_IMPL_H
+#define MTPS_DATA_PREPARED_CACHE_PREPARE_TAKEN_IMPL_H
 
 #include "data/prepared/read/dataset_impl.h"
 #include "data/prepared/cache/prepare_files.h"

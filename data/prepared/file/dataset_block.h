@@ -1,7 +1,7 @@
 /* A block of rows as a prepared file holds them: columns of fixed width and the
  * values of multi-valued features. */
-#ifndef MTPS_DATA_DATASET_BLOCK_H
-#define MTPS_DATA_DATASET_BLOCK_H
+#ifndef MTPS_DATA_PREPARED_FILE_DATASET_BLOCK_H
+#define MTPS_DATA_PREPARED_FILE_DATASET_BLOCK_H
 
 #include <stdbool.h>
 #include <stdint.h>

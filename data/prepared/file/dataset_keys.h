@@ -1,6 +1,6 @@
 /* Sets that number their members in order of arrival: 64-bit keys, and texts. */
-#ifndef MTPS_DATA_DATASET_KEYS_H
-#define MTPS_DATA_DATASET_KEYS_H
+#ifndef MTPS_DATA_PREPARED_FILE_DATASET_KEYS_H
+#define MTPS_DATA_PREPARED_FILE_DATASET_KEYS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* An open prepared file: head, dictionaries, kept columns, rows by block. Checked
  * when it is opened; read-only, any thread may read blocks. */
-#ifndef MTPS_DATA_PREPARE_FILE_H
-#define MTPS_DATA_PREPARE_FILE_H
+#ifndef MTPS_DATA_PREPARED_FILE_PREPARE_FILE_H
+#define MTPS_DATA_PREPARED_FILE_PREPARE_FILE_H
 
 #include "data/prepared/write/prepare.h"
 

@@ -3,8 +3,8 @@
  *
  * One pass gives all but what needs an earlier result: a deviation its mean, a transform those
  * before it, quantiles of many selected rows their count. Only these columns are read again. */
-#ifndef MTPS_DATA_FIT_COUNT_H
-#define MTPS_DATA_FIT_COUNT_H
+#ifndef MTPS_DATA_PREPARED_FIT_FIT_COUNT_H
+#define MTPS_DATA_PREPARED_FIT_FIT_COUNT_H
 
 #include "data/feature/fit_impl.h"
 #include "data/prepared/read/dataset_impl.h"

@@ -1,8 +1,8 @@
 /* Selection and statistics of the training rows, made while the prepared file is written
  * and kept beside it (findings.h). Nothing here fails: fit_compute() counts what it does not
  * find, and reports what is wrong with the rows. A NULL feed does nothing. */
-#ifndef MTPS_DATA_FIT_FEED_H
-#define MTPS_DATA_FIT_FEED_H
+#ifndef MTPS_DATA_PREPARED_FIT_FIT_FEED_H
+#define MTPS_DATA_PREPARED_FIT_FIT_FEED_H
 
 #include "data/feature/schema.h"
 #include "data/prepared/file/dataset_block.h"

@@ -1,7 +1,7 @@
 /* The most frequent keys of a one_hot feature, exactly and in bounded memory: where there
  * are too many to count at once, each pass over the rows counts a range of their hashes. */
-#ifndef MTPS_DATA_FIT_LEVELS_H
-#define MTPS_DATA_FIT_LEVELS_H
+#ifndef MTPS_DATA_PREPARED_FIT_FIT_LEVELS_H
+#define MTPS_DATA_PREPARED_FIT_FIT_LEVELS_H
 
 #include "data/prepared/file/dataset_keys.h"
 

@@ -1,7 +1,7 @@
 /* How often ids repeat in a lane's batch: rows j * N / B of the N selected rows stand for
  * one of B rows. Apart from other statistics, which do not depend on B. */
-#ifndef MTPS_DATA_FIT_SAMPLE_H
-#define MTPS_DATA_FIT_SAMPLE_H
+#ifndef MTPS_DATA_PREPARED_FIT_FIT_SAMPLE_H
+#define MTPS_DATA_PREPARED_FIT_FIT_SAMPLE_H
 
 #include "data/prepared/read/dataset_impl.h"
 

@@ -40,13 +40,13 @@ static enum status find_or_count(const struct data_cfg *data, const struct join_
                                  struct buffer *b, struct error *err)
 {
     char path[PATH_MAX + 64];
-    struct source_hash key = raw_kept_recipe(join);
-    TRY(raw_kept_put_files(join, b, err));
+    struct source_hash key = stored_stats_recipe(join);
+    TRY(stored_stats_put_files(join, b, err));
     source_hash_add(&key, b->text, b->n);
     snprintf(path, sizeof path, "%s/%016" PRIx64 "%016" PRIx64 ".lists", data->cache,
              key.a, key.b);
     if (recall(path, b)) return ST_OK;
-    TRY(raw_kept_put_rows(join, data->join_memory, b, err));
+    TRY(stored_stats_put_rows(join, data->join_memory, b, err));
     uint64_t sum = hash_bytes(b->text, b->n, CACHE_VERSION);
     buffer_add(b, (const char *)&sum, CHECKSUM);
     struct error why;
@@ -93,10 +93,10 @@ static size_t trained_as(const struct data_cfg *trained, const struct join_cfg *
 {
     const char *origin = join->source.files.at.file;
     if (origin && !strcmp(origin, "--set")) return SIZE_MAX;
-    const struct source_hash now = raw_kept_recipe(join);
+    const struct source_hash now = stored_stats_recipe(join);
     for (size_t j = 0; j < trained->n_joins; j++) {
         if (!trained->joins[j].source.items.given) continue;
-        const struct source_hash then = raw_kept_recipe(&trained->joins[j]);
+        const struct source_hash then = stored_stats_recipe(&trained->joins[j]);
         if (then.a == now.a && then.b == now.b) return j;
     }
     return SIZE_MAX;

@@ -1,8 +1,8 @@
 /* Statistics of lists as a part of the model: training counts them for its checkpoints, and scoring
  * reads them from there in place of the files. Each join with `items` has one array of bytes
  * (data/raw/join/stored_stats.h). */
-#ifndef MTPS_DATA_PREPARED_LISTS_H
-#define MTPS_DATA_PREPARED_LISTS_H
+#ifndef MTPS_DATA_PREPARED_FIT_LISTS_H
+#define MTPS_DATA_PREPARED_FIT_LISTS_H
 
 #include "common/config/settings.h"
 #include "common/store/ckpt/ckpt.h"

@@ -6,8 +6,8 @@
  *   dataset_select.c  where and valid
  *   dataset_store.c   selected rows in memory, ready for batches
  *   dataset_batch.c   a batch from rows in memory */
-#ifndef MTPS_DATA_DATASET_IMPL_H
-#define MTPS_DATA_DATASET_IMPL_H
+#ifndef MTPS_DATA_PREPARED_READ_DATASET_IMPL_H
+#define MTPS_DATA_PREPARED_READ_DATASET_IMPL_H
 
 #include "data/prepared/file/prepare_file.h"
 

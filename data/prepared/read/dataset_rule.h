@@ -1,8 +1,8 @@
 /* Expressions over the columns that a prepared file keeps: for selections, and for
  * whoever wants their value on a row. Inside data/, but for row_values in dataset.h.
  * Typed once per text, so that a row costs no parsing. */
-#ifndef MTPS_DATA_DATASET_RULE_H
-#define MTPS_DATA_DATASET_RULE_H
+#ifndef MTPS_DATA_PREPARED_READ_DATASET_RULE_H
+#define MTPS_DATA_PREPARED_READ_DATASET_RULE_H
 
 #include "data/prepared/read/dataset_impl.h"
 

@@ -1,6 +1,6 @@
 /* What the selected rows of a prepared data set hold, for people to look at. */
-#ifndef MTPS_DATA_DATASET_STATS_H
-#define MTPS_DATA_DATASET_STATS_H
+#ifndef MTPS_DATA_PREPARED_READ_DATASET_STATS_H
+#define MTPS_DATA_PREPARED_READ_DATASET_STATS_H
 
 #include "data/feature/funnel.h"
 #include "data/prepared/dataset.h"

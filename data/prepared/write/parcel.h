@@ -1,7 +1,7 @@
 /* Bytes for another process of the same build: put one after another, got in the same order.
  * After a failure (no memory, too few bytes) calls do nothing, so one check at the end will do. */
-#ifndef MTPS_DATA_PARCEL_H
-#define MTPS_DATA_PARCEL_H
+#ifndef MTPS_DATA_PREPARED_WRITE_PARCEL_H
+#define MTPS_DATA_PREPARED_WRITE_PARCEL_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -19,8 +19,8 @@
  * Raw text is read once. A table or one_hot with more keys than data.dictionary_limit, or a column with
  * too many texts to keep, changes its form between two pieces: `changed` tells from which piece
  * on it has the new one, and the second pass gives all rows the last form. */
-#ifndef MTPS_DATA_PREPARE_H
-#define MTPS_DATA_PREPARE_H
+#ifndef MTPS_DATA_PREPARED_WRITE_PREPARE_H
+#define MTPS_DATA_PREPARED_WRITE_PREPARE_H
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -142,7 +142,7 @@ enum status id_column_add(struct id_column *c, const uint64_t *keys, const float
 enum status rows_spool(const struct rows *r, const struct prep *p, uint64_t piece,
                        struct error *err) MUST_USE;
 /* Keep the texts of the row of this piece that is being added. */
-enum status rows_keep(struct rows *r, const struct prep *p, const struct raw_piece *piece,
+enum status rows_keep(struct rows *r, const struct prep *p, const struct raw_chunk *piece,
                       const struct raw_field *fields, struct error *err) MUST_USE;
 
 /* ---- what one owner decides of a row ---- */
@@ -196,7 +196,7 @@ struct prep_thread {
     struct feature_scratch *scratch;
     struct feature_keys list;
     struct part main; /* lists of features are those of parts[0] */
-    struct raw_piece piece;
+    struct raw_chunk piece;
     char *copy; /* the text as it was, when reading it again may be needed */
     size_t max_copy;
     struct rows rows;
@@ -238,7 +238,7 @@ struct prep {
     const struct list_cfg **missing;
     size_t n_columns;
     struct raw *raw; /* holds the side tables */
-    struct raw_pieces *pieces;
+    struct raw_chunks *pieces;
     struct inputs *inputs;   /* borrowed */
     struct taken *taken;     /* borrowed; NULL: all text is read */
     struct file_rows *files; /* [inputs->n_main] */
@@ -266,7 +266,7 @@ struct prep {
     struct spill skipped_at; /* struct skipped of all pieces */
     struct text_spill skipped_texts;
     struct feature_scratch *scratch; /* its notes are those of all rows so far */
-    struct raw_piece rest; /* what the last piece has left for the next one */
+    struct raw_chunk rest; /* what the last piece has left for the next one */
 
     uint64_t *max_length, *n_values; /* [M] most on a row, and in all */
     struct filled *filled;

@@ -33,7 +33,7 @@ enum status prepare_tell(const struct prepare_options *opt, double *told, uint64
 static enum status tell(struct prep *p, struct error *err)
 {
     uint64_t done, total;
-    raw_pieces_progress(p->pieces, &done, &total);
+    raw_chunks_progress(p->pieces, &done, &total);
     pthread_mutex_lock(&p->telling);
     enum status st = prepare_tell(p->opt, &p->told, done, total, p->told_rows, "reading", err);
     pthread_mutex_unlock(&p->telling);
@@ -73,7 +73,7 @@ static size_t choose_threads(const struct prep *p)
     cpu_set_t set;
     uint64_t done, total;
     size_t cores = sched_getaffinity(0, sizeof set, &set) ? 1 : (size_t)CPU_COUNT(&set);
-    raw_pieces_progress(p->pieces, &done, &total);
+    raw_chunks_progress(p->pieces, &done, &total);
     uint64_t worth = 1 + total / WORTH_A_THREAD;
     /* One more than there are cores: it works while another one waits for its turn. */
     size_t most = cores > 1 ? cores + 1 : 1;
@@ -100,7 +100,7 @@ static void close_thread(struct prep_thread *t)
     feature_scratch_destroy(t->scratch);
     mem_free(t->list.v);
     part_of_thread_close(t);
-    raw_piece_close(&t->piece);
+    raw_chunk_close(&t->piece);
     skipped_close(&t->skipped);
     mem_free(t->copy);
     rows_close(&t->rows);
@@ -129,7 +129,7 @@ enum status prepare_begin(struct prep *p, struct error *err)
     TRY(list_columns(p, err));
     TRY(raw_open(&s->settings->data, p->source, p->columns, p->missing, p->n_columns,
                  p->bad, &p->raw, err));
-    TRY(raw_pieces_open(p->source, p->opt->piece_bytes, &p->pieces, err));
+    TRY(raw_chunks_open(p->source, p->opt->piece_bytes, &p->pieces, err));
     TRY(files_begin(p, err));
     for (size_t i = 0; i < p->aux.n; i++)
         p->aux.v[i].owner = raw_column_owner(p->raw, p->aux.v[i].field);
@@ -145,7 +145,7 @@ enum status prepare_begin(struct prep *p, struct error *err)
     p->n_values = mem_zeroed(s->plan->n_multi, sizeof *p->n_values);
     p->n_threads = choose_threads(p);
     TRY(visits_create(dictionaries_places(p), p->n_threads, dictionaries_code, &p->visits, err));
-    if (p->n_threads > 1) raw_pieces_read_ahead(p->pieces, p->n_threads);
+    if (p->n_threads > 1) raw_chunks_read_ahead(p->pieces, p->n_threads);
     p->threads = mem_zeroed(p->n_threads, sizeof *p->threads);
     if (!p->max_length || !p->n_values || !p->threads)
         return mem_error(err, "threads", p->n_threads * sizeof *p->threads);
@@ -160,10 +160,10 @@ void prepare_close(struct prep *p)
     turns_destroy(p->turns);
     visits_destroy(p->visits);
     spool_destroy(p->spool);
-    raw_pieces_close(p->pieces);
+    raw_chunks_close(p->pieces);
     raw_close(p->raw);
     feature_scratch_destroy(p->scratch);
-    raw_piece_close(&p->rest);
+    raw_chunk_close(&p->rest);
     spill_close(&p->skipped_at);
     text_spill_close(&p->skipped_texts);
     parts_close(p);
@@ -304,7 +304,7 @@ static enum status read_rows(struct prep_thread *t, struct error *err)
 /* Reading changes texts in their place: doubled quotes, and what data.values asks for. */
 static enum status keep_copy(struct prep_thread *t, struct error *err)
 {
-    const struct raw_piece *piece = &t->piece;
+    const struct raw_chunk *piece = &t->piece;
     if (piece->n > t->max_copy) {
         mem_free(t->copy);
         t->max_copy = 0;
@@ -319,9 +319,9 @@ static enum status keep_copy(struct prep_thread *t, struct error *err)
 /* The piece before this one ends within a record: read all again, with that in front. */
 static enum status read_again(struct prep_thread *t, struct error *err)
 {
-    struct raw_piece *rest = &t->p->rest;
+    struct raw_chunk *rest = &t->p->rest;
     if (t->piece.n) memcpy(t->piece.bytes, t->copy, t->piece.n);
-    TRY(raw_piece_prepend(&t->piece, rest->bytes, rest->n, rest->line, err));
+    TRY(raw_chunk_prepend(&t->piece, rest->bytes, rest->n, rest->line, err));
     t->piece.first = rest->first;
     return read_rows(t, err);
 }
@@ -348,13 +348,13 @@ static void join_notes(struct prep_thread *t)
 static enum status settle(struct prep_thread *t, struct error *err)
 {
     struct prep *p = t->p;
-    struct raw_piece *piece = &t->piece;
+    struct raw_chunk *piece = &t->piece;
     if (p->rest.n) TRY(read_again(t, err));
     uint64_t line;
     size_t cut = piece->stands || p->from_worker ? 0 : raw_cut(t->raw, &line);
     p->rest.n = 0;
     if (cut) {
-        TRY(raw_piece_prepend(&p->rest, piece->bytes + piece->n - cut, cut, line, err));
+        TRY(raw_chunk_prepend(&p->rest, piece->bytes + piece->n - cut, cut, line, err));
         p->rest.first = piece->first && cut == piece->n;
     }
     if (piece->stands && p->taken)
@@ -422,7 +422,7 @@ static void work(void *arg, size_t thread)
     bool got = true;
     while (!turns_failed(p->turns)) {
         enum status st = p->from_worker ? share_file_next(p->from_worker, t, &got, &why)
-                                        : raw_pieces_next(p->pieces, &t->piece, &got, &why);
+                                        : raw_chunks_next(p->pieces, &t->piece, &got, &why);
         if (st == ST_OK && !got) return;
         if (st == ST_OK) st = do_piece(t, &why);
         if (st == ST_OK) continue;

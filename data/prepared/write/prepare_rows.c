@@ -123,7 +123,7 @@ enum status rows_reserve_all(struct rows *r, size_t more, struct error *err)
 }
 
 /* A text that stays where it is until the rows have their codes. */
-static enum status keep_text(struct rows *r, const struct raw_piece *piece, struct text t,
+static enum status keep_text(struct rows *r, const struct raw_chunk *piece, struct text t,
                              struct hashed_text *out, struct error *err)
 {
     *out = (struct hashed_text){t.s, t.n, hash_id(t.s, t.n)};
@@ -133,7 +133,7 @@ static enum status keep_text(struct rows *r, const struct raw_piece *piece, stru
     return out->s ? ST_OK : mem_error(err, "kept columns", t.n);
 }
 
-enum status rows_keep(struct rows *r, const struct prep *p, const struct raw_piece *piece,
+enum status rows_keep(struct rows *r, const struct prep *p, const struct raw_chunk *piece,
                       const struct raw_field *fields, struct error *err)
 {
     const struct part *main = &p->parts[0];

@@ -1,7 +1,7 @@
 /* Records of bytes in temporary files: all are written, in any order, then each is read once,
  * by number, which frees its space. Any thread may call. */
-#ifndef MTPS_DATA_PREPARE_SPOOL_H
-#define MTPS_DATA_PREPARE_SPOOL_H
+#ifndef MTPS_DATA_PREPARED_WRITE_PREPARE_SPOOL_H
+#define MTPS_DATA_PREPARED_WRITE_PREPARE_SPOOL_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -12,8 +12,8 @@
  *   share_lead.c    the leader: requests, answers
  *   share_help.c    another worker
  *   share_file.c    pieces of rows to the temporary file and back */
-#ifndef MTPS_DATA_SHARE_H
-#define MTPS_DATA_SHARE_H
+#ifndef MTPS_DATA_PREPARED_WRITE_SHARE_H
+#define MTPS_DATA_PREPARED_WRITE_SHARE_H
 
 #include <limits.h>
 
@@ -76,7 +76,7 @@ enum status share_file_close(struct share_file *f, enum status st,
 /* The thread's piece with its rows and bad rows. Any thread may call. */
 enum status share_file_write(struct share_file *f, struct prep_thread *t,
                              struct error *err) MUST_USE;
-/* The next one, as raw_pieces_next(). */
+/* The next one, as raw_chunks_next(). */
 enum status share_file_next(struct share_file *f, struct prep_thread *t, bool *got,
                             struct error *err) MUST_USE;
 

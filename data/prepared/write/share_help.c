@@ -22,10 +22,10 @@ static enum status take_wishes(struct help *h, struct prep *p, struct error *err
         struct share_wish wish;
         parcel_get(&h->wishes, &wish, sizeof wish);
         p->inputs->v[i].is_new = wish.hash;
-        if (wish.hash) raw_pieces_hash(p->pieces, i);
-        raw_pieces_leave_out(p->pieces, i, wish.stands);
+        if (wish.hash) raw_chunks_hash(p->pieces, i);
+        raw_chunks_leave_out(p->pieces, i, wish.stands);
     }
-    raw_pieces_range(p->pieces, &r->from, &r->to);
+    raw_chunks_range(p->pieces, &r->from, &r->to);
     return h->wishes.failed ? error_set(err, ST_PEER, "the leader's request is cut short")
                             : ST_OK;
 }

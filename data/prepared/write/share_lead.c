@@ -80,7 +80,7 @@ static enum status take_rows(struct prep *p, const struct share *s, uint64_t n_p
     void *pieces = parcel_grow(&file.pieces, bytes);
     if (!pieces) return share_file_close(&file, mem_error(err, file.path, bytes), err);
     parcel_get(r, pieces, bytes);
-    file.first = raw_pieces_pass(p->pieces, n_pieces);
+    file.first = raw_chunks_pass(p->pieces, n_pieces);
     p->from_worker = &file;
     enum status st = prepare_pieces(p, err);
     p->from_worker = NULL;
@@ -137,7 +137,7 @@ static enum status take(struct prep *p, struct share *s, struct error *err)
     struct parcel_reader r;
     struct share_answer answer;
     uint64_t before = p->rows;
-    raw_pieces_range(p->pieces, &s->request.from, &s->request.to);
+    raw_chunks_range(p->pieces, &s->request.from, &s->request.to);
     if (!s->asked) return prepare_pieces(p, err);
     TRY(hear(p, s, &r, err));
     parcel_get(&r, &answer, sizeof answer);

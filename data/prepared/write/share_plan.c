@@ -73,11 +73,11 @@ static enum status check_source(const struct source_cfg *source, bool *shared,
     size_t n;
     struct raw_form form;
     TRY(raw_expand(source, &files, &n, err));
-    enum status st = raw_made_form(source, files, n, &form, err);
+    enum status st = raw_convert_form(source, files, n, &form, err);
     for (size_t i = 0; i < n && st == ST_OK; i++) {
-        const struct raw_made *made;
-        st = raw_made_find(&form, files[i], &made, err);
-        if (made && !raw_made_is_kept(&form, files[i])) *shared = false;
+        const struct raw_converted *made;
+        st = raw_convert_find(&form, files[i], &made, err);
+        if (made && !raw_convert_is_cached(&form, files[i])) *shared = false;
     }
     mem_free(files);
     return st;
@@ -100,17 +100,17 @@ static uint64_t bytes_to_read(const struct prep *p, size_t file)
 
 /* ---- cutting ---- */
 
-static enum status scan(struct prep *p, struct raw_cuts *c, uint64_t from, uint64_t to,
+static enum status scan(struct prep *p, struct raw_offsets *c, uint64_t from, uint64_t to,
                         struct error *err)
 {
     for (; from + SCAN_BYTES < to; from += SCAN_BYTES) {
-        TRY(raw_cuts_skip(c, from, err));
+        TRY(raw_offsets_skip(c, from, err));
         TRY(prepare_tell(p->opt, &p->told, from, 0, 0, "hashing", err));
     }
-    return raw_cuts_skip(c, to, err);
+    return raw_offsets_skip(c, to, err);
 }
 
-static enum status move_to_lines(struct prep *p, struct raw_cuts *c,
+static enum status move_to_lines(struct prep *p, struct raw_offsets *c,
                                  struct raw_place *cuts, size_t n, struct error *err)
 {
     struct input_file *f = &p->inputs->v[cuts->file];
@@ -119,14 +119,14 @@ static enum status move_to_lines(struct prep *p, struct raw_cuts *c,
     TRY(look_at(f->path, &before, err));
     for (struct raw_place *cut = cuts; cut < cuts + n; cut++) {
         TRY(scan(p, c, at, cut->offset, err));
-        TRY(raw_cuts_next(c, cut, err));
+        TRY(raw_offsets_next(c, cut, err));
         at = cut->offset;
         if (at >= f->bytes) *cut = (struct raw_place){.file = cut->file + 1};
     }
     if (!f->is_new) return ST_OK;
     f->bytes = (uint64_t)before.st_size;
     TRY(scan(p, c, at, f->bytes, err));
-    f->hash = raw_cuts_hash(c);
+    f->hash = raw_offsets_hash(c);
     f->is_new = false;
     contents_remember(p->schema->settings->data.cache, f->path, &before, &f->hash);
     return ST_OK;
@@ -137,12 +137,12 @@ static enum status move_cuts(struct prep *p, uint64_t share, struct raw_place *c
                              size_t n, struct error *err)
 {
     const struct input_file *f = &p->inputs->v[cuts->file];
-    struct raw_cuts *c = NULL;
+    struct raw_offsets *c = NULL;
     if (!f->is_made && f->bytes > share / SMALL)
-        TRY(raw_cuts_open(f->path, p->source->encoding, f->is_new, &c, err));
+        TRY(raw_offsets_open(f->path, p->source->encoding, f->is_new, &c, err));
     if (c) {
         enum status st = move_to_lines(p, c, cuts, n, err);
-        raw_cuts_close(c);
+        raw_offsets_close(c);
         return st;
     }
     for (size_t i = 0; i < n; i++) {
@@ -158,7 +158,7 @@ enum status share_plan(struct prep *p, struct raw_place *cuts, size_t *n,
     size_t n_files = p->inputs->n_main;
     uint64_t total = 0, before = 0;
     for (size_t i = 0; i < n_files; i++) total += bytes_to_read(p, i);
-    uint64_t worth = total / LEAST_PIECES / raw_pieces_size(p->pieces);
+    uint64_t worth = total / LEAST_PIECES / raw_chunks_size(p->pieces);
     bool shared = false;
     if (worth > 1) TRY(can_share(p, &shared, err));
     if (!shared) worth = 1;

@@ -1,7 +1,7 @@
 /* Arrays and lists of texts that grow with the data, in bounded memory: they wait in a
  * temporary file until the prepared file is written, and are read from it in parts. */
-#ifndef MTPS_DATA_SPILL_H
-#define MTPS_DATA_SPILL_H
+#ifndef MTPS_DATA_PREPARED_WRITE_SPILL_H
+#define MTPS_DATA_PREPARED_WRITE_SPILL_H
 
 #include "common/store/h5/h5.h"
 #include "common/base/text/text.h"

@@ -1,7 +1,7 @@
 /* Pieces of work that several threads do at once, with a part that each piece does in the order of
  * the pieces: what is done there comes out as if one thread had done everything. */
-#ifndef MTPS_DATA_TURNS_H
-#define MTPS_DATA_TURNS_H
+#ifndef MTPS_DATA_PREPARED_WRITE_TURNS_H
+#define MTPS_DATA_PREPARED_WRITE_TURNS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* Places that every piece of work visits, each place in the order of the pieces. Threads that wait
  * for their own piece make visits of others: one long visit does not hold all of them up. */
-#ifndef MTPS_DATA_VISITS_H
-#define MTPS_DATA_VISITS_H
+#ifndef MTPS_DATA_PREPARED_WRITE_VISITS_H
+#define MTPS_DATA_PREPARED_WRITE_VISITS_H
 
 #include <stddef.h>
 #include <stdint.h>

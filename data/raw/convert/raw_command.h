@@ -1,7 +1,7 @@
 /* A program whose standard output is read to its end. No shell is involved; its standard
  * input is a file or empty, and it inherits no open file but these. */
-#ifndef MTPS_DATA_RAW_COMMAND_H
-#define MTPS_DATA_RAW_COMMAND_H
+#ifndef MTPS_DATA_RAW_CONVERT_RAW_COMMAND_H
+#define MTPS_DATA_RAW_CONVERT_RAW_COMMAND_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -31,7 +31,7 @@ enum kind { AS_IS, OF_COMMAND, OF_PARQUET, OF_STREAM, OF_ITEMS };
 struct made {
     struct made *next;
     struct source_hash key; /* of this process: what it was made from */
-    struct raw_made text;
+    struct raw_converted text;
     char path[PATH_MAX + 64];
 };
 
@@ -75,8 +75,8 @@ static bool is_empty(const char *file)
     return stat(file, &s) == 0 && s.st_size == 0;
 }
 
-enum status raw_made_form(const struct source_cfg *source, const char *const *files,
-                          size_t n, struct raw_form *out, struct error *err)
+enum status raw_convert_form(const struct source_cfg *source, const char *const *files,
+                             size_t n, struct raw_form *out, struct error *err)
 {
     size_t first = 0;
     while (first + 1 < n && is_empty(files[first])) first++;
@@ -233,7 +233,7 @@ static enum status run_command(const struct source_cfg *source, const char *file
 }
 
 static enum status fill(const struct source_cfg *source, enum kind kind, const char *file,
-                        int fd, struct raw_made *out, struct error *err)
+                        int fd, struct raw_converted *out, struct error *err)
 {
     struct source_pack *pack;
     TRY(source_pack_open(fd, &pack, err));
@@ -356,7 +356,7 @@ static struct made *look_up(const struct source_cfg *source, enum kind kind,
 }
 
 static enum status find_or_make(const struct source_cfg *source, enum kind kind,
-                                const char *file, const struct raw_made **out,
+                                const char *file, const struct raw_converted **out,
                                 struct error *err)
 {
     struct source_hash key;
@@ -378,8 +378,8 @@ static enum status find_or_make(const struct source_cfg *source, enum kind kind,
     return ST_OK;
 }
 
-enum status raw_made_find(const struct raw_form *form, const char *file,
-                          const struct raw_made **out, struct error *err)
+enum status raw_convert_find(const struct raw_form *form, const char *file,
+                             const struct raw_converted **out, struct error *err)
 {
     const struct source_cfg *source = form->rows;
     enum kind kind = kind_of(source, file);
@@ -397,16 +397,16 @@ enum status raw_made_find(const struct raw_form *form, const char *file,
     return st;
 }
 
-enum status raw_made_path(const struct raw_form *form, const char *file,
-                          const char **path, struct error *err)
+enum status raw_convert_path(const struct raw_form *form, const char *file,
+                             const char **path, struct error *err)
 {
-    const struct raw_made *made;
-    TRY(raw_made_find(form, file, &made, err));
+    const struct raw_converted *made;
+    TRY(raw_convert_find(form, file, &made, err));
     *path = made ? made->path : file;
     return ST_OK;
 }
 
-bool raw_made_is_kept(const struct raw_form *form, const char *file)
+bool raw_convert_is_cached(const struct raw_form *form, const char *file)
 {
     const struct source_cfg *source = form->rows;
     struct source_hash key;
@@ -415,7 +415,7 @@ bool raw_made_is_kept(const struct raw_form *form, const char *file)
            keep_key(source, kind, file, &key);
 }
 
-uint64_t raw_made_bytes(const struct source_cfg *source, const char *file)
+uint64_t raw_convert_bytes(const struct source_cfg *source, const char *file)
 {
     struct source_hash key;
     struct stat s;

@@ -20,24 +20,24 @@ static enum status make_part(const struct raw_form *form, const char *const *fil
 {
     for (size_t i = 0; i < n; i++) {
         struct stat s;
-        const struct raw_made *made;
+        const struct raw_converted *made;
         size_t whose = least(bytes, n_parts);
         bytes[whose] += 1 + (stat(files[i], &s) ? 0 : (uint64_t)s.st_size);
-        if (whose == part && raw_made_is_kept(form, files[i]))
-            TRY(raw_made_find(form, files[i], &made, err));
+        if (whose == part && raw_convert_is_cached(form, files[i]))
+            TRY(raw_convert_find(form, files[i], &made, err));
     }
     return ST_OK;
 }
 
-enum status raw_made_share(const struct source_cfg *source, size_t part, size_t n_parts,
-                           struct error *err)
+enum status raw_convert_part(const struct source_cfg *source, size_t part, size_t n_parts,
+                             struct error *err)
 {
     const char **files;
     size_t n;
     struct raw_form form;
     TRY(raw_expand(source, &files, &n, err));
     uint64_t *bytes = mem_zeroed(n_parts, sizeof *bytes);
-    enum status st = bytes ? raw_made_form(source, files, n, &form, err)
+    enum status st = bytes ? raw_convert_form(source, files, n, &form, err)
                            : mem_error(err, "parts of files", n_parts * sizeof *bytes);
     if (st == ST_OK) st = make_part(&form, files, n, part, bytes, n_parts, err);
     mem_free(bytes);

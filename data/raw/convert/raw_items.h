@@ -7,8 +7,8 @@
  *                            7,c,0
  *
  * Lists that `items` names are left out. Text of csv with a header line, quoted as RFC 4180 says. */
-#ifndef MTPS_DATA_RAW_ITEMS_H
-#define MTPS_DATA_RAW_ITEMS_H
+#ifndef MTPS_DATA_RAW_CONVERT_RAW_ITEMS_H
+#define MTPS_DATA_RAW_CONVERT_RAW_ITEMS_H
 
 #include "common/config/settings.h"
 #include "data/raw/io/source_hash.h"

@@ -1,7 +1,7 @@
 /* Rows of a Parquet file as JSON Lines, by a program that can read it: python3 (or what
  * MTPS_PYTHON names) with pyarrow or duckdb, or the program duckdb. All write the same text. */
-#ifndef MTPS_DATA_RAW_PARQUET_H
-#define MTPS_DATA_RAW_PARQUET_H
+#ifndef MTPS_DATA_RAW_CONVERT_RAW_PARQUET_H
+#define MTPS_DATA_RAW_CONVERT_RAW_PARQUET_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* The wanted columns of a row whose values carry their names: a text each, as a csv cell would
  * hold it. What readers of such rows share (raw_json.c, raw_sparse.c). */
-#ifndef MTPS_DATA_RAW_CELLS_H
-#define MTPS_DATA_RAW_CELLS_H
+#ifndef MTPS_DATA_RAW_FORMAT_RAW_CELLS_H
+#define MTPS_DATA_RAW_FORMAT_RAW_CELLS_H
 
 #include "data/raw/raw_reader.h"
 

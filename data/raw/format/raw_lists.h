@@ -1,8 +1,8 @@
 /* JSON arrays as cells of csv, for `values: as_written`: the items with the feature's `split`
  * between them, since it alone cuts a text there. With normalized the array's own text is a list.
  * Inside raw_json.c only. */
-#ifndef MTPS_DATA_RAW_LISTS_H
-#define MTPS_DATA_RAW_LISTS_H
+#ifndef MTPS_DATA_RAW_FORMAT_RAW_LISTS_H
+#define MTPS_DATA_RAW_FORMAT_RAW_LISTS_H
 
 #include "common/base/text/jsonin.h"
 #include "data/raw/raw_names.h"

@@ -8,8 +8,8 @@
  *
  * A quoted cell may hold line ends: when the record ends inside quotes the caller
  * appends the next line and goes on with raw_split_more(). */
-#ifndef MTPS_DATA_RAW_SPLIT_H
-#define MTPS_DATA_RAW_SPLIT_H
+#ifndef MTPS_DATA_RAW_FORMAT_RAW_SPLIT_H
+#define MTPS_DATA_RAW_FORMAT_RAW_SPLIT_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,8 +1,8 @@
 /* The CRC-32 and length at the end of a gzip file, which libarchive reads over: without
  * them a damaged byte may change values and nobody notices. One for one pass over a file.
  * Of a file of several streams nothing is concluded: libarchive does not say where one ends. */
-#ifndef MTPS_DATA_GZIP_CHECK_H
-#define MTPS_DATA_GZIP_CHECK_H
+#ifndef MTPS_DATA_RAW_IO_GZIP_CHECK_H
+#define MTPS_DATA_RAW_IO_GZIP_CHECK_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* Text written to a file as it comes, compressed (zstd), and its hash as that of the same text in
  * a plain file. Not thread-safe. */
-#ifndef MTPS_DATA_SOURCE_PACK_H
-#define MTPS_DATA_SOURCE_PACK_H
+#ifndef MTPS_DATA_RAW_IO_SOURCE_COMPRESS_H
+#define MTPS_DATA_RAW_IO_SOURCE_COMPRESS_H
 
 #include "common/base/status.h"
 #include "data/raw/io/source_hash.h"

@@ -1,8 +1,8 @@
 /* Text in another encoding to UTF-8, as it is read. Bytes that are no text of the
  * encoding become the byte ff, which no UTF-8 has: the row's reader finds it. Not
  * thread-safe. */
-#ifndef MTPS_RAW_SOURCE_DECODE_H
-#define MTPS_RAW_SOURCE_DECODE_H
+#ifndef MTPS_DATA_RAW_IO_SOURCE_DECODE_H
+#define MTPS_DATA_RAW_IO_SOURCE_DECODE_H
 
 #include <stdbool.h>
 #include <stddef.h>

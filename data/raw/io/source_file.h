@@ -2,8 +2,8 @@
  * its name, and as UTF-8. A byte order mark at the start is left out; that of UTF-16 decides
  * the encoding.
  * Not thread-safe. */
-#ifndef MTPS_DATA_SOURCE_FILE_H
-#define MTPS_DATA_SOURCE_FILE_H
+#ifndef MTPS_DATA_RAW_IO_SOURCE_FILE_H
+#define MTPS_DATA_RAW_IO_SOURCE_FILE_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* Two independent 64-bit hashes of everything added, in order and in the same pieces. */
-#ifndef MTPS_DATA_SOURCE_HASH_H
-#define MTPS_DATA_SOURCE_HASH_H
+#ifndef MTPS_DATA_RAW_IO_SOURCE_HASH_H
+#define MTPS_DATA_RAW_IO_SOURCE_HASH_H
 
 #include <stdbool.h>
 #include <stddef.h>

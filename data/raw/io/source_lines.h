@@ -5,8 +5,8 @@
  * A record starts as one line and may be extended by the lines after it (a
  * quoted field may hold line ends), or cut back to its first line. Memory is
  * bounded: longer records are refused. Not thread-safe. */
-#ifndef MTPS_DATA_SOURCE_LINES_H
-#define MTPS_DATA_SOURCE_LINES_H
+#ifndef MTPS_DATA_RAW_IO_SOURCE_LINES_H
+#define MTPS_DATA_RAW_IO_SOURCE_LINES_H
 
 #include <stdbool.h>
 #include <stddef.h>

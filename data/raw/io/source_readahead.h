@@ -1,7 +1,7 @@
 /* A file that a thread of its own reads and unpacks before its text is asked for, at most 4 MiB
  * of it. */
-#ifndef MTPS_DATA_SOURCE_AHEAD_H
-#define MTPS_DATA_SOURCE_AHEAD_H
+#ifndef MTPS_DATA_RAW_IO_SOURCE_READAHEAD_H
+#define MTPS_DATA_RAW_IO_SOURCE_READAHEAD_H
 
 #include "data/raw/io/source_file.h"
 

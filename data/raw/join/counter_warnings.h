@@ -1,7 +1,7 @@
 /* Warnings in the log of counters (raw_counters.h) that are valid and probably not meant. They
  * concern those that the schema reads. */
-#ifndef MTPS_DATA_COUNTER_WARNINGS_H
-#define MTPS_DATA_COUNTER_WARNINGS_H
+#ifndef MTPS_DATA_RAW_JOIN_COUNTER_WARNINGS_H
+#define MTPS_DATA_RAW_JOIN_COUNTER_WARNINGS_H
 
 #include "data/feature/schema.h"
 

@@ -10,7 +10,7 @@
 
 enum { NUMBER_TEXT = 48, FIRST_KEYS = 1024 };
 
-struct raw_tally {
+struct list_stats {
     const struct source_cfg *source;
     const char *const *names;
     size_t n;
@@ -23,7 +23,7 @@ struct raw_tally {
     struct raw_field *fields;
 };
 
-void raw_tally_destroy(struct raw_tally *t)
+void list_stats_destroy(struct list_stats *t)
 {
     if (!t) return;
     raw_names_close(&t->keys);
@@ -35,7 +35,7 @@ void raw_tally_destroy(struct raw_tally *t)
     mem_free(t);
 }
 
-static enum status allocate(struct raw_tally *t, struct error *err)
+static enum status allocate(struct list_stats *t, struct error *err)
 {
     TRY(raw_names_init(&t->keys, err));
     t->all = mem_zeroed(1 + t->n, sizeof *t->all);
@@ -48,10 +48,10 @@ static enum status allocate(struct raw_tally *t, struct error *err)
     return ST_OK;
 }
 
-enum status raw_tally_create(const struct source_cfg *source, const char *const *names,
-                             size_t n, struct raw_tally **out, struct error *err)
+enum status list_stats_create(const struct source_cfg *source, const char *const *names,
+                              size_t n, struct list_stats **out, struct error *err)
 {
-    struct raw_tally *t = mem_zeroed(1, sizeof *t);
+    struct list_stats *t = mem_zeroed(1, sizeof *t);
     if (!t) return mem_error(err, "side table", sizeof *t);
     t->source = source;
     t->names = names;
@@ -60,11 +60,11 @@ enum status raw_tally_create(const struct source_cfg *source, const char *const 
     if (st == ST_OK)
         *out = t;
     else
-        raw_tally_destroy(t);
+        list_stats_destroy(t);
     return st;
 }
 
-static enum status grow(struct raw_tally *t, struct error *err)
+static enum status grow(struct list_stats *t, struct error *err)
 {
     size_t max = t->capacity ? 2 * t->capacity : FIRST_KEYS, width = 1 + t->n;
     uint64_t *rows = mem_resize(t->rows, max * width, sizeof *rows);
@@ -75,8 +75,8 @@ static enum status grow(struct raw_tally *t, struct error *err)
     return ST_OK;
 }
 
-enum status raw_tally_add(struct raw_tally *t, const struct raw_field *fields,
-                          struct error *err)
+enum status list_stats_add(struct list_stats *t, const struct raw_field *fields,
+                           struct error *err)
 {
     char buf[VALUES_ID];
     size_t key;
@@ -94,12 +94,12 @@ enum status raw_tally_add(struct raw_tally *t, const struct raw_field *fields,
     return ST_OK;
 }
 
-size_t raw_tally_rows(const struct raw_tally *t)
+size_t list_stats_rows(const struct list_stats *t)
 {
     return t->keys.n;
 }
 
-const struct raw_field *raw_tally_row(struct raw_tally *t, size_t row)
+const struct raw_field *list_stats_row(struct list_stats *t, size_t row)
 {
     const struct items_cfg *items = &t->source->items;
     const uint64_t *rows = t->rows + row * (1 + t->n);

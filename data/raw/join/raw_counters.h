@@ -6,8 +6,8 @@
  * of the same moment, such as the items of one page, do not see each other. A file named twice
  * counts once. A row without a time, or without one of the values, has no counter and is none to
  * others. One whose time cannot be read is a bad row, and counts for no counter. */
-#ifndef MTPS_DATA_RAW_COUNTERS_H
-#define MTPS_DATA_RAW_COUNTERS_H
+#ifndef MTPS_DATA_RAW_JOIN_RAW_COUNTERS_H
+#define MTPS_DATA_RAW_JOIN_RAW_COUNTERS_H
 
 #include "data/raw/raw.h"
 

@@ -114,7 +114,7 @@ struct loader {
     const struct raw_join_spec *spec;
     struct bad_rows *bad;
     struct raw_reader *reader; /* NULL: the table is a kept one */
-    struct raw_tally *tally; /* rows with the same key are one; NULL: they are an error */
+    struct list_stats *tally; /* rows with the same key are one; NULL: they are an error */
     const char **names; /* [n] */
     const struct list_cfg **missing;
     size_t n;
@@ -290,10 +290,10 @@ static enum status load(struct loader *l, struct error *err)
         TRY(is_wanted(l, fields, &wanted, err));
         /* A row without a key can never be asked for. */
         if (!wanted || !fields[0].n) continue;
-        TRY(l->tally ? raw_tally_add(l->tally, fields, err) : add_row(l, fields, err));
+        TRY(l->tally ? list_stats_add(l->tally, fields, err) : add_row(l, fields, err));
     }
-    for (size_t i = 0; l->tally && i < raw_tally_rows(l->tally); i++)
-        TRY(add_row(l, raw_tally_row(l->tally, i), err));
+    for (size_t i = 0; l->tally && i < list_stats_rows(l->tally); i++)
+        TRY(add_row(l, list_stats_row(l->tally, i), err));
     return ST_OK;
 }
 
@@ -327,7 +327,7 @@ static enum status list_columns(struct loader *l, struct error *err)
     l->n = n;
     l->names[0] = spec->cfg->key.text;
     const struct items_cfg *items = &spec->cfg->source.items;
-    if (items->given) TRY(raw_tally_create(&spec->cfg->source, spec->names, spec->n, &l->tally, err));
+    if (items->given) TRY(list_stats_create(&spec->cfg->source, spec->names, spec->n, &l->tally, err));
     for (size_t i = 0; i < spec->n; i++) {
         bool counts = items->count && !strcmp(items->count, spec->names[i]);
         l->names[1 + i] = counts ? l->names[0] : spec->names[i]; /* a row counts by its key */
@@ -352,9 +352,9 @@ static enum status read_table(struct loader *l, struct error *err)
 
 static enum status read_kept(struct loader *l, struct error *err)
 {
-    struct raw_kept kept;
+    struct stored_stats kept;
     size_t n = 1 + l->spec->n;
-    TRY(raw_kept_open(l->spec->cfg, &kept, err));
+    TRY(stored_stats_open(l->spec->cfg, &kept, err));
     l->names = mem_zeroed(n, sizeof *l->names);
     l->inputs = mem_zeroed(n, sizeof *l->inputs);
     struct raw_field *fields = l->names && l->inputs ? mem_zeroed(n, sizeof *fields) : NULL;
@@ -365,7 +365,7 @@ static enum status read_kept(struct loader *l, struct error *err)
     }
     enum status st = ST_OK;
     for (size_t r = 0; r < kept.n_rows && st == ST_OK; r++) {
-        raw_kept_row(&kept, l->names, n, l->inputs);
+        stored_stats_row(&kept, l->names, n, l->inputs);
         st = add_row(l, fields, err);
     }
     mem_free(fields);
@@ -375,7 +375,7 @@ static enum status read_kept(struct loader *l, struct error *err)
 static void close_loader(struct loader *l)
 {
     raw_reader_close(l->reader);
-    raw_tally_destroy(l->tally);
+    list_stats_destroy(l->tally);
     expr_destroy(l->where);
     expr_scratch_destroy(l->scratch);
     mem_free(l->inputs);

@@ -4,8 +4,8 @@
  *   base   [rows] where a row's bytes begin
  *   ends   [rows][n_cells] end of each cell from its row's base; MISSING bit
  *   slots  open addressing over the keys: row + 1 and a part of the hash */
-#ifndef MTPS_DATA_RAW_JOIN_H
-#define MTPS_DATA_RAW_JOIN_H
+#ifndef MTPS_DATA_RAW_JOIN_RAW_JOIN_H
+#define MTPS_DATA_RAW_JOIN_RAW_JOIN_H
 
 #include "data/raw/raw.h"
 

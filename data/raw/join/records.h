@@ -1,7 +1,7 @@
 /* A list of records of one size in bounded memory: what does not fit goes to a temporary file.
  * Add all, finish, then read. A list with an order is sorted in runs, which reading merges. */
-#ifndef MTPS_DATA_RECORDS_H
-#define MTPS_DATA_RECORDS_H
+#ifndef MTPS_DATA_RAW_JOIN_RECORDS_H
+#define MTPS_DATA_RAW_JOIN_RECORDS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -23,7 +23,7 @@ static const char *name_of(const struct join_cfg *join, size_t column)
     return column <= items->in.n ? items->in.key[column - 1] : items->count;
 }
 
-struct source_hash raw_kept_recipe(const struct join_cfg *join)
+struct source_hash stored_stats_recipe(const struct join_cfg *join)
 {
     const struct source_cfg *s = &join->source;
     const uint64_t numbers[] = {s->files.n, s->command.n,
@@ -57,12 +57,12 @@ static enum status put_files(const struct source_cfg *source, const char *const 
                              size_t n, struct buffer *b, struct error *err)
 {
     struct raw_form form;
-    TRY(raw_made_form(source, files, n, &form, err));
+    TRY(raw_convert_form(source, files, n, &form, err));
     buffer_printf(b, "%zu", n);
     buffer_add(b, "", 1);
     for (size_t i = 0; i < n; i++) {
-        const struct raw_made *made;
-        TRY(raw_made_find(&form, files[i], &made, err));
+        const struct raw_converted *made;
+        TRY(raw_convert_find(&form, files[i], &made, err));
         put(b, raw_text_of(files[i]));
         buffer_printf(b, "%" PRIu64 " %" PRIu64 " %" PRIu64, made->bytes, made->hash.a,
                       made->hash.b);
@@ -71,8 +71,8 @@ static enum status put_files(const struct source_cfg *source, const char *const 
     return written(b, err);
 }
 
-enum status raw_kept_put_files(const struct join_cfg *join, struct buffer *out,
-                               struct error *err)
+enum status stored_stats_put_files(const struct join_cfg *join, struct buffer *out,
+                                   struct error *err)
 {
     const char **files;
     size_t n;
@@ -102,8 +102,8 @@ static enum status put_rows(const struct raw_join_spec *spec, struct buffer *b,
     return written(b, err);
 }
 
-enum status raw_kept_put_rows(const struct join_cfg *join, uint64_t limit,
-                              struct buffer *out, struct error *err)
+enum status stored_stats_put_rows(const struct join_cfg *join, uint64_t limit,
+                                  struct buffer *out, struct error *err)
 {
     size_t width = width_of(join);
     uint64_t used = 0;
@@ -128,7 +128,7 @@ static struct text next(const char **at)
     return t;
 }
 
-static bool find_parts(const struct join_cfg *join, struct raw_kept *k)
+static bool find_parts(const struct join_cfg *join, struct stored_stats *k)
 {
     const char *at = join->kept;
     size_t n_texts = 0;
@@ -149,8 +149,8 @@ static bool find_parts(const struct join_cfg *join, struct raw_kept *k)
     return true;
 }
 
-enum status raw_kept_open(const struct join_cfg *join, struct raw_kept *out,
-                          struct error *err)
+enum status stored_stats_open(const struct join_cfg *join, struct stored_stats *out,
+                              struct error *err)
 {
     if (find_parts(join, out)) return ST_OK;
     return error_set(err, ST_DATA,
@@ -158,9 +158,9 @@ enum status raw_kept_open(const struct join_cfg *join, struct raw_kept *out,
                      join->key.text, join->source.items.of);
 }
 
-struct raw_made raw_kept_file(struct raw_kept *k)
+struct raw_converted stored_stats_file(struct stored_stats *k)
 {
-    struct raw_made made = {.path = next(&k->file).s};
+    struct raw_converted made = {.path = next(&k->file).s};
     char *at;
     made.bytes = strtoull(next(&k->file).s, &at, 10);
     made.hash.a = strtoull(at, &at, 10);
@@ -168,8 +168,8 @@ struct raw_made raw_kept_file(struct raw_kept *k)
     return made;
 }
 
-void raw_kept_row(struct raw_kept *k, const char *const *names, size_t n,
-                  struct text *cells)
+void stored_stats_row(struct stored_stats *k, const char *const *names, size_t n,
+                      struct text *cells)
 {
     const char *header = k->names;
     for (size_t c = 0; c < k->width; c++) {

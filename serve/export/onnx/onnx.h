@@ -1,6 +1,6 @@
 /* A model as an ONNX graph, for runtimes that are not ours. Inside serve/. */
-#ifndef MTPS_SERVE_ONNX_H
-#define MTPS_SERVE_ONNX_H
+#ifndef MTPS_SERVE_EXPORT_ONNX_ONNX_H
+#define MTPS_SERVE_EXPORT_ONNX_ONNX_H
 
 #include "serve/export/onnx/onnx_proto.h"
 #include "serve/infer/loaded.h"

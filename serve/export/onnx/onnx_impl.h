@@ -1,6 +1,6 @@
 /* The parts of an ONNX graph in the making. */
-#ifndef MTPS_SERVE_ONNX_IMPL_H
-#define MTPS_SERVE_ONNX_IMPL_H
+#ifndef MTPS_SERVE_EXPORT_ONNX_ONNX_IMPL_H
+#define MTPS_SERVE_EXPORT_ONNX_ONNX_IMPL_H
 
 #include "model/net.h"
 #include "serve/export/onnx/onnx.h"

@@ -3,8 +3,8 @@
  * names: what a configuration names goes through onnx_reserve before anything else, the
  * rest gets names from onnx_new, which step aside. After a failed allocation everything
  * does nothing and onnx_finish says so. Inside serve/. */
-#ifndef MTPS_SERVE_ONNX_PROTO_H
-#define MTPS_SERVE_ONNX_PROTO_H
+#ifndef MTPS_SERVE_EXPORT_ONNX_ONNX_PROTO_H
+#define MTPS_SERVE_EXPORT_ONNX_ONNX_PROTO_H
 
 #include <stdbool.h>
 #include <stddef.h>

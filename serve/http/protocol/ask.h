@@ -1,8 +1,8 @@
 /* A request for scores, decoded: rows of raw values and how the answer is to look. The
  * two forms of requests (kserve.h, rows_json.h) fill it from the bytes of a body, without
  * sockets, and write the answer. Everything lies in the request's memory or in its body. */
-#ifndef MTPS_SERVE_HTTP_ASK_H
-#define MTPS_SERVE_HTTP_ASK_H
+#ifndef MTPS_SERVE_HTTP_PROTOCOL_ASK_H
+#define MTPS_SERVE_HTTP_PROTOCOL_ASK_H
 
 #include <math.h>
 #include <stdbool.h>

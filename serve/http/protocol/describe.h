@@ -1,6 +1,6 @@
 /* Documents about models, in the two protocols' forms. */
-#ifndef MTPS_SERVE_HTTP_DESCRIBE_H
-#define MTPS_SERVE_HTTP_DESCRIBE_H
+#ifndef MTPS_SERVE_HTTP_PROTOCOL_DESCRIBE_H
+#define MTPS_SERVE_HTTP_PROTOCOL_DESCRIBE_H
 
 #include "serve/http/protocol/jsonout.h"
 #include "serve/http/models.h"

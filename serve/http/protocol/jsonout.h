@@ -1,7 +1,7 @@
 /* JSON written into a request's memory. Commas are put by the writer; after a failed
  * allocation nothing is added and `failed` stays. */
-#ifndef MTPS_SERVE_HTTP_JSONOUT_H
-#define MTPS_SERVE_HTTP_JSONOUT_H
+#ifndef MTPS_SERVE_HTTP_PROTOCOL_JSONOUT_H
+#define MTPS_SERVE_HTTP_PROTOCOL_JSONOUT_H
 
 #include <stdbool.h>
 #include <stdint.h>

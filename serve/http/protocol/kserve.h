@@ -14,8 +14,8 @@
  * integer -1, an empty text, NaN and null are padding. Integers, FP16, BF16, FP32, FP64, BOOL
  * (1 or 0) and BYTES are taken; null, NaN and infinities are missing. An input that is not
  * named is missing on all rows; a member that is null, as one that is not there. */
-#ifndef MTPS_SERVE_HTTP_KSERVE_H
-#define MTPS_SERVE_HTTP_KSERVE_H
+#ifndef MTPS_SERVE_HTTP_PROTOCOL_KSERVE_H
+#define MTPS_SERVE_HTTP_PROTOCOL_KSERVE_H
 
 #include "serve/http/protocol/ask.h"
 

@@ -1,7 +1,7 @@
 /* Names of a model's inputs and tasks, found in constant time: a request may name each of
  * thousands of inputs on each of thousands of rows. Read-only after opening. */
-#ifndef MTPS_SERVE_HTTP_NAMES_H
-#define MTPS_SERVE_HTTP_NAMES_H
+#ifndef MTPS_SERVE_HTTP_PROTOCOL_NAMES_H
+#define MTPS_SERVE_HTTP_PROTOCOL_NAMES_H
 
 #include <stdbool.h>
 #include <stdint.h>

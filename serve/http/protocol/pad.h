@@ -2,8 +2,8 @@
  * kept for the next request, so that small requests allocate nothing. What goes beyond is
  * counted in a budget that all requests share: many large ones cannot take the machine's
  * memory. A pad is used by one thread at a time. */
-#ifndef MTPS_SERVE_HTTP_PAD_H
-#define MTPS_SERVE_HTTP_PAD_H
+#ifndef MTPS_SERVE_HTTP_PROTOCOL_PAD_H
+#define MTPS_SERVE_HTTP_PROTOCOL_PAD_H
 
 #include <stdatomic.h>
 #include <stddef.h>

@@ -10,8 +10,8 @@
  * {"b64": TEXT} is a text in base64. The values of a single input may stand without its name,
  * {"instances": [7, 8]} or {"inputs": [7, 8]}; so do the scores of a single task when
  * ask.plain is set, as those of TensorFlow Serving: {"predictions": [0.25, 0.5]}. */
-#ifndef MTPS_SERVE_HTTP_ROWS_JSON_H
-#define MTPS_SERVE_HTTP_ROWS_JSON_H
+#ifndef MTPS_SERVE_HTTP_PROTOCOL_ROWS_JSON_H
+#define MTPS_SERVE_HTTP_PROTOCOL_ROWS_JSON_H
 
 #include "serve/http/protocol/ask.h"
 

@@ -1,6 +1,6 @@
 /* One tensor of a request (kserve.h): its head, and its elements one by one. */
-#ifndef MTPS_SERVE_HTTP_TENSOR_H
-#define MTPS_SERVE_HTTP_TENSOR_H
+#ifndef MTPS_SERVE_HTTP_PROTOCOL_TENSOR_H
+#define MTPS_SERVE_HTTP_PROTOCOL_TENSOR_H
 
 #include "serve/http/protocol/ask.h"
 

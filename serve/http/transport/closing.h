@@ -2,8 +2,8 @@
  * which can destroy the answer before the client reads it. So a connection whose request was
  * refused is closed for writing only; what still comes is read and dropped until the client
  * ends it, too. A thread does so for all of them, within bounds of time, bytes and number. */
-#ifndef MTPS_SERVE_HTTP_CLOSING_H
-#define MTPS_SERVE_HTTP_CLOSING_H
+#ifndef MTPS_SERVE_HTTP_TRANSPORT_CLOSING_H
+#define MTPS_SERVE_HTTP_TRANSPORT_CLOSING_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -2,8 +2,8 @@
  * A thread looks at all of them several times a second and shuts the sockets of those
  * that are over their time; their owner then sees the end of the connection. The same
  * thread wakes connections that rest. */
-#ifndef MTPS_SERVE_HTTP_DEADLINES_H
-#define MTPS_SERVE_HTTP_DEADLINES_H
+#ifndef MTPS_SERVE_HTTP_TRANSPORT_DEADLINES_H
+#define MTPS_SERVE_HTTP_TRANSPORT_DEADLINES_H
 
 #include <stdatomic.h>
 #include <stdbool.h>

@@ -2,8 +2,8 @@
  * tells the others that there are too many: before they are read, and a thousand a second at
  * most and one more for each that left, so that clients that ask again at once do not keep
  * the server busy with refusals (the rest waits to be accepted). */
-#ifndef MTPS_SERVE_HTTP_DOOR_H
-#define MTPS_SERVE_HTTP_DOOR_H
+#ifndef MTPS_SERVE_HTTP_TRANSPORT_DOOR_H
+#define MTPS_SERVE_HTTP_TRANSPORT_DOOR_H
 
 #include <stdbool.h>
 #include <sys/socket.h>

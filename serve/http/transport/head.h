@@ -1,7 +1,7 @@
 /* The head of a request: what is none, what could be read in two ways, what is too large.
  * Texts are borrowed. */
-#ifndef MTPS_SERVE_HTTP_HEAD_H
-#define MTPS_SERVE_HTTP_HEAD_H
+#ifndef MTPS_SERVE_HTTP_TRANSPORT_HEAD_H
+#define MTPS_SERVE_HTTP_TRANSPORT_HEAD_H
 
 #include <stdbool.h>
 #include <stddef.h>

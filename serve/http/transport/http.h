@@ -1,8 +1,8 @@
 /* The transport: HTTP/1.1 over TCP, by libmicrohttpd, which only http.c knows. Requests
  * are held to the limits here, before and while they are read; what they mean is the
  * service's. Connections are served by a fixed number of threads (epoll). */
-#ifndef MTPS_SERVE_HTTP_HTTP_H
-#define MTPS_SERVE_HTTP_HTTP_H
+#ifndef MTPS_SERVE_HTTP_TRANSPORT_HTTP_H
+#define MTPS_SERVE_HTTP_TRANSPORT_HTTP_H
 
 #include "serve/http/service.h"
 

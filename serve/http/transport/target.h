@@ -1,6 +1,6 @@
 /* The target of a request (RFC 9112, 3.2), to the path that addresses are compared with. */
-#ifndef MTPS_SERVE_HTTP_TARGET_H
-#define MTPS_SERVE_HTTP_TARGET_H
+#ifndef MTPS_SERVE_HTTP_TRANSPORT_TARGET_H
+#define MTPS_SERVE_HTTP_TRANSPORT_TARGET_H
 
 #include <stdbool.h>
 

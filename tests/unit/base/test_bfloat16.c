@@ -13,13 +13,13 @@
 static float value_of(uint16_t bits)
 {
     float x;
-    round16_unpack(1, &bits, &x);
+    bfloat16_to_floats(1, &bits, &x);
     return x;
 }
 
 static float rounded(float x)
 {
-    round16(1, &x);
+    bfloat16_round(1, &x);
     return x;
 }
 
@@ -40,7 +40,7 @@ static void test_every_value(void **state)
             exponent ? ldexp(128 + fraction, exponent - 134) : ldexp(fraction, -133);
         assert_true((double)x == (h & 0x8000 ? -want : want));
         assert_true(rounded(x) == x);
-        round16_pack(1, &x, &back);
+        bfloat16_pack(1, &x, &back);
         assert_int_equal(back, h);
     }
 }
@@ -68,15 +68,15 @@ static void test_sums(void **state)
         a[i] = rounded((float)i * 0.37f - 5);
         b[i] = to[i] = rounded(3 - (float)(i * i) * 0.011f);
     }
-    round16_sum(33, a, b, sum);
-    round16_add(33, a, to);
+    bfloat16_sum(33, a, b, sum);
+    bfloat16_add(33, a, to);
     for (int i = 0; i < 33; i++)
         assert_true(sum[i] == rounded(a[i] + b[i]) && to[i] == sum[i]);
     uint16_t bits[33];
     for (int i = 0; i < 33; i++) to[i] = b[i] = 1 / (a[i] *= 1.01f);
-    round16_add_both(33, a, to);
-    round16_to(33, a, bits);
-    round16_unpack(33, bits, sum);
+    bfloat16_add_both(33, a, to);
+    bfloat16_from_floats(33, a, bits);
+    bfloat16_to_floats(33, bits, sum);
     for (int i = 0; i < 33; i++)
         assert_true(sum[i] == rounded(a[i]) && to[i] == rounded(sum[i] + rounded(b[i])));
 }

@@ -1,4 +1,4 @@
-/* run_facts: what the page of a run is made from, also of damaged and long runs. */
+/* run_summary: what the page of a run is made from, also of damaged and long runs. */
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -38,7 +38,7 @@ static void a_folder_without_a_run_is_named(void **state)
     const struct tmpdir *dir = *state;
     struct error err;
     json_t *run;
-    assert_int_equal(run_facts(dir->path, &run, &err), ST_NOINPUT);
+    assert_int_equal(run_summary(dir->path, &run, &err), ST_NOINPUT);
     assert_non_null(strstr(err.text, dir->path));
     assert_non_null(strstr(err.hint, "run_dir"));
 }
@@ -60,7 +60,7 @@ static void warnings_are_counted(void **state)
     tmpdir_write(dir, "logs/rank-001.server.log",
                  "12:04:32.950 E s01 job      the disk is full\n"
                  "12:04:32.951 W s01 data     label <b>click</b> is \xe9mpty\n");
-    assert_int_equal(run_facts(dir->path, &run, &err), ST_OK);
+    assert_int_equal(run_summary(dir->path, &run, &err), ST_OK);
     const json_t *warnings = json_object_get(run, "warnings");
     assert_int_equal(json_array_size(warnings), 2);
     const json_t *first = json_array_get(warnings, 0),
@@ -83,7 +83,7 @@ static void damaged_files_are_warnings(void **state)
     tmpdir_write(dir, "result.json", "[1]");
     tmpdir_write(dir, "config.yaml", "version: [");
     tmpdir_write(dir, "metrics.jsonl", "{\"kind\":\"train\",\"step\":1}\n{\"ki");
-    assert_int_equal(run_facts(dir->path, &run, &err), ST_OK);
+    assert_int_equal(run_summary(dir->path, &run, &err), ST_OK);
     assert_true(json_is_null(json_object_get(run, "status")));
     assert_true(json_is_null(json_object_get(run, "result")));
     assert_int_equal(json_array_size(json_object_get(run, "lines")), 1);
@@ -105,7 +105,7 @@ static void long_curves_are_joined(void **state)
                                                1.0 / i, "rows_per_s", 100.0 * i));
     for (int i = 1; i <= 10; i++) sum += (2 * i - 1) * (1.0 / i);
     json_array_insert_new(lines, 4, json_pack("{s:s, s:i}", "kind", "valid", "step", 16));
-    assert_int_equal(run_facts_thin(lines, "train", 3, &err), ST_OK);
+    assert_int_equal(run_summary_thin(lines, "train", 3, &err), ST_OK);
     assert_int_equal(json_array_size(lines), 4);
     double got = 0;
     size_t i;
@@ -120,7 +120,7 @@ static void long_curves_are_joined(void **state)
     }
     assert_true(steps == 100);
     assert_true(fabs(got - sum) < 1e-9);
-    assert_int_equal(run_facts_thin(lines, "valid", 1, &err), ST_OK);
+    assert_int_equal(run_summary_thin(lines, "valid", 1, &err), ST_OK);
     assert_int_equal(json_array_size(lines), 4);
     json_decref(lines);
 }

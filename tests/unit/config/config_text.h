@@ -1,6 +1,6 @@
 /* Configurations from texts, for tests. Failures are test failures. */
-#ifndef MTPS_TESTS_CONFIG_TEXT_H
-#define MTPS_TESTS_CONFIG_TEXT_H
+#ifndef MTPS_TESTS_UNIT_CONFIG_CONFIG_TEXT_H
+#define MTPS_TESTS_UNIT_CONFIG_CONFIG_TEXT_H
 
 #include "common/config/settings.h"
 

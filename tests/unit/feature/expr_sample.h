@@ -1,6 +1,6 @@
 /* Evaluate an expression on columns given as text: for tests. */
-#ifndef MTPS_TESTS_EXPR_SAMPLE_H
-#define MTPS_TESTS_EXPR_SAMPLE_H
+#ifndef MTPS_TESTS_UNIT_FEATURE_EXPR_SAMPLE_H
+#define MTPS_TESTS_UNIT_FEATURE_EXPR_SAMPLE_H
 
 #include <stddef.h>
 

@@ -1,6 +1,6 @@
 /* Files made line by line, and what a look at them says. */
-#ifndef MTPS_TESTS_GUESS_SAMPLE_H
-#define MTPS_TESTS_GUESS_SAMPLE_H
+#ifndef MTPS_TESTS_UNIT_INIT_GUESS_SAMPLE_H
+#define MTPS_TESTS_UNIT_INIT_GUESS_SAMPLE_H
 
 #include <stdio.h>
 

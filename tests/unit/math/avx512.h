@@ -1,6 +1,6 @@
 /* The AVX-512 kernels, compiled over avx512_intrinsics.h: they run on any processor. */
-#ifndef MTPS_TESTS_AVX512_H
-#define MTPS_TESTS_AVX512_H
+#ifndef MTPS_TESTS_UNIT_MATH_AVX512_H
+#define MTPS_TESTS_UNIT_MATH_AVX512_H
 
 #include "common/math/bf16/bf16_kernels.h"
 #include "common/math/chain/chain_kernels.h"

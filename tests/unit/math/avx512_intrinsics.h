@@ -1,7 +1,7 @@
 /* The AVX-512 intrinsics of the kernels in plain C, so that their source files run in tests
  * on any processor. Include it before such a file. */
-#ifndef MTPS_TESTS_AVX512_INTRINSICS_H
-#define MTPS_TESTS_AVX512_INTRINSICS_H
+#ifndef MTPS_TESTS_UNIT_MATH_AVX512_INTRINSICS_H
+#define MTPS_TESTS_UNIT_MATH_AVX512_INTRINSICS_H
 
 #include <math.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* AMX tiles for tests on processors without them. */
-#ifndef MTPS_TESTS_BF16_TILES_H
-#define MTPS_TESTS_BF16_TILES_H
+#ifndef MTPS_TESTS_UNIT_MATH_BF16_TILES_H
+#define MTPS_TESTS_UNIT_MATH_BF16_TILES_H
 
 #include <stdbool.h>
 

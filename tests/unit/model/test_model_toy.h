@@ -16,8 +16,8 @@
  *
  * Lists have 0 to 4 items, with repeats; levels may be missing; labels may be absent
  * (NaN), row weights differ. Everything is a function of the seed. */
-#ifndef MTPS_TESTS_MODEL_TOY_H
-#define MTPS_TESTS_MODEL_TOY_H
+#ifndef MTPS_TESTS_UNIT_MODEL_TEST_MODEL_TOY_H
+#define MTPS_TESTS_UNIT_MODEL_TEST_MODEL_TOY_H
 
 #include "model/model.h"
 

@@ -1,7 +1,7 @@
 /* Every gradient of a toy model against central differences of the reference forward in
  * double (tests/lib/reference.h). */
-#ifndef MTPS_TESTS_TOY_GRADIENT_H
-#define MTPS_TESTS_TOY_GRADIENT_H
+#ifndef MTPS_TESTS_UNIT_MODEL_TOY_GRADIENT_H
+#define MTPS_TESTS_UNIT_MODEL_TOY_GRADIENT_H
 
 #include "tests/unit/model/test_model_toy.h"
 

@@ -1,6 +1,6 @@
 /* Small models of every type: what tests go through that hold for all of them. */
-#ifndef MTPS_TESTS_TOY_TYPES_H
-#define MTPS_TESTS_TOY_TYPES_H
+#ifndef MTPS_TESTS_UNIT_MODEL_TOY_TYPES_H
+#define MTPS_TESTS_UNIT_MODEL_TOY_TYPES_H
 
 #include "tests/unit/model/test_model_toy.h"
 

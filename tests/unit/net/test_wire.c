@@ -128,7 +128,7 @@ static void test_rounded_floats_come_back(void **state)
         assert_int_equal(wire_decode_step(&m, dims, DENSE, &room, &got, NULL), ST_OK);
         for (size_t p = 0; p < 2; p++) {
             float dense[DENSE];
-            round16_unpack(DENSE, got.parts[p].dense16, dense);
+            bfloat16_to_floats(DENSE, got.parts[p].dense16, dense);
             assert_memory_equal(dense, s.parts[p].dense, sizeof dense);
             for (size_t t = 0; t < TABLES; t++)
                 if (s.runs[p][t].n)

@@ -1,8 +1,8 @@
 /* Prepared data of small files, for tests: a temporary folder, a configuration
  * over files in it ("${dir}/a.csv"; the cache is "${dir}/cache"), and what is
  * opened from them. */
-#ifndef MTPS_TESTS_DATA_SAMPLE_H
-#define MTPS_TESTS_DATA_SAMPLE_H
+#ifndef MTPS_TESTS_UNIT_PREPARED_DATA_SAMPLE_H
+#define MTPS_TESTS_UNIT_PREPARED_DATA_SAMPLE_H
 
 #include <setjmp.h>
 #include <stdarg.h>

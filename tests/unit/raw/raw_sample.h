@@ -1,8 +1,8 @@
 /* Raw rows of small files, in writing: for tests. A fixture is a temporary folder
  * and a configuration of one source in it (csv with a header line, all files
  * "*.in"), which a test changes before it reads. */
-#ifndef MTPS_TESTS_RAW_SAMPLE_H
-#define MTPS_TESTS_RAW_SAMPLE_H
+#ifndef MTPS_TESTS_UNIT_RAW_RAW_SAMPLE_H
+#define MTPS_TESTS_UNIT_RAW_RAW_SAMPLE_H
 
 #include <stddef.h>
 

@@ -71,23 +71,23 @@ static void put_ledger(const struct bad_rows *bad, struct text_out *out)
 static uint64_t read_pieces(struct raw_sample *s, struct raw *files, size_t piece_bytes,
                             struct text_out *out)
 {
-    struct raw_pieces *pieces;
-    struct raw_piece piece = {0}, rest = {0};
+    struct raw_chunks *pieces;
+    struct raw_chunk piece = {0}, rest = {0};
     struct raw *r;
     struct bad_rows bad, all;
     bool got;
     bad_rows_init(&all, &s->data);
-    assert_int_equal(raw_pieces_open(s->source, piece_bytes, &pieces, &s->err), ST_OK);
+    assert_int_equal(raw_chunks_open(s->source, piece_bytes, &pieces, &s->err), ST_OK);
     assert_int_equal(raw_share(files, s->source, &bad, &r, &s->err), ST_OK);
     uint64_t index = 0;
     for (;; index++) {
-        assert_int_equal(raw_pieces_next(pieces, &piece, &got, &s->err), ST_OK);
+        assert_int_equal(raw_chunks_next(pieces, &piece, &got, &s->err), ST_OK);
         if (!got) break;
         assert_int_equal(piece.index, index);
         bool whole = rest.n && rest.first;
         if (rest.n)
             assert_int_equal(
-                raw_piece_prepend(&piece, rest.bytes, rest.n, rest.line, &s->err), ST_OK);
+                raw_chunk_prepend(&piece, rest.bytes, rest.n, rest.line, &s->err), ST_OK);
         piece.first |= whole;
         bad_rows_init(&bad, &s->data);
         assert_int_equal(raw_take(r, &piece, &s->err), ST_OK);
@@ -98,16 +98,16 @@ static uint64_t read_pieces(struct raw_sample *s, struct raw *files, size_t piec
         rest.n = 0;
         if (cut)
             assert_int_equal(
-                raw_piece_prepend(&rest, piece.bytes + piece.n - cut, cut, line, &s->err),
+                raw_chunk_prepend(&rest, piece.bytes + piece.n - cut, cut, line, &s->err),
                 ST_OK);
         rest.first = piece.first && cut == piece.n;
     }
     assert_int_equal(rest.n, 0);
     put_ledger(&all, out);
-    raw_piece_close(&piece);
-    raw_piece_close(&rest);
+    raw_chunk_close(&piece);
+    raw_chunk_close(&rest);
     raw_close(r);
-    raw_pieces_close(pieces);
+    raw_chunks_close(pieces);
     return index;
 }
 

@@ -373,24 +373,24 @@ static void test_read_that_fails(void **state)
 /* A hash of the first `most` pieces and of all that is said of them. */
 static uint64_t hash_pieces(struct raw_sample *s, size_t n_ahead, uint64_t most)
 {
-    struct raw_pieces *pieces;
-    struct raw_piece piece = {0};
+    struct raw_chunks *pieces;
+    struct raw_chunk piece = {0};
     uint64_t h = 0;
     bool got = true;
-    assert_int_equal(raw_pieces_open(s->source, 0, &pieces, &s->err), ST_OK);
-    raw_pieces_read_ahead(pieces, n_ahead);
+    assert_int_equal(raw_chunks_open(s->source, 0, &pieces, &s->err), ST_OK);
+    raw_chunks_read_ahead(pieces, n_ahead);
     while (got && piece.index < most) {
-        assert_int_equal(raw_pieces_next(pieces, &piece, &got, &s->err), ST_OK);
+        assert_int_equal(raw_chunks_next(pieces, &piece, &got, &s->err), ST_OK);
         if (!got) break;
         uint64_t about[] = {piece.index, piece.file, piece.line, piece.first, piece.last};
         h = hash_bytes(piece.bytes, piece.n, hash_bytes(about, sizeof about, h));
         h = hash_bytes(piece.damage, strlen(piece.damage), h);
     }
     uint64_t done, total;
-    raw_pieces_progress(pieces, &done, &total);
+    raw_chunks_progress(pieces, &done, &total);
     if (!got) assert_int_equal(done, total);
-    raw_piece_close(&piece);
-    raw_pieces_close(pieces);
+    raw_chunk_close(&piece);
+    raw_chunks_close(pieces);
     return h;
 }
 

@@ -99,8 +99,8 @@ static void test_pieces(void **state)
     struct raw_sample *s = *state;
     static const char *const names[] = {"all", "since"};
     struct raw *all, *own;
-    struct raw_pieces *pieces;
-    struct raw_piece piece = {0};
+    struct raw_chunks *pieces;
+    struct raw_chunk piece = {0};
     const struct raw_row *row;
     bool got = true;
     char out[256] = "";
@@ -110,9 +110,9 @@ static void test_pieces(void **state)
     assert_int_equal(
         raw_open(&s->data, s->source, names, NULL, 2, &s->bad, &all, &s->err), ST_OK);
     assert_int_equal(raw_share(all, s->source, &s->bad, &own, &s->err), ST_OK);
-    assert_int_equal(raw_pieces_open(s->source, 40, &pieces, &s->err), ST_OK);
+    assert_int_equal(raw_chunks_open(s->source, 40, &pieces, &s->err), ST_OK);
     for (;;) {
-        assert_int_equal(raw_pieces_next(pieces, &piece, &got, &s->err), ST_OK);
+        assert_int_equal(raw_chunks_next(pieces, &piece, &got, &s->err), ST_OK);
         if (!got) break;
         assert_int_equal(raw_take(own, &piece, &s->err), ST_OK);
         while (raw_next(own, &row, &s->err) == ST_OK && row)
@@ -121,8 +121,8 @@ static void test_pieces(void **state)
                      row->fields[0].n ? row->fields[0].v->s : "~");
     }
     assert_string_equal(out, "2 1 0 3 3 0 ~ ~ 5 ");
-    raw_piece_close(&piece);
-    raw_pieces_close(pieces);
+    raw_chunk_close(&piece);
+    raw_chunks_close(pieces);
     raw_close(own);
     raw_close(all);
 }

@@ -101,8 +101,8 @@ static void test_kept(void **state)
     raw_sample_file(s, "a.in", "user\n\"a,b\"\n\"c\"\"d\"\n\"e\nf\"\ng\n");
     assert_string_equal(raw_sample_read(s, "is_liked,times"), want);
     struct buffer b = {0};
-    assert_int_equal(raw_kept_put_files(join, &b, &s->err), ST_OK);
-    assert_int_equal(raw_kept_put_rows(join, UINT64_MAX, &b, &s->err), ST_OK);
+    assert_int_equal(stored_stats_put_files(join, &b, &s->err), ST_OK);
+    assert_int_equal(stored_stats_put_rows(join, UINT64_MAX, &b, &s->err), ST_OK);
     raw_sample_file(s, "u.csv", "");
     join->kept = b.text;
     join->n_kept = b.n;
@@ -110,8 +110,8 @@ static void test_kept(void **state)
 
     /* Cut short it is a table only behind its names, its first row and its second. */
     size_t whole = 0;
-    struct raw_kept k;
-    while (join->n_kept--) whole += raw_kept_open(join, &k, &s->err) == ST_OK;
+    struct stored_stats k;
+    while (join->n_kept--) whole += stored_stats_open(join, &k, &s->err) == ST_OK;
     assert_int_equal(whole, 3);
     buffer_close(&b);
 }

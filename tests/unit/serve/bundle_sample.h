@@ -1,7 +1,7 @@
 /* A small bundle with every kind of feature, for tests: made of a configuration in the
  * code and of random parameters, so that it needs no training. */
-#ifndef MTPS_TESTS_BUNDLE_SAMPLE_H
-#define MTPS_TESTS_BUNDLE_SAMPLE_H
+#ifndef MTPS_TESTS_UNIT_SERVE_BUNDLE_SAMPLE_H
+#define MTPS_TESTS_UNIT_SERVE_BUNDLE_SAMPLE_H
 
 #include "data/feature/fit_impl.h"
 #include "model/assemble/assemble.h"

@@ -1,6 +1,6 @@
 /* A server in this process, with the sample bundle, and a client that sends it any bytes. */
-#ifndef MTPS_TESTS_SERVE_CLIENT_H
-#define MTPS_TESTS_SERVE_CLIENT_H
+#ifndef MTPS_TESTS_UNIT_SERVE_SERVE_CLIENT_H
+#define MTPS_TESTS_UNIT_SERVE_SERVE_CLIENT_H
 
 #include "serve/http/server.h"
 #include "tests/unit/serve/bundle_sample.h"

@@ -1,6 +1,6 @@
 /* What tests of the server share: the sample bundle, open, and requests as texts. */
-#ifndef MTPS_TESTS_SERVE_SAMPLE_H
-#define MTPS_TESTS_SERVE_SAMPLE_H
+#ifndef MTPS_TESTS_UNIT_SERVE_SERVE_SAMPLE_H
+#define MTPS_TESTS_UNIT_SERVE_SERVE_SAMPLE_H
 
 #include "serve/http/protocol/ask.h"
 #include "tests/unit/serve/bundle_sample.h"

@@ -1,7 +1,7 @@
 /* A small checkpoint for tests: three tables, some tensors with two slots, some
  * state. Contents depend on the row count alone, not on the number of servers. */
-#ifndef MTPS_TESTS_CKPT_SAMPLE_H
-#define MTPS_TESTS_CKPT_SAMPLE_H
+#ifndef MTPS_TESTS_UNIT_STORE_CKPT_SAMPLE_H
+#define MTPS_TESTS_UNIT_STORE_CKPT_SAMPLE_H
 
 #include "common/store/ckpt/ckpt.h"
 

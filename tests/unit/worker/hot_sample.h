@@ -1,8 +1,8 @@
 /* Models and checkpoints for tests of hot starts: two ids with tables, a list, a number, a
  * one_hot; tasks click and like; cgc with one own and two shared experts on one level,
  * unless sets say otherwise. */
-#ifndef MTPS_TESTS_HOT_SAMPLE_H
-#define MTPS_TESTS_HOT_SAMPLE_H
+#ifndef MTPS_TESTS_UNIT_WORKER_HOT_SAMPLE_H
+#define MTPS_TESTS_UNIT_WORKER_HOT_SAMPLE_H
 
 #include "tests/lib/tmpdir.h"
 #include "worker/hot/hot_start.h"

@@ -3,8 +3,8 @@
  * Tensors of members after the first have member1/ and so on in front; patterns and renames
  * pass over that, unless they begin with "member" themselves.
  * Names alone say what a tensor is of; no type of model is known here. */
-#ifndef MTPS_WORKER_HOT_NAMES_H
-#define MTPS_WORKER_HOT_NAMES_H
+#ifndef MTPS_WORKER_HOT_PLAN_HOT_NAMES_H
+#define MTPS_WORKER_HOT_PLAN_HOT_NAMES_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -5,8 +5,8 @@
  *
  * A target is a table or tensor of the new model, or (skipped) a part of the checkpoint
  * that nothing takes. */
-#ifndef MTPS_WORKER_HOT_PLAN_H
-#define MTPS_WORKER_HOT_PLAN_H
+#ifndef MTPS_WORKER_HOT_PLAN_HOT_PLAN_H
+#define MTPS_WORKER_HOT_PLAN_HOT_PLAN_H
 
 #include "common/store/ckpt/ckpt.h"
 #include "model/model.h"

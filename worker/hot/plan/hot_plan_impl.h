@@ -1,6 +1,6 @@
 /* Inside of the plan of a hot start: shared by hot_plan*.c alone. */
-#ifndef MTPS_WORKER_HOT_PLAN_IMPL_H
-#define MTPS_WORKER_HOT_PLAN_IMPL_H
+#ifndef MTPS_WORKER_HOT_PLAN_HOT_PLAN_IMPL_H
+#define MTPS_WORKER_HOT_PLAN_HOT_PLAN_IMPL_H
 
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/hot_plan.h"

@@ -1,6 +1,6 @@
 /* Statistics of features that a hot start takes from the checkpoint. */
-#ifndef MTPS_WORKER_HOT_STATISTICS_H
-#define MTPS_WORKER_HOT_STATISTICS_H
+#ifndef MTPS_WORKER_HOT_PLAN_HOT_STATISTICS_H
+#define MTPS_WORKER_HOT_PLAN_HOT_STATISTICS_H
 
 #include "common/store/ckpt/ckpt.h"
 #include "data/prepared/dataset.h"

@@ -10,8 +10,8 @@
  *   dense/NAME u8 as the tensor, table/NAME u8[1]   which of these n, where it is not 0
  *   ramp u64[2], task/NAME u8[1]     first step and steps in which the loss of new tasks
  *                                    rises; which they are */
-#ifndef MTPS_WORKER_RATES_H
-#define MTPS_WORKER_RATES_H
+#ifndef MTPS_WORKER_HOT_PLAN_RATES_H
+#define MTPS_WORKER_HOT_PLAN_RATES_H
 
 #include "worker/client/client.h"
 #include "worker/hot/plan/hot_plan.h"
