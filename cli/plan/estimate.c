@@ -33,7 +33,7 @@ static enum status count_keys(const struct session *s, struct key_set *sets,
     while ((st = scan_next(scan, &b, err)) == ST_OK && b)
         for (size_t t = 0; t < b->n_tables && st == ST_OK; t++)
             for (size_t i = 0; i < b->tables[t].n; i++)
-                if (key_set_add(&sets[t], b->tables[t].keys[i]) == KEY_SET_FULL) {
+                if (key_set_add(&sets[t], b->tables[t].keys[i]) == SET_NONE) {
                     scan_close(scan);
                     return mem_error(err, "ids", 0);
                 }

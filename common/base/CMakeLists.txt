@@ -1,8 +1,10 @@
 mtps_library(base
   SOURCES
     bfloat16.c hash.c log.c mem.c rng.c sha256.c status.c threads.c
-    containers/buffer.c
-    os/atomic_file.c os/control_group.c os/file.c os/input.c os/installed.c os/memory_use.c os/scratch.c
-    text/duration.c text/jsonin.c text/nearest.c text/number.c text/raw_text.c text/utf8.c
+    containers/array.c containers/buffer.c containers/sets.c
+    os/atomic_file.c os/child.c os/control_group.c os/file.c os/input.c os/installed.c
+    os/memory_use.c os/scratch.c
+    text/duration.c text/json_quote.c text/jsonin.c text/nearest.c text/number.c text/protobuf.c
+    text/raw_text.c text/utf8.c
   PUBLIC Threads::Threads m)
 set_source_files_properties(bfloat16.c PROPERTIES COMPILE_OPTIONS -O3) # its loops become vector code

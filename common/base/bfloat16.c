@@ -1,9 +1,5 @@
 #include "common/base/bfloat16.h"
 
-#include <string.h>
-
-#include "common/base/compiler.h"
-
 ALWAYS_INLINE uint32_t bits_of(float x)
 {
     uint32_t u;
@@ -11,25 +7,15 @@ ALWAYS_INLINE uint32_t bits_of(float x)
     return u;
 }
 
-ALWAYS_INLINE float upper_half(uint32_t u)
-{
-    float x;
-    u &= 0xffff0000u;
-    memcpy(&x, &u, sizeof x);
-    return x;
-}
-
-/* Of anything but NaN. */
+/* Faster than rounded(), for anything but NaN. */
 ALWAYS_INLINE float nearest(float x)
 {
-    uint32_t u = bits_of(x);
-    return upper_half(u + 0x7fffu + (u >> 16 & 1));
+    return bfloat16_value(bfloat16_upper_of_number(x));
 }
 
 ALWAYS_INLINE float rounded(float x)
 {
-    uint32_t u = bits_of(x), quiet = u | 0x400000u;
-    return upper_half((u & 0x7fffffffu) > 0x7f800000u ? quiet : bits_of(nearest(x)));
+    return bfloat16_value(bfloat16_upper(x));
 }
 
 VECTOR_CLONES
@@ -41,7 +27,7 @@ void bfloat16_round(size_t n, float *x)
 VECTOR_CLONES
 void bfloat16_from_floats(size_t n, const float *x, uint16_t *restrict y)
 {
-    for (size_t i = 0; i < n; i++) y[i] = (uint16_t)(bits_of(rounded(x[i])) >> 16);
+    for (size_t i = 0; i < n; i++) y[i] = (uint16_t)(bfloat16_upper(x[i]) >> 16);
 }
 
 VECTOR_CLONES
@@ -65,18 +51,29 @@ void bfloat16_sum(size_t n, const float *a, const float *b, float *restrict y)
 VECTOR_CLONES
 void bfloat16_pack(size_t n, const float *x, uint16_t *restrict out)
 {
-    for (size_t i = 0; i < n; i++) {
-        uint32_t u;
-        memcpy(&u, &x[i], sizeof u);
-        out[i] = (uint16_t)(u >> 16);
-    }
+    for (size_t i = 0; i < n; i++) out[i] = (uint16_t)(bits_of(x[i]) >> 16);
 }
 
 VECTOR_CLONES
 void bfloat16_to_floats(size_t n, const uint16_t *x, float *restrict out)
 {
+    for (size_t i = 0; i < n; i++) out[i] = bfloat16_value((uint32_t)x[i] << 16);
+}
+
+/* Adds a random number below the last bit that is kept, and truncates. The numbers are those of
+ * "lowbias32" (Chris Wellons, hash-prospector, public domain) along a Weyl sequence. */
+VECTOR_CLONES
+void bfloat16_stochastic(size_t n, const float *restrict x, uint64_t seed,
+                         uint16_t *restrict out)
+{
+    const uint32_t start = (uint32_t)seed, step = (uint32_t)(seed >> 32) | 1;
     for (size_t i = 0; i < n; i++) {
-        uint32_t u = (uint32_t)x[i] << 16;
-        memcpy(&out[i], &u, sizeof u);
+        uint32_t r = start + (uint32_t)i * step;
+        r ^= r >> 16;
+        r *= 0x7feb352du;
+        r ^= r >> 15;
+        r *= 0x846ca68bu;
+        r ^= r >> 16;
+        out[i] = (uint16_t)((bits_of(x[i]) + (r & 0xffffu)) >> 16);
     }
 }

@@ -1,24 +1,62 @@
-/* Floats of 16 bits with the range of 32 (bfloat16): the upper half of a float's bits.
+/* bfloat16: the upper 16 bits of a float, so the same range with 8 bits of precision.
  *
- * Rounding is to the nearest, ties to even: relative error 2^-9 at most. Beyond the largest it
- * gives an infinity; NaN stays NaN. What is rounded once stays as it is. */
+ * Rounding is to the nearest value, ties to even, with a relative error of at most 2^-8.
+ * Values beyond the largest become infinite, NaN stays NaN, and rounding twice changes
+ * nothing. Messages, tables and matrix products all round with this file. */
 #ifndef MTPS_BASE_BFLOAT16_H
 #define MTPS_BASE_BFLOAT16_H
 
+#include <math.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
-void bfloat16_round(size_t n, float *x); /* x = round(x) */
-void bfloat16_from_floats(size_t n, const float *x,
-                          uint16_t *y);                /* y = the bits of round(x) */
+#include "common/base/compiler.h"
+
+/* ---- one value; inline, so that the caller's loop becomes vector code ---- */
+
+/* The upper half of the result is x rounded; the lower half means nothing. x is no NaN. */
+ALWAYS_INLINE uint32_t bfloat16_upper_of_number(float x)
+{
+    uint32_t u;
+    memcpy(&u, &x, sizeof u);
+    return u + 0x7fffu + (u >> 16 & 1);
+}
+
+/* The same for any x. A NaN gets its quiet bit, or cutting it might leave an infinity. */
+ALWAYS_INLINE uint32_t bfloat16_upper(float x)
+{
+    uint32_t u;
+    memcpy(&u, &x, sizeof u);
+    return isnan(x) ? u | 0x400000u : bfloat16_upper_of_number(x);
+}
+
+/* The value of the upper half of u. */
+ALWAYS_INLINE float bfloat16_value(uint32_t u)
+{
+    float x;
+    u &= 0xffff0000u;
+    memcpy(&x, &u, sizeof x);
+    return x;
+}
+
+/* ---- vectors of n values ---- */
+
+void bfloat16_round(size_t n, float *x);               /* x = round(x) */
 void bfloat16_add(size_t n, const float *x, float *y); /* y = round(x + y) */
 /* y = round(a + b) */
 void bfloat16_sum(size_t n, const float *a, const float *b, float *y);
 /* y = round(round(x) + round(y)) in one pass; x and y are finite, and so is their sum. */
 void bfloat16_add_both(size_t n, const float *x, float *y);
 
-/* Of rounded floats, and back: exact. */
-void bfloat16_pack(size_t n, const float *x, uint16_t *out);
+/* Floats to 16 bits, rounded, and back, which is exact. */
+void bfloat16_from_floats(size_t n, const float *x, uint16_t *out);
 void bfloat16_to_floats(size_t n, const uint16_t *x, float *out);
+/* A faster bfloat16_from_floats() for floats that are rounded already. */
+void bfloat16_pack(size_t n, const float *x, uint16_t *out);
+
+/* Stochastic rounding of finite floats: to one of the two neighbours, so that the mean over
+ * seeds is x. The result depends on x[i], i and the seed alone. */
+void bfloat16_stochastic(size_t n, const float *x, uint64_t seed, uint16_t *out);
 
 #endif

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "common/base/containers/array.h"
+
 enum { ALIGNMENT = 64, ARENA_ALIGNMENT = 16, ARENA_CHUNK = 64 * 1024, LARGE_PAGE = 2 << 20 };
 
 static _Atomic uint64_t n_calls;
@@ -117,14 +119,10 @@ enum status mem_error(struct error *err, const char *what, size_t bytes)
     return error_set(err, ST_NOMEM, "out of memory: %s: %zu bytes", what, bytes);
 }
 
-struct chunk {
-    struct chunk *next;
+struct arena_chunk {
+    struct arena_chunk *next;
     size_t used, size; /* bytes of data[] */
     _Alignas(ARENA_ALIGNMENT) unsigned char data[];
-};
-
-struct arena {
-    struct chunk *head;
 };
 
 enum status arena_create(struct arena **out, struct error *err)
@@ -135,27 +133,54 @@ enum status arena_create(struct arena **out, struct error *err)
     return ST_OK;
 }
 
-void arena_destroy(struct arena *a)
+void arena_close(struct arena *a)
 {
-    if (!a) return;
     while (a->head) {
-        struct chunk *next = a->head->next;
+        struct arena_chunk *next = a->head->next;
         mem_free(a->head);
         a->head = next;
     }
+    for (size_t i = 0; i < a->n_blocks; i++) mem_free(a->blocks[i]);
+    mem_free(a->blocks);
+    *a = (struct arena){0};
+}
+
+void arena_destroy(struct arena *a)
+{
+    if (a) arena_close(a);
     mem_free(a);
+}
+
+static void *arena_fail(struct arena *a, size_t n, size_t size)
+{
+    size_t bytes = size && n > SIZE_MAX / size ? SIZE_MAX : n * size;
+    if (!a->failed_bytes) a->failed_bytes = bytes ? bytes : 1;
+    return NULL;
+}
+
+enum status arena_status(const struct arena *a, const char *what, struct error *err)
+{
+    return a->failed_bytes ? mem_error(err, what, a->failed_bytes) : ST_OK;
+}
+
+void *arena_own(struct arena *a, void *block, size_t n, size_t size)
+{
+    void **slot = block ? ARRAY_PUSH(a->blocks, a->n_blocks, a->capacity) : NULL;
+    if (slot) return *slot = block;
+    mem_free(block);
+    return arena_fail(a, n, size);
 }
 
 void *arena_take(struct arena *a, size_t n, size_t size)
 {
-    if (size && n > (SIZE_MAX - ARENA_CHUNK) / size) return NULL;
+    if (size && n > (SIZE_MAX - ARENA_CHUNK) / size) return arena_fail(a, n, size);
     size_t need = (n * size + ARENA_ALIGNMENT - 1) / ARENA_ALIGNMENT * ARENA_ALIGNMENT;
-    struct chunk *c = a->head;
+    struct arena_chunk *c = a->head;
     if (!c || c->size - c->used < need) {
         size_t bytes = need > ARENA_CHUNK ? need : ARENA_CHUNK;
         c = mem_alloc(sizeof *c + bytes);
-        if (!c) return NULL;
-        *c = (struct chunk){.next = a->head, .size = bytes};
+        if (!c) return arena_fail(a, n, size);
+        *c = (struct arena_chunk){.next = a->head, .size = bytes};
         a->head = c;
     }
     void *p = c->data + c->used;

@@ -36,9 +36,32 @@ uint64_t mem_calls(void);
 void mem_fail_at(uint64_t k);
 uint64_t mem_live_bytes(void);
 
-/* Many small objects with one lifetime (strings, parsed trees). Not
- * thread-safe. Memory comes back zeroed and 16-byte aligned. */
-struct arena;
+/* An arena owns memory with one lifetime and frees it at once. It is not thread-safe. A zeroed
+ * struct is an empty arena, which arena_close() ends; arena_create() makes one on the heap.
+ *
+ * A failure is remembered, so an object with many arrays takes them all and asks once:
+ *
+ *   ARENA_ARRAY(&t->arena, t->sums, n_tasks);
+ *   ARENA_ARRAY(&t->arena, t->keys, n_keys);
+ *   TRY(arena_status(&t->arena, "the trainer", err)); */
+struct arena {
+    struct arena_chunk *head; /* small objects share chunks */
+    void **blocks;            /* [n_blocks] allocations of their own */
+    size_t n_blocks, capacity;
+    size_t failed_bytes; /* of the first request that failed; 0: none has */
+};
+void arena_close(struct arena *a);
+/* ST_NOMEM, naming `what`, when any request so far has failed. */
+enum status arena_status(const struct arena *a, const char *what, struct error *err) MUST_USE;
+/* Owns a block from mem_array(n, size) or its relatives, and gives it back. NULL is a failure. */
+void *arena_own(struct arena *a, void *block, size_t n, size_t size);
+/* v = n zeroed elements, 64-byte aligned and on cache lines of their own, or NULL. */
+#define ARENA_ARRAY(a, v, n) ARENA_WITH(mem_zeroed, a, v, n)
+/* The same from another allocator: mem_array (uninitialised) or mem_hot. */
+#define ARENA_WITH(allocate, a, v, n) \
+    ((v) = arena_own(a, allocate(n, sizeof *(v)), n, sizeof *(v))) // NOLINT(bugprone-sizeof-expression)
+
+/* Small objects (strings, parsed trees) come back zeroed and 16-byte aligned. */
 enum status arena_create(struct arena **out, struct error *err) MUST_USE;
 void arena_destroy(struct arena *a);
 void *arena_take(struct arena *a, size_t n, size_t size) MUST_USE; /* NULL when out of memory */

@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-#include "common/base/compiler.h"
-
 static uint32_t bits_of(float x)
 {
     uint32_t u;
@@ -40,36 +38,4 @@ float half_to_float(uint16_t h)
     if (rest >= 0x0400u) return float_of(sign | ((rest << 13) + (112u << 23)));
     float x = (float)rest * 0x1p-24f;
     return sign ? -x : x;
-}
-
-VECTOR_CLONES
-void bf16_bits_nearest(size_t n, const float *restrict x, uint16_t *restrict out)
-{
-    for (size_t i = 0; i < n; i++) {
-        uint32_t u = bits_of(x[i]);
-        out[i] = (uint16_t)((u + 0x7fffu + (u >> 16 & 1)) >> 16);
-    }
-}
-
-/* Adds a random number below the last place that is kept, and cuts. The numbers are those of
- * "lowbias32" (Chris Wellons, hash-prospector, public domain) along a Weyl sequence. */
-VECTOR_CLONES
-void bf16_bits_random(size_t n, const float *restrict x, uint64_t seed, uint16_t *restrict out)
-{
-    const uint32_t start = (uint32_t)seed, step = (uint32_t)(seed >> 32) | 1;
-    for (size_t i = 0; i < n; i++) {
-        uint32_t r = start + (uint32_t)i * step;
-        r ^= r >> 16;
-        r *= 0x7feb352du;
-        r ^= r >> 15;
-        r *= 0x846ca68bu;
-        r ^= r >> 16;
-        out[i] = (uint16_t)((bits_of(x[i]) + (r & 0xffffu)) >> 16);
-    }
-}
-
-VECTOR_CLONES
-void bf16_floats(size_t n, const uint16_t *restrict x, float *restrict out)
-{
-    for (size_t i = 0; i < n; i++) out[i] = float_of((uint32_t)x[i] << 16);
 }

@@ -1,7 +1,7 @@
 #include "common/math/row_init.h"
 
+#include "common/base/bfloat16.h"
 #include "common/math/fmath.h"
-#include "common/math/half.h"
 
 void row_init(const struct init_cfg *init, const struct rng *rng, uint64_t key, size_t dim,
               float *w)
@@ -29,7 +29,7 @@ void row_init(const struct init_cfg *init, const struct rng *rng, uint64_t key, 
     if (init->dtype != ROWS_BF16) return;
     for (size_t i = 0; i < dim; i++) {
         uint16_t rounded;
-        bf16_bits_nearest(1, &w[i], &rounded);
-        bf16_floats(1, &rounded, &w[i]);
+        bfloat16_from_floats(1, &w[i], &rounded);
+        bfloat16_to_floats(1, &rounded, &w[i]);
     }
 }

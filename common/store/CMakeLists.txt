@@ -1,8 +1,9 @@
 mtps_library(store
   SOURCES
-    lock.c output.c sha256.c
+    lock.c output.c run_log.c sha256.c
     ckpt/ckpt_commit.c ckpt/ckpt_common.c ckpt/ckpt_dense.c ckpt/ckpt_diff.c ckpt/ckpt_digest.c
     ckpt/ckpt_files.c ckpt/ckpt_list.c ckpt/ckpt_merge.c ckpt/ckpt_open.c ckpt/ckpt_rows.c ckpt/ckpt_sparse.c
     ckpt/ckpt_sums.c ckpt/ckpt_verify.c ckpt/ckpt_walk.c ckpt/digest.c ckpt/manifest.c ckpt/verified_files.c
     h5/fletcher.c h5/h5.c h5/h5_array.c h5/h5_names.c h5/h5_why.c
-  PUBLIC mtps::base PRIVATE hdf5::hdf5 PkgConfig::JANSSON PkgConfig::CRYPTO)
+  PUBLIC mtps::base PkgConfig::JANSSON
+  PRIVATE hdf5::hdf5 PkgConfig::CRYPTO)

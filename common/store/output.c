@@ -9,13 +9,12 @@
 #include <unistd.h>
 
 #include "common/base/mem.h"
-#include "common/base/os/unique.h"
+#include "common/base/os/atomic_file.h"
 #include "common/base/os/file.h"
 
 struct output {
     FILE *file;
-    char *temp; /* renamed to target at the end; NULL when written straight to */
-    char target[PATH_MAX];
+    struct atomic_file atomic; /* its fd is -1 when the output is written straight to */
     char name[]; /* as the user wrote it */
 };
 
@@ -106,20 +105,15 @@ bool output_is_below(const char *path, const char *dir)
 /* ---- writing ---- */
 
 /* A new file beside the target; *old: what it replaces, or NULL. */
-static enum status open_temp(struct output *o, const struct stat *old, struct error *err)
+static enum status open_temp(struct output *o, const char *target, const struct stat *old, struct error *err)
 {
-    size_t size = strlen(o->target) + 32;
-    o->temp = mem_alloc(size);
-    if (!o->temp) return mem_error(err, o->name, size);
-    snprintf(o->temp, size, "%s.tmp-%08x", o->target, unique_number());
-    int fd = open(o->temp, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, old ? 0600 : 0666);
-    bool ok = fd >= 0 && (!old || fchmod(fd, old->st_mode & 0777) == 0) && (o->file = fdopen(fd, "wb"));
-    if (ok) return ST_OK;
+    if (atomic_file_open(target, old ? 0600 : 0666, &o->atomic, NULL) != ST_OK)
+        return refuse(o->name, strerror(errno), err);
+    int fd = fcntl(o->atomic.fd, F_DUPFD_CLOEXEC, 0);
+    if (fd >= 0 && (!old || fchmod(fd, old->st_mode & 0777) == 0) && (o->file = fdopen(fd, "wb"))) return ST_OK;
     enum status st = refuse(o->name, strerror(errno), err);
-    if (fd >= 0) {
-        close(fd);
-        unlink(o->temp);
-    }
+    if (fd >= 0) close(fd);
+    atomic_file_discard(&o->atomic);
     return st;
 }
 
@@ -137,9 +131,10 @@ static enum status open_place(struct output *o, struct error *err)
         o->file = fd < 0 ? NULL : fdopen(fd, "wb");
         return o->file ? ST_OK : refuse(o->name, strerror(errno), err);
     }
-    if (place == PLACE_FILE && !realpath(o->name, o->target)) return refuse(o->name, strerror(errno), err);
-    if (place == PLACE_NEW) snprintf(o->target, sizeof o->target, "%s", o->name);
-    return open_temp(o, place == PLACE_FILE ? &s : NULL, err);
+    if (place == PLACE_NEW) return open_temp(o, o->name, NULL, err);
+    char target[PATH_MAX];
+    if (!realpath(o->name, target)) return refuse(o->name, strerror(errno), err);
+    return open_temp(o, target, &s, err);
 }
 
 enum status output_open(const char *path, struct output **out, struct error *err)
@@ -148,12 +143,12 @@ enum status output_open(const char *path, struct output **out, struct error *err
     struct output *o = mem_zeroed(1, sizeof *o + n);
     if (!o) return mem_error(err, path, n);
     memcpy(o->name, path, n);
+    o->atomic.fd = -1;
     enum status st = open_place(o, err);
     if (st == ST_OK) {
         *out = o;
         return ST_OK;
     }
-    mem_free(o->temp);
     mem_free(o);
     return st;
 }
@@ -179,11 +174,8 @@ enum status output_status(struct output *o, struct error *err)
 enum status output_close(struct output *o, enum status st, struct error *err)
 {
     if (st == ST_OK && (fflush(o->file) || ferror(o->file))) st = write_failed(o, err);
-    if (st == ST_OK && o->temp && fsync(fileno(o->file))) st = write_failed(o, err);
     if (o->file != stdout && fclose(o->file) && st == ST_OK) st = write_failed(o, err);
-    if (st == ST_OK && o->temp && rename(o->temp, o->target)) st = refuse(o->name, strerror(errno), err);
-    if (st != ST_OK && o->temp) unlink(o->temp);
-    mem_free(o->temp);
+    if (o->atomic.fd >= 0) st = atomic_file_close(&o->atomic, st, ATOMIC_SYNC_CONTENTS, err);
     mem_free(o);
     return st;
 }

@@ -108,30 +108,12 @@ enum status synth_write(const struct synth_options *o, struct error *err)
 
 /* ---- files ---- */
 
-static enum status cannot(const struct synth_file *f, enum status st, const char *what,
-                          struct error *err)
-{
-    return error_set(err, st, "%s: %s: %s", f->path, what, strerror(errno));
-}
-
-enum status synth_file_open(const char *dir, const char *name, struct synth_file *out,
+enum status synth_file_open(const char *dir, const char *name, struct output **out,
                             struct error *err)
 {
-    snprintf(out->path, sizeof out->path, "%s/%s", dir, name);
-    snprintf(out->temp, sizeof out->temp, "%s/.%s.tmp-%d", dir, name, (int)getpid());
-    out->f = fopen(out->temp, "wb");
-    return out->f ? ST_OK : cannot(out, ST_CANTCREATE, "cannot be created", err);
-}
-
-enum status synth_file_close(struct synth_file *f, enum status st, struct error *err)
-{
-    bool failed = fflush(f->f) || fsync(fileno(f->f));
-    failed = fclose(f->f) || failed;
-    if (st == ST_OK && failed) st = cannot(f, ST_IO, "write failed", err);
-    if (st == ST_OK && rename(f->temp, f->path))
-        st = cannot(f, ST_CANTCREATE, "cannot be created", err);
-    if (st != ST_OK) unlink(f->temp);
-    return st;
+    char path[4096];
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    return output_open(path, out, err);
 }
 
 /* ---- names ---- */

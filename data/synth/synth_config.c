@@ -128,13 +128,12 @@ static void put_tasks(const struct synth_options *o, FILE *f)
 
 enum status synth_write_config(const struct synth_options *o, struct error *err)
 {
-    struct synth_file f;
+    struct output *f;
     TRY(synth_file_open(o->dir, "config.yaml", &f, err));
     if (o->kind == SYNTH_KIND_MMOE)
-        put_mmoe(o, f.f);
+        put_mmoe(o, output_stream(f));
     else
-        put_tasks(o, f.f);
-    enum status st =
-        ferror(f.f) ? error_set(err, ST_IO, "%s: write failed", f.path) : ST_OK;
-    return synth_file_close(&f, st, err);
+        put_tasks(o, output_stream(f));
+    enum status st = output_status(f, err);
+    return output_close(f, st, err);
 }

@@ -5,18 +5,12 @@
 #include <stdio.h>
 
 #include "common/base/compiler.h"
+#include "common/store/output.h"
 #include "data/synth/synth.h"
 
-/* A file that appears at once: DIR/NAME, written beside it first. */
-struct synth_file {
-    FILE *f;
-    char path[4096], temp[4096];
-};
-enum status synth_file_open(const char *dir, const char *name, struct synth_file *out,
+/* DIR/NAME, which appears when output_close() completes it. */
+enum status synth_file_open(const char *dir, const char *name, struct output **out,
                             struct error *err) MUST_USE;
-/* st: how the writing went; not ST_OK: the file is thrown away. */
-enum status synth_file_close(struct synth_file *f, enum status st,
-                             struct error *err) MUST_USE;
 
 /* DIR/config.yaml. */
 enum status synth_write_config(const struct synth_options *o, struct error *err) MUST_USE;

@@ -130,21 +130,20 @@ static void put_tasks_row(struct writer *w, enum synth_part part, uint64_t row)
 static enum status write_part(struct writer *w, enum synth_part part, uint64_t rows,
                               struct error *err)
 {
-    struct synth_file f;
+    struct output *f;
     enum status st = ST_OK;
     TRY(synth_file_open(w->o->dir, synth_part_file(w->o, part), &f, err));
     put_header(w);
-    end_line(&w->line, f.f);
+    end_line(&w->line, output_stream(f));
     for (uint64_t row = 0; row < rows && st == ST_OK; row++) {
         if (w->mmoe)
             put_mmoe_row(w, part, row);
         else
             put_tasks_row(w, part, row);
-        end_line(&w->line, f.f);
-        if (ferror(f.f))
-            st = error_set(err, ST_IO, "%s: write failed: %s", f.path, strerror(errno));
+        end_line(&w->line, output_stream(f));
+        st = output_status(f, err);
     }
-    return synth_file_close(&f, st, err);
+    return output_close(f, st, err);
 }
 
 static enum status make(struct writer *w, struct error *err)

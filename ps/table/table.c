@@ -6,8 +6,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "common/base/bfloat16.h"
 #include "common/base/mem.h"
-#include "common/math/half.h"
 #include "common/math/row_init.h"
 #include "ps/table/table_impl.h"
 
@@ -373,7 +373,7 @@ enum status table_insert(struct table *t, uint64_t key, const float *weights,
     *out = r;
     assert(weights || !t->bf16);
     if (t->bf16)
-        bf16_bits_nearest(t->dim, weights, (uint16_t *)(void *)r->values);
+        bfloat16_from_floats(t->dim, weights, (uint16_t *)(void *)r->values);
     else if (weights)
         memcpy(r->values, weights, t->dim * sizeof *weights);
     else
@@ -479,7 +479,7 @@ const float *table_read(const struct table *t, const struct row *r, float *room,
 {
     if (state) *state = r->values + (t->n_values - t->n_state);
     if (!t->bf16) return r->values;
-    bf16_floats(t->dim, (const uint16_t *)(const void *)r->values, room);
+    bfloat16_to_floats(t->dim, (const uint16_t *)(const void *)r->values, room);
     return room;
 }
 
@@ -488,7 +488,7 @@ float *table_change(struct table *t, struct row *r, float *room, float **state)
     if (t->cut) cut_keep(t->cut, r);
     if (state) *state = r->values + (t->n_values - t->n_state);
     if (!t->bf16) return r->values;
-    bf16_floats(t->dim, (const uint16_t *)(const void *)r->values, room);
+    bfloat16_to_floats(t->dim, (const uint16_t *)(const void *)r->values, room);
     return room;
 }
 
@@ -496,7 +496,7 @@ void table_changed(const struct table *t, struct row *r, const float *weights)
 {
     if (!t->bf16) return;
     uint64_t seed = hash_mix(hash_mix(r->key ^ t->rounding) + r->last_step);
-    bf16_bits_random(t->dim, weights, seed, (uint16_t *)(void *)r->values);
+    bfloat16_stochastic(t->dim, weights, seed, (uint16_t *)(void *)r->values);
 }
 
 void table_initial(const struct table *t, uint64_t key, float *w)

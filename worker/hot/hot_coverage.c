@@ -51,7 +51,7 @@ static enum status take_rows(struct covering *c, const struct ckpt_rows *rows, s
         if (rows->count[i] < p->settings->hot_start.rows.min_count ||
             rows->last_step[i] < p->targets[c->table].min_step)
             continue;
-        if (key_set_add(&t->set, rows->keys[i]) == KEY_SET_FULL) return no_memory(err);
+        if (key_set_add(&t->set, rows->keys[i]) == SET_NONE) return no_memory(err);
     }
     tell(c, rows->n);
     return ST_OK;
@@ -139,7 +139,7 @@ static enum status take_lookups(struct covering *c, const struct batch *b,
     for (size_t u = 0; u < id->n_distinct; u++) {
         uint64_t times = id->t_off[u + 1] - id->t_off[u];
         uint32_t number = key_set_add(&t->set, b->tables[f->table].keys[id->row[u]]);
-        if (number == KEY_SET_FULL) return no_memory(err);
+        if (number == SET_NONE) return no_memory(err);
         bool found = number < t->n_loaded;
         if (!count(&c->out->tables[table], &c->by_table[table], number, found, times) ||
             (share->table == table &&

@@ -4,30 +4,21 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/mem.h"
+#include "common/base/containers/array.h"
 
-static bool reserve(struct buffer *b, size_t n)
+char *buffer_extend(struct buffer *b, size_t n)
 {
-    if (b->failed) return false;
-    if (b->n + n < b->capacity) return true;
-    size_t capacity = b->capacity ? 2 * b->capacity : 1024;
-    while (capacity <= b->n + n) capacity *= 2;
-    char *text = mem_resize(b->text, capacity, 1);
-    if (!text) {
-        b->failed = true;
-        return false;
-    }
-    b->text = text;
-    b->capacity = capacity;
-    return true;
-}
-
-void buffer_add(struct buffer *b, const char *text, size_t n)
-{
-    if (!reserve(b, n)) return;
-    memcpy(b->text + b->n, text, n);
+    b->failed = b->failed || n >= SIZE_MAX - b->n || !ARRAY_RESERVE(b->text, b->capacity, b->n + n + 1);
+    if (b->failed) return NULL;
     b->n += n;
     b->text[b->n] = '\0';
+    return b->text + b->n - n;
+}
+
+void buffer_add(struct buffer *b, const void *bytes, size_t n)
+{
+    char *to = buffer_extend(b, n);
+    if (to && n) memcpy(to, bytes, n);
 }
 
 void buffer_puts(struct buffer *b, const char *text)
@@ -35,18 +26,29 @@ void buffer_puts(struct buffer *b, const char *text)
     buffer_add(b, text, strlen(text));
 }
 
-void buffer_printf(struct buffer *b, const char *fmt, ...)
+void buffer_vprintf(struct buffer *b, const char *fmt, va_list args)
 {
-    va_list args, again;
-    va_start(args, fmt);
+    va_list again;
     va_copy(again, args);
     int n = vsnprintf(NULL, 0, fmt, args);
-    va_end(args);
-    if (n >= 0 && reserve(b, (size_t)n)) {
-        vsnprintf(b->text + b->n, (size_t)n + 1, fmt, again);
-        b->n += (size_t)n;
-    }
+    char *to = n < 0 ? NULL : buffer_extend(b, (size_t)n);
+    if (to) vsnprintf(to, (size_t)n + 1, fmt, again);
     va_end(again);
+}
+
+void buffer_printf(struct buffer *b, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    buffer_vprintf(b, fmt, args);
+    va_end(args);
+}
+
+void buffer_clear(struct buffer *b)
+{
+    if (b->text) b->text[0] = '\0';
+    b->n = 0;
+    b->failed = false;
 }
 
 enum status buffer_take(struct buffer *b, char **out, struct error *err)

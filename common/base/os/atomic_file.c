@@ -1,5 +1,6 @@
 #include "common/base/os/atomic_file.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -9,26 +10,82 @@
 #include <unistd.h>
 
 #include "common/base/mem.h"
-#include "common/base/os/unique.h"
 #include "common/base/os/file.h"
+#include "common/base/os/unique.h"
 
 enum { DIGITS = 8 };
 static const char ENDING[] = ".tmp";
 
-void temporary_name(const char *path, char *out, size_t size)
+/* False when a sweep found the new file before it was locked. A file system without locks
+ * is never swept, so its refusal counts as success. */
+static bool lock_new_file(int fd)
 {
-    snprintf(out, size, "%s.%08x%s", path, unique_number(), ENDING);
+    struct stat s;
+    if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) return false;
+    return fstat(fd, &s) != 0 || s.st_nlink > 0;
 }
 
-bool temporary_hold(const char *path, int *held)
+enum status atomic_file_open(const char *path, mode_t mode, struct atomic_file *f,
+                             struct error *err)
 {
-    struct stat st;
-    *held = open(path, O_RDWR | O_CLOEXEC);
-    if (*held < 0) return errno != ENOENT;
-    bool taken = flock(*held, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-    if (!taken && (fstat(*held, &st) != 0 || st.st_nlink)) return true;
-    close(*held);
-    return false;
+    snprintf(f->path, sizeof f->path, "%s", path);
+    for (;;) {
+        int n = snprintf(f->temp, sizeof f->temp, "%s.%0*x%s", path, DIGITS,
+                         unique_number(), ENDING);
+        f->fd = -1;
+        errno = ENAMETOOLONG;
+        if (n > 0 && (size_t)n < sizeof f->temp)
+            f->fd = open(f->temp, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+        if (f->fd < 0 && errno == EEXIST) continue;
+        if (f->fd < 0) return file_error(ST_CANTCREATE, err, "cannot create it", path);
+        if (lock_new_file(f->fd)) return ST_OK;
+        close(f->fd);
+    }
+}
+
+void atomic_file_discard(struct atomic_file *f)
+{
+    assert(f->fd >= 0);
+    unlink(f->temp);
+    close(f->fd);
+    f->fd = -1;
+}
+
+static enum status flush_and_rename(const struct atomic_file *f, enum atomic_sync sync,
+                                    struct error *err)
+{
+    if (sync != ATOMIC_SYNC_NONE && fsync(f->fd))
+        return file_error(ST_IO, err, "cannot sync it", f->path);
+    /* NFS reports failed writes at close(). Closing a copy asks for them and keeps the
+     * lock until the file has its name. */
+    int copy = fcntl(f->fd, F_DUPFD_CLOEXEC, 0);
+    if (copy >= 0 && close(copy))
+        return file_error(ST_IO, err, "cannot close it", f->path);
+    if (rename(f->temp, f->path))
+        return file_error(ST_IO, err, "cannot rename to it", f->path);
+    return ST_OK;
+}
+
+enum status atomic_file_close(struct atomic_file *f, enum status written,
+                              enum atomic_sync sync, struct error *err)
+{
+    assert(f->fd >= 0);
+    enum status st = written == ST_OK ? flush_and_rename(f, sync, err) : written;
+    if (st != ST_OK) {
+        atomic_file_discard(f);
+        return st;
+    }
+    close(f->fd);
+    f->fd = -1;
+    return sync == ATOMIC_SYNC_ALL ? file_fsync_parent(f->path, err) : ST_OK;
+}
+
+enum status atomic_file_write(const char *path, const void *data, size_t bytes,
+                              enum atomic_sync sync, struct error *err)
+{
+    struct atomic_file f;
+    TRY(atomic_file_open(path, 0666, &f, err));
+    return atomic_file_close(&f, file_write_all(f.fd, path, data, bytes, err), sync, err);
 }
 
 static bool is_temporary(const char *name)
@@ -39,13 +96,13 @@ static bool is_temporary(const char *name)
     return number[-1] == '.' && strspn(number, "0123456789abcdef") == DIGITS;
 }
 
-void temporary_sweep(const char *dir)
+void atomic_file_sweep(const char *dir)
 {
     const char **names;
     size_t n;
     if (file_list(dir, &names, &n, NULL) != ST_OK) return;
     for (size_t i = 0; i < n; i++) {
-        char path[4200];
+        char path[PATH_MAX + NAME_MAX + 2];
         if (!is_temporary(names[i])) continue;
         snprintf(path, sizeof path, "%s/%s", dir, names[i]);
         int fd = open(path, O_RDWR | O_CLOEXEC);

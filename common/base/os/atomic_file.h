@@ -1,21 +1,46 @@
-/* Files that are written under a temporary name, PATH.xxxxxxxx.tmp. Their writer holds a lock, by
- * which those that a killed process left behind are known. */
+/* A file that appears under its name complete or not at all. It is written as
+ * PATH.xxxxxxxx.tmp and then renamed. The writer holds a lock on it, which tells the
+ * temporary files of killed processes from those that are still being written. */
 #ifndef MTPS_BASE_OS_ATOMIC_FILE_H
 #define MTPS_BASE_OS_ATOMIC_FILE_H
 
-#include <stdbool.h>
+#include <limits.h>
 #include <stddef.h>
+#include <sys/types.h>
 
 #include "common/base/status.h"
 
-/* A name that nobody has. */
-void temporary_name(const char *path, char *out, size_t size);
+/* What survives a power failure once atomic_file_close() has returned. */
+enum atomic_sync {
+    ATOMIC_SYNC_NONE,     /* nothing: for caches whose readers check the contents */
+    ATOMIC_SYNC_CONTENTS, /* the old file or the complete new one */
+    ATOMIC_SYNC_ALL,      /* the new file */
+};
 
-/* Right after the file was made. *held: close it once the file has its own name, or is gone.
- * False: somebody who swept was faster; make another one. */
-bool temporary_hold(const char *path, int *held) MUST_USE;
+struct atomic_file {
+    int fd; /* open to read and write; the caller does not close it */
+    char path[PATH_MAX], temp[PATH_MAX];
+};
 
-/* Removes those of a folder whose writer is gone; none where the file system has no locks. */
-void temporary_sweep(const char *dir);
+/* Creates the empty temporary file with these permissions, less the umask. A library that
+ * takes a path may open f->temp. On ST_CANTCREATE, errno says why. */
+enum status atomic_file_open(const char *path, mode_t mode, struct atomic_file *f,
+                             struct error *err) MUST_USE;
+
+/* Ends the writing. With `written` ST_OK the file takes its name. Otherwise, and when that
+ * fails, it is removed and what was at the path stays. Gives the first failure. */
+enum status atomic_file_close(struct atomic_file *f, enum status written,
+                              enum atomic_sync sync, struct error *err) MUST_USE;
+
+/* Removes the temporary file. */
+void atomic_file_discard(struct atomic_file *f);
+
+/* Opens, writes and closes in one call. */
+enum status atomic_file_write(const char *path, const void *data, size_t bytes,
+                              enum atomic_sync sync, struct error *err) MUST_USE;
+
+/* Removes the temporary files in a folder whose writers are gone. On a file system without
+ * locks it removes none. */
+void atomic_file_sweep(const char *dir);
 
 #endif

@@ -9,17 +9,19 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
-#include "common/base/os/unique.h"
+#include "common/base/os/atomic_file.h"
 
 enum { PATH_BYTES = 4096, MAX_DEPTH = 32 };
 
-static enum status system_error(enum status st, struct error *err, const char *what,
-                                const char *path)
+enum status file_error(enum status st, struct error *err, const char *what, const char *path)
 {
     int why = errno;
     error_set(err, st, "%s: %s: %s", path, what, strerror(why));
-    return file_hint(err, st, why);
+    file_hint(err, st, why);
+    errno = why;
+    return st;
 }
 
 enum status file_hint(struct error *err, enum status st, int why)
@@ -48,7 +50,7 @@ bool file_is_dir(const char *path)
 enum status file_size(const char *path, uint64_t *bytes, struct error *err)
 {
     struct stat s;
-    if (stat(path, &s)) return system_error(ST_NOINPUT, err, "cannot read it", path);
+    if (stat(path, &s)) return file_error(ST_NOINPUT, err, "cannot read it", path);
     if (!S_ISREG(s.st_mode))
         return error_set(err, ST_NOINPUT, "%s: not a regular file", path);
     *bytes = (uint64_t)s.st_size;
@@ -62,7 +64,7 @@ static enum status open_regular(const char *path, int *out, uint64_t *bytes,
 {
     struct stat s;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0) return system_error(ST_NOINPUT, err, "cannot open it", path);
+    if (fd < 0) return file_error(ST_NOINPUT, err, "cannot open it", path);
     if (fstat(fd, &s) || !S_ISREG(s.st_mode)) {
         close(fd);
         return error_set(err, ST_NOINPUT, "%s: not a regular file", path);
@@ -102,7 +104,7 @@ enum status file_read_all(const char *path, char **data, size_t *bytes, size_t l
     if (st == ST_OK) {
         ssize_t got = read_full(fd, block, size);
         if (got < 0)
-            st = system_error(ST_IO, err, "cannot read it", path);
+            st = file_error(ST_IO, err, "cannot read it", path);
         else {
             block[got] = '\0';
             *data = block;
@@ -116,34 +118,24 @@ enum status file_read_all(const char *path, char **data, size_t *bytes, size_t l
 
 /* ---- writing ---- */
 
-static enum status write_full(int fd, const char *path, const char *from, size_t n,
-                              struct error *err)
+enum status file_write_all(int fd, const char *path, const void *data, size_t n, struct error *err)
 {
+    const char *from = data;
     size_t done = 0;
     while (done < n) {
         ssize_t w = write(fd, from + done, n - done);
         if (w < 0 && errno == EINTR) continue;
-        if (w <= 0) return system_error(ST_IO, err, "cannot write it", path);
+        if (w <= 0) return file_error(ST_IO, err, "cannot write it", path);
         done += (size_t)w;
     }
     return ST_OK;
 }
 
-/* Writes, syncs and closes fd. */
-static enum status finish_file(int fd, const char *path, const void *data, size_t bytes,
-                               struct error *err)
-{
-    enum status st = write_full(fd, path, data, bytes, err);
-    if (st == ST_OK && fsync(fd)) st = system_error(ST_IO, err, "cannot sync it", path);
-    if (close(fd) && st == ST_OK) st = system_error(ST_IO, err, "cannot close it", path);
-    return st;
-}
-
 enum status file_fsync(const char *path, struct error *err)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) return system_error(ST_IO, err, "cannot open it", path);
-    enum status st = fsync(fd) ? system_error(ST_IO, err, "cannot sync it", path) : ST_OK;
+    if (fd < 0) return file_error(ST_IO, err, "cannot open it", path);
+    enum status st = fsync(fd) ? file_error(ST_IO, err, "cannot sync it", path) : ST_OK;
     close(fd);
     return st;
 }
@@ -154,40 +146,19 @@ void file_write_out(int fd)
     if (fd >= 0) sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
 }
 
-/* Folder part of a path, "." when there is none. */
-static enum status parent_of(const char *path, char out[PATH_BYTES], struct error *err)
+enum status file_fsync_parent(const char *path, struct error *err)
 {
+    char parent[PATH_BYTES];
     const char *slash = strrchr(path, '/');
-    size_t n = slash ? (size_t)(slash - path) : 0;
-    if (n >= PATH_BYTES)
-        return error_set(err, ST_CANTCREATE, "%s: the path is too long", path);
-    if (!slash) {
-        memcpy(out, ".", 2);
-    } else {
-        memcpy(out, n ? path : "/", n ? n : 1);
-        out[n ? n : 1] = '\0';
-    }
-    return ST_OK;
+    if (!slash) return file_fsync(".", err);
+    snprintf(parent, sizeof parent, "%.*s", slash == path ? 1 : (int)(slash - path), path);
+    return file_fsync(parent, err);
 }
 
 enum status file_write_atomic(const char *path, const void *data, size_t bytes,
                               struct error *err)
 {
-    char temp[PATH_BYTES], parent[PATH_BYTES];
-    TRY(parent_of(path, parent, err));
-    int n = snprintf(temp, sizeof temp, "%s.tmp-%08x", path, unique_number());
-    if (n < 0 || (size_t)n >= sizeof temp)
-        return error_set(err, ST_CANTCREATE, "%s: the path is too long", path);
-    int fd = open(temp, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
-    if (fd < 0) return system_error(ST_CANTCREATE, err, "cannot create it", temp);
-    enum status st = finish_file(fd, temp, data, bytes, err);
-    if (st == ST_OK && rename(temp, path))
-        st = system_error(ST_IO, err, "cannot rename to it", path);
-    if (st != ST_OK) {
-        unlink(temp);
-        return st;
-    }
-    return file_fsync(parent, err);
+    return atomic_file_write(path, data, bytes, ATOMIC_SYNC_ALL, err);
 }
 
 /* ---- folders ---- */
@@ -195,15 +166,13 @@ enum status file_write_atomic(const char *path, const void *data, size_t bytes,
 /* A new folder is lost with the power unless the one above it is synced. */
 static enum status make_dir(const char *path, struct error *err)
 {
-    char parent[PATH_BYTES];
     if (mkdir(path, 0777)) {
         int why = errno;
         if (why == EEXIST || file_is_dir(path)) return ST_OK;
         errno = why;
-        return system_error(ST_CANTCREATE, err, "cannot make the folder", path);
+        return file_error(ST_CANTCREATE, err, "cannot make the folder", path);
     }
-    TRY(parent_of(path, parent, err));
-    return file_fsync(parent, err);
+    return file_fsync_parent(path, err);
 }
 
 enum status file_mkdirs(const char *path, struct error *err)
@@ -233,7 +202,7 @@ static enum status remove_contents(int dir, const char *path, int depth,
     DIR *d = fdopendir(dir);
     if (!d) {
         close(dir);
-        return system_error(ST_IO, err, "cannot list it", path);
+        return file_error(ST_IO, err, "cannot list it", path);
     }
     enum status st = ST_OK;
     const struct dirent *e;
@@ -246,7 +215,7 @@ static enum status remove_contents(int dir, const char *path, int depth,
         st = one;
         if (err) *err = why;
     }
-    if (st == ST_OK && errno) st = system_error(ST_IO, err, "cannot list it", path);
+    if (st == ST_OK && errno) st = file_error(ST_IO, err, "cannot list it", path);
     closedir(d);
     return st;
 }
@@ -257,14 +226,14 @@ static enum status remove_at(int parent, const char *name, const char *path, int
 {
     if (unlinkat(parent, name, 0) == 0 || errno == ENOENT) return ST_OK;
     if (errno != EISDIR && errno != EPERM)
-        return system_error(ST_IO, err, "cannot remove it", path);
+        return file_error(ST_IO, err, "cannot remove it", path);
     if (depth >= MAX_DEPTH)
         return error_set(err, ST_IO, "%s: folders are nested too deep", path);
     int dir = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (dir < 0) return system_error(ST_IO, err, "cannot remove it", path);
+    if (dir < 0) return file_error(ST_IO, err, "cannot remove it", path);
     TRY(remove_contents(dir, path, depth + 1, err));
     if (unlinkat(parent, name, AT_REMOVEDIR) && errno != ENOENT)
-        return system_error(ST_IO, err, "cannot remove it", path);
+        return file_error(ST_IO, err, "cannot remove it", path);
     return ST_OK;
 }
 
@@ -273,61 +242,40 @@ enum status file_remove_tree(const char *path, struct error *err)
     return remove_at(AT_FDCWD, path, path, 0, err);
 }
 
-struct listed {
-    char *bytes; /* names, each with its 0 */
-    size_t used, capacity, n;
-};
-
-static bool listed_add(struct listed *l, const char *name)
-{
-    size_t size = strlen(name) + 1;
-    if (l->used + size > l->capacity) {
-        size_t capacity = 2 * l->capacity + size + 1024;
-        char *bytes = mem_resize(l->bytes, capacity, 1);
-        if (!bytes) return false;
-        l->bytes = bytes;
-        l->capacity = capacity;
-    }
-    memcpy(l->bytes + l->used, name, size);
-    l->used += size;
-    l->n++;
-    return true;
-}
-
 static int by_text(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-static enum status listed_finish(const struct listed *l, const char *dir,
-                                 const char ***names, size_t *n, struct error *err)
+/* all: n names, each with its 0. */
+static enum status sorted_names(const struct buffer *all, size_t n, const char *dir,
+                                const char ***names, struct error *err)
 {
-    const char **list = mem_alloc(l->n * sizeof *list + l->used);
-    if (!list) return mem_error(err, dir, l->used);
-    char *at = (char *)(list + l->n);
-    if (l->used) memcpy(at, l->bytes, l->used);
-    for (size_t i = 0; i < l->n; i++, at += strlen(at) + 1) list[i] = at;
-    if (l->n) qsort(list, l->n, sizeof *list, by_text);
+    const char **list = all->failed ? NULL : mem_alloc(n * sizeof *list + all->n);
+    if (!list) return mem_error(err, dir, all->n);
+    char *at = (char *)(list + n);
+    if (n) memcpy(at, all->text, all->n);
+    for (size_t i = 0; i < n; i++, at += strlen(at) + 1) list[i] = at;
+    if (n) qsort(list, n, sizeof *list, by_text);
     *names = list;
-    *n = l->n;
     return ST_OK;
 }
 
 enum status file_list(const char *dir, const char ***names, size_t *n, struct error *err)
 {
     DIR *d = opendir(dir);
-    if (!d) return system_error(ST_NOINPUT, err, "cannot list the folder", dir);
-    struct listed l = {0};
-    enum status st = ST_OK;
-    const struct dirent *e;
-    while (st == ST_OK && (errno = 0, e = readdir(d)))
-        if (strcmp(e->d_name, ".") && strcmp(e->d_name, "..") &&
-            !listed_add(&l, e->d_name))
-            st = mem_error(err, dir, l.used);
-    if (st == ST_OK && errno)
-        st = system_error(ST_IO, err, "cannot list the folder", dir);
-    if (st == ST_OK) st = listed_finish(&l, dir, names, n, err);
-    mem_free(l.bytes);
+    if (!d) return file_error(ST_NOINPUT, err, "cannot list the folder", dir);
+    struct buffer all = {0};
+    size_t count = 0;
+    for (const struct dirent *e; (errno = 0, e = readdir(d));) {
+        if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, "..")) continue;
+        buffer_add(&all, e->d_name, strlen(e->d_name) + 1);
+        count++;
+    }
+    enum status st = errno ? file_error(ST_IO, err, "cannot list the folder", dir)
+                           : sorted_names(&all, count, dir, names, err);
+    if (st == ST_OK) *n = count;
+    buffer_close(&all);
     closedir(d);
     return st;
 }

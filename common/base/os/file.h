@@ -13,6 +13,9 @@
 enum status file_read_all(const char *path, char **data, size_t *bytes, size_t limit, struct error *err) MUST_USE;
 enum status file_write_atomic(const char *path, const void *data, size_t bytes, struct error *err) MUST_USE;
 enum status file_fsync(const char *path, struct error *err) MUST_USE;     /* file or folder */
+enum status file_fsync_parent(const char *path, struct error *err) MUST_USE;
+/* All n bytes, however many calls it takes; path is for the message. */
+enum status file_write_all(int fd, const char *path, const void *data, size_t n, struct error *err) MUST_USE;
 /* Have the disk begin with what was written so far, so that a later file_fsync() finds little left. Does not wait. */
 void file_write_out(int fd);
 enum status file_mkdirs(const char *path, struct error *err) MUST_USE;    /* like mkdir -p */
@@ -20,6 +23,8 @@ enum status file_remove_tree(const char *path, struct error *err) MUST_USE; /* g
 /* After error_set: what to do about a write that failed with this errno, where
  * something is known (a full disk). Gives st back. */
 enum status file_hint(struct error *err, enum status st, int why);
+/* Sets "PATH: WHAT: REASON" and that hint from errno, which stays. Gives st back. */
+enum status file_error(enum status st, struct error *err, const char *what, const char *path);
 bool file_exists(const char *path);
 bool file_is_dir(const char *path);
 enum status file_size(const char *path, uint64_t *bytes, struct error *err) MUST_USE;

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/base/bfloat16.h"
 #include "common/base/compiler.h"
 #include "common/math/bf16/bf16_kernels.h"
 #include "common/math/vec_impl.h"
@@ -156,8 +157,8 @@ bool bf16_kernels_right(const struct bf16_kernels *kernels)
     for (size_t i = 0; i < K * N; i++) b[i] = (float)(i * 53 % 97) / 97 - 0.6f;
     bf16_pack(false, K, N, b, N, packed);
     bf16_gemm(kernels, false, M, N, K, a, K, packed, false, c, N);
-    bf16_round(M * K, a, a);
-    bf16_round(K * N, b, b);
+    bfloat16_round(M * K, a);
+    bfloat16_round(K * N, b);
     for (size_t i = 0; i < M; i++)
         for (size_t j = 0; j < N; j++) {
             double sum = 0;

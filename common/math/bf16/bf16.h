@@ -49,8 +49,6 @@ void bf16_gemm(const struct bf16_kernels *kernels, bool trans, size_t m, size_t 
                size_t k, const float *a, size_t lda, const uint32_t *packed, bool add,
                float *c, size_t ldc);
 
-/* x rounded, as a float again. */
-void bf16_round(size_t n, const float *x, float *y);
 /* y[rows, n] = x, rounded or exact. */
 void bf16_narrow(size_t rows, size_t n, const float *x, size_t ldx, uint16_t *y,
                  size_t ldy);

@@ -2,31 +2,16 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/base/bfloat16.h"
 #include "common/base/compiler.h"
 #include "common/math/bf16/bf16_kernels.h"
 #include "common/math/transpose.h"
 
 /* ---- rounding ---- */
 
-/* The upper half is the number; NaN stays NaN. */
-ALWAYS_INLINE uint32_t rounded(float x)
-{
-    uint32_t u;
-    memcpy(&u, &x, sizeof u);
-    return isnan(x) ? u | 0x400000u : u + 0x7fffu + (u >> 16 & 1);
-}
-
 ALWAYS_INLINE uint32_t pair(float first, float second)
 {
-    return rounded(first) >> 16 | (rounded(second) & 0xffff0000u);
-}
-
-VECTOR_CLONES void bf16_round(size_t n, const float *x, float *y)
-{
-    for (size_t i = 0; i < n; i++) {
-        uint32_t u = rounded(x[i]) & 0xffff0000u;
-        memcpy(&y[i], &u, sizeof u);
-    }
+    return bfloat16_upper(first) >> 16 | (bfloat16_upper(second) & 0xffff0000u);
 }
 
 /* In pairs, because AVX-512F has no vectors of 16-bit numbers. */
@@ -47,10 +32,7 @@ void bf16_narrow(size_t rows, size_t n, const float *restrict x, size_t ldx,
 
 ALWAYS_INLINE float widened(uint16_t x)
 {
-    uint32_t u = (uint32_t)x << 16;
-    float y;
-    memcpy(&y, &u, sizeof y);
-    return y;
+    return bfloat16_value((uint32_t)x << 16);
 }
 
 VECTOR_CLONES
@@ -80,7 +62,7 @@ VECTOR_CLONES void bf16_relu(size_t rows, size_t n, uint16_t *x, size_t ldx)
 
 ALWAYS_INLINE uint32_t number(const bool narrow, struct bf16_source x, size_t at)
 {
-    return narrow ? x.narrow[at] : rounded(x.wide[at]) >> 16;
+    return narrow ? x.narrow[at] : bfloat16_upper(x.wide[at]) >> 16;
 }
 
 /* The pair of rows 2 p and 2 p + 1 in column j of a panel is at p * step + j. */

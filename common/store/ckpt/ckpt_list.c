@@ -9,6 +9,7 @@
 
 #include <jansson.h>
 
+#include "common/base/os/atomic_file.h"
 #include "common/base/os/unique.h"
 
 struct entry {
@@ -367,6 +368,7 @@ enum status ckpt_retire(const char *dir, size_t keep, const char *best, struct e
     return st;
 }
 
+/* The last two are temporary files as releases up to 0.2.0 named them. */
 static bool is_leftover(const char *name)
 {
     static const char *const starts[] = {".tmp-", ".trash-", "LATEST.tmp-",
@@ -382,6 +384,7 @@ enum status ckpt_sweep(const char *dir, struct error *err)
     size_t n;
     enum status st = ST_OK;
     if (!file_is_dir(dir)) return ST_OK;
+    atomic_file_sweep(dir);
     TRY(file_list(dir, &names, &n, err));
     for (size_t i = 0; i < n && st == ST_OK; i++) {
         char path[CKPT_PATH];

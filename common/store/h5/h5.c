@@ -192,14 +192,14 @@ static hid_t plain_creation_list(hid_t class)
     return p;
 }
 
-enum status h5_create(const char *path, struct h5 **out, struct error *err)
+static enum status create_file(const char *path, bool over, struct h5 **out, struct error *err)
 {
     enter();
     struct h5 *f = file_new(path, true);
     if (!f) return leave(mem_error(err, path, sizeof *f));
     hid_t access = access_list(), creation = plain_creation_list(H5P_FILE_CREATE);
     if (access >= 0 && creation >= 0)
-        f->id = H5Fcreate(path, H5F_ACC_EXCL, creation, access);
+        f->id = H5Fcreate(path, over ? H5F_ACC_TRUNC : H5F_ACC_EXCL, creation, access);
     enum status st =
         f->id < 0 ? fail(f, ST_CANTCREATE, err, "cannot create the file") : ST_OK;
     H5Pclose(access);
@@ -209,6 +209,16 @@ enum status h5_create(const char *path, struct h5 **out, struct error *err)
     else
         *out = f;
     return leave(st);
+}
+
+enum status h5_create(const char *path, struct h5 **out, struct error *err)
+{
+    return create_file(path, false, out, err);
+}
+
+enum status h5_create_over(const char *path, struct h5 **out, struct error *err)
+{
+    return create_file(path, true, out, err);
 }
 
 struct link_check {

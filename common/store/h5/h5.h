@@ -22,6 +22,8 @@ struct h5;      /* an open file */
 struct h5_data; /* an open dataset */
 
 enum status h5_create(const char *path, struct h5 **out, struct error *err) MUST_USE; /* must not exist */
+/* The same in a file that exists, such as the empty one of atomic_file_open(). */
+enum status h5_create_over(const char *path, struct h5 **out, struct error *err) MUST_USE;
 enum status h5_open(const char *path, struct h5 **out, struct error *err) MUST_USE;   /* read-only */
 /* Its bytes have been compared with a hash: checksums of chunks are not computed again. */
 void h5_trust(struct h5 *f);

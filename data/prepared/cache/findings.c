@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/atomic_file.h"
@@ -136,16 +137,11 @@ void findings_keep(const struct prepared *p, const char *kind,
                    const struct source_hash *inputs, const struct named_array *v,
                    size_t n)
 {
-    char path[4200], temp[4250];
+    char path[4200];
     size_t bytes;
     if (!file_name(p, kind, inputs, path, sizeof path)) return;
-    temporary_name(path, temp, sizeof temp);
     char *all = pack(v, n, &bytes);
-    FILE *f = all ? fopen(temp, "wbxe") : NULL;
-    if (f) {
-        bool ok = fwrite(all, 1, bytes, f) == bytes;
-        ok = fclose(f) == 0 && ok;
-        if (!ok || rename(temp, path) != 0) unlink(temp);
-    }
+    if (all && atomic_file_write(path, all, bytes, ATOMIC_SYNC_NONE, NULL) != ST_OK)
+        log_line(LOG_DEBUG, "data", "%s cannot be cached", path);
     mem_free(all);
 }

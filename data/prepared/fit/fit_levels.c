@@ -33,7 +33,7 @@ static bool narrow(struct level_count *c)
     for (size_t i = 0; i < n; i++) {
         if (!is_counted(c, v[i].key)) continue;
         uint32_t code = key_set_add(&c->set, v[i].key);
-        if (code == KEY_SET_FULL) return false;
+        if (code == SET_NONE) return false;
         v[code] = v[i];
     }
     return true;
@@ -50,7 +50,7 @@ bool level_count_add(struct level_count *c, uint64_t key)
         c->max = 2 * c->max + 16;
     }
     uint32_t code = key_set_add(&c->set, key);
-    if (code == KEY_SET_FULL) return false;
+    if (code == SET_NONE) return false;
     if (code == n) c->v[c->n_best + n] = (struct level){key, 0};
     c->v[c->n_best + code].count++;
     return c->set.n <= c->room || narrow(c);

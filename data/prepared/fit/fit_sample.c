@@ -35,7 +35,7 @@ static bool add_id(struct sample *s, size_t feature, const void *values, size_t 
     const struct schema_feature *f = &s->d->schema->features[feature];
     uint64_t id = s->d->file->keyed[f->table] ? ((const uint64_t *)values)[at]
                                               : ((const uint32_t *)values)[at];
-    return key_set_add(&s->distinct[f->place], id) != KEY_SET_FULL;
+    return key_set_add(&s->distinct[f->place], id) != SET_NONE;
 }
 
 static bool add_singles(struct sample *s, const struct block *b, size_t i)

@@ -23,7 +23,7 @@ struct counting {
 
 static bool met_add(struct met *m, uint64_t id)
 {
-    if (!m->bits) return key_set_add(&m->keys, id) != KEY_SET_FULL;
+    if (!m->bits) return key_set_add(&m->keys, id) != SET_NONE;
     uint64_t *word = &m->bits[id / 64], bit = UINT64_C(1) << id % 64;
     m->n += !(*word & bit);
     *word |= bit;

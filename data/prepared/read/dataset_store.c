@@ -321,7 +321,7 @@ struct cursor {
 static uint32_t own_code(struct cursor *c, size_t table, uint64_t key)
 {
     uint32_t code = key_set_add(&c->s->own[table], key);
-    if (code == KEY_SET_FULL) c->bad = true;
+    if (code == SET_NONE) c->bad = true;
     return code;
 }
 

@@ -21,9 +21,9 @@ static enum status seed_dictionaries(struct prep *p, struct error *err)
         const struct feature_cfg *c = s->features[i].cfg;
         if (s->features[i].kind != FEATURE_ID || !c->bucketize) continue;
         struct key_set *set = &p->tables[s->features[i].table].set;
-        bool ok = key_set_add(set, feature_missing_key()) != KEY_SET_FULL;
+        bool ok = key_set_add(set, feature_missing_key()) != SET_NONE;
         for (size_t b = 0; ok && b < c->bucketize; b++)
-            ok = key_set_add(set, feature_bucket_key(b)) != KEY_SET_FULL;
+            ok = key_set_add(set, feature_bucket_key(b)) != SET_NONE;
         if (!ok) return mem_error(err, "dictionary", c->bucketize * sizeof(uint64_t));
     }
     return ST_OK;

@@ -232,42 +232,30 @@ static enum status write_file(struct prep *p, struct h5 *h5, const char *path, c
     return st;
 }
 
-static enum status sync_file(const struct prep *p, const char *path, struct error *err)
-{
-    file_write_out(p->file);
-    fit_feed_finish(p->feed); /* while the disk catches up */
-    return file_fsync(path, err);
-}
-
 /* Written under another name first: readers see all of it or nothing. */
 enum status prepare_write(struct prep *p, const char *path, const char *base,
                           struct error *err)
 {
-    char temp[4200];
+    struct atomic_file file;
     struct h5 *h5;
-    int held;
-    temporary_sweep(p->schema->settings->data.cache);
-    for (;;) {
-        temporary_name(path, temp, sizeof temp);
-        TRY(h5_create(temp, &h5, err));
-        if (temporary_hold(temp, &held)) break;
-        TRY(h5_close(h5, err));
-    }
-    p->file = held;
-    enum status st = write_file(p, h5, temp, base, err);
+    atomic_file_sweep(p->schema->settings->data.cache);
+    TRY(atomic_file_open(path, 0666, &file, err));
+    enum status st = h5_create_over(file.temp, &h5, err);
+    if (st != ST_OK) return atomic_file_close(&file, st, ATOMIC_SYNC_NONE, err);
+    p->file = file.fd;
+    st = write_file(p, h5, file.temp, base, err);
     struct error closing;
     enum status close_st = h5_close(h5, &closing);
     if (st == ST_OK && close_st != ST_OK) {
         st = close_st;
         if (err) *err = closing;
     }
-    if (st == ST_OK) st = sync_file(p, temp, err);
+    if (st == ST_OK) {
+        file_write_out(p->file);
+        fit_feed_finish(p->feed); /* while the disk catches up */
+    }
     fit_feed_close(p->feed);
-    if (st == ST_OK && rename(temp, path))
-        st = error_set(err, ST_IO, "%s: cannot be renamed to %s: %s", temp, path, strerror(errno));
-    if (st == ST_OK) st = file_fsync(p->schema->settings->data.cache, err);
-    if (st != ST_OK) unlink(temp);
-    if (held >= 0) close(held);
+    st = atomic_file_close(&file, st, ATOMIC_SYNC_ALL, err);
     if (p->opt->progress) p->opt->progress(p->opt->arg, p->rows, p->rows, p->rows, "writing");
     return st;
 }

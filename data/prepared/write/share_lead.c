@@ -13,7 +13,7 @@
 struct share {
     size_t worker;
     struct share_request request; /* path "": there is no file */
-    int held;                     /* the file's lock */
+    struct atomic_file file;      /* temporary, and never renamed */
     bool asked;                   /* an answer is to come */
 };
 
@@ -24,17 +24,15 @@ static bool make_file(const struct prep *p, struct share *s)
 {
     char stem[PATH_MAX], *path = s->request.path;
     snprintf(stem, sizeof stem, "%s/share", p->schema->settings->data.cache);
-    temporary_name(stem, path, sizeof s->request.path);
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0 || close(fd) || !temporary_hold(path, &s->held)) path[0] = '\0';
+    bool made = atomic_file_open(stem, 0600, &s->file, NULL) == ST_OK;
+    snprintf(path, sizeof s->request.path, "%s", made ? s->file.temp : "");
     return path[0];
 }
 
 static void remove_file(struct share *s)
 {
     if (!s->request.path[0]) return;
-    if (s->held >= 0) close(s->held);
-    unlink(s->request.path);
+    atomic_file_discard(&s->file);
     s->request.path[0] = '\0';
 }
 
@@ -173,7 +171,7 @@ static enum status lead(struct prep *p, struct raw_place *cuts, struct share *sh
         shares[n] = (struct share){.worker = n, .request = {cuts[i], cuts[i + 1], ""}};
         n++;
     }
-    if (n > 1) temporary_sweep(p->schema->settings->data.cache);
+    if (n > 1) atomic_file_sweep(p->schema->settings->data.cache);
     for (size_t i = 1; i < n; i++) TRY(ask(p, &shares[i], err));
     for (size_t i = 0; i < n; i++) TRY(take(p, &shares[i], err));
     return ST_OK;

@@ -5,15 +5,18 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "common/base/log.h"
+#include "common/base/os/atomic_file.h"
+#include "common/base/os/file.h"
 #include "common/base/os/input.h"
 #include "common/base/mem.h"
-#include "common/base/os/unique.h"
 #include "data/raw/convert/raw_command.h"
 #include "data/raw/convert/raw_items.h"
 #include "data/raw/convert/raw_parquet.h"
@@ -248,17 +251,6 @@ static enum status fill(const struct source_cfg *source, enum kind kind, const c
 
 /* ---- where it is ---- */
 
-static void make_folders(const char *path)
-{
-    char part[PATH_MAX];
-    snprintf(part, sizeof part, "%s/", path);
-    for (char *slash = part + 1; (slash = strchr(slash, '/')); slash++) {
-        *slash = '\0';
-        mkdir(part, 0777); /* what fails is seen when a file is made there */
-        *slash = '/';
-    }
-}
-
 /* A file without a name: in data.cache, where there is room, else where such files go. */
 static enum status make_nameless(const struct source_cfg *source, enum kind kind,
                                  const char *file, struct made *m, struct error *err)
@@ -290,41 +282,40 @@ static bool find_kept(struct made *m, const char *known)
     return ok && stat(m->path, &s) == 0 && (uint64_t)s.st_size == size;
 }
 
+/* Without the note the text is converted again next time, so a failure is no error. */
 static void say_known(const struct made *m, const char *known, uint64_t size)
 {
-    char temporary[PATH_MAX + 96];
-    snprintf(temporary, sizeof temporary, "%s.%08x", known, unique_number());
-    FILE *f = fopen(temporary, "we");
-    if (!f) return;
-    bool ok = fprintf(f, "%" PRIu64 " %016" PRIx64 " %016" PRIx64 " %" PRIu64 "\n",
-                      m->text.bytes, m->text.hash.a, m->text.hash.b, size) > 0;
-    ok &= fclose(f) == 0;
-    if (!ok || rename(temporary, known)) unlink(temporary);
+    char line[96];
+    int n = snprintf(line, sizeof line,
+                     "%" PRIu64 " %016" PRIx64 " %016" PRIx64 " %" PRIu64 "\n",
+                     m->text.bytes, m->text.hash.a, m->text.hash.b, size);
+    if (atomic_file_write(known, line, (size_t)n, ATOMIC_SYNC_NONE, NULL) != ST_OK)
+        log_line(LOG_DEBUG, "data", "%s cannot be cached", known);
 }
 
 static enum status make_kept(const struct source_cfg *source, enum kind kind,
                              const char *file, const struct source_hash *key,
                              struct made *m, struct error *err)
 {
-    char known[PATH_MAX + 64], temporary[PATH_MAX + 96];
+    char known[PATH_MAX + 64];
+    struct atomic_file text;
     snprintf(m->path, sizeof m->path, "%s/%016" PRIx64 "%016" PRIx64 ".rows",
              source->cache, key->a, key->b);
     snprintf(known, sizeof known, "%s/%016" PRIx64 "%016" PRIx64 ".known", source->cache,
              key->a, key->b);
     if (find_kept(m, known)) return ST_OK;
-    snprintf(temporary, sizeof temporary, "%s.%08x", m->path, unique_number());
-    make_folders(source->cache);
-    int fd = open(temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
-    if (fd < 0) return make_nameless(source, kind, file, m, err);
+    /* Once a process: a source may have thousands of files, and each sweep lists them all. */
+    static atomic_flag swept = ATOMIC_FLAG_INIT;
+    if (!atomic_flag_test_and_set(&swept)) atomic_file_sweep(source->cache);
+    if (file_mkdirs(source->cache, NULL) != ST_OK ||
+        atomic_file_open(m->path, 0666, &text, NULL) != ST_OK)
+        return make_nameless(source, kind, file, m, err);
     struct stat s = {0};
-    enum status st = fill(source, kind, file, fd, &m->text, err);
-    if (st == ST_OK && (fdatasync(fd) || fstat(fd, &s) || rename(temporary, m->path)))
-        st = error_set(err, ST_IO, "%s: %s", m->path, strerror(errno));
-    close(fd);
-    if (st == ST_OK)
-        say_known(m, known, (uint64_t)s.st_size);
-    else
-        unlink(temporary);
+    enum status st = fill(source, kind, file, text.fd, &m->text, err);
+    if (st == ST_OK && fstat(text.fd, &s))
+        st = file_error(ST_IO, err, "cannot read it", m->path);
+    st = atomic_file_close(&text, st, ATOMIC_SYNC_CONTENTS, err);
+    if (st == ST_OK) say_known(m, known, (uint64_t)s.st_size);
     return st;
 }
 

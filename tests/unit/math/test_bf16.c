@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/bfloat16.h"
 #include "common/base/mem.h"
 #include "common/base/rng.h"
 #include "common/math/bf16/bf16_kernels.h"
@@ -49,9 +50,8 @@ static int tear_down(void **state)
 
 static float rounded(float x)
 {
-    float y;
-    bf16_round(1, &x, &y);
-    return y;
+    bfloat16_round(1, &x);
+    return x;
 }
 
 /* want = a b of rounded operands, pair after pair with one rounding a product; bound: how far
@@ -153,7 +153,7 @@ static void same_when_narrow(struct space *s, const struct bf16_kernels *kernels
     g.ldc = g.n;
     bf16_pack(false, g.k, g.n, s->b, g.n, s->packed);
     bf16_run(kernels, &g, (struct bf16_operands){.b = s->packed});
-    bf16_round(g.m * g.n, s->want, s->want);
+    bfloat16_round(g.m * g.n, s->want);
     g.a.v = g.mask = g.c = NULL;
     memset(s->packed, 0xff, sizeof s->packed);
     bf16_pack_narrow(g.k, g.n, b, g.n, s->packed);

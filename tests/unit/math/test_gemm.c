@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/bfloat16.h"
 #include "common/base/mem.h"
 #include "common/base/rng.h"
 #include "common/math/bf16/bf16.h"
@@ -123,7 +124,7 @@ static void test_every_form_follows_the_definition(void **state)
                                        {20, 344, 8}, {16, 24, 648}, {17, 112, 21}};
     struct space *s = *state;
     const struct bf16_kernels *bf16 = bf16_pick(NULL);
-    bf16_round(FLOATS, s->numbers, s->numbers);
+    bfloat16_round(FLOATS, s->numbers);
     s->numbers[0] = NAN; /* in the first row of a */
     for (size_t i = 0; i < sizeof shapes / sizeof *shapes; i++)
         for (unsigned form = 0; form < FORMS; form++)

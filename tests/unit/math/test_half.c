@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/bfloat16.h"
 #include "common/math/half.h"
 
 /* The value by its definition: sign, exponent, fraction. */
@@ -74,11 +75,11 @@ static void test_every_bfloat16(void **state)
         const uint16_t bits = (uint16_t)b;
         uint16_t nearest, random;
         float x;
-        bf16_floats(1, &bits, &x);
+        bfloat16_to_floats(1, &bits, &x);
         if ((b >> 7 & 255) == 255) continue;
         assert_true(x == upper_half(b) && !signbit(x) == !(b >> 15));
-        bf16_bits_nearest(1, &x, &nearest);
-        bf16_bits_random(1, &x, b, &random);
+        bfloat16_from_floats(1, &x, &nearest);
+        bfloat16_stochastic(1, &x, b, &random);
         assert_int_equal(nearest, b);
         assert_int_equal(random, b);
     }
@@ -94,15 +95,15 @@ static void test_rounding_to_bfloat16(void **state)
     uint16_t once[N], again[N];
     double sum[N] = {0};
     for (size_t i = 0; i < N; i++) x[i] = (i % 2 ? -1.0f : 1.0f) * (1.0f + (float)i / N / 128) * 0.37f;
-    bf16_bits_nearest(N, x, once);
+    bfloat16_from_floats(N, x, once);
     for (size_t i = 0; i < N; i++) {
         float down = upper_half((uint32_t)once[i] - 1), at = upper_half(once[i]), up = upper_half(once[i] + 1u);
         assert_true(fabsf(x[i] - at) <= fabsf(x[i] - down) && fabsf(x[i] - at) <= fabsf(x[i] - up));
     }
     for (uint64_t seed = 0; seed < SEEDS; seed++) {
         uint64_t mixed = seed * UINT64_C(0x9e3779b97f4a7c15);
-        bf16_bits_random(N, x, mixed, once);
-        bf16_bits_random(N, x, mixed, again);
+        bfloat16_stochastic(N, x, mixed, once);
+        bfloat16_stochastic(N, x, mixed, again);
         assert_memory_equal(once, again, sizeof once);
         for (size_t i = 0; i < N; i++) {
             float y = upper_half(once[i]);

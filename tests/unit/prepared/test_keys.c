@@ -20,7 +20,7 @@ static void check_ranks(size_t n, unsigned even, unsigned odd)
     struct rng rng = rng_make(7, RNG_TEST, 0);
     for (size_t i = 0; i < n; i++)
         assert_true(key_set_add(&s, rng_u64(&rng, i, 0) >> (i % 2 ? odd : even)) !=
-                    KEY_SET_FULL);
+                    SET_NONE);
     uint32_t *rank = mem_array(s.n, sizeof *rank);
     uint64_t *sorted = mem_array(s.n, sizeof *sorted);
     assert_int_equal(key_set_rank(&s, rank, sorted, NULL), ST_OK);

@@ -293,8 +293,8 @@ static void test_order_of_system_calls(void **state)
         size_t synced = find_line(trace, "fsync(", files[i], true);
         assert_true(written && written < synced && synced < manifest);
     }
-    size_t text_written = find_line(trace, "write(", "MANIFEST.json.tmp", true);
-    size_t text_synced = find_line(trace, "fsync(", "MANIFEST.json.tmp", true);
+    size_t text_written = find_line(trace, "write(", "MANIFEST.json.", true);
+    size_t text_synced = find_line(trace, "fsync(", "MANIFEST.json.", true);
     size_t folder_synced = find_line(trace, "fsync(", "-a0003-", true);
     assert_true(text_written && text_written < text_synced && text_synced < manifest);
     assert_true(manifest < folder_synced && folder_synced < published);

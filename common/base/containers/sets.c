@@ -1,0 +1,272 @@
+#include "common/base/containers/sets.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "common/base/hash.h"
+#include "common/base/mem.h"
+
+/* Both sets use linear probing and are at most half full. Large ones miss the cache at
+ * every probe, so bulk calls prefetch AHEAD members ahead, or a GROUP of them at once. */
+enum { FIRST_SLOTS = 64, AHEAD = 8, GROUP = 64 };
+
+/* ---- keys ---- */
+
+static void place_key(struct key_set *s, uint64_t key, uint32_t number)
+{
+    size_t i = hash_mix(key) & (s->n_slots - 1);
+    while (s->slots[i]) i = (i + 1) & (s->n_slots - 1);
+    s->slots[i] = number + 1;
+}
+
+/* Slots are visited at random, so large pages save misses of the TLB. */
+static void *new_slots(size_t n, size_t size)
+{
+    void *slots = mem_array(n, size);
+    if (!slots) return NULL;
+    mem_large(slots, n * size);
+    return memset(slots, 0, n * size);
+}
+
+/* As mem_resize(), on large pages. */
+static void *resize(void *block, size_t used, size_t max)
+{
+    void *p = mem_alloc(max);
+    if (!p) return NULL;
+    mem_large(p, max);
+    if (used) memcpy(p, block, used);
+    mem_free(block);
+    return p;
+}
+
+/* Makes capacity for n more keys. */
+static bool grow_keys(struct key_set *s, size_t n)
+{
+    if (s->n + n >= SET_NONE) return false;
+    if (s->n + n > s->max) {
+        size_t max = s->max ? 2 * s->max : FIRST_SLOTS / 2;
+        while (max < s->n + n) max *= 2;
+        uint64_t *keys = resize(s->keys, s->n * sizeof *keys, max * sizeof *keys);
+        if (!keys) return false;
+        s->keys = keys;
+        s->max = max;
+    }
+    if (2 * (s->n + n) <= s->n_slots) return true;
+    size_t n_slots = s->n_slots ? 2 * s->n_slots : FIRST_SLOTS;
+    while (n_slots < 2 * (s->n + n)) n_slots *= 2;
+    uint32_t *slots = new_slots(n_slots, sizeof *slots);
+    if (!slots) return false;
+    mem_free(s->slots);
+    s->slots = slots;
+    s->n_slots = n_slots;
+    for (size_t i = 0; i < s->n; i++) {
+        if (i + AHEAD < s->n)
+            PREFETCH(&slots[hash_mix(s->keys[i + AHEAD]) & (n_slots - 1)]);
+        place_key(s, s->keys[i], (uint32_t)i);
+    }
+    return true;
+}
+
+/* The set has capacity for the key; probing begins at `slot`. */
+static uint32_t add_key(struct key_set *s, uint64_t key, size_t slot)
+{
+    for (; s->slots[slot]; slot = (slot + 1) & (s->n_slots - 1))
+        if (s->keys[s->slots[slot] - 1] == key) return s->slots[slot] - 1;
+    s->keys[s->n] = key;
+    s->slots[slot] = (uint32_t)++s->n;
+    return (uint32_t)(s->n - 1);
+}
+
+uint32_t key_set_find(const struct key_set *s, uint64_t key)
+{
+    assert(s->n_slots || !s->n); /* not frozen */
+    if (!s->n_slots) return SET_NONE;
+    size_t i = hash_mix(key) & (s->n_slots - 1);
+    for (; s->slots[i]; i = (i + 1) & (s->n_slots - 1))
+        if (s->keys[s->slots[i] - 1] == key) return s->slots[i] - 1;
+    return SET_NONE;
+}
+
+uint32_t key_set_add(struct key_set *s, uint64_t key)
+{
+    /* A known key is found even when there is no memory for a new one. */
+    uint32_t index = key_set_find(s, key);
+    if (index != SET_NONE || !grow_keys(s, 1)) return index;
+    return add_key(s, key, hash_mix(key) & (s->n_slots - 1));
+}
+
+/* For each group, all slots are prefetched first, and then the keys that they point to. */
+bool key_set_add_all(struct key_set *s, const uint64_t *keys, size_t n, uint32_t *codes)
+{
+    size_t slot[GROUP];
+    for (size_t first = 0; first < n; first += GROUP) {
+        size_t some = n - first < GROUP ? n - first : GROUP;
+        if (!grow_keys(s, some)) return false;
+        for (size_t i = 0; i < some; i++) {
+            slot[i] = hash_mix(keys[first + i]) & (s->n_slots - 1);
+            PREFETCH(&s->slots[slot[i]]);
+        }
+        for (size_t i = 0; i < some; i++)
+            if (s->slots[slot[i]]) PREFETCH(&s->keys[s->slots[slot[i]] - 1]);
+        for (size_t i = 0; i < some; i++)
+            codes[first + i] = add_key(s, keys[first + i], slot[i]);
+    }
+    return true;
+}
+
+void key_set_freeze(struct key_set *s)
+{
+    mem_free(s->slots);
+    s->slots = NULL;
+    s->n_slots = 0;
+}
+
+void key_set_clear(struct key_set *s)
+{
+    if (s->n_slots) memset(s->slots, 0, s->n_slots * sizeof *s->slots);
+    s->n = 0;
+}
+
+void key_set_close(struct key_set *s)
+{
+    mem_free(s->keys);
+    mem_free(s->slots);
+    *s = (struct key_set){0};
+}
+
+/* ---- texts ---- */
+
+enum { HALF = 32 };
+
+static void place_text(struct text_set *s, uint64_t hash, uint32_t number)
+{
+    size_t i = hash & (s->n_slots - 1);
+    while (s->slots[i]) i = (i + 1) & (s->n_slots - 1);
+    s->slots[i] = hash >> HALF << HALF | (number + 1);
+}
+
+static bool grow_texts(struct text_set *s, size_t bytes)
+{
+    if (s->n + 1 >= SET_NONE) return false;
+    if (s->n + 1 >= s->max) {
+        size_t max = s->max ? 2 * s->max : FIRST_SLOTS / 2;
+        uint64_t *start = resize(s->start, (s->n + (s->start != NULL)) * sizeof *start,
+                                 max * sizeof *start);
+        if (!start) return false;
+        if (!s->n) start[0] = 0;
+        s->start = start;
+        s->max = max;
+    }
+    if (!s->bytes || s->n_bytes + bytes > s->max_bytes) {
+        size_t max = 2 * s->max_bytes + bytes + 256;
+        char *p = resize(s->bytes, s->n_bytes, max);
+        if (!p) return false;
+        s->bytes = p;
+        s->max_bytes = max;
+    }
+    if (2 * (s->n + 1) <= s->n_slots) return true;
+    size_t n = s->n_slots ? 2 * s->n_slots : FIRST_SLOTS;
+    uint64_t *slots = new_slots(n, sizeof *slots);
+    if (!slots) return false;
+    mem_free(s->slots);
+    s->slots = slots;
+    s->n_slots = n;
+    for (size_t i = 0; i < s->n; i++) {
+        struct text t = text_set_get(s, i);
+        place_text(s, hash_id(t.s, t.n), (uint32_t)i);
+    }
+    return true;
+}
+
+/* Most texts are a few bytes, for which a call takes longer than the comparison. */
+static bool same_bytes(const char *a, const char *b, size_t n)
+{
+    uint32_t x[2], y[2];
+    if (n < sizeof *x || n > sizeof x) return !memcmp(a, b, n);
+    memcpy(&x[0], a, sizeof *x);
+    memcpy(&y[0], b, sizeof *y);
+    memcpy(&x[1], a + n - sizeof *x, sizeof *x);
+    memcpy(&y[1], b + n - sizeof *y, sizeof *y);
+    return x[0] == y[0] && x[1] == y[1];
+}
+
+static uint32_t find_text(const struct text_set *s, const struct hashed_text *t)
+{
+    if (!s->n_slots) return SET_NONE;
+    size_t i = t->hash & (s->n_slots - 1);
+    for (; s->slots[i]; i = (i + 1) & (s->n_slots - 1)) {
+        if (s->slots[i] >> HALF != t->hash >> HALF) continue;
+        uint32_t index = (uint32_t)s->slots[i] - 1;
+        struct text have = text_set_get(s, index);
+        if (have.n == t->n && same_bytes(have.s, t->s, t->n)) return index;
+    }
+    return SET_NONE;
+}
+
+static uint32_t add_text(struct text_set *s, const struct hashed_text *t)
+{
+    uint32_t index = find_text(s, t);
+    if (index != SET_NONE || !grow_texts(s, t->n)) return index;
+    place_text(s, t->hash, (uint32_t)s->n);
+    memcpy(s->bytes + s->n_bytes, t->s, t->n);
+    s->n_bytes += t->n;
+    s->start[++s->n] = s->n_bytes;
+    return (uint32_t)(s->n - 1);
+}
+
+static struct hashed_text hashed(struct text t)
+{
+    return (struct hashed_text){t.s ? t.s : "", t.n, hash_id(t.s, t.n)};
+}
+
+uint32_t text_set_find(const struct text_set *s, struct text t)
+{
+    const struct hashed_text h = hashed(t);
+    return find_text(s, &h);
+}
+
+uint32_t text_set_add(struct text_set *s, struct text t)
+{
+    const struct hashed_text h = hashed(t);
+    return add_text(s, &h);
+}
+
+/* For prefetching: index + 1 of the text in t's first slot if the hashes agree, else 0. */
+static uint32_t likely(const struct text_set *s, const struct hashed_text *t)
+{
+    uint64_t slot = s->slots[t->hash & (s->n_slots - 1)];
+    return slot >> HALF == t->hash >> HALF ? (uint32_t)slot : 0;
+}
+
+bool text_set_add_all(struct text_set *s, const struct hashed_text *texts, size_t n,
+                      uint32_t *codes)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (s->n_slots && i + 3 * AHEAD < n) {
+            PREFETCH(&s->slots[texts[i + 3 * AHEAD].hash & (s->n_slots - 1)]);
+            uint32_t number = likely(s, &texts[i + 2 * AHEAD]);
+            if (number) PREFETCH(&s->start[number - 1]);
+            number = likely(s, &texts[i + AHEAD]);
+            if (number) PREFETCH(&s->bytes[s->start[number - 1]]);
+        }
+        codes[i] = TEXT_MISSING;
+        if (!texts[i].s) continue;
+        codes[i] = add_text(s, &texts[i]);
+        if (codes[i] == SET_NONE) return false;
+    }
+    return true;
+}
+
+void text_set_clear(struct text_set *s)
+{
+    if (s->slots) memset(s->slots, 0, s->n_slots * sizeof *s->slots);
+    s->n = s->n_bytes = 0;
+}
+
+void text_set_close(struct text_set *s)
+{
+    mem_free(s->bytes);
+    mem_free(s->start);
+    mem_free(s->slots);
+    *s = (struct text_set){0};
+}

@@ -1,0 +1,62 @@
+/* Child processes: the one way in which mtps starts a program and learns how it ended.
+ * No shell is involved. Starting does not copy the parent's memory, so a rank with large
+ * tables and many threads may do it. */
+#ifndef MTPS_BASE_OS_CHILD_H
+#define MTPS_BASE_OS_CHILD_H
+
+#include <signal.h>
+#include <stdbool.h>
+#include <sys/types.h>
+
+#include "common/base/status.h"
+
+#define CHILD_SELF "/proc/self/exe" /* as child_spec.program: mtps itself */
+
+/* One standard stream of a child. With all fields zero it is the parent's. */
+struct child_stream {
+    const char *path; /* a file to open; an output is created, or emptied */
+    bool append;      /* the output at path is not emptied */
+    int fd;           /* or, if above 0, a descriptor; STDOUT_FILENO is the child's own */
+};
+
+/* Fields that are zero change nothing, but SIGPIPE always has its default action. */
+struct child_spec {
+    const char *const *argv; /* ends with NULL */
+    const char *program;     /* NULL: argv[0], searched for in PATH */
+    struct child_stream in, out, errors;
+    bool close_other_fds; /* also those without FD_CLOEXEC, such as MPI's */
+    int keep_fd;          /* stays open in spite of FD_CLOEXEC */
+    bool own_group;       /* a process group of its own: Ctrl-C does not reach it */
+    int death_signal;     /* sent to it when the thread that started it ends */
+    unsigned cpu_seconds; /* it is killed after so much processor time */
+    const sigset_t *mask; /* its blocked signals; NULL: the calling thread's */
+    int ignored[2];       /* signals that it ignores until it sets its own handlers */
+    int restored;         /* a signal that the parent ignores and it must not */
+};
+
+/* How a child ended. */
+struct child_exit {
+    int code;   /* as a shell gives it: the exit code, or 128 + signal */
+    int signal; /* that killed it, or 0 */
+};
+
+/* On ST_NOINPUT the program was not started and errno says why. Otherwise child_wait() or
+ * child_poll() must see its end. */
+enum status child_start(const struct child_spec *spec, pid_t *pid,
+                        struct error *err) MUST_USE;
+
+/* The same, with the child's standard output in a pipe; the caller closes *output. */
+enum status child_start_piped(const struct child_spec *spec, pid_t *pid, int *output,
+                              struct error *err) MUST_USE;
+
+/* Waits for the end. A child whose exit status cannot be had counts as failed, with 127. */
+struct child_exit child_wait(pid_t pid);
+/* Does not wait: false while the child runs. */
+bool child_poll(pid_t pid, struct child_exit *end) MUST_USE;
+
+/* ST_OK for exit code 0. Else `failure`, with "the command 'NAME' failed with exit code N"
+ * or the signal. */
+enum status child_check(struct child_exit end, const char *name, enum status failure,
+                        struct error *err) MUST_USE;
+
+#endif
