@@ -65,17 +65,65 @@ function(mtps_vector_file file)
   endif()
 endfunction()
 
-# mtps_test(KIND NAME LINK targets [SOURCES more.c]): test_NAME.c of the calling folder is the
-# test KIND.NAME. Its labels are KIND and the folder's name, which is the room that it tests.
+# mtps_test_properties(TEST LABELS label... [TIMEOUT seconds] [COST seconds] [ALONE "why"]
+#                      [EXTENDED "why" | THOROUGH])
+#
+# Says how CTest schedules a test. The functions that add tests pass these options on.
+#   LABELS    the kind of the test, and the source folders whose changes it checks
+#   TIMEOUT   the time after which the test counts as hung if it has the machine to itself
+#   COST      its usual duration, roughly; long tests start first, so that none is left for the end
+#   ALONE     the reason why no other test may run beside it
+#   EXTENDED  the reason why it belongs to tests/extended.sh instead of tests/run.sh
+#   THOROUGH  it belongs to tests/thorough.sh
+function(mtps_test_properties test)
+  cmake_parse_arguments(ARG "THOROUGH" "TIMEOUT;COST;ALONE;EXTENDED" "LABELS" ${ARGN})
+  if(ARG_UNPARSED_ARGUMENTS OR ARG_KEYWORDS_MISSING_VALUES)
+    message(FATAL_ERROR "${test}: unknown option, or option without a value: "
+                        "${ARG_UNPARSED_ARGUMENTS} ${ARG_KEYWORDS_MISSING_VALUES}")
+  endif()
+  if(NOT ARG_TIMEOUT)
+    set(ARG_TIMEOUT 180)
+  elseif(NOT ARG_COST)
+    math(EXPR ARG_COST "${ARG_TIMEOUT} / 20") # a test with a limit of its own is a long one
+  endif()
+  if(ARG_COST)
+    set_tests_properties(${test} PROPERTIES COST ${ARG_COST})
+  endif()
+  if(ARG_ALONE)
+    set_tests_properties(${test} PROPERTIES RUN_SERIAL TRUE)
+  else()
+    math(EXPR ARG_TIMEOUT "3 * ${ARG_TIMEOUT}") # tests/lib/sets.sh runs three tests on each core
+  endif()
+  if(ARG_THOROUGH)
+    list(APPEND ARG_LABELS thorough)
+  elseif(ARG_EXTENDED)
+    list(APPEND ARG_LABELS extended)
+  endif()
+  set_tests_properties(${test} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT} SKIP_RETURN_CODE 77)
+endfunction()
+
+# mtps_pass_test_options(TEST label...): calls mtps_test_properties with the options that the
+# calling function has parsed into ARG_TIMEOUT, ARG_COST and so on.
+function(mtps_pass_test_options test)
+  set(options "")
+  foreach(option TIMEOUT COST ALONE EXTENDED)
+    if(ARG_${option})
+      list(APPEND options ${option} "${ARG_${option}}")
+    endif()
+  endforeach()
+  if(ARG_THOROUGH)
+    list(APPEND options THOROUGH)
+  endif()
+  mtps_test_properties(${test} ${options} LABELS ${ARGN})
+endfunction()
+
+# mtps_test(KIND NAME LINK targets [SOURCES more.c] [options of mtps_test_properties]): test_NAME.c
+# of the calling folder becomes the test KIND.NAME. Its labels are KIND and the folder's `rooms`.
 function(mtps_test kind name)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "LINK;SOURCES" ${ARGN})
+  cmake_parse_arguments(ARG "THOROUGH" "TIMEOUT;COST;ALONE;EXTENDED" "LINK;SOURCES" ${ARGN})
   set(target test_${kind}_${name})
   add_executable(${target} test_${name}.c ${ARG_SOURCES})
   target_link_libraries(${target} PRIVATE mtps_options ${ARG_LINK} mtps::testlib cmocka::cmocka)
   add_test(NAME ${kind}.${name} COMMAND ${target} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 120)
-  endif()
-  get_filename_component(room ${CMAKE_CURRENT_SOURCE_DIR} NAME)
-  set_tests_properties(${kind}.${name} PROPERTIES LABELS "${kind};${room}" TIMEOUT ${ARG_TIMEOUT})
+  mtps_pass_test_options(${kind}.${name} ${kind} ${rooms})
 endfunction()

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Installs what mtps needs from Debian's packages, and nothing when it is there.
 #
-#   launch/install.sh          what building and running need
-#   launch/install.sh test     and what the tests need beside it
+#   launch/install.sh            the packages to build and run mtps
+#   launch/install.sh test       also those for tests/run.sh
+#   launch/install.sh extended   also those for tests/extended.sh: Slurm, Chromium, linters
 #
 # A run that finds everything installed needs neither network nor root.
 set -euo pipefail
@@ -19,15 +20,20 @@ build=(
     dpkg-dev file # cpack
 )
 test=(
-    hdf5-tools zstd lz4 xz-utils bzip2 procps strace curl iproute2
-    g++ make chromium-headless-shell
+    hdf5-tools zstd lz4 xz-utils bzip2 procps strace curl iproute2 g++ make git
     python3 python3-numpy python3-pandas python3-zstandard python3-pip python3-setuptools python3-wheel
-    slurmctld slurmd slurm-client munge # without a configuration they start nothing
-    git clang-format clang-tidy shellcheck mypy pipx
+    python3-venv pipx
 )
-ruff=0.17.5    # a linter
-duckdb=2.0.1   # reads and writes Parquet
-pyarrow=26.0.1 # reads it, too
+extended=(
+    chromium-headless-shell
+    slurmctld slurmd slurm-client munge # without a configuration they start nothing
+    clang-format clang-tidy shellcheck mypy
+)
+ruff=0.17.5        # a linter
+duckdb=2.0.1       # reads and writes Parquet
+pyarrow=26.0.1     # reads Parquet
+onnxruntime=1.32.0 # scores exported ONNX models
+tensorboard=2.22.0 # reads event files
 
 fail() { # what, hint
     printf 'error: install: %s\nhint: %s\n' "$1" "$2" >&2
@@ -43,7 +49,8 @@ wanted=("${build[@]}")
 case "${1:-}" in
 '') ;;
 test) wanted+=("${test[@]}") ;;
-*) fail "$1: unknown package group" "launch/install.sh [test]" 64 ;;
+extended) wanted+=("${test[@]}" "${extended[@]}") ;;
+*) fail "$1: unknown package group" "launch/install.sh [test | extended]" 64 ;;
 esac
 
 command -v dpkg-query >/dev/null ||
@@ -70,18 +77,32 @@ if ((${#missing[@]})); then
     quietly install -y --no-install-recommends "${missing[@]}"
 fi
 
-# What Debian 12 does not have comes from PyPI; the tests that need it say when it is not there.
-from_pypi() { # program, what is left undone without it, package, more packages beside it...
-    local program=$1 without=$2 package=$3
-    shift 3
-    if command -v "$program" >/dev/null; then return; fi
+# What Debian 12 does not have comes from PyPI. Without it, the tests that need it are skipped.
+pypi_program() { # PROGRAM PACKAGE==VERSION
+    if command -v "$1" >/dev/null; then return; fi
     if [ "$(id -u)" = 0 ]; then export PIPX_HOME=/opt/pipx PIPX_BIN_DIR=/usr/local/bin; fi
-    if ! { pipx install --pip-args='--retries 1' "$package" &&
-        { (($# == 0)) || pipx inject --pip-args='--retries 1' "${package%%=*}" "$@"; }; } >/dev/null 2>&1 </dev/null; then
-        echo "$package could not be installed from PyPI: $without"
-    fi
+    pipx install --pip-args='--retries 1' "$2" >/dev/null 2>&1 </dev/null ||
+        echo "warning: $2 could not be installed from PyPI; the tests that need it will be skipped"
 }
-if [ "${1:-}" = test ]; then
-    from_pypi ruff "new Python files are not checked by it" "ruff==$ruff"
-    from_pypi duckdb "Parquet files are not tested" "duckdb-cli==$duckdb" "pyarrow==$pyarrow"
+
+# Modules go into build/python, a virtual environment that also sees Debian's modules.
+pypi_module() { # PACKAGE==VERSION
+    local venv
+    venv=$(dirname "${BASH_SOURCE[0]}")/../build/python
+    if compgen -G "$venv/lib/*/site-packages/${1/==/-}.dist-info" >/dev/null; then return; fi
+    {
+        /usr/bin/python3 -m venv --system-site-packages --without-pip "$venv" &&
+            "$venv/bin/python" -m pip install --retries 1 --no-compile "$1"
+    } >/dev/null 2>&1 </dev/null ||
+        echo "warning: $1 could not be installed from PyPI; the tests that need it will be skipped"
+}
+
+if [ -n "${1:-}" ]; then
+    pypi_program duckdb "duckdb-cli==$duckdb"
+    pypi_module "pyarrow==$pyarrow"
+fi
+if [ "${1:-}" = extended ]; then
+    pypi_program ruff "ruff==$ruff"
+    pypi_module "onnxruntime==$onnxruntime"
+    pypi_module "tensorboard==$tensorboard"
 fi

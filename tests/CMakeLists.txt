@@ -12,30 +12,39 @@ add_library(mtps_faults MODULE lib/faults.c)
 target_link_libraries(mtps_faults PRIVATE mtps_options)
 set_target_properties(mtps_faults PROPERTIES C_VISIBILITY_PRESET default)
 
-# Kinds of tests, each a CTest label (docs/testing.md). A kind has a folder.
-foreach(kind unit cluster mpi golden e2e bench fuzz)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${kind}/CMakeLists.txt)
-    add_subdirectory(${kind})
-  endif()
-endforeach()
+# mtps_test_folder(FOLDER [room...]): adds a folder of tests. `rooms` are the source folders that
+# they check, and become their labels (docs/testing.md).
+function(mtps_test_folder folder)
+  set(rooms ${ARGN})
+  add_subdirectory(${folder})
+endfunction()
+
+# Each kind of test has a folder and a label of the same name.
+mtps_test_folder(unit)
+mtps_test_folder(cluster common/net ps worker)
+mtps_test_folder(mpi common/net)
+mtps_test_folder(golden model)
+mtps_test_folder(e2e)
+mtps_test_folder(bench)
+mtps_test_folder(fuzz)
 
 add_test(NAME lint.includes
          COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckIncludes.cmake)
-set_tests_properties(lint.includes PROPERTIES LABELS lint TIMEOUT 30)
+mtps_test_properties(lint.includes LABELS lint)
 add_test(NAME lint.paths
          COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckPaths.cmake)
-set_tests_properties(lint.paths PROPERTIES LABELS lint TIMEOUT 30)
+mtps_test_properties(lint.paths LABELS lint docs)
 add_test(NAME lint.headers
          COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -DCC=${CMAKE_C_COMPILER}
                  -DGENERATED=${CMAKE_BINARY_DIR}/generated -P ${CMAKE_SOURCE_DIR}/cmake/CheckHeaders.cmake)
-set_tests_properties(lint.headers PROPERTIES LABELS lint TIMEOUT 300)
+mtps_test_properties(lint.headers COST 10 LABELS lint)
 add_test(NAME lint.new_files COMMAND ${CMAKE_SOURCE_DIR}/tests/lint.sh)
-set_tests_properties(lint.new_files PROPERTIES
-  LABELS lint TIMEOUT 900 PROCESSORS 2 SKIP_RETURN_CODE 77 ENVIRONMENT BUILD=${CMAKE_BINARY_DIR})
+mtps_test_properties(lint.new_files EXTENDED "clang-tidy takes minutes" TIMEOUT 900 COST 300 LABELS lint)
+set_tests_properties(lint.new_files PROPERTIES ENVIRONMENT BUILD=${CMAKE_BINARY_DIR})
 if(NOT MTPS_SANITIZE)
   add_test(NAME lint.hardening
            COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:mtps> -DLIBRARY=$<TARGET_FILE:mtps_infer>
                    "-DOBJECTS=$<JOIN:$<TARGET_OBJECTS:mtps_base>,|>" -DREADELF=${CMAKE_READELF} -DFORTIFY=${MTPS_FORTIFY}
                    -DCF_PROTECTION=$<BOOL:${MTPS_HAS_CF_PROTECTION}> -P ${CMAKE_SOURCE_DIR}/cmake/CheckHardening.cmake)
-  set_tests_properties(lint.hardening PROPERTIES LABELS lint TIMEOUT 30)
+  mtps_test_properties(lint.hardening LABELS lint)
 endif()

@@ -1,33 +1,30 @@
-# Scripts that look at no clock and send no signal run beside one another. All others have the
-# machine alone, or deadlines mean nothing.
-set(untimed admit balance formulas checkpoint ckpt_table configs cross delta each_epoch export file_order formats funnel
-  typing_habits health hot_start importance keys lists members members_hot models onnx optimizers options precision released
-  max_rows same_bits score synth top_k two_tower validation warnings watch)
-
-# The program as a user runs it. mtps_e2e(NAME [args]): NAME.sh as test e2e.NAME.
+# The program as a user runs it.
+#
+# mtps_e2e(NAME SCRIPT [ARGS argument...] [ROOMS folder...] [options of mtps_test_properties]):
+# SCRIPT.sh of the calling folder becomes the test e2e.NAME. ROOMS names the source folders that
+# it checks, in place of those that its folder has below.
 function(mtps_e2e name script)
-  cmake_parse_arguments(ARG "THOROUGH" "TIMEOUT" "ARGS" ${ARGN})
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 180)
+  cmake_parse_arguments(ARG "THOROUGH" "TIMEOUT;COST;ALONE;EXTENDED" "ARGS;ROOMS" ${ARGN})
+  if(NOT ARG_ROOMS)
+    set(ARG_ROOMS ${rooms})
   endif()
-  get_filename_component(room ${CMAKE_CURRENT_SOURCE_DIR} NAME)
-  set(labels e2e ${room})
-  if(ARG_THOROUGH)
-    list(APPEND labels thorough)
+  if(NOT ARG_COST AND NOT ARG_TIMEOUT)
+    set(ARG_COST 4) # before the unit tests, most of which take a moment
   endif()
   add_test(NAME e2e.${name} COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/${script}.sh ${ARG_ARGS})
-  if(script IN_LIST untimed)
-    math(EXPR ARG_TIMEOUT "2 * ${ARG_TIMEOUT}")
-    # Two mpiruns would race to make and remove one session folder.
-    set(apart OMPI_MCA_orte_tmpdir_base=${CMAKE_CURRENT_BINARY_DIR}/${name}.mpi)
-  else()
-    set_tests_properties(e2e.${name} PROPERTIES PROCESSORS 2 RUN_SERIAL TRUE)
-  endif()
+  mtps_pass_test_options(e2e.${name} e2e ${ARG_ROOMS})
   set_tests_properties(e2e.${name} PROPERTIES
-    LABELS "${labels}" TIMEOUT ${ARG_TIMEOUT} SKIP_RETURN_CODE 77
-    ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;TOP=${CMAKE_SOURCE_DIR};BUILD=${CMAKE_BINARY_DIR};${apart}")
+    ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;TOP=${CMAKE_SOURCE_DIR};BUILD=${CMAKE_BINARY_DIR}")
 endfunction()
 
-foreach(room ckpt cluster compare data export init model pages python serve train)
-  add_subdirectory(${room})
-endforeach()
+mtps_test_folder(ckpt common/store worker)
+mtps_test_folder(cluster common/net ps worker)
+mtps_test_folder(compare cli/compare)
+mtps_test_folder(data data/raw)
+mtps_test_folder(export serve)
+mtps_test_folder(init cli/init)
+mtps_test_folder(model model)
+mtps_test_folder(pages docs)
+mtps_test_folder(python serve/python)
+mtps_test_folder(serve serve)
+mtps_test_folder(train worker)

@@ -15,11 +15,18 @@ n_cases=0
 n_failed=0
 children=()
 
+# Tests run at the same time, so each has its own folder for temporary files: two mpiruns would race
+# to create and remove one session folder. Some tests run commands as another user.
+export TMPDIR=$work.tmp OMPI_MCA_orte_tmpdir_base=$work.tmp
+mkdir -m 1777 "$TMPDIR"
+# At every start, mpirun and each rank would load hwloc's plugins to look for GPUs and PCI devices.
+export HWLOC_PLUGINS_PATH=$TMPDIR/no-plugins
+
 clean_up() {
     local pid
     for pid in "${children[@]}"; do kill -KILL "$pid" 2>/dev/null || true; done
     chmod -R u+w "$work" 2>/dev/null || true
-    rm -rf "$work"
+    rm -rf "$work" "$work.tmp"
 }
 trap clean_up EXIT
 cd "$work"
@@ -102,14 +109,18 @@ rank_pid() { # PID-OF-MPIRUN RANK
     done
 }
 
-# until_true command...: wait for it. It takes as long as the machine is busy; a minute is never.
+# The seconds after which something that a test waits for counts as hung. A busy machine stays far
+# below this limit, so no result depends on its speed.
+patience=150
+
+# until_true command...: waits until the command succeeds. Use it instead of `sleep`.
 until_true() {
-    local end=$((SECONDS + 60))
+    local end=$((SECONDS + patience))
     while [ $SECONDS -lt $end ]; do
         if "$@" >/dev/null 2>&1; then return; fi
-        sleep 0.02
+        sleep 0.05
     done
-    verdict 1 "it happens within a minute" "$*"
+    verdict 1 "it happens within $patience s" "$*"
 }
 
 # in_background command...: its pid in $job, its output in $out and $err, which hold nothing of
@@ -127,9 +138,28 @@ finish() {
     [ "$n_failed" = 0 ] && [ "$n_cases" -gt 0 ]
 }
 
-skip() { # why
+# skip_cases WHY: says that some cases of the script cannot run here. .ci/run fails on such a line
+# unless .ci/expected-skips lists it.
+skip_cases() {
     echo "skipped: $1"
+}
+
+skip() { # WHY: the whole script
+    skip_cases "$1"
     exit 77
+}
+
+# python_with MODULE...: prints the first Python that has these modules; fails if there is none.
+python_with() {
+    local program
+    for program in ${MTPS_PYTHON:+"$MTPS_PYTHON"} "$TOP/build/python/bin/python" python3 /usr/bin/python3; do
+        if "$program" -c 'import importlib.util as u, sys; sys.exit(not all(map(u.find_spec, sys.argv[1:])))' \
+            "$@" 2>/dev/null; then
+            echo "$program"
+            return
+        fi
+    done
+    return 1
 }
 
 # rows FIRST LAST: csv rows of a small learnable data set, with a header line.

@@ -1,19 +1,15 @@
 # Real mpirun. mtps_mpi_test(NAME COMMAND program args... RANKS n [CODE exit code]
-# [TIMEOUT s]): CTest name mpi.NAME.nRANKS. One at a time, since ranks spin.
+# [LINE pattern]): CTest name mpi.NAME.nRANKS.
 function(mtps_mpi_test name)
-  cmake_parse_arguments(ARG "" "RANKS;CODE;TIMEOUT;LINE" "COMMAND" ${ARGN})
+  cmake_parse_arguments(ARG "" "RANKS;CODE;LINE" "COMMAND" ${ARGN})
   if(NOT ARG_CODE)
     set(ARG_CODE 0)
   endif()
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 120)
-  endif()
   add_test(NAME mpi.${name}.n${ARG_RANKS}
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/expect.sh "${ARG_CODE}" "${ARG_LINE}"
-                   ${MPIEXEC_EXECUTABLE} --allow-run-as-root --oversubscribe
+                   ${MPIEXEC_EXECUTABLE} --allow-run-as-root --oversubscribe --bind-to none
                    --mca mpi_yield_when_idle 1 -n ${ARG_RANKS} ${ARG_COMMAND})
-  set_tests_properties(mpi.${name}.n${ARG_RANKS} PROPERTIES
-    LABELS mpi TIMEOUT ${ARG_TIMEOUT} PROCESSORS ${ARG_RANKS} RESOURCE_LOCK mpi)
+  mtps_test_properties(mpi.${name}.n${ARG_RANKS} COST 4 LABELS mpi ${rooms})
 endfunction()
 
 add_executable(test_mpi_layouts test_layouts.c ../lib/toy.c ../lib/toy_job.c)
@@ -33,7 +29,7 @@ mtps_mpi_test(refused COMMAND $<TARGET_FILE:test_mpi_layouts> 1 331000 refused R
 mtps_mpi_test(mixed COMMAND $<TARGET_FILE:test_mpi_layouts> 2 331000 mixed RANKS 5)
 # A rank that is slow but alive is waited for; one that is stopped is named.
 mtps_mpi_test(slow_rank COMMAND $<TARGET_FILE:test_mpi_layouts> 1 3000 slow RANKS 4)
-mtps_mpi_test(stopped_rank COMMAND $<TARGET_FILE:test_mpi_layouts> 1 3000 stop RANKS 4 CODE 76 TIMEOUT 20
+mtps_mpi_test(stopped_rank COMMAND $<TARGET_FILE:test_mpi_layouts> 1 3000 stop RANKS 4 CODE 76
               LINE "worker 2 .rank 2 on host .* no sign of life for 2 s while .* waited for")
 # mpirun itself ends a job whose rank was killed, with 128 + 9; or a survivor was faster.
-mtps_mpi_test(killed_rank COMMAND $<TARGET_FILE:test_mpi_layouts> 1 3000 kill RANKS 4 CODE "76|137" TIMEOUT 20)
+mtps_mpi_test(killed_rank COMMAND $<TARGET_FILE:test_mpi_layouts> 1 3000 kill RANKS 4 CODE "76|137")

@@ -4,6 +4,10 @@
 codes=$1
 line=$2
 shift 2
+# Jobs that run at the same time would race to create and remove one session folder.
+OMPI_MCA_orte_tmpdir_base=$(mktemp -d)
+export OMPI_MCA_orte_tmpdir_base
+trap 'rm -rf "$OMPI_MCA_orte_tmpdir_base"' EXIT
 out=$("$@" 2>&1)
 code=$?
 printf '%s\n' "$out"

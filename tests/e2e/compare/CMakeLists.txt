@@ -1,3 +1,3 @@
-mtps_e2e(compare compare TIMEOUT 600)
-mtps_e2e(halving halving)
+mtps_e2e(compare compare COST 15)
+mtps_e2e(halving halving COST 10)
 mtps_e2e(compare_page compare_page)

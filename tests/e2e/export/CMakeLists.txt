@@ -1,6 +1,6 @@
-mtps_e2e(export export TIMEOUT 300)
+mtps_e2e(export export COST 15)
 mtps_e2e(library library)
-mtps_e2e(packages packages TIMEOUT 600)
+mtps_e2e(packages packages EXTENDED "builds packages" TIMEOUT 600 ROOMS cli serve)
 mtps_e2e(onnx onnx)
 mtps_e2e(delta delta)
 mtps_e2e(verify_export verify_export)

@@ -1,3 +1,3 @@
 mtps_e2e(serve_deltas serve_deltas)
-mtps_e2e(serve serve TIMEOUT 300)
+mtps_e2e(serve serve COST 25)
 mtps_e2e(serve_page serve_page)

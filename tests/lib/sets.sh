@@ -1,0 +1,28 @@
+# Shared by the scripts that run a set of tests (run.sh, extended.sh, thorough.sh). Sourced.
+# shellcheck shell=bash
+set -euo pipefail
+export LC_ALL=C
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+
+# Builds in build/tests with warnings as errors. Assertions are part of the tests: no NDEBUG.
+build_tests() {
+    launch/build.sh build/tests -DCMAKE_BUILD_TYPE=RelWithDebInfo "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g" \
+        -DMTPS_TESTS=ON -DMTPS_WERROR=ON
+}
+
+# run_set NAME CTEST-ARGUMENT...: runs tests, writes their results to build/tests/NAME.xml (JUnit)
+# and prints the slowest. Returns the exit code of ctest.
+run_set() {
+    local results=$PWD/build/tests/$1.xml code=0
+    shift
+    # Most tests spend part of their time waiting for a disk, for mpirun or for a deadline, so it
+    # takes three tests to keep a core busy. Beyond 24, the longest test decides the total time.
+    local jobs=$((3 * $(nproc)))
+    ((jobs <= 24)) || jobs=24
+    rm -f "$results"
+    # The whole output of a passed test is kept, because it says which cases were skipped.
+    ctest --test-dir build/tests -j "$jobs" --output-on-failure --no-tests=error --no-label-summary \
+        --output-junit "$results" --test-output-size-passed 10000000 "$@" </dev/null || code=$?
+    if [ -f "$results" ]; then python3 tests/summary.py slowest "$results" || true; fi
+    return "$code"
+}

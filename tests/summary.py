@@ -1,0 +1,77 @@
+"""Summarises the JUnit files that ctest writes.
+
+    summary.py slowest RESULTS.xml             prints the skips and the 10 slowest tests
+    summary.py verdict EXPECTED RESULTS.xml... prints the totals; exits with 1 if a test failed,
+                                               or if a skip is not listed in the file EXPECTED
+"""
+
+import re
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+from xml.etree import ElementTree
+
+# Scripts print the first form (tests/e2e/lib.sh, tests/lint.sh), cmocka prints the second.
+SKIP_LINE = re.compile(r"^(?:skipped: (.+)|\[  SKIPPED \] (\w+))$", re.MULTILINE)
+
+
+@dataclass
+class Test:
+    name: str
+    seconds: float
+    outcome: str  # passed, failed or skipped
+    skips: list[str]  # "NAME: reason", for the whole test or for some of its cases
+
+
+def read_test(case: ElementTree.Element) -> Test:
+    name = case.attrib["name"]
+    reasons = {script or cmocka for script, cmocka in SKIP_LINE.findall(case.findtext("system-out", ""))}
+    skipped = case.find("skipped")
+    if case.get("status") == "run":
+        outcome = "passed"
+    elif skipped is not None and skipped.get("message", "").startswith("SKIP_"):
+        outcome = "skipped"
+        reasons = reasons or {"no reason given"}
+    else:  # ctest also writes <skipped> for a test whose program is missing
+        outcome = "failed"
+    return Test(name, float(case.attrib["time"]), outcome, [f"{name}: {reason}" for reason in sorted(reasons)])
+
+
+def read_tests(paths: list[str]) -> list[Test]:
+    return [read_test(case) for path in paths for case in ElementTree.parse(path).iter("testcase")]
+
+
+def print_slowest(tests: list[Test]) -> None:
+    skips = [skip for test in tests for skip in test.skips]
+    if skips:
+        print("\nSkipped tests and cases:", *skips, sep="\n  ")
+    if tests:
+        print("\nSlowest tests (wall time, beside other tests):")
+    for test in sorted(tests, key=lambda test: -test.seconds)[:10]:
+        print(f"{test.seconds:8.1f} s  {test.name}")
+
+
+def print_verdict(tests: list[Test], expected: Path) -> bool:
+    """Counts a test with an unexpected skip as failed, and returns whether none failed."""
+    patterns = [line for line in expected.read_text().splitlines() if line and not line.startswith("#")]
+    outcomes = []
+    for test in tests:
+        unexpected = [skip for skip in test.skips if not any(re.match(pattern, skip) for pattern in patterns)]
+        for skip in unexpected:
+            print(f"unexpected skip (not listed in {expected}): {skip}")
+        if test.outcome == "failed":
+            print(f"failed: {test.name}")
+        outcomes.append("failed" if unexpected else test.outcome)
+    print(f"{outcomes.count('skipped')} skipped as expected")
+    print(f"{outcomes.count('passed')} passed, {outcomes.count('failed')} failed")
+    return "failed" not in outcomes
+
+
+if __name__ == "__main__":
+    match sys.argv[1:]:
+        case ["slowest", results]:
+            print_slowest(read_tests([results]))
+        case ["verdict", expected, *results]:
+            sys.exit(0 if print_verdict(read_tests(results), Path(expected)) else 1)
+        case _:
+            sys.exit(__doc__)
