@@ -1,28 +1,86 @@
 #!/usr/bin/env bash
-# What a release stored opens, whole, and gives the scores that it gave. released/N.tar.gz holds
-# what the program of formats N wrote: a run folder, a bundle with a side table, the rows and
-# their scores, and the checkpoint's digest. The rows have values that are read otherwise where
-# data.values is normalized: 1005.0, True, NaN, lists in brackets, times with a zone.
+# Files that a release stored open whole and give the scores that they gave, and its flags, keys
+# and Python functions still work.
+#
+# released/1.tar.gz, by 0.1.0: a run, a bundle with a side table, rows with their scores, and the
+#   checkpoint's digest. The rows have values that data.values: normalized reads differently:
+#   1005.0, True, NaN, lists in brackets, times with a zone.
+# released/2.tar.gz, by 0.2.0: the runs of variants.txt (a name and its options), four kinds of
+#   bundles, their scores and digests, a Python program with its output, and surface.txt, which
+#   lists the release's flags and keys.
+# shellcheck disable=SC2154 # out, err: lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
 
-# close A B: the same lines of numbers, within 1e-6.
+# close A B: two csv files of at least 100 rows have the same header, and numbers within 1e-6.
 close() {
     [ "$(wc -l <"$1")" = "$(wc -l <"$2")" ] && paste -d, "$1" "$2" | awk -F, '
-        NR > 1 && ($1 - $2 > 1e-6 || $2 - $1 > 1e-6 || $2 == "") { bad = 1 }
+        { n = NF / 2; if (n != int(n)) bad = 1 }
+        NR == 1 { for (i = 1; i <= n; i++) if ($i != $(i + n)) bad = 1 }
+        NR > 1 { for (i = 1; i <= n; i++) if ($i == "" || $(i + n) == "" || ($i - $(i + n)) ^ 2 > 1e-12) bad = 1 }
         END { exit bad || NR < 100 }'
 }
 
-for sample in "$TOP"/tests/e2e/ckpt/released/*.tar.gz; do
-    format=$(basename "$sample" .tar.gz)
-    mkdir "$format" && tar -xzf "$sample" -C "$format" && cd "$format"
-    run "$MTPS" predict --ckpt run --input rows.csv -o ckpt.csv
-    check "formats $format: a checkpoint gives the scores it gave" close ckpt.csv scores.csv
-    run "$MTPS" predict --bundle bundle --input rows.csv -o bundle.csv
-    check "formats $format: a bundle gives the scores it gave" close bundle.csv scores.csv
-    same "formats $format: the digest is the same to the bit" "$(digest run)" "$(cat digest)"
-    expect_exit 0 "formats $format: a bundle is exported from it" "$MTPS" export --ckpt run -o again
-    run "$MTPS" predict --bundle again --input rows.csv -o again.csv
-    check "formats $format: and gives the same scores" close again.csv scores.csv
-    cd ..
+scores() { # SENTENCE EXPECTED.csv predict-option...
+    local sentence=$1 expected=$2
+    shift 2
+    rm -f got.csv
+    run "$MTPS" predict "$@" -o got.csv
+    check "$sentence" close got.csv "$expected"
+}
+
+checkpoint() { # NAME RUN ROWS SCORES DIGEST-FILE
+    same "$1: the digest is the same to the bit" "$(digest "$2")" "$(cat "$5")"
+    scores "$1: the checkpoint gives the scores that it gave" "$4" --ckpt "$2" --input "$3"
+    expect_exit 0 "$1: a bundle is exported from it" "$MTPS" export --ckpt "$2" -o "$2.again"
+    scores "$1: and gives the same scores" "$4" --bundle "$2.again" --input "$3"
+}
+
+unpack() {
+    mkdir "$work/$1" && cd "$work/$1" && tar -xzmf "$TOP/tests/e2e/ckpt/released/$1.tar.gz"
+}
+
+unpack 1
+checkpoint 0.1.0 run rows.csv scores.csv digest
+scores "0.1.0: the bundle gives the scores that it gave" scores.csv --bundle bundle --input rows.csv
+
+unpack 2
+while read -r name _; do
+    checkpoint "0.2.0, $name" "runs/$name" test.csv "scores/$name.csv" "scores/$name.digest"
+done <variants.txt
+for bundle in bundles/*; do
+    name=${bundle##*/}
+    scores "0.2.0: the bundle '$name' gives the scores that it gave" "scores/bundle-$name.csv" \
+        --bundle "$bundle" --input test.csv
 done
+
+# Two runs were paused by --until; an epoch has 38 steps.
+while read -r name options; do
+    [[ $options == *--until* ]] || continue
+    read -ra words <<<"${options%--until*}"
+    expect_exit 0 "0.2.0, $name: the paused run resumes" "$MTPS" train -c config.yaml "${words[@]}" --run-dir "runs/$name" --json
+    check "  from its checkpoint" grep -qE "resum.*step-0*${options##* }\b" "$err"
+    same "  and ends with its epoch" 38 "$(json steps <"$out")"
+done <variants.txt
+
+# ---- flags and keys
+gone=()
+while read -ra line; do
+    name=${line[-1]} command=("${line[@]:0:${#line[@]}-1}")
+    if [ "${command[0]}" = key ]; then
+        "$MTPS" config explain "$name" >/dev/null 2>&1 </dev/null || gone+=("$name")
+        continue
+    fi
+    help=help.$(IFS=-; echo "${command[*]}")
+    [ -f "$help" ] || "$MTPS" "${command[@]}" --help >"$help" </dev/null
+    grep -qE -e "$name([^a-z-]|\$)" "$help" || gone+=("${line[*]}")
+done <surface.txt
+same "0.2.0: every flag and key is still offered" "gone:" "gone:${gone[*]}"
+
+# ---- Python; /usr/bin/python3 has pandas after `launch/install.sh test`
+library=${BUILD:?the build folder}/serve/libmtps_infer.so
+if ! nm -D "$library" | grep -qE '__(asan|tsan)_init'; then # Python lacks a sanitizer's runtime
+    expect_exit 0 "0.2.0: a program that uses the Python packages runs" env MTPS_PROGRAM="$MTPS" \
+        MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python" PYTHONDONTWRITEBYTECODE=1 /usr/bin/python3 use.py
+    same "  and prints what it printed" "$(cat scores/use.txt)" "$(cat "$out")"
+fi
 finish
