@@ -25,12 +25,13 @@ enum { KEY_SET = 1000, KEY_RUN_DIR, KEY_SEED, KEY_JSON };
 enum { FIRST_PLAIN = 5 }; /* from here on they have nothing to do with a configuration */
 static const struct argp_option common_options[] = {
     {NULL, 0, NULL, 0, "Common options:", -2},
-    {"config", 'c', "FILE", 0, "configuration (YAML); '-c' may be left out", -2},
-    {"set", KEY_SET, "KEY=VALUE", 0, "change one value of the configuration; may be repeated", -2},
-    {"run-dir", KEY_RUN_DIR, "DIR", 0, "folder of the run (default: runs/NAME)", -2},
-    {"seed", KEY_SEED, "N", 0, "seed of all random numbers", -2},
-    {"quiet", 'q', NULL, 0, "warnings and errors only", -2},
-    {"verbose", 'v', NULL, 0, "more log lines", -2},
+    {"config", 'c', "FILE", 0, "YAML configuration file; a *.yaml argument works without '-c'", -2},
+    {"set", KEY_SET, "KEY=VALUE", 0, "override one configuration key; may be repeated", -2},
+    {"run-dir", KEY_RUN_DIR, "DIR", 0, "run directory, which holds checkpoints, metrics and logs "
+                                       "(default: runs/NAME)", -2},
+    {"seed", KEY_SEED, "N", 0, "random seed", -2},
+    {"quiet", 'q', NULL, 0, "log only warnings and errors", -2},
+    {"verbose", 'v', NULL, 0, "log more details", -2},
     {"json", KEY_JSON, NULL, 0, "print the result as JSON", -2},
     {0}};
 
@@ -151,15 +152,16 @@ void cli_say_bf16(void)
     const char *refused;
     const struct bf16_kernels *kernels = bf16_pick(&refused);
     if (refused)
-        log_line(LOG_WARN, "job", "%s gives wrong products here: it is not used",
+        log_line(LOG_WARN, "job", "%s computes wrong matrix products on this machine, so it is "
+                                  "not used",
                  refused);
-    log_line(LOG_INFO, "job", "products on bf16  %s", bf16_name(kernels));
+    log_line(LOG_INFO, "job", "bf16 matrix products use %s", bf16_name(kernels));
 }
 
 unsigned cli_precision(const struct argp_state *state, const char *arg)
 {
     if (!strcmp(arg, "bf16")) return MTPS_BF16;
-    if (strcmp(arg, "f32") != 0) argp_error(state, "--precision: '%s' is none of f32, bf16", arg);
+    if (strcmp(arg, "f32") != 0) argp_error(state, "--precision: '%s' is not one of f32, bf16", arg);
     return 0;
 }
 
@@ -240,10 +242,11 @@ static bool hint_at_key(const char *word, const char *value, const char *place, 
     char keys[KEYS_NAMED * KEY_PATH];
     key_search(NULL, word, &found);
     if (found.n == 1)
-        error_hint(err, ST_USAGE, "it is a key of the configuration: --set %s=%s%s", found.path[0],
+        error_hint(err, ST_USAGE, "this is a configuration key, not an option; use --set %s=%s%s",
+                                  found.path[0],
                    value, place);
     else if (found.n)
-        error_hint(err, ST_USAGE, "keys of the configuration are set with --set KEY=%s%s: KEY is %s",
+        error_hint(err, ST_USAGE, "set a configuration key with --set KEY=%s%s, where KEY is %s",
                    value, place, key_search_text(&found, keys, sizeof keys));
     return found.n > 0;
 }
@@ -268,7 +271,7 @@ static enum status usage_error(const struct argp *argp, int argc, char **argv,
         /* `mtps launch` hands what follows "train" on to a command that takes --set. */
         bool starts_train = argp->args_doc && !strncmp(argp->args_doc, "train ", 6);
         if ((starts_train || takes_set(known, n_known)) && !strncmp(message, "unrec", 5) &&
-            hint_at_key(word, value_of(word, argc, argv), starts_train ? " behind 'train'" : "", err))
+            hint_at_key(word, value_of(word, argc, argv), starts_train ? " after 'train'" : "", err))
             return ST_USAGE;
         if (nearest && strcmp(nearest, word) != 0)
             return error_hint(err, ST_USAGE, "did you mean '--%s'?", nearest);
@@ -375,8 +378,10 @@ enum status cli_not_written(struct error *err)
 {
     int why = errno ? errno : EIO;
     error_set(err, ST_IO, "standard output cannot be written: %s", strerror(why));
-    return error_hint(err, ST_IO, "%s", why == ENOSPC ? "make room, or send the output elsewhere"
-                                                     : "send the output elsewhere");
+    return error_hint(err, ST_IO, "%s", why == ENOSPC ?
+                      "free some disk space, or redirect the output to another disk"
+                                                     :
+                      "redirect the output to a file or an open pipe");
 }
 
 int cli_finish(enum status st, const struct error *err)

@@ -49,7 +49,8 @@ double cli_positive(const struct argp_state *state, const char *option, const ch
 void cli_say_bf16(void);
 /* Value of --precision: flags of mtps_open. */
 unsigned cli_precision(const struct argp_state *state, const char *arg);
-#define CLI_PRECISION_HELP "operands of matrix products, bf16 for processors with AMX or AVX-512 BF16 (default: f32)"
+#define CLI_PRECISION_HELP \
+    "precision of the matrix products; bf16 is faster on CPUs with AMX or AVX-512 BF16 (default: f32)"
 /* Value of --servers. */
 size_t cli_servers(const struct argp_state *state, const char *arg);
 

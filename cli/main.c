@@ -16,25 +16,26 @@ struct command {
 };
 
 static const struct command commands[] = {
-    {"init", cmd_init, "draft a configuration from data"},
-    {"train", cmd_train, "train a model; goes on from its newest checkpoint"},
-    {"plan", cmd_plan, "what a training will need, and a layout for it"},
-    {"launch", cmd_launch, "train on many hosts, and go on when one is lost"},
-    {"top", cmd_top, "how a running job is"},
-    {"eval", cmd_eval, "metrics of a checkpoint on held-out rows"},
-    {"predict", cmd_predict, "a score for every row"},
-    {"export", cmd_export, "a checkpoint as a bundle for inference"},
-    {"verify-export", cmd_verify_export, "the scores of a bundle against its checkpoint"},
-    {"serve", cmd_serve, "answer requests for scores over HTTP"},
-    {"importance", cmd_importance, "what each feature is worth to a checkpoint"},
-    {"compare", cmd_compare, "train combinations of settings with several seeds, side by side"},
-    {"report", cmd_report, "a page about runs: curves, metrics, experts, times, settings"},
-    {"hotstart", cmd_hotstart, "what a start from an older checkpoint would load"},
-    {"bench", cmd_bench, "measure this machine"},
-    {"data", cmd_data, "prepare data, look at rows and statistics"},
+    {"init", cmd_init, "draft a configuration from data files"},
+    {"train", cmd_train, "train a model, or resume from its newest checkpoint"},
+    {"plan", cmd_plan, "estimate the memory, traffic and time of a training run"},
+    {"launch", cmd_launch, "train on many hosts and restart after failures"},
+    {"top", cmd_top, "show the live status of a training run"},
+    {"eval", cmd_eval, "print the metrics of a checkpoint on held-out data"},
+    {"predict", cmd_predict, "write a score for every row"},
+    {"export", cmd_export, "export a checkpoint as a bundle or as ONNX, for inference"},
+    {"verify-export", cmd_verify_export, "check that a bundle gives the same scores as its "
+                                         "checkpoint"},
+    {"serve", cmd_serve, "serve scores over HTTP"},
+    {"importance", cmd_importance, "measure permutation feature importance"},
+    {"compare", cmd_compare, "train and compare combinations of settings and seeds"},
+    {"report", cmd_report, "write an HTML report of one or more runs"},
+    {"hotstart", cmd_hotstart, "preview what a hot start would load from a checkpoint"},
+    {"bench", cmd_bench, "measure the speed of training, data loading or communication"},
+    {"data", cmd_data, "prepare, inspect or generate data"},
     {"ckpt", cmd_ckpt, "list, show, verify, compare and merge checkpoints"},
     {"config", cmd_config, "check, show and explain configurations"},
-    {"version", cmd_version, "version, build and libraries"},
+    {"version", cmd_version, "print the version and the build details"},
 };
 enum { N_COMMANDS = sizeof commands / sizeof *commands };
 
@@ -44,11 +45,22 @@ static void print_help(FILE *out)
           "Multi-task recommendation models on parameter servers.\n\n", out);
     for (size_t i = 0; i < N_COMMANDS; i++)
         fprintf(out, "  %-13s %s\n", commands[i].name, commands[i].help);
-    fputs("\n'mtps COMMAND --help' says more about a command.\n"
-          "Exit codes: 0 done, 64 usage or configuration, 65 bad data, 66 no usable input or\n"
-          "checkpoint, 70 internal or numeric failure, 71 out of memory, 73 cannot create\n"
-          "output, 74 input/output, 75 stopped on request after a checkpoint, 76 a peer was\n"
-          "lost, 77 run directory in use, 78 checkpoint does not fit the configuration.\n", out);
+    fputs("\n"
+          "'mtps COMMAND --help' describes a command.\n\n"
+          "Exit codes:\n"
+          "  0   success\n"
+          "  1   verify-export found a difference above the tolerance\n"
+          "  64  invalid command line or configuration\n"
+          "  65  invalid data\n"
+          "  66  an input or checkpoint is missing or unusable\n"
+          "  70  internal or numeric failure\n"
+          "  71  out of memory\n"
+          "  73  an output cannot be created\n"
+          "  74  input/output error\n"
+          "  75  stopped on request, after saving a checkpoint\n"
+          "  76  the connection to another rank was lost\n"
+          "  77  the run directory is in use by another job\n"
+          "  78  the checkpoint does not match the configuration\n", out);
 }
 
 static int unknown_command(const char *name)

@@ -113,14 +113,14 @@ static void diff_tables(struct diff *d)
         const char *name = ckpt_table(d->a, i)->name;
         size_t other = find_table(d->b, name);
         if (other == SIZE_MAX)
-            say(d, d->tables, "table ", name, "only in the first");
+            say(d, d->tables, "table ", name, "only in the first checkpoint");
         else
             diff_table(d, i, other);
     }
     for (size_t i = 0; i < ckpt_n_tables(d->b); i++) {
         const char *name = ckpt_table(d->b, i)->name;
         if (find_table(d->a, name) == SIZE_MAX)
-            say(d, d->tables, "table ", name, "only in the second");
+            say(d, d->tables, "table ", name, "only in the second checkpoint");
     }
 }
 
@@ -168,11 +168,11 @@ static enum status diff_tensors(struct diff *d, struct error *err)
         if (other)
             diff_tensor(d, &a[i], other);
         else
-            say(d, d->tensors, "tensor", a[i].name, "only in the first");
+            say(d, d->tensors, "tensor", a[i].name, "only in the first checkpoint");
     }
     for (size_t i = 0; i < n_b; i++)
         if (!ckpt_find_tensor(d->a, b[i].name))
-            say(d, d->tensors, "tensor", b[i].name, "only in the second");
+            say(d, d->tensors, "tensor", b[i].name, "only in the second checkpoint");
     return ST_OK;
 }
 
@@ -206,7 +206,7 @@ static enum status diff_both(void *arg, struct ckpt *b, struct error *err)
     diff_tables(d);
     TRY(diff_tensors(d, err));
     if (d->json) return print_json(d, err);
-    if (!d->n_changed) puts("no row and no tensor differs");
+    if (!d->n_changed) puts("all embedding rows and dense tensors are equal");
     return ST_OK;
 }
 

@@ -15,8 +15,8 @@ enum { MAX_TABLES = 4096 };
 static enum status missing(const char *verb, const char *option, struct error *err)
 {
     error_set(err, ST_USAGE, "ckpt %s: %s is missing", verb, option);
-    return error_hint(err, ST_USAGE, "mtps ckpt dump --table T PATH [-o FILE], mtps ckpt import "
-                      "--table T --csv FILE [PATH] -o RUN");
+    return error_hint(err, ST_USAGE, "usage: 'mtps ckpt dump --table T PATH [-o FILE]' or 'mtps "
+                                     "ckpt import --table T --csv FILE [PATH] -o RUN'");
 }
 
 static enum status find_table(const struct ckpt *c, const char *name, size_t *out,
@@ -31,7 +31,7 @@ static enum status find_table(const struct ckpt *c, const char *name, size_t *ou
     error_set(err, ST_NOINPUT, "ckpt dump: the checkpoint has no table '%s'", name);
     const char *nearest = nearest_word(name, known, n);
     if (nearest) return error_hint(err, ST_NOINPUT, "did you mean '%s'?", nearest);
-    return error_hint(err, ST_NOINPUT, "mtps ckpt show PATH lists its tables");
+    return error_hint(err, ST_NOINPUT, "'mtps ckpt show PATH' lists the tables of a checkpoint");
 }
 
 static enum status dump(void *arg, struct ckpt *c, struct error *err)
@@ -101,7 +101,9 @@ enum status ckpt_table_import(const struct ckpt_table_args *a, struct error *err
     if (!a->table) return missing("import", "--table", err);
     if (!a->csv) return missing("import", "--csv", err);
     if (!a->output) return missing("import", "-o", err);
-    if (!is_name(a->table)) return error_set(err, ST_USAGE, "--table: '%s' is not a valid name", a->table);
+    if (!is_name(a->table)) return error_set(err, ST_USAGE,
+                                             "--table: '%s' is not a valid name: use 1 to 255 "
+                                             "characters, without '/' or control characters", a->table);
     TRY(table_csv_read(a->csv, &g.rows, err));
     enum status st = a->path ? ckpt_use(a->path, cli_warn, import_into, &g, err) : import_into(&g, NULL, err);
     table_csv_close(&g.rows);

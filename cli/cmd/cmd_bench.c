@@ -25,7 +25,7 @@ struct args {
 static void parse_slow(struct argp_state *state, char *arg, struct args *a)
 {
     char *colon = strrchr(arg, ':');
-    if (a->slow_host) argp_error(state, "--slow: given twice; one host can be slow");
+    if (a->slow_host) argp_error(state, "--slow: given twice; only one host can be made slow");
     if (!colon) {
         argp_error(state, "--slow: '%s' is not HOST:MS, such as node3:80", arg);
         return;
@@ -62,7 +62,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case 'f':
         if (strcmp(arg, "gather") && strcmp(arg, "project") && strcmp(arg, "auto"))
-            argp_error(state, "--form: '%s' is none of gather, project, auto", arg);
+            argp_error(state, "--form: '%s' is not one of gather, project, auto", arg);
         snprintf(a->form_set, sizeof a->form_set, "train.form=%s", arg);
         return 0;
     case ARGP_KEY_ARG:
@@ -70,10 +70,11 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         if (!strcmp(arg, "step")) a->what = BENCH_STEP;
         else if (!strcmp(arg, "data")) a->what = BENCH_DATA;
         else if (!strcmp(arg, "cluster")) a->what = BENCH_CLUSTER;
-        else argp_error(state, "there is no benchmark '%s'; there are: step, data, cluster", arg);
+        else argp_error(state, "there is no benchmark '%s'; choose step, data or cluster", arg);
         return 0;
     case ARGP_KEY_END:
-        if (a->what == BENCH_NONE) argp_error(state, "which benchmark? there are: step, data, cluster");
+        if (a->what == BENCH_NONE) argp_error(state,
+                                              "no benchmark is given; choose step, data or cluster");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -81,23 +82,30 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp_option options[] = {
-    {"form", 'f', "gather|project|auto", 0, "form of layer 1 (default: as configured)", 0},
-    {"rounds", 'n', "N", 0, "rounds that medians are taken of (default: 7)", 0},
-    {"seconds", 't', "S", 0, "length of a round's half (default: 0.5)", 0},
-    {"servers", 's', "S", 0, "ranks that are parameter servers (under mpirun)", 0},
-    {"compute", OPT_COMPUTE, "MS", 0, "cluster: time that a worker sleeps in each step (default: 50)", 0},
-    {"slow", OPT_SLOW, "HOST:MS", 0, "cluster: the same for the workers of one host", 0},
-    {"steps", OPT_STEPS, "N", 0, "cluster: steps that are measured (default: 50)", 0},
+    {"form", 'f', "gather|project|auto", 0, "how the first layer is computed from the embeddings "
+                                            "(default: train.form)", 0},
+    {"rounds", 'n', "N", 0, "number of measurements; their median is reported (default: 7)", 0},
+    {"seconds", 't', "S", 0, "step: seconds of training in each round, and again of matrix "
+                             "products alone (default: 0.5)", 0},
+    {"servers", 's', "S", 0, "under mpirun: number of ranks that act as parameter servers", 0},
+    {"compute", OPT_COMPUTE, "MS", 0, "cluster: milliseconds that a worker sleeps in each step to "
+                                      "simulate computation (default: 50)", 0},
+    {"slow", OPT_SLOW, "HOST:MS", 0, "cluster: simulate a slow host, whose workers sleep MS "
+                                     "milliseconds in each step", 0},
+    {"steps", OPT_STEPS, "N", 0, "cluster: number of steps to measure (default: 50)", 0},
     {0}};
 static const struct argp_child children[] = {{&cli_common_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {
     options, parse, "step|data|cluster FILE",
-    "Measure this machine."
-    "\v"
-    "step  the training step, in turn with the model's matrix products on one core (the bound)\n"
-    "data  preparing the raw rows of data.train and reading the prepared ones, on one thread;\n"
-    "      without mpirun\n"
-    "cluster  servers and messages under workers that sleep instead of computing; under mpirun\n",
+    "Measure the speed of training, data loading or communication.\v"
+    "step     training throughput, compared with the upper bound set by the model's matrix "
+    "products on one core\n"
+    "data     speed of preparing data.train and of reading the prepared data, on one thread; run "
+    "it without mpirun\n"
+    "cluster  speed of the parameter servers and the network, with workers that sleep instead of "
+    "computing; run it under mpirun\n\n"
+    "Example:\n"
+    "  mtps bench step my.yaml --rounds 1",
     children, NULL, NULL};
 
 static void print_json(const json_t *r)
@@ -115,7 +123,7 @@ static void print_cluster(const json_t *r)
 {
     size_t i;
     json_t *s;
-    printf("step   %.2f ms, %.0f samples/s; %.0f workers, worker 0 has %.0f MiB\n", number(r, "step_ms"),
+    printf("step   %.2f ms, %.0f samples/s; %.0f workers, worker 0 uses %.0f MiB\n", number(r, "step_ms"),
            number(r, "samples_per_s"), number(r, "workers"), number(r, "worker_resident") / 0x1p20);
     printf("%6s %10s %12s %6s %12s %8s\n", "server", "MB/s", "keys/s", "busy", "rows", "MiB");
     json_array_foreach(json_object_get(r, "servers"), i, s)
@@ -131,7 +139,7 @@ static void print_step(const json_t *r)
     if (json_is_null(json_object_get(r, "ratio")))
         puts("; the model has no matrix products, so there is no bound");
     else
-        printf(", %.2f x the bound of %.0f samples/s\n",
+        printf(", %.2f x the bound of %.0f samples/s (matrix products alone, on one core)\n",
                json_number_value(json_object_get(r, "ratio")),
                json_number_value(json_object_get(r, "bound_samples_per_s")));
     const char *stage;
@@ -149,13 +157,15 @@ static bool is_slow(const struct args *a, const struct job *j, size_t worker)
 static enum status check_cluster(const struct args *a, const struct job *j, struct error *err)
 {
     if (!j->net) {
-        error_set(err, ST_USAGE, "bench cluster: there is one process, and no messages to measure");
+        error_set(err, ST_USAGE, "bench cluster: only one process is running, so there is no "
+                                 "communication to measure");
         return error_hint(err, ST_USAGE, "start it under mpirun with two ranks or more");
     }
     for (size_t w = 0; w < j->topology.n_workers; w++)
         if (!a->slow_host || is_slow(a, j, w)) return ST_OK;
     error_set(err, ST_USAGE, "--slow: no worker runs on '%s'", a->slow_host);
-    return error_hint(err, ST_USAGE, "name it as `hostname` does there, such as %s", transport_host(j->net, 0));
+    return error_hint(err, ST_USAGE, "give the name that `hostname` prints on that host, such as "
+                                     "%s", transport_host(j->net, 0));
 }
 
 static enum status run(const struct args *a, struct job *j, struct error *err)

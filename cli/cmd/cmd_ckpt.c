@@ -50,10 +50,11 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp_option options[] = {
-    {"table", 't', "T", 0, "dump, import: the table", 0},
-    {"csv", 'F', "FILE", 0, "import: rows, a header line like id,w0,w1 or key,w0,w1 first", 0},
-    {"output", 'o', "PATH", 0, "dump: file (default: standard output); import, merge: run directory of "
-                               "the new checkpoint", 0},
+    {"table", 't', "T", 0, "dump, import: name of the embedding table", 0},
+    {"csv", 'F', "FILE", 0, "import: CSV file of embedding rows, with a header line such as "
+                            "id,w0,w1 or key,w0,w1", 0},
+    {"output", 'o', "PATH", 0, "dump: file to write (default: standard output); import, merge: "
+                               "run directory for the new checkpoint", 0},
     {0}};
 static const struct argp_child children[] = {{&cli_common_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {
@@ -61,21 +62,25 @@ static const struct argp argp = {
     parse,
     "ls DIR\nshow PATH\nverify PATH\ndigest PATH\ndiff PATH PATH\nmerge PATH -o RUN\ndump --table T PATH\n"
     "import --table T --csv FILE [PATH] -o RUN",
-    "Look at checkpoints, take rows of a table out and in. PATH is a checkpoint or a run "
-    "directory (its best checkpoint when one is named, else the newest); DIR is a run directory "
-    "or its folder of checkpoints."
-    "\v"
-    "ls      every checkpoint with its step, rows, bytes, the base of an incremental one, and what is "
-    "wrong with it\n"
-    "show    tables, tensors and files of a checkpoint\n"
-    "verify  read all of it and check every hash, row and number: exit 0, or 66; of a run "
-    "directory every checkpoint. It finds damage inside large files, which ls and show may miss\n"
-    "digest  a number that depends on the contents only, not on the number of servers\n"
-    "diff    what changed from one to the other: rows of each table, and the ones that moved most, tensors\n"
-    "merge   one full checkpoint of an incremental one and its bases, in a run directory of its own\n"
-    "dump    rows of a table as csv: key, count, last_step, weights\n"
-    "import  a checkpoint with the rows of a csv, and all that PATH holds besides, which "
-    "stays as it is; hot_start.from takes it",
+    "Inspect checkpoints, and export or import the rows of an embedding table. PATH is a "
+    "checkpoint or a run directory. A run directory means its best checkpoint if it has one, "
+    "otherwise its newest. DIR is a run directory or its checkpoints folder.\v"
+    "ls      list the checkpoints with their step, rows, size, base checkpoint (if incremental) "
+    "and any damage\n"
+    "show    print the tables, tensors and files of a checkpoint\n"
+    "verify  read and check a whole checkpoint, or all checkpoints of a run directory; exits with "
+    "66 on damage. Unlike ls and show, it always finds damage inside large files\n"
+    "digest  print a hash of the contents that does not depend on the number of servers\n"
+    "diff    compare two checkpoints: added, removed and changed embedding rows, the largest "
+    "changes, and changed tensors\n"
+    "merge   combine an incremental checkpoint and its bases into one full checkpoint in a new "
+    "run directory\n"
+    "dump    write the rows of a table as CSV: key, count, last_step, weights\n"
+    "import  write a new checkpoint with a table from a CSV file and everything else from PATH, "
+    "for use as hot_start.from; PATH is not changed\n\n"
+    "Examples:\n"
+    "  mtps ckpt ls runs/my\n"
+    "  mtps ckpt verify runs/my",
     children,
     NULL,
     NULL};
@@ -146,8 +151,9 @@ static void list_one(const char *dir, const char *name, json_t *list)
 /* PATH where a folder of checkpoints is asked for. */
 static enum status holds_none(const char *path, struct error *err)
 {
-    if (!ckpt_is(path)) return error_set(err, ST_NOINPUT, "%s: holds no checkpoint", path);
-    error_set(err, ST_NOINPUT, "%s: is a checkpoint, not a folder of them", path);
+    if (!ckpt_is(path)) return error_set(err, ST_NOINPUT, "%s: contains no checkpoint", path);
+    error_set(err, ST_NOINPUT, "%s: this is a single checkpoint; expected a run directory or a "
+                               "folder of checkpoints", path);
     return error_hint(err, ST_NOINPUT, "`mtps ckpt show %s` describes it", path);
 }
 
@@ -280,7 +286,7 @@ static void print_summary(const struct ckpt *c, const char *path, const char *di
         struct named_array a = ckpt_tensor_shape(c, i);
         printf("tensor  %-32s [%zu, %zu]\n", a.name, a.rows, a.cols);
     }
-    printf("slots of the tensors:");
+    printf("optimizer slots of the tensors:");
     for (size_t i = 0; i < ckpt_n_slots(c); i++) printf(" %s", ckpt_slot(c, i));
     puts(ckpt_n_slots(c) ? "" : " none");
     for (size_t i = 0; i < ckpt_n_files(c); i++) {
@@ -432,7 +438,7 @@ static enum status run_on_checkpoint(const struct ckpt_args *a, const struct ver
     return st;
 }
 
-static const char usage[] = "mtps ckpt ls|show|verify|digest|diff|merge|dump|import PATH";
+static const char usage[] = "usage: mtps ckpt ls|show|verify|digest|diff|merge|dump|import PATH";
 
 static enum status check_verb(const char *verb, struct error *err)
 {
@@ -441,11 +447,11 @@ static enum status check_verb(const char *verb, struct error *err)
     for (size_t i = 0; verb && i < sizeof known / sizeof *known; i++)
         if (!strcmp(verb, known[i])) return ST_OK;
     if (!verb)
-        error_set(err, ST_USAGE, "ckpt: give a command");
+        error_set(err, ST_USAGE, "ckpt: no subcommand is given");
     else if (file_exists(verb) || file_is_dir(verb))
-        error_set(err, ST_USAGE, "ckpt: a command is missing before '%s'", verb);
+        error_set(err, ST_USAGE, "ckpt: a subcommand is missing before '%s'", verb);
     else
-        error_set(err, ST_USAGE, "ckpt: unknown command '%s'", verb);
+        error_set(err, ST_USAGE, "ckpt: unknown subcommand '%s'", verb);
     return error_hint(err, ST_USAGE, "%s", usage);
 }
 
@@ -457,13 +463,14 @@ static enum status merge(void *arg, struct ckpt *c, struct error *err)
     char dir[4096], *path = NULL;
     if (!a->table.output) {
         error_set(err, ST_USAGE, "ckpt merge: -o is missing");
-        return error_hint(err, ST_USAGE, "mtps ckpt merge PATH -o RUN, a run directory without checkpoints");
+        return error_hint(err, ST_USAGE, "usage: mtps ckpt merge PATH -o RUN, where RUN is a run "
+                                         "directory without checkpoints");
     }
     int n = snprintf(dir, sizeof dir, "%s/checkpoints", a->table.output);
     if (n < 0 || (size_t)n >= sizeof dir)
         return error_set(err, ST_CANTCREATE, "%s: the path is too long", a->table.output);
     if (file_is_dir(dir)) {
-        error_set(err, ST_CANTCREATE, "%s: holds checkpoints already", a->table.output);
+        error_set(err, ST_CANTCREATE, "%s: already contains checkpoints", a->table.output);
         return error_hint(err, ST_CANTCREATE, "name another folder with -o");
     }
     enum status st = ckpt_merge(c, dir, &path, err);

@@ -49,7 +49,7 @@ static void add_rows(struct compare_args *a, const char *list,
         a->on[a->n_on++] = (enum compare_on)k;
         list += n + (list[n] == ',');
     }
-    if (!a->n_on) argp_error(state, "--on: no rows are named");
+    if (!a->n_on) argp_error(state, "--on: the list is empty; expected eval, valid or train");
 }
 
 /* Neither list can be longer than argv. */
@@ -118,42 +118,44 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 
 static const struct argp_option options[] = {
     {"vary", KEY_VARY, "KEY=V1,V2,...", 0,
-     "values that a key of the configuration takes; several times: every combination. "
-     "Commas "
-     "inside brackets and quotes do not split",
+     "values to try for a configuration key; repeat the option to try every combination. Commas "
+     "inside brackets or quotes are part of a value",
      0},
     {"random", KEY_RANDOM, "N", 0,
-     "N random combinations instead of all; a key may then have a range: KEY=A..B, or "
-     "KEY=A..B:log for log-uniform draws",
+     "try N random combinations instead of all; a key may then have a range: KEY=A..B, or "
+     "KEY=A..B:log for log-uniform sampling",
      0},
     {"seeds", KEY_SEEDS, "N", 0,
-     "train every cell N times, from the configured seed on (default: 1)", 0},
+     "train each combination with N consecutive seeds, starting at the configured seed (default: "
+     "1)", 0},
     {"equal-params", KEY_EQUAL, "N", OPTION_ARG_OPTIONAL,
-     "scale the widths of experts and bottom until every cell has N dense parameters "
-     "(default: as many as the first that has widths)",
+     "scale the widths of the experts and the shared bottom so that every combination has N dense "
+     "parameters (default: as many as the first combination with such layers)",
      0},
     {"halving", KEY_HALVING, NULL, 0,
-     "train all for a ninth of their steps, the best third of them up to a third, and the "
-     "best third of these to the end; data.valid decides",
+     "successive halving on data.valid: train all combinations for a ninth of their steps, the "
+     "best third of them for a third of their steps, and the best third of those to the end",
      0},
     {"on", KEY_ON, "ROWS,...", 0,
-     "rows to measure on: eval, valid, train; the first decides who is best (default: "
-     "eval, or "
-     "valid without data.eval)",
+     "splits to evaluate on: eval, valid, train; the first one picks the best combination "
+     "(default: eval, or valid if data.eval is not given)",
      0},
     {"jobs", KEY_JOBS, "N", 0,
-     "runs side by side (default: as many as there are cores for)", 0},
-    {"out", 'o', "DIR", 0, "folder of the comparison (default: runs/NAME-compare)", 0},
-    {"dry-run", KEY_DRY, NULL, 0, "print cells, parameters and widths; train nothing", 0},
+     "number of runs to train in parallel (default: as many as the cores allow)", 0},
+    {"out", 'o', "DIR", 0, "output folder (default: runs/NAME-compare)", 0},
+    {"dry-run", KEY_DRY, NULL, 0, "print each combination with its parameter count and layer "
+                                  "widths, without training", 0},
     {0}};
 static const struct argp_child children[] = {{&cli_common_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {
     options,
     parse,
     "-c FILE [FILE...]",
-    "Train every combination of values with every seed on the same prepared data and "
-    "compare them. "
-    "Finished runs are kept: the same command goes on after an interruption.",
+    "Train every combination of the given settings with every seed on the same prepared data, and "
+    "compare their metrics. Finished runs are kept, so repeating the command resumes an "
+    "interrupted comparison.\v"
+    "Example:\n"
+    "  mtps compare my.yaml --vary train.batch_size=256,512 --seeds 2",
     children,
     NULL,
     NULL};
@@ -167,7 +169,8 @@ static enum status check_args(const struct args *a, struct error *err)
     for (size_t i = 0; i < a->common.n_sets; i++)
         if (!strncmp(a->common.sets[i], "run_dir=", 8)) {
             error_set(err, ST_USAGE,
-                      "compare: every run has a folder of its own, not run_dir");
+                      "compare: run_dir cannot be set, because each run of a comparison gets its "
+                      "own folder");
             return error_hint(err, ST_USAGE,
                               "name the comparison's folder with --out DIR");
         }
@@ -175,7 +178,7 @@ static enum status check_args(const struct args *a, struct error *err)
     error_set(err, ST_USAGE,
               "compare starts its own processes and cannot be started by mpirun");
     return error_hint(err, ST_USAGE,
-                      "run it without mpirun; --jobs says how many side by side");
+                      "run it without mpirun; --jobs sets the number of parallel runs");
 }
 
 /* ---- running ---- */
@@ -228,7 +231,7 @@ static enum status train(struct compare *c, bool json, struct error *err)
         *err = trouble;
         st = told;
     } else if (told != ST_OK) {
-        log_line(LOG_WARN, "compare", "no report: %s", trouble.text);
+        log_line(LOG_WARN, "compare", "the comparison report could not be written: %s", trouble.text);
     }
     lock_release(lock);
     return st;

@@ -40,13 +40,15 @@ static const struct argp argp = {
     NULL,
     parse,
     "check -c FILE\nshow -c FILE\nexplain [KEY]\nschema",
-    "Look at configurations."
-    "\v"
-    "check    read FILE with what it includes and the header lines of its data, and report\n"
-    "         what is wrong\n"
-    "show     every value with its place: FILE:LINE, --set or default\n"
-    "explain  what a key means, its values and its default\n"
-    "schema   a JSON Schema for editors\n",
+    "Check, show and explain configurations.\v"
+    "check    check FILE, the files it includes and the header lines of its data, and report any "
+    "errors\n"
+    "show     print every value and where it was set: FILE:LINE, --set or default\n"
+    "explain  describe a key, its allowed values and its default\n"
+    "schema   print a JSON Schema of the configuration, for editors\n\n"
+    "Examples:\n"
+    "  mtps config check my.yaml\n"
+    "  mtps config explain train.batch_size",
     children,
     NULL,
     NULL};
@@ -83,7 +85,7 @@ static enum status print_check(const struct config_args *a, const struct setting
         size_t n_names = 0; /* a pattern is one name */
         for (size_t i = 0; i < s->n_features; i++) n_names += s->features[i].names.n;
         if (unread) fprintf(stderr, "warning: columns were not checked: %s\n", unread);
-        printf("%s: fine (%zu features, %zu tasks, %zu warnings)\n", a->common.config, n_names,
+        printf("%s: OK (%zu features, %zu tasks, %zu warnings)\n", a->common.config, n_names,
                s->n_tasks, warnings->n + (unread != NULL));
         return ST_OK;
     }
@@ -155,17 +157,17 @@ static enum status run(const struct config_args *a, struct error *err)
         {"check", check}, {"show", show}, {"explain", explain}, {"schema", schema}, {"docs", docs}};
     static const char *const known[] = {"check", "show", "explain", "schema"};
     if (!a->verb) {
-        error_set(err, ST_USAGE, "config: no command is given");
-        return error_hint(err, ST_USAGE, "one of check, show, explain, schema");
+        error_set(err, ST_USAGE, "config: no subcommand is given");
+        return error_hint(err, ST_USAGE, "use one of check, show, explain, schema");
     }
     for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++) {
         if (strcmp(verbs[i].name, a->verb) != 0) continue;
         return verbs[i].run(a, err);
     }
-    error_set(err, ST_USAGE, "config: there is no '%s'", a->verb);
+    error_set(err, ST_USAGE, "config: unknown subcommand '%s'", a->verb);
     const char *nearest = nearest_word(a->verb, known, sizeof known / sizeof *known);
     if (nearest) return error_hint(err, ST_USAGE, "did you mean '%s'?", nearest);
-    return error_hint(err, ST_USAGE, "one of check, show, explain, schema");
+    return error_hint(err, ST_USAGE, "use one of check, show, explain, schema");
 }
 
 int cmd_config(int argc, char **argv)

@@ -64,24 +64,27 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp_option options[] = {
-    {"rows", 'n', "N", 0, "head: how many rows (default: 10)", 0},
+    {"rows", 'n', "N", 0, "head: number of rows to print (default: 10)", 0},
     {"source", KEY_SOURCE, "NAME", 0,
-     "train, eval or valid (default: train; prepare: all)", 0},
-    {"force", KEY_FORCE, NULL, 0, "prepare: make the files again", 0},
+     "split to use: train, eval or valid (default: train; for prepare, all three)", 0},
+    {"force", KEY_FORCE, NULL, 0, "prepare: rebuild the prepared files even if they are cached", 0},
     {0}};
 static const struct argp_child children[] = {{&cli_common_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {
     options,
     parse,
-    "prepare|head|stats -c FILE, or synth mmoe|tasks|funnel -o DIR",
-    "Prepare raw files and look at them."
-    "\v"
-    "prepare  make the columnar files that training reads, or find them in data.cache; under mpirun "
-    "the workers share the text (three ranks or more; --set cluster.servers=N)\n"
-    "head     the first rows as features and labels see them\n"
-    "stats    of the selected rows: label rates; per feature fill rate, values, distinct "
-    "ids\n"
-    "synth    write learnable data (see 'mtps data synth --help')\n",
+    "prepare|head|stats -c FILE\nsynth mmoe|tasks|funnel -o DIR",
+    "Prepare, inspect or generate data.\v"
+    "prepare  convert the raw files to the columnar files that training reads, unless data.cache "
+    "already has them; under mpirun with three or more ranks, the workers split the work (--set "
+    "cluster.servers=N sets how many ranks are servers)\n"
+    "head     print the feature values and labels of the first rows\n"
+    "stats    print label rates and each feature's fill rate, value count and distinct ids, over "
+    "the selected rows\n"
+    "synth    generate synthetic data (see 'mtps data synth --help')\n\n"
+    "Examples:\n"
+    "  mtps data head my.yaml --rows 3\n"
+    "  mtps data stats my.yaml",
     children,
     NULL,
     NULL};
@@ -106,7 +109,7 @@ static enum status find_source(const struct settings *s, const char *name,
         *out = all[i];
         return ST_OK;
     }
-    error_set(err, ST_USAGE, "--source: '%s' is none of train, eval, valid", name);
+    error_set(err, ST_USAGE, "--source: '%s' is not one of train, eval, valid", name);
     const char *nearest = nearest_word(name, names, 3);
     return nearest ? error_hint(err, ST_USAGE, "did you mean '%s'?", nearest) : ST_USAGE;
 }
@@ -233,10 +236,10 @@ static enum status prepare_by_all(struct data_args *a, struct job *j, struct err
     const struct data_cfg *data = &j->settings->data;
     struct session_spec spec = {.settings = j->settings, .net = j->net, .uses = uses_of(a->source)};
     enum status st = j->leader ? file_mkdirs(data->cache, err) : ST_OK;
-    TRY(job_agree(j, st, "the folder of prepared data", err));
+    TRY(job_agree(j, st, "creating the data cache folder", err));
     TRY(start_check_shared(j, data->cache, "the folder of prepared data (data.cache)", err));
     if (!j->is_server) st = session_make_texts(&spec, j->crew.worker, j->crew.n_workers, err);
-    TRY(job_agree(j, st, "making the text of data", err));
+    TRY(job_agree(j, st, "converting the input files", err));
     a->crew = &j->crew;
     spec.uses = data->train.files.n ? SESSION_TRAIN : SESSION_EVAL; /* as in open_schema() */
     if (j->leader) st = session_share_end(&j->crew, run_prepare(a, j->settings, err), err);
@@ -538,16 +541,18 @@ static void stats_text(const struct schema *s, const struct dataset_stats *d,
         printf("task %s: label on %" PRIu64 " rows, sum %g, rate %.6g\n",
                s->settings->tasks[k].name, t->present, t->sum, share(t->sum, t->weight));
         if (is_later_step(s->settings, k))
-            printf("task %s: without the step before on %" PRIu64 " rows, which count as 0\n",
+            printf("task %s: %" PRIu64 " rows are positive although the previous funnel step is "
+                   "negative; they count as 0\n",
                    s->settings->tasks[k].name, t->funnel.violations);
     }
     printf("%-28s %-8s %8s %12s\n", "feature", "kind", "filled", "values");
     for (size_t f = 0; f < s->n_features; f++) print_feature(s, f, d);
-    printf("%" PRIu64 " feature slots, %" PRIu64 " values of ids, %" PRIu64
-           " distinct keys, %" PRIu64 " values of 2^63 and more\n",
+    printf("%" PRIu64 " feature slots, %" PRIu64 " id values, %" PRIu64 " distinct keys, %" PRIu64 " "
+           "values of 2^63 or more\n",
            d->slots, d->values, d->distinct, d->high);
     if (d->ignored_names)
-        printf("%" PRIu64 " names that no feature reads, with %" PRIu64 " values\n",
+        printf("%" PRIu64 " feature names in the data are not used by the configuration (%" PRIu64 " "
+               "values)\n",
                d->ignored_names, d->ignored_values);
 }
 
@@ -599,12 +604,13 @@ static enum status check_verb(const struct data_args *a, struct error *err)
 {
     static const char *const verbs[] = {"prepare", "head", "stats", "synth"};
     if (!a->verb) {
-        error_set(err, ST_USAGE, "mtps data: prepare, head, stats or synth?");
+        error_set(err, ST_USAGE, "mtps data: no subcommand is given; use prepare, head, stats or "
+                                 "synth");
         return error_hint(err, ST_USAGE, "see 'mtps data --help'");
     }
     for (size_t i = 0; i < 3; i++)
         if (!strcmp(a->verb, verbs[i])) return ST_OK;
-    error_set(err, ST_USAGE, "mtps data: there is no '%s'", a->verb);
+    error_set(err, ST_USAGE, "mtps data: unknown subcommand '%s'", a->verb);
     const char *nearest = nearest_word(a->verb, verbs, 4);
     if (nearest)
         return error_hint(err, ST_USAGE, "did you mean 'mtps data %s'?", nearest);

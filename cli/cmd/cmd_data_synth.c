@@ -52,37 +52,41 @@ struct setting {
 static const struct setting settings[N_TARGETS] = {
     [TO_CORRELATION] =
         {"correlation", "P",
-         "relatedness: cosine of the weights (mmoe), correlation of the logits; "
-         "0 to 1 (default: 0.5)",
+         "how related the tasks are, from 0 to 1: the cosine of their weights for mmoe, otherwise "
+         "the correlation of their logits (default: 0.5)",
          MMOE | TASKS | FUNNEL, false},
-    [TO_FEATURES] = {"features", "D", "mmoe: numbers of a row (default: 100)", MMOE,
+    [TO_FEATURES] = {"features", "D", "mmoe: number of dense features (default: 100)", MMOE,
                      true},
-    [TO_TERMS] = {"terms", "M", "mmoe: sines of the function (default: 10)", MMOE, true},
-    [TO_SCALE] = {"scale", "C", "mmoe: length of the weights (default: 1)", MMOE, false},
+    [TO_TERMS] = {"terms", "M", "mmoe: number of sine terms in the label function (default: 10)",
+                                MMOE, true},
+    [TO_SCALE] = {"scale", "C", "mmoe: norm of the weight vectors (default: 1)", MMOE, false},
     [TO_NOISE] = {"noise", "S", "mmoe: standard deviation of the noise (default: 0.1)",
                   MMOE, false},
-    [TO_FUNCTION] = {"function", "N", "mmoe: number of the function (docs/synth.md)",
+    [TO_FUNCTION] = {"function", "N", "mmoe: selects which random label function is used (see "
+                                      "docs/synth.md)",
                      MMOE, true},
-    [TO_TASKS] = {"tasks", "K", "tasks: how many (default: 3)", TASKS, true},
+    [TO_TASKS] = {"tasks", "K", "tasks: number of tasks (default: 3)", TASKS, true},
     [TO_RATE] =
         {"rate", "R[,R...]",
-         "share of positives per task, the last one for all others (default: 0.2); "
-         "funnel: of clicks, and of buys among them (default: 0.2,0.1)",
+         "tasks: positive rate of each task; the last value applies to the remaining tasks "
+         "(default: 0.2). funnel: click rate, and purchase rate among clicks (default: 0.2,0.1)",
          TASKS | FUNNEL, false},
     [TO_PRESENT] = {"present", "S[,S...]",
-                    "tasks: share of rows with a label per task, likewise (default: 1)",
+                    "tasks: fraction of rows that have a label, for each task; the last value "
+                    "applies to the remaining tasks (default: 1)",
                     TASKS, false},
-    [TO_ID_FEATURES] = {"id-features", "F", "features that are ids (default: 4)",
+    [TO_ID_FEATURES] = {"id-features", "F", "number of id features (default: 4)",
                         TASKS | FUNNEL, true},
-    [TO_IDS] = {"ids", "V", "ids of each (default: 1000)", TASKS | FUNNEL, true},
-    [TO_ZIPF] = {"zipf", "S", "Zipf exponent of the ids; 0: all alike (default: 1.1)",
+    [TO_IDS] = {"ids", "V", "vocabulary size of each id feature (default: 1000)", TASKS | FUNNEL, true},
+    [TO_ZIPF] = {"zipf", "S", "Zipf exponent of the id frequencies; 0 is uniform (default: 1.1)",
                  TASKS | FUNNEL, false},
-    [TO_DENSE] = {"dense", "D", "features that are numbers (default: 4)", TASKS | FUNNEL,
+    [TO_DENSE] = {"dense", "D", "number of dense features (default: 4)", TASKS | FUNNEL,
                   true},
     [TO_SIGNAL] = {"signal", "S", "standard deviation of the logits (default: 2)",
                    TASKS | FUNNEL, false},
     [TO_INTERACTION] = {"interaction", "S",
-                        "share of the logits that pairs of ids make (default: 0.5)",
+                        "fraction of the signal that comes from interactions between pairs of ids "
+                        "(default: 0.5)",
                         TASKS | FUNNEL, false},
 };
 
@@ -118,7 +122,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case KEY_FORMAT:
         a->tsv = !strcmp(arg, "tsv");
         if (!a->tsv && strcmp(arg, "csv") != 0)
-            argp_error(state, "--format: '%s' is none of csv, tsv", arg);
+            argp_error(state, "--format: '%s' is not one of csv, tsv", arg);
         return 0;
     case KEY_JSON:
         a->json = true;
@@ -128,7 +132,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         a->kind = arg;
         return 0;
     case ARGP_KEY_END:
-        if (!a->kind) argp_error(state, "mmoe, tasks or funnel?");
+        if (!a->kind) argp_error(state, "no kind of data is given; choose mmoe, tasks or funnel");
         if (!a->dir)
             argp_error(state, "--output is missing: name a folder for the files");
         return 0;
@@ -139,13 +143,13 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 
 enum { N_PLAIN = 6 };
 static struct argp_option options[N_PLAIN + N_TARGETS + 1] = {
-    {"output", 'o', "DIR", 0, "folder for train, eval and config.yaml", 0},
+    {"output", 'o', "DIR", 0, "folder for the training file, the evaluation file and config.yaml", 0},
     {"rows", 'n', "N", 0, "training rows (default: 100000; mmoe: 600000)", 0},
     {"eval-rows", KEY_EVAL_ROWS, "N", 0, "evaluation rows (default: 20000; mmoe: 2000)",
      0},
-    {"seed", KEY_SEED, "N", 0, "every random number follows from it (default: 1)", 0},
+    {"seed", KEY_SEED, "N", 0, "random seed (default: 1)", 0},
     {"format", KEY_FORMAT, "csv|tsv", 0, "text format (default: csv)", 0},
-    {"json", KEY_JSON, NULL, 0, "print what was written as JSON", 0},
+    {"json", KEY_JSON, NULL, 0, "print the result as JSON", 0},
 };
 
 static void fill_options(void)
@@ -159,11 +163,13 @@ static const struct argp argp = {
     options,
     parse,
     "mmoe|tasks|funnel -o DIR",
-    "Write learnable data and a configuration that trains on it."
-    "\v"
-    "mmoe    two regression tasks of the MMoE paper, as related as --correlation says\n"
-    "tasks   binary tasks over Zipf ids and numbers, with the true probabilities\n"
-    "funnel  click and buy, with the true rates of both\n",
+    "Generate synthetic data and a configuration that trains on it.\v"
+    "mmoe    the two regression tasks of the MMoE paper; --correlation sets how related they are\n"
+    "tasks   binary tasks over Zipf-distributed ids and dense features, with the true "
+    "probabilities as columns\n"
+    "funnel  a click task and a purchase task, with the true probabilities as columns\n\n"
+    "Example:\n"
+    "  mtps data synth tasks --rows 10000 -o synthetic",
     NULL,
     NULL,
     NULL};
@@ -177,7 +183,7 @@ static enum status find_kind(const char *name, enum synth_kind *out, struct erro
         *out = (enum synth_kind)k;
         return ST_OK;
     }
-    error_set(err, ST_USAGE, "mtps data synth: there is no '%s'", name);
+    error_set(err, ST_USAGE, "mtps data synth: unknown kind of data '%s'", name);
     const char *nearest = nearest_word(name, kinds, N_KINDS);
     return error_hint(err, ST_USAGE, nearest ? "did you mean '%s'?" : "see --help%s",
                       nearest ? nearest : "");
@@ -209,7 +215,8 @@ static enum status read_list(const struct setting *s, const char *text, double *
         TRY(read_number(s, at, &at, &v[n++], err));
         if (*at == 0) break;
         if (*at != ',')
-            return error_set(err, ST_USAGE, "--%s: '%s' are not numbers", s->name, text);
+            return error_set(err, ST_USAGE, "--%s: '%s' is not a comma-separated list of numbers",
+                                            s->name, text);
     }
     for (; n < SYNTH_MAX_TASKS; n++) v[n] = v[n - 1];
     return ST_OK;
@@ -272,7 +279,7 @@ static enum status apply(const struct args *a, struct synth_options *o, struct e
         double v;
         if (!text) continue;
         if (!(s->kinds >> o->kind & 1))
-            return error_set(err, ST_USAGE, "--%s is not for '%s'", s->name,
+            return error_set(err, ST_USAGE, "--%s does not apply to '%s' data", s->name,
                              kinds[o->kind]);
         if (i == TO_RATE || i == TO_PRESENT) {
             TRY(read_list(s, text, i == TO_RATE ? o->tasks.rate : o->tasks.present, err));

@@ -45,7 +45,7 @@ static void choose_rows(struct args *a, const char *name, const struct argp_stat
     a->on = NULL;
     for (size_t i = 0; i < sizeof all_rows / sizeof *all_rows; i++)
         if (!strcmp(name, all_rows[i].name)) a->on = &all_rows[i];
-    if (!a->on) argp_error(state, "--on: '%s' is none of eval, valid, train", name);
+    if (!a->on) argp_error(state, "--on: '%s' is not one of eval, valid, train", name);
 }
 
 static error_t parse(int key, char *arg, struct argp_state *state)
@@ -69,7 +69,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         choose_rows(a, arg, state);
         return 0;
     case ARGP_KEY_END:
-        if (a->on && a->n_files) argp_error(state, "--on goes without files");
+        if (a->on && a->n_files) argp_error(state, "--on cannot be combined with data files");
         if (!a->on) a->on = a->n_files ? &given_rows : &all_rows[0];
         return 0;
     default:
@@ -78,17 +78,21 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp_option options[] = {
-    {"data", 'i', "FILE...", 0, "files to measure on, - for standard input; '--data' may be left out", 0},
-    {"by", 'b', "EXPR", 0, "also per value of an expression over the data's columns", 0},
+    {"data", 'i', "FILE...", 0, "files to evaluate on, or - for standard input; file arguments "
+                                "work without '--data'", 0},
+    {"by", 'b', "EXPR", 0, "also print the metrics for each value of this column or expression", 0},
     {"on", 'o', "eval|valid|train", 0,
-     "rows to measure on: data.eval, the validation rows, or the training rows without them "
-     "(default: eval)", 0},
+     "split to evaluate on: data.eval, the validation rows, or the training rows (excluding "
+     "validation rows) (default: eval)", 0},
     {0}};
 static const struct argp_child children[] = {{&scoring_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {
     options, parse, "PATH [FILE...]",
-    "Metrics of a checkpoint on data.eval, on every row of other files (FILE), or on rows of the "
-    "training (--on). The configuration is the one inside the checkpoint; -c and --set change it.",
+    "Print the metrics of a checkpoint on data.eval, on another split (--on), or on all rows of "
+    "the given files. The configuration is read from the checkpoint; -c and --set override it.\v"
+    "Examples:\n"
+    "  mtps eval runs/my\n"
+    "  mtps eval runs/my new.csv --json",
     children, NULL, NULL};
 
 static json_t *tasks_json(const struct settings *s, const struct metric_result *results)

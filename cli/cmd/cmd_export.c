@@ -33,16 +33,18 @@ static enum section_type row_type(struct argp_state *state, const char *arg)
     static const char *const names[] = {"f32", "f16", "int8"};
     for (size_t i = 0; i < 3; i++)
         if (!strcmp(arg, names[i])) return types[i];
-    argp_error(state, "--rows: '%s' is none of f32, f16, int8", arg);
+    argp_error(state, "--rows: '%s' is not one of f32, f16, int8", arg);
     return SECTION_F32;
 }
 
 static void check_usage(struct argp_state *state, const struct args *a)
 {
     if (!a->spec.ckpt) argp_error(state, "--ckpt is missing: name a checkpoint or a run directory");
-    if (!a->spec.dir) argp_error(state, "-o is missing: name the folder that gets the version's folder");
-    if (a->spec.recount && !a->spec.with_joins) argp_error(state, "--recount goes with --with-joins");
-    if (a->onnx_rows_given && !a->spec.onnx) argp_error(state, "--onnx-rows is for --to onnx and --to triton");
+    if (!a->spec.dir) argp_error(state, "-o is missing: name the output folder, which gets one "
+                                        "subfolder for each version");
+    if (a->spec.recount && !a->spec.with_joins) argp_error(state, "--recount requires --with-joins");
+    if (a->onnx_rows_given && !a->spec.onnx) argp_error(state,
+        "--onnx-rows requires --to onnx or --to triton");
 }
 
 static error_t parse(int key, char *arg, struct argp_state *state)
@@ -89,7 +91,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         a->spec.triton = !strcmp(arg, "triton");
         a->spec.onnx = a->spec.triton || !strcmp(arg, "onnx");
         if (!a->spec.onnx && strcmp(arg, "bundle") != 0)
-            argp_error(state, "--to: '%s' is none of bundle, onnx, triton", arg);
+            argp_error(state, "--to: '%s' is not one of bundle, onnx, triton", arg);
         return 0;
     case KEY_ITEM_VECTORS:
     case ARGP_KEY_ARG:
@@ -98,7 +100,8 @@ static error_t parse(int key, char *arg, struct argp_state *state)
             return 0;
         }
         if (key == ARGP_KEY_ARG && !a->spec.n_item_files)
-            argp_error(state, "unexpected argument '%s': files of items follow --item-vectors", arg);
+            argp_error(state, "unexpected argument '%s': to name item files, put --item-vectors "
+                              "before them", arg);
         if (a->spec.n_item_files == MAX_FILES) argp_error(state, "--item-vectors: more than %d files", MAX_FILES);
         a->item_files[a->spec.n_item_files++] = arg;
         return 0;
@@ -121,32 +124,56 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp_option options[] = {
-    {"ckpt", 'k', "PATH", 0, "checkpoint, or run directory (its best checkpoint, else the newest)", 0},
-    {"output", 'o', "DIR", 0, "folder of versions; DIR/VERSION is made", 0},
-    {"to", KEY_TO, "bundle|onnx|triton", 0, "form (default: bundle); triton: ONNX, and config.pbtxt in -o, which is a model of a Triton repository then", 0},
-    {"onnx-rows", KEY_ONNX_ROWS, "N", 0, "with --to onnx: tables go inside up to N rows in all, else beside it (default: 2000000)", 0},
-    {"version", KEY_VERSION, "N", 0, "number of the version (default: the step, at least 1)", 0},
-    {"rows", KEY_ROWS, "f32|f16|int8", 0, "how embedding rows are kept (default: f32)", 0},
-    {"min-count", KEY_MIN_COUNT, "N", 0, "leave out ids that occurred less often", 0},
-    {"max-age", KEY_MAX_AGE, "STEPS", 0, "leave out ids that did not occur in that many last steps", 0},
-    {"with-joins", KEY_WITH_JOINS, NULL, 0, "put the side tables of data.joins into the bundle, so that requests need not carry their columns", 0},
-    {"recount", KEY_RECOUNT, NULL, 0, "with --with-joins: count statistics of lists from the present files (default: those of training)", 0},
-    {"project", KEY_PROJECT, NULL, 0, "also keep rows multiplied by the first layer: scoring is faster, the file larger, scores within 1e-6", 0},
-    {"shared", KEY_SHARED, "FEATURE,...", 0, "features that the rows of a request to be ranked have in common, such as the user's; patterns as user_* are taken. Their part of the first layer is computed once for rows that follow one another; scores within 1e-6", 0},
-    {"delta-from", KEY_DELTA_FROM, "PATH", 0, "write only the rows that differ from another version in -o, and the dense part. PATH: that version, which may be such a delta, too; or a folder of versions, of which the newest complete one is taken; or the checkpoint that a complete one was exported from", 0},
-    {"item-vectors", KEY_ITEM_VECTORS, "FILE...", 0, "two_tower: also write the items' vectors, of the rows of these files", 0},
-    {"item-key", KEY_ITEM_KEY, "COL", 0, "column of these files that names an item", 0},
+    {"ckpt", 'k', "PATH", 0, "checkpoint, or run directory (its best checkpoint, otherwise its "
+                             "newest)", 0},
+    {"output", 'o', "DIR", 0, "output folder; the model is written to DIR/VERSION", 0},
+    {"to", KEY_TO, "bundle|onnx|triton", 0, "output format (default: bundle); triton writes ONNX "
+                                            "and a config.pbtxt, so that DIR is a model in a "
+                                            "Triton repository", 0},
+    {"onnx-rows", KEY_ONNX_ROWS, "N", 0, "with --to onnx: store the embedding tables inside the "
+                                         "ONNX file if they have at most N rows in total, "
+                                         "otherwise in separate files (default: 2000000)", 0},
+    {"version", KEY_VERSION, "N", 0, "version number (default: the checkpoint's step, at least 1)", 0},
+    {"rows", KEY_ROWS, "f32|f16|int8", 0, "data type of the exported embedding rows (default: f32)", 0},
+    {"min-count", KEY_MIN_COUNT, "N", 0, "drop ids that occurred fewer than N times in training", 0},
+    {"max-age", KEY_MAX_AGE, "STEPS", 0, "drop ids that did not occur in the last STEPS training "
+                                         "steps", 0},
+    {"with-joins", KEY_WITH_JOINS, NULL, 0, "include the side tables of data.joins in the bundle, "
+                                            "so that requests do not have to send their columns", 0},
+    {"recount", KEY_RECOUNT, NULL, 0, "with --with-joins: recompute the statistics of list "
+                                      "columns from the current files (default: keep those from "
+                                      "training)", 0},
+    {"project", KEY_PROJECT, NULL, 0, "also store the embedding rows premultiplied by the first "
+                                      "layer; scoring gets faster, the file gets larger, and "
+                                      "scores change by at most 1e-6", 0},
+    {"shared", KEY_SHARED, "FEATURE,...", 0,
+     "features that are equal in all rows of a ranking request, such as user features; patterns "
+     "such as user_* work. Their part of the first layer is computed once for consecutive rows, "
+     "and scores change by at most 1e-6", 0},
+    {"delta-from", KEY_DELTA_FROM, "PATH", 0,
+     "write a delta: the dense parameters, and only the embedding rows that differ from an "
+     "earlier version in DIR. PATH is that version (full or delta), a folder of versions (its "
+     "newest full version is used), or the checkpoint that a full version was exported from", 0},
+    {"item-vectors", KEY_ITEM_VECTORS, "FILE...", 0,
+     "two_tower models: also write the vector of each item in these files", 0},
+    {"item-key", KEY_ITEM_KEY, "COL", 0, "column that identifies the item in the files of "
+                                         "--item-vectors", 0},
     {"json", KEY_JSON, NULL, 0, "print the result as JSON", 0},
     {0}};
 static const struct argp argp = {options, parse, "PATH",
-                                 "Write a checkpoint as a bundle: what the inference library, 'mtps predict --bundle' "
-                                 "and a serving process need, in one file that is read in place.",
+                                 "Export a checkpoint for inference. The default format is a "
+                                 "bundle: one memory-mapped file with everything that 'mtps "
+                                 "serve', 'mtps predict --bundle' and the inference library "
+                                 "need.\v"
+                                 "Example:\n"
+                                 "  mtps export runs/my -o models/my",
                                  NULL, NULL, NULL};
 
 static void print_result(const struct args *a, const struct export_result *r)
 {
     if (!a->json) {
-        printf("%llu of %llu rows, %llu bytes: %s\n", (unsigned long long)r->rows, (unsigned long long)r->rows_all,
+        printf("%llu of %llu embedding rows, %llu bytes: %s\n",
+               (unsigned long long)r->rows, (unsigned long long)r->rows_all,
                (unsigned long long)r->bytes, r->path);
         return;
     }

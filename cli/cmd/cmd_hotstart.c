@@ -33,13 +33,16 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp_option options[] = {
-    {"from", 'f', "PATH", 0, "checkpoint or run directory, instead of hot_start.from", 0}, {0}};
+    {"from", 'f', "PATH", 0, "checkpoint or run directory to start from; overrides hot_start.from",
+                             0}, {0}};
 static const struct argp_child children[] = {{&cli_common_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {
     options, parse, "plan FILE",
-    "Dry run of a hot start: every table and tensor that would be loaded, initialised or "
-    "skipped, with the reason, and what share of the training data finds a loaded row. "
-    "Nothing is trained or written but prepared data.",
+    "Preview a hot start (a warm start from another checkpoint). Lists each table and tensor that "
+    "would be loaded, initialised or skipped, with the reason, and the share of the training data "
+    "whose ids have a loaded embedding. Nothing is trained, and only prepared data is written.\v"
+    "Example:\n"
+    "  mtps hotstart plan my.yaml --from runs/my",
     children, NULL, NULL};
 
 /* --from is an assignment that comes last. */
@@ -87,7 +90,7 @@ static enum status plan(const struct args *a, const struct settings *s, struct h
 {
     if (!s->hot_start.given) {
         error_set(err, ST_USAGE, "hotstart plan: the configuration has no hot_start");
-        return error_hint(err, ST_USAGE, "give --from PATH");
+        return error_hint(err, ST_USAGE, "name the checkpoint to start from with --from PATH");
     }
     TRY(hot_start_find(s, true, h, err));
     struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN};
@@ -107,10 +110,10 @@ static enum status run(struct args *a, struct error *err)
 {
     if (!a->verb || strcmp(a->verb, "plan") != 0) {
         if (a->verb)
-            error_set(err, ST_USAGE, "hotstart: unknown command '%s'", a->verb);
+            error_set(err, ST_USAGE, "hotstart: unknown subcommand '%s'", a->verb);
         else
-            error_set(err, ST_USAGE, "hotstart: give a command");
-        return error_hint(err, ST_USAGE, "mtps hotstart plan -c FILE --from PATH");
+            error_set(err, ST_USAGE, "hotstart: no subcommand is given");
+        return error_hint(err, ST_USAGE, "usage: mtps hotstart plan -c FILE --from PATH");
     }
     struct settings *s = NULL;
     struct session *session = NULL;

@@ -29,7 +29,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case 'f':
         if (a->n_groups == MAX_GROUPS)
-            argp_error(state, "--feature: more than %d of them", MAX_GROUPS);
+            argp_error(state, "--feature: given more than %d times", MAX_GROUPS);
         a->groups[a->n_groups++] = arg;
         return 0;
     case 'r':
@@ -42,24 +42,23 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 
 static const struct argp_option options[] = {
     {"feature", 'f', "NAME[,NAME...]", 0,
-     "measure this feature, or these together; may be given several times (default: "
-     "every "
-     "feature)",
+     "feature to shuffle, or a list of features to shuffle together; may be repeated (default: "
+     "each feature in turn)",
      0},
-    {"repeats", 'r', "N", 0, "permutations per feature (default: 3)", 0},
+    {"repeats", 'r', "N", 0, "number of shuffles for each feature (default: 3)", 0},
     {0}};
 static const struct argp_child children[] = {{&scoring_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {
     options,
     parse,
     "PATH",
-    "How much worse a checkpoint ranks data.eval when a feature's values are moved to "
-    "other "
-    "rows: the drop of each task's AUC (XAUC where the label is a number)."
-    "\v"
-    "A feature that another one repeats looks worth little: name both to move them "
-    "together. "
-    "The configuration is the one inside the checkpoint; -c and --set change it.",
+    "Measure permutation feature importance: shuffle the values of one feature across the rows of "
+    "data.eval, and print how much each task's AUC drops (XAUC for regression tasks).\v"
+    "A feature looks unimportant if another feature carries the same information; list both in "
+    "one --feature to shuffle them together. The configuration is read from the checkpoint; -c "
+    "and --set override it.\n\n"
+    "Example:\n"
+    "  mtps importance runs/my",
     children,
     NULL,
     NULL};
@@ -162,9 +161,9 @@ static void sort_rows(const struct groups *g, const struct importance *drops,
 static void print_text(const struct settings *s, const struct metric_result *whole,
                        const struct row *rows, size_t n)
 {
-    printf("%-28s", "drop when moved");
+    printf("%-28s", "drop when shuffled");
     for (size_t k = 0; k < s->n_scores; k++) printf(" %20s", s->scores[k].name);
-    printf("\n%-28s", "(nothing moved)");
+    printf("\n%-28s", "(nothing shuffled)");
     for (size_t k = 0; k < s->n_scores; k++)
         printf("%5s%9s %.4f", "", isnan(whole[k].auc) ? "xauc" : "auc",
                importance_figure(&whole[k]));

@@ -1,5 +1,5 @@
-/* mtps launch: start a training on many hosts, watch it, and start it again from its last
- * checkpoint without what was lost. */
+/* mtps launch: starts training on many hosts, supervises it, and restarts it from its
+ * last checkpoint on the hosts that are still reachable. */
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,7 +25,7 @@ enum {
     MOST_RETRIES = 1000000,
     LONGEST_WAIT = 86400
 };
-static const double ASK_S = 10; /* for hosts to answer */
+static const double ASK_S = 10; /* the longest wait for a host to answer */
 
 struct args {
     const char *hosts;
@@ -58,44 +58,54 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 
 static const struct argp_option options[] = {
     {"hosts", 'H', "LIST|FILE", 0,
-     "hosts with commas between, or a file with one a line (default: those of the Slurm "
-     "or PBS "
-     "allocation, else this one)",
+     "comma-separated host names, or a file with one host per line (default: the hosts "
+     "of the Slurm or PBS allocation, otherwise this host)",
      0},
-    {"use", 'u', "N", 0, "so many hosts at a time; the others are spares (default: all)",
+    {"use", 'u', "N", 0,
+     "train on N hosts at a time and keep the others as spares "
+     "(default: all)",
      0},
-    {"ranks-per-host", 'r', "N", 0, "default: 2, a worker and a server", 0},
+    {"ranks-per-host", 'r', "N", 0,
+     "processes to start on each host (default: 2, one "
+     "worker and one server)",
+     0},
     {"retries", 't', "N", 0,
-     "attempts in a row that may end without a new checkpoint (default: 5)", 0},
+     "give up after N consecutive restarts that produce no new checkpoint (default: 5)",
+     0},
     {"wait", 'w', "SECONDS", 0,
-     "at the first start, for hosts that do not answer yet (default: 0)", 0},
+     "before the first attempt, wait up to this long for hosts that are not reachable "
+     "yet (default: 0)",
+     0},
     {0}};
 static const struct argp argp = {options,
                                  parse,
                                  "train TRAIN-OPTION...",
-                                 "Train on many hosts, and go on from the last "
-                                 "checkpoint when a rank, a host or a link is "
-                                 "lost. What ends every attempt is written to "
-                                 "attempts.jsonl in the run directory. SIGTERM, "
-                                 "SIGINT and SIGUSR2 stop the job after a checkpoint "
-                                 "(exit code 75), SIGUSR1 has it write one.",
+                                 "Train on many hosts, and restart from the last "
+                                 "checkpoint when a process, a host or a network link "
+                                 "fails. The outcome of each attempt is appended to "
+                                 "attempts.jsonl in the run directory. SIGTERM, SIGINT "
+                                 "and SIGUSR2 save a checkpoint and stop the job (exit "
+                                 "code 75). SIGUSR1 saves a checkpoint without "
+                                 "stopping.\v"
+                                 "Example:\n"
+                                 "  mtps launch --hosts node1,node2 train my.yaml",
                                  NULL,
                                  NULL,
                                  NULL};
 
 struct launch {
     struct args args;
-    char **command; /* of a rank; NULL at the end */
+    char **command; /* the command line of a rank; ends with NULL */
     struct settings *settings;
     struct hosts hosts;
     struct policy policy;
     size_t n;  /* attempts so far */
     bool said; /* the job itself has printed why it ended */
-    /* What the last attempt wrote when it took the run directory. */
+    /* The line that the last attempt wrote into the run directory's lock file. */
     char owner[OWNER_SIZE];
 };
 
-/* The same program on every host, with the arguments from "train" on. */
+/* Every host runs this same program, with the arguments from "train" on. */
 static enum status make_command(struct launch *l, int argc, char **argv,
                                 struct error *err)
 {
@@ -109,7 +119,7 @@ static enum status make_command(struct launch *l, int argc, char **argv,
     return ST_OK;
 }
 
-/* One line for each attempt. */
+/* Appends a line to attempts.jsonl. */
 static void write_attempt(const struct launch *l, const struct attempt *a, bool again)
 {
     char path[4096];
@@ -135,19 +145,21 @@ static void pause_s(double seconds)
         nanosleep(&(struct timespec){.tv_nsec = 50000000}, NULL);
 }
 
-/* The job's outcome, to be reported as its own. */
+/* Reports the last attempt's outcome as the outcome of launch. */
 static enum status end_with(const struct attempt *a, struct error *err)
 {
     if (a->st == ST_OK) return ST_OK;
     error_set(err, a->st, "%s", a->message);
     if (a->st == ST_STOPPED)
-        return error_hint(err, a->st, "run the same command again to go on");
+        return error_hint(err, a->st, "run the same command again to resume");
     return a->placed ? error_hint(err, a->st,
-                                  "the log of every rank is in the run directory's logs/")
+                                  "see the log of each rank in the logs/ folder of the "
+                                  "run directory")
                      : a->st;
 }
 
-/* Asks until all that are wanted answer; at the first start hosts may still come up. */
+/* Probes until enough hosts answer. Only the first attempt waits, because hosts may
+ * still be booting then. */
 static void ask_hosts(struct launch *l)
 {
     double end = clock_seconds() + (l->n ? 0 : (double)l->args.wait);
@@ -162,14 +174,16 @@ static void ask_hosts(struct launch *l)
     if (attempt_stopping()) return;
     for (size_t i = 0; i < l->hosts.n; i++)
         if (!l->hosts.v[i].answers)
-            log_line(LOG_WARN, "launch", "%s does not answer: the job goes without it",
+            log_line(LOG_WARN, "launch",
+                     "%s does not answer; the job runs without this "
+                     "host",
                      l->hosts.v[i].name);
 }
 
 static enum status stopped(const char *when, struct error *err)
 {
     error_set(err, ST_STOPPED, "stopped %s", when);
-    return error_hint(err, ST_STOPPED, "run the same command again to go on");
+    return error_hint(err, ST_STOPPED, "run the same command again to resume");
 }
 
 static enum status one_attempt(struct launch *l, struct attempt *a, struct error *err)
@@ -177,10 +191,10 @@ static enum status one_attempt(struct launch *l, struct attempt *a, struct error
     char *hosts;
     size_t n;
     ask_hosts(l);
-    if (attempt_stopping()) return stopped("while it waited for hosts", err);
+    if (attempt_stopping()) return stopped("while waiting for hosts", err);
     enum status st =
         hosts_line(&l->hosts, l->args.use, l->args.per_host, &hosts, &n, err);
-    if (st == ST_PEER && l->n) { /* they did before: wait for them */
+    if (st == ST_PEER && l->n) { /* hosts answered earlier, so retry */
         a->st = st;
         a->commit = attempt_commit(l->settings->run_dir);
         snprintf(a->message, sizeof a->message, "%s", err->text);
@@ -198,7 +212,8 @@ static enum status one_attempt(struct launch *l, struct attempt *a, struct error
     return attempt_run(a, err);
 }
 
-/* Ranks of the attempt before may hold the run directory until they die; another job keeps it. */
+/* Whether another job has locked the run directory. Ranks of our previous attempt may
+ * hold the lock until they die, which is no reason to give up. */
 static bool is_taken(struct launch *l, const struct attempt *a)
 {
     if (a->placed) memcpy(l->owner, a->owner, sizeof l->owner);
@@ -214,7 +229,7 @@ static enum status work(struct launch *l, struct error *err)
             mem_free((char *)a.hosts);
             return st;
         }
-        /* A job that was ended by a signal says nothing more itself. */
+        /* A job that a signal killed cannot write its own final status. */
         if (a.st == ST_PEER && (a.placed || !a.hosts))
             report_failed(l->settings->run_dir, a.st, a.message);
         bool again =
@@ -226,8 +241,8 @@ static enum status work(struct launch *l, struct error *err)
         l->said = a.said && !again;
         if (!again) return end_with(&a, err);
         log_line(LOG_WARN, "launch",
-                 "attempt %zu ended after %.0f s at step %llu: %s; going on from "
-                 "step %llu in %.0f s",
+                 "attempt %zu ended after %.0f s at step %llu: %s; resuming from step "
+                 "%llu in %.0f s",
                  l->n, a.seconds, (unsigned long long)a.step, a.message,
                  (unsigned long long)a.commit, l->policy.pause_s);
         pause_s(l->policy.pause_s);
@@ -235,8 +250,8 @@ static enum status work(struct launch *l, struct error *err)
     }
 }
 
-/* Started by srun or mpirun several times, each would start the whole job. In the shell of
- * `srun --pty` it is one. */
+/* If srun or mpirun started launch several times, each copy would start the whole job.
+ * A launch typed into the shell of `srun --pty` is a single copy. */
 static enum status check_alone(struct error *err)
 {
     const char *task = getenv("SLURM_TASK_PID");
@@ -249,25 +264,24 @@ static enum status check_alone(struct error *err)
     const char *rank = NULL;
     for (size_t i = 0; !rank && i < sizeof ranks / sizeof *ranks; i++)
         rank = getenv(ranks[i]);
-    if (rank &&
-        strcmp(rank, "0") != 0) { /* one says it, before it is ended with the others */
+    if (rank && strcmp(rank, "0") != 0) { /* leave rank 0 time to print the error */
         sleep(1);
         _exit(status_exit_code(ST_USAGE));
     }
     error_set(err, ST_USAGE,
-              "mtps launch starts all ranks itself, and was started several "
-              "times by srun or mpirun");
+              "mtps launch was started several times by srun or mpirun, but it starts "
+              "all ranks itself");
     return error_hint(
         err, ST_USAGE,
-        "'mtps launch train ...' in the batch script, without srun or mpirun; "
-        "or 'srun --mpi=pmix ... mtps train ...'");
+        "run 'mtps launch train ...' in the batch script without srun or mpirun, or use "
+        "'srun --mpi=pmix ... mtps train ...'");
 }
 
 static enum status start(struct launch *l, int argc, char **argv, struct error *err)
 {
     if (!argc) {
-        error_set(err, ST_USAGE, "mtps launch: what is to be started is not given");
-        return error_hint(err, ST_USAGE, "mtps launch --hosts a,b train -c FILE");
+        error_set(err, ST_USAGE, "mtps launch: the 'train' command is missing");
+        return error_hint(err, ST_USAGE, "usage: mtps launch --hosts a,b train -c FILE");
     }
     TRY(check_alone(err));
     TRY(make_command(l, argc, argv, err));
@@ -277,8 +291,8 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
     l->policy = (struct policy){.retries = l->args.retries,
                                 .step = attempt_commit(l->settings->run_dir)};
     attempt_signals();
-    /* For srun, mpirun's too: it would wait for the step before, which Slurm still ends on a
-     * lost host. */
+    /* Without this, every srun (also the one inside mpirun) would wait for the
+     * previous job step, which Slurm may still be ending on a lost host. */
     setenv("SLURM_OVERLAP", "1", 0);
     return work(l, err);
 }

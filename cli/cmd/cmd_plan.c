@@ -1,4 +1,5 @@
-/* mtps plan: what a training will need, and a layout for it. */
+/* mtps plan: estimates the resources of a training run and recommends how to start
+ * it. */
 #include <ctype.h>
 #include <math.h>
 #include <stdio.h>
@@ -11,7 +12,7 @@
 #include "common/base/mem.h"
 #include "common/math/gemm/blas.h"
 
-enum { MOST = 1000000, LEAST_ROWS = 64 /* of a lane */ };
+enum { MOST = 1000000, LEAST_ROWS = 64 /* in a lane */ };
 
 struct args {
     struct common_args common;
@@ -47,26 +48,31 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp_option options[] = {
-    {"hosts", 'n', "N", 0, "hosts (default: 1)", 0},
-    {"cores", 'k', "N", 0, "cores of each (default: 8)", 0},
-    {"memory", 'm', "GIB", 0, "memory of each (default: 32)", 0},
-    {"bandwidth", 'b', "GBIT", 0, "of each host's link, in Gbit/s (default: 10)", 0},
-    {"latency", 'l', "US", 0, "from host to host, in microseconds (default: 50)", 0},
+    {"hosts", 'n', "N", 0, "number of hosts (default: 1)", 0},
+    {"cores", 'k', "N", 0, "cores per host (default: 8)", 0},
+    {"memory", 'm', "GIB", 0, "memory per host, in GiB (default: 32)", 0},
+    {"bandwidth", 'b', "GBIT", 0, "network bandwidth per host, in Gbit/s (default: 10)",
+     0},
+    {"latency", 'l', "US", 0,
+     "network latency between hosts, in microseconds (default: "
+     "50)",
+     0},
     {0}};
 static const struct argp_child children[] = {{&cli_common_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {
     options,
     parse,
     "FILE",
-    "Says what a training needs: rows and bytes of its "
-    "tables, memory, traffic, size and time of "
-    "a checkpoint, the time of a step; and how to start it "
-    "on these hosts. It measures a few steps on this machine.",
+    "Estimate what a training run needs on the given hosts: table sizes, memory, "
+    "network traffic, checkpoint size and time, and step time. Times a few training "
+    "steps on this machine, and recommends a command to start the run.\v"
+    "Example:\n"
+    "  mtps plan my.yaml --hosts 4 --cores 16",
     children,
     NULL,
     NULL};
 
-/* As a training would choose them for all threads of these hosts. */
+/* The number of lanes that training would choose for this many threads. */
 static size_t lanes_for(const struct settings *s, size_t threads)
 {
     size_t lanes = s->train.lanes, batch = s->train.batch_size;
@@ -76,7 +82,7 @@ static size_t lanes_for(const struct settings *s, size_t threads)
     return lanes;
 }
 
-/* An option with its value as one word of a shell. */
+/* Prints an option and its value, quoted for a shell where necessary. */
 static void print_option(const char *option, const char *value)
 {
     bool plain = true;
@@ -107,14 +113,14 @@ static void advise_command(const struct args *a, const struct step_advice *speed
     putchar('\n');
 }
 
-/* A core computes whole lanes. */
+/* A lane is computed by one core, so cores beyond the number of lanes are idle. */
 static void advise_lanes(const struct args *a, const struct settings *s, uint64_t steps)
 {
     size_t threads = a->hosts * a->cores, lanes = s->train.lanes,
            batch = s->train.batch_size;
     size_t more = lanes_for(s, threads), hosts = (lanes + a->cores - 1) / a->cores;
     if (lanes >= threads) return;
-    printf("advice            %zu of %zu cores have work", lanes, threads);
+    printf("advice            only %zu of %zu cores would be used", lanes, threads);
     for (; more < threads && steps / 2 >= STEP_ADVICE_FEWEST_STEPS; steps /= 2) {
         more *= 2;
         batch *= 2;
@@ -132,7 +138,8 @@ static void advise(const struct args *a, const struct session *session,
 {
     uint64_t host = a->memory << 30, servers = e->memory + e->step;
     if (servers / a->hosts + e->worker > host) {
-        printf("advice            too much for %zu hosts of %zu GiB: take %.0f or more\n",
+        printf("advice            the model does not fit on %zu hosts of %zu GiB: use "
+               "at least %.0f hosts\n",
                a->hosts, a->memory,
                ceil((double)servers / (double)(host > e->worker ? host - e->worker : 1)));
         return;
@@ -141,7 +148,7 @@ static void advise(const struct args *a, const struct session *session,
     advise_command(a, speed, servers + a->hosts * e->worker <= host);
 }
 
-/* limit 0: none. */
+/* A limit of 0 means no limit. */
 static size_t at_most(size_t n, size_t limit)
 {
     return limit && limit < n ? limit : n;

@@ -37,14 +37,14 @@ static void set_format(struct args *a, const char *arg, struct argp_state *state
     if (!strcmp(arg, "csv")) a->format = SCORE_CSV;
     else if (!strcmp(arg, "tsv")) a->format = SCORE_TSV;
     else if (!strcmp(arg, "jsonl")) a->format = SCORE_JSONL;
-    else argp_error(state, "--format: '%s' is none of csv, tsv, jsonl", arg);
+    else argp_error(state, "--format: '%s' is not one of csv, tsv, jsonl", arg);
 }
 
 static void set_vectors(struct args *a, const char *arg, struct argp_state *state)
 {
     if (!strcmp(arg, "user")) a->vectors = SIDE_USER;
     else if (!strcmp(arg, "item")) a->vectors = SIDE_ITEM;
-    else argp_error(state, "--vectors: '%s' is none of user, item", arg);
+    else argp_error(state, "--vectors: '%s' is not one of user, item", arg);
 }
 
 static error_t parse(int key, char *arg, struct argp_state *state)
@@ -87,11 +87,13 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case ARGP_KEY_END:
         if (!a->scoring.ckpt == !a->bundle)
-            argp_error(state, "name one of --ckpt (a checkpoint or a run directory) and --bundle");
+            argp_error(state, "give exactly one of --ckpt (a checkpoint or a run directory) and "
+                              "--bundle");
         if (!a->output) a->output = "-";
-        if (a->bundle && a->vectors != N_SIDES) argp_error(state, "--vectors goes with --ckpt");
-        if (a->precision_given && !a->bundle) argp_error(state, "--precision goes with --bundle");
-        if (a->where && !a->n_input) argp_error(state, "--where goes with --input");
+        if (a->bundle && a->vectors != N_SIDES) argp_error(state,
+            "--vectors requires --ckpt, not --bundle");
+        if (a->precision_given && !a->bundle) argp_error(state, "--precision requires --bundle");
+        if (a->where && !a->n_input) argp_error(state, "--where requires --input");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -99,21 +101,27 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp_option options[] = {
-    {"bundle", 'u', "DIR", 0, "score with a bundle that 'mtps export' wrote, instead of --ckpt", 0},
-    {"input", 'i', "FILE...", 0, "files to score instead of the rows of data.eval, - for standard input; labels may be absent; '--input' may be left out", 0},
+    {"bundle", 'u', "DIR", 0, "score with a bundle from 'mtps export' instead of a checkpoint", 0},
+    {"input", 'i', "FILE...", 0, "files to score (default: data.eval), or - for standard input; "
+                                 "labels are optional; file arguments work without '--input'", 0},
     {"data", 0, NULL, OPTION_ALIAS, NULL, 0},
-    {"where", 'w', "EXPR", 0, "only these rows of --input", 0},
-    {"keep", 'e', "COL,...", 0, "columns to copy in front of the scores; a name in double quotes may have commas", 0},
-    {"output", 'o', "FILE", 0, "file to write (default: -, standard output)", 0},
-    {"format", 'f', "csv|tsv|jsonl", 0, "form of the output (default: csv)", 0},
+    {"where", 'w', "EXPR", 0, "score only the rows of --input for which this expression is true", 0},
+    {"keep", 'e', "COL,...", 0, "input columns to copy to the output, before the scores; put a "
+                                "name that contains commas in double quotes", 0},
+    {"output", 'o', "FILE", 0, "file to write (default: standard output)", 0},
+    {"format", 'f', "csv|tsv|jsonl", 0, "output format (default: csv)", 0},
     {"precision", 'p' + 256, "f32|bf16", 0, "with --bundle: " CLI_PRECISION_HELP, 0},
-    {"vectors", 'v' + 256, "user|item", 0, "a vector per task in place of scores (model type two_tower)", 0},
+    {"vectors", 'v' + 256, "user|item", 0, "two_tower models: write the user or item vector of "
+                                           "each task instead of scores", 0},
     {0}};
 static const struct argp_child children[] = {{&scoring_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {
     options, parse, "PATH [FILE...]",
-    "Score every row, in input order: a header, the kept columns, one column per task. With --bundle metrics are "
-    "printed too when the rows have labels.",
+    "Score every row, in input order. The output has a header line, the columns named by --keep, "
+    "and one column for each task. With --bundle, metrics are also printed if the rows have "
+    "labels.\v"
+    "Example:\n"
+    "  mtps predict runs/my new.csv -o scores.csv",
     children, NULL, NULL};
 
 static struct source_cfg input_source(struct args *a, const struct settings *s)
@@ -172,7 +180,8 @@ static enum status check_keep(const struct args *a, const struct settings *s, st
                 return error_set(err, ST_USAGE, "--keep: column \"%s\" is given twice", a->keep[i]);
         for (size_t k = 0; k < s->n_scores; k++) {
             if (strcmp(a->keep[i], s->scores[k].name) != 0) continue;
-            error_set(err, ST_USAGE, "--keep: column \"%s\" has the name of a task, whose scores are in the output",
+            error_set(err, ST_USAGE, "--keep: column \"%s\" has the name of a task, so it would "
+                                     "clash with that task's score column",
                       a->keep[i]);
             return error_hint(err, ST_USAGE, "leave it out of --keep");
         }
@@ -194,13 +203,16 @@ static enum status check_vectors(const struct args *a, const struct settings *s,
     const struct sizes_cfg *layers = &s->model.user.mlp.layers;
     if (a->vectors == N_SIDES) return ST_OK;
     if (s->model.type != MODEL_TWO_TOWER) {
-        error_set(err, ST_USAGE, "--vectors: the model has none");
-        return error_hint(err, ST_USAGE, "only model type two_tower has vectors; leave --vectors out for scores");
+        error_set(err, ST_USAGE, "--vectors: this model has no user or item vectors");
+        return error_hint(err, ST_USAGE, "only two_tower models have vectors; omit --vectors to "
+                                         "get scores");
     }
     for (size_t i = 0; i < a->n_keep; i++)
         for (size_t k = 0; k < s->n_tasks; k++)
             if (is_column_of(a->keep[i], s->tasks[k].name, layers->v[layers->n - 1]))
-                return error_set(err, ST_USAGE, "--keep: column \"%s\" has the name of a column of task %s's vector",
+                return error_set(err, ST_USAGE,
+                                 "--keep: column \"%s\" has the same name as an output column of "
+                                 "the vector of task %s",
                                  a->keep[i], s->tasks[k].name);
     return ST_OK;
 }
@@ -218,7 +230,7 @@ static enum status run(struct args *a, struct job *j, const char *path, struct e
     enum status st = j->leader ? check_keep(a, j->settings, err) : ST_OK;
     if (st == ST_OK && j->leader) st = check_vectors(a, j->settings, err);
     if (st == ST_OK && j->leader) st = check_output(a, j->settings, &input, path, err);
-    TRY(job_agree(j, st, "--keep, --vectors and -o", err));
+    TRY(job_agree(j, st, "checking --keep, --vectors and -o", err));
     TRY(scoring_open(j, &data, path, a->scoring.ckpt, err));
     if (j->is_server) return ST_OK;
     struct predict_spec spec = {
@@ -279,7 +291,8 @@ static enum status hint_at_bundle(const char *path, enum status st, struct error
     struct bundle *bundle;
     if (st != ST_NOINPUT || bundle_open(path, BUNDLE_CHECK_SMALL, &bundle, &unused) != ST_OK) return st;
     bundle_close(bundle);
-    return error_hint(err, st, "it is a bundle: mtps predict --bundle %s", path);
+    return error_hint(err, st, "this is a bundle, not a checkpoint; use 'mtps predict --bundle %s'",
+                               path);
 }
 
 int cmd_predict(int argc, char **argv)

@@ -1,4 +1,4 @@
-/* mtps report: a page about runs. */
+/* mtps report: writes an HTML page about one or more runs. */
 #include <stdio.h>
 #include <string.h>
 
@@ -37,7 +37,8 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case ARGP_KEY_END:
         if (!a->n_runs) argp_error(state, "no run directory is given");
         if (a->n_runs > 1 && !a->out)
-            argp_error(state, "several runs: name the page with -o FILE");
+            argp_error(state, "a report of several runs needs an output file: give -o "
+                              "FILE");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -45,27 +46,30 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp_option options[] = {
-    {"out", 'o', "FILE", 0, "the page (default: report.html in the run directory)", 0},
+    {"out", 'o', "FILE", 0,
+     "HTML file to write (default: report.html in the run "
+     "directory)",
+     0},
     {"by", 'b', "EXPR", 0,
-     "also metrics by the values of an expression over the data's columns, measured now "
-     "on "
-     "data.eval; may be repeated",
+     "also evaluate on data.eval and show the metrics for each value of this column or "
+     "expression; may be repeated",
      0},
     {0}};
 static const struct argp argp = {
     options,
     parse,
     "RUN [RUN...]",
-    "Write one HTML page about a run, or about several side by side: losses and metrics "
-    "by "
-    "step, gates and experts, where the time went, tables, settings and warnings. It is "
-    "made "
-    "from what the run directories hold; nothing is trained, and the page loads nothing.",
+    "Write an HTML report of one run, or of several runs side by side: loss and metric "
+    "curves, gates and experts, time breakdown, embedding tables, settings and "
+    "warnings. The report is one self-contained file, built from the run directories "
+    "without training.\v"
+    "Example:\n"
+    "  mtps report runs/my",
     NULL,
     NULL,
     NULL};
 
-/* An array with the metrics of each run; *code as of run_slices. */
+/* Makes an array with the sliced metrics of each run. run_slices() sets *code. */
 static enum status measure(const struct args *a, json_t **out, int *code,
                            struct error *err)
 {

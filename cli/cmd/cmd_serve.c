@@ -37,12 +37,14 @@ static enum status split_place(char *given, struct server_place *out, struct err
         return error_hint(err, ST_USAGE, "name a bundle or a folder of versions: [NAME=]PATH");
     }
     if (equals == given) {
-        error_set(err, ST_USAGE, "--bundle '%s': no name stands in front of '='", given);
-        return error_hint(err, ST_USAGE, "NAME=PATH, or PATH alone for the name in the bundle");
+        error_set(err, ST_USAGE, "--bundle '%s': the model name before '=' is empty", given);
+        return error_hint(err, ST_USAGE, "use NAME=PATH, or only PATH to take the name stored in "
+                                         "the bundle");
     }
     if (equals && memchr(path, '=', first - (size_t)(path - given))) {
         error_set(err, ST_USAGE, "--bundle '%s': more than one '='", given);
-        return error_hint(err, ST_USAGE, "a path with '=' in it needs './' in front: %.*s./%s", (int)(path - given), given, path);
+        return error_hint(err, ST_USAGE, "put './' before a path that contains '=': %.*s./%s",
+                                         (int)(path - given), given, path);
     }
     if (equals) *equals = 0;
     *out = (struct server_place){equals ? given : NULL, path};
@@ -97,13 +99,20 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 static void make_options(struct argp_option *out, char (*help)[160])
 {
     static const struct argp_option first[] = {
-        {"bundle", 'b', "[NAME=]PATH", 0, "bundle, or folder of versions, to serve; may be repeated (default name: that of the configuration)", 0},
-        {"listen", KEY_LISTEN, "ADDRESS", 0, "address to listen at, as a number (default: 127.0.0.1, for this machine alone)", 0},
-        {"skip-big-checks", KEY_SKIP, NULL, 0, "no checksums of sections over 16 MiB: big bundles open at once", 0},
+        {"bundle", 'b', "[NAME=]PATH", 0, "bundle, or folder of versions, to serve; may be "
+                                          "repeated (default NAME: the name in the model's "
+                                          "configuration)", 0},
+        {"listen", KEY_LISTEN, "ADDRESS", 0,
+         "IP address to listen on (default: 127.0.0.1, reachable only from this machine)", 0},
+        {"skip-big-checks", KEY_SKIP, NULL, 0,
+         "skip the checksums of bundle sections over 16 MiB, so that large bundles open "
+         "immediately", 0},
         {"precision", KEY_PRECISION, "f32|bf16", 0, CLI_PRECISION_HELP, 0},
-        {"plain-output", KEY_PLAIN, NULL, 0, "':predict' gives the scores of a model with one output without its name, as TensorFlow Serving does", 0},
-        {"quiet", 'q', NULL, 0, "warnings and errors only", 0},
-        {"json", KEY_JSON, NULL, 0, "print the address as JSON", 0}};
+        {"plain-output", KEY_PLAIN, NULL, 0,
+         "for a model with one output, ':predict' returns bare scores without the output's name, "
+         "as TensorFlow Serving does", 0},
+        {"quiet", 'q', NULL, 0, "log only warnings and errors", 0},
+        {"json", KEY_JSON, NULL, 0, "print the server's address as JSON", 0}};
     memcpy(out, first, sizeof first);
     out += sizeof first / sizeof *first;
     for (size_t i = 0; i < n_server_options; i++) {
@@ -120,9 +129,13 @@ static enum status parse_all(int argc, char **argv, struct args *a, struct error
     char help[MOST][160];
     make_options(options, help);
     struct argp argp = {options, parse, NULL,
-                        "Answer requests for scores over HTTP: the Open Inference Protocol (KServe V2) and the "
-                        "':predict' of TensorFlow Serving, a page at / and counters at /metrics. New versions are "
-                        "opened as they appear, or on SIGHUP; SIGTERM ends it when every request is answered.",
+                        "Serve scores over HTTP with the Open Inference Protocol (KServe V2) and "
+                        "TensorFlow Serving's ':predict' API. A web page is at / and metrics are "
+                        "at /metrics. New model versions are loaded when they appear, or on "
+                        "SIGHUP. SIGTERM stops the server after it has answered all pending "
+                        "requests.\v"
+                        "Example:\n"
+                        "  mtps serve --bundle models/my",
                         NULL, NULL, NULL};
     TRY(cli_parse(&argp, argc, argv, a, NULL, err));
     for (size_t i = 0; i < a->spec.n_places; i++) TRY(split_place(a->given[i], &a->places[i], err));

@@ -1,4 +1,5 @@
-/* mtps top RUN: how a running job is, from the files of its run directory. */
+/* mtps top RUN: shows the progress of a job, read from the files of its run
+ * directory. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,7 +12,7 @@
 #include "common/base/text/duration.h"
 #include "common/base/mem.h"
 
-enum { TAIL_BYTES = 256 * 1024 }; /* of a file whose last lines are looked at */
+enum { TAIL_BYTES = 256 * 1024 }; /* read from the end of each log */
 
 struct args {
     const char *run_dir;
@@ -30,7 +31,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         a->run_dir = arg;
         return 0;
     case ARGP_KEY_END:
-        if (!a->run_dir) argp_error(state, "which run directory?");
+        if (!a->run_dir) argp_error(state, "no run directory is given");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -39,12 +40,18 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 
 static const struct argp_option options[] = {
     {"once", '1', NULL, 0,
-     "print the state and end (default where the output is no terminal)", 0},
+     "print the status once and exit (the default if the output is not a terminal)", 0},
     {0}};
 static const struct argp argp = {
-    options, parse,
-    "RUN",   "Shows how a job is: state, speed, losses, metrics, checkpoints, attempts.",
-    NULL,    NULL,
+    options,
+    parse,
+    "RUN",
+    "Show the live status of a training run: state, speed, losses, metrics, "
+    "latest checkpoint and restarts.\v"
+    "Example:\n"
+    "  mtps top runs/my --once",
+    NULL,
+    NULL,
     NULL};
 
 /* The last line of a file of JSON lines whose "kind" is this, or NULL: any; new reference. */
@@ -120,7 +127,7 @@ static void show_metrics(const json_t *line, const char *kind)
         show_values(task, values);
 }
 
-/* Text of a file, which may hold anything, for a terminal. */
+/* Replaces control characters, because text from a file could control the terminal. */
 static const char *plain(const char *text, char out[1024])
 {
     snprintf(out, 1024, "%s", text ? text : "?");
@@ -139,11 +146,14 @@ static enum status show(const char *dir, struct error *err)
     json_t *status = json_load_file(path, 0, &fault);
     if (!status && access(path, F_OK) == 0) {
         error_set(err, ST_DATA, "%s:%d: damaged: %s", path, fault.line, fault.text);
-        return error_hint(err, ST_DATA, "the job writes it again with its next state");
+        return error_hint(err, ST_DATA,
+                          "try again: a running job rewrites this file "
+                          "with each status update");
     }
     if (!status) {
-        error_set(err, ST_NOINPUT, "%s: no run is there (no status.json)", dir);
-        return error_hint(err, ST_NOINPUT, "name a run directory");
+        error_set(err, ST_NOINPUT, "%s: not a run directory (it has no status.json)",
+                  dir);
+        return error_hint(err, ST_NOINPUT, "name a run directory, such as runs/NAME");
     }
     const char *state = json_string_value(json_object_get(status, "state"));
     const char *message = json_string_value(json_object_get(status, "message"));
@@ -158,7 +168,7 @@ static enum status show(const char *dir, struct error *err)
     printf("%-11s  step %llu\n", "checkpoint", (unsigned long long)attempt_commit(dir));
     const char *why = json_string_value(json_object_get(attempt, "message"));
     if (attempt)
-        printf("%-11s  %.0f ended, the last with %.0f%s%s\n", "attempts",
+        printf("%-11s  %.0f ended, the last with exit code %.0f%s%s\n", "attempts",
                number(attempt, "attempt"), number(attempt, "code"),
                why && *why ? ": " : "", why ? plain(why, text) : "");
     show_metrics(valid, "valid");
@@ -178,7 +188,7 @@ int cmd_top(int argc, char **argv)
     enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
     bool live = !a.once && isatty(STDOUT_FILENO);
     while (st == ST_OK) {
-        if (live) fputs("\033[H\033[2J", stdout); /* from the top of an empty screen */
+        if (live) fputs("\033[H\033[2J", stdout); /* clear the screen */
         st = show(a.run_dir, &err);
         if (!live || st != ST_OK || fflush(stdout)) break;
         sleep(1);

@@ -67,7 +67,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         if (!strcmp(arg, "auto")) a->resume = RESUME_AUTO;
         else if (!strcmp(arg, "require")) a->resume = RESUME_REQUIRE;
         else if (!strcmp(arg, "never")) a->resume = RESUME_NEVER;
-        else argp_error(state, "--resume: '%s' is none of auto, require, never", arg);
+        else argp_error(state, "--resume: '%s' is not one of auto, require, never", arg);
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -75,21 +75,27 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp_option options[] = {
-    {"servers", 's', "S", 0, "ranks that are parameter servers (under mpirun)", 0},
-    {"servers-on", 'o', "HOSTS", 0, "hosts of the servers, with commas between", 0},
-    {"dry-run", 'd', NULL, 0, "prepare the data, say what the job needs, and end", 0},
+    {"servers", 's', "S", 0, "under mpirun: number of ranks that act as parameter servers", 0},
+    {"servers-on", 'o', "HOSTS", 0, "comma-separated hosts that may run parameter servers", 0},
+    {"dry-run", 'd', NULL, 0, "prepare the data and print the job's resource needs, without "
+                              "training", 0},
     {"until", 'u', "STEP", 0,
-     "stop after this step with a checkpoint, metrics on data.valid and exit code 75; the same command without it goes on",
+     "stop after this step: save a checkpoint, evaluate on data.valid and exit with code 75; run "
+     "the command again without --until to resume",
      0},
     {"pause-fd", KEY_PAUSE_FD, "FD", OPTION_HIDDEN, "for mtps compare: see worker/pause.h", 0},
     {"resume", 'r', "auto|require|never", 0,
-     "go on from the newest checkpoint of the run directory (default: auto)", 0},
+     "whether to resume from the newest checkpoint in the run directory: auto resumes if there is "
+     "one, require fails if there is none, never fails if there is one (default: auto)", 0},
     {0}};
 static const struct argp_child children[] = {{&cli_common_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {
     options, parse, "FILE",
-    "Train a model. Resumes when the run directory holds a checkpoint of the same configuration; "
-    "evaluates at the end when data.eval is given.",
+    "Train a model. If the run directory contains a checkpoint of the same configuration, "
+    "training resumes from it. If data.eval is given, the model is evaluated at the end.\v"
+    "Examples:\n"
+    "  mtps train my.yaml\n"
+    "  mtps train my.yaml --set train.epochs=2 --run-dir runs/longer",
     children, NULL, NULL};
 
 /* What the leader holds for the run directory. */
@@ -122,7 +128,8 @@ static void make_uuid(char out[40])
 static enum status none_usable(const char *dir, size_t n, struct error *err)
 {
     error_set(err, ST_NOINPUT, "%s: none of %zu checkpoints is usable", dir, n);
-    return error_hint(err, ST_NOINPUT, "restore a copy, or start anew with --run-dir NEW");
+    return error_hint(err, ST_NOINPUT, "restore a checkpoint from a backup, or start from scratch "
+                                       "with --run-dir NEW");
 }
 
 /* The newest valid checkpoint, when the run may and must go on from it. Checkpoints
@@ -136,7 +143,7 @@ static enum status find_checkpoint(const struct args *a, const char *dir, char *
         TRY(ckpt_newest_to_load(dir, warn_skipped, &skipped, path, err));
     }
     if ((*path || skipped) && a->resume == RESUME_NEVER) {
-        error_set(err, ST_CANTCREATE, "--resume never: %s holds checkpoints already", dir);
+        error_set(err, ST_CANTCREATE, "--resume never: %s already contains checkpoints", dir);
         return error_hint(err, ST_CANTCREATE, "name another folder with --run-dir");
     }
     if (!*path && skipped) return none_usable(dir, skipped, err);
@@ -156,10 +163,11 @@ static enum status check_config(const struct settings *now, const char *path, st
     enum status st = settings_parse(ckpt_meta(ckpt)->config, path, NULL, 0, &then, err);
     if (st == ST_OK) st = settings_diff_resume(then, now, &diff, &n_diff, err);
     if (st == ST_OK && then->train.precision != now->train.precision)
-        log_line(LOG_WARN, "train", "train.precision is %s from here on: the checkpoint was trained with the other one",
+        log_line(LOG_WARN, "train", "training continues with train.precision %s, but the "
+                                    "checkpoint was trained with a different precision",
                  now->train.precision == PRECISION_BF16 ? "bf16" : "f32");
     if (st == ST_OK && n_diff) {
-        st = error_set(err, ST_MISMATCH, "%s does not fit the configuration: %s", path, diff);
+        st = error_set(err, ST_MISMATCH, "%s does not match the configuration: %s", path, diff);
         error_hint(err, st, "use a new run directory (--run-dir NEW), or undo the change");
     }
     mem_free(diff);
@@ -204,7 +212,8 @@ static void open_log_file(const struct job *j)
     int rank = j->net ? transport_rank(j->net) : 0;
     snprintf(path, sizeof path, "%s/logs/rank-%03d.%s.log", j->settings->run_dir, rank,
              j->is_server ? "server" : "worker");
-    if (!log_file(path)) log_line(LOG_WARN, "job", "%s cannot be opened: no log file", path);
+    if (!log_file(path)) log_line(LOG_WARN, "job",
+                                  "%s cannot be opened, so this rank writes no log file", path);
 }
 
 /* Leader: take the run directory and decide what to go on from. */
@@ -220,8 +229,9 @@ static enum status take_place(const struct args *a, struct job *j, struct place 
     TRY(file_mkdirs(logs, err));
     open_log_file(j);
     if (lock_is_weak(p->lock))
-        log_line(LOG_WARN, "job", "%s: its file system has no locks; a second job on another host would take "
-                 "the folder over, and this one end at its next checkpoint", s->run_dir);
+        log_line(LOG_WARN, "job", "%s: the file system has no locks; if a second job starts in "
+                                  "this run directory on another host, it takes over and this job "
+                                  "stops at its next checkpoint", s->run_dir);
     TRY(find_checkpoint(a, dir, &p->resume, err));
     TRY(choose_lanes(j, p->resume, err));
     if (p->resume) TRY(check_config(s, p->resume, err));
@@ -246,11 +256,12 @@ static void write_page(const char *run_dir)
     snprintf(page, sizeof page, "%s/report.html", run_dir);
     if (file_size(metrics, &bytes, &err) != ST_OK) return;
     if (bytes > MAX_METRICS) {
-        log_line(LOG_INFO, "report", "metrics.jsonl is long: 'mtps report %s' makes the page", run_dir);
+        log_line(LOG_INFO, "report", "report.html was skipped because metrics.jsonl is large; run "
+                                     "'mtps report %s' to write it", run_dir);
         return;
     }
     if (run_page_write(&run_dir, 1, NULL, "mtps " MTPS_VERSION, page, &err) != ST_OK)
-        log_line(LOG_WARN, "report", "no page of the run: %s", err.text);
+        log_line(LOG_WARN, "report", "report.html could not be written: %s", err.text);
 }
 
 static void leave_place(const struct job *j, struct place *p, enum status st,
@@ -340,9 +351,9 @@ static enum status load_start(struct job *j, struct ckpt **ckpt, struct hot_star
     }
     if (j->leader && hot->plan) TRY(load_hot(j, hot, start, err));
     if (j->leader && !*ckpt && !hot->plan) TRY(saver_init(j->session, j->client, err));
-    if (*ckpt) TRY(crew_tell(&j->crew, path, sizeof path, "the starting point", err));
+    if (*ckpt) TRY(crew_tell(&j->crew, path, sizeof path, "the initial state", err));
     if (*ckpt && strcmp(path, ckpt_path(*ckpt)) != 0) TRY(replace(ckpt, path, err));
-    return crew_tell(&j->crew, start, sizeof *start, "the starting point", err);
+    return crew_tell(&j->crew, start, sizeof *start, "the initial state", err);
 }
 
 static void print_result(const struct args *a, const json_t *result)
@@ -494,7 +505,7 @@ static enum status train(const struct args *a, struct job *j, struct place *p, s
     TRY(start_check_clocks(j, err));
     TRY(start_check_shared(j, s->run_dir, "the run directory", err));
     if (j->leader) st = file_mkdirs(s->data.cache, err);
-    TRY(job_agree(j, st, "the folder of prepared data", err));
+    TRY(job_agree(j, st, "creating the data cache folder", err));
     TRY(start_check_shared(j, s->data.cache, "the folder of prepared data (data.cache)", err));
     if (!j->leader) open_log_file(j);
     char *resume = p->resume ? mem_strdup(p->resume) : NULL;

@@ -65,7 +65,8 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         if (!*arg || *end || !(a->tolerance >= 0)) argp_error(state, "--tolerance: '%s' is not a number of at least 0", arg);
         return 0;
     case ARGP_KEY_END:
-        if (!a->bundle) argp_error(state, "--bundle is missing: name what 'mtps export' wrote");
+        if (!a->bundle) argp_error(state, "--bundle is missing: name the folder that 'mtps "
+                                          "export' wrote");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -73,17 +74,25 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp_option options[] = {
-    {"bundle", 'u', "DIR", 0, "bundle, folder of a version, or folder of versions", 0},
-    {"precision", 'p' + 256, "f32|bf16", 0, "of the library: " CLI_PRECISION_HELP, 0},
-    {"tolerance", 't', "X", 0, "largest difference that passes (default: what the bundle promises)", 0},
+    {"bundle", 'u', "DIR", 0, "bundle file, folder of one version, or folder of versions", 0},
+    {"precision", 'p' + 256, "f32|bf16", 0, "for the inference library: " CLI_PRECISION_HELP, 0},
+    {"tolerance", 't', "X", 0, "largest difference that passes (default: depends on the bundle, "
+                               "see above)", 0},
     {0}};
 static const struct argp_child children[] = {{&scoring_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {
     options, parse, "PATH",
-    "Score the rows of data.eval with the checkpoint and with the inference library, in batches of many sizes, and print "
-    "the largest difference for each task. Exits 1 when it is larger than the bundle promises: 0 for f32 rows, 1e-6 with --project and --shared; "
-    "rounded or left-out rows and --precision bf16 promise nothing. Exits 78 when the bundle was exported from another checkpoint. "
-    "Where python3 (or what MTPS_PYTHON names) has onnxruntime, its scores of the model as ONNX are compared too, within 1e-5.",
+    "Check that an exported bundle gives the same scores as its checkpoint. Scores data.eval with "
+    "the checkpoint and with the inference library, at many batch sizes, and prints the largest "
+    "difference for each task.\n"
+    "The tolerance is 0 for f32 embedding rows, and 1e-6 for a bundle exported with --project or "
+    "--shared. There is no default tolerance with quantised or dropped embedding rows, or with "
+    "--precision bf16. If python3 (or the interpreter in MTPS_PYTHON) has onnxruntime, the model "
+    "is also checked as ONNX, with a tolerance of 1e-5.\n"
+    "Exits with 1 if a difference exceeds the tolerance, and with 78 if the bundle was exported "
+    "from another checkpoint.\v"
+    "Example:\n"
+    "  mtps verify-export runs/my --bundle models/my",
     children, NULL, NULL};
 
 /* A difference says something only about a bundle and the checkpoint that it was made of. */
@@ -100,8 +109,10 @@ static enum status check_checkpoint(const struct mtps_model *model, const char *
     TRY(st);
     digest_hex(&digest, hex);
     if (!strcmp(of, hex)) return ST_OK;
-    error_set(err, ST_MISMATCH, "%s was exported from another checkpoint: from %s, and %s is %s", model->info.path, of, path, hex);
-    return error_hint(err, ST_MISMATCH, "name the checkpoint of step %llu ('mtps ckpt digest' shows which it is), or export this one",
+    error_set(err, ST_MISMATCH, "%s was exported from another checkpoint: its source has digest "
+                                "%s, but %s has digest %s", model->info.path, of, path, hex);
+    return error_hint(err, ST_MISMATCH, "name the checkpoint of step %llu ('mtps ckpt digest' "
+                                        "prints a checkpoint's digest), or export this checkpoint",
                       (unsigned long long)model->info.step);
 }
 
@@ -112,7 +123,8 @@ static enum status score_with_trainer(struct job *j, const char *ckpt, const cha
 {
     struct session_spec data = {.settings = j->settings, .net = j->net, .uses = SESSION_EVAL};
     if (!j->settings->data.eval.files.n) {
-        error_set(err, ST_USAGE, "data.eval is not given: its rows are what is compared");
+        error_set(err, ST_USAGE, "data.eval is not given, so there are no rows to compare the "
+                                 "scores on");
         return error_hint(err, ST_USAGE, "name its files: --set 'data.eval={files: [FILE]}'");
     }
     TRY(scoring_open(j, &data, ckpt, ckpt, err));
@@ -128,7 +140,8 @@ static enum status score_with_trainer(struct job *j, const char *ckpt, const cha
 static enum status next_line(struct verifying *v, float *want, struct error *err)
 {
     if (getline(&v->line, &v->line_room, v->trainer) <= 0)
-        return error_set(err, ST_MISMATCH, "the library scores more rows than the checkpoint, %llu",
+        return error_set(err, ST_MISMATCH, "the inference library scored more rows than the "
+                                           "checkpoint (which scored at least %llu)",
                          (unsigned long long)v->rows);
     const char *at = v->line;
     for (size_t k = 0; k < v->n_tasks; k++) {
@@ -177,7 +190,9 @@ static enum status take_block(void *arg, const struct scored_block *b, struct er
             TRY(verify_onnx_add(v->onnx, v->scorer, b->values + i * mtps_n_inputs(v->model), v->want, err));
         /* The block's own scores went through in other batches. */
         if (memcmp(b->scores + i * v->n_tasks, v->again + i * v->n_tasks, v->n_tasks * sizeof(float)) != 0)
-            return error_set(err, ST_INTERNAL, "row %llu: its scores depend on the batch",
+            return error_set(err, ST_INTERNAL,
+                             "row %llu: the inference library gives different scores for "
+                             "different batch sizes",
                              (unsigned long long)(v->rows + i));
     }
     v->rows += b->n;
@@ -225,7 +240,8 @@ static enum status score_with_library(struct verifying *v, const struct settings
                                    .arg = v};
     TRY(score_rows(&spec, &bad, &rows, err));
     if (getline(&v->line, &v->line_room, v->trainer) < 0) return ST_OK;
-    return error_set(err, ST_MISMATCH, "the checkpoint scores more rows than the library, %llu", (unsigned long long)rows);
+    return error_set(err, ST_MISMATCH, "the checkpoint scored more rows than the inference "
+                                       "library (which scored %llu)", (unsigned long long)rows);
 }
 
 /* ---- the result ---- */
@@ -258,34 +274,39 @@ static bool is_kept(const struct verifying *v, double promise)
     return kept && onnx_is_kept(v, promise);
 }
 
-static void print_verdict(const struct verifying *v, double promise, const char *verb)
+static void print_verdict(const struct verifying *v, double promise)
 {
-    bool kept = is_kept(v, promise);
-    if (promise >= 0)
-        printf("%s: at most %g is %s\n", kept ? "well" : "NOT WELL", promise, verb);
+    double largest = 0;
+    for (size_t k = 0; k < v->n_tasks; k++) largest = fmax(largest, v->library[k].most);
+    if (promise >= 0 && largest > promise)
+        printf("FAILED: largest difference %.3g (tolerance %g)\n", largest, promise);
+    else if (!onnx_is_kept(v, promise))
+        printf("FAILED: ONNX Runtime's scores differ by more than the tolerance %g\n", fmax(promise, ONNX_PROMISE));
+    else if (promise >= 0)
+        printf("OK: largest difference %.3g (tolerance %g)\n", largest, promise);
     else
-        puts(kept ? "nothing is promised of the library's scores: rows are left out, or numbers rounded"
-                  : "NOT WELL: ONNX Runtime's scores differ by more than is promised");
+        printf("largest difference %.3g; no tolerance applies, because embedding rows were dropped or "
+               "numbers rounded (set one with --tolerance)\n", largest);
 }
 
 static void print_library(const struct verifying *v)
 {
-    printf("%llu rows; largest difference of the library's scores from the checkpoint's\n", (unsigned long long)v->rows);
+    printf("%llu rows; largest difference between the inference library and the checkpoint:\n",
+           (unsigned long long)v->rows);
     for (size_t k = 0; k < v->n_tasks; k++)
         printf("%-13s %.3g in %llu rows%s\n", mtps_task(v->model, k)->name, v->library[k].most,
-               (unsigned long long)v->library[k].n_different, v->library[k].n_different ? "" : ": the same bits");
+               (unsigned long long)v->library[k].n_different, v->library[k].n_different ? "" : ": bit-identical");
     fflush(stdout);
 }
 
-/* verb: what the limit is, promised or allowed. */
-static void print_onnx(const struct verifying *v, double promise, const char *verb)
+static void print_onnx(const struct verifying *v, double promise)
 {
     if (*v->why) {
-        printf("ONNX Runtime is not compared: %s\n", v->why);
+        printf("ONNX Runtime was not checked: %s\n", v->why);
         return;
     }
-    printf("of ONNX Runtime's, in the %llu rows whose ids all have rows (at most %g is %s)\n",
-           (unsigned long long)v->onnx_rows, fmax(promise, ONNX_PROMISE), promise > ONNX_PROMISE ? verb : "promised");
+    printf("ONNX Runtime, on the %llu rows without unknown ids (tolerance %g):\n",
+           (unsigned long long)v->onnx_rows, fmax(promise, ONNX_PROMISE));
     for (size_t k = 0; k < v->n_tasks; k++) printf("%-13s %.3g\n", mtps_task(v->model, k)->name, v->by_onnx[k]);
 }
 
@@ -313,7 +334,6 @@ static void print_json(const struct verifying *v, double promise, const char *fa
 /* What the library gave, first: it stands whatever ONNX Runtime does. */
 static enum status show(const struct args *a, struct verifying *v, double promise, struct error *err)
 {
-    const char *verb = a->tolerance >= 0 ? "allowed" : "promised";
     bool json = a->scoring.common.json;
     struct error why;
     enum status st = ST_OK;
@@ -322,8 +342,8 @@ static enum status show(const struct args *a, struct verifying *v, double promis
     if (st != ST_OK) *err = why;
     if (json) print_json(v, promise, st == ST_OK ? NULL : why.text);
     if (json || st != ST_OK) return st;
-    print_onnx(v, promise, verb);
-    print_verdict(v, promise, verb);
+    print_onnx(v, promise);
+    print_verdict(v, promise);
     return ST_OK;
 }
 

@@ -23,7 +23,10 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 static const struct argp_option options[] = {
     {"json", KEY_JSON, NULL, 0, "print the result as JSON", 0}, {0}};
 static const struct argp argp = {options, parse, NULL,
-                                 "Print version, build and libraries.", NULL, NULL, NULL};
+                                 "Print the version, the build details and the versions of the "
+                                 "libraries.\v"
+                                 "Example:\n"
+                                 "  mtps version", NULL, NULL, NULL};
 
 /* "AMD EPYC 7R13, avx2" */
 static void describe_cpu(char *out, size_t size)

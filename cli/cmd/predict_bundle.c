@@ -137,7 +137,8 @@ static enum status write_file(struct predicting *p, struct bad_rows *bad, uint64
     if (st == ST_OK) begin(p); /* of no rows, too */
     if (p->text.not_utf8)
         log_line(LOG_WARN, "predict",
-                 "kept text that is not UTF-8 has U+FFFD in it: jsonl cannot hold it, csv and tsv can");
+                 "a --keep column contains invalid UTF-8, which was replaced by U+FFFD in the "
+                 "jsonl output; use csv or tsv to keep the original bytes");
     return output_close(p->output, st, err);
 }
 
@@ -219,10 +220,12 @@ static enum status check_command(const struct source_cfg *source, const char *bu
 {
     const char *from = source->command.at.file;
     if (!source->command.n || !from || strcmp(from, bundle) != 0) return ST_OK;
-    error_set(err, ST_USAGE, "%s: the bundle names a command, %s, for rows of this kind: it is not run",
+    error_set(err, ST_USAGE, "%s: the bundle's configuration reads these rows with a command "
+                             "(%s); for safety, it is not run",
               bundle, source->command.v[0]);
-    return error_hint(err, ST_USAGE, "name the configuration with -c, or the command with --set "
-                                     "data.command=...; --set data.command=[] reads files as they are");
+    return error_hint(err, ST_USAGE, "to run the command, give the configuration with -c or use "
+                                     "--set data.command=...; to read the files directly, use "
+                                     "--set data.command=[]");
 }
 
 static enum status check_commands(const struct score_rows_spec *rows, struct error *err)

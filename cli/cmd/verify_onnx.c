@@ -330,14 +330,17 @@ static enum status run_script(const struct verify_onnx *v, char why[256], struct
     if (WIFEXITED(state) && WEXITSTATUS(state) == 0) return ST_OK;
     if (has_started(v)) {
         error_set(err, ST_INTERNAL, "ONNX Runtime failed on the model");
-        return error_hint(err, ST_INTERNAL, "its own message is above; MTPS_PYTHON can name a python3 with another version of it");
+        return error_hint(err, ST_INTERNAL, "see its error message above; to try another "
+                                            "onnxruntime version, set MTPS_PYTHON to another "
+                                            "Python interpreter");
     }
     if (WIFSIGNALED(state))
         snprintf(why, 256, "%.100s was ended by signal %d", python, WTERMSIG(state));
     else if (WEXITSTATUS(state) == NO_RUNTIME || WEXITSTATUS(state) == 127)
-        snprintf(why, 256, "%.100s has no onnxruntime", python);
+        snprintf(why, 256, "%.100s cannot import onnxruntime", python);
     else
-        snprintf(why, 256, "%.100s ended with %d before it had onnxruntime", python, WEXITSTATUS(state));
+        snprintf(why, 256, "%.100s exited with code %d before it could import onnxruntime",
+                           python, WEXITSTATUS(state));
     return ST_OK;
 }
 
@@ -356,7 +359,8 @@ static enum status read_scores(const struct verify_onnx *v, double *most, struct
         if (d > most[i % tasks]) most[i % tasks] = d;
     }
     fclose(f);
-    return ok ? ST_OK : error_set(err, ST_INTERNAL, "ONNX Runtime scores fewer rows, or tasks");
+    return ok ? ST_OK : error_set(err, ST_INTERNAL,
+                                  "ONNX Runtime returned fewer scores than expected");
 }
 
 enum status verify_onnx_run(struct verify_onnx *v, double *most, uint64_t *rows, char why[256], struct error *err)

@@ -5,7 +5,7 @@ _mtps() {
     local before=${COMP_WORDS[COMP_CWORD - 1]} group='' examples
     COMPREPLY=()
     if ((COMP_CWORD == 1)) || { ((COMP_CWORD == 2)) && [ "$command" = help ]; }; then
-        mapfile -t COMPREPLY < <(compgen -W "$("$mtps" --help 2>/dev/null | sed -n 's/^  \([a-z-]*\) .*/\1/p')" -- "$word")
+        mapfile -t COMPREPLY < <(compgen -W "$("$mtps" --help 2>/dev/null | sed -n 's/^  \([a-z][a-z-]*\) .*/\1/p')" -- "$word")
     elif [ "$before" = --set ]; then
         compopt -o nospace
         [[ $word != *.* ]] || group=${word%.*}

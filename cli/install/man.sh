@@ -1,9 +1,8 @@
 #!/bin/sh
-# mtps(1) from what --help prints, so that both say the same: man.sh PROGRAM VERSION >mtps.1
+# Makes the manual page from what --help prints: man.sh PROGRAM VERSION >mtps.1
 set -eu
-export LC_ALL=C ASAN_OPTIONS=detect_leaks=0
-export ARGP_HELP_FMT=rmargin=4000,opt-doc-col=80 # a line for each option
-program=$1
+export LC_ALL=C
+records=$("$(dirname "$0")/help_records.sh" "$1")
 
 cat <<ROFF
 .\\" Made by cli/install/man.sh
@@ -24,59 +23,41 @@ mtps train my.yaml
 mtps predict runs/my new.csv \\-o scores.csv
 .fi
 .PP
-A key of the configuration is set with
+Set a configuration key with
 .BR "\\-\\-set KEY=VALUE" ;
 .B mtps config explain
 describes all of them.
 .SH COMMANDS
 ROFF
 
-common=$(mktemp)
-trap 'rm -f "$common"' EXIT
-"$program" --help | sed -n 's/^  \([a-z-]*\) .*/\1/p' | while read -r command; do
-    printf '.SS mtps %s\n' "$command"
-    "$program" "$command" --help | awk -v common="$common" '
-        function roff(text) {
-            gsub(/\\/, "\\e", text); gsub(/-/, "\\-", text); gsub(/\047/, "\\(aq", text)
-            return (text ~ /^\./ ? "\\&" : "") text
-        }
-        /^Usage: |^  or:  / { sub(/^(Usage: |  or:  )/, ""); usage = usage roff($0) "\n"; next }
-        /^ *-.*(Give this help list|Give a short usage message)$/ || /^Mandatory or optional/ { next }
-        /^ Common options:/ { in_common = 1; next }
-        /^ +-/ {
-            split_at = match(substr($0, 3), /   +[^ -]/) # options, then their text
-            line = ".TP\n.B " roff(substr($0, 3, split_at - 1)) "\n" roff(substr($0, split_at + RLENGTH + 1))
-            sub(/\.B +/, ".B ", line)
-            if (in_common) print line >common; else print line
-            next
-        }
-        /^$/ { gap = 1; in_common = 0; next }
-        {
-            if (usage) { printf ".nf\n%s.fi\n.PP\n", usage; usage = "" }
-            if (gap) print ".PP"
-            gap = 0
-            if (match($0, /^[a-z]+  +/)) # "ls      every checkpoint"
-                $0 = ".TP\n.B " substr($0, 1, RLENGTH) "\n" roff(substr($0, RLENGTH + 1))
-            else
-                $0 = roff($0)
-            sub(/^ +/, "")
-            print
-        }'
-done
-printf '.SH COMMON OPTIONS\nOf all commands that read a configuration:\n'
-cat "$common"
-printf '.SH EXIT STATUS\n'
-"$program" --help | sed -n '/^Exit codes: /,$ { s/^Exit codes: //; s/-/\\-/g; p }'
+printf '%s\n' "$records" | awk -F '\t' '
+    function roff(text) {
+        gsub(/\\/, "\\e", text); gsub(/-/, "\\-", text); gsub(/\047/, "\\(aq", text)
+        return (text ~ /^\./ ? "\\&" : "") text
+    }
+    function item() { return ".TP\n.B " roff($2) "\n" roff($3) "\n" }
+    $1 == "command" { print ".SS mtps " $2 }
+    $1 == "example" && previous != $1 { print ".PP\nExample:" }
+    $1 == "usage" || $1 == "example" { print ".nf\n" roff($2) "\n.fi" }
+    $1 == "text" { print ".PP\n" roff($2) }
+    $1 == "option" || $1 == "subcommand" { printf "%s", item() }
+    $1 == "common" && !seen[$2]++ { common = common item() }
+    $1 == "exit" { exits = exits item() }
+    { previous = $1 }
+    END {
+        printf ".SH COMMON OPTIONS\nAll commands that read a configuration accept these options.\n%s", common
+        printf ".SH EXIT STATUS\n%s", exits
+    }'
 cat <<'ROFF'
 .SH FILES
 .TP
 .I PREFIX/share/mtps/configs
 Example configurations:
 .B mtps train kuairand\-mmoe.yaml
-finds them by name, and their data beside them, from any folder.
+finds an example and its data by name, from any folder.
 .TP
 .I runs/NAME
-What a training leaves, in the current folder: its configuration, metrics and checkpoints.
+The run directory, in the current folder: the configuration, metrics and checkpoints of a training run.
 .TP
 .I .cache/mtps
 Prepared data, in the current folder

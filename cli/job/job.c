@@ -67,8 +67,8 @@ static enum status handshake(struct job *j, struct error *err)
 static void say_storage(double waited, double patience)
 {
     char text[256];
-    snprintf(text, sizeof text, "a read, write or sync of a file has not returned for %.0f s; the job "
-             "waits up to %.0f s (cluster.storage_deadline)", waited, patience);
+    snprintf(text, sizeof text, "a file read, write or sync has been blocked for %.0f s; the job "
+                                "waits up to %.0f s (cluster.storage_deadline)", waited, patience);
     log_apart(LOG_WARN, "job", text);
 }
 
@@ -109,8 +109,8 @@ static enum status check_launcher(struct error *err)
         sleep(1);
         _exit(status_exit_code(ST_USAGE));
     }
-    error_set(err, ST_USAGE, "srun has started %ld processes that do not know of each other", n);
-    return error_hint(err, ST_USAGE, "srun --mpi=pmix, or mpirun inside the allocation");
+    error_set(err, ST_USAGE, "srun started %ld independent processes instead of one MPI job", n);
+    return error_hint(err, ST_USAGE, "use 'srun --mpi=pmix', or run mpirun inside the allocation");
 }
 
 enum status job_open(struct job *j, struct settings *settings, size_t n_servers, enum status mine,
@@ -177,7 +177,7 @@ static enum status make_texts(struct job *j, const struct session_spec *spec, st
     size_t n = j->crew.n_workers;
     if (!j->net || n < 2) return ST_OK;
     enum status st = j->is_server ? ST_OK : session_make_texts(spec, j->topology.index, n, err);
-    return job_agree(j, st, "making the text of data", err);
+    return job_agree(j, st, "converting the input files", err);
 }
 
 enum status job_data(struct job *j, const struct session_spec *spec, struct error *err)
@@ -305,10 +305,10 @@ static enum status make_ends(struct job *j, const char *plan, struct error *err)
 enum status job_make_model(struct job *j, struct ckpt *ckpt, struct error *err)
 {
     enum status st = j->leader ? session_model(j->session, ckpt, err) : ST_OK;
-    TRY(job_agree(j, st, "making the model", err));
+    TRY(job_agree(j, st, "building the model", err));
     if (!j->net) return ST_OK;
     st = j->leader || j->is_server ? ST_OK : session_model(j->session, ckpt, err);
-    return job_agree(j, st, "making the model", err);
+    return job_agree(j, st, "building the model", err);
 }
 
 enum status job_model(struct job *j, struct ckpt *ckpt, struct error *err)
@@ -379,7 +379,7 @@ enum status job_reset(struct job *j, enum status st, struct error *err)
     st = say_bye(j, st, err);
     if (!orderly(st)) return st;
     j->serving = false;
-    TRY(job_agree(j, st, "ending a training", err));
+    TRY(job_agree(j, st, "finishing a training run", err));
     free_training(j);
     return ST_OK;
 }

@@ -13,8 +13,8 @@
 
 enum {
     FEWEST_LANES = 4,
-    LEAST_ROWS = 64, /* of a lane: fewer are not worth a thread */
-    MOST_HOSTS = 16  /* that get a line of the log each */
+    LEAST_ROWS = 64, /* in a lane: fewer are not worth a thread */
+    MOST_HOSTS = 16  /* hosts that get a log line each */
 };
 
 /* ---- cores ---- */
@@ -28,13 +28,14 @@ void layout_unbind(void)
     cpu_set_t all;
     CPU_ZERO(&all);
     for (int i = 0; i < CPU_SETSIZE; i++) CPU_SET(i, &all);
-    /* The system leaves out what this process may not have. */
+    /* The kernel ignores the cores that this process is not allowed to use. */
     if (sched_setaffinity(0, sizeof all, &all))
         log_line(LOG_WARN, "job",
-                 "this rank stays bound to the cores that mpirun gave it");
+                 "the CPU binding set by mpirun could not be removed, so this rank may "
+                 "use fewer cores than it could");
 }
 
-/* A container may see many cores and be given the time of a few. */
+/* A container may see many cores but have a CPU quota for only a few. */
 static size_t own_cores(cpu_set_t *set)
 {
     size_t most = processors_allowed("");
@@ -44,7 +45,7 @@ static size_t own_cores(cpu_set_t *set)
     return cores < most ? cores : most;
 }
 
-/* May a rank of this host use one of these cores? */
+/* Whether another rank runs on this host and may use one of our cores. */
 static bool shares(const struct job *j, int rank, const cpu_set_t *own)
 {
     cpu_set_t theirs, both;
@@ -125,8 +126,8 @@ size_t layout_lanes(const struct job *j, size_t least)
 
 /* ---- the log ---- */
 
-/* "worker 0 (4 threads), server 0 (2 threads)" of the ranks on one host; *busy: cores that work
- * at a time. */
+/* Lists the ranks on the host of rank `first`, with their roles and threads. *busy is
+ * the number of cores that work at the same time. */
 static void describe_host(const struct job *j, int first, char *out, size_t size,
                           uint32_t *busy)
 {
@@ -162,8 +163,8 @@ static void say_hosts(const struct job *j)
                  j->places[r].cores, text);
         if (busy < j->places[r].cores && !j->settings->cluster.threads)
             log_line(LOG_WARN, "job",
-                     "%s: %u of %u cores have nothing to do; start a worker and a server "
-                     "on each host",
+                     "%s: %u of %u cores are idle; start a worker and a server on each "
+                     "host",
                      transport_host(j->net, r), j->places[r].cores - busy,
                      j->places[r].cores);
     }
@@ -185,12 +186,13 @@ void layout_say(const struct job *j)
         say_hosts(j);
     }
     if (workers > lanes)
-        log_line(LOG_WARN, "job", "%zu workers share %zu lanes: some have nothing to do",
+        log_line(LOG_WARN, "job",
+                 "%zu workers share %zu lanes (train.lanes), so some "
+                 "workers are idle",
                  workers, lanes);
     else if (j->all_threads > lanes)
         log_line(LOG_WARN, "job",
-                 "%zu threads share %zu lanes (train.lanes): %zu have nothing to do; "
-                 "more lanes "
-                 "need a larger train.batch_size",
+                 "%zu threads share %zu lanes (train.lanes), so %zu threads are idle; "
+                 "more lanes need a larger train.batch_size",
                  j->all_threads, lanes, j->all_threads - lanes);
 }

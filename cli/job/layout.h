@@ -1,34 +1,37 @@
-/* What each rank of a job has: its role, its host, its share of the host's cores. */
+/* The layout of a job: each rank's role, its host, and its share of the host's
+ * cores. */
 #ifndef MTPS_CLI_JOB_LAYOUT_H
 #define MTPS_CLI_JOB_LAYOUT_H
 
 #include "cli/job/job.h"
 
-/* Of one rank, as the leader knows it. */
+/* The resources of one rank, as reported to the leader. */
 struct rank_place {
-    uint32_t threads, cores; /* that it computes with; that it may use */
+    uint32_t threads, cores; /* compute threads; cores that it may use */
 };
 
-/* mpirun binds two ranks to a core each and more to the cores of a socket unless it is told
- * otherwise. That is undone where nobody asked for it; limits of a batch system stay. Before MPI
- * starts. */
+/* By default mpirun binds each rank to one core (with two ranks) or one socket (with
+ * more). This undoes that binding unless the user asked for one. The limits of a batch
+ * system stay. Call it before MPI starts. */
 void layout_unbind(void);
 
-/* A number for each rank's host, for topology_make: caller frees (mem_free). */
+/* Numbers the host of each rank, for topology_make(). A host that may run no server
+ * gets -1. The caller frees *out with mem_free(). */
 enum status layout_hosts(const struct job *j, int **out, struct error *err) MUST_USE;
 
-/* Cores this rank may use, divided by the ranks of its role that share them: servers work while
- * workers wait, and the other way round. */
+/* The cores that this rank may use, divided among the ranks of the same role that
+ * share them. Servers work while workers wait, so the two roles do not compete. */
 size_t layout_threads(const struct job *j);
 
-/* The leader learns what all ranks have. Collective. */
+/* Gathers the resources of all ranks at the leader. Collective. */
 enum status layout_learn(struct job *j, struct error *err) MUST_USE;
 
-/* train.lanes where the configuration leaves it open: enough for all threads of the job, as long
- * as a lane has some rows; 4 for up to 4 threads. Leader. */
+/* Chooses train.lanes when the configuration does not set it: 4 for up to 4 threads,
+ * otherwise enough for all threads of the job, as long as each lane keeps enough rows.
+ * Only the leader calls it. */
 size_t layout_lanes(const struct job *j, size_t least);
 
-/* Log which rank plays what on which host, and what has nothing to do. */
+/* Logs the role and host of each rank, and warns about idle cores. */
 void layout_say(const struct job *j);
 
 #endif

@@ -31,8 +31,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp_option options[] = {
-    {"ckpt", 'k', "PATH", 0, "checkpoint, or run directory (its best checkpoint, else the newest); '--ckpt' may be left out", 0},
-    {"servers", 's', "S", 0, "ranks that are parameter servers (under mpirun)", 0},
+    {"ckpt", 'k', "PATH", 0, "checkpoint, or run directory (its best checkpoint, otherwise its "
+                             "newest); a PATH argument works without '--ckpt'", 0},
+    {"servers", 's', "S", 0, "under mpirun: number of ranks that act as parameter servers", 0},
     {0}};
 static const struct argp_child children[] = {{&cli_common_argp, 0, NULL, 0}, {0}};
 const struct argp scoring_argp = {options, parse, NULL, NULL, children, NULL, NULL};
@@ -44,7 +45,7 @@ static enum status check_model(const struct settings *then, const struct setting
     size_t n = 0;
     TRY(settings_diff_model(then, now, &diff, &n, err));
     enum status st = ST_OK;
-    if (n) st = error_set(err, ST_MISMATCH, "%s does not fit the configuration: %s", path, diff);
+    if (n) st = error_set(err, ST_MISMATCH, "%s does not match the configuration: %s", path, diff);
     mem_free(diff);
     return st;
 }

@@ -14,10 +14,11 @@
 #include "common/base/os/unique.h"
 #include "common/base/os/file.h"
 
-/* s: a network file system may take so long to show a new file; clocks may differ by so much. */
+/* In seconds: how long a network file system may take to show a new file, and how much
+ * the clocks of two hosts may differ. */
 static const double SEEN_WITHIN = 5, CLOCKS_WITHIN = 5;
 
-/* The lowest rank of each host speaks for it. */
+/* The lowest rank on each host does the checks for that host. */
 static bool speaks(const struct transport *t)
 {
     int rank = transport_rank(t);
@@ -29,8 +30,7 @@ static bool speaks(const struct transport *t)
 static bool appears(const char *path)
 {
     for (double end = clock_seconds() + SEEN_WITHIN; clock_seconds() < end;) {
-        int fd =
-            open(path, O_RDONLY | O_CLOEXEC); /* asks the server, where stat may not */
+        int fd = open(path, O_RDONLY | O_CLOEXEC); /* stat() could answer from a cache */
         if (fd >= 0) return close(fd) == 0;
         nanosleep(&(struct timespec){.tv_nsec = 50000000}, NULL);
     }
@@ -43,10 +43,10 @@ static enum status not_shared(const struct job *j, int rank, const char *dir,
     error_set(err, ST_CANTCREATE, "%s: %s is not shared with host %s: %s", dir, what,
               transport_host(j->net, rank), why);
     return error_hint(err, ST_CANTCREATE,
-                      "put it into a folder that all hosts see at the same path");
+                      "use a folder that all hosts mount at the same path");
 }
 
-/* A file in the leader's folder, by rank; -1: the leader's own. */
+/* Each rank has a marker file in the probe folder. The leader's has the number -1. */
 static void file_of(const char *folder, int rank, char *out, size_t size)
 {
     snprintf(out, size, "%s/%d", folder, rank);
@@ -61,7 +61,7 @@ static enum status put(const char *folder, int rank, struct error *err)
     return error_set(err, ST_CANTCREATE, "%s", strerror(errno));
 }
 
-/* Another host's part. */
+/* Another host waits for the leader's marker and then writes its own. */
 static enum status look(struct job *j, const char *folder, const char *dir,
                         const char *what, struct error *err)
 {
@@ -71,14 +71,14 @@ static enum status look(struct job *j, const char *folder, const char *dir,
     if (j->leader || !speaks(j->net)) return ST_OK;
     file_of(folder, -1, path, sizeof path);
     if (!appears(path))
-        return not_shared(j, rank, dir, what, "it does not see what rank 0 writes there",
-                          err);
+        return not_shared(j, rank, dir, what,
+                          "that host cannot see the files that rank 0 writes there", err);
     if (put(folder, rank, &why) != ST_OK)
         return not_shared(j, rank, dir, what, why.text, err);
     return ST_OK;
 }
 
-/* The leader's, afterwards. */
+/* The leader waits for the marker of every other host. */
 static enum status look_back(struct job *j, const char *folder, const char *dir,
                              const char *what, struct error *err)
 {
@@ -91,7 +91,8 @@ static enum status look_back(struct job *j, const char *folder, const char *dir,
         if (!first) continue;
         file_of(folder, r, path, sizeof path);
         if (!appears(path))
-            return not_shared(j, r, dir, what, "rank 0 does not see what it writes there",
+            return not_shared(j, r, dir, what,
+                              "rank 0 cannot see the files that this host writes there",
                               err);
     }
     return ST_OK;
@@ -145,7 +146,8 @@ enum status start_check_clocks(struct job *j, struct error *err)
     double ahead = now_s() - leader;
     if (fabs(ahead) > CLOCKS_WITHIN && speaks(t))
         log_line(LOG_WARN, "job",
-                 "the clock of host %s is %.0f s %s that of %s: times in logs do not fit",
+                 "the clock of host %s is %.0f s %s that of %s, so their log timestamps "
+                 "do not line up",
                  transport_host(t, transport_rank(t)), fabs(ahead),
                  ahead > 0 ? "ahead of" : "behind", transport_host(t, root));
     return ST_OK;

@@ -16,8 +16,8 @@ enum {
     SCAN_ROWS = 4096,
     COUNTERS = 3 * sizeof(uint64_t), /* key, last step, count */
     ROW_HEAD = 32,
-    LINE = 64,             /* rows in memory start with it and fill whole lines */
-    PLACE = 32,            /* of a row in its table's index */
+    LINE = 64,             /* a row in memory fills whole cache lines */
+    PLACE = 32,            /* bytes of a row's entry in the table's index */
     TRIAL_BYTES = 32 << 20 /* written to measure a disk */
 };
 
@@ -58,15 +58,16 @@ static void fill_tables(const struct session *s, const struct key_set *sets,
         e->file += e->tables[t].file;
     }
     uint64_t limit = s->spec.settings->train.table_memory;
-    if (limit && e->memory > limit) { /* which table keeps how many is not known */
+    if (limit && e->memory > limit) { /* assume that all tables shrink alike */
         e->file = (uint64_t)((double)e->file * (double)limit / (double)e->memory);
         e->memory = limit;
     }
-    /* Copies while a checkpoint is written take at most so much more (ps/table/snapshot.h). */
+    /* A snapshot copies rows while a checkpoint is written, which takes at most a
+     * quarter more memory (ps/table/snapshot.h). */
     e->memory += e->memory / 4;
 }
 
-/* Messages and gradients follow from the distinct ids of a lane at most. */
+/* The largest number of distinct ids in a lane bounds the messages and gradients. */
 static enum status fill_steps(const struct session *s, size_t workers, struct estimate *e,
                               struct error *err)
 {
@@ -81,7 +82,7 @@ static enum status fill_steps(const struct session *s, size_t workers, struct es
     }
     session_caps_close(&caps);
     e->step = lanes * keys + workers * e->n_params * sizeof(float);
-    /* Gradients of a lane, three batches in flight, what is sent and what came. */
+    /* Each lane has two sets of gradients and three batches in flight. */
     e->worker = own * (2 * grads + 3 * keys);
     return ST_OK;
 }
@@ -117,7 +118,7 @@ void estimate_close(struct estimate *e)
 
 /* ---- printing ---- */
 
-/* Bytes a second that this folder takes, synced; 0: not known. */
+/* Measures synced writes to this folder in bytes per second. Gives 0 on failure. */
 static double disk_speed(const char *dir)
 {
     char path[4200];
@@ -158,14 +159,14 @@ void estimate_print(const struct estimate *e, const struct session *s, size_t se
            s->spec.settings->train.lanes);
     printf("layout            %zu servers, %zu workers\n", servers, workers);
     printf("a server          about %s\n", size_text((e->memory + e->step) / servers, a));
-    printf("a worker          about %s, and the reader's window of rows\n",
+    printf("a worker          about %s, plus the reader's row buffer\n",
            size_text(e->worker, a));
-    printf("a step            up to %s between workers and servers\n",
+    printf("a step            up to %s of traffic between workers and servers\n",
            size_text(e->step, a));
     double speed = disk_speed(run_dir);
     printf("a checkpoint      %s", size_text(e->file, a));
     if (speed > 0)
-        printf(", about %.1f s at the %s/s measured in %s",
+        printf(", written in about %.1f s at %s/s (measured in %s)",
                (double)e->file / speed + 0.05, size_text((uint64_t)speed, b), run_dir);
     putchar('\n');
 }

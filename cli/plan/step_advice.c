@@ -29,7 +29,8 @@ static void add(struct step_advice *a, const struct trial *t, const char *set)
     o->rows_per_s = rows_per_s(t);
 }
 
-/* Afterwards both are the one that is advised. */
+/* Adds `next` to the advice if it is clearly faster than `best`. Afterwards both hold
+ * the better of the two. */
 static void consider(struct step_advice *a, struct trial *best, struct trial *next,
                      const char *set)
 {
@@ -40,7 +41,7 @@ static void consider(struct step_advice *a, struct trial *best, struct trial *ne
     *next = *best;
 }
 
-/* Twice the rows, as long as that pays. */
+/* Doubles the batch size for as long as that is clearly faster. */
 static struct trial larger_batch(struct trial t, uint64_t steps)
 {
     for (; steps / 2 >= STEP_ADVICE_FEWEST_STEPS && 2 * t.batch <= LARGEST_BATCH;
@@ -79,8 +80,8 @@ struct step_advice step_advice(struct step_cost cost, struct step_setup setup,
 
 void step_advice_print(const struct step_advice *a)
 {
-    printf("%-26s %8s %7s %7s %8s %7s %8s %10s %11s\n", "time of a step, ms", "compute",
-           "serve", "copy", "slowest", "wire", "step", "rows/s", "x one host");
+    printf("%-26s %8s %7s %7s %8s %7s %8s %10s %11s\n", "estimated step time, ms",
+           "compute", "serve", "copy", "slowest", "wire", "step", "rows/s", "x one host");
     for (const struct step_option *o = a->options; o < a->options + a->n; o++)
         printf("%c %-24s %8.2f %7.2f %7.2f %8.2f %7.2f %8.2f %10.0f %11.2f\n",
                *o->set ? '+' : ' ', *o->set ? o->set : "as configured",

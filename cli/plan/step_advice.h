@@ -1,4 +1,4 @@
-/* Settings that make a job faster by step_model.h, for `mtps plan`. */
+/* Finds settings that make a job faster according to step_model.h, for `mtps plan`. */
 #ifndef MTPS_CLI_PLAN_STEP_ADVICE_H
 #define MTPS_CLI_PLAN_STEP_ADVICE_H
 
@@ -9,8 +9,9 @@
 
 enum { STEP_ADVICE_FEWEST_STEPS = 1000 };
 
-/* The job as configured, then changes that build on each other, each a tenth faster at least.
- * Those that cost the model least come first: servers, wire, staleness, batch. */
+/* The job as configured, followed by cumulative changes that each make it at least 10
+ * % faster. Changes that affect the model least come first: servers, wire format,
+ * staleness, batch size. */
 struct step_advice {
     struct step_option {
         char set[64]; /* KEY=VALUE; empty for the first */
@@ -18,16 +19,18 @@ struct step_advice {
         double rows_per_s;
     } options[5];
     size_t n;
-    double one_host; /* rows a second of the configured job on one of the hosts */
+    double one_host; /* rows per second if the configured job ran on one host */
 };
 
-/* steps: of the whole training. One of fewer than the fewest loses too much by late updates, and no
- * larger batch is advised that would leave fewer. */
+/* `steps` is the length of the whole run. A run shorter than STEP_ADVICE_FEWEST_STEPS
+ * loses too much quality to stale updates, so it gets no such advice, and the batch size
+ * is never raised so far that fewer steps remain. */
 struct step_advice step_advice(struct step_cost cost, struct step_setup setup,
                                size_t batch, uint64_t steps);
 
 void step_advice_print(const struct step_advice *a);
-/* [{"set", "compute_ms", "serve_ms", "copy_ms", "wire_ms", "step_ms", "rows_per_s"}]; new reference. */
+/* A new JSON array with one object for each option: its setting, its times in
+ * milliseconds, and its rows per second. */
 json_t *step_advice_json(const struct step_advice *a);
 
 #endif

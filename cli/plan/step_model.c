@@ -5,18 +5,20 @@
 #include "common/base/partition.h"
 #include "common/net/wire.h"
 
-/* In plain copies of as many bytes; from a profile, checked by tests/bench/hosts.sh. */
+/* The first two costs are multiples of a plain copy of the same bytes. They come from
+ * a profile, and tests/bench/hosts.sh checks them. */
 static const double FLOAT_COPIES = 2;  /* packing, unpacking and summing floats */
 static const double SOCKET_COPIES = 4; /* sending or receiving over TCP */
 
 static const double ROW_FLOAT =
-    8; /* a row's float takes a server as long as so many dense ones */
-static const double CHANGE_BYTES = 1.05; /* of a parameter that travels as its change */
+    8; /* server time for an embedding float, relative to a dense one */
+static const double CHANGE_BYTES = 1.05; /* of a parameter that is sent as a delta */
 
-static const double PAYLOAD = 1448.0 / 1514; /* of Ethernet frames with TCP */
+static const double PAYLOAD = 1448.0 / 1514; /* fraction of an Ethernet frame */
 static const double SERVER_THREADS = 8;      /* at most, unless configured */
 
-/* Time of the optimisers for these shares of the dense part and of one worker's rows. */
+/* The optimizer time for a fraction of the dense parameters and a multiple of one
+ * worker's embedding rows. */
 static double apply_s(const struct step_cost *c, double dense, double rows)
 {
     double of_rows = ROW_FLOAT * c->row_floats;
@@ -24,7 +26,8 @@ static double apply_s(const struct step_cost *c, double dense, double rows)
            fmax(c->params + of_rows, 1);
 }
 
-/* Dense gradients that a worker sends: one for each subtree of its lanes. */
+/* The number of dense gradients that a worker sends: one for each subtree of its
+ * lanes. */
 static double parts_of(const struct step_setup *s, size_t worker)
 {
     struct range lanes = partition_part(s->lanes, worker, s->hosts);
@@ -55,7 +58,8 @@ struct step_time step_model(const struct step_cost *c, const struct step_setup *
     for (size_t w = 0; w < s->hosts; w++) parts = fmax(parts, parts_of(s, w));
     double push = width * (parts * c->params + c->row_floats) + WIRE_KEY_BYTES * c->keys;
     double answer = (s->bf16 ? CHANGE_BYTES : width) * c->params + width * c->row_floats;
-    /* Whole messages that pass the link of a server's host: of other workers, and of its own. */
+    /* The traffic on a server host's link, counted in whole messages: those of other
+     * workers, and those of the host's own worker. */
     double others = (hosts - 1) / serving, own = 1 - 1 / serving;
     double floats = (parts + 1) * c->params + 2 * c->row_floats;
     double packing = FLOAT_COPIES * sizeof(float) * floats * (1 + hosts / serving) / 2;
@@ -65,7 +69,7 @@ struct step_time step_model(const struct step_cost *c, const struct step_setup *
 
     double busy = t.step + t.copy, link = (others * push + own * answer) / rate;
     double slowest = largest_of(hosts) * c->spread * t.compute;
-    /* Sockets are at work while their bytes travel. */
+    /* Socket copies overlap with the time that the bytes spend on the wire. */
     double plain = busy + slowest + fmax(t.wire - c->byte_s * sockets, 2 * s->latency_s);
     double overlap = (double)(s->staleness + 1);
     t.slowest = slowest / sqrt(overlap);

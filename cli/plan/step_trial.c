@@ -13,7 +13,8 @@
 enum { FEWEST_STEPS = 5, MOST_STEPS = 200 };
 static const double TRIAL_S = 1;
 
-/* Medians leave out the first steps, which add most rows, and short batches. */
+/* One sample for each step. Their medians ignore the outliers: the first steps, which
+ * insert most embedding rows, and short batches. */
 struct samples {
     double compute[MOST_STEPS], apply[MOST_STEPS], keys[MOST_STEPS], floats[MOST_STEPS];
     size_t n;
@@ -45,7 +46,7 @@ static enum status train(struct job *j, size_t workers, struct samples *s,
     const struct trainer_spec spec = {.session = j->session,
                                       .client = j->client,
                                       .threads = j->threads,
-                                      .worker = workers - 1, /* none has more lanes */
+                                      .worker = workers - 1, /* has the most lanes */
                                       .n_workers = workers,
                                       .end_step = TRAINER_NO_END};
     struct trainer *t;
@@ -58,7 +59,8 @@ static enum status train(struct job *j, size_t workers, struct samples *s,
     return st;
 }
 
-/* Standard deviation over median, from the median distance to the median. */
+/* The standard deviation relative to the median, estimated robustly from the median
+ * absolute deviation. */
 static double spread_of(double *x, size_t n)
 {
     static const double NORMAL_MAD = 0.6745;
@@ -67,13 +69,13 @@ static double spread_of(double *x, size_t n)
     return bench_median(distances, n) / NORMAL_MAD / median;
 }
 
-/* Pieces as large as messages, from all over more memory than caches hold. */
+/* Copies blocks of a typical message size across more memory than the caches hold. */
 static enum status time_copies(double *byte_s, struct error *err)
 {
     enum { PIECE = 256 << 10, PIECES = 128, HALF = PIECE * PIECES };
     unsigned char *memory = mem_zeroed(2, HALF);
     double times[PIECES];
-    if (!memory) return mem_error(err, "a trial of copies", 2 * (size_t)HALF);
+    if (!memory) return mem_error(err, "the memory copy benchmark", 2 * (size_t)HALF);
     for (size_t i = 0; i < PIECES; i++) {
         double start = clock_seconds();
         memcpy(memory + HALF + i * PIECE, memory + i * PIECE, PIECE);

@@ -48,11 +48,13 @@ static enum status look_at(const char *path, enum place *place, struct stat *s, 
     if (strlen(path) + 32 > PATH_MAX) return refuse(path, strerror(ENAMETOOLONG), err);
     if (stat(path, s)) {
         if (errno != ENOENT) return refuse(path, strerror(errno), err);
-        if (lstat(path, &link) == 0) return refuse(path, "it is a link to nothing", err);
+        if (lstat(path, &link) == 0) return refuse(path,
+            "it is a symbolic link whose target does not exist", err);
         *place = PLACE_NEW;
         return ST_OK;
     }
-    if (S_ISDIR(s->st_mode)) return error_hint(err, refuse(path, strerror(EISDIR), err), "name a file in it");
+    if (S_ISDIR(s->st_mode)) return error_hint(err, refuse(path, strerror(EISDIR), err),
+                                               "give the name of a file, not of a folder");
     if (S_ISBLK(s->st_mode)) return refuse(path, "it is a block device", err);
     bool is_stdout = fstat(STDOUT_FILENO, &out) == 0 && out.st_dev == s->st_dev && out.st_ino == s->st_ino;
     *place = is_stdout ? PLACE_STDOUT : S_ISREG(s->st_mode) ? PLACE_FILE : PLACE_STREAM;

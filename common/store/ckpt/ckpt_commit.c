@@ -24,16 +24,17 @@ static enum status check_space(const char *dir, uint64_t expect_bytes, struct er
 {
     struct statvfs s;
     if (statvfs(dir, &s))
-        return error_set(err, ST_IO, "%s: cannot ask for free space: %s", dir,
+        return error_set(err, ST_IO, "%s: cannot determine the free disk space: %s", dir,
                          strerror(errno));
     uint64_t free_bytes = (uint64_t)s.f_bavail * s.f_frsize;
     uint64_t need, more = expect_bytes / 500 + (1 << 20); /* indexes of chunks, small files */
     if (__builtin_add_overflow(expect_bytes, more, &need)) need = UINT64_MAX;
     if (free_bytes >= need) return ST_OK;
     error_set(err, ST_IO,
-              "%s: a checkpoint needs about %" PRIu64 " bytes, %" PRIu64 " are free", dir,
+              "%s: a checkpoint needs about %" PRIu64 " bytes, but only %" PRIu64 " are free", dir,
               need, free_bytes);
-    return error_hint(err, ST_IO, "make room on this disk, or use another");
+    return error_hint(err, ST_IO, "free some space on this disk, or put the run directory on "
+                                  "another disk");
 }
 
 static enum status make_temp(struct ckpt_save *s, uint64_t attempt, struct error *err)
@@ -41,7 +42,7 @@ static enum status make_temp(struct ckpt_save *s, uint64_t attempt, struct error
     char temp[CKPT_PATH];
     uint32_t nonce;
     if (getrandom(&nonce, sizeof nonce, 0) != (ssize_t)sizeof nonce)
-        return error_set(err, ST_IO, "no random number for a folder's name: %s",
+        return error_set(err, ST_IO, "cannot get a random number to name a temporary folder: %s",
                          strerror(errno));
     int n = snprintf(temp, sizeof temp, "%s/.tmp-%s-a%04" PRIu64 "-%08" PRIx32, s->dir,
                      s->name, attempt, nonce);
@@ -50,7 +51,7 @@ static enum status make_temp(struct ckpt_save *s, uint64_t attempt, struct error
     s->temp = mem_strdup(temp);
     if (!s->temp) return mem_error(err, temp, strlen(temp));
     if (mkdir(temp, 0777)) {
-        enum status st = error_set(err, ST_CANTCREATE, "%s: cannot make the folder: %s",
+        enum status st = error_set(err, ST_CANTCREATE, "%s: cannot create the folder: %s",
                                    temp, strerror(errno));
         mem_free(s->temp);
         s->temp = NULL;
@@ -143,7 +144,8 @@ static enum status count_rows(const char *temp, struct manifest *m,
     enum status closed = h5_close(h, st == ST_OK ? err : NULL);
     if (st != ST_OK || closed != ST_OK) return st != ST_OK ? st : closed;
     if (sum == f->info.rows) return ST_OK;
-    return error_set(err, ST_IO, "%s: holds %" PRIu64 " rows, its server wrote %" PRIu64,
+    return error_set(err, ST_IO, "%s: the file contains %" PRIu64 " rows, but its server wrote "
+                                 "%" PRIu64,
                      path, sum, f->info.rows);
 }
 
@@ -186,12 +188,13 @@ static enum status add_slot(void *arg, const char *name, struct error *err)
     struct manifest *m = l->m;
     const char *slot = name + strlen("slot/");
     const char *end = strchr(slot, '/');
-    if (!end) return error_set(err, ST_INTERNAL, "%s: not a slot of a tensor", name);
+    if (!end) return error_set(err, ST_INTERNAL,
+                               "%s: not a valid name for a tensor's optimizer slot", name);
     size_t n = (size_t)(end - slot);
     const char *last = m->n_slots ? m->slots[m->n_slots - 1] : "";
     if (strlen(last) == n && !memcmp(last, slot, n)) return ST_OK;
     if (m->n_slots == l->capacity)
-        return error_set(err, ST_INTERNAL, "%s: too many slots", name);
+        return error_set(err, ST_INTERNAL, "%s: too many optimizer slots", name);
     m->slots[m->n_slots] = arena_strndup(m->arena, slot, n);
     if (!m->slots[m->n_slots]) return mem_error(err, name, n);
     m->n_slots++;
@@ -294,7 +297,7 @@ static enum status settle_existing(const struct ckpt_save *s, const char *final,
         ckpt_close(old);
         TRY(st);
         if (*done) return ST_OK;
-        error_set(err, ST_CANTCREATE, "%s: exists already, with other contents", final);
+        error_set(err, ST_CANTCREATE, "%s: a checkpoint with different contents already exists", final);
         return error_hint(err, ST_CANTCREATE, "use another run directory");
     }
     char aside[CKPT_PATH];
@@ -303,7 +306,7 @@ static enum status settle_existing(const struct ckpt_save *s, const char *final,
     if (n < 0 || (size_t)n >= sizeof aside)
         return error_set(err, ST_CANTCREATE, "%s: the path is too long", s->dir);
     if (rename(final, aside))
-        return error_set(err, ST_IO, "%s: cannot move it aside: %s", final,
+        return error_set(err, ST_IO, "%s: cannot move the existing folder out of the way: %s", final,
                          strerror(errno));
     remove_quietly(aside);
     return ST_OK;
@@ -344,7 +347,8 @@ static enum status publish(struct ckpt_save *s, const char *final,
     if (still_ours && !still_ours(arg))
         return error_set(
             err, ST_BUSY,
-            "%s: not committed: another attempt has taken over the run directory", final);
+            "%s: the checkpoint was not committed, because another job has taken over the run "
+            "directory", final);
     if (file_exists(final)) TRY(settle_existing(s, final, &done, err));
     if (!done) TRY(rename_new(s->temp, final, err));
     TRY(file_fsync(s->dir, err));
@@ -361,8 +365,8 @@ enum status ckpt_commit(struct ckpt_save *s, const struct ckpt_meta *meta,
     char final[CKPT_PATH];
     if (n_files < 3 || meta->step != s->step)
         return error_set(err, ST_INTERNAL,
-                         "checkpoint: %zu files of step %" PRIu64
-                         " for a save of step %" PRIu64,
+                         "checkpoint: cannot commit %zu files of step %" PRIu64 " to a save that "
+                         "began at step %" PRIu64,
                          n_files, meta->step, s->step);
     TRY(manifest_path(s->dir, s->name, final, sizeof final, err));
     char *result = mem_strdup(final);

@@ -51,7 +51,7 @@ static enum status write_tensor(struct h5 *f, const char *group,
     if ((size_t)snprintf(name, sizeof name, "%s/%s", group, a->name) >= sizeof name)
         return error_set(err, ST_CANTCREATE, "tensor %s: the name is too long", a->name);
     if (a->type != DTYPE_F32)
-        return error_set(err, ST_INTERNAL, "tensor %s: not f32", a->name);
+        return error_set(err, ST_INTERNAL, "tensor %s: the data type is not f32", a->name);
     TRY(check_finite(a, name, err));
     digest_tensor(digest, name, a->rows, a->cols, a->data, a->stride);
     return write_array(f, name, a, err);

@@ -1,11 +1,11 @@
-/* What changed in the rows of a table from one checkpoint to another. */
+/* Compares the rows of an embedding table in two checkpoints (ckpt_diff.h). */
 #include "common/store/ckpt/ckpt_diff.h"
 
 #include <math.h>
 
 #include "common/store/ckpt/ckpt_internal.h"
 
-enum { PARTS = 16 }; /* pieces of a table, each a thread's work */
+enum { PARTS = 16 }; /* a table is compared in this many parallel parts */
 
 struct side {
     struct ckpt *ckpt;
@@ -30,7 +30,7 @@ static void add_largest(struct ckpt_changes *c, const struct ckpt_moved *m)
     c->largest[at] = *m;
 }
 
-/* One checkpoint's rows, with the one at hand. */
+/* A position in the sorted rows of one checkpoint. */
 struct cursor {
     struct ckpt_walk *walk;
     struct ckpt_rows rows;
@@ -99,7 +99,7 @@ static enum status compare_piece(void *arg, size_t i, struct error *err)
     return st;
 }
 
-/* Pieces are added in order: the sums do not depend on the threads. */
+/* The parts are added in order, so the sums do not depend on the number of threads. */
 enum status ckpt_diff_rows(struct ckpt *a, size_t table_a, struct ckpt *b, size_t table_b,
                            struct ckpt_changes *out, struct error *err)
 {

@@ -1,4 +1,4 @@
-/* What changed in the rows of a table from one checkpoint to another. */
+/* Finds what changed in an embedding table between two checkpoints. */
 #ifndef MTPS_STORE_CKPT_CKPT_DIFF_H
 #define MTPS_STORE_CKPT_CKPT_DIFF_H
 
@@ -8,17 +8,20 @@ enum { CKPT_LARGEST = 3 };
 
 struct ckpt_moved {
     uint64_t key;
-    double distance; /* length of the difference of its weights */
+    double distance; /* Euclidean distance between the old and new weights */
 };
 
 struct ckpt_changes {
-    uint64_t added, removed, changed; /* rows; changed: pushed, or with other weights */
-    double squares;                   /* sum over the weights of the changed ones */
-    struct ckpt_moved largest[CKPT_LARGEST]; /* that moved most, the farthest first */
+    uint64_t added, removed,
+        changed;    /* rows; a row that was only accessed counts as changed */
+    double squares; /* sum of the squared weight differences */
+    struct ckpt_moved
+        largest[CKPT_LARGEST]; /* the largest changes, in descending order */
     size_t n_largest;
 };
 
-/* Tables of the same dim, of checkpoints whose hashes are compared. In all threads. */
+/* Compares two tables of the same dim, using all threads. The caller is responsible
+ * for checking the integrity of both checkpoints. */
 enum status ckpt_diff_rows(struct ckpt *a, size_t table_a, struct ckpt *b, size_t table_b,
                            struct ckpt_changes *out, struct error *err) MUST_USE;
 

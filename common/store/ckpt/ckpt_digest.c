@@ -1,10 +1,10 @@
-/* The digest and the size of a checkpoint's whole state, bases and all. */
+/* The digest and the size of a checkpoint's complete state, including its bases. */
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include <pthread.h>
 
 enum {
-    MOST_PARTS = 64,            /* of a table, an item of work each */
+    MOST_PARTS = 64,            /* parallel parts of a table */
     PART_ROWS = CKPT_CHUNK_ROWS /* smaller parts take longer to open than to read */
 };
 

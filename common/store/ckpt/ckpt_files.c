@@ -1,11 +1,11 @@
-/* The sparse files of an open checkpoint. Opening one looks through the names of all its tables,
- * so that it is done once for all tables, ranges and threads. */
+/* Shares the open sparse files of a checkpoint. Opening a file scans the names of all
+ * its tables, so it is opened once for all tables, ranges and threads. */
 #include <pthread.h>
 #include <stdatomic.h>
 
 #include "common/store/ckpt/ckpt_internal.h"
 
-enum { MOST_KEPT = 128 }; /* files that nobody reads at the moment stay open up to here */
+enum { MOST_KEPT = 128 }; /* beyond this many open files, idle ones are closed */
 
 struct shared_file {
     pthread_mutex_t lock;
@@ -18,7 +18,7 @@ struct ckpt_files {
     struct shared_file v[];
 };
 
-static atomic_size_t n_open; /* of all checkpoints */
+static atomic_size_t n_open; /* over all checkpoints, as the limit is per process */
 
 struct ckpt_files *ckpt_files_new(size_t n)
 {
@@ -32,7 +32,7 @@ struct ckpt_files *ckpt_files_new(size_t n)
 static void close_shared(struct shared_file *s)
 {
     enum status closed = h5_close(s->h5, NULL);
-    (void)closed; /* was only read */
+    (void)closed; /* a file that was only read loses nothing */
     s->h5 = NULL;
     atomic_fetch_sub(&n_open, 1);
 }
@@ -64,7 +64,7 @@ static enum status open_shared(struct ckpt *c, size_t file, struct shared_file *
     struct manifest_file *mf = &m->files[file];
     char path[CKPT_PATH];
     TRY(manifest_path(ckpt_path(c), mf->info.name, path, sizeof path, err));
-    if (!mf->trusted && !mf->sum) /* before libhdf5 sees a byte */
+    if (!mf->trusted && !mf->sum) /* libhdf5 must not parse damaged bytes */
         TRY(manifest_check_file(ckpt_path(c), mf, true, err));
     TRY(h5_open(path, &s->h5, err));
     atomic_fetch_add(&n_open, 1);

@@ -155,7 +155,7 @@ static enum status read_best(const char *dir, const char *ckpt_dir, char **path,
     const char *name = json_string_value(json_object_get(root, "checkpoint"));
     enum status st = ST_OK;
     if (!name || !ckpt_parse_name(name, &step))
-        st = error_set(err, ST_NOINPUT, "%s: does not name a checkpoint", file);
+        st = error_set(err, ST_NOINPUT, "%s: the file does not contain a valid checkpoint name", file);
     else
         st = join(ckpt_dir, name, path, err);
     json_decref(root);
@@ -172,8 +172,8 @@ static enum status find_in(const char *run, const char *dir,
     if (*best) return ST_OK;
     TRY(open_newest(dir, how, newest, err));
     if (*newest) return ST_OK;
-    error_set(err, ST_NOINPUT, "%s: holds no usable checkpoint", dir);
-    return error_hint(err, ST_NOINPUT, "`mtps ckpt verify %s` says what is wrong",
+    error_set(err, ST_NOINPUT, "%s: contains no usable checkpoint", dir);
+    return error_hint(err, ST_NOINPUT, "run `mtps ckpt verify %s` to see what is wrong",
                       run);
 }
 
@@ -201,7 +201,8 @@ static enum status find(const char *path, const struct search *how,
     *newest = NULL;
     if (!file_is_dir(path)) {
         error_set(err, ST_NOINPUT, "%s: no such folder", path);
-        return error_hint(err, ST_NOINPUT, "name a run directory, or a checkpoint below its checkpoints/");
+        return error_hint(err, ST_NOINPUT, "name a run directory, or a checkpoint in its "
+                                           "checkpoints/ folder");
     }
     if (ckpt_is(path)) {
         *named = mem_strdup(path);
@@ -261,7 +262,7 @@ static enum status remove_checkpoint(const char *dir, const char *name, struct e
     if (n < 0 || (size_t)n >= sizeof trash)
         return error_set(err, ST_IO, "%s: the path is too long", dir);
     if (rename(path, trash))
-        return error_set(err, ST_IO, "%s: cannot move it to the trash: %s", path,
+        return error_set(err, ST_IO, "%s: cannot rename it for deletion: %s", path,
                          strerror(errno));
     remove_trash(trash);
     return ST_OK;

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- dense and state, as they are ---- */
+/* ---- dense and state files ---- */
 
-/* Optimisers may differ between tensors: a slot has arrays of some of them. */
+/* Tensors may have different optimizers, so a slot may cover only some tensors. */
 static size_t find_slots(struct ckpt *c, const struct named_array *tensors, size_t n,
                          struct named_array *arrays, struct ckpt_slot *slots)
 {
@@ -19,7 +19,7 @@ static size_t find_slots(struct ckpt *c, const struct named_array *tensors, size
                 ckpt_find_slot(c, slots[k].name, tensors[i].name);
             if (!a) continue;
             *arrays = *a;
-            arrays++->name = tensors[i].name; /* without the slot's */
+            arrays++->name = tensors[i].name; /* without the slot's prefix */
             slots[k].n++;
         }
     }
@@ -59,11 +59,11 @@ struct merging {
     struct ckpt *ckpt;
     const char *temp;
     struct ckpt_table *tables;
-    size_t n_tables, n_files; /* sparse ones */
+    size_t n_tables, n_files; /* n_files counts sparse files only */
     struct ckpt_file_info *files;
 };
 
-/* Of one new file. */
+/* The source of the rows of one new sparse file. */
 struct merged {
     const struct merging *m;
     struct range buckets;

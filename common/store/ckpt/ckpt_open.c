@@ -55,7 +55,8 @@ static enum status check_name(const struct ckpt *c, struct error *err)
     const char *slash = strrchr(c->path, '/');
     if (!ckpt_parse_name(slash ? slash + 1 : c->path, &step) || step == c->m.meta.step)
         return ST_OK;
-    return error_set(err, ST_NOINPUT, "%s: the manifest is of step %" PRIu64, c->path,
+    return error_set(err, ST_NOINPUT, "%s: the folder's name does not match its manifest, which "
+                                      "is for step %" PRIu64, c->path,
                      c->m.meta.step);
 }
 
@@ -113,8 +114,10 @@ static enum status base_path(const struct ckpt *c, char out[CKPT_PATH], struct e
     int n = snprintf(out, CKPT_PATH, "%s/../%s", c->path, base);
     if (n <= 0 || n >= CKPT_PATH) return error_set(err, ST_NOINPUT, "%s: the path is too long", c->path);
     if (file_is_dir(out)) return ST_OK;
-    error_set(err, ST_NOINPUT, "%s: holds the changes since %s, which is not beside it", c->path, base);
-    return error_hint(err, ST_NOINPUT, "put %s beside it; `mtps ckpt merge` makes one checkpoint of both", base);
+    error_set(err, ST_NOINPUT, "%s: this incremental checkpoint needs its base %s, which is not "
+                               "in the same folder", c->path, base);
+    return error_hint(err, ST_NOINPUT, "copy %s into the same folder; `mtps ckpt merge` then "
+                                       "combines both into one checkpoint", base);
 }
 
 static bool same_table(const struct ckpt_table *a, const struct ckpt_table *b)
@@ -130,11 +133,14 @@ static enum status check_base(const struct ckpt *c, const struct ckpt *base, str
 {
     bool same = c->m.n_tables == base->m.n_tables;
     if (strcmp(base->m.sha256, c->m.meta.base_sha256) != 0)
-        return error_set(err, ST_NOINPUT, "%s: is not the checkpoint that %s was made from", base->path,
+        return error_set(err, ST_NOINPUT, "%s: this is not the base checkpoint that %s was made "
+                                          "from", base->path,
                          c->path);
     for (size_t t = 0; same && t < c->m.n_tables; t++) same = same_table(&c->m.tables[t], &base->m.tables[t]);
     return same ? ST_OK
-                : error_set(err, ST_NOINPUT, "%s: has other tables than its base, %s", c->path, base->path);
+                : error_set(err, ST_NOINPUT,
+                            "%s: its tables differ from those of its base checkpoint, %s",
+                            c->path, base->path);
 }
 
 /* Steps fall from base to base, so this ends. */
@@ -325,7 +331,8 @@ static enum status read_dense(struct ckpt *c, struct h5 *f, struct error *err)
     if (st == ST_OK && (c->tensors.n != c->m.n_tensors || c->slots.n > most))
         st = error_set(
             err, ST_NOINPUT,
-            "%s/dense.h5: %zu tensors and %zu slots, the manifest has %zu and up to %zu",
+            "%s/dense.h5: found %zu tensors and %zu optimizer slots, but the manifest lists %zu "
+            "tensors and at most %zu slots",
             c->path, c->tensors.n, c->slots.n, c->m.n_tensors, most);
     if (st == ST_OK) return ST_OK;
     arrays_free(&c->tensors);

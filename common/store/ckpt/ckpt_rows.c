@@ -53,7 +53,8 @@ static enum status open_column(struct ckpt_reader *r, const struct ckpt_column *
     size_t rows = h5_data_rows(r->columns[i]), cols = h5_data_cols(r->columns[i]);
     if (rows != r->rows || cols != c->cols)
         return error_set(err, ST_NOINPUT,
-                         "%s: dataset %s: shape [%zu, %zu], the manifest says [%zu, %zu]",
+                         "%s: dataset %s: the shape is [%zu, %zu], but the manifest says [%zu, "
+                         "%zu]",
                          r->path, c->name, rows, cols, r->rows, c->cols);
     r->buffers[i] = mem_array(r->chunk * (c->cols ? c->cols : 1), dtype_bytes(c->type));
     return r->buffers[i] ? ST_OK
@@ -123,8 +124,8 @@ static enum status read_chunk(struct ckpt_reader *r, struct ckpt_rows *rows, str
     size_t wrong = ckpt_order_check(&r->order, keys, n);
     if (wrong < n)
         return error_set(err, ST_NOINPUT,
-                         "%s: table %s: row %zu: key %016" PRIx64
-                         " is out of order, twice there, or of another server's bucket",
+                         "%s: table %s: row %zu: key %016" PRIx64 " is out of order, is a "
+                         "duplicate, or belongs to another server",
                          r->path, table_of(r)->name, r->at + wrong, keys[wrong]);
     while (n && partition_bucket(keys[n - 1]) >= r->buckets.end) n--;
     for (size_t i = 1; i < r->n_columns && n; i++)

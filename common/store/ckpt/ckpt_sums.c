@@ -1,5 +1,5 @@
-/* Checking rows while they are loaded. A file's digest is a sum over its rows, so threads and
- * servers add up what they read, in any order. */
+/* Verifies rows while they are loaded. A file's digest is a sum over its rows, so
+ * threads and servers can add up what they read in any order. */
 #include "common/store/ckpt/ckpt_internal.h"
 
 size_t ckpt_n_sums(const struct ckpt *c)
@@ -25,7 +25,7 @@ enum status ckpt_sum_rows(struct ckpt *c, struct digest *sums, struct error *err
     return ST_OK;
 }
 
-/* ---- rows that nobody has asked for: a file's digest covers all its tables ---- */
+/* ---- unread rows, which a file's digest covers too ---- */
 
 struct rest {
     struct ckpt *link;
@@ -64,7 +64,7 @@ static enum status read_gaps(const struct rest *rest, struct ckpt_span s,
     return ST_OK;
 }
 
-/* Item: file times number of tables, and table. */
+/* The item is file * n_tables + table. */
 static enum status sum_table(void *arg, size_t item, struct error *err)
 {
     const struct rest *rest = arg;
@@ -110,7 +110,7 @@ enum status ckpt_check_sums(struct ckpt *c, const struct digest *sums, struct er
     return ST_OK;
 }
 
-/* A file of which no row was read is hashed, which is faster, and needs no sum then. */
+/* If no row of a file was read, its SHA-256 is checked instead, which is faster. */
 static enum status hash_unread(void *arg, size_t file, struct error *err)
 {
     struct manifest_file *f = &ckpt_manifest(arg)->files[file];
@@ -166,7 +166,7 @@ enum status ckpt_use(const char *path, void (*warn)(void *, const char *),
     struct ckpt *valid;
     TRY(ckpt_resolve_to_load(path, warn, NULL, &first, err));
     enum status st = use_summed(first, use, arg, err);
-    /* Wrong rows may make use() fail in many ways before they are checked. */
+    /* Damaged rows can make use() fail in any way before their digest is checked. */
     bool damaged = st != ST_OK && st != ST_USAGE && ckpt_is_damaged(first);
     mem_free(first);
     if (!damaged) return st;

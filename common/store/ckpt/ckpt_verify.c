@@ -20,7 +20,7 @@ static enum status check_values(const struct row_check *k, const float *v, size_
     size_t at = ckpt_find_nonfinite(v, rows * width);
     if (at == rows * width) return ST_OK;
     return error_set(err, ST_NOINPUT,
-                     "%s: table %s: %s of row %zu: infinite or not a number", k->file,
+                     "%s: table %s: %s of row %zu: a value is infinite or not a number", k->file,
                      k->table->name, what, (size_t)k->rows + at / width);
 }
 
@@ -42,7 +42,7 @@ static enum status check_digest(const struct manifest_file *f, const struct dige
 {
     if (digest_equal(found, &f->info.digest)) return ST_OK;
     return error_set(err, ST_NOINPUT,
-                     "%s: its contents do not have the digest in the manifest",
+                     "%s: the digest of its contents does not match the manifest",
                      f->info.name);
 }
 
@@ -112,7 +112,8 @@ static enum status check_contents(struct ckpt *c, size_t file, struct error *err
     enum status closed = h5_close(f, st == ST_OK ? err : NULL);
     if (st != ST_OK || closed != ST_OK) return st != ST_OK ? st : closed;
     if (found == expected) return ST_OK;
-    return error_set(err, ST_NOINPUT, "%s: %zu datasets, the manifest's tables make %zu",
+    return error_set(err, ST_NOINPUT, "%s: found %zu datasets, but the tables in the manifest "
+                                      "need %zu",
                      path, found, expected);
 }
 
@@ -141,7 +142,7 @@ static enum status add_tensor(struct digest *sum, const char *group,
         a->type != DTYPE_F32)
         return error_set(err, ST_NOINPUT, "dense.h5: %s: not a tensor of f32", a->name);
     if (ckpt_find_nonfinite(a->data, n) < n)
-        return error_set(err, ST_NOINPUT, "dense.h5: %s: infinite or not a number", name);
+        return error_set(err, ST_NOINPUT, "dense.h5: %s: a value is infinite or not a number", name);
     digest_tensor(sum, name, a->rows, a->cols, a->data, 0);
     return ST_OK;
 }
@@ -175,7 +176,7 @@ static enum status check_dense(struct ckpt *c, struct error *err)
         if (strcmp(said->name, tensors[i].name) || said->rows != tensors[i].rows ||
             said->cols != tensors[i].cols)
             return error_set(err, ST_NOINPUT,
-                             "dense.h5: tensor %s: not as the manifest says",
+                             "dense.h5: tensor %s: its name or shape does not match the manifest",
                              tensors[i].name);
         TRY(add_tensor(&sum, "tensor", &tensors[i], err));
         TRY(check_slots(c, &tensors[i], &sum, err));
@@ -197,7 +198,8 @@ static enum status check_merged(void *arg, size_t table, struct error *err)
     ckpt_walk_close(w);
     if (st != ST_OK || n == said) return st;
     return error_set(err, ST_NOINPUT,
-                     "%s: table %s: %" PRIu64 " rows with those of its base, the manifest says %" PRIu64,
+                     "%s: table %s: found %" PRIu64 " rows, including those of the base "
+                     "checkpoints, but the manifest says %" PRIu64,
                      ckpt_path(c), ckpt_table(c, table)->name, n, said);
 }
 

@@ -1,18 +1,19 @@
-/* Rows of a whole checkpoint: its own and those of its bases, as one sorted table. Of each key the
- * newest word counts: a row, or that it was removed. */
+/* Merges the rows of a checkpoint and of its bases into one sorted table. For each key
+ * the newest entry wins, which is either a row or its removal. */
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include <string.h>
 
-/* Of each list at a time: there may be many, and fresh memory takes longer than more calls. */
+/* Rows read from each stream at a time. There may be many streams, and touching fresh
+ * memory costs more than additional calls. */
 enum { MERGED_ROWS = 4096 };
 
-/* One sorted list of keys: rows of a checkpoint, or what it removed. */
+/* One sorted list of keys: the rows of one checkpoint, or the keys that it removed. */
 struct stream {
     struct ckpt_reader *reader;
     struct ckpt_rows rows;
     size_t at;
-    size_t bucket; /* of the key at hand; N_BUCKETS at the end */
+    size_t bucket; /* of the current key; N_BUCKETS at the end */
     uint64_t key;
     bool removes;
 };
@@ -20,11 +21,11 @@ struct stream {
 struct ckpt_walk {
     const struct ckpt_table *table;
     enum ckpt_part part;
-    bool removed;             /* the keys that are gone are asked for */
-    const struct ckpt *since; /* bases from this one on are left out; NULL: none */
+    bool removed;             /* yield the removed keys instead of the rows */
+    const struct ckpt *since; /* this base and older ones are skipped; NULL: none */
     struct stream *streams;   /* the newest first */
     size_t n;
-    /* what is handed over */
+    /* The merged rows that ckpt_walk_next() returns. */
     uint64_t *keys, *last_step, *count;
     float *weights, *slots[2];
 };
@@ -42,7 +43,7 @@ static enum status take_key(struct stream *s, struct error *err)
     return ST_OK;
 }
 
-/* One list alone is handed over as it is read. */
+/* A single stream needs no merging, so its rows are passed through. */
 static bool is_plain(const struct ckpt_walk *w)
 {
     return w->n == 1 && !w->removed;
@@ -91,7 +92,7 @@ static enum status open_streams(struct ckpt_walk *w, struct ckpt *c, size_t tabl
 static enum status make_buffers(struct ckpt_walk *w, struct error *err)
 {
     const struct ckpt_table *t = w->table;
-    if (is_plain(w)) return ST_OK; /* the reader's own are handed over */
+    if (is_plain(w)) return ST_OK; /* the reader's buffers are used */
     bool all = (w->keys = mem_array(MERGED_ROWS, sizeof *w->keys)) != NULL;
     if (w->part != CKPT_KEYS) {
         all = all && (w->last_step = mem_array(MERGED_ROWS, sizeof *w->last_step));
@@ -108,7 +109,7 @@ static enum status make_buffers(struct ckpt_walk *w, struct error *err)
                            MERGED_ROWS * ckpt_row_floats(t) * sizeof(float));
 }
 
-/* Takes over w. */
+/* Takes ownership of w, which is NULL if its allocation failed. */
 static enum status open_walk(struct ckpt_walk *w, struct ckpt *c, size_t table,
                              struct range buckets, struct ckpt_walk **out,
                              struct error *err)
@@ -186,7 +187,7 @@ static void copy_row(const struct ckpt_walk *w, const struct stream *s, size_t t
     }
 }
 
-/* Of the least key the newest stream that has it; NULL at the end. */
+/* The newest stream that has the smallest key; NULL at the end. */
 static struct stream *find_least(const struct ckpt_walk *w)
 {
     struct stream *least = &w->streams[0];

@@ -168,7 +168,7 @@ enum status manifest_print(const struct manifest *m, char **out, size_t *bytes,
     if (!body)
         return error_set(
             err, ST_INTERNAL,
-            "%s: cannot be printed (a text that is not UTF-8, or out of memory)",
+            "%s: cannot be written as JSON (a string is not valid UTF-8, or memory ran out)",
             MANIFEST_NAME);
     size_t n = strlen(body) - 2; /* without the final line break and brace */
     char hex[SHA256_HEX];
@@ -199,7 +199,7 @@ static enum status bad(const struct reader *r, const char *what)
 
 static enum status bad_field(const struct reader *r, const char *key)
 {
-    return error_set(r->err, ST_NOINPUT, "%s: field \"%s\" is missing or of another kind",
+    return error_set(r->err, ST_NOINPUT, "%s: field \"%s\" is missing or has the wrong type",
                      r->path, key);
 }
 
@@ -326,7 +326,8 @@ static enum status read_file_rows(const struct reader *r, const json_t *o,
     if (r->m->meta.base) TRY(get_counts(r, o, "table_removed", &f->removed));
     for (size_t t = 0; t < r->m->n_tables; t++) sum += f->rows[t];
     return sum == f->info.rows ? ST_OK
-                               : bad(r, "a file's rows are not the sum over its tables");
+                               : bad(r, "a file's row count is not the sum of the row counts of "
+                                        "its tables");
 }
 
 static enum status read_file(const struct reader *r, const json_t *o,
@@ -436,7 +437,7 @@ static enum status read_meta(const struct reader *r, const json_t *root)
     meta->seed = strtoull(seed, &end, 10);
     if (*seed < '0' || *seed > '9' || *end) return bad_field(r, "seed");
     bytes_sha256(meta->config, strlen(meta->config), hash);
-    return strcmp(hash, config_hash) ? bad(r, "the config does not have its SHA-256")
+    return strcmp(hash, config_hash) ? bad(r, "the stored configuration does not match its SHA-256")
                                      : ST_OK;
 }
 
@@ -446,9 +447,10 @@ static enum status expect_number(const struct reader *r, const json_t *root,
     uint64_t v = 0;
     TRY(get_number(r, root, key, &v));
     if (v == expected) return ST_OK;
-    error_set(r->err, ST_NOINPUT, "%s: %s is %" PRIu64 ", this program reads %" PRIu64,
+    error_set(r->err, ST_NOINPUT, "%s: %s is %" PRIu64 ", but this version of mtps reads only "
+                                  "%" PRIu64,
               r->path, key, v, expected);
-    return error_hint(r->err, ST_NOINPUT, "use the version of the program that wrote it");
+    return error_hint(r->err, ST_NOINPUT, "use the version of mtps that wrote this checkpoint");
 }
 
 /* The version, and the base of an incremental checkpoint: an older one in the same folder. */
@@ -465,7 +467,7 @@ static enum status read_version(const struct reader *r, const json_t *root)
     TRY(get_number(r, root, "step", &meta->step));
     return ckpt_parse_name(meta->base, &step) && step < meta->step
                ? ST_OK
-               : bad(r, "its base is no older checkpoint");
+               : bad(r, "the base that it names is not an older checkpoint");
 }
 
 static enum status check_sums(const struct reader *r)
@@ -474,12 +476,12 @@ static enum status check_sums(const struct reader *r)
     struct digest sum;
     manifest_sum_digest(m, &sum);
     if (!digest_equal(&sum, &m->digest))
-        return bad(r, "the digest is not the sum over the files");
+        return bad(r, "the checkpoint's digest is not the sum of the digests of its files");
     for (size_t t = 0; t < m->n_tables && !m->meta.base; t++) {
         uint64_t rows = 0;
         for (size_t i = 0; i < m->n_sparse; i++) rows += m->files[i].rows[t];
         if (rows != m->table_rows[t])
-            return bad(r, "a table's rows are not the sum over the files");
+            return bad(r, "a table's row count is not the sum of its row counts in the files");
     }
     return ST_OK;
 }
@@ -488,7 +490,7 @@ static enum status read_all(const struct reader *r, const json_t *root)
 {
     const char *format = json_string_value(json_object_get(root, "format"));
     if (!format || strcmp(format, FORMAT_NAME))
-        return bad(r, "not a manifest of a checkpoint");
+        return bad(r, "not a checkpoint manifest");
     TRY(read_version(r, root));
     TRY(expect_number(r, root, "hash_version", HASH_VERSION));
     TRY(expect_number(r, root, "partition_version", PARTITION_VERSION));
@@ -507,13 +509,13 @@ static enum status check_hash(const char *path, const char *data, size_t bytes,
 {
     char tail[TAIL_BYTES + 1];
     if (bytes < TAIL_BYTES)
-        return error_set(err, ST_NOINPUT, "%s: not complete (%zu bytes)", path, bytes);
+        return error_set(err, ST_NOINPUT, "%s: the file is truncated (%zu bytes)", path, bytes);
     bytes_sha256(data, bytes - TAIL_BYTES, hex);
     snprintf(tail, sizeof tail, "%s%s%s", TAIL_BEFORE, hex, TAIL_AFTER);
     if (memcmp(tail, data + bytes - TAIL_BYTES, TAIL_BYTES))
         return error_set(
             err, ST_NOINPUT,
-            "%s: changed after it was written (its own SHA-256 does not hold)", path);
+            "%s: changed after it was written (the SHA-256 in its last line does not match)", path);
     return ST_OK;
 }
 
@@ -559,7 +561,8 @@ enum status manifest_check_file(const char *folder, struct manifest_file *f, boo
     TRY(file_size(path, &bytes, err));
     if (bytes != f->info.bytes)
         return error_set(err, ST_NOINPUT,
-                         "%s: %" PRIu64 " bytes, the manifest says %" PRIu64, path, bytes,
+                         "%s: the file has %" PRIu64 " bytes, but the manifest says %" PRIu64,
+                         path, bytes,
                          f->info.bytes);
     if (!hashes || f->hashed) return ST_OK;
     struct stat before;

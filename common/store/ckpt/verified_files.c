@@ -6,8 +6,8 @@
 #include <time.h>
 
 enum {
-    PLACES = 1024, /* the newest files */
-    SETTLED_S = 2  /* a file changed later than this may change again without new times */
+    PLACES = 1024, /* the oldest entry is overwritten */
+    SETTLED_S = 2  /* a more recent file could change again within one timestamp */
 };
 
 struct known {

@@ -2,15 +2,16 @@
 
 #include <string.h>
 
-/* A lane's second sum fits 32 bits for so many rounds. */
+/* A lane's second sum fits into 32 bits for this many rounds. */
 enum { LANES = 16, ROUNDS = 256, WORDS = LANES * ROUNDS, MODULUS = 65535 };
 
-/* Of little-endian words. HDF5 adds big-endian ones, which swaps the bytes of each sum. */
+/* Sums of little-endian words. HDF5 adds big-endian words, which only swaps the bytes
+ * of each sum. */
 struct sums {
     uint64_t first, second;
 };
 
-/* One's complement: 0 only for 0. */
+/* One's complement reduction: only a sum of 0 gives 0. */
 static uint64_t reduce(uint64_t sum)
 {
     return sum ? (sum - 1) % MODULUS + 1 : 0;

@@ -1,5 +1,6 @@
-/* Fletcher32 as HDF5 stores it behind a chunk. The library computes it one word at a time,
- * under its lock; this one uses vector instructions. Internal to common/store. */
+/* The Fletcher32 checksum that HDF5 stores after a chunk. The library computes it one
+ * word at a time, under its global lock; this version is vectorised. Internal to
+ * common/store. */
 #ifndef MTPS_STORE_H5_FLETCHER_H
 #define MTPS_STORE_H5_FLETCHER_H
 

@@ -243,7 +243,7 @@ static herr_t check_link(hid_t group, const char *name, const H5L_info_t *info, 
     if ((object.type != H5O_TYPE_GROUP && object.type != H5O_TYPE_DATASET) ||
         object.rc != 1) {
         c->st = fail(c->file, ST_NOINPUT, c->err,
-                     "\"%s\" is not a plain group or dataset with one name", name);
+                     "\"%s\" is not a plain group or dataset with exactly one link", name);
         return -1;
     }
     if (object.type == H5O_TYPE_DATASET && !h5_names_add(&c->file->names, "", name)) {
@@ -363,7 +363,7 @@ static enum status make_group(struct h5 *f, const char *name, struct error *err)
     hid_t group = H5Gcreate2(f->id, name, H5P_DEFAULT, creation, H5P_DEFAULT);
     done_with(creation);
     if (group < 0 || H5Gclose(group) < 0)
-        return fail(f, ST_IO, err, "cannot make group %s", name);
+        return fail(f, ST_IO, err, "cannot create group %s", name);
     return ST_OK;
 }
 
@@ -554,12 +554,13 @@ static enum status check_storage(struct h5_data *d, const hsize_t *size, int ran
     H5Pclose(creation);
     if (expected == 0 && !empty)
         return fail(d->file, ST_NOINPUT, err,
-                    "dataset %s: neither plain chunked (with Fletcher32) nor contiguous",
+                    "dataset %s: unsupported storage layout; expected contiguous, or chunked with "
+                    "only the Fletcher32 filter",
                     d->name);
     uint64_t stored = H5Dget_storage_size(d->id);
     if (!empty && (stored != expected || stored > d->file->bytes))
         return fail(d->file, ST_NOINPUT, err,
-                    "dataset %s: its extents need %llu bytes, the file stores %llu",
+                    "dataset %s: its shape needs %llu bytes, but the file stores %llu",
                     d->name, (unsigned long long)expected, (unsigned long long)stored);
     return ST_OK;
 }
@@ -785,7 +786,7 @@ static enum status data_read(struct h5_data *d, size_t first, size_t rows, void 
 {
     if (first > d->rows || rows > d->rows - first)
         return error_set(err, ST_NOINPUT,
-                         "%s: dataset %s: rows %zu to %zu asked for, it has %zu",
+                         "%s: dataset %s: rows %zu to %zu were requested, but it has only %zu",
                          d->file->path, d->name, first, first + rows, d->rows);
     TRY(reserve_chunk(d, rows, err));
     if (rows && transfer(d, first, rows, NULL, out) < 0)
@@ -855,7 +856,7 @@ static enum status attribute_open(struct h5 *f, const char *object, const char *
     if (scalar) return ST_OK;
     H5Tclose(*type);
     H5Aclose(*a);
-    return fail(f, ST_NOINPUT, err, "attribute %s of %s: not one value", name, where);
+    return fail(f, ST_NOINPUT, err, "attribute %s of %s: expected a single value", name, where);
 }
 
 static enum status attribute_read(struct h5 *f, const char *object, const char *name,
@@ -898,7 +899,7 @@ enum status h5_set_text(struct h5 *f, const char *object, const char *name, cons
     hid_t type = H5Tcopy(H5T_C_S1);
     enum status st;
     if (type < 0 || H5Tset_size(type, n) < 0 || H5Tset_cset(type, H5T_CSET_UTF8) < 0)
-        st = fail(f, ST_IO, err, "attribute %s: cannot make its type", name);
+        st = fail(f, ST_IO, err, "attribute %s: cannot create its HDF5 type", name);
     else
         st = attribute_write(f, object, name, type, v, err);
     H5Tclose(type);
@@ -911,7 +912,7 @@ static enum status text_read(hid_t a, hid_t type, const char *name, char **v,
     size_t n = H5Tget_size(type);
     if (H5Tget_class(type) != H5T_STRING || H5Tis_variable_str(type) != 0 || n == 0 ||
         n > TEXT_LIMIT)
-        return fail(f, ST_NOINPUT, err, "attribute %s: not a text of fixed length", name);
+        return fail(f, ST_NOINPUT, err, "attribute %s: not a fixed-length string", name);
     char *text = mem_zeroed(n + 1, 1);
     if (!text) return mem_error(err, name, n + 1);
     if (H5Aread(a, type, text) < 0) {

@@ -133,7 +133,8 @@ enum status h5_read_texts(struct h5 *f, const char *name, const char ***v, size_
     TRY(h5_read(f, bytes_name, DTYPE_U8, &n_bytes, NULL, &bytes, err));
     enum status st = h5_read(f, offsets_name, DTYPE_U64, &n_offsets, NULL, &offsets, err);
     if (st == ST_OK && !texts_ok(bytes, n_bytes, offsets, n_offsets))
-        st = error_set(err, ST_NOINPUT, "dataset %s: offsets do not fit the bytes", name);
+        st = error_set(err, ST_NOINPUT, "dataset %s: the string offsets do not match the stored "
+                                        "bytes", name);
     if (st == ST_OK) {
         const char **list = texts_build(bytes, offsets, n_offsets - 1);
         if (list) {

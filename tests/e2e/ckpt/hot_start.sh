@@ -142,7 +142,7 @@ cp -r runs/half 'odd ${name} "1"'
 expect_exit 0 "any name of a folder will do" plan $(shape ple) --from 'odd ${name} "1"'
 expect_error 66 'runs/nothing' "no checkpoint" plan --from runs/nothing
 expect_error 64 'no hot_start' "no source" plan
-expect_error 64 'give a command' "no command" "$MTPS" hotstart
+expect_error 64 'hotstart: no subcommand is given' "no command" "$MTPS" hotstart
 expect_error 78 'matches nothing' "a plan refuses what a training refuses" plan --from runs/mmoe --set 'hot_start.exclude=[x]'
 
 # ---- the same bits in any layout, also after more steps
@@ -246,7 +246,7 @@ rewrite() { # sed expression over the manifest, with its hash put right
     printf '%s,\n  "sha256": "%s"\n}\n' "$(cat body)" "$(sha256sum <body | cut -d' ' -f1)" >"$foreign/MANIFEST.json"
 }
 rewrite 's/"format": "mtps-checkpoint"/"format": "other"/'
-bad 66 'not a manifest' "one of something else" --set "hot_start.from=$foreign"
+bad 66 'not a checkpoint manifest' "one of something else" --set "hot_start.from=$foreign"
 rewrite 's/"format": "other"/"format": "mtps-checkpoint"/; s/"version": 1,/"version": 9,/'
 bad 66 'version' "one of another format version" --set "hot_start.from=$foreign"
 rewrite 's/"version": 9,/"version": 1,/; s/"hash_version": 1,/"hash_version": 7,/'

@@ -34,9 +34,9 @@ expect_exit 0 "merge makes a full checkpoint" "$MTPS" ckpt merge "$last" -o runs
 check "which needs no other" bash -c "! grep -q '\"base\"' $(of_step runs/merged 20)/MANIFEST.json"
 same "with the same digest" "$(digest "$last")" "$(digest runs/merged)"
 expect_exit 0 "and is valid" "$MTPS" ckpt verify runs/merged
-expect_error 73 'holds checkpoints already' "it replaces none" "$MTPS" ckpt merge "$last" -o runs/merged
+expect_error 73 'already contains checkpoints' "it replaces none" "$MTPS" ckpt merge "$last" -o runs/merged
 expect_exit 0 "diff of the two" "$MTPS" ckpt diff "$last" runs/merged
-check "finds nothing" grep -q 'no row and no tensor differs' "$out"
+check "finds nothing" grep -q 'all embedding rows and dense tensors are equal' "$out"
 expect_exit 0 "diff of two steps" "$MTPS" ckpt diff "$(of_step runs/chain 4)" "$last" --json
 cp "$out" diff.json
 rows_of() { "$MTPS" ckpt dump --table user "$1" | tail -n +2 | sort; }
@@ -92,7 +92,7 @@ expect_exit 75 "a run that keeps two" "$MTPS" train "${chain[@]}" --set checkpoi
 expect_exit 0 "has the base of both, too" "$MTPS" ckpt verify runs/two
 same "(four folders)" 4 "$(find runs/two/checkpoints -maxdepth 1 -name 'step-*' | wc -l)"
 mv "$(of_step runs/two 4)" away
-expect_error 66 'step-000000000004, which is not beside it' "without the base it is refused" \
+expect_error 66 'step-000000000004, which is not in the same folder' "without the base it is refused" \
     "$MTPS" ckpt digest "$(of_step runs/two 14)"
 expect_error 66 'none of .* checkpoints is usable' "and no run starts afresh over it" \
     "$MTPS" train "${chain[@]}" --run-dir runs/two

@@ -13,7 +13,7 @@ expect_error 64 'cell mmo: ' "and values that it takes" compare --vary model.typ
 expect_error 64 'same seeds' "the seed is not varied" compare --vary seed=1,2
 expect_error 64 'range is for random' "a range needs --random" compare --vary train.batch_size=64..256
 expect_error 64 'nothing is varied' "--random needs something to draw" compare --random 3
-expect_error 64 'folder of its own' "run_dir is not the comparison's folder" compare --run-dir runs/x
+expect_error 64 'gets its own folder' "run_dir is not the comparison's folder" compare --run-dir runs/x
 expect_error 64 'data.valid is not given' "--on valid needs validation rows" compare --on valid
 expect_error 64 'mpirun' "mpirun does not start it" env OMPI_COMM_WORLD_RANK=0 OMPI_COMM_WORLD_SIZE=2 \
     "$MTPS" compare -c small.yaml

@@ -14,7 +14,7 @@ expect_exit 0 "a delta without a change" "$MTPS" export --ckpt runs/small -o b -
 same "has no row" 0 "$(json rows <"$out")"
 check "and is smaller" test "$(json bytes <"$out")" -lt "$full"
 expect_exit 0 "scores" "$MTPS" verify-export --ckpt runs/small --bundle b/2
-same "have the same bits" 3 "$(grep -c 'same bits' "$out")"
+same "have the same bits" 3 "$(grep -c 'bit-identical' "$out")"
 
 # A few steps more touch some of the rows.
 "$MTPS" train -c small.yaml --set train.batch_size=16 --set train.max_steps=40 --set "data.train.where=user == \"u7\" or user == \"u8\"" \
@@ -24,8 +24,8 @@ cp "$out" delta.json
 check "has some rows" test "$(json rows <delta.json)" -gt 0
 check "but not all" test "$(json rows <delta.json)" -lt "$all"
 expect_exit 0 "scores" "$MTPS" verify-export --ckpt runs/next --bundle b/3
-same "have the bits of the next model" 3 "$(grep -c 'same bits' "$out")"
-check "but are not compared with ONNX, which has no base" grep -q "^ONNX Runtime is not compared: a delta cannot" "$out"
+same "have the bits of the next model" 3 "$(grep -c 'bit-identical' "$out")"
+check "but are not compared with ONNX, which has no base" grep -q "^ONNX Runtime was not checked: a delta cannot" "$out"
 check "its card names the base" grep -q 'version 1 (id' b/3/MODEL_CARD.md
 
 # Each from the one before. Of a few steps more the rows are fewer than since the complete version.
@@ -36,10 +36,10 @@ since_first=$(json rows <"$out")
 expect_exit 0 "a delta of a delta" "$MTPS" export --ckpt runs/third -o b --version 6 --delta-from b/3 --json
 check "has fewer rows" test "$(json rows <"$out")" -lt "$since_first"
 expect_exit 0 "scores" "$MTPS" verify-export --ckpt runs/third --bundle b/6
-same "have the bits of that model" 3 "$(grep -c 'same bits' "$out")"
+same "have the bits of that model" 3 "$(grep -c 'bit-identical' "$out")"
 expect_exit 0 "one that goes back takes rows away again" "$MTPS" export --ckpt runs/small -o b --version 7 --delta-from b/6
 expect_exit 0 "scores" "$MTPS" verify-export --ckpt runs/small --bundle b/7
-same "have the bits of the first" 3 "$(grep -c 'same bits' "$out")"
+same "have the bits of the first" 3 "$(grep -c 'bit-identical' "$out")"
 last=7
 for number in {50..64}; do
     "$MTPS" export --ckpt runs/small -o b --version "$number" --delta-from "b/$last" >/dev/null 2>"$err" || break

@@ -14,7 +14,7 @@ check "the folder holds what it says" bash -c "cd bundles/$step && sha256sum -c 
 same "and nothing else" "MODEL_CARD.md SHA256SUMS model.mtps" "$(ls "bundles/$step" | xargs)"
 same "the file has the size it says" "$(json bytes <"$out")" "$(stat -c %s "bundles/$step/model.mtps")"
 expect_error 66 'checkpoint' "a bundle in a checkpoint's place" "$MTPS" predict bundles eval.csv
-check "the hint says what to write" grep -q 'hint: it is a bundle: mtps predict --bundle bundles' "$err"
+check "the hint says what to write" grep -q 'hint: this is a bundle, .*mtps predict --bundle bundles' "$err"
 for word in '`tags`: list of ids' '`user`: id' '`price`: number' 'play >= length' mmoe 'bit for bit' '(32 updates), 1 epochs' \
     '| data.train | `train.csv` |' '| rows of one pass | 4000 |' 'dates of these rows | not known' 'On data.eval: `eval.csv`'; do
     check "the model card says $word" grep -qF -e "$word" "bundles/$step/MODEL_CARD.md"
@@ -299,7 +299,7 @@ done <<'TEXT'
 66|export --ckpt nowhere -o b/none
 73|export --ckpt runs/small -o eval.csv
 TEXT
-expect_error 78 'does not fit' "a changed model" "$MTPS" predict --bundle bundles --set model.experts.count=5 -o x.csv
+expect_error 78 'does not match the configuration' "a changed model" "$MTPS" predict --bundle bundles --set model.experts.count=5 -o x.csv
 expect_error 73 'would overwrite the input' "the bundle itself as output" \
     "$MTPS" predict --bundle "bundles/$step/model.mtps" -o "bundles/$step/model.mtps"
 cut -d, -f2 eval.csv >lacks.csv

@@ -7,7 +7,7 @@ users=$(cut -d, -f2 train.csv | tail -n +2 | sort -u | wc -l)
 expect_exit 0 "plan" "$MTPS" plan -c small.yaml --hosts 2 --cores 4
 check "counts the rows of each table" grep -qE "^user +8 +$users " "$out"
 check "names checkpoint, step and memory" grep -q '^a checkpoint .*measured in' "$out"
-check "finds that a batch is too small for the cores" grep -q 'advice .*4 of 8 cores have work' "$out"
+check "finds that a batch is too small for the cores" grep -q 'advice .*4 of 8 cores would be used' "$out"
 expect_exit 0 "plan as JSON, with servers of the configuration" "$MTPS" plan -c small.yaml --hosts 2 --set cluster.servers=3 --json
 check "has the same rows" grep -qE "\"name\":\"user\",\"dim\":8,\"rows\":$users," "$out"
 check "and that layout" grep -q '"servers":3,"workers":2,' "$out"
@@ -46,5 +46,5 @@ expect_exit 0 "top of a message with control characters" "$MTPS" top odd
 check "shows them as text" grep -qF '?[2Jgone' "$out"
 echo '{"state": ' >odd/status.json
 expect_error 65 'odd/status.json:[0-9]*: damaged' "a state that was cut" "$MTPS" top odd
-expect_error 66 'no run is there' "top of another folder" "$MTPS" top .
+expect_error 66 'not a run directory' "top of another folder" "$MTPS" top .
 finish

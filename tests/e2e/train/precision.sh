@@ -8,7 +8,7 @@ bf16=("${common[@]}" --set train.precision=bf16)
 
 expect_exit 0 "a run in f32" "$MTPS" train "${common[@]}" --run-dir runs/f32
 expect_exit 0 "a run on bf16" "$MTPS" train "${bf16[@]}" --run-dir runs/bf16 --set cluster.threads=1
-check "the log names the instructions" grep -qE 'products on bf16  (amx|avx512_bf16|avx2|plain)' "$err"
+check "the log names the instructions" grep -qE 'bf16 matrix products use (amx|avx512_bf16|avx2|plain)' "$err"
 want=$(digest runs/bf16)
 check "its model is another one" test "$want" != "$(digest runs/f32)"
 expect_exit 0 "bf16 on 2 servers and 2 workers" ranks 4 "$MTPS" train "${bf16[@]}" --servers 2 --run-dir runs/ranks
@@ -21,13 +21,13 @@ check "has the same operands, in other sums" test "$(digest runs/gather)" != "$(
 
 expect_exit 0 "20 steps in f32" "$MTPS" train "${common[@]}" --run-dir runs/parts --set train.max_steps=20
 expect_exit 0 "and the rest on bf16" "$MTPS" train "${bf16[@]}" --run-dir runs/parts --resume require
-check "which the log says" grep -q 'train.precision is bf16 from here on' "$err"
-check "and keeps" grep -qr 'train.precision is bf16 from here on' runs/parts/logs
+check "which the log says" grep -q 'training continues with train.precision bf16' "$err"
+check "and keeps" grep -qr 'training continues with train.precision bf16' runs/parts/logs
 expect_exit 0 "a bundle of it" "$MTPS" export --ckpt runs/parts -o bundle
 for case in f32:0 bf16:1; do
     expect_exit 0 "scored in ${case%:*}" "$MTPS" verify-export --ckpt runs/parts --bundle bundle \
         --set data.eval=train.csv --precision "${case%:*}"
-    same "names the instructions if it uses them" "${case#*:}" "$(grep -c 'products on bf16' "$err")"
+    same "names the instructions if it uses them" "${case#*:}" "$(grep -c 'bf16 matrix products use' "$err")"
 done
 expect_exit 0 "a hot start from it in f32" "$MTPS" train "${common[@]}" --run-dir runs/hot --set hot_start.from=runs/parts
 expect_exit 0 "compare has both side by side" "$MTPS" compare -c small.yaml --vary train.precision=f32,bf16 \

@@ -18,7 +18,7 @@ expect_exit 0 "eval of a file" "$MTPS" eval runs/small some.csv --json
 same "is of its rows alone" 201 "$(json rows <"$out")"
 expect_exit 0 "whatever data.eval leaves out" "$MTPS" eval runs/small eval.csv --json --set 'data.eval.where=day == 11'
 same "each row of it counts" "$(json auc <train.json)" "$(json auc <"$out")"
-expect_error 64 'on goes without files' "a file and other rows" "$MTPS" eval runs/small some.csv --on valid
+expect_error 64 'on cannot be combined with data files' "a file and other rows" "$MTPS" eval runs/small some.csv --on valid
 expect_error 66 'nowhere.csv' "a file that is not there" "$MTPS" eval runs/small nowhere.csv
 expect_exit 0 "eval by the value of an expression" "$MTPS" eval --ckpt runs/small --by day --json
 for day in 11 12 13; do check "has day $day" grep -q "\"$day\"" "$out"; done

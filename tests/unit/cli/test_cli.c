@@ -134,13 +134,13 @@ static void usage_errors_are_one_line(void **state)
     refused(WORDS("--sett", "x"), "mtps test: unrecognized option '--sett'",
             "did you mean '--set'?");
     refused(WORDS("-q", "--epochs", "2"), "mtps test: unrecognized option '--epochs'",
-            "it is a key of the configuration: --set train.epochs=2");
+            "this is a configuration key, not an option; use --set train.epochs=2");
     refused(WORDS("--batch-size=64"), "mtps test: unrecognized option '--batch-size=64'",
-            "it is a key of the configuration: --set train.batch_size=64");
+            "this is a configuration key, not an option; use --set train.batch_size=64");
     refused(WORDS("--train.epochs"), "mtps test: unrecognized option '--train.epochs'",
-            "it is a key of the configuration: --set train.epochs=VALUE");
+            "this is a configuration key, not an option; use --set train.epochs=VALUE");
     refused(WORDS("--learning-rate=0.1"), "mtps test: unrecognized option '--learning-rate=0.1'",
-            "keys of the configuration are set with --set KEY=0.1: KEY is 'train.optimizer.adam.lr', "
+            "set a configuration key with --set KEY=0.1, where KEY is 'train.optimizer.adam.lr', "
             "'tables.default.optimizer.adagrad.lr' or 'model.wide.optimizer.ftrl.lr'");
     refused(WORDS("--zebra"), "mtps test: unrecognized option '--zebra'",
             "see 'mtps test --help'");
@@ -223,7 +223,7 @@ static void keys_are_named_where_they_can_be_set(void **state)
     assert_string_equal(err.hint, "see 'mtps test --help'");
     assert_int_equal(cli_parse(&launch, 3, argv, NULL, NULL, &err), ST_USAGE);
     assert_string_equal(err.hint,
-                        "it is a key of the configuration: --set train.epochs=2 behind 'train'");
+                        "this is a configuration key, not an option; use --set train.epochs=2 after 'train'");
 }
 
 static int run_config(const char *const *words)

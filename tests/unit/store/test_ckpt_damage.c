@@ -231,7 +231,7 @@ static void test_folder_of_another_step(void **state)
     snprintf(to, sizeof to, "%s/step-000000000077", f->dir);
     assert_int_equal(rename(f->path, to), 0);
     snprintf(f->path, sizeof f->path, "%.390s", to);
-    expect_refused(f, "the manifest is of step 5");
+    expect_refused(f, "its manifest, which is for step 5");
 }
 
 /* ---- manifests that somebody edited and signed again ---- */
@@ -277,7 +277,7 @@ static void test_other_versions(void **state)
         json_t *before = json_incref(json_object_get(root, keys[i]));
         json_object_set_new(root, keys[i], json_integer(99));
         sign_manifest(f, root);
-        expect_refused(f, "is 99, this program reads");
+        expect_refused(f, "is 99, but this version of mtps reads only");
         root = read_manifest(f);
         json_object_set_new(root, keys[i], before);
         sign_manifest(f, root);

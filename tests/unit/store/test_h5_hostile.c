@@ -149,7 +149,7 @@ static void test_variable_length_texts(void **state)
     struct h5 *h = reopen(f);
     char *out;
     assert_int_equal(h5_get_text(h, "", "note", &out, &f->err), ST_NOINPUT);
-    assert_non_null(strstr(f->err.text, "not a text of fixed length"));
+    assert_non_null(strstr(f->err.text, "not a fixed-length string"));
     assert_int_equal(h5_close(h, &f->err), ST_OK);
 }
 
@@ -179,7 +179,7 @@ static void test_huge_contiguous_extent_without_data(void **state)
     struct fixture *f = *state;
     hsize_t size[2] = {1ull << 40, 16};
     put(f, H5T_IEEE_F32LE, 2, size, H5P_DEFAULT, false);
-    expect_data_refused(f, "its extents need");
+    expect_data_refused(f, "its shape needs");
 }
 
 /* The same with chunks, and with products beyond 64 bits. */
@@ -212,7 +212,7 @@ static void test_missing_chunk(void **state)
     H5Sclose(space);
     H5Dclose(d);
     H5Pclose(creation);
-    expect_data_refused(f, "its extents need 256 bytes, the file stores 64");
+    expect_data_refused(f, "its shape needs 256 bytes, but the file stores 64");
 }
 
 /* Compressed data may be a bomb: refused. */
@@ -225,7 +225,7 @@ static void test_deflate(void **state)
     H5Pset_deflate(creation, 9);
     put(f, H5T_IEEE_F32LE, 1, &size, creation, true);
     H5Pclose(creation);
-    expect_data_refused(f, "neither plain chunked");
+    expect_data_refused(f, "unsupported storage layout");
 }
 
 /* Data kept inside the object header is a layout that we do not write. */
@@ -237,7 +237,7 @@ static void test_compact(void **state)
     H5Pset_layout(creation, H5D_COMPACT);
     put(f, H5T_IEEE_F32LE, 1, &size, creation, true);
     H5Pclose(creation);
-    expect_data_refused(f, "neither plain chunked");
+    expect_data_refused(f, "unsupported storage layout");
 }
 
 /* Data that lives in another file is not read. */
@@ -249,7 +249,7 @@ static void test_external_storage(void **state)
     assert_true(H5Pset_external(creation, "/etc/passwd", 0, 16) >= 0);
     put(f, H5T_IEEE_F32LE, 1, &size, creation, false);
     H5Pclose(creation);
-    expect_data_refused(f, "neither plain chunked");
+    expect_data_refused(f, "unsupported storage layout");
 }
 
 /* Plain contiguous data and chunks without checksum are read. */
@@ -281,7 +281,7 @@ static void test_attribute_arrays(void **state)
     struct h5 *h = reopen(f);
     uint64_t v;
     assert_int_equal(h5_get_u64(h, "", "many", &v, &f->err), ST_NOINPUT);
-    assert_non_null(strstr(f->err.text, "not one value"));
+    assert_non_null(strstr(f->err.text, "expected a single value"));
     assert_int_equal(h5_close(h, &f->err), ST_OK);
 }
 

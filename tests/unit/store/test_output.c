@@ -113,7 +113,7 @@ static void folders_and_dead_links_are_refused(void **state)
     struct stat s;
     expect_refused(f, f->dir.path, "directory");
     assert_int_equal(symlink("nowhere", f->path), 0);
-    expect_refused(f, f->path, "link to nothing");
+    expect_refused(f, f->path, "link whose target does not exist");
     assert_int_equal(lstat(f->path, &s), 0);
     assert_true(S_ISLNK(s.st_mode));
     char below[600];

@@ -1,0 +1,14 @@
+# shellcheck shell=bash disable=SC2154 # out: lib.sh
+# docs/commands.md: the examples get a small data set, and the page must match the help texts.
+before() {
+    mtps data synth funnel --rows 4000 --eval-rows 1000 -o . >"$out"
+    { echo 'name: my' && grep -v '^name:' config.yaml; } >my.yaml
+    cp eval.csv new.csv
+}
+
+after() {
+    local code=0 difference
+    difference=$("$TOP/cli/install/commands_page.sh" "$MTPS" | diff "$TOP/docs/commands.md" -) || code=$?
+    verdict "$code" "docs/commands.md is up to date" \
+        "run: cli/install/commands_page.sh $MTPS >docs/commands.md"$'\n'"$difference"
+}
