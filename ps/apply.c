@@ -290,12 +290,6 @@ void server_join(struct server *s, size_t shard)
     }
 }
 
-const double *server_block_squares(const struct server *s, size_t *n_blocks)
-{
-    *n_blocks = s->n_blocks;
-    return s->squares;
-}
-
 void server_set_norm(struct server *s, double norm)
 {
     if (norm > s->spec.clip_norm) s->clip_scale = (float)(s->spec.clip_norm / norm);
@@ -306,4 +300,34 @@ double server_norm(const struct server *s)
     double sum = 0;
     for (size_t b = 0; b < s->n_blocks; b++) sum += s->squares[b];
     return sqrt(sum);
+}
+
+/* ---- the phases of a step, in one process and on a server rank ---- */
+
+struct shard_phase {
+    struct server *server;
+    void (*run)(struct server *s, size_t shard);
+    size_t n_threads;
+};
+
+static void run_shards(void *arg, size_t thread)
+{
+    const struct shard_phase *p = arg;
+    for (size_t i = thread; i < p->server->spec.n_shards; i += p->n_threads) p->run(p->server, i);
+}
+
+enum status server_update(struct server *s, struct threads *threads,
+                          enum status (*global_norm)(void *arg, double *norm, struct error *err),
+                          void *arg, struct error *err)
+{
+    assert(server_step_ready(s)); /* no float is added before all workers' parts are here */
+    size_t n = threads_size(threads);
+    if (server_clips(s) && s->pushing) {
+        threads_run(threads, run_shards, &(struct shard_phase){s, server_join, n});
+        double norm = server_norm(s);
+        if (global_norm) TRY(global_norm(arg, &norm, err));
+        server_set_norm(s, norm);
+    }
+    threads_run(threads, run_shards, &(struct shard_phase){s, server_apply, n});
+    return ST_OK;
 }

@@ -7,19 +7,9 @@ static enum status port_accept(void *s, size_t worker, const struct wire_step *m
     return server_accept(s, worker, m, err);
 }
 
-static void port_join(void *s, size_t shard)
+static enum status port_update(void *s, struct threads *threads, struct error *err)
 {
-    server_join(s, shard);
-}
-
-static void port_norm(void *s)
-{
-    server_set_norm(s, server_norm(s));
-}
-
-static void port_apply(void *s, size_t shard)
-{
-    server_apply(s, shard);
+    return server_update(s, threads, NULL, NULL, err);
 }
 
 static enum status port_answer(void *s, size_t worker, struct wire_answer *out,
@@ -37,12 +27,8 @@ static enum status port_control(void *s, const struct message *request,
 struct server_port server_port(struct server *s)
 {
     return (struct server_port){.server = s,
-                                .n_shards = s->spec.n_shards,
-                                .clips = server_clips(s),
                                 .accept = port_accept,
-                                .join = port_join,
-                                .norm = port_norm,
-                                .apply = port_apply,
+                                .update = port_update,
                                 .answer = port_answer,
                                 .control = port_control};
 }

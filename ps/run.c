@@ -45,8 +45,8 @@ static int rank_of(const struct run *r, size_t worker)
 
 static enum status send_squares(struct run *r, struct error *err)
 {
-    size_t n;
-    const double *squares = server_block_squares(r->server, &n);
+    size_t n = r->server->n_blocks;
+    const double *squares = r->server->squares;
     wire_begin(&r->squares, WIRE_SQUARES);
     wire_put(&r->squares, r->server->step);
     wire_put(&r->squares, n);
@@ -85,8 +85,9 @@ static size_t blocks_of(const struct run *r, size_t server)
     return (d.end - d.first + DENSE_BLOCK - 1) / DENSE_BLOCK;
 }
 
-static enum status exchange_norm(struct run *r, struct error *err)
+static enum status exchange_norm(void *arg, double *norm, struct error *err)
 {
+    struct run *r = arg;
     const struct server *s = r->server;
     TRY(send_squares(r, err));
     double *at = r->all_squares, sum = 0;
@@ -105,7 +106,7 @@ static enum status exchange_norm(struct run *r, struct error *err)
     /* Servers hold whole blocks, in order: together they are the blocks of the vector. */
     assert((size_t)(at - r->all_squares) == all_blocks(&s->spec));
     for (const double *x = r->all_squares; x < at; x++) sum += *x;
-    server_set_norm(r->server, sqrt(sum));
+    *norm = sqrt(sum);
     return ST_OK;
 }
 
@@ -148,30 +149,11 @@ static enum status answer_all(struct run *r, struct error *err)
     return ST_OK;
 }
 
-static void join_phase(void *arg, size_t thread)
-{
-    const struct run *r = arg;
-    for (size_t i = thread; i < r->server->spec.n_shards; i += threads_size(r->threads))
-        server_join(r->server, i);
-}
-
-static void apply_phase(void *arg, size_t thread)
-{
-    const struct run *r = arg;
-    for (size_t i = thread; i < r->server->spec.n_shards; i += threads_size(r->threads))
-        server_apply(r->server, i);
-}
-
 static enum status do_step(struct run *r, struct error *err)
 {
     struct server *s = r->server;
-    assert(server_step_ready(s)); /* no float is added before all workers' parts are here */
     if (r->requests) s->flags |= r->requests() & WIRE_REQUESTS;
-    if (server_clips(s) && s->pushing) {
-        threads_run(r->threads, join_phase, r);
-        TRY(exchange_norm(r, err));
-    }
-    threads_run(r->threads, apply_phase, r);
+    TRY(server_update(s, r->threads, exchange_norm, r, err));
     return answer_all(r, err);
 }
 

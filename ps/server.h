@@ -7,7 +7,7 @@
  * depends on the number of shards, servers or workers (docs/reasons.md).
  *
  * One step, for all workers w:   server_accept(w, message)  (any order)
- *                                server_apply(shard)        (each shard once)
+ *                                server_update()            (all shards, in parallel)
  *                                server_answer(w)           -> pieces to send back
  */
 #ifndef MTPS_PS_SERVER_H
@@ -71,20 +71,24 @@ enum status server_accept(struct server *s, size_t worker, const struct wire_ste
                           struct error *err) MUST_USE;
 bool server_step_ready(const struct server *s); /* all workers' messages are here */
 
-/* Join the workers' parts up the lane tree, apply the optimiser once per key and
- * per dense float, then copy the rows asked for next. With clip_norm > 0 (and a
- * step that is not skipped), server_join(shard) of all shards and server_set_norm
- * come first. Called once per shard in a step. */
-void server_apply(struct server *s, size_t shard);
+/* Does the step whose messages are all here; the threads share out the shards. With clipping,
+ * global_norm() gives the norm of the dense gradient over all servers, and only its failure is
+ * returned. NULL: this is the only server. */
+enum status server_update(struct server *s, struct threads *threads,
+                          enum status (*global_norm)(void *arg, double *norm, struct error *err),
+                          void *arg, struct error *err) MUST_USE;
 
-/* Clipping by the global norm of the joined dense gradient: sums of squares per
- * dense block of this server, in double, in block order. Valid after
- * server_join(shard) of every shard; the caller exchanges them between servers,
- * adds all blocks up in order and hands over the root of the sum. When clip_norm
- * is 0 join is done inside apply and none of these is called. */
+/* The phases of server_update, for tests that choose the order of shards.
+ *
+ * Apply: join the workers' parts up the lane tree, apply the optimiser once per key and
+ * per dense float, then copy the rows asked for next. Called once per shard in a step. */
+void server_apply(struct server *s, size_t shard);
+/* With clip_norm > 0 (and a step that is not skipped), server_join(shard) of all shards and
+ * server_set_norm come first. Joining leaves sums of squares per dense block, in double; the
+ * norm is the root of the sum of all servers' blocks, in block order. When clip_norm is 0 the
+ * join is done inside apply. */
 bool server_clips(const struct server *s);
 void server_join(struct server *s, size_t shard);
-const double *server_block_squares(const struct server *s, size_t *n_blocks);
 void server_set_norm(struct server *s, double norm);
 /* Of this server's blocks alone: right when there is one server. */
 double server_norm(const struct server *s);

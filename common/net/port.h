@@ -5,18 +5,14 @@
 #ifndef MTPS_NET_PORT_H
 #define MTPS_NET_PORT_H
 
+#include "common/base/threads.h"
 #include "common/net/wire.h"
 
 struct server_port {
     void *server; /* borrowed */
-    size_t n_shards;
-    bool clips; /* clip_norm > 0: join (every shard), norm (once), then apply (every
-                   shard) */
     enum status (*accept)(void *server, size_t worker, const struct wire_step *m,
                           struct error *err);
-    void (*join)(void *server, size_t shard);
-    void (*norm)(void *server);
-    void (*apply)(void *server, size_t shard); /* each shard by one thread, in parallel */
+    enum status (*update)(void *server, struct threads *threads, struct error *err);
     enum status (*answer)(void *server, size_t worker, struct wire_answer *out,
                           struct error *err);
     enum status (*control)(void *server, const struct message *request,

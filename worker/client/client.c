@@ -173,29 +173,14 @@ enum status client_step_begin(struct client *c, const struct wire_step *m,
     return ST_OK;
 }
 
-size_t client_shards(const struct client *c)
+bool client_is_local(const struct client *c)
 {
-    return c->port ? c->port->n_shards : 0;
+    return c->port != NULL;
 }
 
-bool client_clips(const struct client *c)
+enum status client_update(struct client *c, struct threads *threads, struct error *err)
 {
-    return c->port && c->port->clips;
-}
-
-void client_join(struct client *c, size_t shard)
-{
-    c->port->join(c->port->server, shard);
-}
-
-void client_norm(struct client *c)
-{
-    c->port->norm(c->port->server);
-}
-
-void client_apply(struct client *c, size_t shard)
-{
-    c->port->apply(c->port->server, shard);
+    return c->port->update(c->port->server, threads, err);
 }
 
 static enum status receive(struct client *c, struct link *l, uint64_t step, struct error *err)

@@ -2,7 +2,7 @@
  * hidden by work:
  *
  *   client_step_begin   cut the push and the next keys per server, start sending
- *   client_apply        one process only: the server's shards, by computing threads
+ *   client_update       one process only: the server's step, by the computing threads
  *   client_step_end     wait for the answers of all servers
  *
  * With a depth of more than 1 the next steps may begin before that: what they point to is copied,
@@ -14,7 +14,7 @@
  * laid end to end are in the order asked. Where a server sends for all workers of its
  * host (common/net/topology.h), steps go to that one whole.
  *
- * One thread owns a client (client_apply apart). */
+ * One thread owns a client. */
 #ifndef MTPS_WORKER_CLIENT_CLIENT_H
 #define MTPS_WORKER_CLIENT_CLIENT_H
 
@@ -54,15 +54,9 @@ size_t client_n_servers(const struct client *c);
 enum status client_step_begin(struct client *c, const struct wire_step *m,
                               struct error *err) MUST_USE;
 
-/* Local: number of shards (0 when remote: nothing to apply here). Between begin
- * and end call, with a barrier after each line:
- *   if (client_clips(c)) client_join(c, shard) for every shard; client_norm(c) once
- *   client_apply(c, shard) for every shard */
-size_t client_shards(const struct client *c);
-bool client_clips(const struct client *c);
-void client_join(struct client *c, size_t shard);
-void client_norm(struct client *c);
-void client_apply(struct client *c, size_t shard);
+/* Whether the server is in this process. Then client_update comes between begin and end. */
+bool client_is_local(const struct client *c);
+enum status client_update(struct client *c, struct threads *threads, struct error *err) MUST_USE;
 
 /* The answer of the step begun first: flags and dense[P], rows per table in the order asked. Valid
  * until `depth` more steps have begun. ST_PEER when a server is lost, ST_INTERNAL when a joined

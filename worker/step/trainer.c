@@ -261,23 +261,9 @@ static void build_phase(void *arg, UNUSED size_t thread)
 static void build_meanwhile(struct trainer *t)
 {
     atomic_fetch_sub(&t->computing, 1);
-    if (!client_shards(t->spec.client) || t->built >= answers_ahead(t->answers, t->step + 2))
+    if (!client_is_local(t->spec.client) || t->built >= answers_ahead(t->answers, t->step + 2))
         return;
     while (atomic_load(&t->computing) > 0 && build_lane(t)) continue;
-}
-
-static void join_phase(void *arg, size_t thread)
-{
-    struct trainer *t = arg;
-    for (size_t i = thread; i < client_shards(t->spec.client); i += threads_size(t->spec.threads))
-        client_join(t->spec.client, i);
-}
-
-static void apply_phase(void *arg, size_t thread)
-{
-    struct trainer *t = arg;
-    for (size_t i = thread; i < client_shards(t->spec.client); i += threads_size(t->spec.threads))
-        client_apply(t->spec.client, i);
 }
 
 static void unite_phase(void *arg, UNUSED size_t thread)
@@ -366,16 +352,6 @@ static enum status build_until(struct trainer *t, uint64_t step, struct error *e
     return ST_OK;
 }
 
-/* A server in this process: its shards belong to the computing threads. */
-static void apply(struct trainer *t)
-{
-    if (client_clips(t->spec.client)) {
-        threads_run(t->spec.threads, join_phase, t);
-        client_norm(t->spec.client);
-    }
-    threads_run(t->spec.threads, apply_phase, t);
-}
-
 static struct wire_step empty_message(const struct trainer *t, uint64_t step)
 {
     return (struct wire_step){.step = step,
@@ -428,11 +404,11 @@ static enum status send(struct trainer *t, struct wire_step *m, struct error *er
     double start = clock_seconds();
     TRY(client_step_begin(t->spec.client, m, err));
     answers_sent(t->answers, m, rows_of);
-    if (!client_shards(t->spec.client)) {
+    if (!client_is_local(t->spec.client)) {
         t->times.wait += clock_seconds() - start;
         return ST_OK;
     }
-    apply(t);
+    TRY(client_update(t->spec.client, t->spec.threads, err));
     t->times.apply += clock_seconds() - start;
     return receive(t, err);
 }

@@ -334,16 +334,19 @@ static void test_warm_step_allocates_nothing(void **state)
                                .max_parts = TOY_MAX_LANES};
     struct client *c;
     assert_int_equal(client_create_local(&spec, &port, &c, NULL), ST_OK);
+    struct threads *threads;
+    assert_int_equal(threads_create(1, &threads, NULL), ST_OK);
     struct wire_answer answer;
     for (uint64_t step = 0; step < t.steps; step++) {
         struct wire_step m;
         toy_message(&j.workers[0], step, step ? &answer : NULL, &m);
         uint64_t calls = mem_calls();
         assert_int_equal(client_step_begin(c, &m, NULL), ST_OK);
-        for (size_t i = 0; i < client_shards(c); i++) client_apply(c, i);
+        assert_int_equal(client_update(c, threads, NULL), ST_OK);
         assert_int_equal(client_step_end(c, &answer, NULL), ST_OK);
         if (step > 25) assert_int_equal(mem_calls(), calls);
     }
+    threads_destroy(threads);
     client_destroy(c);
     job_stop(&j);
 }
