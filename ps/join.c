@@ -22,22 +22,11 @@ static size_t tree_levels(size_t n_lanes)
     return levels;
 }
 
-enum status join_plan_create(size_t n_lanes, size_t max_parts, struct join_plan *p,
-                             struct error *err)
+void join_plan_make(struct arena *a, size_t n_lanes, bool bf16, struct join_plan *p)
 {
-    *p = (struct join_plan){.n_lanes = n_lanes, .max_parts = max_parts};
-    p->parts = mem_array(max_parts, sizeof *p->parts);
-    p->ops = mem_array(2 * max_parts, sizeof *p->ops);
-    if (p->parts && p->ops) return ST_OK;
-    join_plan_close(p);
-    return mem_error(err, "join plan", max_parts * sizeof *p->parts);
-}
-
-void join_plan_close(struct join_plan *p)
-{
-    mem_free(p->parts);
-    mem_free(p->ops);
-    *p = (struct join_plan){0};
+    *p = (struct join_plan){.n_lanes = n_lanes, .bf16 = bf16};
+    ARENA_ARRAY(a, p->parts, n_lanes);
+    ARENA_ARRAY(a, p->ops, 2 * n_lanes);
 }
 
 void join_plan_clear(struct join_plan *p)
@@ -58,8 +47,8 @@ static uint64_t end_lane(const struct wire_part *part)
 enum status join_plan_add(struct join_plan *p, const struct wire_part *part,
                           struct error *err)
 {
-    if (p->n_parts == p->max_parts)
-        return error_set(err, ST_PEER, "more than %zu parts in one step", p->max_parts);
+    if (p->n_parts == p->n_lanes)
+        return error_set(err, ST_PEER, "more than %zu parts in one step", p->n_lanes);
     if (part->node.level > 31 || first_lane(part) >= p->n_lanes)
         return error_set(err, ST_PEER,
                          "part (level %u, index %u) is outside of %zu lanes",
@@ -104,40 +93,22 @@ enum status join_plan_finish(struct join_plan *p, struct error *err)
     for (size_t i = 0; i < p->n_parts; i++)
         if (p->parts[i]->node.level > levels) levels = p->parts[i]->node.level;
     plan_subtree(p, levels, 0, &next, 0);
-    assert(next == p->n_parts && p->n_ops <= 2 * p->max_parts); /* each part once; one less add */
+    assert(next == p->n_parts && p->n_ops <= 2 * p->n_lanes); /* each part once; one less add */
     return ST_OK;
 }
 
 /* ---- sums ---- */
 
-enum status join_work_create(size_t n_lanes, size_t max_parts, size_t max_dim,
-                             struct join_work *w, struct error *err)
+void join_work_make(struct arena *a, size_t n_lanes, size_t max_dim, struct join_work *w)
 {
     size_t depth = tree_levels(n_lanes) + 1;
-    *w = (struct join_work){0};
     w->width = max_dim > DENSE_BLOCK ? max_dim : DENSE_BLOCK;
-    w->stack = mem_array((depth + 1) * w->width, sizeof *w->stack);
-    w->block = mem_array(DENSE_BLOCK, sizeof *w->block);
-    w->values = mem_array(max_parts, sizeof *w->values);
-    w->sums = mem_array(JOIN_KEYS * max_dim, sizeof *w->sums);
-    w->slots = mem_array(depth, sizeof *w->slots);
-    w->cursors = mem_array(max_parts, sizeof *w->cursors);
-    if (w->stack && w->block && w->values && w->sums && w->slots && w->cursors)
-        return ST_OK;
-    size_t bytes = depth * w->width * sizeof *w->stack;
-    join_work_close(w);
-    return mem_error(err, "join buffers", bytes);
-}
-
-void join_work_close(struct join_work *w)
-{
-    mem_free(w->stack);
-    mem_free(w->block);
-    mem_free(w->values);
-    mem_free(w->sums);
-    mem_free(w->slots);
-    mem_free(w->cursors);
-    *w = (struct join_work){0};
+    ARENA_ARRAY(a, w->stack, (depth + 1) * w->width);
+    ARENA_ARRAY(a, w->block, DENSE_BLOCK);
+    ARENA_ARRAY(a, w->values, n_lanes);
+    ARENA_ARRAY(a, w->sums, JOIN_KEYS * max_dim);
+    ARENA_ARRAY(a, w->slots, depth);
+    ARENA_ARRAY(a, w->cursors, n_lanes);
 }
 
 VECTOR_CLONES

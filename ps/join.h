@@ -7,6 +7,7 @@
 #ifndef MTPS_PS_JOIN_H
 #define MTPS_PS_JOIN_H
 
+#include "common/base/mem.h"
 #include "common/base/partition.h"
 #include "common/net/wire.h"
 
@@ -14,7 +15,7 @@
  * stack: a number >= 0 pushes that part, JOIN_ADD adds the two on top. */
 enum { JOIN_ADD = -1 };
 struct join_plan {
-    size_t n_lanes, max_parts;
+    size_t n_lanes;
     bool bf16; /* sums are rounded (common/base/bfloat16.h), as parts are */
     const struct wire_part **parts; /* [n_parts], by first lane */
     size_t n_parts;
@@ -22,10 +23,8 @@ struct join_plan {
     size_t n_ops;
     size_t depth; /* of the stack */
 };
-/* max_parts: parts of one step at most. */
-enum status join_plan_create(size_t n_lanes, size_t max_parts, struct join_plan *p,
-                             struct error *err) MUST_USE;
-void join_plan_close(struct join_plan *p);
+/* The arena owns its memory and remembers a failure. A step has at most one part a lane. */
+void join_plan_make(struct arena *a, size_t n_lanes, bool bf16, struct join_plan *p);
 
 void join_plan_clear(struct join_plan *p);
 /* Borrowed until cleared. ST_PEER when a node lies outside of the lanes, or there
@@ -43,12 +42,10 @@ struct join_work {
     float *block;                /* [DENSE_BLOCK] */
     float *sums;                 /* [JOIN_KEYS][max_dim] */
     const float **slots;         /* [depth] */
-    const float **values;        /* [max_parts] */
-    struct join_cursor *cursors; /* [max_parts] */
+    const float **values;        /* [n_lanes] */
+    struct join_cursor *cursors; /* [n_lanes] */
 };
-enum status join_work_create(size_t n_lanes, size_t max_parts, size_t max_dim,
-                             struct join_work *w, struct error *err) MUST_USE;
-void join_work_close(struct join_work *w);
+void join_work_make(struct arena *a, size_t n_lanes, size_t max_dim, struct join_work *w);
 
 /* Sum of floats [first, first + n) of the dense gradients, n <= DENSE_BLOCK. The
  * result stands in a part or in w; NULL when there is no part. */

@@ -11,24 +11,15 @@ enum status rates_set(struct server *s, const struct wire_rates *r, struct error
     if (r->n_dense != s->n_dense || r->n_tables != s->spec.n_tables || !r->n)
         return error_set(err, ST_PEER, "rates of %zu floats and %zu tables came, here are %zu "
                          "and %zu", r->n_dense, r->n_tables, s->n_dense, s->spec.n_tables);
-    struct wire_rate *rates = mem_array(r->n, sizeof *rates);
-    struct rate_now *now = mem_zeroed(r->n, sizeof *now);
-    uint8_t *of = mem_array(r->n_dense, 1);
-    if (!rates || !now || !of) {
-        mem_free(rates);
-        mem_free(now);
-        mem_free(of);
-        return mem_error(err, "rates", r->n_dense);
-    }
-    memcpy(rates, r->rates, r->n * sizeof *rates);
-    memcpy(of, r->dense, r->n_dense);
+    s->n_rates = 0;
+    arena_close(&s->rates_arena);
+    ARENA_ARRAY(&s->rates_arena, s->rates, r->n);
+    ARENA_ARRAY(&s->rates_arena, s->rates_now, r->n);
+    ARENA_ARRAY(&s->rates_arena, s->rate_of, r->n_dense);
+    TRY(arena_status(&s->rates_arena, "learning rate multipliers", err));
+    memcpy(s->rates, r->rates, r->n * sizeof *s->rates);
+    memcpy(s->rate_of, r->dense, r->n_dense);
     for (size_t t = 0; t < r->n_tables; t++) s->tables[t].rate = r->tables[t];
-    mem_free(s->rates);
-    mem_free(s->rates_now);
-    mem_free(s->rate_of);
-    s->rates = rates;
-    s->rates_now = now;
-    s->rate_of = of;
     s->n_rates = r->n;
     return ST_OK;
 }

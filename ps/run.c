@@ -34,6 +34,7 @@ struct run {
     size_t n_left;
     struct wire_buffer squares, failure;
     double *all_squares; /* of all blocks, with clipping */
+    struct arena arena;
 };
 
 static int rank_of(const struct run *r, size_t worker)
@@ -247,16 +248,14 @@ static enum status open_sender(struct run *r, size_t i, struct error *err)
 static enum status run_make(struct run *r, struct error *err)
 {
     const struct server_spec *spec = &r->server->spec;
-    r->dims = mem_array(spec->n_tables, sizeof *r->dims);
-    r->visitors = mem_zeroed(spec->n_workers, sizeof *r->visitors);
     size_t n_senders = r->server->n_senders = r->topology->n_senders;
-    r->senders = mem_zeroed(n_senders, sizeof *r->senders);
-    r->boxes = mem_array(RELAY_INBOXES + n_senders + spec->n_workers, sizeof *r->boxes);
-    r->owners = mem_array(RELAY_INBOXES + n_senders + spec->n_workers, sizeof *r->owners);
-    size_t n_blocks = all_blocks(spec);
-    r->all_squares = mem_array(n_blocks, sizeof *r->all_squares);
-    if (!r->dims || !r->visitors || !r->senders || !r->boxes || !r->owners || !r->all_squares)
-        return mem_error(err, "server loop", n_blocks * sizeof *r->all_squares);
+    ARENA_ARRAY(&r->arena, r->dims, spec->n_tables);
+    ARENA_ARRAY(&r->arena, r->visitors, spec->n_workers);
+    ARENA_ARRAY(&r->arena, r->senders, n_senders);
+    ARENA_ARRAY(&r->arena, r->boxes, RELAY_INBOXES + n_senders + spec->n_workers);
+    ARENA_ARRAY(&r->arena, r->owners, RELAY_INBOXES + n_senders + spec->n_workers);
+    ARENA_ARRAY(&r->arena, r->all_squares, all_blocks(spec));
+    TRY(arena_status(&r->arena, "server loop", err));
     for (size_t t = 0; t < spec->n_tables; t++) r->dims[t] = r->server->tables[t].dim;
     for (size_t i = 0; i < n_senders; i++) TRY(open_sender(r, i, err));
     return ST_OK;
@@ -268,14 +267,9 @@ static void run_close(struct run *r)
         wire_buffer_close(&r->visitors[w].reply);
     for (size_t i = 0; r->senders && i < r->server->n_senders; i++) sender_close(&r->senders[i]);
     relay_destroy(r->relay);
-    mem_free(r->senders);
-    mem_free(r->owners);
     wire_buffer_close(&r->failure);
     wire_buffer_close(&r->squares);
-    mem_free(r->all_squares);
-    mem_free(r->visitors);
-    mem_free(r->boxes);
-    mem_free(r->dims);
+    arena_close(&r->arena);
 }
 
 static void on_progress(void *arg, uint64_t counter)

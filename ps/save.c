@@ -17,6 +17,7 @@ enum {
 
 struct save {
     struct server *server;
+    struct arena arena;
     char *temp;
     struct ckpt_table
         *tables; /* those of the server, then the ids that wait for a row of one */
@@ -181,21 +182,19 @@ static void *write_file(void *arg)
 
 /* ---- the server ---- */
 
-static enum status make_buffers(struct save *v, struct error *err)
+static void make_buffers(struct save *v)
 {
     size_t dim = 1;
     for (size_t t = 0; t < v->n_tables; t++)
         if (v->tables[t].dim > dim) dim = v->tables[t].dim;
-    v->keys = mem_array(CHUNK_ROWS, sizeof *v->keys);
-    v->last_step = mem_array(CHUNK_ROWS, sizeof *v->last_step);
-    v->count = mem_array(CHUNK_ROWS, sizeof *v->count);
-    v->weights = mem_array(CHUNK_ROWS, dim * sizeof *v->weights);
-    bool all = v->keys && v->last_step && v->count && v->weights;
-    for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++) {
-        v->slots[i] = mem_array(CHUNK_ROWS, dim * sizeof(float));
-        all = all && v->slots[i];
-    }
-    return all ? ST_OK : mem_error(err, "rows to save", CHUNK_ROWS * dim * sizeof(float));
+    struct arena *a = &v->arena;
+    ARENA_WITH(mem_array, a, v->keys, CHUNK_ROWS);
+    ARENA_WITH(mem_array, a, v->last_step, CHUNK_ROWS);
+    ARENA_WITH(mem_array, a, v->count, CHUNK_ROWS);
+    ARENA_WITH(mem_array, a, v->weights, CHUNK_ROWS * dim);
+    for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++)
+        ARENA_WITH(mem_array, a, v->slots[i], CHUNK_ROWS * dim);
+    ARENA_ARRAY(a, v->cuts, v->n_tables * v->server->spec.n_shards);
 }
 
 static enum status cut_tables(struct save *v, struct error *err)
@@ -206,9 +205,6 @@ static enum status cut_tables(struct save *v, struct error *err)
         for (size_t i = 0; i < n; i++) bytes += table_bytes(table_of(s, i, t));
     size_t limit = bytes / COPIES_SHARE;
     cut_room_make(&v->room, limit < LEAST_COPIES ? LEAST_COPIES : limit);
-    v->cuts = mem_zeroed(v->n_tables * n, sizeof(struct cut *));
-    if (!v->cuts)
-        return mem_error(err, "tables to save", v->n_tables * n * sizeof(struct cut *));
     for (size_t t = 0; t < v->n_tables; t++)
         for (size_t i = 0; i < n; i++) {
             struct cut **cut = &v->cuts[t * n + i];
@@ -233,15 +229,14 @@ void server_mark_tables(struct server *s)
 
 static enum status start(struct save *v, const char *temp, struct error *err)
 {
-    size_t n = v->server->spec.n_tables;
-    v->tables = mem_array(2 * n, sizeof *v->tables);
-    v->temp = mem_strdup(temp);
-    v->info = mem_zeroed(v->how.files, sizeof *v->info);
-    if (!v->tables || !v->temp || !v->info)
-        return mem_error(err, "tables to save", 2 * n * sizeof *v->tables);
+    ARENA_ARRAY(&v->arena, v->tables, 2 * v->server->spec.n_tables);
+    ARENA_ARRAY(&v->arena, v->info, v->how.files);
+    v->temp = arena_strdup(&v->arena, temp);
+    TRY(arena_status(&v->arena, "tables to save", err));
     v->n_tables = describe_tables(v->server, v->tables);
     v->table = SIZE_MAX;
-    TRY(make_buffers(v, err));
+    make_buffers(v);
+    TRY(arena_status(&v->arena, "rows to save", err));
     TRY(cut_tables(v, err));
     v->runs = pthread_create(&v->thread, NULL, write_file, v) == 0;
     return v->runs ? ST_OK
@@ -256,16 +251,8 @@ static void close_save(struct server *s)
     for (size_t t = 0; v->cuts && t < v->n_tables; t++)
         for (size_t i = 0; i < s->spec.n_shards; i++) cut_end(table_of(s, i, t));
     if (v->room.limit) cut_room_close(&v->room);
-    mem_free(v->cuts);
     mem_free(v->removed);
-    mem_free(v->info);
-    mem_free(v->tables);
-    mem_free(v->temp);
-    mem_free(v->keys);
-    mem_free(v->last_step);
-    mem_free(v->count);
-    mem_free(v->weights);
-    for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++) mem_free(v->slots[i]);
+    arena_close(&v->arena);
     mem_free(v);
     s->save = NULL;
 }

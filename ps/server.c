@@ -8,17 +8,11 @@
 
 /* ---- create ---- */
 
-static enum status copy_tables(struct server *s, const struct server_spec *spec,
-                               struct error *err)
+static void copy_tables(struct server *s, const struct server_spec *spec)
 {
-    s->tables = mem_zeroed(spec->n_tables, sizeof *s->tables);
-    s->rows16 = mem_zeroed(spec->n_tables, sizeof *s->rows16);
-    if (!s->tables || !s->rows16)
-        return mem_error(err, "server tables", spec->n_tables * sizeof *s->tables);
     for (size_t i = 0; i < spec->n_tables; i++) {
         struct server_table *t = &s->tables[i];
-        t->name = mem_strdup(spec->tables[i].name);
-        if (!t->name) return mem_error(err, "table name", strlen(spec->tables[i].name));
+        t->name = arena_strdup(&s->arena, spec->tables[i].name);
         t->dim = spec->tables[i].dim;
         s->rows16[i] = spec->tables[i].bf16;
         t->optimizer = spec->tables[i].optimizer;
@@ -26,16 +20,8 @@ static enum status copy_tables(struct server *s, const struct server_spec *spec,
         t->l2 = spec->tables[i].l2;
         t->empty_every = spec->tables[i].empty_every;
         t->admit = spec->tables[i].admit;
-        if (t->admit > 1 && !(t->waiting = ckpt_waiting_name(t->name)))
-            return mem_error(err, "table name", strlen(t->name));
+        if (t->admit > 1) t->waiting = arena_printf(&s->arena, "%s" CKPT_WAITING, spec->tables[i].name);
     }
-    return ST_OK;
-}
-
-static enum status float_array(float **out, size_t n, struct error *err)
-{
-    *out = mem_hot(n, sizeof **out);
-    return *out ? ST_OK : mem_error(err, "dense parameters", n * sizeof **out);
 }
 
 bool server_is_part(const struct server *s, size_t f, size_t *end)
@@ -49,23 +35,20 @@ bool server_is_part(const struct server *s, size_t f, size_t *end)
     return inside;
 }
 
-static enum status make_dense(struct server *s, struct error *err)
+static void make_dense(struct server *s)
 {
-    TRY(float_array(&s->params, s->n_dense, err));
-    if (s->spec.bf16) TRY(changes_sender_make(s->n_dense, &s->sent, err));
+    struct arena *a = &s->arena;
+    ARENA_WITH(mem_hot, a, s->params, s->n_dense);
+    if (s->spec.bf16) changes_sender_make(a, s->n_dense, &s->sent);
     const struct dense_part *part = &s->spec.dense_part;
     s->n_slots = optim_layout(s->spec.dense_optimizer.kind, 1).n_slots;
     size_t n = optim_layout(part->optimizer.kind, 1).n_slots;
     if (part->floats.end > part->floats.first && n > s->n_slots) s->n_slots = n;
-    for (size_t i = 0; i < s->n_slots; i++)
-        TRY(float_array(&s->slots[i], s->n_dense, err));
+    for (size_t i = 0; i < s->n_slots; i++) ARENA_WITH(mem_hot, a, s->slots[i], s->n_dense);
     if (s->spec.clip_norm > 0) {
-        TRY(float_array(&s->joined, s->n_dense, err));
-        s->squares = mem_zeroed(s->n_blocks, sizeof *s->squares);
-        if (!s->squares)
-            return mem_error(err, "block norms", s->n_blocks * sizeof *s->squares);
+        ARENA_WITH(mem_hot, a, s->joined, s->n_dense);
+        ARENA_ARRAY(a, s->squares, s->n_blocks);
     }
-    return ST_OK;
 }
 
 static struct range shard_dense(const struct server *s, size_t i)
@@ -92,8 +75,8 @@ static enum status make_shard(struct server *s, size_t i, const struct server_sp
     /* Shards lie end to end: every bucket of this server has one owning thread. */
     assert(h->buckets.first == (i ? s->shards[i - 1].buckets.end : s->buckets.first));
     h->dense = shard_dense(s, i);
-    h->tables = mem_zeroed(2 * spec->n_tables, sizeof(struct table *));
-    if (!h->tables) return mem_error(err, "shard", spec->n_tables * sizeof(struct table *));
+    ARENA_ARRAY(&s->arena, h->tables, 2 * spec->n_tables);
+    TRY(arena_status(&s->arena, "server", err));
     h->waiting = h->tables + spec->n_tables; /* one list for table_evict_bytes */
     size_t max_dim = 1;
     for (size_t t = 0; t < spec->n_tables; t++) {
@@ -116,27 +99,11 @@ static enum status make_shard(struct server *s, size_t i, const struct server_sp
         if (keys.name) TRY(table_create(&keys, &h->waiting[t], err));
         if (ts->dim > max_dim) max_dim = ts->dim;
     }
-    h->grad = mem_array(max_dim, sizeof *h->grad);
-    if (!h->grad) return mem_error(err, "shard", max_dim * sizeof *h->grad);
-    TRY(float_array(&h->before, max_dim, err));
-    TRY(float_array(&h->weights, max_dim, err));
-    TRY(memo_create(max_dim, &h->memo, err));
-    return join_work_create(spec->n_lanes, spec->n_lanes, max_dim, &h->work, err);
-}
-
-static enum status make_workers(struct server *s, struct error *err)
-{
-    size_t n = s->spec.n_workers, tables = s->spec.n_tables;
-    s->workers = mem_zeroed(n, sizeof *s->workers);
-    if (!s->workers) return mem_error(err, "worker slots", n * sizeof *s->workers);
-    for (size_t w = 0; w < n; w++) {
-        struct worker_slot *slot = &s->workers[w];
-        slot->answer = mem_zeroed(tables, sizeof *slot->answer);
-        slot->n_rows = mem_zeroed(tables, sizeof *slot->n_rows);
-        if (!slot->answer || !slot->n_rows)
-            return mem_error(err, "worker slots", tables * sizeof *slot->answer);
-    }
-    return ST_OK;
+    ARENA_ARRAY(&s->arena, h->grad, max_dim);
+    ARENA_ARRAY(&s->arena, h->before, max_dim);
+    ARENA_ARRAY(&s->arena, h->weights, max_dim);
+    join_work_make(&s->arena, spec->n_lanes, max_dim, &h->work);
+    return memo_create(max_dim, &h->memo, err);
 }
 
 static enum status fill(struct server *s, const struct server_spec *spec,
@@ -149,18 +116,24 @@ static enum status fill(struct server *s, const struct server_spec *spec,
     s->n_dense = s->dense.end - s->dense.first;
     s->n_blocks = (s->n_dense + DENSE_BLOCK - 1) / DENSE_BLOCK;
     s->n_senders = spec->n_workers;
-    s->borders = mem_zeroed(spec->n_servers + 1, sizeof *s->borders);
-    if (!s->borders) return mem_error(err, "server", spec->n_servers * sizeof *s->borders);
+    struct arena *a = &s->arena;
+    ARENA_ARRAY(a, s->borders, spec->n_servers + 1);
+    ARENA_ARRAY(a, s->tables, spec->n_tables);
+    ARENA_ARRAY(a, s->rows16, spec->n_tables);
+    ARENA_ARRAY(a, s->shards, spec->n_shards);
+    ARENA_ARRAY(a, s->workers, spec->n_workers);
+    TRY(arena_status(a, "server", err));
     for (size_t i = 0; i < spec->n_servers; i++)
         s->borders[i + 1] = partition_buckets(i, spec->n_servers).end;
-    TRY(copy_tables(s, spec, err));
-    TRY(make_dense(s, err));
-    s->shards = mem_zeroed(spec->n_shards, sizeof *s->shards);
-    if (!s->shards) return mem_error(err, "shards", spec->n_shards * sizeof *s->shards);
+    copy_tables(s, spec);
+    make_dense(s);
     for (size_t i = 0; i < spec->n_shards; i++) TRY(make_shard(s, i, spec, err));
-    TRY(make_workers(s, err));
-    TRY(join_plan_create(spec->n_lanes, spec->n_lanes, &s->plan, err));
-    s->plan.bf16 = spec->bf16;
+    for (size_t w = 0; w < spec->n_workers; w++) {
+        ARENA_ARRAY(a, s->workers[w].answer, spec->n_tables);
+        ARENA_ARRAY(a, s->workers[w].n_rows, spec->n_tables);
+    }
+    join_plan_make(a, spec->n_lanes, spec->bf16, &s->plan);
+    TRY(arena_status(a, "server", err));
     server_clear(s);
     return ST_OK;
 }
@@ -183,12 +156,7 @@ static void close_shard(struct shard *h, size_t n_tables)
 {
     for (size_t t = 0; h->tables && t < n_tables; t++) table_destroy(h->tables[t]);
     for (size_t t = 0; h->waiting && t < n_tables; t++) table_destroy(h->waiting[t]);
-    mem_free(h->tables);
     memo_destroy(h->memo);
-    mem_free(h->grad);
-    mem_free(h->before);
-    mem_free(h->weights);
-    join_work_close(&h->work);
 }
 
 void server_destroy(struct server *s)
@@ -197,30 +165,10 @@ void server_destroy(struct server *s)
     server_save_stop(s);
     for (size_t i = 0; s->shards && i < s->spec.n_shards; i++)
         close_shard(&s->shards[i], s->spec.n_tables);
-    for (size_t w = 0; s->workers && w < s->spec.n_workers; w++) {
-        mem_free(s->workers[w].rows);
-        mem_free(s->workers[w].answer);
-        mem_free(s->workers[w].n_rows);
-    }
-    for (size_t t = 0; s->tables && t < s->spec.n_tables; t++) {
-        mem_free(s->tables[t].name);
-        mem_free(s->tables[t].waiting);
-    }
-    mem_free(s->tables);
-    mem_free(s->rows16);
-    mem_free(s->borders);
-    mem_free(s->shards);
-    mem_free(s->workers);
-    mem_free(s->params);
-    changes_sender_close(&s->sent);
-    for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++) mem_free(s->slots[i]);
+    for (size_t w = 0; s->workers && w < s->spec.n_workers; w++) mem_free(s->workers[w].rows);
     mem_free(s->decay);
-    mem_free(s->rates);
-    mem_free(s->rates_now);
-    mem_free(s->rate_of);
-    mem_free(s->joined);
-    mem_free(s->squares);
-    join_plan_close(&s->plan);
+    arena_close(&s->rates_arena);
+    arena_close(&s->arena);
     mem_free(s);
 }
 

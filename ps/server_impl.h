@@ -65,6 +65,7 @@ struct move {
 
 struct server {
     struct server_spec spec; /* tables, dense optimiser and schedule copied */
+    struct arena arena;      /* owns the arrays that last as long as the server */
     struct server_table *tables;
     bool *rows16; /* [n_tables] weights are bf16, and travel so */
     struct range buckets, dense; /* of the whole; dense in floats */
@@ -80,6 +81,7 @@ struct server {
     struct rate_now *rates_now;    /* [n_rates] */
     uint8_t *rate_of;              /* [n_dense] */
     size_t n_rates;
+    struct arena rates_arena;      /* owns these three; a request replaces them */
     float *joined;                 /* [n_dense], only with clip_norm */
     double *squares;               /* [n_blocks], only with clip_norm */
     float clip_scale;

@@ -2,23 +2,12 @@
 
 #include <string.h>
 
-#include "common/base/mem.h"
-
-enum status changes_sender_make(size_t n, struct changes_sender *s, struct error *err)
+void changes_sender_make(struct arena *a, size_t n, struct changes_sender *s)
 {
-    *s = (struct changes_sender){.n = n,
-                                 .last = mem_zeroed(n, sizeof *s->last),
-                                 .whole = mem_array(n / 2, sizeof *s->whole),
-                                 .differences = mem_array(n, sizeof *s->differences)};
-    if (s->last && s->whole && s->differences) return ST_OK;
-    return mem_error(err, "changes of parameters", n * sizeof *s->last);
-}
-
-void changes_sender_close(struct changes_sender *s)
-{
-    mem_free(s->last);
-    mem_free(s->whole);
-    mem_free(s->differences);
+    s->n = n;
+    ARENA_ARRAY(a, s->last, n);
+    ARENA_WITH(mem_array, a, s->whole, n / 2);
+    ARENA_WITH(mem_array, a, s->differences, n);
 }
 
 VECTOR_CLONES

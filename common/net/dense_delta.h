@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/base/status.h"
+#include "common/base/mem.h"
 
 enum { CHANGES_WHOLE = INT8_MIN };
 
@@ -27,9 +27,8 @@ struct changes_sender {
     uint16_t *whole;
     int8_t *differences;
 };
-enum status changes_sender_make(size_t n, struct changes_sender *s,
-                                struct error *err) MUST_USE;
-void changes_sender_close(struct changes_sender *s); /* also after a failed make */
+/* The arena owns its memory and remembers a failure. */
+void changes_sender_make(struct arena *a, size_t n, struct changes_sender *s);
 
 /* Places [first, first + n) are x[n] now. Once for each place and message; threads may note
  * different places at the same time. */

@@ -2,25 +2,19 @@
 
 #include <stdio.h>
 
-#include "common/base/mem.h"
-
-enum status link_open(struct link *l, struct error *err)
+enum status link_open(struct link *l, struct arena *arena, struct error *err)
 {
     size_t parts = l->spec->max_parts, tables = l->spec->n_tables;
     l->pieces.copies = l->spec->copies;
-    l->parts = mem_array(parts, sizeof *l->parts);
-    l->runs = mem_array(parts * tables, sizeof *l->runs);
-    l->pulls = mem_array(tables, sizeof *l->pulls);
-    if (!l->parts || !l->runs || !l->pulls)
-        return mem_error(err, "link to a server", parts * tables * sizeof *l->runs);
+    ARENA_ARRAY(arena, l->parts, parts);
+    ARENA_ARRAY(arena, l->runs, parts * tables);
+    ARENA_ARRAY(arena, l->pulls, tables);
+    TRY(arena_status(arena, "connection to a server", err));
     return wire_room_make(1, tables, &l->room, err);
 }
 
 void link_close(struct link *l)
 {
-    mem_free(l->parts);
-    mem_free(l->runs);
-    mem_free(l->pulls);
     wire_pieces_close(&l->pieces);
     wire_room_close(&l->room);
 }

@@ -4,6 +4,7 @@
 #ifndef MTPS_NET_LINK_H
 #define MTPS_NET_LINK_H
 
+#include "common/base/mem.h"
 #include "common/base/partition.h"
 #include "common/net/wire.h"
 
@@ -37,7 +38,7 @@ struct link {
 };
 
 /* l: zeroed but for spec, server, rank and the share. Close it also after a failure. */
-enum status link_open(struct link *l, struct error *err) MUST_USE;
+enum status link_open(struct link *l, struct arena *arena, struct error *err) MUST_USE;
 void link_close(struct link *l);
 
 /* The server's share; points into the argument. That of a step is valid until the next cut. */

@@ -18,6 +18,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/net/identity.h"
 #include "common/net/transport_impl.h"
@@ -167,17 +168,6 @@ static void post_head(struct mpi_transport *m, int lane)
            "post a receive");
 }
 
-static bool grow_segments(MPI_Request **v, size_t *max, size_t n)
-{
-    if (n <= *max) return true;
-    size_t larger = 2 * n + 16;
-    MPI_Request *p = mem_resize(*v, larger, sizeof *p);
-    if (!p) return false;
-    *v = p;
-    *max = larger;
-    return true;
-}
-
 static void bad_head(struct mpi_transport *m, int lane, const char *why)
 {
     struct error err;
@@ -206,7 +196,7 @@ static void start_body(struct mpi_transport *m, int lane, struct place *p,
         return;
     }
     if (!transport_grow(&p->body, &p->capacity, (size_t)total) ||
-        !grow_segments(&p->segments, &p->max_segments, n)) {
+        !ARRAY_RESERVE(p->segments, p->max_segments, n)) {
         struct error err;
         transport_break(&m->base, mem_error(&err, "a message", (size_t)total), &err);
         return;
@@ -445,7 +435,7 @@ static enum status send_large(struct mpi_transport *m, int lane, const struct pi
         return error_set(err, ST_PEER,
                          "a message of %zu bytes does not fit in %d segments of %zu",
                          bytes, MAX_SEGMENTS, c.limit);
-    if (!grow_segments(&l->out, &l->max_out, c.n + 1))
+    if (!ARRAY_RESERVE(l->out, l->max_out, c.n + 1))
         return mem_error(err, "a message", bytes);
     put_head(l->out_head, bytes, c.n);
     memcpy(l->out_head + HEAD_WORDS * 8, c.sizes, c.n * sizeof *c.sizes);
@@ -728,7 +718,7 @@ static enum status make_lanes(struct mpi_transport *m, struct error *err)
         l->in[1].head = mem_alloc(HEAD_BYTES);
         l->out_head = mem_alloc(HEAD_BYTES);
         ok = l->in[0].head && l->in[1].head && l->out_head &&
-             grow_segments(&l->out, &l->max_out, 1);
+             ARRAY_RESERVE(l->out, l->max_out, 1);
     }
     return ok ? ST_OK : mem_error(err, "message buffers", n * 3 * HEAD_BYTES);
 }

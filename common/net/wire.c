@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/partition.h"
 
@@ -28,16 +29,12 @@ size_t wire_put_room(struct wire_buffer *b, size_t bytes)
 {
     size_t need = wire_padded(bytes), at = b->bytes;
     if (b->failed) return 0;
-    if (need > b->capacity - b->bytes) {
-        size_t capacity = (b->bytes + need) * 3 / 2 + 256;
-        unsigned char *data = mem_resize(b->data, capacity, 1);
-        if (!data) {
-            b->failed = true;
-            b->bytes = 0;
-            return 0;
-        }
-        b->data = data;
-        b->capacity = capacity;
+    /* Not a struct buffer: sections are padded to 8 bytes, and a failure empties the message. */
+    size_t spare = (at + need) / 2 + 256; /* so that later steps allocate nothing */
+    if (at + need > b->capacity && !ARRAY_RESERVE(b->data, b->capacity, at + need + spare)) {
+        b->failed = true;
+        b->bytes = 0;
+        return 0;
     }
     if (need > bytes) memset(b->data + at + bytes, 0, need - bytes);
     b->bytes += need;

@@ -1,5 +1,6 @@
 #include "ps/relay/combine.h"
 
+#include <assert.h>
 #include <stdatomic.h>
 #include <string.h>
 
@@ -19,6 +20,7 @@ enum { MAX_SUBTREES = 2 * 32 }; /* of each level two */
 
 struct combine {
     struct combine_spec spec;
+    struct arena arena;
     struct subtree subtrees[MAX_SUBTREES];
     struct wire_part parts[MAX_SUBTREES];
     size_t n_subtrees;
@@ -33,39 +35,33 @@ struct combine {
 
 /* ---- making ---- */
 
-static enum status add_subtree(struct combine *c, struct wire_node node,
-                               struct error *err)
+static void add_subtree(struct combine *c, struct wire_node node)
 {
+    assert(c->n_subtrees < MAX_SUBTREES);
     struct subtree *s = &c->subtrees[c->n_subtrees++];
     s->node = node;
-    s->dense = mem_array(c->spec.n_dense, sizeof *s->dense);
-    s->runs = mem_zeroed(c->spec.n_tables, sizeof *s->runs);
-    s->memory = mem_zeroed(c->spec.n_tables, sizeof *s->memory);
-    if (!s->dense || !s->runs || !s->memory)
-        return mem_error(err, "gradients of a host", c->spec.n_dense * sizeof *s->dense);
-    TRY(join_plan_create(c->spec.n_lanes, c->spec.n_lanes, &s->plan, err));
-    s->plan.bf16 = c->spec.bf16;
-    return ST_OK;
+    ARENA_WITH(mem_array, &c->arena, s->dense, c->spec.n_dense);
+    ARENA_ARRAY(&c->arena, s->runs, c->spec.n_tables);
+    ARENA_ARRAY(&c->arena, s->memory, c->spec.n_tables);
+    join_plan_make(&c->arena, c->spec.n_lanes, c->spec.bf16, &s->plan);
 }
 
 static enum status fill(struct combine *c, struct error *err)
 {
     const struct combine_spec *spec = &c->spec;
     size_t n_threads = threads_size(spec->threads), max_dim = 1;
-    c->keys = mem_zeroed(spec->n_tables, sizeof *c->keys);
-    c->work = mem_zeroed(n_threads, sizeof *c->work);
-    if (!c->keys || !c->work)
-        return mem_error(err, "keys of a host", spec->n_tables * sizeof *c->keys);
+    ARENA_ARRAY(&c->arena, c->keys, spec->n_tables);
+    ARENA_ARRAY(&c->arena, c->work, n_threads);
     for (size_t t = 0; t < spec->n_tables; t++)
         if (spec->dim[t] > max_dim) max_dim = spec->dim[t];
-    for (size_t i = 0; i < n_threads; i++)
-        TRY(join_work_create(spec->n_lanes, spec->n_lanes, max_dim, &c->work[i], err));
+    for (size_t i = 0; c->work && i < n_threads; i++)
+        join_work_make(&c->arena, spec->n_lanes, max_dim, &c->work[i]);
     for (size_t lane = spec->lanes.first; lane < spec->lanes.end;) {
         struct wire_node node = wire_largest_node(lane, spec->lanes.end);
-        TRY(add_subtree(c, node, err));
+        add_subtree(c, node);
         lane += (size_t)1 << node.level;
     }
-    return ST_OK;
+    return arena_status(&c->arena, "gradients of a host", err);
 }
 
 enum status combine_create(const struct combine_spec *spec, struct combine **out,
@@ -85,18 +81,10 @@ enum status combine_create(const struct combine_spec *spec, struct combine **out
 void combine_destroy(struct combine *c)
 {
     if (!c) return;
-    for (struct subtree *s = c->subtrees; s < c->subtrees + c->n_subtrees; s++) {
+    for (struct subtree *s = c->subtrees; s < c->subtrees + c->n_subtrees; s++)
         for (size_t t = 0; s->memory && t < c->spec.n_tables; t++)
             wire_buffer_close(&s->memory[t]);
-        join_plan_close(&s->plan);
-        mem_free(s->dense);
-        mem_free(s->runs);
-        mem_free(s->memory);
-    }
-    for (size_t i = 0; c->work && i < threads_size(c->spec.threads); i++)
-        join_work_close(&c->work[i]);
-    mem_free(c->work);
-    mem_free(c->keys);
+    arena_close(&c->arena);
     mem_free(c);
 }
 

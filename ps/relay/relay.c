@@ -15,6 +15,7 @@ struct awaited {
 
 struct relay {
     struct relay_spec spec;
+    struct arena arena;
     size_t n_workers, n_servers, n_tables;
     struct sender *workers;     /* [n_workers] */
     struct wire_step *messages; /* [n_workers]; the first n_messages are here */
@@ -26,7 +27,7 @@ struct relay {
     uint64_t n_sent, n_answered;
 
     /* The answer to a worker. */
-    void *dense;        /* [n_dense] floats, or bfloat16 */
+    float *dense;       /* [n_dense] floats, or bfloat16 */
     const float **rows; /* [n_tables] into memory */
     size_t *n_rows;     /* [n_tables] */
     struct wire_buffer memory;
@@ -36,20 +37,16 @@ struct relay {
 
 static enum status allocate(struct relay *r, struct error *err)
 {
-    r->workers = mem_zeroed(r->n_workers, sizeof *r->workers);
-    r->messages = mem_zeroed(r->n_workers, sizeof *r->messages);
-    r->links = mem_zeroed(r->n_servers, sizeof *r->links);
-    r->dense = mem_array(r->spec.server->n_dense, sizeof(float));
-    r->rows = mem_array(r->n_tables, sizeof *r->rows);
-    r->n_rows = mem_array(r->n_tables, sizeof *r->n_rows);
-    bool all = r->workers && r->messages && r->links && r->dense && r->rows && r->n_rows;
-    for (size_t i = 0; i < LINK_MAX_AWAITED; i++) {
-        r->awaited[i].pulls = mem_zeroed(r->n_tables, sizeof(struct combine_pull));
-        all = all && r->awaited[i].pulls;
-    }
-    return all ? ST_OK
-               : mem_error(err, "messages of a host",
-                           r->spec.server->n_dense * sizeof(float));
+    struct arena *a = &r->arena;
+    ARENA_ARRAY(a, r->workers, r->n_workers);
+    ARENA_ARRAY(a, r->messages, r->n_workers);
+    ARENA_ARRAY(a, r->links, r->n_servers);
+    ARENA_WITH(mem_array, a, r->dense, r->spec.server->n_dense);
+    ARENA_ARRAY(a, r->rows, r->n_tables);
+    ARENA_ARRAY(a, r->n_rows, r->n_tables);
+    for (size_t i = 0; i < LINK_MAX_AWAITED; i++)
+        ARENA_ARRAY(a, r->awaited[i].pulls, r->n_tables);
+    return arena_status(a, "messages of a host", err);
 }
 
 static enum status open_ends(struct relay *r, struct error *err)
@@ -69,7 +66,7 @@ static enum status open_ends(struct relay *r, struct error *err)
             .server = i,
             .rank = spec->topology->server_rank[i],
             .dense = partition_dense(spec->server->n_dense, i, r->n_servers)};
-        TRY(link_open(&r->links[i], err));
+        TRY(link_open(&r->links[i], &r->arena, err));
     }
     for (size_t w = 0; w < r->n_workers; w++) {
         r->workers[w] =
@@ -123,19 +120,12 @@ void relay_destroy(struct relay *r)
     if (!r) return;
     for (size_t w = 0; r->workers && w < r->n_workers; w++) sender_close(&r->workers[w]);
     for (size_t i = 0; r->links && i < r->n_servers; i++) link_close(&r->links[i]);
-    for (struct awaited *a = r->awaited; a < r->awaited + LINK_MAX_AWAITED; a++) {
+    for (struct awaited *a = r->awaited; a < r->awaited + LINK_MAX_AWAITED; a++)
         for (size_t t = 0; a->pulls && t < r->n_tables; t++)
             wire_buffer_close(&a->pulls[t].memory);
-        mem_free(a->pulls);
-    }
     combine_destroy(r->combine);
     wire_buffer_close(&r->memory);
-    mem_free(r->workers);
-    mem_free(r->messages);
-    mem_free(r->links);
-    mem_free(r->dense);
-    mem_free(r->rows);
-    mem_free(r->n_rows);
+    arena_close(&r->arena);
     mem_free(r);
 }
 
@@ -166,18 +156,17 @@ static struct wire_answer common_answer(struct relay *r)
                               .n_tables = r->n_tables,
                               .n_dense = r->spec.server->n_dense,
                               .dense = r->dense,
-                              .dense16 = r->dense,
+                              .dense16 = (const void *)r->dense,
                               .rows = r->rows,
                               .n_rows = r->n_rows};
     for (const struct link *l = r->links; l < r->links + r->n_servers; l++) {
         const struct wire_answer *a = &l->answer;
         all.flags |= a->flags;
         if (a->flags & WIRE_BF16)
-            memcpy((uint16_t *)r->dense + l->dense.first, a->dense16,
+            memcpy((uint16_t *)(void *)r->dense + l->dense.first, a->dense16,
                    a->n_dense * sizeof *a->dense16);
         else
-            memcpy((float *)r->dense + l->dense.first, a->dense,
-                   a->n_dense * sizeof *a->dense);
+            memcpy(r->dense + l->dense.first, a->dense, a->n_dense * sizeof *a->dense);
     }
     return all;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/partition.h"
 
@@ -22,13 +23,7 @@ void removals_close(struct removals *r)
 enum status removals_add(struct removals *r, uint64_t key, struct error *err)
 {
     if (!r->on) return ST_OK;
-    if (r->n == r->max) {
-        size_t max = 2 * r->max + 1024;
-        struct removal *v = mem_resize(r->v, max, sizeof *v);
-        if (!v) return mem_error(err, "removed rows", max * sizeof *v);
-        r->v = v;
-        r->max = max;
-    }
+    TRY(ARRAY_NEED(r->v, r->max, r->n + 1, "removed rows", err));
     r->v[r->n++] = (struct removal){key, r->cut};
     return ST_OK;
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "ps/table/table_impl.h"
 
@@ -294,12 +295,9 @@ static enum status list_changed(const struct cut *c, uint32_t **out, size_t *n_o
     for (size_t i = 0; i < c->n; i++) {
         if (__atomic_load_n(&row_of(c, i)->last_step, __ATOMIC_ACQUIRE) < c->since)
             continue;
-        if (n == max) {
-            max = 2 * max + 4096;
-            uint32_t *more = mem_resize(list, max, sizeof *more);
-            if (!more) mem_free(list);
-            if (!more) return mem_error(err, "rows to save", max * sizeof *more);
-            list = more;
+        if (!ARRAY_RESERVE(list, max, n + 1)) {
+            mem_free(list);
+            return mem_error(err, "rows to save", n * sizeof(uint32_t));
         }
         list[n++] = (uint32_t)i;
     }

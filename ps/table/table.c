@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/bfloat16.h"
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/math/row_init.h"
 #include "ps/table/table_impl.h"
@@ -333,13 +334,7 @@ static enum status grow_slab(struct table *t, struct error *err)
 {
     size_t bytes = block_rows(t->n_blocks) * t->stride;
     if (capacity(t) + block_rows(t->n_blocks) >= UINT32_MAX) return no_room(t, bytes, err);
-    if (t->n_blocks == t->max_blocks) {
-        size_t max = 2 * t->max_blocks + N_GROWING;
-        unsigned char **blocks = mem_resize(t->blocks, max, sizeof *blocks);
-        if (!blocks) return no_room(t, max * sizeof *blocks, err);
-        t->blocks = blocks;
-        t->max_blocks = max;
-    }
+    if (!ARRAY_RESERVE(t->blocks, t->max_blocks, t->n_blocks + 1)) return no_room(t, bytes, err);
     unsigned char *block = mem_alloc(bytes);
     if (!block) return no_room(t, bytes, err);
     advise_huge(block, bytes);
@@ -411,13 +406,8 @@ static void fill_place(struct table *t, size_t number)
 /* While a cut is saved all rows stay where they are. */
 static enum status remove_later(struct table *t, size_t number, struct error *err)
 {
-    if (t->n_removed == t->max_removed) {
-        size_t max = 2 * t->max_removed + 1024;
-        uint32_t *removed = mem_resize(t->removed, max, sizeof *removed);
-        if (!removed) return no_room(t, max * sizeof *removed, err);
-        t->removed = removed;
-        t->max_removed = max;
-    }
+    if (!ARRAY_RESERVE(t->removed, t->max_removed, t->n_removed + 1))
+        return no_room(t, t->n_removed * sizeof *t->removed, err);
     t->removed[t->n_removed++] = (uint32_t)number;
     return ST_OK;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/rng.h"
 #include "common/net/transport_impl.h"
@@ -56,24 +57,12 @@ static struct mailbox *box(const struct loop *l, int from, int to, int ch)
                      (size_t)ch];
 }
 
-static bool grow(void *array, size_t *capacity, size_t n, size_t size)
-{
-    void *old;
-    memcpy(&old, array, sizeof old);
-    if (n <= *capacity) return true;
-    void *p = mem_resize(old, n, size);
-    if (!p) return false;
-    memcpy(array, &p, sizeof p);
-    *capacity = n;
-    return true;
-}
-
 /* Copy the pieces out of the sender's memory. */
 static bool deliver(struct mailbox *b, struct parcel *p)
 {
     size_t bytes = 0;
     for (size_t i = 0; i < p->n; i++) bytes += p->pieces[i].bytes;
-    if (!grow(&p->data, &p->capacity, bytes ? bytes : 1, 1)) return false;
+    if (!ARRAY_RESERVE(p->data, p->capacity, bytes + 1)) return false;
     p->bytes = 0;
     for (size_t i = 0; i < p->n; i++) {
         memcpy(p->data + p->bytes, p->pieces[i].data, p->pieces[i].bytes);
@@ -167,7 +156,7 @@ static enum status post(struct loop *l, int from, int to, int ch,
     struct mailbox *b = box(l, from, to, ch);
     struct parcel *p = new_parcel(b);
     if (!p) return mem_error(err, "message", sizeof *p);
-    if (!grow(&p->pieces, &p->capacity_pieces, n ? n : 1, sizeof *p->pieces)) {
+    if (!ARRAY_RESERVE(p->pieces, p->capacity_pieces, n + 1)) {
         p->next = b->free;
         b->free = p;
         return mem_error(err, "message", n * sizeof *p->pieces);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/config/settings.h"
 #include "common/math/optim.h"
@@ -42,20 +43,11 @@ static size_t width(const struct ckpt_table *t, size_t slot)
 static bool grow(struct merged *m, const struct ckpt_table *t)
 {
     if (m->n < m->capacity) return true;
-    size_t n = 2 * m->capacity + 4096;
-    uint64_t **numbers[] = {&m->keys, &m->last_step, &m->count};
-    for (size_t i = 0; i < 3; i++) {
-        uint64_t *more = mem_resize(*numbers[i], n, sizeof *more);
-        if (!more) return false;
-        *numbers[i] = more;
-    }
-    float **floats[] = {&m->weights, &m->slots[0], &m->slots[1]};
-    for (size_t i = 0; i < 3; i++) {
-        size_t each = i ? width(t, i - 1) : t->dim;
-        float *more = mem_resize(*floats[i], n, (each + 1) * sizeof *more);
-        if (!more) return false;
-        *floats[i] = more;
-    }
+    size_t n = array_next_capacity(m->capacity, m->n + 1);
+    if (!ARRAY_RESIZE(m->keys, n) || !ARRAY_RESIZE(m->last_step, n) || !ARRAY_RESIZE(m->count, n) ||
+        !ARRAY_RESIZE(m->weights, n * t->dim) || !ARRAY_RESIZE(m->slots[0], n * width(t, 0)) ||
+        !ARRAY_RESIZE(m->slots[1], n * width(t, 1)))
+        return false;
     m->capacity = n;
     return true;
 }

@@ -199,9 +199,8 @@ static enum status commit(const struct saving *g, char **path, struct error *err
     struct ckpt_table *tables = NULL;
     size_t n_tables = 0;
     char *config = NULL;
-    struct arena *arena;
-    TRY(arena_create(&arena, err));
-    enum status st = describe_tables(s->session, arena, &tables, &n_tables, err);
+    struct arena arena = {0};
+    enum status st = describe_tables(s->session, &arena, &tables, &n_tables, err);
     if (st == ST_OK) st = settings_print(settings, false, &config, err);
     if (st == ST_OK) {
         struct ckpt_meta meta = {.step = state->step,
@@ -221,7 +220,7 @@ static enum status commit(const struct saving *g, char **path, struct error *err
                          s->lock, path, err);
     }
     mem_free(config);
-    arena_destroy(arena);
+    arena_close(&arena);
     return st;
 }
 
@@ -339,11 +338,10 @@ static enum status add_padding(const struct saving *g, uint64_t *bytes, struct e
 {
     struct ckpt_table *tables = NULL;
     size_t n = 0;
-    struct arena *arena;
-    TRY(arena_create(&arena, err));
-    enum status st = describe_tables(g->spec.session, arena, &tables, &n, err);
+    struct arena arena = {0};
+    enum status st = describe_tables(g->spec.session, &arena, &tables, &n, err);
     if (st == ST_OK) *bytes += ckpt_padding_bytes(tables, n, g->n_sparse, *bytes);
-    arena_destroy(arena);
+    arena_close(&arena);
     return st;
 }
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "data/raw/format/raw_split.h"
 #include "data/raw/io/source_lines.h"
@@ -147,18 +148,10 @@ static enum status grow(struct reading *r)
 {
     struct table_csv *t = r->out;
     if (t->n < r->capacity) return ST_OK;
-    size_t n = 2 * r->capacity + 1024;
-    r->capacity = n;
-    uint64_t **numbers[] = {&t->keys, &t->count, &t->last_step};
-    for (size_t i = 0; i < 3; i++) {
-        uint64_t *more = mem_resize(*numbers[i], n, sizeof *more);
-        if (!more) return no_memory(r);
-        *numbers[i] = more;
-    }
-    float *more = mem_resize(t->weights, n, t->dim * sizeof *more);
-    if (!more) return no_memory(r);
-    t->weights = more;
-    return ST_OK;
+    size_t n = r->capacity = array_next_capacity(r->capacity, t->n + 1);
+    bool grown = ARRAY_RESIZE(t->keys, n) && ARRAY_RESIZE(t->count, n) &&
+                 ARRAY_RESIZE(t->last_step, n) && ARRAY_RESIZE(t->weights, n * t->dim);
+    return grown ? ST_OK : no_memory(r);
 }
 
 static enum status read_cell(struct reading *r, size_t i, struct text text, size_t *value)

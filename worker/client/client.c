@@ -14,7 +14,7 @@ static enum status open_link(struct client *c, struct link *l, size_t i, size_t 
                        .server = i,
                        .buckets = partition_buckets(i, n),
                        .dense = partition_dense(c->spec.n_dense, i, n)};
-    return link_open(l, err);
+    return link_open(l, &c->arena, err);
 }
 
 static enum status open_links(struct client *c, const struct topology *topology, struct error *err)
@@ -50,16 +50,12 @@ static bool copies(const struct client *c)
     return c->n_route > 1 || c->depth > 1 || c->spec.bf16;
 }
 
-static enum status make_exchange(struct client *c, struct exchange *x, struct error *err)
+static void make_exchange(struct client *c, struct exchange *x)
 {
-    size_t n = c->spec.n_tables;
-    x->asked = mem_zeroed(n, sizeof *x->asked);
-    x->rows = mem_zeroed(n, sizeof *x->rows);
-    x->rows_floats = mem_zeroed(n, sizeof *x->rows_floats);
-    if (!x->asked || !x->rows || !x->rows_floats) return mem_error(err, "client", n * 8);
-    if (!copies(c)) return ST_OK;
-    x->dense = mem_hot(c->spec.n_dense, sizeof *x->dense);
-    return x->dense ? ST_OK : mem_error(err, "dense parameters", c->spec.n_dense * sizeof *x->dense);
+    ARENA_ARRAY(&c->arena, x->asked, c->spec.n_tables);
+    ARENA_ARRAY(&c->arena, x->rows, c->spec.n_tables);
+    ARENA_ARRAY(&c->arena, x->rows_floats, c->spec.n_tables);
+    if (copies(c)) ARENA_WITH(mem_hot, &c->arena, x->dense, c->spec.n_dense);
 }
 
 static enum status fill(struct client *c, const struct client_spec *spec,
@@ -68,19 +64,18 @@ static enum status fill(struct client *c, const struct client_spec *spec,
     size_t n_links = topology ? topology->n_servers : 1;
     c->spec = *spec;
     c->spec.dim = NULL;
-    c->dim = mem_array(spec->n_tables, sizeof *c->dim);
-    c->done = mem_zeroed(spec->n_tables, sizeof *c->done);
-    c->links = mem_zeroed(n_links, sizeof *c->links);
-    c->calls = mem_zeroed(n_links, sizeof *c->calls);
     c->depth = spec->depth ? spec->depth : 1;
-    c->exchanges = mem_zeroed(c->depth, sizeof *c->exchanges);
-    if (!c->dim || !c->done || !c->links || !c->calls || !c->exchanges)
-        return mem_error(err, "client", n_links * sizeof *c->links);
+    ARENA_ARRAY(&c->arena, c->dim, spec->n_tables);
+    ARENA_ARRAY(&c->arena, c->done, spec->n_tables);
+    ARENA_ARRAY(&c->arena, c->links, n_links);
+    ARENA_ARRAY(&c->arena, c->calls, n_links);
+    ARENA_ARRAY(&c->arena, c->exchanges, c->depth);
+    TRY(arena_status(&c->arena, "client", err));
     memcpy(c->dim, spec->dim, spec->n_tables * sizeof *c->dim);
     c->n_links = n_links;
     TRY(open_links(c, topology, err));
-    for (size_t i = 0; i < c->depth; i++) TRY(make_exchange(c, &c->exchanges[i], err));
-    return ST_OK;
+    for (size_t i = 0; i < c->depth; i++) make_exchange(c, &c->exchanges[i]);
+    return arena_status(&c->arena, "client", err);
 }
 
 static enum status create(const struct client_spec *spec, struct transport *net,
@@ -113,15 +108,6 @@ enum status client_create_remote(const struct client_spec *spec, struct transpor
     return create(spec, t, topology, out, err);
 }
 
-static void close_exchange(const struct client *c, struct exchange *x)
-{
-    for (size_t t = 0; x->rows && t < c->spec.n_tables; t++) mem_free(x->rows[t]);
-    mem_free(x->asked);
-    mem_free(x->dense);
-    mem_free(x->rows);
-    mem_free(x->rows_floats);
-}
-
 void client_destroy(struct client *c)
 {
     if (!c) return;
@@ -131,12 +117,10 @@ void client_destroy(struct client *c)
         wire_buffer_close(&c->calls[i].reply);
     }
     link_close(&c->relay);
-    for (size_t i = 0; c->exchanges && i < c->depth; i++) close_exchange(c, &c->exchanges[i]);
-    mem_free(c->links);
-    mem_free(c->calls);
-    mem_free(c->dim);
-    mem_free(c->done);
-    mem_free(c->exchanges);
+    for (size_t i = 0; c->exchanges && i < c->depth; i++)
+        for (size_t t = 0; c->exchanges[i].rows && t < c->spec.n_tables; t++)
+            mem_free(c->exchanges[i].rows[t]);
+    arena_close(&c->arena);
     mem_free(c);
 }
 

@@ -8,7 +8,7 @@
 
 static enum status ask_one(struct client *c, size_t i, struct error *err)
 {
-    struct call *call = &c->calls[i];
+    struct server_call *call = &c->calls[i];
     TRY(wire_finish(&call->request, err));
     const struct message request = {.data = call->request.data, .bytes = call->request.bytes};
     if (c->port) {
@@ -41,21 +41,13 @@ enum status client_call(struct client *c, size_t server, const char *what, struc
 }
 
 /* Send the requests of all links and wait for all replies; the first failure is
- * reported after every reply is here. r[n_links] are opened replies. */
-static enum status ask(struct client *c, const char *what, struct wire_reader *r,
-                       struct error *err)
+ * reported after every reply is here. The readers of the calls are then open. */
+static enum status ask(struct client *c, const char *what, struct error *err)
 {
     for (size_t i = 0; i < c->n_links; i++) TRY(ask_one(c, i, err));
     for (size_t i = 0; i < c->n_links; i++) TRY(await_reply(c, i, what, err));
-    for (size_t i = 0; i < c->n_links; i++) TRY(open_reply(c, i, &r[i], err));
+    for (size_t i = 0; i < c->n_links; i++) TRY(open_reply(c, i, &c->calls[i].reader, err));
     return ST_OK;
-}
-
-static enum status readers(const struct client *c, struct wire_reader **out,
-                           struct error *err)
-{
-    *out = mem_zeroed(c->n_links, sizeof **out);
-    return *out ? ST_OK : mem_error(err, "replies", c->n_links * sizeof **out);
 }
 
 static enum status read_pull(const struct client *c, const struct link *l,
@@ -93,25 +85,19 @@ enum status client_pull(struct client *c, const struct wire_keys *keys,
                            l->pulls[t].n * sizeof(uint64_t));
         }
     }
-    struct wire_reader *r;
-    TRY(readers(c, &r, err));
-    enum status st = ask(c, "the rows of a pull", r, err);
+    TRY(ask(c, "embedding rows", err));
     memset(c->done, 0, c->spec.n_tables * sizeof *c->done);
-    for (size_t i = 0; st == ST_OK && i < c->n_links; i++)
-        st = read_pull(c, &c->links[i], &r[i], c->done, rows, dense, err);
-    mem_free(r);
-    return st;
+    for (size_t i = 0; i < c->n_links; i++)
+        TRY(read_pull(c, &c->links[i], &c->calls[i].reader, c->done, rows, dense, err));
+    return ST_OK;
 }
 
 /* Requests without a payload that comes back. */
 static enum status ask_plain(struct client *c, const char *what, struct error *err)
 {
-    struct wire_reader *r;
-    TRY(readers(c, &r, err));
-    enum status st = ask(c, what, r, err);
-    for (size_t i = 0; st == ST_OK && i < c->n_links; i++) st = wire_close(&r[i], err);
-    mem_free(r);
-    return st;
+    TRY(ask(c, what, err));
+    for (size_t i = 0; i < c->n_links; i++) TRY(wire_close(&c->calls[i].reader, err));
+    return ST_OK;
 }
 
 static void begin_all(struct client *c, enum wire_kind kind, const char *text)
@@ -159,21 +145,18 @@ enum status client_dense_get(struct client *c, float *params, float *const *slot
                              uint64_t *step, uint64_t *updates, struct error *err)
 {
     begin_all(c, WIRE_DENSE_GET, NULL);
-    struct wire_reader *r;
-    TRY(readers(c, &r, err));
-    enum status st = ask(c, "the dense parameters", r, err);
-    for (size_t i = 0; st == ST_OK && i < c->n_links; i++) {
+    TRY(ask(c, "the dense parameters", err));
+    for (size_t i = 0; i < c->n_links; i++) {
         struct wire_dense d;
-        st = read_dense(&c->links[i], &r[i], &d, params, slots, err);
-        if (st == ST_OK && i && (d.step != *step || d.updates != *updates))
-            st = error_set(err, ST_INTERNAL,
-                           "server %zu stands at step %llu, server 0 at step %llu", i,
-                           (unsigned long long)d.step, (unsigned long long)*step);
+        TRY(read_dense(&c->links[i], &c->calls[i].reader, &d, params, slots, err));
+        if (i && (d.step != *step || d.updates != *updates))
+            return error_set(err, ST_INTERNAL,
+                             "server %zu is at step %llu, but server 0 is at step %llu", i,
+                             (unsigned long long)d.step, (unsigned long long)*step);
         *step = d.step;
         *updates = d.updates;
     }
-    mem_free(r);
-    return st;
+    return ST_OK;
 }
 
 enum status client_rates(struct client *c, const struct wire_rates *r, struct error *err)
@@ -191,8 +174,7 @@ enum status client_rates(struct client *c, const struct wire_rates *r, struct er
 }
 
 /* What the servers have read must add up to what was written. */
-static enum status check_loaded(const struct client *c, struct wire_reader *r, const char *path,
-                                struct error *err)
+static enum status check_loaded(struct client *c, const char *path, struct error *err)
 {
     struct ckpt *ckpt;
     TRY(ckpt_open(path, false, &ckpt, err));
@@ -201,11 +183,11 @@ static enum status check_loaded(const struct client *c, struct wire_reader *r, c
     enum status st = sums ? ST_OK : mem_error(err, "digests", n * sizeof *sums);
     for (size_t i = 0; st == ST_OK && i < c->n_links; i++) {
         for (size_t k = 0; k < n; k++) {
-            part.low = wire_get(&r[i]);
-            part.high = wire_get(&r[i]);
+            part.low = wire_get(&c->calls[i].reader);
+            part.high = wire_get(&c->calls[i].reader);
             digest_add(&sums[k], &part);
         }
-        st = wire_close(&r[i], err);
+        st = wire_close(&c->calls[i].reader, err);
     }
     if (st == ST_OK) st = ckpt_check_sums(ckpt, sums, err);
     mem_free(sums);
@@ -227,13 +209,8 @@ enum status client_load_tables(struct client *c, const char *ckpt_path,
         for (size_t t = 0; loads && t < c->spec.n_tables; t++)
             wire_put_load(&c->calls[i].request, &loads[t]);
     }
-    const char *what = "rows to be loaded from a checkpoint";
-    struct wire_reader *r;
-    TRY(readers(c, &r, err));
-    enum status st = ask(c, what, r, err);
-    if (st == ST_OK) st = check_loaded(c, r, ckpt_path, err);
-    mem_free(r);
-    return st;
+    TRY(ask(c, "a server to load its embedding rows from the checkpoint", err));
+    return check_loaded(c, ckpt_path, err);
 }
 
 static void read_file(struct wire_reader *r, struct ckpt_file_info *info)
@@ -288,15 +265,12 @@ enum status client_save_begin(struct client *c, const char *temp, struct error *
 enum status client_save_end(struct client *c, struct ckpt_file_info *info, struct error *err)
 {
     begin_all(c, WIRE_SAVED, NULL);
-    struct wire_reader *r;
-    TRY(readers(c, &r, err));
-    enum status st = ask(c, "a server's checkpoint file", r, err);
-    for (size_t i = 0; st == ST_OK && i < c->n_links; i++) {
-        for (size_t k = 0; k < c->calls[i].files_saved; k++) read_file(&r[i], info++);
-        st = wire_close(&r[i], err);
+    TRY(ask(c, "a server to finish its checkpoint files", err));
+    for (size_t i = 0; i < c->n_links; i++) {
+        for (size_t k = 0; k < c->calls[i].files_saved; k++) read_file(&c->calls[i].reader, info++);
+        TRY(wire_close(&c->calls[i].reader, err));
     }
-    mem_free(r);
-    return st;
+    return ST_OK;
 }
 
 static void add_stats(struct wire_stats *sum, const struct wire_stats *s)
@@ -337,15 +311,12 @@ enum status client_stats(struct client *c, struct wire_stats *s, struct error *e
 enum status client_stats_each(struct client *c, struct wire_stats *out, struct error *err)
 {
     begin_all(c, WIRE_STATS, NULL);
-    struct wire_reader *r;
-    TRY(readers(c, &r, err));
-    enum status st = ask(c, "the statistics of a server", r, err);
-    for (size_t i = 0; st == ST_OK && i < c->n_links; i++) {
-        wire_get_stats(&r[i], &out[i]);
-        st = wire_close(&r[i], err);
+    TRY(ask(c, "the statistics of a server", err));
+    for (size_t i = 0; i < c->n_links; i++) {
+        wire_get_stats(&c->calls[i].reader, &out[i]);
+        TRY(wire_close(&c->calls[i].reader, err));
     }
-    mem_free(r);
-    return st;
+    return ST_OK;
 }
 
 enum status client_bye(struct client *c, struct error *err)

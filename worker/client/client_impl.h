@@ -6,9 +6,10 @@
 #include "worker/client/client.h"
 
 /* A request to one server. */
-struct call {
+struct server_call {
     struct wire_buffer request, reply; /* reply only when local */
     struct message got;
+    struct wire_reader reader; /* of the reply */
     size_t files_saved; /* by the newest save */
 };
 
@@ -25,12 +26,13 @@ struct exchange {
 
 struct client {
     struct client_spec spec;
+    struct arena arena; /* owns the arrays that do not grow */
     size_t *dim;
     const struct server_port *port; /* local */
     struct transport *net;          /* remote */
     struct link_spec link_spec;
     struct link *links; /* [n_links], one a server */
-    struct call *calls; /* [n_links] */
+    struct server_call *calls; /* [n_links] */
     size_t n_links;
     struct link relay;  /* to the server that sends for this host, where one does */
     struct link *route; /* [n_route] of steps: the links, or the relay alone */

@@ -98,13 +98,12 @@ enum status evaluate_exchanged(const struct scorer_spec *spec, const struct scan
     if (spec->members) e.n_members = model_n_members(spec->session->model);
     e.n = e.n_scores * (1 + e.n_members);
     size_t n = SCORE_BLOCK * e.n;
-    enum status st = ST_OK;
-    e.scores = mem_array(n, sizeof *e.scores);
-    e.logits = mem_array(n, sizeof *e.logits);
-    e.labels = mem_array(n, sizeof *e.labels);
-    bool weighs = scorer_weighs(settings);
-    if (weighs) e.weights = mem_array(n, sizeof *e.weights);
-    if (!e.scores || !e.logits || !e.labels || (weighs && !e.weights)) st = mem_error(err, "scores", n * sizeof *e.scores);
+    struct arena arena = {0};
+    ARENA_ARRAY(&arena, e.scores, n);
+    ARENA_ARRAY(&arena, e.logits, n);
+    ARENA_ARRAY(&arena, e.labels, n);
+    if (scorer_weighs(settings)) ARENA_ARRAY(&arena, e.weights, n);
+    enum status st = arena_status(&arena, "scores", err);
     if (st == ST_OK) st = metric_create(e.n, &e.metric, err);
     if (st == ST_OK) metric_set_top_k(e.metric, settings->metrics.top_k);
     if (st == ST_OK) st = scorer_run_exchanged(spec, what, add_block, &e, err);
@@ -112,10 +111,7 @@ enum status evaluate_exchanged(const struct scorer_spec *spec, const struct scan
     if (st == ST_OK) st = gather_health(spec->crew, spec->health, err);
     if (st == ST_OK && spec->crew->worker == 0) st = metric_finalize(e.metric, results, err);
     metric_destroy(e.metric);
-    mem_free(e.scores);
-    mem_free(e.logits);
-    mem_free(e.labels);
-    mem_free(e.weights);
+    arena_close(&arena);
     if (st != ST_OK) return st;
     for (size_t m = 0; m <= e.n_members; m++)
         evaluator_drop_meaningless(settings, results + m * e.n_scores);

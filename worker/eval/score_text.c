@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/base/text/json_quote.h"
 #include "common/base/text/raw_text.h"
 
 static bool has(struct text t, char c)
@@ -29,24 +30,14 @@ static void put_quoted(struct score_text *t, struct text v)
     putc('"', t->file);
 }
 
+static void put_bytes(void *file, const char *bytes, size_t n)
+{
+    fwrite(bytes, 1, n, file);
+}
+
 static void put_json(struct score_text *t, struct text v)
 {
-    putc('"', t->file);
-    for (size_t i = 0; i < v.n;) {
-        size_t n = raw_text_character((struct text){v.s + i, v.n - i});
-        unsigned char c = (unsigned char)v.s[i];
-        if (!n) {
-            fputs("\xEF\xBF\xBD", t->file);
-            t->not_utf8 = true;
-        } else if (c < 0x20 || c == 0x7F) {
-            fprintf(t->file, "\\u%04x", c);
-        } else {
-            if (c == '"' || c == '\\') putc('\\', t->file);
-            fwrite(v.s + i, 1, n, t->file);
-        }
-        i += n ? n : 1;
-    }
-    putc('"', t->file);
+    if (!json_quote(v, JSON_QUOTE_VALID, put_bytes, t->file)) t->not_utf8 = true;
 }
 
 /* What stands in front of a field. */

@@ -26,7 +26,9 @@ struct scorer {
     struct infer *infer;
     struct hand *hands;
     const uint32_t **nowhere; /* [n_tables] NULL: rows lie in the batch's own order */
+    struct wire_keys *keys;   /* [n_tables] of a pull */
     size_t n;
+    struct arena arena;
 };
 
 struct range scorer_blocks(const struct dataset *d, size_t worker, size_t n_workers)
@@ -116,22 +118,20 @@ static enum status make_hand(struct scorer *s, struct hand *h, struct range bloc
     TRY(batch_view_make(session->tables, &h->view, err));
     size_t n_tables = session->tables->n;
     size_t n_outputs = 1 + (s->spec->members ? model_n_members(session->model) : 0);
-    h->logits = mem_array(n_outputs * SCORE_BLOCK * scorer_width(s->spec), sizeof *h->logits);
-    h->rows = mem_zeroed(n_tables + 1, sizeof *h->rows);
-    if (!h->logits || !h->rows) return mem_error(err, "scores", SCORE_BLOCK * sizeof *h->logits);
-    for (size_t t = 0; t < n_tables; t++) {
-        h->rows[t] = mem_array(caps->max_keys[t] * session->tables->dim[t], sizeof **h->rows);
-        if (!h->rows[t]) return mem_error(err, "rows", caps->max_keys[t] * sizeof **h->rows);
-    }
-    return ST_OK;
+    ARENA_WITH(mem_array, &s->arena, h->logits, n_outputs * SCORE_BLOCK * scorer_width(s->spec));
+    ARENA_ARRAY(&s->arena, h->rows, n_tables);
+    for (size_t t = 0; h->rows && t < n_tables; t++)
+        ARENA_WITH(mem_array, &s->arena, h->rows[t], caps->max_keys[t] * session->tables->dim[t]);
+    return arena_status(&s->arena, "scorer", err);
 }
 
 static enum status make(struct scorer *s, struct error *err)
 {
     s->n = threads_size(s->spec->threads);
-    s->hands = mem_zeroed(s->n, sizeof *s->hands);
-    s->nowhere = mem_zeroed(s->spec->session->tables->n + 1, sizeof *s->nowhere);
-    if (!s->hands || !s->nowhere) return mem_error(err, "scorer", s->n * sizeof *s->hands);
+    ARENA_ARRAY(&s->arena, s->hands, s->n);
+    ARENA_ARRAY(&s->arena, s->nowhere, s->spec->session->tables->n);
+    ARENA_ARRAY(&s->arena, s->keys, s->spec->session->tables->n);
+    TRY(arena_status(&s->arena, "scorer", err));
     TRY(make_infer(s, err));
     struct session_caps caps;
     TRY(session_caps_make(s->spec->session, s->spec->data, SCORE_BLOCK, &caps, err));
@@ -149,19 +149,14 @@ static enum status make(struct scorer *s, struct error *err)
 
 static void dismantle(struct scorer *s)
 {
-    size_t n_tables = s->spec->session->tables->n;
     for (size_t i = 0; s->hands && i < s->n; i++) {
         struct hand *h = &s->hands[i];
         scan_close(h->scan);
         watch_destroy(h->watch);
         infer_work_destroy(h->work);
         batch_view_close(&h->view);
-        for (size_t t = 0; h->rows && t < n_tables; t++) mem_free(h->rows[t]);
-        mem_free(h->rows);
-        mem_free(h->logits);
     }
-    mem_free(s->hands);
-    mem_free(s->nowhere);
+    arena_close(&s->arena);
     infer_destroy(s->infer);
 }
 
@@ -192,15 +187,15 @@ static void infer_phase(void *arg, size_t thread)
                h->batch->n_rows * h->batch->n_tasks * sizeof *h->logits);
 }
 
-static enum status pull(struct scorer *s, struct hand *h, struct wire_keys *keys, struct error *err)
+static enum status pull(struct scorer *s, struct hand *h, struct error *err)
 {
     for (size_t t = 0; t < h->batch->n_tables; t++)
-        keys[t] = (struct wire_keys){h->batch->tables[t].n, h->batch->tables[t].keys};
-    return client_pull(s->spec->client, keys, h->rows, NULL, err);
+        s->keys[t] = (struct wire_keys){h->batch->tables[t].n, h->batch->tables[t].keys};
+    return client_pull(s->spec->client, s->keys, h->rows, NULL, err);
 }
 
 /* One block per thread; *more is false when none had any. */
-static enum status round_of_blocks(struct scorer *s, struct wire_keys *keys, bool *more,
+static enum status round_of_blocks(struct scorer *s, bool *more,
                                    enum status (*take)(void *, uint64_t, const struct batch *,
                                                        const float *, struct error *),
                                    void *arg, struct error *err)
@@ -215,7 +210,7 @@ static enum status round_of_blocks(struct scorer *s, struct wire_keys *keys, boo
         }
         if (!h->batch) continue;
         *more = true;
-        TRY(pull(s, h, keys, err));
+        TRY(pull(s, h, err));
         if (s->spec->unseen && s->spec->crew->worker == 0)
             unseen_add(s->spec->unseen, h->batch, (const float *const *)h->rows);
     }
@@ -244,12 +239,8 @@ enum status scorer_run_exchanged(const struct scorer_spec *spec, const struct sc
                                  void *arg, struct error *err)
 {
     struct scorer s = {.spec = spec, .what = what};
-    size_t n_tables = spec->session->tables->n;
-    struct wire_keys *keys = mem_zeroed(n_tables + 1, sizeof *keys);
-    enum status st = keys ? make(&s, err) : mem_error(err, "scorer", n_tables * sizeof *keys);
-    for (bool more = true; st == ST_OK && more;)
-        st = round_of_blocks(&s, keys, &more, take, arg, err);
+    enum status st = make(&s, err);
+    for (bool more = true; st == ST_OK && more;) st = round_of_blocks(&s, &more, take, arg, err);
     dismantle(&s);
-    mem_free(keys);
     return st;
 }

@@ -21,6 +21,7 @@ struct slicing {
     float *scores, *logits, *labels; /* [SCORE_BLOCK, n_scores] rows of one bin, packed */
     float *weights;                  /* the same; NULL: all are 1 */
     uint64_t group[SCORE_BLOCK];
+    struct arena arena;
 };
 
 static enum status bin_of(struct slicing *s, struct text value, size_t *bin, struct error *err)
@@ -34,7 +35,7 @@ static enum status bin_of(struct slicing *s, struct text value, size_t *bin, str
         return error_hint(err, ST_USAGE, "take an expression with fewer values");
     }
     struct bin *b = &s->bins[s->n];
-    b->value = mem_strndup(value.s, value.n);
+    b->value = arena_strndup(&s->arena, value.s, value.n);
     if (!b->value) return mem_error(err, "--by", value.n);
     s->n++;
     TRY(metric_create(s->n_scores, &b->metric, err));
@@ -149,13 +150,11 @@ static enum status results(struct slicing *s, struct slice **out, size_t *n, str
 static enum status make(struct slicing *s, const struct text_cfg *by, struct error *err)
 {
     size_t n = SCORE_BLOCK * s->n_scores;
-    s->scores = mem_array(n, sizeof *s->scores);
-    s->logits = mem_array(n, sizeof *s->logits);
-    s->labels = mem_array(n, sizeof *s->labels);
-    bool weighs = scorer_weighs(s->spec->session->spec.settings);
-    if (weighs) s->weights = mem_array(n, sizeof *s->weights);
-    if (!s->scores || !s->logits || !s->labels || (weighs && !s->weights))
-        return mem_error(err, "--by", n * sizeof *s->scores);
+    ARENA_ARRAY(&s->arena, s->scores, n);
+    ARENA_ARRAY(&s->arena, s->logits, n);
+    ARENA_ARRAY(&s->arena, s->labels, n);
+    if (scorer_weighs(s->spec->session->spec.settings)) ARENA_ARRAY(&s->arena, s->weights, n);
+    TRY(arena_status(&s->arena, "--by", err));
     return row_values_open(s->spec->data, by, by->at.file, &s->by, err);
 }
 
@@ -172,15 +171,9 @@ enum status evaluate_slices(const struct scorer_spec *spec, const struct text_cf
     if (st == ST_OK) st = scorer_run(spec, add_block, s, err);
     if (st == ST_OK) st = gather(s, err);
     if (st == ST_OK) st = results(s, slices, n, err);
-    for (size_t i = 0; i < s->n; i++) {
-        mem_free(s->bins[i].value);
-        metric_destroy(s->bins[i].metric);
-    }
+    for (size_t i = 0; i < s->n; i++) metric_destroy(s->bins[i].metric);
     row_values_close(s->by);
-    mem_free(s->scores);
-    mem_free(s->logits);
-    mem_free(s->labels);
-    mem_free(s->weights);
+    arena_close(&s->arena);
     mem_free(s);
     return st;
 }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "data/prepared/file/dataset_keys.h"
 
@@ -28,6 +29,7 @@ struct covering {
     struct met *by_feature, *by_table;
     uint64_t progress;
     size_t table; /* being read */
+    struct arena arena;
 };
 
 static enum status no_memory(struct error *err)
@@ -101,32 +103,18 @@ static enum status read_tables(struct covering *c, struct error *err)
 
 /* ---- the data ---- */
 
-static bool first_time(struct met *m, uint32_t number, bool *failed)
-{
-    if (number >= m->n) {
-        size_t n = 2 * (size_t)number + 1024;
-        uint8_t *more = mem_resize(m->seen, n, 1);
-        if (!more) {
-            *failed = true;
-            return false;
-        }
-        memset(more + m->n, 0, n - m->n);
-        m->seen = more;
-        m->n = n;
-    }
-    bool first = !m->seen[number];
-    m->seen[number] = 1;
-    return first;
-}
-
 static bool count(struct hot_share *s, struct met *m, uint32_t number, bool found, uint64_t times)
 {
-    bool failed = false, first = first_time(m, number, &failed);
+    size_t before = m->n;
+    if (!ARRAY_RESERVE(m->seen, m->n, (size_t)number + 1)) return false;
+    if (m->n > before) memset(m->seen + before, 0, m->n - before);
+    bool first = !m->seen[number];
+    m->seen[number] = 1;
     s->distinct += first;
     s->distinct_found += first && found;
     s->lookups += times;
     s->lookups_found += found ? times : 0;
-    return !failed;
+    return true;
 }
 
 /* What a feature looks up in one of its tables. */
@@ -189,10 +177,10 @@ static enum status create(const struct session *s, struct hot_coverage **out, st
     if (!c) return no_memory(err);
     c->n_features = schema->n_ids;
     c->n_tables = s->tables->n;
-    c->features = mem_zeroed(c->n_features + 1, sizeof *c->features);
-    c->tables = mem_zeroed(c->n_tables + 1, sizeof *c->tables);
-    c->rows = mem_zeroed(c->n_tables + 1, sizeof *c->rows);
-    if (!c->features || !c->tables || !c->rows) return no_memory(err);
+    ARENA_ARRAY(&c->arena, c->features, c->n_features);
+    ARENA_ARRAY(&c->arena, c->tables, c->n_tables);
+    ARENA_ARRAY(&c->arena, c->rows, c->n_tables);
+    if (c->arena.failed_bytes) return no_memory(err);
     for (size_t i = 0; i < schema->n_features; i++) {
         const struct schema_feature *f = &schema->features[i];
         if (f->kind != FEATURE_ID) continue;
@@ -210,18 +198,15 @@ static void close(struct covering *c)
     for (size_t t = 0; c->by_table && t < c->out->n_tables; t++) mem_free(c->by_table[t].seen);
     for (size_t f = 0; c->by_feature && f < c->out->n_features; f++)
         mem_free(c->by_feature[f].seen);
-    mem_free(c->tables);
-    mem_free(c->by_table);
-    mem_free(c->by_feature);
+    arena_close(&c->arena);
 }
 
 static enum status cover(struct covering *c, struct error *err)
 {
-    size_t tables = c->out->n_tables + 1, features = c->out->n_features + 1;
-    c->tables = mem_zeroed(tables, sizeof *c->tables);
-    c->by_table = mem_zeroed(tables, sizeof *c->by_table);
-    c->by_feature = mem_zeroed(features, sizeof *c->by_feature);
-    if (!c->tables || !c->by_table || !c->by_feature) return no_memory(err);
+    ARENA_ARRAY(&c->arena, c->tables, c->out->n_tables);
+    ARENA_ARRAY(&c->arena, c->by_table, c->out->n_tables);
+    ARENA_ARRAY(&c->arena, c->by_feature, c->out->n_features);
+    if (c->arena.failed_bytes) return no_memory(err);
     TRY(read_tables(c, err));
     return read_data(c, err);
 }
@@ -243,8 +228,6 @@ enum status hot_coverage_make(const struct hot_start *h, const struct session *s
 void hot_coverage_destroy(struct hot_coverage *c)
 {
     if (!c) return;
-    mem_free(c->features);
-    mem_free(c->tables);
-    mem_free(c->rows);
+    arena_close(&c->arena);
     mem_free(c);
 }

@@ -3,6 +3,7 @@
 #ifndef MTPS_WORKER_HOT_HOT_COVERAGE_H
 #define MTPS_WORKER_HOT_HOT_COVERAGE_H
 
+#include "common/base/mem.h"
 #include "worker/hot/hot_start.h"
 
 struct hot_share {
@@ -16,6 +17,7 @@ struct hot_coverage {
     struct hot_share *tables;   /* [n_tables] of the model, in order */
     uint64_t *rows;             /* [n_tables] rows that are loaded, behind the filters */
     size_t n_features, n_tables;
+    struct arena arena;
 };
 
 /* One pass over the training rows, in this thread. net (NULL in one process) is told of the

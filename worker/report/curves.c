@@ -1,12 +1,9 @@
 #include "worker/report/curves.h"
 
-#include <stdbool.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "common/base/mem.h"
-
-enum { MAX_LINE = 1 << 20 };
+#include "common/store/run_log.h"
 
 static double step_of(const json_t *line)
 {
@@ -21,13 +18,13 @@ static bool is_kind(const json_t *line, const char *kind)
 
 /* Put a line behind those of its step and before; one of its kind at its step it replaces.
  * voids: lines of later steps are removed. */
-static void insert_line(json_t *lines, json_t *line, bool voids)
+static void insert_line(json_t *lines, json_t *line, bool truncates)
 {
     if (!json_is_number(json_object_get(line, "step"))) return;
     size_t n = json_array_size(lines);
     while (n && step_of(json_array_get(lines, n - 1)) > step_of(line)) {
         n--;
-        if (voids) json_array_remove(lines, n);
+        if (truncates) json_array_remove(lines, n);
     }
     const char *kind = json_string_value(json_object_get(line, "kind"));
     for (size_t i = n; i-- > 0;) {
@@ -43,37 +40,25 @@ static void insert_line(json_t *lines, json_t *line, bool voids)
 
 /* Training and validation void what is behind them. An evaluation does not: it comes last
  * and is about the step of the best checkpoint. */
-static void add_any(json_t *lines, json_t *line)
+static void add_any(void *lines, const struct run_log_line *line)
 {
-    bool voids = is_kind(line, "train") || is_kind(line, "valid");
-    if (voids || is_kind(line, "eval")) insert_line(lines, line, voids);
+    bool truncates = !strcmp(line->kind, "train") || !strcmp(line->kind, "valid");
+    if (truncates || !strcmp(line->kind, "eval"))
+        insert_line(lines, line->json, truncates);
 }
 
-static void add_valid(json_t *lines, json_t *line)
+static void add_valid(void *lines, const struct run_log_line *line)
 {
-    if (is_kind(line, "valid")) insert_line(lines, line, false);
+    if (!strcmp(line->kind, "valid")) insert_line(lines, line->json, false);
 }
 
-static enum status read_lines(const char *run_dir, void (*add_line)(json_t *, json_t *),
+static enum status read_lines(const char *run_dir,
+                              void (*add)(void *lines, const struct run_log_line *line),
                               json_t **out, struct error *err)
 {
-    char path[4096];
-    snprintf(path, sizeof path, "%s/metrics.jsonl", run_dir);
     json_t *lines = json_array();
-    char *text = mem_alloc(MAX_LINE);
-    if (!lines || !text) {
-        json_decref(lines);
-        mem_free(text);
-        return mem_error(err, "curves", MAX_LINE);
-    }
-    FILE *f = fopen(path, "re");
-    while (f && fgets(text, MAX_LINE, f)) {
-        json_t *line = json_loads(text, 0, NULL);
-        if (line) add_line(lines, line);
-        json_decref(line);
-    }
-    if (f) fclose(f);
-    mem_free(text);
+    if (!lines) return mem_error(err, "training curves", sizeof *lines);
+    run_log_read(run_dir, RUN_LOG_METRICS, 0, add, lines);
     *out = lines;
     return ST_OK;
 }

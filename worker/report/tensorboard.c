@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "common/base/mem.h"
-#include "common/base/containers/buffer.h"
-#include "common/config/print/flat.h"
 #include "common/base/text/number.h"
+#include "common/base/text/protobuf.h"
+#include "common/config/print/flat.h"
 
 struct events {
     FILE *file;
@@ -51,52 +51,42 @@ static void put_record(struct events *e, const struct buffer *event)
     fflush(e->file);
 }
 
-/* ---- protobuf: a field is its number and type, then the value ---- */
-
-enum wire_type { VARINT, FIXED64, BYTES, FIXED32 = 5 };
-
-static void put_varint(struct buffer *b, uint64_t v)
+/* Writes an event with this summary, and closes the summary.
+ *
+ * message Event { double wall_time = 1; int64 step = 2; string file_version = 3;
+ *                 Summary summary = 5; }
+ * message Summary { repeated Value value = 1; } */
+static void put_summary(struct events *e, struct buffer *summary, uint64_t step,
+                        double time)
 {
-    for (; v >= 128; v >>= 7) buffer_add(b, (char[]){(char)(v | 128)}, 1);
-    buffer_add(b, (char[]){(char)v}, 1);
+    struct buffer event = {0};
+    protobuf_double(&event, 1, time);
+    protobuf_int(&event, 2, step);
+    protobuf_message(&event, 5, summary);
+    put_record(e, &event);
+    buffer_close(&event);
 }
 
-static void put_field(struct buffer *b, unsigned number, enum wire_type type)
+/* Writes an event whose summary is this one value, and closes the value. */
+static void put_value(struct events *e, struct buffer *value, uint64_t step, double time)
 {
-    put_varint(b, number << 3 | type);
+    struct buffer summary = {0};
+    protobuf_message(&summary, 1, value);
+    put_summary(e, &summary, step, time);
 }
 
-static void put_bytes(struct buffer *b, unsigned number, const char *data, size_t n)
-{
-    put_field(b, number, BYTES);
-    put_varint(b, n);
-    buffer_add(b, data, n);
-}
+/* ---- scalars ---- */
 
-/* message Event { double wall_time = 1; int64 step = 2; string file_version = 3;
- *                 Summary summary = 5; } */
-static void start_event(struct buffer *event, double time)
-{
-    put_field(event, 1, FIXED64);
-    buffer_add(event, (const char *)&time, sizeof time);
-}
+enum { MAX_TAG = 2048, MAX_DEPTH = 8 };
 
-/* message Summary { repeated Value value = 1; }
- * message Value { string tag = 1; float simple_value = 2; } */
+/* message Value { string tag = 1; float simple_value = 2; } */
 static void put_scalar(struct buffer *summary, const char *tag, double v)
 {
     struct buffer value = {0};
-    float simple = (float)v;
-    put_bytes(&value, 1, tag, strlen(tag));
-    put_field(&value, 2, FIXED32);
-    buffer_add(&value, (const char *)&simple, sizeof simple);
-    if (!value.failed) put_bytes(summary, 1, value.text, value.n);
-    buffer_close(&value);
+    protobuf_text(&value, 1, tag);
+    protobuf_float(&value, 2, (float)v);
+    protobuf_message(summary, 1, &value);
 }
-
-/* ---- lines ---- */
-
-enum { MAX_TAG = 2048, MAX_DEPTH = 8 };
 
 static void put_numbers(struct buffer *summary, const char *tag, const json_t *v,
                         int depth)
@@ -123,46 +113,13 @@ void events_add(struct events *e, const json_t *line, const char *kind, uint64_t
                 double time)
 {
     if (!e) return;
-    struct buffer event = {0}, summary = {0};
+    struct buffer summary = {0};
     put_numbers(&summary, kind, line, 0);
-    start_event(&event, time);
-    put_field(&event, 2, VARINT);
-    put_varint(&event, step);
-    if (summary.n) put_bytes(&event, 5, summary.text, summary.n);
-    event.failed = event.failed || summary.failed;
-    if (summary.n) put_record(e, &event);
+    if (summary.n) put_summary(e, &summary, step, time);
     buffer_close(&summary);
-    buffer_close(&event);
 }
 
 /* ---- histograms ---- */
-
-static void put_real(struct buffer *b, unsigned number, double v)
-{
-    put_field(b, number, FIXED64);
-    buffer_add(b, (const char *)&v, sizeof v);
-}
-
-/* The inner message as a field of the outer one; closes it. */
-static void put_message(struct buffer *outer, unsigned number, struct buffer *inner)
-{
-    if (!inner->failed) put_bytes(outer, number, inner->text, inner->n);
-    outer->failed = outer->failed || inner->failed;
-    buffer_close(inner);
-}
-
-/* An event with this one value of a summary; closes it. */
-static void put_value(struct events *e, struct buffer *value, uint64_t step, double time)
-{
-    struct buffer event = {0}, summary = {0};
-    put_message(&summary, 1, value);
-    start_event(&event, time);
-    put_field(&event, 2, VARINT);
-    put_varint(&event, step);
-    put_message(&event, 5, &summary);
-    put_record(e, &event);
-    buffer_close(&event);
-}
 
 /* message HistogramProto { double min = 1, max = 2, num = 3, sum = 4, sum_squares = 5;
  *                          repeated double bucket_limit = 6, bucket = 7; }, Value.histo = 5.
@@ -191,12 +148,12 @@ void events_scores(struct events *e, const struct metric_result *m, const char *
     const double head[] = {m->tenths[0].prediction,
                            m->tenths[METRIC_TENTHS - 1].prediction, (double)m->rows, sum,
                            squares};
-    for (unsigned i = 0; i < 5; i++) put_real(&histogram, i + 1, head[i]);
-    put_bytes(&histogram, 6, (const char *)limit, n * sizeof *limit);
-    put_bytes(&histogram, 7, (const char *)count, n * sizeof *count);
+    for (unsigned i = 0; i < 5; i++) protobuf_double(&histogram, i + 1, head[i]);
+    protobuf_bytes(&histogram, 6, limit, n * sizeof *limit);
+    protobuf_bytes(&histogram, 7, count, n * sizeof *count);
     snprintf(tag, sizeof tag, "%s/scores/%s", kind, task);
-    put_bytes(&value, 1, tag, strlen(tag));
-    put_message(&value, 5, &histogram);
+    protobuf_text(&value, 1, tag);
+    protobuf_message(&value, 5, &histogram);
     put_value(e, &value, step, time);
 }
 
@@ -208,12 +165,12 @@ static void put_setting(struct buffer *session, const struct flat_line *line)
     struct buffer entry = {0}, value = {0};
     double number;
     if (number_real(line->value, &number))
-        put_real(&value, 2, number);
+        protobuf_double(&value, 2, number);
     else
-        put_bytes(&value, 3, line->value, strlen(line->value));
-    put_bytes(&entry, 1, line->key, strlen(line->key));
-    put_message(&entry, 2, &value);
-    put_message(session, 1, &entry);
+        protobuf_text(&value, 3, line->value);
+    protobuf_text(&entry, 1, line->key);
+    protobuf_message(&entry, 2, &value);
+    protobuf_message(session, 1, &entry);
 }
 
 static bool is_hyperparameter(const char *key)
@@ -230,31 +187,31 @@ static void put_session(struct events *e, struct buffer *session, double time)
     static const char tag[] = "_hparams_/session_start_info", plugin[] = "hparams";
     static const char tensor[] = {8, 1, 18, 4, 18, 2, 8, 1, 42, 4, 0, 0, 0, 0};
     struct buffer value = {0}, metadata = {0}, data = {0}, content = {0};
-    put_real(session, 5, time);
-    put_message(&content, 3, session);
-    put_bytes(&data, 1, plugin, strlen(plugin));
-    put_message(&data, 2, &content);
-    put_message(&metadata, 1, &data);
-    put_bytes(&value, 1, tag, strlen(tag));
-    put_bytes(&value, 8, tensor, sizeof tensor);
-    put_message(&value, 9, &metadata);
+    protobuf_double(session, 5, time);
+    protobuf_message(&content, 3, session);
+    protobuf_text(&data, 1, plugin);
+    protobuf_message(&data, 2, &content);
+    protobuf_message(&metadata, 1, &data);
+    protobuf_text(&value, 1, tag);
+    protobuf_bytes(&value, 8, tensor, sizeof tensor);
+    protobuf_message(&value, 9, &metadata);
     put_value(e, &value, 0, time);
 }
 
 void events_settings(struct events *e, const struct settings *s, double time)
 {
-    struct arena *a;
+    struct arena arena = {0};
     struct flat flat;
     struct error ignored;
     struct buffer session = {0};
-    if (!e || arena_create(&a, &ignored) != ST_OK) return;
-    if (flat_make(a, s, &flat, &ignored) == ST_OK) {
+    if (!e) return;
+    if (flat_make(&arena, s, &flat, &ignored) == ST_OK) {
         for (size_t i = 0; i < flat.n; i++)
             if (is_hyperparameter(flat.lines[i].key))
                 put_setting(&session, &flat.lines[i]);
         put_session(e, &session, time);
     }
-    arena_destroy(a);
+    arena_close(&arena);
 }
 
 struct events *events_open(const char *run_dir, double time)
@@ -272,8 +229,8 @@ struct events *events_open(const char *run_dir, double time)
     }
     fill_table(e->table);
     struct buffer event = {0};
-    start_event(&event, time);
-    put_bytes(&event, 3, version, strlen(version));
+    protobuf_double(&event, 1, time);
+    protobuf_text(&event, 3, version);
     put_record(e, &event);
     buffer_close(&event);
     return e;

@@ -11,7 +11,7 @@
 #define NO_ROW UINT32_MAX
 
 /* A maximal aligned subtree of the worker's lanes. */
-struct part {
+struct lane_subtree {
     struct wire_node node;
     size_t first, end; /* local lanes */
 };
@@ -31,7 +31,7 @@ struct part_run {
     float *grads;     /* [cap, dim], shared by all slots */
 };
 
-struct slot {
+struct step_slot {
     const struct batch **batches; /* [n_local] */
     struct table_union *unions;   /* [n_tables] */
     struct part_run *runs;        /* [n_parts * n_tables] */
@@ -44,99 +44,86 @@ struct lanes {
     size_t first, n_local, n_tables, n_params, n_parts;
     bool bf16;
     size_t *dim, *max_keys;
-    struct part *parts;
+    struct lane_subtree *parts;
     size_t n_slots;
-    struct slot *slots;
+    struct step_slot *slots;
     struct wire_run *wire_runs;
     struct wire_part *wire_parts;
     uint64_t **scratch; /* [n_tables] -> [cap] merge space */
-    struct arena *arena;
+    struct arena arena;
 };
 
 /* Cuts lanes [first, end) into the fewest aligned subtrees, from left to right. Which lanes a
  * part holds follows from the tree alone, so all workers' parts fit together. */
-static size_t find_parts(size_t first, size_t end, struct part *out)
+static size_t find_parts(size_t first, size_t end, struct lane_subtree *out)
 {
     size_t n = 0;
     for (size_t a = first; a < end;) {
         struct wire_node node = wire_largest_node(a, end);
-        out[n++] = (struct part){node, a - first, a - first + ((size_t)1 << node.level)};
+        out[n++] = (struct lane_subtree){node, a - first, a - first + ((size_t)1 << node.level)};
         a += (size_t)1 << node.level;
     }
     return n;
 }
 
-static enum status take(struct arena *a, void *out, size_t n, size_t size, struct error *err)
+static void make_union(struct lanes *l, struct table_union *u, size_t t)
 {
-    void *p = arena_take(a, n ? n : 1, size);
-    if (!p) return mem_error(err, "lanes", n * size);
-    memcpy(out, &p, sizeof p);
-    return ST_OK;
+    if (l->n_local == 1) return;
+    ARENA_ARRAY(&l->arena, u->keys, l->n_local * l->max_keys[t]);
+    ARENA_ARRAY(&l->arena, u->place, l->n_local);
+    for (size_t i = 0; u->place && i < l->n_local; i++)
+        ARENA_ARRAY(&l->arena, u->place[i], l->max_keys[t]);
 }
 
-static enum status make_union(struct lanes *l, struct table_union *u, size_t t, struct error *err)
-{
-    if (l->n_local == 1) return ST_OK;
-    TRY(take(l->arena, &u->keys, l->n_local * l->max_keys[t], sizeof *u->keys, err));
-    TRY(take(l->arena, &u->place, l->n_local, sizeof *u->place, err));
-    for (size_t i = 0; i < l->n_local; i++)
-        TRY(take(l->arena, &u->place[i], l->max_keys[t], sizeof **u->place, err));
-    return ST_OK;
-}
-
-static enum status make_run(struct lanes *l, struct part_run *r, const struct part *p, size_t t,
-                            float **grads, struct error *err)
+/* first: the same run of slot 0, whose gradients all slots share. */
+static void make_run(struct lanes *l, struct part_run *r, const struct lane_subtree *p, size_t t,
+                     const struct part_run *first)
 {
     size_t width = p->end - p->first, cap = width * l->max_keys[t];
-    if (width == 1) return ST_OK;
-    TRY(take(l->arena, &r->keys, cap, sizeof *r->keys, err));
-    TRY(take(l->arena, &r->counts, cap, sizeof *r->counts, err));
-    TRY(take(l->arena, &r->at, width, sizeof *r->at, err));
-    for (size_t i = 0; i < width; i++)
-        TRY(take(l->arena, &r->at[i], cap, sizeof **r->at, err));
-    if (!*grads) TRY(take(l->arena, grads, cap * l->dim[t], sizeof **grads, err));
-    r->grads = *grads;
-    return ST_OK;
+    if (width == 1) return;
+    ARENA_ARRAY(&l->arena, r->keys, cap);
+    ARENA_ARRAY(&l->arena, r->counts, cap);
+    ARENA_ARRAY(&l->arena, r->at, width);
+    for (size_t i = 0; r->at && i < width; i++) ARENA_ARRAY(&l->arena, r->at[i], cap);
+    if (r == first) ARENA_ARRAY(&l->arena, r->grads, cap * l->dim[t]);
+    r->grads = first->grads;
 }
 
-static enum status make_slots(struct lanes *l, struct error *err)
+static enum status make_slot(struct lanes *l, struct step_slot *slot, struct error *err)
 {
-    float **grads = NULL;
-    TRY(take(l->arena, &grads, l->n_parts * l->n_tables, sizeof *grads, err));
-    TRY(take(l->arena, &l->slots, l->n_slots, sizeof *l->slots, err));
-    for (size_t s = 0; s < l->n_slots; s++) {
-        struct slot *slot = &l->slots[s];
-        TRY(take(l->arena, &slot->batches, l->n_local, sizeof *slot->batches, err));
-        TRY(take(l->arena, &slot->has_dense, l->n_local, sizeof *slot->has_dense, err));
-        TRY(take(l->arena, &slot->unions, l->n_tables, sizeof *slot->unions, err));
-        TRY(take(l->arena, &slot->runs, l->n_parts * l->n_tables, sizeof *slot->runs, err));
-        TRY(take(l->arena, &slot->pull, l->n_tables, sizeof *slot->pull, err));
-        TRY(take(l->arena, &slot->place, l->n_local * l->n_tables, sizeof *slot->place, err));
-        for (size_t t = 0; t < l->n_tables; t++) {
-            TRY(make_union(l, &slot->unions[t], t, err));
-            for (size_t p = 0; p < l->n_parts; p++)
-                TRY(make_run(l, &slot->runs[p * l->n_tables + t], &l->parts[p], t,
-                             &grads[p * l->n_tables + t], err));
-        }
+    struct arena *a = &l->arena;
+    ARENA_ARRAY(a, slot->batches, l->n_local);
+    ARENA_ARRAY(a, slot->has_dense, l->n_local);
+    ARENA_ARRAY(a, slot->unions, l->n_tables);
+    ARENA_ARRAY(a, slot->runs, l->n_parts * l->n_tables);
+    ARENA_ARRAY(a, slot->pull, l->n_tables);
+    ARENA_ARRAY(a, slot->place, l->n_local * l->n_tables);
+    TRY(arena_status(a, "lanes", err));
+    for (size_t t = 0; t < l->n_tables; t++) {
+        make_union(l, &slot->unions[t], t);
+        for (size_t p = 0, i = t; p < l->n_parts; p++, i += l->n_tables)
+            make_run(l, &slot->runs[i], &l->parts[p], t, &l->slots[0].runs[i]);
     }
     return ST_OK;
 }
 
 static enum status fill(struct lanes *l, const struct lanes_spec *spec, struct error *err)
 {
-    TRY(arena_create(&l->arena, err));
-    TRY(take(l->arena, &l->dim, spec->n_tables, sizeof *l->dim, err));
-    TRY(take(l->arena, &l->max_keys, spec->n_tables, sizeof *l->max_keys, err));
-    memcpy(l->dim, spec->dim, spec->n_tables * sizeof *l->dim);
-    memcpy(l->max_keys, spec->max_keys, spec->n_tables * sizeof *l->max_keys);
-    TRY(take(l->arena, &l->parts, l->n_local, sizeof *l->parts, err));
+    struct arena *a = &l->arena;
+    ARENA_ARRAY(a, l->dim, l->n_tables);
+    ARENA_ARRAY(a, l->max_keys, l->n_tables);
+    ARENA_ARRAY(a, l->parts, l->n_local);
+    ARENA_ARRAY(a, l->scratch, l->n_tables);
+    ARENA_ARRAY(a, l->slots, l->n_slots);
+    TRY(arena_status(a, "lanes", err));
+    memcpy(l->dim, spec->dim, l->n_tables * sizeof *l->dim);
+    memcpy(l->max_keys, spec->max_keys, l->n_tables * sizeof *l->max_keys);
     l->n_parts = find_parts(spec->first, spec->end, l->parts);
-    TRY(take(l->arena, &l->wire_parts, l->n_parts, sizeof *l->wire_parts, err));
-    TRY(take(l->arena, &l->wire_runs, l->n_parts * l->n_tables, sizeof *l->wire_runs, err));
-    TRY(take(l->arena, &l->scratch, l->n_tables, sizeof *l->scratch, err));
-    for (size_t t = 0; t < l->n_tables; t++)
-        TRY(take(l->arena, &l->scratch[t], l->n_local * l->max_keys[t], sizeof **l->scratch, err));
-    return make_slots(l, err);
+    ARENA_ARRAY(a, l->wire_parts, l->n_parts);
+    ARENA_ARRAY(a, l->wire_runs, l->n_parts * l->n_tables);
+    for (size_t t = 0; t < l->n_tables; t++) ARENA_ARRAY(a, l->scratch[t], l->n_local * l->max_keys[t]);
+    for (size_t s = 0; s < l->n_slots; s++) TRY(make_slot(l, &l->slots[s], err));
+    return arena_status(a, "lanes", err);
 }
 
 enum status lanes_create(const struct lanes_spec *spec, struct lanes **out, struct error *err)
@@ -162,7 +149,7 @@ enum status lanes_create(const struct lanes_spec *spec, struct lanes **out, stru
 void lanes_destroy(struct lanes *l)
 {
     if (!l) return;
-    arena_destroy(l->arena);
+    arena_close(&l->arena);
     mem_free(l);
 }
 
@@ -218,7 +205,7 @@ static void find_places(const struct batch_table *t, const uint64_t *all, size_t
 }
 
 /* place[lane]: where each of its keys stands in the run. */
-static void unite_part(const struct slot *slot, const struct part *p, size_t table,
+static void unite_part(const struct step_slot *slot, const struct lane_subtree *p, size_t table,
                        struct part_run *run, uint32_t *const *place, uint64_t *scratch)
 {
     run->n = unite(slot->batches, table, p->first, p->end, run->keys, scratch);
@@ -237,7 +224,7 @@ static void unite_part(const struct slot *slot, const struct part *p, size_t tab
 
 void lanes_unite(struct lanes *l, size_t s, size_t table)
 {
-    struct slot *slot = &l->slots[s];
+    struct step_slot *slot = &l->slots[s];
     if (l->n_local == 1) {
         const struct batch_table *t = &slot->batches[0]->tables[table];
         slot->pull[table] = (struct wire_keys){t->n, t->keys};
@@ -274,7 +261,7 @@ const uint32_t *const *lanes_place(const struct lanes *l, size_t slot, size_t la
     return &l->slots[slot].place[lane * l->n_tables];
 }
 
-static bool present(const struct slot *slot, size_t lane)
+static bool present(const struct step_slot *slot, size_t lane)
 {
     return slot->batches[lane]->n_rows > 0;
 }
@@ -291,7 +278,7 @@ static void add_four(struct range r, float *restrict a, const float *b, const fl
     for (; i < r.end; i++) a[i] = (a[i] + b[i]) + (c[i] + d[i]);
 }
 
-static bool all_have_dense(const struct slot *slot, size_t first, size_t end)
+static bool all_have_dense(const struct step_slot *slot, size_t first, size_t end)
 {
     while (first < end && slot->has_dense[first]) first++;
     return first == end;
@@ -299,7 +286,7 @@ static bool all_have_dense(const struct slot *slot, size_t first, size_t end)
 
 /* Sum grad[lanes of p][first..end) up the tree in place; NO_ROW when no lane is present, else the
  * lane that holds the sum. */
-static size_t reduce_dense(const struct slot *slot, size_t first, size_t end, float *const *grad,
+static size_t reduce_dense(const struct step_slot *slot, size_t first, size_t end, float *const *grad,
                            struct range r, bool bf16)
 {
     if (end - first == 1) return slot->has_dense[first] ? first : NO_ROW;
@@ -317,7 +304,7 @@ static size_t reduce_dense(const struct slot *slot, size_t first, size_t end, fl
 }
 
 /* Sums round what they add; this is for a part in which one lane alone has rows. */
-static void round_single(const struct slot *slot, const struct part *p, float *const *grad,
+static void round_single(const struct step_slot *slot, const struct lane_subtree *p, float *const *grad,
                          struct range r)
 {
     size_t n = 0, single = 0;
@@ -332,7 +319,7 @@ enum { ROW_PIECE = 256, MAX_LEVELS = 16 };
 
 /* One key of a part's run: where its floats [from, from + n) stand in each lane. */
 struct row_sum {
-    const struct part *part;
+    const struct lane_subtree *part;
     const struct part_run *run;
     float *const *const *row_grad;
     size_t table, dim, from, n, place; /* place of the key in the run */
@@ -378,7 +365,7 @@ static const float *only_row(const struct row_sum *r)
     return n == 1 ? row_of_lane(r, only) : NULL;
 }
 
-static void reduce_rows(const struct part *p, struct part_run *run, size_t table, size_t dim,
+static void reduce_rows(const struct lane_subtree *p, struct part_run *run, size_t table, size_t dim,
                         float *const *const *row_grad, struct range r, bool bf16)
 {
     float space[(MAX_LEVELS + 1) * ROW_PIECE];
@@ -397,7 +384,7 @@ static void reduce_rows(const struct part *p, struct part_run *run, size_t table
 
 enum { DENSE_PIECE = 8192 }; /* floats that go up the whole tree while they are in the cache */
 
-static void reduce_pieces(const struct slot *slot, size_t first, size_t end, float *const *grad,
+static void reduce_pieces(const struct step_slot *slot, size_t first, size_t end, float *const *grad,
                           struct range r, bool bf16)
 {
     for (struct range piece = r; piece.first < r.end; piece.first = piece.end) {
@@ -408,7 +395,7 @@ static void reduce_pieces(const struct slot *slot, size_t first, size_t end, flo
 
 void lanes_reduce_own(struct lanes *l, size_t s, float *const *grad, struct range own)
 {
-    const struct slot *slot = &l->slots[s];
+    const struct step_slot *slot = &l->slots[s];
     for (size_t lane = own.first, end; lane < own.end; lane = end) {
         end = lane + ((size_t)1 << wire_largest_node(l->first + lane, l->first + own.end).level);
         reduce_pieces(slot, lane, end, grad, (struct range){0, l->n_params}, l->bf16);
@@ -420,10 +407,10 @@ void lanes_reduce_own(struct lanes *l, size_t s, float *const *grad, struct rang
 void lanes_reduce(struct lanes *l, size_t s, float *const *grad, float *const *const *row_grad,
                   size_t thread, size_t n_threads)
 {
-    const struct slot *slot = &l->slots[s];
+    const struct step_slot *slot = &l->slots[s];
     struct range dense = partition_part(l->n_params, thread, n_threads);
     for (size_t p = 0; p < l->n_parts; p++) {
-        const struct part *part = &l->parts[p];
+        const struct lane_subtree *part = &l->parts[p];
         if (l->bf16) round_single(slot, part, grad, dense);
         if (part->end - part->first == 1) continue;
         reduce_pieces(slot, part->first, part->end, grad, dense, l->bf16);
@@ -438,10 +425,10 @@ void lanes_reduce(struct lanes *l, size_t s, float *const *grad, float *const *c
 const struct wire_part *lanes_parts(struct lanes *l, size_t s, float *const *grad,
                                     float *const *const *row_grad, size_t *n_parts)
 {
-    const struct slot *slot = &l->slots[s];
+    const struct step_slot *slot = &l->slots[s];
     size_t n = 0;
     for (size_t p = 0; p < l->n_parts; p++) {
-        const struct part *part = &l->parts[p];
+        const struct lane_subtree *part = &l->parts[p];
         size_t holder = part->first;
         while (holder < part->end && !present(slot, holder)) holder++;
         if (holder == part->end) continue;

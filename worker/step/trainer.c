@@ -32,6 +32,7 @@ struct spent {
 
 struct trainer {
     struct trainer_spec spec;
+    struct arena arena; /* owns the arrays */
     size_t n_local, first_lane, n_tables, n_tasks;
     bool bf16;
     struct lanes *lanes;
@@ -62,31 +63,22 @@ struct trainer {
 
 /* ---- making ---- */
 
-static void *zeroed(size_t n, size_t size, enum status *st, struct error *err)
-{
-    void *p = mem_zeroed(n ? n : 1, size);
-    if (!p) *st = mem_error(err, "trainer", n * size);
-    return p;
-}
-
 static enum status make_lane(struct trainer *t, struct lane *lane, const struct session_caps *caps,
                              struct error *err)
 {
     const struct session *s = t->spec.session;
-    enum status st = ST_OK;
+    struct arena *a = &t->arena;
     if ((size_t)(lane - t->lane) < threads_size(t->spec.threads))
         TRY(model_work_create(s->model, &caps->caps, &lane->work, err));
-    lane->grad = mem_hot(model_n_params(s->model), sizeof *lane->grad);
-    if (!lane->grad) return mem_error(err, "trainer", model_n_params(s->model) * sizeof *lane->grad);
-    lane->loss = zeroed(t->n_tasks, sizeof *lane->loss, &st, err);
-    lane->row_grad = zeroed(t->n_tables, sizeof *lane->row_grad, &st, err);
-    for (size_t i = 0; i < t->n_tables && st == ST_OK; i++)
-        lane->row_grad[i] =
-            zeroed(caps->max_keys[i] * s->tables->dim[i], sizeof **lane->row_grad, &st, err);
-    lane->views = zeroed(t->n_slots, sizeof *lane->views, &st, err);
-    for (size_t i = 0; i < t->n_slots && st == ST_OK; i++)
-        st = batch_view_make(s->tables, &lane->views[i], err);
-    return st;
+    ARENA_WITH(mem_hot, a, lane->grad, model_n_params(s->model));
+    ARENA_ARRAY(a, lane->loss, t->n_tasks);
+    ARENA_ARRAY(a, lane->row_grad, t->n_tables);
+    for (size_t i = 0; lane->row_grad && i < t->n_tables; i++)
+        ARENA_ARRAY(a, lane->row_grad[i], caps->max_keys[i] * s->tables->dim[i]);
+    ARENA_ARRAY(a, lane->views, t->n_slots);
+    TRY(arena_status(a, "trainer", err));
+    for (size_t i = 0; i < t->n_slots; i++) TRY(batch_view_make(s->tables, &lane->views[i], err));
+    return ST_OK;
 }
 
 static enum status make_lanes(struct trainer *t, const struct session_caps *caps, struct error *err)
@@ -144,15 +136,23 @@ static enum status make_answers(struct trainer *t, struct error *err)
     return answers_create(&spec, &t->answers, err);
 }
 
-static enum status make_spent(struct trainer *t, struct error *err)
+static enum status make_arrays(struct trainer *t, struct error *err)
 {
-    enum status st = ST_OK;
-    t->spent = zeroed(t->n_spent, sizeof *t->spent, &st, err);
-    for (size_t i = 0; i < t->n_spent && st == ST_OK; i++) {
-        t->spent[i].loss = zeroed(t->n_local * t->n_tasks, sizeof(double), &st, err);
-        t->spent[i].rows = zeroed(t->n_local, sizeof(size_t), &st, err);
+    struct arena *a = &t->arena;
+    ARENA_ARRAY(a, t->spent, t->n_spent);
+    for (size_t i = 0; t->spent && i < t->n_spent; i++) {
+        ARENA_ARRAY(a, t->spent[i].loss, t->n_local * t->n_tasks);
+        ARENA_ARRAY(a, t->spent[i].rows, t->n_local);
     }
-    return st;
+    ARENA_ARRAY(a, t->lane, t->n_local);
+    ARENA_ARRAY(a, t->grads, t->n_local);
+    ARENA_ARRAY(a, t->row_grads, t->n_local);
+    ARENA_ARRAY(a, t->batches, t->n_slots);
+    for (size_t i = 0; t->batches && i < t->n_slots; i++) ARENA_ARRAY(a, t->batches[i], t->n_local);
+    ARENA_ARRAY(a, t->scale, t->n_tasks);
+    ARENA_ARRAY(a, t->scale_now, t->n_tasks);
+    ARENA_ARRAY(a, t->loss, t->n_tasks);
+    return arena_status(a, "trainer", err);
 }
 
 static enum status fill(struct trainer *t, struct error *err)
@@ -168,23 +168,12 @@ static enum status fill(struct trainer *t, struct error *err)
     t->bf16 = settings->cluster.wire == WIRE_FORMAT_BF16;
     t->step = t->built = t->spec.start_step;
     TRY(make_answers(t, err));
-    TRY(make_spent(t, err));
-    enum status st = ST_OK;
-    t->lane = zeroed(t->n_local, sizeof *t->lane, &st, err);
-    t->grads = zeroed(t->n_local, sizeof *t->grads, &st, err);
-    t->row_grads = zeroed(t->n_local, sizeof *t->row_grads, &st, err);
-    t->batches = zeroed(t->n_slots, sizeof *t->batches, &st, err);
-    for (size_t i = 0; i < t->n_slots && st == ST_OK; i++)
-        t->batches[i] = zeroed(t->n_local, sizeof **t->batches, &st, err);
-    t->scale = zeroed(t->n_tasks, sizeof *t->scale, &st, err);
-    t->scale_now = zeroed(t->n_tasks, sizeof *t->scale_now, &st, err);
-    t->loss = zeroed(t->n_tasks, sizeof *t->loss, &st, err);
-    if (st != ST_OK) return st;
+    TRY(make_arrays(t, err));
     for (size_t k = 0; k < t->n_tasks; k++)
         t->scale[k] = 1 / ((double)settings->train.batch_size * fit_presence(s->fit, k));
     struct session_caps caps;
     TRY(session_caps_make(s, s->train, session_lane_rows(settings), &caps, err));
-    st = make_lanes(t, &caps, err);
+    enum status st = make_lanes(t, &caps, err);
     session_caps_close(&caps);
     return st == ST_OK && t->n_local ? make_stream(t, err) : st;
 }
@@ -211,28 +200,11 @@ void trainer_destroy(struct trainer *t)
     for (size_t i = 0; t->lane && i < t->n_local; i++) {
         struct lane *lane = &t->lane[i];
         model_work_destroy(lane->work);
-        for (size_t j = 0; lane->row_grad && j < t->n_tables; j++) mem_free(lane->row_grad[j]);
-        mem_free(lane->row_grad);
         for (size_t j = 0; lane->views && j < t->n_slots; j++) batch_view_close(&lane->views[j]);
-        mem_free(lane->views);
-        mem_free(lane->grad);
-        mem_free(lane->loss);
     }
-    mem_free(t->lane);
-    mem_free(t->grads);
-    mem_free(t->row_grads);
-    for (size_t i = 0; t->batches && i < t->n_slots; i++) mem_free(t->batches[i]);
-    mem_free(t->batches);
-    for (size_t i = 0; t->spent && i < t->n_spent; i++) {
-        mem_free(t->spent[i].loss);
-        mem_free(t->spent[i].rows);
-    }
-    mem_free(t->spent);
     answers_destroy(t->answers);
     late_destroy(t->late);
-    mem_free(t->scale);
-    mem_free(t->scale_now);
-    mem_free(t->loss);
+    arena_close(&t->arena);
     mem_free(t);
 }
 

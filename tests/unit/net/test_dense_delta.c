@@ -20,7 +20,9 @@ static void test_receiver_follows_sender(void **state)
         size_t n = sizes[k];
         uint16_t x[N] = {0}, got[N] = {0};
         struct changes_sender s;
-        assert_int_equal(changes_sender_make(n, &s, NULL), ST_OK);
+        struct arena arena = {0};
+        changes_sender_make(&arena, n, &s);
+        assert_int_equal(arena_status(&arena, "test", NULL), ST_OK);
         for (uint64_t round = 0; round < 100; round++) {
             for (size_t i = 0; i < n; i++) {
                 uint64_t r = hash_mix(round * N + i);
@@ -34,7 +36,7 @@ static void test_receiver_follows_sender(void **state)
             assert_memory_equal(got, x, sizeof x);
             assert_true(c.n_whole == n || n + 2 * c.n_whole <= 2 * n);
         }
-        changes_sender_close(&s);
+        arena_close(&arena);
     }
 }
 
@@ -44,13 +46,15 @@ static void test_small_changes_take_a_byte(void **state)
     const uint16_t x[6] = {127, UINT16_MAX - 126, 0, 128, UINT16_MAX - 127, 1};
     uint16_t got[6] = {0};
     struct changes_sender s;
-    assert_int_equal(changes_sender_make(6, &s, NULL), ST_OK);
+    struct arena arena = {0};
+    changes_sender_make(&arena, 6, &s);
+    assert_int_equal(arena_status(&arena, "test", NULL), ST_OK);
     changes_note(&s, 0, 6, x);
     struct changes c = changes_find(&s);
     assert_int_equal(c.n_whole, 2);
     for (c.n_whole = 1; c.n_whole <= 3; c.n_whole += 2)
         assert_false(changes_apply(&c, got));
-    changes_sender_close(&s);
+    arena_close(&arena);
 }
 
 int main(void)
