@@ -11,7 +11,8 @@ mtps_library(worker
     hot/plan/hot_statistics.c hot/plan/rates.c
     report/curves.c report/report.c report/report_health.c report/tensorboard.c report/wait_times.c
     session/data_warnings.c session/session.c session/session_convert.c session/session_prepare.c
-    session/signals.c session/train_state.c
+    session/signals.c
+    state/train_state.c
     step/dwa.c step/lanes.c step/rebalance.c step/reply_queue.c step/stale_state.c step/trainer.c
   PUBLIC mtps::base mtps::config mtps::net mtps::store mtps::prepared mtps::assemble mtps::model PkgConfig::JANSSON
   PRIVATE mtps::math)

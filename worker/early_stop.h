@@ -4,7 +4,7 @@
 
 #include "common/config/settings.h"
 #include "model/metrics/metric.h"
-#include "worker/session/train_state.h"
+#include "worker/state/train_state.h"
 
 /* The watched metric of results[n_scores]: of one score, or the mean over the tasks that
  * have it. A score has none when it is not defined on these rows (an AUC of labels that

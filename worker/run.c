@@ -8,7 +8,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "worker/early_stop.h"
-#include "worker/session/epochs.h"
+#include "worker/state/epochs.h"
 #include "worker/eval/evaluator.h"
 #include "worker/pause.h"
 #include "worker/step/rebalance.h"

@@ -1,6 +1,6 @@
 /* The sender's end of the step messages for one server: cuts that server's share out of a
  * whole message, sends it, and receives the answer. Used by workers, and by the server that
- * sends for the workers of its host (ps/relay/relay.h). One thread owns a link. */
+ * sends for the workers of its host (ps/rank/relay.h). One thread owns a link. */
 #ifndef MTPS_NET_LINK_H
 #define MTPS_NET_LINK_H
 

@@ -13,7 +13,7 @@
 #include "common/base/status.h"
 
 /* A rank that sends step messages to all servers: a worker for itself, or a server for the workers
- * of its host (ps/relay/relay.h). The latter where these are several, and other hosts have servers too. */
+ * of its host (ps/rank/relay.h). The latter where these are several, and other hosts have servers too. */
 struct topology_sender {
     int rank;
     struct range workers;

@@ -9,7 +9,7 @@
 #include "common/config/settings.h"
 #include "common/math/optim.h"
 #include "common/store/ckpt/ckpt_merge.h"
-#include "worker/session/train_state.h"
+#include "worker/state/train_state.h"
 
 enum { BUCKETS_AT_ONCE = 16 }; /* of a table's rows in memory */
 

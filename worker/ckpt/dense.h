@@ -5,7 +5,7 @@
 #include "common/math/optim.h"
 #include "worker/client/client.h"
 #include "worker/session/session.h"
-#include "worker/session/train_state.h"
+#include "worker/state/train_state.h"
 
 /* Whole vectors, zeroed. The weights of a wide part have an optimiser of their own; slots
  * are as many as the one with more of them has. */

@@ -11,7 +11,7 @@
 #include "worker/client/client.h"
 #include "worker/step/stale_state.h"
 #include "worker/session/session.h"
-#include "worker/session/train_state.h"
+#include "worker/state/train_state.h"
 
 /* What the next checkpoint may build on: the newest one of this run. Zeroed: none. */
 struct saver_base {

@@ -13,7 +13,7 @@
 #include "worker/client/client.h"
 #include "worker/hot/plan/hot_plan.h"
 #include "worker/session/session.h"
-#include "worker/session/train_state.h"
+#include "worker/state/train_state.h"
 
 struct hot_start {
     char *path;         /* of the checkpoint; NULL: mode cold without one */

@@ -12,15 +12,7 @@
 #include "common/net/wire.h"
 #include "model/metrics/health.h"
 #include "model/metrics/metric.h"
-
-/* Where the time of training goes, in seconds; of one worker's busiest thread. */
-struct stage_times {
-    double read;  /* waiting for rows from the prepared file */
-    double keys;  /* building batches, distinct keys, joining lanes' gradients */
-    double wait;  /* for the servers' answers */
-    double model; /* forward and backward */
-    double apply; /* optimisers, when the server is in this process */
-};
+#include "worker/step/stage_times.h"
 
 struct progress {
     uint64_t step, total_steps, updates, skipped;

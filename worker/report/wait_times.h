@@ -3,9 +3,12 @@
 #ifndef MTPS_WORKER_REPORT_WAIT_TIMES_H
 #define MTPS_WORKER_REPORT_WAIT_TIMES_H
 
+#include <jansson.h>
+
+#include "common/config/settings.h"
 #include "worker/client/client.h"
 #include "worker/client/crew.h"
-#include "worker/report/report.h"
+#include "worker/step/stage_times.h"
 
 enum wait_cause {
     WAIT_NOTHING,

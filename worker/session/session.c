@@ -15,7 +15,7 @@
 #include "model/assemble/assemble.h"
 #include "model/layer1/layer1.h"
 #include "worker/session/data_warnings.h"
-#include "worker/session/epochs.h"
+#include "worker/state/epochs.h"
 #include "worker/hot/plan/hot_statistics.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/session/session_prepare.h"

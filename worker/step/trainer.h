@@ -16,7 +16,7 @@
 #include "common/base/threads.h"
 #include "worker/step/dwa.h"
 #include "worker/step/stale_state.h"
-#include "worker/report/report.h"
+#include "worker/step/stage_times.h"
 #include "worker/session/session.h"
 
 struct trainer_spec {

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "worker/session/epochs.h"
+#include "worker/state/epochs.h"
 
 enum { MOST_STEPS = 300 };
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "worker/session/train_state.h"
+#include "worker/state/train_state.h"
 
 /* The state of the last of n runs with 10 steps each, which hot starts went on from. */
 static void chain(size_t n, struct train_state *s)

@@ -6,7 +6,7 @@
 
 #include "model/assemble/tables.h"
 #include "worker/hot/plan/hot_plan_impl.h"
-#include "worker/session/train_state.h"
+#include "worker/state/train_state.h"
 
 const char *hot_action_name(enum hot_action a)
 {

@@ -4,7 +4,7 @@
 
 #include "common/base/mem.h"
 #include "worker/hot/plan/hot_names.h"
-#include "worker/session/train_state.h"
+#include "worker/state/train_state.h"
 
 static enum status no_memory(struct error *err)
 {

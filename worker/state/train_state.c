@@ -1,4 +1,4 @@
-#include "worker/session/train_state.h"
+#include "worker/state/train_state.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* The counters of a training, as checkpoints hold them. */
-#ifndef MTPS_WORKER_SESSION_TRAIN_STATE_H
-#define MTPS_WORKER_SESSION_TRAIN_STATE_H
+#ifndef MTPS_WORKER_STATE_TRAIN_STATE_H
+#define MTPS_WORKER_STATE_TRAIN_STATE_H
 
 #include "common/net/wire.h"
 #include "common/store/ckpt/ckpt.h"

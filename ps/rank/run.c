@@ -8,8 +8,8 @@
 
 #include "common/base/clock.h"
 #include "common/base/mem.h"
-#include "ps/relay/relay.h"
-#include "ps/sender.h"
+#include "ps/rank/relay.h"
+#include "ps/rank/sender.h"
 #include "ps/server_impl.h"
 
 /* A worker as far as its requests go. */

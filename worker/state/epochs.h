@@ -1,7 +1,7 @@
 /* Parts of an epoch as steps. 0.2 and 0.28 are no binary fractions: a product that is a
  * whole number but for their rounding counts as that number. */
-#ifndef MTPS_WORKER_SESSION_EPOCHS_H
-#define MTPS_WORKER_SESSION_EPOCHS_H
+#ifndef MTPS_WORKER_STATE_EPOCHS_H
+#define MTPS_WORKER_STATE_EPOCHS_H
 
 #include <math.h>
 #include <stdint.h>

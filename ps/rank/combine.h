@@ -2,8 +2,8 @@
  * worker with all these lanes would have sent. Gradients are summed up the tree of lanes
  * as far as these reach (join.h), so no bit changes; a key that several ask for is asked
  * for once. */
-#ifndef MTPS_PS_RELAY_COMBINE_H
-#define MTPS_PS_RELAY_COMBINE_H
+#ifndef MTPS_PS_RANK_COMBINE_H
+#define MTPS_PS_RANK_COMBINE_H
 
 #include "common/base/partition.h"
 #include "common/base/threads.h"

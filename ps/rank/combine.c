@@ -1,4 +1,4 @@
-#include "ps/relay/combine.h"
+#include "ps/rank/combine.h"
 
 #include <assert.h>
 #include <stdatomic.h>

@@ -1,4 +1,4 @@
-#include "ps/sender.h"
+#include "ps/rank/sender.h"
 
 enum status sender_open(struct sender *s, const struct server_spec *spec,
                         struct error *err)

@@ -7,8 +7,8 @@
  * So the dense part crosses the network once a host instead of once a worker, both ways.
  * To its workers the relay is the only server, to the servers it is a worker. It is part of
  * the server's loop and never waits for a message, so no worker waits for another. */
-#ifndef MTPS_PS_RELAY_RELAY_H
-#define MTPS_PS_RELAY_RELAY_H
+#ifndef MTPS_PS_RANK_RELAY_H
+#define MTPS_PS_RANK_RELAY_H
 
 #include "ps/server.h"
 

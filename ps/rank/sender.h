@@ -1,7 +1,7 @@
 /* A server's end of the step messages of one rank: a worker, or a relay (relay.h). The other
  * end is common/net/link.h. */
-#ifndef MTPS_PS_SENDER_H
-#define MTPS_PS_SENDER_H
+#ifndef MTPS_PS_RANK_SENDER_H
+#define MTPS_PS_RANK_SENDER_H
 
 #include "ps/server.h"
 

@@ -1,11 +1,11 @@
-#include "ps/relay/relay.h"
+#include "ps/rank/relay.h"
 
 #include <string.h>
 
 #include "common/base/mem.h"
 #include "common/net/link.h"
-#include "ps/relay/combine.h"
-#include "ps/sender.h"
+#include "ps/rank/combine.h"
+#include "ps/rank/sender.h"
 
 /* A message whose answers are awaited. */
 struct awaited {
