@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/os/atomic_file.h"
 #include "common/base/text/duration.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
@@ -134,6 +135,7 @@ enum status report_open(const char *run_dir, const struct settings *s, struct re
         return mem_error(err, "report", sizeof *r);
     }
     r->settings = s;
+    atomic_file_sweep(run_dir); /* a killed job may have left a temporary status.json */
     enum status st = write_config(r, err);
     if (st != ST_OK) {
         report_close(r);

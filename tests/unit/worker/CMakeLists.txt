@@ -1,6 +1,7 @@
 mtps_test(unit rebalance LINK mtps::worker)
 mtps_test(unit wait_times LINK mtps::worker)
 mtps_test(unit tensorboard LINK mtps::worker PkgConfig::JANSSON)
+mtps_test(unit report_files LINK mtps::worker)
 mtps_test(unit score_text LINK mtps::worker)
 mtps_test(unit lanes LINK mtps::worker)
 mtps_test(unit early_stop LINK mtps::worker)
