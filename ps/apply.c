@@ -27,7 +27,7 @@ static void fail_not_finite(struct server *s, struct shard *h, const char *what)
     if (h->status != ST_OK) return;
     h->status = error_set(
         &h->err, ST_INTERNAL,
-        "step %llu: the gradient of %s is finite in every lane but not their sum",
+        "step %llu: the gradient of %s overflowed when it was summed over the batch",
         (unsigned long long)s->step, what);
     error_hint(&h->err, ST_INTERNAL, "lower the learning rate, or set train.clip_norm");
 }

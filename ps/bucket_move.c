@@ -60,7 +60,10 @@ enum status move_borders(struct server *s, struct wire_reader *r,
     bool fit = borders[0] == 0 && borders[n] == N_BUCKETS;
     for (size_t i = 0; i < n; i++) fit = fit && borders[i] < borders[i + 1];
     if (!fit || s->n_here)
-        return error_set(err, ST_PEER, "buckets cannot move to these borders now");
+        return error_set(
+            err, ST_PEER,
+            "cannot rebalance the servers: the new bucket ranges are invalid, or a "
+            "step is in progress");
     server_save_stop(s); /* one that failed to begin at another server */
     memcpy(s->borders, borders, (n + 1) * sizeof *borders);
     s->buckets = (struct range){borders[s->spec.index], borders[s->spec.index + 1]};
@@ -132,7 +135,10 @@ enum status move_in(struct server *s, struct wire_reader *r, struct wire_buffer 
         uint64_t store = wire_get(r);
         const struct table *t =
             store < 2 * s->spec.n_tables ? store_of(s, s->shards, store) : NULL;
-        if (!t) return error_set(err, ST_PEER, "a moved row belongs to no table");
+        if (!t)
+            return error_set(err, ST_PEER,
+                             "rebalancing the servers: received an embedding row of an "
+                             "unknown table");
         const struct row *row = wire_get_array(r, 1, table_stride(t));
         if (row && is_own(s, row)) TRY(adopt(s, store, row, err));
     }

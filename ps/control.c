@@ -15,7 +15,7 @@ static enum status handle_pull(struct server *s, struct wire_reader *r,
 {
     uint64_t dense = wire_get(r), n_tables = wire_get(r);
     if (dense > 1 || n_tables != s->spec.n_tables)
-        return error_set(err, ST_PEER, "a pull names %llu tables, here are %zu",
+        return error_set(err, ST_PEER, "a pull request has %llu tables, but this server has %zu",
                          (unsigned long long)n_tables, s->spec.n_tables);
     wire_begin_reply(reply, ST_OK, NULL);
     wire_put(reply, dense ? s->n_dense : 0);
@@ -66,7 +66,8 @@ static enum status handle_dense_put(struct server *s, struct wire_reader *r,
     TRY(wire_close(r, err));
     if (d.n != s->n_dense || (d.n_slots && d.n_slots != s->n_slots))
         return error_set(err, ST_PEER,
-                         "%zu dense floats with %zu slots were put, here are %zu and %zu",
+                         "received %zu dense parameters with %zu optimiser state arrays, but this "
+                         "server has %zu and %zu",
                          d.n, d.n_slots, s->n_dense, s->n_slots);
     memcpy(s->params, d.params, d.n * sizeof *s->params);
     if (d.n_slots == 0) server_fresh_slots(s);
@@ -103,7 +104,8 @@ static enum status handle_load(struct server *s, struct wire_reader *r,
     wire_get_text(r, path, sizeof path);
     uint64_t n = wire_get(r);
     if (n && n != s->spec.n_tables)
-        return error_set(err, ST_PEER, "a load names %llu tables, here are %zu",
+        return error_set(err, ST_PEER,
+                         "a request to load a checkpoint has %llu tables, but this server has %zu",
                          (unsigned long long)n, s->spec.n_tables);
     struct wire_load *loads = n ? mem_zeroed((size_t)n, sizeof *loads) : NULL;
     if (n && !loads) return mem_error(err, "tables to load", (size_t)n * sizeof *loads);
@@ -180,7 +182,7 @@ enum status server_control(struct server *s, const struct message *request,
     struct wire_reader r;
     TRY(wire_open(request, &r, err));
     if (!handlers[r.kind])
-        return error_set(err, ST_PEER, "message of kind %d is no request", r.kind);
+        return error_set(err, ST_PEER, "received a message of kind %d, expected a request", r.kind);
     struct error failure = {.text = "", .hint = ""};
     enum status st = handlers[r.kind](s, &r, reply, &failure);
     if (st != ST_OK) wire_begin_reply(reply, st, &failure);

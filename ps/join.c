@@ -48,10 +48,12 @@ enum status join_plan_add(struct join_plan *p, const struct wire_part *part,
                           struct error *err)
 {
     if (p->n_parts == p->n_lanes)
-        return error_set(err, ST_PEER, "more than %zu parts in one step", p->n_lanes);
+        return error_set(err, ST_PEER,
+                         "received more than %zu partial gradient sums in one step", p->n_lanes);
     if (part->node.level > 31 || first_lane(part) >= p->n_lanes)
         return error_set(err, ST_PEER,
-                         "part (level %u, index %u) is outside of %zu lanes",
+                         "received a partial gradient sum (tree level %u, index %u) that lies "
+                         "outside the job's %zu lanes",
                          part->node.level, part->node.index, p->n_lanes);
     size_t i = p->n_parts++;
     for (; i && first_lane(p->parts[i - 1]) > first_lane(part); i--)
@@ -87,7 +89,7 @@ enum status join_plan_finish(struct join_plan *p, struct error *err)
 {
     for (size_t i = 1; i < p->n_parts; i++)
         if (end_lane(p->parts[i - 1]) > first_lane(p->parts[i]))
-            return error_set(err, ST_PEER, "lane %llu was pushed twice",
+            return error_set(err, ST_PEER, "received the gradients of lane %llu twice in one step",
                              (unsigned long long)first_lane(p->parts[i]));
     size_t levels = tree_levels(p->n_lanes), next = 0;
     for (size_t i = 0; i < p->n_parts; i++)

@@ -203,8 +203,8 @@ static enum status check_slots(const struct server_table *table,
     if (same) return ST_OK;
     return error_set(
         err, ST_MISMATCH,
-        "table %s: its optimiser has %zu state arrays in the checkpoint, another "
-        "optimiser with %zu in the configuration",
+        "table %s: the checkpoint was trained with a different optimiser (%zu state arrays; the "
+        "configured one has %zu)",
         table->name, saved->n_slots, table->layout.n_slots);
 }
 

@@ -9,8 +9,10 @@
 enum status rates_set(struct server *s, const struct wire_rates *r, struct error *err)
 {
     if (r->n_dense != s->n_dense || r->n_tables != s->spec.n_tables || !r->n)
-        return error_set(err, ST_PEER, "rates of %zu floats and %zu tables came, here are %zu "
-                         "and %zu", r->n_dense, r->n_tables, s->n_dense, s->spec.n_tables);
+        return error_set(err, ST_PEER,
+                         "received learning rate multipliers for %zu dense parameters and %zu "
+                         "tables, but this server has %zu and %zu",
+                         r->n_dense, r->n_tables, s->n_dense, s->spec.n_tables);
     s->n_rates = 0;
     arena_close(&s->rates_arena);
     ARENA_ARRAY(&s->rates_arena, s->rates, r->n);

@@ -102,7 +102,7 @@ static enum status next_rows(void *arg, size_t table, struct ckpt_rows *rows,
     v->table = table;
     v->first = 0;
     if (atomic_load(&v->stop))
-        return error_set(err, ST_IO, "the checkpoint was given up");
+        return error_set(err, ST_IO, "writing the checkpoint was cancelled");
     for (; v->shard < n_shards && v->first < CHUNK_ROWS; v->shard++) {
         size_t got, wanted = CHUNK_ROWS - v->first;
         TRY(cut_next(v->cuts[table * n_shards + v->shard], wanted, put_row, v, &got,
@@ -232,15 +232,18 @@ static enum status start(struct save *v, const char *temp, struct error *err)
     ARENA_ARRAY(&v->arena, v->tables, 2 * v->server->spec.n_tables);
     ARENA_ARRAY(&v->arena, v->info, v->how.files);
     v->temp = arena_strdup(&v->arena, temp);
-    TRY(arena_status(&v->arena, "tables to save", err));
+    TRY(arena_status(&v->arena, "table list for a checkpoint", err));
     v->n_tables = describe_tables(v->server, v->tables);
     v->table = SIZE_MAX;
     make_buffers(v);
-    TRY(arena_status(&v->arena, "rows to save", err));
+    TRY(arena_status(&v->arena, "embedding rows for a checkpoint", err));
     TRY(cut_tables(v, err));
     v->runs = pthread_create(&v->thread, NULL, write_file, v) == 0;
-    return v->runs ? ST_OK
-                   : error_set(err, ST_NOMEM, "no thread can be started to save tables");
+    return v->runs
+               ? ST_OK
+               : error_set(err, ST_NOMEM,
+                           "cannot start the thread that writes embedding tables to the "
+                           "checkpoint");
 }
 
 /* Waits for the thread; training then goes on without cuts. */
@@ -262,7 +265,7 @@ enum status server_save_begin(struct server *s, const char *temp,
 {
     server_save_stop(s);
     struct save *v = mem_zeroed(1, sizeof *v);
-    if (!v) return mem_error(err, "tables to save", sizeof *v);
+    if (!v) return mem_error(err, "table list for a checkpoint", sizeof *v);
     v->server = s;
     v->how = *how;
     v->since = s->past.steps + how->base;
@@ -302,7 +305,11 @@ enum status server_save_end(struct server *s, struct wire_file **files, size_t *
                             struct error *err)
 {
     struct save *v = s->save;
-    if (!v) return error_set(err, ST_PEER, "no checkpoint is being written here");
+    if (!v)
+        return error_set(
+            err, ST_PEER,
+            "this server was asked to finish a checkpoint, but is not writing "
+            "one");
     pthread_join(v->thread, NULL);
     v->runs = false;
     enum status st = v->status;

@@ -213,7 +213,7 @@ static enum status place_answer(struct server *s, struct worker_slot *slot,
         slot->capacity = 0;
         slot->rows = mem_array(capacity, sizeof *slot->rows);
         if (!slot->rows)
-            return mem_error(err, "rows of an answer", capacity * sizeof *slot->rows);
+            return mem_error(err, "embedding rows of a reply", capacity * sizeof *slot->rows);
         slot->capacity = capacity;
     }
     float *at = slot->rows;

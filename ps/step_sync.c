@@ -12,8 +12,10 @@ enum status turn_check(const struct server *s, size_t worker, const struct wire_
                        struct error *err)
 {
     if (worker >= s->n_senders)
-        return error_set(err, ST_PEER, "a step message from worker %zu of %zu", worker,
-                         s->n_senders);
+        return error_set(
+            err, ST_PEER,
+            "received a step message from worker %zu, but there are only %zu workers",
+            worker, s->n_senders);
     if (s->workers[worker].here)
         return error_set(err, ST_PEER, "worker %zu sent step %llu twice", worker,
                          (unsigned long long)m->step);
@@ -23,15 +25,16 @@ enum status turn_check(const struct server *s, size_t worker, const struct wire_
             err, ST_PEER, "worker %zu sent step %llu while step %llu was expected",
             worker, (unsigned long long)m->step, (unsigned long long)(s->step + push));
     if (s->n_here && push != s->pushing)
-        return error_set(err, ST_PEER,
-                         "worker %zu and the workers before it do not agree "
-                         "whether step %llu pushes",
-                         worker, (unsigned long long)m->step);
-    if (m->n_tables != s->spec.n_tables || m->n_dense != s->n_dense)
         return error_set(
             err, ST_PEER,
-            "worker %zu sent %zu tables and %zu dense floats, here are %zu and %zu",
-            worker, m->n_tables, m->n_dense, s->spec.n_tables, s->n_dense);
+            "worker %zu disagrees with the other workers on whether step %llu pushes "
+            "gradients",
+            worker, (unsigned long long)m->step);
+    if (m->n_tables != s->spec.n_tables || m->n_dense != s->n_dense)
+        return error_set(err, ST_PEER,
+                         "worker %zu sent %zu tables and %zu dense parameters, but this "
+                         "server has %zu and %zu",
+                         worker, m->n_tables, m->n_dense, s->spec.n_tables, s->n_dense);
     return ST_OK;
 }
 

@@ -124,7 +124,9 @@ static enum status add_share(void *arg, size_t worker, const struct message *m, 
     struct share *sum = g->sum;
     const struct share *s = (const void *)m->data;
     if (m->bytes < sizeof *s)
-        return error_set(err, ST_PEER, "progress of worker %zu: %zu bytes", worker, m->bytes);
+        return error_set(err, ST_PEER,
+                         "worker %zu sent a truncated progress report (%zu bytes)",
+                         worker, m->bytes);
     sum->rows += s->rows;
     sum->loss_rows += s->loss_rows;
     if (g->waits) waits_note(g->waits, worker, &s->times);
@@ -207,7 +209,7 @@ static enum status judge(struct run *r, enum status st, const struct error *why,
         if (err) *err = *why;
         return error_wrap(err, st, "checkpoint at step %llu", (unsigned long long)step);
     }
-    log_line(LOG_WARN, "ckpt", "checkpoint at step %llu failed, going on: %s",
+    log_line(LOG_WARN, "ckpt", "checkpoint at step %llu failed, training continues: %s",
              (unsigned long long)step, why->text);
     return ST_OK;
 }
@@ -283,15 +285,17 @@ static enum status watch(struct run *r, double *value, struct error *err)
     put_names(s, r->undefined, names, sizeof names);
     if (isfinite(*value)) {
         if (*names && leads(r) && !r->said_undefined)
-            log_line(LOG_WARN, "train", "early stopping: %s of %s is not defined on data.valid: "
-                     "left out of the mean", s->train.early_stop_metric, names);
+            log_line(LOG_WARN, "train",
+                     "early stopping: %s of %s is not defined on data.valid, so it is left out of "
+                     "the mean over tasks", s->train.early_stop_metric, names);
         r->said_undefined = true;
         return ST_OK;
     }
     error_set(err, ST_DATA, "train.early_stop: %s of %s is not defined on the rows of data.valid",
               s->train.early_stop_metric, names);
-    return error_hint(err, ST_DATA, "take more rows for data.valid (an AUC needs labels of both "
-                                    "kinds), or watch another task or metric");
+    return error_hint(err, ST_DATA,
+                      "use more validation rows (AUC needs both positive and negative labels), or "
+                      "choose another task or metric in train.early_stop");
 }
 
 static enum status measure(struct run *r, struct dataset *data, const char *kind, uint64_t step,
@@ -351,7 +355,8 @@ static enum status validate(struct run *r, struct error *err)
     if (r->state.stale >= r->settings->train.early_stop_patience) {
         r->state.stopped_early = true;
         if (leads(r))
-            log_line(LOG_INFO, "train", "stopped early at step %llu: best at step %llu",
+            log_line(LOG_INFO, "train",
+                     "stopped early at step %llu: the best validation result was at step %llu",
                      (unsigned long long)r->state.step, (unsigned long long)r->state.best_step);
     }
     return ST_OK;
@@ -364,7 +369,9 @@ static enum status add_largest(void *arg, size_t worker, const struct message *m
 {
     uint64_t bytes, *largest = arg;
     if (m->bytes != sizeof bytes)
-        return error_set(err, ST_PEER, "message size of worker %zu: %zu bytes", worker, m->bytes);
+        return error_set(err, ST_PEER,
+                         "worker %zu sent a malformed report of its message size (%zu bytes)",
+                         worker, m->bytes);
     memcpy(&bytes, m->data, sizeof bytes);
     if (bytes > *largest) *largest = bytes;
     return ST_OK;
@@ -378,7 +385,9 @@ static enum status say_messages(const struct run *r, struct error *err)
     if (!c->net) return ST_OK;
     TRY(crew_gather(c, &own, sizeof own, "message sizes", add_largest, &largest, err));
     if (leads(r))
-        log_line(LOG_INFO, "job", "step messages up to %.3g MiB; a server holds %zu, up to %.3g MiB",
+        log_line(LOG_INFO, "job",
+                 "a worker sends up to %.3g MiB per step; a server buffers the messages of %zu "
+                 "workers, up to %.3g MiB",
                  (double)largest / 0x1p20, c->n_workers,
                  (double)largest * (double)c->n_workers / 0x1p20);
     return ST_OK;
@@ -390,10 +399,13 @@ static enum status check_skipped(struct run *r, uint64_t skipped_before, struct 
     r->skipped_in_row = now > skipped_before ? r->skipped_in_row + 1 : 0;
     r->state.skipped = now;
     if (now > skipped_before && leads(r))
-        log_line(LOG_WARN, "train", "step %llu skipped: a loss or gradient is not finite, or beyond 2^50",
+        log_line(LOG_WARN, "train",
+                 "step %llu skipped: a loss or gradient is NaN, infinite or larger than 2^50",
                  (unsigned long long)r->state.step);
     if (r->skipped_in_row < MAX_SKIPPED_IN_ROW) return ST_OK;
-    error_set(err, ST_INTERNAL, "training: steps up to %llu: %d steps in a row were not finite",
+    error_set(err, ST_INTERNAL,
+              "training diverged at step %llu: %d steps in a row had a NaN or infinite loss or "
+              "gradient",
               (unsigned long long)r->state.step, MAX_SKIPPED_IN_ROW);
     return error_hint(err, ST_INTERNAL, "lower the learning rates, set train.clip_norm, or look "
                                         "for huge values with `mtps data stats`");
@@ -488,7 +500,9 @@ static enum status wait_at_pause(struct run *r, uint32_t *flags, struct error *e
     double since = clock_seconds();
     uint64_t answer = pause_wait(r->spec->pause_fd);
     if (answer == PAUSE_DROP)
-        return error_set(err, ST_STOPPED, "stopped at step %llu of %llu by the search",
+        return error_set(err, ST_STOPPED,
+                         "stopped at step %llu of %llu: the hyperparameter search dropped this "
+                         "trial",
                          (unsigned long long)step, (unsigned long long)r->total_steps);
     if (answer == PAUSE_SAVE) {
         *flags |= WIRE_STOP;
@@ -530,9 +544,9 @@ static enum status loop(struct run *r, struct error *err)
         if (paused(r) && !(flags & WIRE_STOP)) TRY(wait_at_pause(r, &flags, err));
         if (flags & WIRE_STOP && r->state.step < r->total_steps) {
             TRY(settle(r, err));
-            error_set(err, ST_STOPPED, "stopped at step %llu of %llu after a committed checkpoint",
+            error_set(err, ST_STOPPED, "stopped at step %llu of %llu after saving a checkpoint",
                       (unsigned long long)r->state.step, (unsigned long long)r->total_steps);
-            return error_hint(err, ST_STOPPED, "run the same command again to go on");
+            return error_hint(err, ST_STOPPED, "run the same command again to resume");
         }
     }
     return ST_OK;
@@ -557,7 +571,7 @@ static enum status load_best(struct run *r, struct error *err)
         if (!(r->path = mem_strdup(path))) return mem_error(err, "path", sizeof path);
     }
     uint8_t ready = 1;
-    return crew_tell(r->spec->crew, &ready, sizeof ready, "loading the best checkpoint", err);
+    return crew_tell(r->spec->crew, &ready, sizeof ready, "the best checkpoint to be loaded", err);
 }
 
 static json_t *eval_json(const struct run *r)

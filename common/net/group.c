@@ -59,7 +59,7 @@ static enum status verdict_recv(struct transport *t, int peer, const char *what,
     TRY(transport_recv_on(t, peer, CHANNEL_GROUP, what, &m, err));
     v->bytes = m.bytes - 1;
     if (m.bytes < 3 || v->bytes > sizeof v->text || m.data[m.bytes - 1])
-        return error_set(err, ST_PEER, "rank %d sent something else than a status", peer);
+        return error_set(err, ST_PEER, "rank %d sent a malformed status message", peer);
     v->code = m.data[0];
     memcpy(v->text, m.data + 1, v->bytes);
     return ST_OK;
@@ -111,9 +111,9 @@ enum status transport_bcast(struct transport *t, int root, void **data, size_t *
         return transport_flush(t, err);
     }
     struct message m;
-    TRY(transport_recv_on(t, root, CHANNEL_GROUP, "data for all ranks", &m, err));
+    TRY(transport_recv_on(t, root, CHANNEL_GROUP, "data broadcast to all ranks", &m, err));
     *data = mem_alloc(m.bytes);
-    if (!*data) return mem_error(err, "data for all ranks", m.bytes);
+    if (!*data) return mem_error(err, "data broadcast to all ranks", m.bytes);
     memcpy(*data, m.data, m.bytes);
     *bytes = m.bytes;
     return ST_OK;
@@ -129,8 +129,10 @@ enum status transport_gather(struct transport *t, const void *mine, size_t bytes
     memcpy(all, mine, bytes);
     for (int r = 1; r < t->size; r++) {
         struct message m;
-        TRY(transport_recv_on(t, r, CHANNEL_GROUP, "what it has", &m, err));
-        if (m.bytes != bytes) return error_set(err, ST_PEER, "rank %d sent %zu bytes, not %zu", r, m.bytes, bytes);
+        TRY(transport_recv_on(t, r, CHANNEL_GROUP, "data gathered from all ranks", &m, err));
+        if (m.bytes != bytes) return error_set(err, ST_PEER,
+                                               "rank %d sent %zu bytes, expected %zu",
+                                               r, m.bytes, bytes);
         memcpy((char *)all + (size_t)r * bytes, m.data, bytes);
     }
     return ST_OK;
@@ -181,7 +183,7 @@ static enum status compare_all(struct transport *t, const char *text, size_t n,
     char ranks[1024] = "", what[64] = "", values[300] = "";
     for (int r = 1; r < t->size; r++) {
         struct message m;
-        TRY(transport_recv_on(t, r, CHANNEL_GROUP, "its handshake", &m, err));
+        TRY(transport_recv_on(t, r, CHANNEL_GROUP, "the startup handshake", &m, err));
         const char *here, *there, *other = (const char *)m.data;
         bool whole = m.bytes && !other[m.bytes - 1];
         const char *item =
@@ -201,7 +203,7 @@ static enum status compare_all(struct transport *t, const char *text, size_t n,
         st = error_set(&e, ST_USAGE,
                        "ranks do not run the same job: %s differs on rank %s: %s", what,
                        ranks, values);
-        error_hint(&e, st, "start all ranks with one binary and one configuration");
+        error_hint(&e, st, "start all ranks with the same mtps binary and the same configuration");
     }
     verdict_make(v, st, &e);
     return ST_OK;
@@ -222,7 +224,7 @@ enum status transport_handshake(struct transport *t, const struct handshake_item
     for (size_t i = 0; i < n; i++)
         need += strlen(items[i].what) + strlen(items[i].value) + 2;
     if (need > left)
-        return error_set(err, ST_INTERNAL, "handshake texts of %zu bytes", need);
+        return error_set(err, ST_INTERNAL, "the startup handshake is too long (%zu bytes)", need);
     bytes += handshake_text(items, n, text + bytes);
     struct verdict v;
     if (t->rank) {

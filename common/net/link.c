@@ -71,7 +71,7 @@ enum status link_send_all(struct link *links, size_t n, size_t first,
         TRY(wire_encode_step(&share, l->spec->dim, &l->pieces, err));
         enum status st = wire_send(&l->pieces, l->spec->net, l->rank, l->spec->out, err);
         if (st != ST_OK)
-            return error_wrap(err, st, "message of step %llu",
+            return error_wrap(err, st, "sending the message of step %llu",
                               (unsigned long long)m->step);
     }
     return ST_OK;
@@ -81,15 +81,15 @@ enum status link_receive(struct link *l, uint64_t step, struct error *err)
 {
     char what[64];
     struct message m;
-    snprintf(what, sizeof what, "the answer of step %llu", (unsigned long long)step);
+    snprintf(what, sizeof what, "the reply to step %llu", (unsigned long long)step);
     TRY(transport_recv(l->spec->net, l->rank, l->spec->in, what, &m, err));
     enum status st = wire_decode_answer(&m, l->spec->dim, l->dense.end - l->dense.first,
                                         &l->room, &l->answer, err);
     if (st != ST_OK) return error_wrap(err, st, "server %zu", l->server);
     if (l->answer.step == step) return ST_OK;
-    return error_set(err, ST_PEER, "server %zu answered step %llu, asked was step %llu",
-                     l->server, (unsigned long long)l->answer.step,
-                     (unsigned long long)step);
+    return error_set(
+        err, ST_PEER, "server %zu replied to step %llu, expected a reply to step %llu",
+        l->server, (unsigned long long)l->answer.step, (unsigned long long)step);
 }
 
 void link_release(struct link *l)
@@ -103,6 +103,8 @@ enum status link_check_rows(const struct link *links, size_t n, size_t table,
     size_t came = 0;
     for (size_t i = 0; i < n; i++) came += links[i].answer.n_rows[table];
     if (came == asked) return ST_OK;
-    return error_set(err, ST_PEER, "%zu rows of table %zu were asked for, %zu came",
-                     asked, table, came);
+    return error_set(
+        err, ST_PEER,
+        "requested %zu embedding rows of table %zu, but the servers returned %zu", asked,
+        table, came);
 }

@@ -128,10 +128,11 @@ enum status transport_keep(struct transport *t, struct error *err)
     pthread_sigmask(SIG_SETMASK, &all, &before);
     k->runs = pthread_create(&k->thread, NULL, keep, t) == 0;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return k->runs ? ST_OK
-                   : error_set(err, ST_NOMEM,
-                               "the thread that tells other ranks that this "
-                               "one is alive cannot be started");
+    return k->runs
+               ? ST_OK
+               : error_set(
+                     err, ST_NOMEM,
+                     "cannot start the thread that sends heartbeats to the other ranks");
 }
 
 void transport_unkeep(struct transport *t)

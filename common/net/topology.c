@@ -92,24 +92,30 @@ enum status topology_make(int size, int rank, const int *host, size_t n_servers,
     *out = (struct topology){.size = size};
     if (n_servers >= (size_t)size) {
         error_set(err, ST_USAGE,
-                  "cluster.servers is %zu but there are %d ranks: no worker is left",
+                  "cluster.servers is %zu but the job has only %d ranks, which leaves no rank for "
+                  "a worker",
                   n_servers, size);
         return error_hint(err, ST_USAGE,
-                          "start at least %zu ranks (mpirun -n %zu), or fewer servers",
+                          "start at least %zu ranks (mpirun -n %zu), or lower cluster.servers",
                           n_servers + 1, n_servers + 1);
     }
     if (!n_servers && size > 1) {
         error_set(err, ST_USAGE, "cluster.servers is 0 but there are %d ranks", size);
         return error_hint(err, ST_USAGE,
-                          "at least one server is needed with more than one rank");
+                          "a job with more than one rank needs a parameter server: set "
+                          "cluster.servers to 1 or more");
     }
     bool *server;
     TRY(allocate(size, out, &server, err));
     if (!place_servers(size, host, n_servers, server)) {
         mem_free(server);
         topology_close(out);
-        error_set(err, ST_USAGE, "cluster.servers_on: these hosts have no ranks for %zu servers", n_servers);
-        return error_hint(err, ST_USAGE, "rank 0 is never a server; name more hosts, or start more ranks there");
+        error_set(err, ST_USAGE,
+                  "cluster.servers_on: the listed hosts have too few ranks for %zu servers",
+                  n_servers);
+        return error_hint(err, ST_USAGE,
+                          "list more hosts, or start more ranks on them (rank 0 is always a "
+                          "worker)");
     }
     for (int r = 0; r < size; r++) {
         if (server[r])

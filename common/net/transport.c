@@ -221,13 +221,13 @@ static enum status peer_lost(const struct transport *t, int peer, const char *wh
     describe(t, peer, who, sizeof who);
     describe(t, t->rank, self, sizeof self);
     if (t->ops->gone(t, peer))
-        return error_set(err, ST_PEER, "%s: its process has ended while %s waited for %s",
+        return error_set(err, ST_PEER, "%s: its process has ended while %s was waiting for %s",
                          who, self, what);
     if (t->now - since <= t->deadline) return ST_OK;
-    error_set(err, ST_PEER, "%s: no sign of life for %.0f s while %s waited for %s", who,
+    error_set(err, ST_PEER, "%s: no heartbeat for %.0f s while %s was waiting for %s", who,
               t->now - since, self, what);
     return error_hint(err, ST_PEER,
-                      "if that rank was only slow, raise cluster.deadline (now %.0f s)",
+                      "if that rank was only slow, raise cluster.deadline (currently %.0f s)",
                       t->deadline);
 }
 
@@ -260,7 +260,7 @@ static enum status check_alive(struct transport *t, const struct inbox *boxes, s
     describe(t, boxes[0].peer, who, sizeof who);
     describe(t, t->rank, self, sizeof self);
     return error_set(err, ST_PEER,
-                     "no rank has made progress for %.0f s: %s waits for %s of %s",
+                     "no rank has made progress for %.0f s: %s is waiting for %s from %s",
                      t->deadline, self, what, who);
 }
 
@@ -322,7 +322,7 @@ static enum status wait_box(struct transport *t, const struct inbox *boxes, size
 static enum status wait_sent(struct transport *t, int peer, int ch, struct error *err)
 {
     const struct inbox box = {peer, (enum channel)ch};
-    struct wait w = {.boxes = &box, .n = 1, .what = "a message to be taken"};
+    struct wait w = {.boxes = &box, .n = 1, .what = "the receipt of a sent message"};
     while (!t->ops->sent(t, peer, ch)) TRY(wait_round(t, &w, err));
     return ST_OK;
 }

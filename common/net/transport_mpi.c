@@ -186,13 +186,13 @@ static void start_body(struct mpi_transport *m, int lane, struct place *p,
     memcpy(sizes, p->head + HEAD_WORDS * 8, n * sizeof *sizes);
     for (size_t i = 0; i < n; i++) {
         if (sizes[i] > INT32_MAX || total + sizes[i] > h->bytes) {
-            bad_head(m, lane, "has segments of impossible sizes");
+            bad_head(m, lane, "has invalid segment sizes");
             return;
         }
         total += sizes[i];
     }
     if (total != h->bytes) {
-        bad_head(m, lane, "has segments that do not add up");
+        bad_head(m, lane, "has segments whose sizes do not add up to its length");
         return;
     }
     if (!transport_grow(&p->body, &p->capacity, (size_t)total) ||
@@ -246,7 +246,7 @@ static void on_head(struct mpi_transport *m, int lane, const MPI_Status *status)
     memcpy(&h, p->head, sizeof h);
     if ((size_t)got < HEAD_WORDS * 8 || h.magic != HEAD_MAGIC ||
         (h.n_segments > MAX_SEGMENTS && h.n_segments != IN_SHARED_MEMORY)) {
-        bad_head(m, lane, "does not start as a message does");
+        bad_head(m, lane, "has an invalid header");
         return;
     }
     l->filling ^= 1;
@@ -260,7 +260,7 @@ static void on_head(struct mpi_transport *m, int lane, const MPI_Status *status)
         p->bytes = (size_t)h.bytes;
         p->state = PLACE_READY;
     } else {
-        bad_head(m, lane, "is cut short");
+        bad_head(m, lane, "is truncated");
     }
     post_head(m, lane);
 }
@@ -433,7 +433,8 @@ static enum status send_large(struct mpi_transport *m, int lane, const struct pi
     }
     if (c.full)
         return error_set(err, ST_PEER,
-                         "a message of %zu bytes does not fit in %d segments of %zu",
+                         "a message of %zu bytes is too large: the limit is %d segments of %zu "
+                         "bytes",
                          bytes, MAX_SEGMENTS, c.limit);
     if (!ARRAY_RESERVE(l->out, l->max_out, c.n + 1))
         return mem_error(err, "a message", bytes);
@@ -580,8 +581,9 @@ NORETURN static void end_late(const char *text, size_t n)
 NORETURN static void on_late_start(int sig)
 {
     static const char text[] =
-        "error: the start of the job: not all ranks have come to MPI within cluster.deadline\n"
-        "hint: a rank is stopped, or has ended, or runs another program\n";
+        "error: the job could not start: not all ranks initialised MPI within "
+        "cluster.deadline\nhint: check whether a rank is suspended, has exited, or runs a "
+        "different program\n";
     (void)sig;
     end_late(text, sizeof text - 1);
 }
@@ -589,7 +591,7 @@ NORETURN static void on_late_start(int sig)
 NORETURN static void on_late_end(int sig)
 {
     static const char text[] =
-        "error: the end of the job: not all ranks have left MPI within cluster.deadline\n";
+        "error: the job could not shut down: not all ranks finalised MPI within cluster.deadline\n";
     (void)sig;
     end_late(text, sizeof text - 1);
 }
@@ -727,9 +729,11 @@ static enum status open_world(struct mpi_transport *m, struct error *err)
 {
     int provided = 0, rank = 0, size = 0;
     if (MPI_Init_thread(NULL, NULL, MPI_THREAD_SERIALIZED, &provided) != MPI_SUCCESS)
-        return error_set(err, ST_PEER, "MPI cannot be started");
+        return error_set(err, ST_PEER, "MPI cannot be initialised");
     if (provided < MPI_THREAD_SERIALIZED)
-        return error_set(err, ST_INTERNAL, "this MPI does not offer MPI_THREAD_SERIALIZED");
+        return error_set(err, ST_INTERNAL,
+                         "this MPI library does not support MPI_THREAD_SERIALIZED, which mtps "
+                         "needs");
     MPI_Comm_set_errhandler(MPI_COMM_WORLD, MPI_ERRORS_RETURN);
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     MPI_Comm_size(MPI_COMM_WORLD, &size);

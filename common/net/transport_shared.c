@@ -122,7 +122,7 @@ void shared_out_close(struct shared_out *out)
 
 static enum status refuse(struct error *err, long pid, const char *why)
 {
-    return error_set(err, ST_PEER, "a message in memory shared with process %ld: %s", pid,
+    return error_set(err, ST_PEER, "cannot read a shared-memory message from process %ld: %s", pid,
                      why);
 }
 
@@ -139,11 +139,12 @@ static enum status map_theirs(struct shared_in *in, long pid,
     struct shared_head *head = fits ? map(fd, (size_t)note->capacity) : NULL;
     int why = errno;
     close(fd);
-    if (!fits) return refuse(err, pid, "its size is not as announced");
+    if (!fits) return refuse(err, pid,
+                             "the shared memory has a different size than the sender announced");
     if (!head) return refuse(err, pid, strerror(why));
     if (head->magic != SHARED_MAGIC || head->version != note->version) {
         unmap(head, (size_t)note->capacity);
-        return refuse(err, pid, "it does not start as announced");
+        return refuse(err, pid, "its header differs from the one that the sender announced");
     }
     size_t i = (size_t)note->buffer;
     unmap(in->buffers[i].head, in->buffers[i].capacity);
@@ -159,7 +160,7 @@ enum status shared_read(struct shared_in *in, long pid, const struct shared_note
     size_t i = (size_t)note->buffer;
     if (note->buffer >= SHARED_BUFFERS || note->capacity < HEAD_BYTES ||
         bytes > note->capacity - HEAD_BYTES)
-        return refuse(err, pid, "the note of it is impossible");
+        return refuse(err, pid, "the sender announced an invalid location or size");
     if (!in->buffers[i].head || in->buffers[i].version != note->version ||
         in->buffers[i].capacity != note->capacity)
         TRY(map_theirs(in, pid, note, err));

@@ -111,22 +111,25 @@ static enum status check_prefix(const struct message *m, enum wire_kind *kind,
     uint16_t version = 0, k = 0;
     uint64_t bytes = 0;
     if (m->bytes < PREFIX_BYTES)
-        return error_set(err, ST_PEER, "message of %zu bytes is shorter than its prefix",
+        return error_set(err, ST_PEER,
+                         "received a message of %zu bytes, which is shorter than a message header",
                          m->bytes);
     memcpy(&magic, m->data, 4);
     memcpy(&version, m->data + 4, 2);
     memcpy(&k, m->data + 6, 2);
     memcpy(&bytes, m->data + 8, 8);
     if (magic != MAGIC)
-        return error_set(err, ST_PEER, "message does not start with MTPS");
+        return error_set(err, ST_PEER,
+                         "received a message that does not start with the magic bytes MTPS");
     if (version != WIRE_VERSION)
-        return error_set(err, ST_PEER, "message of protocol version %u, expected %d",
+        return error_set(err, ST_PEER, "received a message of protocol version %u, expected %d",
                          version, WIRE_VERSION);
     if (bytes != m->bytes)
-        return error_set(err, ST_PEER, "message of %zu bytes says that it has %llu",
+        return error_set(err, ST_PEER,
+                         "received a message of %zu bytes, but its header says %llu bytes",
                          m->bytes, (unsigned long long)bytes);
     if (k < WIRE_STEP || k >= WIRE_KIND_END)
-        return error_set(err, ST_PEER, "message of unknown kind %u", k);
+        return error_set(err, ST_PEER, "received a message of unknown kind %u", k);
     *kind = (enum wire_kind)k;
     return ST_OK;
 }
@@ -179,11 +182,12 @@ bool wire_get_text(struct wire_reader *r, char *out, size_t size)
 enum status wire_close(struct wire_reader *r, struct error *err)
 {
     if (r->bad)
-        return error_set(err, ST_PEER, "message (kind %d, %zu bytes) is cut short",
+        return error_set(err, ST_PEER, "received a truncated message (kind %d, %zu bytes)",
                          r->kind, r->bytes);
     if (r->at != r->bytes)
         return error_set(err, ST_PEER,
-                         "message (kind %d, %zu bytes) has %zu bytes too many", r->kind,
+                         "received a message (kind %d, %zu bytes) with %zu extra bytes at its end",
+                         r->kind,
                          r->bytes, r->bytes - r->at);
     return ST_OK;
 }
@@ -200,7 +204,7 @@ enum status wire_open_reply(const struct message *m, struct wire_reader *r,
 {
     TRY(wire_open(m, r, err));
     if (r->kind != WIRE_REPLY)
-        return error_set(err, ST_PEER, "message of kind %d where a reply was expected",
+        return error_set(err, ST_PEER, "received a message of kind %d, expected a reply",
                          r->kind);
     enum status st = status_of_code(wire_get(r));
     if (st == ST_OK) return r->bad ? wire_close(r, err) : ST_OK;

@@ -207,7 +207,8 @@ static enum status reserve_floats(struct wire_room *room, uint64_t flags, size_t
     mem_free(room->floats);
     room->capacity = 0;
     room->floats = mem_array(n + n / 2, sizeof *room->floats);
-    if (!room->floats) return mem_error(err, "floats of a message", n * sizeof *room->floats);
+    if (!room->floats) return mem_error(err,
+                                        "buffer for decoding a message", n * sizeof *room->floats);
     room->capacity = n + n / 2;
     return ST_OK;
 }
@@ -248,7 +249,7 @@ static enum status get_changes(struct wire_reader *r, struct wire_room *room, si
 static enum status wrong(struct error *err, const char *what, uint64_t is,
                          uint64_t expected)
 {
-    return error_set(err, ST_PEER, "message has %llu %s, expected %llu",
+    return error_set(err, ST_PEER, "received a message with %llu %s, expected %llu",
                      (unsigned long long)is, what, (unsigned long long)expected);
 }
 
@@ -256,7 +257,7 @@ static enum status check_kind(const struct wire_reader *r, enum wire_kind kind,
                               struct error *err)
 {
     if (r->kind == kind) return ST_OK;
-    return error_set(err, ST_PEER, "message of kind %d where kind %d was expected",
+    return error_set(err, ST_PEER, "received a message of kind %d, expected kind %d",
                      r->kind, kind);
 }
 
@@ -299,9 +300,11 @@ enum status wire_decode_step(const struct message *msg, const size_t *dims,
     TRY(check_kind(&r, WIRE_STEP, err));
     STEP_FIELDS(GET_FIELD)
     if (n_tables != room->n_tables) return wrong(err, "tables", n_tables, room->n_tables);
-    if (n_dense != expect_dense) return wrong(err, "dense floats", n_dense, expect_dense);
+    if (n_dense != expect_dense) return wrong(err, "dense parameters", n_dense, expect_dense);
     if (n_parts > room->max_parts)
-        return error_set(err, ST_PEER, "message has %llu parts, at most %zu are possible",
+        return error_set(err, ST_PEER,
+                         "received a message with %llu partial gradient sums, expected at most "
+                         "%zu",
                          (unsigned long long)n_parts, room->max_parts);
     get_step_head(&r, room, (size_t)n_parts);
     TRY(reserve_floats(room, flags, msg->bytes, err));
@@ -345,7 +348,7 @@ enum status wire_decode_answer(const struct message *msg, const size_t *dims,
     TRY(check_kind(&r, WIRE_ANSWER, err));
     ANSWER_FIELDS(GET_FIELD)
     if (n_tables != room->n_tables) return wrong(err, "tables", n_tables, room->n_tables);
-    if (n_dense != expect_dense) return wrong(err, "dense floats", n_dense, expect_dense);
+    if (n_dense != expect_dense) return wrong(err, "dense parameters", n_dense, expect_dense);
     for (size_t t = 0; t < room->n_tables; t++) room->n_rows[t] = (size_t)wire_get(&r);
     const float *dense = NULL;
     const uint16_t *dense16;

@@ -61,14 +61,14 @@ static enum status fill(struct combine *c, struct error *err)
         add_subtree(c, node);
         lane += (size_t)1 << node.level;
     }
-    return arena_status(&c->arena, "gradients of a host", err);
+    return arena_status(&c->arena, "gradient sums of this host's workers", err);
 }
 
 enum status combine_create(const struct combine_spec *spec, struct combine **out,
                            struct error *err)
 {
     struct combine *c = mem_zeroed(1, sizeof *c);
-    if (!c) return mem_error(err, "gradients of a host", sizeof *c);
+    if (!c) return mem_error(err, "gradient sums of this host's workers", sizeof *c);
     c->spec = *spec;
     enum status st = fill(c, err);
     if (st == ST_OK)
@@ -188,8 +188,11 @@ static enum status add_part(struct combine *c, const struct wire_part *p,
         if (p->node.level <= s->node.level &&
             p->node.index >> (s->node.level - p->node.level) == s->node.index)
             return join_plan_add(&s->plan, p, err);
-    return error_set(err, ST_PEER, "part (level %u, index %u) has lanes of another host",
-                     p->node.level, p->node.index);
+    return error_set(
+        err, ST_PEER,
+        "received a partial gradient sum (tree level %u, index %u) for lanes that "
+        "another host computes",
+        p->node.level, p->node.index);
 }
 
 static enum status plan(struct combine *c, uint32_t *flags, struct error *err)
@@ -198,9 +201,11 @@ static enum status plan(struct combine *c, uint32_t *flags, struct error *err)
     for (const struct wire_step *m = c->in; m < c->in + c->spec.n_workers; m++) {
         if (m->step != c->in->step ||
             (m->flags ^ c->in->flags) & (WIRE_NO_PUSH | WIRE_NO_PULL))
-            return error_set(err, ST_PEER,
-                             "workers of one host do not agree about step %llu",
-                             (unsigned long long)m->step);
+            return error_set(
+                err, ST_PEER,
+                "the workers of this host are out of sync at step %llu: their step "
+                "numbers or push and pull flags differ",
+                (unsigned long long)m->step);
         *flags |= m->flags;
         for (size_t i = 0; i < m->n_parts; i++) TRY(add_part(c, &m->parts[i], err));
     }
@@ -223,7 +228,8 @@ enum status combine_steps(struct combine *c, const struct wire_step *in,
     c->next_table = c->refused = 0;
     TRY(plan(c, &out->flags, err));
     threads_run(c->spec.threads, combine_phase, c);
-    if (c->refused) return mem_error(err, "gradients of a host", c->refused);
+    if (c->refused)
+        return mem_error(err, "gradient sums of this host's workers", c->refused);
     for (const struct subtree *s = c->subtrees; s < c->subtrees + c->n_subtrees; s++)
         if (s->plan.n_parts)
             c->parts[out->n_parts++] =

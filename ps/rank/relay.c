@@ -46,7 +46,7 @@ static enum status allocate(struct relay *r, struct error *err)
     ARENA_ARRAY(a, r->n_rows, r->n_tables);
     for (size_t i = 0; i < LINK_MAX_AWAITED; i++)
         ARENA_ARRAY(a, r->awaited[i].pulls, r->n_tables);
-    return arena_status(a, "messages of a host", err);
+    return arena_status(a, "messages of this host's workers", err);
 }
 
 static enum status open_ends(struct relay *r, struct error *err)
@@ -105,7 +105,7 @@ enum status relay_create(const struct relay_spec *spec, struct relay **out,
                          struct error *err)
 {
     struct relay *r = mem_zeroed(1, sizeof *r);
-    if (!r) return mem_error(err, "messages of a host", sizeof *r);
+    if (!r) return mem_error(err, "messages of this host's workers", sizeof *r);
     r->spec = *spec;
     enum status st = fill(r, err);
     if (st == ST_OK)
@@ -194,7 +194,7 @@ static enum status find_rows(struct relay *r, const struct combine_pull *pulls, 
         floats += r->n_rows[t] * r->spec.dim[t];
     }
     float *at = wire_scratch(&r->memory, floats * sizeof *at);
-    if (!at) return mem_error(err, "rows of an answer", floats * sizeof *at);
+    if (!at) return mem_error(err, "embedding rows of a reply", floats * sizeof *at);
     for (size_t t = 0; t < r->n_tables; t++) {
         pick_rows(r, t, pulls[t].places + pulls[t].first[w], r->n_rows[t], at);
         r->rows[t] = at;

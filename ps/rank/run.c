@@ -68,7 +68,9 @@ static enum status read_squares(const struct message *m, uint64_t step, size_t e
     TRY(wire_open(m, &reader, err));
     uint64_t their_step = wire_get(&reader), n = wire_get(&reader);
     if (reader.kind != WIRE_SQUARES || their_step != step || n != expected)
-        return error_set(err, ST_PEER, "block norms of another step or another cut");
+        return error_set(err, ST_PEER,
+                         "gradient clipping: another server sent its norms for a different step "
+                         "or parameter range");
     const double *v = wire_get_array(&reader, n, sizeof *v);
     if (v && n) memcpy(out, v, (size_t)n * sizeof *v);
     return wire_close(&reader, err);
@@ -99,7 +101,7 @@ static enum status exchange_norm(void *arg, double *norm, struct error *err)
             memcpy(at, s->squares, n * sizeof *at);
         } else {
             TRY(transport_recv(r->net, r->topology->server_rank[i], CHANNEL_STEP,
-                               "block norms of the gradient", &m, err));
+                               "the partial gradient norms for clipping", &m, err));
             TRY(read_squares(&m, s->step, n, at, err));
         }
         at += n;
@@ -171,7 +173,7 @@ static enum status take_request(struct run *r, size_t w, struct error *err)
 {
     struct message m;
     struct visitor *v = &r->visitors[w];
-    TRY(transport_recv(r->net, rank_of(r, w), CHANNEL_CONTROL, "a request", &m, err));
+    TRY(transport_recv(r->net, rank_of(r, w), CHANNEL_CONTROL, "a control request", &m, err));
     struct wire_reader reader;
     TRY(wire_open(&m, &reader, err));
     bool bye = reader.kind == WIRE_BYE;
@@ -207,7 +209,9 @@ static enum status take_next(struct run *r, struct error *err)
     struct wire_stats *stats = &r->server->stats;
     size_t i, of_relay = r->relay ? relay_inboxes(r->relay, r->boxes) : 0;
     char what[64];
-    snprintf(what, sizeof what, "step %llu or a request", (unsigned long long)(r->server->step + 1));
+    snprintf(what, sizeof what,
+             "the message of step %llu or a control request",
+             (unsigned long long)(r->server->step + 1));
     double start = clock_seconds();
     TRY(transport_wait(r->net, r->boxes, list_boxes(r, of_relay), what, &i, err));
     double came = clock_seconds();

@@ -27,7 +27,8 @@ enum status sender_receive(struct sender *s, size_t n_dense, struct wire_step *o
                            struct error *err)
 {
     struct message m;
-    TRY(transport_recv(s->net, s->rank, sender_inbox(s).channel, "a step", &m, err));
+    TRY(transport_recv(s->net, s->rank, sender_inbox(s).channel, "a step message", &m,
+                       err));
     s->bytes += m.bytes;
     enum status st = wire_decode_step(&m, s->dim, n_dense, &s->room, out, err);
     return st == ST_OK ? st : error_wrap(err, st, "rank %d", s->rank);
@@ -46,5 +47,6 @@ enum status sender_answer(struct sender *s, const struct wire_answer *a,
     enum status st =
         wire_send(&s->pieces, s->net, s->rank, sender_answer_channel(s), err);
     if (st == ST_OK) return st;
-    return error_wrap(err, st, "answer of step %llu", (unsigned long long)a->step);
+    return error_wrap(err, st, "sending the reply to step %llu",
+                      (unsigned long long)a->step);
 }

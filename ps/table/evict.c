@@ -193,5 +193,6 @@ enum status table_check_memory(const struct table *t, uint64_t max_bytes,
     error_set(err, ST_USAGE,
               "train.table_memory: too small for table %s, which needs at least %zu KiB",
               t->name, least >> 10);
-    return error_hint(err, ST_USAGE, "give it with a unit, such as 8 GiB");
+    return error_hint(err, ST_USAGE,
+                      "raise it, and check that it has a unit, as in 8 GiB");
 }

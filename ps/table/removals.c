@@ -39,8 +39,11 @@ enum status removals_since(struct removals *r, uint64_t since, uint64_t **keys, 
 {
     size_t old = 0;
     if (!r->on || since < r->from)
-        return error_set(err, ST_INTERNAL, "no removed rows are known since step %llu",
-                         (unsigned long long)since);
+        return error_set(
+            err, ST_INTERNAL,
+            "cannot write an incremental checkpoint: removed rows have not been "
+            "tracked since step %llu",
+            (unsigned long long)since);
     while (old < r->n && r->v[old].after < since) old++;
     r->n -= old;
     if (old && r->n) memmove(r->v, r->v + old, r->n * sizeof *r->v);

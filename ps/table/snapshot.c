@@ -297,7 +297,8 @@ static enum status list_changed(const struct cut *c, uint32_t **out, size_t *n_o
             continue;
         if (!ARRAY_RESERVE(list, max, n + 1)) {
             mem_free(list);
-            return mem_error(err, "rows to save", n * sizeof(uint32_t));
+            return mem_error(err, "embedding rows for a checkpoint",
+                             n * sizeof(uint32_t));
         }
         list[n++] = (uint32_t)i;
     }
@@ -313,7 +314,8 @@ static enum status sort_rows(struct cut *c, const uint32_t *list, size_t n,
 {
     size_t next[N_BUCKETS], most = 0;
     c->places = mem_array(n + 1, sizeof *c->places);
-    if (!c->places) return mem_error(err, "rows to save", n * sizeof *c->places);
+    if (!c->places)
+        return mem_error(err, "embedding rows for a checkpoint", n * sizeof *c->places);
     for (size_t i = 0; i < n; i++)
         c->start[partition_bucket(row_of(c, list ? list[i] : i)->key) + 1]++;
     for (size_t b = 0; b < N_BUCKETS; b++) {
@@ -326,7 +328,9 @@ static enum status sort_rows(struct cut *c, const uint32_t *list, size_t n,
         c->places[next[partition_bucket(row_of(c, number)->key)]++] = number;
     }
     c->sorted = mem_array(most, sizeof *c->sorted);
-    return c->sorted ? ST_OK : mem_error(err, "rows to save", most * sizeof *c->sorted);
+    return c->sorted ? ST_OK
+                     : mem_error(err, "embedding rows for a checkpoint",
+                                 most * sizeof *c->sorted);
 }
 
 static enum status sort_buckets(struct cut *c, struct error *err)

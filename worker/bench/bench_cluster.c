@@ -39,8 +39,9 @@ static enum status note_times(void *arg, size_t worker, const struct message *m,
                               struct error *err)
 {
     if (m->bytes != sizeof(struct stage_times))
-        return error_set(err, ST_PEER, "times of worker %zu: %zu bytes", worker,
-                         m->bytes);
+        return error_set(err, ST_PEER,
+                         "worker %zu sent a timing report of the wrong size (%zu bytes)",
+                         worker, m->bytes);
     waits_note(arg, worker, (const void *)m->data);
     return ST_OK;
 }

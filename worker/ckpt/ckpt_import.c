@@ -260,8 +260,9 @@ static enum status write_checkpoint(struct importing *g, char **path, struct err
     const struct ckpt_import *spec = g->spec;
     snprintf(dir, sizeof dir, "%s/checkpoints", spec->run_dir);
     if (file_is_dir(dir)) {
-        error_set(err, ST_CANTCREATE, "%s: holds checkpoints already", spec->run_dir);
-        return error_hint(err, ST_CANTCREATE, "name another folder with -o");
+        error_set(err, ST_CANTCREATE,
+                  "%s: this folder already contains checkpoints", spec->run_dir);
+        return error_hint(err, ST_CANTCREATE, "choose another output folder with -o");
     }
     TRY(file_mkdirs(dir, err));
     uint64_t bytes = spec->rows->n * (spec->rows->dim * sizeof(float) + 24);

@@ -355,7 +355,7 @@ static enum status begin_in(struct saving *g, const char *dir, struct error *err
     TRY(ckpt_begin(dir, g->state.step, lock_attempt(g->spec.lock), bytes, &g->save, err));
     enum status st = cut(g, err);
     if (st == ST_OK && pthread_create(&g->thread, NULL, write_checkpoint, g))
-        st = error_set(err, ST_NOMEM, "no thread can be started to write a checkpoint");
+        st = error_set(err, ST_NOMEM, "cannot start the thread that writes the checkpoint");
     if (st != ST_OK) ckpt_abandon(g->save);
     return st;
 }
@@ -430,7 +430,7 @@ enum status saver_end(struct saving *g, char **path, struct error *err)
 void saver_drop(struct saving *g)
 {
     if (!g->asked) {
-        error_set(&g->servers_err, ST_PEER, "a server is lost");
+        error_set(&g->servers_err, ST_PEER, "the connection to a server was lost");
         tell(g, ST_PEER);
     }
     pthread_join(g->thread, NULL);
@@ -457,7 +457,8 @@ static enum status place_tensor(const struct model_tensor *t, const struct named
 {
     if (!a) return error_set(err, ST_MISMATCH, "checkpoint: %s%s is missing", what, t->name);
     if (a->type != DTYPE_F32 || a->rows != t->rows || a->cols != t->cols)
-        return error_set(err, ST_MISMATCH, "checkpoint: %s%s has shape [%zu, %zu], the model [%zu, %zu]",
+        return error_set(err, ST_MISMATCH,
+                         "checkpoint: %s%s has shape [%zu, %zu], but the model expects [%zu, %zu]",
                          what, t->name, a->rows, a->cols, t->rows, t->cols);
     const float *from = a->data;
     size_t stride = a->stride ? a->stride : a->cols;
@@ -492,7 +493,8 @@ static enum status check_tables(const struct session *s, struct ckpt *ckpt, stru
         if (i == ckpt_n_tables(ckpt))
             return error_set(err, ST_MISMATCH, "checkpoint: table %s is missing", name);
         if (ckpt_table(ckpt, i)->dim != s->tables->dim[t])
-            return error_set(err, ST_MISMATCH, "checkpoint: table %s has dim %zu, the model %zu", name,
+            return error_set(err, ST_MISMATCH,
+                             "checkpoint: table %s has dim %zu, but the model expects %zu", name,
                              ckpt_table(ckpt, i)->dim, s->tables->dim[t]);
     }
     return ST_OK;

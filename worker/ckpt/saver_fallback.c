@@ -56,8 +56,11 @@ enum status saver_check_older(const struct ckpt *damaged, struct ckpt *older,
     if (!n && a->lanes == b->lanes && !strcmp(a->data_digest, b->data_digest) &&
         same_statistics(damaged, older))
         return ST_OK;
-    error_set(err, ST_MISMATCH, "%s is damaged, and %s is of another training",
+    error_set(err, ST_MISMATCH,
+              "checkpoint %s is damaged, and the older %s cannot replace it: it was "
+              "trained with "
+              "other settings or data",
               ckpt_path(damaged), ckpt_path(older));
     return error_hint(err, ST_MISMATCH,
-                      "restore a copy of the damaged one, or remove it");
+                      "restore the damaged checkpoint from a backup, or remove it");
 }

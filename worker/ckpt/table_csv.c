@@ -28,7 +28,8 @@ static enum status write_rows(void *arg, const struct ckpt_rows *rows, struct er
             fprintf(w->out, ",%.9g", (double)rows->weights[i * w->dim + j]);
         putc('\n', w->out);
     }
-    return ferror(w->out) ? error_set(err, ST_IO, "rows cannot be written: %s", strerror(errno))
+    return ferror(w->out) ? error_set(err, ST_IO,
+                                      "cannot write the embedding rows: %s", strerror(errno))
                           : ST_OK;
 }
 
@@ -76,15 +77,15 @@ static enum status next_record(struct reading *r, struct text *record, bool *end
         TRY(source_lines_next(r->lines, &kind, record, r->err));
         *end = kind == LINE_END;
         if (*end) return ST_OK;
-        if (kind != LINE_OK) return BAD(r, "a line is too long, or the file is damaged");
+        if (kind != LINE_OK) return BAD(r, "the line is too long, or the file is damaged");
     } while (!record->n);
     enum raw_split_end how = raw_split(&r->split, *record);
     while (how == SPLIT_OPEN) {
         TRY(source_lines_extend(r->lines, &kind, record, r->err));
-        if (kind != LINE_OK) return BAD(r, "a quote is not closed");
+        if (kind != LINE_OK) return BAD(r, "a quoted field is not closed");
         how = raw_split_more(&r->split, *record);
     }
-    return how == SPLIT_DONE ? ST_OK : BAD(r, "text behind a closing quote");
+    return how == SPLIT_DONE ? ST_OK : BAD(r, "unexpected text after a closing quote");
 }
 
 /* A cell as text that ends with 0; the record is the reader's to write to. */
@@ -109,9 +110,12 @@ static enum status read_header(struct reading *r)
     struct text first = cell(r, record, 0);
     r->out->ids = is(first, "id");
     if (!r->out->ids && !is(first, "key")) {
-        (void)BAD(r, "the first column is '%.*s', not id or key", (int)(first.n < 60 ? first.n : 60),
+        (void)BAD(r,
+                  "the first column is named '%.*s', expected 'id' or 'key'",
+                  (int)(first.n < 60 ? first.n : 60),
                   first.s);
-        return error_hint(r->err, ST_DATA, "begin with a header line like id,w0,w1 or key,w0,w1");
+        return error_hint(r->err, ST_DATA,
+                          "start the file with a header line such as id,w0,w1 or key,w0,w1");
     }
     for (size_t i = 1; i < r->n_columns; i++) {
         struct text name = cell(r, record, i);
@@ -120,7 +124,8 @@ static enum status read_header(struct reading *r)
                                              : COLUMN_VALUE;
         r->out->dim += r->kind[i] == COLUMN_VALUE;
     }
-    return r->out->dim ? ST_OK : BAD(r, "no column of values");
+    return r->out->dim ? ST_OK : BAD(r,
+                                     "the header has no column for embedding values (such as w0)");
 }
 
 static bool number_of(struct text t, uint64_t *out)
@@ -162,7 +167,7 @@ static enum status read_cell(struct reading *r, size_t i, struct text text, size
     if (r->kind[i] == COLUMN_LAST_STEP) good = number_of(text, &t->last_step[t->n]);
     if (r->kind[i] == COLUMN_VALUE) good = value_of(text, &t->weights[t->n * t->dim + (*value)++]);
     return good ? ST_OK
-                : BAD(r, "column %zu: '%.*s' is no finite number", i + 1,
+                : BAD(r, "column %zu: '%.*s' is not a finite number", i + 1,
                       (int)(text.n < 60 ? text.n : 60), text.s);
 }
 
@@ -172,13 +177,13 @@ static enum status read_row(struct reading *r, struct text record)
     size_t value = 0;
     TRY(grow(r));
     if (r->split.n != r->n_columns)
-        return BAD(r, "%zu cells, the header has %zu", r->split.n, r->n_columns);
+        return BAD(r, "the line has %zu fields, but the header has %zu", r->split.n, r->n_columns);
     struct text first = cell(r, record, 0);
     t->count[t->n] = t->last_step[t->n] = 0;
     if (t->ids)
         t->keys[t->n] = hash_id(first.s, first.n);
     else if (!number_of(first, &t->keys[t->n]))
-        return BAD(r, "'%.*s' is no key (a whole number below 2^64)",
+        return BAD(r, "'%.*s' is not a valid key: expected a whole number below 2^64",
                    (int)(first.n < 60 ? first.n : 60), first.s);
     for (size_t i = 1; i < r->n_columns; i++) TRY(read_cell(r, i, cell(r, record, i), &value));
     t->n++;
@@ -244,7 +249,7 @@ static enum status sort_rows(struct reading *r)
     enum status st = ST_OK;
     for (size_t i = 1; i < t->n && st == ST_OK; i++)
         if (places[i].key == places[i - 1].key)
-            st = error_set(r->err, ST_DATA, "%s: rows %zu and %zu have one %s", r->path,
+            st = error_set(r->err, ST_DATA, "%s: rows %zu and %zu have the same %s", r->path,
                            places[i - 1].row + 1, places[i].row + 1, t->ids ? "id" : "key");
     if (st == ST_OK) st = permute(r, places);
     mem_free(places);

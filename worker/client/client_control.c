@@ -123,7 +123,7 @@ enum status client_dense_put(struct client *c, const struct wire_dense *d,
         wire_begin(&c->calls[i].request, WIRE_DENSE_PUT);
         wire_put_dense(&c->calls[i].request, &part);
     }
-    return ask_plain(c, "dense parameters to be taken", err);
+    return ask_plain(c, "confirmation that the dense parameters are set", err);
 }
 
 static enum status read_dense(const struct link *l, struct wire_reader *r,
@@ -133,7 +133,7 @@ static enum status read_dense(const struct link *l, struct wire_reader *r,
     wire_get_dense(r, d);
     TRY(wire_close(r, err));
     if (d->n != l->dense.end - l->dense.first)
-        return error_set(err, ST_PEER, "%zu dense floats came, expected %zu", d->n,
+        return error_set(err, ST_PEER, "a server sent %zu dense parameters, expected %zu", d->n,
                          l->dense.end - l->dense.first);
     memcpy(params + l->dense.first, d->params, d->n * sizeof *params);
     for (size_t k = 0; slots && k < d->n_slots; k++)
@@ -170,7 +170,7 @@ enum status client_rates(struct client *c, const struct wire_rates *r, struct er
         wire_begin(&c->calls[i].request, WIRE_RATES);
         wire_put_rates(&c->calls[i].request, &part);
     }
-    return ask_plain(c, "rates to be taken", err);
+    return ask_plain(c, "confirmation that the learning rate multipliers are set", err);
 }
 
 /* What the servers have read must add up to what was written. */
@@ -209,7 +209,7 @@ enum status client_load_tables(struct client *c, const char *ckpt_path,
         for (size_t t = 0; loads && t < c->spec.n_tables; t++)
             wire_put_load(&c->calls[i].request, &loads[t]);
     }
-    TRY(ask(c, "a server to load its embedding rows from the checkpoint", err));
+    TRY(ask(c, "confirmation that the checkpoint is loaded", err));
     return check_loaded(c, ckpt_path, err);
 }
 
@@ -253,7 +253,7 @@ enum status client_save_as(struct client *c, const char *temp, const struct wire
         c->calls[i].files_saved = own.files;
         wire_put_save(&c->calls[i].request, &own);
     }
-    return ask_plain(c, "a checkpoint to be begun", err);
+    return ask_plain(c, "confirmation that a checkpoint has started", err);
 }
 
 enum status client_save_begin(struct client *c, const char *temp, struct error *err)
@@ -265,7 +265,7 @@ enum status client_save_begin(struct client *c, const char *temp, struct error *
 enum status client_save_end(struct client *c, struct ckpt_file_info *info, struct error *err)
 {
     begin_all(c, WIRE_SAVED, NULL);
-    TRY(ask(c, "a server to finish its checkpoint files", err));
+    TRY(ask(c, "confirmation that the checkpoint files are written", err));
     for (size_t i = 0; i < c->n_links; i++) {
         for (size_t k = 0; k < c->calls[i].files_saved; k++) read_file(&c->calls[i].reader, info++);
         TRY(wire_close(&c->calls[i].reader, err));
@@ -322,5 +322,5 @@ enum status client_stats_each(struct client *c, struct wire_stats *out, struct e
 enum status client_bye(struct client *c, struct error *err)
 {
     begin_all(c, WIRE_BYE, NULL);
-    return ask_plain(c, "goodbye", err);
+    return ask_plain(c, "confirmation of the shutdown", err);
 }

@@ -20,7 +20,7 @@ enum status client_loads(struct client *c, uint64_t *dense, uint64_t buckets[N_B
     for (size_t i = 0; i < c->n_links; i++) {
         struct wire_reader r;
         wire_begin(&c->calls[i].request, WIRE_LOADS);
-        TRY(client_call(c, i, "the load of a server", &r, err));
+        TRY(client_call(c, i, "the load statistics of a server", &r, err));
         uint64_t held = wire_get(&r), left = wire_get(&r);
         if (held > most_held) most_held = held;
         if (left < least_left) least_left = left;
@@ -44,7 +44,8 @@ static enum status pass_on(struct client *c, size_t from, const size_t *borders,
         if (i == from || borders[i] >= had.end || borders[i + 1] <= had.first) continue;
         wire_begin(&c->calls[i].request, WIRE_MOVE_IN);
         wire_put_bytes(&c->calls[i].request, rows.data, rows.bytes);
-        TRY(client_call(c, i, "moved rows to be taken", &r, err));
+        TRY(client_call(c, i, "confirmation that the rebalanced rows have arrived", &r,
+                        err));
     }
     return ST_OK;
 }
@@ -56,12 +57,12 @@ enum status client_move(struct client *c, const size_t *borders, size_t piece_by
     for (size_t i = 0; i < c->n_links; i++) {
         wire_begin(&c->calls[i].request, WIRE_BORDERS);
         wire_put_bytes(&c->calls[i].request, borders, (c->n_links + 1) * sizeof *borders);
-        TRY(client_call(c, i, "new buckets to be taken", &r, err));
+        TRY(client_call(c, i, "confirmation of the new bucket ranges", &r, err));
     }
     for (size_t i = 0; i < c->n_links;) {
         wire_begin(&c->calls[i].request, WIRE_MOVE_OUT);
         wire_put(&c->calls[i].request, piece_bytes);
-        TRY(client_call(c, i, "rows that move", &r, err));
+        TRY(client_call(c, i, "embedding rows that move to another server", &r, err));
         if (r.at == r.bytes)
             i++;
         else

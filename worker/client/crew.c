@@ -34,7 +34,7 @@ enum status crew_tell(const struct crew *c, void *data, size_t bytes, const char
     struct message m;
     TRY(transport_recv(c->net, c->topology->worker_rank[0], CHANNEL_WORKERS, what, &m, err));
     if (m.bytes != bytes)
-        return error_set(err, ST_PEER, "%s: the leader sent %zu bytes, %zu expected", what, m.bytes,
+        return error_set(err, ST_PEER, "%s: the leader sent %zu bytes, expected %zu", what, m.bytes,
                          bytes);
     memcpy(data, m.data, bytes);
     return ST_OK;

@@ -63,9 +63,10 @@ static enum status gather_health(const struct crew *crew, struct health *h, stru
     if (!h) return ST_OK;
     size_t bytes = health_pack_bytes(h);
     void *data = mem_alloc(bytes);
-    if (!data) return mem_error(err, "health", bytes);
+    if (!data) return mem_error(err, "model health statistics", bytes);
     health_pack(h, data);
-    enum status st = crew_gather(crew, data, bytes, "health", merge_health, h, err);
+    enum status st = crew_gather(crew, data, bytes,
+                                 "model health statistics", merge_health, h, err);
     mem_free(data);
     return st;
 }

@@ -119,7 +119,9 @@ static enum status write_scores(void *arg, size_t worker, const struct message *
     size_t width = width_of(w->spec);
     size_t per_row = sizeof(uint64_t) + width * sizeof(float);
     if (m->bytes % per_row)
-        return error_set(err, ST_PEER, "scores of worker %zu: %zu bytes", worker, m->bytes);
+        return error_set(err, ST_PEER,
+                         "worker %zu sent a block of scores of the wrong size (%zu bytes)",
+                         worker, m->bytes);
     size_t n = m->bytes / per_row;
     const uint64_t *rows = (const void *)m->data;
     const float *values = (const void *)(m->data + n * sizeof *rows);
@@ -174,7 +176,8 @@ static enum status write_file(const struct predict_spec *spec, const void *own, 
     mem_free(w.nothing);
     if (w.text.not_utf8)
         log_line(LOG_WARN, "predict",
-                 "kept text that is not UTF-8 has U+FFFD in it: jsonl cannot hold it, csv and tsv can");
+                 "some --keep values are not valid UTF-8, so their invalid bytes were replaced by "
+                 "U+FFFD; csv and tsv output keep them unchanged");
     return output_close(w.output, st, err);
 }
 

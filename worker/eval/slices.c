@@ -31,8 +31,10 @@ static enum status bin_of(struct slicing *s, struct text value, size_t *bin, str
         if (strlen(have) == value.n && !memcmp(have, value.s, value.n)) return ST_OK;
     }
     if (s->n == MAX_SLICES) {
-        error_set(err, ST_USAGE, "--by: more than %d different values", MAX_SLICES);
-        return error_hint(err, ST_USAGE, "take an expression with fewer values");
+        error_set(err, ST_USAGE,
+                  "--by: the expression has more than %d different values", MAX_SLICES);
+        return error_hint(err, ST_USAGE,
+                          "group by a column or expression with fewer distinct values");
     }
     struct bin *b = &s->bins[s->n];
     b->value = arena_strndup(&s->arena, value.s, value.n);
@@ -101,12 +103,13 @@ static enum status merge(void *arg, size_t worker, const struct message *m, stru
     const unsigned char *p = m->data, *end = p + m->bytes;
     while (worker > 0 && p < end) {
         uint64_t head[2];
-        if ((size_t)(end - p) < sizeof head) return error_set(err, ST_PEER, "--by: message too short");
+        if ((size_t)(end - p) < sizeof head) return error_set(err, ST_PEER,
+            "--by: another worker sent truncated metrics");
         memcpy(head, p, sizeof head);
         p += sizeof head;
         size_t left = (size_t)(end - p), bin;
         if (head[0] > left || head[1] > left - head[0])
-            return error_set(err, ST_PEER, "--by: message too short");
+            return error_set(err, ST_PEER, "--by: another worker sent truncated metrics");
         TRY(bin_of(s, (struct text){(const char *)p, head[0]}, &bin, err));
         TRY(metric_merge(s->bins[bin].metric, p + head[0], head[1], err));
         p += head[0] + head[1];
@@ -119,7 +122,8 @@ static enum status gather(struct slicing *s, struct error *err)
     void *data = NULL;
     size_t bytes = 0;
     if (s->spec->crew->worker > 0) TRY(pack(s, &data, &bytes, err));
-    enum status st = crew_gather(s->spec->crew, data, bytes, "metrics by value", merge, s, err);
+    enum status st = crew_gather(s->spec->crew, data, bytes,
+                                 "the metrics of each --by group", merge, s, err);
     mem_free(data);
     return st;
 }

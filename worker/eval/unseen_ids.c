@@ -22,13 +22,13 @@ enum status unseen_create(const struct session *s, struct unseen **out, struct e
     for (size_t t = 0; t < s->tables->n; t++)
         if (s->tables->dim[t] > widest) widest = s->tables->dim[t];
     struct unseen *u = mem_zeroed(1, sizeof *u);
-    if (!u) return mem_error(err, "ids never trained", sizeof *u);
+    if (!u) return mem_error(err, "counts of unseen ids", sizeof *u);
     u->session = s;
     u->counts = mem_zeroed(s->schema->n_features + 1, sizeof *u->counts);
     u->initial = mem_array(widest, sizeof *u->initial);
     if (!u->counts || !u->initial) {
         unseen_destroy(u);
-        return mem_error(err, "ids never trained", widest * sizeof *u->initial);
+        return mem_error(err, "counts of unseen ids", widest * sizeof *u->initial);
     }
     *out = u;
     return ST_OK;
@@ -112,17 +112,20 @@ void unseen_warn(const struct unseen *u, const char *what)
         if (c->met < FEWEST || c->known >= (c->met + 99) / 100) continue;
         const char *limit = limit_of(u->session, i);
         if (limit) {
-            log_line(LOG_WARN, "data",
-                     "%s: feature %s: %llu of %llu ids have a trained row; either %s "
-                     "keeps too few, or its column differs from the training files",
-                     what, schema->features[i].name, (unsigned long long)c->known,
-                     (unsigned long long)c->met, limit);
+            log_line(
+                LOG_WARN, "data",
+                "%s: feature %s: only %llu of %llu ids have a trained embedding; either "
+                "%s "
+                "keeps too few of them, or the ids are formatted differently than in the "
+                "training files",
+                what, schema->features[i].name, (unsigned long long)c->known,
+                (unsigned long long)c->met, limit);
             continue;
         }
         log_line(LOG_WARN, "data",
-                 "%s: feature %s: %llu of %llu ids were ever trained; is its column "
-                 "written as "
-                 "in the training files? `mtps data head` shows both",
+                 "%s: feature %s: only %llu of %llu ids were seen in training; check "
+                 "with `mtps "
+                 "data head` that they are formatted as in the training files",
                  what, schema->features[i].name, (unsigned long long)c->known,
                  (unsigned long long)c->met);
     }

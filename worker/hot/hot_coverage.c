@@ -34,7 +34,7 @@ struct covering {
 
 static enum status no_memory(struct error *err)
 {
-    return mem_error(err, "coverage of a hot start", 0);
+    return mem_error(err, "id coverage statistics of the hot start", 0);
 }
 
 static void tell(struct covering *c, uint64_t n)
@@ -69,7 +69,8 @@ static enum status check_some(const struct covering *c, struct error *err)
     for (size_t i = 0; p->n_loaded && i < ckpt_n_tables(c->h->ckpt); i++)
         any |= !ckpt_table(c->h->ckpt, i)->dim && ckpt_table_rows(c->h->ckpt, i);
     if (any) return ST_OK;
-    error_set(err, ST_MISMATCH, "hot_start: no row of %s is loaded", p->path);
+    error_set(err, ST_MISMATCH,
+              "hot_start: the row filters exclude every embedding row of %s", p->path);
     return error_hint(err, ST_MISMATCH, "lower hot_start.rows.min_count, or raise "
                       "hot_start.rows.max_age and evict.unseen_days");
 }

@@ -134,7 +134,7 @@ static void put_share(FILE *f, const char *kind, const struct hot_share *s)
 
 static void put_coverage(FILE *f, const struct hot_coverage *c)
 {
-    fputs("rows found by the ids of the training data:\n", f);
+    fputs("share of the training data's ids that have a loaded embedding:\n", f);
     for (size_t i = 0; i < c->n_features; i++) put_share(f, "feature", &c->features[i]);
     for (size_t i = 0; i < c->n_tables; i++) put_share(f, "table", &c->tables[i]);
 }
@@ -169,7 +169,7 @@ static void write_file(const struct hot_start *h, const struct hot_coverage *cov
     char *text = doc ? json_dumps(doc, JSON_INDENT(1)) : NULL;
     snprintf(path, sizeof path, "%s/hot_start.json", run_dir);
     if (!text || file_write_atomic(path, text, strlen(text), &err) != ST_OK)
-        log_line(LOG_WARN, "report", "%s is not written", path);
+        log_line(LOG_WARN, "report", "%s could not be written", path);
     free(text);
     json_decref(doc);
 }

@@ -33,9 +33,12 @@ enum status hot_start_find(const struct settings *s, bool hashes, struct hot_sta
     if (st == ST_OK) ckpt_trust(h->ckpt);
     if (st == ST_OK) return st;
     error_wrap(err, st, "%s", pretrain ? "pretrain" : "hot_start.from");
-    if (pretrain) return error_hint(err, st, "mtps train makes this checkpoint first");
-    return error_hint(err, st, "name a checkpoint or a run directory; mtps ckpt verify says what is "
-                      "wrong with one");
+    if (pretrain) return error_hint(err, st,
+                                    "run `mtps train` first: its pretraining stage creates this "
+                                    "checkpoint");
+    return error_hint(err, st,
+                      "set hot_start.from to a checkpoint or a run directory; `mtps ckpt verify` "
+                      "checks a checkpoint for damage");
 }
 
 enum status hot_start_open(const char *path, struct hot_start *h, struct error *err)
@@ -76,9 +79,11 @@ static enum status check_level(const struct hot_start *h, const struct session *
     if (!f) return ST_OK;
     snprintf(array, sizeof array, "fit/feature/%.*s/levels", (int)then.n, then.at);
     if (fit_same_levels(s->fit, place, ckpt_find_state(h->ckpt, array))) return ST_OK;
-    error_set(err, ST_MISMATCH, "hot_start: %s: the levels of the new rows are not those of the "
-              "checkpoint", t->name);
-    return error_hint(err, ST_MISMATCH, "set hot_start.statistics=keep, or exclude feature/%s",
+    error_set(err, ST_MISMATCH,
+              "hot_start: %s: the one-hot categories in the new training data differ from those "
+              "in the checkpoint", t->name);
+    return error_hint(err, ST_MISMATCH,
+                      "set hot_start.statistics=keep, or add feature/%s to hot_start.exclude",
                       f->name);
 }
 
@@ -201,7 +206,9 @@ static void zero_tensor(const struct model_tensor *m, float *flat)
 
 static enum status missing(const char *name, struct error *err)
 {
-    return error_set(err, ST_NOINPUT, "dense.h5: %s of the manifest is missing", name);
+    return error_set(err, ST_NOINPUT,
+                     "dense.h5: tensor %s is listed in the manifest but missing from the file",
+                     name);
 }
 
 static enum status load_tensor(const struct hot_start *h, const struct hot_target *t,

@@ -45,7 +45,8 @@ static void warn(struct report *r, const char *what, const struct error *err)
 {
     if (r->warned) return;
     r->warned = true;
-    log_line(LOG_WARN, "report", "%s cannot be written (%s); going on without", what, err->text);
+    log_line(LOG_WARN, "report",
+             "%s cannot be written (%s); training continues without it", what, err->text);
 }
 
 /* With all digits, so that report_last_result gives the same numbers. */
@@ -235,7 +236,7 @@ static void tell_left(struct report *r, const struct progress *p, char *out, siz
     double epoch_s = step_s * (ceil(p->epoch) - p->epoch) * (double)p->step / p->epoch;
     int n = snprintf(out, size, "%s left", duration_text(r->left_s, run));
     if (epoch_s >= 1 && epoch_s < 0.99 * r->left_s)
-        snprintf(out + n, size - (size_t)n, ", %s of the epoch", duration_text(epoch_s, epoch));
+        snprintf(out + n, size - (size_t)n, ", %s in this epoch", duration_text(epoch_s, epoch));
 }
 
 /* logged: in pipes and the log file too. */

@@ -82,7 +82,7 @@ static void say_gates(struct text *t, const struct health_result *h)
             }
     }
     if (low)
-        SAY(t, "  least gate entropy %.2f (%s), largest load %.2f (%s, expert %zu)",
+        SAY(t, "  lowest gate entropy %.2f (%s), highest expert load %.2f (%s, expert %zu)",
             low->entropy, low->name, top->load[expert], top->name, expert);
 }
 
@@ -91,7 +91,7 @@ static void say_stacks(struct text *t, const struct health_result *h)
     const struct health_stack *worst = NULL;
     for (size_t i = 0; i < h->n_stacks; i++)
         if (h->stacks[i].dead > (worst ? worst->dead : 0)) worst = &h->stacks[i];
-    if (worst) SAY(t, "  most dead units %.0f%% (%s)", 100 * worst->dead, worst->name);
+    if (worst) SAY(t, "  highest share of dead units %.0f%% (%s)", 100 * worst->dead, worst->name);
 }
 
 static void say_cosine(struct text *t, const struct settings *s, const struct health_result *h)
@@ -105,7 +105,9 @@ static void say_cosine(struct text *t, const struct settings *s, const struct he
                 b = k;
             }
     if (a != b)
-        SAY(t, "  least gradient cosine %.2f (%s, %s)", h->cosine[a * K + b], s->tasks[a].name,
+        SAY(t,
+            "  lowest gradient cosine between tasks %.2f (%s, %s)",
+            h->cosine[a * K + b], s->tasks[a].name,
             s->tasks[b].name);
 }
 

@@ -60,7 +60,7 @@ enum status waits_create(const struct settings *s, const struct crew *crew,
 {
     struct waits *w = mem_alloc(sizeof *w);
     size_t n = crew->topology->n_servers;
-    if (!w) return mem_error(err, "times of ranks", sizeof *w);
+    if (!w) return mem_error(err, "timing statistics of the ranks", sizeof *w);
     *w = (struct waits){.settings = s,
                         .crew = crew,
                         .n_servers = n,
@@ -71,7 +71,8 @@ enum status waits_create(const struct settings *s, const struct crew *crew,
                         .said = WAIT_CAUSES};
     if (!w->workers || !w->servers) {
         waits_destroy(w);
-        return mem_error(err, "times of ranks", n * sizeof(struct wire_stats));
+        return mem_error(err, "timing statistics of the ranks",
+                         n * sizeof(struct wire_stats));
     }
     w->worker_totals = w->workers + crew->n_workers;
     w->server_totals = w->servers + n;
@@ -145,11 +146,13 @@ static const char *remedy(const struct waits *w)
     bool overlaps = s->train.staleness && s->train.network_staleness;
     enum wait_cause cause = w->verdict.cause;
     if (cause == WAIT_READING) return "put data.cache on a faster disk";
-    if (on_one_host(w->crew->net)) return "on one host, train without mpirun";
+    if (on_one_host(w->crew->net))
+        return "all ranks are on one host, so train without mpirun";
     if (cause == WAIT_WORKER) {
-        if (has_more_lanes(w)) return "take a number of workers that divides train.lanes";
-        if (overlaps) return "leave that host out";
-        return "leave that host out, or set train.staleness=1 if it only stalls at times";
+        if (has_more_lanes(w)) return "use a number of workers that divides train.lanes";
+        if (overlaps) return "remove that host from the job";
+        return "remove that host from the job, or set train.staleness=1 if it is only "
+               "slow now and then";
     }
     if (!s->train.staleness) return "set train.staleness=1";
     if (!overlaps) return "set train.network_staleness=1";
@@ -169,7 +172,7 @@ void waits_line(const struct waits *w, char out[WAITS_LINE])
     char what[WAITS_LINE / 2];
     if (v->cause == WAIT_NOTHING) {
         snprintf(out, WAITS_LINE,
-                 "workers wait %.0f%% of their time: computing sets the speed",
+                 "workers wait %.0f%% of their time: computation is the bottleneck",
                  100 * v->share);
         return;
     }

@@ -7,7 +7,7 @@ enum { FEWEST_ROWS = 20 }; /* below which an empty column says nothing */
 void warn_bad_rows(const struct bad_rows *b)
 {
     if (!b->n_bad) return;
-    log_line(LOG_WARN, "data", "%llu bad rows left out of %llu",
+    log_line(LOG_WARN, "data", "skipped %llu bad rows out of %llu",
              (unsigned long long)b->n_bad, (unsigned long long)(b->n_bad + b->n_good));
     for (size_t i = 0; i < b->n_shown; i++) log_line(LOG_WARN, "data", "%s", b->shown[i]);
 }
@@ -21,16 +21,17 @@ void warn_empty(const struct dataset *d, const char *what)
     if (rows < FEWEST_ROWS) return;
     for (size_t j = 0; joined && j < data->n_joins; j++) {
         if (joined[j] == JOIN_UNREAD || joined[j] * 100 >= rows) continue;
-        log_line(
-            LOG_WARN, "data",
-            "%s: %llu of %llu rows have their %s in %s; is it written alike in both?",
-            what, (unsigned long long)joined[j], rows, data->joins[j].key.text,
-            data->joins[j].source.files.v[0]);
+        log_line(LOG_WARN, "data",
+                 "%s: only %llu of %llu rows find their %s in the joined file %s; check "
+                 "that the key "
+                 "is formatted the same way in both files",
+                 what, (unsigned long long)joined[j], rows, data->joins[j].key.text,
+                 data->joins[j].source.files.v[0]);
     }
     for (size_t i = 0; filled && i < schema->n_features; i++)
         if (!filled[i])
-            log_line(LOG_WARN, "data", "%s: feature %s has no value on any of %llu rows",
-                     what, schema->features[i].name, rows);
+            log_line(LOG_WARN, "data", "%s: feature %s is empty in all %llu rows", what,
+                     schema->features[i].name, rows);
 }
 
 static void warn_funnel(const struct fit *fit, const struct settings *settings)
@@ -42,16 +43,17 @@ static void warn_funnel(const struct fit *fit, const struct settings *settings)
         const struct funnel_rows *f = fit_funnel(fit, steps->v[i]);
         if (f->violations)
             log_line(LOG_WARN, "data",
-                     "model.funnel: %llu training rows have %s without %s: they count as "
-                     "no %s",
+                     "model.funnel: %llu training rows have %s without %s, which must "
+                     "come first; "
+                     "they are treated as negatives of %s",
                      (unsigned long long)f->violations, name, before, name);
         if (f->ended && f->unlabelled == f->ended)
-            log_line(
-                LOG_WARN, "data",
-                "model.funnel: no training row without %s has a label of %s, so they say "
-                "nothing about it; if it did not happen there, write label: "
-                "\"coalesce(COLUMN, 0)\"",
-                before, name);
+            log_line(LOG_WARN, "data",
+                     "model.funnel: all training rows without %s have an empty %s label, "
+                     "so that task "
+                     "ignores them; to count them as negatives, write label: "
+                     "\"coalesce(COLUMN, 0)\"",
+                     before, name);
     }
 }
 
@@ -60,14 +62,13 @@ void warn_labels(const struct fit *fit, const struct settings *s)
     for (size_t k = 0; k < s->n_tasks; k++) {
         enum fit_labels labels = fit_labels(fit, k);
         if (labels != FIT_LABELS_GIVEN)
-            log_line(LOG_WARN, "data",
-                     "task %s: %s; it goes on from the earlier training, look at its "
-                     "`label` when "
-                     "that is not meant",
-                     s->tasks[k].name,
-                     labels == FIT_LABELS_ABSENT
-                         ? "no training row has a label"
-                         : "all training rows have the same label");
+            log_line(
+                LOG_WARN, "data",
+                "task %s: %s; training continues from the loaded checkpoint; if this is "
+                "unexpected, check the task's `label`",
+                s->tasks[k].name,
+                labels == FIT_LABELS_ABSENT ? "no training row has a label"
+                                            : "all training rows have the same label");
     }
     warn_funnel(fit, s);
 }
@@ -81,12 +82,12 @@ void warn_results(const struct settings *s, const struct metric_result *results,
         if (t->loss != LOSS_BCE || s->scores[i].given != SCORE_OF_TASK) continue;
         if (r->rows && r->positives > 0 && r->positives < (double)r->rows) continue;
         if (r->rows)
-            log_line(
-                LOG_WARN, "data",
-                "%s: task %s: all %llu labels are %d; are they written as `label: %s` "
-                "expects?",
-                what, t->name, (unsigned long long)r->rows, r->positives > 0,
-                t->label.text);
+            log_line(LOG_WARN, "data",
+                     "%s: task %s: all %llu labels are %d; check that `label: %s` "
+                     "matches the values "
+                     "in these files",
+                     what, t->name, (unsigned long long)r->rows, r->positives > 0,
+                     t->label.text);
         else
             log_line(LOG_WARN, "data", "%s: task %s: no row has a label", what, t->name);
     }

@@ -137,7 +137,9 @@ static enum status take_found(struct session *s, struct raw_columns *columns, st
     const char *at = s->spec.found, *end = at + s->spec.n_found;
     for (size_t u = 0; u < N_USES; u++) {
         size_t length = strnlen(at, (size_t)(end - at));
-        if (at + length == end) return error_set(err, ST_PEER, "what the leader has found is cut short");
+        if (at + length == end) return error_set(err, ST_PEER,
+                                                 "the leader sent a truncated description of the "
+                                                 "data files");
         if (length && !(s->files[u] = mem_strdup(at))) return mem_error(err, "path", length);
         at += length + 1;
     }
@@ -158,7 +160,7 @@ static enum status build_schema(struct session *s, struct error *err)
     const struct settings *settings = s->spec.settings;
     const struct source_cfg *source = header_source(&s->spec);
     if (!source->files.n)
-        return error_set(err, ST_USAGE, "%s is not given: name its files in the configuration",
+        return error_set(err, ST_USAGE, "%s is not set: list its files in the configuration",
                          use_name(s, s->spec.uses & SESSION_TRAIN ? USE_TRAIN : USE_EVAL));
     struct raw_columns columns;
     if (s->spec.found) TRY(take_found(s, &columns, err));
@@ -200,7 +202,9 @@ static enum status some_rows(const struct dataset *d, const char *name, const ch
                              struct error *err)
 {
     if (!d || dataset_rows(d)) return ST_OK;
-    return error_set(err, ST_DATA, "%s: no row is left to %s (%llu rows in the files)",
+    return error_set(err, ST_DATA,
+                     "%s: no row is left to %s after filtering and splitting (the files have %llu "
+                     "rows)",
                      name, what, (unsigned long long)dataset_rows_all(d));
 }
 
@@ -212,11 +216,11 @@ static enum status open_data(struct session *s, struct error *err)
     if (!s->spec.found) TRY(schema_check_pretrain(s->schema, err));
     if (uses & SESSION_EVAL && data->eval.files.n)
         TRY(open_source(s, USE_EVAL, &s->eval, err));
-    TRY(some_rows(s->eval, use_name(s, USE_EVAL), "measure on", err));
+    TRY(some_rows(s->eval, use_name(s, USE_EVAL), "evaluate on", err));
     if (uses & SESSION_INPUT) TRY(open_source(s, USE_INPUT, &s->eval, err));
     if (uses & SESSION_VALID && data->valid.given) {
         TRY(open_source(s, USE_VALID, &s->valid, err));
-        TRY(some_rows(s->valid, use_name(s, USE_VALID), "measure on", err));
+        TRY(some_rows(s->valid, use_name(s, USE_VALID), "evaluate on", err));
     }
     if (uses & SESSION_TRAIN) {
         if (!s->spec.found) TRY(count_lists(s, err));
@@ -322,7 +326,8 @@ enum status session_same_data(const struct session *s, const struct ckpt *ckpt,
     size_t train = strcspn(meta->data_digest, "+"), now = strcspn(s->data_digest, "+");
     bool same_train = train == now && !strncmp(s->data_digest, meta->data_digest, now);
     error_set(err, ST_MISMATCH,
-              "%s%s: the files are not those of the checkpoint at step %llu (digest %s, then %s)",
+              "%s%s: the files have changed since the checkpoint at step %llu (their digest is "
+              "%s, the checkpoint has %s)",
               use_name(s, same_train ? USE_VALID : USE_TRAIN), same_train ? "" : " or data.joins",
               (unsigned long long)meta->step, s->data_digest, meta->data_digest);
     return error_hint(err, ST_MISMATCH,
@@ -333,7 +338,9 @@ static enum status forms_from(struct session *s, struct ckpt *ckpt, struct error
 {
     const struct named_array *forms = ckpt_find_state(ckpt, "layer1_project");
     if (!forms || forms->type != DTYPE_U8 || forms->rows != s->schema->n_features)
-        return error_set(err, ST_MISMATCH, "checkpoint: layer1_project: %zu features expected",
+        return error_set(err, ST_MISMATCH,
+                         "checkpoint: the array layer1_project is missing or does not match the "
+                         "model's %zu features",
                          s->schema->n_features);
     memcpy(s->project, forms->data, forms->rows);
     return ST_OK;

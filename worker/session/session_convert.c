@@ -17,7 +17,12 @@ static enum status make_part(const struct source_cfg *source, size_t part, size_
         *err = why;
         return st;
     }
-    if (part) log_line(LOG_INFO, "prepare", "left to the leader: %s", why.text);
+    if (part)
+        log_line(
+            LOG_INFO, "prepare",
+            "this worker could not convert its share of the files, so the leader will "
+            "try: %s",
+            why.text);
     return ST_OK;
 }
 

@@ -23,7 +23,7 @@ static enum status receive(const struct crew *c, size_t worker, struct text *out
 {
     struct message m;
     TRY(transport_recv(c->net, c->topology->worker_rank[worker], CHANNEL_WORKERS,
-                       "preparing data", &m, err));
+                       "a message of the data preparation", &m, err));
     *out = (struct text){(const char *)m.data, m.bytes};
     return ST_OK;
 }
@@ -68,7 +68,8 @@ enum status session_lead(const struct session_spec *spec, const struct crew *cre
 enum status session_share_end(const struct crew *crew, enum status st, struct error *err)
 {
     struct head end = {0};
-    if (st != ST_PEER) TRY(crew_tell(crew, &end, sizeof end, "preparing data", err));
+    if (st != ST_PEER)
+        TRY(crew_tell(crew, &end, sizeof end, "a message of the data preparation", err));
     return st;
 }
 
@@ -83,7 +84,8 @@ enum status session_help(const struct session_spec *spec, const struct crew *cre
         TRY(receive(crew, 0, &m, err));
         if (m.n >= sizeof head) memcpy(&head, m.s, sizeof head);
         if (m.n < sizeof head + head.n_found)
-            return error_set(err, ST_PEER, "the leader's request is cut short");
+            return error_set(err, ST_PEER,
+                             "preparing data: the leader sent a truncated request");
         if (!head.n_found) return ST_OK;
         struct session_spec own = *spec;
         own.found = m.s + sizeof head;

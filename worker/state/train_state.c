@@ -36,7 +36,8 @@ enum status train_state_read(struct ckpt *ckpt, struct train_state *s, struct er
     const uint64_t *past = find(ckpt, "past", DTYPE_U64, TRAIN_STATE_PAST);
     if (!counts || !reals)
         return error_set(err, ST_NOINPUT,
-                         "train_state.h5: counts and reals are missing or of another shape");
+                         "train_state.h5: the arrays 'counts' and 'reals' are missing or have an "
+                         "unexpected shape");
     *s = (struct train_state){.step = counts[0],
                               .updates = counts[1],
                               .skipped = counts[2],
@@ -52,7 +53,8 @@ enum status train_state_read(struct ckpt *ckpt, struct train_state *s, struct er
     const struct named_array *days = ckpt_find_state(ckpt, "days");
     if (!days) return ST_OK;
     if (days->type != DTYPE_U64 || days->cols || days->rows > TRAIN_STATE_DAYS)
-        return error_set(err, ST_NOINPUT, "train_state.h5: days are of another shape");
+        return error_set(err, ST_NOINPUT,
+                         "train_state.h5: the array 'days' has an unexpected shape");
     s->n_days = days->rows;
     memcpy(s->days, days->data, s->n_days * sizeof *s->days);
     return ST_OK;

@@ -33,7 +33,9 @@ static enum status read_state(struct dwa *d, struct ckpt *ckpt, struct error *er
 {
     const struct named_array *a = ckpt_find_state(ckpt, d->state.name);
     if (!a || a->type != DTYPE_F64 || a->rows != d->state.rows || a->cols != d->cols)
-        return error_set(err, ST_MISMATCH, "checkpoint: state of model.balance dwa: %zu by %zu numbers expected",
+        return error_set(err, ST_MISMATCH,
+                         "checkpoint: the saved state of model.balance=dwa is missing or does not "
+                         "have the shape [%zu, %zu]",
                          d->state.rows, d->cols);
     memcpy(d->table, a->data, table_size(d) * sizeof *d->table);
     return ST_OK;
@@ -100,7 +102,9 @@ static enum status take_lanes(void *arg, size_t worker, const struct message *m,
     struct range lanes = partition_part(d->lanes, worker, d->crew->n_workers);
     size_t bytes = (lanes.end - lanes.first) * d->cols * sizeof *d->table;
     if (m->bytes != bytes)
-        return error_set(err, ST_PEER, "balance: worker %zu sent %zu bytes, %zu expected", worker,
+        return error_set(err, ST_PEER,
+                         "model.balance: worker %zu sent %zu bytes of task losses, expected %zu",
+                         worker,
                          m->bytes, bytes);
     if (worker > 0 && bytes) memcpy(d->table + lanes.first * d->cols, m->data, bytes);
     return ST_OK;

@@ -104,7 +104,7 @@ enum status rebalance_plan(struct client *c, const struct crew *crew, uint64_t s
         client_borders(c, r->borders);
         rebalance_choose(&loads, r);
     }
-    return crew_tell(crew, r, sizeof *r, "the loads of the servers", err);
+    return crew_tell(crew, r, sizeof *r, "the decision on rebalancing the servers", err);
 }
 
 enum status rebalance_move(struct client *c, const struct crew *crew,
@@ -112,12 +112,13 @@ enum status rebalance_move(struct client *c, const struct crew *crew,
 {
     uint8_t moved = 1;
     if (crew->worker == 0) {
-        log_line(
-            LOG_INFO, "job",
-            "buckets move: the busiest server has %.2f times the mean load, then %.2f",
-            r->before, r->after);
+        log_line(LOG_INFO, "job",
+                 "rebalancing embedding rows between servers: the busiest server goes "
+                 "from %.2f to "
+                 "%.2f times the mean load",
+                 r->before, r->after);
         TRY(client_move(c, r->borders, PIECE_BYTES, err));
     }
     client_set_borders(c, r->borders);
-    return crew_tell(crew, &moved, sizeof moved, "buckets to move", err);
+    return crew_tell(crew, &moved, sizeof moved, "the end of the rebalancing", err);
 }

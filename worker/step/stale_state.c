@@ -23,7 +23,7 @@ enum status late_create(const struct late *shape, struct late **out, struct erro
         return ST_OK;
     }
     arena_destroy(arena);
-    return mem_error(err, "older parameters", floats * sizeof(float));
+    return mem_error(err, "stale dense parameters", floats * sizeof(float));
 }
 
 void late_destroy(struct late *l)
@@ -38,8 +38,9 @@ static enum status make_rows(struct late *l, struct late_rows *out, size_t n, si
 {
     *out = (struct late_rows){n, arena_take(l->arena, n + 1, sizeof *out->keys),
                               arena_take(l->arena, n * dim + 1, sizeof *out->rows)};
-    return out->keys && out->rows ? ST_OK
-                                  : mem_error(err, "older rows", n * dim * sizeof(float));
+    return out->keys && out->rows
+               ? ST_OK
+               : mem_error(err, "stale embedding rows", n * dim * sizeof(float));
 }
 
 /* Keys of both, each once: rows of one key are the same wherever they were asked for. */
@@ -80,7 +81,9 @@ static enum status take_rows(void *arg, size_t worker, const struct message *m,
         if (worker && !r.bad && n) TRY(merge(l, &l->rows[i], &their, rows, dim, err));
     }
     enum status st = wire_close(&r, err);
-    return st == ST_OK ? st : error_wrap(err, st, "older rows of worker %zu", worker);
+    return st == ST_OK
+               ? st
+               : error_wrap(err, st, "stale embedding rows of worker %zu", worker);
 }
 
 enum status late_gather(struct late *l, const struct crew *crew, struct error *err)
@@ -96,7 +99,8 @@ enum status late_gather(struct late *l, const struct crew *crew, struct error *e
     }
     enum status st = wire_finish(&b, err);
     if (st == ST_OK)
-        st = crew_gather(crew, b.data, b.bytes, "older rows", take_rows, l, err);
+        st =
+            crew_gather(crew, b.data, b.bytes, "stale embedding rows", take_rows, l, err);
     wire_buffer_close(&b);
     return st;
 }
@@ -115,7 +119,7 @@ enum status late_list(struct late *l, struct named_array out[LATE_ARRAYS],
     uint64_t *keys = arena_take(l->arena, n + 1, sizeof *keys);
     float *rows = arena_take(l->arena, floats + 1, sizeof *rows);
     if (!counts || !keys || !rows)
-        return mem_error(err, "older rows", floats * sizeof *rows);
+        return mem_error(err, "stale embedding rows", floats * sizeof *rows);
     out[0] = (struct named_array){"late_network", DTYPE_F32, l->n_network,
                                   l->n_params,    0,         l->network};
     out[1] = (struct named_array){"late_counts", DTYPE_U64, l->n_steps,
@@ -185,9 +189,10 @@ enum status late_read(struct ckpt *ckpt, const struct late *shape, struct late *
         return ST_OK;
     }
     late_destroy(l);
-    return error_set(err, st,
-                     "train_state.h5: late_network, late_counts, late_keys and late_rows "
-                     "do not fit together");
+    return error_set(
+        err, st,
+        "train_state.h5: the arrays saved for train.staleness (late_network, "
+        "late_counts, late_keys, late_rows) are missing or have inconsistent shapes");
 }
 
 enum status late_find(const struct late *l, size_t step, size_t table,
@@ -198,9 +203,11 @@ enum status late_find(const struct late *l, size_t step, size_t table,
     for (size_t i = 0; i < keys->n; i++) {
         while (at < r->n && partition_before(r->keys[at], keys->keys[i])) at++;
         if (at == r->n || r->keys[at] != keys->keys[i])
-            return error_set(err, ST_MISMATCH,
-                             "checkpoint: late_rows lacks a row that the steps after "
-                             "it need: were other data trained on?");
+            return error_set(
+                err, ST_MISMATCH,
+                "checkpoint: a stale embedding row that the next steps need "
+                "(train.staleness) is missing from late_rows; the training data may "
+                "have changed");
         memcpy(out + i * dim, r->rows + at * dim, dim * sizeof *out);
     }
     return ST_OK;

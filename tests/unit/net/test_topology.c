@@ -86,7 +86,7 @@ static void test_no_worker_left(void **state)
     struct topology t;
     struct error err;
     assert_int_equal(topology_make(3, 0, host, 3, &t, &err), ST_USAGE);
-    assert_non_null(strstr(err.text, "no worker is left"));
+    assert_non_null(strstr(err.text, "leaves no rank for a worker"));
     assert_non_null(strstr(err.hint, "mpirun -n 4"));
     assert_int_equal(topology_make(1, 0, host, 1, &t, &err), ST_USAGE);
     assert_int_equal(topology_make(2, 0, host, 0, &t, &err), ST_USAGE);

@@ -224,7 +224,7 @@ static void test_silent_peer_is_lost(void **state)
     run_all(2, 0, silent, ranks);
     assert_int_equal(ranks[0].st, ST_PEER);
     assert_non_null(
-        strstr(ranks[0].err.text, "server 0 (rank 1 on host loopback): no sign of life"));
+        strstr(ranks[0].err.text, "server 0 (rank 1 on host loopback): no heartbeat"));
     assert_non_null(strstr(ranks[0].err.text, "the answer of step 7"));
     assert_non_null(strstr(ranks[0].err.hint, "cluster.deadline"));
 }
@@ -320,7 +320,7 @@ static void test_a_lost_rank_behind_a_living_one_is_named(void **state)
     struct rank ranks[3];
     run_all(3, 0, chain, ranks);
     assert_int_equal(ranks[0].st, ST_PEER);
-    assert_non_null(strstr(ranks[0].err.text, "rank 2 (on host loopback): no sign of life"));
+    assert_non_null(strstr(ranks[0].err.text, "rank 2 (on host loopback): no heartbeat"));
 }
 
 /* How long until this rank may speak; the highest rank comes last by far. */

@@ -176,7 +176,7 @@ static void test_answer_comes_back(void **state)
     }
     struct error err;
     assert_int_equal(wire_decode_answer(&m, dims, DENSE + 1, &room, &got, &err), ST_PEER);
-    assert_non_null(strstr(err.text, "dense floats"));
+    assert_non_null(strstr(err.text, "dense parameters"));
     wire_room_close(&room);
     wire_pieces_close(&pieces);
     mem_free(data);

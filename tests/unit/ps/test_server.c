@@ -314,7 +314,7 @@ static void test_protocol_errors_are_refused(void **state)
     assert_int_equal(server_accept(j.server, 0, &m, &err), ST_OK);
     assert_int_equal(server_accept(j.server, 0, &m, &err), ST_PEER);
     assert_int_equal(server_accept(j.server, 1, &m, &err), ST_PEER);
-    assert_non_null(strstr(err.text, "pushed twice"));
+    assert_non_null(strstr(err.text, "twice in one step"));
     job_stop(&j);
 }
 

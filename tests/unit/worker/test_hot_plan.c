@@ -126,9 +126,9 @@ static void what_is_left_is_skipped(void **state)
     (void)state;
     struct pair p;
     pair_open(&p, NULL, SETS(ALL, "tasks.like=null", "features.user=null"));
-    is(&p, "tower/like/layer0/w", HOT_SKIPPED, "no such part in this model");
-    is(&p, "expert/level0/shared/0/layer0/w/user", HOT_SKIPPED, "no such part in this model");
-    is(&p, "table/user", HOT_SKIPPED, "no such part in this model");
+    is(&p, "tower/like/layer0/w", HOT_SKIPPED, "not in this model");
+    is(&p, "expert/level0/shared/0/layer0/w/user", HOT_SKIPPED, "not in this model");
+    is(&p, "table/user", HOT_SKIPPED, "not in this model");
     assert_int_equal(find(&p, "table/user")->source_rows, HOT_ROWS);
     pair_close(&p);
 }
@@ -141,7 +141,7 @@ static void a_new_task_starts_fresh(void **state)
     pair_open(&p, NULL, SETS(ALL, BUY));
     is(&p, "tower/buy/layer0/w", HOT_INITIALISED, "new task");
     is(&p, "expert/level0/buy/0/layer0/b", HOT_INITIALISED, "new task");
-    is(&p, "gate/level0/buy/layer0/b", HOT_INITIALISED, "new task: even gate");
+    is(&p, "gate/level0/buy/layer0/b", HOT_INITIALISED, "new task: uniform gate");
     assert_true(find(&p, "gate/level0/buy/layer0/w/user")->zero);
     is(&p, "gate/level0/click/layer0/b", HOT_LOADED, "");
     assert_true(p.hot.plan->new_task[1] && !p.hot.plan->new_task[0] && !p.hot.plan->new_task[2]);
@@ -165,7 +165,7 @@ static void the_shared_gate_is_closed_for_new_experts(void **state)
     pair_open(&p, SETS(ple, levels), SETS(ALL, BUY, ple, levels));
     columns_are(&p, "gate/level0/shared/layer0/b", (const int[]){0, HOT_CLOSED, 1, 2, 3}, 5);
     columns_are(&p, "gate/level0/shared/layer0/w/age", (const int[]){0, HOT_CLOSED, 1, 2, 3}, 5);
-    is(&p, "gate/level0/shared/layer0/b", HOT_LOADED, "columns of new experts are closed");
+    is(&p, "gate/level0/shared/layer0/b", HOT_LOADED, "new experts start with a gate weight of zero");
     columns_are(&p, "gate/level1/like/layer0/b", (const int[]){0, 1, 2}, 3);
     pair_close(&p);
 }
@@ -180,7 +180,7 @@ static void columns_follow_their_experts(void **state)
     pair_close(&p);
     pair_open(&p, SETS("model.type=mmoe"), SETS(ALL));
     columns_are(&p, "gate/level0/click/layer0/b", (const int[]){HOT_CLOSED, 0, 1}, 3);
-    is(&p, "expert/level0/shared/2/layer0/b", HOT_SKIPPED, "no such part in this model");
+    is(&p, "expert/level0/shared/2/layer0/b", HOT_SKIPPED, "not in this model");
     pair_close(&p);
     pair_open(&p, SETS("model.type=mmoe"),
               SETS(ALL, "hot_start.rename={expert/level0/click/0: expert/level0/shared/2}"));
@@ -249,7 +249,7 @@ static void a_gate_to_copy_must_be_there(void **state)
     pair_open(&p, SETS("features.user=null"), SETS(ALL, BUY, "hot_start.new_task.gate=like"));
     is(&p, "gate/level0/buy/layer0/b", HOT_LOADED, "copied for the new task");
     is(&p, "gate/level0/buy/layer0/w/user", HOT_INITIALISED,
-       "new feature of a loaded layer: zeros");
+       "new feature: its weights in a loaded layer start at zero");
     pair_close(&p);
 }
 
@@ -257,8 +257,8 @@ static void a_gate_to_copy_must_be_there(void **state)
 static void weights_of_tasks_are_no_embeddings(void **state)
 {
     (void)state;
-    refused(SETS("model.type=lr"), SETS(FROM, "tables.default.dim=2"), "nothing of", "");
-    refused(SETS("tables.default.dim=2"), SETS(FROM, "model.type=lr"), "nothing of", "");
+    refused(SETS("model.type=lr"), SETS(FROM, "tables.default.dim=2"), "no table or tensor of", "");
+    refused(SETS("tables.default.dim=2"), SETS(FROM, "model.type=lr"), "no table or tensor of", "");
 }
 
 /* A feature that the loaded layers did not have starts with zeros. */
@@ -268,7 +268,7 @@ static void a_new_feature_starts_with_zeros(void **state)
     struct pair p;
     pair_open(&p, SETS("features.user=null"), SETS(ALL, BUY));
     is(&p, "expert/level0/shared/0/layer0/w/user", HOT_INITIALISED,
-       "new feature of a loaded layer: zeros");
+       "new feature: its weights in a loaded layer start at zero");
     assert_true(find(&p, "expert/level0/shared/0/layer0/w/user")->zero);
     is(&p, "expert/level0/buy/0/layer0/w/user", HOT_INITIALISED, "new task");
     assert_false(find(&p, "expert/level0/buy/0/layer0/w/user")->zero);
@@ -300,11 +300,11 @@ static void resizing_is_on_request(void **state)
     (void)state;
     struct pair p;
     const char *wide = "model.towers.layers=[6]", *narrow = "model.towers.layers=[2]";
-    refused(NULL, SETS(ALL, wide), "tower/click/layer0/w: shape is [8, 6], in the checkpoint [8, 4]",
+    refused(NULL, SETS(ALL, wide), "tower/click/layer0/w: shape is [8, 6], but the checkpoint has shape [8, 4]",
             "hot_start.resize=pad");
     refused(NULL, SETS(ALL, wide, "hot_start.resize=cut"), "tower/click/layer0/w", "");
     refused(NULL, SETS(ALL, narrow, "hot_start.resize=pad"), "tower/click/layer0/w", "");
-    refused(NULL, SETS(FROM, "tables.default.dim=6"), "table/item: dim is 6, in the checkpoint 4",
+    refused(NULL, SETS(FROM, "tables.default.dim=6"), "table/item: dim is 6, but the checkpoint has dim 4",
             "hot_start.exclude");
     refused(NULL, SETS(ALL, wide, "tables.default.dim=2", "hot_start.resize=pad"), "table/item", "");
     pair_open(&p, NULL, SETS(ALL, wide, "hot_start.resize=pad"));
@@ -336,7 +336,7 @@ static void patterns_must_fit(void **state)
     refused(NULL, SETS(ALL, "hot_start.rename={tower/click: tower/clik}"),
             "hot_start.rename: 'tower/clik' matches nothing in the checkpoint", "'tower/click'");
     refused(NULL, SETS(ALL, "hot_start.rename={task/like: table/user}"),
-            "hot_start.rename: 'task/like: table/user' finds no part", "both sides alike");
+            "hot_start.rename: 'task/like: table/user' maps to no table or tensor", "in the same form");
 }
 
 /* Two sources for one target are refused with both. */
@@ -345,9 +345,9 @@ static void two_sources_are_refused(void **state)
     (void)state;
     refused(NULL,
             SETS(ALL, "hot_start.rename={task/like: task/click, tower/like: tower/like}"),
-            "two sources for tower/like/layer0/w: 'tower/like: tower/like' and "
+            "two entries apply to tower/like/layer0/w: 'tower/like: tower/like' and "
             "'task/like: task/click'",
-            "take one");
+            "remove one");
 }
 
 /* A pattern must not freeze parts of a new task. */
@@ -364,12 +364,12 @@ static void rows_must_be_of_the_same_kind(void **state)
     (void)state;
     struct pair p;
     const char *adam = "tables.default.optimizer=adam";
-    refused(NULL, SETS(FROM, adam), "another optimiser", "hot_start.state.sparse=reset");
+    refused(NULL, SETS(FROM, adam), "a different optimiser", "hot_start.state.sparse=reset");
     pair_open(&p, NULL, SETS(FROM, adam, "hot_start.state.sparse=reset"));
     is(&p, "table/user", HOT_LOADED, "");
     pair_close(&p);
-    refused(NULL, SETS(ALL, "train.optimizer=sgd"), "tensors: the state in the checkpoint is of "
-            "another optimiser", "hot_start.state.dense=reset");
+    refused(NULL, SETS(ALL, "train.optimizer=sgd"), "tensors: the checkpoint holds the state of "
+            "a different optimiser", "hot_start.state.dense=reset");
     pair_open(&p, NULL, SETS(FROM, "hot_start.mode=sparse+shared", "train.optimizer=sgd"));
     assert_int_equal(p.st, ST_OK);
     pair_close(&p);
@@ -379,7 +379,7 @@ static void rows_must_be_of_the_same_kind(void **state)
 static void nothing_loaded_is_refused(void **state)
 {
     (void)state;
-    refused(NULL, SETS(ALL, "hot_start.exclude=['*']"), "nothing of ", "hot_start.mode=cold");
+    refused(NULL, SETS(ALL, "hot_start.exclude=['*']"), "no table or tensor of ", "hot_start.mode=cold");
     struct hot_side_sample s;
     struct hot_start hot = {0};
     struct error err;

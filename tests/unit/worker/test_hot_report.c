@@ -210,7 +210,7 @@ static void the_lines_are_readable(void **state)
     says(text, "initialised  table/item                        40 rows  dim 4  excluded by 'table/item'\n");
     says(text, "loaded       tower/tap                         4 tensors  from tower/click  with state\n");
     says(text, "initialised  tower/buy                         4 tensors  new task\n");
-    says(text, "skipped      tower/like                        4 tensors  no such part in this model\n");
+    says(text, "skipped      tower/like                        4 tensors  not in this model\n");
     says(text, "feature  user                     ");
     mem_free(text);
     hot_sample_check(hot_report_text(&p.hot, NULL, &text, &err), &err);
@@ -247,7 +247,7 @@ static void a_plan_without_a_row_is_refused(void **state)
     hot_sample_open(&dir, SETS("hot_start.from=x", "hot_start.rows.min_count=41"), NULL, &p.side);
     hot_sample_check(hot_start_plan(&p.hot, p.side.session, &err), &err);
     assert_int_equal(hot_coverage_make(&p.hot, p.side.session, NULL, &p.coverage, &err), ST_MISMATCH);
-    assert_non_null(strstr(err.text, "no row of"));
+    assert_non_null(strstr(err.text, "exclude every embedding row of"));
     p.coverage = NULL;
     close_plan(&p);
     plan(&p, SETS("hot_start.from=x", "hot_start.rows.min_count=40")); /* the last row */

@@ -80,15 +80,15 @@ static void mistakes_are_told(void **state)
     static const struct {
         const char *text, *message;
     } bad[] = {{"", ": empty"},
-               {"name,w\nx,1\n", ":1: the first column is 'name', not id or key"},
-               {"id,count\nx,1\n", ":1: no column of values"},
-               {"id,w\nx,1\ny\n", ":3: 1 cells, the header has 2"},
-               {"id,w\nx,\n", ":2: column 2: '' is no finite number"},
-               {"id,w\nx,1e39\n", ":2: column 2: '1e39' is no finite number"},
-               {"id,w\nx,1x\n", ":2: column 2: '1x' is no finite number"},
-               {"id,count,w\nx,-1,1\n", ":2: column 2: '-1' is no finite number"},
-               {"id,w\n\"x,1\n", ": a quote is not closed"},
-               {"id,w\n\"x\"y,1\n", ":2: text behind a closing quote"},
+               {"name,w\nx,1\n", ":1: the first column is named 'name', expected 'id' or 'key'"},
+               {"id,count\nx,1\n", ":1: the header has no column for embedding values"},
+               {"id,w\nx,1\ny\n", ":3: the line has 1 fields, but the header has 2"},
+               {"id,w\nx,\n", ":2: column 2: '' is not a finite number"},
+               {"id,w\nx,1e39\n", ":2: column 2: '1e39' is not a finite number"},
+               {"id,w\nx,1x\n", ":2: column 2: '1x' is not a finite number"},
+               {"id,count,w\nx,-1,1\n", ":2: column 2: '-1' is not a finite number"},
+               {"id,w\n\"x,1\n", ": a quoted field is not closed"},
+               {"id,w\n\"x\"y,1\n", ":2: unexpected text after a closing quote"},
                {"key,w\n1,1\n2,1\n1,1\n", ": rows 1 and 3 have one key"}};
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         struct table_csv t;

@@ -153,16 +153,18 @@ static enum status other_shape(struct planning *pl, const struct hot_target *t)
 {
     size_t dim = t->cols / t->members, old = t->source_cols / t->source_members;
     if (t->members != t->source_members)
-        error_set(pl->err, ST_MISMATCH, "hot_start: %s: model.members is %zu with dim %zu, in the "
-                  "checkpoint %zu with dim %zu", t->name, t->members, dim, t->source_members, old);
+        error_set(pl->err, ST_MISMATCH,
+                  "hot_start: %s: model.members is %zu with dim %zu, but the checkpoint has %zu "
+                  "members with dim %zu", t->name, t->members, dim, t->source_members, old);
     else if (t->is_table)
-        error_set(pl->err, ST_MISMATCH, "hot_start: %s: dim is %zu, in the checkpoint %zu",
+        error_set(pl->err, ST_MISMATCH, "hot_start: %s: dim is %zu, but the checkpoint has dim %zu",
                   t->name, dim, old);
     else
-        error_set(pl->err, ST_MISMATCH, "hot_start: %s: shape is [%zu, %zu], in the checkpoint "
-                  "[%zu, %zu]", t->name, t->rows, t->cols, t->source_rows, t->source_cols);
-    return error_hint(pl->err, ST_MISMATCH, "set hot_start.resize=pad or cut, or take it out with "
-                      "hot_start.exclude");
+        error_set(pl->err, ST_MISMATCH,
+                  "hot_start: %s: shape is [%zu, %zu], but the checkpoint has shape [%zu, %zu]",
+                  t->name, t->rows, t->cols, t->source_rows, t->source_cols);
+    return error_hint(pl->err, ST_MISMATCH,
+                      "set hot_start.resize to pad or cut, or list it in hot_start.exclude");
 }
 
 /* Columns that follow names are of no number. */
@@ -200,7 +202,7 @@ static enum status plan_table(struct planning *pl, struct hot_target *t)
     t->reason = wanted ? "not in the checkpoint" : reason;
     if (!wanted || !t->source) return ST_OK;
     if (hot_is_by_task(&pl->now, t->name) != hot_is_by_task(&pl->then, t->source)) {
-        t->reason = "weights of tasks are no embeddings";
+        t->reason = "holds per-task weights in one model, embeddings in the other";
         return ST_OK;
     }
     t->reason = "";
@@ -219,7 +221,7 @@ static enum status plan_new_gate(struct planning *pl, struct hot_target *t)
 {
     if (!strcmp(pl->h->new_task.gate, "uniform")) {
         t->zero = true;
-        t->reason = "new task: even gate";
+        t->reason = "new task: uniform gate";
         return ST_OK;
     }
     const char *copy = hot_gate_copied(pl, t->name);
@@ -262,7 +264,8 @@ static enum status plan_shape(struct planning *pl, struct hot_target *t)
     if (!gate) return ST_OK;
     size_t closed = 0;
     for (size_t j = 0; j < t->cols; j++) closed += t->columns[j] == HOT_CLOSED;
-    if (closed && t->action == HOT_LOADED) t->reason = "columns of new experts are closed";
+    if (closed && t->action == HOT_LOADED) t->reason =
+        "new experts start with a gate weight of zero";
     return ST_OK;
 }
 
@@ -297,7 +300,7 @@ static void plan_new_feature(struct planning *pl, struct hot_target *t)
     }
     if (!zero) return;
     t->zero = true;
-    t->reason = "new feature of a loaded layer: zeros";
+    t->reason = "new feature: its weights in a loaded layer start at zero";
 }
 
 static enum status plan_targets(struct planning *pl)
@@ -336,7 +339,7 @@ static void list_skipped(struct planning *pl)
                                  .shrink = 1};
         set_source(pl, t, i);
         bool wanted = is_wanted(pl, t->name, t->is_table, &reason);
-        t->reason = wanted ? "no such part in this model" : reason;
+        t->reason = wanted ? "not in this model" : reason;
     }
 }
 
@@ -345,9 +348,10 @@ static enum status check_loaded(struct planning *pl)
     struct hot_plan *p = pl->p;
     for (size_t i = 0; i < p->n; i++) p->n_loaded += p->targets[i].action == HOT_LOADED;
     if (p->n_loaded || pl->h->mode == HOT_COLD) return ST_OK;
-    error_set(pl->err, ST_MISMATCH, "hot_start: nothing of %s is loaded", p->path);
-    return error_hint(pl->err, ST_MISMATCH, "look at mtps hotstart plan, or set "
-                      "hot_start.mode=cold");
+    error_set(pl->err, ST_MISMATCH, "hot_start: no table or tensor of %s would be loaded", p->path);
+    return error_hint(pl->err, ST_MISMATCH,
+                      "run `mtps hotstart plan` to see why, or set hot_start.mode=cold to train "
+                      "from scratch");
 }
 
 /* By hot_start.rows.max_age, and by what the table evicts. */
@@ -364,7 +368,7 @@ static enum status find_min_steps(struct planning *pl)
         uint64_t since = days ? train_state_since(&state, days) : 0;
         t->min_step = since > min ? since : min;
         if (t->action != HOT_LOADED || !since || *t->reason) continue;
-        t->reason = arena_printf(pl->p->arena, "but rows unseen for %zu days", days);
+        t->reason = arena_printf(pl->p->arena, "except rows unseen for %zu days", days);
         if (!t->reason) return hot_no_memory(pl);
     }
     return ST_OK;

@@ -63,8 +63,9 @@ static enum status fits_nothing(struct planning *pl, const char *key, const char
     error_set(pl->err, ST_MISMATCH, "hot_start.%s: '%s' matches nothing in %s", key, pattern, where);
     const char *meant = nearest(pl, pattern, side);
     if (meant) return error_hint(pl->err, ST_MISMATCH, "did you mean '%s'?", meant);
-    return error_hint(pl->err, ST_MISMATCH, "names are like %s and %s; mtps hotstart plan lists "
-                      "them", side->names[0], side->names[side->n - 1]);
+    return error_hint(pl->err, ST_MISMATCH,
+                      "names look like %s or %s; `mtps hotstart plan` lists them all",
+                      side->names[0], side->names[side->n - 1]);
 }
 
 static enum status must_fit(struct planning *pl, const char *key, const char *pattern)
@@ -100,10 +101,12 @@ static enum status check_found(struct planning *pl, size_t i)
         if (!old) return hot_no_memory(pl);
         if (hot_side_find(&pl->then, old) != SIZE_MAX) return ST_OK;
     }
-    error_set(pl->err, ST_MISMATCH, "hot_start.rename: '%s: %s' finds no part in the checkpoint",
+    error_set(pl->err, ST_MISMATCH,
+              "hot_start.rename: '%s: %s' maps to no table or tensor in the checkpoint",
               r->key[i], r->value[i]);
-    return error_hint(pl->err, ST_MISMATCH, "write both sides alike, as in {task/tap: task/click}; "
-                      "mtps hotstart plan lists names");
+    return error_hint(pl->err, ST_MISMATCH,
+                      "give the new and the old name in the same form, as in {task/tap: "
+                      "task/click}; `mtps hotstart plan` lists the names");
 }
 
 static enum status check_renames(struct planning *pl)
@@ -121,9 +124,10 @@ static enum status check_renames(struct planning *pl)
         if (!hot_renamed(pl->p->arena, r, pl->now.names[i], &by, &by2)) return hot_no_memory(pl);
         if (by2 == SIZE_MAX) continue;
         error_set(pl->err, ST_MISMATCH,
-                  "hot_start.rename: two sources for %s: '%s: %s' and '%s: %s'", pl->now.names[i],
+                  "hot_start.rename: two entries apply to %s: '%s: %s' and '%s: %s'",
+                  pl->now.names[i],
                   r->key[by], r->value[by], r->key[by2], r->value[by2]);
-        return error_hint(pl->err, ST_MISMATCH, "take one of them out");
+        return error_hint(pl->err, ST_MISMATCH, "remove one of the two entries");
     }
     return ST_OK;
 }
@@ -146,8 +150,9 @@ enum status hot_check_frozen(struct planning *pl)
                 if (!hot_fits(pattern, t->name, pl->now.settings)) continue;
                 error_set(pl->err, ST_MISMATCH, "hot_start.freeze: '%s' freezes %s, but task %s is "
                           "new", pattern, t->name, pl->now.settings->tasks[t->task].name);
-                return error_hint(pl->err, ST_MISMATCH, "freeze old parts alone, or use "
-                                  "hot_start.new_task.only_new");
+                return error_hint(pl->err, ST_MISMATCH,
+                                  "freeze only parameters that are loaded from the checkpoint, or "
+                                  "use hot_start.new_task.only_new");
             }
     }
     return ST_OK;
@@ -180,18 +185,21 @@ static enum status check_ids(struct planning *pl, const struct hot_target *t)
     unsigned then = key_kinds(pl->then.settings, model_tables_source(t->source + 6));
     if (now == then || !now || !then) return ST_OK;
     error_set(pl->err, ST_MISMATCH,
-              "hot_start: %s: ids have %s keys now, %s keys in the checkpoint: its rows are of "
-              "other ids", t->name, words[now & 3], words[then & 3]);
-    return error_hint(pl->err, ST_MISMATCH, "set `key` of its features to what it was, or "
-                      "exclude the table");
+              "hot_start: %s: its features use %s keys, but the checkpoint used %s keys, so the "
+              "saved embeddings would go to the wrong ids",
+              t->name, words[now & 3], words[then & 3]);
+    return error_hint(pl->err, ST_MISMATCH,
+                      "set `key` of these features as in the checkpoint, or list the table in "
+                      "hot_start.exclude");
 }
 
 static enum status other_optimiser(struct planning *pl, const char *what, const char *key)
 {
-    error_set(pl->err, ST_MISMATCH, "hot_start: %s: the state in the checkpoint is of another "
-              "optimiser", what);
-    return error_hint(pl->err, ST_MISMATCH, "set hot_start.state.%s=reset, or use the old "
-                      "optimiser", key);
+    error_set(pl->err, ST_MISMATCH,
+              "hot_start: %s: the checkpoint holds the state of a different optimiser", what);
+    return error_hint(pl->err, ST_MISMATCH,
+                      "set hot_start.state.%s=reset, or use the same optimiser as the checkpoint",
+                      key);
 }
 
 static enum status check_state(struct planning *pl, const struct hot_target *t)

@@ -105,7 +105,8 @@ enum status hot_no_gate(struct planning *pl, const struct hot_target *t, const c
 {
     error_set(pl->err, ST_MISMATCH, "hot_start.new_task.gate: %s cannot copy %s, which is not in "
               "the checkpoint", t->name, copy);
-    return error_hint(pl->err, ST_MISMATCH, "name a task with such a gate, or uniform");
+    return error_hint(pl->err, ST_MISMATCH,
+                      "set it to a task that has this gate in the checkpoint, or to uniform");
 }
 
 /* ---- columns ---- */
@@ -221,6 +222,6 @@ enum status hot_task_columns(struct planning *pl, struct hot_target *t)
         fresh |= columns[j] == HOT_CLOSED;
     }
     if (moved) t->columns = columns;
-    if (fresh) t->reason = "columns of other tasks are fresh";
+    if (fresh) t->reason = "weights for new tasks are newly initialised";
     return ST_OK;
 }

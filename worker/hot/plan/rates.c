@@ -50,7 +50,9 @@ static const void *find(struct ckpt *c, const char *name, enum dtype type, size_
 
 static enum status damaged(struct error *err)
 {
-    return error_set(err, ST_NOINPUT, "train_state.h5: rates are of another shape");
+    return error_set(err, ST_NOINPUT,
+                     "train_state.h5: the saved freeze and lr_scale settings have an unexpected "
+                     "shape");
 }
 
 static enum status read_values(struct rates *r, struct ckpt *c, size_t n, struct error *err)
@@ -79,8 +81,9 @@ static enum status place_of(struct rates *r, struct wire_rate rate, uint8_t *out
                         r->v[i].open != rate.open || r->v[i].opened != rate.opened))
         i++;
     if (i == WIRE_MAX_RATES)
-        return error_set(err, ST_MISMATCH, "hot_start: freeze and lr_scale make more than %d "
-                         "different rates", WIRE_MAX_RATES);
+        return error_set(err, ST_MISMATCH,
+                         "hot_start: freeze and lr_scale define more than %d different learning "
+                         "rate schedules, which is the limit", WIRE_MAX_RATES);
     r->v[i] = rate;
     if (i == r->n) r->n++;
     *out = (uint8_t)i;
