@@ -2,11 +2,15 @@
  * are read when the message is delivered, not when it is sent, as a network card
  * would: who touches them too early is found out. A seeded number of polls passes
  * before a message shows up, so messages of different peers overtake each other;
- * those of one peer on one channel stay in order. */
+ * those of one peer on one channel stay in order.
+ *
+ * A rank sleeps until something happens to its messages. While it holds one back it only
+ * naps, and not at all when all other ranks sleep: then no message can overtake. */
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "common/base/clock.h"
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/rng.h"
@@ -35,11 +39,14 @@ struct mailbox {
 struct loop_transport {
     struct transport base; /* first: a transport is its first member */
     struct loop *loop;
+    pthread_cond_t wake;
+    bool asleep, woken;
+    bool holds; /* its last poll held a message back */
 };
 
 struct loop {
     pthread_mutex_t lock;
-    int n;
+    int n, n_asleep;
     struct rng rng;
     unsigned max_delay;    /* 0: none */
     struct mailbox *boxes; /* [n from][n to][CHANNEL_ALL] */
@@ -55,6 +62,16 @@ static struct mailbox *box(const struct loop *l, int from, int to, int ch)
 {
     return &l->boxes[((size_t)from * (size_t)l->n + (size_t)to) * CHANNEL_ALL +
                      (size_t)ch];
+}
+
+/* Ends the rank's sleep, or its next one. The caller holds the lock. */
+static void wake(struct loop *l, int rank)
+{
+    struct loop_transport *t = &l->ranks[rank];
+    l->n_asleep -= t->asleep;
+    t->asleep = false;
+    t->woken = true;
+    pthread_cond_signal(&t->wake);
 }
 
 /* Copy the pieces out of the sender's memory. */
@@ -76,18 +93,22 @@ static bool deliver(struct mailbox *b, struct parcel *p)
 static void loop_poll(struct transport *t)
 {
     struct loop *l = loop_of(t);
-    bool ok = true;
+    bool ok = true, holds = false;
     pthread_mutex_lock(&l->lock);
     for (int from = 0; from < l->n; from++)
         for (int ch = 0; ch < CHANNEL_ALL; ch++) {
             struct mailbox *b = box(l, from, t->rank, ch);
             struct parcel *p = b->first;
             if (!p || p->delivered) continue;
-            if (p->hold)
+            if (p->hold) {
                 p->hold--;
-            else
+                holds = true;
+            } else {
                 ok = deliver(b, p) && ok;
+                wake(l, from);
+            }
         }
+    l->ranks[t->rank].holds = holds;
     pthread_mutex_unlock(&l->lock);
     if (ok) return;
     struct error err;
@@ -112,6 +133,7 @@ static void loop_take(struct transport *t, int peer, int ch, struct message *out
     struct parcel *p = b->first;
     b->first = p->next;
     if (!b->first) b->last = NULL;
+    if (b->first) wake(l, t->rank);
     b->taken = p;
     *out = (struct message){.data = p->data, .bytes = p->bytes};
     pthread_mutex_unlock(&l->lock);
@@ -173,6 +195,7 @@ static enum status post(struct loop *l, int from, int to, int ch,
         b->first = p;
     b->last = p;
     b->undelivered++;
+    wake(l, to);
     return ST_OK;
 }
 
@@ -195,13 +218,28 @@ static bool loop_moving(const struct transport *t)
 static bool loop_wakes(struct transport *t)
 {
     (void)t;
-    return false;
+    return true;
 }
 
 static bool loop_sleep(struct transport *t, double seconds)
 {
-    (void)t;
-    nanosleep(&(struct timespec){.tv_nsec = (long)(1e9 * seconds)}, NULL);
+    static const double NAP = 100e-6;
+    struct loop *l = loop_of(t);
+    struct loop_transport *self = &l->ranks[t->rank];
+    if (seconds <= 0) return false;
+    pthread_mutex_lock(&l->lock);
+    if (!self->woken) {
+        self->asleep = true;
+        bool all_sleep = ++l->n_asleep == l->n;
+        for (int r = 0; all_sleep && r < l->n; r++)
+            if (l->ranks[r].holds) wake(l, r);
+    }
+    double end = clock_seconds() + (self->holds ? NAP : seconds);
+    const struct timespec at = {(time_t)end, (long)(1e9 * (end - (double)(time_t)end))};
+    if (self->asleep) pthread_cond_clockwait(&self->wake, &l->lock, CLOCK_MONOTONIC, &at);
+    l->n_asleep -= self->asleep;
+    self->asleep = self->woken = false;
+    pthread_mutex_unlock(&l->lock);
     return false;
 }
 
@@ -240,6 +278,7 @@ static enum status make_rank(struct loop *l, int rank, struct error *err)
 {
     struct loop_transport *t = &l->ranks[rank];
     t->loop = l;
+    pthread_cond_init(&t->wake, NULL);
     TRY(transport_init(&t->base, &loop_ops, rank, l->n, err));
     for (int r = 0; r < l->n; r++)
         memcpy(t->base.peers[r].host, "loopback", sizeof "loopback");

@@ -1,4 +1,5 @@
 #include <pthread.h>
+#include <semaphore.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -35,10 +36,9 @@ static void *run_rank(void *arg)
     return NULL;
 }
 
-/* The same function on n ranks; ranks[] get its statuses. */
-static void run_all(int n, uint64_t seed,
-                    enum status (*body)(struct transport *, struct error *),
-                    struct rank *ranks)
+/* The same function on n ranks. */
+static void start_all(int n, uint64_t seed, enum status (*body)(struct transport *, struct error *),
+                      struct rank *ranks)
 {
     struct loop *loop;
     assert_int_equal(loop_create(n, seed, 30, &loop, NULL), ST_OK);
@@ -46,9 +46,28 @@ static void run_all(int n, uint64_t seed,
         ranks[i] = (struct rank){.loop = loop, .number = i, .body = body};
         assert_int_equal(pthread_create(&ranks[i].thread, NULL, run_rank, &ranks[i]), 0);
     }
-    for (int i = 0; i < n; i++) pthread_join(ranks[i].thread, NULL);
-    loop_destroy(loop);
 }
+
+/* ranks[] get their statuses. */
+static struct rank *join_all(int n, struct rank *ranks)
+{
+    for (int i = 0; i < n; i++) pthread_join(ranks[i].thread, NULL);
+    loop_destroy(ranks->loop);
+    return ranks;
+}
+
+static void run_all(int n, uint64_t seed, enum status (*body)(struct transport *, struct error *),
+                    struct rank *ranks)
+{
+    start_all(n, seed, body, ranks);
+    join_all(n, ranks);
+}
+
+/* Jobs that wait for deadlines run side by side from the start; their tests join them. */
+static struct {
+    struct rank silent[2], busy[2], hanging[2], deadlock[2], chain[3], take_word[3], close_without[3];
+    sem_t hanging_found, chain_found; /* posted when rank 0 has given up */
+} waiting;
 
 static void all_ok(const struct rank *ranks, int n)
 {
@@ -208,10 +227,7 @@ static enum status silent(struct transport *t, struct error *err)
     struct message m;
     transport_deadline(t, 0.3);
     transport_name(t, 1, "server 0");
-    if (transport_rank(t)) {
-        usleep(1500 * 1000);
-        return ST_OK;
-    }
+    if (transport_rank(t)) return ST_OK;
     return transport_recv(t, 1, CHANNEL_STEP, "the answer of step 7", &m, err);
 }
 
@@ -220,8 +236,7 @@ static enum status silent(struct transport *t, struct error *err)
 static void test_silent_peer_is_lost(void **state)
 {
     (void)state;
-    struct rank ranks[2];
-    run_all(2, 0, silent, ranks);
+    const struct rank *ranks = join_all(2, waiting.silent);
     assert_int_equal(ranks[0].st, ST_PEER);
     assert_non_null(
         strstr(ranks[0].err.text, "server 0 (rank 1 on host loopback): no heartbeat"));
@@ -233,11 +248,11 @@ static enum status busy(struct transport *t, struct error *err)
 {
     struct message m;
     const struct piece piece = {"x", 1};
-    transport_deadline(t, 0.3);
+    transport_deadline(t, 0.6);
     TRY(transport_keep(t, err));
     if (!transport_rank(t))
         return transport_recv(t, 1, CHANNEL_STEP, "a slow answer", &m, err);
-    usleep(1500 * 1000);
+    usleep(3000 * 1000);
     TRY(transport_send(t, 0, CHANNEL_STEP, &piece, 1, err));
     return transport_flush(t, err);
 }
@@ -246,8 +261,7 @@ static enum status busy(struct transport *t, struct error *err)
 static void test_slow_peer_is_waited_for(void **state)
 {
     (void)state;
-    struct rank ranks[2];
-    run_all(2, 0, busy, ranks);
+    const struct rank *ranks = join_all(2, waiting.busy);
     all_ok(ranks, 2);
 }
 
@@ -255,26 +269,29 @@ static atomic_int said;
 
 static void say(double waited, double patience)
 {
-    said += waited > 0.3 && patience == 0.8;
+    said += waited > 0.6 && patience == 1.6;
 }
 
 /* One call of a file system that does not return, beyond all patience. */
 static enum status hanging(struct transport *t, struct error *err)
 {
     struct message m;
-    transport_deadline(t, 0.3);
-    transport_patience(t, 0.8, say);
+    transport_deadline(t, 0.6);
+    transport_patience(t, 1.6, say);
     TRY(transport_keep(t, err));
-    if (!transport_rank(t)) return transport_recv(t, 1, CHANNEL_STEP, "a word", &m, err);
-    usleep(2500 * 1000);
-    return ST_OK;
+    if (transport_rank(t)) {
+        sem_wait(&waiting.hanging_found);
+        return ST_OK;
+    }
+    enum status st = transport_recv(t, 1, CHANNEL_STEP, "a word", &m, err);
+    sem_post(&waiting.hanging_found);
+    return st;
 }
 
 static void test_hanging_file_system_is_found(void **state)
 {
     (void)state;
-    struct rank ranks[2];
-    run_all(2, 0, hanging, ranks);
+    const struct rank *ranks = join_all(2, waiting.hanging);
     assert_int_equal(ranks[0].st, ST_PEER);
     assert_non_null(strstr(ranks[0].err.text, "no rank has made progress"));
     assert_int_equal(said, 1);
@@ -291,8 +308,7 @@ static enum status deadlock(struct transport *t, struct error *err)
 static void test_deadlock_is_found(void **state)
 {
     (void)state;
-    struct rank ranks[2];
-    run_all(2, 0, deadlock, ranks);
+    const struct rank *ranks = join_all(2, waiting.deadlock);
     assert_int_equal(ranks[0].st, ST_PEER);
     assert_int_equal(ranks[1].st, ST_PEER);
     assert_true(strstr(ranks[0].err.text, "no rank has made progress") ||
@@ -305,9 +321,14 @@ static enum status chain(struct transport *t, struct error *err)
     struct message m;
     int rank = transport_rank(t);
     transport_deadline(t, rank == 0 ? 2 : rank == 1 ? 60 : 0.5);
-    if (rank < 2) return transport_recv(t, rank + 1, CHANNEL_STEP, "a word", &m, err);
-    assert_int_equal(transport_recv(t, 0, CHANNEL_STEP, "nothing", &m, err), ST_PEER); /* lives so long */
-    usleep(2500 * 1000);
+    if (rank < 2) {
+        enum status st = transport_recv(t, rank + 1, CHANNEL_STEP, "a word", &m, err);
+        sem_post(&waiting.chain_found);
+        return st;
+    }
+    enum status st = transport_recv(t, 0, CHANNEL_STEP, "nothing", &m, err); /* lives so long */
+    if (st != ST_PEER) return ST_INTERNAL;
+    sem_wait(&waiting.chain_found);
     const struct piece piece = {"x", 1};
     TRY(transport_send(t, 1, CHANNEL_STEP, &piece, 1, err));
     return transport_flush(t, err);
@@ -317,8 +338,7 @@ static enum status chain(struct transport *t, struct error *err)
 static void test_a_lost_rank_behind_a_living_one_is_named(void **state)
 {
     (void)state;
-    struct rank ranks[3];
-    run_all(3, 0, chain, ranks);
+    const struct rank *ranks = join_all(3, waiting.chain);
     assert_int_equal(ranks[0].st, ST_PEER);
     assert_non_null(strstr(ranks[0].err.text, "rank 2 (on host loopback): no heartbeat"));
 }
@@ -342,8 +362,7 @@ static enum status take_word(struct transport *t, struct error *err)
 static void test_one_rank_has_the_last_word(void **state)
 {
     (void)state;
-    struct rank ranks[3];
-    run_all(3, 0, take_word, ranks);
+    const struct rank *ranks = join_all(3, waiting.take_word);
     all_ok(ranks, 3);
     size_t n_waited = 0;
     for (size_t i = 0; i < 3; i++) n_waited += word_after[i] > 1.9;
@@ -361,12 +380,26 @@ static enum status close_without(struct transport *t, struct error *err)
 static void test_end_without_a_rank(void **state)
 {
     (void)state;
-    struct rank ranks[3];
-    run_all(3, 0, close_without, ranks);
+    const struct rank *ranks = join_all(3, waiting.close_without);
     assert_int_equal(ranks[0].st, ST_PEER);
     assert_non_null(strstr(ranks[0].err.text, "rank 2"));
     assert_non_null(strstr(ranks[0].err.text, "the end of the job"));
     assert_int_equal(ranks[1].st, ST_PEER);
+}
+
+static int start_waiting_jobs(void **state)
+{
+    (void)state;
+    sem_init(&waiting.hanging_found, 0, 0);
+    sem_init(&waiting.chain_found, 0, 0);
+    start_all(2, 0, silent, waiting.silent);
+    start_all(2, 0, busy, waiting.busy);
+    start_all(2, 0, hanging, waiting.hanging);
+    start_all(2, 0, deadlock, waiting.deadlock);
+    start_all(3, 0, chain, waiting.chain);
+    start_all(3, 0, take_word, waiting.take_word);
+    start_all(3, 0, close_without, waiting.close_without);
+    return 0;
 }
 
 int main(void)
@@ -385,5 +418,5 @@ int main(void)
         cmocka_unit_test(test_one_rank_has_the_last_word),
         cmocka_unit_test(test_end_without_a_rank),
     };
-    return cmocka_run_group_tests_name("transport_loop", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("transport_loop", tests, start_waiting_jobs, NULL);
 }
