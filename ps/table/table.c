@@ -239,7 +239,7 @@ void table_expect(const struct table *t, uint64_t key)
 static enum status no_room(const struct table *t, size_t bytes, struct error *err)
 {
     return error_set(err, ST_NOMEM,
-                     "out of memory: table %s has %zu rows and cannot grow by %zu bytes", t->name,
+                     "out of memory: table %s with %zu rows cannot grow by %zu bytes", t->name,
                      t->n_rows, bytes);
 }
 

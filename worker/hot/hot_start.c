@@ -80,7 +80,7 @@ static enum status check_level(const struct hot_start *h, const struct session *
     snprintf(array, sizeof array, "fit/feature/%.*s/levels", (int)then.n, then.at);
     if (fit_same_levels(s->fit, place, ckpt_find_state(h->ckpt, array))) return ST_OK;
     error_set(err, ST_MISMATCH,
-              "hot_start: %s: the one-hot categories in the new training data differ from those "
+              "hot_start: %s: the one-hot levels in the new training data differ from those "
               "in the checkpoint", t->name);
     return error_hint(err, ST_MISMATCH,
                       "set hot_start.statistics=keep, or add feature/%s to hot_start.exclude",

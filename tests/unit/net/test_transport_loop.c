@@ -341,6 +341,7 @@ static void test_a_lost_rank_behind_a_living_one_is_named(void **state)
     const struct rank *ranks = join_all(3, waiting.chain);
     assert_int_equal(ranks[0].st, ST_PEER);
     assert_non_null(strstr(ranks[0].err.text, "rank 2 (on host loopback): no heartbeat"));
+    assert_int_equal(ranks[2].st, ST_OK);
 }
 
 /* How long until this rank may speak; the highest rank comes last by far. */

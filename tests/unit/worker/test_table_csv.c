@@ -89,7 +89,7 @@ static void mistakes_are_told(void **state)
                {"id,count,w\nx,-1,1\n", ":2: column 2: '-1' is not a finite number"},
                {"id,w\n\"x,1\n", ": a quoted field is not closed"},
                {"id,w\n\"x\"y,1\n", ":2: unexpected text after a closing quote"},
-               {"key,w\n1,1\n2,1\n1,1\n", ": rows 1 and 3 have one key"}};
+               {"key,w\n1,1\n2,1\n1,1\n", ": rows 1 and 3 have the same key"}};
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         struct table_csv t;
         struct error err;
