@@ -66,16 +66,16 @@ bad() { # CODE PATTERN SENTENCE CSV ARGS...
     check "and nothing is left" test -z "$(find runs/bad-import -name 'step-*' -o -name '.tmp-*' 2>/dev/null)"
 }
 bad 65 'bad.csv: empty' "an empty file" ''
-bad 65 "bad.csv:1: the first column is 'name'" "another header" 'name,a\nx,1\n'
-bad 65 'bad.csv:1: no column of values' "no values" 'id,count\nx,1\n'
-bad 65 "bad.csv:3: column 2: 'one' is no finite number" "a word" 'id,a\nx,1\ny,one\n'
-bad 65 "bad.csv:2: column 2: 'inf' is no finite number" "infinity" 'id,a\nx,inf\n'
-bad 65 'bad.csv:2: 3 cells, the header has 2' "a row that is too long" 'id,a\nx,1,2\n'
-bad 65 'rows 1 and 3 have one id' "an id twice" 'id,a\nx,1\ny,2\nx,3\n'
-bad 65 "'-1' is no key" "a negative key" 'key,a\n-1,1\n'
-bad 65 "'18446744073709551616' is no key" "a key of 65 bits" 'key,a\n18446744073709551616,1\n'
+bad 65 "bad.csv:1: the first column is named 'name'" "another header" 'name,a\nx,1\n'
+bad 65 'bad.csv:1: the header has no column for embedding values' "no values" 'id,count\nx,1\n'
+bad 65 "bad.csv:3: column 2: 'one' is not a finite number" "a word" 'id,a\nx,1\ny,one\n'
+bad 65 "bad.csv:2: column 2: 'inf' is not a finite number" "infinity" 'id,a\nx,inf\n'
+bad 65 'bad.csv:2: the line has 3 fields, but the header has 2' "a row that is too long" 'id,a\nx,1,2\n'
+bad 65 'rows 1 and 3 have the same id' "an id twice" 'id,a\nx,1\ny,2\nx,3\n'
+bad 65 "'-1' is not a valid key" "a negative key" 'key,a\n-1,1\n'
+bad 65 "'18446744073709551616' is not a valid key" "a key of 65 bits" 'key,a\n18446744073709551616,1\n'
 bad 78 'dim is 8 in the checkpoint, 1 in the csv' "another dim" 'id,a\nx,1\n' runs/old
-expect_error 73 'holds checkpoints' "a run directory in use" "$MTPS" ckpt import --table user --csv pretrained.csv -o runs/old
+expect_error 73 'already contains checkpoints' "a run directory in use" "$MTPS" ckpt import --table user --csv pretrained.csv -o runs/old
 expect_error 66 'none.csv' "no file" "$MTPS" ckpt import --table user --csv none.csv -o runs/bad-import
 expect_error 64 'csv is missing' "no csv" "$MTPS" ckpt import --table user -o runs/bad-import
 finish

@@ -121,7 +121,7 @@ for to in dnn share_bottom ple; do
         --set hot_start.state.sparse=reset --set train.max_steps=10
 done
 
-expect_error 78 'nothing of' "weights of lr are no embeddings" train lr-to-mmoe $(shape mmoe) --set hot_start.from=runs/lr
+expect_error 78 'no table or tensor of' "weights of lr are no embeddings" train lr-to-mmoe $(shape mmoe) --set hot_start.from=runs/lr
 
 # ---- the plan, dry and at the start of a training
 plan() { "$MTPS" hotstart plan -c small.yaml --set data.eval=null -q "$@"; }
@@ -254,28 +254,28 @@ bad 66 'hash_version' "one whose ids have another hash" --set "hot_start.from=$f
 bad 78 "'tower/clack' matches nothing" "a pattern that fits nothing" "${from[@]}" --set 'hot_start.exclude=[tower/clack]'
 check "names the nearest" grep -q "^hint: .*tower/click" "$err"
 bad 78 "'task/lke' matches nothing" "a rename from nothing" "${from[@]}" --set 'hot_start.rename={task/like: task/lke}'
-bad 78 'two sources' "two sources for one target" "${from[@]}" \
+bad 78 'two entries apply' "two sources for one target" "${from[@]}" \
     --set 'hot_start.rename={task/like: task/click, tower/like: tower/finish}'
 sed 's/,u\([0-9]*\),/,\1,/' train.csv >numbers.csv
 numbers=(--set 'data.train={files: [numbers.csv]}')
 expect_exit 0 "(a run on numbers)" train numbers $(shape mmoe) "${numbers[@]}" --set train.max_steps=5
 expect_exit 0 "ids of one definition" train numbers-on $(shape mmoe) "${numbers[@]}" --set train.max_steps=0 \
     --set hot_start.from=runs/numbers
-bad 78 'table/user: ids have uint64 keys now, hash keys in the checkpoint' "ids of another definition" \
+bad 78 'table/user: its features use uint64 keys, but the checkpoint used hash keys' "ids of another definition" \
     "${numbers[@]}" --set hot_start.from=runs/numbers --set features.user.key=uint64
-bad 78 'another optimiser' "another optimiser of rows" "${from[@]}" --set tables.default.optimizer=adam
-bad 78 'another optimiser' "another optimiser of tensors" "${from[@]}" --set train.optimizer=adagrad
+bad 78 'a different optimiser' "another optimiser of rows" "${from[@]}" --set tables.default.optimizer=adam
+bad 78 'a different optimiser' "another optimiser of tensors" "${from[@]}" --set train.optimizer=adagrad
 expect_exit 0 "which reset allows" train optimiser $(shape mmoe) "${from[@]}" --set train.optimizer=adagrad \
     --set hot_start.state.dense=reset --set train.max_steps=0
 bad 78 'but task like is new' "a task both frozen and new" --set hot_start.from=runs/ple --set hot_start.mode=all \
     --set model.type=ple --set model.experts.levels=3 --set 'hot_start.freeze=[{names: [task/like]}]'
-bad 78 'nothing of' "nothing loaded at all" --set hot_start.from=runs/mmoe --set 'hot_start.exclude=["*"]'
-bad 78 'finds no part' "a rename from another kind of part" "${from[@]}" --set 'hot_start.rename={task/like: table/user}'
+bad 78 'no table or tensor of' "nothing loaded at all" --set hot_start.from=runs/mmoe --set 'hot_start.exclude=["*"]'
+bad 78 'maps to no table or tensor' "a rename from another kind of part" "${from[@]}" --set 'hot_start.rename={task/like: table/user}'
 bad 78 'cannot copy gate/level0/like' "a gate to copy that is not there" --set hot_start.from=runs/ple \
     --set hot_start.mode=all --set model.type=ple --set model.experts.levels=3 --set hot_start.new_task.gate=like
-bad 78 'no row of' "rows of which the filter leaves none" --set hot_start.from=runs/mmoe --set hot_start.rows.min_count=100000
+bad 78 'exclude every embedding row of' "rows of which the filter leaves none" --set hot_start.from=runs/mmoe --set hot_start.rows.min_count=100000
 bad 64 "needs 'from'" "no source" --set hot_start.mode=sparse
-expect_error 78 'another optimiser' "said once under mpirun" ranks 3 "$MTPS" train -c small.yaml --servers 1 \
+expect_error 78 'a different optimiser' "said once under mpirun" ranks 3 "$MTPS" train -c small.yaml --servers 1 \
     --set data.eval=null --run-dir runs/bad-ranks "${from[@]}" --set train.optimizer=adagrad
 check "nothing was committed" test -z "$(find runs/bad runs/bad-ranks -name 'step-*')"
 expect_exit 0 "cold starts from nothing" train cold $(shape mmoe) --set hot_start.mode=cold --set train.max_steps=5

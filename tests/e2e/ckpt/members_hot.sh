@@ -35,7 +35,7 @@ keeps "new experts have no share" model.experts.count=6 hot_start.resize=pad
 keeps "include" hot_start.mode=sparse 'hot_start.include=[expert, gate, task/click]'
 planned "exclude" '^initialised .*tower/like .*excluded' 'hot_start.exclude=[task/like]'
 planned "a pattern may name one member" 'excluded' 'hot_start.exclude=[member1/tower]'
-planned "a new task has even gates" 'gate/level0/long .*even gate' "$long"
+planned "a new task has even gates" 'gate/level0/long .*uniform gate' "$long"
 planned "or copies" '^loaded +(.*)gate/level0/long .*from \1gate/level0/click' "$long" hot_start.new_task.gate=click
 for rename in 'task/tap: task/click' 'tower/tap: tower/click, gate/level0/tap: gate/level0/click'; do
     run hot 'tasks.tap={label: click}' "hot_start.rename={$rename}"
@@ -58,7 +58,7 @@ run hot
 same "pad and cut give back rows and their state" "$(digest new)" "$(digest back)"
 run hot tables.default.dim=9 hot_start.resize=pad 'hot_start.perturb={table: {shrink: 0.5}}'
 same "new columns are not perturbed" "$(columns padded 9,18,27)" "$(columns new 9,18,27)"
-expect_error 78 'model.members is 1 with dim 24, in the checkpoint 3 with dim 8' "three members are not one of their width" \
+expect_error 78 'model.members is 1 with dim 24, but the checkpoint has 3 members with dim 8' "three members are not one of their width" \
     hot hot_start.mode=sparse model.members=1 tables.default.dim=24
 "$MTPS" ckpt dump --table item old -o item.csv >/dev/null 2>&1
 run "$MTPS" ckpt import --table item --csv item.csv -o imported

@@ -36,6 +36,6 @@ if [ "$cores" -gt 1 ]; then
         mpirun "${flags[@]}" --oversubscribe --bind-to numa:overload-allowed -n 4 "$MTPS" train "${common[@]}" --servers 2 --run-dir runs/shared
     check "share them" grep -qE "worker 1 \(rank 1, $((cores / 2)) threads\)" "$err"
 fi
-expect_error 64 'servers_on: these hosts have no ranks' "servers on hosts that are not there" \
+expect_error 64 'servers_on: the listed hosts have too few ranks' "servers on hosts that are not there" \
     mpirun "${flags[@]}" --oversubscribe -n 2 "$MTPS" train "${common[@]}" --servers-on nowhere --run-dir runs/nowhere
 finish

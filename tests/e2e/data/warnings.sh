@@ -16,12 +16,12 @@ quiet "without a warning"
 # The same rows with users that training never met.
 awk -F, -v OFS=, 'NR > 1 { $2 = "u-" $2 } { print }' eval.csv >renamed.csv
 expect_exit 0 "users written otherwise are scored" "$MTPS" eval --ckpt runs/small --set 'data.eval.files=[renamed.csv]'
-warns 'data.eval: feature user: 0 of [0-9]+ ids were ever trained' "and are warned of"
+warns 'data.eval: feature user: only 0 of [0-9]+ ids were seen in training' "and are warned of"
 expect_exit 0 "also in predictions" "$MTPS" predict --ckpt runs/small --input renamed.csv -o scores.csv
-warns '--input: feature user: 0 of [0-9]+ ids were ever trained' "are they warned of"
+warns '--input: feature user: only 0 of [0-9]+ ids were seen in training' "are they warned of"
 
 expect_exit 0 "a table that admits nobody" "$MTPS" train -c small.yaml --run-dir runs/few --set tables.user.admit.min_count=1000
-warns 'feature user: 0 of [0-9]+ ids have a trained row; either admit.min_count' "is named as a cause"
+warns 'feature user: only 0 of [0-9]+ ids have a trained embedding; either admit.min_count' "is named as a cause"
 
 # How many ids that were: those of the first 16,384 rows, as often as they stand there, without the
 # missing ones. One thread, as each takes its first rows from a part of its own.
@@ -30,13 +30,13 @@ read -r users tags < <(awk -F, 'NR > 1 && NR <= 16385 { users += $2 != ""; tags 
     END { print users, tags }' many.csv)
 expect_exit 0 "more rows than are looked at are scored" "$MTPS" eval --ckpt runs/small --set 'data.eval.files=[many.csv]' \
     --set cluster.threads=1
-warns "data.eval: feature user: 0 of $users ids were ever trained" "every id that is there counts"
-warns "data.eval: feature tags: 0 of $tags ids were ever trained" "also several in a row"
+warns "data.eval: feature user: only 0 of $users ids were seen in training" "every id that is there counts"
+warns "data.eval: feature tags: only 0 of $tags ids were seen in training" "also several in a row"
 
 # A column that is there and empty, and a label that is always the same.
 awk -F, -v OFS=, -v c="$(head -n 1 eval.csv | tr , '\n' | grep -nx tags | cut -d: -f1)" 'NR > 1 { $c = "" } { print }' eval.csv >empty.csv
 expect_exit 0 "rows without tags are scored" "$MTPS" eval --ckpt runs/small --set 'data.eval.files=[empty.csv]'
-warns 'data.eval: feature tags has no value on any of' "and are warned of"
+warns 'data.eval: feature tags is empty in all' "and are warned of"
 awk -F, -v OFS=, -v c="$(head -n 1 eval.csv | tr , '\n' | grep -nx click | cut -d: -f1)" 'NR > 1 { $c = 0 } { print }' eval.csv >zero.csv
 expect_exit 0 "rows of one class are measured" "$MTPS" eval --ckpt runs/small --set 'data.eval.files=[zero.csv]'
 warns 'data.eval: task click: all [0-9]+ labels are 0' "and are warned of"
@@ -57,11 +57,11 @@ check "alike" cmp spoilt-scores.csv bundle-scores.csv
 { echo item,brand; seq 1 50 | awk '{ print "item-" $1 ",b" $1 % 3 }'; } >items.csv
 expect_exit 0 "a side table that no row finds" "$MTPS" train -c small.yaml --run-dir runs/join \
     --set 'data.joins=[{files: [items.csv], key: item}]' --set 'features=[{names: [user, item, brand]}]'
-warns 'data.train: 0 of 4000 rows have their item in items.csv' "is warned of"
-warns 'data.train: feature brand has no value on any of 4000 rows' "and so is what it should bring"
+warns 'data.train: only 0 of 4000 rows find their item in the joined file items.csv' "is warned of"
+warns 'data.train: feature brand is empty in all 4000 rows' "and so is what it should bring"
 expect_exit 0 "a second start finds the prepared data" "$MTPS" train -c small.yaml --run-dir runs/join-2 \
     --set 'data.joins=[{files: [items.csv], key: item}]' --set 'features=[{names: [user, item, brand]}]'
-warns 'data.train: 0 of 4000 rows have their item in items.csv' "and warns again"
+warns 'data.train: only 0 of 4000 rows find their item in the joined file items.csv' "and warns again"
 
 # Hardly any: less than one row in a hundred, of 4,000.
 awk -F, -v OFS=, '{ print $0, (NR > 1 ? "r" NR - 1 : "row") }' train.csv >numbered.csv
@@ -72,7 +72,7 @@ joined() { # ROWS SENTENCE: a side table that has the key of so many rows
         --set 'features=[{names: [user, item, brand]}]'
 }
 joined 39 "a side table that just under one row in a hundred finds"
-warns 'data.train: 39 of 4000 rows have their row in first-39.csv' "is warned of"
+warns 'data.train: only 39 of 4000 rows find their row in the joined file first-39.csv' "is warned of"
 joined 41 "one that just over one row in a hundred finds"
 quiet "is not"
 
@@ -95,7 +95,7 @@ same "with the same AUC" "$(json auc <"$out")" "$weighted"
 awk -F, -v OFS=, 'NR == 1 { print $0, "coupon" } NR > 1 { print $0, "" }' train.csv >coupon.csv
 expect_exit 0 "an empty one_hot column trains" "$MTPS" train -c small.yaml --run-dir runs/coupon --set data.eval=null \
     --set 'data.train={files: [coupon.csv]}' --set 'features=[{names: [user, item]}, {name: coupon, kind: one_hot}]'
-warns 'data.train: feature coupon has no value on any of 4000 rows' "with a warning"
+warns 'data.train: feature coupon is empty in all 4000 rows' "with a warning"
 
 # An expression over numbers of 20 digits keeps the first of them, unless values are normalized.
 awk -F, -v OFS=, 'NR == 1 { print $0, "order" } NR > 1 { print $0, "202403011200000000" 10 + NR % 40 }' train.csv >orders.csv

@@ -76,13 +76,13 @@ check "compares the later step, too" grep -q '^like|click ' "$out"
 awk -F, -v OFS=, 'NR > 1 && NR % 100 == 0 { $6 = 0; $7 = 1 } 1' train.csv >odd.csv
 sed 's/train.csv/odd.csv/; s/name: funnel/name: odd/' funnel.yaml >odd.yaml
 expect_exit 0 "likes without a click" "$MTPS" train -c odd.yaml --set model.type=esmm --set train.max_steps=2
-check "are counted and named" grep -q 'model.funnel: 40 training rows have like without click: they count as no like' "$err"
+check "are counted and named" grep -q 'model.funnel: 40 training rows have like without click, which must come first; they are treated as negatives of like' "$err"
 expect_exit 0 "data stats" "$MTPS" data stats -c odd.yaml --json
 same "counts them, too" 40 "$(metric like violations "$out")"
 same "as no like" "$(awk -F, 'NR > 1 && $6 == 1 && $7 == 1' odd.csv | wc -l)" "$(metric like sum "$out" | cut -d. -f1)"
 sed 's/like: {label: like}/like: {label: like, present: "click == 1"}/; s/name: funnel/name: gaps/' funnel.yaml >gaps.yaml
 expect_exit 0 "likes that are known after a click alone" "$MTPS" train -c gaps.yaml --set model.type=esmm --set train.max_steps=2
-check "are not made to be 0, and this is said" grep -q 'no training row without click has a label of like' "$err"
+check "are not made to be 0, and this is said" grep -q 'all training rows without click have an empty like label' "$err"
 
 # ---- refused
 sed 's/, like\]/, lik]/' funnel.yaml >misspelt.yaml

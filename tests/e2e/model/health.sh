@@ -12,8 +12,8 @@ health() { # RUN KIND: evaluation lines of the run without their time
 
 expect_exit 0 "a run" "$MTPS" train "${common[@]}" --run-dir runs/one --set cluster.threads=1
 cp "$err" log
-check "says its health at validation" grep -q 'valid .*health .*least gate entropy 0\.[0-9]* (0/' log
-check "and at evaluation" grep -q 'eval .*health .*least gradient cosine -\?0\.[0-9]* (' log
+check "says its health at validation" grep -q 'valid .*health .*lowest gate entropy 0\.[0-9]* (0/' log
+check "and at evaluation" grep -q 'eval .*health .*lowest gradient cosine between tasks -\?0\.[0-9]* (' log
 same "every validation has gates" "$(health runs/one valid | wc -l)" "$(health runs/one valid | grep -c '"gates":{"0/click":\[')"
 for key in gates entropy dead cosine; do
     check "the line of the evaluation has $key" grep -q "\"$key\":{" <(health runs/one eval)
@@ -34,7 +34,7 @@ of() { sed 's/.*"health"://'; }
 first_load() { sed 's/.*"gates":{"0\/click":\[//' | cut -c1-12; }
 expect_exit 0 "eval" "$MTPS" eval --ckpt runs/one --json
 cp "$out" eval.json
-check "says it in the log" grep -q 'eval .*health .*least gate entropy 0\.[0-9]* (0/' "$err"
+check "says it in the log" grep -q 'eval .*health .*lowest gate entropy 0\.[0-9]* (0/' "$err"
 same "and in its JSON: what training said" "$(health runs/one eval | first_load)" "$(of <eval.json | first_load)"
 expect_exit 0 "eval on two workers" ranks 3 "$MTPS" eval --ckpt runs/one --json
 same "says the same" "$(of <eval.json)" "$(of <"$out")"

@@ -98,7 +98,7 @@ expect_exit 0 "both" daily both --set tables.user.admit.min_count=15 --set table
 same "who waits is forgotten, too" "$(seen day[45].csv)" \
     "$({ "$MTPS" ckpt dump --table user both/day-5; "$MTPS" ckpt dump --table user/waiting both/day-5; } | grep -c '^[0-9]')"
 expect_exit 0 "a plan says so" "$MTPS" hotstart plan -c daily.yaml --from kept/day-5 --set tables.user.evict.unseen_days=2 -q
-check "at the table" grep -qE '^loaded +table/user .*but rows unseen for 2 days' "$out"
+check "at the table" grep -qE '^loaded +table/user .*except rows unseen for 2 days' "$out"
 check "and ids that wait are no part that is left over" bash -c "! '$MTPS' hotstart plan -c daily.yaml --from counted/day-5 -q | grep -q waiting"
 
 # ---- rows that come otherwise

@@ -49,14 +49,14 @@ same "and the rows" 600 "$(json rows <"$out")"
 grep '"kind":"train"' runs/skips-on/metrics.jsonl | tail -n 1 >last.json
 same "in metrics.jsonl, too" "15 600" "$(json skipped <last.json) $(json rows <last.json)"
 sed 's/^[0-4],/1e30,/' one-bad.csv >all-bad.csv
-expect_error 70 'steps up to 10: 10 steps in a row' "ten in a row end the run" \
+expect_error 70 'diverged at step 10: 10 steps in a row' "ten in a row end the run" \
     "$MTPS" train "${skips[@]}" --set 'data={train: {files: [all-bad.csv]}}' --run-dir runs/all-bad
 
 # ---- checkpoints that fail: three in a row end a run, a good one between them begins anew
 in_background "$MTPS" train "${skips[@]}" --set train.epochs=1000000 --run-dir runs/saves
 saves=runs/saves/checkpoints
 until_true grep -q running runs/saves/status.json
-failures() { grep -c 'failed, going on' "$err" || true; }
+failures() { grep -c 'failed, training continues' "$err" || true; }
 failed() { test "$(failures)" = "$1"; }
 fail_twice() {
     local before

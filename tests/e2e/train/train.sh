@@ -52,7 +52,7 @@ same "reports the same loss" "$(last_loss runs/still | cut -c 1-12)" "$(last_los
 
 expect_exit 0 "a run with three workers" ranks 5 "$MTPS" train -c small.yaml --servers 2 --run-dir runs/three
 check "says at the start what a server needs for messages" \
-    grep -qE ' job +step messages up to [0-9.]+ MiB; a server holds 3, up to [0-9.]+ MiB' "$err"
+    grep -qE ' job +a worker sends up to [0-9.]+ MiB per step; a server buffers the messages of 3 workers, up to [0-9.]+ MiB' "$err"
 
 # One absurd number: its gradient is a float, but not what an optimiser would make of it.
 awk -F, -v OFS=, 'NR == 1 { print $0, "huge" } NR > 1 { print $0, NR == 1500 ? "1e25" : "" }' train.csv >huge.csv
