@@ -22,7 +22,7 @@ build=(
 test=(
     hdf5-tools zstd lz4 xz-utils bzip2 procps strace curl iproute2 g++ make git
     python3 python3-numpy python3-pandas python3-zstandard python3-pip python3-setuptools python3-wheel
-    python3-venv pipx
+    python3-matplotlib python3-venv pipx
 )
 extended=(
     chromium-headless-shell
@@ -31,7 +31,8 @@ extended=(
 )
 ruff=0.17.5        # a linter
 duckdb=2.0.1       # reads and writes Parquet
-pyarrow=26.0.1     # reads Parquet
+pyarrow=26.0.1     # reads Parquet; installed beside duckdb
+old_pyarrow=21.0.0 # for the tests of data frames: it works with Debian's NumPy 1
 onnxruntime=1.32.0 # scores exported ONNX models
 tensorboard=2.22.0 # reads event files
 
@@ -78,11 +79,14 @@ if ((${#missing[@]})); then
 fi
 
 # What Debian 12 does not have comes from PyPI. Without it, the tests that need it are skipped.
-pypi_program() { # PROGRAM PACKAGE==VERSION
+pypi_program() { # PROGRAM PACKAGE==VERSION [a module for the same environment]
     if command -v "$1" >/dev/null; then return; fi
     if [ "$(id -u)" = 0 ]; then export PIPX_HOME=/opt/pipx PIPX_BIN_DIR=/usr/local/bin; fi
-    pipx install --pip-args='--retries 1' "$2" >/dev/null 2>&1 </dev/null ||
-        echo "warning: $2 could not be installed from PyPI; the tests that need it will be skipped"
+    {
+        pipx install --pip-args='--retries 1' "$2" &&
+            { (($# == 2)) || pipx inject --pip-args='--retries 1' "${2%%=*}" "$3"; }
+    } >/dev/null 2>&1 </dev/null ||
+        echo "warning: ${*:2} could not be installed from PyPI; the tests that need it will be skipped"
 }
 
 # Modules go into build/python, a virtual environment that also sees Debian's modules.
@@ -98,8 +102,8 @@ pypi_module() { # PACKAGE==VERSION
 }
 
 if [ -n "${1:-}" ]; then
-    pypi_program duckdb "duckdb-cli==$duckdb"
-    pypi_module "pyarrow==$pyarrow"
+    pypi_program duckdb "duckdb-cli==$duckdb" "pyarrow==$pyarrow"
+    pypi_module "pyarrow==$old_pyarrow"
 fi
 if [ "${1:-}" = extended ]; then
     pypi_program ruff "ruff==$ruff"

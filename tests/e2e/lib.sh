@@ -1,6 +1,6 @@
-# What end-to-end scripts share; sourced, not run. CTest sets MTPS (the program)
-# and TOP (the tree). A script works in a folder of its own, $work, which is
-# removed at the end. Each case is one sentence; `finish` gives the verdict.
+# Shared by the end-to-end scripts; sourced, not run. CTest sets MTPS (the program), TOP (the
+# source tree) and BUILD. A script works in a folder of its own, $work, which is removed at the end.
+# Each case has a sentence that says what it proves; `finish` ends the script with the verdict.
 # shellcheck shell=bash
 set -euo pipefail
 export LC_ALL=C
@@ -123,6 +123,18 @@ until_true() {
     verdict 1 "it happens within $patience s" "$*"
 }
 
+# eventually SENTENCE command...: the command succeeds, at once or when it is repeated. For a state
+# that is reached in the background, and for a trial that a busy machine can spoil but cannot fake.
+eventually() {
+    local sentence=$1 end=$((SECONDS + patience))
+    shift
+    until "$@" >/dev/null 2>&1; do
+        [ $SECONDS -lt $end ] || { verdict 1 "$sentence" "still false after $patience s: $*" && return; }
+        sleep 0.05
+    done
+    verdict 0 "$sentence"
+}
+
 # in_background command...: its pid in $job, its output in $out and $err, which hold nothing of
 # the command before from here on.
 in_background() {
@@ -135,7 +147,7 @@ in_background() {
 
 finish() {
     echo "$((n_cases - n_failed)) of $n_cases cases passed"
-    [ "$n_failed" = 0 ] && [ "$n_cases" -gt 0 ]
+    exit $((n_failed > 0 || n_cases == 0))
 }
 
 # skip_cases WHY: says that some cases of the script cannot run here. .ci/run fails on such a line
@@ -144,9 +156,19 @@ skip_cases() {
     echo "skipped: $1"
 }
 
-skip() { # WHY: the whole script
+skip() { # WHY: the rest of the script
     skip_cases "$1"
+    [ "$n_failed" = 0 ] || finish
     exit 77
+}
+
+have() { # PROGRAM: whether it is installed; if not, says that cases are skipped
+    command -v "$1" >/dev/null || { skip_cases "the cases that need $1" && return 1; }
+}
+
+# report_skips: passes on the `skipped:` lines that the last command printed.
+report_skips() {
+    grep -h '^skipped: ' "$out" "$err" || true
 }
 
 # python_with MODULE...: prints the first Python that has these modules; fails if there is none.

@@ -3,10 +3,14 @@
  *
  *     CALL PATH ACTION RANK TIMES;
  *
- * CALL: fsync, read, write, flock, unlink, statvfs, hash or clock. PATH: a part of the file's path,
- * `*` for any. ACTION: milliseconds to wait before the call (clock: that it is ahead), or the name
- * of an error. RANK: of the job,
- * -1 for all. TIMES: how often, 0 for always. */
+ * CALL:   fsync, read, write, flock, unlink, statvfs, hash or clock.
+ * PATH:   a part of the file's path, or `*` for any.
+ * ACTION: milliseconds to wait before the call; the name of an error; or `hold`, which
+ *         waits while the working directory contains a file named `hold`.
+ *         For clock: milliseconds that the time of day is ahead; or `cpu`, which makes
+ *         the monotonic clock count the processor time of the process.
+ * RANK:   the rank in the job, or -1 for all.
+ * TIMES:  how often the rule applies, or 0 for always. */
 #undef _FORTIFY_SOURCE /* its inline functions have the names of these */
 #include <dlfcn.h>
 #include <errno.h>
@@ -70,6 +74,12 @@ static int meet(const char *call, const char *path)
         if (strcmp(r->call, call) || (strcmp(r->path, "*") && !strstr(path, r->path)))
             continue;
         if (r->times && atomic_fetch_add(&r->used, 1) >= r->times) continue;
+        if (!strcmp(r->action, "hold")) {
+            int saved = errno;
+            while (!access("hold", F_OK)) usleep(10000);
+            errno = saved;
+            continue;
+        }
         long ms = strtol(r->action, NULL, 10);
         if (!ms) return error_number(r->action);
         /* As a disk does, it takes no notice of signals. */
@@ -182,10 +192,15 @@ int statvfs(const char *path, struct statvfs *out)
 int clock_gettime(clockid_t clock, struct timespec *now)
 {
     NEXT(clock_gettime)
+    long ahead = 0;
+    for (int i = 0; i < n_rules; i++) {
+        if (strcmp(rules[i].call, "clock")) continue;
+        if (clock == CLOCK_REALTIME) ahead += strtol(rules[i].action, NULL, 10) / 1000;
+        if (clock == CLOCK_MONOTONIC && !strcmp(rules[i].action, "cpu"))
+            clock = CLOCK_PROCESS_CPUTIME_ID;
+    }
     int done = next(clock, now);
-    for (int i = 0; clock == CLOCK_REALTIME && i < n_rules; i++)
-        if (!strcmp(rules[i].call, "clock"))
-            now->tv_sec += strtol(rules[i].action, NULL, 10) / 1000;
+    now->tv_sec += ahead;
     return done;
 }
 

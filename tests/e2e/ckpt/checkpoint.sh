@@ -16,7 +16,7 @@ expect_exit 0 "ckpt digest" "$MTPS" ckpt digest "$newest" --json
 same "of a checkpoint and of its run directory are equal" "$(json digest <"$out")" "$(digest $run_dir)"
 same "and do not depend on the number of servers" "$(digest runs/one)" "$(digest $run_dir)"
 expect_exit 0 "ckpt verify" "$MTPS" ckpt verify "$newest"
-if command -v h5dump >/dev/null; then
+if have h5dump; then
     for file in "$newest"/*.h5; do
         expect_exit 0 "h5dump reads $(basename "$file")" h5dump -H "$file"
     done

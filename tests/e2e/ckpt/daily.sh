@@ -41,16 +41,19 @@ same "is what the table says" "$(sed -n 4p "$table" | cut -f 5)" "$(printf %.5f 
 
 # ---- killed in the middle of a day
 expect_exit 0 "up to the day before" daily --runs "$where/parts" "${days[@]:0:$(($(printf '%s\n' "${days[@]}" | grep -nxF "$killed" | cut -d: -f1) - 1))}"
-"$TOP/launch/daily.sh" -c "$file" --keep 20 --runs "$where/parts" --set train.epochs=1 --set 'checkpoint.every=[1 steps]' \
-    "${days[@]}" >/dev/null 2>&1 </dev/null &
-pid=$!
-children+=("$pid")
-first_commit() { for _ in $(seq 600); do ls -d "$where/parts/day-$killed/checkpoints/step-"* && return; sleep 0.02; done; return 1; }
-check "the day begins" first_commit
-read -ra trainings <"/proc/$pid/task/$pid/children" || true
-kill -KILL "$pid" "${trainings[@]}" 2>/dev/null || true
-wait "$pid" 2>/dev/null || true
-sleep 0.3
+# The third checkpoint of the day hangs, so the day cannot end before it is killed.
+in_background env LD_PRELOAD="$BUILD/tests/libmtps_faults.so" FAULTS='fsync tmp-step-000000000003 600000 -1 0;' \
+    "$TOP/launch/daily.sh" -c "$file" --keep 20 --runs "$where/parts" --set train.epochs=1 --set 'checkpoint.every=[1 steps]' \
+    "${days[@]}"
+eventually "the day begins" compgen -G "$where/parts/day-$killed/checkpoints/step-*"
+read -ra trainings <"/proc/$job/task/$job/children" || true
+kill -KILL "$job" "${trainings[@]}" 2>/dev/null || true
+wait "$job" 2>/dev/null || true
+ended() { # PID...: they hold no lock any more, even if nobody has collected them yet
+    local pid
+    for pid in "$@"; do if compgen -G "/proc/$pid/task/*/fd/*"; then return 1; fi; done
+}
+until_true ended "${trainings[@]}"
 expect_exit 0 "the same command goes on" daily --runs "$where/parts" "${days[@]}"
 for day in "$killed" "${days[-1]}"; do
     same "day $day has the bits of the uninterrupted one" "$(digest "$where/whole/day-$day")" "$(digest "$where/parts/day-$day")"

@@ -17,21 +17,15 @@ expect_exit 0 "and to the end in one process with two threads" \
 same "the model is that of the uninterrupted run" "$want" "$(digest runs/parts)"
 
 # ---- signals
-slow=("${common[@]}" --set train.epochs=2000 --set 'log.every=20 steps')
-started() { # RUN: wait for its first progress line
-    for _ in $(seq 200); do
-        grep -qs '"kind":"train"' "$1/metrics.jsonl" && return
-        sleep 0.05
-    done
-    return 1
-}
+slow=("${common[@]}" --set train.epochs=1000000 --set 'log.every=20 steps')
+started() { grep -q '"kind":"train"' "$1/metrics.jsonl"; } # RUN
 last_step() { "$MTPS" ckpt ls "$1" --json | grep -oE '"step": ?[0-9]+' | grep -oE '[0-9]+' | sort -n | tail -n 1; }
 
 for signal in USR2 TERM; do
     "$MTPS" train "${slow[@]}" --run-dir "runs/$signal" >/dev/null 2>&1 </dev/null &
     pid=$!
     children+=("$pid")
-    check "the run for $signal starts" started "runs/$signal"
+    eventually "the run for $signal starts" started "runs/$signal"
     kill "-$signal" "$pid"
     code=0
     wait "$pid" || code=$?
@@ -46,10 +40,9 @@ done
 "$MTPS" train "${slow[@]}" --run-dir runs/USR1 >/dev/null 2>&1 </dev/null &
 pid=$!
 children+=("$pid")
-check "the run for USR1 starts" started runs/USR1
+eventually "the run for USR1 starts" started runs/USR1
 kill -USR1 "$pid"
-committed() { for _ in $(seq 100); do ls -d runs/USR1/checkpoints/step-* && return; sleep 0.1; done; return 1; }
-check "USR1 commits" committed
+eventually "USR1 commits" compgen -G 'runs/USR1/checkpoints/step-*'
 check "and the run goes on" kill -0 "$pid"
 kill -KILL "$pid"
 wait "$pid" 2>/dev/null || true
@@ -62,16 +55,19 @@ same "and loses nothing" "$(digest runs/USR1-straight)" "$(digest runs/USR1)"
 
 # ---- before the first step there is nothing to commit
 rows 1 150000 >many.csv
-early() { # RUN command...: starts it, waits until data is prepared
+early() { # RUN command...: starts it, and holds it at the first write of prepared data
     local run=$1
     shift
-    "$@" "$MTPS" train "${common[@]}" --set 'data.train={files: [many.csv]}' --set "data.cache=.cache/$run" \
+    touch hold
+    "$@" env LD_PRELOAD="$BUILD/tests/libmtps_faults.so" FAULTS='write .h5. hold -1 0;' \
+        "$MTPS" train "${slow[@]}" --set 'data.train={files: [many.csv]}' --set "data.cache=.cache/$run" \
         --servers 1 --run-dir "runs/$run" >"$out" 2>"$err" </dev/null &
     pid=$!
     children+=("$pid")
     until_true grep -q preparing "runs/$run/status.json"
 }
 ends_early() { # RUN CODES SENTENCE
+    rm hold
     code=0
     wait "$pid" || code=$?
     same "$3" yes "$(case "|$2|" in *"|$code|"*) echo yes ;; *) echo "$code" ;; esac)"
@@ -89,6 +85,7 @@ for signal in USR2 TERM; do
 done
 early early-mpi "$TOP/launch/local.sh" 3
 kill -USR2 "$pid"
+until_true grep -q 'Forwarding signal' "$err"
 ends_early early-mpi 75 "SIGUSR2 to mpirun does as well"
 nothing_made early-mpi
 early early-term "$TOP/launch/local.sh" 3
@@ -101,7 +98,7 @@ expect_exit 0 "the same command starts over" "$MTPS" train "${common[@]}" --run-
 "$TOP/launch/local.sh" 3 "$MTPS" train "${slow[@]}" --servers 1 --run-dir runs/server >/dev/null 2>&1 </dev/null &
 pid=$!
 children+=("$pid")
-check "three ranks start" started runs/server
+eventually "three ranks start" started runs/server
 kill -USR1 "$(rank_pid "$pid" 2)"
 until_true find runs/server/checkpoints/LATEST
 check "SIGUSR1 to the server alone commits, and the job goes on" kill -0 "$pid"
@@ -115,7 +112,7 @@ same "and says so in status.json" stopped "$(json state <runs/server/status.json
 "$TOP/launch/local.sh" 3 "$MTPS" train "${slow[@]}" --servers 1 --run-dir runs/mpi >/dev/null 2>&1 </dev/null &
 pid=$!
 children+=("$pid")
-check "three ranks start" started runs/mpi
+eventually "three ranks start" started runs/mpi
 kill -USR2 "$pid"
 code=0
 wait "$pid" || code=$?

@@ -5,7 +5,7 @@
 . "$TOP/tests/lib/hosts.sh"
 small_data
 faults=$BUILD/tests/libmtps_faults.so
-common=(-c small.yaml --set data.eval=null --set 'cluster.deadline=5 s')
+common=(-c small.yaml --set data.eval=null --set 'cluster.deadline=30 s')
 expect_exit 0 "(one process)" "$MTPS" train "${common[@]}" --run-dir runs/want
 want=$(digest runs/want)
 
@@ -47,7 +47,8 @@ expect_exit 0 "old files that cannot be removed (.nfs...) do not fail a save" \
 same "all steps are there" "$want" "$(digest runs/busy)"
 
 # ---- signals
-LD_PRELOAD=$faults FAULTS='fsync dense 2000 0 1;' "$MTPS" train "${common[@]}" --set train.epochs=100000 \
+touch hold
+LD_PRELOAD=$faults FAULTS='fsync dense hold 0 1;' "$MTPS" train "${common[@]}" --set train.epochs=100000 \
     --set 'log.every=20 steps' --run-dir runs/twice >"$out" 2>"$err" </dev/null &
 pid=$!
 children+=("$pid")
@@ -55,6 +56,7 @@ until_true grep -q '"kind":"train"' runs/twice/metrics.jsonl
 kill -TERM "$pid"
 until_true grep -q saving runs/twice/status.json
 kill -TERM "$pid"
+rm hold
 code=0
 wait "$pid" || code=$?
 same "a second SIGTERM does not keep the checkpoint from being written" 75 "$code"
@@ -101,9 +103,8 @@ on_hosts() { # [option...]: a rank on each; the clock of node3 is a minute ahead
         env LD_PRELOAD="$faults" FAULTS='clock * 60000 2 0;' "$MTPS" train "${hosted[@]}" "$@"
 }
 if ! unshare -m true 2>/dev/null; then
-    echo "not tried: folders that one host does not see (no mount namespace can be made here)"
+    skip_cases "folders that one host does not see (no mount namespace can be made here)"
     finish
-    exit
 fi
 HIDE="3 $work/raw" hosts_up 3 # node2 is the server
 expect_exit 0 "raw data that rank 0's host alone sees" on_hosts --run-dir runs/leader

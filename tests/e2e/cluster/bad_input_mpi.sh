@@ -8,7 +8,7 @@ small_data
 bad() { # CODE PATTERN SENTENCE train-argument...
     local code=$1 pattern=$2 sentence=$3
     shift 3
-    expect_error "$code" "$pattern" "$sentence" timeout --signal=KILL 30 \
+    expect_error "$code" "$pattern" "$sentence" timeout --signal=KILL "$patience" \
         "$TOP/launch/local.sh" 3 "$MTPS" train -c small.yaml --servers 1 --run-dir runs/bad "$@"
 }
 
@@ -36,7 +36,7 @@ else # root reads everything; another user may not enter the folder of the progr
     cp "$MTPS" "$TOP/launch/local.sh" .
     as_nobody() { HOME=$work setpriv --reuid 65534 --clear-groups "$@"; }
     check "(another user runs the program)" as_nobody ./mtps version
-    expect_error 66 'secret\.csv' "a file that cannot be read" as_nobody timeout --signal=KILL 30 \
+    expect_error 66 'secret\.csv' "a file that cannot be read" as_nobody timeout --signal=KILL "$patience" \
         ./local.sh 3 ./mtps train -c small.yaml --servers 1 --run-dir nobody/run \
         --set 'data.train={files: [secret.csv]}' --set data.cache=nobody/cache
 fi
@@ -64,7 +64,7 @@ if [ "$(id -u)" = 0 ] && mount -t tmpfs -o size=96k tmpfs disk 2>/dev/null; then
     umount -l disk
 else
     small_disk() { (ulimit -f 64 && trap '' XFSZ && "$@"); }
-    expect_error 74 'runs/full.*File too large' "a full disk (files cannot grow)" small_disk timeout --signal=KILL 30 \
+    expect_error 74 'runs/full.*File too large' "a full disk (files cannot grow)" small_disk timeout --signal=KILL "$patience" \
         "$TOP/launch/local.sh" 3 "$MTPS" train -c small.yaml --servers 1 --run-dir runs/full
 fi
 check "a run that could not start leaves no checkpoint" test ! -e runs/bad/checkpoints

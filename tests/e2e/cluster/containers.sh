@@ -12,7 +12,7 @@ if unshare --pid --fork --mount-proc true 2>/dev/null; then
         env OMPI_MCA_btl=tcp,self "$TOP/launch/local.sh" 3 unshare --pid --fork --mount-proc "$MTPS" train "${common[@]}" --servers 1 --run-dir runs/alike
     same "give the same model" "$want" "$(digest runs/alike)"
 else
-    echo "not tried: process namespaces cannot be made here"
+    skip_cases "process namespaces cannot be made here"
 fi
 
 # ---- a control group of the test's own, of the first version or the second
@@ -35,6 +35,6 @@ if one_core 2>/dev/null; then
     expect_exit 0 "a quota of one core" limited "$MTPS" train "${common[@]}" --run-dir runs/quota
     check "gives one thread" grep -q 'one process, 1 threads' "$err"
 else
-    echo "not tried: a quota of processor time (no control group can be made here)"
+    skip_cases "a quota of processor time (no control group can be made here)"
 fi
 finish

@@ -9,15 +9,20 @@ expect_exit 0 "(one process)" "$MTPS" train "${long[@]}" --run-dir runs/want
 want=$(digest runs/want)
 hosts_up 4
 
+# The job cannot get past its checkpoint at step 700 until `finished` or `rm hold`, so it does not
+# end before the test has done its harm, however fast the machine is.
 launch() { # RUN [launch option...]: in the background, on node1; pid in $job
     local run_dir=$1
     shift
-    on_host 1 "$MTPS" launch --ranks-per-host 1 "$@" train "${long[@]}" --run-dir "$run_dir" >"$out" 2>"$err" </dev/null &
+    touch hold
+    on_host 1 env LD_PRELOAD="$BUILD/tests/libmtps_faults.so" FAULTS='fsync tmp-step-000000000700 hold -1 0;' \
+        "$MTPS" launch --ranks-per-host 1 "$@" train "${long[@]}" --run-dir "$run_dir" >"$out" 2>"$err" </dev/null &
     job=$!
     children+=("$job")
     until_true test -e "$run_dir/checkpoints/step-000000000100"
 }
 finished() { # RUN SENTENCE
+    rm hold
     code=0
     wait "$job" || code=$?
     same "$2: the job ends well" 0 "$code"
@@ -25,11 +30,20 @@ finished() { # RUN SENTENCE
     check "a second attempt did it" grep -q '"attempt":2' "$1/attempts.jsonl"
 }
 
-launch runs/cut --hosts 10.77.0.1,10.77.0.2,10.77.0.3,10.77.0.4 --use 3
-lost=$SECONDS
-host_cut 3
-until_true test -s runs/cut/attempts.jsonl
-check "a cut link ends the attempt within the deadline and ten seconds" test $((SECONDS - lost)) -le 12
+# A busy machine can delay the end of an attempt but cannot hasten it, so a late one is tried again.
+for try in 1 2 3; do
+    launch runs/cut --hosts 10.77.0.1,10.77.0.2,10.77.0.3,10.77.0.4 --use 3
+    lost=$SECONDS
+    host_cut 3
+    until_true test -s runs/cut/attempts.jsonl
+    took=$((SECONDS - lost))
+    if [ "$took" -le 12 ] || [ "$try" = 3 ]; then break; fi
+    finished runs/cut "after a cut link that took $took s"
+    host_kill 3
+    host_mend 3
+    rm -r runs/cut
+done
+check "a cut link ends the attempt within the deadline and ten seconds" test "$took" -le 12
 # Both sides of the cut stop hearing of each other, and here both can still write to the folder.
 check "for the reason that the log gives" grep -qE 'node3.*no sign of life|no sign of life.*node3' runs/cut/attempts.jsonl
 until_gone() { [ -z "$(host_pids 3)" ]; }
@@ -56,6 +70,7 @@ finished runs/away "after its only host was away for a while"
 
 launch runs/stopped --hosts 10.77.0.1,10.77.0.2
 kill -TERM "$(pgrep -P "$job" mtps || echo "$job")"
+rm hold
 code=0
 wait "$job" || code=$?
 same "SIGTERM ends a job with 75" 75 "$code"

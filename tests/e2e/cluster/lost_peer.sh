@@ -8,8 +8,8 @@ start_job() { # RUN: three ranks; pid of mpirun in $job
     in_background "$TOP/launch/local.sh" 3 "$MTPS" train "${endless[@]}" --servers 1 --run-dir "$1"
     until_true grep -q '"kind":"train"' "$1/metrics.jsonl"
 }
-ended() { # exit code in $code; one that has not ended within a minute hangs
-    local deadline=$((SECONDS + 60))
+ended() { # exit code in $code; one that has not ended in time hangs
+    local deadline=$((SECONDS + patience))
     while kill -0 "$job" 2>/dev/null && [ $SECONDS -lt $deadline ]; do sleep 0.1; done
     if kill -0 "$job" 2>/dev/null; then
         code=none

@@ -28,13 +28,17 @@ check "and train nothing either" test ! -e runs/launches
 
 state() { on_host 1 scontrol show job "$job" | sed -n 's/.*JobState=\([A-Z]*\).*/\1/p'; }
 is() { [ "$(state)" = "$1" ]; }
-submit() { # RUN: job number in $job
-    job=$(on_host 1 sbatch --parsable --nodes=3 --time=60 -o "$1.log" "$TOP/launch/slurm.sh" "${options[@]}" --run-dir "runs/$1")
+submit() { # RUN: job number in $job. The job cannot end until `rm hold`.
+    touch hold
+    job=$(on_host 1 env LD_PRELOAD="$BUILD/tests/libmtps_faults.so" FAULTS='fsync tmp-step-000000000100 hold -1 0;' \
+        sbatch --parsable --nodes=3 --time=60 -o "$1.log" "$TOP/launch/slurm.sh" "${options[@]}" \
+        --set 'checkpoint.every=100 steps' --run-dir "runs/$1")
     until_true grep -q '"kind":"train"' "runs/$1/metrics.jsonl"
 }
 
 submit limit
 on_host 1 scancel --batch --signal=USR2 "$job" # as Slurm does before the time limit
+rm hold
 until_true is PENDING
 same "the time limit stops a job, which is queued again" stopped "$(json state <runs/limit/status.json)"
 on_host 1 scontrol update "JobId=$job" StartTime=now
@@ -43,6 +47,7 @@ same "and goes on to the same model" "$want" "$(digest runs/limit)"
 
 submit lost
 host_kill 3
+rm hold
 # Slurm itself waits for the node for some minutes more.
 until_true grep -q '"hosts":"node1:2,node2:2".*"again":false' runs/lost/attempts.jsonl
 same "so does a job that loses a node" "$want" "$(digest runs/lost)"

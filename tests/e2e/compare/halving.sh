@@ -46,7 +46,7 @@ import json, sys
 runs = [r for r in json.load(open(sys.argv[1]))["runs"] if r["state"] == "done"]
 print(max(runs, key=lambda r: sum(t["auc"] for t in r["eval"].values()))["run_dir"])' "$1"
 }
-if command -v python3 >/dev/null; then same "and has the same winner" "$(best some.json)" "$(best "$out")"; fi
+if have python3; then same "and has the same winner" "$(best some.json)" "$(best "$out")"; fi
 
 # ---- what training has validated is not scored again
 finished=$(dirname "$stopped")

@@ -59,7 +59,7 @@ set_is_bad 65 'side\.csv.*u1|u1.*side\.csv' "a key twice in a side table" 'data.
 
 # What is no regular file is refused at once: its reader would wait for ever.
 mkfifo pipe
-at_once() { timeout 10 "$@"; }
+at_once() { timeout "$patience" "$@"; }
 for file in pipe /dev/zero; do
     expect_error 66 "$file.*regular file" "data from $file" at_once "$MTPS" data stats -c small.yaml --set "data.train={files: [$file]}"
     expect_error 66 "$file.*regular file" "(train)" at_once "$MTPS" train -c small.yaml --run-dir runs/bad --set "data.train={files: [$file]}"
@@ -95,7 +95,7 @@ same "nothing was overwritten" "$kept" "$(digest runs/small)"
 # A run that holds the directory: the second one is turned away and harms nothing.
 "$MTPS" train -c small.yaml --run-dir runs/held --set train.epochs=100000 --set 'log.every=20 steps' >/dev/null 2>&1 </dev/null &
 children+=($!)
-for _ in $(seq 100); do grep -qs '"kind":"train"' runs/held/metrics.jsonl && break; sleep 0.1; done
+until_true grep -q '"kind":"train"' runs/held/metrics.jsonl
 expect_error 77 'runs/held' "a second job in one run directory" "$MTPS" train -c small.yaml --run-dir runs/held
 kill -KILL "${children[0]}"
 wait "${children[0]}" 2>/dev/null || true

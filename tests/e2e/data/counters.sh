@@ -99,7 +99,7 @@ done
 run "$MTPS" eval --ckpt runs/c --set data.eval.files=b.csv
 check "and so does eval" grep -q 'start at zero' "$err"
 
-command -v curl >/dev/null || { finish; exit; }
+have curl || finish
 "$MTPS" serve --port 0 --json --bundle bundles >serve.out 2>serve.err </dev/null &
 pid=$!
 children+=("$pid")

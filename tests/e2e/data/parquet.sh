@@ -73,14 +73,13 @@ types.parquet:2
 EOF
 reads duckdb MTPS_PYTHON=/bin/false
 
-# The python3 that launch/install.sh puts beside duckdb has pyarrow.
-for python in "${MTPS_PYTHON:-python3}" "$(sed -n '1s/^#!//p;q' "$(command -v duckdb)" | tr -d '\0')"; do
-    if (cd / && "$python" -c 'import pyarrow') 2>/dev/null; then
-        reads pyarrow MTPS_PYTHON="$python"
-        break
-    fi
-done
-[ -e runs/pyarrow ] || echo "not tested: there is no pyarrow"
+# launch/install.sh puts a recent pyarrow into the Python environment of duckdb.
+beside_duckdb=$(sed -n '1s/^#!//p;q' "$(command -v duckdb)" | tr -d '\0')
+if python=$(MTPS_PYTHON=${MTPS_PYTHON:-$beside_duckdb} python_with pyarrow); then
+    reads pyarrow MTPS_PYTHON="$python"
+else
+    skip_cases "the cases that need pyarrow"
+fi
 
 expect_error 66 "broken.parquet: the command .* failed .*" "a damaged file is an error with the reader's words" \
     "$MTPS" data prepare -c types.yaml --set data.train=broken.parquet

@@ -14,7 +14,7 @@ expect_exit 0 "again" "$MTPS" data prepare -c small.yaml
 expect_exit 0 "training on plain text" "$MTPS" train -c small.yaml --run-dir runs/plain
 want=$(digest runs/plain)
 for tool in gzip zstd lz4 xz bzip2; do
-    command -v "$tool" >/dev/null || continue
+    have "$tool" || continue
     "$tool" -c train.csv >"packed-$tool"
     expect_exit 0 "training on $tool" "$MTPS" train -c small.yaml --set "data.train={files: [packed-$tool]}" --run-dir "runs/$tool"
     same "gives the same model" "$want" "$(digest "runs/$tool")"

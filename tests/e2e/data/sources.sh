@@ -91,7 +91,7 @@ expect_error 64 "the bundle names a command, ./rows.sh, .* it is not run" "that 
     "$MTPS" predict --bundle bundle --input eval.csv -o scores.csv
 check "  indeed" test ! -e calls
 expect_exit 0 "unless it is said again" "$MTPS" predict --bundle bundle --input eval.csv -o scores.csv "${each[@]}"
-if command -v mpirun >/dev/null; then
+if have mpirun; then
     rm -rf calls .cache
     expect_exit 0 "of many ranks" ranks 3 "$MTPS" train -c small.yaml --run-dir runs/ranks --servers 1 "${each[@]}"
     same "  one runs it" 2 "$(wc -l <calls)"

@@ -106,7 +106,7 @@ with mtps_infer.Model(sys.argv[1]) as model:
         assert model.score([{"user": "u1", "tags": tags}]) == want, tags
     assert model.score([{"user": "u1", "tags": ["t1", "t2"]}]) != want
 PY
-if "$python" -c '' 2>/dev/null && ! nm -D "$lib" | grep -qE '__(asan|tsan)_init'; then
+if have "$python" && ! nm -D "$lib" | grep -qE '__(asan|tsan)_init'; then
     export MTPS_INFER_LIBRARY=$lib PYTHONPATH=$TOP/serve/python PYTHONDONTWRITEBYTECODE=1
     expect_exit 0 "dicts and pairs are weighted lists" "$python" use.py bundles "t1:1.234 t2"
     "$MTPS" train -c small.yaml -q --run-dir runs/comma --set data.values=normalized --set data.decimal=comma >/dev/null 2>&1
@@ -115,7 +115,7 @@ if "$python" -c '' 2>/dev/null && ! nm -D "$lib" | grep -qE '__(asan|tsan)_init'
 fi
 
 # ---- requests
-command -v curl >/dev/null || { finish; exit; }
+have curl || finish
 "$MTPS" serve --port 0 --json --bundle bundles >serve.out 2>serve.err </dev/null &
 pid=$!
 children+=("$pid")

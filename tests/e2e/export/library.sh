@@ -69,7 +69,7 @@ expect_exit 0 "CMake finds the package" cmake -G Ninja -S with-cmake -B with-cma
 expect_exit 0 "and builds with it" cmake --build with-cmake/build
 run bash -c './with-cmake/build/score bundles <eval.csv >again.csv'
 check "with the same scores" cmp want.csv again.csv
-if command -v c++ >/dev/null; then
+if have c++; then
     echo '#include <mtps.h>
 int main() { return mtps_version() == nullptr; }' >plus.cc
     # shellcheck disable=SC2046

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# export --to onnx: ONNX Runtime's scores are those of predict within 1e-5. Needs Python
-# with onnxruntime and numpy: python3, or what MTPS_PYTHON names.
+# export --to onnx and --to triton. With the argument `runtime`, ONNX Runtime also scores the exported
+# models, and must agree with predict within 1e-5.
 . "${TOP:?}/tests/e2e/lib.sh"
 : "${BUILD:?the build folder}"
 small_data
@@ -70,14 +70,10 @@ named '{name: _c_0, column: user}, {name: __Add_3, column: item}, {name: _Gather
     "_c_1: {label: click}, _MatMul_40: {label: play, loss: mse}"
 expect_exit 0 "names like those of values inside" "$MTPS" export --ckpt runs/named -o named --to onnx --version 1
 
-python=${MTPS_PYTHON:-python3}
-if ! "$python" -c 'import numpy, onnxruntime' 2>/dev/null; then
-    echo "      (no Python with onnxruntime: the scores are not compared)"
-    finish
-    exit
-fi
+[ "${1:-}" = runtime ] || finish
+python=$(python_with numpy onnxruntime) || skip "no Python has onnxruntime (launch/install.sh extended)"
 lib=$BUILD/serve/libmtps_infer.so
-if nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then finish; exit; fi
+if nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
 cat >scores.py <<'PY'
 """scores.py MODEL.onnx WANT.csv ROWS.csv: largest difference for each task."""
 import csv, ctypes, math, os, sys
@@ -164,6 +160,8 @@ for ours, theirs in ((c.input, s.get_inputs()), (c.output, s.get_outputs())):
 PY
 if "$python" -c 'from google.protobuf import message_factory; message_factory.GetMessageClass' 2>/dev/null; then
     expect_exit 0 "Triton's configuration parses and says what the graph has" "$python" pbtxt.py repository/small/config.pbtxt repository/small/2/model.onnx
+else
+    skip_cases "protobuf is too old to parse Triton's configuration"
 fi
 # Every id has a row: those of eval.csv that training never saw count as zeros there.
 "$MTPS" predict --ckpt runs/small --input train.csv -o want.csv >/dev/null 2>&1

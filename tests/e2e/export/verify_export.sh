@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# verify-export: what the library scores against what the trainer scores, and what it says
-# when they differ.
+# verify-export compares the scores of the library with those of the trainer, and reports differences.
+# With the argument `runtime` it also compares with the real ONNX Runtime.
 . "${TOP:?}/tests/e2e/lib.sh"
-real_python=${MTPS_PYTHON:-python3}
+real_python=python3
+if [ "${1:-}" = runtime ]; then
+    real_python=$(python_with numpy onnxruntime) || skip "no Python has onnxruntime (launch/install.sh extended)"
+fi
 small_data
 "$MTPS" train -c small.yaml >/dev/null 2>&1
 "$MTPS" train -c small.yaml --set train.epochs=2 --run-dir runs/longer >/dev/null 2>&1
@@ -82,14 +85,12 @@ MTPS_PYTHON=/bin/false expect_exit 0 "as JSON" "$MTPS" verify-export --ckpt runs
 check "too" grep -q '"onnx_skipped":"/bin/false ended with 1 before' "$out"
 check "no temporary folder stays" bash -c "! ls -d '${TMPDIR:-/tmp}'/mtps-onnx-* 2>/dev/null | grep -q ."
 export MTPS_PYTHON=$real_python
-if "$MTPS_PYTHON" -c 'import numpy, onnxruntime' 2>/dev/null; then
+if [ "${1:-}" = runtime ]; then
     expect_exit 0 "with ONNX Runtime" "$MTPS" verify-export --ckpt runs/small --bundle b/f32 --json
     check "most rows are compared" test "$(json onnx_rows <"$out")" -gt 500
     expect_exit 0 "also where rows are left out" "$MTPS" verify-export --ckpt runs/small --bundle b/most
     expect_exit 0 "as JSON" "$MTPS" verify-export --ckpt runs/small --bundle b/f32 --json
     check "within 1e-5, but not with the same bits" bash -c "grep -oE '\"onnx\":[0-9.e-]+' '$out' | awk -F: '\$2 > 1e-5 { bad = 1 } \$2 > 0 { some = 1 } END { exit bad || !some }'"
-else
-    echo "      (no Python with onnxruntime: its scores are not compared)"
 fi
 
 expect_error 64 '\-\-bundle is missing' "no bundle" "$MTPS" verify-export --ckpt runs/small

@@ -15,7 +15,7 @@ forms() { # members, dim
         --set train.batch_size=1024 --set train.lanes=1 --run-dir "runs/forms-$1-$2" >/dev/null 2>&1
     h5dump -d /state/layer1_project "runs/forms-$1-$2"/checkpoints/step-*/train_state.h5 | grep '(0)' || echo "none of $1"
 }
-if command -v h5dump >/dev/null; then
+if have h5dump; then
     for dim in 2 32; do
         same "members of dim $dim compute layer 1 in the forms of one model" "$(forms 1 $dim)" "$(forms 8 $dim)"
     done

@@ -2,11 +2,7 @@
 # The Python package mtps: data frames mean what files mean, results are frames, errors and
 # interrupts are Python's. Skipped without pandas; pyarrow is tried when it is there.
 . "${TOP:?}/tests/e2e/lib.sh"
-python=
-for program in "${MTPS_PYTHON:-python3}" /usr/bin/python3; do
-    if [ -z "$python" ] && "$program" -c 'import pandas' 2>/dev/null; then python=$program; fi
-done
-[ -n "$python" ] || skip "no Python with pandas (launch/install.sh test)"
+python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"
 lib=${BUILD:?the build folder}/serve/libmtps_infer.so
 if nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then lib=; fi # needs a sanitizer's runtime
 export MTPS_PROGRAM=$MTPS MTPS_INFER_LIBRARY=$lib PYTHONPATH=$TOP/serve/python PYTHONDONTWRITEBYTECODE=1
@@ -64,7 +60,7 @@ refuses(["a"] * 70000 + ["\ud800"], "row 70000: x: ")
 try:
     import pyarrow as pa
 except ImportError:
-    print("no pyarrow")
+    print("skipped: the cases that need pyarrow")
 else:
     table = pa.table({
         "i": pa.array([2**63 - 1, None], pa.int64()),
@@ -80,6 +76,7 @@ else:
     assert written(table) == written(table.to_batches()[0]) == want, written(table)
 PY
 expect_exit 0 "values of frames keep their meaning" "$python" values.py
+report_skips
 
 cat >use.py <<'PY'
 import html, os, signal, sys, threading, time

@@ -1,13 +1,9 @@
 #!/usr/bin/env bash
-# The notebook of the docs: each cell runs, and what it shows can be shown. No Jupyter is needed;
-# without matplotlib the cells with that tag are left out.
+# Each cell of docs/notebook.ipynb runs, and its result can be displayed. No Jupyter is needed. A cell
+# that is tagged with a module (matplotlib) is skipped if the module is missing.
 . "${TOP:?}/tests/e2e/lib.sh"
-python=
-for program in "${MTPS_PYTHON:-python3}" /usr/bin/python3; do
-    if [ -z "$python" ] && "$program" -c 'import pandas, zstandard' 2>/dev/null; then python=$program; fi
-done
-[ -n "$python" ] || skip "no Python with pandas and zstandard (launch/install.sh test)"
-export MTPS_PROGRAM=$MTPS PYTHONPATH=$TOP/serve/python PYTHONDONTWRITEBYTECODE=1
+python=$(python_with pandas zstandard) || skip "no Python has pandas and zstandard (launch/install.sh test)"
+export MTPS_PROGRAM=$MTPS PYTHONPATH=$TOP/serve/python PYTHONDONTWRITEBYTECODE=1 MPLBACKEND=agg
 mkdir docs && ln -s "$TOP/datasets" datasets && cd docs
 cat >run.py <<'PY'
 import ast, importlib.util, json, sys
@@ -16,8 +12,10 @@ with open(sys.argv[1], encoding="utf-8") as file:
     cells = json.load(file)["cells"]
 names = {"__name__": "__main__"}
 for number, cell in enumerate(cells):
-    tags = cell["metadata"].get("tags", [])
-    if cell["cell_type"] != "code" or any(importlib.util.find_spec(tag) is None for tag in tags):
+    missing = [tag for tag in cell["metadata"].get("tags", []) if importlib.util.find_spec(tag) is None]
+    if missing:
+        print("skipped: the cells that need", *missing)
+    if cell["cell_type"] != "code" or missing:
         continue
     body = ast.parse("".join(cell["source"]), f"cell {number}").body
     last = body.pop() if isinstance(body[-1], ast.Expr) else None
@@ -29,4 +27,5 @@ for number, cell in enumerate(cells):
 assert names["run"].metrics.auc.min() > 0.65, names["run"].metrics
 PY
 expect_exit 0 "its cells run" "$python" run.py "$TOP/docs/notebook.ipynb"
+report_skips
 finish

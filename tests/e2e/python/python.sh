@@ -3,8 +3,7 @@
 # the end of a model; installed by pip. MTPS_PYTHON names a Python with numpy, if there is one.
 . "${TOP:?}/tests/e2e/lib.sh"
 : "${BUILD:?the build folder}"
-python=${MTPS_PYTHON:-python3}
-command -v "$python" >/dev/null || skip "$python is not installed"
+python=$(python_with numpy pandas || python_with) || skip "Python is not installed"
 lib=$BUILD/serve/libmtps_infer.so
 if nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
 small_data
@@ -127,7 +126,7 @@ equal({"price": Real()}, {"price": 1.5})
 try:
     import numpy as np
 except ImportError:
-    print("      (no numpy: its values are not tried)", file=sys.stderr)
+    print("skipped: the cases that need numpy", file=sys.stderr)
 else:
     for kind in (np.int8, np.int64, np.uint16, np.uint64, np.float32, np.float64):
         equal({"day": kind(7), "price": kind(7)}, {"day": 7, "price": 7})
@@ -152,7 +151,7 @@ else:
 try:
     import pandas as pd
 except ImportError:
-    print("      (no pandas: its tables are not tried)", file=sys.stderr)
+    print("skipped: the cases that need pandas", file=sys.stderr)
 else:
     frame = pd.read_csv("eval.csv")
     assert model.score(frame[model.inputs]) == model.score(raw)
@@ -172,7 +171,7 @@ else:
 try:
     import pyarrow.csv
 except ImportError:
-    print("      (no pyarrow: its tables are not tried)", file=sys.stderr)
+    print("skipped: the cases that need pyarrow", file=sys.stderr)
 else:
     table = pyarrow.csv.read_csv("eval.csv").select(model.inputs)
     assert model.score(table) == model.score(raw)
@@ -224,6 +223,7 @@ assert good == [True] * 4
 print("well")
 PY
 expect_exit 0 "the module scores dicts, in threads, and says what does not fit" "$python" use.py
+report_skips
 same "to its end" well "$(cat "$out")"
 MTPS_INFER_LIBRARY= LD_LIBRARY_PATH= expect_exit 1 "without the library" "$python" -c 'import mtps_infer; mtps_infer.version()'
 check "it says what to set" grep -q 'set MTPS_INFER_LIBRARY' "$err"
@@ -250,6 +250,6 @@ assert os.path.dirname(mtps.__file__).endswith("site/mtps")
 print(mtps.Run("runs/small").status["state"])'
     same "sees runs" done "$(cat "$out")"
 else
-    echo "      (no pip that makes wheels offline: the installed module is not tried)"
+    skip_cases "the installed module (no pip that builds wheels offline)"
 fi
 finish

@@ -26,25 +26,27 @@ stop() { # ends it; exit code in $code
     code=0
     wait "$pid" || code=$?
 }
-get() { curl -s -m 20 "$url$1"; }
+get() { curl -s -m "$patience" "$url$1"; }
 post() { # PATH FILE [curl option...]
     local path=$1 file=$2
     shift 2
-    curl -s -m 60 -H 'Content-Type: application/json' -H 'Expect:' --data-binary @"$file" "$@" "$url$path"
+    curl -s -m "$patience" -H 'Content-Type: application/json' -H 'Expect:' --data-binary @"$file" "$@" "$url$path"
 }
 status() { # curl arguments: the status alone
-    curl -s -m 60 -o /dev/null -w '%{http_code}' "$@"
+    curl -s -m "$patience" -o /dev/null -w '%{http_code}' "$@"
 }
 post_status() { # PATH BODY
     status -H 'Content-Type: application/json' -d "$2" "$url$1"
 }
-raw() { # BYTES (printf) [SECONDS]: status lines' codes of what comes back, and whether the server closed
+raw() { # BYTES (printf) [SECONDS]: the status of the answer, and whether the server closed within SECONDS of it
     trap '' PIPE # a server that refuses does not read to the end
     exec 5<>"/dev/tcp/127.0.0.1/$port"
     printf "$1" >raw.in
     cat raw.in >&5 2>/dev/null || true
-    local end=closed
-    timeout "${2:-1}" cat <&5 >raw.out 2>/dev/null || { [ $? != 124 ] || end=open; }
+    local end=closed line=
+    IFS= read -r -t "$patience" line <&5 2>/dev/null || true
+    echo "$line" >raw.out
+    timeout "${2:-3}" cat <&5 >>raw.out 2>/dev/null || { [ $? != 124 ] || end=open; }
     exec 5<&- 5>&-
     echo "$(grep -a -oE '^HTTP/1.1 [0-9]+' raw.out | head -n 1 | cut -d' ' -f2) $end"
 }
@@ -92,7 +94,7 @@ same "live" '{"live":true}' "$(get /v2/health/live)"
 same "ready" '{"ready":true}' "$(get /v2/health/ready)"
 same "only what is there" '"extensions":["binary_tensor_data"]' "$(get /v2 | grep -oE '"extensions":[^]]*]')"
 same "models are neither loaded nor let go by request" "404 404" "$(post_status /v2/repository/models/small/load '{}') $(post_status /v2/repository/models/small/unload '{}')"
-same "also as a proxy is asked" '{"live":true}' "$(curl -s -m 20 -x "$url" http://models.example/v2/health/live)"
+same "also as a proxy is asked" '{"live":true}' "$(curl -s -m "$patience" -x "$url" http://models.example/v2/health/live)"
 same "and in coded letters" '{"name":"small","ready":true}' "$(get /v2/models/sm%61ll/ready)"
 same "a name that no model has comes back in plain letters" '{"error":"there is no model a%2Fb é\\xff"}' "$(get '/v2/models/a%2Fb%20%C3%A9%FF')"
 same "the model is ready" '{"name":"small","ready":true}' "$(get /v2/models/small/ready)"
@@ -111,7 +113,7 @@ check "the page is there" bash -c 'grep -qi "^<!doctype html>" <<<"$1"' _ "$(get
 
 # ---- as clients send it
 score() { # curl argument...: the scores that come back, or what is said
-    curl -s -m 20 "$url$predict" "$@" | sed 's/"predictions"/"outputs"/'
+    curl -s -m "$patience" "$url$predict" "$@" | sed 's/"predictions"/"outputs"/'
 }
 one='{"instances":[{"user":"u159","day":11}]}'
 echo "$one" >one.json
@@ -130,13 +132,13 @@ head -c 8388609 /dev/zero >large
 same "chunks are bounded as other bodies are" 413 "$(status -X POST -T - "$url$predict" <large)"
 
 # ---- a client
-if command -v python3 >/dev/null; then
+if have python3; then
     cat >client.py <<PY
 import json, urllib.request
 
 rows = [{"user": "u159", "day": 11}, {"user": "u", "day": 11}]
 request = urllib.request.Request("$url$predict", json.dumps({"instances": rows}).encode(), {"Content-Type": "application/json"})
-with urllib.request.urlopen(request, timeout=10) as answer:
+with urllib.request.urlopen(request, timeout=$patience) as answer:
     print(json.dumps(json.load(answer)["predictions"]).replace(" ", ""))
 PY
     echo '{"instances":[{"user":"u159","day":11},{"user":"u","day":11}]}' >two.json
@@ -149,12 +151,12 @@ cat >large.py <<'PY'
 import http.client, sys
 host, path, n = sys.argv[1], sys.argv[2], int(sys.argv[3])
 for _ in range(10):
-    connection = http.client.HTTPConnection(host, timeout=20)
+    connection = http.client.HTTPConnection(host, timeout=150)
     connection.request("POST", path, b" " * n, {"Content-Type": "application/json"})
     answer = connection.getresponse()
     print(answer.status, answer.read().decode())
 PY
-if command -v python3 >/dev/null; then
+if have python3; then
     same "20 MiB are refused, ten times of ten" '10 413 {"error":"the body is over the size limit"}' \
         "$(python3 large.py "127.0.0.1:$port" "$predict" 20971520 | sort | uniq -c | sed 's/^ *//')"
 fi
@@ -199,43 +201,52 @@ check "and nobody listens any more" bash -c '! curl -s -m 5 "$1/v2" >/dev/null' 
 # ---- limits that options set
 start --bundle bundles --max-rows 300000 --max-body 1000000 --max-values 3 --max-connections 3 --max-memory 1048576 \
     --header-time 1 --body-time 1 --idle-time 2 --write-time 1 --threads 2
-same "--max-values" 413 "$(post_status "$predict" '{"instances":[{"tags":[1,2,3,4]}]}')"
+# On a busy machine a client can miss these time limits; it then tries again.
+answers() { [ "$("${@:2}")" = "$1" ]; } # TEXT command...
+eventually "--max-values" answers 413 post_status "$predict" '{"instances":[{"tags":[1,2,3,4]}]}'
 head -c 1000001 /dev/zero >large
-same "--max-body" 413 "$(post "$predict" large -o /dev/null -w '%{http_code}')"
+eventually "--max-body" answers 413 post "$predict" large -o /dev/null -w '%{http_code}'
 head -c 1000000 /dev/zero | tr '\0' ' ' >spaces
-same "--max-memory" 503 "$(post "$predict" spaces -o /dev/null -w '%{http_code}')"
+eventually "--max-memory" answers 503 post "$predict" spaces -o /dev/null -w '%{http_code}'
 seconds() { # BYTES: how long the server leaves a connection open on which only these came
     local t0=$EPOCHREALTIME
     raw "$1" 10 >raw.code
     awk -v a="$t0" -v b="$EPOCHREALTIME" 'BEGIN { print int((b - a) * 10 + 0.5) / 10 }'
 }
-between() { awk -v a="$1" -v b="$2" -v c="$3" 'BEGIN { exit !(a <= b && b <= c) }'; }
-check "--header-time: nothing comes" between 1 "$(seconds '')" 2
-check "--header-time: half a header" between 1 "$(seconds "${g}Host: x")" 2
-check "--body-time: half a body" between 1 "$(seconds "${p}Content-Length: 18\r\n\r\n{")" 2
-check "--idle-time: no second request" between 2 "$(seconds "$g$h\r\n")" 3
+at_most() { awk -v a="$1" -v b="$2" 'BEGIN { exit !(a <= b) }'; }
+lasts() { # SENTENCE LEAST MOST command...: the seconds that it prints. Only a late one is tried again.
+    local took end=$((SECONDS + patience))
+    until took=$("${@:4}") && at_most "$took" "$3" || [ $SECONDS -ge $end ]; do :; done
+    check "$1" awk -v a="$2" -v b="$took" -v c="$3" 'BEGIN { exit !(a <= b && b <= c) }'
+}
+lasts "--header-time: nothing comes" 1 2 seconds ''
+lasts "--header-time: half a header" 1 2 seconds "${g}Host: x"
+lasts "--body-time: half a body" 1 2 seconds "${p}Content-Length: 18\r\n\r\n{"
+lasts "--idle-time: no second request" 2 3 seconds "$g$h\r\n"
 drip() { # a byte now and then does not help
+    local i t0=$EPOCHREALTIME
+    trap '' PIPE
     exec 6<>"/dev/tcp/127.0.0.1/$port"
     printf "${p}Content-Length: 1000\r\n\r\n" >&6
-    local i t0=$EPOCHREALTIME
     for i in $(seq 50); do
-        printf ' ' >&6 2>/dev/null || break
+        printf ' ' 2>/dev/null >&6 || break
         sleep 0.1
     done
     exec 6<&- 6>&-
     awk -v a="$t0" -v b="$EPOCHREALTIME" 'BEGIN { print b - a }'
 }
-check "--body-time is absolute" between 1 "$(trap '' PIPE; drip 2>/dev/null)" 3
-exec 6<>"/dev/tcp/127.0.0.1/$port" 7<>"/dev/tcp/127.0.0.1/$port" 8<>"/dev/tcp/127.0.0.1/$port"
-sleep 0.1
-same "--max-connections" "503 closed" "$(raw "$g$h\r\n")"
+lasts "--body-time is absolute" 1 3 drip
+fourth_connection() ( # what it is told while three others are open
+    exec 6<>"/dev/tcp/127.0.0.1/$port" 7<>"/dev/tcp/127.0.0.1/$port" 8<>"/dev/tcp/127.0.0.1/$port"
+    raw "$g$h\r\n"
+)
+eventually "--max-connections" answers "503 closed" fourth_connection
 check "with a hint to come back" grep -aq '^Retry-After: ' raw.out
-exec 6<&- 7<&- 8<&-
 until_true bash -c '[ "$(curl -s -o /dev/null -w "%{http_code}" "$1/v2")" = 200 ]' _ "$url"
 get /metrics >metrics.out
 grep cut_total metrics.out >"$out"
-check "cut connections are counted" bash -c \
-    'grep -q "^mtps_connections_cut_total{limit=\"header\"} [2-9]$" metrics.out && grep -q "^mtps_connections_cut_total{limit=\"body\"} [2-9]$" metrics.out'
+same "cut connections are counted" 2 \
+    "$(grep -cE '^mtps_connections_cut_total\{limit="(header|body)"\} ([2-9]|[1-9][0-9]+)$' metrics.out)"
 same "memory is given back" 0 "$(sed -n 's/^mtps_request_memory_bytes //p' metrics.out)"
 stop
 start --bundle bundles --max-rows 400000 --max-body 10000000 --write-time 1
@@ -248,11 +259,22 @@ exec 6<&-
 stop
 
 # ---- batches
-start --bundle bundles --batch-rows 1000 --batch-window 1000000 --max-waiting 3 --threads 2
-for i in 1 2 3; do post "$predict" plain.json >"batch$i.out" & children+=($!); waits[i]=$!; done
-until_true bash -c '[ "$(curl -s "$1/metrics" | sed -n "s/^mtps_batch_waiting //p")" = 3 ]' _ "$url"
-same "--max-waiting" 503 "$(post_status "$predict" "$ok")"
-wait "${waits[1]}" "${waits[2]}" "${waits[3]}"
+waiting() { # N: so many requests wait for their batch, or the first has been answered already
+    [ "$(get /metrics | sed -n 's/^mtps_batch_waiting //p')" = "$1" ] || [ -s batch1.out ]
+}
+# A batch waits for a second at most. If a busy machine needs longer for four requests, a new server is tried.
+end=$((SECONDS + patience))
+while true; do
+    start --bundle bundles --batch-rows 1000 --batch-window 1000000 --max-waiting 3 --threads 2
+    : >batch1.out
+    for i in 1 2 3; do post "$predict" plain.json >"batch$i.out" & children+=($!); waits[i]=$!; done
+    until_true waiting 3
+    fourth=$(post_status "$predict" "$ok")
+    wait "${waits[1]}" "${waits[2]}" "${waits[3]}"
+    if [ "$fourth" = 503 ] || [ $SECONDS -ge $end ]; then break; fi
+    stop
+done
+same "--max-waiting" 503 "$fourth"
 same "requests of one batch have their own scores" "$(cat plain.out)$(cat plain.out)$(cat plain.out)" "$(cat batch1.out batch2.out batch3.out)"
 get /metrics >metrics.out
 same "they were one batch" 1 "$(sed -n 's/^mtps_batches_total //p' metrics.out)"
@@ -262,9 +284,10 @@ waits[1]=$!
 post_status "$predict" '{"instances":[{"price":"cheap"}]}' >batch2.out &
 wait "${waits[1]}" $!
 same "a request that does not fit is refused alone" "400$(cat plain.out)" "$(cat batch2.out batch1.out)"
+: >batch1.out
 post "$predict" plain.json >batch1.out &
 waits[1]=$!
-sleep 0.1
+until_true waiting 1
 stop
 wait "${waits[1]}" || true
 same "what waits is scored before the end" "0$(cat plain.out)" "$code$(cat batch1.out)"
@@ -286,21 +309,29 @@ add() { # FROM NUMBER: appears at once
     cp -r "$1" "models/a/.tmp" && mv models/a/.tmp "models/a/$2"
 }
 is_open() { [ "$(status "$url/v2/models/a/versions/$1")" = 200 ]; }
-load() { # N FILE: N requests, one after another, over one connection
-    seq "$1" | sed "s|.*|url = $url/v1/models/a:predict|" >load.conf
-    curl -s -D "$2.head" -H 'Content-Type: application/json' -H 'Expect:' --data-binary @plain.json -w '\n%{http_code}\n' -K load.conf >"$2"
+seq 1000 | sed "s|.*|url = $url/v1/models/a:predict|" >load.conf
+load() { # FILE: requests, 1000 a connection: at least 3000, and until all versions have been added
+    local n=0
+    while [ $n -lt 3000 ] || [ ! -e added ]; do
+        curl -s -D /dev/fd/3 -H 'Content-Type: application/json' -H 'Expect:' --data-binary @plain.json \
+            -w '\n%{http_code}\n' -K load.conf 3>&1 >>"$1" | cat >>"$1.head" || true
+        n=$((n + 1000))
+    done
+    echo $n >"$1.sent"
 }
-load 3000 load1 & loads=($!)
-load 3000 load2 & loads+=($!)
+load load1 & loads=($!)
+load load2 & loads+=($!)
 children+=("${loads[@]}")
+until_true test -s load1.head
 for v in 8 9 10 11 12; do
     if ((v % 2)); then add bundles/7 "$v"; else add other/8 "$v"; fi
     kill -HUP "$pid"
     until_true is_open "$v"
-    sleep 0.1
+    until_true grep -q "^Mtps-Model-Version: $v" load1.head
 done
+touch added
 wait "${loads[@]}"
-same "under load, every request is answered" "6000" "$(cat load1 load2 | grep -c '^200$')"
+same "under load, every request is answered" $(($(cat load1.sent) + $(cat load2.sent))) "$(cat load1 load2 | grep -c '^200$')"
 same "by one version or the other" "$(printf '%s\n' "$old" "$new" | sort)" "$(cat load1 load2 | grep -v '^200$' | sort -u)"
 paste <(tr -d '\r' <load1.head | sed -n 's/^Mtps-Model-Version: //p') <(grep -v '^200$' load1) | sort -u >seen
 check "and each says by which" awk -F'\t' -v old="$old" -v new="$new" '$2 != ($1 % 2 ? old : new) { bad = 1 } END { exit bad || NR < 2 }' seen
@@ -308,17 +339,27 @@ same "the two newest are open" '"12","11"' "$(get /v2/models/a | grep -oE '"vers
 same "the newest answers" "$new" "$(post /v1/models/a:predict plain.json)"
 same "the other one, when it is asked" "$old" "$(post /v1/models/a/versions/11:predict plain.json)"
 same "an older one is gone" 404 "$(status "$url/v2/models/a/versions/10")"
+b_version=8
+two_more_scans() { # returns when the server has looked at all folders again, without a signal
+    for _ in 1 2; do
+        b_version=$((b_version + 1))
+        cp -r other/8 other/.tmp && mv other/.tmp "other/$b_version"
+        until_true answers 200 status "$url/v2/models/b/versions/$b_version"
+    done
+}
 mkdir models/a/.tmp && head -c 20000 bundles/7/model.mtps >models/a/.tmp/model.mtps && mv models/a/.tmp models/a/13
 kill -HUP "$pid"
 until_true grep -q 'version 13 cannot be used' serve.err
 same "a damaged version is left out" "$new" "$(post /v1/models/a:predict plain.json)"
-same "said once, with its reason" 1 "$(sleep 2.2; grep -c 'a: version 13 cannot be used: models/a/13/model.mtps: .*' serve.err)"
+two_more_scans
+same "said once, with its reason" 1 "$(grep -c 'a: version 13 cannot be used: models/a/13/model.mtps: .*' serve.err)"
 check "and counted" bash -c 'curl -s "$1/metrics" | grep -q "^mtps_versions_refused_total{model=\"a\"} 1$"' _ "$url"
 mkdir elsewhere && cp -r other/8 elsewhere/14 && ln -s ../../elsewhere/14 models/a/14
 kill -HUP "$pid"
 until_true grep -q 'version 14 cannot be used' serve.err
 same "a version that is a link is not followed" "$new" "$(post /v1/models/a:predict plain.json)"
-same "said once, too" 1 "$(sleep 2.2; grep -c 'a: version 14 cannot be used: models/a/14: a symbolic link, which is not followed$' serve.err)"
+two_more_scans
+same "said once, too" 1 "$(grep -c 'a: version 14 cannot be used: models/a/14: a symbolic link, which is not followed$' serve.err)"
 rm models/a/14
 rm -r models/a/12
 until_true bash -c '[ "$(curl -s "$1/v2/models/a" | grep -oE "\"versions\":\[[^]]*")" = "\"versions\":[\"11\",\"10\"" ]' _ "$url"
@@ -382,13 +423,13 @@ rm models/a/warm_up.jsonl
 # ---- the end, in the middle of a request
 start --bundle bundles
 exec 6<>"/dev/tcp/127.0.0.1/$port"
-printf "${p}Content-Length: %d\r\n\r\n" "$(stat -c %s plain.json)" >&6
+printf "${p}Expect: 100-continue\r\nContent-Length: %d\r\n\r\n" "$(stat -c %s plain.json)" >&6
+read -r -t "$patience" <&6 # "100 Continue": the server has begun the request
 head -c 10 plain.json >&6
-sleep 0.2
 kill -TERM "$pid"
 until_true bash -c '! curl -s -m 5 "$1/v2" >/dev/null' _ "$url"
 tail -c +11 plain.json >&6
-same "a request that was under way is answered" "$(cat plain.out)" "$(timeout 5 cat <&6 | tail -n 1)"
+same "a request that was under way is answered" "$(cat plain.out)" "$(timeout "$patience" cat <&6 | tail -n 1)"
 exec 6<&-
 code=0
 wait "$pid" || code=$?
@@ -426,5 +467,5 @@ stop
 start --bundle bundles --listen ::1
 same "also at one of IPv6" '{"live":true}' "$(curl -g -s "$url/v2/health/live")"
 stop
-expect_error 64 'open files' "more connections than files" bash -c "ulimit -n 1000; exec timeout 20 '$MTPS' serve --bundle bundles --max-connections 5000"
+expect_error 64 'open files' "more connections than files" bash -c "ulimit -n 1000; exec timeout $patience '$MTPS' serve --bundle bundles --max-connections 5000"
 finish

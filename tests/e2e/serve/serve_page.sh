@@ -1,13 +1,7 @@
 #!/usr/bin/env bash
-# The page of mtps serve in a headless browser: the form has the model's inputs, what is
-# filled in is scored, what does not fit is said. Skipped without Chromium (Debian:
-# chromium or chromium-headless-shell).
+# The page of mtps serve. With the argument `browser`, a headless browser uses it: the form has the
+# inputs of the model, filled-in values are scored, and invalid values are reported.
 . "${TOP:?}/tests/e2e/lib.sh"
-browser=
-for name in chromium chromium-headless-shell google-chrome; do
-    [ -n "$browser" ] || browser=$(command -v "$name" || true)
-done
-[ -n "$browser" ] || skip "no Chromium: apt-get install chromium"
 command -v curl >/dev/null || skip "curl is not installed"
 
 small_data
@@ -17,11 +11,13 @@ small_data
 children+=($!)
 until_true grep -q '"url"' serve.out
 url=$(json url <serve.out)
+curl -s "$url/" >served.html
+check "the page of the program is that of the tree" cmp served.html "$TOP/serve/http/page.html"
 
-flags=(--headless --disable-gpu --disable-dev-shm-usage --user-data-dir="$work/profile")
-[ "$(id -u)" != 0 ] || flags+=(--no-sandbox)
+[ "${1:-}" = browser ] || finish
+. "$TOP/tests/lib/browser.sh"
 look() { # ADDRESS WIDTH: the page as the browser left it, in page.dom
-    run timeout 60 "$browser" "${flags[@]}" --window-size="$2,900" --virtual-time-budget=10000 --dump-dom "$1"
+    browse "$1" --window-size="$2,900" --virtual-time-budget=10000
     cp "$out" page.dom
     cp "$err" page.err
 }
@@ -52,7 +48,7 @@ check "and nothing is scored" test -z "$(text scores)"
 check "texts are texts" bash -c '! grep -q "<b>bold" page.dom && grep -q "&lt;b&gt;bold" page.dom' 
 
 # ---- under a path of a proxy
-if command -v python3 >/dev/null; then
+if have python3; then
     cat >proxy.py <<'PY'
 import http.server, sys, urllib.error, urllib.request
 
@@ -98,8 +94,6 @@ window.fetch = async (path) => ({ ok: true, headers: new Headers({ "Mtps-Model-V
 JS
     echo '</script>'
 } >stub.html
-curl -s "$url/" >served.html
-check "the page of the program is that of the tree" cmp served.html "$TOP/serve/http/page.html"
 {
     sed '/<script>/,$d' served.html
     cat stub.html
@@ -108,13 +102,6 @@ check "the page of the program is that of the tree" cmp served.html "$TOP/serve/
 } >page.html
 for width in 1200 420; do
     look "file://$work/page.html#second" "$width"
-    sed -n '/<pre id="verdict">/,/<\/pre>/p' page.dom >verdict.txt
-    check "the browser lays the page out at $width pixels" grep -q '^end$' verdict.txt
-    while read -r outcome sentence; do
-        case $outcome in
-        ok) verdict 0 "$width: $sentence" ;;
-        FAIL) : >"$out" && verdict 1 "$width: $sentence" ;;
-        esac
-    done <verdict.txt
+    page_verdicts "$width"
 done
 finish

@@ -15,8 +15,10 @@ expect_exit 0 "bench step runs" "$MTPS" bench step -q -c small.yaml --rounds 1 -
 for key in samples_per_s bound_samples_per_s ratio model; do
     check "bench step says $key" positive "$key"
 done
+# The bound is measured in processor time here, which other programs on the machine do not change.
 bound() { # option...: the bound of a small model
-    "$MTPS" bench step -q -c small.yaml --rounds 3 --seconds 0.05 --json --set model.type=share_bottom \
+    LD_PRELOAD=$BUILD/tests/libmtps_faults.so FAULTS='clock * cpu -1 0;' \
+        "$MTPS" bench step -q -c small.yaml --rounds 3 --seconds 0.05 --json --set cluster.threads=1 --set model.type=share_bottom \
         --set 'model.towers.layers=[]' --set 'model.bottom.layers=[4]' "$@" 2>/dev/null </dev/null | json bound_samples_per_s
 }
 plain=$(bound)

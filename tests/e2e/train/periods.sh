@@ -9,13 +9,7 @@ lines() { # KIND RUN: lines of that kind in metrics.jsonl
     grep -c "\"kind\":\"$1\"" "$2/metrics.jsonl" 2>/dev/null || true
 }
 state() { json state <"$1/status.json"; }
-until_lines() { # KIND N RUN: wait for N lines
-    for _ in $(seq 200); do
-        [ "$(lines "$1" "$3")" -ge "$2" ] 2>/dev/null && return
-        sleep 0.1
-    done
-    return 1
-}
+has_lines() { [ "$(lines "$1" "$3")" -ge "$2" ]; } # KIND N RUN
 stamps() { # KIND RUN: time, seconds or rows a second, rows of its lines
     grep "\"kind\":\"$1\"" "$2/metrics.jsonl" | while read -r line; do
         echo "$(json t <<<"$line") $(json '(seconds|rows_per_s)' <<<"$line") $(json rows <<<"$line")"
@@ -40,9 +34,9 @@ for ranks in 1 3; do
     "${command[@]}" >"$out" 2>"$err" </dev/null &
     pid=$!
     children+=("$pid")
-    check "log.every in seconds gives progress on $ranks ranks" until_lines train 4 $dir
-    check "train.eval_every in seconds gives validations" until_lines valid 4 $dir
-    check "checkpoint.every checkpoints" until_lines checkpoint 4 $dir
+    eventually "log.every in seconds gives progress on $ranks ranks" has_lines train 4 $dir
+    eventually "train.eval_every in seconds gives validations" has_lines valid 4 $dir
+    eventually "checkpoint.every checkpoints" has_lines checkpoint 4 $dir
     check "status.json follows" test "$(json step <$dir/status.json)" -gt 0
     stop_job "$pid"
     same "the job ends with 75" 75 "$code"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# mtps report: a page about one run or several; what a headless browser makes of it, when
-# there is one (Debian: chromium or chromium-headless-shell).
+# mtps report writes a page about one run or several. With the argument `browser`, a headless
+# browser also renders the pages.
 . "${TOP:?}/tests/e2e/lib.sh"
 small_data
 name='<b>x<!--<script>'
@@ -38,38 +38,22 @@ same "is in its folder" "page  runs/one/report.html" "$(cat "$out")"
 expect_exit 0 "a page about both" "$MTPS" report runs/one "$second" -o both.html
 same "names end no script" "$(grep -c '</script>' "$TOP/cli/report/run_page.html")" "$(grep -c '</script>' both.html)"
 
-browser=
-for program in chromium chromium-headless-shell google-chrome; do
-    [ -n "$browser" ] || browser=$(command -v "$program" || true)
-done
-if [ -z "$browser" ]; then
-    echo "      (no Chromium: the pages are not looked at)"
-    finish
-    exit
-fi
-flags=(--headless --disable-gpu --disable-dev-shm-usage --user-data-dir="$work/profile" --virtual-time-budget=2000)
-[ "$(id -u)" != 0 ] || flags+=(--no-sandbox)
+[ "${1:-}" = browser ] || finish
+. "$TOP/tests/lib/browser.sh"
 {
     sed '/<\/body>/d' both.html
     printf '<script>\n%s\n</script></body></html>\n' "$(cat "$TOP/tests/e2e/train/report_page.js")"
 } >page.html
 for width in 1200 420; do
-    run timeout 60 "$browser" "${flags[@]}" --window-size="$width,900" --dump-dom "file://$work/page.html"
-    sed -n '/<pre id="verdict">/,/<\/pre>/p' "$out" >verdict.txt
-    check "the browser lays the page out at $width pixels" grep -q '^end$' verdict.txt
+    browse "file://$work/page.html" --window-size="$width,900"
     check "no script of the page fails" bash -c '! grep -qiE "uncaught|refused to" "$1"' _ "$err"
-    while read -r outcome sentence; do
-        case $outcome in
-        ok) verdict 0 "$width: $sentence" ;;
-        FAIL) : >"$out" && verdict 1 "$width: $sentence" ;;
-        esac
-    done <verdict.txt
+    page_verdicts "$width"
 done
 
 # A run that never trained a step has a page, too.
 mkdir empty && echo '{"state":"failed","step":0,"message":"no <rows>"}' >empty/status.json
 expect_exit 0 "a page about a run that failed" "$MTPS" report empty
-run timeout 60 "$browser" "${flags[@]}" --dump-dom "file://$work/empty/report.html"
+browse "file://$work/empty/report.html"
 check "says why" grep -q 'failed: no &lt;rows&gt;' "$out"
 check "without a fault" bash -c '! grep -qi uncaught "$1"' _ "$err"
 finish

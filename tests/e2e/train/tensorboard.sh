@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # Event files of a run, read by TensorBoard: each number of metrics.jsonl at its step, also of a
-# run that was resumed. Skipped without TensorBoard (Python: pip install tensorboard).
+# run that was resumed.
 . "${TOP:?}/tests/e2e/lib.sh"
-python=${MTPS_PYTHON:-python3}
-"$python" -c 'from tensorboard.backend.event_processing import event_accumulator' 2>/dev/null || skip "no TensorBoard for $python"
+python=$(python_with tensorboard) || skip "no Python has TensorBoard (launch/install.sh extended)"
 small_data
 options=(--set 'data.valid={fraction: 0.2}' --set 'train.eval_every=8 steps' --set 'log.every=4 steps')
 expect_exit 0 "a run" "$MTPS" train -c small.yaml "${options[@]}"
