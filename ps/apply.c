@@ -70,7 +70,7 @@ static void round_block(struct server *s, size_t f, size_t n)
 {
     uint16_t bits[DENSE_BLOCK];
     bfloat16_from_floats(n, s->params + f, bits);
-    changes_note(&s->sent, f, n, bits);
+    dense_delta_update(&s->sent, f, n, bits);
 }
 
 static void step_dense(struct server *s, struct shard *h)
@@ -232,7 +232,7 @@ static void answer_pull(struct server *s, struct shard *h, struct worker_slot *s
     float *out = slot->rows + (slot->answer[t] - slot->rows) + first * s->tables[t].dim;
     copy_rows(h->tables[t], h->memo, t, end - first, k->keys + first, out);
     if (s->spec.bf16) bfloat16_round((end - first) * s->tables[t].dim, out);
-    if (s->spec.n_servers > 1) move_count(s, t, k->keys + first, end - first);
+    if (s->spec.n_servers > 1) bucket_move_count(s, t, k->keys + first, end - first);
     h->keys_pulled += end - first;
 }
 

@@ -1,22 +1,24 @@
-/* Buckets that change their server. The leader asks for it between steps, with no message on
- * its way and no checkpoint being written (worker/step/rebalance.h):
+/* Moves buckets of embedding rows between servers. The leader sends these requests
+ * between steps, while no message is in flight and no checkpoint is being written
+ * (worker/step/rebalance.h):
  *
- *   WIRE_LOADS      {} -> {memory held, memory left, and since the last one the bytes of
- *                   messages for the dense part and for each bucket}
- *   WIRE_BORDERS    {first bucket of each server}: shards have their new buckets from now on
- *   WIRE_MOVE_OUT   {bytes} -> {rows}: about so many bytes of rows that belong
- *                   to other servers, which are gone here; none: all have left
- *   WIRE_MOVE_IN    {rows}: those of this server's buckets are added
+ *   WIRE_LOADS       {} -> {memory held, memory left, traffic in bytes since the last
+ *                    request: of the dense parameters, then of each bucket}
+ *   WIRE_BOUNDARIES  {first bucket of each server}; shards take their new ranges
+ *   WIRE_MOVE_OUT    {bytes} -> {rows}; removes about so many bytes of rows that belong
+ *                    to other servers. An empty reply means that all have left.
+ *   WIRE_MOVE_IN     {rows}; adds the rows that belong to this server
  *
- * A row is the number of its store and its bytes; stores are the tables, then their ids that
- * wait for a row. */
+ * A row travels as the index of its store and its bytes. The stores are the tables,
+ * followed by each table's ids that wait for admission. */
+#include <assert.h>
 #include <string.h>
 
 #include "common/base/os/memory_use.h"
 #include "ps/server_impl.h"
 #include "ps/table/table_move.h"
 
-/* NULL: no ids of that table wait. */
+/* Gives NULL for the waiting ids of a table without an admission threshold. */
 static struct table *store_of(const struct server *s, const struct shard *h, size_t store)
 {
     size_t n = s->spec.n_tables;
@@ -28,16 +30,16 @@ static size_t float_bytes(const struct server *s)
     return s->spec.bf16 ? sizeof(uint16_t) : sizeof(float);
 }
 
-/* What is pulled is pushed a step later, so pulls count for both. */
-void move_count(struct server *s, size_t table, const uint64_t *keys, size_t n)
+/* Every pulled row is pushed a step later, so a pull counts for both directions. */
+void bucket_move_count(struct server *s, size_t table, const uint64_t *keys, size_t n)
 {
     size_t bytes = WIRE_KEY_BYTES + 2 * s->tables[table].dim * float_bytes(s);
     for (size_t i = 0; i < n; i++)
         s->move.bucket_bytes[partition_bucket(keys[i])] += bytes;
 }
 
-enum status move_loads(struct server *s, struct wire_reader *r, struct wire_buffer *reply,
-                       struct error *err)
+enum status bucket_move_loads(struct server *s, struct wire_reader *r,
+                              struct wire_buffer *reply, struct error *err)
 {
     TRY(wire_close(r, err));
     wire_begin_reply(reply, ST_OK, NULL);
@@ -51,29 +53,29 @@ enum status move_loads(struct server *s, struct wire_reader *r, struct wire_buff
     return ST_OK;
 }
 
-enum status move_borders(struct server *s, struct wire_reader *r,
-                         struct wire_buffer *reply, struct error *err)
+enum status bucket_move_boundaries(struct server *s, struct wire_reader *r,
+                                   struct wire_buffer *reply, struct error *err)
 {
     size_t n = s->spec.n_servers;
-    const size_t *borders = wire_get_array(r, n + 1, sizeof *borders);
+    const size_t *boundaries = wire_get_array(r, n + 1, sizeof *boundaries);
     TRY(wire_close(r, err));
-    bool fit = borders[0] == 0 && borders[n] == N_BUCKETS;
-    for (size_t i = 0; i < n; i++) fit = fit && borders[i] < borders[i + 1];
-    if (!fit || s->n_here)
+    bool valid = boundaries[0] == 0 && boundaries[n] == N_BUCKETS;
+    for (size_t i = 0; i < n; i++) valid = valid && boundaries[i] < boundaries[i + 1];
+    if (!valid || s->n_here)
         return error_set(
             err, ST_PEER,
             "cannot rebalance the servers: the new bucket ranges are invalid, or a "
             "step is in progress");
-    server_save_stop(s); /* one that failed to begin at another server */
-    memcpy(s->borders, borders, (n + 1) * sizeof *borders);
-    s->buckets = (struct range){borders[s->spec.index], borders[s->spec.index + 1]};
+    server_save_stop(s); /* left over if it failed to begin at another server */
+    memcpy(s->boundaries, boundaries, (n + 1) * sizeof *boundaries);
+    s->buckets = (struct range){boundaries[s->spec.index], boundaries[s->spec.index + 1]};
     for (size_t i = 0; i < s->spec.n_shards; i++) {
         struct shard *h = &s->shards[i];
         h->buckets = server_shard_buckets(s, i);
         for (size_t k = 0; k < 2 * s->spec.n_tables; k++)
             if (store_of(s, h, k)) TRY(table_widen(store_of(s, h, k), h->buckets, err));
     }
-    s->move.place = 0;
+    s->move.source = 0;
     s->move.cursor = SIZE_MAX;
     wire_begin_reply(reply, ST_OK, NULL);
     return ST_OK;
@@ -87,23 +89,24 @@ static bool is_own(const struct server *s, const struct row *row)
 static enum status adopt(struct server *s, size_t store, const struct row *row,
                          struct error *err)
 {
+    assert(is_own(s, row));
     struct shard *h = s->shards;
     while (!range_has(h->buckets, partition_bucket(row->key))) h++;
     return table_adopt(store_of(s, h, store), row, h->weights, err);
 }
 
-/* One row leaves its shard, for another one or for the reply; or the next store is up. */
+/* Moves one row to another shard or into the reply, or advances to the next store. */
 static enum status move_next(struct server *s, struct wire_buffer *reply,
                              struct error *err)
 {
-    struct move *m = &s->move;
-    size_t store = m->place / s->spec.n_shards;
-    const struct shard *h = &s->shards[m->place % s->spec.n_shards];
+    struct bucket_move *m = &s->move;
+    size_t store = m->source / s->spec.n_shards;
+    const struct shard *h = &s->shards[m->source % s->spec.n_shards];
     struct table *t = store_of(s, h, store);
     if (t && m->cursor == SIZE_MAX) m->cursor = table_rows(t);
     const struct row *row = t ? table_next_outside(t, h->buckets, &m->cursor) : NULL;
     if (!row) {
-        m->place++;
+        m->source++;
         m->cursor = SIZE_MAX;
         return ST_OK;
     }
@@ -116,20 +119,20 @@ static enum status move_next(struct server *s, struct wire_buffer *reply,
     return table_remove(t, row->key, err);
 }
 
-enum status move_out(struct server *s, struct wire_reader *r, struct wire_buffer *reply,
-                     struct error *err)
+enum status bucket_move_out(struct server *s, struct wire_reader *r,
+                            struct wire_buffer *reply, struct error *err)
 {
     uint64_t bytes = wire_get(r), end = 2 * s->spec.n_tables * s->spec.n_shards;
     TRY(wire_close(r, err));
     wire_begin_reply(reply, ST_OK, NULL);
     size_t head = reply->bytes;
-    while (s->move.place < end && !reply->failed && reply->bytes <= head + bytes)
+    while (s->move.source < end && !reply->failed && reply->bytes <= head + bytes)
         TRY(move_next(s, reply, err));
     return ST_OK;
 }
 
-enum status move_in(struct server *s, struct wire_reader *r, struct wire_buffer *reply,
-                    struct error *err)
+enum status bucket_move_in(struct server *s, struct wire_reader *r,
+                           struct wire_buffer *reply, struct error *err)
 {
     while (r->at < r->bytes && !r->bad) {
         uint64_t store = wire_get(r);

@@ -175,9 +175,9 @@ enum status server_control(struct server *s, const struct message *request,
         [WIRE_LOAD] = handle_load,   [WIRE_DENSE_PUT] = handle_dense_put,
         [WIRE_SAVE] = handle_save,   [WIRE_STATS] = handle_stats,
         [WIRE_RATES] = handle_rates, [WIRE_BYE] = handle_bye,
-        [WIRE_SAVED] = handle_saved, [WIRE_LOADS] = move_loads,
-        [WIRE_MOVE_IN] = move_in,    [WIRE_BORDERS] = move_borders,
-        [WIRE_MOVE_OUT] = move_out,
+        [WIRE_SAVED] = handle_saved, [WIRE_LOADS] = bucket_move_loads,
+        [WIRE_MOVE_IN] = bucket_move_in,    [WIRE_BOUNDARIES] = bucket_move_boundaries,
+        [WIRE_MOVE_OUT] = bucket_move_out,
     };
     struct wire_reader r;
     TRY(wire_open(request, &r, err));

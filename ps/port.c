@@ -1,4 +1,5 @@
-/* The server as a worker of the same process sees it (common/net/port.h). */
+/* Adapts the server to the table of functions through which a worker in the same process
+ * calls it (common/net/port.h). */
 #include "ps/server_impl.h"
 
 static enum status port_accept(void *s, size_t worker, const struct wire_step *m,

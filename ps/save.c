@@ -1,5 +1,6 @@
-/* Tables into a checkpoint, by a thread of their own while training goes on. Rows leave in
- * (bucket, key) order over all shards, as they were when the save began (snapshot.h). */
+/* Writes the embedding tables to a checkpoint in a background thread while training
+ * continues. Rows are written in (bucket, key) order over all shards, as they were when
+ * the save began (ps/table/snapshot.h). */
 #include <assert.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -11,28 +12,27 @@
 
 enum {
     CHUNK_ROWS = 8192,
-    COPIES_SHARE = 4,       /* copies take a quarter of the tables' memory at most, */
-    LEAST_COPIES = 16 << 20 /* or so many bytes */
+    COPY_BUDGET_DIVISOR = 4,   /* copies may take a quarter of the tables' memory, */
+    MIN_COPY_BUDGET = 16 << 20 /* but at least this many bytes */
 };
 
 struct save {
     struct server *server;
     struct arena arena;
     char *temp;
-    struct ckpt_table
-        *tables; /* those of the server, then the ids that wait for a row of one */
+    struct ckpt_table *tables; /* the embedding tables, then their waiting ids */
     size_t n_tables;
-    struct cut **cuts; /* [n_tables][n_shards] */
+    struct snapshot **snapshots; /* [n_tables][n_shards] */
     struct wire_save how;
-    uint64_t since;    /* with changes: this step, as last_step */
-    uint64_t *removed; /* of the table at hand */
-    struct cut_room room;
+    uint64_t since;    /* the base step of an incremental checkpoint */
+    uint64_t *removed; /* the removed keys of the current table */
+    struct snapshot_budget budget;
 
     pthread_t thread;
-    bool runs;
-    atomic_bool over, stop; /* the thread is through; shall give up */
+    bool has_thread;
+    atomic_bool finished, stop; /* the thread has ended; it should end early */
 
-    /* The thread's: where it is, and a chunk of rows in columns. */
+    /* The thread's position, and one chunk of rows in columns. */
     size_t table, shard, first;
     uint64_t *keys, *last_step, *count;
     float *weights, *slots[OPTIM_MAX_SLOTS];
@@ -42,7 +42,7 @@ struct save {
     struct error err;
 };
 
-/* Gives the number of tables in out[2 n_tables]. */
+/* Fills out[2 * n_tables] and gives the number of entries. */
 static size_t describe_tables(const struct server *s, struct ckpt_table *out)
 {
     size_t n = s->spec.n_tables;
@@ -59,15 +59,15 @@ static size_t describe_tables(const struct server *s, struct ckpt_table *out)
     return n;
 }
 
-/* A shard's table that is number `table` in the file. */
+/* The shard's part of the table that has this index in the file. */
 static struct table *table_of(const struct server *s, size_t shard, size_t table)
 {
     const struct shard *h = &s->shards[shard];
     if (table < s->spec.n_tables) return h->tables[table];
-    size_t place = table - s->spec.n_tables, t = 0;
+    size_t index = table - s->spec.n_tables, t = 0;
     for (;; t++) {
         assert(t < s->spec.n_tables); /* describe_tables has counted them */
-        if (s->tables[t].waiting && !place--) return h->waiting[t];
+        if (s->tables[t].waiting && !index--) return h->waiting[t];
     }
 }
 
@@ -75,19 +75,19 @@ static struct table *table_of(const struct server *s, size_t shard, size_t table
 
 static void put_row(void *arg, size_t i, const struct row *r)
 {
-    struct save *v = arg;
-    const struct ckpt_table *table = &v->tables[v->table];
-    i += v->first;
-    v->keys[i] = r->key;
-    v->last_step[i] = r->last_step;
-    v->count[i] = r->count;
-    const struct table *t = table_of(v->server, v->shard, v->table);
-    float *weights = v->weights + i * table->dim;
+    struct save *save = arg;
+    const struct ckpt_table *table = &save->tables[save->table];
+    i += save->first;
+    save->keys[i] = r->key;
+    save->last_step[i] = r->last_step;
+    save->count[i] = r->count;
+    const struct table *t = table_of(save->server, save->shard, save->table);
+    float *weights = save->weights + i * table->dim;
     const float *state, *values = table_read(t, r, weights, &state);
     if (values != weights) memcpy(weights, values, table->dim * sizeof *values);
     for (size_t k = 0; k < table->n_slots; k++) {
         size_t width = table->slot_width[k];
-        memcpy(v->slots[k] + i * width, state, width * sizeof *state);
+        memcpy(save->slots[k] + i * width, state, width * sizeof *state);
         state += width;
     }
 }
@@ -96,120 +96,126 @@ static void put_row(void *arg, size_t i, const struct row *r)
 static enum status next_rows(void *arg, size_t table, struct ckpt_rows *rows,
                              struct error *err)
 {
-    struct save *v = arg;
-    size_t n_shards = v->server->spec.n_shards;
-    if (v->table != table) v->shard = 0;
-    v->table = table;
-    v->first = 0;
-    if (atomic_load(&v->stop))
+    struct save *save = arg;
+    size_t n_shards = save->server->spec.n_shards;
+    if (save->table != table) save->shard = 0;
+    save->table = table;
+    save->first = 0;
+    if (atomic_load(&save->stop))
         return error_set(err, ST_IO, "writing the checkpoint was cancelled");
-    for (; v->shard < n_shards && v->first < CHUNK_ROWS; v->shard++) {
-        size_t got, wanted = CHUNK_ROWS - v->first;
-        TRY(cut_next(v->cuts[table * n_shards + v->shard], wanted, put_row, v, &got,
-                     err));
-        v->first += got;
+    for (; save->shard < n_shards && save->first < CHUNK_ROWS; save->shard++) {
+        size_t got, wanted = CHUNK_ROWS - save->first;
+        TRY(snapshot_read(save->snapshots[table * n_shards + save->shard], wanted,
+                          put_row, save, &got, err));
+        save->first += got;
         if (got == wanted) break;
     }
-    *rows = (struct ckpt_rows){.n = v->first,
-                               .keys = v->keys,
-                               .last_step = v->last_step,
-                               .count = v->count,
-                               .weights = v->weights,
-                               .slots = {v->slots[0], v->slots[1]}};
+    *rows = (struct ckpt_rows){.n = save->first,
+                               .keys = save->keys,
+                               .last_step = save->last_step,
+                               .count = save->count,
+                               .weights = save->weights,
+                               .slots = {save->slots[0], save->slots[1]}};
     return ST_OK;
 }
 
-static struct range file_buckets(const struct save *v, size_t file)
+static struct range file_buckets(const struct save *save, size_t file)
 {
-    return partition_buckets(v->how.first + file, v->how.all);
+    return partition_buckets(save->how.first + file, save->how.all);
 }
 
-/* Of an incremental checkpoint: shards are in order, so their lists one after another are, too. */
+/* Lists the removed keys for an incremental checkpoint. Shards are in order, so their
+ * lists only need to be concatenated. */
 static enum status removed_keys(void *arg, size_t table, struct ckpt_removed *out,
                                 struct error *err)
 {
-    struct save *v = arg;
-    size_t n_shards = v->server->spec.n_shards, n = 0, some;
-    struct cut *const *cuts = v->cuts + table * n_shards;
+    struct save *save = arg;
+    size_t n_shards = save->server->spec.n_shards, n = 0, some;
+    struct snapshot *const *snapshots = save->snapshots + table * n_shards;
     *out = (struct ckpt_removed){0};
     for (size_t i = 0; i < n_shards; i++) {
-        (void)cut_removed(cuts[i], &some);
+        (void)snapshot_removed(snapshots[i], &some);
         out->n += some;
-        if (!v->file)
+        if (!save->file)
             out->table_rows +=
-                cut_table_rows(cuts[i]); /* the server's first says it for all */
+                snapshot_table_rows(snapshots[i]); /* the first file counts for all */
     }
-    mem_free(v->removed);
-    v->removed = mem_array(out->n + 1, sizeof *v->removed);
-    if (!v->removed) return mem_error(err, "removed rows", out->n * sizeof *v->removed);
+    mem_free(save->removed);
+    save->removed = mem_array(out->n + 1, sizeof *save->removed);
+    if (!save->removed)
+        return mem_error(err, "removed rows", out->n * sizeof *save->removed);
     for (size_t i = 0; i < n_shards; i++, n += some) {
-        const uint64_t *keys = cut_removed(cuts[i], &some);
-        if (some) memcpy(v->removed + n, keys, some * sizeof *keys);
+        const uint64_t *keys = snapshot_removed(snapshots[i], &some);
+        if (some) memcpy(save->removed + n, keys, some * sizeof *keys);
     }
-    struct range mine = file_buckets(v, v->file);
-    size_t first = partition_lower(v->removed, out->n, mine.first);
-    out->n = partition_lower(v->removed, out->n, mine.end) - first;
-    out->keys = v->removed + first;
+    struct range mine = file_buckets(save, save->file);
+    size_t first = partition_lower(save->removed, out->n, mine.first);
+    out->n = partition_lower(save->removed, out->n, mine.end) - first;
+    out->keys = save->removed + first;
     return ST_OK;
 }
 
-/* Cuts go on where the file before has ended. */
-static enum status write_one(struct save *v, size_t file)
+/* Each snapshot continues where the previous file ended. */
+static enum status write_file(struct save *save, size_t file)
 {
-    const struct server_spec *spec = &v->server->spec;
-    const struct ckpt_row_source rows = {
-        .arg = v, .next = next_rows, .removed = v->how.changes ? removed_keys : NULL};
-    size_t end = file_buckets(v, file).end;
-    bool last = file + 1 == v->how.files;
-    for (size_t i = 0; i < v->n_tables * spec->n_shards; i++)
-        cut_until(v->cuts[i], last ? N_BUCKETS : end);
-    v->file = file;
-    v->table = SIZE_MAX;
-    return ckpt_sparse_write(v->temp, v->how.first + file, v->how.all, v->tables,
-                             v->n_tables, &rows, v->server->progress,
-                             v->server->progress_arg, &v->info[file], &v->err);
+    const struct server_spec *spec = &save->server->spec;
+    const struct ckpt_row_source rows = {.arg = save,
+                                         .next = next_rows,
+                                         .removed =
+                                             save->how.changes ? removed_keys : NULL};
+    size_t end = file_buckets(save, file).end;
+    bool last = file + 1 == save->how.files;
+    for (size_t i = 0; i < save->n_tables * spec->n_shards; i++)
+        snapshot_read_until(save->snapshots[i], last ? N_BUCKETS : end);
+    save->file = file;
+    save->table = SIZE_MAX;
+    return ckpt_sparse_write(save->temp, save->how.first + file, save->how.all,
+                             save->tables, save->n_tables, &rows, save->server->progress,
+                             save->server->progress_arg, &save->info[file], &save->err);
 }
 
-static void *write_file(void *arg)
+static void *write_files(void *arg)
 {
-    struct save *v = arg;
-    for (size_t i = 0; i < v->how.files && v->status == ST_OK; i++)
-        v->status = write_one(v, i);
-    cut_room_over(&v->room);
-    atomic_store(&v->over, true);
+    struct save *save = arg;
+    for (size_t i = 0; i < save->how.files && save->status == ST_OK; i++)
+        save->status = write_file(save, i);
+    snapshot_budget_cancel(&save->budget);
+    atomic_store(&save->finished, true);
     return NULL;
 }
 
 /* ---- the server ---- */
 
-static void make_buffers(struct save *v)
+static void make_buffers(struct save *save)
 {
     size_t dim = 1;
-    for (size_t t = 0; t < v->n_tables; t++)
-        if (v->tables[t].dim > dim) dim = v->tables[t].dim;
-    struct arena *a = &v->arena;
-    ARENA_WITH(mem_array, a, v->keys, CHUNK_ROWS);
-    ARENA_WITH(mem_array, a, v->last_step, CHUNK_ROWS);
-    ARENA_WITH(mem_array, a, v->count, CHUNK_ROWS);
-    ARENA_WITH(mem_array, a, v->weights, CHUNK_ROWS * dim);
+    for (size_t t = 0; t < save->n_tables; t++)
+        if (save->tables[t].dim > dim) dim = save->tables[t].dim;
+    struct arena *a = &save->arena;
+    ARENA_WITH(mem_array, a, save->keys, CHUNK_ROWS);
+    ARENA_WITH(mem_array, a, save->last_step, CHUNK_ROWS);
+    ARENA_WITH(mem_array, a, save->count, CHUNK_ROWS);
+    ARENA_WITH(mem_array, a, save->weights, CHUNK_ROWS * dim);
     for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++)
-        ARENA_WITH(mem_array, a, v->slots[i], CHUNK_ROWS * dim);
-    ARENA_ARRAY(a, v->cuts, v->n_tables * v->server->spec.n_shards);
+        ARENA_WITH(mem_array, a, save->slots[i], CHUNK_ROWS * dim);
+    ARENA_ARRAY(a, save->snapshots, save->n_tables * save->server->spec.n_shards);
 }
 
-static enum status cut_tables(struct save *v, struct error *err)
+static enum status snapshot_tables(struct save *save, struct error *err)
 {
-    struct server *s = v->server;
+    struct server *s = save->server;
     size_t n = s->spec.n_shards, bytes = 0;
-    for (size_t t = 0; t < v->n_tables; t++)
+    for (size_t t = 0; t < save->n_tables; t++)
         for (size_t i = 0; i < n; i++) bytes += table_bytes(table_of(s, i, t));
-    size_t limit = bytes / COPIES_SHARE;
-    cut_room_make(&v->room, limit < LEAST_COPIES ? LEAST_COPIES : limit);
-    for (size_t t = 0; t < v->n_tables; t++)
+    size_t limit = bytes / COPY_BUDGET_DIVISOR;
+    snapshot_budget_init(&save->budget,
+                         limit < MIN_COPY_BUDGET ? MIN_COPY_BUDGET : limit);
+    for (size_t t = 0; t < save->n_tables; t++)
         for (size_t i = 0; i < n; i++) {
-            struct cut **cut = &v->cuts[t * n + i];
-            TRY(cut_begin(table_of(s, i, t), &v->room, cut, err));
-            if (v->how.changes) TRY(cut_changes(*cut, v->since, err));
+            struct snapshot **snapshot = &save->snapshots[t * n + i];
+            TRY(snapshot_begin(table_of(s, i, t), &save->budget, snapshot, err));
+            if (save->how.changes)
+                TRY(snapshot_only_changes(*snapshot, save->since, err));
         }
     server_mark_tables(s);
     return ST_OK;
@@ -227,36 +233,36 @@ void server_mark_tables(struct server *s)
         }
 }
 
-static enum status start(struct save *v, const char *temp, struct error *err)
+static enum status start(struct save *save, const char *temp, struct error *err)
 {
-    ARENA_ARRAY(&v->arena, v->tables, 2 * v->server->spec.n_tables);
-    ARENA_ARRAY(&v->arena, v->info, v->how.files);
-    v->temp = arena_strdup(&v->arena, temp);
-    TRY(arena_status(&v->arena, "table list for a checkpoint", err));
-    v->n_tables = describe_tables(v->server, v->tables);
-    v->table = SIZE_MAX;
-    make_buffers(v);
-    TRY(arena_status(&v->arena, "embedding rows for a checkpoint", err));
-    TRY(cut_tables(v, err));
-    v->runs = pthread_create(&v->thread, NULL, write_file, v) == 0;
-    return v->runs
+    ARENA_ARRAY(&save->arena, save->tables, 2 * save->server->spec.n_tables);
+    ARENA_ARRAY(&save->arena, save->info, save->how.files);
+    save->temp = arena_strdup(&save->arena, temp);
+    TRY(arena_status(&save->arena, "table list for a checkpoint", err));
+    save->n_tables = describe_tables(save->server, save->tables);
+    save->table = SIZE_MAX;
+    make_buffers(save);
+    TRY(arena_status(&save->arena, "embedding rows for a checkpoint", err));
+    TRY(snapshot_tables(save, err));
+    save->has_thread = pthread_create(&save->thread, NULL, write_files, save) == 0;
+    return save->has_thread
                ? ST_OK
                : error_set(err, ST_NOMEM,
                            "cannot start the thread that writes embedding tables to the "
                            "checkpoint");
 }
 
-/* Waits for the thread; training then goes on without cuts. */
+/* Waits for the thread and ends the snapshots. */
 static void close_save(struct server *s)
 {
-    struct save *v = s->save;
-    if (v->runs) pthread_join(v->thread, NULL);
-    for (size_t t = 0; v->cuts && t < v->n_tables; t++)
-        for (size_t i = 0; i < s->spec.n_shards; i++) cut_end(table_of(s, i, t));
-    if (v->room.limit) cut_room_close(&v->room);
-    mem_free(v->removed);
-    arena_close(&v->arena);
-    mem_free(v);
+    struct save *save = s->save;
+    if (save->has_thread) pthread_join(save->thread, NULL);
+    for (size_t t = 0; save->snapshots && t < save->n_tables; t++)
+        for (size_t i = 0; i < s->spec.n_shards; i++) snapshot_end(table_of(s, i, t));
+    if (save->budget.limit) snapshot_budget_close(&save->budget);
+    mem_free(save->removed);
+    arena_close(&save->arena);
+    mem_free(save);
     s->save = NULL;
 }
 
@@ -264,20 +270,20 @@ enum status server_save_begin(struct server *s, const char *temp,
                               const struct wire_save *how, struct error *err)
 {
     server_save_stop(s);
-    struct save *v = mem_zeroed(1, sizeof *v);
-    if (!v) return mem_error(err, "table list for a checkpoint", sizeof *v);
-    v->server = s;
-    v->how = *how;
-    v->since = s->past.steps + how->base;
-    s->save = v;
-    enum status st = start(v, temp, err);
+    struct save *save = mem_zeroed(1, sizeof *save);
+    if (!save) return mem_error(err, "table list for a checkpoint", sizeof *save);
+    save->server = s;
+    save->how = *how;
+    save->since = s->past.steps + how->base;
+    s->save = save;
+    enum status st = start(save, temp, err);
     if (st != ST_OK) close_save(s);
     return st;
 }
 
 bool server_saves(const struct server *s)
 {
-    return s->save && !atomic_load(&s->save->over);
+    return s->save && !atomic_load(&s->save->finished);
 }
 
 void server_save_stop(struct server *s)
@@ -304,20 +310,21 @@ static void fill_file(const struct ckpt_file_info *info, struct wire_file *out)
 enum status server_save_end(struct server *s, struct wire_file **files, size_t *n,
                             struct error *err)
 {
-    struct save *v = s->save;
-    if (!v)
+    struct save *save = s->save;
+    if (!save)
         return error_set(
             err, ST_PEER,
             "this server was asked to finish a checkpoint, but is not writing "
             "one");
-    pthread_join(v->thread, NULL);
-    v->runs = false;
-    enum status st = v->status;
-    if (st != ST_OK && err) *err = v->err;
-    if (st == ST_OK && !(*files = mem_zeroed(v->how.files, sizeof **files)))
-        st = mem_error(err, "list of files", v->how.files * sizeof **files);
-    *n = v->how.files;
-    for (size_t i = 0; i < *n && st == ST_OK; i++) fill_file(&v->info[i], &(*files)[i]);
+    pthread_join(save->thread, NULL);
+    save->has_thread = false;
+    enum status st = save->status;
+    if (st != ST_OK && err) *err = save->err;
+    if (st == ST_OK && !(*files = mem_zeroed(save->how.files, sizeof **files)))
+        st = mem_error(err, "list of files", save->how.files * sizeof **files);
+    *n = save->how.files;
+    for (size_t i = 0; i < *n && st == ST_OK; i++)
+        fill_file(&save->info[i], &(*files)[i]);
     close_save(s);
     return st;
 }

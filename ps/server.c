@@ -39,7 +39,7 @@ static void make_dense(struct server *s)
 {
     struct arena *a = &s->arena;
     ARENA_WITH(mem_hot, a, s->params, s->n_dense);
-    if (s->spec.bf16) changes_sender_make(a, s->n_dense, &s->sent);
+    if (s->spec.bf16) dense_delta_encoder_init(a, s->n_dense, &s->sent);
     const struct dense_part *part = &s->spec.dense_part;
     s->n_slots = optim_layout(s->spec.dense_optimizer.kind, 1).n_slots;
     size_t n = optim_layout(part->optimizer.kind, 1).n_slots;
@@ -117,14 +117,14 @@ static enum status fill(struct server *s, const struct server_spec *spec,
     s->n_blocks = (s->n_dense + DENSE_BLOCK - 1) / DENSE_BLOCK;
     s->n_senders = spec->n_workers;
     struct arena *a = &s->arena;
-    ARENA_ARRAY(a, s->borders, spec->n_servers + 1);
+    ARENA_ARRAY(a, s->boundaries, spec->n_servers + 1);
     ARENA_ARRAY(a, s->tables, spec->n_tables);
     ARENA_ARRAY(a, s->rows16, spec->n_tables);
     ARENA_ARRAY(a, s->shards, spec->n_shards);
     ARENA_ARRAY(a, s->workers, spec->n_workers);
     TRY(arena_status(a, "server", err));
     for (size_t i = 0; i < spec->n_servers; i++)
-        s->borders[i + 1] = partition_buckets(i, spec->n_servers).end;
+        s->boundaries[i + 1] = partition_buckets(i, spec->n_servers).end;
     copy_tables(s, spec);
     make_dense(s);
     for (size_t i = 0; i < spec->n_shards; i++) TRY(make_shard(s, i, spec, err));
@@ -263,11 +263,11 @@ static enum status plan_step(struct server *s, struct error *err)
 enum status server_accept(struct server *s, size_t worker, const struct wire_step *m,
                           struct error *err)
 {
-    TRY(turn_check(s, worker, m, err));
+    TRY(step_sync_check(s, worker, m, err));
     struct worker_slot *slot = &s->workers[worker];
     slot->view = *m;
     TRY(place_answer(s, slot, err));
-    turn_take(s, worker, m);
+    step_sync_arrive(s, worker, m);
     return server_step_ready(s) ? plan_step(s, err) : ST_OK;
 }
 
@@ -303,7 +303,7 @@ enum status server_answer(struct server *s, size_t worker, struct wire_answer *o
 {
     if (!s->finished) TRY(finish_step(s, err));
     struct worker_slot *slot = &s->workers[worker];
-    turn_leave(s, worker);
+    step_sync_leave(s, worker);
     *out = (struct wire_answer){.step = slot->view.step,
                                 .flags = s->flags | (s->spec.bf16 ? WIRE_BF16 : 0),
                                 .updates = s->updates,

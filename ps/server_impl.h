@@ -56,11 +56,11 @@ struct worker_slot {
     size_t *n_rows;       /* [n_tables] */
 };
 
-/* Loads of buckets, and how far rows have left after new borders (move.c). */
-struct move {
+/* Loads of buckets, and how far rows have left after new boundaries (bucket_move.c). */
+struct bucket_move {
     uint64_t bucket_bytes[N_BUCKETS]; /* each written by the thread of its shard */
     uint64_t counted_since;           /* stats.steps */
-    size_t place, cursor;
+    size_t source, cursor; /* store * n_shards + shard, and the row, where moving goes on */
 };
 
 struct server {
@@ -70,10 +70,10 @@ struct server {
     bool *rows16; /* [n_tables] weights are bf16, and travel so */
     struct range buckets, dense; /* of the whole; dense in floats */
     size_t n_dense, n_blocks;
-    size_t *borders; /* [n_servers + 1] first bucket of each server */
+    size_t *boundaries; /* [n_servers + 1] first bucket of each server */
 
     float *params;                 /* [n_dense] */
-    struct changes_sender sent;    /* params as they travel, with spec.bf16 */
+    struct dense_delta_encoder sent;    /* params as they travel, with spec.bf16 */
     float *slots[OPTIM_MAX_SLOTS]; /* [n_dense] or NULL; both optimisers' */
     size_t n_slots;
     float *decay;                  /* [n_dense] of 0 and 1, or NULL */
@@ -100,8 +100,8 @@ struct server {
     bool pushing;   /* the step at work applies gradients */
     bool finished;  /* counters moved on already */
     struct wire_stats stats;
-    uint64_t marked;   /* step of the newest cut or load, as rows' last_step */
-    struct move move;
+    uint64_t marked;   /* step of the newest snapshot or load, as rows' last_step */
+    struct bucket_move move;
     struct save *save; /* at work (save.c), or NULL */
 
     /* Called while saving and loading; NULL in one process. */
@@ -109,13 +109,14 @@ struct server {
     void *progress_arg;
 };
 
-/* The turns of the workers (step_sync.c): may this message come now; it has; is one of this worker to
- * come; its answer is made. */
-enum status turn_check(const struct server *s, size_t worker, const struct wire_step *m,
+/* Keeping workers in step (step_sync.c): check that a message may come now, record its
+ * arrival, ask whether a worker's message is still awaited, and record that it has been
+ * answered. */
+enum status step_sync_check(const struct server *s, size_t worker, const struct wire_step *m,
                        struct error *err) MUST_USE;
-void turn_take(struct server *s, size_t worker, const struct wire_step *m);
-bool turn_awaits(const struct server *s, size_t worker);
-void turn_leave(struct server *s, size_t worker);
+void step_sync_arrive(struct server *s, size_t worker, const struct wire_step *m);
+bool step_sync_awaits(const struct server *s, size_t worker);
+void step_sync_leave(struct server *s, size_t worker);
 
 /* What the rates are in this step; dense floats that do not learn plainly are put right after
  * the optimiser (rates.c). */
@@ -133,9 +134,9 @@ enum status rates_set(struct server *s, const struct wire_rates *r, struct error
 /* Reads a request and makes its reply; a failure becomes the reply (control.c). */
 typedef enum status request_handler(struct server *s, struct wire_reader *r,
                                     struct wire_buffer *reply, struct error *err);
-request_handler move_loads, move_borders, move_out, move_in;
+request_handler bucket_move_loads, bucket_move_boundaries, bucket_move_out, bucket_move_in;
 /* These keys are pulled in a step. */
-void move_count(struct server *s, size_t table, const uint64_t *keys, size_t n);
+void bucket_move_count(struct server *s, size_t table, const uint64_t *keys, size_t n);
 /* An equal part of the server's. */
 struct range server_shard_buckets(const struct server *s, size_t shard);
 

@@ -1,15 +1,17 @@
-/* Who may proceed. In every step each worker sends one message; all of them ask for the same step
- * and agree whether they push; a push belongs to the step that the server is at, so that the answer
- * has the updates of all steps before the one asked for. A worker may send the message of the next
- * step before it has this answer: it is taken when all have theirs.
+/* Keeps the workers in step. In every step each worker sends one message. All messages
+ * must name the same step and agree on whether they push gradients. A push must belong to
+ * the server's current step, so that the reply contains the updates of all earlier steps.
+ * A worker may send its next message before it has this reply; the server reads it once
+ * all workers have been answered.
  *
- * What breaks the rule is refused here; behind server_accept it is taken for granted. */
+ * Messages that break these rules are refused here, so the code after server_accept() can
+ * rely on them. */
 #include <assert.h>
 
 #include "ps/server_impl.h"
 
-enum status turn_check(const struct server *s, size_t worker, const struct wire_step *m,
-                       struct error *err)
+enum status step_sync_check(const struct server *s, size_t worker,
+                            const struct wire_step *m, struct error *err)
 {
     if (worker >= s->n_senders)
         return error_set(
@@ -38,7 +40,7 @@ enum status turn_check(const struct server *s, size_t worker, const struct wire_
     return ST_OK;
 }
 
-void turn_take(struct server *s, size_t worker, const struct wire_step *m)
+void step_sync_arrive(struct server *s, size_t worker, const struct wire_step *m)
 {
     if (!s->n_here) {
         s->flags = 0;
@@ -57,12 +59,12 @@ bool server_step_ready(const struct server *s)
     return s->n_here == s->n_senders;
 }
 
-bool turn_awaits(const struct server *s, size_t worker)
+bool step_sync_awaits(const struct server *s, size_t worker)
 {
     return !s->workers[worker].here;
 }
 
-void turn_leave(struct server *s, size_t worker)
+void step_sync_leave(struct server *s, size_t worker)
 {
     assert(s->workers[worker].here && s->n_here); /* one answer for each message */
     s->workers[worker].here = false;

@@ -1,3 +1,4 @@
+/* Both ends of the pause protocol. SOCK_SEQPACKET delivers each answer whole. */
 #include "worker/pause.h"
 
 #include <poll.h>

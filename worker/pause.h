@@ -1,10 +1,10 @@
-/* A training that waits in memory at the step of --until for the process that started it.
- * A search so needs no checkpoint of a trial that it drops, and no second start of one that
- * it keeps.
+/* Lets a training wait in memory at the step given by --until, until the process that
+ * started it decides. A hyperparameter search then needs no checkpoint for a trial that
+ * it drops, and no restart for one that it keeps.
  *
- * The two share a socket pair. The training sends one byte when it pauses; the answer is one
- * number. A closed socket means "write a checkpoint and stop", so no work is lost with the
- * parent. */
+ * The two processes share a socket pair. The training sends one byte when it pauses, and
+ * the parent answers with one number. A closed socket means "save a checkpoint and stop",
+ * so no work is lost if the parent dies. */
 #ifndef MTPS_WORKER_PAUSE_H
 #define MTPS_WORKER_PAUSE_H
 

@@ -22,12 +22,12 @@ enum {
     MAX_FAILED_SAVES = 3     /* in a row, then the run ends */
 };
 
-struct run {
+struct train_run {
     const struct run_spec *spec;
     const struct settings *settings;
     struct trainer *trainer;
     struct dwa *dwa; /* NULL: another balance */
-    struct waits *waits; /* at the leader of several ranks; else NULL */
+    struct wait_times *waits; /* at the leader of several ranks; else NULL */
     struct train_state state;
     uint64_t total_steps, steps_per_epoch;
     uint64_t until;          /* step of the next pause; 0 = none */
@@ -47,7 +47,7 @@ struct run {
     uint32_t asked; /* requests by the clock that are not answered yet */
 };
 
-static bool leads(const struct run *r)
+static bool leads(const struct train_run *r)
 {
     return r->spec->crew->worker == 0;
 }
@@ -56,7 +56,7 @@ static bool leads(const struct run *r)
 
 /* True when a period in steps or epochs ends at this step; the same on all workers.
  * Periods of time end by the leader's clock: see due_by_time. */
-static bool due(const struct run *r, const struct every_cfg *e, uint64_t step)
+static bool due(const struct train_run *r, const struct every_cfg *e, uint64_t step)
 {
     if (e->steps && step % e->steps == 0) return true;
     return e->epochs > 0 && epochs_passed(e->epochs, r->steps_per_epoch, step) >
@@ -77,7 +77,7 @@ static bool elapsed(const struct every_cfg *e, double since)
 
 /* Requests for what is due by the leader's clock, as wire_flags: the step's
  * messages carry them, so that all workers act at the same edge. */
-static uint32_t due_by_time(const struct run *r)
+static uint32_t due_by_time(const struct train_run *r)
 {
     const struct settings *s = r->settings;
     if (!leads(r)) return 0;
@@ -90,7 +90,7 @@ static uint32_t due_by_time(const struct run *r)
 }
 
 /* Rows that training has used after so many steps. */
-static uint64_t rows_until(const struct run *r, uint64_t step)
+static uint64_t rows_until(const struct train_run *r, uint64_t step)
 {
     const struct train_cfg *t = &r->settings->train;
     uint64_t n = dataset_rows(r->spec->session->train);
@@ -107,39 +107,39 @@ static uint64_t rows_until(const struct run *r, uint64_t step)
 /* ---- progress ---- */
 
 /* What workers tell the leader; the losses of all tasks follow. */
-struct share {
+struct worker_progress {
     uint64_t rows, loss_rows; /* trained; that the losses are sums over */
     struct stage_times times;
     double loss[];
 };
 
 struct gathering {
-    struct share *sum;
-    struct waits *waits;
+    struct worker_progress *sum;
+    struct wait_times *waits;
 };
 
 static enum status add_share(void *arg, size_t worker, const struct message *m, struct error *err)
 {
     const struct gathering *g = arg;
-    struct share *sum = g->sum;
-    const struct share *s = (const void *)m->data;
+    struct worker_progress *sum = g->sum;
+    const struct worker_progress *s = (const void *)m->data;
     if (m->bytes < sizeof *s)
         return error_set(err, ST_PEER,
                          "worker %zu sent a truncated progress report (%zu bytes)",
                          worker, m->bytes);
     sum->rows += s->rows;
     sum->loss_rows += s->loss_rows;
-    if (g->waits) waits_note(g->waits, worker, &s->times);
+    if (g->waits) wait_times_record(g->waits, worker, &s->times);
     if (worker == 0) sum->times = s->times;
     size_t n = (m->bytes - sizeof *s) / sizeof *s->loss;
     for (size_t k = 0; k < n; k++) sum->loss[k] += s->loss[k];
     return ST_OK;
 }
 
-static enum status say_progress(struct run *r, struct share *sum, struct error *err)
+static enum status say_progress(struct train_run *r, struct worker_progress *sum, struct error *err)
 {
     struct wire_stats servers;
-    TRY(r->waits ? waits_end_period(r->waits, r->spec->client, &servers, err)
+    TRY(r->waits ? wait_times_end_period(r->waits, r->spec->client, &servers, err)
                  : client_stats(r->spec->client, &servers, err));
     servers.evicted += r->state.evicted;
     double now = clock_seconds();
@@ -157,22 +157,22 @@ static enum status say_progress(struct run *r, struct share *sum, struct error *
                          .weight = dwa_weight(r->dwa),
                          .times = sum->times,
                          .servers = &servers,
-                         .ranks = r->waits ? waits_json(r->waits) : NULL};
-    trainer_late(r->trainer, &p.late_rows, &p.late_network);
+                         .ranks = r->waits ? wait_times_json(r->waits) : NULL};
+    trainer_lag(r->trainer, &p.rows_lag, &p.network_lag);
     report_progress(r->spec->report, &p);
     json_decref(p.ranks);
     const struct train_cfg *t = &r->settings->train;
     bool last = p.step == p.total_steps, fresh = t->staleness && p.step <= t->fresh_steps;
-    if (r->waits && (last || !fresh)) waits_say(r->waits, last);
+    if (r->waits && (last || !fresh)) wait_times_log(r->waits, last);
     r->reported_rows = sum->rows;
     return ST_OK;
 }
 
-static enum status progress(struct run *r, struct error *err)
+static enum status progress(struct train_run *r, struct error *err)
 {
     size_t n = r->settings->n_tasks;
-    size_t bytes = sizeof(struct share) + n * sizeof(double);
-    struct share *own = mem_zeroed(1, bytes), *sum = mem_zeroed(1, bytes);
+    size_t bytes = sizeof(struct worker_progress) + n * sizeof(double);
+    struct worker_progress *own = mem_zeroed(1, bytes), *sum = mem_zeroed(1, bytes);
     enum status st = own && sum ? ST_OK : mem_error(err, "progress", bytes);
     if (st == ST_OK) {
         own->rows = trainer_rows(r->trainer);
@@ -190,7 +190,7 @@ static enum status progress(struct run *r, struct error *err)
 
 /* ---- checkpoints ---- */
 
-static struct saver_spec saver_of(const struct run *r)
+static struct saver_spec saver_of(const struct train_run *r)
 {
     return (struct saver_spec){.session = r->spec->session,
                                .client = r->spec->client,
@@ -202,7 +202,7 @@ static struct saver_spec saver_of(const struct run *r)
 }
 
 /* A failure is a warning until it happens too often, or the run cannot do without. */
-static enum status judge(struct run *r, enum status st, const struct error *why, bool must,
+static enum status judge(struct train_run *r, enum status st, const struct error *why, bool must,
                          uint64_t step, struct error *err)
 {
     if (must || st == ST_BUSY || st == ST_PEER || ++r->failed_saves >= MAX_FAILED_SAVES) {
@@ -215,7 +215,7 @@ static enum status judge(struct run *r, enum status st, const struct error *why,
 }
 
 /* Waits for the checkpoint on its way. */
-static enum status settle(struct run *r, struct error *err)
+static enum status settle(struct train_run *r, struct error *err)
 {
     if (!r->saving) return ST_OK;
     struct error why;
@@ -237,23 +237,23 @@ static enum status settle(struct run *r, struct error *err)
 }
 
 /* Leader: begin a checkpoint of this step, after the one before. */
-static enum status commit(struct run *r, bool must, struct error *err)
+static enum status commit(struct train_run *r, bool must, struct error *err)
 {
     if (leads(r)) TRY(settle(r, err));
     r->last_commit = r->state.step;
     r->last_commit_s = clock_seconds();
-    struct late *late = NULL;
-    if (r->trainer) TRY(trainer_cut(r->trainer, r->spec->crew, &late, err));
+    struct stale_state *stale_state = NULL;
+    if (r->trainer) TRY(trainer_snapshot(r->trainer, r->spec->crew, &stale_state, err));
     enum status st = dwa_collect(r->dwa, err);
     if (st != ST_OK || !leads(r)) {
-        late_destroy(late);
+        stale_state_destroy(stale_state);
         return st;
     }
     struct error why;
     struct saver_spec saver = saver_of(r);
     saver.base = &r->base;
     saver.full = r->state.step == r->total_steps || r->state.stopped_early; /* what is left stands alone */
-    saver.late = late;
+    saver.stale_state = stale_state;
     r->saved = r->state;
     if (r->trainer) {
         r->saved.updates = trainer_updates(r->trainer);
@@ -277,7 +277,7 @@ static void put_names(const struct settings *s, const bool *marked, char *out, s
 }
 
 /* The watched value. Tasks without one are left out of a mean, and named once. */
-static enum status watch(struct run *r, double *value, struct error *err)
+static enum status watch(struct train_run *r, double *value, struct error *err)
 {
     const struct settings *s = r->settings;
     char names[512];
@@ -298,7 +298,7 @@ static enum status watch(struct run *r, double *value, struct error *err)
                       "choose another task or metric in train.early_stop");
 }
 
-static enum status measure(struct run *r, struct dataset *data, const char *kind, uint64_t step,
+static enum status measure(struct train_run *r, struct dataset *data, const char *kind, uint64_t step,
                            struct error *err)
 {
     const struct session *session = r->spec->session;
@@ -328,7 +328,7 @@ static enum status measure(struct run *r, struct dataset *data, const char *kind
 }
 
 /* *better: the watched value is the best so far, and noted as such. */
-static enum status look(struct run *r, bool *better, struct error *err)
+static enum status look(struct train_run *r, bool *better, struct error *err)
 {
     double value;
     *better = false;
@@ -345,7 +345,7 @@ static enum status look(struct run *r, bool *better, struct error *err)
     return ST_OK;
 }
 
-static enum status validate(struct run *r, struct error *err)
+static enum status validate(struct train_run *r, struct error *err)
 {
     bool better;
     TRY(look(r, &better, err));
@@ -378,7 +378,7 @@ static enum status add_largest(void *arg, size_t worker, const struct message *m
 }
 
 /* What a server needs to hold: one step message of every worker. */
-static enum status say_messages(const struct run *r, struct error *err)
+static enum status say_messages(const struct train_run *r, struct error *err)
 {
     const struct crew *c = r->spec->crew;
     uint64_t own = trainer_message_bytes(r->trainer), largest = 0;
@@ -393,7 +393,7 @@ static enum status say_messages(const struct run *r, struct error *err)
     return ST_OK;
 }
 
-static enum status check_skipped(struct run *r, uint64_t skipped_before, struct error *err)
+static enum status check_skipped(struct train_run *r, uint64_t skipped_before, struct error *err)
 {
     uint64_t now = r->spec->start.skipped + trainer_skipped(r->trainer);
     r->skipped_in_row = now > skipped_before ? r->skipped_in_row + 1 : 0;
@@ -411,7 +411,7 @@ static enum status check_skipped(struct run *r, uint64_t skipped_before, struct 
                                         "for huge values with `mtps data stats`");
 }
 
-static enum status one_step(struct run *r, uint32_t *flags, struct error *err)
+static enum status one_step(struct train_run *r, uint32_t *flags, struct error *err)
 {
     double start = clock_seconds();
     uint64_t skipped = r->state.skipped;
@@ -428,7 +428,7 @@ static enum status one_step(struct run *r, uint32_t *flags, struct error *err)
     return check_skipped(r, skipped, err);
 }
 
-static enum status level_servers(struct run *r, struct error *err)
+static enum status level_servers(struct train_run *r, struct error *err)
 {
     uint64_t steps = r->state.step - r->spec->start.step;
     struct rebalance plan;
@@ -443,7 +443,7 @@ static enum status level_servers(struct run *r, struct error *err)
 }
 
 /* What may happen at the edge after a step. */
-static enum status edge(struct run *r, uint32_t flags, struct error *err)
+static enum status edge(struct train_run *r, uint32_t flags, struct error *err)
 {
     if (r->saving && saver_is_over(r->saving, flags & WIRE_SAVING)) TRY(settle(r, err));
     const struct train_cfg *t = &r->settings->train;
@@ -465,7 +465,7 @@ static enum status edge(struct run *r, uint32_t flags, struct error *err)
 
 /* best.json says what the state says: the look at the end of the run before is undone, and
  * what another early stopping chose is forgotten. */
-static enum status name_best(const struct run *r, struct error *err)
+static enum status name_best(const struct train_run *r, struct error *err)
 {
     char path[4200];
     if (!leads(r) || !r->spec->start_path) return ST_OK;
@@ -476,14 +476,14 @@ static enum status name_best(const struct run *r, struct error *err)
 }
 
 /* The run was asked to go no further than this step, for now. */
-static bool paused(const struct run *r)
+static bool paused(const struct train_run *r)
 {
     return r->until && r->state.step >= r->until;
 }
 
 /* Metrics for who decides whether the run goes on. Its state knows nothing of them: it would
  * go on otherwise than a run without a pause. */
-static enum status look_at_pause(struct run *r, struct error *err)
+static enum status look_at_pause(struct train_run *r, struct error *err)
 {
     if (!r->spec->session->valid || r->looked || r->state.step == r->total_steps) return ST_OK;
     return measure(r, r->spec->session->valid, "valid", r->state.step, err);
@@ -491,7 +491,7 @@ static enum status look_at_pause(struct run *r, struct error *err)
 
 /* Waits for the parent's decision; the run's clocks stand still meanwhile. Adds WIRE_STOP to
  * flags when the run shall stop with its checkpoint. */
-static enum status wait_at_pause(struct run *r, uint32_t *flags, struct error *err)
+static enum status wait_at_pause(struct train_run *r, uint32_t *flags, struct error *err)
 {
     uint64_t step = r->state.step;
     if (step == r->total_steps || r->state.stopped_early) return ST_OK;
@@ -518,7 +518,7 @@ static enum status wait_at_pause(struct run *r, uint32_t *flags, struct error *e
     return ST_OK;
 }
 
-static enum status loop(struct run *r, struct error *err)
+static enum status loop(struct train_run *r, struct error *err)
 {
     struct trainer_spec spec = {.session = r->spec->session,
                                 .client = r->spec->client,
@@ -531,7 +531,7 @@ static enum status loop(struct run *r, struct error *err)
                                 .ckpt = r->spec->start_ckpt};
     TRY(trainer_create(&spec, &r->trainer, err));
     TRY(say_messages(r, err));
-    if (leads(r) && r->spec->crew->net) TRY(waits_create(r->settings, r->spec->crew, &r->waits, err));
+    if (leads(r) && r->spec->crew->net) TRY(wait_times_create(r->settings, r->spec->crew, &r->waits, err));
     TRY(trainer_begin(r->trainer, err));
     r->reported_s = r->last_commit_s = r->last_valid_s = clock_seconds();
     report_state(r->spec->report, "running", r->state.step, NULL);
@@ -555,7 +555,7 @@ static enum status loop(struct run *r, struct error *err)
 /* ---- the end ---- */
 
 /* With early stopping the best checkpoint is the one that counts. */
-static enum status load_best(struct run *r, struct error *err)
+static enum status load_best(struct train_run *r, struct error *err)
 {
     if (!r->state.has_best || r->state.best_step == r->state.step) return ST_OK;
     if (leads(r)) {
@@ -574,7 +574,7 @@ static enum status load_best(struct run *r, struct error *err)
     return crew_tell(r->spec->crew, &ready, sizeof ready, "the best checkpoint to be loaded", err);
 }
 
-static json_t *eval_json(const struct run *r)
+static json_t *eval_json(const struct train_run *r)
 {
     json_t *eval = json_object();
     for (size_t k = 0; k < r->settings->n_scores; k++)
@@ -582,7 +582,7 @@ static json_t *eval_json(const struct run *r)
     return eval;
 }
 
-static json_t *times_json(const struct run *r)
+static json_t *times_json(const struct train_run *r)
 {
     struct stage_times t = {0};
     if (r->trainer) trainer_times(r->trainer, &t);
@@ -590,7 +590,7 @@ static json_t *times_json(const struct run *r)
                      "model", t.model, "apply", t.apply);
 }
 
-static json_t *result_json(const struct run *r)
+static json_t *result_json(const struct train_run *r)
 {
     uint64_t rows = rows_until(r, r->state.step);
     uint64_t fresh = rows - rows_until(r, r->spec->start.step);
@@ -607,7 +607,7 @@ static json_t *result_json(const struct run *r)
 }
 
 /* A finished run that is started again keeps the speed of its training. */
-static void keep_speed(const struct run *r, json_t *doc)
+static void keep_speed(const struct train_run *r, json_t *doc)
 {
     json_t *last = report_last_result(r->spec->run_dir);
     static const char *const keys[] = {"samples_per_s", "wall_s", "times"};
@@ -621,7 +621,7 @@ static void keep_speed(const struct run *r, json_t *doc)
 /* With early stopping the end of a run is looked at too, where that is not due. A
  * later run may go on from here, and do what one run would have done: the last
  * checkpoint, which is committed, knows nothing of this look. */
-static enum status look_at_end(struct run *r, struct error *err)
+static enum status look_at_end(struct train_run *r, struct error *err)
 {
     bool better;
     if (!r->settings->train.early_stop || !r->spec->session->valid || r->looked) return ST_OK;
@@ -631,7 +631,7 @@ static enum status look_at_end(struct run *r, struct error *err)
     return saver_mark_best(&saver, &r->state, err);
 }
 
-static enum status finish(struct run *r, bool trained, json_t **result, struct error *err)
+static enum status finish(struct train_run *r, bool trained, json_t **result, struct error *err)
 {
     TRY(settle(r, err));
     TRY(look_at_end(r, err));
@@ -647,7 +647,7 @@ static enum status finish(struct run *r, bool trained, json_t **result, struct e
     return ST_OK;
 }
 
-static enum status prepare_run(struct run *r, struct error *err)
+static enum status prepare_run(struct train_run *r, struct error *err)
 {
     const struct session *s = r->spec->session;
     r->settings = s->spec.settings;
@@ -670,7 +670,7 @@ static enum status prepare_run(struct run *r, struct error *err)
 }
 
 /* A run that fails still keeps the checkpoint on its way, if all servers are there. */
-static void leave_saving(struct run *r, enum status st)
+static void leave_saving(struct train_run *r, enum status st)
 {
     struct error why;
     if (!r->saving) return;
@@ -684,7 +684,7 @@ static void leave_saving(struct run *r, enum status st)
 
 enum status run_train(const struct run_spec *spec, json_t **result, struct error *err)
 {
-    struct run r = {.spec = spec};
+    struct train_run r = {.spec = spec};
     enum status st = prepare_run(&r, err);
     if (st == ST_OK) st = name_best(&r, err);
     if (st == ST_OK) st = dwa_create(spec->session, spec->crew, spec->start_ckpt, &r.dwa, err);
@@ -695,7 +695,7 @@ enum status run_train(const struct run_spec *spec, json_t **result, struct error
     if (st == ST_OK) st = finish(&r, train, result, err);
     leave_saving(&r, st);
     trainer_destroy(r.trainer);
-    waits_destroy(r.waits);
+    wait_times_destroy(r.waits);
     dwa_destroy(r.dwa);
     mem_free(r.path);
     mem_free(r.results);

@@ -1,3 +1,5 @@
+/* Containers and permissions may forbid sharing in many ways, so it is tested by reading
+ * a secret. */
 #include "common/net/identity.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
-/* Where a rank runs, as it tells all others at the start; and what ranks of one host can
- * share. */
+/* Each rank tells the others at startup where it runs, so that ranks on one host can find
+ * out whether they can share memory. */
 #ifndef MTPS_NET_IDENTITY_H
 #define MTPS_NET_IDENTITY_H
 
@@ -8,18 +8,19 @@
 struct identity {
     char host[256], boot[40];
     uint64_t pid, pid_namespace, secret;
-    struct shared_note note; /* of memory that holds the secret; none: capacity 0 */
-    int wake_pipe;           /* wake.h */
+    struct shared_note note; /* shared memory with the secret; capacity 0: none */
+    int wake_pipe;           /* see wake.h */
 };
 
-/* Of this process. trial (zeroed) holds the secret until the caller closes it. */
+/* Describes this process. `trial` must be zeroed; it keeps the secret in shared memory
+ * until the caller closes it. */
 void identity_make(struct identity *id, struct shared_out *trial);
 
-/* In one process namespace of one running system, where process numbers mean the same.
- * Hosts may share a name. */
+/* Whether both run in one PID namespace of one booted system, so that process ids mean
+ * the same to both. The host name is not enough, since hosts may share one. */
 bool identity_same_host(const struct identity *a, const struct identity *b);
 
-/* Can this process map memory of that one, which is on the same host? */
+/* Whether this process can map the shared memory of another one on the same host. */
 bool identity_can_read(const struct identity *id);
 
 #endif

@@ -1,5 +1,8 @@
+/* Keys are sorted by bucket and a server owns a range of buckets, so its share is a
+ * contiguous slice that needs no copy. */
 #include "common/net/link.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 enum status link_open(struct link *l, struct arena *arena, struct error *err)
@@ -19,7 +22,7 @@ void link_close(struct link *l)
     wire_room_close(&l->room);
 }
 
-/* Places of the keys that the server owns. */
+/* The range of the keys that the server owns. */
 static struct range owned(const struct link *l, const uint64_t *keys, size_t n)
 {
     size_t first = l->buckets.first, end = l->buckets.end;
@@ -27,13 +30,13 @@ static struct range owned(const struct link *l, const uint64_t *keys, size_t n)
                           end < N_BUCKETS ? partition_lower(keys, n, end) : n};
 }
 
-struct wire_keys link_cut_keys(const struct link *l, const struct wire_keys *k)
+struct wire_keys link_slice_keys(const struct link *l, const struct wire_keys *k)
 {
     struct range r = owned(l, k->keys, k->n);
     return (struct wire_keys){.n = r.end - r.first, .keys = k->keys + r.first};
 }
 
-static void cut_part(struct link *l, size_t i, const struct wire_part *p)
+static void slice_part(struct link *l, size_t i, const struct wire_part *p)
 {
     struct wire_run *runs = l->runs + i * l->spec->n_tables;
     for (size_t t = 0; t < l->spec->n_tables; t++) {
@@ -48,17 +51,18 @@ static void cut_part(struct link *l, size_t i, const struct wire_part *p)
         .node = p->node, .dense = p->dense + l->dense.first, .runs = runs};
 }
 
-struct wire_step link_cut(struct link *l, const struct wire_step *m)
+struct wire_step link_slice_step(struct link *l, const struct wire_step *m)
 {
     struct wire_step out = *m;
     if (l->spec->bf16) out.flags |= WIRE_BF16;
     out.n_parts = m->flags & WIRE_NO_PUSH ? 0 : m->n_parts;
+    assert(out.n_parts <= l->spec->max_parts);
     out.n_dense = l->dense.end - l->dense.first;
     out.parts = l->parts;
     out.pulls = m->flags & WIRE_NO_PULL || !m->pulls ? NULL : l->pulls;
-    for (size_t i = 0; i < out.n_parts; i++) cut_part(l, i, &m->parts[i]);
+    for (size_t i = 0; i < out.n_parts; i++) slice_part(l, i, &m->parts[i]);
     for (size_t t = 0; out.pulls && t < m->n_tables; t++)
-        l->pulls[t] = link_cut_keys(l, &m->pulls[t]);
+        l->pulls[t] = link_slice_keys(l, &m->pulls[t]);
     return out;
 }
 
@@ -67,7 +71,7 @@ enum status link_send_all(struct link *links, size_t n, size_t first,
 {
     for (size_t i = 0; i < n; i++) {
         struct link *l = &links[(first + i) % n];
-        struct wire_step share = link_cut(l, m);
+        struct wire_step share = link_slice_step(l, m);
         TRY(wire_encode_step(&share, l->spec->dim, &l->pieces, err));
         enum status st = wire_send(&l->pieces, l->spec->net, l->rank, l->spec->out, err);
         if (st != ST_OK)

@@ -1,6 +1,6 @@
-/* The sender's end of the step messages for one server: cuts that server's share out of a
- * whole message, sends it, and receives the answer. Used by workers, and by the server that
- * sends for the workers of its host (ps/rank/relay.h). One thread owns a link. */
+/* The sender's end of the step messages for one server. It slices that server's share out
+ * of a whole message, sends it, and receives the reply. Workers use links, and so do
+ * relays (ps/rank/relay.h). One thread owns a link. */
 #ifndef MTPS_NET_LINK_H
 #define MTPS_NET_LINK_H
 
@@ -8,17 +8,17 @@
 #include "common/base/partition.h"
 #include "common/net/wire.h"
 
-/* Answers on their way at most. A rank holds two messages of a peer that nobody has taken:
- * with one more, server and sender could wait for each other. */
+/* The most replies that may be outstanding. A rank buffers two unread messages of a peer;
+ * with a third, server and sender could deadlock. */
 enum { LINK_MAX_AWAITED = 2 };
 
-/* What the links of one sender have in common. */
+/* The settings that all links of one sender share. */
 struct link_spec {
-    struct transport *net; /* NULL: the server is in this process, and links only cut */
+    struct transport *net; /* NULL: the server is in this process; links only slice */
     enum channel out, in;
     size_t n_tables, max_parts;
     const size_t *dim; /* [n_tables] */
-    bool copies;       /* else a message stays borrowed until its answer is here */
+    bool copies;       /* if false, a message is borrowed until its reply arrives */
     bool bf16;
 };
 
@@ -26,9 +26,10 @@ struct link {
     const struct link_spec *spec; /* borrowed */
     size_t server;
     int rank;
-    struct range buckets, dense; /* the share; buckets may change between messages */
+    /* the server's share; buckets may change between messages */
+    struct range buckets, dense;
     struct wire_answer
-        answer; /* received last; valid until link_release or the next one */
+        answer; /* The last reply, valid until link_release() or the next one. */
 
     struct wire_part *parts; /* [max_parts] */
     struct wire_run *runs;   /* [max_parts, n_tables] */
@@ -37,23 +38,27 @@ struct link {
     struct wire_room room;
 };
 
-/* l: zeroed but for spec, server, rank and the share. Close it also after a failure. */
+/* The caller sets spec, server, rank, buckets and dense, and zeroes the rest. The arena
+ * must outlive the link. Close the link even if opening fails. */
 enum status link_open(struct link *l, struct arena *arena, struct error *err) MUST_USE;
 void link_close(struct link *l);
 
-/* The server's share; points into the argument. That of a step is valid until the next cut. */
-struct wire_keys link_cut_keys(const struct link *l, const struct wire_keys *k);
-struct wire_step link_cut(struct link *l, const struct wire_step *m);
+/* Both give the server's share as a view into the argument. The slice of a step is valid
+ * until the next one. */
+struct wire_keys link_slice_keys(const struct link *l, const struct wire_keys *k);
+struct wire_step link_slice_step(struct link *l, const struct wire_step *m);
 
-/* Cuts and sends to each of links[n], from `first` on and round: senders that begin at
- * different servers do not queue at one. */
+/* Sends each of links[n] its share, starting at `first` and wrapping around, so that
+ * different senders do not queue at the same server. */
 enum status link_send_all(struct link *links, size_t n, size_t first,
                           const struct wire_step *m, struct error *err) MUST_USE;
-/* Waits for l->answer. A step that failed at the server gives that status. */
+/* Waits for the reply and puts it in l->answer. A step that failed at the server gives
+ * the server's status. */
 enum status link_receive(struct link *l, uint64_t step, struct error *err) MUST_USE;
 void link_release(struct link *l);
 
-/* ST_PEER unless the answers of links[n] have so many rows of a table together. */
+/* Gives ST_PEER unless the replies of links[n] together have `asked` rows of the
+ * table. */
 enum status link_check_rows(const struct link *links, size_t n, size_t table,
                             size_t asked, struct error *err) MUST_USE;
 

@@ -1,11 +1,13 @@
-/* The keeper: a thread that speaks for a rank while the rank's own thread is at work
- * elsewhere (reading, hashing, computing, waiting for a disk). All calls of a transport hold
- * its mutex, so whenever the keeper gets it, nobody else answers: it takes messages in, sends
- * signs of life and says that there is progress.
+/* The progress thread serves the transport while the rank's own thread is busy elsewhere:
+ * reading, computing or waiting for a disk. Every call of the transport holds its mutex,
+ * so whenever this thread gets the mutex, nobody else is serving. It then receives
+ * messages, sends heartbeats and reports progress.
  *
- * Work counts as progress while its thread uses a processor or any thread reports it
- * (transport_progress), and for `patience` seconds without: a file system may take that long
- * for one call. After that the rank lives, but makes no progress. */
+ * A rank makes progress while its own thread uses CPU time or any thread calls
+ * transport_progress(). It is given `patience` seconds without either, since one call of
+ * a file system may take that long. After that it still sends heartbeats, but reports no
+ * progress. */
+#include <assert.h>
 #include <math.h>
 #include <signal.h>
 #include <time.h>
@@ -13,82 +15,85 @@
 #include "common/base/clock.h"
 #include "common/net/transport_impl.h"
 
-static const double MAX_GAP = 0.5; /* s between two looks */
-/* The same while a message is partly on its way; while one is awaited gaps grow to the second. */
-static const double CARRY_GAP = 1e-3, AWAIT_GAP = 16e-3;
+static const double MAX_INTERVAL = 0.5; /* seconds between two polls */
+/* The interval while a message is partly transferred, and the limit to which it grows
+ * while one is only awaited. */
+static const double TRANSFER_INTERVAL = 1e-3, AWAIT_INTERVAL = 16e-3;
 
-/* Processor time of the rank's own thread. */
-static double work_s(const struct keeper *k)
+/* The CPU time of the rank's own thread. */
+static double owner_cpu_s(const struct progress_thread *p)
 {
     struct timespec t;
-    clock_gettime(k->owner, &t);
+    clock_gettime(p->owner, &t);
     return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
 }
 
-static void answer(struct transport *t)
+static void report_progress(struct transport *t)
 {
-    struct keeper *k = &t->keeper;
+    struct progress_thread *p = &t->progress_thread;
     uint64_t progress = transport_own_progress(t);
-    double work = work_s(k);
-    if (progress != k->progress || work > k->work) {
-        k->worked = t->now;
-        k->said = false;
+    double cpu_s = owner_cpu_s(p);
+    if (progress != p->progress || cpu_s > p->cpu_s) {
+        p->last_active = t->now;
+        p->warned = false;
     }
-    k->work = work;
-    double idle = t->now - k->worked;
+    p->cpu_s = cpu_s;
+    double idle = t->now - p->last_active;
     if (idle < t->patience) t->events++;
-    if (idle > t->deadline && !k->said) {
-        k->said = true;
+    if (idle > t->deadline && !p->warned) {
+        p->warned = true;
         if (t->on_storage) t->on_storage(idle, t->patience);
     }
     transport_poll(t);
-    k->progress = transport_own_progress(t);
+    p->progress = transport_own_progress(t);
 }
 
-static double gap_s(const struct transport *t)
+static double interval_s(const struct transport *t)
 {
-    double gap = t->deadline / 16;
-    return gap < MAX_GAP ? gap : MAX_GAP;
+    double interval = t->deadline / 16;
+    return interval < MAX_INTERVAL ? interval : MAX_INTERVAL;
 }
 
-/* Until the next look; moving: as the last one found. False when the transport closes. */
+/* Sleeps until the next poll. `moving` says whether the last one found a partly
+ * transferred message. False when the transport is closing. */
 static bool nap(struct transport *t, bool moving)
 {
-    struct keeper *k = &t->keeper;
-    pthread_mutex_lock(&k->mutex);
-    double now = clock_seconds(), gap = gap_s(t);
-    if (k->carries > 0)
-        gap =
-            fmin(gap, moving ? CARRY_GAP : fmin(CARRY_GAP + now - k->carries, AWAIT_GAP));
-    for (k->until = now + gap; !k->ends && clock_seconds() < k->until;) {
-        struct timespec at = {(time_t)k->until,
-                              (long)(1e9 * (k->until - floor(k->until)))};
-        pthread_cond_timedwait(&k->wake, &k->mutex, &at);
+    struct progress_thread *p = &t->progress_thread;
+    pthread_mutex_lock(&p->mutex);
+    double now = clock_seconds(), interval = interval_s(t);
+    if (p->busy_since > 0)
+        interval = fmin(interval, moving ? TRANSFER_INTERVAL
+                                         : fmin(TRANSFER_INTERVAL + now - p->busy_since,
+                                                AWAIT_INTERVAL));
+    for (p->nap_end = now + interval; !p->stopping && clock_seconds() < p->nap_end;) {
+        struct timespec at = {(time_t)p->nap_end,
+                              (long)(1e9 * (p->nap_end - floor(p->nap_end)))};
+        pthread_cond_timedwait(&p->wake, &p->mutex, &at);
     }
-    bool ends = k->ends;
-    pthread_mutex_unlock(&k->mutex);
-    return !ends;
+    bool stopping = p->stopping;
+    pthread_mutex_unlock(&p->mutex);
+    return !stopping;
 }
 
-/* Takes in what the kernel holds; a poll reads a segment of each peer. */
-static void carry(struct transport *t)
+/* Drains the kernel's socket buffers. One poll reads only one segment from each peer. */
+static void drain(struct transport *t)
 {
     enum { MAX_POLLS = 64 };
     t->ops->poll(t);
     for (int i = 0; i < MAX_POLLS && t->ops->sleep(t, 0); i++) t->ops->poll(t);
 }
 
-static void *keep(void *arg)
+static void *run(void *arg)
 {
     struct transport *t = arg;
-    double answered = 0;
+    double reported = 0;
     for (bool moving = false; nap(t, moving);) {
         moving = false;
-        if (pthread_mutex_trylock(&t->mutex)) continue; /* the owner is here itself */
-        carry(t);
-        if (clock_seconds() - answered >= gap_s(t)) {
-            answer(t);
-            answered = clock_seconds();
+        if (pthread_mutex_trylock(&t->mutex)) continue; /* the owner is serving */
+        drain(t);
+        if (clock_seconds() - reported >= interval_s(t)) {
+            report_progress(t);
+            reported = clock_seconds();
         }
         moving = t->ops->moving(t);
         pthread_mutex_unlock(&t->mutex);
@@ -96,55 +101,56 @@ static void *keep(void *arg)
     return NULL;
 }
 
-void transport_carry(struct transport *t, bool on)
+void transport_async_progress(struct transport *t, bool on)
 {
-    struct keeper *k = &t->keeper;
-    if (!k->runs) return;
+    struct progress_thread *p = &t->progress_thread;
+    if (!p->running) return;
     pthread_mutex_lock(&t->mutex);
     double now = clock_seconds(),
-           latest = now + (on && t->ops->moving(t) ? CARRY_GAP : AWAIT_GAP);
+           latest = now + (on && t->ops->moving(t) ? TRANSFER_INTERVAL : AWAIT_INTERVAL);
     pthread_mutex_unlock(&t->mutex);
-    pthread_mutex_lock(&k->mutex);
-    k->carries = on ? now : 0;
-    if (on && k->until > latest) {
-        k->until = now + CARRY_GAP;
-        pthread_cond_signal(&k->wake);
+    pthread_mutex_lock(&p->mutex);
+    p->busy_since = on ? now : 0;
+    if (on && p->nap_end > latest) {
+        p->nap_end = now + TRANSFER_INTERVAL;
+        pthread_cond_signal(&p->wake);
     }
-    pthread_mutex_unlock(&k->mutex);
+    pthread_mutex_unlock(&p->mutex);
 }
 
-enum status transport_keep(struct transport *t, struct error *err)
+enum status transport_start_progress(struct transport *t, struct error *err)
 {
-    struct keeper *k = &t->keeper;
+    struct progress_thread *p = &t->progress_thread;
     pthread_condattr_t attr;
     sigset_t all, before;
-    pthread_getcpuclockid(pthread_self(), &k->owner);
+    assert(!p->running);
+    pthread_getcpuclockid(pthread_self(), &p->owner);
     pthread_condattr_init(&attr);
     pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-    pthread_cond_init(&k->wake, &attr);
+    pthread_cond_init(&p->wake, &attr);
     pthread_condattr_destroy(&attr);
-    pthread_mutex_init(&k->mutex, NULL);
-    sigfillset(&all); /* signals are the owner's */
+    pthread_mutex_init(&p->mutex, NULL);
+    sigfillset(&all); /* signals must reach the rank's own thread */
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    k->runs = pthread_create(&k->thread, NULL, keep, t) == 0;
+    p->running = pthread_create(&p->thread, NULL, run, t) == 0;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return k->runs
+    return p->running
                ? ST_OK
                : error_set(
                      err, ST_NOMEM,
                      "cannot start the thread that sends heartbeats to the other ranks");
 }
 
-void transport_unkeep(struct transport *t)
+void transport_stop_progress(struct transport *t)
 {
-    struct keeper *k = &t->keeper;
-    if (!k->runs) return;
-    pthread_mutex_lock(&k->mutex);
-    k->ends = true;
-    pthread_cond_signal(&k->wake);
-    pthread_mutex_unlock(&k->mutex);
-    pthread_join(k->thread, NULL);
-    pthread_cond_destroy(&k->wake);
-    pthread_mutex_destroy(&k->mutex);
-    k->runs = k->ends = false;
+    struct progress_thread *p = &t->progress_thread;
+    if (!p->running) return;
+    pthread_mutex_lock(&p->mutex);
+    p->stopping = true;
+    pthread_cond_signal(&p->wake);
+    pthread_mutex_unlock(&p->mutex);
+    pthread_join(p->thread, NULL);
+    pthread_cond_destroy(&p->wake);
+    pthread_mutex_destroy(&p->mutex);
+    p->running = p->stopping = false;
 }

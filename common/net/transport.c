@@ -1,4 +1,4 @@
-/* Waiting and signs of life, over any transport. */
+/* Waiting and heartbeats, over any transport. */
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -24,7 +24,7 @@ static const double DEFAULT_DEADLINE = 120, DEFAULT_PATIENCE = 600; /* s */
 /* Last words: for others' to arrive; between looks; at most until a job has ended (s). */
 static const double WORD_WAIT = 0.25, WORD_GAP = 0.02, MAX_END_WAIT = 10;
 
-#define ENDS UINT64_MAX /* as progress in a sign of life: this rank ends the job */
+#define ENDS UINT64_MAX /* as progress in a heartbeat: this rank ends the job */
 
 enum status transport_init(struct transport *t, const struct transport_ops *ops, int rank,
                            int size, struct error *err)
@@ -130,7 +130,7 @@ uint64_t transport_shared(const struct transport *t)
     return t->n_shared;
 }
 
-/* ---- signs of life ---- */
+/* ---- heartbeats ---- */
 
 static void tick(struct transport *t)
 {
@@ -445,7 +445,7 @@ void transport_release(struct transport *t, int peer, enum channel ch)
 
 /* ---- end ---- */
 
-/* Does one of the ranks below `end` end the job? Looks at all signs of life: those of
+/* Does one of the ranks below `end` end the job? Looks at all heartbeats: those of
  * some time wait for a process that was stopped. */
 static bool others_end(struct transport *t, int end)
 {
@@ -502,7 +502,7 @@ bool transport_ended(struct transport *t)
 
 void transport_abort(struct transport *t, int code)
 {
-    pthread_mutex_lock(&t->mutex); /* the keeper is silent from now on */
+    pthread_mutex_lock(&t->mutex); /* the progress thread is silent from now on */
     t->ops->abort(t, code);
 }
 
@@ -511,7 +511,7 @@ enum status transport_close(struct transport *t, struct error *err)
     TRY(transport_flush(t, err));
     TRY(transport_barrier(t, "the end of the job", err));
     TRY(transport_flush(t, err));
-    transport_unkeep(t);
+    transport_stop_progress(t);
     t->ops->close(t);
     return ST_OK;
 }

@@ -1,14 +1,14 @@
 /* Ranks that send each other byte messages: the only thing that the rest of the
  * project knows about MPI. Two implementations: MPI (transport_mpi.c, the one
  * file that includes mpi.h) and a loopback of many virtual ranks in one process
- * with seeded delay and reordering between peers (transport_loop.c), by which
+ * with seeded delay and reordering between peers (tests/lib/transport_loop.c), by which
  * the protocol is tested.
  *
  * Messages between two ranks on one channel arrive in the order sent. A message
  * may have any size; it is cut in segments below 1 GiB. Only the thread that
  * opened a transport may call it; waiting polls, sleeps until something comes
  * (wake.h), and never blocks inside MPI. While that thread works elsewhere a thread
- * of the transport's own answers for the rank (transport_keep), so that no rank has to
+ * of the transport's own answers for the rank (transport_start_progress), so that no rank has to
  * come back in time. */
 #ifndef MTPS_NET_TRANSPORT_H
 #define MTPS_NET_TRANSPORT_H
@@ -79,7 +79,7 @@ enum status transport_flush(struct transport *t, struct error *err) MUST_USE;
 
 /* Wait for the next message of one peer. `what` says what is waited for (step,
  * kind) and goes into the error. ST_PEER when the deadline passes without any
- * sign of life from that peer, or when its process is gone. */
+ * heartbeat from that peer, or when its process is gone. */
 enum status transport_recv(struct transport *t, int peer, enum channel ch,
                            const char *what, struct message *out,
                            struct error *err) MUST_USE;
@@ -97,12 +97,12 @@ enum status transport_wait(struct transport *t, const struct inbox *boxes, size_
  * memory serves the next one. Optional; saves a second buffer. */
 void transport_release(struct transport *t, int peer, enum channel ch);
 
-/* How long a rank may give no sign of life, and all ranks together no progress. */
+/* How long a rank may give no heartbeat, and all ranks together no progress. */
 void transport_deadline(struct transport *t, double seconds);
 
 /* From now on a thread answers for this rank whenever its owner is not in the transport,
  * however long that takes. MPI has it from the start. */
-enum status transport_keep(struct transport *t, struct error *err) MUST_USE;
+enum status transport_start_progress(struct transport *t, struct error *err) MUST_USE;
 /* A rank that works counts as progress: while its owner uses a processor or any thread
  * reports a counter that grows (cheap), and otherwise for `patience` seconds, since a file system
  * may take long for one call. say (or NULL) is called, by the transport's thread, when one
@@ -113,7 +113,7 @@ void transport_patience(struct transport *t, double seconds,
 
 /* Messages are on their way while the owner works elsewhere: until it is off again, the transport's
  * thread moves them. What the kernel's buffers do not hold moves only while somebody polls. */
-void transport_carry(struct transport *t, bool on);
+void transport_async_progress(struct transport *t, bool on);
 
 /* Role and number of a rank ("server 1"), for error texts; copied. */
 void transport_name(struct transport *t, int rank, const char *name);

@@ -1,4 +1,4 @@
-/* What a transport implementation gives; waiting, signs of life and collectives
+/* What a transport implementation gives; waiting, heartbeats and collectives
  * are common to all (transport.c). */
 #ifndef MTPS_NET_TRANSPORT_IMPL_H
 #define MTPS_NET_TRANSPORT_IMPL_H
@@ -46,31 +46,31 @@ struct transport_peer {
     char host[256];
     char name[64];
     long pid;              /* on the same host; else 0 */
-    double sign;           /* time of the last sign of life, on this transport's clock */
+    double sign;           /* time of the last heartbeat, on this transport's clock */
     uint64_t counter;      /* progress it reported last */
-    unsigned char beat[8]; /* the sign of life on its way to it */
+    unsigned char beat[8]; /* the heartbeat on its way to it */
     bool ends;             /* it gives up and ends the job */
     struct outbox out[CHANNEL_COUNT];
 };
 
-/* Speaks for the rank while its own thread is elsewhere (progress_thread.c). */
-struct keeper {
-    bool runs, ends;
-    double carries;    /* since when messages are on their way: looks often; 0: none are */
-    double until;      /* its nap lasts */
+/* Serves the transport while the rank's own thread is elsewhere (progress_thread.c). */
+struct progress_thread {
+    bool running, stopping;
+    double busy_since; /* when messages were last sent asynchronously; 0: none is in flight */
+    double nap_end;
     pthread_t thread;
-    pthread_mutex_t mutex; /* of `ends`, `carries` and `until` */
+    pthread_mutex_t mutex; /* guards stopping, busy_since and nap_end */
     pthread_cond_t wake;
-    clockid_t owner;   /* processor time of the rank's own thread */
-    double work;       /* that, at the last look */
-    uint64_t progress; /* of this rank at the last look */
-    double worked;     /* when there was work last, on the transport's clock */
-    bool said;         /* that a file system keeps the rank waiting */
+    clockid_t owner;    /* the CPU clock of the rank's own thread */
+    double cpu_s;       /* its reading at the last check */
+    uint64_t progress;  /* this rank's counter at the last check */
+    double last_active; /* when the rank last did any work, on the transport's clock */
+    bool warned;        /* that a file system keeps the rank waiting */
 };
 
 struct transport {
     pthread_mutex_t mutex; /* held by every call */
-    struct keeper keeper;
+    struct progress_thread progress_thread;
     double patience; /* s for one call of a file system */
     void (*on_storage)(double waited, double patience);
     const struct transport_ops *ops;
@@ -87,7 +87,7 @@ struct transport {
     double now, clock;
     double next_beat, next_check;
     bool ends;         /* this rank gives up: beats say so */
-    bool checked;      /* the last poll looked at signs of life */
+    bool checked;      /* the last poll looked at heartbeats */
     double changed;    /* when any rank's progress last grew */
     uint64_t progress; /* ours, at that time */
     enum status broken; /* a failure found while polling */
@@ -104,12 +104,12 @@ void transport_break(struct transport *t, enum status st, const struct error *er
 /* Room for n bytes; what *v held is lost. False: out of memory. */
 bool transport_grow(unsigned char **v, size_t *capacity, size_t n) MUST_USE;
 
-/* For the keeper, which holds the mutex: progress on everything, signs of life both ways; how
+/* For the progress thread, which holds the mutex: progress on everything, heartbeats both ways; how
  * far this rank is. */
 void transport_poll(struct transport *t);
 uint64_t transport_own_progress(const struct transport *t);
 /* Before the transport is closed. */
-void transport_unkeep(struct transport *t);
+void transport_stop_progress(struct transport *t);
 
 /* transport_send and transport_recv on any channel. */
 enum status transport_send_on(struct transport *t, int peer, int ch,

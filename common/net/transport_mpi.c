@@ -42,19 +42,19 @@ static const double MAX_WATCH_GAP = 2; /* s between two looks for new sockets */
 #define HEAD_MAGIC UINT64_C(0x444145485350544d) /* "MTPSHEAD" */
 
 /* First words of a head. */
-struct head {
+struct mpi_head {
     uint64_t magic, bytes, n_segments;
     struct shared_note note; /* when n_segments is IN_SHARED_MEMORY */
 };
 
-_Static_assert(sizeof(struct head) <= HEAD_WORDS * 8, "a head has its place");
+_Static_assert(sizeof(struct mpi_head) <= HEAD_WORDS * 8, "a head has its place");
 
 #define IN_SHARED_MEMORY UINT64_MAX
 
 enum place_state { PLACE_FREE, PLACE_HEAD, PLACE_BODY, PLACE_READY, PLACE_TAKEN };
 
 /* Where one message is received. */
-struct place {
+struct mpi_inbox {
     enum place_state state;
     unsigned char *head; /* [HEAD_BYTES] */
     unsigned char *body;
@@ -68,8 +68,8 @@ struct place {
 };
 
 /* One peer and channel. */
-struct lane {
-    struct place in[2];
+struct mpi_lane {
+    struct mpi_inbox in[2];
     unsigned filling, taking; /* place of the next head, of the next message to take */
     unsigned char *out_head, *packed;
     size_t packed_capacity;
@@ -83,7 +83,7 @@ struct lane {
 struct mpi_transport {
     struct transport base; /* first: a transport is its first member */
     MPI_Comm comm;
-    struct lane *lanes;   /* [size * CHANNEL_ALL] */
+    struct mpi_lane *lanes;   /* [size * CHANNEL_ALL] */
     MPI_Request *heads;   /* [size * CHANNEL_ALL + 1], null where none is posted */
     int *done;            /* [size * CHANNEL_ALL + 1] scratch of a poll */
     MPI_Status *statuses; /* the same */
@@ -148,7 +148,7 @@ static bool all_complete(struct mpi_transport *m, const MPI_Request *v, size_t *
 /* ---- receiving ---- */
 
 /* The place whose segments are coming in, or NULL. */
-static struct place *body_of(struct lane *l)
+static struct mpi_inbox *body_of(struct mpi_lane *l)
 {
     if (l->in[0].state == PLACE_BODY) return &l->in[0];
     return l->in[1].state == PLACE_BODY ? &l->in[1] : NULL;
@@ -157,8 +157,8 @@ static struct place *body_of(struct lane *l)
 /* One message at a time: no head is waited for while segments come in. */
 static void post_head(struct mpi_transport *m, int lane)
 {
-    struct lane *l = &m->lanes[lane];
-    struct place *p = &l->in[l->filling];
+    struct mpi_lane *l = &m->lanes[lane];
+    struct mpi_inbox *p = &l->in[l->filling];
     if (p->state != PLACE_FREE || m->heads[lane] != MPI_REQUEST_NULL || body_of(l))
         return;
     p->state = PLACE_HEAD;
@@ -178,8 +178,8 @@ static void bad_head(struct mpi_transport *m, int lane, const char *why)
 }
 
 /* The head says which segments follow: receive them side by side. */
-static void start_body(struct mpi_transport *m, int lane, struct place *p,
-                       const struct head *h)
+static void start_body(struct mpi_transport *m, int lane, struct mpi_inbox *p,
+                       const struct mpi_head *h)
 {
     uint64_t sizes[MAX_SEGMENTS], total = 0;
     size_t n = (size_t)h->n_segments;
@@ -218,8 +218,8 @@ static void start_body(struct mpi_transport *m, int lane, struct place *p,
 }
 
 /* The head says where the message stands in memory of the sender. */
-static void open_shared(struct mpi_transport *m, int lane, struct place *p,
-                        const struct head *h)
+static void open_shared(struct mpi_transport *m, int lane, struct mpi_inbox *p,
+                        const struct mpi_head *h)
 {
     struct error err;
     int peer = lane / CHANNEL_ALL;
@@ -238,9 +238,9 @@ static void open_shared(struct mpi_transport *m, int lane, struct place *p,
 
 static void on_head(struct mpi_transport *m, int lane, const MPI_Status *status)
 {
-    struct lane *l = &m->lanes[lane];
-    struct place *p = &l->in[l->filling];
-    struct head h;
+    struct mpi_lane *l = &m->lanes[lane];
+    struct mpi_inbox *p = &l->in[l->filling];
+    struct mpi_head h;
     int got = 0;
     MPI_Get_count(status, MPI_BYTE, &got);
     memcpy(&h, p->head, sizeof h);
@@ -272,7 +272,7 @@ static bool take_bodies(struct mpi_transport *m)
     m->n_bodies = 0;
     for (int i = 0; i < before; i++) {
         int lane = m->bodies[i];
-        struct place *p = body_of(&m->lanes[lane]);
+        struct mpi_inbox *p = body_of(&m->lanes[lane]);
         if (!all_complete(m, p->segments, &p->n_segments, "receive a segment")) {
             m->bodies[m->n_bodies++] = lane;
             continue;
@@ -306,14 +306,14 @@ static void mpi_poll(struct transport *t)
 
 static bool mpi_ready(const struct transport *t, int peer, int ch)
 {
-    const struct lane *l = &mpi_of(t)->lanes[lane_index(peer, ch)];
+    const struct mpi_lane *l = &mpi_of(t)->lanes[lane_index(peer, ch)];
     return l->in[l->taking].state == PLACE_READY;
 }
 
 static void mpi_take(struct transport *t, int peer, int ch, struct message *out)
 {
-    struct lane *l = &mpi_of(t)->lanes[lane_index(peer, ch)];
-    struct place *p = &l->in[l->taking];
+    struct mpi_lane *l = &mpi_of(t)->lanes[lane_index(peer, ch)];
+    struct mpi_inbox *p = &l->in[l->taking];
     *out = (struct message){.data = p->data, .bytes = p->bytes};
     if (!mpi_of(t)->shares[peer]) mpi_of(t)->far_bytes += p->bytes;
     p->state = PLACE_TAKEN;
@@ -325,7 +325,7 @@ static void mpi_release(struct transport *t, int peer, int ch)
     struct mpi_transport *m = mpi_of(t);
     int lane = lane_index(peer, ch);
     for (int i = 0; i < 2; i++) {
-        struct place *p = &m->lanes[lane].in[i];
+        struct mpi_inbox *p = &m->lanes[lane].in[i];
         if (p->state != PLACE_TAKEN) continue;
         p->state = PLACE_FREE;
         if (p->is_shared) shared_release(&m->lanes[lane].shared_in, p->buffer);
@@ -338,13 +338,13 @@ static void mpi_release(struct transport *t, int peer, int ch)
 static bool mpi_sent(const struct transport *t, int peer, int ch)
 {
     struct mpi_transport *m = mpi_of(t);
-    struct lane *l = &m->lanes[lane_index(peer, ch)];
+    struct mpi_lane *l = &m->lanes[lane_index(peer, ch)];
     return all_complete(m, l->out, &l->n_out, "send");
 }
 
 static bool isend(struct mpi_transport *m, int lane, const void *data, size_t bytes)
 {
-    struct lane *l = &m->lanes[lane];
+    struct mpi_lane *l = &m->lanes[lane];
     return mpi_ok(m,
                   MPI_Isend(data, (int)bytes, MPI_BYTE, lane / CHANNEL_ALL,
                             lane % CHANNEL_ALL, m->comm, &l->out[l->n_out++]),
@@ -353,7 +353,7 @@ static bool isend(struct mpi_transport *m, int lane, const void *data, size_t by
 
 static void put_head(unsigned char *head, size_t bytes, size_t n_segments)
 {
-    const struct head h = {.magic = HEAD_MAGIC, .bytes = bytes, .n_segments = n_segments};
+    const struct mpi_head h = {.magic = HEAD_MAGIC, .bytes = bytes, .n_segments = n_segments};
     memset(head, 0, HEAD_WORDS * 8);
     memcpy(head, &h, sizeof h);
 }
@@ -372,14 +372,14 @@ static bool send_small(struct mpi_transport *m, int lane, const struct piece *v,
 }
 
 /* Segments as they will be sent: a run of small pieces is packed into one. */
-struct cutter {
+struct mpi_segmenter {
     const unsigned char *data[MAX_SEGMENTS];
     uint64_t sizes[MAX_SEGMENTS];
     size_t n, limit;
     bool full;
 };
 
-static void cut(struct cutter *c, const unsigned char *data, size_t bytes)
+static void cut(struct mpi_segmenter *c, const unsigned char *data, size_t bytes)
 {
     while (bytes) {
         size_t some = bytes < c->limit ? bytes : c->limit;
@@ -395,7 +395,7 @@ static void cut(struct cutter *c, const unsigned char *data, size_t bytes)
 }
 
 /* big: pieces of at least this many bytes stand for themselves. */
-static void cut_pieces(struct cutter *c, unsigned char *packed, const struct piece *v,
+static void cut_pieces(struct mpi_segmenter *c, unsigned char *packed, const struct piece *v,
                        size_t n, size_t big)
 {
     unsigned char *start = packed, *end = packed;
@@ -417,8 +417,8 @@ static void cut_pieces(struct cutter *c, unsigned char *packed, const struct pie
 static enum status send_large(struct mpi_transport *m, int lane, const struct piece *v,
                               size_t n, size_t bytes, struct error *err)
 {
-    struct lane *l = &m->lanes[lane];
-    struct cutter c = {.limit = m->base.segment_limit};
+    struct mpi_lane *l = &m->lanes[lane];
+    struct mpi_segmenter c = {.limit = m->base.segment_limit};
     l->eager = !m->shares[lane / CHANNEL_ALL] && bytes / EAGER_BYTES < MAX_SEGMENTS / 2;
     if (l->eager && c.limit > EAGER_BYTES) c.limit = EAGER_BYTES;
     size_t small = 0;
@@ -454,8 +454,8 @@ static bool fits_head(size_t bytes)
 static bool mpi_share(struct transport *t, int peer, int ch, const struct message_writer *w)
 {
     struct mpi_transport *m = mpi_of(t);
-    struct lane *l = &m->lanes[lane_index(peer, ch)];
-    struct head h = {HEAD_MAGIC, w->bytes, IN_SHARED_MEMORY, {0}};
+    struct mpi_lane *l = &m->lanes[lane_index(peer, ch)];
+    struct mpi_head h = {HEAD_MAGIC, w->bytes, IN_SHARED_MEMORY, {0}};
     if (fits_head(w->bytes) || !m->shares[peer] || !t->share ||
         !shared_write(&l->shared_out, w, &h.note))
         return false;
@@ -502,7 +502,7 @@ static bool mpi_wakes(struct transport *t)
     for (int i = 0; i < m->n_bodies; i++)
         if (m->shares[m->bodies[i] / CHANNEL_ALL]) return false;
     for (int i = 0; i < t->size * CHANNEL_ALL; i++) {
-        const struct lane *l = &m->lanes[i];
+        const struct mpi_lane *l = &m->lanes[i];
         if (l->n_out && !l->eager && !mpi_sent(t, i / CHANNEL_ALL, i % CHANNEL_ALL)) return false;
     }
     return m->woken;
@@ -537,7 +537,7 @@ NORETURN static void mpi_abort(struct transport *t, int code)
     _exit(code);
 }
 
-static void free_lane(struct lane *l)
+static void free_lane(struct mpi_lane *l)
 {
     for (int i = 0; i < 2; i++) {
         mem_free(l->in[i].head);
@@ -714,7 +714,7 @@ static enum status make_lanes(struct mpi_transport *m, struct error *err)
     bool ok = m->lanes && m->heads && m->done && m->statuses && m->bodies && m->pids &&
               m->shares && m->wake_of;
     for (size_t i = 0; ok && i < n; i++) {
-        struct lane *l = &m->lanes[i];
+        struct mpi_lane *l = &m->lanes[i];
         m->heads[i] = MPI_REQUEST_NULL;
         l->in[0].head = mem_alloc(HEAD_BYTES);
         l->in[1].head = mem_alloc(HEAD_BYTES);
@@ -771,5 +771,5 @@ enum status transport_mpi_open(double deadline, struct transport **out, struct e
     stop_yielding();
     for (int i = 0; i < m->base.size * CHANNEL_ALL; i++) post_head(m, i);
     *out = &m->base;
-    return transport_keep(&m->base, err);
+    return transport_start_progress(&m->base, err);
 }

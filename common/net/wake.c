@@ -1,3 +1,4 @@
+/* MPI does not expose its sockets, so they are found in /proc/self/fd. */
 #include "common/net/wake.h"
 
 #include <dirent.h>
@@ -12,7 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { AT_ONCE = 256 }; /* events and wake-ups that one call takes */
+enum { MAX_EVENTS = 256 }; /* events or wake-ups that one call consumes */
 
 void wake_open(struct wake *w)
 {
@@ -62,10 +63,10 @@ bool wake_sleep(struct wake *w, double seconds)
     struct timespec limit = {.tv_sec = (time_t)seconds};
     limit.tv_nsec = (long)(1e9 * (seconds - (double)limit.tv_sec));
     if (ppoll(v, ALL, &limit, NULL) <= 0) return false;
-    struct epoll_event events[AT_ONCE];
-    char calls[AT_ONCE];
-    if (v[WRITABLE].revents) epoll_wait(w->writable, events, AT_ONCE, 0);
-    while (v[PIPE].revents && read(w->pipe[0], calls, AT_ONCE) == AT_ONCE) {
+    struct epoll_event events[MAX_EVENTS];
+    char calls[MAX_EVENTS];
+    if (v[WRITABLE].revents) epoll_wait(w->writable, events, MAX_EVENTS, 0);
+    while (v[PIPE].revents && read(w->pipe[0], calls, MAX_EVENTS) == MAX_EVENTS) {
     }
     return true;
 }
@@ -74,7 +75,7 @@ int wake_connect(long pid, int their_pipe)
 {
     char path[64];
     snprintf(path, sizeof path, "/proc/%ld/fd/%d", pid, their_pipe);
-    /* As a reader too: no SIGPIPE when that process has ended. */
+    /* Opening it for reading too avoids SIGPIPE when that process has ended. */
     return open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
 }
 

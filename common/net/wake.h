@@ -1,10 +1,11 @@
-/* Sleeping until a message may have come. MPI can only be polled, and a rank that polls
- * takes the core of one that computes. So a waiting rank sleeps on the TCP sockets of its
- * process, which it never reads, and on a pipe that ranks of its host write to when they
- * have sent something.
+/* Sleeps until a message may have arrived. MPI can only be polled, and a polling rank
+ * takes a core from one that computes. So a waiting rank sleeps on the TCP sockets of its
+ * process, which it never reads, and on a pipe that the other ranks of its host write to
+ * after sending.
  *
- * A wake-up is a hint: every sleep has a limit, and the caller polls after it. Where the
- * system refuses a descriptor, sleeps last until their limit. One thread at a time. */
+ * A wake-up is only a hint: every sleep has a time limit, and the caller polls after it.
+ * If the system refuses a descriptor, sleeps last until their limit. One thread at a time
+ * may use it. */
 #ifndef MTPS_NET_WAKE_H
 #define MTPS_NET_WAKE_H
 
@@ -19,16 +20,17 @@ struct wake {
 void wake_open(struct wake *w);
 void wake_close(struct wake *w);
 
-/* Watches the TCP connections that the process has now. Gives the bytes that they have
- * received: if messages had more, they come another way (RDMA) and wake nobody. */
+/* Watches the TCP connections that the process has at this moment, and gives the number
+ * of bytes that they have received. If more bytes of messages have arrived than that,
+ * they travel another way (RDMA) and cannot wake the rank. */
 uint64_t wake_watch_sockets(struct wake *w);
 
-/* Until a socket has unread bytes, a full one has room again, or wake_up was called since
- * the last sleep (true); at most so long (false). */
+/* Sleeps for at most `seconds`. Returns early, with true, when a socket has unread bytes,
+ * a full socket becomes writable, or wake_up() has been called since the last sleep. */
 bool wake_sleep(struct wake *w, double seconds);
 
-/* A descriptor for wake_up of another process, from its pipe[1]; -1: refused. The caller
- * closes it. */
+/* Opens pipe[1] of another process for wake_up(), or gives -1. The caller closes the
+ * descriptor. */
 int wake_connect(long pid, int their_pipe);
 void wake_up(int connected); /* never blocks */
 

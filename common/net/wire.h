@@ -15,7 +15,7 @@
  *          gradient, and per table keys, counts, gradients; then per table the keys asked for
  * answer:  server -> worker. Fields: step, flags, updates, n_tables, n_dense, per table the
  *          number of rows. Sections: parameters, per table rows in the order asked. With
- *          WIRE_CHANGES parameters are the field n_whole and the sections of struct changes.
+ *          WIRE_DENSE_DELTA parameters are the field n_literals and the sections of struct dense_delta.
  *          The top bit of a number of rows: they have two bytes a value also without WIRE_BF16
  *
  * Control requests and their replies (kinds from WIRE_PULL on) go on
@@ -44,7 +44,7 @@ enum wire_flags {
     WIRE_VALIDATE = 64,  /* so is validation */
     WIRE_SAVING = 128,   /* a server still writes its file of a checkpoint */
     WIRE_BF16 = 256,     /* floats of this message are rounded (bfloat16.h) and have two bytes */
-    WIRE_CHANGES = 512,  /* parameters come as changes since the last answer; no view has it */
+    WIRE_DENSE_DELTA = 512,  /* parameters come as changes since the last answer; no view has it */
 
     WIRE_REQUESTS = WIRE_CHECKPOINT | WIRE_STOP | WIRE_REPORT | WIRE_VALIDATE
 };
@@ -66,7 +66,7 @@ enum wire_kind {
     WIRE_RATES,   /* how parameters learn, struct wire_rates */
     WIRE_SAVED,   /* waits until WIRE_SAVE has written the files, and describes each */
     WIRE_LOADS,   /* these four move buckets between servers (ps/bucket_move.c) */
-    WIRE_BORDERS,
+    WIRE_BOUNDARIES,
     WIRE_MOVE_OUT,
     WIRE_MOVE_IN,
     WIRE_KIND_END
@@ -123,7 +123,7 @@ struct wire_answer {
     size_t n_tables, n_dense;
     const float *dense;       /* [n_dense] parameters */
     const uint16_t *dense16;  /* in their place with WIRE_BF16 */
-    const struct changes *changes; /* not NULL: these are encoded in place of dense16 */
+    const struct dense_delta *delta; /* not NULL: these are encoded in place of dense16 */
     const float *const *rows; /* [n_tables] -> [n, dim] */
     const size_t *n_rows;     /* [n_tables] */
     const bool *rows16;       /* to encode, [n_tables] or NULL: the rows are bf16 values */
@@ -177,7 +177,7 @@ struct wire_room {
     size_t *n_rows;          /* [n_tables] */
     float *floats;           /* [capacity] rows of a message with WIRE_BF16 */
     size_t n_floats, capacity;
-    uint16_t *params; /* [n_dense] as all answers with WIRE_CHANGES so far have left them */
+    uint16_t *params; /* [n_dense] as all answers with WIRE_DENSE_DELTA so far have left them */
 };
 enum status wire_room_make(size_t max_parts, size_t n_tables, struct wire_room *out,
                            struct error *err) MUST_USE;

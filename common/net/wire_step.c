@@ -135,14 +135,14 @@ enum status wire_encode_step(const struct wire_step *m, const size_t *dims,
 
 static void put_params(struct wire_pieces *p, const struct wire_answer *m)
 {
-    const struct changes *c = m->changes;
+    const struct dense_delta *c = m->delta;
     if (!(m->flags & WIRE_BF16)) {
         put_section(p, m->dense, m->n_dense * sizeof *m->dense);
     } else if (!c) {
         put_section(p, m->dense16, m->n_dense * sizeof *m->dense16);
     } else {
-        put_section(p, c->differences, c->n_whole < c->n ? c->n : 0);
-        put_section(p, c->whole, c->n_whole * sizeof *c->whole);
+        put_section(p, c->differences, c->n_literals < c->n ? c->n : 0);
+        put_section(p, c->literals, c->n_literals * sizeof *c->literals);
     }
 }
 
@@ -155,14 +155,14 @@ enum status wire_encode_answer(const struct wire_answer *view, const size_t *dim
                                struct wire_pieces *out, struct error *err)
 {
     struct wire_answer flagged = *view, *m = &flagged;
-    if (m->changes) m->flags |= WIRE_CHANGES;
+    if (m->delta) m->flags |= WIRE_DENSE_DELTA;
     TRY(reserve_pieces(out, 1 + 2 * (2 + m->n_tables), err));
     struct wire_buffer *head = &out->head;
     wire_begin(head, WIRE_ANSWER);
     ANSWER_FIELDS(PUT_FIELD)
     for (size_t t = 0; t < m->n_tables; t++)
         wire_put(head, m->n_rows[t] | (has_rows16(m, t) ? ROWS16 : 0));
-    if (m->changes) wire_put(head, m->changes->n_whole);
+    if (m->delta) wire_put(head, m->delta->n_literals);
     TRY(put_head(out, m->flags, err));
     put_params(out, m);
     for (size_t t = 0; t < m->n_tables; t++)
@@ -234,15 +234,15 @@ static void get_dense(struct wire_reader *r, uint64_t flags, size_t n, const flo
     *dense16 = flags & WIRE_BF16 ? wire_get_array(r, n, sizeof **dense16) : NULL;
 }
 
-static enum status get_changes(struct wire_reader *r, struct wire_room *room, size_t n,
+static enum status get_delta(struct wire_reader *r, struct wire_room *room, size_t n,
                                struct error *err)
 {
-    struct changes c = {.n = n, .n_whole = (size_t)wire_get(r)};
-    c.differences = wire_get_array(r, c.n_whole == n ? 0 : n, sizeof *c.differences);
-    c.whole = wire_get_array(r, c.n_whole, sizeof *c.whole);
+    struct dense_delta c = {.n = n, .n_literals = (size_t)wire_get(r)};
+    c.differences = wire_get_array(r, c.n_literals == n ? 0 : n, sizeof *c.differences);
+    c.literals = wire_get_array(r, c.n_literals, sizeof *c.literals);
     if (!room->params && !(room->params = mem_zeroed(n, sizeof *room->params)))
         return mem_error(err, "dense parameters", n * sizeof *room->params);
-    if (!r->bad && !changes_apply(&c, room->params)) r->bad = true;
+    if (!r->bad && !dense_delta_apply(&c, room->params)) r->bad = true;
     return ST_OK;
 }
 
@@ -352,8 +352,8 @@ enum status wire_decode_answer(const struct message *msg, const size_t *dims,
     for (size_t t = 0; t < room->n_tables; t++) room->n_rows[t] = (size_t)wire_get(&r);
     const float *dense = NULL;
     const uint16_t *dense16;
-    if (flags & WIRE_BF16 && flags & WIRE_CHANGES) {
-        TRY(get_changes(&r, room, expect_dense, err));
+    if (flags & WIRE_BF16 && flags & WIRE_DENSE_DELTA) {
+        TRY(get_delta(&r, room, expect_dense, err));
         dense16 = room->params;
     } else {
         get_dense(&r, flags, expect_dense, &dense, &dense16);
@@ -361,7 +361,7 @@ enum status wire_decode_answer(const struct message *msg, const size_t *dims,
     TRY(get_rows(&r, room, flags, dims, err));
     TRY(wire_close(&r, err));
     *out = (struct wire_answer){.step = step,
-                                .flags = (uint32_t)flags & ~(uint32_t)WIRE_CHANGES,
+                                .flags = (uint32_t)flags & ~(uint32_t)WIRE_DENSE_DELTA,
                                 .updates = updates,
                                 .n_tables = room->n_tables,
                                 .n_dense = expect_dense,

@@ -1,3 +1,5 @@
+/* Threads split the dense gradient by range and take whole tables one at a time. The
+ * order of additions depends on neither. */
 #include "ps/rank/combine.h"
 
 #include <assert.h>
@@ -7,7 +9,7 @@
 #include "common/base/mem.h"
 #include "ps/join.h"
 
-/* A largest aligned subtree of the lanes. */
+/* A maximal aligned subtree of the lanes, with the sum of its gradients. */
 struct subtree {
     struct wire_node node;
     struct join_plan plan;
@@ -16,7 +18,7 @@ struct subtree {
     struct wire_buffer *memory; /* [n_tables] of the runs */
 };
 
-enum { MAX_SUBTREES = 2 * 32 }; /* of each level two */
+enum { MAX_SUBTREES = 2 * 32 }; /* at most two on each level */
 
 struct combine {
     struct combine_spec spec;
@@ -27,10 +29,10 @@ struct combine {
     struct wire_keys *keys; /* [n_tables] */
     struct join_work *work; /* [threads] */
 
-    /* Of the call at work. */
+    /* The state of the current call. */
     const struct wire_step *in;
     struct combine_pull *pulls;
-    atomic_size_t next_table, refused; /* bytes that there was no memory for */
+    atomic_size_t next_table, failed_bytes; /* failed_bytes: of a failed allocation */
 };
 
 /* ---- making ---- */
@@ -90,10 +92,10 @@ void combine_destroy(struct combine *c)
 
 /* ---- the work of the threads ---- */
 
-static void *room(struct combine *c, struct wire_buffer *b, size_t bytes)
+static void *reserve(struct combine *c, struct wire_buffer *b, size_t bytes)
 {
     void *p = wire_scratch(b, bytes);
-    if (!p) atomic_store(&c->refused, bytes + 1);
+    if (!p) atomic_store(&c->failed_bytes, bytes + 1);
     return p;
 }
 
@@ -111,7 +113,7 @@ static void sum_rows(struct combine *c, struct subtree *s, struct join_work *wor
     size_t dim = c->spec.dim[table], most = 0, n = 0;
     for (size_t i = 0; i < s->plan.n_parts; i++) most += s->plan.parts[i]->runs[table].n;
     size_t row_bytes = sizeof(uint64_t) + sizeof(uint32_t) + dim * sizeof(float);
-    uint64_t *keys = room(c, &s->memory[table], most * row_bytes);
+    uint64_t *keys = reserve(c, &s->memory[table], most * row_bytes);
     if (!keys) return;
     uint32_t *counts = (void *)(keys + most);
     float *grads = (void *)(counts + most);
@@ -128,7 +130,8 @@ static void sum_rows(struct combine *c, struct subtree *s, struct join_work *wor
     s->runs[table] = (struct wire_run){n, keys, counts, grads};
 }
 
-/* The least of the keys that workers stand at, at[n_workers]; NULL when all are through. */
+/* The smallest key at the workers' cursors at[n_workers], or NULL when all are at their
+ * end. */
 static const uint64_t *least_key(const struct combine *c, size_t table, const size_t *at)
 {
     const uint64_t *least = NULL;
@@ -145,13 +148,13 @@ static void unite_keys(struct combine *c, size_t table)
     struct combine_pull *p = &c->pulls[table];
     size_t workers = c->spec.n_workers, most = 0;
     for (size_t w = 0; w < workers; w++) most += c->in[w].pulls[table].n;
-    size_t *at = room(c, &p->memory,
-                      (2 * workers + 1) * sizeof *at +
-                          most * (sizeof(uint64_t) + sizeof *p->places));
+    size_t *at = reserve(c, &p->memory,
+                         (2 * workers + 1) * sizeof *at +
+                             most * (sizeof(uint64_t) + sizeof *p->indices));
     if (!at) return;
     p->first = at + workers;
     uint64_t *keys = (void *)(p->first + workers + 1);
-    p->places = (void *)(keys + most);
+    p->indices = (void *)(keys + most);
     p->n = p->first[0] = 0;
     for (size_t w = 0; w < workers; w++) {
         at[w] = 0;
@@ -161,7 +164,7 @@ static void unite_keys(struct combine *c, size_t table)
         for (size_t w = 0; w < workers; w++) {
             const struct wire_keys *k = &c->in[w].pulls[table];
             if (at[w] < k->n && k->keys[at[w]] == *key)
-                p->places[p->first[w] + at[w]++] = (uint32_t)p->n;
+                p->indices[p->first[w] + at[w]++] = (uint32_t)p->n;
         }
     c->keys[table] = (struct wire_keys){p->n, keys};
 }
@@ -225,11 +228,11 @@ enum status combine_steps(struct combine *c, const struct wire_step *in,
                               .pulls = c->keys};
     c->in = in;
     c->pulls = pulls;
-    c->next_table = c->refused = 0;
+    c->next_table = c->failed_bytes = 0;
     TRY(plan(c, &out->flags, err));
     threads_run(c->spec.threads, combine_phase, c);
-    if (c->refused)
-        return mem_error(err, "gradient sums of this host's workers", c->refused);
+    if (c->failed_bytes)
+        return mem_error(err, "gradient sums of this host's workers", c->failed_bytes);
     for (const struct subtree *s = c->subtrees; s < c->subtrees + c->n_subtrees; s++)
         if (s->plan.n_parts)
             c->parts[out->n_parts++] =

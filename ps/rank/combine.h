@@ -1,7 +1,7 @@
-/* One step message out of those of several workers with neighbouring lanes: what a single
- * worker with all these lanes would have sent. Gradients are summed up the tree of lanes
- * as far as these reach (join.h), so no bit changes; a key that several ask for is asked
- * for once. */
+/* Combines the step messages of several workers with adjacent lanes into the message that
+ * a single worker with all these lanes would have sent. Gradients are summed up the tree
+ * of lanes as far as these lanes reach (ps/join.h), so the result is bit-identical. A key
+ * that several workers pull is pulled once. */
 #ifndef MTPS_PS_RANK_COMBINE_H
 #define MTPS_PS_RANK_COMBINE_H
 
@@ -18,11 +18,12 @@ struct combine_spec {
     bool bf16;
 };
 
-/* Who has asked for which keys of one table. Starts zeroed; its memory grows and stays. */
+/* Records which worker pulled which keys of one table. It starts zeroed and reuses its
+ * memory. */
 struct combine_pull {
-    size_t n;         /* distinct keys */
-    size_t *first;    /* [n_workers + 1] where each worker's places begin */
-    uint32_t *places; /* of a worker's keys among the distinct ones */
+    size_t n;          /* distinct keys */
+    size_t *first;     /* [n_workers + 1] where each worker's indices begin */
+    uint32_t *indices; /* of each worker's keys among the distinct ones */
     struct wire_buffer memory;
 };
 
@@ -31,8 +32,9 @@ enum status combine_create(const struct combine_spec *spec, struct combine **out
                            struct error *err) MUST_USE;
 void combine_destroy(struct combine *c);
 
-/* in[n_workers]: decoded messages; pulls[n_tables]. *out needs nothing of `in`, and is valid
- * until the next call. ST_PEER when the messages are of different steps or other lanes. */
+/* Combines the decoded messages in[n_workers] and fills pulls[n_tables]. *out does not
+ * borrow from `in` and is valid until the next call. Messages of different steps, or with
+ * other lanes, give ST_PEER. */
 enum status combine_steps(struct combine *c, const struct wire_step *in,
                           struct combine_pull *pulls, struct wire_step *out,
                           struct error *err) MUST_USE;

@@ -1,5 +1,8 @@
+/* A relay alternates between collecting its workers' messages and collecting the servers'
+ * replies. Up to LINK_MAX_AWAITED steps may be between the two. */
 #include "ps/rank/relay.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "common/base/mem.h"
@@ -7,8 +10,8 @@
 #include "ps/rank/combine.h"
 #include "ps/rank/sender.h"
 
-/* A message whose answers are awaited. */
-struct awaited {
+/* A step that has been forwarded and awaits the servers' replies. */
+struct pending_step {
     uint64_t step;
     struct combine_pull *pulls; /* [n_tables] */
 };
@@ -18,12 +21,12 @@ struct relay {
     struct arena arena;
     size_t n_workers, n_servers, n_tables;
     struct sender *workers;     /* [n_workers] */
-    struct wire_step *messages; /* [n_workers]; the first n_messages are here */
+    struct wire_step *messages; /* [n_workers]; the first n_messages have arrived */
     struct combine *combine;
     struct link_spec link_spec;
-    struct link *links; /* [n_servers]; the first n_answers have theirs */
+    struct link *links; /* [n_servers]; the first n_answers have replied */
     size_t n_messages, n_answers;
-    struct awaited awaited[LINK_MAX_AWAITED];
+    struct pending_step pending[LINK_MAX_AWAITED];
     uint64_t n_sent, n_answered;
 
     /* The answer to a worker. */
@@ -45,7 +48,7 @@ static enum status allocate(struct relay *r, struct error *err)
     ARENA_ARRAY(a, r->rows, r->n_tables);
     ARENA_ARRAY(a, r->n_rows, r->n_tables);
     for (size_t i = 0; i < LINK_MAX_AWAITED; i++)
-        ARENA_ARRAY(a, r->awaited[i].pulls, r->n_tables);
+        ARENA_ARRAY(a, r->pending[i].pulls, r->n_tables);
     return arena_status(a, "messages of this host's workers", err);
 }
 
@@ -120,7 +123,7 @@ void relay_destroy(struct relay *r)
     if (!r) return;
     for (size_t w = 0; r->workers && w < r->n_workers; w++) sender_close(&r->workers[w]);
     for (size_t i = 0; r->links && i < r->n_servers; i++) link_close(&r->links[i]);
-    for (struct awaited *a = r->awaited; a < r->awaited + LINK_MAX_AWAITED; a++)
+    for (struct pending_step *a = r->pending; a < r->pending + LINK_MAX_AWAITED; a++)
         for (size_t t = 0; a->pulls && t < r->n_tables; t++)
             wire_buffer_close(&a->pulls[t].memory);
     combine_destroy(r->combine);
@@ -133,22 +136,24 @@ void relay_destroy(struct relay *r)
 
 static enum status take_message(struct relay *r, struct error *err)
 {
+    assert(r->n_messages < r->n_workers && r->n_sent - r->n_answered < LINK_MAX_AWAITED);
     size_t w = r->n_messages++;
     TRY(sender_receive(&r->workers[w], r->spec.server->n_dense, &r->messages[w], err));
     if (r->n_messages < r->n_workers) return ST_OK;
-    struct awaited *a = &r->awaited[r->n_sent++ % LINK_MAX_AWAITED];
+    struct pending_step *a = &r->pending[r->n_sent++ % LINK_MAX_AWAITED];
     struct wire_step all;
     TRY(combine_steps(r->combine, r->messages, a->pulls, &all, err));
     a->step = all.step;
     while (r->n_messages) sender_release(&r->workers[--r->n_messages]);
     for (size_t i = 0; i < r->n_servers; i++)
-        r->links[i].buckets = (struct range){r->spec.borders[i], r->spec.borders[i + 1]};
+        r->links[i].buckets =
+            (struct range){r->spec.boundaries[i], r->spec.boundaries[i + 1]};
     return link_send_all(r->links, r->n_servers, r->spec.server->index + 1, &all, err);
 }
 
 /* ---- back to the workers ---- */
 
-/* What is the same for all workers. */
+/* Assembles the part of the reply that all workers share. */
 static struct wire_answer common_answer(struct relay *r)
 {
     struct wire_answer all = {.step = r->links->answer.step,
@@ -171,16 +176,16 @@ static struct wire_answer common_answer(struct relay *r)
     return all;
 }
 
-/* Places rise, and the servers' rows lie end to end. */
-static void pick_rows(const struct relay *r, size_t table, const uint32_t *places,
+/* Indices ascend and count over the concatenated replies, so one pass finds all rows. */
+static void pick_rows(const struct relay *r, size_t table, const uint32_t *indices,
                       size_t n, float *out)
 {
     const struct link *l = r->links;
     size_t dim = r->spec.dim[table], before = 0;
     for (size_t i = 0; i < n; i++) {
-        for (; places[i] >= before + l->answer.n_rows[table]; l++)
+        for (; indices[i] >= before + l->answer.n_rows[table]; l++)
             before += l->answer.n_rows[table];
-        memcpy(out + i * dim, l->answer.rows[table] + (places[i] - before) * dim,
+        memcpy(out + i * dim, l->answer.rows[table] + (indices[i] - before) * dim,
                dim * sizeof *out);
     }
 }
@@ -196,7 +201,7 @@ static enum status find_rows(struct relay *r, const struct combine_pull *pulls, 
     float *at = wire_scratch(&r->memory, floats * sizeof *at);
     if (!at) return mem_error(err, "embedding rows of a reply", floats * sizeof *at);
     for (size_t t = 0; t < r->n_tables; t++) {
-        pick_rows(r, t, pulls[t].places + pulls[t].first[w], r->n_rows[t], at);
+        pick_rows(r, t, pulls[t].indices + pulls[t].first[w], r->n_rows[t], at);
         r->rows[t] = at;
         at += r->n_rows[t] * r->spec.dim[t];
     }
@@ -205,7 +210,8 @@ static enum status find_rows(struct relay *r, const struct combine_pull *pulls, 
 
 static enum status take_answer(struct relay *r, struct error *err)
 {
-    const struct awaited *a = &r->awaited[r->n_answered % LINK_MAX_AWAITED];
+    assert(r->n_answered < r->n_sent);
+    const struct pending_step *a = &r->pending[r->n_answered % LINK_MAX_AWAITED];
     TRY(link_receive(&r->links[r->n_answers++], a->step, err));
     if (r->n_answers < r->n_servers) return ST_OK;
     for (size_t t = 0; t < r->n_tables; t++)
@@ -220,7 +226,8 @@ static enum status take_answer(struct relay *r, struct error *err)
     return ST_OK;
 }
 
-/* Nothing is sent before all are here, so they are taken in their order. */
+/* Nothing can be forwarded until all messages have arrived, so waiting for them in a
+ * fixed order costs no time. */
 size_t relay_inboxes(const struct relay *r, struct inbox out[RELAY_INBOXES])
 {
     size_t n = 0;

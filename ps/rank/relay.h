@@ -18,7 +18,7 @@ struct relay_spec { /* all borrowed */
     struct range workers;
     const size_t *dim; /* [n_tables] */
     const size_t
-        *borders; /* [n_servers + 1] first bucket of each; may change between steps */
+        *boundaries; /* [n_servers + 1] first bucket of each; may change between steps */
     struct transport *net;
     struct threads *threads;
 };
@@ -28,10 +28,11 @@ enum status relay_create(const struct relay_spec *spec, struct relay **out,
                          struct error *err) MUST_USE;
 void relay_destroy(struct relay *r);
 
-/* The messages that it can take now; gives their number. */
+/* Lists the inboxes from which the relay can take a message, and gives their number. */
 enum { RELAY_INBOXES = 2 };
 size_t relay_inboxes(const struct relay *r, struct inbox out[RELAY_INBOXES]);
-/* One of these has come: takes it, and sends what is then complete. */
+/* Takes the message that has arrived in one of them, and forwards whatever it
+ * completes. */
 enum status relay_take(struct relay *r, struct inbox from, struct error *err) MUST_USE;
 
 #endif

@@ -13,19 +13,19 @@
 #include "ps/server_impl.h"
 
 /* A worker as far as its requests go. */
-struct visitor {
+struct worker_requests {
     struct wire_buffer reply;
     bool left;
 };
 
-struct run {
+struct server_loop {
     struct server *server;
     struct transport *net;
     struct threads *threads;
     uint32_t (*requests)(void);
     const struct topology *topology;
     size_t *dims;
-    struct visitor *visitors; /* [n_workers] */
+    struct worker_requests *workers; /* [n_workers] */
     struct sender *senders;   /* [n_senders] */
     struct relay *relay;      /* NULL: the workers of this host send for themselves */
     struct range relayed;     /* its workers */
@@ -37,14 +37,14 @@ struct run {
     struct arena arena;
 };
 
-static int rank_of(const struct run *r, size_t worker)
+static int rank_of(const struct server_loop *r, size_t worker)
 {
     return r->topology->worker_rank[worker];
 }
 
 /* ---- clipping: every server tells every other its sums, in block order ---- */
 
-static enum status send_squares(struct run *r, struct error *err)
+static enum status send_squares(struct server_loop *r, struct error *err)
 {
     size_t n = r->server->n_blocks;
     const double *squares = r->server->squares;
@@ -81,7 +81,7 @@ static size_t all_blocks(const struct server_spec *spec)
     return (spec->n_dense + DENSE_BLOCK - 1) / DENSE_BLOCK;
 }
 
-static size_t blocks_of(const struct run *r, size_t server)
+static size_t blocks_of(const struct server_loop *r, size_t server)
 {
     const struct server_spec *spec = &r->server->spec;
     struct range d = partition_dense(spec->n_dense, server, spec->n_servers);
@@ -90,7 +90,7 @@ static size_t blocks_of(const struct run *r, size_t server)
 
 static enum status exchange_norm(void *arg, double *norm, struct error *err)
 {
-    struct run *r = arg;
+    struct server_loop *r = arg;
     const struct server *s = r->server;
     TRY(send_squares(r, err));
     double *at = r->all_squares, sum = 0;
@@ -116,7 +116,7 @@ static enum status exchange_norm(void *arg, double *norm, struct error *err)
 /* ---- steps ---- */
 
 /* A step that failed here: all that wait for this rank get the reason as their answer. */
-static enum status answer_failure(struct run *r, enum status why, const struct error *err)
+static enum status answer_failure(struct server_loop *r, enum status why, const struct error *err)
 {
     struct error ignored;
     struct wire_buffer *reply = &r->failure;
@@ -132,19 +132,19 @@ static enum status answer_failure(struct run *r, enum status why, const struct e
 }
 
 /* Each server begins with another sender, and ends with the one of its own host. */
-static enum status answer_all(struct run *r, struct error *err)
+static enum status answer_all(struct server_loop *r, struct error *err)
 {
     struct server *s = r->server;
     size_t n = s->n_senders, first = partition_part(n, s->spec.index, s->spec.n_servers).end;
-    struct changes changes;
-    if (s->spec.bf16) changes = changes_find(&s->sent);
+    struct dense_delta delta;
+    if (s->spec.bf16) delta = dense_delta_encode(&s->sent);
     s->stats.traffic = 0;
     for (size_t k = 0; k < n; k++) {
         size_t i = (first + k) % n;
         struct wire_answer a;
         enum status st = server_answer(s, i, &a, err);
         if (st != ST_OK) return answer_failure(r, st, err);
-        if (s->spec.bf16) a.changes = &changes;
+        if (s->spec.bf16) a.delta = &delta;
         TRY(sender_answer(&r->senders[i], &a, err));
         sender_release(&r->senders[i]);
         s->stats.traffic += r->senders[i].bytes;
@@ -152,7 +152,7 @@ static enum status answer_all(struct run *r, struct error *err)
     return ST_OK;
 }
 
-static enum status do_step(struct run *r, struct error *err)
+static enum status do_step(struct server_loop *r, struct error *err)
 {
     struct server *s = r->server;
     if (r->requests) s->flags |= r->requests() & WIRE_REQUESTS;
@@ -160,7 +160,7 @@ static enum status do_step(struct run *r, struct error *err)
     return answer_all(r, err);
 }
 
-static enum status take_step(struct run *r, size_t i, struct error *err)
+static enum status take_step(struct server_loop *r, size_t i, struct error *err)
 {
     struct wire_step step;
     TRY(sender_receive(&r->senders[i], r->server->n_dense, &step, err));
@@ -169,10 +169,10 @@ static enum status take_step(struct run *r, size_t i, struct error *err)
     return server_step_ready(r->server) ? do_step(r, err) : ST_OK;
 }
 
-static enum status take_request(struct run *r, size_t w, struct error *err)
+static enum status take_request(struct server_loop *r, size_t w, struct error *err)
 {
     struct message m;
-    struct visitor *v = &r->visitors[w];
+    struct worker_requests *v = &r->workers[w];
     TRY(transport_recv(r->net, rank_of(r, w), CHANNEL_CONTROL, "a control request", &m, err));
     struct wire_reader reader;
     TRY(wire_open(&m, &reader, err));
@@ -189,22 +189,22 @@ static enum status take_request(struct run *r, size_t w, struct error *err)
 }
 
 /* Behind the first n boxes. Whose step is here already is asked for nothing but requests. */
-static size_t list_boxes(struct run *r, size_t n)
+static size_t list_boxes(struct server_loop *r, size_t n)
 {
     for (size_t w = 0; w < r->server->spec.n_workers; w++) {
-        if (r->visitors[w].left) continue;
+        if (r->workers[w].left) continue;
         r->owners[n] = w;
         r->boxes[n++] = (struct inbox){rank_of(r, w), CHANNEL_CONTROL};
     }
     for (size_t i = 0; i < r->server->n_senders; i++) {
-        if (!turn_awaits(r->server, i)) continue;
+        if (!step_sync_awaits(r->server, i)) continue;
         r->owners[n] = i;
         r->boxes[n++] = sender_inbox(&r->senders[i]);
     }
     return n;
 }
 
-static enum status take_next(struct run *r, struct error *err)
+static enum status take_next(struct server_loop *r, struct error *err)
 {
     struct wire_stats *stats = &r->server->stats;
     size_t i, of_relay = r->relay ? relay_inboxes(r->relay, r->boxes) : 0;
@@ -222,7 +222,7 @@ static enum status take_next(struct run *r, struct error *err)
     return ST_OK;
 }
 
-static enum status serve(struct run *r, struct error *err)
+static enum status serve(struct server_loop *r, struct error *err)
 {
     while (r->n_left < r->server->spec.n_workers) TRY(take_next(r, err));
     return transport_flush(r->net, err);
@@ -230,7 +230,7 @@ static enum status serve(struct run *r, struct error *err)
 
 /* ---- start and end ---- */
 
-static enum status open_sender(struct run *r, size_t i, struct error *err)
+static enum status open_sender(struct server_loop *r, size_t i, struct error *err)
 {
     const struct topology_sender *s = &r->topology->senders[i];
     const struct server_spec *spec = &r->server->spec;
@@ -243,18 +243,18 @@ static enum status open_sender(struct run *r, size_t i, struct error *err)
                                      .topology = r->topology,
                                      .workers = s->workers,
                                      .dim = r->dims,
-                                     .borders = r->server->borders,
+                                     .boundaries = r->server->boundaries,
                                      .net = r->net,
                                      .threads = r->threads};
     return relay_create(&relay, &r->relay, err);
 }
 
-static enum status run_make(struct run *r, struct error *err)
+static enum status run_make(struct server_loop *r, struct error *err)
 {
     const struct server_spec *spec = &r->server->spec;
     size_t n_senders = r->server->n_senders = r->topology->n_senders;
     ARENA_ARRAY(&r->arena, r->dims, spec->n_tables);
-    ARENA_ARRAY(&r->arena, r->visitors, spec->n_workers);
+    ARENA_ARRAY(&r->arena, r->workers, spec->n_workers);
     ARENA_ARRAY(&r->arena, r->senders, n_senders);
     ARENA_ARRAY(&r->arena, r->boxes, RELAY_INBOXES + n_senders + spec->n_workers);
     ARENA_ARRAY(&r->arena, r->owners, RELAY_INBOXES + n_senders + spec->n_workers);
@@ -265,10 +265,10 @@ static enum status run_make(struct run *r, struct error *err)
     return ST_OK;
 }
 
-static void run_close(struct run *r)
+static void run_close(struct server_loop *r)
 {
-    for (size_t w = 0; r->visitors && w < r->server->spec.n_workers; w++)
-        wire_buffer_close(&r->visitors[w].reply);
+    for (size_t w = 0; r->workers && w < r->server->spec.n_workers; w++)
+        wire_buffer_close(&r->workers[w].reply);
     for (size_t i = 0; r->senders && i < r->server->n_senders; i++) sender_close(&r->senders[i]);
     relay_destroy(r->relay);
     wire_buffer_close(&r->failure);
@@ -285,7 +285,7 @@ enum status server_run(struct server *s, struct transport *t,
                        const struct topology *topology, struct threads *threads,
                        uint32_t (*requests)(void), struct error *err)
 {
-    struct run r = {.server = s,
+    struct server_loop r = {.server = s,
                     .net = t,
                     .topology = topology,
                     .threads = threads,

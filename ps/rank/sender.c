@@ -1,3 +1,4 @@
+/* Relays use channels of their own, because one rank may be both a server and a relay. */
 #include "ps/rank/sender.h"
 
 enum status sender_open(struct sender *s, const struct server_spec *spec,

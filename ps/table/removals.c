@@ -1,3 +1,5 @@
+/* Removals are appended in the order of time, so the obsolete ones are always a
+ * prefix. */
 #include "ps/table/removals.h"
 
 #include <stdlib.h>
@@ -9,9 +11,9 @@
 
 void removals_mark(struct removals *r, uint64_t step)
 {
-    if (!r->on) r->from = step;
-    r->on = true;
-    r->cut = step;
+    if (!r->tracking) r->first_mark = step;
+    r->tracking = true;
+    r->last_mark = step;
 }
 
 void removals_close(struct removals *r)
@@ -22,13 +24,13 @@ void removals_close(struct removals *r)
 
 enum status removals_add(struct removals *r, uint64_t key, struct error *err)
 {
-    if (!r->on) return ST_OK;
-    TRY(ARRAY_NEED(r->v, r->max, r->n + 1, "removed rows", err));
-    r->v[r->n++] = (struct removal){key, r->cut};
+    if (!r->tracking) return ST_OK;
+    TRY(ARRAY_NEED(r->v, r->capacity, r->n + 1, "removed rows", err));
+    r->v[r->n++] = (struct removal){key, r->last_mark};
     return ST_OK;
 }
 
-static int by_place(const void *a, const void *b)
+static int by_bucket_and_key(const void *a, const void *b)
 {
     uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
     return partition_before(x, y) ? -1 : partition_before(y, x);
@@ -38,7 +40,7 @@ enum status removals_since(struct removals *r, uint64_t since, uint64_t **keys, 
                            struct error *err)
 {
     size_t old = 0;
-    if (!r->on || since < r->from)
+    if (!r->tracking || since < r->first_mark)
         return error_set(
             err, ST_INTERNAL,
             "cannot write an incremental checkpoint: removed rows have not been "
@@ -50,8 +52,8 @@ enum status removals_since(struct removals *r, uint64_t since, uint64_t **keys, 
     uint64_t *out = mem_array(r->n + 1, sizeof *out);
     if (!out) return mem_error(err, "removed rows", r->n * sizeof *out);
     for (size_t i = 0; i < r->n; i++) out[i] = r->v[i].key;
-    if (r->n) qsort(out, r->n, sizeof *out, by_place);
-    size_t kept = 0; /* a key may have come back and gone again */
+    if (r->n) qsort(out, r->n, sizeof *out, by_bucket_and_key);
+    size_t kept = 0; /* a key may have been removed more than once */
     for (size_t i = 0; i < r->n; i++)
         if (!kept || out[kept - 1] != out[i]) out[kept++] = out[i];
     *keys = out;

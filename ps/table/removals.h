@@ -1,5 +1,6 @@
-/* Keys that were taken out of a table, for checkpoints that hold changes alone. Steps are those
- * of last_step (table.h); a change after a cut at step s has one that is not below s. */
+/* Tracks the keys removed from a table, for incremental checkpoints. Steps count as a
+ * row's last_step does (table.h): a change after a snapshot at step s has a step of at
+ * least s. */
 #ifndef MTPS_PS_TABLE_REMOVALS_H
 #define MTPS_PS_TABLE_REMOVALS_H
 
@@ -10,22 +11,23 @@
 #include "common/base/status.h"
 
 struct removal {
-    uint64_t key, after; /* step of the newest cut before it */
+    uint64_t key, after; /* after: the step of the last snapshot before it */
 };
 
-struct removals { /* zeroed: nothing is noted */
+struct removals { /* a zeroed struct tracks nothing */
     struct removal *v;
-    size_t n, max;
-    uint64_t from, cut; /* steps of the first cut and of the newest */
-    bool on;
+    size_t n, capacity;
+    uint64_t first_mark, last_mark; /* steps of the first and the newest snapshot */
+    bool tracking;
 };
 
-/* A cut at `step` that later ones may build on. The first begins to note. */
+/* Records a snapshot that later ones may build on. The first call starts the tracking. */
 void removals_mark(struct removals *r, uint64_t step);
 void removals_close(struct removals *r);
 enum status removals_add(struct removals *r, uint64_t key, struct error *err) MUST_USE;
-/* Keys removed since the cut at step `since`, sorted by (bucket, key), one that went twice twice
- * (mem_free). Older ones are forgotten: what builds on `since` does not need them. */
+/* Gives the distinct keys removed since the snapshot at step `since`, in (bucket, key)
+ * order; the caller frees them with mem_free(). Older removals are forgotten, since no
+ * later checkpoint needs them. */
 enum status removals_since(struct removals *r, uint64_t since, uint64_t **keys, size_t *n,
                            struct error *err) MUST_USE;
 

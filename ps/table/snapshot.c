@@ -1,3 +1,5 @@
+/* The owner and the reader meet on a row's tag without a lock. They take the budget's
+ * lock only to exchange a batch of free copies. */
 #include "ps/table/snapshot.h"
 
 #include <assert.h>
@@ -11,289 +13,302 @@
 #include "ps/table/table_impl.h"
 
 enum {
-    COPIES = 1024, /* in a block */
-    BATCH = 64,    /* copies that change hands under one lock */
-    AHEAD = 8      /* rows that are fetched ahead */
+    COPIES_PER_BLOCK = 1024,
+    BATCH = 64,        /* copies exchanged under one lock */
+    PREFETCH_AHEAD = 8 /* rows */
 };
 
-/* A row's word: number of the cut, who has its values, and for a copy which one. That of an
- * older cut says nothing. TAKEN: read, or not of the cut. */
-enum holder { BUSY, TAKEN, COPIED };
+/* A row's tag holds the number of the snapshot, a state and the index of a copy. A tag
+ * from an older snapshot means that neither thread has touched the row.
+ *
+ *   BUSY    one of the threads is copying the row
+ *   DONE    the row has been read, or is not part of the snapshot
+ *   COPIED  the owner has saved its values in a copy */
+enum row_state { BUSY, DONE, COPIED };
 
-struct place {
+struct keyed_row {
     uint64_t key;
     uint32_t number;
 };
 
-struct cut {
-    struct cut_room *room;
+struct snapshot {
+    struct snapshot_budget *budget;
     uint64_t number;
-    unsigned char **blocks; /* as the table has them now; later ones hold younger rows */
+    unsigned char **blocks; /* a copy of the list, since the table's may grow */
     size_t n, stride, n_floats;
     struct table *table;
-    uint64_t since; /* rows last changed before are left out */
+    uint64_t since; /* rows last changed before this step are left out */
     uint64_t *removed;
     size_t n_removed;
 
-    unsigned char **copies; /* blocks of COPIES rows */
-    size_t n_copies;        /* blocks */
-    uint32_t free;          /* first free copy + 1; each names the next in its key */
-    bool done;              /* all rows are read */
-    uint32_t ready[BATCH];  /* the owner's */
-    size_t n_ready;
+    unsigned char **copies;   /* blocks of COPIES_PER_BLOCK rows */
+    size_t n_copies;          /* blocks */
+    uint32_t free;            /* free list: first index + 1, linked through the keys */
+    bool done;                /* all rows are read */
+    uint32_t reserved[BATCH]; /* free copies that the owner holds */
+    size_t n_reserved;
 
-    uint32_t *places; /* the reader's: rows by bucket */
+    uint32_t *by_bucket; /* the reader's list of rows, by bucket */
     size_t start[N_BUCKETS + 1], bucket, until;
-    struct place *sorted; /* rows of the bucket: [at, n_sorted) are left */
+    struct keyed_row *sorted; /* the current bucket; [at, n_sorted) remain */
     size_t at, n_sorted;
-    struct row *row;      /* one on its way */
-    uint32_t read[BATCH]; /* copies to give back */
+    struct row *row;      /* the row being handed to put() */
+    uint32_t read[BATCH]; /* copies to release */
     size_t n_read;
 };
 
-void cut_room_make(struct cut_room *r, size_t limit)
+void snapshot_budget_init(struct snapshot_budget *r, size_t limit)
 {
-    *r = (struct cut_room){.limit = limit};
+    *r = (struct snapshot_budget){.limit = limit};
     pthread_mutex_init(&r->lock, NULL);
     pthread_cond_init(&r->freed, NULL);
 }
 
-void cut_room_over(struct cut_room *r)
+void snapshot_budget_cancel(struct snapshot_budget *r)
 {
     pthread_mutex_lock(&r->lock);
-    r->over = true;
+    r->cancelled = true;
     pthread_cond_broadcast(&r->freed);
     pthread_mutex_unlock(&r->lock);
 }
 
-void cut_room_close(struct cut_room *r)
+void snapshot_budget_close(struct snapshot_budget *r)
 {
     pthread_cond_destroy(&r->freed);
     pthread_mutex_destroy(&r->lock);
 }
 
-static uint64_t word(const struct cut *c, enum holder holder, uint32_t copy)
+static uint64_t make_tag(const struct snapshot *s, enum row_state state, uint32_t copy)
 {
-    return c->number << 34 | (uint64_t)holder << 32 | copy;
+    return s->number << 34 | (uint64_t)state << 32 | copy;
 }
 
-static bool is_ours(const struct cut *c, uint64_t word)
+static bool is_current(const struct snapshot *s, uint64_t tag)
 {
-    return word >> 34 == c->number;
+    return tag >> 34 == s->number;
 }
 
-static enum holder holder_of(uint64_t word)
+static enum row_state state_of(uint64_t tag)
 {
-    return (enum holder)(word >> 32 & 3);
+    return (enum row_state)(tag >> 32 & 3);
 }
 
-static struct row *copy_at(const struct cut *c, uint32_t number)
+static struct row *copy_at(const struct snapshot *s, uint32_t number)
 {
-    return (struct row *)(void *)(c->copies[number / COPIES] +
-                                  number % COPIES * c->stride);
+    return (struct row *)(void *)(s->copies[number / COPIES_PER_BLOCK] +
+                                  number % COPIES_PER_BLOCK * s->stride);
 }
 
-/* All but the word. */
-static void copy_row(const struct cut *c, const struct row *from, struct row *to)
+/* Copies everything but the tag. */
+static void copy_row(const struct snapshot *s, const struct row *from, struct row *to)
 {
     to->key = from->key;
     to->last_step = from->last_step;
     to->count = from->count;
-    memcpy(to->values, from->values, c->n_floats * sizeof *to->values);
+    memcpy(to->values, from->values, s->n_floats * sizeof *to->values);
 }
 
 /* ---- the owner ---- */
 
-static size_t max_copies(const struct cut *c)
+static size_t max_copies(const struct snapshot *s)
 {
-    return (c->n + (size_t)2 * BATCH) / COPIES + 2; /* blocks: a row is copied once */
+    /* in blocks; a row is copied once */
+    return (s->n + (size_t)2 * BATCH) / COPIES_PER_BLOCK + 2;
 }
 
-enum status cut_begin(struct table *t, struct cut_room *room, struct cut **out,
-                      struct error *err)
+enum status snapshot_begin(struct table *t, struct snapshot_budget *budget,
+                           struct snapshot **out, struct error *err)
 {
-    assert(!t->cut && !t->n_removed);
-    struct cut *c = mem_zeroed(1, sizeof *c);
-    if (!c) return mem_error(err, t->name, sizeof *c);
-    *c = (struct cut){.room = room,
-                      .number = ++t->n_cuts & ((1u << 30) - 1),
-                      .table = t,
-                      .until = N_BUCKETS,
-                      .n = t->n_rows,
-                      .stride = t->stride,
-                      .n_floats = t->n_values};
-    t->cut = c;
-    c->blocks = mem_array(t->n_blocks, sizeof *c->blocks);
-    c->copies = mem_zeroed(max_copies(c), sizeof *c->copies);
-    c->row = mem_zeroed(1, t->stride);
-    if (!c->blocks || !c->copies || !c->row) {
-        size_t bytes = (t->n_blocks + max_copies(c)) * sizeof *c->blocks;
-        cut_end(t);
+    assert(!t->snapshot && !t->n_removed);
+    struct snapshot *s = mem_zeroed(1, sizeof *s);
+    if (!s) return mem_error(err, t->name, sizeof *s);
+    *s = (struct snapshot){.budget = budget,
+                           .number = ++t->n_snapshots & ((1u << 30) - 1),
+                           .table = t,
+                           .until = N_BUCKETS,
+                           .n = t->n_rows,
+                           .stride = t->stride,
+                           .n_floats = t->n_values};
+    t->snapshot = s;
+    s->blocks = mem_array(t->n_blocks, sizeof *s->blocks);
+    s->copies = mem_zeroed(max_copies(s), sizeof *s->copies);
+    s->row = mem_zeroed(1, t->stride);
+    if (!s->blocks || !s->copies || !s->row) {
+        size_t bytes = (t->n_blocks + max_copies(s)) * sizeof *s->blocks;
+        snapshot_end(t);
         return mem_error(err, t->name, bytes);
     }
-    if (t->n_blocks) memcpy(c->blocks, t->blocks, t->n_blocks * sizeof *c->blocks);
-    *out = c;
+    if (t->n_blocks) memcpy(s->blocks, t->blocks, t->n_blocks * sizeof *s->blocks);
+    *out = s;
     return ST_OK;
 }
 
-enum status cut_changes(struct cut *c, uint64_t since, struct error *err)
+enum status snapshot_only_changes(struct snapshot *s, uint64_t since, struct error *err)
 {
-    c->since = since;
-    return removals_since(&c->table->removals, since, &c->removed, &c->n_removed, err);
+    assert(!s->by_bucket);
+    s->since = since;
+    return removals_since(&s->table->removals, since, &s->removed, &s->n_removed, err);
 }
 
-size_t cut_table_rows(const struct cut *c)
+size_t snapshot_table_rows(const struct snapshot *s)
 {
-    return c->n;
+    return s->n;
 }
 
-const uint64_t *cut_removed(const struct cut *c, size_t *n)
+const uint64_t *snapshot_removed(const struct snapshot *s, size_t *n)
 {
-    *n = c->n_removed;
-    return c->removed;
+    *n = s->n_removed;
+    return s->removed;
 }
 
-static void free_copies(struct cut *c)
+static void free_copies(struct snapshot *s)
 {
-    for (size_t i = 0; i < c->n_copies; i++) mem_free(c->copies[i]);
-    c->room->used -= c->n_copies * COPIES * c->stride;
-    c->n_copies = 0;
-    c->free = 0;
+    for (size_t i = 0; i < s->n_copies; i++) mem_free(s->copies[i]);
+    s->budget->used -= s->n_copies * COPIES_PER_BLOCK * s->stride;
+    s->n_copies = 0;
+    s->free = 0;
 }
 
-void cut_end(struct table *t)
+void snapshot_end(struct table *t)
 {
-    struct cut *c = t->cut;
-    if (!c) return;
-    pthread_mutex_lock(&c->room->lock);
-    free_copies(c);
-    pthread_mutex_unlock(&c->room->lock);
-    mem_free(c->blocks);
-    mem_free(c->copies);
-    mem_free(c->places);
-    mem_free(c->sorted);
-    mem_free(c->row);
-    mem_free(c->removed);
-    mem_free(c);
-    t->cut = NULL;
+    struct snapshot *s = t->snapshot;
+    if (!s) return;
+    pthread_mutex_lock(&s->budget->lock);
+    free_copies(s);
+    pthread_mutex_unlock(&s->budget->lock);
+    mem_free(s->blocks);
+    mem_free(s->copies);
+    mem_free(s->by_bucket);
+    mem_free(s->sorted);
+    mem_free(s->row);
+    mem_free(s->removed);
+    mem_free(s);
+    t->snapshot = NULL;
     table_fill_removed(t);
 }
 
-/* One more block of free copies, as far as there is room. */
-static bool grow(struct cut *c)
+/* Adds a block of free copies if the budget allows. */
+static bool add_copy_block(struct snapshot *s)
 {
-    size_t bytes = COPIES * c->stride;
-    if (c->room->used + bytes > c->room->limit) return false;
-    unsigned char *block = mem_zeroed(COPIES, c->stride);
+    size_t bytes = COPIES_PER_BLOCK * s->stride;
+    if (s->budget->used + bytes > s->budget->limit) return false;
+    unsigned char *block = mem_zeroed(COPIES_PER_BLOCK, s->stride);
     if (!block) return false;
-    assert(c->n_copies < max_copies(c));
-    uint32_t first = (uint32_t)(c->n_copies * COPIES);
-    c->copies[c->n_copies++] = block;
-    for (uint32_t i = first + COPIES; i-- > first; c->free = i + 1)
-        copy_at(c, i)->key = c->free;
-    c->room->used += bytes;
-    if (c->room->used > c->room->most) c->room->most = c->room->used;
+    assert(s->n_copies < max_copies(s));
+    uint32_t first = (uint32_t)(s->n_copies * COPIES_PER_BLOCK);
+    s->copies[s->n_copies++] = block;
+    for (uint32_t i = first + COPIES_PER_BLOCK; i-- > first; s->free = i + 1)
+        copy_at(s, i)->key = s->free;
+    s->budget->used += bytes;
+    if (s->budget->used > s->budget->peak) s->budget->peak = s->budget->used;
     return true;
 }
 
-/* Free copies for the owner; false: none are needed any more. */
-static bool make_ready(struct cut *c)
+/* Reserves free copies for the owner, waiting for them if need be. False when the reader
+ * needs no more copies. */
+static bool reserve_copies(struct snapshot *s)
 {
-    struct cut_room *room = c->room;
-    pthread_mutex_lock(&room->lock);
-    while (!c->done && !room->over && !c->free && !grow(c))
-        pthread_cond_wait(&room->freed, &room->lock);
-    while (!c->done && !room->over && c->free && c->n_ready < BATCH) {
-        c->ready[c->n_ready++] = c->free - 1;
-        c->free = (uint32_t)copy_at(c, c->free - 1)->key;
+    struct snapshot_budget *budget = s->budget;
+    pthread_mutex_lock(&budget->lock);
+    while (!s->done && !budget->cancelled && !s->free && !add_copy_block(s))
+        pthread_cond_wait(&budget->freed, &budget->lock);
+    while (!s->done && !budget->cancelled && s->free && s->n_reserved < BATCH) {
+        s->reserved[s->n_reserved++] = s->free - 1;
+        s->free = (uint32_t)copy_at(s, s->free - 1)->key;
     }
-    pthread_mutex_unlock(&room->lock);
-    return c->n_ready > 0;
+    pthread_mutex_unlock(&budget->lock);
+    return s->n_reserved > 0;
 }
 
-void cut_keep(struct cut *c, struct row *r)
+void snapshot_preserve(struct snapshot *s, struct row *r)
 {
     for (;;) {
-        uint64_t seen = atomic_load_explicit(&r->cut, memory_order_acquire);
-        if (is_ours(c, seen)) {
-            if (holder_of(seen) != BUSY) return;
+        uint64_t tag = atomic_load_explicit(&r->snapshot_tag, memory_order_acquire);
+        if (is_current(s, tag)) {
+            if (state_of(tag) != BUSY) return;
             sched_yield(); /* the reader copies this row */
             continue;
         }
-        if (r->last_step < c->since) { /* not of the cut, whatever becomes of it now */
-            if (atomic_compare_exchange_strong(&r->cut, &seen, word(c, TAKEN, 0))) return;
+        if (r->last_step < s->since) { /* not in the snapshot, even after this change */
+            if (atomic_compare_exchange_strong(&r->snapshot_tag, &tag,
+                                               make_tag(s, DONE, 0)))
+                return;
             continue;
         }
-        if (!c->n_ready && !make_ready(c)) return;
-        if (!atomic_compare_exchange_strong(&r->cut, &seen, word(c, BUSY, 0))) continue;
-        uint32_t copy = c->ready[--c->n_ready];
-        copy_row(c, r, copy_at(c, copy));
-        atomic_store_explicit(&r->cut, word(c, COPIED, copy), memory_order_release);
+        if (!s->n_reserved && !reserve_copies(s)) return;
+        if (!atomic_compare_exchange_strong(&r->snapshot_tag, &tag, make_tag(s, BUSY, 0)))
+            continue;
+        uint32_t copy = s->reserved[--s->n_reserved];
+        copy_row(s, r, copy_at(s, copy));
+        atomic_store_explicit(&r->snapshot_tag, make_tag(s, COPIED, copy),
+                              memory_order_release);
         return;
     }
 }
 
-void cut_pass(const struct cut *c, struct row *r)
+void snapshot_exclude(const struct snapshot *s, struct row *r)
 {
-    atomic_store_explicit(&r->cut, word(c, TAKEN, 0), memory_order_relaxed);
+    atomic_store_explicit(&r->snapshot_tag, make_tag(s, DONE, 0), memory_order_relaxed);
 }
 
 /* ---- the reader ---- */
 
-/* Copies that are read are free; with done all of them. */
-static void give_back(struct cut *c, bool done)
+/* Frees the copies that have been read, or all of them with `done`. */
+static void release_copies(struct snapshot *s, bool done)
 {
-    pthread_mutex_lock(&c->room->lock);
-    for (size_t i = 0; i < c->n_read; i++) {
-        copy_at(c, c->read[i])->key = c->free;
-        c->free = c->read[i] + 1;
+    pthread_mutex_lock(&s->budget->lock);
+    for (size_t i = 0; i < s->n_read; i++) {
+        copy_at(s, s->read[i])->key = s->free;
+        s->free = s->read[i] + 1;
     }
-    c->n_read = 0;
-    c->done = done;
-    if (done) free_copies(c);
-    pthread_cond_broadcast(&c->room->freed);
-    pthread_mutex_unlock(&c->room->lock);
+    s->n_read = 0;
+    s->done = done;
+    if (done) free_copies(s);
+    pthread_cond_broadcast(&s->budget->freed);
+    pthread_mutex_unlock(&s->budget->lock);
 }
 
-static struct row *row_of(const struct cut *c, size_t number)
+static struct row *row_of(const struct snapshot *s, size_t number)
 {
-    return block_row(c->blocks, c->stride, number);
+    return block_row(s->blocks, s->stride, number);
 }
 
-/* The row as the cut has it, in c->row; false: it was first changed behind the cut. */
-static bool take(struct cut *c, struct row *r)
+/* Copies the row's values at the snapshot into s->row. False when the row is not part of
+ * an incremental snapshot. */
+static bool read_row(struct snapshot *s, struct row *r)
 {
     for (;;) {
-        uint64_t seen = atomic_load_explicit(&r->cut, memory_order_acquire);
-        if (!is_ours(c, seen)) {
-            if (!atomic_compare_exchange_strong(&r->cut, &seen, word(c, BUSY, 0)))
+        uint64_t tag = atomic_load_explicit(&r->snapshot_tag, memory_order_acquire);
+        if (!is_current(s, tag)) {
+            if (!atomic_compare_exchange_strong(&r->snapshot_tag, &tag,
+                                                make_tag(s, BUSY, 0)))
                 continue;
-            copy_row(c, r, c->row);
+            copy_row(s, r, s->row);
             break;
         }
-        assert(holder_of(seen) != TAKEN || c->since); /* each row is read once */
-        if (holder_of(seen) == TAKEN) return false;
-        if (holder_of(seen) == COPIED) {
-            if (c->n_read == BATCH) give_back(c, false);
-            copy_row(c, copy_at(c, (uint32_t)seen), c->row);
-            c->read[c->n_read++] = (uint32_t)seen;
+        assert(state_of(tag) != DONE || s->since); /* each row is read once */
+        if (state_of(tag) == DONE) return false;
+        if (state_of(tag) == COPIED) {
+            if (s->n_read == BATCH) release_copies(s, false);
+            copy_row(s, copy_at(s, (uint32_t)tag), s->row);
+            s->read[s->n_read++] = (uint32_t)tag;
             break;
         }
         sched_yield(); /* the owner copies this row */
     }
-    atomic_store_explicit(&r->cut, word(c, TAKEN, 0), memory_order_release);
+    atomic_store_explicit(&r->snapshot_tag, make_tag(s, DONE, 0), memory_order_release);
     return true;
 }
 
-/* Numbers of the rows that the cut may have. One that the owner changes meanwhile may be among
- * them: its word says so by then, and take() leaves it out. */
-static enum status list_changed(const struct cut *c, uint32_t **out, size_t *n_out,
+/* Lists the rows that an incremental snapshot may contain. The list may include a row
+ * that the owner changes meanwhile; its tag is DONE by then, so read_row() skips it. */
+static enum status list_changed(const struct snapshot *s, uint32_t **out, size_t *n_out,
                                 struct error *err)
 {
     uint32_t *list = NULL;
     size_t n = 0, max = 0;
-    for (size_t i = 0; i < c->n; i++) {
-        if (__atomic_load_n(&row_of(c, i)->last_step, __ATOMIC_ACQUIRE) < c->since)
+    for (size_t i = 0; i < s->n; i++) {
+        if (__atomic_load_n(&row_of(s, i)->last_step, __ATOMIC_ACQUIRE) < s->since)
             continue;
         if (!ARRAY_RESERVE(list, max, n + 1)) {
             mem_free(list);
@@ -307,88 +322,91 @@ static enum status list_changed(const struct cut *c, uint32_t **out, size_t *n_o
     return ST_OK;
 }
 
-/* Counting sort by bucket of the rows in the list, NULL: of all. Keys do not change while rows keep
- * their places. */
-static enum status sort_rows(struct cut *c, const uint32_t *list, size_t n,
+/* Sorts the listed rows by bucket, or all rows if the list is NULL. Reading keys without
+ * the tag is safe, because rows do not move during a snapshot. */
+static enum status sort_rows(struct snapshot *s, const uint32_t *list, size_t n,
                              struct error *err)
 {
-    size_t next[N_BUCKETS], most = 0;
-    c->places = mem_array(n + 1, sizeof *c->places);
-    if (!c->places)
-        return mem_error(err, "embedding rows for a checkpoint", n * sizeof *c->places);
+    size_t next[N_BUCKETS], peak = 0;
+    s->by_bucket = mem_array(n + 1, sizeof *s->by_bucket);
+    if (!s->by_bucket)
+        return mem_error(err, "embedding rows for a checkpoint",
+                         n * sizeof *s->by_bucket);
     for (size_t i = 0; i < n; i++)
-        c->start[partition_bucket(row_of(c, list ? list[i] : i)->key) + 1]++;
+        s->start[partition_bucket(row_of(s, list ? list[i] : i)->key) + 1]++;
     for (size_t b = 0; b < N_BUCKETS; b++) {
-        if (c->start[b + 1] > most) most = c->start[b + 1];
-        c->start[b + 1] += c->start[b];
-        next[b] = c->start[b];
+        if (s->start[b + 1] > peak) peak = s->start[b + 1];
+        s->start[b + 1] += s->start[b];
+        next[b] = s->start[b];
     }
     for (size_t i = 0; i < n; i++) {
         uint32_t number = list ? list[i] : (uint32_t)i;
-        c->places[next[partition_bucket(row_of(c, number)->key)]++] = number;
+        s->by_bucket[next[partition_bucket(row_of(s, number)->key)]++] = number;
     }
-    c->sorted = mem_array(most, sizeof *c->sorted);
-    return c->sorted ? ST_OK
+    s->sorted = mem_array(peak, sizeof *s->sorted);
+    return s->sorted ? ST_OK
                      : mem_error(err, "embedding rows for a checkpoint",
-                                 most * sizeof *c->sorted);
+                                 peak * sizeof *s->sorted);
 }
 
-static enum status sort_buckets(struct cut *c, struct error *err)
+static enum status sort_buckets(struct snapshot *s, struct error *err)
 {
     uint32_t *list = NULL;
-    size_t n = c->n;
-    if (c->since) TRY(list_changed(c, &list, &n, err));
-    enum status st = sort_rows(c, list, n, err);
+    size_t n = s->n;
+    if (s->since) TRY(list_changed(s, &list, &n, err));
+    enum status st = sort_rows(s, list, n, err);
     mem_free(list);
     return st;
 }
 
 static int by_key(const void *a, const void *b)
 {
-    uint64_t x = ((const struct place *)a)->key, y = ((const struct place *)b)->key;
+    uint64_t x = ((const struct keyed_row *)a)->key,
+             y = ((const struct keyed_row *)b)->key;
     return (x > y) - (x < y);
 }
 
-void cut_until(struct cut *c, size_t bucket)
+void snapshot_read_until(struct snapshot *s, size_t bucket)
 {
-    c->until = bucket;
+    s->until = bucket;
 }
 
-/* Goes to the next bucket that has rows; false at the end. */
-static bool next_bucket(struct cut *c)
+/* Advances to the next bucket that has rows and sorts it by key. False at the end. */
+static bool next_bucket(struct snapshot *s)
 {
-    while (c->bucket < c->until && c->start[c->bucket] == c->start[c->bucket + 1])
-        c->bucket++;
-    if (c->bucket >= c->until) return false;
-    size_t first = c->start[c->bucket], end = c->start[++c->bucket];
-    c->at = 0;
-    c->n_sorted = end - first;
-    for (size_t i = 0; i < c->n_sorted; i++) {
-        uint32_t number = c->places[first + i];
-        c->sorted[i] = (struct place){row_of(c, number)->key, number};
+    while (s->bucket < s->until && s->start[s->bucket] == s->start[s->bucket + 1])
+        s->bucket++;
+    if (s->bucket >= s->until) return false;
+    size_t first = s->start[s->bucket], end = s->start[++s->bucket];
+    s->at = 0;
+    s->n_sorted = end - first;
+    for (size_t i = 0; i < s->n_sorted; i++) {
+        uint32_t number = s->by_bucket[first + i];
+        s->sorted[i] = (struct keyed_row){row_of(s, number)->key, number};
     }
-    qsort(c->sorted, c->n_sorted, sizeof *c->sorted, by_key);
+    qsort(s->sorted, s->n_sorted, sizeof *s->sorted, by_key);
     return true;
 }
 
-enum status cut_next(struct cut *c, size_t n,
-                     void (*put)(void *arg, size_t i, const struct row *r), void *arg,
-                     size_t *got, struct error *err)
+enum status snapshot_read(struct snapshot *s, size_t n,
+                          void (*put)(void *arg, size_t i, const struct row *r),
+                          void *arg, size_t *got, struct error *err)
 {
     *got = 0;
-    if (!c->places) TRY(sort_buckets(c, err));
+    if (!s->by_bucket) TRY(sort_buckets(s, err));
     while (*got < n) {
-        if (c->at == c->n_sorted && !next_bucket(c)) {
-            if (!c->done && c->bucket == N_BUCKETS) give_back(c, true);
+        if (s->at == s->n_sorted && !next_bucket(s)) {
+            if (!s->done && s->bucket == N_BUCKETS) release_copies(s, true);
             return ST_OK;
         }
-        if (c->at + AHEAD < c->n_sorted) {
-            const char *ahead = (const char *)row_of(c, c->sorted[c->at + AHEAD].number);
+        if (s->at + PREFETCH_AHEAD < s->n_sorted) {
+            const char *ahead =
+                (const char *)row_of(s, s->sorted[s->at + PREFETCH_AHEAD].number);
             PREFETCH(ahead);
             PREFETCH(ahead + 64);
             PREFETCH(ahead + 128);
         }
-        if (take(c, row_of(c, c->sorted[c->at++].number))) put(arg, (*got)++, c->row);
+        if (read_row(s, row_of(s, s->sorted[s->at++].number))) put(arg, (*got)++, s->row);
     }
     return ST_OK;
 }

@@ -1,12 +1,13 @@
-/* Saving a table while training goes on. A cut is the table as it is at one moment, between
- * two steps; one thread reads its rows, in (bucket, key) order, while the table's owner goes on.
+/* A copy-on-write snapshot of a table, for saving it while training continues. It is
+ * taken between two steps. One thread reads its rows in (bucket, key) order while the
+ * table's owner keeps updating them.
  *
- * Protocol: until the cut ends rows keep their places, and whoever comes first takes a row as
- * the cut has it: the reader, or the owner, who copies it before changing it. The row's word
- * `cut` says who did, and is changed by compare-and-swap alone.
+ * Rows do not move until the snapshot ends. The owner copies a row before changing it,
+ * unless the reader has already read it. The row's snapshot_tag records which of the two
+ * came first, and is claimed by compare-and-swap.
  *
- * Copies are freed once they are read. They take at most cut_room.limit bytes over all tables
- * of a server; then the owner waits for the reader. */
+ * A copy is reused once it has been read. When the copies of all tables reach the budget,
+ * the owner waits for the reader. */
 #ifndef MTPS_PS_TABLE_SNAPSHOT_H
 #define MTPS_PS_TABLE_SNAPSHOT_H
 
@@ -14,38 +15,41 @@
 
 #include "ps/table/table.h"
 
-/* Of all cuts of one save. */
-struct cut_room {
+/* The memory for copies, shared by all snapshots of one checkpoint. */
+struct snapshot_budget {
     pthread_mutex_t lock;
     pthread_cond_t freed;
-    size_t used, most, limit; /* bytes of copies: now, at most so far, allowed */
-    bool over;                /* nobody reads on: no copies are needed */
+    size_t used, peak, limit; /* bytes */
+    bool cancelled;           /* the reader has stopped, so no copies are needed */
 };
-void cut_room_make(struct cut_room *r, size_t limit);
-/* The reader gives up, or is through. */
-void cut_room_over(struct cut_room *r);
-void cut_room_close(struct cut_room *r);
+void snapshot_budget_init(struct snapshot_budget *r, size_t limit);
+/* Called when the reader finishes or gives up. It wakes owners that wait for memory. */
+void snapshot_budget_cancel(struct snapshot_budget *r);
+void snapshot_budget_close(struct snapshot_budget *r);
 
-struct cut;
-/* By the table's owner, as cut_end. One cut of a table at a time; room is borrowed. */
-enum status cut_begin(struct table *t, struct cut_room *room, struct cut **out,
-                      struct error *err) MUST_USE;
-/* Right behind cut_begin: the cut has the rows alone that were changed since table_mark(since), and
- * the keys removed since then. */
-enum status cut_changes(struct cut *c, uint64_t since, struct error *err) MUST_USE;
-/* When its reader has stopped. */
-void cut_end(struct table *t);
-/* Rows that the table has at this moment, changed or not. */
-size_t cut_table_rows(const struct cut *c);
-/* In (bucket, key) order; borrowed until cut_end. */
-const uint64_t *cut_removed(const struct cut *c, size_t *n);
+struct snapshot;
+/* Called by the table's owner, as is snapshot_end(). A table has one snapshot at a time.
+ * The budget is borrowed. */
+enum status snapshot_begin(struct table *t, struct snapshot_budget *budget,
+                           struct snapshot **out, struct error *err) MUST_USE;
+/* Restricts the snapshot to the rows changed and the keys removed since
+ * table_mark(since). Call it right after snapshot_begin(). */
+enum status snapshot_only_changes(struct snapshot *c, uint64_t since,
+                                  struct error *err) MUST_USE;
+/* Call it after the reader has stopped. It does nothing without a snapshot. */
+void snapshot_end(struct table *t);
+/* The number of rows that the table had at the snapshot, changed or not. */
+size_t snapshot_table_rows(const struct snapshot *c);
+/* The removed keys in (bucket, key) order, borrowed until snapshot_end(). */
+const uint64_t *snapshot_removed(const struct snapshot *c, size_t *n);
 
-/* By the reader: cut_next stops before this bucket; from the last one on it goes to the end. */
-void cut_until(struct cut *c, size_t bucket);
-/* By the reader: the next rows, at most n; put gets each with its place among them, and must
- * copy what it needs. *got < n: there are no more. */
-enum status cut_next(struct cut *c, size_t n,
-                     void (*put)(void *arg, size_t i, const struct row *r), void *arg,
-                     size_t *got, struct error *err) MUST_USE;
+/* Makes snapshot_read() stop before this bucket; N_BUCKETS lets it read to the end.
+ * Called by the reader. */
+void snapshot_read_until(struct snapshot *c, size_t bucket);
+/* Passes the next rows, at most n, to put() with their index in this call; put() must
+ * copy what it needs. *got < n means that no rows are left. Called by the reader. */
+enum status snapshot_read(struct snapshot *c, size_t n,
+                          void (*put)(void *arg, size_t i, const struct row *r),
+                          void *arg, size_t *got, struct error *err) MUST_USE;
 
 #endif

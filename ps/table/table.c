@@ -50,16 +50,16 @@ static size_t capacity(const struct table *t)
     return rows + ((t->n_blocks - growing) << LARGEST_BLOCK_LOG2);
 }
 
-static void free_parts(struct part *parts, size_t n)
+static void free_parts(struct index_part *parts, size_t n)
 {
     for (size_t i = 0; parts && i < n; i++) mem_free(parts[i].slots);
     mem_free(parts);
 }
 
 /* Parts of so many slots, at least: one for all buckets, or one for each. */
-static struct part *make_parts(size_t n_parts, size_t n_slots)
+static struct index_part *make_parts(size_t n_parts, size_t n_slots)
 {
-    struct part *parts = mem_zeroed(n_parts, sizeof *parts);
+    struct index_part *parts = mem_zeroed(n_parts, sizeof *parts);
     for (size_t i = 0; parts && i < n_parts; i++) {
         parts[i].slots = mem_zeroed(n_slots, sizeof *parts[i].slots);
         parts[i].n_slots = (uint32_t)n_slots;
@@ -94,7 +94,7 @@ enum status table_create(const struct table_shape *shape, struct table **out,
     size_t n_slots = t->n_parts > 1 ? FIRST_OF_BUCKET : FIRST_SLOTS;
     t->parts = make_parts(t->n_parts, n_slots);
     if (!t->name || !t->parts) {
-        size_t wanted = t->n_parts * n_slots * sizeof(struct slot);
+        size_t wanted = t->n_parts * n_slots * sizeof(struct index_slot);
         table_destroy(t);
         return mem_error(err, "table", wanted);
     }
@@ -111,7 +111,7 @@ static void free_blocks(struct table *t)
 void table_destroy(struct table *t)
 {
     if (!t) return;
-    assert(!t->cut);
+    assert(!t->snapshot);
     free_blocks(t);
     mem_free(t->removed);
     removals_close(&t->removals);
@@ -123,10 +123,10 @@ void table_destroy(struct table *t)
 
 void table_clear(struct table *t)
 {
-    assert(!t->cut);
+    assert(!t->snapshot);
     free_blocks(t);
     for (size_t i = 0; i < t->n_parts; i++) {
-        struct part *p = &t->parts[i];
+        struct index_part *p = &t->parts[i];
         memset(p->slots, 0, p->n_slots * sizeof *p->slots);
         p->n_rows = 0;
     }
@@ -154,7 +154,7 @@ uint64_t table_bytes(const struct table *t)
 {
     uint64_t n_slots = 0;
     for (size_t i = 0; i < t->n_parts; i++) n_slots += t->parts[i].n_slots;
-    return n_slots * sizeof(struct slot) + t->most_rows * t->stride;
+    return n_slots * sizeof(struct index_slot) + t->most_rows * t->stride;
 }
 
 size_t table_row_bytes(const struct table *t)
@@ -164,25 +164,25 @@ size_t table_row_bytes(const struct table *t)
 
 /* The top bits of the hash choose server, shard and part, so slots use the low ones. In the order
  * of their hashes, slots move to a larger part from one end to the other. */
-static struct slot *home(const struct part *p, uint32_t hash)
+static struct index_slot *home(const struct index_part *p, uint32_t hash)
 {
     return &p->slots[(hash * (uint64_t)p->n_slots) >> 32];
 }
 
-static struct slot *behind(const struct part *p, struct slot *s)
+static struct index_slot *behind(const struct index_part *p, struct index_slot *s)
 {
     return s + 1 == p->slots + p->n_slots ? p->slots : s + 1;
 }
 
 /* The first slot from s on that may be the key's, or a free one. Touches no row. */
-static struct slot *likely(const struct part *p, struct slot *s, uint32_t hash)
+static struct index_slot *likely(const struct index_part *p, struct index_slot *s, uint32_t hash)
 {
     while (s->row && s->hash != hash) s = behind(p, s);
     return s;
 }
 
 /* Slot of the key, or the free slot where it would stand, from s on. */
-static struct slot *probe(const struct table *t, const struct part *p, struct slot *s, uint64_t key,
+static struct index_slot *probe(const struct table *t, const struct index_part *p, struct index_slot *s, uint64_t key,
                           uint32_t hash)
 {
     s = likely(p, s, hash);
@@ -190,17 +190,17 @@ static struct slot *probe(const struct table *t, const struct part *p, struct sl
     return s;
 }
 
-static struct slot *slot_of(const struct table *t, uint64_t key, uint64_t hash)
+static struct index_slot *slot_of(const struct table *t, uint64_t key, uint64_t hash)
 {
-    const struct part *p = part_of(t, hash);
+    const struct index_part *p = part_of(t, hash);
     return probe(t, p, home(p, (uint32_t)hash), key, (uint32_t)hash);
 }
 
 static void find_group(const struct table *t, size_t n, const uint64_t *keys,
                        struct row **rows)
 {
-    struct slot *at[PREFETCH_GROUP];
-    const struct part *parts[PREFETCH_GROUP];
+    struct index_slot *at[PREFETCH_GROUP];
+    const struct index_part *parts[PREFETCH_GROUP];
     uint32_t hashes[PREFETCH_GROUP];
     for (size_t i = 0; i < n; i++) {
         uint64_t hash = hash_mix(keys[i]);
@@ -218,7 +218,7 @@ static void find_group(const struct table *t, size_t n, const uint64_t *keys,
         PREFETCH(row + 128);
     }
     for (size_t i = 0; i < n; i++) {
-        const struct slot *s = probe(t, parts[i], at[i], keys[i], hashes[i]);
+        const struct index_slot *s = probe(t, parts[i], at[i], keys[i], hashes[i]);
         rows[i] = s->row ? row_at(t, s->row - 1) : NULL;
     }
 }
@@ -244,16 +244,16 @@ static enum status no_room(const struct table *t, size_t bytes, struct error *er
 }
 
 /* A free slot from the home on. */
-static void put_slot(const struct part *p, struct slot slot)
+static void put_slot(const struct index_part *p, struct index_slot slot)
 {
-    struct slot *s = home(p, slot.hash);
+    struct index_slot *s = home(p, slot.hash);
     while (s->row) s = behind(p, s);
     *s = slot;
 }
 
-static enum status grow_part(const struct table *t, struct part *p, size_t n, struct error *err)
+static enum status grow_part(const struct table *t, struct index_part *p, size_t n, struct error *err)
 {
-    struct part bigger = {mem_array(n, sizeof(struct slot)), (uint32_t)n, p->n_rows};
+    struct index_part bigger = {mem_array(n, sizeof(struct index_slot)), (uint32_t)n, p->n_rows};
     if (!bigger.slots) return no_room(t, n * sizeof *bigger.slots, err);
     advise_huge(bigger.slots, n * sizeof *bigger.slots);
     memset(bigger.slots, 0, n * sizeof *bigger.slots);
@@ -265,7 +265,7 @@ static enum status grow_part(const struct table *t, struct part *p, size_t n, st
 }
 
 /* One more row fits. */
-static enum status make_slot(const struct table *t, struct part *p, struct error *err)
+static enum status make_slot(const struct table *t, struct index_part *p, struct error *err)
 {
     if (4 * ((uint64_t)p->n_rows + 1) <= 3 * (uint64_t)p->n_slots) return ST_OK;
     return grow_part(t, p, p->n_slots + p->n_slots / 4 + 1, err);
@@ -277,11 +277,11 @@ static enum status divide(struct table *t, size_t n_slots, struct error *err)
     struct table after = *t;
     after.n_parts = t->buckets.end - t->buckets.first;
     after.parts = make_parts(after.n_parts, n_slots);
-    if (!after.parts) return no_room(t, after.n_parts * n_slots * sizeof(struct slot), err);
+    if (!after.parts) return no_room(t, after.n_parts * n_slots * sizeof(struct index_slot), err);
     for (size_t i = 0; i < t->parts->n_slots; i++) {
-        struct slot slot = t->parts->slots[i];
+        struct index_slot slot = t->parts->slots[i];
         if (!slot.row) continue;
-        struct part *p = part_of(&after, hash_mix(row_at(t, slot.row - 1)->key));
+        struct index_part *p = part_of(&after, hash_mix(row_at(t, slot.row - 1)->key));
         enum status st = make_slot(t, p, err);
         if (st != ST_OK) {
             free_parts(after.parts, after.n_parts);
@@ -298,10 +298,10 @@ static enum status divide(struct table *t, size_t n_slots, struct error *err)
 enum status table_add_parts(struct table *t, struct range buckets, struct error *err)
 {
     size_t n = buckets.end - buckets.first;
-    struct part *parts = make_parts(n, FIRST_OF_BUCKET);
+    struct index_part *parts = make_parts(n, FIRST_OF_BUCKET);
     if (!parts) return no_room(t, n * sizeof *parts, err);
     for (size_t i = 0; i < t->n_parts; i++) {
-        struct part *p = &parts[t->buckets.first - buckets.first + i];
+        struct index_part *p = &parts[t->buckets.first - buckets.first + i];
         mem_free(p->slots);
         *p = t->parts[i];
     }
@@ -347,22 +347,22 @@ enum status table_insert(struct table *t, uint64_t key, const float *weights,
 {
     uint64_t hash = hash_mix(key);
     if (is_large(t, t->n_rows)) TRY(divide(t, PARTED_ROWS * 3 / 2, err));
-    struct part *p = part_of(t, hash);
+    struct index_part *p = part_of(t, hash);
     TRY(make_slot(t, p, err));
     if (t->n_rows == capacity(t)) TRY(grow_slab(t, err));
-    struct slot *s = slot_of(t, key, hash);
+    struct index_slot *s = slot_of(t, key, hash);
     if (s->row) { /* the key stood twice in one request */
         *out = row_at(t, s->row - 1);
         return ST_OK;
     }
     struct row *r = row_at(t, t->n_rows);
-    *s = (struct slot){.hash = (uint32_t)hash, .row = (uint32_t)++t->n_rows};
+    *s = (struct index_slot){.hash = (uint32_t)hash, .row = (uint32_t)++t->n_rows};
     if (t->n_rows > t->most_rows) t->most_rows = t->n_rows;
     p->n_rows++;
     if (t->max_rows && p->n_rows > bucket_limit(t, hash >> 54)) t->over = true;
     memset(r, 0, t->stride);
     r->key = key;
-    if (t->cut) cut_pass(t->cut, r);
+    if (t->snapshot) snapshot_exclude(t->snapshot, r);
     float *state = r->values + (t->n_values - t->n_state);
     for (size_t i = 0; i < t->n_state; i++) state[i] = t->initial_state;
     *out = r;
@@ -377,15 +377,15 @@ enum status table_insert(struct table *t, uint64_t key, const float *weights,
 }
 
 /* Steps from one slot on to another. */
-static size_t distance(const struct part *p, const struct slot *from, const struct slot *to)
+static size_t distance(const struct index_part *p, const struct index_slot *from, const struct index_slot *to)
 {
     return to >= from ? (size_t)(to - from) : (size_t)(to - from) + p->n_slots;
 }
 
 /* Slots behind a gap move into it unless that would bring them before their home. */
-static void close_gap(const struct part *p, struct slot *gap)
+static void close_gap(const struct index_part *p, struct index_slot *gap)
 {
-    for (struct slot *s = behind(p, gap); s->row; s = behind(p, s)) {
+    for (struct index_slot *s = behind(p, gap); s->row; s = behind(p, s)) {
         if (distance(p, home(p, s->hash), s) < distance(p, gap, s)) continue;
         *gap = *s;
         gap = s;
@@ -403,7 +403,7 @@ static void fill_place(struct table *t, size_t number)
     memcpy(row_at(t, number), moved, t->stride);
 }
 
-/* While a cut is saved all rows stay where they are. */
+/* While a snapshot is saved all rows stay where they are. */
 static enum status remove_later(struct table *t, size_t number, struct error *err)
 {
     if (!ARRAY_RESERVE(t->removed, t->max_removed, t->n_removed + 1))
@@ -415,15 +415,15 @@ static enum status remove_later(struct table *t, size_t number, struct error *er
 enum status table_remove(struct table *t, uint64_t key, struct error *err)
 {
     uint64_t hash = hash_mix(key);
-    struct part *p = part_of(t, hash);
-    struct slot *s = slot_of(t, key, hash);
+    struct index_part *p = part_of(t, hash);
+    struct index_slot *s = slot_of(t, key, hash);
     if (!s->row) return ST_OK;
     size_t number = s->row - 1;
     TRY(removals_add(&t->removals, key, err));
-    if (t->cut) TRY(remove_later(t, number, err));
+    if (t->snapshot) TRY(remove_later(t, number, err));
     close_gap(p, s);
     p->n_rows--;
-    if (!t->cut) fill_place(t, number);
+    if (!t->snapshot) fill_place(t, number);
     return ST_OK;
 }
 
@@ -440,7 +440,7 @@ static void release_rows(struct table *t)
     t->most_rows = t->n_rows;
 }
 
-enum status table_shrink(struct table *t, struct part *p, struct error *err)
+enum status table_shrink(struct table *t, struct index_part *p, struct error *err)
 {
     if (t->most_rows - t->n_rows > t->n_rows / SPARE + PAGE / t->stride) release_rows(t);
     size_t rows = p->n_rows;
@@ -456,7 +456,7 @@ static int falling(const void *a, const void *b)
 
 void table_fill_removed(struct table *t)
 {
-    assert(!t->cut);
+    assert(!t->snapshot);
     if (!t->n_removed) return;
     /* From the last place on, so that the row that moves is one that is still there. */
     qsort(t->removed, t->n_removed, sizeof *t->removed, falling);
@@ -475,7 +475,7 @@ const float *table_read(const struct table *t, const struct row *r, float *room,
 
 float *table_change(struct table *t, struct row *r, float *room, float **state)
 {
-    if (t->cut) cut_keep(t->cut, r);
+    if (t->snapshot) snapshot_preserve(t->snapshot, r);
     if (state) *state = r->values + (t->n_values - t->n_state);
     if (!t->bf16) return r->values;
     bfloat16_to_floats(t->dim, (const uint16_t *)(const void *)r->values, room);

@@ -8,10 +8,10 @@
  *   slab:  rows in blocks, added one at a time; a row stays where it is until one is
  *          removed, whose place the last one takes
  *
- *   row:   | key | last_step | count | cut | weights[dim] state[...] | to 32 bytes
+ *   row:   | key | last_step | count | snapshot_tag | weights[dim] state[...] | to 32 bytes
  *          weights are floats or, with shape.bf16, the upper halves of floats
  *
- * While a cut of the table is saved (snapshot.h) rows stay where they are, and what the saving
+ * While a snapshot of the table is saved (snapshot.h) rows stay where they are, and what the saving
  * thread has not read yet is copied before it changes.
  *
  * Looking up never inserts. A row is born by table_insert with values that are a
@@ -29,9 +29,9 @@
 
 struct row {
     uint64_t key;
-    uint64_t last_step; /* step of the last push; by table_touch alone while a cut is saved */
+    uint64_t last_step; /* step of the last push; by table_touch alone while a snapshot is saved */
     uint64_t count;     /* occurrences pushed so far */
-    _Atomic uint64_t cut; /* who has what the newest cut needs of this row (snapshot.c) */
+    _Atomic uint64_t snapshot_tag; /* who has what the newest snapshot needs of this row (snapshot.c) */
     float values[]; /* by the functions below alone */
 };
 
@@ -91,7 +91,7 @@ static inline void table_touch(struct row *r, uint64_t step)
 }
 
 /* A checkpoint of this moment may be the base of later ones: from the first call on the keys that
- * are taken out are noted for cut_changes. step: as last_step of the next push. */
+ * are taken out are noted for snapshot_only_changes. step: as last_step of the next push. */
 void table_mark(struct table *t, uint64_t step);
 
 /* Takes a key out, if it is there. Rows found before are no longer valid. */
@@ -118,7 +118,7 @@ enum status table_evict_bytes(struct table *const *tables, size_t n, uint64_t ma
 /* The weights that the row of this key has when it is born: w[dim]. */
 void table_initial(const struct table *t, uint64_t key, float *w);
 
-/* Forget all rows. Not while a cut is saved. */
+/* Forget all rows. Not while a snapshot is saved. */
 void table_clear(struct table *t);
 
 #endif

@@ -1,4 +1,5 @@
-/* Inside of a table: shared by the files of tables and cuts alone. */
+/* The layout of a table, shared only by the files of this folder. Rows live in a slab of
+ * blocks, and an open-addressing index finds them by key. */
 #ifndef MTPS_PS_TABLE_TABLE_IMPL_H
 #define MTPS_PS_TABLE_TABLE_IMPL_H
 
@@ -13,15 +14,17 @@ enum {
     N_GROWING = LARGEST_BLOCK_LOG2 - FIRST_BLOCK_LOG2 + 1
 };
 
-struct slot {
+struct index_slot {
     uint32_t
-        hash; /* lower half of the key's hash: tells the slot's home, and most other keys */
+        /* The lower half of the key's hash gives the home slot and rules out most other
+         * keys. */
+        hash;
     uint32_t row; /* number of the row + 1; 0 = free */
 };
 
-/* Of the index. */
-struct part {
-    struct slot *slots;
+/* One hash table of the index. */
+struct index_part {
+    struct index_slot *slots;
     uint32_t n_slots, n_rows;
 };
 
@@ -36,25 +39,25 @@ struct table {
     struct rng rng;
 
     struct range buckets;
-    struct part *parts; /* one for all buckets, or one for each */
+    struct index_part *parts; /* one for all buckets, or one for each */
     size_t n_parts;
     uint64_t max_rows;
     bool over; /* a bucket may have more than its share of max_rows */
 
-    size_t n_rows, most_rows; /* now, and at most: memory behind them is not in use */
+    size_t n_rows, most_rows; /* the current number and its peak */
     size_t stride;            /* bytes of a row */
     unsigned char **blocks;
     size_t n_blocks, max_blocks;
 
-    struct cut *cut;   /* being saved, or NULL */
-    uint32_t n_cuts;   /* number of the newest */
-    uint32_t *removed; /* places of rows removed since the cut */
+    struct snapshot *snapshot; /* being saved, or NULL */
+    uint32_t n_snapshots;      /* also the number of the newest */
+    uint32_t *removed;         /* rows removed during the snapshot */
     size_t n_removed, max_removed;
     struct removals removals;
 };
 
-/* Blocks 0 .. b-1 that grow hold 2^(b+k) - 2^k rows, k = FIRST_BLOCK_LOG2: the top bit of
- * number + 2^k names the block. Behind them, all are alike. */
+/* The growing blocks 0 .. b-1 hold 2^(b+k) - 2^k rows, where k is FIRST_BLOCK_LOG2, so
+ * the top bit of number + 2^k gives the block. All later blocks have the largest size. */
 static inline struct row *block_row(unsigned char *const *blocks, size_t stride,
                                     size_t number)
 {
@@ -69,31 +72,35 @@ static inline struct row *block_row(unsigned char *const *blocks, size_t stride,
     return (struct row *)(void *)(blocks[top - FIRST_BLOCK_LOG2] + place * stride);
 }
 
-static inline struct part *part_of(const struct table *t, uint64_t hash)
+static inline struct index_part *part_of(const struct table *t, uint64_t hash)
 {
     return &t->parts[t->n_parts == 1 ? 0 : (hash >> 54) - t->buckets.first];
 }
 
-/* Rows that a bucket may have. */
+/* A bucket's share of max_rows. */
 static inline uint64_t bucket_limit(const struct table *t, size_t bucket)
 {
     struct range r = partition_part(t->max_rows, bucket, N_BUCKETS);
     return r.end - r.first;
 }
 
-/* Where each bucket has a part: empty ones for those of a wider range. */
+/* Adds empty parts for a wider range of buckets, in a table that has one part a
+ * bucket. */
 enum status table_add_parts(struct table *t, struct range buckets,
                             struct error *err) MUST_USE;
 
-/* Gives back memory that removed rows have left, of one part of the index and of the slab. */
-enum status table_shrink(struct table *t, struct part *p, struct error *err) MUST_USE;
+/* Releases the memory that removed rows leave unused in one part of the index and in the
+ * slab. */
+enum status table_shrink(struct table *t, struct index_part *p,
+                         struct error *err) MUST_USE;
 
-/* After a cut: rows move to the places of those removed meanwhile. */
+/* Fills the gaps left by the rows that were removed during a snapshot. */
 void table_fill_removed(struct table *t);
 
-/* Before the owner changes a row: its values go to the cut unless they are there. */
-void cut_keep(struct cut *c, struct row *r);
-/* A row that is younger than the cut. */
-void cut_pass(const struct cut *c, struct row *r);
+/* Called by the owner before it changes a row: copies the row if the snapshot still needs
+ * it. */
+void snapshot_preserve(struct snapshot *c, struct row *r);
+/* Marks a row inserted after the snapshot, which is not part of it. */
+void snapshot_exclude(const struct snapshot *c, struct row *r);
 
 #endif

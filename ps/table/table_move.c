@@ -1,3 +1,5 @@
+/* A table's range of buckets only ever widens, so rows that have yet to leave can still
+ * be found. */
 #include "ps/table/table_move.h"
 
 #include <assert.h>
@@ -7,7 +9,7 @@
 
 enum status table_widen(struct table *t, struct range buckets, struct error *err)
 {
-    assert(!t->cut);
+    assert(!t->snapshot);
     if (buckets.first > t->buckets.first) buckets.first = t->buckets.first;
     if (buckets.end < t->buckets.end) buckets.end = t->buckets.end;
     if (t->n_parts == t->buckets.end - t->buckets.first)
@@ -21,11 +23,11 @@ size_t table_stride(const struct table *t)
     return t->stride;
 }
 
-/* From the end, since the last row takes the place of a removed one. */
+/* The scan runs backwards, because the last row fills the gap of a removed one. */
 const struct row *table_next_outside(const struct table *t, struct range buckets,
                                      size_t *cursor)
 {
-    assert(!t->cut && *cursor <= t->n_rows);
+    assert(!t->snapshot && *cursor <= t->n_rows);
     while (*cursor) {
         const struct row *r = block_row(t->blocks, t->stride, --*cursor);
         if (!range_has(buckets, partition_bucket(r->key))) return r;
@@ -33,11 +35,11 @@ const struct row *table_next_outside(const struct table *t, struct range buckets
     return NULL;
 }
 
-enum status table_adopt(struct table *t, const struct row *r, float *room,
+enum status table_adopt(struct table *t, const struct row *r, float *scratch,
                         struct error *err)
 {
     struct row *copy;
-    TRY(table_insert(t, r->key, table_read(t, r, room, NULL), &copy, err));
+    TRY(table_insert(t, r->key, table_read(t, r, scratch, NULL), &copy, err));
     copy->last_step = r->last_step;
     copy->count = r->count;
     memcpy(copy->values, r->values, t->n_values * sizeof *r->values);

@@ -1,24 +1,24 @@
-/* Rows that go from one shard of a table to another when buckets change their owner. A row
- * travels as the bytes it has in memory: all ranks have the same build. None of this while a
- * cut is saved. */
+/* Moves rows from one shard of a table to another when buckets change their owner. A row
+ * travels as its bytes in memory, which is safe because all ranks run the same build. No
+ * snapshot may be active. */
 #ifndef MTPS_PS_TABLE_TABLE_MOVE_H
 #define MTPS_PS_TABLE_TABLE_MOVE_H
 
 #include "ps/table/table.h"
 
-/* From now on the table may hold keys of these buckets, too. */
+/* Lets the table also hold keys of these buckets. */
 enum status table_widen(struct table *t, struct range buckets,
                         struct error *err) MUST_USE;
 
-size_t table_stride(const struct table *t); /* a multiple of 8 */
+size_t table_stride(const struct table *t); /* bytes of a row, a multiple of 8 */
 
-/* The next row whose bucket is not among these; NULL when none is left. *cursor is
- * table_rows() at first. Between calls that row may be removed, and others added. */
+/* Gives the next row whose bucket is outside the range, or NULL. *cursor starts at
+ * table_rows(). Between calls the caller may remove that row and add others. */
 const struct row *table_next_outside(const struct table *t, struct range buckets,
                                      size_t *cursor);
 
-/* Adds a copy of a row of another shard. room[dim]: scratch. */
-enum status table_adopt(struct table *t, const struct row *r, float *room,
+/* Inserts a copy of a row from another shard. scratch has dim floats. */
+enum status table_adopt(struct table *t, const struct row *r, float *scratch,
                         struct error *err) MUST_USE;
 
 #endif

@@ -76,14 +76,14 @@ static enum status move_buckets(const struct toy_job *job, struct transport *t,
                                 const struct topology *topology, struct client *c, uint64_t step,
                                 struct error *err)
 {
-    size_t n = job->n_servers, slices = partition_slices(n), borders[N_BUCKETS + 1] = {0}, at = 0;
+    size_t n = job->n_servers, slices = partition_slices(n), boundaries[N_BUCKETS + 1] = {0}, at = 0;
     for (size_t i = 1; i < n; i++) {
         at += 1 + hash_mix(job->toy->server.seed * 1000 + step * n + i) % (slices - at - (n - i));
-        borders[i] = partition_buckets(at, slices).first;
+        boundaries[i] = partition_buckets(at, slices).first;
     }
-    borders[n] = N_BUCKETS;
-    if (!transport_rank(t)) TRY(client_move(c, borders, 1000, err));
-    client_set_borders(c, borders);
+    boundaries[n] = N_BUCKETS;
+    if (!transport_rank(t)) TRY(client_move(c, boundaries, 1000, err));
+    client_set_boundaries(c, boundaries);
     return meet(t, topology, err);
 }
 

@@ -326,7 +326,7 @@ static void free_parcels(struct parcel *p)
 void loop_destroy(struct loop *l)
 {
     if (!l) return;
-    for (int r = 0; l->ranks && r < l->n; r++) transport_unkeep(&l->ranks[r].base);
+    for (int r = 0; l->ranks && r < l->n; r++) transport_stop_progress(&l->ranks[r].base);
     size_t n_boxes = (size_t)l->n * (size_t)l->n * CHANNEL_ALL;
     for (size_t i = 0; l->boxes && i < n_boxes; i++) {
         free_parcels(l->boxes[i].first);

@@ -1,3 +1,4 @@
+/* Drives the real trainer, so that the benchmark sends the messages of a real job. */
 #include "worker/bench/bench_cluster.h"
 
 #include <math.h>
@@ -9,21 +10,21 @@
 #include "worker/step/trainer.h"
 #include "worker/report/wait_times.h"
 
-enum { REFILL_STEPS = 4 }; /* after a pause, until messages and steps overlap again */
+enum { REFILL_STEPS = 4 }; /* unmeasured steps that refill the pipeline */
 
-struct bench {
+struct cluster_bench {
     const struct bench_spec *spec;
     struct trainer *trainer;
-    struct waits *waits;
+    struct wait_times *waits;
 };
 
-static enum status run_steps(struct bench *b, uint64_t n, struct error *err)
+static enum status run_steps(struct cluster_bench *b, uint64_t n, struct error *err)
 {
     for (uint32_t flags = 0; n--; flags = 0) TRY(trainer_step(b->trainer, &flags, err));
     return ST_OK;
 }
 
-static enum status warm_up(struct bench *b, struct error *err)
+static enum status warm_up(struct cluster_bench *b, struct error *err)
 {
     const struct bench_spec *spec = b->spec;
     struct rebalance r = {0};
@@ -35,44 +36,45 @@ static enum status warm_up(struct bench *b, struct error *err)
     return r.moves ? rebalance_move(spec->client, spec->crew, &r, err) : ST_OK;
 }
 
-static enum status note_times(void *arg, size_t worker, const struct message *m,
-                              struct error *err)
+static enum status record_times(void *arg, size_t worker, const struct message *m,
+                                struct error *err)
 {
     if (m->bytes != sizeof(struct stage_times))
         return error_set(err, ST_PEER,
                          "worker %zu sent a timing report of the wrong size (%zu bytes)",
                          worker, m->bytes);
-    waits_note(arg, worker, (const void *)m->data);
+    wait_times_record(arg, worker, (const void *)m->data);
     return ST_OK;
 }
 
-static enum status end_period(struct bench *b, struct error *err)
+static enum status end_period(struct cluster_bench *b, struct error *err)
 {
     struct stage_times times;
     struct wire_stats all;
     TRY(trainer_settle(b->trainer, err));
     trainer_times(b->trainer, &times);
-    TRY(crew_gather(b->spec->crew, &times, sizeof times, "times", note_times, b->waits,
+    TRY(crew_gather(b->spec->crew, &times, sizeof times, "times", record_times, b->waits,
                     err));
-    return b->spec->crew->worker ? ST_OK
-                                 : waits_end_period(b->waits, b->spec->client, &all, err);
+    return b->spec->crew->worker
+               ? ST_OK
+               : wait_times_end_period(b->waits, b->spec->client, &all, err);
 }
 
-static json_t *result_json(const struct bench *b, double step_s)
+static json_t *result_json(const struct cluster_bench *b, double step_s)
 {
-    char advice[WAITS_LINE];
+    char advice[WAIT_TIMES_LINE];
     double batch = (double)b->spec->session->spec.settings->train.batch_size;
-    waits_line(b->waits, advice);
+    wait_times_line(b->waits, advice);
     json_t *doc =
         json_pack("{s:s, s:I, s:f, s:f, s:I, s:s}", "name", "cluster", "workers",
                   (json_int_t)b->spec->crew->n_workers, "step_ms", 1e3 * step_s,
                   "samples_per_s", batch / step_s, "worker_resident",
                   (json_int_t)memory_use_peak(), "advice", advice);
-    json_object_update_new(doc, waits_json(b->waits));
+    json_object_update_new(doc, wait_times_json(b->waits));
     return doc;
 }
 
-static enum status measure(struct bench *b, uint64_t steps, json_t **result,
+static enum status measure(struct cluster_bench *b, uint64_t steps, json_t **result,
                            struct error *err)
 {
     TRY(warm_up(b, err));
@@ -84,7 +86,7 @@ static enum status measure(struct bench *b, uint64_t steps, json_t **result,
     TRY(end_period(b, err));
     if (b->spec->crew->worker) return ST_OK;
     *result = result_json(b, step_s);
-    return *result ? ST_OK : mem_error(err, "bench", WAITS_LINE);
+    return *result ? ST_OK : mem_error(err, "bench", WAIT_TIMES_LINE);
 }
 
 enum status bench_cluster(const struct bench_spec *spec, uint64_t steps, double compute_s,
@@ -99,12 +101,12 @@ enum status bench_cluster(const struct bench_spec *spec, uint64_t steps, double 
                                        .sleep_s = compute_s};
     /* A worker that sleeps is not stuck in a file system. */
     transport_patience(spec->crew->net, INFINITY, NULL);
-    struct bench b = {.spec = spec};
+    struct cluster_bench b = {.spec = spec};
     enum status st = trainer_create(&train, &b.trainer, err);
     if (st == ST_OK)
-        st = waits_create(spec->session->spec.settings, spec->crew, &b.waits, err);
+        st = wait_times_create(spec->session->spec.settings, spec->crew, &b.waits, err);
     if (st == ST_OK) st = measure(&b, steps, result, err);
-    waits_destroy(b.waits);
+    wait_times_destroy(b.waits);
     trainer_destroy(b.trainer);
     return st;
 }

@@ -124,7 +124,7 @@ static enum status write_state(const struct saver_spec *s, const struct train_st
     char *names;
     size_t n_names;
     TRY(raw_columns_pack(&columns, &names, &n_names, err));
-    struct named_array *all = mem_array(n + TRAIN_STATE_ARRAYS + 5 + session->n_lists + n_rates + LATE_ARRAYS, sizeof *all);
+    struct named_array *all = mem_array(n + TRAIN_STATE_ARRAYS + 5 + session->n_lists + n_rates + STALE_STATE_ARRAYS, sizeof *all);
     if (!all) {
         mem_free(names);
         return mem_error(err, "state", n * sizeof *all);
@@ -140,8 +140,8 @@ static enum status write_state(const struct saver_spec *s, const struct train_st
     if (n_rates) memcpy(all + n, rates->arrays, n_rates * sizeof *all);
     n += n_rates;
     if (s->balance) all[n++] = *s->balance;
-    enum status st = s->late ? late_list(s->late, all + n, err) : ST_OK;
-    if (s->late) n += LATE_ARRAYS;
+    enum status st = s->stale_state ? stale_state_list(s->stale_state, all + n, err) : ST_OK;
+    if (s->stale_state) n += STALE_STATE_ARRAYS;
     if (st == ST_OK) st = ckpt_state_write(temp, all, n, info, err);
     mem_free(names);
     mem_free(all);
@@ -295,7 +295,7 @@ static void saving_free(struct saving *g)
     pthread_mutex_destroy(&g->lock);
     dense_close(&g->dense);
     mem_free(g->balance.data);
-    late_destroy(g->spec.late);
+    stale_state_destroy(g->spec.stale_state);
     mem_free(g->files);
     mem_free(g);
 }
@@ -314,7 +314,7 @@ static enum status copy_balance(struct saving *g, struct error *err)
 }
 
 /* The checkpoint's contents are those of this moment. */
-static enum status cut(struct saving *g, struct error *err)
+static enum status take_snapshot(struct saving *g, struct error *err)
 {
     uint64_t step, updates;
     TRY(copy_balance(g, err));
@@ -353,7 +353,7 @@ static enum status begin_in(struct saving *g, const char *dir, struct error *err
     TRY(plan_files(g, err));
     TRY(add_padding(g, &bytes, err));
     TRY(ckpt_begin(dir, g->state.step, lock_attempt(g->spec.lock), bytes, &g->save, err));
-    enum status st = cut(g, err);
+    enum status st = take_snapshot(g, err);
     if (st == ST_OK && pthread_create(&g->thread, NULL, write_checkpoint, g))
         st = error_set(err, ST_NOMEM, "cannot start the thread that writes the checkpoint");
     if (st != ST_OK) ckpt_abandon(g->save);
@@ -367,7 +367,7 @@ enum status saver_begin(const struct saver_spec *s, const struct train_state *st
     checkpoints_dir(s, dir, sizeof dir);
     struct saving *g = mem_zeroed(1, sizeof *g);
     if (!g) {
-        late_destroy(s->late);
+        stale_state_destroy(s->stale_state);
         return mem_error(err, "checkpoint", sizeof *g);
     }
     g->spec = *s;

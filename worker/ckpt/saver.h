@@ -34,7 +34,7 @@ struct saver_spec {
     const struct named_array *balance; /* more state, or NULL; copied */
     struct saver_base *base; /* renewed by saver_end */
     bool full;               /* all rows are written, whatever the configuration says */
-    struct late *late;                 /* the same; saver_begin takes it over */
+    struct stale_state *stale_state;                 /* the same; saver_begin takes it over */
 };
 
 struct saving; /* a checkpoint on its way; one at a time */

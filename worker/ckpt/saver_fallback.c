@@ -1,5 +1,6 @@
-/* A checkpoint that turns out to be damaged while it is loaded. The model is made by then, so
- * only one of the same training can take its place. */
+/* Falls back to an older checkpoint when the newest turns out to be damaged during
+ * loading. The model has been built by then, so the older one must have the same
+ * settings, data and feature statistics. */
 #include <string.h>
 
 #include "common/base/mem.h"
@@ -33,16 +34,16 @@ static bool same_statistics(const struct ckpt *a, struct ckpt *b)
 static enum status count_differences(const struct ckpt *a, const struct ckpt *b,
                                      size_t *n, struct error *err)
 {
-    struct settings *then = NULL, *now = NULL;
+    struct settings *older = NULL, *newer = NULL;
     char *diff = NULL;
     enum status st =
-        settings_parse(ckpt_meta(a)->config, ckpt_path(a), NULL, 0, &then, err);
+        settings_parse(ckpt_meta(a)->config, ckpt_path(a), NULL, 0, &older, err);
     if (st == ST_OK)
-        st = settings_parse(ckpt_meta(b)->config, ckpt_path(b), NULL, 0, &now, err);
-    if (st == ST_OK) st = settings_diff_resume(then, now, &diff, n, err);
+        st = settings_parse(ckpt_meta(b)->config, ckpt_path(b), NULL, 0, &newer, err);
+    if (st == ST_OK) st = settings_diff_resume(older, newer, &diff, n, err);
     mem_free(diff);
-    settings_destroy(then);
-    settings_destroy(now);
+    settings_destroy(older);
+    settings_destroy(newer);
     return st;
 }
 

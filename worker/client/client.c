@@ -136,7 +136,7 @@ static enum status take_answers(struct client *c, struct error *err);
 static enum status send_step(struct client *c, const struct wire_step *m, struct error *err)
 {
     if (!c->port) return link_send_all(c->route, c->n_route, c->first_sent, m, err);
-    struct wire_step whole = link_cut(c->route, m);
+    struct wire_step whole = link_slice_step(c->route, m);
     return c->port->accept(c->port->server, c->spec.worker, &whole, err);
 }
 
@@ -153,7 +153,7 @@ enum status client_step_begin(struct client *c, const struct wire_step *m,
     for (size_t t = 0; t < m->n_tables; t++) x->asked[t] = pull ? m->pulls[t].n : 0;
     TRY(send_step(c, m, err));
     c->n_begun++;
-    if (c->net) transport_carry(c->net, true);
+    if (c->net) transport_async_progress(c->net, true);
     return ST_OK;
 }
 
@@ -235,7 +235,7 @@ static enum status take_answers(struct client *c, struct error *err)
     if (copies(c)) TRY(lay_out(c, x, err));
     for (size_t i = 0; c->net && copies(c) && i < c->n_route; i++) link_release(&c->route[i]);
     c->n_here++;
-    if (c->net && c->n_here == c->n_begun) transport_carry(c->net, false);
+    if (c->net && c->n_here == c->n_begun) transport_async_progress(c->net, false);
     return ST_OK;
 }
 

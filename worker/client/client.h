@@ -112,8 +112,8 @@ enum status client_stats_each(struct client *c, struct wire_stats *out, struct e
 struct wire_stats client_stats_sum(const struct wire_stats *each, size_t n);
 
 /* borders[n_servers + 1]: the first bucket of each server, as this client cuts its messages. */
-void client_borders(const struct client *c, size_t *borders);
-void client_set_borders(struct client *c, const size_t *borders);
+void client_boundaries(const struct client *c, size_t *boundaries);
+void client_set_boundaries(struct client *c, const size_t *boundaries);
 /* Bytes of steps since the last call: dense[n_servers], and of the rows of each bucket. *tight: the
  * host of a server has less memory left than twice what the fullest server holds. */
 enum status client_loads(struct client *c, uint64_t *dense, uint64_t buckets[N_BUCKETS], bool *tight,
@@ -121,7 +121,7 @@ enum status client_loads(struct client *c, uint64_t *dense, uint64_t buckets[N_B
 /* Leader, with no step or checkpoint on its way: rows go to their new servers, in pieces of about
  * so many bytes. Borders lie between slices; the other workers must set them, too. After a failure
  * rows are missing. */
-enum status client_move(struct client *c, const size_t *borders, size_t piece_bytes,
+enum status client_move(struct client *c, const size_t *boundaries, size_t piece_bytes,
                         struct error *err) MUST_USE;
 
 /* Goodbye: servers return from server_run when all workers have said it. */

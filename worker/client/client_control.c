@@ -79,7 +79,7 @@ enum status client_pull(struct client *c, const struct wire_keys *keys,
         wire_put(&c->calls[i].request, dense != NULL);
         wire_put(&c->calls[i].request, c->spec.n_tables);
         for (size_t t = 0; t < c->spec.n_tables; t++) {
-            l->pulls[t] = link_cut_keys(l, &keys[t]);
+            l->pulls[t] = link_slice_keys(l, &keys[t]);
             wire_put(&c->calls[i].request, l->pulls[t].n);
             wire_put_bytes(&c->calls[i].request, l->pulls[t].keys,
                            l->pulls[t].n * sizeof(uint64_t));

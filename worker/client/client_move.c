@@ -1,16 +1,20 @@
-/* Requests that move buckets between servers; ps/bucket_move.c has their fields. */
+/* The leader's requests that move buckets between servers. ps/bucket_move.c describes
+ * their fields. */
+#include <assert.h>
+
 #include "worker/client/client_impl.h"
 
-void client_borders(const struct client *c, size_t *out)
+void client_boundaries(const struct client *c, size_t *out)
 {
     out[0] = 0;
     for (size_t i = 0; i < c->n_links; i++) out[i + 1] = c->links[i].buckets.end;
 }
 
-void client_set_borders(struct client *c, const size_t *borders)
+void client_set_boundaries(struct client *c, const size_t *boundaries)
 {
+    assert(boundaries[0] == 0 && boundaries[c->n_links] == N_BUCKETS);
     for (size_t i = 0; i < c->n_links; i++)
-        c->links[i].buckets = (struct range){borders[i], borders[i + 1]};
+        c->links[i].buckets = (struct range){boundaries[i], boundaries[i + 1]};
 }
 
 enum status client_loads(struct client *c, uint64_t *dense, uint64_t buckets[N_BUCKETS],
@@ -34,14 +38,15 @@ enum status client_loads(struct client *c, uint64_t *dense, uint64_t buckets[N_B
     return ST_OK;
 }
 
-/* Rows of server `from` go to all that get buckets of it. */
-static enum status pass_on(struct client *c, size_t from, const size_t *borders,
-                           struct piece rows, struct error *err)
+/* Forwards rows from one server to every server that takes over some of its buckets. */
+static enum status forward_rows(struct client *c, size_t from, const size_t *boundaries,
+                                struct piece rows, struct error *err)
 {
     const struct range had = c->links[from].buckets;
     for (size_t i = 0; i < c->n_links; i++) {
         struct wire_reader r;
-        if (i == from || borders[i] >= had.end || borders[i + 1] <= had.first) continue;
+        if (i == from || boundaries[i] >= had.end || boundaries[i + 1] <= had.first)
+            continue;
         wire_begin(&c->calls[i].request, WIRE_MOVE_IN);
         wire_put_bytes(&c->calls[i].request, rows.data, rows.bytes);
         TRY(client_call(c, i, "confirmation that the rebalanced rows have arrived", &r,
@@ -50,13 +55,14 @@ static enum status pass_on(struct client *c, size_t from, const size_t *borders,
     return ST_OK;
 }
 
-enum status client_move(struct client *c, const size_t *borders, size_t piece_bytes,
+enum status client_move(struct client *c, const size_t *boundaries, size_t piece_bytes,
                         struct error *err)
 {
     struct wire_reader r;
     for (size_t i = 0; i < c->n_links; i++) {
-        wire_begin(&c->calls[i].request, WIRE_BORDERS);
-        wire_put_bytes(&c->calls[i].request, borders, (c->n_links + 1) * sizeof *borders);
+        wire_begin(&c->calls[i].request, WIRE_BOUNDARIES);
+        wire_put_bytes(&c->calls[i].request, boundaries,
+                       (c->n_links + 1) * sizeof *boundaries);
         TRY(client_call(c, i, "confirmation of the new bucket ranges", &r, err));
     }
     for (size_t i = 0; i < c->n_links;) {
@@ -66,9 +72,9 @@ enum status client_move(struct client *c, const size_t *borders, size_t piece_by
         if (r.at == r.bytes)
             i++;
         else
-            TRY(pass_on(c, i, borders, (struct piece){r.data + r.at, r.bytes - r.at},
-                        err));
+            TRY(forward_rows(c, i, boundaries,
+                             (struct piece){r.data + r.at, r.bytes - r.at}, err));
     }
-    client_set_borders(c, borders);
+    client_set_boundaries(c, boundaries);
     return ST_OK;
 }

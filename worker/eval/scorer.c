@@ -7,7 +7,7 @@
 #include "common/math/funnel.h"
 
 /* What one thread owns. */
-struct hand {
+struct scorer_thread {
     struct scan *scan;
     struct infer_work *work;
     struct watch *watch; /* NULL: nobody asks */
@@ -24,7 +24,7 @@ struct scorer {
     const struct scorer_spec *spec;
     const struct scan_exchange *what; /* or NULL */
     struct infer *infer;
-    struct hand *hands;
+    struct scorer_thread *hands;
     const uint32_t **nowhere; /* [n_tables] NULL: rows lie in the batch's own order */
     struct wire_keys *keys;   /* [n_tables] of a pull */
     size_t n;
@@ -100,7 +100,7 @@ static enum status make_infer(struct scorer *s, struct error *err)
     return st;
 }
 
-static enum status make_hand(struct scorer *s, struct hand *h, struct range blocks,
+static enum status make_hand(struct scorer *s, struct scorer_thread *h, struct range blocks,
                              const struct session_caps *caps, struct error *err)
 {
     const struct session *session = s->spec->session;
@@ -150,7 +150,7 @@ static enum status make(struct scorer *s, struct error *err)
 static void dismantle(struct scorer *s)
 {
     for (size_t i = 0; s->hands && i < s->n; i++) {
-        struct hand *h = &s->hands[i];
+        struct scorer_thread *h = &s->hands[i];
         scan_close(h->scan);
         watch_destroy(h->watch);
         infer_work_destroy(h->work);
@@ -165,7 +165,7 @@ static void dismantle(struct scorer *s)
 static void read_phase(void *arg, size_t thread)
 {
     struct scorer *s = arg;
-    struct hand *h = &s->hands[thread];
+    struct scorer_thread *h = &s->hands[thread];
     h->status = scan_next(h->scan, &h->batch, &h->err);
     if (h->status == ST_OK && h->batch)
         h->batch = batch_view_set(&h->view, s->spec->session->tables, h->batch);
@@ -174,7 +174,7 @@ static void read_phase(void *arg, size_t thread)
 static void infer_phase(void *arg, size_t thread)
 {
     struct scorer *s = arg;
-    struct hand *h = &s->hands[thread];
+    struct scorer_thread *h = &s->hands[thread];
     if (!h->batch) return;
     struct model_rows rows = {.rows = (const float *const *)h->rows, .place = s->nowhere};
     if (s->spec->vectors)
@@ -187,7 +187,7 @@ static void infer_phase(void *arg, size_t thread)
                h->batch->n_rows * h->batch->n_tasks * sizeof *h->logits);
 }
 
-static enum status pull(struct scorer *s, struct hand *h, struct error *err)
+static enum status pull(struct scorer *s, struct scorer_thread *h, struct error *err)
 {
     for (size_t t = 0; t < h->batch->n_tables; t++)
         s->keys[t] = (struct wire_keys){h->batch->tables[t].n, h->batch->tables[t].keys};
@@ -203,7 +203,7 @@ static enum status round_of_blocks(struct scorer *s, bool *more,
     threads_run(s->spec->threads, read_phase, s);
     *more = false;
     for (size_t i = 0; i < s->n; i++) {
-        struct hand *h = &s->hands[i];
+        struct scorer_thread *h = &s->hands[i];
         if (h->status != ST_OK) {
             if (err) *err = h->err;
             return h->status;
@@ -216,7 +216,7 @@ static enum status round_of_blocks(struct scorer *s, bool *more,
     }
     threads_run(s->spec->threads, infer_phase, s);
     for (size_t i = 0; i < s->n; i++) {
-        struct hand *h = &s->hands[i];
+        struct scorer_thread *h = &s->hands[i];
         if (!h->batch) continue;
         if (h->watch) TRY(health_take(s->spec->health, h->block, h->watch, err));
         TRY(take(arg, h->block++, h->batch, h->logits, err));

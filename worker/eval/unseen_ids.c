@@ -1,3 +1,5 @@
+/* A pull of an unknown key gives its initial row, which is a function of the key. So
+ * comparing with that row needs no extra request to the servers. */
 #include "worker/eval/unseen_ids.h"
 
 #include <string.h>
@@ -7,13 +9,18 @@
 #include "common/math/row_init.h"
 #include "data/feature/feature.h"
 
-enum { FEWEST = 20 }; /* ids below which nothing can be said */
+enum { MIN_IDS = 20 }; /* fewer ids are too small a sample */
+
+/* The id occurrences of a feature, without missing values. */
+struct unseen_count {
+    uint64_t total, known;
+};
 
 struct unseen {
     const struct session *session;
     uint64_t rows;
     struct unseen_count *counts; /* [n_features] */
-    float *initial;              /* of the widest table */
+    float *initial;              /* scratch for a row of the widest table */
 };
 
 enum status unseen_create(const struct session *s, struct unseen **out, struct error *err)
@@ -42,7 +49,7 @@ void unseen_destroy(struct unseen *u)
     mem_free(u);
 }
 
-/* FTRL puts weights back to 0, where a wide part's rows begin: nothing can be told. */
+/* FTRL resets weights to exactly 0, so a trained row may equal a zero-initialised one. */
 static bool can_tell(const struct table_cfg *cfg)
 {
     return cfg->init.kind != INIT_ZERO || cfg->optimizer.kind != OPT_FTRL;
@@ -68,13 +75,13 @@ static void add_feature(struct unseen *u, size_t feature, const struct batch *b,
     const struct batch_id *ids = &b->ids[f->place];
     const size_t dim = tables->dim[t];
     for (size_t i = 0; i < ids->n_distinct; i++) {
-        size_t at = ids->row[i], times = ids->t_off[i + 1] - ids->t_off[i];
+        size_t at = ids->row[i], occurrences = ids->t_off[i + 1] - ids->t_off[i];
         uint64_t key = b->tables[t].keys[at];
         if (key == feature_missing_key()) continue;
         row_init(&cfg.init, &rng, key, dim, u->initial);
-        u->counts[feature].met += times;
+        u->counts[feature].total += occurrences;
         if (memcmp(u->initial, rows[t] + at * dim, dim * sizeof(float)) != 0)
-            u->counts[feature].known += times;
+            u->counts[feature].known += occurrences;
     }
 }
 
@@ -87,12 +94,7 @@ void unseen_add(struct unseen *u, const struct batch *b, const float *const *row
         if (schema->features[i].kind == FEATURE_ID) add_feature(u, i, b, rows);
 }
 
-struct unseen_count unseen_count(const struct unseen *u, size_t feature)
-{
-    return u->counts[feature];
-}
-
-/* The setting by which a trained id may have no row; NULL: none. */
+/* The setting that may have left a trained id without a row, or NULL. */
 static const char *limit_of(const struct session *s, size_t feature)
 {
     const struct settings *settings = s->spec.settings;
@@ -109,7 +111,7 @@ void unseen_warn(const struct unseen *u, const char *what)
     const struct schema *schema = u->session->schema;
     for (size_t i = 0; i < schema->n_features; i++) {
         const struct unseen_count *c = &u->counts[i];
-        if (c->met < FEWEST || c->known >= (c->met + 99) / 100) continue;
+        if (c->total < MIN_IDS || c->known >= (c->total + 99) / 100) continue;
         const char *limit = limit_of(u->session, i);
         if (limit) {
             log_line(
@@ -119,7 +121,7 @@ void unseen_warn(const struct unseen *u, const char *what)
                 "keeps too few of them, or the ids are formatted differently than in the "
                 "training files",
                 what, schema->features[i].name, (unsigned long long)c->known,
-                (unsigned long long)c->met, limit);
+                (unsigned long long)c->total, limit);
             continue;
         }
         log_line(LOG_WARN, "data",
@@ -127,6 +129,6 @@ void unseen_warn(const struct unseen *u, const char *what)
                  "with `mtps "
                  "data head` that they are formatted as in the training files",
                  what, schema->features[i].name, (unsigned long long)c->known,
-                 (unsigned long long)c->met);
+                 (unsigned long long)c->total);
     }
 }

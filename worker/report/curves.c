@@ -1,3 +1,5 @@
+/* metrics.jsonl is only ever appended to, so the reader has to undo the steps that a
+ * resumed run repeats. */
 #include "worker/report/curves.h"
 
 #include <string.h>
@@ -16,8 +18,8 @@ static bool is_kind(const json_t *line, const char *kind)
     return own && !strcmp(own, kind);
 }
 
-/* Put a line behind those of its step and before; one of its kind at its step it replaces.
- * voids: lines of later steps are removed. */
+/* Inserts a line in the order of steps, replacing one of the same kind and step. With
+ * `truncates`, the lines of later steps are removed. */
 static void insert_line(json_t *lines, json_t *line, bool truncates)
 {
     if (!json_is_number(json_object_get(line, "step"))) return;
@@ -38,8 +40,8 @@ static void insert_line(json_t *lines, json_t *line, bool truncates)
     json_array_insert(lines, n, line);
 }
 
-/* Training and validation void what is behind them. An evaluation does not: it comes last
- * and is about the step of the best checkpoint. */
+/* A train or valid line shows where the run is, so later steps are obsolete. An eval line
+ * does not: it is written last, but carries the step of the best checkpoint. */
 static void add_any(void *lines, const struct run_log_line *line)
 {
     bool truncates = !strcmp(line->kind, "train") || !strcmp(line->kind, "valid");

@@ -1,4 +1,5 @@
-/* The curves of a run, from the metrics.jsonl that worker/report/report.h writes. */
+/* The training curves of a run, read from the metrics.jsonl that worker/report/report.h
+ * writes. */
 #ifndef MTPS_WORKER_REPORT_CURVES_H
 #define MTPS_WORKER_REPORT_CURVES_H
 
@@ -6,13 +7,14 @@
 
 #include "common/base/status.h"
 
-/* An array of the lines of kinds train, valid and eval, in order of steps (an evaluation
- * stands at the step of the checkpoint that it measured); empty without the file. A run that was killed repeats steps after its last checkpoint: what it had
- * written of them before is left out. So is a line that is cut off or no JSON. */
+/* Gives an array of the train, valid and eval lines in the order of steps; it is empty
+ * without the file. An evaluation is listed at the step of the checkpoint that it
+ * measured. A killed run repeats the steps after its last checkpoint, and only the
+ * repetition is kept. Incomplete lines are skipped. */
 enum status curves_read(const char *run_dir, json_t **out, struct error *err) MUST_USE;
 
-/* The same for validation lines alone, with those of steps that the run has since gone back
- * behind: they stay true while the configuration is the same. */
+/* Gives the validation lines alone, including those after the step from which the run was
+ * resumed: they remain valid as long as the configuration is the same. */
 enum status curves_read_valid(const char *run_dir, json_t **out,
                               struct error *err) MUST_USE;
 

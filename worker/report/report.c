@@ -22,7 +22,7 @@ struct report {
     const struct settings *settings; /* borrowed */
     char *dir;
     FILE *metrics;
-    struct events *events; /* the same for TensorBoard */
+    struct tensorboard *tensorboard; /* the same for TensorBoard */
     uint64_t step; /* where training is */
     uint64_t total_steps;      /* of the run; 0: not known yet */
     uint64_t first_step;       /* where this process began to train, at began_s */
@@ -70,7 +70,7 @@ static void write_json(struct report *r, const char *name, const json_t *doc)
 
 static void append_metrics(struct report *r, const char *kind, uint64_t step, json_t *line)
 {
-    events_add(r->events, line, kind, step, now_s());
+    tensorboard_add_scalars(r->tensorboard, line, kind, step, now_s());
     json_object_set_new(line, "t", json_real(floor(now_s() * 1e3) / 1e3));
     json_object_set_new(line, "kind", json_string(kind));
     json_object_set_new(line, "step", json_integer((json_int_t)step));
@@ -146,8 +146,8 @@ enum status report_open(const char *run_dir, const struct settings *s, struct re
     r->metrics = open_metrics(run_dir);
     error_set(&why, ST_IO, "%s", strerror(errno));
     if (!r->metrics) warn(r, "metrics.jsonl", &why);
-    r->events = events_open(run_dir, now_s());
-    events_settings(r->events, s, now_s());
+    r->tensorboard = tensorboard_open(run_dir, now_s());
+    tensorboard_add_hparams(r->tensorboard, s, now_s());
     write_environment(r);
     *out = r;
     return ST_OK;
@@ -157,7 +157,7 @@ void report_close(struct report *r)
 {
     if (!r) return;
     if (r->metrics) fclose(r->metrics);
-    events_close(r->events);
+    tensorboard_close(r->tensorboard);
     mem_free(r->dir);
     mem_free(r);
 }
@@ -318,8 +318,8 @@ void report_progress(struct report *r, const struct progress *p)
     if (p->weight) json_object_set_new(line, "weights", per_task(r->settings, p->weight));
     if (r->settings->train.staleness || r->settings->train.network_staleness)
         json_object_set_new(line, "staleness",
-                            json_pack("{s:I, s:I}", "rows", (json_int_t)p->late_rows, "network",
-                                      (json_int_t)p->late_network));
+                            json_pack("{s:I, s:I}", "rows", (json_int_t)p->rows_lag, "network",
+                                      (json_int_t)p->network_lag));
     if (p->ranks) json_object_update(line, p->ranks);
     append_metrics(r, "train", p->step, line);
     report_state(r, "running", p->step, NULL);
@@ -429,7 +429,7 @@ void report_metrics(struct report *r, const char *kind, uint64_t step,
     for (size_t k = 0; k < r->settings->n_scores; k++) {
         const char *task = r->settings->scores[k].name;
         json_object_set_new(tasks, task, report_metric_json(&results[k]));
-        events_scores(r->events, &results[k], kind, task, step, now_s());
+        tensorboard_add_histogram(r->tensorboard, &results[k], kind, task, step, now_s());
         char *text = report_metric_line(task, &results[k]);
         if (valid) log_aside(kind, text ? text : task);
         else log_line(LOG_INFO, kind, "%s", text ? text : task);

@@ -21,7 +21,7 @@ struct progress {
     const double *loss; /* [n_tasks] mean since the last report */
     const double *weight; /* [n_tasks] of balance dwa; NULL: another one */
     struct stage_times times;
-    uint64_t late_rows, late_network; /* updates that the last step's rows and dense part lacked */
+    uint64_t rows_lag, network_lag; /* updates that the last step's rows and dense part lacked */
     const struct wire_stats *servers; /* of all */
     json_t *ranks; /* more keys for metrics.jsonl (wait_times.h), borrowed; NULL in one process */
 };

@@ -56,7 +56,7 @@ void report_health_json(const struct settings *s, const struct health_result *h,
 
 /* ---- for people: the extremes ---- */
 
-struct text {
+struct health_line {
     char *out;
     size_t n, size;
 };
@@ -67,7 +67,7 @@ struct text {
             (t)->n += (size_t)snprintf((t)->out + (t)->n, (t)->size - (t)->n, __VA_ARGS__); \
     } while (0)
 
-static void say_gates(struct text *t, const struct health_result *h)
+static void say_gates(struct health_line *t, const struct health_result *h)
 {
     const struct health_gate *low = NULL, *top = NULL;
     size_t expert = 0;
@@ -86,7 +86,7 @@ static void say_gates(struct text *t, const struct health_result *h)
             low->entropy, low->name, top->load[expert], top->name, expert);
 }
 
-static void say_stacks(struct text *t, const struct health_result *h)
+static void say_stacks(struct health_line *t, const struct health_result *h)
 {
     const struct health_stack *worst = NULL;
     for (size_t i = 0; i < h->n_stacks; i++)
@@ -94,7 +94,7 @@ static void say_stacks(struct text *t, const struct health_result *h)
     if (worst) SAY(t, "  highest share of dead units %.0f%% (%s)", 100 * worst->dead, worst->name);
 }
 
-static void say_cosine(struct text *t, const struct settings *s, const struct health_result *h)
+static void say_cosine(struct health_line *t, const struct settings *s, const struct health_result *h)
 {
     size_t K = h->n_tasks, a = 0, b = 0;
     for (size_t j = 0; h->cosine && j < K; j++)
@@ -114,7 +114,7 @@ static void say_cosine(struct text *t, const struct settings *s, const struct he
 void report_health_line(const struct settings *s, const struct health_result *h, char *out,
                         size_t size)
 {
-    struct text t = {out, 0, size};
+    struct health_line t = {out, 0, size};
     *out = 0;
     say_gates(&t, h);
     say_stacks(&t, h);

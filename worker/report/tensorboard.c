@@ -1,3 +1,5 @@
+/* The few protobuf messages are encoded by hand, so mtps needs no TensorFlow library.
+ * Comments quote the fields of each message. */
 #include "worker/report/tensorboard.h"
 
 #include <math.h>
@@ -10,45 +12,45 @@
 #include "common/base/text/protobuf.h"
 #include "common/config/print/flat.h"
 
-struct events {
+struct tensorboard {
     FILE *file;
-    uint32_t table[256]; /* of CRC-32C */
+    uint32_t crc_table[256];
 };
 
 /* ---- records ---- */
 
 enum { CRC32C = 0x82f63b78 }; /* the polynomial, bits reversed */
 
-static void fill_table(uint32_t table[256])
+static void fill_crc_table(uint32_t crc_table[256])
 {
     for (uint32_t i = 0; i < 256; i++) {
         uint32_t v = i;
         for (int bit = 0; bit < 8; bit++) v = v & 1 ? v >> 1 ^ CRC32C : v >> 1;
-        table[i] = v;
+        crc_table[i] = v;
     }
 }
 
-/* Masked, so that data which holds a check has another one than the check itself. */
-static uint32_t check_of(const struct events *e, const void *data, size_t n)
+/* The format masks its CRCs, because a CRC over data that contains CRCs is weak. */
+static uint32_t masked_crc(const struct tensorboard *tb, const void *data, size_t n)
 {
     const unsigned char *bytes = data;
     uint32_t crc = UINT32_MAX;
-    for (size_t i = 0; i < n; i++) crc = e->table[(crc ^ bytes[i]) & 255] ^ crc >> 8;
+    for (size_t i = 0; i < n; i++) crc = tb->crc_table[(crc ^ bytes[i]) & 255] ^ crc >> 8;
     crc = ~crc;
     return (crc >> 15 | crc << 17) + 0xa282ead8;
 }
 
-static void put_record(struct events *e, const struct buffer *event)
+static void put_record(struct tensorboard *tb, const struct buffer *event)
 {
     uint64_t n = event->n;
-    uint32_t check = check_of(e, &n, sizeof n);
+    uint32_t crc = masked_crc(tb, &n, sizeof n);
     if (event->failed) return;
-    fwrite(&n, sizeof n, 1, e->file);
-    fwrite(&check, sizeof check, 1, e->file);
-    fwrite(event->text, 1, event->n, e->file);
-    check = check_of(e, event->text, event->n);
-    fwrite(&check, sizeof check, 1, e->file);
-    fflush(e->file);
+    fwrite(&n, sizeof n, 1, tb->file);
+    fwrite(&crc, sizeof crc, 1, tb->file);
+    fwrite(event->text, 1, event->n, tb->file);
+    crc = masked_crc(tb, event->text, event->n);
+    fwrite(&crc, sizeof crc, 1, tb->file);
+    fflush(tb->file);
 }
 
 /* Writes an event with this summary, and closes the summary.
@@ -56,23 +58,24 @@ static void put_record(struct events *e, const struct buffer *event)
  * message Event { double wall_time = 1; int64 step = 2; string file_version = 3;
  *                 Summary summary = 5; }
  * message Summary { repeated Value value = 1; } */
-static void put_summary(struct events *e, struct buffer *summary, uint64_t step,
+static void put_summary(struct tensorboard *tb, struct buffer *summary, uint64_t step,
                         double time)
 {
     struct buffer event = {0};
     protobuf_double(&event, 1, time);
     protobuf_int(&event, 2, step);
     protobuf_message(&event, 5, summary);
-    put_record(e, &event);
+    put_record(tb, &event);
     buffer_close(&event);
 }
 
 /* Writes an event whose summary is this one value, and closes the value. */
-static void put_value(struct events *e, struct buffer *value, uint64_t step, double time)
+static void put_value(struct tensorboard *tb, struct buffer *value, uint64_t step,
+                      double time)
 {
     struct buffer summary = {0};
     protobuf_message(&summary, 1, value);
-    put_summary(e, &summary, step, time);
+    put_summary(tb, &summary, step, time);
 }
 
 /* ---- scalars ---- */
@@ -109,25 +112,29 @@ static void put_numbers(struct buffer *summary, const char *tag, const json_t *v
     }
 }
 
-void events_add(struct events *e, const json_t *line, const char *kind, uint64_t step,
-                double time)
+void tensorboard_add_scalars(struct tensorboard *tb, const json_t *line, const char *kind,
+                             uint64_t step, double time)
 {
-    if (!e) return;
+    if (!tb) return;
     struct buffer summary = {0};
     put_numbers(&summary, kind, line, 0);
-    if (summary.n) put_summary(e, &summary, step, time);
+    if (summary.n) put_summary(tb, &summary, step, time);
     buffer_close(&summary);
 }
 
 /* ---- histograms ---- */
 
-/* message HistogramProto { double min = 1, max = 2, num = 3, sum = 4, sum_squares = 5;
- *                          repeated double bucket_limit = 6, bucket = 7; }, Value.histo = 5.
- * A bucket ends half way to the next tenth; those of equal predictions are one. */
-void events_scores(struct events *e, const struct metric_result *m, const char *kind,
-                   const char *task, uint64_t step, double time)
+/* A bucket ends halfway to the mean of the next decile; deciles with equal means share
+ * one.
+ *
+ *   message HistogramProto { double min = 1, max = 2, num = 3, sum = 4, sum_squares = 5;
+ *                            repeated double bucket_limit = 6, bucket = 7; }
+ *   message Value { string tag = 1; HistogramProto histo = 5; } */
+void tensorboard_add_histogram(struct tensorboard *tb, const struct metric_result *m,
+                               const char *kind, const char *task, uint64_t step,
+                               double time)
 {
-    if (!e || m->rows < METRIC_TENTHS || !isfinite(m->auc)) return;
+    if (!tb || m->rows < METRIC_TENTHS || !isfinite(m->auc)) return;
     char tag[MAX_TAG];
     struct buffer value = {0}, histogram = {0};
     double limit[METRIC_TENTHS], count[METRIC_TENTHS], sum = 0, squares = 0;
@@ -154,12 +161,12 @@ void events_scores(struct events *e, const struct metric_result *m, const char *
     snprintf(tag, sizeof tag, "%s/scores/%s", kind, task);
     protobuf_text(&value, 1, tag);
     protobuf_message(&value, 5, &histogram);
-    put_value(e, &value, step, time);
+    put_value(tb, &value, step, time);
 }
 
 /* ---- hyperparameters ---- */
 
-/* An entry of map<string, google.protobuf.Value>: a number, or a text. */
+/* Writes an entry of map<string, google.protobuf.Value>, as a number if it is one. */
 static void put_setting(struct buffer *session, const struct flat_line *line)
 {
     struct buffer entry = {0}, value = {0};
@@ -182,7 +189,7 @@ static bool is_hyperparameter(const char *key)
 /* Value { tag = 1; TensorProto tensor = 8; SummaryMetadata metadata = 9 }: the plugin "hparams"
  * finds HParamsPluginData { SessionStartInfo session_start_info = 3 } in the metadata. The tensor,
  * a single 0, only has to be there. */
-static void put_session(struct events *e, struct buffer *session, double time)
+static void put_session(struct tensorboard *tb, struct buffer *session, double time)
 {
     static const char tag[] = "_hparams_/session_start_info", plugin[] = "hparams";
     static const char tensor[] = {8, 1, 18, 4, 18, 2, 8, 1, 42, 4, 0, 0, 0, 0};
@@ -195,50 +202,51 @@ static void put_session(struct events *e, struct buffer *session, double time)
     protobuf_text(&value, 1, tag);
     protobuf_bytes(&value, 8, tensor, sizeof tensor);
     protobuf_message(&value, 9, &metadata);
-    put_value(e, &value, 0, time);
+    put_value(tb, &value, 0, time);
 }
 
-void events_settings(struct events *e, const struct settings *s, double time)
+void tensorboard_add_hparams(struct tensorboard *tb, const struct settings *s,
+                             double time)
 {
     struct arena arena = {0};
     struct flat flat;
     struct error ignored;
     struct buffer session = {0};
-    if (!e) return;
+    if (!tb) return;
     if (flat_make(&arena, s, &flat, &ignored) == ST_OK) {
         for (size_t i = 0; i < flat.n; i++)
             if (is_hyperparameter(flat.lines[i].key))
                 put_setting(&session, &flat.lines[i]);
-        put_session(e, &session, time);
+        put_session(tb, &session, time);
     }
     arena_close(&arena);
 }
 
-struct events *events_open(const char *run_dir, double time)
+struct tensorboard *tensorboard_open(const char *run_dir, double time)
 {
     static const char version[] = "brain.Event:2";
     char path[4096], host[256] = "";
-    struct events *e = mem_zeroed(1, sizeof *e);
+    struct tensorboard *tb = mem_zeroed(1, sizeof *tb);
     gethostname(host, sizeof host - 1);
     int n = snprintf(path, sizeof path, "%s/events.out.tfevents.%.0f.%s.%d", run_dir,
                      floor(time), host, (int)getpid());
-    if (e && n > 0 && (size_t)n < sizeof path) e->file = fopen(path, "we");
-    if (!e || !e->file) {
-        mem_free(e);
+    if (tb && n > 0 && (size_t)n < sizeof path) tb->file = fopen(path, "we");
+    if (!tb || !tb->file) {
+        mem_free(tb);
         return NULL;
     }
-    fill_table(e->table);
+    fill_crc_table(tb->crc_table);
     struct buffer event = {0};
     protobuf_double(&event, 1, time);
     protobuf_text(&event, 3, version);
-    put_record(e, &event);
+    put_record(tb, &event);
     buffer_close(&event);
-    return e;
+    return tb;
 }
 
-void events_close(struct events *e)
+void tensorboard_close(struct tensorboard *tb)
 {
-    if (!e) return;
-    fclose(e->file);
-    mem_free(e);
+    if (!tb) return;
+    fclose(tb->file);
+    mem_free(tb);
 }

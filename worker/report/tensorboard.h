@@ -1,9 +1,10 @@
-/* events.out.tfevents.*: the numbers of metrics.jsonl for TensorBoard, which shows every run
- * below the folder that `tensorboard --logdir` names. A file has records
+/* Writes the numbers of metrics.jsonl as events.out.tfevents.* for TensorBoard, which
+ * shows every run below the folder given to `tensorboard --logdir`. A file is a sequence
+ * of little-endian records:
  *
- *   u64 length | u32 check of the length | protobuf Event | u32 check of the Event
+ *   u64 length | u32 CRC of the length | protobuf Event | u32 CRC of the Event
  *
- * little-endian, each check a masked CRC-32C; it begins with one that names the version. */
+ * Each CRC is a masked CRC-32C. The first record names the version of the format. */
 #ifndef MTPS_WORKER_REPORT_TENSORBOARD_H
 #define MTPS_WORKER_REPORT_TENSORBOARD_H
 
@@ -13,23 +14,26 @@
 #include "common/config/settings.h"
 #include "model/metrics/metric.h"
 
-struct events;
+struct tensorboard;
 
-/* A new file in this folder: TensorBoard joins those of a run that was resumed. NULL when it
- * cannot be written; every call accepts that and does nothing. */
-struct events *events_open(const char *run_dir, double time);
-void events_close(struct events *e);
+/* Starts a new file in this folder; TensorBoard joins the files of a resumed run. Gives
+ * NULL when the file cannot be written, and every function does nothing with NULL. */
+struct tensorboard *tensorboard_open(const char *run_dir, double time);
+void tensorboard_close(struct tensorboard *tb);
 
-/* All numbers of a line of metrics.jsonl, as scalars at its step. A tag is the kind and the keys
- * on the way: "train/loss/click", "valid/tasks/click/auc"; places of a list count from 0. */
-void events_add(struct events *e, const json_t *line, const char *kind, uint64_t step,
-                double time);
+/* Writes every number in a line of metrics.jsonl as a scalar. Its tag is the kind
+ * followed by the JSON path, as in "valid/tasks/click/auc"; list indices start at 0. */
+void tensorboard_add_scalars(struct tensorboard *tb, const json_t *line, const char *kind,
+                             uint64_t step, double time);
 
-/* The settings of model, tables and training, for TensorBoard's table of hyperparameters. */
-void events_settings(struct events *e, const struct settings *s, double time);
+/* Writes the model, table and training settings for TensorBoard's HParams tab. */
+void tensorboard_add_hparams(struct tensorboard *tb, const struct settings *s,
+                             double time);
 
-/* A histogram "KIND/scores/TASK" of predictions, from the means of their tenths. */
-void events_scores(struct events *e, const struct metric_result *m, const char *kind,
-                   const char *task, uint64_t step, double time);
+/* Writes the histogram "KIND/scores/TASK" of the predictions, approximated from the mean
+ * of each decile. */
+void tensorboard_add_histogram(struct tensorboard *tb, const struct metric_result *m,
+                               const char *kind, const char *task, uint64_t step,
+                               double time);
 
 #endif

@@ -1,5 +1,7 @@
+/* Ranks report running totals; the differences between two reports make a period. */
 #include "worker/report/wait_times.h"
 
+#include <assert.h>
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,20 +10,20 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 
-static const double LEAST_SHARE = 0.1;
-static const double SAY_GAP = 60; /* s between two lines at least */
+static const double MIN_SHARE = 0.1;
+static const double MIN_LOG_INTERVAL = 60; /* seconds */
 
-struct waits {
+struct wait_times {
     const struct settings *settings;
     const struct crew *crew;
     size_t n_servers;
     struct stage_times *workers,
-        *worker_totals; /* [n_workers] of the period; since the start */
+        *worker_totals; /* [n_workers] last period; since the start */
     struct wire_stats *servers, *server_totals; /* [n_servers] */
     double ended, seconds;
-    struct wait_verdict verdict;
-    enum wait_cause before, said; /* WAIT_CAUSES: none yet */
-    double said_at;
+    struct wait_diagnosis diagnosis;
+    enum wait_cause before, logged; /* WAIT_CAUSES: none yet */
+    double logged_at;
 };
 
 static double working(const struct stage_times *t)
@@ -29,9 +31,12 @@ static double working(const struct stage_times *t)
     return t->read + t->keys + t->model;
 }
 
-struct wait_verdict waits_judge(const struct stage_times *workers, size_t n_workers,
-                                const struct wire_stats *servers, size_t n_servers)
+struct wait_diagnosis wait_times_diagnose(const struct stage_times *workers,
+                                          size_t n_workers,
+                                          const struct wire_stats *servers,
+                                          size_t n_servers)
 {
+    assert(n_workers > 0 && n_servers > 0);
     size_t slowest = 0, busiest = 0;
     double all = 0, waited = 0, due[WAIT_CAUSES] = {0};
     for (size_t i = 0; i < n_workers; i++) {
@@ -41,7 +46,7 @@ struct wait_verdict waits_judge(const struct stage_times *workers, size_t n_work
     }
     for (size_t i = 0; i < n_servers; i++)
         if (servers[i].busy_s > servers[busiest].busy_s) busiest = i;
-    due[WAIT_NOTHING] = LEAST_SHARE * all;
+    due[WAIT_NOTHING] = MIN_SHARE * all;
     due[WAIT_READING] = workers[slowest].read;
     due[WAIT_WORKER] = waited - workers[slowest].wait;
     due[WAIT_SERVER] = fmin(workers[slowest].wait, servers[busiest].busy_s);
@@ -50,27 +55,28 @@ struct wait_verdict waits_judge(const struct stage_times *workers, size_t n_work
     for (enum wait_cause c = WAIT_NOTHING; c < WAIT_CAUSES; c++)
         if (due[c] > due[most]) most = c;
     if (most == WAIT_NOTHING)
-        return (struct wait_verdict){most, all > 0 ? waited / all : 0, 0};
-    return (struct wait_verdict){most, due[most] / all,
-                                 most == WAIT_SERVER ? busiest : slowest};
+        return (struct wait_diagnosis){most, all > 0 ? waited / all : 0, 0};
+    return (struct wait_diagnosis){most, due[most] / all,
+                                   most == WAIT_SERVER ? busiest : slowest};
 }
 
-enum status waits_create(const struct settings *s, const struct crew *crew,
-                         struct waits **out, struct error *err)
+enum status wait_times_create(const struct settings *s, const struct crew *crew,
+                              struct wait_times **out, struct error *err)
 {
-    struct waits *w = mem_alloc(sizeof *w);
+    struct wait_times *w = mem_alloc(sizeof *w);
     size_t n = crew->topology->n_servers;
     if (!w) return mem_error(err, "timing statistics of the ranks", sizeof *w);
-    *w = (struct waits){.settings = s,
-                        .crew = crew,
-                        .n_servers = n,
-                        .workers = mem_zeroed(2 * crew->n_workers, sizeof *w->workers),
-                        .servers = mem_zeroed(2 * n, sizeof *w->servers),
-                        .ended = clock_seconds(),
-                        .before = WAIT_CAUSES,
-                        .said = WAIT_CAUSES};
+    *w = (struct wait_times){.settings = s,
+                             .crew = crew,
+                             .n_servers = n,
+                             .workers =
+                                 mem_zeroed(2 * crew->n_workers, sizeof *w->workers),
+                             .servers = mem_zeroed(2 * n, sizeof *w->servers),
+                             .ended = clock_seconds(),
+                             .before = WAIT_CAUSES,
+                             .logged = WAIT_CAUSES};
     if (!w->workers || !w->servers) {
-        waits_destroy(w);
+        wait_times_destroy(w);
         return mem_error(err, "timing statistics of the ranks",
                          n * sizeof(struct wire_stats));
     }
@@ -80,7 +86,7 @@ enum status waits_create(const struct settings *s, const struct crew *crew,
     return ST_OK;
 }
 
-void waits_destroy(struct waits *w)
+void wait_times_destroy(struct wait_times *w)
 {
     if (!w) return;
     mem_free(w->workers);
@@ -88,8 +94,10 @@ void waits_destroy(struct waits *w)
     mem_free(w);
 }
 
-void waits_note(struct waits *w, size_t worker, const struct stage_times *total)
+void wait_times_record(struct wait_times *w, size_t worker,
+                       const struct stage_times *total)
 {
+    assert(worker < w->crew->n_workers);
     struct stage_times *before = &w->worker_totals[worker];
     w->workers[worker] = (struct stage_times){.read = total->read - before->read,
                                               .keys = total->keys - before->keys,
@@ -98,8 +106,8 @@ void waits_note(struct waits *w, size_t worker, const struct stage_times *total)
     *before = *total;
 }
 
-enum status waits_end_period(struct waits *w, struct client *c, struct wire_stats *all,
-                             struct error *err)
+enum status wait_times_end_period(struct wait_times *w, struct client *c,
+                                  struct wire_stats *all, struct error *err)
 {
     TRY(client_stats_each(c, w->servers, err));
     *all = client_stats_sum(w->servers, w->n_servers);
@@ -114,7 +122,8 @@ enum status waits_end_period(struct waits *w, struct client *c, struct wire_stat
     }
     w->seconds = clock_seconds() - w->ended;
     w->ended += w->seconds;
-    w->verdict = waits_judge(w->workers, w->crew->n_workers, w->servers, w->n_servers);
+    w->diagnosis =
+        wait_times_diagnose(w->workers, w->crew->n_workers, w->servers, w->n_servers);
     return ST_OK;
 }
 
@@ -125,26 +134,27 @@ static bool on_one_host(const struct transport *t)
     return true;
 }
 
-static double lanes_of(const struct waits *w, size_t worker)
+static double lanes_of(const struct wait_times *w, size_t worker)
 {
     struct range r = partition_part(w->settings->train.lanes, worker, w->crew->n_workers);
     return (double)(r.end - r.first);
 }
 
-/* Is the slowest worker further above the mean in its lanes than in its time for one lane? */
-static bool has_more_lanes(const struct waits *w)
+/* Whether the slowest worker is slow because it has more lanes than the mean, more than
+ * because each lane takes it longer. */
+static bool has_more_lanes(const struct wait_times *w)
 {
     double n = (double)w->crew->n_workers, all = 0;
-    double lanes = n * lanes_of(w, w->verdict.who) / (double)w->settings->train.lanes;
+    double lanes = n * lanes_of(w, w->diagnosis.index) / (double)w->settings->train.lanes;
     for (size_t i = 0; i < w->crew->n_workers; i++) all += working(&w->workers[i]);
-    return lanes * lanes * all > n * working(&w->workers[w->verdict.who]);
+    return lanes * lanes * all > n * working(&w->workers[w->diagnosis.index]);
 }
 
-static const char *remedy(const struct waits *w)
+static const char *advice(const struct wait_times *w)
 {
     const struct settings *s = w->settings;
     bool overlaps = s->train.staleness && s->train.network_staleness;
-    enum wait_cause cause = w->verdict.cause;
+    enum wait_cause cause = w->diagnosis.cause;
     if (cause == WAIT_READING) return "put data.cache on a faster disk";
     if (on_one_host(w->crew->net))
         return "all ranks are on one host, so train without mpirun";
@@ -165,31 +175,31 @@ static const char *remedy(const struct waits *w)
 static const char *const causes[WAIT_CAUSES] = {"nothing", "reading", "worker", "server",
                                                 "network"};
 
-void waits_line(const struct waits *w, char out[WAITS_LINE])
+void wait_times_line(const struct wait_times *w, char out[WAIT_TIMES_LINE])
 {
-    const struct wait_verdict *v = &w->verdict;
+    const struct wait_diagnosis *v = &w->diagnosis;
     const struct topology *t = w->crew->topology;
-    char what[WAITS_LINE / 2];
+    char what[WAIT_TIMES_LINE / 2];
     if (v->cause == WAIT_NOTHING) {
-        snprintf(out, WAITS_LINE,
+        snprintf(out, WAIT_TIMES_LINE,
                  "workers wait %.0f%% of their time: computation is the bottleneck",
                  100 * v->share);
         return;
     }
-    int rank = (v->cause == WAIT_SERVER ? t->server_rank : t->worker_rank)[v->who];
+    int rank = (v->cause == WAIT_SERVER ? t->server_rank : t->worker_rank)[v->index];
     if (v->cause == WAIT_WORKER || v->cause == WAIT_SERVER)
-        snprintf(what, sizeof what, "%s %zu on %s", causes[v->cause], v->who,
+        snprintf(what, sizeof what, "%s %zu on %s", causes[v->cause], v->index,
                  transport_host(w->crew->net, rank));
     else
         snprintf(what, sizeof what,
                  v->cause == WAIT_READING    ? "prepared data"
                  : on_one_host(w->crew->net) ? "messages"
                                              : "the network");
-    snprintf(out, WAITS_LINE, "workers wait %.0f%% of their time for %s: %s",
-             100 * v->share, what, remedy(w));
+    snprintf(out, WAIT_TIMES_LINE, "workers wait %.0f%% of their time for %s: %s",
+             100 * v->share, what, advice(w));
 }
 
-json_t *waits_json(const struct waits *w)
+json_t *wait_times_json(const struct wait_times *w)
 {
     json_t *servers = json_array();
     for (const struct wire_stats *s = w->servers; s < w->servers + w->n_servers; s++)
@@ -201,22 +211,23 @@ json_t *waits_json(const struct waits *w)
                       "busy", s->busy_s / w->seconds, "rows", (json_int_t)s->rows,
                       "resident", (json_int_t)s->resident));
     return json_pack("{s:{s:s, s:f}, s:o}", "waits_for", "cause",
-                     causes[w->verdict.cause], "share", w->verdict.share, "servers",
+                     causes[w->diagnosis.cause], "share", w->diagnosis.share, "servers",
                      servers);
 }
 
-void waits_say(struct waits *w, bool last)
+void wait_times_log(struct wait_times *w, bool last)
 {
-    char line[WAITS_LINE];
-    enum wait_cause cause = w->verdict.cause;
+    char line[WAIT_TIMES_LINE];
+    enum wait_cause cause = w->diagnosis.cause;
     bool steady = cause == w->before;
-    bool due = w->said == WAIT_CAUSES ? steady || last
-                                      : steady && cause != w->said &&
-                                            (last || w->ended - w->said_at >= SAY_GAP);
+    bool due = w->logged == WAIT_CAUSES
+                   ? steady || last
+                   : steady && cause != w->logged &&
+                         (last || w->ended - w->logged_at >= MIN_LOG_INTERVAL);
     w->before = cause;
     if (!due) return;
-    waits_line(w, line);
+    wait_times_line(w, line);
     log_line(LOG_INFO, "job", "%s", line);
-    w->said = cause;
-    w->said_at = w->ended;
+    w->logged = cause;
+    w->logged_at = w->ended;
 }

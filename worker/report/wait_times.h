@@ -1,5 +1,5 @@
-/* What the workers of a job wait for most, and how loaded each server is: from the times and
- * counters that the leader collects at every report. */
+/* Finds what the workers of a job mostly wait for, and how loaded each server is. It uses
+ * the times and counters that the leader collects for every progress report. */
 #ifndef MTPS_WORKER_REPORT_WAIT_TIMES_H
 #define MTPS_WORKER_REPORT_WAIT_TIMES_H
 
@@ -19,37 +19,42 @@ enum wait_cause {
     WAIT_CAUSES
 };
 
-struct wait_verdict {
-    enum wait_cause cause; /* nothing: no cause has a tenth of the time */
-    double share;          /* of the workers' time */
-    size_t who;            /* the slowest worker, or the busiest server */
+struct wait_diagnosis {
+    enum wait_cause cause; /* WAIT_NOTHING: no cause takes a tenth of the time */
+    double share;          /* its share of the workers' time */
+    size_t index;          /* the slowest worker, or the busiest server */
 };
 
-/* From times and counters of one period. What the others wait longer than the slowest worker is
- * due to that one. Its own wait is due to the busiest server as far as that was busy, the rest
- * to the network. */
-struct wait_verdict waits_judge(const struct stage_times *workers, size_t n_workers,
-                                const struct wire_stats *servers, size_t n_servers);
+/* Diagnoses one period. Any time that the other workers wait longer than the slowest one
+ * is blamed on that worker. Its own wait is blamed on the busiest server, up to that
+ * server's busy time, and the rest on the network. */
+struct wait_diagnosis wait_times_diagnose(const struct stage_times *workers,
+                                          size_t n_workers,
+                                          const struct wire_stats *servers,
+                                          size_t n_servers);
 
-/* A job of several ranks, at its leader. The arguments are borrowed. */
-struct waits;
-enum status waits_create(const struct settings *s, const struct crew *crew,
-                         struct waits **out, struct error *err) MUST_USE;
-void waits_destroy(struct waits *w);
+/* The state at the leader of a job with several ranks. The arguments are borrowed. */
+struct wait_times;
+enum status wait_times_create(const struct settings *s, const struct crew *crew,
+                              struct wait_times **out, struct error *err) MUST_USE;
+void wait_times_destroy(struct wait_times *w);
 
-/* Totals since the start, of every worker. */
-void waits_note(struct waits *w, size_t worker, const struct stage_times *total);
-/* Then asks the servers for theirs; *all: as of client_stats. */
-enum status waits_end_period(struct waits *w, struct client *c, struct wire_stats *all,
-                             struct error *err) MUST_USE;
+/* Records a worker's times since the start. Call it for every worker in each period. */
+void wait_times_record(struct wait_times *w, size_t worker,
+                       const struct stage_times *total);
+/* Then fetches the servers' statistics and diagnoses the period. *all is their sum, as
+ * from client_stats(). */
+enum status wait_times_end_period(struct wait_times *w, struct client *c,
+                                  struct wire_stats *all, struct error *err) MUST_USE;
 
-/* Of the period that ended last. One line with the cause and the key that would help; and
- * {"waits_for": {"cause", "share"}, "servers": [{"bytes_per_s", "keys_per_s", "busy", "rows",
- * "resident"}]} (new reference). */
-enum { WAITS_LINE = 512 };
-void waits_line(const struct waits *w, char out[WAITS_LINE]);
-json_t *waits_json(const struct waits *w);
-/* Logs the line when two periods in a row have a new cause, and at the end if none has been. */
-void waits_say(struct waits *w, bool last);
+/* Both describe the last period. The line names the cause and the setting that would
+ * help. The JSON is a new reference to {"waits_for": {"cause", "share"}, "servers":
+ * [{"bytes_per_s", "keys_per_s", "busy", "rows", "resident"}]}. */
+enum { WAIT_TIMES_LINE = 512 };
+void wait_times_line(const struct wait_times *w, char out[WAIT_TIMES_LINE]);
+json_t *wait_times_json(const struct wait_times *w);
+/* Logs the line when two periods in a row agree on a new cause, or after the last period
+ * if nothing has been logged. */
+void wait_times_log(struct wait_times *w, bool last);
 
 #endif

@@ -1,8 +1,10 @@
+/* The counts come from preparing, fitting and evaluating, so no check reads the data
+ * again. */
 #include "worker/session/data_warnings.h"
 
 #include "common/base/log.h"
 
-enum { FEWEST_ROWS = 20 }; /* below which an empty column says nothing */
+enum { MIN_ROWS = 20 }; /* in fewer rows a column may be empty by chance */
 
 void warn_bad_rows(const struct bad_rows *b)
 {
@@ -18,7 +20,7 @@ void warn_empty(const struct dataset *d, const char *what)
     const struct data_cfg *data = &schema->settings->data;
     const uint64_t *filled = dataset_filled(d), *joined = dataset_joined(d);
     unsigned long long rows = dataset_rows_all(d);
-    if (rows < FEWEST_ROWS) return;
+    if (rows < MIN_ROWS) return;
     for (size_t j = 0; joined && j < data->n_joins; j++) {
         if (joined[j] == JOIN_UNREAD || joined[j] * 100 >= rows) continue;
         log_line(LOG_WARN, "data",

@@ -1,24 +1,24 @@
-/* What is said about data that trains or scores without an error and still looks wrong: one
- * line each, with the column, the counts, and what to do. For the first rank to call. */
+/* Warnings about data that causes no error but looks wrong. Each is one line with the
+ * column, the counts and what to do. Only the leader should call them. */
 #ifndef MTPS_WORKER_SESSION_DATA_WARNINGS_H
 #define MTPS_WORKER_SESSION_DATA_WARNINGS_H
 
 #include "data/prepared/dataset.h"
 #include "model/metrics/metric.h"
 
-/* Rows that were left out because they cannot be read. */
+/* Reports the rows that were skipped because they could not be parsed. */
 void warn_bad_rows(const struct bad_rows *b);
 
-/* Features without a value on any row, and side tables in which hardly any row finds its
- * key. what: "data.train". */
+/* Reports features that are empty in every row, and joins in which hardly any row finds
+ * its key. `what` names the data, such as "data.train". */
 void warn_empty(const struct dataset *d, const char *what);
 
-/* Tasks whose training rows say nothing of their base rate, and what they say against the
+/* Reports tasks whose training rows give no base rate, and labels that contradict the
  * funnel. */
 void warn_labels(const struct fit *fit, const struct settings *s);
 
-/* Binary tasks of which the measured rows have no label, or one class alone: their metrics say
- * nothing. results[n_scores]. */
+/* Reports binary tasks whose evaluated rows have no labels or only one class, which makes
+ * their metrics meaningless. results has n_scores entries. */
 void warn_results(const struct settings *s, const struct metric_result *results,
                   const char *what);
 

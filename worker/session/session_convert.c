@@ -1,13 +1,17 @@
+/* Lets every worker convert a share of the input files that are not text yet, such as
+ * Parquet files and the output of data.command, before the leader prepares the data. */
 #include "common/base/log.h"
 #include "data/raw/convert/raw_command.h"
 #include "data/raw/convert/raw_convert.h"
 #include "worker/session/session.h"
 #include "worker/session/signals.h"
 
-enum { N_SOURCES = 4 }; /* beside side tables */
+enum { N_SOURCES = 4 }; /* not counting joined tables */
 
-static enum status make_part(const struct source_cfg *source, size_t part, size_t n_parts,
-                             struct error *err)
+/* A failure is not fatal here: the leader converts whatever is still missing, and reports
+ * the error once. */
+static enum status convert_share(const struct source_cfg *source, size_t part,
+                                 size_t n_parts, struct error *err)
 {
     struct error why;
     if (!source->files.n) return ST_OK;
@@ -37,9 +41,9 @@ enum status session_make_texts(const struct session_spec *spec, size_t part,
         spec->uses & SESSION_EVAL ? &data->eval : NULL};
     raw_command_stop_when(signals_stopping);
     for (size_t i = 0; i < N_SOURCES; i++)
-        if (sources[i]) TRY(make_part(sources[i], part, n_parts, err));
+        if (sources[i]) TRY(convert_share(sources[i], part, n_parts, err));
     for (size_t i = 0; i < data->n_joins; i++)
         if (!data->joins[i].kept)
-            TRY(make_part(&data->joins[i].source, part, n_parts, err));
+            TRY(convert_share(&data->joins[i].source, part, n_parts, err));
     return ST_OK;
 }

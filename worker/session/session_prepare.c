@@ -1,3 +1,5 @@
+/* The leader sends each worker a share of the files to parse, and receives the results in
+ * order. */
 #include "worker/session/session_prepare.h"
 
 #include <string.h>
@@ -5,9 +7,10 @@
 #include "common/base/mem.h"
 #include "data/prepared/write/share.h"
 
-/* A message of the leader: this, what session_found() gives, and the request. */
-struct head {
-    uint64_t use, n_found; /* n_found 0: no more requests come */
+/* A request is this header, the bytes of session_found(), and the request of
+ * prepare(). */
+struct request_header {
+    uint64_t use, n_found; /* n_found is 0 after the last request */
 };
 
 static enum status send_to(const struct crew *c, size_t worker,
@@ -30,22 +33,24 @@ static enum status receive(const struct crew *c, size_t worker, struct text *out
 
 /* ---- the leader ---- */
 
-static enum status ask(void *arg, size_t worker, struct text request, struct error *err)
+static enum status send_request(void *arg, size_t worker, struct text request,
+                                struct error *err)
 {
     const struct session_share *share = arg;
     char *found;
     size_t n;
     TRY(session_found(&(struct session){.schema = share->schema}, &found, &n, err));
-    const struct head head = {share->use, n};
+    const struct request_header header = {share->use, n};
     const struct piece pieces[] = {
-        {&head, sizeof head}, {found, n}, {request.s, request.n}};
+        {&header, sizeof header}, {found, n}, {request.s, request.n}};
     enum status st =
         send_to(share->crew, worker, pieces, sizeof pieces / sizeof *pieces, err);
     mem_free(found);
     return st;
 }
 
-static enum status hear(void *arg, size_t worker, struct text *answer, struct error *err)
+static enum status receive_reply(void *arg, size_t worker, struct text *answer,
+                                 struct error *err)
 {
     const struct session_share *share = arg;
     return receive(share->crew, worker, answer, err);
@@ -54,7 +59,8 @@ static enum status hear(void *arg, size_t worker, struct text *answer, struct er
 struct prepare_crew session_share_crew(struct session_share *share)
 {
     const struct crew *c = share->crew;
-    return (struct prepare_crew){c ? c->n_workers : 1, ask, hear, share};
+    return (struct prepare_crew){c ? c->n_workers : 1, send_request, receive_reply,
+                                 share};
 }
 
 enum status session_lead(const struct session_spec *spec, const struct crew *crew,
@@ -67,37 +73,37 @@ enum status session_lead(const struct session_spec *spec, const struct crew *cre
 
 enum status session_share_end(const struct crew *crew, enum status st, struct error *err)
 {
-    struct head end = {0};
+    struct request_header end = {0};
     if (st != ST_PEER)
         TRY(crew_tell(crew, &end, sizeof end, "a message of the data preparation", err));
     return st;
 }
 
-/* ---- the others ---- */
+/* ---- the other workers ---- */
 
 enum status session_help(const struct session_spec *spec, const struct crew *crew,
                          size_t n_threads, struct error *err)
 {
     for (;;) {
         struct text m;
-        struct head head = {0};
+        struct request_header header = {0};
         TRY(receive(crew, 0, &m, err));
-        if (m.n >= sizeof head) memcpy(&head, m.s, sizeof head);
-        if (m.n < sizeof head + head.n_found)
+        if (m.n >= sizeof header) memcpy(&header, m.s, sizeof header);
+        if (m.n < sizeof header + header.n_found)
             return error_set(err, ST_PEER,
                              "preparing data: the leader sent a truncated request");
-        if (!head.n_found) return ST_OK;
+        if (!header.n_found) return ST_OK;
         struct session_spec own = *spec;
-        own.found = m.s + sizeof head;
-        own.n_found = head.n_found;
+        own.found = m.s + sizeof header;
+        own.n_found = header.n_found;
         const struct text request = {own.found + own.n_found,
-                                     m.n - sizeof head - own.n_found};
+                                     m.n - sizeof header - own.n_found};
         struct error why;
         char *answer = NULL;
         size_t n = 0;
         const struct share_answer none = {0};
         struct piece pieces[] = {{&none, sizeof none}, {why.text, 0}};
-        bool failed = session_read_share(&own, (enum use)head.use, n_threads, request,
+        bool failed = session_read_share(&own, (enum use)header.use, n_threads, request,
                                          &answer, &n, &why) != ST_OK;
         if (failed)
             pieces[1] = (struct piece){why.text, strlen(why.text) + 1};

@@ -1,5 +1,6 @@
-/* Parts of an epoch as steps. 0.2 and 0.28 are no binary fractions: a product that is a
- * whole number but for their rounding counts as that number. */
+/* Converts between fractions of an epoch and steps. Values such as 0.2 are not exact in
+ * binary, so a product that misses a whole number only by rounding counts as that
+ * number. */
 #ifndef MTPS_WORKER_STATE_EPOCHS_H
 #define MTPS_WORKER_STATE_EPOCHS_H
 
@@ -8,13 +9,13 @@
 
 #define EPOCHS_ROUNDING 1e-15 /* a few roundings of 2^-53 */
 
-/* Steps that cover so many epochs. */
+/* The number of steps that cover `epochs` epochs, rounded up. */
 static inline uint64_t epochs_steps(double epochs, uint64_t steps_per_epoch)
 {
     return (uint64_t)ceil(epochs * (double)steps_per_epoch * (1 - EPOCHS_ROUNDING));
 }
 
-/* How often so many epochs, more than 0, have passed after `steps`. */
+/* The number of whole periods of `epochs` (above 0) that have passed after `steps`. */
 static inline uint64_t epochs_passed(double epochs, uint64_t steps_per_epoch,
                                      uint64_t steps)
 {

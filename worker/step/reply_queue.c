@@ -1,3 +1,5 @@
+/* A ring of replies, just deep enough that none is overwritten while a step may still
+ * need it. */
 #include "worker/step/reply_queue.h"
 
 #include <assert.h>
@@ -5,170 +7,176 @@
 
 #include "common/base/mem.h"
 
-struct answers {
-    struct answers_spec spec;
-    struct kept *kept; /* [depth] */
+struct reply_queue {
+    struct reply_queue_spec spec;
+    struct step_reply *ring; /* [depth] */
     size_t depth;
-    uint64_t n_sent, n_got;
-    uint64_t next, end; /* steps whose rows are to be asked for */
-    struct kept *past;  /* [n_past] of the steps from the start on, from the checkpoint */
-    size_t n_past;
-    struct arena *arena; /* owns what `past` points to */
+    uint64_t n_sent, n_received;
+    uint64_t next_pull, end;          /* the steps whose rows remain to be pulled */
+    struct step_reply *restored_rows; /* [n_restored] from the checkpoint */
+    size_t n_restored;
+    struct arena arena; /* owns the arrays */
 };
 
-static enum status fill(struct answers *a, struct error *err)
+static enum status fill(struct reply_queue *q, struct error *err)
 {
-    struct stale *s = &a->spec.stale;
-    const struct late *late = a->spec.late;
-    /* What cannot be had any more is not needed. */
-    if (a->spec.start > s->fresh && !late) s->fresh = a->spec.start;
-    a->n_past = a->spec.start > s->fresh ? late->n_steps : 0;
-    a->next = a->spec.start + a->n_past;
-    a->end = a->spec.end + s->rows;
-    a->depth = stale_depth(s);
-    a->kept = mem_zeroed(a->depth, sizeof *a->kept);
-    a->past = mem_zeroed(a->n_past + 1, sizeof *a->past);
-    if (!a->kept || !a->past)
-        return mem_error(err, "answers", a->depth * sizeof *a->kept);
-    return arena_create(&a->arena, err);
+    struct stale *s = &q->spec.staleness;
+    const struct stale_state *restored = q->spec.restored;
+    /* A checkpoint without stale state has no older versions, so the warm-up extends to
+     * the resumed step. */
+    if (q->spec.start > s->warmup && !restored) s->warmup = q->spec.start;
+    q->n_restored = q->spec.start > s->warmup ? restored->n_steps : 0;
+    q->next_pull = q->spec.start + q->n_restored;
+    q->end = q->spec.end + s->rows;
+    q->depth = stale_depth(s);
+    ARENA_ARRAY(&q->arena, q->ring, q->depth);
+    ARENA_ARRAY(&q->arena, q->restored_rows, q->n_restored);
+    return arena_status(&q->arena, "reply queue", err);
 }
 
-enum status answers_create(const struct answers_spec *spec, struct answers **out,
-                           struct error *err)
+enum status reply_queue_create(const struct reply_queue_spec *spec,
+                               struct reply_queue **out, struct error *err)
 {
-    struct answers *a = mem_zeroed(1, sizeof *a);
-    if (!a) return mem_error(err, "answers", sizeof *a);
-    a->spec = *spec;
-    enum status st = fill(a, err);
+    struct reply_queue *q = mem_zeroed(1, sizeof *q);
+    if (!q) return mem_error(err, "reply queue", sizeof *q);
+    q->spec = *spec;
+    enum status st = fill(q, err);
     if (st != ST_OK) {
-        answers_destroy(a);
+        reply_queue_destroy(q);
         return st;
     }
-    *out = a;
+    *out = q;
     return ST_OK;
 }
 
-void answers_destroy(struct answers *a)
+void reply_queue_destroy(struct reply_queue *q)
 {
-    if (!a) return;
-    arena_destroy(a->arena);
-    mem_free(a->kept);
-    mem_free(a->past);
-    mem_free(a);
+    if (!q) return;
+    arena_close(&q->arena);
+    mem_free(q);
 }
 
 /* ---- messages ---- */
 
-uint64_t answers_next(const struct answers *a, uint64_t updates)
+uint64_t reply_queue_next_pull(const struct reply_queue *q, uint64_t updates)
 {
-    const struct stale *s = &a->spec.stale;
-    bool now = a->next < a->end && stale_updates(a->next, s->rows, s->fresh) == updates;
-    return now ? a->next : NO_STEP;
+    const struct stale *s = &q->spec.staleness;
+    bool due = q->next_pull < q->end &&
+               staleness_version(q->next_pull, s->rows, s->warmup) == updates;
+    return due ? q->next_pull : NO_STEP;
 }
 
-uint64_t answers_ahead(const struct answers *a, uint64_t updates)
+uint64_t reply_queue_prefetch_end(const struct reply_queue *q, uint64_t updates)
 {
-    uint64_t end = updates + a->spec.stale.rows + 1;
-    return end < a->end ? end : a->end;
+    uint64_t end = updates + q->spec.staleness.rows + 1;
+    return end < q->end ? end : q->end;
 }
 
-void answers_sent(struct answers *a, const struct wire_step *m, uint64_t rows_of)
+void reply_queue_push(struct reply_queue *q, const struct wire_step *m,
+                      uint64_t pull_step)
 {
-    assert(a->n_sent - a->n_got < a->depth);
-    a->kept[a->n_sent++ % a->depth] = (struct kept){
-        .updates = m->step, .rows_of = rows_of, .pushed = !(m->flags & WIRE_NO_PUSH)};
-    if (rows_of != NO_STEP) a->next++;
+    assert(q->n_sent - q->n_received < q->depth);
+    q->ring[q->n_sent++ % q->depth] = (struct step_reply){
+        .updates = m->step, .pull_step = pull_step, .pushed = !(m->flags & WIRE_NO_PUSH)};
+    if (pull_step != NO_STEP) q->next_pull++;
 }
 
-bool answers_wait(const struct answers *a)
+bool reply_queue_pending(const struct reply_queue *q)
 {
-    return a->n_got < a->n_sent;
+    return q->n_received < q->n_sent;
 }
 
-enum status answers_take(struct answers *a, const struct kept **out, struct error *err)
+enum status reply_queue_receive(struct reply_queue *q, const struct step_reply **out,
+                                struct error *err)
 {
-    struct kept *k = &a->kept[a->n_got % a->depth];
-    TRY(client_step_end(a->spec.client, &k->answer, err));
-    a->n_got++;
-    *out = k;
+    assert(reply_queue_pending(q));
+    struct step_reply *reply = &q->ring[q->n_received % q->depth];
+    TRY(client_step_end(q->spec.client, &reply->answer, err));
+    q->n_received++;
+    *out = reply;
     return ST_OK;
 }
 
-/* ---- what a step computes with ---- */
+/* ---- parameters of a step ---- */
 
-/* The newest answer that fits, or NULL. */
-static const struct kept *find(const struct answers *a, bool rows, uint64_t x)
+/* The newest reply that has the rows of step x, or else version x; NULL if there is
+ * none. */
+static const struct step_reply *find(const struct reply_queue *q, bool rows, uint64_t x)
 {
-    uint64_t oldest = a->n_sent > a->depth ? a->n_sent - a->depth : 0;
-    for (uint64_t i = a->n_got; i > oldest; i--) {
-        const struct kept *k = &a->kept[(i - 1) % a->depth];
-        if ((rows ? k->rows_of : k->updates) == x) return k;
+    uint64_t oldest = q->n_sent > q->depth ? q->n_sent - q->depth : 0;
+    for (uint64_t i = q->n_received; i > oldest; i--) {
+        const struct step_reply *reply = &q->ring[(i - 1) % q->depth];
+        if ((rows ? reply->pull_step : reply->updates) == x) return reply;
     }
     return NULL;
 }
 
-const float *answers_dense(const struct answers *a, uint64_t step)
+const float *reply_queue_dense(const struct reply_queue *q, uint64_t step)
 {
-    const struct stale *s = &a->spec.stale;
-    uint64_t updates = stale_updates(step, s->network, s->fresh);
-    const struct kept *k = find(a, false, updates);
-    if (k) return k->answer.dense;
-    if (updates >= a->spec.start || !a->spec.late) return NULL;
-    const struct late *l = a->spec.late;
-    assert(a->spec.start - updates <= l->n_network);
-    return l->network + (l->n_network - (a->spec.start - updates)) * l->n_params;
+    const struct stale *s = &q->spec.staleness;
+    uint64_t updates = staleness_version(step, s->network, s->warmup);
+    const struct step_reply *reply = find(q, false, updates);
+    if (reply) return reply->answer.dense;
+    if (updates >= q->spec.start || !q->spec.restored) return NULL;
+    const struct stale_state *state = q->spec.restored;
+    assert(q->spec.start - updates <= state->n_network);
+    return state->network +
+           (state->n_network - (q->spec.start - updates)) * state->n_params;
 }
 
-const float *const *answers_rows(const struct answers *a, uint64_t step)
+const float *const *reply_queue_rows(const struct reply_queue *q, uint64_t step)
 {
-    uint64_t place = step - a->spec.start;
-    const struct kept *k = place < a->n_past ? &a->past[place] : find(a, true, step);
-    return k ? k->answer.rows : NULL;
+    uint64_t index = step - q->spec.start;
+    const struct step_reply *reply =
+        index < q->n_restored ? &q->restored_rows[index] : find(q, true, step);
+    return reply ? reply->answer.rows : NULL;
 }
 
-uint64_t answers_lack(const struct answers *a, uint64_t step, uint64_t *network)
+uint64_t reply_queue_lag(const struct reply_queue *q, uint64_t step, uint64_t *network)
 {
-    const struct stale *s = &a->spec.stale;
-    *network = step - stale_updates(step, s->network, s->fresh);
-    return step - stale_updates(step, s->rows, s->fresh);
+    const struct stale *s = &q->spec.staleness;
+    *network = step - staleness_version(step, s->network, s->warmup);
+    return step - staleness_version(step, s->rows, s->warmup);
 }
 
 /* ---- checkpoints ---- */
 
-uint64_t answers_late_end(const struct answers *a)
+uint64_t reply_queue_restored_end(const struct reply_queue *q)
 {
-    return a->spec.start + a->n_past;
+    return q->spec.start + q->n_restored;
 }
 
-enum status answers_late(struct answers *a, uint64_t step, const struct wire_keys *keys,
-                         struct error *err)
+enum status reply_queue_restore(struct reply_queue *q, uint64_t step,
+                                const struct wire_keys *keys, struct error *err)
 {
-    size_t place = (size_t)(step - a->spec.start), n = keys ? a->spec.n_tables : 0;
-    assert(place < a->n_past);
-    const float **rows = arena_take(a->arena, n + 1, sizeof *rows);
-    if (!rows) return mem_error(err, "rows", n * sizeof *rows);
+    size_t index = (size_t)(step - q->spec.start), n = keys ? q->spec.n_tables : 0;
+    assert(index < q->n_restored);
+    const float **rows = arena_take(&q->arena, n + 1, sizeof *rows);
+    if (!rows) return mem_error(err, "stale embedding rows", n * sizeof *rows);
     for (size_t t = 0; t < n; t++) {
-        float *to = arena_take(a->arena, keys[t].n * a->spec.dim[t] + 1, sizeof *to);
-        if (!to) return mem_error(err, "rows", keys[t].n * a->spec.dim[t] * sizeof *to);
-        TRY(late_find(a->spec.late, place, t, &keys[t], to, err));
+        float *to = arena_take(&q->arena, keys[t].n * q->spec.dim[t] + 1, sizeof *to);
+        if (!to)
+            return mem_error(err, "stale embedding rows",
+                             keys[t].n * q->spec.dim[t] * sizeof *to);
+        TRY(stale_state_find_rows(q->spec.restored, index, t, &keys[t], to, err));
         rows[t] = to;
     }
-    a->past[place].answer.rows = rows;
+    q->restored_rows[index].answer.rows = rows;
     return ST_OK;
 }
 
-static enum status copy_rows(const struct answers *a, struct late *l, size_t i,
-                             uint64_t step, const struct wire_keys *keys,
+static enum status copy_rows(const struct reply_queue *q, struct stale_state *state,
+                             size_t i, uint64_t step, const struct wire_keys *keys,
                              struct error *err)
 {
-    const float *const *rows = answers_rows(a, step);
-    for (size_t t = 0; t < l->n_tables && keys; t++) {
-        size_t n = keys[t].n, floats = n * l->dim[t];
-        struct late_rows *to = &l->rows[i * l->n_tables + t];
-        *to = (struct late_rows){n, arena_take(l->arena, n + 1, sizeof *to->keys),
-                                 arena_take(l->arena, floats + 1, sizeof *to->rows)};
+    const float *const *rows = reply_queue_rows(q, step);
+    for (size_t t = 0; t < state->n_tables && keys; t++) {
+        size_t n = keys[t].n, floats = n * state->dim[t];
+        struct stale_rows *to = &state->rows[i * state->n_tables + t];
+        *to = (struct stale_rows){n, arena_take(state->arena, n + 1, sizeof *to->keys),
+                                  arena_take(state->arena, floats + 1, sizeof *to->rows)};
         if (!to->keys || !to->rows)
-            return mem_error(err, "rows", floats * sizeof *to->rows);
+            return mem_error(err, "stale embedding rows", floats * sizeof *to->rows);
         if (!n) continue;
         memcpy(to->keys, keys[t].keys, n * sizeof *to->keys);
         memcpy(to->rows, rows[t], floats * sizeof *to->rows);
@@ -176,33 +184,35 @@ static enum status copy_rows(const struct answers *a, struct late *l, size_t i,
     return ST_OK;
 }
 
-enum status answers_cut(const struct answers *a, uint64_t step,
-                        const struct wire_keys *(*keys)(void *arg, uint64_t step),
-                        void *arg, struct late **out, struct error *err)
+enum status reply_queue_snapshot(const struct reply_queue *q, uint64_t step,
+                                 const struct wire_keys *(*keys)(void *arg,
+                                                                 uint64_t step),
+                                 void *arg, struct stale_state **out, struct error *err)
 {
-    const struct stale *s = &a->spec.stale;
+    const struct stale *s = &q->spec.staleness;
     *out = NULL;
-    assert(!answers_wait(a));
-    if (step <= s->fresh || (!s->rows && !s->network)) return ST_OK;
-    uint64_t oldest = stale_updates(step, s->network, s->fresh);
-    const struct late shape = {.n_params = a->spec.n_params,
-                               .n_tables = a->spec.n_tables,
-                               .dim = a->spec.dim,
-                               .n_network = (size_t)(step - oldest),
-                               .n_steps = (size_t)s->rows};
-    struct late *l;
-    TRY(late_create(&shape, &l, err));
-    /* The first steps to come need these one after another. */
-    for (size_t i = 0; i < l->n_network; i++)
-        memcpy(l->network + i * l->n_params, answers_dense(a, oldest + i + s->network),
-               l->n_params * sizeof *l->network);
+    assert(!reply_queue_pending(q));
+    if (step <= s->warmup || (!s->rows && !s->network)) return ST_OK;
+    uint64_t oldest = staleness_version(step, s->network, s->warmup);
+    const struct stale_state shape = {.n_params = q->spec.n_params,
+                                      .n_tables = q->spec.n_tables,
+                                      .dim = q->spec.dim,
+                                      .n_network = (size_t)(step - oldest),
+                                      .n_steps = (size_t)s->rows};
+    struct stale_state *state;
+    TRY(stale_state_create(&shape, &state, err));
+    /* The next steps use these versions one after another. */
+    for (size_t i = 0; i < state->n_network; i++)
+        memcpy(state->network + i * state->n_params,
+               reply_queue_dense(q, oldest + i + s->network),
+               state->n_params * sizeof *state->network);
     enum status st = ST_OK;
-    for (size_t i = 0; st == ST_OK && i < l->n_steps; i++)
-        st = copy_rows(a, l, i, step + i, keys(arg, step + i), err);
+    for (size_t i = 0; st == ST_OK && i < state->n_steps; i++)
+        st = copy_rows(q, state, i, step + i, keys(arg, step + i), err);
     if (st != ST_OK) {
-        late_destroy(l);
+        stale_state_destroy(state);
         return st;
     }
-    *out = l;
+    *out = state;
     return ST_OK;
 }

@@ -1,8 +1,9 @@
-/* The servers' answers that steps compute with. Where updates come late (staleness.h) rows are asked
- * for steps ahead, so an answer waits here until its step comes. The trainer sends the messages;
- * this file says what each asks for, and finds what has come.
+/* Holds the servers' replies until a step needs them. With staleness (staleness.h)
+ * embedding rows are pulled several steps ahead, so a reply may arrive long before it is
+ * used. The trainer sends the messages; the queue tells it what each one should pull and
+ * finds the replies that have arrived.
  *
- * One thread calls it. */
+ * A queue is used by one thread. */
 #ifndef MTPS_WORKER_STEP_REPLY_QUEUE_H
 #define MTPS_WORKER_STEP_REPLY_QUEUE_H
 
@@ -11,57 +12,65 @@
 
 #define NO_STEP UINT64_MAX
 
-/* An answer and what it is for. */
-struct kept {
-    uint64_t updates; /* it has those of the steps before this one */
-    uint64_t rows_of; /* the step whose rows it has, or NO_STEP */
-    bool pushed;      /* its message had the gradients of step updates - 1 */
+/* A reply, with what its message asked for. */
+struct step_reply {
+    uint64_t updates;   /* the version of the parameters in it */
+    uint64_t pull_step; /* the step whose rows it holds, or NO_STEP */
+    bool pushed;        /* its message pushed the gradients of step updates - 1 */
     struct wire_answer answer;
 };
 
-struct answers;
-struct answers_spec {
-    struct client *client; /* borrowed, as all here */
-    struct stale stale;
+struct reply_queue;
+struct reply_queue_spec {
+    struct client *client; /* borrowed, like every pointer here */
+    struct stale staleness;
     uint64_t start, end; /* steps to compute */
     size_t n_tables, n_params;
-    const size_t *dim;       /* [n_tables] */
-    const struct late *late; /* of the checkpoint that the run goes on from; NULL: none */
+    const size_t *dim; /* [n_tables] */
+    /* From the checkpoint that the run resumes, or NULL. */
+    const struct stale_state *restored;
 };
-enum status answers_create(const struct answers_spec *spec, struct answers **out,
-                           struct error *err) MUST_USE;
-void answers_destroy(struct answers *a);
+enum status reply_queue_create(const struct reply_queue_spec *spec,
+                               struct reply_queue **out, struct error *err) MUST_USE;
+void reply_queue_destroy(struct reply_queue *q);
 
-/* The step whose rows the next message asks for, after the updates of the steps before `updates`;
- * NO_STEP: none. They go beyond the last step as far as a longer run would need them. */
-uint64_t answers_next(const struct answers *a, uint64_t updates);
-/* Behind the last step whose batches are needed when that message is sent. */
-uint64_t answers_ahead(const struct answers *a, uint64_t updates);
-/* This message is on its way; rows_of as answers_next said. */
-void answers_sent(struct answers *a, const struct wire_step *m, uint64_t rows_of);
-/* Waits for the next answer, in the order of the messages. */
-bool answers_wait(const struct answers *a); /* is one on its way? */
-enum status answers_take(struct answers *a, const struct kept **out,
-                         struct error *err) MUST_USE;
+/* The step whose rows the next message should pull, given that its reply will have
+ * version `updates`; NO_STEP when there is none. Pulls continue past the last step as far
+ * as a longer run would need them, so that the final checkpoint can be resumed. */
+uint64_t reply_queue_next_pull(const struct reply_queue *q, uint64_t updates);
+/* One past the last step whose batches must be built before that message is sent. */
+uint64_t reply_queue_prefetch_end(const struct reply_queue *q, uint64_t updates);
+/* Records a message that has been sent. pull_step comes from reply_queue_next_pull(). */
+void reply_queue_push(struct reply_queue *q, const struct wire_step *m,
+                      uint64_t pull_step);
+/* Whether a reply is still in flight. */
+bool reply_queue_pending(const struct reply_queue *q);
+/* Waits for the next reply. Replies arrive in the order of their messages. */
+enum status reply_queue_receive(struct reply_queue *q, const struct step_reply **out,
+                                struct error *err) MUST_USE;
 
-/* Steps at the start whose rows the checkpoint has: [start, end). Their keys are to be named;
- * NULL: a worker without lanes. */
-uint64_t answers_late_end(const struct answers *a);
-enum status answers_late(struct answers *a, uint64_t step, const struct wire_keys *keys,
-                         struct error *err) MUST_USE;
+/* After a resume, the steps from the start up to this one take their rows from the
+ * checkpoint. The caller passes the keys of each of them to reply_queue_restore(), or
+ * NULL on a worker without lanes. */
+uint64_t reply_queue_restored_end(const struct reply_queue *q);
+enum status reply_queue_restore(struct reply_queue *q, uint64_t step,
+                                const struct wire_keys *keys, struct error *err) MUST_USE;
 
-/* What a step computes with; NULL while it is on its way. The dense part, and rows per table in the
- * order asked. */
-const float *answers_dense(const struct answers *a, uint64_t step);
-const float *const *answers_rows(const struct answers *a, uint64_t step);
+/* The dense parameters of a step, and its rows per table in the order of the pull. Both
+ * are NULL until the reply has arrived. */
+const float *reply_queue_dense(const struct reply_queue *q, uint64_t step);
+const float *const *reply_queue_rows(const struct reply_queue *q, uint64_t step);
 
-/* Updates that its rows lack, and its dense part. */
-uint64_t answers_lack(const struct answers *a, uint64_t step, uint64_t *network);
+/* The number of updates by which the step's rows lag; *network is the same for its dense
+ * parameters. */
+uint64_t reply_queue_lag(const struct reply_queue *q, uint64_t step, uint64_t *network);
 
-/* With nothing on its way, after the steps before `step`: what a checkpoint needs of this worker
- * beside the servers' state. keys(arg, step): those of its rows. *out NULL: nothing. */
-enum status answers_cut(const struct answers *a, uint64_t step,
-                        const struct wire_keys *(*keys)(void *arg, uint64_t step),
-                        void *arg, struct late **out, struct error *err) MUST_USE;
+/* Copies this worker's stale state for a checkpoint taken before `step`. No reply may be
+ * in flight. keys(arg, step) gives the keys that a step pulled. *out is NULL when no
+ * stale state is needed. */
+enum status
+reply_queue_snapshot(const struct reply_queue *q, uint64_t step,
+                     const struct wire_keys *(*keys)(void *arg, uint64_t step), void *arg,
+                     struct stale_state **out, struct error *err) MUST_USE;
 
 #endif

@@ -1,55 +1,60 @@
+/* Stale rows are saved merged over all workers and found by key, so a job can resume with
+ * a different number of workers. */
 #include "worker/step/stale_state.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "common/base/mem.h"
 #include "common/base/partition.h"
 
-enum status late_create(const struct late *shape, struct late **out, struct error *err)
+enum status stale_state_create(const struct stale_state *shape, struct stale_state **out,
+                               struct error *err)
 {
     struct arena *arena;
     size_t floats = shape->n_network * shape->n_params,
            n = shape->n_steps * shape->n_tables;
     TRY(arena_create(&arena, err));
-    struct late *l = arena_take(arena, 1, sizeof *l);
-    if (l) {
-        *l = *shape;
-        l->arena = arena;
-        l->network = arena_take(arena, floats + 1, sizeof *l->network);
-        l->rows = arena_take(arena, n + 1, sizeof *l->rows);
+    struct stale_state *state = arena_take(arena, 1, sizeof *state);
+    if (state) {
+        *state = *shape;
+        state->arena = arena;
+        state->network = arena_take(arena, floats + 1, sizeof *state->network);
+        state->rows = arena_take(arena, n + 1, sizeof *state->rows);
     }
-    if (l && l->network && l->rows) {
-        *out = l;
+    if (state && state->network && state->rows) {
+        *out = state;
         return ST_OK;
     }
     arena_destroy(arena);
     return mem_error(err, "stale dense parameters", floats * sizeof(float));
 }
 
-void late_destroy(struct late *l)
+void stale_state_destroy(struct stale_state *state)
 {
-    if (l) arena_destroy(l->arena);
+    if (state) arena_destroy(state->arena);
 }
 
-/* ---- over the workers ---- */
+/* ---- gathering at the leader ---- */
 
-static enum status make_rows(struct late *l, struct late_rows *out, size_t n, size_t dim,
-                             struct error *err)
+static enum status make_rows(struct stale_state *state, struct stale_rows *out, size_t n,
+                             size_t dim, struct error *err)
 {
-    *out = (struct late_rows){n, arena_take(l->arena, n + 1, sizeof *out->keys),
-                              arena_take(l->arena, n * dim + 1, sizeof *out->rows)};
+    *out = (struct stale_rows){n, arena_take(state->arena, n + 1, sizeof *out->keys),
+                               arena_take(state->arena, n * dim + 1, sizeof *out->rows)};
     return out->keys && out->rows
                ? ST_OK
                : mem_error(err, "stale embedding rows", n * dim * sizeof(float));
 }
 
-/* Keys of both, each once: rows of one key are the same wherever they were asked for. */
-static enum status merge(struct late *l, struct late_rows *a,
+/* Merges two sorted lists. A key in both has the same row in both, since all workers pull
+ * the same version. */
+static enum status merge(struct stale_state *state, struct stale_rows *a,
                          const struct wire_keys *keys, const float *rows, size_t dim,
                          struct error *err)
 {
-    struct late_rows all;
-    TRY(make_rows(l, &all, a->n + keys->n, dim, err));
+    struct stale_rows all;
+    TRY(make_rows(state, &all, a->n + keys->n, dim, err));
     size_t n = 0;
     for (size_t i = 0, j = 0; i < a->n || j < keys->n; n++) {
         bool both = i < a->n && j < keys->n && a->keys[i] == keys->keys[j];
@@ -69,16 +74,17 @@ static enum status merge(struct late *l, struct late_rows *a,
 static enum status take_rows(void *arg, size_t worker, const struct message *m,
                              struct error *err)
 {
-    struct late *l = arg;
+    struct stale_state *state = arg;
     struct wire_reader r;
     TRY(wire_open_reply(m, &r, err));
-    for (size_t i = 0; i < l->n_steps * l->n_tables && !r.bad; i++) {
-        size_t dim = l->dim[i % l->n_tables];
+    for (size_t i = 0; i < state->n_steps * state->n_tables && !r.bad; i++) {
+        size_t dim = state->dim[i % state->n_tables];
         uint64_t n = wire_get(&r);
         const uint64_t *keys = wire_get_array(&r, n, sizeof *keys);
         const float *rows = wire_get_array(&r, n, dim * sizeof *rows);
-        const struct wire_keys their = {(size_t)n, keys};
-        if (worker && !r.bad && n) TRY(merge(l, &l->rows[i], &their, rows, dim, err));
+        const struct wire_keys theirs = {(size_t)n, keys};
+        if (worker && !r.bad && n)
+            TRY(merge(state, &state->rows[i], &theirs, rows, dim, err));
     }
     enum status st = wire_close(&r, err);
     return st == ST_OK
@@ -86,55 +92,57 @@ static enum status take_rows(void *arg, size_t worker, const struct message *m,
                : error_wrap(err, st, "stale embedding rows of worker %zu", worker);
 }
 
-enum status late_gather(struct late *l, const struct crew *crew, struct error *err)
+enum status stale_state_gather(struct stale_state *state, const struct crew *crew,
+                               struct error *err)
 {
     struct wire_buffer b = {0};
     wire_begin_reply(&b, ST_OK, NULL);
-    for (size_t i = 0; i < l->n_steps * l->n_tables; i++) {
-        const struct late_rows *own = &l->rows[i];
+    for (size_t i = 0; i < state->n_steps * state->n_tables; i++) {
+        const struct stale_rows *own = &state->rows[i];
         wire_put(&b, own->n);
         wire_put_bytes(&b, own->keys, own->n * sizeof *own->keys);
         wire_put_bytes(&b, own->rows,
-                       own->n * l->dim[i % l->n_tables] * sizeof *own->rows);
+                       own->n * state->dim[i % state->n_tables] * sizeof *own->rows);
     }
     enum status st = wire_finish(&b, err);
     if (st == ST_OK)
-        st =
-            crew_gather(crew, b.data, b.bytes, "stale embedding rows", take_rows, l, err);
+        st = crew_gather(crew, b.data, b.bytes, "stale embedding rows", take_rows, state,
+                         err);
     wire_buffer_close(&b);
     return st;
 }
 
 /* ---- checkpoints ---- */
 
-enum status late_list(struct late *l, struct named_array out[LATE_ARRAYS],
-                      struct error *err)
+enum status stale_state_list(struct stale_state *state,
+                             struct named_array out[STALE_STATE_ARRAYS],
+                             struct error *err)
 {
-    size_t n_runs = l->n_steps * l->n_tables, n = 0, floats = 0;
-    for (size_t i = 0; i < n_runs; i++) {
-        n += l->rows[i].n;
-        floats += l->rows[i].n * l->dim[i % l->n_tables];
+    size_t n_lists = state->n_steps * state->n_tables, n = 0, floats = 0;
+    for (size_t i = 0; i < n_lists; i++) {
+        n += state->rows[i].n;
+        floats += state->rows[i].n * state->dim[i % state->n_tables];
     }
-    uint64_t *counts = arena_take(l->arena, n_runs + 1, sizeof *counts);
-    uint64_t *keys = arena_take(l->arena, n + 1, sizeof *keys);
-    float *rows = arena_take(l->arena, floats + 1, sizeof *rows);
+    uint64_t *counts = arena_take(state->arena, n_lists + 1, sizeof *counts);
+    uint64_t *keys = arena_take(state->arena, n + 1, sizeof *keys);
+    float *rows = arena_take(state->arena, floats + 1, sizeof *rows);
     if (!counts || !keys || !rows)
         return mem_error(err, "stale embedding rows", floats * sizeof *rows);
-    out[0] = (struct named_array){"late_network", DTYPE_F32, l->n_network,
-                                  l->n_params,    0,         l->network};
-    out[1] = (struct named_array){"late_counts", DTYPE_U64, l->n_steps,
-                                  l->n_tables,   0,         counts};
+    out[0] = (struct named_array){"late_network",  DTYPE_F32, state->n_network,
+                                  state->n_params, 0,         state->network};
+    out[1] = (struct named_array){"late_counts",   DTYPE_U64, state->n_steps,
+                                  state->n_tables, 0,         counts};
     out[2] = (struct named_array){"late_keys", DTYPE_U64, n, 0, 0, keys};
     out[3] = (struct named_array){"late_rows", DTYPE_F32, floats, 0, 0, rows};
-    for (size_t i = 0; i < n_runs; i++) {
-        const struct late_rows *r = &l->rows[i];
-        size_t wide = r->n * l->dim[i % l->n_tables];
+    for (size_t i = 0; i < n_lists; i++) {
+        const struct stale_rows *r = &state->rows[i];
+        size_t n_floats = r->n * state->dim[i % state->n_tables];
         counts[i] = r->n;
         if (!r->n) continue;
         memcpy(keys, r->keys, r->n * sizeof *keys);
-        memcpy(rows, r->rows, wide * sizeof *rows);
+        memcpy(rows, r->rows, n_floats * sizeof *rows);
         keys += r->n;
-        rows += wide;
+        rows += n_floats;
     }
     return ST_OK;
 }
@@ -146,25 +154,26 @@ static const struct named_array *find(struct ckpt *ckpt, const char *name,
     return a && a->type == type && a->cols == cols ? a : NULL;
 }
 
-/* Views into the checkpoint's arrays. */
-static enum status cut_rows(struct late *l, const uint64_t *counts,
-                            const struct named_array *keys,
-                            const struct named_array *rows)
+/* Points the rows of each step and table into the checkpoint's arrays. */
+static enum status split_rows(struct stale_state *state, const uint64_t *counts,
+                              const struct named_array *keys,
+                              const struct named_array *rows)
 {
     size_t n = 0, floats = 0;
-    for (size_t i = 0; i < l->n_steps * l->n_tables; i++) {
-        size_t dim = l->dim[i % l->n_tables], some = (size_t)counts[i];
-        if (some > keys->rows - n || some * dim > rows->rows - floats) return ST_NOINPUT;
-        l->rows[i] = (struct late_rows){some, (uint64_t *)keys->data + n,
-                                        (float *)rows->data + floats};
-        n += some;
-        floats += some * dim;
+    for (size_t i = 0; i < state->n_steps * state->n_tables; i++) {
+        size_t dim = state->dim[i % state->n_tables], count = (size_t)counts[i];
+        if (count > keys->rows - n || count * dim > rows->rows - floats)
+            return ST_NOINPUT;
+        state->rows[i] = (struct stale_rows){count, (uint64_t *)keys->data + n,
+                                             (float *)rows->data + floats};
+        n += count;
+        floats += count * dim;
     }
     return n == keys->rows && floats == rows->rows ? ST_OK : ST_NOINPUT;
 }
 
-enum status late_read(struct ckpt *ckpt, const struct late *shape, struct late **out,
-                      struct error *err)
+enum status stale_state_read(struct ckpt *ckpt, const struct stale_state *shape,
+                             struct stale_state **out, struct error *err)
 {
     *out = NULL;
     if (!ckpt_find_state(ckpt, "late_network")) return ST_OK;
@@ -174,32 +183,34 @@ enum status late_read(struct ckpt *ckpt, const struct late *shape, struct late *
         find(ckpt, "late_counts", DTYPE_U64, shape->n_tables);
     const struct named_array *keys = find(ckpt, "late_keys", DTYPE_U64, 0);
     const struct named_array *rows = find(ckpt, "late_rows", DTYPE_F32, 0);
-    struct late *l = NULL, made = *shape;
+    struct stale_state *state = NULL, full_shape = *shape;
     enum status st = network && counts && keys && rows ? ST_OK : ST_NOINPUT;
     if (st == ST_OK) {
-        made.n_network = network->rows;
-        made.n_steps = counts->rows;
-        TRY(late_create(&made, &l, err));
-        memcpy(l->network, network->data,
-               network->rows * l->n_params * sizeof *l->network);
-        st = cut_rows(l, counts->data, keys, rows);
+        full_shape.n_network = network->rows;
+        full_shape.n_steps = counts->rows;
+        TRY(stale_state_create(&full_shape, &state, err));
+        memcpy(state->network, network->data,
+               network->rows * state->n_params * sizeof *state->network);
+        st = split_rows(state, counts->data, keys, rows);
     }
     if (st == ST_OK) {
-        *out = l;
+        *out = state;
         return ST_OK;
     }
-    late_destroy(l);
+    stale_state_destroy(state);
     return error_set(
         err, st,
         "train_state.h5: the arrays saved for train.staleness (late_network, "
         "late_counts, late_keys, late_rows) are missing or have inconsistent shapes");
 }
 
-enum status late_find(const struct late *l, size_t step, size_t table,
-                      const struct wire_keys *keys, float *out, struct error *err)
+enum status stale_state_find_rows(const struct stale_state *state, size_t step,
+                                  size_t table, const struct wire_keys *keys, float *out,
+                                  struct error *err)
 {
-    const struct late_rows *r = &l->rows[step * l->n_tables + table];
-    size_t dim = l->dim[table], at = 0;
+    assert(table < state->n_tables);
+    const struct stale_rows *r = &state->rows[step * state->n_tables + table];
+    size_t dim = state->dim[table], at = 0;
     for (size_t i = 0; i < keys->n; i++) {
         while (at < r->n && partition_before(r->keys[at], keys->keys[i])) at++;
         if (at == r->n || r->keys[at] != keys->keys[i])

@@ -1,18 +1,20 @@
-/* Which updates a step computes with (train.staleness), a function of the step alone: so the model
- * is the same on every layout, and nobody has to ask who is how far.
+/* Decides which updates a step sees (train.staleness). That depends on the step number
+ * alone, so the model is the same on every cluster layout and no rank has to ask how far
+ * the others are.
  *
- *   step             0 1 ... F   F + 1   F + 2   F + 3       F fresh steps, then updates come
- *   its updates      0 1 ... F   F       F + 1   F + 2       late, here by one
+ * "Version v" is the parameters after the updates of all steps before v. With W
+ * synchronous warm-up steps and a staleness of 1:
  *
- * "Updates v" are those of the steps before v. */
+ *   step      0 1 ... W   W + 1   W + 2   W + 3
+ *   version   0 1 ... W   W       W + 1   W + 2 */
 #ifndef MTPS_WORKER_STEP_STALENESS_H
 #define MTPS_WORKER_STEP_STALENESS_H
 
 #include "common/config/settings.h"
 
 struct stale {
-    uint64_t rows, network; /* updates that rows and the dense part lack */
-    uint64_t fresh;         /* steps that lack none */
+    uint64_t rows, network; /* the lag of embedding rows and of dense parameters */
+    uint64_t warmup;        /* synchronous steps at the start (train.fresh_steps) */
 };
 
 static inline struct stale stale_of(const struct train_cfg *t)
@@ -20,13 +22,14 @@ static inline struct stale stale_of(const struct train_cfg *t)
     return (struct stale){t->staleness, t->network_staleness, t->fresh_steps};
 }
 
-static inline uint64_t stale_updates(uint64_t step, uint64_t lack, uint64_t fresh)
+/* The version of the parameters that a step computes with. */
+static inline uint64_t staleness_version(uint64_t step, uint64_t lag, uint64_t warmup)
 {
-    if (step <= fresh) return step;
-    return step - fresh < lack ? fresh : step - lack;
+    if (step <= warmup) return step;
+    return step - warmup < lag ? warmup : step - lag;
 }
 
-/* Answers that are in use or on their way at a time. */
+/* The number of replies that may be in use or in flight at one time. */
 static inline size_t stale_depth(const struct stale *s)
 {
     uint64_t most = s->rows > s->network ? s->rows : s->network;

@@ -13,7 +13,7 @@
 #include "worker/hot/plan/rates.h"
 
 /* What one lane owns. */
-struct lane {
+struct trainer_lane {
     struct model_work *work; /* of the thread with this lane's number; NULL: there is none */
     float *grad;      /* [P] */
     float **row_grad; /* [n_tables] -> [max_keys, dim] */
@@ -25,7 +25,7 @@ struct lane {
 };
 
 /* A step from its message until the answer to it: whether it counts is known then. */
-struct spent {
+struct in_flight_step {
     double *loss; /* [n_local, n_tasks] */
     size_t *rows; /* [n_local] */
 };
@@ -37,7 +37,7 @@ struct trainer {
     bool bf16;
     struct lanes *lanes;
     struct stream *stream;
-    struct lane *lane;                   /* [n_local] */
+    struct trainer_lane *lane;                   /* [n_local] */
     float **grads;                       /* [n_local] = lane[i].grad */
     float *const **row_grads;            /* [n_local] = lane[i].row_grad */
     size_t n_slots;                      /* steps whose batches are held */
@@ -48,14 +48,14 @@ struct trainer {
     double *scale;                       /* [n_tasks] of a loss, without what rises */
     double *scale_now;                   /* [n_tasks] of this step */
     uint64_t step;                       /* next one to compute */
-    struct answers *answers;
-    struct late *late; /* of the checkpoint that this run goes on from, or NULL */
+    struct reply_queue *replies;
+    struct stale_state *restored; /* of the checkpoint that this run goes on from, or NULL */
     const float *dense;                  /* parameters and rows of the step at work */
     const float *const *pulled;
-    struct spent *spent; /* [n_spent] by step */
-    size_t n_spent;
+    struct in_flight_step *in_flight; /* [n_in_flight] by step */
+    size_t n_in_flight;
     uint32_t flags; /* of the answers since the last edge; WIRE_SAVING when none came */
-    uint64_t rows, skipped, updates, late_rows, late_network;
+    uint64_t rows, skipped, updates, rows_lag, network_lag;
     double *loss; /* [n_tasks] of the rows since they were taken */
     uint64_t loss_rows;
     struct stage_times times;
@@ -63,7 +63,7 @@ struct trainer {
 
 /* ---- making ---- */
 
-static enum status make_lane(struct trainer *t, struct lane *lane, const struct session_caps *caps,
+static enum status make_lane(struct trainer *t, struct trainer_lane *lane, const struct session_caps *caps,
                              struct error *err)
 {
     const struct session *s = t->spec.session;
@@ -112,37 +112,37 @@ static enum status make_stream(struct trainer *t, struct error *err)
                                .lane_end = t->first_lane + t->n_local,
                                .batch_size = settings->train.batch_size,
                                .start_step = t->spec.start_step,
-                               .end_step = answers_ahead(t->answers, t->spec.end_step),
+                               .end_step = reply_queue_prefetch_end(t->replies, t->spec.end_step),
                                .n_slots = t->n_slots};
     return stream_open(s->train, s->fit, &spec, &t->stream, err);
 }
 
-static enum status make_answers(struct trainer *t, struct error *err)
+static enum status make_replies(struct trainer *t, struct error *err)
 {
     const struct session *s = t->spec.session;
-    const struct late shape = {
+    const struct stale_state shape = {
         .n_params = model_n_params(s->model), .n_tables = t->n_tables, .dim = s->tables->dim};
-    struct answers_spec spec = {.client = t->spec.client,
-                                .stale = stale_of(&s->spec.settings->train),
+    struct reply_queue_spec spec = {.client = t->spec.client,
+                                .staleness = stale_of(&s->spec.settings->train),
                                 .start = t->spec.start_step,
                                 .end = t->spec.end_step,
                                 .n_tables = t->n_tables,
                                 .n_params = shape.n_params,
                                 .dim = shape.dim};
-    if (t->spec.ckpt) TRY(late_read(t->spec.ckpt, &shape, &t->late, err));
-    spec.late = t->late;
-    t->n_slots = (size_t)spec.stale.rows + STREAM_SLOTS;
-    t->n_spent = stale_depth(&spec.stale);
-    return answers_create(&spec, &t->answers, err);
+    if (t->spec.ckpt) TRY(stale_state_read(t->spec.ckpt, &shape, &t->restored, err));
+    spec.restored = t->restored;
+    t->n_slots = (size_t)spec.staleness.rows + STREAM_SLOTS;
+    t->n_in_flight = stale_depth(&spec.staleness);
+    return reply_queue_create(&spec, &t->replies, err);
 }
 
 static enum status make_arrays(struct trainer *t, struct error *err)
 {
     struct arena *a = &t->arena;
-    ARENA_ARRAY(a, t->spent, t->n_spent);
-    for (size_t i = 0; t->spent && i < t->n_spent; i++) {
-        ARENA_ARRAY(a, t->spent[i].loss, t->n_local * t->n_tasks);
-        ARENA_ARRAY(a, t->spent[i].rows, t->n_local);
+    ARENA_ARRAY(a, t->in_flight, t->n_in_flight);
+    for (size_t i = 0; t->in_flight && i < t->n_in_flight; i++) {
+        ARENA_ARRAY(a, t->in_flight[i].loss, t->n_local * t->n_tasks);
+        ARENA_ARRAY(a, t->in_flight[i].rows, t->n_local);
     }
     ARENA_ARRAY(a, t->lane, t->n_local);
     ARENA_ARRAY(a, t->grads, t->n_local);
@@ -167,7 +167,7 @@ static enum status fill(struct trainer *t, struct error *err)
     t->n_tasks = settings->n_tasks;
     t->bf16 = settings->cluster.wire == WIRE_FORMAT_BF16;
     t->step = t->built = t->spec.start_step;
-    TRY(make_answers(t, err));
+    TRY(make_replies(t, err));
     TRY(make_arrays(t, err));
     for (size_t k = 0; k < t->n_tasks; k++)
         t->scale[k] = 1 / ((double)settings->train.batch_size * fit_presence(s->fit, k));
@@ -198,12 +198,12 @@ void trainer_destroy(struct trainer *t)
     stream_close(t->stream);
     lanes_destroy(t->lanes);
     for (size_t i = 0; t->lane && i < t->n_local; i++) {
-        struct lane *lane = &t->lane[i];
+        struct trainer_lane *lane = &t->lane[i];
         model_work_destroy(lane->work);
         for (size_t j = 0; lane->views && j < t->n_slots; j++) batch_view_close(&lane->views[j]);
     }
-    answers_destroy(t->answers);
-    late_destroy(t->late);
+    reply_queue_destroy(t->replies);
+    stale_state_destroy(t->restored);
     arena_close(&t->arena);
     mem_free(t);
 }
@@ -215,7 +215,7 @@ static bool build_lane(struct trainer *t)
 {
     size_t slot = t->built % t->n_slots, i = atomic_fetch_add(&t->next_lane, 1);
     if (i >= t->n_local) return false;
-    struct lane *lane = &t->lane[i];
+    struct trainer_lane *lane = &t->lane[i];
     const struct batch **b = &t->batches[slot][i];
     lane->status = stream_next(t->stream, t->first_lane + i, slot, b, &lane->err);
     if (lane->status == ST_OK)
@@ -233,7 +233,7 @@ static void build_phase(void *arg, UNUSED size_t thread)
 static void build_meanwhile(struct trainer *t)
 {
     atomic_fetch_sub(&t->computing, 1);
-    if (!client_is_local(t->spec.client) || t->built >= answers_ahead(t->answers, t->step + 2))
+    if (!client_is_local(t->spec.client) || t->built >= reply_queue_prefetch_end(t->replies, t->step + 2))
         return;
     while (atomic_load(&t->computing) > 0 && build_lane(t)) continue;
 }
@@ -246,7 +246,7 @@ static void unite_phase(void *arg, UNUSED size_t thread)
 }
 
 /* The gradients of a lane's rows as they travel, before any sum. */
-static void round_lane(const struct trainer *t, struct lane *lane, const struct batch *b)
+static void round_lane(const struct trainer *t, struct trainer_lane *lane, const struct batch *b)
 {
     const struct session *s = t->spec.session;
     for (size_t i = 0; i < t->n_tables; i++)
@@ -268,7 +268,7 @@ static void compute_phase(void *arg, size_t thread)
     size_t slot = t->step % t->n_slots;
     struct range own = lanes_of(t, thread);
     for (size_t i = own.first; i < own.end; i++) {
-        struct lane *lane = &t->lane[i];
+        struct trainer_lane *lane = &t->lane[i];
         struct model_rows rows = {.rows = t->pulled, .place = lanes_place(t->lanes, slot, i)};
         struct model_work *work = t->lane[thread].work;
         if (i != own.first) model_work_same_params(work);
@@ -334,7 +334,7 @@ static struct wire_step empty_message(const struct trainer *t, uint64_t step)
 /* The step counted: its losses do. */
 static void collect_losses(struct trainer *t, uint64_t step)
 {
-    const struct spent *s = &t->spent[step % t->n_spent];
+    const struct in_flight_step *s = &t->in_flight[step % t->n_in_flight];
     for (size_t i = 0; i < t->n_local; i++) {
         const double *loss = s->loss + i * t->n_tasks;
         for (size_t k = 0; k < t->n_tasks; k++) t->loss[k] += loss[k];
@@ -345,9 +345,9 @@ static void collect_losses(struct trainer *t, uint64_t step)
 
 static enum status receive(struct trainer *t, struct error *err)
 {
-    const struct kept *k;
+    const struct step_reply *k;
     double start = clock_seconds();
-    TRY(answers_take(t->answers, &k, err));
+    TRY(reply_queue_receive(t->replies, &k, err));
     t->times.wait += clock_seconds() - start;
     uint32_t flags = k->answer.flags;
     t->flags = (t->flags & WIRE_REQUESTS) | (flags & (WIRE_REQUESTS | WIRE_SAVING));
@@ -362,20 +362,20 @@ static enum status receive(struct trainer *t, struct error *err)
 
 enum status trainer_settle(struct trainer *t, struct error *err)
 {
-    while (answers_wait(t->answers)) TRY(receive(t, err));
+    while (reply_queue_pending(t->replies)) TRY(receive(t, err));
     return ST_OK;
 }
 
 static enum status send(struct trainer *t, struct wire_step *m, struct error *err)
 {
-    uint64_t rows_of = answers_next(t->answers, m->step);
+    uint64_t rows_of = reply_queue_next_pull(t->replies, m->step);
     if (rows_of == NO_STEP)
         m->flags |= WIRE_NO_PULL;
     else if (t->n_local)
         m->pulls = lanes_pull(t->lanes, rows_of % t->n_slots);
     double start = clock_seconds();
     TRY(client_step_begin(t->spec.client, m, err));
-    answers_sent(t->answers, m, rows_of);
+    reply_queue_push(t->replies, m, rows_of);
     if (!client_is_local(t->spec.client)) {
         t->times.wait += clock_seconds() - start;
         return ST_OK;
@@ -385,9 +385,9 @@ static enum status send(struct trainer *t, struct wire_step *m, struct error *er
     return receive(t, err);
 }
 
-static bool has_answers(const struct trainer *t, uint64_t step)
+static bool has_replies(const struct trainer *t, uint64_t step)
 {
-    return answers_dense(t->answers, step) && answers_rows(t->answers, step);
+    return reply_queue_dense(t->replies, step) && reply_queue_rows(t->replies, step);
 }
 
 /* Send, do what needs no answer, receive what the next step needs. */
@@ -395,14 +395,14 @@ static enum status exchange(struct trainer *t, struct wire_step *m, uint64_t nex
 {
     TRY(send(t, m, err));
     /* When updates begin to come late, the rows of several steps are due at once. */
-    while (answers_next(t->answers, m->step) != NO_STEP) {
+    while (reply_queue_next_pull(t->replies, m->step) != NO_STEP) {
         struct wire_step more = empty_message(t, m->step);
         more.flags = WIRE_NO_PUSH;
         TRY(send(t, &more, err));
     }
-    TRY(build_until(t, answers_ahead(t->answers, m->step + 1), err));
+    TRY(build_until(t, reply_queue_prefetch_end(t->replies, m->step + 1), err));
     if (next >= t->spec.end_step) return trainer_settle(t, err);
-    while (!has_answers(t, next)) TRY(receive(t, err));
+    while (!has_replies(t, next)) TRY(receive(t, err));
     return ST_OK;
 }
 
@@ -414,9 +414,9 @@ static const struct wire_keys *keys_of(void *arg, uint64_t step)
 
 enum status trainer_begin(struct trainer *t, struct error *err)
 {
-    TRY(build_until(t, answers_ahead(t->answers, t->step), err));
-    for (uint64_t step = t->step; step < answers_late_end(t->answers); step++)
-        TRY(answers_late(t->answers, step, keys_of(t, step), err));
+    TRY(build_until(t, reply_queue_prefetch_end(t->replies, t->step), err));
+    for (uint64_t step = t->step; step < reply_queue_restored_end(t->replies); step++)
+        TRY(reply_queue_restore(t->replies, step, keys_of(t, step), err));
     struct wire_step first = empty_message(t, t->step);
     first.flags = WIRE_NO_PUSH;
     return exchange(t, &first, t->step, err);
@@ -433,7 +433,7 @@ static bool all_finite(const struct trainer *t)
 static uint64_t note_losses(struct trainer *t)
 {
     const struct rates *rates = t->spec.session->rates;
-    const struct spent *s = &t->spent[t->step % t->n_spent];
+    const struct in_flight_step *s = &t->in_flight[t->step % t->n_in_flight];
     double full = (double)t->spec.session->spec.settings->train.batch_size;
     uint64_t rows = 0;
     for (size_t i = 0; i < t->n_local; i++) {
@@ -460,9 +460,9 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
     struct wire_step message = empty_message(t, t->step + 1);
     message.flags = *flags;
     t->flags = (t->flags & WIRE_REQUESTS) | WIRE_SAVING;
-    t->dense = answers_dense(t->answers, t->step);
-    t->pulled = answers_rows(t->answers, t->step);
-    t->late_rows = answers_lack(t->answers, t->step, &t->late_network);
+    t->dense = reply_queue_dense(t->replies, t->step);
+    t->pulled = reply_queue_rows(t->replies, t->step);
+    t->rows_lag = reply_queue_lag(t->replies, t->step, &t->network_lag);
     double start = clock_seconds();
     for (size_t k = 0; k < t->n_tasks; k++)
         t->scale_now[k] = t->scale[k] * rates_loss(t->spec.session->rates, k, t->step);
@@ -490,13 +490,13 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
 
 /* ---- checkpoints ---- */
 
-enum status trainer_cut(struct trainer *t, const struct crew *crew, struct late **out, struct error *err)
+enum status trainer_snapshot(struct trainer *t, const struct crew *crew, struct stale_state **out, struct error *err)
 {
     TRY(trainer_settle(t, err));
-    TRY(answers_cut(t->answers, t->step, keys_of, t, out, err));
-    enum status st = *out ? late_gather(*out, crew, err) : ST_OK;
+    TRY(reply_queue_snapshot(t->replies, t->step, keys_of, t, out, err));
+    enum status st = *out ? stale_state_gather(*out, crew, err) : ST_OK;
     if (st == ST_OK && crew->worker == 0) return ST_OK;
-    late_destroy(*out);
+    stale_state_destroy(*out);
     *out = NULL;
     return st;
 }
@@ -521,10 +521,10 @@ uint64_t trainer_updates(const struct trainer *t)
     return t->updates;
 }
 
-void trainer_late(const struct trainer *t, uint64_t *rows, uint64_t *network)
+void trainer_lag(const struct trainer *t, uint64_t *rows, uint64_t *network)
 {
-    *rows = t->late_rows;
-    *network = t->late_network;
+    *rows = t->rows_lag;
+    *network = t->network_lag;
 }
 
 uint64_t trainer_skipped(const struct trainer *t)

@@ -47,7 +47,7 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err) 
 enum status trainer_settle(struct trainer *t, struct error *err) MUST_USE;
 /* The same, and what a checkpoint of this edge needs beside their state: *out at the leader, or
  * NULL when updates do not come late. Collective. */
-enum status trainer_cut(struct trainer *t, const struct crew *crew, struct late **out,
+enum status trainer_snapshot(struct trainer *t, const struct crew *crew, struct stale_state **out,
                         struct error *err) MUST_USE;
 
 uint64_t trainer_message_bytes(const struct trainer *t); /* of a step message, at most */
@@ -56,7 +56,7 @@ const struct wire_keys *trainer_keys(const struct trainer *t);
 uint64_t trainer_next_step(const struct trainer *t); /* steps done so far, from 0 */
 uint64_t trainer_updates(const struct trainer *t);   /* as the servers count them */
 /* Updates that the last step's rows and dense part lacked (train.staleness). */
-void trainer_late(const struct trainer *t, uint64_t *rows, uint64_t *network);
+void trainer_lag(const struct trainer *t, uint64_t *rows, uint64_t *network);
 uint64_t trainer_skipped(const struct trainer *t);   /* steps skipped for non-finite numbers */
 uint64_t trainer_rows(const struct trainer *t);      /* rows of this worker's lanes */
 /* Losses of this worker's lanes since the last call, [n_tasks], and the rows that they

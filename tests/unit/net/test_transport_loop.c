@@ -231,7 +231,7 @@ static enum status silent(struct transport *t, struct error *err)
     return transport_recv(t, 1, CHANNEL_STEP, "the answer of step 7", &m, err);
 }
 
-/* A peer that gives no sign of life for the deadline is named with what was
+/* A peer that gives no heartbeat for the deadline is named with what was
  * waited for. */
 static void test_silent_peer_is_lost(void **state)
 {
@@ -249,7 +249,7 @@ static enum status busy(struct transport *t, struct error *err)
     struct message m;
     const struct piece piece = {"x", 1};
     transport_deadline(t, 0.6);
-    TRY(transport_keep(t, err));
+    TRY(transport_start_progress(t, err));
     if (!transport_rank(t))
         return transport_recv(t, 1, CHANNEL_STEP, "a slow answer", &m, err);
     usleep(3000 * 1000);
@@ -278,7 +278,7 @@ static enum status hanging(struct transport *t, struct error *err)
     struct message m;
     transport_deadline(t, 0.6);
     transport_patience(t, 1.6, say);
-    TRY(transport_keep(t, err));
+    TRY(transport_start_progress(t, err));
     if (transport_rank(t)) {
         sem_wait(&waiting.hanging_found);
         return ST_OK;

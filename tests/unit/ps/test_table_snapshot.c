@@ -16,7 +16,7 @@
 enum { SPACE = 6000, DIM = 3, STATE = 3, WIDTH = DIM + STATE, CHUNK = 100 };
 
 /* What the table holds, by number of the key; count 0: it has no row. */
-struct entry {
+struct expected_row {
     uint64_t last_step, count;
     float values[WIDTH];
 };
@@ -25,18 +25,18 @@ struct model {
     struct table *table;
     struct rng rng;
     uint64_t n_random;
-    struct entry now[SPACE];
-    bool gone[SPACE]; /* removed since the newest cut that was read to its end */
+    struct expected_row now[SPACE];
+    bool gone[SPACE]; /* removed since the newest snapshot that was read to its end */
 };
 
 /* What a reader found, as its thread left it. */
-struct reading {
+struct snapshot_reader {
     const struct table *table;
-    struct cut *cut;
-    struct cut_room *room;
+    struct snapshot *snapshot;
+    struct snapshot_budget *budget;
     size_t most; /* rows to read, then it gives up */
     uint64_t keys[SPACE];
-    struct entry found[SPACE];
+    struct expected_row found[SPACE];
     size_t n;
     enum status status;
 };
@@ -70,7 +70,7 @@ static void destroy(struct model *m)
 static void operate(struct model *m)
 {
     uint64_t x = draw(m, SPACE), key = hash_mix(x);
-    struct entry *e = &m->now[x];
+    struct expected_row *e = &m->now[x];
     struct row *r;
     if (draw(m, 8) == 0) {
         assert_int_equal(table_remove(m->table, key, NULL), ST_OK);
@@ -85,30 +85,30 @@ static void operate(struct model *m)
     for (size_t i = 0; i < WIDTH; i++) values[i] = (float)draw(m, 1 << 20);
     table_touch(r, m->n_random);
     r->count++;
-    *e = (struct entry){.last_step = r->last_step, .count = e->count + 1};
+    *e = (struct expected_row){.last_step = r->last_step, .count = e->count + 1};
     memcpy(e->values, values, sizeof e->values);
 }
 
 static void put(void *arg, size_t i, const struct row *r)
 {
-    struct reading *g = arg;
+    struct snapshot_reader *g = arg;
     i += g->n;
     if (i >= SPACE) abort();
     g->keys[i] = r->key;
-    g->found[i] = (struct entry){.last_step = r->last_step, .count = r->count};
+    g->found[i] = (struct expected_row){.last_step = r->last_step, .count = r->count};
     memcpy(g->found[i].values, table_read(g->table, r, NULL, NULL),
            sizeof g->found[i].values);
 }
 
 static void *read_all(void *arg)
 {
-    struct reading *g = arg;
+    struct snapshot_reader *g = arg;
     size_t got = CHUNK;
     while (got == CHUNK && g->n < g->most && g->status == ST_OK) {
-        g->status = cut_next(g->cut, CHUNK, put, g, &got, NULL);
+        g->status = snapshot_read(g->snapshot, CHUNK, put, g, &got, NULL);
         g->n += got;
     }
-    cut_room_over(g->room);
+    snapshot_budget_cancel(g->budget);
     return NULL;
 }
 
@@ -119,7 +119,8 @@ static int by_place(const void *a, const void *b)
 }
 
 /* The rows read are those of `then` that were changed since, in order. */
-static void check(const struct reading *g, const struct entry *then, uint64_t since)
+static void check(const struct snapshot_reader *g, const struct expected_row *then,
+                  uint64_t since)
 {
     uint64_t keys[SPACE];
     size_t n = 0;
@@ -139,10 +140,10 @@ static void check(const struct reading *g, const struct entry *then, uint64_t si
 }
 
 /* Each key removed since, in order; some twice. */
-static void check_removed(const struct cut *c, const struct model *m)
+static void check_removed(const struct snapshot *c, const struct model *m)
 {
     size_t n, found = 0, expected = 0;
-    const uint64_t *keys = cut_removed(c, &n);
+    const uint64_t *keys = snapshot_removed(c, &n);
     for (size_t i = 0; i < n; i++) {
         assert_false(i && partition_before(keys[i], keys[i - 1]));
         found += !i || keys[i] != keys[i - 1];
@@ -155,33 +156,33 @@ static void check_removed(const struct cut *c, const struct model *m)
     assert_int_equal(found, expected);
 }
 
-/* Between cuts, and while they are read, random pushes and removals go on: each cut has the
+/* Between snapshots, and while they are read, random pushes and removals go on: each snapshot has the
  * rows of its moment, bit for bit, and the table those of now. Some have the changes alone since one
  * that was read to its end. With little room the owner waits for the reader. A reader that gives up
  * leaves nothing behind. */
-static void test_cuts_are_exact(void **state)
+static void test_snapshots_are_exact(void **state)
 {
     (void)state;
     enum { CUTS = 24, PUSHES = 15000 };
     struct model *m = make(3);
-    struct reading *g = mem_alloc(sizeof *g);
-    struct entry *then = mem_array(SPACE, sizeof *then);
+    struct snapshot_reader *g = mem_alloc(sizeof *g);
+    struct expected_row *then = mem_array(SPACE, sizeof *then);
     size_t copied = 0;
-    uint64_t mark = 0; /* of the newest cut that was read to its end */
+    uint64_t mark = 0; /* of the newest snapshot that was read to its end */
     for (size_t i = 0; i < CUTS; i++) {
-        struct cut_room room;
+        struct snapshot_budget budget;
         pthread_t thread;
-        cut_room_make(&room,
-                      i % 3 ? 1 << 20 : 70000); /* room for all rows, or for a fifth */
-        *g = (struct reading){
-            .table = m->table, .room = &room, .most = i % 4 == 3 ? 500 : SIZE_MAX};
+        snapshot_budget_init(
+            &budget, i % 3 ? 1 << 20 : 70000); /* room for all rows, or for a fifth */
+        *g = (struct snapshot_reader){
+            .table = m->table, .budget = &budget, .most = i % 4 == 3 ? 500 : SIZE_MAX};
         for (size_t k = 0; k < (i ? PUSHES / 10 : 0); k++) operate(m);
         memcpy(then, m->now, SPACE * sizeof *then);
-        assert_int_equal(cut_begin(m->table, &room, &g->cut, NULL), ST_OK);
+        assert_int_equal(snapshot_begin(m->table, &budget, &g->snapshot, NULL), ST_OK);
         uint64_t since = i % 4 > 1 ? mark : 0, now = m->n_random + 1;
         if (since) {
-            assert_int_equal(cut_changes(g->cut, since, NULL), ST_OK);
-            check_removed(g->cut, m);
+            assert_int_equal(snapshot_only_changes(g->snapshot, since, NULL), ST_OK);
+            check_removed(g->snapshot, m);
         }
         table_mark(m->table, now);
         if (g->most == SIZE_MAX) {
@@ -193,11 +194,11 @@ static void test_cuts_are_exact(void **state)
         assert_int_equal(pthread_create(&thread, NULL, read_all, g), 0);
         for (size_t k = 0; k < PUSHES; k++) operate(m);
         pthread_join(thread, NULL);
-        cut_end(m->table);
+        snapshot_end(m->table);
         if (g->most == SIZE_MAX) check(g, then, since);
-        assert_true(room.most <= room.limit && room.used == 0);
-        copied += room.most;
-        cut_room_close(&room);
+        assert_true(budget.peak <= budget.limit && budget.used == 0);
+        copied += budget.peak;
+        snapshot_budget_close(&budget);
     }
     assert_true(copied > 0);
     size_t n = 0;
@@ -218,32 +219,32 @@ static void test_cuts_are_exact(void **state)
     destroy(m);
 }
 
-/* A cut that finds no memory leaves the table as it was. */
+/* A snapshot that finds no memory leaves the table as it was. */
 static void test_no_memory(void **state)
 {
     (void)state;
     struct model *m = make(4);
-    struct cut_room room;
-    struct cut *c;
+    struct snapshot_budget budget;
+    struct snapshot *c;
     for (size_t k = 0; k < 1000; k++) operate(m);
-    cut_room_make(&room, 1 << 20);
+    snapshot_budget_init(&budget, 1 << 20);
     uint64_t live = mem_live_bytes();
     for (uint64_t k = 1; k <= 4; k++) {
         mem_fail_at(k);
-        assert_int_equal(cut_begin(m->table, &room, &c, NULL), ST_NOMEM);
+        assert_int_equal(snapshot_begin(m->table, &budget, &c, NULL), ST_NOMEM);
         mem_fail_at(0);
         assert_int_equal(mem_live_bytes(), live);
     }
     for (size_t k = 0; k < 1000; k++) operate(m);
-    cut_room_close(&room);
+    snapshot_budget_close(&budget);
     destroy(m);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_cuts_are_exact),
+        cmocka_unit_test(test_snapshots_are_exact),
         cmocka_unit_test(test_no_memory),
     };
-    return cmocka_run_group_tests_name("cut", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("snapshot", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* worker/epochs: the same as in whole hundredths of an epoch. */
+/* Fractions of an epoch, compared with exact arithmetic in hundredths. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

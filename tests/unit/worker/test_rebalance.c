@@ -1,3 +1,4 @@
+/* The rule that chooses new boundaries between the servers' buckets. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -18,7 +19,7 @@ static struct rebalance choose(const struct rebalance_loads *l)
 {
     struct rebalance r = {0};
     for (size_t i = 0; i < l->n_servers; i++)
-        r.borders[i + 1] = partition_buckets(i, l->n_servers).end;
+        r.boundaries[i + 1] = partition_buckets(i, l->n_servers).end;
     rebalance_choose(l, &r);
     return r;
 }
@@ -32,7 +33,7 @@ static void test_buckets_move_above_a_fifth_more_than_the_mean(void **state)
     assert_false(choose(&l).moves);
     l.buckets[3]++;
     assert_true(choose(&l).moves);
-    assert_int_equal(choose(&l).borders[1], 384);
+    assert_int_equal(choose(&l).boundaries[1], 384);
     l.tight = true;
     assert_false(choose(&l).moves);
 }
@@ -65,8 +66,8 @@ static void test_new_borders_are_valid_and_stay(void **state)
         size_t slices = partition_slices(l.n_servers), at = 0;
         for (size_t i = 0; i < l.n_servers; i++) {
             size_t from = at;
-            while (partition_buckets(at, slices).first < r.borders[i + 1]) at++;
-            assert_int_equal(partition_buckets(at, slices).first, r.borders[i + 1]);
+            while (partition_buckets(at, slices).first < r.boundaries[i + 1]) at++;
+            assert_int_equal(partition_buckets(at, slices).first, r.boundaries[i + 1]);
             assert_in_range(at - from, 1, 2 * slices / l.n_servers);
         }
         assert_int_equal(at, slices);

@@ -1,4 +1,5 @@
-/* worker/events: the bytes that TensorBoard's own writer gives for the same events. */
+/* The event file must have the bytes that TensorBoard's own writer gives for the same
+ * events. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -28,16 +29,16 @@ static void events_have_the_bytes_of_tensorboard(void **state)
     struct tmpdir dir;
     struct error err;
     tmpdir_create(&dir);
-    struct events *e = events_open(dir.path, 1.5);
+    struct tensorboard *e = tensorboard_open(dir.path, 1.5);
     json_t *line = json_pack("{s:{s:f}, s:[s, i], s:s}", "loss", "click", 0.25, "gates",
                              "none", 3, "path", "no number");
     assert_non_null(e);
-    events_add(e, line, "train", 300, 2.5);
+    tensorboard_add_scalars(e, line, "train", 300, 2.5);
     json_decref(line);
     line = json_pack("{s:s}", "path", "no number"); /* nothing to show: no event */
-    events_add(e, line, "checkpoint", 301, 3.5);
+    tensorboard_add_scalars(e, line, "checkpoint", 301, 3.5);
     json_decref(line);
-    events_close(e);
+    tensorboard_close(e);
 
     const char **names;
     char path[4096], hex[2 * 512 + 1] = "", *data;
@@ -59,10 +60,10 @@ static void a_folder_that_cannot_be_written_has_none(void **state)
 {
     (void)state;
     json_t *line = json_pack("{s:i}", "rows", 1);
-    struct events *e = events_open("/nowhere/at/all", 1.5);
+    struct tensorboard *e = tensorboard_open("/nowhere/at/all", 1.5);
     assert_null(e);
-    events_add(e, line, "train", 1, 2);
-    events_close(e);
+    tensorboard_add_scalars(e, line, "train", 1, 2);
+    tensorboard_close(e);
     json_decref(line);
 }
 

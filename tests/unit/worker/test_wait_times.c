@@ -1,3 +1,4 @@
+/* The diagnosis of what the workers wait for. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,7 +14,7 @@ static void test_the_largest_cause_is_named(void **state)
     static const struct {
         struct stage_times workers[2];
         double busy_s; /* of server 1 */
-        struct wait_verdict expected;
+        struct wait_diagnosis expected;
     } cases[] = {
         {{{.model = 95, .wait = 5}, {.model = 95, .wait = 5}},
          50,
@@ -32,9 +33,9 @@ static void test_the_largest_cause_is_named(void **state)
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         const struct wire_stats servers[2] = {{.busy_s = 0}, {.busy_s = cases[i].busy_s}};
-        struct wait_verdict v = waits_judge(cases[i].workers, 2, servers, 2);
+        struct wait_diagnosis v = wait_times_diagnose(cases[i].workers, 2, servers, 2);
         assert_int_equal(v.cause, cases[i].expected.cause);
-        assert_int_equal(v.who, cases[i].expected.who);
+        assert_int_equal(v.index, cases[i].expected.index);
         assert_true(v.share == cases[i].expected.share);
     }
 }
