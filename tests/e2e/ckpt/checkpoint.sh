@@ -146,5 +146,5 @@ for file in hurt/checkpoints/step-*/sparse-00000*; do spoil "$file"; done
 expect_error 66 'none of 2 checkpoints' "all are damaged" "${large[@]}" --run-dir hurt
 expect_exit 75 "another training" "${large[@]}" --run-dir runs/other --set seed=8 --until 2
 cp -r runs/other/checkpoints/step-* hurt/checkpoints
-expect_error 78 'of another training' "does not take their place" "${large[@]}" --run-dir hurt
+expect_error 78 'cannot replace it: it was trained with other settings' "does not take their place" "${large[@]}" --run-dir hurt
 finish

@@ -86,7 +86,7 @@ done
 for file in sparse-0 dense.h; do
     run=runs/full-${file%%[-.]*}
     expect_exit 0 "a disk that has no room for one file ($file)" faulty "fsync $file ENOSPC -1 1;" "$run" "${often[@]}"
-    check "is said" grep -q 'checkpoint at step 8 failed, going on: .*No space left' "$err"
+    check "is said" grep -q 'checkpoint at step 8 failed, training continues: .*No space left' "$err"
     same "and training goes on" "$want" "$(digest "$run")"
     same "without a leftover" 0 "$(find "$run/checkpoints" -name '.tmp-*' | wc -l)"
 done

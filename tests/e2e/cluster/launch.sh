@@ -45,7 +45,7 @@ for try in 1 2 3; do
 done
 check "a cut link ends the attempt within the deadline and ten seconds" test "$took" -le 12
 # Both sides of the cut stop hearing of each other, and here both can still write to the folder.
-check "for the reason that the log gives" grep -qE 'node3.*no sign of life|no sign of life.*node3' runs/cut/attempts.jsonl
+check "for the reason that the log gives" grep -qE 'node3.*no heartbeat|no heartbeat.*node3' runs/cut/attempts.jsonl
 until_gone() { [ -z "$(host_pids 3)" ]; }
 until_true until_gone
 finished runs/cut "after a cut link"
@@ -107,9 +107,9 @@ wait "$job" || code=$?
 same "without a retry, a lost leader ends the job" 76 "$code"
 check "whose last step is not behind its checkpoint" \
     test "$(json step <runs/behind/attempts.jsonl)" -ge "$(json checkpoint <runs/behind/attempts.jsonl)"
-expect_error 64 'no worker is left' "what is wrong before there is a run is said once" \
+expect_error 64 'leaves no rank for a worker' "what is wrong before there is a run is said once" \
     on_host 1 "$MTPS" launch --ranks-per-host 2 train "${common[@]}" --servers 2 --run-dir runs/early
-check "and is in attempts.jsonl" grep -q '"message":"cluster.servers is 2.*no worker is left' runs/early/attempts.jsonl
+check "and is in attempts.jsonl" grep -q '"message":"cluster.servers is 2.*leaves no rank for a worker' runs/early/attempts.jsonl
 expect_error 66 'hostz.txt.*No such file' "a file of hosts that is not there is no host" \
     "$MTPS" launch --hosts hostz.txt train "${common[@]}"
 host_cut 3

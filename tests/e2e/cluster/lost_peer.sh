@@ -45,7 +45,7 @@ for rank in 1 2; do # rank 1 is a worker, rank 2 the server
     check "no rank is left" gone
     same "status.json says failed" failed "$(json state <"runs/stopped-$rank/status.json")"
     check "at the step that was reported last, or later" test "$(json step <"runs/stopped-$rank/status.json")" -gt 0
-    check "and why" grep -q "no sign of life" "runs/stopped-$rank/status.json"
+    check "and why" grep -q "no heartbeat" "runs/stopped-$rank/status.json"
 done
 
 for rank in 1 2; do
@@ -62,7 +62,7 @@ chmod +x late.sh
 in_background "$TOP/launch/local.sh" 3 ./late.sh "$MTPS" train "${endless[@]}" --servers 1 --run-dir runs/late
 ended
 same "a rank that never comes to MPI ends the job with 76" 76 "$code"
-same "which is said once" 1 "$(grep -c '^error: the start of the job: not all ranks have come' "$err")"
+same "which is said once" 1 "$(grep -c '^error: the job could not start: not all ranks initialised' "$err")"
 check "nothing is left of it" test ! -e runs/late
 
 # ---- before the first step, and without steps: nobody serves yet. None of these jobs ends by
@@ -74,7 +74,7 @@ stopped_rank() { # RANK SENTENCE
     same "$2 ends the job with 76" 76 "$code"
     same "in one line" 1 "$(grep -c '^error: ' "$err")"
     check "that names rank, host and what was awaited" \
-        grep -qE "^error: .*rank $1 on host .*waited for [a-z]" "$err"
+        grep -qE "^error: .*rank $1 on host .*was waiting for [a-z]" "$err"
     check "no rank is left" gone
 }
 for rank in 0 1 2; do

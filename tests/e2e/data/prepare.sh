@@ -40,7 +40,7 @@ same "the model is that of the file without them" "$want" "$(digest runs/dirty)"
 expect_error 65 'bad rows|dirty\.csv' "beyond the limit the run ends" \
     "$MTPS" train -c small.yaml "${bad[@]}" --set data.bad_rows.max=3 --run-dir runs/limit
 expect_exit 0 "two workers on the file" ranks 3 "$MTPS" train -c small.yaml "${bad[@]}" --set 'data.bad_rows.max=1%' --run-dir runs/dirty2
-same "it is reported once" 1 "$(grep -c 'bad rows left out' "$err")"
+same "it is reported once" 1 "$(grep -cE 'skipped [0-9]+ bad rows out of' "$err")"
 awk 'NR == 1500 { print "1,u1,i1,,1,0,0,inf,1" } { print }' train.csv >infinite.csv
 expect_exit 0 "a label of two columns, one of them infinite" "$MTPS" train -c small.yaml \
     --set 'data.train={files: [infinite.csv]}' --set data.bad_rows.max=1 --run-dir runs/infinite
