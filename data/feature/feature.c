@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "common/math/target.h"
@@ -208,15 +209,9 @@ uint64_t feature_group(const struct schema *s, const struct raw_field *field)
 static bool add_piece(struct feature_scratch *x, size_t *n, struct text piece)
 {
     if (!piece.n) return true; /* nothing between two separators is no item */
-    if (*n == x->max_pieces) {
-        size_t max = 2 * x->max_pieces + 64;
-        struct text *p = mem_resize(x->pieces, max, sizeof *p);
-        if (!p) return false;
-        x->pieces = p;
-        x->max_pieces = max;
-    }
-    x->pieces[(*n)++] = piece;
-    return true;
+    struct text *to = ARRAY_PUSH(x->pieces, *n, x->max_pieces);
+    if (to) *to = piece;
+    return to != NULL;
 }
 
 static bool cut(struct feature_scratch *x, struct text t, const char *separator,
@@ -234,16 +229,6 @@ static bool cut(struct feature_scratch *x, struct text t, const char *separator,
     return true;
 }
 
-static bool reserve_bytes(char **v, size_t *max, size_t n)
-{
-    if (n <= *max) return true;
-    char *p = mem_resize(*v, 2 * n, 1);
-    if (!p) return false;
-    *v = p;
-    *max = 2 * n;
-    return true;
-}
-
 /* Items of normalized texts; x->room holds those with escapes, and pairs. */
 static bool cut_items(struct feature_scratch *x, const struct text *v, size_t n,
                       const struct feature_cfg *c, size_t *n_pieces)
@@ -251,7 +236,7 @@ static bool cut_items(struct feature_scratch *x, const struct text *v, size_t n,
     const char *pair = c->weight_split;
     size_t bytes = 0, times = pair ? strlen(pair) : 1;
     for (size_t i = 0; i < n; i++) bytes += times * v[i].n;
-    if (!reserve_bytes(&x->room, &x->max_room, bytes + 1)) return false;
+    if (!ARRAY_RESERVE(x->room, x->max_room, bytes + 1)) return false;
     char *room = x->room;
     for (size_t i = 0; i < n; i++) {
         struct values_items items =
@@ -271,12 +256,7 @@ static enum status take_weights(const struct schema *s, size_t feature, struct f
 {
     const struct schema_feature *f = &s->features[feature];
     const struct values_cfg *values = values_of(s);
-    if (*n > x->max_weights) {
-        float *weights = mem_resize(x->weights, x->max_pieces, sizeof *weights);
-        if (!weights) return mem_error(err, "weights of a list", x->max_pieces * sizeof *weights);
-        x->weights = weights;
-        x->max_weights = x->max_pieces;
-    }
+    TRY(ARRAY_NEED(x->weights, x->max_weights, *n, "weights of a list", err));
     size_t kept = 0;
     for (size_t i = 0; i < *n; i++) {
         struct text item = x->pieces[i];
@@ -341,12 +321,7 @@ enum status feature_ids(const struct schema *s, size_t feature,
     TRY(list_pieces(s, feature, fields, x, buf, &n, err));
     const struct text *pieces = kept_pieces(c, x, &n);
     out->n = 0;
-    if (n > out->max) {
-        uint64_t *v = mem_resize(out->v, 2 * n, sizeof *v);
-        if (!v) return mem_error(err, "items of a list", 2 * n * sizeof *v);
-        out->v = v;
-        out->max = 2 * n;
-    }
+    TRY(ARRAY_NEED(out->v, out->max, n, "items of a list", err));
     for (size_t i = 0; i < n; i++)
         TRY(text_key(s, feature, values_id_by(values_of(s), pieces[i], buf), x, &out->v[i], err));
     out->n = n;
@@ -375,7 +350,7 @@ static enum status single_text(const struct schema *s, size_t feature,
 /* Items as they are hashed: each in a place of its own, as short ones may change. */
 static bool show_ids(struct feature_scratch *x, size_t n)
 {
-    if (!reserve_bytes(&x->shown, &x->max_shown, n * VALUES_ID + 1)) return false;
+    if (!ARRAY_RESERVE(x->shown, x->max_shown, n * VALUES_ID + 1)) return false;
     for (size_t i = 0; i < n; i++) x->pieces[i] = values_id(x->pieces[i], x->shown + i * VALUES_ID);
     return true;
 }

@@ -47,6 +47,7 @@ static bool same_list(const struct list_cfg *a, const struct list_cfg *b)
     return true;
 }
 
+/* Not array.h: like all of a schema, the columns live in its arena. */
 static bool grow(struct schema *s)
 {
     struct schema_plan *p = s->plan;
@@ -255,18 +256,18 @@ static bool is_excepted(const struct feature_cfg *c, const char *name)
 }
 
 /* Work memory of the expansion. */
-struct names {
+struct feature_names {
     struct schema_expr *expr; /* per entry */
     bool *taken;              /* per known column: read by something else */
 };
 
-static void take_column(const struct schema *s, struct names *n, const char *name)
+static void take_column(const struct schema *s, struct feature_names *n, const char *name)
 {
     size_t i = known_index(s->plan, name);
     if (i != SIZE_MAX) n->taken[i] = true;
 }
 
-static void take_inputs(const struct schema *s, struct names *n,
+static void take_inputs(const struct schema *s, struct feature_names *n,
                         const struct schema_expr *e)
 {
     for (size_t i = 0; i < e->n; i++)
@@ -274,7 +275,8 @@ static void take_inputs(const struct schema *s, struct names *n,
 }
 
 /* Columns that patterns leave alone; parses the entries' expressions. */
-static enum status take_columns(struct schema *s, struct names *n, struct error *err)
+static enum status take_columns(struct schema *s, struct feature_names *n,
+                                struct error *err)
 {
     const struct settings *settings = s->settings;
     for (size_t k = 0; k < settings->n_tasks; k++) {
@@ -331,7 +333,7 @@ static enum status add_feature(struct schema *s, const struct feature_cfg *c,
     return ST_OK;
 }
 
-static enum status expand_pattern(struct schema *s, struct names *n,
+static enum status expand_pattern(struct schema *s, struct feature_names *n,
                                   const struct feature_cfg *c, const char *pattern,
                                   struct error *err)
 {
@@ -359,7 +361,7 @@ static enum status expand(struct schema *s, struct error *err)
     for (size_t i = 0; i < settings->n_features; i++)
         most += settings->features[i].names.n;
     most += s->plan->n_known;
-    struct names n = {
+    struct feature_names n = {
         .expr = arena_take(s->arena, settings->n_features + 1, sizeof *n.expr),
         .taken = arena_take(s->arena, s->plan->n_known + 1, sizeof *n.taken)};
     s->features = arena_take(s->arena, most, sizeof *s->features);

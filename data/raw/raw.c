@@ -33,12 +33,13 @@ struct counted {
 };
 
 /* Where column i is: wanted column `place` of its owner. */
-struct column {
+struct owned_column {
     int owner;
     size_t place;
 };
 
 struct raw {
+    struct arena arena; /* owns the arrays */
     const struct data_cfg *data;
     struct raw_reader *main;
     const char **names; /* [n_main] wanted of the main rows */
@@ -46,7 +47,7 @@ struct raw {
     size_t n_main;
     struct joined *joins; /* [data->n_joins] */
     struct counted counted;
-    struct column *columns;
+    struct owned_column *columns;
     size_t n;
     struct bad_rows *bad;
     struct raw_field *fields; /* [n] */
@@ -57,78 +58,42 @@ struct raw {
     bool shared;   /* the side tables are another's */
 };
 
-static void close_joined(struct joined *j)
-{
-    mem_free(j->names);
-    mem_free(j->missing);
-    mem_free(j->texts);
-    mem_free(j->fields);
-}
-
-static void close_counted(struct counted *c)
-{
-    raw_counters_place_close(&c->place);
-    mem_free(c->which);
-    mem_free(c->row.room);
-    mem_free(c->row.texts);
-    mem_free(c->row.fields);
-}
-
 void raw_close(struct raw *r)
 {
     if (!r) return;
     raw_reader_close(r->main);
-    for (size_t j = 0; r->joins && j < r->data->n_joins; j++) {
-        if (!r->shared) raw_join_destroy(r->joins[j].table);
-        close_joined(&r->joins[j]);
-    }
+    for (size_t j = 0; !r->shared && r->joins && j < r->data->n_joins; j++)
+        raw_join_destroy(r->joins[j].table);
     if (!r->shared) raw_counters_destroy(r->counted.table);
-    close_counted(&r->counted);
-    mem_free(r->names);
-    mem_free(r->missing);
-    mem_free(r->joins);
-    mem_free(r->columns);
-    mem_free(r->fields);
-    mem_free(r->side);
+    raw_counters_place_close(&r->counted.place);
+    arena_close(&r->arena);
     mem_free(r);
-}
-
-static enum status allocate_counted(struct counted *c, size_t n, struct error *err)
-{
-    if (!n) return ST_OK;
-    c->which = mem_zeroed(n, sizeof *c->which);
-    c->row.room = mem_zeroed(n, sizeof *c->row.room);
-    c->row.texts = mem_zeroed(n, sizeof *c->row.texts);
-    c->row.fields = mem_zeroed(n, sizeof *c->row.fields);
-    return c->which && c->row.room && c->row.texts && c->row.fields
-               ? ST_OK
-               : mem_error(err, "counters", n * sizeof *c->row.room);
 }
 
 /* Every owner may be wanted for each column and each join's key. */
 static enum status allocate(struct raw *r, struct error *err)
 {
     size_t n_joins = r->data->n_joins, most = r->n + n_joins;
-    r->names = mem_zeroed(most, sizeof *r->names);
-    r->missing = mem_zeroed(most, sizeof *r->missing);
-    r->joins = mem_zeroed(n_joins, sizeof *r->joins);
-    r->columns = mem_zeroed(r->n, sizeof *r->columns);
-    r->fields = mem_zeroed(r->n, sizeof *r->fields);
-    r->side = mem_zeroed(n_joins, sizeof *r->side);
-    if (!r->names || !r->missing || !r->joins || !r->columns || !r->fields || !r->side)
-        return mem_error(err, "raw columns", most * sizeof *r->fields);
-    TRY(allocate_counted(&r->counted, r->data->n_counters, err));
+    ARENA_ARRAY(&r->arena, r->names, most);
+    ARENA_ARRAY(&r->arena, r->missing, most);
+    ARENA_ARRAY(&r->arena, r->joins, n_joins);
+    ARENA_ARRAY(&r->arena, r->columns, r->n);
+    ARENA_ARRAY(&r->arena, r->fields, r->n);
+    ARENA_ARRAY(&r->arena, r->side, n_joins);
+    ARENA_ARRAY(&r->arena, r->counted.which, r->data->n_counters);
+    ARENA_ARRAY(&r->arena, r->counted.row.room, r->data->n_counters);
+    ARENA_ARRAY(&r->arena, r->counted.row.texts, r->data->n_counters);
+    ARENA_ARRAY(&r->arena, r->counted.row.fields, r->data->n_counters);
+    TRY(arena_status(&r->arena, "raw columns", err));
     for (size_t j = 0; j < n_joins; j++) {
         struct joined *join = &r->joins[j];
         r->side[j] = RAW_NO_MATCH;
-        join->names = mem_zeroed(most, sizeof *join->names);
-        join->missing = mem_zeroed(most, sizeof *join->missing);
-        join->texts = mem_zeroed(most, sizeof *join->texts);
-        join->fields = mem_zeroed(most, sizeof *join->fields);
-        if (!join->names || !join->missing || !join->texts || !join->fields)
-            return mem_error(err, "joined columns", most * sizeof *join->texts);
+        ARENA_ARRAY(&r->arena, join->names, most);
+        ARENA_ARRAY(&r->arena, join->missing, most);
+        ARENA_ARRAY(&r->arena, join->texts, most);
+        ARENA_ARRAY(&r->arena, join->fields, most);
     }
-    return ST_OK;
+    return arena_status(&r->arena, "joined columns", err);
 }
 
 static size_t want_counter(struct raw *r, const char *name)
@@ -205,8 +170,8 @@ static enum status plan(struct raw *r, const struct raw_columns *known, bool spa
     for (size_t i = 0; i < r->n; i++) {
         int owner = owner_of(known, sparse, names[i]);
         if (owner == OF_NOBODY) return no_column(known, names[i], err);
-        r->columns[i] =
-            (struct column){owner, want(r, owner, names[i], missing ? missing[i] : NULL)};
+        r->columns[i] = (struct owned_column){
+            owner, want(r, owner, names[i], missing ? missing[i] : NULL)};
     }
     /* From the last join on: a key may make an earlier join needed. */
     for (size_t j = r->data->n_joins; j-- > 0;)
@@ -402,7 +367,7 @@ enum status raw_next(struct raw *r, const struct raw_row **row, struct error *er
     const struct raw_field *main = raw_reader_fields(r->main);
     if (r->data->n_joins) join_row(r, main);
     for (size_t i = 0; i < r->n; i++) {
-        struct column c = r->columns[i];
+        struct owned_column c = r->columns[i];
         r->fields[i] = c.owner == COLUMN_OF_COUNTER ? r->counted.row.fields[c.place]
                        : c.owner < 0                ? main[c.place]
                                                     : r->joins[c.owner].fields[c.place];
@@ -422,7 +387,7 @@ void raw_reject(struct raw *r, size_t column, const char *why)
     }
     const struct raw_field *field = &r->fields[column];
     struct text value = field->n ? field->v[0] : (struct text){"", 0};
-    struct column c = r->columns[column];
+    struct owned_column c = r->columns[column];
     uint64_t line = r->row.line, at = 0;
     char text[512];
     if (c.owner == -1) {

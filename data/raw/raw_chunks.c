@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "data/raw/raw.h"
 #include "data/raw/convert/raw_convert.h"
@@ -46,12 +47,7 @@ void raw_chunk_close(struct raw_chunk *piece)
 
 static enum status reserve(struct raw_chunk *piece, size_t n, struct error *err)
 {
-    if (n <= piece->max) return ST_OK;
-    char *bytes = mem_resize(piece->bytes, n + n / 4, 1);
-    if (!bytes) return mem_error(err, "text of rows", n + n / 4);
-    piece->bytes = bytes;
-    piece->max = n + n / 4;
-    return ST_OK;
+    return ARRAY_NEED(piece->bytes, piece->max, n, "input text", err);
 }
 
 enum status raw_chunk_prepend(struct raw_chunk *piece, const char *bytes, size_t n,

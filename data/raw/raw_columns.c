@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
 #include "data/raw/raw_missing_column.h"
@@ -16,8 +17,7 @@ static enum status add_source(const struct data_cfg *data,
                               size_t *n_owned, struct error *err)
 {
     struct raw_wanted want = {.source = source, .slot = &data->slot};
-    struct raw_names own;
-    TRY(raw_names_init(&own, err));
+    struct raw_names own = {0};
     enum status st = raw_reader_names(&want, &own, err);
     size_t place;
     for (size_t i = 0; st == ST_OK && i < own.n; i++)
@@ -63,12 +63,11 @@ static enum status add_optional(const struct data_cfg *data,
     bool fixed = source->format != SOURCE_JSONL || train->format != SOURCE_JSONL;
     if (fixed || source == train || !train->files.n || train->command.n) return ST_OK;
     struct raw_wanted want = {.source = train, .slot = &data->slot};
-    struct raw_names names, fresh;
+    struct raw_names names = {0}, fresh = {0};
     size_t place;
-    TRY(raw_names_init(&names, err));
-    enum status st = raw_names_init(&fresh, err);
+    enum status st = ST_OK;
     /* Files that are gone by now say nothing. */
-    bool there = st == ST_OK && raw_reader_names(&want, &names, NULL) == ST_OK;
+    bool there = raw_reader_names(&want, &names, NULL) == ST_OK;
     for (size_t i = 0; there && st == ST_OK && i < names.n; i++)
         if (raw_names_find(all, raw_text_of(names.v[i])) == SIZE_MAX)
             st = raw_names_add(&fresh, raw_text_of(names.v[i]), &place, err);
@@ -163,11 +162,10 @@ static enum status pack_described(const struct source_cfg *source, const struct 
 enum status raw_columns_read(const struct data_cfg *data, const struct source_cfg *source,
                              struct raw_columns *out, struct error *err)
 {
-    struct raw_names all;
+    struct raw_names all = {0};
     size_t *n_owned = mem_zeroed(data->n_joins + 1, sizeof *n_owned);
     if (!n_owned) return mem_error(err, "column names", sizeof *n_owned);
-    enum status st = raw_names_init(&all, err);
-    if (st == ST_OK) st = add_source(data, source, &all, &n_owned[0], err);
+    enum status st = add_source(data, source, &all, &n_owned[0], err);
     if (st == ST_OK) st = add_optional(data, source, &all, &n_owned[0], err);
     size_t n_read = n_owned[0];
     if (st == ST_OK) st = add_counters(data, &all, &n_owned[0], err);
@@ -188,20 +186,16 @@ void raw_columns_close(struct raw_columns *c)
 
 /* ---- as bytes: "OWNER NAME" and a 0 for each ---- */
 
-enum { OWNER_ROOM = 16, MAX_OWNER = 1 << 16 };
+enum { MAX_OWNER = 1 << 16 };
 
 enum status raw_columns_pack(const struct raw_columns *c, char **bytes, size_t *n,
                              struct error *err)
 {
-    size_t room = 1, at = 0;
-    for (size_t i = 0; i < c->n; i++) room += strlen(c->names[i]) + OWNER_ROOM;
-    char *out = mem_alloc(room);
-    if (!out) return mem_error(err, "column names", room);
+    struct buffer b = {0};
     for (size_t i = 0; i < c->n; i++)
-        at += (size_t)snprintf(out + at, room - at, "%d %s", c->owner[i], c->names[i]) + 1;
-    *bytes = out;
-    *n = at;
-    return ST_OK;
+        buffer_printf(&b, "%d %s%c", c->owner[i], c->names[i], 0);
+    *n = b.n;
+    return buffer_take(&b, bytes, err);
 }
 
 /* "OWNER NAME": gives the name, NULL when it is no such text. */

@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/os/installed.h"
 #include "common/base/mem.h"
 #include "data/raw/raw.h"
@@ -27,13 +28,7 @@ struct found_list {
 static enum status add(struct found_list *list, const char *path, const struct stat *info,
                        struct error *err)
 {
-    if (list->n == list->capacity) {
-        size_t capacity = list->capacity ? 2 * list->capacity : 16;
-        struct found *v = mem_resize(list->v, capacity, sizeof *v);
-        if (!v) return mem_error(err, "input files", capacity * sizeof *v);
-        list->v = v;
-        list->capacity = capacity;
-    }
+    TRY(ARRAY_NEED(list->v, list->capacity, list->n + 1, "input files", err));
     char *copy = mem_strdup(path);
     if (!copy) return mem_error(err, "input files", strlen(path));
     list->v[list->n++] = (struct found){copy, info->st_dev, info->st_ino};

@@ -1,19 +1,19 @@
-/* An ordered set of names: each has the place in which it was first added. */
+/* A text_set whose members are also an array of C strings, as column lists are passed
+ * around. A zeroed struct is an empty set. */
 #ifndef MTPS_DATA_RAW_NAMES_H
 #define MTPS_DATA_RAW_NAMES_H
 
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/base/containers/sets.h"
 #include "common/base/mem.h"
-#include "common/base/text/text.h"
 
 struct raw_names {
-    struct arena *arena; /* holds the strings */
-    const char **v;      /* [n] in order of adding, each ended by 0 */
+    const char **v; /* [n] in order of adding, each ended by 0 */
     size_t n, capacity;
-    uint32_t *slots; /* [n_slots] place + 1; 0 = free; power of two */
-    size_t n_slots;
+    struct text_set index;
+    struct arena strings;
 };
 
 enum status raw_names_init(struct raw_names *names, struct error *err) MUST_USE;

@@ -69,6 +69,7 @@ int raw_path_value(const char *file, const char *name, char room[RAW_PATH_TEXT])
 /* ---- beside a parser ---- */
 
 struct raw_path_columns {
+    struct arena arena; /* owns the arrays */
     struct raw_wanted want;
     size_t *place;      /* [n] the parser's column, SIZE_MAX: of the path */
     const char **names; /* [n] the parser's */
@@ -81,13 +82,7 @@ struct raw_path_columns {
 void raw_path_close(struct raw_path_columns *p)
 {
     if (!p) return;
-    for (size_t i = 0; p->rooms && i < p->want.n; i++) mem_free(p->rooms[i]);
-    mem_free(p->place);
-    mem_free((void *)p->names);
-    mem_free((void *)p->missing);
-    mem_free(p->rooms);
-    mem_free(p->texts);
-    mem_free(p->fields);
+    arena_close(&p->arena);
     mem_free(p);
 }
 
@@ -96,16 +91,15 @@ static enum status create(const struct raw_wanted *want, struct raw_path_columns
 {
     size_t n = want->n;
     struct raw_path_columns *p = *out = mem_zeroed(1, sizeof *p);
-    if (!p) return mem_error(err, "columns of paths", sizeof *p);
+    if (!p) return mem_error(err, "partition columns", sizeof *p);
     p->want = *want;
-    p->place = mem_zeroed(n, sizeof *p->place);
-    p->names = mem_zeroed(n, sizeof *p->names);
-    p->missing = mem_zeroed(n, sizeof(void *));
-    p->rooms = mem_zeroed(n, sizeof *p->rooms);
-    p->texts = mem_zeroed(n, sizeof *p->texts);
-    p->fields = mem_zeroed(n, sizeof *p->fields);
-    bool ok = p->place && p->names && p->missing && p->rooms && p->texts && p->fields;
-    return ok ? ST_OK : mem_error(err, "columns of paths", n * sizeof *p->fields);
+    ARENA_ARRAY(&p->arena, p->place, n);
+    ARENA_ARRAY(&p->arena, p->names, n);
+    ARENA_ARRAY(&p->arena, p->missing, n);
+    ARENA_ARRAY(&p->arena, p->rooms, n);
+    ARENA_ARRAY(&p->arena, p->texts, n);
+    ARENA_ARRAY(&p->arena, p->fields, n);
+    return arena_status(&p->arena, "partition columns", err);
 }
 
 /* Share the columns out. own: those that the text has. */
@@ -121,8 +115,7 @@ static enum status share(struct raw_path_columns *p, const struct raw_names *of_
                     raw_names_find(own, name) == SIZE_MAX;
         p->place[i] = path ? SIZE_MAX : parser->n;
         if (path) {
-            p->rooms[i] = mem_zeroed(RAW_PATH_TEXT, 1);
-            if (!p->rooms[i]) return mem_error(err, "columns of paths", RAW_PATH_TEXT);
+            ARENA_ARRAY(&p->arena, p->rooms[i], RAW_PATH_TEXT);
             continue;
         }
         p->names[parser->n] = p->want.names[i];
@@ -130,7 +123,7 @@ static enum status share(struct raw_path_columns *p, const struct raw_names *of_
     }
     parser->names = p->names;
     parser->missing = p->missing;
-    return ST_OK;
+    return arena_status(&p->arena, "partition columns", err);
 }
 
 static bool wants_some(const struct raw_wanted *want, const struct raw_names *names)
@@ -145,8 +138,7 @@ static enum status split(const struct raw_wanted *want, const struct raw_names *
                          struct raw_wanted *parser, struct raw_path_columns **out,
                          struct error *err)
 {
-    struct raw_names own;
-    TRY(raw_names_init(&own, err));
+    struct raw_names own = {0};
     enum status st = raw_reader_names(want, &own, err);
     if (st == ST_OK) st = create(want, out, err);
     if (st == ST_OK) st = share(*out, of_path, &own, parser, err);
@@ -158,11 +150,10 @@ enum status raw_path_split(const struct raw_wanted *want, const char *const *fil
                            size_t n, struct raw_wanted *parser,
                            struct raw_path_columns **out, struct error *err)
 {
-    struct raw_names of_path;
+    struct raw_names of_path = {0};
     *parser = *want;
     *out = NULL;
     if (!want->n) return ST_OK;
-    TRY(raw_names_init(&of_path, err));
     enum status st = ST_OK;
     for (size_t i = 0; i < n && st == ST_OK; i++)
         st = raw_path_names(files[i], &of_path, err);

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "common/base/containers/array.h"
+
 void expr_build_close(struct expr_build *b)
 {
     mem_free(b->code);
@@ -13,22 +15,10 @@ void expr_build_close(struct expr_build *b)
     *b = (struct expr_build){0};
 }
 
-/* Room for one more element. */
-static bool more(void **v, size_t n, size_t *capacity, size_t size)
-{
-    if (n < *capacity) return true;
-    size_t grown = *capacity ? 2 * *capacity : 16;
-    void *p = mem_resize(*v, grown, size);
-    if (!p) return false;
-    *v = p;
-    *capacity = grown;
-    return true;
-}
-
 bool expr_build_code(struct expr_build *b, enum expr_op op, size_t n_args, size_t arg,
                      int net)
 {
-    if (!more((void **)&b->code, b->n_code, &b->cap_code, sizeof *b->code)) return false;
+    if (!ARRAY_RESERVE(b->code, b->cap_code, b->n_code + 1)) return false;
     b->code[b->n_code++] =
         (struct expr_instr){(uint16_t)op, (uint16_t)n_args, (uint32_t)arg};
     b->depth = (size_t)((int64_t)b->depth + net);
@@ -38,15 +28,14 @@ bool expr_build_code(struct expr_build *b, enum expr_op op, size_t n_args, size_
 
 bool expr_build_constant(struct expr_build *b, struct expr_cell c, size_t *index)
 {
-    if (!more((void **)&b->constants, b->n_constants, &b->cap_constants, sizeof c))
-        return false;
+    if (!ARRAY_RESERVE(b->constants, b->cap_constants, b->n_constants + 1)) return false;
     b->constants[ *index = b->n_constants++] = c;
     return true;
 }
 
 bool expr_build_list(struct expr_build *b, struct expr_list l, size_t *index)
 {
-    if (!more((void **)&b->lists, b->n_lists, &b->cap_lists, sizeof l)) return false;
+    if (!ARRAY_RESERVE(b->lists, b->cap_lists, b->n_lists + 1)) return false;
     b->lists[ *index = b->n_lists++] = l;
     return true;
 }
@@ -54,9 +43,7 @@ bool expr_build_list(struct expr_build *b, struct expr_list l, size_t *index)
 bool expr_build_variable(struct expr_build *b, enum expr_type type, size_t at,
                          uint32_t *out)
 {
-    if (!more((void **)&b->variables, b->n_variables, &b->cap_variables,
-              sizeof *b->variables))
-        return false;
+    if (!ARRAY_RESERVE(b->variables, b->cap_variables, b->n_variables + 1)) return false;
     *out = (uint32_t)b->n_variables;
     b->variables[b->n_variables++] = (struct expr_variable){*out, type, at};
     return true;
@@ -66,13 +53,9 @@ bool expr_build_column(struct expr_build *b, const char *name, size_t at, size_t
 {
     for (*index = 0; *index < b->n_columns; ++*index)
         if (strcmp(b->columns[*index].name, name) == 0) return true;
-    size_t capacity = b->cap_columns;
-    if (!more((void **)&b->columns, b->n_columns, &capacity, sizeof *b->columns))
-        return false;
-    if (!more((void **)&b->column_type, b->n_columns, &b->cap_columns,
-              sizeof *b->column_type))
-        return false;
-    if (!expr_build_variable(b, TYPE_OPEN, at, &b->column_type[b->n_columns]))
+    if (!ARRAY_RESERVE(b->columns, b->cap_columns, b->n_columns + 1) ||
+        !ARRAY_RESERVE(b->column_type, b->cap_column_type, b->n_columns + 1) ||
+        !expr_build_variable(b, TYPE_OPEN, at, &b->column_type[b->n_columns]))
         return false;
     b->columns[b->n_columns++] = (struct expr_column){.name = name};
     return true;

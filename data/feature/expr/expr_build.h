@@ -33,7 +33,7 @@ struct expr_build {
     size_t n_lists, cap_lists;
     struct expr_column *columns;
     uint32_t *column_type; /* variable of each column */
-    size_t n_columns, cap_columns;
+    size_t n_columns, cap_columns, cap_column_type;
     struct expr_variable *variables;
     size_t n_variables, cap_variables;
     size_t depth, depth_max; /* of the stack */

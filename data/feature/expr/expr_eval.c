@@ -9,7 +9,7 @@
 #include "data/feature/values/values.h"
 
 /* Where the values of columns come from: texts or typed values. */
-struct inputs {
+struct eval_inputs {
     const struct text *texts;
     const struct value *values; /* when texts is NULL */
 };
@@ -347,14 +347,14 @@ static bool jumps(enum expr_op op, struct expr_cell **top, uint32_t arg, uint32_
 }
 
 static enum status load_column(const struct expr *e, const struct expr_instr *at,
-                               const struct inputs *in, struct expr_scratch *scratch,
+                               const struct eval_inputs *in, struct expr_scratch *scratch,
                                struct expr_cell *out, struct error *err)
 {
     if (in->texts) return column_of_text(e, at, in->texts[at->arg], scratch, out, err);
     return column_of_value(e, at, &in->values[at->arg], scratch, out, err);
 }
 
-static enum status run(const struct expr *e, const struct inputs *in,
+static enum status run(const struct expr *e, const struct eval_inputs *in,
                        struct expr_scratch *scratch, struct value *out, struct error *err)
 {
     struct expr_cell *top = expr_text_stack(scratch) - 1; /* the topmost value */
@@ -406,12 +406,12 @@ static enum status run(const struct expr *e, const struct inputs *in,
 enum status expr_eval(const struct expr *e, const struct text *columns,
                       struct expr_scratch *scratch, struct value *out, struct error *err)
 {
-    return run(e, &(struct inputs){.texts = columns}, scratch, out, err);
+    return run(e, &(struct eval_inputs){.texts = columns}, scratch, out, err);
 }
 
 enum status expr_eval_values(const struct expr *e, const struct value *columns,
                              struct expr_scratch *scratch, struct value *out,
                              struct error *err)
 {
-    return run(e, &(struct inputs){.values = columns}, scratch, out, err);
+    return run(e, &(struct eval_inputs){.values = columns}, scratch, out, err);
 }

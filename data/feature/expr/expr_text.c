@@ -11,14 +11,14 @@ enum { FIRST_BLOCK = 4096 };
 
 /* Blocks are kept from one evaluation to the next; a new one is larger than all
  * before it together, so that a steady state has one block. */
-struct block {
-    struct block *older;
+struct text_block {
+    struct text_block *older;
     size_t size, used;
     char bytes[];
 };
 
 struct expr_scratch {
-    struct block *newest;
+    struct text_block *newest;
     char unread[64]; /* a time */
     struct expr_cell stack[1 + EXPR_STACK]; /* the first is below the lowest value */
 };
@@ -33,10 +33,10 @@ enum status expr_scratch_create(struct expr_scratch **out, struct error *err)
     return ST_OK;
 }
 
-static void free_blocks(struct block *b)
+static void free_blocks(struct text_block *b)
 {
     while (b) {
-        struct block *older = b->older;
+        struct text_block *older = b->older;
         mem_free(b);
         b = older;
     }
@@ -75,13 +75,13 @@ void expr_text_reset(struct expr_scratch *s)
 
 char *expr_text_take(struct expr_scratch *s, size_t n)
 {
-    struct block *b = s->newest;
+    struct text_block *b = s->newest;
     if (!b || b->size - b->used < n) {
         size_t size = b ? 2 * b->size : FIRST_BLOCK;
         if (size < n) size = n;
-        struct block *more = mem_alloc(sizeof *more + size);
+        struct text_block *more = mem_alloc(sizeof *more + size);
         if (!more) return NULL;
-        *more = (struct block){.older = b, .size = size};
+        *more = (struct text_block){.older = b, .size = size};
         s->newest = b = more;
     }
     char *p = b->bytes + b->used;

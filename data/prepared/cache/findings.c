@@ -12,15 +12,15 @@
 
 /* A file: the head; per array its entry, its name with a 0, and its elements, the last two filled up
  * to 8 bytes. */
-struct head {
+struct findings_head {
     char magic[8];
     uint64_t n, bytes;       /* arrays; of all that follows */
     struct source_hash hash; /* of n and all that follows */
 };
-struct entry {
+struct findings_entry {
     uint64_t type, rows, cols, name_bytes;
 };
-static const char magic[sizeof((struct head *)0)->magic] = "mtpsfnd";
+static const char magic[sizeof((struct findings_head *)0)->magic] = "mtpsfnd";
 
 static size_t padded(size_t n)
 {
@@ -42,7 +42,7 @@ static bool file_name(const struct prepared *p, const char *kind,
     return n > 0 && (size_t)n < size;
 }
 
-static struct source_hash hash_of(const struct head *head, const char *file)
+static struct source_hash hash_of(const struct findings_head *head, const char *file)
 {
     struct source_hash h = source_hash_contents();
     source_hash_add(&h, &head->n, sizeof head->n);
@@ -53,13 +53,13 @@ static struct source_hash hash_of(const struct head *head, const char *file)
 /* ---- reading ---- */
 
 /* The bytes are those that were written: their hash fits. */
-static bool list(struct findings *f, const struct head *head)
+static bool list(struct findings *f, const struct findings_head *head)
 {
     const char *at = f->bytes + sizeof *head;
     f->v = mem_zeroed(head->n, sizeof *f->v);
     if (!f->v) return false;
     for (f->n = 0; f->n < head->n; f->n++) {
-        struct entry e;
+        struct findings_entry e;
         memcpy(&e, at, sizeof e);
         const char *name = at + sizeof e;
         char *data = f->bytes + (name - f->bytes) + padded(e.name_bytes);
@@ -79,7 +79,7 @@ bool findings_open(const struct prepared *p, const char *kind,
     if (!file_name(p, kind, inputs, path, sizeof path) || !file_exists(path))
         return false;
     if (file_read_all(path, &out->bytes, &n, SIZE_MAX / 2, NULL) != ST_OK) return false;
-    struct head head = {0};
+    struct findings_head head = {0};
     if (n >= sizeof head) memcpy(&head, out->bytes, sizeof head);
     bool ok = !memcmp(head.magic, magic, sizeof magic) && head.bytes == n - sizeof head;
     if (ok) {
@@ -109,23 +109,24 @@ const struct named_array *findings_find(void *findings, const char *name)
 
 static char *pack(const struct named_array *v, size_t n, size_t *bytes)
 {
-    *bytes = sizeof(struct head);
+    *bytes = sizeof(struct findings_head);
     for (size_t i = 0; i < n; i++)
-        *bytes += sizeof(struct entry) + padded(strlen(v[i].name) + 1) +
+        *bytes += sizeof(struct findings_entry) + padded(strlen(v[i].name) + 1) +
                   padded(array_bytes(v[i].rows, v[i].cols, v[i].type));
     char *all = mem_zeroed(*bytes, 1);
     if (!all) return NULL;
-    char *at = all + sizeof(struct head);
+    char *at = all + sizeof(struct findings_head);
     for (size_t i = 0; i < n; i++) {
         size_t data = array_bytes(v[i].rows, v[i].cols, v[i].type);
-        struct entry e = {v[i].type, v[i].rows, v[i].cols, strlen(v[i].name) + 1};
+        struct findings_entry e = {v[i].type, v[i].rows, v[i].cols,
+                                   strlen(v[i].name) + 1};
         memcpy(at, &e, sizeof e);
         memcpy(at + sizeof e, v[i].name, e.name_bytes);
         at += sizeof e + padded(e.name_bytes);
         if (data) memcpy(at, v[i].data, data);
         at += padded(data);
     }
-    struct head head = {.n = n, .bytes = *bytes - sizeof head};
+    struct findings_head head = {.n = n, .bytes = *bytes - sizeof head};
     memcpy(head.magic, magic, sizeof magic);
     head.hash = hash_of(&head, all);
     memcpy(all, &head, sizeof head);

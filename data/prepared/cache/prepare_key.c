@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/os/input.h"
 #include "common/base/mem.h"
@@ -91,9 +92,7 @@ static enum status add_files(struct hashing *h, const char *cache, const struct 
     size_t n;
     TRY(raw_expand(source, &files, &n, err));
     in->paths[in->n_lists++] = files;
-    struct input_file *v = mem_resize(in->v, in->n + n, sizeof *v);
-    if (!v) return mem_error(err, "input files", (in->n + n) * sizeof *v);
-    in->v = v;
+    TRY(ARRAY_NEED(in->v, in->capacity, in->n + n, "input files", err));
     struct raw_form form;
     TRY(raw_convert_form(source, files, n, &form, err));
     for (size_t i = 0; i < n; i++) {
@@ -110,12 +109,10 @@ static enum status add_kept(const struct join_cfg *join, struct inputs *in, stru
 {
     struct stored_stats kept;
     TRY(stored_stats_open(join, &kept, err));
-    struct input_file *v = mem_resize(in->v, in->n + kept.n_files, sizeof *v);
-    if (!v) return mem_error(err, "input files", (in->n + kept.n_files) * sizeof *v);
-    in->v = v;
+    TRY(ARRAY_NEED(in->v, in->capacity, in->n + kept.n_files, "input files", err));
     for (size_t i = 0; i < kept.n_files; i++) {
         struct raw_converted made = stored_stats_file(&kept);
-        v[in->n++] = (struct input_file){
+        in->v[in->n++] = (struct input_file){
             .path = made.path, .bytes = made.bytes, .hash = made.hash, .is_made = true};
     }
     return ST_OK;

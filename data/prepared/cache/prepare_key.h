@@ -18,7 +18,7 @@ struct input_file {
 
 struct inputs {
     struct input_file *v; /* [n] the source's files, then those of side tables */
-    size_t n_main, n, n_new;
+    size_t n_main, n, n_new, capacity;
     const char ***paths; /* [n_lists] hold the names */
     size_t n_lists;
 };

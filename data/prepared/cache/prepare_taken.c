@@ -1,6 +1,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
@@ -149,9 +150,7 @@ static void close_earlier(struct earlier *e)
 static enum status add_earlier(struct taken *t, const char *path, const struct inputs *in,
                                const struct schema *s, struct error *err)
 {
-    struct earlier **v = mem_resize(t->v, t->n + 1, sizeof(struct earlier *));
-    if (!v) return mem_error(err, "earlier rows", t->n);
-    t->v = v;
+    TRY(ARRAY_NEED(t->v, t->capacity, t->n + 1, "earlier rows", err));
     struct earlier *e = mem_zeroed(1, sizeof *e);
     if (!e) return mem_error(err, "earlier rows", sizeof *e);
     enum status st = open_earlier(e, path, s, err);
@@ -211,7 +210,8 @@ void taken_close(struct taken *t)
 
 /* ---- beginning ---- */
 
-static enum status hash_texts(const struct kept *k, uint64_t **hashes, struct error *err)
+static enum status hash_texts(const struct kept_reader *k, uint64_t **hashes,
+                              struct error *err)
 {
     *hashes = mem_array(k->texts.n, sizeof **hashes);
     if (!*hashes) return mem_error(err, k->column->name, k->texts.n * sizeof **hashes);
@@ -223,7 +223,7 @@ static enum status hash_texts(const struct kept *k, uint64_t **hashes, struct er
 }
 
 /* The column's texts so far are those of the earlier file. */
-static enum status put_texts(const struct kept *k, const uint64_t *hashes,
+static enum status put_texts(const struct kept_reader *k, const uint64_t *hashes,
                              struct aux_column *a, struct error *err)
 {
     for (size_t i = 0; i < k->texts.n; i++) {

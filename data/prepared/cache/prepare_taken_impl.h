@@ -11,9 +11,9 @@ enum { PIECE_ROWS = 4 * BLOCK_ROWS };
 struct earlier {
     struct prepared *file;
     struct file_list list;
-    bool is_first;     /* its files are the source's first ones, in the same order */
-    struct kept *kept; /* [n_kept] columns of struct aux; file NULL: not there */
-    uint64_t **hashes; /* [n_kept] of their texts; NULL: numbers, or pages */
+    bool is_first; /* its files are the source's first ones, in the same order */
+    struct kept_reader *kept; /* [n_kept] columns of struct aux; file NULL: not there */
+    uint64_t **hashes;        /* [n_kept] of their texts; NULL: numbers, or pages */
     size_t n_kept;
 };
 
@@ -27,7 +27,7 @@ struct taken_file {
 
 struct taken {
     struct earlier **v; /* [n] */
-    size_t n;
+    size_t n, capacity;
     struct taken_file *files; /* [n_files] of the source */
     size_t n_files;
     uint64_t bytes;              /* of text that is not read */

@@ -133,11 +133,11 @@ static enum status take_lists(struct prep_thread *t, size_t first, size_t n,
 /* What was read as text stays one until the column changes its form; see code_kept(). */
 static void take_kept(struct prep_thread *t, size_t first, size_t n)
 {
-    const struct part *main = &t->p->parts[0];
+    const struct prep_part *main = &t->p->parts[0];
     const struct earlier *earlier = from_of(t);
     size_t to = t->rows.fixed->n;
     for (size_t k = 0; k < main->n_aux; k++) {
-        const struct kept *from = &earlier->kept[main->aux[k]];
+        const struct kept_reader *from = &earlier->kept[main->aux[k]];
         struct kept_rows *rows = &t->rows.kept[main->aux[k]];
         rows->as_numbers = !from->file || from->column->kind == AUX_NUMBER;
         rows->all_numbers = from->file != NULL;
@@ -171,7 +171,7 @@ bool taken_has_pages(const struct prep_thread *t, size_t column)
 enum status taken_page(struct prep_thread *t, size_t column, size_t first, size_t *end,
                        struct error *err)
 {
-    struct kept *from = &from_of(t)->kept[column];
+    struct kept_reader *from = &from_of(t)->kept[column];
     struct kept_rows *rows = &t->rows.kept[column];
     TRY(kept_seek(from, rows->codes[first], err));
     for (*end = first; *end < t->rows.fixed->n; ++*end) {

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 
 enum { VALUES_CHUNK = 1 << 18 };
@@ -53,13 +54,8 @@ void block_destroy(struct block *b)
 
 bool block_values_reserve(struct block_values *v, enum block_value kind, size_t n)
 {
-    if (v->n + n <= v->max) return true;
-    size_t max = 2 * v->max + n + 1024;
-    void *p = mem_resize(v->v, max, dtype_bytes(values_type[kind]));
-    if (!p) return false;
-    v->v = p;
-    v->max = max;
-    return true;
+    return v->n + n <= v->max ||
+           array_grow(&v->v, &v->max, v->n + n, dtype_bytes(values_type[kind]));
 }
 
 enum status block_reserve(struct block *b, size_t n, struct error *err)
@@ -68,9 +64,9 @@ enum status block_reserve(struct block *b, size_t n, struct error *err)
     size_t max = n + n / 2;
     for (int c = 0; c < N_COLUMNS; c++) {
         if (!b->shape.width[c]) continue;
-        void *p = mem_resize(b->col[c], max, block_row_bytes(&b->shape, c));
-        if (!p) return mem_error(err, "block of rows", max * block_row_bytes(&b->shape, c));
-        b->col[c] = p;
+        size_t bytes = block_row_bytes(&b->shape, c);
+        if (!array_resize(&b->col[c], max, bytes))
+            return mem_error(err, "block of rows", max * bytes);
     }
     b->max = max;
     return ST_OK;

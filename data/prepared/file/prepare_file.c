@@ -129,8 +129,8 @@ static enum status fill_kept(struct prepared *p, size_t n, struct error *err)
 {
     size_t rows, cols;
     uint32_t *info;
-    p->kept = mem_zeroed(n, sizeof *p->kept);
-    if (!p->kept) return mem_error(err, "kept columns", n * sizeof *p->kept);
+    ARENA_ARRAY(&p->arena, p->kept, n);
+    TRY(arena_status(&p->arena, "kept columns", err));
     p->n_kept = n;
     if (!n) return ST_OK;
     TRY(h5_read(p->h5, "aux/info", DTYPE_U32, &rows, &cols, (void **)&info, err));
@@ -284,14 +284,13 @@ static void place(struct prepared *p)
 static enum status fill(struct prepared *p, const char *path, struct error *err)
 {
     const struct schema *s = p->schema;
-    p->keyed = mem_zeroed(s->n_tables, sizeof *p->keyed);
-    p->keys = mem_zeroed(s->n_tables, sizeof *p->keys);
-    p->n_keys = mem_zeroed(s->n_tables, sizeof *p->n_keys);
-    p->levels = mem_zeroed(s->n_one_hot, sizeof *p->levels);
-    p->n_levels = mem_zeroed(s->n_one_hot, sizeof *p->n_levels);
-    p->place = mem_zeroed(s->n_features, sizeof *p->place);
-    if (!p->keyed || !p->keys || !p->n_keys || !p->levels || !p->n_levels || !p->place)
-        return mem_error(err, "prepared data", s->n_features * sizeof *p->place);
+    ARENA_ARRAY(&p->arena, p->keyed, s->n_tables);
+    ARENA_ARRAY(&p->arena, p->keys, s->n_tables);
+    ARENA_ARRAY(&p->arena, p->n_keys, s->n_tables);
+    ARENA_ARRAY(&p->arena, p->levels, s->n_one_hot);
+    ARENA_ARRAY(&p->arena, p->n_levels, s->n_one_hot);
+    ARENA_ARRAY(&p->arena, p->place, s->n_features);
+    TRY(arena_status(&p->arena, "prepared data", err));
     if (!p->borrowed) TRY(h5_open(path, &p->h5, err));
     TRY(read_head(p, err));
     TRY(check_schema(p, err));
@@ -352,18 +351,12 @@ void prepared_close(struct prepared *p)
     block_file_close(p->rows_file);
     for (size_t t = 0; p->keys && t < p->schema->n_tables; t++) mem_free(p->keys[t]);
     for (size_t i = 0; p->levels && i < p->schema->n_one_hot; i++) mem_free(p->levels[i]);
-    mem_free(p->keyed);
-    mem_free(p->keys);
-    mem_free(p->n_keys);
-    mem_free(p->levels);
-    mem_free(p->n_levels);
     mem_free(p->max_length);
     h5_data_close(p->skipped);
     mem_free(p->skipped_names);
     mem_free(p->filled);
     mem_free(p->joined);
-    mem_free(p->place);
-    mem_free(p->kept);
+    arena_close(&p->arena);
     mem_free(p->kept_names);
     mem_free(p->key);
     mem_free(p->path);

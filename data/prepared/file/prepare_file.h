@@ -3,6 +3,7 @@
 #ifndef MTPS_DATA_PREPARED_FILE_PREPARE_FILE_H
 #define MTPS_DATA_PREPARED_FILE_PREPARE_FILE_H
 
+#include "common/base/mem.h"
 #include "data/prepared/write/prepare.h"
 
 struct kept_column {
@@ -15,6 +16,7 @@ struct kept_column {
 };
 
 struct prepared {
+    struct arena arena; /* owns the arrays that are not read from the file */
     char *path;
     struct h5 *h5;
     bool borrowed; /* h5 is its writer's */

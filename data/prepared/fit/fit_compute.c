@@ -19,8 +19,8 @@ struct fitting {
     struct label_count *labels; /* [n_tasks] */
     const struct fit_source *past; /* or NULL */
     size_t lane_rows;
-    struct counter *counter; /* these two: NULL until rows are looked at */
-    struct sample *sample;
+    struct fit_counter *counter; /* these two: NULL until rows are looked at */
+    struct lane_sample *sample;
 };
 
 /* ---- kept beside the prepared file ---- */

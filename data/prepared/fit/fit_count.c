@@ -26,7 +26,8 @@ struct moments {
     uint64_t n;
 };
 
-struct counter {
+struct fit_counter {
+    struct arena arena; /* owns the arrays */
     struct fit *fit;
     const struct dataset *d;
     const struct block *block; /* being added */
@@ -54,7 +55,7 @@ static bool needs_statistics(const struct transform_cfg *t)
 }
 
 /* Transforms of column k that are settled: up to the next one with statistics. */
-static size_t settled(const struct counter *g, size_t k)
+static size_t settled(const struct fit_counter *g, size_t k)
 {
     const struct feature_cfg *c = g->fit->columns[k].cfg;
     size_t i = g->stage[k];
@@ -62,7 +63,7 @@ static size_t settled(const struct counter *g, size_t k)
     return i;
 }
 
-static bool is_done(const struct counter *g, size_t k)
+static bool is_done(const struct fit_counter *g, size_t k)
 {
     const struct feature_cfg *c = g->fit->columns[k].cfg;
     return g->mean_known[k] && settled(g, k) == c->n_transforms;
@@ -79,7 +80,7 @@ static void add_number(struct moments *m, double x, double away)
 
 /* A pass settles one statistic of a column: first the default mean, then the transforms
  * in their order (standardize takes two: mean, deviation). */
-static void count_numbers(struct counter *g, size_t k, uint64_t first)
+static void count_numbers(struct fit_counter *g, size_t k, uint64_t first)
 {
     const struct fit_column *c = &g->fit->columns[k];
     size_t t = settled(g, k), width = g->fit->schema->plan->n_number;
@@ -95,7 +96,7 @@ static void count_numbers(struct counter *g, size_t k, uint64_t first)
     }
 }
 
-static void take_statistics(struct counter *g, size_t k)
+static void take_statistics(struct fit_counter *g, size_t k)
 {
     struct fit_column *c = &g->fit->columns[k];
     const struct moments *m = g->mean_known[k] ? &g->moments[k] : &g->raw[k];
@@ -122,7 +123,7 @@ static void take_statistics(struct counter *g, size_t k)
 }
 
 /* Transforms keep the order of numbers, so the lowest one tells. */
-static enum status check_logs(const struct counter *g, struct error *err)
+static enum status check_logs(const struct fit_counter *g, struct error *err)
 {
     const struct schema *s = g->fit->schema;
     for (size_t k = 0; k < s->n_dense; k++) {
@@ -151,7 +152,7 @@ static enum status check_logs(const struct counter *g, struct error *err)
 
 /* ---- rows ---- */
 
-static void count_labels(struct counter *g, size_t i)
+static void count_labels(struct fit_counter *g, size_t i)
 {
     const struct settings *settings = g->fit->schema->settings;
     size_t n = settings->n_tasks;
@@ -172,7 +173,7 @@ static void count_labels(struct counter *g, size_t i)
     }
 }
 
-static void take_quantile_values(struct counter *g, size_t i)
+static void take_quantile_values(struct fit_counter *g, size_t i)
 {
     const struct schema *s = g->fit->schema;
     for (size_t f = 0; f < s->n_features; f++) {
@@ -183,7 +184,7 @@ static void take_quantile_values(struct counter *g, size_t i)
     }
 }
 
-static bool count_row(struct counter *g, size_t i)
+static bool count_row(struct fit_counter *g, size_t i)
 {
     const struct schema_plan *plan = g->fit->schema->plan;
     uint64_t key;
@@ -200,7 +201,7 @@ static bool count_row(struct counter *g, size_t i)
     return true;
 }
 
-enum status counter_add(struct counter *g, const struct block *rows, uint64_t first,
+enum status counter_add(struct fit_counter *g, const struct block *rows, uint64_t first,
                         struct error *err)
 {
     g->block = rows;
@@ -220,7 +221,7 @@ static int compare_floats(const void *a, const void *b)
 }
 
 /* Border i of n buckets is the smallest number that i/n of the numbers lie below. */
-static enum status take_borders(struct counter *g, struct error *err)
+static enum status take_borders(struct fit_counter *g, struct error *err)
 {
     const struct schema *s = g->fit->schema;
     for (size_t f = 0; f < s->n_features; f++) {
@@ -236,7 +237,7 @@ static enum status take_borders(struct counter *g, struct error *err)
     return ST_OK;
 }
 
-static enum status take_levels(struct counter *g, struct error *err)
+static enum status take_levels(struct fit_counter *g, struct error *err)
 {
     for (size_t k = 0; k < g->fit->schema->n_one_hot; k++) {
         size_t n = g->levels[k].n_best;
@@ -250,7 +251,7 @@ static enum status take_levels(struct counter *g, struct error *err)
     return ST_OK;
 }
 
-static void take_lengths(struct counter *g)
+static void take_lengths(struct fit_counter *g)
 {
     const struct schema *s = g->fit->schema;
     double rows = (double)dataset_rows(g->d);
@@ -263,53 +264,45 @@ static void take_lengths(struct counter *g)
 
 /* ---- the whole ---- */
 
-static void *take(size_t n, size_t size, bool *ok)
-{
-    void *p = mem_zeroed(n, size);
-    if (!p) *ok = false;
-    return p;
-}
-
-static bool allocate(struct counter *g)
+static bool allocate(struct fit_counter *g)
 {
     const struct schema *s = g->fit->schema;
-    bool ok = true;
-    g->moments = take(s->n_dense, sizeof *g->moments, &ok);
-    g->stage = take(s->n_dense, sizeof *g->stage, &ok);
-    g->mean_known = take(s->n_dense, sizeof *g->mean_known, &ok);
-    g->second = take(s->n_dense, sizeof *g->second, &ok);
-    g->values = take(s->n_features, sizeof *g->values, &ok);
-    g->n_values = take(s->n_features, sizeof *g->n_values, &ok);
-    g->levels = take(s->n_one_hot, sizeof *g->levels, &ok);
-    g->occurrences = take(s->plan->n_multi, sizeof *g->occurrences, &ok);
-    g->raw = take(s->n_dense, sizeof *g->raw, &ok);
+    ARENA_ARRAY(&g->arena, g->moments, s->n_dense);
+    ARENA_ARRAY(&g->arena, g->stage, s->n_dense);
+    ARENA_ARRAY(&g->arena, g->mean_known, s->n_dense);
+    ARENA_ARRAY(&g->arena, g->second, s->n_dense);
+    ARENA_ARRAY(&g->arena, g->values, s->n_features);
+    ARENA_ARRAY(&g->arena, g->n_values, s->n_features);
+    ARENA_ARRAY(&g->arena, g->levels, s->n_one_hot);
+    ARENA_ARRAY(&g->arena, g->occurrences, s->plan->n_multi);
+    ARENA_ARRAY(&g->arena, g->raw, s->n_dense);
     uint64_t rows = g->d->file->rows;
     size_t n = rows < MAX_QUANTILE_VALUES ? (size_t)rows : MAX_QUANTILE_VALUES;
-    for (size_t f = 0; ok && f < s->n_features; f++) {
+    for (size_t f = 0; g->values && f < s->n_features; f++) {
         if (s->features[f].kind != FEATURE_ID ||
             s->plan->features[f].store != STORE_NUMBER)
             continue;
-        g->values[f] = take(n + 1, sizeof **g->values, &ok);
+        ARENA_ARRAY(&g->arena, g->values[f], n + 1);
         g->needs_values = true;
     }
-    return ok;
+    return !g->arena.failed_bytes;
 }
 
 /* Every stride-th row, so that all parts of the data count alike. */
-static void choose_stride(struct counter *g, uint64_t rows)
+static void choose_stride(struct fit_counter *g, uint64_t rows)
 {
     g->stride =
         g->needs_values ? (rows + MAX_QUANTILE_VALUES - 1) / MAX_QUANTILE_VALUES : 0;
 }
 
 enum status counter_create(const struct dataset *train, struct fit *f,
-                           struct label_count *labels, struct counter **out,
+                           struct label_count *labels, struct fit_counter **out,
                            struct error *err)
 {
     const struct schema *s = train->schema;
-    struct counter *g = mem_alloc(sizeof *g);
+    struct fit_counter *g = mem_alloc(sizeof *g);
     if (!g) return no_memory(err);
-    *g = (struct counter){.fit = f, .d = train, .labels = labels};
+    *g = (struct fit_counter){.fit = f, .d = train, .labels = labels};
     if (!allocate(g)) {
         counter_destroy(g);
         return no_memory(err);
@@ -328,19 +321,17 @@ enum status counter_create(const struct dataset *train, struct fit *f,
     return ST_OK;
 }
 
-void counter_destroy(struct counter *g)
+void counter_destroy(struct fit_counter *g)
 {
     if (!g) return;
     const struct schema *s = g->d->schema;
-    for (size_t f = 0; g->values && f < s->n_features; f++) mem_free(g->values[f]);
     for (size_t k = 0; g->levels && k < s->n_one_hot; k++)
         level_count_close(&g->levels[k]);
-    void *blocks[] = {g->moments, g->raw,      g->stage,  g->mean_known,  g->second,
-                      g->values,  g->n_values, g->levels, g->occurrences, g};
-    for (size_t i = 0; i < sizeof blocks / sizeof *blocks; i++) mem_free(blocks[i]);
+    arena_close(&g->arena);
+    mem_free(g);
 }
 
-static void end_pass(struct counter *g)
+static void end_pass(struct fit_counter *g)
 {
     const struct schema *s = g->fit->schema;
     for (size_t k = 0; k < s->n_dense; k++)
@@ -354,7 +345,7 @@ static void end_pass(struct counter *g)
 }
 
 /* The columns of the next pass; false: none is needed. */
-static bool next_pass(const struct counter *g, struct block_shape *shape)
+static bool next_pass(const struct fit_counter *g, struct block_shape *shape)
 {
     const struct prepared *p = g->d->file;
     bool needed[N_COLUMNS] = {[COL_NUMBERS] = g->needs_values}, any = false;
@@ -371,7 +362,7 @@ static bool next_pass(const struct counter *g, struct block_shape *shape)
     return any;
 }
 
-static enum status read_pass(struct counter *g, const struct block_shape *shape,
+static enum status read_pass(struct fit_counter *g, const struct block_shape *shape,
                              struct error *err)
 {
     struct block *rows;
@@ -387,7 +378,7 @@ static enum status read_pass(struct counter *g, const struct block_shape *shape,
     return st;
 }
 
-enum status counter_finish(struct counter *g, struct error *err)
+enum status counter_finish(struct fit_counter *g, struct error *err)
 {
     if (g->nth) end_pass(g);
     for (struct block_shape shape = {0}; next_pass(g, &shape); end_pass(g))

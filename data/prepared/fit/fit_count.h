@@ -15,18 +15,18 @@ struct label_count {
     double low, high;      /* INFINITY and -INFINITY without a label */
 };
 
-struct counter;
+struct fit_counter;
 /* Will fill an empty fit, but for distinct_share and what labels[n_tasks] say of presence and
  * base. All three are borrowed. */
 enum status counter_create(const struct dataset *train, struct fit *f,
-                           struct label_count *labels, struct counter **out,
+                           struct label_count *labels, struct fit_counter **out,
                            struct error *err) MUST_USE;
-void counter_destroy(struct counter *g);
+void counter_destroy(struct fit_counter *g);
 /* The first pass, for who has all rows in hand: the next ones, which begin with row `first` of
  * the file and have been selected. */
-enum status counter_add(struct counter *g, const struct block *rows, uint64_t first,
+enum status counter_add(struct fit_counter *g, const struct block *rows, uint64_t first,
                         struct error *err) MUST_USE;
 /* Reads from the file what is still missing. train has rows. */
-enum status counter_finish(struct counter *g, struct error *err) MUST_USE;
+enum status counter_finish(struct fit_counter *g, struct error *err) MUST_USE;
 
 #endif

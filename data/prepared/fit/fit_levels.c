@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/partition.h"
 
@@ -26,7 +27,7 @@ static bool is_counted(const struct level_count *c, uint64_t key)
 /* Leaves the upper half of the range to later passes. */
 static bool narrow(struct level_count *c)
 {
-    struct level *v = c->v + c->n_best;
+    struct level_frequency *v = c->v + c->n_best;
     size_t n = c->set.n;
     c->to = c->from + (c->to - c->from) / 2;
     key_set_clear(&c->set);
@@ -43,22 +44,17 @@ bool level_count_add(struct level_count *c, uint64_t key)
 {
     size_t n = c->set.n;
     if (!is_counted(c, key)) return true;
-    if (c->n_best + n == c->max) {
-        struct level *v = mem_resize(c->v, 2 * c->max + 16, sizeof *v);
-        if (!v) return false;
-        c->v = v;
-        c->max = 2 * c->max + 16;
-    }
+    if (!ARRAY_RESERVE(c->v, c->max, c->n_best + n + 1)) return false;
     uint32_t code = key_set_add(&c->set, key);
     if (code == SET_NONE) return false;
-    if (code == n) c->v[c->n_best + n] = (struct level){key, 0};
+    if (code == n) c->v[c->n_best + n] = (struct level_frequency){key, 0};
     c->v[c->n_best + code].count++;
     return c->set.n <= c->room || narrow(c);
 }
 
 static int compare_levels(const void *a, const void *b)
 {
-    const struct level *x = a, *y = b;
+    const struct level_frequency *x = a, *y = b;
     if (x->count != y->count) return x->count > y->count ? -1 : 1;
     return partition_before(y->key, x->key) - partition_before(x->key, y->key);
 }

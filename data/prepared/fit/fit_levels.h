@@ -5,7 +5,7 @@
 
 #include "data/prepared/file/dataset_keys.h"
 
-struct level {
+struct level_frequency {
     uint64_t key, count;
 };
 
@@ -13,7 +13,7 @@ struct level_count {
     size_t most, room; /* keys that are wanted; that are counted at once */
     uint64_t from, to; /* hashes of this pass, both included */
     struct key_set set;
-    struct level *v; /* n_best of earlier passes, then those of set */
+    struct level_frequency *v; /* n_best of earlier passes, then those of set */
     size_t n_best, max;
     bool done; /* v[n_best]: the most frequent first, ties in (bucket, key) order */
 };

@@ -2,7 +2,7 @@
 
 #include "common/base/mem.h"
 
-struct sample {
+struct lane_sample {
     const struct dataset *d;
     size_t n, wanted;   /* rows */
     uint64_t met, next; /* selected rows so far; the one among them to be taken next */
@@ -10,10 +10,11 @@ struct sample {
     struct key_set distinct[]; /* [n_ids] */
 };
 
-enum status sample_create(const struct dataset *d, size_t lane_rows, struct sample **out,
-                          struct error *err)
+enum status sample_create(const struct dataset *d, size_t lane_rows,
+                          struct lane_sample **out, struct error *err)
 {
-    struct sample *s = mem_zeroed(1, sizeof *s + d->schema->n_ids * sizeof *s->distinct);
+    struct lane_sample *s =
+        mem_zeroed(1, sizeof *s + d->schema->n_ids * sizeof *s->distinct);
     if (!s) return mem_error(err, "statistics", sizeof *s);
     s->d = d;
     s->wanted = dataset_rows(d) < lane_rows ? (size_t)dataset_rows(d) : lane_rows;
@@ -21,7 +22,7 @@ enum status sample_create(const struct dataset *d, size_t lane_rows, struct samp
     return ST_OK;
 }
 
-void sample_destroy(struct sample *s)
+void sample_destroy(struct lane_sample *s)
 {
     if (!s) return;
     for (size_t i = 0; i < s->d->schema->n_ids; i++) key_set_close(&s->distinct[i]);
@@ -30,7 +31,7 @@ void sample_destroy(struct sample *s)
 }
 
 /* Value `at` of an array of keys or codes, whichever the feature has. */
-static bool add_id(struct sample *s, size_t feature, const void *values, size_t at)
+static bool add_id(struct lane_sample *s, size_t feature, const void *values, size_t at)
 {
     const struct schema_feature *f = &s->d->schema->features[feature];
     uint64_t id = s->d->file->keyed[f->table] ? ((const uint64_t *)values)[at]
@@ -38,7 +39,7 @@ static bool add_id(struct sample *s, size_t feature, const void *values, size_t 
     return key_set_add(&s->distinct[f->place], id) != SET_NONE;
 }
 
-static bool add_singles(struct sample *s, const struct block *b, size_t i)
+static bool add_singles(struct lane_sample *s, const struct block *b, size_t i)
 {
     const struct prepared *p = s->d->file;
     for (size_t k = 0; k < p->schema->plan->n_single; k++) {
@@ -50,7 +51,7 @@ static bool add_singles(struct sample *s, const struct block *b, size_t i)
 }
 
 /* at: where the row's values begin; moved past them. */
-static bool pass_lists(struct sample *s, const struct block *b, size_t i,
+static bool pass_lists(struct lane_sample *s, const struct block *b, size_t i,
                        size_t at[N_VALUES], bool take)
 {
     const struct schema *schema = s->d->schema;
@@ -66,7 +67,7 @@ static bool pass_lists(struct sample *s, const struct block *b, size_t i,
     return true;
 }
 
-enum status sample_add(struct sample *s, const struct block *rows, uint64_t first,
+enum status sample_add(struct lane_sample *s, const struct block *rows, uint64_t first,
                        struct error *err)
 {
     size_t at[N_VALUES] = {0};
@@ -80,7 +81,7 @@ enum status sample_add(struct sample *s, const struct block *rows, uint64_t firs
     return ST_OK;
 }
 
-static enum status read_blocks(struct sample *s, struct error *err)
+static enum status read_blocks(struct lane_sample *s, struct error *err)
 {
     const struct dataset *d = s->d;
     struct block_shape shape = d->file->shape;
@@ -96,7 +97,7 @@ static enum status read_blocks(struct sample *s, struct error *err)
     return ST_OK;
 }
 
-enum status sample_finish(struct sample *s, double *share, struct error *err)
+enum status sample_finish(struct lane_sample *s, double *share, struct error *err)
 {
     const struct schema *schema = s->d->schema;
     if (s->n < s->wanted) TRY(read_blocks(s, err));

@@ -20,6 +20,7 @@ struct bit_set {
 };
 
 struct builder {
+    struct arena arena; /* owns the arrays that never grow */
     const struct schema *schema;
     const struct record *record;
     size_t max_rows, n_singles;
@@ -48,6 +49,7 @@ struct table_memory {
 };
 
 struct batch_buffer {
+    struct arena arena; /* owns the arrays */
     struct batch batch;
     const struct schema *schema;
     struct id_memory *id;       /* [n_ids] */
@@ -122,13 +124,6 @@ static size_t bit_set_take(struct bit_set *s, uint32_t *out, uint32_t *place)
 
 /* ---- making ---- */
 
-static void *take(size_t n, size_t size, bool *ok)
-{
-    void *p = mem_zeroed(n, size);
-    if (!p) *ok = false;
-    return p;
-}
-
 /* Occurrences of one id feature in a batch, at most. */
 static size_t max_occurrences(const struct dataset *d, size_t id, size_t rows)
 {
@@ -151,23 +146,22 @@ static size_t max_table_keys(const struct dataset *d, size_t table, size_t rows)
 
 static bool builder_table(struct builder *b, const struct dataset *d, size_t t)
 {
-    bool ok = true;
     size_t most = max_table_keys(d, t, b->max_rows);
     if (most > b->max_keys) b->max_keys = most;
     if (d->file->keyed[t]) return true; /* grows with the rows' own dictionary */
-    b->place[t] = take(d->file->n_keys[t], sizeof **b->place, &ok);
-    return ok && bit_set_grow(&b->sets[t], d->file->n_keys[t] + 1);
+    b->place[t] = mem_zeroed(d->file->n_keys[t], sizeof **b->place);
+    return b->place[t] && bit_set_grow(&b->sets[t], d->file->n_keys[t] + 1);
 }
 
 static bool builder_fill(struct builder *b, const struct dataset *d)
 {
     const struct schema *s = b->schema;
-    bool ok = true;
-    b->sets = take(s->n_tables, sizeof *b->sets, &ok);
-    b->place = take(s->n_tables, sizeof *b->place, &ok);
-    b->single_id = take(s->n_ids, sizeof *b->single_id, &ok);
-    b->multi_id = take(s->n_ids, sizeof *b->multi_id, &ok);
-    b->n_features = take(s->n_tables, sizeof *b->n_features, &ok);
+    ARENA_ARRAY(&b->arena, b->sets, s->n_tables);
+    ARENA_ARRAY(&b->arena, b->place, s->n_tables);
+    ARENA_ARRAY(&b->arena, b->single_id, s->n_ids);
+    ARENA_ARRAY(&b->arena, b->multi_id, s->n_ids);
+    ARENA_ARRAY(&b->arena, b->n_features, s->n_tables);
+    bool ok = !b->arena.failed_bytes;
     size_t n_multi = 0;
     for (size_t i = 0; ok && i < s->n_ids; i++) {
         const struct schema_feature *f = &s->features[s->plan->ids[i]];
@@ -180,10 +174,11 @@ static bool builder_fill(struct builder *b, const struct dataset *d)
     }
     for (size_t t = 0; ok && t < s->n_tables; t++) ok = builder_table(b, d, t);
     if (!ok) return false;
-    b->feature_place = take(b->max_keys, sizeof *b->feature_place, &ok);
-    b->identity = take(b->max_keys, sizeof *b->identity, &ok);
-    for (size_t i = 0; ok && i < b->max_keys; i++) b->identity[i] = (uint32_t)i;
-    return ok && bit_set_grow(&b->ranks, b->max_keys + 1);
+    ARENA_ARRAY(&b->arena, b->feature_place, b->max_keys);
+    ARENA_ARRAY(&b->arena, b->identity, b->max_keys);
+    if (b->arena.failed_bytes) return false;
+    for (size_t i = 0; i < b->max_keys; i++) b->identity[i] = (uint32_t)i;
+    return bit_set_grow(&b->ranks, b->max_keys + 1);
 }
 
 enum status builder_create(const struct loading *l, size_t max_rows, struct builder **out,
@@ -211,58 +206,53 @@ void builder_destroy(struct builder *b)
         if (b->place) mem_free(b->place[t]);
     }
     bit_set_close(&b->ranks);
-    void *blocks[] = {b->sets,      b->place,    b->feature_place, b->identity,
-                      b->single_id, b->multi_id, b->n_features};
-    for (size_t i = 0; i < sizeof blocks / sizeof *blocks; i++) mem_free(blocks[i]);
+    arena_close(&b->arena);
     mem_free(b);
 }
 
-static bool buffer_id(struct batch_buffer *b, const struct dataset *d, size_t i,
+static void buffer_id(struct batch_buffer *b, const struct dataset *d, size_t i,
                       size_t rows)
 {
-    bool ok = true;
     struct id_memory *m = &b->id[i];
     const struct schema_feature *f = &b->schema->features[b->schema->plan->ids[i]];
     size_t distinct = m->max = max_occurrences(d, i, rows);
     if (!d->file->keyed[f->table] && d->file->n_keys[f->table] < distinct)
         distinct = d->file->n_keys[f->table];
-    m->row = take(distinct, sizeof *m->row, &ok);
-    m->off = take(f->multi ? rows + 1 : 0, sizeof *m->off, &ok);
-    m->idx = take(m->max, sizeof *m->idx, &ok);
-    m->t_off = take(distinct + 2, sizeof *m->t_off, &ok);
-    m->t_row = take(m->max, sizeof *m->t_row, &ok);
-    if (f->weighted) m->factor = take(m->max, sizeof *m->factor, &ok);
-    if (f->weighted) m->t_factor = take(m->max, sizeof *m->t_factor, &ok);
-    return ok;
+    ARENA_ARRAY(&b->arena, m->row, distinct);
+    ARENA_ARRAY(&b->arena, m->off, f->multi ? rows + 1 : 0);
+    ARENA_ARRAY(&b->arena, m->idx, m->max);
+    ARENA_ARRAY(&b->arena, m->t_off, distinct + 2);
+    ARENA_ARRAY(&b->arena, m->t_row, m->max);
+    if (f->weighted) ARENA_ARRAY(&b->arena, m->factor, m->max);
+    if (f->weighted) ARENA_ARRAY(&b->arena, m->t_factor, m->max);
 }
 
 static bool buffer_fill(struct batch_buffer *b, const struct dataset *d, size_t rows)
 {
     const struct schema *s = b->schema;
     size_t tasks = s->settings->n_tasks;
-    bool ok = true;
-    b->id = take(s->n_ids, sizeof *b->id, &ok);
-    b->table = take(s->n_tables, sizeof *b->table, &ok);
-    b->ids = take(s->n_ids, sizeof *b->ids, &ok);
-    b->tables = take(s->n_tables, sizeof *b->tables, &ok);
-    b->one_hot = take(s->n_one_hot, sizeof *b->one_hot, &ok);
-    b->dense = take(rows * s->n_dense, sizeof *b->dense, &ok);
-    b->labels = take(rows * tasks, sizeof *b->labels, &ok);
-    b->weights = take(rows * tasks, sizeof *b->weights, &ok);
-    if (s->plan->durations) b->durations = take(rows * tasks, sizeof *b->durations, &ok);
-    b->row = take(rows, sizeof *b->row, &ok);
-    if (s->plan->group != SIZE_MAX) b->group = take(rows, sizeof *b->group, &ok);
-    for (size_t i = 0; ok && i < rows * tasks; i++) b->weights[i] = 1;
-    for (size_t i = 0; ok && i < s->n_ids; i++) ok = buffer_id(b, d, i, rows);
-    for (size_t i = 0; ok && i < s->n_one_hot; i++)
-        b->one_hot[i] = take(rows, sizeof **b->one_hot, &ok);
-    for (size_t t = 0; ok && t < s->n_tables; t++) {
+    ARENA_ARRAY(&b->arena, b->id, s->n_ids);
+    ARENA_ARRAY(&b->arena, b->table, s->n_tables);
+    ARENA_ARRAY(&b->arena, b->ids, s->n_ids);
+    ARENA_ARRAY(&b->arena, b->tables, s->n_tables);
+    ARENA_ARRAY(&b->arena, b->one_hot, s->n_one_hot);
+    ARENA_ARRAY(&b->arena, b->dense, rows * s->n_dense);
+    ARENA_ARRAY(&b->arena, b->labels, rows * tasks);
+    ARENA_ARRAY(&b->arena, b->weights, rows * tasks);
+    if (s->plan->durations) ARENA_ARRAY(&b->arena, b->durations, rows * tasks);
+    ARENA_ARRAY(&b->arena, b->row, rows);
+    if (s->plan->group != SIZE_MAX) ARENA_ARRAY(&b->arena, b->group, rows);
+    if (b->arena.failed_bytes) return false;
+    for (size_t i = 0; i < rows * tasks; i++) b->weights[i] = 1;
+    for (size_t i = 0; i < s->n_ids; i++) buffer_id(b, d, i, rows);
+    for (size_t i = 0; i < s->n_one_hot; i++) ARENA_ARRAY(&b->arena, b->one_hot[i], rows);
+    for (size_t t = 0; t < s->n_tables; t++) {
         size_t n = max_table_keys(d, t, rows);
-        b->table[t].keys = take(n, sizeof *b->table[t].keys, &ok);
-        b->table[t].codes = take(n, sizeof *b->table[t].codes, &ok);
-        b->table[t].count = take(n, sizeof *b->table[t].count, &ok);
+        ARENA_ARRAY(&b->arena, b->table[t].keys, n);
+        ARENA_ARRAY(&b->arena, b->table[t].codes, n);
+        ARENA_ARRAY(&b->arena, b->table[t].count, n);
     }
-    return ok;
+    return !b->arena.failed_bytes;
 }
 
 enum status batch_buffer_create(const struct loading *l, size_t max_rows,
@@ -302,27 +292,7 @@ void batch_buffer_step(struct batch_buffer *b, uint64_t step)
 void batch_buffer_destroy(struct batch_buffer *b)
 {
     if (!b) return;
-    for (size_t i = 0; b->id && i < b->schema->n_ids; i++) {
-        struct id_memory *m = &b->id[i];
-        mem_free(m->row);
-        mem_free(m->off);
-        mem_free(m->idx);
-        mem_free(m->t_off);
-        mem_free(m->t_row);
-        mem_free(m->factor);
-        mem_free(m->t_factor);
-    }
-    for (size_t t = 0; b->table && t < b->schema->n_tables; t++) {
-        mem_free(b->table[t].keys);
-        mem_free(b->table[t].codes);
-        mem_free(b->table[t].count);
-    }
-    for (size_t i = 0; b->one_hot && i < b->schema->n_one_hot; i++)
-        mem_free(b->one_hot[i]);
-    void *blocks[] = {b->id,        b->table, b->ids,    b->tables,
-                      b->one_hot,   b->dense, b->labels, b->weights,
-                      b->durations, b->group, b->row};
-    for (size_t i = 0; i < sizeof blocks / sizeof *blocks; i++) mem_free(blocks[i]);
+    arena_close(&b->arena);
     mem_free(b);
 }
 

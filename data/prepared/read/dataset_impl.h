@@ -9,11 +9,12 @@
 #ifndef MTPS_DATA_PREPARED_READ_DATASET_IMPL_H
 #define MTPS_DATA_PREPARED_READ_DATASET_IMPL_H
 
+#include "common/base/mem.h"
 #include "data/prepared/file/prepare_file.h"
 
 /* ---- kept columns ---- */
 
-struct kept {
+struct kept_reader {
     const struct prepared *file;
     const struct kept_column *column;
     struct text_page texts; /* all, or one page (aux_page) */
@@ -22,28 +23,28 @@ struct kept {
 };
 enum { KEPT_MISSING = UINT32_MAX };
 
-enum status kept_open(const struct prepared *p, size_t column, struct kept *out,
+enum status kept_open(const struct prepared *p, size_t column, struct kept_reader *out,
                       struct error *err) MUST_USE;
-void kept_close(struct kept *k);
+void kept_close(struct kept_reader *k);
 /* A block with the columns that kept values need. */
 enum status kept_block(const struct prepared *p, struct block **out,
                        struct error *err) MUST_USE;
-static inline bool kept_has_pages(const struct kept *k)
+static inline bool kept_has_pages(const struct kept_reader *k)
 {
     return k->column && k->column->page != SIZE_MAX;
 }
 /* Code on row i of a block as the file has it. AUX_TEXT only. */
-uint32_t kept_stored(const struct kept *k, const struct block *b, size_t i);
+uint32_t kept_stored(const struct kept_reader *k, const struct block *b, size_t i);
 /* Reads the page of such a code, unless it is at hand. */
-enum status kept_seek(struct kept *k, uint32_t stored, struct error *err) MUST_USE;
+enum status kept_seek(struct kept_reader *k, uint32_t stored, struct error *err) MUST_USE;
 /* The same code within that page; KEPT_MISSING = missing (or damaged). */
-uint32_t kept_code(const struct kept *k, const struct block *b, size_t i);
-static inline struct text kept_text(const struct kept *k, uint32_t code)
+uint32_t kept_code(const struct kept_reader *k, const struct block *b, size_t i);
+static inline struct text kept_text(const struct kept_reader *k, uint32_t code)
 {
     return text_page_get(&k->texts, code);
 }
 /* AUX_NUMBER: the number; NaN = missing. */
-double kept_number(const struct kept *k, const struct block *b, size_t i);
+double kept_number(const struct kept_reader *k, const struct block *b, size_t i);
 
 /* ---- the data set ---- */
 
@@ -55,7 +56,7 @@ struct dataset {
     uint64_t *selected; /* bits; NULL: every row */
     uint64_t *before;   /* [n_blocks + 1] selected rows in earlier blocks */
     /* dataset_kept */
-    struct kept *kept; /* [n_kept], opened on demand */
+    struct kept_reader *kept; /* [n_kept], opened on demand */
     struct block *block;
     char number[32];
     struct skipped_page skipped;
@@ -109,6 +110,7 @@ const struct record *loading_record(const struct loading *l);
 
 /* Rows in memory; ids are codes of one dictionary per table. */
 struct store {
+    struct arena arena; /* owns the arrays that never grow */
     const struct loading *loading;
     const struct prepared *file;
     size_t n, max; /* rows */

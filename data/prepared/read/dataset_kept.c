@@ -5,24 +5,24 @@
 #include "common/base/mem.h"
 #include "data/prepared/read/dataset_impl.h"
 
-static enum status read_texts(struct kept *k, size_t first, struct error *err)
+static enum status read_texts(struct kept_reader *k, size_t first, struct error *err)
 {
     char name[32];
     snprintf(name, sizeof name, "aux/%td", k->column - k->file->kept);
     return text_page_read(&k->texts, k->file->h5, name, first, k->column->page, err);
 }
 
-enum status kept_seek(struct kept *k, uint32_t stored, struct error *err)
+enum status kept_seek(struct kept_reader *k, uint32_t stored, struct error *err)
 {
     if (stored == KEPT_MISSING || stored - k->texts.first < k->texts.n) return ST_OK;
     return kept_has_pages(k) ? read_texts(k, stored - stored % k->column->page, err)
                              : ST_OK;
 }
 
-enum status kept_open(const struct prepared *p, size_t column, struct kept *out,
+enum status kept_open(const struct prepared *p, size_t column, struct kept_reader *out,
                       struct error *err)
 {
-    *out = (struct kept){.file = p, .column = &p->kept[column]};
+    *out = (struct kept_reader){.file = p, .column = &p->kept[column]};
     if (out->column->kind == AUX_NUMBER) return ST_OK;
     TRY(read_texts(out, 0, err));
     int owner = out->column->owner;
@@ -36,11 +36,11 @@ enum status kept_open(const struct prepared *p, size_t column, struct kept *out,
     return st;
 }
 
-void kept_close(struct kept *k)
+void kept_close(struct kept_reader *k)
 {
     text_page_close(&k->texts);
     mem_free(k->side);
-    *k = (struct kept){0};
+    *k = (struct kept_reader){0};
 }
 
 enum status kept_block(const struct prepared *p, struct block **out, struct error *err)
@@ -52,7 +52,7 @@ enum status kept_block(const struct prepared *p, struct block **out, struct erro
     return block_create(&shape, out, err);
 }
 
-uint32_t kept_stored(const struct kept *k, const struct block *b, size_t i)
+uint32_t kept_stored(const struct kept_reader *k, const struct block *b, size_t i)
 {
     uint32_t code;
     if (k->column->owner < 0) {
@@ -67,13 +67,13 @@ uint32_t kept_stored(const struct kept *k, const struct block *b, size_t i)
     return code;
 }
 
-uint32_t kept_code(const struct kept *k, const struct block *b, size_t i)
+uint32_t kept_code(const struct kept_reader *k, const struct block *b, size_t i)
 {
     size_t code = kept_stored(k, b, i) - k->texts.first;
     return code < k->texts.n ? (uint32_t)code : KEPT_MISSING;
 }
 
-double kept_number(const struct kept *k, const struct block *b, size_t i)
+double kept_number(const struct kept_reader *k, const struct block *b, size_t i)
 {
     return block_f64(b,
                      COL_AUX_NUMBER)[i * b->shape.width[COL_AUX_NUMBER] + k->column->at];
@@ -81,8 +81,8 @@ double kept_number(const struct kept *k, const struct block *b, size_t i)
 
 /* ---- by row number ---- */
 
-static enum status kept_of(struct dataset *d, const char *column, struct kept **out,
-                           struct error *err)
+static enum status kept_of(struct dataset *d, const char *column,
+                           struct kept_reader **out, struct error *err)
 {
     size_t i = prepared_kept(d->file, column);
     if (i == SIZE_MAX)
@@ -99,7 +99,7 @@ static enum status kept_of(struct dataset *d, const char *column, struct kept **
 enum status dataset_kept(struct dataset *d, const char *column, uint64_t row,
                          struct text *out, struct error *err)
 {
-    struct kept *k = NULL;
+    struct kept_reader *k = NULL;
     TRY(kept_of(d, column, &k, err));
     if (!d->block) TRY(kept_block(d->file, &d->block, err));
     TRY(prepared_read(d->file, row / BLOCK_ROWS, d->block, err));

@@ -10,11 +10,7 @@
 void rule_close(struct rule *r)
 {
     for (size_t i = 0; r->kept && i < r->n; i++) kept_close(&r->kept[i]);
-    for (size_t i = 0; r->values && i < r->n; i++) mem_free(r->values[i]);
-    mem_free(r->kept);
-    mem_free(r->values);
-    mem_free(r->inputs);
-    mem_free(r->known);
+    arena_close(&r->arena);
     expr_scratch_destroy(r->scratch);
     expr_destroy(r->expr);
     *r = (struct rule){0};
@@ -24,11 +20,10 @@ void rule_close(struct rule *r)
  * number where its text is one. */
 static enum status type_texts(struct rule *r, size_t i, struct error *err)
 {
-    const struct kept *k = &r->kept[i];
+    const struct kept_reader *k = &r->kept[i];
     bool text_use = values_normalized(r->cfg) || (expr_column_is_string(r->expr, i) && !expr_is_column(r->expr));
-    if (!r->values[i]) r->values[i] = mem_array(k->texts.n + 1, sizeof *r->values[i]);
-    if (!r->values[i])
-        return mem_error(err, "texts of a selection", k->texts.n * sizeof(struct value));
+    if (!r->values[i]) ARENA_WITH(mem_array, &r->arena, r->values[i], k->texts.n + 1);
+    TRY(arena_status(&r->arena, "texts of a selection", err));
     for (uint32_t c = 0; c < k->texts.n; c++) {
         struct value *v = &r->values[i][c];
         struct text t = kept_text(k, c);
@@ -60,24 +55,22 @@ enum status rule_open(const struct dataset *d, const struct text_cfg *text,
     *r = (struct rule){.what = what, .cfg = text->values};
     TRY(expr_parse(text, p->kept_names, p->n_kept, &r->expr, err));
     r->n = expr_n_columns(r->expr);
-    r->kept = mem_zeroed(r->n, sizeof *r->kept);
-    r->values = mem_zeroed(r->n, sizeof *r->values);
-    r->inputs = mem_zeroed(r->n, sizeof *r->inputs);
-    if (!r->kept || !r->values || !r->inputs) return mem_error(err, "selection", r->n);
+    ARENA_ARRAY(&r->arena, r->kept, r->n);
+    ARENA_ARRAY(&r->arena, r->values, r->n);
+    ARENA_ARRAY(&r->arena, r->inputs, r->n);
+    TRY(arena_status(&r->arena, "selection", err));
     TRY(expr_scratch_create(&r->scratch, err));
     TRY(find_columns(r, p, err));
-    if (r->n == 1 && r->values[0]) {
-        r->known = mem_zeroed(r->kept[0].texts.n + 1, 1);
-        if (!r->known) return mem_error(err, "selection", r->kept[0].texts.n);
-    }
-    return ST_OK;
+    if (r->n == 1 && r->values[0])
+        ARENA_ARRAY(&r->arena, r->known, r->kept[0].texts.n + 1);
+    return arena_status(&r->arena, "selection", err);
 }
 
 /* The pages that have the row's texts. None is larger than the first. */
 static enum status turn_pages(struct rule *r, const struct block *b, size_t i, struct error *err)
 {
     for (size_t c = 0; c < r->n; c++) {
-        struct kept *k = &r->kept[c];
+        struct kept_reader *k = &r->kept[c];
         size_t before = k->texts.first;
         if (kept_has_pages(k)) TRY(kept_seek(k, kept_stored(k, b, i), err));
         if (k->texts.first == before) continue;
@@ -100,7 +93,7 @@ static enum status rule_value(struct rule *r, const struct block *b, size_t i,
                               struct value *out, struct error *err)
 {
     for (size_t c = 0; c < r->n; c++) {
-        const struct kept *k = &r->kept[c];
+        const struct kept_reader *k = &r->kept[c];
         if (!r->values[c]) {
             r->inputs[c] = number_value(kept_number(k, b, i));
             continue;

@@ -4,14 +4,16 @@
 #ifndef MTPS_DATA_PREPARED_READ_DATASET_RULE_H
 #define MTPS_DATA_PREPARED_READ_DATASET_RULE_H
 
+#include "common/base/mem.h"
 #include "data/prepared/read/dataset_impl.h"
 
 enum { RULE_TEXT = 64 };
 /* An expression over kept columns, as a truth or as an id per row. */
 struct rule {
+    struct arena arena;           /* owns the arrays */
     const struct values_cfg *cfg; /* how its columns are read */
     struct expr *expr;
-    struct kept *kept;     /* [n] */
+    struct kept_reader *kept; /* [n] */
     struct value **values; /* [n][texts] typed once per text; NULL entries: AUX_NUMBER */
     struct value *inputs;
     size_t n;

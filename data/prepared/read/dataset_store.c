@@ -2,6 +2,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "data/feature/fit_impl.h"
 #include "data/prepared/read/dataset_impl.h"
@@ -24,6 +25,7 @@ struct list {
 };
 
 struct loading {
+    struct arena arena; /* owns the arrays */
     const struct dataset *dataset;
     const struct fit *fit;
     struct block_shape shape; /* columns that stores read */
@@ -38,15 +40,15 @@ struct loading {
 
 /* ---- what depends on the fit and the dictionaries ---- */
 
-static enum status map_buckets(const struct loading *l, struct single *s, size_t feature,
+static enum status map_buckets(struct loading *l, struct single *s, size_t feature,
                                struct error *err)
 {
     const struct prepared *file = l->dataset->file;
     size_t n = l->dataset->schema->features[feature].cfg->bucketize;
     s->borders = l->fit->borders[feature];
     s->n_borders = n - 1;
-    s->bucket = mem_array(n + 1, sizeof *s->bucket);
-    if (!s->bucket) return mem_error(err, "buckets", n * sizeof *s->bucket);
+    ARENA_WITH(mem_array, &l->arena, s->bucket, n + 1);
+    TRY(arena_status(&l->arena, "buckets", err));
     for (size_t b = 0; b <= n; b++) {
         uint64_t key = b < n ? feature_bucket_key(b) : feature_missing_key();
         s->bucket[b] = key;
@@ -88,8 +90,8 @@ static enum status sort_levels(struct loading *l, size_t i, struct error *err)
 {
     const struct key_set set = {.keys = l->fit->levels[i], .n = l->fit->n_levels[i]};
     uint32_t *rank = mem_array(set.n, sizeof *rank);
-    l->level[i] = mem_array(set.n, sizeof **l->level);
-    l->level_keys[i] = mem_array(set.n, sizeof **l->level_keys);
+    ARENA_WITH(mem_array, &l->arena, l->level[i], set.n);
+    ARENA_WITH(mem_array, &l->arena, l->level_keys[i], set.n);
     enum status st = rank && l->level[i] && l->level_keys[i]
                          ? key_set_rank(&set, rank, l->level_keys[i], err)
                          : mem_error(err, "levels", set.n * sizeof **l->level_keys);
@@ -107,8 +109,8 @@ static enum status map_levels(struct loading *l, struct error *err)
             TRY(sort_levels(l, i, err));
             continue;
         }
-        l->level[i] = mem_array(file->n_levels[i], sizeof **l->level);
-        if (!l->level[i]) return mem_error(err, "levels", file->n_levels[i] * 4);
+        ARENA_WITH(mem_array, &l->arena, l->level[i], file->n_levels[i]);
+        TRY(arena_status(&l->arena, "levels", err));
         for (size_t c = 0; c < file->n_levels[i]; c++) l->level[i][c] = ONE_HOT_NONE;
         for (size_t k = 0; k < l->fit->n_levels[i]; k++) {
             size_t c =
@@ -146,12 +148,11 @@ static enum status fill(struct loading *l, struct error *err)
     l->shape.width[COL_SIDE] = 0;
     l->shape.width[COL_AUX_TEXT] = 0;
     l->shape.width[COL_AUX_NUMBER] = 0;
-    l->singles = mem_zeroed(s->n_ids, sizeof *l->singles);
-    l->lists = mem_zeroed(s->plan->n_multi, sizeof *l->lists);
-    l->level = mem_zeroed(s->n_one_hot, sizeof *l->level);
-    l->level_keys = mem_zeroed(s->n_one_hot, sizeof *l->level_keys);
-    if (!l->singles || !l->lists || !l->level || !l->level_keys)
-        return mem_error(err, "data set", s->n_ids * sizeof *l->singles);
+    ARENA_ARRAY(&l->arena, l->singles, s->n_ids);
+    ARENA_ARRAY(&l->arena, l->lists, s->plan->n_multi);
+    ARENA_ARRAY(&l->arena, l->level, s->n_one_hot);
+    ARENA_ARRAY(&l->arena, l->level_keys, s->n_one_hot);
+    TRY(arena_status(&l->arena, "data set", err));
     for (size_t m = 0; m < s->plan->n_multi; m++) {
         l->lists[m].table = s->features[s->plan->multi[m]].table;
         l->lists[m].keyed = l->dataset->file->keyed[l->lists[m].table];
@@ -180,16 +181,7 @@ enum status loading_create(const struct dataset *d, const struct fit *fit,
 void loading_destroy(struct loading *l)
 {
     if (!l) return;
-    for (size_t i = 0; l->singles && i < l->n_singles; i++)
-        mem_free(l->singles[i].bucket);
-    for (size_t i = 0; l->level && i < l->dataset->schema->n_one_hot; i++)
-        mem_free(l->level[i]);
-    for (size_t i = 0; l->level_keys && i < l->dataset->schema->n_one_hot; i++)
-        mem_free(l->level_keys[i]);
-    mem_free(l->level_keys);
-    mem_free(l->singles);
-    mem_free(l->lists);
-    mem_free(l->level);
+    arena_close(&l->arena);
     mem_free(l);
 }
 
@@ -209,13 +201,6 @@ const struct dataset *loading_dataset(const struct loading *l)
 }
 
 /* ---- stores ---- */
-
-static void *take(size_t n, size_t size, bool *ok)
-{
-    void *p = mem_array(n, size);
-    if (!p) *ok = false;
-    return p;
-}
 
 static double values_per_row(const struct prepared *f)
 {
@@ -256,14 +241,13 @@ static bool reserve_words(struct store *s, size_t n)
 static bool allocate(struct store *s, size_t max_rows)
 {
     const struct schema *schema = s->file->schema;
-    bool ok = true;
     s->max = max_rows;
-    if (schema->plan->n_multi) s->start = take(max_rows, sizeof *s->start, &ok);
-    s->keys = take(schema->n_tables, sizeof *s->keys, &ok);
-    s->n_keys = take(schema->n_tables, sizeof *s->n_keys, &ok);
-    s->own = mem_zeroed(schema->n_tables, sizeof *s->own);
-    s->own_keys = mem_zeroed(schema->n_tables, sizeof *s->own_keys);
-    return ok && s->own && s->own_keys && reserve_words(s, 0);
+    if (schema->plan->n_multi) ARENA_WITH(mem_array, &s->arena, s->start, max_rows);
+    ARENA_ARRAY(&s->arena, s->keys, schema->n_tables);
+    ARENA_ARRAY(&s->arena, s->n_keys, schema->n_tables);
+    ARENA_ARRAY(&s->arena, s->own, schema->n_tables);
+    ARENA_ARRAY(&s->arena, s->own_keys, schema->n_tables);
+    return !s->arena.failed_bytes && reserve_words(s, 0);
 }
 
 enum status store_create(const struct loading *l, size_t max_rows, struct store **out,
@@ -294,11 +278,7 @@ void store_destroy(struct store *s)
     for (size_t t = 0; s->own_keys && t < s->file->schema->n_tables; t++)
         mem_free(s->own_keys[t]);
     mem_free(s->words);
-    mem_free(s->start);
-    mem_free(s->keys);
-    mem_free(s->n_keys);
-    mem_free(s->own);
-    mem_free(s->own_keys);
+    arena_close(&s->arena);
     mem_free(s);
 }
 
@@ -496,12 +476,11 @@ static enum status rank_own(struct store *s, size_t table, uint32_t **rank,
                             struct error *err)
 {
     struct key_set *set = &s->own[table];
-    uint64_t *keys = mem_resize(s->own_keys[table], set->n, sizeof *keys);
     *rank = mem_array(set->n, sizeof **rank);
-    if (keys) s->own_keys[table] = keys;
-    if (!keys || !*rank) return mem_error(err, "dictionary", set->n * sizeof *keys);
-    TRY(key_set_rank(set, *rank, keys, err));
-    s->keys[table] = keys;
+    if (!*rank || !ARRAY_RESIZE(s->own_keys[table], set->n))
+        return mem_error(err, "dictionary", set->n * sizeof *set->keys);
+    TRY(key_set_rank(set, *rank, s->own_keys[table], err));
+    s->keys[table] = s->own_keys[table];
     s->n_keys[table] = set->n;
     return ST_OK;
 }

@@ -5,6 +5,7 @@
 /* Rows that are in memory together: a batch, or a window within which rows exchange
  * values. */
 struct scan {
+    struct arena arena; /* owns the arrays */
     const struct dataset *data;
     uint64_t at, end; /* of the sequence of rows */
     size_t batch_rows, window_rows;
@@ -31,8 +32,8 @@ static enum status fill(struct scan *s, const struct fit *fit, struct error *err
     TRY(loading_block(s->loading, &s->scratch, err));
     TRY(builder_create(s->loading, s->batch_rows, &s->builder, err));
     TRY(batch_buffer_create(s->loading, s->batch_rows, &s->buffer, err));
-    s->order = mem_array(s->window_rows, sizeof *s->order);
-    if (!s->order) return mem_error(err, "scan", s->window_rows * sizeof *s->order);
+    ARENA_WITH(mem_array, &s->arena, s->order, s->window_rows);
+    TRY(arena_status(&s->arena, "scan", err));
     for (size_t i = 0; i < s->window_rows; i++) s->order[i] = (uint32_t)i;
     return ST_OK;
 }
@@ -41,11 +42,10 @@ static enum status order_blocks(struct scan *s, struct error *err)
 {
     uint32_t n = (uint32_t)s->data->file->n_blocks;
     const uint64_t *before = s->data->before;
-    s->donor = mem_array(s->window_rows, sizeof *s->donor);
-    s->blocks = mem_array(n, sizeof *s->blocks);
-    s->before = mem_zeroed((size_t)n + 1, sizeof *s->before);
-    if (!s->donor || !s->blocks || !s->before)
-        return mem_error(err, "scan", s->window_rows * sizeof *s->donor);
+    ARENA_WITH(mem_array, &s->arena, s->donor, s->window_rows);
+    ARENA_WITH(mem_array, &s->arena, s->blocks, n);
+    ARENA_ARRAY(&s->arena, s->before, (size_t)n + 1);
+    TRY(arena_status(&s->arena, "scan", err));
     struct rng r = rng_make(s->what->seed, RNG_BLOCK_ORDER, 0);
     rng_permutation(&r, n, s->blocks);
     for (uint32_t i = 0; i < n; i++)
@@ -106,10 +106,7 @@ void scan_close(struct scan *s)
     block_destroy(s->scratch);
     store_destroy(s->store);
     loading_destroy(s->loading);
-    mem_free(s->order);
-    mem_free(s->donor);
-    mem_free(s->blocks);
-    mem_free(s->before);
+    arena_close(&s->arena);
     mem_free(s);
 }
 

@@ -50,6 +50,7 @@ struct epoch_order {
 };
 
 struct stream {
+    struct arena arena; /* owns the arrays */
     struct dataset *data;
     struct stream_spec spec;
     bool shuffle;
@@ -242,8 +243,8 @@ static enum status make_window(struct stream *s, struct lane *l, size_t which,
     w->store = s->shuffle ? s->all : s->lanes[0].window[which].store;
     w->owns_store = w->store == NULL;
     if (w->owns_store) TRY(store_create(s->loading, held ? held : 1, &w->store, err));
-    w->order = mem_array(n, sizeof *w->order);
-    return w->order ? ST_OK : mem_error(err, "window", n * sizeof *w->order);
+    ARENA_WITH(mem_array, &s->arena, w->order, n);
+    return arena_status(&s->arena, "window", err);
 }
 
 /* A lane's rows of an epoch when the last batch, too, is filled from the left. */
@@ -265,8 +266,8 @@ static enum status make_lane(struct stream *s, struct lane *l, size_t number,
     size_t n_windows = s->last_window > first_window ? 2 : 1;
     for (size_t i = 0; i < n_windows; i++)
         TRY(make_window(s, l, (first_window + i) % 2, err));
-    l->buffer = mem_zeroed(s->spec.n_slots, sizeof(struct batch_buffer *));
-    if (!l->buffer) return mem_error(err, "batches", s->spec.n_slots * sizeof(void *));
+    ARENA_ARRAY(&s->arena, l->buffer, s->spec.n_slots);
+    TRY(arena_status(&s->arena, "batches", err));
     for (size_t i = 0; i < s->spec.n_slots; i++)
         TRY(batch_buffer_create(s->loading, s->lane_rows, &l->buffer[i], err));
     return ST_OK;
@@ -278,8 +279,8 @@ static enum status make_builders(struct stream *s, struct error *err)
 {
     long cores = sysconf(_SC_NPROCESSORS_ONLN);
     size_t n = cores > 0 && (size_t)cores < s->n_local ? (size_t)cores : s->n_local;
-    s->free_builders = mem_zeroed(n, sizeof(struct builder *));
-    if (!s->free_builders) return mem_error(err, "batch builders", n * sizeof(void *));
+    ARENA_ARRAY(&s->arena, s->free_builders, n);
+    TRY(arena_status(&s->arena, "batch builders", err));
     s->n_builders = n;
     for (; s->n_free < n; s->n_free++)
         TRY(builder_create(s->loading, s->lane_rows, &s->free_builders[s->n_free], err));
@@ -292,8 +293,8 @@ static enum status make_all(struct stream *s, struct error *err)
     uint64_t longest = (s->n_rows + s->spec.n_lanes - 1) / s->spec.n_lanes;
     uint64_t window = longest < s->window_rows ? longest : s->window_rows;
     if (s->n_rows > 2 * window * s->n_local || s->n_rows > UINT32_MAX) return ST_OK;
-    s->places = mem_array((size_t)window, sizeof *s->places);
-    if (!s->places) return mem_error(err, "window", (size_t)window * sizeof *s->places);
+    ARENA_WITH(mem_array, &s->arena, s->places, (size_t)window);
+    TRY(arena_status(&s->arena, "window", err));
     return store_create(s->loading, (size_t)s->n_rows, &s->all, err);
 }
 
@@ -302,11 +303,10 @@ static enum status fill(struct stream *s, const struct fit *fit, struct error *e
     uint64_t n_blocks = s->data->file->n_blocks;
     TRY(loading_create(s->data, fit, &s->loading, err));
     TRY(loading_block(s->loading, &s->scratch, err));
-    s->order.blocks = mem_array(n_blocks, sizeof *s->order.blocks);
-    s->order.before = mem_zeroed(n_blocks + 1, sizeof *s->order.before);
-    s->lanes = mem_zeroed(s->n_local, sizeof *s->lanes);
-    if (!s->order.blocks || !s->order.before || !s->lanes)
-        return mem_error(err, "row order", n_blocks * sizeof *s->order.before);
+    ARENA_WITH(mem_array, &s->arena, s->order.blocks, n_blocks);
+    ARENA_ARRAY(&s->arena, s->order.before, n_blocks + 1);
+    ARENA_ARRAY(&s->arena, s->lanes, s->n_local);
+    TRY(arena_status(&s->arena, "row order", err));
     if (s->shuffle) TRY(make_all(s, err));
     TRY(make_builders(s, err));
     uint64_t first = window_of_step(s, s->spec.start_step);
@@ -379,20 +379,13 @@ void stream_close(struct stream *s)
     for (size_t i = 0; s->lanes && i < s->n_local; i++) {
         struct lane *l = &s->lanes[i];
         for (size_t j = 0; l->buffer && j < s->spec.n_slots; j++) batch_buffer_destroy(l->buffer[j]);
-        mem_free(l->buffer);
-        for (size_t j = 0; j < 2; j++) {
+        for (size_t j = 0; j < 2; j++)
             if (l->window[j].owns_store) store_destroy(l->window[j].store);
-            mem_free(l->window[j].order);
-        }
     }
     for (size_t i = 0; s->free_builders && i < s->n_builders; i++)
         builder_destroy(s->free_builders[i]);
-    mem_free(s->free_builders);
     store_destroy(s->all);
-    mem_free(s->places);
-    mem_free(s->lanes);
-    mem_free(s->order.blocks);
-    mem_free(s->order.before);
+    arena_close(&s->arena);
     block_destroy(s->scratch);
     loading_destroy(s->loading);
     pthread_mutex_destroy(&s->lock);

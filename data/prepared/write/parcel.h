@@ -7,15 +7,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct parcel {
-    char *bytes; /* [max]; mem_free */
-    size_t n, max;
-    bool failed;
-};
-/* n more bytes, for the caller to fill; NULL on a failure. */
-void *parcel_grow(struct parcel *p, size_t n);
-void parcel_put(struct parcel *p, const void *bytes, size_t n);
-void parcel_put_number(struct parcel *p, uint64_t number);
+#include "common/base/containers/buffer.h"
+
+/* A parcel is written with buffer_add() and this. */
+void parcel_put_number(struct buffer *p, uint64_t number);
 
 struct parcel_reader {
     const char *at;

@@ -13,7 +13,7 @@
 enum { ENDING = 24 };
 
 /* What one call of prepare() looks for, or makes. */
-struct job {
+struct prepare_job {
     const struct schema *schema;
     const struct source_cfg *source;
     const struct prepare_options *opt;
@@ -122,7 +122,7 @@ static enum status find_file(const struct schema *s, const struct aux *a, const 
 
 /* ---- making ---- */
 
-static void say_taken(const struct job *j)
+static void say_taken(const struct prepare_job *j)
 {
     uint64_t bytes;
     if (!j->taken) return;
@@ -132,7 +132,8 @@ static void say_taken(const struct job *j)
 }
 
 /* The key is known when all files have been read. */
-static enum status write_file(const struct job *j, struct prep *p, char **path, struct error *err)
+static enum status write_file(const struct prepare_job *j, struct prep *p, char **path,
+                              struct error *err)
 {
     char key[PREPARE_KEY_HEX];
     const char *cache = j->schema->settings->data.cache;
@@ -141,7 +142,7 @@ static enum status write_file(const struct job *j, struct prep *p, char **path, 
     return *path ? prepare_write(p, *path, key, err) : mem_error(err, "path", strlen(cache));
 }
 
-static enum status make(struct job *j, char **path, struct error *err)
+static enum status make(struct prepare_job *j, char **path, struct error *err)
 {
     struct prep p = {.schema = j->schema,
                      .source = j->source,
@@ -161,7 +162,7 @@ static enum status make(struct job *j, char **path, struct error *err)
 
 /* ---- both ---- */
 
-static enum status look_up(struct job *j, char **path, struct error *err)
+static enum status look_up(struct prepare_job *j, char **path, struct error *err)
 {
     char key[PREPARE_KEY_HEX];
     if (j->opt->force || j->in.n_new) return ST_OK;
@@ -169,7 +170,7 @@ static enum status look_up(struct job *j, char **path, struct error *err)
     return find_file(j->schema, j->aux, key, j->bad, path, err);
 }
 
-static enum status look_for_rows(struct job *j, struct error *err)
+static enum status look_for_rows(struct prepare_job *j, struct error *err)
 {
     char rules[PREPARE_KEY_HEX], ending[ENDING];
     if (j->opt->force) return ST_OK;
@@ -180,7 +181,7 @@ static enum status look_for_rows(struct job *j, struct error *err)
     return taken_find(&j->in, j->schema, rules, ending, &j->taken, err);
 }
 
-static enum status find_or_make(struct job *j, char **path, struct error *err)
+static enum status find_or_make(struct prepare_job *j, char **path, struct error *err)
 {
     TRY(file_mkdirs(j->schema->settings->data.cache, err));
     TRY(inputs_list(j->schema, j->source, j->opt, &j->in, err));
@@ -198,7 +199,8 @@ static enum status try_once(const struct schema *schema, const struct source_cfg
     struct aux aux;
     *path = NULL;
     TRY(aux_collect(schema, source, opt, &aux, err));
-    struct job j = {.schema = schema, .source = source, .opt = opt, .aux = &aux, .bad = bad};
+    struct prepare_job j = {
+        .schema = schema, .source = source, .opt = opt, .aux = &aux, .bad = bad};
     enum status st = find_or_make(&j, path, err);
     *taken = j.taken != NULL;
     taken_close(j.taken);

@@ -25,6 +25,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "common/base/mem.h"
 #include "common/base/threads.h"
 #include "data/feature/feature.h"
 #include "data/prepared/dataset.h"
@@ -67,7 +68,7 @@ struct aux_column {
 struct aux {
     struct aux_column *v;
     size_t n, max;
-    struct arena *arena;
+    struct arena arena;
     bool for_training; /* the files are those of data.train, whose selections are covered */
 };
 
@@ -113,24 +114,25 @@ struct kept_rows {
     bool as_numbers, all_numbers;
 };
 
-struct rows {
+struct prep_rows {
     struct block *fixed;   /* lengths, one_hot (0 or ONE_HOT_NONE), numbers, labels .. side */
     struct id_column *ids; /* [n_features] */
     struct kept_rows *kept; /* [aux.n] */
     size_t n_ids, n_kept;
     struct iovec *parts;
-    struct arena *copies; /* texts that are not in the piece as they are */
+    struct arena copies; /* texts that are not in the piece as they are */
 };
 
 struct prep;
 /* Columns whose values go to the file as they are read; one_hot: whether there is a key. */
 struct block_shape rows_shape(const struct prep *p);
-enum status rows_create(const struct prep *p, struct rows *out, struct error *err) MUST_USE;
-void rows_close(struct rows *r);
-void rows_clear(struct rows *r);
+enum status rows_create(const struct prep *p, struct prep_rows *out,
+                        struct error *err) MUST_USE;
+void rows_close(struct prep_rows *r);
+void rows_clear(struct prep_rows *r);
 /* Room for one more row, and for n. */
-enum status rows_reserve(struct rows *r, struct error *err) MUST_USE;
-enum status rows_reserve_all(struct rows *r, size_t n, struct error *err) MUST_USE;
+enum status rows_reserve(struct prep_rows *r, struct error *err) MUST_USE;
+enum status rows_reserve_all(struct prep_rows *r, size_t n, struct error *err) MUST_USE;
 /* Room for n keys in all. */
 enum status id_column_reserve(struct id_column *c, bool weighted, size_t n, struct error *err) MUST_USE;
 /* weights: NULL, always or never. */
@@ -139,18 +141,19 @@ enum status id_column_add(struct id_column *c, const uint64_t *keys, const float
 /* To the spool, as record `piece`: the number of rows, then the fixed columns there are, then per feature its keys or codes
  * (none of numbers), then per feature the weights of its items (if they have some), then per kept column its codes or
  * numbers. */
-enum status rows_spool(const struct rows *r, const struct prep *p, uint64_t piece,
+enum status rows_spool(const struct prep_rows *r, const struct prep *p, uint64_t piece,
                        struct error *err) MUST_USE;
 /* Keep the texts of the row of this piece that is being added. */
-enum status rows_keep(struct rows *r, const struct prep *p, const struct raw_chunk *piece,
-                      const struct raw_field *fields, struct error *err) MUST_USE;
+enum status rows_keep(struct prep_rows *r, const struct prep *p,
+                      const struct raw_chunk *piece, const struct raw_field *fields,
+                      struct error *err) MUST_USE;
 
 /* ---- what one owner decides of a row ---- */
 
 /* A join's part is worked out once per side row, by the first thread that needs it, and
  * remembered. */
 enum part_state { PART_NEW, PART_READ, PART_BAD };
-struct part {
+struct prep_part {
     int owner;   /* -1: main rows (and joins that are not remembered) */
     size_t rows; /* places: side rows and one for no match; 1 for main rows */
     size_t *single, n_single; /* features */
@@ -171,7 +174,7 @@ struct part {
     /* memory of the lists: of one row, or of all side rows */
     uint64_t *values;
     size_t max_values;
-    struct arena *lists;
+    struct arena lists;
     pthread_mutex_t lock; /* of a join's: to work out a side row */
     /* columns kept for selections, of a join; set in the order of the main rows */
     bool *coded;
@@ -183,8 +186,8 @@ struct part {
 struct skipped {
     uint64_t *at;
     const char **texts;
-    size_t n, max;
-    struct arena *arena;
+    size_t n, max, max_texts;
+    struct arena arena;
 };
 
 /* One thread of the first pass. */
@@ -195,12 +198,12 @@ struct prep_thread {
     struct skipped skipped; /* likewise */
     struct feature_scratch *scratch;
     struct feature_keys list;
-    struct part main; /* lists of features are those of parts[0] */
+    struct prep_part main; /* lists of features are those of parts[0] */
     struct raw_chunk piece;
     char *copy; /* the text as it was, when reading it again may be needed */
     size_t max_copy;
-    struct rows rows;
-    struct parcel parcel; /* the same between two workers */
+    struct prep_rows rows;
+    struct buffer parcel; /* the same between two workers */
     struct filled *filled;
     uint64_t *max_length, *n_values; /* [M] */
     struct block *taken; /* of an earlier file */
@@ -213,7 +216,7 @@ struct dictionary {
     struct key_set set;
     bool keyed;       /* too many keys: rows have these instead of codes ... */
     _Atomic uint64_t changed; /* ... from this piece on; UINT64_MAX: they have codes */
-    size_t *features, n_features;
+    size_t *features, n_features, max_features;
 };
 
 /* What a prepared file tells of one raw file. */
@@ -228,6 +231,7 @@ struct share_file;
 struct taken;
 /* One preparation. */
 struct prep {
+    struct arena arena; /* owns the small arrays, and those of the parts */
     const struct schema *schema;
     const struct source_cfg *source;
     const struct prepare_options *opt;
@@ -255,10 +259,10 @@ struct prep {
     struct prep_thread *threads; /* [n_threads] */
     size_t n_threads;
 
-    struct part *parts; /* [n_parts] main, then joins */
+    struct prep_part *parts; /* [n_parts] main, then joins */
     size_t n_parts;
     struct dictionary *tables, *levels; /* [n_tables], [n_one_hot] */
-    struct block_shape fixed;           /* of struct rows */
+    struct block_shape fixed;           /* of struct prep_rows */
 
     /* in the order of pieces */
     uint64_t rows;
@@ -288,11 +292,11 @@ enum status part_of_thread(struct prep_thread *t, struct error *err) MUST_USE;
 void part_of_thread_close(struct prep_thread *t);
 /* Work out place r of a part from the current row, unless that was done. A row that does not
  * fit: ST_DATA with the reason in err and the column in *column. */
-enum status part_read(struct prep_thread *t, struct part *part, size_t r,
+enum status part_read(struct prep_thread *t, struct prep_part *part, size_t r,
                       const struct raw_field *fields, size_t *column,
                       struct error *err) MUST_USE;
 /* Copy place r to the row that is being added. */
-enum status part_put(struct prep_thread *t, const struct part *part, size_t r,
+enum status part_put(struct prep_thread *t, const struct prep_part *part, size_t r,
                      struct error *err) MUST_USE;
 
 /* ---- codes ---- */
@@ -317,7 +321,7 @@ void skipped_close(struct skipped *s);
 /* Rows on which features have a value and joins a side row. */
 enum status filled_create(const struct prep *p, struct filled **out, struct error *err) MUST_USE;
 void filled_destroy(struct filled *f);
-void filled_add(struct filled *f, const struct rows *rows);
+void filled_add(struct filled *f, const struct prep_rows *rows);
 void filled_join(struct filled *f, const struct filled *other);
 enum status filled_write(const struct filled *f, struct h5 *h5, struct error *err) MUST_USE;
 

@@ -1,5 +1,6 @@
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/text/nearest.h"
 #include "data/prepared/write/prepare.h"
@@ -15,14 +16,8 @@ static enum status add(struct aux *a, const char *name, bool as_number, bool as_
         a->v[i].as_text |= as_text;
         return ST_OK;
     }
-    if (a->n == a->max) {
-        size_t max = 2 * a->max + 16;
-        struct aux_column *v = mem_resize(a->v, max, sizeof *v);
-        if (!v) return mem_error(err, "columns of selections", max * sizeof *v);
-        a->v = v;
-        a->max = max;
-    }
-    char *copy = arena_strdup(a->arena, name);
+    TRY(ARRAY_NEED(a->v, a->max, a->n + 1, "columns of selections", err));
+    char *copy = arena_strdup(&a->arena, name);
     if (!copy) return mem_error(err, "columns of selections", strlen(name));
     a->v[a->n++] =
         (struct aux_column){.name = copy, .as_number = as_number, .as_text = as_text};
@@ -157,8 +152,7 @@ enum status aux_collect(const struct schema *s, const struct source_cfg *source,
     *out = (struct aux){.for_training = same_files(source, &s->settings->data.train)};
     struct raw_columns c;
     TRY(raw_columns_read(&s->settings->data, source, &c, err));
-    enum status st = arena_create(&out->arena, err);
-    if (st == ST_OK) st = add_selections(out, s, source, &c, err);
+    enum status st = add_selections(out, s, source, &c, err);
     if (st == ST_OK) st = add_kept(out, opt, &c, err);
     if (st == ST_OK) st = add_likely(out, s, err);
     raw_columns_close(&c);
@@ -174,7 +168,7 @@ void aux_close(struct aux *a)
         mem_free(a->v[i].numbers);
     }
     mem_free(a->v);
-    arena_destroy(a->arena);
+    arena_close(&a->arena);
     *a = (struct aux){0};
 }
 

@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "data/prepared/cache/prepare_taken.h"
@@ -57,11 +58,9 @@ enum status dictionaries_create(struct prep *p, struct error *err)
     for (size_t i = 0; i < s->n_features; i++) {
         struct dictionary *d = dictionary_of(p, i);
         if (!d) continue;
-        size_t *features = mem_resize(d->features, d->n_features + 1, sizeof *features);
-        if (!features)
-            return mem_error(err, "dictionaries", d->n_features * sizeof *features);
-        d->features = features;
-        features[d->n_features++] = i;
+        TRY(ARRAY_NEED(d->features, d->max_features, d->n_features + 1, "dictionaries",
+                       err));
+        d->features[d->n_features++] = i;
     }
     for (size_t i = 0; i < p->aux.n; i++) p->aux.v[i].changed = UINT64_MAX;
     TRY(seed_dictionaries(p, err));
@@ -216,7 +215,8 @@ static enum status code_kept(struct prep_thread *t, size_t column, struct error 
 }
 
 /* Of a join: once per side row, when the first row comes that has it. */
-static enum status code_side(struct prep_thread *t, struct part *part, struct error *err)
+static enum status code_side(struct prep_thread *t, struct prep_part *part,
+                             struct error *err)
 {
     struct prep *p = t->p;
     size_t width = p->n_parts - 1;
@@ -262,6 +262,6 @@ enum status dictionaries_code(void *thread, size_t i, struct error *err)
     if (i < n_levels) return code_ids(t, &p->levels[i], err);
     i -= n_levels;
     if (i < p->parts[0].n_aux) return code_kept(t, p->parts[0].aux[i], err);
-    struct part *part = &p->parts[1 + i - p->parts[0].n_aux];
+    struct prep_part *part = &p->parts[1 + i - p->parts[0].n_aux];
     return part->n_aux && !p->for_leader ? code_side(t, part, err) : ST_OK;
 }

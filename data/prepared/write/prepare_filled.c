@@ -66,7 +66,7 @@ static uint64_t count_ids(const struct id_column *c)
     return count;
 }
 
-void filled_add(struct filled *f, const struct rows *rows)
+void filled_add(struct filled *f, const struct prep_rows *rows)
 {
     const struct schema_plan *plan = f->schema->plan;
     const struct block *b = rows->fixed;

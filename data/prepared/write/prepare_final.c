@@ -148,7 +148,7 @@ static enum status put_lists(const struct final *w, struct finishing *t,
 /* Columns of main rows kept for selections. */
 static void put_kept(const struct final *w, struct finishing *t)
 {
-    const struct part *main = &w->p->parts[0];
+    const struct prep_part *main = &w->p->parts[0];
     size_t n = t->rows->n, n_texts = w->shape.width[COL_AUX_TEXT];
     size_t n_numbers = w->shape.width[COL_AUX_NUMBER], text = 0, number = 0;
     for (size_t k = 0; k < main->n_aux; k++) {

@@ -2,20 +2,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "data/feature/values/values.h"
 #include "data/prepared/write/prepare.h"
 
 /* ---- making ---- */
 
-static void *take(size_t n, size_t size, bool *ok)
-{
-    void *p = mem_zeroed(n, size);
-    if (!p) *ok = false;
-    return p;
-}
-
-static struct part *part_of(struct prep *p, int owner)
+static struct prep_part *part_of(struct prep *p, int owner)
 {
     size_t i = owner < 0 ? 0 : 1 + (size_t)owner;
     return &p->parts[i < p->n_parts && p->parts[i].rows ? i : 0];
@@ -48,21 +42,21 @@ static void choose_rows(struct prep *p)
     }
 }
 
-static void list_features(struct prep *p, bool *ok)
+static void list_features(struct prep *p)
 {
     const struct schema *s = p->schema;
     for (size_t i = 0; i < p->n_parts; i++) {
-        struct part *part = &p->parts[i];
-        part->single = take(s->n_features, sizeof *part->single, ok);
-        part->multi = take(s->n_features, sizeof *part->multi, ok);
-        part->level = take(s->n_features, sizeof *part->level, ok);
-        part->number = take(s->n_features, sizeof *part->number, ok);
-        part->aux = take(p->aux.n, sizeof *part->aux, ok);
+        struct prep_part *part = &p->parts[i];
+        ARENA_ARRAY(&p->arena, part->single, s->n_features);
+        ARENA_ARRAY(&p->arena, part->multi, s->n_features);
+        ARENA_ARRAY(&p->arena, part->level, s->n_features);
+        ARENA_ARRAY(&p->arena, part->number, s->n_features);
+        ARENA_ARRAY(&p->arena, part->aux, p->aux.n);
     }
-    if (!*ok) return;
+    if (p->arena.failed_bytes) return;
     for (size_t i = 0; i < s->n_features; i++) {
         const struct feature_plan *f = &s->plan->features[i];
-        struct part *part = part_of(p, f->owner);
+        struct prep_part *part = part_of(p, f->owner);
         if (f->store == STORE_SINGLE) part->single[part->n_single++] = i;
         if (f->store == STORE_MULTI) part->multi[part->n_multi++] = i;
         if (f->store == STORE_ONE_HOT) part->level[part->n_level++] = i;
@@ -72,66 +66,55 @@ static void list_features(struct prep *p, bool *ok)
     }
     for (size_t i = 0; i < p->aux.n; i++) {
         struct aux_column *a = &p->aux.v[i];
-        struct part *part = part_of(p, a->owner);
+        struct prep_part *part = part_of(p, a->owner);
         a->owner = part->owner;
         part->aux[part->n_aux++] = i;
     }
 }
 
-static bool allocate(struct part *part)
+static void allocate(struct prep *p, struct prep_part *part)
 {
-    bool ok = true;
     size_t n = part->rows, side = part->owner < 0 ? 0 : n;
-    part->state = take(n, 1, &ok);
-    part->ids = take(n * part->n_single, sizeof *part->ids, &ok);
-    part->list = take(n * part->n_multi, sizeof *part->list, &ok);
-    part->length = take(n * part->n_multi, sizeof *part->length, &ok);
-    part->levels = take(n * part->n_level, sizeof *part->levels, &ok);
-    part->has_level = take(n * part->n_level, sizeof *part->has_level, &ok);
-    part->numbers = take(n * part->width, sizeof *part->numbers, &ok);
-    part->why = take(n, sizeof *part->why, &ok);
-    part->bad_column = take(n, sizeof *part->bad_column, &ok);
-    part->coded = take(side, sizeof *part->coded, &ok);
-    part->aux_codes = take(side * part->n_aux, sizeof *part->aux_codes, &ok);
-    return ok;
+    ARENA_ARRAY(&p->arena, part->state, n);
+    ARENA_ARRAY(&p->arena, part->ids, n * part->n_single);
+    ARENA_ARRAY(&p->arena, part->list, n * part->n_multi);
+    ARENA_ARRAY(&p->arena, part->length, n * part->n_multi);
+    ARENA_ARRAY(&p->arena, part->levels, n * part->n_level);
+    ARENA_ARRAY(&p->arena, part->has_level, n * part->n_level);
+    ARENA_ARRAY(&p->arena, part->numbers, n * part->width);
+    ARENA_ARRAY(&p->arena, part->why, n);
+    ARENA_ARRAY(&p->arena, part->bad_column, n);
+    ARENA_ARRAY(&p->arena, part->coded, side);
+    ARENA_ARRAY(&p->arena, part->aux_codes, side * part->n_aux);
 }
 
 enum status parts_create(struct prep *p, struct error *err)
 {
-    bool ok = true;
     p->n_parts = 1 + p->schema->settings->data.n_joins;
-    p->parts = take(p->n_parts, sizeof *p->parts, &ok);
-    for (size_t i = 0; ok && i < p->n_parts; i++) pthread_mutex_init(&p->parts[i].lock, NULL);
-    if (ok) choose_rows(p);
-    if (ok) list_features(p, &ok);
-    for (size_t i = 1; ok && i < p->n_parts; i++) {
-        if (!p->parts[i].rows) continue;
-        ok = allocate(&p->parts[i]);
-        if (p->parts[i].n_multi) TRY(arena_create(&p->parts[i].lists, err));
-    }
-    return ok ? ST_OK : mem_error(err, "rows of side tables", 0);
+    ARENA_ARRAY(&p->arena, p->parts, p->n_parts);
+    TRY(arena_status(&p->arena, "rows of side tables", err));
+    for (size_t i = 0; i < p->n_parts; i++) pthread_mutex_init(&p->parts[i].lock, NULL);
+    choose_rows(p);
+    list_features(p);
+    for (size_t i = 1; i < p->n_parts; i++)
+        if (p->parts[i].rows) allocate(p, &p->parts[i]);
+    return arena_status(&p->arena, "rows of side tables", err);
 }
 
-static void free_rows(struct part *part)
+static void free_rows(struct prep_part *part)
 {
     for (size_t r = 0; part->why && r < part->rows; r++) mem_free(part->why[r]);
-    void *blocks[] = {part->state,   part->ids,        part->list,  part->length,
-                      part->levels,  part->has_level,  part->why,   part->numbers,
-                      part->values,  part->bad_column, part->coded, part->aux_codes};
-    for (size_t i = 0; i < sizeof blocks / sizeof *blocks; i++) mem_free(blocks[i]);
-    arena_destroy(part->lists);
+    mem_free(part->values);
+    arena_close(&part->lists);
 }
 
 void parts_close(struct prep *p)
 {
     for (size_t i = 0; p->parts && i < p->n_parts; i++) {
-        struct part *part = &p->parts[i];
+        struct prep_part *part = &p->parts[i];
         free_rows(part);
-        void *blocks[] = {part->single, part->multi, part->level, part->number, part->aux};
-        for (size_t k = 0; k < sizeof blocks / sizeof *blocks; k++) mem_free(blocks[k]);
         pthread_mutex_destroy(&part->lock);
     }
-    mem_free(p->parts);
     p->parts = NULL;
     p->n_parts = 0;
 }
@@ -139,7 +122,8 @@ void parts_close(struct prep *p)
 enum status part_of_thread(struct prep_thread *t, struct error *err)
 {
     t->main = t->p->parts[0];
-    return allocate(&t->main) ? ST_OK : mem_error(err, "values of a row", 0);
+    allocate(t->p, &t->main);
+    return arena_status(&t->p->arena, "values of a row", err);
 }
 
 void part_of_thread_close(struct prep_thread *t)
@@ -162,20 +146,14 @@ static const float *weights_behind(const struct schema_feature *f, const uint64_
 }
 
 /* Lists of a side row stay where they are; those of main rows share one block. */
-static enum status keep_list(struct prep_thread *t, struct part *part, size_t used, size_t n, size_t i,
-                             struct error *err)
+static enum status keep_list(struct prep_thread *t, struct prep_part *part, size_t used,
+                             size_t n, size_t i, struct error *err)
 {
     if (part->owner >= 0) {
-        part->list[i] = arena_take(part->lists, n + !n, sizeof **part->list);
+        part->list[i] = arena_take(&part->lists, n + !n, sizeof **part->list);
         if (!part->list[i]) return mem_error(err, "lists of side tables", n * 8);
     } else {
-        if (used + n > part->max_values) {
-            size_t max = 2 * part->max_values + n + 256;
-            uint64_t *v = mem_resize(part->values, max, sizeof *v);
-            if (!v) return mem_error(err, "lists of a row", max * sizeof *v);
-            part->values = v;
-            part->max_values = max;
-        }
+        TRY(ARRAY_NEED(part->values, part->max_values, used + n, "lists of a row", err));
         part->list[i] = part->values + used;
     }
     const struct feature_keys *l = &t->list;
@@ -184,7 +162,7 @@ static enum status keep_list(struct prep_thread *t, struct part *part, size_t us
     return ST_OK;
 }
 
-static enum status read_lists(struct prep_thread *t, struct part *part, size_t r,
+static enum status read_lists(struct prep_thread *t, struct prep_part *part, size_t r,
                               const struct raw_field *fields, struct error *err)
 {
     const struct schema *s = t->p->schema;
@@ -229,7 +207,7 @@ bool aux_number(const struct prep *p, struct text t, double *out)
 }
 
 /* A selection that reads the column as number must be able to. */
-static enum status check_aux(struct prep_thread *t, struct part *part,
+static enum status check_aux(struct prep_thread *t, struct prep_part *part,
                              const struct raw_field *fields, struct error *err)
 {
     for (size_t i = 0; i < part->n_aux; i++) {
@@ -242,7 +220,7 @@ static enum status check_aux(struct prep_thread *t, struct part *part,
     return ST_OK;
 }
 
-static enum status read_place(struct prep_thread *t, struct part *part, size_t r,
+static enum status read_place(struct prep_thread *t, struct prep_part *part, size_t r,
                               const struct raw_field *fields, struct error *err)
 {
     const struct schema *s = t->p->schema;
@@ -263,7 +241,7 @@ static enum status read_place(struct prep_thread *t, struct part *part, size_t r
 }
 
 /* What becomes of a side row is told to other threads by its state, which is set last. */
-static enum status read_side(struct prep_thread *t, struct part *part, size_t r,
+static enum status read_side(struct prep_thread *t, struct prep_part *part, size_t r,
                              const struct raw_field *fields, struct error *err)
 {
     enum status st = read_place(t, part, r, fields, err);
@@ -279,7 +257,7 @@ static enum status read_side(struct prep_thread *t, struct part *part, size_t r,
     return ST_OK;
 }
 
-enum status part_read(struct prep_thread *t, struct part *part, size_t r,
+enum status part_read(struct prep_thread *t, struct prep_part *part, size_t r,
                       const struct raw_field *fields, size_t *column, struct error *err)
 {
     if (part->owner < 0) {
@@ -303,12 +281,12 @@ enum status part_read(struct prep_thread *t, struct part *part, size_t r,
 
 /* ---- putting ---- */
 
-static enum status put_ids(struct prep_thread *t, const struct part *part, size_t r,
+static enum status put_ids(struct prep_thread *t, const struct prep_part *part, size_t r,
                            struct error *err)
 {
     const struct schema *s = t->p->schema;
     const struct schema_plan *plan = s->plan;
-    struct rows *rows = &t->rows;
+    struct prep_rows *rows = &t->rows;
     size_t n = rows->fixed->n;
     for (size_t i = 0; i < part->n_single; i++)
         TRY(id_column_add(&rows->ids[part->single[i]], &part->ids[r * part->n_single + i], NULL,
@@ -330,7 +308,8 @@ static enum status put_ids(struct prep_thread *t, const struct part *part, size_
     return ST_OK;
 }
 
-enum status part_put(struct prep_thread *t, const struct part *part, size_t r, struct error *err)
+enum status part_put(struct prep_thread *t, const struct prep_part *part, size_t r,
+                     struct error *err)
 {
     const struct schema_plan *plan = t->p->schema->plan;
     struct block *b = t->rows.fixed;

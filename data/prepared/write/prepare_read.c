@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/containers/array.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "data/prepared/cache/prepare_taken.h"
@@ -46,10 +47,9 @@ static enum status list_columns(struct prep *p, struct error *err)
 {
     const struct schema_plan *plan = p->schema->plan;
     size_t most = plan->n_columns + p->aux.n + 1;
-    p->columns = mem_array(most, sizeof *p->columns);
-    p->missing = mem_zeroed(most, sizeof *p->missing);
-    if (!p->columns || !p->missing)
-        return mem_error(err, "columns", most * sizeof *p->columns);
+    ARENA_WITH(mem_array, &p->arena, p->columns, most);
+    ARENA_ARRAY(&p->arena, p->missing, most);
+    TRY(arena_status(&p->arena, "columns", err));
     for (size_t i = 0; i < plan->n_columns; i++) {
         p->columns[i] = plan->columns[i].name;
         p->missing[i] = plan->columns[i].missing;
@@ -89,9 +89,9 @@ static enum status start_thread(struct prep *p, struct prep_thread *t, struct er
     TRY(part_of_thread(t, err));
     TRY(rows_create(p, &t->rows, err));
     TRY(filled_create(p, &t->filled, err));
-    t->max_length = mem_zeroed(p->schema->plan->n_multi, sizeof *t->max_length);
-    t->n_values = mem_zeroed(p->schema->plan->n_multi, sizeof *t->n_values);
-    return t->max_length && t->n_values ? ST_OK : mem_error(err, "lists", 0);
+    ARENA_ARRAY(&p->arena, t->max_length, p->schema->plan->n_multi);
+    ARENA_ARRAY(&p->arena, t->n_values, p->schema->plan->n_multi);
+    return arena_status(&p->arena, "lists", err);
 }
 
 static void close_thread(struct prep_thread *t)
@@ -104,17 +104,14 @@ static void close_thread(struct prep_thread *t)
     skipped_close(&t->skipped);
     mem_free(t->copy);
     rows_close(&t->rows);
-    mem_free(t->parcel.bytes);
+    buffer_close(&t->parcel);
     block_destroy(t->taken);
     filled_destroy(t->filled);
-    mem_free(t->max_length);
-    mem_free(t->n_values);
 }
 
 static void close_threads(struct prep *p)
 {
     for (size_t i = 0; p->threads && i < p->n_threads; i++) close_thread(&p->threads[i]);
-    mem_free(p->threads);
     p->threads = NULL;
 }
 
@@ -141,14 +138,13 @@ enum status prepare_begin(struct prep *p, struct error *err)
     TRY(filled_create(p, &p->filled, err));
     TRY(turns_create(&p->turns, err));
     if (!p->for_leader) TRY(spool_create(s->settings->data.cache, &p->spool, err));
-    p->max_length = mem_zeroed(s->plan->n_multi, sizeof *p->max_length);
-    p->n_values = mem_zeroed(s->plan->n_multi, sizeof *p->n_values);
+    ARENA_ARRAY(&p->arena, p->max_length, s->plan->n_multi);
+    ARENA_ARRAY(&p->arena, p->n_values, s->plan->n_multi);
     p->n_threads = choose_threads(p);
     TRY(visits_create(dictionaries_places(p), p->n_threads, dictionaries_code, &p->visits, err));
     if (p->n_threads > 1) raw_chunks_read_ahead(p->pieces, p->n_threads);
-    p->threads = mem_zeroed(p->n_threads, sizeof *p->threads);
-    if (!p->max_length || !p->n_values || !p->threads)
-        return mem_error(err, "threads", p->n_threads * sizeof *p->threads);
+    ARENA_ARRAY(&p->arena, p->threads, p->n_threads);
+    TRY(arena_status(&p->arena, "threads", err));
     for (size_t i = 0; i < p->n_threads; i++) TRY(start_thread(p, &p->threads[i], err));
     return threads_create(p->n_threads, &p->pool, err);
 }
@@ -170,15 +166,12 @@ void prepare_close(struct prep *p)
     dictionaries_close(p);
     filled_destroy(p->filled);
     files_close(p);
-    mem_free(p->max_length);
-    mem_free(p->n_values);
-    mem_free(p->columns);
-    mem_free(p->missing);
+    arena_close(&p->arena);
 }
 
 /* ---- rows ---- */
 
-static size_t place_of(const struct part *part, const struct raw_row *row)
+static size_t place_of(const struct prep_part *part, const struct raw_row *row)
 {
     if (part->owner < 0) return 0;
     uint32_t side = row->side[part->owner];
@@ -186,7 +179,7 @@ static size_t place_of(const struct part *part, const struct raw_row *row)
 }
 
 /* The part of parts[i] that this thread works with; NULL: the main part covers it. */
-static struct part *part_at(struct prep_thread *t, size_t i)
+static struct prep_part *part_at(struct prep_thread *t, size_t i)
 {
     if (i == 0) return &t->main;
     return t->p->parts[i].rows ? &t->p->parts[i] : NULL;
@@ -233,7 +226,7 @@ static enum status read_row(struct prep_thread *t, const struct raw_row *row, si
 {
     TRY(rows_reserve(&t->rows, err));
     for (size_t i = 0; i < t->p->n_parts; i++) {
-        struct part *part = part_at(t, i);
+        struct prep_part *part = part_at(t, i);
         if (part) TRY(part_read(t, part, place_of(part, row), row->fields, column, err));
     }
     TRY(read_labels(t, row, column, err));
@@ -245,7 +238,7 @@ static enum status accept_row(struct prep_thread *t, const struct raw_row *row,
 {
     struct block *b = t->rows.fixed;
     for (size_t i = 0; i < t->p->n_parts; i++) {
-        struct part *part = part_at(t, i);
+        struct prep_part *part = part_at(t, i);
         if (part) TRY(part_put(t, part, place_of(part, row), err));
     }
     for (size_t j = 0; j + 1 < t->p->n_parts; j++)
@@ -305,13 +298,7 @@ static enum status read_rows(struct prep_thread *t, struct error *err)
 static enum status keep_copy(struct prep_thread *t, struct error *err)
 {
     const struct raw_chunk *piece = &t->piece;
-    if (piece->n > t->max_copy) {
-        mem_free(t->copy);
-        t->max_copy = 0;
-        t->copy = mem_alloc(piece->n + piece->n / 4);
-        if (!t->copy) return mem_error(err, "text of rows", piece->n);
-        t->max_copy = piece->n + piece->n / 4;
-    }
+    TRY(ARRAY_NEED(t->copy, t->max_copy, piece->n, "input text", err));
     if (piece->n) memcpy(t->copy, piece->bytes, piece->n);
     return ST_OK;
 }

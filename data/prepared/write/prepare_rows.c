@@ -1,6 +1,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "data/prepared/write/prepare.h"
@@ -21,7 +22,7 @@ struct block_shape rows_shape(const struct prep *p)
                                           [COL_SIDE] = p->n_parts - 1}};
 }
 
-enum status rows_create(const struct prep *p, struct rows *out, struct error *err)
+enum status rows_create(const struct prep *p, struct prep_rows *out, struct error *err)
 {
     out->n_ids = p->schema->n_features;
     out->n_kept = p->aux.n;
@@ -34,7 +35,7 @@ enum status rows_create(const struct prep *p, struct rows *out, struct error *er
     return block_create(&p->fixed, &out->fixed, err);
 }
 
-void rows_close(struct rows *r)
+void rows_close(struct prep_rows *r)
 {
     block_destroy(r->fixed);
     for (size_t i = 0; r->ids && i < r->n_ids; i++) {
@@ -50,15 +51,14 @@ void rows_close(struct rows *r)
     mem_free(r->ids);
     mem_free(r->kept);
     mem_free(r->parts);
-    arena_destroy(r->copies);
-    *r = (struct rows){0};
+    arena_close(&r->copies);
+    *r = (struct prep_rows){0};
 }
 
-void rows_clear(struct rows *r)
+void rows_clear(struct prep_rows *r)
 {
     r->fixed->n = 0;
-    arena_destroy(r->copies);
-    r->copies = NULL;
+    arena_close(&r->copies);
     for (size_t i = 0; i < r->n_ids; i++) r->ids[i].n = 0;
 }
 
@@ -66,17 +66,10 @@ enum status id_column_reserve(struct id_column *c, bool weighted, size_t n,
                               struct error *err)
 {
     if (n <= c->max) return ST_OK;
-    size_t max = 2 * n < FIRST_ROWS ? FIRST_ROWS : 2 * n;
-    uint64_t *keys = mem_resize(c->keys, max, sizeof *keys);
-    if (!keys) return mem_error(err, "ids of rows", max * sizeof *keys);
-    c->keys = keys;
-    uint32_t *codes = mem_resize(c->codes, max, sizeof *codes);
-    if (!codes) return mem_error(err, "ids of rows", max * sizeof *codes);
-    c->codes = codes;
-    float *weights = weighted ? mem_resize(c->weights, max, sizeof *weights) : NULL;
-    if (weighted && !weights)
-        return mem_error(err, "weights of rows", max * sizeof *weights);
-    c->weights = weights;
+    size_t max = array_next_capacity(n, FIRST_ROWS);
+    if (!ARRAY_RESIZE(c->keys, max) || !ARRAY_RESIZE(c->codes, max) ||
+        (weighted && !ARRAY_RESIZE(c->weights, max)))
+        return mem_error(err, "ids of rows", max * sizeof *c->keys);
     c->max = max;
     return ST_OK;
 }
@@ -96,25 +89,20 @@ enum status id_column_add(struct id_column *c, const uint64_t *keys, const float
 static enum status reserve_kept(struct kept_rows *k, size_t n, struct error *err)
 {
     if (n <= k->max) return ST_OK;
-    size_t max = 2 * n < FIRST_ROWS ? FIRST_ROWS : 2 * n;
-    struct hashed_text *texts = mem_resize(k->texts, max, sizeof *texts);
-    if (texts) k->texts = texts;
-    double *numbers = mem_resize(k->numbers, max, sizeof *numbers);
-    if (numbers) k->numbers = numbers;
-    uint32_t *codes = mem_resize(k->codes, max, sizeof *codes);
-    if (codes) k->codes = codes;
-    if (!texts || !numbers || !codes)
-        return mem_error(err, "kept columns", max * sizeof *texts);
+    size_t max = array_next_capacity(n, FIRST_ROWS);
+    if (!ARRAY_RESIZE(k->texts, max) || !ARRAY_RESIZE(k->numbers, max) ||
+        !ARRAY_RESIZE(k->codes, max))
+        return mem_error(err, "kept columns", max * sizeof *k->texts);
     k->max = max;
     return ST_OK;
 }
 
-enum status rows_reserve(struct rows *r, struct error *err)
+enum status rows_reserve(struct prep_rows *r, struct error *err)
 {
     return rows_reserve_all(r, 1, err);
 }
 
-enum status rows_reserve_all(struct rows *r, size_t more, struct error *err)
+enum status rows_reserve_all(struct prep_rows *r, size_t more, struct error *err)
 {
     size_t n = r->fixed->n + more;
     if (n <= r->fixed->max && (!r->n_kept || n <= r->kept[0].max)) return ST_OK;
@@ -123,20 +111,20 @@ enum status rows_reserve_all(struct rows *r, size_t more, struct error *err)
 }
 
 /* A text that stays where it is until the rows have their codes. */
-static enum status keep_text(struct rows *r, const struct raw_chunk *piece, struct text t,
-                             struct hashed_text *out, struct error *err)
+static enum status keep_text(struct prep_rows *r, const struct raw_chunk *piece,
+                             struct text t, struct hashed_text *out, struct error *err)
 {
     *out = (struct hashed_text){t.s, t.n, hash_id(t.s, t.n)};
     if (t.s >= piece->bytes && t.s < piece->bytes + piece->n) return ST_OK;
-    if (!r->copies) TRY(arena_create(&r->copies, err));
-    out->s = arena_strndup(r->copies, t.s, t.n);
+    out->s = arena_strndup(&r->copies, t.s, t.n);
     return out->s ? ST_OK : mem_error(err, "kept columns", t.n);
 }
 
-enum status rows_keep(struct rows *r, const struct prep *p, const struct raw_chunk *piece,
-                      const struct raw_field *fields, struct error *err)
+enum status rows_keep(struct prep_rows *r, const struct prep *p,
+                      const struct raw_chunk *piece, const struct raw_field *fields,
+                      struct error *err)
 {
-    const struct part *main = &p->parts[0];
+    const struct prep_part *main = &p->parts[0];
     size_t at = r->fixed->n;
     for (size_t i = 0; i < main->n_aux; i++) {
         const struct aux_column *a = &p->aux.v[main->aux[i]];
@@ -178,7 +166,7 @@ static struct iovec part_of_kept(const struct kept_rows *k, const struct aux_col
     return (struct iovec){k->codes, n * sizeof *k->codes};
 }
 
-enum status rows_spool(const struct rows *r, const struct prep *p, uint64_t piece,
+enum status rows_spool(const struct prep_rows *r, const struct prep *p, uint64_t piece,
                        struct error *err)
 {
     struct block *b = r->fixed;

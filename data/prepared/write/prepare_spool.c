@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/os/scratch.h"
 #include "common/base/os/file.h"
@@ -25,15 +26,15 @@ struct spool_file {
 };
 
 /* uint64_t n, then n lengths, then the parts, each filled up to ALIGN bytes. */
-struct place {
+struct spool_place {
     struct spool_file *file;
     uint64_t offset, bytes;
 };
 
 struct spool {
     const char *dir;
-    pthread_mutex_t lock; /* of all below */
-    struct place *places; /* [n] */
+    pthread_mutex_t lock;       /* of all below */
+    struct spool_place *places; /* [n] */
     size_t n, max;
     struct spool_file files[MOST_FILES];
     size_t n_files;
@@ -88,7 +89,7 @@ static enum status cannot_write(const struct spool *s, struct error *err)
 
 /* All bytes of v, which is changed; at moves on. */
 static enum status write_all(const struct spool *s, struct iovec *v, size_t n,
-                             struct place *at, struct error *err)
+                             struct spool_place *at, struct error *err)
 {
     while (n) {
         ssize_t done = pwritev(at->file->fd, v, (int)n, (off_t)at->offset);
@@ -111,19 +112,13 @@ static size_t padded(size_t n)
 
 /* With the lock held. */
 static enum status take_place(struct spool *s, uint64_t index, uint64_t bytes,
-                              struct place *out, struct error *err)
+                              struct spool_place *out, struct error *err)
 {
-    if (index >= s->max) {
-        size_t max = 2 * (size_t)index + 64;
-        struct place *places = mem_resize(s->places, max, sizeof *places);
-        if (!places) return mem_error(err, "temporary file", max * sizeof *places);
-        s->places = places;
-        s->max = max;
-    }
+    TRY(ARRAY_NEED(s->places, s->max, (size_t)index + 1, "temporary file", err));
     bool full = s->files[s->n_files - 1].bytes >= FIRST_BYTES + s->bytes / GROWTH;
     if (full && s->n_files < MOST_FILES) TRY(add_file(s, err));
     struct spool_file *f = &s->files[s->n_files - 1];
-    *out = s->places[index] = (struct place){f, f->bytes, bytes};
+    *out = s->places[index] = (struct spool_place){f, f->bytes, bytes};
     f->unread++;
     f->bytes += bytes;
     s->bytes += bytes;
@@ -143,7 +138,7 @@ enum status spool_write(struct spool *s, uint64_t index, const struct iovec *par
         head[i + 1] = parts[i].iov_len;
         bytes += padded(parts[i].iov_len);
     }
-    struct place at = {0};
+    struct spool_place at = {0};
     pthread_mutex_lock(&s->lock);
     enum status st = take_place(s, index, bytes, &at, err);
     pthread_mutex_unlock(&s->lock);
@@ -171,7 +166,7 @@ uint64_t spool_records(const struct spool *s)
 
 /* ---- reading ---- */
 
-static enum status read_all(const struct spool *s, const struct place *p, char *to,
+static enum status read_all(const struct spool *s, const struct spool_place *p, char *to,
                             struct error *err)
 {
     uint64_t n = p->bytes, offset = p->offset;
@@ -191,24 +186,13 @@ static enum status read_all(const struct spool *s, const struct place *p, char *
 enum status spool_read(struct spool *s, uint64_t index, struct spool_record *to,
                        struct error *err)
 {
-    const struct place *p = &s->places[index];
-    if (p->bytes > to->max) {
-        mem_free(to->bytes);
-        to->max = 0;
-        to->bytes = mem_alloc(p->bytes + p->bytes / 4);
-        if (!to->bytes) return mem_error(err, "temporary file", p->bytes + p->bytes / 4);
-        to->max = p->bytes + p->bytes / 4;
-    }
+    const struct spool_place *p = &s->places[index];
+    TRY(ARRAY_NEED(to->bytes, to->max, p->bytes, "temporary file", err));
     TRY(read_all(s, p, to->bytes, err));
     if (--p->file->unread == 0) close_file(p->file);
     const uint64_t *head = (const uint64_t *)(const void *)to->bytes;
     to->n = head[0];
-    if (to->n > to->max_parts) {
-        struct iovec *parts = mem_resize(to->parts, to->n, sizeof *parts);
-        if (!parts) return mem_error(err, "temporary file", to->n * sizeof *parts);
-        to->parts = parts;
-        to->max_parts = to->n;
-    }
+    TRY(ARRAY_NEED(to->parts, to->max_parts, to->n, "temporary file", err));
     char *at = to->bytes + (to->n + 1) * sizeof *head;
     for (size_t i = 0; i < to->n; i++) {
         to->parts[i] = (struct iovec){at, head[i + 1]};

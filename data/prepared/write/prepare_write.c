@@ -169,7 +169,7 @@ static enum status write_aux(struct prep *p, struct h5 *h5, struct error *err)
         }
         char name[64];
         snprintf(name, sizeof name, "aux/join%zu/codes", j - 1);
-        const struct part *part = &p->parts[j];
+        const struct prep_part *part = &p->parts[j];
         if (j && part->n_aux && st == ST_OK)
             st = h5_write(h5, name, DTYPE_U32, part->rows, part->n_aux, part->aux_codes,
                           err);

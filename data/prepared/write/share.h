@@ -62,7 +62,7 @@ struct share_file {
     const char *path;
     int fd;
     pthread_mutex_t lock; /* of all below */
-    struct parcel pieces; /* struct share_piece, in the order of the rows */
+    struct buffer pieces; /* struct share_piece, in the order of the rows */
     uint64_t bytes;       /* written so far */
     uint64_t first,
         next; /* reading: number of its first piece among all; how many were taken */

@@ -10,50 +10,51 @@
 
 /* ---- packing ---- */
 
-static void put_text(struct parcel *to, const char *text, size_t n)
+static void put_text(struct buffer *to, const char *text, size_t n)
 {
     uint32_t length = text ? (uint32_t)n : TEXT_MISSING;
-    char *at = parcel_grow(to, sizeof length + n);
+    char *at = buffer_extend(to, sizeof length + n);
     if (at) memcpy(at, &length, sizeof length);
     if (at && text) memcpy(at + sizeof length, text, n);
 }
 
-static void put_kept(struct parcel *to, const struct kept_rows *k, size_t n)
+static void put_kept(struct buffer *to, const struct kept_rows *k, size_t n)
 {
     parcel_put_number(to, k->as_numbers);
     parcel_put_number(to, k->all_numbers);
     if (k->as_numbers && k->all_numbers)
-        parcel_put(to, k->numbers, n * sizeof *k->numbers);
+        buffer_add(to, k->numbers, n * sizeof *k->numbers);
     for (size_t i = 0; !k->as_numbers && i < n; i++)
         put_text(to, k->texts[i].s, k->texts[i].n);
 }
 
-static void put_rows(struct parcel *to, const struct prep *p, const struct rows *rows)
+static void put_rows(struct buffer *to, const struct prep *p,
+                     const struct prep_rows *rows)
 {
     const struct block *b = rows->fixed;
     parcel_put_number(to, b->n);
     for (int c = 0; c < N_COLUMNS; c++)
-        parcel_put(to, b->col[c], b->n * block_row_bytes(&b->shape, c));
+        buffer_add(to, b->col[c], b->n * block_row_bytes(&b->shape, c));
     for (size_t i = 0; i < rows->n_ids; i++) {
         const struct id_column *c = &rows->ids[i];
         parcel_put_number(to, c->n);
-        parcel_put(to, c->keys, c->n * sizeof *c->keys);
+        buffer_add(to, c->keys, c->n * sizeof *c->keys);
         if (p->schema->features[i].weighted)
-            parcel_put(to, c->weights, c->n * sizeof *c->weights);
+            buffer_add(to, c->weights, c->n * sizeof *c->weights);
     }
     for (size_t i = 0; i < p->parts[0].n_aux; i++)
         put_kept(to, &rows->kept[p->parts[0].aux[i]], b->n);
 }
 
-static void put_piece(struct parcel *to, const struct prep_thread *t)
+static void put_piece(struct buffer *to, const struct prep_thread *t)
 {
     const struct skipped *s = &t->skipped;
     parcel_put_number(to, t->piece.file);
     parcel_put_number(to, t->piece.stands);
     parcel_put_number(to, t->piece.last);
-    parcel_put(to, &t->bad, sizeof t->bad);
+    buffer_add(to, &t->bad, sizeof t->bad);
     parcel_put_number(to, s->n);
-    parcel_put(to, s->at, s->n * sizeof *s->at);
+    buffer_add(to, s->at, s->n * sizeof *s->at);
     for (size_t i = 0; i < s->n * t->p->aux.n; i++)
         put_text(to, s->texts[i], strlen(s->texts[i]) + 1);
     put_rows(to, t->p, &t->rows);
@@ -82,7 +83,7 @@ static void get_kept(struct parcel_reader *r, struct kept_rows *k, size_t n)
 }
 
 static enum status get_rows(struct parcel_reader *r, const struct prep *p,
-                            struct rows *rows, struct error *err)
+                            struct prep_rows *rows, struct error *err)
 {
     struct block *b = rows->fixed;
     size_t n = parcel_get_number(r);
@@ -171,8 +172,8 @@ static bool take_place(struct share_file *f, uint64_t index, struct share_piece 
     pthread_mutex_lock(&f->lock);
     piece->offset = f->bytes;
     f->bytes += piece->bytes;
-    bool ok = end <= f->pieces.n || parcel_grow(&f->pieces, end - f->pieces.n);
-    if (ok) memcpy(f->pieces.bytes + end - sizeof *piece, piece, sizeof *piece);
+    bool ok = end <= f->pieces.n || buffer_extend(&f->pieces, end - f->pieces.n);
+    if (ok) memcpy(f->pieces.text + end - sizeof *piece, piece, sizeof *piece);
     pthread_mutex_unlock(&f->lock);
     return ok;
 }
@@ -180,16 +181,16 @@ static bool take_place(struct share_file *f, uint64_t index, struct share_piece 
 enum status share_file_write(struct share_file *f, struct prep_thread *t,
                              struct error *err)
 {
-    struct parcel *parcel = &t->parcel;
+    struct buffer *parcel = &t->parcel;
     if (!file_exists(f->path))
         return error_set(err, ST_STOPPED, "the leader has stopped");
-    parcel->n = 0;
+    buffer_clear(parcel);
     put_piece(parcel, t);
     struct share_piece piece = {.bytes = parcel->n,
-                                .hash = hash_bytes(parcel->bytes, parcel->n, 0)};
+                                .hash = hash_bytes(parcel->text, parcel->n, 0)};
     if (parcel->failed || !take_place(f, t->piece.index, &piece))
         return mem_error(err, "rows for the leader", parcel->n);
-    return transfer(f, &piece, parcel->bytes, true, err);
+    return transfer(f, &piece, parcel->text, true, err);
 }
 
 enum status share_file_next(struct share_file *f, struct prep_thread *t, bool *got,
@@ -202,9 +203,9 @@ enum status share_file_next(struct share_file *f, struct prep_thread *t, bool *g
     t->piece.index = f->first + i;
     *got = i < f->pieces.n / sizeof piece;
     if (!*got) return ST_OK;
-    memcpy(&piece, f->pieces.bytes + i * sizeof piece, sizeof piece);
-    t->parcel.n = 0;
-    char *bytes = parcel_grow(&t->parcel, piece.bytes);
+    memcpy(&piece, f->pieces.text + i * sizeof piece, sizeof piece);
+    buffer_clear(&t->parcel);
+    char *bytes = buffer_extend(&t->parcel, piece.bytes);
     if (!bytes) return mem_error(err, "rows of another worker", piece.bytes);
     TRY(transfer(f, &piece, bytes, false, err));
     if (hash_bytes(bytes, piece.bytes, 0) != piece.hash) return damaged(f, err);

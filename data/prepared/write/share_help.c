@@ -43,21 +43,21 @@ static enum status parse(struct help *h, struct prep *p, struct error *err)
     return prepare_add_up(p, err);
 }
 
-static void put_answer(struct help *h, const struct prep *p, struct parcel *to)
+static void put_answer(struct help *h, const struct prep *p, struct buffer *to)
 {
     const struct feature_note *notes = p->scratch->notes;
     h->answer.n_pieces = h->file.pieces.n / sizeof(struct share_piece);
     h->answer.ignored_values = p->ignored_values;
     h->answer.ignored_names = p->n_ignored;
-    parcel_put(to, &h->answer, sizeof h->answer);
-    parcel_put(to, h->file.pieces.bytes, h->file.pieces.n);
+    buffer_add(to, &h->answer, sizeof h->answer);
+    buffer_add(to, h->file.pieces.text, h->file.pieces.n);
     for (size_t i = h->request.from.file; i < raw_place_files(&h->request.to); i++) {
         const struct input_file *f = &p->inputs->v[i];
         const struct share_result result = {f->hash, f->bytes, p->files[i].n_ignored};
-        parcel_put(to, &result, sizeof result);
+        buffer_add(to, &result, sizeof result);
     }
-    parcel_put(to, p->ignored, p->n_ignored * sizeof *p->ignored);
-    if (notes) parcel_put(to, notes, p->schema->plan->n_columns * sizeof *notes);
+    buffer_add(to, p->ignored, p->n_ignored * sizeof *p->ignored);
+    if (notes) buffer_add(to, notes, p->schema->plan->n_columns * sizeof *notes);
 }
 
 enum status prepare_share(const struct schema *schema, const struct source_cfg *source,
@@ -67,7 +67,7 @@ enum status prepare_share(const struct schema *schema, const struct source_cfg *
     struct help h = {.wishes = {.at = request.s, .left = request.n}};
     struct bad_rows bad = {.max = INFINITY}; /* the leader holds them to the limit */
     struct inputs in = {0};
-    struct parcel out = {0};
+    struct buffer out = {0};
     struct prep p = {.schema = schema,
                      .source = source,
                      .opt = opt,
@@ -84,12 +84,13 @@ enum status prepare_share(const struct schema *schema, const struct source_cfg *
     pthread_mutex_destroy(&p.telling);
     aux_close(&p.aux);
     inputs_close(&in);
-    mem_free(h.file.pieces.bytes);
+    buffer_close(&h.file.pieces);
     if (out.failed) {
-        mem_free(out.bytes);
-        return mem_error(err, "answer to the leader", out.n);
+        size_t bytes = out.n;
+        buffer_close(&out);
+        return mem_error(err, "answer to the leader", bytes);
     }
-    *answer = out.bytes;
+    *answer = out.text;
     *n = out.n;
     return st;
 }

@@ -40,18 +40,18 @@ static enum status ask(const struct prep *p, struct share *s, struct error *err)
 {
     const struct prepare_crew *crew = p->opt->crew;
     const struct share_request *r = &s->request;
-    struct parcel out = {0};
+    struct buffer out = {0};
     if (!make_file(p, s)) return ST_OK;
-    parcel_put(&out, r, sizeof *r);
+    buffer_add(&out, r, sizeof *r);
     for (size_t i = r->from.file; i < raw_place_files(&r->to); i++) {
         const struct share_wish wish = {p->taken ? taken_pieces(p->taken, i) : 0,
                                         p->inputs->v[i].is_new};
-        parcel_put(&out, &wish, sizeof wish);
+        buffer_add(&out, &wish, sizeof wish);
     }
-    enum status st = out.failed ? mem_error(err, "request to a worker", out.n)
-                                : crew->ask(crew->arg, s->worker,
-                                            (struct text){out.bytes, out.n}, err);
-    mem_free(out.bytes);
+    enum status st =
+        out.failed ? mem_error(err, "request to a worker", out.n)
+                   : crew->ask(crew->arg, s->worker, (struct text){out.text, out.n}, err);
+    buffer_close(&out);
     s->asked = st == ST_OK;
     return st;
 }
@@ -75,14 +75,14 @@ static enum status take_rows(struct prep *p, const struct share *s, uint64_t n_p
     struct share_file file;
     size_t bytes = n_pieces * sizeof(struct share_piece);
     TRY(share_file_open(&file, s->request.path, O_RDONLY, err));
-    void *pieces = parcel_grow(&file.pieces, bytes);
+    void *pieces = buffer_extend(&file.pieces, bytes);
     if (!pieces) return share_file_close(&file, mem_error(err, file.path, bytes), err);
     parcel_get(r, pieces, bytes);
     file.first = raw_chunks_pass(p->pieces, n_pieces);
     p->from_worker = &file;
     enum status st = prepare_pieces(p, err);
     p->from_worker = NULL;
-    mem_free(file.pieces.bytes);
+    buffer_close(&file.pieces);
     return share_file_close(&file, st, err);
 }
 

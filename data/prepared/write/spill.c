@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "data/prepared/write/prepare_spool.h"
 
@@ -95,30 +96,19 @@ static enum status damaged(struct error *err)
     return error_set(err, ST_NOINPUT, "prepared data: offsets do not fit their texts");
 }
 
-/* A block of at least n bytes in place of the old one, or NULL. */
-static void *make_room(void *old, size_t *room, size_t n)
-{
-    if (n <= *room) return old;
-    mem_free(old);
-    *room = n + n / 4;
-    return mem_alloc(*room);
-}
-
 static enum status read_page(struct text_page *p, struct h5_data *offsets,
                              struct h5_data *bytes, size_t most, struct error *err)
 {
     if (h5_data_rows(offsets) <= p->first || h5_data_cols(offsets) || h5_data_cols(bytes))
         return damaged(err);
     size_t left = h5_data_rows(offsets) - 1 - p->first, n = left < most ? left : most;
-    uint64_t *o = p->offsets =
-        make_room(p->offsets, &p->offsets_room, (n + 1) * sizeof *o);
-    if (!o) return mem_error(err, "kept texts", n * sizeof *o);
+    TRY(ARRAY_NEED(p->offsets, p->offsets_room, n + 1, "kept texts", err));
+    uint64_t *o = p->offsets;
     TRY(h5_data_read(offsets, p->first, n + 1, o, err));
     bool ok = o[n] <= h5_data_rows(bytes);
     for (size_t i = 0; ok && i < n; i++) ok = o[i] <= o[i + 1];
     if (!ok) return damaged(err);
-    p->bytes = make_room(p->bytes, &p->bytes_room, o[n] - o[0] + 1);
-    if (!p->bytes) return mem_error(err, "kept texts", o[n] - o[0]);
+    TRY(ARRAY_NEED(p->bytes, p->bytes_room, o[n] - o[0] + 1, "kept texts", err));
     p->n = n;
     return h5_data_read(bytes, o[0], o[n] - o[0], p->bytes, err);
 }

@@ -9,10 +9,9 @@
 #include "common/base/status.h"
 
 struct raw_command {
-    const char *const *argv; /* [n]; argv[0] is looked for in PATH */
-    size_t n;
-    const char *input; /* path of its standard input; NULL: nothing */
-    const char *what;  /* of the source, for messages */
+    const char *const *argv; /* ends with NULL; argv[0] is searched for in PATH */
+    const char *input;       /* path of its standard input; NULL: nothing */
+    const char *what;        /* of the source, for messages */
     /* Gets all output, piece by piece. */
     enum status (*take)(void *arg, const char *bytes, size_t n, struct error *err);
     void *arg;

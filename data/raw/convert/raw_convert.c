@@ -1,7 +1,6 @@
 #include "data/raw/convert/raw_convert.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <pthread.h>
@@ -17,6 +16,7 @@
 #include "common/base/os/file.h"
 #include "common/base/os/input.h"
 #include "common/base/mem.h"
+#include "common/base/os/scratch.h"
 #include "data/raw/convert/raw_command.h"
 #include "data/raw/convert/raw_items.h"
 #include "data/raw/convert/raw_parquet.h"
@@ -214,24 +214,21 @@ static enum status run_command(const struct source_cfg *source, const char *file
     const struct list_cfg *command = &source->command;
     char dashed[PATH_MAX + 8];
     const char *name = safe_name(file, dashed, sizeof dashed);
-    struct arena *arena;
-    TRY(arena_create(&arena, err));
-    const char **argv = arena_take(arena, command->n, sizeof *argv);
-    enum status st = argv ? ST_OK : mem_error(err, "command", command->n * sizeof *argv);
-    for (size_t i = 0; st == ST_OK && i < command->n; i++) {
+    struct arena arena = {0};
+    const char **argv = arena_take(&arena, command->n + 1, sizeof *argv);
+    for (size_t i = 0; argv && i < command->n; i++) {
         const char *at = strstr(command->v[i], place);
         int before = at ? (int)(at - command->v[i]) : 0;
-        argv[i] = at ? arena_printf(arena, "%.*s%s", before, command->v[i],
+        argv[i] = at ? arena_printf(&arena, "%.*s%s", before, command->v[i],
                                     before ? file : name)
                      : command->v[i];
-        if (!argv[i]) st = mem_error(err, "command", strlen(file));
     }
-    bool alone = source_is_command(source);
-    struct raw_command c = {argv, command->n, NULL, alone ? "data.command" : file,
-                            take, pack};
+    const struct raw_command c = {
+        argv, NULL, source_is_command(source) ? "data.command" : file, take, pack};
     int code;
+    enum status st = arena_status(&arena, "command", err);
     if (st == ST_OK) st = raw_command_run(&c, &code, err);
-    arena_destroy(arena);
+    arena_close(&arena);
     return st;
 }
 
@@ -257,15 +254,16 @@ static enum status make_nameless(const struct source_cfg *source, enum kind kind
 {
     const char *temporary = getenv("TMPDIR");
     const char *folders[] = {source->cache, temporary, "/var/tmp", "/tmp"};
+    enum status st = ST_CANTCREATE;
     int fd = -1;
-    for (size_t i = 0; i < sizeof folders / sizeof *folders && fd < 0; i++)
-        if (folders[i] && *folders[i])
-            fd = open(folders[i], O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return error_set(err, ST_CANTCREATE, "%s: no folder for a temporary file: %s",
-                         file, strerror(errno));
+    for (size_t i = 0; i < sizeof folders / sizeof *folders && st != ST_OK; i++)
+        if (folders[i] && *folders[i]) st = scratch_open(folders[i], &fd, err);
+    if (st != ST_OK) {
+        error_wrap(err, st, "%s", file);
+        return error_hint(err, st, "set data.cache or TMPDIR to a writable folder");
+    }
     snprintf(m->path, sizeof m->path, "/proc/self/fd/%d", fd);
-    enum status st = fill(source, kind, file, fd, &m->text, err);
+    st = fill(source, kind, file, fd, &m->text, err);
     if (st != ST_OK) close(fd);
     return st;
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "common/base/containers/buffer.h"
@@ -103,7 +104,6 @@ static bool is_taken(const struct writing *w, const char *name)
 static enum status list_columns(struct writing *w, const char *file, struct error *err)
 {
     const struct raw_wanted want = {.source = &w->rows};
-    TRY(raw_names_init(&w->there, err));
     TRY(raw_reader_names(&want, &w->there, err));
     w->n_lists = 1 + w->items->in.n;
     w->names = mem_array(w->n_lists + w->there.n, sizeof *w->names);
@@ -176,32 +176,16 @@ static uint64_t id_of(const struct writing *w, struct text item)
     return hash_id(item.s, item.n);
 }
 
-static enum status make_room(struct writing *w, size_t n, struct error *err)
-{
-    if (n <= w->max_room) return ST_OK;
-    char *room = mem_resize(w->room, 2 * n, 1);
-    if (!room) return mem_error(err, "items", 2 * n);
-    w->room = room;
-    w->max_room = 2 * n;
-    return ST_OK;
-}
-
 static enum status read_ids(struct writing *w, const struct raw_field *f, struct ids *ids,
                             struct error *err)
 {
     struct text item;
     ids->n = 0;
     if (!f->n) return ST_OK;
-    TRY(make_room(w, f->v[0].n, err));
+    TRY(ARRAY_NEED(w->room, w->max_room, f->v[0].n, "items", err));
     struct values_items i = values_items(f->v[0], w->items->split);
     while (values_next(&i, w->room, &item)) {
-        if (ids->n == ids->max) {
-            size_t max = 2 * ids->max + 64;
-            uint64_t *v = mem_resize(ids->v, max, sizeof *v);
-            if (!v) return mem_error(err, "items", max * sizeof *v);
-            ids->v = v;
-            ids->max = max;
-        }
+        TRY(ARRAY_NEED(ids->v, ids->max, ids->n + 1, "items", err));
         ids->v[ids->n++] = id_of(w, item);
     }
     if (ids->n) qsort(ids->v, ids->n, sizeof *ids->v, compare_ids);
@@ -223,7 +207,7 @@ static enum status write_row(struct writing *w, const struct raw_field *fields,
         else if (missing->n)
             put_cell(&w->same, raw_text_of(missing->v[0]));
     }
-    TRY(make_room(w, fields[0].v[0].n, err));
+    TRY(ARRAY_NEED(w->room, w->max_room, fields[0].v[0].n, "items", err));
     struct values_items items = values_items(fields[0].v[0], w->items->split);
     while (values_next(&items, w->room, &item)) {
         uint64_t id = id_of(w, item);

@@ -51,11 +51,11 @@ enum status raw_parquet_read(const char *name, const char *path,
     const char *named = getenv("MTPS_PYTHON");
     char *script = mem_strndup((const char *)parquet_py, parquet_py_bytes);
     if (!script) return mem_error(err, name, parquet_py_bytes);
-    const char *python[] = {named && *named ? named : "python3", "-c", script};
+    const char *python[] = {named && *named ? named : "python3", "-c", script, NULL};
     const char *duckdb[] = {"duckdb",    "-init", "/dev/null", "-list",
-                            "-noheader", "-c",    query};
+                            "-noheader", "-c",    query,       NULL};
     struct taking to = {take, arg, false};
-    struct raw_command c = {python, 3, path, name, take_some, &to};
+    struct raw_command c = {python, path, name, take_some, &to};
     int code, code_duckdb;
     enum status st = raw_command_run(&c, &code, err);
     mem_free(script);
@@ -63,7 +63,6 @@ enum status raw_parquet_read(const char *name, const char *path,
     /* This python3 cannot help: it has neither module, is none, or is broken. */
     struct error why;
     c.argv = duckdb;
-    c.n = sizeof duckdb / sizeof *duckdb;
     st = raw_command_run(&c, &code_duckdb, &why);
     if (st == ST_OK) return st;
     bool there = st != ST_NOINPUT || (code_duckdb >= 0 && code_duckdb != NO_COMMAND);

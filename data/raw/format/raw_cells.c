@@ -4,25 +4,21 @@
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 
-enum { NO_COLUMN = UINT32_MAX };
-
 enum status raw_cells_init(struct raw_cells *c, const struct raw_wanted *want,
                            struct error *err)
 {
     size_t n = want->n + 1;
     *c = (struct raw_cells){.want = *want};
-    c->first = mem_zeroed(n, sizeof *c->first);
-    c->next = mem_zeroed(n, sizeof *c->next);
-    c->texts = mem_zeroed(n, sizeof *c->texts);
-    c->fields = mem_zeroed(n, sizeof *c->fields);
-    c->offset = mem_zeroed(n, sizeof *c->offset);
-    if (!c->first || !c->next || !c->texts || !c->fields || !c->offset)
-        return mem_error(err, "columns", n * sizeof *c->fields);
-    TRY(raw_names_init(&c->names, err));
+    ARENA_ARRAY(&c->arena, c->first, n);
+    ARENA_ARRAY(&c->arena, c->next, n);
+    ARENA_ARRAY(&c->arena, c->texts, n);
+    ARENA_ARRAY(&c->arena, c->fields, n);
+    ARENA_ARRAY(&c->arena, c->offset, n);
+    TRY(arena_status(&c->arena, "columns", err));
     for (size_t i = want->n; i-- > 0;) {
         size_t known = c->names.n, place;
         TRY(raw_names_add(&c->names, raw_text_of(want->names[i]), &place, err));
-        c->next[i] = place < known ? c->first[place] : NO_COLUMN;
+        c->next[i] = place < known ? c->first[place] : RAW_NO_COLUMN;
         c->first[place] = (uint32_t)i;
     }
     return ST_OK;
@@ -31,11 +27,7 @@ enum status raw_cells_init(struct raw_cells *c, const struct raw_wanted *want,
 void raw_cells_close(struct raw_cells *c)
 {
     raw_names_close(&c->names);
-    mem_free(c->first);
-    mem_free(c->next);
-    mem_free(c->texts);
-    mem_free(c->fields);
-    mem_free(c->offset);
+    arena_close(&c->arena);
 }
 
 void raw_cells_clear(struct raw_cells *c)
@@ -56,7 +48,7 @@ void raw_cells_put(struct raw_cells *c, size_t place, struct text value, size_t 
     const struct source_cfg *source = c->want.source;
     if (values_normalized(source->values) && values_is_loose(value))
         value.n = values_compose((char *)value.s, value.n);
-    for (uint32_t i = c->first[place]; i != NO_COLUMN; i = c->next[i]) {
+    for (uint32_t i = c->first[place]; i != RAW_NO_COLUMN; i = c->next[i]) {
         const struct list_cfg *missing = c->want.missing ? c->want.missing[i] : NULL;
         c->texts[i] = value;
         bool there = values_take(source->values, missing ? missing : &source->missing,

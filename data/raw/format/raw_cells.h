@@ -3,9 +3,13 @@
 #ifndef MTPS_DATA_RAW_FORMAT_RAW_CELLS_H
 #define MTPS_DATA_RAW_FORMAT_RAW_CELLS_H
 
+#include "common/base/mem.h"
 #include "data/raw/raw_reader.h"
 
+enum { RAW_NO_COLUMN = UINT32_MAX }; /* ends a chain of `next` */
+
 struct raw_cells {
+    struct arena arena; /* owns the arrays */
     struct raw_wanted want;
     struct raw_names names;   /* distinct wanted names ... */
     uint32_t *first;          /* [n] ... the first wanted column of each, */

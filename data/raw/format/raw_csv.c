@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/compiler.h"
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/text/nearest.h"
 #include "common/base/text/raw_text.h"
@@ -13,6 +14,7 @@
 enum { FIRST_CELLS = 64, NAME_IN_MESSAGE = 64 };
 
 struct raw_csv {
+    struct arena arena; /* owns the arrays */
     struct raw_wanted want;
     struct raw_split split; /* cells [n_fields + 1] while rows are read */
     struct text header;     /* line of the file just begun; empty without */
@@ -44,13 +46,14 @@ enum status raw_csv_create(const struct raw_wanted *want, struct raw_csv **out,
     c->split.trim = want->source->trim;
     c->split.plain = want->source->quotes == QUOTES_NONE;
     c->split.backslash = want->source->backslash;
-    c->place = mem_zeroed(n, sizeof *c->place);
-    c->missing = mem_zeroed(n, sizeof *c->missing);
-    c->texts = mem_zeroed(n, sizeof *c->texts);
-    c->fields = mem_zeroed(n, sizeof *c->fields);
-    if (!c->place || !c->missing || !c->texts || !c->fields) {
+    ARENA_ARRAY(&c->arena, c->place, n);
+    ARENA_ARRAY(&c->arena, c->missing, n);
+    ARENA_ARRAY(&c->arena, c->texts, n);
+    ARENA_ARRAY(&c->arena, c->fields, n);
+    enum status st = arena_status(&c->arena, "csv columns", err);
+    if (st != ST_OK) {
         raw_csv_destroy(c);
-        return mem_error(err, "csv columns", n * sizeof *c->fields);
+        return st;
     }
     for (size_t i = 0; i < n; i++) {
         c->fields[i].v = &c->texts[i];
@@ -65,21 +68,13 @@ void raw_csv_destroy(struct raw_csv *c)
 {
     if (!c) return;
     mem_free(c->split.cells);
-    mem_free(c->place);
-    mem_free(c->missing);
-    mem_free(c->texts);
-    mem_free(c->fields);
+    arena_close(&c->arena);
     mem_free(c);
 }
 
 static enum status reserve_cells(struct raw_csv *c, size_t n, struct error *err)
 {
-    if (n <= c->split.capacity) return ST_OK;
-    struct raw_cell *cells = mem_resize(c->split.cells, n, sizeof *cells);
-    if (!cells) return mem_error(err, "csv cells", n * sizeof *cells);
-    c->split.cells = cells;
-    c->split.capacity = n;
-    return ST_OK;
+    return ARRAY_NEED(c->split.cells, c->split.capacity, n, "csv cells", err);
 }
 
 /* Cells of the header line, however many there are. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/text/jsonin.h"
 #include "common/base/text/raw_text.h"
@@ -28,7 +29,6 @@ static enum status find_mappings(struct raw_json *j, const struct source_cfg *so
                                  struct error *err)
 {
     size_t place;
-    TRY(raw_names_init(&j->mappings, err));
     for (size_t i = 0; values_normalized(source->values) && i < source->n_features; i++) {
         const struct feature_cfg *f = &source->features[i];
         for (size_t k = 0; f->weight_split && k < (f->column ? 1 : f->names.n); k++)
@@ -117,12 +117,7 @@ static enum status read_members(struct raw_json *j, struct jsonin *r, size_t out
 
 static enum status copy_line(struct raw_json *j, struct text record, struct error *err)
 {
-    if (record.n >= j->capacity) {
-        char *line = mem_resize(j->line, 2 * record.n + 64, 1);
-        if (!line) return mem_error(err, "JSON line", 2 * record.n);
-        j->line = line;
-        j->capacity = 2 * record.n + 64;
-    }
+    TRY(ARRAY_NEED(j->line, j->capacity, record.n + 1, "JSON line", err));
     memcpy(j->line, record.s, record.n);
     j->line[record.n] = '\0';
     return ST_OK;

@@ -3,6 +3,7 @@
 #include <fnmatch.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "data/feature/values/values.h"
 
@@ -42,12 +43,8 @@ enum status raw_lists_begin(struct raw_lists *l, size_t bytes, struct error *err
 {
     size_t most = (bytes + 1) * (l->longest + 1);
     l->n = 0;
-    if (!l->longest || most <= l->capacity) return ST_OK;
-    char *text = mem_resize(l->text, 2 * most, 1);
-    if (!text) return mem_error(err, "lists of a row", 2 * most);
-    l->text = text;
-    l->capacity = 2 * most;
-    return ST_OK;
+    if (!l->longest) return ST_OK;
+    return ARRAY_NEED(l->text, l->capacity, most, "lists of a row", err);
 }
 
 bool raw_lists_value(struct jsonin *r, struct text *out)

@@ -11,12 +11,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "data/feature/expr/expr.h"
 #include "common/base/text/raw_text.h"
 #include "data/raw/format/raw_cells.h"
 
-enum { FIRST_PIECES = 256, NO_PIECE = UINT32_MAX, WEIGHT_ROOM = 32 };
+enum { NO_PIECE = UINT32_MAX, WEIGHT_ROOM = 32 };
 
 /* How a format parts what a line has. */
 struct form {
@@ -118,13 +119,7 @@ static enum status refuse(struct raw_sparse *s, struct text what, const char *wh
 static enum status add_piece(struct raw_sparse *s, size_t place, struct text text,
                              struct error *err)
 {
-    if (s->n_pieces == s->capacity) {
-        size_t capacity = s->capacity ? 2 * s->capacity : FIRST_PIECES;
-        struct piece *pieces = mem_resize(s->pieces, capacity, sizeof *pieces);
-        if (!pieces) return mem_error(err, "items", capacity * sizeof *pieces);
-        s->pieces = pieces;
-        s->capacity = capacity;
-    }
+    TRY(ARRAY_NEED(s->pieces, s->capacity, s->n_pieces + 1, "items", err));
     struct chain *chain = &s->chains[place];
     uint32_t i = (uint32_t)s->n_pieces++;
     s->pieces[i] = (struct piece){text, NO_PIECE};
@@ -165,12 +160,7 @@ static enum status fill_cells(struct raw_sparse *s, struct error *err)
 {
     size_t bytes = 1;
     for (size_t i = 0; i < s->n_pieces; i++) bytes += s->pieces[i].text.n + 1;
-    if (bytes > s->n_room) {
-        char *room = mem_resize(s->room, 2 * bytes, 1);
-        if (!room) return mem_error(err, "lists", 2 * bytes);
-        s->room = room;
-        s->n_room = 2 * bytes;
-    }
+    TRY(ARRAY_NEED(s->room, s->n_room, bytes, "lists", err));
     char *at = s->room;
     for (size_t i = 0; i < s->cells.names.n; i++) {
         uint32_t first = s->chains[i].first;
@@ -309,12 +299,7 @@ static enum status scale(struct raw_sparse *s, struct text *items, struct text f
 static enum status reserve_scaled(struct raw_sparse *s, struct error *err)
 {
     size_t room = (s->record.n / 2 + 1) * (WEIGHT_ROOM + 4);
-    if (room <= s->scaled_room) return ST_OK;
-    char *scaled = mem_resize(s->scaled, room, 1);
-    if (!scaled) return mem_error(err, "items", room);
-    s->scaled = scaled;
-    s->scaled_room = room;
-    return ST_OK;
+    return ARRAY_NEED(s->scaled, s->scaled_room, room, "items", err);
 }
 
 /* "user u1 age:3", "user:0.5 u1", or " u1 age:3" of the namespace without a name. */

@@ -9,6 +9,7 @@
 #include <archive.h>
 #include <archive_entry.h>
 
+#include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
 #include "data/raw/io/gzip_check.h"
 
@@ -18,7 +19,7 @@ struct source_archive {
     struct archive *archive;
     const char *block; /* decompressed, libarchive's */
     size_t n_block, used;
-    char *held; /* or ours: the first block of bzip2 */
+    struct buffer held; /* or ours: the first block of bzip2 */
     bool ended; /* for this decoder */
     bool finished; /* and nothing is left for another */
     bool damaged;
@@ -179,7 +180,7 @@ void source_archive_close(struct source_archive *a)
 {
     if (!a) return;
     archive_read_free(a->archive);
-    mem_free(a->held);
+    buffer_close(&a->held);
     mem_free(a->in);
     mem_free(a);
 }
@@ -210,17 +211,14 @@ static void next_block(struct source_archive *a)
 static enum status hold_first_block(struct source_archive *a, struct error *err)
 {
     la_int64_t taken = archive_filter_bytes(a->archive, 1);
-    size_t n = 0;
     do {
         next_block(a);
-        char *held = mem_resize(a->held, n + a->n_block + 1, 1);
-        if (!held) return mem_error(err, "decompression", n + a->n_block);
-        a->held = held;
-        if (a->n_block) memcpy(held + n, a->block, a->n_block);
-        n += a->n_block;
+        buffer_add(&a->held, a->block, a->n_block);
+        if (a->held.failed)
+            return mem_error(err, "decompression", a->held.n + a->n_block);
     } while (a->n_block && archive_filter_bytes(a->archive, 1) == taken);
-    a->block = a->held;
-    a->n_block = a->damaged ? 0 : n;
+    a->block = a->held.text;
+    a->n_block = a->damaged ? 0 : a->held.n;
     return ST_OK;
 }
 
@@ -269,7 +267,8 @@ enum status source_archive_read(struct source_archive *a, char *to, size_t capac
     while (a->used == a->n_block && !a->finished && !a->damaged) {
         if (a->ended)
             TRY(look_behind_end(a, err));
-        else if (!a->held && archive_filter_code(a->archive, 0) == ARCHIVE_FILTER_BZIP2)
+        else if (!a->held.text &&
+                 archive_filter_code(a->archive, 0) == ARCHIVE_FILTER_BZIP2)
             TRY(hold_first_block(a, err));
         else
             next_block(a);

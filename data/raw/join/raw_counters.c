@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "data/feature/expr/expr.h"
@@ -29,7 +30,8 @@ union cell {
 struct raw_counters {
     size_t n;
     struct raw_names files;
-    size_t *first;        /* [files] row, and one more */
+    size_t *first; /* [files + 1] first row of each file */
+    size_t first_capacity;
     struct records *rows; /* of 1 + n cells */
     struct error faults[BAD_ROWS_SHOWN];
     size_t n_faults; /* also those beyond */
@@ -71,7 +73,7 @@ struct counting {
     const struct source_cfg *source;
     const size_t *which;
     struct values_cfg times;
-    struct arena *arena;
+    struct arena arena;
     struct raw_names columns;
     struct input *time, **of; /* [n], [n][] */
     struct text *values;
@@ -99,7 +101,7 @@ static enum status parse(struct counting *g, const char *counter,
                           counter);
     }
     size_t n = expr_n_columns(out->expr);
-    out->columns = arena_take(g->arena, n + 1, sizeof *out->columns);
+    out->columns = arena_take(&g->arena, n + 1, sizeof *out->columns);
     if (!out->columns) return mem_error(err, "counters", n * sizeof *out->columns);
     for (size_t i = 0; i < n; i++)
         TRY(raw_names_add(&g->columns, raw_text_of(expr_column(out->expr, i)),
@@ -112,7 +114,7 @@ static enum status parse_counter(struct counting *g, size_t i,
 {
     const struct counter_cfg *c = counter_at(g, i);
     TRY(parse(g, c->name, &c->time, known, &g->time[i], err));
-    g->of[i] = arena_take(g->arena, c->of.n, sizeof **g->of);
+    g->of[i] = arena_take(&g->arena, c->of.n, sizeof **g->of);
     if (!g->of[i]) return mem_error(err, "counters", c->of.n * sizeof **g->of);
     for (size_t k = 0; k < c->of.n; k++) {
         const struct text_cfg text = {
@@ -126,15 +128,15 @@ static enum status parse_all(struct counting *g, struct error *err)
 {
     struct raw_columns known;
     size_t n = g->out->n;
-    g->time = arena_take(g->arena, n, sizeof *g->time);
-    g->of = arena_take(g->arena, n, sizeof(void *));
+    g->time = arena_take(&g->arena, n, sizeof *g->time);
+    g->of = arena_take(&g->arena, n, sizeof(void *));
     if (!g->time || !g->of) return mem_error(err, "counters", n * sizeof *g->time);
     TRY(raw_columns_read(&g->data, g->source, &known, err));
     enum status st = ST_OK;
     for (size_t i = 0; i < n && st == ST_OK; i++) st = parse_counter(g, i, &known, err);
     raw_columns_close(&known);
     TRY(st);
-    g->values = arena_take(g->arena, g->columns.n + 1, sizeof *g->values);
+    g->values = arena_take(&g->arena, g->columns.n + 1, sizeof *g->values);
     if (!g->values) return mem_error(err, "counters", g->columns.n * sizeof *g->values);
     return expr_scratch_create(&g->scratch, err);
 }
@@ -234,8 +236,7 @@ static enum status check_later_file(const struct counting *g, const char *file,
     struct source_cfg one = *g->source;
     one.files = (struct list_cfg){&file, 1, one.files.at};
     const struct raw_wanted want = {.source = &one, .slot = &g->data.slot};
-    struct raw_names names;
-    TRY(raw_names_init(&names, err));
+    struct raw_names names = {0};
     enum status st = raw_reader_names(&want, &names, err);
     for (size_t i = 0; st == ST_OK && i < g->out->n; i++) {
         const char *name = counter_at(g, i)->name;
@@ -258,10 +259,8 @@ static enum status place_row(struct counting *g, const struct raw_row *row, bool
     *again =
         file + 1 < c->files.n || (c->files.n == before && row->line <= g->row[0].line);
     if (c->files.n == before) return ST_OK;
-    size_t *first = mem_resize(c->first, c->files.n + 1, sizeof *first);
-    if (!first) return mem_error(err, "counters", c->files.n * sizeof *first);
-    c->first = first;
-    first[file] = records_count(c->rows);
+    TRY(ARRAY_NEED(c->first, c->first_capacity, c->files.n + 1, "counters", err));
+    c->first[file] = records_count(c->rows);
     return file > 0 ? check_later_file(g, row->file, err) : ST_OK;
 }
 
@@ -359,8 +358,8 @@ static enum status make_lists(struct counting *g, struct error *err)
                                          dir},
                               results = {sizeof(struct result), compare_results, memory,
                                          dir};
-    g->row = arena_take(g->arena, 1 + n, sizeof *g->row);
-    g->now = arena_take(g->arena, n, sizeof *g->now);
+    g->row = arena_take(&g->arena, 1 + n, sizeof *g->row);
+    g->now = arena_take(&g->arena, n, sizeof *g->now);
     if (!g->row || !g->now) return mem_error(err, "counters", n * sizeof *g->now);
     TRY(records_create(&rows, &g->out->rows, err));
     TRY(records_create(&moments, &g->moments, err));
@@ -379,14 +378,11 @@ static void close_counting(struct counting *g)
     expr_scratch_destroy(g->scratch);
     records_destroy(g->moments);
     records_destroy(g->results);
-    arena_destroy(g->arena);
+    arena_close(&g->arena);
 }
 
 static enum status make(struct counting *g, struct error *err)
 {
-    TRY(arena_create(&g->arena, err));
-    TRY(raw_names_init(&g->columns, err));
-    TRY(raw_names_init(&g->out->files, err));
     TRY(parse_all(g, err));
     TRY(make_lists(g, err));
     TRY(read_rows(g, err));

@@ -15,7 +15,7 @@
 enum { FIRST_ROWS = 1024, FIRST_BYTES = 64 * 1024 };
 #define MISSING (UINT32_C(1) << 31)
 
-struct slot {
+struct join_slot {
     uint32_t row; /* + 1; 0 = free */
     uint32_t tag; /* high half of the key's hash */
 };
@@ -35,9 +35,8 @@ struct raw_join {
     uint32_t *ends; /* [rows][n + 1]: the key's end first */
     struct origin_of_row *origin;
     size_t rows, capacity;
-    struct slot *slots;
+    struct join_slot *slots;
     size_t n_slots;
-    uint64_t taken; /* bytes of the above */
 };
 
 void raw_join_destroy(struct raw_join *j)
@@ -83,7 +82,7 @@ static void insert(struct raw_join *j, uint32_t row)
     uint64_t h = hash_bytes(key.s, key.n, 0);
     size_t mask = j->n_slots - 1, i = (size_t)h & mask;
     while (j->slots[i].row) i = (i + 1) & mask;
-    j->slots[i] = (struct slot){row + 1, (uint32_t)(h >> 32)};
+    j->slots[i] = (struct join_slot){row + 1, (uint32_t)(h >> 32)};
 }
 
 void raw_join_get(const struct raw_join *j, uint32_t row, struct text *texts,
@@ -110,6 +109,7 @@ const char *raw_join_place(const struct raw_join *j, uint32_t row, uint64_t *lin
 
 /* What is read: the key, the wanted columns, then the inputs of `where`. */
 struct loader {
+    struct arena arena; /* owns the arrays */
     struct raw_join *join;
     const struct raw_join_spec *spec;
     struct bad_rows *bad;
@@ -155,7 +155,6 @@ static enum status grow(struct loader *l, void **block, size_t n, size_t size,
     if (!p) return mem_error(err, "side table", n * size);
     *block = p;
     *spec->used += more - less;
-    l->join->taken += more - less;
     return ST_OK;
 }
 
@@ -302,8 +301,7 @@ static enum status parse_where(struct loader *l, struct error *err)
     const struct source_cfg *source = &l->spec->cfg->source;
     if (!source->where.text) return ST_OK;
     struct raw_wanted want = {.source = source};
-    struct raw_names known;
-    TRY(raw_names_init(&known, err));
+    struct raw_names known = {0};
     enum status st = raw_reader_names(&want, &known, err);
     if (st == ST_OK)
         st = expr_parse(&source->where, known.v ? known.v : (const char *[]){NULL},
@@ -311,8 +309,8 @@ static enum status parse_where(struct loader *l, struct error *err)
     raw_names_close(&known);
     TRY(st);
     TRY(expr_scratch_create(&l->scratch, err));
-    l->inputs = mem_zeroed(expr_n_columns(l->where), sizeof *l->inputs);
-    return l->inputs ? ST_OK : mem_error(err, "side table", sizeof *l->inputs);
+    ARENA_ARRAY(&l->arena, l->inputs, expr_n_columns(l->where));
+    return arena_status(&l->arena, "side table", err);
 }
 
 static enum status list_columns(struct loader *l, struct error *err)
@@ -320,10 +318,9 @@ static enum status list_columns(struct loader *l, struct error *err)
     static const struct list_cfg nothing; /* statistics are the same whoever reads them */
     const struct raw_join_spec *spec = l->spec;
     size_t n_where = l->where ? expr_n_columns(l->where) : 0, n = 1 + spec->n + n_where;
-    l->names = mem_zeroed(n, sizeof *l->names);
-    l->missing = mem_zeroed(n, sizeof *l->missing);
-    if (!l->names || !l->missing)
-        return mem_error(err, "side table", n * sizeof *l->names);
+    ARENA_ARRAY(&l->arena, l->names, n);
+    ARENA_ARRAY(&l->arena, l->missing, n);
+    TRY(arena_status(&l->arena, "side table", err));
     l->n = n;
     l->names[0] = spec->cfg->key.text;
     const struct items_cfg *items = &spec->cfg->source.items;
@@ -355,21 +352,20 @@ static enum status read_kept(struct loader *l, struct error *err)
     struct stored_stats kept;
     size_t n = 1 + l->spec->n;
     TRY(stored_stats_open(l->spec->cfg, &kept, err));
-    l->names = mem_zeroed(n, sizeof *l->names);
-    l->inputs = mem_zeroed(n, sizeof *l->inputs);
-    struct raw_field *fields = l->names && l->inputs ? mem_zeroed(n, sizeof *fields) : NULL;
-    if (!fields) return mem_error(err, "side table", n * sizeof *fields);
+    ARENA_ARRAY(&l->arena, l->names, n);
+    ARENA_ARRAY(&l->arena, l->inputs, n);
+    struct raw_field *fields;
+    ARENA_ARRAY(&l->arena, fields, n);
+    TRY(arena_status(&l->arena, "side table", err));
     for (size_t i = 0; i < n; i++) {
         l->names[i] = i ? l->spec->names[i - 1] : l->spec->cfg->key.text;
         fields[i] = (struct raw_field){&l->inputs[i], 1};
     }
-    enum status st = ST_OK;
-    for (size_t r = 0; r < kept.n_rows && st == ST_OK; r++) {
+    for (size_t r = 0; r < kept.n_rows; r++) {
         stored_stats_row(&kept, l->names, n, l->inputs);
-        st = add_row(l, fields, err);
+        TRY(add_row(l, fields, err));
     }
-    mem_free(fields);
-    return st;
+    return ST_OK;
 }
 
 static void close_loader(struct loader *l)
@@ -378,9 +374,7 @@ static void close_loader(struct loader *l)
     list_stats_destroy(l->tally);
     expr_destroy(l->where);
     expr_scratch_destroy(l->scratch);
-    mem_free(l->inputs);
-    mem_free(l->names);
-    mem_free(l->missing);
+    arena_close(&l->arena);
 }
 
 enum status raw_join_create(const struct raw_join_spec *spec, struct bad_rows *bad,
@@ -390,9 +384,8 @@ enum status raw_join_create(const struct raw_join_spec *spec, struct bad_rows *b
     if (!j) return mem_error(err, "side table", sizeof *j);
     j->n = spec->n;
     j->values = spec->cfg->source.values;
-    enum status st = raw_names_init(&j->files, err);
     struct loader l = {.join = j, .spec = spec, .bad = bad};
-    if (st == ST_OK) st = spec->cfg->kept ? read_kept(&l, err) : read_table(&l, err);
+    enum status st = spec->cfg->kept ? read_kept(&l, err) : read_table(&l, err);
     close_loader(&l);
     if (st != ST_OK) {
         raw_join_destroy(j);

@@ -3,7 +3,11 @@
  *   texts  key|cell|cell|.. key|cell|..      bytes of all rows, one after another
  *   base   [rows] where a row's bytes begin
  *   ends   [rows][n_cells] end of each cell from its row's base; MISSING bit
- *   slots  open addressing over the keys: row + 1 and a part of the hash */
+ *   slots  open addressing over the keys: row + 1 and a part of the hash
+ *
+ * This is no text_set for two reasons. Every block is checked against data.join_memory
+ * before it is allocated. And a key lies directly before its cells, so the lookup that
+ * each input row makes brings the cells into the cache, too. */
 #ifndef MTPS_DATA_RAW_JOIN_RAW_JOIN_H
 #define MTPS_DATA_RAW_JOIN_RAW_JOIN_H
 

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/os/scratch.h"
 
@@ -105,9 +106,8 @@ enum status records_read(const struct records *r, size_t first, size_t n, void *
 
 static enum status grow(struct records *r, size_t room, struct error *err)
 {
-    char *buffer = mem_resize(r->buffer, room, r->spec.size);
-    if (!buffer) return mem_error(err, "records", room * r->spec.size);
-    r->buffer = buffer;
+    if (!array_resize(&r->buffer, room, r->spec.size))
+        return mem_error(err, "records", room * r->spec.size);
     r->room = room;
     return ST_OK;
 }

@@ -178,7 +178,7 @@ static void test_levels_in_passes(void **state)
                 assert_true(c->set.n <= c->room);
             }
     assert_int_equal(both[1].n_best, MOST);
-    assert_memory_equal(both[0].v, both[1].v, MOST * sizeof(struct level));
+    assert_memory_equal(both[0].v, both[1].v, MOST * sizeof(struct level_frequency));
     level_count_close(&both[0]);
     level_count_close(&both[1]);
 }

@@ -9,20 +9,20 @@
 
 enum { BYTES = 600000 };
 
-struct sample {
+struct lane_sample {
     struct tmpdir dir;
     char path[300];
     struct source_hash hash;
 };
 
-static void set_time(const struct sample *s, int64_t seconds)
+static void set_time(const struct lane_sample *s, int64_t seconds)
 {
     const struct timespec times[2] = {{.tv_sec = seconds},
                                       {.tv_sec = seconds, .tv_nsec = 5}};
     assert_int_equal(utimensat(AT_FDCWD, s->path, times, 0), 0);
 }
 
-static void put(const struct sample *s, off_t at, char c)
+static void put(const struct lane_sample *s, off_t at, char c)
 {
     int fd = open(s->path, O_WRONLY | O_CLOEXEC);
     assert_int_equal(pwrite(fd, &c, 1, at), 1);
@@ -31,7 +31,7 @@ static void put(const struct sample *s, off_t at, char c)
 
 static int setup(void **state)
 {
-    struct sample *s = calloc(1, sizeof *s);
+    struct lane_sample *s = calloc(1, sizeof *s);
     tmpdir_create(&s->dir);
     tmpdir_path(&s->dir, "day.csv", s->path, sizeof s->path);
     char *text = malloc(BYTES + 1);
@@ -47,20 +47,20 @@ static int setup(void **state)
 
 static int teardown(void **state)
 {
-    struct sample *s = *state;
+    struct lane_sample *s = *state;
     tmpdir_remove(&s->dir);
     free(s);
     return 0;
 }
 
-static void remember(const struct sample *s)
+static void remember(const struct lane_sample *s)
 {
     struct stat before;
     assert_int_equal(stat(s->path, &before), 0);
     contents_remember(s->dir.path, s->path, &before, &s->hash);
 }
 
-static enum contents recall(const struct sample *s)
+static enum contents recall(const struct lane_sample *s)
 {
     struct source_hash hash = {0};
     enum contents found = contents_recall(s->dir.path, s->path, &hash);
@@ -70,7 +70,7 @@ static enum contents recall(const struct sample *s)
 
 static void test_known_once_remembered(void **state)
 {
-    const struct sample *s = *state;
+    const struct lane_sample *s = *state;
     assert_int_equal(recall(s), CONTENTS_NEW);
     remember(s);
     assert_int_equal(recall(s), CONTENTS_KNOWN);
@@ -82,7 +82,7 @@ static void test_known_once_remembered(void **state)
 /* Two hosts that see one file with two times each read it once. */
 static void test_times_of_several_hosts(void **state)
 {
-    const struct sample *s = *state;
+    const struct lane_sample *s = *state;
     for (int64_t host = 0; host < 4; host++) {
         set_time(s, 1000000000 + host * 3600);
         assert_int_equal(recall(s), host ? CONTENTS_CHANGED : CONTENTS_NEW);
@@ -97,7 +97,7 @@ static void test_times_of_several_hosts(void **state)
 /* With its time put back a change is seen where the sample lies: at the ends and between. */
 static void test_sample(void **state)
 {
-    const struct sample *s = *state;
+    const struct lane_sample *s = *state;
     static const off_t seen[] = {0, 16383, BYTES - 1, BYTES - 16384};
     remember(s);
     for (size_t i = 0; i < sizeof seen / sizeof *seen; i++) {
@@ -122,7 +122,7 @@ static void test_sample(void **state)
 /* One that has just been written may change again within the same second. */
 static void test_fresh_file(void **state)
 {
-    const struct sample *s = *state;
+    const struct lane_sample *s = *state;
     set_time(s, time(NULL));
     remember(s);
     assert_int_equal(recall(s), CONTENTS_CHANGED);
@@ -131,7 +131,7 @@ static void test_fresh_file(void **state)
 /* One that changed while it was read is not remembered. */
 static void test_changed_meanwhile(void **state)
 {
-    const struct sample *s = *state;
+    const struct lane_sample *s = *state;
     struct stat before;
     assert_int_equal(stat(s->path, &before), 0);
     set_time(s, 1000000001);
@@ -142,7 +142,7 @@ static void test_changed_meanwhile(void **state)
 /* The release's notes tell that the file was read, not more. */
 static void test_notes_of_the_release(void **state)
 {
-    const struct sample *s = *state;
+    const struct lane_sample *s = *state;
     char name[64];
     snprintf(name, sizeof name, "contents-%016" PRIx64,
              hash_bytes(s->path, strlen(s->path), 0));
