@@ -160,7 +160,7 @@ static enum status text_key(const struct schema *s, size_t feature, struct text 
     }
     if (parse_u64(t, key)) return ST_OK;
     return bad(x, column_at_fault(&s->plan->features[feature]), err,
-               "not a whole number from 0 to 2^64 - 1", f->name);
+               "the id is not an integer from 0 to 2^64 - 1", f->name);
 }
 
 enum status feature_id(const struct schema *s, size_t feature,
@@ -418,8 +418,8 @@ enum status feature_numbers(const struct schema *s, size_t feature,
     const struct raw_field *f = &fields[p->column];
     if (f->n && f->n != p->width) {
         x->bad_column = p->column;
-        return error_set(err, ST_DATA, "%s: %zu numbers where %zu are expected", name,
-                         f->n, p->width);
+        return error_set(err, ST_DATA, "%s: found %zu numbers, expected %zu", name, f->n,
+                         p->width);
     }
     for (size_t i = 0; i < p->width; i++) {
         out[i] = NAN;
@@ -524,7 +524,7 @@ static enum status label_and_weight(const struct schema *s, size_t task,
     if (isnan(y)) return ST_OK;
     if (t->loss == LOSS_BCE && (y < 0 || y > 1))
         return bad(x, p->label.n == 1 ? p->label.inputs[0] : SIZE_MAX, err,
-                   "label outside of [0, 1]", t->name);
+                   "the label is outside [0, 1]", t->name);
     if (target_is_time(t->loss)) TRY(check_time(s, task, fields, x, &y, err));
     if (isnan(y)) return ST_OK;
     if (p->weight.expr) TRY(expr_float(s, &p->weight, fields, t->name, x, &w, err));

@@ -19,7 +19,8 @@ struct feature_keys {
 /* As written: the first value of a column that normalized is another one. */
 struct feature_note {
     uint32_t seen;
-    char text[200]; /* "column user: '17.0' and '17' are two ids"; "": none was met */
+    char text
+        [200]; /* "column user: '17.0' and '17' are read as two different ids"; "": none was met */
     bool two_ids; /* a number and its plain form: said once for all columns */
 };
 

@@ -33,10 +33,10 @@ void feature_note_id(const struct schema *s, struct feature_scratch *x, size_t c
     if (!raw_text_is_utf8(t)) {
         put_note(s, x, column, "", was, " is not UTF-8 text: set data.encoding");
     } else if (values_missing(id)) {
-        put_note(s, x, column, "", was, " is an id, not a missing value");
+        put_note(s, x, column, "", was, " is read as an id, not as a missing value");
     } else {
         raw_text_print(values_id(id, buf), SHOWN, is, sizeof is);
-        snprintf(behind, sizeof behind, " and '%s' are two ids", is);
+        snprintf(behind, sizeof behind, " and '%s' are read as two different ids", is);
         put_note(s, x, column, "", was, behind);
         x->notes[column].two_ids = true;
     }
@@ -53,14 +53,16 @@ void feature_note_number(const struct schema *s, struct feature_scratch *x, size
         if (t.s[i] < '0' || t.s[i] > '9') return;
     char was[160];
     raw_text_print(t, SHOWN, was, sizeof was);
-    put_note(s, x, column, "", was, " has more digits than its expression keeps");
+    put_note(s, x, column, "", was,
+             " has too many digits and is rounded in an expression");
 }
 
 void feature_note_time(const struct schema *s, struct feature_scratch *x, size_t column)
 {
     const char *unread = expr_unread_time(x->expr);
     if (unread && !x->notes[column].text[0])
-        put_note(s, x, column, "the time ", unread, " counts as missing");
+        put_note(s, x, column, "the time ", unread,
+                 " cannot be parsed and is treated as missing");
 }
 
 /* ", and so in a, b and 5 more columns": those behind this one. */
@@ -73,7 +75,7 @@ static void list_alike(const struct schema *s, const struct feature_scratch *x,
         if (!x->notes[c].two_ids) continue;
         if (n++ < NAMED)
             at += (size_t)snprintf(out + at, ALIKE - at, "%s%.40s",
-                                   n == 1 ? ", and so in " : ", ",
+                                   n == 1 ? ", likewise in " : ", ",
                                    s->plan->columns[c].name);
     }
     if (n > NAMED) snprintf(out + at, ALIKE - at, " and %zu more columns", n - NAMED);
@@ -89,7 +91,7 @@ void feature_tell(const struct schema *s, const struct feature_scratch *x,
         if (x->notes[c].two_ids) list_alike(s, x, c, alike);
         told |= x->notes[c].two_ids;
         snprintf(line, sizeof line,
-                 "%s%s; models trained with data.values: normalized read what was meant "
+                 "%s%s; to handle such values, train with data.values: normalized "
                  "(docs/values.md)",
                  x->notes[c].text, alike);
         tell(arg, line);

@@ -97,15 +97,19 @@ static enum status find(struct fit *f, const struct fit_source *from, const char
     if (!name) return no_memory(err);
     const struct named_array *a = from->find(from->arg, name);
     if (!a) {
-        error_set(err, ST_MISMATCH, "statistics %s are missing", name);
-        return error_hint(err, ST_MISMATCH,
-                          "the checkpoint was trained with other features or tasks");
+        error_set(err, ST_MISMATCH, "the model's training-data statistics %s are missing",
+                  name);
+        return error_hint(
+            err, ST_MISMATCH,
+            "use the features and tasks that the checkpoint was trained with");
     }
     bool fits =
         a->type == type && (cols == SIZE_MAX ? a->cols == 0 && a->rows <= rows
                                              : a->rows == rows && a->cols == cols);
     if (!fits)
-        return error_set(err, ST_MISMATCH, "statistics %s have another shape",
+        return error_set(err, ST_MISMATCH,
+                         "the model's training-data statistics %s have a different shape "
+                         "than the configuration needs",
                          name);
     (void)f;
     *out = a;

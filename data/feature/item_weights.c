@@ -11,8 +11,8 @@ static enum status unreadable(const char *feature, struct text item, const char 
                               struct error *err)
 {
     int n = item.n < SHOWN ? (int)item.n : SHOWN;
-    return error_set(err, ST_DATA, "%s: weight of the item '%.*s': %s", feature, n,
-                     item.s, why);
+    return error_set(err, ST_DATA, "%s: invalid weight in the list item '%.*s': %s",
+                     feature, n, item.s, why);
 }
 
 /* Where the last `split` of an item begins; NULL: there is none. */
@@ -37,9 +37,9 @@ enum status item_weight_cut(const struct values_cfg *values, const char *feature
     double d;
     enum values_fit fit = values_number(values, number, &v);
     if (fit != VALUES_FIT || !value_number(&v, &d))
-        return unreadable(feature, *item,
-                          fit == VALUES_NONE ? "there is none" : values_why(fit, false),
-                          err);
+        return unreadable(
+            feature, *item,
+            fit == VALUES_NONE ? "the weight is missing" : values_why(fit, false), err);
     *weight = (float)d;
     if (!isfinite(*weight)) return unreadable(feature, *item, "number out of range", err);
     *item = id;

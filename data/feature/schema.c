@@ -130,8 +130,10 @@ static enum status unknown_column(const struct schema *s, const struct origin *a
     const char *near = nearest_word(column, s->plan->known, s->plan->n_known);
     if (near) error_hint(err, ST_USAGE, "did you mean \"%s\"?", near);
     if (has_members(s->plan, column))
-        error_hint(err, ST_USAGE, "rows have objects there: list the columns in data.columns, "
-                                  "\"%s\" among them, to read these whole", column);
+        error_hint(err, ST_USAGE,
+                   "this column holds JSON objects; to read each as one value, list all "
+                   "columns in data.columns, including \"%s\"",
+                   column);
     return say_found(s, err);
 }
 
@@ -307,7 +309,7 @@ static enum status add_feature(struct schema *s, const struct feature_cfg *c,
     uint64_t hash = hash_name(name);
     for (size_t i = 0; i < s->n_features; i++)
         if (s->plan->features[i].hash == hash && !strcmp(s->features[i].name, name))
-            return config_fail(err, c->at, "feature \"%s\" is given twice", name);
+            return config_fail(err, c->at, "feature \"%s\" is defined twice", name);
     struct schema_feature *f = &s->features[s->n_features];
     struct feature_plan *p = &s->plan->features[s->n_features];
     *f = (struct schema_feature){.name = arena_strdup(s->arena, name), .cfg = c};
@@ -350,7 +352,8 @@ static enum status expand_pattern(struct schema *s, struct feature_names *n,
     }
     if (s->n_features != before) return ST_OK;
     return config_fail(err, c->at, "pattern \"%s\" %s", pattern,
-                       matched ? "matches only columns that are read elsewhere or excepted"
+                       matched ? "matches only columns that are already used elsewhere "
+                                 "or are listed in `except`"
                                : "matches no column of the data");
 }
 
@@ -379,7 +382,7 @@ static enum status expand(struct schema *s, struct error *err)
         }
     }
     if (s->n_features) return ST_OK;
-    return error_set(err, ST_USAGE, "features: none is given");
+    return error_set(err, ST_USAGE, "features: the configuration defines no features");
 }
 
 /* ---- tables ---- */
@@ -443,8 +446,8 @@ static enum status place_dense(struct schema *s, struct schema_feature *f,
     if (f->width > 1 &&
         (p->from != FROM_COLUMN || s->settings->data.train.format != SOURCE_SLOT))
         return config_fail(err, c->at,
-                           "feature %s: width %zu: a column or expression of csv and tsv "
-                           "rows holds one number; vectors are read from format: slot",
+                           "feature %s: width %zu needs format: slot; in other formats a "
+                           "column or expression holds only one number",
                            f->name, f->width);
     return ST_OK;
 }
@@ -512,7 +515,8 @@ static enum status place_features(struct schema *s, struct error *err)
 static enum status cross_error(const struct schema_feature *f, const char *part,
                                const char *why, struct error *err)
 {
-    return config_fail(err, f->cfg->at, "feature %s: cross with \"%s\": %s", f->name, part, why);
+    return config_fail(err, f->cfg->at, "feature %s: cannot cross with \"%s\": %s",
+                       f->name, part, why);
 }
 
 static enum status find_cross(struct schema *s, size_t index, struct error *err)
@@ -534,9 +538,10 @@ static enum status find_cross(struct schema *s, size_t index, struct error *err)
         if (g->multi) return cross_error(f, name, "it is multi-valued", err);
         if (g->cfg->bucketize)
             return cross_error(
-                f, name, "it is bucketized; bucketize by an expression instead", err);
+                f, name,
+                "it uses `bucketize`; compute the buckets with an `expr` instead", err);
         if (s->plan->features[i].from == FROM_CROSS)
-            return cross_error(f, name, "it is a cross itself", err);
+            return cross_error(f, name, "it is itself a cross", err);
         p->cross[side] = i;
     }
     int a = s->plan->features[p->cross[0]].owner,
@@ -557,8 +562,9 @@ static enum status find_crosses(struct schema *s, struct error *err)
 static enum status attention_error(const struct schema_feature *f, const char *why,
                                    struct error *err)
 {
-    return config_fail(err, f->cfg->at, "feature %s: pool: attention to \"%s\": %s", f->name,
-                       f->cfg->attention.target, why);
+    return config_fail(err, f->cfg->at,
+                       "feature %s: cannot pool by attention with the target \"%s\": %s",
+                       f->name, f->cfg->attention.target, why);
 }
 
 static enum status unknown_target(const struct schema *s, const struct schema_feature *f,
@@ -581,14 +587,17 @@ static enum status find_target(struct schema *s, struct schema_feature *f,
         i++;
     if (i == s->n_features) return unknown_target(s, f, err);
     const struct schema_feature *g = &s->features[i];
-    if (!f->multi) return attention_error(f, "the feature is not a list", err);
-    if (g->kind != FEATURE_ID) return attention_error(f, "it is not an id feature", err);
-    if (g->multi) return attention_error(f, "it is a list itself", err);
+    if (!f->multi) return attention_error(f, "only a list feature can be pooled", err);
+    if (g->kind != FEATURE_ID)
+        return attention_error(f, "the target is not an id feature", err);
+    if (g->multi)
+        return attention_error(f, "the target must be a single id, but it is a list",
+                               err);
     if (g->width != f->width) {
-        attention_error(f, "its rows have another dim", err);
+        attention_error(f, "the target and the list have different embedding sizes", err);
         return error_hint(err, ST_USAGE,
-                          "%zu, those of the list have %zu; let both share a table, or "
-                          "give the tables one dim",
+                          "the target has dim %zu and the list has dim %zu; let them "
+                          "share a table, or give both tables the same dim",
                           g->width, f->width);
     }
     f->target = i;

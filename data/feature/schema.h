@@ -29,7 +29,7 @@ struct raw_columns {
     size_t n;
     /* For the message that a column is missing; empty when there is nothing to say. */
     char found[512]; /* "log.csv has the columns a, b, c" */
-    char cause[256]; /* "its values look separated by ;: ..." */
+    char cause[256]; /* "the file seems to be separated by ;: ..." */
 };
 
 /* A column is missing: adds to the message what raw_columns knows. Gives ST_USAGE. */

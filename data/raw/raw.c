@@ -125,7 +125,7 @@ static enum status no_column(const struct raw_columns *known, const char *name,
 {
     error_set(err, ST_USAGE, "no column '%s' in the data", name);
     const char *near = nearest_word(name, known->names, known->n);
-    if (near) return error_hint(err, ST_USAGE, "the nearest column is '%s'", near);
+    if (near) return error_hint(err, ST_USAGE, "did you mean '%s'?", near);
     return ST_USAGE;
 }
 
@@ -151,12 +151,15 @@ static enum status plan_key(struct raw *r, const struct raw_columns *known, bool
                     "join key '%s' is not a column of the main rows or of an earlier join%s%s",
                     cfg->key.text, *known->found ? "; " : "", known->found);
         if (owner > (int)j)
-            return error_hint(err, ST_USAGE, "write the join that brings it before this one");
+            return error_hint(err, ST_USAGE,
+                              "move the join that provides this column before this join");
         size_t before = 0; /* columns that could be the key: joins follow the main rows */
         while (before < known->n && known->owner[before] < (int)j) before++;
         const char *near = nearest_word(cfg->key.text, known->names, before);
-        if (near) return error_hint(err, ST_USAGE, "the nearest column is '%s'", near);
-        return error_hint(err, ST_USAGE, "rows and side table call it by the same name");
+        if (near) return error_hint(err, ST_USAGE, "did you mean '%s'?", near);
+        return error_hint(err, ST_USAGE,
+                          "the key column must have the same name in the main data and "
+                          "in the side table");
     }
     r->joins[j].key_owner = owner;
     r->joins[j].key = want(r, owner, cfg->key.text, NULL);

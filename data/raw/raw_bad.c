@@ -57,12 +57,15 @@ enum status bad_rows_check(const struct bad_rows *b, bool at_end, struct error *
     if (b->max_is_share) {
         if (b->n_bad == 0 || (double)b->n_bad <= b->max * n_rows) return ST_OK;
         if (!at_end && b->max > 0) return ST_OK;
-        error_set(err, ST_DATA, "%llu of %.0f rows are bad, allowed are %g%%: first %s",
-                  (unsigned long long)b->n_bad, n_rows, b->max * 100,
-                  b->n_shown ? b->shown[0] : "");
+        error_set(
+            err, ST_DATA,
+            "%llu of %.0f rows are bad, more than the limit of %g%%; the first is %s",
+            (unsigned long long)b->n_bad, n_rows, b->max * 100,
+            b->n_shown ? b->shown[0] : "");
     } else {
         if ((double)b->n_bad <= b->max) return ST_OK;
-        error_set(err, ST_DATA, "%llu rows are bad, allowed are %.0f: first %s",
+        error_set(err, ST_DATA,
+                  "%llu rows are bad, more than the limit of %.0f; the first is %s",
                   (unsigned long long)b->n_bad, b->max, b->n_shown ? b->shown[0] : "");
     }
     return error_hint(err, ST_DATA, "fix the data or raise data.bad_rows.max");

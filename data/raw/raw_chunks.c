@@ -67,13 +67,13 @@ enum status raw_chunks_open(const struct source_cfg *source, size_t piece_bytes,
                             struct raw_chunks **out, struct error *err)
 {
     struct raw_chunks *p = mem_zeroed(1, sizeof *p);
-    if (!p) return mem_error(err, "files of rows", sizeof *p);
+    if (!p) return mem_error(err, "input files", sizeof *p);
     pthread_mutex_init(&p->lock, NULL);
     p->piece_bytes = piece_bytes ? piece_bytes : PIECE_BYTES;
     enum status st = raw_expand(source, &p->files, &p->n_files, err);
     if (st == ST_OK) st = raw_convert_form(source, p->files, p->n_files, &p->form, err);
     if (st == ST_OK && !(p->about = mem_zeroed(p->n_files, sizeof *p->about)))
-        st = mem_error(err, "files of rows", p->n_files * sizeof *p->about);
+        st = mem_error(err, "input files", p->n_files * sizeof *p->about);
     if (st != ST_OK) {
         raw_chunks_close(p);
         return st;

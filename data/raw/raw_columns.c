@@ -107,10 +107,12 @@ static enum status add_join(const struct data_cfg *data, size_t j, struct raw_na
 {
     const struct join_cfg *join = &data->joins[j];
     if (join->source.format == SOURCE_SLOT)
-        return config_fail(err, join->source.at, "a side table is csv or tsv, not slot text");
+        return config_fail(err, join->source.at,
+                           "a side table cannot have format: slot; use csv or tsv");
     enum status st = join->source.items.given ? add_tally(join, all, n_owned, err)
                                               : add_source(data, &join->source, all, n_owned, err);
-    return st == ST_OK ? st : error_wrap(err, st, "join by %s", join->key.text);
+    return st == ST_OK ? st
+                       : error_wrap(err, st, "side table with key %s", join->key.text);
 }
 
 /* Columns in the names of folders come last: whoever else has one of the name goes first. */
@@ -211,7 +213,8 @@ static const char *unpack_one(const char *text, int *owner)
 enum status raw_columns_unpack(const char *bytes, size_t n, struct raw_columns *out,
                                struct error *err)
 {
-    if (n && bytes[n - 1] != '\0') return error_set(err, ST_DATA, "column names: cut short");
+    if (n && bytes[n - 1] != '\0')
+        return error_set(err, ST_DATA, "the stored column names are truncated");
     size_t count = 0;
     for (size_t i = 0; i < n; i++) count += bytes[i] == '\0';
     size_t room = count * (sizeof *out->names + sizeof *out->owner) + n;
@@ -224,7 +227,8 @@ enum status raw_columns_unpack(const char *bytes, size_t n, struct raw_columns *
         names[i] = unpack_one(copy, &owner[i]);
         if (names[i]) continue;
         mem_free(names);
-        return error_set(err, ST_DATA, "column names: entry %zu is not a valid name", i);
+        return error_set(err, ST_DATA, "the stored column names are damaged at entry %zu",
+                         i);
     }
     *out = (struct raw_columns){.names = names, .owner = owner, .n = count};
     return ST_OK;

@@ -109,8 +109,8 @@ static enum status add_all(struct found_list *list, const char *path, const stru
     TRY(add_folder(list, path, &(struct folder){NULL, *info}, err));
     sort_from(list, before);
     if (list->n > before) return ST_OK;
-    error_set(err, ST_NOINPUT, "%s: there is no file in the folder", path);
-    return error_hint(err, ST_NOINPUT, "names that begin with . or _ are left out");
+    error_set(err, ST_NOINPUT, "%s: the folder contains no data files", path);
+    return error_hint(err, ST_NOINPUT, "files whose names begin with . or _ are ignored");
 }
 
 /* ---- patterns ---- */

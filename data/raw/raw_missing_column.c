@@ -80,28 +80,28 @@ static void find_cause(const struct source_cfg *source, const struct head *h, ch
     const char *other = other_separator(h, separator);
     if (!h->n) return;
     if (!strncmp(h->line[0], "sep=", 4))
-        snprintf(
-            out, size,
-            "its first line names the separator for a spreadsheet: set skip_lines: 1 and "
-            "delimiter: \"%.1s\" beside `files`",
-            h->line[0] + 4);
+        snprintf(out, size,
+                 "the file's first line is a spreadsheet's sep= line: set skip_lines: 1 "
+                 "and delimiter: \"%.1s\" next to `files`",
+                 h->line[0] + 4);
     else if (strchr(h->line[0], '\r'))
-        snprintf(
-            out, size,
-            "its lines end in a carriage return alone: save it again with line ends of "
-            "Unix or Windows");
+        snprintf(out, size,
+                 "the file's lines end in a bare carriage return: save it again with "
+                 "Unix or Windows line endings");
     else if (h->line[0][0] == '{')
-        snprintf(out, size, "it looks like JSON Lines: set format: jsonl beside `files`");
+        snprintf(out, size,
+                 "the file looks like JSON Lines: set format: jsonl next to `files`");
     else if (other)
         snprintf(out, size,
-                 *other == '\t'
-                     ? "its values look separated by tabs: set format: tsv beside `files`"
-                     : "its values look separated by '%s': set delimiter: \"%s\" beside "
-                       "`files`",
+                 *other == '\t' ? "the file seems to be separated by tabs: set format: "
+                                  "tsv next to `files`"
+                                : "the file seems to be separated by '%s': set "
+                                  "delimiter: \"%s\" next to `files`",
                  other, other);
     else if (looks_titled(h, separator))
         snprintf(out, size,
-                 "its first line looks like a title: set skip_lines: 1 beside `files`");
+                 "the file's first line looks like a title: set skip_lines: 1 next to "
+                 "`files`");
 }
 
 static void list_names(const char *path, const struct raw_columns *c, char *out,

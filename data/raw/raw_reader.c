@@ -175,7 +175,8 @@ static enum status damaged(const struct raw_reader *r, struct error *err)
 {
     error_set(err, ST_DATA, "%s: the compressed file is truncated or corrupt: %s",
               raw_reader_file(r), source_lines_damage(r->lines));
-    return error_hint(err, ST_DATA, "copy or write the file again, or leave it out");
+    return error_hint(err, ST_DATA,
+                      "copy or create the file again, or remove it from the input");
 }
 
 static enum status add_long_line(struct raw_reader *r, struct error *err)
@@ -253,7 +254,8 @@ static enum status read_header(struct raw_reader *r, const char *path, struct er
     close_file(r);
     return kind == LINE_OK
                ? ST_OK
-               : error_set(err, ST_NOINPUT, "%s: changed while it was read", path);
+               : error_set(err, ST_NOINPUT,
+                           "%s: the file changed while it was being read", path);
 }
 
 enum status raw_reader_piece(struct raw_reader *r, const struct raw_chunk *piece,
@@ -310,7 +312,7 @@ static void not_text(struct text record, struct raw_fault *fault)
     struct text rest = record;
     for (size_t n; (n = raw_text_character(rest)); rest.n -= n) rest.s += n;
     snprintf(fault->why, sizeof fault->why,
-             "this is not UTF-8: set data.encoding (%s, as it seems)",
+             "the line is not valid UTF-8: set data.encoding (probably %s)",
              source_decode_guess(record));
     fault->offset = (size_t)(rest.s - record.s);
     fault->excerpt = record;
@@ -325,7 +327,8 @@ static enum status parse(struct raw_reader *r, enum raw_parsed *parsed, struct e
         not_text(r->record, &fault);
     } else if (zero) {
         *parsed = PARSED_BAD;
-        snprintf(fault.why, sizeof fault.why, "binary data: a zero byte");
+        snprintf(fault.why, sizeof fault.why,
+                 "the line contains a zero byte (binary data)");
         fault.offset = (size_t)(zero - r->record.s);
         fault.excerpt = r->record;
     } else if (r->csv) {
@@ -391,8 +394,8 @@ static enum status csv_names(struct raw_reader *r, struct raw_names *out,
         if (kind == LINE_DAMAGED) return damaged(r, err);
         close_file(r);
     }
-    return error_set(err, ST_NOINPUT, "%s: a header line is expected: it is empty",
-                     r->files[0]);
+    return error_set(err, ST_NOINPUT,
+                     "%s: the file is empty, but a header line is expected", r->files[0]);
 }
 
 /* Listed names first: rows may have others that are rare, and expressions read plain values that

@@ -44,9 +44,14 @@ enum status schema_check_pretrain(const struct schema *schema, struct error *err
         while (c < p->n_columns && p->columns[c].owner != (int)j) c++;
         if (c < p->n_columns) TRY(raw_common_file(side, &d->train, &shared, err));
         if (!shared) continue;
-        config_fail(err, side->at, "column %s is of side table %s, which shares a file with "
-                    "pretrain.data and would give its labels away", p->columns[c].name, side->files.v[0]);
-        return error_hint(err, ST_USAGE, "take what reads it out of pretrain.features");
+        config_fail(
+            err, side->at,
+            "column %s comes from the side table %s, which is built from a file that "
+            "pretrain.data also reads, so it would leak the pretraining labels",
+            p->columns[c].name, side->files.v[0]);
+        return error_hint(
+            err, ST_USAGE,
+            "remove the features that use this column from pretrain.features");
     }
     return ST_OK;
 }
@@ -89,8 +94,11 @@ static enum status check_source(const struct settings *s, const struct source_cf
     const struct source_cfg *stream = find_stream(s, source);
     if (stream) {
         if (!*unread)
-            *unread = mem_strdup(stream->command.n ? "rows that a command makes: it is not run here"
-                                                   : "standard input is not read here");
+            *unread = mem_strdup(
+                stream->command.n
+                    ? "the rows come from a command, which this check does not run"
+                    : "the rows come from standard input, which this check does not "
+                      "read");
         return check_text(&source->where, NULL, err);
     }
     enum status st = raw_columns_read(&s->data, source, &columns, err);

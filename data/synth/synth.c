@@ -53,7 +53,8 @@ static enum status check_number(const char *name, double v, double low, double h
                                 struct error *err)
 {
     if (v >= low && v <= high) return ST_OK;
-    return error_set(err, ST_USAGE, "%s: %g is not from %g to %g", name, v, low, high);
+    return error_set(err, ST_USAGE, "%s: %g is out of range: expected %g to %g", name, v,
+                     low, high);
 }
 
 static enum status check_mmoe(const struct synth_mmoe_spec *s, struct error *err)
@@ -88,7 +89,10 @@ static enum status check_tasks(const struct synth_tasks_spec *s, struct error *e
 static enum status check_dir(const char *dir, struct error *err)
 {
     if (!*dir || strpbrk(dir, "\"\\$*?[]{}\n") || strlen(dir) > 3000) {
-        error_set(err, ST_USAGE, "'%s': a configuration cannot name this folder", dir);
+        error_set(err, ST_USAGE,
+                  "'%s': this folder name has characters that the generated "
+                  "configuration cannot contain",
+                  dir);
         return error_hint(err, ST_USAGE, "choose a name without \" \\ $ * ? [ ] { }");
     }
     return ST_OK;

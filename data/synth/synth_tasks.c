@@ -140,11 +140,13 @@ static enum status factorise(struct synth_tasks *s, struct error *err)
         }
         if (!(s->factor[k][k] > LEAST_VARIANCE)) {
             error_set(err, ST_USAGE,
-                      "%zu id features of %zu ids and %zu numbers are too "
-                      "few for %zu tasks that differ",
+                      "%zu id features with %zu ids each and %zu dense features are too "
+                      "few to generate %zu distinct tasks",
                       s->spec.n_ids, s->spec.vocabulary, s->spec.n_dense,
                       s->spec.n_tasks);
-            return error_hint(err, ST_USAGE, "ask for more features, ids or numbers");
+            return error_hint(
+                err, ST_USAGE,
+                "increase the number of id features, ids or dense features");
         }
         s->factor[k][k] = __builtin_sqrt(s->factor[k][k]);
     }

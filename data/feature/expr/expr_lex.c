@@ -50,7 +50,8 @@ static bool lex_number(struct expr_lexer *l, struct expr_token *t)
     t->kind = TOKEN_NUMBER;
     t->text = (struct text){l->text + t->at, l->at - t->at};
     if (starts_name(peek(l, 0)))
-        return fail(l, t->at, "a name starts with a digit: put it in back quotes");
+        return fail(l, t->at,
+                    "a column name that starts with a digit must be in backquotes");
     /* A point is a point here, whatever the files say. */
     struct values_cfg exact = {.reading = values_normalized(l->values) ? READ_NORMALIZED : READ_AS_WRITTEN};
     if (values_number(&exact, t->text, &t->number) != VALUES_FIT)
@@ -89,7 +90,7 @@ static bool lex_quoted(struct expr_lexer *l, struct expr_token *t)
     size_t end = find_end(l, l->at, quote), n = 0;
     if (end == l->n)
         return fail(l, t->at,
-                    quote == '`' ? "the back quote is never closed"
+                    quote == '`' ? "the backquote is never closed"
                                  : "the quote is never closed");
     char *to = arena_take(l->arena, end - l->at + 1, 1);
     if (!to) return fail(l, t->at, NULL);
@@ -98,7 +99,9 @@ static bool lex_quoted(struct expr_lexer *l, struct expr_token *t)
         if (c == '\\' && quote != '`') {
             c = escaped(peek(l, 1));
             if (!c)
-                return fail(l, l->at, "unknown escape: there are \\\\ \\' \\\" \\t \\n");
+                return fail(
+                    l, l->at,
+                    "unknown escape sequence; the valid ones are \\\\ \\' \\\" \\t \\n");
             l->at++;
         }
         to[n++] = c;
@@ -106,7 +109,8 @@ static bool lex_quoted(struct expr_lexer *l, struct expr_token *t)
     l->at++;
     t->kind = quote == '`' ? TOKEN_QUOTED : TOKEN_STRING;
     t->text = (struct text){to, n};
-    if (quote == '`' && n == 0) return fail(l, t->at, "a name is empty");
+    if (quote == '`' && n == 0)
+        return fail(l, t->at, "the column name in backquotes is empty");
     return true;
 }
 
@@ -123,7 +127,7 @@ static bool lex_sign(struct expr_lexer *l, struct expr_token *t)
         {"&&", "write 'and'"},
         {"||", "write 'or'"},
         {"<>", "write '!='"},
-        {"**", "there is no power: write exp(y * log(x))"},
+        {"**", "there is no power operator: write exp(y * log(x))"},
         {"//", "write floor(x / y)"},
         {"+", NULL},
         {"-", NULL},
@@ -137,7 +141,7 @@ static bool lex_sign(struct expr_lexer *l, struct expr_token *t)
         {"[", NULL},
         {"]", NULL},
         {",", NULL},
-        {"=", "one '=' is no comparison: write '=='"},
+        {"=", "'=' is not a comparison: write '=='"},
         {"!", "write 'not'"},
     };
     for (size_t i = 0; i < sizeof signs / sizeof *signs; i++) {

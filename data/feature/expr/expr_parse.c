@@ -84,7 +84,7 @@ static bool fail(struct parser *p, size_t at, const char *what)
     if (o->line) snprintf(place, sizeof place, ":%u:%u", o->line, o->column);
     raw_text_print(raw_text_of(p->cfg->text), 120, shown, sizeof shown);
     p->status =
-        error_set(p->err, ST_USAGE, "%s%s: in expression '%s' at column %zu: %s",
+        error_set(p->err, ST_USAGE, "%s%s: in expression '%s' at character %zu: %s",
                   o->file ? o->file : "expression", place, shown, column_of(p, at), what);
     return false;
 }
@@ -114,8 +114,8 @@ static bool advance(struct parser *p)
 static bool unexpected(struct parser *p, const char *wanted)
 {
     char what[200], word[80];
-    snprintf(what, sizeof what, "%s, %s is expected",
-             p->now.kind == TOKEN_END ? "the expression ends here"
+    snprintf(what, sizeof what, "found %s, expected %s",
+             p->now.kind == TOKEN_END ? "the end of the expression"
                                       : shown(p->now.text, word),
              wanted);
     return fail(p, p->now.at, what);
@@ -158,9 +158,9 @@ static bool need(struct parser *p, const struct expr_part *part, enum expr_type 
     enum expr_type has = expr_build_type(&p->build, part->type, &bound_at);
     char what[200], since[64] = "";
     if (bound_at != part->at)
-        snprintf(since, sizeof since, ", by its use at column %zu",
+        snprintf(since, sizeof since, " (inferred from its use at character %zu)",
                  column_of(p, bound_at));
-    snprintf(what, sizeof what, "%s needs %s, this is %s%s", who, type_name(type),
+    snprintf(what, sizeof what, "%s needs %s, but this is %s%s", who, type_name(type),
              type_name(has), since);
     return fail(p, part->at, what);
 }
@@ -283,9 +283,10 @@ static bool wrong_arguments(struct parser *p, const struct function *f, size_t a
     char what[120];
     size_t least = least_arguments(f->args);
     bool open = strchr(f->args, '*') != NULL, optional = strchr(f->args, '?') != NULL;
+    char or_more[32] = "";
+    if (optional) snprintf(or_more, sizeof or_more, " or %zu", least + 1);
     snprintf(what, sizeof what, "%s() takes %s%zu%s argument%s", f->name,
-             open ? "at least " : "", least, optional ? " or one more" : "",
-             least == 1 && !optional ? "" : "s");
+             open ? "at least " : "", least, or_more, least == 1 && !optional ? "" : "s");
     return fail(p, at, what);
 }
 
@@ -392,7 +393,7 @@ static bool parse_call(struct parser *p, struct text name, size_t at,
 static bool enter(struct parser *p)
 {
     if (++p->nesting <= EXPR_NESTING + 1) return true; /* the whole is no level */
-    return fail(p, p->now.at, "nested too deeply: 64 levels are allowed");
+    return fail(p, p->now.at, "nested too deeply: at most 64 levels are allowed");
 }
 
 static bool parse_word(struct parser *p, struct expr_part *out)
@@ -561,7 +562,7 @@ static bool parse_comparison(struct parser *p, struct expr_part *out)
     if (!emit(p, row->op, 2, 0, -1) || !typed(p, TYPE_NUMBER, out->at, out)) return false;
     size_t at = p->now.at;
     if (!take_operator(p, rows, &again)) return false;
-    return again ? fail(p, at, "comparisons do not chain: write 'a < b and b < c'")
+    return again ? fail(p, at, "comparisons cannot be chained: write 'a < b and b < c'")
                  : true;
 }
 
@@ -625,12 +626,15 @@ static bool parse_all(struct parser *p, struct expr *e)
     if (find_known(p, whole)) {
         if (!parse_column(p, whole, 0, &part)) return false;
     } else {
-        if (whole.n > EXPR_TEXT_MAX) return fail(p, EXPR_TEXT_MAX, "longer than 64 KiB");
+        if (whole.n > EXPR_TEXT_MAX)
+            return fail(p, EXPR_TEXT_MAX, "the expression is longer than 64 KiB");
         if (!advance(p) || !parse_or(p, &part)) return false;
         if (p->now.kind != TOKEN_END) return unexpected(p, "an operator or the end");
     }
     if (p->build.depth_max > EXPR_STACK)
-        return fail(p, 0, "needs more than 256 values at once");
+        return fail(
+            p, 0,
+            "the expression is too complex: it needs more than 256 intermediate values");
     e->is_column = p->build.n_code == 1 && p->build.code[0].op == OP_COLUMN;
     e->gives_string = expr_build_type(&p->build, part.type, NULL) != TYPE_NUMBER;
     return expr_build_finish(&p->build, e) ? true : fail_memory(p);

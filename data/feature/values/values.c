@@ -226,8 +226,10 @@ enum status values_decide(const struct values_cfg *cfg, const struct value *v,
         return ST_OK;
     char shown[160];
     raw_text_print(v->s, 40, shown, sizeof shown);
-    return error_set(err, ST_DATA, "'%s' says neither yes nor no: compare it with a text",
-                     shown);
+    return error_set(
+        err, ST_DATA,
+        "'%s' is neither true nor false; to test a text, compare it, as in x == 'text'",
+        shown);
 }
 
 /* ---- numbers ---- */
@@ -372,10 +374,11 @@ enum values_fit values_number(const struct values_cfg *cfg, struct text t,
 const char *values_why(enum values_fit fit, bool time)
 {
     if (fit == VALUES_SMALL)
-        return "a year, or a day as spreadsheets count them? Save dates as dates; "
-               "seconds are written x + 0";
+        return "too small for a Unix time (a year, or a spreadsheet day number?). Save "
+               "dates as text; if column x does hold seconds, write x + 0";
     if (fit == VALUES_UNCLEAR)
-        return time ? "day or month first? Set data.dates: day_first or month_first"
-                    : "thousands or a fraction? Set data.decimal: point or comma";
+        return time ? "ambiguous date: set data.dates to day_first or month_first"
+                    : "the comma may separate thousands or decimals: set data.decimal to "
+                      "point or comma";
     return time ? "not a time" : "not a number";
 }

@@ -143,6 +143,6 @@ void findings_keep(const struct prepared *p, const char *kind,
     if (!file_name(p, kind, inputs, path, sizeof path)) return;
     char *all = pack(v, n, &bytes);
     if (all && atomic_file_write(path, all, bytes, ATOMIC_SYNC_NONE, NULL) != ST_OK)
-        log_line(LOG_DEBUG, "data", "%s cannot be cached", path);
+        log_line(LOG_DEBUG, "data", "cannot write the cache file %s", path);
     mem_free(all);
 }

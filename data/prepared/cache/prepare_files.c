@@ -17,7 +17,8 @@ static enum status check_files(const struct prep *p, struct error *err)
     for (size_t i = 0; same && i < in->n_main; i++)
         same = !strcmp(paths[i], in->v[i].path);
     if (same) return ST_OK;
-    error_set(err, ST_NOINPUT, "the files of the data changed while they were looked at");
+    error_set(err, ST_NOINPUT,
+              "the list of input files changed while the data was being prepared");
     return error_hint(err, ST_NOINPUT, "run the same command again");
 }
 
@@ -133,7 +134,9 @@ static enum status read_list(struct h5 *h5, struct file_list *l, struct error *e
     if (ok && expected) TRY(h5_read_texts(h5, "files/shown", &l->shown, &n_shown, err));
     return ok && n_shown == expected
                ? ST_OK
-               : error_set(err, ST_NOINPUT, "prepared data: files do not fit");
+               : error_set(
+                     err, ST_NOINPUT,
+                     "prepared data is damaged: its list of input files is inconsistent");
 }
 
 enum status file_list_read(struct h5 *h5, struct file_list *out, struct error *err)

@@ -130,7 +130,10 @@ static enum status open_earlier(struct earlier *e, const char *path,
     TRY(prepared_check_whole(e->file, err));
     TRY(file_list_read(e->file->h5, &e->list, err));
     return adds_up(e) ? ST_OK
-                      : error_set(err, ST_NOINPUT, "%s: files do not fit the rows", path);
+                      : error_set(err, ST_NOINPUT,
+                                  "%s: the prepared file is damaged: the row counts of "
+                                  "its input files do not add up",
+                                  path);
 }
 
 static void close_earlier(struct earlier *e)
@@ -302,8 +305,10 @@ static enum status check_pages(const struct prep *p, const struct earlier *e,
         const struct aux_column *a = &p->aux.v[i];
         size_t page = a->kind == AUX_TEXT ? aux_page(a, p->schema) : SIZE_MAX;
         if (kept_has_pages(&e->kept[i]) != (e->kept[i].texts.n >= page))
-            return error_set(err, ST_NOINPUT, "%s: column %s is kept in another form",
-                             e->file->path, a->name);
+            return error_set(
+                err, ST_NOINPUT,
+                "%s: this prepared file stores column %s in a form that cannot be reused",
+                e->file->path, a->name);
     }
     return ST_OK;
 }

@@ -13,7 +13,8 @@ static const struct earlier *from_of(const struct prep_thread *t)
 
 static enum status damaged(struct error *err)
 {
-    return error_set(err, ST_NOINPUT, "prepared data: a code without a key");
+    return error_set(err, ST_NOINPUT,
+                     "prepared data is damaged: an id is missing from its dictionary");
 }
 
 /* codes: those of the earlier file, NULL: it has keys. */

@@ -212,8 +212,8 @@ static enum status check_starts(const struct block_file *f, int k, size_t n,
               f->start[k][n - 1] == h5_data_rows(f->values[k]);
     for (size_t i = 1; ok && i < n; i++) ok = f->start[k][i - 1] <= f->start[k][i];
     if (ok) return ST_OK;
-    return error_set(err, ST_NOINPUT, "%s does not fit %s", starts_name[k],
-                     values_name[k]);
+    return error_set(err, ST_NOINPUT, "the array %s is inconsistent with %s",
+                     starts_name[k], values_name[k]);
 }
 
 static enum status open_columns(struct block_file *f, struct error *err)
@@ -223,8 +223,10 @@ static enum status open_columns(struct block_file *f, struct error *err)
         TRY(h5_data_open(f->h5, column_name[c], column_type[c], &f->col[c], err));
         if (h5_data_rows(f->col[c]) != f->rows ||
             h5_data_cols(f->col[c]) != f->shape.width[c])
-            return error_set(err, ST_NOINPUT, "%s has another shape than the file says",
-                             column_name[c]);
+            return error_set(
+                err, ST_NOINPUT,
+                "the array %s does not have the shape that the file declares",
+                column_name[c]);
     }
     for (int k = 0; k < N_VALUES; k++) {
         if (!f->shape.values[k]) continue;

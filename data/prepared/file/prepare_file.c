@@ -12,7 +12,9 @@ enum { INFO_WIDTH = 4, MAX_KEPT = 1 << 16 };
 
 static enum status damaged(struct error *err, const char *what)
 {
-    return error_set(err, ST_NOINPUT, "prepared data: %s does not fit the rest", what);
+    return error_set(
+        err, ST_NOINPUT,
+        "prepared data is damaged: %s is inconsistent with the rest of the file", what);
 }
 
 static enum status is_there(struct prepared *p, const char *name, bool *there, struct error *err)
@@ -28,8 +30,9 @@ static enum status remove_if_damaged(const struct prepared *p, enum status st, s
 {
     if (st == ST_OK || st == ST_NOMEM || st == ST_IO) return st;
     unlink(p->path);
-    return error_hint(err, st, "the prepared file is removed: run the same command again, which "
-                               "makes it again");
+    return error_hint(err, st,
+                      "the damaged file has been removed from the cache; run the same "
+                      "command again to rebuild it");
 }
 
 /* ---- head ---- */
@@ -46,7 +49,9 @@ static enum status read_head(struct prepared *p, struct error *err)
     TRY(h5_get_u64(p->h5, "", "hash_version", &hash_version, err));
     if (!p->borrowed) TRY(h5_get_u64(p->h5, "", "complete", &complete, err));
     if (version != PREPARED_VERSION || hash_version != HASH_VERSION || complete != 1)
-        return error_set(err, ST_NOINPUT, "prepared data: made by another version");
+        return error_set(
+            err, ST_NOINPUT,
+            "prepared data is incomplete or was written by a different version of mtps");
     TRY(h5_get_text(p->h5, "", "key", &p->key, err));
     TRY(h5_get_u64(p->h5, "", "rows", &p->rows, err));
     TRY(h5_get_u64(p->h5, "", "ignored_values", &p->ignored_values, err));
@@ -64,7 +69,9 @@ static enum status check_schema(struct prepared *p, struct error *err)
     bool same = n == strlen(want) && !memcmp(text, want, n);
     mem_free(text);
     return same ? ST_OK
-                : error_set(err, ST_NOINPUT, "prepared data: made for another schema");
+                : error_set(err, ST_NOINPUT,
+                            "prepared data was written for different features, tasks or "
+                            "data settings");
 }
 
 /* ---- dictionaries ---- */
@@ -208,7 +215,9 @@ enum status prepared_check_whole(const struct prepared *p, struct error *err)
     TRY(prepared_ledger(p, &b, err));
     for (size_t i = 0; i < b.n_shown; i++)
         if (strstr(b.shown[i], ": the rest of the file cannot be read: "))
-            return error_set(err, ST_NOINPUT, "%s: holds only a part of a compressed file", p->path);
+            return error_set(err, ST_NOINPUT,
+                             "%s: was prepared from a truncated compressed file",
+                             p->path);
     return ST_OK;
 }
 

@@ -106,16 +106,20 @@ static enum status keep(const struct fitting *g, const struct source_hash *input
 
 static enum status no_label(const struct fitting *g, size_t k, struct error *err)
 {
-    error_set(err, ST_DATA, "task %s: no training row of %llu has a label",
-              g->d->schema->settings->tasks[k].name, (unsigned long long)dataset_rows(g->d));
-    return error_hint(err, ST_DATA, "look at `present`, `row_weight` and data.train.where");
+    error_set(err, ST_DATA, "task %s: none of the %llu training rows has a label",
+              g->d->schema->settings->tasks[k].name,
+              (unsigned long long)dataset_rows(g->d));
+    return error_hint(
+        err, ST_DATA,
+        "check the task's `present` and `row_weight`, and data.train.where");
 }
 
 static enum status equal_labels(const struct fitting *g, size_t k, struct error *err)
 {
-    error_set(err, ST_DATA, "task %s: every label of the training rows is %g",
+    error_set(err, ST_DATA, "task %s: all training labels are %g",
               g->d->schema->settings->tasks[k].name, g->labels[k].low);
-    return error_hint(err, ST_DATA, "a binary task needs both classes: look at `label`");
+    return error_hint(err, ST_DATA,
+                      "a binary task needs both classes: check the task's `label`");
 }
 
 /* The earlier training's {presence, base} of the task, or NULL. */
@@ -143,10 +147,11 @@ static enum status take_labels(struct fitting *g, struct error *err)
         f->presence[k] = absent ? past[0] : l->weight / (double)dataset_rows(g->d);
         f->base[k] = absent || equal ? past[1] : l->target / l->weight;
         if (isfinite(target_logit(t->loss, f->base[k]))) continue;
-        error_set(err, ST_DATA, "task %s: the mean of the training rows is %g", t->name,
+        error_set(err, ST_DATA, "task %s: the mean training label is %g", t->name,
                   f->base[k]);
-        return error_hint(err, ST_DATA,
-                          "nothing can be learned from it: look at `label`");
+        return error_hint(
+            err, ST_DATA,
+            "the task's loss cannot learn from such labels: check the task's `label`");
     }
     return fit_list_arrays(f, err);
 }
@@ -179,7 +184,10 @@ static enum status find_shares(struct fitting *g, struct source_hash inputs, str
 
 static enum status find_or_count(struct fitting *g, struct error *err)
 {
-    if (!dataset_rows(g->d)) return error_set(err, ST_DATA, "no training row is selected");
+    if (!dataset_rows(g->d))
+        return error_set(err, ST_DATA,
+                         "no training rows are left after filtering (`where`) and the "
+                         "validation split");
     struct source_hash inputs = inputs_of(g->d);
     if (!g->counter && !recall(g, &inputs)) TRY(begin_count(g, err));
     if (g->counter) {

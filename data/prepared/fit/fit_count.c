@@ -140,11 +140,12 @@ static enum status check_logs(const struct fit_counter *g, struct error *err)
                 if (s->features[f].cfg == c->cfg &&
                     s->features[f].kind == FEATURE_DENSE && s->features[f].place <= k)
                     name = s->features[f].name;
-            error_set(err, ST_DATA, "feature %s: log1p of %g: it takes numbers above -1",
+            error_set(err, ST_DATA,
+                      "feature %s: log1p got the value %g, but needs values above -1",
                       name, x);
-            return error_hint(err, ST_DATA,
-                              "put {clip: [0, HIGH]} before log1p, or log a "
-                              "shifted `expr`");
+            return error_hint(
+                err, ST_DATA,
+                "put {clip: [0, HIGH]} before log1p, or shift the values with an `expr`");
         }
     }
     return ST_OK;

@@ -51,8 +51,7 @@ static enum status find_or_count(const struct data_cfg *data, const struct join_
     buffer_add(b, (const char *)&sum, CHECKSUM);
     struct error why;
     if (!b->failed && file_write_atomic(path, b->text, b->n, &why) != ST_OK)
-        log_line(LOG_DEBUG, "prepare", "statistics of lists are not cached: %s",
-                 why.text);
+        log_line(LOG_DEBUG, "prepare", "cannot cache the list statistics: %s", why.text);
     return ST_OK;
 }
 
@@ -125,10 +124,11 @@ enum status lists_attach(const struct settings *trained, struct lists_source fro
         if (place != SIZE_MAX)
             TRY(attach(from, place, now->arena, join, err));
         else
-            log_line(LOG_WARN, "data",
-                     "side table %s is changed by -c or --set: statistics of its list %s "
-                     "are counted anew and may differ from training's",
-                     join->source.files.v[0], join->source.items.of);
+            log_line(
+                LOG_WARN, "data",
+                "-c or --set changes the side table %s, so the statistics of its list "
+                "column %s are recomputed and may differ from those used in training",
+                join->source.files.v[0], join->source.items.of);
     }
     return ST_OK;
 }

@@ -30,8 +30,9 @@ enum status kept_open(const struct prepared *p, size_t column, struct kept_reade
     enum status st =
         prepared_side(p, owner, &out->side, &out->side_rows, &out->side_width, err);
     if (st == ST_OK && (!out->side_rows || out->column->at >= out->side_width))
-        st = error_set(err, ST_NOINPUT, "prepared data: columns of join %d do not fit",
-                       owner);
+        st = error_set(
+            err, ST_NOINPUT,
+            "prepared data is damaged: the columns of join %d are inconsistent", owner);
     if (st != ST_OK) kept_close(out);
     return st;
 }
@@ -86,8 +87,8 @@ static enum status kept_of(struct dataset *d, const char *column,
 {
     size_t i = prepared_kept(d->file, column);
     if (i == SIZE_MAX)
-        return error_set(err, ST_INTERNAL, "column \"%s\" was not kept in prepared data",
-                         column);
+        return error_set(err, ST_INTERNAL,
+                         "column \"%s\" is not stored in the prepared data", column);
     if (!d->kept) d->kept = mem_zeroed(d->file->n_kept, sizeof *d->kept);
     if (!d->kept)
         return mem_error(err, "kept columns", d->file->n_kept * sizeof *d->kept);

@@ -109,7 +109,9 @@ static enum status rule_value(struct rule *r, const struct block *b, size_t i,
     enum status st = expr_eval_values(r->expr, r->inputs, r->scratch, out, err);
     const char *unread = r->told ? NULL : expr_unread_time(r->scratch);
     if (unread && !r->quiet)
-        log_line(LOG_WARN, "data", "%s: the time '%s' counts as missing; data.values: normalized reads it (docs/values.md)",
+        log_line(LOG_WARN, "data",
+                 "%s: the time '%s' cannot be parsed and is treated as missing; set "
+                 "data.values: normalized to read this format (docs/values.md)",
                  r->what, unread);
     r->told |= unread != NULL;
     return st == ST_OK ? st : error_wrap(err, st, "%s", r->what);

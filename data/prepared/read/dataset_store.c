@@ -55,9 +55,10 @@ static enum status map_buckets(struct loading *l, struct single *s, size_t featu
         if (file->keyed[s->table]) continue;
         s->bucket[b] = keys_find(file->keys[s->table], file->n_keys[s->table], key);
         if (s->bucket[b] == SIZE_MAX)
-            return error_set(err, ST_NOINPUT,
-                             "prepared data: a bucket of feature %s is missing",
-                             l->dataset->schema->features[feature].name);
+            return error_set(
+                err, ST_NOINPUT,
+                "prepared data is damaged: a bucket of feature %s is missing",
+                l->dataset->schema->features[feature].name);
     }
     return ST_OK;
 }
@@ -465,9 +466,10 @@ enum status store_load(struct store *s, uint64_t block, size_t first, size_t end
             return mem_error(err, "rows in memory", s->max_words * sizeof *s->words);
     }
     if (!c.bad) return ST_OK;
-    return error_set(err, ST_NOINPUT,
-                     "prepared data: block %llu does not fit its dictionaries",
-                     (unsigned long long)block);
+    return error_set(
+        err, ST_NOINPUT,
+        "prepared data is damaged: block %llu has ids that are not in its dictionaries",
+        (unsigned long long)block);
 }
 
 /* ---- dictionaries of the rows themselves ---- */

@@ -76,7 +76,7 @@ static enum status try_file(const char *path, const struct schema *s, const stru
         return st;
     }
     if (st != ST_OK) {
-        log_line(LOG_WARN, "prepare", "%s: made again", why.text);
+        log_line(LOG_WARN, "prepare", "%s; preparing the data again", why.text);
         unlink(path);
         return ST_OK;
     }
@@ -127,8 +127,10 @@ static void say_taken(const struct prepare_job *j)
     uint64_t bytes;
     if (!j->taken) return;
     size_t n = taken_files(j->taken, &bytes);
-    log_line(LOG_INFO, "prepare", "%zu of %zu files were prepared before: %.1f MB of text not read again", n,
-             j->in.n_main, (double)bytes / 1e6);
+    log_line(LOG_INFO, "prepare",
+             "reusing %zu of %zu files from the cache; %.1f MB of text need not be "
+             "parsed again",
+             n, j->in.n_main, (double)bytes / 1e6);
 }
 
 /* The key is known when all files have been read. */
@@ -224,7 +226,8 @@ enum status prepare(const struct schema *schema, const struct source_cfg *source
         struct prepare_options again = *opt;
         again.force = true;
         *bad = before;
-        log_line(LOG_WARN, "prepare", "%s: all text is read", why.text);
+        log_line(LOG_WARN, "prepare",
+                 "%s; parsing all input files instead of reusing the cache", why.text);
         st = try_once(schema, source, &again, path, bad, &taken, &why);
     }
     if (st != ST_OK && err) *err = why;

@@ -85,8 +85,10 @@ static enum status add_kept(struct aux *a, const struct prepare_options *opt,
             const char *near = nearest_word(opt->keep[i], c->names, c->n);
             if (near) return error_hint(err, ST_USAGE, "did you mean \"%s\"?", near);
             if (!c->n) return ST_USAGE;
-            return error_hint(err, ST_USAGE, "name one of the columns there are, \"%s\" to \"%s\"",
-                              c->names[0], c->names[c->n - 1]);
+            return error_hint(
+                err, ST_USAGE,
+                "the data's columns run from \"%s\" to \"%s\"; name one of them",
+                c->names[0], c->names[c->n - 1]);
         }
         TRY(add(a, opt->keep[i], false, true, err));
     }

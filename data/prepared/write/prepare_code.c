@@ -150,7 +150,9 @@ static void look_at_texts(const struct prep *p, struct aux_column *a, size_t fir
 
 static enum status too_many_texts(const struct aux_column *a, struct error *err)
 {
-    error_set(err, ST_DATA, "column %s: more than 2^32 texts to keep", a->name);
+    error_set(err, ST_DATA,
+              "column %s: has more than 2^32 distinct values, too many to store",
+              a->name);
     return error_hint(err, ST_DATA,
                       "raise data.dictionary_limit, or use a column with fewer values");
 }

@@ -20,7 +20,7 @@ enum status prepare_tell(const struct prepare_options *opt, double *told, uint64
                          struct error *err)
 {
     if (opt->stop && opt->stop(opt->arg)) {
-        error_set(err, ST_STOPPED, "stopped while data was prepared");
+        error_set(err, ST_STOPPED, "stopped on request while preparing the data");
         return error_hint(err, ST_STOPPED, "run the same command again to start over");
     }
     double now = clock_seconds();

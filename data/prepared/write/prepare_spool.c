@@ -82,7 +82,7 @@ void spool_destroy(struct spool *s)
 static enum status cannot_write(const struct spool *s, struct error *err)
 {
     int why = errno;
-    error_set(err, ST_IO, "%s: temporary file of prepared rows: cannot write it: %s",
+    error_set(err, ST_IO, "%s: cannot write a temporary file of prepared rows: %s",
               s->dir, strerror(why));
     return file_hint(err, ST_IO, why);
 }
@@ -174,8 +174,9 @@ static enum status read_all(const struct spool *s, const struct spool_place *p, 
         ssize_t got = pread(p->file->fd, to, n, (off_t)offset);
         if (got < 0 && errno == EINTR) continue;
         if (got <= 0)
-            return error_set(err, ST_IO, "%s: temporary file of prepared rows: %s",
-                             s->dir, got ? strerror(errno) : "ends too early");
+            return error_set(err, ST_IO,
+                             "%s: cannot read a temporary file of prepared rows: %s",
+                             s->dir, got ? strerror(errno) : "unexpected end of file");
         to += got;
         n -= (size_t)got;
         offset += (uint64_t)got;

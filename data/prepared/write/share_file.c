@@ -131,7 +131,10 @@ static enum status failed(const struct share_file *f, struct error *err)
 
 static enum status damaged(const struct share_file *f, struct error *err)
 {
-    error_set(err, ST_IO, "%s: does not hold the rows that a worker wrote", f->path);
+    error_set(err, ST_IO,
+              "%s: the rows that another worker wrote to this temporary file are damaged "
+              "or missing",
+              f->path);
     return error_hint(err, ST_IO,
                       "check the file system of data.cache, and run the command again");
 }

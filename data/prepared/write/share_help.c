@@ -16,7 +16,7 @@ static enum status take_wishes(struct help *h, struct prep *p, struct error *err
 {
     const struct share_request *r = &h->request;
     if (raw_place_files(&r->to) > p->inputs->n_main)
-        return error_set(err, ST_NOINPUT, "this worker sees only %zu of the files",
+        return error_set(err, ST_NOINPUT, "the worker finds only %zu of the input files",
                          p->inputs->n_main);
     for (size_t i = r->from.file; i < raw_place_files(&r->to); i++) {
         struct share_wish wish;
@@ -26,8 +26,10 @@ static enum status take_wishes(struct help *h, struct prep *p, struct error *err
         raw_chunks_leave_out(p->pieces, i, wish.stands);
     }
     raw_chunks_range(p->pieces, &r->from, &r->to);
-    return h->wishes.failed ? error_set(err, ST_PEER, "the leader's request is cut short")
-                            : ST_OK;
+    return h->wishes.failed
+               ? error_set(err, ST_PEER,
+                           "the leader's request to prepare data is truncated")
+               : ST_OK;
 }
 
 static enum status parse(struct help *h, struct prep *p, struct error *err)
@@ -39,7 +41,8 @@ static enum status parse(struct help *h, struct prep *p, struct error *err)
     TRY(share_signature(p, &h->request, &h->answer.signature, err));
     TRY(prepare_pieces(p, err));
     if (p->rest.n)
-        return error_set(err, ST_DATA, "a record goes on behind this worker's share");
+        return error_set(err, ST_DATA,
+                         "a multi-line row continues past the end of this worker's part");
     return prepare_add_up(p, err);
 }
 

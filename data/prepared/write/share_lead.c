@@ -122,12 +122,15 @@ static const char *objection(const struct prep *p, const struct share *s,
                              const struct parcel_reader *rest)
 {
     struct source_hash own;
-    if (p->rest.n) return "it begins within a record";
+    if (p->rest.n) return "the part begins inside a multi-line row";
     if (!a->n_pieces)
-        return rest->left && !rest->at[rest->left - 1] ? rest->at : "it has no rows";
+        return rest->left && !rest->at[rest->left - 1] ? rest->at
+                                                       : "the worker returned no rows";
     bool same = share_signature(p, &s->request, &own, NULL) == ST_OK &&
                 own.a == a->signature.a && own.b == a->signature.b;
-    return same ? NULL : "the worker sees other files (size, time or contents)";
+    return same ? NULL
+                : "the worker sees different input files (size, modification time or "
+                  "contents)";
 }
 
 static enum status take(struct prep *p, struct share *s, struct error *err)
@@ -141,8 +144,9 @@ static enum status take(struct prep *p, struct share *s, struct error *err)
     parcel_get(&r, &answer, sizeof answer);
     const char *why = objection(p, s, &answer, &r);
     if (why) {
-        log_line(LOG_INFO, "prepare", "the leader reads the share of worker %zu: %s",
-                 s->worker, why);
+        log_line(LOG_INFO, "prepare",
+                 "the leader parses worker %zu's part of the input itself: %s", s->worker,
+                 why);
         remove_file(s);
         return prepare_pieces(p, err);
     }
@@ -151,7 +155,8 @@ static enum status take(struct prep *p, struct share *s, struct error *err)
     take_files(p, s, &r);
     TRY(take_remarks(p, &answer, &r, err));
     if (r.failed)
-        return error_set(err, ST_PEER, "the answer of worker %zu is cut short",
+        return error_set(err, ST_PEER,
+                         "the reply of worker %zu about its prepared rows is truncated",
                          s->worker);
     log_line(LOG_INFO, "prepare", "worker %zu has read %" PRIu64 " rows", s->worker,
              p->rows - before);

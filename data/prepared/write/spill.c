@@ -93,7 +93,9 @@ void text_spill_close(struct text_spill *s)
 
 static enum status damaged(struct error *err)
 {
-    return error_set(err, ST_NOINPUT, "prepared data: offsets do not fit their texts");
+    return error_set(
+        err, ST_NOINPUT,
+        "prepared data is damaged: the offsets of its stored texts are invalid");
 }
 
 static enum status read_page(struct text_page *p, struct h5_data *offsets,

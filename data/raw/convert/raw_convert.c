@@ -93,7 +93,7 @@ enum status raw_convert_form(const struct source_cfg *source, const char *const 
     if (!out->parquet) return ST_OK;
     if (source->format == SOURCE_SLOT)
         return error_set(err, ST_USAGE,
-                         "%s: is a Parquet file, and the model reads slot text",
+                         "%s: is a Parquet file, but the configuration has format: slot",
                          out->first);
     out->source.format = SOURCE_JSONL;
     out->source.encoding = ENCODING_UTF8;
@@ -177,8 +177,8 @@ static enum status check_input(const char *block, ssize_t n, struct error *err)
     if (!n) return error_set(err, ST_NOINPUT, "standard input is empty");
     if (!raw_parquet_knows(block, (size_t)n)) return ST_OK;
     error_set(err, ST_NOINPUT,
-              "standard input is a Parquet file, which is read from its end");
-    return error_hint(err, ST_NOINPUT, "name the file");
+              "standard input is a Parquet file, which cannot be read as a stream");
+    return error_hint(err, ST_NOINPUT, "give the path of the file instead of -");
 }
 
 static enum status read_input(struct source_pack *pack, struct error *err)
@@ -288,7 +288,7 @@ static void say_known(const struct made *m, const char *known, uint64_t size)
                      "%" PRIu64 " %016" PRIx64 " %016" PRIx64 " %" PRIu64 "\n",
                      m->text.bytes, m->text.hash.a, m->text.hash.b, size);
     if (atomic_file_write(known, line, (size_t)n, ATOMIC_SYNC_NONE, NULL) != ST_OK)
-        log_line(LOG_DEBUG, "data", "%s cannot be cached", known);
+        log_line(LOG_DEBUG, "data", "cannot write the cache file %s", known);
 }
 
 static enum status make_kept(const struct source_cfg *source, enum kind kind,
@@ -326,7 +326,8 @@ static enum status make(const struct source_cfg *source, enum kind kind, const c
     enum status st = keep ? make_kept(source, kind, file, &key, m, err)
                           : make_nameless(source, kind, file, m, err);
     if (st == ST_IO && source->cache)
-        return error_wrap(err, st, "%s: the text of its rows, in data.cache", file);
+        return error_wrap(err, st, "%s: cannot store its converted rows in data.cache",
+                          file);
     return st;
 }
 
@@ -376,9 +377,9 @@ enum status raw_convert_find(const struct raw_form *form, const char *file,
     if ((kind == OF_PARQUET) != form->parquet && !is_empty(file))
         return error_set(
             err, ST_DATA,
-            "%s: is %s file, and %s is %s: the files of a source are of one kind", file,
-            form->parquet ? "no Parquet" : "a Parquet", form->first,
-            form->parquet ? "one" : "none");
+            "%s: is %s file, but %s %s: a source cannot mix Parquet and text files", file,
+            form->parquet ? "not a Parquet" : "a Parquet", form->first,
+            form->parquet ? "is" : "is not");
     if (kind == AS_IS) return ST_OK;
     pthread_mutex_lock(&lock);
     enum status st = find_or_make(source, kind, file, out, err);

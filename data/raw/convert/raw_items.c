@@ -85,10 +85,10 @@ static enum status no_list(const struct writing *w, const char *file, const char
 {
     config_fail(err, w->rows.at, "items: %s has no column '%s'", file, name);
     const char *near = nearest_word(name, w->there.v, w->there.n);
-    if (near) return error_hint(err, ST_USAGE, "the nearest column is '%s'", near);
+    if (near) return error_hint(err, ST_USAGE, "did you mean '%s'?", near);
     return error_hint(err, ST_USAGE,
-                      "rows without a list are read without `items`, as with --set "
-                      "data.train.items=null");
+                      "if this file has no list column, turn `items` off, for example "
+                      "with --set data.train.items=null");
 }
 
 /* Is it a list, or a name that the rows get anew? */

@@ -34,13 +34,13 @@ static enum status take_some(void *arg, const char *bytes, size_t n, struct erro
 
 static enum status none_is_there(const char *name, struct error *err)
 {
-    error_set(err, ST_NOINPUT,
-              "%s: is a Parquet file, and neither pyarrow nor duckdb is there to read it",
-              name);
-    return error_hint(
+    error_set(
         err, ST_NOINPUT,
-        "pip install pyarrow, for the python3 in PATH or the one that MTPS_PYTHON "
-        "names; or install the program duckdb");
+        "%s: reading a Parquet file needs pyarrow or duckdb, and neither is installed",
+        name);
+    return error_hint(err, ST_NOINPUT,
+                      "pip install pyarrow (for the python3 in PATH, or the interpreter "
+                      "in MTPS_PYTHON), or install the duckdb program");
 }
 
 enum status raw_parquet_read(const char *name, const char *path,

@@ -88,10 +88,12 @@ static enum status split_header(struct raw_csv *c, const char *path, uint64_t li
         end = raw_split(&c->split, c->header);
     }
     if (end == SPLIT_DONE) return ST_OK;
-    error_set(err, ST_DATA, "%s:%llu:%zu: broken quote in the header line", path,
+    error_set(err, ST_DATA, "%s:%llu:%zu: malformed quotes in the header line", path,
               (unsigned long long)line, c->split.at + 1);
     if (*c->header.s != '{') return ST_DATA;
-    return error_hint(err, ST_DATA, "it looks like JSON Lines: set format: jsonl beside `files`");
+    return error_hint(
+        err, ST_DATA,
+        "the file looks like JSON Lines: set format: jsonl next to `files`");
 }
 
 /* Cells of the header line, 0 when its quotes are broken. */
@@ -165,7 +167,7 @@ static enum status no_column(struct raw_csv *c, const char *path, const char *na
     if (st == ST_OK) {
         st = error_set(err, ST_DATA, "%s: has no column '%s'", path, name);
         const char *near = nearest_word(name, known.v, known.n);
-        if (near) error_hint(err, st, "the nearest column is '%s'", near);
+        if (near) error_hint(err, st, "did you mean '%s'?", near);
     }
     raw_names_close(&known);
     return st;
@@ -181,7 +183,7 @@ static enum status find_columns(struct raw_csv *c, const char *path, struct erro
             struct text name = name_of(c, k);
             if (!raw_text_equal(name, wanted)) continue;
             if (found != SIZE_MAX)
-                return error_set(err, ST_DATA, "%s: has two columns '%s'", path,
+                return error_set(err, ST_DATA, "%s: has two columns named '%s'", path,
                                  c->want.names[i]);
             found = k;
         }
@@ -193,11 +195,14 @@ static enum status find_columns(struct raw_csv *c, const char *path, struct erro
 
 static enum status binary_header(const char *path, uint64_t line, size_t column, struct error *err)
 {
-    error_set(err, ST_DATA, "%s:%llu:%zu: the header line is binary data: a zero byte", path,
-              (unsigned long long)line, column);
-    return error_hint(err, ST_DATA, "text is read, plain or compressed by gz, zst, lz4, xz or bz2, "
-                                    "not tar or zip; for UTF-16 without a byte order mark set "
-                                    "data.encoding: utf-16");
+    error_set(
+        err, ST_DATA,
+        "%s:%llu:%zu: the header line contains a zero byte, so this is not a text file",
+        path, (unsigned long long)line, column);
+    return error_hint(err, ST_DATA,
+                      "mtps reads text that is plain or compressed with gz, zst, lz4, xz "
+                      "or bz2, but not tar or zip archives; for UTF-16 without a byte "
+                      "order mark set data.encoding: utf-16");
 }
 
 enum status raw_csv_begin(struct raw_csv *c, const char *path, struct source_lines *lines,
@@ -208,7 +213,11 @@ enum status raw_csv_begin(struct raw_csv *c, const char *path, struct source_lin
     c->header = (struct text){"", 0};
     if (!source->header && !source->columns.n)
         return error_hint(
-            err, error_set(err, ST_USAGE, "%s: no header line and no columns", path),
+            err,
+            error_set(err, ST_USAGE,
+                      "%s: the column names are unknown: `header` is false and `columns` "
+                      "is not set",
+                      path),
             "list the columns' names under `columns:`, or set `header: true`");
     if (source->header) {
         do TRY(source_lines_next(lines, kind, record, err));
@@ -342,14 +351,15 @@ static void describe(const struct raw_csv *c, enum raw_split_end end, struct tex
 {
     fault->excerpt = record;
     if (end == SPLIT_OPEN) {
-        snprintf(fault->why, sizeof fault->why, "broken quote: it is never closed");
+        snprintf(fault->why, sizeof fault->why, "the opening quote is never closed");
         fault->offset = c->split.open.begin - 1;
     } else if (end == SPLIT_BROKEN) {
-        snprintf(fault->why, sizeof fault->why, "broken quote: text behind its end");
+        snprintf(fault->why, sizeof fault->why,
+                 "unexpected text after the closing quote");
         fault->offset = c->split.at;
     } else {
         size_t n = c->split.n;
-        snprintf(fault->why, sizeof fault->why, "%zu columns, %zu expected", n,
+        snprintf(fault->why, sizeof fault->why, "found %zu columns, expected %zu", n,
                  c->n_fields);
         fault->offset = n > c->n_fields ? c->split.cells[c->n_fields].begin : record.n;
     }

@@ -137,11 +137,11 @@ enum status raw_json_parse(struct raw_json *j, struct text record,
     if (jsonin_peek(&r) == JSONIN_OBJECT)
         TRY(read_members(j, &r, 0, err));
     else
-        jsonin_fault(&r, "an object is expected, { and members");
+        jsonin_fault(&r, "expected an object, which starts with {");
     jsonin_end(&r);
     *parsed = r.why ? PARSED_BAD : PARSED_ROW;
     if (!r.why) return ST_OK;
-    snprintf(fault->why, sizeof fault->why, "no JSON: %s", r.why);
+    snprintf(fault->why, sizeof fault->why, "invalid JSON: %s", r.why);
     fault->offset = r.at < record.n ? r.at : record.n - 1;
     fault->excerpt = (struct text){record.s + fault->offset, record.n - fault->offset};
     return ST_OK;

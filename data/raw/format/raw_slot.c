@@ -184,14 +184,15 @@ static enum status parse_item(struct raw_slot *s, struct text record, struct tex
     *good = true;
     if (item.n == 0) return ST_OK;
     if (!part_item(s, item, &name, &value)) {
-        *good = fail(fault, "item without ':'", record, item);
+        *good = fail(fault, "an item has no ':' between its slot name and its value",
+                     record, item);
         return ST_OK;
     }
     size_t place = raw_names_find(&s->cells.names, name);
     if (place != SIZE_MAX)
         return add_value(s, place, value, (size_t)(value.s - record.s), err);
     if (name.n == 0)
-        *good = fail(fault, "item without a name", record, item);
+        *good = fail(fault, "an item has no slot name", record, item);
     else if (!raw_text_is_utf8(name))
         *good = fail(fault, "invalid UTF-8 in a slot's name", record, item);
     else
@@ -209,8 +210,8 @@ static enum status parse_fixed(struct raw_slot *s, struct text record, struct te
     for (size_t k = 0; k < fixed->n; k++) {
         if (*last) {
             fail(fault, "", record, *rest);
-            snprintf(fault->why, sizeof fault->why, "%zu fixed columns, %zu expected", k,
-                     fixed->n);
+            snprintf(fault->why, sizeof fault->why,
+                     "found %zu fixed columns, expected %zu", k, fixed->n);
             *good = false;
             return ST_OK;
         }

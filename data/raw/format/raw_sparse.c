@@ -135,7 +135,7 @@ static enum status add_named(struct raw_sparse *s, struct text name, struct text
                              struct error *err)
 {
     size_t place;
-    if (!name.n) return refuse(s, text, "an item without a column");
+    if (!name.n) return refuse(s, text, "an item has no column name");
     if (!raw_text_is_utf8(name))
         return refuse(s, name, "invalid UTF-8 in a column's name");
     TRY(raw_cells_find(&s->cells, name, &place, err));
@@ -192,7 +192,8 @@ static enum status read_item(struct raw_sparse *s, const struct form *f, struct 
     char why[64];
     char *end = memchr(item.s, f->name, item.n);
     if (!end) {
-        snprintf(why, sizeof why, "an item without '%s'", f->name == ':' ? ":" : "\\x02");
+        snprintf(why, sizeof why, "an item has no '%s' after its column name",
+                 f->name == ':' ? ":" : "\\x02");
         return refuse(s, item, why);
     }
     struct text name = {item.s, (size_t)(end - item.s)},
@@ -218,7 +219,8 @@ static enum status read_plain(struct raw_sparse *s, const struct form *f,
         TRY(add_named(s, raw_text_of(s->plain[n++]), value, err));
     }
     if (!f->all || (n == s->n_plain && !*last)) return ST_OK;
-    snprintf(why, sizeof why, "%zu columns, %zu and a list of features expected", n,
+    snprintf(why, sizeof why,
+             "found %zu columns, expected %zu followed by a list of features", n,
              s->n_plain);
     return refuse(s, (struct text){s->record.s + s->record.n, 0}, why);
 }
@@ -259,7 +261,9 @@ static enum status read_head(struct raw_sparse *s, struct text head, struct erro
         bool quoted = value.s[0] == '\'', is_tag = n && last && touches;
         if (quoted) value = (struct text){value.s + 1, value.n - 1};
         if (!quoted && !is_tag && n >= tag)
-            return refuse(s, value, "more than a label, an importance, a base and a tag");
+            return refuse(s, value,
+                          "too many values before '|': expected at most a label, an "
+                          "importance, a base and a tag");
         TRY(add_named(s, raw_text_of(s->plain[quoted || is_tag ? tag : n]), value, err));
         n++;
     }
@@ -272,7 +276,7 @@ static enum status scale(struct raw_sparse *s, struct text *items, struct text f
     struct value v;
     double by = 1, weight;
     if (!text_number(factor, &v) || !value_number(&v, &by))
-        return refuse(s, factor, "the weight of a namespace is no number");
+        return refuse(s, factor, "the weight of a namespace is not a number");
     char *begin = s->scaled + s->n_scaled, *at = begin;
     bool last = false;
     while (!last) {
@@ -283,7 +287,7 @@ static enum status scale(struct raw_sparse *s, struct text *items, struct text f
                   : (struct text){"1", 1};
         if (!item.n) continue;
         if (!text_number(own, &v) || !value_number(&v, &weight))
-            return refuse(s, own, "the weight of a feature is no number");
+            return refuse(s, own, "the weight of a feature is not a number");
         size_t n = colon ? (size_t)(colon - item.s) : item.n;
         if (at > begin) *at++ = ' ';
         memcpy(at, item.s, n);
@@ -325,7 +329,7 @@ static enum status read_vw(struct raw_sparse *s, struct error *err)
     struct text rest = s->record;
     bool last;
     struct text head = cut(&rest, '|', &last);
-    if (last) return refuse(s, head, "no '|' stands before the features");
+    if (last) return refuse(s, head, "expected '|' before the features");
     TRY(read_head(s, head, err));
     while (!last && !s->bad) TRY(read_namespace(s, cut(&rest, '|', &last), err));
     return ST_OK;

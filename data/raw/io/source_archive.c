@@ -90,7 +90,8 @@ static enum status check_reads(const struct source_archive *a, struct error *err
 {
     if (a->failed) {
         error_set(err, ST_IO, "%s: cannot read it: %s", a->path, strerror(a->failed));
-        return error_hint(err, ST_IO, "nothing is kept of what was read so far; run it again");
+        return error_hint(err, ST_IO,
+                          "run the command again; no partial result was cached");
     }
     /* zstd and xz refuse to take the memory that a wide window needs. */
     if (!a->damaged || !(strstr(a->reason, "too much memory") || strstr(a->reason, "allocate memory")))
@@ -145,8 +146,10 @@ static enum status begin_at(struct source_archive *a, uint64_t start, struct err
     archive_read_free(a->archive);
     a->archive = fresh;
     if (!set_up(a->archive))
-        return error_set(err, ST_INTERNAL, "%s: libarchive lacks a compression: %s", a->path,
-                         archive_error_string(a->archive));
+        return error_set(err, ST_INTERNAL,
+                         "%s: the installed libarchive does not support one of the "
+                         "compression formats: %s",
+                         a->path, archive_error_string(a->archive));
     while (a->n_read < start && read_in(a->archive, a, &passed) > 0) continue;
     a->start = a->at = start;
     int got = archive_read_open(a->archive, a, NULL, read_in, NULL);
@@ -197,7 +200,9 @@ static void next_block(struct source_archive *a)
         a->ended = !a->is_gzip || gzip_check_holds(&a->gzip);
         if (a->ended) return;
         a->damaged = true;
-        snprintf(a->reason, sizeof a->reason, "gzip: checksum or length differs from the file's end");
+        snprintf(
+            a->reason, sizeof a->reason,
+            "gzip: the data does not match the checksum or length in the file's trailer");
     } else if (got != ARCHIVE_OK && got != ARCHIVE_WARN) {
         set_damaged(a);
         a->n_block = 0;
@@ -256,7 +261,8 @@ static enum status look_behind_end(struct source_archive *a, struct error *err)
     a->damaged = !is_padding(a, at);
     if (a->damaged)
         snprintf(a->reason, sizeof a->reason,
-                 "what follows byte %llu is neither a stream nor padding", (unsigned long long)at);
+                 "the bytes after offset %llu are neither compressed data nor padding",
+                 (unsigned long long)at);
     return ST_OK;
 }
 

@@ -15,8 +15,7 @@ struct source_pack {
 static enum status cannot_write(const struct source_pack *p, struct error *err)
 {
     const char *why = archive_error_string(p->archive);
-    return error_set(err, ST_IO, "it cannot be written: %s",
-                     why ? why : "unknown reason");
+    return error_set(err, ST_IO, "write failed: %s", why ? why : "unknown reason");
 }
 
 static bool begin(struct archive *a, int fd)
@@ -38,11 +37,11 @@ static bool begin(struct archive *a, int fd)
 enum status source_pack_open(int fd, struct source_pack **out, struct error *err)
 {
     struct source_pack *p = mem_zeroed(1, sizeof *p);
-    if (!p) return mem_error(err, "text of rows", sizeof *p);
+    if (!p) return mem_error(err, "converted rows", sizeof *p);
     p->archive = archive_write_new();
     enum status st = ST_OK;
     if (!source_hashing_begin(&p->hashing) || !p->archive)
-        st = mem_error(err, "text of rows", SOURCE_HASH_CHUNK);
+        st = mem_error(err, "converted rows", SOURCE_HASH_CHUNK);
     if (st == ST_OK && !begin(p->archive, fd)) st = cannot_write(p, err);
     if (st != ST_OK) {
         source_pack_close(p);

@@ -35,7 +35,8 @@ enum status source_decode_open(enum encoding from, struct source_decode **out,
         return ST_OK;
     }
     mem_free(d);
-    error_set(err, ST_USAGE, "this system cannot read text in %s", names[from]);
+    error_set(err, ST_USAGE, "this system's iconv does not support the encoding %s",
+              names[from]);
     return error_hint(err, ST_USAGE, "convert the files: iconv -f %s -t UTF-8 FILE",
                       names[from]);
 }
@@ -97,5 +98,5 @@ const char *source_decode_guess(struct text t)
     }
     if (alone > pairs) return "cp1252";
     if (2 * kana > pairs) return "shift-jis";
-    return 2 * korean > pairs && korean > 2 ? "gbk, or euc-kr" : "gbk";
+    return 2 * korean > pairs && korean > 2 ? "gbk or euc-kr" : "gbk";
 }

@@ -73,7 +73,7 @@ enum status source_ahead_start(struct source_file *file, struct source_ahead **o
     pthread_mutex_destroy(&a->lock);
     mem_free(a->bytes);
     mem_free(a);
-    return error_set(err, ST_NOMEM, "a thread to read ahead cannot be started: %s",
+    return error_set(err, ST_NOMEM, "cannot start the read-ahead thread: %s",
                      strerror(why));
 }
 

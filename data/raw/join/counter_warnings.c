@@ -48,9 +48,9 @@ static void warn_label(const struct schema *s, const struct counter_cfg *c,
         const char *task = task_of(s, expr_column(e, i));
         if (task)
             log_line(LOG_WARN, "data",
-                     "counter %s counts by column %s, which the label of task %s reads: "
-                     "it gives the label away unless the column is known before the "
-                     "outcome; take it out of `%s`",
+                     "counter %s uses column %s, which the label of task %s also reads: "
+                     "this leaks the label unless the column is known before the "
+                     "outcome; remove it from the counter's `%s`",
                      c->name, expr_column(e, i), task, key);
     }
     expr_destroy(e);
@@ -75,8 +75,8 @@ static void warn_hidden(const struct schema *s, const char *what, const char *na
     size_t i = find_read(s->plan, &columns, name);
     if (i == SIZE_MAX || columns.owner[i] == owner) return;
     log_line(LOG_WARN, "data",
-             "%s %s is not used: the rows have a column of this name, which is read "
-             "instead; if that is another value, rename the %s",
+             "%s %s is ignored because the data has a column with the same name; if that "
+             "column means something else, rename the %s",
              what, name, what);
 }
 
@@ -109,7 +109,8 @@ void counter_warn_restart(const struct schema *schema, const struct source_cfg *
     if (!counted || is_same_entry(source, &data->train)) return;
     if (raw_common_file(source, &data->train, &shared, NULL) != ST_OK || shared) return;
     log_line(LOG_WARN, "data",
-             "%s: counters start at zero, without the rows of data.train; if earlier "
-             "rows should count, name their files too and leave them out with `where`",
+             "%s: counters start at zero because this source does not include the files "
+             "of data.train; to count earlier rows, add their files to the source and "
+             "filter those rows out with `where`",
              source->files.v[0]);
 }

@@ -97,7 +97,9 @@ static enum status parse(struct counting *g, const char *counter,
     enum status st = expr_parse(text, known->names, known->n, &out->expr, err);
     if (st != ST_OK) {
         error_wrap(err, st, "data.counters, %s", counter);
-        return error_hint(err, st, "rows may also bring the column %s themselves",
+        return error_hint(err, st,
+                          "alternatively, provide the counter's values as a column named "
+                          "%s in the data",
                           counter);
     }
     size_t n = expr_n_columns(out->expr);
@@ -241,9 +243,12 @@ static enum status check_later_file(const struct counting *g, const char *file,
     for (size_t i = 0; st == ST_OK && i < g->out->n; i++) {
         const char *name = counter_at(g, i)->name;
         if (raw_names_find(&names, raw_text_of(name)) == SIZE_MAX) continue;
-        error_set(err, ST_DATA, "%s: has the column '%s', which is counted for %s", file,
-                  name, g->out->files.v[0]);
-        st = error_hint(err, ST_DATA, "all files bring a counter's values, or none does");
+        error_set(err, ST_DATA,
+                  "%s: has a column '%s', but the first file, %s, has none, so the "
+                  "counter of that name is computed",
+                  file, name, g->out->files.v[0]);
+        st = error_hint(err, ST_DATA,
+                        "either all files must have the counter's column, or none");
     }
     raw_names_close(&names);
     return st;
@@ -464,8 +469,9 @@ static const char *fault_of(const struct raw_counters *c, const union cell *row)
 {
     if (!row || !(row[1].value < 0)) return NULL;
     size_t i = (size_t)(-1 - row[1].value);
-    return i < BAD_ROWS_SHOWN ? c->faults[i].text
-                              : "data.counters: a time or a value cannot be read";
+    return i < BAD_ROWS_SHOWN
+               ? c->faults[i].text
+               : "data.counters: cannot parse the row's `time` or one of its `of` values";
 }
 
 enum status raw_counters_get(const struct raw_counters *c,

@@ -143,11 +143,10 @@ static enum status grow(struct loader *l, void **block, size_t n, size_t size,
     if (*spec->used + more > spec->limit) {
         error_set(
             err, ST_NOMEM,
-            "side table %s (key %s): needs more than data.join_memory: %llu bytes with "
-            "the other tables after %zu rows, allowed are %llu",
-            file_of(l), spec->cfg->key.text,
-            (unsigned long long)(*spec->used + more), l->join->rows,
-            (unsigned long long)spec->limit);
+            "side table %s (key %s): needs more than data.join_memory: all side tables "
+            "would take %llu bytes after %zu rows of this one, and the limit is %llu",
+            file_of(l), spec->cfg->key.text, (unsigned long long)(*spec->used + more),
+            l->join->rows, (unsigned long long)spec->limit);
         return error_hint(err, ST_NOMEM,
                           "raise data.join_memory, or use fewer columns of the table");
     }
@@ -163,7 +162,8 @@ static enum status grow_rows(struct loader *l, struct error *err)
     struct raw_join *j = l->join;
     size_t old = j->capacity, n = old ? 2 * old : FIRST_ROWS;
     if (n >= RAW_NO_MATCH / 2)
-        return error_set(err, ST_DATA, "side table %s: has more than %zu rows",
+        return error_set(err, ST_DATA,
+                         "side table %s: has more than %zu rows, which is the limit",
                          file_of(l), old);
     TRY(grow(l, (void **)&j->base, n, sizeof *j->base, old, err));
     TRY(grow(l, (void **)&j->ends, n, (j->n + 1) * sizeof *j->ends, old, err));
@@ -201,10 +201,10 @@ static enum status twice(struct loader *l, struct text key, uint32_t row,
     if (l->spec->cfg->source.format == SOURCE_ALICCP)
         return error_hint(
             err, ST_DATA,
-            "the two rows differ: give the keys of one file, and of its skeleton, "
-            "another beginning");
+            "the two rows have different features: add a prefix to the keys in one "
+            "common_features file and in its sample_skeleton file");
     return error_hint(err, ST_DATA,
-                      "a side table has one row per key: leave out the repeats");
+                      "a side table must have one row per key: remove the duplicates");
 }
 
 /* Ali-CCP keeps the common features of training and test rows in two files, and some in both. */

@@ -96,7 +96,8 @@ enum status records_read(const struct records *r, size_t first, size_t n, void *
         if (got < 0 && errno == EINTR) continue;
         if (got <= 0)
             return error_set(err, ST_IO, "%s: cannot read a temporary file: %s",
-                             r->spec.dir, got ? strerror(errno) : "it ends too early");
+                             r->spec.dir,
+                             got ? strerror(errno) : "unexpected end of file");
         done += (size_t)got;
     }
     return ST_OK;

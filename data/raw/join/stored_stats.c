@@ -50,7 +50,7 @@ static void put(struct buffer *b, struct text t)
 
 static enum status written(const struct buffer *b, struct error *err)
 {
-    return b->failed ? mem_error(err, "statistics of lists", b->n) : ST_OK;
+    return b->failed ? mem_error(err, "list statistics", b->n) : ST_OK;
 }
 
 static enum status put_files(const struct source_cfg *source, const char *const *files,
@@ -108,7 +108,7 @@ enum status stored_stats_put_rows(const struct join_cfg *join, uint64_t limit,
     size_t width = width_of(join);
     uint64_t used = 0;
     const char **names = mem_array(width, sizeof *names);
-    if (!names) return mem_error(err, "statistics of lists", width * sizeof *names);
+    if (!names) return mem_error(err, "list statistics", width * sizeof *names);
     for (size_t i = 0; i < width; i++) {
         names[i] = name_of(join, i);
         put(out, raw_text_of(names[i]));
@@ -154,7 +154,8 @@ enum status stored_stats_open(const struct join_cfg *join, struct stored_stats *
 {
     if (find_parts(join, out)) return ST_OK;
     return error_set(err, ST_DATA,
-                     "side table by %s: the model's statistics of list %s are damaged",
+                     "side table with key %s: the statistics of list column %s that are "
+                     "stored in the model are damaged",
                      join->key.text, join->source.items.of);
 }
 

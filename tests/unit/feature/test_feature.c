@@ -224,7 +224,7 @@ struct label_case {
 };
 
 /* A label is absent when it or `present` is missing or false; a label that is not
- * there is not looked at; a bce label outside of [0, 1] and a time below 0 are bad rows;
+ * there is not looked at; a bce the label is outside [0, 1] and a time below 0 are bad rows;
  * a completion without a duration is no label. */
 static void test_labels(void **state)
 {

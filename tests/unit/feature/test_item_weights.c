@@ -29,14 +29,15 @@ static void test_weights_are_cut_off(void **state)
         {READ_AS_WRITTEN, "::", "a:3::4", "a:3", 4, NULL},
         {READ_AS_WRITTEN, ":", ":3", "", 3, NULL},
         {READ_AS_WRITTEN, ":", "a:0", "a", 0, NULL},
-        {READ_AS_WRITTEN, ":", "a:", NULL, 0, "t: weight of the item 'a:': not a number"},
+        {READ_AS_WRITTEN, ":", "a:", NULL, 0,
+         "t: invalid weight in the list item 'a:': not a number"},
         {READ_AS_WRITTEN, ":", "a:x", NULL, 0,
-         "t: weight of the item 'a:x': not a number"},
+         "t: invalid weight in the list item 'a:x': not a number"},
         {READ_AS_WRITTEN, ":", "a:1,5", NULL, 0, "not a number"},
         {READ_AS_WRITTEN, ":", "a:1e39", NULL, 0, "number out of range"},
         {READ_NORMALIZED, ":", "a: 1,780.5 ", "a", 1780.5f, NULL},
-        {READ_NORMALIZED, ":", "a:nan", NULL, 0, "there is none"},
-        {READ_NORMALIZED, ":", "a:1,780", NULL, 0, "Set data.decimal"},
+        {READ_NORMALIZED, ":", "a:nan", NULL, 0, "the weight is missing"},
+        {READ_NORMALIZED, ":", "a:1,780", NULL, 0, "set data.decimal"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {

@@ -69,7 +69,7 @@ static void test_pattern_without_match(void **state)
     expect_error(s, build(s, "click,a", "features: [{names: ['z*']}]"),
                  "\"z*\" matches no column");
     expect_error(s, build(s, "click,a", "features: [{name: a}, {names: ['c*']}]"),
-                 "read elsewhere");
+                 "already used elsewhere");
 }
 
 /* An unknown column is named with the place in the file and the nearest one. */
@@ -135,18 +135,22 @@ static void test_attention(void **state)
     assert_int_equal(s->schema->features[0].cfg->attention.layers.v[0], 36);
     static const struct {
         const char *seen, *item, *why;
-    } cases[] = {{"split: ' ', ", "name: itm", "there is no such feature"},
-                 {"", "name: item", "the feature is not a list"},
-                 {"split: ' ', ", "name: item, kind: dense", "it is not an id feature"},
-                 {"split: ' ', ", "name: item, split: ' '", "it is a list itself"},
-                 {"split: ' ', ", "name: item, dim: 3", "its rows have another dim"}};
+    } cases[] = {
+        {"split: ' ', ", "name: itm", "there is no such feature"},
+        {"", "name: item", "only a list feature can be pooled"},
+        {"split: ' ', ", "name: item, kind: dense", "the target is not an id feature"},
+        {"split: ' ', ", "name: item, split: ' '",
+         "the target must be a single id, but it is a list"},
+        {"split: ' ', ", "name: item, dim: 3",
+         "the target and the list have different embedding sizes"}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         char features[512];
         snprintf(features, sizeof features,
                  "features: [{name: seen, %spool: {attention: {target: item}}}, {%s}]",
                  cases[i].seen, cases[i].item);
         char want[256];
-        snprintf(want, sizeof want, "feature seen: pool: attention to \"item\": %s",
+        snprintf(want, sizeof want,
+                 "feature seen: cannot pool by attention with the target \"item\": %s",
                  cases[i].why);
         expect_error(s, build(s, "click,seen,item,itm", features), want);
     }
@@ -163,7 +167,7 @@ static void test_crosses(void **state)
     static const struct {
         const char *b, *why;
     } cases[] = {{"{name: b, split: ' '}", "multi-valued"},
-                 {"{name: b, bucketize: 4}", "bucketized"},
+                 {"{name: b, bucketize: 4}", "it uses `bucketize`"},
                  {"{name: b, kind: dense}", "id feature"}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         char text[256];

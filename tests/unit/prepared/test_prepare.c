@@ -237,7 +237,7 @@ static void test_bad_rows(void **state)
         assert_int_equal(s->bad.n_shown, N_BAD);
         assert_non_null(strstr(s->bad.shown[0], "dirty.csv:2:"));
         assert_non_null(strstr(s->bad.shown[0], "price: not a number"));
-        assert_non_null(strstr(s->bad.shown[1], "label outside of [0, 1]"));
+        assert_non_null(strstr(s->bad.shown[1], "the label is outside [0, 1]"));
         assert_int_equal(dataset_rows(s->data), 200);
         assert_int_equal(data_sample_hash(s, 16), clean);
     }

@@ -31,13 +31,13 @@ static void test_each_kind(void **state)
     static const struct {
         const char *bad, *said;
     } rows[] = {
-        {"1", "a.in:3:2: 1 columns, 2 expected: '1'"},
-        {"1,2,3", "a.in:3:5: 3 columns, 2 expected: '1,2,3'"},
-        {"1,2,", "a.in:3:5: 3 columns, 2 expected: '1,2,'"},
-        {"1,\"x\"y", "a.in:3:6: broken quote: text behind its end: '1,\"x\"y'"},
-        {"\"x\" ,2", "a.in:3:4: broken quote: text behind its end: '\"x\" ,2'"},
-        {"1,\"x", "a.in:3:3: broken quote: it is never closed: '1,\"x\\x0agood,2\\x0a'"},
-        {"\"1,x", "a.in:3:1: broken quote: it is never closed: '\"1,x\\x0agood,2\\x0a'"},
+        {"1", "a.in:3:2: found 1 columns, expected 2: '1'"},
+        {"1,2,3", "a.in:3:5: found 3 columns, expected 2: '1,2,3'"},
+        {"1,2,", "a.in:3:5: found 3 columns, expected 2: '1,2,'"},
+        {"1,\"x\"y", "a.in:3:6: unexpected text after the closing quote: '1,\"x\"y'"},
+        {"\"x\" ,2", "a.in:3:4: unexpected text after the closing quote: '\"x\" ,2'"},
+        {"1,\"x", "a.in:3:3: the opening quote is never closed: '1,\"x\\x0agood,2\\x0a'"},
+        {"\"1,x", "a.in:3:1: the opening quote is never closed: '\"1,x\\x0agood,2\\x0a'"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         char text[200];
@@ -59,9 +59,11 @@ static void test_zero_byte(void **state)
     assert_string_equal(raw_sample_read(s, "a,b"), "1|2\n5|6\n");
     assert_int_equal(s->bad.n_bad,
                      4); /* the quote that is never closed, and the zero behind it */
-    assert_string_equal(shown(s, 0), "a.in:3:3: binary data: a zero byte: '3,\\x00'");
-    assert_string_equal(shown(s, 1),
-                        "a.in:4:1: binary data: a zero byte: '\\x00\"\\x00,'");
+    assert_string_equal(
+        shown(s, 0), "a.in:3:3: the line contains a zero byte (binary data): '3,\\x00'");
+    assert_string_equal(
+        shown(s, 1),
+        "a.in:4:1: the line contains a zero byte (binary data): '\\x00\"\\x00,'");
 }
 
 /* In the header line it is the end: no column could be found. Archives, and UTF-16 without a
@@ -78,7 +80,9 @@ static void test_zero_byte_in_the_header(void **state)
     s->source->encoding = ENCODING_UTF8;
     raw_sample_read(s, "a,b");
     assert_int_equal(s->status, ST_DATA);
-    assert_non_null(strstr(s->err.text, "a.in:1:2: the header line is binary data: a zero byte"));
+    assert_non_null(strstr(
+        s->err.text,
+        "a.in:1:2: the header line contains a zero byte, so this is not a text file"));
     assert_non_null(strstr(s->err.hint, "UTF-16"));
 }
 
@@ -116,7 +120,7 @@ static void test_wrong_count_over_lines(void **state)
     assert_string_equal(raw_sample_read(s, "a,b,c"), "2|x|y\n");
     assert_int_equal(s->bad.n_bad, 1);
     assert_string_equal(shown(s, 0),
-                        "a.in:3:7: 2 columns, 3 expected: '1,\"two\\x0alines\"'");
+                        "a.in:3:7: found 2 columns, expected 3: '1,\"two\\x0alines\"'");
 }
 
 /* A quote open at the end of the file. */
@@ -217,7 +221,7 @@ static void test_ten_are_shown(void **state)
     assert_string_equal(raw_sample_read(s, "a"), "1\n");
     assert_int_equal(s->bad.n_bad, 25);
     assert_int_equal(s->bad.n_shown, BAD_ROWS_SHOWN);
-    assert_string_equal(shown(s, 9), "a.in:11:5: 1 columns, 2 expected: 'bad9'");
+    assert_string_equal(shown(s, 9), "a.in:11:5: found 1 columns, expected 2: 'bad9'");
     struct bad_rows b;
     bad_rows_init(&b, &s->data);
     bad_rows_add(&b, "f.csv", 7, 0, "why",
@@ -238,7 +242,8 @@ static void test_limits(void **state)
     s->data.bad_rows_max = 1;
     raw_sample_read(s, "a");
     assert_int_equal(s->status, ST_DATA);
-    assert_memory_equal(s->out, "1\n3\n! 2 rows are bad, allowed are 1: first ", 43);
+    assert_memory_equal(
+        s->out, "1\n3\n! 2 rows are bad, more than the limit of 1; the first is ", 61);
     s->data.bad_rows_is_share = true;
     s->data.bad_rows_max = 0.4;
     raw_sample_read(s, "a");
@@ -249,7 +254,8 @@ static void test_limits(void **state)
     assert_int_equal(s->status, ST_OK);
     assert_int_equal(bad_rows_check(&s->bad, false, &s->err), ST_OK);
     assert_int_equal(bad_rows_check(&s->bad, true, &s->err), ST_DATA);
-    assert_memory_equal(s->err.text, "2 of 5 rows are bad, allowed are 39%", 36);
+    assert_memory_equal(s->err.text, "2 of 5 rows are bad, more than the limit of 39%",
+                        47);
     s->data.bad_rows_max = 0;
     raw_sample_read(s, "a");
     assert_int_equal(s->status, ST_DATA);

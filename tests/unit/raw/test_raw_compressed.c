@@ -40,6 +40,11 @@ static size_t squeeze(size_t filter, const char *text, size_t n, char *out)
     struct archive_entry *entry = archive_entry_new();
     assert_int_equal(archive_write_set_format_raw(a), ARCHIVE_OK);
     assert_int_equal(filters[filter].add(a), ARCHIVE_OK);
+    /* The default levels of gzip and xz take seconds to write the same format. */
+    if (filter == 0 || filter == 3)
+        assert_int_equal(
+            archive_write_set_filter_option(a, NULL, "compression-level", "1"),
+            ARCHIVE_OK);
     assert_int_equal(archive_write_set_bytes_in_last_block(a, 1), ARCHIVE_OK);
     assert_int_equal(archive_write_open_memory(a, out, ROOM, &used), ARCHIVE_OK);
     archive_entry_set_filetype(entry, AE_IFREG);
@@ -104,7 +109,8 @@ static void test_every_compression(void **state)
         raw_sample_bytes(s, "a.in", out, squeeze(i, "", 0, out));
         count_rows(s);
         assert_int_equal(s->status, ST_NOINPUT);
-        assert_non_null(strstr(s->err.text, "a header line is expected: it is empty"));
+        assert_non_null(
+            strstr(s->err.text, "the file is empty, but a header line is expected"));
     }
     free(text);
     free(out);

@@ -143,7 +143,7 @@ static void test_faults(void **state)
     raw_sample_file(s, "a.in", "user,when\n7,1\n");
     assert_non_null(strstr(raw_sample_read(s, "all"), "data.counters, all"));
     assert_int_equal(s->status, ST_USAGE);
-    assert_non_null(strstr(s->err.hint, "may also bring the column all"));
+    assert_non_null(strstr(s->err.hint, "as a column named all"));
     raw_sample_file(s, "a.in", "user,t\n7,soon\n7,1650844800\n");
     assert_string_equal(raw_sample_read(s, "all"), "0\n");
     assert_int_equal(s->bad.n_good, 1);

@@ -168,7 +168,7 @@ static void test_no_names(void **state)
     raw_sample_file(s, "a.in", "1,2\n");
     raw_sample_read(s, "x");
     assert_int_equal(s->status, ST_USAGE);
-    assert_non_null(strstr(s->err.text, "no header line and no columns"));
+    assert_non_null(strstr(s->err.text, "`header` is false and `columns` is not set"));
 }
 
 /* skip_lines leaves out lines before the header; more than there are is no error. */
@@ -258,7 +258,7 @@ static void test_unknown_column(void **state)
     assert_string_equal(raw_sample_read(s, "user_idd"),
                         "! no column 'user_idd' in the data");
     assert_int_equal(s->status, ST_USAGE);
-    assert_string_equal(s->err.hint, "the nearest column is 'user_id'");
+    assert_string_equal(s->err.hint, "did you mean 'user_id'?");
 }
 
 /* A later file may order its columns otherwise, but must have the wanted ones. */
@@ -282,7 +282,7 @@ static void test_repeated_name(void **state)
     assert_string_equal(raw_sample_read(s, "a"), "1\n");
     raw_sample_read(s, "b");
     assert_int_equal(s->status, ST_DATA);
-    assert_non_null(strstr(s->err.text, "has two columns 'b'"));
+    assert_non_null(strstr(s->err.text, "has two columns named 'b'"));
 }
 
 /* Rows know their file and first line, also behind cells of several lines. */

@@ -86,7 +86,7 @@ static void test_nothing_there(void **state)
     assert_non_null(strstr(s->err.text, "/*.gone: no file matches"));
     EXPAND(s, ".");
     assert_int_equal(s->status, ST_NOINPUT);
-    assert_non_null(strstr(s->err.text, "there is no file in the folder"));
+    assert_non_null(strstr(s->err.text, "the folder contains no data files"));
     struct source_cfg source = {0};
     const char **files;
     size_t n;
@@ -181,7 +181,8 @@ static void test_all_empty(void **state)
     raw_sample_file(s, "a.in", "");
     raw_sample_read(s, "a");
     assert_int_equal(s->status, ST_NOINPUT);
-    assert_non_null(strstr(s->err.text, "a.in: a header line is expected: it is empty"));
+    assert_non_null(
+        strstr(s->err.text, "a.in: the file is empty, but a header line is expected"));
     raw_sample_columns(s, "a");
     assert_string_equal(raw_sample_read(s, "a"), "");
     assert_int_equal(s->status, ST_OK);

@@ -111,7 +111,8 @@ static void test_bad_side_rows(void **state)
     assert_string_equal(raw_sample_read(s, "v"), "a\n~\nc\n");
     assert_int_equal(s->bad.n_bad, 1);
     assert_int_equal(s->bad.n_good, 3);
-    assert_non_null(strstr(s->bad.shown[0], "u.csv:3:2: 1 columns, 2 expected: '2'"));
+    assert_non_null(
+        strstr(s->bad.shown[0], "u.csv:3:2: found 1 columns, expected 2: '2'"));
 }
 
 /* A side table has its own format, names, missing texts and filter. */
@@ -136,7 +137,7 @@ static void test_side_table_settings(void **state)
     raw_sample_read(s, "v");
     assert_int_equal(s->status, ST_USAGE);
     assert_non_null(
-        strstr(s->err.text, "f.yaml:9:1: in expression 'ww > 1' at column 1"));
+        strstr(s->err.text, "f.yaml:9:1: in expression 'ww > 1' at character 1"));
 }
 
 /* A key that nobody has, or only a later join, is a configuration error. */
@@ -251,7 +252,7 @@ static void test_join_memory(void **state)
     assert_int_equal(s->status, ST_NOMEM);
     assert_non_null(
         strstr(s->err.text, "u.csv (key k): needs more than data.join_memory: "));
-    assert_non_null(strstr(s->err.text, "allowed are 500000"));
+    assert_non_null(strstr(s->err.text, "the limit is 500000"));
 }
 
 /* Every allocation of opening and reading may fail: out of memory, no leak. */

@@ -83,7 +83,8 @@ static void test_fixed(void **state)
     assert_string_equal(raw_sample_read(s, "buy,id,click,210"),
                         "0|7|1|5+6\n1|8|~|~\n0|10|0|~\n~|~|~|~\n");
     assert_int_equal(s->bad.n_bad, 1);
-    assert_string_equal(shown(s, 0), "a.in:3:4: 2 fixed columns, 3 expected: '9,1'");
+    assert_string_equal(shown(s, 0),
+                        "a.in:3:4: found 2 fixed columns, expected 3: '9,1'");
     assert_string_equal(raw_sample_read(s, "210"), "5+6\n~\n~\n~\n");
 }
 
@@ -161,11 +162,15 @@ static void test_bad_items(void **state)
                     "b\na:4\n");
     assert_string_equal(raw_sample_read(s, "a"), "1\n4\n");
     assert_int_equal(s->bad.n_bad, 4);
-    assert_string_equal(shown(s, 0), "a.in:2:5: item without ':': 'b'");
-    assert_string_equal(shown(s, 1), "a.in:3:5: item without a name: ':5'");
+    assert_string_equal(
+        shown(s, 0),
+        "a.in:2:5: an item has no ':' between its slot name and its value: 'b'");
+    assert_string_equal(shown(s, 1), "a.in:3:5: an item has no slot name: ':5'");
     assert_string_equal(shown(s, 2),
                         "a.in:4:5: invalid UTF-8 in a slot's name: 'x\\xff:5'");
-    assert_string_equal(shown(s, 3), "a.in:5:5: item without ':': '\\xffb'");
+    assert_string_equal(
+        shown(s, 3),
+        "a.in:5:5: an item has no ':' between its slot name and its value: '\\xffb'");
 }
 
 /* A rejected value is shown where it stands. */

@@ -98,21 +98,23 @@ static void test_bad_rows(void **state)
         enum source_format format;
         const char *text, *why, *rows;
     } cases[] = {
-        {SOURCE_LIBSVM, "1 1:2\n0 1:2 x\n", "a.in:2:7: an item without ':': 'x'", "1\n"},
-        {SOURCE_LIBSVM, "1 1:2\n0 :2\n", "an item without a column", "1\n"},
+        {SOURCE_LIBSVM, "1 1:2\n0 1:2 x\n",
+         "a.in:2:7: an item has no ':' after its column name: 'x'", "1\n"},
+        {SOURCE_LIBSVM, "1 1:2\n0 :2\n", "an item has no column name", "1\n"},
         {SOURCE_LIBFFM, "0 0:1:1 \xff:1:1\n1 0:2:1\n", "invalid UTF-8 in a column's name",
          "1\n"},
-        {SOURCE_VW, "1 1:2\n1 | a\n", "a.in:1:1: no '|' stands before the features",
+        {SOURCE_VW, "1 1:2\n1 | a\n", "a.in:1:1: expected '|' before the features",
          "1\n"},
-        {SOURCE_VW, "1 2 3 4 5 |a b\n1 | a\n", "more than a label, an importance, a base",
+        {SOURCE_VW, "1 2 3 4 5 |a b\n1 | a\n",
+         "expected at most a label, an importance, a base", "1\n"},
+        {SOURCE_VW, "1 |a:x b\n1 | a\n", "the weight of a namespace is not a number: 'x'",
          "1\n"},
-        {SOURCE_VW, "1 |a:x b\n1 | a\n", "the weight of a namespace is no number: 'x'",
-         "1\n"},
-        {SOURCE_VW, "1 |a:2 b:c\n1 | a\n", "the weight of a feature is no number: 'c'",
+        {SOURCE_VW, "1 |a:2 b:c\n1 | a\n", "the weight of a feature is not a number: 'c'",
          "1\n"},
         {SOURCE_ALICCP, "8,1,0\n8,1,0,x,0,\n",
-         "3 columns, 5 and a list of features expected", "~\n"},
-        {SOURCE_ALICCP, "8,1,0,x,1,5\n8,1,0,x,0,\n", "an item without '\\x02'", "~\n"},
+         "found 3 columns, expected 5 followed by a list of features", "~\n"},
+        {SOURCE_ALICCP, "8,1,0,x,1,5\n8,1,0,x,0,\n",
+         "an item has no '\\x02' after its column name", "~\n"},
     };
     struct raw_sample *s = *state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
