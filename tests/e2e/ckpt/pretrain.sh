@@ -115,8 +115,8 @@ expect_error 65 'pretrain.data: no row' "errors name the key that was written" \
 mkdir linked && ln users.csv linked/other.csv
 for files in ./users.csv 'user*.csv' linked; do
     leak=(--set "pretrain.data.files=$files" --set 'pretrain.features=[item, liked]')
-    expect_error 64 'liked.*labels away' "$files is the side table under another name" "${train[@]}" --run-dir leak "${leak[@]}"
+    expect_error 64 'liked.*leak the pretraining labels' "$files is the side table under another name" "${train[@]}" --run-dir leak "${leak[@]}"
 done
-expect_error 64 'labels away' "config check says so, too" "$MTPS" config check -c one.yaml "${leak[@]}"
+expect_error 64 'leak the pretraining labels' "config check says so, too" "$MTPS" config check -c one.yaml "${leak[@]}"
 expect_exit 0 "which is harmless while it is not read" "$MTPS" config check -c one.yaml --set pretrain.data.files=./users.csv
 finish

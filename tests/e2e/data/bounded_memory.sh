@@ -25,7 +25,7 @@ for first in 1 2; do
     prepare=("$MTPS" data prepare "${common[@]:1}" "${low[@]}" --set "data.cache=from$first")
     expect_exit 0 "day $first alone" "${prepare[@]}" --set "data.train.files=days/$first.csv"
     expect_exit 0 "then all days" "${prepare[@]}"
-    same "  without its text" "1 of 3 files were prepared before" "$(grep -oE '1 of 3 files were prepared before|all text is read' "$err")"
+    same "  without its text" "reusing 1 of 3 files from the cache" "$(grep -oE 'reusing 1 of 3 files from the cache|parsing all input files' "$err")"
     check "  give the same file" cmp "low/$file" "from$first/$file"
 done
 expect_exit 0 "predictions that keep the text" "$MTPS" predict --ckpt runs/low --input days --keep request -o scores.csv

@@ -87,7 +87,7 @@ check "  alike" cmp 1.csv 3.csv
 large blind large.csv
 expect_exit 0 "only the leader sees the raw files" \
     ranks 3 sh -c '[ "$OMPI_COMM_WORLD_RANK" = "$(cat leader)" ] || cd elsewhere; exec "$@"' _ "${train[@]}" --servers 1
-check "  and reads them" grep -q 'the leader reads the share of worker 1: .*large.csv' "$err"
+check "  and reads them" grep -q 'the leader parses worker 1.s part of the input itself: .*large.csv' "$err"
 same "  to the same prepared files" "$want" "$(prepared blind)"
 
 for line in 10 7000; do

@@ -34,12 +34,12 @@ expect_exit 0 "a time that reads the label" "$MTPS" train -c c.yaml -q --run-dir
 check "is warned of, too" grep -q 'counter now .*click.*label.*`time`' "$err"
 expect_exit 0 "a counter named as a column of the rows" "$MTPS" train -c c.yaml -q --run-dir runs/hidden \
     --set data.counters.now.name=item --set features.now=null
-check "is said not to be counted" grep -q 'counter item is not used' "$err"
+check "is said not to be counted" grep -q 'counter item is ignored' "$err"
 printf 'user,seen\n1,3 4\n2,4\n' >users.csv
 expect_exit 0 "a statistic named as a column of the rows" "$MTPS" train -c c.yaml -q --run-dir runs/unused \
     --set 'data.joins=[{files: users.csv, key: item, items: {of: seen, name: item, count: t}}]' \
     --set 'features.now={kind: dense, column: t, transform: [standardize]}'
-check "likewise" grep -q 'statistic t is not used' "$err"
+check "likewise" grep -q 'statistic t is ignored' "$err"
 expect_exit 0 "one server and two workers" ranks 3 "$MTPS" train -c c.yaml -q --run-dir runs/ranks --set data.cache=other
 same "train the same bits" "$want" "$(digest runs/ranks)"
 
@@ -66,11 +66,11 @@ check "have the same scores" cmp <(sort want.csv) <(sort brought.csv)
 cut -d, -f1,2 want.csv >bare.csv
 expect_error 64 "data.counters, now: .*no column" "rows with neither times nor counters are refused" \
     "$MTPS" predict --bundle bundles --input bare.csv -o none.csv
-check "with what to do" grep -q "^hint: .*may also bring the column" "$err"
+check "with what to do" grep -q "^hint: .*provide the counter's values as a column named" "$err"
 
 awk '{ print $0 "," (NR == 1 ? "today" : 1) }' b.csv >own.csv
 for model in --ckpt=runs/c --bundle=bundles; do
-    expect_error 65 "own.csv: has the column 'today'.*a.csv" "$model does not count over a later file's own values" \
+    expect_error 65 "own.csv: has a column 'today'.*a.csv" "$model does not count over a later file's own values" \
         "$MTPS" predict "$model" -i a.csv -i own.csv -o none.csv
 done
 

@@ -39,7 +39,7 @@ check "with the format" grep -q '^  format: jsonl' drafted.yaml
 expect_exit 0 "what trains" "$MTPS" train -c drafted.yaml --run-dir runs/drafted --set train.epochs=1
 
 printf '{"a": 1, "click": 0}\n{"a": 2, "click": \n[1]\n' >broken.jsonl
-expect_error 65 'broken.jsonl:2:18: no JSON: ' "a broken line is a bad row with its place" \
+expect_error 65 'broken.jsonl:2:18: invalid JSON: ' "a broken line is a bad row with its place" \
     "$MTPS" data stats -c small.yaml --set 'data={format: jsonl, train: {files: [broken.jsonl]}}' --set 'features=[{names: [a]}]' --set 'tasks={click: {label: click}}'
 { head -n 1 train.csv && seq 12 && rows 1 40000 | tail -n +2; } | gzip >cut.csv.gz
 truncate -s -100 cut.csv.gz

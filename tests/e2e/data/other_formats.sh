@@ -85,7 +85,7 @@ cp common_features_a.csv common_features_c.csv
 drafted aliccp "Ali-CCP with test rows" sample_skeleton_c.csv --label click --eval sample_skeleton_b.csv
 sed '1s/0\.5$/0.7/' common_features_a.csv >common_features_b.csv
 expect_exit 65 "rows that differ by one key are refused" "$MTPS" init --quick --data sample_skeleton_a.csv --label click --eval sample_skeleton_b.csv -o two.yaml
-check "with what to do" grep -q 'give the keys of one file' "$err"
+check "with what to do" grep -q 'add a prefix to the keys in one common_features file' "$err"
 
 # LETOR: 80 queries of 8 documents, grades 0 to 2; column 9 is rare, 4 is on every row.
 awk 'BEGIN { srand(5); for (q = 0; q < 80; q++) for (d = 0; d < 8; d++) {

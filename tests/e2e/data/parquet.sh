@@ -83,9 +83,9 @@ fi
 
 expect_error 66 "broken.parquet: the command .* failed .*" "a damaged file is an error with the reader's words" \
     "$MTPS" data prepare -c types.yaml --set data.train=broken.parquet
-expect_error 66 "types.parquet: is a Parquet file, and neither pyarrow nor duckdb is there" "no reader is one that says what to install" \
+expect_error 66 "types.parquet: reading a Parquet file needs pyarrow or duckdb, and neither is installed" "no reader is one that says what to install" \
     env PATH=/nowhere "$MTPS" data prepare -c types.yaml --set data.cache=none
-expect_error 65 "train.csv: is no Parquet file, and eval.parquet is one" "a source has files of one kind" \
+expect_error 65 "train.csv: is not a Parquet file, but eval.parquet is:" "a source has files of one kind" \
     "$MTPS" data prepare -c small.yaml --set 'data.train=[eval.parquet, train.csv]'
 expect_exit 0 "init drafts from it" "$MTPS" init --quick --data train.parquet --label click -o drafted.yaml
 expect_exit 0 "  what trains" "$MTPS" train -c drafted.yaml --run-dir runs/drafted --set train.epochs=1

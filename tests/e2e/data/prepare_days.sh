@@ -14,7 +14,7 @@ train() { # SENTENCE RUN option...
     shift 2
     expect_exit 0 "$sentence" "$MTPS" train -c days.yaml --set train.max_steps=20 --run-dir "runs/$run" "$@"
 }
-taken() { grep -oE '[0-9]+ of [0-9]+ files were prepared before' "$err" "$out" | head -n 1 | cut -d: -f2; }
+taken() { grep -oE 'reusing [0-9]+ of [0-9]+ files from the cache' "$err" "$out" | head -n 1 | cut -d: -f2; }
 
 day 1 1 16000
 day 2 16001 17000
@@ -29,13 +29,13 @@ check "the first day is larger than the sample" test "$(stat -c %s "$old")" -gt 
 printf '\n?\n?\n?\n' | dd of="$old" bs=1 seek=18000 conv=notrunc status=none
 touch -d 2026-01-01 "$old"
 train "a third day" three
-same "is read alone" "2 of 3 files were prepared before" "$(taken)"
+same "is read alone" "reusing 2 of 3 files from the cache" "$(taken)"
 cp -p whole.csv "$old"
 train "all three at once" once --set data.cache=another
 same "give the same model" "$(digest runs/once)" "$(digest runs/three)"
 rm -r logs/dt=2026-01-01
 train "without the first day" later
-same "nothing is read" "2 of 2 files were prepared before" "$(taken)"
+same "nothing is read" "reusing 2 of 2 files from the cache" "$(taken)"
 train "the last two at once" later-once --set data.cache=another-one
 same "give the same model" "$(digest runs/later-once)" "$(digest runs/later)"
 

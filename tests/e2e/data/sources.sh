@@ -68,6 +68,24 @@ same "a job that shall stop does not wait for its command" 75 "$code"
 gone() { ! kill -0 "$(cat sleeper)" 2>/dev/null; }
 until_true gone
 
+# A killed job cannot remove the file that it was writing; the next job does.
+cat >stuck.sh <<'EOF'
+echo $$ >stuck
+exec sleep 1000
+EOF
+swept=(data prepare -c small.yaml --source train --set data.cache=swept)
+partial() { find swept -name '*.rows.*.tmp' | wc -l; }
+in_background "$MTPS" "${swept[@]}" --set 'data.command=[sh, stuck.sh, "{file}"]'
+until_true test -s stuck
+expect_exit 0 "a job prepares beside one whose command still runs" "$MTPS" "${swept[@]}" --set 'data.command=[cat, "{file}"]'
+same "  and leaves its temporary file alone" 1 "$(partial)"
+kill -KILL "$job"
+wait "$job" 2>/dev/null || true
+kill "$(cat stuck)"
+same "a killed job leaves that file in the cache" 1 "$(partial)"
+expect_exit 0 "the next job that runs a command" "$MTPS" "${swept[@]}" --set 'data.command=[cat, --, "{file}"]'
+same "  removes it" 0 "$(partial)"
+
 # A name is a name, whatever is in it.
 i=0
 for name in 'a b.csv' "it's \"x\".csv" $'new\nline.csv' '$(touch hit);`touch hit`.csv' '-n.csv' '*.csv' '{file}.csv'; do

@@ -46,7 +46,7 @@ same "missing values are the same" "$(score ',,,,,,,,')" "$(score 'NaN,NULL,None
 check "another id is another score" [ "$want" != "$(score '1006,2,1,Köln,a|b5,2026-01-05 21:10:00,20240301120000000001,5.5,1')" ]
 check "an order's last digit counts" [ "$want" != "$(score '1005,2,1,Köln,a|b5,2026-01-05 21:10:00,20240301120000000002,5.5,1')" ]
 printf '%s\n1,0,1,Köln,a,05/01/2026,1,5.5,1\n' $head >day.csv
-expect_error 65 'day or month first' "a date that can be two is refused" "$MTPS" predict --bundle bundle --input day.csv -o -
+expect_error 65 'ambiguous date: set data.dates' "a date that can be two is refused" "$MTPS" predict --bundle bundle --input day.csv -o -
 "$MTPS" predict -q --ckpt run --input row.csv -o ckpt.csv 2>"$err"
 same "a checkpoint scores as its bundle" "$(tail -n +2 ckpt.csv)" "$("$MTPS" predict -q --bundle bundle --input row.csv -o - | tail -n +2)"
 
@@ -69,8 +69,8 @@ wait "$job" || true
 sed 's/values: normalized/values: as_written/; /price, kind/d; /name: order/d' v.yaml >old.yaml
 sed -E '2,$s/^([0-9]+),/\1.0,/' train.csv >floats.csv
 run "$MTPS" train -c old.yaml --run-dir old --set "data.train.files=[floats.csv]"
-check "as written, ids with a point are warned of" grep -q "column user: '1001.0' and '1001' are two ids" "$err"
+check "as written, ids with a point are warned of" grep -q "column user: '1001.0' and '1001' are read as two different ids" "$err"
 sed -E '2,$s/^([0-9]+),([0-9]+),/\1.0,\2.0,/' train.csv >floats.csv
 run "$MTPS" train -c old.yaml --run-dir older --set "data.train.files=[floats.csv]"
-same "in one line for all columns" 1 "$(grep -c 'are two ids, and so in item;' "$err")"
+same "in one line for all columns" 1 "$(grep -c 'are read as two different ids, likewise in item;' "$err")"
 finish

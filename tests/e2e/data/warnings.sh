@@ -78,7 +78,7 @@ quiet "is not"
 
 # A day on which nobody clicked goes on from the day before; without one it is an error.
 awk -F, -v OFS=, -v c="$(head -n 1 train.csv | tr , '\n' | grep -nx click | cut -d: -f1)" 'NR > 1 { $c = 0 } { print }' train.csv >day2.csv
-expect_error 65 'task click: every label of the training rows is 0' "one class alone cannot be learnt from nothing" \
+expect_error 65 'task click: all training labels are 0' "one class alone cannot be learnt from nothing" \
     "$MTPS" train -c small.yaml --run-dir runs/cold --set 'data.train.files=[day2.csv]'
 expect_exit 0 "a day without a click is trained after yesterday's" "$MTPS" train -c small.yaml --run-dir runs/day2 \
     --set 'data.train.files=[day2.csv]' --set hot_start.from=runs/small --set hot_start.mode=all
@@ -101,7 +101,7 @@ warns 'data.train: feature coupon is empty in all 4000 rows' "with a warning"
 awk -F, -v OFS=, 'NR == 1 { print $0, "order" } NR > 1 { print $0, "202403011200000000" 10 + NR % 40 }' train.csv >orders.csv
 orders=(-c small.yaml --set data.eval=null --set 'data.train={files: [orders.csv]}' --set 'features=[{name: order, expr: "if(order > 0, order, missing)"}]')
 expect_exit 0 "ids of 20 digits in an expression" "$MTPS" data stats "${orders[@]}"
-check "are warned of" grep -q "warning: column order: '[0-9]*' has more digits than its expression keeps" "$err"
+check "are warned of" grep -q "warning: column order: '[0-9]*' has too many digits and is rounded in an expression" "$err"
 expect_exit 0 "with data.values: normalized" "$MTPS" data stats "${orders[@]}" --set data.values=normalized
 check "they are kept" grep -qE '^order +id .* 40 distinct' "$out"
 
@@ -111,15 +111,15 @@ missing() { # FILE PATTERN-OF-THE-HINT SENTENCE
     check "with what to do" grep -q "^hint: $2" "$err"
 }
 tr , ';' <train.csv >semicolons.csv
-missing semicolons.csv "its values look separated by ';': set delimiter: \";\"" "another separator is named"
+missing semicolons.csv "the file seems to be separated by ';': set delimiter: \";\"" "another separator is named"
 tr , '\t' <train.csv >tabs.csv
-missing tabs.csv 'its values look separated by tabs: set format: tsv' "so are tabs"
+missing tabs.csv 'the file seems to be separated by tabs: set format: tsv' "so are tabs"
 { echo Clicks of January,,,,,,,,; cat train.csv; } >title.csv
-missing title.csv 'its first line looks like a title: set skip_lines: 1' "so is a title line"
+missing title.csv 'the file.s first line looks like a title: set skip_lines: 1' "so is a title line"
 printf '{"user":"a","click":1}\n{"user":"b","click":0}\n' >rows.jsonl
-expect_error 65 'rows.jsonl:1:.*: broken quote in the header line' "JSON Lines read as csv are refused" \
+expect_error 65 'rows.jsonl:1:.*: malformed quotes in the header line' "JSON Lines read as csv are refused" \
     "$MTPS" config check -c small.yaml --set "data.train.files=[rows.jsonl]"
-check "with what to do" grep -q '^hint: it looks like JSON Lines: set format: jsonl' "$err"
+check "with what to do" grep -q '^hint: the file looks like JSON Lines: set format: jsonl' "$err"
 
 # What the decoder refuses to read is no bad row, and nothing of it is kept.
 zstd -q --long=31 -c <train.csv >wide.csv.zst

@@ -86,11 +86,11 @@ same "are weighted items" '[["t1",0.5],["t 2",2.0]] [["t1",0.5],["t 2",1.0]]' "$
 head -n 1 map.jsonl >objects.jsonl
 expect_error 64 'column "a" is not in the data' "objects whose column is not named" \
     "$MTPS" data head -c item.yaml --set 'data={format: jsonl, train: {files: [objects.jsonl]}}'
-check "are hinted at" grep -q '^hint: .*list the columns in data.columns' "$err"
+check "are hinted at" grep -q '^hint: .*list all columns in data.columns' "$err"
 
 # ---- faults
 sed '5s/^[^,]*/t1:0.5 t2:much/' once.csv >bad.csv
-expect_error 65 "bad.csv:5.*a: weight of the item 't2:much': not a number" "a weight that is no number" \
+expect_error 65 "bad.csv:5.*a: invalid weight in the list item 't2:much': not a number" "a weight that is no number" \
     "$MTPS" train -c item.yaml --set 'data.train.files=[bad.csv]' --run-dir runs/bad
 
 # ---- Python
@@ -131,7 +131,7 @@ same "as numbers of their own" "$text" "$(ask '[["t1", 0.5], "t2"]')"
 same "in an object" "$text" "$(ask '{"t1": 0.5, "t2": 1}')"
 check "a list of three is no item" grep -q 'tags: byte .*an id and its weight are expected' <<<"$(ask '[["t1", 1, 2]]')"
 check "which count" test "$text" != "$(ask '"t1 t2"')"
-check "and are numbers" grep -q "weight of the item 't1:x': not a number" <<<"$(ask '["t1:x"]')"
+check "and are numbers" grep -q "invalid weight in the list item 't1:x': not a number" <<<"$(ask '["t1:x"]')"
 kill "$pid"
 wait "$pid" || true
 finish

@@ -85,7 +85,7 @@ changes sum --set features.tags.pool=sum
 changes attention-to-user --set 'features.tags.pool={attention: {target: user, layers: [8]}}'
 changes attention-deeper --set 'features.tags.pool={attention: {target: item, layers: [8, 4]}}'
 changes attention-tanh --set 'features.tags.pool={attention: {target: item, layers: [8], activation: tanh}}'
-expect_error 64 'attention to "itme": there is no such feature' "a target that is not there is an error" \
+expect_error 64 'attention with the target "itme": there is no such feature' "a target that is not there is an error" \
     "$MTPS" train "${common[@]}" --set 'features.tags.pool={attention: {target: itme}}' --run-dir runs/no-target
 
 # A task's own parts.

@@ -25,7 +25,7 @@ cp "$work/train.csv" "$work/eval.csv"
 config small >"$work/small.yaml"
 cd "$work" || exit
 expect_exit 0 "a small configuration is valid" "$MTPS" config check -c small.yaml
-expect_error 64 'in expression .length > . at column 10' "a broken expression" "$MTPS" config check -c small.yaml --set 'name=x' --set 'tasks.click.present="length > "'
+expect_error 64 'in expression .length > . at character 10' "a broken expression" "$MTPS" config check -c small.yaml --set 'name=x' --set 'tasks.click.present="length > "'
 expect_error 64 'nofun' "an unknown function" "$MTPS" config check -c small.yaml --set 'tasks.click.present=nofun(length)'
 expect_error 64 'lenght' "a misspelt column of a label" "$MTPS" config check -c small.yaml --set 'tasks.click.label=play >= lenght'
 expect_error 64 'nope' "a column that is not there" "$MTPS" config check -c small.yaml --set 'features=[{name: user, column: nope}]'
