@@ -1,17 +1,23 @@
-# The addresses of `mtps serve`. unit.serve_router compares paths and methods with the
-# table of the server (serve/http/router.c).
+# The endpoints of `mtps serve`. The test unit.serve_router checks the paths and methods
+# against the server's routing table (serve/http/router.c).
 openapi: 3.0.3
 info:
   title: mtps serve
   description: >
-    Scores of multi-task recommendation models: the Open Inference Protocol (KServe V2) and the
-    predict form of TensorFlow Serving. docs/deployment.md explains values, versions and limits.
-    A body is JSON whether its Content-Type says so, says nothing, or is that of a form or of plain
-    text (as curl -d sends it). A '/' behind an address changes nothing, and HEAD is GET without the body. An error is
-    {"error": TEXT}; `default` stands for those of any address: 400 (no request of HTTP, or one
-    that could be read in two ways), 404 (no such address), 405 (not with this method: `Allow`
-    says with which), 414 (a request line over 4 KiB), 421 (https), 431 (headers over 16 KiB),
-    501 (a transfer coding other than chunked), 503 (too many connections; `Retry-After`), 505.
+    Scores examples with multi-task recommendation models. The server implements the Open Inference
+    Protocol (KServe V2) and the predict API of TensorFlow Serving. docs/deployment.md explains
+    input values, versions and limits.
+
+
+    A body is parsed as JSON if its Content-Type is JSON, plain text, a form (as sent by curl -d), or
+    absent. A trailing '/' in a path is ignored. HEAD works wherever GET does.
+
+
+    An error response is {"error": TEXT}. The `default` response covers the errors that any endpoint
+    can return: 400 (malformed or ambiguous HTTP), 404 (unknown path), 405 (wrong method; `Allow`
+    lists the right ones), 414 (request line over 4 KiB), 421 (an https URL), 431 (headers over 16 KiB),
+    501 (a transfer coding other than chunked), 503 (too many connections; see `Retry-After`) and
+    505 (unsupported HTTP version).
   version: "1"
   license: {name: Apache-2.0, url: "https://www.apache.org/licenses/LICENSE-2.0"}
 servers:
@@ -20,16 +26,16 @@ paths:
   /:
     get:
       operationId: page
-      summary: A form with the inputs of a model, for a browser
+      summary: A browser form for trying a model
       responses:
         "200": {description: The page, content: {text/html: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
   /metrics:
     get:
       operationId: metrics
-      summary: Counters as Prometheus reads them
+      summary: Server metrics in Prometheus format
       responses:
-        "200": {description: Counters, content: {text/plain: {schema: {type: string}}}}
+        "200": {description: The metrics, content: {text/plain: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
   /v2:
     get:
@@ -37,22 +43,22 @@ paths:
       summary: Name, version and extensions of the server
       responses:
         "200":
-          description: The server
+          description: The server metadata
           content: {application/json: {schema: {$ref: "#/components/schemas/Server"}}}
         default: {$ref: "#/components/responses/Error"}
   /v2/health/live:
     get:
       operationId: live
-      summary: Is the server there
+      summary: Check that the server is running
       responses:
         "200":
-          description: It is
+          description: The server is running
           content: {application/json: {schema: {type: object, properties: {live: {type: boolean}}}}}
         default: {$ref: "#/components/responses/Error"}
   /v2/health/ready:
     get:
       operationId: ready
-      summary: Does the server take requests
+      summary: Check that the server accepts requests
       responses:
         "200": {$ref: "#/components/responses/Ready"}
         "503": {$ref: "#/components/responses/Ready"}
@@ -60,10 +66,10 @@ paths:
   /v2/repository/index:
     get:
       operationId: index
-      summary: Models and versions that are open
+      summary: List the models and their loaded versions
       responses:
         "200":
-          description: One entry for each open version, and for each model that has none yet
+          description: One entry for each loaded version, and one for each model that has no version yet
           content:
             application/json:
               schema:
@@ -78,14 +84,14 @@ paths:
         default: {$ref: "#/components/responses/Error"}
     post:
       operationId: indexByPost
-      summary: The same, as the protocol's repository extension asks for it
+      summary: List the models and their loaded versions (the POST form of the repository extension)
       requestBody:
         required: false
         content:
           application/json:
-            schema: {type: object, properties: {ready: {type: boolean, description: Only versions that are open}}}
+            schema: {type: object, properties: {ready: {type: boolean, description: List only loaded versions}}}
       responses:
-        "200": {description: As for GET}
+        "200": {description: The same list as for GET}
         "400": {$ref: "#/components/responses/BadRequest"}
         "413": {$ref: "#/components/responses/TooLarge"}
         default: {$ref: "#/components/responses/Error"}
@@ -93,7 +99,7 @@ paths:
     parameters: [{$ref: "#/components/parameters/model"}]
     get:
       operationId: model
-      summary: Inputs, outputs and open versions of a model
+      summary: Inputs, outputs and loaded versions of a model
       responses:
         "200": {$ref: "#/components/responses/Model"}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -103,7 +109,7 @@ paths:
     parameters: [{$ref: "#/components/parameters/model"}]
     get:
       operationId: modelReady
-      summary: Does the model take requests
+      summary: Check that a model accepts requests
       responses:
         "200": {$ref: "#/components/responses/Ready"}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -113,7 +119,7 @@ paths:
     parameters: [{$ref: "#/components/parameters/model"}, {$ref: "#/components/parameters/json_bytes"}]
     post:
       operationId: infer
-      summary: Scores of tensors by the newest version
+      summary: Score tensors with the newest version
       requestBody: {$ref: "#/components/requestBodies/Infer"}
       responses:
         "200": {$ref: "#/components/responses/Infer"}
@@ -139,7 +145,7 @@ paths:
     parameters: [{$ref: "#/components/parameters/model"}, {$ref: "#/components/parameters/version"}]
     get:
       operationId: modelVersionReady
-      summary: Is this version open
+      summary: Check that a version is loaded
       responses:
         "200": {$ref: "#/components/responses/Ready"}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -152,7 +158,7 @@ paths:
       - {$ref: "#/components/parameters/json_bytes"}
     post:
       operationId: inferVersion
-      summary: Scores of tensors by this version
+      summary: Score tensors with this version
       requestBody: {$ref: "#/components/requestBodies/Infer"}
       responses:
         "200": {$ref: "#/components/responses/Infer"}
@@ -168,7 +174,7 @@ paths:
     parameters: [{$ref: "#/components/parameters/model"}]
     get:
       operationId: status
-      summary: State of the open versions
+      summary: Status of the loaded versions
       responses:
         "200": {$ref: "#/components/responses/Status"}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -178,7 +184,7 @@ paths:
     parameters: [{$ref: "#/components/parameters/model"}]
     get:
       operationId: metadata
-      summary: Inputs and outputs as a signature
+      summary: Inputs and outputs as a TensorFlow Serving signature
       responses:
         "200": {description: The signature, content: {application/json: {schema: {type: object}}}}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -188,7 +194,7 @@ paths:
     parameters: [{$ref: "#/components/parameters/model"}]
     post:
       operationId: predict
-      summary: Scores of rows or columns by the newest version
+      summary: Score examples, sent as rows or columns, with the newest version
       requestBody: {$ref: "#/components/requestBodies/Predict"}
       responses:
         "200": {$ref: "#/components/responses/Predict"}
@@ -204,7 +210,7 @@ paths:
     parameters: [{$ref: "#/components/parameters/model"}, {$ref: "#/components/parameters/version"}]
     get:
       operationId: statusVersion
-      summary: State of this version
+      summary: Status of this version
       responses:
         "200": {$ref: "#/components/responses/Status"}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -214,7 +220,7 @@ paths:
     parameters: [{$ref: "#/components/parameters/model"}, {$ref: "#/components/parameters/version"}]
     get:
       operationId: metadataVersion
-      summary: Inputs and outputs of this version as a signature
+      summary: Inputs and outputs of this version as a TensorFlow Serving signature
       responses:
         "200": {description: The signature, content: {application/json: {schema: {type: object}}}}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -224,7 +230,7 @@ paths:
     parameters: [{$ref: "#/components/parameters/model"}, {$ref: "#/components/parameters/version"}]
     post:
       operationId: predictVersion
-      summary: Scores of rows or columns by this version
+      summary: Score examples, sent as rows or columns, with this version
       requestBody: {$ref: "#/components/requestBodies/Predict"}
       responses:
         "200": {$ref: "#/components/responses/Predict"}
@@ -243,10 +249,10 @@ components:
     json_bytes:
       name: Inference-Header-Content-Length
       in: header
-      description: Bytes of the JSON, where tensors follow it as bytes
+      description: The length in bytes of the JSON part of the body, when binary tensor data follows it
       schema: {type: integer, minimum: 0}
   headers:
-    model_version: {description: The version that made the scores, schema: {type: integer}}
+    model_version: {description: The model version that computed the scores, schema: {type: integer}}
   schemas:
     Error: {type: object, required: [error], properties: {error: {type: string}}}
     Server:
@@ -262,24 +268,24 @@ components:
         datatype: {type: string}
         shape: {type: array, items: {type: integer}}
     Value:
-      description: An id, a number, null (missing; so are NaN and Infinity), or a list of those
+      description: An id, a number, a missing value (null, NaN or Infinity), or a list of these
       nullable: true
       oneOf:
         - {type: string}
         - {type: number}
         - {type: boolean}
-        - {type: object, required: [b64], properties: {b64: {type: string, description: A text in base64}}}
+        - {type: object, required: [b64], properties: {b64: {type: string, description: A base64-encoded string}}}
         - {type: array, items: {}}
     Tensor:
       type: object
       required: [name, shape, datatype]
       properties:
-        name: {type: string, description: "An input, or INPUT.lengths"}
+        name: {type: string, description: "The name of an input, or INPUT.lengths for the lengths of its lists"}
         shape: {type: array, minItems: 1, maxItems: 2, items: {type: integer, minimum: 0}}
         datatype:
           type: string
           enum: [BOOL, INT8, INT16, INT32, INT64, UINT8, UINT16, UINT32, UINT64, FP16, BF16, FP32, FP64, BYTES]
-        data: {type: array, nullable: true, items: {}, description: "Flat, or nested as the shape is"}
+        data: {type: array, nullable: true, items: {}, description: "The values, as a flat array or nested according to the shape"}
         parameters:
           type: object
           nullable: true
@@ -302,7 +308,7 @@ components:
               outputs:
                 type: array
                 nullable: true
-                description: Those that are wanted; without it all
+                description: The outputs to return. By default, all are returned.
                 items:
                   type: object
                   required: [name]
@@ -320,10 +326,10 @@ components:
           schema:
             type: object
             description: >
-              One of instances and inputs. A model with one input takes its values without its name:
+              Send either instances (rows) or inputs (columns). For a model with one input, you can omit its name:
               {"instances": [7, 8]} or {"inputs": [7, 8]}
             properties:
-              signature_name: {type: string, nullable: true, description: Not read}
+              signature_name: {type: string, nullable: true, description: Ignored}
               instances:
                 type: array
                 nullable: true
@@ -339,39 +345,39 @@ components:
                   - {type: array, items: {$ref: "#/components/schemas/Value"}}
   responses:
     Error:
-      description: An error of any address (see above)
+      description: An error that any endpoint can return (see the introduction)
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     BadRequest:
       description: >
-        The body is no JSON, or does not fit the model: the text names the row and the input
+        The body is not valid JSON, or does not match the model's inputs. The message names the row and the input.
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NotFound:
-      description: No model of this name, or this version is not open
+      description: There is no model with this name, or this version is not loaded
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NoLength:
-      description: Neither Content-Length nor chunks
+      description: The request has neither a Content-Length nor chunked encoding
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     TooLarge:
-      description: More bytes, rows or values than --max-body, --max-rows and --max-values allow
+      description: The request exceeds --max-body, --max-rows or --max-values
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     OtherType:
-      description: A Content-Type that is never JSON, or a Content-Encoding
+      description: The Content-Type is not supported, or the body has a Content-Encoding
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     Failed:
-      description: Scoring failed, through no fault of the request
+      description: Scoring failed because of an internal error
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     Busy:
       description: >
-        Too many connections or requests, no memory for this one, or the model has no version yet
-      headers: {Retry-After: {description: Seconds, schema: {type: integer}}}
+        The server has too many connections or requests, lacks the memory for this request, or has no version of the model yet
+      headers: {Retry-After: {description: Seconds to wait before retrying, schema: {type: integer}}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     Ready:
-      description: Ready, or about to end, or without a version yet
+      description: 200 if ready; 503 if the server is shutting down or the model has no version yet
       content:
         application/json:
           schema: {type: object, properties: {name: {type: string}, ready: {type: boolean}}}
     Model:
-      description: The model
+      description: The model metadata
       content:
         application/json:
           schema:
@@ -384,7 +390,7 @@ components:
               outputs: {type: array, items: {$ref: "#/components/schemas/Description"}}
               parameters: {type: object}
     Status:
-      description: Open versions
+      description: The loaded versions
       content:
         application/json:
           schema:
@@ -401,7 +407,7 @@ components:
               name: {type: string}
               ready: {type: boolean}
     Infer:
-      description: Scores
+      description: One tensor of scores for each output
       headers: {Mtps-Model-Version: {$ref: "#/components/headers/model_version"}}
       content:
         application/json:
@@ -414,7 +420,7 @@ components:
               outputs: {type: array, items: {$ref: "#/components/schemas/Tensor"}}
         application/octet-stream: {schema: {type: string, format: binary}}
     Predict:
-      description: Scores of each row, or of each task
+      description: The scores, by row (predictions) or by task (outputs)
       headers: {Mtps-Model-Version: {$ref: "#/components/headers/model_version"}}
       content:
         application/json:
@@ -426,8 +432,8 @@ components:
                 items:
                   anyOf:
                     - {type: object, additionalProperties: {type: number}}
-                    - {type: number, description: "--plain-output, of a model with one output"}
+                    - {type: number, description: "The form for a model with one output, if the server runs with --plain-output"}
               outputs:
                 anyOf:
                   - {type: object, additionalProperties: {type: array, items: {type: number}}}
-                  - {type: array, items: {type: number}, description: "--plain-output, of a model with one output"}
+                  - {type: array, items: {type: number}, description: "The form for a model with one output, if the server runs with --plain-output"}

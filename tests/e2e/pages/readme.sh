@@ -1,23 +1,26 @@
 #!/usr/bin/env bash
-# The commands of a page, as they are printed: readme.sh PAGE (README.md, docs/NAME.md).
-# All run in one shell and in the order of the page, in a folder that looks like the top
-# of the tree. What a fenced block begins with says what happens to it:
+# Runs the commands of a page as they are printed: readme.sh PAGE (README.md, docs/NAME.md).
+# They run in one shell, in the order of the page, in a folder that looks like the top of the
+# tree. The first line of a fenced block says how the block is treated:
 #
-#   ```sh                each command must succeed
-#   ```sh background     its command goes on beside the rest of the page; the next block
-#                        waits until it listens
-#   ```sh untested       takes another machine, or builds the whole tree: each command's
-#                        program must be there, no more (one below build/ need not)
-#   ```console           as sh, of the lines that begin with "$ "; the others are output
-#   ```yaml file=NAME    (or any other language) is written to NAME first
+#   ```sh                   Each command must succeed.
+#   ```sh background        The command keeps running. The next block waits until it listens.
+#   ```sh untested: REASON  For commands that need other machines or root, or that build the
+#                           whole tree. They are checked without being run: the syntax, the
+#                           program, the files of the tree that they name, and the options and
+#                           configuration keys that they give to mtps.
+#   ```console              Like sh, for the lines that begin with "$ ". The others are output.
+#   ```yaml file=NAME       The block (in any language) is written to NAME before any command runs.
 #
-# Other blocks are read only: one that holds a command of mtps is an error. What a page
-# takes for granted, such as files of one's own, is made by before() in pages/PAGE.sh;
-# after() looks at what came out.
+# Any other block is only text, and must not contain a command of mtps.
+#
+# A page may have a script pages/PAGE.sh with two functions. before() makes what the page takes
+# for granted, such as the reader's own files; it can call the functions under "for before()".
+# after() checks the results.
 # shellcheck disable=SC2154,SC2016 # work, out: lib.sh; ./commands is written, not run here
 page=${1:?the page, from the top of the tree}
 
-# A server of the page has the port that is printed: a network of its own keeps it free.
+# A server listens on the port that the page prints. A network namespace keeps that port free.
 if [ -z "${PAGE_ALONE:-}" ] && grep -q '^```[a-z]* background' "${TOP:?}/$page" &&
     unshare -rn ip link set lo up 2>/dev/null; then
     PAGE_ALONE=1 exec unshare -rn bash -c 'ip link set lo up && exec bash "$@"' page "$0" "$@"
@@ -27,54 +30,143 @@ fi
 
 for entry in "$TOP"/*; do
     case "${entry##*/}" in
-    build | runs) ;;
+    build | runs | tutorial) ;;
     *) ln -s "$entry" . ;;
     esac
 done
-mkdir -p build/release/bin bin
-ln -s "$MTPS" build/release/bin/mtps
-ln -s "$MTPS" bin/mtps
-PATH=$work/bin:$PATH
 
-# For before(): the shipped configurations read every 20th row of the logs, so that a page
-# that trains takes seconds.
+# The mtps of a page is the program under test, plus the arguments that shorten has stored.
+mkdir -p build/release/bin .shorten
+cat >build/release/bin/mtps <<SCRIPT
+#!/usr/bin/env bash
+extra=()
+[ ! -f "$work/.shorten/\${1:-}" ] || mapfile -t extra <"$work/.shorten/\$1"
+exec "$MTPS" "\$@" "\${extra[@]}"
+SCRIPT
+chmod +x build/release/bin/mtps
+PATH=$work/build/release/bin:$PATH
+
+# ---- for before() ----
+
+# shorten COMMAND ARGUMENT...: appends the arguments to every `mtps COMMAND` of the page.
+shorten() {
+    printf '%s\n' "${@:2}" >".shorten/$1"
+}
+
+# shrink OLD NEW: replaces a text in the commands of the page, where appending cannot make them small.
+shrink() {
+    local text
+    text=$(<commands)
+    check "the page has the text $1" grep -qF -e "$1" commands
+    printf '%s\n' "${text//"$1"/"$2"}" >commands
+}
+
+# Leaves every 20th user in KuaiRand-Pure, so that a shipped configuration trains in a moment.
 few_rows() {
     local file
     rm datasets
     mkdir -p datasets/kuairand-pure
+    for file in "$TOP"/datasets/*; do
+        [ -e "datasets/${file##*/}" ] || ln -s "$file" datasets
+    done
     for file in "$TOP"/datasets/kuairand-pure/*; do
         case "${file##*/}" in
-        log_*) zstd -dcq "$file" | awk 'NR == 1 || NR % 20 == 0' >"datasets/kuairand-pure/${file##*/}" ;;
+        log_* | user_*) zstd -dcq "$file" | grep -E '^(user_id|0|[0-9]*[02468]0),' >"datasets/kuairand-pure/${file##*/}" ;;
         *) ln -s "$file" datasets/kuairand-pure ;;
         esac
     done
 }
+
+# Stands in for the reader's own project: train.csv, test.csv and my.yaml, with tasks click and buy.
+own_data() {
+    rows 1 4000 | sed '1s/like/buy/' | cut -d, -f1-7 >train.csv
+    rows 4001 5000 | sed '1s/like/buy/' | cut -d, -f1-7 >test.csv
+    cat >my.yaml <<YAML
+version: 1
+name: my
+data: {train: train.csv, eval: test.csv, valid: {fraction: 10%}}
+features:
+  - {names: [user, item]}
+  - {name: tags, split: " ", pool: mean}
+  - {name: price, kind: dense, transform: [log1p, standardize]}
+tasks: {click: {label: click}, buy: {label: buy}}
+model: {type: mmoe, experts: {count: 2, own: 1, shared: 1, levels: 1, layers: [16]}, bottom: {layers: [16]}, towers: {layers: [8]}}
+train: {batch_size: 128}
+cluster: {threads: 1}
+YAML
+}
+
+# A log with times, and a table of its users with the lists of videos that they watched and liked.
+log_and_users() {
+    awk 'BEGIN {
+        print "user_id,video_id,city,time_ms,click,like"
+        for (i = 0; i < 2000; i++)
+            printf "%d,v%d,c%d,165%010d,%d,%d\n", i % 50, i % 37, i % 5, i * 9000, i % 37 < 15, i % 37 < 5
+    }' >log.csv
+    awk 'BEGIN {
+        print "user_id,city,watched,liked"
+        for (u = 0; u < 50; u++) printf "%d,c%d,v%d v%d v%d,v%d\n", u, u % 5, u % 5, 5 + u % 13, 20 + u % 17, u % 5
+    }' >users.csv
+}
+
 before() { :; }
 after() { :; }
 name=${page##*/}
 # shellcheck source=/dev/null
 [ ! -f "$TOP/tests/e2e/pages/${name%.md}.sh" ] || . "$TOP/tests/e2e/pages/${name%.md}.sh"
 
-command_line() { # PLACE KIND: a command in $command becomes a line or more of ./commands
-    local place
-    printf -v place '%q' "$1 $(sed -E 's/ +#.*//; q' <<<"$command")"
+# ---- commands that are not run ----
+
+# Prints one line for each thing that is wrong with a command.
+faults_of() { # COMMAND
+    local words word previous='' help='' program=''
+    read -r -d '' -a words < <(sed -E 's/(^| +)#.*//; s/[\\"'\''()]//g' <<<"$1") || true
+    for word in "${words[@]}"; do
+        if [ -z "$program" ] && [[ ! "$word" =~ ^[A-Z_]+= ]]; then
+            program=$word
+            [[ "$program" =~ ^(build/|sbatch$|srun$) ]] || type "$program" >/dev/null 2>&1 || echo "no program $program"
+        fi
+        if [[ "$word" =~ ^(\./)?(configs|datasets|launch|tests)/[a-z0-9_./-]+$ ]] && [ ! -e "$word" ]; then
+            echo "no file $word"
+        fi
+        if [[ "$word" =~ ^(\&\&|\||\;)$ ]]; then
+            help=''
+        elif [ "$word" = launch/slurm.sh ]; then
+            help=$("$MTPS" train --help)
+        elif [[ "$previous" =~ (^|bin/)mtps$ && "$word" =~ ^[a-z-]+$ ]] || [[ -n "$help" && "$word" = train ]]; then
+            help+=$("$MTPS" "$word" --help 2>/dev/null) || echo "no command mtps $word"
+        elif [ -n "$help" ] && [[ "$word" == --?* ]]; then
+            grep -qE -e "${word%%=*}([^a-z-]|\$)" <<<"$help" || echo "no option ${word%%=*}"
+        elif [ -n "$help" ] && [[ "$previous" =~ ^--(set|vary)$ ]]; then
+            "$MTPS" config explain "${word%%=*}" >/dev/null 2>&1 || echo "no key ${word%%=*}"
+        fi
+        previous=$word
+    done
+}
+
+check_unrun() { # PLACE COMMAND
+    local faults
+    faults=$(faults_of "$2")
+    verdict "${#faults}" "$1 (checked, not run)" "$faults"
+}
+
+# ---- from the page to ./commands and the files that it shows ----
+
+command_line() { # PLACE KIND: appends the command in $command to ./commands
+    local place first_line=${command%%$'\n'*}
+    printf -v place '%q' "$1 ${first_line%%  #*}"
     case "$2" in
-    untested)
-        local program
-        program=$(sed -E 's/^([A-Z_]+=[^ ]* )*//; s/ .*//; q' <<<"$command")
-        [[ "$program" == build/* ]] || printf 'check %s type %q\n' "$place" "$program"
-        ;;
+    untested) printf 'check_unrun %s %q\n' "$place" "$command" ;;
     background) printf '{ exec %s\n} </dev/null >background.log 2>&1 &\nchildren+=($!)\nuntil_true listens\n' "$command" ;;
     *) printf 'code=0\n{ %s\n} </dev/null >"$out" 2>"$err" || code=$?\nverdict "$code" %s "exit $code"\n' "$command" "$place" ;;
     esac >>commands
 }
 
-listens() { # the command has said its address
+listens() { # the background command has printed its address
     grep -q 'http://' background.log
 }
 
-# From the page to ./commands and the files that it shows. A command ends where bash says
-# that it is complete, so that it may go over several lines.
+# A command may span several lines: it ends where bash finds it complete.
 : >commands
 kind='' prompt='' number=0 command=''
 while IFS= read -r line || [ -n "$line" ]; do
@@ -85,11 +177,16 @@ while IFS= read -r line || [ -n "$line" ]; do
         case "$line" in
         '```console'*) prompt='$ ' ;;&
         '```sh' | '```console') kind=run ;;
-        '```sh '* | '```console '*) kind=${line#* } ;;
+        '```sh background') kind=background ;;
+        '```sh untested: '?* | '```console untested: '?*) kind=untested ;;
         *' file='*)
             kind=file file=${line##* file=}
             mkdir -p "$(dirname "$file")"
             : >"$file"
+            ;;
+        '```sh '* | '```console '*)
+            kind=wrong
+            verdict 1 "$page:$number: a block is marked sh, sh background or sh untested: REASON" "$line"
             ;;
         esac
         ;;
@@ -98,7 +195,7 @@ while IFS= read -r line || [ -n "$line" ]; do
         kind='' command=''
         ;;
     file:*) printf '%s\n' "$line" >>"$file" ;;
-    read:*) [[ ! "$line" =~ ^(\$\ )?(mtps|mpirun|\./launch/[a-z]*\.sh)\  ]] || verdict 1 "$page:$number: commands stand in a block that runs" "$line" ;;
+    read:*) [[ ! "$line" =~ ^(\$\ )?(mtps|mpirun|\./launch/[a-z]*\.sh)\  ]] || verdict 1 "$page:$number: commands are in a block that runs" "$line" ;;
     run:* | background:* | untested:*)
         [ -n "$command" ] || first=$number
         [ -n "$command" ] || [[ "$line" == "$prompt"* ]] || continue
@@ -111,8 +208,6 @@ while IFS= read -r line || [ -n "$line" ]; do
             command=''
         fi
         ;;
-    :*) ;;
-    *) verdict 1 "$page:$number: a block is sh, sh background or sh untested" "$kind" ;;
     esac
 done <"$TOP/$page"
 

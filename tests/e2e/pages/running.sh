@@ -1,5 +1,7 @@
-# docs/running.md: one process and three ranks give the same bits.
-# shellcheck shell=bash disable=SC2154 # lib.sh
+# docs/running.md: one process and three ranks give the same model.
+# shellcheck shell=bash
+before() { few_rows; }
+
 after() {
     same "both digests are equal" "$(digest runs/one)" "$(digest runs/three)"
 }

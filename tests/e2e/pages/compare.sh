@@ -1,0 +1,7 @@
+# docs/compare.md compares on the reader's own data, with fewer seeds and draws than it prints.
+# shellcheck shell=bash
+before() {
+    own_data
+    shorten compare --seeds 1 --set train.max_steps=9
+    shrink '--random 30' '--random 4'
+}

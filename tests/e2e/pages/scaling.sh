@@ -1,0 +1,3 @@
+# docs/scaling.md plans a shipped configuration.
+# shellcheck shell=bash
+before() { few_rows; }
