@@ -6,6 +6,7 @@ before() {
     rows 2001 4000 | sed '1s/like/buy/' | cut -d, -f1-7 >train2.csv
     rm my.yaml
     shorten init --quick
+    shorten train --set train.max_steps=50
     shorten compare --set train.max_steps=5
 }
 

@@ -3,4 +3,5 @@
 before() {
     own_data
     shorten init --quick
+    shorten train --set train.max_steps=50
 }
