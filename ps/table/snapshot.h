@@ -34,21 +34,21 @@ enum status snapshot_begin(struct table *t, struct snapshot_budget *budget,
                            struct snapshot **out, struct error *err) MUST_USE;
 /* Restricts the snapshot to the rows changed and the keys removed since
  * table_mark(since). Call it right after snapshot_begin(). */
-enum status snapshot_only_changes(struct snapshot *c, uint64_t since,
+enum status snapshot_only_changes(struct snapshot *s, uint64_t since,
                                   struct error *err) MUST_USE;
 /* Call it after the reader has stopped. It does nothing without a snapshot. */
 void snapshot_end(struct table *t);
 /* The number of rows that the table had at the snapshot, changed or not. */
-size_t snapshot_table_rows(const struct snapshot *c);
+size_t snapshot_table_rows(const struct snapshot *s);
 /* The removed keys in (bucket, key) order, borrowed until snapshot_end(). */
-const uint64_t *snapshot_removed(const struct snapshot *c, size_t *n);
+const uint64_t *snapshot_removed(const struct snapshot *s, size_t *n);
 
 /* Makes snapshot_read() stop before this bucket; N_BUCKETS lets it read to the end.
  * Called by the reader. */
-void snapshot_read_until(struct snapshot *c, size_t bucket);
+void snapshot_read_until(struct snapshot *s, size_t bucket);
 /* Passes the next rows, at most n, to put() with their index in this call; put() must
  * copy what it needs. *got < n means that no rows are left. Called by the reader. */
-enum status snapshot_read(struct snapshot *c, size_t n,
+enum status snapshot_read(struct snapshot *s, size_t n,
                           void (*put)(void *arg, size_t i, const struct row *r),
                           void *arg, size_t *got, struct error *err) MUST_USE;
 

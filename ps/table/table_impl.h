@@ -99,8 +99,8 @@ void table_fill_removed(struct table *t);
 
 /* Called by the owner before it changes a row: copies the row if the snapshot still needs
  * it. */
-void snapshot_preserve(struct snapshot *c, struct row *r);
+void snapshot_preserve(struct snapshot *s, struct row *r);
 /* Marks a row inserted after the snapshot, which is not part of it. */
-void snapshot_exclude(const struct snapshot *c, struct row *r);
+void snapshot_exclude(const struct snapshot *s, struct row *r);
 
 #endif

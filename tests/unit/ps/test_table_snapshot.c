@@ -1,4 +1,4 @@
-/* Cuts of a table: a thread reads them while the owner goes on. */
+/* Snapshots of a table: a thread reads them while the owner keeps changing the table. */
 #include "ps/table/snapshot.h"
 
 #include <pthread.h>
@@ -163,13 +163,13 @@ static void check_removed(const struct snapshot *c, const struct model *m)
 static void test_snapshots_are_exact(void **state)
 {
     (void)state;
-    enum { CUTS = 24, PUSHES = 15000 };
+    enum { SNAPSHOTS = 24, PUSHES = 15000 };
     struct model *m = make(3);
     struct snapshot_reader *g = mem_alloc(sizeof *g);
     struct expected_row *then = mem_array(SPACE, sizeof *then);
     size_t copied = 0;
     uint64_t mark = 0; /* of the newest snapshot that was read to its end */
-    for (size_t i = 0; i < CUTS; i++) {
+    for (size_t i = 0; i < SNAPSHOTS; i++) {
         struct snapshot_budget budget;
         pthread_t thread;
         snapshot_budget_init(
