@@ -260,7 +260,8 @@ static enum status take_weights(const struct schema *s, size_t feature, struct f
     size_t kept = 0;
     for (size_t i = 0; i < *n; i++) {
         struct text item = x->pieces[i];
-        enum status st = item_weight_cut(values, f->name, f->cfg->weight_split, &item, &x->weights[kept], err);
+        enum status st = item_weight_split(values, f->name, f->cfg->weight_split, &item,
+                                           &x->weights[kept], err);
         if (st != ST_OK) {
             x->bad_column = column_at_fault(&s->plan->features[feature]);
             return st;

@@ -1,3 +1,5 @@
+/* Finds values that data.values: as_written probably misreads, for one warning per
+ * column. */
 #include "data/feature/feature_notes.h"
 
 #include <stdio.h>
@@ -5,39 +7,49 @@
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 
-/* The first rows of a pass, then a part of them: a file that has such values has many. */
-enum { ALL_OF = 1 << 14, ONE_OF = 16, SHOWN = 40, LONG = 19, NAMED = 2, ALIKE = 160 };
+/* The first values of a column are all checked, later ones only in part: a file with
+ * such values has many of them. */
+enum {
+    CHECK_FIRST = 1 << 14,
+    CHECK_EVERY = 16,
+    SHOWN = 40,
+    MIN_DIGITS = 19,
+    COLUMNS_NAMED = 2,
+    SIMILAR_BYTES = 160
+};
 
-static bool is_watched(struct feature_note *note)
+static bool should_check(struct feature_note *note)
 {
     if (note->text[0]) return false;
     uint32_t seen = note->seen++;
-    return seen < ALL_OF || seen % ONE_OF == 0;
+    return seen < CHECK_FIRST || seen % CHECK_EVERY == 0;
 }
 
 static void put_note(const struct schema *s, struct feature_scratch *x, size_t column,
-                     const char *before, const char *value, const char *behind)
+                     const char *before, const char *value, const char *after)
 {
     struct feature_note *note = &x->notes[column];
     snprintf(note->text, sizeof note->text, "column %.60s: %s'%s'%s",
-             s->plan->columns[column].name, before, value, behind);
+             s->plan->columns[column].name, before, value, after);
 }
 
 void feature_note_id(const struct schema *s, struct feature_scratch *x, size_t column,
                      struct text t)
 {
-    if (column == SIZE_MAX || !is_watched(&x->notes[column]) || !values_differ(t)) return;
-    char was[160], is[SHOWN + 40], buf[VALUES_ID], behind[SHOWN + 80];
+    if (column == SIZE_MAX || !should_check(&x->notes[column]) || !values_differ(t))
+        return;
+    char written[160], normalized[SHOWN + 40], buf[VALUES_ID], after[SHOWN + 80];
     struct text id = values_trim(t);
-    raw_text_print(t, SHOWN, was, sizeof was);
+    raw_text_print(t, SHOWN, written, sizeof written);
     if (!raw_text_is_utf8(t)) {
-        put_note(s, x, column, "", was, " is not UTF-8 text: set data.encoding");
+        put_note(s, x, column, "", written, " is not UTF-8 text: set data.encoding");
     } else if (values_missing(id)) {
-        put_note(s, x, column, "", was, " is read as an id, not as a missing value");
+        put_note(s, x, column, "", written, " is read as an id, not as a missing value");
     } else {
-        raw_text_print(values_id(id, buf), SHOWN, is, sizeof is);
-        snprintf(behind, sizeof behind, " and '%s' are read as two different ids", is);
-        put_note(s, x, column, "", was, behind);
+        raw_text_print(values_id(id, buf), SHOWN, normalized, sizeof normalized);
+        snprintf(after, sizeof after, " and '%s' are read as two different ids",
+                 normalized);
+        put_note(s, x, column, "", written, after);
         x->notes[column].two_ids = true;
     }
 }
@@ -46,14 +58,14 @@ void feature_note_number(const struct schema *s, struct feature_scratch *x, size
                          struct text t)
 {
     struct value v;
-    if (t.n < LONG || x->notes[column].text[0] || !text_number(t, &v) ||
+    if (t.n < MIN_DIGITS || x->notes[column].text[0] || !text_number(t, &v) ||
         v.kind != VALUE_FLOAT)
         return;
     for (size_t i = t.s[0] == '-'; i < t.n; i++)
         if (t.s[i] < '0' || t.s[i] > '9') return;
-    char was[160];
-    raw_text_print(t, SHOWN, was, sizeof was);
-    put_note(s, x, column, "", was,
+    char written[160];
+    raw_text_print(t, SHOWN, written, sizeof written);
+    put_note(s, x, column, "", written,
              " has too many digits and is rounded in an expression");
 }
 
@@ -65,35 +77,37 @@ void feature_note_time(const struct schema *s, struct feature_scratch *x, size_t
                  " cannot be parsed and is treated as missing");
 }
 
-/* ", and so in a, b and 5 more columns": those behind this one. */
-static void list_alike(const struct schema *s, const struct feature_scratch *x,
-                       size_t column, char out[ALIKE])
+/* Writes ", likewise in a, b and 5 more columns" for the later columns. */
+static void list_similar(const struct schema *s, const struct feature_scratch *x,
+                         size_t column, char out[SIMILAR_BYTES])
 {
     size_t n = 0, at = 0;
     *out = '\0';
     for (size_t c = column + 1; c < s->plan->n_columns; c++) {
         if (!x->notes[c].two_ids) continue;
-        if (n++ < NAMED)
-            at += (size_t)snprintf(out + at, ALIKE - at, "%s%.40s",
+        if (n++ < COLUMNS_NAMED)
+            at += (size_t)snprintf(out + at, SIMILAR_BYTES - at, "%s%.40s",
                                    n == 1 ? ", likewise in " : ", ",
                                    s->plan->columns[c].name);
     }
-    if (n > NAMED) snprintf(out + at, ALIKE - at, " and %zu more columns", n - NAMED);
+    if (n > COLUMNS_NAMED)
+        snprintf(out + at, SIMILAR_BYTES - at, " and %zu more columns",
+                 n - COLUMNS_NAMED);
 }
 
 void feature_tell(const struct schema *s, const struct feature_scratch *x,
                   void (*tell)(void *arg, const char *line), void *arg)
 {
-    bool told = false; /* of two ids */
+    bool warned = false; /* about two spellings of one id */
     for (size_t c = 0; x->notes && c < s->plan->n_columns; c++) {
-        char line[600], alike[ALIKE] = "";
-        if (!x->notes[c].text[0] || (told && x->notes[c].two_ids)) continue;
-        if (x->notes[c].two_ids) list_alike(s, x, c, alike);
-        told |= x->notes[c].two_ids;
+        char line[600], similar[SIMILAR_BYTES] = "";
+        if (!x->notes[c].text[0] || (warned && x->notes[c].two_ids)) continue;
+        if (x->notes[c].two_ids) list_similar(s, x, c, similar);
+        warned |= x->notes[c].two_ids;
         snprintf(line, sizeof line,
                  "%s%s; to handle such values, train with data.values: normalized "
                  "(docs/values.md)",
-                 x->notes[c].text, alike);
+                 x->notes[c].text, similar);
         tell(arg, line);
     }
 }

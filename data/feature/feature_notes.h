@@ -1,16 +1,17 @@
-/* Values that are read as written and would be others normalized. Inside data/feature. */
+/* Records values that data.values: as_written reads differently from normalized, so
+ * that feature_tell() can warn about them. Private to data/feature. */
 #ifndef MTPS_FEATURE_NOTES_H
 #define MTPS_FEATURE_NOTES_H
 
 #include "data/feature/feature.h"
 
-/* A text that is hashed for an id. column SIZE_MAX: of no single one. */
+/* Checks a text that is hashed as an id. column is SIZE_MAX if it comes from several. */
 void feature_note_id(const struct schema *s, struct feature_scratch *x, size_t column,
                      struct text t);
-/* A text that an expression reads as a number: whole ones beyond 64 bits lose digits. */
+/* Checks a text that an expression reads as a number: beyond 64 bits digits are lost. */
 void feature_note_number(const struct schema *s, struct feature_scratch *x, size_t column,
                          struct text t);
-/* A time that the last expression could not read. */
+/* Records a time that the last expression could not parse. */
 void feature_note_time(const struct schema *s, struct feature_scratch *x, size_t column);
 
 #endif

@@ -1,5 +1,5 @@
-/* Statistics of the training rows: part of the model, kept in checkpoints and bundles.
- * fit_compute() of data/prepared/dataset.h makes them from rows. */
+/* Statistics of the training rows. They are part of the model and are stored in
+ * checkpoints and bundles. fit_compute() in data/prepared/dataset.h computes them. */
 #ifndef MTPS_FEATURE_FIT_H
 #define MTPS_FEATURE_FIT_H
 
@@ -11,23 +11,24 @@
 #include "data/feature/funnel.h"
 #include "data/feature/schema.h"
 
-struct fit; /* transforms, borders, levels, base and presence rates */
+struct fit; /* transforms, bucket boundaries, levels, base and presence rates */
 void fit_destroy(struct fit *f);
-/* r: sum of row weights over present labels (data/feature/funnel.h) / rows. */
+/* The sum of the weights of rows with a label (funnel.h), divided by all rows. */
 double fit_presence(const struct fit *f, size_t task);
-/* Mean target (common/math/target.h), weighted: a rate, or the mean label. */
+/* The weighted mean target (common/math/target.h): a rate, or the mean label. */
 double fit_base(const struct fit *f, size_t task);
-/* What the training rows said of the task's base rate. */
+/* Whether the training rows had usable labels for the task, none, or only one class. */
 enum fit_labels { FIT_LABELS_GIVEN, FIT_LABELS_ABSENT, FIT_LABELS_EQUAL };
-/* Other than GIVEN: base, and presence without labels, are those of an earlier training. */
+/* Unless this is GIVEN, the base rate comes from an earlier training. With ABSENT the
+ * presence rate does, too. */
 enum fit_labels fit_labels(const struct fit *f, size_t task);
-/* Rows of a later step of the funnel, as fit_compute met them; 0 in a fit that was read. */
+/* Row counts of a later funnel step; all 0 when the statistics were loaded. */
 const struct funnel_rows *fit_funnel(const struct fit *f, size_t task);
 size_t fit_levels(const struct fit *f, size_t one_hot);
 double fit_distinct_share(const struct fit *f, size_t id); /* U_f / B in a lane batch */
 double fit_mean_per_row(const struct fit *f, size_t id);   /* N / B */
-/* As arrays for a checkpoint (valid until fit_destroy) and back: find gives the array
- * of a name, or NULL. */
+/* Converts to named arrays for a checkpoint (valid until fit_destroy), and back. find
+ * returns the array with a name, or NULL. */
 const struct named_array *fit_arrays(const struct fit *f, size_t *n);
 struct fit_source {
     const struct named_array *(*find)(void *arg, const char *name);
@@ -36,13 +37,14 @@ struct fit_source {
 enum status fit_from_arrays(const struct schema *schema, const struct fit_source *from,
                             struct fit **out, struct error *err) MUST_USE;
 
-/* Features that the checkpoint has statistics of, in their shape, get these instead (after
- * ckpt_read_state). source gives a feature's name there; NULL: it keeps what it has. Rates
- * of labels and how often ids repeat stay those of the rows. */
+/* For a hot start: replaces the statistics of each feature by the checkpoint's, if
+ * these have the same shape. source returns a feature's name in the checkpoint, or
+ * NULL to leave the feature unchanged. Label rates and id frequencies are never
+ * replaced. */
 enum status fit_keep(struct fit *f, const struct fit_source *from,
                      const char *(*source)(void *arg, const char *feature), void *arg,
                      struct error *err) MUST_USE;
-/* Levels of feature number i of the schema are those of this array (NULL: no). */
+/* Whether feature i of the schema has exactly these levels; false for NULL. */
 bool fit_same_levels(const struct fit *f, size_t i, const struct named_array *levels);
 
 #endif

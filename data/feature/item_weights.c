@@ -1,3 +1,4 @@
+/* Parses the weights of list items, and turns them into pooling factors. */
 #include "data/feature/item_weights.h"
 
 #include <math.h>
@@ -7,15 +8,15 @@
 
 enum { SHOWN = 60 }; /* bytes of an item in a message */
 
-static enum status unreadable(const char *feature, struct text item, const char *why,
-                              struct error *err)
+static enum status invalid_weight(const char *feature, struct text item, const char *why,
+                                  struct error *err)
 {
     int n = item.n < SHOWN ? (int)item.n : SHOWN;
     return error_set(err, ST_DATA, "%s: invalid weight in the list item '%.*s': %s",
                      feature, n, item.s, why);
 }
 
-/* Where the last `split` of an item begins; NULL: there is none. */
+/* Returns the last occurrence of `split` in the item, or NULL. */
 static const char *last_split(struct text item, const char *split)
 {
     size_t width = strlen(split);
@@ -24,9 +25,9 @@ static const char *last_split(struct text item, const char *split)
     return NULL;
 }
 
-enum status item_weight_cut(const struct values_cfg *values, const char *feature,
-                            const char *split, struct text *item, float *weight,
-                            struct error *err)
+enum status item_weight_split(const struct values_cfg *values, const char *feature,
+                              const char *split, struct text *item, float *weight,
+                              struct error *err)
 {
     const char *at = last_split(*item, split);
     *weight = 1;
@@ -35,13 +36,15 @@ enum status item_weight_cut(const struct values_cfg *values, const char *feature
     struct text number = {at + strlen(split), item->n - id.n - strlen(split)};
     struct value v;
     double d;
-    enum values_fit fit = values_number(values, number, &v);
-    if (fit != VALUES_FIT || !value_number(&v, &d))
-        return unreadable(
-            feature, *item,
-            fit == VALUES_NONE ? "the weight is missing" : values_why(fit, false), err);
+    enum values_fit result = values_number(values, number, &v);
+    if (result != VALUES_FIT || !value_number(&v, &d))
+        return invalid_weight(feature, *item,
+                              result == VALUES_NONE ? "the weight is missing"
+                                                    : values_why(result, false),
+                              err);
     *weight = (float)d;
-    if (!isfinite(*weight)) return unreadable(feature, *item, "number out of range", err);
+    if (!isfinite(*weight))
+        return invalid_weight(feature, *item, "number out of range", err);
     *item = id;
     return ST_OK;
 }

@@ -8,21 +8,23 @@
 #include "common/config/settings.h"
 #include "common/base/text/text.h"
 
-/* Cuts the weight off an item at the last `split`; without one it is 1. ST_DATA: the text
- * behind it is no number; the message begins with the feature's name. */
-enum status item_weight_cut(const struct values_cfg *values, const char *feature,
-                            const char *split, struct text *item, float *weight,
-                            struct error *err) MUST_USE;
+/* Splits an item at the last `split` into its id, left in *item, and its weight, which
+ * defaults to 1. ST_DATA if the weight is not a number; the message begins with the
+ * feature's name. */
+enum status item_weight_split(const struct values_cfg *values, const char *feature,
+                              const char *split, struct text *item, float *weight,
+                              struct error *err) MUST_USE;
 
-/* From the weights of one row's items to the factors of their embedding rows, in place: the
- * pooled vector is the sum of factor times row, for every pool.
+/* Turns the weights of one example's items into the factors of their embedding rows,
+ * in place. For every kind of pooling the result is the sum of factor times embedding
+ * row.
  *
  *   sum, attention   w
  *   mean             w / sum of w
  *   sqrtn            w / root of the sum of w^2
  *
- * The last two have no meaning for weights below 0, which count as 0; when none is above it, all
- * factors are 0. One fixed sequence of operations, so the same bits everywhere. */
+ * mean and sqrtn treat negative weights as 0; if no weight is positive, all factors
+ * are 0. The order of operations is fixed, so every machine computes the same bits. */
 void item_weights_pool(enum pool pool, size_t n, float *weights);
 
 #endif

@@ -1,16 +1,16 @@
-/* What a configuration and a header line say together, inside data/: the raw
- * columns that somebody reads, every expression parsed once, and where each
- * feature's values lie in prepared data. The public part is data/feature/schema.h.
+/* The part of a schema that is private to data/: the raw columns that are read, the
+ * parsed expressions, and the position of each feature's values in prepared data. The
+ * public part is data/feature/schema.h.
  *
- * Letters: S single-valued id features (bucketized ones apart), M multi-valued
- * ones, O one_hot, Q numbers (dense columns, then bucketized features), K tasks. */
+ * Letters: S single-valued id features that are not bucketized, M multi-valued ones, O
+ * one_hot features, Q numbers (dense columns, then bucketized features), K tasks. */
 #ifndef MTPS_FEATURE_SCHEMA_PLAN_H
 #define MTPS_FEATURE_SCHEMA_PLAN_H
 
 #include "data/feature/expr/expr.h"
 #include "data/feature/schema.h"
 
-/* A column as raw_open() delivers it; missing NULL = the source's texts. */
+/* A column as raw_open() delivers it. With `missing` NULL the source's list applies. */
 struct schema_column {
     const char *name;
     uint64_t hash; /* of the name */
@@ -18,7 +18,7 @@ struct schema_column {
     int owner; /* -1 the main rows, else the join */
 };
 
-/* A parsed expression and where its inputs are among the schema's columns. */
+/* A parsed expression, and the indices of its inputs among the schema's columns. */
 struct schema_expr {
     struct expr *expr; /* NULL = not given */
     const size_t *inputs;
@@ -27,8 +27,8 @@ struct schema_expr {
 
 enum feature_from { FROM_COLUMN, FROM_EXPR, FROM_CROSS };
 
-/* Where a feature's value comes from, and its place among the features that
- * are stored alike. */
+/* The source of a feature's value, and its index among the features with the same kind
+ * of storage. */
 enum feature_store { STORE_SINGLE, STORE_MULTI, STORE_ONE_HOT, STORE_NUMBER };
 struct feature_plan {
     uint64_t hash; /* of the feature's name */
@@ -62,21 +62,21 @@ struct schema_plan {
     bool durations;   /* some task has duration */
     bool labels_optional;
     bool has_features;  /* of schema_build() */
-    const char **known; /* every column there is */
+    const char **known; /* all columns of the data */
     const int *known_owner;
     const char *found, *cause; /* of raw_columns, for messages */
     size_t n_known;
-    size_t next_known;   /* behind the one looked up last: most come in order */
-    const char *text;    /* what is computed from what: part of the cache key */
+    size_t next_known;   /* the next search starts here: most come in order */
+    const char *text;    /* schema_describe(); part of the cache key */
     struct expr **exprs; /* all of them, to be destroyed */
     size_t n_exprs;
 };
 
-/* Index of the column, added when new; SIZE_MAX with the error set when memory
- * is short. */
+/* Returns the column's index and adds it if it is new. When memory is short, sets the
+ * error and returns SIZE_MAX. */
 size_t schema_column_add(struct schema *s, const char *name,
                          const struct list_cfg *missing, struct error *err);
-/* Owner of a known column; -1 for main columns and unknown ones. */
+/* Returns the join that provides a column; -1 for main columns and unknown ones. */
 int schema_owner(struct schema_plan *p, const char *name);
 
 /* The canonical text of what the schema computes, without names of files. In the

@@ -28,7 +28,7 @@ struct counted {
     struct raw_counters *table; /* NULL: nobody needs any */
     size_t *which;              /* [n] of data->counters */
     size_t n;
-    struct raw_counters_place place;
+    struct raw_counters_cursor place;
     struct raw_counters_row row; /* the current one */
 };
 
@@ -65,7 +65,7 @@ void raw_close(struct raw *r)
     for (size_t j = 0; !r->shared && r->joins && j < r->data->n_joins; j++)
         raw_join_destroy(r->joins[j].table);
     if (!r->shared) raw_counters_destroy(r->counted.table);
-    raw_counters_place_close(&r->counted.place);
+    raw_counters_cursor_close(&r->counted.place);
     arena_close(&r->arena);
     mem_free(r);
 }
@@ -81,7 +81,7 @@ static enum status allocate(struct raw *r, struct error *err)
     ARENA_ARRAY(&r->arena, r->fields, r->n);
     ARENA_ARRAY(&r->arena, r->side, n_joins);
     ARENA_ARRAY(&r->arena, r->counted.which, r->data->n_counters);
-    ARENA_ARRAY(&r->arena, r->counted.row.room, r->data->n_counters);
+    ARENA_ARRAY(&r->arena, r->counted.row.digits, r->data->n_counters);
     ARENA_ARRAY(&r->arena, r->counted.row.texts, r->data->n_counters);
     ARENA_ARRAY(&r->arena, r->counted.row.fields, r->data->n_counters);
     TRY(arena_status(&r->arena, "raw columns", err));

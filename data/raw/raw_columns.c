@@ -156,7 +156,7 @@ static enum status pack_described(const struct source_cfg *source, const struct 
 {
     TRY(pack(all, n_owned, n_owners, out, err));
     for (size_t i = n_read; i < n_owned[0]; i++) out->owner[i] = COLUMN_OF_COUNTER;
-    enum status st = raw_head_describe(source, out, err);
+    enum status st = raw_missing_column_describe(source, out, err);
     if (st != ST_OK) raw_columns_close(out);
     return st;
 }

@@ -1,3 +1,4 @@
+/* Guesses from a file's first lines why an expected column is not there. */
 #include "data/raw/raw_missing_column.h"
 
 #include <stdio.h>
@@ -11,7 +12,7 @@
 
 enum { LINES = 4, LINE_BYTES = 4096, NAMES_SHOWN = 8, NAME_COLUMNS = 40 };
 
-struct head {
+struct first_lines {
     char line[LINES][LINE_BYTES]; /* beginnings of the first lines */
     size_t n;
 };
@@ -24,8 +25,8 @@ static size_t count(const char *line, const char *separator)
     return n;
 }
 
-static enum status read_head(const struct raw_form *form, const char *file,
-                             struct head *h, struct error *err)
+static enum status read_first_lines(const struct raw_form *form, const char *file,
+                                    struct first_lines *h, struct error *err)
 {
     struct source_lines *lines;
     const char *path;
@@ -44,8 +45,9 @@ static enum status read_head(const struct raw_form *form, const char *file,
     return st;
 }
 
-/* Another separator that parts the first lines alike, where the configured one parts nothing. */
-static const char *other_separator(const struct head *h, const char *configured)
+/* If the configured separator does not occur in the first line, returns another one
+ * that occurs equally often in the first two lines, or NULL. */
+static const char *other_separator(const struct first_lines *h, const char *configured)
 {
     static const char *const known[] = {";", "\t", ",", "|", "::"};
     if (h->n < 2 || count(h->line[0], configured)) return NULL;
@@ -63,8 +65,9 @@ static bool ends_with(const char *line, const char *end)
     return n >= m && !strcmp(line + n - m, end);
 }
 
-/* Fewer values than the lines behind it, or filled up with empty ones, as spreadsheets do. */
-static bool looks_titled(const struct head *h, const char *separator)
+/* A title has fewer values than the next lines, or is padded with empty ones, as
+ * spreadsheets do. */
+static bool looks_titled(const struct first_lines *h, const char *separator)
 {
     if (h->n < 3) return false;
     size_t first = count(h->line[0], separator), next = count(h->line[1], separator);
@@ -73,8 +76,8 @@ static bool looks_titled(const struct head *h, const char *separator)
            (ends_with(h->line[0], separator) && !ends_with(h->line[1], separator));
 }
 
-static void find_cause(const struct source_cfg *source, const struct head *h, char *out,
-                       size_t size)
+static void find_cause(const struct source_cfg *source, const struct first_lines *h,
+                       char *out, size_t size)
 {
     const char *separator = source->delimiter ? source->delimiter : ",";
     const char *other = other_separator(h, separator);
@@ -124,16 +127,16 @@ static enum status describe(const struct raw_form *form, const char *path,
 {
     list_names(path, c, c->found, sizeof c->found);
     if (source_names_values(form->source.format)) return ST_OK;
-    struct head *h = mem_zeroed(1, sizeof *h);
+    struct first_lines *h = mem_zeroed(1, sizeof *h);
     if (!h) return mem_error(err, path, sizeof *h);
-    enum status st = read_head(form, path, h, err);
+    enum status st = read_first_lines(form, path, h, err);
     if (st == ST_OK) find_cause(&form->source, h, c->cause, sizeof c->cause);
     mem_free(h);
     return st;
 }
 
-enum status raw_head_describe(const struct source_cfg *source, struct raw_columns *c,
-                              struct error *err)
+enum status raw_missing_column_describe(const struct source_cfg *source,
+                                        struct raw_columns *c, struct error *err)
 {
     const char **files = NULL;
     size_t n = 0;

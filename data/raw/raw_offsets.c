@@ -1,5 +1,7 @@
+/* Scans a file for line starts that lie outside quotes. */
 #include "data/raw/raw_offsets.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <unistd.h>
 
@@ -7,22 +9,21 @@
 #include "common/base/mem.h"
 #include "data/raw/io/source_file.h"
 
-enum {
-    LONGEST_QUOTE = 64 << 10
-}; /* a quote that is open for longer counts as a stray one */
+/* A quote that stays open for more bytes than this is taken to be a stray one. */
+enum { LONGEST_QUOTE = 64 << 10 };
 
 struct raw_offsets {
     const char *path;
     int fd;
     bool hashes;
     struct source_hash hash;
-    uint64_t offset, n_lines, n_quotes; /* passed so far */
-    size_t at, n;                       /* chunk[at, n) is still to pass */
+    uint64_t offset, n_lines, n_quotes; /* scanned so far */
+    size_t at, n;                       /* chunk[at, n) is not scanned yet */
     char chunk[SOURCE_HASH_CHUNK];
 };
 
-static enum status look_at_start(struct raw_offsets *c, enum encoding encoding,
-                                 bool *can_seek, struct error *err)
+static enum status check_seekable(struct raw_offsets *c, enum encoding encoding,
+                                  bool *can_seek, struct error *err)
 {
     struct source_file *f;
     const char *damage;
@@ -46,7 +47,7 @@ enum status raw_offsets_open(const char *path, enum encoding encoding, bool hash
     c->hash = source_hash_contents();
     c->fd = input_open(path, &why);
     enum status st = c->fd < 0 ? error_set(err, ST_NOINPUT, "%s: %s", path, why)
-                               : look_at_start(c, encoding, &can_seek, err);
+                               : check_seekable(c, encoding, &can_seek, err);
     *out = can_seek ? c : NULL;
     if (!can_seek) raw_offsets_close(c);
     return st;
@@ -58,7 +59,7 @@ void raw_offsets_close(struct raw_offsets *c)
     mem_free(c);
 }
 
-/* c->n is 0 at the end of the file. */
+/* Refills the chunk once it is used up. c->n is 0 at the end of the file. */
 static enum status fill(struct raw_offsets *c, struct error *err)
 {
     if (c->at < c->n) return ST_OK;
@@ -74,8 +75,9 @@ static enum status fill(struct raw_offsets *c, struct error *err)
     return ST_OK;
 }
 
-static void pass(struct raw_offsets *c, size_t n)
+static void advance(struct raw_offsets *c, size_t n)
 {
+    assert(n <= c->n - c->at);
     c->n_lines += raw_chunk_count(c->chunk + c->at, n, '\n');
     c->n_quotes += raw_chunk_count(c->chunk + c->at, n, '"');
     c->at += n;
@@ -88,12 +90,12 @@ enum status raw_offsets_skip(struct raw_offsets *c, uint64_t offset, struct erro
         TRY(fill(c, err));
         if (!c->n) break;
         size_t left = c->n - c->at;
-        pass(c, offset - c->offset < left ? offset - c->offset : left);
+        advance(c, offset - c->offset < left ? offset - c->offset : left);
     }
     return ST_OK;
 }
 
-enum status raw_offsets_next(struct raw_offsets *c, struct raw_place *place,
+enum status raw_offsets_next(struct raw_offsets *c, struct raw_position *position,
                              struct error *err)
 {
     uint64_t give_up = c->offset + LONGEST_QUOTE;
@@ -101,11 +103,11 @@ enum status raw_offsets_next(struct raw_offsets *c, struct raw_place *place,
         TRY(fill(c, err));
         if (!c->n) break;
         const char *from = c->chunk + c->at, *end = memchr(from, '\n', c->n - c->at);
-        pass(c, end ? (size_t)(end - from) + 1 : c->n - c->at);
+        advance(c, end ? (size_t)(end - from) + 1 : c->n - c->at);
         if (end && (c->n_quotes % 2 == 0 || c->offset > give_up)) break;
     }
-    place->offset = c->offset;
-    place->line = c->n_lines + 1;
+    position->offset = c->offset;
+    position->line = c->n_lines + 1;
     return ST_OK;
 }
 

@@ -1,34 +1,36 @@
-/* Columns in the names of folders, as Hive, Spark and pandas write them:
+/* Partition columns in folder names, as Hive, Spark and pandas write them:
  *
  *   logs/dt=2026-01-05/hour=3/part-0.csv    dt is 2026-01-05 and hour is 3 in every row
  *
- * %XX stands for a byte, __HIVE_DEFAULT_PARTITION__ for a missing value. Of two folders with one
- * name the inner one counts. */
+ * %XX is an escaped byte, and __HIVE_DEFAULT_PARTITION__ is a missing value. If two
+ * folders have the same column, the inner one wins. */
 #ifndef MTPS_DATA_RAW_PATH_H
 #define MTPS_DATA_RAW_PATH_H
 
 #include "data/raw/raw_reader.h"
 
-enum { RAW_PATH_TEXT = 4096 }; /* room for any name or value */
+enum { RAW_PATH_TEXT = 4096 }; /* fits any name or value */
 
 enum status raw_path_names(const char *file, struct raw_names *out,
                            struct error *err) MUST_USE;
-/* Length of the value of a column, which is put into room, -1 when there is none. */
-int raw_path_value(const char *file, const char *name, char room[RAW_PATH_TEXT]);
+/* Copies a column's value into the buffer and returns its length; -1 if it is missing. */
+int raw_path_value(const char *file, const char *name, char buffer[RAW_PATH_TEXT]);
 
-/* Wanted columns that the rows themselves do not have, but the paths of their files. */
+/* The requested columns that come from paths, because the files do not have them. */
 struct raw_path_columns;
-/* parser: what is left to be read from the text; borrows from want and *out. *out NULL: all. */
+/* *parser gets the columns that remain to be parsed; it borrows from want and *out.
+ * *out is NULL if no requested name occurs in a path. */
 enum status raw_path_split(const struct raw_wanted *want, const char *const *files,
                            size_t n, struct raw_wanted *parser,
                            struct raw_path_columns **out, struct error *err) MUST_USE;
 void raw_path_close(struct raw_path_columns *p);
-/* The rows that follow are of this file. */
+/* Sets the file of the following rows. */
 void raw_path_begin(struct raw_path_columns *p, const char *file);
-/* Put the parser's fields of a row and those of the path together. */
+/* Merges the parsed fields of a row with the values from the path. */
 void raw_path_row(struct raw_path_columns *p, const struct raw_field *parsed);
 const struct raw_field *raw_path_fields(const struct raw_path_columns *p);
-/* Which of the parser's columns wanted column i is; SIZE_MAX: none. */
-size_t raw_path_place(const struct raw_path_columns *p, size_t i);
+/* Returns the parser's index of requested column i; SIZE_MAX if it comes from the
+ * path. */
+size_t raw_path_index(const struct raw_path_columns *p, size_t i);
 
 #endif

@@ -452,7 +452,7 @@ uint64_t raw_reader_line(const struct raw_reader *r)
 void raw_reader_place(const struct raw_reader *r, size_t i, uint64_t *line,
                       uint64_t *column)
 {
-    if (r->paths) i = raw_path_place(r->paths, i);
+    if (r->paths) i = raw_path_index(r->paths, i);
     if (i == SIZE_MAX || (!r->csv && parser_fields(r)[i].n == 0)) {
         *line = raw_reader_line(r);
         *column = 0;

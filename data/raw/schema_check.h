@@ -1,18 +1,19 @@
-/* What can be said of a configuration before rows are read. */
+/* Checks of a configuration against its data that need no rows. */
 #ifndef MTPS_RAW_SCHEMA_CHECK_H
 #define MTPS_RAW_SCHEMA_CHECK_H
 
 #include "common/base/status.h"
 #include "common/config/settings.h"
 
-/* All that can be checked without reading rows: every expression, and every column and
- * feature against the header lines of all sources. *unread (mem_free): NULL, or which
- * file is not there, so that its columns were not checked. */
+/* Checks every expression, and every column and feature against the headers of all
+ * sources. *unread (free it with mem_free) is NULL, or says why the columns of some
+ * source could not be checked. */
 enum status schema_check(const struct settings *s, char **unread,
                          struct error *err) MUST_USE;
 
-/* ST_USAGE when a pretraining reads a side table made of its own files. The configuration leaves
- * out those that are written alike; other names of a file show only where the files are. */
+/* ST_USAGE if pretraining reads a side table built from its own files, which would
+ * leak its labels. The configuration already excludes tables with the same path; this
+ * finds the same file under another name. */
 struct schema;
 enum status schema_check_pretrain(const struct schema *schema,
                                   struct error *err) MUST_USE;

@@ -19,7 +19,7 @@ static inline int64_t calendar_days(int64_t year, int64_t month, int64_t day)
     return era * 146097 + day_of_era - 719468;
 }
 
-/* The same backwards: yyyymmdd. */
+/* The inverse of calendar_days(), as yyyymmdd. */
 static inline int64_t calendar_date(int64_t days)
 {
     days += 719468;
@@ -36,7 +36,7 @@ static inline int64_t calendar_date(int64_t days)
     return year * 10000 + month * 100 + day;
 }
 
-/* Is there such a day? */
+/* Whether the date exists. */
 static inline bool calendar_has(int64_t year, int64_t month, int64_t day)
 {
     if (month < 1 || month > 12 || day < 1 || day > 31) return false;

@@ -1,3 +1,4 @@
+/* Missing values, ids, truth values and numbers. */
 #include "data/feature/values/values.h"
 
 #include <math.h>
@@ -10,10 +11,10 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-/* ---- is there a value? ---- */
+/* ---- missing values ---- */
 
-/* Bytes of the blank that the text begins with. */
-static size_t blank_at_start(struct text t)
+/* Returns the length of the whitespace character at the start of the text, or 0. */
+static size_t space_at_start(struct text t)
 {
     if (t.n && (unsigned char)t.s[0] <= ' ') return 1;
     if (t.n >= 2 && !memcmp(t.s, "\xc2\xa0", 2)) return 2; /* no-break space */
@@ -23,30 +24,31 @@ static size_t blank_at_start(struct text t)
     return wide ? 3 : 0;
 }
 
-static size_t blank_at_end(struct text t)
+static size_t space_at_end(struct text t)
 {
     if (t.n && (unsigned char)t.s[t.n - 1] <= ' ') return 1;
     for (size_t n = 2; n <= 3 && n <= t.n; n++)
-        if (blank_at_start((struct text){t.s + t.n - n, n}) == n) return n;
+        if (space_at_start((struct text){t.s + t.n - n, n}) == n) return n;
     return 0;
 }
 
 struct text values_trim(struct text t)
 {
     size_t n;
-    while ((n = blank_at_start(t))) t.s += n, t.n -= n;
-    while ((n = blank_at_end(t))) t.n -= n;
+    while ((n = space_at_start(t))) t.s += n, t.n -= n;
+    while ((n = space_at_end(t))) t.n -= n;
     return t;
 }
 
-/* Most texts begin and end with a letter or digit of ASCII. */
-static bool may_have_blanks(struct text t)
+/* A quick test: most texts begin and end with an ASCII letter or digit. */
+static bool may_have_spaces(struct text t)
 {
     unsigned char first = (unsigned char)t.s[0], last = (unsigned char)t.s[t.n - 1];
     return first <= ' ' || last <= ' ' || first >= 0x80 || last >= 0x80;
 }
 
-/* Nearly all texts are told by their first character; numbers by their second or a '#'. */
+/* A quick test: the first character rules out most texts. The only markers that begin
+ * with a digit are like 1.#INF. */
 static bool may_be_missing(struct text t)
 {
     size_t i = t.s[0] == '-' || t.s[0] == '+';
@@ -71,8 +73,8 @@ static bool may_be_missing(struct text t)
 
 bool values_missing(struct text t)
 {
-    /* pandas, numpy, R, SQL, Hive, Excel and LibreOffice, C of Linux and Windows. Not
-     * "NA": in some columns it is Namibia. */
+    /* Markers of pandas, numpy, R, SQL, Hive, Excel, LibreOffice, and printf on Linux
+     * and Windows. "NA" is not among them: in some columns it is Namibia. */
     static const char *const words[] = {
         "NaN",     "nan",       "NAN",       "NaT",      "NULL",   "null",
         "Null",    "None",      "N/A",       "n/a",      "\\N",    "inf",
@@ -103,22 +105,22 @@ bool values_take(const struct values_cfg *cfg, const struct list_cfg *missing, b
                  struct text *t)
 {
     if (!values_normalized(cfg)) return !values_in_list(missing, *t);
-    if (t->n && may_have_blanks(*t)) *t = values_trim(*t);
+    if (t->n && may_have_spaces(*t)) *t = values_trim(*t);
     if (values_in_list(missing, *t)) return false;
     return alone || !values_missing(*t);
 }
 
 /* ---- ids ---- */
 
-/* [-] digits [. digits] [e [sign] digits], when that is a whole number: `digits` times
- * ten to the `zeros`. */
-struct whole {
+/* An integer written as [-] digits [. digits] [e [sign] digits]. Its value is `digits`
+ * times ten to the power of `zeros`. */
+struct integer {
     bool negative;
     size_t n, zeros;
     char digits[VALUES_ID];
 };
 
-static bool take_exponent(struct text t, size_t i, long *out)
+static bool parse_exponent(struct text t, size_t i, long *out)
 {
     if (i == t.n) return true;
     if (t.s[i] != 'e' && t.s[i] != 'E') return false;
@@ -132,26 +134,26 @@ static bool take_exponent(struct text t, size_t i, long *out)
     return i == t.n && i > first;
 }
 
-static bool take_whole(struct text t, struct whole *w)
+static bool parse_integer(struct text t, struct integer *w)
 {
     size_t i = t.s[0] == '-', first = i;
     long point = 0, exponent = 0;
-    bool seen = false;
-    *w = (struct whole){.negative = i == 1};
-    for (; i < t.n && (is_digit(t.s[i]) || (t.s[i] == '.' && !seen)); i++) {
+    bool has_point = false;
+    *w = (struct integer){.negative = i == 1};
+    for (; i < t.n && (is_digit(t.s[i]) || (t.s[i] == '.' && !has_point)); i++) {
         if (t.s[i] == '.') {
-            seen = true;
+            has_point = true;
             continue;
         }
         if (w->n == sizeof w->digits) return false;
         w->digits[w->n++] = t.s[i];
-        point += seen;
+        point += has_point;
     }
-    /* 007 is no number but a code. */
+    /* Leading zeros, as in 007, mark a code, which must stay as it is. */
     if (!w->n || !is_digit(t.s[first]) ||
         (w->digits[0] == '0' && w->n - (size_t)point > 1))
         return false;
-    if (!take_exponent(t, i, &exponent)) return false;
+    if (!parse_exponent(t, i, &exponent)) return false;
     while (w->n > 1 && w->digits[w->n - 1] == '0') w->n--, point--;
     if (w->digits[0] == '0' && w->n == 1) point = exponent = 0;
     if (exponent < point || exponent - point > VALUES_ID) return false;
@@ -159,10 +161,10 @@ static bool take_whole(struct text t, struct whole *w)
     return true;
 }
 
-static struct text whole_id(struct text t, char *buf)
+static struct text integer_id(struct text t, char *buf)
 {
-    struct whole w;
-    if (!take_whole(t, &w) || w.n + w.zeros >= VALUES_ID - 2) return t;
+    struct integer w;
+    if (!parse_integer(t, &w) || w.n + w.zeros >= VALUES_ID - 2) return t;
     size_t n = 0, skip = 0;
     while (skip + 1 < w.n && w.digits[skip] == '0') skip++;
     if (w.negative && w.digits[skip] != '0') buf[n++] = '-';
@@ -178,7 +180,7 @@ struct text values_id(struct text t, char *buf)
     size_t i = t.s[0] == '-';
     while (i < t.n && is_digit(t.s[i])) i++;
     if (i == t.n) return t;
-    if (i && (t.s[i] == '.' || t.s[i] == 'e' || t.s[i] == 'E')) return whole_id(t, buf);
+    if (i && (t.s[i] == '.' || t.s[i] == 'e' || t.s[i] == 'E')) return integer_id(t, buf);
     if (i || t.n < 4 || t.n > 5 || !strchr("tTfF", t.s[0])) return t;
     static const char *const words[] = {"true",  "True",  "TRUE",
                                         "false", "False", "FALSE"};
@@ -192,7 +194,7 @@ bool values_differ(struct text t)
 {
     char buf[VALUES_ID];
     if (!t.n) return false;
-    if (may_have_blanks(t) && values_trim(t).n != t.n) return true;
+    if (may_have_spaces(t) && values_trim(t).n != t.n) return true;
     for (size_t i = 0; i < t.n; i++)
         if ((unsigned char)t.s[i] >= 0x80) return !raw_text_is_utf8(t);
     return values_missing(t) || !raw_text_equal(values_id(t, buf), t);
@@ -234,7 +236,7 @@ enum status values_decide(const struct values_cfg *cfg, const struct value *v,
 
 /* ---- numbers ---- */
 
-/* Numbers from 2^53 on as their digits say, not as the nearest double. */
+/* A double would round integers from 2^53 on, so these are parsed exactly. */
 static void keep_digits(struct text t, struct value *v)
 {
     char buf[VALUES_ID];
@@ -247,24 +249,24 @@ static void keep_digits(struct text t, struct value *v)
     *v = value_whole(id.s[0] == '-' ? -(__int128)sum : (__int128)sum);
 }
 
-/* Signs inside a number that is written for people. */
-struct signs {
-    size_t commas, points, gaps; /* gaps: blanks and apostrophes between groups */
+/* The separators in a formatted number such as 1,780.55. */
+struct separators {
+    size_t commas, points, gaps; /* gaps: spaces and apostrophes between groups */
     size_t last_comma, last_point;
     size_t n; /* bytes before an exponent */
 };
 
-/* Bytes of a blank or apostrophe between groups. */
+/* Returns the length of a space or apostrophe at the start of the text, or 0. */
 static size_t gap_at(struct text t)
 {
     if (t.n && t.s[0] == '\'') return 1;
     if (t.n >= 3 && !memcmp(t.s, "\xe2\x80\x99", 3)) return 3;
-    return blank_at_start(t);
+    return space_at_start(t);
 }
 
-static bool find_signs(struct text t, struct signs *s)
+static bool find_separators(struct text t, struct separators *s)
 {
-    *s = (struct signs){.n = t.n};
+    *s = (struct separators){.n = t.n};
     for (size_t i = 0; i < t.n; i++) {
         size_t gap = gap_at((struct text){t.s + i, t.n - i});
         if (gap) {
@@ -286,9 +288,9 @@ static bool find_signs(struct text t, struct signs *s)
     return true;
 }
 
-/* Where the fraction begins; SIZE_MAX: nowhere. */
+/* Finds the decimal separator; *at is SIZE_MAX if there is none. */
 static enum values_fit find_fraction(const struct values_cfg *cfg, struct text t,
-                                     const struct signs *s, size_t *at)
+                                     const struct separators *s, size_t *at)
 {
     *at = SIZE_MAX;
     if (s->commas && s->points) {
@@ -296,7 +298,7 @@ static enum values_fit find_fraction(const struct values_cfg *cfg, struct text t
         size_t times = s->last_comma > s->last_point ? s->commas : s->points;
         return times == 1 ? VALUES_FIT : VALUES_MISFIT;
     }
-    if (s->commas + s->points != 1) return VALUES_FIT; /* all part groups */
+    if (s->commas + s->points != 1) return VALUES_FIT; /* all separate groups */
     size_t one = s->commas ? s->last_comma : s->last_point;
     bool comma = s->commas,
          group = s->n - one == 4 && one >= 1 && one <= 3 && t.s[0] != '0' && !s->gaps;
@@ -307,8 +309,8 @@ static enum values_fit find_fraction(const struct values_cfg *cfg, struct text t
     return VALUES_FIT;
 }
 
-/* The plain form; false when digits do not stand in groups of three (or two, as in
- * India). */
+/* Writes the number without group separators. False unless the groups have three
+ * digits (or two, as in India). */
 static bool write_plain(struct text t, size_t fraction, size_t end, char *out, size_t *n)
 {
     size_t group = 0, groups = 0;
@@ -331,22 +333,22 @@ static bool write_plain(struct text t, size_t fraction, size_t end, char *out, s
     return !groups || group == 3;
 }
 
-static enum values_fit number_for_people(const struct values_cfg *cfg, struct text t,
-                                         struct value *out)
+static enum values_fit parse_formatted(const struct values_cfg *cfg, struct text t,
+                                       struct value *out)
 {
     enum { LONGEST = 64 };
     char plain[LONGEST + 1];
     size_t n = 0, fraction;
-    struct signs s;
+    struct separators s;
     if (t.n > LONGEST) return VALUES_MISFIT;
     size_t minus =
         t.n > 3 && !memcmp(t.s, "\xe2\x88\x92", 3) ? 3 : t.s[0] == '-' || t.s[0] == '+';
     if (minus && t.s[0] != '+') plain[n++] = '-';
     t.s += minus;
     t.n -= minus;
-    if (!t.n || !find_signs(t, &s)) return VALUES_MISFIT;
-    enum values_fit fit = find_fraction(cfg, t, &s, &fraction);
-    if (fit != VALUES_FIT) return fit;
+    if (!t.n || !find_separators(t, &s)) return VALUES_MISFIT;
+    enum values_fit result = find_fraction(cfg, t, &s, &fraction);
+    if (result != VALUES_FIT) return result;
     if (!write_plain(t, fraction, s.n, plain, &n)) return VALUES_MISFIT;
     struct text written = {plain, n};
     if (!text_number(written, out)) return VALUES_MISFIT;
@@ -368,15 +370,15 @@ enum values_fit values_number(const struct values_cfg *cfg, struct text t,
     struct text id = values_id(t, buf);
     if (id.n == 1 && (t.s[0] | 0x20) >= 'a')
         return text_number(id, out) ? VALUES_FIT : VALUES_MISFIT; /* true, false */
-    return number_for_people(cfg, t, out);
+    return parse_formatted(cfg, t, out);
 }
 
-const char *values_why(enum values_fit fit, bool time)
+const char *values_why(enum values_fit result, bool time)
 {
-    if (fit == VALUES_SMALL)
+    if (result == VALUES_SMALL)
         return "too small for a Unix time (a year, or a spreadsheet day number?). Save "
                "dates as text; if column x does hold seconds, write x + 0";
-    if (fit == VALUES_UNCLEAR)
+    if (result == VALUES_UNCLEAR)
         return time ? "ambiguous date: set data.dates to day_first or month_first"
                     : "the comma may separate thousands or decimals: set data.decimal to "
                       "point or comma";

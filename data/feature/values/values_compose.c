@@ -1,3 +1,5 @@
+/* Unicode composition, so that texts that look the same are the same id. */
+#include <assert.h>
 #include <string.h>
 
 #include "common/base/text/utf8.h"
@@ -5,7 +7,7 @@
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 
-/* Korean syllables follow from their parts by arithmetic. */
+/* Hangul syllables are computed from their parts, so they need no table. */
 enum {
     SYLLABLE = 0xac00,
     LEAD = 0x1100,
@@ -16,7 +18,7 @@ enum {
     TAILS = 28
 };
 
-static uint32_t code_of(const char *s, size_t n)
+static uint32_t code_point(const char *s, size_t n)
 {
     const unsigned char *b = (const unsigned char *)s;
     if (n == 2) return (uint32_t)(b[0] & 0x1f) << 6 | (b[1] & 0x3f);
@@ -29,7 +31,7 @@ static uint32_t code_of(const char *s, size_t n)
     return b[0];
 }
 
-/* The character that a letter and the mark behind it are, or 0. */
+/* Returns the character that a letter and a combining mark compose to, or 0. */
 static uint32_t compose(uint32_t letter, uint32_t mark)
 {
     uint32_t lead = letter - LEAD, vowel = mark - VOWEL, syllable = letter - SYLLABLE,
@@ -51,7 +53,7 @@ static uint32_t compose(uint32_t letter, uint32_t mark)
     return 0;
 }
 
-/* Letters, digits and signs as wide as Chinese characters are the plain ones. */
+/* Maps full-width letters, digits and punctuation to ASCII. */
 static uint32_t plain_width(uint32_t code)
 {
     if (code >= 0xff01 && code <= 0xff5e) return code - 0xfee0;
@@ -64,13 +66,13 @@ size_t values_compose(char *s, size_t n)
     uint32_t letter = 0;
     for (size_t at = 0, bytes; at < n; at += bytes) {
         bytes = raw_text_character((struct text){s + at, n - at});
-        if (!bytes) { /* no UTF-8: as it is */
+        if (!bytes) { /* invalid UTF-8 is copied */
             bytes = 1;
             letter = 0;
             s[out++] = s[at];
             continue;
         }
-        uint32_t code = plain_width(code_of(s + at, bytes)),
+        uint32_t code = plain_width(code_point(s + at, bytes)),
                  whole = letter ? compose(letter, code) : 0;
         if (whole)
             out = last;
@@ -79,5 +81,6 @@ size_t values_compose(char *s, size_t n)
         letter = whole ? whole : code;
         out += utf8_put(letter, s + out);
     }
+    assert(out <= n);
     return out;
 }

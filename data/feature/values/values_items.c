@@ -1,28 +1,29 @@
-/* Lists as files hold them. */
+/* Splits lists, in the forms in which programs write them, into items. */
+#include <assert.h>
 #include <string.h>
 
 #include "common/base/text/utf8.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 
-static bool is_blank(char c)
+static bool is_space(char c)
 {
     return (unsigned char)c <= ' ';
 }
 
-/* What parts the bare items of a list in brackets: the split if it is there, a comma, or,
- * for numbers as numpy prints them, blanks. */
+/* Chooses the separator of unquoted items in brackets: `split` if it occurs, spaces
+ * (NULL) for numbers as numpy prints them, else a comma. */
 static const char *separator_inside(struct text t, const char *split)
 {
-    bool there = split && memmem(t.s, t.n, split, strlen(split)), numbers = true;
-    if (there && split[strspn(split, " \t")]) return split;
+    bool has_split = split && memmem(t.s, t.n, split, strlen(split)), numbers = true;
+    if (has_split && split[strspn(split, " \t")]) return split;
     for (size_t i = 0; i < t.n; i++)
-        numbers &= is_blank(t.s[i]) || strchr("0123456789.+-eE", t.s[i]);
+        numbers &= is_space(t.s[i]) || strchr("0123456789.+-eE", t.s[i]);
     if (numbers) return NULL;
-    return there && !memchr(t.s, ',', t.n) ? split : ",";
+    return has_split && !memchr(t.s, ',', t.n) ? split : ",";
 }
 
-/* (a, b) and {a,b}: these signs stand around other texts, too. */
+/* Parentheses and braces also enclose ordinary texts, so these need more evidence. */
 static bool is_enclosed(struct text t)
 {
     char first = t.s[0], last = t.s[t.n - 1], next = t.s[1];
@@ -42,19 +43,20 @@ struct values_items values_items(struct text t, const char *split)
         .rest = t, .split = separator_inside(t, split), .quotes = true};
 }
 
-static bool opens(char c)
+static bool is_open_bracket(char c)
 {
     return c == '[' || c == '(';
 }
 
 struct values_items values_pairs(struct text t, const char *split, const char *pair)
 {
+    assert(pair);
     t = values_trim(t);
     if (t.n < 2) return values_items(t, split);
     char first = t.s[0], last = t.s[t.n - 1];
     struct text inside = values_trim((struct text){t.s + 1, t.n - 2});
     bool list = (first == '[' && last == ']') || (first == '(' && last == ')');
-    bool nested = list && inside.n && opens(inside.s[0]);
+    bool nested = list && inside.n && is_open_bracket(inside.s[0]);
     if (!nested && (first != '{' || last != '}')) return values_items(t, split);
     return (struct values_items){
         .rest = inside, .pair = pair, .quotes = true, .nested = nested};
@@ -62,7 +64,7 @@ struct values_items values_pairs(struct text t, const char *split, const char *p
 
 /* ---- items in quotes ---- */
 
-static bool take_hex(const char *s, size_t n, size_t digits, uint32_t *out)
+static bool parse_hex(const char *s, size_t n, size_t digits, uint32_t *out)
 {
     *out = 0;
     for (size_t i = 0; i < digits; i++) {
@@ -77,30 +79,31 @@ static bool take_hex(const char *s, size_t n, size_t digits, uint32_t *out)
     return true;
 }
 
-/* The escape at s, behind its backslash; gives how many bytes it has. Never writes more.
- */
-static size_t unescape(const char *s, size_t n, char *room, size_t *used)
+/* Decodes the escape sequence that follows a backslash and returns its length. The
+ * output is never longer than the input. */
+static size_t unescape(const char *s, size_t n, char *buffer, size_t *used)
 {
+    assert(n > 0);
     static const char from[] = "nrtbf0", to[] = "\n\r\t\b\f";
     uint32_t c, low;
     size_t digits = s[0] == 'u' ? 4 : s[0] == 'x' ? 2 : s[0] == 'U' ? 8 : 0;
-    if (digits && take_hex(s + 1, n - 1, digits, &c) && c < 0x110000) {
+    if (digits && parse_hex(s + 1, n - 1, digits, &c) && c < 0x110000) {
         size_t bytes = 1 + digits;
         bool pair = c >= 0xd800 && c < 0xdc00 && n > bytes + 1 && s[bytes] == '\\' &&
                     s[bytes + 1] == 'u' &&
-                    take_hex(s + bytes + 2, n - bytes - 2, 4, &low) && low >= 0xdc00 &&
+                    parse_hex(s + bytes + 2, n - bytes - 2, 4, &low) && low >= 0xdc00 &&
                     low < 0xe000;
         if (pair) c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
-        *used += utf8_put(c, room + *used);
+        *used += utf8_put(c, buffer + *used);
         return pair ? bytes + 6 : bytes;
     }
     const char *known = s[0] ? strchr(from, s[0]) : NULL;
-    room[(*used)++] = known ? to[known - from] : s[0];
+    buffer[(*used)++] = known ? to[known - from] : s[0];
     return 1;
 }
 
-/* An item that begins with a quote. A doubled quote is one, as in SQL. */
-static struct text quoted(struct values_items *i, char *room)
+/* Reads a quoted item. A doubled quote is one quote, as in SQL. */
+static struct text next_quoted(struct values_items *i, char *buffer)
 {
     const char *s = i->rest.s;
     char quote = s[0];
@@ -110,105 +113,108 @@ static struct text quoted(struct values_items *i, char *room)
             if (at + 1 >= i->rest.n || s[at + 1] != quote) break;
             at++;
         } else if (s[at] == '\\' && at + 1 < i->rest.n) {
-            at += 1 + unescape(s + at + 1, i->rest.n - at - 1, room, &i->used);
+            at += 1 + unescape(s + at + 1, i->rest.n - at - 1, buffer, &i->used);
             continue;
         }
-        room[i->used++] = s[at++];
+        buffer[i->used++] = s[at++];
     }
     at += at < i->rest.n;
     i->rest.s += at;
     i->rest.n -= at;
-    while (i->rest.n && (is_blank(i->rest.s[0]) || i->rest.s[0] == ','))
+    while (i->rest.n && (is_space(i->rest.s[0]) || i->rest.s[0] == ','))
         i->rest.s++, i->rest.n--;
-    return (struct text){room + from, i->used - from};
+    return (struct text){buffer + from, i->used - from};
 }
 
 /* ---- pairs ---- */
 
-static void skip(struct values_items *i, char sign)
+static void skip(struct values_items *i, char separator)
 {
-    while (i->rest.n && (is_blank(i->rest.s[0]) || i->rest.s[0] == sign))
+    while (i->rest.n && (is_space(i->rest.s[0]) || i->rest.s[0] == separator))
         i->rest.s++, i->rest.n--;
 }
 
-/* A key or a value, up to the next of these signs, into room. */
-static void take_part_of_pair(struct values_items *i, const char *signs, char *room)
+/* Copies a key or a value, up to the next delimiter, into the buffer. */
+static void read_key_or_value(struct values_items *i, const char *delimiters,
+                              char *buffer)
 {
     skip(i, ',');
     if (i->rest.n && (i->rest.s[0] == '"' || i->rest.s[0] == '\'')) {
-        quoted(i, room);
+        next_quoted(i, buffer);
         return;
     }
     size_t n = 0;
-    while (n < i->rest.n && (!i->rest.s[n] || !strchr(signs, i->rest.s[n]))) n++;
+    while (n < i->rest.n && (!i->rest.s[n] || !strchr(delimiters, i->rest.s[n]))) n++;
     struct text part = values_trim((struct text){i->rest.s, n});
-    if (part.n) memcpy(room + i->used, part.s, part.n);
+    if (part.n) memcpy(buffer + i->used, part.s, part.n);
     i->used += part.n;
     i->rest.s += n;
     i->rest.n -= n;
 }
 
-static void put_pair_sign(struct values_items *i, char *room)
+static void put_pair_separator(struct values_items *i, char *buffer)
 {
-    memcpy(room + i->used, i->pair, strlen(i->pair));
+    memcpy(buffer + i->used, i->pair, strlen(i->pair));
     i->used += strlen(i->pair);
 }
 
 /* ["a", 2] or ('a', 2), or an item without a weight. */
-static struct text nested_pair(struct values_items *i, char *room)
+static struct text nested_pair(struct values_items *i, char *buffer)
 {
     size_t from = i->used;
     skip(i, ',');
-    bool pair = i->rest.n && opens(i->rest.s[0]);
+    bool pair = i->rest.n && is_open_bracket(i->rest.s[0]);
     if (pair) i->rest.s++, i->rest.n--;
-    take_part_of_pair(i, pair ? ",])" : ",", room);
+    read_key_or_value(i, pair ? ",])" : ",", buffer);
     if (pair) {
-        put_pair_sign(i, room);
-        take_part_of_pair(i, "])", room);
+        put_pair_separator(i, buffer);
+        read_key_or_value(i, "])", buffer);
         skip(i, ',');
-        if (i->rest.n) i->rest.s++, i->rest.n--; /* the bracket's end */
+        if (i->rest.n) i->rest.s++, i->rest.n--; /* the closing bracket */
     }
     skip(i, ',');
-    return (struct text){room + from, i->used - from};
+    return (struct text){buffer + from, i->used - from};
 }
 
 /* "a": 2 */
-static struct text one_pair(struct values_items *i, char *room)
+static struct text one_pair(struct values_items *i, char *buffer)
 {
     size_t from = i->used;
-    if (i->nested) return nested_pair(i, room);
-    take_part_of_pair(i, ":,", room);
+    if (i->nested) return nested_pair(i, buffer);
+    read_key_or_value(i, ":,", buffer);
     if (i->rest.n && i->rest.s[0] == ':') {
         i->rest.s++, i->rest.n--;
-        put_pair_sign(i, room);
-        take_part_of_pair(i, ",", room);
+        put_pair_separator(i, buffer);
+        read_key_or_value(i, ",", buffer);
     }
     skip(i, ',');
-    return (struct text){room + from, i->used - from};
+    return (struct text){buffer + from, i->used - from};
 }
 
-/* ---- items cut at a separator ---- */
+/* ---- unquoted items ---- */
 
-static struct text bare(struct values_items *i)
+static struct text next_unquoted(struct values_items *i)
 {
     struct text t = i->rest;
     size_t width = i->split ? strlen(i->split) : 1;
     const char *hit = i->split ? memmem(t.s, t.n, i->split, width) : NULL;
     for (size_t k = 0; !i->split && !hit && k < t.n; k++)
-        if (is_blank(t.s[k])) hit = t.s + k;
+        if (is_space(t.s[k])) hit = t.s + k;
     size_t n = hit ? (size_t)(hit - t.s) : t.n, used = hit ? n + width : n;
     i->rest.s += used;
     i->rest.n -= used;
     return (struct text){t.s, n};
 }
 
-bool values_next(struct values_items *i, char *room, struct text *item)
+bool values_next(struct values_items *i, char *buffer, struct text *item)
 {
     while (i->rest.n) {
-        while (i->quotes && i->rest.n && is_blank(i->rest.s[0])) i->rest.s++, i->rest.n--;
+        while (i->quotes && i->rest.n && is_space(i->rest.s[0])) i->rest.s++, i->rest.n--;
         if (!i->rest.n) return false;
         bool quote = i->quotes && (i->rest.s[0] == '"' || i->rest.s[0] == '\'');
-        *item = i->pair ? one_pair(i, room) : quote ? quoted(i, room) : bare(i);
+        *item = i->pair ? one_pair(i, buffer)
+                : quote ? next_quoted(i, buffer)
+                        : next_unquoted(i);
         *item = values_trim(*item);
         if (!values_missing(*item)) return true;
     }

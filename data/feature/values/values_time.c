@@ -1,17 +1,17 @@
-/* Times as programs and people write them. */
+/* Parses dates and times in the formats that logs and spreadsheets use. */
 #include <math.h>
 #include <string.h>
 
 #include "data/feature/values/calendar.h"
 #include "data/feature/values/values.h"
 
-/* What is left of the text. */
-struct rest {
+/* The text that is not parsed yet. The take_ functions consume what they match. */
+struct time_cursor {
     const char *s;
     size_t n;
 };
 
-struct moment {
+struct date_time {
     int64_t year, month, day;
     double of_day; /* seconds */
     double zone;   /* seconds east of UTC */
@@ -22,13 +22,13 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-static void drop(struct rest *r, size_t n)
+static void drop(struct time_cursor *r, size_t n)
 {
     r->s += n;
     r->n -= n;
 }
 
-static bool take(struct rest *r, const char *word)
+static bool take(struct time_cursor *r, const char *word)
 {
     size_t n = strlen(word);
     if (r->n < n || memcmp(r->s, word, n) != 0) return false;
@@ -36,35 +36,35 @@ static bool take(struct rest *r, const char *word)
     return true;
 }
 
-/* A sign of `any`, or '\0'. */
-static char take_sign(struct rest *r, const char *any)
+/* Consumes one of the characters in `any` and returns it, or returns '\0'. */
+static char take_char(struct time_cursor *r, const char *any)
 {
     char c = r->n && r->s[0] && strchr(any, r->s[0]) ? r->s[0] : '\0';
     if (c) drop(r, 1);
     return c;
 }
 
-/* At least `least` and at most `most` digits; how many, or 0. */
-static size_t take_digits(struct rest *r, size_t least, size_t most, int64_t *out)
+/* Consumes min to max digits and returns their number; 0 if there are too few. */
+static size_t take_digits(struct time_cursor *r, size_t min, size_t max, int64_t *out)
 {
     size_t n = 0;
     *out = 0;
-    for (; n < r->n && n < most && is_digit(r->s[n]); n++)
+    for (; n < r->n && n < max && is_digit(r->s[n]); n++)
         *out = 10 * *out + (r->s[n] - '0');
-    if (n < least) return 0;
+    if (n < min) return 0;
     drop(r, n);
     return n;
 }
 
-static void skip_blanks(struct rest *r)
+static void skip_spaces(struct time_cursor *r)
 {
     while (r->n && (r->s[0] == ' ' || r->s[0] == '\t')) drop(r, 1);
 }
 
 /* ---- dates ---- */
 
-/* An English month, short or whole; 0: none. */
-static int64_t take_month(struct rest *r)
+/* Consumes an English month name, short or full. Returns 1 to 12, or 0. */
+static int64_t take_month(struct time_cursor *r)
 {
     static const char *const months[] = {"january",   "february", "march",    "april",
                                          "may",       "june",     "july",     "august",
@@ -76,13 +76,13 @@ static int64_t take_month(struct rest *r)
         while (k < n && (r->s[k] | 0x20) == months[m][k]) k++;
         if (k < n || (n > 3 && months[m][n] && !(m == 8 && n == 4))) continue;
         drop(r, n);
-        take_sign(r, ".");
+        take_char(r, ".");
         return (int64_t)m + 1;
     }
     return 0;
 }
 
-static void skip_weekday(struct rest *r)
+static void skip_weekday(struct time_cursor *r)
 {
     static const char *const days[] = {"Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"};
     for (size_t i = 0; i < 7; i++) {
@@ -90,28 +90,27 @@ static void skip_weekday(struct rest *r)
         size_t n = 3;
         while (n < r->n && r->s[n] >= 'a' && r->s[n] <= 'z') n++;
         drop(r, n);
-        take_sign(r, ",");
-        skip_blanks(r);
+        take_char(r, ",");
+        skip_spaces(r);
         return;
     }
 }
 
 /* 2026-1-5, 2026/01/05, 2026.1.5, 20260105, 2026年1月5日 */
-static bool year_first(struct rest *r, struct moment *m)
+static bool year_first(struct time_cursor *r, struct date_time *m)
 {
     if (!take_digits(r, 4, 4, &m->year)) return false;
     if (take(r, "年"))
         return take_digits(r, 1, 2, &m->month) && take(r, "月") &&
                take_digits(r, 1, 2, &m->day) && take(r, "日");
-    char sign = take_sign(r, "-/.");
+    char sign = take_char(r, "-/.");
     if (!sign) return take_digits(r, 2, 2, &m->month) && take_digits(r, 2, 2, &m->day);
-    return take_digits(r, 1, 2, &m->month) && take_sign(r, "-/.") == sign &&
+    return take_digits(r, 1, 2, &m->month) && take_char(r, "-/.") == sign &&
            take_digits(r, 1, 2, &m->day);
 }
 
-/* Two digits are of this century up to 68 and of the last one from 69 on, as strptime has
- * it. */
-static bool take_year(struct rest *r, int64_t *year)
+/* As in strptime(), two-digit years up to 68 are 20xx and the others 19xx. */
+static bool take_year(struct time_cursor *r, int64_t *year)
 {
     size_t n = take_digits(r, 2, 4, year);
     if (n == 2) *year += *year < 69 ? 2000 : 1900;
@@ -119,38 +118,38 @@ static bool take_year(struct rest *r, int64_t *year)
 }
 
 /* 5 Jan 2026, 05-JAN-26, 05/Jan/2026 */
-static bool named_month(struct rest *r, struct moment *m, int64_t day)
+static bool named_month(struct time_cursor *r, struct date_time *m, int64_t day)
 {
     m->day = day;
-    take_sign(r, "-/ ");
+    take_char(r, "-/ ");
     m->month = take_month(r);
-    take_sign(r, "-/ ,");
-    skip_blanks(r);
+    take_char(r, "-/ ,");
+    skip_spaces(r);
     return m->month && take_year(r, &m->year);
 }
 
 /* Jan 5, 2026; Jan 5 21:10:00 2026 (of ctime) */
-static bool month_first(struct rest *r, struct moment *m)
+static bool month_first(struct time_cursor *r, struct date_time *m)
 {
     m->month = take_month(r);
-    skip_blanks(r);
+    skip_spaces(r);
     if (!m->month || !take_digits(r, 1, 2, &m->day)) return false;
-    take_sign(r, ",");
-    skip_blanks(r);
+    take_char(r, ",");
+    skip_spaces(r);
     const char *colon = r->n > 2 && r->s[2] == ':' ? memrchr(r->s, ' ', r->n) : NULL;
     if (!colon) return take_year(r, &m->year);
-    struct rest last = {colon + 1, r->n - (size_t)(colon + 1 - r->s)};
+    struct time_cursor last = {colon + 1, r->n - (size_t)(colon + 1 - r->s)};
     r->n = (size_t)(colon - r->s);
     return take_digits(&last, 4, 4, &m->year) && last.n == 0;
 }
 
-/* 05.01.2026, 5/1/2026, 05-01-26: points are day first wherever they are used. */
-static enum values_fit small_first(const struct values_cfg *cfg, struct rest *r,
-                                   struct moment *m, int64_t a)
+/* 05.01.2026, 5/1/2026, 05-01-26. Dates with dots always have the day first. */
+static enum values_fit year_last(const struct values_cfg *cfg, struct time_cursor *r,
+                                 struct date_time *m, int64_t a)
 {
     int64_t b;
-    char sign = take_sign(r, "./-");
-    if (!sign || !take_digits(r, 1, 2, &b) || take_sign(r, "./-") != sign ||
+    char sign = take_char(r, "./-");
+    if (!sign || !take_digits(r, 1, 2, &b) || take_char(r, "./-") != sign ||
         !take_year(r, &m->year))
         return VALUES_MISFIT;
     bool day_first = cfg->dates == DATES_DAY_FIRST || sign == '.' || a > 12;
@@ -163,8 +162,8 @@ static enum values_fit small_first(const struct values_cfg *cfg, struct rest *r,
     return VALUES_FIT;
 }
 
-static enum values_fit take_date(const struct values_cfg *cfg, struct rest *r,
-                                 struct moment *m)
+static enum values_fit take_date(const struct values_cfg *cfg, struct time_cursor *r,
+                                 struct date_time *m)
 {
     int64_t first;
     skip_weekday(r);
@@ -175,14 +174,14 @@ static enum values_fit take_date(const struct values_cfg *cfg, struct rest *r,
     if (!take_digits(r, 1, 2, &first)) return VALUES_MISFIT;
     if (r->n > 1 && (r->s[1] | 0x20) >= 'a' && (r->s[1] | 0x20) <= 'z')
         return named_month(r, m, first) ? VALUES_FIT : VALUES_MISFIT;
-    return small_first(cfg, r, m, first);
+    return year_last(cfg, r, m, first);
 }
 
 /* ---- clocks ---- */
 
-static bool take_half(struct rest *r, int64_t *hour)
+static bool take_am_pm(struct time_cursor *r, int64_t *hour)
 {
-    skip_blanks(r);
+    skip_spaces(r);
     bool pm = r->n >= 2 && (r->s[0] | 0x20) == 'p',
          am = r->n >= 2 && (r->s[0] | 0x20) == 'a';
     if ((!pm && !am) || (r->s[1] | 0x20) != 'm') return true;
@@ -193,7 +192,7 @@ static bool take_half(struct rest *r, int64_t *hour)
 }
 
 /* 21, 21:10, 9:10:07.25 PM, 211007, 21时10分7秒 */
-static bool take_clock(struct rest *r, struct moment *m)
+static bool take_clock(struct time_cursor *r, struct date_time *m)
 {
     int64_t hour, minute = 0, second = 0, digit;
     double fraction = 0;
@@ -207,44 +206,44 @@ static bool take_clock(struct rest *r, struct moment *m)
         if (more && !take_digits(r, plain ? 2 : 1, 2, &second)) return false;
         (void)(words && take(r, "秒"));
     }
-    if (r->n > 1 && is_digit(r->s[1]) && take_sign(r, ".,"))
-        for (double place = 0.1; take_digits(r, 1, 1, &digit); place /= 10)
-            fraction += place * (double)digit;
-    if (!take_half(r, &hour) || hour > 24 || minute > 59 || second > 60) return false;
+    if (r->n > 1 && is_digit(r->s[1]) && take_char(r, ".,"))
+        for (double scale = 0.1; take_digits(r, 1, 1, &digit); scale /= 10)
+            fraction += scale * (double)digit;
+    if (!take_am_pm(r, &hour) || hour > 24 || minute > 59 || second > 60) return false;
     if (hour == 24 && (minute || second)) return false;
     m->of_day = (double)(hour * CALENDAR_HOUR_S + minute * 60 + second) + fraction;
     return true;
 }
 
 /* Z, UTC, GMT, +08:00, +0800, +08 */
-static bool take_zone(struct rest *r, struct moment *m)
+static bool take_zone(struct time_cursor *r, struct date_time *m)
 {
     int64_t hours, minutes = 0;
-    skip_blanks(r);
+    skip_spaces(r);
     bool named = take(r, "Z") || take(r, "z") || take(r, "UTC") || take(r, "GMT");
-    char sign = take_sign(r, "+-");
+    char sign = take_char(r, "+-");
     if (!sign) return named || r->n == 0;
     if (!take_digits(r, 1, 2, &hours)) return false;
-    take_sign(r, ":");
+    take_char(r, ":");
     if (r->n && !take_digits(r, 2, 2, &minutes)) return false;
     if (hours > 14 || minutes > 59) return false;
     m->zone = (double)(hours * CALENDAR_HOUR_S + minutes * 60) * (sign == '-' ? -1 : 1);
     return true;
 }
 
-/* ---- the whole ---- */
+/* ---- date and time together ---- */
 
-static enum values_fit take_moment(const struct values_cfg *cfg, struct text t,
-                                   struct moment *m)
+static enum values_fit take_date_time(const struct values_cfg *cfg, struct text t,
+                                      struct date_time *m)
 {
-    struct rest r = {t.s, t.n};
-    *m = (struct moment){0};
-    enum values_fit fit = take_date(cfg, &r, m);
-    if (fit != VALUES_FIT) return fit;
+    struct time_cursor r = {t.s, t.n};
+    *m = (struct date_time){0};
+    enum values_fit result = take_date(cfg, &r, m);
+    if (result != VALUES_FIT) return result;
     if (r.n && !take(&r, "T") && !take(&r, ":") && !take(&r, "_")) {
-        take_sign(&r, ",");
+        take_char(&r, ",");
         size_t before = r.n;
-        skip_blanks(&r);
+        skip_spaces(&r);
         if (r.n == before && !(r.n && is_digit(r.s[0]))) return VALUES_MISFIT;
     }
     if (r.n && is_digit(r.s[0]) && !take_clock(&r, m)) return VALUES_MISFIT;
@@ -254,8 +253,8 @@ static enum values_fit take_moment(const struct values_cfg *cfg, struct text t,
 enum values_fit values_time_of_number(double number, double *seconds)
 {
     double size = fabs(number), whole = floor(number);
-    /* The digits of a date, with hour, minute and second behind; nobody means a moment of
-     * August 1970 or of the year 2612. */
+    /* A number that looks like a date is read as one: as a Unix time it would lie in
+     * August 1970 or in the year 2612, which nobody means. */
     static const double parts[] = {1, 1e4, 1e6}; /* yyyymmdd, ...hhmm, ...hhmmss */
     for (size_t i = 0; i < 3 && whole == number; i++) {
         double date = floor(number / parts[i]);
@@ -277,12 +276,12 @@ enum values_fit values_time_of_number(double number, double *seconds)
                                                                    : VALUES_MISFIT;
 }
 
-/* 14102100: two digits each of year, month, day and hour, as logs of advertisements have it.
- * What begins with 19 or 20 is the year of a date (20141021). */
-static bool is_hour(struct text t, double *seconds)
+/* Parses yymmddhh, such as 14102100, which advertising logs use. Numbers that begin
+ * with 19 or 20 are yyyymmdd instead. */
+static bool parse_yymmddhh(struct text t, double *seconds)
 {
     int64_t part[4];
-    struct rest r = {t.s, t.n};
+    struct time_cursor r = {t.s, t.n};
     if (t.n != 8) return false;
     for (size_t i = 0; i < 4; i++)
         if (!take_digits(&r, 2, 2, &part[i])) return false;
@@ -297,21 +296,21 @@ static bool is_hour(struct text t, double *seconds)
 
 enum values_fit values_time(const struct values_cfg *cfg, struct text t, double *seconds)
 {
-    struct moment m;
+    struct date_time m;
     struct value v;
     double number;
     t = values_trim(t);
     if (values_missing(t) || (t.n == 2 && !memcmp(t.s, "NA", 2))) return VALUES_NONE;
-    if (is_hour(t, seconds)) return VALUES_FIT;
+    if (parse_yymmddhh(t, seconds)) return VALUES_FIT;
     if (text_number(t, &v) && value_number(&v, &number)) {
-        /* 46027.38 is a day of 2026 for a spreadsheet, and in seconds a moment of 1970-01-01. */
+        /* 46027.38 is a day of 2026 in a spreadsheet, but 1970-01-01 as a Unix time. */
         bool date = number >= 19000101 && number <= 21001231;
         if (number > 0 && number < 1e8 && !date) return VALUES_SMALL;
-        enum values_fit fit = values_time_of_number(number, seconds);
-        return number == *seconds && number > 0 && number < 1e8 ? VALUES_SMALL : fit;
+        enum values_fit result = values_time_of_number(number, seconds);
+        return number == *seconds && number > 0 && number < 1e8 ? VALUES_SMALL : result;
     }
-    enum values_fit fit = take_moment(cfg, t, &m);
-    if (fit != VALUES_FIT) return fit;
+    enum values_fit result = take_date_time(cfg, t, &m);
+    if (result != VALUES_FIT) return result;
     if (!calendar_has(m.year, m.month, m.day)) return VALUES_MISFIT;
     *seconds = (double)(calendar_days(m.year, m.month, m.day) * CALENDAR_DAY_S) +
                m.of_day - m.zone;

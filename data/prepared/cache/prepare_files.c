@@ -51,7 +51,7 @@ enum status files_count(struct prep_thread *t, struct error *err)
     f->n_bad += t->bad.n_bad;
     f->n_ignored += ignored - t->n_ignored;
     t->n_ignored = ignored;
-    if (t->p->taken && t->piece.stands == 1)
+    if (t->p->taken && t->piece.placeholder == 1)
         f->n_ignored += taken_ignored(t->p->taken, t->piece.file);
     for (size_t i = 0; i < t->bad.n_shown && f->n_shown < BAD_ROWS_SHOWN; i++) {
         char *copy = mem_strdup(t->bad.shown[i]);

@@ -166,7 +166,7 @@ static void take_kept(struct prep_thread *t, size_t first, size_t n)
 
 bool taken_has_pages(const struct prep_thread *t, size_t column)
 {
-    return t->piece.stands && kept_has_pages(&from_of(t)->kept[column]);
+    return t->piece.placeholder && kept_has_pages(&from_of(t)->kept[column]);
 }
 
 enum status taken_page(struct prep_thread *t, size_t column, size_t first, size_t *end,
@@ -213,7 +213,7 @@ enum status taken_skipped(struct prep_thread *t, struct error *err)
     const struct taken_file *f = &p->taken->files[t->piece.file];
     const char *dir = p->schema->settings->data.cache;
     struct skipped_page *page = &p->taken->skipped;
-    if (t->piece.stands != 1 || !f->n_bad) return ST_OK;
+    if (t->piece.placeholder != 1 || !f->n_bad) return ST_OK;
     if (f->from->file->n_skipped_names != p->aux.n) return damaged(err);
     page->n = 0; /* it may be of another file */
     for (size_t i = f->skipped; i < f->skipped + f->n_bad; i++) {
@@ -255,14 +255,14 @@ static enum status make_block(struct prep_thread *t, const struct earlier *from,
 enum status taken_read(struct prep_thread *t, struct error *err)
 {
     const struct taken_file *f = &t->p->taken->files[t->piece.file];
-    uint64_t from = (f->first / PIECE_ROWS + t->piece.stands - 1) * PIECE_ROWS;
+    uint64_t from = (f->first / PIECE_ROWS + t->piece.placeholder - 1) * PIECE_ROWS;
     uint64_t end = from + PIECE_ROWS;
     if (from < f->first) from = f->first;
     if (end > f->first + f->n) end = f->first + f->n;
     rows_clear(&t->rows);
     t->bad = (struct bad_rows){0};
     TRY(make_block(t, f->from, err));
-    if (t->piece.stands == 1) take_ledger(t, f);
+    if (t->piece.placeholder == 1) take_ledger(t, f);
     for (uint64_t row = from; row < end;) {
         size_t first = row % BLOCK_ROWS, n = BLOCK_ROWS - first;
         if (n > end - row) n = (size_t)(end - row);

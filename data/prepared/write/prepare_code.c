@@ -89,7 +89,7 @@ void dictionaries_close(struct prep *p)
 /* Rows of an earlier file that come with their codes. */
 static bool has_codes(const struct prep_thread *t)
 {
-    return t->piece.stands && taken_has_codes(t->p->taken, t->piece.file);
+    return t->piece.placeholder && taken_has_codes(t->p->taken, t->piece.file);
 }
 
 static enum status code_ids(struct prep_thread *t, struct dictionary *d,

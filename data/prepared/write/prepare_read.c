@@ -338,13 +338,13 @@ static enum status settle(struct prep_thread *t, struct error *err)
     struct raw_chunk *piece = &t->piece;
     if (p->rest.n) TRY(read_again(t, err));
     uint64_t line;
-    size_t cut = piece->stands || p->from_worker ? 0 : raw_cut(t->raw, &line);
+    size_t cut = piece->placeholder || p->from_worker ? 0 : raw_cut(t->raw, &line);
     p->rest.n = 0;
     if (cut) {
         TRY(raw_chunk_prepend(&p->rest, piece->bytes + piece->n - cut, cut, line, err));
         p->rest.first = piece->first && cut == piece->n;
     }
-    if (piece->stands && p->taken)
+    if (piece->placeholder && p->taken)
         TRY(taken_skipped(t, err));
     else if (!p->for_leader)
         TRY(skipped_join(p, &t->skipped, err));
@@ -378,13 +378,13 @@ static enum status make_rows(struct prep_thread *t, struct error *err)
 {
     struct prep *p = t->p;
     clear_notes(t);
-    if (!t->piece.stands && !p->from_worker) {
+    if (!t->piece.placeholder && !p->from_worker) {
         TRY(keep_copy(t, err));
         return read_rows(t, err);
     }
     TRY(tell(p, err));
     if (p->for_leader) clear_rows(t); /* the leader has them in an earlier file */
-    return t->piece.stands && p->taken ? taken_read(t, err) : ST_OK;
+    return t->piece.placeholder && p->taken ? taken_read(t, err) : ST_OK;
 }
 
 static enum status do_piece(struct prep_thread *t, struct error *err)

@@ -21,7 +21,7 @@
 
 /* A request: this, then a struct share_wish for each file of the share. */
 struct share_request {
-    struct raw_place from, to;
+    struct raw_position from, to;
     char path
         [PATH_MAX]; /* made and removed by the leader; once it is gone the worker stops */
 };
@@ -49,7 +49,7 @@ struct share_result {
 
 /* Share i is [cuts[i], cuts[i + 1]), and may be empty. *n: how many there may be, then how
  * many there are. A new file that is cut is hashed on the way. */
-enum status share_plan(struct prep *p, struct raw_place *cuts, size_t *n,
+enum status share_plan(struct prep *p, struct raw_position *cuts, size_t *n,
                        struct error *err) MUST_USE;
 /* Hash of what the rows of a share depend on, as this process sees it: schema, kept columns,
  * and size, time and sample of its files and of side tables. */

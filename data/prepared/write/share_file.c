@@ -50,7 +50,7 @@ static void put_piece(struct buffer *to, const struct prep_thread *t)
 {
     const struct skipped *s = &t->skipped;
     parcel_put_number(to, t->piece.file);
-    parcel_put_number(to, t->piece.stands);
+    parcel_put_number(to, t->piece.placeholder);
     parcel_put_number(to, t->piece.last);
     buffer_add(to, &t->bad, sizeof t->bad);
     parcel_put_number(to, s->n);
@@ -110,7 +110,7 @@ static enum status get_piece(struct parcel_reader *r, struct prep_thread *t,
 {
     struct skipped *s = &t->skipped;
     t->piece.file = parcel_get_number(r);
-    t->piece.stands = parcel_get_number(r);
+    t->piece.placeholder = parcel_get_number(r);
     t->piece.last = parcel_get_number(r);
     parcel_get(r, &t->bad, sizeof t->bad);
     skipped_close(s);

@@ -15,10 +15,10 @@ struct help {
 static enum status take_wishes(struct help *h, struct prep *p, struct error *err)
 {
     const struct share_request *r = &h->request;
-    if (raw_place_files(&r->to) > p->inputs->n_main)
+    if (raw_position_files(&r->to) > p->inputs->n_main)
         return error_set(err, ST_NOINPUT, "the worker finds only %zu of the input files",
                          p->inputs->n_main);
-    for (size_t i = r->from.file; i < raw_place_files(&r->to); i++) {
+    for (size_t i = r->from.file; i < raw_position_files(&r->to); i++) {
         struct share_wish wish;
         parcel_get(&h->wishes, &wish, sizeof wish);
         p->inputs->v[i].is_new = wish.hash;
@@ -54,7 +54,7 @@ static void put_answer(struct help *h, const struct prep *p, struct buffer *to)
     h->answer.ignored_names = p->n_ignored;
     buffer_add(to, &h->answer, sizeof h->answer);
     buffer_add(to, h->file.pieces.text, h->file.pieces.n);
-    for (size_t i = h->request.from.file; i < raw_place_files(&h->request.to); i++) {
+    for (size_t i = h->request.from.file; i < raw_position_files(&h->request.to); i++) {
         const struct input_file *f = &p->inputs->v[i];
         const struct share_result result = {f->hash, f->bytes, p->files[i].n_ignored};
         buffer_add(to, &result, sizeof result);

@@ -43,7 +43,7 @@ static enum status ask(const struct prep *p, struct share *s, struct error *err)
     struct buffer out = {0};
     if (!make_file(p, s)) return ST_OK;
     buffer_add(&out, r, sizeof *r);
-    for (size_t i = r->from.file; i < raw_place_files(&r->to); i++) {
+    for (size_t i = r->from.file; i < raw_position_files(&r->to); i++) {
         const struct share_wish wish = {p->taken ? taken_pieces(p->taken, i) : 0,
                                         p->inputs->v[i].is_new};
         buffer_add(&out, &wish, sizeof wish);
@@ -88,7 +88,7 @@ static enum status take_rows(struct prep *p, const struct share *s, uint64_t n_p
 
 static void take_files(struct prep *p, const struct share *s, struct parcel_reader *r)
 {
-    for (size_t i = s->request.from.file; i < raw_place_files(&s->request.to); i++) {
+    for (size_t i = s->request.from.file; i < raw_position_files(&s->request.to); i++) {
         struct input_file *f = &p->inputs->v[i];
         struct share_result result;
         parcel_get(r, &result, sizeof result);
@@ -165,7 +165,7 @@ static enum status take(struct prep *p, struct share *s, struct error *err)
 
 /* ---- all shares ---- */
 
-static enum status lead(struct prep *p, struct raw_place *cuts, struct share *shares,
+static enum status lead(struct prep *p, struct raw_position *cuts, struct share *shares,
                         struct error *err)
 {
     size_t n_cuts = p->opt->crew->n_workers, n = 0;
@@ -196,7 +196,7 @@ static enum status dismiss(const struct prep *p, struct share *shares, size_t n,
 enum status share_lead(struct prep *p, struct error *err)
 {
     size_t n = p->opt->crew->n_workers;
-    struct raw_place *cuts = mem_array(n + 1, sizeof *cuts);
+    struct raw_position *cuts = mem_array(n + 1, sizeof *cuts);
     struct share *shares = mem_zeroed(n, sizeof *shares);
     enum status st = cuts && shares
                          ? dismiss(p, shares, n, lead(p, cuts, shares, err), err)

@@ -53,7 +53,7 @@ enum status share_signature(const struct prep *p, const struct share_request *r,
     source_hash_text(out, p->schema->plan->text);
     for (size_t i = 0; i < p->aux.n; i++) source_hash_text(out, p->aux.v[i].name);
     TRY(sign_file(out, p->inputs->v[0].path, err)); /* it names the columns */
-    for (size_t i = r->from.file; i < raw_place_files(&r->to); i++)
+    for (size_t i = r->from.file; i < raw_position_files(&r->to); i++)
         TRY(sign_file(out, p->inputs->v[i].path, err));
     for (size_t j = 0; j < data->n_joins; j++)
         if (data->joins[j].kept)
@@ -111,17 +111,17 @@ static enum status scan(struct prep *p, struct raw_offsets *c, uint64_t from, ui
 }
 
 static enum status move_to_lines(struct prep *p, struct raw_offsets *c,
-                                 struct raw_place *cuts, size_t n, struct error *err)
+                                 struct raw_position *cuts, size_t n, struct error *err)
 {
     struct input_file *f = &p->inputs->v[cuts->file];
     struct stat before;
     uint64_t at = 0;
     TRY(look_at(f->path, &before, err));
-    for (struct raw_place *cut = cuts; cut < cuts + n; cut++) {
+    for (struct raw_position *cut = cuts; cut < cuts + n; cut++) {
         TRY(scan(p, c, at, cut->offset, err));
         TRY(raw_offsets_next(c, cut, err));
         at = cut->offset;
-        if (at >= f->bytes) *cut = (struct raw_place){.file = cut->file + 1};
+        if (at >= f->bytes) *cut = (struct raw_position){.file = cut->file + 1};
     }
     if (!f->is_new) return ST_OK;
     f->bytes = (uint64_t)before.st_size;
@@ -133,7 +133,7 @@ static enum status move_to_lines(struct prep *p, struct raw_offsets *c,
 }
 
 /* Moves n cuts within one file to line ends, or else to the nearer end of the file. */
-static enum status move_cuts(struct prep *p, uint64_t share, struct raw_place *cuts,
+static enum status move_cuts(struct prep *p, uint64_t share, struct raw_position *cuts,
                              size_t n, struct error *err)
 {
     const struct input_file *f = &p->inputs->v[cuts->file];
@@ -147,12 +147,12 @@ static enum status move_cuts(struct prep *p, uint64_t share, struct raw_place *c
     }
     for (size_t i = 0; i < n; i++) {
         bool behind = cuts[i].offset > f->bytes / 2;
-        cuts[i] = (struct raw_place){.file = cuts[i].file + behind};
+        cuts[i] = (struct raw_position){.file = cuts[i].file + behind};
     }
     return ST_OK;
 }
 
-enum status share_plan(struct prep *p, struct raw_place *cuts, size_t *n,
+enum status share_plan(struct prep *p, struct raw_position *cuts, size_t *n,
                        struct error *err)
 {
     size_t n_files = p->inputs->n_main;
@@ -163,14 +163,15 @@ enum status share_plan(struct prep *p, struct raw_place *cuts, size_t *n,
     if (worth > 1) TRY(can_share(p, &shared, err));
     if (!shared) worth = 1;
     if (*n > worth) *n = worth;
-    cuts[0] = (struct raw_place){0};
-    cuts[*n] = (struct raw_place){.file = n_files};
+    cuts[0] = (struct raw_position){0};
+    cuts[*n] = (struct raw_position){.file = n_files};
     uint64_t share = total / *n;
     for (size_t i = 0, next = 1; i < n_files; i++) {
         uint64_t end = before + bytes_to_read(p, i);
         size_t first = next;
         for (; next < *n && next * share < end; next++)
-            cuts[next] = (struct raw_place){.file = i, .offset = next * share - before};
+            cuts[next] =
+                (struct raw_position){.file = i, .offset = next * share - before};
         if (next > first) TRY(move_cuts(p, share, cuts + first, next - first, err));
         before = end;
     }

@@ -1,5 +1,7 @@
+/* Runs a command and streams its output, polling so that a stop request is noticed. */
 #include "data/raw/convert/raw_command.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -12,9 +14,9 @@
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
 
-enum { BLOCK = 256 * 1024, LOOK_MS = 200, TAIL = 900 };
+enum { BLOCK = 256 * 1024, POLL_MS = 200, TAIL = 900 };
 
-/* Signals come to the whole process. */
+/* This is global because signals go to the whole process. */
 static _Atomic(bool (*)(void)) stopping;
 
 void raw_command_stop_when(bool (*when)(void))
@@ -28,15 +30,15 @@ static bool is_stopping(void)
     return when && when();
 }
 
-struct running {
+struct command_run {
     const struct raw_command *c;
     pid_t pid;
-    bool group;   /* it leads a process group of its own */
+    bool group;   /* it has its own process group, so its children can be ended too */
     int out;      /* read end of its standard output */
-    FILE *errors; /* what it writes to standard error */
+    FILE *errors; /* a temporary file with its standard error */
 };
 
-static enum status stopped(const struct running *r, struct error *err)
+static enum status stopped(const struct command_run *r, struct error *err)
 {
     return error_set(err, ST_STOPPED,
                      "stopped on request while the command '%s' was running",
@@ -45,7 +47,7 @@ static enum status stopped(const struct running *r, struct error *err)
 
 /* ---- starting ---- */
 
-static enum status start(struct running *r, struct error *err)
+static enum status start(struct command_run *r, struct error *err)
 {
     const struct raw_command *c = r->c;
     r->errors = tmpfile();
@@ -65,19 +67,19 @@ static enum status start(struct running *r, struct error *err)
 
 /* ---- reading ---- */
 
-static enum status read_some(struct running *r, char *block, bool *ended,
+static enum status read_some(struct command_run *r, char *block, bool *ended,
                              struct error *err)
 {
     struct pollfd ready = {r->out, POLLIN, 0};
-    if (poll(&ready, 1, LOOK_MS) <= 0) return is_stopping() ? stopped(r, err) : ST_OK;
+    if (poll(&ready, 1, POLL_MS) <= 0) return is_stopping() ? stopped(r, err) : ST_OK;
     ssize_t n = read(r->out, block, BLOCK);
     if (n < 0 && errno == EINTR) return ST_OK;
     if (n < 0) return error_set(err, ST_IO, "%s: %s", r->c->what, strerror(errno));
     *ended = n == 0;
-    return n ? r->c->take(r->c->arg, block, (size_t)n, err) : ST_OK;
+    return n ? r->c->sink(r->c->arg, block, (size_t)n, err) : ST_OK;
 }
 
-static enum status read_all(struct running *r, struct error *err)
+static enum status read_all(struct command_run *r, struct error *err)
 {
     bool ended = false;
     char *block = mem_alloc(BLOCK);
@@ -90,7 +92,7 @@ static enum status read_all(struct running *r, struct error *err)
 
 /* ---- the end ---- */
 
-/* The last lines of standard error as one line, whole ones if they fit. */
+/* Joins the last lines of standard error into one, without a partial first line. */
 static void read_errors(FILE *from, char out[TAIL + 1])
 {
     long size = fseek(from, 0, SEEK_END) ? 0 : ftell(from);
@@ -104,7 +106,7 @@ static void read_errors(FILE *from, char out[TAIL + 1])
         if ((unsigned char)*c < ' ' || *c == 0x7f) *c = ' ';
 }
 
-static enum status fail(const struct running *r, struct child_exit end,
+static enum status fail(const struct command_run *r, struct child_exit end,
                         const char *errors, struct error *err)
 {
     struct error why;
@@ -114,8 +116,9 @@ static enum status fail(const struct running *r, struct child_exit end,
                      errors);
 }
 
-/* Wait for it; one whose output nobody wants any more is ended. */
-static enum status finish(struct running *r, enum status st, int *code, struct error *err)
+/* Waits for the command. After a failure on our side it is terminated first. */
+static enum status finish(struct command_run *r, enum status st, int *code,
+                          struct error *err)
 {
     char errors[TAIL + 1];
     close(r->out);
@@ -131,7 +134,8 @@ static enum status finish(struct running *r, enum status st, int *code, struct e
 
 enum status raw_command_run(const struct raw_command *c, int *code, struct error *err)
 {
-    struct running r = {
+    assert(c->argv && c->argv[0] && c->sink);
+    struct command_run r = {
         .c = c, .pid = -1, .group = atomic_load(&stopping) != NULL, .out = -1};
     *code = -1;
     enum status st = start(&r, err);

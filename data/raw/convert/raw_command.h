@@ -1,5 +1,5 @@
-/* A program whose standard output is read to its end. No shell is involved; its standard
- * input is a file or empty, and it inherits no open file but these. */
+/* Runs a program and reads its standard output to the end. No shell is involved. The
+ * program inherits no open files, and its standard input is a given file or empty. */
 #ifndef MTPS_DATA_RAW_CONVERT_RAW_COMMAND_H
 #define MTPS_DATA_RAW_CONVERT_RAW_COMMAND_H
 
@@ -8,22 +8,25 @@
 
 #include "common/base/status.h"
 
+/* Receives a text in chunks of any length. */
+typedef enum status raw_sink(void *arg, const char *bytes, size_t n, struct error *err);
+
 struct raw_command {
     const char *const *argv; /* ends with NULL; argv[0] is searched for in PATH */
-    const char *input;       /* path of its standard input; NULL: nothing */
-    const char *what;        /* of the source, for messages */
-    /* Gets all output, piece by piece. */
-    enum status (*take)(void *arg, const char *bytes, size_t n, struct error *err);
+    const char *input;       /* path of its standard input; NULL: empty */
+    const char *what;        /* names the source in messages */
+    raw_sink *sink;          /* receives the output */
     void *arg;
 };
 
-/* ST_NOINPUT when it cannot be started or ends with another exit code than 0, which *code then
- * is (-1: no exit code): the text ends with what it wrote to standard error. ST_STOPPED when the
+/* ST_NOINPUT if the program cannot be started or fails; the message then ends with its
+ * standard error. *code is its exit code, or -1 if it has none. ST_STOPPED if this
  * process was asked to stop. */
 enum status raw_command_run(const struct raw_command *c, int *code,
                             struct error *err) MUST_USE;
 
-/* How a command that runs learns that the process shall stop; else signals do what they do. */
+/* Sets the function that tells whether this process was asked to stop. Without one,
+ * commands stay in our process group and receive its signals. */
 void raw_command_stop_when(bool (*stopping)(void));
 
 #endif

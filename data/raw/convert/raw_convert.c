@@ -1,5 +1,7 @@
+/* Converts files to text once per process, and caches the text in data.cache. */
 #include "data/raw/convert/raw_convert.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -23,28 +25,28 @@
 #include "data/raw/io/source_compress.h"
 
 enum {
-    KEEP_VERSION = 1,
-    WHOLE_BYTES = 64 << 20, /* files up to this size are known by their contents */
-    SETTLED_S = 3           /* a larger one that changed later might change unseen */
+    CACHE_VERSION = 1,
+    HASH_LIMIT = 64 << 20, /* files up to this size are identified by content */
+    SETTLED_S = 3 /* a larger file must be this old to be identified by its time */
 };
 
-/* What a file of a source is. */
-enum kind { AS_IS, OF_COMMAND, OF_PARQUET, OF_STREAM, OF_ITEMS };
+/* Where the text of a file comes from. The values are part of cache keys. */
+enum input_kind { PLAIN_TEXT, FROM_COMMAND, FROM_PARQUET, FROM_STDIN, FROM_ITEMS };
 
-struct made {
-    struct made *next;
-    struct source_hash key; /* of this process: what it was made from */
+struct conversion {
+    struct conversion *next;
+    struct source_hash key; /* identifies the input within this process */
     struct raw_converted text;
     char path[PATH_MAX + 64];
 };
 
-/* Standard input can be read once, and a command shall run once: whoever asks later, with which
- * configuration ever, gets what there is. */
+/* Standard input can be read only once and a command must run only once, so the
+ * results are global: later callers get them whatever their configuration. */
 static pthread_mutex_t lock =
-    PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP; /* items may be of such a text */
-static struct made *all;
+    PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP; /* `items` may read a converted file */
+static struct conversion *conversions;
 
-/* ---- what it is ---- */
+/* ---- kinds of files ---- */
 
 static bool starts_as_parquet(const char *path)
 {
@@ -54,20 +56,20 @@ static bool starts_as_parquet(const char *path)
     if (fd < 0) return false;
     ssize_t n = pread(fd, head, sizeof head, 0);
     close(fd);
-    return n > 0 && raw_parquet_knows(head, (size_t)n);
+    return n > 0 && raw_parquet_has_magic(head, (size_t)n);
 }
 
-static enum kind kind_of(const struct source_cfg *source, const char *file)
+static enum input_kind kind_of(const struct source_cfg *source, const char *file)
 {
-    if (source->items.given) return OF_ITEMS;
+    if (source->items.given) return FROM_ITEMS;
     if (!strcmp(file, SOURCE_STREAM))
-        return source_is_command(source) ? OF_COMMAND : OF_STREAM;
-    if (source_command_takes_file(source)) return OF_COMMAND;
-    return starts_as_parquet(file) ? OF_PARQUET : AS_IS;
+        return source_is_command(source) ? FROM_COMMAND : FROM_STDIN;
+    if (source_command_takes_file(source)) return FROM_COMMAND;
+    return starts_as_parquet(file) ? FROM_PARQUET : PLAIN_TEXT;
 }
 
-/* Of the rows that items are made of the form is asked again for these items. */
-static const struct source_cfg *made_of(const struct source_cfg *source)
+/* A source that raw_items_source() derived is converted from the original one. */
+static const struct source_cfg *origin_of(const struct source_cfg *source)
 {
     return source->items.rows ? source->items.rows : source;
 }
@@ -84,12 +86,12 @@ enum status raw_convert_form(const struct source_cfg *source, const char *const 
     size_t first = 0;
     while (first + 1 < n && is_empty(files[first])) first++;
     *out = (struct raw_form){
-        .source = *source, .rows = made_of(source), .first = n ? files[first] : NULL};
+        .source = *source, .rows = origin_of(source), .first = n ? files[first] : NULL};
     if (source->items.given) {
         out->source = raw_items_source(out->rows);
         return ST_OK;
     }
-    out->parquet = n && kind_of(source, out->first) == OF_PARQUET;
+    out->parquet = n && kind_of(source, out->first) == FROM_PARQUET;
     if (!out->parquet) return ST_OK;
     if (source->format == SOURCE_SLOT)
         return error_set(err, ST_USAGE,
@@ -114,29 +116,29 @@ static void add_state(struct source_hash *h, const char *path)
     source_hash_text(h, state);
 }
 
-static bool of_command(enum kind kind)
+static bool uses_command(enum input_kind kind)
 {
-    return kind == OF_COMMAND || kind == OF_ITEMS;
+    return kind == FROM_COMMAND || kind == FROM_ITEMS;
 }
 
 static void add_recipe(struct source_hash *h, const struct source_cfg *source,
-                       enum kind kind, const char *file)
+                       enum input_kind kind, const char *file)
 {
-    const uint64_t what[] = {KEEP_VERSION, (uint64_t)kind, source->command.n};
+    const uint64_t what[] = {CACHE_VERSION, (uint64_t)kind, source->command.n};
     source_hash_add(h, what, sizeof what);
-    if (kind == OF_ITEMS) raw_items_hash(h, source);
-    for (size_t i = 0; of_command(kind) && i < source->command.n; i++)
+    if (kind == FROM_ITEMS) raw_items_hash(h, source);
+    for (size_t i = 0; uses_command(kind) && i < source->command.n; i++)
         source_hash_text(h, source->command.v[i]);
-    if (kind == OF_PARQUET) source_hash_add(h, parquet_py, parquet_py_bytes);
+    if (kind == FROM_PARQUET) source_hash_add(h, parquet_py, parquet_py_bytes);
     source_hash_text(h, file);
 }
 
-/* False: what is in the file cannot be told for sure. */
+/* Returns false if a later change of the file might go unnoticed. */
 static bool add_contents(struct source_hash *h, const char *path)
 {
     struct stat s;
     if (stat(path, &s) || !S_ISREG(s.st_mode)) return false;
-    if (s.st_size > WHOLE_BYTES) {
+    if (s.st_size > HASH_LIMIT) {
         add_state(h, path);
         return llabs((long long)(time(NULL) - s.st_mtim.tv_sec)) > SETTLED_S;
     }
@@ -150,38 +152,39 @@ static bool add_contents(struct source_hash *h, const char *path)
     return n == s.st_size;
 }
 
-/* Of a text that is kept: also the scripts that the command names belong to it. */
-static bool keep_key(const struct source_cfg *source, enum kind kind, const char *file,
-                     struct source_hash *h)
+/* The key also covers files that the command names, such as its script. Returns false
+ * if the text must not be cached. */
+static bool cache_key(const struct source_cfg *source, enum input_kind kind,
+                      const char *file, struct source_hash *h)
 {
     *h = source_hash_contents();
     add_recipe(h, source, kind, file);
-    bool sure = add_contents(h, file);
-    for (size_t i = 0; of_command(kind) && i < source->command.n; i++) {
+    bool reliable = add_contents(h, file);
+    for (size_t i = 0; uses_command(kind) && i < source->command.n; i++) {
         struct stat s;
         if (stat(source->command.v[i], &s) == 0 && S_ISREG(s.st_mode))
-            sure &= add_contents(h, source->command.v[i]);
+            reliable &= add_contents(h, source->command.v[i]);
     }
-    return sure;
+    return reliable;
 }
 
-/* ---- making ---- */
+/* ---- converting ---- */
 
-static enum status take(void *arg, const char *bytes, size_t n, struct error *err)
+static enum status compress(void *arg, const char *bytes, size_t n, struct error *err)
 {
-    return source_pack_add(arg, bytes, n, err);
+    return source_compress_add(arg, bytes, n, err);
 }
 
 static enum status check_input(const char *block, ssize_t n, struct error *err)
 {
     if (!n) return error_set(err, ST_NOINPUT, "standard input is empty");
-    if (!raw_parquet_knows(block, (size_t)n)) return ST_OK;
+    if (!raw_parquet_has_magic(block, (size_t)n)) return ST_OK;
     error_set(err, ST_NOINPUT,
               "standard input is a Parquet file, which cannot be read as a stream");
     return error_hint(err, ST_NOINPUT, "give the path of the file instead of -");
 }
 
-static enum status read_input(struct source_pack *pack, struct error *err)
+static enum status read_input(struct source_compressor *compressor, struct error *err)
 {
     char *block = mem_alloc(SOURCE_HASH_CHUNK);
     if (!block) return mem_error(err, "standard input", SOURCE_HASH_CHUNK);
@@ -192,39 +195,40 @@ static enum status read_input(struct source_pack *pack, struct error *err)
         if (n < 0 && errno == EINTR) continue;
         if (n < 0) st = error_set(err, ST_NOINPUT, "standard input: %s", strerror(errno));
         if (st == ST_OK && first) st = check_input(block, n, err);
-        if (st == ST_OK && n) st = source_pack_add(pack, block, (size_t)n, err);
+        if (st == ST_OK && n) st = source_compress_add(compressor, block, (size_t)n, err);
         first = false;
     }
     mem_free(block);
     return st;
 }
 
-/* A name that begins with "-" would be an option. */
-static const char *safe_name(const char *file, char *room, size_t size)
+/* The command would take a name that begins with "-" for an option. */
+static const char *safe_name(const char *file, char *buffer, size_t size)
 {
     if (file[0] != '-') return file;
-    snprintf(room, size, "./%s", file);
-    return room;
+    snprintf(buffer, size, "./%s", file);
+    return buffer;
 }
 
 static enum status run_command(const struct source_cfg *source, const char *file,
-                               struct source_pack *pack, struct error *err)
+                               struct source_compressor *compressor, struct error *err)
 {
-    static const char place[] = "{file}";
+    static const char placeholder[] = "{file}";
     const struct list_cfg *command = &source->command;
     char dashed[PATH_MAX + 8];
     const char *name = safe_name(file, dashed, sizeof dashed);
     struct arena arena = {0};
     const char **argv = arena_take(&arena, command->n + 1, sizeof *argv);
     for (size_t i = 0; argv && i < command->n; i++) {
-        const char *at = strstr(command->v[i], place);
+        const char *at = strstr(command->v[i], placeholder);
         int before = at ? (int)(at - command->v[i]) : 0;
         argv[i] = at ? arena_printf(&arena, "%.*s%s", before, command->v[i],
                                     before ? file : name)
                      : command->v[i];
     }
-    const struct raw_command c = {
-        argv, NULL, source_is_command(source) ? "data.command" : file, take, pack};
+    const struct raw_command c = {argv, NULL,
+                                  source_is_command(source) ? "data.command" : file,
+                                  compress, compressor};
     int code;
     enum status st = arena_status(&arena, "command", err);
     if (st == ST_OK) st = raw_command_run(&c, &code, err);
@@ -232,25 +236,30 @@ static enum status run_command(const struct source_cfg *source, const char *file
     return st;
 }
 
-static enum status fill(const struct source_cfg *source, enum kind kind, const char *file,
-                        int fd, struct raw_converted *out, struct error *err)
+static enum status write_text(const struct source_cfg *source, enum input_kind kind,
+                              const char *file, int fd, struct raw_converted *out,
+                              struct error *err)
 {
-    struct source_pack *pack;
-    TRY(source_pack_open(fd, &pack, err));
-    enum status st = kind == OF_STREAM    ? read_input(pack, err)
-                     : kind == OF_ITEMS   ? raw_items_write(source, file, take, pack, err)
-                     : kind == OF_COMMAND ? run_command(source, file, pack, err)
-                                          : raw_parquet_read(file, file, take, pack, err);
-    if (st == ST_OK) st = source_pack_end(pack, &out->bytes, &out->hash, err);
-    source_pack_close(pack);
+    assert(kind != PLAIN_TEXT && fd >= 0);
+    struct source_compressor *compressor;
+    TRY(source_compress_open(fd, &compressor, err));
+    enum status st =
+        kind == FROM_STDIN     ? read_input(compressor, err)
+        : kind == FROM_ITEMS   ? raw_items_write(source, file, compress, compressor, err)
+        : kind == FROM_COMMAND ? run_command(source, file, compressor, err)
+                               : raw_parquet_read(file, file, compress, compressor, err);
+    if (st == ST_OK) st = source_compress_end(compressor, &out->bytes, &out->hash, err);
+    source_compress_close(compressor);
     return st;
 }
 
-/* ---- where it is ---- */
+/* ---- storing ---- */
 
-/* A file without a name: in data.cache, where there is room, else where such files go. */
-static enum status make_nameless(const struct source_cfg *source, enum kind kind,
-                                 const char *file, struct made *m, struct error *err)
+/* Prefers data.cache, which is meant for large files. The descriptor stays open until
+ * the process ends. */
+static enum status convert_to_scratch(const struct source_cfg *source,
+                                      enum input_kind kind, const char *file,
+                                      struct conversion *m, struct error *err)
 {
     const char *temporary = getenv("TMPDIR");
     const char *folders[] = {source->cache, temporary, "/var/tmp", "/tmp"};
@@ -263,15 +272,16 @@ static enum status make_nameless(const struct source_cfg *source, enum kind kind
         return error_hint(err, st, "set data.cache or TMPDIR to a writable folder");
     }
     snprintf(m->path, sizeof m->path, "/proc/self/fd/%d", fd);
-    st = fill(source, kind, file, fd, &m->text, err);
+    st = write_text(source, kind, file, fd, &m->text, err);
     if (st != ST_OK) close(fd);
     return st;
 }
 
-/* KEY.rows is the text, KEY.known says how long it is and how long its file; it comes last. */
-static bool find_kept(struct made *m, const char *known)
+/* KEY.rows is the compressed text. KEY.known holds its length, its hash and the size
+ * of KEY.rows; it is written last, so it marks a complete entry. */
+static bool find_cached(struct conversion *m, const char *info_path)
 {
-    FILE *f = fopen(known, "re");
+    FILE *f = fopen(info_path, "re");
     uint64_t size = 0;
     struct stat s;
     bool ok = f && fscanf(f, "%" SCNu64 " %" SCNx64 " %" SCNx64 " %" SCNu64,
@@ -280,89 +290,89 @@ static bool find_kept(struct made *m, const char *known)
     return ok && stat(m->path, &s) == 0 && (uint64_t)s.st_size == size;
 }
 
-/* Without the note the text is converted again next time, so a failure is no error. */
-static void say_known(const struct made *m, const char *known, uint64_t size)
+/* Without this file the text is converted again next time, so a failure is harmless. */
+static void write_info(const struct conversion *m, const char *info_path, uint64_t size)
 {
     char line[96];
     int n = snprintf(line, sizeof line,
                      "%" PRIu64 " %016" PRIx64 " %016" PRIx64 " %" PRIu64 "\n",
                      m->text.bytes, m->text.hash.a, m->text.hash.b, size);
-    if (atomic_file_write(known, line, (size_t)n, ATOMIC_SYNC_NONE, NULL) != ST_OK)
-        log_line(LOG_DEBUG, "data", "cannot write the cache file %s", known);
+    if (atomic_file_write(info_path, line, (size_t)n, ATOMIC_SYNC_NONE, NULL) != ST_OK)
+        log_line(LOG_DEBUG, "data", "cannot write the cache file %s", info_path);
 }
 
-static enum status make_kept(const struct source_cfg *source, enum kind kind,
-                             const char *file, const struct source_hash *key,
-                             struct made *m, struct error *err)
+static enum status convert_to_cache(const struct source_cfg *source, enum input_kind kind,
+                                    const char *file, const struct source_hash *key,
+                                    struct conversion *m, struct error *err)
 {
-    char known[PATH_MAX + 64];
+    char info_path[PATH_MAX + 64];
     struct atomic_file text;
     snprintf(m->path, sizeof m->path, "%s/%016" PRIx64 "%016" PRIx64 ".rows",
              source->cache, key->a, key->b);
-    snprintf(known, sizeof known, "%s/%016" PRIx64 "%016" PRIx64 ".known", source->cache,
-             key->a, key->b);
-    if (find_kept(m, known)) return ST_OK;
-    /* Once a process: a source may have thousands of files, and each sweep lists them all. */
+    snprintf(info_path, sizeof info_path, "%s/%016" PRIx64 "%016" PRIx64 ".known",
+             source->cache, key->a, key->b);
+    if (find_cached(m, info_path)) return ST_OK;
+    /* Once per process: a source may have thousands of files, and a sweep lists all. */
     static atomic_flag swept = ATOMIC_FLAG_INIT;
     if (!atomic_flag_test_and_set(&swept)) atomic_file_sweep(source->cache);
     if (file_mkdirs(source->cache, NULL) != ST_OK ||
         atomic_file_open(m->path, 0666, &text, NULL) != ST_OK)
-        return make_nameless(source, kind, file, m, err);
+        return convert_to_scratch(source, kind, file, m, err);
     struct stat s = {0};
-    enum status st = fill(source, kind, file, text.fd, &m->text, err);
+    enum status st = write_text(source, kind, file, text.fd, &m->text, err);
     if (st == ST_OK && fstat(text.fd, &s))
         st = file_error(ST_IO, err, "cannot read it", m->path);
     st = atomic_file_close(&text, st, ATOMIC_SYNC_CONTENTS, err);
-    if (st == ST_OK) say_known(m, known, (uint64_t)s.st_size);
+    if (st == ST_OK) write_info(m, info_path, (uint64_t)s.st_size);
     return st;
 }
 
-static enum status make(const struct source_cfg *source, enum kind kind, const char *file,
-                        struct made *m, struct error *err)
+static enum status convert(const struct source_cfg *source, enum input_kind kind,
+                           const char *file, struct conversion *m, struct error *err)
 {
     struct source_hash key;
-    bool keep = source->cache && strcmp(file, SOURCE_STREAM) != 0 &&
-                keep_key(source, kind, file, &key);
-    enum status st = keep ? make_kept(source, kind, file, &key, m, err)
-                          : make_nameless(source, kind, file, m, err);
+    bool cacheable = source->cache && strcmp(file, SOURCE_STREAM) != 0 &&
+                     cache_key(source, kind, file, &key);
+    enum status st = cacheable ? convert_to_cache(source, kind, file, &key, m, err)
+                               : convert_to_scratch(source, kind, file, m, err);
     if (st == ST_IO && source->cache)
         return error_wrap(err, st, "%s: cannot store its converted rows in data.cache",
                           file);
     return st;
 }
 
-/* ---- asking ---- */
+/* ---- lookup ---- */
 
-static struct made *look_up(const struct source_cfg *source, enum kind kind,
-                            const char *file, struct source_hash *key)
+static struct conversion *look_up(const struct source_cfg *source, enum input_kind kind,
+                                  const char *file, struct source_hash *key)
 {
     static const struct source_cfg nothing = {0};
     *key = source_hash_contents();
-    add_recipe(key, kind == OF_STREAM ? &nothing : source, kind, file);
+    add_recipe(key, kind == FROM_STDIN ? &nothing : source, kind, file);
     add_state(key, file);
-    struct made *m = all;
+    struct conversion *m = conversions;
     while (m && (m->key.a != key->a || m->key.b != key->b)) m = m->next;
     return m;
 }
 
-static enum status find_or_make(const struct source_cfg *source, enum kind kind,
-                                const char *file, const struct raw_converted **out,
-                                struct error *err)
+static enum status find_or_convert(const struct source_cfg *source, enum input_kind kind,
+                                   const char *file, const struct raw_converted **out,
+                                   struct error *err)
 {
     struct source_hash key;
-    struct made *m = look_up(source, kind, file, &key);
+    struct conversion *m = look_up(source, kind, file, &key);
     if (!m) {
         m = mem_zeroed(1, sizeof *m);
         if (!m) return mem_error(err, file, sizeof *m);
         m->key = key;
         m->text.path = m->path;
-        enum status st = make(source, kind, file, m, err);
+        enum status st = convert(source, kind, file, m, err);
         if (st != ST_OK) {
             mem_free(m);
             return st;
         }
-        m->next = all;
-        all = m;
+        m->next = conversions;
+        conversions = m;
     }
     *out = &m->text;
     return ST_OK;
@@ -372,17 +382,17 @@ enum status raw_convert_find(const struct raw_form *form, const char *file,
                              const struct raw_converted **out, struct error *err)
 {
     const struct source_cfg *source = form->rows;
-    enum kind kind = kind_of(source, file);
+    enum input_kind kind = kind_of(source, file);
     *out = NULL;
-    if ((kind == OF_PARQUET) != form->parquet && !is_empty(file))
+    if ((kind == FROM_PARQUET) != form->parquet && !is_empty(file))
         return error_set(
             err, ST_DATA,
             "%s: is %s file, but %s %s: a source cannot mix Parquet and text files", file,
             form->parquet ? "not a Parquet" : "a Parquet", form->first,
             form->parquet ? "is" : "is not");
-    if (kind == AS_IS) return ST_OK;
+    if (kind == PLAIN_TEXT) return ST_OK;
     pthread_mutex_lock(&lock);
-    enum status st = find_or_make(source, kind, file, out, err);
+    enum status st = find_or_convert(source, kind, file, out, err);
     pthread_mutex_unlock(&lock);
     return st;
 }
@@ -390,9 +400,9 @@ enum status raw_convert_find(const struct raw_form *form, const char *file,
 enum status raw_convert_path(const struct raw_form *form, const char *file,
                              const char **path, struct error *err)
 {
-    const struct raw_converted *made;
-    TRY(raw_convert_find(form, file, &made, err));
-    *path = made ? made->path : file;
+    const struct raw_converted *converted;
+    TRY(raw_convert_find(form, file, &converted, err));
+    *path = converted ? converted->path : file;
     return ST_OK;
 }
 
@@ -400,19 +410,19 @@ bool raw_convert_is_cached(const struct raw_form *form, const char *file)
 {
     const struct source_cfg *source = form->rows;
     struct source_hash key;
-    enum kind kind = kind_of(source, file);
-    return kind != AS_IS && source->cache && strcmp(file, SOURCE_STREAM) != 0 &&
-           keep_key(source, kind, file, &key);
+    enum input_kind kind = kind_of(source, file);
+    return kind != PLAIN_TEXT && source->cache && strcmp(file, SOURCE_STREAM) != 0 &&
+           cache_key(source, kind, file, &key);
 }
 
 uint64_t raw_convert_bytes(const struct source_cfg *source, const char *file)
 {
     struct source_hash key;
     struct stat s;
-    source = made_of(source);
-    enum kind kind = kind_of(source, file);
+    source = origin_of(source);
+    enum input_kind kind = kind_of(source, file);
     pthread_mutex_lock(&lock);
-    struct made *m = kind == AS_IS ? NULL : look_up(source, kind, file, &key);
+    struct conversion *m = kind == PLAIN_TEXT ? NULL : look_up(source, kind, file, &key);
     pthread_mutex_unlock(&lock);
     return stat(m ? m->path : file, &s) ? 0 : (uint64_t)s.st_size;
 }

@@ -1,13 +1,13 @@
-/* Text that is made before it can be read: what a source's command prints, the rows of a Parquet
- * file, standard input. It is made once in a process, to its end, before its first line is used;
- * from then on it is a file like others, which several threads may read several times.
+/* Input that must be converted to text before it can be read: a command's output, a
+ * Parquet file, lists that become rows, and standard input. Each is converted
+ * completely, once per process, before its first line is used. After that it is an
+ * ordinary file that several threads may read repeatedly.
  *
- *   of a file, by a command, of Parquet
- *   or of the lists in its rows             kept in data.cache, for as long as the file, the
- *                                           command and the files that it names stay the same
- *   a command without {file}, "-"           a file without a name, gone with the process
+ * The text of a file is cached in data.cache for as long as the file, the command and
+ * the files that the command names are unchanged. Standard input, and a command
+ * without {file}, go to a temporary file that disappears with the process.
  *
- * What a command that fails has printed is thrown away. Thread-safe. */
+ * The output of a failed command is discarded. Thread-safe. */
 #ifndef MTPS_DATA_RAW_CONVERT_RAW_CONVERT_H
 #define MTPS_DATA_RAW_CONVERT_RAW_CONVERT_H
 
@@ -22,32 +22,32 @@ struct raw_converted {
     struct source_hash hash;
 };
 
-/* How the text of a source's files is written: as the source says, or JSON Lines made of Parquet.
- * The first bytes of the first file tell, whatever its name. */
+/* The format of a source's text after conversion: the configured one, or JSON Lines
+ * for Parquet. The first bytes of the first non-empty file decide, not its name. */
 struct raw_form {
     struct source_cfg source;
-    const struct source_cfg *rows; /* what it is made of; borrowed */
-    const char *first;             /* that file */
+    const struct source_cfg *rows; /* the source before conversion; borrowed */
+    const char *first;             /* the file that decided */
     bool parquet;
 };
 enum status raw_convert_form(const struct source_cfg *source, const char *const *files,
                              size_t n, struct raw_form *out, struct error *err) MUST_USE;
 
-/* *out NULL: the file is itself the text. ST_DATA for one that is Parquet where the others are
- * not, or the other way round. */
+/* Converts the file unless that is already done. *out is NULL if it needs no
+ * conversion. ST_DATA if the source mixes Parquet and text files. */
 enum status raw_convert_find(const struct raw_form *form, const char *file,
                              const struct raw_converted **out,
                              struct error *err) MUST_USE;
-/* Where the text of the file is. */
+/* Gives the path from which the file's text is read, after converting it if need be. */
 enum status raw_convert_path(const struct raw_form *form, const char *file,
                              const char **path, struct error *err) MUST_USE;
-/* Is the text made, and kept in data.cache, where other processes find it? */
+/* Whether converting the file would put its text in data.cache, for other processes. */
 bool raw_convert_is_cached(const struct raw_form *form, const char *file);
-/* The text of part `part` of the source's files, of n_parts with about as many bytes each, as far as
- * it is kept: so many processes make all of it, each a part, before one of them reads it. */
+/* Converts and caches one of n_parts groups of the source's files, which have about
+ * equal sizes. Several processes can so share the conversion before one reads it all. */
 enum status raw_convert_part(const struct source_cfg *source, size_t part, size_t n_parts,
                              struct error *err) MUST_USE;
-/* Bytes that reading the file takes: of its text where it is made already, else of the file. */
+/* Returns the size of the converted file if there is one yet, else of the file itself. */
 uint64_t raw_convert_bytes(const struct source_cfg *source, const char *file);
 
 #endif

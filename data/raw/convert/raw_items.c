@@ -1,5 +1,7 @@
+/* Writes a CSV row for each item of a list column. */
 #include "data/raw/convert/raw_items.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +15,7 @@
 #include "data/feature/values/values.h"
 #include "data/raw/raw_reader.h"
 
-enum { ENOUGH_BYTES = 1 << 16 };
+enum { FLUSH_BYTES = 1 << 16 };
 
 struct source_cfg raw_items_source(const struct source_cfg *rows)
 {
@@ -57,66 +59,67 @@ void raw_items_hash(struct source_hash *h, const struct source_cfg *rows)
     }
 }
 
-/* Ids of a list, sorted. */
+/* The hashed ids of a list, sorted for binary search. */
 struct ids {
     uint64_t *v;
-    size_t n, max;
+    size_t n, capacity;
 };
 
-struct writing {
+struct items_writer {
     struct source_cfg rows; /* without `items` */
     const struct items_cfg *items;
-    struct raw_names there; /* columns of the file */
+    struct raw_names columns; /* columns of the file */
     const char **names; /* [n]: the list, those it is compared with, then other columns */
     size_t n, n_lists;
     struct raw_reader *reader;
-    struct ids *in; /* [n_lists] the first is not used */
-    char *room;     /* of items with escapes */
-    size_t max_room;
-    struct buffer same, out; /* a row's other columns; text */
-    enum status (*take)(void *arg, const char *bytes, size_t n, struct error *err);
+    struct ids *in;  /* [n_lists] the first is not used */
+    char *unescaped; /* the buffer of values_next() */
+    size_t unescaped_capacity;
+    struct buffer row_tail, out; /* cells repeated for each item; pending output */
+    raw_sink *sink;
     void *arg;
 };
 
 /* ---- columns ---- */
 
-static enum status no_list(const struct writing *w, const char *file, const char *name,
-                           struct error *err)
+static enum status no_list(const struct items_writer *w, const char *file,
+                           const char *name, struct error *err)
 {
     config_fail(err, w->rows.at, "items: %s has no column '%s'", file, name);
-    const char *near = nearest_word(name, w->there.v, w->there.n);
+    const char *near = nearest_word(name, w->columns.v, w->columns.n);
     if (near) return error_hint(err, ST_USAGE, "did you mean '%s'?", near);
     return error_hint(err, ST_USAGE,
                       "if this file has no list column, turn `items` off, for example "
                       "with --set data.train.items=null");
 }
 
-/* Is it a list, or a name that the rows get anew? */
-static bool is_taken(const struct writing *w, const char *name)
+/* The output drops the list columns, and input columns that have a new column's name. */
+static bool is_replaced(const struct items_writer *w, const char *name)
 {
-    bool taken = !strcmp(name, w->items->name);
-    for (size_t i = 0; i < w->n_lists; i++) taken |= !strcmp(name, w->names[i]);
+    bool replaced = !strcmp(name, w->items->name);
+    for (size_t i = 0; i < w->n_lists; i++) replaced |= !strcmp(name, w->names[i]);
     for (size_t i = 0; i < w->items->in.n; i++)
-        taken |= !strcmp(name, w->items->in.key[i]);
-    return taken;
+        replaced |= !strcmp(name, w->items->in.key[i]);
+    return replaced;
 }
 
-static enum status list_columns(struct writing *w, const char *file, struct error *err)
+static enum status list_columns(struct items_writer *w, const char *file,
+                                struct error *err)
 {
     const struct raw_wanted want = {.source = &w->rows};
-    TRY(raw_reader_names(&want, &w->there, err));
+    TRY(raw_reader_names(&want, &w->columns, err));
     w->n_lists = 1 + w->items->in.n;
-    w->names = mem_array(w->n_lists + w->there.n, sizeof *w->names);
+    w->names = mem_array(w->n_lists + w->columns.n, sizeof *w->names);
     w->in = mem_zeroed(w->n_lists, sizeof *w->in);
     if (!w->names || !w->in)
-        return mem_error(err, "items", w->there.n * sizeof *w->names);
+        return mem_error(err, "items", w->columns.n * sizeof *w->names);
     for (size_t i = 0; i < w->n_lists; i++) {
         w->names[w->n++] = i ? w->items->in.value[i - 1] : w->items->of;
-        if (raw_names_find(&w->there, raw_text_of(w->names[i])) == SIZE_MAX)
+        if (raw_names_find(&w->columns, raw_text_of(w->names[i])) == SIZE_MAX)
             return no_list(w, file, w->names[i], err);
     }
-    for (size_t i = 0; i < w->there.n; i++)
-        if (!is_taken(w, w->there.v[i])) w->names[w->n++] = w->there.v[i];
+    for (size_t i = 0; i < w->columns.n; i++)
+        if (!is_replaced(w, w->columns.v[i])) w->names[w->n++] = w->columns.v[i];
     return ST_OK;
 }
 
@@ -138,7 +141,7 @@ static void put_cell(struct buffer *b, struct text t)
     buffer_puts(b, "\"");
 }
 
-static void put_header(struct writing *w)
+static void put_header(struct items_writer *w)
 {
     put_cell(&w->out, raw_text_of(w->items->name));
     for (size_t i = 0; i < w->items->in.n; i++) {
@@ -152,13 +155,14 @@ static void put_header(struct writing *w)
     buffer_puts(&w->out, "\n");
 }
 
-static enum status give(struct writing *w, size_t enough, struct error *err)
+static enum status flush(struct items_writer *w, size_t threshold, struct error *err)
 {
-    if (w->out.failed || w->same.failed) return mem_error(err, "items", w->out.capacity);
-    if (w->out.n < enough) return ST_OK;
+    if (w->out.failed || w->row_tail.failed)
+        return mem_error(err, "items", w->out.capacity);
+    if (w->out.n < threshold) return ST_OK;
     size_t n = w->out.n;
     w->out.n = 0;
-    return n ? w->take(w->arg, w->out.text, n, err) : ST_OK;
+    return n ? w->sink(w->arg, w->out.text, n, err) : ST_OK;
 }
 
 /* ---- rows ---- */
@@ -169,47 +173,47 @@ static int compare_ids(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-static uint64_t id_of(const struct writing *w, struct text item)
+static uint64_t id_of(const struct items_writer *w, struct text item)
 {
     char buf[VALUES_ID];
     item = values_id_by(w->rows.values, item, buf);
     return hash_id(item.s, item.n);
 }
 
-static enum status read_ids(struct writing *w, const struct raw_field *f, struct ids *ids,
-                            struct error *err)
+static enum status read_ids(struct items_writer *w, const struct raw_field *f,
+                            struct ids *ids, struct error *err)
 {
     struct text item;
     ids->n = 0;
     if (!f->n) return ST_OK;
-    TRY(ARRAY_NEED(w->room, w->max_room, f->v[0].n, "items", err));
+    TRY(ARRAY_NEED(w->unescaped, w->unescaped_capacity, f->v[0].n, "items", err));
     struct values_items i = values_items(f->v[0], w->items->split);
-    while (values_next(&i, w->room, &item)) {
-        TRY(ARRAY_NEED(ids->v, ids->max, ids->n + 1, "items", err));
+    while (values_next(&i, w->unescaped, &item)) {
+        TRY(ARRAY_NEED(ids->v, ids->capacity, ids->n + 1, "items", err));
         ids->v[ids->n++] = id_of(w, item);
     }
     if (ids->n) qsort(ids->v, ids->n, sizeof *ids->v, compare_ids);
     return ST_OK;
 }
 
-static enum status write_row(struct writing *w, const struct raw_field *fields,
+static enum status write_row(struct items_writer *w, const struct raw_field *fields,
                              struct error *err)
 {
     const struct list_cfg *missing = &w->rows.missing;
     struct text item;
     if (!fields[0].n) return ST_OK;
     for (size_t i = 1; i < w->n_lists; i++) TRY(read_ids(w, &fields[i], &w->in[i], err));
-    w->same.n = 0;
+    w->row_tail.n = 0;
     for (size_t i = w->n_lists; i < w->n; i++) {
-        buffer_puts(&w->same, ",");
+        buffer_puts(&w->row_tail, ",");
         if (fields[i].n)
-            put_cell(&w->same, fields[i].v[0]);
+            put_cell(&w->row_tail, fields[i].v[0]);
         else if (missing->n)
-            put_cell(&w->same, raw_text_of(missing->v[0]));
+            put_cell(&w->row_tail, raw_text_of(missing->v[0]));
     }
-    TRY(ARRAY_NEED(w->room, w->max_room, fields[0].v[0].n, "items", err));
+    TRY(ARRAY_NEED(w->unescaped, w->unescaped_capacity, fields[0].v[0].n, "items", err));
     struct values_items items = values_items(fields[0].v[0], w->items->split);
-    while (values_next(&items, w->room, &item)) {
+    while (values_next(&items, w->unescaped, &item)) {
         uint64_t id = id_of(w, item);
         put_cell(&w->out, item);
         for (size_t i = 1; i < w->n_lists; i++) {
@@ -217,14 +221,14 @@ static enum status write_row(struct writing *w, const struct raw_field *fields,
             bool is_in = in->n && bsearch(&id, in->v, in->n, sizeof id, compare_ids);
             buffer_puts(&w->out, is_in ? ",1" : ",0");
         }
-        if (w->same.n) buffer_add(&w->out, w->same.text, w->same.n);
+        if (w->row_tail.n) buffer_add(&w->out, w->row_tail.text, w->row_tail.n);
         buffer_puts(&w->out, "\n");
-        TRY(give(w, ENOUGH_BYTES, err));
+        TRY(flush(w, FLUSH_BYTES, err));
     }
     return ST_OK;
 }
 
-static enum status write_all(struct writing *w, const char *file, struct error *err)
+static enum status write_all(struct items_writer *w, const char *file, struct error *err)
 {
     struct bad_rows none = {.max = 0};
     bool got = true;
@@ -237,27 +241,27 @@ static enum status write_all(struct writing *w, const char *file, struct error *
         if (st != ST_OK || !got) break;
         st = write_row(w, raw_reader_fields(w->reader), err);
     }
-    return st == ST_OK ? give(w, 0, err) : st;
+    return st == ST_OK ? flush(w, 0, err) : st;
 }
 
 enum status raw_items_write(const struct source_cfg *rows, const char *file,
-                            enum status (*take)(void *arg, const char *bytes, size_t n,
-                                                struct error *err),
-                            void *arg, struct error *err)
+                            raw_sink *sink, void *arg, struct error *err)
 {
-    struct writing w = {.rows = *rows, .items = &rows->items, .take = take, .arg = arg};
+    assert(rows->items.given);
+    struct items_writer w = {
+        .rows = *rows, .items = &rows->items, .sink = sink, .arg = arg};
     w.rows.items = (struct items_cfg){0};
     w.rows.where = (struct text_cfg){0};
     w.rows.files = (struct list_cfg){&file, 1, rows->files.at};
     w.rows.as_listed = true;
     enum status st = write_all(&w, file, err);
     raw_reader_close(w.reader);
-    raw_names_close(&w.there);
+    raw_names_close(&w.columns);
     for (size_t i = 0; w.in && i < w.n_lists; i++) mem_free(w.in[i].v);
     mem_free(w.in);
     mem_free(w.names);
-    mem_free(w.room);
-    buffer_close(&w.same);
+    mem_free(w.unescaped);
+    buffer_close(&w.row_tail);
     buffer_close(&w.out);
     return st;
 }

@@ -13,14 +13,14 @@ enum { NO_MODULE = 3, NOT_READ = 4, NO_COMMAND = 127 };
 static const char query[] = "SET TimeZone = 'UTC'; SELECT to_json(t) FROM "
                             "read_parquet('/dev/stdin', binary_as_string = true) t";
 
-bool raw_parquet_knows(const char *head, size_t n)
+bool raw_parquet_has_magic(const char *head, size_t n)
 {
     return n >= 4 && !memcmp(head, "PAR1", 4);
 }
 
 /* Rows that came from one program are not to be followed by those of another. */
 struct taking {
-    enum status (*take)(void *arg, const char *bytes, size_t n, struct error *err);
+    raw_sink *sink;
     void *arg;
     bool some;
 };
@@ -29,7 +29,7 @@ static enum status take_some(void *arg, const char *bytes, size_t n, struct erro
 {
     struct taking *t = arg;
     t->some = true;
-    return t->take(t->arg, bytes, n, err);
+    return t->sink(t->arg, bytes, n, err);
 }
 
 static enum status none_is_there(const char *name, struct error *err)
@@ -43,9 +43,7 @@ static enum status none_is_there(const char *name, struct error *err)
                       "in MTPS_PYTHON), or install the duckdb program");
 }
 
-enum status raw_parquet_read(const char *name, const char *path,
-                             enum status (*take)(void *arg, const char *bytes, size_t n,
-                                                 struct error *err),
+enum status raw_parquet_read(const char *name, const char *path, raw_sink *sink,
                              void *arg, struct error *err)
 {
     const char *named = getenv("MTPS_PYTHON");
@@ -54,7 +52,7 @@ enum status raw_parquet_read(const char *name, const char *path,
     const char *python[] = {named && *named ? named : "python3", "-c", script, NULL};
     const char *duckdb[] = {"duckdb",    "-init", "/dev/null", "-list",
                             "-noheader", "-c",    query,       NULL};
-    struct taking to = {take, arg, false};
+    struct taking to = {sink, arg, false};
     struct raw_command c = {python, path, name, take_some, &to};
     int code, code_duckdb;
     enum status st = raw_command_run(&c, &code, err);

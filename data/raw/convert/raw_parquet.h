@@ -6,16 +6,14 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "common/base/status.h"
+#include "data/raw/convert/raw_command.h"
 
 /* Do the first n bytes of a file say that it is one? */
-bool raw_parquet_knows(const char *head, size_t n);
+bool raw_parquet_has_magic(const char *head, size_t n);
 
-/* name: for messages. path: where the file is. take: gets the text (raw_command.h). ST_NOINPUT
- * with what to install when none of the programs is there. */
-enum status raw_parquet_read(const char *name, const char *path,
-                             enum status (*take)(void *arg, const char *bytes, size_t n,
-                                                 struct error *err),
+/* Sends the text of the file at path to sink; name is for messages. ST_NOINPUT, with a
+ * hint on what to install, if none of the programs is available. */
+enum status raw_parquet_read(const char *name, const char *path, raw_sink *sink,
                              void *arg, struct error *err) MUST_USE;
 
 /* parquet.py, which goes with the program. */

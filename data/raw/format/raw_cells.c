@@ -1,3 +1,4 @@
+/* Maps the names in a row to the requested columns. */
 #include "data/raw/format/raw_cells.h"
 
 #include "common/base/mem.h"
@@ -16,10 +17,10 @@ enum status raw_cells_init(struct raw_cells *c, const struct raw_wanted *want,
     ARENA_ARRAY(&c->arena, c->offset, n);
     TRY(arena_status(&c->arena, "columns", err));
     for (size_t i = want->n; i-- > 0;) {
-        size_t known = c->names.n, place;
-        TRY(raw_names_add(&c->names, raw_text_of(want->names[i]), &place, err));
-        c->next[i] = place < known ? c->first[place] : RAW_NO_COLUMN;
-        c->first[place] = (uint32_t)i;
+        size_t known = c->names.n, index;
+        TRY(raw_names_add(&c->names, raw_text_of(want->names[i]), &index, err));
+        c->next[i] = index < known ? c->first[index] : RAW_NO_COLUMN;
+        c->first[index] = (uint32_t)i;
     }
     return ST_OK;
 }
@@ -35,25 +36,25 @@ void raw_cells_clear(struct raw_cells *c)
     for (size_t i = 0; i < c->want.n; i++) c->fields[i] = (struct raw_field){0};
 }
 
-enum status raw_cells_find(struct raw_cells *c, struct text name, size_t *place,
+enum status raw_cells_find(struct raw_cells *c, struct text name, size_t *index,
                            struct error *err)
 {
-    if (c->want.collect) TRY(raw_names_add(c->want.collect, name, place, err));
-    *place = raw_names_find(&c->names, name);
+    if (c->want.collect) TRY(raw_names_add(c->want.collect, name, index, err));
+    *index = raw_names_find(&c->names, name);
     return ST_OK;
 }
 
-void raw_cells_put(struct raw_cells *c, size_t place, struct text value, size_t offset)
+void raw_cells_put(struct raw_cells *c, size_t index, struct text value, size_t offset)
 {
     const struct source_cfg *source = c->want.source;
     if (values_normalized(source->values) && values_is_loose(value))
         value.n = values_compose((char *)value.s, value.n);
-    for (uint32_t i = c->first[place]; i != RAW_NO_COLUMN; i = c->next[i]) {
+    for (uint32_t i = c->first[index]; i != RAW_NO_COLUMN; i = c->next[i]) {
         const struct list_cfg *missing = c->want.missing ? c->want.missing[i] : NULL;
         c->texts[i] = value;
-        bool there = values_take(source->values, missing ? missing : &source->missing,
-                                 missing, &c->texts[i]);
-        c->fields[i] = (struct raw_field){&c->texts[i], there};
+        bool present = values_take(source->values, missing ? missing : &source->missing,
+                                   missing, &c->texts[i]);
+        c->fields[i] = (struct raw_field){&c->texts[i], present};
         c->offset[i] = offset;
     }
 }

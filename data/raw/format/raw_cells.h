@@ -1,5 +1,6 @@
-/* The wanted columns of a row whose values carry their names: a text each, as a csv cell would
- * hold it. What readers of such rows share (raw_json.c, raw_sparse.c). */
+/* The requested columns of a row in the formats whose values carry their names: JSON
+ * Lines, slot text and the sparse formats. A name may be requested several times, with
+ * different markers of missing values. */
 #ifndef MTPS_DATA_RAW_FORMAT_RAW_CELLS_H
 #define MTPS_DATA_RAW_FORMAT_RAW_CELLS_H
 
@@ -19,18 +20,19 @@ struct raw_cells {
     size_t *offset;           /* [n] of the value in the record */
 };
 
-/* On a failure, too, raw_cells_close() is due. */
+/* Call raw_cells_close() even if this fails. */
 enum status raw_cells_init(struct raw_cells *c, const struct raw_wanted *want,
                            struct error *err) MUST_USE;
 void raw_cells_close(struct raw_cells *c);
 
-/* Begin a row: all columns are missing. */
+/* Starts a row in which all columns are missing. */
 void raw_cells_clear(struct raw_cells *c);
-/* Which of `names` this is, SIZE_MAX: nobody wants it. Counts it in want.collect. */
-enum status raw_cells_find(struct raw_cells *c, struct text name, size_t *place,
+/* Gives the name's index in `names`, or SIZE_MAX if it was not requested. Also adds it
+ * to want.collect. */
+enum status raw_cells_find(struct raw_cells *c, struct text name, size_t *index,
                            struct error *err) MUST_USE;
-/* The value of every wanted column of this name, unless it means missing there. It is borrowed
- * for the row and may be written to. */
-void raw_cells_put(struct raw_cells *c, size_t place, struct text value, size_t offset);
+/* Sets every requested column with this name, unless the value means missing for it.
+ * The value's bytes must last for the row, and may be changed in place. */
+void raw_cells_put(struct raw_cells *c, size_t index, struct text value, size_t offset);
 
 #endif

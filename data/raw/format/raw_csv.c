@@ -161,8 +161,7 @@ bool raw_csv_header_fault(const struct raw_csv *c, struct raw_fault *fault)
 static enum status no_column(struct raw_csv *c, const char *path, const char *name,
                              struct error *err)
 {
-    struct raw_names known;
-    TRY(raw_names_init(&known, err));
+    struct raw_names known = {0};
     enum status st = raw_csv_names(c, &known, err);
     if (st == ST_OK) {
         st = error_set(err, ST_DATA, "%s: has no column '%s'", path, name);

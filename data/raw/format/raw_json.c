@@ -1,6 +1,8 @@
-/* JSON Lines: an object a line, its members are columns. A member of an inner object is called
- * "outer.inner", unless "outer" itself is a column, as a mapping of ids to weights is; an array, or
- * such a mapping, is the text of a list, as a csv cell would hold it; null is missing. */
+/* JSON Lines: each line is an object whose members are the columns. A member of a
+ * nested object is named "outer.inner", unless "outer" is itself a column, such as a
+ * mapping from ids to weights. Arrays and such mappings become the text of a list.
+ * null is missing. */
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -17,23 +19,22 @@ enum { NAME_BYTES = 1024 };
 struct raw_json {
     struct raw_cells cells;
     struct raw_lists lists;
-    struct raw_names
-        mappings; /* where names are collected: objects that are one column */
-    char *line;   /* the row's own copy, in which texts are decoded */
+    struct raw_names mappings; /* while names are collected: objects read whole */
+    char *line;                /* a copy of the row, in which strings are decoded */
     size_t capacity;
-    char name[NAME_BYTES]; /* of the member being read, with those around it */
+    char name[NAME_BYTES]; /* dotted name of the current member */
 };
 
-/* Columns of which a feature wants ids with weights. */
+/* Finds the columns from which a feature reads weighted ids. */
 static enum status find_mappings(struct raw_json *j, const struct source_cfg *source,
                                  struct error *err)
 {
-    size_t place;
+    size_t index;
     for (size_t i = 0; values_normalized(source->values) && i < source->n_features; i++) {
         const struct feature_cfg *f = &source->features[i];
         for (size_t k = 0; f->weight_split && k < (f->column ? 1 : f->names.n); k++)
             TRY(raw_names_add(&j->mappings,
-                              raw_text_of(f->column ? f->column : f->names.v[k]), &place,
+                              raw_text_of(f->column ? f->column : f->names.v[k]), &index,
                               err));
     }
     return ST_OK;
@@ -74,29 +75,30 @@ static bool is_column(const struct raw_json *j, struct text name)
            (j->mappings.n && raw_names_find(&j->mappings, name) != SIZE_MAX);
 }
 
-/* A member whose name is j->name[0 .. n). */
+/* Reads the member whose name is j->name[0 .. n). */
 static enum status read_member(struct raw_json *j, struct jsonin *r, size_t n,
                                struct error *err)
 {
+    assert(n <= NAME_BYTES);
     struct text name = {j->name, n}, value;
     if (jsonin_peek(r) == JSONIN_OBJECT && !is_column(j, name))
         return read_members(j, r, n, err);
-    size_t place;
-    TRY(raw_cells_find(&j->cells, name, &place, err));
+    size_t index;
+    TRY(raw_cells_find(&j->cells, name, &index, err));
     size_t from = r->at;
-    const char *split = place == SIZE_MAX ? NULL : j->lists.split[place];
-    if (place == SIZE_MAX) {
+    const char *split = index == SIZE_MAX ? NULL : j->lists.split[index];
+    if (index == SIZE_MAX) {
         jsonin_skip(r);
     } else if (split && jsonin_peek(r) == JSONIN_ARRAY) {
         if (raw_lists_read(&j->lists, r, split, &value))
-            raw_cells_put(&j->cells, place, value, from);
+            raw_cells_put(&j->cells, index, value, from);
     } else if (raw_lists_value(r, &value)) {
-        raw_cells_put(&j->cells, place, value, (size_t)(value.s - j->line));
+        raw_cells_put(&j->cells, index, value, (size_t)(value.s - j->line));
     }
     return ST_OK;
 }
 
-/* outer: bytes of the name of the object around it, 0 for the row itself. */
+/* outer is the length of the enclosing object's name; 0 for the row itself. */
 static enum status read_members(struct raw_json *j, struct jsonin *r, size_t outer,
                                 struct error *err)
 {

@@ -1,5 +1,7 @@
+/* Joins the items of JSON arrays with a feature's separator. */
 #include "data/raw/format/raw_lists.h"
 
+#include <assert.h>
 #include <fnmatch.h>
 #include <string.h>
 
@@ -38,13 +40,14 @@ void raw_lists_close(struct raw_lists *l)
     mem_free(l->text);
 }
 
-/* No item is longer than it was, and each byte between two of them becomes a split at most. */
+/* Decoding never lengthens an item, and each byte between items becomes at most one
+ * separator. */
 enum status raw_lists_begin(struct raw_lists *l, size_t bytes, struct error *err)
 {
-    size_t most = (bytes + 1) * (l->longest + 1);
+    size_t needed = (bytes + 1) * (l->longest + 1);
     l->n = 0;
     if (!l->longest) return ST_OK;
-    return ARRAY_NEED(l->text, l->capacity, most, "lists of a row", err);
+    return ARRAY_NEED(l->text, l->capacity, needed, "lists of a row", err);
 }
 
 bool raw_lists_value(struct jsonin *r, struct text *out)
@@ -72,5 +75,6 @@ bool raw_lists_read(struct raw_lists *l, struct jsonin *r, const char *split,
     }
     *out = (struct text){begin, (size_t)(at - begin)};
     l->n += out->n;
+    assert(l->n <= l->capacity);
     return !r->why;
 }

@@ -1,6 +1,6 @@
-/* JSON arrays as cells of csv, for `values: as_written`: the items with the feature's `split`
- * between them, since it alone cuts a text there. With normalized the array's own text is a list.
- * Inside raw_json.c only. */
+/* With data.values: as_written, a list is split only at its feature's `split`, so the
+ * items of a JSON array are joined with that separator. With normalized the array's
+ * own text is already a list. Private to raw_json.c. */
 #ifndef MTPS_DATA_RAW_FORMAT_RAW_LISTS_H
 #define MTPS_DATA_RAW_FORMAT_RAW_LISTS_H
 
@@ -9,23 +9,23 @@
 #include "data/raw/raw_reader.h"
 
 struct raw_lists {
-    const char **split; /* [names] NULL: of no list */
+    const char **split; /* [names] NULL: not a list column */
     size_t longest;
     char *text; /* [capacity] of the row's lists */
     size_t n, capacity;
 };
 
-/* On a failure, too, raw_lists_close() is due. */
+/* Call raw_lists_close() even if this fails. */
 enum status raw_lists_init(struct raw_lists *l, const struct source_cfg *source,
                            const struct raw_names *names, struct error *err) MUST_USE;
 void raw_lists_close(struct raw_lists *l);
-/* Make room for the lists of a row of so many bytes. */
+/* Reserves the buffer for a row of this many bytes. */
 enum status raw_lists_begin(struct raw_lists *l, size_t bytes,
                             struct error *err) MUST_USE;
-/* The array that comes next; valid until the next row. False: a fault. */
+/* Reads the next array; the text is valid until the next row. False on invalid JSON. */
 bool raw_lists_read(struct raw_lists *l, struct jsonin *r, const char *split,
                     struct text *out);
-/* Any value as the text that a csv cell would hold. False: null, or a fault. */
+/* Reads any value as the text of a cell. False for null and on invalid JSON. */
 bool raw_lists_value(struct jsonin *r, struct text *out);
 
 #endif

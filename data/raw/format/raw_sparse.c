@@ -1,13 +1,14 @@
-/* Lines of sparse text as other programs write them: plain values, then items. Those of libsvm
- * are also one list, `features`, for data of very many columns.
+/* Sparse text formats: each line has plain values followed by items. The items of
+ * libsvm also form one list column, `features`, for data with very many columns.
  *
  *   libsvm   2 qid:10 1:0.3 7:2 # text        column:value; a comment ends the line
  *   libffm   1 0:12:0.5 0:13:1                column:id:weight
  *   vw       1 0.5 tag|user u1 age:3 |a b     |column id:weight ..., as Vowpal Wabbit has it
  *   aliccp   8,1,0,x,2,101^B12^C0.5^A..       column, id and weight between ^A, ^B and ^C
  *
- * Plain values are called as in `columns`. The ids of one column are a list parted by blanks,
- * "12:0.5 13:1". */
+ * `columns` names the plain values. The ids of one column become a list separated by
+ * spaces, such as "12:0.5 13:1". */
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -17,31 +18,31 @@
 #include "common/base/text/raw_text.h"
 #include "data/raw/format/raw_cells.h"
 
-enum { NO_PIECE = UINT32_MAX, WEIGHT_ROOM = 32 };
+enum { NO_FRAGMENT = UINT32_MAX, WEIGHT_BYTES = 32 };
 
-/* How a format parts what a line has. */
-struct form {
+/* The separators of a format. */
+struct syntax {
     char plain;    /* between plain values, */
     char items;    /* ... items, */
     char name;     /* ... an item's column and the rest, */
     char weight;   /* ... its id and its weight; '\0': the rest is one value */
-    bool all;      /* every plain value is there */
-    bool comments; /* behind # at the start of an item */
+    bool all;      /* every plain value is required */
+    bool comments; /* an item that begins with # starts a comment */
 };
 
-static const struct form forms[] = {
+static const struct syntax syntaxes[] = {
     [SOURCE_LIBSVM] = {' ', ' ', ':', '\0', false, true},
     [SOURCE_LIBFFM] = {' ', ' ', ':', ':', false, true},
     [SOURCE_ALICCP] = {',', '\001', '\002', '\003', true, false},
 };
 
-/* A part of what a column holds. */
-struct piece {
+/* A column's items may be scattered over the line; each occurrence is a fragment. */
+struct fragment {
     struct text text;
     uint32_t next; /* of the same column */
 };
 
-/* The pieces of a column: first == NO_PIECE: none. */
+/* The linked fragments of one column; first is NO_FRAGMENT if it has none. */
 struct chain {
     uint32_t first, last;
 };
@@ -50,13 +51,13 @@ struct raw_sparse {
     struct raw_cells cells;
     const char *const *plain; /* names of the plain values */
     size_t n_plain;
-    struct piece *pieces; /* of the row */
-    size_t n_pieces, capacity;
+    struct fragment *fragments; /* of the row */
+    size_t n_fragments, capacity;
     struct chain *chains; /* [names] */
-    char *room;           /* lists whose items are apart in the line */
-    size_t n_room;
-    char *scaled; /* items whose weight is not the line's */
-    size_t n_scaled, scaled_room;
+    char *joined;         /* columns joined from several fragments */
+    size_t joined_capacity;
+    char *scaled; /* items multiplied by their namespace's weight */
+    size_t n_scaled, scaled_capacity;
     struct text record;
     struct raw_fault *fault;
     bool bad;
@@ -86,7 +87,7 @@ enum status raw_sparse_create(const struct raw_wanted *want, struct raw_sparse *
         raw_sparse_destroy(s);
         return st;
     }
-    for (size_t i = 0; i < s->cells.names.n; i++) s->chains[i].first = NO_PIECE;
+    for (size_t i = 0; i < s->cells.names.n; i++) s->chains[i].first = NO_FRAGMENT;
     s->plain = raw_sparse_plain(want->source, &s->n_plain);
     *out = s;
     return ST_OK;
@@ -96,15 +97,15 @@ void raw_sparse_destroy(struct raw_sparse *s)
 {
     if (!s) return;
     raw_cells_close(&s->cells);
-    mem_free(s->pieces);
+    mem_free(s->fragments);
     mem_free(s->chains);
-    mem_free(s->room);
+    mem_free(s->joined);
     mem_free(s->scaled);
     mem_free(s);
 }
 
-/* The row is bad; what: the part of the record that tells. */
-static enum status refuse(struct raw_sparse *s, struct text what, const char *why)
+/* Marks the row as bad. `what` is the offending part of the record. */
+static enum status reject(struct raw_sparse *s, struct text what, const char *why)
 {
     struct raw_fault *fault = s->fault;
     s->bad = true;
@@ -114,19 +115,19 @@ static enum status refuse(struct raw_sparse *s, struct text what, const char *wh
     return ST_OK;
 }
 
-/* ---- columns from pieces ---- */
+/* ---- columns from fragments ---- */
 
-static enum status add_piece(struct raw_sparse *s, size_t place, struct text text,
-                             struct error *err)
+static enum status add_fragment(struct raw_sparse *s, size_t index, struct text text,
+                                struct error *err)
 {
-    TRY(ARRAY_NEED(s->pieces, s->capacity, s->n_pieces + 1, "items", err));
-    struct chain *chain = &s->chains[place];
-    uint32_t i = (uint32_t)s->n_pieces++;
-    s->pieces[i] = (struct piece){text, NO_PIECE};
-    if (chain->first == NO_PIECE)
+    TRY(ARRAY_NEED(s->fragments, s->capacity, s->n_fragments + 1, "items", err));
+    struct chain *chain = &s->chains[index];
+    uint32_t i = (uint32_t)s->n_fragments++;
+    s->fragments[i] = (struct fragment){text, NO_FRAGMENT};
+    if (chain->first == NO_FRAGMENT)
         chain->first = i;
     else
-        s->pieces[chain->last].next = i;
+        s->fragments[chain->last].next = i;
     chain->last = i;
     return ST_OK;
 }
@@ -134,20 +135,20 @@ static enum status add_piece(struct raw_sparse *s, size_t place, struct text tex
 static enum status add_named(struct raw_sparse *s, struct text name, struct text text,
                              struct error *err)
 {
-    size_t place;
-    if (!name.n) return refuse(s, text, "an item has no column name");
+    size_t index;
+    if (!name.n) return reject(s, text, "an item has no column name");
     if (!raw_text_is_utf8(name))
-        return refuse(s, name, "invalid UTF-8 in a column's name");
-    TRY(raw_cells_find(&s->cells, name, &place, err));
-    return place == SIZE_MAX ? ST_OK : add_piece(s, place, text, err);
+        return reject(s, name, "invalid UTF-8 in a column's name");
+    TRY(raw_cells_find(&s->cells, name, &index, err));
+    return index == SIZE_MAX ? ST_OK : add_fragment(s, index, text, err);
 }
 
-/* Pieces side by side, with a blank between. */
-static struct text join_pieces(struct raw_sparse *s, uint32_t first, char **at)
+/* Concatenates a column's fragments with spaces between them. */
+static struct text join_fragments(struct raw_sparse *s, uint32_t first, char **at)
 {
     struct text all = {*at, 0};
-    for (uint32_t i = first; i != NO_PIECE; i = s->pieces[i].next) {
-        struct text t = s->pieces[i].text;
+    for (uint32_t i = first; i != NO_FRAGMENT; i = s->fragments[i].next) {
+        struct text t = s->fragments[i].text;
         if (i != first) *(*at)++ = ' ';
         memcpy(*at, t.s, t.n);
         *at += t.n;
@@ -159,16 +160,16 @@ static struct text join_pieces(struct raw_sparse *s, uint32_t first, char **at)
 static enum status fill_cells(struct raw_sparse *s, struct error *err)
 {
     size_t bytes = 1;
-    for (size_t i = 0; i < s->n_pieces; i++) bytes += s->pieces[i].text.n + 1;
-    TRY(ARRAY_NEED(s->room, s->n_room, bytes, "lists", err));
-    char *at = s->room;
+    for (size_t i = 0; i < s->n_fragments; i++) bytes += s->fragments[i].text.n + 1;
+    TRY(ARRAY_NEED(s->joined, s->joined_capacity, bytes, "lists", err));
+    char *at = s->joined;
     for (size_t i = 0; i < s->cells.names.n; i++) {
         uint32_t first = s->chains[i].first;
-        if (first == NO_PIECE) continue;
-        struct text text = s->pieces[first].text;
+        if (first == NO_FRAGMENT) continue;
+        struct text text = s->fragments[first].text;
         bool inside = text.s >= s->record.s && text.s < s->record.s + s->record.n;
         size_t offset = inside ? (size_t)(text.s - s->record.s) : 0;
-        if (s->pieces[first].next != NO_PIECE) text = join_pieces(s, first, &at);
+        if (s->fragments[first].next != NO_FRAGMENT) text = join_fragments(s, first, &at);
         raw_cells_put(&s->cells, i, text, offset);
     }
     return ST_OK;
@@ -176,9 +177,9 @@ static enum status fill_cells(struct raw_sparse *s, struct error *err)
 
 /* ---- items that name their column ---- */
 
-static struct text cut(struct text *rest, char sign, bool *last)
+static struct text next_token(struct text *rest, char separator, bool *last)
 {
-    const char *end = memchr(rest->s, sign, rest->n);
+    const char *end = memchr(rest->s, separator, rest->n);
     struct text t = {rest->s, end ? (size_t)(end - rest->s) : rest->n};
     *last = end == NULL;
     rest->s += end ? t.n + 1 : t.n;
@@ -186,15 +187,15 @@ static struct text cut(struct text *rest, char sign, bool *last)
     return t;
 }
 
-static enum status read_item(struct raw_sparse *s, const struct form *f, struct text item,
-                             struct error *err)
+static enum status read_item(struct raw_sparse *s, const struct syntax *f,
+                             struct text item, struct error *err)
 {
     char why[64];
     char *end = memchr(item.s, f->name, item.n);
     if (!end) {
         snprintf(why, sizeof why, "an item has no '%s' after its column name",
                  f->name == ':' ? ":" : "\\x02");
-        return refuse(s, item, why);
+        return reject(s, item, why);
     }
     struct text name = {item.s, (size_t)(end - item.s)},
                 rest = {end + 1, item.n - name.n - 1};
@@ -203,13 +204,13 @@ static enum status read_item(struct raw_sparse *s, const struct form *f, struct 
     return add_named(s, name, rest, err);
 }
 
-static enum status read_plain(struct raw_sparse *s, const struct form *f,
+static enum status read_plain(struct raw_sparse *s, const struct syntax *f,
                               struct text *rest, bool *last, struct error *err)
 {
     char why[96];
     size_t n = 0;
     while (!*last && n < s->n_plain) {
-        struct text before = *rest, value = cut(rest, f->plain, last);
+        struct text before = *rest, value = next_token(rest, f->plain, last);
         if (!f->all && !value.n) continue;
         if (!f->all && (value.s[0] == '#' || memchr(value.s, f->name, value.n))) {
             *rest = before;
@@ -222,10 +223,10 @@ static enum status read_plain(struct raw_sparse *s, const struct form *f,
     snprintf(why, sizeof why,
              "found %zu columns, expected %zu followed by a list of features", n,
              s->n_plain);
-    return refuse(s, (struct text){s->record.s + s->record.n, 0}, why);
+    return reject(s, (struct text){s->record.s + s->record.n, 0}, why);
 }
 
-static enum status read_items(struct raw_sparse *s, const struct form *f,
+static enum status read_items(struct raw_sparse *s, const struct syntax *f,
                               struct error *err)
 {
     struct text rest = s->record;
@@ -233,7 +234,7 @@ static enum status read_items(struct raw_sparse *s, const struct form *f,
     TRY(read_plain(s, f, &rest, &last, err));
     struct text all = {rest.s, 0};
     while (!last && !s->bad) {
-        struct text item = cut(&rest, f->items, &last);
+        struct text item = next_token(&rest, f->items, &last);
         if (!item.n) continue;
         if (f->comments && item.s[0] == '#') break;
         bool query = item.n > 4 && !memcmp(item.s, "qid:", 4);
@@ -241,27 +242,27 @@ static enum status read_items(struct raw_sparse *s, const struct form *f,
         all.n = (size_t)(item.s + item.n - all.s);
         TRY(read_item(s, f, item, err));
     }
-    size_t place =
+    size_t index =
         f->weight ? SIZE_MAX : raw_names_find(&s->cells.names, raw_text_of("features"));
-    return place == SIZE_MAX || !all.n ? ST_OK
-                                       : add_piece(s, place, raw_text_trim(all), err);
+    return index == SIZE_MAX || !all.n ? ST_OK
+                                       : add_fragment(s, index, raw_text_trim(all), err);
 }
 
 /* ---- Vowpal Wabbit ---- */
 
-/* "1 0.5 tag": the last value is the tag when it touches the bar behind it, or has a quote in
- * front. */
+/* Reads "1 0.5 tag". The last value is the tag if it touches the following bar or
+ * begins with a quote. */
 static enum status read_head(struct raw_sparse *s, struct text head, struct error *err)
 {
     bool touches = head.n && head.s[head.n - 1] != ' ', last = false;
     size_t n = 0, tag = s->n_plain - 1;
     while (!last) {
-        struct text value = cut(&head, ' ', &last);
+        struct text value = next_token(&head, ' ', &last);
         if (!value.n) continue;
         bool quoted = value.s[0] == '\'', is_tag = n && last && touches;
         if (quoted) value = (struct text){value.s + 1, value.n - 1};
         if (!quoted && !is_tag && n >= tag)
-            return refuse(s, value,
+            return reject(s, value,
                           "too many values before '|': expected at most a label, an "
                           "importance, a base and a tag");
         TRY(add_named(s, raw_text_of(s->plain[quoted || is_tag ? tag : n]), value, err));
@@ -270,40 +271,41 @@ static enum status read_head(struct raw_sparse *s, struct text head, struct erro
     return ST_OK;
 }
 
-/* Items of a namespace that has a weight, with their own times this one. */
+/* Multiplies the weight of each item by the weight of its namespace. */
 static enum status scale(struct raw_sparse *s, struct text *items, struct text factor)
 {
     struct value v;
     double by = 1, weight;
     if (!text_number(factor, &v) || !value_number(&v, &by))
-        return refuse(s, factor, "the weight of a namespace is not a number");
+        return reject(s, factor, "the weight of a namespace is not a number");
     char *begin = s->scaled + s->n_scaled, *at = begin;
     bool last = false;
     while (!last) {
-        struct text item = cut(items, ' ', &last);
+        struct text item = next_token(items, ' ', &last);
         const char *colon = memrchr(item.s, ':', item.n);
         struct text own =
             colon ? (struct text){colon + 1, item.n - (size_t)(colon + 1 - item.s)}
                   : (struct text){"1", 1};
         if (!item.n) continue;
         if (!text_number(own, &v) || !value_number(&v, &weight))
-            return refuse(s, own, "the weight of a feature is not a number");
+            return reject(s, own, "the weight of a feature is not a number");
         size_t n = colon ? (size_t)(colon - item.s) : item.n;
         if (at > begin) *at++ = ' ';
         memcpy(at, item.s, n);
         at += n;
-        at += snprintf(at, WEIGHT_ROOM, ":%.9g", by * weight);
+        at += snprintf(at, WEIGHT_BYTES, ":%.9g", by * weight);
     }
     *items = (struct text){begin, (size_t)(at - begin)};
     s->n_scaled += items->n;
+    assert(s->n_scaled <= s->scaled_capacity);
     return ST_OK;
 }
 
-/* Room for the whole record with a new weight behind every other byte. */
+/* At worst every second byte of the record is an item that gets a weight. */
 static enum status reserve_scaled(struct raw_sparse *s, struct error *err)
 {
-    size_t room = (s->record.n / 2 + 1) * (WEIGHT_ROOM + 4);
-    return ARRAY_NEED(s->scaled, s->scaled_room, room, "items", err);
+    size_t bytes = (s->record.n / 2 + 1) * (WEIGHT_BYTES + 4);
+    return ARRAY_NEED(s->scaled, s->scaled_capacity, bytes, "items", err);
 }
 
 /* "user u1 age:3", "user:0.5 u1", or " u1 age:3" of the namespace without a name. */
@@ -311,7 +313,7 @@ static enum status read_namespace(struct raw_sparse *s, struct text items,
                                   struct error *err)
 {
     bool last;
-    struct text name = cut(&items, ' ', &last);
+    struct text name = next_token(&items, ' ', &last);
     const char *colon = memchr(name.s, ':', name.n);
     if (colon) {
         struct text factor = {colon + 1, name.n - (size_t)(colon + 1 - name.s)};
@@ -328,10 +330,10 @@ static enum status read_vw(struct raw_sparse *s, struct error *err)
 {
     struct text rest = s->record;
     bool last;
-    struct text head = cut(&rest, '|', &last);
-    if (last) return refuse(s, head, "expected '|' before the features");
+    struct text head = next_token(&rest, '|', &last);
+    if (last) return reject(s, head, "expected '|' before the features");
     TRY(read_head(s, head, err));
-    while (!last && !s->bad) TRY(read_namespace(s, cut(&rest, '|', &last), err));
+    while (!last && !s->bad) TRY(read_namespace(s, next_token(&rest, '|', &last), err));
     return ST_OK;
 }
 
@@ -342,21 +344,21 @@ enum status raw_sparse_parse(struct raw_sparse *s, struct text record,
                              struct error *err)
 {
     enum source_format format = s->cells.want.source->format;
-    const struct form *form = &forms[format];
+    const struct syntax *syntax = &syntaxes[format];
     struct text trimmed = raw_text_trim(record);
     *parsed = PARSED_BLANK;
-    if (!trimmed.n || (form->comments && trimmed.s[0] == '#')) return ST_OK;
+    if (!trimmed.n || (syntax->comments && trimmed.s[0] == '#')) return ST_OK;
     for (char *c = (char *)record.s; format != SOURCE_ALICCP && c < record.s + record.n;
          c++)
         if (*c == '\t') *c = ' ';
     s->record = record;
     s->fault = fault;
     s->bad = false;
-    s->n_pieces = s->n_scaled = 0;
+    s->n_fragments = s->n_scaled = 0;
     raw_cells_clear(&s->cells);
-    TRY(format == SOURCE_VW ? read_vw(s, err) : read_items(s, form, err));
+    TRY(format == SOURCE_VW ? read_vw(s, err) : read_items(s, syntax, err));
     if (!s->bad) TRY(fill_cells(s, err));
-    for (size_t i = 0; i < s->cells.names.n; i++) s->chains[i].first = NO_PIECE;
+    for (size_t i = 0; i < s->cells.names.n; i++) s->chains[i].first = NO_FRAGMENT;
     *parsed = s->bad ? PARSED_BAD : PARSED_ROW;
     return ST_OK;
 }

@@ -1,5 +1,7 @@
+/* Streams text through libarchive's zstd filter. */
 #include "data/raw/io/source_compress.h"
 
+#include <assert.h>
 #include <stdbool.h>
 
 #include <archive.h>
@@ -7,12 +9,12 @@
 
 #include "common/base/mem.h"
 
-struct source_pack {
+struct source_compressor {
     struct archive *archive;
     struct source_hashing hashing;
 };
 
-static enum status cannot_write(const struct source_pack *p, struct error *err)
+static enum status cannot_write(const struct source_compressor *p, struct error *err)
 {
     const char *why = archive_error_string(p->archive);
     return error_set(err, ST_IO, "write failed: %s", why ? why : "unknown reason");
@@ -34,9 +36,11 @@ static bool begin(struct archive *a, int fd)
     return ok;
 }
 
-enum status source_pack_open(int fd, struct source_pack **out, struct error *err)
+enum status source_compress_open(int fd, struct source_compressor **out,
+                                 struct error *err)
 {
-    struct source_pack *p = mem_zeroed(1, sizeof *p);
+    assert(fd >= 0);
+    struct source_compressor *p = mem_zeroed(1, sizeof *p);
     if (!p) return mem_error(err, "converted rows", sizeof *p);
     p->archive = archive_write_new();
     enum status st = ST_OK;
@@ -44,23 +48,23 @@ enum status source_pack_open(int fd, struct source_pack **out, struct error *err
         st = mem_error(err, "converted rows", SOURCE_HASH_CHUNK);
     if (st == ST_OK && !begin(p->archive, fd)) st = cannot_write(p, err);
     if (st != ST_OK) {
-        source_pack_close(p);
+        source_compress_close(p);
         return st;
     }
     *out = p;
     return ST_OK;
 }
 
-enum status source_pack_add(struct source_pack *p, const char *bytes, size_t n,
-                            struct error *err)
+enum status source_compress_add(struct source_compressor *p, const char *bytes, size_t n,
+                                struct error *err)
 {
     source_hashing_add(&p->hashing, bytes, n);
     if (!n || archive_write_data(p->archive, bytes, n) == (la_ssize_t)n) return ST_OK;
     return cannot_write(p, err);
 }
 
-enum status source_pack_end(struct source_pack *p, uint64_t *bytes,
-                            struct source_hash *hash, struct error *err)
+enum status source_compress_end(struct source_compressor *p, uint64_t *bytes,
+                                struct source_hash *hash, struct error *err)
 {
     if (archive_write_close(p->archive) != ARCHIVE_OK) return cannot_write(p, err);
     *bytes = p->hashing.bytes;
@@ -68,7 +72,7 @@ enum status source_pack_end(struct source_pack *p, uint64_t *bytes,
     return ST_OK;
 }
 
-void source_pack_close(struct source_pack *p)
+void source_compress_close(struct source_compressor *p)
 {
     if (!p) return;
     archive_write_free(p->archive);

@@ -1,5 +1,7 @@
+/* Transcodes with iconv, and guesses the encoding of text that is not UTF-8. */
 #include "data/raw/io/source_decode.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <iconv.h>
 #include <stdint.h>
@@ -8,14 +10,14 @@
 #include "common/base/mem.h"
 
 struct source_decode {
-    iconv_t tables;
+    iconv_t converter;
     char block[DECODE_BLOCK];
-    size_t n; /* bytes that wait */
+    size_t n; /* bytes not decoded yet */
     bool at_end;
-    size_t width; /* bytes of a unit */
+    size_t width; /* bytes of a code unit */
 };
 
-/* As iconv names them; supersets where programs write these. */
+/* The names for iconv. Some are supersets, because that is what programs really write. */
 static const char *const names[] = {
     [ENCODING_UTF8] = "UTF-8",      [ENCODING_LATIN1] = "ISO-8859-1",
     [ENCODING_UTF16] = "UTF-16",    [ENCODING_CP1252] = "CP1252",
@@ -29,8 +31,8 @@ enum status source_decode_open(enum encoding from, struct source_decode **out,
     struct source_decode *d = mem_zeroed(1, sizeof *d);
     if (!d) return mem_error(err, "text decoder", sizeof *d);
     d->width = from == ENCODING_UTF16 ? 2 : 1;
-    d->tables = iconv_open("UTF-8", names[from]);
-    if ((intptr_t)d->tables != -1) {
+    d->converter = iconv_open("UTF-8", names[from]);
+    if ((intptr_t)d->converter != -1) {
         *out = d;
         return ST_OK;
     }
@@ -44,11 +46,11 @@ enum status source_decode_open(enum encoding from, struct source_decode **out,
 void source_decode_close(struct source_decode *d)
 {
     if (!d) return;
-    iconv_close(d->tables);
+    iconv_close(d->converter);
     mem_free(d);
 }
 
-char *source_decode_room(struct source_decode *d, size_t *n)
+char *source_decode_buffer(struct source_decode *d, size_t *n)
 {
     *n = sizeof d->block - d->n;
     return d->block + d->n;
@@ -56,6 +58,7 @@ char *source_decode_room(struct source_decode *d, size_t *n)
 
 void source_decode_add(struct source_decode *d, size_t n, bool at_end)
 {
+    assert(n <= sizeof d->block - d->n);
     d->n += n;
     d->at_end = at_end;
 }
@@ -65,11 +68,11 @@ size_t source_decode_take(struct source_decode *d, char *to, size_t capacity)
     char *in = d->block, *out = to;
     size_t in_left = d->n, out_left = capacity;
     while (in_left && out_left) {
-        if (iconv(d->tables, &in, &in_left, &out, &out_left) != (size_t)-1 ||
+        if (iconv(d->converter, &in, &in_left, &out, &out_left) != (size_t)-1 ||
             errno == E2BIG)
             break;
         if (errno == EINVAL && !d->at_end)
-            break; /* the rest of a character is yet to come */
+            break; /* the character continues in the next block */
         size_t skip = d->width < in_left ? d->width : in_left;
         if (!out_left) break;
         in += skip;

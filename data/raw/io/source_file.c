@@ -121,7 +121,7 @@ static enum status read_decoded(struct source_file *f, char *to, size_t capacity
         *n = source_decode_take(f->decode, to, capacity);
         if (*n || f->ended) break;
         size_t room, got = 0;
-        char *block = source_decode_room(f->decode, &room);
+        char *block = source_decode_buffer(f->decode, &room);
         TRY(read_bytes(f, block, room, &got, damage, err));
         f->ended = got == 0;
         source_decode_add(f->decode, got, f->ended);
@@ -138,7 +138,7 @@ static enum status turn_to_utf16(struct source_file *f, const char *block, size_
     mem_free(f->latin1);
     f->latin1 = NULL;
     TRY(source_decode_open(ENCODING_UTF16, &f->decode, err));
-    memcpy(source_decode_room(f->decode, &room), block, n);
+    memcpy(source_decode_buffer(f->decode, &room), block, n);
     source_decode_add(f->decode, n, false);
     return ST_OK;
 }

@@ -1,5 +1,7 @@
+/* Hashes of whole files, and cheap fingerprints from samples of them. */
 #include "data/raw/io/source_hash.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -7,7 +9,7 @@
 #include "common/base/os/input.h"
 #include "common/base/mem.h"
 
-enum { PLACES = 16, PLACE_BYTES = SOURCE_SAMPLE / PLACES };
+enum { N_SAMPLES = 16, SAMPLE_BYTES = SOURCE_SAMPLE / N_SAMPLES };
 
 bool source_hashing_begin(struct source_hashing *h)
 {
@@ -18,13 +20,14 @@ bool source_hashing_begin(struct source_hashing *h)
 
 void source_hashing_add(struct source_hashing *h, const char *bytes, size_t n)
 {
+    assert(h->chunk && h->n < SOURCE_HASH_CHUNK);
     h->bytes += n;
     while (n) {
-        size_t room = SOURCE_HASH_CHUNK - h->n, some = n < room ? n : room;
-        memcpy(h->chunk + h->n, bytes, some);
-        h->n += some;
-        bytes += some;
-        n -= some;
+        size_t space = SOURCE_HASH_CHUNK - h->n, count = n < space ? n : space;
+        memcpy(h->chunk + h->n, bytes, count);
+        h->n += count;
+        bytes += count;
+        n -= count;
         if (h->n < SOURCE_HASH_CHUNK) return;
         source_hash_add(&h->hash, h->chunk, h->n);
         h->n = 0;
@@ -46,17 +49,18 @@ void source_hashing_close(struct source_hashing *h)
 
 bool source_sample(const char *path, uint64_t *out)
 {
-    char bytes[PLACE_BYTES];
+    char bytes[SAMPLE_BYTES];
     struct stat s;
     const char *why;
     int fd = input_open(path, &why);
     bool ok = fd >= 0 && fstat(fd, &s) == 0;
     uint64_t h = 0, size = ok ? (uint64_t)s.st_size : 0;
-    /* The first place is at the start, the last one ends with the file. */
-    for (uint64_t i = 0; ok && i < PLACES; i++) {
-        uint64_t last = size > PLACE_BYTES ? size - PLACE_BYTES : 0;
-        uint64_t at = size > SOURCE_SAMPLE ? last / (PLACES - 1) * i : i * PLACE_BYTES;
-        if (size > SOURCE_SAMPLE && i == PLACES - 1) at = last;
+    /* The first sample begins the file, and the last one ends it. */
+    for (uint64_t i = 0; ok && i < N_SAMPLES; i++) {
+        uint64_t last = size > SAMPLE_BYTES ? size - SAMPLE_BYTES : 0;
+        uint64_t at =
+            size > SOURCE_SAMPLE ? last / (N_SAMPLES - 1) * i : i * SAMPLE_BYTES;
+        if (size > SOURCE_SAMPLE && i == N_SAMPLES - 1) at = last;
         ssize_t n = at < size ? pread(fd, bytes, sizeof bytes, (off_t)at) : 0;
         ok = n >= 0;
         if (n > 0) h = hash_bytes(bytes, (size_t)n, h + at);

@@ -1,4 +1,5 @@
-/* Two independent 64-bit hashes of everything added, in order and in the same pieces. */
+/* A 128-bit hash for cache keys, made of two independent 64-bit hashes. It depends on
+ * the bytes, their order, and how they are divided among the calls. */
 #ifndef MTPS_DATA_RAW_IO_SOURCE_HASH_H
 #define MTPS_DATA_RAW_IO_SOURCE_HASH_H
 
@@ -10,13 +11,13 @@
 
 #include "common/base/hash.h"
 
-enum { SOURCE_HASH_CHUNK = 1 << 20 }; /* contents are added in pieces of this size */
+enum { SOURCE_HASH_CHUNK = 1 << 20 }; /* files are hashed in chunks of this size */
 
 struct source_hash {
     uint64_t a, b;
 };
 
-/* Before anything of a file's contents is added. */
+/* The initial state for hashing a file's contents. */
 static inline struct source_hash source_hash_contents(void)
 {
     return (struct source_hash){1, 2};
@@ -33,7 +34,7 @@ static inline void source_hash_text(struct source_hash *h, const char *text)
     source_hash_add(h, text, strlen(text) + 1);
 }
 
-/* The same of contents that come in pieces of any length. */
+/* Hashes a file's contents from reads of any length, by collecting whole chunks. */
 struct source_hashing {
     struct source_hash hash;
     uint64_t bytes;
@@ -46,12 +47,13 @@ void source_hashing_add(struct source_hashing *h, const char *bytes, size_t n);
 struct source_hash source_hashing_end(struct source_hashing *h);
 void source_hashing_close(struct source_hashing *h);
 
-/* A hash of 16 pieces of a file, spread over it from its first byte to its last: all of a file up to
- * SOURCE_SAMPLE bytes. False when it cannot be read. */
+/* Hashes 16 evenly spaced samples of a file, which cover all of a file of up to
+ * SOURCE_SAMPLE bytes. False if it cannot be read. */
 enum { SOURCE_SAMPLE = 256 << 10 };
 bool source_sample(const char *path, uint64_t *out);
 
-/* A file's state as text, the same on every host that sees it: size, time in seconds, sample. */
+/* Writes a fingerprint that all hosts agree on: size, modification time in whole
+ * seconds, and the hash of the samples. */
 enum { SOURCE_STATE = 80 };
 void source_state(const char *path, const struct stat *s, char out[SOURCE_STATE]);
 

@@ -1,5 +1,7 @@
+/* A ring of blocks between one decompressing thread and one consumer. */
 #include "data/raw/io/source_readahead.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -8,68 +10,69 @@
 
 enum { N_BLOCKS = 16 };
 
-/* How one read went. */
-struct block {
+/* The outcome of one read, which the consumer gets with its bytes. */
+struct read_result {
     size_t n;
     const char *damage;
     enum status st;
     struct error why;
 };
 
-struct source_ahead {
+struct source_readahead {
     struct source_file *file;
-    char *bytes; /* [N_BLOCKS, AHEAD_AT_ONCE] */
-    struct block blocks[N_BLOCKS];
-    uint64_t done, taken; /* blocks; the one at done % N_BLOCKS is filled next */
+    char *bytes; /* [N_BLOCKS, READAHEAD_BLOCK] */
+    struct read_result blocks[N_BLOCKS];
+    uint64_t produced,
+        consumed; /* counts of blocks; modulo N_BLOCKS they index the ring */
     _Atomic uint64_t bytes_in;
     bool stop;
     pthread_t thread;
-    pthread_mutex_t lock; /* of done, taken and stop */
-    pthread_cond_t moved;
+    pthread_mutex_t lock; /* guards produced, consumed and stop */
+    pthread_cond_t changed;
 };
 
-static void *read_on(void *arg)
+static void *reader_main(void *arg)
 {
-    struct source_ahead *a = arg;
+    struct source_readahead *a = arg;
     pthread_mutex_lock(&a->lock);
     for (bool last = false; !last;) {
-        while (!a->stop && a->done - a->taken == N_BLOCKS)
-            pthread_cond_wait(&a->moved, &a->lock);
+        while (!a->stop && a->produced - a->consumed == N_BLOCKS)
+            pthread_cond_wait(&a->changed, &a->lock);
         if (a->stop) break;
-        size_t i = a->done % N_BLOCKS;
+        size_t i = a->produced % N_BLOCKS;
         pthread_mutex_unlock(&a->lock);
-        struct block *b = &a->blocks[i];
-        *b = (struct block){0};
-        b->st = source_file_read(a->file, a->bytes + i * AHEAD_AT_ONCE, AHEAD_AT_ONCE,
+        struct read_result *b = &a->blocks[i];
+        *b = (struct read_result){0};
+        b->st = source_file_read(a->file, a->bytes + i * READAHEAD_BLOCK, READAHEAD_BLOCK,
                                  &b->n, &b->damage, &b->why);
         atomic_store(&a->bytes_in, source_file_bytes_in(a->file));
         last = b->st != ST_OK || !b->n;
         pthread_mutex_lock(&a->lock);
-        a->done++;
-        pthread_cond_signal(&a->moved);
+        a->produced++;
+        pthread_cond_signal(&a->changed);
     }
     pthread_mutex_unlock(&a->lock);
     return NULL;
 }
 
-enum status source_ahead_start(struct source_file *file, struct source_ahead **out,
-                               struct error *err)
+enum status source_readahead_start(struct source_file *file,
+                                   struct source_readahead **out, struct error *err)
 {
-    struct source_ahead *a = mem_zeroed(1, sizeof *a);
-    if (a) a->bytes = mem_array(N_BLOCKS, AHEAD_AT_ONCE);
+    struct source_readahead *a = mem_zeroed(1, sizeof *a);
+    if (a) a->bytes = mem_array(N_BLOCKS, READAHEAD_BLOCK);
     if (!a || !a->bytes) {
         mem_free(a);
-        return mem_error(err, "reading ahead", (size_t)N_BLOCKS * AHEAD_AT_ONCE);
+        return mem_error(err, "reading ahead", (size_t)N_BLOCKS * READAHEAD_BLOCK);
     }
     a->file = file;
     pthread_mutex_init(&a->lock, NULL);
-    pthread_cond_init(&a->moved, NULL);
-    int why = pthread_create(&a->thread, NULL, read_on, a);
+    pthread_cond_init(&a->changed, NULL);
+    int why = pthread_create(&a->thread, NULL, reader_main, a);
     if (!why) {
         *out = a;
         return ST_OK;
     }
-    pthread_cond_destroy(&a->moved);
+    pthread_cond_destroy(&a->changed);
     pthread_mutex_destroy(&a->lock);
     mem_free(a->bytes);
     mem_free(a);
@@ -77,43 +80,44 @@ enum status source_ahead_start(struct source_file *file, struct source_ahead **o
                      strerror(why));
 }
 
-enum status source_ahead_read(struct source_ahead *a, char *to, size_t *n,
-                              const char **damage, struct error *err)
+enum status source_readahead_read(struct source_readahead *a, char *to, size_t *n,
+                                  const char **damage, struct error *err)
 {
     pthread_mutex_lock(&a->lock);
-    while (a->done == a->taken) pthread_cond_wait(&a->moved, &a->lock);
-    size_t i = a->taken % N_BLOCKS;
+    while (a->produced == a->consumed) pthread_cond_wait(&a->changed, &a->lock);
+    assert(a->produced - a->consumed <= N_BLOCKS);
+    size_t i = a->consumed % N_BLOCKS;
     pthread_mutex_unlock(&a->lock);
-    const struct block *b = &a->blocks[i];
+    const struct read_result *b = &a->blocks[i];
     *n = b->n;
     if (b->damage) *damage = b->damage;
     if (b->st != ST_OK) {
         if (err) *err = b->why;
         return b->st;
     }
-    if (!b->n) return ST_OK; /* the last one: it stays */
-    memcpy(to, a->bytes + i * AHEAD_AT_ONCE, b->n);
+    if (!b->n) return ST_OK; /* end of file: later calls see it again */
+    memcpy(to, a->bytes + i * READAHEAD_BLOCK, b->n);
     pthread_mutex_lock(&a->lock);
-    a->taken++;
-    pthread_cond_signal(&a->moved);
+    a->consumed++;
+    pthread_cond_signal(&a->changed);
     pthread_mutex_unlock(&a->lock);
     return ST_OK;
 }
 
-uint64_t source_ahead_bytes_in(const struct source_ahead *a)
+uint64_t source_readahead_bytes_in(const struct source_readahead *a)
 {
     return atomic_load(&a->bytes_in);
 }
 
-void source_ahead_stop(struct source_ahead *a)
+void source_readahead_stop(struct source_readahead *a)
 {
     if (!a) return;
     pthread_mutex_lock(&a->lock);
     a->stop = true;
-    pthread_cond_signal(&a->moved);
+    pthread_cond_signal(&a->changed);
     pthread_mutex_unlock(&a->lock);
     pthread_join(a->thread, NULL);
-    pthread_cond_destroy(&a->moved);
+    pthread_cond_destroy(&a->changed);
     pthread_mutex_destroy(&a->lock);
     mem_free(a->bytes);
     mem_free(a);

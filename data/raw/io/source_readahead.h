@@ -1,22 +1,22 @@
-/* A file that a thread of its own reads and unpacks before its text is asked for, at most 4 MiB
- * of it. */
+/* Reads and decompresses a file on its own thread, up to 4 MiB ahead of the consumer. */
 #ifndef MTPS_DATA_RAW_IO_SOURCE_READAHEAD_H
 #define MTPS_DATA_RAW_IO_SOURCE_READAHEAD_H
 
 #include "data/raw/io/source_file.h"
 
-enum { AHEAD_AT_ONCE = 256 << 10 }; /* bytes of one read */
+enum { READAHEAD_BLOCK = 256 << 10 }; /* bytes of one read */
 
-struct source_ahead;
-/* Nobody else uses the file until source_ahead_stop(). */
-enum status source_ahead_start(struct source_file *file, struct source_ahead **out,
-                               struct error *err) MUST_USE;
-/* What source_file_read() gives for AHEAD_AT_ONCE bytes. */
-enum status source_ahead_read(struct source_ahead *a, char *to, size_t *n,
-                              const char **damage, struct error *err) MUST_USE;
-/* Bytes of the file itself read so far. */
-uint64_t source_ahead_bytes_in(const struct source_ahead *a);
-/* NULL is fine. */
-void source_ahead_stop(struct source_ahead *a);
+struct source_readahead;
+/* The file must not be used otherwise until source_readahead_stop(). */
+enum status source_readahead_start(struct source_file *file,
+                                   struct source_readahead **out,
+                                   struct error *err) MUST_USE;
+/* Like source_file_read() with a capacity of READAHEAD_BLOCK bytes. */
+enum status source_readahead_read(struct source_readahead *a, char *to, size_t *n,
+                                  const char **damage, struct error *err) MUST_USE;
+/* Returns the number of compressed bytes read so far. */
+uint64_t source_readahead_bytes_in(const struct source_readahead *a);
+/* Joins the thread and frees everything. Accepts NULL. */
+void source_readahead_stop(struct source_readahead *a);
 
 #endif

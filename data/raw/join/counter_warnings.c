@@ -1,3 +1,4 @@
+/* Checks of counters and list statistics against the columns that a schema reads. */
 #include "data/raw/join/counter_warnings.h"
 
 #include <string.h>
@@ -6,13 +7,13 @@
 #include "data/feature/schema_plan.h"
 #include "data/raw/raw.h"
 
-/* Place among the columns of one that the schema reads, or SIZE_MAX. */
-static size_t find_read(const struct schema_plan *p, const struct raw_columns *columns,
-                        const char *name)
+/* Returns the index of a column if the schema reads it, else SIZE_MAX. */
+static size_t find_used_column(const struct schema_plan *p,
+                               const struct raw_columns *columns, const char *name)
 {
-    bool read = false;
-    for (size_t i = 0; i < p->n_columns; i++) read |= !strcmp(p->columns[i].name, name);
-    for (size_t i = 0; read && i < columns->n; i++)
+    bool used = false;
+    for (size_t i = 0; i < p->n_columns; i++) used |= !strcmp(p->columns[i].name, name);
+    for (size_t i = 0; used && i < columns->n; i++)
         if (!strcmp(columns->names[i], name)) return i;
     return SIZE_MAX;
 }
@@ -20,11 +21,11 @@ static size_t find_read(const struct schema_plan *p, const struct raw_columns *c
 static bool is_counted(const struct schema_plan *p, const struct raw_columns *columns,
                        const char *name)
 {
-    size_t i = find_read(p, columns, name);
+    size_t i = find_used_column(p, columns, name);
     return i != SIZE_MAX && columns->owner[i] == COLUMN_OF_COUNTER;
 }
 
-/* The first task whose label reads the column, or NULL. */
+/* Returns the first task whose label reads the column, or NULL. */
 static const char *task_of(const struct schema *s, const char *column)
 {
     for (size_t k = 0; k < s->settings->n_tasks; k++) {
@@ -40,7 +41,7 @@ static void warn_label(const struct schema *s, const struct counter_cfg *c,
 {
     const struct text_cfg text = {
         .text = expression, .at = c->of.at, .values = c->time.values};
-    struct error ignored; /* counting says what is wrong */
+    struct error ignored; /* computing the counter reports it */
     struct expr *e;
     if (expr_parse(&text, s->plan->known, s->plan->n_known, &e, &ignored) != ST_OK)
         return;
@@ -72,7 +73,7 @@ static void warn_hidden(const struct schema *s, const char *what, const char *na
                         int owner)
 {
     const struct raw_columns columns = schema_columns(s);
-    size_t i = find_read(s->plan, &columns, name);
+    size_t i = find_used_column(s->plan, &columns, name);
     if (i == SIZE_MAX || columns.owner[i] == owner) return;
     log_line(LOG_WARN, "data",
              "%s %s is ignored because the data has a column with the same name; if that "
@@ -93,8 +94,8 @@ void counter_warn_hidden(const struct schema *schema)
     }
 }
 
-/* Streams have no file to compare. */
-static bool is_same_entry(const struct source_cfg *a, const struct source_cfg *b)
+/* Comparing the names also covers streams, which have no inode to compare. */
+static bool same_first_file(const struct source_cfg *a, const struct source_cfg *b)
 {
     return a->files.n && b->files.n && !strcmp(a->files.v[0], b->files.v[0]);
 }
@@ -106,7 +107,7 @@ void counter_warn_restart(const struct schema *schema, const struct source_cfg *
     bool counted = false, shared;
     for (size_t i = 0; i < data->n_counters; i++)
         counted |= is_counted(schema->plan, columns, data->counters[i].name);
-    if (!counted || is_same_entry(source, &data->train)) return;
+    if (!counted || same_first_file(source, &data->train)) return;
     if (raw_common_file(source, &data->train, &shared, NULL) != ST_OK || shared) return;
     log_line(LOG_WARN, "data",
              "%s: counters start at zero because this source does not include the files "

@@ -1,5 +1,7 @@
+/* Counts rows by key, and formats the smoothed rates as the cells of a side table. */
 #include "data/raw/join/list_stats.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "common/base/containers/array.h"
@@ -17,11 +19,11 @@ struct list_stats {
     const char *const *names;
     size_t n;
     struct text_set keys;
-    uint64_t *rows; /* [keys, 1 + n] of a key: all, then those with a 1 */
-    uint64_t *all;  /* [1 + n] the same of all keys */
+    uint64_t *counts; /* [keys, 1 + n] all rows, then those with a 1 per column */
+    uint64_t *totals; /* [1 + n] sums over all keys */
     size_t capacity;
-    char (*room)[NUMBER_TEXT]; /* [n] of the row asked for, as are these */
-    struct text *texts;        /* [1 + n] */
+    char (*digits)[NUMBER_TEXT]; /* [n] these three hold the last row returned */
+    struct text *texts;          /* [1 + n] */
     struct raw_field *fields;
 };
 
@@ -29,15 +31,15 @@ void list_stats_destroy(struct list_stats *t)
 {
     if (!t) return;
     text_set_close(&t->keys);
-    mem_free(t->rows);
+    mem_free(t->counts);
     arena_close(&t->arena);
     mem_free(t);
 }
 
 static enum status allocate(struct list_stats *t, struct error *err)
 {
-    ARENA_ARRAY(&t->arena, t->all, 1 + t->n);
-    ARENA_ARRAY(&t->arena, t->room, 1 + t->n);
+    ARENA_ARRAY(&t->arena, t->totals, 1 + t->n);
+    ARENA_ARRAY(&t->arena, t->digits, 1 + t->n);
     ARENA_ARRAY(&t->arena, t->texts, 1 + t->n);
     ARENA_ARRAY(&t->arena, t->fields, 1 + t->n);
     TRY(arena_status(&t->arena, "side table", err));
@@ -68,16 +70,16 @@ enum status list_stats_add(struct list_stats *t, const struct raw_field *fields,
     size_t width = 1 + t->n, known = t->keys.n;
     struct text text =
         values_id_by(t->source->values, raw_text_trim(fields[0].v[0]), buf);
-    TRY(ARRAY_NEED(t->rows, t->capacity, (known + 1) * width, "side table", err));
+    TRY(ARRAY_NEED(t->counts, t->capacity, (known + 1) * width, "side table", err));
     uint32_t key = text_set_add(&t->keys, text);
     if (key == SET_NONE) return mem_error(err, "side table", t->keys.n_bytes + text.n);
-    uint64_t *rows = t->rows + key * width;
-    if (key == known) memset(rows, 0, width * sizeof *rows);
+    uint64_t *counts = t->counts + key * width;
+    if (key == known) memset(counts, 0, width * sizeof *counts);
     for (size_t i = 0; i <= t->n; i++) {
         bool one =
             !i || (fields[i].n && raw_text_equal(fields[i].v[0], raw_text_of("1")));
-        rows[i] += one;
-        t->all[i] += one;
+        counts[i] += one;
+        t->totals[i] += one;
     }
     return ST_OK;
 }
@@ -89,17 +91,18 @@ size_t list_stats_rows(const struct list_stats *t)
 
 const struct raw_field *list_stats_row(struct list_stats *t, size_t row)
 {
+    assert(row < t->keys.n);
     const struct items_cfg *items = &t->source->items;
-    const uint64_t *rows = t->rows + row * (1 + t->n);
+    const uint64_t *counts = t->counts + row * (1 + t->n);
     t->texts[0] = text_set_get(&t->keys, row);
     for (size_t i = 1; i <= t->n; i++) {
-        double of_all = (double)t->all[i] / (double)t->all[0];
-        double share = ((double)rows[i] + items->smooth * of_all) /
-                       ((double)rows[0] + items->smooth);
-        bool counts = items->count && !strcmp(t->names[i - 1], items->count);
+        double overall = (double)t->totals[i] / (double)t->totals[0];
+        double rate = ((double)counts[i] + items->smooth * overall) /
+                      ((double)counts[0] + items->smooth);
+        bool is_count = items->count && !strcmp(t->names[i - 1], items->count);
         const struct value v = {.kind = VALUE_FLOAT,
-                                .f = counts ? (double)rows[0] : share};
-        t->texts[i] = value_id_text(&v, t->room[i - 1]);
+                                .f = is_count ? (double)counts[0] : rate};
+        t->texts[i] = value_id_text(&v, t->digits[i - 1]);
     }
     return t->fields;
 }

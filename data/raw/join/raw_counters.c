@@ -1,5 +1,10 @@
+/* Counters are computed in a pass of their own. Each row adds one event per counter;
+ * the events are sorted by key and time, counted, and the results are written back to
+ * the rows. All three lists spill to disk (records.h). Readers then look rows up by
+ * file and line. */
 #include "data/raw/join/raw_counters.h"
 
+#include <assert.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,14 +22,15 @@
 
 enum {
     PAGE_ROWS = 256,
-    MEMORY_PARTS = 4 /* rows, moments, results, and what sorting takes */
+    MEMORY_PARTS = 4 /* rows, events, results, and the space for sorting */
 };
 
-/* A row is its line, which rises within a file, and then its counters. */
+/* A stored row is its line number, which increases within a file, and then one value
+ * per counter. NaN is missing. In a bad row the first value is -1 - its index in
+ * `faults`. */
 union cell {
     uint64_t line;
-    double
-        value; /* NaN: missing. The first one of a bad row is -1 - its place in `faults` */
+    double value;
 };
 
 struct raw_counters {
@@ -34,7 +40,7 @@ struct raw_counters {
     size_t first_capacity;
     struct records *rows; /* of 1 + n cells */
     struct error faults[BAD_ROWS_SHOWN];
-    size_t n_faults; /* also those beyond */
+    size_t n_faults; /* may exceed the size of `faults` */
 };
 
 void raw_counters_destroy(struct raw_counters *c)
@@ -46,28 +52,28 @@ void raw_counters_destroy(struct raw_counters *c)
     mem_free(c);
 }
 
-/* Of a counter on a row. */
-struct moment {
-    uint64_t key; /* of the counter and what its rows have in common; 0: none */
+/* One row as one counter sees it. */
+struct event {
+    uint64_t key; /* hash of the counter and its `of` values; 0: missing */
     double time;
-    size_t cell; /* among those of all rows */
+    size_t cell; /* index of the result among the cells of all rows */
 };
 
-struct result {
+struct counter_result {
     size_t cell;
     double value;
 };
 
-/* ---- what is read ---- */
+/* ---- expressions ---- */
 
-/* An expression and where its columns are among those that are read. */
-struct input {
+/* An expression, and the indices of its inputs among the columns that are read. */
+struct counter_expr {
     struct expr *expr;
     size_t *columns;
 };
 
-/* The rows as they come, without counters. */
-struct counting {
+/* The state of the pass that computes the counters. */
+struct counter_pass {
     struct raw_counters *out;
     struct data_cfg data;
     const struct source_cfg *source;
@@ -75,24 +81,24 @@ struct counting {
     struct values_cfg times;
     struct arena arena;
     struct raw_names columns;
-    struct input *time, **of; /* [n], [n][] */
+    struct counter_expr *time, **of; /* [n], [n][] */
     struct text *values;
     struct expr_scratch *scratch;
-    union cell *row;    /* [1 + n] the last one */
-    struct moment *now; /* [n] of that row */
-    struct records *moments;
-    struct records *results; /* wait here where the rows are on the disk */
+    union cell *row;       /* [1 + n] the last one */
+    struct event *current; /* [n] of that row */
+    struct records *events;
+    struct records *results; /* sorted by cell first, if the rows are on disk */
     struct raw *raw;
 };
 
-static const struct counter_cfg *counter_at(const struct counting *g, size_t i)
+static const struct counter_cfg *counter_at(const struct counter_pass *g, size_t i)
 {
     return &g->data.counters[g->which[i]];
 }
 
-static enum status parse(struct counting *g, const char *counter,
+static enum status parse(struct counter_pass *g, const char *counter,
                          const struct text_cfg *text, const struct raw_columns *known,
-                         struct input *out, struct error *err)
+                         struct counter_expr *out, struct error *err)
 {
     enum status st = expr_parse(text, known->names, known->n, &out->expr, err);
     if (st != ST_OK) {
@@ -111,7 +117,7 @@ static enum status parse(struct counting *g, const char *counter,
     return ST_OK;
 }
 
-static enum status parse_counter(struct counting *g, size_t i,
+static enum status parse_counter(struct counter_pass *g, size_t i,
                                  const struct raw_columns *known, struct error *err)
 {
     const struct counter_cfg *c = counter_at(g, i);
@@ -126,7 +132,7 @@ static enum status parse_counter(struct counting *g, size_t i,
     return ST_OK;
 }
 
-static enum status parse_all(struct counting *g, struct error *err)
+static enum status parse_all(struct counter_pass *g, struct error *err)
 {
     struct raw_columns known;
     size_t n = g->out->n;
@@ -145,7 +151,7 @@ static enum status parse_all(struct counting *g, struct error *err)
 
 /* ---- rows ---- */
 
-static enum status evaluate(struct counting *g, const struct input *in,
+static enum status evaluate(struct counter_pass *g, const struct counter_expr *in,
                             const struct raw_row *row, struct value *out,
                             struct error *err)
 {
@@ -156,8 +162,8 @@ static enum status evaluate(struct counting *g, const struct input *in,
     return expr_eval(in->expr, g->values, g->scratch, out, err);
 }
 
-/* NaN: missing. ST_DATA: it is no time. */
-static enum status read_time(struct counting *g, size_t i, const struct raw_row *row,
+/* Gives NaN for a missing time, and ST_DATA for one that cannot be parsed. */
+static enum status read_time(struct counter_pass *g, size_t i, const struct raw_row *row,
                              double *out, struct error *err)
 {
     struct value v;
@@ -165,19 +171,20 @@ static enum status read_time(struct counting *g, size_t i, const struct raw_row 
     *out = NAN;
     TRY(evaluate(g, &g->time[i], row, &v, err));
     if (v.kind == VALUE_MISSING) return ST_OK;
-    enum values_fit fit = v.kind == VALUE_STRING      ? values_time(&g->times, v.s, out)
-                          : value_number(&v, &number) ? values_time_of_number(number, out)
-                                                      : VALUES_MISFIT;
-    if (fit == VALUES_FIT) return ST_OK;
+    enum values_fit parsed = v.kind == VALUE_STRING ? values_time(&g->times, v.s, out)
+                             : value_number(&v, &number)
+                                 ? values_time_of_number(number, out)
+                                 : VALUES_MISFIT;
+    if (parsed == VALUES_FIT) return ST_OK;
     *out = NAN;
-    if (fit == VALUES_NONE) return ST_OK;
+    if (parsed == VALUES_NONE) return ST_OK;
     char text[COUNTER_TEXT], shown[160];
     raw_text_print(value_id_text(&v, text), 40, shown, sizeof shown);
-    return error_set(err, ST_DATA, "'%s': %s", shown, values_why(fit, true));
+    return error_set(err, ST_DATA, "'%s': %s", shown, values_why(parsed, true));
 }
 
-/* Hash of the values; 0 when one is missing. */
-static enum status read_key(struct counting *g, size_t i, const struct raw_row *row,
+/* Hashes the counter's `of` values; gives 0 if one is missing. */
+static enum status read_key(struct counter_pass *g, size_t i, const struct raw_row *row,
                             uint64_t *out, struct error *err)
 {
     const struct counter_cfg *c = counter_at(g, i);
@@ -195,11 +202,11 @@ static enum status read_key(struct counting *g, size_t i, const struct raw_row *
     return ST_OK;
 }
 
-static enum status read_moments(struct counting *g, const struct raw_row *row,
-                                struct error *err)
+static enum status read_events(struct counter_pass *g, const struct raw_row *row,
+                               struct error *err)
 {
     for (size_t i = 0; i < g->out->n; i++) {
-        struct moment *m = &g->now[i];
+        struct event *m = &g->current[i];
         m->cell = records_count(g->out->rows) * (1 + g->out->n) + 1 + i;
         enum status st = read_time(g, i, row, &m->time, err);
         if (st == ST_OK) st = read_key(g, i, row, &m->key, err);
@@ -209,19 +216,18 @@ static enum status read_moments(struct counting *g, const struct raw_row *row,
     return ST_OK;
 }
 
-static enum status add_row(struct counting *g, const struct raw_row *row,
+static enum status add_row(struct counter_pass *g, const struct raw_row *row,
                            struct error *err)
 {
     struct raw_counters *c = g->out;
     struct error why;
-    enum status st = read_moments(g, row, &why);
+    enum status st = read_events(g, row, &why);
     if (st != ST_OK && st != ST_DATA) return error_set(err, st, "%s", why.text);
     g->row[0].line = row->line;
     for (size_t i = 0; i < c->n; i++) {
-        const struct moment *m = &g->now[i];
+        const struct event *m = &g->current[i];
         g->row[1 + i].value = NAN;
-        if (st == ST_OK && m->key && !isnan(m->time))
-            TRY(records_add(g->moments, m, err));
+        if (st == ST_OK && m->key && !isnan(m->time)) TRY(records_add(g->events, m, err));
     }
     if (st == ST_DATA) {
         if (c->n_faults < BAD_ROWS_SHOWN) c->faults[c->n_faults] = why;
@@ -230,9 +236,9 @@ static enum status add_row(struct counting *g, const struct raw_row *row,
     return records_add(c->rows, g->row, err);
 }
 
-/* The first file decides which counters are made. Values that a later one brings would be
- * replaced. */
-static enum status check_later_file(const struct counting *g, const char *file,
+/* The first file decides which counters are computed. A later file with a column of
+ * such a name is an error, because its values would be silently replaced. */
+static enum status check_later_file(const struct counter_pass *g, const char *file,
                                     struct error *err)
 {
     struct source_cfg one = *g->source;
@@ -254,14 +260,14 @@ static enum status check_later_file(const struct counting *g, const char *file,
     return st;
 }
 
-/* Is the row the first of a file, or one of a file that was read already? */
-static enum status place_row(struct counting *g, const struct raw_row *row, bool *again,
-                             struct error *err)
+/* Records where each file begins. *repeated is set if the file is listed twice. */
+static enum status track_file(struct counter_pass *g, const struct raw_row *row,
+                              bool *repeated, struct error *err)
 {
     struct raw_counters *c = g->out;
     size_t file, before = c->files.n;
     TRY(raw_names_add(&c->files, raw_text_of(row->file), &file, err));
-    *again =
+    *repeated =
         file + 1 < c->files.n || (c->files.n == before && row->line <= g->row[0].line);
     if (c->files.n == before) return ST_OK;
     TRY(ARRAY_NEED(c->first, c->first_capacity, c->files.n + 1, "counters", err));
@@ -269,19 +275,18 @@ static enum status place_row(struct counting *g, const struct raw_row *row, bool
     return file > 0 ? check_later_file(g, row->file, err) : ST_OK;
 }
 
-static enum status read_rows(struct counting *g, struct error *err)
+static enum status read_rows(struct counter_pass *g, struct error *err)
 {
-    struct bad_rows unheeded = {
-        .max = INFINITY}; /* whoever reads the rows for good counts them */
+    struct bad_rows ignored = {.max = INFINITY}; /* the main pass reports them */
     const struct raw_row *row;
-    bool again;
-    TRY(raw_open(&g->data, g->source, g->columns.v, NULL, g->columns.n, &unheeded,
-                 &g->raw, err));
+    bool repeated;
+    TRY(raw_open(&g->data, g->source, g->columns.v, NULL, g->columns.n, &ignored, &g->raw,
+                 err));
     for (;;) {
         TRY(raw_next(g->raw, &row, err));
         if (!row) break;
-        TRY(place_row(g, row, &again, err));
-        if (!again) TRY(add_row(g, row, err));
+        TRY(track_file(g, row, &repeated, err));
+        if (!repeated) TRY(add_row(g, row, err));
     }
     if (g->out->files.n) g->out->first[g->out->files.n] = records_count(g->out->rows);
     return ST_OK;
@@ -289,36 +294,36 @@ static enum status read_rows(struct counting *g, struct error *err)
 
 /* ---- counting ---- */
 
-static int compare_moments(const void *a, const void *b)
+static int compare_events(const void *a, const void *b)
 {
-    const struct moment *x = a, *y = b;
+    const struct event *x = a, *y = b;
     if (x->key != y->key) return x->key < y->key ? -1 : 1;
     return (x->time > y->time) - (x->time < y->time);
 }
 
 static int compare_results(const void *a, const void *b)
 {
-    const struct result *x = a, *y = b;
+    const struct counter_result *x = a, *y = b;
     return (x->cell > y->cell) - (x->cell < y->cell);
 }
 
-static enum status put_result(struct raw_counters *c, const struct result *r,
+static enum status put_result(struct raw_counters *c, const struct counter_result *r,
                               struct error *err)
 {
     return records_change(c->rows, r->cell * sizeof(union cell), &r->value,
                           sizeof r->value, err);
 }
 
-/* Moments come in the order of keys, then of times. */
-static enum status count(struct counting *g, struct error *err)
+/* The events arrive sorted by key and then by time. */
+static enum status count(struct counter_pass *g, struct error *err)
 {
     struct raw_counters *c = g->out;
-    struct moment m, last = {0};
-    struct result r = {0};
-    for (size_t i = 0, begin = 0; i < records_count(g->moments); i++, last = m) {
-        TRY(records_next(g->moments, &m, err));
+    struct event m, last = {0};
+    struct counter_result r = {0};
+    for (size_t i = 0, begin = 0; i < records_count(g->events); i++, last = m) {
+        TRY(records_next(g->events, &m, err));
         r.cell = m.cell;
-        if (compare_moments(&m, &last) != 0) {
+        if (compare_events(&m, &last) != 0) {
             const struct counter_cfg *cfg = counter_at(g, m.cell % (1 + c->n) - 1);
             double since = m.time - last.time;
             if (m.key != last.key || (cfg->gap > 0 && since > cfg->gap)) begin = i;
@@ -332,20 +337,20 @@ static enum status count(struct counting *g, struct error *err)
     return ST_OK;
 }
 
-static enum status count_all(struct counting *g, struct error *err)
+static enum status count_all(struct counter_pass *g, struct error *err)
 {
-    TRY(records_finish(g->moments, err));
+    TRY(records_finish(g->events, err));
     TRY(count(g, err));
     TRY(records_finish(g->results, err));
     for (size_t i = 0; i < records_count(g->results); i++) {
-        struct result r;
+        struct counter_result r;
         TRY(records_next(g->results, &r, err));
         TRY(put_result(g->out, &r, err));
     }
     return records_finish(g->out->rows, err);
 }
 
-/* Rows are also read where nothing is prepared. */
+/* data.cache may not exist: rows are also read by commands that prepare nothing. */
 static const char *temporary_dir(const struct data_cfg *data)
 {
     if (data->cache && access(data->cache, W_OK) == 0) return data->cache;
@@ -353,25 +358,25 @@ static const char *temporary_dir(const struct data_cfg *data)
     return dir && *dir ? dir : "/tmp";
 }
 
-static enum status make_lists(struct counting *g, struct error *err)
+static enum status create_lists(struct counter_pass *g, struct error *err)
 {
     size_t n = g->out->n;
     uint64_t memory = g->data.join_memory / MEMORY_PARTS;
     const char *dir = temporary_dir(&g->data);
     const struct records_spec rows = {(1 + n) * sizeof(union cell), NULL, memory, dir},
-                              moments = {sizeof(struct moment), compare_moments, memory,
-                                         dir},
-                              results = {sizeof(struct result), compare_results, memory,
-                                         dir};
+                              events = {sizeof(struct event), compare_events, memory,
+                                        dir},
+                              results = {sizeof(struct counter_result), compare_results,
+                                         memory, dir};
     g->row = arena_take(&g->arena, 1 + n, sizeof *g->row);
-    g->now = arena_take(&g->arena, n, sizeof *g->now);
-    if (!g->row || !g->now) return mem_error(err, "counters", n * sizeof *g->now);
+    g->current = arena_take(&g->arena, n, sizeof *g->current);
+    if (!g->row || !g->current) return mem_error(err, "counters", n * sizeof *g->current);
     TRY(records_create(&rows, &g->out->rows, err));
-    TRY(records_create(&moments, &g->moments, err));
+    TRY(records_create(&events, &g->events, err));
     return records_create(&results, &g->results, err);
 }
 
-static void close_counting(struct counting *g)
+static void close_pass(struct counter_pass *g)
 {
     raw_close(g->raw);
     for (size_t i = 0; g->time && g->of && i < g->out->n; i++) {
@@ -381,15 +386,15 @@ static void close_counting(struct counting *g)
     }
     raw_names_close(&g->columns);
     expr_scratch_destroy(g->scratch);
-    records_destroy(g->moments);
+    records_destroy(g->events);
     records_destroy(g->results);
     arena_close(&g->arena);
 }
 
-static enum status make(struct counting *g, struct error *err)
+static enum status compute(struct counter_pass *g, struct error *err)
 {
     TRY(parse_all(g, err));
-    TRY(make_lists(g, err));
+    TRY(create_lists(g, err));
     TRY(read_rows(g, err));
     return count_all(g, err);
 }
@@ -398,15 +403,16 @@ enum status raw_counters_create(const struct data_cfg *data,
                                 const struct source_cfg *source, const size_t *which,
                                 size_t n, struct raw_counters **out, struct error *err)
 {
+    assert(n > 0);
     struct raw_counters *c = mem_zeroed(1, sizeof *c);
     if (!c) return mem_error(err, "counters", sizeof *c);
     c->n = n;
-    struct counting g = {
+    struct counter_pass g = {
         .out = c, .data = *data, .source = source, .which = which, .times = data->values};
     g.data.n_counters = 0;
     g.times.reading = READ_NORMALIZED;
-    enum status st = make(&g, err);
-    close_counting(&g);
+    enum status st = compute(&g, err);
+    close_pass(&g);
     if (st == ST_OK)
         *out = c;
     else
@@ -414,9 +420,9 @@ enum status raw_counters_create(const struct data_cfg *data,
     return st;
 }
 
-/* ---- asking ---- */
+/* ---- lookup ---- */
 
-static void find_file(const struct raw_counters *c, struct raw_counters_place *p,
+static void find_file(const struct raw_counters *c, struct raw_counters_cursor *p,
                       const char *file)
 {
     size_t i = raw_names_find(&c->files, raw_text_of(file));
@@ -425,14 +431,15 @@ static void find_file(const struct raw_counters *c, struct raw_counters_place *p
     p->to = i == SIZE_MAX ? 0 : c->first[i + 1];
 }
 
-void raw_counters_place_close(struct raw_counters_place *place)
+void raw_counters_cursor_close(struct raw_counters_cursor *cursor)
 {
-    mem_free(place->page);
+    mem_free(cursor->page);
 }
 
-static enum status row_at(const struct raw_counters *c, struct raw_counters_place *p,
+static enum status row_at(const struct raw_counters *c, struct raw_counters_cursor *p,
                           size_t i, const union cell **out, struct error *err)
 {
+    assert(i < records_count(c->rows));
     size_t size = (1 + c->n) * sizeof **out, first = i - i % PAGE_ROWS;
     if (!p->page || p->page_first != first) {
         size_t left = records_count(c->rows) - first;
@@ -447,8 +454,9 @@ static enum status row_at(const struct raw_counters *c, struct raw_counters_plac
     return ST_OK;
 }
 
-/* Bisection, which tries the row behind the last one first. *out NULL: there is none. */
-static enum status find_row(const struct raw_counters *c, struct raw_counters_place *p,
+/* A binary search that first tries the row after the previous hit. *out is NULL if no
+ * row has this line. */
+static enum status find_row(const struct raw_counters *c, struct raw_counters_cursor *p,
                             uint64_t line, const union cell **out, struct error *err)
 {
     size_t low = p->from, high = p->to;
@@ -475,18 +483,19 @@ static const char *fault_of(const struct raw_counters *c, const union cell *row)
 }
 
 enum status raw_counters_get(const struct raw_counters *c,
-                             struct raw_counters_place *place, const struct raw_row *row,
-                             struct raw_counters_row *out, struct error *err)
+                             struct raw_counters_cursor *cursor,
+                             const struct raw_row *row, struct raw_counters_row *out,
+                             struct error *err)
 {
     const union cell *cells = NULL;
-    if (place->file != row->file) find_file(c, place, row->file);
-    TRY(find_row(c, place, row->line, &cells, err));
+    if (cursor->file != row->file) find_file(c, cursor, row->file);
+    TRY(find_row(c, cursor, row->line, &cells, err));
     out->fault = fault_of(c, cells);
     for (size_t i = 0; i < c->n; i++) {
         const struct value v = {.kind = VALUE_FLOAT,
                                 .f = cells ? cells[1 + i].value : NAN};
         out->fields[i] = (struct raw_field){&out->texts[i], !isnan(v.f)};
-        if (out->fields[i].n) out->texts[i] = value_id_text(&v, out->room[i]);
+        if (out->fields[i].n) out->texts[i] = value_id_text(&v, out->digits[i]);
     }
     return ST_OK;
 }

@@ -1,5 +1,7 @@
+/* An external merge sort of fixed-size records. */
 #include "data/raw/join/records.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,8 +13,9 @@
 
 enum { FIRST_RECORDS = 4096 };
 
-/* Sorted records: [at, end) in its part of the buffer, then [next, last) of the file. */
-struct run {
+/* The unread records of a run: [at, end) in its part of the buffer, and then [next,
+ * last) in the file. */
+struct sorted_run {
     char *part, *at, *end;
     size_t next, last;
 };
@@ -21,13 +24,13 @@ struct records {
     struct records_spec spec;
     int fd; /* -1: all are in the buffer */
     size_t n;
-    char *buffer; /* [room], with records [first, first + held) */
-    size_t first, held, room, most;
-    struct run *runs; /* [n_runs] a heap, least record first */
+    char *buffer; /* [capacity]; holds records [first, first + buffered) */
+    size_t first, buffered, capacity, limit;
+    struct sorted_run *runs; /* [n_runs] a min-heap by the next record */
     size_t n_runs, part_records;
 };
 
-static size_t least(size_t a, size_t b)
+static size_t smaller(size_t a, size_t b)
 {
     return a < b ? a : b;
 }
@@ -35,10 +38,11 @@ static size_t least(size_t a, size_t b)
 enum status records_create(const struct records_spec *spec, struct records **out,
                            struct error *err)
 {
+    assert(spec->size > 0);
     struct records *r = mem_alloc(sizeof *r);
     if (!r) return mem_error(err, "records", sizeof *r);
-    size_t most = spec->memory / spec->size;
-    *r = (struct records){.spec = *spec, .fd = -1, .most = most ? most : 1};
+    size_t limit = spec->memory / spec->size;
+    *r = (struct records){.spec = *spec, .fd = -1, .limit = limit ? limit : 1};
     *out = r;
     return ST_OK;
 }
@@ -68,8 +72,8 @@ static enum status write_buffer(struct records *r, struct error *err)
 {
     size_t size = r->spec.size;
     if (r->fd < 0) TRY(scratch_open(r->spec.dir, &r->fd, err));
-    for (size_t done = 0; done < r->held * size;) {
-        ssize_t n = pwrite(r->fd, r->buffer + done, r->held * size - done,
+    for (size_t done = 0; done < r->buffered * size;) {
+        ssize_t n = pwrite(r->fd, r->buffer + done, r->buffered * size - done,
                            (off_t)(r->first * size + done));
         if (n < 0 && errno == EINTR) continue;
         if (n < 0)
@@ -77,14 +81,15 @@ static enum status write_buffer(struct records *r, struct error *err)
                              r->spec.dir, strerror(errno));
         done += (size_t)n;
     }
-    r->first += r->held;
-    r->held = 0;
+    r->first += r->buffered;
+    r->buffered = 0;
     return ST_OK;
 }
 
 enum status records_read(const struct records *r, size_t first, size_t n, void *out,
                          struct error *err)
 {
+    assert(first + n <= r->n);
     size_t size = r->spec.size;
     if (r->fd < 0) {
         memcpy(out, r->buffer + first * size, n * size);
@@ -105,29 +110,29 @@ enum status records_read(const struct records *r, size_t first, size_t n, void *
 
 /* ---- writing ---- */
 
-static enum status grow(struct records *r, size_t room, struct error *err)
+static enum status grow(struct records *r, size_t capacity, struct error *err)
 {
-    if (!array_resize(&r->buffer, room, r->spec.size))
-        return mem_error(err, "records", room * r->spec.size);
-    r->room = room;
+    if (!array_resize(&r->buffer, capacity, r->spec.size))
+        return mem_error(err, "records", capacity * r->spec.size);
+    r->capacity = capacity;
     return ST_OK;
 }
 
 static void sort_buffer(struct records *r)
 {
-    if (r->spec.compare && r->held)
-        qsort(r->buffer, r->held, r->spec.size, r->spec.compare);
+    if (r->spec.compare && r->buffered)
+        qsort(r->buffer, r->buffered, r->spec.size, r->spec.compare);
 }
 
 enum status records_add(struct records *r, const void *record, struct error *err)
 {
-    if (r->held == r->most) {
+    if (r->buffered == r->limit) {
         sort_buffer(r);
         TRY(write_buffer(r, err));
     }
-    if (r->held == r->room)
-        TRY(grow(r, least(2 * r->room + FIRST_RECORDS, r->most), err));
-    memcpy(r->buffer + r->held++ * r->spec.size, record, r->spec.size);
+    if (r->buffered == r->capacity)
+        TRY(grow(r, smaller(2 * r->capacity + FIRST_RECORDS, r->limit), err));
+    memcpy(r->buffer + r->buffered++ * r->spec.size, record, r->spec.size);
     r->n++;
     return ST_OK;
 }
@@ -135,12 +140,13 @@ enum status records_add(struct records *r, const void *record, struct error *err
 enum status records_change(struct records *r, uint64_t at, const void *bytes, size_t n,
                            struct error *err)
 {
+    assert(!r->spec.compare && at % r->spec.size + n <= r->spec.size);
     size_t i = at / r->spec.size;
-    if (i < r->first || i >= r->first + r->held) {
+    if (i < r->first || i >= r->first + r->buffered) {
         TRY(write_buffer(r, err));
         r->first = i;
-        r->held = least(r->room, r->n - i);
-        TRY(records_read(r, i, r->held, r->buffer, err));
+        r->buffered = smaller(r->capacity, r->n - i);
+        TRY(records_read(r, i, r->buffered, r->buffer, err));
     }
     memcpy(r->buffer + (at - r->first * r->spec.size), bytes, n);
     return ST_OK;
@@ -148,9 +154,10 @@ enum status records_change(struct records *r, uint64_t at, const void *bytes, si
 
 /* ---- merging ---- */
 
-static enum status refill(const struct records *r, struct run *run, struct error *err)
+static enum status refill(const struct records *r, struct sorted_run *run,
+                          struct error *err)
 {
-    size_t n = least(r->part_records, run->last - run->next);
+    size_t n = smaller(r->part_records, run->last - run->next);
     if (r->fd >= 0) TRY(records_read(r, run->next, n, run->part, err));
     run->next += n;
     run->at = run->part;
@@ -160,12 +167,12 @@ static enum status refill(const struct records *r, struct run *run, struct error
 
 static void sift_down(struct records *r, size_t i)
 {
-    struct run *v = r->runs;
+    struct sorted_run *v = r->runs;
     for (size_t child = 2 * i + 1; child < r->n_runs; i = child, child = 2 * i + 1) {
         if (child + 1 < r->n_runs && r->spec.compare(v[child + 1].at, v[child].at) < 0)
             child++;
         if (r->spec.compare(v[i].at, v[child].at) <= 0) return;
-        struct run parent = v[i];
+        struct sorted_run parent = v[i];
         v[i] = v[child];
         v[child] = parent;
     }
@@ -173,15 +180,16 @@ static void sift_down(struct records *r, size_t i)
 
 static enum status begin_merge(struct records *r, struct error *err)
 {
-    r->n_runs = (r->n - 1) / r->most + 1;
-    if (r->room < r->n_runs) TRY(grow(r, r->n_runs, err));
-    r->part_records = r->room / r->n_runs;
+    r->n_runs = (r->n - 1) / r->limit + 1;
+    if (r->capacity < r->n_runs) TRY(grow(r, r->n_runs, err));
+    r->part_records = r->capacity / r->n_runs;
     r->runs = mem_array(r->n_runs, sizeof *r->runs);
     if (!r->runs) return mem_error(err, "records", r->n_runs * sizeof *r->runs);
     for (size_t i = r->n_runs; i-- > 0;) {
-        r->runs[i] = (struct run){.part = r->buffer + i * r->part_records * r->spec.size,
-                                  .next = i * r->most,
-                                  .last = least((i + 1) * r->most, r->n)};
+        r->runs[i] =
+            (struct sorted_run){.part = r->buffer + i * r->part_records * r->spec.size,
+                                .next = i * r->limit,
+                                .last = smaller((i + 1) * r->limit, r->n)};
         TRY(refill(r, &r->runs[i], err));
         sift_down(r, i);
     }
@@ -197,7 +205,8 @@ enum status records_finish(struct records *r, struct error *err)
 
 enum status records_next(struct records *r, void *out, struct error *err)
 {
-    struct run *top = r->runs;
+    assert(r->spec.compare && r->n_runs > 0);
+    struct sorted_run *top = r->runs;
     memcpy(out, top->at, r->spec.size);
     top->at += r->spec.size;
     if (top->at == top->end) TRY(refill(r, top, err));

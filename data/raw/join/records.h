@@ -1,5 +1,6 @@
-/* A list of records of one size in bounded memory: what does not fit goes to a temporary file.
- * Add all, finish, then read. A list with an order is sorted in runs, which reading merges. */
+/* A list of fixed-size records in bounded memory; the excess spills to a temporary
+ * file. Add all records, call records_finish(), then read. With a comparison function
+ * the list is sorted in runs, which are merged during reading. */
 #ifndef MTPS_DATA_RAW_JOIN_RECORDS_H
 #define MTPS_DATA_RAW_JOIN_RECORDS_H
 
@@ -11,9 +12,9 @@
 
 struct records_spec {
     size_t size;
-    int (*compare)(const void *, const void *); /* NULL: they stay as they were added */
+    int (*compare)(const void *, const void *); /* NULL: unsorted */
     uint64_t memory; /* bytes; qsort() may take as many again */
-    const char *dir; /* of the file; borrowed */
+    const char *dir; /* for the temporary file; borrowed */
 };
 
 struct records;
@@ -26,14 +27,14 @@ enum status records_add(struct records *r, const void *record,
 enum status records_finish(struct records *r, struct error *err) MUST_USE;
 size_t records_count(const struct records *r);
 
-/* With an order: the next one, records_count() times. */
+/* For a sorted list: gives the next record. Call it at most records_count() times. */
 enum status records_next(struct records *r, void *out, struct error *err) MUST_USE;
 
-/* Without: any of them, from any thread. */
+/* For an unsorted list: gives records [first, first + n). Thread-safe. */
 enum status records_read(const struct records *r, size_t first, size_t n, void *out,
                          struct error *err) MUST_USE;
-/* Replaces a part of a record. Fast when `at`, in bytes from the first record, rises
- * from call to call, or when all are in memory. records_finish() must follow. */
+/* Overwrites a part of one record; `at` is a byte offset in the whole list. This is
+ * fast if the offsets increase or the list is in memory. records_finish() must follow. */
 enum status records_change(struct records *r, uint64_t at, const void *bytes, size_t n,
                            struct error *err) MUST_USE;
 bool records_in_memory(const struct records *r);

@@ -1,5 +1,7 @@
+/* Serialises list statistics for checkpoints and bundles, and reads them back. */
 #include "data/raw/join/stored_stats.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
@@ -10,7 +12,7 @@
 #include "data/raw/convert/raw_items.h"
 #include "data/raw/join/raw_join.h"
 
-/* Columns of the table: the key, those of `in`, the count. */
+/* The columns are the key, those of items.in, and the count. */
 static size_t width_of(const struct join_cfg *join)
 {
     return 1 + join->source.items.in.n + (join->source.items.count != NULL);
@@ -18,6 +20,7 @@ static size_t width_of(const struct join_cfg *join)
 
 static const char *name_of(const struct join_cfg *join, size_t column)
 {
+    assert(column < width_of(join));
     const struct items_cfg *items = &join->source.items;
     if (!column) return join->key.text;
     return column <= items->in.n ? items->in.key[column - 1] : items->count;
@@ -42,13 +45,13 @@ struct source_hash stored_stats_recipe(const struct join_cfg *join)
 
 /* ---- writing ---- */
 
-static void put(struct buffer *b, struct text t)
+static void put_string(struct buffer *b, struct text t)
 {
     buffer_add(b, t.s, t.n);
     buffer_add(b, "", 1);
 }
 
-static enum status written(const struct buffer *b, struct error *err)
+static enum status buffer_status(const struct buffer *b, struct error *err)
 {
     return b->failed ? mem_error(err, "list statistics", b->n) : ST_OK;
 }
@@ -61,14 +64,14 @@ static enum status put_files(const struct source_cfg *source, const char *const 
     buffer_printf(b, "%zu", n);
     buffer_add(b, "", 1);
     for (size_t i = 0; i < n; i++) {
-        const struct raw_converted *made;
-        TRY(raw_convert_find(&form, files[i], &made, err));
-        put(b, raw_text_of(files[i]));
-        buffer_printf(b, "%" PRIu64 " %" PRIu64 " %" PRIu64, made->bytes, made->hash.a,
-                      made->hash.b);
+        const struct raw_converted *converted;
+        TRY(raw_convert_find(&form, files[i], &converted, err));
+        put_string(b, raw_text_of(files[i]));
+        buffer_printf(b, "%" PRIu64 " %" PRIu64 " %" PRIu64, converted->bytes,
+                      converted->hash.a, converted->hash.b);
         buffer_add(b, "", 1);
     }
-    return written(b, err);
+    return buffer_status(b, err);
 }
 
 enum status stored_stats_put_files(const struct join_cfg *join, struct buffer *out,
@@ -85,21 +88,21 @@ enum status stored_stats_put_files(const struct join_cfg *join, struct buffer *o
 static enum status put_rows(const struct raw_join_spec *spec, struct buffer *b,
                             struct error *err)
 {
-    struct bad_rows unheeded = {.max = INFINITY};
+    struct bad_rows ignored = {.max = INFINITY};
     struct raw_join *table;
-    TRY(raw_join_create(spec, &unheeded, &table, err));
+    TRY(raw_join_create(spec, &ignored, &table, err));
     struct text *cells = mem_array(spec->n + 1, sizeof *cells);
     struct raw_field *fields = mem_array(spec->n + 1, sizeof *fields);
     for (uint32_t r = 0; cells && fields && r < raw_join_rows(table); r++) {
-        put(b, raw_join_key(table, r));
+        put_string(b, raw_join_key(table, r));
         raw_join_get(table, r, cells, fields);
-        for (size_t i = 0; i < spec->n; i++) put(b, cells[i]);
+        for (size_t i = 0; i < spec->n; i++) put_string(b, cells[i]);
     }
     b->failed |= !cells || !fields;
     mem_free(cells);
     mem_free(fields);
     raw_join_destroy(table);
-    return written(b, err);
+    return buffer_status(b, err);
 }
 
 enum status stored_stats_put_rows(const struct join_cfg *join, uint64_t limit,
@@ -111,7 +114,7 @@ enum status stored_stats_put_rows(const struct join_cfg *join, uint64_t limit,
     if (!names) return mem_error(err, "list statistics", width * sizeof *names);
     for (size_t i = 0; i < width; i++) {
         names[i] = name_of(join, i);
-        put(out, raw_text_of(names[i]));
+        put_string(out, raw_text_of(names[i]));
     }
     const struct raw_join_spec spec = {join, names + 1, NULL, width - 1, limit, &used};
     enum status st = put_rows(&spec, out, err);
@@ -121,30 +124,30 @@ enum status stored_stats_put_rows(const struct join_cfg *join, uint64_t limit,
 
 /* ---- reading ---- */
 
-static struct text next(const char **at)
+static struct text next_string(const char **at)
 {
     struct text t = raw_text_of(*at);
     *at += t.n + 1;
     return t;
 }
 
-static bool find_parts(const struct join_cfg *join, struct stored_stats *k)
+static bool parse_layout(const struct join_cfg *join, struct stored_stats *k)
 {
     const char *at = join->kept;
     size_t n_texts = 0;
     if (!join->n_kept || at[join->n_kept - 1]) return false;
     for (size_t i = 0; i < join->n_kept; i++) n_texts += !at[i];
     k->width = width_of(join);
-    k->n_files = strtoull(next(&at).s, NULL, 10);
+    k->n_files = strtoull(next_string(&at).s, NULL, 10);
     if (!k->n_files || k->n_files >= n_texts / 2) return false;
     size_t n_cells = n_texts - 1 - 2 * k->n_files;
     if (n_cells % k->width) return false;
     k->n_rows = n_cells / k->width - 1;
     k->file = at;
-    for (size_t i = 0; i < 2 * k->n_files; i++) next(&at);
+    for (size_t i = 0; i < 2 * k->n_files; i++) next_string(&at);
     k->names = at;
     for (size_t i = 0; i < k->width; i++)
-        if (strcmp(next(&at).s, name_of(join, i)) != 0) return false;
+        if (strcmp(next_string(&at).s, name_of(join, i)) != 0) return false;
     k->row = at;
     return true;
 }
@@ -152,7 +155,7 @@ static bool find_parts(const struct join_cfg *join, struct stored_stats *k)
 enum status stored_stats_open(const struct join_cfg *join, struct stored_stats *out,
                               struct error *err)
 {
-    if (find_parts(join, out)) return ST_OK;
+    if (parse_layout(join, out)) return ST_OK;
     return error_set(err, ST_DATA,
                      "side table with key %s: the statistics of list column %s that are "
                      "stored in the model are damaged",
@@ -161,12 +164,12 @@ enum status stored_stats_open(const struct join_cfg *join, struct stored_stats *
 
 struct raw_converted stored_stats_file(struct stored_stats *k)
 {
-    struct raw_converted made = {.path = next(&k->file).s};
+    struct raw_converted converted = {.path = next_string(&k->file).s};
     char *at;
-    made.bytes = strtoull(next(&k->file).s, &at, 10);
-    made.hash.a = strtoull(at, &at, 10);
-    made.hash.b = strtoull(at, &at, 10);
-    return made;
+    converted.bytes = strtoull(next_string(&k->file).s, &at, 10);
+    converted.hash.a = strtoull(at, &at, 10);
+    converted.hash.b = strtoull(at, &at, 10);
+    return converted;
 }
 
 void stored_stats_row(struct stored_stats *k, const char *const *names, size_t n,
@@ -174,8 +177,8 @@ void stored_stats_row(struct stored_stats *k, const char *const *names, size_t n
 {
     const char *header = k->names;
     for (size_t c = 0; c < k->width; c++) {
-        const char *name = next(&header).s;
-        struct text cell = next(&k->row);
+        const char *name = next_string(&header).s;
+        struct text cell = next_string(&k->row);
         for (size_t i = 0; i < n; i++)
             if (!strcmp(names[i], name)) cells[i] = cell;
     }

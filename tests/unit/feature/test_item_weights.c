@@ -46,7 +46,7 @@ static void test_weights_are_cut_off(void **state)
         struct text item = {c->item, strlen(c->item)};
         struct error err;
         float weight = 9;
-        enum status st = item_weight_cut(&values, "t", c->split, &item, &weight, &err);
+        enum status st = item_weight_split(&values, "t", c->split, &item, &weight, &err);
         assert_int_equal(st, c->id ? ST_OK : ST_DATA);
         if (c->id) {
             assert_int_equal(item.n, strlen(c->id));

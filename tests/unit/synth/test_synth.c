@@ -466,6 +466,7 @@ static void test_failing_allocations(void **state)
             struct error err;
             char path[512];
             small((enum synth_kind)kind, &dir, "d", path, &o);
+            o.tasks.n_ids = 2; /* the same allocations, with a shorter calibration */
             mem_fail_at(k);
             st = synth_write(&o, &err);
             mem_fail_at(0);
