@@ -46,7 +46,7 @@ check "the first label is learnt in part" awk -v r="$rmse" -F, 'NR > 1 { n++; s 
 expect_error 64 "terms does not apply to 'tasks'" "an option of another kind" "$MTPS" data synth tasks -o x --terms 3
 expect_error 64 "correlation: 2 is out of range: expected 0 to 1" "a correlation above 1" "$MTPS" data synth mmoe -o x --correlation 2
 expect_error 64 "rate: 'a' is not a number" "a rate that is no number" "$MTPS" data synth tasks -o x --rate 0.1,a
-expect_error 64 "no 'mmo'" "a kind that is not there" "$MTPS" data synth mmo -o x
+expect_error 64 "unknown kind of data 'mmo'" "a kind that is not there" "$MTPS" data synth mmo -o x
 expect_error 64 "output is missing" "no folder" "$MTPS" data synth mmoe
 check "nothing was written" test ! -e x
 : >file

@@ -37,7 +37,7 @@ expect_exit 0 "score nearly as the checkpoint" "$MTPS" verify-export --ckpt runs
 expect_exit 0 "projected rows" "$MTPS" export --ckpt runs/small -o projected --project
 expect_exit 0 "score as the checkpoint, too" "$MTPS" verify-export --ckpt runs/small --bundle projected
 expect_exit 0 "the library and ONNX Runtime" "$MTPS" verify-export --ckpt runs/small --bundle bundles
-same "agree" 3 "$(grep -c 'same bits' "$out")"
+same "agree" 3 "$(grep -c 'bit-identical' "$out")"
 
 # ---- other parts that read lists
 plain=$(grep -oE '"logloss": ?[0-9.e-]+' <<<"$trained" | xargs)

@@ -150,7 +150,7 @@ static void test_page_holds(void **state)
         } else if (strncmp(line, "| ---", 5) != 0 && !strstr(table, "| rows |") &&
                    !strstr(table, "| a line |")) {
             size_t n = cells_of(line, cells);
-            if (strstr(table, "| of |"))
+            if (strstr(table, "| source |"))
                 missing += check_missing(cells[0]);
             else
                 check_line(table, cells, n);
