@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
-# Looks for faults in the files that are new since the first release:
+# Lints the files that were added after the first release:
 #
-#   tests/lint.sh              all of them, also what is not committed yet
-#   tests/lint.sh FILE...      these alone
+#   tests/lint.sh              all of them, including uncommitted ones
+#   tests/lint.sh FILE...      only these
 #
-# C: clang-tidy (.clang-tidy has the checks) and clang-format; shell: shellcheck; Python:
-# ruff, and mypy outside of tests. Older files keep their form, also under a new name.
-# `clang-format -i FILE` mends a format. Exit 1: faults; 77: no faults, but something could
-# not be looked at, and a line says what.
+# C: clang-tidy (.clang-tidy lists the checks) and clang-format. Shell: shellcheck. Python: ruff,
+# and mypy outside tests/. Older files are not linted, even after a rename. `clang-format -i FILE`
+# fixes the format. Exit code 1: findings. 77: no findings, but a check was skipped.
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -16,11 +15,11 @@ build=${BUILD:-build/tests} # its compile_commands.json says how C files are com
 verdict=0
 
 cannot() { # what, why
-    echo "not checked: $1: $2"
+    echo "skipped: $1: $2"
     ((verdict)) || verdict=77
 }
 
-# The files that commits added, those that are not committed too.
+# The files that these commits added, and new files that are not committed yet.
 added() { # commits
     {
         git log --reverse --format= --name-status -M -l0 "$@"
@@ -36,7 +35,7 @@ added() { # commits
 if (($#)); then
     files=("$@")
 elif [ "$(git rev-parse --show-prefix 2>&1)" ]; then # an error, or the folder of another repository
-    cannot "all files" "which are new is in git's history, which is not here; name them: tests/lint.sh FILE..."
+    cannot "all files" "without git's history it is unknown which are new; name them: tests/lint.sh FILE..."
     exit $verdict
 elif git merge-base --is-ancestor $release HEAD 2>/dev/null; then
     mapfile -t files < <(added "$release..HEAD")
@@ -66,13 +65,13 @@ check() {
     shift
     (($#)) || return 0
     if ! command -v "$program" >/dev/null; then
-        cannot "$*" "$program is not installed (launch/install.sh test)"
+        cannot "$*" "$program is not installed (launch/install.sh extended)"
     elif ! "${command[@]}" "$@"; then
         verdict=1
     fi
 }
 
-# clang-tidy takes seconds a file: those that have not changed since it was content are left out.
+# clang-tidy takes seconds a file: files that have not changed since they last passed are left out.
 tidy() {
     local file stamp
     for file in "$@"; do
@@ -96,13 +95,13 @@ formatted() {
 }
 
 if ! command -v clang-format >/dev/null; then
-    cannot "the format of C files" "clang-format is not installed (launch/install.sh test)"
+    cannot "the format of C files" "clang-format is not installed (launch/install.sh extended)"
 elif ! formatted "${c[@]}"; then
     verdict=1
 fi
 mkdir -p "$build/lint"
 if ! command -v clang-tidy >/dev/null || [ ! -f "$build/compile_commands.json" ]; then
-    cannot "C files, by clang-tidy" "it is not installed, or $build is not built (tests/run.sh does both)"
+    cannot "C files, by clang-tidy" "it is not installed, or $build is not built (tests/extended.sh does both)"
 elif ! tidy "${c[@]}"; then
     verdict=1
 fi

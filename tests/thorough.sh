@@ -1,26 +1,25 @@
 #!/usr/bin/env bash
-# What is too long for every change, before a release: the tests with the label thorough, the
-# unit tests and a million changed requests under sanitizers, the server with slow clients and with
-# too many (wrk), and each fuzz target for some seconds (clang).
+# The checks before a release, which take hours: the tests with the label thorough, the unit tests
+# and a million mutated requests under sanitizers, the server with slow clients and with too many
+# (needs wrk), and each fuzz target (needs clang).
 #
-#   tests/thorough.sh [SECONDS]     of each fuzz target (default: 3600)
+#   tests/thorough.sh [SECONDS]     the time for each fuzz target (default: 3600)
 #
-# What a fuzz target finds is left in build/fuzz; it becomes a seed of its corpus.
-set -euo pipefail
-export LC_ALL=C
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+# An input that breaks a fuzz target is left in build/fuzz; add it to the target's corpus.
+. "$(dirname "${BASH_SOURCE[0]}")/lib/sets.sh"
 seconds=${1:-3600}
 [[ $seconds =~ ^[0-9]+$ ]] || { printf 'error: thorough: %s: not a number of seconds\nhint: tests/thorough.sh 600\n' "$seconds" >&2; exit 64; }
 launch/install.sh test
 
 echo "== thorough tests"
-launch/build.sh build/tests -DCMAKE_BUILD_TYPE=RelWithDebInfo "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g" -DMTPS_TESTS=ON -DMTPS_WERROR=ON
-ctest --test-dir build/tests -L thorough --output-on-failure --no-tests=error </dev/null
+build_tests
+# One at a time: some of them measure speed.
+run_set thorough -L '^thorough$' -j 1
 
 echo "== unit tests and corpora under address and undefined-behaviour sanitizers"
 launch/build.sh build/asan -DCMAKE_BUILD_TYPE=Debug -DMTPS_SANITIZE=address,undefined
 ASAN_OPTIONS=detect_leaks=0 UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 \
-    ctest --test-dir build/asan -j2 -L 'unit|fuzz' --output-on-failure --no-tests=error </dev/null
+    ctest --test-dir build/asan -j2 -L '^(unit|fuzz)$' --output-on-failure --no-tests=error </dev/null
 
 ASAN_OPTIONS=detect_leaks=0 UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 \
     ctest --test-dir build/asan -R '^unit.serve_load_full$' --output-on-failure --no-tests=error </dev/null

@@ -30,6 +30,6 @@ mtps_mpi_test(mixed COMMAND $<TARGET_FILE:test_mpi_layouts> 2 331000 mixed RANKS
 # A rank that is slow but alive is waited for; one that is stopped is named.
 mtps_mpi_test(slow_rank COMMAND $<TARGET_FILE:test_mpi_layouts> 1 3000 slow RANKS 4)
 mtps_mpi_test(stopped_rank COMMAND $<TARGET_FILE:test_mpi_layouts> 1 3000 stop RANKS 4 CODE 76
-              LINE "worker 2 .rank 2 on host .* no sign of life for 2 s while .* waited for")
+              LINE "worker 2 .rank 2 on host .* no heartbeat for 2 s while .* was waiting for")
 # mpirun itself ends a job whose rank was killed, with 128 + 9; or a survivor was faster.
 mtps_mpi_test(killed_rank COMMAND $<TARGET_FILE:test_mpi_layouts> 1 3000 kill RANKS 4 CODE "76|137")
