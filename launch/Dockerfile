@@ -14,8 +14,8 @@ COPY --from=build /packages/mtps_*.deb /packages/
 RUN apt-get update && \
     apt-get install -y --no-install-recommends /packages/mtps_*.deb openmpi-bin openssh-client openssh-server && \
     rm -rf /packages /var/lib/apt/lists/*
-# Containers have new host keys each time, and the operator's keys belong to root but lie in a
-# folder that others may write to.
+# Host key checks are off because every container has new host keys. StrictModes is off because
+# the operator mounts its keys in a folder that others can write to.
 RUN mkdir -p /run/sshd && \
     printf 'Host *\n    StrictHostKeyChecking no\n    UserKnownHostsFile /dev/null\n    LogLevel ERROR\n' >/etc/ssh/ssh_config.d/mtps.conf && \
     printf 'StrictModes no\n' >/etc/ssh/sshd_config.d/mtps.conf

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Trains day after day: each day goes on from the one before (hot_start, mode all), which is
-# first evaluated on it. The configuration names the day's rows with ${day}:
+# Trains day after day. Each day hot-starts (mode all) from the previous day's model, which is
+# first evaluated on the new day. The configuration selects the day's rows with ${day}:
 #
 #   vars: {day: 20220425}
 #   data: {train: {files: [log.csv], where: "date == ${day}"}}
@@ -8,15 +8,15 @@
 #   launch/daily.sh -c daily.yaml 20220425 20220426 ...            the days, in order
 #
 #   --runs DIR     run directories DIR/day-DAY, and DIR/daily.tsv (default: runs/daily)
-#   --from PATH    what the first day of all starts from (default: nothing)
-#   --keep N       run directories of days that stay, at least 2 (default: 7)
-#   --set K=V      for training and evaluation, may be given several times
-#   --launch CMD   in front of training, for example "mpirun -n 4 --hostfile hosts"
+#   --from PATH    checkpoint that the very first day starts from (default: none)
+#   --keep N       number of days whose run directories are kept, at least 2 (default: 7)
+#   --set K=V      override a key for training and evaluation; may be repeated
+#   --launch CMD   prefix of the training command, for example "mpirun -n 4 --hostfile hosts"
 #
-# daily.tsv has a line per day: the AUC of every task on that day before training on it;
-# after it, rows of tables, ids that wait for a row (tables.*.admit), and steps. A day that
-# was interrupted resumes when the same command is run again; days that are done are not done
-# again. Days that follow go on from the last one in the table, with or without those before.
+# daily.tsv has one line per day: the embedding rows, the ids waiting for admission
+# (tables.*.admit) and the steps after training, and each task's AUC on that day before training.
+# Running the command again resumes an interrupted day and skips finished days. New days
+# continue from the last day in the table, whether or not you list the earlier days again.
 set -euo pipefail
 export LC_ALL=C
 
@@ -31,7 +31,7 @@ sets=() days=()
 while [ $# -gt 0 ]; do
     case $1 in
     -c | --config | --runs | --from | --keep | --set | --launch)
-        [ $# -ge 2 ] || fail "$1 needs a value" "launch/daily.sh -c FILE DAY..."
+        [ $# -ge 2 ] || fail "$1 needs a value" "usage: launch/daily.sh -c FILE DAY..."
         case $1 in
         --runs) runs=$2 ;;
         --from) from=$2 ;;
@@ -42,18 +42,18 @@ while [ $# -gt 0 ]; do
         esac
         shift 2
         ;;
-    -*) fail "$1: unknown option" "launch/daily.sh -c FILE DAY..." ;;
+    -*) fail "$1: unknown option" "usage: launch/daily.sh -c FILE DAY..." ;;
     *)
         days+=("$1")
         shift
         ;;
     esac
 done
-[ -n "$config" ] || fail "no configuration" "launch/daily.sh -c FILE DAY..."
-[ ${#days[@]} -gt 0 ] || fail "no days" "name them in order: launch/daily.sh -c $config 20220425 20220426"
-[[ $keep =~ ^[0-9]+$ ]] && [ "$keep" -ge 2 ] || fail "--keep $keep: not a number from 2 on" "--keep 7"
+[ -n "$config" ] || fail "no configuration is given" "usage: launch/daily.sh -c FILE DAY..."
+[ ${#days[@]} -gt 0 ] || fail "no days are given" "list the days in order: launch/daily.sh -c $config 20220425 20220426"
+[[ $keep =~ ^[0-9]+$ ]] && [ "$keep" -ge 2 ] || fail "--keep $keep: expected a whole number of at least 2" "for example: --keep 7"
 for day in "${days[@]}"; do
-    [[ $day =~ ^[A-Za-z0-9._-]+$ ]] || fail "'$day' cannot be a day" "letters, digits, '.', '_' and '-'"
+    [[ $day =~ ^[A-Za-z0-9._-]+$ ]] || fail "'$day' is not a valid name for a day" "use only letters, digits, '.', '_' and '-'"
 done
 
 table=$runs/daily.tsv
@@ -131,7 +131,7 @@ clean_up() {
 previous=$from
 if [ -s "$table" ] && ! is_done "${days[0]}"; then
     previous=$runs/day-$(tail -n 1 "$table" | cut -f 1)
-    [ -d "$previous" ] || fail "$previous: is gone, the last day in $table" "put it back, or begin with another --runs" 66
+    [ -d "$previous" ] || fail "$previous: the run directory of the last day in $table is missing" "restore it, or start over with another --runs folder" 66
 fi
 for day in "${days[@]}"; do
     if [ ! -d "$runs/day-$day" ] && is_done "$day"; then continue; fi # its folder is gone

@@ -5,7 +5,7 @@
 # give their core away), and leaves placement to the program. SIGUSR1 and
 # SIGUSR2 sent to mpirun reach every rank.
 set -euo pipefail
-ranks=${1:?number of ranks}
+ranks=${1:?the number of ranks is missing; usage: launch/local.sh N COMMAND...}
 shift
 flags=(-n "$ranks" --bind-to none --oversubscribe)
 if [ "$(id -u)" = 0 ]; then

@@ -1,5 +1,5 @@
-# A training on Kubernetes with the MPI operator (https://github.com/kubeflow/mpi-operator), of the
-# image that launch/Dockerfile makes:
+# A training job on Kubernetes with the MPI operator (https://github.com/kubeflow/mpi-operator),
+# using the image from launch/Dockerfile:
 #
 #   kubectl create -f launch/mpijob.yaml
 #

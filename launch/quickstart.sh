@@ -26,5 +26,5 @@ The model is in runs/kuairand-mmoe (config, metrics, checkpoints). Next:
   $mtps predict --ckpt runs/kuairand-mmoe --keep user_id,video_id -o scores.csv
   $mtps train -c $config --set model.type=cgc --run-dir runs/cgc
   $mtps config explain train.batch_size
-README.md goes on from here with data of your own.
+README.md explains how to train on your own data.
 NEXT

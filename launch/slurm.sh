@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Trains in a Slurm allocation, and goes on in the next one when the time limit comes:
+# Trains in a Slurm allocation, and resumes in a new one after the time limit:
 #
 #   sbatch --nodes=4 --time=12:00:00 launch/slurm.sh -c job.yaml --run-dir /shared/runs/job
 #
-# What follows the script is for `mtps train`. Ten minutes before the limit Slurm sends SIGUSR2 to
-# this shell: the training writes a checkpoint, ends with exit code 75 and is queued again. `scancel`
-# ends it for good.
+# The arguments after the script are passed to `mtps train`. Ten minutes before the limit Slurm sends
+# SIGUSR2 to this shell: the job saves a checkpoint, exits with code 75 and is requeued. `scancel`
+# ends it permanently.
 #SBATCH --job-name=mtps
 #SBATCH --exclusive
 #SBATCH --ntasks-per-node=2
@@ -21,7 +21,7 @@ limit=0
 trap 'limit=1; kill -USR2 "$job"' USR2
 wait "$job"
 code=$?
-if [ "$limit" = 1 ]; then # the signal ended that wait, not the job
+if [ "$limit" = 1 ]; then # the signal interrupted wait, and the job still runs
     trap '' USR2
     wait "$job"
     code=$?

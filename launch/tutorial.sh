@@ -28,22 +28,22 @@ run() {
     "$mtps" "$@"
 }
 
-step "1/7 the data: a configuration, and what it says about the rows"
+step "1/7 write a configuration and look at the data"
 cat >"$dir/first.yaml" <<YAML
 version: 1
 name: first
 include: $top/configs/kuairand-w2.yaml
 data:
-  valid: {where: "date == 20220503"}     # the last day of training rows: choices are made on it
+  valid: {where: "date == 20220503"}     # the last training day is held out for tuning
 tasks:
-  like: null                             # comes in step 5
+  like: null                             # this task is added in step 5
 YAML
 run data stats -c "$dir/first.yaml" 2>/dev/null | grep -E 'rows selected|^task'
 
 step "2/7 train"
 run train -q -c "$dir/first.yaml" --run-dir "$dir/runs/first"
 
-step "3/7 compare architectures with as many parameters, each with three seeds"
+step "3/7 compare architectures with equal parameter counts, each with three seeds"
 run compare -q -c "$dir/first.yaml" --vary model.type=share_bottom,mmoe,ple --seeds 3 --equal-params --on valid \
     --out "$dir/architectures"
 
@@ -51,7 +51,7 @@ step "4/7 tune gates and experts of mmoe"
 run compare -q -c "$dir/first.yaml" --vary model.experts.count=4,8 --vary 'model.gates.layers=[],[16]' --seeds 2 --on valid \
     --out "$dir/tuning"
 
-step "5/7 add a task: like, which starts from what the first model has learned"
+step "5/7 add the task 'like', hot-starting from the first model"
 cat >"$dir/second.yaml" <<YAML
 version: 1
 name: second
@@ -68,14 +68,14 @@ columns() {
         { for (i = 1; i <= n; i++) printf "%s%s", $(at[want[i]]), i < n ? "," : "\n" }' "$1"
 }
 cmp <(columns "$dir/first.csv") <(columns "$dir/before.csv")
-echo "before its first step the new model scores click, long_view and finish as the old one, bit for bit"
+echo "before any training, the new model's scores for click, long_view and finish equal the old model's, bit for bit"
 run train -q -c "$dir/second.yaml" --run-dir "$dir/runs/second"
 
 step "6/7 export, with the side tables inside, and check it"
 [ -d "$dir/bundle/1" ] || run export --ckpt "$dir/runs/second" -o "$dir/bundle" --version 1 --with-joins
 run verify-export -q --ckpt "$dir/runs/second" --bundle "$dir/bundle"
 
-step "7/7 score: four columns are enough"
+step "7/7 score requests; with the side tables in the bundle, they need only four columns"
 printf 'user_id,video_id,tab,hourmin\n0,0,1,900\n1,2,1,2130\n7,4711,4,1200\n' >"$dir/requests.csv"
 run predict -q --bundle "$dir/bundle" --input "$dir/requests.csv" --keep user_id,video_id -o -
 # The same over HTTP; curl is not asked for, bash can say it.
@@ -99,6 +99,6 @@ trap - EXIT
 
 cat <<NEXT
 
-What to look at: $dir/architectures/compare.html, $dir/tuning/compare.html, $dir/bundle/1/MODEL_CARD.md.
-docs/tutorial.md explains each step; docs/deployment.md how a program or a server gets scores.
+Results: $dir/architectures/compare.html, $dir/tuning/compare.html, $dir/bundle/1/MODEL_CARD.md.
+docs/tutorial.md explains each step; docs/deployment.md explains how to get scores from a program or a server.
 NEXT

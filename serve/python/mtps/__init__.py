@@ -1,18 +1,18 @@
-"""Train multi-task recommendation models from Python, with the program mtps.
+"""Train multi-task recommendation models from Python, by running the mtps program.
 
     import pandas, mtps
 
     rows = pandas.read_csv("log.csv")
     run = mtps.train(mtps.init(rows, label=["click", "buy"]))
-    run.metrics                       # a row per task: auc, logloss, pcoc (calibration), ...
-    run                               # in a notebook: the page with curves and calibration
-    run.predict(rows)                 # a column per task
+    run.metrics                       # one row per task: auc, logloss, pcoc (calibration), ...
+    run                               # in a notebook: shows the report with curves and calibration
+    run.predict(rows)                 # one column per task
 
-Wherever data is asked for, a table of pandas, polars or pyarrow may stand, or the path of a file.
-Tables go to the program value by value: docs/values.md says what ids, numbers, times, lists and
-missing values mean. A copy stays in .cache/mtps/frames, which may be deleted when no run needs it.
+Every data argument accepts a pandas, polars or pyarrow table, or the path of a file.
+docs/values.md explains how ids, numbers, times, lists and missing values are interpreted.
+Tables are copied to .cache/mtps/frames, which you can delete when no run needs them.
 
-The program is the `mtps` that the shell finds, or the one that MTPS_PROGRAM names.
+The package runs the `mtps` found in PATH, or the program named by MTPS_PROGRAM.
 """
 
 from mtps.config import Config, init

@@ -1,4 +1,4 @@
-"""Configurations from Python: drafted, as a dict, or a file; and the data that go with them."""
+"""Turns a configuration (a draft, a dict or a file) and its data into command-line arguments."""
 
 from __future__ import annotations
 
@@ -13,15 +13,15 @@ from mtps import frames
 from mtps.program import Error, call
 
 _FOLDER = os.path.join(".cache", "mtps", "configs")
-_ENDINGS = {".csv": "csv", ".tsv": "tsv", ".jsonl": "jsonl", ".ndjson": "jsonl"}
-_PACKED = (".gz", ".zst", ".lz4", ".xz", ".bz2")
+_FORMATS = {".csv": "csv", ".tsv": "tsv", ".jsonl": "jsonl", ".ndjson": "jsonl"}
+_COMPRESSED = (".gz", ".zst", ".lz4", ".xz", ".bz2")
 
 Data = Any  # a table of pandas, polars or pyarrow, a path or pattern, or a list of them
 Texts = Union[str, Iterable[str]]
 
 
 class Config:
-    """A configuration as text, to be read, saved, edited and trained."""
+    """The YAML text of a configuration. Print it, edit `text`, save it, or pass it to train()."""
 
     def __init__(self, text: str, name: str = "model") -> None:
         self.text, self.name = text, name
@@ -49,13 +49,15 @@ def init(
     each_class: bool = False,
     progress: Optional[bool] = None,
 ) -> Config:
-    """A first configuration for these rows, as `mtps init` drafts it: print it, its comments say why.
+    """Drafts a configuration for the data with `mtps init`. Its comments explain each choice.
 
-    data: columns of categories are ids; others are what their values look like
-    label: columns or expressions to predict, or {name of the task: expression}
-    eval: rows to evaluate on; else a part of data
-    join: side tables, "FILE:KEY"
-    quick: sizes and rates by rule, without trying any"""
+    data: the training rows; categorical columns become ids, and other types are inferred from the values
+    label: columns or expressions to predict, or {task name: expression}
+    eval: evaluation rows; by default a part of data is held out
+    join: side tables, each as "FILE:KEY"
+    quick: choose layer sizes and learning rates by rule of thumb, without trial runs
+    each_class: make one task for each class of a multi-class label
+    progress: False shows only warnings"""
     words = ["init", *(f"--data={path}" for path in paths(data))]
     if eval is not None:
         words += [f"--eval={path}" for path in paths(eval)]
@@ -75,15 +77,15 @@ def texts(value: Texts) -> list[str]:
 
 
 def listed(names: Iterable[str]) -> str:
-    """For options that take names with commas between."""
+    """Joins names with commas, quoting those that contain a comma or a quote."""
     return ",".join('"{}"'.format(name.replace('"', '""')) if set(name) & {",", '"'} else name for name in names)
 
 
 def paths(data: Data, left_out: Optional[list[str]] = None) -> list[str]:
-    """Tables become files; left_out as of frames.write."""
+    """The file paths of the data. Tables are written to files first; see frames.write for left_out."""
     if frames.is_table(data):
         if not len(data):
-            raise Error("a table without rows", "rows are expected", 66)
+            raise Error("the table has no rows", "pass a table with at least one row", 66)
         return [frames.write(data, left_out)]
     if isinstance(data, (str, os.PathLike)):
         return [os.fspath(data)]
@@ -93,7 +95,7 @@ def paths(data: Data, left_out: Optional[list[str]] = None) -> list[str]:
 
 
 def file_of(config: ConfigLike) -> str:
-    """Path of a configuration. What is no file yet is kept as one, for the places that messages name."""
+    """The path of a configuration. A draft or dict is saved, so that errors can point to its lines."""
     if isinstance(config, (str, os.PathLike)):
         return os.fspath(config)
     if isinstance(config, Config):
@@ -101,7 +103,7 @@ def file_of(config: ConfigLike) -> str:
     elif isinstance(config, Mapping):
         name, text = "model", json.dumps(_absolute(config), indent=2, ensure_ascii=False, default=_plain)
     else:
-        raise TypeError(f"a configuration is a path, a dict or what init() gives, not {type(config).__name__}")
+        raise TypeError(f"a configuration must be a path, a dict or the result of init(), not {type(config).__name__}")
     folder = os.path.join(_FOLDER, hashlib.blake2b(text.encode(), digest_size=6).hexdigest())
     os.makedirs(folder, exist_ok=True)
     path = os.path.join(folder, f"{name}.yaml")
@@ -111,7 +113,7 @@ def file_of(config: ConfigLike) -> str:
 
 
 def _absolute(config: Mapping[str, Any]) -> dict[str, Any]:
-    """Included files are found from the folder of the file; a dict has none but the current one."""
+    """Makes includes absolute: those of a dict are relative to the current folder, not to its saved copy."""
     out: dict[str, Any] = {"version": 1, **config}
     if "include" in out:
         out["include"] = [os.path.abspath(path) for path in texts(out["include"])]
@@ -127,24 +129,24 @@ def _plain(value: Any) -> Any:
 
 
 def assign(key: str, value: Any) -> list[str]:
-    """JSON is YAML."""
+    """The arguments that set one key. The value is written as JSON, which is valid YAML."""
     return ["--set", f"{key}={json.dumps(value, ensure_ascii=False, default=_plain)}"]
 
 
 def source(key: str, data: Data) -> list[str]:
-    """Rows of `data.train` and the like: `where` and the rest stay as configured."""
+    """The arguments that replace the files of a source such as `data.train`, keeping its other keys."""
     if data is None:
         return []
     files = paths(data)
-    stems = {re.sub("|".join(re.escape(end) + "$" for end in _PACKED), "", path) for path in files}
-    formats = {_ENDINGS.get(os.path.splitext(stem)[1]) for stem in stems}
+    stems = {re.sub("|".join(re.escape(end) + "$" for end in _COMPRESSED), "", path) for path in files}
+    formats = {_FORMATS.get(os.path.splitext(stem)[1]) for stem in stems}
     words = assign(f"{key}.files", files)
     known = formats.pop() if len(formats) == 1 else None
     return words + (assign(f"{key}.format", known) if known else [])
 
 
 class Setup:
-    """The words of a command for a configuration, its data and changed keys."""
+    """The command-line arguments for a configuration, its data and its overridden keys."""
 
     def __init__(self, config: ConfigLike, changes: Optional[Mapping[str, Any]], **sources: Data) -> None:
         self.words = ["-c", file_of(config)]
@@ -153,21 +155,21 @@ class Setup:
         for key, value in (changes or {}).items():
             self.words += assign(key, value)
         self.shown = call(["config", "show", *self.words])
-        if any(frames.is_table(data) for data in sources.values()) and self._is_open("data", "values"):
+        if any(frames.is_table(data) for data in sources.values()) and self._has_default("data", "values"):
             self.words += assign("data.values", "normalized")
         found = re.search(r'^name: ("(?:[^"\\]|\\.)*"|.*?)  # ', self.shown, re.M)
         text = found[1] if found else "model"
         self.name: str = json.loads(text) if text.startswith('"') else text
 
     def id(self) -> str:
-        """The same for calls that train the same: log, cluster and checkpoint change nothing about a model."""
+        """A hash of the settings that affect the model, which excludes log, cluster and checkpoint."""
         values = re.sub(r"  # .*$", "", self.shown, flags=re.M)
         values = re.sub(r"^(log|cluster|checkpoint):\n(  .*\n)*", "", values, flags=re.M)
         return hashlib.blake2b(values.encode("utf-8", "surrogateescape"), digest_size=16).hexdigest()
 
-    def _is_open(self, group: str, key: str) -> bool:
+    def _has_default(self, group: str, key: str) -> bool:
         return bool(re.search(rf"^{group}:\n(  .*\n)*?  {key}: .*  # default$", self.shown, re.M))
 
-    def often(self) -> list[str]:
-        """Progress each second, for who looks on and for curves of short runs, unless it is configured."""
-        return assign("log.every", "1 s") if self._is_open("log", "every") else []
+    def frequent_logs(self) -> list[str]:
+        """Logs every second unless log.every is set, for live progress and for the curves of short runs."""
+        return assign("log.every", "1 s") if self._has_default("log", "every") else []

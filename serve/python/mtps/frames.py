@@ -1,6 +1,6 @@
-"""Tables as files that the program reads: an object a line, each value with its type.
+"""Writes tables as JSON Lines files for the program, keeping the type of each value.
 
-Values mean what they mean to mtps_infer, so that a model scores the rows that it was trained on alike."""
+Values are converted as mtps_infer converts them, so that training and scoring see the same features."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def is_table(data: object) -> bool:
 
 
 def categories(table: Any) -> list[str]:
-    """Columns that their type makes ids: categories of pandas and polars, dictionaries of pyarrow."""
+    """The names of the categorical columns (dictionary columns in pyarrow), which become ids."""
     if hasattr(table, "schema") and hasattr(table, "column_names"):
         return [field.name for field in table.schema if str(field.type).startswith("dictionary")]
     kinds = ("CategoricalDtype", "Categorical", "Enum")
@@ -32,9 +32,10 @@ def categories(table: Any) -> list[str]:
 
 
 def write(table: Any, left_out: Optional[list[str]] = None) -> str:
-    """Path of a file with the rows of a table of pandas, polars or pyarrow. The same rows have the same file.
+    """Writes a pandas, polars or pyarrow table and returns the path, which depends only on the contents.
 
-    left_out: takes the reasons why columns have no place in the file; without it they are a ValueError."""
+    left_out: if given, columns that cannot be converted are skipped and the reasons are appended to it.
+        Otherwise such a column raises ValueError."""
     try:
         return _write(table)
     except ValueError:
@@ -49,7 +50,7 @@ def _write(table: Any) -> str:
     handle, path = tempfile.mkstemp(dir=_FOLDER)
     try:
         with os.fdopen(handle, "wb") as file:
-            for lines in _pieces(table):
+            for lines in _chunks(table):
                 digest.update(lines)
                 file.write(lines)
         os.chmod(path, 0o666 & ~_umask())
@@ -62,12 +63,12 @@ def _write(table: Any) -> str:
 
 
 def _writable(table: Any, left_out: list[str]) -> Any:
-    """The columns whose values all mean something."""
+    """The table without the columns that cannot be converted."""
     names = list(getattr(table, "column_names", None) or table.columns)
     good = []
     for name in names:
         try:
-            for _ in _pieces(table.select([name]) if hasattr(table, "select") else table[[name]]):
+            for _ in _chunks(table.select([name]) if hasattr(table, "select") else table[[name]]):
                 pass
             good.append(name)
         except ValueError as why:
@@ -82,21 +83,21 @@ def _umask() -> int:
         return next((int(line.split()[1], 8) for line in status if line.startswith("Umask:")), 0o022)
 
 
-def _pieces(table: Any) -> Iterator[bytes]:
+def _chunks(table: Any) -> Iterator[bytes]:
     for first in range(0, len(table), _ROWS):
         if hasattr(table, "iloc"):
-            piece = table.iloc[first : first + _ROWS]
+            chunk = table.iloc[first : first + _ROWS]
         else:
-            piece = table.slice(first, _ROWS)
-        yield _lines(_columns(piece), first)
+            chunk = table.slice(first, _ROWS)
+        yield _lines(_columns(chunk), first)
 
 
 def _columns(table: Any) -> list[tuple[str, list[Any]]]:
     columns = []
     for name, values in infer._columns(table):
         kind = getattr(table[name], "dtype", None)
-        if type(kind).__name__ == "CategoricalDtype":  # as a list, whole numbers beside a gap would be floats
-            levels = [*table[name].cat.categories.tolist(), None]  # a gap has the code -1
+        if type(kind).__name__ == "CategoricalDtype":  # tolist() makes integers floats if one is missing
+            levels = [*table[name].cat.categories.tolist(), None]  # a missing value has the code -1
             columns.append((str(name), [levels[code] for code in table[name].cat.codes.tolist()]))
         else:
             columns.append((str(name), values))
@@ -113,7 +114,7 @@ def _lines(columns: list[tuple[str, list[Any]]], first: int) -> bytes:
         for i, (name, _) in enumerate(columns):
             for row, text in enumerate(texts[i], first):
                 if any("\ud800" <= letter <= "\udfff" for letter in text):
-                    raise ValueError(f"row {row}: {name}: {text!a} has half of a character") from None
+                    raise ValueError(f"row {row}: {name}: {text!a} contains a lone surrogate, which is not valid Unicode") from None
         raise
 
 
@@ -121,7 +122,7 @@ def _texts(name: str, values: list[Any], first: int) -> list[str]:
     try:
         return [_WRITERS.get(type(value), _other)(value) for value in values]
     except ValueError:
-        for row, value in enumerate(values, first):  # again, for the place
+        for row, value in enumerate(values, first):  # a second pass finds the row for the message
             try:
                 _WRITERS.get(type(value), _other)(value)
             except ValueError as why:
@@ -139,12 +140,12 @@ def _real(value: float) -> str:
 def _list(values: Any) -> str:
     items = [infer._python(value) for value in values]
     if any(isinstance(item, (list, tuple, dict)) for item in items):
-        raise ValueError("a list in a list")
+        raise ValueError("a list in a list is not supported")
     return "[%s]" % ",".join(_WRITERS.get(type(item), _other)(item) for item in items)
 
 
 def _members(value: dict[Any, Any]) -> str:
-    """Columns of their own, called "outer.inner"."""
+    """The members of a dict become separate columns, named "outer.inner"."""
     items = (f"{_string(str(key))}:{_WRITERS.get(type(item), _other)(item)}" for key, item in value.items())
     return "{%s}" % ",".join(items)
 
@@ -162,7 +163,7 @@ def _other(value: Any) -> str:
         try:
             return _string(bytes(value).decode())
         except UnicodeDecodeError:
-            raise ValueError("bytes that are no UTF-8") from None
+            raise ValueError("the bytes are not valid UTF-8") from None
     if isinstance(value, (datetime.date, datetime.time)):
         return _string(infer._time(str(value)))
     if hasattr(value, "__index__"):
@@ -170,7 +171,7 @@ def _other(value: Any) -> str:
     if hasattr(value, "__float__"):  # a Decimal may have more digits than a float
         number = float(value)
         return str(int(value)) if math.isfinite(number) and value == int(value) else _real(number)
-    raise ValueError(f"a value of type {type(value).__name__}")
+    raise ValueError(f"a value of type {type(value).__name__} is not supported")
 
 
 _string: Callable[[str], str] = json.JSONEncoder(ensure_ascii=False).encode

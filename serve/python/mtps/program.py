@@ -1,4 +1,4 @@
-"""Runs the program: its answer, its errors as exceptions, its progress, and an end when asked."""
+"""Runs the mtps program: returns its output, raises its errors, shows its progress and stops it."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from typing import IO, Optional
 
 from mtps.progress import Progress, open_progress
 
-_STOP_S = 60  # for a checkpoint, when a run is stopped
+_STOP_S = 60  # time for a stopped run to save its checkpoint
 
 
 class Error(Exception):
-    """What the program says: one line, a hint where there is one, and its exit code (docs/running.md)."""
+    """A failure of mtps, with its message (`text`), `hint` and exit `code` (docs/commands.md)."""
 
     def __init__(self, text: str, hint: str = "", code: int = 64) -> None:
         super().__init__(f"{text} ({hint})" if hint else text)
@@ -26,33 +26,35 @@ class Error(Exception):
 
 
 def find() -> str:
-    """Path of the program."""
+    """The path of the mtps program."""
     named = os.environ.get("MTPS_PROGRAM")
     path = shutil.which(named or "mtps")
     if path:
         return path
     if named:
-        raise Error(f"MTPS_PROGRAM: {named} is no program", "name the file mtps that the build made")
-    raise Error("the program mtps is not found", "add its folder to PATH, or set MTPS_PROGRAM to its path")
+        raise Error(f"MTPS_PROGRAM: {named} is not an executable file", "set it to the path of the mtps program")
+    raise Error("the mtps program was not found", "add its folder to PATH, or set MTPS_PROGRAM to its path")
 
 
 def call(words: Sequence[str], progress: Optional[bool] = False, home: Optional[str] = None) -> str:
-    """Standard output of `mtps WORDS`. progress: shown, in a notebook in one place; None is True.
-    home: folder that it works in, the current one unless given.
+    """Runs `mtps WORDS` and returns its standard output.
 
-    An interrupt (Ctrl-C, the stop button) ends the program as SIGTERM does: it commits its work
-    first, and the same call goes on from there. A second one ends it at once."""
+    progress: True or None shows the log; False shows only warnings
+    home: the working directory; by default the current one
+
+    An interrupt (Ctrl-C, the stop button) sends SIGTERM: the program saves a checkpoint, from
+    which the same call later resumes. A second interrupt kills it."""
     command = [os.path.abspath(find()), *words]
-    if shutil.which("setpriv"):  # a kernel that is killed leaves no training behind
+    if shutil.which("setpriv"):  # training must not outlive a killed notebook kernel
         command = ["setpriv", "--pdeathsig", "TERM", *command]
     shown = open_progress(progress is not False)
     environment = {"MTPS_PYTHON": sys.executable or "python3", **os.environ}  # reads Parquet files
-    with tempfile.TemporaryFile() as answer:
-        # A group of its own: an interrupt of the terminal reaches it through _stop alone.
+    with tempfile.TemporaryFile() as output:
+        # In its own session, the child gets a Ctrl-C only through _stop.
         child = subprocess.Popen(
             command,
             stdin=subprocess.DEVNULL,
-            stdout=answer,
+            stdout=output,
             stderr=subprocess.PIPE,
             env=environment,
             cwd=home,
@@ -60,7 +62,7 @@ def call(words: Sequence[str], progress: Optional[bool] = False, home: Optional[
         )
         assert child.stderr
         try:
-            said = _listen(child.stderr, shown)
+            messages = _read_log(child.stderr, shown)
             code = child.wait()
         except BaseException:
             _stop(child)
@@ -69,44 +71,44 @@ def call(words: Sequence[str], progress: Optional[bool] = False, home: Optional[
             child.stderr.close()
             shown.close()
         if code:
-            raise _error(said, code)
-        answer.seek(0)
-        return answer.read().decode("utf-8", "surrogateescape")
+            raise _error(messages, code)
+        output.seek(0)
+        return output.read().decode("utf-8", "surrogateescape")
 
 
-def _listen(stderr: IO[bytes], shown: Progress) -> list[str]:
-    """The error, its hint, and what else is no line of a training's log: tools say what they do without a time."""
-    said = []
+def _read_log(stderr: IO[bytes], shown: Progress) -> list[str]:
+    """Shows the log, and returns the lines without a timestamp, which include the error and its hint."""
+    messages = []
     for raw in stderr:
         line = raw.decode("utf-8", "replace").rstrip("\n")
         entry = re.match(r"\d\d:\d\d:\d\d\.\d{3} ([A-Z]) \S+ +(\S+) +(.*)", line)
         if entry:
             shown.add(*entry.groups())
             continue
-        said.append(line)
+        messages.append(line)
         if not line.startswith(("error: ", "hint: ")):
             warns = line.startswith("warning: ")
             shown.add("W" if warns else "I", "", line.removeprefix("warning: "))
-    return said
+    return messages
 
 
 def _stop(child: subprocess.Popen[bytes]) -> None:
-    """As long as it writes its checkpoint, another interrupt kills it."""
+    """Asks the child to stop. A second interrupt while it saves its checkpoint kills it."""
     child.send_signal(signal.SIGTERM)
     try:
-        child.communicate(timeout=_STOP_S)  # reads on: a full pipe would hold it up
+        child.communicate(timeout=_STOP_S)  # keeps reading, as a full pipe would block it
     except (KeyboardInterrupt, subprocess.TimeoutExpired):
         child.kill()
         child.wait()
 
 
-def _error(said: list[str], code: int) -> Error:
+def _error(messages: list[str], code: int) -> Error:
     found: dict[str, str] = {}
-    for line in said:
+    for line in messages:
         key, colon, text = line.partition(": ")
         if colon and key in ("error", "hint"):
             found.setdefault(key, text)
-    text = found.get("error") or " ".join(said[-3:])
+    text = found.get("error") or " ".join(messages[-3:])
     if code < 0:
         name = signal.Signals(-code).name
         return Error(text or f"mtps was ended by {name}", found.get("hint", ""), 128 - code)

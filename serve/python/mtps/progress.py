@@ -1,4 +1,4 @@
-"""Where the program's log lines go while it runs."""
+"""Displays the program's log while it runs, in a terminal or in a notebook."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Any, Optional
 
 
 class Progress:
-    """Shows nothing but warnings."""
+    """Shows only warnings and errors."""
 
     def add(self, level: str, topic: str, text: str) -> None:
         if level in "WE":
@@ -22,7 +22,7 @@ class Progress:
 
 
 class Lines(Progress):
-    """One line after another; in a terminal those of progress replace each other."""
+    """Prints every line. In a terminal, each progress line overwrites the previous one."""
 
     def __init__(self) -> None:
         self.moving = False
@@ -35,7 +35,7 @@ class Lines(Progress):
 
 
 class Notebook(Progress):
-    """One output of a cell that changes in place: a bar, the latest line of each kind, warnings."""
+    """A cell output that updates in place: a progress bar, warnings and the latest line of each topic."""
 
     def __init__(self, display: Any) -> None:
         self.latest: dict[str, str] = {}
@@ -48,7 +48,7 @@ class Notebook(Progress):
         if level in "WE":
             self.warnings.append(_line(topic, text))
         else:
-            # "click  auc 0.75 ..." of each task stands beside those of the others
+            # "click  auc 0.75 ..." is kept separately for each task
             task = text.split(" ", 1)[0] if topic in ("valid", "eval") else ""
             self.latest[f"{topic} {task}"] = _line(topic, text)
         share = _share(text)
@@ -85,7 +85,7 @@ def _line(topic: str, text: str) -> str:
 
 
 def _share(text: str) -> Optional[float]:
-    """Of "step 20/80 ...", of "3 of 9  CELL ..." of a comparison, or of "writing  25%"."""
+    """The fraction done, parsed from "step 20/80 ...", "3 of 9  CELL ..." or "writing  25%"."""
     step = re.match(r"step (\d+)/(\d+)", text) or re.match(r"(\d+) of (\d+)  ", text)
     if step:
         return int(step[1]) / max(int(step[2]), 1)

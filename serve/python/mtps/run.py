@@ -1,4 +1,4 @@
-"""One training: started, looked at, used."""
+"""Starts a training run, and gives access to its metrics, scores and exports."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from mtps.program import Error, call
 if TYPE_CHECKING:
     import pandas
 
-_ID = "call.id"  # in a run directory: which call it belongs to
+_ID = "call.id"  # file in a run directory that identifies the settings of its train() call
 _PAGE = "report.html"
 _EXISTS = 73  # exit code: a file or folder is there already
 _OTHER_MODEL = 78  # exit code: the folder holds a checkpoint of another configuration
@@ -33,16 +33,16 @@ def train(
     run_dir: Union[str, os.PathLike[str], None] = None,
     progress: Optional[bool] = None,
 ) -> Run:
-    """Trains a model and measures it.
+    """Trains and evaluates a model.
 
-    config: a file, a dict of the keys in docs/configuration.md, or what init() gives
-    train, eval, valid: rows in place of the configured ones
-    set: values of single keys, {"train.epochs": 3}
-    run_dir: its folder. Without one it is the first of runs/NAME, runs/NAME-2, ... that is free or
-        holds this very training: that goes on where it was stopped, or is ready at once
-    progress: False shows warnings alone"""
+    config: a file, a dict of the keys in docs/configuration.md, or the result of init()
+    train, eval, valid: data that replaces the configured files
+    set: overrides of configuration keys, such as {"train.epochs": 3}
+    run_dir: the run directory. The default is the first of runs/NAME, runs/NAME-2, ... that is unused
+        or has a run with the same settings. Such a run is resumed, or returned if it has finished.
+    progress: False shows only warnings"""
     setup = Setup(config, set, train=train, eval=eval, valid=valid)
-    words = ["train", "--json", *setup.words, *setup.often()]
+    words = ["train", "--json", *setup.words, *setup.frequent_logs()]
     if run_dir is not None:
         call([*words, f"--run-dir={os.fspath(run_dir)}"], progress)
         return Run(run_dir)
@@ -60,14 +60,14 @@ def train(
             call([*words, f"--run-dir={folder}"], progress)
             return Run(folder)
         except Error as error:
-            if os.listdir(folder) == [_ID]:  # refused before it began
+            if os.listdir(folder) == [_ID]:  # it failed before writing anything
                 shutil.rmtree(folder)
             if error.code != _OTHER_MODEL or not taken:
                 raise
 
 
 def _id_of(folder: str) -> str:
-    """Of the call that trained there; "" for the command line's."""
+    """The id of the train() call that made the folder, or "" if the command line made it."""
     try:
         with open(os.path.join(folder, _ID), encoding="ascii") as file:
             return file.read()
@@ -76,26 +76,26 @@ def _id_of(folder: str) -> str:
 
 
 class Run:
-    """A training in its folder, finished or not. In a notebook it shows its page."""
+    """A training run, finished or not. A notebook displays it as its HTML report."""
 
     def __init__(self, folder: Union[str, os.PathLike[str]]) -> None:
         self.folder = os.fspath(folder)
-        self._home = os.getcwd()  # where relative paths begin, also those of its configuration
+        self._home = os.getcwd()  # the base of relative paths, including those in the configuration
         self._path = os.path.abspath(self.folder)
         if not os.path.exists(os.path.join(self._path, "status.json")):
-            raise Error(f"{self.folder}: no run directory", "name the folder that training wrote, such as runs/my", 66)
+            raise Error(f"{self.folder}: not a run directory", "pass the folder that training wrote, such as runs/my", 66)
 
     def __repr__(self) -> str:
         return f"mtps.Run({self.folder!r})"
 
     @property
     def status(self) -> dict[str, Any]:
-        """state (running, stopped, done, failed), step, total_steps, ..."""
+        """The contents of status.json: state (running, stopped, done, failed), step, total_steps, ..."""
         return self._read("status.json")
 
     @property
     def metrics(self) -> pandas.DataFrame:
-        """A row per task, on the rows of `eval`; without them on those of the last validation."""
+        """One row per task: the metrics on the evaluation data, or else those of the latest validation."""
         tasks = self._read("result.json").get("eval") if self.status["state"] == "done" else None
         if not tasks:
             tasks = next((line["tasks"] for line in reversed(self._lines()) if "tasks" in line), {})
@@ -103,7 +103,7 @@ class Run:
 
     @property
     def calibration(self) -> pandas.DataFrame:
-        """Mean prediction and mean label in each tenth of the rows of `eval`, by the order of predictions."""
+        """The mean prediction and mean label in each decile of the predictions on the evaluation data."""
         tenths = self._read("result.json").get("calibration", {})
         rows = [(task, i + 1, *pair) for task, pairs in tenths.items() for i, pair in enumerate(pairs)]
         frame = _pandas().DataFrame(rows, columns=["task", "tenth", "prediction", "label"])
@@ -111,11 +111,11 @@ class Run:
 
     @property
     def history(self) -> pandas.DataFrame:
-        """A row per step with news: loss.TASK, valid.TASK.METRIC, eval.TASK.METRIC, epoch, rows_per_s, ..."""
+        """One row per logged step: loss.TASK, valid.TASK.METRIC, eval.TASK.METRIC, epoch, rows_per_s, ..."""
         steps: dict[int, dict[str, float]] = {}
         for line in self._lines():
             step, kind = line["step"], line["kind"]
-            if kind != "eval" and max(steps, default=0) > step:  # a run that was killed repeats steps: what it wrote of them before is void
+            if kind != "eval" and max(steps, default=0) > step:  # a resumed run repeats steps: drop their earlier lines
                 steps = {old: row for old, row in steps.items() if old <= step}
             row = steps.setdefault(step, {})
             row.update({key: line[key] for key in ("epoch", "rows", "rows_per_s") if key in line})
@@ -126,8 +126,10 @@ class Run:
         return frame[sorted(frame, key=lambda name: name.startswith(("valid.", "eval.")))]
 
     def predict(self, data: Optional[Data] = None, *, keep: Texts = (), progress: bool = False) -> pandas.DataFrame:
-        """A column of scores per task: for each row of data, or of `eval`. Those of a pandas table have
-        its index. keep: columns of a file to stand before the scores, as text."""
+        """Scores each row of data (by default the evaluation data), with one column per task.
+
+        The scores of a pandas table have its index.
+        keep: input columns to put before the scores, as text"""
         pandas = _pandas()
         words = ["predict", f"--ckpt={self._path}", *(["--keep", listed(texts(keep))] if keep else [])]
         left_out: list[str] = []
@@ -142,7 +144,7 @@ class Run:
                 call([*words, "-o", path], progress, self._home)
             except Error as error:
                 if left_out:  # the model may read one of these
-                    error = Error(error.text, "left out were " + "; ".join(left_out), error.code)
+                    error = Error(error.text, "these columns could not be converted and were left out: " + "; ".join(left_out), error.code)
                 raise error from None
             kept = {name: str for name in texts(keep)}
             scores = pandas.read_csv(path, dtype=kept, keep_default_na=False, na_values={}, float_precision="round_trip")
@@ -154,8 +156,10 @@ class Run:
         return scores
 
     def export(self, folder: Union[str, os.PathLike[str], None] = None, *options: str) -> str:
-        """Writes a bundle for mtps_infer.Model and `mtps serve`; its path. One that is there already stays, and
-        another model becomes a version after it. options as of `mtps export`."""
+        """Exports a bundle for mtps_infer.Model and `mtps serve`, and returns its path.
+
+        An existing version is never overwritten: a different model gets the next version number.
+        options: further arguments for `mtps export`"""
         folder = os.fspath(folder or os.path.join("bundles", os.path.basename(self._path)))
         try:
             return self._export(folder, options)
@@ -175,16 +179,17 @@ class Run:
         return os.path.join(folder, os.path.basename(json.loads(call(words, home=self._home))["path"]))
 
     def page(self, by: Texts = ()) -> str:
-        """Path of the page with curves, calibration, time and settings (`mtps report`), as things stand.
-        by: expressions, such as "tab": also the AUC for each of their values"""
+        """Writes the HTML report of the run so far (`mtps report`), and returns its path.
+
+        by: columns or expressions, such as "tab"; the report shows the AUC for each of their values"""
         call(["report", self._path, *(f"--by={expression}" for expression in texts(by))], home=self._home)
         return os.path.join(self._path, _PAGE)
 
     def _repr_html_(self) -> str:
-        """The page that is there, perhaps one with `by`, unless the run has gone on since."""
+        """Reuses the existing report, which may have been made with `by`, unless it is out of date."""
         page = os.path.join(self._path, _PAGE)
-        news = max(os.path.getmtime(os.path.join(self._path, name)) for name in ("metrics.jsonl", "status.json"))
-        if not os.path.exists(page) or os.path.getmtime(page) < news:
+        modified = max(os.path.getmtime(os.path.join(self._path, name)) for name in ("metrics.jsonl", "status.json"))
+        if not os.path.exists(page) or os.path.getmtime(page) < modified:
             self.page()
         return inline(page)
 
@@ -196,7 +201,7 @@ class Run:
             return {}
 
     def _lines(self) -> list[dict[str, Any]]:
-        """Of metrics.jsonl, but for the last one while it is being written."""
+        """The lines of metrics.jsonl, without a last line that is still being written."""
         with open(os.path.join(self._path, "metrics.jsonl"), encoding="utf-8") as file:
             lines = [json.loads(text) for text in file if text.endswith("\n")]
         return [line for line in lines if line["kind"] in ("train", "valid", "eval")]
@@ -208,7 +213,7 @@ def _sums(bundle: str) -> str:
 
 
 def inline(page: str) -> str:
-    """A page in the output of a cell."""
+    """HTML that embeds a page in the output of a notebook cell."""
     with open(page, encoding="utf-8") as file:
         text = html.escape(file.read())
     return f'<iframe srcdoc="{text}" style="width:100%;height:40em;border:0"></iframe>'
@@ -218,5 +223,5 @@ def _pandas() -> Any:
     try:
         import pandas
     except ImportError:
-        raise Error("pandas is not installed, and results are its tables", "pip install pandas", 1) from None
+        raise Error("pandas is not installed, but results are returned as pandas DataFrames", "pip install pandas", 1) from None
     return pandas

@@ -1,4 +1,4 @@
-"""Many settings and seeds side by side (docs/compare.md)."""
+"""Trains and compares many settings and seeds (docs/compare.md)."""
 
 from __future__ import annotations
 
@@ -35,11 +35,12 @@ def compare(
 ) -> Study:
     """Trains every combination of the values in vary with every seed.
 
-    vary: {"model.type": ["mmoe", "ple"]}; with random, the number of combinations to draw, also
-        ranges: {"train.optimizer.adam.lr": "1e-4..1e-2:log"}
-    halving: stop hopeless combinations early, by their metrics on the rows of valid
-    on: rows to measure on, of eval, valid and train; the first decide
-    out: folder of the study. The same one goes on with what is finished, and with more values or seeds"""
+    vary: {"model.type": ["mmoe", "ple"]}; with `random` a value may also be a range:
+        {"train.optimizer.adam.lr": "1e-4..1e-2:log"}
+    random: the number of combinations to sample, instead of trying all
+    halving: stop the worst combinations early, based on their validation metrics
+    on: the splits to evaluate on ("eval", "valid", "train"); the first picks the best combination
+    out: the output folder. Finished runs in it are reused, even if you add values or seeds"""
     setup = Setup(config, set, train=train, eval=eval, valid=valid)
     out = out or os.path.join("runs", f"{setup.name}-compare")
     words = ["compare", "--json", *setup.words, f"--out={os.fspath(out)}", f"--seeds={seeds}"]
@@ -56,7 +57,7 @@ def compare(
 
 
 def _yaml(value: Any) -> str:
-    """Without quotes where a word means itself: cells are named after their values."""
+    """A value as YAML. Plain words get no quotes, because combinations are named after their values."""
     other = ("true", "false", "null", "yes", "no", "on", "off", "y", "n", "t", "f")
     if isinstance(value, str) and re.fullmatch(r"[A-Za-z_]\w*", value) and value.lower() not in other:
         return value
@@ -64,7 +65,7 @@ def _yaml(value: Any) -> str:
 
 
 class Study:
-    """A comparison in its folder. In a notebook it shows its page."""
+    """The results of a comparison. A notebook displays it as its HTML report."""
 
     def __init__(self, folder: Union[str, os.PathLike[str]]) -> None:
         self.folder = os.fspath(folder)
@@ -77,8 +78,9 @@ class Study:
 
     @property
     def cells(self) -> pandas.DataFrame:
-        """A row per task, metric and combination that was trained to its end: mean and deviation over seeds, and the difference to
-        the first combination, or to the best of a search with halving, with its p value."""
+        """One row per task, metric and fully trained combination: the mean and standard deviation over
+        seeds, and the difference from the baseline with its p-value. The baseline is the first
+        combination, or the best one with halving."""
         rows = [
             {"cell": cell["label"], "task": task, "metric": metric, **numbers}
             for cell in self._result["cells"]
@@ -90,7 +92,7 @@ class Study:
 
     @property
     def runs(self) -> pandas.DataFrame:
-        """A row per training: the varied values, seed, state, seconds, TASK.METRIC."""
+        """One row per run: the varied values, seed, state, seconds, TASK.METRIC."""
         rows = []
         for run in self._result["runs"]:
             row = {**run["set"], **{key: run.get(key) for key in ("seed", "state", "params", "steps", "train_s")}}
@@ -100,7 +102,7 @@ class Study:
         return _pandas().DataFrame(rows)
 
     def run(self, number: int) -> Run:
-        """The training in this row of `runs`."""
+        """The Run in this row of `runs`."""
         run = Run(os.path.relpath(os.path.join(self._home, self._result["runs"][number]["run_dir"])))
         run._home = self._home
         return run

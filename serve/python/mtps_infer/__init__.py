@@ -15,15 +15,15 @@ A row is a mapping from names of inputs to values:
     date, datetime "2026-01-05", "2026-01-05 10:30:00": the text that pandas writes into a file
     numpy, Arrow   scalars as the Python value that they hold, arrays as lists
     list, tuple    several of these
-    None           missing, as a name that is absent; so are NaN, pandas.NA and NaT
+    None           missing, like an absent name; so are NaN, pandas.NA and NaT
 
 Unknown names are an error. A table of pandas, polars or pyarrow is taken by its columns:
 
     model.score(frame[["user_id", "video_id"]])
 
-The graphs that `mtps export --to onnx` and `--to triton` write take keys in place of ids.
-Model.onnx_inputs makes them of rows, and key and cross_key of single ids. The scores are those of `mtps predict`, bit for bit, when the
-bundle holds f32 rows.
+The graphs that `mtps export --to onnx` and `--to triton` write take hashed keys instead of ids.
+Model.onnx_inputs computes them for whole rows; key and cross_key do so for single ids.
+If the bundle has f32 embedding rows, scores equal those of `mtps predict` bit for bit.
 
 This is a thin layer over libmtps_infer (mtps.h), loaded by ctypes: from the path in
 MTPS_INFER_LIBRARY, else where the system finds it. A Model may be used by several threads.
@@ -43,7 +43,7 @@ __all__ = ["Error", "Model", "cross_key", "key", "version"]
 
 
 class Error(Exception):
-    """What the library says: one line, with a hint behind it where there is one."""
+    """An error of the inference library: its message, followed by a hint if there is one."""
 
     def __init__(self, status, text, hint="", row=None):
         super().__init__(f"{text} ({hint})" if hint else text)
@@ -178,16 +178,17 @@ def version():
 
 
 def key(value: object) -> int:
-    """Key of a single id or level as the graphs of `mtps export --to onnx` take it: a signed integer of
-    64 bits. None, NaN and the like have the key of what is missing. A text counts as it is written: models of
-    `data.values: normalized` need Model.onnx_inputs, which reads it as they do."""
+    """The key of one id or category, as the signed 64-bit integer that an exported ONNX graph takes.
+
+    None and NaN give the key of a missing value. A string is hashed exactly as written, so for a model
+    with `data.values: normalized` use Model.onnx_inputs, which normalises it first."""
     item, keep = _Value(), []
     _fill(item, value, keep)
     return ctypes.c_int64(_library().mtps_value_key(ctypes.byref(item))).value
 
 
 def cross_key(first: int, second: int) -> int:
-    """Key of a cross of two features, made of their keys in the order of the configuration."""
+    """The key of a feature cross, from the keys of its two features in their configured order."""
     return ctypes.c_int64(_library().mtps_cross_key(first % 2**64, second % 2**64)).value
 
 
@@ -212,14 +213,14 @@ class _Scorer:
 class Model:
     """An open bundle: a file, the folder of a version, or a folder of versions.
 
-    close(), or the end of a `with`, gives its memory back when no score() is under way; without
-    either the garbage collector does.
+    close(), or the end of a `with`, frees the model once no score() call is running.
+    Otherwise the garbage collector frees it.
     """
 
     def __init__(self, path, check_all=True, precision="f32"):
         path = os.fsencode(path)
         if b"\0" in path:
-            raise ValueError("mtps_infer.Model: a character 0 in the path")
+            raise ValueError("mtps_infer.Model: the path contains a NUL character")
         lib = self._lib = _library()
         self._lock = threading.Lock()  # of what close() takes away
         self._scorers = threading.local()
@@ -247,7 +248,7 @@ class Model:
         self.info = {name: _text(value) if isinstance(value, bytes) else value for name, value in values}
 
     def close(self):
-        """Closes the model; again is fine. score() then raises ValueError."""
+        """Closes the model; closing twice is harmless. Afterwards score() raises ValueError."""
         with self._lock:
             model, self._model = self._model, None
             self._scorers = threading.local()  # those in use go when their score() ends
@@ -265,8 +266,9 @@ class Model:
             self.close()
 
     def score(self, rows):
-        """A dict of task -> score for each of an iterable of rows, or for each row of a table. Raises
-        Error when a value does not fit its input, TypeError when rows are none."""
+        """Scores an iterable of rows or a table, and returns one dict of task -> score per row.
+
+        Raises Error if a value is not valid for its input, and TypeError if a row is not a mapping."""
         values, n_rows, _keep = self._read(rows)
         scorer = self._scorer()  # kept until the end: close() may come in another thread
         n = len(self.tasks)
@@ -275,14 +277,14 @@ class Model:
         return [dict(zip(self.tasks, scores[r * n : (r + 1) * n])) for r in range(n_rows)]
 
     def onnx_inputs(self, rows):
-        """What the graph of `mtps export --to onnx` takes for these rows: numpy arrays by name.
+        """The inputs of the exported ONNX graph for these rows, as a dict of numpy arrays.
 
             inputs = model.onnx_inputs(rows)
             session.run(None, {i.name: inputs[i.name] for i in session.get_inputs()})
 
-        Keys are int64 [rows]; those of a list stand one after another, with NAME.offsets beside them, and
-        NAME.weights where its items have weights;
-        numbers are float32 [rows, width]. TASK.duration is there for tasks that are times."""
+        Keys are int64 [rows]; the keys of a list feature are concatenated, with NAME.offsets and,
+        if its items have weights, NAME.weights;
+        numbers are float32 [rows, width]. Tasks that predict a time also get TASK.duration."""
         import numpy as np
 
         values, n_rows, _keep = self._read(rows)
@@ -316,7 +318,7 @@ class Model:
         table = _columns(rows)
         for name, _ in table or ():
             if name not in self._place:
-                raise Error(_DATA, f"{name}: the model has no such input", "choose the columns: table[model.inputs]")
+                raise Error(_DATA, f"{name}: the model has no such input", "pass only the input columns: table[model.inputs]")
         rows = [] if table else list(rows)
         n_rows, n, keep = len(table[0][1]) if table else len(rows), len(self.inputs), []
         values = (_Value * max(n_rows * n, 1))()
@@ -370,7 +372,7 @@ def _columns(table):
     if twice:
         raise ValueError(f"the table has several columns named {sorted(map(str, twice))[0]}")
     if not names:
-        raise ValueError("a table without columns has no rows")
+        raise ValueError("the table has no columns")
     columns = (table[name] for name in names)
     return [(name, c.to_pylist() if hasattr(c, "to_pylist") else c.to_list()) for name, c in zip(names, columns)]
 
@@ -406,7 +408,7 @@ def _fill(to, value, keep, depth=1):
         value = list(value.items())
     if isinstance(value, (list, tuple)):
         if not depth:
-            raise ValueError("a list in a list")
+            raise ValueError("a list in a list is not supported")
         items = (_Value * max(len(value), 1))()
         for item, v in zip(items, value):
             _fill(item, v, keep, depth - 1)
@@ -427,7 +429,7 @@ def _fill(to, value, keep, depth=1):
 def _times(value):
     """Times of numpy, whose own tolist() gives bare numbers for some units."""
     if value.dtype.kind == "m":
-        raise ValueError("a span of time: give a number, as seconds")
+        raise ValueError("a time span is not supported: convert it to a number, such as seconds")
     import numpy as np
 
     texts = np.datetime_as_string(value).tolist()
@@ -448,7 +450,7 @@ def _encode(text):
     try:
         return text.encode()
     except UnicodeEncodeError as why:
-        raise ValueError(f"no UTF-8 can be made of character {why.start} (U+{ord(text[why.start]):04X}): give bytes") from None
+        raise ValueError(f"character {why.start} (U+{ord(text[why.start]):04X}) cannot be encoded as UTF-8: pass bytes instead") from None
 
 
 def _fill_number(to, value, keep):
@@ -458,7 +460,7 @@ def _fill_number(to, value, keep):
         number = operator.index(value)  # int, bool
     except TypeError:
         if not hasattr(value, "__float__"):
-            raise ValueError(f"a value of type {type(value).__name__}") from None
+            raise ValueError(f"a value of type {type(value).__name__} is not supported") from None
         number = float(value)
         if math.isfinite(number):
             to.kind, to.u.real = _REAL, number
