@@ -4,8 +4,8 @@ mtps_library(cli
     cli.c
     cmd/cmd_config.c cmd/cmd_version.c
     plan/step_advice.c plan/step_model.c
-  PUBLIC mtps::base mtps::config
-  PRIVATE mtps::raw mtps::math PkgConfig::JANSSON)
+  PUBLIC mtps::base mtps::config PkgConfig::JANSSON
+  PRIVATE mtps::raw mtps::math)
 add_dependencies(mtps_cli mtps_build_id)
 
 add_executable(mtps

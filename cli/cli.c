@@ -147,6 +147,38 @@ uint64_t cli_whole(const struct argp_state *state, const char *option, const cha
     return v;
 }
 
+size_t cli_choice(const struct argp_state *state, const char *option, const char *arg,
+                  const char *choices)
+{
+    const char *at = choices;
+    for (size_t i = 0; *at; i++) {
+        size_t n = strcspn(at, ",");
+        if (strlen(arg) == n && !memcmp(arg, at, n)) return i;
+        at += n + strspn(at + n, ", ");
+    }
+    argp_error(state, "%s: '%s' is not one of %s", option, arg, choices);
+    return 0;
+}
+
+enum status cli_subcommand(const char *command, const char *name, const char *const *known, size_t n,
+                           struct error *err)
+{
+    char list[128] = "";
+    for (size_t i = 0; i < n; i++) {
+        if (name && !strcmp(name, known[i])) return ST_OK;
+        snprintf(list + strlen(list), sizeof list - strlen(list), "%s%s", i ? ", " : "", known[i]);
+    }
+    if (!name)
+        error_set(err, ST_USAGE, "mtps %s: no subcommand is given", command);
+    else if (access(name, F_OK) == 0)
+        error_set(err, ST_USAGE, "mtps %s: a subcommand is missing before '%s'", command, name);
+    else
+        error_set(err, ST_USAGE, "mtps %s: unknown subcommand '%s'", command, name);
+    const char *nearest = name ? nearest_word(name, known, n) : NULL;
+    if (nearest) return error_hint(err, ST_USAGE, "did you mean 'mtps %s %s'?", command, nearest);
+    return error_hint(err, ST_USAGE, "use %s%s; see 'mtps %s --help'", n > 1 ? "one of " : "", list, command);
+}
+
 void cli_say_bf16(void)
 {
     const char *refused;
@@ -160,9 +192,7 @@ void cli_say_bf16(void)
 
 unsigned cli_precision(const struct argp_state *state, const char *arg)
 {
-    if (!strcmp(arg, "bf16")) return MTPS_BF16;
-    if (strcmp(arg, "f32") != 0) argp_error(state, "--precision: '%s' is not one of f32, bf16", arg);
-    return 0;
+    return cli_choice(state, "--precision", arg, "f32, bf16") ? MTPS_BF16 : 0;
 }
 
 double cli_positive(const struct argp_state *state, const char *option, const char *arg, double max)
@@ -348,6 +378,14 @@ void cli_warn(void *unused, const char *text)
 {
     (void)unused;
     if (is_first_rank()) log_line(LOG_WARN, "ckpt", "%s", text);
+}
+
+enum status cli_print_json(json_t *doc, size_t flags, struct error *err)
+{
+    if (!doc) return error_set(err, ST_INTERNAL, "the result cannot be printed as JSON");
+    bool failed = json_dumpf(doc, stdout, JSON_COMPACT | flags) || putchar('\n') == EOF;
+    json_decref(doc);
+    return failed ? cli_not_written(err) : ST_OK;
 }
 
 enum status cli_flush(enum status st, struct error *err)

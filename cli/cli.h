@@ -5,6 +5,7 @@
 #define MTPS_CLI_CLI_H
 
 #include <argp.h>
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -45,6 +46,12 @@ uint64_t cli_whole(const struct argp_state *state, const char *option, const cha
                    uint64_t min, uint64_t max);
 /* The same for a number above 0. */
 double cli_positive(const struct argp_state *state, const char *option, const char *arg, double max);
+/* The index of an option's value in `choices`, such as "csv, tsv"; any other is a usage error. */
+size_t cli_choice(const struct argp_state *state, const char *option, const char *arg,
+                  const char *choices);
+/* ST_USAGE with a hint unless `name`, which may be NULL, is one of the n subcommands. */
+enum status cli_subcommand(const char *command, const char *name, const char *const *known, size_t n,
+                           struct error *err) MUST_USE;
 /* Logs the instructions that multiply bf16 here, and warns of those that failed their check. */
 void cli_say_bf16(void);
 /* Value of --precision: flags of mtps_open. */
@@ -60,6 +67,10 @@ void cli_verbosity(const struct common_args *args, struct settings *s);
 /* Log a warning, on one rank of a job whose ranks all meet it before they know of each
  * other; fits ckpt_newest and ckpt_resolve. */
 void cli_warn(void *unused, const char *text);
+
+/* Prints doc as one line of JSON and releases it. flags: for json_dumpf(), besides JSON_COMPACT.
+ * A caller may ignore a failed write, which cli_flush() reports too. */
+enum status cli_print_json(json_t *doc, size_t flags, struct error *err);
 
 /* ST_OK is ST_IO when standard output did not take all that was printed. */
 enum status cli_flush(enum status st, struct error *err) MUST_USE;

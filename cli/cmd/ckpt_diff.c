@@ -1,3 +1,4 @@
+/* mtps ckpt diff: compares two checkpoints and prints the result (ckpt_diff.h). */
 #include "cli/cmd/ckpt_diff.h"
 
 #include <inttypes.h>
@@ -9,14 +10,14 @@
 #include "common/base/mem.h"
 #include "common/store/ckpt/ckpt_diff.h"
 
-/* The two checkpoints; results are printed, or go into the lists. */
+/* The comparison of two checkpoints. Results are printed as text or collected as JSON. */
 struct diff {
     struct ckpt *a, *b;
-    const char *second; /* the path that means b */
+    const char *second; /* the user's path for b */
     bool json;
     struct ckpt_changes *changes; /* [tables of a] */
-    json_t *tables, *tensors;     /* NULL: text */
-    size_t n_changed;             /* tables and tensors that are not the same */
+    json_t *tables, *tensors;     /* NULL for text output */
+    size_t n_changed;             /* tables and tensors that differ */
 };
 
 static json_t *number(uint64_t v)
@@ -24,7 +25,7 @@ static json_t *number(uint64_t v)
     return json_integer((json_int_t)v);
 }
 
-/* SIZE_MAX: there is none of this name. */
+/* Gives SIZE_MAX if the checkpoint has no such table. */
 static size_t find_table(const struct ckpt *c, const char *name)
 {
     for (size_t i = 0; i < ckpt_n_tables(c); i++)
@@ -34,9 +35,9 @@ static size_t find_table(const struct ckpt *c, const char *name)
 
 /* ---- tables ---- */
 
-/* What is not compared: "only in A" and the like. */
-static void say(struct diff *d, json_t *list, const char *kind, const char *name,
-                const char *what)
+/* Reports a table or tensor whose values cannot be compared, and why. */
+static void report_mismatch(struct diff *d, json_t *list, const char *kind,
+                            const char *name, const char *what)
 {
     d->n_changed++;
     if (list)
@@ -51,7 +52,7 @@ static json_t *changes_json(const struct ckpt_changes *c, const char *name,
 {
     json_t *largest = json_array();
     for (size_t i = 0; i < c->n_largest; i++) {
-        char key[24]; /* all 64 bits, which few readers of JSON take as a number */
+        char key[24]; /* a string, as most JSON readers round 64-bit numbers */
         snprintf(key, sizeof key, "%" PRIu64, c->largest[i].key);
         json_array_append_new(largest, json_pack("{s:s, s:f}", "key", key, "distance",
                                                  c->largest[i].distance));
@@ -95,7 +96,7 @@ static void diff_table(struct diff *d, size_t a, size_t b)
     if (t->dim != ckpt_table(d->b, b)->dim) {
         char what[64];
         snprintf(what, sizeof what, "dim %zu -> %zu", t->dim, ckpt_table(d->b, b)->dim);
-        say(d, d->tables, "table ", t->name, what);
+        report_mismatch(d, d->tables, "table ", t->name, what);
         return;
     }
     double n = (double)c.changed * (double)t->dim, rms = n > 0 ? sqrt(c.squares / n) : 0;
@@ -113,20 +114,21 @@ static void diff_tables(struct diff *d)
         const char *name = ckpt_table(d->a, i)->name;
         size_t other = find_table(d->b, name);
         if (other == SIZE_MAX)
-            say(d, d->tables, "table ", name, "only in the first checkpoint");
+            report_mismatch(d, d->tables, "table ", name, "only in the first checkpoint");
         else
             diff_table(d, i, other);
     }
     for (size_t i = 0; i < ckpt_n_tables(d->b); i++) {
         const char *name = ckpt_table(d->b, i)->name;
         if (find_table(d->a, name) == SIZE_MAX)
-            say(d, d->tables, "table ", name, "only in the second checkpoint");
+            report_mismatch(d, d->tables, "table ", name,
+                            "only in the second checkpoint");
     }
 }
 
 /* ---- tensors ---- */
 
-/* Change as a share of the tensor's own length, and the largest of one number. */
+/* Reports the change relative to the tensor's norm, and the largest change of one element. */
 static void diff_tensor(struct diff *d, const struct named_array *a,
                         const struct named_array *b)
 {
@@ -136,7 +138,7 @@ static void diff_tensor(struct diff *d, const struct named_array *a,
         char what[128];
         snprintf(what, sizeof what, "shape [%zu, %zu] -> [%zu, %zu]", a->rows, a->cols,
                  b->rows, b->cols);
-        say(d, d->tensors, "tensor", a->name, what);
+        report_mismatch(d, d->tensors, "tensor", a->name, what);
         return;
     }
     for (size_t i = 0; i < a->rows * (a->cols ? a->cols : 1); i++) {
@@ -147,14 +149,14 @@ static void diff_tensor(struct diff *d, const struct named_array *a,
     }
     if (squares == 0) return;
     d->n_changed++;
-    double share = length > 0 ? sqrt(squares / length) : 1;
+    double relative = length > 0 ? sqrt(squares / length) : 1;
     if (d->tensors)
         json_array_append_new(d->tensors,
                               json_pack("{s:s, s:f, s:f}", "name", a->name, "relative",
-                                        share, "largest", largest));
+                                        relative, "largest", largest));
     else
-        printf("tensor  %-48s changed by %.3g %%  largest %.3g\n", a->name, 100 * share,
-               largest);
+        printf("tensor  %-48s changed by %.3g %%  largest %.3g\n", a->name,
+               100 * relative, largest);
 }
 
 static enum status diff_tensors(struct diff *d, struct error *err)
@@ -168,15 +170,17 @@ static enum status diff_tensors(struct diff *d, struct error *err)
         if (other)
             diff_tensor(d, &a[i], other);
         else
-            say(d, d->tensors, "tensor", a[i].name, "only in the first checkpoint");
+            report_mismatch(d, d->tensors, "tensor", a[i].name,
+                            "only in the first checkpoint");
     }
     for (size_t i = 0; i < n_b; i++)
         if (!ckpt_find_tensor(d->a, b[i].name))
-            say(d, d->tensors, "tensor", b[i].name, "only in the second checkpoint");
+            report_mismatch(d, d->tensors, "tensor", b[i].name,
+                            "only in the second checkpoint");
     return ST_OK;
 }
 
-/* ---- all ---- */
+/* ---- both checkpoints ---- */
 
 static enum status print_json(const struct diff *d, struct error *err)
 {
@@ -184,11 +188,7 @@ static enum status print_json(const struct diff *d, struct error *err)
         "{s:[s, s], s:[o, o], s:b, s:O, s:O}", "paths", ckpt_path(d->a), ckpt_path(d->b),
         "steps", number(ckpt_meta(d->a)->step), number(ckpt_meta(d->b)->step), "same",
         d->n_changed == 0, "tables", d->tables, "tensors", d->tensors);
-    if (!doc) return error_set(err, ST_INTERNAL, "the result cannot be printed as JSON");
-    int failed = json_dumpf(doc, stdout, JSON_COMPACT | JSON_REAL_PRECISION(9));
-    json_decref(doc);
-    putchar('\n');
-    return failed ? cli_not_written(err) : ST_OK;
+    return cli_print_json(doc, JSON_REAL_PRECISION(9), err);
 }
 
 static enum status diff_both(void *arg, struct ckpt *b, struct error *err)

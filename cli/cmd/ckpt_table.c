@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "build_id.h"
+#include "cli/cli.h"
 #include "common/base/mem.h"
 #include "common/base/text/nearest.h"
 #include "common/store/output.h"
@@ -66,9 +67,7 @@ static void print_import(const struct ckpt_table_args *a, const struct table_csv
     }
     json_t *doc = json_pack("{s:s, s:s, s:I, s:I}", "checkpoint", path, "table", a->table, "rows",
                             (json_int_t)rows->n, "dim", (json_int_t)rows->dim);
-    json_dumpf(doc, stdout, JSON_COMPACT);
-    putchar('\n');
-    json_decref(doc);
+    cli_print_json(doc, 0, NULL);
 }
 
 static bool is_name(const char *name)

@@ -61,8 +61,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         parse_slow(state, arg, a);
         return 0;
     case 'f':
-        if (strcmp(arg, "gather") && strcmp(arg, "project") && strcmp(arg, "auto"))
-            argp_error(state, "--form: '%s' is not one of gather, project, auto", arg);
+        cli_choice(state, "--form", arg, "gather, project, auto");
         snprintf(a->form_set, sizeof a->form_set, "train.form=%s", arg);
         return 0;
     case ARGP_KEY_ARG:
@@ -108,10 +107,9 @@ static const struct argp argp = {
     "  mtps bench step my.yaml --rounds 1",
     children, NULL, NULL};
 
-static void print_json(const json_t *r)
+static void print_json(json_t *r)
 {
-    json_dumpf(r, stdout, JSON_COMPACT | JSON_REAL_PRECISION(8));
-    putchar('\n');
+    cli_print_json(json_incref(r), JSON_REAL_PRECISION(8), NULL);
 }
 
 static double number(const json_t *object, const char *key)
@@ -135,13 +133,13 @@ static void print_cluster(const json_t *r)
 
 static void print_step(const json_t *r)
 {
-    printf("step   %.0f samples/s", json_number_value(json_object_get(r, "samples_per_s")));
+    printf("step   %.0f samples/s", number(r, "samples_per_s"));
     if (json_is_null(json_object_get(r, "ratio")))
         puts("; the model has no matrix products, so there is no bound");
     else
         printf(", %.2f x the bound of %.0f samples/s (matrix products alone, on one core)\n",
-               json_number_value(json_object_get(r, "ratio")),
-               json_number_value(json_object_get(r, "bound_samples_per_s")));
+               number(r, "ratio"),
+               number(r, "bound_samples_per_s"));
     const char *stage;
     json_t *us;
     json_object_foreach(json_object_get(r, "stages"), stage, us)
@@ -184,7 +182,8 @@ static enum status run(const struct args *a, struct job *j, struct error *err)
     json_t *result = NULL;
     double ms = cluster && is_slow(a, j, j->crew.worker) ? a->slow_ms : a->compute_ms;
     TRY(cluster ? bench_cluster(&spec, a->steps, ms / 1e3, &result, err) : bench_step(&spec, &result, err));
-    if (result) (a->common.json ? print_json : cluster ? print_cluster : print_step)(result);
+    if (result && a->common.json) print_json(result);
+    else if (result) (cluster ? print_cluster : print_step)(result);
     json_decref(result);
     return ST_OK;
 }
@@ -210,7 +209,7 @@ static int run_data(const struct args *a, const struct settings *settings, enum 
             print_json(line);
         } else {
             printf("%-8s %.0f rows/s\n", json_string_value(json_object_get(line, "name")),
-                   json_number_value(json_object_get(line, "value")));
+                   number(line, "value"));
         }
     }
     json_decref(lines);

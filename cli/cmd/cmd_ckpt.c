@@ -94,11 +94,7 @@ static uint64_t total_bytes(const struct ckpt *c)
 
 static enum status print_json(json_t *doc, struct error *err)
 {
-    if (!doc) return error_set(err, ST_INTERNAL, "the result cannot be printed as JSON");
-    int failed = json_dumpf(doc, stdout, JSON_COMPACT | JSON_REAL_PRECISION(17));
-    json_decref(doc);
-    putchar('\n');
-    return failed ? cli_not_written(err) : ST_OK;
+    return cli_print_json(doc, JSON_REAL_PRECISION(17), err);
 }
 
 static json_t *number(uint64_t v)
@@ -410,28 +406,16 @@ static enum status run_verify(const struct ckpt_args *a, struct error *err)
     return st == ST_OK ? printed : st;
 }
 
-struct verb {
-    const char *name;
-    bool verify;
-    enum status (*print)(const struct ckpt_args *a, struct ckpt *c,
-                         const char *path, struct error *err);
-};
-
-static const struct verb verbs[] = {
-    {"show", false, show},
-    {"verify", true, print_verified},
-};
-
-static enum status run_on_checkpoint(const struct ckpt_args *a, const struct verb *verb,
-                                     struct error *err)
+/* show, or verify of one checkpoint. */
+static enum status run_on_checkpoint(const struct ckpt_args *a, bool verify, struct error *err)
 {
     char *path;
     struct ckpt *c;
     TRY(ckpt_resolve(a->path, cli_warn, NULL, &path, err));
-    enum status st = verb->verify ? ckpt_verify(path, err) : ST_OK;
+    enum status st = verify ? ckpt_verify(path, err) : ST_OK;
     if (st == ST_OK) st = ckpt_open(path, false, &c, err);
     if (st == ST_OK) {
-        st = verb->print(a, c, path, err);
+        st = verify ? print_verified(a, c, path, err) : show(a, c, path, err);
         ckpt_close(c);
     }
     mem_free(path);
@@ -439,21 +423,6 @@ static enum status run_on_checkpoint(const struct ckpt_args *a, const struct ver
 }
 
 static const char usage[] = "usage: mtps ckpt ls|show|verify|digest|diff|merge|dump|import PATH";
-
-static enum status check_verb(const char *verb, struct error *err)
-{
-    static const char *const known[] = {"ls",   "show",  "verify", "digest",
-                                        "diff", "merge", "dump",   "import"};
-    for (size_t i = 0; verb && i < sizeof known / sizeof *known; i++)
-        if (!strcmp(verb, known[i])) return ST_OK;
-    if (!verb)
-        error_set(err, ST_USAGE, "ckpt: no subcommand is given");
-    else if (file_exists(verb) || file_is_dir(verb))
-        error_set(err, ST_USAGE, "ckpt: a subcommand is missing before '%s'", verb);
-    else
-        error_set(err, ST_USAGE, "ckpt: unknown subcommand '%s'", verb);
-    return error_hint(err, ST_USAGE, "%s", usage);
-}
 
 /* ---- merge ---- */
 
@@ -485,7 +454,8 @@ static enum status merge(void *arg, struct ckpt *c, struct error *err)
 
 static enum status run(struct ckpt_args *a, struct error *err)
 {
-    TRY(check_verb(a->verb, err));
+    static const char *const known[] = {"ls", "show", "verify", "digest", "diff", "merge", "dump", "import"};
+    TRY(cli_subcommand("ckpt", a->verb, known, sizeof known / sizeof *known, err));
     struct ckpt_table_args table = a->table;
     table.path = a->path;
     table.json = a->common.json;
@@ -505,9 +475,7 @@ static enum status run(struct ckpt_args *a, struct error *err)
     }
     if (!strcmp(a->verb, "verify") && file_is_dir(a->path) && !ckpt_is(a->path))
         return run_verify(a, err);
-    const struct verb *verb = verbs;
-    while (strcmp(a->verb, verb->name) != 0) verb++;
-    return run_on_checkpoint(a, verb, err);
+    return run_on_checkpoint(a, !strcmp(a->verb, "verify"), err);
 }
 
 int cmd_ckpt(int argc, char **argv)

@@ -183,15 +183,10 @@ static enum status check_args(const struct args *a, struct error *err)
 
 /* ---- running ---- */
 
-static enum status print(const struct compare *c, bool json, const json_t *doc,
+static enum status print(const struct compare *c, bool json, json_t *doc,
                          struct error *err)
 {
-    if (json) {
-        if (json_dumpf(doc, stdout, JSON_COMPACT | JSON_REAL_PRECISION(12)))
-            return cli_not_written(err);
-        putchar('\n');
-        return ST_OK;
-    }
+    if (json) return cli_print_json(json_incref(doc), JSON_REAL_PRECISION(12), err);
     struct buffer text = {0};
     enum status st = ST_OK;
     if (c->args->dry_run)

@@ -7,7 +7,6 @@
 #include "cli/cli.h"
 #include "common/base/mem.h"
 #include "common/config/print/docs.h"
-#include "common/base/text/nearest.h"
 #include "data/raw/schema_check.h"
 
 struct config_args {
@@ -55,17 +54,13 @@ static const struct argp argp = {
 
 static enum status print_text(char *text, bool json, struct error *err)
 {
-    int failed;
-    if (json) {
-        json_t *doc = json_pack("{s:s}", "text", text);
-        failed = !doc || json_dumpf(doc, stdout, JSON_COMPACT);
-        json_decref(doc);
-        putchar('\n');
-    } else {
-        failed = fputs(text, stdout) < 0;
-    }
+    enum status st = ST_OK;
+    if (json)
+        st = cli_print_json(json_pack("{s:s}", "text", text), 0, err);
+    else if (fputs(text, stdout) < 0)
+        st = cli_not_written(err);
     mem_free(text);
-    return failed ? cli_not_written(err) : ST_OK;
+    return st;
 }
 
 static json_t *warnings_json(const struct list_cfg *warnings, const char *unread)
@@ -91,10 +86,7 @@ static enum status print_check(const struct config_args *a, const struct setting
     }
     json_t *doc = json_pack("{s:s, s:s, s:o}", "config", a->common.config, "name", s->name,
                             "warnings", warnings_json(warnings, unread));
-    int failed = !doc || json_dumpf(doc, stdout, JSON_COMPACT);
-    json_decref(doc);
-    putchar('\n');
-    return failed ? cli_not_written(err) : ST_OK;
+    return cli_print_json(doc, 0, err);
 }
 
 static enum status check(const struct config_args *a, struct error *err)
@@ -156,18 +148,9 @@ static enum status run(const struct config_args *a, struct error *err)
     static const struct verb verbs[] = {
         {"check", check}, {"show", show}, {"explain", explain}, {"schema", schema}, {"docs", docs}};
     static const char *const known[] = {"check", "show", "explain", "schema"};
-    if (!a->verb) {
-        error_set(err, ST_USAGE, "config: no subcommand is given");
-        return error_hint(err, ST_USAGE, "use one of check, show, explain, schema");
-    }
-    for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++) {
-        if (strcmp(verbs[i].name, a->verb) != 0) continue;
-        return verbs[i].run(a, err);
-    }
-    error_set(err, ST_USAGE, "config: unknown subcommand '%s'", a->verb);
-    const char *nearest = nearest_word(a->verb, known, sizeof known / sizeof *known);
-    if (nearest) return error_hint(err, ST_USAGE, "did you mean '%s'?", nearest);
-    return error_hint(err, ST_USAGE, "use one of check, show, explain, schema");
+    for (size_t i = 0; a->verb && i < sizeof verbs / sizeof *verbs; i++)
+        if (!strcmp(verbs[i].name, a->verb)) return verbs[i].run(a, err);
+    return cli_subcommand("config", a->verb, known, sizeof known / sizeof *known, err);
 }
 
 int cmd_config(int argc, char **argv)

@@ -17,6 +17,7 @@
 #include "data/feature/feature.h"
 #include "common/base/text/raw_text.h"
 #include "data/prepared/read/dataset_stats.h"
+#include "worker/session/data_warnings.h"
 #include "worker/session/session_prepare.h"
 
 enum { HEAD_ROWS = 10, KEY_FORCE = 1, KEY_SOURCE };
@@ -138,14 +139,6 @@ static void on_progress(void *net, uint64_t done, uint64_t total, uint64_t rows,
                  100.0 * (double)done / (double)total, rows);
 }
 
-static void warn_bad_rows(const struct bad_rows *b)
-{
-    if (!b->n_bad) return;
-    log_line(LOG_WARN, "data", "%" PRIu64 " bad rows left out of %" PRIu64, b->n_bad,
-             b->n_bad + b->n_good);
-    for (size_t i = 0; i < b->n_shown; i++) log_line(LOG_WARN, "data", "%s", b->shown[i]);
-}
-
 static enum status prepare_source(const struct data_args *a, struct schema *schema,
                                   const struct named_source *source, bool with_statistics,
                                   char **path, struct bad_rows *bad, struct error *err)
@@ -164,9 +157,7 @@ static enum status prepare_source(const struct data_args *a, struct schema *sche
 
 static void print_json(json_t *doc)
 {
-    json_dumpf(doc, stdout, JSON_COMPACT | JSON_REAL_PRECISION(12) | JSON_ENSURE_ASCII);
-    putchar('\n');
-    json_decref(doc);
+    cli_print_json(doc, JSON_REAL_PRECISION(12) | JSON_ENSURE_ASCII, NULL);
 }
 
 static json_t *integer(uint64_t v)
@@ -600,23 +591,6 @@ static enum status run(const struct data_args *a, const struct settings *s,
     return run_stats(a, s, err);
 }
 
-static enum status check_verb(const struct data_args *a, struct error *err)
-{
-    static const char *const verbs[] = {"prepare", "head", "stats", "synth"};
-    if (!a->verb) {
-        error_set(err, ST_USAGE, "mtps data: no subcommand is given; use prepare, head, stats or "
-                                 "synth");
-        return error_hint(err, ST_USAGE, "see 'mtps data --help'");
-    }
-    for (size_t i = 0; i < 3; i++)
-        if (!strcmp(a->verb, verbs[i])) return ST_OK;
-    error_set(err, ST_USAGE, "mtps data: unknown subcommand '%s'", a->verb);
-    const char *nearest = nearest_word(a->verb, verbs, 4);
-    if (nearest)
-        return error_hint(err, ST_USAGE, "did you mean 'mtps data %s'?", nearest);
-    return error_hint(err, ST_USAGE, "see 'mtps data --help'");
-}
-
 /* argv[1] is "synth": a verb with a command line of its own. */
 static int run_synth(int argc, char **argv)
 {
@@ -628,11 +602,15 @@ static int run_synth(int argc, char **argv)
 int cmd_data(int argc, char **argv)
 {
     if (argc > 1 && !strcmp(argv[1], "synth")) return run_synth(argc, argv);
+    static const char *const verbs[] = {"prepare", "head", "stats", "synth"};
     struct data_args a = {.rows = HEAD_ROWS};
     struct settings *settings = NULL;
     struct error err = {0};
     enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
-    if (st == ST_OK) st = check_verb(&a, &err);
+    if (st == ST_OK) st = cli_subcommand("data", a.verb, verbs, 4, &err);
+    /* synth has its own options, so it must come first. */
+    if (st == ST_OK && !strcmp(a.verb, "synth"))
+        st = error_set(&err, ST_USAGE, "mtps data: put 'synth' before all options");
     if (st == ST_OK) st = cli_settings(&a.common, &settings, &err);
     if (st == ST_OK) log_setup("", 0, (enum log_level)settings->log.level);
     bool shared = a.verb && !strcmp(a.verb, "prepare") && transport_mpi_launched();

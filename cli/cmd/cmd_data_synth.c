@@ -120,9 +120,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         a->seed = cli_whole(state, "--seed", arg, 0, UINT64_MAX);
         return 0;
     case KEY_FORMAT:
-        a->tsv = !strcmp(arg, "tsv");
-        if (!a->tsv && strcmp(arg, "csv") != 0)
-            argp_error(state, "--format: '%s' is not one of csv, tsv", arg);
+        a->tsv = cli_choice(state, "--format", arg, "csv, tsv") == 1;
         return 0;
     case KEY_JSON:
         a->json = true;
@@ -222,53 +220,21 @@ static enum status read_list(const struct setting *s, const char *text, double *
     return ST_OK;
 }
 
+/* Lists (TO_RATE, TO_PRESENT) are stored by read_list(). */
 static void store(enum target to, double v, struct synth_options *o)
 {
-    switch (to) {
-    case TO_CORRELATION:
-        o->mmoe.correlation = o->tasks.correlation = v;
-        break;
-    case TO_FEATURES:
-        o->mmoe.features = (size_t)v;
-        break;
-    case TO_TERMS:
-        o->mmoe.terms = (size_t)v;
-        break;
-    case TO_SCALE:
-        o->mmoe.scale = v;
-        break;
-    case TO_NOISE:
-        o->mmoe.noise = v;
-        break;
-    case TO_FUNCTION:
-        o->mmoe.function = (uint64_t)v;
-        break;
-    case TO_TASKS:
-        o->tasks.n_tasks = (size_t)v;
-        break;
-    case TO_ID_FEATURES:
-        o->tasks.n_ids = (size_t)v;
-        break;
-    case TO_IDS:
-        o->tasks.vocabulary = (size_t)v;
-        break;
-    case TO_ZIPF:
-        o->tasks.zipf = v;
-        break;
-    case TO_DENSE:
-        o->tasks.n_dense = (size_t)v;
-        break;
-    case TO_SIGNAL:
-        o->tasks.signal = v;
-        break;
-    case TO_INTERACTION:
-        o->tasks.interaction = v;
-        break;
-    case TO_RATE:
-    case TO_PRESENT:
-    case N_TARGETS:
-        break;
-    }
+    double *const reals[N_TARGETS] = {
+        [TO_CORRELATION] = &o->tasks.correlation, [TO_SCALE] = &o->mmoe.scale,
+        [TO_NOISE] = &o->mmoe.noise,              [TO_ZIPF] = &o->tasks.zipf,
+        [TO_SIGNAL] = &o->tasks.signal,           [TO_INTERACTION] = &o->tasks.interaction};
+    size_t *const counts[N_TARGETS] = {
+        [TO_FEATURES] = &o->mmoe.features, [TO_TERMS] = &o->mmoe.terms,
+        [TO_TASKS] = &o->tasks.n_tasks,    [TO_ID_FEATURES] = &o->tasks.n_ids,
+        [TO_IDS] = &o->tasks.vocabulary,   [TO_DENSE] = &o->tasks.n_dense};
+    if (reals[to]) *reals[to] = v;
+    if (counts[to]) *counts[to] = (size_t)v;
+    if (to == TO_CORRELATION) o->mmoe.correlation = v;
+    if (to == TO_FUNCTION) o->mmoe.function = (uint64_t)v;
 }
 
 static enum status apply(const struct args *a, struct synth_options *o, struct error *err)
@@ -319,9 +285,7 @@ static void print_written(const struct args *a, const struct synth_options *o)
     json_t *doc = json_pack("{s:s+, s:I, s:I, s:I}", "config", o->dir, "/config.yaml",
                             "rows", (json_int_t)o->rows, "eval_rows",
                             (json_int_t)o->eval_rows, "seed", (json_int_t)o->tasks.seed);
-    json_dumpf(doc, stdout, JSON_COMPACT);
-    putchar('\n');
-    json_decref(doc);
+    cli_print_json(doc, 0, NULL);
 }
 
 int cmd_data_synth(int argc, char **argv)

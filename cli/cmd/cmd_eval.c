@@ -40,14 +40,6 @@ static void add_file(struct args *a, const char *file, const struct argp_state *
     a->files[a->n_files++] = file;
 }
 
-static void choose_rows(struct args *a, const char *name, const struct argp_state *state)
-{
-    a->on = NULL;
-    for (size_t i = 0; i < sizeof all_rows / sizeof *all_rows; i++)
-        if (!strcmp(name, all_rows[i].name)) a->on = &all_rows[i];
-    if (!a->on) argp_error(state, "--on: '%s' is not one of eval, valid, train", name);
-}
-
 static error_t parse(int key, char *arg, struct argp_state *state)
 {
     struct args *a = state->input;
@@ -66,7 +58,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         a->by = arg;
         return 0;
     case 'o':
-        choose_rows(a, arg, state);
+        a->on = &all_rows[cli_choice(state, "--on", arg, "eval, valid, train")];
         return 0;
     case ARGP_KEY_END:
         if (a->on && a->n_files) argp_error(state, "--on cannot be combined with data files");
@@ -141,9 +133,7 @@ static void print_json(const struct settings *s, uint64_t rows, const struct met
     json_t *found = json_object();
     report_health_json(s, health, found);
     json_object_set_new(doc, "health", found);
-    json_dumpf(doc, stdout, JSON_COMPACT | JSON_REAL_PRECISION(12));
-    putchar('\n');
-    json_decref(doc);
+    cli_print_json(doc, JSON_REAL_PRECISION(12), NULL);
 }
 
 static struct dataset *data_of(const struct args *a, const struct session *s)

@@ -18,25 +18,6 @@ struct args {
     bool json, onnx_rows_given;
 };
 
-static uint64_t count(struct argp_state *state, const char *name, const char *arg, uint64_t least)
-{
-    char *end;
-    unsigned long long v = strtoull(arg, &end, 10);
-    if (!*arg || *end || *arg == '-' || v < least || v > INT64_MAX)
-        argp_error(state, "--%s: '%s' is not a whole number from %llu to %lld", name, arg, (unsigned long long)least, (long long)INT64_MAX);
-    return v;
-}
-
-static enum section_type row_type(struct argp_state *state, const char *arg)
-{
-    static const enum section_type types[] = {SECTION_F32, SECTION_F16, SECTION_I8};
-    static const char *const names[] = {"f32", "f16", "int8"};
-    for (size_t i = 0; i < 3; i++)
-        if (!strcmp(arg, names[i])) return types[i];
-    argp_error(state, "--rows: '%s' is not one of f32, f16, int8", arg);
-    return SECTION_F32;
-}
-
 static void check_usage(struct argp_state *state, const struct args *a)
 {
     if (!a->spec.ckpt) argp_error(state, "--ckpt is missing: name a checkpoint or a run directory");
@@ -49,6 +30,7 @@ static void check_usage(struct argp_state *state, const struct args *a)
 
 static error_t parse(int key, char *arg, struct argp_state *state)
 {
+    static const enum section_type row_types[] = {SECTION_F32, SECTION_F16, SECTION_I8};
     struct args *a = state->input;
     switch (key) {
     case 'k':
@@ -58,16 +40,16 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         a->spec.dir = arg;
         return 0;
     case KEY_VERSION:
-        a->spec.version = count(state, "version", arg, 1);
+        a->spec.version = cli_whole(state, "--version", arg, 1, INT64_MAX);
         return 0;
     case KEY_ROWS:
-        a->spec.rows = row_type(state, arg);
+        a->spec.rows = row_types[cli_choice(state, "--rows", arg, "f32, f16, int8")];
         return 0;
     case KEY_MIN_COUNT:
-        a->spec.min_count = count(state, "min-count", arg, 1);
+        a->spec.min_count = cli_whole(state, "--min-count", arg, 1, INT64_MAX);
         return 0;
     case KEY_MAX_AGE:
-        a->spec.max_age = count(state, "max-age", arg, 1);
+        a->spec.max_age = cli_whole(state, "--max-age", arg, 1, INT64_MAX);
         return 0;
     case KEY_WITH_JOINS:
         a->spec.with_joins = true;
@@ -89,9 +71,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_TO:
         a->spec.triton = !strcmp(arg, "triton");
-        a->spec.onnx = a->spec.triton || !strcmp(arg, "onnx");
-        if (!a->spec.onnx && strcmp(arg, "bundle") != 0)
-            argp_error(state, "--to: '%s' is not one of bundle, onnx, triton", arg);
+        a->spec.onnx = cli_choice(state, "--to", arg, "bundle, onnx, triton") > 0;
         return 0;
     case KEY_ITEM_VECTORS:
     case ARGP_KEY_ARG:
@@ -109,7 +89,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         a->spec.item_key = arg;
         return 0;
     case KEY_ONNX_ROWS:
-        a->spec.onnx_rows = count(state, "onnx-rows", arg, 0);
+        a->spec.onnx_rows = cli_whole(state, "--onnx-rows", arg, 0, INT64_MAX);
         a->onnx_rows_given = true;
         return 0;
     case KEY_JSON:
@@ -180,10 +160,7 @@ static void print_result(const struct args *a, const struct export_result *r)
     json_t *doc = json_pack("{s:s, s:s*, s:I, s:I, s:I, s:I}", "path", r->path, "id", *r->id ? r->id : NULL, "version",
                             (json_int_t)r->version, "step", (json_int_t)r->step, "rows", (json_int_t)r->rows, "bytes",
                             (json_int_t)r->bytes);
-    char *text = doc ? json_dumps(doc, JSON_COMPACT) : NULL;
-    if (text) puts(text);
-    free(text);
-    json_decref(doc);
+    cli_print_json(doc, 0, NULL);
 }
 
 static void warn(void *unused, const char *text)

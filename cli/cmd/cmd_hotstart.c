@@ -79,10 +79,7 @@ static enum status print(const struct args *a, const struct hot_start *h,
     }
     json_t *doc = hot_report_json(h, coverage);
     if (!doc) return mem_error(err, "report of the hot start", 0);
-    json_dumpf(doc, stdout, JSON_COMPACT);
-    putchar('\n');
-    json_decref(doc);
-    return ST_OK;
+    return cli_print_json(doc, 0, err);
 }
 
 static enum status plan(const struct args *a, const struct settings *s, struct hot_start *h,
@@ -108,13 +105,7 @@ static enum status plan(const struct args *a, const struct settings *s, struct h
 
 static enum status run(struct args *a, struct error *err)
 {
-    if (!a->verb || strcmp(a->verb, "plan") != 0) {
-        if (a->verb)
-            error_set(err, ST_USAGE, "hotstart: unknown subcommand '%s'", a->verb);
-        else
-            error_set(err, ST_USAGE, "hotstart: no subcommand is given");
-        return error_hint(err, ST_USAGE, "usage: mtps hotstart plan -c FILE --from PATH");
-    }
+    TRY(cli_subcommand("hotstart", a->verb, (const char *const[]){"plan"}, 1, err));
     struct settings *s = NULL;
     struct session *session = NULL;
     struct hot_start h = {0};

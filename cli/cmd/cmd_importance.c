@@ -211,9 +211,7 @@ static void print_json(const struct settings *s, uint64_t n_rows, size_t repeats
     for (size_t i = 0; i < n; i++) json_array_append_new(list, row_json(s, &rows[i]));
     json_t *doc = json_pack("{s:I, s:I, s:o, s:o}", "rows", (json_int_t)n_rows, "repeats",
                             (json_int_t)repeats, "eval", tasks, "importance", list);
-    json_dumpf(doc, stdout, JSON_COMPACT | JSON_REAL_PRECISION(12));
-    putchar('\n');
-    json_decref(doc);
+    cli_print_json(doc, JSON_REAL_PRECISION(12), NULL);
 }
 
 static void on_progress(void *arg, size_t done, size_t total)

@@ -17,15 +17,16 @@
 #include "common/base/mem.h"
 #include "common/net/transport.h"
 #include "common/base/os/file.h"
+#include "common/store/run_log.h"
 #include "worker/report/report.h"
 
 enum {
-    KEY_GUARD = 2000,
-    MOST_RANKS = 4096,
-    MOST_RETRIES = 1000000,
-    LONGEST_WAIT = 86400
+
+    MAX_RANKS = 4096,
+    MAX_RETRIES = 1000000,
+    MAX_WAIT_S = 86400
 };
-static const double ASK_S = 10; /* the longest wait for a host to answer */
+static const double PROBE_TIMEOUT_S = 10; /* the longest wait for a host to answer */
 
 struct args {
     const char *hosts;
@@ -40,16 +41,16 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         a->hosts = arg;
         return 0;
     case 'u':
-        a->use = (size_t)cli_whole(state, "--use", arg, 1, MOST_RANKS);
+        a->use = (size_t)cli_whole(state, "--use", arg, 1, MAX_RANKS);
         return 0;
     case 'r':
-        a->per_host = (size_t)cli_whole(state, "--ranks-per-host", arg, 1, MOST_RANKS);
+        a->per_host = (size_t)cli_whole(state, "--ranks-per-host", arg, 1, MAX_RANKS);
         return 0;
     case 't':
-        a->retries = (size_t)cli_whole(state, "--retries", arg, 0, MOST_RETRIES);
+        a->retries = (size_t)cli_whole(state, "--retries", arg, 0, MAX_RETRIES);
         return 0;
     case 'w':
-        a->wait = (size_t)cli_whole(state, "--wait", arg, 0, LONGEST_WAIT);
+        a->wait = (size_t)cli_whole(state, "--wait", arg, 0, MAX_WAIT_S);
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -98,9 +99,9 @@ struct launch {
     char **command; /* the command line of a rank; ends with NULL */
     struct settings *settings;
     struct hosts hosts;
-    struct policy policy;
-    size_t n;  /* attempts so far */
-    bool said; /* the job itself has printed why it ended */
+    struct restart_policy policy;
+    size_t n;             /* attempts so far */
+    bool message_printed; /* the job itself has printed why it ended */
     /* The line that the last attempt wrote into the run directory's lock file. */
     char owner[OWNER_SIZE];
 };
@@ -123,13 +124,13 @@ static enum status make_command(struct launch *l, int argc, char **argv,
 static void write_attempt(const struct launch *l, const struct attempt *a, bool again)
 {
     char path[4096];
-    snprintf(path, sizeof path, "%s/attempts.jsonl", l->settings->run_dir);
+    snprintf(path, sizeof path, "%s/" RUN_LOG_ATTEMPTS, l->settings->run_dir);
     json_t *doc = json_pack(
         "{s:I, s:I, s:f, s:s, s:I, s:i, s:i, s:I, s:I, s:s, s:b}", "attempt",
         (json_int_t)l->n, "end", (json_int_t)time(NULL), "seconds", a->seconds, "hosts",
         a->hosts ? a->hosts : "", "ranks", (json_int_t)a->n_ranks, "code",
         status_exit_code(a->st), "mpirun", a->code, "step", (json_int_t)a->step,
-        "checkpoint", (json_int_t)a->commit, "message", a->message, "again", again);
+        "checkpoint", (json_int_t)a->checkpoint, "message", a->message, "again", again);
     FILE *f = fopen(path, "a");
     bool written =
         doc && f && json_dumpf(doc, f, JSON_COMPACT) == 0 && fputc('\n', f) != EOF;
@@ -146,34 +147,35 @@ static void pause_s(double seconds)
 }
 
 /* Reports the last attempt's outcome as the outcome of launch. */
-static enum status end_with(const struct attempt *a, struct error *err)
+static enum status report_outcome(const struct attempt *a, struct error *err)
 {
     if (a->st == ST_OK) return ST_OK;
     error_set(err, a->st, "%s", a->message);
     if (a->st == ST_STOPPED)
         return error_hint(err, a->st, "run the same command again to resume");
-    return a->placed ? error_hint(err, a->st,
-                                  "see the log of each rank in the logs/ folder of the "
-                                  "run directory")
-                     : a->st;
+    return a->owned_run_dir
+               ? error_hint(err, a->st,
+                            "see the log of each rank in the logs/ folder of the "
+                            "run directory")
+               : a->st;
 }
 
 /* Probes until enough hosts answer. Only the first attempt waits, because hosts may
  * still be booting then. */
-static void ask_hosts(struct launch *l)
+static void probe_hosts(struct launch *l)
 {
     double end = clock_seconds() + (l->n ? 0 : (double)l->args.wait);
-    for (size_t answer = 0;; answer = 0) {
-        hosts_ask(&l->hosts, ASK_S);
-        for (size_t i = 0; i < l->hosts.n; i++) answer += l->hosts.v[i].answers;
-        if (answer == l->hosts.n || answer >= l->args.use || clock_seconds() > end ||
+    for (size_t n_up = 0;; n_up = 0) {
+        hosts_probe(&l->hosts, PROBE_TIMEOUT_S);
+        for (size_t i = 0; i < l->hosts.n; i++) n_up += l->hosts.v[i].reachable;
+        if (n_up == l->hosts.n || n_up >= l->args.use || clock_seconds() > end ||
             attempt_stopping())
             break;
         pause_s(1);
     }
     if (attempt_stopping()) return;
     for (size_t i = 0; i < l->hosts.n; i++)
-        if (!l->hosts.v[i].answers)
+        if (!l->hosts.v[i].reachable)
             log_line(LOG_WARN, "launch",
                      "%s does not answer; the job runs without this "
                      "host",
@@ -190,13 +192,13 @@ static enum status one_attempt(struct launch *l, struct attempt *a, struct error
 {
     char *hosts;
     size_t n;
-    ask_hosts(l);
+    probe_hosts(l);
     if (attempt_stopping()) return stopped("while waiting for hosts", err);
     enum status st =
         hosts_line(&l->hosts, l->args.use, l->args.per_host, &hosts, &n, err);
     if (st == ST_PEER && l->n) { /* hosts answered earlier, so retry */
         a->st = st;
-        a->commit = attempt_commit(l->settings->run_dir);
+        a->checkpoint = attempt_checkpoint(l->settings->run_dir);
         snprintf(a->message, sizeof a->message, "%s", err->text);
         l->n++;
         return ST_OK;
@@ -214,13 +216,13 @@ static enum status one_attempt(struct launch *l, struct attempt *a, struct error
 
 /* Whether another job has locked the run directory. Ranks of our previous attempt may
  * hold the lock until they die, which is no reason to give up. */
-static bool is_taken(struct launch *l, const struct attempt *a)
+static bool locked_by_other_job(struct launch *l, const struct attempt *a)
 {
-    if (a->placed) memcpy(l->owner, a->owner, sizeof l->owner);
+    if (a->owned_run_dir) memcpy(l->owner, a->owner, sizeof l->owner);
     return a->st == ST_BUSY && strcmp(a->owner, l->owner) != 0;
 }
 
-static enum status work(struct launch *l, struct error *err)
+static enum status run_attempts(struct launch *l, struct error *err)
 {
     for (;;) {
         struct attempt a = {0};
@@ -229,22 +231,23 @@ static enum status work(struct launch *l, struct error *err)
             mem_free((char *)a.hosts);
             return st;
         }
-        /* A job that a signal killed cannot write its own final status. */
-        if (a.st == ST_PEER && (a.placed || !a.hosts))
+        /* A job that a signal killed cannot write its n_own_args final status. */
+        if (a.st == ST_PEER && (a.owned_run_dir || !a.hosts))
             report_failed(l->settings->run_dir, a.st, a.message);
         bool again =
-            !is_taken(l, &a) &&
-            policy_again(&l->policy, a.st, a.pretrain_commit + a.commit, a.trained) &&
+            !locked_by_other_job(l, &a) &&
+            restart_policy_retry(&l->policy, a.st, a.pretrain_checkpoint + a.checkpoint,
+                                 a.trained) &&
             !attempt_stopping();
         write_attempt(l, &a, again);
         mem_free((char *)a.hosts);
-        l->said = a.said && !again;
-        if (!again) return end_with(&a, err);
+        l->message_printed = a.message_printed && !again;
+        if (!again) return report_outcome(&a, err);
         log_line(LOG_WARN, "launch",
                  "attempt %zu ended after %.0f s at step %llu: %s; resuming from step "
                  "%llu in %.0f s",
                  l->n, a.seconds, (unsigned long long)a.step, a.message,
-                 (unsigned long long)a.commit, l->policy.pause_s);
+                 (unsigned long long)a.checkpoint, l->policy.pause_s);
         pause_s(l->policy.pause_s);
         if (attempt_stopping()) return stopped("between two attempts", err);
     }
@@ -252,7 +255,7 @@ static enum status work(struct launch *l, struct error *err)
 
 /* If srun or mpirun started launch several times, each copy would start the whole job.
  * A launch typed into the shell of `srun --pty` is a single copy. */
-static enum status check_alone(struct error *err)
+static enum status check_single_instance(struct error *err)
 {
     const char *task = getenv("SLURM_TASK_PID");
     bool in_shell =
@@ -283,32 +286,32 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
         error_set(err, ST_USAGE, "mtps launch: the 'train' command is missing");
         return error_hint(err, ST_USAGE, "usage: mtps launch --hosts a,b train -c FILE");
     }
-    TRY(check_alone(err));
+    TRY(check_single_instance(err));
     TRY(make_command(l, argc, argv, err));
     TRY(train_settings(argc, argv, &l->settings, err));
     TRY(hosts_read(l->args.hosts, &l->hosts, err));
     TRY(file_mkdirs(l->settings->run_dir, err));
-    l->policy = (struct policy){.retries = l->args.retries,
-                                .step = attempt_commit(l->settings->run_dir)};
+    l->policy = (struct restart_policy){.retries = l->args.retries,
+                                        .step = attempt_checkpoint(l->settings->run_dir)};
     attempt_signals();
     /* Without this, every srun (also the one inside mpirun) would wait for the
      * previous job step, which Slurm may still be ending on a lost host. */
     setenv("SLURM_OVERLAP", "1", 0);
-    return work(l, err);
+    return run_attempts(l, err);
 }
 
 int cmd_launch(int argc, char **argv)
 {
     struct launch l = {.args = {.use = SIZE_MAX, .per_host = 2, .retries = 5}};
     struct error err = {0};
-    if (argc > 2 && !strcmp(argv[1], "--guard")) return guard_run(argv + 2);
-    int own = 1;
-    while (own < argc && strcmp(argv[own], "train") != 0) own++;
-    enum status st = cli_parse(&argp, own, argv, &l.args, NULL, &err);
-    if (st == ST_OK) st = start(&l, argc - own, argv + own, &err);
+    if (argc > 2 && !strcmp(argv[1], "--guard")) return daemon_guard_run(argv + 2);
+    int n_own_args = 1;
+    while (n_own_args < argc && strcmp(argv[n_own_args], "train") != 0) n_own_args++;
+    enum status st = cli_parse(&argp, n_own_args, argv, &l.args, NULL, &err);
+    if (st == ST_OK) st = start(&l, argc - n_own_args, argv + n_own_args, &err);
     hosts_close(&l.hosts);
     settings_destroy(l.settings);
     if (l.command) mem_free(l.command[0]);
     mem_free(l.command);
-    return st != ST_OK && l.said ? status_exit_code(st) : cli_finish(st, &err);
+    return st != ST_OK && l.message_printed ? status_exit_code(st) : cli_finish(st, &err);
 }

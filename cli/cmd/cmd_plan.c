@@ -12,7 +12,7 @@
 #include "common/base/mem.h"
 #include "common/math/gemm/blas.h"
 
-enum { MOST = 1000000, LEAST_ROWS = 64 /* in a lane */ };
+enum { MAX_VALUE = 1000000, MIN_LANE_ROWS = 64 /* in a lane */ };
 
 struct args {
     struct common_args common;
@@ -28,19 +28,19 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         state->child_inputs[0] = &a->common;
         return 0;
     case 'n':
-        a->hosts = (size_t)cli_whole(state, "--hosts", arg, 1, MOST);
+        a->hosts = (size_t)cli_whole(state, "--hosts", arg, 1, MAX_VALUE);
         return 0;
     case 'k':
-        a->cores = (size_t)cli_whole(state, "--cores", arg, 1, MOST);
+        a->cores = (size_t)cli_whole(state, "--cores", arg, 1, MAX_VALUE);
         return 0;
     case 'm':
-        a->memory = (size_t)cli_whole(state, "--memory", arg, 1, MOST);
+        a->memory = (size_t)cli_whole(state, "--memory", arg, 1, MAX_VALUE);
         return 0;
     case 'b':
-        a->gbit = cli_positive(state, "--bandwidth", arg, MOST);
+        a->gbit = cli_positive(state, "--bandwidth", arg, MAX_VALUE);
         return 0;
     case 'l':
-        a->latency_us = cli_positive(state, "--latency", arg, MOST);
+        a->latency_us = cli_positive(state, "--latency", arg, MAX_VALUE);
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -77,7 +77,7 @@ static size_t lanes_for(const struct settings *s, size_t threads)
 {
     size_t lanes = s->train.lanes, batch = s->train.batch_size;
     while (lanes < threads && batch % (2 * lanes) == 0 &&
-           batch / (2 * lanes) >= LEAST_ROWS)
+           batch / (2 * lanes) >= MIN_LANE_ROWS)
         lanes *= 2;
     return lanes;
 }
@@ -121,7 +121,7 @@ static void advise_lanes(const struct args *a, const struct settings *s, uint64_
     size_t more = lanes_for(s, threads), hosts = (lanes + a->cores - 1) / a->cores;
     if (lanes >= threads) return;
     printf("advice            only %zu of %zu cores would be used", lanes, threads);
-    for (; more < threads && steps / 2 >= STEP_ADVICE_FEWEST_STEPS; steps /= 2) {
+    for (; more < threads && steps / 2 >= STEP_ADVICE_MIN_STEPS; steps /= 2) {
         more *= 2;
         batch *= 2;
     }
@@ -172,10 +172,11 @@ static struct step_setup setup_of(const struct args *a, const struct settings *s
         .latency_s = a->latency_us / 1e6,
         .staleness =
             t->staleness < t->network_staleness ? t->staleness : t->network_staleness,
-        .fresh = t->fresh_steps < steps ? (double)t->fresh_steps / (double)steps : 1,
+        .synchronous =
+            t->fresh_steps < steps ? (double)t->fresh_steps / (double)steps : 1,
         .bf16 = s->cluster.wire == WIRE_FORMAT_BF16,
-        .placed = s->cluster.servers_on.n > 0,
-        .rows_late = t->staleness > 0};
+        .servers_pinned = s->cluster.servers_on.n > 0,
+        .rows_stale = t->staleness > 0};
 }
 
 static enum status print_plan(const struct args *a, struct settings *s,

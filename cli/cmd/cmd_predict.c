@@ -32,23 +32,9 @@ static void add_keep(struct args *a, char *arg, struct argp_state *state)
     }
 }
 
-static void set_format(struct args *a, const char *arg, struct argp_state *state)
-{
-    if (!strcmp(arg, "csv")) a->format = SCORE_CSV;
-    else if (!strcmp(arg, "tsv")) a->format = SCORE_TSV;
-    else if (!strcmp(arg, "jsonl")) a->format = SCORE_JSONL;
-    else argp_error(state, "--format: '%s' is not one of csv, tsv, jsonl", arg);
-}
-
-static void set_vectors(struct args *a, const char *arg, struct argp_state *state)
-{
-    if (!strcmp(arg, "user")) a->vectors = SIDE_USER;
-    else if (!strcmp(arg, "item")) a->vectors = SIDE_ITEM;
-    else argp_error(state, "--vectors: '%s' is not one of user, item", arg);
-}
-
 static error_t parse(int key, char *arg, struct argp_state *state)
 {
+    static const enum score_format formats[] = {SCORE_CSV, SCORE_TSV, SCORE_JSONL};
     struct args *a = state->input;
     switch (key) {
     case ARGP_KEY_INIT:
@@ -76,14 +62,14 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         a->output = arg;
         return 0;
     case 'f':
-        set_format(a, arg, state);
+        a->format = formats[cli_choice(state, "--format", arg, "csv, tsv, jsonl")];
         return 0;
     case 'p' + 256:
         a->precision = cli_precision(state, arg);
         a->precision_given = true;
         return 0;
     case 'v' + 256:
-        set_vectors(a, arg, state);
+        a->vectors = cli_choice(state, "--vectors", arg, "user, item") ? SIDE_ITEM : SIDE_USER;
         return 0;
     case ARGP_KEY_END:
         if (!a->scoring.ckpt == !a->bundle)

@@ -161,10 +161,7 @@ static enum status print_address(const struct args *a, const struct server *s, s
     }
     if (a->json) {
         json_t *doc = json_pack("{s:s, s:i, s:o}", "url", http_url(h), "port", (int)http_port(h), "models", models);
-        char *text = json_dumps(doc, JSON_COMPACT);
-        if (text) puts(text);
-        free(text);
-        json_decref(doc);
+        cli_print_json(doc, 0, NULL);
     } else {
         char *text = json_dumps(models, JSON_COMPACT);
         printf("%s serves %s\n", http_url(h), text ? text : "");

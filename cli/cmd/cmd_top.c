@@ -3,14 +3,13 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "cli/cli.h"
 #include "cli/launch/attempt.h"
 #include "common/base/text/duration.h"
-#include "common/base/mem.h"
+#include "common/store/run_log.h"
 
 enum { TAIL_BYTES = 256 * 1024 }; /* read from the end of each log */
 
@@ -54,36 +53,28 @@ static const struct argp argp = {
     NULL,
     NULL};
 
-/* The last line of a file of JSON lines whose "kind" is this, or NULL: any; new reference. */
-static json_t *last_line(const char *dir, const char *name, const char *kind)
+/* The latest log line of each kind, or NULL. */
+struct latest_lines {
+    json_t *train, *valid, *eval, *attempt;
+};
+
+static void replace_line(json_t **latest, const struct run_log_line *line)
 {
-    char path[4096];
-    json_t *found = NULL;
-    char *text = mem_alloc(TAIL_BYTES + 1);
-    snprintf(path, sizeof path, "%s/%s", dir, name);
-    FILE *f = text ? fopen(path, "r") : NULL;
-    struct stat s;
-    if (f && fstat(fileno(f), &s) == 0 && s.st_size > TAIL_BYTES &&
-        fseek(f, -TAIL_BYTES, SEEK_END))
-        rewind(f);
-    size_t n = f ? fread(text, 1, TAIL_BYTES, f) : 0;
-    if (f) fclose(f);
-    if (text) text[n] = '\0';
-    for (char *line = text; line && *line;) {
-        char *end = strchr(line, '\n');
-        if (!end) break; /* being written */
-        json_t *doc = json_loadb(line, (size_t)(end - line), 0, NULL);
-        const char *is = json_string_value(json_object_get(doc, "kind"));
-        if (doc && (!kind || (is && !strcmp(is, kind)))) {
-            json_decref(found);
-            found = doc;
-        } else {
-            json_decref(doc);
-        }
-        line = end + 1;
-    }
-    mem_free(text);
-    return found;
+    json_decref(*latest);
+    *latest = json_incref(line->json);
+}
+
+static void visit_metrics(void *arg, const struct run_log_line *line)
+{
+    struct latest_lines *latest = arg;
+    if (!strcmp(line->kind, "train")) replace_line(&latest->train, line);
+    if (!strcmp(line->kind, "valid")) replace_line(&latest->valid, line);
+    if (!strcmp(line->kind, "eval")) replace_line(&latest->eval, line);
+}
+
+static void visit_attempt(void *arg, const struct run_log_line *line)
+{
+    replace_line(&((struct latest_lines *)arg)->attempt, line);
 }
 
 static double number(const json_t *object, const char *name)
@@ -128,7 +119,7 @@ static void show_metrics(const json_t *line, const char *kind)
 }
 
 /* Replaces control characters, because text from a file could control the terminal. */
-static const char *plain(const char *text, char out[1024])
+static const char *printable(const char *text, char out[1024])
 {
     snprintf(out, 1024, "%s", text ? text : "?");
     for (char *s = out; *s; s++)
@@ -145,7 +136,7 @@ static enum status show(const char *dir, struct error *err)
     snprintf(path, sizeof path, "%s/status.json", dir);
     json_t *status = json_load_file(path, 0, &fault);
     if (!status && access(path, F_OK) == 0) {
-        error_set(err, ST_DATA, "%s:%d: damaged: %s", path, fault.line, fault.text);
+        error_set(err, ST_DATA, "%s:%d: invalid JSON: %s", path, fault.line, fault.text);
         return error_hint(err, ST_DATA,
                           "try again: a running job rewrites this file "
                           "with each status update");
@@ -157,26 +148,27 @@ static enum status show(const char *dir, struct error *err)
     }
     const char *state = json_string_value(json_object_get(status, "state"));
     const char *message = json_string_value(json_object_get(status, "message"));
-    printf("%-11s  %s, %s ago\n", "state", plain(state, text),
+    printf("%-11s  %s, %s ago\n", "state", printable(state, text),
            duration_text(now - number(status, "time"), age));
-    if (message && *message) printf("%-11s  %s\n", "", plain(message, text));
-    json_t *train = last_line(dir, "metrics.jsonl", "train"),
-           *valid = last_line(dir, "metrics.jsonl", "valid");
-    json_t *eval = last_line(dir, "metrics.jsonl", "eval"),
-           *attempt = last_line(dir, "attempts.jsonl", NULL);
-    if (train) show_progress(train);
-    printf("%-11s  step %llu\n", "checkpoint", (unsigned long long)attempt_commit(dir));
+    if (message && *message) printf("%-11s  %s\n", "", printable(message, text));
+    struct latest_lines latest = {0};
+    run_log_read(dir, RUN_LOG_METRICS, TAIL_BYTES, visit_metrics, &latest);
+    run_log_read(dir, RUN_LOG_ATTEMPTS, TAIL_BYTES, visit_attempt, &latest);
+    json_t *attempt = latest.attempt;
+    if (latest.train) show_progress(latest.train);
+    printf("%-11s  step %llu\n", "checkpoint",
+           (unsigned long long)attempt_checkpoint(dir));
     const char *why = json_string_value(json_object_get(attempt, "message"));
     if (attempt)
         printf("%-11s  %.0f ended, the last with exit code %.0f%s%s\n", "attempts",
                number(attempt, "attempt"), number(attempt, "code"),
-               why && *why ? ": " : "", why ? plain(why, text) : "");
-    show_metrics(valid, "valid");
-    show_metrics(eval, "eval");
+               why && *why ? ": " : "", why ? printable(why, text) : "");
+    show_metrics(latest.valid, "valid");
+    show_metrics(latest.eval, "eval");
     json_decref(status);
-    json_decref(train);
-    json_decref(valid);
-    json_decref(eval);
+    json_decref(latest.train);
+    json_decref(latest.valid);
+    json_decref(latest.eval);
     json_decref(attempt);
     return ST_OK;
 }

@@ -64,10 +64,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         a->common.sets[a->common.n_sets++] = a->servers_on;
         return 0;
     case 'r':
-        if (!strcmp(arg, "auto")) a->resume = RESUME_AUTO;
-        else if (!strcmp(arg, "require")) a->resume = RESUME_REQUIRE;
-        else if (!strcmp(arg, "never")) a->resume = RESUME_NEVER;
-        else argp_error(state, "--resume: '%s' is not one of auto, require, never", arg);
+        a->resume = (enum resume)cli_choice(state, "--resume", arg, "auto, require, never");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -356,11 +353,10 @@ static enum status load_start(struct job *j, struct ckpt **ckpt, struct hot_star
     return crew_tell(&j->crew, start, sizeof *start, "the initial state", err);
 }
 
-static void print_result(const struct args *a, const json_t *result)
+static void print_result(const struct args *a, json_t *result)
 {
     if (a->common.json) {
-        json_dumpf(result, stdout, JSON_COMPACT | JSON_REAL_PRECISION(12));
-        putchar('\n');
+        cli_print_json(json_incref(result), JSON_REAL_PRECISION(12), NULL);
         return;
     }
     const char *task;

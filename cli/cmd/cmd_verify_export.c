@@ -30,6 +30,7 @@ struct difference {
 };
 
 struct verifying {
+    struct arena arena; /* owns the arrays */
     struct mtps_model *model;
     struct mtps_scorer *scorer;
     FILE *trainer; /* its scores as tsv */
@@ -203,11 +204,11 @@ static enum status open_verifying(struct verifying *v, struct mtps_model *model,
                                   struct error *err)
 {
     *v = (struct verifying){.model = model, .n_tasks = mtps_n_tasks(model), .path = path};
-    v->want = mem_array(v->n_tasks, sizeof *v->want);
-    v->again = mem_array(SCORE_ROWS_BLOCK * v->n_tasks, sizeof *v->again);
-    v->library = mem_zeroed(v->n_tasks, sizeof *v->library);
-    v->by_onnx = mem_zeroed(v->n_tasks, sizeof *v->by_onnx);
-    if (!v->want || !v->again || !v->library || !v->by_onnx) return mem_error(err, "scores", v->n_tasks);
+    ARENA_ARRAY(&v->arena, v->want, v->n_tasks);
+    ARENA_ARRAY(&v->arena, v->again, SCORE_ROWS_BLOCK * v->n_tasks);
+    ARENA_ARRAY(&v->arena, v->library, v->n_tasks);
+    ARENA_ARRAY(&v->arena, v->by_onnx, v->n_tasks);
+    TRY(arena_status(&v->arena, "scores", err));
     struct mtps_error api;
     if (mtps_scorer_create(model, &v->scorer, &api) != MTPS_OK) return error_set(err, ST_NOMEM, "%s", api.text);
     v->trainer = fopen(path, "re");
@@ -222,10 +223,7 @@ static void close_verifying(struct verifying *v)
     free(v->line);
     verify_onnx_close(v->onnx);
     mtps_scorer_destroy(v->scorer);
-    mem_free(v->by_onnx);
-    mem_free(v->want);
-    mem_free(v->again);
-    mem_free(v->library);
+    arena_close(&v->arena);
 }
 
 static enum status score_with_library(struct verifying *v, const struct settings *s, struct error *err)
@@ -326,9 +324,7 @@ static void print_json(const struct verifying *v, double promise, const char *fa
     if (compared) json_object_set_new(doc, "onnx_rows", json_integer((json_int_t)v->onnx_rows));
     for (size_t k = 0; k < v->n_tasks && compared; k++)
         json_object_set_new(json_object_get(tasks, mtps_task(v->model, k)->name), "onnx", json_real(v->by_onnx[k]));
-    json_dumpf(doc, stdout, JSON_COMPACT | JSON_REAL_PRECISION(12));
-    putchar('\n');
-    json_decref(doc);
+    cli_print_json(doc, JSON_REAL_PRECISION(12), NULL);
 }
 
 /* What the library gave, first: it stands whatever ONNX Runtime does. */

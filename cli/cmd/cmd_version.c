@@ -59,11 +59,7 @@ static enum status print_json(const char *cpu, struct error *err)
                             MTPS_COMPILER, "build_type", MTPS_BUILD_TYPE, "libraries", libraries,
                             "blas", blas_describe(), "cpu", cpu);
     if (!doc) return mem_error(err, "version", 0);
-    int failed = json_dumpf(doc, stdout, JSON_COMPACT);
-    json_decref(doc);
-    if (failed) return cli_not_written(err);
-    putchar('\n');
-    return ST_OK;
+    return cli_print_json(doc, 0, err);
 }
 
 int cmd_version(int argc, char **argv)

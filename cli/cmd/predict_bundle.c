@@ -12,9 +12,11 @@
 #include "data/feature/funnel.h"
 #include "worker/eval/evaluator.h"
 #include "worker/report/report.h"
+#include "worker/session/data_warnings.h"
 
 struct predicting {
     const struct predict_bundle_spec *spec;
+    struct arena arena; /* owns the arrays */
     struct output *output;
     struct score_text text;
     struct metric *metric;
@@ -144,14 +146,6 @@ static enum status write_file(struct predicting *p, struct bad_rows *bad, uint64
 
 /* ---- the result ---- */
 
-static void warn_bad_rows(const struct bad_rows *b)
-{
-    if (!b->n_bad) return;
-    log_line(LOG_WARN, "data", "%llu bad rows left out of %llu", (unsigned long long)b->n_bad,
-             (unsigned long long)(b->n_bad + b->n_good));
-    for (size_t i = 0; i < b->n_shown; i++) log_line(LOG_WARN, "data", "%s", b->shown[i]);
-}
-
 static void print_json(const struct settings *s, uint64_t rows, const struct metric_result *results)
 {
     json_t *doc = json_pack("{s:I}", "rows", (json_int_t)rows), *tasks = json_object();
@@ -159,9 +153,7 @@ static void print_json(const struct settings *s, uint64_t rows, const struct met
         json_object_set_new(tasks, s->scores[k].name, report_metric_json(&results[k]));
     if (results) json_object_set(doc, "eval", tasks);
     json_decref(tasks);
-    json_dumpf(doc, stdout, JSON_COMPACT | JSON_REAL_PRECISION(12));
-    putchar('\n');
-    json_decref(doc);
+    cli_print_json(doc, JSON_REAL_PRECISION(12), NULL);
 }
 
 static void print_text(const struct predicting *p, uint64_t rows, const struct metric_result *results)
@@ -193,26 +185,15 @@ static enum status open_predicting(struct predicting *p, struct error *err)
 {
     const struct settings *s = p->spec->rows.settings;
     size_t n = SCORE_ROWS_BLOCK * s->n_scores;
-    p->scores = mem_array(n, sizeof *p->scores);
-    p->logits = mem_array(n, sizeof *p->logits);
-    p->labels = mem_array(n, sizeof *p->labels);
-    p->weights = mem_array(n, sizeof *p->weights);
-    p->task_labels = mem_array(s->n_tasks, sizeof *p->task_labels);
-    if (!p->scores || !p->logits || !p->labels || !p->weights || !p->task_labels)
-        return mem_error(err, "scores", n * sizeof *p->scores);
+    ARENA_ARRAY(&p->arena, p->scores, n);
+    ARENA_ARRAY(&p->arena, p->logits, n);
+    ARENA_ARRAY(&p->arena, p->labels, n);
+    ARENA_ARRAY(&p->arena, p->weights, n);
+    ARENA_ARRAY(&p->arena, p->task_labels, s->n_tasks);
+    TRY(arena_status(&p->arena, "scores", err));
     TRY(metric_create(s->n_scores, &p->metric, err));
     metric_set_top_k(p->metric, s->metrics.top_k);
     return ST_OK;
-}
-
-static void close_predicting(struct predicting *p)
-{
-    metric_destroy(p->metric);
-    mem_free(p->scores);
-    mem_free(p->logits);
-    mem_free(p->labels);
-    mem_free(p->weights);
-    mem_free(p->task_labels);
 }
 
 /* A bundle may be anybody's: a command that it names itself is not run. */
@@ -250,6 +231,7 @@ enum status predict_bundle(const struct predict_bundle_spec *spec, struct error 
         warn_bad_rows(&bad);
         st = print_result(&p, rows, err);
     }
-    close_predicting(&p);
+    metric_destroy(p.metric);
+    arena_close(&p.arena);
     return st;
 }

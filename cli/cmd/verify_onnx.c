@@ -3,22 +3,21 @@
 #include <errno.h>
 #include <limits.h>
 #include <math.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/base/containers/array.h"
+#include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/child.h"
 #include "common/base/os/file.h"
 #include "model/assemble/tables.h"
 #include "serve/export/onnx/onnx.h"
 #include "serve/infer/chunk.h"
 
-extern char **environ;
-
-enum { NO_RUNTIME = 3 /* exit code of the script */, ROOM = 1024 /* rows */ };
+enum { NO_RUNTIME = 3 /* exit code of the script */ };
 
 /* Files of the folder: started, once there is a runtime; model.onnx; N.values, N.offsets and N.weights of input N (of
  * floats, keys, keys with offsets, or these with weights); out, scores as float32. Lines of `inputs`: number, name, kind,
@@ -58,21 +57,22 @@ static const char script[] =
     "out.close()\n";
 
 /* One input of the graph. */
-struct stream {
+struct onnx_input {
     FILE *values, *offsets, *weights;
     int64_t n; /* values written */
+    /* The current row, until it is known whether it is compared. */
+    uint64_t *keys;
+    float *numbers; /* or the weights of the keys */
+    size_t n_keys, max_keys, max_numbers;
 };
 
 struct verify_onnx {
+    struct arena arena; /* owns the arrays that do not grow */
     struct mtps_model *m;
     char folder[PATH_MAX];
-    struct stream *features, *durations; /* [n_features], [n_tasks] */
+    struct onnx_input *features, *durations; /* [n_features], [n_tasks] */
     float *scores;                       /* [rows, n_tasks] of the rows that are compared */
-    size_t rows, max_rows;
-    /* of a row until it is known to be compared */
-    uint64_t **keys;
-    size_t *n_keys, *max_keys;
-    float **numbers; /* and weights of keys */
+    size_t rows, max_scores;
     float *row_durations;
     bool known, failed;
 };
@@ -147,17 +147,10 @@ static enum status make(struct verify_onnx *v, char why[256], struct error *err)
 {
     size_t features = mtps_n_features(v->m), tasks = mtps_n_tasks(v->m);
     const char *dir = getenv("TMPDIR");
-    v->features = mem_zeroed(features + 1, sizeof *v->features);
-    v->durations = mem_zeroed(tasks, sizeof *v->durations);
-    v->keys = mem_zeroed(features + 1, sizeof *v->keys);
-    v->n_keys = mem_zeroed(features + 1, sizeof *v->n_keys);
-    v->max_keys = mem_zeroed(features + 1, sizeof *v->max_keys);
-    v->numbers = mem_zeroed(features + 1, sizeof *v->numbers);
-    v->row_durations = mem_zeroed(tasks, sizeof *v->row_durations);
-    bool ok = v->features && v->durations && v->keys && v->n_keys && v->max_keys && v->numbers && v->row_durations;
-    for (size_t i = 0; ok && i < features; i++)
-        ok = (v->numbers[i] = mem_zeroed(mtps_feature(v->m, i)->width + 1, sizeof **v->numbers)) != NULL;
-    if (!ok) return mem_error(err, "comparison with ONNX Runtime", features);
+    ARENA_ARRAY(&v->arena, v->features, features + 1);
+    ARENA_ARRAY(&v->arena, v->durations, tasks);
+    ARENA_ARRAY(&v->arena, v->row_durations, tasks);
+    TRY(arena_status(&v->arena, "comparison with ONNX Runtime", err));
     snprintf(v->folder, sizeof v->folder, "%s/mtps-onnx-XXXXXX", dir && *dir ? dir : "/tmp");
     if (!mkdtemp(v->folder)) {
         *v->folder = '\0';
@@ -180,43 +173,25 @@ enum status verify_onnx_open(struct mtps_model *m, struct verify_onnx **out, cha
     return st;
 }
 
-static bool close_stream(struct stream *s)
+static bool close_stream(struct onnx_input *s)
 {
     bool ok = (!s->values || fclose(s->values) == 0) & (!s->offsets || fclose(s->offsets) == 0) &
               (!s->weights || fclose(s->weights) == 0);
-    *s = (struct stream){0};
+    mem_free(s->keys);
+    mem_free(s->numbers);
+    *s = (struct onnx_input){0};
     return ok;
-}
-
-static void remove_files(const struct verify_onnx *v)
-{
-    char path[PATH_MAX + 64];
-    static const char *const names[] = {"model.onnx", "inputs", "out", "started"}, *const parts[] = {"values", "offsets", "weights"};
-    size_t n = mtps_n_features(v->m) + mtps_n_tasks(v->m);
-    if (!*v->folder) return;
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        snprintf(path, sizeof path, "%s/%s", v->folder, names[i]);
-        unlink(path);
-    }
-    for (size_t i = 0; i < 3 * n; i++) {
-        snprintf(path, sizeof path, "%s/%zu.%s", v->folder, i / 3, parts[i % 3]);
-        unlink(path);
-    }
-    rmdir(v->folder);
 }
 
 void verify_onnx_close(struct verify_onnx *v)
 {
     if (!v) return;
-    for (size_t i = 0; i < mtps_n_features(v->m); i++) {
-        if (v->features) close_stream(&v->features[i]);
-        if (v->keys) mem_free(v->keys[i]);
-        if (v->numbers) mem_free(v->numbers[i]);
-    }
+    for (size_t i = 0; v->features && i < mtps_n_features(v->m); i++) close_stream(&v->features[i]);
     for (size_t k = 0; v->durations && k < mtps_n_tasks(v->m); k++) close_stream(&v->durations[k]);
-    remove_files(v);
-    void *blocks[] = {v->features, v->durations, v->scores, v->keys, v->n_keys, v->max_keys, v->numbers, v->row_durations};
-    for (size_t i = 0; i < sizeof blocks / sizeof *blocks; i++) mem_free(blocks[i]);
+    if (*v->folder && file_remove_tree(v->folder, NULL) != ST_OK)
+        log_line(LOG_WARN, "verify", "the temporary folder %s cannot be removed", v->folder);
+    mem_free(v->scores);
+    arena_close(&v->arena);
     mem_free(v);
 }
 
@@ -239,24 +214,17 @@ static void take_feature(void *arg, size_t feature, const uint64_t *keys, size_t
 {
     struct verify_onnx *v = arg;
     const struct mtps_feature *f = mtps_feature(v->m, feature);
-    if (f->kind == MTPS_FEATURE_NUMBERS) {
-        memcpy(v->numbers[feature], numbers, f->width * sizeof *numbers);
+    struct onnx_input *s = &v->features[feature];
+    bool dense = f->kind == MTPS_FEATURE_NUMBERS;
+    size_t n_numbers = dense ? f->width : f->is_weighted ? n : 0;
+    if (dense) n = 0;
+    if (!ARRAY_RESERVE(s->keys, s->max_keys, n + 1) || !ARRAY_RESERVE(s->numbers, s->max_numbers, n_numbers + 1)) {
+        v->failed = true;
         return;
     }
-    if (n > v->max_keys[feature] || !v->keys[feature]) {
-        uint64_t *room = mem_resize(v->keys[feature], 2 * n + 1, sizeof *room);
-        if (room) v->keys[feature] = room;
-        float *weights = mem_resize(v->numbers[feature], 2 * n + 1, sizeof *weights);
-        if (weights) v->numbers[feature] = weights;
-        if (!room || !weights) {
-            v->failed = true;
-            return;
-        }
-        v->max_keys[feature] = 2 * n + 1;
-    }
-    v->n_keys[feature] = n;
-    if (n) memcpy(v->keys[feature], keys, n * sizeof *keys);
-    if (n && f->is_weighted) memcpy(v->numbers[feature], numbers, n * sizeof *numbers);
+    s->n_keys = n;
+    if (n) memcpy(s->keys, keys, n * sizeof *keys);
+    if (n_numbers) memcpy(s->numbers, numbers, n_numbers * sizeof *numbers);
     for (size_t i = 0; i < n; i++) v->known &= is_known(v->m, feature, keys[i]);
 }
 
@@ -266,15 +234,15 @@ static void put_row(struct verify_onnx *v)
     static const uint64_t no_level = 0;
     for (size_t i = 0; i < mtps_n_features(v->m); i++) {
         const struct mtps_feature *f = mtps_feature(v->m, i);
-        struct stream *s = &v->features[i];
+        struct onnx_input *s = &v->features[i];
         if (f->kind == MTPS_FEATURE_NUMBERS) {
-            fwrite(v->numbers[i], sizeof **v->numbers, f->width, s->values);
+            fwrite(s->numbers, sizeof *s->numbers, f->width, s->values);
             continue;
         }
-        bool none = !v->n_keys[i] && !f->is_list;
-        size_t n = none ? 1 : v->n_keys[i];
-        fwrite(none ? &no_level : v->keys[i], sizeof **v->keys, n, s->values);
-        if (s->weights) fwrite(v->numbers[i], sizeof **v->numbers, n, s->weights);
+        bool none = !s->n_keys && !f->is_list;
+        size_t n = none ? 1 : s->n_keys;
+        fwrite(none ? &no_level : s->keys, sizeof *s->keys, n, s->values);
+        if (s->weights) fwrite(s->numbers, sizeof *s->numbers, n, s->weights);
         s->n += (int64_t)n;
         if (s->offsets) fwrite(&s->n, sizeof s->n, 1, s->offsets);
     }
@@ -288,12 +256,7 @@ enum status verify_onnx_add(struct verify_onnx *v, struct mtps_scorer *s, const 
     size_t tasks = mtps_n_tasks(v->m);
     v->known = true;
     TRY(chunk_see_values(s, values, take_feature, v, v->row_durations, err));
-    if (v->rows == v->max_rows && !v->failed) {
-        size_t max = 2 * v->max_rows + ROOM;
-        float *room = mem_resize(v->scores, max * tasks, sizeof *room);
-        if (room) v->scores = room, v->max_rows = max;
-        v->failed |= !room;
-    }
+    v->failed |= !ARRAY_RESERVE(v->scores, v->max_scores, (v->rows + 1) * tasks);
     if (v->failed) return mem_error(err, "comparison with ONNX Runtime", v->rows);
     if (!v->known) return ST_OK;
     put_row(v);
@@ -315,32 +278,29 @@ static enum status run_script(const struct verify_onnx *v, char why[256], struct
 {
     const char *python = getenv("MTPS_PYTHON");
     char rows[32];
-    int state;
     pid_t pid;
     if (!python || !*python) python = "python3";
     snprintf(rows, sizeof rows, "%zu", v->rows);
-    char *const argv[] = {(char *)python, (char *)"-c", (char *)script, (char *)v->folder, rows, NULL};
-    int failed = posix_spawnp(&pid, python, NULL, NULL, argv, environ);
-    if (failed) {
-        snprintf(why, 256, "%.100s cannot be started: %s", python, strerror(failed));
+    const char *const argv[] = {python, "-c", script, v->folder, rows, NULL};
+    if (child_start(&(struct child_spec){.argv = argv}, &pid, NULL) != ST_OK) {
+        snprintf(why, 256, "%.100s cannot be started: %s", python, strerror(errno));
         return ST_OK;
     }
-    while (waitpid(pid, &state, 0) < 0)
-        if (errno != EINTR) return error_set(err, ST_IO, "%s: cannot wait for it: %s", python, strerror(errno));
-    if (WIFEXITED(state) && WEXITSTATUS(state) == 0) return ST_OK;
+    struct child_exit end = child_wait(pid);
+    if (end.code == 0) return ST_OK;
     if (has_started(v)) {
         error_set(err, ST_INTERNAL, "ONNX Runtime failed on the model");
         return error_hint(err, ST_INTERNAL, "see its error message above; to try another "
                                             "onnxruntime version, set MTPS_PYTHON to another "
                                             "Python interpreter");
     }
-    if (WIFSIGNALED(state))
-        snprintf(why, 256, "%.100s was ended by signal %d", python, WTERMSIG(state));
-    else if (WEXITSTATUS(state) == NO_RUNTIME || WEXITSTATUS(state) == 127)
+    if (end.signal)
+        snprintf(why, 256, "%.100s was ended by signal %d", python, end.signal);
+    else if (end.code == NO_RUNTIME || end.code == 127)
         snprintf(why, 256, "%.100s cannot import onnxruntime", python);
     else
         snprintf(why, 256, "%.100s exited with code %d before it could import onnxruntime",
-                           python, WEXITSTATUS(state));
+                           python, end.code);
     return ST_OK;
 }
 

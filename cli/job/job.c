@@ -131,7 +131,7 @@ enum status job_open(struct job *j, struct settings *settings, size_t n_servers,
     log_setup(j->is_server ? "s" : "w", number, level);
     log_quiet_terminal(!j->leader);
     TRY(job_agree(j, setup(j, err), "starting", err));
-    return layout_learn(j, err);
+    return layout_gather(j, err);
 }
 
 enum status job_tell(struct job *j, char **text, struct error *err)
@@ -183,7 +183,7 @@ static enum status make_texts(struct job *j, const struct session_spec *spec, st
 enum status job_data(struct job *j, const struct session_spec *spec, struct error *err)
 {
     enum status st = ST_OK;
-    layout_say(j);
+    layout_log(j);
     if (j->leader && spec->uses & SESSION_TRAIN && j->settings->train.precision == PRECISION_BF16)
         cli_say_bf16();
     TRY(make_texts(j, spec, err));
@@ -387,7 +387,7 @@ enum status job_reset(struct job *j, enum status st, struct error *err)
 static void free_all(struct job *j)
 {
     free_training(j);
-    mem_free(j->places);
+    mem_free(j->resources);
     threads_destroy(j->threads);
     topology_close(&j->topology);
 }

@@ -26,7 +26,7 @@ struct job {
     struct transport *net;      /* NULL in one process */
     struct topology topology;
     bool is_server, leader;
-    struct rank_place *places;  /* [ranks] at the leader (cli/job/layout.h); NULL in one process */
+    struct rank_resources *resources;  /* [ranks] at the leader (cli/job/layout.h); NULL in one process */
     size_t all_threads;         /* computing threads of all workers; at the leader */
     struct crew crew;
     struct threads *threads;

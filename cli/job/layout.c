@@ -1,5 +1,7 @@
+/* The roles, hosts and cores of the ranks of a job (layout.h). */
 #include "cli/job/layout.h"
 
+#include <assert.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,9 +14,9 @@
 #include "common/math/gemm/blas.h"
 
 enum {
-    FEWEST_LANES = 4,
-    LEAST_ROWS = 64, /* in a lane: fewer are not worth a thread */
-    MOST_HOSTS = 16  /* hosts that get a log line each */
+    MIN_LANES = 4,
+    MIN_LANE_ROWS = 64,   /* in a lane: fewer are not worth a thread */
+    MAX_LOGGED_HOSTS = 16 /* hosts that get a log line each */
 };
 
 /* ---- cores ---- */
@@ -46,7 +48,7 @@ static size_t own_cores(cpu_set_t *set)
 }
 
 /* Whether another rank runs on this host and may use one of our cores. */
-static bool shares(const struct job *j, int rank, const cpu_set_t *own)
+static bool shares_cores(const struct job *j, int rank, const cpu_set_t *own)
 {
     cpu_set_t theirs, both;
     long pid = transport_pid(j->net, rank);
@@ -65,7 +67,7 @@ size_t layout_threads(const struct job *j)
     if (!j->net) return cores;
     size_t n = j->is_server ? j->topology.n_servers : j->topology.n_workers;
     const int *rank = j->is_server ? j->topology.server_rank : j->topology.worker_rank;
-    for (size_t i = 0; i < n; i++) sharing += shares(j, rank[i], &own);
+    for (size_t i = 0; i < n; i++) sharing += shares_cores(j, rank[i], &own);
     return sharing && cores > sharing ? cores / sharing : 1;
 }
 
@@ -82,14 +84,21 @@ static bool may_serve(const struct list_cfg *names, const char *host)
     return !names->n;
 }
 
+int layout_first_on_host(const struct transport *t, int rank)
+{
+    assert(rank >= 0 && rank < transport_size(t));
+    int first = 0;
+    while (strcmp(transport_host(t, first), transport_host(t, rank)) != 0) first++;
+    return first;
+}
+
 enum status layout_hosts(const struct job *j, int **out, struct error *err)
 {
     const struct transport *t = j->net;
     int n = transport_size(t), *host = mem_array((size_t)n, sizeof *host), n_hosts = 0;
     if (!host) return mem_error(err, "hosts", (size_t)n * sizeof *host);
     for (int r = 0; r < n; r++) {
-        int same = 0;
-        while (same < r && strcmp(transport_host(t, same), transport_host(t, r))) same++;
+        int same = layout_first_on_host(t, r);
         bool serves = may_serve(&j->settings->cluster.servers_on, transport_host(t, r));
         host[r] = same < r ? host[same] : serves ? n_hosts++ : -1;
     }
@@ -97,29 +106,30 @@ enum status layout_hosts(const struct job *j, int **out, struct error *err)
     return ST_OK;
 }
 
-enum status layout_learn(struct job *j, struct error *err)
+enum status layout_gather(struct job *j, struct error *err)
 {
     cpu_set_t set;
-    struct rank_place own = {(uint32_t)threads_size(j->threads),
-                             (uint32_t)own_cores(&set)};
+    struct rank_resources own = {(uint32_t)threads_size(j->threads),
+                                 (uint32_t)own_cores(&set)};
     j->all_threads = own.threads;
     if (!j->net) return ST_OK;
     size_t n = (size_t)transport_size(j->net);
-    if (j->leader && !(j->places = mem_zeroed(n, sizeof *j->places)))
-        return mem_error(err, "ranks", n * sizeof *j->places);
-    TRY(transport_gather(j->net, &own, sizeof own, j->places, err));
+    if (j->leader && !(j->resources = mem_zeroed(n, sizeof *j->resources)))
+        return mem_error(err, "ranks", n * sizeof *j->resources);
+    TRY(transport_gather(j->net, &own, sizeof own, j->resources, err));
     j->all_threads = 0;
     for (size_t w = 0; j->leader && w < j->topology.n_workers; w++)
-        j->all_threads += j->places[j->topology.worker_rank[w]].threads;
+        j->all_threads += j->resources[j->topology.worker_rank[w]].threads;
     return ST_OK;
 }
 
 size_t layout_lanes(const struct job *j, size_t least)
 {
     size_t batch = j->settings->train.batch_size, lanes = j->settings->train.lanes;
+    assert(j->leader && lanes > 0);
     while (lanes < least && batch % (2 * lanes) == 0) lanes *= 2;
-    while (lanes >= FEWEST_LANES && lanes < j->all_threads && batch % (2 * lanes) == 0 &&
-           batch / (2 * lanes) >= LEAST_ROWS)
+    while (lanes >= MIN_LANES && lanes < j->all_threads && batch % (2 * lanes) == 0 &&
+           batch / (2 * lanes) >= MIN_LANE_ROWS)
         lanes *= 2;
     return lanes;
 }
@@ -140,39 +150,37 @@ static void describe_host(const struct job *j, int first, char *out, size_t size
             int r = (server ? t->server_rank : t->worker_rank)[i];
             if (strcmp(transport_host(j->net, r), transport_host(j->net, first)))
                 continue;
-            threads[server] += j->places[r].threads;
+            threads[server] += j->resources[r].threads;
             if (at < size)
                 at += (size_t)snprintf(
                     out + at, size - at, "%s%s %zu (rank %d, %u threads)", at ? ", " : "",
-                    server ? "server" : "worker", i, r, j->places[r].threads);
+                    server ? "server" : "worker", i, r, j->resources[r].threads);
         }
     *busy = threads[0] > threads[1] ? threads[0] : threads[1];
 }
 
-static void say_hosts(const struct job *j)
+static void log_hosts(const struct job *j)
 {
     size_t hosts = 0;
     for (int r = 0; r < j->topology.size; r++) {
         char text[600];
         uint32_t busy;
-        int same = 0;
-        while (strcmp(transport_host(j->net, same), transport_host(j->net, r))) same++;
-        if (same < r || ++hosts > MOST_HOSTS) continue;
+        if (layout_first_on_host(j->net, r) < r || ++hosts > MAX_LOGGED_HOSTS) continue;
         describe_host(j, r, text, sizeof text, &busy);
         log_line(LOG_INFO, "job", "%s  %u cores: %s", transport_host(j->net, r),
-                 j->places[r].cores, text);
-        if (busy < j->places[r].cores && !j->settings->cluster.threads)
+                 j->resources[r].cores, text);
+        if (busy < j->resources[r].cores && !j->settings->cluster.threads)
             log_line(LOG_WARN, "job",
                      "%s: %u of %u cores are idle; start a worker and a server on each "
                      "host",
-                     transport_host(j->net, r), j->places[r].cores - busy,
-                     j->places[r].cores);
+                     transport_host(j->net, r), j->resources[r].cores - busy,
+                     j->resources[r].cores);
     }
-    if (hosts > MOST_HOSTS)
-        log_line(LOG_INFO, "job", "and %zu more hosts", hosts - MOST_HOSTS);
+    if (hosts > MAX_LOGGED_HOSTS)
+        log_line(LOG_INFO, "job", "and %zu more hosts", hosts - MAX_LOGGED_HOSTS);
 }
 
-void layout_say(const struct job *j)
+void layout_log(const struct job *j)
 {
     size_t lanes = j->settings->train.lanes, workers = j->crew.n_workers;
     if (!j->leader) return;
@@ -183,7 +191,7 @@ void layout_say(const struct job *j)
         log_line(LOG_INFO, "job",
                  "%zu servers, %zu workers with %zu threads, %zu lanes  %s",
                  j->topology.n_servers, workers, j->all_threads, lanes, blas_describe());
-        say_hosts(j);
+        log_hosts(j);
     }
     if (workers > lanes)
         log_line(LOG_WARN, "job",

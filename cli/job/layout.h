@@ -6,7 +6,7 @@
 #include "cli/job/job.h"
 
 /* The resources of one rank, as reported to the leader. */
-struct rank_place {
+struct rank_resources {
     uint32_t threads, cores; /* compute threads; cores that it may use */
 };
 
@@ -15,6 +15,8 @@ struct rank_place {
  * system stay. Call it before MPI starts. */
 void layout_unbind(void);
 
+/* The lowest rank on the host of `rank`. */
+int layout_first_on_host(const struct transport *t, int rank);
 /* Numbers the host of each rank, for topology_make(). A host that may run no server
  * gets -1. The caller frees *out with mem_free(). */
 enum status layout_hosts(const struct job *j, int **out, struct error *err) MUST_USE;
@@ -24,7 +26,7 @@ enum status layout_hosts(const struct job *j, int **out, struct error *err) MUST
 size_t layout_threads(const struct job *j);
 
 /* Gathers the resources of all ranks at the leader. Collective. */
-enum status layout_learn(struct job *j, struct error *err) MUST_USE;
+enum status layout_gather(struct job *j, struct error *err) MUST_USE;
 
 /* Chooses train.lanes when the configuration does not set it: 4 for up to 4 threads,
  * otherwise enough for all threads of the job, as long as each lane keeps enough rows.
@@ -32,6 +34,6 @@ enum status layout_learn(struct job *j, struct error *err) MUST_USE;
 size_t layout_lanes(const struct job *j, size_t least);
 
 /* Logs the role and host of each rank, and warns about idle cores. */
-void layout_say(const struct job *j);
+void layout_log(const struct job *j);
 
 #endif

@@ -1,5 +1,7 @@
+/* Running and supervising mpirun (attempt.h). */
 #include "cli/launch/attempt.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -7,8 +9,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "cli/launch/daemon_guard.h"
@@ -16,28 +16,30 @@
 #include "cli/launch/restart_policy.h"
 #include "common/base/clock.h"
 #include "common/base/mem.h"
+#include "common/base/os/child.h"
 #include "common/base/os/file.h"
 
-/* s: for mpirun to end once the job says that it failed; between two requests to stop (one that
- * comes before mpirun listens is lost); until a second Ctrl-C counts. */
-static const double FAILED_WAIT = 4, STOP_GAP = 2, SECOND_INT = 2;
-enum { LOOK_MS = 100, MOST_OPTIONS = 32 };
+static const double EXIT_WAIT_S =
+    4; /* for mpirun, after the job has reported a failure */
+static const double STOP_REPEAT_S = 2; /* a stop request is lost if mpirun is not ready */
+static const double SECOND_SIGINT_S = 2; /* an earlier second Ctrl-C is ignored */
+enum { POLL_MS = 100, MAX_OPTIONS = 32 };
 
 /* ---- signals ---- */
 
-static volatile sig_atomic_t stop_requested, commit_requested, end_requested;
+static volatile sig_atomic_t stop_requested, checkpoint_requested, kill_requested;
 static volatile double stopped_at;
 
 static void on_signal(int sig)
 {
     if (sig == SIGUSR1) {
-        commit_requested = 1;
+        checkpoint_requested = 1;
         return;
     }
     double now = clock_seconds();
     if (!stop_requested) stopped_at = now;
-    if (sig == SIGINT && stop_requested && now - stopped_at > SECOND_INT)
-        end_requested = 1;
+    if (sig == SIGINT && stop_requested && now - stopped_at > SECOND_SIGINT_S)
+        kill_requested = 1;
     stop_requested = 1;
 }
 
@@ -54,9 +56,9 @@ bool attempt_stopping(void)
     return stop_requested;
 }
 
-/* ---- what the job says ---- */
+/* ---- the job's files ---- */
 
-uint64_t attempt_commit(const char *run_dir)
+uint64_t attempt_checkpoint(const char *run_dir)
 {
     char dir[4096];
     const char **names;
@@ -70,14 +72,15 @@ uint64_t attempt_commit(const char *run_dir)
     return newest;
 }
 
-struct state {
+/* The contents of status.json, and the lock's owner. */
+struct job_status {
     char name[16];
     double time;
     int pid;
     uint64_t step;
-    int code; /* exit code it ends with; 0: none is named */
+    int code; /* the exit code of a failed job, or 0 */
     char message[600];
-    char owner[OWNER_SIZE]; /* of the run directory */
+    char owner[OWNER_SIZE];
 };
 
 static void read_owner(const char *run_dir, char owner[OWNER_SIZE])
@@ -90,7 +93,7 @@ static void read_owner(const char *run_dir, char owner[OWNER_SIZE])
     owner[strcspn(owner, "\n")] = '\0';
 }
 
-static bool read_state(const char *run_dir, struct state *s)
+static bool read_status(const char *run_dir, struct job_status *s)
 {
     char path[4096];
     snprintf(path, sizeof path, "%s/status.json", run_dir);
@@ -108,9 +111,9 @@ static bool read_state(const char *run_dir, struct state *s)
     return name != NULL;
 }
 
-/* Has this attempt written it? It takes the run directory first; until then another job may still
- * write there. Clocks of hosts may differ, so times are only compared with each other. */
-static bool is_new(const struct state *s, const struct state *before)
+/* Whether this attempt wrote the status. Until it has locked the run directory, another job
+ * may still write there. The hosts' clocks may differ, so times are only tested for change. */
+static bool is_new(const struct job_status *s, const struct job_status *before)
 {
     if (!strcmp(s->owner, before->owner)) return false;
     return s->time != before->time || s->pid != before->pid ||
@@ -119,8 +122,8 @@ static bool is_new(const struct state *s, const struct state *before)
 
 /* ---- mpirun ---- */
 
-/* TCP notices a silent host after 11 s. (That is for hosts that mpirun does not talk to; else
- * the system's own limit counts, a quarter of an hour.) */
+/* With these keepalive settings TCP detects a silent host after 11 s. That holds only while
+ * mpirun sends nothing to it; otherwise the kernel retransmits for a quarter of an hour. */
 static const char *const flags[] = {"mpirun",
                                     "--bind-to",
                                     "none",
@@ -137,13 +140,15 @@ static const char *const flags[] = {"mpirun",
                                     "3"};
 enum { N_FLAGS = sizeof flags / sizeof *flags };
 
-NORETURN static void become(const struct attempt *a)
+/* Starts mpirun with its stderr going to `errors`. ST_NOINPUT if it cannot be started. */
+static enum status start_mpirun(const struct attempt *a, int errors, pid_t *pid,
+                                struct error *err)
 {
     char ranks[32], guard[4200];
     size_t n = N_FLAGS, words = 0;
     while (a->command[words]) words++;
-    const char **argv = mem_array(words + MOST_OPTIONS, sizeof *argv);
-    if (!argv) _exit(status_exit_code(ST_NOMEM));
+    const char **argv = mem_array(words + MAX_OPTIONS, sizeof *argv);
+    if (!argv) return mem_error(err, "mpirun's command line", words * sizeof *argv);
     memcpy(argv, flags, sizeof flags);
     snprintf(ranks, sizeof ranks, "%zu", a->n_ranks);
     snprintf(guard, sizeof guard, "%s launch --guard orted", a->command[0]);
@@ -152,116 +157,120 @@ NORETURN static void become(const struct attempt *a)
     memcpy(argv + n, more, sizeof more);
     n += sizeof more / sizeof *more;
     if (getuid() == 0) argv[n++] = "--allow-run-as-root";
+    assert(n < MAX_OPTIONS);
     memcpy(argv + n, a->command, (words + 1) * sizeof *argv);
-    setpgid(0, 0); /* signals of the terminal come to launch alone */
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    /* Until mpirun and the ranks listen. */
-    signal(SIGUSR1, SIG_IGN);
-    signal(SIGUSR2, SIG_IGN);
-    signal(SIGPIPE, SIG_DFL);
-    execvp(argv[0], (char **)argv);
-    fprintf(stderr, "error: mpirun cannot be started: %s\n", strerror(errno));
-    _exit(status_exit_code(ST_USAGE));
+    /* The terminal's signals must reach only launch, which forwards them. SIGUSR1 and SIGUSR2
+     * would kill mpirun and the ranks before they have installed their handlers. */
+    const struct child_spec spec = {.argv = argv,
+                                    .errors = {.fd = errors},
+                                    .own_group = true,
+                                    .death_signal = SIGKILL,
+                                    .ignored = {SIGUSR1, SIGUSR2}};
+    enum status st = child_start(&spec, pid, err);
+    mem_free(argv);
+    return st;
 }
 
-/* listens: the job has begun. Before, mpirun may fail for a signal that it cannot pass on. */
-static void pass_signals(pid_t mpirun, bool listens, double *asked)
+/* Signals wait until the job has begun, because mpirun may fail on one that it cannot
+ * forward yet. */
+static void forward_signals(pid_t mpirun, bool begun, double *stop_sent_at)
 {
-    if (end_requested) kill(-mpirun, SIGKILL);
-    if (!listens) return;
-    if (commit_requested) {
-        commit_requested = 0;
+    if (kill_requested) kill(-mpirun, SIGKILL);
+    if (!begun) return;
+    if (checkpoint_requested) {
+        checkpoint_requested = 0;
         kill(mpirun, SIGUSR1);
     }
-    if (!stop_requested || clock_seconds() - *asked < STOP_GAP) return;
-    *asked = clock_seconds();
+    if (!stop_requested || clock_seconds() - *stop_sent_at < STOP_REPEAT_S) return;
+    *stop_sent_at = clock_seconds();
     kill(mpirun, SIGUSR2);
 }
 
-/* How long a job in this state may keep mpirun; 0: as long as it likes. */
-static double patience(const struct attempt *a, const struct state *s)
+/* How long mpirun may keep running after the job has reached this state; 0 is no limit. */
+static double exit_wait_s(const struct attempt *a, const struct job_status *s)
 {
-    if (!strcmp(s->name, "failed")) return FAILED_WAIT;
+    if (!strcmp(s->name, "failed")) return EXIT_WAIT_S;
     return !strcmp(s->name, "done") || !strcmp(s->name, "stopped")
-               ? a->deadline_s + FAILED_WAIT
+               ? a->deadline_s + EXIT_WAIT_S
                : 0;
 }
 
-/* Waits for mpirun; *cut: it was killed because the job was over. */
-static int watch(struct attempt *a, pid_t mpirun, struct hearing *h,
-                 const struct state *before, struct state *now, bool *cut)
+/* Waits for mpirun and gives its exit code. *killed is set if it outlived the job. */
+static int supervise(const struct attempt *a, pid_t mpirun, struct stderr_relay *relay,
+                     const struct job_status *before, bool *killed)
 {
-    double asked = 0, over = 0;
-    for (int how = 0;;) {
-        if (waitpid(mpirun, &how, WNOHANG) == mpirun)
-            return WIFEXITED(how) ? WEXITSTATUS(how) : 128 + WTERMSIG(how);
-        struct state s;
-        bool begun = read_state(a->run_dir, &s) && is_new(&s, before);
-        double most = begun ? patience(a, &s) : 0;
-        pass_signals(mpirun, begun, &asked);
-        if (!most)
-            over = 0;
-        else if (!over)
-            over = clock_seconds();
-        if (over && clock_seconds() - over > most) {
-            *cut = true;
+    double stop_sent_at = 0, ended_at = 0;
+    struct child_exit end;
+    while (!child_poll(mpirun, &end)) {
+        struct job_status s;
+        bool begun = read_status(a->run_dir, &s) && is_new(&s, before);
+        double limit = begun ? exit_wait_s(a, &s) : 0;
+        forward_signals(mpirun, begun, &stop_sent_at);
+        if (!limit)
+            ended_at = 0;
+        else if (!ended_at)
+            ended_at = clock_seconds();
+        if (ended_at && clock_seconds() - ended_at > limit) {
+            *killed = true;
             kill(-mpirun, SIGKILL);
         }
-        *now = s;
-        hear(h, LOOK_MS);
+        stderr_relay_forward(relay, POLL_MS);
     }
+    return end.code;
 }
 
-/* A pretraining has its own status and checkpoints. */
+/* Pretraining has its own status and checkpoints. */
 static void add_pretraining(struct attempt *a, bool own)
 {
     char dir[4000];
-    struct state first;
+    struct job_status first;
     snprintf(dir, sizeof dir, "%s/pretrain", a->run_dir);
-    a->pretrain_commit = attempt_commit(dir);
-    if (own && a->commit == 0 && read_state(dir, &first))
-        a->trained |= first.step > 0 || a->pretrain_commit > 0;
+    a->pretrain_checkpoint = attempt_checkpoint(dir);
+    if (own && a->checkpoint == 0 && read_status(dir, &first))
+        a->trained |= first.step > 0 || a->pretrain_checkpoint > 0;
 }
 
-/* The job's own word counts (heard: the last error that it printed), then mpirun's code. */
-static void conclude(struct attempt *a, const struct state *s, const char *heard,
-                     bool own, bool cut)
+/* Fills in the outcome. The job's status.json is the best source if this attempt wrote it
+ * (`own`), then the last error that the job printed, then mpirun's exit code. */
+static void conclude(struct attempt *a, const struct job_status *s,
+                     const char *last_error, bool own, bool killed)
 {
     a->step = own ? s->step : 0;
-    uint64_t had = a->commit;
-    a->commit = attempt_commit(a->run_dir);
-    /* status.json is as old as the last line of the log. */
-    if (own && a->step < a->commit && (a->step || had < a->commit)) a->step = a->commit;
+    uint64_t previous = a->checkpoint;
+    a->checkpoint = attempt_checkpoint(a->run_dir);
+    /* status.json is updated only with each log line, so a checkpoint may be newer. */
+    if (own && a->step < a->checkpoint && (a->step || previous < a->checkpoint))
+        a->step = a->checkpoint;
     a->trained = a->step > 0;
     add_pretraining(a, own);
     bool failed = own && !strcmp(s->name, "failed");
-    a->st = policy_status(a->code);
-    if (cut)
+    a->st = restart_policy_status(a->code);
+    if (killed)
         a->st = !strcmp(s->name, "done")      ? ST_OK
                 : !strcmp(s->name, "stopped") ? ST_STOPPED
                                               : ST_PEER;
-    if (failed && s->code) a->st = policy_status(s->code);
+    if (failed && s->code) a->st = restart_policy_status(s->code);
     if (a->st == ST_PEER && stop_requested && !a->trained) {
         a->st = ST_STOPPED;
-        snprintf(a->message, sizeof a->message, "stopped before it trained");
+        snprintf(a->message, sizeof a->message, "stopped before training began");
         return;
     }
     if (a->st == ST_OK) return;
-    const char *word = own && *s->message ? s->message : heard;
-    a->said = *word || a->st == ST_BUSY;
+    const char *reason = own && *s->message ? s->message : last_error;
+    a->message_printed = *reason || a->st == ST_BUSY;
     if (a->st == ST_BUSY)
         snprintf(a->message, sizeof a->message, "%s: in use by another job (%s)",
                  a->run_dir, s->owner);
-    else if (a->said)
-        snprintf(a->message, sizeof a->message, "%s", word);
+    else if (a->message_printed)
+        snprintf(a->message, sizeof a->message, "%s", reason);
     else if (a->code > 128 && a->code < 128 + 65)
-        snprintf(a->message, sizeof a->message, "a rank was ended by signal %d (%s)",
+        snprintf(a->message, sizeof a->message, "a rank was killed by signal %d (%s)",
                  a->code - 128, strsignal(a->code - 128));
     else
-        snprintf(a->message, sizeof a->message, "mpirun ended with %d", a->code);
+        snprintf(a->message, sizeof a->message, "mpirun exited with code %d", a->code);
 }
 
-/* A message that was cut, or names a file in another encoding, may not be UTF-8. */
+/* JSON needs UTF-8, but a message may be truncated or name a file in another encoding. */
 static void make_utf8(char *text)
 {
     json_t *valid = json_string(text);
@@ -270,38 +279,47 @@ static void make_utf8(char *text)
     json_decref(valid);
 }
 
+/* A missing mpirun is recorded like any other attempt that a restart cannot help. */
+static enum status not_started(struct attempt *a, const struct error *why)
+{
+    a->st = ST_USAGE;
+    a->code = status_exit_code(ST_USAGE);
+    snprintf(a->message, sizeof a->message, "%.400s (is Open MPI installed and in PATH?)",
+             why->text);
+    return ST_OK;
+}
+
 enum status attempt_run(struct attempt *a, struct error *err)
 {
-    struct state before = {0}, now = {0};
-    bool cut = false;
+    assert(a->hosts && a->n_ranks > 0 && a->command[0] && err);
+    struct job_status before = {0}, now = {0};
+    bool killed = false;
     double start = clock_seconds();
-    read_state(a->run_dir, &before);
-    a->commit = attempt_commit(a->run_dir);
-    guard_adopt();
-    int ends[2] = {-1, -1};
-    pid_t pid = pipe2(ends, O_CLOEXEC) ? -1 : fork();
-    if (pid < 0) {
-        error_set(err, ST_INTERNAL, "mpirun cannot be started: %s", strerror(errno));
-        if (ends[0] >= 0) close(ends[0]);
-        if (ends[1] >= 0) close(ends[1]);
-        return ST_INTERNAL;
-    }
-    if (!pid) {
-        dup2(ends[1], STDERR_FILENO);
-        become(a);
-    }
+    read_status(a->run_dir, &before);
+    a->checkpoint = attempt_checkpoint(a->run_dir);
+    daemon_guard_adopt_orphans();
+    int ends[2];
+    pid_t pid = 0;
+    if (pipe2(ends, O_CLOEXEC))
+        return error_set(err, ST_INTERNAL, "mpirun cannot be started: %s",
+                         strerror(errno));
+    enum status st = start_mpirun(a, ends[1], &pid, err);
     close(ends[1]);
+    if (st != ST_OK) {
+        close(ends[0]);
+        return st == ST_NOINPUT ? not_started(a, err) : st;
+    }
     fcntl(ends[0], F_SETFL, O_NONBLOCK);
-    struct hearing h = {.from = ends[0], .to = STDERR_FILENO};
-    a->code = watch(a, pid, &h, &before, &now, &cut);
-    guard_end_all(); /* ranks that it may have left on this host */
-    hear(&h, 0);
-    if (h.from >= 0) close(h.from);
-    bool own = read_state(a->run_dir, &now) && is_new(&now, &before) &&
+    struct stderr_relay relay = {.from = ends[0], .to = STDERR_FILENO};
+    a->code = supervise(a, pid, &relay, &before, &killed);
+    daemon_guard_kill_children(); /* mpirun may have left ranks on this host */
+    stderr_relay_forward(&relay, 0);
+    if (relay.from >= 0) close(relay.from);
+    bool own = read_status(a->run_dir, &now) && is_new(&now, &before) &&
                a->code != status_exit_code(ST_BUSY);
-    a->placed = own;
+    a->owned_run_dir = own;
     snprintf(a->owner, sizeof a->owner, "%s", now.owner);
-    conclude(a, &now, h.error, own, cut);
+    conclude(a, &now, relay.error, own, killed);
     make_utf8(a->message);
     a->seconds = clock_seconds() - start;
     return ST_OK;

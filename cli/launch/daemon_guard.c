@@ -1,8 +1,8 @@
+/* Supervising mpirun's daemon (daemon_guard.h). Children are found through /proc. */
 #include "cli/launch/daemon_guard.h"
 
 #include <ctype.h>
 #include <dirent.h>
-#include <errno.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -13,9 +13,10 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/os/child.h"
 
-static const double LINGER = 5; /* s that a daemon may live without its ranks */
-enum { LOOK_MS = 250, NOT_STARTED = 127 };
+static const double LINGER_S = 5; /* how long a daemon may outlive its ranks */
+enum { POLL_MS = 250, NOT_STARTED = 127 };
 
 static int parent_of(int pid)
 {
@@ -24,13 +25,13 @@ static int parent_of(int pid)
     snprintf(path, sizeof path, "/proc/%d/stat", pid);
     FILE *f = fopen(path, "r");
     if (!f) return 0;
-    /* The name in parentheses may hold anything but ours, orted, has no blanks. */
+    /* The format is "pid (name) state parent". A zombie counts as no process. */
     if (fscanf(f, "%*d (%*[^)]) %c %d", &state, &parent) != 2 || state == 'Z') parent = 0;
     fclose(f);
     return parent;
 }
 
-/* Calls visit for every living child of a process; gives their number. */
+/* Counts the living children of a process, and calls visit() for each unless it is NULL. */
 static int children(int parent, void (*visit)(int pid))
 {
     int n = 0;
@@ -45,62 +46,59 @@ static int children(int parent, void (*visit)(int pid))
     return n;
 }
 
-static void end(int pid)
+static void kill_child(int pid)
 {
     kill(pid, SIGKILL);
 }
 
 static void nap(void)
 {
-    nanosleep(&(struct timespec){.tv_nsec = LOOK_MS * 1000000L}, NULL);
+    nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
 }
 
-void guard_adopt(void)
+void daemon_guard_adopt_orphans(void)
 {
     prctl(PR_SET_CHILD_SUBREAPER, 1);
 }
 
-void guard_end_all(void)
+void daemon_guard_kill_children(void)
 {
-    while (children(getpid(), end)) {
+    while (children(getpid(), kill_child)) {
         nap();
         while (waitpid(-1, NULL, WNOHANG) > 0) {
         }
     }
 }
 
-/* Until the daemon has ended. */
-static int watch(pid_t daemon)
+/* Waits for the daemon, and kills it if it outlives its ranks for too long. */
+static int supervise(pid_t daemon)
 {
+    struct child_exit ended;
     bool had_ranks = false;
-    double last = clock_seconds();
-    for (int how = 0;; nap()) {
-        if (waitpid(daemon, &how, WNOHANG) == daemon)
-            return WIFEXITED(how) ? WEXITSTATUS(how) : 128 + WTERMSIG(how);
+    for (double last_seen = 0; !child_poll(daemon, &ended); nap()) {
         if (children(daemon, NULL)) {
             had_ranks = true;
-            last = clock_seconds();
+            last_seen = clock_seconds();
         }
-        if (had_ranks && clock_seconds() - last > LINGER) kill(daemon, SIGKILL);
+        if (had_ranks && clock_seconds() - last_seen > LINGER_S) kill(daemon, SIGKILL);
     }
+    return ended.code;
 }
 
-int guard_run(char **argv)
+int daemon_guard_run(char **argv)
 {
-    guard_adopt();
-    signal(SIGHUP,
-           SIG_IGN); /* the connection that started this may break before the job ends */
-    pid_t pid = fork();
-    if (pid < 0) return NOT_STARTED;
-    if (!pid) {
-        prctl(PR_SET_PDEATHSIG, SIGKILL);
-        signal(SIGHUP, SIG_DFL);
-        signal(SIGPIPE, SIG_DFL);
-        execvp(argv[0], argv);
-        fprintf(stderr, "error: %s cannot be started\n", argv[0]);
-        _exit(NOT_STARTED);
+    daemon_guard_adopt_orphans();
+    /* The connection that started the guard may break before the job ends. */
+    signal(SIGHUP, SIG_IGN);
+    const struct child_spec spec = {
+        .argv = (const char *const *)argv, .death_signal = SIGKILL, .restored = SIGHUP};
+    struct error err;
+    pid_t pid;
+    if (child_start(&spec, &pid, &err) != ST_OK) {
+        fprintf(stderr, "error: %s\n", err.text);
+        return NOT_STARTED;
     }
-    int code = watch(pid);
-    guard_end_all();
+    int code = supervise(pid);
+    daemon_guard_kill_children();
     return code;
 }

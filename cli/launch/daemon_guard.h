@@ -1,14 +1,15 @@
-/* Runs mpirun's daemon on a host of a job and outlives nothing: when the daemon has lost its
- * ranks but does not end (its network is gone: TCP would try for a quarter of an hour), it is
- * killed, and so is whatever it leaves behind. */
+/* Supervises mpirun's daemon on a host, so that no process outlives the job. A daemon that
+ * has lost its network keeps retrying TCP for a quarter of an hour after its ranks have
+ * ended. The guard kills such a daemon, and every process that it leaves. */
 #ifndef MTPS_CLI_LAUNCH_DAEMON_GUARD_H
 #define MTPS_CLI_LAUNCH_DAEMON_GUARD_H
 
-/* Orphans of this process's children come to it from now on; end them all. */
-void guard_adopt(void);
-void guard_end_all(void);
+/* Makes this process the parent of its orphaned descendants. */
+void daemon_guard_adopt_orphans(void);
+/* Kills and reaps all children, including the adopted ones. */
+void daemon_guard_kill_children(void);
 
-/* argv: the daemon's command line, NULL at the end. Gives its exit code. */
-int guard_run(char **argv);
+/* Runs the daemon's command line, which ends with NULL, and gives its exit code. */
+int daemon_guard_run(char **argv);
 
 #endif

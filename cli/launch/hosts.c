@@ -1,5 +1,8 @@
+/* Reading the list of hosts, and probing them (hosts.h). */
 #include "cli/launch/hosts.h"
 
+#include <assert.h>
+#include <errno.h>
 #include <ifaddrs.h>
 #include <netdb.h>
 #include <signal.h>
@@ -7,17 +10,20 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "cli/launch/attempt.h"
 #include "common/base/clock.h"
+#include "common/base/containers/array.h"
+#include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
+#include "common/base/os/child.h"
 #include "common/base/os/file.h"
 
-enum { MOST_BYTES = 16 << 20, WORDS = 16 };
-/* A host that is so many times slower than the others, and this many seconds, does not answer. */
-static const double SLOWER = 5, LEAST_WAIT = 2;
+enum { MAX_FILE_BYTES = 16 << 20, MAX_AGENT_WORDS = 16 };
+/* A host counts as unreachable once its probe has taken SLOWER times as long as the slowest
+ * successful one, and at least MIN_WAIT_S. */
+static const double SLOWER = 5, MIN_WAIT_S = 2;
 
 /* ---- the list ---- */
 
@@ -27,18 +33,15 @@ static enum status add(struct hosts *h, const char *name, size_t length,
     for (size_t i = 0; i < h->n; i++)
         if (strlen(h->v[i].name) == length && !memcmp(h->v[i].name, name, length))
             return ST_OK;
-    struct host *more = mem_resize(h->v, h->n + 1, sizeof *more);
-    if (!more) return mem_error(err, "hosts", (h->n + 1) * sizeof *more);
-    h->v = more;
-    char *copy = mem_alloc(length + 1);
+    TRY(ARRAY_NEED(h->v, h->capacity, h->n + 1, "hosts", err));
+    char *copy = mem_strndup(name, length);
     if (!copy) return mem_error(err, "hosts", length);
-    memcpy(copy, name, length);
-    copy[length] = '\0';
     h->v[h->n++] = (struct host){copy, true};
     return ST_OK;
 }
 
-/* Names in a text, ended by one of `ends`; what follows a blank is not part of one. */
+/* Adds the names in a text whose entries end with a character of `ends`. A name stops at a
+ * space, ':' or '#'. */
 static enum status add_all(struct hosts *h, const char *text, const char *ends,
                            struct error *err)
 {
@@ -55,25 +58,43 @@ static enum status read_file(const char *path, struct hosts *h, struct error *er
 {
     char *text;
     size_t bytes;
-    TRY(file_read_all(path, &text, &bytes, MOST_BYTES, err));
+    TRY(file_read_all(path, &text, &bytes, MAX_FILE_BYTES, err));
     enum status st = add_all(h, text, "\n", err);
     mem_free(text);
     return st;
 }
 
-/* "node[01-04,7]" as names: Slurm itself knows how. */
-static enum status read_slurm(struct hosts *h, struct error *err)
+/* scontrol expands SLURM_JOB_NODELIST, such as "node[01-04,7]", to one name on each line. */
+static enum status run_scontrol(struct buffer *output, struct error *err)
 {
-    char line[512];
-    FILE *f = popen("scontrol show hostnames", "r"); /* of SLURM_JOB_NODELIST */
-    enum status st = ST_OK;
-    while (f && st == ST_OK && fgets(line, sizeof line, f))
-        st = add_all(h, line, "\n", err);
-    if (f) pclose(f);
-    return st;
+    static const char *const argv[] = {"scontrol", "show", "hostnames", NULL};
+    char block[4096];
+    pid_t pid;
+    int fd;
+    TRY(child_start_piped(&(struct child_spec){.argv = argv}, &pid, &fd, err));
+    for (ssize_t n; (n = read(fd, block, sizeof block)) > 0 || (n < 0 && errno == EINTR);)
+        if (n > 0) buffer_add(output, block, (size_t)n);
+    close(fd);
+    TRY(child_check(child_wait(pid), argv[0], ST_NOINPUT, err));
+    return output->failed ? mem_error(err, "hosts", output->n) : ST_OK;
 }
 
-/* A name that no host has, such as "/shared/hosts" or "hosts.txt". */
+static enum status read_slurm(struct hosts *h, struct error *err)
+{
+    struct buffer output = {0};
+    enum status st = run_scontrol(&output, err);
+    if (st == ST_OK && output.n) st = add_all(h, output.text, "\n", err);
+    buffer_close(&output);
+    if (st == ST_OK && !h->n)
+        st = error_set(err, ST_NOINPUT, "the command 'scontrol' printed no host");
+    if (st != ST_NOINPUT) return st;
+    error_wrap(err, st, "cannot list the hosts of the Slurm allocation");
+    return error_hint(err, st,
+                      "check that 'scontrol show hostnames' works here, or name the "
+                      "hosts with --hosts");
+}
+
+/* Whether the text can only be a file name, such as "/shared/hosts" or "hosts.txt". */
 static bool is_path(const char *list)
 {
     static const char *const ends[] = {".txt", ".list", ".hosts", ".conf"};
@@ -98,7 +119,7 @@ enum status hosts_read(const char *list, struct hosts *out, struct error *err)
     else if (getenv("SLURM_JOB_NODELIST"))
         st = read_slurm(out, err);
     if (st == ST_OK && !out->n && list)
-        st = error_set(err, ST_USAGE, "--hosts: '%s' names none", list);
+        st = error_set(err, ST_USAGE, "--hosts: '%s' contains no host name", list);
     if (st == ST_OK && !out->n) st = add(out, "localhost", strlen("localhost"), err);
     if (st != ST_OK) hosts_close(out);
     return st;
@@ -111,7 +132,7 @@ void hosts_close(struct hosts *h)
     *h = (struct hosts){0};
 }
 
-/* ---- asking ---- */
+/* ---- probing ---- */
 
 static bool same_address(const struct sockaddr *a, const struct sockaddr *b)
 {
@@ -123,7 +144,7 @@ static bool same_address(const struct sockaddr *a, const struct sockaddr *b)
            !getnameinfo(b, n, y, sizeof y, NULL, 0, NI_NUMERICHOST) && !strcmp(x, y);
 }
 
-static bool is_here(const char *name)
+static bool is_local(const char *name)
 {
     char own[256] = "";
     gethostname(own, sizeof own - 1);
@@ -145,9 +166,9 @@ static bool is_here(const char *name)
     return here;
 }
 
-/* What mpirun starts processes on a host with, and the host: srun in a Slurm allocation, else
- * the agent. agent: holds the words. */
-static void ask_words(const char *name, char *agent, size_t size, char **words)
+/* Builds the command that runs `true` on a host in the way that mpirun starts its daemon.
+ * The words point into the buffer `agent`. */
+static void probe_command(const char *name, char *agent, size_t size, const char **words)
 {
     static const char srun[] = "srun --mpi=none --nodes=1 --ntasks=1 --nodelist";
     const char *set = getenv("OMPI_MCA_plm_rsh_agent");
@@ -156,67 +177,65 @@ static void ask_words(const char *name, char *agent, size_t size, char **words)
              set                      ? set
              : getenv("SLURM_JOB_ID") ? srun
                                       : "ssh -oBatchMode=yes");
-    agent[strcspn(agent, ":")] = '\0'; /* the first of several */
-    for (char *word, *at = agent; n < WORDS && (word = strsep(&at, " "));)
+    agent[strcspn(agent, ":")] = '\0'; /* the first of several alternatives */
+    for (char *word, *at = agent; n < MAX_AGENT_WORDS && (word = strsep(&at, " "));)
         if (*word) words[n++] = word;
-    words[n++] = (char *)name;
+    words[n++] = name;
     words[n++] = "true";
     words[n] = NULL;
 }
 
-/* A process that runs `true` on the host; in a group of its own, to be ended as a whole. */
-static pid_t ask(const char *name)
+/* Starts a probe in its own process group, so that it can be killed with its children.
+ * Gives 0 if it cannot be started. */
+static pid_t start_probe(const char *name)
 {
-    char agent[1024], *words[WORDS + 3];
-    ask_words(name, agent, sizeof agent, words);
-    pid_t pid = fork();
-    if (pid) return pid;
-    setpgid(0, 0);
-    if (!freopen("/dev/null", "r", stdin) || !freopen("/dev/null", "w", stdout) ||
-        !freopen("/dev/null", "w", stderr))
-        _exit(1);
-    execvp(words[0], words);
-    _exit(1);
+    char agent[1024];
+    const char *words[MAX_AGENT_WORDS + 3];
+    probe_command(name, agent, sizeof agent, words);
+    const struct child_stream null = {.path = "/dev/null"};
+    const struct child_spec spec = {
+        .argv = words, .in = null, .out = null, .errors = null, .own_group = true};
+    pid_t pid;
+    return child_start(&spec, &pid, NULL) == ST_OK ? pid : 0;
 }
 
-/* Whether all processes have ended; a host that answered has ended its one well. *last: when
- * one did. */
+/* Reaps the finished probes; true if none is left. *last is the time of the latest success. */
 static bool collect(struct hosts *h, pid_t *pids, double *last)
 {
     bool all = true;
     for (size_t i = 0; i < h->n; i++) {
-        int how = 0;
+        struct child_exit end;
         if (pids[i] <= 0) continue;
-        if (waitpid(pids[i], &how, WNOHANG) != pids[i]) {
+        if (!child_poll(pids[i], &end)) {
             all = false;
             continue;
         }
-        h->v[i].answers = WIFEXITED(how) && !WEXITSTATUS(how);
-        if (h->v[i].answers) *last = clock_seconds();
+        h->v[i].reachable = end.code == 0;
+        if (h->v[i].reachable) *last = clock_seconds();
         pids[i] = 0;
     }
     return all;
 }
 
-void hosts_ask(struct hosts *h, double seconds)
+void hosts_probe(struct hosts *h, double seconds)
 {
     pid_t *pids = mem_zeroed(h->n, sizeof *pids);
     for (size_t i = 0; i < h->n; i++) {
-        h->v[i].answers = !pids || is_here(h->v[i].name);
-        if (!h->v[i].answers) pids[i] = ask(h->v[i].name);
+        h->v[i].reachable = !pids || is_local(h->v[i].name);
+        if (!h->v[i].reachable) pids[i] = start_probe(h->v[i].name);
     }
     double start = clock_seconds(), last = 0;
     while (pids && !collect(h, pids, &last)) {
         double waited = clock_seconds() - start, slowest = last - start;
         if (waited > seconds || attempt_stopping() ||
-            (last > 0 && waited > LEAST_WAIT && waited > SLOWER * slowest))
+            (last > 0 && waited > MIN_WAIT_S && waited > SLOWER * slowest))
             break;
         nanosleep(&(struct timespec){.tv_nsec = 20000000}, NULL);
     }
     for (size_t i = 0; pids && i < h->n; i++) {
         if (pids[i] <= 0) continue;
         kill(-pids[i], SIGKILL);
-        waitpid(pids[i], NULL, 0);
+        child_wait(pids[i]);
     }
     mem_free(pids);
 }
@@ -224,19 +243,16 @@ void hosts_ask(struct hosts *h, double seconds)
 enum status hosts_line(const struct hosts *h, size_t most, size_t per_host, char **out,
                        size_t *n, struct error *err)
 {
-    size_t bytes = 1, at = 0;
+    struct buffer line = {0};
+    assert(most > 0 && per_host > 0);
     *n = 0;
-    for (size_t i = 0; i < h->n; i++) bytes += strlen(h->v[i].name) + 24;
-    *out = mem_zeroed(bytes, 1);
-    if (!*out) return mem_error(err, "hosts", bytes);
     for (size_t i = 0; i < h->n && *n < most; i++) {
-        if (!h->v[i].answers) continue;
-        at += (size_t)snprintf(*out + at, bytes - at, "%s%s:%zu", *n ? "," : "",
-                               h->v[i].name, per_host);
+        if (!h->v[i].reachable) continue;
+        buffer_printf(&line, "%s%s:%zu", *n ? "," : "", h->v[i].name, per_host);
         ++*n;
     }
-    if (*n) return ST_OK;
-    mem_free(*out);
+    if (*n) return buffer_take(&line, out, err);
     error_set(err, ST_PEER, "none of %zu hosts answers", h->n);
-    return error_hint(err, ST_PEER, "'ssh HOST true' must work without a password");
+    return error_hint(err, ST_PEER,
+                      "check that 'ssh HOST true' works without a password");
 }

@@ -9,26 +9,29 @@
 
 struct host {
     char *name;
-    bool answers;
+    bool reachable;
 };
 
 struct hosts {
     struct host *v;
-    size_t n;
+    size_t n, capacity;
 };
 
-/* list: names with commas between, or a file with one a line (what follows a name, as
- * "slots=4", is left out; a name counts once); ST_NOINPUT when it can only be a file and is
- * not there. NULL: those of PBS_NODEFILE or of the Slurm allocation, else this one. */
+/* `list` is comma-separated names, or a file with one name on each line. Text after a name,
+ * such as "slots=4", and repeated names are ignored. With `list` NULL, the hosts are those
+ * of PBS_NODEFILE or of the Slurm allocation, or else localhost. ST_NOINPUT if the file is
+ * missing or Slurm cannot list the allocation. */
 enum status hosts_read(const char *list, struct hosts *out, struct error *err) MUST_USE;
 void hosts_close(struct hosts *h);
 
-/* Ask every host at once, by the command that mpirun starts processes with
- * (OMPI_MCA_plm_rsh_agent, srun in a Slurm allocation, or ssh), and wait at most so long; less
- * when others have answered much faster or the job is to stop. This host needs no asking. */
-void hosts_ask(struct hosts *h, double seconds);
+/* Finds out which hosts are reachable. It probes all remote hosts in parallel, with the
+ * command that mpirun uses: OMPI_MCA_plm_rsh_agent, srun in a Slurm allocation, or ssh. It
+ * waits at most `seconds`, and less if other hosts answered much faster or a stop was
+ * requested. */
+void hosts_probe(struct hosts *h, double seconds);
 
-/* "a:2,b:2" of the first `most` hosts that answer, for mpirun --host; *n of them. */
+/* The value of mpirun's --host, "a:2,b:2", for the first `most` reachable hosts. *n is
+ * their number. The caller frees *out with mem_free(). ST_PEER if no host is reachable. */
 enum status hosts_line(const struct hosts *h, size_t most, size_t per_host, char **out,
                        size_t *n, struct error *err) MUST_USE;
 

@@ -1,15 +1,16 @@
+/* When a job is restarted (restart_policy.h). The delay doubles after each failure. */
 #include "cli/launch/restart_policy.h"
 
-static const double FIRST_PAUSE = 1, LONGEST_PAUSE = 60; /* s */
+static const double FIRST_PAUSE = 1, LONGEST_PAUSE = 60; /* seconds */
 
-enum status policy_status(int code)
+enum status restart_policy_status(int code)
 {
     for (int st = ST_OK; st < ST_COUNT; st++)
         if (status_exit_code((enum status)st) == code) return (enum status)st;
     return ST_PEER;
 }
 
-/* The same start would end in the same way. */
+/* Whether a restart would only end in the same way. */
 static bool is_final(enum status st, bool has_run)
 {
     switch (st) {
@@ -18,14 +19,15 @@ static bool is_final(enum status st, bool has_run)
         return false;
     case ST_NOINPUT:
     case ST_CANTCREATE:
-    case ST_BUSY: /* what was lost may take a moment to die */
+    case ST_BUSY: /* lost ranks may hold the lock for a moment */
         return !has_run;
     default:
         return true;
     }
 }
 
-bool policy_again(struct policy *p, enum status st, uint64_t step, bool trained)
+bool restart_policy_retry(struct restart_policy *p, enum status st, uint64_t step,
+                          bool trained)
 {
     p->has_run = p->has_run || trained;
     if (is_final(st, p->has_run)) return false;

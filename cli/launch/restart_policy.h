@@ -1,4 +1,4 @@
-/* What follows an attempt of a job: a function of how it ended and what it has left. */
+/* Decides whether a job is restarted after an attempt, and after what delay. */
 #ifndef MTPS_CLI_LAUNCH_RESTART_POLICY_H
 #define MTPS_CLI_LAUNCH_RESTART_POLICY_H
 
@@ -8,21 +8,22 @@
 
 #include "common/base/status.h"
 
-/* The exit code of mtps that this code of mpirun stands for: a rank that died of a signal, a
- * lost host and mpirun's own failures are ST_PEER. */
-enum status policy_status(int code);
+/* The status that an exit code of mpirun stands for. A rank killed by a signal, a lost host
+ * and mpirun's own failures are all ST_PEER. */
+enum status restart_policy_status(int code);
 
-struct policy {
-    size_t retries;  /* attempts in a row that may end without progress */
-    size_t failures; /* of these, so far */
-    bool has_run;    /* some attempt has trained: the input was good */
-    uint64_t step;   /* of the newest commit */
-    double pause_s;  /* before the next attempt */
+struct restart_policy {
+    size_t retries;  /* the limit of consecutive restarts without a new checkpoint */
+    size_t failures; /* failed attempts since the last new checkpoint */
+    bool has_run;    /* some attempt has trained, so the input was valid */
+    uint64_t step;   /* of the newest checkpoint */
+    double pause_s;  /* the delay before the next attempt */
 };
 
-/* Takes in an attempt that ended with this status when the newest commit was that of `step`,
- * and had trained or not. True: start again, pause_s from now. Errors of input or
- * configuration end the job, unless it has run before: then the storage is to blame. */
-bool policy_again(struct policy *p, enum status st, uint64_t step, bool trained);
+/* Records an attempt that ended with `st` while the newest checkpoint was at `step`. True
+ * if the job should restart after p->pause_s. A missing input or an unwritable output ends
+ * the job, unless it has trained before: then the storage is probably just unavailable. */
+bool restart_policy_retry(struct restart_policy *p, enum status st, uint64_t step,
+                          bool trained);
 
 #endif

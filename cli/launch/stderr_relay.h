@@ -1,20 +1,21 @@
-/* Passes on what a job prints to stderr, and keeps why it says that it failed. */
+/* Forwards a job's stderr, and remembers the last error message in it. */
 #ifndef MTPS_CLI_LAUNCH_STDERR_RELAY_H
 #define MTPS_CLI_LAUNCH_STDERR_RELAY_H
 
 #include <stddef.h>
 
-enum { HEARD_SIZE = 600 };
+enum { STDERR_RELAY_LINE = 600 };
 
-struct hearing {
-    int from, to; /* descriptors: a pipe that does not block, and stderr */
-    char line[HEARD_SIZE];
+struct stderr_relay {
+    int from; /* a non-blocking pipe; closed and set to -1 at its end */
+    int to;   /* our own stderr */
+    char line[STDERR_RELAY_LINE]; /* the incomplete current line, of n bytes */
     size_t n;
-    char error[HEARD_SIZE]; /* the last line that began with "error: ", without that */
+    char error[STDERR_RELAY_LINE]; /* the text of the last "error: " line */
 };
 
-/* For so long, or (0) as long as there is something. What `to` does not take yet waits in the
- * pipe. */
-void hear(struct hearing *h, int ms);
+/* Forwards for `ms` milliseconds, or with 0 until the pipe is empty. Text that `to` cannot
+ * take yet stays in the pipe, so a slow reader never blocks the caller for long. */
+void stderr_relay_forward(struct stderr_relay *relay, int ms);
 
 #endif

@@ -1,3 +1,4 @@
+/* Estimating the memory, traffic and checkpoint size of a training run (estimate.h). */
 #include "cli/plan/estimate.h"
 
 #include <fcntl.h>
@@ -6,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/cli.h"
 #include "common/base/clock.h"
 #include "common/base/mem.h"
 #include "common/base/os/unique.h"
@@ -15,9 +17,9 @@
 enum {
     SCAN_ROWS = 4096,
     COUNTERS = 3 * sizeof(uint64_t), /* key, last step, count */
-    ROW_HEAD = 32,
-    LINE = 64,             /* a row in memory fills whole cache lines */
-    PLACE = 32,            /* bytes of a row's entry in the table's index */
+    ROW_HEADER = 32,
+    CACHE_LINE = 64,       /* a row in memory fills whole cache lines */
+    INDEX_ENTRY = 32,      /* bytes of a row's entry in the table's index */
     TRIAL_BYTES = 32 << 20 /* written to measure a disk */
 };
 
@@ -48,7 +50,9 @@ static void fill_tables(const struct session *s, const struct key_set *sets,
         struct table_cfg cfg = model_tables_cfg(s->spec.settings, s->tables->name[t]);
         size_t dim = s->tables->dim[t],
                floats = dim + optim_layout(cfg.optimizer.kind, dim).floats;
-        size_t row = (ROW_HEAD + floats * sizeof(float) + LINE - 1) / LINE * LINE + PLACE;
+        size_t row = (ROW_HEADER + floats * sizeof(float) + CACHE_LINE - 1) / CACHE_LINE *
+                         CACHE_LINE +
+                     INDEX_ENTRY;
         uint64_t rows = sets[s->tables->source[t]].n;
         if (cfg.evict.max_rows && rows > cfg.evict.max_rows) rows = cfg.evict.max_rows;
         e->tables[t] =
@@ -192,7 +196,5 @@ void estimate_json(const struct estimate *e, const struct session *s, size_t ser
                   (json_int_t)e->worker, "step_bytes", (json_int_t)e->step,
                   "checkpoint_bytes", (json_int_t)e->file);
     if (speed) json_object_set_new(doc, "speed", speed);
-    json_dumpf(doc, stdout, JSON_COMPACT | JSON_REAL_PRECISION(6));
-    putchar('\n');
-    json_decref(doc);
+    cli_print_json(doc, JSON_REAL_PRECISION(6), NULL);
 }

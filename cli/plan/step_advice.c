@@ -1,28 +1,31 @@
+/* A greedy search for faster settings (step_advice.h). */
 #include "cli/plan/step_advice.h"
 
+#include <assert.h>
 #include <stdio.h>
 
-enum { LARGEST_BATCH = 1 << 20 };
-static const double LEAST_GAIN = 1.1;
+enum { MAX_BATCH = 1 << 20 };
+static const double MIN_SPEEDUP = 1.1;
 
-struct trial {
+struct step_candidate {
     struct step_cost cost;
     struct step_setup setup;
     size_t batch;
 };
 
-static double rows_per_s(const struct trial *t)
+static double rows_per_s(const struct step_candidate *t)
 {
     return (double)t->batch / step_model(&t->cost, &t->setup).step;
 }
 
-static bool pays(const struct trial *from, const struct trial *to)
+static bool is_faster(const struct step_candidate *from, const struct step_candidate *to)
 {
-    return rows_per_s(to) >= LEAST_GAIN * rows_per_s(from);
+    return rows_per_s(to) >= MIN_SPEEDUP * rows_per_s(from);
 }
 
-static void add(struct step_advice *a, const struct trial *t, const char *set)
+static void add(struct step_advice *a, const struct step_candidate *t, const char *set)
 {
+    assert(a->n < sizeof a->options / sizeof *a->options);
     struct step_option *o = &a->options[a->n++];
     snprintf(o->set, sizeof o->set, "%s", set);
     o->time = step_model(&t->cost, &t->setup);
@@ -31,10 +34,10 @@ static void add(struct step_advice *a, const struct trial *t, const char *set)
 
 /* Adds `next` to the advice if it is clearly faster than `best`. Afterwards both hold
  * the better of the two. */
-static void consider(struct step_advice *a, struct trial *best, struct trial *next,
-                     const char *set)
+static void consider(struct step_advice *a, struct step_candidate *best,
+                     struct step_candidate *next, const char *set)
 {
-    if (pays(best, next)) {
+    if (is_faster(best, next)) {
         add(a, next, set);
         *best = *next;
     }
@@ -42,12 +45,12 @@ static void consider(struct step_advice *a, struct trial *best, struct trial *ne
 }
 
 /* Doubles the batch size for as long as that is clearly faster. */
-static struct trial larger_batch(struct trial t, uint64_t steps)
+static struct step_candidate larger_batch(struct step_candidate t, uint64_t steps)
 {
-    for (; steps / 2 >= STEP_ADVICE_FEWEST_STEPS && 2 * t.batch <= LARGEST_BATCH;
-         steps /= 2) {
-        const struct trial twice = {step_cost_scaled(&t.cost, 2), t.setup, 2 * t.batch};
-        if (!pays(&t, &twice)) break;
+    for (; steps / 2 >= STEP_ADVICE_MIN_STEPS && 2 * t.batch <= MAX_BATCH; steps /= 2) {
+        const struct step_candidate twice = {step_cost_scaled(&t.cost, 2), t.setup,
+                                             2 * t.batch};
+        if (!is_faster(&t, &twice)) break;
         t = twice;
     }
     return t;
@@ -56,7 +59,7 @@ static struct trial larger_batch(struct trial t, uint64_t steps)
 struct step_advice step_advice(struct step_cost cost, struct step_setup setup,
                                size_t batch, uint64_t steps)
 {
-    struct trial best = {cost, setup, batch}, next = best, alone = best;
+    struct step_candidate best = {cost, setup, batch}, next = best, alone = best;
     char set[64];
     alone.cost = step_cost_scaled(
         &cost, (double)(setup.hosts < setup.lanes ? setup.hosts : setup.lanes));
@@ -66,12 +69,12 @@ struct step_advice step_advice(struct step_cost cost, struct step_setup setup,
     add(&a, &best, "");
     next.setup.servers = setup.hosts;
     consider(&a, &best, &next,
-             setup.placed ? "cluster.servers_on=[]" : "cluster.servers=auto");
+             setup.servers_pinned ? "cluster.servers_on=[]" : "cluster.servers=auto");
     next.setup.bf16 = true;
     consider(&a, &best, &next, "cluster.wire=bf16");
-    if (steps >= STEP_ADVICE_FEWEST_STEPS) next.setup.staleness = 1;
+    if (steps >= STEP_ADVICE_MIN_STEPS) next.setup.staleness = 1;
     consider(&a, &best, &next,
-             setup.rows_late ? "train.network_staleness=1" : "train.staleness=1");
+             setup.rows_stale ? "train.network_staleness=1" : "train.staleness=1");
     next = larger_batch(best, steps);
     snprintf(set, sizeof set, "train.batch_size=%zu", next.batch);
     consider(&a, &best, &next, set);

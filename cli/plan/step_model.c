@@ -1,5 +1,7 @@
+/* The equations of the step time (step_model.h). */
 #include "cli/plan/step_model.h"
 
+#include <assert.h>
 #include <math.h>
 
 #include "common/base/partition.h"
@@ -45,6 +47,7 @@ static double largest_of(double n)
 
 struct step_time step_model(const struct step_cost *c, const struct step_setup *s)
 {
+    assert(s->hosts > 0 && s->cores > 0 && s->servers > 0);
     double hosts = (double)s->hosts, cores = (double)s->cores;
     double serving = fmin((double)s->servers, hosts); /* hosts with servers */
     struct step_time t = {
@@ -74,7 +77,7 @@ struct step_time step_model(const struct step_cost *c, const struct step_setup *
     double overlap = (double)(s->staleness + 1);
     t.slowest = slowest / sqrt(overlap);
     t.step = fmax(fmax(busy + t.slowest, link), plain / overlap);
-    t.step += s->fresh * (plain - t.step);
+    t.step += s->synchronous * (plain - t.step);
     return t;
 }
 

@@ -20,10 +20,11 @@ struct step_setup {
     size_t hosts, cores, servers, lanes;
     double bytes_per_s, latency_s; /* of a host's link, each way */
     size_t staleness;              /* of both rows and the dense part */
-    double fresh;                  /* fraction of steps that run synchronously */
+    double synchronous;            /* fraction of steps that run synchronously */
     bool bf16;
-    bool placed,
-        rows_late; /* Used only for advice: cluster.servers_on is set; train.staleness is above 0. */
+    /* Only step_advice() reads these two. */
+    bool servers_pinned; /* cluster.servers_on is set */
+    bool rows_stale;     /* train.staleness is above 0 */
 };
 
 /* The parts of a step's time, in seconds. */

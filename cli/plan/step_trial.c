@@ -1,5 +1,7 @@
+/* Timing a few real training steps (step_trial.h). */
 #include "cli/plan/step_trial.h"
 
+#include <assert.h>
 #include <math.h>
 #include <string.h>
 
@@ -10,13 +12,13 @@
 #include "worker/ckpt/saver.h"
 #include "worker/step/trainer.h"
 
-enum { FEWEST_STEPS = 5, MOST_STEPS = 200 };
+enum { MIN_STEPS = 5, MAX_STEPS = 200 };
 static const double TRIAL_S = 1;
 
 /* One sample for each step. Their medians ignore the outliers: the first steps, which
  * insert most embedding rows, and short batches. */
 struct samples {
-    double compute[MOST_STEPS], apply[MOST_STEPS], keys[MOST_STEPS], floats[MOST_STEPS];
+    double compute[MAX_STEPS], apply[MAX_STEPS], keys[MAX_STEPS], floats[MAX_STEPS];
     size_t n;
 };
 
@@ -25,6 +27,7 @@ static enum status sample(struct trainer *t, const struct model_tables *tables,
 {
     struct stage_times before, after;
     uint32_t flags = 0;
+    assert(s->n < MAX_STEPS);
     for (size_t i = 0; i < tables->n; i++) {
         size_t keys = trainer_keys(t)[i].n;
         s->keys[s->n] += (double)keys;
@@ -53,7 +56,7 @@ static enum status train(struct job *j, size_t workers, struct samples *s,
     TRY(trainer_create(&spec, &t, err));
     enum status st = trainer_begin(t, err);
     double end = clock_seconds() + TRIAL_S;
-    while (st == ST_OK && s->n < (clock_seconds() < end ? MOST_STEPS : FEWEST_STEPS))
+    while (st == ST_OK && s->n < (clock_seconds() < end ? MAX_STEPS : MIN_STEPS))
         st = sample(t, j->session->tables, s, err);
     trainer_destroy(t);
     return st;
@@ -64,7 +67,7 @@ static enum status train(struct job *j, size_t workers, struct samples *s,
 static double spread_of(double *x, size_t n)
 {
     static const double NORMAL_MAD = 0.6745;
-    double distances[MOST_STEPS], median = bench_median(x, n);
+    double distances[MAX_STEPS], median = bench_median(x, n);
     for (size_t i = 0; i < n; i++) distances[i] = fabs(x[i] - median);
     return bench_median(distances, n) / NORMAL_MAD / median;
 }
@@ -72,17 +75,17 @@ static double spread_of(double *x, size_t n)
 /* Copies blocks of a typical message size across more memory than the caches hold. */
 static enum status time_copies(double *byte_s, struct error *err)
 {
-    enum { PIECE = 256 << 10, PIECES = 128, HALF = PIECE * PIECES };
+    enum { BLOCK = 256 << 10, BLOCKS = 128, HALF = BLOCK * BLOCKS };
     unsigned char *memory = mem_zeroed(2, HALF);
-    double times[PIECES];
+    double times[BLOCKS];
     if (!memory) return mem_error(err, "the memory copy benchmark", 2 * (size_t)HALF);
-    for (size_t i = 0; i < PIECES; i++) {
+    for (size_t i = 0; i < BLOCKS; i++) {
         double start = clock_seconds();
-        memcpy(memory + HALF + i * PIECE, memory + i * PIECE, PIECE);
+        memcpy(memory + HALF + i * BLOCK, memory + i * BLOCK, BLOCK);
         times[i] = clock_seconds() - start;
     }
     mem_free(memory);
-    *byte_s = bench_median(times, PIECES) / PIECE;
+    *byte_s = bench_median(times, BLOCKS) / BLOCK;
     return ST_OK;
 }
 

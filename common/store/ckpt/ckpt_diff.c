@@ -1,21 +1,22 @@
 /* Compares the rows of an embedding table in two checkpoints (ckpt_diff.h). */
 #include "common/store/ckpt/ckpt_diff.h"
 
+#include <assert.h>
 #include <math.h>
 
 #include "common/store/ckpt/ckpt_internal.h"
 
 enum { PARTS = 16 }; /* a table is compared in this many parallel parts */
 
-struct side {
+struct diff_side {
     struct ckpt *ckpt;
     size_t table;
 };
 
-struct piece {
-    struct side a, b;
+struct diff_part {
+    struct diff_side a, b;
     struct range buckets;
-    struct ckpt_changes found;
+    struct ckpt_changes changes;
 };
 
 /* ---- rows ---- */
@@ -44,10 +45,11 @@ static enum status advance(struct cursor *c, struct error *err)
     return ckpt_walk_next(c->walk, &c->rows, err);
 }
 
-static void compare_row(struct piece *p, const struct cursor *a, const struct cursor *b)
+static void compare_row(struct diff_part *p, const struct cursor *a,
+                        const struct cursor *b)
 {
     const struct ckpt_table *t = ckpt_table(p->a.ckpt, p->a.table);
-    struct ckpt_changes *c = &p->found;
+    struct ckpt_changes *c = &p->changes;
     double squares = 0;
     bool same = a->rows.last_step[a->at] == b->rows.last_step[b->at] &&
                 a->rows.count[a->at] == b->rows.count[b->at];
@@ -63,7 +65,7 @@ static void compare_row(struct piece *p, const struct cursor *a, const struct cu
         add_largest(c, &(struct ckpt_moved){b->rows.keys[b->at], sqrt(squares)});
 }
 
-static enum status merge(struct piece *p, struct cursor *a, struct cursor *b,
+static enum status merge(struct diff_part *p, struct cursor *a, struct cursor *b,
                          struct error *err)
 {
     TRY(ckpt_walk_next(a->walk, &a->rows, err));
@@ -72,10 +74,10 @@ static enum status merge(struct piece *p, struct cursor *a, struct cursor *b,
         uint64_t x = a->rows.n ? a->rows.keys[a->at] : 0,
                  y = b->rows.n ? b->rows.keys[b->at] : 0;
         if (!b->rows.n || (a->rows.n && partition_before(x, y))) {
-            p->found.removed++;
+            p->changes.removed++;
             TRY(advance(a, err));
         } else if (!a->rows.n || partition_before(y, x)) {
-            p->found.added++;
+            p->changes.added++;
             TRY(advance(b, err));
         } else {
             compare_row(p, a, b);
@@ -86,9 +88,9 @@ static enum status merge(struct piece *p, struct cursor *a, struct cursor *b,
     return ST_OK;
 }
 
-static enum status compare_piece(void *arg, size_t i, struct error *err)
+static enum status compare_part(void *arg, size_t i, struct error *err)
 {
-    struct piece *p = (struct piece *)arg + i;
+    struct diff_part *p = (struct diff_part *)arg + i;
     struct cursor a = {0}, b = {0};
     TRY(ckpt_walk_open(p->a.ckpt, p->a.table, p->buckets, false, &a.walk, err));
     enum status st =
@@ -103,23 +105,24 @@ static enum status compare_piece(void *arg, size_t i, struct error *err)
 enum status ckpt_diff_rows(struct ckpt *a, size_t table_a, struct ckpt *b, size_t table_b,
                            struct ckpt_changes *out, struct error *err)
 {
-    struct piece *pieces = mem_zeroed(PARTS, sizeof *pieces);
+    assert(ckpt_table(a, table_a)->dim == ckpt_table(b, table_b)->dim);
+    struct diff_part *parts = mem_zeroed(PARTS, sizeof *parts);
     *out = (struct ckpt_changes){0};
-    if (!pieces) return mem_error(err, "pieces of a table", PARTS * sizeof *pieces);
+    if (!parts) return mem_error(err, "parts of a table", PARTS * sizeof *parts);
     for (size_t i = 0; i < PARTS; i++) {
-        pieces[i].a = (struct side){a, table_a};
-        pieces[i].b = (struct side){b, table_b};
-        pieces[i].buckets = partition_part(N_BUCKETS, i, PARTS);
+        parts[i].a = (struct diff_side){a, table_a};
+        parts[i].b = (struct diff_side){b, table_b};
+        parts[i].buckets = partition_part(N_BUCKETS, i, PARTS);
     }
-    enum status st = ckpt_in_threads(0, PARTS, compare_piece, pieces, err);
+    enum status st = ckpt_in_threads(0, PARTS, compare_part, parts, err);
     for (size_t i = 0; i < PARTS && st == ST_OK; i++) {
-        const struct ckpt_changes *c = &pieces[i].found;
+        const struct ckpt_changes *c = &parts[i].changes;
         out->added += c->added;
         out->removed += c->removed;
         out->changed += c->changed;
         out->squares += c->squares;
         for (size_t k = 0; k < c->n_largest; k++) add_largest(out, &c->largest[k]);
     }
-    mem_free(pieces);
+    mem_free(parts);
     return st;
 }

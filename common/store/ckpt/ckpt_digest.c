@@ -4,13 +4,13 @@
 #include <pthread.h>
 
 enum {
-    MOST_PARTS = 64,            /* parallel parts of a table */
+    MAX_PARTS = 64,             /* parallel parts of a table */
     PART_ROWS = CKPT_CHUNK_ROWS /* smaller parts take longer to open than to read */
 };
 
 static size_t count_parts(uint64_t rows)
 {
-    return rows / PART_ROWS < MOST_PARTS ? rows / PART_ROWS + 1 : MOST_PARTS;
+    return rows / PART_ROWS < MAX_PARTS ? rows / PART_ROWS + 1 : MAX_PARTS;
 }
 
 struct summing {
@@ -37,7 +37,7 @@ static enum status add_rows(struct ckpt_walk *w, const struct ckpt_table *t,
 static enum status add_part(void *arg, size_t item, struct error *err)
 {
     struct summing *s = arg;
-    size_t table = item / MOST_PARTS, part = item % MOST_PARTS,
+    size_t table = item / MAX_PARTS, part = item % MAX_PARTS,
            n_parts = count_parts(ckpt_table_rows(s->ckpt, table));
     if (part >= n_parts) return ST_OK;
     const struct range buckets = partition_part(N_BUCKETS, part, n_parts);
@@ -63,7 +63,7 @@ enum status ckpt_digest(struct ckpt *c, struct digest *d, struct error *err)
     digest_number(&s.sum, "step", m->meta.step);
     digest_number(&s.sum, "updates", m->meta.updates);
     pthread_mutex_init(&s.lock, NULL);
-    enum status st = ckpt_in_threads(0, m->n_tables * MOST_PARTS, add_part, &s, err);
+    enum status st = ckpt_in_threads(0, m->n_tables * MAX_PARTS, add_part, &s, err);
     pthread_mutex_destroy(&s.lock);
     m->state = *d = s.sum;
     m->has_state = st == ST_OK;

@@ -1,11 +1,12 @@
 /* Shares the open sparse files of a checkpoint. Opening a file scans the names of all
  * its tables, so it is opened once for all tables, ranges and threads. */
+#include <assert.h>
 #include <pthread.h>
 #include <stdatomic.h>
 
 #include "common/store/ckpt/ckpt_internal.h"
 
-enum { MOST_KEPT = 128 }; /* beyond this many open files, idle ones are closed */
+enum { MAX_OPEN_FILES = 128 }; /* beyond this many open files, idle ones are closed */
 
 struct shared_file {
     pthread_mutex_t lock;
@@ -47,8 +48,8 @@ void ckpt_files_free(struct ckpt_files *f)
     mem_free(f);
 }
 
-static enum status check_place(struct h5 *f, const char *path, size_t index,
-                               const struct manifest *m, struct error *err)
+static enum status check_attributes(struct h5 *f, const char *path, size_t index,
+                                    const struct manifest *m, struct error *err)
 {
     TRY(ckpt_check_mark(f, path, ckpt_sparse_format(m->meta.base), err));
     TRY(ckpt_check_number(f, path, "server", index, err));
@@ -69,7 +70,7 @@ static enum status open_shared(struct ckpt *c, size_t file, struct shared_file *
     TRY(h5_open(path, &s->h5, err));
     atomic_fetch_add(&n_open, 1);
     if (mf->hashed || mf->sum) h5_trust(s->h5);
-    enum status st = check_place(s->h5, path, file, m, err);
+    enum status st = check_attributes(s->h5, path, file, m, err);
     if (st != ST_OK) close_shared(s);
     return st;
 }
@@ -77,6 +78,7 @@ static enum status open_shared(struct ckpt *c, size_t file, struct shared_file *
 enum status ckpt_file_take(struct ckpt *c, size_t file, struct h5 **out,
                            struct error *err)
 {
+    assert(file < ckpt_files(c)->n);
     struct shared_file *s = &ckpt_files(c)->v[file];
     pthread_mutex_lock(&s->lock);
     enum status st = s->h5 ? ST_OK : open_shared(c, file, s, err);
@@ -92,7 +94,8 @@ void ckpt_file_give(struct ckpt *c, size_t file)
 {
     struct shared_file *s = &ckpt_files(c)->v[file];
     pthread_mutex_lock(&s->lock);
-    if (--s->users == 0 && atomic_load(&n_open) > MOST_KEPT) close_shared(s);
+    assert(s->users > 0 && s->h5);
+    if (--s->users == 0 && atomic_load(&n_open) > MAX_OPEN_FILES) close_shared(s);
     pthread_mutex_unlock(&s->lock);
 }
 
@@ -101,7 +104,7 @@ static uint64_t *summed(const struct manifest_file *f, const struct ckpt_span *s
     return f->summed[2 * span->table + (span->part == CKPT_REMOVED)].bits;
 }
 
-static bool lacks(const struct manifest_file *f, const struct ckpt_span *span)
+static bool is_unsummed(const struct manifest_file *f, const struct ckpt_span *span)
 {
     if (!f->sum || (span->part != CKPT_ROWS && span->part != CKPT_REMOVED)) return false;
     for (size_t b = span->buckets.first; b < span->buckets.end; b++)
@@ -113,7 +116,7 @@ bool ckpt_file_lacks(struct ckpt *c, const struct ckpt_span *span)
 {
     struct shared_file *s = &ckpt_files(c)->v[span->file];
     pthread_mutex_lock(&s->lock);
-    bool lacking = lacks(&ckpt_manifest(c)->files[span->file], span);
+    bool lacking = is_unsummed(&ckpt_manifest(c)->files[span->file], span);
     pthread_mutex_unlock(&s->lock);
     return lacking;
 }
@@ -124,7 +127,7 @@ void ckpt_file_add(struct ckpt *c, const struct ckpt_span *span,
     const struct manifest_file *f = &ckpt_manifest(c)->files[span->file];
     struct shared_file *s = &ckpt_files(c)->v[span->file];
     pthread_mutex_lock(&s->lock);
-    if (lacks(f, span)) {
+    if (is_unsummed(f, span)) {
         digest_add(f->sum, read);
         for (size_t b = span->buckets.first; b < span->buckets.end; b++)
             summed(f, span)[b / 64] |= UINT64_C(1) << b % 64;

@@ -1,3 +1,4 @@
+/* Writing a checkpoint and its bases as one full checkpoint (ckpt_merge.h). */
 #include "common/store/ckpt/ckpt_merge.h"
 
 #include "common/store/ckpt/ckpt_internal.h"
@@ -64,7 +65,7 @@ struct merging {
 };
 
 /* The source of the rows of one new sparse file. */
-struct merged {
+struct merged_file {
     const struct merging *m;
     struct range buckets;
     struct ckpt_walk *walk;
@@ -74,7 +75,7 @@ struct merged {
 static enum status next_rows(void *arg, size_t table, struct ckpt_rows *rows,
                              struct error *err)
 {
-    struct merged *g = arg;
+    struct merged_file *g = arg;
     if (!g->walk || g->table != table) {
         ckpt_walk_close(g->walk);
         g->walk = NULL;
@@ -87,7 +88,7 @@ static enum status next_rows(void *arg, size_t table, struct ckpt_rows *rows,
 static enum status merge_file(void *arg, size_t i, struct error *err)
 {
     struct merging *m = arg;
-    struct merged g = {.m = m, .buckets = partition_buckets(i, m->n_files)};
+    struct merged_file g = {.m = m, .buckets = partition_buckets(i, m->n_files)};
     const struct ckpt_row_source rows = {.arg = &g, .next = next_rows};
     enum status st = ckpt_sparse_write(m->temp, i, m->n_files, m->tables, m->n_tables,
                                        &rows, NULL, NULL, &m->files[i], err);

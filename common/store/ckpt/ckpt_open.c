@@ -1,4 +1,5 @@
 /* An open checkpoint: manifest, tensors and state. */
+#include "common/base/containers/array.h"
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include <inttypes.h>
@@ -281,13 +282,7 @@ static enum status add_array(void *arg, const char *name, struct error *err)
 {
     struct array_reader *r = arg;
     struct array_list *l = r->to;
-    if (l->n == l->capacity) {
-        size_t capacity = 2 * l->capacity + 16;
-        struct named_array *more = mem_resize(l->v, capacity, sizeof *more);
-        if (!more) return mem_error(err, name, capacity * sizeof *more);
-        l->v = more;
-        l->capacity = capacity;
-    }
+    TRY(ARRAY_NEED(l->v, l->capacity, l->n + 1, name, err));
     struct named_array *a = &l->v[l->n];
     *a = (struct named_array){.name =
                                   arena_strdup(r->c->m.arena, name + strlen(r->prefix))};

@@ -27,14 +27,14 @@ enum status ckpt_sum_rows(struct ckpt *c, struct digest *sums, struct error *err
 
 /* ---- unread rows, which a file's digest covers too ---- */
 
-struct rest {
+struct unread_rows {
     struct ckpt *link;
     struct range buckets;
     void (*seen)(void *arg, const struct ckpt_rows *rows);
     void *arg;
 };
 
-static enum status read_span(const struct rest *rest, const struct ckpt_span *s,
+static enum status read_span(const struct unread_rows *rest, const struct ckpt_span *s,
                              struct error *err)
 {
     struct ckpt_reader *r;
@@ -48,7 +48,7 @@ static enum status read_span(const struct rest *rest, const struct ckpt_span *s,
     return st;
 }
 
-static enum status read_gaps(const struct rest *rest, struct ckpt_span s,
+static enum status read_gaps(const struct unread_rows *rest, struct ckpt_span s,
                              struct error *err)
 {
     const struct range own = ckpt_manifest(rest->link)->files[s.file].buckets;
@@ -67,7 +67,7 @@ static enum status read_gaps(const struct rest *rest, struct ckpt_span s,
 /* The item is file * n_tables + table. */
 static enum status sum_table(void *arg, size_t item, struct error *err)
 {
-    const struct rest *rest = arg;
+    const struct unread_rows *rest = arg;
     size_t n = ckpt_n_tables(rest->link);
     struct ckpt_span span = {item / n, item % n, CKPT_ROWS, rest->buckets};
     TRY(read_gaps(rest, span, err));
@@ -81,7 +81,7 @@ enum status ckpt_sum_rest(struct ckpt *c, struct range buckets,
 {
     for (; c; c = ckpt_below(c)) {
         const struct manifest *m = ckpt_manifest(c);
-        struct rest rest = {c, buckets, seen, arg};
+        struct unread_rows rest = {c, buckets, seen, arg};
         for (size_t i = 0; i < m->n_sparse * m->n_tables; i++)
             TRY(sum_table(&rest, i, err));
     }
@@ -123,7 +123,7 @@ enum status ckpt_check_rest(struct ckpt *c, struct error *err)
 {
     for (; c; c = ckpt_below(c)) {
         const struct manifest *m = ckpt_manifest(c);
-        struct rest rest = {.link = c, .buckets = {0, N_BUCKETS}};
+        struct unread_rows rest = {.link = c, .buckets = {0, N_BUCKETS}};
         TRY(ckpt_in_threads(0, m->n_sparse, hash_unread, c, err));
         TRY(ckpt_in_threads(0, m->n_sparse * m->n_tables, sum_table, &rest, err));
         for (size_t i = 0; i < m->n_sparse; i++)

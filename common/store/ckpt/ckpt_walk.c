@@ -2,6 +2,7 @@
  * the newest entry wins, which is either a row or its removal. */
 #include "common/store/ckpt/ckpt_internal.h"
 
+#include <assert.h>
 #include <string.h>
 
 /* Rows read from each stream at a time. There may be many streams, and touching fresh
@@ -9,7 +10,7 @@
 enum { MERGED_ROWS = 4096 };
 
 /* One sorted list of keys: the rows of one checkpoint, or the keys that it removed. */
-struct stream {
+struct key_stream {
     struct ckpt_reader *reader;
     struct ckpt_rows rows;
     size_t at;
@@ -19,18 +20,19 @@ struct stream {
 };
 
 struct ckpt_walk {
+    struct arena arena; /* owns the arrays */
     const struct ckpt_table *table;
     enum ckpt_part part;
-    bool removed;             /* yield the removed keys instead of the rows */
-    const struct ckpt *since; /* this base and older ones are skipped; NULL: none */
-    struct stream *streams;   /* the newest first */
+    bool removed;               /* yield the removed keys instead of the rows */
+    const struct ckpt *since;   /* this base and older ones are skipped; NULL: none */
+    struct key_stream *streams; /* the newest first */
     size_t n;
     /* The merged rows that ckpt_walk_next() returns. */
     uint64_t *keys, *last_step, *count;
     float *weights, *slots[2];
 };
 
-static enum status take_key(struct stream *s, struct error *err)
+static enum status load_key(struct key_stream *s, struct error *err)
 {
     if (s->at == s->rows.n) {
         TRY(ckpt_reader_next(s->reader, &s->rows, err));
@@ -44,7 +46,7 @@ static enum status take_key(struct stream *s, struct error *err)
 }
 
 /* A single stream needs no merging, so its rows are passed through. */
-static bool is_plain(const struct ckpt_walk *w)
+static bool is_single_stream(const struct ckpt_walk *w)
 {
     return w->n == 1 && !w->removed;
 }
@@ -63,7 +65,7 @@ static enum status add_stream(struct ckpt_walk *w, struct ckpt *c, size_t table,
                               struct error *err)
 {
     const struct range files = {0, ckpt_manifest(c)->n_sparse};
-    struct stream *s = &w->streams[w->n];
+    struct key_stream *s = &w->streams[w->n];
     TRY(ckpt_reader_open(c, files, table, buckets, part, &s->reader, err));
     w->n++;
     s->removes = part == CKPT_REMOVED;
@@ -75,16 +77,16 @@ static enum status open_streams(struct ckpt_walk *w, struct ckpt *c, size_t tabl
 {
     size_t n = 0;
     for (struct ckpt *link = c; link != w->since; link = ckpt_below(link)) n += 2;
-    w->streams = mem_zeroed(n + 1, sizeof *w->streams);
-    if (!w->streams) return mem_error(err, ckpt_path(c), n * sizeof *w->streams);
+    ARENA_ARRAY(&w->arena, w->streams, n + 1);
+    TRY(arena_status(&w->arena, ckpt_path(c), err));
     for (struct ckpt *link = c; link != w->since; link = ckpt_below(link)) {
         TRY(add_stream(w, link, table, buckets, w->part, err));
         if (has_removed(link, table))
             TRY(add_stream(w, link, table, buckets, CKPT_REMOVED, err));
     }
-    for (size_t i = 0; i < w->n && !is_plain(w); i++) {
+    for (size_t i = 0; i < w->n && !is_single_stream(w); i++) {
         ckpt_reader_limit(w->streams[i].reader, MERGED_ROWS);
-        TRY(take_key(&w->streams[i], err));
+        TRY(load_key(&w->streams[i], err));
     }
     return ST_OK;
 }
@@ -92,21 +94,18 @@ static enum status open_streams(struct ckpt_walk *w, struct ckpt *c, size_t tabl
 static enum status make_buffers(struct ckpt_walk *w, struct error *err)
 {
     const struct ckpt_table *t = w->table;
-    if (is_plain(w)) return ST_OK; /* the reader's buffers are used */
-    bool all = (w->keys = mem_array(MERGED_ROWS, sizeof *w->keys)) != NULL;
+    if (is_single_stream(w)) return ST_OK; /* the reader's buffers are used */
+    ARENA_WITH(mem_array, &w->arena, w->keys, MERGED_ROWS);
     if (w->part != CKPT_KEYS) {
-        all = all && (w->last_step = mem_array(MERGED_ROWS, sizeof *w->last_step));
-        all = all && (w->count = mem_array(MERGED_ROWS, sizeof *w->count));
+        ARENA_WITH(mem_array, &w->arena, w->last_step, MERGED_ROWS);
+        ARENA_WITH(mem_array, &w->arena, w->count, MERGED_ROWS);
     }
     if (w->part == CKPT_ROWS) {
-        all = all && (w->weights = mem_array(MERGED_ROWS * (t->dim + 1), sizeof(float)));
-        for (size_t i = 0; i < t->n_slots && all; i++)
-            all =
-                (w->slots[i] = mem_array(MERGED_ROWS * t->slot_width[i], sizeof(float)));
+        ARENA_WITH(mem_array, &w->arena, w->weights, MERGED_ROWS * (t->dim + 1));
+        for (size_t i = 0; i < t->n_slots; i++)
+            ARENA_WITH(mem_array, &w->arena, w->slots[i], MERGED_ROWS * t->slot_width[i]);
     }
-    return all ? ST_OK
-               : mem_error(err, t->name,
-                           MERGED_ROWS * ckpt_row_floats(t) * sizeof(float));
+    return arena_status(&w->arena, t->name, err);
 }
 
 /* Takes ownership of w, which is NULL if its allocation failed. */
@@ -115,6 +114,7 @@ static enum status open_walk(struct ckpt_walk *w, struct ckpt *c, size_t table,
                              struct error *err)
 {
     if (!w) return mem_error(err, ckpt_path(c), sizeof *w);
+    assert(table < ckpt_n_tables(c) && buckets.end <= N_BUCKETS);
     w->table = ckpt_table(c, table);
     enum status st = open_streams(w, c, table, buckets, err);
     if (st == ST_OK) st = make_buffers(w, err);
@@ -158,16 +158,11 @@ void ckpt_walk_close(struct ckpt_walk *w)
 {
     if (!w) return;
     for (size_t i = 0; i < w->n; i++) ckpt_reader_close(w->streams[i].reader);
-    mem_free(w->streams);
-    mem_free(w->keys);
-    mem_free(w->last_step);
-    mem_free(w->count);
-    mem_free(w->weights);
-    for (size_t i = 0; i < 2; i++) mem_free(w->slots[i]);
+    arena_close(&w->arena);
     mem_free(w);
 }
 
-static void copy_row(const struct ckpt_walk *w, const struct stream *s, size_t to)
+static void copy_row(const struct ckpt_walk *w, const struct key_stream *s, size_t to)
 {
     const struct ckpt_table *t = w->table;
     const struct ckpt_rows *rows = &s->rows;
@@ -188,37 +183,37 @@ static void copy_row(const struct ckpt_walk *w, const struct stream *s, size_t t
 }
 
 /* The newest stream that has the smallest key; NULL at the end. */
-static struct stream *find_least(const struct ckpt_walk *w)
+static struct key_stream *find_smallest(const struct ckpt_walk *w)
 {
-    struct stream *least = &w->streams[0];
+    struct key_stream *least = &w->streams[0];
     if (!w->n) return NULL;
-    for (struct stream *s = least + 1; s < w->streams + w->n; s++)
+    for (struct key_stream *s = least + 1; s < w->streams + w->n; s++)
         if (s->bucket < least->bucket ||
             (s->bucket == least->bucket && s->key < least->key))
             least = s;
     return least->bucket < N_BUCKETS ? least : NULL;
 }
 
-static enum status pass_key(struct ckpt_walk *w, size_t bucket, uint64_t key,
+static enum status skip_key(struct ckpt_walk *w, size_t bucket, uint64_t key,
                             struct error *err)
 {
-    for (struct stream *s = w->streams; s < w->streams + w->n; s++) {
+    for (struct key_stream *s = w->streams; s < w->streams + w->n; s++) {
         if (s->key != key || s->bucket != bucket) continue;
         s->at++;
-        TRY(take_key(s, err));
+        TRY(load_key(s, err));
     }
     return ST_OK;
 }
 
 enum status ckpt_walk_next(struct ckpt_walk *w, struct ckpt_rows *rows, struct error *err)
 {
-    if (is_plain(w)) return ckpt_reader_next(w->streams[0].reader, rows, err);
+    if (is_single_stream(w)) return ckpt_reader_next(w->streams[0].reader, rows, err);
     size_t n = 0;
     while (n < MERGED_ROWS) {
-        const struct stream *s = find_least(w);
+        const struct key_stream *s = find_smallest(w);
         if (!s) break;
         if (s->removes == w->removed) copy_row(w, s, n++);
-        TRY(pass_key(w, s->bucket, s->key, err));
+        TRY(skip_key(w, s->bucket, s->key, err));
     }
     *rows = (struct ckpt_rows){.n = n,
                                .keys = w->keys,

@@ -567,7 +567,7 @@ enum status manifest_check_file(const char *folder, struct manifest_file *f, boo
     if (!hashes || f->hashed) return ST_OK;
     struct stat before;
     bool found = stat(path, &before) == 0;
-    if (found && known_has(&before, f->info.sha256)) {
+    if (found && verified_files_has(&before, f->info.sha256)) {
         f->hashed = true;
         return ST_OK;
     }
@@ -577,7 +577,7 @@ enum status manifest_check_file(const char *folder, struct manifest_file *f, boo
             err, ST_NOINPUT,
             "%s: changed after it was written (SHA-256 does not match the manifest)",
             path);
-    if (found) known_add(&before, hex);
+    if (found) verified_files_add(&before, hex);
     f->hashed = true;
     return ST_OK;
 }
@@ -588,5 +588,5 @@ void manifest_trust_file(const char *folder, struct manifest_file *f)
     struct stat now;
     f->trusted = true;
     if (manifest_path(folder, f->info.name, path, sizeof path, NULL) == ST_OK && !stat(path, &now))
-        f->hashed = f->hashed || known_has(&now, f->info.sha256);
+        f->hashed = f->hashed || verified_files_has(&now, f->info.sha256);
 }

@@ -1,3 +1,4 @@
+/* A ring buffer of verified files (verified_files.h). */
 #include "common/store/ckpt/verified_files.h"
 #include "common/store/sha256.h"
 
@@ -6,11 +7,11 @@
 #include <time.h>
 
 enum {
-    PLACES = 1024, /* the oldest entry is overwritten */
-    SETTLED_S = 2  /* a more recent file could change again within one timestamp */
+    CAPACITY = 1024, /* the oldest entry is overwritten */
+    MIN_AGE_S = 2    /* a more recent file could change again within one timestamp */
 };
 
-struct known {
+struct verified_file {
     dev_t device;
     ino_t inode;
     off_t bytes;
@@ -19,7 +20,7 @@ struct known {
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static struct known all[PLACES];
+static struct verified_file all[CAPACITY];
 static size_t n_added;
 
 static bool same_time(const struct timespec *a, const struct timespec *b)
@@ -27,32 +28,32 @@ static bool same_time(const struct timespec *a, const struct timespec *b)
     return a->tv_sec == b->tv_sec && a->tv_nsec == b->tv_nsec;
 }
 
-static bool is_file(const struct known *k, const struct stat *f)
+static bool is_file(const struct verified_file *k, const struct stat *f)
 {
     return k->inode == f->st_ino && k->device == f->st_dev && k->bytes == f->st_size &&
            same_time(&k->changed, &f->st_ctim) && same_time(&k->modified, &f->st_mtim);
 }
 
-bool known_has(const struct stat *file, const char sha256[SHA256_HEX])
+bool verified_files_has(const struct stat *file, const char sha256[SHA256_HEX])
 {
     bool found = false;
     pthread_mutex_lock(&lock);
-    for (size_t i = 0; i < PLACES && i < n_added && !found; i++)
+    for (size_t i = 0; i < CAPACITY && i < n_added && !found; i++)
         found = is_file(&all[i], file) && !strcmp(all[i].sha256, sha256);
     pthread_mutex_unlock(&lock);
     return found;
 }
 
-void known_add(const struct stat *file, const char sha256[SHA256_HEX])
+void verified_files_add(const struct stat *file, const char sha256[SHA256_HEX])
 {
-    if (time(NULL) - file->st_ctim.tv_sec <= SETTLED_S) return;
+    if (time(NULL) - file->st_ctim.tv_sec <= MIN_AGE_S) return;
     pthread_mutex_lock(&lock);
-    struct known *k = &all[n_added++ % PLACES];
-    *k = (struct known){.device = file->st_dev,
-                        .inode = file->st_ino,
-                        .bytes = file->st_size,
-                        .changed = file->st_ctim,
-                        .modified = file->st_mtim};
+    struct verified_file *k = &all[n_added++ % CAPACITY];
+    *k = (struct verified_file){.device = file->st_dev,
+                                .inode = file->st_ino,
+                                .bytes = file->st_size,
+                                .changed = file->st_ctim,
+                                .modified = file->st_mtim};
     memcpy(k->sha256, sha256, SHA256_HEX);
     pthread_mutex_unlock(&lock);
 }

@@ -11,8 +11,8 @@
 
 /* Whether this exact file (same inode, size and times) was verified to have this
  * hash. */
-bool known_has(const struct stat *file, const char sha256[SHA256_HEX]);
+bool verified_files_has(const struct stat *file, const char sha256[SHA256_HEX]);
 /* `file` is the result of a stat() from before the file was read. */
-void known_add(const struct stat *file, const char sha256[SHA256_HEX]);
+void verified_files_add(const struct stat *file, const char sha256[SHA256_HEX]);
 
 #endif

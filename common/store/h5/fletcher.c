@@ -1,3 +1,4 @@
+/* Fletcher32 in independent lanes, which the compiler vectorises (fletcher.h). */
 #include "common/store/h5/fletcher.h"
 
 #include <string.h>

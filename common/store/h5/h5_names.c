@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 
 bool h5_name_ok(const char *name)
@@ -30,13 +31,7 @@ size_t h5_name_prefix(const char *name, size_t from, char out[H5_NAME_LIMIT])
 
 bool h5_names_add(struct h5_names *l, const char *prefix, const char *name)
 {
-    if (l->n == l->capacity) {
-        size_t capacity = l->capacity ? 2 * l->capacity : 64;
-        char **v = mem_resize(l->v, capacity, sizeof *v);
-        if (!v) return false;
-        l->v = v;
-        l->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(l->v, l->capacity, l->n + 1)) return false;
     size_t size = strlen(prefix) + strlen(name) + 2;
     char *full = mem_alloc(size);
     if (!full) return false;

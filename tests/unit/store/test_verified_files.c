@@ -29,17 +29,17 @@ static void test_a_changed_file_is_not_known(void **state)
     (void)state;
     time_t old = time(NULL) - 100;
     struct stat f = file(1, old);
-    assert_false(known_has(&f, hash));
-    known_add(&f, hash);
-    assert_true(known_has(&f, hash));
-    assert_false(known_has(&f, other));
+    assert_false(verified_files_has(&f, hash));
+    verified_files_add(&f, hash);
+    assert_true(verified_files_has(&f, hash));
+    assert_false(verified_files_has(&f, other));
     struct stat changed[] = {f, f, f, f, f};
     changed[0].st_ino++;
     changed[1].st_dev++;
     changed[2].st_size++;
     changed[3].st_ctim.tv_nsec++;
     changed[4].st_mtim.tv_sec++;
-    for (size_t i = 0; i < 5; i++) assert_false(known_has(&changed[i], hash));
+    for (size_t i = 0; i < 5; i++) assert_false(verified_files_has(&changed[i], hash));
 }
 
 /* One that changed just now may change again within the same tick of the file system's clock. */
@@ -47,8 +47,8 @@ static void test_a_fresh_file_is_not_remembered(void **state)
 {
     (void)state;
     struct stat f = file(2, time(NULL));
-    known_add(&f, hash);
-    assert_false(known_has(&f, hash));
+    verified_files_add(&f, hash);
+    assert_false(verified_files_has(&f, hash));
 }
 
 /* The newest files are remembered, whatever their number. */
@@ -58,11 +58,11 @@ static void test_many_files(void **state)
     time_t old = time(NULL) - 100;
     for (ino_t i = 10; i < 5010; i++) {
         struct stat f = file(i, old);
-        known_add(&f, hash);
-        assert_true(known_has(&f, hash));
+        verified_files_add(&f, hash);
+        assert_true(verified_files_has(&f, hash));
     }
     struct stat first = file(10, old);
-    assert_false(known_has(&first, hash));
+    assert_false(verified_files_has(&first, hash));
 }
 
 int main(void)

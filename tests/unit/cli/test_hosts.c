@@ -1,0 +1,91 @@
+/* Where `mtps launch` gets its hosts from. Slurm's scontrol is a script of the test. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include <cmocka.h>
+
+#include "cli/launch/hosts.h"
+#include "tests/lib/tmpdir.h"
+
+/* Reads the hosts of an allocation whose scontrol runs `script`, or is missing (NULL). */
+static enum status read_allocation(const char *script, struct hosts *hosts,
+                                   struct error *err)
+{
+    struct tmpdir dir;
+    char text[256], path[512];
+    tmpdir_create(&dir);
+    if (script) {
+        snprintf(text, sizeof text, "#!/bin/sh\n%s\n", script);
+        tmpdir_write(&dir, "scontrol", text);
+        assert_int_equal(chmod(tmpdir_path(&dir, "scontrol", path, sizeof path), 0755),
+                         0);
+    }
+    setenv("PATH", dir.path, 1);
+    setenv("SLURM_JOB_NODELIST", "node[1-2]", 1);
+    unsetenv("PBS_NODEFILE");
+    enum status st = hosts_read(NULL, hosts, err);
+    tmpdir_remove(&dir);
+    return st;
+}
+
+static void test_scontrol_lists_the_hosts(void **state)
+{
+    (void)state;
+    struct hosts hosts;
+    struct error err;
+    const char *script =
+        "[ \"$*\" = 'show hostnames' ] && printf 'node1\\nnode2\\nnode1'";
+    assert_int_equal(read_allocation(script, &hosts, &err), ST_OK);
+    assert_int_equal(hosts.n, 2);
+    assert_string_equal(hosts.v[0].name, "node1");
+    assert_string_equal(hosts.v[1].name, "node2");
+    hosts_close(&hosts);
+}
+
+/* The job must run neither on localhost nor on a part of its allocation. */
+static void test_a_failing_scontrol_is_an_error(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *script, *text;
+    } cases[] = {{"exit 3", "'scontrol' failed with exit code 3"},
+                 {"echo node1; exit 1", "'scontrol' failed with exit code 1"},
+                 {"kill -KILL $$", "'scontrol' was ended by signal 9"},
+                 {"exit 0", "printed no host"},
+                 {NULL, "'scontrol' cannot be started"}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct hosts hosts;
+        struct error err = {0};
+        assert_int_equal(read_allocation(cases[i].script, &hosts, &err), ST_NOINPUT);
+        assert_int_equal(hosts.n, 0);
+        if (!strstr(err.text, cases[i].text)) fail_msg("%s", err.text);
+        assert_non_null(strstr(err.hint, "--hosts"));
+    }
+}
+
+static void test_without_an_allocation_the_host_is_localhost(void **state)
+{
+    (void)state;
+    struct hosts hosts;
+    unsetenv("SLURM_JOB_NODELIST");
+    unsetenv("PBS_NODEFILE");
+    assert_int_equal(hosts_read(NULL, &hosts, NULL), ST_OK);
+    assert_int_equal(hosts.n, 1);
+    assert_string_equal(hosts.v[0].name, "localhost");
+    hosts_close(&hosts);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_scontrol_lists_the_hosts),
+        cmocka_unit_test(test_a_failing_scontrol_is_an_error),
+        cmocka_unit_test(test_without_an_allocation_the_host_is_localhost),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
