@@ -14,6 +14,11 @@ whose run directory is `runs/my`. [Configuration](configuration.md) lists the ke
 MARKDOWN
 
 printf '%s\n' "$records" | awk -F '\t' '
+    BEGIN { # A test runs all other examples.
+        untested["init"] = "needs your own data files"
+        untested["launch"] = "needs several hosts"
+        untested["serve"] = "runs until it is stopped"
+    }
     function escape(text) { gsub(/[|*<]/, "\\\\&", text); return text }
     function code(text) { gsub(/\|/, "\\\\&", text); return "`" text "`" }
     function table(title, rows) { if (rows) printf "\n| %s | description |\n| --- | --- |\n%s", title, rows }
@@ -23,9 +28,8 @@ printf '%s\n' "$records" | awk -F '\t' '
         summary = ""
         if (!name) return
         printf "\n## mtps %s\n%s", name, part["text"]
-        # A test runs the examples, but for those that need hosts or data, or never end.
         if (part["example"])
-            printf "\n```sh%s\n%s```\n", name ~ /^(init|launch|serve)$/ ? " untested" : "", part["example"]
+            printf "\n```sh%s\n%s```\n", name in untested ? " untested: " untested[name] : "", part["example"]
         printf "\n```text\n%s```\n", part["usage"]
         table("subcommand", part["subcommand"])
         table("option", part["option"])

@@ -51,7 +51,7 @@ expect_error 66 'copy' "a folder without a manifest is no checkpoint" "$MTPS" ck
 expect_error 66 'empty-run' "nor is an empty folder" bash -c 'mkdir -p empty-run && exec "$MTPS" ckpt digest empty-run'
 expect_error 66 'nowhere' "nor a folder that is not there" "$MTPS" ckpt ls nowhere
 expect_exit 0 "ls of a folder of runs has nothing to list" "$MTPS" ckpt ls runs
-check "and says why" grep -q 'runs: holds no checkpoint' "$err"
+check "and says why" grep -q 'runs: contains no checkpoint' "$err"
 expect_exit 0 "nor has one checkpoint" "$MTPS" ckpt ls "$newest" --json
 same "which is an empty list, as of a run without one" '[]' "$(cat "$out")"
 # ---- a whole run

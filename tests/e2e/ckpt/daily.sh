@@ -73,10 +73,10 @@ expect_exit 0 "another day, named alone" "$TOP/launch/daily.sh" -c "$file" --kee
 same "goes on from the last one, too" "$(digest "$where/whole/day-${days[5]}")" "$(digest "$where/two/day-${days[5]}")"
 same "and two folders stay" 2 "$(find "$where/two" -maxdepth 1 -name 'day-*' -type d | wc -l)"
 rm -r "$where/two/day-${days[5]}"
-expect_error 66 'is gone' "a last day that is gone is told" "$TOP/launch/daily.sh" -c "$file" --runs "$where/two" 20991231
+expect_error 66 'the last day in .* is missing' "a last day that is gone is told" "$TOP/launch/daily.sh" -c "$file" --runs "$where/two" 20991231
 expect_exit 0 "on ranks" "$TOP/launch/daily.sh" -c "$file" --runs "$where/ranks" --launch "$TOP/launch/local.sh 3" "${days[@]:0:2}"
 same "the same bits" "$(digest "$where/whole/day-${days[1]}")" "$(digest "$where/ranks/day-${days[1]}")"
 expect_error 64 'no days' "no days" "$TOP/launch/daily.sh" -c "$file"
 expect_error 64 'keep 1' "one day is too few" "$TOP/launch/daily.sh" -c "$file" --keep 1 "${days[@]}"
-expect_error 64 'cannot be a day' "a path is no day" "$TOP/launch/daily.sh" -c "$file" ../x
+expect_error 64 'is not a valid name for a day' "a path is no day" "$TOP/launch/daily.sh" -c "$file" ../x
 finish

@@ -92,7 +92,7 @@ for file in sparse-0 dense.h; do
 done
 
 # ---- launchers
-expect_error 64 'srun has started 3 processes' "srun without PMI is noticed" \
+expect_error 64 'srun started 3 independent processes' "srun without PMI is noticed" \
     env SLURM_PROCID=0 SLURM_STEP_NUM_TASKS=3 "$MTPS" train "${common[@]}" --run-dir runs/strangers
 
 # ---- folders, on hosts

@@ -22,7 +22,7 @@ check "and train nothing" test ! -e runs/strangers
 for mpi in none pmix; do
     run on_host 1 srun "--mpi=$mpi" --nodes=3 --ntasks-per-node=1 mtps launch train "${options[@]}" --run-dir runs/launches
     same "so are three launches, with --mpi=$mpi" 64 "$code"
-    same "(one says it)" 1 "$(grep -c '^error: mtps launch starts all ranks itself' "$err")"
+    same "(one says it)" 1 "$(grep -c '^error: mtps launch was started several times .* starts all ranks itself' "$err")"
 done
 check "and train nothing either" test ! -e runs/launches
 

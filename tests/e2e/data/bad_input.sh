@@ -114,8 +114,8 @@ if [ -c /dev/full ]; then
     done
 fi
 closed() { "$@" >&-; }
-expect_error 64 "a command is missing before 'runs/small'" "a run in the place of a command" "$MTPS" ckpt runs/small
-expect_error 64 "unknown command 'lss'" "a command that there is not" "$MTPS" ckpt lss runs/small
+expect_error 64 "a subcommand is missing before 'runs/small'" "a run in the place of a command" "$MTPS" ckpt runs/small
+expect_error 64 "unknown subcommand 'lss'" "a command that there is not" "$MTPS" ckpt lss runs/small
 expect_error 74 'standard output' "a closed standard output" closed "$MTPS" ckpt digest runs/small
 same "does no harm" "$kept" "$(digest runs/small)"
 

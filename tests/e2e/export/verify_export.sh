@@ -15,21 +15,21 @@ small_data
 "$MTPS" export --ckpt runs/small -o b/most --min-count 19 >/dev/null 2>&1 # most users occur 19 times, others 18
 
 expect_exit 0 "a bundle of the checkpoint" "$MTPS" verify-export --ckpt runs/small --bundle b/f32
-same "has the same bits in every task" 3 "$(grep -c 'same bits' "$out")"
-check "and says so" grep -q '^well: at most 0' "$out"
+same "has the same bits in every task" 3 "$(grep -c 'bit-identical' "$out")"
+check "and says so" grep -q '^OK: largest difference 0 (tolerance 0)' "$out"
 expect_exit 0 "as JSON" "$MTPS" verify-export --ckpt runs/small --bundle b/f32 --json
 same "with the rows" 1000 "$(json rows <"$out")"
 same "and a verdict" true "$(json ok <"$out")"
 
 for form in f32 int8 some; do
-    expect_error 78 'exported from another checkpoint: from [0-9a-f]{32}, and .* is [0-9a-f]{32}' "$form rows of another checkpoint" \
+    expect_error 78 'exported from another checkpoint: its source has digest [0-9a-f]{32}, but .* has digest [0-9a-f]{32}' "$form rows of another checkpoint" \
         "$MTPS" verify-export --ckpt runs/longer --bundle b/$form
 done
 
 expect_exit 0 "rounded rows promise nothing" "$MTPS" verify-export --ckpt runs/small --bundle b/int8
 check "but the difference is shown" grep -qE '^click +0\.0' "$out"
 expect_exit 1 "unless it is asked for" "$MTPS" verify-export --ckpt runs/small --bundle b/int8 --tolerance 1e-7
-check "it is said" grep -q '^NOT WELL: at most 1e-07 is allowed' "$out"
+check "it is said" grep -q '^FAILED: largest difference .* (tolerance 1e-07)' "$out"
 expect_exit 1 "as JSON" "$MTPS" verify-export --ckpt runs/small --bundle b/int8 --tolerance 1e-7 --json
 same "is not well" false "$(json ok <"$out")"
 check "in most rows" test "$(json different <"$out")" -gt 900
@@ -38,7 +38,7 @@ expect_exit 0 "with a tolerance that holds" "$MTPS" verify-export --ckpt runs/sm
 "$MTPS" export --ckpt runs/small -o b/both --shared user,day --project >/dev/null 2>&1
 for form in shared both; do
     expect_exit 0 "a bundle with shared features ($form)" "$MTPS" verify-export --ckpt runs/small --bundle b/$form
-    check "is within 1e-6" grep -q '^well: at most 1e-06' "$out"
+    check "is within 1e-6" grep -q '^OK: largest difference .* (tolerance 1e-06)' "$out"
 done
 expect_error 64 "no feature is called 'usr'" "a name that is no feature's" "$MTPS" export --ckpt runs/small -o b/usr --shared usr
 for form in f32 both; do
@@ -55,7 +55,7 @@ expect_exit 0 "left-out rows promise nothing" "$MTPS" verify-export --ckpt runs/
 # ---- ONNX Runtime beside them
 export MTPS_PYTHON=/nowhere/python
 expect_exit 0 "without a Python" "$MTPS" verify-export --ckpt runs/small --bundle b/f32
-check "it is said that ONNX Runtime is not compared" grep -q '^ONNX Runtime is not compared: /nowhere/python' "$out"
+check "it is said that ONNX Runtime is not compared" grep -q '^ONNX Runtime was not checked: /nowhere/python' "$out"
 expect_exit 0 "as JSON" "$MTPS" verify-export --ckpt runs/small --bundle b/int8 --json
 check "rounded rows are not written as ONNX" grep -q '"onnx_skipped":"rows are f32, not i8"' "$out"
 cat >python <<'SH'
@@ -66,23 +66,23 @@ SH
 chmod +x python
 export MTPS_PYTHON=$PWD/python
 expect_exit 1 "other scores of ONNX Runtime" "$MTPS" verify-export --ckpt runs/small --bundle b/f32
-check "are not well" grep -q '^NOT WELL' "$out"
+check "are not well" grep -q '^FAILED' "$out"
 expect_exit 1 "nor with left-out rows" "$MTPS" verify-export --ckpt runs/small --bundle b/most
-check "of which the rest is compared" grep -q '^NOT WELL' "$out"
+check "of which the rest is compared" grep -q '^FAILED' "$out"
 printf '#!/bin/sh\ntouch "$3/started"; exit 1\n' >python
 expect_error 70 'ONNX Runtime failed' "a runtime that fails on the model" "$MTPS" verify-export --ckpt runs/small --bundle b/f32
-same "does so behind the library's figures" 3 "$(grep -c 'same bits' "$out")"
+same "does so behind the library's figures" 3 "$(grep -c 'bit-identical' "$out")"
 expect_error 70 'ONNX Runtime failed' "as JSON" "$MTPS" verify-export --ckpt runs/small --bundle b/f32 --json
 same "has them, too" "false 1000" "$(json ok <"$out") $(json rows <"$out")"
 check "and what failed" grep -q '"onnx_failed":"ONNX Runtime failed' "$out"
 for program in 'exit 1' 'exit 3' 'kill -9 $$'; do
     printf '#!/bin/sh\n%s\n' "$program" >python
     expect_exit 0 "a program that is no Python with ONNX Runtime ($program)" "$MTPS" verify-export --ckpt runs/small --bundle b/f32
-    same "leaves the library's figures" 3 "$(grep -c 'same bits' "$out")"
-    same "and one line says why" 1 "$(grep -cE '^ONNX Runtime is not compared: .*/python (ended with 1|has no onnxruntime|was ended by signal 9)' "$out")"
+    same "leaves the library's figures" 3 "$(grep -c 'bit-identical' "$out")"
+    same "and one line says why" 1 "$(grep -cE '^ONNX Runtime was not checked: .*/python (exited with code 1|cannot import onnxruntime|was ended by signal 9)' "$out")"
 done
 MTPS_PYTHON=/bin/false expect_exit 0 "as JSON" "$MTPS" verify-export --ckpt runs/small --bundle b/f32 --json
-check "too" grep -q '"onnx_skipped":"/bin/false ended with 1 before' "$out"
+check "too" grep -q '"onnx_skipped":"/bin/false exited with code 1 before' "$out"
 check "no temporary folder stays" bash -c "! ls -d '${TMPDIR:-/tmp}'/mtps-onnx-* 2>/dev/null | grep -q ."
 export MTPS_PYTHON=$real_python
 if [ "${1:-}" = runtime ]; then

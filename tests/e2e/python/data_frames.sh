@@ -55,7 +55,7 @@ def refuses(values, text):
 
 refuses([1, object()], "row 1: x: a value of type object")
 refuses([[[1]]], "row 0: x: a list in a list")
-refuses([b"\xff"], "row 0: x: bytes that are no UTF-8")
+refuses([b"\xff"], "row 0: x: the bytes are not valid UTF-8")
 refuses(["a"] * 70000 + ["\ud800"], "row 70000: x: ")
 try:
     import pyarrow as pa
@@ -115,7 +115,7 @@ try:
     run.predict(later.assign(item=[object()] * len(later)))
     raise AssertionError("item is read")
 except mtps.Error as e:
-    assert "left out were row 0: item: a value of type object" in str(e), e
+    assert "were left out: row 0: item: a value of type object" in str(e), e
 
 # A page with more than the usual is what is shown; elsewhere the run is still there.
 with open(run.page(by="day")) as file:
@@ -167,11 +167,11 @@ fails(64, "did you mean", mtps.train, {"data": {"train": {"files": ["train.csv"]
 fails(66, "nowhere.csv", mtps.train, "small.yaml", "nowhere.csv")
 fails(78, "--run-dir", mtps.train, "small.yaml", rows, set={"seed": 9}, run_dir="runs/small")
 os.environ["MTPS_PROGRAM"], program = "/nowhere/mtps", os.environ["MTPS_PROGRAM"]
-fails(64, "MTPS_PROGRAM: /nowhere/mtps is no program", mtps.train, "small.yaml")
+fails(64, "MTPS_PROGRAM: /nowhere/mtps is not an executable file", mtps.train, "small.yaml")
 del os.environ["MTPS_PROGRAM"]
 os.environ["PATH"], path = "/nowhere", os.environ["PATH"]
-fails(66, "a table without rows", mtps.train, "small.yaml", rows[:0])
-fails(64, "the program mtps is not found (add its folder to PATH", mtps.train, "small.yaml")
+fails(66, "the table has no rows", mtps.train, "small.yaml", rows[:0])
+fails(64, "the mtps program was not found (add its folder to PATH", mtps.train, "small.yaml")
 os.environ["MTPS_PROGRAM"], os.environ["PATH"] = program, path
 
 # What a cell shows.

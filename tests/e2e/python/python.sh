@@ -61,7 +61,7 @@ else:
 
 fails({"users": 1}, "did you mean user?")
 fails({7: 1}, "row 1: 7: the model has no such input")
-fails({"user": "\ud800"}, "row 1: user: no UTF-8 can be made of character 0 (U+D800)")
+fails({"user": "\ud800"}, "row 1: user: character 0 (U+D800) cannot be encoded as UTF-8")
 fails({"user": 10**5000}, "row 1: user: ")
 fails({"user": 1j}, "user: a value of type complex")
 fails({"tags": ["t1", ["t2"]]}, "row 1: tags: a list in a list")
@@ -85,7 +85,7 @@ refuses(TypeError, lambda: model.score(b"user"), "a list of rows, not bytes")
 refuses(TypeError, lambda: model.score(None), "NoneType")
 refuses(TypeError, lambda: model.score(["user"]), "row 0: a mapping from inputs to values is expected, not str")
 refuses(TypeError, lambda: model.score([{}, [("user", 1)]]), "row 1: a mapping")
-refuses(ValueError, lambda: mtps_infer.Model("bundles\0x"), "a character 0")
+refuses(ValueError, lambda: mtps_infer.Model("bundles\0x"), "contains a NUL character")
 refuses(TypeError, lambda: mtps_infer.Model(7), "int")
 
 def equal(a, b):
@@ -144,7 +144,7 @@ else:
         equal({"user": np.datetime64("NaT", unit)}, {"user": None})
     equal({"user": np.datetime64("2026-01-01T10:30:00.500", "ns")}, {"user": "2026-01-01 10:30:00.5"})
     equal({"tags": np.array(["2026-01-01", "NaT"], "datetime64[ns]")}, {"tags": ["2026-01-01"]})
-    fails({"price": np.timedelta64(5, "s")}, "price: a span of time")
+    fails({"price": np.timedelta64(5, "s")}, "price: a time span is not supported")
     fails({"tags": np.zeros((2, 2))}, "row 1: tags: a list in a list")
 
 # Tables by their columns; what a column of theirs holds is what a file of theirs would.
@@ -161,7 +161,7 @@ else:
     rest = rest.astype({"user": "category", "item": "category"})
     assert model.score(rest) == model.score(raw)
     assert model.score(row for _, row in frame[model.inputs].head(5).iterrows()) == model.score(raw[:5])
-    refuses(mtps_infer.Error, lambda: model.score(frame), "click: the model has no such input (choose the columns: table[model.inputs])")
+    refuses(mtps_infer.Error, lambda: model.score(frame), "click: the model has no such input (pass only the input columns: table[model.inputs])")
     refuses(ValueError, lambda: model.score(frame[["user", "user"]]), "several columns named user")
     refuses(mtps_infer.Error, lambda: model.score(pd.DataFrame({"price": [1, "cheap"]})), "row 1: price: not a number")
     equal({"user": pd.NA, "price": pd.NaT, "tags": pd.NA}, {})

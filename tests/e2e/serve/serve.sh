@@ -449,7 +449,7 @@ expect_error 64 'two models have the name small' "one bundle twice" "$MTPS" serv
 expect_error 64 "'a=': no path" "a name without a path" "$MTPS" serve --bundle a=
 hint "(give one)" "name a bundle or a folder of versions: [NAME=]PATH"
 expect_error 64 "'': no path" "no path" "$MTPS" serve --bundle ''
-expect_error 64 "'=bundles': no name" "a path behind no name" "$MTPS" serve --bundle =bundles
+expect_error 64 "'=bundles': the model name before '=' is empty" "a path behind no name" "$MTPS" serve --bundle =bundles
 hint "(give both or the path)" "NAME=PATH, or PATH alone for the name in the bundle"
 expect_error 64 "'a=b=c': more than one" "two signs of equality" "$MTPS" serve --bundle a=b=c
 hint "(say what is the path)" "a path with '=' in it needs './' in front: a=./b=c"

@@ -16,7 +16,7 @@ check "have nearly as many parameters" awk '/^cell/ { on = 1; next } /^click/ { 
 check "a page shows them" test -s t/architectures/compare.html
 same "four settings of gates and experts with two seeds" 8 "$(find t/tuning/cells -name result.json | wc -l)"
 check "the plan says what is new" grep -q '^initialised  tower/like ' log
-check "old tasks keep their scores" grep -q 'as the old one, bit for bit' log
+check "old tasks keep their scores" grep -q "equal the old model's, bit for bit" log
 check "the new task learns" awk -v a="$(auc 'run-dir runs/second' like)" -v b="$(auc 'run-dir runs/before' like)" 'BEGIN { exit !(a > 0.7 && a > b + 0.05) }'
 check "the bundle is the model" grep -q '^well: at most 0' log
 same "three requests have scores of four tasks" "4 6" "$(sed -n '/^user_id,video_id,click/,/^[$]/p' log | awk -F, 'NF > 1 { n++; f = NF } END { print n, f }')"

@@ -111,7 +111,7 @@ static void test_cycle_of_hard_links(void **state)
     assert_true(H5Lcreate_hard(f->file, "g", group, "again", H5P_DEFAULT, H5P_DEFAULT) >=
                 0);
     H5Gclose(group);
-    expect_open_refused(f, "one name");
+    expect_open_refused(f, "exactly one link");
 }
 
 /* A stored type is no array. */
