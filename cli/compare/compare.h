@@ -50,6 +50,7 @@ struct compare_cell {
     struct widths widths; /* solved ones; n = 0: as configured */
     const char *label;    /* the varied values, for people */
     const char *id; /* names the folder: a label and a hash of all that makes the model */
+    const char *fingerprint; /* equal for cells that would train the same model */
     size_t params;  /* dense */
     double deviation; /* of params from the first cell's, relative; with equal_params:
                        * from the first with widths */

@@ -47,84 +47,59 @@ static bool is_under(const char *key, const char *prefix)
     return !strncmp(key, prefix, n) && (!key[n] || key[n] == '.' || key[n] == ' ');
 }
 
-static bool is_under_any(const char *key, const char *const *prefixes, size_t n)
+/* A folder's name covers the keys that shape the result, and those that are varied. The seed
+ * is left out because it names a run of the cell. See also UNHASHED_ALWAYS. */
+static bool is_in_name(const struct compare *c, const struct flat_line *line)
 {
-    for (size_t i = 0; i < n; i++)
-        if (is_under(key, prefixes[i])) return true;
-    return false;
+    const char *unhashed = line->option->unhashed;
+    bool never = unhashed && !strcmp(unhashed, UNHASHED_ALWAYS);
+    if (unhashed && !never && !strcmp(unhashed, line->value)) return false;
+    for (size_t k = 0; k < c->n_keys; k++)
+        if (is_under(line->key, c->keys[k])) return true;
+    return !never && (line->effect.shapes & SHAPES_RESULT) && strcmp(line->key, "seed") != 0;
 }
 
-/* Keys that change nothing about a finished model, and the seed, which names a
- * run of the cell. A key that is varied always counts. */
-static bool counts_for_model(const struct compare *c, const char *key)
+/* Besides the data, an open session holds the settings of the tables in its schema. */
+static bool is_of_table(const struct compare *c, const struct flat_line *line)
 {
-    static const char *const free_keys[] = {"name",        "seed", "run_dir",    "data.cache",
-                                            "data.verify", "log",  "checkpoint", "cluster"};
-    return is_under_any(key, c->keys, c->n_keys) ||
-           !is_under_any(key, free_keys, sizeof free_keys / sizeof *free_keys);
-}
-
-/* Keys that change rows, features or their statistics. What a task says about its
- * parts of the network does not. */
-static bool counts_for_data(const struct compare *c, const char *key)
-{
-    static const char *const prefixes[] = {"data", "features", "tables", "tasks", "seed"};
     (void)c;
-    bool network = is_under(key, "tasks") &&
-                   (strstr(key, ".tower") || strstr(key, ".gate") || strstr(key, ".own"));
-    return is_under_any(key, prefixes, sizeof prefixes / sizeof *prefixes) && !network;
+    return is_under(line->key, "tables");
 }
 
-/* Keys that came after configuration version 1 was released, and what a cell's name has for them
- * at their defaults: nothing, or what stood there. So a comparison goes on after an upgrade. */
-static const struct {
-    const char *key, *value, *was;
-} later_keys[] = {{"verify", "false", NULL},      {"shuffle", "true", NULL},
-                  {"quotes", "double", NULL},     {"backslash", "false", NULL},
-                  {"short_rows", "false", NULL},  {"command", "", NULL},
-                  {"values", "as_written", NULL}, {"decimal", "open", NULL},
-                  {"dates", "open", NULL},        {"weight_split", "", NULL},
-                  {"lanes", "auto", "4"},         {"precision", "f32", NULL},
-                  {"staleness", "0", NULL},       {"fresh_steps", "100", NULL},
-                  {"network_staleness", "0", NULL},
-                  {"dtype", "f32", NULL},         {"max_rows", "0", NULL},
-                  {"items", "not given", NULL},   {"each_epoch", "false", NULL},
-                  {"members", "1", NULL},         {"top_k", "[]", NULL},
-                  {"pretrain", "not given", NULL}, {"table_memory", "0", NULL}};
-
-static void put_line(struct buffer *text, const struct flat_line *line)
+/* Closes the buffer in any case. */
+static enum status hash_buffer(struct buffer *text, enum status st, char hex[SHA256_HEX],
+                               struct error *err)
 {
-    const char *point = strrchr(line->key, '.'), *last = point ? point + 1 : line->key;
-    for (size_t i = 0; i < sizeof later_keys / sizeof *later_keys; i++) {
-        if (strcmp(last, later_keys[i].key) != 0 || strcmp(line->value, later_keys[i].value) != 0)
-            continue;
-        if (later_keys[i].was) buffer_printf(text, "%s=%s\n", line->key, later_keys[i].was);
-        return;
-    }
-    buffer_printf(text, "%s=%s\n", line->key, line->value);
+    if (st == ST_OK && text->failed) st = no_memory(err);
+    if (st == ST_OK) bytes_sha256(text->text, text->n, hex);
+    buffer_close(text);
+    return st;
 }
 
 /* Hash of the settings' lines that count, and of some more text. */
 static enum status hash_settings(const struct compare *c, const struct settings *s,
-                                 bool (*counts)(const struct compare *, const char *),
+                                 bool (*counts)(const struct compare *, const struct flat_line *),
                                  const char *more, char hex[SHA256_HEX],
                                  struct error *err)
 {
-    struct arena *a;
+    struct arena a = {0};
     struct flat flat;
     struct buffer text = {0};
-    char *all = NULL;
-    TRY(arena_create(&a, err));
-    enum status st = flat_make_to_hash(a, s, &flat, err);
+    enum status st = flat_make_to_hash(&a, s, &flat, err);
     for (size_t i = 0; st == ST_OK && i < flat.n; i++)
-        if (counts(c, flat.lines[i].key)) put_line(&text, &flat.lines[i]);
-    if (st == ST_OK) buffer_puts(&text, more);
-    if (st == ST_OK) st = buffer_take(&text, &all, err);
-    if (st == ST_OK) bytes_sha256(all, strlen(all), hex);
-    mem_free(all);
-    buffer_close(&text);
-    arena_destroy(a);
-    return st;
+        if (counts(c, &flat.lines[i]))
+            buffer_printf(&text, "%s=%s\n", flat.lines[i].key, flat.lines[i].value);
+    buffer_puts(&text, more);
+    arena_close(&a);
+    return hash_buffer(&text, st, hex, err);
+}
+
+/* Unlike a name, this hash tells apart all settings that give different results. */
+static enum status fingerprint(const struct settings *s, unsigned shapes, char hex[SHA256_HEX],
+                               struct error *err)
+{
+    struct buffer text = {0};
+    return hash_buffer(&text, flat_fingerprint(s, shapes, &text, err), hex, err);
 }
 
 /* ---- a cell's settings ---- */
@@ -205,8 +180,9 @@ static enum status open_data(struct planner *p, struct settings *s)
 static enum status need_data(struct planner *p, const struct compare_cell *cell,
                              const struct settings *s)
 {
-    char signature[SHA256_HEX];
-    TRY(hash_settings(p->c, s, counts_for_data, cell->file, signature, p->err));
+    char data[SHA256_HEX], signature[SHA256_HEX];
+    TRY(fingerprint(s, SHAPES_DATA, data, p->err));
+    TRY(hash_settings(p->c, s, is_of_table, data, signature, p->err));
     if (p->session && !strcmp(signature, p->signature)) return ST_OK;
     struct settings *own;
     TRY(load_cell(p, cell, &own));
@@ -238,7 +214,7 @@ static enum status check_rows(const struct planner *p, const struct settings *s)
 
 /* ---- parameters and widths ---- */
 
-struct counter {
+struct param_counter {
     struct planner *p;
     const struct compare_cell *cell;
 };
@@ -271,7 +247,7 @@ static enum status cell_with(struct planner *p, const struct compare_cell *cell,
 static enum status count_with(void *arg, const struct widths *w, size_t *params,
                               struct error *err)
 {
-    const struct counter *counter = arg;
+    const struct param_counter *counter = arg;
     struct compare_cell with;
     struct settings *s;
     TRY(cell_with(counter->p, counter->cell, w, &with));
@@ -289,7 +265,7 @@ static enum status solve_widths(struct planner *p, struct compare_cell *cell,
     if (!base.n) return ST_OK; /* lr: neither scaled nor a measure for others */
     if (!p->target) p->target = cell->params;
     if (cell->params == p->target) return ST_OK;
-    struct counter counter = {p, cell};
+    struct param_counter counter = {p, cell};
     TRY(widths_solve(&base, p->target, count_with, &counter, &cell->widths, &cell->params,
                      p->err));
     return add_widths(p, cell, &cell->widths);
@@ -348,13 +324,14 @@ static enum status name_cell(struct planner *p, struct compare_cell *cell,
                              const struct settings *s)
 {
     const struct session *session = p->session;
-    char more[4 * SHA256_HEX], hex[SHA256_HEX], slug[MAX_SLUG + 1], start[33];
+    char more[4 * SHA256_HEX], hex[SHA256_HEX], exact[SHA256_HEX], slug[MAX_SLUG + 1], start[33];
     TRY(start_digest(s, start, p->err));
     snprintf(more, sizeof more, "%s %s %s%s%s", session->data_digest,
              session->eval ? dataset_digest(session->eval) : "",
              session->valid ? dataset_digest(session->valid) : "", *start ? " " : "",
              start);
-    TRY(hash_settings(p->c, s, counts_for_model, more, hex, p->err));
+    TRY(hash_settings(p->c, s, is_in_name, more, hex, p->err));
+    TRY(fingerprint(s, SHAPES_RESULT, exact, p->err));
     size_t n = 0;
     for (const char *t = cell->label; *t && n < MAX_SLUG; t++)
         slug[n++] =
@@ -364,7 +341,55 @@ static enum status name_cell(struct planner *p, struct compare_cell *cell,
                 : '_';
     slug[n] = '\0';
     cell->id = arena_printf(p->c->arena, "%s-%.*s", slug, ID_HEX, hex);
-    return cell->id ? ST_OK : no_memory(p->err);
+    cell->fingerprint = arena_printf(p->c->arena, "%s %s", hex, exact);
+    return cell->id && cell->fingerprint ? ST_OK : no_memory(p->err);
+}
+
+static const char *run_dir(const struct compare *c, const char *id, uint64_t seed)
+{
+    return arena_printf(c->arena, "%s/cells/%s/seed-%llu", c->out, id, (unsigned long long)seed);
+}
+
+/* Sets *other when the folder has a run of this seed that the cell would train differently,
+ * or whose configuration cannot be read. */
+static enum status check_run(struct planner *p, const struct compare_cell *cell, uint64_t seed,
+                             bool *other)
+{
+    struct arena *a = p->c->arena;
+    const char *dir = run_dir(p->c, cell->id, seed);
+    const char *path = dir ? arena_printf(a, "%s/cell.yaml", dir) : NULL;
+    if (!path) return no_memory(p->err);
+    if (!file_exists(path)) return ST_OK;
+    struct compare_cell seeded;
+    TRY(cell_with(p, cell, &(struct widths){0}, &seeded));
+    TRY(add_set(p, &seeded, arena_printf(a, "seed=%llu", (unsigned long long)seed)));
+    struct settings *wanted = NULL, *stored = NULL;
+    char wanted_hex[SHA256_HEX], stored_hex[SHA256_HEX] = "";
+    enum status st = load_cell(p, &seeded, &wanted);
+    if (st == ST_OK) st = fingerprint(wanted, SHAPES_RESULT, wanted_hex, p->err);
+    if (st == ST_OK && settings_load(path, NULL, 0, &stored, p->err) == ST_NOMEM) st = ST_NOMEM;
+    if (st == ST_OK && stored) st = fingerprint(stored, SHAPES_RESULT, stored_hex, p->err);
+    *other = st == ST_OK && strcmp(wanted_hex, stored_hex) != 0;
+    settings_destroy(stored);
+    settings_destroy(wanted);
+    return st;
+}
+
+/* Names stay the same across releases, so two models can have one name. The second model
+ * then gets the folder NAME-2, the third NAME-3. */
+static enum status choose_folder(struct planner *p, struct compare_cell *cell)
+{
+    const struct compare *c = p->c;
+    const char *name = cell->id;
+    for (size_t next = 2;; next++) {
+        bool taken = false;
+        for (size_t i = 0; i < c->n_cells && !taken; i++) taken = !strcmp(c->cells[i].id, cell->id);
+        for (size_t k = 0; k < c->n_seeds && !taken; k++)
+            TRY(check_run(p, cell, c->first_seed + k, &taken));
+        if (!taken) return ST_OK;
+        cell->id = arena_printf(c->arena, "%s-%zu", name, next);
+        if (!cell->id) return no_memory(p->err);
+    }
 }
 
 /* How long it trains, and what early stopping looks at. */
@@ -437,11 +462,12 @@ static enum status add_cell(struct planner *p, const char *const *values)
     TRY(describe_cell(p, cell));
     for (size_t i = 0; i < c->n_cells; i++) {
         const struct compare_cell *other = &c->cells[i];
-        if (strcmp(strrchr(other->id, '-'), strrchr(cell->id, '-')) != 0) continue;
+        if (strcmp(other->fingerprint, cell->fingerprint) != 0) continue;
         log_line(LOG_WARN, "compare", "%s is the same model as %s: left out", cell->label,
                  other->label);
         return ST_OK;
     }
+    TRY(choose_folder(p, cell));
     c->n_cells++;
     return ST_OK;
 }
@@ -498,8 +524,7 @@ static enum status make_runs(struct planner *p)
         for (size_t k = 0; k < c->n_seeds; k++) {
             struct compare_run *r = &c->runs[c->n_runs++];
             *r = (struct compare_run){.cell = i, .seed = c->first_seed + k};
-            r->dir = arena_printf(c->arena, "%s/cells/%s/seed-%llu", c->out,
-                                  c->cells[i].id, (unsigned long long)r->seed);
+            r->dir = run_dir(c, c->cells[i].id, r->seed);
             if (!r->dir) return no_memory(p->err);
         }
     return ST_OK;

@@ -22,11 +22,6 @@ enum {
     CURVE_BOTTOM = 30,
     MAX_POINTS = 200, /* of a curve */
     THIN_RUNS = 60,   /* more runs than these: no thin lines */
-    GATE_CELL = 44,
-    GATE_ROW = 22,
-    GATE_LABEL = 150,
-    GATE_WIDTH = 660,
-    GATE_TEXT = 34,
     FILE_TITLE = 26, /* above the bars of a task */
     FILE_GAP = 10,
     FILE_COLUMNS = 2, /* of curves */
@@ -37,10 +32,10 @@ enum {
 };
 
 /* clang-format off */
-const char plot_style[] =
-    ":root{--ink:#1d2430;--soft:#5b6472;--line:#dde1e7;--page:#fff;--heat:#4477aa}\n"
+static const char plot_style[] =
+    ":root{--ink:#1d2430;--soft:#5b6472;--line:#dde1e7;--page:#fff}\n"
     "@media (prefers-color-scheme:dark){\n"
-    ":root{--ink:#e6e9ee;--soft:#9aa4b2;--line:#333b47;--page:#14181e;--heat:#66aadd}}\n"
+    ":root{--ink:#e6e9ee;--soft:#9aa4b2;--line:#333b47;--page:#14181e}}\n"
     "svg{font:12px system-ui,sans-serif;fill:var(--ink)}\n"
     ".ground{fill:var(--page)}\n"
     ".grid{stroke:var(--line)}\n"
@@ -52,10 +47,7 @@ const char plot_style[] =
     ".seed{fill:var(--c);fill-opacity:.4}\n"
     "polyline{fill:none;stroke:var(--c)}\n"
     ".curve{stroke-width:2}\n"
-    ".thin{stroke-opacity:.3}\n"
-    ".heat{fill:var(--heat)}\n"
-    ".on{fill:#fff;font-size:11px}\n"
-    ".off{font-size:11px}\n";
+    ".thin{stroke-opacity:.3}\n";
 /* clang-format on */
 
 static const char *colour_of(const struct compare *c, size_t cell, char *out)
@@ -121,8 +113,9 @@ static void put_bar(const struct compare *c, size_t i, const struct cell_metric 
     buffer_puts(out, "</g>\n");
 }
 
-enum status plot_bars(const struct compare *c, enum compare_on on, const char *task,
-                      const char *metric, struct buffer *out, struct error *err)
+/* Mean, standard deviation and every seed of a metric: a row per cell. */
+static enum status plot_bars(const struct compare *c, enum compare_on on, const char *task,
+                             const char *metric, struct buffer *out, struct error *err)
 {
     struct cell_metric *m = arena_take(c->arena, c->n_cells, sizeof *m);
     double *x = arena_take(c->arena, c->n_runs, sizeof *x), low, high;
@@ -201,6 +194,12 @@ enum status plot_bars_file(const struct compare *c, struct buffer *out, struct e
 }
 
 /* ---- curves ---- */
+
+/* Names a value in metrics.jsonl: ("valid", {"tasks", "click", "auc"}). */
+struct plot_path {
+    const char *kind;
+    const char *key[3]; /* NULL ends */
+};
 
 struct point {
     double step, value;
@@ -339,8 +338,9 @@ static void put_curves(const struct compare *c, const struct curve *seeds,
     svg_close(out);
 }
 
-enum status plot_curves(const struct compare *c, const struct plot_path *path,
-                        const char *title, struct buffer *out, struct error *err)
+/* A value over steps: the mean of a cell's seeds, and each seed as a thin line. */
+static enum status plot_curves(const struct compare *c, const struct plot_path *path,
+                               const char *title, struct buffer *out, struct error *err)
 {
     struct curve *seeds = arena_take(c->arena, c->n_runs, sizeof *seeds);
     struct curve *means = arena_take(c->arena, c->n_cells, sizeof *means);

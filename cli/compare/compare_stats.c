@@ -3,9 +3,9 @@
 #include <math.h>
 #include <stdbool.h>
 
-struct sample sample_of(const double *x, size_t n)
+struct seed_stats sample_of(const double *x, size_t n)
 {
-    struct sample s = {0, NAN, NAN};
+    struct seed_stats s = {0, NAN, NAN};
     double sum = 0, squares = 0;
     for (size_t i = 0; i < n; i++)
         if (!isnan(x[i])) {

@@ -4,11 +4,11 @@
 
 #include <stddef.h>
 
-struct sample {
+struct seed_stats {
     size_t n;        /* values that are numbers */
     double mean, sd; /* NaN for n = 0, and sd (of n - 1) for n = 1 */
 };
-struct sample sample_of(const double *x, size_t n);
+struct seed_stats sample_of(const double *x, size_t n);
 
 /* Paired test of mean(x - base) = 0, two-sided, n - 1 degrees of freedom. Pairs
  * with a NaN are left out. t and p are NaN below two pairs; equal differences

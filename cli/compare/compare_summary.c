@@ -117,7 +117,7 @@ enum status compare_metric(const struct compare *c, enum compare_on on, const ch
     return ST_OK;
 }
 
-struct sample compare_train_s(const struct compare *c, size_t cell)
+struct seed_stats compare_train_s(const struct compare *c, size_t cell)
 {
     double x[COMPARE_MAX_SEEDS];
     size_t n = 0;

@@ -23,7 +23,7 @@ enum status compare_tasks(const struct compare *c, enum compare_on on,
 
 /* One metric of one task. */
 struct cell_metric {
-    struct sample sample;
+    struct seed_stats sample;
     struct paired
         paired; /* against the baseline, over common seeds; of itself: NaN */
     bool best;  /* by the mean; several when they are equal */
@@ -37,7 +37,7 @@ enum status compare_metric(const struct compare *c, enum compare_on on, const ch
                            struct error *err) MUST_USE;
 
 /* Seconds of training over a cell's finished runs. */
-struct sample compare_train_s(const struct compare *c, size_t cell);
+struct seed_stats compare_train_s(const struct compare *c, size_t cell);
 
 /* "0.74914", and fewer digits of large numbers; "" for NaN. */
 const char *compare_number(double x, char *out, size_t size);

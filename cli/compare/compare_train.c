@@ -11,26 +11,25 @@
  * Between the rounds of a search children wait in memory (worker/pause.h). That only saves
  * time: a run whose child is gone starts again from its last checkpoint, or from step 0. */
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/signalfd.h>
-#include <sys/wait.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "cli/compare/compare.h"
 #include "cli/compare/compare_halving.h"
 #include "common/base/log.h"
+#include "common/base/os/child.h"
 #include "common/base/os/memory_use.h"
 #include "common/base/os/file.h"
 #include "worker/pause.h"
 
-enum { EXEC_FAILED = 127, MAX_RESULT = 16 * 1024 * 1024, MAX_ARGV = 12 };
+enum { MAX_RESULT = 16 * 1024 * 1024, MAX_ARGV = 12 };
 enum {
     MAX_PAUSED = 128, /* children that wait in memory */
     PAUSED_SHARE = 4  /* together they hold a quarter of the available memory at most */
@@ -141,15 +140,13 @@ static enum status write_config(struct crowd *w, const struct compare_run *r)
 
 /* ---- starting ---- */
 
-/* Everything that the child needs, made before the fork: only calls that are safe
- * there follow it. */
-struct launch {
+struct child_command {
     const char *argv[MAX_ARGV];
     const char *out, *log;
     int pause_fd; /* the child's end; -1: none */
 };
 
-static enum status make_launch(struct crowd *w, const struct child *ch, struct launch *l)
+static enum status make_command(struct crowd *w, const struct child *ch, struct child_command *l)
 {
     struct compare *c = w->c;
     const struct compare_run *r = ch->run;
@@ -182,45 +179,45 @@ static enum status make_launch(struct crowd *w, const struct child *ch, struct l
     return l->out && l->log ? ST_OK : mem_error(w->err, "run", n);
 }
 
-static void become(const struct crowd *w, const struct launch *l, pid_t parent)
-{
-    setpgid(0, 0); /* Ctrl-C reaches the parent alone, which passes it on */
-    prctl(PR_SET_PDEATHSIG, SIGTERM);
-    if (getppid() != parent) _exit(EXEC_FAILED);
-    int in = open("/dev/null", O_RDONLY);
-    int log = open(l->log, O_WRONLY | O_CREAT | O_APPEND, 0666);
-    int out = l->out == l->log ? log : open(l->out, O_WRONLY | O_CREAT | O_TRUNC, 0666);
-    if (in < 0 || log < 0 || out < 0) _exit(status_exit_code(ST_CANTCREATE));
-    dup2(in, STDIN_FILENO);
-    dup2(out, STDOUT_FILENO);
-    dup2(log, STDERR_FILENO);
-    if (l->pause_fd >= 0) fcntl(l->pause_fd, F_SETFD, 0);
-    sigprocmask(SIG_SETMASK, &w->before, NULL);
-    execv("/proc/self/exe", (char *const *)l->argv);
-    _exit(EXEC_FAILED);
-}
-
 static long end_of(const char *path)
 {
     uint64_t bytes = 0;
     return file_exists(path) && file_size(path, &bytes, NULL) == ST_OK ? (long)bytes : 0;
 }
 
+static void fail_run(struct crowd *w, const struct child *ch, enum status st, const char *why);
+
+/* A machine that is out of processes ends the comparison; an unwritable log fails one run. */
+static enum status not_started(struct crowd *w, const struct child *ch, int why)
+{
+    if (why == EAGAIN || why == ENOMEM)
+        return error_set(w->err, ST_INTERNAL, "%s: cannot start a process: %s", ch->run->dir,
+                         strerror(why));
+    const char *text = arena_printf(w->c->arena, "cannot start the run or open its output files: %s",
+                                    strerror(why));
+    fail_run(w, ch, ST_CANTCREATE, text ? text : status_text(ST_CANTCREATE));
+    return ST_OK;
+}
+
 static enum status spawn(struct crowd *w, struct child *ch, int pause_fd)
 {
     struct compare_run *r = ch->run;
-    struct launch l = {.pause_fd = pause_fd};
-    TRY(make_launch(w, ch, &l));
+    struct child_command l = {.pause_fd = pause_fd};
+    TRY(make_command(w, ch, &l));
     ch->log_start = end_of(l.log);
-    fflush(NULL);
-    pid_t parent = getpid(), pid = fork();
-    if (pid < 0)
-        return error_set(w->err, ST_INTERNAL, "%s: no process can be started: %s", r->dir,
-                         strerror(errno));
-    if (!pid) become(w, &l, parent);
-    ch->pid = pid;
+    const struct child_spec spec = {
+        .argv = l.argv,
+        .program = CHILD_SELF,
+        .in = {.path = "/dev/null"},
+        .out = {.path = l.out, .append = l.out == l.log},
+        .errors = {.path = l.log, .append = true},
+        .keep_fd = pause_fd,
+        .own_group = true, /* Ctrl-C reaches the parent alone, which passes it on */
+        .death_signal = SIGTERM,
+        .mask = &w->before};
+    if (child_start(&spec, &ch->pid, NULL) != ST_OK) return not_started(w, ch, errno);
     r->state = RUN_ACTIVE;
-    log_line(LOG_DEBUG, "compare", "%s: %s (process %d)", r->dir, l.argv[1], (int)pid);
+    log_line(LOG_DEBUG, "compare", "%s: %s (process %d)", r->dir, l.argv[1], (int)ch->pid);
     return ST_OK;
 }
 
@@ -240,7 +237,7 @@ static enum status start(struct crowd *w, struct child *ch, struct compare_run *
     if (!r->until || !pause_open(&ch->pause_fd, &other_end)) return spawn(w, ch, -1);
     enum status st = spawn(w, ch, other_end);
     close(other_end);
-    if (st != ST_OK) close_pause(ch);
+    if (!ch->pid) close_pause(ch);
     return st;
 }
 
@@ -355,29 +352,26 @@ static enum status go_on(struct crowd *w, struct child *ch)
     return ST_OK;
 }
 
-static enum status take_end(struct crowd *w, struct child *ch, int how)
+static enum status take_end(struct crowd *w, struct child *ch, struct child_exit end)
 {
     struct compare_run *r = ch->run;
     close_pause(ch);
-    if (WIFEXITED(how) && WEXITSTATUS(how) == 0) return go_on(w, ch);
+    if (end.code == 0) return go_on(w, ch);
     ch->pid = 0;
-    bool stopped = WIFEXITED(how) ? WEXITSTATUS(how) == status_exit_code(ST_STOPPED)
-                                  : w->signals > 0;
-    if (ch->phase != CHILD_WORKING && (stopped || WIFSIGNALED(how))) return ST_OK;
+    bool stopped = end.signal ? w->signals > 0 : end.code == status_exit_code(ST_STOPPED);
+    if (ch->phase != CHILD_WORKING && (stopped || end.signal)) return ST_OK;
     if (stopped) {
         r->state = r->until && !w->signals ? RUN_PAUSED : RUN_STOPPED;
         return ST_OK;
     }
-    if (WIFSIGNALED(how)) {
-        const char *why =
-            arena_printf(w->c->arena, "the process was ended by signal %d (%s)",
-                         WTERMSIG(how), strsignal(WTERMSIG(how)));
-        fail_run(w, ch, ST_PEER, why ? why : "the process was ended by a signal");
+    if (end.signal) {
+        const char *why = arena_printf(w->c->arena, "the process was killed by signal %d (%s)",
+                                       end.signal, strsignal(end.signal));
+        fail_run(w, ch, ST_PEER, why ? why : "the process was killed by a signal");
         return ST_OK;
     }
-    enum status st = status_of_code(WEXITSTATUS(how));
-    const char *why = WEXITSTATUS(how) == EXEC_FAILED ? "the program cannot be started"
-                                                      : error_line(w, ch);
+    enum status st = status_of_code(end.code);
+    const char *why = error_line(w, ch);
     fail_run(w, ch, st, *why ? why : status_text(st));
     return ST_OK;
 }
@@ -466,10 +460,9 @@ static void take_signal(struct crowd *w, int sig)
 static enum status reap(struct crowd *w)
 {
     for (size_t i = 0; i < w->places; i++) {
-        int how;
+        struct child_exit end;
         struct child *ch = &w->children[i];
-        if (ch->pid && waitpid(ch->pid, &how, WNOHANG) == ch->pid)
-            TRY(take_end(w, ch, how));
+        if (ch->pid && child_poll(ch->pid, &end)) TRY(take_end(w, ch, end));
     }
     return ST_OK;
 }
@@ -562,7 +555,7 @@ static void end_children(struct crowd *w)
         close_pause(&w->children[i]);
     }
     for (size_t i = 0; i < w->places; i++)
-        if (w->children[i].pid) waitpid(w->children[i].pid, NULL, 0);
+        if (w->children[i].pid) child_wait(w->children[i].pid);
 }
 
 /* As many runs side by side as there are cores for their threads; when there are
@@ -602,6 +595,37 @@ static enum status verdict(struct crowd *w)
     return error_hint(w->err, ST_STOPPED, "run the same command again to go on");
 }
 
+/* OpenBLAS starts threads that block no signal. One that they receive would never reach the
+ * signalfd, and the end of a child would go unnoticed. They pass it to the main thread. */
+static void forward_signal(int number)
+{
+    syscall(SYS_tgkill, getpid(), getpid(), number);
+}
+
+static enum status run_with_signals(struct crowd *w)
+{
+    static const int caught[] = {SIGCHLD, SIGINT, SIGTERM, SIGHUP, SIGUSR1, SIGUSR2};
+    enum { N_CAUGHT = sizeof caught / sizeof *caught };
+    const struct sigaction forward = {.sa_handler = forward_signal, .sa_flags = SA_RESTART};
+    struct sigaction old[N_CAUGHT];
+    sigemptyset(&w->caught);
+    for (size_t i = 0; i < N_CAUGHT; i++) sigaddset(&w->caught, caught[i]);
+    w->signal_fd = signalfd(-1, &w->caught, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (w->signal_fd < 0) return cannot_wait(w->err);
+    sigprocmask(SIG_BLOCK, &w->caught, &w->before);
+    for (size_t i = 0; i < N_CAUGHT; i++) {
+        sigaction(caught[i], NULL, &old[i]);
+        bool ignored = old[i].sa_handler == SIG_IGN && caught[i] != SIGCHLD; /* as by nohup */
+        if (!ignored) sigaction(caught[i], &forward, NULL);
+    }
+    enum status st = run_rounds(w);
+    end_children(w);
+    close(w->signal_fd);
+    for (size_t i = 0; i < N_CAUGHT; i++) sigaction(caught[i], &old[i], NULL);
+    sigprocmask(SIG_SETMASK, &w->before, NULL);
+    return st;
+}
+
 enum status compare_train(struct compare *c, struct error *err)
 {
     struct crowd w = {.c = c, .err = err, .worst = ST_OK};
@@ -618,16 +642,6 @@ enum status compare_train(struct compare *c, struct error *err)
              "%zu cells x %zu seeds, %zu finished; %zu side by side, %zu "
              "threads each",
              c->n_cells, c->n_seeds, done, w.jobs, w.threads);
-    static const int caught[] = {SIGCHLD, SIGINT, SIGTERM, SIGHUP, SIGUSR1, SIGUSR2};
-    sigemptyset(&w.caught);
-    for (size_t i = 0; i < sizeof caught / sizeof *caught; i++)
-        sigaddset(&w.caught, caught[i]);
-    w.signal_fd = signalfd(-1, &w.caught, SFD_CLOEXEC | SFD_NONBLOCK);
-    if (w.signal_fd < 0) return cannot_wait(err);
-    sigprocmask(SIG_BLOCK, &w.caught, &w.before);
-    enum status st = run_rounds(&w);
-    end_children(&w);
-    close(w.signal_fd);
-    sigprocmask(SIG_SETMASK, &w.before, NULL);
+    enum status st = run_with_signals(&w);
     return st == ST_OK ? verdict(&w) : st;
 }

@@ -145,7 +145,7 @@ static enum status add_metrics(const struct compare *c, enum compare_on on,
 static json_t *cell_json(const struct compare *c, size_t i)
 {
     const struct compare_cell *cell = &c->cells[i];
-    struct sample s = compare_train_s(c, i);
+    struct seed_stats s = compare_train_s(c, i);
     json_t *widths = json_object();
     for (size_t p = 0; p < cell->widths.n; p++) {
         json_t *list = json_array();
@@ -252,7 +252,7 @@ static int label_width(const struct compare *c)
 }
 
 /* "mean ± sd" in a column; the sign takes two bytes of one place. */
-static void put_mean(struct buffer *out, struct sample s, int decimals)
+static void put_mean(struct buffer *out, struct seed_stats s, int decimals)
 {
     char mean[NUMBER] = "", sd[NUMBER];
     if (s.n) snprintf(mean, sizeof mean, "%.*f", decimals, s.mean);
@@ -271,7 +271,7 @@ void compare_text_cells(const struct compare *c, struct buffer *out)
     buffer_puts(out, trained ? "    train s              runs\n" : "\n");
     for (size_t i = 0; i < c->n_cells; i++) {
         const struct compare_cell *cell = &c->cells[i];
-        struct sample s = compare_train_s(c, i);
+        struct seed_stats s = compare_train_s(c, i);
         buffer_printf(out, "  %-*s  %12zu  %+8.2f%%", width, cell->label, cell->params,
                       100 * cell->deviation);
         if (trained) {

@@ -1,38 +1,29 @@
+/* Each expression is evaluated by a child process, so the report shows exactly what
+ * `mtps eval --by` prints and needs no model in its own memory. */
 #include "cli/report/run_slices.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-/* This program again, its output in a pipe. */
-static pid_t start(const char *run_dir, const char *expr, int out)
-{
-    const char *const argv[] = {"mtps", "eval",   "--ckpt", run_dir, "--by",
-                                expr,   "--json", "-q",     NULL};
-    pid_t pid = fork();
-    if (pid) return pid;
-    dup2(out, STDOUT_FILENO);
-    execv("/proc/self/exe", (char *const *)argv);
-    _exit(status_exit_code(ST_INTERNAL));
-}
+#include "common/base/os/child.h"
 
 static enum status measure(const char *run_dir, const char *expr, json_t **out, int *code,
                            struct error *err)
 {
-    int ends[2], how = 0;
-    fflush(NULL);
-    pid_t pid = pipe(ends) ? -1 : start(run_dir, expr, ends[1]);
-    if (pid < 0)
-        return error_set(err, ST_INTERNAL, "%s: no process can be started: %s", run_dir,
-                         strerror(errno));
-    close(ends[1]);
-    FILE *f = fdopen(ends[0], "r");
+    const char *const argv[] = {"mtps", "eval",   "--ckpt", run_dir, "--by",
+                                expr,   "--json", "-q",     NULL};
+    const struct child_spec spec = {.argv = argv, .program = CHILD_SELF};
+    pid_t pid;
+    int output;
+    if (child_start_piped(&spec, &pid, &output, err) != ST_OK)
+        return error_wrap(err, ST_INTERNAL, "%s", run_dir);
+    FILE *f = fdopen(output, "r");
     json_t *doc = f ? json_loadf(f, JSON_DISABLE_EOF_CHECK, NULL) : NULL;
-    if (f) fclose(f);
-    while (waitpid(pid, &how, 0) < 0 && errno == EINTR) continue;
-    *code = WIFEXITED(how) ? WEXITSTATUS(how) : 128 + WTERMSIG(how);
+    if (f)
+        fclose(f);
+    else
+        close(output);
+    *code = child_wait(pid).code;
     json_t *by = json_object_get(doc, "by");
     *out = by && !*code ? json_incref(by) : NULL;
     json_decref(doc);

@@ -22,6 +22,12 @@ enum status config_unknown_key(struct error *err, struct origin at, const char *
                                const char *where, const struct option_group *group);
 enum status config_no_memory(struct error *err);
 
+/* ARRAY_PUSH for arrays in an arena, which cannot resize: a full array is copied. */
+#define CONFIG_PUSH(a, v, n, capacity)                                                   \
+    (config_reserve(a, &(v), n, &(capacity), sizeof *(v)) ? &(v)[(n)++] : NULL)
+bool config_reserve(struct arena *a, void *array, size_t n, size_t *capacity,
+                    size_t size) MUST_USE;
+
 /* settings.c: empty settings with an arena and a tree. */
 enum status config_create(struct settings **out, struct error *err) MUST_USE;
 

@@ -12,15 +12,9 @@ bool names_is_pattern(const char *text)
 enum status names_add(struct arena *a, struct name_list *out, const char *name,
                       struct error *err)
 {
-    if (out->n == out->capacity) {
-        size_t capacity = out->capacity ? 2 * out->capacity : 8;
-        const char **v = arena_take(a, capacity, sizeof *v);
-        if (!v) return config_no_memory(err);
-        if (out->n) memcpy(v, out->v, out->n * sizeof *v);
-        out->v = v;
-        out->capacity = capacity;
-    }
-    out->v[out->n++] = name;
+    const char **slot = CONFIG_PUSH(a, out->v, out->n, out->capacity);
+    if (!slot) return config_no_memory(err);
+    *slot = name;
     return ST_OK;
 }
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/config/config.h"
 #include "common/config/table/key_search.h"
 
@@ -57,6 +58,19 @@ enum status config_no_memory(struct error *err)
     return mem_error(err, "configuration", sizeof(struct node));
 }
 
+bool config_reserve(struct arena *a, void *array, size_t n, size_t *capacity, size_t size)
+{
+    if (n < *capacity) return true;
+    size_t larger = array_next_capacity(*capacity, n + 1);
+    void *old, *copy = arena_take(a, larger, size);
+    if (!copy) return false;
+    memcpy(&old, array, sizeof old);
+    if (n) memcpy(copy, old, n * size);
+    memcpy(array, &copy, sizeof copy);
+    *capacity = larger;
+    return true;
+}
+
 enum status config_warn(struct settings *s, struct error *err, struct origin at,
                         const char *fmt, ...)
 {
@@ -67,17 +81,11 @@ enum status config_warn(struct settings *s, struct error *err, struct origin at,
     va_end(args);
     origin_print(at, where, sizeof where);
     struct config *tree = s->tree;
-    if (tree->warnings.n == tree->warning_capacity) {
-        size_t capacity = tree->warning_capacity ? 2 * tree->warning_capacity : 8;
-        const char **v = arena_take(s->arena, capacity, sizeof *v);
-        if (!v) return config_no_memory(err);
-        if (tree->warnings.n) memcpy(v, tree->warnings.v, tree->warnings.n * sizeof *v);
-        tree->warnings.v = v;
-        tree->warning_capacity = capacity;
-    }
-    char *line = arena_printf(s->arena, "%s: %s", where, what);
-    if (!line) return config_no_memory(err);
-    tree->warnings.v[tree->warnings.n++] = line;
+    const char *line = arena_printf(s->arena, "%s: %s", where, what);
+    const char **slot =
+        line ? CONFIG_PUSH(s->arena, tree->warnings.v, tree->warnings.n, tree->warning_capacity) : NULL;
+    if (!slot) return config_no_memory(err);
+    *slot = line;
     return ST_OK;
 }
 

@@ -20,18 +20,11 @@ static bool matches(const char *entry, const char *feature)
                                    : strcmp(entry, feature) == 0;
 }
 
-static bool names(const struct list_cfg *list, const char *feature)
-{
-    for (size_t i = 0; i < list->n; i++)
-        if (matches(list->v[i], feature)) return true;
-    return false;
-}
-
 /* The entry that a feature comes from, or NULL. */
 static const struct feature_cfg *entry_of(const struct settings *s, const char *feature)
 {
     for (size_t i = 0; i < s->n_features; i++)
-        if (names(&s->features[i].names, feature)) return &s->features[i];
+        if (settings_names_fit(&s->features[i].names, feature)) return &s->features[i];
     return NULL;
 }
 
@@ -39,7 +32,8 @@ static enum status find_side(const struct settings *s, const char *feature, enum
                              struct error *err)
 {
     const struct list_cfg *user = &s->model.user.features, *item = &s->model.item.features;
-    bool in_user = names(user, feature), in_item = names(item, feature);
+    bool in_user = settings_names_fit(user, feature);
+    bool in_item = settings_names_fit(item, feature);
     *out = in_user ? SIDE_USER : SIDE_ITEM;
     if (in_user != in_item) return ST_OK;
     if (in_user) {
@@ -132,7 +126,7 @@ static enum status check_lists(struct settings *s, struct error *err)
         for (size_t k = 0; k < s->features[i].names.n; k++) {
             const char *name = s->features[i].names.v[k];
             if (names_is_pattern(name)) return ST_OK;
-            if (names(&s->features[i].except, name)) continue;
+            if (settings_names_fit(&s->features[i].except, name)) continue;
             TRY(names_add(s->arena, &all, name, err));
         }
     enum model_side *side = arena_take(s->arena, all.n + 1, sizeof *side);

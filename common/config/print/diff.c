@@ -8,48 +8,16 @@
 
 enum { MAX_SHOWN = 80 };
 
-typedef bool (*compared_fn)(const char *key);
+typedef bool (*compared_fn)(const struct flat_line *line);
 
-static bool is_under(const char *key, const char *prefix)
+static bool compared_for_resume(const struct flat_line *line)
 {
-    size_t n = strlen(prefix);
-    return !strncmp(key, prefix, n) && (!key[n] || key[n] == '.' || key[n] == ' ');
+    return !line->effect.resumable;
 }
 
-/* A resumed run may go on longer, elsewhere, and look at other held-out rows. */
-static bool compared_for_resume(const char *key)
+static bool compared_for_model(const struct flat_line *line)
 {
-    static const char *const free_keys[] = {
-        "run_dir",          "train.epochs", "train.max_steps", "train.early_stop",
-        "train.eval_every", "checkpoint",   "cluster",         "data.eval",
-        "data.cache",       "data.verify",  "hot_start",       "log",
-        "train.precision",  "metrics",      "train.table_memory"};
-    for (size_t i = 0; i < sizeof free_keys / sizeof *free_keys; i++)
-        if (is_under(key, free_keys[i])) return false;
-    return true;
-}
-
-/* Scoring needs the same inputs and the same network. The seed is part of it:
- * an id never seen has the row that the seed gives it. */
-static bool compared_for_model(const char *key)
-{
-    static const char *const training_only[] = {".label", ".present", ".weight", ".row_weight"};
-    const char *last = strrchr(key, '.');
-    if (last && (!strcmp(last, ".dropout") || !strcmp(last, ".l2"))) return false;
-    if (is_under(key, "model.wide.optimizer")) return false;
-    if (!strcmp(key, "seed") || is_under(key, "model")) return true;
-    if (!strcmp(key, "data.values") || !strcmp(key, "data.decimal") || !strcmp(key, "data.dates"))
-        return true;
-    if (is_under(key, "features")) return strcmp(key, "features (order)") != 0;
-    if (is_under(key, "tables"))
-        return !strstr(key, ".optimizer") && !strstr(key, ".admit.min_count") &&
-               !strstr(key, ".evict.");
-    if (!is_under(key, "tasks")) return false;
-    for (size_t i = 0; i < sizeof training_only / sizeof *training_only; i++) {
-        size_t n = strlen(key), m = strlen(training_only[i]);
-        if (n > m && !strcmp(key + n - m, training_only[i])) return false;
-    }
-    return true;
+    return line->effect.shapes & SHAPES_MODEL;
 }
 
 static int by_key(const void *a, const void *b)
@@ -57,11 +25,15 @@ static int by_key(const void *a, const void *b)
     return strcmp(((const struct flat_line *)a)->key, ((const struct flat_line *)b)->key);
 }
 
+static const struct flat_line *find_line(const struct flat *sorted, const char *key)
+{
+    struct flat_line line = {.key = key};
+    return bsearch(&line, sorted->lines, sorted->n, sizeof line, by_key);
+}
+
 static const char *look_up(const struct flat *sorted, const char *key)
 {
-    struct flat_line line = {key, NULL};
-    const struct flat_line *found =
-        bsearch(&line, sorted->lines, sorted->n, sizeof line, by_key);
+    const struct flat_line *found = find_line(sorted, key);
     return found ? found->value : NULL;
 }
 
@@ -117,20 +89,20 @@ static bool follows(const struct flat *from, const struct flat *other, const cha
 
 static const char order_key[] = "features (order)";
 
-struct side {
+struct diff_side {
     struct flat lines, sorted;
 };
 
 /* Lines of `one` that `two` says differently. new_only: only those that `two`
  * does not write at all; `one` is then the new configuration. */
-static size_t compare(const struct side *one, const struct side *two, bool new_only,
+static size_t compare(const struct diff_side *one, const struct diff_side *two, bool new_only,
                       compared_fn compared, struct buffer *out)
 {
     const struct flat *from = &one->sorted, *other = &two->sorted;
     size_t n = 0;
     for (size_t i = 0; i < one->lines.n; i++) {
         const struct flat_line *line = &one->lines.lines[i];
-        if (!compared(line->key) || !strcmp(line->key, order_key)) continue;
+        if (!compared(line) || !strcmp(line->key, order_key)) continue;
         if (new_only && look_up(other, line->key)) continue;
         const char *value = value_of(other, line->key);
         if (value && !strcmp(value, line->value)) continue;
@@ -143,17 +115,17 @@ static size_t compare(const struct side *one, const struct side *two, bool new_o
 }
 
 /* Another order of features is worth a word when nothing else about them differs. */
-static size_t compare_order(const struct side *old, const struct side *new,
+static size_t compare_order(const struct diff_side *old, const struct diff_side *new,
                             compared_fn compared, struct buffer *out)
 {
     const char *a = look_up(&old->sorted, order_key), *b = look_up(&new->sorted, order_key);
     bool said = out->text && strstr(out->text, "features.");
-    if (!compared(order_key) || said || !strcmp(a, b)) return 0;
+    if (!compared(find_line(&old->sorted, order_key)) || said || !strcmp(a, b)) return 0;
     put_difference(out, order_key, a, b);
     return 1;
 }
 
-static enum status make_side(struct arena *a, const struct settings *s, struct side *out,
+static enum status make_side(struct arena *a, const struct settings *s, struct diff_side *out,
                              struct error *err)
 {
     TRY(flat_make(a, s, &out->lines, err));
@@ -169,7 +141,7 @@ static enum status diff(const struct settings *checkpoint, const struct settings
                         compared_fn compared, struct arena *a, struct buffer *out,
                         size_t *n_diff, struct error *err)
 {
-    struct side old, new;
+    struct diff_side old, new;
     TRY(make_side(a, checkpoint, &old, err));
     TRY(make_side(a, now, &new, err));
     *n_diff = compare(&old, &new, false, compared, out);
@@ -182,12 +154,11 @@ static enum status settings_diff(const struct settings *checkpoint, const struct
                                  compared_fn compared, char **out, size_t *n_diff,
                                  struct error *err)
 {
-    struct arena *a;
+    struct arena a = {0};
     struct buffer text = {0};
     size_t n = 0;
-    TRY(arena_create(&a, err));
-    enum status st = diff(checkpoint, now, compared, a, &text, &n, err);
-    arena_destroy(a);
+    enum status st = diff(checkpoint, now, compared, &a, &text, &n, err);
+    arena_close(&a);
     if (st == ST_OK) st = buffer_take(&text, out, err);
     buffer_close(&text);
     if (st == ST_OK) *n_diff = n;

@@ -11,18 +11,23 @@ enum { WIDTH = 80, MAX_TEXT = 600 };
 
 /* ---- pieces ---- */
 
+/* The words whose bits are in a set. */
+static const char *words_text(unsigned set, const char *const *words, char *out, size_t size)
+{
+    size_t used = 0;
+    out[0] = '\0';
+    for (size_t i = 0; words[i] && used < size; i++)
+        if (set & FOR(i))
+            used += (size_t)snprintf(out + used, size - used, "%s%s", used ? ", " : "", words[i]);
+    return out;
+}
+
 /* The words of an enum that are in a set, by the path of its key. */
 static const char *set_text(unsigned set, const char *path, char *out, size_t size)
 {
     const struct option_group *group;
     char bad[64];
-    const char *const *names = option_path(path, &group, bad, sizeof bad)->names;
-    size_t used = 0;
-    out[0] = '\0';
-    for (size_t i = 0; names[i] && used < size; i++)
-        if (set & FOR(i))
-            used += (size_t)snprintf(out + used, size - used, "%s%s", used ? ", " : "", names[i]);
-    return out;
+    return words_text(set, option_path(path, &group, bad, sizeof bad)->names, out, size);
 }
 
 /* "whole number, 1 to 4096 floats", "csv | tsv | slot". */
@@ -46,14 +51,22 @@ static const char *value_text(const struct option *o, char *out, size_t size)
 static const char *default_text(const struct option *o, bool inherits, char *out, size_t size)
 {
     if (o->flags & OPTION_REQUIRED)
-        snprintf(out, size, "must be given");
+        snprintf(out, size, "required");
     else if (inherits && !(o->flags & OPTION_INHERITS))
-        snprintf(out, size, "as on the outer level");
+        snprintf(out, size, "inherited from the outer level");
     else if (o->def)
         snprintf(out, size, "%s", o->def);
     else
         snprintf(out, size, "%s", o->def_text ? o->def_text : "");
     return out;
+}
+
+/* "data, model". A key that is read before the others, such as `include`, and a mapping whose
+ * keys each say it for themselves have "". */
+static const char *shapes_text(struct option_effect effect, char *out, size_t size)
+{
+    static const char *const words[] = {"data", "model", "training", "metrics", "nothing", NULL};
+    return words_text(effect.decided ? effect.shapes : 0, words, out, size);
 }
 
 /* ---- explain ---- */
@@ -75,13 +88,18 @@ static void put_wrapped(struct buffer *out, const char *text, const char *indent
     buffer_puts(out, "\n");
 }
 
-static void put_facts(struct buffer *out, const struct option *o, bool inherits)
+static void put_facts(struct buffer *out, const struct option *o, bool inherits,
+                      struct option_effect effect)
 {
     char text[MAX_TEXT];
     put_wrapped(out, o->help, "  ");
     buffer_printf(out, "  value:    %s\n", value_text(o, text, sizeof text));
     if (*default_text(o, inherits, text, sizeof text))
         buffer_printf(out, "  default:  %s\n", text);
+    if (*shapes_text(effect, text, sizeof text)) buffer_printf(out, "  shapes:   %s\n", text);
+    if (effect.resumable || (effect.decided && (!o->group || o->type == OPTION_CHOICE)))
+        buffer_printf(out, "  resume:   %s\n",
+                      effect.resumable ? "may change" : "must match the checkpoint");
     if (o->models)
         buffer_printf(out, "  used by:  model type %s\n",
                       set_text(o->models, "model.type", text, sizeof text));
@@ -132,7 +150,7 @@ enum status docs_explain(const char *key, char **out, struct error *err)
         return error_hint(err, ST_USAGE, "'mtps config explain' lists the keys at the top level");
     }
     buffer_printf(&b, "%s\n", key);
-    put_facts(&b, o, (o->flags & OPTION_INHERITS) != 0);
+    put_facts(&b, o, (o->flags & OPTION_INHERITS) != 0, option_path_effect(key));
     if (o->group) put_keys(&b, o->group);
     return buffer_take(&b, out, err);
 }
@@ -161,10 +179,11 @@ static void put_row(struct buffer *out, const struct option_place *place)
     buffer_puts(out, " | ");
     if (!o->group || o->flags & OPTION_REQUIRED || o->def_text || o->def)
         put_cell(out, default_text(o, place->inherits, text, sizeof text), code);
-    buffer_puts(out, " | ");
+    buffer_printf(out, " | %s | %s | ", shapes_text(place->effect, text, sizeof text),
+                  place->effect.resumable ? "may change" : "");
     put_cell(out, o->help, false);
     if (o->group && o->group->shared && o->group->shared_inherits)
-        buffer_puts(out, " Also takes the keys from `data.format` to `data.missing`.");
+        buffer_puts(out, " Also accepts the file format keys, `data.format` to `data.command`.");
     if (o->models)
         buffer_printf(out, " *Used by %s.*",
                       set_text(o->models, "model.type", text, sizeof text));
@@ -178,7 +197,8 @@ static void put_row(struct buffer *out, const struct option_place *place)
 static bool visit_markdown(void *context, const struct option_place *place)
 {
     struct buffer *out = context;
-    static const char head[] = "| key | value | default | what it is |\n| --- | --- | --- | --- |\n";
+    static const char head[] = "| key | value | default | shapes | on resume | description |\n"
+                               "| --- | --- | --- | --- | --- | --- |\n";
     if (place->shared) return true; /* put_row has said so */
     if (place->depth == 0 && place->o->group) {
         buffer_printf(out, "\n## %s\n\n%s\n\n%s", place->o->key, place->o->help, head);
@@ -197,17 +217,30 @@ enum status docs_markdown(char **out, struct error *err)
         &b,
         "<!-- Generated by `mtps config docs` from the option table; do not edit. -->\n"
         "# Configuration\n\n"
-        "A configuration is one YAML file. `mtps config check -c FILE` checks it, `mtps config\n"
-        "show -c FILE` prints every value with the place it comes from, and `mtps config explain\n"
-        "KEY` prints what this page says about a key. An unknown key is an error. Any value can\n"
-        "be changed on the command line: `--set train.batch_size=2048`, `--set\n"
-        "tasks.like.weight=0.5`, `--set 'data.train={files: [a.csv], where: \"x == 1\"}'`; elements\n"
-        "of `features` are addressed by name, those of `joins` by place from 0; `--set KEY=null`\n"
-        "takes a key away.\n\n"
-        "Whole numbers may end in k, M or G (thousands); bytes in KiB, MiB, GiB, or k, M, G\n"
-        "(powers of 1024). Times are `500 ms`, `120 s`, `10 min`, `2 h`, `1 d`. `NAME`, `TABLE` and\n"
-        "`TASK` below stand for names of your own. Expressions: `docs/expressions.md`.\n\n"
-        "A file has at most 1 MiB, lines of 64 KiB and 16 levels.\n\n");
+        "A configuration is one YAML file, and an unknown key in it is an error.\n\n"
+        "| command | purpose |\n| --- | --- |\n"
+        "| `mtps config check -c FILE` | Validates the file. |\n"
+        "| `mtps config show -c FILE` | Prints every value and where it was set. |\n"
+        "| `mtps config explain KEY` | Prints this page's entry for a key. |\n\n"
+        "`--set` overrides any value on the command line: `--set train.batch_size=2048`, `--set\n"
+        "tasks.like.weight=0.5`, `--set 'data.train={files: [a.csv], where: \"x == 1\"}'`. Elements\n"
+        "of `features` are addressed by name, and elements of `joins` by their index from 0.\n"
+        "`--set KEY=null` removes a key.\n\n"
+        "Whole numbers may end in k, M or G (powers of 1000). Sizes in bytes may end in KiB, MiB, GiB,\n"
+        "or k, M, G (all powers of 1024). Durations are written `500 ms`, `120 s`, `10 min`, `2 h` or\n"
+        "`1 d`. `TABLE`, `TASK` and `PATTERN` below are placeholders for your own names. For\n"
+        "expressions see [Expressions](expressions.md). A file may have at most 1 MiB, 64 KiB per line\n"
+        "and 16 levels of nesting.\n\n"
+        "The column *shapes* says what changes with a key's value:\n\n"
+        "| shapes | meaning |\n| --- | --- |\n"
+        "| data | The rows that are read, their values or their statistics. |\n"
+        "| model | The inputs or the architecture. `mtps eval` and `mtps predict` need the checkpoint's value. |\n"
+        "| training | The weights that are learned, but not how they are used for scoring. |\n"
+        "| metrics | Only the metrics that are reported. |\n"
+        "| nothing | Neither the model nor its metrics. |\n\n"
+        "`mtps compare` reuses a finished run only if all keys match, except those that shape nothing.\n"
+        "`mtps train` resumes from a checkpoint only if all keys match, except those marked *may change*\n"
+        "in the column *on resume*.\n\n");
     option_walk(visit_markdown, &b);
     return buffer_take(&b, out, err);
 }

@@ -5,36 +5,35 @@
 
 #include "common/base/containers/buffer.h"
 #include "common/base/text/number.h"
+#include "common/config/tree/flow.h"
 
 enum { MAX_KEY = 400 };
+
+enum flat_style { FLAT_SHOWN, FLAT_HASHED, FLAT_EXACT };
 
 struct flattening {
     const struct settings *s;
     struct flat *out;
     struct buffer value; /* of the line at hand */
     enum feature_kind kind;
-    bool to_hash;
+    enum flat_style style;
+    const struct option *option; /* the row at hand */
+    struct option_effect effect; /* and its effect */
     struct error *err;
 };
 
 static enum status add(struct flattening *f, const char *key)
 {
     struct flat *out = f->out;
-    if (out->n == out->capacity) {
-        size_t capacity = out->capacity ? 2 * out->capacity : 256;
-        struct flat_line *lines = arena_take(out->arena, capacity, sizeof *lines);
-        if (!lines) return config_no_memory(f->err);
-        if (out->n) memcpy(lines, out->lines, out->n * sizeof *lines);
-        out->lines = lines;
-        out->capacity = capacity;
-    }
     if (f->value.failed) return config_no_memory(f->err);
     const char *value = f->value.text ? f->value.text : "";
     struct flat_line line = {arena_strdup(out->arena, key),
-                             arena_strndup(out->arena, value, f->value.n)};
+                             arena_strndup(out->arena, value, f->value.n),
+                             f->option, f->effect};
     f->value.n = 0; /* the buffer serves the next line */
-    if (!line.key || !line.value) return config_no_memory(f->err);
-    out->lines[out->n++] = line;
+    struct flat_line *slot = CONFIG_PUSH(out->arena, out->lines, out->n, out->capacity);
+    if (!slot || !line.key || !line.value) return config_no_memory(f->err);
+    *slot = line;
     return ST_OK;
 }
 
@@ -44,13 +43,16 @@ static void put_real(struct flattening *f, double x)
 {
     char text[40];
     number_print_real(x, text, sizeof text);
-    if (!f->to_hash && strstr(text, "e+") && x > -1e15 && x < 1e15) snprintf(text, sizeof text, "%.0f", x);
+    if (f->style != FLAT_HASHED && strstr(text, "e+") && x > -1e15 && x < 1e15) snprintf(text, sizeof text, "%.0f", x);
     buffer_puts(&f->value, text);
 }
 
-static void put_strings(struct buffer *out, const struct list_cfg *list)
+static void put_strings(struct flattening *f, const struct list_cfg *list)
 {
-    for (size_t i = 0; i < list->n; i++) buffer_printf(out, "%s%s", i ? ", " : "", list->v[i]);
+    for (size_t i = 0; i < list->n; i++) {
+        if (i) buffer_puts(&f->value, ", ");
+        (f->style == FLAT_EXACT ? flow_put_string : buffer_puts)(&f->value, list->v[i]);
+    }
 }
 
 static void put_sizes(struct buffer *out, const struct sizes_cfg *list)
@@ -95,6 +97,8 @@ static void put_value(struct flattening *f, const struct option *o, const void *
 {
     struct buffer *out = &f->value;
     const char *text;
+    bool may_be_unset = o->flag && (o->type == OPTION_COUNT || o->type == OPTION_STRINGS);
+    if (f->style == FLAT_EXACT && may_be_unset && !flag) buffer_puts(out, "not given: ");
     switch (o->type) {
     case OPTION_BOOL:
         buffer_puts(out, *(const bool *)field ? "true" : "false");
@@ -125,7 +129,7 @@ static void put_value(struct flattening *f, const struct option *o, const void *
         buffer_puts(out, text ? text : "");
         return;
     case OPTION_STRINGS:
-        put_strings(out, field);
+        put_strings(f, field);
         return;
     case OPTION_SIZES:
         put_sizes(out, field);
@@ -158,6 +162,8 @@ static enum status flat_choice(struct flattening *f, const struct option *o, con
     buffer_puts(&f->value, chosen->key);
     TRY(add(f, key));
     if (chosen->type == OPTION_NOTHING) return ST_OK;
+    f->option = chosen;
+    f->effect = option_effect(chosen, f->effect);
     char inside[MAX_KEY];
     snprintf(inside, sizeof inside, "%.250s.%s", key, chosen->key);
     const char *part = base + o->offset_n;
@@ -193,8 +199,9 @@ static enum status flat_features(struct flattening *f, const struct option *o)
     }
     for (size_t i = 0; i < f->s->n_features; i++) {
         if (i) buffer_puts(&f->value, ", ");
-        put_strings(&f->value, &f->s->features[i].names);
+        put_strings(f, &f->s->features[i].names);
     }
+    f->effect.shapes = SHAPES_DATA; /* scoring finds features by name */
     return add(f, "features (order)");
 }
 
@@ -281,21 +288,28 @@ static enum status flat_option(struct flattening *f, const struct option_row *ro
 static enum status flat_group(struct flattening *f, const struct option_group *group,
                               const char *base, const char *prefix)
 {
+    const struct option *mapping = f->option;
+    const struct option_effect outer = f->effect;
     for (size_t i = 0; i < option_count(group); i++) {
         if (is_left_out(f, group, i, prefix)) continue;
         struct option_row row = option_row(group, i);
         char key[MAX_KEY];
         snprintf(key, sizeof key, "%.300s%s%s", prefix, *prefix ? "." : "", row.o->key);
+        f->option = row.o;
+        f->effect = option_effect(row.o, outer);
         TRY(flat_option(f, &row, base, key));
     }
+    f->option = mapping;
+    f->effect = outer;
     return ST_OK;
 }
 
-static enum status make(struct arena *a, const struct settings *s, bool to_hash, struct flat *out,
-                        struct error *err)
+static enum status make(struct arena *a, const struct settings *s, enum flat_style style,
+                        struct flat *out, struct error *err)
 {
     *out = (struct flat){.arena = a};
-    struct flattening f = {.s = s, .out = out, .to_hash = to_hash, .err = err};
+    struct flattening f = {
+        .s = s, .out = out, .style = style, .effect = OPTION_EFFECT_ROOT, .err = err};
     enum status st = flat_group(&f, &option_root, (const char *)s, "");
     buffer_close(&f.value);
     return st;
@@ -304,11 +318,24 @@ static enum status make(struct arena *a, const struct settings *s, bool to_hash,
 enum status flat_make(struct arena *a, const struct settings *s, struct flat *out,
                       struct error *err)
 {
-    return make(a, s, false, out, err);
+    return make(a, s, FLAT_SHOWN, out, err);
 }
 
 enum status flat_make_to_hash(struct arena *a, const struct settings *s, struct flat *out,
                               struct error *err)
 {
-    return make(a, s, true, out, err);
+    return make(a, s, FLAT_HASHED, out, err);
+}
+
+enum status flat_fingerprint(const struct settings *s, unsigned shapes, struct buffer *out,
+                             struct error *err)
+{
+    struct arena a = {0};
+    struct flat flat;
+    enum status st = make(&a, s, FLAT_EXACT, &flat, err);
+    for (size_t i = 0; st == ST_OK && i < flat.n; i++)
+        if (flat.lines[i].effect.shapes & shapes)
+            buffer_printf(out, "%s=%s\n", flat.lines[i].key, flat.lines[i].value);
+    arena_close(&a);
+    return st == ST_OK && out->failed ? config_no_memory(err) : st;
 }

@@ -4,10 +4,13 @@
 #ifndef MTPS_CONFIG_PRINT_FLAT_H
 #define MTPS_CONFIG_PRINT_FLAT_H
 
+#include "common/base/containers/buffer.h"
 #include "common/config/config.h"
 
 struct flat_line {
     const char *key, *value;
+    const struct option *option; /* its row, or that of the list or mapping that it describes */
+    struct option_effect effect;
 };
 
 struct flat {
@@ -23,5 +26,11 @@ enum status flat_make(struct arena *a, const struct settings *s, struct flat *ou
 /* The same with 20 as 2e+01, as in the hashes by which comparisons find their finished runs. */
 enum status flat_make_to_hash(struct arena *a, const struct settings *s, struct flat *out,
                               struct error *err) MUST_USE;
+
+/* Appends a line for each key that shapes any of `shapes` (enum option_shapes). Two settings
+ * give the same text only if they agree on all these keys: unlike the lines above, it tells
+ * an empty list from a list that is not given. The text may change between releases. */
+enum status flat_fingerprint(const struct settings *s, unsigned shapes, struct buffer *out,
+                             struct error *err) MUST_USE;
 
 #endif

@@ -1,4 +1,5 @@
-/* Rows of the option table for `data`. */
+/* Rows of the option table for `data`. The keys that describe the file format form one
+ * group, `reading`, which `data` itself and every source share. */
 #include "common/config/table/option_rows.h"
 
 static const char *const formats[] = {"csv",    "tsv", "slot",   "jsonl", "libsvm",
@@ -10,7 +11,7 @@ static const char *const readings[] = {"as_written", "normalized", NULL};
 static const char *const decimals[] = {"open", "point", "comma", NULL};
 static const char *const date_orders[] = {"open", "day_first", "month_first", NULL};
 static const char *const quote_styles[] = {"double", "none", NULL};
-static const char *const given[] = {"rows", "seconds", NULL};
+static const char *const counter_outputs[] = {"rows", "seconds", NULL};
 static const char *const slot_orders[] = {"name_first", "value_first", NULL};
 
 static const struct option reading_rows[] = {
@@ -46,15 +47,18 @@ static const struct option reading_rows[] = {
              "Excel's \"CSV\" is mostly cp1252 in the west and gbk in China."},
     {"quotes", OPTION_ENUM, .def = "double", .names = quote_styles,
      AT(source_cfg, quotes),
+     .unhashed = "double",
      .help =
          "double: a value of csv and tsv may stand in double quotes. none: a quote is a "
          "letter, as in what Hive, MySQL and logs write."},
     {"backslash", OPTION_BOOL, .def = "false", AT(source_cfg, backslash),
+     .unhashed = "false",
      .help = "In csv and tsv a backslash takes away what the next sign means (a quote, a "
              "delimiter, a line end, a backslash), and \\t and \\n are a tab and a line "
              "end, as in "
              "what Spark and MySQL write."},
     {"short_rows", OPTION_BOOL, .def = "false", AT(source_cfg, short_rows),
+     .unhashed = "false",
      .help = "A row of csv and tsv may end early: the columns that it lacks are missing. "
              "Otherwise "
              "it is a bad row."},
@@ -64,6 +68,7 @@ static const struct option reading_rows[] = {
          "\"NA\" is not one of them by default: in some data it is a real value."},
     {"command", OPTION_STRINGS, .def_text = "files are read as they are",
      AT(source_cfg, command), .flags = OPTION_COMMAND,
+     .unhashed = "",
      .help = "A program whose standard output is the rows, as a list of arguments: "
              "[psql, -c, "
              "\"copy log to stdout csv header\"]. With \"{file}\" among them it runs "
@@ -113,6 +118,7 @@ static const struct option source_rows[] = {
          "Expression: only rows for which it holds are used. Missing counts as false."},
     {"items", OPTION_GROUP, .group = &items, AT(source_cfg, items),
      FLAG(source_cfg, items.given), .def_text = "rows as they are",
+     .unhashed = "not given",
      .help =
          "Makes a row of each item of a list (docs/hot-start.md). A row that cannot be "
          "read ends the run."},
@@ -154,6 +160,7 @@ static const struct option join_rows[] = {
      .help = "Expression: only rows of the side table for which it holds are kept."},
     {"items", OPTION_GROUP, .group = &tally, AT(join_cfg, source.items),
      FLAG(join_cfg, source.items.given), .def_text = "rows as they are",
+     .unhashed = "not given",
      .help = "The table has statistics of the items of a list: of all rows with the same "
              "key, "
              "how many there are and in which share of them the item is in other lists "
@@ -187,7 +194,7 @@ static const struct option counter_rows[] = {
      .help =
          "Counting starts anew when no such row came for longer than this, which ends a "
          "session: 30 min. 0: it never does."},
-    {"gives", OPTION_ENUM, .def = "rows", .names = given, AT(counter_cfg, gives),
+    {"gives", OPTION_ENUM, .def = "rows", .names = counter_outputs, AT(counter_cfg, gives),
      .help =
          "rows: how many came before. seconds: since the last one; missing without one."},
 };
@@ -221,7 +228,7 @@ static const struct option data_rows[] = {
      .help = "Rows to train on. `train: FILE` is short for `train: {files: FILE}`, as in "
              "eval."},
     {"eval", OPTION_GROUP, .group = &option_source, AT(data_cfg, eval),
-     .flags = OPTION_SOURCE, .def_text = "no evaluation",
+     .flags = OPTION_SOURCE | OPTION_RESUMABLE, .def_text = "no evaluation",
      .help = "Held-out rows for the final metrics. They never choose anything: early "
              "stopping uses data.valid."},
     {"valid", OPTION_GROUP, .group = &valid, AT(data_cfg, valid),
@@ -242,6 +249,7 @@ static const struct option data_rows[] = {
          "Columns that tell what came before a row, from times alone (docs/values.md)."},
     {"values", OPTION_ENUM, .def = "as_written", .names = readings,
      AT(data_cfg, values.reading),
+     .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "as_written",
      .help =
          "What a value means, in files, side tables, requests and expressions alike. "
          "normalized: what was meant, however it is saved or sent (docs/values.md): "
@@ -251,12 +259,14 @@ static const struct option data_rows[] = {
          "the model: another value needs another training."},
     {"decimal", OPTION_ENUM, .def = "open", .names = decimals,
      AT(data_cfg, values.decimal),
+     .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "open",
      .help =
          "With values: normalized, what stands before the fraction of a number, where a "
          "text does not tell: 1,234 is refused when this is open, 1234 with point, and "
          "1.234 with comma."},
     {"dates", OPTION_ENUM, .def = "open", .names = date_orders,
      AT(data_cfg, values.dates),
+     .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "open",
      .help =
          "With values: normalized, the order of dates like 05/01/2026, where a text does "
          "not tell. open: such a date is refused."},
@@ -268,9 +278,10 @@ static const struct option data_rows[] = {
     {"bad_rows", OPTION_GROUP, .group = &bad_rows,
      .help = "What to do about unreadable rows."},
     {"cache", OPTION_STRING, .def = ".cache/mtps", AT(data_cfg, cache),
-     .flags = OPTION_NOT_EMPTY,
+     .flags = OPTION_NOT_EMPTY | OPTION_RESUMABLE, .shapes = SHAPES_NOTHING,
      .help = "Folder of prepared files, found again by the raw files and the features."},
     {"verify", OPTION_BOOL, .def = "false", AT(data_cfg, verify),
+     OPERATIONAL, .unhashed = "false",
      .help =
          "Read all raw files at every start to see whether they have changed. Otherwise "
          "a file that was read before is known by its size, its time and a sample of "
@@ -286,6 +297,7 @@ static const struct option data_rows[] = {
              "texts of a "
              "column, that preparing holds in memory."},
     {"shuffle", OPTION_BOOL, .def = "true", AT(data_cfg, shuffle),
+     .unhashed = "true",
      .help = "false: training takes the rows in the order of the files, in every epoch. "
              "For logs that are sorted by time (docs/models.md). The rows of `pretrain` "
              "are always shuffled."},

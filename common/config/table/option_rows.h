@@ -11,5 +11,7 @@
 #define ROWS(array) .options = array, .n = sizeof(array) / sizeof *(array)
 #define ELEMENT(type) .size = sizeof(struct type), .at = offsetof(struct type, at) + 1
 #define UP_TO_ANY .max = 4e18
+/* A key that only says where or how fast a job runs, or what it logs and saves. */
+#define OPERATIONAL .shapes = SHAPES_NOTHING, .flags = OPTION_RESUMABLE
 
 #endif

@@ -98,6 +98,7 @@ static const struct option feature_rows[] = {
      .help = "The value is a list cut at this text: a multi-valued feature."},
     {"weight_split", OPTION_STRING, .def_text = "items have no weights",
      AT(feature_cfg, weight_split), .kinds = ID,
+     .unhashed = "",
      .help = "Items of the list are `id:weight`, cut at the last of this text. An item without "
              "it weighs 1 (docs/models.md)."},
     {"keep", OPTION_ENUM, .def = "first", .names = keep_sides, AT(feature_cfg, keep),
@@ -240,11 +241,13 @@ static const struct option evict_rows[] = {
              "all stay."},
     {"max_rows", OPTION_COUNT, .def = "0", .max = 1e12, .unit = "rows",
      AT(table_cfg, evict.max_rows),
+     .unhashed = "0",
      .help = "The table holds at most so many rows, all servers together. When more ids come, those "
              "whose last use is longest ago lose theirs, 5 % at a time, and begin anew when they "
              "come back. Each 1,024th of the ids has its share. As many ids at most wait for a "
              "row. 0: any number."},
     {"each_epoch", OPTION_BOOL, .def = "false", AT(table_cfg, evict.each_epoch),
+     .unhashed = "false",
      .help = "All rows are deleted when the second and each later epoch begins, and "
              "train.schedule does not apply to the table. The network can then train for "
              "several epochs without overfitting on rare ids (docs/models.md)."},
@@ -256,6 +259,7 @@ static const struct option table_rows[] = {
     {"dim", OPTION_COUNT, .def = "16", .min = 1, .max = 4096, .unit = "floats",
      AT(table_cfg, dim), .help = "Width of a row."},
     {"dtype", OPTION_ENUM, .def = "f32", .names = row_dtypes, AT(table_cfg, dtype),
+     .unhashed = "f32",
      .help = "How servers keep weights. bf16 halves their memory: 8 bits of precision, rounded up "
              "or down at random so that small steps count on average. Optimiser state, "
              "checkpoints and weights of a wide part are f32."},
@@ -264,13 +268,19 @@ static const struct option table_rows[] = {
      .help = "First values of a row, a function of seed, table, key and place alone."},
     {"optimizer", OPTION_CHOICE, .def = "adagrad", .group = &sparse_optimizer,
      AT(table_cfg, optimizer.kind), N_AT(table_cfg, optimizer),
+     .shapes = SHAPES_TRAINING,
      .help = "How rows learn."},
     {"l2", OPTION_REAL, .def = "0", .min = 0, .max = 1e3, AT(table_cfg, l2),
+     .shapes = SHAPES_TRAINING,
      .help = "Pulls used rows to 0: in every update l2 times the weight is added to the "
              "gradient of each row that the batch holds, once however often it does. The "
              "loss that is reported is without it."},
-    {"admit", OPTION_GROUP, .group = &admit, .help = "Which ids get a row."},
-    {"evict", OPTION_GROUP, .group = &evict, .help = "When rows are deleted."},
+    {"admit", OPTION_GROUP, .group = &admit,
+     .shapes = SHAPES_TRAINING,
+     .help = "Which ids get a row."},
+    {"evict", OPTION_GROUP, .group = &evict,
+     .shapes = SHAPES_TRAINING,
+     .help = "When rows are deleted."},
 };
 static const struct option_group table = {ROWS(table_rows), ELEMENT(table_cfg),
                                           .max_elements = 4096, .element = "TABLE"};
@@ -287,6 +297,7 @@ static const struct option_group table = {ROWS(table_rows), ELEMENT(table_cfg),
                  "brought to mean 0 and variance 1, then multiplied by a learnt gain and " \
                  "added to a learnt bias."},                                               \
         {"dropout", OPTION_REAL, .def = "0", .min = 0, .max = 0.95, AT(mlp_cfg, dropout),  \
+         .shapes = SHAPES_TRAINING,                                                        \
          .help = "Share of the values after every " where " that training sets to 0, "     \
                  "others each time; the rest is enlarged so that the mean stays. Scoring " \
                  "leaves all as they are."}
@@ -405,6 +416,7 @@ static const struct option wide_rows[] = {
              "in the deep part, too. []: all of them."},
     {"optimizer", OPTION_CHOICE, .def = "ftrl", .group = &sparse_optimizer,
      AT(model_cfg, wide_optimizer.kind), N_AT(model_cfg, wide_optimizer), .models = WIDE,
+     .shapes = SHAPES_TRAINING,
      .help = "How the weights of the wide part learn, those of ids in tables wide/NAME and "
              "those of numbers and levels."},
 };
@@ -454,11 +466,13 @@ static const struct option model_rows[] = {
              "by this."},
     {"members", OPTION_COUNT, .def = "1", .min = 1, .max = 64, .unit = "models",
      AT(model_cfg, members), .models = ~TWO_TOWER,
+     .unhashed = "1",
      .help = "So many models that differ by their seed are trained in one run, on the same "
              "batches, and score with their mean. Rows of tables and dense parameters are as "
              "many times as large."},
     {"funnel", OPTION_STRINGS, .def_text = "none; an error when the model type needs it",
      AT(model_cfg, funnel), .flags = OPTION_NOT_EMPTY,
+     .shapes = SHAPES_DATA | SHAPES_MODEL,
      .help = "Names of two or more bce tasks, each of which can happen only after the one "
              "before: [click, buy]. The label of a later step is its own and those of all "
              "steps before; a row where one of them is missing has none. Predictions and "
@@ -471,13 +485,17 @@ static const struct option_group model = {ROWS(model_rows)};
 
 static const struct option task_rows[] = {
     {"label", OPTION_TEXT, AT(task_cfg, label), .flags = OPTION_REQUIRED,
+     .shapes = SHAPES_DATA,
      .help = "Column or expression. A bce task takes numbers from 0 to 1. A missing label "
              "leaves the row out of this task alone."},
     {"present", OPTION_TEXT, .def_text = "wherever the label is", AT(task_cfg, present),
+     .shapes = SHAPES_DATA,
      .help = "Expression: rows for which it does not hold have no label."},
     {"weight", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, AT(task_cfg, weight),
+     .shapes = SHAPES_TRAINING,
      .help = "Factor of the task's loss."},
     {"row_weight", OPTION_TEXT, .def_text = "1", AT(task_cfg, row_weight),
+     .shapes = SHAPES_DATA,
      .help = "Column or expression: factor of a row's loss in this task, at least 0."},
     {"loss", OPTION_ENUM, .def = "bce", .names = losses, AT(task_cfg, loss),
      .help = "bce: binary cross entropy, the output is a probability. mse, huber: "
@@ -492,14 +510,21 @@ static const struct option task_rows[] = {
              "row where it is missing or not above 0 has no label, and its prediction is 0. "
              "For loss: completion only."},
     {"huber_delta", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, AT(task_cfg, huber_delta),
-     .flags = OPTION_ABOVE_MIN, .help = "Error above which huber is linear instead of quadratic."},
+     .flags = OPTION_ABOVE_MIN,
+     .shapes = SHAPES_MODEL,
+     .help = "Error above which huber is linear instead of quadratic."},
     {"tower", OPTION_GROUP, .group = &mlp, AT(task_cfg, tower), .models = TOWERS,
-     .flags = OPTION_INHERITS, .def_text = "model.towers", .help = "This task's tower."},
+     .flags = OPTION_INHERITS, .def_text = "model.towers",
+     .shapes = SHAPES_MODEL,
+     .help = "This task's tower."},
     {"gate", OPTION_GROUP, .group = &gates, AT(task_cfg, gate),
      .models = EXPERTS & ~FOR(MODEL_OMOE), .flags = OPTION_INHERITS,
-     .def_text = "model.gates", .help = "This task's gate."},
+     .def_text = "model.gates",
+     .shapes = SHAPES_MODEL,
+     .help = "This task's gate."},
     {"own", OPTION_COUNT, .min = 0, .max = 4096, .unit = "experts", AT(task_cfg, own),
      FLAG(task_cfg, has_own), .models = OWN_EXPERTS, .flags = OPTION_INHERITS, .def_text = "model.experts.own",
+     .shapes = SHAPES_MODEL,
      .help = "Experts of this task alone."},
 };
 static const struct option_group task = {ROWS(task_rows), ELEMENT(task_cfg),
@@ -565,21 +590,27 @@ static const struct option train_rows[] = {
              "auto: chosen when the training starts, for all threads of the job (4 for up to 4), "
              "and kept in its checkpoints."},
     {"epochs", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, .unit = "epochs",
-     AT(train_cfg, epochs), .help = "Times that every training row is used; 0.5 is allowed."},
+     AT(train_cfg, epochs),
+     .flags = OPTION_RESUMABLE,
+     .help = "Times that every training row is used; 0.5 is allowed."},
     {"max_steps", OPTION_COUNT, .max = 1e15, .unit = "steps", .def_text = "no limit",
      AT(train_cfg, max_steps), FLAG(train_cfg, has_max_steps),
+     .flags = OPTION_RESUMABLE,
      .help = "Stop after so many steps even when epochs are left."},
     {"staleness", OPTION_COUNT, .def = "0", .min = 0, .max = 64, .unit = "updates",
      AT(train_cfg, staleness),
+     .unhashed = "0",
      .help = "Updates that a step computes without, the same ones on every layout: messages then "
              "travel while workers compute. 0: none, each step waits for the one before. On several "
              "hosts 1 hides most of the wire."},
     {"network_staleness", OPTION_COUNT, .min = 0, .max = 64, .unit = "updates",
      .def_text = "as staleness", AT(train_cfg, network_staleness),
      FLAG(train_cfg, has_network_staleness),
+     .unhashed = "0",
      .help = "The same of the dense part alone. Messages wait for the smaller of the two."},
     {"fresh_steps", OPTION_COUNT, .def = "100", .min = 0, .max = 1e15, .unit = "steps",
      AT(train_cfg, fresh_steps),
+     .unhashed = "100",
      .help = "First steps of a run that compute with all updates whatever the staleness: there "
              "parameters change most, and tasks with rare labels suffer first."},
     {"optimizer", OPTION_CHOICE, .def = "adam", .group = &dense_optimizer,
@@ -591,6 +622,7 @@ static const struct option train_rows[] = {
      .help = "Largest norm of the whole dense gradient; longer ones are scaled down. 0: no "
              "limit."},
     {"table_memory", OPTION_BYTES, .def = "0", UP_TO_ANY, .unit = "bytes", AT(train_cfg, table_memory),
+     .flags = OPTION_RESUMABLE, .unhashed = "0",
      .help = "Memory of all tables together; each server holds an equal part. Beyond it the least "
              "recently used rows of any table are deleted. 0: no limit."},
     {"form", OPTION_ENUM, .def = "auto", .names = forms, AT(train_cfg, form),
@@ -599,15 +631,18 @@ static const struct option train_rows[] = {
              "chosen per feature from the statistics of the prepared data. Kept in the "
              "checkpoint."},
     {"precision", OPTION_ENUM, .def = "f32", .names = precisions, AT(train_cfg, precision),
+     .flags = OPTION_RESUMABLE, .unhashed = "f32",
      .help = "Operands of the matrix products of experts, gates, towers and the first layer. bf16: "
              "rounded to 8 significant bits, with sums in f32, for processors with AMX or AVX-512 BF16; "
              "others multiply the same numbers in f32. Weights, losses, last layers, optimisers, "
              "evaluation and scoring stay f32. A training may be resumed with the other one."},
     {"eval_every", OPTION_PERIOD, .def_text = "1 epoch when data.valid is given",
-     AT(train_cfg, eval_every), .help = "How often metrics on data.valid are computed. With early_stop give steps or "
+     AT(train_cfg, eval_every),
+     .flags = OPTION_RESUMABLE,
+     .help = "How often metrics on data.valid are computed. With early_stop give steps or "
              "epochs: after a time, the best checkpoint is chosen by the clock, too."},
     {"early_stop", OPTION_GROUP, .group = &early_stop, FLAG(train_cfg, early_stop),
-     .def_text = "no early stop", .flags = OPTION_REPLACED,
+     .def_text = "no early stopping", .flags = OPTION_REPLACED | OPTION_RESUMABLE,
      .help = "Stop when a metric on data.valid no longer gets better; the best checkpoint "
              "is kept, and is the one that is evaluated."},
 };
@@ -615,15 +650,20 @@ static const struct option_group train = {ROWS(train_rows)};
 
 static const struct option checkpoint_rows[] = {
     {"every", OPTION_PERIOD, .def = "10 min", AT(checkpoint_cfg, every),
+     OPERATIONAL,
      .help = "How often a checkpoint is saved, besides the one at the end."},
     {"keep", OPTION_COUNT, .def = "3", .min = 1, .max = 1e6, .unit = "checkpoints",
-     AT(checkpoint_cfg, keep), .help = "Newest checkpoints that stay, besides the best one."},
+     AT(checkpoint_cfg, keep),
+     OPERATIONAL,
+     .help = "Newest checkpoints that stay, besides the best one."},
     {"increments", OPTION_COUNT, .def = "0", .max = 100, .unit = "checkpoints",
      AT(checkpoint_cfg, increments),
+     OPERATIONAL,
      .help = "So many checkpoints in a row hold only the rows changed since the one before; then "
              "one holds all rows again. 0: all do. For tables of gigabytes: 8."},
     {"increments_share", OPTION_SHARE, .def = "20%", .min = 0, .max = 10,
      AT(checkpoint_cfg, increments_share),
+     OPERATIONAL,
      .help = "All rows are written again, too, before the changes take more than this share of the bytes "
              "that the last full checkpoint takes: what is read to resume stays bounded."},
 };
@@ -632,30 +672,37 @@ static const struct option_group checkpoint = {ROWS(checkpoint_rows)};
 static const struct option cluster_rows[] = {
     {"servers", OPTION_COUNT, .def = "auto", .min = 1, .max = 65536, .word = "auto",
      .unit = "ranks", AT(cluster_cfg, servers),
+     OPERATIONAL,
      .help = "Ranks that hold parameters under mpirun; the others are workers. Without "
              "mpirun one process is both. auto: one on each host that has two ranks or more, "
              "else one for every four hosts."},
     {"servers_on", OPTION_STRINGS, .def = "[]", AT(cluster_cfg, servers_on),
+     OPERATIONAL,
      .help = "Hosts that servers are placed on; none: all. Also --servers-on."},
     {"threads", OPTION_COUNT, .def = "auto", .min = 1, .max = 4096, .word = "auto",
      .unit = "threads", AT(cluster_cfg, threads),
+     OPERATIONAL,
      .help = "Computing threads of a worker. auto: the cores it may use, divided by the workers "
              "that share them."},
     {"server_threads", OPTION_COUNT, .def = "auto", .min = 1, .max = 4096, .word = "auto",
      .unit = "threads", AT(cluster_cfg, server_threads),
+     OPERATIONAL,
      .help = "Threads of a server rank. auto: the cores it may use, divided by the servers that "
              "share them, at most 8."},
     {"wire", OPTION_ENUM, .def = "f32", .names = wire_formats, AT(cluster_cfg, wire),
+     .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE, .unhashed = UNHASHED_ALWAYS,
      .help = "How gradients, parameters and rows travel. bf16: rounded to 16 bits, which halves "
              "most messages; sums, parameters and optimisers stay f32. Also one process rounds, "
              "so the model is the same on any layout."},
     {"deadline", OPTION_SECONDS, .def = "120 s", .min = 0.1, .max = 604800, .unit = "s",
      AT(cluster_cfg, deadline_s),
+     OPERATIONAL,
      .help = "A rank that gives no sign of life for so long is lost: the whole job ends with "
              "exit code 76. Ranks that read, compute or wait for a disk answer all the same, "
              "so it can be short."},
     {"storage_deadline", OPTION_SECONDS, .def = "10 min", .min = 0.1, .max = 604800,
      .unit = "s", AT(cluster_cfg, storage_deadline_s),
+     OPERATIONAL,
      .help = "Longest wait for one read, write or sync of a file that does not return. Then the "
              "job ends with exit code 76."},
 };
@@ -663,8 +710,10 @@ static const struct option_group cluster = {ROWS(cluster_rows)};
 
 static const struct option log_rows[] = {
     {"level", OPTION_ENUM, .def = "info", .names = log_levels, AT(log_cfg, level),
+     OPERATIONAL,
      .help = "What is logged; debug prints a line per step."},
     {"every", OPTION_PERIOD, .def = "5 s", AT(log_cfg, every),
+     OPERATIONAL,
      .help = "How often a progress line is printed. With a period of time there are "
              "also lines at steps 8, 16 and so on until 1,024, so that short runs have curves."},
 };
@@ -673,6 +722,7 @@ static const struct option_group logging = {ROWS(log_rows)};
 static const struct option metrics_rows[] = {
     {"top_k", OPTION_SIZES, .def = "[]", .min = 1, .max = 100000, .unit = "rows",
      AT(metrics_cfg, top_k),
+     .shapes = SHAPES_METRICS, .flags = OPTION_RESUMABLE, .unhashed = "[]",
      .help = "Adds ndcg@K and recall@K within data.group for each K of the list, at most 8."},
 };
 static const struct option_group metrics = {ROWS(metrics_rows)};
@@ -681,11 +731,14 @@ static const struct option root_rows[] = {
     {"version", OPTION_FIXED, .def = "1", .help = "Version of the configuration's language."},
     {"name", OPTION_STRING, .def_text = "the file's name without its ending",
      AT(settings, name), .flags = OPTION_NOT_EMPTY | OPTION_IDENTIFIER,
+     .shapes = SHAPES_NOTHING,
      .help = "Name of the training; the run directory is named after it."},
     {"seed", OPTION_COUNT, .def = "42", UP_TO_ANY, AT(settings, seed),
+     .shapes = SHAPES_DATA | SHAPES_MODEL,
      .help = "Every random number follows from it: first values and the order of rows."},
     {"run_dir", OPTION_STRING, .def_text = "runs/NAME", AT(settings, run_dir),
-     .flags = OPTION_NOT_EMPTY,
+     .flags = OPTION_NOT_EMPTY | OPTION_RESUMABLE,
+     .shapes = SHAPES_NOTHING,
      .help = "Folder for everything that a training writes. Also --run-dir."},
     {"include", OPTION_PRELUDE, .def_text = "none",
      .help = "A file, or a list of files, that this one builds on; paths start at this "
@@ -695,26 +748,35 @@ static const struct option root_rows[] = {
      .help = "Values by name: ${name} in any text stands for one, $${ for a plain ${. "
              "${seed} is always there."},
     {"data", OPTION_GROUP, .group = &option_data, AT(settings, data), .flags = OPTION_REQUIRED,
+     .shapes = SHAPES_DATA,
      .help = "Where rows come from and how they are read. The keys on how files are read "
              "hold for every source that does not set its own."},
     {"features", OPTION_LIST, .group = &feature, AT(settings, features),
      N_AT(settings, n_features), .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
+     .shapes = SHAPES_DATA | SHAPES_MODEL,
      .help = "Inputs of the model."},
     {"tables", OPTION_NAMED, .group = &table, AT(settings, tables), N_AT(settings, n_tables),
+     .shapes = SHAPES_MODEL,
      .help = "Embedding tables by name. `default` holds for every table, others say only "
              "what differs."},
     {"model", OPTION_GROUP, .group = &model, AT(settings, model), .flags = OPTION_REQUIRED,
+     .shapes = SHAPES_MODEL,
      .help = "Architecture."},
     {"tasks", OPTION_NAMED, .group = &task, AT(settings, tasks), N_AT(settings, n_tasks),
      .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
+     .shapes = SHAPES_DATA | SHAPES_MODEL,
      .help = "What is learnt, by name. Keys of a task override those of the model."},
-    {"train", OPTION_GROUP, .group = &train, AT(settings, train), .help = "Training."},
+    {"train", OPTION_GROUP, .group = &train, AT(settings, train),
+     .shapes = SHAPES_TRAINING,
+     .help = "Training."},
     {"pretrain", OPTION_GROUP, .group = &option_pretrain, AT(settings, pretrain),
      FLAG(settings, pretrain.given), .def_text = "no pretraining",
+     .shapes = SHAPES_TRAINING, .unhashed = "not given",
      .help = "Train the embeddings on other rows first, in the same run (docs/hot-start.md). "
              "Skipped when hot_start.from is given or hot_start.mode is cold."},
     {"hot_start", OPTION_GROUP, .group = &option_hot_start, AT(settings, hot_start),
      FLAG(settings, hot_start.given), .def_text = "a start from nothing",
+     .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
      .help = "Start from what an older checkpoint has learned (docs/hot-start.md). A run that "
              "resumes has started already and ignores all of it."},
     {"metrics", OPTION_GROUP, .group = &metrics, AT(settings, metrics),

@@ -22,6 +22,13 @@ struct option_row option_row(const struct option_group *group, size_t i)
     return row;
 }
 
+struct option_effect option_effect(const struct option *o, struct option_effect outer)
+{
+    return (struct option_effect){.shapes = o->shapes ? o->shapes : outer.shapes,
+                                  .resumable = outer.resumable || (o->flags & OPTION_RESUMABLE),
+                                  .decided = outer.decided || o->shapes};
+}
+
 const struct option *option_find(const struct option_group *group, const char *key)
 {
     for (size_t i = 0; i < option_count(group); i++) {
@@ -49,8 +56,8 @@ static const char *next_component(const char *path, char *out, size_t size)
     return path[n] ? path + n + 1 : NULL;
 }
 
-const struct option *option_path(const char *path, const struct option_group **group,
-                                 char *bad, size_t size)
+static const struct option *follow(const char *path, const struct option_group **group,
+                                   char *bad, size_t size, struct option_effect *effect)
 {
     const struct option *o = NULL;
     *group = &option_root;
@@ -66,10 +73,27 @@ const struct option *option_path(const char *path, const struct option_group **g
         snprintf(bad, size, "%s", part);
         if (!found || (path && !option_has_group(found))) return NULL;
         o = found;
+        *effect = option_effect(o, *effect);
         if (o->group) *group = o->group;
         element = o->type == OPTION_LIST || o->type == OPTION_NAMED;
     }
     return o;
+}
+
+const struct option *option_path(const char *path, const struct option_group **group,
+                                 char *bad, size_t size)
+{
+    struct option_effect effect = OPTION_EFFECT_ROOT;
+    return follow(path, group, bad, size, &effect);
+}
+
+struct option_effect option_path_effect(const char *path)
+{
+    const struct option_group *group;
+    struct option_effect effect = OPTION_EFFECT_ROOT;
+    char bad[MAX_PATH];
+    follow(path, &group, bad, sizeof bad, &effect);
+    return effect;
 }
 
 struct walk {
@@ -78,7 +102,8 @@ struct walk {
 };
 
 static bool walk_group(const struct walk *w, const struct option_group *group,
-                       const char *prefix, bool inherits, size_t depth)
+                       const char *prefix, bool inherits, size_t depth,
+                       struct option_effect outer)
 {
     for (size_t i = 0; i < option_count(group); i++) {
         struct option_row row = option_row(group, i);
@@ -86,14 +111,15 @@ static bool walk_group(const struct walk *w, const struct option_group *group,
         char path[MAX_PATH];
         bool from_outside = inherits || row.inherits || (o->flags & OPTION_INHERITS);
         snprintf(path, sizeof path, "%s%s%s", prefix, *prefix ? "." : "", o->key);
-        struct option_place place = {path, o, from_outside, row.inherits, depth};
+        struct option_place place = {path, o, from_outside, row.inherits, depth,
+                                     option_effect(o, outer)};
         if (!w->visit(w->context, &place)) return false;
         if (!o->group) continue;
         char inside[MAX_PATH];
         const char *element = o->group->element ? o->group->element : "NAME";
         snprintf(inside, sizeof inside, "%.200s%s%s%s", path, o->type == OPTION_LIST ? "[]" : "",
                  o->type == OPTION_NAMED ? "." : "", o->type == OPTION_NAMED ? element : "");
-        if (!walk_group(w, o->group, inside, from_outside, depth + 1)) return false;
+        if (!walk_group(w, o->group, inside, from_outside, depth + 1, place.effect)) return false;
     }
     return true;
 }
@@ -101,7 +127,7 @@ static bool walk_group(const struct walk *w, const struct option_group *group,
 bool option_walk(option_visit_fn visit, void *context)
 {
     struct walk w = {visit, context};
-    return walk_group(&w, &option_root, "", false, 0);
+    return walk_group(&w, &option_root, "", false, 0, OPTION_EFFECT_ROOT);
 }
 
 const char *option_type_text(const struct option *o)
@@ -143,7 +169,7 @@ const char *option_type_text(const struct option *o)
     case OPTION_PRELUDE:
         return !strcmp(o->key, "vars") ? "mapping" : "file, or list of files";
     case OPTION_NOTHING:
-        return "nothing";
+        return "no value";
     case OPTION_GROUP:
         return "mapping";
     case OPTION_CHOICE:

@@ -44,7 +44,28 @@ enum option_flags {
     OPTION_SOURCE = 64,    /* a source of rows: inherits how `data` says files are read */
     OPTION_JOIN = 128,     /* ... but has columns and lines of its own */
     OPTION_COMMAND = 256,  /* strings: one text is cut into arguments (command.h) */
+    OPTION_RESUMABLE = 512, /* may change on resume; on a mapping: with all keys inside */
 };
+
+/* What a key's value shapes. Resuming, scoring and `mtps compare` have no lists of keys: they
+ * read this and OPTION_RESUMABLE. A row without `shapes` takes that of the nearest mapping
+ * around it. If there is none, the key counts as shaping both data and model, and
+ * unit.config_effects fails until the row decides. A mapping is never SHAPES_NOTHING, so a
+ * new key cannot be ignored by accident. */
+enum option_shapes {
+    SHAPES_DATA = 1,     /* which rows are read, their values or their statistics */
+    SHAPES_MODEL = 2,    /* inputs or architecture: scoring needs the checkpoint's value */
+    SHAPES_TRAINING = 4, /* which weights are learned, but not how they are used */
+    SHAPES_METRICS = 8,  /* only which metrics are reported */
+    SHAPES_NOTHING = 16, /* the same model and metrics with any value: paths, threads, logs */
+    SHAPES_RESULT = SHAPES_DATA | SHAPES_MODEL | SHAPES_TRAINING | SHAPES_METRICS,
+};
+
+/* `mtps compare` names its folders by a hash of the keys of release 0.1.0. A later key must
+ * not change these names, or finished runs would not be found after an upgrade. Its row says
+ * `.unhashed = UNHASHED_ALWAYS`, or gives the one value that the hash leaves out. Names only
+ * find folders; cli/compare checks a folder's configuration before it reuses a run. */
+#define UNHASHED_ALWAYS "*" /* unless the key is varied */
 
 /* Sets of model types or feature kinds. */
 #define FOR(kind) (1u << (kind))
@@ -66,6 +87,8 @@ struct option {
     size_t flag;             /* 1 + offset of a bool that says "given"; 0 = none */
     int value;               /* of a choice */
     unsigned flags;
+    unsigned shapes;         /* enum option_shapes; 0 = as the mapping around it */
+    const char *unhashed;    /* see UNHASHED_ALWAYS; a value as flat.h writes it */
     unsigned models;         /* FOR(type)...: others do not use the key; 0 = all */
     unsigned kinds;          /* FOR(kind)...: an error for other features; 0 = all */
     const char *help;
@@ -100,6 +123,17 @@ static inline bool option_has_group(const struct option *o)
     return o->group != NULL;
 }
 
+/* The effect of changing a key, with what it takes from the mappings around it. */
+struct option_effect {
+    unsigned shapes; /* enum option_shapes */
+    bool resumable;
+    bool decided; /* a row on the key's path gives `shapes` */
+};
+#define OPTION_EFFECT_ROOT ((struct option_effect){SHAPES_DATA | SHAPES_MODEL, false, false})
+struct option_effect option_effect(const struct option *o, struct option_effect outer);
+/* The same for a path that option_path() accepts. */
+struct option_effect option_path_effect(const char *path);
+
 /* Rows of a group with those it shares. base: add to the row's offset. */
 struct option_row {
     const struct option *o;
@@ -130,6 +164,7 @@ struct option_place {
     bool inherits;
     bool shared;  /* a row that several groups share, met again */
     size_t depth; /* of the path, from 0 */
+    struct option_effect effect;
 };
 typedef bool (*option_visit_fn)(void *context, const struct option_place *place);
 bool option_walk(option_visit_fn visit, void *context);

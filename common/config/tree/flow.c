@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/text/json_quote.h"
 #include "common/base/text/utf8.h"
 
 /* Keys of a mapping are compared with those before: 6,000 in one mapping. */
@@ -204,18 +205,14 @@ enum status flow_parse(struct arena *a, const char *text, size_t n, const char *
 
 /* ---- writing ---- */
 
+static void put_bytes(void *out, const char *bytes, size_t n)
+{
+    buffer_add(out, bytes, n);
+}
+
 void flow_put_string(struct buffer *out, const char *text)
 {
-    buffer_puts(out, "\"");
-    for (const char *c = text; *c; c++) {
-        if (*c == '"' || *c == '\\')
-            buffer_printf(out, "\\%c", *c);
-        else if ((unsigned char)*c < ' ')
-            buffer_printf(out, "\\u%04x", (unsigned)*c);
-        else
-            buffer_add(out, c, 1);
-    }
-    buffer_puts(out, "\"");
+    json_quote((struct text){text, strlen(text)}, JSON_QUOTE_LOSSLESS, put_bytes, out);
 }
 
 /* Plain words are written plain unless they would read as something else. */

@@ -21,7 +21,7 @@ static void mean_and_deviation_leave_nan_out(void **state)
 {
     (void)state;
     const double x[] = {2, NAN, 4, 4, 4, 5, 5, NAN, 7, 9};
-    struct sample s = sample_of(x, 10);
+    struct seed_stats s = sample_of(x, 10);
     assert_int_equal(s.n, 8);
     near(s.mean, 5, 1e-15);
     near(s.sd, sqrt(32.0 / 7), 1e-15);

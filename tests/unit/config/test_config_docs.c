@@ -40,8 +40,8 @@ static void a_key_is_explained(void **state)
 static void elements_names_may_be_left_out(void **state)
 {
     (void)state;
-    explains("tasks.click.label", "default:  must be given");
-    explains("tasks.label", "default:  must be given");
+    explains("tasks.click.label", "default:  required");
+    explains("tasks.label", "default:  required");
     explains("features[].kind", "id | dense | one_hot");
     explains("features.user_id.kind", "id | dense | one_hot");
     explains("tables.default.optimizer.adam.lr", "default:  0.001");
