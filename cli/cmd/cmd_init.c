@@ -5,7 +5,6 @@
 
 #include "cli/cli.h"
 #include "cli/init/import/easyrec.h"
-#include "cli/init/import/imported_entries.h"
 #include "cli/init/guess.h"
 #include "cli/init/tune/guess_search.h"
 #include "cli/init/import/paddlerec.h"
@@ -44,7 +43,8 @@ struct init_args {
 
 static void add(struct names *to, const char *word, struct argp_state *state)
 {
-    if (to->n == MAX_NAMES) argp_error(state, "more than %d names", MAX_NAMES);
+    if (to->n == MAX_NAMES)
+        argp_error(state, "too many values for one option: the limit is %d", MAX_NAMES);
     to->v[to->n++] = word;
 }
 
@@ -71,7 +71,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         add(&a->labels, arg, state);
         return 0;
     case ARGP_KEY_ARG:
-        argp_error(state, "unexpected argument '%s': files follow --data", arg);
+        argp_error(state, "unexpected argument '%s': put data files after --data", arg);
         return 0;
     case KEY_COLUMNS:
         add_all(&a->columns, arg, state);
@@ -109,7 +109,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case ARGP_KEY_END:
         if (!a->files.n && a->command) add(&a->files, SOURCE_STREAM, state);
         if (!a->files.n && !a->paddlerec && !a->easyrec)
-            argp_error(state, "--data is missing: name the files to train on");
+            argp_error(state, "no training data: give the files with --data FILE...");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -118,46 +118,59 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 
 static const struct argp_option options[] = {
     {"data", 'd', "FILE...", 0,
-     "files to train on, folders or patterns: csv, JSON Lines, Parquet, libsvm and more, "
-     "compressed or not; - for standard input", 0},
+     "training files, folders or glob patterns (CSV, JSON Lines, Parquet, libsvm and "
+     "more, optionally compressed); - reads standard input",
+     0},
     {"command", KEY_COMMAND, "ARGS", 0,
-     "a program that prints the rows; with {file} among its arguments for each of --data", 0},
+     "read the rows from this command's output; if ARGS contains {file}, the command "
+     "runs once for each --data file",
+     0},
     {"label", 'l', "COL...", 0,
-     "what is to be predicted: columns, expressions, or NAME=EXPRESSION", 0},
+     "the labels to predict, one task each: a column, an expression, or NAME=EXPRESSION "
+     "(default: detected from the columns)",
+     0},
     {"each-class", KEY_EACH_CLASS, NULL, 0,
-     "a label of more than two values becomes a task for each of them", 0},
-    {"eval", KEY_EVAL, "FILE...", 0, "files to evaluate on (default: a part of --data)",
-     0},
+     "turn a multi-class label into one binary task per class", 0},
+    {"eval", KEY_EVAL, "FILE...", 0,
+     "evaluation files (default: hold out a part of --data)", 0},
     {"join", KEY_JOIN, "FILE:KEY...", 0,
-     "side tables, whose columns are added by a column that the rows have, too", 0},
-    {"columns", KEY_COLUMNS, "NAME,...", 0,
-     "names of the columns, for files without a header line", 0},
-    {"ids", KEY_IDS, "NAME,...", 0,
-     "columns that are ids, also where their values look like numbers or times", 0},
-    {"rows", KEY_ROWS, "N", 0, "rows to look at (default: 100000)", 0},
-    {"quick", KEY_QUICK, NULL, 0,
-     "sizes and rates by rule: nothing is trained to measure them", 0},
-    {"from-paddlerec", KEY_PADDLEREC, "FILE", 0,
-     "take over model and training from a PaddleRec YAML file", 0},
-    {"from-easyrec", KEY_EASYREC, "FILE", 0,
-     "take over features, model and training from a .config of EasyRec or TorchEasyRec",
+     "join the side table FILE on the column KEY, which both it and the training data "
+     "must have",
      0},
-    {"output", 'o', "FILE", 0, "file to write (default: standard output)", 0},
-    {"force", KEY_FORCE, NULL, 0, "write over an existing FILE", 0},
+    {"columns", KEY_COLUMNS, "NAME,...", 0,
+     "column names, for files without a header line", 0},
+    {"ids", KEY_IDS, "NAME,...", 0,
+     "treat these columns as categorical ids, even if their values look like numbers or "
+     "timestamps",
+     0},
+    {"rows", KEY_ROWS, "N", 0, "number of rows to inspect (default: 100000)", 0},
+    {"quick", KEY_QUICK, NULL, 0,
+     "skip the trial training runs and use default layer sizes and learning rates", 0},
+    {"from-paddlerec", KEY_PADDLEREC, "FILE", 0,
+     "import the model and training settings from a PaddleRec YAML file", 0},
+    {"from-easyrec", KEY_EASYREC, "FILE", 0,
+     "import the features, model and training settings from an EasyRec or TorchEasyRec "
+     ".config file",
+     0},
+    {"output", 'o', "FILE", 0,
+     "write the configuration to FILE (default: standard output)", 0},
+    {"force", KEY_FORCE, NULL, 0, "overwrite the output file if it exists", 0},
     {0}};
 static const struct argp_child children[] = {{&cli_plain_argp, 0, "Common options:", -2},
                                              {0}};
-static const struct argp argp = {options,
-                                 parse,
-                                 "--data FILE... [--label COL...]",
-                                 "Draft a configuration from the head of the data: what "
-                                 "is an id, a list of ids, a number, a "
-                                 "time; what gives the label away; which rows to "
-                                 "evaluate on. It says in comments what it "
-                                 "saw, and trains as it is.",
-                                 children,
-                                 NULL,
-                                 NULL};
+static const struct argp argp = {
+    options,
+    parse,
+    "--data FILE... [--label COL...]",
+    "Draft a configuration from the first rows of the data. The command detects ids, id "
+    "lists, numbers and timestamps, drops columns that leak a label, holds out "
+    "evaluation rows, and tunes the model with short trial runs. The draft is ready to "
+    "train, and its comments explain each choice."
+    "\vExample:\n"
+    "  mtps init --data 'train*.csv' --label click buy -o my.yaml",
+    children,
+    NULL,
+    NULL};
 
 /* ---- options that take several words ---- */
 
@@ -206,14 +219,11 @@ static enum status write_top(struct guess *g, const struct init_args *a,
 {
     const char *from = a->paddlerec ? a->paddlerec : a->easyrec;
     if (from && !g->rows_seen)
-        g->origin = arena_printf(g->arena,
-                                 "Drafted by mtps init from %s, without a look at the data.",
-                                 from);
+        g->origin = arena_printf(
+            g->arena, "Drafted by mtps init from %s, without reading the data.", from);
     else
         g->origin = arena_printf(
-            g->arena,
-            "Drafted by mtps init from %s%llu rows of %s%s%s. It is "
-            "a guess: the comments say what it rests on.",
+            g->arena, "Drafted by mtps init from %s%llu rows of %s%s%s.",
             g->whole ? "all " : "the first ", (unsigned long long)g->rows_seen,
             g->data.train.files.v[0], a->paddlerec ? " and from " : "",
             a->paddlerec ? a->paddlerec : "");
@@ -227,7 +237,7 @@ static enum status write_top(struct guess *g, const struct init_args *a,
 static enum status check_output(const struct init_args *a, struct error *err)
 {
     if (!a->output || a->force || !file_exists(a->output)) return ST_OK;
-    error_set(err, ST_CANTCREATE, "%s: exists already", a->output);
+    error_set(err, ST_CANTCREATE, "%s: the output file already exists", a->output);
     return error_hint(err, ST_CANTCREATE, "use --force to overwrite it");
 }
 
@@ -243,18 +253,21 @@ static void tell(const struct init_args *a, const struct guess *g)
 {
     size_t n_left_out = 0;
     for (size_t k = 0; k < g->n_tasks && g->picked; k++)
-        log_line(LOG_INFO, "init", "no --label: %s is %s", g->tasks[k].name, g->picked);
+        log_line(LOG_INFO, "init",
+                 "no --label was given: using '%s' as a label because it is %s",
+                 g->tasks[k].name, g->picked);
     for (size_t i = 0; i < g->n_columns; i++) {
         const struct guess_column *c = &g->columns[i];
         if (c->kind != GUESS_OUT) continue;
         n_left_out++;
-        if (!strncmp(c->why, "a leak", 6))
-            log_line(LOG_WARN, "init", "%s is left out: %s", c->name, c->why);
+        if (!strncmp(c->why, GUESS_LEAK, strlen(GUESS_LEAK)))
+            log_line(LOG_WARN, "init", "dropped column '%s' as a %s", c->name, c->why);
     }
     log_line(LOG_INFO, "init",
-             "%llu rows looked at, %zu columns, %zu left out, %zu tasks%s%s",
+             "inspected %llu rows: %zu columns (%zu dropped), %zu task%s%s%s",
              (unsigned long long)g->rows_seen, g->n_columns, n_left_out, g->n_tasks,
-             a->output ? ": " : "", a->output ? a->output : "");
+             g->n_tasks == 1 ? "" : "s", a->output ? "; wrote " : "",
+             a->output ? a->output : "");
 }
 
 /* What `mtps config check` says of the draft. */
@@ -263,9 +276,10 @@ static enum status check_draft(const char *text, struct error *err)
     struct settings *s;
     char *unread = NULL;
     enum status st = settings_parse(text, "draft", NULL, 0, &s, err);
-    if (st != ST_OK) return error_wrap(err, st, "this draft cannot be trained");
+    if (st != ST_OK) return error_wrap(err, st, "the drafted configuration is invalid");
     st = schema_check(s, &unread, err);
-    if (st != ST_OK) error_wrap(err, st, "this draft does not fit its data");
+    if (st != ST_OK)
+        error_wrap(err, st, "the drafted configuration does not match the data");
     mem_free(unread);
     settings_destroy(s);
     return st;
@@ -288,20 +302,18 @@ static enum status run(const struct init_args *a, struct error *err)
                               .rows = a->rows,
                               .each_class = a->each_class};
     struct guess *g = NULL;
-    struct entries more = {.n = 0};
     char *text = NULL;
     TRY(check_output(a, err));
-    enum status st = a->easyrec     ? easyrec_draft(a->easyrec, &q, &g, &more, err)
-                     : a->paddlerec ? paddlerec_draft(a->paddlerec, &q, &g, &more, err)
+    enum status st = a->easyrec     ? easyrec_draft(a->easyrec, &q, &g, err)
+                     : a->paddlerec ? paddlerec_draft(a->paddlerec, &q, &g, err)
                                     : guess_read(&q, &g, err);
     if (st == ST_OK && !a->quick && !a->paddlerec && !a->easyrec)
-        st = guess_trial(g, err);
+        st = guess_search(g, err);
     if (st == ST_OK) st = write_top(g, a, err);
     if (st == ST_OK) st = guess_yaml(g, &text, err);
     /* Values that another trainer's file has and no option allows. */
     const char *from = a->easyrec ? a->easyrec : a->paddlerec;
     if (st == ST_INTERNAL && from) st = error_wrap(err, ST_USAGE, "%s", from);
-    if (st == ST_OK) st = entries_write(&more, &text, err);
     if (st == ST_OK) st = check_draft(text, err);
     if (st == ST_OK) st = write_output(a, text, err);
     if (st == ST_OK) tell(a, g);

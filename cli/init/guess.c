@@ -27,17 +27,11 @@ enum status guess_create(struct guess **out, struct error *err)
     return ST_OK;
 }
 
-static void close_profile(struct guess_profile *p)
-{
-    if (!p) return;
-    tally_close(&p->tally);
-    for (size_t i = 0; i < LIST_SEPARATORS; i++) tally_close(&p->lists[i].tally);
-}
-
 void guess_destroy(struct guess *g)
 {
     if (!g) return;
-    for (size_t i = 0; i < g->n_columns; i++) close_profile(g->columns[i].profile);
+    for (size_t i = 0; i < g->n_columns; i++) guess_profile_close(g->columns[i].profile);
+    buffer_close(&g->unsupported);
     arena_destroy(g->arena);
 }
 
@@ -58,7 +52,7 @@ enum status guess_plan_updates(struct guess *g, double rows, struct error *err)
     p->epochs = guess_print(g, "%.0f", epochs < 1 ? 1 : epochs > 100 ? 100 : epochs);
     p->early_stop = false;
     p->schedule = "cosine: {}";
-    return p->epochs ? ST_OK : guess_no_memory(err);
+    return guess_status(g, ST_OK, err);
 }
 
 /* Buckets of a number: more where rows are many. */
@@ -101,21 +95,22 @@ static enum status check_inputs(const struct guess *g, struct error *err)
         enum guess_kind kind = g->columns[i].kind;
         if (kind == GUESS_ID || kind == GUESS_LIST || kind == GUESS_NUMBER) return ST_OK;
     }
-    return error_set(err, ST_DATA,
-                     "%s: no column is left to learn from: the first is left out "
-                     "because it is %s",
-                     g->data.train.files.v[0],
-                     g->columns[0].why ? g->columns[0].why : "a label or a time");
+    error_set(err, ST_DATA,
+              "%s: no column can be used as a feature; for example, '%s' is dropped (%s)",
+              g->data.train.files.v[0], g->columns[0].name,
+              g->columns[0].why ? g->columns[0].why : "it is a label or a timestamp");
+    return error_hint(
+        err, ST_DATA,
+        "add feature columns to the data, or keep a column as an id with --ids NAME");
 }
 
 static enum status mark_ids(struct guess *g, const struct guess_request *q, struct error *err)
 {
     for (size_t k = 0; k < q->ids.n; k++) {
-        size_t i = 0;
-        while (i < g->n_columns && strcmp(g->columns[i].name, q->ids.v[k]) != 0) i++;
-        if (i == g->n_columns)
+        struct guess_column *c = guess_find(g, q->ids.v[k]);
+        if (!c)
             return error_set(err, ST_USAGE, "--ids: the data has no column '%s'", q->ids.v[k]);
-        if (g->columns[i].said < SAID_BAG) g->columns[i].said = SAID_TOKEN;
+        if (c->said < SAID_BAG) c->said = SAID_TOKEN;
     }
     return ST_OK;
 }
@@ -141,7 +136,7 @@ enum status guess_read(const struct guess_request *q, struct guess **out,
 {
     struct guess *g;
     TRY(guess_create(&g, err));
-    enum status st = read_all(g, q, err);
+    enum status st = guess_status(g, read_all(g, q, err), err);
     if (st != ST_OK) {
         guess_destroy(g);
         return st;

@@ -1,19 +1,5 @@
-/* Data that nobody has described yet: what a look at the head of its files makes
- * of it, and a commented configuration that trains on it (mtps init).
- *
- *   guess_layout.c   how the files are written; guess_lines.c reads their first lines,
- *                    guess_sparse.c knows slot text, guess_table.c csv, guess_joins.c side tables,
- *                    guess_json.c objects that are lists
- *   guess_profile.c  what the values of every column look like
- *   guess_task.c     labels: those asked for, or those that look like labels
- *   guess_label.c    which value of a label is 1
- *   guess_kind.c     id, list of ids, number, time, or left out
- *   guess_leak.c     columns that give a label away
- *   guess_bin_edges.c     where trees would part a number
- *   guess_trial_runner.c      short trainings of a draft
- *   guess_search.c    what short trainings say of sizes, rates and columns
- *   guess_split.c    rows to evaluate on, when there is no file of them
- *   guess_yaml.c     all of it as text; the features in guess_features.c
+/* A draft configuration, inferred from the first rows of data files (mtps init).
+ * guess_impl.h lists the stages and their files.
  *
  * A guess is for a person to read: whatever is left out is named with the reason. In
  * doubt a column of whole numbers is an id: a number read as ids learns slowly, ids
@@ -21,6 +7,7 @@
 #ifndef MTPS_DATA_GUESS_H
 #define MTPS_DATA_GUESS_H
 
+#include "common/base/containers/buffer.h"
 #include "common/config/settings.h"
 
 struct arena;
@@ -41,7 +28,7 @@ struct guess_request {
     bool keep_constant; /* a sample: its only label may be one value throughout */
 };
 
-enum { GUESS_CUTS = 3 }; /* borders of a number's parts at most */
+enum { GUESS_EDGES = 3 }; /* most bin edges of a numeric column */
 
 enum guess_kind {
     GUESS_ID,
@@ -103,8 +90,8 @@ struct guess_column {
     bool weak;         /* GUESS_NUMBER: trees make no more of it than of chance */
     bool unsure;       /* GUESS_ID: whole numbers that may be amounts */
     bool log;          /* GUESS_NUMBER: not negative and far from even */
-    double cuts[GUESS_CUTS]; /* GUESS_NUMBER: where trees part it, rising */
-    size_t n_cuts;
+    double edges[GUESS_EDGES]; /* GUESS_NUMBER: bin edges from trees, ascending */
+    size_t n_edges;
     bool whole_keys;   /* slot text: every value is a number below 2^64 */
     size_t width;      /* GUESS_NUMBER: 1, or that of a vector in slot text */
     uint64_t distinct; /* among the rows looked at; at least that many if capped */
@@ -117,6 +104,7 @@ struct guess_task {
     const char *label; /* expression as it goes into the configuration */
     enum loss_kind loss;
     const char *note;             /* for the comment; may be NULL */
+    const char *options;          /* more keys, as "weight: 0.5"; may be NULL */
     uint64_t labelled, positives; /* rows looked at; positive: more than 0.5 */
     double sum, squares, low, high;
 };
@@ -135,7 +123,7 @@ struct guess_plan {
     enum guess_amounts amounts;
     bool screened;  /* weak numbers are left out */
     size_t buckets;  /* of numbers beside the numbers, by rows; 0: none */
-    bool cuts;       /* parts of numbers as trees cut them, beside the numbers */
+    bool tree_buckets; /* numbers are also bucketized at their bin edges */
     bool no_numbers; /* ids of their parts alone */
     size_t cross, cross_rank;     /* cross layers below everything; 0: none */
     const char *wide;             /* names for wide_deep; NULL: not written */
@@ -152,7 +140,10 @@ struct guess_plan {
     const char *max_steps; /* NULL: not written */
     bool early_stop;
     const char *seed;                          /* NULL: not written */
-    const char *log_every, *threads, *run_dir; /* the same */
+    const char *log_every, *run_dir;           /* the same */
+    /* Only importers set these. Each is YAML, or NULL when it is not written. */
+    const char *wide_optimizer, *l2, *warmup_steps;
+    const char *user_tower, *item_tower, *temperature;
 };
 
 struct guess {
@@ -165,6 +156,7 @@ struct guess {
     size_t n_own;         /* columns of the rows themselves; those behind are joined */
     const char *found, *cause; /* of the rows' columns, for messages (struct raw_columns) */
     struct guess_column *columns;
+    const char **names; /* [n_columns] of the columns, once data have been read */
     size_t n_columns;
     struct guess_task *tasks;
     size_t n_tasks;
@@ -187,8 +179,7 @@ struct guess {
     const char *origin,
         *command;          /* for the top of the file: where it is from, how to train */
     const char *features; /* entries of `features:` as text; NULL: they follow from columns */
-    const char **unmapped; /* lines that say what was not taken over */
-    size_t n_unmapped;
+    struct buffer unsupported; /* comment lines: imported settings that have no effect */
 };
 
 /* Look at the data. ST_NOINPUT, ST_DATA for what the files are; ST_USAGE when no
@@ -204,6 +195,9 @@ void guess_destroy(struct guess *g);
 void guess_plan_default(struct guess *g);
 /* Rates that fall to 0: batch size and epochs so that so many rows make plan->updates. */
 enum status guess_plan_updates(struct guess *g, double rows, struct error *err) MUST_USE;
+
+/* The reason of a dropped column begins so when the column reveals a label. */
+#define GUESS_LEAK "label leak: "
 
 /* The configuration as text; caller frees with mem_free. It parses, which is
  * checked here: ST_INTERNAL when it does not. */

@@ -1,6 +1,22 @@
-/* What the stages of guessing share. Inside data/guess*.c only.
+/* The stages of mtps init and what they share. Private to cli/init.
  *
- *   layout -> profile -> tasks -> kinds -> leaks -> split -> plan */
+ * guess_read() runs these stages in order:
+ *
+ *   guess_layout         sniff/guess_layout.c     file format, column names, side tables
+ *   guess_profile        columns/guess_profile.c  statistics of every column
+ *   guess_tasks          columns/guess_task.c     labels, from --label or by name
+ *   guess_kinds          columns/guess_kind.c     id, list, number, time, or dropped
+ *   guess_leaks          columns/guess_leak.c     losses; columns that reveal a label
+ *   guess_drop_constant  columns/guess_leak.c     labels that never vary
+ *   guess_split          columns/guess_split.c    evaluation and validation rows
+ *   guess_plan_default   guess.c                  sizes and learning rates by rule
+ *
+ * Then the command calls:
+ *
+ *   guess_search         tune/guess_search.c      trial runs, unless --quick is given
+ *   guess_yaml           write/guess_yaml.c       the draft as text
+ *
+ * The importers in import/ fill a guess from another trainer's configuration instead. */
 #ifndef MTPS_DATA_GUESS_IMPL_H
 #define MTPS_DATA_GUESS_IMPL_H
 
@@ -45,7 +61,7 @@ struct list_profile {
     uint64_t weighted; /* id:weight, of which the id is looked at */
     uint64_t large;    /* weights above 1000 */
     uint64_t clocks;   /* 12:30 */
-    struct tally tally;
+    struct value_tally tally;
 };
 
 /* What a text with digits says of the decimal sign. */
@@ -64,18 +80,20 @@ struct guess_profile {
     uint64_t rows, present; /* looked at; with a value */
     uint64_t values;        /* slot text has several a row */
     uint64_t fewest, most;  /* values of a row that has some */
-    uint64_t numbers, whole, zeros, negatives, zero_led, keys, tokens;
+    uint64_t numbers, whole, zero_led, keys, tokens;
     uint64_t times[TIME_OTHER]; /* values that read as one */
     bool token_seen[GUESS_TOKENS];
     /* What settles data.decimal and data.dates (guess_locale.c). */
     uint64_t forms[N_FORMS], day_first, month_first, dates_unclear;
     double low, high, sum; /* of the numbers */
     uint64_t bytes;
-    struct tally tally;
+    struct value_tally tally;
     const char *texts[SHOWN_TEXTS]; /* the first distinct ones */
     struct list_profile lists[LIST_SEPARATORS];
 };
 
+/* Frees the tallies; p may be NULL. */
+void guess_profile_close(struct guess_profile *p);
 /* Are the values numbers, apart from words for missing? A stray one may be wrong. */
 bool guess_is_number(const struct guess_profile *p);
 /* Words for missing stand among the numbers. */
@@ -86,29 +104,30 @@ uint64_t guess_rows(const struct guess *g, uint64_t rows);
 
 /* ---- rows of the head, from every file in turn (guess_head.c) ---- */
 
-struct guess_head;
-enum status guess_head_open(const struct guess *g, uint64_t rows,
-                            const char *const *columns, size_t n, struct guess_head **out,
-                            struct error *err) MUST_USE;
-void guess_head_close(struct guess_head *h);
-/* *row = NULL at the end. */
-enum status guess_head_next(struct guess_head *h, const struct raw_row **row,
-                            struct error *err) MUST_USE;
-/* What was read: rows, bad rows, and an estimate of all there are. */
-void guess_head_count(const struct guess_head *h, struct guess *g);
+struct guess_head {
+    uint64_t most_rows; /* shared among the files, but each file gives a minimum */
+    const char *const *columns;
+    size_t n_columns;
+    enum status (*visit)(void *arg, const struct raw_row *row, struct error *err);
+    void *arg;
+    /* Results: */
+    uint64_t n_rows, n_bad;
+    bool whole;      /* the files have no further rows */
+    double all_rows; /* an estimate unless whole */
+};
+/* Calls h->visit() for the first rows of data->train, and stops at its first failure. */
+enum status guess_head(const struct data_cfg *data, struct guess_head *h,
+                       struct error *err) MUST_USE;
 
-/* ---- labels of raw rows (guess_label_values.c) ---- */
+/* ---- the same rows with their labels (guess_label_values.c) ---- */
 
-struct guess_labels;
-enum status guess_labels_open(struct guess *g, struct guess_labels **out,
-                              struct error *err) MUST_USE;
-void guess_labels_close(struct guess_labels *l);
-/* [g->n_columns] columns that rows are read with. */
-const char *const *guess_labels_columns(const struct guess_labels *l);
-/* (*y)[k]: label of task k, NaN without one; valid until the next row. false: the row is
- * none of the training rows. */
-bool guess_labels_read(struct guess_labels *l, const struct raw_row *row,
-                       const double **y);
+/* The row has a field for each of g->columns. y[k] is the label of task k, or NaN. */
+typedef enum status guess_labeled_fn(void *arg, const struct raw_row *row,
+                                     const double *y, struct error *err);
+/* Calls visit() for those of the first rows that pass the filter of data.train. */
+enum status guess_label_values(struct guess *g, uint64_t most_rows,
+                               guess_labeled_fn *visit, void *arg,
+                               struct error *err) MUST_USE;
 
 /* ---- stages ---- */
 
@@ -127,11 +146,11 @@ enum status guess_leaks(struct guess *g, uint64_t rows, struct error *err) MUST_
 enum status guess_drop_constant(struct guess *g, bool keep, struct error *err) MUST_USE;
 enum status guess_split(struct guess *g, struct error *err) MUST_USE;
 
-/* Count a text that is no plain number for what follows. */
-void guess_values_add(struct guess_profile *p, struct text t, bool plain);
+/* Counts what the text says about the decimal sign and the order of dates (guess_locale.c). */
+void guess_locale_add(struct guess_profile *p, struct text t, bool plain);
 /* data.decimal and data.dates as the columns prove them. true: one of them changed, so the
  * columns are to be looked at again. */
-bool guess_values(struct guess *g);
+bool guess_locale(struct guess *g);
 
 /* The column as the label of t: an expression that is 1 where its value says yes. ST_USAGE
  * with the values when they do not tell which of them does (guess_label.c). */
@@ -149,24 +168,55 @@ const char *guess_row_hash(struct guess *g);
 /* Are the training files small enough to be read once more? */
 bool guess_is_small(const struct guess *g);
 
-/* Borders of the numbers' parts, c->cuts, as trees would part them (guess_bin_edges.c). */
-enum status guess_cuts(struct guess *g, struct error *err) MUST_USE;
+/* Sets c->edges and c->weak of numeric columns by boosted trees (guess_bin_edges.c). */
+enum status guess_bin_edges(struct guess *g, struct error *err) MUST_USE;
 
 /* `features:` of the configuration, appended (guess_features.c). */
-struct buffer;
 void guess_features(struct guess *g, struct buffer *b);
 
-/* ---- small things ---- */
+/* ---- helpers (guess_tools.c) ---- */
 
-struct guess_column *guess_find(const struct guess *g, const char *name);
-const char *guess_print(struct guess *g, const char *fmt, ...) PRINTF_LIKE(2, 3);
-/* A column's name as an expression: plain or in back quotes. */
-const char *guess_quoted(struct guess *g, const char *name);
-/* Text as a constant of the expression language. */
-const char *guess_constant(struct guess *g, const char *text);
+/* Functions that return text never return NULL for lack of memory. They return "" and
+ * the arena remembers the failure, so code that builds text needs no checks. Every entry
+ * point passes its result through guess_status(), which gives ST_NOMEM after such a
+ * failure and otherwise st. */
+enum status guess_status(const struct guess *g, enum status st,
+                         struct error *err) MUST_USE;
 enum status guess_no_memory(struct error *err);
-/* Leave a column out; why may be NULL when memory is short. */
-enum status guess_leave_out(struct guess_column *c, const char *why,
-                            struct error *err) MUST_USE;
+
+const char *guess_print(struct guess *g, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* A copy that lives as long as the guess. NULL stays NULL. */
+const char *guess_copy(struct guess *g, const char *text);
+/* The list, the separator and the item; the item alone if the list is NULL or empty. */
+const char *guess_append(struct guess *g, const char *list, const char *separator,
+                         const char *item);
+/* Moves the buffer's text into the guess and empties the buffer. */
+const char *guess_take(struct guess *g, struct buffer *b);
+/* A column name for use in an expression, in backticks if it needs them. */
+const char *guess_quoted(struct guess *g, const char *name);
+/* The text as a string literal of the expression language. */
+const char *guess_constant(struct guess *g, const char *text);
+
+/* Copies n texts, so that they outlive the request or file that they came from. */
+enum status guess_copy_list(struct guess *g, const char *const *v, size_t n,
+                            struct list_cfg *out, struct error *err) MUST_USE;
+bool guess_contains(const char *const *v, size_t n, const char *text);
+
+/* NULL when there is no such column. */
+struct guess_column *guess_find(const struct guess *g, const char *name);
+/* Drops the column, with a reason for the draft. Returns ST_OK, to end a decision. */
+enum status guess_leave_out(struct guess_column *c, const char *why);
+/* Lists an imported setting that has no effect, once, as "what name    why". The name
+ * may be NULL. */
+void guess_unsupported(struct guess *g, const char *what, const char *name,
+                       const char *why);
+
+/* The most lanes, up to 4, that divide an imported batch size. */
+size_t guess_lanes(size_t batch_size);
+/* Whether the planned model has first-order weights, which need an optimizer. */
+bool guess_has_wide_part(const struct guess_plan *p);
+
+/* The values of data.encoding, indexed by enum encoding. */
+extern const char *const guess_encodings[ENCODING_EUC_KR + 1];
 
 #endif

@@ -1,14 +1,34 @@
-/* What every part of a draft uses: columns by name, texts, names as expressions write them. */
+/* Helpers that all stages share: texts owned by the guess, lookups, and names as
+ * expressions write them. */
+#include <assert.h>
 #include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "cli/init/write/guess_text.h"
+
+const char *const guess_encodings[] = {[ENCODING_UTF8] = "utf-8",
+                                       [ENCODING_LATIN1] = "latin1",
+                                       [ENCODING_UTF16] = "utf-16",
+                                       [ENCODING_CP1252] = "cp1252",
+                                       [ENCODING_CP1250] = "cp1250",
+                                       [ENCODING_CP1251] = "cp1251",
+                                       [ENCODING_GBK] = "gbk",
+                                       [ENCODING_BIG5] = "big5",
+                                       [ENCODING_SHIFT_JIS] = "shift-jis",
+                                       [ENCODING_EUC_KR] = "euc-kr"};
 
 enum status guess_no_memory(struct error *err)
 {
-    return mem_error(err, "guess", sizeof(struct guess));
+    return mem_error(err, "the draft configuration", sizeof(struct guess));
+}
+
+enum status guess_status(const struct guess *g, enum status st, struct error *err)
+{
+    TRY(arena_status(g->arena, "the draft configuration", err));
+    return st;
 }
 
 struct guess_column *guess_find(const struct guess *g, const char *name)
@@ -25,11 +45,32 @@ const char *guess_print(struct guess *g, const char *fmt, ...)
     int n = vsnprintf(NULL, 0, fmt, args);
     va_end(args);
     char *text = n < 0 ? NULL : arena_take(g->arena, (size_t)n + 1, 1);
-    if (!text) return NULL;
+    if (!text) return "";
     va_start(args, fmt);
     vsnprintf(text, (size_t)n + 1, fmt, args);
     va_end(args);
     return text;
+}
+
+const char *guess_copy(struct guess *g, const char *text)
+{
+    return text ? guess_print(g, "%s", text) : NULL;
+}
+
+const char *guess_append(struct guess *g, const char *list, const char *separator,
+                         const char *item)
+{
+    assert(item);
+    if (!list || !*list) return guess_copy(g, item);
+    return guess_print(g, "%s%s%s", list, separator, item);
+}
+
+const char *guess_take(struct guess *g, struct buffer *b)
+{
+    char *text;
+    size_t bytes = b->n + 1;
+    if (buffer_take(b, &text, NULL) != ST_OK) text = NULL;
+    return arena_own(g->arena, text, bytes, 1) ? text : "";
 }
 
 const char *guess_quoted(struct guess *g, const char *name)
@@ -39,15 +80,14 @@ const char *guess_quoted(struct guess *g, const char *name)
     bool plain = !isdigit((unsigned char)name[0]);
     for (const char *c = name; *c; c++)
         plain &= isalnum((unsigned char)*c) || *c == '_' || (unsigned char)*c >= 0x80;
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-        plain &= strcmp(name, words[i]) != 0;
+    plain &= !guess_contains(words, sizeof words / sizeof *words, name);
     return plain ? name : guess_print(g, "`%s`", name);
 }
 
 const char *guess_constant(struct guess *g, const char *text)
 {
     char *out = arena_take(g->arena, 2 * strlen(text) + 3, 1), *at = out;
-    if (!out) return NULL;
+    if (!out) return "";
     *at++ = '"';
     for (const char *c = text; *c; c++) {
         if (*c == '"' || *c == '\\') *at++ = '\\';
@@ -58,10 +98,50 @@ const char *guess_constant(struct guess *g, const char *text)
     return out;
 }
 
-enum status guess_leave_out(struct guess_column *c, const char *why, struct error *err)
+enum status guess_copy_list(struct guess *g, const char *const *v, size_t n,
+                            struct list_cfg *out, struct error *err)
 {
-    if (!why) return guess_no_memory(err);
+    const char **copy = arena_take(g->arena, n + 1, sizeof *copy);
+    if (!copy) return guess_no_memory(err);
+    for (size_t i = 0; i < n; i++) copy[i] = guess_copy(g, v[i]);
+    *out = (struct list_cfg){copy, n, {0}};
+    return guess_status(g, ST_OK, err);
+}
+
+bool guess_contains(const char *const *v, size_t n, const char *text)
+{
+    for (size_t i = 0; i < n; i++)
+        if (!strcmp(v[i], text)) return true;
+    return false;
+}
+
+enum status guess_leave_out(struct guess_column *c, const char *why)
+{
+    assert(why);
     c->kind = GUESS_OUT;
     c->why = why;
     return ST_OK;
+}
+
+void guess_unsupported(struct guess *g, const char *what, const char *name,
+                       const char *why)
+{
+    struct buffer b = {0};
+    if (name && *name) what = guess_append(g, what, " ", name);
+    text_clean(&b, guess_print(g, "#   %s    %s", what, why));
+    buffer_puts(&b, "\n");
+    const char *line = guess_take(g, &b);
+    if (!g->unsupported.n || !strstr(g->unsupported.text, line))
+        buffer_puts(&g->unsupported, line);
+}
+
+size_t guess_lanes(size_t batch_size)
+{
+    return batch_size % 4 == 0 ? 4 : batch_size % 2 == 0 ? 2 : 1;
+}
+
+bool guess_has_wide_part(const struct guess_plan *p)
+{
+    static const char *const types[] = {"fm", "deepfm", "wide_deep"};
+    return guess_contains(types, sizeof types / sizeof *types, p->type);
 }

@@ -1,4 +1,4 @@
-/* Texts that say yes or no, as people, languages and programs write them. */
+/* Recognizes strings that mean yes or no, as people and programs write them. */
 #ifndef MTPS_CLI_INIT_COLUMNS_GUESS_BOOLEAN_H
 #define MTPS_CLI_INIT_COLUMNS_GUESS_BOOLEAN_H
 
@@ -7,15 +7,16 @@
 
 #include "common/base/text/text.h"
 
-enum truth { TRUTH_OPEN, TRUTH_NO, TRUTH_YES };
+enum boolean { BOOLEAN_UNKNOWN, BOOLEAN_NO, BOOLEAN_YES };
 
-enum { TRUTH_TEXT = 64 };
-/* The text without blanks around it and a full stop behind it, in small letters (Latin,
- * Greek, Cyrillic). false: it is longer than that, or not UTF-8. */
-bool truth_fold(struct text t, char out[TRUTH_TEXT]);
-/* What a folded text says by itself. */
-enum truth truth_of(const char *folded);
-/* Which of two folded texts says yes: 0 or 1; 2 when neither text tells. */
-size_t truth_of_pair(const char *a, const char *b);
+enum { BOOLEAN_TEXT = 64 };
+/* Normalizes a text for comparison: strips surrounding spaces and a final period, and
+ * lowers Latin, Greek and Cyrillic letters. Returns false if the text is too long or not
+ * UTF-8. */
+bool boolean_fold(struct text t, char out[BOOLEAN_TEXT]);
+/* The meaning of a folded text by itself. */
+enum boolean boolean_of(const char *folded);
+/* Which of two folded texts means yes: 0 for a, 1 for b, or 2 if that is unclear. */
+size_t boolean_of_pair(const char *a, const char *b);
 
 #endif

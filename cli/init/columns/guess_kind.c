@@ -97,60 +97,58 @@ static bool is_list(const struct guess_profile *p, const struct list_profile *l)
 /* An object of JSON whose members are ids (guess_json.c). */
 static bool is_mapping(const struct guess *g, const struct guess_column *c)
 {
-    const struct source_cfg *source = &g->data.train;
-    for (size_t i = 0; source->n_features && i < source->features->names.n; i++)
-        if (!strcmp(source->features->names.v[i], c->name)) return true;
-    return false;
+    const struct source_cfg *s = &g->data.train;
+    return s->n_features &&
+           guess_contains(s->features->names.v, s->features->names.n, c->name);
 }
 
-static enum status take_list(struct guess *g, struct guess_column *c, bool *taken,
-                             struct error *err)
+static void set_list(struct guess *g, struct guess_column *c, size_t separator)
 {
     const struct guess_profile *p = c->profile;
-    *taken = false;
-    for (size_t i = 0; i < LIST_SEPARATORS && !*taken; i++) {
-        const struct list_profile *l = &p->lists[i];
-        if (!is_list(p, l) && !(l->rows && is_mapping(g, c))) continue;
-        *taken = true;
-        c->kind = GUESS_LIST;
-        c->split = guess_print(g, "%c", list_separators[i]);
-        c->per_row = (double)(l->pieces + p->present - l->rows) / (double)p->present;
-        c->most = l->most;
+    const struct list_profile *l = &p->lists[separator];
+    c->kind = GUESS_LIST;
+    c->split = guess_print(g, "%c", list_separators[separator]);
+    c->per_row = (double)(l->pieces + p->present - l->rows) / (double)p->present;
+    c->most = l->most;
+    c->distinct = l->tally.n;
+}
+
+static bool take_list(struct guess *g, struct guess_column *c)
+{
+    for (size_t i = 0; i < LIST_SEPARATORS; i++) {
+        const struct list_profile *l = &c->profile->lists[i];
+        if (!is_list(c->profile, l) && !(l->rows && is_mapping(g, c))) continue;
+        set_list(g, c, i);
         c->weighted = l->weighted > 0;
         c->counted = l->large > 0;
-        c->distinct = l->tally.n;
         c->capped = l->tally.n_more > 0;
-        if (!c->split) return guess_no_memory(err);
+        return true;
     }
-    return ST_OK;
+    return false;
 }
 
 /* ---- one column ---- */
 
-static enum status decide_text(struct guess *g, struct guess_column *c, unsigned hints,
-                               struct error *err)
+static enum status decide_text(struct guess *g, struct guess_column *c, unsigned hints)
 {
     const struct guess_profile *p = c->profile;
-    bool taken, known = hints & (HINT_USER | HINT_ITEM);
-    TRY(take_list(g, c, &taken, err));
-    if (taken) return ST_OK;
+    bool known = hints & (HINT_USER | HINT_ITEM);
+    if (take_list(g, c)) return ST_OK;
     bool unique =
         !known && p->rows >= ROWS_UNIQUE && p->tally.n + p->tally.n_more == p->values;
     if (unique && 2 * p->dates_unclear > p->values)
-        return guess_leave_out(c, "dates that begin with the day or the month: set data.dates",
-                               err);
+        return guess_leave_out(
+            c, "ambiguous dates: set data.dates to day_first or month_first");
     if (unique && p->tally.n_more == 0)
-        return guess_leave_out(c, "another value on every row", err);
+        return guess_leave_out(c, "unique: every row has a different value");
     if (p->texts[0] && !strncmp(p->texts[0], "[{", 2))
-        return guess_leave_out(c,
-                               "lists of objects: ids with weights are read as "
-                               "[\"id:0.5\"] or {\"id\": 0.5}",
-                               err);
+        return guess_leave_out(c, "lists of JSON objects are not supported; write "
+                                  "weighted ids as [\"id:0.5\"] or {\"id\": 0.5}");
     double length = (double)p->bytes / (double)p->values;
     if (!known && length > 40 && 2 * p->tally.n > p->values)
-        return guess_leave_out(c, "free text", err);
+        return guess_leave_out(c, "free text");
     if (hints & HINT_ROW && p->tally.n * 20 > p->values)
-        return guess_leave_out(c, "named like the id of one row, or of a few", err);
+        return guess_leave_out(c, "its name suggests a row, request or session id");
     c->kind = GUESS_ID;
     return ST_OK;
 }
@@ -169,18 +167,19 @@ static void decide_slot(struct guess_column *c)
 }
 
 /* Columns of sparse text: their format says what they are. */
-static enum status decide_sparse(struct guess *g, struct guess_column *c, struct error *err)
+static enum status decide_sparse(struct guess *g, struct guess_column *c)
 {
     enum { RARE = 5 }; /* on less than one row in so many */
     const struct guess_profile *p = c->profile;
     if (c->said == SAID_GROUP) {
         g->group = c->name;
-        return guess_leave_out(c, "the group that GAUC is computed in", err);
+        return guess_leave_out(c, "used to group the rows for GAUC");
     }
-    if (c->said == SAID_MARK) return guess_leave_out(c, "it belongs to the format, not to the features", err);
+    if (c->said == SAID_MARK)
+        return guess_leave_out(c, "metadata of the file format, not a feature");
     if (c->said == SAID_WEIGHT) {
         g->weight = guess_print(g, "coalesce(%s, 1)", c->name);
-        return guess_leave_out(c, "how much the row counts: row_weight", err);
+        return guess_leave_out(c, "used as the example weight (row_weight)");
     }
     if (c->said == SAID_NUMBER) {
         take_number(c);
@@ -195,72 +194,63 @@ static enum status decide_sparse(struct guess *g, struct guess_column *c, struct
 }
 
 /* Columns whose header says what they hold, as in RecBole's files. */
-static enum status decide_typed(struct guess *g, struct guess_column *c, struct error *err)
+static enum status decide_typed(struct guess *g, struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
-    bool taken = false;
     if (c->said == SAID_FLOATS)
-        return guess_leave_out(c, "several numbers in one cell: item() takes one of them", err);
+        return guess_leave_out(
+            c, "several numbers in one cell; select one with the item() function");
     if (c->said == SAID_FLOAT) {
         take_number(c);
         return ST_OK;
     }
-    if (c->said == SAID_TOKENS) TRY(take_list(g, c, &taken, err));
-    if (taken) return ST_OK;
-    c->kind = c->said == SAID_TOKEN ? GUESS_ID : GUESS_LIST;
-    if (c->said == SAID_TOKEN) return ST_OK;
+    c->kind = GUESS_ID;
+    if (c->said == SAID_TOKEN || take_list(g, c)) return ST_OK;
     size_t blank = 0;
     while (list_separators[blank] != ' ') blank++;
-    const struct list_profile *l = &p->lists[blank];
-    c->split = " ";
-    c->per_row = (double)(l->pieces + p->present - l->rows) / (double)p->present;
-    c->most = l->most;
-    c->distinct = l->tally.n > p->tally.n ? l->tally.n : p->tally.n;
+    set_list(g, c, blank);
+    if (c->distinct < p->tally.n) c->distinct = p->tally.n;
     return ST_OK;
 }
 
-static bool is_fixed(const struct guess *g, const char *name)
-{
-    const struct list_cfg *fixed = &g->data.slot.fixed;
-    for (size_t i = 0; i < fixed->n; i++)
-        if (!strcmp(fixed->v[i], name)) return true;
-    return false;
-}
-
-static enum status decide(struct guess *g, struct guess_column *c, struct error *err)
+static enum status decide(struct guess *g, struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
     unsigned hints = guess_hints(c->name);
-    bool slot = g->data.train.format == SOURCE_SLOT && !is_fixed(g, c->name);
+    const struct list_cfg *fixed = &g->data.slot.fixed;
+    bool slot = g->data.train.format == SOURCE_SLOT &&
+                !guess_contains(fixed->v, fixed->n, c->name);
     c->distinct = p->tally.n;
     c->capped = p->tally.n_more > 0;
     c->has_missing = p->present < p->rows || p->tokens > 0;
     if (c->kind == GUESS_LABEL || c->kind == GUESS_OUT) return ST_OK;
-    if (!p->present) return guess_leave_out(c, "no value on any row", err);
-    if (!*c->name) return guess_leave_out(c, "it has no name", err);
-    if (c->said >= SAID_BAG) return decide_sparse(g, c, err);
+    if (!p->present) return guess_leave_out(c, "empty in every inspected row");
+    if (!*c->name) return guess_leave_out(c, "it has no name");
+    if (c->said >= SAID_BAG) return decide_sparse(g, c);
     bool texts = slot || c->said == SAID_TOKEN || c->said == SAID_TOKENS;
     c->time = texts ? TIME_NONE : time_of(c, hints);
     c->kind = GUESS_TIME;
     if (c->time != TIME_NONE) return ST_OK;
     if (p->tally.n == 1 && !p->tally.n_more && p->present == p->rows &&
         (!slot || p->rows >= ROWS_CONSTANT))
-        return guess_leave_out(c, guess_print(g, "always '%.40s'", p->texts[0]), err);
+        return guess_leave_out(c,
+                               guess_print(g, "constant: always '%.40s'", p->texts[0]));
     if (hints & (HINT_OUTCOME | HINT_AMOUNT))
-        return guess_leave_out(c, "named like an outcome: known only after the row",
-                               err);
+        return guess_leave_out(
+            c, "its name suggests an outcome, unknown at prediction time");
     if (slot && p->most == 1 && hints & (HINT_ROW | HINT_TIME) && p->tally.n * 20 > p->values)
-        return guess_leave_out(c, "named like the id or the time of one row, or of a few", err);
+        return guess_leave_out(
+            c, "its name suggests a timestamp, or a row, request or session id");
     if (slot) {
         decide_slot(c);
         return ST_OK;
     }
-    if (c->said != SAID_NOTHING) return decide_typed(g, c, err);
+    if (c->said != SAID_NOTHING) return decide_typed(g, c);
     if (is_quantity(c, hints)) {
         take_number(c);
         return ST_OK;
     }
-    TRY(decide_text(g, c, hints, err));
+    TRY(decide_text(g, c, hints));
     c->unsure = c->kind == GUESS_ID && is_unsure(c, hints);
     if (c->unsure) c->log = is_skewed(p);
     return ST_OK;
@@ -295,7 +285,7 @@ static int time_rank(const struct guess_column *c)
     return c->time == TIME_DATE || c->time == TIME_OTHER ? rank : rank + 1;
 }
 
-static enum status find_time(struct guess *g, struct error *err)
+static void find_time(struct guess *g)
 {
     struct guess_column *best = NULL;
     for (size_t i = 0; i < g->n_columns; i++)
@@ -305,11 +295,12 @@ static enum status find_time(struct guess *g, struct error *err)
     for (size_t i = 0; i < g->n_columns; i++) {
         struct guess_column *c = &g->columns[i];
         if (c->kind != GUESS_TIME || c == best) continue;
-        const char *why = "a time that some rows lack";
-        if (is_of_all_rows(c)) why = guess_print(g, "a second time beside %s", g->when);
-        TRY(guess_leave_out(c, why, err));
+        const char *why = "a timestamp that is missing in some rows";
+        if (is_of_all_rows(c))
+            why = guess_print(g, "another timestamp; %s is used as the time of the row",
+                              g->when);
+        guess_leave_out(c, why);
     }
-    return ST_OK;
 }
 
 /* Words that stand for a missing number or label somewhere mean it everywhere. */
@@ -349,9 +340,10 @@ static bool is_full(const struct guess *g)
 
 enum status guess_kinds(struct guess *g, struct error *err)
 {
-    for (size_t i = 0; i < g->n_columns; i++) TRY(decide(g, &g->columns[i], err));
+    for (size_t i = 0; i < g->n_columns; i++) TRY(decide(g, &g->columns[i]));
     if (g->data.train.format == SOURCE_LIBSVM) g->sparse = !is_full(g);
     TRY(take_tokens(g, err));
     find_group(g);
-    return find_time(g, err);
+    find_time(g);
+    return ST_OK;
 }

@@ -1,30 +1,33 @@
-/* Labels of raw rows, as numbers. */
+/* Evaluates the label expressions on raw rows, so that later stages can relate columns to
+ * labels without preparing the data. */
+#include <assert.h>
 #include <math.h>
 
 #include "cli/init/guess_impl.h"
 #include "data/feature/values/values.h"
 
-struct read_expr {
+/* An expression with the row fields that it reads. */
+struct bound_expr {
     struct expr *e;
-    size_t *inputs; /* columns of the head */
-    struct text *texts;
+    size_t *inputs;     /* indexes into g->columns */
+    struct text *texts; /* their values in the current row */
 };
 
-struct guess_labels {
+struct label_reader {
     struct guess *g;
-    struct read_expr *labels; /* [n_tasks] */
-    struct read_expr where;   /* e = NULL: every row */
-    double *y;                /* [n_tasks] of the row, NaN: none */
+    struct bound_expr *labels; /* [n_tasks] */
+    struct bound_expr where;   /* e is NULL when all rows are training rows */
+    double *y;                 /* [n_tasks] labels of the current row */
     struct expr_scratch *scratch;
-    const char **names; /* [n_columns] */
+    guess_labeled_fn *visit;
+    void *arg;
 };
 
-static enum status parse(struct guess_labels *l, const char *text, struct read_expr *out,
-                         struct error *err)
+static enum status bind_expr(struct guess *g, const char *text, struct bound_expr *out,
+                             struct error *err)
 {
-    struct guess *g = l->g;
     struct text_cfg cfg = {text, {"--label", 1, 1}, &g->data.values};
-    TRY(expr_parse(&cfg, l->names, g->n_columns, &out->e, err));
+    TRY(expr_parse(&cfg, g->names, g->n_columns, &out->e, err));
     size_t n = expr_n_columns(out->e);
     out->inputs = arena_take(g->arena, n + 1, sizeof *out->inputs);
     out->texts = arena_take(g->arena, n + 1, sizeof *out->texts);
@@ -34,50 +37,8 @@ static enum status parse(struct guess_labels *l, const char *text, struct read_e
     return ST_OK;
 }
 
-static enum status set_up(struct guess_labels *l, struct error *err)
-{
-    struct guess *g = l->g;
-    l->labels = arena_take(g->arena, g->n_tasks, sizeof *l->labels);
-    l->y = arena_take(g->arena, g->n_tasks, sizeof *l->y);
-    l->names = arena_take(g->arena, g->n_columns, sizeof *l->names);
-    if (!l->labels || !l->y || !l->names) return guess_no_memory(err);
-    for (size_t i = 0; i < g->n_columns; i++) l->names[i] = g->columns[i].name;
-    for (size_t k = 0; k < g->n_tasks; k++)
-        TRY(parse(l, g->tasks[k].label, &l->labels[k], err));
-    if (g->data.train.where.text) TRY(parse(l, g->data.train.where.text, &l->where, err));
-    return expr_scratch_create(&l->scratch, err);
-}
-
-enum status guess_labels_open(struct guess *g, struct guess_labels **out,
-                              struct error *err)
-{
-    struct guess_labels *l = arena_take(g->arena, 1, sizeof *l);
-    if (!l) return guess_no_memory(err);
-    l->g = g;
-    enum status st = set_up(l, err);
-    if (st != ST_OK) {
-        guess_labels_close(l);
-        return st;
-    }
-    *out = l;
-    return ST_OK;
-}
-
-void guess_labels_close(struct guess_labels *l)
-{
-    if (!l) return;
-    for (size_t k = 0; l->labels && k < l->g->n_tasks; k++) expr_destroy(l->labels[k].e);
-    expr_destroy(l->where.e);
-    expr_scratch_destroy(l->scratch);
-}
-
-const char *const *guess_labels_columns(const struct guess_labels *l)
-{
-    return l->names;
-}
-
-/* A number, or yes and no, as training reads a label. */
-static bool label_number(struct text t, struct value *v)
+/* Accepts what training accepts as a label: a number, or a word such as yes or false. */
+static bool parse_label(struct text t, struct value *v)
 {
     int truth = values_truth(t);
     if (text_number(t, v)) return true;
@@ -85,30 +46,59 @@ static bool label_number(struct text t, struct value *v)
     return truth >= 0;
 }
 
-/* NaN when there is none, or none that can be read: a bad row in training. */
-static double number_of(struct guess_labels *l, struct read_expr *of,
-                        const struct raw_row *row)
+/* Gives NaN for a missing value, and for one that would make a bad row in training. */
+static double evaluate(struct label_reader *l, struct bound_expr *of,
+                       const struct raw_row *row)
 {
     for (size_t i = 0; i < expr_n_columns(of->e); i++) {
         const struct raw_field *f = &row->fields[of->inputs[i]];
         of->texts[i] = f->n ? f->v[0] : (struct text){NULL, 0};
     }
     struct value v;
-    struct error unheeded;
-    bool good = expr_eval(of->e, of->texts, l->scratch, &v, &unheeded) == ST_OK;
+    struct error ignored;
+    bool good = expr_eval(of->e, of->texts, l->scratch, &v, &ignored) == ST_OK;
     double y = (double)NAN;
-    if (good && v.kind == VALUE_STRING) good = label_number(v.s, &v);
+    if (good && v.kind == VALUE_STRING) good = parse_label(v.s, &v);
     return good && value_number(&v, &y) ? y : (double)NAN;
 }
 
-bool guess_labels_read(struct guess_labels *l, const struct raw_row *row,
-                       const double **y)
+static enum status visit_row(void *arg, const struct raw_row *row, struct error *err)
 {
-    *y = l->y;
-    if (l->where.e) {
-        double holds = number_of(l, &l->where, row);
-        if (isnan(holds) || holds == 0) return false;
-    }
-    for (size_t k = 0; k < l->g->n_tasks; k++) l->y[k] = number_of(l, &l->labels[k], row);
-    return true;
+    struct label_reader *l = arg;
+    double selected = l->where.e ? evaluate(l, &l->where, row) : 1;
+    if (isnan(selected) || selected == 0) return ST_OK;
+    for (size_t k = 0; k < l->g->n_tasks; k++) l->y[k] = evaluate(l, &l->labels[k], row);
+    return l->visit(l->arg, row, l->y, err);
+}
+
+static enum status read_rows(struct label_reader *l, uint64_t most_rows,
+                             struct error *err)
+{
+    struct guess *g = l->g;
+    const char *where = g->data.train.where.text;
+    for (size_t k = 0; k < g->n_tasks; k++)
+        TRY(bind_expr(g, g->tasks[k].label, &l->labels[k], err));
+    if (where) TRY(bind_expr(g, where, &l->where, err));
+    TRY(expr_scratch_create(&l->scratch, err));
+    struct guess_head head = {.most_rows = most_rows,
+                              .columns = g->names,
+                              .n_columns = g->n_columns,
+                              .visit = visit_row,
+                              .arg = l};
+    return guess_head(&g->data, &head, err);
+}
+
+enum status guess_label_values(struct guess *g, uint64_t most_rows,
+                               guess_labeled_fn *visit, void *arg, struct error *err)
+{
+    assert(g->names);
+    struct label_reader l = {.g = g, .visit = visit, .arg = arg};
+    l.labels = arena_take(g->arena, g->n_tasks, sizeof *l.labels);
+    l.y = arena_take(g->arena, g->n_tasks, sizeof *l.y);
+    if (!l.labels || !l.y) return guess_no_memory(err);
+    enum status st = read_rows(&l, most_rows, err);
+    for (size_t k = 0; k < g->n_tasks; k++) expr_destroy(l.labels[k].e);
+    expr_destroy(l.where.e);
+    expr_scratch_destroy(l.scratch);
+    return st;
 }

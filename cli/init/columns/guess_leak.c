@@ -9,7 +9,7 @@
 #include "common/base/hash.h"
 #include "common/base/log.h"
 
-enum { VALUES_IN_ALL = 8 << 20, VALUES_MOST = 1 << 16, VALUES_LEAST = 256 };
+enum { VALUES_IN_ALL = 8 << 20 };
 /* A column orders a label too well from this AUC on, if there are enough rows of
  * both kinds to say so. */
 static const double too_well = 0.999;
@@ -20,13 +20,12 @@ enum { LABELLED, POSITIVES, LABELS, N_SUMS };
 
 struct suspect {
     struct guess_column *c;
-    struct tally tally; /* width n_tasks * N_SUMS */
+    struct value_tally tally; /* width n_tasks * N_SUMS */
     double *filled;     /* [n_tasks][2] rows with a value, or a number but 0, by label */
 };
 
 struct leak {
     struct guess *g;
-    struct guess_labels *labels;
     struct suspect *suspects;
     size_t n_suspects;
 };
@@ -45,9 +44,8 @@ static enum status set_up(struct leak *l, struct error *err)
     struct guess *g = l->g;
     l->suspects = arena_take(g->arena, g->n_columns, sizeof *l->suspects);
     if (!l->suspects) return guess_no_memory(err);
-    size_t limit = VALUES_IN_ALL / (g->n_columns * (1 + g->n_tasks * N_SUMS));
-    if (limit > VALUES_MOST) limit = VALUES_MOST;
-    if (limit < VALUES_LEAST) limit = VALUES_LEAST;
+    size_t limit =
+        tally_limit(VALUES_IN_ALL / (g->n_columns * (1 + g->n_tasks * N_SUMS)));
     for (size_t i = 0; i < g->n_columns; i++) {
         if (!is_suspect(&g->columns[i])) continue;
         struct suspect *s = &l->suspects[l->n_suspects++];
@@ -56,13 +54,7 @@ static enum status set_up(struct leak *l, struct error *err)
         s->filled = arena_take(g->arena, 2 * g->n_tasks, sizeof *s->filled);
         if (!s->filled) return guess_no_memory(err);
     }
-    return guess_labels_open(g, &l->labels, err);
-}
-
-static void clean_up(struct leak *l)
-{
-    for (size_t i = 0; i < l->n_suspects; i++) tally_close(&l->suspects[i].tally);
-    guess_labels_close(l->labels);
+    return ST_OK;
 }
 
 /* ---- the pass ---- */
@@ -83,10 +75,10 @@ static void add_labels(struct guess *g, const double *labels)
     }
 }
 
-static enum status add_row(struct leak *l, const struct raw_row *row, struct error *err)
+static enum status add_row(void *arg, const struct raw_row *row, const double *y,
+                           struct error *err)
 {
-    const double *y;
-    if (!guess_labels_read(l->labels, row, &y)) return ST_OK;
+    struct leak *l = arg;
     add_labels(l->g, y);
     for (size_t i = 0; i < l->n_suspects; i++) {
         struct suspect *s = &l->suspects[i];
@@ -215,32 +207,26 @@ static enum status judge(struct guess *g, const struct suspect *s, size_t k,
     const struct guess_task *t = &g->tasks[k];
     if (is_equal(s, k, false))
         return guess_leave_out(
-            s->c, guess_print(g, "a leak: equal to %s on every row", t->name), err);
+            s->c, guess_print(g, GUESS_LEAK "it equals %s in every row", t->name));
     if (t->loss != LOSS_BCE) return ST_OK;
     if (is_equal(s, k, true))
         return guess_leave_out(
-            s->c, guess_print(g, "a leak: the opposite of %s on every row", t->name),
-            err);
+            s->c, guess_print(g, GUESS_LEAK "it equals 1 - %s in every row", t->name));
     if (is_pure(s, k))
         return guess_leave_out(
-            s->c,
-            guess_print(g, "a leak: each of its %zu values has one value of %s",
-                        s->tally.n, t->name),
-            err);
+            s->c, guess_print(g, GUESS_LEAK "each of its %zu values fully determines %s",
+                              s->tally.n, t->name));
     if (is_aftermath(s, t, k))
         return guess_leave_out(
-            s->c,
-            guess_print(g, "a leak: filled, or not 0, on rows of one value of %s alone",
-                        t->name),
-            err);
+            s->c, guess_print(g, GUESS_LEAK "it has a non-zero value only when %s is %d",
+                              t->name, s->filled[2 * k + 1] > 0));
     if (s->c->kind != GUESS_NUMBER && !guess_is_number(s->c->profile)) return ST_OK;
     double auc;
     TRY(auc_of(s, k, &auc, err));
     if (auc < too_well && auc > 1 - too_well) return ST_OK;
-    return guess_leave_out(s->c,
-                           guess_print(g, "a leak: it alone orders %s with AUC %.4f",
-                                       t->name, auc > 0.5 ? auc : 1 - auc),
-                           err);
+    return guess_leave_out(
+        s->c, guess_print(g, GUESS_LEAK "by itself it predicts %s with AUC %.4f", t->name,
+                          auc > 0.5 ? auc : 1 - auc));
 }
 
 /* ---- what the labels are ---- */
@@ -248,10 +234,12 @@ static enum status judge(struct guess *g, const struct suspect *s, size_t k,
 static enum status decide_loss(struct guess *g, struct guess_task *t, struct error *err)
 {
     if (!t->labelled) {
-        error_set(err, ST_DATA, "label '%s': no row of the %llu looked at has a number",
+        error_set(err, ST_DATA,
+                  "label '%s': none of the %llu inspected rows has a numeric value",
                   t->name, (unsigned long long)g->rows_seen);
         return error_hint(err, ST_DATA,
-                          "numbers, or two different texts, are expected in it");
+                          "a label must be numeric or have two values, such as yes and "
+                          "no; check --label");
     }
     if (t->low >= 0 && t->high <= 1) {
         t->loss = LOSS_BCE;
@@ -266,27 +254,20 @@ static enum status look_again(struct leak *l, uint64_t rows, struct error *err)
 {
     struct guess *g = l->g;
     TRY(set_up(l, err));
-    struct guess_head *head;
-    TRY(guess_head_open(g, guess_rows(g, rows), guess_labels_columns(l->labels), g->n_columns, &head, err));
-    const struct raw_row *row = NULL;
-    enum status st;
-    while ((st = guess_head_next(head, &row, err)) == ST_OK && row)
-        if ((st = add_row(l, row, err)) != ST_OK) break;
-    guess_head_close(head);
-    for (size_t k = 0; st == ST_OK && k < g->n_tasks; k++)
-        st = decide_loss(g, &g->tasks[k], err);
-    for (size_t i = 0; st == ST_OK && i < l->n_suspects; i++)
-        for (size_t k = 0; st == ST_OK && k < g->n_tasks; k++)
+    TRY(guess_label_values(g, guess_rows(g, rows), add_row, l, err));
+    for (size_t k = 0; k < g->n_tasks; k++) TRY(decide_loss(g, &g->tasks[k], err));
+    for (size_t i = 0; i < l->n_suspects; i++)
+        for (size_t k = 0; k < g->n_tasks; k++)
             if (l->suspects[i].c->kind != GUESS_OUT)
-                st = judge(g, &l->suspects[i], k, err);
-    return st;
+                TRY(judge(g, &l->suspects[i], k, err));
+    return ST_OK;
 }
 
 enum status guess_leaks(struct guess *g, uint64_t rows, struct error *err)
 {
     struct leak l = {.g = g};
     enum status st = look_again(&l, rows, err);
-    clean_up(&l);
+    for (size_t i = 0; i < l.n_suspects; i++) tally_close(&l.suspects[i].tally);
     return st;
 }
 
@@ -305,12 +286,15 @@ enum status guess_drop_constant(struct guess *g, bool keep, struct error *err)
             idle[g->n_idle++] = *t;
     }
     if (!n && !keep) {
-        error_set(err, ST_USAGE, "label '%s' is %g on every row", idle->name, idle->low);
-        return error_hint(err, ST_USAGE, "name another: --label COLUMN");
+        error_set(err, ST_USAGE,
+                  "label '%s' is %g in every row, so there is nothing to learn",
+                  idle->name, idle->low);
+        return error_hint(err, ST_USAGE, "choose a different label with --label COLUMN");
     }
     for (size_t k = 0; k < g->n_idle; k++)
-        log_line(LOG_WARN, "init", "%s is no task: it is %g on every row", idle[k].name,
-                 idle[k].low);
+        log_line(LOG_WARN, "init",
+                 "label '%s' is %g in every row, so the draft has no task for it",
+                 idle[k].name, idle[k].low);
     if (!n) g->n_idle = 0; /* keep: the file's one label stays */
     if (n) g->n_tasks = n;
     g->idle = idle;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
@@ -11,7 +12,7 @@ const char list_separators[LIST_SEPARATORS] = {'|', ',', ';', ' ', '#',
                                                      '\x1d', '\x01', '\x02', '\x03'};
 
 /* Distinct values kept per column share a budget, so that wide data fit too. */
-enum { VALUES_IN_ALL = 4 << 20, VALUES_MOST = 1 << 16, VALUES_LEAST = 256 };
+enum { VALUES_IN_ALL = 4 << 20 };
 /* Cells looked at in all. */
 enum { CELLS_MOST = 20 << 20, ROWS_LEAST = 1000 };
 
@@ -122,12 +123,7 @@ static enum status add_list(struct profiler *r, struct list_profile *l, char sep
     uint64_t before = l->pieces;
     const char split[] = {separator, '\0'};
     struct text piece;
-    if (t.n > r->n_room) {
-        char *room = mem_resize(r->room, 2 * t.n, 1);
-        if (!room) return mem_error(err, "items", 2 * t.n);
-        r->room = room;
-        r->n_room = 2 * t.n;
-    }
+    TRY(ARRAY_NEED(r->room, r->n_room, t.n, "list items", err));
     struct values_items items;
     bool mapping = is_mapping(t, &items);
     if (!mapping) items = values_items(t, split);
@@ -150,8 +146,6 @@ static void add_number(struct guess_profile *p, struct text t, const struct valu
     p->numbers++;
     p->sum += x;
     p->whole += x == floor(x);
-    p->zeros += x == 0;
-    p->negatives += x < 0;
     p->zero_led += t.n > 1 && t.s[0] == '0' && t.s[1] >= '0' && t.s[1] <= '9';
     bool digits = t.n > 0 && t.n < 20;
     for (size_t i = 0; i < t.n; i++) digits &= t.s[i] >= '0' && t.s[i] <= '9';
@@ -172,7 +166,7 @@ static enum status add_value(struct profiler *r, struct guess_profile *p, struct
 {
     struct value v;
     bool plain = text_number(t, &v), number = plain;
-    guess_values_add(p, t, plain);
+    guess_locale_add(p, t, plain);
     if (!plain && values_truth(t) < 0)
         number = values_number(&r->g->data.values, t, &v) == VALUES_FIT;
     size_t place, token = number ? SIZE_MAX : guess_token(t);
@@ -256,13 +250,12 @@ static enum status create_columns(struct guess *g, const struct raw_columns *kno
                                   struct error *err)
 {
     g->columns = arena_take(g->arena, known->n, sizeof *g->columns);
-    if (!g->columns) return guess_no_memory(err);
-    size_t limit = VALUES_IN_ALL / (known->n ? known->n : 1);
-    if (limit > VALUES_MOST) limit = VALUES_MOST;
-    if (limit < VALUES_LEAST) limit = VALUES_LEAST;
+    g->names = arena_take(g->arena, known->n, sizeof *g->names);
+    if (!g->columns || !g->names) return guess_no_memory(err);
+    size_t limit = tally_limit(VALUES_IN_ALL / (known->n ? known->n : 1));
     for (size_t i = 0; i < known->n; i++) {
         struct guess_column *c = &g->columns[i];
-        c->name = arena_strdup(g->arena, known->names[i]);
+        c->name = g->names[i] = arena_strdup(g->arena, known->names[i]);
         c->of_path = known->owner[i] == COLUMN_OF_PATH;
         c->profile = arena_take(g->arena, 1, sizeof *c->profile);
         if (!c->name || !c->profile) return guess_no_memory(err);
@@ -274,45 +267,59 @@ static enum status create_columns(struct guess *g, const struct raw_columns *kno
     return ST_OK;
 }
 
+void guess_profile_close(struct guess_profile *p)
+{
+    if (!p) return;
+    tally_close(&p->tally);
+    for (size_t k = 0; k < LIST_SEPARATORS; k++) tally_close(&p->lists[k].tally);
+}
+
 /* Everything that was counted. */
 static void forget(struct guess *g)
 {
     for (size_t i = 0; i < g->n_columns; i++) {
         struct guess_profile *p = g->columns[i].profile;
         size_t limit = p->tally.limit;
-        tally_close(&p->tally);
-        for (size_t k = 0; k < LIST_SEPARATORS; k++) tally_close(&p->lists[k].tally);
+        guess_profile_close(p);
         *p = (struct guess_profile){0};
         create_tallies(p, limit);
     }
 }
 
+static enum status add_row(void *arg, const struct raw_row *row, struct error *err)
+{
+    struct profiler *r = arg;
+    for (size_t i = 0; i < r->g->n_columns; i++)
+        TRY(add_field(r, &r->g->columns[i], &row->fields[i], err));
+    return ST_OK;
+}
+
 static enum status read_rows(struct profiler *r, uint64_t rows, struct error *err)
 {
     struct guess *g = r->g;
-    const char **names = arena_take(g->arena, g->n_columns, sizeof *names);
-    if (!names) return guess_no_memory(err);
-    for (size_t i = 0; i < g->n_columns; i++) names[i] = g->columns[i].name;
-    struct guess_head *head;
-    const struct raw_row *row = NULL;
-    TRY(guess_head_open(g, rows, names, g->n_columns, &head, err));
-    enum status st;
-    while ((st = guess_head_next(head, &row, err)) == ST_OK && row)
-        for (size_t i = 0; st == ST_OK && i < g->n_columns; i++)
-            st = add_field(r, &g->columns[i], &row->fields[i], err);
-    if (st == ST_OK) guess_head_count(head, g);
-    guess_head_close(head);
-    return st;
+    struct guess_head head = {.most_rows = rows,
+                              .columns = g->names,
+                              .n_columns = g->n_columns,
+                              .visit = add_row,
+                              .arg = r};
+    TRY(guess_head(&g->data, &head, err));
+    g->rows_seen = head.n_rows;
+    g->bad_seen = head.n_bad;
+    g->whole = head.whole;
+    g->rows = head.all_rows;
+    return ST_OK;
 }
 
 static enum status check_rows(const struct guess *g, struct error *err)
 {
     const char *file = g->data.train.files.v[0];
-    if (!g->rows_seen) return error_set(err, ST_DATA, "%s: no row can be read", file);
+    if (!g->rows_seen)
+        return error_set(err, ST_DATA, "%s: the file contains no readable data row",
+                         file);
     if (g->bad_seen * 10 > g->rows_seen)
         return error_set(err, ST_DATA,
-                         "%s: %llu of %llu rows do not have the columns of the "
-                         "others",
+                         "%s: %llu of the first %llu rows are malformed: their columns "
+                         "do not match those of the other rows",
                          file, (unsigned long long)g->bad_seen,
                          (unsigned long long)(g->rows_seen + g->bad_seen));
     return ST_OK;
@@ -351,10 +358,9 @@ enum status guess_profile(struct guess *g, uint64_t rows, struct error *err)
     TRY(raw_columns_read(&own, &own.train, &known, err));
     take_as_list(g, &known);
     for (g->n_own = 0; g->n_own < known.n && known.owner[g->n_own] == -1;) g->n_own++;
-    g->found = arena_strdup(g->arena, known.found);
-    g->cause = arena_strdup(g->arena, known.cause);
+    g->found = guess_copy(g, known.found);
+    g->cause = guess_copy(g, known.cause);
     raw_columns_close(&known);
-    if (!g->found || !g->cause) return guess_no_memory(err);
     TRY(raw_columns_read(&g->data, &g->data.train, &known, err));
     take_as_list(g, &known);
     enum status st = create_columns(g, &known, err);
@@ -362,7 +368,7 @@ enum status guess_profile(struct guess *g, uint64_t rows, struct error *err)
     TRY(st);
     struct profiler r = {.g = g};
     st = read_rows(&r, guess_rows(g, rows), err);
-    if (st == ST_OK && guess_values(g)) {
+    if (st == ST_OK && guess_locale(g)) {
         forget(g);
         st = read_rows(&r, guess_rows(g, rows), err);
     }

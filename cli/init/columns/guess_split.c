@@ -44,7 +44,6 @@ static const char *time_expression(struct guess *g)
 {
     const struct guess_column *c = guess_find(g, g->when);
     const char *name = guess_quoted(g, c->name);
-    if (!name) return NULL;
     bool text =
         (c->time == TIME_TEXT || c->time == TIME_DATE) && !guess_is_number(c->profile);
     return text ? guess_print(g, "date(concat(%s))", name) : name;
@@ -115,14 +114,11 @@ static bool is_enough(const struct guess *g, double rows)
     return true;
 }
 
-static enum status wheres(struct guess *g, const char *train, const char *eval,
-                          struct error *err)
+static void wheres(struct guess *g, const char *train, const char *eval)
 {
-    if (!train || !eval) return guess_no_memory(err);
     g->data.eval = g->data.train;
     g->data.train.where.text = train;
     g->data.eval.where.text = eval;
-    return ST_OK;
 }
 
 /* ---- by time ---- */
@@ -146,37 +142,31 @@ static const char *number_text(struct guess *g, double x)
                                            : guess_print(g, "%.17g", x);
 }
 
-static enum status cut_by_time(struct guess *g, const struct times *t, const char *name,
-                               struct error *err)
+static void cut_by_time(struct guess *g, const struct times *t, const char *name)
 {
     size_t kept = 0, left = 0;
     double at = cut_at(t, t->n, &kept);
     if (isnan(at) || !is_enough(g, g->rows * (double)(t->n - kept) / (double)t->n))
-        return ST_OK;
+        return;
     const char *text = number_text(g, at);
-    if (!text) return guess_no_memory(err);
-    TRY(wheres(g, guess_print(g, "%s < %s", name, text),
-               guess_print(g, "%s >= %s", name, text), err));
+    wheres(g, guess_print(g, "%s < %s", name, text),
+           guess_print(g, "%s >= %s", name, text));
     g->split_note = guess_print(g, "the newest %.0f%% of the rows, by %s",
                                 100.0 * (double)(t->n - kept) / (double)t->n, g->when);
     at = cut_at(t, kept, &left);
     double rows = g->rows * (double)(kept - left) / (double)t->n;
-    if (!isnan(at) && g->rows <= many_rows && is_enough(g, rows)) {
-        text = number_text(g, at);
-        g->valid_where = text ? guess_print(g, "%s >= %s", name, text) : NULL;
-        if (!g->valid_where) return guess_no_memory(err);
-    }
-    return g->split_note ? ST_OK : guess_no_memory(err);
+    if (!isnan(at) && g->rows <= many_rows && is_enough(g, rows))
+        g->valid_where = guess_print(g, "%s >= %s", name, number_text(g, at));
 }
 
 static enum status split_by_time(struct guess *g, struct error *err)
 {
     const char *name = time_expression(g);
     struct times *t = mem_zeroed(1, sizeof *t);
-    enum status st = t && name ? ST_OK : mem_error(err, "times", sizeof *t);
-    if (t) t->step = 1;
-    if (st == ST_OK) st = read_times(g, name, t, err);
-    if (st == ST_OK && t->n > 1) st = cut_by_time(g, t, name, err);
+    if (!t) return mem_error(err, "timestamps", sizeof *t);
+    t->step = 1;
+    enum status st = read_times(g, name, t, err);
+    if (st == ST_OK && t->n > 1) cut_by_time(g, t, name);
     mem_free(t);
     return st;
 }
@@ -206,23 +196,24 @@ const char *guess_row_hash(struct guess *g)
     }
     if (!best[0] || spread(best[0]) < 50) return NULL;
     const char *text = "hash(concat(";
-    for (size_t k = 0; text && k < MOST && best[k]; k++) {
+    for (size_t k = 0; k < MOST && best[k]; k++) {
         const char *name = guess_quoted(g, best[k]->name);
         bool gaps = best[k]->has_missing;
         text = guess_print(g, "%s%s%s%s%s", text, k ? ", \"/\", " : "",
                            gaps ? "coalesce(" : "", name, gaps ? ", \"\")" : "");
         if (spread(best[k]) >= (double)g->rows_seen) break;
     }
-    return text ? guess_print(g, "%s))", text) : NULL;
+    return guess_print(g, "%s))", text);
 }
 
-static enum status split_by_hash(struct guess *g, struct error *err)
+static void split_by_hash(struct guess *g)
 {
     const char *hash = source_is_sparse(g->data.train.format) ? NULL : guess_row_hash(g);
-    if (!hash || !is_enough(g, g->rows * part)) return ST_OK;
-    g->split_note = "a tenth of the rows, by a hash of what tells them apart best";
-    return wheres(g, guess_print(g, "%s %% 10 != 0", hash),
-                  guess_print(g, "%s %% 10 == 0", hash), err);
+    if (!hash || !is_enough(g, g->rows * part)) return;
+    g->split_note =
+        "10% of the rows, chosen by a hash of the columns with the most distinct values";
+    wheres(g, guess_print(g, "%s %% 10 != 0", hash),
+           guess_print(g, "%s %% 10 == 0", hash));
 }
 
 /* ---- the rest ---- */
@@ -250,14 +241,15 @@ static enum status check_eval(struct guess *g, struct error *err)
         struct guess_column *c = &g->columns[i];
         bool found = c->kind == GUESS_OUT && !c->read;
         if (c->kind == GUESS_TIME) found |= !g->hours && !g->weekdays;
-        for (size_t k = 0; k < known.n; k++) found |= !strcmp(known.names[k], c->name);
-        if (found) continue;
-        if (c->of_path && !c->read) {
-            c->kind = GUESS_OUT;
-            c->why = "in the names of the training rows' folders alone";
-            continue;
-        }
-        st = error_set(err, ST_DATA, "%s: has no column '%s'", g->data.eval.files.v[0], c->name);
+        if (found || guess_contains(known.names, known.n, c->name)) continue;
+        if (c->of_path && !c->read)
+            guess_leave_out(
+                c, "it comes from folder names that only the training files have");
+        else
+            st = error_set(
+                err, ST_DATA,
+                "%s: the evaluation data has no column '%s', which the training data has",
+                g->data.eval.files.v[0], c->name);
     }
     raw_columns_close(&known);
     return st;
@@ -270,14 +262,17 @@ enum status guess_split(struct guess *g, struct error *err)
         TRY(check_eval(g, err));
     } else {
         if (g->when && guess_is_small(g)) TRY(split_by_time(g, err));
-        if (!g->data.eval.files.n) TRY(split_by_hash(g, err));
+        if (!g->data.eval.files.n) split_by_hash(g);
     }
     bool held = g->data.eval.files.n > 0;
     if (!g->valid_where && g->rows <= many_rows &&
         is_enough(g, g->rows * part * (held ? 0.9 : 1)))
         g->valid_fraction = part;
     if (!held)
-        g->split_note = g->valid_fraction > 0 ? "no rows are set apart for a final test"
-                                              : "too few rows to set some apart";
+        g->split_note =
+            g->valid_fraction > 0
+                ? "init did not hold out a test set; pass --eval to get final metrics"
+                : "too few rows, or too few positives of some label, to hold out a test "
+                  "set";
     return ST_OK;
 }

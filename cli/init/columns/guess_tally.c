@@ -1,72 +1,44 @@
 #include "cli/init/columns/guess_tally.h"
 
-#include <string.h>
+#include "common/base/containers/array.h"
 
-#include "common/base/hash.h"
-#include "common/base/mem.h"
-
-enum { FIRST_CAPACITY = 16 };
-
-void tally_init(struct tally *t, size_t limit, size_t width)
+size_t tally_limit(size_t share)
 {
-    *t = (struct tally){.limit = limit, .width = width};
+    enum { MOST = 1 << 16, LEAST = 256 };
+    return share > MOST ? MOST : share < LEAST ? LEAST : share;
 }
 
-void tally_close(struct tally *t)
+void tally_init(struct value_tally *t, size_t limit, size_t width)
+{
+    *t = (struct value_tally){.limit = limit, .width = width};
+}
+
+void tally_close(struct value_tally *t)
 {
     mem_free(t->v);
     mem_free(t->sums);
-    mem_free(t->slots);
-    *t = (struct tally){0};
+    key_set_close(&t->keys);
+    *t = (struct value_tally){0};
 }
 
-static size_t slot_of(const struct tally *t, uint64_t key)
-{
-    size_t i = (size_t)hash_mix(key) & (t->n_slots - 1);
-    while (t->slots[i] && t->v[t->slots[i] - 1].key != key)
-        i = (i + 1) & (t->n_slots - 1);
-    return i;
-}
-
-static enum status grow(struct tally *t, struct error *err)
-{
-    size_t capacity = t->capacity ? 2 * t->capacity : FIRST_CAPACITY;
-    struct tally_value *v = mem_resize(t->v, capacity, sizeof *v);
-    if (!v) return mem_error(err, "values seen", capacity * sizeof *v);
-    t->v = v;
-    if (t->width) {
-        double *sums = mem_resize(t->sums, capacity * t->width, sizeof *sums);
-        if (!sums) return mem_error(err, "values seen", capacity * sizeof *sums);
-        t->sums = sums;
-    }
-    uint32_t *slots = mem_zeroed(2 * capacity, sizeof *slots);
-    if (!slots) return mem_error(err, "values seen", 2 * capacity * sizeof *slots);
-    mem_free(t->slots);
-    t->slots = slots;
-    t->n_slots = 2 * capacity;
-    t->capacity = capacity;
-    for (size_t i = 0; i < t->n; i++) t->slots[slot_of(t, t->v[i].key)] = (uint32_t)i + 1;
-    return ST_OK;
-}
-
-enum status tally_add(struct tally *t, uint64_t key, double number, size_t *place,
+enum status tally_add(struct value_tally *t, uint64_t key, double number, size_t *place,
                       struct error *err)
 {
-    if (t->n == t->capacity && t->n < t->limit) TRY(grow(t, err));
+    bool full = t->n >= t->limit;
+    size_t i = full ? key_set_find(&t->keys, key) : key_set_add(&t->keys, key);
     *place = SIZE_MAX;
-    size_t slot = t->n_slots ? slot_of(t, key) : 0;
-    if (t->n_slots && t->slots[slot]) {
-        *place = t->slots[slot] - 1;
-        t->v[*place].n++;
-        return ST_OK;
-    }
-    if (t->n >= t->limit) {
+    if (i == SET_NONE) {
         t->n_more++;
-        return ST_OK;
+        return full ? ST_OK : mem_error(err, "distinct values", t->n * sizeof key);
     }
-    *place = t->n++;
-    t->slots[slot] = (uint32_t)t->n;
-    t->v[*place] = (struct tally_value){key, number, 1};
-    for (size_t k = 0; k < t->width; k++) t->sums[*place * t->width + k] = 0;
+    if (i == t->n) {
+        TRY(ARRAY_NEED(t->v, t->capacity, i + 1, "distinct values", err));
+        TRY(ARRAY_NEED(t->sums, t->sums_capacity, (i + 1) * t->width, "distinct values",
+                       err));
+        t->v[t->n++] = (struct tally_value){number, 0};
+        for (size_t k = 0; k < t->width; k++) t->sums[i * t->width + k] = 0;
+    }
+    t->v[i].n++;
+    *place = i;
     return ST_OK;
 }

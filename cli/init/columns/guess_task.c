@@ -64,32 +64,31 @@ static const char *name_of_expression(struct guess *g, const char *text)
         text += used;
     }
     while (n && name[n - 1] == '_') n--;
-    return n ? arena_strndup(g->arena, name, n) : arena_strdup(g->arena, "task");
+    return n ? guess_print(g, "%.*s", (int)n, name) : "task";
 }
 
 /* Columns that the label reads are not inputs. */
 static enum status label_of_expression(struct guess *g, struct guess_task *t,
                                        struct error *err)
 {
-    const char **known = arena_take(g->arena, g->n_columns, sizeof *known);
-    if (!known) return guess_no_memory(err);
-    for (size_t i = 0; i < g->n_columns; i++) known[i] = g->columns[i].name;
     struct expr *e, *any;
     const struct text_cfg text = {t->label, {"--label", 1, 1}, &g->data.values};
-    enum status st = expr_parse(&text, known, g->n_columns, &e, err);
+    enum status st = expr_parse(&text, g->names, g->n_columns, &e, err);
     if (st == ST_USAGE && expr_parse(&text, NULL, 0, &any, NULL) == ST_OK) {
         expr_destroy(any); /* only a column is unknown */
         return raw_columns_tell(g->found, g->cause, err);
     }
     TRY(st);
     if (expr_gives_string(e))
-        st = error_set(err, ST_USAGE, "label '%s' gives a text, a number is expected",
-                       t->label);
+        st = error_set(
+            err, ST_USAGE,
+            "the label expression '%s' gives a string, but a label must be a number",
+            t->label);
     for (size_t i = 0; st == ST_OK && i < expr_n_columns(e); i++) {
         struct guess_column *c = guess_find(g, expr_column(e, i));
         c->read = true;
-        st = guess_leave_out(c, guess_print(g, "the label %s reads it", t->name), err);
-        if (st == ST_OK) st = guess_label_spelling(g, c, t, err);
+        guess_leave_out(c, guess_print(g, "the label %s is computed from it", t->name));
+        st = guess_label_spelling(g, c, t, err);
     }
     expr_destroy(e);
     return st;
@@ -101,8 +100,8 @@ static enum status add_classes(struct guess *g, struct guess_column *c, struct e
     const struct guess_profile *p = c->profile;
     if (p->most != 1 || p->tally.n_more || p->tally.n > SHOWN_TEXTS)
         return error_set(err, ST_USAGE,
-                         "label '%s': a task for each value takes at most %d different "
-                         "values, one a row",
+                         "label '%s': --each-class supports at most %d classes, and only "
+                         "one value per row",
                          c->name, SHOWN_TEXTS);
     c->kind = GUESS_LABEL;
     c->read = true;
@@ -111,15 +110,12 @@ static enum status add_classes(struct guess *g, struct guess_column *c, struct e
         struct guess_task *t = &g->tasks[g->n_tasks++];
         const char *constant = guess_constant(g, p->texts[i]);
         const char *name = guess_print(g, "%s %s", c->name, p->texts[i]);
-        if (!constant || !name) return guess_no_memory(err);
         t->name = name_of_expression(g, name);
         t->label = guess_print(g, "%s == %s", guess_quoted(g, c->name), constant);
-        if (!t->name || !t->label) return guess_no_memory(err);
         TRY(guess_label_spelling(g, c, t, err));
         for (size_t k = 0; k + 1 < g->n_tasks; k++)
             if (!strcmp(g->tasks[k].name, t->name))
                 t->name = guess_print(g, "%s_%zu", t->name, i + 1);
-        if (!t->name) return guess_no_memory(err);
     }
     return ST_OK;
 }
@@ -138,12 +134,14 @@ static enum status add_asked(struct guess *g, const struct guess_request *q,
     struct guess_column *c = guess_find(g, text);
     size_t n = c ? 0 : given_name(text);
     t->name = c   ? c->name
-              : n ? arena_strndup(g->arena, text, n)
+              : n ? guess_print(g, "%.*s", (int)n, text)
                   : name_of_expression(g, text);
-    if (!t->name) return guess_no_memory(err);
     for (size_t i = 0; i + 1 < g->n_tasks; i++)
         if (!strcmp(g->tasks[i].name, t->name))
-            return error_set(err, ST_USAGE, "two labels are called '%s'", t->name);
+            return error_set(
+                err, ST_USAGE,
+                "two labels have the name '%s'; rename one with --label NAME=EXPRESSION",
+                t->name);
     if (c) return guess_label(g, c, t, err);
     if (n && (c = guess_find(g, text + n + 1))) return guess_label(g, c, t, err);
     t->label = n ? text + n + 1 : text;
@@ -193,16 +191,16 @@ static enum status none_stands_out(const struct guess *g, struct error *err)
         }
     if (!n)
         error_set(err, ST_USAGE,
-                  "no --label is given, and no column has two values or is "
-                  "named like an outcome");
+                  "no --label was given, and no column is binary or has a typical label "
+                  "name such as click or rating");
     else
         error_set(err, ST_USAGE,
-                  "no --label is given, and none stands out; columns that could "
-                  "be one: %s%s",
+                  "no --label was given, and no column is clearly the label; the "
+                  "candidates are: %s%s",
                   list, n > MOST_LISTED ? ", ..." : "");
     return error_hint(err, ST_USAGE,
-                      "name what is to be predicted: --label COLUMN, or an "
-                      "expression such as --label 'rating >= 4'");
+                      "choose the label with --label COLUMN, or with an expression such "
+                      "as --label 'rating >= 4'");
 }
 
 static enum status pick(struct guess *g, struct error *err)
@@ -211,9 +209,9 @@ static enum status pick(struct guess *g, struct error *err)
         unsigned kind;
         size_t most;
         const char *what;
-    } ways[] = {{HINT_OUTCOME, MOST_PICKED, "columns named like an outcome"},
-                {HINT_AMOUNT, 1, "the only number named like an outcome"},
-                {HINT_ID, 1, "the only column with two values"}};
+    } ways[] = {{HINT_OUTCOME, MOST_PICKED, "a binary column with a typical label name"},
+                {HINT_AMOUNT, 1, "the only numeric column with a typical label name"},
+                {HINT_ID, 1, "the only column with exactly two values"}};
     size_t w = 0, n = 0;
     for (; w < 3; w++)
         if ((n = count_kind(g, ways[w].kind))) break;

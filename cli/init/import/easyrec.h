@@ -1,63 +1,62 @@
-/* A configuration of EasyRec or TorchEasyRec (text protocol buffers) as the draft of one of
- * ours: columns, features with their dimensions and separators, labels, model, rates. Every
- * field that is not taken over is named in the draft.
+/* Imports a configuration of EasyRec or TorchEasyRec: columns, features with their
+ * dimensions and separators, labels, the model and the optimizers. The draft lists every
+ * field that was not imported.
  *
- *   easyrec.c           data, labels
- *   easyrec_features.c  features
- *   easyrec_model.c     model
- *   easyrec_train.c     optimisers, epochs
- *   easyrec_unsupported.c      what was not read */
+ *   easyrec.c              data and labels
+ *   easyrec_features.c     features
+ *   easyrec_model.c        model type and layers
+ *   easyrec_train.c        optimizers, schedule and epochs
+ *   easyrec_unsupported.c  fields that no other part has read */
 #ifndef MTPS_CLI_INIT_IMPORT_EASYREC_H
 #define MTPS_CLI_INIT_IMPORT_EASYREC_H
 
 #include <stdint.h>
 
-#include "cli/init/import/imported_entries.h"
 #include "cli/init/guess.h"
 #include "cli/init/import/prototext.h"
 #include "common/base/containers/buffer.h"
 
-/* q: files on the command line go before those of the configuration. Nothing is read of the
- * data: the configuration says what they are. ST_NOINPUT, ST_USAGE. Caller frees with
- * guess_destroy. *more: what the guess has no room for; it lives as long as the guess. */
+/* Data files in q replace those of the configuration. The data are not read, because the
+ * configuration describes them. Gives ST_NOINPUT or ST_USAGE for a bad file. The caller frees
+ * the result with guess_destroy(). */
 enum status easyrec_draft(const char *file, const struct guess_request *q,
-                          struct guess **out, struct entries *more,
-                          struct error *err) MUST_USE;
+                          struct guess **out, struct error *err) MUST_USE;
 
-/* ---- inside cli/init/easyrec*.c ---- */
+/* ---- private to easyrec*.c ---- */
 
 enum { EASYREC_TASKS = 64 };
 
 struct easyrec {
     const char *file;
-    struct proto *root, *data, *model, *kind; /* kind: the model's own message */
-    struct proto *sides[2]; /* groups of the user's and the item's tower; NULL: none */
-    size_t which;           /* of the models that are known; SIZE_MAX: another */
+    struct proto *root, *data, *model; /* the file, data_config and model_config */
+    struct proto *kind;     /* the message of the model type, such as deepfm {...} */
+    struct proto *sides[2]; /* feature groups of the user and item towers, or NULL */
+    size_t which;           /* index of the known model, or SIZE_MAX */
     struct guess *g;
-    struct entries *more;
-    struct buffer features;
-    const char **written; /* names of these */
-    size_t n_written;
-    struct proto *towers[EASYREC_TASKS]; /* messages of the tasks; NULL: they have none */
+    struct buffer features; /* the entries of `features:` */
+    const char **written;   /* [n_written] their names */
+    size_t n_written, capacity;
+    struct proto *towers[EASYREC_TASKS]; /* each task's tower message, or NULL */
 };
 
-/* A line of what is not taken over; the same one is written once. */
-enum status easyrec_lose(struct easyrec *e, const char *what, const char *name,
-                         const char *why, struct error *err) MUST_USE;
-/* The same of every field that nobody has read. */
-enum status easyrec_left(struct easyrec *e, struct error *err) MUST_USE;
-/* A whole number above 0 as it is written; NULL: none. */
-const char *easyrec_count(struct proto *m, const char *name);
-/* "512, 256": the first hidden_units below m; NULL: none. */
-const char *easyrec_units(struct easyrec *e, struct proto *m);
-/* e->features. */
-enum status easyrec_features(struct easyrec *e, struct error *err) MUST_USE;
-/* Is the feature named below m: in a group, or with the histories that attention weighs? */
-bool easyrec_names(struct proto *m, const char *name);
-/* e->kind, e->which and e->sides. */
+/* These steps run in this order. The first sets e->kind, e->which and e->sides. */
 void easyrec_kind(struct easyrec *e);
-/* g->plan, when features and tasks are known. */
+enum status easyrec_features(struct easyrec *e, struct error *err) MUST_USE;
 enum status easyrec_model(struct easyrec *e, struct error *err) MUST_USE;
-enum status easyrec_train(struct easyrec *e, struct error *err) MUST_USE;
+void easyrec_train(struct easyrec *e);
+enum status easyrec_unsupported(struct easyrec *e, struct error *err) MUST_USE;
+
+/* The field's text if it is a positive integer below a million, or NULL. */
+const char *easyrec_count(struct proto *m, const char *name);
+/* The first hidden_units below m, as "512, 256", or NULL. */
+const char *easyrec_units(struct easyrec *e, struct proto *m);
+/* Whether a feature group or an attention map below m names the feature. */
+bool easyrec_names(struct proto *m, const char *name);
+/* Whether the field has this text, ignoring case. */
+bool easyrec_is(struct proto *m, const char *name, const char *text);
+/* The number of fields of m with this name. */
+size_t easyrec_repeats(struct proto *m, const char *name);
+/* Adds "key: value" to the entry of task k. */
+void easyrec_task_option(struct easyrec *e, size_t k, const char *key, const char *value);
 
 #endif

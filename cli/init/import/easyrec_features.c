@@ -1,42 +1,58 @@
-/* Features of EasyRec's and TorchEasyRec's configurations as entries of `features:`. */
+/* Translates the features of EasyRec and TorchEasyRec into entries of `features:`. The
+ * two schemas differ in field names and defaults, so most functions handle both. */
 #include <stdio.h>
 #include <string.h>
 
 #include "cli/init/import/easyrec.h"
 #include "cli/init/guess_impl.h"
 #include "cli/init/write/guess_text.h"
+#include "common/base/containers/array.h"
 #include "common/base/text/number.h"
 
-/* More boundaries than these become as many buckets of equal size. */
+/* More boundaries than this are replaced by as many quantile buckets. */
 enum { MOST_BOUNDARIES = 32 };
 
 /* What a feature is, with the history that it belongs to. */
-struct feature {
-    struct proto *own;      /* its message */
-    struct proto *sequence; /* sequence_feature around it; NULL: none */
+struct easyrec_feature {
+    struct proto *own;      /* the feature's message */
+    struct proto *sequence; /* the enclosing sequence_feature, or NULL */
     const char *type, *name, *column;
-    bool torch; /* of TorchEasyRec, whose defaults are others */
+    bool torch; /* It follows TorchEasyRec's schema. */
 };
 
 /* ---- features by name ---- */
 
-/* id_feature {...} of TorchEasyRec, or the message itself with feature_type. */
-static struct feature feature_of(struct proto *f)
+/* TorchEasyRec wraps a feature in a message such as id_feature {...}. EasyRec has a field
+ * feature_type instead. */
+static struct easyrec_feature feature_of(struct proto *f)
 {
     const char *type = proto_text(f, "feature_type");
     if (type || !f->first || f->first->text)
-        return (struct feature){.own = f, .type = type ? type : "IdFeature"};
+        return (struct easyrec_feature){.own = f, .type = type ? type : "IdFeature"};
     f->first->used = true;
-    return (struct feature){.own = f->first, .type = f->first->name, .torch = true};
+    return (struct easyrec_feature){
+        .own = f->first, .type = f->first->name, .torch = true};
 }
 
-/* The column: input_names of EasyRec, "user:age" of TorchEasyRec. */
+/* TorchEasyRec writes a column as "user:age". */
+static const char *without_side(const char *expression)
+{
+    const char *colon = strrchr(expression, ':');
+    return colon ? colon + 1 : expression;
+}
+
 static const char *column_of(struct proto *f, const char *name)
 {
     const char *column = proto_text(f, "input_names"),
-               *side = proto_text(f, "expression");
-    if (!column && side) column = strrchr(side, ':') ? strrchr(side, ':') + 1 : side;
-    return column ? column : name;
+               *expression = proto_text(f, "expression");
+    return column ? column : expression ? without_side(expression) : name;
+}
+
+/* A feature without a name is known by its column. NULL if it has neither. */
+static const char *name_of(struct proto *f)
+{
+    const char *name = proto_text(f, "feature_name");
+    return name ? name : column_of(f, NULL);
 }
 
 static struct proto *first_feature(struct easyrec *e)
@@ -45,13 +61,12 @@ static struct proto *first_feature(struct easyrec *e)
     return f ? f : proto_get(proto_get(e->root, "feature_config"), "features");
 }
 
-/* The id feature of this name outside of histories; NULL: none. */
+/* The id feature with this name that is not a sequence, or NULL. */
 static struct proto *find_id(struct easyrec *e, const char *name)
 {
     for (struct proto *f = first_feature(e); f; f = proto_more(f)) {
-        struct feature x = feature_of(f);
-        const char *own = proto_text(x.own, "feature_name");
-        if (!own) own = column_of(x.own, NULL);
+        struct easyrec_feature x = feature_of(f);
+        const char *own = name_of(x.own);
         if (own && !strcmp(own, name) && strcasestr(x.type, "id") &&
             !strcasestr(x.type, "sequence"))
             return x.own;
@@ -59,8 +74,6 @@ static struct proto *find_id(struct easyrec *e, const char *name)
     return NULL;
 }
 
-/* Is the feature named below m: in a group, or with the histories that attention weighs?
- * Depth is that of the file. */
 bool easyrec_names(struct proto *m, const char *name)
 {
     bool found = false;
@@ -75,7 +88,8 @@ bool easyrec_names(struct proto *m, const char *name)
     return found;
 }
 
-/* Without groups all features are read; two towers read theirs alone. */
+/* Whether the model uses the feature. Without feature groups it uses all. A two-tower
+ * model uses only the groups of its towers. */
 static bool is_read(struct easyrec *e, const char *name)
 {
     if (e->sides[0] && e->sides[1])
@@ -83,8 +97,8 @@ static bool is_read(struct easyrec *e, const char *name)
     return easyrec_names(e->model, name) || !proto_get(e->model, "feature_groups");
 }
 
-/* The id that a history is weighed against, seq_att_map {key: ... hist_seq: ...}: the first
- * history with the first key, the second with the second. */
+/* The attention target of a sequence, from seq_att_map {key: ... hist_seq: ...}. Keys and
+ * sequences are paired in order. */
 static const char *target_of(struct proto *m, const char *name)
 {
     for (struct proto *f = m ? m->first : NULL; f; f = f->next) {
@@ -101,7 +115,7 @@ static const char *target_of(struct proto *m, const char *name)
     return NULL;
 }
 
-/* Does a group below m name both? Depth is that of the file. */
+/* Whether one feature group below m names both features. */
 static bool are_together(const struct proto *m, const char *one, const char *other)
 {
     bool first = false, second = false, below = false;
@@ -114,7 +128,8 @@ static bool are_together(const struct proto *m, const char *one, const char *oth
     return below || (first && second);
 }
 
-/* Is a history of TorchEasyRec weighed against this id? They are in one group then. */
+/* Whether the id is the attention target of a TorchEasyRec sequence, which is expressed
+ * by putting both in one group. */
 static bool is_target(struct easyrec *e, const char *name)
 {
     for (struct proto *f = first_feature(e); f; f = proto_more(f)) {
@@ -122,12 +137,11 @@ static bool is_target(struct easyrec *e, const char *name)
         const char *first = proto_text(sequence, "sequence_name");
         for (struct proto *s = first ? proto_get(sequence, "features") : NULL; s;
              s = proto_more(s)) {
-            struct feature x = feature_of(s);
-            const char *own = proto_text(x.own, "feature_name");
-            if (!own) own = column_of(x.own, NULL);
+            struct easyrec_feature x = feature_of(s);
+            const char *own = name_of(x.own);
             if (!own || strcmp(own, name) != 0) continue;
             const char *whole = guess_print(e->g, "%s__%s", first, own);
-            if (whole && are_together(e->model, whole, own)) return true;
+            if (are_together(e->model, whole, own)) return true;
         }
     }
     return false;
@@ -141,23 +155,23 @@ static void put(struct buffer *b, const char *key, const char *text)
     text_scalar(b, text);
 }
 
-static void open_entry(struct easyrec *e, const struct feature *f)
+static void put_column(struct easyrec *e, const struct easyrec_feature *f)
 {
-    struct buffer *b = &e->features;
-    e->written[e->n_written++] = f->name;
-    buffer_puts(b, "  - {name: ");
-    text_scalar(b, f->name);
+    if (strcmp(f->column, f->name) != 0) put(&e->features, "column", f->column);
 }
 
-static size_t n_fields(struct proto *m, const char *name)
+static void open_entry(struct easyrec *e, const struct easyrec_feature *f)
 {
-    size_t n = 0;
-    for (struct proto *x = proto_get(m, name); x; x = proto_more(x)) n++;
-    return n;
+    if (ARRAY_RESERVE(e->written, e->capacity, e->n_written + 1))
+        e->written[e->n_written++] = f->name;
+    else
+        e->features.failed = true;
+    text_entry(&e->features, "  - {name: ", f->name, "");
 }
 
-/* What stands for a missing number: the feature's, or that of its column. */
-static const char *default_of(struct easyrec *e, const struct feature *f)
+/* The replacement for a missing number: the feature's default, that of its column, or the
+ * mean. */
+static const char *default_of(struct easyrec *e, const struct easyrec_feature *f)
 {
     double x;
     const char *text = proto_text(f->own, "default_value");
@@ -169,7 +183,7 @@ static const char *default_of(struct easyrec *e, const struct feature *f)
     return text && number_real(text, &x) ? text : "mean";
 }
 
-/* The value of "method=minmax,min=2.1,max=2.2" at a name; false: none. */
+/* Reads a number from a text such as "method=minmax,min=2.1,max=2.2". */
 static bool setting(const char *text, const char *name, double *out)
 {
     size_t n = strlen(name);
@@ -182,117 +196,111 @@ static bool setting(const char *text, const char *name, double *out)
     return false;
 }
 
-/* What is taken off the number, and what it is divided by then; false: nothing. */
-static bool range_of(const struct feature *f, double *off, double *by)
+/* Finds the normalization (x - *off) / *by. Returns false if the feature has none. */
+static bool normalization_of(const struct easyrec_feature *f, double *offset,
+                             double *scale)
 {
     struct proto *normalizer = proto_get(f->own, "normalizer");
     const char *text = normalizer ? normalizer->text : NULL;
-    *off = *by = 0;
-    if (text && !strncmp(text, "method=minmax", 13) && setting(text, "min", off) &&
-        setting(text, "max", by))
-        *by -= *off;
-    else if (text && !strncmp(text, "method=zscore", 13) && setting(text, "mean", off))
-        (void)setting(text, "standard_deviation", by);
+    *offset = *scale = 0;
+    if (text && !strncmp(text, "method=minmax", 13) && setting(text, "min", offset) &&
+        setting(text, "max", scale))
+        *scale -= *offset;
+    else if (text && !strncmp(text, "method=zscore", 13) && setting(text, "mean", offset))
+        (void)setting(text, "standard_deviation", scale);
     if (normalizer) {
-        normalizer->used = *by > 0; /* else it is named as not taken over */
+        normalizer->used = *scale > 0; /* Otherwise the draft lists it as not imported. */
         return normalizer->used;
     }
     const char *low = proto_text(f->own, "min_val"),
                *high = proto_text(f->own, "max_val");
-    if (!high || !number_real(high, by) || (low && !number_real(low, off))) return false;
-    *by -= *off;
-    return *by > 0;
+    if (!high || !number_real(high, scale) || (low && !number_real(low, offset)))
+        return false;
+    *scale -= *offset;
+    return *scale > 0;
 }
 
-/* How many boundaries the number has reached. */
-static enum status put_boundaries(struct easyrec *e, const struct feature *f, size_t n,
-                                  const char *number, struct error *err)
+/* The bucket id is the number of boundaries that the value has reached. */
+static void put_boundaries(struct easyrec *e, const struct easyrec_feature *f, size_t n,
+                           const char *number)
 {
-    struct buffer *b = &e->features;
-    double x;
     if (n > MOST_BOUNDARIES) {
-        if (strcmp(f->column, f->name) != 0) put(b, "column", f->column);
-        buffer_printf(b, ", bucketize: %zu", n + 1);
-        return easyrec_lose(e, "boundaries of", f->name,
-                            "they are many: as many buckets of equal size stand in", err);
+        put_column(e, f);
+        buffer_printf(&e->features, ", bucketize: %zu", n + 1);
+        guess_unsupported(
+            e->g, "boundaries of", f->name,
+            "too many to list; replaced by the same number of quantile buckets");
+        return;
     }
     const char *text = "";
-    for (struct proto *v = proto_get(f->own, "boundaries"); v && text; v = proto_more(v))
+    double x;
+    for (struct proto *v = proto_get(f->own, "boundaries"); v; v = proto_more(v))
         if (v->text && number_real(v->text, &x))
-            text = guess_print(e->g, "%s%s(%s >= %s)", text, *text ? " + " : "", number,
-                               v->text);
-    if (!text) return guess_no_memory(err);
-    put(b, "expr", text);
-    return ST_OK;
+            text = guess_append(e->g, text, " + ",
+                                guess_print(e->g, "(%s >= %s)", number, v->text));
+    put(&e->features, "expr", text);
 }
 
-static void put_table(struct easyrec *e, const struct feature *f, const char *table)
+static void put_table(struct easyrec *e, const struct easyrec_feature *f)
 {
+    const char *table = proto_text(f->own, "embedding_name");
     const char *dim = easyrec_count(f->own, "embedding_dim");
     if (table) put(&e->features, "table", table);
     if (dim) buffer_printf(&e->features, ", dim: %s", dim);
 }
 
-static enum status add_number(struct easyrec *e, const struct feature *f,
-                              struct error *err)
+static void add_number(struct easyrec *e, const struct easyrec_feature *f)
 {
-    size_t boundaries = n_fields(f->own, "boundaries");
-    double off, by, missing;
-    bool ranged = range_of(f, &off, &by);
+    size_t boundaries = easyrec_repeats(f->own, "boundaries");
+    double offset, scale, missing;
+    bool ranged = normalization_of(f, &offset, &scale);
     const char *number = guess_quoted(e->g, f->column);
-    if (ranged && off != 0)
-        number = guess_print(e->g, "(%s %c %.9g) / %.9g", number, off < 0 ? '+' : '-',
-                             off < 0 ? -off : off, by);
+    if (ranged && offset != 0)
+        number = guess_print(e->g, "(%s %c %.9g) / %.9g", number, offset < 0 ? '+' : '-',
+                             offset < 0 ? -offset : offset, scale);
     else if (ranged)
-        number = guess_print(e->g, "%s / %.9g", number, by);
-    if (!number) return guess_no_memory(err);
+        number = guess_print(e->g, "%s / %.9g", number, scale);
     open_entry(e, f);
     if (boundaries) {
-        TRY(put_boundaries(e, f, boundaries, number, err));
-        put_table(e, f, proto_text(f->own, "embedding_name"));
+        put_boundaries(e, f, boundaries, number);
+        put_table(e, f);
     } else if (ranged) {
         const char *otherwise = default_of(e, f);
         put(&e->features, "expr", number);
         buffer_puts(&e->features, ", kind: dense, default: ");
         if (number_real(otherwise, &missing))
-            buffer_printf(&e->features, "%.9g", (missing - off) / by);
+            buffer_printf(&e->features, "%.9g", (missing - offset) / scale);
         else
             buffer_puts(&e->features, otherwise);
     } else {
-        if (strcmp(f->column, f->name) != 0) put(&e->features, "column", f->column);
+        put_column(e, f);
         buffer_printf(&e->features,
                       ", kind: dense, default: %s, transform: [standardize]",
                       default_of(e, f));
-        TRY(easyrec_lose(e, "numbers as they are", NULL,
-                         "those without a range are standardized", err));
+        guess_unsupported(
+            e->g, "unscaled raw features", NULL,
+            "the draft standardizes raw features that have no range or normalizer");
     }
     buffer_puts(&e->features, "}\n");
-    return ST_OK;
 }
 
-/* Ids of several columns as one. */
-static void add_combination(struct easyrec *e, const struct feature *f)
+/* A feature cross becomes the concatenation of its columns. */
+static void add_cross(struct easyrec *e, const struct easyrec_feature *f)
 {
     const char *key = proto_get(f->own, "input_names") ? "input_names" : "expression";
-    const char *text = "concat(";
-    for (struct proto *x = proto_get(f->own, key); x && text; x = proto_more(x)) {
-        if (!x->text) continue;
-        const char *column = strrchr(x->text, ':') ? strrchr(x->text, ':') + 1 : x->text;
-        text = guess_print(e->g, "%s%s%s", text, text[7] ? ", \"_\", " : "",
-                           guess_quoted(e->g, column));
-    }
-    text = text ? guess_print(e->g, "%s)", text) : NULL;
+    const char *text = "";
+    for (struct proto *x = proto_get(f->own, key); x; x = proto_more(x))
+        if (x->text)
+            text = guess_append(e->g, text, ", \"_\", ",
+                                guess_quoted(e->g, without_side(x->text)));
     open_entry(e, f);
-    if (text)
-        put(&e->features, "expr", text);
-    else
-        e->features.failed = true;
-    put_table(e, f, proto_text(f->own, "embedding_name"));
+    put(&e->features, "expr", guess_print(e->g, "concat(%s)", text));
+    put_table(e, f);
     buffer_puts(&e->features, "}\n");
 }
 
-/* What parts the ids of a cell; NULL: it holds one. */
-static const char *separator_of(struct easyrec *e, const struct feature *f)
+/* The separator between the ids of a cell, or NULL if a cell has one id. */
+static const char *separator_of(struct easyrec *e, const struct easyrec_feature *f)
 {
     const char *own = NULL;
     if (f->sequence || (f->torch && strcasestr(f->type, "sequence"))) {
@@ -308,28 +316,28 @@ static const char *separator_of(struct easyrec *e, const struct feature *f)
     if ((dim && !strcmp(dim, "1")) || is_target(e, f->name)) return NULL;
     own = proto_text(f->own, "separator");
     if (own) return own;
-    /* Rows that have been through feature generation are parted otherwise. */
+    /* The separator depends on whether feature generation (FG) has already run. */
     const char *mode = proto_text(e->data, "fg_mode"),
-               *old = proto_text(e->data, "fg_encoded"), /* before fg_mode */
+               *old = proto_text(e->data, "fg_encoded"), /* the predecessor of fg_mode */
                    *encoded = proto_text(e->data, "fg_encoded_multival_sep");
     bool raw = mode ? strcmp(mode, "FG_NONE") != 0 : old && !strcasecmp(old, "false");
     return raw ? "\x1d" : encoded ? encoded : "\x03";
 }
 
-static void put_pool(struct easyrec *e, const struct feature *f)
+static void put_pool(struct easyrec *e, const struct easyrec_feature *f)
 {
     static const char *const types[] = {"pooling_type", NULL};
     const char *pool = f->sequence ? proto_find(e->model, types) : NULL;
     if (!pool && f->sequence) pool = "mean";
     if (!pool) pool = proto_text(f->own, f->torch ? "pooling" : "combiner");
-    if (!pool) pool = f->torch ? "sum" : "mean"; /* as their schemas say */
+    if (!pool) pool = f->torch ? "sum" : "mean"; /* the defaults of their schemas */
     if (!strcmp(pool, "mean") || !strcmp(pool, "sqrtn"))
         buffer_printf(&e->features, ", pool: %s", pool);
-    else if (strcmp(pool, "sum") != 0 && !f->sequence) /* named as not taken over */
+    else if (strcmp(pool, "sum") != 0 && !f->sequence) /* listed as not imported */
         proto_get(f->own, f->torch ? "pooling" : "combiner")->used = false;
 }
 
-/* The first message of this name anywhere below m. Depth is that of the file. */
+/* The first message with this name at any depth below m. */
 static struct proto *find_message(struct proto *m, const char *name)
 {
     for (struct proto *f = m ? m->first : NULL; f; f = f->next) {
@@ -341,8 +349,8 @@ static struct proto *find_message(struct proto *m, const char *name)
     return NULL;
 }
 
-/* Layers of the network that weighs histories, without its output; NULL: not written. All
- * histories have the first one's. */
+/* The hidden layers of the attention network, or NULL if none are given. The first
+ * network that is found applies to all sequences. */
 static const char *attention_layers(struct easyrec *e)
 {
     static const char *const names[] = {"attn_mlp", "din_towers", "seq_dnn"};
@@ -354,35 +362,35 @@ static const char *attention_layers(struct easyrec *e)
     return guess_print(e->g, "%.*s", (int)(last - layers), layers);
 }
 
-/* A history whose rows are weighed against the target's. */
-static void put_attention(struct easyrec *e, const struct feature *f, const char *target,
-                          struct proto *of)
+/* Pools a sequence by attention. It shares the embedding table of the target, whose
+ * message is `of`. */
+static void put_attention(struct easyrec *e, const struct easyrec_feature *f,
+                          const char *target, struct proto *of)
 {
     struct buffer *b = &e->features;
     const char *table = proto_text(of, "embedding_name");
     proto_agree(f->own, "embedding_name", table);
     proto_agree(f->own, "embedding_dim", proto_text(of, "embedding_dim"));
-    buffer_puts(b, ", pool: {attention: {target: ");
-    text_scalar(b, target);
+    text_entry(b, ", pool: {attention: {target: ", target, "");
     const char *layers = attention_layers(e);
     if (layers) buffer_printf(b, ", layers: [%s]", layers);
     buffer_puts(b, "}}");
     put(b, "table", table ? table : target);
 }
 
-/* An id, or a list of them. */
-static void add_ids(struct easyrec *e, const struct feature *f, const char *target)
+/* Adds an id or a list of ids. */
+static void add_ids(struct easyrec *e, const struct easyrec_feature *f,
+                    const char *target)
 {
     struct buffer *b = &e->features;
     const char *separator = separator_of(e, f);
     const char *length = easyrec_count(f->sequence ? f->sequence : f->own,
                                        f->torch ? "sequence_length" : "max_seq_len");
     open_entry(e, f);
-    if (strcmp(f->column, f->name) != 0) put(b, "column", f->column);
+    put_column(e, f);
     if (separator) {
-        const char *weighted = f->torch ? proto_text(f->own, "weighted") : NULL;
         const char *weights = f->torch ? NULL : proto_text(f->own, "kv_separator");
-        if (weighted && !strcasecmp(weighted, "true")) weights = ":";
+        if (f->torch && easyrec_is(f->own, "weighted", "true")) weights = ":";
         put(b, "split", separator);
         if (weights && *weights) put(b, "weight_split", weights);
         if (length) buffer_printf(b, ", max_len: %s", length);
@@ -392,88 +400,86 @@ static void add_ids(struct easyrec *e, const struct feature *f, const char *targ
         put_attention(e, f, target, of);
     } else {
         if (separator) put_pool(e, f);
-        put_table(e, f, proto_text(f->own, "embedding_name"));
+        put_table(e, f);
     }
     buffer_puts(b, "}\n");
 }
 
-/* A feature that the draft has not: one line stands for all that it says. */
-static enum status leave(struct easyrec *e, const struct feature *f, const char *why,
-                         struct error *err)
+/* Lists a feature that the draft omits. One line covers all its fields. */
+static void omit(struct easyrec *e, const struct easyrec_feature *f, const char *why)
 {
     proto_mark(f->own);
-    return easyrec_lose(e, "feature", f->name, why, err);
+    guess_unsupported(e->g, "feature", f->name, why);
 }
 
-static enum status add(struct easyrec *e, const struct feature *f, const char *target,
-                       struct error *err)
+static void add_feature(struct easyrec *e, const struct easyrec_feature *f,
+                        const char *target)
 {
     bool number = strcasestr(f->type, "raw");
     const char *width = easyrec_count(f->own, "raw_input_dim");
     if (!width) width = easyrec_count(f->own, "value_dim");
-    if (strcasestr(f->type, "combo")) {
-        add_combination(e, f);
-    } else if (number && (f->sequence || strcasestr(f->type, "sequence"))) {
-        return leave(e, f, "numbers of a history have no counterpart", err);
-    } else if (number && width && strcmp(width, "1") != 0) {
-        return leave(e, f, "a vector in one cell has no counterpart", err);
-    } else if (number) {
-        return add_number(e, f, err);
-    } else if (strcasestr(f->type, "id") || strcasestr(f->type, "tag") ||
-               strcasestr(f->type, "sequence")) {
+    if (strcasestr(f->type, "combo"))
+        add_cross(e, f);
+    else if (number && (f->sequence || strcasestr(f->type, "sequence")))
+        omit(e, f, "numeric sequence features are not supported");
+    else if (number && width && strcmp(width, "1") != 0)
+        omit(e, f, "a vector of numbers in one cell is not supported");
+    else if (number)
+        add_number(e, f);
+    else if (strcasestr(f->type, "id") || strcasestr(f->type, "tag") ||
+             strcasestr(f->type, "sequence"))
         add_ids(e, f, target);
-    } else {
-        return leave(e, f, "this kind has no counterpart", err);
-    }
-    return ST_OK;
+    else
+        omit(e, f, "this feature type is not supported");
 }
 
-/* click_seq {adgroup_id, brand}: a column click_seq__adgroup_id, weighed against the
- * adgroup_id of the row when the model reads that, too. */
-static enum status add_sequence(struct easyrec *e, struct proto *sequence,
-                                struct error *err)
+/* In click_seq {adgroup_id, brand}, each member is a column such as
+ * click_seq__adgroup_id. It attends to the row's adgroup_id if the same group has that
+ * feature. */
+static void add_sequence(struct easyrec *e, struct proto *sequence)
 {
     const char *name = proto_text(sequence, "sequence_name");
     for (struct proto *f = proto_get(sequence, "features"); f; f = proto_more(f)) {
-        struct feature x = feature_of(f);
-        const char *own = proto_text(x.own, "feature_name");
-        if (!own) own = column_of(x.own, NULL);
+        struct easyrec_feature x = feature_of(f);
+        const char *own = name_of(x.own);
         if (!own || !name) continue;
-        (void)column_of(x.own, NULL); /* the sequence's name is before it in the data */
+        (void)column_of(x.own, NULL); /* This marks the expression as used. */
         x.sequence = sequence;
         x.name = x.column = guess_print(e->g, "%s__%s", name, own);
-        if (!x.name) return guess_no_memory(err);
         if (!is_read(e, x.name)) {
-            TRY(leave(e, &x, "no group of the model reads it", err));
+            omit(e, &x, "no feature group of the model uses it");
             continue;
         }
         bool known = are_together(e->model, x.name, own) && find_id(e, own);
-        TRY(add(e, &x, known ? own : NULL, err));
+        add_feature(e, &x, known ? own : NULL);
     }
-    return ST_OK;
 }
 
 enum status easyrec_features(struct easyrec *e, struct error *err)
 {
     for (struct proto *f = first_feature(e); f; f = proto_more(f)) {
-        struct feature x = feature_of(f);
+        struct easyrec_feature x = feature_of(f);
         if (proto_get(x.own, "sequence_name") && proto_get(x.own, "features")) {
-            TRY(add_sequence(e, x.own, err));
+            add_sequence(e, x.own);
             continue;
         }
         x.name = proto_text(x.own, "feature_name");
         x.column = column_of(x.own, x.name);
         if (!x.name) x.name = x.column;
         if (!x.name) {
-            TRY(easyrec_lose(e, "feature", x.type, "it has no name", err));
+            guess_unsupported(e->g, "feature", x.type,
+                              "it has neither a name nor an input column");
             continue;
         }
         const char *target = target_of(e->model, x.name);
         if (is_read(e, x.name))
-            TRY(add(e, &x, target, err));
+            add_feature(e, &x, target);
         else
-            TRY(leave(e, &x, "no group of the model reads it", err));
+            omit(e, &x, "no feature group of the model uses it");
     }
-    if (e->features.text) return ST_OK;
-    return error_set(err, ST_USAGE, "%s: no feature that has a counterpart", e->file);
+    if (e->features.failed) return guess_no_memory(err);
+    if (e->n_written) return ST_OK;
+    return error_set(err, ST_USAGE,
+                     "%s: the configuration has no feature that mtps can import",
+                     e->file);
 }

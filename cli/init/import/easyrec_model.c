@@ -1,4 +1,5 @@
-/* model_config as a model type with its layers. */
+/* Translates model_config into a model type and its layer sizes. */
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,7 +8,8 @@
 #include "cli/init/write/guess_text.h"
 #include "common/base/text/number.h"
 
-/* The model's message, or for a backbone of blocks its name. */
+/* Known models, by the name of their message or by the model_name of a backbone. `lost` says
+ * how the draft differs from the original. */
 static const struct {
     const char *name, *type, *lost;
 } models[] = {
@@ -17,37 +19,37 @@ static const struct {
     {"dcn", "dnn", NULL},
     {"dcn_v1", "dnn", NULL},
     {"dcn_v2", "dnn", NULL},
-    {"multi_tower", "dnn", "a tower for each group: one network reads all of them"},
-    {"multi_tower_din", "dnn", "a tower for each group: one network reads all of them"},
-    {"dlrm", "deepfm", "the dot products as inputs: a factorisation machine stands in"},
-    {"fibinet", "deepfm", "the weights of fields and bilinear interactions"},
-    {"autoint", "dnn", "the attention between fields: a network stands in"},
+    {"multi_tower", "dnn",
+     "the towers per feature group are replaced by one network over all features"},
+    {"multi_tower_din", "dnn",
+     "the towers per feature group are replaced by one network over all features"},
+    {"dlrm", "deepfm",
+     "the dot-product interactions are replaced by a factorization machine"},
+    {"fibinet", "deepfm",
+     "the SENet field weights and bilinear interactions are replaced by a factorization "
+     "machine"},
+    {"autoint", "dnn", "the self-attention over fields is replaced by an MLP"},
     {"dssm", "two_tower", NULL},
     {"dssm_v2", "two_tower", NULL},
     {"mmoe", "mmoe", NULL},
     {"ple", "ple", NULL},
     {"esmm", "esmm", NULL},
     {"aitm", "aitm", NULL},
-    {"dbmtl", "share_bottom", "the paths from task to task"},
+    {"dbmtl", "share_bottom", "the connections between task towers are omitted"},
     {"simple_multi_task", "share_bottom", NULL}};
-
-static bool is_named(struct proto *model, const char *key, const char *name)
-{
-    const char *text = proto_text(model, key);
-    return text && !strcasecmp(text, name);
-}
 
 static const char *either(const char *text, const char *other)
 {
     return text ? text : other;
 }
 
-/* The group that a side reads: `input` of its tower, else the one of the side's name. */
+/* The feature group of a tower: the one that its `input` names, or else the one named
+ * like the side. */
 static struct proto *side_group(struct easyrec *e, struct proto *tower, const char *side)
 {
     const char *input = either(proto_text(tower, "input"), side);
     for (struct proto *g = proto_get(e->model, "feature_groups"); g; g = proto_more(g))
-        if (is_named(g, "group_name", input)) return g;
+        if (easyrec_is(g, "group_name", input)) return g;
     return NULL;
 }
 
@@ -59,7 +61,7 @@ static void find_kind(struct easyrec *e)
         e->kind = proto_get(e->model, models[i].name);
         if (e->kind) return;
         e->kind = params;
-        if (params && is_named(e->model, "model_name", models[i].name)) return;
+        if (params && easyrec_is(e->model, "model_name", models[i].name)) return;
     }
     e->which = SIZE_MAX;
 }
@@ -74,7 +76,7 @@ void easyrec_kind(struct easyrec *e)
 
 /* ---- layers ---- */
 
-/* Those of m itself. mark: they are read now. */
+/* The hidden_units of m itself, as "512, 256". With `mark`, they count as imported. */
 static const char *own_units(struct easyrec *e, struct proto *m, bool mark)
 {
     const char *text = NULL;
@@ -84,12 +86,13 @@ static const char *own_units(struct easyrec *e, struct proto *m, bool mark)
             !number_count(f->text, &size) || size < 1 || size > 65536)
             continue;
         f->used |= mark;
-        text = guess_print(e->g, "%s%s%s", either(text, ""), text ? ", " : "", f->text);
+        text = guess_append(e->g, text, ", ", f->text);
     }
     return text;
 }
 
-/* Depth is that of the file. Final layers are behind the sum of the parts. */
+/* Skips final_dnn and its kin. They follow the sum of the model's parts, and mtps has no
+ * layers there. */
 const char *easyrec_units(struct easyrec *e, struct proto *m)
 {
     const char *text = own_units(e, m, true);
@@ -98,13 +101,13 @@ const char *easyrec_units(struct easyrec *e, struct proto *m)
     return text;
 }
 
-/* Networks below m of the same layers are told with them. */
-static void agree(struct easyrec *e, struct proto *m, const char *layers)
+/* Marks the networks below m that have these layers as imported. */
+static void mark_same_layers(struct easyrec *e, struct proto *m, const char *layers)
 {
     const char *own = own_units(e, m, false);
     if (own && !strcmp(own, layers)) own_units(e, m, true);
     for (struct proto *f = m ? m->first : NULL; f; f = f->next)
-        if (!f->text) agree(e, f, layers);
+        if (!f->text) mark_same_layers(e, f, layers);
 }
 
 static size_t number(const char *text, size_t otherwise)
@@ -112,7 +115,7 @@ static size_t number(const char *text, size_t otherwise)
     return text ? (size_t)strtoul(text, NULL, 10) : otherwise;
 }
 
-static void take_experts(struct easyrec *e, bool ple)
+static void import_experts(struct easyrec *e, bool ple)
 {
     static const char *const own[] = {"expert_mlp", "expert_dnn", "experts",
                                       "extraction_networks"};
@@ -123,7 +126,7 @@ static void take_experts(struct easyrec *e, bool ple)
     p->expert = either(p->expert, "64");
     for (size_t i = 0; i < 4; i++)
         for (struct proto *x = proto_get(e->kind, own[i]); x; x = proto_more(x))
-            agree(e, x, p->expert);
+            mark_same_layers(e, x, p->expert);
     p->gates = "";
     if (!ple) {
         const char *n = easyrec_count(e->kind, "num_expert");
@@ -147,7 +150,7 @@ static void take_experts(struct easyrec *e, bool ple)
     }
 }
 
-/* What stands between the inputs and the towers or outputs; NULL: nothing. */
+/* The shared layers between the inputs and the towers or outputs, or NULL. */
 static const char *bottom_of(struct easyrec *e, const char *type)
 {
     struct proto *blocks = proto_get(e->model, "backbone");
@@ -166,74 +169,59 @@ static const char *bottom_of(struct easyrec *e, const char *type)
     return either(top, either(easyrec_units(e, e->kind), "256, 128"));
 }
 
-/* The first task's tower for all, and an entry for each task whose tower is another. */
-static enum status take_towers(struct easyrec *e, const char *type, struct error *err)
+/* The first task's tower becomes the default. A task with other layers gets its own
+ * entry. */
+static void import_towers(struct easyrec *e, const char *type)
 {
     struct guess_plan *p = &e->g->plan;
-    bool aitm = !strcmp(type, "aitm"); /* its towers are alike, and have layers */
+    bool aitm = !strcmp(type, "aitm"); /* needs equal, non-empty towers */
     p->tower = "64";
     for (size_t k = 0; k < e->g->n_tasks && e->towers[k]; k++) {
         struct proto *net = proto_get(e->towers[k], "dnn");
         const char *own =
             own_units(e, net ? net : proto_get(e->towers[k], "mlp"), !aitm || !k);
         if (!k) p->tower = either(own, aitm ? "64" : "");
-        if (aitm) agree(e, e->towers[k], p->tower);
+        if (aitm) mark_same_layers(e, e->towers[k], p->tower);
         if (!k || aitm || !strcmp(either(own, ""), p->tower)) continue;
-        TRY(entries_add(e->more, "tasks", e->g->tasks[k].name, "tower",
-                        guess_print(e->g, "{layers: [%s]}", either(own, "")), err));
+        easyrec_task_option(e, k, "tower",
+                            guess_print(e->g, "{layers: [%s]}", either(own, "")));
     }
-    return ST_OK;
 }
 
-/* ---- parts ---- */
+/* ---- wide part and cross layers ---- */
 
-/* "list, name", or "name" without a list; NULL when out of memory. */
-static const char *append(struct easyrec *e, const char *list, const char *name)
+/* Lists, as "a, b", the draft's features that the group names and `others` does not. */
+static const char *names_of(struct easyrec *e, struct proto *group, struct proto *others)
 {
     struct buffer b = {0};
-    text_scalar(&b, name);
-    const char *text = b.failed ? NULL
-                                : guess_print(e->g, "%s%s%s", either(list, ""),
-                                              list ? ", " : "", b.text);
-    buffer_close(&b);
-    return text;
-}
-
-/* "a, b": the draft's features that the group names, without those of `others`; NULL: none. */
-static enum status names_of(struct easyrec *e, struct proto *group, struct proto *others,
-                            const char **out, struct error *err)
-{
-    *out = NULL;
     for (size_t i = 0; i < e->n_written; i++) {
         if (!easyrec_names(group, e->written[i])) continue;
-        if (easyrec_names(others, e->written[i])) {
-            TRY(easyrec_lose(e, "feature", e->written[i],
-                             "on both sides: it is the user's alone", err));
-            continue;
-        }
-        *out = append(e, *out, e->written[i]);
-        if (!*out) return guess_no_memory(err);
+        if (easyrec_names(others, e->written[i]))
+            guess_unsupported(
+                e->g, "feature", e->written[i],
+                "both towers use it; the draft keeps it in the user tower only");
+        else
+            text_entry(&b, b.n ? ", " : "", e->written[i], "");
     }
-    return ST_OK;
+    return guess_take(e->g, &b);
 }
 
-/* Names in groups of the wide part: wide_deep or group_type is WIDE. */
-static enum status wide_names(struct easyrec *e, const char **out, struct error *err)
+/* Lists the features of all groups that are marked WIDE, or "*" if there are none. */
+static const char *wide_names(struct easyrec *e)
 {
-    *out = NULL;
+    const char *all = NULL;
     for (struct proto *g = proto_get(e->model, "feature_groups"); g; g = proto_more(g)) {
-        bool wide = is_named(g, "wide_deep", "WIDE") | is_named(g, "group_type", "WIDE");
-        const char *names = NULL;
-        if (wide) TRY(names_of(e, g, NULL, &names, err));
-        if (names && *out) names = guess_print(e->g, "%s, %s", *out, names);
-        if (names) *out = names;
+        bool wide =
+            easyrec_is(g, "wide_deep", "WIDE") | easyrec_is(g, "group_type", "WIDE");
+        const char *names = wide ? names_of(e, g, NULL) : "";
+        if (*names) all = guess_append(e->g, all, ", ", names);
     }
-    if (!*out) *out = "\"*\"";
-    return ST_OK;
+    return either(all, "\"*\"");
 }
 
-/* Cross layers; those of the first version have vectors for matrices. */
-static void take_cross(struct easyrec *e, const char *model)
+/* Imports cross layers. DCN v1 has weight vectors instead of matrices, which is rank
+ * 1. */
+static void import_cross(struct easyrec *e, const char *model)
 {
     static const char *const counts[] = {"cross_num", NULL},
                              *const ranks[] = {"projection_dim", "low_rank", NULL},
@@ -249,59 +237,54 @@ static void take_cross(struct easyrec *e, const char *model)
 
 /* ---- two towers ---- */
 
-static enum status add_side(struct easyrec *e, const char *side, struct proto *tower,
-                            struct proto *group, struct proto *others, struct error *err)
+/* The guess is a plain model until its entries make it this one. */
+static enum status import_side(struct easyrec *e, const char *side, struct proto *group,
+                               struct proto *others, const char **out, struct error *err)
 {
-    const char *names, *layers = easyrec_units(e, tower);
+    const char *layers =
+        easyrec_units(e, proto_get(e->kind, guess_print(e->g, "%s_tower", side)));
     const char *width = easyrec_count(e->kind, "output_dim");
-    TRY(names_of(e, group, others, &names, err));
-    if (!names || (!layers && !width))
-        return error_set(err, ST_USAGE, "%s: dssm has no features or no layers for '%s'",
-                         e->file, side);
-    return entries_add(e->more, "model", side, NULL,
-                       guess_print(e->g, "{features: [%s], layers: [%s%s%s]}", names,
-                                   either(layers, ""), layers && width ? ", " : "",
-                                   either(width, "")),
-                       err);
+    const char *names = names_of(e, group, others);
+    if (width) layers = guess_append(e->g, layers, ", ", width);
+    if (!*names || !layers)
+        return error_set(err, ST_USAGE, "%s: the %s tower of the DSSM model has no %s",
+                         e->file, side,
+                         *names ? "layers (hidden_units or output_dim)"
+                                : "feature that mtps can import");
+    *out = guess_print(e->g, "{features: [%s], layers: [%s]}", names, layers);
+    return ST_OK;
 }
 
-/* The guess is a plain model until its entries make it this one. */
-static enum status take_sides(struct easyrec *e, struct error *err)
+static enum status import_two_tower(struct easyrec *e, struct error *err)
 {
-    struct proto *user = proto_get(e->kind, "user_tower"),
-                 *item = proto_get(e->kind, "item_tower");
-    e->g->plan.type = "lr";
-    e->g->plan.bottom = NULL;
-    TRY(entries_add(e->more, "model", "type", NULL, "two_tower", err));
+    struct guess_plan *p = &e->g->plan;
     const char *similarity = proto_text(e->kind, "similarity"), *scale = NULL;
     double x;
     if (similarity && !strcasecmp(similarity, "COSINE"))
         scale = proto_text(e->kind, "temperature");
-    else if (similarity) /* named as not taken over */
+    else if (similarity) /* The draft lists it as not imported. */
         proto_get(e->kind, "similarity")->used = false;
-    if (is_named(e->kind, "simi_func", "INNER_PRODUCT"))
+    if (easyrec_is(e->kind, "simi_func", "INNER_PRODUCT"))
         proto_get(e->kind, "simi_func")->used = false;
     if (scale && number_real(scale, &x) && x > 0 && x <= 1000)
-        TRY(entries_add(e->more, "model", "temperature", NULL, scale, err));
+        p->temperature = scale;
     else
-        TRY(easyrec_lose(e, "model_config.dssm", "",
-                         "the scale of the similarity is not "
-                         "learnt: see model.temperature",
-                         err));
-    /* Entries go behind the first line: the last one stands on top. */
-    TRY(add_side(e, "item", item, e->sides[1], e->sides[0], err));
-    return add_side(e, "user", user, e->sides[0], NULL, err);
+        guess_unsupported(
+            e->g, "model_config.dssm", NULL,
+            "the similarity scale is fixed, not learned; set it with model.temperature");
+    TRY(import_side(e, "item", e->sides[1], e->sides[0], &p->item_tower, err));
+    return import_side(e, "user", e->sides[0], NULL, &p->user_tower, err);
 }
 
-/* ---- the whole ---- */
+/* ---- the model ---- */
 
-static void take_dropout(struct easyrec *e)
+static void import_dropout(struct easyrec *e)
 {
     static const char *const drops[] = {"dropout_ratio", NULL};
     const char *drop = proto_find(e->kind, drops);
-    double share;
-    if (!drop || !number_real(drop, &share) || share <= 0 || share >= 0.95) return;
-    e->g->plan.dropout = share;
+    double rate;
+    if (!drop || !number_real(drop, &rate) || rate <= 0 || rate >= 0.95) return;
+    e->g->plan.dropout = rate;
     proto_agree(e->kind, "dropout_ratio", drop);
 }
 
@@ -309,25 +292,25 @@ enum status easyrec_model(struct easyrec *e, struct error *err)
 {
     struct guess_plan *p = &e->g->plan;
     size_t which = e->which;
+    assert(e->g->n_tasks > 0 && e->n_written > 0);
     const char *type = which == SIZE_MAX ? "dnn" : models[which].type;
     bool several = e->g->n_tasks > 1;
     if (several && !strcmp(type, "dnn")) type = "share_bottom";
     if (!several && (!strcmp(type, "esmm") || !strcmp(type, "aitm"))) type = "dnn";
     *p = (struct guess_plan){.type = type, .dim = 16};
-    if (!strcmp(type, "two_tower")) return take_sides(e, err);
+    if (!strcmp(type, "two_tower")) return import_two_tower(e, err);
     p->funnel = !strcmp(type, "esmm") || !strcmp(type, "aitm");
     p->bottom = bottom_of(e, type);
     if (!strcmp(type, "mmoe") || !strcmp(type, "ple"))
-        take_experts(e, !strcmp(type, "ple"));
-    if (p->expert || p->funnel || !strcmp(type, "share_bottom"))
-        TRY(take_towers(e, type, err));
-    if (!strcmp(type, "wide_deep")) TRY(wide_names(e, &p->wide, err));
-    take_dropout(e);
-    take_cross(e, which == SIZE_MAX ? "" : models[which].name);
+        import_experts(e, !strcmp(type, "ple"));
+    if (p->expert || p->funnel || !strcmp(type, "share_bottom")) import_towers(e, type);
+    if (!strcmp(type, "wide_deep")) p->wide = wide_names(e);
+    import_dropout(e);
+    import_cross(e, which == SIZE_MAX ? "" : models[which].name);
     if (which == SIZE_MAX)
-        return easyrec_lose(e, "model_config", proto_text(e->model, "model_class"),
-                            "this model has no counterpart: a network stands in", err);
-    return models[which].lost ? easyrec_lose(e, "model_config", models[which].name,
-                                             models[which].lost, err)
-                              : ST_OK;
+        guess_unsupported(e->g, "model_config", proto_text(e->model, "model_class"),
+                          "this model type is not supported; the draft uses a plain MLP");
+    else if (models[which].lost)
+        guess_unsupported(e->g, "model_config", models[which].name, models[which].lost);
+    return ST_OK;
 }

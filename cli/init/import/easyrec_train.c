@@ -1,4 +1,5 @@
-/* train_config as optimisers, rates, epochs and batches. */
+/* Translates train_config into optimizers, a learning rate schedule, epochs and the batch
+ * size. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -6,9 +7,9 @@
 #include "cli/init/guess_impl.h"
 #include "common/base/text/number.h"
 
-/* Optimisers by their messages. What the dense part lacks is another rule there. */
+/* Optimizers by the name of their message, for embeddings and for dense parameters. */
 static const struct {
-    const char *name, *rule, *dense;
+    const char *name, *sparse, *dense;
 } optimizers[] = {{"adam_optimizer", "adam", "adam"},
                   {"adamw_optimizer", "adam", "adam"},
                   {"adam_async_optimizer", "adam", "adam"},
@@ -19,16 +20,18 @@ static const struct {
                   {"sgd_optimizer", "sgd", "sgd"},
                   {"ftrl_optimizer", "ftrl", "ftrl"}};
 
+/* Appends the field `name` of m as `key`, if it is a non-negative number. */
 static const char *option(struct easyrec *e, const char *text, struct proto *m,
                           const char *name, const char *key)
 {
     double x;
-    const char *value = text ? proto_text(m, name) : NULL;
+    const char *value = proto_text(m, name);
     if (!value || !number_real(value, &x) || x < 0) return text;
     return guess_print(e->g, "%s, %s: %s", text, key, value);
 }
 
-/* What an optimiser's own message says beside its rate. torch: TorchEasyRec's. */
+/* Appends the optimizer's settings other than the learning rate. `torch` selects
+ * TorchEasyRec's schema. */
 static const char *options(struct easyrec *e, const char *text, const char *kind,
                            struct proto *own, bool torch, bool dense)
 {
@@ -37,7 +40,7 @@ static const char *options(struct easyrec *e, const char *text, const char *kind
         text = option(e, text, own, "beta1", "beta1");
         text = option(e, text, own, "beta2", "beta2");
     }
-    /* This AdamW takes lr times it off, as here; others add it to gradients. */
+    /* Only AdamW decouples the weight decay as mtps does. Others add it to the gradient. */
     if (torch && dense && !strcmp(own->name, "adamw_optimizer"))
         text = option(e, text, own, "weight_decay", "weight_decay");
     if (strstr(kind, "adagrad"))
@@ -47,14 +50,14 @@ static const char *options(struct easyrec *e, const char *text, const char *kind
                 : guess_print(e->g, "%s, initial_accumulator: 0.1", text);
     if (strcmp(kind, "ftrl") != 0) return text;
     text = option(e, text, own, "l1_reg", "l1");
-    /* TensorFlow's stands before the squares, ours before half of them. */
+    /* TensorFlow's penalty is l2 * w^2, and that of mtps is l2 * w^2 / 2. */
     const char *penalty = proto_text(own, "l2_reg");
-    if (text && penalty && number_real(penalty, &l2) && l2 > 0)
+    if (penalty && number_real(penalty, &l2) && l2 > 0)
         text = guess_print(e->g, "%s, l2: %.9g", text, 2 * l2);
     return text;
 }
 
-/* The message of m that names an optimiser. */
+/* The message of m whose name ends in _optimizer. */
 static struct proto *optimizer_of(struct proto *m)
 {
     for (struct proto *f = m ? m->first : NULL; f; f = f->next) {
@@ -66,9 +69,8 @@ static struct proto *optimizer_of(struct proto *m)
     return NULL;
 }
 
-/* "adam: {lr: 0.001}" of an optimizer_config, a dense_optimizer or a sparse_optimizer. */
-static enum status rule(struct easyrec *e, struct proto *m, bool dense, const char **out,
-                        struct error *err)
+/* Gives "adam: {lr: 0.001}" for an optimizer_config, dense_optimizer or sparse_optimizer. */
+static const char *optimizer_text(struct easyrec *e, struct proto *m, bool dense)
 {
     static const char *const rates[] = {"lr", "learning_rate", "initial_learning_rate",
                                         "learning_rate_base", NULL};
@@ -77,23 +79,23 @@ static enum status rule(struct easyrec *e, struct proto *m, bool dense, const ch
     double x;
     for (size_t i = 0; own && i < sizeof optimizers / sizeof *optimizers; i++)
         if (!strcmp(own->name, optimizers[i].name))
-            kind = dense ? optimizers[i].dense : optimizers[i].rule;
+            kind = dense ? optimizers[i].dense : optimizers[i].sparse;
     if (own && !kind)
-        TRY(easyrec_lose(e, "train_config", own->name, "adam stands in", err));
+        guess_unsupported(e->g, "train_config", own->name,
+                          "this optimizer is not supported; the draft uses adam");
     if (!kind) kind = "adam";
-    /* The default of both projects. */
-    const char *text =
-        guess_print(e->g, "%s: {lr: %s", kind, lr && number_real(lr, &x) ? lr : "0.002");
-    if (text && own)
+    if (!lr || !number_real(lr, &x)) lr = "0.002"; /* the default of both projects */
+    const char *text = guess_print(e->g, "%s: {lr: %s", kind, lr);
+    if (own)
         text =
             options(e, text, kind, own, strcmp(m->name, "optimizer_config") != 0, dense);
-    *out = text ? guess_print(e->g, "%s}", text) : NULL;
-    return *out ? ST_OK : guess_no_memory(err);
+    return guess_print(e->g, "%s}", text);
 }
 
-/* Two optimizer_configs are for the embeddings and the dense part; in wide_and_deep for the
- * wide part and all else, and three for the wide part, the embeddings and the dense part. */
-static enum status take_rules(struct easyrec *e, struct proto *train, struct error *err)
+/* Two optimizer_configs are for the embeddings and the dense parameters, but in
+ * wide_and_deep for the wide part and the rest. Three are for the wide part, the
+ * embeddings and the dense parameters. */
+static void import_optimizers(struct easyrec *e, struct proto *train)
 {
     struct guess_plan *p = &e->g->plan;
     struct proto *dense = proto_get(train, "dense_optimizer");
@@ -104,17 +106,13 @@ static enum status take_rules(struct easyrec *e, struct proto *train, struct err
     bool apart = !strcmp(p->type, "wide_deep");
     if (!dense) dense = third ? third : second ? second : first;
     if (!sparse) sparse = apart && second ? second : first;
-    TRY(rule(e, dense, true, &p->optimizer, err));
-    TRY(rule(e, sparse, false, &p->table_optimizer, err));
-    if (!apart && strcmp(p->type, "fm") != 0 && strcmp(p->type, "deepfm") != 0)
-        return ST_OK;
-    const char *weights;
-    TRY(rule(e, first ? first : sparse, false, &weights, err));
-    return entries_add(e->more, "model", "wide", "optimizer",
-                       guess_print(e->g, "{%s}", weights), err);
+    p->optimizer = optimizer_text(e, dense, true);
+    p->table_optimizer = optimizer_text(e, sparse, false);
+    if (guess_has_wide_part(p))
+        p->wide_optimizer = optimizer_text(e, first ? first : sparse, false);
 }
 
-/* The first of the names, and all that say the same. */
+/* Reads the first field with one of the names, and marks all that repeat its value. */
 static const char *read_all(struct proto *m, const char *const *names)
 {
     const char *text = proto_find(m, names);
@@ -122,53 +120,53 @@ static const char *read_all(struct proto *m, const char *const *names)
     return text;
 }
 
-/* Rates that rise, and fall by a factor after so many steps. */
-static enum status take_schedule(struct easyrec *e, struct proto *train,
-                                 struct error *err)
+/* Imports warm-up and stepwise decay. */
+static void import_schedule(struct easyrec *e, struct proto *train)
 {
     static const char *const steps[] = {"decay_steps", "decay_size", NULL},
                              *const factors[] = {"decay_factor", NULL},
-                             *const rises[] = {"burnin_steps", "warmup_steps",
-                                               "warmup_size", NULL},
+                             *const warmups[] = {"burnin_steps", "warmup_steps",
+                                                 "warmup_size", NULL},
                              *const units[] = {"by_epoch", NULL};
     const char *by_epoch = proto_find(train, units);
-    if (by_epoch && !strcasecmp(by_epoch, "true"))
-        return easyrec_lose(e, "train_config", "by_epoch",
-                            "train.schedule counts updates: rates stay as they are", err);
+    if (by_epoch && !strcasecmp(by_epoch, "true")) {
+        guess_unsupported(e->g, "train_config", "by_epoch",
+                          "train.schedule counts steps, not epochs; the draft keeps the "
+                          "learning rate constant");
+        return;
+    }
     const char *every = read_all(train, steps), *factor = read_all(train, factors),
-               *rise = read_all(train, rises);
+               *warmup = read_all(train, warmups);
     double x;
     uint64_t n;
-    if (!factor) factor = "0.95"; /* as the schemas say */
+    if (!factor) factor = "0.95"; /* the default of both projects */
     if (every && number_count(every, &n) && n && number_real(factor, &x) && x > 0 &&
         x <= 1)
         e->g->plan.schedule =
             guess_print(e->g, "step: {every: %s, factor: %s}", every, factor);
-    if (!rise || !number_count(rise, &n) || !n) return ST_OK;
-    return entries_add(e->more, "train", "schedule", "warmup_steps", rise, err);
+    if (warmup && number_count(warmup, &n) && n) e->g->plan.warmup_steps = warmup;
 }
 
-/* embedding_regularization adds the squares of the vectors that a batch reads. */
-static enum status take_penalty(struct easyrec *e, struct error *err)
+/* embedding_regularization is an L2 penalty on the embeddings that a batch uses. */
+static void import_penalty(struct easyrec *e)
 {
     double x;
     const char *l2 = proto_text(e->model, "embedding_regularization");
-    if (!l2 || !number_real(l2, &x) || x <= 0 || x > 1000) return ST_OK;
-    TRY(entries_add(e->more, "tables", "default", "l2", l2, err));
-    return easyrec_lose(e, "model_config.embedding_regularization:", l2,
-                        "tables.default.l2 counts a row once in a batch, however often "
-                        "it is met",
-                        err);
+    if (!l2 || !number_real(l2, &x) || x <= 0 || x > 1000) return;
+    e->g->plan.l2 = l2;
+    guess_unsupported(e->g, "model_config.embedding_regularization:", l2,
+                      "imported as tables.default.l2, which penalizes an embedding once "
+                      "per batch, not once per occurrence");
 }
 
-enum status easyrec_train(struct easyrec *e, struct error *err)
+void easyrec_train(struct easyrec *e)
 {
     struct guess_plan *p = &e->g->plan;
     struct proto *train = proto_get(e->root, "train_config");
     double x;
-    TRY(take_rules(e, train, err));
-    TRY(take_penalty(e, err));
-    TRY(take_schedule(e, train, err));
+    import_optimizers(e, train);
+    import_penalty(e);
+    import_schedule(e, train);
     const char *clip = proto_text(train, "gradient_clipping_by_norm");
     if (clip && number_real(clip, &x) && x > 0) p->clip = clip;
     const char *every = easyrec_count(train, "log_step_count_steps");
@@ -181,6 +179,5 @@ enum status easyrec_train(struct easyrec *e, struct error *err)
     p->epochs = epochs ? epochs : steps ? "1000" : "1";
     p->max_steps = steps;
     p->batch_size = batch ? (size_t)strtoul(batch, NULL, 10) : 1024;
-    p->lanes = p->batch_size % 4 ? p->batch_size % 2 ? 1 : 2 : 4;
-    return ST_OK;
+    p->lanes = guess_lanes(p->batch_size);
 }

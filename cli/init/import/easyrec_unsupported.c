@@ -1,12 +1,12 @@
-/* Fields of EasyRec's configurations that nobody has read, each with the reason. */
-#include <stdio.h>
+/* Lists the fields that the importer has not read, each with the reason why it has no
+ * effect. */
 #include <string.h>
 
 #include "cli/init/import/easyrec.h"
 #include "cli/init/guess_impl.h"
 
-/* Why a field is not taken over: the first whose names stand in the path, one behind the
- * other. "": names and settings that change nothing. */
+/* The first entry whose names occur consecutively in a field's path applies. An empty reason
+ * hides the field: it is only a name, or has no effect in EasyRec either. */
 static const struct {
     const char *path, *why;
 } reasons[] = {
@@ -22,62 +22,74 @@ static const struct {
     {"user_tower.id", ""},
     {"item_tower.id", ""},
     {"constant_learning_rate", ""},
-    {"input_type", "what a value is follows from its features"},
-    {"dataset_type", "how a file is written follows from its name"},
+    {"input_type", "not needed: the features that use a column determine its type"},
+    {"dataset_type",
+     "not needed: the file format is set by data.format, and Parquet is detected"},
     {"eval_config", "AUC and log loss are always computed"},
     {"metrics_set", "AUC and log loss are always computed"},
     {"metrics", "AUC and log loss are always computed"},
     {"train_metrics", "AUC and log loss are always computed"},
-    {"export_config", "see mtps export"},
-    {"model_dir", "run_dir is the folder of a run"},
-    {"eval_input_path", "rows to evaluate on are those of --eval"},
-    {"train_input_path", "rows are those of --data"},
-    {"hash_bucket_size", "tables grow with the ids that are met"},
-    {"num_buckets", "tables grow with the ids that are met"},
-    {"vocab_list", "tables grow with the ids that are met"},
-    {"vocab_dict", "tables grow with the ids that are met"},
-    {"vocab_file", "tables grow with the ids that are met"},
-    {"zch", "tables grow with the ids that are met"},
-    {"dynamicemb", "tables grow with the ids that are met"},
-    {"ev_params", "tables grow with the ids that are met"},
-    {"use_embedding_variable", "tables grow with the ids that are met"},
-    {"max_partitions", "tables are divided among servers by themselves"},
-    {"input_names", "weights are not read from another column: write id:weight"},
-    {"normalizer", "an expression may say it: features[].expr"},
-    {"l2_regularization", "the dense part has weight_decay alone: see train.optimizer"},
-    {"weight_decay", "train.optimizer has one that does not pass through the rule"},
-    {"embedding_learning_rate_multiplier", "tables.default.optimizer has its own lr"},
+    {"export_config", "export the trained model with mtps export"},
+    {"model_dir", "set the output folder with run_dir"},
+    {"eval_input_path", "replaced by --eval"},
+    {"train_input_path", "replaced by --data"},
+    {"hash_bucket_size", "not needed: embedding tables grow as new ids appear"},
+    {"num_buckets", "not needed: embedding tables grow as new ids appear"},
+    {"vocab_list", "not needed: embedding tables grow as new ids appear"},
+    {"vocab_dict", "not needed: embedding tables grow as new ids appear"},
+    {"vocab_file", "not needed: embedding tables grow as new ids appear"},
+    {"zch", "not needed: embedding tables grow as new ids appear"},
+    {"dynamicemb", "not needed: embedding tables grow as new ids appear"},
+    {"ev_params", "not needed: embedding tables grow as new ids appear"},
+    {"use_embedding_variable", "not needed: embedding tables grow as new ids appear"},
+    {"max_partitions", "not needed: embedding tables are sharded automatically"},
+    {"input_names",
+     "weights in a separate column are not supported; write them as id:weight"},
+    {"normalizer",
+     "this normalizer is not supported; write it as an expression in features[].expr"},
+    {"l2_regularization",
+     "dense layers have no L2 penalty; use weight_decay in train.optimizer"},
+    {"weight_decay",
+     "mtps has only decoupled weight decay, as in AdamW; see train.optimizer"},
+    {"embedding_learning_rate_multiplier",
+     "set the embedding learning rate in tables.default.optimizer"},
     {"shuffle", "see data.shuffle"},
     {"shuffle_buffer_size", "see data.shuffle_window"},
-    {"prefetch_size", "data are always read ahead"},
-    {"num_parallel_calls", "data are always read ahead"},
-    {"num_workers", "data are always read ahead"},
-    {"fg_threads", "data are always read ahead"},
+    {"prefetch_size", "not needed: data is always prefetched"},
+    {"num_parallel_calls", "not needed: data is always prefetched"},
+    {"num_workers", "not needed: data is always prefetched"},
+    {"fg_threads", "not needed: data is always prefetched"},
     {"save_checkpoints_steps", "see checkpoint.every"},
     {"save_checkpoints_secs", "see checkpoint.every"},
     {"keep_checkpoint_max", "see checkpoint.keep"},
-    {"save_summary_steps", "metrics.jsonl in the run directory holds the curves"},
-    {"use_tensorboard", "metrics.jsonl in the run directory holds the curves"},
-    {"sync_replicas", "training is synchronous"},
-    {"train_distribute", "mpirun starts more ranks"},
-    {"fine_tune_checkpoint", "a model of EasyRec cannot be loaded"},
-    {"use_bn", "norm: layer is the norm that there is"},
-    {"activation", "layers are relu where model.*.activation says nothing else"},
-    {"final_dnn", "the outputs of the parts are added up"},
-    {"final", "the outputs of the parts are added up"},
-    {"relation_tower_names", "tasks do not read one another"},
-    {"relation_dnn", "tasks do not read one another"},
-    {"relation_mlp", "tasks do not read one another"},
-    {"default_val", "a missing id is an id of its own"},
-    {"default_value", "a missing id is an id of its own"},
-    {"wide_deep", "all features that are read are inputs of each part"},
-    {"group_type", "all features that are read are inputs of each part"},
-    {"towers", "one network reads the features of all groups"},
-    {"groups", "one network reads the features of all groups"},
-    {"simi_func", "two_tower compares by the cosine"},
-    {"similarity", "two_tower compares by the cosine"},
-    {"negative_sampler", "a negative is a row whose label is 0"},
-    {"in_batch_negative", "a negative is a row whose label is 0"},
+    {"save_summary_steps",
+     "training curves are written to metrics.jsonl in the run directory"},
+    {"use_tensorboard",
+     "training curves are written to metrics.jsonl in the run directory"},
+    {"sync_replicas", "training is synchronous by default; see train.staleness"},
+    {"train_distribute", "for distributed training, start mtps with mpirun"},
+    {"fine_tune_checkpoint", "EasyRec checkpoints cannot be loaded"},
+    {"use_bn",
+     "batch normalization is not supported; `norm: layer` gives layer normalization"},
+    {"activation", "the draft uses relu; change it with model.*.activation"},
+    {"final_dnn",
+     "there are no final layers: the outputs of the model's parts are summed"},
+    {"final", "there are no final layers: the outputs of the model's parts are summed"},
+    {"relation_tower_names", "connections between task towers are not supported"},
+    {"relation_dnn", "connections between task towers are not supported"},
+    {"relation_mlp", "connections between task towers are not supported"},
+    {"default_val", "not needed: a missing id gets its own embedding"},
+    {"default_value", "not needed: a missing id gets its own embedding"},
+    {"wide_deep", "every part of the model gets all imported features"},
+    {"group_type", "every part of the model gets all imported features"},
+    {"towers", "one network gets the features of all groups"},
+    {"groups", "one network gets the features of all groups"},
+    {"simi_func", "two_tower always uses cosine similarity"},
+    {"similarity", "two_tower always uses cosine similarity"},
+    {"negative_sampler",
+     "negative sampling is not supported; the data must contain rows with label 0"},
+    {"in_batch_negative",
+     "negative sampling is not supported; the data must contain rows with label 0"},
 };
 
 static const char *reason_of(const char *path)
@@ -88,71 +100,69 @@ static const char *reason_of(const char *path)
             if ((at == path || at[-1] == '.') && (!at[n] || at[n] == '.'))
                 return reasons[i].why;
     }
-    return "no counterpart is known";
+    return "no known equivalent in mtps";
 }
 
 enum { SHOWN_VALUES = 3, MOST_PATHS = 1024 };
 
-/* One path, however often it was met. */
-struct left {
+/* All unread fields with one path, and their first distinct values. */
+struct unread_field {
     const char *path, *values[SHOWN_VALUES];
-    size_t n_values, met;
+    size_t n_values, occurrences;
 };
 
-struct list {
-    struct left *v;
+struct unread_fields {
+    struct unread_field *v;
     size_t n;
 };
 
-static enum status note(struct easyrec *e, struct list *list, const char *path,
-                        const char *value, struct error *err)
+static enum status add_unread(struct easyrec *e, struct unread_fields *list,
+                              const char *path, const char *value, struct error *err)
 {
     size_t i = 0, k = 0;
     while (i < list->n && strcmp(list->v[i].path, path) != 0) i++;
     if (i == MOST_PATHS)
         return error_set(err, ST_USAGE,
-                         "%s: more than %d kinds of fields that have no "
-                         "counterpart",
+                         "%s: more than %d distinct fields are unknown to the importer; "
+                         "check that this is an EasyRec configuration",
                          e->file, MOST_PATHS);
     if (i == list->n) list->v[list->n++].path = path;
-    struct left *one = &list->v[i];
-    one->met++;
+    struct unread_field *one = &list->v[i];
+    one->occurrences++;
     while (k < one->n_values && strcmp(one->values[k], value) != 0) k++;
     if (k == one->n_values && k < SHOWN_VALUES) one->values[one->n_values++] = value;
     return ST_OK;
 }
 
-/* Depth is that of the file. */
-static enum status collect(struct easyrec *e, struct list *list, const struct proto *m,
-                           const char *above, struct error *err)
+/* Adds the unread fields below m, whose path is `above`. */
+static enum status collect(struct easyrec *e, struct unread_fields *list,
+                           const struct proto *m, const char *above, struct error *err)
 {
     for (const struct proto *f = m->first; f; f = f->next) {
         if (f->used && !f->first) continue;
         const char *path = guess_print(e->g, "%s%s%s", above, *above ? "." : "", f->name);
-        if (!path) return guess_no_memory(err);
         if (f->first)
             TRY(collect(e, list, f, path, err));
         else if (*reason_of(path))
-            TRY(note(e, list, path, f->text ? f->text : "{}", err));
+            TRY(add_unread(e, list, path, f->text ? f->text : "{}", err));
     }
     return ST_OK;
 }
 
-enum status easyrec_left(struct easyrec *e, struct error *err)
+enum status easyrec_unsupported(struct easyrec *e, struct error *err)
 {
-    struct list list = {arena_take(e->g->arena, MOST_PATHS, sizeof *list.v), 0};
+    struct unread_fields list = {arena_take(e->g->arena, MOST_PATHS, sizeof *list.v), 0};
     if (!list.v) return guess_no_memory(err);
     TRY(collect(e, &list, e->root, "", err));
     for (size_t i = 0; i < list.n; i++) {
-        const struct left *one = &list.v[i];
+        const struct unread_field *one = &list.v[i];
         const char *text = guess_print(e->g, "%s:", one->path);
-        for (size_t k = 0; text && k < one->n_values; k++)
+        for (size_t k = 0; k < one->n_values; k++)
             text = guess_print(e->g, "%s%s %.40s%s", text, k ? "," : "", one->values[k],
                                strlen(one->values[k]) > 40 ? "..." : "");
-        if (text && one->met > one->n_values)
-            text = guess_print(e->g, "%s (%zu times)", text, one->met);
-        if (!text) return guess_no_memory(err);
-        TRY(easyrec_lose(e, text, NULL, reason_of(one->path), err));
+        if (one->occurrences > one->n_values)
+            text = guess_print(e->g, "%s (%zu times)", text, one->occurrences);
+        guess_unsupported(e->g, text, NULL, reason_of(one->path));
     }
     return ST_OK;
 }

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/base/mem.h"
+#include "cli/init/guess_impl.h"
 #include "common/config/load/yaml.h"
 
 /* Why a key is not taken over. A path that ends with '*' stands for all that begin
@@ -12,91 +12,125 @@
 static const struct {
     const char *path, *why;
 } reasons[] = {
-    {"runner.use_gpu", "training is on CPUs"},
-    {"runner.use_xpu", "training is on CPUs"},
-    {"runner.use_npu", "training is on CPUs"},
-    {"runner.use_auc", "AUC is always computed, anew in each evaluation"},
-    {"runner.auc_num", "AUC is always computed, anew in each evaluation"},
-    {"runner.use_visual", "metrics.jsonl in the run directory holds the curves"},
-    {"runner.model_init_path", "a Paddle model cannot be loaded"},
-    {"runner.init_model_path", "a Paddle model cannot be loaded"},
-    {"runner.warmup_model_path", "a Paddle model cannot be loaded"},
-    {"runner.use_out_vec", "a Paddle model cannot be loaded"},
-    {"runner.emb_weight_name", "a Paddle model cannot be loaded"},
-    {"runner.out_vec_path", "a Paddle model cannot be loaded"},
-    {"runner.infer_batch_size", "scores do not depend on a batch size"},
-    {"runner.infer_*", "mtps eval and mtps predict take a run directory"},
+    {"runner.use_gpu", "mtps trains on CPUs only"},
+    {"runner.use_xpu", "mtps trains on CPUs only"},
+    {"runner.use_npu", "mtps trains on CPUs only"},
+    {"runner.use_auc", "not needed: every evaluation computes AUC"},
+    {"runner.auc_num", "not needed: every evaluation computes AUC"},
+    {"runner.use_visual",
+     "training curves are written to metrics.jsonl in the run directory"},
+    {"runner.model_init_path", "Paddle checkpoints cannot be loaded"},
+    {"runner.init_model_path", "Paddle checkpoints cannot be loaded"},
+    {"runner.warmup_model_path", "Paddle checkpoints cannot be loaded"},
+    {"runner.use_out_vec", "Paddle checkpoints cannot be loaded"},
+    {"runner.emb_weight_name", "Paddle checkpoints cannot be loaded"},
+    {"runner.out_vec_path", "Paddle checkpoints cannot be loaded"},
+    {"runner.infer_batch_size",
+     "not needed: predictions do not depend on the batch size"},
+    {"runner.infer_*",
+     "for inference, pass the run directory to mtps eval or mtps predict"},
     {"runner.train_reader_path",
-     "files are read as data says; expressions do what readers do"},
-    {"runner.reader_type", "files are read as data says; expressions do what readers do"},
+     "custom readers are replaced by the data section and feature expressions"},
+    {"runner.reader_type",
+     "custom readers are replaced by the data section and feature expressions"},
     {"runner.pipe_command",
-     "files are read as data says; expressions do what readers do"},
-    {"runner.user_define_reader", "files are read as data says"},
-    {"runner.batch_generator", "files are read as data says"},
-    {"runner.num_workers", "one thread reads ahead on every worker"},
-    {"runner.*thread_num", "cluster.threads: cores are divided among workers"},
-    {"runner.sync_mode", "training is synchronous"},
-    {"runner.geo_step", "training is synchronous"},
-    {"runner.use_fleet", "mpirun starts more ranks"},
-    {"runner.use_gloo", "mpirun starts more ranks"},
-    {"runner.split_file_list", "rows are divided among workers, not files"},
-    {"runner.use_inference", "there is no exported program"},
-    {"runner.save_inference*", "there is no exported program"},
-    {"runner.split_interval", "there is no stream of passes"},
-    {"runner.split_per_pass", "there is no stream of passes"},
-    {"runner.start_day", "there is no stream of passes"},
-    {"runner.end_day", "there is no stream of passes"},
-    {"runner.checkpoint_per_pass", "there is no stream of passes: see checkpoint.every"},
-    {"runner.save_*", "there is no stream of passes: see checkpoint.every"},
-    {"runner.data_*", "there is no stream of passes"},
-    {"runner.prefetch", "data are always read ahead"},
-    {"runner.fs_*", "files are those of mounted file systems"},
-    {"runner.*dump*", "mtps predict writes scores, mtps data head shows rows"},
-    {"runner.CE", "a switch of Paddle's own tests"},
-    {"hyper_parameters.optimizer.class", "adam stands in"},
-    {"hyper_parameters.optimizer", "adam stands in"},
-    {"hyper_parameters.fc_sizes", "this model has no layers"},
-    {"hyper_parameters.*_emb_size", "ids have one dimension: see tables"},
-    {"hyper_parameters.other_embedding_size", "ids have one dimension: see tables"},
-    {"hyper_parameters.optimizer.strategy", "training is synchronous"},
+     "custom readers are replaced by the data section and feature expressions"},
+    {"runner.user_define_reader", "custom readers are replaced by the data section"},
+    {"runner.batch_generator", "custom readers are replaced by the data section"},
+    {"runner.num_workers",
+     "not needed: each worker prefetches data in a background thread"},
+    {"runner.*thread_num",
+     "the cores are shared among the workers automatically; see cluster.threads"},
+    {"runner.sync_mode", "training is synchronous by default; see train.staleness"},
+    {"runner.geo_step", "training is synchronous by default; see train.staleness"},
+    {"runner.use_fleet", "for distributed training, start mtps with mpirun"},
+    {"runner.use_gloo", "for distributed training, start mtps with mpirun"},
+    {"runner.split_file_list",
+     "not needed: the data is split among workers by rows, not by files"},
+    {"runner.use_inference", "export the trained model with mtps export"},
+    {"runner.save_inference*", "export the trained model with mtps export"},
+    {"runner.split_interval", "online training in passes is not supported"},
+    {"runner.split_per_pass", "online training in passes is not supported"},
+    {"runner.start_day", "online training in passes is not supported"},
+    {"runner.end_day", "online training in passes is not supported"},
+    {"runner.checkpoint_per_pass",
+     "online training in passes is not supported; for saving, see checkpoint.every"},
+    {"runner.save_*",
+     "online training in passes is not supported; for saving, see checkpoint.every"},
+    {"runner.data_*", "online training in passes is not supported"},
+    {"runner.prefetch", "not needed: data is always prefetched"},
+    {"runner.fs_*", "HDFS and AFS clients are not supported; use a mounted file system"},
+    {"runner.*dump*",
+     "use mtps predict to write predictions, and mtps data head to see input rows"},
+    {"runner.CE", "only used by Paddle's own tests"},
+    {"hyper_parameters.optimizer.class",
+     "this optimizer is not supported; the draft uses adam"},
+    {"hyper_parameters.optimizer",
+     "this optimizer is not supported; the draft uses adam"},
+    {"hyper_parameters.fc_sizes", "the drafted model does not use these layer sizes"},
+    {"hyper_parameters.*_emb_size",
+     "the draft uses one embedding dimension for all ids; see tables"},
+    {"hyper_parameters.other_embedding_size",
+     "the draft uses one embedding dimension for all ids; see tables"},
+    {"hyper_parameters.optimizer.strategy",
+     "training is synchronous by default; see train.staleness"},
     {"hyper_parameters.optimizer.adam_lazy_mode",
-     "rows of a table always move only in steps that hold them"},
-    {"hyper_parameters.adam_d2sum", "the optimiser is the one that is named"},
-    {"hyper_parameters.sparse_feature_number", "tables grow with the ids that are met"},
-    {"hyper_parameters.dict_dim", "tables grow with the ids that are met"},
-    {"hyper_parameters.feature_vocabulary", "tables grow with the ids that are met"},
-    {"hyper_parameters.distributed_embedding", "tables are always divided among servers"},
-    {"hyper_parameters.counterfact*", "there is no counterfactual loss"},
-    {"hyper_parameters.global_w", "there is no counterfactual loss"},
-    {"hyper_parameters.drop_prob", "one share for all layers: the last is taken"},
-    {"hyper_parameters.dnn_use_bn", "norm: layer is the norm that there is"},
-    {"hyper_parameters.l2_reg_cross", "there is no penalty of the cross layers alone"},
-    {"hyper_parameters.reg", "tables.default.l2 is a penalty of the rows that are used"},
-    {"hyper_parameters.is_Stacked", "layers read what the cross layers give"},
-    {"hyper_parameters.num_users", "tables grow with the ids that are met"},
-    {"hyper_parameters.num_items", "tables grow with the ids that are met"},
-    {"hyper_parameters.num_experts", "a cross layer is one matrix of low rank"},
-    {"hyper_parameters.bot_layer_sizes", "numbers are inputs as they are"},
-    {"hyper_parameters.is_sparse", "gradients of tables are always sparse"},
-    {"hyper_parameters.use_DataLoader", "files are read as data says"},
-    {"hyper_parameters.*_count", "tables grow with the ids that are met"},
-    {"hyper_parameters.expert_*", "this model has no experts"},
-    {"hyper_parameters.tower_size", "the towers are those of the other sizes"},
-    {"hyper_parameters.max_item", "tables grow with the ids that are met"},
-    {"hyper_parameters.max_context", "tables grow with the ids that are met"},
-    {"hyper_parameters.feature_number", "tables grow with the ids that are met"},
-    {"hyper_parameters.sparse_feature_num", "tables grow with the ids that are met"},
-    {"hyper_parameters.act", "attention layers are relu"},
-    {"hyper_parameters.top_k", "gates mix all their experts"},
-    {"table_parameters.*shard_num", "tables are divided among servers by themselves"},
+     "not needed: embeddings are always updated lazily, when a batch uses them"},
+    {"hyper_parameters.adam_d2sum",
+     "this Adam variant is not supported; see train.optimizer"},
+    {"hyper_parameters.sparse_feature_number",
+     "not needed: embedding tables grow as new ids appear"},
+    {"hyper_parameters.dict_dim", "not needed: embedding tables grow as new ids appear"},
+    {"hyper_parameters.feature_vocabulary",
+     "not needed: embedding tables grow as new ids appear"},
+    {"hyper_parameters.distributed_embedding",
+     "not needed: embedding tables are sharded automatically"},
+    {"hyper_parameters.counterfact*", "the counterfactual loss is not supported"},
+    {"hyper_parameters.global_w", "the counterfactual loss is not supported"},
+    {"hyper_parameters.drop_prob",
+     "the draft uses the last of these dropout rates for all layers"},
+    {"hyper_parameters.dnn_use_bn",
+     "batch normalization is not supported; `norm: layer` gives layer normalization"},
+    {"hyper_parameters.l2_reg_cross",
+     "a separate L2 penalty for the cross layers is not supported"},
+    {"hyper_parameters.reg",
+     "for an L2 penalty on the embeddings, set tables.default.l2"},
+    {"hyper_parameters.is_Stacked",
+     "the MLP is always stacked on top of the cross layers"},
+    {"hyper_parameters.num_users", "not needed: embedding tables grow as new ids appear"},
+    {"hyper_parameters.num_items", "not needed: embedding tables grow as new ids appear"},
+    {"hyper_parameters.num_experts",
+     "a cross layer has one low-rank matrix, not a mixture of experts"},
+    {"hyper_parameters.bot_layer_sizes",
+     "dense features enter the model directly, without a bottom MLP"},
+    {"hyper_parameters.is_sparse", "not needed: embedding gradients are always sparse"},
+    {"hyper_parameters.use_DataLoader",
+     "custom readers are replaced by the data section"},
+    {"hyper_parameters.*_count", "not needed: embedding tables grow as new ids appear"},
+    {"hyper_parameters.expert_*", "the drafted model has no experts"},
+    {"hyper_parameters.tower_size",
+     "the tower layers are taken from another key of this file"},
+    {"hyper_parameters.max_item", "not needed: embedding tables grow as new ids appear"},
+    {"hyper_parameters.max_context",
+     "not needed: embedding tables grow as new ids appear"},
+    {"hyper_parameters.feature_number",
+     "not needed: embedding tables grow as new ids appear"},
+    {"hyper_parameters.sparse_feature_num",
+     "not needed: embedding tables grow as new ids appear"},
+    {"hyper_parameters.act", "the draft uses relu"},
+    {"hyper_parameters.top_k",
+     "top-k gating is not supported: a gate mixes all its experts"},
+    {"table_parameters.*shard_num",
+     "not needed: embedding tables are sharded automatically"},
     {"table_parameters.*ctr_accessor_param*",
-     "rows do not come and go by shows and clicks"},
-    {"table_parameters.*embedx_threshold", "rows do not come and go by shows and clicks"},
+     "admission and eviction of ids by show and click scores is not supported"},
+    {"table_parameters.*embedx_threshold",
+     "admission and eviction of ids by show and click scores is not supported"},
     {"table_parameters.*embed_sgd_param*",
-     "a row learns as one: as embedx_sgd_param says"},
-    {"dataset*", "written for PaddleRec before 2.0"},
-    {"phase*", "written for PaddleRec before 2.0"},
-    {"mode*", "written for PaddleRec before 2.0"},
+     "the whole embedding uses the optimizer from embedx_sgd_param"},
+    {"dataset*", "keys of PaddleRec versions before 2.0 are not supported"},
+    {"phase*", "keys of PaddleRec versions before 2.0 are not supported"},
+    {"mode*", "keys of PaddleRec versions before 2.0 are not supported"},
 };
 
 /* One '*' anywhere in the pattern. */
@@ -118,7 +152,7 @@ static const char *reason_of(const char *path)
 {
     for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++)
         if (fits(reasons[i].path, path)) return reasons[i].why;
-    return "no counterpart is known";
+    return "no known equivalent in mtps";
 }
 
 /* ---- keys ---- */
@@ -137,7 +171,8 @@ static enum status add_keys(struct paddlerec *p, const char *path,
         return ST_OK;
     }
     if (p->n == PADDLEREC_KEYS)
-        return error_set(err, ST_USAGE, "%s: more than %d keys", p->file, PADDLEREC_KEYS);
+        return error_set(err, ST_USAGE, "%s: the file has too many keys; the limit is %d",
+                         p->file, PADDLEREC_KEYS);
     p->keys[p->n++] = (struct paddlerec_key){path, value, node_is_null(value)};
     return ST_OK;
 }
@@ -184,71 +219,53 @@ bool paddlerec_has(const struct paddlerec *p, const char *path)
 
 /* ---- what is left ---- */
 
-/* What the model has beside its keys. */
-static enum status list_model(struct paddlerec *p, struct guess *g, struct error *err)
+static void list_unused(struct paddlerec *p, struct guess *g)
 {
     const char *lost;
     paddlerec_kind(p, &lost);
-    if (!lost) return ST_OK;
-    const char *line = arena_printf(g->arena, "model.py    %s", lost);
-    if (!line) return mem_error(err, "draft", 0);
-    g->unmapped[g->n_unmapped++] = line;
-    return ST_OK;
-}
-
-static const char *print_value(struct paddlerec *p, const struct node *value)
-{
-    if (value->kind == NODE_SCALAR)
-        return arena_printf(p->arena, "%.40s%s", value->text,
-                            strlen(value->text) > 40 ? "..." : "");
-    return value->n ? "[...]" : "[]";
-}
-
-static enum status list_unused(struct paddlerec *p, struct guess *g, struct error *err)
-{
-    g->unmapped = arena_take(g->arena, p->n + 2, sizeof *g->unmapped);
-    if (!g->unmapped) return mem_error(err, "draft", 0);
-    TRY(list_model(p, g, err));
+    if (lost) guess_unsupported(g, "model.py", NULL, lost);
     for (size_t i = 0; i < p->n; i++) {
         const struct paddlerec_key *k = &p->keys[i];
         if (k->used) continue;
-        char path[256];
         bool old = !strncmp(k->path, "dygraph.", 8);
-        snprintf(path, sizeof path, "%s%s", old ? "runner." : "",
-                 old ? k->path + 8 : k->path);
-        const char *value = print_value(p, k->value);
-        const char *line = value ? arena_printf(g->arena, "%s: %s    %s", k->path, value,
-                                                reason_of(path))
-                                 : NULL;
-        if (!line) return mem_error(err, "draft", 0);
-        g->unmapped[g->n_unmapped++] = line;
+        const char *value = k->value->kind == NODE_SCALAR ? k->value->text
+                            : k->value->n                 ? "[...]"
+                                                          : "[]";
+        const char *what = guess_print(g, "%s: %.40s%s", k->path, value,
+                                       strlen(value) > 40 ? "..." : "");
+        guess_unsupported(
+            g, what, NULL,
+            reason_of(old ? guess_print(g, "runner.%s", k->path + 8) : k->path));
     }
-    return ST_OK;
 }
 
 static enum status draft(struct paddlerec *p, const struct guess_request *q,
-                         struct guess **out, struct entries *more, struct error *err)
+                         struct guess **out, struct error *err)
 {
     struct node *root;
     TRY(yaml_read(p->arena, p->file, &root, err));
     TRY(add_keys(p, "", root, err));
     if (!node_get(root, "hyper_parameters") || root->kind != NODE_MAP) {
-        error_set(err, ST_USAGE, "%s: no hyper_parameters: not a PaddleRec configuration",
+        error_set(err, ST_USAGE,
+                  "%s: not a PaddleRec configuration: hyper_parameters is missing",
                   p->file);
         return error_hint(err, ST_USAGE,
-                          "one of PaddleRec 2.0 and later has the keys runner and "
-                          "hyper_parameters");
+                          "use a config.yaml of PaddleRec 2.0 or later, which has the "
+                          "sections runner and hyper_parameters");
     }
     const char *why;
     if (paddlerec_kind(p, &why) == KIND_NONE) {
-        error_set(err, ST_USAGE, "%s: this model has no counterpart: %s", p->file, why);
+        error_set(err, ST_USAGE, "%s: mtps cannot import this kind of model: %s", p->file,
+                  why);
         return error_hint(err, ST_USAGE,
-                          "for a model of your own that scores rows: mtps init --data FILE...");
+                          "to draft a ranking model from your data instead, run mtps "
+                          "init --data FILE...");
     }
     struct guess *g;
     TRY(paddlerec_data(p, q, &g, err));
-    enum status st = paddlerec_model(p, g, more, err);
-    if (st == ST_OK) st = list_unused(p, g, err);
+    enum status st = paddlerec_model(p, g, err);
+    if (st == ST_OK) list_unused(p, g);
+    st = guess_status(g, st, err);
     if (st != ST_OK) {
         guess_destroy(g);
         return st;
@@ -258,14 +275,14 @@ static enum status draft(struct paddlerec *p, const struct guess_request *q,
 }
 
 enum status paddlerec_draft(const char *file, const struct guess_request *q,
-                            struct guess **out, struct entries *more, struct error *err)
+                            struct guess **out, struct error *err)
 {
     struct arena *arena;
     TRY(arena_create(&arena, err));
     struct paddlerec *p = arena_take(arena, 1, sizeof *p);
     enum status st = p ? ST_OK : mem_error(err, "configuration", sizeof *p);
     if (p) *p = (struct paddlerec){.arena = arena, .file = file};
-    if (st == ST_OK) st = draft(p, q, out, more, err);
+    if (st == ST_OK) st = draft(p, q, out, err);
     arena_destroy(arena);
     return st;
 }

@@ -10,20 +10,17 @@
 #ifndef MTPS_CLI_INIT_IMPORT_PADDLEREC_H
 #define MTPS_CLI_INIT_IMPORT_PADDLEREC_H
 
-#include "cli/init/import/imported_entries.h"
 #include "cli/init/guess.h"
 #include "common/config/tree/node.h"
 
 /* Draft from a PaddleRec YAML. q: data given on the command line, which go before
  * those of the file; may be empty. Data that are there are looked at (guess_read);
  * otherwise the columns are those of PaddleRec's own readers. ST_NOINPUT, ST_USAGE.
- * Caller frees with guess_destroy. *more: what the guess has no room for; it lives as long
- * as the guess. */
+ * Caller frees with guess_destroy. */
 enum status paddlerec_draft(const char *file, const struct guess_request *q,
-                            struct guess **out, struct entries *more,
-                            struct error *err) MUST_USE;
+                            struct guess **out, struct error *err) MUST_USE;
 
-/* ---- inside cli/paddlerec*.c ---- */
+/* ---- inside paddlerec*.c ---- */
 
 enum { PADDLEREC_KEYS = 1024 };
 
@@ -39,6 +36,8 @@ struct paddlerec {
     struct paddlerec_key keys[PADDLEREC_KEYS];
     size_t n;
 };
+
+#define HYPER "hyper_parameters."
 
 /* The text of a scalar, or the value; NULL when the key is not written. Marks it used. */
 const char *paddlerec_text(struct paddlerec *p, const char *path);
@@ -73,8 +72,8 @@ enum status paddlerec_data(struct paddlerec *p, const struct guess_request *q,
 bool paddlerec_has_layout(const struct paddlerec *p);
 enum status paddlerec_layout(const struct paddlerec *p, struct guess *g,
                              struct error *err) MUST_USE;
-/* g->plan, and what it has no room for. */
-enum status paddlerec_model(struct paddlerec *p, struct guess *g, struct entries *more,
+/* g->plan. */
+enum status paddlerec_model(struct paddlerec *p, struct guess *g,
                             struct error *err) MUST_USE;
 
 #endif

@@ -2,11 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/init/guess_impl.h"
 #include "cli/init/import/paddlerec.h"
-#include "common/base/mem.h"
 #include "common/base/os/file.h"
-
-#define HYPER "hyper_parameters."
 
 /* The readers that ship with PaddleRec, by the keys of their models. */
 enum shape {
@@ -34,9 +32,13 @@ static enum shape shape_of(const struct paddlerec *p)
     return SHAPE_UNKNOWN;
 }
 
-static enum status no_memory(struct error *err)
+static enum status check_width(const struct paddlerec *p, size_t n, struct error *err)
 {
-    return mem_error(err, "draft", 0);
+    if (n <= 65536) return ST_OK;
+    return error_set(
+        err, ST_USAGE,
+        "%s: hyper_parameters describes about %zu columns; the limit is 65536", p->file,
+        n);
 }
 
 /* ---- files ---- */
@@ -58,7 +60,7 @@ static enum status folder(struct paddlerec *p, struct arena *a, const char *key,
     }
     int base = slash && *dir != '/' ? (int)(slash + 1 - p->file) : 0;
     *pattern = arena_printf(a, "%.*s%.*s/*", base, p->file, (int)n, dir);
-    return *pattern ? ST_OK : no_memory(err);
+    return *pattern ? ST_OK : guess_no_memory(err);
 }
 
 static bool has_files(const char *pattern)
@@ -85,15 +87,11 @@ static struct guess_column *add_column(struct guess *g, const char *name,
     return c;
 }
 
-static enum status add_columns(struct guess *g, const char *prefix, size_t first,
-                               size_t last, enum guess_kind kind, struct error *err)
+static void add_columns(struct guess *g, const char *prefix, size_t first, size_t last,
+                        enum guess_kind kind)
 {
-    for (size_t i = first; i <= last; i++) {
-        const char *name = arena_printf(g->arena, "%s%zu", prefix, i);
-        if (!name) return no_memory(err);
-        add_column(g, name, kind);
-    }
-    return ST_OK;
+    for (size_t i = first; i <= last; i++)
+        add_column(g, guess_print(g, "%s%zu", prefix, i), kind);
 }
 
 static void add_task(struct guess *g, const char *name, const char *label)
@@ -102,52 +100,56 @@ static void add_task(struct guess *g, const char *name, const char *label)
     if (g->data.train.format != SOURCE_SLOT) add_column(g, label, GUESS_LABEL);
 }
 
-/* The names of a csv file without a header line are those of the columns. */
-static enum status list_names(struct guess *g, struct error *err)
+/* label0, label1, f1, f2, ...: what census rows hold, when they have as many values as the
+ * file says. */
+static enum status census_names(struct paddlerec *p, struct guess_request *q,
+                                struct error *err)
 {
-    struct list_cfg names = {.n = g->n_columns};
-    names.v = arena_take(g->arena, g->n_columns, sizeof *names.v);
-    if (!names.v) return no_memory(err);
-    for (size_t i = 0; i < g->n_columns; i++) names.v[i] = g->columns[i].name;
-    g->data.train.columns = g->data.eval.columns = names;
-    g->names_listed = true;
-    return ST_OK;
+    size_t labels = paddlerec_count(p, HYPER "task_num");
+    if (!labels) labels = paddlerec_count(p, HYPER "gate_num");
+    if (!labels || labels > 16) labels = 2;
+    size_t n = labels + paddlerec_count(p, HYPER "feature_size");
+    TRY(check_width(p, n, err));
+    const char **names = arena_take(p->arena, n, sizeof *names);
+    for (size_t i = 0; names && i < n; i++)
+        names[i] = i < labels ? arena_printf(p->arena, "label%zu", i)
+                              : arena_printf(p->arena, "f%zu", i - labels + 1);
+    q->columns = (struct list_cfg){names, n, {0}};
+    q->labels = (struct list_cfg){names, labels, {0}};
+    return arena_status(p->arena, "column names", err);
 }
 
 static enum status census(struct paddlerec *p, struct guess *g, struct error *err)
 {
-    size_t n_tasks = paddlerec_count(p, HYPER "task_num");
-    if (!n_tasks) n_tasks = paddlerec_count(p, HYPER "gate_num");
-    if (!n_tasks || n_tasks > 16) n_tasks = 2;
-    for (size_t k = 0; k < n_tasks; k++) {
-        const char *name = arena_printf(g->arena, "label%zu", k);
-        if (!name) return no_memory(err);
-        add_task(g, name, name);
-    }
-    TRY(add_columns(g, "f", 1, paddlerec_count(p, HYPER "feature_size"), GUESS_NUMBER,
-                    err));
-    return list_names(g, err);
-}
-
-static enum status criteo(struct paddlerec *p, struct guess *g, struct error *err)
-{
-    size_t slots = paddlerec_count(p, HYPER "sparse_inputs_slots"); /* the label is one */
-    add_task(g, "click", "click");
-    if (slots > 1) TRY(add_columns(g, "", 1, slots - 1, GUESS_LIST, err));
-    size_t width = paddlerec_count(p, HYPER "dense_input_dim");
-    if (width) add_column(g, "dense_feature", GUESS_NUMBER)->width = width;
+    struct guess_request q = {0};
+    struct list_cfg *names = &g->data.train.columns;
+    TRY(census_names(p, &q, err));
+    TRY(guess_copy_list(g, q.columns.v, q.columns.n, names, err));
+    for (size_t i = 0; i < q.labels.n; i++) add_task(g, names->v[i], names->v[i]);
+    for (size_t i = q.labels.n; i < names->n; i++)
+        add_column(g, names->v[i], GUESS_NUMBER);
+    g->data.eval.columns = *names;
+    g->names_listed = true;
     return ST_OK;
 }
 
-static enum status slots(struct paddlerec *p, struct guess *g, struct error *err)
+static void criteo(struct paddlerec *p, struct guess *g)
+{
+    size_t slots = paddlerec_count(p, HYPER "sparse_inputs_slots"); /* the label is one */
+    add_task(g, "click", "click");
+    if (slots > 1) add_columns(g, "", 1, slots - 1, GUESS_LIST);
+    size_t width = paddlerec_count(p, HYPER "dense_input_dim");
+    if (width) add_column(g, "dense_feature", GUESS_NUMBER)->width = width;
+}
+
+static void slots(struct paddlerec *p, struct guess *g)
 {
     g->data.slot.order = SLOT_VALUE_FIRST;
     add_task(g, "click", "1");
-    return add_columns(g, "", 2, paddlerec_count(p, HYPER "slot_num") + 1, GUESS_LIST,
-                       err);
+    add_columns(g, "", 2, paddlerec_count(p, HYPER "slot_num") + 1, GUESS_LIST);
 }
 
-static enum status esmm(struct guess *g, struct error *err)
+static void esmm(struct guess *g)
 {
     static const char *const fixed[] = {"id", "click", "buy"};
     static const char *const fields[] = {
@@ -160,8 +162,6 @@ static enum status esmm(struct guess *g, struct error *err)
     add_task(g, "buy", "buy");
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
         add_column(g, fields[i], GUESS_LIST);
-    (void)err;
-    return ST_OK;
 }
 
 /* [['101', 238635], ...] */
@@ -173,22 +173,21 @@ static enum status aitm(struct paddlerec *p, struct guess *g, struct error *err)
     for (size_t i = 0; fields && fields->kind == NODE_LIST && i < fields->n; i++) {
         const struct node *field = fields->items[i];
         if (field->kind != NODE_LIST || !field->n || field->items[0]->kind != NODE_SCALAR)
-            return error_set(err, ST_USAGE, "%s:%u:%u: [name, number of ids] is expected",
+            return error_set(err, ST_USAGE,
+                             "%s:%u:%u: feature_vocabulary: expected an entry of the "
+                             "form [name, number of ids]",
                              p->file, field->at.line, field->at.column);
-        const char *name = arena_strdup(g->arena, field->items[0]->text);
-        if (!name) return no_memory(err);
-        add_column(g, name, GUESS_ID);
+        add_column(g, guess_copy(g, field->items[0]->text), GUESS_ID);
     }
     return ST_OK;
 }
 
 /* The numbers of the ids, in the same order: those of categories are 1. */
-static enum status pairs(struct paddlerec *p, struct guess *g)
+static void pairs(struct paddlerec *p, struct guess *g)
 {
     add_task(g, "label", "label");
     add_column(g, "feat_idx", GUESS_LIST);
     add_column(g, "feat_value", GUESS_NUMBER)->width = paddlerec_count(p, HYPER "num_field");
-    return ST_OK;
 }
 
 static size_t most_columns(struct paddlerec *p)
@@ -204,28 +203,21 @@ static enum status by_shape(struct paddlerec *p, enum shape shape, struct guess 
 {
     if (shape == SHAPE_NAMELESS) return paddlerec_layout(p, g, err);
     size_t most = most_columns(p);
-    if (most > 65536) return error_set(err, ST_USAGE, "%s: %zu columns", p->file, most);
+    TRY(check_width(p, most, err));
     g->columns = arena_take(g->arena, most, sizeof *g->columns);
     g->tasks = arena_take(g->arena, 16, sizeof *g->tasks);
-    if (!g->columns || !g->tasks) return no_memory(err);
+    if (!g->columns || !g->tasks) return guess_no_memory(err);
     bool slot = shape == SHAPE_CRITEO || shape == SHAPE_SLOTS || shape == SHAPE_ESMM ||
                 shape == SHAPE_PAIRS;
     g->data.train.format = g->data.eval.format = slot ? SOURCE_SLOT : SOURCE_CSV;
     g->data.train.header = g->data.eval.header = shape == SHAPE_AITM;
-    switch (shape) {
-    case SHAPE_CENSUS:
-        return census(p, g, err);
-    case SHAPE_CRITEO:
-        return criteo(p, g, err);
-    case SHAPE_SLOTS:
-        return slots(p, g, err);
-    case SHAPE_ESMM:
-        return esmm(g, err);
-    case SHAPE_PAIRS:
-        return pairs(p, g);
-    default:
-        return aitm(p, g, err);
-    }
+    if (shape == SHAPE_CENSUS) return census(p, g, err);
+    if (shape == SHAPE_AITM) return aitm(p, g, err);
+    if (shape == SHAPE_CRITEO) criteo(p, g);
+    if (shape == SHAPE_SLOTS) slots(p, g);
+    if (shape == SHAPE_ESMM) esmm(g);
+    if (shape == SHAPE_PAIRS) pairs(p, g);
+    return ST_OK;
 }
 
 /* ---- with the data ---- */
@@ -247,28 +239,6 @@ static void fill_request(enum shape shape, struct guess_request *q)
     if (shape == SHAPE_ESMM) q->columns = (struct list_cfg){(const char **)fixed, 3, {0}};
 }
 
-/* label0, label1, f1, f2, ...: what census rows hold, when they have as many values as the
- * file says. */
-static enum status census_names(struct paddlerec *p, struct guess_request *q,
-                                struct error *err)
-{
-    size_t labels = paddlerec_count(p, HYPER "task_num");
-    if (!labels) labels = paddlerec_count(p, HYPER "gate_num");
-    if (!labels || labels > 16) labels = 2;
-    size_t n = labels + paddlerec_count(p, HYPER "feature_size");
-    if (n > 65536) return error_set(err, ST_USAGE, "%s: %zu columns", p->file, n);
-    const char **names = arena_take(p->arena, n, sizeof *names);
-    if (!names) return no_memory(err);
-    for (size_t i = 0; i < n; i++) {
-        names[i] = i < labels ? arena_printf(p->arena, "label%zu", i)
-                              : arena_printf(p->arena, "f%zu", i - labels + 1);
-        if (!names[i]) return no_memory(err);
-    }
-    q->columns = (struct list_cfg){names, n, {0}};
-    q->labels = (struct list_cfg){names, labels, {0}};
-    return ST_OK;
-}
-
 /* The reader takes every value that is no label for a number; its samples are too few rows
  * to see that, or that a column changes. */
 static void census_numbers(struct guess *g)
@@ -284,11 +254,8 @@ static void census_numbers(struct guess *g)
 /* The sample's number is no input: another one on every row. */
 static void esmm_row(struct guess *g)
 {
-    for (size_t i = 0; i < g->n_columns; i++)
-        if (!strcmp(g->columns[i].name, "id")) {
-            g->columns[i].kind = GUESS_OUT;
-            g->columns[i].why = "the number of the row";
-        }
+    struct guess_column *c = guess_find(g, "id");
+    if (c) guess_leave_out(c, "the row number");
 }
 
 /* Look at the files, as their reader would. */
@@ -315,32 +282,22 @@ static enum status with_data(struct paddlerec *p, enum shape shape,
     return ST_OK;
 }
 
-static enum status one_file(struct guess *g, struct list_cfg *files, const char *pattern,
-                            struct error *err)
-{
-    files->v = arena_take(g->arena, 1, sizeof *files->v);
-    if (!files->v || !(files->v[0] = arena_strdup(g->arena, pattern)))
-        return no_memory(err);
-    files->n = 1;
-    return ST_OK;
-}
-
 /* The files are elsewhere: what the reader would make of them. */
 static enum status without_data(struct paddlerec *p, enum shape shape, const char *train,
                                 const char *test, struct guess **out, struct error *err)
 {
     if (shape == SHAPE_UNKNOWN || !train) {
         error_set(err, ST_NOINPUT,
-                  "%s: its data files do not exist, and its keys do not say "
-                  "how they are written",
+                  "%s: found no data files in runner.train_data_dir, and the data format "
+                  "cannot be inferred from the configuration",
                   p->file);
-        return error_hint(err, ST_NOINPUT, "name them: --data FILE...");
+        return error_hint(err, ST_NOINPUT, "pass the training files with --data FILE...");
     }
     struct guess *g;
     TRY(guess_create(&g, err));
     enum status st = by_shape(p, shape, g, err);
-    if (st == ST_OK) st = one_file(g, &g->data.train.files, train, err);
-    if (st == ST_OK && test) st = one_file(g, &g->data.eval.files, test, err);
+    if (st == ST_OK) st = guess_copy_list(g, &train, 1, &g->data.train.files, err);
+    if (st == ST_OK && test) st = guess_copy_list(g, &test, 1, &g->data.eval.files, err);
     guess_plan_default(g);
     if (st != ST_OK)
         guess_destroy(g);

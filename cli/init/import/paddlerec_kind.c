@@ -1,18 +1,18 @@
-/* Which model a PaddleRec configuration is of: its code is beside it, so names tell. */
-#include <ctype.h>
+/* Identifies the model of a PaddleRec configuration. The model is defined by Python code
+ * next to the file, so the folder name is the best evidence, and the keys are the
+ * fallback. */
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "cli/init/import/paddlerec.h"
 
-#define HYPER "hyper_parameters."
-
 #define NEXT "it predicts the next item of a session"
 #define GRAPH "it learns from a graph"
-#define TEXTS "it reads the words of texts"
+#define TEXTS "it works on natural-language text"
 
-/* Folders below models/, and what of their models has no counterpart. */
+/* PaddleRec's models by folder name. `lost` says how the draft differs from the original, or
+ * for KIND_NONE why the model cannot be imported. */
 static const struct {
     const char *name;
     enum paddlerec_kind kind;
@@ -20,52 +20,58 @@ static const struct {
 } models[] = {
     {"logistic_regression", KIND_LR, NULL},
     {"fm", KIND_FM, NULL},
-    {"ffm", KIND_FM, "an embedding for each pair of fields: ids have one each"},
+    {"ffm", KIND_FM, "the field-aware embeddings are replaced by one embedding per id"},
     {"fat_deepffm", KIND_DEEPFM,
-     "an embedding for each pair of fields: ids have one each"},
-    {"afm", KIND_FM, "the attention over pairs: all weigh the same"},
+     "the field-aware embeddings are replaced by one embedding per id"},
+    {"afm", KIND_FM,
+     "the attention over feature pairs is omitted: all pairs have equal weight"},
     {"deepfm", KIND_DEEPFM, NULL},
     {"xdeepfm", KIND_DEEPFM,
-     "the compressed interactions (CIN): a factorisation machine stands in"},
+     "the compressed interaction network (CIN) is replaced by a factorization machine"},
     {"deepfefm", KIND_DEEPFM,
-     "matrices for pairs of fields: a factorisation machine stands in"},
-    {"difm", KIND_DEEPFM, "weights of features that follow from the row"},
-    {"ifm", KIND_DEEPFM, "weights of features that follow from the row"},
-    {"nfm", KIND_DEEPFM, "the network over the interactions: one beside them stands in"},
+     "the field-pair matrices are replaced by a factorization machine"},
+    {"difm", KIND_DEEPFM, "the input-aware feature weights are omitted"},
+    {"ifm", KIND_DEEPFM, "the input-aware feature weights are omitted"},
+    {"nfm", KIND_DEEPFM,
+     "the MLP on top of the interactions is replaced by one next to them, as in DeepFM"},
     {"dlrm", KIND_DEEPFM,
-     "the dot products as inputs: a factorisation machine stands in"},
+     "the dot-product interactions are replaced by a factorization machine"},
     {"flen", KIND_DEEPFM,
-     "interactions by groups of fields: a factorisation machine stands in"},
-    {"fibinet", KIND_DEEPFM, "the weights of fields and bilinear interactions"},
-    {"autofis", KIND_DEEPFM, "the choice of interactions: all of them stay"},
+     "the field-wise interactions are replaced by a factorization machine"},
+    {"fibinet", KIND_DEEPFM,
+     "the SENet field weights and bilinear interactions are replaced by a factorization "
+     "machine"},
+    {"autofis", KIND_DEEPFM,
+     "the selection of interactions is omitted: all pairs are kept"},
     {"wide_deep", KIND_WIDE_DEEP, NULL},
     {"dcn", KIND_DCN, NULL},
     {"dcn_v2", KIND_DCN_V2, NULL},
-    {"autoint", KIND_DCN_V2, "the attention between fields: cross layers stand in"},
-    {"deep_crossing", KIND_OTHER, "the residual units: plain layers stand in"},
+    {"autoint", KIND_DCN_V2,
+     "the self-attention over fields is replaced by cross layers"},
+    {"deep_crossing", KIND_OTHER, "the residual units are replaced by plain layers"},
     {"esmm", KIND_ESMM, NULL},
     {"escm2", KIND_ESMM,
-     "the counterfactual loss and its experts: this is the ESMM that it extends"},
+     "the counterfactual loss and the experts are omitted, which leaves plain ESMM"},
     {"aitm", KIND_AITM, NULL},
     {"din", KIND_DIN, NULL},
     {"dien", KIND_DIN,
-     "the recurrent network over the history: attention alone weighs it"},
+     "the recurrent network over the user history is replaced by target attention (DIN)"},
     {"bst", KIND_DIN,
-     "the transformer over the history: attention to the item stands in"},
+     "the transformer over the user history is replaced by target attention (DIN)"},
     {"dpin", KIND_DIN,
-     "the transformer for each position: attention to the item stands in"},
+     "the position-wise transformer is replaced by target attention (DIN)"},
     {"dmr", KIND_DIN,
-     "the network that predicts the next category, and the places in the history"},
-    {"dsin", KIND_OTHER, "the sessions: a network stands in"},
-    {"fgcnn", KIND_OTHER, "the convolutions that make features"},
-    {"gatenet", KIND_OTHER, "the gates of embeddings and layers"},
-    {"pnn", KIND_OTHER, "the products of embeddings as inputs"},
+     "the auxiliary match network and the position embeddings are omitted"},
+    {"dsin", KIND_OTHER, "the session interest layers are replaced by an MLP"},
+    {"fgcnn", KIND_OTHER, "the convolutional feature generation is omitted"},
+    {"gatenet", KIND_OTHER, "the embedding gates and hidden-layer gates are omitted"},
+    {"pnn", KIND_OTHER, "the product layer is omitted"},
     {"ncf", KIND_DEEPFM,
-     "vectors of their own for the product of user and item: it shares the network's"},
-    {"metaheac", KIND_OTHER, "the mixture over tasks: a network stands in"},
-    {"dselect_k", KIND_NONE, "it reads images"},
-    {"maml", KIND_NONE, "it reads images"},
-    {"deeprec", KIND_NONE, "it fills in a user's row of ratings"},
+     "the matrix factorization and the MLP share embeddings instead of having their own"},
+    {"metaheac", KIND_OTHER, "the task-driven mixture of experts is replaced by an MLP"},
+    {"dselect_k", KIND_NONE, "it works on images"},
+    {"maml", KIND_NONE, "it works on images"},
+    {"deeprec", KIND_NONE, "it is an autoencoder over a user's ratings"},
     {"bert4rec", KIND_NONE, NEXT},
     {"gru4rec", KIND_NONE, NEXT},
     {"ssr", KIND_NONE, NEXT},
@@ -73,9 +79,9 @@ static const struct {
     {"gnn", KIND_NONE, NEXT},
     {"mind", KIND_NONE, NEXT},
     {"youtube_dnn", KIND_NONE, NEXT},
-    {"tdm", KIND_NONE, "it searches a tree of items"},
-    {"word2vec", KIND_NONE, "it learns vectors of words"},
-    {"fasttext", KIND_NONE, "it learns vectors of words"},
+    {"tdm", KIND_NONE, "it retrieves items by a tree search"},
+    {"word2vec", KIND_NONE, "it learns word embeddings"},
+    {"fasttext", KIND_NONE, "it learns word embeddings"},
     {"deepwalk", KIND_NONE, GRAPH},
     {"mhcn", KIND_NONE, GRAPH},
     {"sign", KIND_NONE, GRAPH},
@@ -92,8 +98,9 @@ static const struct {
     {"contentunderstanding", KIND_NONE, TEXTS},
 };
 
-/* Is name a word of the text, as in models/rank/fm/, models.rank.fm, output_model_fm? */
-static bool names(const char *text, const char *name)
+/* Whether the text has the name as a component, as in models/rank/fm/, models.rank.fm or
+ * output_model_fm. */
+static bool has_component(const char *text, const char *name)
 {
     size_t n = strlen(name);
     static const char model[] = "model_";
@@ -118,7 +125,7 @@ enum paddlerec_kind paddlerec_kind(struct paddlerec *p, const char **lost)
     for (size_t k = 0; k < 3 && !found; k++)
         for (size_t i = 0; i < sizeof models / sizeof *models && !found && texts[k];
              i++) {
-            if (!names(texts[k], models[i].name)) continue;
+            if (!has_component(texts[k], models[i].name)) continue;
             found = true;
             kind = models[i].kind;
             *lost = models[i].lost;

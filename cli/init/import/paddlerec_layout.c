@@ -1,5 +1,6 @@
-/* Files of PaddleRec's samples whose columns have no names: only their readers know what they
- * hold, however long one looks at them. */
+/* The column layouts of PaddleRec data sets that have no column names. Only their Python
+ * readers know what the columns mean, so the layouts are listed here. */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,16 +14,16 @@
     "  - {name: " name ", " rest "table: " table ",\n"                                   \
     "     pool: {attention: {target: " target ", layers: [80, 40]}}}\n"
 
-struct layout {
-    const char *key;       /* of hyper_parameters: no model of another reader has it */
-    const char *delimiter; /* NULL: slot text */
-    const char *columns;   /* in the order of the file; name*50 is name1 to name50 */
+struct reader_layout {
+    const char *key;       /* a key of hyper_parameters that identifies the reader */
+    const char *delimiter; /* NULL for slot text */
+    const char *columns;   /* in file order; name*50 means name1 to name50 */
     const char *label;
-    const char *features; /* $name*50$: these columns as a list parted by blanks */
+    const char *features; /* YAML; $name*50$ joins those columns into one list */
 };
 
-/* The first that fits counts. */
-static const struct layout layouts[] = {
+/* The first layout whose key is present applies. */
+static const struct reader_layout layouts[] = {
     /* bst */
     {"position_emb_size", NULL, "label", "label",
      "  - {name: userid, table: users}\n"
@@ -66,9 +67,9 @@ static const struct layout layouts[] = {
                                "categories", "category")
          HISTORY("seen_brands", "split: \" \",\n     expr: '$seen_brand*50$',\n     ",
                  "brands", "brand")},
-    /* flen: of Avazu, ids of their own for every value */
+    /* flen, on Avazu */
     {"sparse_num_field", ",", "field*23 click", "click", "  - {names: [field1..23]}\n"},
-    /* autoint: of Criteo; the numbers of ids are always 1 */
+    /* autoint, on Criteo. The values of categorical fields are always 1 and are skipped. */
     {"attn_layer_sizes", " ", "click id*39 value*39", "click",
      "  - {names: [id14..39]}\n"
      "  - {names: [value1..13], kind: dense}\n"},
@@ -76,11 +77,11 @@ static const struct layout layouts[] = {
     {"num_users", ",", "user item click", "click", "  - {names: [user, item]}\n"},
 };
 
-static const struct layout *layout_of(const struct paddlerec *p)
+static const struct reader_layout *layout_of(const struct paddlerec *p)
 {
     for (size_t i = 0; i < sizeof layouts / sizeof *layouts; i++) {
         char path[64];
-        snprintf(path, sizeof path, "hyper_parameters.%s", layouts[i].key);
+        snprintf(path, sizeof path, HYPER "%s", layouts[i].key);
         if (paddlerec_has(p, path)) return &layouts[i];
     }
     return NULL;
@@ -91,7 +92,8 @@ bool paddlerec_has_layout(const struct paddlerec *p)
     return layout_of(p) != NULL;
 }
 
-/* "name*50" is 50 columns, any other text one. */
+/* The number of columns that a word describes: 50 for "name*50", otherwise 1. *n_name is
+ * the length of the name. */
 static size_t count_of(const char *word, size_t n, size_t *n_name)
 {
     const char *star = memchr(word, '*', n);
@@ -99,7 +101,8 @@ static size_t count_of(const char *word, size_t n, size_t *n_name)
     return star ? strtoul(star + 1, NULL, 10) : 1;
 }
 
-static enum status add_columns(struct guess *g, const struct layout *l, struct error *err)
+static enum status add_columns(struct guess *g, const struct reader_layout *l,
+                               struct error *err)
 {
     size_t most = 0;
     for (const char *w = l->columns; *w; w += strcspn(w, " "), w += *w == ' ') {
@@ -114,7 +117,6 @@ static enum status add_columns(struct guess *g, const struct layout *l, struct e
         for (size_t i = 1; i <= n; i++) {
             const char *name = n == 1 ? guess_print(g, "%.*s", (int)n_name, w)
                                       : guess_print(g, "%.*s%zu", (int)n_name, w, i);
-            if (!name) return guess_no_memory(err);
             bool label = !strcmp(name, l->label);
             g->columns[g->n_columns++] = (struct guess_column){
                 .name = name, .kind = label ? GUESS_LABEL : GUESS_ID, .width = 1};
@@ -126,7 +128,7 @@ static enum status add_columns(struct guess *g, const struct layout *l, struct e
     return ST_OK;
 }
 
-/* concat(name1, " ", name2, ...) */
+/* Writes concat(name1, " ", name2, ...). */
 static void put_list(struct buffer *b, const char *word, size_t n)
 {
     size_t n_name, count = count_of(word, n, &n_name);
@@ -140,8 +142,7 @@ static void put_list(struct buffer *b, const char *word, size_t n)
     buffer_puts(b, ")");
 }
 
-static enum status add_features(struct guess *g, const struct layout *l,
-                                struct error *err)
+static const char *features_of(struct guess *g, const struct reader_layout *l)
 {
     struct buffer b = {0};
     for (const char *at = l->features; *at;) {
@@ -153,20 +154,19 @@ static enum status add_features(struct guess *g, const struct layout *l,
         put_list(&b, at + 1, n);
         at += n + 2;
     }
-    g->features = b.failed ? NULL : arena_strndup(g->arena, b.text, b.n);
-    buffer_close(&b);
-    return g->features ? ST_OK : guess_no_memory(err);
+    return guess_take(g, &b);
 }
 
 enum status paddlerec_layout(const struct paddlerec *p, struct guess *g,
                              struct error *err)
 {
-    const struct layout *l = layout_of(p);
+    const struct reader_layout *l = layout_of(p);
+    assert(l);
     g->tasks = arena_take(g->arena, 1, sizeof *g->tasks);
     if (!g->tasks) return guess_no_memory(err);
     g->tasks[g->n_tasks++] = (struct guess_task){.name = l->label, .label = l->label};
     g->data.train.format = g->data.eval.format = l->delimiter ? SOURCE_CSV : SOURCE_SLOT;
     if (l->delimiter) g->data.train.delimiter = g->data.eval.delimiter = l->delimiter;
-    TRY(add_columns(g, l, err));
-    return add_features(g, l, err);
+    g->features = features_of(g, l);
+    return add_columns(g, l, err);
 }

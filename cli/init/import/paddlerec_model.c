@@ -3,16 +3,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "cli/init/guess_impl.h"
 #include "cli/init/import/paddlerec.h"
-#include "common/base/mem.h"
 #include "common/base/text/number.h"
-
-#define HYPER "hyper_parameters."
-
-static enum status no_memory(struct error *err)
-{
-    return mem_error(err, "draft", 0);
-}
 
 /* The key was read, but the draft says something else: it is named as not taken over. */
 static void name_key(struct paddlerec *p, const char *path)
@@ -36,10 +29,11 @@ static enum status layers(struct paddlerec *p, struct guess *g, const char *path
         uint64_t size;
         if (one->kind != NODE_SCALAR || !number_count(one->text, &size) || size < 1 ||
             size > 65536)
-            return error_set(err, ST_USAGE, "%s:%u:%u: %s: widths of layers are expected",
-                             p->file, one->at.line, one->at.column, path);
-        text = arena_printf(g->arena, "%s%s%s", text, i ? ", " : "", one->text);
-        if (!text) return no_memory(err);
+            return error_set(
+                err, ST_USAGE,
+                "%s:%u:%u: %s: expected layer sizes, each an integer from 1 to 65536",
+                p->file, one->at.line, one->at.column, path);
+        text = guess_append(g, text, ", ", one->text);
     }
     *out = text;
     return ST_OK;
@@ -50,7 +44,7 @@ static const char *without_output(struct guess *g, const char *sizes)
 {
     const char *last = strrchr(sizes, ',');
     bool output = last && (!strcmp(last, ", 2") || !strcmp(last, ", 1"));
-    return output ? arena_printf(g->arena, "%.*s", (int)(last - sizes), sizes) : sizes;
+    return output ? guess_print(g, "%.*s", (int)(last - sizes), sizes) : sizes;
 }
 
 static enum status dnn_layers(struct paddlerec *p, struct guess *g, struct error *err)
@@ -67,7 +61,6 @@ static enum status dnn_layers(struct paddlerec *p, struct guess *g, struct error
         if (one && strcmp(one, found) != 0) name_key(p, keys[i]);
     }
     if (found) g->plan.bottom = without_output(g, found);
-    if (!g->plan.bottom) return no_memory(err);
     g->plan.expert = g->plan.tower = g->plan.gates = NULL;
     return ST_OK;
 }
@@ -111,8 +104,7 @@ static const char *dense_names(struct guess *g)
     const char *names = NULL;
     for (size_t i = 0; i < g->n_columns; i++)
         if (g->columns[i].kind == GUESS_NUMBER)
-            names = arena_printf(g->arena, "%s%s%s", names ? names : "", names ? ", " : "",
-                                 g->columns[i].name);
+            names = guess_append(g, names, ", ", g->columns[i].name);
     return names ? names : "\"*\"";
 }
 
@@ -163,11 +155,11 @@ static const char *number(struct paddlerec *p, const char *path, const char *fal
 
 static const char *rule(struct guess *g, const char *kind, const char *lr)
 {
-    return arena_printf(g->arena, "%s: {lr: %s}", kind, lr);
+    return guess_print(g, "%s: {lr: %s}", kind, lr);
 }
 
 /* The one rule of hyper_parameters is for everything, as in single-machine PaddleRec. */
-static enum status optimizers(struct paddlerec *p, struct guess *g, struct error *err)
+static void optimizers(struct paddlerec *p, struct guess *g)
 {
     const char *class = paddlerec_text(p, HYPER "optimizer.class");
     if (!class) class = paddlerec_text(p, HYPER "optimizer");
@@ -181,11 +173,10 @@ static enum status optimizers(struct paddlerec *p, struct guess *g, struct error
         name_key(p, HYPER "optimizer");
     }
     g->plan.optimizer = g->plan.table_optimizer = rule(g, kind, lr);
-    return g->plan.optimizer ? ST_OK : no_memory(err);
 }
 
 /* table_parameters.NAME.accessor, of the first table. */
-static enum status table_rule(struct paddlerec *p, struct guess *g, struct error *err)
+static void table_rule(struct paddlerec *p, struct guess *g)
 {
     char base[256] = "", path[512];
     for (size_t i = 0; i < p->n && !*base; i++) {
@@ -194,7 +185,7 @@ static enum status table_rule(struct paddlerec *p, struct guess *g, struct error
             snprintf(base, sizeof base, "%.*s.accessor", (int)(at - p->keys[i].path),
                      p->keys[i].path);
     }
-    if (!*base) return ST_OK;
+    if (!*base) return;
     snprintf(path, sizeof path, "%s.embedx_sgd_param.name", base);
     const char *name = paddlerec_text(p, path);
     const char *kind = kind_of(strstr(name ? name : "", "AdaGrad") ? "adagrad"
@@ -206,60 +197,38 @@ static enum status table_rule(struct paddlerec *p, struct guess *g, struct error
     snprintf(path, sizeof path, "%s.embedx_sgd_param.%s.initial_g2sum", base, part);
     const char *start = !strcmp(kind, "adagrad") ? number(p, path, NULL) : NULL;
     g->plan.table_optimizer =
-        start ? arena_printf(g->arena, "adagrad: {lr: %s, initial_accumulator: %s}", lr,
-                             start)
+        start ? guess_print(g, "adagrad: {lr: %s, initial_accumulator: %s}", lr, start)
               : rule(g, kind, lr);
     snprintf(path, sizeof path, "%s.embedx_dim", base);
     size_t dim = paddlerec_count(p, path);
     if (dim) g->plan.dim = dim;
-    return g->plan.table_optimizer ? ST_OK : no_memory(err);
 }
 
 /* ---- training ---- */
 
-/* The largest power of two up to 4 that divides the batch: one lane needs a row. */
-static size_t lanes_of(size_t batch)
-{
-    return batch % 4 == 0 ? 4 : batch % 2 == 0 ? 2 : 1;
-}
-
-static enum status training(struct paddlerec *p, struct guess *g, struct error *err)
+static void training(struct paddlerec *p, struct guess *g)
 {
     struct guess_plan *plan = &g->plan;
     size_t batch = paddlerec_count(p, "runner.train_batch_size");
     if (!batch) batch = paddlerec_count(p, "runner.batch_size");
     if (batch) plan->batch_size = batch;
-    plan->lanes = lanes_of(plan->batch_size);
+    plan->lanes = guess_lanes(plan->batch_size);
     const char *epochs = number(p, "runner.epochs", NULL);
-    if (epochs) plan->epochs = epochs;
+    if (epochs) plan->epochs = guess_copy(g, epochs);
     plan->early_stop = false; /* the file's epochs, on all rows */
     g->valid_fraction = 0;
     g->valid_where = NULL;
-    plan->clip = number(p, HYPER "clip_by_norm", NULL);
+    plan->clip = guess_copy(g, number(p, HYPER "clip_by_norm", NULL));
     size_t steps = paddlerec_count(p, "runner.print_interval");
-    if (steps) plan->log_every = arena_printf(g->arena, "%zu steps", steps);
-    if (steps && !plan->log_every) return no_memory(err);
-    if (paddlerec_count(p, "runner.seed")) plan->seed = paddlerec_text(p, "runner.seed");
+    if (steps) plan->log_every = guess_print(g, "%zu steps", steps);
+    if (paddlerec_count(p, "runner.seed"))
+        plan->seed = guess_copy(g, paddlerec_text(p, "runner.seed"));
     const char *run = paddlerec_text(p, "runner.model_save_path");
-    if (run && *run) plan->run_dir = run;
+    if (run && *run) plan->run_dir = guess_copy(g, run);
     const char *sync = paddlerec_text(p, "runner.sync_mode");
     for (size_t i = 0; i < p->n && sync; i++) /* the others are named as not taken over */
         if (!strcmp(p->keys[i].path, "runner.sync_mode"))
             p->keys[i].used = !strcmp(sync, "sync");
-    return ST_OK;
-}
-
-/* Texts that came from p outlive it. */
-static enum status keep_texts(struct guess *g, struct error *err)
-{
-    const char **texts[] = {&g->plan.epochs, &g->plan.seed, &g->plan.run_dir,
-                            &g->plan.clip};
-    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
-        if (!*texts[i]) continue;
-        *texts[i] = arena_strdup(g->arena, *texts[i]);
-        if (!*texts[i]) return no_memory(err);
-    }
-    return ST_OK;
 }
 
 static enum status by_kind(struct paddlerec *p, struct guess *g, struct error *err)
@@ -293,19 +262,7 @@ static enum status by_kind(struct paddlerec *p, struct guess *g, struct error *e
     return ST_OK;
 }
 
-/* The first-order weights are rows of tables, too. */
-static enum status wide_rule(struct guess *g, struct entries *more, struct error *err)
-{
-    const char *type = g->plan.type;
-    if (strcmp(type, "fm") != 0 && strcmp(type, "deepfm") != 0 &&
-        strcmp(type, "wide_deep") != 0)
-        return ST_OK;
-    return entries_add(more, "model", "wide", "optimizer",
-                       arena_printf(g->arena, "{%s}", g->plan.table_optimizer), err);
-}
-
-enum status paddlerec_model(struct paddlerec *p, struct guess *g, struct entries *more,
-                            struct error *err)
+enum status paddlerec_model(struct paddlerec *p, struct guess *g, struct error *err)
 {
     static const char *const dims[] = {HYPER "sparse_feature_dim", HYPER "emb_dim",
                                        HYPER "embedding_size", HYPER "embed_size",
@@ -316,8 +273,8 @@ enum status paddlerec_model(struct paddlerec *p, struct guess *g, struct entries
                                        HYPER "main_embedding_size"};
     g->plan.amounts = AMOUNTS_AS_IDS;
     g->plan.buckets = 0; /* the file says what the features are */
-    TRY(optimizers(p, g, err));
-    TRY(table_rule(p, g, err));
+    optimizers(p, g);
+    table_rule(p, g);
     for (size_t i = 0; i < sizeof dims / sizeof *dims; i++) {
         size_t dim = paddlerec_count(p, dims[i]);
         if (dim) g->plan.dim = dim;
@@ -327,10 +284,10 @@ enum status paddlerec_model(struct paddlerec *p, struct guess *g, struct entries
         if (dim && dim != g->plan.dim) name_key(p, dims[i]);
     }
     TRY(by_kind(p, g, err));
-    TRY(wide_rule(g, more, err));
-    TRY(training(p, g, err));
+    if (guess_has_wide_part(&g->plan)) g->plan.wide_optimizer = g->plan.table_optimizer;
+    training(p, g);
     /* They say how many labels there are. */
     paddlerec_count(p, HYPER "task_num");
     paddlerec_count(p, HYPER "gate_num");
-    return keep_texts(g, err);
+    return ST_OK;
 }

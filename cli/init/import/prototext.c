@@ -1,30 +1,35 @@
+/* A recursive-descent parser. MOST_DEPTH bounds its recursion, and that of every function
+ * that walks the tree. */
 #include "cli/init/import/prototext.h"
 
 #include <ctype.h>
 #include <string.h>
 
+#include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 
 enum { MOST_BYTES = 16 << 20, MOST_DEPTH = 64 };
 
-struct reader {
+struct proto_reader {
     struct arena *arena;
     const char *path, *at;
     unsigned line;
+    struct buffer string; /* scratch for read_string() */
 };
 
-static enum status unexpected(const struct reader *r, const char *what, struct error *err)
+static enum status unexpected(const struct proto_reader *r, const char *what,
+                              struct error *err)
 {
     if (!*r->at)
-        return error_set(err, ST_USAGE, "%s:%u: the text ends where %s is expected",
-                         r->path, r->line, what);
-    return error_set(err, ST_USAGE, "%s:%u: '%.20s' where %s is expected", r->path,
-                     r->line, r->at, what);
+        return error_set(err, ST_USAGE, "%s:%u: expected %s, but the file ends", r->path,
+                         r->line, what);
+    return error_set(err, ST_USAGE, "%s:%u: expected %s, but found '%.20s'", r->path,
+                     r->line, what, r->at);
 }
 
-/* To the next sign that is no blank and no comment. */
-static void skip(struct reader *r)
+/* Skips white space and comments. */
+static void skip(struct proto_reader *r)
 {
     for (;; r->at++) {
         if (*r->at == '#') r->at += strcspn(r->at, "\n");
@@ -33,7 +38,7 @@ static void skip(struct reader *r)
     }
 }
 
-static bool take(struct reader *r, char c)
+static bool accept_char(struct proto_reader *r, char c)
 {
     skip(r);
     if (*r->at != c) return false;
@@ -41,8 +46,8 @@ static bool take(struct reader *r, char c)
     return true;
 }
 
-/* What stands behind a backslash. */
-static char escaped(struct reader *r)
+/* Reads the escape sequence after a backslash. */
+static char escaped(struct proto_reader *r)
 {
     static const char letters[] = "ntr", values[] = "\n\t\r";
     const char *found = *r->at ? strchr(letters, *r->at) : NULL;
@@ -65,27 +70,28 @@ static char escaped(struct reader *r)
     return *r->at ? *r->at++ : '\\';
 }
 
-/* "a" 'b' is one text. */
-static enum status read_string(struct reader *r, const char **out, struct error *err)
+/* Adjacent strings are concatenated, as in C. */
+static enum status read_string(struct proto_reader *r, const char **out,
+                               struct error *err)
 {
-    char *text = arena_take(r->arena, strlen(r->at) + 1, 1), *to = text;
-    if (!text) return mem_error(err, "text", strlen(r->at));
+    buffer_clear(&r->string);
     while (*r->at == '"' || *r->at == '\'') {
         char quote = *r->at++;
         while (*r->at && *r->at != quote && *r->at != '\n') {
             char c = *r->at++;
-            *to++ = c == '\\' ? escaped(r) : c;
+            if (c == '\\') c = escaped(r);
+            buffer_add(&r->string, &c, 1);
         }
         if (*r->at != quote) return unexpected(r, "a closing quote", err);
         r->at++;
         skip(r);
     }
-    *to = '\0';
-    *out = arena_strdup(r->arena, text);
-    return *out ? ST_OK : mem_error(err, "text", 0);
+    *out = arena_strdup(r->arena, r->string.n ? r->string.text : "");
+    return *out && !r->string.failed ? ST_OK : mem_error(err, "text", r->string.n);
 }
 
-static enum status read_scalar(struct reader *r, const char **out, struct error *err)
+static enum status read_scalar(struct proto_reader *r, const char **out,
+                               struct error *err)
 {
     skip(r);
     if (*r->at == '"' || *r->at == '\'') return read_string(r, out, err);
@@ -96,56 +102,55 @@ static enum status read_scalar(struct reader *r, const char **out, struct error 
     return *out ? ST_OK : mem_error(err, "text", n);
 }
 
-static enum status read_fields(struct reader *r, struct proto *m, char end, int depth,
-                               struct error *err);
+static enum status read_fields(struct proto_reader *r, struct proto *m, char end,
+                               int depth, struct error *err);
 
-/* One value of the field: a message or a scalar. */
-static enum status read_value(struct reader *r, const char *name, struct proto ***last,
-                              int depth, struct error *err)
+/* Reads one value, a message or a scalar, and appends it at *last. */
+static enum status read_value(struct proto_reader *r, const char *name,
+                              struct proto ***last, int depth, struct error *err)
 {
     struct proto *f = arena_take(r->arena, 1, sizeof *f);
     if (!f) return mem_error(err, "field", sizeof *f);
     f->name = name;
-    skip(r);
-    f->line = r->line;
     **last = f;
     *last = &f->next;
-    if (take(r, '{')) return read_fields(r, f, '}', depth + 1, err);
-    if (take(r, '<')) return read_fields(r, f, '>', depth + 1, err);
+    if (accept_char(r, '{')) return read_fields(r, f, '}', depth + 1, err);
+    if (accept_char(r, '<')) return read_fields(r, f, '>', depth + 1, err);
     return read_scalar(r, &f->text, err);
 }
 
-/* Depth is bounded by MOST_DEPTH. */
-static enum status read_fields(struct reader *r, struct proto *m, char end, int depth,
-                               struct error *err)
+/* Reads fields up to the character `end`, or to the end of the file if that is 0. */
+static enum status read_fields(struct proto_reader *r, struct proto *m, char end,
+                               int depth, struct error *err)
 {
     struct proto **last = &m->first;
     if (depth > MOST_DEPTH)
-        return error_set(err, ST_USAGE, "%s:%u: more than %d levels", r->path, r->line,
-                         MOST_DEPTH);
+        return error_set(err, ST_USAGE,
+                         "%s:%u: messages are nested more than %d levels deep", r->path,
+                         r->line, MOST_DEPTH);
     for (;;) {
         skip(r);
         if (!*r->at && !end) return ST_OK;
-        if (end && take(r, end)) return ST_OK;
+        if (end && accept_char(r, end)) return ST_OK;
         size_t n = 0;
         while (isalnum((unsigned char)r->at[n]) || r->at[n] == '_') n++;
-        if (!n) return unexpected(r, "the name of a field", err);
+        if (!n) return unexpected(r, "a field name", err);
         const char *name = arena_strndup(r->arena, r->at, n);
         if (!name) return mem_error(err, "field", n);
         r->at += n;
-        bool colon = take(r, ':');
+        bool colon = accept_char(r, ':');
         skip(r);
         if (!colon && *r->at != '{' && *r->at != '<')
             return unexpected(r, "':' or '{'", err);
-        if (take(r, '[')) {
-            while (!take(r, ']')) {
+        if (accept_char(r, '[')) {
+            while (!accept_char(r, ']')) {
                 TRY(read_value(r, name, &last, depth, err));
-                (void)take(r, ',');
+                (void)accept_char(r, ',');
             }
         } else {
             TRY(read_value(r, name, &last, depth, err));
         }
-        if (!take(r, ',')) (void)take(r, ';');
+        if (!accept_char(r, ',')) (void)accept_char(r, ';');
     }
 }
 
@@ -159,8 +164,10 @@ enum status proto_read(struct arena *a, const char *path, struct proto **out,
     mem_free(text);
     *out = arena_take(a, 1, sizeof **out);
     if (!copy || !*out) return mem_error(err, "configuration", bytes);
-    struct reader r = {a, path, copy, 1};
-    return read_fields(&r, *out, '\0', 0, err);
+    struct proto_reader r = {.arena = a, .path = path, .at = copy, .line = 1};
+    enum status st = read_fields(&r, *out, '\0', 0, err);
+    buffer_close(&r.string);
+    return st;
 }
 
 struct proto *proto_get(struct proto *m, const char *name)
@@ -189,7 +196,6 @@ const char *proto_text(struct proto *m, const char *name)
     return f ? f->text : NULL;
 }
 
-/* Depth is that of the file. */
 const char *proto_find(struct proto *m, const char *const *names)
 {
     for (struct proto *f = m ? m->first : NULL; f; f = f->next) {
@@ -204,7 +210,6 @@ const char *proto_find(struct proto *m, const char *const *names)
     return NULL;
 }
 
-/* Depth of these is that of the file. */
 void proto_mark(struct proto *m)
 {
     for (struct proto *f = m ? m->first : NULL; f; f = f->next) {
@@ -219,11 +224,4 @@ void proto_agree(struct proto *m, const char *name, const char *text)
         if (f->text && !strcmp(f->name, name) && !strcmp(f->text, text)) f->used = true;
         proto_agree(f, name, text);
     }
-}
-
-size_t proto_fields(const struct proto *m)
-{
-    size_t n = 0;
-    for (const struct proto *f = m->first; f; f = f->next) n += 1 + proto_fields(f);
-    return n;
 }

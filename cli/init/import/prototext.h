@@ -1,5 +1,7 @@
-/* Protocol buffers as text, as EasyRec's configurations are written: a tree of named fields,
- * of which each may be met more than once. No schema: a scalar is its text. */
+/* A parser for the text format of protocol buffers, in which EasyRec's configurations are
+ * written. It has no schema: the result is a tree of named, repeatable fields, and a
+ * scalar is its text. Lookups mark fields as used, so that the importer can list the
+ * others. */
 #ifndef MTPS_CLI_INIT_IMPORT_PROTOTEXT_H
 #define MTPS_CLI_INIT_IMPORT_PROTOTEXT_H
 
@@ -12,32 +14,31 @@ struct arena;
 
 struct proto {
     const char *name;
-    const char *text;    /* a scalar; NULL: a message */
-    struct proto *first; /* fields of a message, in their order */
-    struct proto *next;  /* field behind this one */
-    unsigned line;
-    bool used; /* read by one of the functions below */
+    const char *text;    /* the scalar, or NULL for a message */
+    struct proto *first; /* a message's first field */
+    struct proto *next;  /* the next field of the enclosing message */
+    bool used;
 };
 
-/* *out: a message with the fields of the file, in the arena. ST_NOINPUT; ST_USAGE with the
- * place where the text is none. */
+/* Parses the file into a message in the arena. Gives ST_NOINPUT if it cannot be read, and
+ * ST_USAGE with the line number for a syntax error. */
 enum status proto_read(struct arena *a, const char *path, struct proto **out,
                        struct error *err) MUST_USE;
 
-/* The first field of this name, or the one behind `field`; NULL: none. m may be NULL. Marks
- * it used. */
+/* The first field of m with this name, or NULL. Here and below, m may be NULL. */
 struct proto *proto_get(struct proto *m, const char *name);
+/* The next field with the same name, or NULL. */
 struct proto *proto_more(struct proto *field);
-/* The scalar of this name; NULL: none. */
+/* The first scalar of m with this name, or NULL. */
 const char *proto_text(struct proto *m, const char *name);
-/* The first scalar of one of the names (ended by NULL) anywhere below m. */
+/* The first scalar at any depth below m that has one of the names. The list ends with
+ * NULL. */
 const char *proto_find(struct proto *m, const char *const *names);
 
-/* All below m was read: it is told in other words, or left out as a whole. */
+/* Marks everything below m as used. */
 void proto_mark(struct proto *m);
-/* Scalars of this name below m that say the same as one that was read. */
+/* Marks the scalars below m that have this name and this text: they repeat a value that
+ * was imported. */
 void proto_agree(struct proto *m, const char *name, const char *text);
-/* Fields below m. */
-size_t proto_fields(const struct proto *m);
 
 #endif

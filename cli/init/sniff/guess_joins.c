@@ -1,5 +1,5 @@
-/* Side tables, by a column that the rows have, too: those asked for, else those that stand beside
- * the rows and belong to them by their names. */
+/* Finds the side tables to join. These are the ones given with --join, or else the files
+ * that RecBole and Ali-CCP data sets keep next to their main file. */
 #include <string.h>
 
 #include "cli/init/sniff/guess_layout.h"
@@ -7,43 +7,19 @@
 
 enum { MAX_SIDES = 2 };
 
-/* A side table to look at; key NULL: its first column. */
-struct side {
+/* A side table to inspect. Without a key, its first column is the key. */
+struct side_table {
     struct list_cfg files;
     const char *key;
 };
 
-enum status guess_copy_files(struct guess *g, const struct list_cfg *files,
-                             struct list_cfg *out, struct error *err)
-{
-    const char **v = arena_take(g->arena, files->n + 1, sizeof *v);
-    if (!v) return guess_no_memory(err);
-    for (size_t i = 0; i < files->n; i++)
-        if (!(v[i] = arena_strdup(g->arena, files->v[i]))) return guess_no_memory(err);
-    *out = (struct list_cfg){v, files->n, {0}};
-    return ST_OK;
-}
-
 static bool has_name(const struct list_cfg *names, const char *name)
 {
-    for (size_t i = 0; i < names->n; i++)
-        if (!strcmp(names->v[i], name)) return true;
-    return false;
+    return guess_contains(names->v, names->n, name);
 }
 
-/* Ali-CCP's common features: their index, how many there are, the features. */
-static enum status name_common(struct guess *g, struct join_cfg *join, struct error *err)
-{
-    const char **names = arena_take(g->arena, 2, sizeof *names);
-    if (!names) return guess_no_memory(err);
-    names[0] = join->key.text;
-    names[1] = "common_feature_count";
-    join->source.columns = (struct list_cfg){names, 2, {0}};
-    return ST_OK;
-}
-
-static enum status look_at_join(struct guess *g, const struct side *side,
-                                struct join_cfg *join, bool *listed, struct error *err)
+static enum status inspect_table(struct guess *g, const struct side_table *side,
+                                 struct join_cfg *join, bool *listed, struct error *err)
 {
     static const char *const nothing[] = {""};
     const struct guess_request plain = {0};
@@ -57,21 +33,30 @@ static enum status look_at_join(struct guess *g, const struct side *side,
     const struct list_cfg *names = &join->source.columns;
     join->key.text = side->key ? side->key : names->n ? names->v[0] : "";
     *listed = true;
-    if (join->source.format == SOURCE_ALICCP) return name_common(g, join, err);
+    if (join->source.format == SOURCE_ALICCP) {
+        const char *fixed[] = {join->key.text, "common_feature_count"};
+        return guess_copy_list(g, fixed, 2, &join->source.columns, err);
+    }
     if (source_is_sparse(join->source.format))
-        return error_set(err, ST_USAGE, "%s: slot text is no side table", file);
+        return error_set(err, ST_USAGE,
+                         "%s: a side table must be CSV, TSV, JSON Lines or Parquet, not "
+                         "a sparse format such as slot text or libsvm",
+                         file);
     if (!has_name(names, join->key.text)) {
         error_set(err, ST_USAGE, "--join: %s has no column '%s'", file, join->key.text);
-        return error_hint(err, ST_USAGE, "its first columns are: %s%s%s", names->v[0],
-                          names->n > 1 ? ", " : "", names->n > 1 ? names->v[1] : "");
+        return error_hint(err, ST_USAGE,
+                          "give the name of the key column after the colon; the file's "
+                          "first columns are %s%s%s",
+                          names->v[0], names->n > 1 ? ", " : "",
+                          names->n > 1 ? names->v[1] : "");
     }
     *listed = !clean || g->names_listed;
     if (!*listed) join->source.columns = (struct list_cfg){0};
     return ST_OK;
 }
 
-/* Room for large tables while they grow: the default is for those below a third of it. */
-static void add_memory(struct guess *g, const struct side *side)
+/* A table needs up to three times its file size while it is being loaded. */
+static void add_memory(struct guess *g, const struct side_table *side)
 {
     for (size_t i = 0; i < side->files.n; i++) {
         uint64_t bytes = 0;
@@ -80,27 +65,29 @@ static void add_memory(struct guess *g, const struct side *side)
     }
 }
 
-/* ---- those asked for ---- */
+/* ---- tables given with --join ---- */
 
-/* FILE:KEY. The key is a column of both. */
-static enum status parse_join(struct guess *g, const char *text, struct side *side,
+/* Parses FILE:KEY. The last colon separates them, because a path may contain colons. */
+static enum status parse_join(struct guess *g, const char *text, struct side_table *side,
                               struct error *err)
 {
     const char *colon = strrchr(text, ':');
     if (!colon || colon == text || !colon[1])
-        return error_set(err, ST_USAGE, "--join '%s': FILE:KEY is expected", text);
-    side->key = arena_strdup(g->arena, colon + 1);
-    const char *file = arena_strndup(g->arena, text, (size_t)(colon - text));
-    if (!side->key || !file) return guess_no_memory(err);
-    return guess_copy_files(g, &(struct list_cfg){&file, 1, {0}}, &side->files, err);
+        return error_set(err, ST_USAGE,
+                         "--join '%s': expected FILE:KEY, for example users.csv:user_id",
+                         text);
+    side->key = guess_copy(g, colon + 1);
+    const char *file = guess_print(g, "%.*s", (int)(colon - text), text);
+    return guess_copy_list(g, &file, 1, &side->files, err);
 }
 
-/* ---- those beside the rows ---- */
+/* ---- tables next to the main file ---- */
 
-/* RecBole's NAME.user and NAME.item of NAME.inter or NAME.train.inter, with what stands behind it
- * (.gz) or without. */
-static enum status find_atomic(struct guess *g, const char *path, struct side *sides,
-                               size_t *n, struct error *err)
+/* Finds RecBole's NAME.user and NAME.item for NAME.inter or NAME.train.inter, with or
+ * without the main file's suffix (.gz). */
+static enum status find_recbole_tables(struct guess *g, const char *path,
+                                       struct side_table *sides, size_t *n,
+                                       struct error *err)
 {
     static const char *const ends[] = {".user", ".item"};
     const char *name = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
@@ -113,27 +100,24 @@ static enum status find_atomic(struct guess *g, const char *path, struct side *s
             const char *stop = way & 2 && part ? part : end;
             file = guess_print(g, "%.*s%s%s", (int)(stop - path), path, ends[k],
                                way & 1 ? "" : end + strlen(".inter"));
-            if (!file) return guess_no_memory(err);
         }
         if (!file_exists(file)) continue;
-        TRY(guess_copy_files(g, &(struct list_cfg){&file, 1, {0}}, &sides[*n].files,
-                             err));
+        TRY(guess_copy_list(g, &file, 1, &sides[*n].files, err));
         sides[(*n)++].key = NULL;
     }
     return ST_OK;
 }
 
-/* Ali-CCP's common_features_train.csv of sample_skeleton_train.csv; rows to evaluate on have
- * theirs. */
-static enum status find_common(struct guess *g, const char *path, struct side *side,
-                               struct error *err)
+/* Finds Ali-CCP's common_features_train.csv for sample_skeleton_train.csv. The evaluation
+ * files have their own, which join the same table. */
+static enum status find_aliccp_table(struct guess *g, const char *path,
+                                     struct side_table *side, struct error *err)
 {
     static const char rows[] = "sample_skeleton";
     const char *at = strstr(path, rows);
     const char *file = at ? guess_print(g, "%.*scommon_features%s", (int)(at - path),
                                         path, at + sizeof rows - 1)
                           : "";
-    if (!file) return guess_no_memory(err);
     if (!*file || !file_exists(file) || has_name(&side->files, file)) return ST_OK;
     const char **v = arena_take(g->arena, side->files.n + 1, sizeof *v);
     if (!v) return guess_no_memory(err);
@@ -144,8 +128,9 @@ static enum status find_common(struct guess *g, const char *path, struct side *s
     return ST_OK;
 }
 
-static enum status find_beside(struct guess *g, const struct source_cfg *source,
-                               struct side *sides, size_t *n, struct error *err)
+static enum status find_known_tables(struct guess *g, const struct source_cfg *source,
+                                     struct side_table *sides, size_t *n,
+                                     struct error *err)
 {
     const char **files;
     size_t n_files;
@@ -154,9 +139,9 @@ static enum status find_beside(struct guess *g, const struct source_cfg *source,
     enum status st = ST_OK;
     for (size_t i = 0; st == ST_OK && i < n_files; i++) {
         if (source->format == SOURCE_ALICCP)
-            st = find_common(g, files[i], &sides[0], err);
+            st = find_aliccp_table(g, files[i], &sides[0], err);
         else if (!*n)
-            st = find_atomic(g, files[i], sides, n, err);
+            st = find_recbole_tables(g, files[i], sides, n, err);
     }
     if (source->format == SOURCE_ALICCP) *n = sides[0].files.n > 0;
     mem_free(files);
@@ -165,22 +150,23 @@ static enum status find_beside(struct guess *g, const struct source_cfg *source,
 
 enum status guess_joins(struct guess *g, const struct guess_request *q, struct error *err)
 {
-    size_t n = q->joins.n, room = n > MAX_SIDES ? n : MAX_SIDES;
-    struct side *sides = arena_take(g->arena, room, sizeof *sides);
-    g->data.joins = arena_take(g->arena, room, sizeof *g->data.joins);
-    g->join_listed = arena_take(g->arena, room, sizeof *g->join_listed);
+    size_t n = q->joins.n, capacity = n > MAX_SIDES ? n : MAX_SIDES;
+    struct side_table *sides = arena_take(g->arena, capacity, sizeof *sides);
+    g->data.joins = arena_take(g->arena, capacity, sizeof *g->data.joins);
+    g->join_listed = arena_take(g->arena, capacity, sizeof *g->join_listed);
     if (!sides || !g->data.joins || !g->join_listed) return guess_no_memory(err);
     for (size_t i = 0; i < n; i++) TRY(parse_join(g, q->joins.v[i], &sides[i], err));
     if (!n) {
-        TRY(find_beside(g, &g->data.train, sides, &n, err));
-        TRY(find_beside(g, &g->data.eval, sides, &n, err));
+        TRY(find_known_tables(g, &g->data.train, sides, &n, err));
+        TRY(find_known_tables(g, &g->data.eval, sides, &n, err));
     }
     for (size_t i = 0; i < n; i++) {
         struct join_cfg *join = &g->data.joins[g->data.n_joins];
-        TRY(look_at_join(g, &sides[i], join, &g->join_listed[g->data.n_joins], err));
-        bool fits = source_is_sparse(g->data.train.format) || !g->data.train.columns.n ||
-                    has_name(&g->data.train.columns, join->key.text);
-        if (!sides[i].key && !fits) continue;
+        TRY(inspect_table(g, &sides[i], join, &g->join_listed[g->data.n_joins], err));
+        bool has_key = source_is_sparse(g->data.train.format) ||
+                       !g->data.train.columns.n ||
+                       has_name(&g->data.train.columns, join->key.text);
+        if (!sides[i].key && !has_key) continue;
         add_memory(g, &sides[i]);
         g->data.n_joins++;
     }

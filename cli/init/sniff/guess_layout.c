@@ -8,21 +8,18 @@
 #include "data/raw/convert/raw_convert.h"
 
 /* Members of the first rows' objects are the columns. */
-static enum status take_json(struct guess *g, struct source_cfg *source, struct lines *l,
-                             const struct guess_request *q, struct error *err)
+static enum status take_json(struct guess *g, struct source_cfg *source,
+                             struct first_lines *l, const struct guess_request *q,
+                             struct error *err)
 {
     struct raw_columns found;
     source->format = SOURCE_JSONL;
     source->header = false;
     if (!source->features) TRY(guess_mappings(g, source, l, q, err));
     TRY(raw_columns_read(&(struct data_cfg){0}, source, &found, err));
-    const char **names = arena_take(g->arena, found.n + 1, sizeof *names);
-    bool ok = names != NULL;
-    for (size_t i = 0; ok && i < found.n; i++)
-        ok = (names[i] = arena_strdup(g->arena, found.names[i])) != NULL;
-    source->columns = (struct list_cfg){names, found.n, {0}};
+    enum status st = guess_copy_list(g, found.names, found.n, &source->columns, err);
     raw_columns_close(&found);
-    return ok ? ST_OK : guess_no_memory(err);
+    return st;
 }
 
 enum status guess_source(struct guess *g, struct source_cfg *source,
@@ -34,7 +31,7 @@ enum status guess_source(struct guess *g, struct source_cfg *source,
     TRY(raw_expand(source, &files, &n_files, err));
     enum status st = raw_convert_form(source, files, n_files, &form, err);
     if (st == ST_OK) st = raw_convert_path(&form, form.first, &text, err);
-    struct lines *l = mem_zeroed(1, sizeof *l);
+    struct first_lines *l = mem_zeroed(1, sizeof *l);
     if (st == ST_OK)
         st = l ? guess_lines(text, source, l, err) : mem_error(err, "lines", sizeof *l);
     if (st == ST_OK) st = guess_refuse_json(l, form.first, err);
@@ -48,9 +45,9 @@ enum status guess_source(struct guess *g, struct source_cfg *source,
     }
     if (st == ST_OK && !taken)
         st = guess_sparse(g, source, l, q, form.first, &taken, err);
-    if (st == ST_OK && !taken) guess_above(l, source);
+    if (st == ST_OK && !taken) guess_title_lines(l, source);
     if (st == ST_OK && !taken) st = guess_table(g, source, l, q, form.first, clean, err);
-    if (l) mem_free(l->text);
+    if (l) buffer_close(&l->text);
     mem_free(l);
     mem_free(files);
     return st;
@@ -71,7 +68,9 @@ static enum status join_layouts(struct guess *g, bool clean, bool eval_clean,
 {
     struct source_cfg *train = &g->data.train, *eval = &g->data.eval;
     if (train->format != eval->format || strcmp(train->delimiter, eval->delimiter) != 0)
-        return error_set(err, ST_DATA, "%s and %s have different formats",
+        return error_set(err, ST_DATA,
+                         "the training file %s and the evaluation file %s differ in "
+                         "format or delimiter",
                          train->files.v[0], eval->files.v[0]);
     if (source_is_sparse(train->format)) return ST_OK;
     bool by_name = clean && eval_clean;
@@ -83,13 +82,16 @@ static enum status join_layouts(struct guess *g, bool clean, bool eval_clean,
     else if (is_short)
         eval->columns = train->columns;
     if (!by_name && train->columns.n != eval->columns.n)
-        return error_set(err, ST_DATA, "%s has %zu columns, %s has %zu",
-                         train->files.v[0], train->columns.n, eval->files.v[0],
-                         eval->columns.n);
+        return error_set(
+            err, ST_DATA,
+            "the training file %s has %zu columns, but the evaluation file %s has %zu",
+            train->files.v[0], train->columns.n, eval->files.v[0], eval->columns.n);
     if (!by_name && train->header && eval->header &&
         !same_names(&train->columns, &eval->columns))
-        return error_set(err, ST_DATA, "%s and %s have different columns",
-                         train->files.v[0], eval->files.v[0]);
+        return error_set(
+            err, ST_DATA,
+            "the training file %s and the evaluation file %s have different column names",
+            train->files.v[0], eval->files.v[0]);
     g->names_listed = !by_name;
     if (!train->header) train->columns = eval->columns;
     eval->trim = train->trim;
@@ -110,8 +112,8 @@ static enum status look_at_rows(struct guess *g, const struct guess_request *q,
                           &train->command, err));
     *eval = *train;
     if (!source_command_takes_file(eval)) eval->command = (struct list_cfg){0};
-    TRY(guess_copy_files(g, &q->files, &train->files, err));
-    TRY(guess_copy_files(g, &q->eval, &eval->files, err));
+    TRY(guess_copy_list(g, q->files.v, q->files.n, &train->files, err));
+    TRY(guess_copy_list(g, q->eval.v, q->eval.n, &eval->files, err));
     TRY(command_check(train, "--command", err));
     bool clean, eval_clean = true;
     TRY(guess_source(g, train, q, &clean, err));

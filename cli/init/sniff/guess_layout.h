@@ -1,57 +1,66 @@
-/* What the stages of guess_layout() share: how files are written is judged by their first
- * lines. Inside guess_layout.c, guess_lines.c, guess_title_lines.c, guess_json.c,
- * guess_sparse.c, guess_table.c and guess_joins.c only. */
+/* The parts of guess_layout(), which detects how files are written from their first
+ * lines. Private to cli/init/sniff. */
 #ifndef MTPS_CLI_INIT_SNIFF_GUESS_LAYOUT_H
 #define MTPS_CLI_INIT_SNIFF_GUESS_LAYOUT_H
 
 #include "cli/init/guess_impl.h"
+#include "common/base/containers/buffer.h"
 
-/* The first lines of a file, ended by line ends, in one block. */
 enum { MAX_LINES = 200 };
-struct lines {
-    char *text; /* freed by the caller */
-    size_t n_bytes;
-    struct text v[MAX_LINES]; /* without line ends */
-    size_t number[MAX_LINES]; /* in the file, from 1: empty lines are left out */
+/* The first non-empty lines of a file. They are consecutive in one buffer, each followed by a
+ * newline, so a quoted value that spans lines is one piece of text. */
+struct first_lines {
+    struct buffer text;       /* closed by the caller */
+    struct text v[MAX_LINES]; /* [n] without the newline */
+    size_t number[MAX_LINES]; /* [n] line numbers in the file, from 1 */
     size_t n;
 };
 
-/* The lines as UTF-8, whatever they were; source->encoding says what. */
-enum status guess_lines(const char *path, struct source_cfg *source, struct lines *l,
-                        struct error *err) MUST_USE;
+static inline size_t guess_count_char(struct text t, char c)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < t.n; i++) n += t.s[i] == c;
+    return n;
+}
 
-/* ST_DATA with what to do, when the lines are JSON that is no JSON Lines. */
-enum status guess_refuse_json(const struct lines *l, const char *path,
+/* Reads the lines, converted to UTF-8, and sets source->encoding to the file's
+ * encoding. */
+enum status guess_lines(const char *path, struct source_cfg *source,
+                        struct first_lines *l, struct error *err) MUST_USE;
+
+/* Gives ST_DATA with a hint when the file is JSON but not JSON Lines. */
+enum status guess_refuse_json(const struct first_lines *l, const char *path,
                               struct error *err) MUST_USE;
-/* Objects of JSON Lines that map ids to weights: source->features wants each as one column.
- * Changes the lines. */
-enum status guess_mappings(struct guess *g, struct source_cfg *source, struct lines *l,
-                           const struct guess_request *q, struct error *err) MUST_USE;
+/* Finds the JSON objects that map ids to weights, and lists them in source->features so
+ * that each is read as one column. Overwrites the lines. */
+enum status guess_mappings(struct guess *g, struct source_cfg *source,
+                           struct first_lines *l, const struct guess_request *q,
+                           struct error *err) MUST_USE;
 
-/* Lines whose values carry names: slot text and its kin. *taken false: they are no such. */
+/* Detects the formats whose values carry names, such as slot text and libsvm. *taken is
+ * false when the lines are in none of them. */
 enum status guess_sparse(struct guess *g, struct source_cfg *source,
-                         const struct lines *l, const struct guess_request *q,
+                         const struct first_lines *l, const struct guess_request *q,
                          const char *path, bool *taken, struct error *err) MUST_USE;
 
-/* Takes lines above the header line away; source->skip_lines says how many the file has. */
-void guess_above(struct lines *l, struct source_cfg *source);
+/* Removes title lines above the header, and sets source->skip_lines. */
+void guess_title_lines(struct first_lines *l, struct source_cfg *source);
 
-/* csv and tsv. source->columns gets the names, listed in the draft or not; *clean: they are
- * those of the header line. */
-enum status guess_table(struct guess *g, struct source_cfg *source, struct lines *l,
+/* Detects CSV and TSV. source->columns gets the column names. *clean is true when they
+ * are exactly those of the header line, so that the draft need not list them. */
+enum status guess_table(struct guess *g, struct source_cfg *source, struct first_lines *l,
                         const struct guess_request *q, const char *path, bool *clean,
                         struct error *err) MUST_USE;
 
-/* Look at the first file of the source. Its columns hold the names, listed or not. */
+/* Detects the format of the source from its first file. source->columns and *clean are as
+ * for guess_table(). */
 enum status guess_source(struct guess *g, struct source_cfg *source,
                          const struct guess_request *q, bool *clean,
                          struct error *err) MUST_USE;
 
-/* Those of the request, into g->data.joins. */
+/* Fills g->data.joins with the side tables of the request, or with those that a known
+ * data set keeps next to its main file. */
 enum status guess_joins(struct guess *g, const struct guess_request *q,
                         struct error *err) MUST_USE;
-/* Copies: they outlive the request. */
-enum status guess_copy_files(struct guess *g, const struct list_cfg *files,
-                             struct list_cfg *out, struct error *err) MUST_USE;
 
 #endif

@@ -1,23 +1,37 @@
-/* Lines whose values carry their names: slot text, libsvm, libffm, Vowpal Wabbit, Ali-CCP. */
+/* Detects the formats whose values carry their names: slot text, libsvm, libffm, Vowpal
+ * Wabbit and Ali-CCP. A format is accepted when nearly all lines fit it, so a few bad
+ * rows do no harm. */
+#include <assert.h>
 #include <string.h>
 
 #include "cli/init/sniff/guess_layout.h"
+#include "common/base/containers/sets.h"
 #include "common/base/text/raw_text.h"
-#include "data/raw/raw_names.h"
 #include "data/raw/raw_reader.h"
 
 enum { MAX_FIXED = 64 };
 
-struct slot_look {
+/* The lines read as slot text. The separator is NULL when they are not slot text. */
+struct slot_counts {
     const char *separator;
     size_t fixed;           /* leading plain values of each line */
     size_t items;           /* with a colon */
-    size_t n_left, n_right; /* distinct texts on the two sides of it */
-    size_t ascending;       /* lines whose left sides are whole numbers that rise */
+    size_t n_left, n_right; /* distinct texts before and after the colon */
+    size_t ascending;       /* lines whose names are ascending integers */
 };
 
-/* 0,35,t17:0.5 is three cells of a table, of which the last is a list: t17:0.5 t8:1.4. So is the
- * cell that begins with "t17:0.5, in quotes. */
+/* Splits off the text up to the separator. After the last item, rest->s is NULL. */
+static bool next_item(struct text *rest, char separator, struct text *item)
+{
+    if (!rest->s) return false;
+    const char *stop = memchr(rest->s, separator, rest->n);
+    *item = (struct text){rest->s, stop ? (size_t)(stop - rest->s) : rest->n};
+    *rest = stop ? (struct text){stop + 1, rest->n - item->n - 1} : (struct text){0};
+    return true;
+}
+
+/* Whether the text before the first colon shows a table with a list in one cell, as in
+ * 0,35,t17:0.5 or in a cell that opens with a quote. */
 static bool has_cells(const char *item, const char *colon)
 {
     for (const char *c = item; c < colon; c++)
@@ -25,114 +39,94 @@ static bool has_cells(const char *item, const char *colon)
     return *item == '"';
 }
 
-/* Plain values, then items with a colon only. */
+/* A slot line has plain values first, and then only items with a colon. */
 static bool is_slot_line(struct text line, char separator, size_t *fixed, size_t *items)
 {
     *fixed = *items = 0;
-    const char *at = line.s, *end = line.s + line.n;
-    while (at <= end) {
-        const char *stop = memchr(at, separator, (size_t)(end - at));
-        if (!stop) stop = end;
-        size_t n = (size_t)(stop - at);
-        const char *colon = n ? memchr(at, ':', n) : NULL;
-        if (colon && !*items && (*at == '"' || !*fixed) && has_cells(at, colon))
+    for (struct text t; next_item(&line, separator, &t);) {
+        const char *colon = memchr(t.s, ':', t.n);
+        if (colon && !*items && (*t.s == '"' || !*fixed) && has_cells(t.s, colon))
             return false;
-        if (colon && colon > at && colon + 1 < stop)
+        if (colon && colon > t.s && colon + 1 < t.s + t.n)
             ++*items;
-        else if (n && *items)
+        else if (t.n && *items)
             return false;
-        else if (n)
+        else if (t.n)
             ++*fixed;
-        at = stop + 1;
     }
     return *items > 0 && *fixed <= MAX_FIXED;
 }
 
-/* "1:0.5 7:2 12:0.25", as libsvm writes numbered columns. */
+/* Whether the names are ascending column numbers, as in "1:0.5 7:2 12:0.25". */
 static bool is_ascending(struct text line, char separator)
 {
-    const char *at = line.s, *end = line.s + line.n;
     uint64_t last = 0;
     size_t items = 0;
-    while (at < end) {
-        const char *stop = memchr(at, separator, (size_t)(end - at));
-        if (!stop) stop = end;
-        const char *colon = memchr(at, ':', (size_t)(stop - at));
+    for (struct text t; next_item(&line, separator, &t);) {
+        const char *colon = memchr(t.s, ':', t.n);
+        if (!colon) continue;
         uint64_t number = 0;
-        for (const char *c = at; colon && c < colon; c++) {
+        for (const char *c = t.s; c < colon; c++) {
             if (*c < '0' || *c > '9' || number > UINT32_MAX) return false;
             number = 10 * number + (uint64_t)(*c - '0');
         }
-        if (colon && items++ && number <= last) return false;
-        if (colon) last = number;
-        at = stop + 1;
+        if (items++ && number <= last) return false;
+        last = number;
     }
     return items > 0;
 }
 
-/* Texts on both sides of the items' colons. */
-static enum status count_sides(const struct lines *l, struct slot_look *look,
+/* Counts the distinct texts before and after the colons. Names repeat from line to line more
+ * than values do, which tells the order of name and value. */
+static enum status count_sides(const struct first_lines *l, struct slot_counts *counts,
                                struct error *err)
 {
-    struct raw_names left, right;
-    TRY(raw_names_init(&left, err));
-    enum status st = raw_names_init(&right, err);
-    for (size_t i = 0; st == ST_OK && i < l->n; i++) {
-        const char *at = l->v[i].s, *end = at + l->v[i].n;
-        look->ascending += is_ascending(l->v[i], look->separator[0]);
-        while (st == ST_OK && at <= end) {
-            const char *stop = memchr(at, look->separator[0], (size_t)(end - at));
-            if (!stop) stop = end;
-            const char *first = memchr(at, ':', (size_t)(stop - at));
-            const char *last = memrchr(at, ':', (size_t)(stop - at));
-            size_t place;
-            if (first)
-                st = raw_names_add(&left, (struct text){at, (size_t)(first - at)}, &place,
-                                   err);
-            if (first && st == ST_OK)
-                st = raw_names_add(&right,
-                                   (struct text){last + 1, (size_t)(stop - last - 1)},
-                                   &place, err);
-            at = stop + 1;
+    struct text_set left = {0}, right = {0};
+    bool ok = true;
+    for (size_t i = 0; ok && i < l->n; i++) {
+        counts->ascending += is_ascending(l->v[i], counts->separator[0]);
+        for (struct text rest = l->v[i], t;
+             ok && next_item(&rest, counts->separator[0], &t);) {
+            const char *first = memchr(t.s, ':', t.n), *last = memrchr(t.s, ':', t.n);
+            if (!first) continue;
+            struct text before = {t.s, (size_t)(first - t.s)};
+            struct text after = {last + 1, (size_t)(t.s + t.n - last - 1)};
+            ok = text_set_add(&left, before) != SET_NONE &&
+                 text_set_add(&right, after) != SET_NONE;
         }
     }
-    look->n_left = left.n;
-    look->n_right = right.n;
-    raw_names_close(&left);
-    raw_names_close(&right);
-    return st;
+    counts->n_left = left.n;
+    counts->n_right = right.n;
+    text_set_close(&left);
+    text_set_close(&right);
+    return ok ? ST_OK : mem_error(err, "slot names", l->text.n);
 }
 
-static bool most(size_t part, size_t whole)
+/* At least 95%. */
+static bool nearly_all(size_t part, size_t whole)
 {
     return whole && 20 * part >= 19 * whole;
 }
 
-static size_t count_signs(struct text t, char sign)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < t.n; i++) n += t.s[i] == sign;
-    return n;
-}
-
-/* A first line without a colon, parted as the others are: names of columns. */
-static bool is_headed(const struct lines *l)
+/* Whether the first line is a header: it has no colon, and as many delimiters as the
+ * others. */
+static bool has_header(const struct first_lines *l)
 {
     if (l->n < 2 || memchr(l->v[0].s, ':', l->v[0].n)) return false;
     for (const char *sign = "\t,;|"; *sign; sign++) {
-        size_t n = count_signs(l->v[0], *sign), same = 0;
-        for (size_t i = 1; i < l->n; i++) same += count_signs(l->v[i], *sign) == n;
-        if (n && most(same, l->n - 1)) return true;
+        size_t n = guess_count_char(l->v[0], *sign), same = 0;
+        for (size_t i = 1; i < l->n; i++) same += guess_count_char(l->v[i], *sign) == n;
+        if (n && nearly_all(same, l->n - 1)) return true;
     }
     return false;
 }
 
-static enum status look_for_slots(const struct lines *l, struct slot_look *look,
-                                  struct error *err)
+static enum status detect_slots(const struct first_lines *l, struct slot_counts *counts,
+                                struct error *err)
 {
     static const char *const separators[] = {" ", "\t", ",", ";"};
-    *look = (struct slot_look){0};
-    if (is_headed(l)) return ST_OK;
+    *counts = (struct slot_counts){0};
+    if (has_header(l)) return ST_OK;
     for (size_t s = 0; s < 4; s++) {
         size_t first_fixed = 0, good = 0, total = 0;
         for (size_t i = 0; i < l->n; i++) {
@@ -143,51 +137,55 @@ static enum status look_for_slots(const struct lines *l, struct slot_look *look,
             good++;
             total += items;
         }
-        if (20 * good < 19 * l->n || 2 * total < 3 * good || total <= look->items)
+        if (!nearly_all(good, l->n) || 2 * total < 3 * good || total <= counts->items)
             continue;
-        *look = (struct slot_look){separators[s], first_fixed, total, 0, 0, 0};
+        *counts = (struct slot_counts){separators[s], first_fixed, total, 0, 0, 0};
     }
-    return look->separator ? count_sides(l, look, err) : ST_OK;
+    return counts->separator ? count_sides(l, counts, err) : ST_OK;
 }
 
-/* Names repeat from line to line, values less so. */
-static enum status take_slots(struct guess *g, struct source_cfg *source,
-                              const struct slot_look *look, size_t n_lines,
-                              const struct guess_request *q, const char *path,
-                              struct error *err)
+/* Names the n plain values that begin each line: by --columns, or else fixed1, fixed2, ... */
+static enum status name_fixed(struct guess *g, size_t n, const struct guess_request *q,
+                              const char *path, struct list_cfg *out, struct error *err)
 {
-    const bool rising = 20 * look->ascending >= 19 * n_lines;
-    source->format = SOURCE_SLOT;
-    source->header = false;
-    struct slot_cfg *slot = &g->data.slot;
-    slot->separator = look->separator;
-    slot->order =
-        look->n_left <= look->n_right || rising ? SLOT_NAME_FIRST : SLOT_VALUE_FIRST;
-    g->sparse = rising && look->fixed == 1;
-    if (q->columns.n && q->columns.n != look->fixed)
+    if (q->columns.n && q->columns.n != n)
         return error_set(err, ST_USAGE,
-                         "--columns has %zu names, the lines of %s begin with "
-                         "%zu plain values",
-                         q->columns.n, path, look->fixed);
-    slot->fixed.v = arena_take(g->arena, look->fixed + 1, sizeof *slot->fixed.v);
-    if (!slot->fixed.v) return guess_no_memory(err);
-    for (size_t i = 0; i < look->fixed; i++) {
-        slot->fixed.v[i] =
-            q->columns.n ? q->columns.v[i] : guess_print(g, "fixed%zu", i + 1);
-        if (!slot->fixed.v[i]) return guess_no_memory(err);
-    }
-    slot->fixed.n = look->fixed;
+                         "--columns has %zu names, but each line of %s has %zu unnamed "
+                         "values before its features",
+                         q->columns.n, path, n);
+    if (q->columns.n) return guess_copy_list(g, q->columns.v, n, out, err);
+    *out = (struct list_cfg){arena_take(g->arena, n + 1, sizeof *out->v), n, {0}};
+    if (!out->v) return guess_no_memory(err);
+    for (size_t i = 0; i < n; i++) out->v[i] = guess_print(g, "fixed%zu", i + 1);
     return ST_OK;
+}
+
+static enum status use_slot_format(struct guess *g, struct source_cfg *source,
+                                   const struct slot_counts *counts, size_t n_lines,
+                                   const struct guess_request *q, const char *path,
+                                   struct error *err)
+{
+    assert(counts->separator);
+    const bool rising = nearly_all(counts->ascending, n_lines);
+    source->format = SOURCE_SLOT;
+    struct slot_cfg *slot = &g->data.slot;
+    slot->separator = counts->separator;
+    slot->order =
+        counts->n_left <= counts->n_right || rising ? SLOT_NAME_FIRST : SLOT_VALUE_FIRST;
+    g->sparse = rising && counts->fixed == 1;
+    return name_fixed(g, counts->fixed, q, path, &slot->fixed, err);
 }
 
 /* ---- libsvm, LETOR, libffm ---- */
 
-/* What the items of the lines look like. */
-struct items_look {
-    size_t lines, rising, queries, comments; /* lines with that */
-    size_t odd;                              /* lines of another form than the first */
-    size_t fixed;                            /* plain values of the first line */
-    size_t numbers, triples, clocks, whole, large, all; /* items */
+/* Counts that tell libsvm and libffm from other formats. */
+struct item_counts {
+    size_t lines;
+    size_t rising, queries, comments; /* lines with ascending names, qid:, a # comment */
+    size_t odd;                       /* lines of another form than the first */
+    size_t fixed;                     /* plain values of the first line */
+    size_t all, numbers, triples;     /* items; name:number; field:id:number */
+    size_t clocks, whole, large; /* times of day; integer values; values above 1000 */
 };
 
 static bool next_token(struct text *rest, struct text *token)
@@ -201,7 +199,7 @@ static bool next_token(struct text *rest, struct text *token)
     return n > 0;
 }
 
-/* Whole and not negative, up to 2^53. */
+/* Whether the text consists of digits only. */
 static bool is_index(struct text t, double *number)
 {
     struct value v;
@@ -210,15 +208,15 @@ static bool is_index(struct text t, double *number)
     return t.n && text_number(t, &v) && value_number(&v, number);
 }
 
-/* 12:30:45 */
-static bool is_clock(struct text t)
+/* Whether the item is a time of day, such as 12:30:45. */
+static bool is_time_of_day(struct text t)
 {
     if (t.n != 8 || t.s[2] != ':' || t.s[5] != ':') return false;
     return t.s[0] <= '2' && t.s[3] <= '5' && t.s[6] <= '5';
 }
 
-/* name:value or field:id:value. */
-static void add_item(struct items_look *look, struct text item, const char *colon,
+/* Counts an item of the form name:value or field:id:value. */
+static void add_item(struct item_counts *counts, struct text item, const char *colon,
                      double *last, bool *rising)
 {
     enum { LARGE = 1000 };
@@ -227,20 +225,20 @@ static void add_item(struct items_look *look, struct text item, const char *colo
     struct value v;
     double index, x;
     bool number = text_number(value, &v) && value_number(&v, &x);
-    look->all++;
-    look->clocks += is_clock(item);
-    look->numbers += number && end == colon;
-    look->triples += number && end != colon;
-    look->whole += is_index(value, &x);
-    look->large += number && x > LARGE;
+    counts->all++;
+    counts->clocks += is_time_of_day(item);
+    counts->numbers += number && end == colon;
+    counts->triples += number && end != colon;
+    counts->whole += is_index(value, &x);
+    counts->large += number && x > LARGE;
     *rising &= is_index((struct text){item.s, (size_t)(colon - item.s)}, &index) &&
                index > *last;
     if (*rising) *last = index;
 }
 
-static void look_at_items(const struct lines *l, struct items_look *look)
+static void count_items(const struct first_lines *l, struct item_counts *counts)
 {
-    *look = (struct items_look){0};
+    *counts = (struct item_counts){0};
     for (size_t i = 0; i < l->n; i++) {
         struct text rest = l->v[i], token;
         size_t plain = 0, items = 0;
@@ -255,37 +253,39 @@ static void look_at_items(const struct lines *l, struct items_look *look)
             else if (!items && token.n > 4 && !memcmp(token.s, "qid:", 4))
                 query = true;
             else if (++items)
-                add_item(look, token, colon, &last, &rising);
+                add_item(counts, token, colon, &last, &rising);
             odd |= !colon && (items || query);
         }
         if (!plain && !items) continue;
-        if (!look->lines++) look->fixed = plain;
-        look->rising += rising;
-        look->queries += query;
-        look->comments += comment;
-        look->odd += odd || plain != look->fixed;
+        if (!counts->lines++) counts->fixed = plain;
+        counts->rising += rising;
+        counts->queries += query;
+        counts->comments += comment;
+        counts->odd += odd || plain != counts->fixed;
     }
 }
 
-/* Numbered columns and their numbers. Large whole numbers everywhere are rather ids of slots. */
-static bool is_libsvm(const struct items_look *look)
+/* libsvm has numbered columns with numeric values. If the values are mostly large
+ * integers, they are more likely the ids of slot text. */
+static bool is_libsvm(const struct item_counts *counts)
 {
-    bool enough = 2 * look->all >= 3 * look->lines, even = 20 * look->odd <= look->lines;
-    bool ids = look->whole == look->all && 2 * look->large > look->all;
-    bool marked = most(look->queries, look->lines) || look->comments;
-    return even && look->fixed && most(look->numbers, look->all) &&
-           (marked || (enough && most(look->rising, look->lines) && !ids));
+    bool enough = 2 * counts->all >= 3 * counts->lines,
+         even = 20 * counts->odd <= counts->lines;
+    bool ids = counts->whole == counts->all && 2 * counts->large > counts->all;
+    bool marked = nearly_all(counts->queries, counts->lines) || counts->comments;
+    return even && counts->fixed && nearly_all(counts->numbers, counts->all) &&
+           (marked || (enough && nearly_all(counts->rising, counts->lines) && !ids));
 }
 
-static bool is_libffm(const struct items_look *look)
+static bool is_libffm(const struct item_counts *counts)
 {
-    return look->fixed == 1 && 20 * look->odd <= look->lines &&
-           most(look->triples, look->all) && look->all >= 2 * look->lines;
+    return counts->fixed == 1 && 20 * counts->odd <= counts->lines &&
+           nearly_all(counts->triples, counts->all) && counts->all >= 2 * counts->lines;
 }
 
 /* ---- Vowpal Wabbit ---- */
 
-/* "1 0.5 tag" in front of the first bar. */
+/* Whether the text before the first bar has the form "label importance tag". */
 static bool is_vw_head(struct text head)
 {
     struct text token;
@@ -297,24 +297,27 @@ static bool is_vw_head(struct text head)
     return n <= 4 && (n != 1 || !touches);
 }
 
-/* Names behind bars, and how lines have them. */
-struct namespaces {
-    struct raw_names names;
+/* The namespaces that occur. Only the first ones are counted: a file with more is a table. */
+enum { MAX_NAMESPACES = 256 };
+struct vw_namespaces {
+    struct text_set names;
     struct {
-        size_t lines, full; /* with the name; with features behind it */
-    } v[256];               /* of the first names: a table has more of them */
+        size_t lines, full; /* lines with the name; those where features follow it */
+    } v[MAX_NAMESPACES];
 };
 
-/* One that is always empty in these lines may have features later; single words that change from
- * line to line are values of a table that bars part. */
-static bool is_namespace(const struct namespaces *s, struct text name, size_t n_lines)
+/* A namespace that is empty in these lines may have features later. But single words that
+ * change from line to line are the values of a table separated by bars. */
+static bool is_namespace(const struct vw_namespaces *s, struct text name, size_t n_lines)
 {
-    size_t place = raw_names_find(&s->names, name);
-    return place < 256 && (s->v[place].full || 2 * s->v[place].lines > n_lines);
+    size_t index = text_set_find(&s->names, name);
+    return index < MAX_NAMESPACES &&
+           (s->v[index].full || 2 * s->v[index].lines > n_lines);
 }
 
-/* The part behind a bar: "name a b:2", " a b" without a name. Gives how many features it has. */
-static size_t cut_namespace(const char **bar, const char *end, struct text *name)
+/* Reads the section after *bar, "name a b:2" or the unnamed " a b", and moves *bar to the
+ * next one. Returns its number of features. */
+static size_t next_namespace(const char **bar, const char *end, struct text *name)
 {
     const char *begin = *bar + 1;
     *bar = memchr(begin, '|', (size_t)(end - begin));
@@ -326,35 +329,35 @@ static size_t cut_namespace(const char **bar, const char *end, struct text *name
     return n;
 }
 
-static enum status count_namespaces(const struct lines *l, struct namespaces *s,
+static enum status count_namespaces(const struct first_lines *l, struct vw_namespaces *s,
                                     struct error *err)
 {
     struct text name;
-    size_t place;
     for (size_t i = 0; i < l->n; i++) {
         const char *bar = memchr(l->v[i].s, '|', l->v[i].n);
         while (bar) {
-            size_t n = cut_namespace(&bar, l->v[i].s + l->v[i].n, &name);
+            size_t n = next_namespace(&bar, l->v[i].s + l->v[i].n, &name);
             if (!name.n) continue;
-            TRY(raw_names_add(&s->names, name, &place, err));
-            if (place >= 256) continue;
-            s->v[place].lines++;
-            s->v[place].full += n > 0;
+            size_t index = text_set_add(&s->names, name);
+            if (index == SET_NONE) return mem_error(err, "namespaces", name.n);
+            if (index >= MAX_NAMESPACES) continue;
+            s->v[index].lines++;
+            s->v[index].full += n > 0;
         }
     }
     return ST_OK;
 }
 
-/* One namespace at most has no name. */
-static bool is_vw_line(const struct lines *l, size_t i, const struct namespaces *s,
-                       size_t *features)
+/* Adds the line's features to *features. At most one namespace may be unnamed. */
+static bool is_vw_line(const struct first_lines *l, size_t i,
+                       const struct vw_namespaces *s, size_t *features)
 {
     struct text line = l->v[i], name;
     const char *bar = memchr(line.s, '|', line.n);
     size_t unnamed = 0;
     if (!bar || !is_vw_head((struct text){line.s, (size_t)(bar - line.s)})) return false;
     while (bar) {
-        size_t n = cut_namespace(&bar, line.s + line.n, &name);
+        size_t n = next_namespace(&bar, line.s + line.n, &name);
         unnamed += !name.n;
         if (name.n && !n && !is_namespace(s, name, l->n)) return false;
         *features += n;
@@ -362,22 +365,21 @@ static bool is_vw_line(const struct lines *l, size_t i, const struct namespaces 
     return unnamed <= 1;
 }
 
-static enum status is_vw(const struct lines *l, bool *yes, struct error *err)
+static enum status is_vw(const struct first_lines *l, bool *yes, struct error *err)
 {
-    struct namespaces s = {0};
+    struct vw_namespaces s = {0};
     size_t good = 0, features = 0;
-    TRY(raw_names_init(&s.names, err));
     enum status st = count_namespaces(l, &s, err);
     for (size_t i = 0; st == ST_OK && i < l->n; i++)
         good += is_vw_line(l, i, &s, &features);
-    raw_names_close(&s.names);
-    *yes = most(good, l->n) && features > l->n;
+    text_set_close(&s.names);
+    *yes = nearly_all(good, l->n) && features > l->n;
     return st;
 }
 
 /* ---- Ali-CCP ---- */
 
-/* Plain values before the list of features, 0: no such line. */
+/* The number of plain values before the list of features, or 0 for another format. */
 static size_t aliccp_plain(struct text line)
 {
     const char *name = memchr(line.s, '\002', line.n);
@@ -387,7 +389,7 @@ static size_t aliccp_plain(struct text line)
     return commas;
 }
 
-static bool is_aliccp(const struct lines *l, size_t *plain)
+static bool is_aliccp(const struct first_lines *l, size_t *plain)
 {
     size_t good = 0;
     *plain = 0;
@@ -399,10 +401,10 @@ static bool is_aliccp(const struct lines *l, size_t *plain)
     return 2 * good > l->n;
 }
 
-/* ---- which of them ---- */
+/* ---- choosing the format ---- */
 
-/* Names of the plain values: those given, or "fixed1", if a label asks for it as it is called in
- * slot text. None are listed where they have the usual ones. */
+/* Lists names for the plain values, unless the format's usual names apply. A label may
+ * also refer to the first value as fixed1, as in slot text. */
 static enum status name_plain(struct guess *g, struct source_cfg *source, size_t n,
                               bool usual, const struct guess_request *q, const char *path,
                               struct error *err)
@@ -411,29 +413,18 @@ static enum status name_plain(struct guess *g, struct source_cfg *source, size_t
     for (size_t i = 0; i < q->labels.n; i++)
         asked |= strstr(q->labels.v[i], "fixed1") != NULL;
     source->columns = q->columns;
-    if (q->columns.n && q->columns.n != n)
-        return error_set(
-            err, ST_USAGE,
-            "--columns has %zu names, the lines of %s begin with %zu plain values",
-            q->columns.n, path, n);
-    if (q->columns.n || (usual && !asked)) return ST_OK;
-    source->columns.v = arena_take(g->arena, n, sizeof *source->columns.v);
-    if (!source->columns.v) return guess_no_memory(err);
-    for (size_t i = 0; i < n; i++)
-        if (!(source->columns.v[i] = guess_print(g, "fixed%zu", i + 1)))
-            return guess_no_memory(err);
-    source->columns.n = n;
-    return ST_OK;
+    if (!q->columns.n && usual && !asked) return ST_OK;
+    return name_fixed(g, n, q, path, &source->columns, err);
 }
 
 enum status guess_sparse(struct guess *g, struct source_cfg *source,
-                         const struct lines *l, const struct guess_request *q,
+                         const struct first_lines *l, const struct guess_request *q,
                          const char *path, bool *taken, struct error *err)
 {
-    struct slot_look slots;
-    struct items_look look;
+    struct slot_counts slots;
+    struct item_counts counts;
     size_t plain;
-    look_at_items(l, &look);
+    count_items(l, &counts);
     *taken = true;
     source->header = false;
     if (is_aliccp(l, &plain)) {
@@ -447,16 +438,17 @@ enum status guess_sparse(struct guess *g, struct source_cfg *source,
         return ST_OK;
     }
     *taken = true;
-    if (!most(look.clocks, look.all) && (is_libsvm(&look) || is_libffm(&look))) {
-        source->format = is_libffm(&look) ? SOURCE_LIBFFM : SOURCE_LIBSVM;
+    if (!nearly_all(counts.clocks, counts.all) &&
+        (is_libsvm(&counts) || is_libffm(&counts))) {
+        source->format = is_libffm(&counts) ? SOURCE_LIBFFM : SOURCE_LIBSVM;
         g->sparse = true;
-        return name_plain(g, source, look.fixed, look.fixed == 1, q, path, err);
+        return name_plain(g, source, counts.fixed, counts.fixed == 1, q, path, err);
     }
     *taken = false;
-    if (most(look.clocks, look.all)) return ST_OK; /* times of day in a table */
-    TRY(look_for_slots(l, &slots, err));
+    if (nearly_all(counts.clocks, counts.all)) return ST_OK; /* times of day in a table */
+    TRY(detect_slots(l, &slots, err));
     *taken = slots.separator != NULL;
-    return *taken ? take_slots(g, source, &slots, l->n, q, path, err) : ST_OK;
+    return *taken ? use_slot_format(g, source, &slots, l->n, q, path, err) : ST_OK;
 }
 
 enum guess_said guess_says(const struct guess *g, const struct source_cfg *source,

@@ -1,25 +1,27 @@
-/* csv and tsv: what parts the values, whether quotes mean anything, whether the first line
- * holds names. */
+/* Detects the dialect of CSV and TSV files: the delimiter, whether quotes are special,
+ * and whether the first line is a header. */
+#include <assert.h>
 #include <string.h>
 
 #include "cli/init/sniff/guess_layout.h"
+#include "common/base/containers/sets.h"
 #include "common/base/text/raw_text.h"
-#include "data/raw/raw_names.h"
 #include "data/raw/format/raw_split.h"
 
 enum { MAX_FIELDS = 65536 };
 
-/* Cells of the first lines under one delimiter. */
-struct grid {
+/* The cells of the first lines. */
+struct cell_grid {
     struct raw_split split;
     struct text *cells; /* [n, fields] */
-    size_t fields, n;   /* of a record; records that have so many */
-    bool cut;           /* empty cells at line ends are not there */
+    size_t fields, n;   /* cells of a record; records that have this many */
+    bool short_rows;    /* lines omit their trailing empty cells */
 };
 
-/* The next record from line *i on, which moves behind it; its text is in one piece. */
-static bool cut_record(struct raw_split *s, const struct lines *l, size_t *i,
-                       struct text *record)
+/* Splits the record that begins at line *i, and moves *i past it. A record spans several
+ * lines when a quoted value does. Returns false if it is malformed. */
+static bool next_record(struct raw_split *s, const struct first_lines *l, size_t *i,
+                        struct text *record)
 {
     *record = l->v[*i];
     enum raw_split_end end = raw_split(s, *record);
@@ -32,14 +34,15 @@ static bool cut_record(struct raw_split *s, const struct lines *l, size_t *i,
     return end == SPLIT_DONE;
 }
 
-/* How many records have as many fields as most. *share: of them all. */
-static size_t usual_fields(const struct lines *l, struct raw_split *s, double *share,
-                           bool *first_fits)
+/* The most common number of fields in a record. *share is the fraction of records that
+ * have it, and *first_fits says whether the first record does. */
+static size_t usual_fields(const struct first_lines *l, struct raw_split *s,
+                           double *share, bool *first_fits)
 {
     size_t counts[MAX_LINES] = {0}, n = 0, best = 0, most = 0;
     for (size_t i = 0; i < l->n;) {
         struct text record;
-        bool good = cut_record(s, l, &i, &record);
+        bool good = next_record(s, l, &i, &record);
         counts[n++] = good ? s->n : 0;
     }
     for (size_t i = 0; i < n; i++) {
@@ -55,20 +58,20 @@ static size_t usual_fields(const struct lines *l, struct raw_split *s, double *s
     return best;
 }
 
-/* Does a quote take in further lines? */
-static bool joins_lines(const struct lines *l, struct raw_split *s)
+/* Whether some quoted value spans lines. */
+static bool joins_lines(const struct first_lines *l, struct raw_split *s)
 {
     size_t records = 0;
     for (size_t i = 0; i < l->n; records++) {
         struct text record;
-        (void)cut_record(s, l, &i, &record);
+        (void)next_record(s, l, &i, &record);
     }
     return records < l->n;
 }
 
-/* Do quotes stand for themselves, as Hive, MySQL and logs write them? Then the lines fit
- * without their meaning, and with it some do not. */
-static bool are_letters(const struct lines *l, struct raw_split *s)
+/* Whether quotes are ordinary characters, as Hive, MySQL and logs write them. All lines
+ * then fit when quotes are ignored, and some do not when quotes are special. */
+static bool quotes_are_literal(const struct first_lines *l, struct raw_split *s)
 {
     double share, plain_share;
     bool first;
@@ -79,7 +82,7 @@ static bool are_letters(const struct lines *l, struct raw_split *s)
     return plain == fields && plain_share >= 1 && (share < 1 || joins_lines(l, s));
 }
 
-static const char *find_delimiter(const struct lines *l, struct raw_split *s,
+static const char *find_delimiter(const struct first_lines *l, struct raw_split *s,
                                   size_t *fields)
 {
     static const char *const delimiters[] = {"\t", "\001", "::", ",", "|", ";", " "};
@@ -95,17 +98,17 @@ static const char *find_delimiter(const struct lines *l, struct raw_split *s,
     return NULL;
 }
 
-/* Are empty cells at the end of lines cut off? Then lines are shorter than others, but none ends
- * in an empty cell. *fields: of the longest line. */
-static bool are_cut(const struct lines *l, struct raw_split *s, const char *delimiter,
-                    size_t *fields)
+/* Whether lines omit their trailing empty cells. Lines then differ in length, but none
+ * ends in an empty cell. *fields becomes the length of the longest line. */
+static bool has_short_rows(const struct first_lines *l, struct raw_split *s,
+                           const char *delimiter, size_t *fields)
 {
     size_t most = 0, full = 0, records = 0, empty = 0, single = 0;
     s->delimiter = delimiter;
     s->n_delimiter = 1;
     for (size_t i = 0; i < l->n; records++) {
         struct text record;
-        if (!cut_record(s, l, &i, &record)) continue;
+        if (!next_record(s, l, &i, &record)) continue;
         if (s->n > most) full = 0;
         if (s->n > most) most = s->n;
         full += s->n == most;
@@ -119,60 +122,56 @@ static bool are_cut(const struct lines *l, struct raw_split *s, const char *deli
     return true;
 }
 
-/* What parts the cells. Texts may hold commas and blanks, so that lines of unequal length are a
- * table only where tabs, or what Hive writes in their place, part them. */
-static bool find_cells(const struct lines *l, struct grid *grid)
+/* Finds the delimiter. Free text contains commas and spaces, so lines of unequal length
+ * count as a table only with tabs or Hive's \001. */
+static bool find_cells(const struct first_lines *l, struct cell_grid *grid)
 {
     static const char *const delimiters[] = {"\t", "\001"};
     const char *found = find_delimiter(l, &grid->split, &grid->fields);
-    for (size_t d = 0; d < 2 && !grid->cut; d++)
+    for (size_t d = 0; d < 2 && !grid->short_rows; d++)
         if (!found || !strcmp(found, delimiters[d]))
-            grid->cut = are_cut(l, &grid->split, delimiters[d], &grid->fields);
-    return found || grid->cut;
+            grid->short_rows =
+                has_short_rows(l, &grid->split, delimiters[d], &grid->fields);
+    return found || grid->short_rows;
 }
 
-static void close_grid(struct grid *grid)
+/* Whether most values after the first of their line begin with a space. */
+static bool needs_trim(const struct cell_grid *grid)
 {
-    mem_free(grid->split.cells);
-    mem_free(grid->cells);
-}
-
-/* Most values behind the first of their line begin with a blank. */
-static bool needs_trim(const struct grid *grid)
-{
-    size_t blanks = 0, all = 0;
+    size_t spaces = 0, all = 0;
     for (size_t i = 0; i < grid->n; i++)
         for (size_t k = 1; k < grid->fields; k++) {
             struct text cell = grid->cells[i * grid->fields + k];
             all++;
-            blanks += cell.n > 0 && cell.s[0] == ' ';
+            spaces += cell.n > 0 && cell.s[0] == ' ';
         }
-    return 2 * blanks > all;
+    return 2 * spaces > all;
 }
 
-static enum status fill_grid(struct lines *l, struct grid *grid, const char *path,
-                             struct error *err)
+static enum status fill_grid(struct first_lines *l, struct cell_grid *grid,
+                             const char *path, struct error *err)
 {
     grid->split.cells = mem_array(MAX_FIELDS, sizeof *grid->split.cells);
     if (!grid->split.cells) return mem_error(err, "cells", MAX_FIELDS);
     grid->split.capacity = MAX_FIELDS;
     if (!find_cells(l, grid)) {
         error_set(err, ST_DATA,
-                  "%s: neither csv, tsv nor slot text: no separator splits "
-                  "its first %zu lines into the same number of values",
+                  "%s: unknown file format: no delimiter splits the first %zu lines into "
+                  "the same number of columns",
                   path, l->n);
         return error_hint(err, ST_DATA,
-                          "tabs, commas, '|', ';', '::' and blanks were tried; "
-                          "remove lines above the header line");
+                          "the delimiter must be a tab, a comma, '|', ';', '::' or a "
+                          "space; if there are lines above the header line, remove them");
     }
-    grid->split.plain = are_letters(l, &grid->split);
+    grid->split.plain = quotes_are_literal(l, &grid->split);
     grid->cells = mem_array(l->n * grid->fields, sizeof *grid->cells);
     if (!grid->cells) return mem_error(err, "cells", l->n * grid->fields);
     for (size_t i = 0; i < l->n;) {
         struct text record;
-        bool good = cut_record(&grid->split, l, &i, &record);
+        bool good = next_record(&grid->split, l, &i, &record);
         size_t there = grid->split.n;
-        if (!good || (grid->cut ? there > grid->fields : there != grid->fields)) continue;
+        if (!good || (grid->short_rows ? there > grid->fields : there != grid->fields))
+            continue;
         for (size_t k = 0; k < grid->fields; k++)
             grid->cells[grid->n * grid->fields + k] =
                 k < there ? raw_split_text(&grid->split, &grid->split.cells[k],
@@ -185,12 +184,12 @@ static enum status fill_grid(struct lines *l, struct grid *grid, const char *pat
 
 /* ---- the header line ---- */
 
-static struct text name_cell(const struct grid *grid, size_t k)
+static struct text name_cell(const struct cell_grid *grid, size_t k)
 {
     return raw_text_trim(grid->cells[k]);
 }
 
-/* Does a label that was asked for read a column of this name? */
+/* Whether --label names this column. */
 static bool label_reads(const struct guess_request *q, struct text name)
 {
     for (size_t i = 0; i < q->labels.n; i++)
@@ -200,9 +199,9 @@ static bool label_reads(const struct guess_request *q, struct text name)
     return false;
 }
 
-/* Does cell k of the first line stand out from the cells below it? 1: it is no number
- * and they are; -1: it is met again; 0: cannot tell. */
-static int stands_out(const struct grid *grid, size_t k)
+/* Compares cell k of the first line with the cells below it. Returns 1 if only they are
+ * numbers, which suggests a header; -1 if it occurs again among them; 0 otherwise. */
+static int header_evidence(const struct cell_grid *grid, size_t k)
 {
     struct text name = name_cell(grid, k);
     struct value number;
@@ -219,16 +218,17 @@ static int stands_out(const struct grid *grid, size_t k)
     return named && numbers && !others;
 }
 
-/* Names are there, differ, and are no numbers where all below are. Without any
- * column of numbers the first line is a header if it looks like names. */
-static bool has_header(const struct grid *grid, const struct guess_request *q)
+/* A header has text above a numeric column, and none of its cells occurs in the data.
+ * Without a numeric column, the first line is a header if all its cells look like
+ * names. */
+static bool has_header(const struct cell_grid *grid, const struct guess_request *q)
 {
     size_t strong = 0, against = 0, empty = 0, numbers = 0, wordy = 0;
     for (size_t k = 0; k < grid->fields; k++) {
         struct text name = name_cell(grid, k);
         struct value number;
         if (label_reads(q, name)) return true;
-        int verdict = stands_out(grid, k);
+        int verdict = header_evidence(grid, k);
         strong += verdict > 0;
         against += verdict < 0;
         empty += name.n == 0;
@@ -241,8 +241,8 @@ static bool has_header(const struct grid *grid, const struct guess_request *q)
     return !numbers && grid->n > 1 && wordy == grid->fields && !empty;
 }
 
-/* RecBole's atomic files say the type behind the name: user_id:token. Bytes of the name, 0: no
- * type is there. */
+/* RecBole's atomic files give a type after each name, as in user_id:token. Returns the
+ * length of the name, or 0 if it has no type. */
 static size_t typed_name(struct text name, enum guess_said *said)
 {
     static const char *const types[] = {":token", ":token_seq", ":float", ":float_seq"};
@@ -254,7 +254,8 @@ static size_t typed_name(struct text name, enum guess_said *said)
     return 0;
 }
 
-/* Of two files with a column of this name the first one counts, as its values do. */
+/* Appends the type. When two files have the column, the first file's type applies, just
+ * as its values do. */
 static enum status keep_type(struct guess *g, const char *name, enum guess_said said,
                              struct error *err)
 {
@@ -266,13 +267,13 @@ static enum status keep_type(struct guess *g, const char *name, enum guess_said 
     return ST_OK;
 }
 
-/* The names of the header line as they are to be called. *clean: they are the
- * line's own. */
-static enum status read_header(struct guess *g, const struct grid *grid,
+/* Takes the column names from the header line. Empty, repeated and invalid names become
+ * col1, col2, ..., and a type after a name is removed; *clean is then false. */
+static enum status read_header(struct guess *g, const struct cell_grid *grid,
                                struct list_cfg *names, bool *clean, struct error *err)
 {
-    struct raw_names seen;
-    TRY(raw_names_init(&seen, err));
+    assert(names->n == grid->fields);
+    struct text_set seen = {0};
     bool typed = true;
     enum guess_said said = SAID_TOKEN;
     for (size_t k = 0; k < grid->fields; k++)
@@ -282,19 +283,16 @@ static enum status read_header(struct guess *g, const struct grid *grid,
     for (size_t k = 0; st == ST_OK && k < grid->fields; k++) {
         struct text name = name_cell(grid, k);
         if (typed) name.n = typed_name(name, &said);
-        size_t before = seen.n, place = 0;
-        if (name.n && raw_text_is_utf8(name))
-            st = raw_names_add(&seen, name, &place, err);
-        if (st != ST_OK) break;
-        bool fresh = seen.n > before;
-        if (!fresh) *clean = false;
-        const char *own = fresh ? arena_strndup(g->arena, name.s, name.n)
-                                : guess_print(g, "col%zu", k + 1);
-        if (!own) st = guess_no_memory(err);
-        if (own && typed) st = keep_type(g, own, said, err);
-        names->v[k] = own;
+        size_t before = seen.n;
+        if (name.n && raw_text_is_utf8(name) && text_set_add(&seen, name) == SET_NONE)
+            st = mem_error(err, "column names", name.n);
+        bool usable = seen.n > before;
+        *clean &= usable;
+        names->v[k] = usable ? guess_print(g, "%.*s", (int)name.n, name.s)
+                             : guess_print(g, "col%zu", k + 1);
+        if (st == ST_OK && typed) st = keep_type(g, names->v[k], said, err);
     }
-    raw_names_close(&seen);
+    text_set_close(&seen);
     return st;
 }
 
@@ -316,9 +314,9 @@ static bool is_hash(struct text t)
     return n == 8 && t.n == 8;
 }
 
-/* A label, 13 whole numbers and 26 hashes, by which people know them. Not when a label is asked
- * for as col1. */
-static bool is_criteo(const struct grid *grid, const struct guess_request *q)
+/* Criteo's logs have a label, 13 integers and 26 hashes, which are known as I1..I13 and
+ * C1..C26. These names are not used when --label refers to a column as col1. */
+static bool is_criteo(const struct cell_grid *grid, const struct guess_request *q)
 {
     struct value v;
     if (grid->fields != 1 + CRITEO_NUMBERS + CRITEO_CODES) return false;
@@ -336,7 +334,7 @@ static bool is_criteo(const struct grid *grid, const struct guess_request *q)
 }
 
 static enum status take_names(struct guess *g, struct source_cfg *source,
-                              const struct grid *grid, const struct guess_request *q,
+                              const struct cell_grid *grid, const struct guess_request *q,
                               const char *path, bool *clean, struct error *err)
 {
     struct list_cfg names = {.n = grid->fields};
@@ -345,10 +343,10 @@ static enum status take_names(struct guess *g, struct source_cfg *source,
     source->header = has_header(grid, q);
     *clean = false;
     if (q->columns.n && q->columns.n != grid->fields)
-        return error_set(err, ST_USAGE, "--columns has %zu names, %s has %zu columns",
+        return error_set(err, ST_USAGE, "--columns has %zu names, but %s has %zu columns",
                          q->columns.n, path, grid->fields);
     if (q->columns.n) {
-        memcpy(names.v, q->columns.v, names.n * sizeof *names.v);
+        for (size_t k = 0; k < names.n; k++) names.v[k] = guess_copy(g, q->columns.v[k]);
         for (size_t k = 0; k < names.n && !source->header; k++)
             source->header = raw_text_equal(name_cell(grid, k), raw_text_of(names.v[k]));
     } else if (source->header) {
@@ -356,28 +354,27 @@ static enum status take_names(struct guess *g, struct source_cfg *source,
     } else {
         bool criteo = is_criteo(grid, q);
         for (size_t k = 0; k < names.n; k++)
-            if (!(names.v[k] =
-                      criteo ? criteo_name(g, k) : guess_print(g, "col%zu", k + 1)))
-                return guess_no_memory(err);
+            names.v[k] = criteo ? criteo_name(g, k) : guess_print(g, "col%zu", k + 1);
     }
     source->columns = names;
     return ST_OK;
 }
 
-enum status guess_table(struct guess *g, struct source_cfg *source, struct lines *l,
+enum status guess_table(struct guess *g, struct source_cfg *source, struct first_lines *l,
                         const struct guess_request *q, const char *path, bool *clean,
                         struct error *err)
 {
-    struct grid grid = {0};
+    struct cell_grid grid = {0};
     enum status st = fill_grid(l, &grid, path, err);
     if (st == ST_OK) {
         source->format = !strcmp(grid.split.delimiter, "\t") ? SOURCE_TSV : SOURCE_CSV;
         source->delimiter = grid.split.delimiter;
         source->trim = needs_trim(&grid);
-        source->short_rows = grid.cut;
+        source->short_rows = grid.short_rows;
         source->quotes = grid.split.plain ? QUOTES_NONE : QUOTES_DOUBLE;
         st = take_names(g, source, &grid, q, path, clean, err);
     }
-    close_grid(&grid);
+    mem_free(grid.split.cells);
+    mem_free(grid.cells);
     return st;
 }

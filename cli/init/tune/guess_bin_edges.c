@@ -1,12 +1,14 @@
-/* Where boosted trees would part the numbers. A network sees a step in a number only
- * through ids of its parts, and few parts with the right borders need far fewer rows than
- * many of equal size. The trees are small and grow on a sample; only the borders stay.
+/* Chooses bin edges for numeric columns with gradient-boosted trees. A network learns a step
+ * in a number much faster from a bucket id, and a few buckets with the right edges need far
+ * fewer rows than many quantile buckets. The trees are small and fitted on a sample; only
+ * their best split points are kept.
  *
- * What trees gain by a number also says whether it tells anything, alone or with others:
- * more than the best of some shadows, which are numbers whose rows are shifted.
+ * A column's total gain also tells whether it has any signal. It is compared with the gain
+ * of shadow columns, which are copies of real columns with their rows rotated.
  *
- * Second-order boosting with histograms, level by level; a missing number is in a part of
- * its own below all others. */
+ * The method is second-order boosting on histograms, level by level. Missing values have
+ * their own bin, below all others. */
+#include <assert.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,37 +21,43 @@ enum { MOST_ROWS = 30000, MOST_CELLS = 2 << 20, BINS = 64, TREES = 60, DEPTH = 3
 enum { NODES = 1 << DEPTH, LEAST_IN_NODE = 20, SHADOWS = 8 };
 static const double shrinkage = 0.2, ridge = 1;
 
-struct bin {
+struct histogram_bin {
     double gradient, hessian;
     size_t rows;
 };
 
-struct cutter {
+struct booster {
     struct guess *g;
-    size_t *columns;         /* places in g->columns */
-    size_t n_columns, n_all; /* n_all: with shadows */
+    struct arena arena;      /* owns all arrays */
+    size_t *columns;         /* [n_columns] indexes into g->columns */
+    size_t n_columns, n_all; /* n_all includes the shadow columns */
     size_t n_rows, most_rows;
+    float *sorted;        /* [most_rows] scratch for one column */
     float *values;        /* [n_columns][most_rows], NaN: missing */
-    float *y;             /* [n_tasks][most_rows], NaN: none */
+    float *y;             /* [n_tasks][most_rows], NaN: no label */
     unsigned char *bins;  /* [n_all][most_rows]; 0: missing */
-    float (*edges)[BINS]; /* of a column: edges[b] is the least value of bin b + 1 */
+    float (*edges)[BINS]; /* [n_all]; edges[b] is the least value of bin b + 1 */
     size_t *n_bins;
-    double (*gains)[BINS]; /* of a border below bin b + 1 */
-    unsigned char *node;   /* of a row */
+    double (*gains)[BINS]; /* [n_all]; total gain of splitting after bin b */
+    unsigned char *node;   /* [most_rows] each row's node in the current tree */
     double *score, *gradient, *hessian;
-    struct bin *histogram; /* [NODES][BINS] */
+    struct histogram_bin *histogram; /* [NODES][BINS] */
 };
 
 /* ---- rows ---- */
 
-static bool is_cut(const struct guess_column *c)
+static bool is_candidate(const struct guess_column *c)
 {
     return c->width <= 1 &&
            (c->kind == GUESS_NUMBER || (c->kind == GUESS_ID && c->unsure));
 }
 
-static void add_row(struct cutter *t, const struct raw_row *row, const double *y)
+static enum status add_row(void *arg, const struct raw_row *row, const double *y,
+                           struct error *err)
 {
+    struct booster *t = arg;
+    (void)err;
+    if (t->n_rows == t->most_rows) return ST_OK;
     size_t r = t->n_rows++;
     for (size_t i = 0; i < t->n_columns; i++) {
         const struct raw_field *f = &row->fields[t->columns[i]];
@@ -61,9 +69,10 @@ static void add_row(struct cutter *t, const struct raw_row *row, const double *y
         t->values[i * t->most_rows + r] = (float)x;
     }
     for (size_t k = 0; k < t->g->n_tasks; k++) t->y[k * t->most_rows + r] = (float)y[k];
+    return ST_OK;
 }
 
-/* ---- bins of equally many rows ---- */
+/* ---- quantile bins ---- */
 
 static int by_value(const void *a, const void *b)
 {
@@ -71,7 +80,7 @@ static int by_value(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-static void find_edges(struct cutter *t, size_t column, float *sorted)
+static void find_edges(struct booster *t, size_t column, float *sorted)
 {
     const float *x = t->values + column * t->most_rows;
     float *edges = t->edges[column];
@@ -99,8 +108,9 @@ static void find_edges(struct cutter *t, size_t column, float *sorted)
     }
 }
 
-/* The bins of a column, evenly chosen, beside the labels of other rows. */
-static void add_shadow(struct cutter *t, size_t k)
+/* Makes a shadow column: a real column's bins, rotated so that they meet the labels of
+ * other rows. */
+static void add_shadow(struct booster *t, size_t k)
 {
     size_t of = k * t->n_columns / SHADOWS, shadow = t->n_columns + k;
     size_t shift = t->n_rows / 3 + k * t->n_rows / (3 * SHADOWS);
@@ -112,31 +122,31 @@ static void add_shadow(struct cutter *t, size_t k)
 
 /* ---- trees ---- */
 
-static double value_of(double gradient, double hessian)
+static double leaf_score(double gradient, double hessian)
 {
     return gradient * gradient / (hessian + ridge);
 }
 
-struct border {
+struct tree_split {
     size_t column, bin; /* rows whose bin is above it go right */
     double gain;
 };
 
-static void look_for_borders(struct cutter *t, size_t column, size_t n_nodes,
-                             struct border *best)
+static void find_splits(struct booster *t, size_t column, size_t n_nodes,
+                        struct tree_split *best)
 {
     const unsigned char *bins = t->bins + column * t->most_rows;
     memset(t->histogram, 0, n_nodes * BINS * sizeof *t->histogram);
     for (size_t r = 0; r < t->n_rows; r++) {
         if (t->hessian[r] <= 0) continue;
-        struct bin *b = &t->histogram[t->node[r] * BINS + bins[r]];
+        struct histogram_bin *b = &t->histogram[t->node[r] * BINS + bins[r]];
         b->gradient += t->gradient[r];
         b->hessian += t->hessian[r];
         b->rows++;
     }
     for (size_t k = 0; k < n_nodes; k++) {
-        const struct bin *h = t->histogram + k * BINS;
-        struct bin all = {0, 0, 0}, left = {0, 0, 0};
+        const struct histogram_bin *h = t->histogram + k * BINS;
+        struct histogram_bin all = {0, 0, 0}, left = {0, 0, 0};
         for (size_t b = 0; b < t->n_bins[column]; b++) {
             all.gradient += h[b].gradient;
             all.hessian += h[b].hessian;
@@ -149,25 +159,25 @@ static void look_for_borders(struct cutter *t, size_t column, size_t n_nodes,
             if (left.rows < LEAST_IN_NODE || all.rows - left.rows < LEAST_IN_NODE)
                 continue;
             double gain =
-                value_of(left.gradient, left.hessian) +
-                value_of(all.gradient - left.gradient, all.hessian - left.hessian) -
-                value_of(all.gradient, all.hessian);
-            if (gain > best[k].gain) best[k] = (struct border){column, b, gain};
+                leaf_score(left.gradient, left.hessian) +
+                leaf_score(all.gradient - left.gradient, all.hessian - left.hessian) -
+                leaf_score(all.gradient, all.hessian);
+            if (gain > best[k].gain) best[k] = (struct tree_split){column, b, gain};
         }
     }
 }
 
-static void grow(struct cutter *t)
+static void grow_tree(struct booster *t)
 {
     memset(t->node, 0, t->n_rows);
     for (size_t depth = 0; depth < DEPTH; depth++) {
-        struct border best[NODES] = {{0, 0, 0}};
+        struct tree_split best[NODES] = {{0, 0, 0}};
         size_t n_nodes = (size_t)1 << depth;
-        for (size_t i = 0; i < t->n_all; i++) look_for_borders(t, i, n_nodes, best);
+        for (size_t i = 0; i < t->n_all; i++) find_splits(t, i, n_nodes, best);
         for (size_t k = 0; k < n_nodes; k++)
             if (best[k].gain > 0) t->gains[best[k].column][best[k].bin] += best[k].gain;
         for (size_t r = 0; r < t->n_rows; r++) {
-            const struct border *b = &best[t->node[r]];
+            const struct tree_split *b = &best[t->node[r]];
             bool right = b->gain > 0 && t->bins[b->column * t->most_rows + r] > b->bin;
             t->node[r] = (unsigned char)(2 * t->node[r] + right);
         }
@@ -181,7 +191,7 @@ static void grow(struct cutter *t)
         t->score[r] -= shrinkage * gradient[t->node[r]] / (hessian[t->node[r]] + ridge);
 }
 
-static void boost(struct cutter *t, size_t task)
+static void boost(struct booster *t, size_t task)
 {
     const float *y = t->y + task * t->most_rows;
     const struct guess_task *of = &t->g->tasks[task];
@@ -197,13 +207,13 @@ static void boost(struct cutter *t, size_t task)
             t->gradient[r] = known ? p - target : 0;
             t->hessian[r] = !known ? 0 : binary ? p * (1 - p) : 1;
         }
-        grow(t);
+        grow_tree(t);
     }
 }
 
-/* ---- borders ---- */
+/* ---- the best edges ---- */
 
-/* The shortest number above low, up to high. */
+/* The number with the fewest digits in (low, high], which keeps the draft readable. */
 static double between(double low, double high)
 {
     char text[64];
@@ -217,7 +227,7 @@ static double between(double low, double high)
 }
 
 /* The greatest value below the edge. */
-static double below(const struct cutter *t, size_t column, float edge)
+static double below(const struct booster *t, size_t column, float edge)
 {
     const float *x = t->values + column * t->most_rows;
     double best = -INFINITY;
@@ -226,123 +236,89 @@ static double below(const struct cutter *t, size_t column, float edge)
     return best;
 }
 
-static void keep_best(struct cutter *t, size_t column)
+static void keep_best(struct booster *t, size_t column)
 {
+    assert(column < t->n_columns);
     struct guess_column *c = &t->g->columns[t->columns[column]];
-    while (c->n_cuts < GUESS_CUTS) {
+    while (c->n_edges < GUESS_EDGES) {
         size_t best = 0;
-        /* Border 0 is that of missing numbers, which are an id of their own anyway. */
+        /* Split 0 separates the missing values, which get their own id anyway. */
         for (size_t b = 1; b + 1 < t->n_bins[column]; b++)
             if (t->gains[column][b] > t->gains[column][best] || !best) best = b;
         if (!best || t->gains[column][best] <= 0) break;
         t->gains[column][best] = 0;
         float edge = t->edges[column][best];
-        double cut = between(below(t, column, edge), (double)edge);
-        size_t at = c->n_cuts++;
-        for (; at > 0 && c->cuts[at - 1] > cut; at--) c->cuts[at] = c->cuts[at - 1];
-        c->cuts[at] = cut;
+        double threshold = between(below(t, column, edge), (double)edge);
+        size_t at = c->n_edges++;
+        for (; at > 0 && c->edges[at - 1] > threshold; at--)
+            c->edges[at] = c->edges[at - 1];
+        c->edges[at] = threshold;
     }
 }
 
-static double gain_of(const struct cutter *t, size_t column)
+static double gain_of(const struct booster *t, size_t column)
 {
     double sum = 0;
     for (size_t b = 0; b < BINS; b++) sum += t->gains[column][b];
     return sum;
 }
 
-/* Half as much again as the best shadow is still chance: there are few of them. */
-static void judge(struct cutter *t)
+/* Marks the columns without signal, and keeps the best edges of the others. There are
+ * only a few shadow columns, so up to 1.5 times their best gain still counts as noise. */
+static void select_edges(struct booster *t)
 {
-    double chance = 0;
+    double noise = 0;
     for (size_t i = t->n_columns; i < t->n_all; i++)
-        if (gain_of(t, i) > chance) chance = gain_of(t, i);
+        if (gain_of(t, i) > noise) noise = gain_of(t, i);
     for (size_t i = 0; i < t->n_columns; i++) {
         struct guess_column *c = &t->g->columns[t->columns[i]];
-        bool weak = gain_of(t, i) <= 1.5 * chance;
+        bool weak = gain_of(t, i) <= 1.5 * noise;
         c->weak = weak && c->kind == GUESS_NUMBER;
-        c->n_cuts = 0;
+        c->n_edges = 0;
         if (!weak) keep_best(t, i);
     }
 }
 
-/* ---- the whole ---- */
+/* ---- fitting ---- */
 
-static enum status allocate(struct cutter *t, struct error *err)
+static enum status allocate(struct booster *t, struct error *err)
 {
     struct guess *g = t->g;
-    t->columns = mem_zeroed(g->n_columns + 1, sizeof *t->columns);
-    if (!t->columns) return guess_no_memory(err);
+    if (!ARENA_ARRAY(&t->arena, t->columns, g->n_columns + 1))
+        return guess_no_memory(err);
     for (size_t i = 0; i < g->n_columns; i++)
-        if (is_cut(&g->columns[i])) t->columns[t->n_columns++] = i;
+        if (is_candidate(&g->columns[i])) t->columns[t->n_columns++] = i;
     if (!t->n_columns) return ST_OK;
     size_t m = t->n_columns + SHADOWS, n = MOST_CELLS / m;
     t->n_all = m;
     t->most_rows = n < MOST_ROWS ? n : MOST_ROWS;
-    t->values = mem_zeroed(m * t->most_rows, sizeof *t->values);
-    t->bins = mem_zeroed(m * t->most_rows, 1);
-    t->y = mem_zeroed(g->n_tasks * t->most_rows, sizeof *t->y);
-    t->edges = mem_zeroed(m, sizeof *t->edges);
-    t->gains = mem_zeroed(m, sizeof *t->gains);
-    t->n_bins = mem_zeroed(m, sizeof *t->n_bins);
-    t->node = mem_zeroed(t->most_rows, 1);
-    t->score = mem_zeroed(3 * t->most_rows, sizeof *t->score);
-    t->histogram = mem_zeroed((size_t)NODES * BINS, sizeof *t->histogram);
-    if (!t->values || !t->bins || !t->y || !t->edges || !t->gains || !t->n_bins ||
-        !t->node || !t->score || !t->histogram)
-        return guess_no_memory(err);
-    t->gradient = t->score + t->most_rows;
-    t->hessian = t->gradient + t->most_rows;
-    return ST_OK;
+    ARENA_ARRAY(&t->arena, t->values, t->n_columns * t->most_rows);
+    ARENA_ARRAY(&t->arena, t->bins, m * t->most_rows);
+    ARENA_ARRAY(&t->arena, t->y, g->n_tasks * t->most_rows);
+    ARENA_ARRAY(&t->arena, t->edges, m);
+    ARENA_ARRAY(&t->arena, t->gains, m);
+    ARENA_ARRAY(&t->arena, t->n_bins, m);
+    ARENA_ARRAY(&t->arena, t->node, t->most_rows);
+    ARENA_ARRAY(&t->arena, t->sorted, t->most_rows);
+    ARENA_ARRAY(&t->arena, t->score, t->most_rows);
+    ARENA_ARRAY(&t->arena, t->gradient, t->most_rows);
+    ARENA_ARRAY(&t->arena, t->hessian, t->most_rows);
+    ARENA_ARRAY(&t->arena, t->histogram, (size_t)NODES * BINS);
+    return arena_status(&t->arena, "boosted trees", err);
 }
 
-static enum status read_rows(struct cutter *t, struct error *err)
+enum status guess_bin_edges(struct guess *g, struct error *err)
 {
-    struct guess_labels *labels;
-    struct guess_head *head;
-    const struct raw_row *row = NULL;
-    const double *y;
-    TRY(guess_labels_open(t->g, &labels, err));
-    enum status st = guess_head_open(t->g, t->most_rows, guess_labels_columns(labels),
-                                     t->g->n_columns, &head, err);
-    if (st != ST_OK) {
-        guess_labels_close(labels);
-        return st;
-    }
-    while (t->n_rows < t->most_rows && (st = guess_head_next(head, &row, err)) == ST_OK &&
-           row)
-        if (guess_labels_read(labels, row, &y)) add_row(t, row, y);
-    guess_head_close(head);
-    guess_labels_close(labels);
-    return st;
-}
-
-static void clean_up(struct cutter *t)
-{
-    mem_free(t->columns);
-    mem_free(t->values);
-    mem_free(t->bins);
-    mem_free(t->y);
-    mem_free(t->edges);
-    mem_free(t->gains);
-    mem_free(t->n_bins);
-    mem_free(t->node);
-    mem_free(t->score);
-    mem_free(t->histogram);
-}
-
-enum status guess_cuts(struct guess *g, struct error *err)
-{
-    struct cutter t = {.g = g};
+    struct booster t = {.g = g};
     enum status st = allocate(&t, err);
-    if (st == ST_OK && t.n_columns) st = read_rows(&t, err);
+    if (st == ST_OK && t.n_columns)
+        st = guess_label_values(g, t.most_rows, add_row, &t, err);
     if (st == ST_OK && t.n_columns && t.n_rows) {
-        /* Scores are not in use yet: room for a sorted column. */
-        for (size_t i = 0; i < t.n_columns; i++) find_edges(&t, i, (float *)t.score);
+        for (size_t i = 0; i < t.n_columns; i++) find_edges(&t, i, t.sorted);
         for (size_t k = 0; k < SHADOWS; k++) add_shadow(&t, k);
         for (size_t k = 0; k < g->n_tasks; k++) boost(&t, k);
-        judge(&t);
+        select_edges(&t);
     }
-    clean_up(&t);
+    arena_close(&t.arena);
     return st;
 }

@@ -1,5 +1,8 @@
+/* A greedy search: each step changes one aspect of the best plan so far, and keeps the
+ * change if the held-out score improves. */
 #include "cli/init/tune/guess_search.h"
 
+#include <assert.h>
 #include <math.h>
 #include <string.h>
 
@@ -8,73 +11,78 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 
-/* Rows of a trial; fewer than LEAST_ROWS decide nothing. */
+/* A trial samples about TRIAL_ROWS rows. With fewer than LEAST_ROWS, scores are noise. */
 enum { TRIAL_ROWS = 30000, LEAST_ROWS = 300 };
-/* Up to so many rows are cut in folds, each kept apart in turn: a part of few rows says
- * little. */
+/* Smaller data are cross-validated, because one small validation set is too noisy. */
 enum { ROWS_FOR_VALID = 20000 };
-/* Borders that follow from fewer rows are those of chance. */
-enum { ROWS_FOR_CUTS = 1000 };
-/* Updates of a training whose rates fall to 0. */
+/* Bin edges that are fitted on fewer rows are noise. */
+enum { ROWS_FOR_EDGES = 1000 };
+/* The length of a run whose learning rate decays to 0. */
 enum { UPDATES = 1800 };
-/* People wait for a draft: seconds of computing, and on the clock, after which nothing new
- * is begun. */
-static const double all_seconds = 30, clock_limit = 60;
+/* The user is waiting: no trial starts after this much processor time or wall-clock time. */
+static const double cpu_limit = 30, clock_limit = 60;
 
-struct trial {
+struct search {
     struct guess *g;
-    struct runner *runner;
-    double rows; /* that are trained on */
-    double began, used_before;
-    double first, best; /* scores; NaN: none */
-    size_t epoch, n_tried;
+    struct trial_runner *runner;
+    double rows;               /* training rows of one trial */
+    double began, used_before; /* wall-clock and processor seconds at the start */
+    double first, best;        /* scores, higher is better; NaN until a trial succeeds */
+    size_t epoch;              /* the best epoch of the best trial */
+    size_t n_tried;
 };
 
-/* ---- what is read ---- */
+/* ---- the sample ---- */
 
-/* A share of the rows, as an expression: all of them when they are few enough. */
-static const char *sample(struct guess *g)
+static double sampled_rows(const struct guess *g)
+{
+    return g->rows < TRIAL_ROWS * 1.5 ? g->rows : TRIAL_ROWS;
+}
+
+/* The row filter of the trials. Small data are not sampled. */
+static const char *sample_filter(struct guess *g)
 {
     const char *where = g->data.train.where.text, *hash = guess_row_hash(g);
     double share = g->rows / TRIAL_ROWS;
     if (share < 1.5 || !hash) return where;
     const char *part = guess_print(g, "%s %% %.0f == 1", hash, ceil(share));
-    return where && part ? guess_print(g, "(%s) and (%s)", where, part) : part;
+    return where ? guess_print(g, "(%s) and (%s)", where, part) : part;
 }
 
-/* ---- what is tried ---- */
+/* ---- the variants ---- */
 
-/* What a choice has to gain: of few rows, a small gain is chance. */
+/* The improvement that a variant must reach. On small data a small gain is noise. */
 static double least_gain(const struct guess *g)
 {
     return g->rows < 2000 ? 1 / g->rows : 0.0005;
 }
 
-static double seconds_left(const struct trial *t)
+static double seconds_left(const struct search *t)
 {
     if (clock_seconds() - t->began > clock_limit) return 0;
-    return all_seconds - (runner_seconds() - t->used_before);
+    return cpu_limit - (trial_runner_seconds() - t->used_before);
 }
 
-/* Better than the best so far: it becomes g->plan; else the plan stays. */
-static enum status attempt(struct trial *t, const struct guess_plan *plan,
+/* Trains the plan, and makes it g->plan if it beats the best score so far. */
+static enum status attempt(struct search *t, const struct guess_plan *plan,
                            struct error *err)
 {
     struct guess *g = t->g;
     const struct guess_plan before = g->plan;
-    struct run_outcome o;
+    struct trial_result o;
     double left = seconds_left(t);
     if (left < 1) return ST_OK;
     g->plan = *plan;
     if (plan->updates) TRY(guess_plan_updates(g, t->rows, err));
-    TRY(runner_train(t->runner, left, &o, err));
+    TRY(trial_runner_train(t->runner, left, &o, err));
     double score = plan->updates ? o.last : o.best;
-    log_line(
-        LOG_DEBUG, "init",
-        "%s%s%zu buckets, layers %s, %s, %zu updates, dropout %g: %.5f, epoch %zu of %s",
-        plan->no_numbers ? "no numbers, " : "", plan->cuts ? "cuts, " : "", plan->buckets,
-        plan->expert ? plan->expert : plan->bottom, plan->optimizer, plan->updates,
-        plan->dropout, score, o.epoch, g->plan.epochs);
+    log_line(LOG_DEBUG, "init",
+             "trial with %s%s%zu quantile buckets, layers [%s], %s, %zu decay steps, "
+             "dropout %g: score %.5f, best epoch %zu of %s",
+             plan->no_numbers ? "bucketized numbers only, " : "",
+             plan->tree_buckets ? "tree buckets, " : "", plan->buckets,
+             plan->expert ? plan->expert : plan->bottom, plan->optimizer, plan->updates,
+             plan->dropout, score, o.epoch, g->plan.epochs);
     t->n_tried++;
     if (isnan(t->first)) t->first = score;
     if (isnan(score) || (!isnan(t->best) && score <= t->best + least_gain(g))) {
@@ -86,7 +94,7 @@ static enum status attempt(struct trial *t, const struct guess_plan *plan,
     return ST_OK;
 }
 
-/* Numbers of the draft, or of these the weak ones. */
+/* Counts the numeric columns, or only those without signal. */
 static size_t count_numbers(const struct guess *g, bool weak)
 {
     size_t n = 0;
@@ -119,9 +127,9 @@ static struct guess_plan with_size(const struct guess_plan *p, const char *botto
     return out;
 }
 
-/* Rates that fall to 0, numbers as they are, and a small network, which answers questions
- * of columns quickly. */
-static struct guess_plan falling(const struct guess_plan *p)
+/* A small network with a decaying learning rate and no buckets. It trains quickly, so it
+ * is the starting point for comparing features. */
+static struct guess_plan baseline(const struct guess_plan *p)
 {
     struct guess_plan out = with_size(p, "64, 32", "32", 0.1);
     out.updates = UPDATES;
@@ -130,37 +138,37 @@ static struct guess_plan falling(const struct guess_plan *p)
     return out;
 }
 
-/* Numbers as they are for a large network, or ids of their parts for a small one. */
-static enum status try_forms(struct trial *t, struct error *err)
+/* Tries a larger network, and then the current one with bucketized numbers only. */
+static enum status try_wide_or_bucketized(struct search *t, struct error *err)
 {
     struct guess *g = t->g;
     const struct guess_plan before = g->plan;
     struct guess_plan p = with_size(&before, "256, 128", "128", 0.4);
     TRY(attempt(t, &p, err));
-    if (!count_numbers(g, false) || g->sparse || g->rows < ROWS_FOR_CUTS) return ST_OK;
+    if (!count_numbers(g, false) || g->sparse || g->rows < ROWS_FOR_EDGES) return ST_OK;
     p = before;
     p.buckets = 0;
-    p.cuts = p.no_numbers = true;
+    p.tree_buckets = p.no_numbers = true;
     return attempt(t, &p, err);
 }
 
-/* Both, or buckets beside the numbers. */
-static enum status try_both(struct trial *t, size_t buckets, struct error *err)
+/* Tries buckets in addition to the numbers: with edges from trees, and with quantiles. */
+static enum status try_extra_buckets(struct search *t, size_t buckets, struct error *err)
 {
     struct guess *g = t->g;
     struct guess_plan p = g->plan;
     if (!count_numbers(g, false) || g->sparse) return ST_OK;
     p.buckets = 0;
-    p.cuts = true;
+    p.tree_buckets = true;
     p.no_numbers = false;
-    if (g->rows >= ROWS_FOR_CUTS) TRY(attempt(t, &p, err));
-    p.cuts = false;
+    if (g->rows >= ROWS_FOR_EDGES) TRY(attempt(t, &p, err));
+    p.tree_buckets = false;
     p.buckets = g->plan.buckets ? 0 : buckets;
     return attempt(t, &p, err);
 }
 
-/* Without the numbers that say nothing, or with them. */
-static enum status try_fewer(struct trial *t, struct error *err)
+/* Toggles the numeric columns in which trees found no signal. */
+static enum status try_screening(struct search *t, struct error *err)
 {
     size_t weak = count_numbers(t->g, true);
     if (!weak || weak == count_numbers(t->g, false)) return ST_OK;
@@ -169,8 +177,8 @@ static enum status try_fewer(struct trial *t, struct error *err)
     return attempt(t, &p, err);
 }
 
-/* Whole numbers that may be ids or amounts. */
-static enum status try_amounts(struct trial *t, struct error *err)
+/* Tries ambiguous integer columns as ids only, and as numbers only. */
+static enum status try_amounts(struct search *t, struct error *err)
 {
     for (size_t i = 0; count_ids(t->g, true) && i < 2; i++) {
         struct guess_plan p = t->g->plan;
@@ -180,7 +188,7 @@ static enum status try_amounts(struct trial *t, struct error *err)
     return ST_OK;
 }
 
-static enum status try_sizes(struct trial *t, struct error *err)
+static enum status try_sizes(struct search *t, struct error *err)
 {
     const struct guess_plan before = t->g->plan;
     struct guess_plan p = with_size(&before, "256, 128", "128", 0.2);
@@ -190,8 +198,8 @@ static enum status try_sizes(struct trial *t, struct error *err)
     return attempt(t, &p, err);
 }
 
-/* More updates, or fewer when these are no better. */
-static enum status try_updates(struct trial *t, struct error *err)
+/* Tries twice as many updates, and half as many if that does not help. */
+static enum status try_updates(struct search *t, struct error *err)
 {
     struct guess_plan p = t->g->plan;
     size_t before = p.updates;
@@ -203,70 +211,68 @@ static enum status try_updates(struct trial *t, struct error *err)
     return attempt(t, &p, err);
 }
 
-/* One question after the other, those first that matter most. */
-static enum status try_all(struct trial *t, struct error *err)
+/* The steps are ordered by their usual gain, because time may run out before the last. */
+static enum status try_all(struct search *t, struct error *err)
 {
-    const struct guess_plan rule = t->g->plan;
-    struct guess_plan p = falling(&rule);
-    /* Many numbers that say nothing take the time of all trials. */
+    const struct guess_plan defaults = t->g->plan;
+    struct guess_plan p = baseline(&defaults);
+    /* Many columns without signal would use up the time budget, so start without them. */
     size_t weak = count_numbers(t->g, true), numbers = count_numbers(t->g, false);
     p.screened = 2 * weak > numbers && weak < numbers;
     TRY(attempt(t, &p, err));
-    if (count_ids(t->g, false) || isnan(t->best)) TRY(attempt(t, &rule, err));
+    if (count_ids(t->g, false) || isnan(t->best)) TRY(attempt(t, &defaults, err));
     if (isnan(t->best)) return ST_OK;
     if (!t->g->plan.updates) {
-        p = rule;
+        p = defaults;
         p.updates = UPDATES;
         p.optimizer = p.table_optimizer = "adam: {lr: 0.002}";
         TRY(attempt(t, &p, err));
     }
-    TRY(try_fewer(t, err));
-    TRY(try_forms(t, err));
-    TRY(try_both(t, rule.buckets, err));
+    TRY(try_screening(t, err));
+    TRY(try_wide_or_bucketized(t, err));
+    TRY(try_extra_buckets(t, defaults.buckets, err));
     TRY(try_sizes(t, err));
     TRY(try_amounts(t, err));
     return try_updates(t, err);
 }
 
-/* ---- the whole ---- */
+/* ---- the search ---- */
 
-/* The draft for the trial: a part of the rows, nothing but the rows kept apart measured. */
-static enum status set_apart(struct guess *g, bool folds, struct error *err)
+/* Adapts the draft to trials: a sample of the rows, scored on validation rows only. */
+static void prepare_trials(struct guess *g, bool folds)
 {
-    const char *where = sample(g);
-    if (!where && g->data.train.where.text) return guess_no_memory(err);
-    g->data.train.where.text = where;
+    g->data.train.where.text = sample_filter(g);
     g->data.eval.files.n = 0;
     if (!g->valid_where && !folds) g->valid_fraction = 0.2;
     g->plan.early_stop = true;
     g->plan.epochs = g->rows < ROWS_FOR_VALID ? "30" : "12";
     g->split_note = NULL;
-    return ST_OK;
 }
 
-static void note(struct guess *g, const struct trial *t)
+static void describe_result(struct guess *g, const struct search *t)
 {
-    double rows = g->rows < TRIAL_ROWS * 1.5 ? g->rows : TRIAL_ROWS;
-    g->trial_note = guess_print(g,
-                                "Measured by init on rows kept apart, of %.0f: %s %.4f "
-                                "with these numbers, sizes and "
-                                "rates, the best of %zu tried; %.4f with the first.",
-                                rows, t->best > 0 ? "AUC" : "error", fabs(t->best),
-                                t->n_tried, fabs(t->first));
+    g->trial_note =
+        guess_print(g,
+                    "Best of %zu trial runs on %.0f rows: held-out %s %.4f (first trial: "
+                    "%.4f). The trials chose the layer sizes, the learning rates and how "
+                    "numeric columns are bucketized.",
+                    t->n_tried, sampled_rows(g), t->best > 0 ? "AUC" : "error",
+                    fabs(t->best), fabs(t->first));
 }
 
-/* The trial has chosen how long to train: all rows do. Where it has seen a part of many
- * rows, training itself finds out, by rows kept apart. */
-static enum status train_all(struct guess *g, const struct trial *t, size_t batch_size,
-                             struct error *err)
+/* If the trials saw all rows, they have fixed the training length, and the draft trains
+ * on all rows without validation. After trials on a sample, early stopping must find the
+ * length. */
+static enum status set_training_length(struct guess *g, const struct search *t,
+                                       size_t batch_size, struct error *err)
 {
+    assert(!isnan(t->best));
     bool sampled = g->rows >= TRIAL_ROWS * 1.5;
     if (g->plan.updates && !sampled) {
         TRY(guess_plan_updates(g, g->rows, err));
     } else if (g->rows < ROWS_FOR_VALID && g->whole && !g->valid_where) {
         g->plan.epochs = guess_print(g, "%zu", t->epoch);
         g->plan.early_stop = false;
-        if (!g->plan.epochs) return guess_no_memory(err);
     } else {
         g->plan.schedule = NULL;
         g->plan.batch_size = batch_size;
@@ -277,47 +283,50 @@ static enum status train_all(struct guess *g, const struct trial *t, size_t batc
     return ST_OK;
 }
 
-static enum status choose(struct trial *t, const char *hash, struct error *err)
+static enum status search_plan(struct search *t, const char *hash, struct error *err)
 {
-    struct guess *g = t->g, kept = *g;
-    TRY(set_apart(g, hash, err));
-    t->rows =
-        (g->rows < TRIAL_ROWS * 1.5 ? g->rows : TRIAL_ROWS) * (hash ? 2 / 3.0 : 0.8);
-    enum status st = guess_cuts(g, err);
+    struct guess *g = t->g, saved = *g;
+    prepare_trials(g, hash != NULL);
+    t->rows = sampled_rows(g) * (hash ? 2 / 3.0 : 0.8);
+    enum status st = guess_bin_edges(g, err);
     if (st == ST_OK) st = try_all(t, err);
-    if (st == ST_OK && hash) st = guess_cuts(g, err); /* of all rows again */
+    if (st == ST_OK && hash)
+        st = guess_bin_edges(g, err); /* The folds have overwritten the edges. */
     struct guess_plan plan = g->plan;
-    *g = kept;
+    *g = saved;
     TRY(st);
     if (isnan(t->best)) {
         log_line(LOG_WARN, "init",
-                 "nothing could be measured: sizes and rates are those of a rule");
+                 "no trial run produced a score, so the draft uses default layer sizes "
+                 "and learning rates");
         return ST_OK;
     }
     g->plan = plan;
-    g->plan.early_stop = kept.plan.early_stop;
-    g->plan.epochs = kept.plan.epochs;
-    note(g, t);
-    return g->trial_note ? train_all(g, t, kept.plan.batch_size, err)
-                         : guess_no_memory(err);
+    g->plan.early_stop = saved.plan.early_stop;
+    g->plan.epochs = saved.plan.epochs;
+    describe_result(g, t);
+    return set_training_length(g, t, saved.plan.batch_size, err);
 }
 
-enum status guess_trial(struct guess *g, struct error *err)
+enum status guess_search(struct guess *g, struct error *err)
 {
     if (g->rows < LEAST_ROWS || !guess_is_small(g)) return ST_OK;
-    struct trial t = {.g = g,
-                      .began = clock_seconds(),
-                      .used_before = runner_seconds(),
-                      .first = (double)NAN,
-                      .best = (double)NAN};
+    struct search t = {.g = g,
+                       .began = clock_seconds(),
+                       .used_before = trial_runner_seconds(),
+                       .first = (double)NAN,
+                       .best = (double)NAN};
     bool folds = !g->valid_where && g->rows < ROWS_FOR_VALID;
     const char *hash = folds ? guess_row_hash(g) : NULL;
     struct error why;
-    if (runner_open(g, hash, &t.runner, &why) != ST_OK) {
-        log_line(LOG_WARN, "init", "%s: nothing is measured", why.text);
+    if (trial_runner_open(g, hash, &t.runner, &why) != ST_OK) {
+        log_line(LOG_WARN, "init",
+                 "skipping the trial runs, so the draft uses default layer sizes and "
+                 "learning rates: %s",
+                 why.text);
         return ST_OK;
     }
-    enum status st = choose(&t, hash, err);
-    runner_close(t.runner);
-    return st;
+    enum status st = search_plan(&t, hash, err);
+    trial_runner_close(t.runner);
+    return guess_status(g, st, err);
 }

@@ -1,14 +1,13 @@
-/* Choices that rows decide, not rules: the drafted model and some others are trained for
- * seconds on a part of the rows and measured on rows kept apart, for half a minute in all. */
+/* Tunes the draft by short trial runs. Variants of the drafted model are trained on a sample
+ * and scored on held-out rows, within about half a minute of processor time. */
 #ifndef MTPS_CLI_INIT_TUNE_GUESS_SEARCH_H
 #define MTPS_CLI_INIT_TUNE_GUESS_SEARCH_H
 
 #include "cli/init/guess.h"
 
-/* Choose g->plan by training this program (/proc/self/exe) as a child, in a folder below
- * TMPDIR that is removed. Leaves the plan as it is, with a warning, when a run fails; says
- * in g->trial_note what was measured. Too few rows, very large files: nothing is tried.
- * ST_STOPPED after Ctrl-C. Not thread-safe. */
-enum status guess_trial(struct guess *g, struct error *err) MUST_USE;
+/* Replaces g->plan by the best variant and describes the result in g->trial_note. Nothing is
+ * tried when there are too few rows or the files are very large. If no trial succeeds, the
+ * plan stays and a warning is logged. Gives ST_STOPPED after Ctrl-C. Not thread-safe. */
+enum status guess_search(struct guess *g, struct error *err) MUST_USE;
 
 #endif

@@ -1,170 +1,147 @@
+/* Trials run as children so that one that fails or overruns can be killed without harming
+ * init. */
 #include "cli/init/tune/guess_trial_runner.h"
 
+#include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <jansson.h>
 #include <math.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "cli/init/guess_impl.h"
 #include "common/base/clock.h"
+#include "common/base/os/child.h"
 #include "common/base/os/file.h"
+#include "common/store/run_log.h"
 #include "data/raw/convert/raw_convert.h"
 
 enum { PATH = 4096 };
-/* A run that waits for others on the machine is given so many times its computing time. */
+/* On a busy machine, a run may take this many times its processor time limit. */
 enum { PATIENCE = 4 };
 
-struct runner {
+struct trial_runner {
     struct guess *g;
     char dir[PATH];
-    sigset_t before;
+    sigset_t before; /* the signal mask to restore */
     size_t n_runs;
-    bool stopped;
-    const char *hash;  /* NULL: rows are kept apart once */
-    const char *input; /* of a child: the rows, if they come as a stream */
+    bool stopped;      /* SIGINT or SIGTERM is pending */
+    const char *hash;  /* NULL without cross-validation */
+    const char *input; /* the saved copy of streamed rows, or NULL */
 };
 
 /* ---- a child ---- */
 
-static void become(const struct runner *r, const char *const *argv, const char *log,
-                   pid_t parent, double seconds)
-{
-    struct rlimit limit = {(rlim_t)seconds + 1, (rlim_t)seconds + 1};
-    setrlimit(RLIMIT_CPU, &limit);
-    prctl(PR_SET_PDEATHSIG, SIGTERM);
-    if (getppid() != parent) _exit(1);
-    int in = open(r->input ? r->input : "/dev/null", O_RDONLY);
-    int out = open(log, O_WRONLY | O_CREAT | O_TRUNC, 0666);
-    if (in < 0 || out < 0) _exit(1);
-    dup2(in, STDIN_FILENO);
-    dup2(out, STDOUT_FILENO);
-    dup2(out, STDERR_FILENO);
-    sigprocmask(SIG_SETMASK, &r->before, NULL);
-    execv("/proc/self/exe", (char *const *)argv);
-    _exit(1);
-}
-
-/* Wait for the child, for so long; a signal to this process ends it. Has it trained to
- * the end? */
-static bool wait_for(struct runner *r, pid_t pid, double seconds)
+/* Kills the child after so many seconds, or when this process gets a signal. Returns whether
+ * the training finished. */
+static bool wait_for(struct trial_runner *r, pid_t pid, double seconds)
 {
     const struct timespec pause = {0, 5000000};
     const double start = clock_seconds();
-    int how = 1;
-    for (bool ended = false;;) {
-        pid_t got = waitpid(pid, &how, WNOHANG);
-        if (got == pid) return WIFEXITED(how) && !WEXITSTATUS(how);
-        if (got < 0 && errno != EINTR) return false;
-        sigset_t waiting;
-        sigpending(&waiting);
-        r->stopped |= sigismember(&waiting, SIGINT) || sigismember(&waiting, SIGTERM);
-        if (!ended && (r->stopped || clock_seconds() - start > seconds)) {
+    struct child_exit end;
+    while (!child_poll(pid, &end)) {
+        sigset_t pending;
+        sigpending(&pending);
+        r->stopped |= sigismember(&pending, SIGINT) || sigismember(&pending, SIGTERM);
+        if (r->stopped || clock_seconds() - start > seconds) {
             kill(pid, SIGKILL);
-            ended = true;
+            return child_wait(pid).code == 0;
         }
         nanosleep(&pause, NULL);
     }
+    return end.code == 0;
 }
 
-/* ---- what it measured ---- */
+/* ---- its scores ---- */
 
 /* One line of metrics.jsonl, which may tell of the rows kept apart. */
-static void read_line(const struct guess *g, const char *line, struct run_outcome *o,
-                      size_t *epoch)
-{
-    json_t *root = json_loads(line, 0, NULL), *metrics;
-    const char *kind = json_string_value(json_object_get(root, "kind")), *task;
-    if (kind && !strcmp(kind, "valid")) {
-        double sum = 0;
-        size_t n = 0;
-        json_object_foreach(json_object_get(root, "tasks"), task, metrics)
-        {
-            json_t *auc = json_object_get(metrics, "auc");
-            json_t *rmse = json_object_get(metrics, "rmse");
-            if (!auc && !rmse) continue;
-            sum += auc ? json_number_value(auc) : -json_number_value(rmse);
-            n++;
-        }
-        ++*epoch;
-        o->last = n >= g->n_tasks ? sum / (double)n : (double)NAN;
-        if (!isnan(o->last) && (isnan(o->best) || o->last > o->best)) {
-            o->best = o->last;
-            o->epoch = *epoch;
-        }
-    }
-    json_decref(root);
-}
+struct score_reader {
+    size_t n_tasks, epoch;
+    struct trial_result result;
+};
 
-static struct run_outcome read_metrics(const struct guess *g, const char *run, bool whole)
+/* A trial validates once an epoch. */
+static void read_line(void *arg, const struct run_log_line *line)
 {
-    struct run_outcome o = {(double)NAN, (double)NAN, 0};
-    char path[PATH + 64];
-    char *line = NULL;
-    size_t capacity = 0, epoch = 0;
-    snprintf(path, sizeof path, "%s/metrics.jsonl", run);
-    FILE *f = fopen(path, "r");
-    if (!f) return o;
-    while (getline(&line, &capacity, f) > 0) read_line(g, line, &o, &epoch);
-    free(line);
-    fclose(f);
-    if (!whole) o.last = (double)NAN;
-    return o;
+    struct score_reader *s = arg;
+    struct trial_result *o = &s->result;
+    if (strcmp(line->kind, "valid") != 0) return;
+    const char *task;
+    json_t *metrics;
+    double sum = 0;
+    size_t n = 0;
+    json_object_foreach(json_object_get(line->json, "tasks"), task, metrics)
+    {
+        json_t *auc = json_object_get(metrics, "auc");
+        json_t *rmse = json_object_get(metrics, "rmse");
+        if (!auc && !rmse) continue;
+        sum += auc ? json_number_value(auc) : -json_number_value(rmse);
+        n++;
+    }
+    s->epoch++;
+    o->last = n >= s->n_tasks ? sum / (double)n : (double)NAN;
+    if (!isnan(o->last) && (isnan(o->best) || o->last > o->best)) {
+        o->best = o->last;
+        o->epoch = s->epoch;
+    }
 }
 
 /* ---- folds ---- */
 
-struct run {
-    char dir[PATH + 32];
-    pid_t pid;
+struct fold_run {
+    const char *dir; /* NULL if the fold was not reached */
+    pid_t pid;       /* 0 if no child was started */
 };
 
-/* What trees say of numbers, from the rows that the fold trains on alone: borders that have
- * seen the others look better than they are. */
-static enum status cuts_of_fold(struct guess *g, struct error *err)
+/* Fits the bin edges on the fold's training rows only. Edges that have seen the validation
+ * rows would look better than they are. */
+static enum status fit_fold_edges(struct guess *g, struct error *err)
 {
     const char *all = g->data.train.where.text;
-    if (!g->plan.cuts && !g->plan.screened) return ST_OK;
-    const char *where = all ? guess_print(g, "(%s) and not (%s)", all, g->valid_where)
-                            : guess_print(g, "not (%s)", g->valid_where);
-    if (!where) return guess_no_memory(err);
-    g->data.train.where.text = where;
-    enum status st = guess_cuts(g, err);
+    if (!g->plan.tree_buckets && !g->plan.screened) return ST_OK;
+    g->data.train.where.text =
+        all ? guess_print(g, "(%s) and not (%s)", all, g->valid_where)
+            : guess_print(g, "not (%s)", g->valid_where);
+    enum status st = guess_bin_edges(g, err);
     g->data.train.where.text = all;
     return st;
 }
 
-/* Train the draft as a child, with the rows of a fold kept apart. */
-static enum status start(struct runner *r, size_t fold, double seconds, struct run *run,
-                         struct error *err)
+/* Writes the draft with the rows of one fold as its validation rows. */
+static enum status write_config(struct trial_runner *r, size_t fold, const char *path,
+                                struct error *err)
 {
     struct guess *g = r->g;
-    char config[PATH + 48], log[PATH + 48], cache[PATH + 32];
-    snprintf(run->dir, sizeof run->dir, "%s/%zu", r->dir, r->n_runs++);
-    snprintf(config, sizeof config, "%s.yaml", run->dir);
-    snprintf(log, sizeof log, "%s.log", run->dir);
-    snprintf(cache, sizeof cache, "data.cache=%s/cache%zu", r->dir, fold);
     if (r->hash) {
-        g->valid_where = guess_print(g, "%s %% %d == %zu", r->hash, RUN_FOLDS, fold);
-        if (!g->valid_where) return guess_no_memory(err);
-        TRY(cuts_of_fold(g, err));
+        g->valid_where = guess_print(g, "%s %% %d == %zu", r->hash, TRIAL_FOLDS, fold);
+        TRY(fit_fold_edges(g, err));
     }
     char *text = NULL;
     const struct list_cfg command = g->data.train.command;
     if (r->input) g->data.train.command = (struct list_cfg){0};
     enum status st = guess_yaml(g, &text, err);
     g->data.train.command = command;
-    if (st == ST_OK) st = file_write_atomic(config, text, strlen(text), err);
+    if (st == ST_OK) st = file_write_atomic(path, text, strlen(text), err);
     mem_free(text);
-    if (st != ST_OK) return st;
+    return st;
+}
+
+static enum status start(struct trial_runner *r, size_t fold, double seconds,
+                         struct fold_run *run, struct error *err)
+{
+    struct guess *g = r->g;
+    const char *dir = guess_print(g, "%s/%zu", r->dir, r->n_runs++);
+    const char *config = guess_print(g, "%s.yaml", dir);
+    const char *cache = guess_print(g, "data.cache=%s/cache%zu", r->dir, fold);
+    TRY(guess_status(g, ST_OK, err));
+    run->dir = dir;
+    TRY(write_config(r, fold, config, err));
+    /* Folds run in parallel, so each gets one thread. Otherwise the list ends early. */
     const char *argv[] = {"mtps",
                           "train",
                           "-q",
@@ -177,17 +154,22 @@ static enum status start(struct runner *r, size_t fold, double seconds, struct r
                           r->hash ? "--set" : NULL,
                           "cluster.threads=1",
                           NULL};
-    fflush(NULL);
-    pid_t parent = getpid();
-    run->pid = fork();
-    if (run->pid < 0)
-        return error_set(err, ST_INTERNAL, "no process can be started: %s",
-                         strerror(errno));
-    if (!run->pid) become(r, argv, log, parent, seconds);
-    return ST_OK;
+    const struct child_spec spec = {.argv = argv,
+                                    .program = CHILD_SELF,
+                                    .in = {.path = r->input ? r->input : "/dev/null"},
+                                    .out = {.path = "/dev/null"},
+                                    .errors = {.fd = STDOUT_FILENO},
+                                    .death_signal = SIGTERM,
+                                    .cpu_seconds = (unsigned)seconds + 1,
+                                    .mask = &r->before};
+    struct error why;
+    if (child_start(&spec, &run->pid, &why) == ST_OK) return ST_OK;
+    /* Without /proc there are no trials, but the draft is still useful. */
+    if (errno != EAGAIN && errno != ENOMEM) return ST_OK;
+    return error_set(err, ST_INTERNAL, "cannot start a trial run: %s", strerror(errno));
 }
 
-double runner_seconds(void)
+double trial_runner_seconds(void)
 {
     struct rusage used;
     getrusage(RUSAGE_CHILDREN, &used);
@@ -195,34 +177,40 @@ double runner_seconds(void)
            (double)(used.ru_utime.tv_usec + used.ru_stime.tv_usec) / 1e6;
 }
 
-enum status runner_train(struct runner *r, double seconds, struct run_outcome *out,
-                         struct error *err)
+enum status trial_runner_train(struct trial_runner *r, double seconds,
+                               struct trial_result *out, struct error *err)
 {
-    struct run runs[RUN_FOLDS] = {{.pid = 0}};
-    size_t n = r->hash ? RUN_FOLDS : 1, epochs = 0;
+    assert(seconds > 0);
+    struct fold_run runs[TRIAL_FOLDS] = {{.pid = 0}};
+    size_t n = r->hash ? TRIAL_FOLDS : 1, epochs = 0;
     enum status st = ST_OK;
-    *out = (struct run_outcome){0, 0, 0};
+    *out = (struct trial_result){0, 0, 0};
     for (size_t i = 0; i < n && st == ST_OK; i++)
         st = start(r, i, seconds / (double)n, &runs[i], err);
-    for (size_t i = 0; i < n; i++) {
-        if (runs[i].pid <= 0) continue;
-        bool whole = wait_for(r, runs[i].pid, PATIENCE * seconds);
-        struct run_outcome one = read_metrics(r->g, runs[i].dir, whole);
-        out->best += one.best / (double)n;
-        out->last += one.last / (double)n;
-        epochs += one.epoch;
-        struct error unheeded;
-        (void)!file_remove_tree(runs[i].dir, &unheeded);
+    for (size_t i = 0; i < n && runs[i].dir; i++) {
+        bool finished = runs[i].pid && wait_for(r, runs[i].pid, PATIENCE * seconds);
+        struct score_reader s = {r->g->n_tasks, 0, {(double)NAN, (double)NAN, 0}};
+        run_log_read(runs[i].dir, RUN_LOG_METRICS, 0, read_line, &s);
+        out->best += s.result.best / (double)n;
+        out->last += finished ? s.result.last / (double)n : (double)NAN;
+        epochs += s.result.epoch;
+        struct error ignored;
+        (void)!file_remove_tree(runs[i].dir, &ignored);
     }
     out->epoch = (epochs + n / 2) / n;
     if (st != ST_OK) return st;
-    return r->stopped ? error_set(err, ST_STOPPED, "stopped") : ST_OK;
+    return r->stopped
+               ? error_set(
+                     err, ST_STOPPED,
+                     "interrupted during the trial runs; no configuration was written")
+               : ST_OK;
 }
 
-/* ---- the whole ---- */
+/* ---- opening and closing ---- */
 
-/* What came by standard input, or from a command, comes so to every child. */
-static enum status find_input(struct runner *r, struct error *err)
+/* Standard input and the output of a command can be read only once, so children get the
+ * saved copy as their standard input. */
+static enum status find_input(struct trial_runner *r, struct error *err)
 {
     const struct source_cfg *source = &r->g->data.train;
     struct raw_form form;
@@ -231,10 +219,10 @@ static enum status find_input(struct runner *r, struct error *err)
     return raw_convert_path(&form, SOURCE_STREAM, &r->input, err);
 }
 
-enum status runner_open(struct guess *g, const char *hash, struct runner **out,
-                        struct error *err)
+enum status trial_runner_open(struct guess *g, const char *hash,
+                              struct trial_runner **out, struct error *err)
 {
-    struct runner *r = mem_zeroed(1, sizeof *r);
+    struct trial_runner *r = mem_zeroed(1, sizeof *r);
     if (!r) return mem_error(err, "trial", sizeof *r);
     r->g = g;
     r->hash = hash;
@@ -246,7 +234,7 @@ enum status runner_open(struct guess *g, const char *hash, struct runner **out,
     const char *top = getenv("TMPDIR");
     snprintf(r->dir, sizeof r->dir, "%s/mtps-init-XXXXXX", top && *top ? top : "/tmp");
     if (!mkdtemp(r->dir)) {
-        error_set(err, ST_CANTCREATE, "%s: no folder can be made: %s", r->dir,
+        error_set(err, ST_CANTCREATE, "cannot create the temporary folder %s: %s", r->dir,
                   strerror(errno));
         mem_free(r);
         return ST_CANTCREATE;
@@ -260,10 +248,10 @@ enum status runner_open(struct guess *g, const char *hash, struct runner **out,
     return ST_OK;
 }
 
-void runner_close(struct runner *r)
+void trial_runner_close(struct trial_runner *r)
 {
-    struct error unheeded;
-    (void)!file_remove_tree(r->dir, &unheeded);
-    sigprocmask(SIG_SETMASK, &r->before, NULL); /* a signal that waits ends us here */
+    struct error ignored;
+    (void)!file_remove_tree(r->dir, &ignored);
+    sigprocmask(SIG_SETMASK, &r->before, NULL); /* A pending signal is delivered here. */
     mem_free(r);
 }

@@ -56,34 +56,25 @@ static size_t run_of(const struct guess_column *const *v, size_t n)
 static void write_names(struct guess *g, const struct guess_column *const *v, size_t n,
                         struct buffer *b)
 {
-    const char **names = arena_take(g->arena, n, sizeof *names);
-    size_t n_names = 0;
-    if (!names) b->failed = true;
-    for (size_t i = 0; names && i < n;) {
-        size_t run = run_of(v + i, n - i);
-        unsigned long last;
+    struct list_cfg names = {.v = arena_take(g->arena, n, sizeof *names.v)};
+    for (size_t i = 0, run; names.v && i < n; i += run) {
+        unsigned long last = 0;
+        run = run_of(v + i, n - i);
         if (run < RUN_LEAST) run = 1;
-        names[n_names] = v[i]->name;
-        if (run > 1) {
-            digits_at_end(v[i + run - 1]->name, &last);
-            names[n_names] = guess_print(g, "%s..%lu", v[i]->name, last);
-        }
-        if (!names[n_names++]) {
-            b->failed = true;
-            return;
-        }
-        i += run;
+        digits_at_end(v[i + run - 1]->name, &last);
+        names.v[names.n++] =
+            run > 1 ? guess_print(g, "%s..%lu", v[i]->name, last) : v[i]->name;
     }
-    if (names) text_list(b, names, n_names, 12);
+    text_list(b, "  - {names: ", &names, 12, "");
 }
 
-/* A column whose name cannot be a feature's. */
-static void write_odd_name(const struct guess *g, const struct guess_column *c,
-                           struct buffer *b)
+/* "- {name: age". A column whose name cannot be a feature's is named by its number. */
+static void write_name(const struct guess *g, const struct guess_column *c,
+                       struct buffer *b)
 {
-    char name[64];
-    snprintf(name, sizeof name, "column%zu", (size_t)(c - g->columns) + 1);
-    buffer_printf(b, "name: %s, column: ", name);
+    buffer_puts(b, "  - {name: ");
+    if (!is_simple(c->name))
+        buffer_printf(b, "column%zu, column: ", (size_t)(c - g->columns) + 1);
     text_scalar(b, c->name);
 }
 
@@ -98,19 +89,15 @@ static void write_group(struct guess *g, choose_fn choose, unsigned way,
 {
     const struct guess_column **v = arena_take(g->arena, g->n_columns + 1, sizeof *v);
     size_t n = 0, all = 0;
-    if (!v) {
-        b->failed = true;
-        return;
-    }
+    if (!v) return;
     for (size_t i = 0; i < g->n_columns; i++) {
         if (!choose(g, &g->columns[i], way)) continue;
         all++;
         if (is_simple(g->columns[i].name)) v[n++] = &g->columns[i];
     }
     if (!all) return;
-    text_comment(b, 2, comment);
+    text_comment(b, 2, "%s", comment);
     if (n) {
-        buffer_puts(b, "  - {names: ");
         write_names(g, v, n, b);
         if (*keys && text_column(b) + strlen(keys) + 3 > TEXT_WIDTH)
             buffer_printf(b, ",\n     %s}\n", keys);
@@ -119,8 +106,7 @@ static void write_group(struct guess *g, choose_fn choose, unsigned way,
     }
     for (size_t i = 0; i < g->n_columns; i++) {
         if (!choose(g, &g->columns[i], way) || is_simple(g->columns[i].name)) continue;
-        buffer_puts(b, "  - {");
-        write_odd_name(g, &g->columns[i], b);
+        write_name(g, &g->columns[i], b);
         buffer_printf(b, "%s%s}\n", *keys ? ", " : "", keys);
     }
 }
@@ -158,7 +144,7 @@ static bool is_screened(const struct guess *g, const struct guess_column *c)
 static bool is_coded(const struct guess *g, const struct guess_column *c)
 {
     bool number = c->kind == GUESS_NUMBER && c->width == 1 && !is_screened(g, c);
-    if (g->plan.cuts) return (number || is_amount(g, c)) && c->n_cuts;
+    if (g->plan.tree_buckets) return (number || is_amount(g, c)) && c->n_edges;
     return number && c->distinct > 2;
 }
 
@@ -185,18 +171,6 @@ static const char *with_table(struct guess *g, const char *keys)
     return guess_print(g, "%s%stable: %s", keys, *keys ? ", " : "", g->plan.table);
 }
 
-static void write_name(const struct guess *g, const struct guess_column *c,
-                       struct buffer *b)
-{
-    buffer_puts(b, "  - {");
-    if (!is_simple(c->name)) {
-        write_odd_name(g, c, b);
-        return;
-    }
-    buffer_puts(b, "name: ");
-    text_scalar(b, c->name);
-}
-
 /* What a user has seen, weighed against what is shown now. */
 static void write_history(const struct guess_column *c, struct buffer *b)
 {
@@ -219,15 +193,14 @@ static void write_lists(const struct guess *g, struct buffer *b)
             write_history(c, b);
             continue;
         }
-        char text[256];
-        snprintf(
-            text, sizeof text,
-            "Several ids in one cell, their rows %s: %.1f a row, %s%llu different ones.",
-            c->counted    ? "averaged by their weights"
-            : c->weighted ? "times their weights summed"
-                          : "averaged",
-            c->per_row, c->capped ? "more than " : "", (unsigned long long)c->distinct);
-        text_comment(b, 2, text);
+        text_comment(b, 2,
+                     "A list of ids (%.1f per row on average, %s%llu distinct), pooled "
+                     "as the %s of their embeddings.",
+                     c->per_row, c->capped ? "more than " : "",
+                     (unsigned long long)c->distinct,
+                     c->counted    ? "weighted mean"
+                     : c->weighted ? "weighted sum"
+                                   : "mean");
         write_name(g, c, b);
         buffer_puts(b, ", split: ");
         if ((unsigned char)c->split[0] < ' ')
@@ -259,23 +232,16 @@ static void write_second_name(struct guess *g, const struct guess_column *c,
     const char *name = is_simple(c->name)
                            ? c->name
                            : guess_print(g, "column%zu", (size_t)(c - g->columns) + 1);
-    do
-        if (name) name = guess_print(g, "%s%s", name, end);
-    while (name && guess_find(g, name));
-    if (!name) {
-        b->failed = true;
-        return;
-    }
-    buffer_puts(b, "  - {name: ");
-    text_scalar(b, name);
+    do name = guess_print(g, "%s%s", name, end);
+    while (*name && guess_find(g, name));
+    text_entry(b, "  - {name: ", name, "");
 }
 
 static void write_second(struct guess *g, const struct guess_column *c, const char *end,
                          struct buffer *b)
 {
     write_second_name(g, c, end, b);
-    buffer_puts(b, ", column: ");
-    text_scalar(b, c->name);
+    text_entry(b, ", column: ", c->name, "");
 }
 
 /* Ids that may be amounts, as numbers. */
@@ -287,7 +253,8 @@ static void write_amounts(struct guess *g, struct buffer *b)
         if (c->kind != GUESS_ID || !c->unsure) continue;
         if (first)
             text_comment(b, 2,
-                         "Whole numbers that may be amounts: numbers beside their ids.");
+                         "Integer columns that could be either ids or quantities. They "
+                         "are ids above, and also dense features here.");
         first = false;
         write_second(g, c, "_number", b);
         buffer_printf(b, ", kind: dense%s,\n     transform: [%sstandardize, {clip: [-3, 3]}]}\n",
@@ -309,12 +276,11 @@ static const char *number_text(struct guess *g, double x)
 static const char *part_expression(struct guess *g, const struct guess_column *c)
 {
     const char *name = guess_quoted(g, c->name), *text = "";
-    for (size_t i = 0; i < c->n_cuts && name && text; i++) {
-        const char *cut = number_text(g, c->cuts[i]);
-        text = cut ? guess_print(g, "%s%s(%s > %s)", text, i ? " + " : "", name, cut)
-                   : NULL;
-    }
-    return name ? text : NULL;
+    for (size_t i = 0; i < c->n_edges; i++)
+        text =
+            guess_append(g, text, " + ",
+                         guess_print(g, "(%s > %s)", name, number_text(g, c->edges[i])));
+    return text;
 }
 
 static void write_cuts(struct guess *g, struct buffer *b)
@@ -326,18 +292,13 @@ static void write_cuts(struct guess *g, struct buffer *b)
         if (first)
             text_comment(b, 2,
                          g->plan.no_numbers
-                             ? "Numbers as ids of their parts, between borders where "
-                               "boosted trees would cut them."
-                             : "The numbers once more, as ids of their parts, between "
-                               "borders where boosted trees would cut them.");
+                             ? "Numeric columns, bucketized and embedded. Boosted trees "
+                               "chose the bucket boundaries."
+                             : "The numeric columns again, bucketized and embedded. "
+                               "Boosted trees chose the bucket boundaries.");
         first = false;
-        const char *text = part_expression(g, c);
         write_second_name(g, c, "_part", b);
-        buffer_puts(b, ", expr: ");
-        if (text)
-            text_scalar(b, text);
-        else
-            b->failed = true;
+        text_entry(b, ", expr: ", part_expression(g, c), "");
         buffer_printf(b, ", dim: %d}\n", CODE_DIM);
     }
 }
@@ -349,8 +310,9 @@ static void write_codes(struct guess *g, struct buffer *b)
         if (!is_coded(g, &g->columns[i])) continue;
         if (first)
             text_comment(b, 2,
-                         "The numbers once more, as ids: whole numbers of few values as they "
-                         "stand, others in buckets of equally many rows.");
+                         "The numeric columns again, as embeddings: integers with few "
+                         "distinct values are used as ids, and other columns are split "
+                         "into quantile buckets.");
         first = false;
         write_second(g, &g->columns[i], "_id", b);
         if (!is_whole(g, &g->columns[i]))
@@ -364,7 +326,7 @@ static void write_vectors(const struct guess *g, struct buffer *b)
     for (size_t i = 0; i < g->n_columns; i++) {
         const struct guess_column *c = &g->columns[i];
         if (c->kind != GUESS_NUMBER || c->width == 1) continue;
-        text_comment(b, 2, "A vector of numbers.");
+        text_comment(b, 2, "A fixed-length vector of numbers.");
         write_name(g, c, b);
         buffer_printf(b, ", kind: dense, width: %zu}\n", c->width);
     }
@@ -375,13 +337,8 @@ static void write_time_feature(struct guess *g, const char *what, const char *ex
                                struct buffer *b)
 {
     const char *name = guess_find(g, what) ? guess_print(g, "%s_of_row", what) : what;
-    if (!name || !expr) {
-        b->failed = true;
-        return;
-    }
-    buffer_printf(b, "  - {name: %s, expr: ", name);
-    text_scalar(b, expr);
-    buffer_puts(b, "}\n");
+    buffer_printf(b, "  - {name: %s", name);
+    text_entry(b, ", expr: ", expr, "}\n");
 }
 
 static void write_time(struct guess *g, struct buffer *b)
@@ -394,8 +351,9 @@ static void write_time(struct guess *g, struct buffer *b)
         time = guess_print(g, "concat(%s)", name);
     text_comment(b, 2,
                  c->time == TIME_SECONDS || c->time == TIME_MILLIS
-                     ? "Of the time, in UTC: hour(x, 8) is eight hours later."
-                     : "Of the time.");
+                     ? "Features derived from the timestamp, in UTC. For another time "
+                       "zone, add its offset: hour(x, 8) is UTC+8."
+                     : "Features derived from the date or time column.");
     if (g->hours) write_time_feature(g, "hour", guess_print(g, "hour(%s)", time), b);
     if (g->weekdays)
         write_time_feature(g, "weekday", guess_print(g, "weekday(%s)", time), b);
@@ -408,13 +366,15 @@ static void write_left_out(const struct guess *g, struct buffer *b)
         const struct guess_column *c = &g->columns[i];
         bool time = c->kind == GUESS_TIME && !g->hours && !g->weekdays;
         if (c->kind != GUESS_OUT && !time) continue;
-        if (first) text_comment(b, 2, "Left out:");
+        if (first)
+            text_comment(b, 2,
+                         "Columns that are not used as features, each with the reason:");
         first = false;
         buffer_puts(b, "  #   ");
         text_clean(b, c->name);
         buffer_printf(b, "%*s  ", (int)(strlen(c->name) < 24 ? 24 - strlen(c->name) : 0),
                       "");
-        text_clean(b, time ? "a time" : c->why);
+        text_clean(b, time ? "a timestamp" : c->why);
         buffer_puts(b, "\n");
     }
 }
@@ -422,20 +382,16 @@ static void write_left_out(const struct guess *g, struct buffer *b)
 /* All in one comment: wide data have hundreds. */
 static void write_screened(struct guess *g, struct buffer *b)
 {
-    const char *names = NULL;
-    size_t n = 0;
-    for (size_t i = 0; i < g->n_columns; i++) {
-        if (!is_screened(g, &g->columns[i])) continue;
-        names = guess_print(g, "%s%s%s", n ? names : "", n ? ", " : "", g->columns[i].name);
-        if (!names) b->failed = true;
-        if (!names) return;
-        n++;
-    }
-    if (n)
+    struct buffer names = {0};
+    for (size_t i = 0; i < g->n_columns; i++)
+        if (is_screened(g, &g->columns[i]))
+            buffer_printf(&names, "%s%s", names.n ? ", " : "", g->columns[i].name);
+    const char *text = guess_take(g, &names);
+    if (*text)
         text_comment(b, 2,
-                     guess_print(g, "Numbers of which boosted trees make no more than of chance, "
-                                    "and without which the model was better: %s.",
-                                 names));
+                     "Dropped numeric columns, in which boosted trees found no "
+                     "measurable signal: %s.",
+                     text);
 }
 
 static const char *id_comment(struct guess *g)
@@ -449,44 +405,50 @@ static const char *id_comment(struct guess *g)
         if (!most || c->distinct > most->distinct) most = c;
     }
     if (!n || !g->rows_seen)
-        return "Ids: an embedding table each, a row for every value.";
-    return guess_print(
-        g,
-        "Ids: %s, a row for every value. The most values: %s, %s%llu. A column "
-        "that says how much belongs to the numbers.",
-        g->plan.table ? "one embedding table" : "an embedding table each", most->name,
-        most->capped ? "more than " : "", (unsigned long long)most->distinct);
+        return "Categorical features (ids), each with its own embedding table.";
+    return guess_print(g,
+                       "Categorical features (ids), %s. The largest is %s, with %s%llu "
+                       "distinct values in the inspected rows. If one of these is a "
+                       "quantity, move it to the dense features.",
+                       g->plan.table ? "sharing one embedding table"
+                                     : "each with its own embedding table",
+                       most->name, most->capped ? "more than " : "",
+                       (unsigned long long)most->distinct);
 }
 
 void guess_features(struct guess *g, struct buffer *b)
 {
     static const char *const numbers[] = {
-        "Numbers, to mean 0 and deviation 1 over the training rows, cut off at 3 deviations.",
-        "Numbers of a wide range: log(1 + x) first.",
-        "Numbers that are missing on some rows: their mean stands in.",
-        "Numbers of a wide range, missing on some rows."};
+        "Dense features, standardized on the training rows and clipped at 3 standard "
+        "deviations.",
+        "Dense features with a long tail: log(1 + x) is applied before standardizing.",
+        "Dense features with missing values, which are replaced by the mean.",
+        "Dense features with a long tail and missing values, which are replaced by the "
+        "mean."};
     static const char *const keys[] = {
         "kind: dense, transform: [standardize, {clip: [-3, 3]}]",
         "kind: dense, transform: [log1p, standardize, {clip: [-3, 3]}]",
         "kind: dense, default: mean, transform: [standardize, {clip: [-3, 3]}]",
         "kind: dense, default: mean, transform: [log1p, standardize, {clip: [-3, 3]}]"};
-    static const char absent[] = "Numbers as they stand; most rows lack them, which is 0.";
+    static const char absent[] = "Numeric features that most rows omit. They are used "
+                                 "unscaled, and an omitted value is 0.";
     buffer_puts(b, "features:\n");
     const char *comment = id_comment(g), *id_keys = with_table(g, "");
     const char *slot_keys = with_table(g, "pool: sum");
     const char *text_keys = with_table(g, "pool: sum, key: hash");
     const char *bag_keys = with_table(g, "split: \" \", weight_split: \":\", pool: sum");
-    if (!comment || !id_keys || !slot_keys || !text_keys || !bag_keys) {
-        b->failed = true;
-        return;
-    }
     write_group(g, is_id, 0, comment, id_keys, b);
     write_group(g, is_slot_list, 0,
-                "Slots: any number of 64-bit keys a row, their rows summed.", slot_keys,
-                b);
-    write_group(g, is_slot_list, WAY_HASH, "Slots of texts.", text_keys, b);
-    write_group(g, is_bag, 0, "Ids with weights, as id:weight: their rows, times the weights, summed.",
-                bag_keys, b);
+                "Slots with any number of 64-bit integer ids per example. Their "
+                "embeddings are summed.",
+                slot_keys, b);
+    write_group(g, is_slot_list, WAY_HASH,
+                "Slots with string ids, which are hashed. Their embeddings are summed.",
+                text_keys, b);
+    write_group(
+        g, is_bag, 0,
+        "Lists of id:weight pairs, pooled as the weighted sum of their embeddings.",
+        bag_keys, b);
     write_lists(g, b);
     for (unsigned way = 0; way < 4; way++) {
         bool zero = way & WAY_MEAN && (g->sparse || g->data.train.format == SOURCE_LIBSVM);
@@ -494,8 +456,8 @@ void guess_features(struct guess *g, struct buffer *b)
                     zero ? "kind: dense, default: 0" : keys[way], b);
     }
     write_amounts(g, b);
-    if (g->plan.cuts && !g->sparse) write_cuts(g, b);
-    if (!g->plan.cuts && !g->sparse) write_codes(g, b);
+    if (g->plan.tree_buckets && !g->sparse) write_cuts(g, b);
+    if (!g->plan.tree_buckets && !g->sparse) write_codes(g, b);
     write_vectors(g, b);
     write_time(g, b);
     write_screened(g, b);

@@ -48,12 +48,20 @@ void text_scalar(struct buffer *b, const char *text)
     buffer_puts(b, single ? "'" : "\"");
 }
 
-void text_list(struct buffer *b, const char *const *v, size_t n, size_t indent)
+void text_entry(struct buffer *b, const char *before, const char *text, const char *after)
 {
-    buffer_puts(b, "[");
-    for (size_t i = 0; i < n; i++) {
+    buffer_puts(b, before);
+    text_scalar(b, text);
+    buffer_puts(b, after);
+}
+
+void text_list(struct buffer *b, const char *before, const struct list_cfg *list,
+               size_t indent, const char *after)
+{
+    buffer_printf(b, "%s[", before);
+    for (size_t i = 0; i < list->n; i++) {
         struct buffer one = {0};
-        text_scalar(&one, v[i]);
+        text_scalar(&one, list->v[i]);
         b->failed |= one.failed;
         if (i && text_column(b) + 2 + one.n + 2 > TEXT_WIDTH)
             buffer_printf(b, ",\n%*s", (int)indent, "");
@@ -62,7 +70,7 @@ void text_list(struct buffer *b, const char *const *v, size_t n, size_t indent)
         buffer_add(b, one.text ? one.text : "", one.n);
         buffer_close(&one);
     }
-    buffer_puts(b, "]");
+    buffer_printf(b, "]%s", after);
 }
 
 static void add_clean(struct buffer *b, struct text t)
@@ -81,8 +89,15 @@ void text_clean(struct buffer *b, const char *text)
     add_clean(b, raw_text_of(text));
 }
 
-void text_comment(struct buffer *b, size_t indent, const char *text)
+void text_comment(struct buffer *b, size_t indent, const char *fmt, ...)
 {
+    struct buffer words = {0};
+    va_list args;
+    va_start(args, fmt);
+    buffer_vprintf(&words, fmt, args);
+    va_end(args);
+    b->failed |= words.failed;
+    const char *text = words.n ? words.text : "";
     size_t column = 0;
     while (*text) {
         size_t n = strcspn(text, " ");
@@ -97,4 +112,5 @@ void text_comment(struct buffer *b, size_t indent, const char *text)
         while (*text == ' ') text++;
     }
     buffer_puts(b, "\n");
+    buffer_close(&words);
 }

@@ -1,5 +1,4 @@
 /* A guess as a configuration with comments. */
-#include <stdio.h>
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
@@ -9,20 +8,17 @@
 
 static void write_head(const struct guess *g, struct buffer *b)
 {
-    if (g->origin) text_comment(b, 0, g->origin);
+    if (g->origin) text_comment(b, 0, "%s", g->origin);
     if (g->command) {
+        text_comment(b, 0, "Review it, since the choices are guesses. Then train with:");
         buffer_puts(b, "#\n#   ");
         text_clean(b, g->command);
         buffer_puts(b, "\n#\n");
     }
-    text_comment(b, 0, "`mtps config explain KEY` describes any key.");
+    text_comment(b, 0, "Run `mtps config explain KEY` for a description of any key.");
     buffer_puts(b, "version: 1\n");
     if (g->plan.seed) buffer_printf(b, "seed: %s\n", g->plan.seed);
-    if (g->plan.run_dir) {
-        buffer_puts(b, "run_dir: ");
-        text_scalar(b, g->plan.run_dir);
-        buffer_puts(b, "\n");
-    }
+    if (g->plan.run_dir) text_entry(b, "run_dir: ", g->plan.run_dir, "\n");
     buffer_puts(b, "\n");
 }
 
@@ -37,58 +33,39 @@ static void write_format(const struct guess *g, struct buffer *b)
     if (s->format == SOURCE_SLOT) {
         buffer_printf(b, "  slot: {order: %s",
                       slot->order == SLOT_NAME_FIRST ? "name_first" : "value_first");
-        if (strcmp(slot->separator, " ") != 0) {
-            buffer_puts(b, ", separator: ");
-            text_scalar(b, slot->separator);
-        }
-        if (slot->fixed.n) {
-            buffer_puts(b, ", fixed: ");
-            text_list(b, slot->fixed.v, slot->fixed.n, 10);
-        }
+        if (strcmp(slot->separator, " ") != 0)
+            text_entry(b, ", separator: ", slot->separator, "");
+        if (slot->fixed.n) text_list(b, ", fixed: ", &slot->fixed, 10, "");
         buffer_puts(b, "}\n");
         return;
     }
     if (s->format == SOURCE_JSONL) return;
-    if (source_names_values(s->format)) {
-        if (s->columns.n) {
-            buffer_puts(b, "  columns: ");
-            text_list(b, s->columns.v, s->columns.n, 12);
-            buffer_puts(b, "\n");
-        }
-        return;
-    }
-    const char *usual = s->format == SOURCE_TSV ? "\t" : ",";
-    if (strcmp(s->delimiter, usual) != 0) {
-        buffer_puts(b, "  delimiter: ");
-        text_scalar(b, s->delimiter);
-        buffer_puts(b, "\n");
-    }
-    if (!g->names_listed) return;
-    buffer_puts(b, "  columns: ");
-    text_list(b, s->columns.v, s->columns.n, 12);
-    buffer_puts(b, "\n");
+    bool named = source_names_values(s->format);
+    if (!named && strcmp(s->delimiter, s->format == SOURCE_TSV ? "\t" : ",") != 0)
+        text_entry(b, "  delimiter: ", s->delimiter, "\n");
+    if (named ? s->columns.n > 0 : g->names_listed)
+        text_list(b, "  columns: ", &s->columns, 12, "\n");
 }
-
-static const char *const encodings[] = {
-    [ENCODING_UTF8] = "utf-8",     [ENCODING_LATIN1] = "latin1",  [ENCODING_UTF16] = "utf-16",
-    [ENCODING_CP1252] = "cp1252",  [ENCODING_CP1250] = "cp1250",
-    [ENCODING_CP1251] = "cp1251",  [ENCODING_GBK] = "gbk",
-    [ENCODING_BIG5] = "big5",      [ENCODING_SHIFT_JIS] = "shift-jis",
-    [ENCODING_EUC_KR] = "euc-kr"};
 
 static void write_reading(const struct guess *g, struct buffer *b)
 {
     const struct source_cfg *s = &g->data.train;
     if (s->trim)
-        buffer_puts(b, "  trim: true                      # blanks around values\n");
+        buffer_puts(b,
+                    "  trim: true                      # strip spaces around values\n");
     const struct values_cfg *values = &g->data.values;
     if (s->encoding != ENCODING_UTF8)
-        buffer_printf(b, "  encoding: %s\n", encodings[s->encoding]);
+        buffer_printf(b, "  encoding: %s\n", guess_encodings[s->encoding]);
     if (s->quotes == QUOTES_NONE)
-        buffer_puts(b, "  quotes: none                    # a quote is a letter\n");
+        buffer_puts(
+            b, "  quotes: none                    # quotes are ordinary characters\n");
     if (s->short_rows)
-        buffer_puts(b, "  short_rows: true                # empty values are cut off at line ends\n");
-    buffer_puts(b, "  values: normalized              # 1005.0 is 1005, NaN is missing\n");
+        buffer_puts(
+            b,
+            "  short_rows: true                # rows may omit trailing empty values\n");
+    buffer_puts(
+        b,
+        "  values: normalized              # read 1005.0 as 1005, and NaN as missing\n");
     if (values->decimal != DECIMAL_OPEN)
         buffer_printf(b, "  decimal: %s\n",
                       values->decimal == DECIMAL_COMMA ? "comma" : "point");
@@ -96,10 +73,10 @@ static void write_reading(const struct guess *g, struct buffer *b)
         buffer_printf(b, "  dates: %s\n",
                       values->dates == DATES_DAY_FIRST ? "day_first" : "month_first");
     if (s->missing.n > 1) {
-        text_comment(b, 2, "Met among numbers: they mean that a value is missing.");
-        buffer_puts(b, "  missing: ");
-        text_list(b, s->missing.v, s->missing.n, 12);
-        buffer_puts(b, "\n");
+        text_comment(
+            b, 2,
+            "These strings occur in numeric columns and are read as missing values.");
+        text_list(b, "  missing: ", &s->missing, 12, "\n");
     }
 }
 
@@ -107,20 +84,12 @@ static void write_source(const struct guess *g, const char *key,
                          const struct source_cfg *s, struct buffer *b)
 {
     buffer_printf(b, "  %s: {", key);
-    if (s->command.n) {
-        buffer_puts(b, "command: ");
-        text_list(b, s->command.v, s->command.n, 12);
-    }
-    if (!source_is_command(s)) {
-        buffer_puts(b, s->command.n ? ",\n    files: " : "files: ");
-        text_list(b, s->files.v, s->files.n, 12);
-    }
+    if (s->command.n) text_list(b, "command: ", &s->command, 12, "");
+    if (!source_is_command(s))
+        text_list(b, s->command.n ? ",\n    files: " : "files: ", &s->files, 12, "");
     if (g->names_listed && s->header) buffer_puts(b, ", header: true");
     if (s->skip_lines) buffer_printf(b, ", skip_lines: %zu", s->skip_lines);
-    if (s->where.text) {
-        buffer_puts(b, ",\n    where: ");
-        text_scalar(b, s->where.text);
-    }
+    if (s->where.text) text_entry(b, ",\n    where: ", s->where.text, "");
     buffer_puts(b, "}\n");
 }
 
@@ -131,23 +100,18 @@ static void write_joins(const struct guess *g, struct buffer *b)
     if (g->data.n_joins) buffer_puts(b, "  joins:\n");
     for (size_t i = 0; i < g->data.n_joins; i++) {
         const struct join_cfg *j = &g->data.joins[i];
-        buffer_puts(b, "    - {files: ");
-        text_list(b, j->source.files.v, j->source.files.n, 12);
-        buffer_puts(b, ", key: ");
-        text_scalar(b, j->key.text);
+        text_list(b, "    - {files: ", &j->source.files, 12, "");
+        text_entry(b, ", key: ", j->key.text, "");
         buffer_printf(b, ",\n       format: %s", formats[j->source.format]);
         if (!source_names_values(j->source.format)) {
-            buffer_puts(b, ", delimiter: ");
-            text_scalar(b, j->source.delimiter);
+            text_entry(b, ", delimiter: ", j->source.delimiter, "");
             buffer_printf(b, ", header: %s", j->source.header ? "true" : "false");
         }
         if (j->source.skip_lines)
             buffer_printf(b, ", skip_lines: %zu", j->source.skip_lines);
-        buffer_printf(b, ", encoding: %s", encodings[j->source.encoding]);
-        if (g->join_listed[i]) {
-            buffer_puts(b, ",\n       columns: ");
-            text_list(b, j->source.columns.v, j->source.columns.n, 12);
-        }
+        buffer_printf(b, ", encoding: %s", guess_encodings[j->source.encoding]);
+        if (g->join_listed[i])
+            text_list(b, ",\n       columns: ", &j->source.columns, 12, "");
         buffer_puts(b, "}\n");
     }
 }
@@ -155,11 +119,10 @@ static void write_joins(const struct guess *g, struct buffer *b)
 static void write_valid(const struct guess *g, struct buffer *b)
 {
     if (!g->valid_where && !(g->valid_fraction > 0)) return;
-    text_comment(b, 2, "These leave training; the epoch is chosen by them.");
+    text_comment(b, 2,
+                 "Validation rows: held out from training and used for early stopping.");
     if (g->valid_where) {
-        buffer_puts(b, "  valid: {where: ");
-        text_scalar(b, g->valid_where);
-        buffer_puts(b, "}\n");
+        text_entry(b, "  valid: {where: ", g->valid_where, "}\n");
     } else {
         /* Rows that are ranked against one another stay together. */
         bool ranked = g->group && guess_find(g, g->group) && guess_find(g, g->group)->said == SAID_GROUP;
@@ -172,13 +135,11 @@ static void write_bad_rows(const struct guess *g, struct buffer *b)
 {
     if (g->bad_seen * 1000 <= g->rows_seen) return;
     double share = (double)g->bad_seen / (double)(g->bad_seen + g->rows_seen);
-    char text[256];
-    snprintf(
-        text, sizeof text,
-        "%llu of the rows looked at cannot be read: they do not have the columns of the "
-        "others. They are left out; find out why.",
+    text_comment(
+        b, 2,
+        "%llu of the inspected rows are malformed: their columns do not match those of "
+        "the other rows. Training skips such rows, up to this limit. Check the data.",
         (unsigned long long)g->bad_seen);
-    text_comment(b, 2, text);
     buffer_printf(b, "  bad_rows: {max: %.2g%%}\n", 200 * share);
 }
 
@@ -189,21 +150,18 @@ static void write_data(const struct guess *g, struct buffer *b)
     write_reading(g, b);
     write_joins(g, b);
     write_source(g, "train", &g->data.train, b);
-    if (g->split_note) {
-        char text[512];
-        snprintf(text, sizeof text,
-                 g->data.eval.files.n ? "For the final metrics: %s."
-                                      : "data.eval is not given: %s.",
-                 g->split_note);
-        text_comment(b, 2, text);
-    }
+    if (g->split_note)
+        text_comment(b, 2,
+                     g->data.eval.files.n ? "Evaluation rows, for the final metrics: %s."
+                                          : "data.eval is not set: %s.",
+                     g->split_note);
     if (g->data.eval.files.n) write_source(g, "eval", &g->data.eval, b);
     write_valid(g, b);
     if (g->group) {
-        text_comment(b, 2, "GAUC is the AUC within each of these, averaged.");
-        buffer_puts(b, "  group: ");
-        text_scalar(b, g->group);
-        buffer_puts(b, "\n");
+        text_comment(
+            b, 2,
+            "GAUC groups the rows by this column and averages the AUC of the groups.");
+        text_entry(b, "  group: ", g->group, "\n");
     }
     write_bad_rows(g, b);
     buffer_puts(b, "\n");
@@ -214,9 +172,10 @@ static void write_data(const struct guess *g, struct buffer *b)
 static void write_tables(const struct guess *g, struct buffer *b)
 {
     const struct guess_plan *p = &g->plan;
-    buffer_printf(b,
-                  "tables:\n  %s: {dim: %zu, init: {normal: 0.01}, optimizer: {%s}}\n\n",
+    buffer_printf(b, "tables:\n  %s: {dim: %zu, init: {normal: 0.01}, optimizer: {%s}",
                   p->table ? p->table : "default", p->dim, p->table_optimizer);
+    if (p->l2) buffer_printf(b, ", l2: %s", p->l2);
+    buffer_puts(b, "}\n\n");
 }
 
 static void write_task(const struct guess *g, const struct guess_task *t,
@@ -224,27 +183,20 @@ static void write_task(const struct guess *g, const struct guess_task *t,
 {
     static const char *const losses[] = {
         [LOSS_MSE] = "mse", [LOSS_HUBER] = "huber", [LOSS_LOG_MSE] = "log_mse"};
-    if (t->note) {
-        buffer_puts(b, "  ");
-        text_comment(b, 0, t->note);
-    }
-    buffer_puts(b, "  ");
-    text_scalar(b, t->name);
-    buffer_puts(b, ": {label: ");
-    text_scalar(b, t->label);
+    if (t->note) text_comment(b, 2, "%s", t->note);
+    text_entry(b, "  ", t->name, ": ");
+    text_entry(b, "{label: ", t->label, "");
     if (t->loss != LOSS_BCE) buffer_printf(b, ", loss: %s", losses[t->loss]);
-    if (g->weight) {
-        buffer_puts(b, ", row_weight: ");
-        text_scalar(b, g->weight);
-    }
+    if (g->weight) text_entry(b, ", row_weight: ", g->weight, "");
+    if (t->options) buffer_printf(b, ", %s", t->options);
     buffer_puts(b, "}");
     double mean = t->labelled ? t->sum / (double)t->labelled : 0;
     if (t->labelled && t->loss == LOSS_BCE)
-        buffer_printf(b, "    # %.3g%% of the rows looked at", 100 * mean);
+        buffer_printf(b, "    # positive rate %.3g%%", 100 * mean);
     else if (t->labelled)
-        buffer_printf(b, "    # from %g to %g, mean %.4g", t->low, t->high, mean);
+        buffer_printf(b, "    # values from %g to %g, mean %.4g", t->low, t->high, mean);
     if (t->labelled && t->labelled < g->rows_seen)
-        buffer_printf(b, ", absent on %llu",
+        buffer_printf(b, ", missing in %llu inspected rows",
                       (unsigned long long)(g->rows_seen - t->labelled));
     buffer_puts(b, "\n");
 }
@@ -252,18 +204,14 @@ static void write_task(const struct guess *g, const struct guess_task *t,
 static void write_tasks(const struct guess *g, struct buffer *b)
 {
     buffer_puts(b, "tasks:\n");
-    if (g->picked) {
-        char text[256];
-        snprintf(text, sizeof text, "No --label was given. Taken: %s.", g->picked);
-        text_comment(b, 2, text);
-    }
+    if (g->picked)
+        text_comment(
+            b, 2, "No --label was given. Each label below was chosen because it is %s.",
+            g->picked);
     for (size_t k = 0; k < g->n_tasks; k++) write_task(g, &g->tasks[k], b);
-    for (size_t k = 0; k < g->n_idle; k++) {
-        char text[256];
-        snprintf(text, sizeof text, "%.80s is %g on every row looked at: no task until it changes.",
-                 g->idle[k].name, g->idle[k].low);
-        text_comment(b, 2, text);
-    }
+    for (size_t k = 0; k < g->n_idle; k++)
+        text_comment(b, 2, "No task for %.80s: this label is %g in every row.",
+                     g->idle[k].name, g->idle[k].low);
     buffer_puts(b, "\n");
 }
 
@@ -277,10 +225,16 @@ static void write_model(const struct guess *g, struct buffer *b)
 {
     const struct guess_plan *p = &g->plan;
     buffer_printf(b, "model:\n  type: %s\n", p->type);
-    if (g->trial_note) text_comment(b, 2, g->trial_note);
+    if (p->user_tower) buffer_printf(b, "  user: %s\n", p->user_tower);
+    if (p->item_tower) buffer_printf(b, "  item: %s\n", p->item_tower);
+    if (p->temperature) buffer_printf(b, "  temperature: %s\n", p->temperature);
+    if (p->wide_optimizer && !p->wide)
+        buffer_printf(b, "  wide: {optimizer: {%s}}\n", p->wide_optimizer);
+    if (g->trial_note) text_comment(b, 2, "%s", g->trial_note);
     if (p->expert && p->bottom && p->own)
         text_comment(b, 2,
-                     "Sizes for --set model.type=share_bottom, omoe, cgc or ple, too.");
+                     "These sizes also cover share_bottom, omoe, cgc and ple: try one "
+                     "with --set model.type=TYPE.");
     if (p->expert) {
         buffer_puts(b, "  experts: {");
         if (p->experts) buffer_printf(b, "count: %zu, ", p->experts);
@@ -302,13 +256,15 @@ static void write_model(const struct guess *g, struct buffer *b)
         buffer_printf(b, "  cross: {layers: %zu, rank: %zu}\n", p->cross, p->cross_rank);
     else if (p->cross)
         buffer_printf(b, "  cross: {layers: %zu}\n", p->cross);
-    if (p->wide) buffer_printf(b, "  wide: {features: [%s], only: []}\n", p->wide);
+    if (p->wide) {
+        buffer_printf(b, "  wide: {features: [%s], only: []", p->wide);
+        if (p->wide_optimizer) buffer_printf(b, ", optimizer: {%s}", p->wide_optimizer);
+        buffer_puts(b, "}\n");
+    }
     if (p->funnel) {
         buffer_puts(b, "  funnel: [");
-        for (size_t k = 0; k < g->n_tasks; k++) {
-            if (k) buffer_puts(b, ", ");
-            text_scalar(b, g->tasks[k].name);
-        }
+        for (size_t k = 0; k < g->n_tasks; k++)
+            text_entry(b, k ? ", " : "", g->tasks[k].name, "");
         buffer_puts(b, "]\n");
     }
     buffer_puts(b, "\n");
@@ -335,27 +291,32 @@ static void write_train(const struct guess *g, struct buffer *b)
 {
     const struct guess_plan *p = &g->plan;
     buffer_printf(b, "train:\n  batch_size: %zu\n", p->batch_size);
+    if (p->warmup_steps && !p->schedule)
+        buffer_printf(b, "  schedule: {warmup_steps: %s}\n", p->warmup_steps);
     if (p->lanes) buffer_printf(b, "  lanes: %zu\n", p->lanes);
-    buffer_printf(b, "  epochs: %s%s\n", p->epochs,
-                  p->early_stop ? "                      # at most" : "");
+    buffer_printf(
+        b, "  epochs: %s%s\n", p->epochs,
+        p->early_stop
+            ? "                      # upper limit; early stopping may end sooner"
+            : "");
     if (p->max_steps) buffer_printf(b, "  max_steps: %s\n", p->max_steps);
     buffer_printf(b, "  optimizer: {%s}\n", p->optimizer);
-    if (p->schedule) buffer_printf(b, "  schedule: {decay: {%s}}\n", p->schedule);
+    if (p->schedule) {
+        buffer_printf(b, "  schedule: {decay: {%s}", p->schedule);
+        if (p->warmup_steps) buffer_printf(b, ", warmup_steps: %s", p->warmup_steps);
+        buffer_puts(b, "}\n");
+    }
     if (p->clip) buffer_printf(b, "  clip_norm: %s\n", p->clip);
     if (p->early_stop) write_early_stop(g, b);
-    if (p->threads) buffer_printf(b, "\ncluster: {threads: %s}\n", p->threads);
     if (p->log_every) buffer_printf(b, "\nlog: {every: %s}\n", p->log_every);
 }
 
-static void write_unmapped(const struct guess *g, struct buffer *b)
+static void write_unsupported(const struct guess *g, struct buffer *b)
 {
-    if (!g->n_unmapped) return;
-    buffer_puts(b, "\n# Not taken over:\n");
-    for (size_t i = 0; i < g->n_unmapped; i++) {
-        buffer_puts(b, "#   ");
-        text_clean(b, g->unmapped[i]);
-        buffer_puts(b, "\n");
-    }
+    b->failed |= g->unsupported.failed;
+    if (!g->unsupported.n) return;
+    buffer_puts(b, "\n# Settings that were not imported, each with the reason:\n");
+    buffer_puts(b, g->unsupported.text);
 }
 
 /* ---- the whole ---- */
@@ -369,7 +330,7 @@ static enum status check(const char *text, struct error *err)
         return ST_OK;
     }
     if (st == ST_NOMEM) return st;
-    return error_wrap(err, ST_INTERNAL, "the drafted configuration does not load");
+    return error_wrap(err, ST_INTERNAL, "the drafted configuration is invalid");
 }
 
 enum status guess_yaml(struct guess *g, char **out, struct error *err)
@@ -385,10 +346,10 @@ enum status guess_yaml(struct guess *g, char **out, struct error *err)
     write_tasks(g, &b);
     write_model(g, &b);
     write_train(g, &b);
-    write_unmapped(g, &b);
+    write_unsupported(g, &b);
     char *text;
     TRY(buffer_take(&b, &text, err));
-    enum status st = check(text, err);
+    enum status st = guess_status(g, check(text, err), err);
     if (st != ST_OK) {
         mem_free(text);
         return st;

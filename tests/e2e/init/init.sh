@@ -32,7 +32,7 @@ expect_error 73 'made\.yaml' "an existing file is not written over" \
     "$MTPS" init --data train.csv --label click -o made.yaml
 expect_exit 0 "but with --force it is" "$MTPS" init --quick --data train.csv --label click -o made.yaml --force
 has "one label makes a dnn" made 'type: dnn'
-has "another column that is called like an outcome is no input" made '#   like +named like an outcome'
+has "another column that is called like an outcome is no input" made '#   like +its name suggests an outcome'
 
 # Lines above the header line.
 same_draft() { # SENTENCE NAME FILE KEY: as that of train.csv, but for the file
@@ -63,7 +63,7 @@ lacks "what a label reads is no input" own 'names: .*(play|length)'
 # ---- likely labels
 expect_exit 0 "without --label what is called like an outcome is taken" "$MTPS" init --quick --data train.csv
 check "on stdout" grep -q '^  click: {label: click}' "$out"
-check "with a word about it" grep -q 'no --label: click' "$err"
+check "with a word about it" grep -q "no --label was given: using 'click' as a label" "$err"
 awk 'BEGIN { print "a,b,c,x"; for (i = 0; i < 300; i++) print i % 2 "," int(i / 2) % 2 "," (i % 3 == 0) "," i % 17 }' >unclear.csv
 expect_error 64 'a, b, c' "several candidates are listed" "$MTPS" init --data unclear.csv
 expect_error 64 'clickk.*|no column' "a label that is not there" "$MTPS" init --data train.csv --label clickk
@@ -89,11 +89,11 @@ awk 'BEGIN { srand(3); print "user,item,click,copy,grade,always,score,row"
         printf "u%d,i%d,%d,%d,%s,x,%.4f,%d\n", rand() * 99, rand() * 50, c, c, c ? "A" : "B", c + rand() / 2, 900000 + i } }' >leaky.csv
 drafts "a file with leaks" leaky --data leaky.csv --label click
 for column in copy grade score; do
-    has "$column is left out as a leak" leaky "#   $column +a leak"
+    has "$column is left out as a leak" leaky "#   $column +label leak: "
 done
-has "a constant is left out" leaky "#   always +always 'x'"
-has "an id of the row is left out" leaky '#   row +another value'
-check "leaks are warned of" grep -q 'copy is left out: a leak: equal to click' "$err"
+has "a constant is left out" leaky "#   always +constant: always 'x'"
+has "an id of the row is left out" leaky '#   row +unique: every row has a different value'
+check "leaks are warned of" grep -q "dropped column 'copy' as a label leak: it equals click" "$err"
 trains leaky
 
 # ---- other forms
@@ -132,7 +132,7 @@ has "are buckets, too" steps 'a_id, column: a, bucketize: 16'
 has "and whole ones ids" steps 'count_id, column: count, dim: 4\}'
 mkdir trials
 expect_exit 0 "with a trial" env TMPDIR="$PWD/trials" "$MTPS" init --data steps.csv --label y -o tried.yaml
-has "it says what it measured" tried 'Measured by init on rows kept apart, of 3000: AUC 0\.[89]'
+has "it says what it measured" tried 'Best of [0-9]+ trial runs on 3000 rows: held-out AUC 0\.[89]'
 lacks "and all rows train" tried 'valid:|early_stop'
 expect_exit 0 "the draft trains" "$MTPS" train -c tried.yaml -q --json
 check "as well as it said" awk -v auc="$(json auc <"$out")" 'BEGIN { exit !(auc > 0.85) }'

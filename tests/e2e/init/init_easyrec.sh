@@ -187,7 +187,7 @@ easyrec DSSM 'model_class: "DSSM" feature_groups { group_name: "user" feature_na
 has "has two towers" DSSM 'type: two_tower'
 has "one of the user" DSSM 'user: \{features: \[kind, seen__item\], layers: \[16, 8\]\}'
 has "one of the item" DSSM 'item: \{features: \[item\], layers: \[12, 8\]\}'
-has "features of no group are named" DSSM '^#   feature buy +no group'
+has "features of no group are named" DSSM '^#   feature buy +no feature group of the model uses it'
 
 # Histories of TorchEasyRec are weighed against an id of their group, and pooled without one.
 sed -e '/^model_config/,$d' -e 's/^data_config {/data_config { fg_encoded: false/' din.config >dssm.config
@@ -215,7 +215,7 @@ easyrec WideAndDeep 'feature_groups { group_name: "wide" feature_names: "item" w
   optimizer_config { momentum_optimizer { $rate: 0.1 decay_steps: 50 burnin_steps: 5 } } } }"
 has "the first is for the wide part" WideAndDeep 'wide: \{features: \[item\], only: \[\], optimizer: \{ftrl: \{lr: 0.3, l2: 0.02\}\}\}'
 has "the second for embeddings" WideAndDeep 'optimizer: \{adagrad: \{lr: 0.2, initial_accumulator: 0.1\}\}, l2: 1e-5'
-has "one that is not there has a substitute, which is named" WideAndDeep '^#   train_config momentum_optimizer +adam stands in'
+has "one that is not there has a substitute, which is named" WideAndDeep '^#   train_config momentum_optimizer +this optimizer is not supported; the draft uses adam'
 has "rates rise, and fall by the schema's factor" WideAndDeep 'schedule: \{decay: \{step: \{every: 50, factor: 0.95\}\}, warmup_steps: 5\}'
 
 sed 's/item:tags/item:label_list/' lists.config >lacking.config
@@ -225,7 +225,7 @@ sed 's/lr: 0.1 /lr: 1e9 /' lists.config >rate.config
 expect_error 64 'rate.config: .*lr: 1e9 is out of range' "a value that no option allows" "$MTPS" init --from-easyrec rate.config
 
 printf 'model_config { deepfm { dnn { hidden_units: [8' >cut.config
-expect_error 64 'cut.config:1: the text ends' "a file that ends too early" "$MTPS" init --from-easyrec cut.config
+expect_error 64 'cut.config:1: expected a value, but the file ends' "a file that ends too early" "$MTPS" init --from-easyrec cut.config
 echo 'version: 1' >other.config
 expect_error 64 'data_config' "another file" "$MTPS" init --from-easyrec other.config
 finish

@@ -77,7 +77,7 @@ model dlrm '  sparse_inputs_slots: 4\n  bot_layer_sizes: [8, 4]\n  top_layer_siz
 model xdeepfm '  sparse_inputs_slots: 4\n  layer_sizes_cin: [10]\n  layer_sizes_dnn: [20, 10]\n' 'layers: \[20, 10\]\}'
 mkdir -p models/gru4rec
 printf 'runner: {train_data_dir: away}\nhyper_parameters: {vocab_size: 9, hid_size: 4}\n' >models/gru4rec/config.yaml
-expect_error 64 'no counterpart: it predicts the next item' "a model of another kind" "$MTPS" init --from-paddlerec models/gru4rec/config.yaml
+expect_error 64 'cannot import this kind of model: it predicts the next item' "a model of another kind" "$MTPS" init --from-paddlerec models/gru4rec/config.yaml
 model esmm '  sparse_feature_dim: 12\n  ctr_fc_sizes: [256, 64]\n  cvr_fc_sizes: [256, 64]\n' 'funnel: \[click, buy\]'
 model escm2 '  feature_size: 276\n  ctr_fc_sizes: [256, 64]\n  cvr_fc_sizes: [256, 64]\n  expert_size: 16\n' 'type: esmm'
 has "and says what is lost" escm2 '^#   model.py +the counterfactual loss'
@@ -110,6 +110,6 @@ awk 'BEGIN { for (i = 0; i < 40; i++) print i % 7 "," i % 9 "," i % 2 }' | reads
 awk 'BEGIN { for (i = 0; i < 40; i++) print i % 7 " 3;" i % 3 " 1;1 2;" i % 7 ";" i % 3 ";1;" i % 2 }' | reads dpin 'max_context: 9, embedding_dim: 8' 'target: position'
 sed 's/class: Adam/class: Momentum/' models/fm/config.yaml >models/fm/momentum.yaml
 drafts "an optimiser without a counterpart" momentum --from-paddlerec models/fm/momentum.yaml
-has "is named" momentum '^#   hyper_parameters.optimizer.class: Momentum +adam stands in'
+has "is named" momentum '^#   hyper_parameters.optimizer.class: Momentum +this optimizer is not supported; the draft uses adam'
 has "as are layers that the model has not" momentum '^#   hyper_parameters.fc_sizes: '
 finish

@@ -1,4 +1,5 @@
-/* Files made line by line, and what a look at them says. */
+/* A fixture for the tests of init: builds a data file line by line and runs guess_read()
+ * on it. */
 #ifndef MTPS_TESTS_UNIT_INIT_GUESS_SAMPLE_H
 #define MTPS_TESTS_UNIT_INIT_GUESS_SAMPLE_H
 
@@ -12,7 +13,7 @@ enum { GUESS_WORDS = 16, GUESS_TEXT = 1 << 20 };
 struct guess_sample {
     struct tmpdir dir;
     char path[512], eval_path[512];
-    char *text; /* of a file being made */
+    char *text; /* the file's contents so far */
     size_t n;
     const char *file, *eval_file;
     const char *labels[GUESS_WORDS], *columns[GUESS_WORDS];
@@ -26,15 +27,15 @@ int guess_setup(void **state);
 int guess_teardown(void **state);
 #define GUESS_TEST(f) cmocka_unit_test_setup_teardown(f, guess_setup, guess_teardown)
 
-/* One more line of the file being made, as printf writes it. */
+/* Appends a line to the file, formatted by printf. */
 #define guess_line(f, ...)                                                               \
     guess_end_line((f), snprintf((f)->text + (f)->n, GUESS_TEXT - (f)->n, __VA_ARGS__))
 void guess_end_line(struct guess_sample *f, int n);
-/* A label that no small cycle of i decides: one row in three has it. */
+/* A label that no short cycle of i predicts. One row in three is positive. */
 int guess_click(int i);
-/* Guess what was made; labels "a;b". */
+/* Writes the file and runs guess_read(). Labels are separated by semicolons: "a;b". */
 enum status guess_made(struct guess_sample *f, const char *labels);
-/* The same, which succeeds. */
+/* Like guess_made(), but fails the test on an error. */
 void guess_good(struct guess_sample *f, const char *labels);
 /* "user id, tags list, price number, ..." in the order of the file. */
 const char *guess_kinds_text(const struct guess_sample *f);

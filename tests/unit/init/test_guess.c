@@ -73,7 +73,7 @@ static void test_hint_of_a_long_name(void **state)
 static void test_tally(void **state)
 {
     (void)state;
-    struct tally t;
+    struct value_tally t;
     size_t place;
     tally_init(&t, 100, 2);
     for (uint64_t i = 0; i < 1000; i++) {

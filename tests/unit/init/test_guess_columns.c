@@ -106,8 +106,8 @@ static void test_left_out(void **state)
         guess_kinds_text(f),
         "user_id id, same out, row out, text out, gap out, request_id out, "
         "click label");
-    assert_string_equal(guess_column_of(f, "same")->why, "always 'x'");
-    assert_string_equal(guess_column_of(f, "gap")->why, "no value on any row");
+    assert_string_equal(guess_column_of(f, "same")->why, "constant: always 'x'");
+    assert_string_equal(guess_column_of(f, "gap")->why, "empty in every inspected row");
     assert_null(f->g->group);
 }
 
@@ -205,7 +205,9 @@ static void test_split_by_hash(void **state)
     guess_good(f, "click");
     assert_int_equal(f->g->data.eval.files.n, 0);
     assert_true(f->g->valid_fraction == 0);
-    assert_string_equal(f->g->split_note, "too few rows to set some apart");
+    assert_string_equal(
+        f->g->split_note,
+        "too few rows, or too few positives of some label, to hold out a test set");
 }
 
 /* ---- the text ---- */

@@ -161,7 +161,7 @@ static void test_json(void **state)
         guess_line(f, "%s", others[k][1]);
         assert_int_equal(guess_made(f, "click"), ST_DATA);
         assert_non_null(
-            strstr(f->err.text, k < 2 ? "is a JSON array" : "over several lines"));
+            strstr(f->err.text, k < 2 ? "is a JSON array" : "span several lines"));
         assert_non_null(strstr(f->err.hint, "jq -c"));
     }
 }

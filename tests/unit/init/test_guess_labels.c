@@ -54,7 +54,7 @@ static void test_odd_labels(void **state)
                   {"city", "more than two classes: 'C', 'A', 'B'", ST_USAGE},
                   {"nowhere", "no column", ST_USAGE},
                   {"rating >", "expression", ST_USAGE},
-                  {"never", "0 on every row", ST_USAGE}};
+                  {"never", "0 in every row", ST_USAGE}};
     for (size_t k = 0; k < N; k++) {
         guess_line(f, "user,city,rating,never");
         for (int i = 0; i < 300; i++)
@@ -95,7 +95,7 @@ static void test_truth_of_labels(void **state)
         enum status st = guess_made(f, "c");
         if (!cases[k].label) {
             assert_int_equal(st, ST_USAGE);
-            assert_non_null(strstr(f->err.text, "which of them is 1"));
+            assert_non_null(strstr(f->err.text, "which one is the positive class"));
             continue;
         }
         assert_int_equal(st, ST_OK);
@@ -159,8 +159,8 @@ static void test_leaks(void **state)
                         "rare id, click label");
     static const struct {
         const char *name, *why;
-    } cases[] = {{"copy", "equal to click"},
-                 {"not", "opposite of click"},
+    } cases[] = {{"copy", "equals click"},
+                 {"not", "equals 1 - click"},
                  {"code", "each of its 3 values"},
                  {"score", "AUC 1.0000"}};
     for (size_t i = 0; i < 4; i++)
@@ -196,8 +196,7 @@ static void test_aftermath(void **state)
     assert_string_equal(guess_kinds_text(f),
                         "user id, when time, paid_at out, reason out, watched number, "
                         "coupon id, click label");
-    assert_non_null(
-        strstr(guess_column_of(f, "reason")->why, "one value of click alone"));
+    assert_non_null(strstr(guess_column_of(f, "reason")->why, "only when click is 1"));
 }
 
 /* ---- what trees make of numbers ---- */
@@ -220,7 +219,7 @@ static void test_cuts(void **state)
                    i % 3 ? "0.5" : "", (x[0] > 0.37) + either > 1 || x[4] < 0.1);
     }
     guess_good(f, "click");
-    assert_int_equal(guess_cuts(f->g, &f->err), ST_OK);
+    assert_int_equal(guess_bin_edges(f->g, &f->err), ST_OK);
     static const struct {
         const char *name;
         double at;
@@ -228,14 +227,14 @@ static void test_cuts(void **state)
     for (size_t k = 0; k < 3; k++) {
         const struct guess_column *c = guess_column_of(f, steps[k].name);
         double nearest = 1;
-        for (size_t i = 0; i < c->n_cuts; i++)
-            if (fabs(c->cuts[i] - steps[k].at) < nearest)
-                nearest = fabs(c->cuts[i] - steps[k].at);
+        for (size_t i = 0; i < c->n_edges; i++)
+            if (fabs(c->edges[i] - steps[k].at) < nearest)
+                nearest = fabs(c->edges[i] - steps[k].at);
         if (nearest > 0.03) fail_msg("%s: %g away", c->name, nearest);
         assert_false(c->weak);
     }
     assert_true(guess_column_of(f, "noise")->weak);
-    assert_int_equal(guess_column_of(f, "gaps")->n_cuts, 0);
+    assert_int_equal(guess_column_of(f, "gaps")->n_edges, 0);
 }
 
 /* A label that the evaluation files write with a full stop, as those of Census Income do. */
@@ -276,7 +275,7 @@ static void test_memory_of_cuts(void **state)
     enum status st = ST_NOMEM;
     for (uint64_t k = 1; st == ST_NOMEM; k++) {
         mem_fail_at(k);
-        st = guess_cuts(f->g, &f->err);
+        st = guess_bin_edges(f->g, &f->err);
         mem_fail_at(0);
         assert_true(k < 1000);
     }
