@@ -1,6 +1,6 @@
-# Click and purchase on Ali-CCP (Taobao), in the form with label-encoded columns
-# (click, purchase, 23 ids, 8 numbers). Trains on its sample of 100 rows as it does
-# on the whole: 42 million rows to train on, 43 million to test on. As a funnel:
+# Click and purchase on Ali-CCP (Taobao), in the version with label-encoded columns (click,
+# purchase, 23 ids, 8 numbers). It works on the sample of 100 rows and on the full data set
+# (42 million training rows, 43 million test rows). For a funnel model see
 # ali-ccp-esmm.yaml.
 #
 #   mtps train -c configs/ali-ccp.yaml --set vars.dir=DIR
@@ -12,20 +12,20 @@ vars: {dir: samples/ali-ccp-sample}
 data:
   format: csv
   train: {files: ["${dir}/ali_ccp_train_*.csv.zst"]}
-  # Measured after every epoch; nothing is chosen by it here.
+  # Evaluated after every epoch, for monitoring only: there is no early stopping.
   valid: {files: ["${dir}/ali_ccp_val_*.csv.zst"]}
   eval: {files: ["${dir}/ali_ccp_test_*.csv.zst"]}
 
 features:
-  # User: id, profile (gender is 124, age 125), and categories, shops, brands and
-  # intentions of the history, one label each. 0 is an id like any other.
+  # User: id, profile (124 is gender, 125 is age), and the categories, shops, brands and
+  # intentions in the history, each encoded as one id. 0 is an ordinary id.
   - {names: [101, 121, 122, 124..129, 109_14, 110_14, 127_14, 150_14]}
   # Item: id, category, shop, intention, brand.
   - {names: [205..207, 210, 216]}
-  # Both: the item's category, shop, brand and intention in the user's past.
+  # User-item combinations: the item's category, shop, brand and intention in the history.
   - {names: [508, 509, 702, 853]}
-  - {name: position, column: "301"}       # where it was shown
-  # Weights of the histories and of what both have in common, scaled to 0..1.
+  - {name: position, column: "301"}       # where the item was shown
+  # Weights of the history and combination features, scaled to 0..1.
   - {names: [D109_14, D110_14, D127_14, D150_14, D508, D509, D702, D853],
      kind: dense, transform: [standardize]}
 
@@ -37,11 +37,11 @@ tables:
 
 tasks:
   click: {label: click}
-  buy: {label: purchase}                  # of every row, not of the clicked ones
+  buy: {label: purchase}                  # defined on all rows, not only on clicked ones
 
 model:
   type: mmoe
-  # Sizes for other types, too: --set model.type=cgc --run-dir runs/cgc
+  # Includes sizes for other types: --set model.type=cgc --run-dir runs/cgc
   experts: {count: 4, own: 1, shared: 2, levels: 1, layers: [128, 64]}
   gates: {layers: []}
   towers: {layers: [32]}

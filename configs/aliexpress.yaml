@@ -1,6 +1,6 @@
-# Click and conversion on AliExpress search logs (one country's files), in the form
-# search_id, categorical_1..16, numerical_1..63, click, conversion. Trains on its
-# sample of 100 rows as it does on the whole.
+# Click and conversion on AliExpress search logs (the files of one country), with the
+# columns search_id, categorical_1..16, numerical_1..63, click, conversion. It works on the
+# sample of 100 rows and on the full data set.
 #
 #   mtps train -c configs/aliexpress.yaml --set vars.dir=DIR
 version: 1
@@ -12,12 +12,12 @@ data:
   format: csv
   train: {files: ["${dir}/*_train.csv.zst"]}
   eval: {files: ["${dir}/*_test.csv.zst"]}
-  group: search_id                # GAUC: among what was shown for one search
+  group: search_id                # GAUC is computed within the results of one search
 
 features:
-  # search_id is of one list of results: it says nothing about the next.
+  # search_id is not a feature: each value occurs in one search only.
   - {names: [categorical_1..16]}
-  # Scaled to 0..1 by those who published them; many are skewed.
+  # The publishers scaled these to 0..1; many are skewed.
   - {names: [numerical_1..63], kind: dense, transform: [standardize]}
 
 tables:
@@ -28,11 +28,11 @@ tables:
 
 tasks:
   click: {label: click}
-  conversion: {label: conversion}   # of every row, not of the clicked ones
+  conversion: {label: conversion}   # defined on all rows, not only on clicked ones
 
 model:
   type: mmoe
-  # Sizes for other types, too: --set model.type=ple --run-dir runs/ple
+  # Includes sizes for other types: --set model.type=ple --run-dir runs/ple
   experts: {count: 8, own: 2, shared: 4, levels: 2, layers: [64]}
   gates: {layers: []}
   towers: {layers: [32]}

@@ -24,7 +24,7 @@ features:
             family_members_under_18, country_of_birth_father, country_of_birth_mother,
             country_of_birth_self, citizenship, own_business_or_self_employed,
             fill_inc_questionnaire_for_veterans_admin, veterans_benefits]
-    kind: one_hot                 # levels are those of the training rows
+    kind: one_hot                 # one input for each value in the training rows
   - {names: [age, wage_per_hour, capital_gains, capital_losses, dividends_from_stocks,
              num_persons_worked_for_employer, weeks_worked_in_year],
      kind: dense, transform: [log1p, standardize]}

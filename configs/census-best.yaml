@@ -1,11 +1,11 @@
-# The best shipped configuration for Census-Income: census-mmoe.yaml with its numbers as
-# ids too (a capital gain of 99,999 is a code, not an amount) and on a second scale, and
-# four small networks with cross layers in place of the experts.
+# The best shipped configuration for Census-Income. Compared with census-mmoe.yaml, the
+# numbers are also used as ids (a capital gain of 99,999 is a code, not an amount) and on a
+# second scale, and four small networks with cross layers replace the experts.
 #
 #   mtps train -c configs/census-best.yaml
 #
-# Chosen on a part of the training rows that was kept apart. Here all of them train: a
-# learning rate that falls to the end takes the place of early stopping.
+# The settings were tuned on held-out training rows. This file trains on all rows, with a
+# decaying learning rate instead of early stopping.
 version: 1
 name: census-best
 include: census-mmoe.yaml
@@ -30,7 +30,7 @@ tables:
   default: {dim: 4, l2: 3e-4, optimizer: {adam: {lr: 0.005}}}
   education: {dim: 8}
   detailed_occupation_recode: {dim: 8}
-  # Rare amounts that say much: larger steps, less l2.
+  # These amounts are rare but informative: a higher learning rate and less l2.
   gains_id: {dim: 8, l2: 1e-5, optimizer: {adam: {lr: 0.02}}}
   losses_id: {dim: 8, l2: 1e-5, optimizer: {adam: {lr: 0.02}}}
 

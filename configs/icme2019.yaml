@@ -1,5 +1,5 @@
-# Finish and like on the ICME 2019 short video challenge (track 2: 19.6 million rows;
-# the sample has 200): twelve columns, parted by tabs, without a header line.
+# Finish and like on the ICME 2019 short video challenge (track 2: 19.6 million rows; the
+# sample has 200). The file has twelve tab-separated columns and no header line.
 #
 #   mtps train -c configs/icme2019.yaml --set vars.dir=DIR
 version: 1
@@ -11,18 +11,18 @@ data:
   format: tsv
   columns: [uid, user_city, item_id, author_id, item_city, channel, finish, like,
             music_id, device, time, duration]
-  # There is one file: a tenth of the users and items together is kept for the
-  # evaluation. `time` is of unknown unit and origin; with the whole log a split by
-  # it is the better one: where: "time < T".
+  # There is only one file, so a fifth of the user-item pairs is held out for evaluation.
+  # The unit and origin of `time` are unknown. On the full log, a split by time is better:
+  # where: "time < T".
   train: {files: ["${dir}/byterec_*.tsv.zst"], where: "hash(concat(uid, \"/\", item_id)) % 10 > 1"}
   eval: {files: ["${dir}/byterec_*.tsv.zst"], where: "hash(concat(uid, \"/\", item_id)) % 10 <= 1"}
   group: uid
 
 features:
-  # -1 stands for unknown: an id like any other.
+  # -1 means unknown and is treated as an ordinary id.
   - {names: [uid, user_city, item_id, author_id, item_city, channel, music_id, device]}
   - {name: duration, kind: dense, transform: [log1p, standardize]}    # seconds
-  - {name: duration_s, column: duration}    # the same as ids: what is finished depends on it
+  - {name: duration_s, column: duration}    # also as an id: finishing depends on the duration
 
 tables:
   default:
@@ -36,7 +36,7 @@ tasks:
 
 model:
   type: mmoe
-  # Sizes for other types, too: --set model.type=cgc --run-dir runs/cgc
+  # Includes sizes for other types: --set model.type=cgc --run-dir runs/cgc
   experts: {count: 4, own: 1, shared: 2, levels: 1, layers: [64]}
   gates: {layers: []}
   towers: {layers: [32]}

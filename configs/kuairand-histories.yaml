@@ -1,6 +1,6 @@
-# kuairand-best.yaml with more of what its files hold: embeddings pretrained on the
-# histories, statistics of users and videos in them, and what a user has been shown before.
-# Chosen on the last four training days.
+# Extends kuairand-best.yaml with embeddings pretrained on the watch histories, user and
+# video statistics from these histories, and counters of a user's earlier impressions. Tuned
+# on the last four training days.
 #
 #   mtps train -c configs/kuairand-histories.yaml
 version: 1
@@ -9,7 +9,7 @@ include: kuairand-best.yaml
 
 data:
   shuffle: false                  # the log is sorted by time
-  shuffle_window: 1000000         # all rows of `pretrain`, which come user by user
+  shuffle_window: 1000000         # covers all `pretrain` rows, which are sorted by user
   joins:
     - files: ["${dir}/user_sequences*.csv.zst"]
       key: video_id
@@ -29,7 +29,7 @@ data:
     - {name: since_shown, of: user_id, time: time_ms, gives: seconds}
     - {name: since_tab, of: [user_id, tab], time: time_ms, gives: seconds}
 
-pretrain:                         # a row for each video that a user watched before the log
+pretrain:                         # one row for each video that a user watched before the log starts
   data:
     files: ["${dir}/user_sequences*.csv.zst"]
     items: {of: watch_seq, name: video_id, in: {was_liked: like_seq, was_long: long_watch_seq}}
@@ -39,8 +39,8 @@ pretrain:                         # a row for each video that a user watched bef
   batch_size: 1024
   layers: [32]
 
-# A second epoch would overfit on rare ids. So their pretrained tables are frozen, and those
-# that learn from the log start anew in each epoch (`each_epoch` below).
+# A second epoch would overfit on rare ids. Their pretrained tables are therefore frozen,
+# and the tables that are trained on the log are reset in each epoch (`each_epoch` below).
 hot_start:
   freeze: [{names: [table/user_id, table/video_id, table/author_id, table/onehot_feat3, table/onehot_feat8]}]
 
@@ -54,7 +54,8 @@ features:
   - {name: user_tab, cross: [user_id, tab]}
   - {name: user_duration, cross: [user_id, duration_bucket]}
   - {name: user_tag, cross: [user_id, first_tag]}
-  # Numbers, not an id: in a sorted log its row would learn the noise of the last batches.
+  # Dense, not an id: in a time-sorted log, an embedding would fit the noise of the last
+  # batches.
   - {name: hour, kind: dense, expr: "(hourmin / 100 + 19) % 24", transform: [standardize]}    # since 5:00
   - {name: night, kind: dense, expr: "abs((hourmin / 100 + 19) % 24 - 12)", transform: [standardize]}
   # Counters.
@@ -66,7 +67,7 @@ features:
   - {name: since_bucket, column: since_shown, bucketize: 16}
   - {name: since_tab_bucket, column: since_tab, bucketize: 16}
   - {name: duration_quantile, column: video_duration, bucketize: 32}
-  # The video in all histories.
+  # Statistics of the video over all users' histories.
   - {name: long_share, kind: dense, default: mean, transform: [standardize]}
   - {name: video_likes, kind: dense, expr: "log(like_share)", default: mean, transform: [standardize]}
   - {name: video_longs, kind: dense, expr: "log((coalesce(times_long, 0) + 7) / (times_watched + 20))",
@@ -107,8 +108,8 @@ tasks:
   click: {weight: 2}
   like: {weight: 6}               # few positives
   finish: {weight: 1.5}
-  # Two more tasks, for the sake of the others: a click is 7 s of play and a long view 18 s, and
-  # what a user does before and after these says more about that user.
+  # Two auxiliary tasks. A click is 7 s of play and a long view 18 s; labels at other
+  # thresholds tell the model more about each user.
   stay: {label: "play_time_ms >= 2400", weight: 1.2}
   stay_long: {label: "play_time_ms >= 35000"}
 

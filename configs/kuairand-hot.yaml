@@ -1,5 +1,6 @@
-# A task is added: like, from the seventh day on. Tables (and, with other modes, what both
-# models share) start from the model of kuairand-hot-base.yaml; three days follow.
+# Adds the task `like` and trains on three more days, starting with the seventh. The
+# embedding tables (in other modes also the shared layers) are loaded from the model of
+# kuairand-hot-base.yaml.
 #
 #   mtps train -c configs/kuairand-hot-base.yaml
 #   mtps hotstart plan -c configs/kuairand-hot.yaml
@@ -11,7 +12,7 @@ vars: {until: 20220430}
 
 data:
   train: {files: ["${dir}/log_standard*.csv.zst"], where: "date > ${until} and date <= ${last}"}
-  # The rows of data.eval, for the curve alone: nothing is chosen by it.
+  # The same rows as data.eval, only to draw a learning curve: there is no early stopping.
   valid: {files: ["${dir}/log_standard*.csv.zst"], where: "date > ${last}"}
 
 train: {eval_every: 5 steps}

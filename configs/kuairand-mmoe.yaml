@@ -1,6 +1,6 @@
-# MMoE on KuaiRand-Pure: click, like, long view and finish of short-video
-# exposures (datasets/kuairand-pure/README.md). This is kuairand-w2.yaml plus
-# what each user watched, liked and long-watched before the log begins.
+# MMoE on KuaiRand-Pure: click, like, long view and finish of short-video impressions
+# (datasets/kuairand-pure/README.md). It extends kuairand-w2.yaml with the videos that each
+# user watched, liked and long-watched before the log starts.
 #
 #   mtps train -c configs/kuairand-mmoe.yaml
 #
@@ -14,14 +14,14 @@ data:
     - {files: ["datasets/kuairand-pure/user_sequences*.csv.zst"], key: user_id}
 
 features:                         # added to the features of the included file
-  # Multi-valued ids: the text is cut at blanks, the newest ten are kept (the
-  # sequences are oldest first) and their rows are averaged. They share the
-  # rows of `video_id`: a video is the same video watched or shown.
+  # Multi-valued ids: each list is split at spaces, its last ten items (the newest) are
+  # kept, and their embeddings are averaged. They share the table of `video_id`, so a video
+  # has the same embedding in a history and as a candidate.
   - {name: watched, column: watch_seq, split: " ", keep: last, max_len: 10, pool: mean, table: video_id}
   - {name: liked, column: like_seq, split: " ", keep: last, max_len: 10, pool: mean, table: video_id}
   - {name: long_watched, column: long_watch_seq, split: " ", keep: last, max_len: 10, pool: mean, table: video_id}
-  # Numbers: how much history there is. A user without a row in the side table
-  # has them missing: `default: 0`, before the transform.
+  # The lengths of the histories. For a user who is not in the side table they are missing,
+  # and `default: 0` applies before the transform.
   - {name: history_len, kind: dense, transform: [log1p]}
   - {name: n_watched, kind: dense, expr: 'n_items(watch_seq, " ")', transform: [log1p]}
   - {name: n_liked, kind: dense, expr: 'n_items(like_seq, " ")', transform: [log1p]}

@@ -4,26 +4,26 @@
 #   mtps train -c configs/kuairand-w2.yaml                            # mmoe
 #   mtps train -c configs/kuairand-w2.yaml --set model.type=cgc --run-dir runs/cgc
 #
-# Relative paths start at the current directory: run from the top of the tree.
+# Paths are relative to the current directory: run this from the repository's root.
 version: 1
 name: kuairand-w2
 seed: 42
 vars: {last: 20220503, dir: datasets/kuairand-pure}    # ${last} and ${dir} below
 
 data:
-  format: csv                     # compression is found by content
-  # The same file twice: split by time. Nothing after ${last} is seen in training.
+  format: csv                     # compression is detected from the content
+  # One file, split by date: training sees nothing after ${last}.
   train: {files: ["${dir}/log_standard*.csv.zst"], where: "date <= ${last}"}
   eval: {files: ["${dir}/log_standard*.csv.zst"], where: "date > ${last}"}
-  joins:                          # side tables, found by the value of a column
+  joins:                          # side tables, joined by a key column
     - {files: ["${dir}/user_features*.csv.zst"], key: user_id}
     - {files: ["${dir}/video_features_basic*.csv.zst"], key: video_id}
-  group: user_id                  # GAUC is the AUC within a user, averaged
+  group: user_id                  # GAUC is the mean of the per-user AUCs
   bad_rows: {max: 0.1%}
 
-# Without `kind` a feature is an id: its text is the key of an embedding row.
-# Column and table are named like the feature unless said otherwise. Everything
-# from is_click to is_profile_enter is known after the exposure: never an input.
+# A feature without `kind` is an id, which is looked up in an embedding table. Its column
+# and table have the feature's name by default. The columns from is_click to
+# is_profile_enter are known only after the impression, so they must not be features.
 features:
   - {names: [user_id, video_id, author_id, music_id, tab]}
   - {name: hour, expr: "floor(hourmin / 100)"}
@@ -35,38 +35,38 @@ features:
   - {name: tag, split: ",", pool: mean}
 
 tables:
-  default:                        # every table that is not named here
+  default:                        # applies to every table that is not listed here
     dim: 16
     init: {normal: 1e-4}
-    # A loss averaged over 1,024 rows has small gradients: AdaGrad's usual start
-    # of 0.1 would swallow them.
+    # A loss that is averaged over 1,024 rows has small gradients. AdaGrad's usual initial
+    # accumulator of 0.1 would make the updates far too small.
     optimizer: {adagrad: {lr: 0.1, initial_accumulator: 1e-7}}
 
 tasks:
   click: {label: is_click}
   like: {label: is_like}
   long_view: {label: long_view}
-  # A video of unknown length has no finish label: those rows are left out of
-  # this task alone.
+  # A video of unknown length has no finish label, so such rows are skipped for this task
+  # only.
   finish: {label: "play_time_ms >= duration_ms", present: "duration_ms > 0"}
 
 model:
   type: mmoe                      # lr | dnn | share_bottom | omoe | mmoe | cgc | ple (and others: docs/models.md)
-  # One file serves several types; each reads its own parts. The sizes give
+  # One file serves several types, and each type reads only its own keys. These sizes give
   # mmoe, cgc and share_bottom about the same number of parameters.
   experts: {count: 8, own: 1, shared: 4, levels: 1, layers: [64], activation: relu}
   gates: {layers: []}             # one linear layer
   towers: {layers: [32]}
   bottom: {layers: [459]}         # share_bottom, dnn, wide_deep, deepfm
   wide: {features: [user_id, video_id, author_id, music_id, tab, hour, tag]}    # wide_deep
-  # fm and deepfm multiply embeddings: steps of tables.default.optimizer.adagrad.lr=0.03
-  # suit them better.
+  # fm and deepfm multiply embeddings, and train better with
+  # tables.default.optimizer.adagrad.lr=0.03.
 
 train:
-  batch_size: 1024                # of the whole job, whatever the number of workers
-  lanes: 4                        # parts of a batch that are computed side by side
-  epochs: 1                       # every task falls when a second one is added
-  optimizer: {adam: {lr: 0.001}}  # everything but the tables
+  batch_size: 1024                # global: independent of the number of workers
+  lanes: 4                        # parts of a batch that are computed in parallel
+  epochs: 1                       # a second epoch makes every task worse
+  optimizer: {adam: {lr: 0.001}}  # for all parameters except the embedding tables
 
 checkpoint: {every: [10 min], keep: 3}    # and always at the end
 log: {every: 25 steps}            # progress lines

@@ -1,10 +1,10 @@
-# Like (4 or 5 stars), love (5 stars) and the rating itself on MovieLens-1M: two
-# probabilities and a number from one model. Users and movies are side tables, parted
-# by "::", without a header line.
+# Like (4 or 5 stars), love (5 stars) and the rating itself on MovieLens-1M: one model
+# predicts two probabilities and a number. Users and movies are side tables with the
+# delimiter "::" and no header line.
 #
-# It has what matrix factorisation has: products of user and movie vectors (deepfm), l2 on
-# these vectors, and high learning rates that fall to 0. Chosen on a twentieth of the
-# training rows; here all of them train.
+# The model borrows from matrix factorisation: products of user and movie embeddings
+# (deepfm), l2 on these embeddings, and high learning rates that decay to 0. It was tuned on
+# a held-out twentieth of the training rows; this file trains on all of them.
 #
 #   mtps train -c configs/movielens-1m.yaml --set vars.dir=DIR
 version: 1
@@ -14,10 +14,11 @@ vars: {dir: samples/movielens-1m}
 
 data:
   format: csv
-  # These ratings have no time: a tenth, by a hash of user and movie, is the test.
+  # These ratings have no timestamp, so the test set is a tenth chosen by a hash of user and
+  # movie.
   train: {files: ["${dir}/ratings.csv.zst"], where: "(user_id * 1000003 + movie_id * 7919) % 10 != 9"}
   eval: {files: ["${dir}/ratings.csv.zst"], where: "(user_id * 1000003 + movie_id * 7919) % 10 == 9"}
-  shuffle_window: 1000000         # all rows: the file is sorted by user
+  shuffle_window: 1000000         # shuffles all rows, because the file is sorted by user
   joins:
     - {files: ["${dir}/users.dat.zst"], key: user_id, delimiter: "::",
        columns: [user_id, gender, age, occupation, zip_code]}
@@ -29,7 +30,7 @@ features:
   # Age is one of seven codes, occupation one of 21.
   - {names: [user_id, movie_id, gender, age, occupation]}
   - {name: genres, split: "|", pool: mean}
-  # "Toy Story (1995)"
+  # The year comes from the title, as in "Toy Story (1995)".
   - {name: year, expr: "substr(title, -5, 4)"}
 
 tables:
@@ -37,7 +38,7 @@ tables:
     dim: 32
     init: {normal: 0.02}
     l2: 6.5e-5
-    optimizer: {adam: {lr: 0.01}}       # attributes, which many rows share
+    optimizer: {adam: {lr: 0.01}}       # for attributes, which occur in many rows
   user_id: {optimizer: {adam: {lr: 0.12}}}
   movie_id: {optimizer: {adam: {lr: 0.12}}}
 
@@ -50,7 +51,7 @@ model:
   type: deepfm
   bottom: {layers: [32]}
   wide: {optimizer: {adagrad: {lr: 0.05}}}
-  # Sizes for other types, too: --set model.type=cgc --run-dir runs/cgc
+  # Includes sizes for other types: --set model.type=cgc --run-dir runs/cgc
   experts: {count: 6, own: 1, shared: 3, levels: 1, layers: [64]}
   gates: {layers: []}
   towers: {layers: [32]}

@@ -1,5 +1,5 @@
-# PaddleRec's models/rank/dnn on its own sample of Criteo rows: 26 ids and a
-# vector of 13 numbers, "name:value" items. For a copy elsewhere:
+# PaddleRec's models/rank/dnn on its Criteo sample: 26 ids and a vector of 13 numbers,
+# written as "name:value" items. To read the data from another directory:
 #   mtps train -c configs/paddlerec-dnn.yaml --set vars.dir=DIR
 version: 1
 name: paddlerec-dnn

@@ -1,5 +1,5 @@
-# PaddleRec's models/rank/slot_dnn on its own sample: 300 slots of 64-bit
-# feasigns, "feasign:slot" items, slot 1 carries the label. For a copy elsewhere:
+# PaddleRec's models/rank/slot_dnn on its sample: 300 slots of 64-bit feasigns, written as
+# "feasign:slot" items; slot 1 is the label. To read the data from another directory:
 #   mtps train -c configs/paddlerec-slot-dnn.yaml --set vars.dir=DIR
 version: 1
 name: paddlerec-slot-dnn
@@ -10,7 +10,7 @@ data:
   train: {files: ["${dir}/demo_10"]}
   eval: {files: ["${dir}/demo_10"]}
 features:
-  - {names: [2..301], pool: sum, table: feasign}    # a slot may be absent or hold many
+  - {names: [2..301], pool: sum, table: feasign}    # a slot may be absent or have many values
 tables:
   feasign: {dim: 9, init: {uniform: 1e-4}, optimizer: {adagrad: {lr: 0.05, initial_accumulator: 3}}}
 tasks:

@@ -1,5 +1,7 @@
+/* Ranks the cells after each round of successive halving. compare_train.c runs the rounds. */
 #include "cli/compare/compare_halving.h"
 
+#include <assert.h>
 #include <math.h>
 #include <string.h>
 
@@ -8,18 +10,19 @@
 #include "common/base/os/file.h"
 #include "worker/report/curves.h"
 
-/* With the last whole epoch, if there is one: metrics are lower amid a later one, by more for
- * models that learn rows by heart, and those of an epoch's end are measured anyway. */
+/* The step at which a round ends, rounded down to a whole epoch if there is one. Metrics dip in
+ * the middle of a later epoch, most for models that memorise, which would distort the ranking. */
 static uint64_t round_step(const struct compare_cell *cell, size_t round)
 {
-    uint64_t share = 1;
-    for (size_t i = round; i < HALVING_ROUNDS; i++) share *= HALVING_KEEP;
-    uint64_t step = (cell->steps + share - 1) / share;
+    assert(round < HALVING_ROUNDS);
+    uint64_t divisor = 1;
+    for (size_t i = round; i < HALVING_ROUNDS; i++) divisor *= HALVING_KEEP;
+    uint64_t step = (cell->steps + divisor - 1) / divisor;
     bool whole = cell->epoch_steps && step >= cell->epoch_steps;
     return whole ? step - step % cell->epoch_steps : step;
 }
 
-/* ---- how good ---- */
+/* ---- scores ---- */
 
 static double metric_of(const json_t *metrics, const char *name)
 {
@@ -80,7 +83,7 @@ double halving_score(const struct compare *c, size_t cell, uint64_t step)
 
 /* ---- rounds ---- */
 
-/* How far it has been, which may be further than this round asks for. */
+/* The last validated step. After a resume it may lie beyond the current round. */
 static uint64_t trained_steps(const struct compare_run *r)
 {
     size_t n = json_array_size(r->valid_lines);
@@ -118,14 +121,14 @@ enum status halving_begin(struct compare *c, size_t round, struct error *err)
         struct compare_run *r = &c->runs[i];
         if (r->state != RUN_WAITING && r->state != RUN_PAUSED) continue;
         const char *result = compare_run_file(c, r, "result.json");
-        if (result && file_exists(result)) continue; /* it waits for an evaluation only */
+        if (result && file_exists(result)) continue; /* only its evaluation is missing */
         r->until = round < HALVING_ROUNDS ? round_step(&c->cells[r->cell], round) : 0;
         r->state = r->until && has_reached(r, r->until) ? RUN_PAUSED : RUN_WAITING;
     }
     return ST_OK;
 }
 
-static bool is_in_play(const struct compare *c, size_t cell)
+static bool is_ranked(const struct compare *c, size_t cell)
 {
     for (size_t k = 0; k < c->n_seeds; k++) {
         enum run_state state = c->runs[cell * c->n_seeds + k].state;
@@ -139,10 +142,10 @@ static size_t cells_kept(size_t n)
     return n < HALVING_KEEP ? 1 : (n + HALVING_KEEP / 2) / HALVING_KEEP;
 }
 
-/* NaN for a cell that is not in play. */
+/* NaN for a cell that has not finished the round or was dropped. */
 static double round_score(const struct compare *c, size_t round, size_t cell)
 {
-    if (!is_in_play(c, cell)) return NAN;
+    if (!is_ranked(c, cell)) return NAN;
     return halving_score(c, cell, round_step(&c->cells[cell], round));
 }
 
@@ -160,13 +163,14 @@ bool halving_is_beaten(const struct compare *c, size_t round, size_t cell)
     double own = round_score(c, round, cell);
     size_t n = 0, better = 0;
     for (size_t i = 0; i < c->n_cells; i++) {
-        n += is_in_play(c, i) || is_pending(c, i);
+        n += is_ranked(c, i) || is_pending(c, i);
         better += round_score(c, round, i) > own;
     }
     return better >= cells_kept(n);
 }
 
-/* False for a cell that passed the round's step unvalidated, in a study without --halving. */
+/* False for a cell that an earlier study without --halving trained past the round's last step
+ * without validating it. */
 static bool is_measured(const struct compare *c, size_t round, size_t cell)
 {
     for (size_t k = 0; k < c->n_seeds; k++) {
@@ -182,13 +186,13 @@ static void drop(struct compare *c, size_t cell)
 {
     for (size_t k = 0; k < c->n_seeds; k++) {
         struct compare_run *r = &c->runs[cell * c->n_seeds + k];
-        if (r->state != RUN_PAUSED) continue; /* one that is finished stays */
+        if (r->state != RUN_PAUSED) continue; /* a finished run keeps its result */
         r->state = RUN_DROPPED;
         r->steps = trained_steps(r);
     }
 }
 
-/* Cells that are better; of equal ones the first. */
+/* The number of better cells. In a tie the earlier cell is better. */
 static size_t rank_of(const double *score, size_t n, size_t cell)
 {
     size_t rank = 0;
@@ -213,10 +217,12 @@ enum status halving_end(struct compare *c, size_t round, struct error *err)
     }
     size_t keep = n ? cells_kept(n) : 0;
     for (size_t i = 0; i < c->n_cells; i++) {
-        if (!is_in_play(c, i) || !is_measured(c, round, i)) continue;
+        if (!is_ranked(c, i) || !is_measured(c, round, i)) continue;
         if (isnan(score[i]) || rank_of(score, c->n_cells, i) >= keep) drop(c, i);
     }
-    if (n) log_line(LOG_INFO, "compare", "%zu of %zu cells go on", keep, n);
+    if (n)
+        log_line(LOG_INFO, "compare", "%zu of %zu variants continue to the next round",
+                 keep, n);
     mem_free(score);
     return ST_OK;
 }
@@ -239,12 +245,12 @@ size_t halving_best(const struct compare *c)
 
 double halving_trained(const struct compare *c)
 {
-    double made = 0, all = 0;
+    double trained = 0, all = 0;
     for (size_t i = 0; i < c->n_runs; i++) {
         const struct compare_run *r = &c->runs[i];
         double steps = (double)c->cells[r->cell].steps;
         all += steps;
-        made += r->state == RUN_DONE || r->state == RUN_DROPPED ? (double)r->steps : 0;
+        trained += r->state == RUN_DONE || r->state == RUN_DROPPED ? (double)r->steps : 0;
     }
-    return all > 0 ? made / all : 0;
+    return all > 0 ? trained / all : 0;
 }

@@ -1,38 +1,39 @@
-/* Successive halving: all cells train for a ninth of their steps, the best third of them up to a
- * third, and the best third of these to the end. From the first epoch on rounds end with epochs.
- * Cells are compared by their metrics on data.valid. What was decided follows from the runs' files
- * alone, so that an interrupted study goes on and one with more cells decides anew. */
+/* Successive halving. All cells train for a ninth of their steps, the best third of them up to
+ * a third of the steps, and the best third of these to the end. Rounds that are longer than an
+ * epoch end at an epoch boundary. Cells are ranked by their metrics on data.valid. Every decision
+ * follows from the runs' files, so an interrupted study resumes, and a study with added cells
+ * ranks them all again. */
 #ifndef MTPS_CLI_COMPARE_HALVING_H
 #define MTPS_CLI_COMPARE_HALVING_H
 
 #include "cli/compare/compare.h"
 
-enum { HALVING_ROUNDS = 2, HALVING_KEEP = 3 /* one of so many */ };
+enum { HALVING_ROUNDS = 2, HALVING_KEEP = 3 /* a round keeps one cell in this many */ };
 
-/* Before a round: runs that are not as far yet wait for training up to its last step
- * (compare_run.until), the others are paused. After the rounds (round = HALVING_ROUNDS) all that
- * are left wait for training to the end. */
+/* Starts a round. Runs that have not reached its last step (compare_run.until) become
+ * RUN_WAITING, and the others RUN_PAUSED. With round = HALVING_ROUNDS, all remaining runs wait
+ * to be trained to the end. */
 enum status halving_begin(struct compare *c, size_t round, struct error *err) MUST_USE;
 
-/* During it: a run has paused; reads its metrics. */
+/* Marks a run as paused at the end of its round, and reads its validation metrics. */
 enum status halving_paused(struct compare_run *r, struct error *err) MUST_USE;
 
-/* True when so many cells are better already that the rest of the round cannot save this one. */
+/* True when enough cells are already better that this one cannot survive the round. */
 bool halving_is_beaten(const struct compare *c, size_t round, size_t cell);
 
-/* After it: RUN_DROPPED are the runs of all cells but the best. A run that did not get to the
- * round's last step is RUN_STOPPED; then nothing is decided. */
+/* Ends a round: the runs of all but the best cells become RUN_DROPPED. If a run has not reached
+ * the round's last step, it becomes RUN_STOPPED and nothing is decided. */
 enum status halving_end(struct compare *c, size_t round, struct error *err) MUST_USE;
 
-/* How good a cell was on data.valid after so many steps: the mean over its seeds of the metric
- * that train.early_stop watches, else of auc (xauc of times) over the tasks; larger is better.
- * NaN: not measured. */
+/* A cell's score on data.valid after `step` steps; higher is better, and NaN means not measured.
+ * It is the mean over the seeds of the metric that train.early_stop monitors, or otherwise of
+ * auc (xauc for regression) over the tasks. */
 double halving_score(const struct compare *c, size_t cell, uint64_t step);
 
-/* Of the cells whose runs are all done the best on data.valid at their end; 0 when there is none. */
+/* The finished cell with the best final score on data.valid; 0 when none is finished. */
 size_t halving_best(const struct compare *c);
 
-/* Share of the steps of all trainings that were made. */
+/* The steps that were trained, as a fraction of the steps of a full comparison. */
 double halving_trained(const struct compare *c);
 
 #endif

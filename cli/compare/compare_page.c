@@ -1,9 +1,10 @@
-/* What compare.html shows: compare.json and the curves of all runs. cli/report has the page. */
+/* Collects the data of compare.html: compare.json and the curves of all runs. The page itself
+ * is in cli/report. */
 #include <string.h>
 
 #include "cli/compare/compare_write.h"
 
-/* A line of metrics.jsonl without what the page does not draw; gates: those of the last one. */
+/* Keeps only the members that the page draws. It shows the gates of the last line alone. */
 static json_t *short_line(const json_t *line, bool gates)
 {
     static const char *const keys[] = {"kind", "step", "loss", "tasks", "gates"};

@@ -116,7 +116,7 @@ static enum status load_cell(struct planner *p, const struct compare_cell *cell,
 {
     enum status st = settings_load(cell->file, cell->sets, cell->n_sets, out, p->err);
     if (st == ST_OK || !p->c->n_keys) return st;
-    return error_wrap(p->err, st, "cell %s", cell->label);
+    return error_wrap(p->err, st, "variant %s", cell->label);
 }
 
 /* "mmoe", or "type=mmoe count=8" when several keys vary. */
@@ -194,7 +194,8 @@ static enum status check_rows(const struct planner *p, const struct settings *s)
 {
     if (p->c->args->halving && !s->data.valid.given) {
         error_set(p->err, ST_USAGE,
-                  "--halving: data.valid is not given: there are no rows to choose by");
+                  "--halving needs validation rows to rank the variants, but data.valid is not "
+                  "given");
         return error_hint(p->err, ST_USAGE,
                           "for example --set 'data.valid={fraction: 0.1}'");
     }
@@ -204,10 +205,10 @@ static enum status check_rows(const struct planner *p, const struct settings *s)
                      (on == ON_VALID && s->data.valid.given);
         if (there) continue;
         error_set(p->err, ST_USAGE,
-                  "data.%s is not given: there are no rows to compare on",
+                  "data.%s is not given, so the variants cannot be evaluated on it",
                   compare_on_names[on]);
         return error_hint(p->err, ST_USAGE,
-                          "name its files, or choose other rows with --on");
+                          "add it to the configuration, or choose other data with --on");
     }
     return ST_OK;
 }
@@ -463,7 +464,7 @@ static enum status add_cell(struct planner *p, const char *const *values)
     for (size_t i = 0; i < c->n_cells; i++) {
         const struct compare_cell *other = &c->cells[i];
         if (strcmp(other->fingerprint, cell->fingerprint) != 0) continue;
-        log_line(LOG_WARN, "compare", "%s is the same model as %s: left out", cell->label,
+        log_line(LOG_WARN, "compare", "%s is the same model as %s, so it is skipped", cell->label,
                  other->label);
         return ST_OK;
     }
@@ -478,7 +479,7 @@ static enum status make_grid(struct planner *p, const char **values)
     size_t n = vary_grid_size(p->vary, c->n_keys);
     if (n > MAX_CELLS) {
         error_set(p->err, ST_USAGE, "--vary: more than %d combinations", MAX_CELLS);
-        return error_hint(p->err, ST_USAGE, "draw some of them with --random N");
+        return error_hint(p->err, ST_USAGE, "sample some of them with --random N");
     }
     c->cells = arena_take(c->arena, n, sizeof *c->cells);
     if (!c->cells) return no_memory(p->err);
@@ -537,16 +538,16 @@ static enum status check_key(const struct compare *c, const char *key, size_t k,
 {
     if (!strcmp(key, "seed") || !strcmp(key, "run_dir")) {
         error_set(err, ST_USAGE, "--vary %s: %s", key,
-                  *key == 's' ? "every cell is trained with the same seeds"
-                              : "every run has a folder of its own");
+                  *key == 's' ? "every variant is trained with the same seeds"
+                              : "compare chooses the directory of each run");
         return error_hint(err, ST_USAGE,
-                          *key == 's' ? "say how many with --seeds N (and the "
-                                        "first with --seed)"
-                                      : "name the comparison's with --out DIR");
+                          *key == 's' ? "set the number of seeds with --seeds N, and the first "
+                                        "seed with --seed"
+                                      : "set the comparison's directory with --out DIR");
     }
     for (size_t i = 0; i < k; i++)
         if (!strcmp(key, c->keys[i]))
-            return error_set(err, ST_USAGE, "--vary %s: twice", key);
+            return error_set(err, ST_USAGE, "--vary %s: the key is given twice", key);
     return ST_OK;
 }
 
@@ -569,7 +570,8 @@ static enum status read_vary(struct planner *p)
         c->keys[c->n_keys++] = v->key;
     }
     if (args->draws && !c->n_keys)
-        return error_set(p->err, ST_USAGE, "--random %zu: nothing is varied",
+        return error_set(p->err, ST_USAGE, "--random %zu: nothing is varied; add --vary "
+                                           "KEY=VALUES",
                          args->draws);
     return ST_OK;
 }

@@ -128,7 +128,7 @@ static enum status plot_bars(const struct compare *c, enum compare_on on, const 
     struct svg_axis axis =
         svg_axis_make(low - pad, high + pad, BAR_LABEL, BAR_WIDTH - BAR_VALUE, 5);
     const char *title =
-        arena_printf(c->arena, "%s %s: mean, deviation and each seed", task, metric);
+        arena_printf(c->arena, "%s %s: mean, standard deviation and each seed", task, metric);
     if (!title) return mem_error(err, "plot", 1);
     svg_open(out, BAR_WIDTH, bars_height(c), title);
     svg_axis_below(out, &axis, BAR_TOP, bottom);

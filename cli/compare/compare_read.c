@@ -17,7 +17,8 @@ static enum status load_json(const char *path, json_t **out, struct error *err)
     json_decref(*out);
     *out = NULL;
     error_set(err, ST_NOINPUT, "%s: %s", path, *why.text ? why.text : "not a JSON object");
-    return error_hint(err, ST_NOINPUT, "remove the file; its run is then done again");
+    return error_hint(err, ST_NOINPUT, "delete the file and run the same command again to "
+                                       "recompute it");
 }
 
 static enum status read_eval(struct compare *c, struct compare_run *r, enum compare_on on,
@@ -61,7 +62,7 @@ enum status compare_read_run(struct compare *c, struct compare_run *r, struct er
         TRY(read_eval(c, r, on, name, NULL, err));
     }
     if (r->metrics[c->on[0]]) return ST_OK;
-    return error_set(err, ST_NOINPUT, "%s: no metrics on %s", r->dir,
+    return error_set(err, ST_NOINPUT, "%s: the run has no metrics on data.%s", r->dir,
                      compare_on_names[c->on[0]]);
 }
 

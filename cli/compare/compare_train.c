@@ -273,15 +273,14 @@ static void fail_run(struct crowd *w, const struct child *ch, enum status st,
     r->state = RUN_FAILED;
     r->code = status_exit_code(st);
     r->message = why;
-    log_line(LOG_WARN, "compare", "%s seed %llu: exit %d: %s (%s/output.log)",
+    log_line(LOG_WARN, "compare", "%s seed %llu failed with exit code %d: %s (see %s/output.log)",
              w->c->cells[r->cell].label, (unsigned long long)r->seed, r->code, why,
              r->dir);
     if (w->worst != ST_OK) return;
     w->worst = st;
     error_set(w->err, st, "%s: %s", r->dir, why);
     error_hint(w->err, st,
-               "see %s/output.log; run the same command again to go on with what is "
-               "not finished",
+               "see %s/output.log; run the same command again to resume the unfinished runs",
                r->dir);
 }
 
@@ -315,7 +314,7 @@ static void log_done(struct crowd *w, struct compare_run *r)
                               json_object_iter_key(first),
                               json_number_value(json_object_iter_value(first)));
     }
-    log_line(LOG_INFO, "compare", "%zu of %zu  %s seed %llu: %.1f s%s",
+    log_line(LOG_INFO, "compare", "run %zu of %zu finished: %s seed %llu in %.1f s%s",
              compare_count(c, RUN_DONE), c->n_runs, c->cells[r->cell].label,
              (unsigned long long)r->seed, r->train_s, text);
 }
@@ -338,7 +337,7 @@ static enum status go_on(struct crowd *w, struct child *ch)
     }
     struct need next = next_need(c, r);
     if (next.step == ch->need.step && next.on == ch->need.on) {
-        fail_run(w, ch, ST_IO, "the run is over and its result is not there");
+        fail_run(w, ch, ST_IO, "the run ended without writing its result file");
         return ST_OK;
     }
     if (next.step != STEP_NONE && w->signals) {
@@ -449,9 +448,9 @@ static void take_signal(struct crowd *w, int sig)
 {
     int pass_on = sig == SIGUSR1 ? SIGUSR1 : ++w->signals > 1 ? SIGKILL : SIGTERM;
     if (sig != SIGUSR1)
-        log_line(LOG_WARN, "compare", "%s: ending %zu runs%s", strsignal(sig),
+        log_line(LOG_WARN, "compare", "%s: stopping %zu runs%s", strsignal(sig),
                  compare_count(w->c, RUN_ACTIVE),
-                 w->signals > 1 ? " at once" : " after a checkpoint each");
+                 w->signals > 1 ? " immediately" : " after each has saved a checkpoint");
     for (size_t i = 0; i < w->places; i++)
         if (w->children[i].pid) kill(w->children[i].pid, pass_on);
     dismiss_all(w);
@@ -585,14 +584,14 @@ static enum status verdict(struct crowd *w)
     struct compare *c = w->c;
     if (w->worst != ST_OK) {
         size_t failed = compare_count(c, RUN_FAILED);
-        return error_wrap(w->err, w->worst, "%zu of %zu runs failed, first", failed,
+        return error_wrap(w->err, w->worst, "%zu of %zu runs failed; the first", failed,
                           c->n_runs);
     }
     size_t done = compare_count(c, RUN_DONE);
     if (done + compare_count(c, RUN_DROPPED) == c->n_runs) return ST_OK;
     error_set(w->err, ST_STOPPED, "stopped with %zu of %zu runs finished", done,
               c->n_runs);
-    return error_hint(w->err, ST_STOPPED, "run the same command again to go on");
+    return error_hint(w->err, ST_STOPPED, "run the same command again to resume");
 }
 
 /* OpenBLAS starts threads that block no signal. One that they receive would never reach the
@@ -639,7 +638,7 @@ enum status compare_train(struct compare *c, struct error *err)
     if (!w.children || !w.polled)
         return mem_error(err, "runs", w.places * sizeof *w.children);
     log_line(LOG_INFO, "compare",
-             "%zu cells x %zu seeds, %zu finished; %zu side by side, %zu "
+             "%zu variants x %zu seeds, %zu runs already finished; %zu runs in parallel with %zu "
              "threads each",
              c->n_cells, c->n_seeds, done, w.jobs, w.threads);
     enum status st = run_with_signals(&w);

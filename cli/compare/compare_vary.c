@@ -81,7 +81,7 @@ static enum status split(struct arena *a, const char *text, const char *from,
         while (c < end && isspace((unsigned char)*c)) c++;
         while (last > c && isspace((unsigned char)last[-1])) last--;
         if (c == last)
-            return fail(err, text, "a value is empty (the empty text is \"\")");
+            return fail(err, text, "a value is empty (write \"\" for an empty string)");
         if (v->n == MAX_VALUES) return fail(err, text, "too many values");
         if (!(v->values[v->n++] = arena_strndup(a, c, (size_t)(last - c))))
             return no_memory(err);
@@ -121,14 +121,15 @@ static enum status check_range(const char *text, struct vary *v, bool ranges,
                                struct error *err)
 {
     if (!ranges) {
-        error_set(err, ST_USAGE, "--vary %.300s: a range is for random draws", text);
+        error_set(err, ST_USAGE, "--vary %.300s: a range can only be used with --random", text);
         return error_hint(err, ST_USAGE,
-                          "say how many with --random N, or list values: %s=V1,V2",
+                          "set the number of samples with --random N, or list the values: "
+                          "%s=V1,V2",
                           v->key);
     }
     if (v->low >= v->high)
-        return fail(err, text, "the range ends where it starts, or before");
-    if (v->log && v->low <= 0) return fail(err, text, "a :log range starts above 0");
+        return fail(err, text, "the end of the range must be greater than its start");
+    if (v->log && v->low <= 0) return fail(err, text, "a :log range must start above 0");
     v->is_range = true;
     v->n = 0;
     return ST_OK;
@@ -139,7 +140,7 @@ enum status vary_parse(struct arena *a, const char *text, bool ranges, struct va
 {
     *out = (struct vary){0};
     size_t n = strcspn(text, "=");
-    if (!n || !text[n]) return fail(err, text, "this is not KEY=V1,V2,...");
+    if (!n || !text[n]) return fail(err, text, "expected KEY=V1,V2,...");
     if (!(out->key = arena_strndup(a, text, n))) return no_memory(err);
     TRY(split(a, text, text + n + 1, out, err));
     for (size_t i = 0; i < out->n; i++) {

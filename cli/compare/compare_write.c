@@ -267,13 +267,14 @@ void compare_text_cells(const struct compare *c, struct buffer *out)
 {
     int width = label_width(c);
     bool trained = compare_count(c, RUN_DONE) > 0;
-    buffer_printf(out, "%-*s  %12s  %9s", width + 2, "cell", "parameters", "deviation");
-    buffer_puts(out, trained ? "    train s              runs\n" : "\n");
+    buffer_printf(out, "%-*s  %12s", width + 2, "variant", "parameters");
+    if (c->args->equal_params) buffer_puts(out, "  vs target");
+    buffer_puts(out, trained ? "    training time (s)   runs\n" : "\n");
     for (size_t i = 0; i < c->n_cells; i++) {
         const struct compare_cell *cell = &c->cells[i];
         struct seed_stats s = compare_train_s(c, i);
-        buffer_printf(out, "  %-*s  %12zu  %+8.2f%%", width, cell->label, cell->params,
-                      100 * cell->deviation);
+        buffer_printf(out, "  %-*s  %12zu", width, cell->label, cell->params);
+        if (c->args->equal_params) buffer_printf(out, "  %+8.2f%%", 100 * cell->deviation);
         if (trained) {
             put_mean(out, s, compare_decimals_of_seconds(s.mean));
             buffer_printf(out, "  %zu of %zu", s.n, c->n_seeds);
@@ -322,7 +323,7 @@ static enum status put_rows(const struct compare *c, enum compare_on on,
         for (size_t k = 0; k < tasks[t].n && (k == 0 || on == c->on[0]); k++) {
             TRY(compare_metric(c, on, tasks[t].task, tasks[t].metrics[k], m, err));
             buffer_printf(out, "%s  %s%s%s\n", tasks[t].task, tasks[t].metrics[k],
-                          on == ON_EVAL ? "" : "  on the rows of ",
+                          on == ON_EVAL ? "" : "  on data.",
                           on == ON_EVAL ? "" : compare_on_names[on]);
             put_metric(c, m, out);
         }
@@ -339,7 +340,8 @@ enum status compare_text(const struct compare *c, struct buffer *out, struct err
             compare_count(c, RUN_DROPPED), c->n_runs, 100 * halving_trained(c));
     if (c->n_cells > 1)
         buffer_printf(out,
-                      "* best mean; difference, t and p: paired over seeds, against %s%s\n",
+                      "* marks the best mean. Differences and t-tests (t, p) are paired by seed, "
+                      "against %s%s\n",
                       c->cells[c->baseline].label,
                       c->args->halving ? ", the best on data.valid" : "");
     return out->failed ? mem_error(err, "table", out->n) : ST_OK;

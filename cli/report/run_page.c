@@ -1,5 +1,7 @@
+/* Fills the embedded template with the data as JSON; the page's script does the drawing. */
 #include "cli/report/run_page.h"
 
+#include <assert.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,8 +10,8 @@
 #include "common/base/mem.h"
 #include "common/store/output.h"
 
-/* JSON inside of a script element: "</script>" in a text would end it. '<' is in texts
- * alone, where \u003c means the same. */
+/* A "</script>" in the data would end the script element. In JSON, '<' occurs only inside
+ * strings, where \u003c means the same. */
 static void put_data(FILE *f, const char *json)
 {
     for (const char *less; (less = strchr(json, '<')); json = less + 1) {
@@ -27,6 +29,7 @@ enum status run_page_put(const json_t *doc, const char *path, struct error *err)
     if (!json) return mem_error(err, "report", 1);
     const char *html = (const char *)run_page_html;
     const char *at = memmem(html, run_page_html_bytes, mark, strlen(mark));
+    assert(at);
     enum status st = output_open(path, &page, err);
     if (st == ST_OK) {
         FILE *f = output_stream(page);

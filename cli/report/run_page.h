@@ -1,6 +1,6 @@
-/* One page about one run or several: curves, metrics, experts, times, tables, settings and
- * warnings, from what their run directories hold. The page loads nothing, and works from a
- * disk, in a mail and behind a firewall. */
+/* An HTML report of one or more runs, made from their run directories: curves, metrics, experts,
+ * times, tables, settings and warnings. The page loads nothing, so it works offline and as a mail
+ * attachment. */
 #ifndef MTPS_CLI_REPORT_RUN_PAGE_H
 #define MTPS_CLI_REPORT_RUN_PAGE_H
 
@@ -9,20 +9,19 @@
 
 #include "common/base/status.h"
 
-/* Write it to path, as common/store/output.h writes files. program: who made it, "mtps 1.0".
- * by: an array with what run_slices.h says of each run, or NULL.
- * ST_NOINPUT when one of the folders is no run directory. */
+/* Writes the report to path through common/store/output.h. `program` is shown on the page, as in
+ * "mtps 1.0". `by` is an array with the result of run_slices() for each run, or NULL.
+ * ST_NOINPUT when one of the folders is not a run directory. */
 enum status run_page_write(const char *const *run_dirs, size_t n, const json_t *by,
                            const char *program, const char *path,
                            struct error *err) MUST_USE;
 
-/* Write a page with these data: {"program", "runs": [of run_summary.h]}, or {"runs": [], "compare":
- * of cli/compare/compare_write.h}. */
+/* Writes a page for the given data: {"program", "runs": [see run_summary.h]}, or
+ * {"runs": [], "compare": see cli/compare/compare_write.h}. */
 enum status run_page_put(const json_t *data, const char *path,
                          struct error *err) MUST_USE;
 
-/* run_page.html, which the build puts into the program: its script draws the data that
- * stand where the template says @DATA@. */
+/* run_page.html, embedded by the build. The data replace @DATA@ in it. */
 extern const unsigned char run_page_html[];
 extern const size_t run_page_html_bytes;
 

@@ -28,7 +28,8 @@ static enum status measure(const char *run_dir, const char *expr, json_t **out, 
     *out = by && !*code ? json_incref(by) : NULL;
     json_decref(doc);
     if (*out || *code) return ST_OK;
-    return error_set(err, ST_INTERNAL, "%s: 'mtps eval --by' gave no metrics", run_dir);
+    return error_set(err, ST_INTERNAL, "%s: 'mtps eval --by' returned no metrics",
+                     run_dir);
 }
 
 enum status run_slices(const char *run_dir, const char *const *exprs, size_t n,

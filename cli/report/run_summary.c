@@ -1,3 +1,4 @@
+/* A run may be unfinished or may have crashed, so every file here is optional. */
 #include "cli/report/run_summary.h"
 
 #include <stdio.h>
@@ -10,7 +11,7 @@
 
 enum { MAX_PATH = 4096, MAX_LOG_LINE = 4096 };
 
-/* A string of any bytes: where they are no UTF-8, those above ASCII become '?'. */
+/* JSON strings must be UTF-8. In any other text, bytes above ASCII become '?'. */
 static json_t *text_json(const char *text)
 {
     json_t *whole = json_string(text);
@@ -25,7 +26,7 @@ static json_t *text_json(const char *text)
 
 /* ---- warnings ---- */
 
-/* The same text of many ranks and attempts is one entry. */
+/* Ranks and restarts repeat a warning, so equal texts share one entry with a count. */
 static void add_warning(json_t *warnings, const char *level, const char *text)
 {
     json_t *message = text_json(text), *entry;
@@ -38,7 +39,7 @@ static void add_warning(json_t *warnings, const char *level, const char *text)
         json_decref(message);
         return;
     }
-    if (json_array_size(warnings) < FACTS_MAX_WARNINGS)
+    if (json_array_size(warnings) < RUN_SUMMARY_MAX_WARNINGS)
         json_array_append_new(warnings, json_pack("{s:s, s:O, s:i}", "level", level,
                                                   "text", message, "times", 1));
     json_decref(message);
@@ -81,7 +82,7 @@ static enum status read_logs(const char *run_dir, json_t *warnings, struct error
 
 /* ---- files ---- */
 
-/* Null when it is not there or no JSON object; the latter is said. */
+/* Gives JSON null for a missing file, and also, with a warning, for a damaged one. */
 static json_t *read_object(const char *run_dir, const char *name, json_t *warnings)
 {
     char path[MAX_PATH], text[MAX_PATH + 256];
@@ -91,7 +92,7 @@ static json_t *read_object(const char *run_dir, const char *name, json_t *warnin
     json_t *doc = json_load_file(path, 0, &why);
     if (json_is_object(doc)) return doc;
     snprintf(text, sizeof text, "report: %s cannot be read: %s", name,
-             doc ? "it is no JSON object" : why.text);
+             doc ? "it is not a JSON object" : why.text);
     add_warning(warnings, "warning", text);
     json_decref(doc);
     return json_null();
@@ -103,7 +104,7 @@ static enum status read_config(const char *run_dir, json_t *config, json_t *warn
     char path[MAX_PATH];
     struct settings *s;
     struct flat flat = {0};
-    struct arena *arena;
+    struct arena arena = {0};
     struct error why;
     snprintf(path, sizeof path, "%s/config.yaml", run_dir);
     if (!file_exists(path)) return ST_OK;
@@ -111,22 +112,16 @@ static enum status read_config(const char *run_dir, json_t *config, json_t *warn
         add_warning(warnings, "warning", why.text);
         return ST_OK;
     }
-    enum status st = arena_create(&arena, err);
-    if (st == ST_OK) {
-        st = flat_make(arena, s, &flat, err);
-        for (size_t i = 0; st == ST_OK && i < flat.n; i++) {
-            json_t *pair = json_array();
-            json_array_append_new(pair, text_json(flat.lines[i].key));
-            json_array_append_new(pair, text_json(flat.lines[i].value));
-            json_array_append_new(config, pair);
-        }
-        arena_destroy(arena);
-    }
+    enum status st = flat_make(&arena, s, &flat, err);
+    for (size_t i = 0; st == ST_OK && i < flat.n; i++)
+        json_array_append_new(config, json_pack("[o, o]", text_json(flat.lines[i].key),
+                                                text_json(flat.lines[i].value)));
+    arena_close(&arena);
     settings_destroy(s);
     return st;
 }
 
-/* Rows of tables, from the manifests of the checkpoints that are kept. */
+/* Reads the sizes of the embedding tables from the manifests of the kept checkpoints. */
 static enum status read_checkpoints(const char *run_dir, json_t *checkpoints,
                                     struct error *err)
 {
@@ -174,8 +169,8 @@ static void mix(json_t *into, const json_t *from, double share)
     }
 }
 
-/* A line of training stands for the steps since the one before. */
-static void join(json_t *line, const json_t *before, double first_step)
+/* A training line averages the steps since the previous line, so merging weights by steps. */
+static void merge_lines(json_t *line, const json_t *before, double first_step)
 {
     double own = number_at(line, "step") - number_at(before, "step");
     double all = number_at(line, "step") - first_step;
@@ -200,7 +195,7 @@ enum status run_summary_thin(json_t *lines, const char *kind, size_t max,
     {
         bool ours = !strcmp(json_string_value(json_object_get(line, "kind")), kind);
         if (ours && n > max) {
-            if (before) join(line, before, first_step);
+            if (before) merge_lines(line, before, first_step);
             before = line;
             seen++;
             /* Group g of max ends with line (g + 1) n / max. */
@@ -223,7 +218,7 @@ static enum status read_curves(const char *run_dir, json_t *lines, struct error 
     static const char *const kinds[] = {"train", "valid", "eval"};
     enum status st = ST_OK;
     for (size_t k = 0; k < 3 && st == ST_OK; k++)
-        st = run_summary_thin(found, kinds[k], FACTS_MAX_LINES, err);
+        st = run_summary_thin(found, kinds[k], RUN_SUMMARY_MAX_LINES, err);
     json_array_extend(lines, found);
     json_decref(found);
     return st;
@@ -231,17 +226,18 @@ static enum status read_curves(const char *run_dir, json_t *lines, struct error 
 
 static enum status check_dir(const char *run_dir, struct error *err)
 {
-    static const char *const signs[] = {"status.json", "metrics.jsonl"};
+    static const char *const markers[] = {"status.json", "metrics.jsonl"};
     char path[MAX_PATH];
     for (size_t i = 0; i < 2; i++) {
-        snprintf(path, sizeof path, "%s/%s", run_dir, signs[i]);
+        snprintf(path, sizeof path, "%s/%s", run_dir, markers[i]);
         if (file_exists(path)) return ST_OK;
     }
-    error_set(err, ST_NOINPUT,
-              "%s: no run directory: it has neither status.json nor metrics.jsonl",
-              run_dir);
+    error_set(
+        err, ST_NOINPUT,
+        "%s: not a run directory: it contains neither status.json nor metrics.jsonl",
+        run_dir);
     return error_hint(err, ST_NOINPUT,
-                      "name the folder that training wrote (run_dir), such as runs/my");
+                      "give the run_dir of a training run, such as runs/my");
 }
 
 enum status run_summary(const char *run_dir, json_t **out, struct error *err)

@@ -1,4 +1,4 @@
-/* What a run directory holds, as data for the page. */
+/* Reads a run directory into the JSON that the report draws. */
 #ifndef MTPS_CLI_REPORT_RUN_SUMMARY_H
 #define MTPS_CLI_REPORT_RUN_SUMMARY_H
 
@@ -6,20 +6,20 @@
 
 #include "common/base/status.h"
 
-enum { FACTS_MAX_LINES = 2000, FACTS_MAX_WARNINGS = 200 };
+enum { RUN_SUMMARY_MAX_LINES = 2000, RUN_SUMMARY_MAX_WARNINGS = 200 };
 
 /* {"name": the folder as given,
  *  "status", "result", "environment": these files, or null,
- *  "lines": of metrics.jsonl (worker/report/curves.h). Of more than FACTS_MAX_LINES of a kind each
- *           stands for several; losses and speeds of training are their means,
+ *  "lines": the lines of metrics.jsonl (worker/report/curves.h), see run_summary_thin(),
  *  "checkpoints": [{"step": 12, "tables": [{"name": "user", "dim": 8, "rows": 60}]}],
  *  "config": [["train.epochs", "1"], ...], with defaults,
- *  "warnings": [{"level": "warning", "text": "data: ...", "times": 1}], of all ranks' logs}
- * ST_NOINPUT when the folder is no run directory. What is damaged in it is left out, with a
- * warning in the data. */
+ *  "warnings": [{"level": "warning", "text": "data: ...", "times": 1}], from all ranks' logs}
+ * ST_NOINPUT when the folder is not a run directory. Damaged files are skipped, with a warning
+ * in the data. */
 enum status run_summary(const char *run_dir, json_t **out, struct error *err) MUST_USE;
 
-/* Keep at most max lines of a kind, as above; the last one always stays. */
+/* Downsamples the lines of one kind to at most max, always keeping the last. A kept training
+ * line gets the mean loss and speed of the lines that it replaces. */
 enum status run_summary_thin(json_t *lines, const char *kind, size_t max,
                              struct error *err) MUST_USE;
 

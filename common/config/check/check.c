@@ -16,11 +16,12 @@ static enum status check_layout(const struct source_cfg *source, const char *nam
     bool given = source->files.n > 0;
     TRY(command_check(source, name, err));
     if (source->items.given && source_is_sparse(source->format))
-        return config_fail(err, source->at, "%s: 'items' are made of csv, tsv, jsonl and Parquet", name);
+        return config_fail(err, source->at, "%s: 'items' is only supported for csv, tsv, jsonl "
+                                            "and Parquet files", name);
     if (!given || source->header || source->columns.n ||
         source_names_values(source->format))
         return ST_OK;
-    config_fail(err, source->at, "%s: without a header line 'columns' must name the columns",
+    config_fail(err, source->at, "%s: 'columns' is required because the files have no header line",
                 name);
     return error_hint(err, ST_USAGE, "write columns: [...], or remove header: false");
 }
@@ -32,11 +33,12 @@ static enum status check_valid(struct settings *s, struct error *err)
     bool files = v->source.files.n > 0;
     int ways = files ? 1 : (v->fraction > 0) + (v->where.text != NULL);
     if (ways != 1 || (files && v->fraction > 0)) {
-        config_fail(err, v->source.at, "data.valid: expected one of 'fraction', 'where', 'files'");
+        config_fail(err, v->source.at, "data.valid: expected exactly one of 'fraction', 'where' "
+                                       "and 'files'");
         return error_hint(err, ST_USAGE, "for example valid: {fraction: 0.1, by: user_id}");
     }
     if (v->by.text && !(v->fraction > 0))
-        return config_fail(err, v->by.at, "data.valid: 'by' belongs to 'fraction'");
+        return config_fail(err, v->by.at, "data.valid: 'by' can only be used with 'fraction'");
     if (files) {
         v->source.where = v->where;
         v->where = (struct text_cfg){0};
@@ -74,7 +76,7 @@ static enum status check_name(const char *name, struct origin at, const char *wh
     for (const char *c = name; *c && fits; c++) fits = *c != '/' && (unsigned char)*c >= ' ';
     if (fits) return ST_OK;
     config_fail(err, at, "%s: '%.60s' is not a valid name", what, name);
-    return error_hint(err, ST_USAGE, "a name has 1 to 255 bytes and no '/'");
+    return error_hint(err, ST_USAGE, "a name must have 1 to 255 bytes and must not contain '/'");
 }
 
 static enum status check_divisor(const struct optimizer_cfg *o, struct origin at,
@@ -83,8 +85,8 @@ static enum status check_divisor(const struct optimizer_cfg *o, struct origin at
     bool adagrad = o->kind == OPT_ADAGRAD || o->kind == OPT_ROWWISE_ADAGRAD;
     if (!adagrad || o->eps > 0 || o->initial_accumulator > 0) return ST_OK;
     return config_fail(err, at,
-                       "%s%s: initial_accumulator and eps are both 0, so an update without a "
-                       "gradient would be 0/0", what, name);
+                       "%s%s: initial_accumulator and eps are both 0, so a zero gradient would "
+                       "cause a division by zero; set one of them above 0", what, name);
 }
 
 static enum status check_tables(struct settings *s, struct error *err)
@@ -131,9 +133,10 @@ static enum status check_own(const struct settings *s, struct error *err)
                             err);
     for (size_t k = 0; k < s->n_tasks; k++) {
         if (s->tasks[k].own + s->model.expert_shared > 0) continue;
-        config_fail(err, s->tasks[k].at, "tasks.%s: there is no expert for it: own and shared "
-                    "are both 0", s->tasks[k].name);
-        return error_hint(err, ST_USAGE, "set model.experts.shared, or own");
+        config_fail(err, s->tasks[k].at, "tasks.%s: the task has no experts, because its 'own' "
+                                         "and model.experts.shared are both 0", s->tasks[k].name);
+        return error_hint(err, ST_USAGE, "set model.experts.shared or model.experts.own to at "
+                                         "least 1");
     }
     return ST_OK;
 }
@@ -143,12 +146,12 @@ static const char *apart(enum model_type type)
 {
     switch (type) {
     case MODEL_TWO_TOWER:
-        return "the tasks of this two_tower meet in two places, one on each side";
+        return "the tasks share two separate towers";
     case MODEL_ESMM:
     case MODEL_AITM:
-        return "a step's loss comes there through the towers of several steps, too";
+        return "a task's gradient also flows through the towers of other tasks";
     default:
-        return "there is none of them";
+        return "the tasks share no layer";
     }
 }
 
@@ -176,12 +179,12 @@ static enum status check_balance(const struct settings *s, struct error *err)
     if (meet || s->n_tasks == 1) return ST_OK;
     bool is_default;
     config_fail(err, config_origin(s, "model.balance", &is_default),
-                "model.balance: %s compares the gradients that tasks send to a shared bottom, a "
-                "shared mixture or shared experts; in this %s %s",
+                "model.balance: %s needs one layer at which the gradients of all tasks meet, but "
+                "in this %s model %s",
                 m->balance.kind == BALANCE_MGDA ? "mgda" : "pcgrad",
                 model_type_name(m->type), apart(m->type));
-    return error_hint(err, ST_USAGE, "fixed, uncertainty and dwa fit every model; mmoe, for "
-                                     "example, shares experts");
+    return error_hint(err, ST_USAGE, "use fixed, uncertainty or dwa, which work with every "
+                                     "model, or a type with shared experts, such as mmoe");
 }
 
 /* Experts that are their input are all equal, and so is every mixture of them. */
@@ -189,7 +192,8 @@ static enum status empty_expert(const struct settings *s, struct error *err)
 {
     bool is_default;
     struct origin at = config_origin(s, "model.experts.layers", &is_default);
-    config_fail(err, at, "model.experts.layers: an expert needs a layer, [] has none");
+    config_fail(err, at, "model.experts.layers: the list is empty, but an expert needs at least "
+                         "one layer");
     return error_hint(err, ST_USAGE, "for example experts: {layers: [64]}; for a model without experts use type share_bottom");
 }
 
@@ -200,7 +204,7 @@ static enum status warn_rank(struct settings *s, struct error *err)
     struct origin at = config_origin(s, "model.cross.rank", &is_default);
     if (s->model.type == MODEL_LR || s->model.cross_layers || !s->model.cross_rank)
         return ST_OK;
-    return config_warn(s, err, at, "model.cross.rank does nothing without model.cross.layers");
+    return config_warn(s, err, at, "model.cross.rank has no effect without model.cross.layers");
 }
 
 static enum status check_model(struct settings *s, struct error *err)
@@ -257,9 +261,10 @@ static enum status check_duration(const struct task_cfg *t, struct error *err)
         return error_hint(err, ST_USAGE, "for example duration: duration_ms / 1000");
     }
     if (t->loss != LOSS_COMPLETION && t->duration.text) {
-        config_fail(err, t->duration.at, "tasks.%s.duration: only loss: completion uses it",
+        config_fail(err, t->duration.at, "tasks.%s.duration: this key is only used with loss: "
+                                         "completion",
                     t->name);
-        return error_hint(err, ST_USAGE, "take it out, or set loss: completion");
+        return error_hint(err, ST_USAGE, "remove it, or set loss: completion");
     }
     return ST_OK;
 }
@@ -339,12 +344,14 @@ static enum status check_lanes(struct settings *s, struct error *err)
     const char *key = of_pretrain ? "pretrain.batch_size" : "train.batch_size";
     struct origin at = lanes_default || of_pretrain ? batch_at : lanes_at;
     if (batch < lanes) {
-        config_fail(err, at, "%s: %zu rows are fewer than %zu lanes", key, batch, lanes);
-        return error_hint(err, ST_USAGE, "make the batch larger, or set train.lanes");
+        config_fail(err, at, "%s: %zu is smaller than train.lanes (%zu), the number of parts "
+                             "that a batch is split into", key, batch, lanes);
+        return error_hint(err, ST_USAGE, "increase the batch size, or reduce train.lanes");
     }
     if (batch % lanes) {
-        config_fail(err, at, "%s: %zu rows cannot be cut into %zu equal lanes", key, batch, lanes);
-        return error_hint(err, ST_USAGE, "the batch must be a multiple of the lanes: write %zu",
+        config_fail(err, at, "%s: %zu is not a multiple of train.lanes (%zu), the number of "
+                             "equal parts that a batch is split into", key, batch, lanes);
+        return error_hint(err, ST_USAGE, "use a batch size such as %zu",
                           (batch / lanes + 1) * lanes);
     }
     return ST_OK;
@@ -385,9 +392,9 @@ static enum status check_metric(const struct settings *s, struct error *err)
     while (m < N_METRICS && strcmp(metrics[m], metric) != 0) m++;
     if (m == N_METRICS && settings_top_index(s, "ndcg", metric) == SIZE_MAX &&
         settings_top_index(s, "recall", metric) == SIZE_MAX) {
-        config_fail(err, at, "train.early_stop.metric: '%s' is unknown: expected auc | logloss "
-                    "| gauc | mae | rmse | xauc | gxauc, or ndcg@K | recall@K with a K of "
-                    "metrics.top_k", metric);
+        config_fail(err, at, "train.early_stop.metric: '%s' is unknown: expected auc | logloss | "
+                             "gauc | mae | rmse | xauc | gxauc, or ndcg@K | recall@K with a K "
+                             "from metrics.top_k", metric);
         const char *nearest = nearest_word(metric, metrics, N_METRICS);
         return nearest ? error_hint(err, ST_USAGE, "did you mean '%s'?", nearest) : ST_USAGE;
     }
@@ -397,7 +404,8 @@ static enum status check_metric(const struct settings *s, struct error *err)
         if (!mean && strcmp(task, s->scores[i].name) != 0) continue;
         found = true;
         if (metric_fits(metric, t)) continue;
-        config_fail(err, at, "train.early_stop.metric: %s does not fit the loss of task %s",
+        config_fail(err, at, "train.early_stop.metric: %s is not available for the loss of task "
+                             "%s",
                     metric, t->name);
         return error_hint(err, ST_USAGE, "auc, logloss, gauc and recall@K are for bce; mae, rmse, xauc and "
                                          "gxauc for the other losses%s",
@@ -417,10 +425,10 @@ static enum status check_last_epoch(const struct settings *s, struct error *err)
     for (size_t i = 0; i < s->n_tables; i++) {
         if (!s->tables[i].evict.each_epoch) continue;
         config_fail(err, config_node(s, "train.epochs")->at,
-                    "tables.%s.evict.each_epoch: after %g epochs the table would know only "
-                    "a part of the rows",
+                    "tables.%s.evict.each_epoch: the table is reset in every epoch, so with "
+                    "train.epochs %g it would end up trained on only a part of the data",
                     s->tables[i].name, epochs);
-        return error_hint(err, ST_USAGE, "give a whole number of epochs");
+        return error_hint(err, ST_USAGE, "set train.epochs to a whole number");
     }
     return ST_OK;
 }
@@ -434,7 +442,7 @@ static enum status check_train(struct settings *s, struct error *err)
     if (!every && s->data.valid.given) s->train.eval_every.epochs = 1;
     if (every && !s->data.valid.given)
         TRY(config_warn(s, err, config_origin(s, "train.eval_every", &is_default),
-                        "train.eval_every does nothing without data.valid"));
+                        "train.eval_every has no effect without data.valid"));
     if (!s->train.early_stop) return ST_OK;
     struct origin at = config_origin(s, "train.early_stop", &is_default);
     if (!s->data.valid.given) {
@@ -443,7 +451,8 @@ static enum status check_train(struct settings *s, struct error *err)
     }
     if (every && !s->train.eval_every.epochs && !s->train.eval_every.steps &&
         !s->train.eval_every.seconds)
-        return config_fail(err, at, "train.early_stop needs train.eval_every");
+        return config_fail(err, at, "train.early_stop needs validation, but train.eval_every is "
+                                    "never");
     return check_metric(s, err);
 }
 

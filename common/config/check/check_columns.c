@@ -83,7 +83,8 @@ static enum status warn(struct settings *s, const struct feature_cfg *f, const c
     for (size_t k = 0; k < s->n_tasks; k++)
         if (reads(s->tasks[k].label.text, word))
             TRY(config_warn(s, err, f->at,
-                            "feature '%s' reads column '%s', which the label of task '%s' reads",
+                            "feature '%s' reads column '%s', which the label of task '%s' also "
+                            "reads: this may leak the label",
                             name, word, s->tasks[k].name));
     return ST_OK;
 }

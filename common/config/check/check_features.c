@@ -32,7 +32,7 @@ static enum status expand_names(struct settings *s, struct feature_cfg *f,
 {
     const struct node *name = node_get(node, "name"), *names = node_get(node, "names");
     if (!name && !names) {
-        config_fail(err, f->at, "features: an entry without 'name' or 'names'");
+        config_fail(err, f->at, "features: an entry has neither 'name' nor 'names'");
         return error_hint(err, ST_USAGE, "for example {name: user_id}");
     }
     if (name && names)
@@ -44,8 +44,9 @@ static enum status expand_names(struct settings *s, struct feature_cfg *f,
         TRY(names_expand(s->arena, &out, f->names.v[i], at, err));
     }
     if (name && (out.n != 1 || names_is_pattern(name->text))) {
-        config_fail(err, name->at, "features: '%s' is more than one name", name->text);
-        return error_hint(err, ST_USAGE, "ranges and patterns go into names: [...]");
+        config_fail(err, name->at, "features: '%s' is a range or pattern, but 'name' takes a "
+                                   "single name", name->text);
+        return error_hint(err, ST_USAGE, "use names: [...] for ranges and patterns");
     }
     f->names.v = out.v;
     f->names.n = out.n;
@@ -57,18 +58,20 @@ static enum status check_origin_of_value(const struct feature_cfg *f, struct err
     const char *name = first_name(f);
     int ways = (f->column != NULL) + (f->expr.text != NULL) + (f->cross.n > 0);
     if (f->is_group && ways)
-        return config_fail(err, f->at, "features.%s: a group of features reads columns of their "
-                                       "own names: no 'column', 'expr' or 'cross'", name);
+        return config_fail(err, f->at, "features.%s: 'names' cannot be combined with 'column', "
+                                       "'expr' or 'cross': each of its features reads the column "
+                                       "of the same name", name);
     if (ways > 1)
         return config_fail(err, f->at, "features.%s: use only one of 'column', 'expr' and "
                                        "'cross'", name);
     if (f->except.n && !f->is_group)
-        return config_fail(err, f->at, "features.%s: 'except' belongs to 'names'", name);
+        return config_fail(err, f->at, "features.%s: 'except' can only be used with 'names'", name);
     if (f->bucketize && (f->cross.n || f->split))
-        return config_fail(err, f->at, "features.%s: 'bucketize' needs a single number: no "
-                                       "'cross' or 'split'", name);
+        return config_fail(err, f->at, "features.%s: 'bucketize' needs a single number, so it "
+                                       "cannot be combined with 'cross' or 'split'", name);
     if (f->cross.n && f->split)
-        return config_fail(err, f->at, "features.%s: a cross is a single id: no 'split'", name);
+        return config_fail(err, f->at, "features.%s: 'cross' gives a single id, so it cannot be "
+                                       "combined with 'split'", name);
     if (f->cross.n && f->cross.n != 2)
         return config_fail(err, f->cross.at, "features.%s.cross: expected two names, not %zu",
                            name, f->cross.n);
@@ -80,11 +83,11 @@ static enum status check_weights(struct feature_cfg *f, struct error *err)
     if (f->weight_split && !f->weight_split[0]) f->weight_split = NULL;
     if (!f->weight_split) return ST_OK;
     if (!f->split && !f->multi)
-        return config_fail(err, f->at, "features.%s: 'weight_split' cuts the items of a list: it "
-                                       "needs 'split'", first_name(f));
+        return config_fail(err, f->at, "features.%s: 'weight_split' applies to the items of a "
+                                       "list, so it needs 'split'", first_name(f));
     if (!f->split || !strstr(f->weight_split, f->split)) return ST_OK;
-    return config_fail(err, f->at, "features.%s: items end at '%s', so 'weight_split' cannot have "
-                                   "it inside", first_name(f), f->split);
+    return config_fail(err, f->at, "features.%s: 'weight_split' must not contain '%s', which is "
+                                   "the list separator ('split')", first_name(f), f->split);
 }
 
 struct named {
@@ -128,9 +131,9 @@ static enum status check_twice(const struct named *v, size_t n, struct error *er
         unsigned line = v[i - 1].feature->at.line;
         char first[32] = "";
         if (line) snprintf(first, sizeof first, ", first in line %u", line);
-        config_fail(err, v[i].feature->at, "features: '%s' is there twice%s", v[i].name, first);
-        return error_hint(err, ST_USAGE, "rename one of them (name: NEW, column: %s) or take it "
-                                         "out with 'except'", v[i].name);
+        config_fail(err, v[i].feature->at, "features: '%s' is defined twice%s", v[i].name, first);
+        return error_hint(err, ST_USAGE, "rename one of them (name: NEW, column: %s), or exclude "
+                                         "it with 'except'", v[i].name);
     }
     return ST_OK;
 }
@@ -158,7 +161,8 @@ static enum status check_cross(const struct settings *s, const struct feature_cf
         const struct feature_cfg *part = find_feature(v, n, f->cross.v[i]);
         if (part && part->kind == FEATURE_ID && !part->cross.n) continue;
         if (part)
-            return config_fail(err, f->cross.at, "features.%s.cross: '%s' is not a plain id feature",
+            return config_fail(err, f->cross.at, "features.%s.cross: '%s' must be an id feature "
+                                                 "that is not itself a cross",
                                first_name(f), f->cross.v[i]);
         if (patterns) continue;
         return config_fail(err, f->cross.at, "features.%s.cross: there is no feature '%s'",
@@ -199,9 +203,10 @@ static enum status two_dims(const struct dims *d, size_t i, const struct feature
                             struct error *err)
 {
     struct origin first = d->at[i];
-    config_fail(err, f->at, "table '%s' is used with two dims: %zu here, %zu in %s:%u",
+    config_fail(err, f->at, "table '%s' is given two different dims: %zu here and %zu in %s:%u",
                 d->tables[i].name, f->dim, d->tables[i].dim, first.file, first.line);
-    return error_hint(err, ST_USAGE, "a table has one dim: write it once, as tables.%s.dim",
+    return error_hint(err, ST_USAGE, "features that share a table have the same dim: set it "
+                                     "once, as tables.%s.dim",
                       d->tables[i].name);
 }
 
@@ -231,7 +236,8 @@ static enum status feature_dims(struct dims *d, const struct feature_cfg *f, str
     if (has_patterns(f)) {
         config_fail(err, f->at, "features.%s: 'dim' cannot be given for a pattern of names",
                     first_name(f));
-        return error_hint(err, ST_USAGE, "name a table for them, or set tables.default.dim");
+        return error_hint(err, ST_USAGE, "give these features a 'table', or set "
+                                         "tables.default.dim");
     }
     for (size_t i = 0; i < f->names.n; i++) TRY(set_dim(d, f, f->names.v[i], err));
     return ST_OK;
@@ -313,9 +319,10 @@ static enum status check_table_name(const struct feature_cfg *f, struct error *e
     for (size_t i = 0; f->kind == FEATURE_ID && !f->table && i < f->names.n; i++)
         is_default |= !strcmp(f->names.v[i], "default");
     if (!is_default) return ST_OK;
-    config_fail(err, f->at, "features.%s: 'default' is not a table: it holds the defaults of all tables",
+    config_fail(err, f->at, "features.%s: a table cannot be named 'default', because "
+                            "tables.default holds the defaults of all tables",
                 first_name(f));
-    return error_hint(err, ST_USAGE, "give the feature another 'table'");
+    return error_hint(err, ST_USAGE, "set the feature's 'table' to another name");
 }
 
 enum status check_features(struct settings *s, struct error *err)

@@ -28,7 +28,7 @@ static enum status unknown_step(const struct settings *s, size_t i, struct error
     config_fail(err, step_at(s, i), "model.funnel: there is no task '%s'", name);
     const char *nearest = nearest_word(name, known, n);
     if (nearest) return error_hint(err, ST_USAGE, "did you mean '%s'?", nearest);
-    return error_hint(err, ST_USAGE, "name tasks, the first step first: [click, buy]");
+    return error_hint(err, ST_USAGE, "list task names in funnel order, for example [click, buy]");
 }
 
 static enum status check_step(const struct settings *s, size_t i, struct error *err)
@@ -40,12 +40,12 @@ static enum status check_step(const struct settings *s, size_t i, struct error *
     for (size_t j = 0; j < i; j++) {
         if (s->model.steps.v[j] != k) continue;
         config_fail(err, step_at(s, i), "model.funnel: task '%s' is given twice", f->v[i]);
-        return error_hint(err, ST_USAGE, "a step happens once, after the one before");
+        return error_hint(err, ST_USAGE, "list each task only once");
     }
     if (s->tasks[k].loss != LOSS_BCE) {
         config_fail(err, step_at(s, i), "model.funnel: the loss of task '%s' is not bce", f->v[i]);
-        return error_hint(err, ST_USAGE, "labels of a funnel's steps are 0 or 1: leave the task "
-                                         "out of the funnel, or set loss: bce");
+        return error_hint(err, ST_USAGE, "a funnel needs binary labels: remove the task from the "
+                                         "funnel, or set loss: bce");
     }
     s->model.steps.v[i] = k;
     return ST_OK;
@@ -58,7 +58,7 @@ static enum status check_widths(const struct settings *s, struct error *err)
     for (size_t k = 0; k < s->n_tasks; k++) {
         const struct task_cfg *t = &s->tasks[k];
         if (t->tower.layers.n) continue;
-        config_fail(err, t->at, "tasks.%s: a tower of aitm needs a layer", t->name);
+        config_fail(err, t->at, "tasks.%s: model type aitm needs at least one layer in each tower", t->name);
         return error_hint(err, ST_USAGE, "for example towers: {layers: [64, 32]}");
     }
     for (size_t i = 0; i < s->model.steps.n; i++) {
@@ -66,9 +66,10 @@ static enum status check_widths(const struct settings *s, struct error *err)
         size_t last = t->tower.layers.v[t->tower.layers.n - 1];
         if (i == 0) width = last;
         if (last == width) continue;
-        config_fail(err, t->at, "tasks.%s: its tower ends with %zu units, that of the first step "
-                    "with %zu", t->name, last, width);
-        return error_hint(err, ST_USAGE, "aitm needs towers whose last layers are equally wide");
+        config_fail(err, t->at, "tasks.%s: its tower ends with %zu units, but the tower of the "
+                                "funnel's first task ends with %zu", t->name, last, width);
+        return error_hint(err, ST_USAGE, "in aitm, the last layers of the funnel's towers must "
+                                         "have the same width");
     }
     return ST_OK;
 }
@@ -79,8 +80,8 @@ static enum status check_score(const struct settings *s, const char *name, size_
 {
     for (size_t k = 0; k < s->n_tasks; k++) {
         if (strcmp(s->tasks[k].name, name) != 0) continue;
-        config_fail(err, step_at(s, step), "model.funnel: task '%s' has the name of a step's own "
-                    "score", name);
+        config_fail(err, step_at(s, step), "model.funnel: the task name '%s' clashes with the "
+                                           "name of a conditional score that the funnel adds", name);
         return error_hint(err, ST_USAGE, "choose another name for the task");
     }
     return ST_OK;
@@ -114,8 +115,9 @@ enum status check_funnel(struct settings *s, struct error *err)
         return error_hint(err, ST_USAGE, "for example funnel: [click, buy]");
     }
     if (f->n == 1) {
-        config_fail(err, f->at, "model.funnel: a funnel has at least two steps");
-        return error_hint(err, ST_USAGE, "name two tasks or more, the first step first: [click, buy]");
+        config_fail(err, f->at, "model.funnel: a funnel needs at least two tasks");
+        return error_hint(err, ST_USAGE, "list task names in funnel order, for example [click, "
+                                         "buy]");
     }
     s->model.steps.v = arena_take(s->arena, f->n + 1, sizeof *s->model.steps.v);
     if (!s->model.steps.v) return config_no_memory(err);

@@ -62,8 +62,8 @@ enum status check_hot_start(struct settings *s, struct error *err)
     if (!h->from && h->mode != HOT_COLD && !s->pretrain.given) {
         bool is_default;
         config_fail(err, config_origin(s, "hot_start", &is_default), "hot_start needs 'from'");
-        return error_hint(err, ST_USAGE, "for example hot_start: {from: runs/yesterday}; "
-                                         "to train without one, set hot_start=null");
+        return error_hint(err, ST_USAGE, "for example hot_start: {from: runs/yesterday}; to "
+                                         "train from scratch, set hot_start=null");
     }
     TRY(read_factors(s, err));
     return check_gate(s, err);

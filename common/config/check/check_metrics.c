@@ -1,4 +1,4 @@
-/* Rules for `metrics`, and the names of the metrics that it adds. */
+/* Validates `metrics`, and recognises the names of the metrics that it adds (ndcg@K). */
 #include <stdio.h>
 #include <string.h>
 

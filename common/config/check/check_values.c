@@ -1,12 +1,14 @@
+/* Gives every source and expression a pointer to data.values, so that code which parses one
+ * of them does not need the whole settings. */
 #include "common/config/config.h"
 
-static void spread_task(struct task_cfg *t, const struct values_cfg *values)
+static void link_task(struct task_cfg *t, const struct values_cfg *values)
 {
     t->label.values = t->present.values = t->row_weight.values = t->duration.values =
         values;
 }
 
-static void spread_source(struct source_cfg *source, const struct settings *s)
+static void link_source(struct source_cfg *source, const struct settings *s)
 {
     source->values = source->where.values = &s->data.values;
     source->cache = s->data.cache;
@@ -18,15 +20,15 @@ void check_values(struct settings *s)
 {
     struct data_cfg *d = &s->data;
     const struct values_cfg *values = &d->values;
-    spread_source(&d->train, s);
-    spread_source(&d->eval, s);
-    spread_source(&d->valid.source, s);
+    link_source(&d->train, s);
+    link_source(&d->eval, s);
+    link_source(&d->valid.source, s);
     d->valid.where.values = d->valid.by.values = d->group.values = values;
     for (size_t i = 0; i < d->n_joins; i++) {
-        spread_source(&d->joins[i].source, s);
+        link_source(&d->joins[i].source, s);
         d->joins[i].key.values = values;
     }
     for (size_t i = 0; i < d->n_counters; i++) d->counters[i].time.values = values;
     for (size_t i = 0; i < s->n_features; i++) s->features[i].expr.values = values;
-    for (size_t i = 0; i < s->n_tasks; i++) spread_task(&s->tasks[i], values);
+    for (size_t i = 0; i < s->n_tasks; i++) link_task(&s->tasks[i], values);
 }

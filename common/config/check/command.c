@@ -1,30 +1,33 @@
+/* Splits and checks `command`. No shell runs it, so a file name can never be executed as code;
+ * the checks refuse configurations that expect a shell. */
 #include "common/config/check/command.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <string.h>
 
 #include "common/config/config.h"
 
-#define PLACE "{file}"
+#define PLACEHOLDER "{file}"
 
 enum { MAX_SHOWN = 40 };
 
-/* ---- one text as arguments ---- */
+/* ---- splitting a string into arguments ---- */
 
-struct splitting {
+struct argument_lexer {
     const char *at;
     char *to;  /* the argument being read */
     char bad;  /* a character that only a shell understands */
     bool open; /* a quote is not closed */
 };
 
-static bool is_blank(char c)
+static bool is_space(char c)
 {
     return c == ' ' || c == '\t' || c == '\n' || c == '\r';
 }
 
-/* Up to the closing quote, which is passed over. */
-static void read_quoted(struct splitting *s, char quote)
+/* Copies up to the closing quote and skips it. */
+static void read_quoted(struct argument_lexer *s, char quote)
 {
     for (; *s->at && *s->at != quote; s->at++) {
         bool escape =
@@ -36,9 +39,9 @@ static void read_quoted(struct splitting *s, char quote)
     s->at += !s->open;
 }
 
-static void read_argument(struct splitting *s)
+static void read_argument(struct argument_lexer *s)
 {
-    while (*s->at && !is_blank(*s->at) && !s->open && !s->bad) {
+    while (*s->at && !is_space(*s->at) && !s->open && !s->bad) {
         char c = *s->at++;
         if (c == '\'' || c == '"')
             read_quoted(s, c);
@@ -57,22 +60,23 @@ enum status command_split(struct arena *a, const char *text, struct origin at,
 {
     size_t n = strlen(text);
     const char **v = arena_take(a, n / 2 + 2, sizeof *v);
-    struct splitting s = {.at = text, .to = arena_take(a, n + 2, 1)};
+    struct argument_lexer s = {.at = text, .to = arena_take(a, n + 2, 1)};
     if (!v || !s.to) return config_no_memory(err);
     *out = (struct list_cfg){v, 0, at};
     while (!s.open && !s.bad) {
-        while (is_blank(*s.at)) s.at++;
+        while (is_space(*s.at)) s.at++;
         if (!*s.at) return ST_OK;
         v[out->n++] = s.to;
         read_argument(&s);
     }
     if (s.open) return config_fail(err, at, "%s: a quote is not closed", key);
-    config_fail(err, at, "%s: '%c' means something to a shell, and no shell reads this",
-                key, s.bad);
-    return error_hint(
-        err, ST_USAGE,
-        "quote it when it belongs to an argument; a shell is a command as well: "
-        "[sh, -c, 'zcat \"$1\" | sort', sh, \"{file}\"]");
+    config_fail(err, at,
+                "%s: '%c' is shell syntax, but the command is not run by a shell", key,
+                s.bad);
+    return error_hint(err, ST_USAGE,
+                      "quote it if it is part of an argument, or run a shell explicitly: "
+                      "[sh, -c, 'zcat \"$1\" "
+                      "| sort', sh, \"{file}\"]");
 }
 
 /* ---- {file} ---- */
@@ -80,7 +84,7 @@ enum status command_split(struct arena *a, const char *text, struct origin at,
 bool source_command_takes_file(const struct source_cfg *source)
 {
     for (size_t i = 0; i < source->command.n; i++)
-        if (strstr(source->command.v[i], PLACE)) return true;
+        if (strstr(source->command.v[i], PLACEHOLDER)) return true;
     return false;
 }
 
@@ -102,7 +106,7 @@ static bool is_shell(const char *program)
     return false;
 }
 
-/* Is argument i the text that a shell runs: behind -c, or -lc? */
+/* True when argument i is the script of a shell, that is, it follows -c or -lc. */
 static bool is_script(const struct list_cfg *command, size_t i)
 {
     const char *before = i ? command->v[i - 1] : "";
@@ -112,14 +116,15 @@ static bool is_script(const struct list_cfg *command, size_t i)
            before[strlen(before) - 1] == 'c';
 }
 
-/* The name is an argument, or the end of one like --input={file}: a name inside of a program's
- * text would be read as a part of the program. */
+/* The placeholder must be a whole argument, or end one like --input={file}. Inside the text
+ * of an awk or Python program, a file name would be run as code. */
 static bool is_argument(const char *text)
 {
-    const char *place = strstr(text, PLACE);
-    for (const char *c = text; c < place; c++)
+    const char *found = strstr(text, PLACEHOLDER);
+    assert(found);
+    for (const char *c = text; c < found; c++)
         if (!isalnum((unsigned char)*c) && !strchr("-_=:@,./+", *c)) return false;
-    return !place[strlen(PLACE)];
+    return !found[strlen(PLACEHOLDER)];
 }
 
 enum status command_check(const struct source_cfg *source, const char *name,
@@ -128,26 +133,28 @@ enum status command_check(const struct source_cfg *source, const char *name,
     const struct list_cfg *command = &source->command;
     if (!command->n || !source->files.n) return ST_OK;
     if (!command->v[0][0])
-        return config_fail(err, command->at,
-                           "%s: the command's first argument, its program, is empty",
+        return config_fail(err, command->at, "%s: the command's program name is empty",
                            name);
     for (size_t i = 0; i < command->n; i++) {
         const char *text = command->v[i];
-        if (!strstr(text, PLACE) || (i && is_argument(text) && !is_script(command, i)))
+        if (!strstr(text, PLACEHOLDER) ||
+            (i && is_argument(text) && !is_script(command, i)))
             continue;
         config_fail(err, command->at,
-                    "%s: command: " PLACE " in '%.*s' would not be an argument", name,
+                    "%s: command: " PLACEHOLDER " cannot be embedded in '%.*s'", name,
                     MAX_SHOWN, text);
         return error_hint(err, ST_USAGE,
-                          "write " PLACE " alone or as in --input=" PLACE
-                          "; a shell gets it as "
-                          "$1: [sh, -c, 'zcat \"$1\" | sort', sh, \"" PLACE "\"]");
+                          "write " PLACEHOLDER
+                          " as an argument of its own, or as in --input=" PLACEHOLDER
+                          "; pass it to a shell script as "
+                          "$1: [sh, -c, 'zcat \"$1\" | sort', sh, \"" PLACEHOLDER "\"]");
     }
     if (source_command_takes_file(source) || source_is_command(source)) return ST_OK;
     config_fail(err, command->at,
-                "%s: the command has no " PLACE ", so it cannot read the files", name);
+                "%s: the command has no " PLACEHOLDER ", so it cannot read the files",
+                name);
     return error_hint(err, ST_USAGE,
-                      "write \"" PLACE
-                      "\" where a file's name belongs, or beside `files` "
-                      "`command: []` when they are read as they are");
+                      "add \"" PLACEHOLDER
+                      "\" where the file name belongs, or set `command: []` "
+                      "next to `files` to read them directly");
 }

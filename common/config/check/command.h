@@ -1,20 +1,20 @@
-/* A command that makes the rows of a source (`data.command`): a list of arguments, which no
- * shell reads. With {file} among them it runs once for each file of the source, and the file's
- * name takes that place; without it the command is the source. */
+/* A command whose output is a source's data (`data.command`). It is a list of arguments and no
+ * shell runs it. If it contains {file}, it runs once for each file of the source, with the file
+ * name substituted. Otherwise it runs once and the source has no files. */
 #ifndef MTPS_CONFIG_CHECK_COMMAND_H
 #define MTPS_CONFIG_CHECK_COMMAND_H
 
 #include "common/base/mem.h"
 #include "common/config/settings.h"
 
-/* Cut one text into arguments: blanks separate, '...' keeps everything, in "..." a backslash
- * takes away the meaning of " and \, outside of quotes that of any character. What only a shell
- * would understand (| & ; < > $ `) is an error outside of quotes. key: for messages. */
+/* Splits a string into arguments at whitespace. '...' is literal. In "..." a backslash escapes
+ * " and \; outside quotes it escapes any character. Unquoted shell syntax (| & ; < > $ `) is
+ * an error. `key` names the setting in messages. */
 enum status command_split(struct arena *a, const char *text, struct origin at,
                           const char *key, struct list_cfg *out,
                           struct error *err) MUST_USE;
 
-/* Rules for the command of a source. name: "data.train". */
+/* Validates the command of a source. `name` is its key, such as "data.train". */
 enum status command_check(const struct source_cfg *source, const char *name,
                           struct error *err) MUST_USE;
 

@@ -37,15 +37,17 @@ static enum status find_side(const struct settings *s, const char *feature, enum
     *out = in_user ? SIDE_USER : SIDE_ITEM;
     if (in_user != in_item) return ST_OK;
     if (in_user) {
-        config_fail(err, item->at, "model.item.features: '%s' is in model.user.features too",
+        config_fail(err, item->at, "model.item.features: '%s' is also in model.user.features",
                     feature);
-        return error_hint(err, ST_USAGE, "take it out of one of them");
+        return error_hint(err, ST_USAGE, "remove it from one of the two lists");
     }
     const struct feature_cfg *entry = entry_of(s, feature);
     config_fail(err, entry ? entry->at : user->at,
-                "features.%s: is neither in model.user.features nor in model.item.features",
+                "features.%s: the feature is in neither model.user.features nor "
+                "model.item.features",
                 feature);
-    return error_hint(err, ST_USAGE, "every input of two_tower is on one side: add it to a list");
+    return error_hint(err, ST_USAGE, "in two_tower every feature belongs to one tower: add it to "
+                                     "one of the two lists");
 }
 
 /* Attention to the other side would make a vector of both. */
@@ -57,10 +59,11 @@ static enum status check_attention(const struct settings *s, const char *const *
         if (!f || f->kind != FEATURE_ID || f->pool != POOL_ATTENTION) continue;
         for (size_t k = 0; k < n; k++) {
             if (strcmp(features[k], f->attention.target) != 0 || side[k] == side[i]) continue;
-            config_fail(err, f->at, "features.%s: attention to '%s', which is on the other side",
+            config_fail(err, f->at, "features.%s: its attention target '%s' belongs to the other "
+                                    "tower",
                         features[i], features[k]);
-            return error_hint(err, ST_USAGE, "a vector of two_tower sees its own side alone: pool "
-                                             "by mean or sum, or attend to a feature of that side");
+            return error_hint(err, ST_USAGE, "a tower can only read its own features: use pool: "
+                                             "mean or sum, or a target in the same tower");
         }
     }
     return ST_OK;
@@ -79,7 +82,8 @@ static enum status check_entries(const struct settings *s, size_t side,
                     list->v[i]);
         const char *nearest = nearest_word(list->v[i], features, n);
         if (nearest) return error_hint(err, ST_USAGE, "did you mean '%s'?", nearest);
-        return error_hint(err, ST_USAGE, "write names of features, or patterns that match some");
+        return error_hint(err, ST_USAGE, "use feature names, or patterns that match at least one "
+                                         "feature");
     }
     return ST_OK;
 }
@@ -113,7 +117,8 @@ static enum status check_widths(const struct settings *s, struct error *err)
     bool is_default;
     if (user->v[user->n - 1] == item->v[item->n - 1]) return ST_OK;
     config_fail(err, config_origin(s, "model.item.layers", &is_default),
-                "model.item.layers: the vector has %zu floats, that of model.user %zu",
+                "model.item.layers: the last layer has width %zu, but that of model.user.layers "
+                "has width %zu",
                 item->v[item->n - 1], user->v[user->n - 1]);
     return error_hint(err, ST_USAGE, "end both lists of layers with the same width");
 }

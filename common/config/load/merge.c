@@ -219,7 +219,7 @@ static enum status include_one(struct include *inc, const char *file,
                                const struct node *what, struct node **base, size_t depth)
 {
     if (what->kind != NODE_SCALAR || !what->text[0])
-        return config_fail(inc->err, what->at, "include: expected a file's name");
+        return config_fail(inc->err, what->at, "include: expected a file name");
     if (strlen(what->text) > MAX_PATH)
         return config_fail(inc->err, what->at, "include: the path is too long");
     if (depth == MAX_INCLUDE_DEPTH || ++inc->n_files > MAX_INCLUDED_FILES) {
@@ -236,7 +236,7 @@ static enum status include_one(struct include *inc, const char *file,
         error_wrap(inc->err, st, "%s:%u:%u: include", what->at.file, what->at.line,
                    what->at.column);
         return error_hint(inc->err, st,
-                          "relative paths start at the folder of the file that includes");
+                          "paths in include are relative to the directory of the including file");
     }
     if (st == ST_OK) st = expand(inc, path, &root, depth + 1);
     if (st != ST_OK) return st;

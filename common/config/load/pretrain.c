@@ -1,6 +1,5 @@
-/* `pretrain`: the settings of the training that comes first. They are made from a copy
- * of the written tree and then bound and checked as any others, so errors point at what
- * the user wrote. */
+/* Derives the settings of the pretraining run. A copy of the user's tree is rewritten and then
+ * bound and checked like any other, so errors point at the lines that the user wrote. */
 #include <string.h>
 
 #include "common/config/config.h"
@@ -8,12 +7,12 @@
 struct rewrite {
     struct arena *arena;
     const struct settings *main;
-    const struct node *pretrain; /* effective: with its defaults */
-    struct node *root;           /* what is rewritten */
+    const struct node *pretrain; /* with its defaults filled in */
+    struct node *root;           /* the copy that is rewritten */
     struct error *err;
 };
 
-/* Keys that concern the main training's rows, tasks or length; and the new network. */
+/* These assignments remove the main run's data, tasks and schedule, and replace its network. */
 static const char *const fixed_changes[] = {
     "pretrain=",
     "hot_start=",
@@ -29,7 +28,7 @@ static const char *const fixed_changes[] = {
     "tasks={}",
     "model={type: share_bottom, bottom: {norm: layer}, towers: {layers: []}}"};
 
-/* value NULL: it could not be allocated. */
+/* A NULL value is a failed allocation, so callers need no check of their own. */
 static enum status put(const struct rewrite *w, struct node *map, const char *key,
                        struct node *value)
 {
@@ -38,7 +37,7 @@ static enum status put(const struct rewrite *w, struct node *map, const char *ke
 }
 
 /* Copies pretrain.KEY to map.KEY, if it has a value. */
-static enum status hand_on(const struct rewrite *w, struct node *map, const char *key)
+static enum status copy_key(const struct rewrite *w, struct node *map, const char *key)
 {
     struct node *value = node_get(w->pretrain, key);
     return value != NULL ? put(w, map, key, value) : ST_OK;
@@ -48,17 +47,18 @@ static enum status write_tasks(const struct rewrite *w)
 {
     const struct node *labels = node_get(w->pretrain, "labels");
     if (labels->n == 0)
-        return config_fail(w->err, labels->at, "pretrain.labels: none is given");
+        return config_fail(w->err, labels->at,
+                           "pretrain.labels: at least one label is required");
     for (size_t i = 0; i < labels->n; i++) {
         struct node *task = node_map(w->arena, labels->keys[i]->at);
         TRY(put(w, node_get(w->root, "tasks"), labels->keys[i]->text, task));
         TRY(put(w, task, "label", labels->items[i]));
-        TRY(hand_on(w, task, "weight"));
+        TRY(copy_key(w, task, "weight"));
     }
     return ST_OK;
 }
 
-/* Appends the element to `kept` with those of its names that pretrain.features has. */
+/* Appends the element to `kept` with only the names that pretrain.features lists. */
 static enum status keep_names(const struct rewrite *w, struct node *element,
                               struct node *kept)
 {
@@ -101,7 +101,7 @@ static bool share_file(const struct list_cfg *a, const struct list_cfg *b)
     return false;
 }
 
-/* Side tables made from the pretraining's own files would give its labels away. */
+/* A side table built from the pretraining's own files would leak its labels. */
 static enum status write_data(const struct rewrite *w)
 {
     const struct settings *s = w->main;
@@ -118,9 +118,9 @@ static enum status rewrite(const struct rewrite *w)
         TRY(set_apply(w->arena, w->root, fixed_changes[i], w->err));
     struct node *model = node_get(w->root, "model");
     TRY(put(w, model, "members", config_node(w->main, "model.members")));
-    TRY(hand_on(w, node_get(model, "bottom"), "layers"));
-    TRY(hand_on(w, node_get(w->root, "train"), "epochs"));
-    TRY(hand_on(w, node_get(w->root, "train"), "batch_size"));
+    TRY(copy_key(w, node_get(model, "bottom"), "layers"));
+    TRY(copy_key(w, node_get(w->root, "train"), "epochs"));
+    TRY(copy_key(w, node_get(w->root, "train"), "batch_size"));
     TRY(write_data(w));
     TRY(write_features(w));
     TRY(write_tasks(w));
@@ -130,12 +130,13 @@ static enum status rewrite(const struct rewrite *w)
                node_scalar(w->arena, dir, strlen(dir), false, w->pretrain->at));
 }
 
-static enum status check_use(const struct settings *s, struct error *err)
+static enum status check_applicable(const struct settings *s, struct error *err)
 {
     struct origin at = config_node(s, "pretrain")->at;
     if (s->model.type == MODEL_LR) {
         config_fail(err, at, "pretrain: model type lr has no embeddings to pretrain");
-        return error_hint(err, ST_USAGE, "set pretrain=null, or take another type");
+        return error_hint(err, ST_USAGE,
+                          "set pretrain=null, or choose another model.type");
     }
     if (s->hot_start.mode == HOT_SPARSE) return ST_OK;
     config_fail(err, at,
@@ -144,28 +145,29 @@ static enum status check_use(const struct settings *s, struct error *err)
     return error_hint(err, ST_USAGE, "set hot_start.mode=sparse, or give hot_start.from");
 }
 
-static enum status check_part(const struct settings *s, const char *feature,
-                              const char *part, struct error *err)
+static enum status check_dependency(const struct settings *s, const char *feature,
+                                    const char *part, struct error *err)
 {
     const struct list_cfg *listed = &s->pretrain.features;
     if (!settings_names_fit(listed, feature) || settings_names_fit(listed, part))
         return ST_OK;
     config_fail(err, listed->at, "pretrain.features: '%s' needs the feature '%s'",
                 feature, part);
-    return error_hint(err, ST_USAGE, "add '%s' to this list, or leave '%s' out", part,
+    return error_hint(err, ST_USAGE,
+                      "add '%s' to pretrain.features, or remove '%s' from it", part,
                       feature);
 }
 
-/* A cross needs its two features, attention its target. */
-static enum status check_parts(const struct settings *s, struct error *err)
+/* A cross needs both of its features in pretrain.features, and attention needs its target. */
+static enum status check_dependencies(const struct settings *s, struct error *err)
 {
     for (size_t i = 0; i < s->n_features; i++) {
         const struct feature_cfg *f = &s->features[i];
         for (size_t k = 0; k < f->names.n; k++) {
             for (size_t j = 0; j < f->cross.n; j++)
-                TRY(check_part(s, f->names.v[k], f->cross.v[j], err));
+                TRY(check_dependency(s, f->names.v[k], f->cross.v[j], err));
             if (f->pool == POOL_ATTENTION)
-                TRY(check_part(s, f->names.v[k], f->attention.target, err));
+                TRY(check_dependency(s, f->names.v[k], f->attention.target, err));
         }
     }
     return ST_OK;
@@ -194,19 +196,20 @@ enum status pretrain_derive(struct settings *s, const struct node *written,
     if (!s->pretrain.given) return ST_OK;
     TRY(names_expand_list(s->arena, &s->pretrain.features, err));
     if (s->hot_start.from != NULL || s->hot_start.mode == HOT_COLD) return ST_OK;
-    TRY(check_use(s, err));
-    TRY(check_parts(s, err));
+    TRY(check_applicable(s, err));
+    TRY(check_dependencies(s, err));
 
     struct rewrite w = {s->arena, s, config_node(s, "pretrain"),
                         node_copy(s->arena, written), err};
-    struct settings *first = arena_take(s->arena, 1, sizeof *first);
+    struct settings *derived = arena_take(s->arena, 1, sizeof *derived);
     struct config *tree = arena_take(s->arena, 1, sizeof *tree);
-    if (w.root == NULL || first == NULL || tree == NULL) return config_no_memory(err);
-    *first = (struct settings){.arena = s->arena, .tree = tree, .made_of = &s->pretrain};
+    if (w.root == NULL || derived == NULL || tree == NULL) return config_no_memory(err);
+    *derived =
+        (struct settings){.arena = s->arena, .tree = tree, .made_of = &s->pretrain};
     TRY(rewrite(&w));
-    enum status st = bind_settings(first, w.root, err);
-    if (st == ST_OK) st = check_settings(first, err);
+    enum status st = bind_settings(derived, w.root, err);
+    if (st == ST_OK) st = check_settings(derived, err);
     if (st != ST_OK) return error_wrap(err, st, "pretrain");
-    s->pretrain.settings = first;
+    s->pretrain.settings = derived;
     return ST_OK;
 }

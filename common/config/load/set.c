@@ -101,7 +101,7 @@ static enum status no_element(struct set *s, const struct option *o, const struc
     config_fail(s->err, s->at, "%s: no element '%s' in '%s'", s->key, part, o->key);
     const char *nearest = nearest_word(part, known, n);
     if (nearest) return error_hint(s->err, ST_USAGE, "did you mean '%s'?", nearest);
-    return error_hint(s->err, ST_USAGE, "elements are addressed by name, or by place from 0");
+    return error_hint(s->err, ST_USAGE, "address an element by its name, or by its index from 0");
 }
 
 /* Find the element that the path names next; takes it off the path. */
@@ -175,17 +175,17 @@ static enum status set_in_group(struct set *s, const struct option_group *group,
     const struct option *o = option_find(group, part);
     if (!o) return config_unknown_key(s->err, s->at, part, where, group);
     if (o->type == OPTION_PRELUDE && strcmp(part, "vars") != 0)
-        return config_fail(s->err, s->at, "'%s' can only be written in a file", part);
+        return config_fail(s->err, s->at, "'%s' can only be set in a configuration file", part);
     if (is_last(s)) return put(s, map, part, s->value);
     if (o->type == OPTION_LIST) {
         struct node *list = node_get(map, part);
         if (!list || list->kind != NODE_LIST)
-            return config_fail(s->err, s->at, "%s: there is no list '%s'", s->key, part);
+            return config_fail(s->err, s->at, "%s: the configuration has no list '%s'", s->key, part);
         return set_in_list(s, o, list);
     }
     bool named = o->type == OPTION_NAMED || o->type == OPTION_PAIRS || o->type == OPTION_PRELUDE;
     if (!o->group && !named) {
-        config_fail(s->err, s->at, "%s: '%s' has no keys of its own", s->key, o->key);
+        config_fail(s->err, s->at, "%s: '%s' has no nested keys", s->key, o->key);
         return error_hint(s->err, ST_USAGE, "'%s' is a %s", o->key, option_type_text(o));
     }
     struct node *written = node_get(map, part), *child;

@@ -26,12 +26,13 @@ static enum status unknown(const struct vars *v, const struct node *node, const 
     word[kept] = '\0';
     for (size_t i = v->n_known; v->map && i < v->map->n; i++)
         if (!strcmp(v->map->keys[i]->text, word))
-            return config_fail(v->err, node->at, "${%s} is set in 'vars' only after this: a "
-                               "variable may use those before it", word);
+            return config_fail(v->err, node->at, "${%s} is used before its definition in 'vars': "
+                                                 "a variable can only use earlier ones", word);
     config_fail(v->err, node->at, "${%s} is not set in 'vars'", word);
     const char *nearest = nearest_word(word, known, n_known);
     if (nearest) return error_hint(v->err, ST_USAGE, "did you mean ${%s}?", nearest);
-    return error_hint(v->err, ST_USAGE, "add it: vars: {%s: VALUE}; a plain ${ is written $${",
+    return error_hint(v->err, ST_USAGE, "define it with vars: {%s: VALUE}, or write $${ for a "
+                                        "literal ${",
                       word);
 }
 
@@ -41,8 +42,8 @@ static enum status lookup(const struct vars *v, const struct node *node, const c
 {
     size_t n = strspn(text + 2, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
     if (!n || text[2 + n] != '}') {
-        config_fail(v->err, node->at, "'${' without a name and '}' in '%.60s'", node->text);
-        return error_hint(v->err, ST_USAGE, "write ${name}, or $${ for a plain ${");
+        config_fail(v->err, node->at, "'${' is not followed by a name and '}' in '%.60s'", node->text);
+        return error_hint(v->err, ST_USAGE, "write ${name}, or $${ for a literal ${");
     }
     for (size_t i = 0; i < v->n_known; i++) {
         const char *name = v->map->keys[i]->text;
@@ -82,12 +83,13 @@ static enum status substitute_text(const struct vars *v, const struct node *node
             TRY(lookup(v, node, c, &value, &taken));
             if (value->kind != NODE_SCALAR)
                 return config_fail(v->err, node->at,
-                                   "%.*s is not a single value: it cannot be part of a text", (int)taken, c);
+                                   "%.*s is a list or mapping, so it cannot be part of a string", (int)taken, c);
             piece = value->text;
             length = strlen(piece);
         }
         if (*n + length > MAX_TEXT)
-            return config_fail(v->err, node->at, "text is longer than 64 KiB after ${}");
+            return config_fail(v->err, node->at, "the value is longer than 64 KiB after "
+                                                 "variables are substituted");
         memcpy(out + *n, piece, length);
         *n += length;
         c += taken;

@@ -121,8 +121,9 @@ static enum status parser_error(struct reader *r)
         if (r->lines && e->line > 0) where.line = (unsigned)e->line;
         if (r->lines && e->column > 0) where.column = (unsigned)e->column;
         fail(r, where, e->msg);
-        return error_hint(r->err, ST_USAGE, "the text is not valid YAML; quote values that "
-                                            "contain ': ', '#', braces or brackets, and a '-' alone");
+        return error_hint(r->err, ST_USAGE, "the text is not valid YAML; put quotes around a "
+                                            "value that contains ': ', '#', braces or brackets, "
+                                            "or that is a single '-'");
     }
     return fail(r, r->last, "not valid YAML");
 }
@@ -172,9 +173,10 @@ static enum status read_alias(struct reader *r, struct fy_event *event, size_t d
     for (size_t i = r->n_anchors; name && i-- > 0 && !found;)
         if (strlen(r->anchors[i].name) == n && !memcmp(r->anchors[i].name, name, n))
             found = r->anchors[i].node;
-    if (!found) return fail(r, r->last, "alias of an anchor that is not written before it");
+    if (!found) return fail(r, r->last, "this alias refers to an anchor that is not defined "
+                                        "before it");
     r->n_nodes += count_nodes(found);
-    if (r->n_nodes > YAML_MAX_NODES) return fail(r, r->last, "aliases make too large a tree");
+    if (r->n_nodes > YAML_MAX_NODES) return fail(r, r->last, "aliases expand to too many values");
     if (depth + depth_of(found) > YAML_MAX_DEPTH)
         return fail(r, r->last, "nested deeper than 16 levels");
     *out = node_copy(r->arena, found);
@@ -227,7 +229,7 @@ static enum status add_entry(struct reader *r, struct node *map, struct node *ke
     else
         snprintf(what, sizeof what, "key '%.100s' is written twice", key->text);
     fail(r, key->at, what);
-    return error_hint(r->err, ST_USAGE, "remove one of them, or join their values");
+    return error_hint(r->err, ST_USAGE, "remove one of them, or merge their values");
 }
 
 static enum status read_map(struct reader *r, struct node *map, size_t depth)
@@ -243,7 +245,8 @@ static enum status read_map(struct reader *r, struct node *map, size_t depth)
         if (st != ST_OK) return st;
         if (end) break;
         if (!key) {
-            if (node->kind != NODE_SCALAR) return fail(r, node->at, "a key must be a word");
+            if (node->kind != NODE_SCALAR) return fail(r, node->at,
+                                        "a key must be a string, not a list or mapping");
             key = node;
             continue;
         }
@@ -320,7 +323,8 @@ static enum status read_document(struct reader *r, struct node **out)
             break;
         default:
             if (*out)
-                st = fail(r, event_origin(r, event), "a second document; one is allowed");
+                st = fail(r, event_origin(r, event),
+                                        "found a second YAML document, but only one is allowed");
             else
                 st = read_node(r, event, 0, out);
         }
@@ -383,7 +387,7 @@ enum status yaml_read(struct arena *a, const char *file, struct node **out, stru
         error_set(err, ST_NOINPUT, "%s: configuration cannot be read: %s", file,
                   fd < 0 ? why : strerror(errno));
         if (fd >= 0) close(fd);
-        return error_hint(err, ST_NOINPUT, "relative paths start at the current directory");
+        return error_hint(err, ST_NOINPUT, "paths are relative to the current directory");
     }
     char *text = mem_alloc(YAML_MAX_BYTES + 1);
     size_t n = 0;

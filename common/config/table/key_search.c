@@ -1,3 +1,4 @@
+/* Walks the option table and collects the paths that end in a given word. */
 #include "common/config/table/key_search.h"
 
 #include <stdbool.h>
@@ -6,11 +7,11 @@
 
 #include "common/config/table/options.h"
 
-struct search {
+struct key_query {
     const char *where, *word;
     struct key_search *out;
-    char choice[KEY_PATH],
-        taken[KEY_PATH]; /* the last choice of a kind, and its default */
+    char choice[KEY_PATH]; /* the most recent OPTION_CHOICE, such as train.optimizer */
+    char default_path[KEY_PATH]; /* its default alternative: train.optimizer.adam */
 };
 
 static bool same_word(const char *key, const char *word)
@@ -26,8 +27,8 @@ static bool is_below(const char *path, const char *where)
     return !n || (!strncmp(path, where, n) && path[n] == '.');
 }
 
-/* tables.TABLE.dim -> tables.default.dim, which holds for every table. False: the path needs
- * a name that only the configuration knows. */
+/* Turns tables.TABLE.dim into tables.default.dim, which applies to every table. False when the
+ * path contains a name that only the configuration knows. */
 static bool settable(const char *path, char out[KEY_PATH])
 {
     static const char table[] = "tables.TABLE.";
@@ -37,7 +38,7 @@ static bool settable(const char *path, char out[KEY_PATH])
     return n < KEY_PATH && !strpbrk(rest, "[ABCDEFGHIJKLMNOPQRSTUVWXYZ");
 }
 
-static void keep(struct key_search *out, const char *path)
+static void add_match(struct key_search *out, const char *path)
 {
     size_t at = out->n;
     if (is_below(path, "train"))
@@ -48,40 +49,40 @@ static void keep(struct key_search *out, const char *path)
     snprintf(out->path[at], sizeof out->path[at], "%s", path);
 }
 
-static bool look(void *context, const struct option_place *place)
+static bool visit_key(void *context, const struct option_place *place)
 {
-    struct search *s = context;
+    struct key_query *s = context;
     const struct option *o = place->o;
     char path[KEY_PATH];
     if (place->shared || !settable(place->path, path)) return true;
-    if (is_below(path, s->choice) && *s->choice && strcmp(path, s->taken) != 0 &&
-        !is_below(path, s->taken))
+    if (is_below(path, s->choice) && *s->choice && strcmp(path, s->default_path) != 0 &&
+        !is_below(path, s->default_path))
         return true;
     if (o->type == OPTION_CHOICE && o->def) {
         snprintf(s->choice, sizeof s->choice, "%s", path);
-        snprintf(s->taken, sizeof s->taken, "%.200s.%.50s", path, o->def);
+        snprintf(s->default_path, sizeof s->default_path, "%.200s.%.50s", path, o->def);
     } else if (option_has_group(o)) {
         return true;
     }
     if (!*s->where && same_word(path, s->word)) {
         s->out->n = 0;
-        keep(s->out, path);
+        add_match(s->out, path);
         return false;
     }
     const char *dot = strrchr(path, '.');
     if (dot && is_below(path, s->where) && same_word(dot + 1, s->word))
-        keep(s->out, path);
+        add_match(s->out, path);
     return true;
 }
 
 void key_search(const char *where, const char *word, struct key_search *out)
 {
     bool rate = same_word("learning_rate", word);
-    struct search s = {
+    struct key_query s = {
         .where = where ? where : "", .word = rate ? "lr" : word, .out = out};
     out->n = 0;
-    option_walk(look, &s);
-    /* Of a key that both have, that of training is meant. */
+    option_walk(visit_key, &s);
+    /* For a key of both `train` and `pretrain`, users mean the one of `train`. */
     if (out->n > 1 && is_below(out->path[0], "train") &&
         is_below(out->path[out->n - 1], "pretrain"))
         out->n--;

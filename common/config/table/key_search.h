@@ -1,4 +1,4 @@
-/* Keys by the word that people know them by, wherever they stand: "epochs" is train.epochs. */
+/* Suggests full keys for a short or misplaced one: "epochs" gives train.epochs. */
 #ifndef MTPS_CONFIG_TABLE_KEY_SEARCH_H
 #define MTPS_CONFIG_TABLE_KEY_SEARCH_H
 
@@ -6,14 +6,14 @@
 
 enum { KEYS_NAMED = 3, KEY_PATH = 256 };
 struct key_search {
-    char path[KEYS_NAMED][KEY_PATH]; /* as --set takes them; those of `train` first */
+    char path[KEYS_NAMED][KEY_PATH]; /* in --set syntax; keys under `train` come first */
     size_t n;
 };
 
-/* The key that `word` is, or the first few that end in it, below `where` (NULL or "": all).
- * "-" counts as "_", learning_rate as lr. Of keys that every optimizer has, the one of the
- * default optimizer is given. Elements with names of their own (features, tasks) are left
- * out. */
+/* Finds the key `word`, or the first few keys that end in it, under the mapping `where` (NULL
+ * or "": anywhere). "-" matches "_", and learning_rate matches lr. For a key that several
+ * optimisers have, only the default optimiser's is suggested. Keys inside named elements
+ * (features, tasks) are not suggested. */
 void key_search(const char *where, const char *word, struct key_search *out);
 
 /* "'a'", "'a' or 'b'", "'a', 'b' or 'c'"; "" when nothing was found. */

@@ -142,7 +142,7 @@ const char *option_type_text(const struct option *o)
     case OPTION_REAL:
         return "number";
     case OPTION_SHARE:
-        return "share (0.1 or 10%)";
+        return "fraction (0.1 or 10%)";
     case OPTION_COUNT_OR_SHARE:
         return "whole number, or a percentage";
     case OPTION_SECONDS:
@@ -153,11 +153,11 @@ const char *option_type_text(const struct option *o)
         return "period or list of periods (2000 steps, 10 min, 1 epoch), or never";
     case OPTION_STRING:
     case OPTION_NAME:
-        return "text";
+        return "string";
     case OPTION_TEXT:
         return "column or expression";
     case OPTION_STRINGS:
-        return "list of texts";
+        return "list of strings";
     case OPTION_SIZES:
         return "list of whole numbers";
     case OPTION_PAIRS:

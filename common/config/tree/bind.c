@@ -149,7 +149,8 @@ static enum status not_for_kind(struct bind *b, const struct option *o,
     const char *fits = "";
     for (size_t k = 3; k-- > 0;)
         if (o->kinds & FOR(k)) fits = kinds[k];
-    return config_fail(b->err, value->at, "%s: is for features of kind %s, this one is %s",
+    return config_fail(b->err, value->at, "%s: this key is only for features of kind %s, but the "
+                                          "feature's kind is %s",
                        b->path, fits, kinds[b->kind]);
 }
 
@@ -209,7 +210,7 @@ static enum status find_choice(struct bind *b, const struct option *o, const str
     if (value->kind == NODE_LIST) return read_wrong_type(o, b->path, value, b->err);
     if (value->kind == NODE_MAP && value->n != 1) {
         char choices[256];
-        return config_fail(b->err, value->at, "%s: expected one of %s, not %zu keys", b->path,
+        return config_fail(b->err, value->at, "%s: expected exactly one of %s, but found %zu keys", b->path,
                            option_choices_text(o, choices, sizeof choices), value->n);
     }
     const struct node *word = value->kind == NODE_MAP ? value->keys[0] : value;
@@ -371,7 +372,7 @@ static enum status bind_named(struct bind *b, const struct option *o, const stru
         TRY(bind_element(b, o, base, name, value->items[i], (*count)++, map));
     }
     if (!*count && (o->flags & OPTION_NOT_EMPTY))
-        return config_fail(b->err, value->at, "%s: none is given", b->path);
+        return config_fail(b->err, value->at, "%s: at least one entry is required", b->path);
     return keep(b, out, o->key, map);
 }
 

@@ -61,15 +61,15 @@ static bool hex(struct flow *f, size_t digits, unsigned *out)
 static enum status unicode(struct flow *f, char *out, size_t *n)
 {
     unsigned c, low;
-    if (!hex(f, 4, &c)) return fail(f, "four hexadecimal digits are expected behind \\u");
+    if (!hex(f, 4, &c)) return fail(f, "expected four hexadecimal digits after \\u");
     if (c >= 0xd800 && c < 0xe000) {
         bool pair = c < 0xdc00 && f->at + 2 <= f->n && !memcmp(f->text + f->at, "\\u", 2);
         if (pair) f->at += 2;
         if (!pair || !hex(f, 4, &low) || low < 0xdc00 || low > 0xdfff)
-            return fail(f, "half of a surrogate pair");
+            return fail(f, "a \\u escape has an incomplete surrogate pair");
         c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
     }
-    if (!c) return fail(f, "a character 0");
+    if (!c) return fail(f, "a string contains a NUL character");
     *n = utf8_put(c, out);
     return ST_OK;
 }
@@ -83,11 +83,11 @@ static enum status escape(struct flow *f, char *out, size_t *n)
     if (c == 'u') return unicode(f, out, n);
     if (c == 'x') {
         unsigned byte;
-        if (!hex(f, 2, &byte) || !byte) return fail(f, "two hexadecimal digits are expected behind \\x");
+        if (!hex(f, 2, &byte) || !byte) return fail(f, "expected two hexadecimal digits after \\x");
         out[0] = (char)byte;
         return ST_OK;
     }
-    if (!known) return fail(f, "unknown escape");
+    if (!known) return fail(f, "unknown escape sequence");
     out[0] = to[known - from];
     return ST_OK;
 }
@@ -107,10 +107,10 @@ static enum status quoted(struct flow *f, struct node **out)
     if (!text) return no_memory(f);
     size_t n = 0;
     for (;;) {
-        if (f->at >= f->n) return fail(f, "the text ends inside quotes");
+        if (f->at >= f->n) return fail(f, "a quoted string is not closed");
         char c = f->text[f->at++];
         if (c == '"') break;
-        if (!c) return fail(f, "a character 0");
+        if (!c) return fail(f, "a string contains a NUL character");
         size_t more = 1;
         if (c == '\\')
             TRY(escape(f, text + n, &more));
@@ -148,7 +148,7 @@ static enum status member(struct flow *f, size_t depth, struct node *map)
     if (!is_next(f, ':')) return fail(f, "':' is expected");
     f->at++;
     f->n_compared += map->n;
-    if (f->n_compared > MAX_COMPARED) return fail(f, "more keys than are accepted");
+    if (f->n_compared > MAX_COMPARED) return fail(f, "too many keys");
     if (node_find(map, key->text) < map->n) return fail(f, "a key is given twice");
     TRY(value(f, depth, &item));
     return node_append(f->arena, map, key, item) ? ST_OK : no_memory(f);
@@ -186,7 +186,7 @@ static enum status value(struct flow *f, size_t depth, struct node **out)
 {
     skip_blanks(f);
     if (f->at >= f->n) return fail(f, "a value is expected");
-    if (++f->n_nodes > FLOW_MAX_NODES) return fail(f, "more values than are accepted");
+    if (++f->n_nodes > FLOW_MAX_NODES) return fail(f, "too many values");
     char c = f->text[f->at];
     if (c == '"') return quoted(f, out);
     if (c != '[' && c != '{') return word(f, false, out);
@@ -200,7 +200,7 @@ enum status flow_parse(struct arena *a, const char *text, size_t n, const char *
     struct flow f = {.arena = a, .text = text, .name = name, .n = n, .err = err};
     TRY(value(&f, 0, out));
     skip_blanks(&f);
-    return f.at == n ? ST_OK : fail(&f, "nothing is expected behind the value");
+    return f.at == n ? ST_OK : fail(&f, "unexpected text after the value");
 }
 
 /* ---- writing ---- */

@@ -19,7 +19,6 @@ struct reading {
 static const char *article(enum option_type type)
 {
     bool none = type == OPTION_BOOL || type == OPTION_ENUM || type == OPTION_BYTES ||
-                type == OPTION_TEXT || type == OPTION_STRING || type == OPTION_NAME ||
                 type == OPTION_NOTHING;
     return none ? "" : "a ";
 }
@@ -45,7 +44,7 @@ static enum status check_range(const struct reading *r, const struct node *value
     bool low = (o->flags & OPTION_ABOVE_MIN) ? x <= o->min : x < o->min;
     if (!low && x <= o->max) return ST_OK;
     char range[80];
-    config_fail(r->err, value->at, "%s: %s is out of range: %s%s%s", r->path, value->text,
+    config_fail(r->err, value->at, "%s: %s is out of range: expected %s%s%s", r->path, value->text,
                 option_range_text(o, range, sizeof range), o->unit ? " " : "",
                 o->unit ? o->unit : "");
     return error_hint(r->err, ST_USAGE, "see 'mtps config explain %s'", r->path);
@@ -178,14 +177,14 @@ static enum status check_identifier(const struct reading *r, const struct node *
     for (const char *c = text; *c && fits; c++) fits = *c != '/' && (unsigned char)*c >= ' ';
     if (fits) return ST_OK;
     config_fail(r->err, value->at, "%s: '%.60s' is not a valid name", r->path, text);
-    return error_hint(r->err, ST_USAGE, "a name has 1 to 255 bytes and no '/'");
+    return error_hint(r->err, ST_USAGE, "a name must have 1 to 255 bytes and must not contain '/'");
 }
 
 static enum status check_string(const struct reading *r, const struct node *value)
 {
     if (value->kind != NODE_SCALAR) return wrong(r, value);
     if (!value->text[0] && (r->o->flags & OPTION_NOT_EMPTY))
-        return config_fail(r->err, value->at, "%s: the text is empty", r->path);
+        return config_fail(r->err, value->at, "%s: the value must not be empty", r->path);
     return r->o->flags & OPTION_IDENTIFIER ? check_identifier(r, value) : ST_OK;
 }
 
@@ -275,7 +274,8 @@ static enum status read_clip(const struct reading *r, const struct node *value,
         if (limits->items[i]->kind != NODE_SCALAR || !number_real(limits->items[i]->text, x + i))
             goto no_transform;
     if (x[0] >= x[1])
-        return config_fail(r->err, limits->at, "%s: clip: the low end is not below the high end",
+        return config_fail(r->err, limits->at, "%s: clip: the lower bound must be less than the "
+                                               "upper bound",
                            r->path);
     *out = (struct transform_cfg){TRANSFORM_CLIP, x[0], x[1]};
     return ST_OK;
@@ -292,7 +292,7 @@ static enum status read_transforms(const struct reading *r, const struct node *v
     static const char *const words[] = {"log1p", "standardize", "minmax"};
     size_t n = value->kind == NODE_LIST ? value->n : 1;
     if (n > MAX_TRANSFORMS)
-        return config_fail(r->err, value->at, "%s: at most %d transforms", r->path,
+        return config_fail(r->err, value->at, "%s: at most %d transforms are allowed", r->path,
                            MAX_TRANSFORMS);
     for (size_t i = 0; i < n; i++) {
         const struct node *one = value->kind == NODE_LIST ? value->items[i] : value;
@@ -314,7 +314,7 @@ static enum status read_fixed(const struct reading *r, const struct node *value)
 {
     if (value->kind == NODE_SCALAR && !strcmp(value->text, r->o->def)) return ST_OK;
     char what[160];
-    return config_fail(r->err, value->at, "%s: only %s is known, not %s", r->path, r->o->def,
+    return config_fail(r->err, value->at, "%s: only %s is supported, not %s", r->path, r->o->def,
                        node_describe(value, what, sizeof what));
 }
 

@@ -1,4 +1,5 @@
-/* Settings as one line of YAML, and back: how checkpoints and bundles keep them. */
+/* Writes and reads settings as one line of flow-style YAML. Checkpoints and bundles store
+ * this form, which the scoring library can parse without libfyaml. */
 #include "common/base/containers/buffer.h"
 #include "common/config/config.h"
 #include "common/config/tree/flow.h"

@@ -103,7 +103,7 @@ needs() { # what, the feature `made`
 }
 needs "a cross is not pretrained without its parts" 'cross: [item, user]'
 needs "nor attention without its target" 'column: item, split: " ", pool: {attention: {target: user}}'
-refused 'pretrain.labels={}' 'none is given'
+refused 'pretrain.labels={}' 'at least one label is required'
 refused 'pretrain.batch_size=7' '--set: pretrain.batch_size: .*lanes'
 refused 'model.type=lr' 'no embeddings'
 refused 'hot_start.mode=all' 'only embeddings'

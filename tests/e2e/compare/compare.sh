@@ -7,11 +7,11 @@ compare() { "$MTPS" compare -c small.yaml "$@"; }
 
 # ---- the command line
 expect_error 64 'no configuration' "a configuration is needed" "$MTPS" compare
-expect_error 64 'this is not KEY=V1' "--vary has a value" compare --vary model.type
+expect_error 64 'expected KEY=V1' "--vary has a value" compare --vary model.type
 expect_error 64 "unknown key 'typ'" "--vary names a key of the table" compare --vary model.typ=mmoe,ple
-expect_error 64 'cell mmo: ' "and values that it takes" compare --vary model.type=ple,mmo
+expect_error 64 'variant mmo: ' "and values that it takes" compare --vary model.type=ple,mmo
 expect_error 64 'same seeds' "the seed is not varied" compare --vary seed=1,2
-expect_error 64 'range is for random' "a range needs --random" compare --vary train.batch_size=64..256
+expect_error 64 'range can only be used with --random' "a range needs --random" compare --vary train.batch_size=64..256
 expect_error 64 'nothing is varied' "--random needs something to draw" compare --random 3
 expect_error 64 'gets its own folder' "run_dir is not the comparison's folder" compare --run-dir runs/x
 expect_error 64 'data.valid is not given' "--on valid needs validation rows" compare --on valid
@@ -129,7 +129,7 @@ until_true short_one_is_done
 until_true long_one_trains
 stop KILL "$(json pid <runs/uneven/cells/1000000-*/seed-7/status.json)"
 same "a child that is killed is a lost peer" 76 "$code"
-check "its line names the run and its log" grep -qE '^error: 1 of 2 runs failed, first: runs/uneven/cells/1000000.*signal 9' "$err"
+check "its line names the run and its log" grep -qE '^error: 1 of 2 runs failed; the first: runs/uneven/cells/1000000.*signal 9' "$err"
 check "and the other run is finished" test "$(find runs/uneven/cells -name result.json | wc -l)" = 1
 
 # Wherever they were stopped.
@@ -172,7 +172,7 @@ expect_exit 0 "(the cells' names)" compare "${bad[@]}" --dry-run --json
 blocked=runs/bad/cells/$(grep -o '"id":"0.001-[^"]*"' "$out" | cut -d'"' -f4)/seed-7
 mkdir -p "$blocked"
 touch "$blocked/checkpoints"
-expect_error '73|74' "1 of 2 runs failed, first: $blocked: .*checkpoints" "a run that fails gives its exit code" \
+expect_error '73|74' "1 of 2 runs failed; the first: $blocked: .*checkpoints" "a run that fails gives its exit code" \
     compare "${bad[@]}" --json
 check "the others are trained" grep -q '"state":"done"' "$out"
 check "its error is in the JSON" grep -qE '"state":"failed".*"exit":7[34],"error":"[^"]*checkpoints' "$out"

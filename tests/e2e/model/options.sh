@@ -105,7 +105,7 @@ changes no-own --set model.type=cgc --set tasks.like.own=0
 expect_exit 0 "cgc with no experts but shared ones" "$MTPS" train "${common[@]}" "${deep[@]}" \
     --set model.type=cgc --set model.experts.own=0 --set model.experts.shared=4 --run-dir runs/cgc-shared
 same "is mmoe" "$(digest runs/plain)" "$(digest runs/cgc-shared)"
-expect_error 64 'no expert for it' "a task without any expert is an error" "$MTPS" train "${common[@]}" \
+expect_error 64 'the task has no experts' "a task without any expert is an error" "$MTPS" train "${common[@]}" \
     --set model.type=cgc --set model.experts.shared=0 --set tasks.like.own=0 --run-dir runs/none
 for type in omoe mmoe cgc ple; do
     expect_exit 0 "$type with one task and one expert" "$MTPS" train "${common[@]}" --set model.type=$type \

@@ -19,7 +19,7 @@ check "has curves all the same" test "$(grep -c '"kind":"train"' runs/short/metr
 # ---- what can be wrong
 expect_error 64 "no run directory is given" "a page about nothing" "$MTPS" report
 expect_error 64 "needs an output file: give -o" "several runs need a name of the page" "$MTPS" report runs/one runs/one
-expect_error 66 "runs/none: no run directory" "a folder that is not there" "$MTPS" report runs/one runs/none -o both.html
+expect_error 66 "runs/none: not a run directory" "a folder that is not there" "$MTPS" report runs/one runs/none -o both.html
 check "leaves no page" test ! -e both.html
 expect_error 73 "none/page.html" "a page that cannot be written" "$MTPS" report runs/one -o none/page.html
 

@@ -47,5 +47,5 @@ refused 'needs data.group' "${top[@]}" --set data.group=null
 refused 'metrics.top_k' --set 'metrics.top_k=[0]'
 refused '2 is given twice' --set 'metrics.top_k=[2, 2]'
 refused 'at most 8' --set 'metrics.top_k=[1, 2, 3, 4, 5, 6, 7, 8, 9]'
-refused 'a K of metrics.top_k' "${top[@]}" "${stop[@]}" --set train.early_stop.metric=ndcg@2
+refused 'a K from metrics.top_k' "${top[@]}" "${stop[@]}" --set train.early_stop.metric=ndcg@2
 finish

@@ -62,7 +62,7 @@ static void fill_run(struct compare_run *r, size_t cell, size_t k)
 static int make(void **state)
 {
     static struct compare c;
-    static struct compare_args args;
+    static struct compare_args args = {.equal_params = true};
     static const char *keys[] = {"model.type"};
     static const char *values[CELLS][1] = {{"mmoe"}, {hostile}};
     struct error err;

@@ -73,16 +73,16 @@ static void malformed_texts_are_refused(void **state)
 {
     struct arena *a = *state;
     assert_string_equal(parsed(a, "k", false),
-                        "error: --vary k: this is not KEY=V1,V2,...");
+                        "error: --vary k: expected KEY=V1,V2,...");
     assert_string_equal(parsed(a, "=1", false),
-                        "error: --vary =1: this is not KEY=V1,V2,...");
+                        "error: --vary =1: expected KEY=V1,V2,...");
     assert_string_equal(parsed(a, "k=[1,2", false),
                         "error: --vary k=[1,2: the brackets do not match");
     assert_string_equal(parsed(a, "k=[1}", false),
                         "error: --vary k=[1}: the brackets do not match");
     assert_string_equal(parsed(a, "k=1]", false),
                         "error: --vary k=1]: the brackets do not match");
-    const char *empty = " a value is empty (the empty text is \"\")";
+    const char *empty = " a value is empty (write \"\" for an empty string)";
     assert_non_null(strstr(parsed(a, "k=", false), empty));
     assert_non_null(strstr(parsed(a, "k=1,,2", false), empty));
     assert_non_null(strstr(parsed(a, "k=1,", false), empty));
@@ -97,10 +97,10 @@ static void ranges_are_read_with_random(void **state)
     assert_string_equal(parsed(a, "k=-1..0.5", true), "k -1 to 0.5");
     assert_string_equal(parsed(a, "k=feat0..17", true), "k|feat0..17");
     assert_string_equal(parsed(a, "k=[a0..3],1", true), "k|[a0..3]|1");
-    assert_non_null(strstr(parsed(a, "k=8..1", true), "ends where it starts, or before"));
-    assert_non_null(strstr(parsed(a, "k=0..1:log", true), "starts above 0"));
+    assert_non_null(strstr(parsed(a, "k=8..1", true), "must be greater than its start"));
+    assert_non_null(strstr(parsed(a, "k=0..1:log", true), "must start above 0"));
     assert_non_null(strstr(parsed(a, "k=1..2,5", true), "a range cannot be combined with other values"));
-    assert_non_null(strstr(parsed(a, "k=1..8", false), "a range is for random draws"));
+    assert_non_null(strstr(parsed(a, "k=1..8", false), "a range can only be used with --random"));
 }
 
 /* The grid holds every combination once; the last key changes fastest. */

@@ -47,8 +47,9 @@ static void no_shell_reads_it(void **state)
         char text[256], message[256];
         snprintf(text, sizeof text, "data: {command: \"%s\"}\n" REST, texts[i]);
         snprintf(message, sizeof message,
-                 "c.yaml:1:18: data.command: '%c' means something to a shell, and no "
-                 "shell reads this",
+                 "c.yaml:1:18: data.command: '%c' is shell syntax, but the command is "
+                 "not run by "
+                 "a shell",
                  texts[i][strcspn(texts[i], "|<;$`&")]);
         config_refused(text, NULL, message, "[sh, -c, ");
     }
@@ -81,7 +82,7 @@ static void a_name_is_an_argument(void **state)
         struct error err;
         snprintf(text, sizeof text, "data: {command: %s, train: a.csv}\n" REST, bad[i]);
         assert_int_equal(settings_parse(text, "c.yaml", NULL, 0, &s, &err), ST_USAGE);
-        assert_non_null(strstr(err.text, "would not be an argument"));
+        assert_non_null(strstr(err.text, "cannot be embedded in"));
     }
 }
 

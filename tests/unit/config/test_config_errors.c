@@ -60,23 +60,28 @@ static void values_out_of_range_are_errors(void **state)
 {
     (void)state;
     config_more_refused("train: {batch_size: 0}\n",
-                        "c.yaml:5:21: train.batch_size: 0 is out of range: 1 to 16777216 rows",
+                        "c.yaml:5:21: train.batch_size: 0 is out of range: expected 1 to "
+                        "16777216 rows",
                         "mtps config explain train.batch_size");
     config_more_refused("train: {batch_size: -5}\n",
-                        "c.yaml:5:21: train.batch_size: -5 is out of range: 1 to 16777216 rows",
+                        "c.yaml:5:21: train.batch_size: -5 is out of range: expected 1 to "
+                        "16777216 rows",
                         NULL);
     config_more_refused("tables: {default: {dim: 5000}}\n",
-                        "c.yaml:5:25: tables.default.dim: 5000 is out of range: 1 to 4096 floats",
+                        "c.yaml:5:25: tables.default.dim: 5000 is out of range: expected 1 to "
+                        "4096 floats",
                         NULL);
     config_more_refused("train: {optimizer: {adam: {lr: -1}}}\n",
-                        "c.yaml:5:32: train.optimizer.adam.lr: -1 is out of range: 0 to 1000000",
+                        "c.yaml:5:32: train.optimizer.adam.lr: -1 is out of range: expected 0 to "
+                        "1000000",
                         NULL);
     config_more_refused("train: {optimizer: {ftrl: {beta: 0}}}\n",
-                        "c.yaml:5:34: train.optimizer.ftrl.beta: 0 is out of range: above 0, up "
-                        "to 1000000", NULL);
+                        "c.yaml:5:34: train.optimizer.ftrl.beta: 0 is out of range: expected "
+                        "above 0, up to 1000000", NULL);
     config_more_refused("train: {staleness: 65}\n",
-                        "c.yaml:5:20: train.staleness: 65 is out of range: 0 to 64 updates", NULL);
-    config_more_refused("version: 2\n", "c.yaml:5:10: version: only 1 is known, not '2'", NULL);
+                        "c.yaml:5:20: train.staleness: 65 is out of range: expected 0 to 64 "
+                        "updates", NULL);
+    config_more_refused("version: 2\n", "c.yaml:5:10: version: only 1 is supported, not '2'", NULL);
 }
 
 /* Words outside of a set say the set and the nearest word. */
@@ -95,8 +100,8 @@ static void unknown_words_are_errors(void **state)
                         "c.yaml:5:39: unknown key 'weight_decay' in "
                         "'tables.default.optimizer.adam'", "known keys: lr");
     config_more_refused("tables: {default: {optimizer: {adam: {}, sgd: {}}}}\n",
-                        "c.yaml:5:31: tables.default.optimizer: expected one of sgd | adagrad | "
-                        "rowwise_adagrad | adam | ftrl, not 2 keys", NULL);
+                        "c.yaml:5:31: tables.default.optimizer: expected exactly one of sgd | "
+                        "adagrad | rowwise_adagrad | adam | ftrl, but found 2 keys", NULL);
 }
 
 /* What must be there and is not. */
@@ -113,7 +118,7 @@ static void missing_keys_are_errors(void **state)
     config_refused("data: {train: {files: a}}\nfeatures: []\n", NULL,
                    "c.yaml:2:11: features: the list is empty", NULL);
     config_refused("data: {train: {files: a}}\nfeatures: [{name: a}]\nmodel: {type: lr}\n"
-                   "tasks: {}\n", NULL, "c.yaml:4:8: tasks: none is given", NULL);
+                   "tasks: {}\n", NULL, "c.yaml:4:8: tasks: at least one entry is required", NULL);
     config_refused("data: {train: {files: a}}\nfeatures: [{name: a}]\nmodel: {type: lr}\n"
                    "tasks: {t: {weight: 1}}\n", NULL,
                    "c.yaml:4:12: 'tasks.t' needs the key 'label'", NULL);
@@ -128,11 +133,12 @@ static void lanes_must_divide_the_batch(void **state)
     config_more_refused("train: {lanes: 3}\n",
                         "c.yaml:5:16: train.lanes: 3 is not a power of two", "write 2 or 4");
     config_more_refused("train: {batch_size: 2}\n",
-                        "c.yaml:5:21: train.batch_size: 2 rows are fewer than 4 lanes",
-                        "set train.lanes");
+                        "c.yaml:5:21: train.batch_size: 2 is smaller than train.lanes (4), the "
+                        "number of parts that a batch is split into",
+                        "reduce train.lanes");
     config_more_refused("train: {batch_size: 1022}\n",
-                        "c.yaml:5:21: train.batch_size: 1022 rows cannot be cut into 4 equal "
-                        "lanes", "write 1024");
+                        "c.yaml:5:21: train.batch_size: 1022 is not a multiple of train.lanes "
+                        "(4), the number of equal parts that a batch is split into", "such as 1024");
 }
 
 static void model_refused(const char *model, const char *message, const char *hint)
@@ -158,16 +164,17 @@ static void features_of_two_tower_are_on_one_side(void **state)
 {
     (void)state;
     towers_refused("  user: {features: [u1, u2], layers: [4]}\n  item: {features: [item], layers: [4]}\n",
-                   "c.yaml:3:5: features.u3: is neither in model.user.features nor in "
-                   "model.item.features", "add it to a list");
+                   "c.yaml:3:5: features.u3: the feature is in neither model.user.features nor "
+                   "model.item.features", "add it to one of the two lists");
     towers_refused("  user: {features: [u1..3], layers: [4]}\n  item: {features: ['*'], layers: [4]}\n",
-                   "c.yaml:9:20: model.item.features: 'u1' is in model.user.features too",
-                   "take it out");
+                   "c.yaml:9:20: model.item.features: 'u1' is also in model.user.features",
+                   "remove it");
     towers_refused("  user: {features: ['u?'], layers: [4]}\n  item: {features: [itm], layers: [4]}\n",
                    "c.yaml:9:20: model.item.features: there is no feature 'itm'",
                    "did you mean 'item'?");
     towers_refused("  user: {features: ['u?'], layers: [4]}\n  item: {features: [item], layers: [4, 2]}\n",
-                   "c.yaml:9:36: model.item.layers: the vector has 2 floats, that of model.user 4",
+                   "c.yaml:9:36: model.item.layers: the last layer has width 2, but that of "
+                   "model.user.layers has width 4",
                    "the same width");
     towers_refused("  user: {features: ['u?'], layers: []}\n  item: {features: [item], layers: [4]}\n",
                    "c.yaml:8:9: model type two_tower needs 'model.user.layers'", "layers: [");
@@ -192,13 +199,15 @@ static void missing_parts_of_a_model_are_errors(void **state)
     model_refused("{type: omoe, experts: {count: 2}}",
                   "c.yaml:4:8: model type omoe needs 'model.experts.layers'", NULL);
     model_refused("{type: mmoe, experts: {count: 2, layers: []}, towers: {layers: []}}",
-                  "c.yaml:4:49: model.experts.layers: an expert needs a layer, [] has none", "[64]");
+                  "c.yaml:4:49: model.experts.layers: the list is empty, but an expert needs at "
+                  "least one layer", "[64]");
     model_refused("{type: cgc, experts: {count: 2, layers: [8]}}",
                   "c.yaml:4:8: model type cgc needs 'model.experts.own'", NULL);
     model_refused("{type: ple, experts: {own: 2, layers: [8]}}",
                   "c.yaml:4:8: model type ple needs 'model.experts.shared'", NULL);
     model_refused("{type: cgc, experts: {own: 0, shared: 0, layers: [8]}}",
-                  "c.yaml:3:12: tasks.t: there is no expert for it: own and shared are both 0",
+                  "c.yaml:3:12: tasks.t: the task has no experts, because its 'own' and "
+                  "model.experts.shared are both 0",
                   "set model.experts.shared");
 }
 
@@ -208,7 +217,7 @@ static void features_have_names_of_their_own(void **state)
     (void)state;
     config_refused("data: {train: {files: a}}\nfeatures:\n  - {name: f3}\n  - {names: [f1..4]}\n"
                    "tasks: {t: {label: y}}\nmodel: {type: lr}\n", NULL,
-                   "c.yaml:4:5: features: 'f3' is there twice, first in line 3", "rename one");
+                   "c.yaml:4:5: features: 'f3' is defined twice, first in line 3", "rename one");
 }
 
 static void feature_refused(const char *feature, const char *message, const char *hint)
@@ -223,19 +232,21 @@ static void feature_refused(const char *feature, const char *message, const char
 static void features_do_not_contradict_themselves(void **state)
 {
     (void)state;
-    feature_refused("{kind: id}", "c.yaml:6:5: features: an entry without 'name' or 'names'",
+    feature_refused("{kind: id}", "c.yaml:6:5: features: an entry has neither 'name' nor 'names'",
                     "{name: user_id}");
     feature_refused("{name: a, kind: dense, pool: sum}",
-                    "c.yaml:6:34: features.a.pool: is for features of kind id, this one is dense",
+                    "c.yaml:6:34: features.a.pool: this key is only for features of kind id, but "
+                    "the feature's kind is dense",
                     NULL);
     feature_refused("{name: a, column: x, expr: y}",
                     "c.yaml:6:5: features.a: use only one of 'column', 'expr' and 'cross'",
                     NULL);
-    feature_refused("{name: a0..3}", "c.yaml:6:12: features: 'a0..3' is more than one name",
+    feature_refused("{name: a0..3}", "c.yaml:6:12: features: 'a0..3' is a range or pattern, but "
+                                     "'name' takes a single name",
                     "names: [...]");
     feature_refused("{names: [p, q], column: x}",
-                    "c.yaml:6:5: features.p: a group of features reads columns of their own "
-                    "names: no 'column', 'expr' or 'cross'", NULL);
+                    "c.yaml:6:5: features.p: 'names' cannot be combined with 'column', 'expr' or "
+                    "'cross': each of its features reads the column of the same name", NULL);
     feature_refused("{name: a, cross: [b, c]}",
                     "c.yaml:6:22: features.a.cross: there is no feature 'c'", NULL);
     feature_refused("{name: a, cross: [b]}",
@@ -244,22 +255,22 @@ static void features_do_not_contradict_themselves(void **state)
                     "c.yaml:6:40: features.a.transform: expected a list of transforms, not "
                     "'log10'", "log1p, standardize");
     feature_refused("{name: a, kind: dense, transform: {clip: [3, 1]}}",
-                    "c.yaml:6:46: features.a.transform: clip: the low end is not below the high "
-                    "end", NULL);
+                    "c.yaml:6:46: features.a.transform: clip: the lower bound must be less than "
+                    "the upper bound", NULL);
     feature_refused("{name: default}",
-                    "c.yaml:6:5: features.default: 'default' is not a table: it holds the "
-                    "defaults of all tables", NULL);
+                    "c.yaml:6:5: features.default: a table cannot be named 'default', because "
+                    "tables.default holds the defaults of all tables", NULL);
     feature_refused("{name: a, weight_split: ':'}",
-                    "c.yaml:6:5: features.a: 'weight_split' cuts the items of a list: it needs "
-                    "'split'", NULL);
+                    "c.yaml:6:5: features.a: 'weight_split' applies to the items of a list, so "
+                    "it needs 'split'", NULL);
     feature_refused("{name: a, split: ',', weight_split: ', '}",
-                    "c.yaml:6:5: features.a: items end at ',', so 'weight_split' cannot have it "
-                    "inside", NULL);
+                    "c.yaml:6:5: features.a: 'weight_split' must not contain ',', which is the "
+                    "list separator ('split')", NULL);
     feature_refused("{name: a, kind: dense, weight_split: ':'}",
-                    "c.yaml:6:43: features.a.weight_split: is for features of kind id, this one "
-                    "is dense", NULL);
+                    "c.yaml:6:43: features.a.weight_split: this key is only for features of kind "
+                    "id, but the feature's kind is dense", NULL);
     feature_refused("{name: a/b}", "c.yaml:6:12: features.a/b.name: 'a/b' is not a valid name",
-                    "no '/'");
+                    "must not contain '/'");
 }
 
 /* One table has one dim. */
@@ -267,10 +278,10 @@ static void a_table_has_one_dim(void **state)
 {
     (void)state;
     feature_refused("{names: [a, c], table: b, dim: 8}\n  - {name: d, table: b, dim: 4}",
-                    "c.yaml:7:5: table 'b' is used with two dims: 4 here, 8 in c.yaml:6",
+                    "c.yaml:7:5: table 'b' is given two different dims: 4 here and 8 in c.yaml:6",
                     "tables.b.dim");
     feature_refused("{name: a, dim: 8}\ntables: {a: {dim: 4}}",
-                    "c.yaml:6:5: table 'a' is used with two dims: 8 here, 4 in c.yaml:7", NULL);
+                    "c.yaml:6:5: table 'a' is given two different dims: 8 here and 4 in c.yaml:7", NULL);
     feature_refused("{names: ['a*'], dim: 8}",
                     "c.yaml:6:5: features.a*: 'dim' cannot be given for a pattern of names",
                     "tables.default.dim");
@@ -293,12 +304,14 @@ static void early_stop_needs_what_it_watches(void **state)
     strcpy(text, with_valid);
     strcat(text, "train: {early_stop: {task: time, metric: auc}}\n");
     config_refused(text, NULL,
-                   "c.yaml:5:42: train.early_stop.metric: auc does not fit the loss of task time",
+                   "c.yaml:5:42: train.early_stop.metric: auc is not available for the loss of "
+                   "task time",
                    "xauc");
     strcpy(text, with_valid);
     strcat(text, "train: {early_stop: {task: mean, metric: auc}}\n");
     config_refused(text, NULL,
-                   "c.yaml:5:42: train.early_stop.metric: auc does not fit the loss of task time",
+                   "c.yaml:5:42: train.early_stop.metric: auc is not available for the loss of "
+                   "task time",
                    "name one task in train.early_stop.task");
     strcpy(text, with_valid);
     strcat(text, "train: {early_stop: {task: click, metric: gauc}}\n");
@@ -320,8 +333,8 @@ static void duration_belongs_to_completion(void **state)
     strcpy(text, head);
     strcat(text, "tasks: {time: {label: y, loss: log_mse, duration: d}}\n");
     config_refused(text, NULL,
-                   "c.yaml:4:51: tasks.time.duration: only loss: completion uses it",
-                   "take it out");
+                   "c.yaml:4:51: tasks.time.duration: this key is only used with loss: completion",
+                   "remove it");
 }
 
 /* data.valid is one of three things. */
@@ -330,10 +343,11 @@ static void validation_is_one_of_three_things(void **state)
     (void)state;
     config_refused("data: {train: {files: a}, valid: {fraction: 0.1, where: x}}\n"
                    "features: [{name: u}]\ntasks: {c: {label: y}}\nmodel: {type: lr}\n", NULL,
-                   "c.yaml:1:34: data.valid: expected one of 'fraction', 'where', 'files'", NULL);
+                   "c.yaml:1:34: data.valid: expected exactly one of 'fraction', 'where' and "
+                   "'files'", NULL);
     config_refused("data: {train: {files: a}, valid: {where: x, by: u}}\n"
                    "features: [{name: u}]\ntasks: {c: {label: y}}\nmodel: {type: lr}\n", NULL,
-                   "c.yaml:1:49: data.valid: 'by' belongs to 'fraction'", NULL);
+                   "c.yaml:1:49: data.valid: 'by' can only be used with 'fraction'", NULL);
 }
 
 /* Names of tasks that mean something else are refused. */
@@ -377,9 +391,9 @@ static void leaking_features_are_warned_about(void **state)
         NULL);
     assert_int_equal(settings_warnings(s)->n, 2);
     warns(s, 0, "c.yaml:3:5: feature 'play_ms' reads column 'play_ms', which the label of task "
-                "'finish' reads");
+                "'finish' also reads: this may leak the label");
     warns(s, 1, "c.yaml:4:5: feature 'r' reads column 'play_ms', which the label of task "
-                "'finish' reads");
+                "'finish' also reads: this may leak the label");
     settings_destroy(s);
 }
 

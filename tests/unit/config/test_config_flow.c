@@ -98,17 +98,17 @@ static void refuses_malformed_texts(void **state)
         {"[1,]", "t: byte 3: a value is expected"},
         {"{a 1}", "t: byte 4: ':' is expected"},
         {"{a: 1, a: 2}", "t: byte 9: a key is given twice"},
-        {"\"a", "t: byte 2: the text ends inside quotes"},
-        {"\"\\q\"", "t: byte 3: unknown escape"},
-        {"\"\\u12\"", "t: byte 5: four hexadecimal digits are expected behind \\u"},
-        {"\"\\ud800\"", "t: byte 7: half of a surrogate pair"},
-        {"\"\\u0000\"", "t: byte 7: a character 0"},
-        {"1 ]", "t: byte 2: nothing is expected behind the value"},
+        {"\"a", "t: byte 2: a quoted string is not closed"},
+        {"\"\\q\"", "t: byte 3: unknown escape sequence"},
+        {"\"\\u12\"", "t: byte 5: expected four hexadecimal digits after \\u"},
+        {"\"\\ud800\"", "t: byte 7: a \\u escape has an incomplete surrogate pair"},
+        {"\"\\u0000\"", "t: byte 7: a string contains a NUL character"},
+        {"1 ]", "t: byte 2: unexpected text after the value"},
         {"}", "t: byte 0: a value is expected"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
         refused(cases[i].text, strlen(cases[i].text), cases[i].message);
-    refused("\"a\0b\"", 5, "t: byte 3: a character 0");
+    refused("\"a\0b\"", 5, "t: byte 3: a string contains a NUL character");
 }
 
 /* Depth, values and keys are bounded, so that no text takes much memory or time. */
@@ -129,7 +129,7 @@ static void bounds_what_it_accepts(void **state)
     for (size_t i = 0; i < n; i++) wide[i] = i % 2 ? '1' : ',';
     wide[0] = '[';
     assert_int_equal(flow_parse(arena, wide, n, "t", &node, &err), ST_USAGE);
-    assert_non_null(strstr(err.text, "more values than are accepted"));
+    assert_non_null(strstr(err.text, "too many values"));
     mem_free(wide);
 
     char *keys = mem_alloc(16 * 20000);
@@ -137,7 +137,7 @@ static void bounds_what_it_accepts(void **state)
     for (size_t i = 0; i < 20000; i++)
         at += (size_t)sprintf(keys + at, "%ck%zu:1", i ? ',' : '{', i);
     assert_int_equal(flow_parse(arena, keys, at, "t", &node, &err), ST_USAGE);
-    assert_non_null(strstr(err.text, "more keys than are accepted"));
+    assert_non_null(strstr(err.text, "too many keys"));
     mem_free(keys);
 }
 

@@ -101,7 +101,7 @@ static void wrong_steps_are_named(void **state)
     refused("model: {type: lr, funnel: [click, buy, click]}\n",
             "c.yaml:4:40: model.funnel: task 'click' is given twice", "once");
     refused("model: {type: lr, funnel: [click]}\n",
-            "c.yaml:4:27: model.funnel: a funnel has at least two steps", "[click, buy]");
+            "c.yaml:4:27: model.funnel: a funnel needs at least two tasks", "[click, buy]");
     config_refused(HEAD "tasks: {click: {label: c}, price: {label: p, loss: mse}}\n"
                         "model: {type: lr, funnel: [click, price]}\n",
                    NULL, "c.yaml:4:35: model.funnel: the loss of task 'price' is not bce",
@@ -109,7 +109,8 @@ static void wrong_steps_are_named(void **state)
     config_refused(HEAD "tasks: {click: {label: c}, buy: {label: b}, \"buy|click\": {label: x}}\n"
                         "model: {type: lr, funnel: [click, buy]}\n",
                    NULL,
-                   "c.yaml:4:35: model.funnel: task 'buy|click' has the name of a step's own score",
+                   "c.yaml:4:35: model.funnel: the task name 'buy|click' clashes with the name "
+                   "of a conditional score that the funnel adds",
                    "another name");
 }
 
@@ -120,11 +121,12 @@ static void towers_of_aitm_fit_together(void **state)
     config_refused(HEAD "tasks: {click: {label: c}, buy: {label: b, tower: {layers: [8]}}}\n"
                         "model: {type: aitm, funnel: [click, buy]" TOWERS,
                    NULL,
-                   "c.yaml:3:33: tasks.buy: its tower ends with 8 units, that of the first step "
-                   "with 4", "equally wide");
+                   "c.yaml:3:33: tasks.buy: its tower ends with 8 units, but the tower of the "
+                   "funnel's first task ends with 4", "the same width");
     config_refused(HEAD "tasks: {click: {label: c}, buy: {label: b}}\n"
                         "model: {type: aitm, funnel: [click, buy], towers: {layers: []}}\n",
-                   NULL, "c.yaml:3:16: tasks.click: a tower of aitm needs a layer", "layers");
+                   NULL, "c.yaml:3:16: tasks.click: model type aitm needs at least one layer in "
+                         "each tower", "layers");
     struct settings *s = config_parse(
         HEAD "tasks: {click: {label: c}, buy: {label: b, tower: {layers: [16, 4]}}}\n"
              "model: {type: aitm, aitm: {constraint: 0.25}, funnel: [click, buy]" TOWERS, NULL);

@@ -43,7 +43,9 @@ static enum status load_file(struct error *err)
 static enum status print_and_compare(struct error *err)
 {
     static struct settings *s;
-    if (!s) TRY(settings_parse(text, "c.yaml", NULL, 0, &s, err));
+    /* Each feature makes many lines, so fewer features fill many chunks of an arena. */
+    static const char *const fewer[] = {"features=[{names: [a0..400], dim: 3}]"};
+    if (!s) TRY(settings_parse(text, "c.yaml", fewer, 1, &s, err));
     char *out;
     size_t n;
     enum status st = settings_print(s, true, &out, err);

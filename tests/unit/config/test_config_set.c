@@ -132,12 +132,12 @@ static void bad_assignments_are_errors(void **state)
     config_refused(config_least, SETS("train.lanes=[1"),
                    "train.lanes: --set: flow sequence without a closing bracket", NULL);
     config_refused(config_least, SETS("train.lanes.x=1"),
-                   "--set: train.lanes.x: 'lanes' has no keys of its own", NULL);
+                   "--set: train.lanes.x: 'lanes' has no nested keys", NULL);
     config_refused(config_least, SETS("features.usr.dim=1"),
                    "--set: features.usr.dim: no element 'usr' in 'features'",
                    "did you mean 'user'?");
     config_refused(config_least, SETS("include=x.yaml"),
-                   "--set: 'include' can only be written in a file", NULL);
+                   "--set: 'include' can only be set in a configuration file", NULL);
     config_refused(config_least, SETS("train..x=1"), "--set: 'train..x' is not a key", NULL);
 }
 
@@ -207,11 +207,12 @@ static void unknown_variables_are_errors(void **state)
     (void)state;
     config_more_refused("name: '${lats}'\nvars: {last: 1}\n",
                         "c.yaml:5:8: ${lats} is not set in 'vars'", "did you mean ${last}?");
-    config_more_refused("name: '${a'\n", "c.yaml:5:8: '${' without a name and '}' in '${a'",
+    config_more_refused("name: '${a'\n", "c.yaml:5:8: '${' is not followed by a name and '}' in "
+                                         "'${a'",
                         "$${");
     config_more_refused("vars: {a: '${b}', b: '${a}'}\n",
-                        "c.yaml:5:12: ${b} is set in 'vars' only after this: a variable may use "
-                        "those before it", NULL);
+                        "c.yaml:5:12: ${b} is used before its definition in 'vars': a variable "
+                        "can only use earlier ones", NULL);
 }
 
 static struct tmpdir dir;
@@ -376,7 +377,7 @@ static void a_missing_included_file_is_no_input(void **state)
     assert_int_equal(load("lost.yaml", &s, &err), ST_NOINPUT);
     assert_non_null(strstr(err.text, "lost.yaml:1:10: include: "));
     assert_non_null(strstr(err.text, "nowhere.yaml: configuration cannot be read"));
-    assert_non_null(strstr(err.hint, "the folder of the file that includes"));
+    assert_non_null(strstr(err.hint, "the directory of the including file"));
 }
 
 /* A file that includes itself ends in an error. */

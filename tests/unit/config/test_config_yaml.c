@@ -123,9 +123,10 @@ static void broken_yaml_is_an_error_with_its_place(void **state)
     static const char escape[] = "a: \"\\q\"\n";
     refused(escape, strlen(escape), "f:1:5: invalid escape 'q' in double-quoted string");
     static const char two[] = "a: 1\n---\nb: 2\n";
-    refused(two, strlen(two), "f:3:1: a second document; one is allowed");
+    refused(two, strlen(two), "f:3:1: found a second YAML document, but only one is allowed");
     static const char alias[] = "a: *nobody\n";
-    refused(alias, strlen(alias), "f:1:5: alias of an anchor that is not written before it");
+    refused(alias, strlen(alias), "f:1:5: this alias refers to an anchor that is not defined "
+                                  "before it");
 }
 
 /* Bytes that are no text are refused where they are. */
@@ -168,7 +169,7 @@ static void aliases_cannot_blow_up(void **state)
     }
     struct node *root;
     assert_int_equal(yaml_parse(arena, text, (size_t)n, "f", true, &root, &err), ST_USAGE);
-    assert_non_null(strstr(err.text, "aliases make too large a tree"));
+    assert_non_null(strstr(err.text, "aliases expand to too many values"));
 }
 
 /* Files that cannot be read are exit code 66. */
