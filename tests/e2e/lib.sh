@@ -21,6 +21,8 @@ export TMPDIR=$work.tmp OMPI_MCA_orte_tmpdir_base=$work.tmp
 mkdir -m 1777 "$TMPDIR"
 # At every start, mpirun and each rank would load hwloc's plugins to look for GPUs and PCI devices.
 export HWLOC_PLUGINS_PATH=$TMPDIR/no-plugins
+# OpenBLAS starts a thread for each core, which mtps does not use; each would spin for 0.1 s first.
+export OPENBLAS_THREAD_TIMEOUT=4
 
 clean_up() {
     local pid
@@ -240,4 +242,15 @@ small_data() {
     rows 1 4000 >train.csv
     rows 4001 5000 >eval.csv
     config small >small.yaml
+}
+
+# Lets the shipped KuaiRand configurations run in the current folder, on every eighth user.
+small_kuairand() {
+    local file
+    ln -s "$TOP/configs" configs
+    mkdir -p datasets/kuairand-pure
+    cp "$TOP"/datasets/kuairand-pure/video_*.zst datasets/kuairand-pure
+    for file in "$TOP"/datasets/kuairand-pure/{log,user}_*.zst; do # their first column is user_id
+        zstd -dc "$file" | awk -F, 'NR == 1 || $1 % 8 == 0' | zstd -q -1 -o "datasets/kuairand-pure/${file##*/}"
+    done
 }

@@ -2,11 +2,11 @@
 # The same model, bit for bit, for any number of servers, workers and threads:
 # the KuaiRand configuration (sum, mean and multi-valued features) at four lanes.
 #   same_bits.sh          a short version: some layouts, some steps
-#   same_bits.sh all      every layout, a whole epoch
+#   same_bits.sh all      every layout, a whole epoch of all users
 #   same_bits.sh types    every type of model, one layout, some steps
 #   same_bits.sh late     updates that come late, floats that travel rounded
 . "${TOP:?}/tests/e2e/lib.sh"
-cd "$TOP" || exit
+if [ "${1:-}" = all ]; then cd "$TOP" || exit; else small_kuairand; fi
 layouts="1,2 2,2 2,3"
 length=(--set train.max_steps=12)
 threads="2"

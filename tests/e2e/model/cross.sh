@@ -56,9 +56,9 @@ expect_exit 0 "equal parameters" "$MTPS" compare -c small.yaml --vary 'model.cro
     --set 'model.experts.layers=[64]' --equal-params --dry-run --json
 check "are reached by narrower experts" awk -v text="$(grep -o '"deviation":[-0-9.e]*' "$out" | tail -n 1)" \
     'BEGIN { split(text, a, ":"); exit !(a[2] > -0.05 && a[2] < 0.05 && a[2] != 0) }'
-expect_exit 0 "bench step" "$MTPS" bench step -c small.yaml --rounds 1 --json --set 'model.cross={layers: 2}'
+expect_exit 0 "bench step" "$MTPS" bench step -c small.yaml --rounds 1 --seconds 0.05 --json --set 'model.cross={layers: 2}'
 check "has a bound" grep -qE '"ratio": ?[0-9]' "$out"
-cd "$TOP" || exit
+small_kuairand
 expect_exit 0 "the shipped configuration trains some steps" "$MTPS" train -c configs/kuairand-dcn.yaml --run-dir "$work/dcn" -q \
     --set train.max_steps=4 --set data.eval=null --set data.cache="$work/cache"
 finish

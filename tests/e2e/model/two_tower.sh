@@ -120,7 +120,7 @@ check "are reached by both towers" awk -v text="$(grep -o '"deviation":[-0-9.e]*
 expect_exit 0 "importance" "$MTPS" importance --ckpt runs/whole --json
 expect_exit 0 "bench step" "$MTPS" bench step -c towers.yaml --rounds 1 --json
 check "has a bound" grep -qE '"ratio": ?[0-9]' "$out"
-cd "$TOP" || exit
+small_kuairand
 expect_exit 0 "the shipped configuration trains some steps" "$MTPS" train -c configs/kuairand-two-tower.yaml --run-dir "$work/kuairand" -q \
     --set train.max_steps=4 --set data.eval=null --set data.cache="$work/cache"
 finish

@@ -8,6 +8,9 @@ for config in configs/*.yaml; do
     cp "$out" "$work/effective.yaml"
     expect_exit 0 "and is valid itself" "$MTPS" config check -c "$work/effective.yaml"
 done
+cd "$work" || exit
+small_kuairand
+ln -s "$TOP/datasets/census-income" datasets/
 for name in kuairand-mmoe kuairand-w2 kuairand-watch kuairand-hot-base census-mmoe; do
     expect_exit 0 "$name trains some steps" "$MTPS" train -c "configs/$name.yaml" --run-dir "$work/$name" -q \
         --set train.max_steps=4 --set data.eval=null --set data.cache="$work/cache"
@@ -16,14 +19,13 @@ expect_exit 0 "kuairand-hot goes on from kuairand-hot-base" "$MTPS" train -c con
     --set hot_start.from="$work/kuairand-hot-base" --run-dir "$work/kuairand-hot" --set train.max_steps=4 \
     --set data.eval=null --set data.valid=null --set data.cache="$work/cache"
 expect_exit 0 "kuairand-histories pretrains and trains some steps" "$MTPS" train -c configs/kuairand-histories.yaml -q \
-    --set pretrain.epochs=0.005 --run-dir "$work/kuairand-histories" --set train.max_steps=4 \
+    --set pretrain.epochs=0.04 --run-dir "$work/kuairand-histories" --set train.max_steps=4 \
     --set data.eval=null --set data.cache="$work/cache"
 
 # check says what training would say, without reading rows.
 rows 1 50 >"$work/train.csv"
 cp "$work/train.csv" "$work/eval.csv"
 config small >"$work/small.yaml"
-cd "$work" || exit
 expect_exit 0 "a small configuration is valid" "$MTPS" config check -c small.yaml
 expect_error 64 'in expression .length > . at character 10' "a broken expression" "$MTPS" config check -c small.yaml --set 'name=x' --set 'tasks.click.present="length > "'
 expect_error 64 'nofun' "an unknown function" "$MTPS" config check -c small.yaml --set 'tasks.click.present=nofun(length)'
