@@ -32,7 +32,7 @@ same "lr has none" "$(scores runs/lr-0)" "$(scores runs/lr-2)"
 expect_exit 0 "config show" "$MTPS" config show -c small.yaml --set model.type=lr --set model.cross.layers=2
 check "says so" grep -qE '^    layers: 2 .*not used by type lr' "$out"
 expect_exit 0 "a rank without layers" "$MTPS" config check -c small.yaml --set model.cross.rank=4
-check "is a warning" grep -q 'model.cross.rank does nothing' "$err"
+check "is a warning" grep -q 'model.cross.rank has no effect' "$err"
 expect_error 64 'model.cross.layers: 65 is out of range' "too many layers" "$MTPS" config check -c small.yaml --set model.cross.layers=65
 expect_error 64 "unknown key 'ranks'" "a misspelt key" "$MTPS" config check -c small.yaml --set model.cross.ranks=4
 

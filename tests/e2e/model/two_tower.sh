@@ -16,23 +16,23 @@ expect_exit 0 "a two_tower configuration is valid" config
 expect_exit 0 "its parts do not trouble another type" config --set model.type=ple
 expect_exit 0 "which says that it leaves them alone" "$MTPS" config show -c towers.yaml --set model.type=ple
 check "every one" test "$(grep -c 'not used by type ple' "$out")" -ge 8
-expect_error 64 'towers.yaml:[0-9]+:5: features.day: is neither in model.user.features nor' \
+expect_error 64 'towers.yaml:[0-9]+:5: features.day: the feature is in neither model.user.features nor' \
     "a feature in neither list" config --set 'model.user.features=[user]'
-expect_error 64 "'item' is in model.user.features too" "a feature in both" config --set 'model.user.features=[user, day, "i*"]'
+expect_error 64 "'item' is also in model.user.features" "a feature in both" config --set 'model.user.features=[user, day, "i*"]'
 expect_error 64 "model.item.features: there is no feature 'prise'" "a name that is no feature" \
     config --set 'model.item.features=[item, "tags*", prise, price]'
 check "has the nearest in the hint" grep -q "did you mean 'price'" "$err"
 expect_error 64 "there is no feature 'x\*'" "a pattern that matches none" config --set 'model.item.features=[item, "tags*", price, "x*"]'
-expect_error 64 'the vector has 9 floats, that of model.user 8' "vectors of two widths" config --set 'model.item.layers=[9]'
+expect_error 64 'the last layer has width 9, but that of model.user.layers has width 8' "vectors of two widths" config --set 'model.item.layers=[9]'
 expect_error 64 "needs 'model.item.layers'" "a side without layers" config --set model.item.layers=null
 expect_error 64 "needs 'model.user.features'" "a side without features" config --set model.user=null
 expect_error 64 'temperature: 0 is out of range' "a temperature of 0" config --set model.temperature=0
-expect_error 64 "attention to 'item', which is on the other side" "attention over the sides" config \
+expect_error 64 "attention target 'item' belongs to the other tower" "attention over the sides" config \
     --set 'features.tags.pool={attention: {target: item, layers: [4]}}' \
     --set 'model.user.features=[user, day, tags]' --set 'model.item.features=[item, tags_sum, price]'
 sed 's/names: \[user, item\]/names: ["use?", item]/' towers.yaml >pattern.yaml
 expect_exit 0 "features by pattern are known with the data" "$MTPS" config check -c pattern.yaml --set 'model.user.features=[day]'
-expect_error 64 'pattern.yaml:[0-9]+:5: features.user: is neither' "and checked then" \
+expect_error 64 'pattern.yaml:[0-9]+:5: features.user: the feature is in neither' "and checked then" \
     "$MTPS" train -c pattern.yaml -q --run-dir runs/pattern --set 'model.user.features=[day]'
 
 # ---- training: every key does something
