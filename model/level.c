@@ -20,24 +20,18 @@ static size_t most_experts(const struct net *net)
     return n;
 }
 
-static bool alloc_buffers(const struct net *net, bool backward, struct level_chunk *c)
+static void alloc_buffers(const struct net *net, bool backward, struct level_chunk *c)
 {
     for (size_t i = 0; i < net->n_buffers; i++) {
-        const struct net_buffer *b = &net->buffers[i];
-        size_t n = b->width * c->max;
-        if (i != NET_Y && (c->act[i] = mem_zeroed(n, sizeof(float))) == NULL)
-            return false;
-        if (b->pre && (c->pre[i] = mem_zeroed(n, sizeof(float))) == NULL) return false;
-        if (i == NET_Y || !backward) continue;
-        if ((c->grad[i] = mem_zeroed(n, sizeof(float))) == NULL) return false;
+        size_t n = net->buffers[i].width * c->max;
+        if (i != NET_Y) ARENA_ARRAY(&c->arena, c->act[i], n);
+        if (net->buffers[i].pre) ARENA_ARRAY(&c->arena, c->pre[i], n);
+        if (i != NET_Y && backward) ARENA_ARRAY(&c->arena, c->grad[i], n);
     }
     for (size_t i = 0; i < net->n_layers && backward; i++) {
         const struct net_layer *l = &net->layers[i];
-        if (l->norm == NET_NONE) continue;
-        c->norm[l->norm] = mem_zeroed(NORM_MEMORY(c->max, l->out), sizeof(float));
-        if (c->norm[l->norm] == NULL) return false;
+        if (l->norm != NET_NONE) ARENA_ARRAY(&c->arena, c->norm[l->norm], NORM_MEMORY(c->max, l->out));
     }
-    return true;
 }
 
 enum status level_chunk_create(const struct net *net, bool backward, size_t rows,
@@ -46,56 +40,37 @@ enum status level_chunk_create(const struct net *net, bool backward, size_t rows
     struct level_chunk *c = *out = mem_zeroed(1, sizeof *c);
     if (c == NULL) return mem_error(err, "activations", sizeof *c);
     c->max = rows;
-    c->act = mem_zeroed(net->n_buffers, sizeof *c->act);
-    c->grad = mem_zeroed(net->n_buffers, sizeof *c->grad);
-    c->act16 = mem_zeroed(net->n_buffers, sizeof *c->act16);
-    c->grad16 = mem_zeroed(net->n_buffers, sizeof *c->grad16);
-    c->pre = mem_zeroed(net->n_buffers, sizeof *c->pre);
-    c->norm = mem_zeroed(net->n_norms, sizeof *c->norm);
-    c->rows = mem_zeroed(most_experts(net), sizeof *c->rows);
-    c->uses = mem_zeroed(net->n_mixes, sizeof *c->uses);
-    if (c->act && c->grad && c->pre && c->norm && c->rows && c->uses &&
-        c->act16 && c->grad16 && alloc_buffers(net, backward, c))
-        return ST_OK;
-    level_chunk_destroy(c, net);
+    ARENA_ARRAY(&c->arena, c->act, net->n_buffers);
+    ARENA_ARRAY(&c->arena, c->grad, net->n_buffers);
+    ARENA_ARRAY(&c->arena, c->act16, net->n_buffers);
+    ARENA_ARRAY(&c->arena, c->grad16, net->n_buffers);
+    ARENA_ARRAY(&c->arena, c->pre, net->n_buffers);
+    ARENA_ARRAY(&c->arena, c->norm, net->n_norms);
+    ARENA_ARRAY(&c->arena, c->rows, most_experts(net));
+    ARENA_ARRAY(&c->arena, c->uses, net->n_mixes);
+    if (arena_status(&c->arena, "activations", err) == ST_OK) alloc_buffers(net, backward, c);
+    if (arena_status(&c->arena, "activations", err) == ST_OK) return ST_OK;
+    level_chunk_destroy(c);
     *out = NULL;
-    return mem_error(err, "activations", 0);
+    return ST_NOMEM;
 }
 
 enum status level_chunk_round(struct level_chunk *c, const struct net *net,
-                              const struct rounded *rounded, struct error *err)
+                              const struct bf16_weights *rounded, struct error *err)
 {
     c->rounded = rounded;
     for (size_t i = 0; i < net->n_layers; i++) {
         size_t buf = net->layers[i].dst, n = net->buffers[buf].width * c->max;
-        if (!rounded_narrow(rounded, i) || buf == NET_Y || c->act16[buf] != NULL) continue;
-        c->act16[buf] = mem_zeroed(n, sizeof **c->act16);
-        c->grad16[buf] = mem_zeroed(c->grad[buf] != NULL ? n : 0, sizeof **c->grad16);
-        if (c->act16[buf] == NULL || c->grad16[buf] == NULL)
-            return mem_error(err, "activations", n * sizeof **c->act16);
+        if (!bf16_weights_narrow_output(rounded, i) || buf == NET_Y || c->act16[buf] != NULL) continue;
+        ARENA_ARRAY(&c->arena, c->act16[buf], n);
+        ARENA_ARRAY(&c->arena, c->grad16[buf], c->grad[buf] != NULL ? n : 0);
     }
-    return ST_OK;
+    return arena_status(&c->arena, "activations", err);
 }
 
-void level_chunk_destroy(struct level_chunk *c, const struct net *net)
+void level_chunk_destroy(struct level_chunk *c)
 {
-    if (c == NULL) return;
-    for (size_t i = 0; i < net->n_buffers; i++) {
-        if (i != NET_Y && c->act != NULL) mem_free(c->act[i]);
-        if (i != NET_Y && c->grad != NULL) mem_free(c->grad[i]);
-        if (i != NET_Y && c->act16 != NULL) mem_free(c->act16[i]);
-        if (i != NET_Y && c->grad16 != NULL) mem_free(c->grad16[i]);
-        if (c->pre != NULL) mem_free(c->pre[i]);
-    }
-    for (size_t i = 0; i < net->n_norms && c->norm != NULL; i++) mem_free(c->norm[i]);
-    mem_free(c->act);
-    mem_free(c->grad);
-    mem_free(c->act16);
-    mem_free(c->grad16);
-    mem_free(c->pre);
-    mem_free(c->norm);
-    mem_free(c->rows);
-    mem_free(c->uses);
+    if (c != NULL) arena_close(&c->arena);
     mem_free(c);
 }
 
@@ -195,7 +170,7 @@ static void after_product_backward(const struct net *net, const struct net_layer
 static uint16_t *narrow(const struct net *net, const struct net_layer *l,
                         const struct level_chunk *c, uint16_t *const *base)
 {
-    bool has = base[l->dst] != NULL && rounded_narrow(c->rounded, (size_t)(l - net->layers));
+    bool has = base[l->dst] != NULL && bf16_weights_narrow_output(c->rounded, (size_t)(l - net->layers));
     return has ? base[l->dst] + l->dst_col : NULL;
 }
 
@@ -259,7 +234,7 @@ static struct layers_dense block_dense(const struct net *net, const struct net_b
         .rows = c->n, .in = b->in, .out = b->n,
         .x = c->act[b->src], .ldx = net->buffers[b->src].width,
         .w = params + b->w, .ldw = b->n, .b = params + b->b,
-        .rounded = rounded_block(c->rounded, (size_t)(b - net->blocks)),
+        .rounded = bf16_weights_of_block(c->rounded, (size_t)(b - net->blocks)),
         .caches = caches_of(c, (size_t)(b - net->blocks)),
         .y16 = c->act16[b->dst]};
 }
@@ -315,7 +290,7 @@ static struct layers_dense layer_dense(const struct net *net, const struct net_l
         .rows = c->n, .in = l->in, .out = l->out,
         .x = c->act[l->src] + l->src_col, .ldx = net->buffers[l->src].width,
         .w = params + l->w, .ldw = l->ldw, .b = params + l->b,
-        .rounded = rounded_layer(c->rounded, (size_t)(l - net->layers)),
+        .rounded = bf16_weights_of_layer(c->rounded, (size_t)(l - net->layers)),
         .caches = caches_of(c, net->n_blocks + (size_t)(l - net->layers)),
         .x16 = narrow(net, l - 1, c, c->act16), .y16 = narrow(net, l, c, c->act16)};
 }

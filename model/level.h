@@ -11,6 +11,7 @@
 /* A chunk of rows of every buffer, [n, buffer.width]. act of NET_Y points into
  * layer 1's output; grad is all NULL when there is no backward pass. */
 struct level_chunk {
+    struct arena arena;
     size_t n, max; /* rows now, and at most */
     float **act, **grad;   /* [n_buffers] */
     /* [n_buffers] in place of these, the columns of narrow layers (bf16_weights.h); NULL where there
@@ -22,7 +23,7 @@ struct level_chunk {
     float **norm;          /* [n_norms] memory of norm.h; NULL without a backward pass */
     struct mix_rows *rows; /* scratch: [most experts of a mix] */
     struct mix_use *uses;  /* scratch: [most mixes of a level] */
-    const struct rounded *rounded; /* of the caller: the step's weights for products on bf16; NULL: f32 */
+    const struct bf16_weights *rounded; /* of the caller: the step's weights for products on bf16; NULL: f32 */
     struct gemm_cache *caches; /* of the caller: two for each block, then for each layer; or NULL */
     struct surgery *surgery; /* of the caller: what pcgrad and mgda do; NULL: nothing */
 };
@@ -33,8 +34,8 @@ enum status level_chunk_create(const struct net *net, bool backward, size_t rows
                                struct level_chunk **out, struct error *err) MUST_USE;
 /* Products of this chunk are on bf16 from now on, unless rounded is NULL. Once a chunk. */
 enum status level_chunk_round(struct level_chunk *c, const struct net *net,
-                              const struct rounded *rounded, struct error *err) MUST_USE;
-void level_chunk_destroy(struct level_chunk *c, const struct net *net);
+                              const struct bf16_weights *rounded, struct error *err) MUST_USE;
+void level_chunk_destroy(struct level_chunk *c);
 
 /* act[NET_Y] holds layer 1 before activation; afterwards every act is filled and
  * the logits stand where net->heads says. */

@@ -1,6 +1,6 @@
 /* A model's creation from its specification, and small questions about it. */
 #include "model/layers/attention.h"
-#include "model/members.h"
+#include "model/ensemble.h"
 #include "model/layers/bf16_weights.h"
 
 #include <string.h>
@@ -222,41 +222,35 @@ static enum status check_inputs(const struct model_spec *s, struct error *err)
 
 /* ---- building ---- */
 
-static bool copy_sizes(struct arena *a, struct sizes_cfg *sizes)
+static void copy_sizes(struct arena *a, struct sizes_cfg *sizes)
 {
     size_t *v = arena_take(a, sizes->n + 1, sizeof *v);
-    if (v == NULL) return false;
-    if (sizes->n > 0) memcpy(v, sizes->v, sizes->n * sizeof *v);
+    if (v != NULL && sizes->n > 0) memcpy(v, sizes->v, sizes->n * sizeof *v);
     sizes->v = v;
-    return true;
 }
 
-static bool copy_tasks(struct model *m, const struct model_spec *s)
+static void copy_tasks(struct model *m, const struct model_spec *s)
 {
     for (size_t k = 0; k < s->n_tasks; k++) {
         struct model_task *t = &m->tasks[k];
         *t = s->tasks[k];
         t->name = arena_strdup(m->arena, t->name);
-        if (!t->name || !copy_sizes(m->arena, &t->tower.layers) ||
-            !copy_sizes(m->arena, &t->gate.layers))
-            return false;
+        copy_sizes(m->arena, &t->tower.layers);
+        copy_sizes(m->arena, &t->gate.layers);
     }
     struct sizes_cfg *const sizes[] = {&m->cfg.bottom.layers, &m->cfg.experts.layers,
                                        &m->cfg.gates.layers, &m->cfg.towers.layers,
                                        &m->cfg.user.mlp.layers, &m->cfg.item.mlp.layers,
                                        &m->cfg.steps};
-    bool ok = true;
-    for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
-        ok = ok && copy_sizes(m->arena, sizes[i]);
-    return ok;
+    for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) copy_sizes(m->arena, sizes[i]);
 }
 
-static bool copy_inputs(struct model *m, const struct model_spec *s)
+static void copy_inputs(struct model *m, const struct model_spec *s)
 {
     for (size_t i = 0; i < s->n_inputs; i++) {
         struct model_input *in = &m->inputs[i];
         *in = s->inputs[i];
-        if ((in->name = arena_strdup(m->arena, in->name)) == NULL) return false;
+        in->name = arena_strdup(m->arena, in->name);
         m->part[i] = s->cfg.type == MODEL_TWO_TOWER ? s->side[i] : 0;
         in->direct |= m->cfg.type == MODEL_LR && in->kind == INPUT_ID;
         if (in->direct && in->pool == POOL_ATTENTION) in->pool = POOL_SUM;
@@ -266,7 +260,6 @@ static bool copy_inputs(struct model *m, const struct model_spec *s)
     }
     if (s->n_tables > 0)
         memcpy(m->table_dim, s->table_dim, s->n_tables * sizeof *m->table_dim);
-    return true;
 }
 
 static enum status copy_spec(struct model *m, const struct model_spec *s,
@@ -290,10 +283,10 @@ static enum status copy_spec(struct model *m, const struct model_spec *s,
     m->tasks = arena_take(m->arena, s->n_tasks, sizeof *m->tasks);
     m->table_dim =
         arena_take(m->arena, s->n_tables + s->n_attention + 1, sizeof *m->table_dim);
-    if (!m->inputs || !m->by_name || !m->x_offset || !m->part || !m->direct || !m->direct_row ||
-        !m->tasks || !m->table_dim || !copy_tasks(m, s) || !copy_inputs(m, s)) {
-        return mem_error(err, "model", 0);
-    }
+    TRY(arena_status(m->arena, "the model", err));
+    copy_tasks(m, s);
+    copy_inputs(m, s);
+    TRY(arena_status(m->arena, "the model", err));
     return attention_inputs(m, s, err);
 }
 
@@ -352,7 +345,7 @@ static enum status model_build(struct model *m, const struct model_spec *s,
     if (n == 0 || m->net.x_block == NET_NONE) return ST_OK;
     TRY(layer1_create(in_x, n, m->table_dim, m->n_tables + m->n_attention,
                       m->net.buffers[NET_Y].width, &m->layer1, err));
-    if (rounded_has(&m->net, m->net.x_block)) layer1_use_bf16(m->layer1, m->bf16);
+    if (bf16_weights_allow_block(&m->net, m->net.x_block)) layer1_use_bf16(m->layer1, m->bf16);
     return ST_OK;
 }
 
@@ -360,7 +353,7 @@ enum status model_create(const struct model_spec *spec, struct model **out,
                          struct error *err)
 {
     *out = NULL;
-    if (spec->cfg.members > 1) return members_create(spec, out, err);
+    if (spec->cfg.members > 1) return ensemble_create(spec, out, err);
     TRY(check_parts(spec, err));
     TRY(check_inputs(spec, err));
     struct model *m = mem_zeroed(1, sizeof *m);
@@ -378,19 +371,16 @@ enum status model_create(const struct model_spec *spec, struct model **out,
 void model_destroy(struct model *m)
 {
     if (m == NULL) return;
-    if (m->members != NULL) {
-        members_destroy(m->members);
-        arena_destroy(m->arena); /* m itself, too */
-        return;
-    }
-    if (m->layer1 != NULL) layer1_destroy(m->layer1);
-    if (m->arena != NULL) arena_destroy(m->arena);
+    ensemble_destroy(m->ensemble);
+    layer1_destroy(m->layer1);
+    arena_destroy(m->arena);
+    mem_free(m->tensors);
     mem_free(m);
 }
 
 size_t model_n_params(const struct model *m)
 {
-    return m->net.n_params;
+    return m->ensemble != NULL ? m->ensemble->n * m->ensemble->stride : m->net.n_params;
 }
 
 size_t model_n_tasks(const struct model *m)
@@ -414,7 +404,7 @@ struct model_direct model_direct_params(const struct model *m)
 {
     const struct net_direct *d = &m->net.direct;
     return (struct model_direct){d->w, d->w + d->n * d->ld,
-                                 m->members != NULL ? m->members->n_params : m->net.n_params};
+                                 m->ensemble != NULL ? m->ensemble->stride : m->net.n_params};
 }
 
 size_t model_layer1_width(const struct model *m)

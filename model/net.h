@@ -171,7 +171,7 @@ struct attention {
 };
 
 struct model {
-    struct arena *arena; /* owns everything below but layer1 */
+    struct arena *arena; /* owns everything below but layer1, tensors and ensemble */
     struct model_cfg cfg;
     struct model_input *inputs; /* in config order */
     size_t n_inputs;
@@ -196,8 +196,7 @@ struct model {
     struct net net;
     struct model_tensor *tensors;
     size_t n_tensors, max_tensors;
-    struct members *members; /* NULL: this is one model. Else all but parameters and tensors
-                                is that of the first member (members.h) */
+    struct ensemble *ensemble; /* set in member 0 of an ensemble (ensemble.h), else NULL */
 };
 
 /* Buffer 0 is what the block that reads x writes. */

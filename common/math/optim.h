@@ -74,8 +74,4 @@ void optim_dense(const struct optim *o, size_t n, const float *g, float *w,
 double optim_lr(const struct schedule_cfg *schedule, double lr, uint64_t update,
                 uint64_t total);
 
-/* The same rules in plain double loops, for tests. */
-void optim_row_reference(const struct optimizer_cfg *cfg, double lr, uint64_t t,
-                         size_t dim, const float *g, double *w, double *state);
-
 #endif

@@ -7,13 +7,14 @@
 #include "common/base/compiler.h"
 
 typedef float transpose_row LOOSE_VECTOR_OF(32);
-typedef int transpose_places VECTOR_OF(32);
+typedef int transpose_indices VECTOR_OF(32);
 
-/* Eight of the sixteen values of two rows. */
+/* Selects eight of the sixteen values of two rows, by index. */
 #if defined(__clang__)
 #define TRANSPOSE_PICK(a, b, ...) __builtin_shufflevector(a, b, __VA_ARGS__)
 #else
-#define TRANSPOSE_PICK(a, b, ...) __builtin_shuffle(a, b, (transpose_places){__VA_ARGS__})
+#define TRANSPOSE_PICK(a, b, ...)                                                        \
+    __builtin_shuffle(a, b, (transpose_indices){__VA_ARGS__})
 #endif
 
 /* to[j, i] = from[i, j] for 8 x 8 values of 4 bytes; strides count values. */
@@ -29,7 +30,7 @@ ALWAYS_INLINE void transpose_8x8(const void *from, size_t ld_from, void *to, siz
         b[i + 1] = TRANSPOSE_PICK(a[i], a[i + 1], 2, 10, 3, 11, 6, 14, 7, 15);
     }
 #pragma GCC unroll 4
-    for (size_t i = 0; i < 4; i++) { /* fours of rows */
+    for (size_t i = 0; i < 4; i++) { /* groups of four rows */
         size_t j = i / 2 * 4 + i % 2;
         a[2 * i] = TRANSPOSE_PICK(b[j], b[j + 2], 0, 1, 8, 9, 4, 5, 12, 13);
         a[2 * i + 1] = TRANSPOSE_PICK(b[j], b[j + 2], 2, 3, 10, 11, 6, 7, 14, 15);

@@ -6,6 +6,7 @@
 
 #include "common/math/chain/chain.h"
 #include "common/math/vec.h"
+#include "model/ensemble.h"
 #include "model/layers/attention.h"
 #include "model/layers/gather.h"
 #include "model/infer/infer_impl.h"
@@ -70,41 +71,21 @@ static void reorder_weights(struct infer *f)
     }
 }
 
-enum status infer_create(const struct model *m, const float *params, struct infer **out,
-                         struct error *err)
+static enum status copy_params(struct infer *f, const float *params, const bool *shared, struct error *err)
 {
-    return infer_create_shared(m, params, NULL, out, err);
-}
-
-enum status infer_create_shared(const struct model *m, const float *params, const bool *shared,
-                                struct infer **out, struct error *err)
-{
-    bool has_block = m->net.x_block != NET_NONE;
-    size_t n = has_block ? m->net.blocks[m->net.x_block].n : 0;
-    size_t bytes = m->net.n_params * sizeof(float);
-    struct infer *f = *out = mem_zeroed(1, sizeof *f);
-    if (f == NULL) return mem_error(err, "inference", sizeof *f);
-    f->m = m;
-    if (m->members != NULL) {
-        enum status st = infer_members_create(f, params, shared, err);
-        if (st != ST_OK) infer_destroy(f);
-        if (st != ST_OK) *out = NULL;
-        return st;
-    }
-    f->params = mem_alloc(bytes);
-    f->w = mem_hot(m->n_x * n, sizeof *f->w);
-    f->packed = mem_hot(m->n_x * n, sizeof *f->packed);
-    f->order = mem_array(m->n_inputs, sizeof *f->order);
-    f->direct = mem_array(m->n_inputs, sizeof *f->direct);
-    f->segments = mem_array(m->n_inputs, sizeof *f->segments);
-    if (!f->params || !f->w || !f->packed || !f->order || !f->direct || !f->segments) {
-        infer_destroy(f);
-        *out = NULL;
-        return mem_error(err, "inference", bytes);
-    }
-    memcpy(f->params, params, bytes);
+    const struct model *m = f->m;
+    size_t n = model_layer1_width(m);
+    ARENA_WITH(mem_array, &f->arena, f->params, m->net.n_params);
+    ARENA_WITH(mem_hot, &f->arena, f->w, m->n_x * n);
+    ARENA_WITH(mem_hot, &f->arena, f->packed, m->n_x * n);
+    ARENA_ARRAY(&f->arena, f->order, m->n_inputs);
+    ARENA_ARRAY(&f->arena, f->direct, m->n_inputs);
+    ARENA_ARRAY(&f->arena, f->segments, m->n_inputs);
+    ARENA_ARRAY(&f->arena, f->others, model_n_members(m));
+    TRY(arena_status(&f->arena, "weights for scoring", err));
+    memcpy(f->params, params, m->net.n_params * sizeof *params);
     sort_inputs(f, shared);
-    if (!has_block) return ST_OK;
+    if (m->net.x_block == NET_NONE) return ST_OK;
     f->bias = f->params + m->net.blocks[m->net.x_block].b;
     make_segments(f);
     reorder_weights(f);
@@ -114,17 +95,39 @@ enum status infer_create_shared(const struct model *m, const float *params, cons
     return ST_OK;
 }
 
+enum status infer_create(const struct model *m, const float *params, struct infer **out,
+                         struct error *err)
+{
+    return infer_create_shared(m, params, NULL, out, err);
+}
+
+enum status infer_create_shared(const struct model *m, const float *params, const bool *shared,
+                                struct infer **out, struct error *err)
+{
+    struct infer *f = *out = mem_zeroed(1, sizeof *f);
+    if (f == NULL) return mem_error(err, "weights for scoring", sizeof *f);
+    f->m = m;
+    enum status st = copy_params(f, params, shared, err);
+    for (size_t i = 1; st == ST_OK && i < model_n_members(m); i++)
+        st = infer_create_shared(m->ensemble->members[i], params + i * m->ensemble->stride, shared,
+                                 &f->others[f->n_others++], err);
+    if (st == ST_OK) return ST_OK;
+    infer_destroy(f);
+    *out = NULL;
+    return st;
+}
+
 static enum status round_layer1(struct infer *f, struct error *err)
 {
     const struct net *net = &f->m->net;
     size_t ld = net->buffers[NET_Y].width, n = 0;
-    if (net->x_block == NET_NONE || !rounded_has(net, net->x_block)) return ST_OK;
+    if (net->x_block == NET_NONE || !bf16_weights_allow_block(net, net->x_block)) return ST_OK;
     for (size_t i = 0; i < f->n_segments; i++) {
         f->segments[i].rounded = n;
         n += bf16_packed(f->segments[i].k, ld);
     }
-    f->rounded_w = mem_array(n + 1, sizeof *f->rounded_w);
-    if (f->rounded_w == NULL) return mem_error(err, "inference", n * sizeof *f->rounded_w);
+    ARENA_WITH(mem_array, &f->arena, f->rounded_w, n + 1);
+    TRY(arena_status(&f->arena, "weights for scoring", err));
     for (size_t i = 0; i < f->n_segments; i++)
         bf16_pack(false, f->segments[i].k, ld, f->w + f->segments[i].row * ld, ld,
                   f->rounded_w + f->segments[i].rounded);
@@ -133,25 +136,19 @@ static enum status round_layer1(struct infer *f, struct error *err)
 
 enum status infer_use_bf16(struct infer *f, struct error *err)
 {
-    if (f->members != NULL) return infer_members_use_bf16(f, err);
+    for (size_t i = 0; i < f->n_others; i++) TRY(infer_use_bf16(f->others[i], err));
     f->bf16 = bf16_pick(NULL);
-    TRY(rounded_create(&f->m->net, f->bf16, 0, &f->rounded, err));
-    rounded_set(f->rounded, f->params);
+    TRY(bf16_weights_create(&f->m->net, f->bf16, 0, &f->rounded, err));
+    bf16_weights_update(f->rounded, f->params);
     return round_layer1(f, err);
 }
 
 void infer_destroy(struct infer *f)
 {
     if (f == NULL) return;
-    rounded_destroy(f->rounded);
-    mem_free(f->rounded_w);
-    if (f->members != NULL) infer_members_destroy(f);
-    mem_free(f->params);
-    mem_free(f->w);
-    mem_free(f->packed);
-    mem_free(f->order);
-    mem_free(f->direct);
-    mem_free(f->segments);
+    bf16_weights_destroy(f->rounded);
+    for (size_t i = 0; i < f->n_others; i++) infer_destroy(f->others[i]);
+    arena_close(&f->arena);
     mem_free(f);
 }
 
@@ -161,22 +158,18 @@ enum status infer_work_create(const struct infer *f, size_t max_rows,
     size_t ld = f->m->net.buffers[NET_Y].width;
     struct infer_work *w = mem_zeroed(1, sizeof *w);
     *out = NULL;
-    if (w == NULL) return mem_error(err, "inference", sizeof *w);
+    if (w == NULL) return mem_error(err, "buffers for scoring", sizeof *w);
     w->f = f;
-    if (f->members != NULL) {
-        enum status failed = infer_members_work(f, max_rows, w, err);
-        if (failed != ST_OK) infer_work_destroy(w);
-        else *out = w;
-        return failed;
-    }
-    w->x = mem_zeroed(NET_CHUNK * f->m->n_x, sizeof *w->x);
-    w->y = mem_zeroed(NET_CHUNK * ld, sizeof *w->y);
-    w->user = mem_array(ld + f->m->n_x, sizeof *w->user);
-    enum status st = w->x && w->y && w->user ? ST_OK : mem_error(err, "inference", NET_CHUNK * ld);
+    ARENA_ARRAY(&w->arena, w->x, NET_CHUNK * f->m->n_x);
+    ARENA_ARRAY(&w->arena, w->y, NET_CHUNK * ld);
+    ARENA_ARRAY(&w->arena, w->user, ld + f->m->n_x);
+    if (infer_projected_width(f) > 0) w->lists = infer_lists_create(&w->arena);
+    enum status st = arena_status(&w->arena, "buffers for scoring", err);
     if (st == ST_OK) st = level_chunk_create(&f->m->net, false, NET_CHUNK, &w->chunk, err);
     if (st == ST_OK) st = level_chunk_round(w->chunk, &f->m->net, f->rounded, err);
     if (st == ST_OK) st = attention_work_create(f->m, NET_CHUNK, &w->attention, err);
-    if (st == ST_OK && infer_projected_width(f) > 0) st = infer_lists_create(&w->lists, err);
+    if (st == ST_OK && f->m->ensemble != NULL)
+        st = infer_ensemble_work_create(f->m->ensemble, max_rows, &w->arena, &w->ensemble, err);
     if (st != ST_OK) {
         infer_work_destroy(w);
         return st;
@@ -188,17 +181,9 @@ enum status infer_work_create(const struct infer *f, size_t max_rows,
 void infer_work_destroy(struct infer_work *w)
 {
     if (w == NULL) return;
-    if (w->f->members != NULL) {
-        infer_members_work_destroy(w);
-        mem_free(w);
-        return;
-    }
-    level_chunk_destroy(w->chunk, &w->f->m->net);
+    level_chunk_destroy(w->chunk);
     attention_work_destroy(w->attention);
-    infer_lists_destroy(w->lists);
-    mem_free(w->x);
-    mem_free(w->y);
-    mem_free(w->user);
+    arena_close(&w->arena);
     mem_free(w);
 }
 
@@ -206,9 +191,8 @@ enum status infer_work_show(struct infer_work *w, infer_see *see, void *arg,
                             struct error *err)
 {
     struct level_chunk *with_gradients;
-    if (w->members != NULL) return infer_work_show(w->members, see, arg, err);
     TRY(level_chunk_create(&w->f->m->net, true, NET_CHUNK, &with_gradients, err));
-    level_chunk_destroy(w->chunk, &w->f->m->net);
+    level_chunk_destroy(w->chunk);
     with_gradients->rounded = w->f->rounded;
     w->chunk = with_gradients;
     w->see = see;
@@ -444,18 +428,20 @@ static void next_chunk(const struct infer *f, const struct batch *b,
     chunk_forward(f, &v->batch, &v->rows, 0, w);
 }
 
-void infer_forward(const struct infer *f, const struct batch *b,
-                   const struct model_rows *rows, struct infer_work *w, float *logits)
+void infer_one_model(const struct infer *f, const struct batch *b, const struct model_rows *rows,
+                     struct infer_work *w, float *logits)
 {
-    if (f->members != NULL) {
-        infer_members_forward(f, b, rows, w, logits);
-        return;
-    }
     for (size_t first = 0; first < b->n_rows; first += NET_CHUNK) {
         next_chunk(f, b, rows, first, w);
         copy_logits(f->m, w->chunk, logits + first * f->m->n_tasks);
         if (w->see != NULL) w->see(w->see_arg, f->params, b, first, w->chunk);
     }
+}
+
+void infer_forward(const struct infer *f, const struct batch *b,
+                   const struct model_rows *rows, struct infer_work *w, float *logits)
+{
+    (f->m->ensemble != NULL ? infer_ensemble_forward : infer_one_model)(f, b, rows, w, logits);
 }
 
 void infer_vectors(const struct infer *f, const struct batch *b,

@@ -20,7 +20,9 @@ struct segment {
 
 struct infer {
     const struct model *m; /* must outlive the infer */
-    struct infer **members; /* NULL: one model; else there is nothing else */
+    struct arena arena;
+    struct infer **others; /* [n_others] the members after the first, if m owns an ensemble */
+    size_t n_others;
     float *params;         /* [P] a copy */
     float *w;              /* [D, N] rows of layer 1 in name order */
     float *packed;         /* [D, N] the same, every segment as chain_pack has it */
@@ -31,16 +33,14 @@ struct infer {
     struct segment *segments;
     size_t n_segments, n_shared_segments; /* the first ones, of the shared inputs */
     const struct bf16_kernels *bf16; /* NULL: f32 */
-    struct rounded *rounded;
+    struct bf16_weights *rounded;
     uint32_t *rounded_w; /* w for products on bf16; NULL: layer 1 gives logits, which stay f32 */
 };
 
 struct infer_work {
     const struct infer *f;
-    struct infer_work *members;  /* the same; one serves them all */
-    float **logits;              /* [n members] -> [max_rows, K] */
-    float **pooled;              /* members: model_rows.pooled */
-    float *pooled_floats;        /* [max_rows, n members * D] its memory */
+    struct arena arena;
+    struct infer_ensemble_work *ensemble; /* NULL unless the model owns an ensemble */
     struct level_chunk *chunk;
     struct attention_work *attention; /* NULL: none */
     float *x; /* [NET_CHUNK, D] pooled rows and numbers in name order */
@@ -65,20 +65,17 @@ void infer_after_layer1(const struct infer *f, const struct batch *b, const stru
 
 /* Rows with the same shared values computed once, in w->y[0 .. n_leaders): to every row's place. */
 void infer_spread(const struct infer *f, size_t n, struct infer_work *w);
-/* infer_members.c: what infer.c hands on when the model has several members. Those of creation
- * leave what they made to the destroying ones, also when they fail. */
-enum status infer_members_create(struct infer *f, const float *params, const bool *shared,
-                                 struct error *err) MUST_USE;
-enum status infer_members_use_bf16(struct infer *f, struct error *err) MUST_USE;
-void infer_members_destroy(struct infer *f);
-enum status infer_members_work(const struct infer *f, size_t max_rows, struct infer_work *w,
-                               struct error *err) MUST_USE;
-void infer_members_work_destroy(struct infer_work *w);
-void infer_members_forward(const struct infer *f, const struct batch *b,
-                           const struct model_rows *rows, struct infer_work *w, float *logits);
+/* infer_forward() for f alone, even if its model owns an ensemble. */
+void infer_one_model(const struct infer *f, const struct batch *b, const struct model_rows *rows,
+                     struct infer_work *w, float *logits);
 
-/* infer_project.c */
-enum status infer_lists_create(struct infer_lists **out, struct error *err) MUST_USE;
-void infer_lists_destroy(struct infer_lists *p);
+/* infer_ensemble.c */
+enum status infer_ensemble_work_create(const struct ensemble *e, size_t max_rows, struct arena *arena,
+                                       struct infer_ensemble_work **out, struct error *err) MUST_USE;
+void infer_ensemble_forward(const struct infer *f, const struct batch *b, const struct model_rows *rows,
+                            struct infer_work *w, float *logits);
+
+/* infer_project.c. A failure shows in arena_status(). */
+struct infer_lists *infer_lists_create(struct arena *arena);
 
 #endif

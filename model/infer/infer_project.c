@@ -18,21 +18,16 @@ struct infer_lists {
     const float *row[LISTED + VEC_AHEAD];
 };
 
-enum status infer_lists_create(struct infer_lists **out, struct error *err)
+struct infer_lists *infer_lists_create(struct arena *arena)
 {
-    *out = mem_zeroed(1, sizeof **out);
-    return *out != NULL ? ST_OK : mem_error(err, "inference", sizeof **out);
-}
-
-void infer_lists_destroy(struct infer_lists *p)
-{
-    mem_free(p);
+    struct infer_lists *p;
+    return ARENA_ARRAY(arena, p, 1);
 }
 
 size_t infer_projected_width(const struct infer *f)
 {
     bool plain = f->m->net.x_block != NET_NONE && f->m->net.x_buf[0] == NET_NONE &&
-                 f->m->n_attention == 0 && f->members == NULL;
+                 f->m->n_attention == 0 && f->m->ensemble == NULL;
     return plain ? f->m->net.buffers[NET_Y].width : 0;
 }
 

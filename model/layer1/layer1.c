@@ -50,14 +50,14 @@ enum status layer1_create(const struct model_input *inputs, size_t n_inputs, con
     l->n_tables = n_tables;
     l->n_out = n_out;
     l->kernels = layer1_kernels_pick();
-    l->inputs = mem_array(n_inputs, sizeof *l->inputs);
-    l->offset = mem_array(n_inputs, sizeof *l->offset);
-    l->table_dim = mem_array(n_tables, sizeof *l->table_dim);
-    l->runs = mem_zeroed(n_inputs, sizeof *l->runs);
-    l->project = mem_array(n_inputs, sizeof *l->project);
-    if (!l->inputs || !l->offset || !l->table_dim || !l->runs || !l->project) {
+    ARENA_ARRAY(&l->arena, l->inputs, n_inputs);
+    ARENA_ARRAY(&l->arena, l->offset, n_inputs);
+    ARENA_ARRAY(&l->arena, l->table_dim, n_tables);
+    ARENA_ARRAY(&l->arena, l->runs, n_inputs);
+    ARENA_ARRAY(&l->arena, l->project, n_inputs);
+    if (arena_status(&l->arena, "layer 1", err) != ST_OK) {
         layer1_destroy(l);
-        return mem_error(err, "layer 1", n_inputs * sizeof *l->inputs);
+        return ST_NOMEM;
     }
     if (n_inputs) memcpy(l->inputs, inputs, n_inputs * sizeof *inputs);
     if (n_tables) memcpy(l->table_dim, table_dim, n_tables * sizeof *table_dim);
@@ -68,12 +68,7 @@ enum status layer1_create(const struct model_input *inputs, size_t n_inputs, con
 
 void layer1_destroy(struct layer1 *l)
 {
-    if (!l) return;
-    mem_free(l->inputs);
-    mem_free(l->offset);
-    mem_free(l->table_dim);
-    mem_free(l->runs);
-    mem_free(l->project);
+    if (l) arena_close(&l->arena);
     mem_free(l);
 }
 
@@ -105,20 +100,19 @@ enum status layer1_work_create(const struct layer1 *l, const struct model_caps *
         n_packed += cap * padded_dim(l, l->project[i]);
     }
     w->max_rows = B;
-    w->x = mem_array(B * l->x_width, sizeof *w->x);
-    w->dx = mem_array(B * l->x_width, sizeof *w->dx);
-    w->scale = mem_array(B * l->n_inputs, sizeof *w->scale);
-    w->e = mem_zeroed(n_packed, sizeof *w->e);
-    w->de = mem_zeroed(n_packed, sizeof *w->de);
-    w->p = mem_array(n_rows * KERNEL_COLS, sizeof *w->p);
-    w->block = mem_array(B * KERNEL_COLS, sizeof *w->block);
-    w->index = mem_array(B * l->n_project, sizeof *w->index);
-    w->features = mem_zeroed(l->n_project, sizeof *w->features);
-    if (l->bf16) w->bf16 = layer1_bf16_create(l, caps);
-    if (!w->x || !w->dx || !w->scale || !w->e || !w->de || !w->p || !w->block || !w->index || !w->features ||
-        (l->bf16 && !w->bf16)) {
+    ARENA_WITH(mem_array, &w->arena, w->x, B * l->x_width);
+    ARENA_WITH(mem_array, &w->arena, w->dx, B * l->x_width);
+    ARENA_WITH(mem_array, &w->arena, w->scale, B * l->n_inputs);
+    ARENA_ARRAY(&w->arena, w->e, n_packed);
+    ARENA_ARRAY(&w->arena, w->de, n_packed);
+    ARENA_WITH(mem_array, &w->arena, w->p, n_rows * KERNEL_COLS);
+    ARENA_WITH(mem_array, &w->arena, w->block, B * KERNEL_COLS);
+    ARENA_WITH(mem_array, &w->arena, w->index, B * l->n_project);
+    ARENA_ARRAY(&w->arena, w->features, l->n_project);
+    if (l->bf16) w->bf16 = layer1_bf16_create(l, caps, &w->arena);
+    if (arena_status(&w->arena, "layer 1", err) != ST_OK) {
         layer1_work_destroy(w);
-        return mem_error(err, "layer 1", n_rows * KERNEL_COLS * sizeof *w->p);
+        return ST_NOMEM;
     }
     *out = w;
     return ST_OK;
@@ -126,17 +120,7 @@ enum status layer1_work_create(const struct layer1 *l, const struct model_caps *
 
 void layer1_work_destroy(struct layer1_work *w)
 {
-    if (!w) return;
-    mem_free(w->x);
-    mem_free(w->dx);
-    mem_free(w->scale);
-    mem_free(w->e);
-    mem_free(w->de);
-    mem_free(w->p);
-    mem_free(w->block);
-    mem_free(w->index);
-    mem_free(w->features);
-    layer1_bf16_destroy(w->bf16);
+    if (w) arena_close(&w->arena);
     mem_free(w);
 }
 
@@ -314,42 +298,6 @@ void layer1_backward(const struct layer1 *l, const float *W, size_t ldw, const s
         run_backward(l, &l->runs[i], W, ldw, b, w, dy, ldy, dW, row_grad);
     if (l->n_project) layer1_project_backward(l, W, ldw, b, w, dy, ldy, dW, dbias, row_grad);
     layer1_one_hot_backward(l, l->n_out, b, dy, ldy, dW, ldw);
-}
-
-/* ---- reference ---- */
-
-static void reference_id(const struct layer1 *l, const struct batch *b, const struct model_rows *rows,
-                         size_t input, size_t s, float *x)
-{
-    const struct model_input *in = &l->inputs[input];
-    const struct batch_id *id = &b->ids[in->place];
-    size_t dim = l->table_dim[in->table];
-    size_t first = id->off ? id->off[s] : s, end = id->off ? id->off[s + 1] : s + 1;
-    for (size_t d = 0; d < dim; d++) {
-        double sum = 0, n = (double)(end - first);
-        for (size_t o = first; o < end; o++)
-            sum += (id->factor ? (double)id->factor[o] : 1) * (double)layer1_row(l, b, rows, in, id->idx[o])[d];
-        bool scaled = id->off && n > 0 && !id->factor;
-        if (scaled && in->pool == POOL_MEAN) sum /= n;
-        if (scaled && in->pool == POOL_SQRTN) sum /= __builtin_sqrt(n);
-        x[d] = (float)sum;
-    }
-}
-
-void layer1_input_reference(const struct layer1 *l, const struct batch *b, const struct model_rows *rows,
-                            float *x)
-{
-    memset(x, 0, b->n_rows * l->n_in * sizeof *x);
-    for (size_t s = 0; s < b->n_rows; s++)
-        for (size_t i = 0; i < l->n_inputs; i++) {
-            const struct model_input *in = &l->inputs[i];
-            float *to = x + s * l->n_in + l->offset[i];
-            if (in->kind == INPUT_ID) reference_id(l, b, rows, i, s, to);
-            if (in->kind == INPUT_ONE_HOT && b->one_hot[in->place][s] != ONE_HOT_NONE)
-                to[b->one_hot[in->place][s]] = 1;
-            for (size_t d = 0; in->kind == INPUT_DENSE && d < in->width; d++)
-                to[d] = b->dense[s * b->n_dense + in->place + d];
-        }
 }
 
 /* Work per batch row, in multiply-adds of a large product. Gather: three products

@@ -51,10 +51,6 @@ void layer1_bf16_forward(const struct layer1 *l, const float *W, const float *bi
 void layer1_bf16_backward(const struct layer1 *l, const struct batch *b, struct layer1_work *w,
                           const uint16_t *dy, float *dW, float *dbias, float *const *row_grad);
 
-/* Plain loops, for tests and model_forward_reference. x[B, D]. */
-void layer1_input_reference(const struct layer1 *l, const struct batch *b, const struct model_rows *rows,
-                            float *x);
-
 /* Which form a feature should use: true = project. From counts alone
  * (distinct share U_f/B, occurrences per row, dim, N), never from timing. */
 bool layer1_prefers_project(double distinct_share, double mean_per_row, size_t dim, size_t n_out);

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "common/base/mem.h"
 #include "model/layer1/layer1.h"
 #include "model/layer1/layer1_kernels.h"
 
@@ -19,6 +20,7 @@ struct layer1_run {
 };
 
 struct layer1 {
+    struct arena arena;
     struct model_input *inputs;
     size_t n_inputs, n_tables, n_in, n_out;
     size_t *offset;    /* [n_inputs] first row of W */
@@ -41,6 +43,7 @@ struct layer1_feature {
 };
 
 struct layer1_work {
+    struct arena arena;
     size_t max_rows;
     float *x, *dx;   /* [B, width] x of one run after the other; dx of one run */
     float *scale;    /* [n_inputs, B] pooling factors, where pool is not sum */
@@ -95,9 +98,8 @@ void layer1_project_block(const struct layer1 *l, struct layer1_block k, const f
 void layer1_project_end(const struct layer1 *l, const struct batch *b, const struct layer1_work *w,
                         float *const *row_grad);
 
-/* layer1_bf16.c. NULL: out of memory. */
-struct layer1_bf16 *layer1_bf16_create(const struct layer1 *l, const struct model_caps *caps);
-void layer1_bf16_destroy(struct layer1_bf16 *h);
+/* layer1_bf16.c. A failure shows in arena_status(). */
+struct layer1_bf16 *layer1_bf16_create(const struct layer1 *l, const struct model_caps *caps, struct arena *arena);
 /* Project feature i's distinct rows times a block of its weights, into w->p. */
 void layer1_bf16_product(const struct layer1 *l, size_t i, struct layer1_block k,
                          struct layer1_work *w);

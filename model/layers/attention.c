@@ -4,6 +4,7 @@
 
 #include "common/math/vec.h"
 #include "model/layers/gather.h"
+#include "model/plan/plan.h"
 
 enum { PIECE = 128 /* occurrences that go through the MLP together */ };
 
@@ -135,7 +136,7 @@ struct attention_work {
     struct activations x, *layers; /* x: the MLP's input; layers: of the longest MLP */
     struct occurrence piece[PIECE];
     size_t n_layers, max_rows;
-    struct arena *arena;
+    struct arena arena;
 };
 
 static size_t widest(const struct model *m, size_t layer)
@@ -148,17 +149,16 @@ static size_t widest(const struct model *m, size_t layer)
     return n;
 }
 
-static bool take_activations(struct attention_work *w, size_t width,
+static void take_activations(struct attention_work *w, size_t width,
                              struct activations *out)
 {
     out->ld = net_round(width, NET_PAD);
-    out->y = arena_take(w->arena, PIECE * out->ld, sizeof *out->y);
-    out->dy = arena_take(w->arena, PIECE * out->ld, sizeof *out->dy);
-    out->pre = arena_take(w->arena, PIECE * out->ld, sizeof *out->pre);
-    return out->y && out->dy && out->pre;
+    out->y = arena_take(&w->arena, PIECE * out->ld, sizeof *out->y);
+    out->dy = arena_take(&w->arena, PIECE * out->ld, sizeof *out->dy);
+    out->pre = arena_take(&w->arena, PIECE * out->ld, sizeof *out->pre);
 }
 
-static bool take_layers(const struct model *m, struct attention_work *w)
+static void take_layers(const struct model *m, struct attention_work *w)
 {
     size_t dim = 1;
     for (size_t i = 0; i < m->n_attention; i++) {
@@ -166,16 +166,14 @@ static bool take_layers(const struct model *m, struct attention_work *w)
             w->n_layers = m->attention[i].n_layers;
         if (m->attention[i].list.width > dim) dim = m->attention[i].list.width;
     }
-    w->layers = arena_take(w->arena, w->n_layers, sizeof *w->layers);
-    bool ok = w->layers != NULL && take_activations(w, 4 * dim, &w->x);
-    for (size_t j = 0; ok && j < w->n_layers; j++)
-        ok = take_activations(w, widest(m, j), &w->layers[j]);
-    return ok;
+    w->layers = arena_take(&w->arena, w->n_layers, sizeof *w->layers);
+    take_activations(w, 4 * dim, &w->x);
+    for (size_t j = 0; w->layers != NULL && j < w->n_layers; j++) take_activations(w, widest(m, j), &w->layers[j]);
 }
 
-static bool take_all(const struct model *m, struct attention_work *w)
+static enum status take_all(const struct model *m, struct attention_work *w, struct error *err)
 {
-    struct arena *a = w->arena;
+    struct arena *a = &w->arena;
     size_t n_tables = m->n_tables + m->n_attention, n = m->n_attention;
     w->ids = arena_take(a, m->n_ids + n, sizeof *w->ids);
     w->rows = arena_take(a, n_tables, sizeof *w->rows);
@@ -187,17 +185,15 @@ static bool take_all(const struct model *m, struct attention_work *w)
     w->identity = arena_take(a, w->max_rows + 1, sizeof *w->identity);
     w->pooled = arena_take(a, n, sizeof *w->pooled);
     w->grad = arena_take(a, n, sizeof *w->grad);
-    if (!w->ids || !w->rows || !w->place || !w->at || !w->part || !w->row_grad || !w->one_hot || !w->identity ||
-        !w->pooled || !w->grad || !take_layers(m, w))
-        return false;
+    take_layers(m, w);
+    TRY(arena_status(a, "attention", err));
     for (size_t i = 0; i < w->max_rows; i++) w->identity[i] = (uint32_t)i;
     for (size_t i = 0; i < n; i++) {
         size_t floats = w->max_rows * m->attention[i].list.width + 1;
         w->pooled[i] = arena_take(a, floats, sizeof *w->pooled[i]);
         w->grad[i] = arena_take(a, floats, sizeof *w->grad[i]);
-        if (!w->pooled[i] || !w->grad[i]) return false;
     }
-    return true;
+    return arena_status(a, "attention", err);
 }
 
 enum status attention_work_create(const struct model *m, size_t max_rows,
@@ -208,8 +204,7 @@ enum status attention_work_create(const struct model *m, size_t max_rows,
     struct attention_work *w = mem_zeroed(1, sizeof *w);
     if (w == NULL) return mem_error(err, "attention", sizeof *w);
     w->max_rows = max_rows;
-    enum status st = arena_create(&w->arena, err);
-    if (st == ST_OK && !take_all(m, w)) st = mem_error(err, "attention", max_rows);
+    enum status st = take_all(m, w, err);
     if (st != ST_OK) {
         attention_work_destroy(w);
         return st;
@@ -220,8 +215,7 @@ enum status attention_work_create(const struct model *m, size_t max_rows,
 
 void attention_work_destroy(struct attention_work *w)
 {
-    if (w == NULL) return;
-    if (w->arena != NULL) arena_destroy(w->arena);
+    if (w != NULL) arena_close(&w->arena);
     mem_free(w);
 }
 

@@ -19,7 +19,9 @@
 #include <stdio.h>
 
 #include "model/layers/layers.h"
-#include "model/plan/plan.h"
+#include "model/net.h"
+
+struct plan;
 
 /* Makes the attention of the model's spec: turns the inputs that have it into features of
  * tables behind the others. Before x is laid out. */

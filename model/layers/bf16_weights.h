@@ -1,36 +1,41 @@
-/* Products on bf16: the weights of a step, or of a model that is scored, rounded and packed once for
- * the products of blocks and layers. Last layers of towers, ops and the block that reads x, which
- * layer 1 computes, are not among them. */
+/* The weights of dense layers, rounded to bf16 and packed for the matrix products. They are
+ * prepared once per training step, or once when a model is opened for scoring. The last
+ * layer of each tower and the ops stay in f32, and layer 1 packs its own weights. */
 #ifndef MTPS_MODEL_LAYERS_BF16_WEIGHTS_H
 #define MTPS_MODEL_LAYERS_BF16_WEIGHTS_H
 
 #include "common/math/bf16/bf16.h"
 #include "model/net.h"
 
-struct rounded;
+struct bf16_weights;
 
-/* Does the first layer of this block's units take part? Not where one of them gives logits. */
-bool rounded_has(const struct net *net, size_t block);
+/* Tells whether a block may run in bf16. It may not if one of its units outputs logits. */
+bool bf16_weights_allow_block(const struct net *net, size_t block);
 
-/* rows: of a chunk, at most; 0: there is no way back. */
-enum status rounded_create(const struct net *net, const struct bf16_kernels *kernels,
-                           size_t rows, struct rounded **out, struct error *err) MUST_USE;
-void rounded_destroy(struct rounded *r);
-/* From the parameters of a step, or of a model that is scored. */
-void rounded_set(struct rounded *r, const float *params);
+/* `rows` is the most examples of a chunk in the backward pass, or 0 if there is none. */
+enum status bf16_weights_create(const struct net *net, const struct bf16_kernels *kernels,
+                                size_t rows, struct bf16_weights **out,
+                                struct error *err) MUST_USE;
+void bf16_weights_destroy(struct bf16_weights *r);
+/* Rounds and packs the weights. Call it again whenever the parameters have changed. */
+void bf16_weights_update(struct bf16_weights *r, const float *params);
 
-/* Weights w[in, out], for y = x w and for dx = dy w^T. */
-struct rounded_weights {
+/* One weight matrix w[in, out], packed for y = x w and for dx = dy w^T. */
+struct bf16_matrix {
     const struct bf16_kernels *kernels;
-    size_t in, out, w, ldw; /* w: in params */
-    uint32_t *forward, *back;
-    uint32_t *space; /* for dy as an operand */
+    size_t in, out;
+    size_t w, ldw;                /* its offset and row stride in the parameters */
+    uint32_t *forward, *backward; /* backward is NULL without a backward pass */
+    uint32_t *scratch;            /* for packing dy; all matrices share it */
 };
-/* Of net->blocks[i] and of net->layers[i]; NULL: its products stay f32. r may be NULL. */
-const struct rounded_weights *rounded_block(const struct rounded *r, size_t i);
-const struct rounded_weights *rounded_layer(const struct rounded *r, size_t i);
-/* May the output of net->layers[i], and its gradient, be stored as bf16 alone? Yes for a relu
- * without norm and dropout between two products on bf16. r may be NULL. */
-bool rounded_narrow(const struct rounded *r, size_t i);
+
+/* The three functions below accept r == NULL, which means that everything is f32. */
+
+/* The matrix of net->blocks[i] or net->layers[i]; NULL if its products stay in f32. */
+const struct bf16_matrix *bf16_weights_of_block(const struct bf16_weights *r, size_t i);
+const struct bf16_matrix *bf16_weights_of_layer(const struct bf16_weights *r, size_t i);
+/* Tells whether the output of net->layers[i] and its gradient are stored as bf16 only. That
+ * holds for a ReLU layer without norm and dropout between two bf16 products. */
+bool bf16_weights_narrow_output(const struct bf16_weights *r, size_t i);
 
 #endif

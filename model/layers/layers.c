@@ -1,6 +1,5 @@
 #include "model/layers/layers.h"
 
-#include <math.h>
 #include <string.h>
 
 #include "common/base/compiler.h"
@@ -91,14 +90,14 @@ static void column_backward(bool add, size_t rows, size_t in, const float *x, si
 static void rounded_backward(const struct layers_dense *d, const struct layers_grads *g,
                              const struct gemm *dw, const struct gemm *dx)
 {
-    const struct rounded_weights *w = d->rounded;
+    const struct bf16_matrix *w = d->rounded;
     if (g->dy16 != NULL)
-        bf16_pack_narrow(d->rows, d->out, g->dy16, g->ldy, w->space);
+        bf16_pack_narrow(d->rows, d->out, g->dy16, g->ldy, w->scratch);
     else
-        bf16_pack(false, d->rows, d->out, g->dy, g->ldy, w->space);
-    bf16_run(w->kernels, dw, (struct bf16_operands){.b = w->space, .a = d->x16});
+        bf16_pack(false, d->rows, d->out, g->dy, g->ldy, w->scratch);
+    bf16_run(w->kernels, dw, (struct bf16_operands){.b = w->scratch, .a = d->x16});
     bf16_run(w->kernels, dx,
-             (struct bf16_operands){w->back, g->dy16, g->dx16, g->relu ? d->x16 : NULL});
+             (struct bf16_operands){w->backward, g->dy16, g->dx16, g->relu ? d->x16 : NULL});
 }
 
 void layers_dense_backward(const struct layers_dense *d, const struct layers_grads *g)
@@ -198,19 +197,4 @@ void layers_activate_backward(enum activation act, size_t rows, size_t n, const 
             break;
         }
     }
-}
-
-double layers_activation_reference(enum activation act, double x)
-{
-    switch (act) {
-    case ACT_RELU:
-        return x > 0 ? x : 0;
-    case ACT_GELU:
-        return 0.5 * x * (1 + tanh(sqrt(2 / M_PI) * (x + 0.044715 * x * x * x)));
-    case ACT_SILU:
-        return x / (1 + exp(-x));
-    case ACT_TANH:
-        return tanh(x);
-    }
-    return 0;
 }

@@ -28,12 +28,12 @@ void layers_product_backward(bool add, size_t rows, size_t in, size_t out, const
 
 /* The same two, also on bf16, and with a relu computed while results are stored. */
 struct gemm_cache;
-struct rounded_weights;
+struct bf16_matrix;
 struct layers_dense {
     size_t rows, in, out;
     const float *x, *w, *b;
     size_t ldx, ldw;
-    const struct rounded_weights *rounded; /* w for products on bf16; NULL: f32 */
+    const struct bf16_matrix *rounded; /* w for products on bf16; NULL: f32 */
     const uint16_t *x16; /* with rounded: x and y where they are stored as bf16, else NULL */
     uint16_t *y16;
     struct gemm_cache *caches; /* [2] of w and of w transposed (gemm.h), or NULL */
@@ -60,8 +60,5 @@ void layers_activate(enum activation act, size_t rows, size_t n, float *y, float
 /* dy *= f', from y (relu, tanh) or pre (gelu, silu), all with stride ldy. */
 void layers_activate_backward(enum activation act, size_t rows, size_t n, const float *y,
                               const float *pre, float *dy, size_t ldy);
-
-/* f(x) in double with the C library's functions, for tests and the reference. */
-double layers_activation_reference(enum activation act, double x);
 
 #endif

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/math/fmath.h"
 #include "model/metrics/watch.h"
 
@@ -12,14 +13,14 @@ struct health {
     const struct model *m; /* must outlive it */
     size_t n_values, n_units;
     double *blocks; /* [n_blocks, 1 + n_values] in no order; the index as a number */
-    size_t n_blocks, max_blocks;
+    size_t n_blocks, capacity; /* capacity counts doubles */
     uint8_t *alive; /* [n_units] */
     double *sum;    /* [n_values] */
     struct health_gate *gates;
     struct health_stack *stacks;
     size_t n_stacks;
     double *cosine;
-    struct arena *arena; /* names, loads */
+    struct arena arena; /* owns all but blocks */
 };
 
 static size_t stride(const struct health *h)
@@ -29,27 +30,19 @@ static size_t stride(const struct health *h)
 
 /* ---- making ---- */
 
-static enum status name_gates(struct health *h, struct error *err)
+static void name_gates(struct health *h)
 {
     const struct net *net = &h->m->net;
-    h->gates = arena_take(h->arena, net->n_mixes + 1, sizeof *h->gates);
-    if (h->gates == NULL) return mem_error(err, "health", 0);
     for (size_t i = 0; i < net->n_mixes; i++) {
-        double *load = arena_take(h->arena, net->mixes[i].n, sizeof *load);
+        double *load = arena_take(&h->arena, net->mixes[i].n, sizeof *load);
         const char *name = net->mixes[i].name; /* gate/levelL/TASK */
-        const char *short_name =
-            arena_printf(h->arena, "%s", name + strlen("gate/level"));
-        if (load == NULL || short_name == NULL) return mem_error(err, "health", 0);
-        h->gates[i] = (struct health_gate){short_name, net->mixes[i].n, load, NAN};
+        h->gates[i] = (struct health_gate){name + strlen("gate/level"), net->mixes[i].n, load, NAN};
     }
-    return ST_OK;
 }
 
-static enum status name_stacks(struct health *h, struct error *err)
+static void name_stacks(struct health *h)
 {
     const struct net *net = &h->m->net;
-    h->stacks = arena_take(h->arena, net->n_units + 1, sizeof *h->stacks);
-    if (h->stacks == NULL) return mem_error(err, "health", 0);
     for (size_t i = 0; i < net->n_units; i++) {
         const struct net_unit *u = &net->units[i];
         bool relu = false;
@@ -57,7 +50,6 @@ static enum status name_stacks(struct health *h, struct error *err)
             relu |= watch_relu(&net->layers[u->first + j]);
         if (relu) h->stacks[h->n_stacks++] = (struct health_stack){u->name, NAN};
     }
-    return ST_OK;
 }
 
 static enum status fill(struct health *h, struct error *err)
@@ -65,20 +57,22 @@ static enum status fill(struct health *h, struct error *err)
     size_t K = h->m->n_tasks;
     h->n_values = watch_n_values(h->m);
     h->n_units = watch_n_units(h->m);
-    h->alive = mem_zeroed(h->n_units + 1, 1);
-    h->sum = mem_zeroed(h->n_values, sizeof *h->sum);
-    h->cosine = mem_zeroed(K * K, sizeof *h->cosine);
-    if (!h->alive || !h->sum || !h->cosine) return mem_error(err, "health", h->n_units);
-    TRY(arena_create(&h->arena, err));
-    TRY(name_gates(h, err));
-    return name_stacks(h, err);
+    ARENA_ARRAY(&h->arena, h->alive, h->n_units);
+    ARENA_ARRAY(&h->arena, h->sum, h->n_values);
+    ARENA_ARRAY(&h->arena, h->cosine, K * K);
+    ARENA_ARRAY(&h->arena, h->gates, h->m->net.n_mixes);
+    ARENA_ARRAY(&h->arena, h->stacks, h->m->net.n_units);
+    TRY(arena_status(&h->arena, "health statistics", err));
+    name_gates(h);
+    name_stacks(h);
+    return arena_status(&h->arena, "health statistics", err);
 }
 
 enum status health_create(const struct model *m, struct health **out, struct error *err)
 {
     struct health *h = mem_zeroed(1, sizeof *h);
     *out = NULL;
-    if (h == NULL) return mem_error(err, "health", sizeof *h);
+    if (h == NULL) return mem_error(err, "health statistics", sizeof *h);
     h->m = m;
     enum status st = fill(h, err);
     if (st != ST_OK) {
@@ -92,11 +86,8 @@ enum status health_create(const struct model *m, struct health **out, struct err
 void health_destroy(struct health *h)
 {
     if (h == NULL) return;
-    if (h->arena != NULL) arena_destroy(h->arena);
+    arena_close(&h->arena);
     mem_free(h->blocks);
-    mem_free(h->alive);
-    mem_free(h->sum);
-    mem_free(h->cosine);
     mem_free(h);
 }
 
@@ -104,13 +95,7 @@ void health_destroy(struct health *h)
 
 static enum status room(struct health *h, size_t n, struct error *err)
 {
-    if (h->n_blocks + n <= h->max_blocks) return ST_OK;
-    size_t max = 2 * (h->n_blocks + n) + 16, bytes = max * stride(h) * sizeof(double);
-    double *more = mem_resize(h->blocks, max * stride(h), sizeof *more);
-    if (more == NULL) return mem_error(err, "health", bytes);
-    h->blocks = more;
-    h->max_blocks = max;
-    return ST_OK;
+    return ARRAY_NEED(h->blocks, h->capacity, (h->n_blocks + n) * stride(h), "health statistics", err);
 }
 
 static void join_alive(struct health *h, const uint8_t *alive)

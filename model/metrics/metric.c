@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/math/fmath.h"
 #include "model/metrics/metric_pairs.h"
@@ -26,6 +27,7 @@ struct block {
 };
 
 struct metric {
+    struct arena arena; /* owns the arrays of the blocks */
     size_t n_tasks, n_blocks, cap;
     struct block *blocks;
     struct sizes_cfg top_k;
@@ -46,19 +48,10 @@ void metric_set_top_k(struct metric *m, struct sizes_cfg top_k)
     m->top_k = top_k;
 }
 
-static void block_free(struct block *b)
-{
-    mem_free(b->sums);
-    mem_free(b->scores);
-    mem_free(b->labels);
-    mem_free(b->weights);
-    mem_free(b->group);
-}
-
 void metric_destroy(struct metric *m)
 {
     if (m == NULL) return;
-    for (size_t i = 0; i < m->n_blocks; i++) block_free(&m->blocks[i]);
+    arena_close(&m->arena);
     mem_free(m->blocks);
     mem_free(m);
 }
@@ -68,25 +61,15 @@ static enum status block_new(struct metric *m, uint64_t index, size_t n, bool we
                              bool grouped, struct block **out, struct error *err)
 {
     size_t K = m->n_tasks;
-    if (m->n_blocks == m->cap) {
-        size_t cap = m->cap * 2 + 16;
-        struct block *more = mem_resize(m->blocks, cap, sizeof *more);
-        if (more == NULL) return mem_error(err, "metrics", cap * sizeof *more);
-        m->blocks = more;
-        m->cap = cap;
-    }
+    TRY(ARRAY_NEED(m->blocks, m->cap, m->n_blocks + 1, "metrics", err));
     struct block *b = *out = &m->blocks[m->n_blocks];
     *b = (struct block){.index = index, .n = n};
-    b->sums = mem_zeroed(K, sizeof *b->sums);
-    b->scores = mem_array(n * K, sizeof *b->scores);
-    b->labels = mem_array(n * K, sizeof *b->labels);
-    if (weighted) b->weights = mem_array(n * K, sizeof *b->weights);
-    if (grouped) b->group = mem_array(n, sizeof *b->group);
-    if (!b->sums || !b->scores || !b->labels || (weighted && !b->weights) ||
-        (grouped && !b->group)) {
-        block_free(b);
-        return mem_error(err, "metrics", n * K * 2 * sizeof(float));
-    }
+    ARENA_ARRAY(&m->arena, b->sums, K);
+    ARENA_WITH(mem_array, &m->arena, b->scores, n * K);
+    ARENA_WITH(mem_array, &m->arena, b->labels, n * K);
+    if (weighted) ARENA_WITH(mem_array, &m->arena, b->weights, n * K);
+    if (grouped) ARENA_WITH(mem_array, &m->arena, b->group, n);
+    TRY(arena_status(&m->arena, "metrics", err));
     m->n_blocks++;
     return ST_OK;
 }
@@ -501,33 +484,21 @@ enum status metric_finalize(struct metric *m, struct metric_result *out,
         groups &= m->blocks[i].group != NULL || m->blocks[i].n == 0;
         weights |= m->blocks[i].weights != NULL;
     }
-    struct rows r = {.score = mem_array(n, sizeof(float)),
-                     .label = mem_array(n, sizeof(float)),
-                     .weight = weights ? mem_array(n, sizeof(float)) : NULL,
-                     .pair_weight = weights ? mem_array(2 * n, sizeof(double)) : NULL,
-                     .group = groups ? mem_array(n, sizeof(uint64_t)) : NULL,
-                     .key = mem_array(n, sizeof(uint64_t)),
-                     .order = mem_array(n, sizeof(uint32_t)),
-                     .spare = mem_array(n, sizeof(uint32_t)),
-                     .pair_label = mem_array(n, sizeof(uint32_t)),
-                     .pair_score = mem_array(n, sizeof(uint32_t))};
-    bool ok = r.score && r.label && r.key && r.order && r.spare && r.pair_label &&
-              r.pair_score && (!groups || r.group) && (!weights || (r.weight && r.pair_weight));
-    if (ok && groups && m->top_k.n > 0) {
-        r.top = mem_array(n, sizeof *r.top);
-        ok = r.top != NULL;
-    }
-    for (size_t k = 0; k < m->n_tasks && ok; k++) finish_task(m, k, &r, &out[k]);
-    mem_free(r.score);
-    mem_free(r.label);
-    mem_free(r.weight);
-    mem_free(r.pair_weight);
-    mem_free(r.group);
-    mem_free(r.key);
-    mem_free(r.order);
-    mem_free(r.spare);
-    mem_free(r.pair_label);
-    mem_free(r.pair_score);
-    mem_free(r.top);
-    return ok ? ST_OK : mem_error(err, "metrics", n * 40);
+    struct arena arena = {0};
+    struct rows r = {0};
+    ARENA_WITH(mem_array, &arena, r.score, n);
+    ARENA_WITH(mem_array, &arena, r.label, n);
+    ARENA_WITH(mem_array, &arena, r.key, n);
+    ARENA_WITH(mem_array, &arena, r.order, n);
+    ARENA_WITH(mem_array, &arena, r.spare, n);
+    ARENA_WITH(mem_array, &arena, r.pair_label, n);
+    ARENA_WITH(mem_array, &arena, r.pair_score, n);
+    if (weights) ARENA_WITH(mem_array, &arena, r.weight, n);
+    if (weights) ARENA_WITH(mem_array, &arena, r.pair_weight, 2 * n);
+    if (groups) ARENA_WITH(mem_array, &arena, r.group, n);
+    if (groups && m->top_k.n > 0) ARENA_WITH(mem_array, &arena, r.top, n);
+    enum status st = arena_status(&arena, "metrics", err);
+    for (size_t k = 0; k < m->n_tasks && st == ST_OK; k++) finish_task(m, k, &r, &out[k]);
+    arena_close(&arena);
+    return st;
 }

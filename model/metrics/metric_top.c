@@ -1,12 +1,14 @@
+/* Ranking metrics of one group, with ties and weights as metric_top.h defines them. */
 #include "model/metrics/metric_top.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "common/config/settings.h"
 #include "common/math/fmath.h"
 
-/* Ties are ordered too, so that sums do not depend on how qsort works. */
-static int by_falling_score(const void *left, const void *right)
+/* Ties get a fixed order too, so that the sums do not depend on the qsort in use. */
+static int by_descending_score(const void *left, const void *right)
 {
     const struct metric_top_row *a = left, *b = right;
     if (a->score != b->score) return a->score > b->score ? -1 : 1;
@@ -14,12 +16,12 @@ static int by_falling_score(const void *left, const void *right)
     return (a->weight < b->weight) - (a->weight > b->weight);
 }
 
-/* Sums of the labels at the first k ranks. */
+/* The cumulative gain of the first k ranks, without and with the discount. */
 struct gain {
     double plain, discounted;
 };
 
-/* Rank p is the interval [p - 1, p); the label fills [from, to). */
+/* Adds a label that occupies [from, to), where rank p is the interval [p - 1, p). */
 static void add_ranks(struct gain *gain, double label, double from, double to)
 {
     for (size_t rank = (size_t)from + 1; from < to; rank++) {
@@ -51,12 +53,13 @@ static struct gain gain_at(const struct metric_top_row *sorted, size_t n_rows, s
 bool metric_top_add(struct metric_top_row *rows, size_t n_rows, struct metric_top *sums,
                     size_t n_sums)
 {
+    assert(n_sums <= MOST_TOP_K);
     bool labels_differ = false;
     for (size_t i = 1; i < n_rows; i++) labels_differ |= rows[i].label != rows[0].label;
     if (!labels_differ) return false;
 
     struct gain reached[MOST_TOP_K];
-    qsort(rows, n_rows, sizeof *rows, by_falling_score);
+    qsort(rows, n_rows, sizeof *rows, by_descending_score);
     for (size_t i = 0; i < n_sums; i++) reached[i] = gain_at(rows, n_rows, sums[i].k);
 
     double labels = 0;
@@ -64,10 +67,10 @@ bool metric_top_add(struct metric_top_row *rows, size_t n_rows, struct metric_to
         labels += (double)rows[i].weight * (double)rows[i].label;
         rows[i].score = rows[i].label;
     }
-    qsort(rows, n_rows, sizeof *rows, by_falling_score);
+    qsort(rows, n_rows, sizeof *rows, by_descending_score);
     for (size_t i = 0; i < n_sums; i++) {
-        struct gain best = gain_at(rows, n_rows, sums[i].k);
-        sums[i].ndcg += reached[i].discounted / best.discounted;
+        struct gain ideal = gain_at(rows, n_rows, sums[i].k);
+        sums[i].ndcg += reached[i].discounted / ideal.discounted;
         sums[i].recall += reached[i].plain / labels;
     }
     return true;

@@ -1,12 +1,12 @@
 /* nDCG@k and recall@k of one group, such as the rows of a user. Rows are ranked by
- * falling score; y_p is the label at rank p, from 1:
+ * descending score, and y_p is the label at rank p = 1, 2, ...:
  *
  *   DCG@k      sum of y_p / log2(1 + p) over p <= k
  *   nDCG@k     DCG@k / DCG@k of the rows ranked by their labels
  *   recall@k   sum of y_p over p <= k / sum of all labels
  *
- * Rows with equal scores share their ranks: the result is the mean over their orders. A
- * row of weight w takes w ranks, or that part of one. */
+ * For rows with equal scores, the result is the mean over all their orders. A row of weight
+ * w occupies w ranks, where w may be a fraction. */
 #ifndef MTPS_MODEL_METRICS_METRIC_TOP_H
 #define MTPS_MODEL_METRICS_METRIC_TOP_H
 
@@ -24,9 +24,9 @@ struct metric_top {
     double ndcg, recall;
 };
 
-/* Adds the figures of rows[n_rows] to sums[n_sums], each at its k; n_sums <= MOST_TOP_K.
- * Overwrites the rows. False, and nothing is added, when all labels are equal: every
- * order of such a group is as good as any other. */
+/* Adds the metrics of rows[n_rows] to each of sums[n_sums], at that sum's k. The rows are
+ * overwritten, and n_sums is at most MOST_TOP_K. If all labels are equal, no ranking is
+ * better than another, so it adds nothing and returns false. */
 bool metric_top_add(struct metric_top_row *rows, size_t n_rows, struct metric_top *sums,
                     size_t n_sums);
 

@@ -50,48 +50,35 @@ size_t watch_n_units(const struct model *m)
 
 /* ---- memory ---- */
 
-static bool alloc_gradients(struct watch *w, const struct model *m, struct meeting at)
+static void alloc_gradients(struct watch *w, const struct model *m, struct meeting at)
 {
-    size_t K = m->n_tasks;
-    w->grad = mem_zeroed(m->net.n_params, sizeof *w->grad);
-    w->d = mem_zeroed(K, sizeof *w->d);
-    w->ones = mem_zeroed(K, sizeof *w->ones);
-    w->loss = mem_zeroed(K, sizeof *w->loss);
-    if (!w->grad || !w->d || !w->ones || !w->loss) return false;
-    for (size_t k = 0; k < K; k++) w->ones[k] = 1;
-    size_t width = at.block != NULL ? m->net.buffers[at.block->src].width : 0;
-    for (size_t k = 0; k < K && width > 0; k++)
-        if ((w->d[k] = mem_zeroed(HEALTH_ROWS * width, sizeof(float))) == NULL)
-            return false;
-    return true;
+    size_t K = m->n_tasks, width = at.block != NULL ? m->net.buffers[at.block->src].width : 0;
+    ARENA_ARRAY(&w->arena, w->grad, m->net.n_params);
+    ARENA_ARRAY(&w->arena, w->d, K);
+    ARENA_ARRAY(&w->arena, w->ones, K);
+    ARENA_ARRAY(&w->arena, w->loss, K);
+    for (size_t k = 0; w->ones != NULL && k < K; k++) w->ones[k] = 1;
+    for (size_t k = 0; w->d != NULL && k < K && width > 0; k++) ARENA_ARRAY(&w->arena, w->d[k], HEALTH_ROWS * width);
 }
 
-static bool alloc(struct watch *w, const struct model *m)
+static enum status alloc(struct watch *w, const struct model *m, struct error *err)
 {
     struct meeting at = last_meeting(&m->net);
     w->n_values = watch_n_values(m);
     w->n_units = watch_n_units(m);
-    w->values = mem_zeroed(w->n_values, sizeof *w->values);
-    w->alive = mem_zeroed(w->n_units + 1, 1);
-    w->dead = mem_zeroed(m->net.n_layers + 1, sizeof *w->dead);
-    w->dy = mem_zeroed(NET_CHUNK * m->net.buffers[NET_Y].width, sizeof *w->dy);
-    if (!w->values || !w->alive || !w->dead || !w->dy) return false;
+    ARENA_ARRAY(&w->arena, w->values, w->n_values);
+    ARENA_ARRAY(&w->arena, w->alive, w->n_units);
+    ARENA_ARRAY(&w->arena, w->dead, m->net.n_layers);
+    ARENA_ARRAY(&w->arena, w->dy, NET_CHUNK * m->net.buffers[NET_Y].width);
+    if (at.level != NET_NONE) alloc_gradients(w, m, at);
+    TRY(arena_status(&w->arena, "health statistics", err));
     for (size_t i = 0; i < m->net.n_layers; i++) w->dead[i] = m->net.layers[i].out;
-    return at.level == NET_NONE || alloc_gradients(w, m, at);
+    return ST_OK;
 }
 
 void watch_destroy(struct watch *w)
 {
-    if (w == NULL) return;
-    for (size_t k = 0; w->d != NULL && k < w->m->n_tasks; k++) mem_free(w->d[k]);
-    mem_free(w->values);
-    mem_free(w->alive);
-    mem_free(w->dead);
-    mem_free(w->dy);
-    mem_free(w->grad);
-    mem_free(w->d);
-    mem_free(w->ones);
-    mem_free(w->loss);
+    if (w != NULL) arena_close(&w->arena);
     mem_free(w);
 }
 
@@ -173,11 +160,9 @@ enum status watch_create(const struct model *m, struct infer_work *work,
 {
     struct watch *w = mem_zeroed(1, sizeof *w);
     *out = NULL;
-    if (w == NULL) return mem_error(err, "health", sizeof *w);
+    if (w == NULL) return mem_error(err, "health statistics", sizeof *w);
     w->m = m;
-    enum status st = alloc(w, m)
-                         ? ST_OK
-                         : mem_error(err, "health", m->net.n_params * sizeof(float));
+    enum status st = alloc(w, m, err);
     if (st == ST_OK) st = infer_work_show(work, watch_chunk, w, err);
     if (st != ST_OK) {
         watch_destroy(w);

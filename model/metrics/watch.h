@@ -7,6 +7,7 @@
 #include "model/level.h"
 
 struct watch {
+    struct arena arena;
     const struct model *m;
     size_t n_values, n_units;
     double *values; /* [n_values] sums of a block: per mix its weights, then its entropy;

@@ -19,7 +19,8 @@
 
 #include "model/level.h"
 #include "model/ops/op_trace.h"
-#include "model/plan/plan.h"
+
+struct plan;
 
 struct op_run {
     const struct net *net;
@@ -39,7 +40,8 @@ struct op_kind {
     void (*backward)(const struct op_run *r);
     /* Adds the logical tensors (tensors_add); NULL when there are none. */
     enum status (*tensors)(struct model *m, const struct net_op *op, struct error *err);
-    /* One row once more, plain loops in double: sources and results without padding. */
+    /* One row once more, plain loops in double: sources and results without padding. For
+     * tests, and here because it reads the private spec; NULL if tests/lib/reference.c needs none. */
     void (*reference)(const struct model *m, const struct net_op *op, const float *params,
                       const double *const *src, double *const *dst);
     /* Tells how the results come from the sources, as forward does it. */

@@ -13,6 +13,7 @@
 
 #include "common/base/compiler.h"
 #include "common/math/vec.h"
+#include "model/plan/plan.h"
 
 struct op_cross_spec {
     const char *name; /* "cross/layer0" */

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "common/base/compiler.h"
+#include "model/plan/plan.h"
 
 /* Where a field's vector stands in a row. */
 struct fm_vector {
@@ -198,43 +199,6 @@ static enum status tensors(struct model *m, const struct net_op *op, struct erro
     return ST_OK;
 }
 
-/* ---- reference ---- */
-
-/* One element of field i's vector, from a row of x. */
-static double element(const struct op_fm_spec *f, const float *params, const double *x,
-                      const struct fm_vector *v, size_t j)
-{
-    if (!v->made) return x[v->at + j];
-    double sum = 0;
-    for (size_t i = 0; i < f->n_numbers; i++) {
-        const struct fm_numbers *u = &f->numbers[i];
-        for (size_t c = 0; c < u->width && u->at == v->at; c++)
-            sum += x[u->col + c] * (double)params[u->v + c * f->ld + j];
-    }
-    return sum;
-}
-
-static void reference(const struct model *m, const struct net_op *op, const float *params,
-                      const double *const *src, double *const *dst)
-{
-    const struct op_fm_spec *f = op->spec;
-    (void)m;
-    for (size_t k = 0; k < f->K; k++)
-        dst[DST_Z][k] = f->b != NET_NONE ? (double)params[f->b + k] : 0;
-    for (size_t j = 0; j < f->d; j++) {
-        double s = 0, q = 0;
-        for (size_t i = 0; i < f->n; i++) {
-            double v = element(f, params, src[0], &f->vectors[i], j);
-            s += v;
-            q += v * v;
-        }
-        for (size_t k = 0; k < f->K; k++)
-            dst[DST_Z][k] +=
-                (f->h != NET_NONE ? (double)params[f->h + j * f->ld_h + k] : 1) *
-                (s * s - q) / 2;
-    }
-}
-
 /* ---- trace ---- */
 
 static op_value field_trace(const struct op_fm_spec *f, const struct net_op *op,
@@ -269,7 +233,7 @@ static void trace(const struct net_op *op, const struct op_trace *t)
     t->write(t->arg, op->dst[DST_Z], 0, f->K, z);
 }
 
-const struct op_kind op_fm = {"fm", forward, backward, tensors, reference, trace};
+const struct op_kind op_fm = {"fm", forward, backward, tensors, NULL, trace};
 
 /* ---- making ---- */
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/math/funnel.h"
+#include "model/plan/plan.h"
 
 struct op_joint_spec {
     const struct net_head *from; /* [K] conditional logits of steps, logits of others */

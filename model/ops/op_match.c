@@ -9,6 +9,7 @@
 
 #include "common/base/compiler.h"
 #include "common/math/vec.h"
+#include "model/plan/plan.h"
 
 static const float EPSILON = 1e-12f; /* norms below 1e-6 count as small */
 

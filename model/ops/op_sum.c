@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "model/plan/plan.h"
+
 struct op_sum_spec {
     size_t n, K;
     const struct net_head *terms; /* [n][K] */
@@ -35,15 +37,6 @@ static void backward(const struct op_run *r)
     }
 }
 
-static void reference(const struct model *m, const struct net_op *op, const float *params,
-                      const double *const *src, double *const *dst)
-{
-    const struct op_sum_spec *s = op->spec;
-    (void)m, (void)params;
-    for (size_t k = 0; k < s->K; k++) dst[0][k] = 0;
-    for (size_t i = 0; i < s->n * s->K; i++) dst[0][i % s->K] += src[i / s->K][i % s->K];
-}
-
 static void trace(const struct net_op *op, const struct op_trace *t)
 {
     const struct op_sum_spec *s = op->spec;
@@ -58,7 +51,7 @@ static void trace(const struct net_op *op, const struct op_trace *t)
     }
 }
 
-const struct op_kind op_sum = {"sum", forward, backward, NULL, reference, trace};
+const struct op_kind op_sum = {"sum", forward, backward, NULL, NULL, trace};
 
 enum status op_sum_add(struct plan *p, const struct net_head *terms, size_t n)
 {

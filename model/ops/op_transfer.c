@@ -7,6 +7,7 @@
 #include "common/base/compiler.h"
 #include "common/math/fmath.h"
 #include "common/math/vec.h"
+#include "model/plan/plan.h"
 
 /* One task. Buffers and weights of a step after the first; others have g and out. */
 struct transfer_task {

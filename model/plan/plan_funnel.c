@@ -1,6 +1,7 @@
 /* Towers of a funnel's steps: esmm's say how many go on, aitm's hand on what they know.
  * Both read x, or a bottom that all tasks share. */
 #include "model/ops/op.h"
+#include "model/plan/plan.h"
 
 /* Entire Space Multi-Task Model (SIGIR'18): pCTCVR = pCTR pCVR, over all rows. */
 enum status plan_esmm(struct plan *p)

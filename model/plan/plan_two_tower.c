@@ -1,6 +1,7 @@
 /* two_tower: a stack over the user's part of x and one over the item's, a vector per task
  * on either side, and their cosine. */
 #include "model/ops/op.h"
+#include "model/plan/plan.h"
 
 /* The stack that all tasks share: leaves *in columns in buffer *src. */
 static enum status side_hidden(struct plan *p, const char *name,

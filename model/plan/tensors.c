@@ -1,7 +1,8 @@
 /* The directory of logical tensors: names, shapes and initial values, free of how
  * layers are fused; and the description that a log shows. */
+#include "common/base/containers/array.h"
 #include "model/layers/attention.h"
-#include "model/members.h"
+#include "model/ensemble.h"
 #include "model/ops/op.h"
 
 #include <stdio.h>
@@ -17,14 +18,7 @@ enum status tensors_add(struct model *m, const char *name, struct model_tensor t
 {
     if (name == NULL) return mem_error(err, "names of tensors", 0);
     t.name = name;
-    if (m->n_tensors == m->max_tensors) {
-        size_t max = 2 * m->max_tensors + 64;
-        struct model_tensor *more = arena_take(m->arena, max, sizeof *more);
-        if (more == NULL) return mem_error(err, "list of tensors", max);
-        if (m->n_tensors > 0) memcpy(more, m->tensors, m->n_tensors * sizeof *more);
-        m->tensors = more;
-        m->max_tensors = max;
-    }
+    TRY(ARRAY_NEED(m->tensors, m->max_tensors, m->n_tensors + 1, "list of tensors", err));
     m->tensors[m->n_tensors++] = t;
     return ST_OK;
 }
@@ -143,8 +137,8 @@ enum status tensors_build(struct model *m, struct error *err)
 
 const struct model_tensor *model_tensors(const struct model *m, size_t *n)
 {
-    *n = m->n_tensors;
-    return m->tensors;
+    *n = m->ensemble != NULL ? m->ensemble->n_tensors : m->n_tensors;
+    return m->ensemble != NULL ? m->ensemble->tensors : m->tensors;
 }
 
 /* ---- values ---- */
@@ -168,9 +162,9 @@ static void init_uniform(const struct model_tensor *t, double bound, uint64_t se
 
 void model_init_params(const struct model *m, uint64_t seed, float *params)
 {
-    memset(params, 0, m->net.n_params * sizeof *params);
-    for (size_t i = 0; i < m->n_tensors; i++) {
-        const struct model_tensor *t = &m->tensors[i];
+    size_t n;
+    memset(params, 0, model_n_params(m) * sizeof *params);
+    for (const struct model_tensor *t = model_tensors(m, &n); n > 0; n--, t++) {
         if (t->init == TENSOR_GLOROT) init_uniform(t, glorot(t), seed, params);
         if (t->init == TENSOR_UNIFORM) init_uniform(t, t->constant, seed, params);
         for (size_t j = 0; j < t->rows * t->cols && t->init == TENSOR_CONSTANT; j++)
@@ -181,9 +175,9 @@ void model_init_params(const struct model *m, uint64_t seed, float *params)
 
 void model_decay_mask(const struct model *m, uint8_t *mask)
 {
-    memset(mask, 0, m->net.n_params);
-    for (size_t i = 0; i < m->n_tensors; i++) {
-        const struct model_tensor *t = &m->tensors[i];
+    size_t n;
+    memset(mask, 0, model_n_params(m));
+    for (const struct model_tensor *t = model_tensors(m, &n); n > 0; n--, t++) {
         for (size_t r = 0; r < t->rows && t->decay; r++)
             memset(mask + t->offset + r * t->stride, 1, t->cols);
     }
@@ -236,10 +230,9 @@ static size_t print_unit(FILE *f, const struct net *net, size_t i)
 
 static size_t count_params(const struct model *m)
 {
-    size_t n = 0;
-    for (size_t i = 0; i < m->n_tensors; i++)
-        n += m->tensors[i].rows * m->tensors[i].cols;
-    return n;
+    size_t n, sum = 0;
+    for (const struct model_tensor *t = model_tensors(m, &n); n > 0; n--, t++) sum += t->rows * t->cols;
+    return sum;
 }
 
 enum status model_describe(const struct model *m, char **out, struct error *err)
@@ -253,7 +246,7 @@ enum status model_describe(const struct model *m, char **out, struct error *err)
     for (size_t i = 0; i < m->net.n_ops; i++)
         if (m->net.ops[i].text != NULL) fprintf(f, "%s\n", m->net.ops[i].text);
     for (size_t i = 0; i < m->n_attention; i++) attention_print(f, &m->attention[i]);
-    if (m->members != NULL) fprintf(f, "members %zu of these, by other seeds\n", m->members->n);
+    if (m->ensemble != NULL) fprintf(f, "ensemble of %zu such models with different seeds\n", m->ensemble->n);
     fprintf(f, "inputs %zu, width of x %zu, tasks %zu, dense parameters %zu", m->n_inputs,
             m->n_x, m->n_tasks, count_params(m));
     if (fclose(f) == 0) *out = mem_strdup(text);
@@ -269,14 +262,11 @@ static void put_product(struct model_product p, struct model_product *out, size_
     if (*n < max) out[(*n)++] = p;
 }
 
-size_t model_products(const struct model *m, struct model_product *out, size_t max)
+static size_t member_products(const struct model *m, struct model_product *out, size_t max)
 {
     const struct net *net = &m->net;
     struct model_product first[NET_PARTS] = {{0}};
     size_t n = 0;
-    for (size_t i = 0; m->members != NULL && i < m->members->n; i++)
-        n += model_products(m->members->model[i], out + n, max - n);
-    if (m->members != NULL) return n;
     for (size_t i = 0; i < m->n_parts; i++) first[i].in = m->x_width[i];
     for (size_t i = 0; i < net->n_layers; i++) {
         const struct net_layer *l = &net->layers[i];
@@ -296,5 +286,12 @@ size_t model_products(const struct model *m, struct model_product *out, size_t m
         }
     for (size_t i = 0; i < m->n_parts; i++)
         if (first[i].in > 0 && first[i].out > 0) put_product(first[i], out, max, &n);
+    return n;
+}
+
+size_t model_products(const struct model *m, struct model_product *out, size_t max)
+{
+    size_t n = member_products(m, out, max);
+    for (size_t i = 1; i < model_n_members(m); i++) n += member_products(m->ensemble->members[i], out + n, max - n);
     return n;
 }

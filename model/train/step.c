@@ -12,12 +12,13 @@
 #include "model/train/balance.h"
 #include "model/layers/gather.h"
 #include "model/train/loss.h"
-#include "model/members.h"
+#include "model/train/step_ensemble.h"
 #include "model/train/surgery.h"
 
 struct model_work {
     const struct model *m;
-    struct members_work *members; /* NULL: one model; else there is nothing else */
+    struct arena arena;
+    struct ensemble_work *ensemble; /* NULL unless m owns an ensemble */
     struct layer1_work *layer1;
     struct attention_work *attention; /* NULL: none */
     struct level_chunk *chunk;
@@ -27,10 +28,9 @@ struct model_work {
     size_t max_rows;
     double *weight; /* [K] of dwa */
     double *factor; /* [K] of the step: what multiplies a task's gradient */
-    struct rounded *rounded; /* NULL: products in f32 */
+    struct bf16_weights *rounded; /* NULL: products in f32 */
     struct gemm_cache *caches; /* f32: those of the chunk, or NULL */
     size_t n_caches;
-    float *packed;           /* their memory */
     bool same_params;        /* the next step need not pack its weights */
     struct surgery *surgery; /* NULL: balance does without */
 };
@@ -44,13 +44,13 @@ static enum status make_chunk(const struct model *m, struct model_work *w,
     enum balance_kind kind = m->cfg.balance.kind;
     bool surgery = (kind == BALANCE_PCGRAD || kind == BALANCE_MGDA) && m->n_tasks > 1;
     size_t rows = surgery && w->max_rows > NET_CHUNK ? w->max_rows : NET_CHUNK;
-    w->weight = mem_zeroed(m->n_tasks, sizeof *w->weight);
-    w->factor = mem_zeroed(m->n_tasks, sizeof *w->factor);
-    w->keys = mem_zeroed(rows, sizeof *w->keys);
-    if (!w->weight || !w->factor || !w->keys) return mem_error(err, "lane", rows);
+    ARENA_ARRAY(&w->arena, w->weight, m->n_tasks);
+    ARENA_ARRAY(&w->arena, w->factor, m->n_tasks);
+    ARENA_ARRAY(&w->arena, w->keys, rows);
+    TRY(arena_status(&w->arena, "a lane's buffers", err));
     for (size_t k = 0; k < m->n_tasks; k++) w->weight[k] = 1;
     TRY(level_chunk_create(&m->net, true, rows, &w->chunk, err));
-    if (m->bf16 != NULL) TRY(rounded_create(&m->net, m->bf16, rows, &w->rounded, err));
+    if (m->bf16 != NULL) TRY(bf16_weights_create(&m->net, m->bf16, rows, &w->rounded, err));
     TRY(level_chunk_round(w->chunk, &m->net, w->rounded, err));
     if (!surgery) return ST_OK;
     TRY(surgery_create(&m->net, m->n_tasks, kind, rows, &w->surgery, err));
@@ -83,11 +83,12 @@ static enum status make_caches(const struct net *net, struct model_work *w, stru
     if (w->rounded != NULL || w->max_rows <= w->chunk->max) return ST_OK;
     w->n_caches = 2 * (net->n_blocks + net->n_layers);
     for (size_t i = 0; i < w->n_caches; i++) floats += cache_floats(net, i);
-    w->chunk->caches = w->caches = mem_zeroed(w->n_caches, sizeof *w->caches);
-    w->packed = mem_hot(floats, sizeof *w->packed);
-    if (!w->caches || !w->packed) return mem_error(err, "lane", floats * sizeof *w->packed);
+    float *packed;
+    w->chunk->caches = ARENA_ARRAY(&w->arena, w->caches, w->n_caches);
+    ARENA_WITH(mem_hot, &w->arena, packed, floats);
+    TRY(arena_status(&w->arena, "a lane's buffers", err));
     for (size_t i = 0, at = 0; i < w->n_caches; at += cache_floats(net, i++))
-        w->caches[i].packed = w->packed + at;
+        w->caches[i].packed = packed + at;
     return ST_OK;
 }
 
@@ -103,18 +104,14 @@ static bool y_has_norm(const struct net *net)
 static enum status make_y(const struct model *m, struct model_work *w, struct error *err)
 {
     size_t width = m->net.buffers[NET_Y].width, n = w->max_rows * width;
-    if (m->layer1 != NULL && layer1_is_bf16(m->layer1)) {
-        w->dy16 = mem_zeroed(n, sizeof *w->dy16);
-        if (w->dy16 == NULL) return mem_error(err, "lane", n * sizeof *w->dy16);
-    }
+    if (m->layer1 != NULL && layer1_is_bf16(m->layer1)) ARENA_ARRAY(&w->arena, w->dy16, n);
     if (w->dy16 != NULL && !y_has_norm(&m->net)) {
-        w->y16 = mem_zeroed(n, sizeof *w->y16);
-        if (w->y16 == NULL) return mem_error(err, "lane", n * sizeof *w->y16);
+        ARENA_ARRAY(&w->arena, w->y16, n);
         n = w->chunk->max * width;
     }
-    w->chunk->act[NET_Y] = w->y = mem_hot(n, sizeof *w->y);
-    w->chunk->grad[NET_Y] = w->dy = mem_hot(n, sizeof *w->dy);
-    return w->y && w->dy ? ST_OK : mem_error(err, "lane", n * sizeof *w->y);
+    w->chunk->act[NET_Y] = ARENA_WITH(mem_hot, &w->arena, w->y, n);
+    w->chunk->grad[NET_Y] = ARENA_WITH(mem_hot, &w->arena, w->dy, n);
+    return arena_status(&w->arena, "a lane's buffers", err);
 }
 
 enum status model_work_create(const struct model *m, const struct model_caps *caps,
@@ -122,14 +119,8 @@ enum status model_work_create(const struct model *m, const struct model_caps *ca
 {
     *out = NULL;
     struct model_work *w = mem_zeroed(1, sizeof *w);
-    if (w == NULL) return mem_error(err, "lane", sizeof *w);
+    if (w == NULL) return mem_error(err, "a lane's buffers", sizeof *w);
     w->m = m;
-    if (m->members != NULL) {
-        enum status st = members_work_create(m, caps, &w->members, err);
-        if (st == ST_OK) *out = w;
-        else mem_free(w);
-        return st;
-    }
     w->max_rows = caps->max_rows;
     enum status st = make_chunk(m, w, err);
     if (st == ST_OK) st = make_y(m, w, err);
@@ -137,6 +128,7 @@ enum status model_work_create(const struct model *m, const struct model_caps *ca
     if (st == ST_OK && m->layer1 != NULL)
         st = layer1_work_create(m->layer1, caps, &w->layer1, err);
     if (st == ST_OK) st = attention_work_create(m, caps->max_rows, &w->attention, err);
+    if (st == ST_OK && m->ensemble != NULL) st = ensemble_work_create(m->ensemble, caps, w, &w->ensemble, err);
     if (st != ST_OK) {
         model_work_destroy(w);
         return st;
@@ -148,42 +140,25 @@ enum status model_work_create(const struct model *m, const struct model_caps *ca
 void model_work_destroy(struct model_work *w)
 {
     if (w == NULL) return;
-    if (w->members != NULL) {
-        members_work_destroy(w->members);
-        mem_free(w);
-        return;
-    }
-    if (w->layer1 != NULL) layer1_work_destroy(w->layer1);
+    ensemble_work_destroy(w->ensemble);
+    layer1_work_destroy(w->layer1);
     attention_work_destroy(w->attention);
-    level_chunk_destroy(w->chunk, &w->m->net);
+    level_chunk_destroy(w->chunk);
     surgery_destroy(w->surgery);
-    rounded_destroy(w->rounded);
-    mem_free(w->weight);
-    mem_free(w->factor);
-    mem_free(w->keys);
-    mem_free(w->y);
-    mem_free(w->dy);
-    mem_free(w->caches);
-    mem_free(w->packed);
-    mem_free(w->y16);
-    mem_free(w->dy16);
+    bf16_weights_destroy(w->rounded);
+    arena_close(&w->arena);
     mem_free(w);
 }
 
 void model_work_weigh(struct model_work *w, const double *weight)
 {
-    if (w->members != NULL)
-        members_work_weigh(w->members, weight);
-    else
-        memcpy(w->weight, weight, w->m->n_tasks * sizeof *weight);
+    memcpy(w->weight, weight, w->m->n_tasks * sizeof *weight);
+    if (w->ensemble != NULL) ensemble_work_weigh(w->ensemble, weight);
 }
 
 void model_work_same_params(struct model_work *w)
 {
-    if (w->members != NULL)
-        members_work_same_params(w->members);
-    else
-        w->same_params = true;
+    w->same_params = w->ensemble == NULL || ensemble_work_same_params(w->ensemble);
 }
 
 /* ---- a step ---- */
@@ -191,7 +166,7 @@ void model_work_same_params(struct model_work *w)
 static void pack_weights(const struct model *m, const float *params, struct model_work *w)
 {
     for (size_t i = 0; i < w->n_caches; i++) w->caches[i].filled = false;
-    if (w->rounded != NULL) rounded_set(w->rounded, params);
+    if (w->rounded != NULL) bf16_weights_update(w->rounded, params);
     if (w->dy16 == NULL) return;
     const struct net_block *x = &m->net.blocks[m->net.x_block];
     layer1_bf16_set(m->layer1, params + x->w, w->layer1);
@@ -399,12 +374,10 @@ static void attention_step(const struct model *m, const float *params,
     attention_backward(m, params, b, rows, w->attention, grad, row_grad);
 }
 
-bool model_step(const struct model *m, const float *params, const struct batch *b,
-                const struct model_rows *rows, const double *scale, struct model_work *w,
-                float *grad, float *const *row_grad, double *loss)
+bool step_one_model(const struct model *m, const float *params, const struct batch *b,
+                    const struct model_rows *rows, const double *scale, struct model_work *w,
+                    float *grad, float *const *row_grad, double *loss)
 {
-    if (w->members != NULL)
-        return members_step(m, params, b, rows, scale, w->members, grad, row_grad, loss);
     assert(b->n_rows <= w->max_rows);
     assert((!m->net.dropout && w->surgery == NULL) || b->row != NULL);
     memset(loss, 0, m->n_tasks * sizeof *loss);
@@ -425,4 +398,13 @@ bool model_step(const struct model *m, const float *params, const struct batch *
         lane_step(m, params, b, rows, scale, w, grad, row_grad, loss);
     log_variance_backward(m, b, scale, w, loss, grad);
     return all_moderate(m, b, grad, row_grad, loss);
+}
+
+bool model_step(const struct model *m, const float *params, const struct batch *b,
+                const struct model_rows *rows, const double *scale, struct model_work *w,
+                float *grad, float *const *row_grad, double *loss)
+{
+    if (m->ensemble != NULL)
+        return ensemble_step(m->ensemble, params, b, rows, scale, w->ensemble, grad, row_grad, loss);
+    return step_one_model(m, params, b, rows, scale, w, grad, row_grad, loss);
 }

@@ -10,4 +10,9 @@ void step_losses(const struct model *m, const struct batch *b, size_t first,
                  const double *scale, const double *factor, struct level_chunk *c,
                  double *loss);
 
+/* model_step() for m alone, even if it owns an ensemble. */
+bool step_one_model(const struct model *m, const float *params, const struct batch *b,
+                    const struct model_rows *rows, const double *scale, struct model_work *w,
+                    float *grad, float *const *row_grad, double *loss);
+
 #endif

@@ -18,43 +18,29 @@ static size_t widest_source(const struct net *net)
     return n;
 }
 
-static bool alloc(struct surgery *s, size_t floats)
-{
-    size_t K = s->K;
-    s->gram = mem_zeroed(K * K, sizeof *s->gram);
-    s->coef = mem_zeroed(K, sizeof *s->coef);
-    s->scratch = mem_zeroed(K, sizeof *s->scratch);
-    s->order = mem_zeroed(K * K, sizeof *s->order);
-    s->d = mem_zeroed(K, sizeof *s->d);
-    if (!s->gram || !s->coef || !s->scratch || !s->order || !s->d) return false;
-    for (size_t k = 0; k < K && floats > 0; k++)
-        if ((s->d[k] = mem_zeroed(floats, sizeof(float))) == NULL) return false;
-    return true;
-}
-
 enum status surgery_create(const struct net *net, size_t n_tasks, enum balance_kind kind,
                            size_t rows, struct surgery **out, struct error *err)
 {
     size_t floats = rows * widest_source(net);
     struct surgery *s = *out = mem_zeroed(1, sizeof *s);
-    if (s == NULL) return mem_error(err, "balance", sizeof *s);
+    if (s == NULL) return mem_error(err, "model.balance", sizeof *s);
     s->kind = kind;
     s->K = n_tasks;
-    if (alloc(s, floats)) return ST_OK;
+    ARENA_ARRAY(&s->arena, s->gram, n_tasks * n_tasks);
+    ARENA_ARRAY(&s->arena, s->coef, n_tasks);
+    ARENA_ARRAY(&s->arena, s->scratch, n_tasks);
+    ARENA_ARRAY(&s->arena, s->order, n_tasks * n_tasks);
+    ARENA_ARRAY(&s->arena, s->d, n_tasks);
+    for (size_t k = 0; s->d != NULL && k < n_tasks && floats > 0; k++) ARENA_ARRAY(&s->arena, s->d[k], floats);
+    if (arena_status(&s->arena, "model.balance", err) == ST_OK) return ST_OK;
     surgery_destroy(s);
     *out = NULL;
-    return mem_error(err, "balance", n_tasks * floats * sizeof(float));
+    return ST_NOMEM;
 }
 
 void surgery_destroy(struct surgery *s)
 {
-    if (s == NULL) return;
-    for (size_t k = 0; s->d != NULL && k < s->K; k++) mem_free(s->d[k]);
-    mem_free(s->d);
-    mem_free(s->gram);
-    mem_free(s->coef);
-    mem_free(s->scratch);
-    mem_free(s->order);
+    if (s != NULL) arena_close(&s->arena);
     mem_free(s);
 }
 

@@ -23,6 +23,7 @@ struct surgery_turn {
 };
 
 struct surgery {
+    struct arena arena;
     enum balance_kind kind;
     struct surgery_turn turn;
     size_t K;

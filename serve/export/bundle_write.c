@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/config/tree/flow.h"
 #include "common/base/os/file.h"
@@ -51,13 +52,7 @@ enum status bundle_plan_add(struct bundle_plan *p, const char *name, enum sectio
     if (p->n == BUNDLE_MAX_SECTIONS)
         return error_set(err, ST_CANTCREATE, "%s: a bundle holds %d sections at most", name, BUNDLE_MAX_SECTIONS);
     if (!bundle_good_name(name)) return error_set(err, ST_CANTCREATE, "'%s' cannot be the name of a section", name);
-    if (p->n == p->max) {
-        size_t max = 2 * p->max + 64;
-        struct bundle_section *v = mem_resize(p->sections, max, sizeof *v);
-        if (!v) return mem_error(err, "sections", max * sizeof *v);
-        p->sections = v;
-        p->max = max;
-    }
+    TRY(ARRAY_NEED(p->sections, p->max, p->n + 1, "sections of the bundle", err));
     char *copy = arena_strdup(p->arena, name);
     if (!copy) return mem_error(err, name, strlen(name));
     p->sections[p->n++] = (struct bundle_section){.name = copy, .type = type, .rows = rows, .cols = cols};

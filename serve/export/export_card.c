@@ -256,8 +256,6 @@ enum status export_card(const struct export *e, const struct mtps_model *m, cons
     if (e->spec->n_item_files) put_vectors(&b, e);
     put_promise(&b, e);
     export_card_training(e, &b);
-    enum status st = export_card_metrics(e, &b, err);
-    if (st != ST_OK) buffer_close(&b);
-    TRY(st);
+    export_card_metrics(e, &b);
     return buffer_take(&b, text, err);
 }

@@ -63,7 +63,7 @@ enum status export_card(const struct export *e, const struct mtps_model *m, cons
                         char **text, struct error *err) MUST_USE;
 /* Its sections about training. */
 void export_card_training(const struct export *e, struct buffer *b);
-enum status export_card_metrics(const struct export *e, struct buffer *b, struct error *err) MUST_USE;
+void export_card_metrics(const struct export *e, struct buffer *b);
 /* Users' text in a card, also in a cell of a table: it stays text, whatever it holds. */
 void export_put_cell(struct buffer *b, const char *text);
 void export_put_code(struct buffer *b, const char *text); /* in the letters of code */

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/partition.h"
 #include "common/store/ckpt/ckpt.h"
 #include "serve/infer/lookup.h"
@@ -34,7 +35,7 @@ struct table_writer {
     struct level levels[LOADED_MOST_BASES + 1]; /* of a delta: what it is compared with */
     size_t n_levels;
     uint64_t *removed; /* since the base was exported, in (bucket, key) order; [removed_at, n_removed) to come */
-    size_t n_removed, removed_at;
+    size_t n_removed, max_removed, removed_at;
     unsigned bits;
     uint64_t n, entry; /* rows, directory entries given out */
     /* a bucket */
@@ -200,22 +201,13 @@ static enum status give_out_item(struct table_writer *t, const struct item *x, s
 
 /* ---- a bucket ---- */
 
-static bool grow(void **v, size_t n, size_t size)
-{
-    void *p = mem_resize(*v, n, size);
-    if (!p) return false;
-    *v = p;
-    return true;
-}
-
 /* One row of floats more than items: room for an initial row. */
 static bool make_room(struct table_writer *t)
 {
     if (t->n_items < t->max_items) return true;
-    size_t max = 2 * t->max_items + 1024;
-    if (!grow((void **)&t->items, max, sizeof *t->items) || !grow((void **)&t->sorted, max, sizeof *t->sorted) ||
-        !grow((void **)&t->places, max + 1, sizeof *t->places) ||
-        !grow((void **)&t->rows, max + 1, t->dim * sizeof(float)))
+    size_t max = array_next_capacity(t->max_items, t->n_items + 1);
+    if (!ARRAY_RESIZE(t->items, max) || !ARRAY_RESIZE(t->sorted, max) || !ARRAY_RESIZE(t->places, max + 1) ||
+        !ARRAY_RESIZE(t->rows, (max + 1) * t->dim))
         return false;
     t->max_items = max;
     return true;
@@ -312,10 +304,8 @@ static enum status take_rows(void *arg, const struct ckpt_rows *rows, struct err
 static enum status take_removed(void *arg, const struct ckpt_rows *rows, struct error *err)
 {
     struct table_writer *t = arg;
-    uint64_t *more = mem_resize(t->removed, t->n_removed + rows->n, sizeof *more);
-    if (!more) return mem_error(err, t->name, (t->n_removed + rows->n) * sizeof *more);
-    memcpy(more + t->n_removed, rows->keys, rows->n * sizeof *more);
-    t->removed = more;
+    TRY(ARRAY_NEED(t->removed, t->max_removed, t->n_removed + rows->n, t->name, err));
+    if (rows->n) memcpy(t->removed + t->n_removed, rows->keys, rows->n * sizeof *t->removed);
     t->n_removed += rows->n;
     return ST_OK;
 }

@@ -1,4 +1,5 @@
-/* Users' text in a model card: Markdown whose viewers may take HTML, too. */
+/* Escapes names and expressions from the configuration for the model card. The card is
+ * Markdown, and many viewers also render HTML in it. */
 #include "serve/export/export_impl.h"
 
 #include <string.h>
@@ -13,7 +14,7 @@ static bool is_word(char c)
     return is_letter(c) || (c >= '0' && c <= '9') || (c & 0x80);
 }
 
-/* Would the character at text[i] be no character? An underline inside of a word is one. */
+/* Tells whether Markdown would read text[i] as markup. An underscore inside a word is not. */
 static bool is_markup(const char *text, size_t i)
 {
     if (text[i] == '_') return !i || !is_word(text[i - 1]) || !is_word(text[i + 1]);
@@ -32,7 +33,8 @@ void export_put_cell(struct buffer *b, const char *text)
     }
 }
 
-/* Is there something that ends code, or a tag? Some viewers see tags in code. */
+/* Tells whether the text is safe between backticks. It must contain no backtick, and nothing
+ * like an HTML tag, because some viewers render tags even inside code. */
 static bool is_plain_code(const char *text)
 {
     for (const char *c = text; *c; c++)

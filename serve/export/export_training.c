@@ -8,10 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
-#include "common/config/tree/flow.h"
 #include "common/store/ckpt/ckpt.h"
+#include "common/store/run_log.h"
 #include "common/store/sha256.h"
 
 enum { MAX_FILES_SHOWN = 20 };
@@ -102,131 +101,84 @@ enum { EVAL, VALID, KINDS };
 static const char *const kinds[KINDS] = {"eval", "valid"};
 
 struct evaluations {
-    bool there; /* the file is */
-    char *line[KINDS];
+    uint64_t step;
+    json_t *line[KINDS];
 };
 
-/* metrics.jsonl of the run, when the checkpoint is where runs keep theirs. */
-static FILE *open_metrics(const char *ckpt)
+static void keep_evaluation(void *arg, const struct run_log_line *line)
 {
-    char real[PATH_MAX], path[PATH_MAX + 64];
-    struct stat s;
-    if (!realpath(ckpt, real)) return NULL;
-    char *name = strrchr(real, '/');
-    if (!name) return NULL;
+    struct evaluations *v = arg;
+    const json_t *step = json_object_get(line->json, "step");
+    if (!json_is_integer(step) || (uint64_t)json_integer_value(step) != v->step) return;
+    for (size_t k = 0; k < KINDS; k++) {
+        if (strcmp(line->kind, kinds[k]) != 0) continue;
+        json_decref(v->line[k]);
+        v->line[k] = json_incref(line->json);
+    }
+}
+
+/* False unless the checkpoint is in RUN/checkpoints and RUN has a metrics.jsonl. */
+static bool read_evaluations(const char *ckpt, struct evaluations *v)
+{
+    char run[PATH_MAX];
+    char *name = realpath(ckpt, run) ? strrchr(run, '/') : NULL;
+    if (!name) return false;
     *name = '\0';
-    char *parent = strrchr(real, '/');
-    if (!parent || strcmp(parent, "/checkpoints") != 0) return NULL;
+    char *parent = strrchr(run, '/');
+    if (!parent || strcmp(parent, "/checkpoints") != 0) return false;
     *parent = '\0';
-    snprintf(path, sizeof path, "%s/metrics.jsonl", real);
-    return stat(path, &s) == 0 && S_ISREG(s.st_mode) ? fopen(path, "re") : NULL;
+    return run_log_read(run, RUN_LOG_METRICS, 0, keep_evaluation, v);
 }
 
-/* A line as a tree, or NULL: also half a line at the end of the file. */
-static const struct node *parse_line(struct arena *a, const char *line)
+/* Numbers get the 13 digits that metrics.jsonl has, so the card shows the same text. */
+static void put_metrics(struct buffer *b, json_t *results)
 {
-    struct node *n;
-    return flow_parse(a, line, strlen(line), "metrics.jsonl", &n, NULL) == ST_OK && n->kind == NODE_MAP ? n : NULL;
-}
-
-static bool is_text(const struct node *map, const char *key, const char *text)
-{
-    const struct node *n = node_get(map, key);
-    return n && n->kind == NODE_SCALAR && !strcmp(n->text, text);
-}
-
-/* KINDS: it is none of this step. */
-static size_t kind_of(const char *line, const char *step, struct error *err, enum status *st)
-{
-    struct arena *a;
-    size_t kind = 0;
-    if (!strstr(line, "\"eval\"") && !strstr(line, "\"valid\"")) return KINDS;
-    *st = arena_create(&a, err);
-    if (*st != ST_OK) return KINDS;
-    const struct node *n = parse_line(a, line);
-    if (!n || !is_text(n, "step", step)) kind = KINDS;
-    while (kind < KINDS && !is_text(n, "kind", kinds[kind])) kind++;
-    arena_destroy(a);
-    return kind;
-}
-
-static enum status read_evaluations(const struct export *e, struct evaluations *v, struct error *err)
-{
-    char step[24], *line = NULL;
-    size_t room = 0;
-    enum status st = ST_OK;
-    FILE *f = open_metrics(ckpt_path(e->ckpt));
-    if (!f) return ST_OK;
-    v->there = true;
-    snprintf(step, sizeof step, "%" PRIu64, ckpt_meta(e->ckpt)->step);
-    while (st == ST_OK && getline(&line, &room, f) > 0) {
-        size_t kind = kind_of(line, step, err, &st);
-        if (st != ST_OK || kind == KINDS) continue;
-        mem_free(v->line[kind]);
-        v->line[kind] = mem_strdup(line);
-        if (!v->line[kind]) st = mem_error(err, "metrics.jsonl", room);
-    }
-    free(line);
-    fclose(f);
-    return st;
-}
-
-static void put_results(struct buffer *b, const struct export *e, const struct node *tasks)
-{
-    buffer_puts(b, "\n| task | metrics |\n| --- | --- |\n");
-    for (size_t k = 0; k < e->settings->n_scores; k++) {
-        const char *name = e->settings->scores[k].name;
-        const struct node *results = tasks ? node_get(tasks, name) : NULL;
-        buffer_puts(b, "| ");
+    const char *name, *separator = "";
+    json_t *value;
+    if (!json_object_size(results)) buffer_puts(b, "none, because no row has a label");
+    json_object_foreach(results, name, value) {
+        char text[64] = "";
+        if (!json_is_number(value)) continue;
+        json_dumpb(value, text, sizeof text - 1, JSON_ENCODE_ANY | JSON_REAL_PRECISION(13));
+        buffer_puts(b, separator);
         export_put_cell(b, name);
-        buffer_puts(b, " | ");
-        if (!results || results->kind != NODE_MAP || !results->n) buffer_puts(b, "none: no row has a label");
-        for (size_t i = 0; results && results->kind == NODE_MAP && i < results->n; i++) {
-            const struct node *value = results->items[i];
-            if (value->kind != NODE_SCALAR) continue;
-            buffer_puts(b, i ? ", " : "");
-            export_put_cell(b, results->keys[i]->text);
-            buffer_puts(b, " ");
-            export_put_cell(b, value->text);
-        }
-        buffer_puts(b, " |\n");
+        buffer_printf(b, " %s", text);
+        separator = ", ";
     }
 }
 
-static enum status put_kind(struct buffer *b, const struct export *e, size_t kind, const char *line,
-                            struct error *err)
+static void put_kind(struct buffer *b, const struct export *e, size_t kind, const json_t *line)
 {
-    struct arena *a;
     const struct data_cfg *d = &e->settings->data;
-    TRY(arena_create(&a, err));
-    const struct node *n = parse_line(a, line);
     buffer_printf(b, "\nOn data.%s: ", kinds[kind]);
     if (kind == EVAL)
         put_source(b, &d->eval);
     else
         put_valid(b, &d->valid);
-    buffer_puts(b, ".\n");
-    put_results(b, e, n ? node_get(n, "tasks") : NULL);
-    arena_destroy(a);
-    return ST_OK;
+    buffer_puts(b, ".\n\n| task | metrics |\n| --- | --- |\n");
+    for (size_t k = 0; k < e->settings->n_scores; k++) {
+        const char *name = e->settings->scores[k].name;
+        buffer_puts(b, "| ");
+        export_put_cell(b, name);
+        buffer_puts(b, " | ");
+        put_metrics(b, json_object_get(json_object_get(line, "tasks"), name));
+        buffer_puts(b, " |\n");
+    }
 }
 
-enum status export_card_metrics(const struct export *e, struct buffer *b, struct error *err)
+void export_card_metrics(const struct export *e, struct buffer *b)
 {
-    struct evaluations v = {0};
-    uint64_t step = ckpt_meta(e->ckpt)->step;
-    bool any = false;
-    enum status st = read_evaluations(e, &v, err);
+    struct evaluations v = {.step = ckpt_meta(e->ckpt)->step};
+    bool found = read_evaluations(ckpt_path(e->ckpt), &v);
     buffer_puts(b, "\n## Metrics\n\n");
-    for (size_t k = 0; k < KINDS; k++) any |= v.line[k] != NULL;
-    if (any)
-        buffer_printf(b, "After step %" PRIu64 ", as the run wrote them into `metrics.jsonl`.\n", step);
-    else if (v.there)
-        buffer_printf(b, "Not known: the run's `metrics.jsonl` has no evaluation after step %" PRIu64 ".\n", step);
+    if (v.line[EVAL] || v.line[VALID])
+        buffer_printf(b, "Measured after step %" PRIu64 ", from the run's `metrics.jsonl`.\n", v.step);
+    else if (found)
+        buffer_printf(b, "Unknown: the run's `metrics.jsonl` has no evaluation at step %" PRIu64 ".\n", v.step);
     else
-        buffer_puts(b, "Not known: the checkpoint is not in the folder of its run, where `metrics.jsonl` is.\n");
-    for (size_t k = 0; st == ST_OK && k < KINDS; k++)
-        if (v.line[k]) st = put_kind(b, e, k, v.line[k], err);
-    for (size_t k = 0; k < KINDS; k++) mem_free(v.line[k]);
-    return st;
+        buffer_puts(b, "Unknown: the checkpoint is not inside a run directory that has a `metrics.jsonl`.\n");
+    for (size_t k = 0; k < KINDS; k++) {
+        if (v.line[k]) put_kind(b, e, k, v.line[k]);
+        json_decref(v.line[k]);
+    }
 }

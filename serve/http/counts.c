@@ -1,14 +1,16 @@
+/* A counter per HTTP status and a latency histogram, in the text format of Prometheus. */
 #include "serve/http/counts.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 
-/* 0: any other. */
+/* The final 0 counts every other status. */
 static const int codes[COUNTS_CODES] = {200, 400, 404, 405, 408, 411, 413, 414,
                                         415, 421, 431, 500, 501, 503, 505, 0};
-/* Upper ends in microseconds. */
-static const uint64_t ends_us[COUNTS_BUCKETS] = {
+/* The upper bounds of the histogram's buckets, in microseconds. */
+static const uint64_t bounds_us[COUNTS_BUCKETS] = {
     50,    100,   250,    500,    1000,   2500,    5000,    10000,
     25000, 50000, 100000, 250000, 500000, 1000000, 2500000, 10000000};
 
@@ -26,7 +28,7 @@ void counts_add(struct counts *c, int code, int64_t ns)
 {
     size_t k = 0, b = 0;
     while (codes[k] && codes[k] != code) k++;
-    while (b < COUNTS_BUCKETS && (uint64_t)ns > ends_us[b] * 1000) b++;
+    while (b < COUNTS_BUCKETS && (uint64_t)ns > bounds_us[b] * 1000) b++;
     add(&c->answers[k], 1);
     add(&c->within[b], 1);
     add(&c->nanoseconds, (uint64_t)ns);
@@ -39,6 +41,7 @@ void counts_print(struct jsonout *out, const char *fmt, ...)
     va_start(args, fmt);
     int n = vsnprintf(text, sizeof text, fmt, args);
     va_end(args);
+    assert(n >= 0);
     jsonout_raw(out, text, n < (int)sizeof text ? (size_t)n : sizeof text - 1);
 }
 
@@ -61,7 +64,7 @@ void counts_write_seconds(struct counts *c, const char *name, const char *labels
     for (size_t b = 0; b < COUNTS_BUCKETS; b++) {
         n += get(&c->within[b]);
         counts_print(out, "%s_bucket{%s,le=\"%g\"} %" PRIu64 "\n", name, labels,
-                     (double)ends_us[b] * 1e-6, n);
+                     (double)bounds_us[b] * 1e-6, n);
     }
     n += get(&c->within[COUNTS_BUCKETS]);
     counts_print(out, "%s_bucket{%s,le=\"+Inf\"} %" PRIu64 "\n", name, labels, n);

@@ -1,4 +1,4 @@
-/* Answers by status and time. Counting is lock-free, any thread. */
+/* Counts responses by HTTP status and by latency. Any thread may count, without a lock. */
 #ifndef MTPS_SERVE_HTTP_COUNTS_H
 #define MTPS_SERVE_HTTP_COUNTS_H
 
@@ -11,20 +11,21 @@ enum { COUNTS_CODES = 16, COUNTS_BUCKETS = 16 };
 
 struct counts {
     _Atomic uint64_t answers[COUNTS_CODES];
-    _Atomic uint64_t within[COUNTS_BUCKETS + 1]; /* the last: longer */
+    _Atomic uint64_t within[COUNTS_BUCKETS + 1]; /* the last bucket is +Inf */
     _Atomic uint64_t nanoseconds;
 };
 
-/* ns: from the whole request to the whole answer. */
+/* Counts one response. `ns` runs from the end of the request to the end of the response. */
 void counts_add(struct counts *c, int code, int64_t ns);
 
-/* Series of Prometheus, with these labels (`form="infer"`) and one of their own. */
+/* Write the Prometheus series of the counters and of the histogram. Each series has
+ * `labels`, such as form="infer", and its own label `code` or `le`. */
 void counts_write_answers(struct counts *c, const char *name, const char *labels,
                           struct jsonout *out);
 void counts_write_seconds(struct counts *c, const char *name, const char *labels,
                           struct jsonout *out);
 
-/* Formatted text, cut at 768 bytes. */
+/* Appends formatted text, truncated to 767 bytes. */
 void counts_print(struct jsonout *out, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 #endif

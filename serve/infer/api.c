@@ -209,7 +209,7 @@ enum mtps_status mtps_make_keys(struct mtps_scorer *scorer, const struct mtps_va
     if (!rows && n_rows && scorer->model->n_inputs) return misuse("mtps_make_keys: rows is NULL", error);
     if (!columns) return misuse("mtps_make_keys: columns is NULL", error);
     locale_t before = uselocale(scorer->model->plain);
-    enum status st = chunk_make(scorer, rows ? rows : &none, n_rows, columns, durations, &row, &err);
+    enum status st = chunk_capture(scorer, rows ? rows : &none, n_rows, columns, durations, &row, &err);
     uselocale(before);
     if (st == ST_OK) return MTPS_OK;
     if (st == ST_DATA) error_wrap(&err, st, "row %zu", row);

@@ -3,50 +3,47 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/math/fmath.h"
 #include "data/feature/feature.h"
 #include "model/assemble/tables.h"
 
 /* ---- making ---- */
 
-static bool make(struct mtps_scorer *s)
+static enum status make(struct mtps_scorer *s, struct error *err)
 {
     const struct schema *schema = s->model->schema;
     size_t tasks = s->model->settings->n_tasks, n_columns = schema->plan->n_columns, width = 1;
     for (size_t i = 0; i < schema->n_features; i++)
         if (schema->features[i].width > width) width = schema->features[i].width;
-    s->ids = mem_zeroed(schema->n_ids + 1, sizeof *s->ids);
-    s->one_hot = mem_zeroed(schema->n_one_hot + 1, sizeof *s->one_hot);
-    s->dense = mem_zeroed(CHUNK_ROWS * schema->n_dense, sizeof *s->dense);
-    s->durations = mem_zeroed(CHUNK_ROWS * tasks, sizeof *s->durations);
-    s->fields = mem_zeroed(n_columns + 1, sizeof *s->fields);
-    s->texts = mem_zeroed(n_columns + 1, sizeof *s->texts);
-    s->max_texts = mem_zeroed(n_columns + 1, sizeof *s->max_texts);
-    s->side = mem_zeroed(s->model->settings->data.n_joins + 1, sizeof *s->side);
-    s->numbers = mem_zeroed(width, sizeof *s->numbers);
-    s->projected = mem_zeroed(schema->n_features + 1, sizeof *s->projected);
+    ARENA_ARRAY(&s->arena, s->ids, schema->n_ids + 1);
+    ARENA_ARRAY(&s->arena, s->one_hot, schema->n_one_hot + 1);
+    ARENA_ARRAY(&s->arena, s->dense, CHUNK_ROWS * schema->n_dense);
+    ARENA_ARRAY(&s->arena, s->durations, CHUNK_ROWS * tasks);
+    ARENA_ARRAY(&s->arena, s->fields, n_columns + 1);
+    ARENA_ARRAY(&s->arena, s->texts, n_columns + 1);
+    ARENA_ARRAY(&s->arena, s->max_texts, n_columns + 1);
+    ARENA_ARRAY(&s->arena, s->side, s->model->settings->data.n_joins + 1);
+    ARENA_ARRAY(&s->arena, s->numbers, width);
+    ARENA_ARRAY(&s->arena, s->projected, schema->n_features + 1);
     size_t n_tables = s->model->kinds->n + 1;
-    s->rows = mem_zeroed(n_tables, sizeof *s->rows);
-    s->n_slots = mem_zeroed(schema->n_tables + 1, sizeof *s->n_slots);
-    s->max_slots = mem_zeroed(n_tables, sizeof *s->max_slots);
-    s->at = mem_zeroed(n_tables, sizeof *s->at);
-    s->requests = mem_zeroed(2 * schema->n_ids + 1, sizeof *s->requests);
-    s->wanted = mem_zeroed(2 * schema->n_ids + 1, sizeof *s->wanted);
-    s->batch_ids = mem_zeroed(schema->n_ids + 1, sizeof *s->batch_ids);
-    s->logits = mem_zeroed(CHUNK_ROWS * tasks, sizeof *s->logits);
-    bool ok = s->ids && s->one_hot && s->dense && s->durations && s->fields && s->texts && s->max_texts &&
-         s->side && s->projected && s->numbers && s->rows && s->n_slots && s->max_slots && s->at && s->requests && s->wanted &&
-         s->batch_ids && s->logits;
-    for (size_t i = 0; ok && i < schema->n_ids; i++)
-        s->ids[i].weighted = schema->features[schema->plan->ids[i]].weighted;
-    for (size_t k = 0; ok && k < schema->n_one_hot; k++)
-        ok = (s->one_hot[k] = mem_zeroed(CHUNK_ROWS, sizeof **s->one_hot)) != NULL;
-    return ok;
+    ARENA_ARRAY(&s->arena, s->rows, n_tables);
+    ARENA_ARRAY(&s->arena, s->n_slots, schema->n_tables + 1);
+    ARENA_ARRAY(&s->arena, s->max_slots, n_tables);
+    ARENA_ARRAY(&s->arena, s->at, n_tables);
+    ARENA_ARRAY(&s->arena, s->requests, 2 * schema->n_ids + 1);
+    ARENA_ARRAY(&s->arena, s->wanted, 2 * schema->n_ids + 1);
+    ARENA_ARRAY(&s->arena, s->batch_ids, schema->n_ids + 1);
+    ARENA_ARRAY(&s->arena, s->logits, CHUNK_ROWS * tasks);
+    TRY(arena_status(&s->arena, "scorer", err));
+    for (size_t i = 0; i < schema->n_ids; i++) s->ids[i].weighted = schema->features[schema->plan->ids[i]].weighted;
+    for (size_t k = 0; k < schema->n_one_hot; k++) ARENA_ARRAY(&s->arena, s->one_hot[k], CHUNK_ROWS);
+    return arena_status(&s->arena, "scorer", err);
 }
 
 static enum status create(struct mtps_scorer *s, struct error *err)
 {
-    if (!make(s)) return mem_error(err, "scorer", sizeof *s);
+    TRY(make(s, err));
     TRY(feature_scratch_create(s->model->schema, &s->scratch, err));
     return infer_work_create(s->model->infer, CHUNK_ROWS, &s->work, err);
 }
@@ -79,18 +76,15 @@ void mtps_scorer_destroy(struct mtps_scorer *s)
         mem_free(s->ids[i].projected);
         mem_free(s->ids[i].factor);
     }
-    for (size_t k = 0; s->one_hot && k < schema->n_one_hot; k++) mem_free(s->one_hot[k]);
     for (size_t c = 0; s->texts && c < schema->plan->n_columns; c++) mem_free(s->texts[c]);
     for (size_t t = 0; s->rows && t < s->model->kinds->n; t++) mem_free(s->rows[t]);
     for (size_t t = 0; s->at && t < s->model->kinds->n; t++) mem_free(s->at[t]);
-    chunk_made_free(s);
+    chunk_capture_free(s);
     feature_scratch_destroy(s->scratch);
     infer_work_destroy(s->work);
-    void *blocks[] = {s->ids,     s->one_hot,    s->dense,     s->durations, s->fields,   s->texts,
-                      s->numbers, s->max_texts,  s->rows,      s->at,        s->n_slots,  s->max_slots,
-                      s->batch_ids, s->logits,   s->digits,    s->requests,  s->wanted,   s->places,
-                      s->identity, s->list.v,    s->side,      s->projected, s->born};
+    void *blocks[] = {s->digits, s->places, s->identity, s->list.v, s->born};
     for (size_t i = 0; i < sizeof blocks / sizeof *blocks; i++) mem_free(blocks[i]);
+    arena_close(&s->arena);
     loaded_release(s->model);
     mem_free(s);
 }
@@ -101,18 +95,9 @@ uint64_t *chunk_ids_room(struct chunk_ids *ids, size_t n)
 {
     if (!ids->keys || ids->n + n > ids->max) {
         size_t max = 2 * ids->max + n + CHUNK_ROWS;
-        uint64_t *keys = mem_resize(ids->keys, max, sizeof *keys);
-        if (!keys) return NULL;
-        ids->keys = keys;
-        uint32_t *idx = mem_resize(ids->idx, max, sizeof *idx);
-        if (!idx) return NULL;
-        ids->idx = idx;
-        const float **projected = mem_resize(ids->projected, max, sizeof *projected);
-        if (!projected) return NULL;
-        ids->projected = projected;
-        float *factor = ids->weighted ? mem_resize(ids->factor, max, sizeof *factor) : NULL;
-        if (ids->weighted && !factor) return NULL;
-        ids->factor = factor;
+        if (!ARRAY_RESIZE(ids->keys, max) || !ARRAY_RESIZE(ids->idx, max) || !ARRAY_RESIZE(ids->projected, max) ||
+            (ids->weighted && !ARRAY_RESIZE(ids->factor, max)))
+            return NULL;
         ids->max = max;
     }
     return ids->keys + ids->n;

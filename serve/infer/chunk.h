@@ -26,6 +26,7 @@ struct chunk_wanted {
 };
 
 struct mtps_scorer {
+    struct arena arena; /* owns the arrays that never grow */
     struct mtps_model *model;
     size_t n_rows; /* of the chunk that is being filled */
     /* the chunk */
@@ -60,8 +61,7 @@ struct mtps_scorer {
     struct batch_id *batch_ids;
     struct infer_work *work;
     float *logits; /* [CHUNK_ROWS, n_tasks] */
-    struct chunk_made *made; /* [n_features] of chunk_make; NULL before the first call */
-    size_t max_made;         /* more than the rows that there is room for */
+    struct captured_feature *captured; /* [n_features] of chunk_capture; NULL before the first call */
 };
 
 /* What a feature is made of on a row: keys of ids and levels (n 0: none), with numbers[n] when
@@ -76,9 +76,9 @@ enum status chunk_see_values(struct mtps_scorer *s, const struct mtps_value *val
 
 /* Keys and numbers of rows of raw values, as mtps_make_keys gives them; the chunk stays as it
  * is. *row: the one at fault. durations may be NULL. */
-enum status chunk_make(struct mtps_scorer *s, const struct mtps_value *rows, size_t n_rows, struct mtps_column *columns,
-                       float *durations, size_t *row, struct error *err) MUST_USE;
-void chunk_made_free(struct mtps_scorer *s);
+enum status chunk_capture(struct mtps_scorer *s, const struct mtps_value *rows, size_t n_rows, struct mtps_column *columns,
+                          float *durations, size_t *row, struct error *err) MUST_USE;
+void chunk_capture_free(struct mtps_scorer *s);
 
 /* Row n_rows of the chunk from raw values; n_rows is counted up when it is well. ST_DATA
  * says what does not fit. */

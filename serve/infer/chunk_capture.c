@@ -1,117 +1,109 @@
-/* What rows are made of, kept for a caller that scores keys elsewhere. */
+/* Implements mtps_make_keys(): turns raw values into the keys and numbers of each feature,
+ * for a caller that scores elsewhere, such as with ONNX Runtime. The scorer owns the
+ * arrays and reuses them in the next call. */
+#include <assert.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "serve/infer/chunk.h"
 
-struct chunk_made {
-    uint64_t *keys;
-    size_t n, max;
-    uint32_t *offsets; /* [max_made] where the keys of each row begin, and the last end */
-    float *numbers;    /* [max_made, width] */
-    float *weights;    /* [max] of the keys; NULL: they have none */
+struct captured_feature {
+    uint64_t *keys;    /* [n_keys] */
+    float *weights;    /* [n_keys]; NULL unless the feature is weighted */
+    uint32_t *offsets; /* [rows + 1] index of each row's first key */
+    float *numbers;    /* [rows, width] of a numeric feature */
+    size_t n_keys, max_keys, max_weights, max_offsets, max_numbers;
 };
 
-/* The rows that are being made. */
-struct making {
-    struct mtps_scorer *s;
+struct capture {
+    struct mtps_scorer *scorer;
     size_t row;
-    bool failed; /* without memory */
+    bool out_of_memory;
 };
 
-static bool keys_room(struct chunk_made *made, bool weighted, size_t n)
+/* A chunk_see callback, which appends one feature of the current row. */
+static void append_feature(void *arg, size_t feature, const uint64_t *keys, size_t n,
+                           const float *numbers)
 {
-    if (made->n + n <= made->max && made->keys) return true;
-    size_t max = 2 * (made->n + n) + CHUNK_ROWS;
-    uint64_t *keys = mem_resize(made->keys, max, sizeof *keys);
-    if (!keys) return false;
-    made->keys = keys;
-    float *weights = weighted ? mem_resize(made->weights, max, sizeof *weights) : NULL;
-    if (weighted && !weights) return false;
-    made->weights = weights;
-    made->max = max;
-    return true;
-}
-
-static void take(void *arg, size_t feature, const uint64_t *keys, size_t n,
-                 const float *numbers)
-{
-    static const uint64_t no_level =
-        0; /* a level that is missing is no level: nor is this one */
-    struct making *m = arg;
-    struct chunk_made *made = &m->s->made[feature];
-    const struct mtps_feature *f = &m->s->model->features[feature];
+    /* A missing one-hot value still needs a key, and this one matches no category. */
+    static const uint64_t no_category = 0;
+    struct capture *c = arg;
+    struct captured_feature *to = &c->scorer->captured[feature];
+    const struct mtps_feature *f = &c->scorer->model->features[feature];
+    assert(c->row + 1 < to->max_offsets);
     if (f->kind == MTPS_FEATURE_NUMBERS) {
-        memcpy(made->numbers + m->row * f->width, numbers, f->width * sizeof *numbers);
+        memcpy(to->numbers + c->row * f->width, numbers, f->width * sizeof *numbers);
         return;
     }
     if (!n && !f->is_list) {
-        keys = &no_level;
+        keys = &no_category;
         n = 1;
     }
-    if (!keys_room(made, f->is_weighted, n)) {
-        m->failed = true;
+    /* One spare element keeps the arrays from being NULL when all lists are empty. */
+    size_t needed = to->n_keys + n + 1;
+    if (!ARRAY_RESERVE(to->keys, to->max_keys, needed) ||
+        (f->is_weighted && !ARRAY_RESERVE(to->weights, to->max_weights, needed))) {
+        c->out_of_memory = true;
         return;
     }
-    if (n) memcpy(made->keys + made->n, keys, n * sizeof *keys);
+    if (n) memcpy(to->keys + to->n_keys, keys, n * sizeof *keys);
     if (n && f->is_weighted)
-        memcpy(made->weights + made->n, numbers, n * sizeof *numbers);
-    made->n += n;
-    made->offsets[m->row + 1] = (uint32_t)made->n;
+        memcpy(to->weights + to->n_keys, numbers, n * sizeof *numbers);
+    to->n_keys += n;
+    to->offsets[c->row + 1] = (uint32_t)to->n_keys;
 }
 
-static bool rows_room(struct mtps_scorer *s, size_t n_rows)
+/* Empties every feature and reserves its arrays for n_rows rows. */
+static bool begin_capture(struct mtps_scorer *s, size_t n_rows)
 {
     size_t n = s->model->schema->n_features;
-    if (!s->made) s->made = mem_zeroed(n + 1, sizeof *s->made);
-    for (size_t i = 0; s->made && i < n; i++) {
-        struct chunk_made *made = &s->made[i];
-        made->n = 0;
-        if (n_rows < s->max_made) continue;
-        uint32_t *offsets = mem_resize(made->offsets, n_rows + 1, sizeof *offsets);
-        if (!offsets) return false;
-        made->offsets = offsets;
-        float *numbers = mem_resize(
-            made->numbers, n_rows * s->model->features[i].width + 1, sizeof *numbers);
-        if (!numbers) return false;
-        made->numbers = numbers;
+    if (!s->captured) s->captured = mem_zeroed(n, sizeof *s->captured);
+    if (!s->captured) return false;
+    for (size_t i = 0; i < n; i++) {
+        struct captured_feature *to = &s->captured[i];
+        size_t floats = n_rows * s->model->features[i].width + 1;
+        if (!ARRAY_RESERVE(to->offsets, to->max_offsets, n_rows + 1) ||
+            !ARRAY_RESERVE(to->numbers, to->max_numbers, floats))
+            return false;
+        to->n_keys = 0;
+        to->offsets[0] = 0;
     }
-    if (s->made && n_rows >= s->max_made) s->max_made = n_rows + 1;
-    return s->made != NULL;
+    return true;
 }
 
-enum status chunk_make(struct mtps_scorer *s, const struct mtps_value *rows,
-                       size_t n_rows, struct mtps_column *columns, float *durations,
-                       size_t *row, struct error *err)
+enum status chunk_capture(struct mtps_scorer *s, const struct mtps_value *rows,
+                          size_t n_rows, struct mtps_column *columns, float *durations,
+                          size_t *row, struct error *err)
 {
-    struct making m = {.s = s};
+    struct capture c = {.scorer = s};
     size_t tasks = s->model->settings->n_tasks;
     *row = 0;
-    if (!rows_room(s, n_rows)) return mem_error(err, "keys", n_rows);
-    for (size_t i = 0; i < s->model->schema->n_features; i++) s->made[i].offsets[0] = 0;
-    for (; m.row < n_rows; m.row++) {
-        *row = m.row;
-        TRY(chunk_see_values(s, rows + m.row * s->model->n_inputs, take, &m,
-                             durations ? durations + m.row * tasks : s->logits, err));
-        if (m.failed) return mem_error(err, "keys", n_rows);
+    if (!begin_capture(s, n_rows)) return mem_error(err, "keys", n_rows);
+    for (; c.row < n_rows; c.row++) {
+        *row = c.row;
+        /* Durations that the caller does not want go to the unused logits. */
+        TRY(chunk_see_values(s, rows + c.row * s->model->n_inputs, append_feature, &c,
+                             durations ? durations + c.row * tasks : s->logits, err));
+        if (c.out_of_memory) return mem_error(err, "keys", n_rows);
     }
     for (size_t i = 0; i < s->model->schema->n_features; i++) {
-        const struct chunk_made *made = &s->made[i];
+        const struct captured_feature *from = &s->captured[i];
         const struct mtps_feature *f = &s->model->features[i];
-        bool number = f->kind == MTPS_FEATURE_NUMBERS;
-        columns[i] = (struct mtps_column){number ? NULL : made->keys,
-                                          f->is_list ? made->offsets : NULL,
-                                          number ? made->numbers : made->weights};
+        bool numeric = f->kind == MTPS_FEATURE_NUMBERS;
+        columns[i] = (struct mtps_column){numeric ? NULL : from->keys,
+                                          f->is_list ? from->offsets : NULL,
+                                          numeric ? from->numbers : from->weights};
     }
     return ST_OK;
 }
 
-void chunk_made_free(struct mtps_scorer *s)
+void chunk_capture_free(struct mtps_scorer *s)
 {
-    for (size_t i = 0; s->made && i < s->model->schema->n_features; i++) {
-        mem_free(s->made[i].keys);
-        mem_free(s->made[i].offsets);
-        mem_free(s->made[i].numbers);
-        mem_free(s->made[i].weights);
+    for (size_t i = 0; s->captured && i < s->model->schema->n_features; i++) {
+        mem_free(s->captured[i].keys);
+        mem_free(s->captured[i].weights);
+        mem_free(s->captured[i].offsets);
+        mem_free(s->captured[i].numbers);
     }
-    mem_free(s->made);
+    mem_free(s->captured);
 }

@@ -2,6 +2,7 @@
  * else unpacked or made; or the file's projected rows. */
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "model/assemble/tables.h"
 #include "serve/infer/chunk.h"
 
@@ -11,24 +12,16 @@
 static bool grow_slots(struct mtps_scorer *s, size_t table, size_t n, size_t dim)
 {
     if (n <= s->max_slots[table]) return true;
-    float *rows = mem_resize(s->rows[table], 2 * n * dim, sizeof *rows);
-    if (!rows) return false;
-    s->rows[table] = rows;
-    const float **at = mem_resize(s->at[table], 2 * n, sizeof *at);
-    if (!at) return false;
-    s->at[table] = at;
+    if (!ARRAY_RESIZE(s->rows[table], 2 * n * dim) || !ARRAY_RESIZE(s->at[table], 2 * n)) return false;
     s->max_slots[table] = 2 * n;
     return true;
 }
 
 static bool grow_identity(struct mtps_scorer *s, size_t n)
 {
-    if (n <= s->max_identity) return true;
-    uint32_t *v = mem_resize(s->identity, 2 * n, sizeof *v);
-    if (!v) return false;
-    for (size_t i = 0; i < 2 * n; i++) v[i] = (uint32_t)i;
-    s->identity = v;
-    s->max_identity = 2 * n;
+    size_t filled = s->max_identity;
+    if (!ARRAY_RESERVE(s->identity, s->max_identity, n)) return false;
+    for (; filled < s->max_identity; filled++) s->identity[filled] = (uint32_t)filled;
     return true;
 }
 
@@ -47,13 +40,7 @@ static bool make_room(struct mtps_scorer *s)
     for (size_t t = 0; t < kinds->n; t++)
         if (!grow_slots(s, t, s->n_slots[kinds->source[t]], kinds->dim[t])) return false;
     /* A feature's keys may be asked of two tables. */
-    if (2 * occurrences > s->max_places) {
-        size_t *places = mem_resize(s->places, 4 * occurrences, sizeof *places);
-        if (!places) return false;
-        s->places = places;
-        s->max_places = 4 * occurrences;
-    }
-    return grow_identity(s, occurrences);
+    return ARRAY_RESERVE(s->places, s->max_places, 2 * occurrences) && grow_identity(s, occurrences);
 }
 
 /* The first n keys of id feature i are asked of one of the model's tables. */
@@ -120,12 +107,7 @@ static bool grow_born(struct mtps_scorer *s)
     for (size_t k = 0; k < s->n_requests; k++)
         for (size_t j = 0; is_projected(&s->wanted[k]) && j < s->requests[k].n; j++)
             n += is_born(s->model, &s->requests[k], j);
-    if (n * width <= s->max_born) return true;
-    mem_free(s->born);
-    s->max_born = 0;
-    s->born = mem_array(2 * n * width, sizeof *s->born);
-    if (s->born) s->max_born = 2 * n * width;
-    return s->born != NULL;
+    return ARRAY_RESERVE(s->born, s->max_born, n * width);
 }
 
 /* *born: where the next row goes that is made now. */
@@ -150,10 +132,10 @@ static void point_at_projected(struct mtps_scorer *s, const struct lookup_reques
 
 enum status chunk_find_rows(struct mtps_scorer *s, struct error *err)
 {
-    if (!make_room(s)) return mem_error(err, "rows", 0);
+    if (!make_room(s)) return mem_error(err, "embedding rows", 0);
     request_rows(s);
     lookup_places(s->requests, s->n_requests);
-    if (s->model->projected_width && !grow_born(s)) return mem_error(err, "rows", 0);
+    if (s->model->projected_width && !grow_born(s)) return mem_error(err, "embedding rows", 0);
     float *born = s->born;
     for (size_t k = 0; k < s->n_requests; k++) {
         if (is_projected(&s->wanted[k]))

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "data/feature/feature.h"
 #include "data/feature/item_weights.h"
@@ -21,16 +22,6 @@ static enum status misfit(const struct mtps_scorer *s, size_t input, const char 
 }
 
 /* ---- texts ---- */
-
-static bool reserve(struct mtps_scorer *s, size_t bytes)
-{
-    if (bytes <= s->max_digits) return true;
-    char *v = mem_resize(s->digits, 2 * bytes, 1);
-    if (!v) return false;
-    s->digits = v;
-    s->max_digits = 2 * bytes;
-    return true;
-}
 
 /* Most bytes that a value's own texts take; in a list with quotes and escapes. */
 static size_t value_bytes(const struct mtps_value *v, size_t joint)
@@ -182,16 +173,6 @@ static void put_text(struct mtps_scorer *s, size_t column, struct text t)
     s->texts[column][s->fields[column].n++] = t;
 }
 
-static bool texts_room(struct mtps_scorer *s, size_t column, size_t n)
-{
-    if (n <= s->max_texts[column]) return true;
-    struct text *v = mem_resize(s->texts[column], 2 * n, sizeof *v);
-    if (!v) return false;
-    s->texts[column] = v;
-    s->max_texts[column] = 2 * n;
-    return true;
-}
-
 static enum status fill_field(struct mtps_scorer *s, size_t column, const struct mtps_value *v,
                               struct error *err)
 {
@@ -199,7 +180,7 @@ static enum status fill_field(struct mtps_scorer *s, size_t column, const struct
     struct text t;
     bool list = v->kind == MTPS_LIST && c->list, joined = v->kind == MTPS_LIST && !c->list && c->joint;
     size_t n = list ? v->n : 1;
-    if (!texts_room(s, column, n)) return mem_error(err, "values", n * sizeof t);
+    if (!ARRAY_RESERVE(s->texts[column], s->max_texts[column], n)) return mem_error(err, "values", n * sizeof t);
     s->fields[column] = (struct raw_field){s->texts[column], 0};
     if (joined) {
         TRY(join(s, v, c, &t, err));
@@ -260,7 +241,7 @@ static enum status find_sides(struct mtps_scorer *s, const struct mtps_value *va
 
 static enum status fill_side(struct mtps_scorer *s, size_t column, struct error *err)
 {
-    if (!texts_room(s, column, 1)) return mem_error(err, "values", sizeof(struct text));
+    if (!ARRAY_RESERVE(s->texts[column], s->max_texts[column], 1)) return mem_error(err, "values", sizeof(struct text));
     s->fields[column] = (struct raw_field){s->texts[column], 0};
     put_text(s, column, side_text(s, &s->model->columns[column]));
     return ST_OK;
@@ -277,7 +258,7 @@ static enum status fill_fields(struct mtps_scorer *s, const struct mtps_value *v
     for (size_t j = 0; m->joins && j < m->settings->data.n_joins; j++)
         if (m->joins[j].used && !m->joins[j].key.join) bytes += value_bytes(&values[m->joins[j].key.input], 0);
     /* At once: texts that stand there already must not move. */
-    if (!reserve(s, bytes)) return mem_error(err, "values", bytes);
+    if (!ARRAY_RESERVE(s->digits, s->max_digits, bytes)) return mem_error(err, "values", bytes);
     s->n_digits = 0;
     TRY(find_sides(s, values, err));
     for (size_t c = 0; c < n; c++) {

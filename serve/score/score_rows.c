@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/text/nearest.h"
 #include "data/feature/values/values.h"
@@ -11,6 +12,7 @@
 #include "serve/infer/chunk.h"
 
 struct scoring {
+    struct arena arena;
     const struct score_rows_spec *spec;
     const struct mtps_model *model;
     struct score_columns files;
@@ -61,8 +63,8 @@ static enum status parse_where(struct scoring *s, struct error *err)
     if (!text->text) return ST_OK;
     TRY(expr_parse(text, s->files.columns.names, s->files.columns.n, &s->where.expr, err));
     s->where.n = expr_n_columns(s->where.expr);
-    s->where_inputs = mem_zeroed(s->where.n + 1, sizeof *s->where_inputs);
-    if (!s->where_inputs) return mem_error(err, "where", s->where.n);
+    ARENA_ARRAY(&s->arena, s->where_inputs, s->where.n + 1);
+    TRY(arena_status(&s->arena, "columns", err));
     return expr_scratch_create(&s->where_scratch, err);
 }
 
@@ -88,14 +90,13 @@ static enum status list_columns(struct scoring *s, struct error *err)
 {
     const struct schema_plan *p = s->schema->plan;
     size_t most = p->n_columns + s->where.n + s->spec->n_keep + s->model->n_inputs + 1;
-    size_t *where = mem_zeroed(most, sizeof *where);
-    s->where.inputs = where;
-    s->names = mem_zeroed(most, sizeof *s->names);
-    s->missing = mem_zeroed(most, sizeof *s->missing);
-    s->keep = mem_zeroed(most, sizeof *s->keep);
-    s->inputs = mem_zeroed(most, sizeof *s->inputs);
-    if (!where || !s->names || !s->missing || !s->keep || !s->inputs)
-        return mem_error(err, "columns", most * sizeof *s->names);
+    size_t *where;
+    s->where.inputs = ARENA_ARRAY(&s->arena, where, most);
+    ARENA_ARRAY(&s->arena, s->names, most);
+    ARENA_ARRAY(&s->arena, s->missing, most);
+    ARENA_ARRAY(&s->arena, s->keep, most);
+    ARENA_ARRAY(&s->arena, s->inputs, most);
+    TRY(arena_status(&s->arena, "columns", err));
     /* First, so that fields of a row are those of the schema. */
     for (size_t i = 0; i < p->n_columns; i++) {
         s->names[i] = p->columns[i].name;
@@ -111,19 +112,17 @@ static enum status list_columns(struct scoring *s, struct error *err)
 static enum status make_block(struct scoring *s, struct error *err)
 {
     size_t tasks = s->model->settings->n_tasks, n = SCORE_ROWS_BLOCK;
-    s->scores = mem_array(n * tasks, sizeof *s->scores);
-    s->logits = mem_array(n * tasks, sizeof *s->logits);
-    s->labels = mem_array(n * tasks, sizeof *s->labels);
-    s->weights = mem_array(n * tasks, sizeof *s->weights);
-    s->group = mem_array(n, sizeof *s->group);
-    s->kept = mem_array(n * (s->spec->n_keep + 1), sizeof *s->kept);
-    s->row = mem_zeroed(s->model->n_inputs + 1, sizeof *s->row);
+    ARENA_WITH(mem_array, &s->arena, s->scores, n * tasks);
+    ARENA_WITH(mem_array, &s->arena, s->logits, n * tasks);
+    ARENA_WITH(mem_array, &s->arena, s->labels, n * tasks);
+    ARENA_WITH(mem_array, &s->arena, s->weights, n * tasks);
+    ARENA_WITH(mem_array, &s->arena, s->group, n);
+    ARENA_WITH(mem_array, &s->arena, s->kept, n * (s->spec->n_keep + 1));
+    ARENA_ARRAY(&s->arena, s->row, s->model->n_inputs + 1);
     s->width = s->spec->vectors ? tasks * model_vector_width(s->model->model) : 0;
-    s->vectors = mem_array(n * s->width + 1, sizeof *s->vectors);
-    if (s->spec->values) s->values = mem_zeroed(n * (s->model->n_inputs + 1), sizeof *s->values);
-    if (s->vectors && s->scores && s->logits && s->labels && s->weights && s->group && s->kept && s->row && (s->values || !s->spec->values))
-        return ST_OK;
-    return mem_error(err, "scores", n * tasks * sizeof *s->scores);
+    ARENA_WITH(mem_array, &s->arena, s->vectors, n * s->width + 1);
+    if (s->spec->values) ARENA_ARRAY(&s->arena, s->values, n * (s->model->n_inputs + 1));
+    return arena_status(&s->arena, "scores", err);
 }
 
 /* What the files have, and what is asked of them. */
@@ -168,10 +167,8 @@ static void close_rows(struct scoring *s)
     expr_destroy(s->where.expr);
     schema_destroy(s->schema);
     score_columns_close(&s->files);
-    void *blocks[] = {s->where_inputs, (void *)s->where.inputs, s->names,  s->missing, s->keep,
-                      s->inputs,       s->row,                  s->items,  s->scores,  s->logits, s->vectors,
-                      s->labels,       s->weights,              s->group,  s->kept,    s->values};
-    for (size_t i = 0; i < sizeof blocks / sizeof *blocks; i++) mem_free(blocks[i]);
+    mem_free(s->items);
+    arena_close(&s->arena);
 }
 
 /* ---- a row ---- */
@@ -202,12 +199,7 @@ static enum status fill_row(struct scoring *s, const struct raw_row *row, struct
 {
     size_t n = 0;
     for (size_t i = 0; i < s->model->n_inputs; i++) n += row->fields[s->inputs[i]].n;
-    if (n > s->max_items) {
-        struct mtps_value *v = mem_resize(s->items, 2 * n, sizeof *v);
-        if (!v) return mem_error(err, "values", 2 * n * sizeof *v);
-        s->items = v;
-        s->max_items = 2 * n;
-    }
+    TRY(ARRAY_NEED(s->items, s->max_items, n, "values", err));
     struct mtps_value *next = s->items;
     for (size_t i = 0; i < s->model->n_inputs; i++) {
         const struct raw_field *f = &row->fields[s->inputs[i]];

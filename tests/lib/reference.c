@@ -7,7 +7,7 @@
 
 #include "model/layers/gather.h"
 #include "model/layers/layers.h"
-#include "model/members.h"
+#include "model/ensemble.h"
 #include "model/layers/norm.h"
 #include "model/ops/op.h"
 #include "tests/lib/reference.h"
@@ -612,26 +612,106 @@ void reference_logits(const struct model *m, const float *params, const struct b
     mem_free(x);
 }
 
-void model_forward_reference(const struct model *m, const float *params,
-                             const struct batch *b, const struct model_rows *rows,
-                             float *logits)
+static void one_model(const struct model *m, const float *params, const struct batch *b,
+                      const struct model_rows *rows, float *logits)
 {
     size_t n = b->n_rows * m->n_tasks;
-    if (m->members != NULL) {
-        float *own[MOST_MEMBERS];
-        for (size_t i = 0; i < m->members->n; i++) {
-            struct model_rows part = members_rows(m->members, i, rows);
-            own[i] = mem_zeroed(n, sizeof(float));
-            if (own[i] == NULL) abort();
-            model_forward_reference(m->members->model[i], params + i * m->members->n_params, b,
-                                    &part, own[i]);
-        }
-        members_mean(m, (const float *const *)own, b->n_rows, logits);
-        for (size_t i = 0; i < m->members->n; i++) mem_free(own[i]);
-        return;
-    }
     double *z = take(n);
     reference_logits(m, params, b, rows, false, z);
     for (size_t i = 0; i < n; i++) logits[i] = (float)z[i];
     mem_free(z);
+}
+
+void model_forward_reference(const struct model *m, const float *params,
+                             const struct batch *b, const struct model_rows *rows,
+                             float *logits)
+{
+    const struct ensemble *e = m->ensemble;
+    float *own[ENSEMBLE_MAX_MEMBERS];
+    if (e == NULL) {
+        one_model(m, params, b, rows, logits);
+        return;
+    }
+    for (size_t i = 0; i < e->n; i++) {
+        struct model_rows part = ensemble_rows(e, i, rows);
+        own[i] = mem_zeroed(b->n_rows * m->n_tasks, sizeof(float));
+        if (own[i] == NULL) abort();
+        one_model(e->members[i], params + i * e->stride, b, &part, own[i]);
+    }
+    ensemble_mean(e, (const float *const *)own, b->n_rows, logits);
+    for (size_t i = 0; i < e->n; i++) mem_free(own[i]);
+}
+
+/* ---- kernels ---- */
+
+double layers_activation_reference(enum activation act, double x)
+{
+    switch (act) {
+    case ACT_RELU:
+        return x > 0 ? x : 0;
+    case ACT_GELU:
+        return 0.5 * x * (1 + tanh(sqrt(2 / M_PI) * (x + 0.044715 * x * x * x)));
+    case ACT_SILU:
+        return x / (1 + exp(-x));
+    case ACT_TANH:
+        return tanh(x);
+    }
+    return 0;
+}
+
+void chain_gemm_reference(size_t m, size_t n, size_t k, const float *a, size_t lda,
+                          const float *b, size_t ldb, const float *bias, bool accumulate,
+                          float *c, size_t ldc)
+{
+    for (size_t i = 0; i < m; i++)
+        for (size_t j = 0; j < n; j++) {
+            float s = accumulate ? c[i * ldc + j] : 0;
+            for (size_t p = 0; p < k; p++)
+                s = __builtin_fmaf(a[i * lda + p], b[p * ldb + j], s);
+            c[i * ldc + j] = bias && !accumulate ? s + bias[j] : s;
+        }
+}
+
+/* FTRL as in the paper, where z is not multiplied by the learning rate. */
+static void ftrl_reference(const struct optimizer_cfg *cfg, double lr, double g, double *w,
+                           double *z, double *n)
+{
+    bool fresh = *n == 0 && *z == 0;
+    double unscaled = fresh ? -*w * cfg->beta / lr : *z / lr;
+    double sigma = (sqrt(*n + g * g) - sqrt(*n)) / lr;
+    *n += g * g;
+    unscaled += g - sigma * *w;
+    double sign = unscaled < 0 ? -1 : 1;
+    *w = fabs(unscaled) <= cfg->l1
+             ? 0
+             : -(unscaled - sign * cfg->l1) / ((cfg->beta + sqrt(*n)) / lr + cfg->l2);
+    *z = unscaled * lr;
+}
+
+void optim_row_reference(const struct optimizer_cfg *cfg, double lr, uint64_t t,
+                         size_t dim, const float *g, double *w, double *state)
+{
+    double mean = 0;
+    for (size_t i = 0; i < dim; i++) mean += (double)g[i] * g[i] / (double)dim;
+    if (cfg->kind == OPT_ROWWISE_ADAGRAD) state[0] += mean;
+    for (size_t i = 0; i < dim; i++) {
+        double x = g[i];
+        if (cfg->kind == OPT_SGD) w[i] -= lr * x;
+        if (cfg->kind == OPT_ROWWISE_ADAGRAD)
+            w[i] -= lr * x / (sqrt(state[0]) + cfg->eps);
+        if (cfg->kind == OPT_ADAGRAD) {
+            state[i] += x * x;
+            w[i] -= lr * x / (sqrt(state[i]) + cfg->eps);
+        }
+        if (cfg->kind == OPT_ADAM) {
+            double *m = state + i, *v = state + dim + i;
+            *m = cfg->beta1 * *m + (1 - cfg->beta1) * x;
+            *v = cfg->beta2 * *v + (1 - cfg->beta2) * x * x;
+            double m_hat = *m / (1 - pow(cfg->beta1, (double)t));
+            double v_hat = *v / (1 - pow(cfg->beta2, (double)t));
+            w[i] -= lr * m_hat / (sqrt(v_hat) + cfg->eps);
+        }
+        if (cfg->kind == OPT_FTRL)
+            ftrl_reference(cfg, lr, x, &w[i], &state[i], &state[dim + i]);
+    }
 }

@@ -1,4 +1,4 @@
-/* Every model once more, row by row in plain loops: what tests compare the product with. */
+/* Every model and some kernels written once more, row by row in plain loops, for tests to compare with. */
 #ifndef MTPS_TESTS_LIB_REFERENCE_H
 #define MTPS_TESTS_LIB_REFERENCE_H
 
@@ -9,8 +9,23 @@ void model_forward_reference(const struct model *m, const float *params,
                              const struct batch *b, const struct model_rows *rows,
                              float *logits);
 
-/* logits[B, K] in double, as finite differences need them; training: with the batch's dropout. Running out of memory ends the process: for tests. */
+/* Computes logits[B, K] of a single model in double, as finite differences need them.
+ * `training` applies the batch's dropout. Aborts when memory runs out. */
 void reference_logits(const struct model *m, const float *params, const struct batch *b,
                       const struct model_rows *rows, bool training, double *logits);
+
+/* ---- kernels ---- */
+
+/* The activation functions in double, from libm. */
+double layers_activation_reference(enum activation act, double x);
+
+/* chain_gemm() as three loops of fmaf, which give the same bits. */
+void chain_gemm_reference(size_t m, size_t n, size_t k, const float *a, size_t lda,
+                          const float *b, size_t ldb, const float *bias, bool accumulate,
+                          float *c, size_t ldc);
+
+/* The update rules of common/math/optim.h in double; t counts updates from 1. */
+void optim_row_reference(const struct optimizer_cfg *cfg, double lr, uint64_t t,
+                         size_t dim, const float *g, double *w, double *state);
 
 #endif

@@ -1,3 +1,4 @@
+/* Splits a bf16 matrix product into parts for the kernels, and picks the kernels. */
 #include "common/math/bf16/bf16.h"
 
 #include <assert.h>
@@ -9,8 +10,8 @@
 #include "common/math/bf16/bf16_kernels.h"
 #include "common/math/vec_impl.h"
 
-/* c is computed a part at a time, whose sums stay in the first-level cache until they are
- * stored. Its rows of a are packed once, unless they are longer than DEPTH. */
+/* c is computed in parts of ROWS x COLS, whose sums stay in the L1 cache until they are
+ * stored. The rows of a are packed once for all columns, unless k exceeds DEPTH. */
 enum { ROWS = BF16_MAX_ROWS, COLS = 4 * BF16_MAX_COLS, DEPTH = 1024 };
 
 const struct bf16_kernels *const bf16_kernels_all[] = {
@@ -21,8 +22,8 @@ const struct bf16_kernels *const bf16_kernels_all[] = {
 
 /* ---- products ---- */
 
-struct part {
-    size_t i, j, m, n; /* its first row and column in c, and their numbers */
+struct bf16_part {
+    size_t i, j, m, n; /* first row and column in c; rows and columns */
     float *sums;       /* [ROWS, COLS] */
     uint32_t *a;       /* [ROWS, DEPTH / 2] */
 };
@@ -37,10 +38,11 @@ size_t bf16_depth(const struct bf16_kernels *kernels, size_t k)
     return bf16_round_up(k, kernels->depth);
 }
 
-/* The part's rows of a from column p on: in place if they are whole blocks of bf16. */
+/* Returns the part's rows of a, from column p on. They are packed first, unless they are
+ * already bf16 and fill whole blocks. */
 static struct bf16_block rows_of_a(const struct bf16_kernels *kernels,
                                    const struct gemm *g, const uint16_t *narrow,
-                                   const struct part *t, size_t p)
+                                   const struct bf16_part *t, size_t p)
 {
     size_t k = smaller(g->k - p, DEPTH), depth = bf16_depth(kernels, k);
     struct bf16_source a = {g->a.v, narrow, g->a.ld};
@@ -52,7 +54,7 @@ static struct bf16_block rows_of_a(const struct bf16_kernels *kernels,
 }
 
 static void multiply_part(const struct bf16_kernels *kernels, const struct gemm *g,
-                          const struct bf16_operands *x, const struct part *t)
+                          const struct bf16_operands *x, const struct bf16_part *t)
 {
     if (g->k == 0) memset(t->sums, 0, t->m * COLS * sizeof *t->sums);
     for (size_t p = 0; p < g->k; p += DEPTH) {
@@ -60,7 +62,7 @@ static void multiply_part(const struct bf16_kernels *kernels, const struct gemm 
         const uint16_t *a = block.a;
         block.ldb = bf16_packed(g->k, BF16_PANEL);
         block.ldc = COLS;
-        block.go_on = p > 0;
+        block.accumulate = p > 0;
         for (size_t j = 0; j < t->n; j += kernels->cols) {
             block.b = x->b + (t->j + j) / BF16_PANEL * block.ldb + p / 2 * BF16_PANEL;
             block.one_panel = t->n - j <= BF16_PANEL;
@@ -73,9 +75,11 @@ static void multiply_part(const struct bf16_kernels *kernels, const struct gemm 
     }
 }
 
-/* to = sums with start, bias and relu, in one pass; to may be sums or start. */
+/* Adds start and bias to the sums and applies ReLU, in one pass. `to` may be the sums or
+ * the start. */
 VECTOR_CLONES
-static void finish_part(const struct gemm *g, const struct part *t, float *to, size_t ld)
+static void finish_part(const struct gemm *g, const struct bf16_part *t, float *to,
+                        size_t ld)
 {
     static const float zeros[COLS];
     const float *bias = g->bias != NULL ? g->bias + t->j : zeros, *sums = t->sums;
@@ -85,7 +89,7 @@ static void finish_part(const struct gemm *g, const struct part *t, float *to, s
         ELEMENTWISE
         for (size_t j = 0; j < t->n; j++) {
             float y = start[j] + sums[j] + bias[j];
-            to[j] = y < least ? least : y; /* NaN stays */
+            to[j] = y < least ? least : y; /* keeps NaN */
         }
     }
 }
@@ -101,7 +105,7 @@ static void mask_narrow(size_t m, size_t n, const uint16_t *mask, uint16_t *rest
 }
 
 static void store_part(const struct gemm *g, const struct bf16_operands *x,
-                       const struct part *t)
+                       const struct bf16_part *t)
 {
     size_t at = t->i * g->ldc + t->j;
     if (x->c != NULL) {
@@ -123,11 +127,14 @@ void bf16_run(const struct bf16_kernels *kernels, const struct gemm *g,
     _Alignas(64) float sums[ROWS * COLS];
     _Alignas(64) uint32_t a[ROWS * DEPTH / 2];
     if (g->m == 0 || g->n == 0) return;
+    assert(x.b != NULL && (x.c != NULL || g->c != NULL));
+    assert(kernels->rows <= ROWS && kernels->cols <= BF16_MAX_COLS);
+    assert(x.mask == NULL || x.c != NULL);
     if (kernels->begin) kernels->begin();
     for (size_t i = 0; i < g->m; i += ROWS)
         for (size_t j = 0; j < g->n; j += COLS) {
-            struct part t = {i,    j, smaller(g->m - i, ROWS), smaller(g->n - j, COLS),
-                             sums, a};
+            struct bf16_part t = {
+                i, j, smaller(g->m - i, ROWS), smaller(g->n - j, COLS), sums, a};
             multiply_part(kernels, g, &x, &t);
             store_part(g, &x, &t);
         }
@@ -145,9 +152,9 @@ void bf16_gemm(const struct bf16_kernels *kernels, bool trans, size_t m, size_t 
     bf16_run(kernels, &g, (struct bf16_operands){.b = packed});
 }
 
-/* ---- the choice ---- */
+/* ---- choosing the kernels ---- */
 
-bool bf16_kernels_right(const struct bf16_kernels *kernels)
+bool bf16_kernels_self_test(const struct bf16_kernels *kernels)
 {
     enum { M = 37, N = 35, K = 70 };
     float a[M * K], b[K * N], c[M * N];
@@ -164,7 +171,7 @@ bool bf16_kernels_right(const struct bf16_kernels *kernels)
             double sum = 0;
             for (size_t p = 0; p < K; p++)
                 sum += (double)a[i * K + p] * (double)b[p * N + j];
-            /* K sums of at most K * 0.6 * 0.6, each rounded to a float. */
+            /* The bound allows K roundings of sums that are at most K * 0.6 * 0.6. */
             if (!(fabs((double)c[i * N + j] - sum) <= K * (K * 0.36) * 0x1p-24))
                 return false;
         }
@@ -177,7 +184,7 @@ const struct bf16_kernels *bf16_pick(const char **refused)
     const struct bf16_kernels *const *kernels = bf16_kernels_all;
     for (; *kernels != &bf16_kernels_plain; kernels++) {
         if (!(*kernels)->runs_here()) continue;
-        if (bf16_kernels_right(*kernels)) break;
+        if (bf16_kernels_self_test(*kernels)) break;
         wrong = (*kernels)->name;
     }
     if (refused) *refused = wrong;

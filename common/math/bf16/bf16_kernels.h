@@ -1,4 +1,4 @@
-/* Inner loops of bf16_gemm, once per instruction set. */
+/* The inner loops of the bf16 products, of which each instruction set has its own. */
 #ifndef MTPS_MATH_BF16_BF16_KERNELS_H
 #define MTPS_MATH_BF16_BF16_KERNELS_H
 
@@ -11,28 +11,28 @@
 enum {
     BF16_PANEL = 16,    /* columns of a panel of b */
     BF16_DEPTH = 32,    /* rows of b are padded to a multiple of it */
-    BF16_MAX_ROWS = 32, /* of any kernels' block ... */
-    BF16_MAX_COLS = 32  /* ... and columns */
+    BF16_MAX_ROWS = 32, /* the most rows of a block, for any kernels */
+    BF16_MAX_COLS = 32  /* the most columns */
 };
 
-/* c = a b for the rows and columns of a block. Panel j of b, from b + j ldb on, has for each
- * pair of its rows BF16_PANEL pairs, one a column, the first number in the lower half. */
+/* The arguments of c = a b for one block of c. Panel j of b starts at b + j * ldb. For every
+ * two rows it has BF16_PANEL words, one per column, with the first row in the low half. */
 struct bf16_block {
     size_t depth; /* columns of a */
     const uint16_t *a;
     const uint32_t *b;
     float *c;
     size_t lda, ldb, ldc;
-    bool go_on;     /* sums start from c, not from 0 */
-    bool one_panel; /* b ends after it; the rest of the block may be overwritten */
+    bool accumulate; /* sums start from c, not from 0 */
+    bool one_panel;  /* b has one panel left; c's other columns are scratch */
 };
 
 struct bf16_kernels {
     const char *name;
-    size_t rows, cols; /* of a block of c; cols: whole panels */
-    size_t depth;      /* that of a block is a multiple of it */
+    size_t rows, cols; /* of a block of c; cols is a multiple of BF16_PANEL */
+    size_t depth;      /* a block's depth must be a multiple of this */
     bool (*runs_here)(void);
-    /* Around all blocks of a product, in its thread; NULL: nothing to do. */
+    /* The thread calls these before and after all blocks of a product. May be NULL. */
     void (*begin)(void);
     void (*end)(void);
     void (*block)(const struct bf16_block *t);
@@ -42,7 +42,7 @@ extern const struct bf16_kernels bf16_kernels_plain;
 #if defined(__x86_64__)
 extern const struct bf16_kernels bf16_kernels_amx, bf16_kernels_avx512, bf16_kernels_avx2;
 #endif
-/* All kernels of this build, best first, NULL at the end. */
+/* All kernels of this build, fastest first. The list ends with NULL. */
 extern const struct bf16_kernels *const bf16_kernels_all[];
 
 /* ---- packing ---- */
@@ -52,7 +52,7 @@ static inline size_t bf16_round_up(size_t n, size_t multiple)
     return (n + multiple - 1) / multiple * multiple;
 }
 
-/* A matrix of bf16 or, where narrow is NULL, of floats. */
+/* A matrix that is stored as bf16, or as f32 if `narrow` is NULL. */
 struct bf16_source {
     const float *wide;
     const uint16_t *narrow;
@@ -69,13 +69,14 @@ static inline struct bf16_source bf16_source_at(struct bf16_source x, size_t row
     return x;
 }
 
-/* to = a[m <= BF16_MAX_ROWS, k], with zeros up to whole blocks; trans: a is given as [k, m]. */
+/* Packs a[m, k] and pads it with zeros to whole blocks. m is at most BF16_MAX_ROWS. With
+ * `trans`, a is given as [k, m]. */
 void bf16_pack_rows(const struct bf16_kernels *kernels, bool trans, size_t m, size_t k,
                     struct bf16_source a, uint32_t *to);
 
-/* ---- the choice ---- */
+/* ---- choosing the kernels ---- */
 
-/* Do they give the products of plain loops? */
-bool bf16_kernels_right(const struct bf16_kernels *kernels);
+/* Tells whether a sample product agrees with plain loops, up to rounding. */
+bool bf16_kernels_self_test(const struct bf16_kernels *kernels);
 
 #endif

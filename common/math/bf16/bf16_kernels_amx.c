@@ -1,3 +1,4 @@
+/* The bf16 kernels for Intel AMX. */
 #if defined(__x86_64__)
 #pragma GCC target("amx-tile,amx-bf16")
 #include <cpuid.h>
@@ -7,8 +8,8 @@
 
 #include "common/math/bf16/bf16_kernels.h"
 
-/* gcc 12 does not know the names for __builtin_cpu_supports. Linux keeps tiles from a process
- * until it asks, for all of its threads. */
+/* This uses cpuid because __builtin_cpu_supports of gcc 12 does not know AMX. Linux lets a
+ * process use tiles only after it has asked; the permission covers all of its threads. */
 static bool tiles_here(void)
 {
     enum { ARCH_REQ_XCOMP_PERM = 0x1023, XFEATURE_XTILEDATA = 18 };
@@ -19,8 +20,8 @@ static bool tiles_here(void)
     return syscall(SYS_arch_prctl, ARCH_REQ_XCOMP_PERM, XFEATURE_XTILEDATA) == 0;
 }
 
-/* All eight tiles with 16 rows of 64 bytes. A constant: gcc 12 takes the instruction to read no
- * more than eight bytes, and would leave out stores to the rest of a variable. */
+/* All eight tiles get 16 rows of 64 bytes. This must be a constant: gcc 12 assumes that the
+ * instruction reads only eight bytes, and would drop stores to the rest of a variable. */
 static const struct {
     uint8_t palette, start, reserved[14];
     uint16_t bytes[16];
@@ -28,7 +29,7 @@ static const struct {
 } config = {.palette = 1,
             .bytes = {64, 64, 64, 64, 64, 64, 64, 64},
             .rows = {16, 16, 16, 16, 16, 16, 16, 16}};
-_Static_assert(sizeof config == 64, "as the processor reads it");
+_Static_assert(sizeof config == 64, "LDTILECFG reads 64 bytes");
 
 static void tiles_begin(void)
 {
@@ -40,11 +41,11 @@ static void tiles_end(void)
     _tile_release();
 }
 
-enum { TILE = 16 /* rows of a tile; floats and pairs of a row */ };
+enum { TILE = 16 /* rows of a tile, and 32-bit words of a row */ };
 
 static void start_sums(const struct bf16_block *t)
 {
-    if (t->go_on) {
+    if (t->accumulate) {
         const size_t row_c = t->ldc * sizeof *t->c;
         _tile_loadd(0, t->c, row_c);
         _tile_loadd(1, t->c + TILE, row_c);
@@ -58,7 +59,7 @@ static void start_sums(const struct bf16_block *t)
     }
 }
 
-/* 2 x 2 tiles of c; a tile of b is 16 pairs of rows of a panel. */
+/* A block is 2 x 2 tiles of c. A tile of b holds 16 pairs of rows of one panel. */
 static void block(const struct bf16_block *t)
 {
     const uint32_t *b = t->b;

@@ -1,3 +1,4 @@
+/* The bf16 kernels for AVX2, which widen each operand to f32. */
 #if defined(__x86_64__)
 #pragma GCC target("avx2,fma")
 #include <immintrin.h>
@@ -13,7 +14,7 @@
 #define HIGH(x)                                                                          \
     _mm256_castsi256_ps(_mm256_and_si256(x, _mm256_set1_epi32((int)0xffff0000)))
 #define DOT(s, x, y) _mm256_fmadd_ps(HIGH(x), HIGH(y), _mm256_fmadd_ps(LOW(x), LOW(y), s))
-/* 16 registers: 4 x 2 sums, both halves of a row of b and of a pair of a. */
+/* The 16 registers hold 4 x 2 sums, and both halves of a row of b and of a pair of a. */
 #define ROWS 4
 #define VECTORS 2
 #define KERNELS bf16_kernels_avx2

@@ -1,3 +1,4 @@
+/* The bf16 kernels for AVX-512 BF16. */
 #if defined(__x86_64__)
 #ifndef MTPS_EMULATED_AVX512 /* tests bring their own intrinsics */
 #pragma GCC target("avx512f,avx512bf16")

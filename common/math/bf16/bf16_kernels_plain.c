@@ -1,4 +1,4 @@
-/* The same in plain C, for processors without AVX2. */
+/* The bf16 kernels in plain C, for processors without AVX2. */
 #include <stdint.h>
 
 #include "common/base/compiler.h"
@@ -15,7 +15,7 @@ typedef uint32_t u4 LOOSE_VECTOR_OF(16);
 #define BROADCAST_PAIR(x) ((u4){x, x, x, x})
 #define LOW(x) ((v4)((x) << 16))
 #define HIGH(x) ((v4)((x)&0xffff0000u))
-/* A product of two bf16 is exact: fused or not, the bits are those of the AVX2 kernels. */
+/* A product of two bf16 is exact, so this gives the same bits as the fused AVX2 kernels. */
 #define DOT(s, x, y) ((s) + LOW(x) * LOW(y) + HIGH(x) * HIGH(y))
 #define ROWS 2
 #define VECTORS 4

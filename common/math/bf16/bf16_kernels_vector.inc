@@ -1,10 +1,10 @@
-/* Body of the vector kernels of bf16_gemm. The including file defines
- *   VW                     columns of a vector, of which each has a pair of numbers
+/* The body that the vector bf16 kernels share. The including file defines
+ *   VW                     columns per vector; a column holds a pair of numbers
  *   V, PAIRS               vector of sums, vector of pairs
  *   LOAD STORE LOAD_PAIRS
  *   BROADCAST_PAIR(x)      the pair x in every column
  *   DOT(s, x, y)           s + the products of both numbers of the pairs
- *   ROWS, VECTORS          of a block: so many that sums and a row of b fit the registers
+ *   ROWS, VECTORS          the size of a block; its sums and a row of b must fit in registers
  *   KERNELS, NAME, RUNS_HERE() */
 #include <string.h>
 
@@ -17,7 +17,7 @@ ALWAYS_INLINE void block_of(const size_t vectors, struct bf16_block t)
 {
     V s[ROWS][VECTORS];
     UNROLLED(i, ROWS) UNROLLED(j, vectors)
-        s[i][j] = t.go_on ? LOAD(t.c + i * t.ldc + j * VW) : (V){0};
+        s[i][j] = t.accumulate ? LOAD(t.c + i * t.ldc + j * VW) : (V){0};
     for (size_t p = 0; p < t.depth; p += 2, t.b += BF16_PANEL) {
         PAIRS y[VECTORS];
         UNROLLED(j, vectors)

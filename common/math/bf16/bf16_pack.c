@@ -1,4 +1,5 @@
 /* Rounding to bf16, and the layouts in which the kernels read their operands. */
+#include <assert.h>
 #include <math.h>
 #include <string.h>
 
@@ -14,7 +15,7 @@ ALWAYS_INLINE uint32_t pair(float first, float second)
     return bfloat16_upper(first) >> 16 | (bfloat16_upper(second) & 0xffff0000u);
 }
 
-/* In pairs, because AVX-512F has no vectors of 16-bit numbers. */
+/* This converts pairs, because AVX-512F has no vectors of 16-bit numbers. */
 VECTOR_CLONES
 void bf16_narrow(size_t rows, size_t n, const float *restrict x, size_t ldx,
                  uint16_t *restrict y, size_t ldy)
@@ -58,7 +59,7 @@ VECTOR_CLONES void bf16_relu(size_t rows, size_t n, uint16_t *x, size_t ldx)
             x[j] = x[j] >= MINUS_ZERO && x[j] <= MINUS_INFINITY ? 0 : x[j];
 }
 
-/* ---- packing: pairs of rows, or of columns, and zeros behind the last ---- */
+/* ---- packing: pairs of rows or of columns, padded with zeros ---- */
 
 ALWAYS_INLINE uint32_t number(const bool narrow, struct bf16_source x, size_t at)
 {
@@ -78,7 +79,7 @@ ALWAYS_INLINE void pair_rows_of(const bool narrow, size_t rows, size_t n,
         size_t j = 0, upper = r * x.ld, lower = upper + x.ld;
         for (; j + BF16_PANEL <= n && r + 1 < rows; j += BF16_PANEL) {
             uint32_t *panel = to.first + j / BF16_PANEL * to.panel_step;
-            /* gcc makes no vectors of a loop that it has unrolled in full. */
+            /* gcc does not vectorise a loop that it has fully unrolled. */
 #pragma GCC unroll 2
             for (size_t i = 0; i < BF16_PANEL; i++)
                 panel[i] = number(narrow, x, upper + j + i) |
@@ -113,12 +114,13 @@ static void pair_columns(size_t rows, size_t n, struct bf16_source x, size_t ste
         to[r * step + n / 2] = number(narrow, x, r * x.ld + even);
 }
 
-/* A transposed operand is paired as it lies, a piece at a time, and then turned. */
+/* A transposed operand is paired in its stored order, piece by piece, and then transposed. */
 enum { PIECE_ROWS = BF16_PANEL, PIECE_COLS = 2 * BF16_MAX_ROWS };
 
 /* to[j * step + i] = piece[i, j], for rows x n pairs. */
 VECTOR_CLONES
-static void turn(size_t rows, size_t n, const uint32_t *piece, size_t step, uint32_t *to)
+static void transpose_piece(size_t rows, size_t n, const uint32_t *piece, size_t step,
+                            uint32_t *to)
 {
     size_t whole_rows = rows / 8 * 8, whole_n = n / 8 * 8;
     for (size_t j = 0; j < whole_n; j += 8)
@@ -130,28 +132,30 @@ static void turn(size_t rows, size_t n, const uint32_t *piece, size_t step, uint
             to[j * step + i] = piece[i * PIECE_COLS + j];
 }
 
-/* pair_rows, to[j * step + p]; n <= PIECE_COLS. */
-static void pair_rows_turned(size_t rows, size_t n, struct bf16_source x, size_t step,
-                             uint32_t *to)
+/* Like pair_rows, but writes to[j * step + p]. */
+static void pair_rows_transposed(size_t rows, size_t n, struct bf16_source x, size_t step,
+                                 uint32_t *to)
 {
     _Alignas(64) uint32_t piece[PIECE_ROWS * PIECE_COLS];
+    assert(n <= PIECE_COLS);
     for (size_t r = 0; r < rows; r += 2 * PIECE_ROWS) {
         size_t part = rows - r < 2 * PIECE_ROWS ? rows - r : 2 * PIECE_ROWS;
         pair_rows(part, n, bf16_source_at(x, r, 0),
                   (struct panels){piece, PIECE_COLS, BF16_PANEL});
-        turn((part + 1) / 2, n, piece, step, to + r / 2);
+        transpose_piece((part + 1) / 2, n, piece, step, to + r / 2);
     }
 }
 
-/* pair_columns, to[p * step + r]; rows <= PIECE_ROWS. */
-static void pair_columns_turned(size_t rows, size_t n, struct bf16_source x, size_t step,
-                                uint32_t *to)
+/* Like pair_columns, but writes to[p * step + r]. */
+static void pair_columns_transposed(size_t rows, size_t n, struct bf16_source x,
+                                    size_t step, uint32_t *to)
 {
     _Alignas(64) uint32_t piece[PIECE_ROWS * PIECE_COLS];
+    assert(rows <= PIECE_ROWS);
     for (size_t j = 0; j < n; j += 2 * PIECE_COLS) {
         size_t part = n - j < 2 * PIECE_COLS ? n - j : 2 * PIECE_COLS;
         pair_columns(rows, part, bf16_source_at(x, 0, j), PIECE_COLS, piece);
-        turn(rows, (part + 1) / 2, piece, step, to + j / 2 * step);
+        transpose_piece(rows, (part + 1) / 2, piece, step, to + j / 2 * step);
     }
 }
 
@@ -170,7 +174,7 @@ static void pack_b(bool trans, size_t k, size_t n, struct bf16_source b, uint32_
         memset(panel + filled * BF16_PANEL, 0,
                (pairs - filled) * BF16_PANEL * sizeof *packed);
         if (trans)
-            pair_columns_turned(cols, k, bf16_source_at(b, j, 0), BF16_PANEL, panel);
+            pair_columns_transposed(cols, k, bf16_source_at(b, j, 0), BF16_PANEL, panel);
     }
     if (!trans)
         pair_rows(k, n, b, (struct panels){packed, BF16_PANEL, pairs * BF16_PANEL});
@@ -190,12 +194,13 @@ void bf16_pack_narrow(size_t k, size_t n, const uint16_t *b, size_t ldb, uint32_
 void bf16_pack_rows(const struct bf16_kernels *kernels, bool trans, size_t m, size_t k,
                     struct bf16_source a, uint32_t *to)
 {
+    assert(m <= BF16_MAX_ROWS);
     size_t pairs = bf16_round_up(k, kernels->depth) / 2, filled = (k + 1) / 2;
     for (size_t i = 0; i < m && filled < pairs; i++)
         memset(to + i * pairs + filled, 0, (pairs - filled) * sizeof *to);
     memset(to + m * pairs, 0, (bf16_round_up(m, kernels->rows) - m) * pairs * sizeof *to);
     if (trans)
-        pair_rows_turned(k, m, a, pairs, to);
+        pair_rows_transposed(k, m, a, pairs, to);
     else
         pair_columns(m, k, a, pairs, to);
 }

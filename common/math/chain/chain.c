@@ -152,16 +152,3 @@ void chain_gemm_from(const float *start, size_t m, size_t n, size_t k, const flo
     chain_gemm_with(best(), m, n, k, a, lda, (struct chain_matrix){packed, 0, true, start}, bias,
                     false, c, ldc);
 }
-
-void chain_gemm_reference(size_t m, size_t n, size_t k, const float *a, size_t lda,
-                          const float *b, size_t ldb, const float *bias, bool accumulate,
-                          float *c, size_t ldc)
-{
-    for (size_t i = 0; i < m; i++)
-        for (size_t j = 0; j < n; j++) {
-            float s = accumulate ? c[i * ldc + j] : 0;
-            for (size_t p = 0; p < k; p++)
-                s = __builtin_fmaf(a[i * lda + p], b[p * ldb + j], s);
-            c[i * ldc + j] = bias && !accumulate ? s + bias[j] : s;
-        }
-}

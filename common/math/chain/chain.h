@@ -22,10 +22,6 @@ void chain_pack(size_t n, size_t k, const float *b, size_t ldb, float *packed);
 void chain_gemm_packed(size_t m, size_t n, size_t k, const float *a, size_t lda,
                        const float *packed, const float *bias, bool accumulate, float *c,
                        size_t ldc);
-/* The same as three plain loops of fmaf: the reference for tests. */
-void chain_gemm_reference(size_t m, size_t n, size_t k, const float *a, size_t lda,
-                          const float *b, size_t ldb, const float *bias, bool accumulate,
-                          float *c, size_t ldc);
 
 /* chain_gemm_packed with the chains of every row going on from start[n], which is not in c. */
 void chain_gemm_from(const float *start, size_t m, size_t n, size_t k, const float *a,

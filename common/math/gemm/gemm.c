@@ -1,6 +1,9 @@
+/* Sends each product to a kernel that gives the same bits as BLAS, or else to BLAS. */
 #include "common/math/gemm/gemm.h"
 
+#include <assert.h>
 #include <pthread.h>
+#include <stdint.h>
 
 #include "common/math/gemm/blas.h"
 #include "common/math/gemm/gemm_kernel.h"
@@ -13,14 +16,15 @@ void gemm_run_blas(const struct gemm *g)
     gemm_end(g);
 }
 
-/* ---- the choice of the kernel ---- */
+/* ---- choosing the kernel ---- */
 
-enum { TEST_FLOATS = 48 * 1024 }; /* of any matrix of the test */
+enum { TEST_FLOATS = 48 * 1024 }; /* the largest matrix of the self-test */
 
 static bool same_as_blas(const struct gemm_kernel *kernel, size_t m, size_t n, size_t k,
                          const float *numbers)
 {
     float want[TEST_FLOATS], got[TEST_FLOATS];
+    assert(m * n <= TEST_FLOATS && m * k <= TEST_FLOATS && k * n < TEST_FLOATS);
     const struct gemm_operand a[] = {{numbers, k, false}, {numbers, m, true}};
     const struct gemm_operand b[] = {{numbers + 1, n, false}, {numbers + 1, k, true}};
     for (size_t form = 0; form < 4; form++) {
@@ -31,7 +35,7 @@ static bool same_as_blas(const struct gemm_kernel *kernel, size_t m, size_t n, s
                          .b = b[form % 2],
                          .c = want,
                          .ldc = n};
-        if (!kernel->takes(&g)) continue;
+        if (!kernel->supports(&g)) continue;
         gemm_run_blas(&g);
         g.c = got;
         kernel->run(&g);
@@ -56,9 +60,9 @@ const struct gemm_kernel *gemm_kernel_at(size_t i)
 }
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
-static const struct gemm_kernel *chosen; /* written once; NULL: BLAS */
+static const struct gemm_kernel *chosen; /* written once; NULL means BLAS */
 
-/* Small products, and ones with whole and halved blocks of columns and of k. */
+/* The shapes cover small products, and both full and halved blocks of n and of k. */
 static void choose(void)
 {
     static const size_t shapes[][3] = {
@@ -75,10 +79,10 @@ static void choose(void)
     }
 }
 
-static bool kernel_takes(const struct gemm *g)
+static bool kernel_supports(const struct gemm *g)
 {
     pthread_once(&once, choose);
-    return chosen != NULL && chosen->takes(g);
+    return chosen != NULL && chosen->supports(g);
 }
 
 const char *gemm_name(void)
@@ -89,14 +93,16 @@ const char *gemm_name(void)
 
 size_t gemm_cache_floats(size_t k, size_t n)
 {
-    /* A kernel that takes any number of rows takes these. */
+    /* A kernel that supports this k and n for some m supports them for this m. */
     const struct gemm g = {.m = 8192, .n = n, .k = k};
-    return kernel_takes(&g) ? chosen->packed(k, n) : 0;
+    return kernel_supports(&g) ? chosen->packed(k, n) : 0;
 }
 
 void gemm_run(const struct gemm *g)
 {
-    if (kernel_takes(g))
+    assert(g->m <= 1 || g->ldc >= g->n);
+    assert(g->cache == NULL || (uintptr_t)g->cache->packed % 64 == 0);
+    if (kernel_supports(g))
         chosen->run(g);
     else
         gemm_run_blas(g);

@@ -1,10 +1,10 @@
 /* The matrix products of training in f32, fused with the elementwise steps around them.
- * Row-major; any size may be 0; thread-safe.
+ * Matrices are row-major, any size may be 0, and all functions are thread-safe.
  *
- * Results have the bits of blas_gemm followed by plain loops. BLAS copies both operands
+ * Results have the same bits as blas_gemm followed by plain loops. BLAS copies both operands
  * and clears c in every call, which costs a fifth of the time at the sizes of a layer. So
- * gemm_kernel.h computes the product where a test at the first call finds that it gives
- * the bits of the installed BLAS. */
+ * a kernel of gemm_kernel.h is used instead, if a self-test at the first call shows that it
+ * gives the same bits as the installed BLAS. */
 #ifndef MTPS_MATH_GEMM_GEMM_H
 #define MTPS_MATH_GEMM_GEMM_H
 
@@ -17,23 +17,23 @@ struct gemm_operand {
     bool trans; /* stored transposed */
 };
 
-/* Keeps b packed for products that have the same one. Clear `filled` when b changes. */
+/* Caches the packed b between products that share it. Clear `filled` when b changes. */
 struct gemm_cache {
     float *packed; /* [gemm_cache_floats(k, n)], 64-byte aligned */
     bool filled;
 };
-/* A multiple of 16; 0 where products would not use a cache. */
+/* Returns a multiple of 16, or 0 if products of this shape would not use a cache. */
 size_t gemm_cache_floats(size_t k, size_t n);
 
-/* c[m, n] = start + a[m, k] b[k, n], then bias, relu and mask in this order. What is NULL
- * or false is left out. c overlaps no input, but start may be c. */
+/* c[m, n] = start + a[m, k] b[k, n], then bias, relu and mask in this order. A step whose
+ * field is NULL or false is skipped. c must not overlap an input, but start may be c. */
 struct gemm {
     size_t m, n, k;
     struct gemm_operand a, b;
     float *c;
     size_t ldc;
     const float *start; /* [m, n] */
-    size_t ld_start;    /* 0: one row for all */
+    size_t ld_start;    /* 0 broadcasts one row */
     const float *bias;  /* [n] added to every row */
     bool relu;
     const float *mask; /* [m, n] with stride ldc: c is 0 where mask is not above 0 */
@@ -41,9 +41,9 @@ struct gemm {
 };
 
 void gemm_run(const struct gemm *g);
-/* The same by BLAS alone: the reference. */
+/* Computes the product with BLAS. The kernels must match its bits. */
 void gemm_run_blas(const struct gemm *g);
-/* What gemm_run uses on this machine: "avx512", "avx2" or "BLAS". */
+/* Names the kernel that gemm_run uses here: "avx512", "avx2" or "BLAS". */
 const char *gemm_name(void);
 
 /* The steps before and after a product that is computed elsewhere. gemm_begin copies

@@ -1,14 +1,15 @@
-/* gemm.h for AVX2. It reads a in place, packs b alone and writes c once. Where a
- * has many zeros it passes over them (gemm_zeros.h).
+/* The f32 kernel for AVX2. It reads a in place, packs only b and writes c once. If a has
+ * many zeros, it skips them (gemm_zeros.h).
  *
  * Sums follow the order that OpenBLAS has on Haswell and Zen:
- *   - k and the columns are cut in blocks of 320.
- *   - A tile of 6 x 16 outputs is one chain of fused multiply-adds each. A tile of 8
+ *   - k and the columns are split into blocks of 320.
+ *   - A tile of 6 x 16 outputs has one chain of fused multiply-adds per output. A tile of 8
  *     columns has two chains, over even and over odd k, which are added at the end.
- *   - Of 12 rows, the upper 6 begin with a tile of 8 columns. The rows after the last 12
- *     have only such tiles; but 8 such rows have one chain after the first block of
- *     columns. */
+ *   - In each group of 12 rows, the upper 6 begin with a tile of 8 columns. The rows left
+ *     after the last group use only such tiles. If 8 rows are left, they use a single
+ *     chain in every block of columns but the first. */
 #pragma GCC target("avx2,fma")
+#include <assert.h>
 #include <immintrin.h>
 
 #include "common/base/compiler.h"
@@ -22,7 +23,7 @@ enum {
     GAP = 5 * LINE,  /* between two strips */
     BLOCK = 320,     /* most k, and most columns, of a block */
     ROWS = 6,        /* of a tile */
-    MAX_ROWS = 8192, /* of a: BLAS cuts far longer matrices in blocks, too */
+    MAX_ROWS = 8192, /* of a; BLAS also splits much taller matrices by rows */
     LAST_ROWS = 4,
     GROUP = 2 * ROWS
 };
@@ -57,7 +58,8 @@ static void pack_b_transposed(size_t k, size_t n, const float *b, size_t ldb, fl
     }
 }
 
-/* to[k, GROUP]: some rows of a transposed a, which would crowd a few sets of the cache. */
+/* Copies some rows of a transposed a to to[k, GROUP]. In place they would all map to a few
+ * sets of the cache. */
 ALWAYS_INLINE void pack_a(const size_t rows, size_t k, const float *a, size_t lda,
                           float *to)
 {
@@ -67,8 +69,8 @@ ALWAYS_INLINE void pack_a(const size_t rows, size_t k, const float *a, size_t ld
 
 /* ---- tiles ---- */
 
-struct tile {
-    size_t rows, vectors; /* constants where a tile is computed */
+struct gemm_tile {
+    size_t rows, vectors; /* compile-time constants after inlining */
     size_t i, j;          /* its first output */
     const float *a;       /* a[i + r, p] is at a + r * row_step + p * k_step */
     size_t row_step, k_step;
@@ -78,7 +80,7 @@ struct tile {
     _Pragma("GCC unroll 6") for (size_t r = 0; r < (t).rows; r++)                        \
         _Pragma("GCC unroll 2") for (size_t v = 0; v < (t).vectors; v++)
 
-ALWAYS_INLINE void store_tile(const struct gemm *g, const struct tile t,
+ALWAYS_INLINE void store_tile(const struct gemm *g, const struct gemm_tile t,
                               __m256 s[ROWS][2])
 {
     const __m256 zero = _mm256_setzero_ps();
@@ -107,9 +109,10 @@ ALWAYS_INLINE void store_tile(const struct gemm *g, const struct tile t,
     EACH_SUM(t) _mm256_storeu_ps(c + r * ldc + v * VW, s[r][v]);
 }
 
-/* Up to two sums a row: of two strips, or two chains of one. g->b is packed. */
-ALWAYS_INLINE void run_tile(const struct gemm *g, struct tile t, const size_t vectors,
-                            const size_t chains)
+/* Each row has up to two accumulators, for two strips or for two chains of one strip.
+ * g->b must be packed. */
+ALWAYS_INLINE void run_tile(const struct gemm *g, struct gemm_tile t,
+                            const size_t vectors, const size_t chains)
 {
     const size_t second = vectors == 2 ? g->b.ld : VW;
     const float *a = t.a, *b = g->b.v + t.j / VW * g->b.ld, *end = b + g->k * VW;
@@ -135,9 +138,9 @@ ALWAYS_INLINE void run_tile(const struct gemm *g, struct tile t, const size_t ve
     store_tile(g, t, s);
 }
 
-/* All tiles of t's rows. Each prefetches a few of the lines of a transposed a that are
+/* Runs all tiles of t's rows. Each prefetches a few of the lines of a transposed a that are
  * packed next. */
-ALWAYS_INLINE void run_rows(const struct gemm *g, struct tile t)
+ALWAYS_INLINE void run_rows(const struct gemm *g, struct gemm_tile t)
 {
     size_t p = t.i % GROUP == 0 ? 0 : g->k / 2, end = p + g->k / 2;
     for (t.j = 0; t.j < g->n;) {
@@ -153,7 +156,8 @@ ALWAYS_INLINE void run_rows(const struct gemm *g, struct tile t)
     }
 }
 
-ALWAYS_INLINE void run_last_rows(const struct gemm *g, struct tile t, bool first_columns)
+ALWAYS_INLINE void run_last_rows(const struct gemm *g, struct gemm_tile t,
+                                 bool first_columns)
 {
     if (first_columns || g->m % GROUP == LAST_ROWS) {
         for (; t.j < g->n; t.j += VW) run_tile(g, t, 1, 2);
@@ -166,16 +170,17 @@ ALWAYS_INLINE void run_last_rows(const struct gemm *g, struct tile t, bool first
 /* ---- tiles without the zeros of a ---- */
 
 _Static_assert(ZEROS_ROWS % GROUP == 0 && (int)ZEROS_K == BLOCK,
-               "whole groups of a block");
+               "gemm_zeros holds whole groups of one block");
 
-/* z has the sums of one chain from output (i, j) on. Tiles of two chains are computed. */
+/* Stores the single-chain sums in z, which start at output (i, j). Tiles that need two
+ * chains are computed again instead. */
 static void store_sums(const struct gemm *g, const struct gemm_zeros *z, size_t i,
                        size_t j)
 {
     for (size_t row = 0; row < z->rows; row += ROWS)
         for (size_t col = 0; col < ZEROS_COLUMNS; col += VW) {
-            const struct tile t = {ROWS,   1, i + row, j + col, z->a + row * z->lda,
-                                   z->lda, 1};
+            const struct gemm_tile t = {ROWS,   1, i + row, j + col, z->a + row * z->lda,
+                                        z->lda, 1};
             if (row % GROUP == 0 && (t.j == 0 || t.j + VW == g->n)) {
                 run_tile(g, t, 1, 2);
                 continue;
@@ -186,7 +191,7 @@ static void store_sums(const struct gemm *g, const struct gemm_zeros *z, size_t 
         }
 }
 
-/* All whole groups of rows; gives their number of rows. */
+/* Computes all full groups of rows, and returns the number of rows done. */
 static size_t run_without_zeros(const struct gemm *g)
 {
     struct gemm_zeros z;
@@ -207,9 +212,9 @@ static void run_block(const struct gemm *g, size_t first, bool first_columns)
 {
     const size_t lda = g->a.ld, whole = g->m / GROUP * GROUP;
     for (size_t i = first; i < whole; i += ROWS)
-        run_rows(g, (struct tile){ROWS, 0, i, 0, g->a.v + i * lda, lda, 1});
+        run_rows(g, (struct gemm_tile){ROWS, 0, i, 0, g->a.v + i * lda, lda, 1});
     for (size_t i = whole; i < g->m; i += LAST_ROWS)
-        run_last_rows(g, (struct tile){LAST_ROWS, 0, i, 0, g->a.v + i * lda, lda, 1},
+        run_last_rows(g, (struct gemm_tile){LAST_ROWS, 0, i, 0, g->a.v + i * lda, lda, 1},
                       first_columns);
 }
 
@@ -219,11 +224,12 @@ static void run_block_transposed(const struct gemm *g, size_t first, bool first_
     const size_t whole = g->m / GROUP * GROUP;
     for (size_t i = first; i < whole; i += ROWS) {
         if (i % GROUP == 0) pack_a(GROUP, g->k, g->a.v + i, g->a.ld, a);
-        run_rows(g, (struct tile){ROWS, 0, i, 0, a + i % GROUP, 1, GROUP});
+        run_rows(g, (struct gemm_tile){ROWS, 0, i, 0, a + i % GROUP, 1, GROUP});
     }
     for (size_t i = whole; i < g->m; i += LAST_ROWS) {
         pack_a(LAST_ROWS, g->k, g->a.v + i, g->a.ld, a);
-        run_last_rows(g, (struct tile){LAST_ROWS, 0, i, 0, a, 1, GROUP}, first_columns);
+        run_last_rows(g, (struct gemm_tile){LAST_ROWS, 0, i, 0, a, 1, GROUP},
+                      first_columns);
     }
 }
 
@@ -242,7 +248,7 @@ static void run_blocks(const struct gemm *g, float *packed)
                 (g->b.trans ? pack_b_transposed : pack_b)(part.k, part.n, part.b.v,
                                                           part.b.ld, packed);
             part.b = (struct gemm_operand){packed, strip_floats(part.k), false};
-            size_t done = gemm_zeros_pay(&part) ? run_without_zeros(&part) : 0;
+            size_t done = gemm_zeros_worthwhile(&part) ? run_without_zeros(&part) : 0;
             (g->a.trans ? run_block_transposed : run_block)(&part, done, j == 0);
             if (g->cache != NULL) packed += part.n / VW * part.b.ld;
         }
@@ -256,7 +262,8 @@ static size_t packed_floats(size_t k, size_t n)
     return floats;
 }
 
-/* Two sizes of stack frame: a hardened build touches every page of a frame in each call. */
+/* Small products get a small stack frame, because a hardened build touches every page of
+ * a frame in each call. */
 enum { SMALL_FLOATS = 12 * 1024, LARGE_FLOATS = BLOCK / VW * (BLOCK * VW + GAP) };
 
 static void run_small(const struct gemm *g)
@@ -273,17 +280,18 @@ static void run_large(const struct gemm *g)
 
 static void run(const struct gemm *g)
 {
+    assert(g->m % LAST_ROWS == 0 && g->n % VW == 0 && g->k % VW == 0);
     if (g->cache != NULL)
         run_blocks(g, g->cache->packed);
     else
         (g->n / VW * strip_floats(g->k) <= SMALL_FLOATS ? run_small : run_large)(g);
 }
 
-/* Whole tiles. BLAS sums 8 columns alone in yet another order. */
-static bool takes(const struct gemm *g)
+/* The shape must be whole tiles. BLAS sums a matrix of just 8 columns in another order. */
+static bool supports(const struct gemm *g)
 {
     return g->m % LAST_ROWS == 0 && g->n % VW == 0 && g->k % VW == 0 && g->k > 0 &&
            g->m > 0 && g->n > VW && g->m <= MAX_ROWS;
 }
 
-const struct gemm_kernel gemm_haswell = {"avx2", takes, packed_floats, run};
+const struct gemm_kernel gemm_haswell = {"avx2", supports, packed_floats, run};

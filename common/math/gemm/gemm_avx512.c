@@ -1,9 +1,10 @@
-/* gemm.h for AVX-512. It reads a in place, packs b alone and writes c once. As in OpenBLAS,
+/* The f32 kernel for AVX-512. It reads a in place, packs only b and writes c once. As in OpenBLAS,
  * an output is one chain of fused multiply-adds for each block of k.
  *
- * The layers of a deep model do not fit the second-level cache, and the third level of these
- * processors is slow. So every tile fetches some of what later tiles need. */
+ * The layers of a deep model do not fit in the L2 cache, and the L3 cache of these
+ * processors is slow. So every tile prefetches some data for later tiles. */
 #pragma GCC target("avx512f")
+#include <assert.h>
 #include <immintrin.h>
 
 #include "common/base/compiler.h"
@@ -22,24 +23,24 @@ enum {
 #define UNROLLED(i, n) _Pragma("GCC unroll 8") for (size_t i = 0; i < (n); i++)
 #define EACH_SUM UNROLLED(r, rows) UNROLLED(v, vectors)
 
-/* ---- fetching ahead ---- */
+/* ---- prefetching ---- */
 
-/* Rows of a matrix that have not been fetched yet, from `column` of the first on. */
+/* The rows of a matrix that are still to be prefetched. The first starts at `column`. */
 struct region {
     const float *row;
     size_t ld, rows, columns, column;
 };
 
-/* Cache lines; a tile fetches one with each term. */
+/* A list of cache lines. A tile prefetches one of them per step of k. */
 struct fetches {
-    size_t n, room;
+    size_t n, capacity;
     const float *at[SKYLAKE_K];
 };
 
-/* Up to `most` pieces of PANEL floats. */
+/* Moves up to `most` spans of PANEL floats from the region to the list. */
 ALWAYS_INLINE void fetch(struct fetches *f, struct region *r, size_t most)
 {
-    for (; most > 0 && r->rows > 0 && f->n + VECTORS <= f->room; most--) {
+    for (; most > 0 && r->rows > 0 && f->n + VECTORS <= f->capacity; most--) {
         UNROLLED(v, VECTORS) f->at[f->n + v] = r->row + r->column + v * VW;
         f->n += VECTORS;
         r->column += PANEL;
@@ -94,7 +95,7 @@ ALWAYS_INLINE void add_term(const size_t rows, const size_t vectors,
     *b += vectors * VW;
 }
 
-/* Rows from i on of a panel. */
+/* Computes rows [i, i + rows) of a panel. */
 ALWAYS_INLINE void run_tile(const size_t rows, const size_t vectors, const bool trans,
                             const struct gemm *g, size_t i, const struct fetches *f)
 {
@@ -112,7 +113,8 @@ ALWAYS_INLINE void run_tile(const size_t rows, const size_t vectors, const bool 
     store_tile(rows, vectors, g, i, s);
 }
 
-/* Gives the number of rows. Eight become four and four: two would wait for their own sums. */
+/* Runs one tile and returns its number of rows. Eight rows are split 4 + 4, not 6 + 2,
+ * because a tile of two rows would stall on the latency of its own sums. */
 ALWAYS_INLINE size_t run_rows(const size_t vectors, const bool trans,
                               const struct gemm *g, size_t i, const struct fetches *f)
 {
@@ -130,7 +132,7 @@ static size_t panel_columns(size_t left)
     return left >= PANEL ? PANEL : left >= 2 * VW ? 2 * VW : left;
 }
 
-/* first: a has not been read yet. */
+/* `first` says that a has not been read yet, so it is prefetched too. */
 static void run_panel(const struct gemm *g, bool first, struct region next_b)
 {
     const size_t share = g->k * ROWS / g->m + 1, lda = g->a.ld;
@@ -139,7 +141,7 @@ static void run_panel(const struct gemm *g, bool first, struct region next_b)
                   c = {g->c, g->ldc, g->m, g->n, 0},
                   mask = {g->mask, g->ldc, g->mask != NULL ? g->m : 0, g->n, 0};
     struct fetches f;
-    f.room = g->k;
+    f.capacity = g->k;
     for (size_t i = 0; i < g->m;) {
         size_t ahead = (i / PANEL + 1) * PANEL;
         if (g->a.trans && i % PANEL < ROWS)
@@ -157,7 +159,7 @@ static void run_panel(const struct gemm *g, bool first, struct region next_b)
     }
 }
 
-/* to[k, n] = b. */
+/* Copies b to the contiguous to[k, n]. */
 static void pack(const struct gemm *g, float *to)
 {
     const size_t k = g->k, n = g->n, ld = g->b.ld;
@@ -175,7 +177,7 @@ static void pack(const struct gemm *g, float *to)
         for (size_t j = 0; j < n; j++) to[p * n + j] = b[j * ld + p];
 }
 
-/* Where the `n` columns of b after a panel come from. */
+/* Returns the memory that holds the n columns of b after this panel. */
 static struct region after(const struct gemm *panel, const float *packed, size_t n)
 {
     const struct gemm_operand b = panel->b;
@@ -188,6 +190,7 @@ static struct region after(const struct gemm *panel, const float *packed, size_t
 static void run(const struct gemm *g, size_t block)
 {
     _Alignas(64) float space[SKYLAKE_K * PANEL];
+    assert(block <= SKYLAKE_K && g->m > 0 && g->n % VW == 0);
     for (size_t p = 0, k; p < g->k; p += k) {
         k = gemm_block_size(g->k - p, block, VW);
         for (size_t j = 0, n; j < g->n; j += n) {
@@ -206,8 +209,9 @@ static void run(const struct gemm *g, size_t block)
 
 /* ---- the kernels ---- */
 
-/* BLAS does not cut the k of a small product, and has dot products for a tiny c. */
-static bool takes(const struct gemm *g)
+/* BLAS sums in another order for small products, where it does not split k, and for a
+ * tiny c, where it uses dot products. */
+static bool supports(const struct gemm *g)
 {
     if (g->m == 0 || g->n == 0 || g->k == 0 || g->n % VW != 0) return false;
     bool small = g->m * g->n * g->k <= 1000000;
@@ -229,6 +233,6 @@ static void run_cooper_lake(const struct gemm *g)
     run(g, COOPER_LAKE_K);
 }
 
-const struct gemm_kernel gemm_skylake = {"avx512", takes, packed_floats, run_skylake};
-const struct gemm_kernel gemm_cooper_lake = {"avx512", takes, packed_floats,
+const struct gemm_kernel gemm_skylake = {"avx512", supports, packed_floats, run_skylake};
+const struct gemm_kernel gemm_cooper_lake = {"avx512", supports, packed_floats,
                                              run_cooper_lake};

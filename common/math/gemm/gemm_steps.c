@@ -1,4 +1,6 @@
-/* The steps of gemm.h around a product. They need no BLAS, so scoring has them too. */
+/* The steps before and after a product. They need no BLAS, so the scoring library can link
+ * them. */
+#include <assert.h>
 #include <string.h>
 
 #include "common/base/compiler.h"
@@ -31,6 +33,7 @@ VECTOR_CLONES void gemm_end(const struct gemm *g)
 
 struct gemm gemm_block(const struct gemm *g, size_t p, size_t k, size_t j, size_t n)
 {
+    assert(p + k <= g->k && j + n <= g->n);
     struct gemm part = *g;
     part.k = k;
     part.n = n;

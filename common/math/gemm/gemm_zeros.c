@@ -1,6 +1,8 @@
+/* Finds the nonzero elements of a as bit masks, and accumulates only their terms. */
 #pragma GCC target("avx2,fma,bmi,popcnt")
 #include "common/math/gemm/gemm_zeros.h"
 
+#include <assert.h>
 #include <immintrin.h>
 
 #include "common/base/compiler.h"
@@ -10,21 +12,21 @@ enum {
     VW = 8,
     LINE = 16,
     VECTORS = ZEROS_COLUMNS / VW,
-    LEAST = 32,       /* rows that repay finding the zeros */
-    SAMPLES = 32,     /* vectors of a */
-    MOST_PERCENT = 60 /* of them that are not zero */
+    LEAST = 32,       /* fewer rows are not worth the search for zeros */
+    SAMPLES = 32,     /* vectors of a that are sampled */
+    MOST_PERCENT = 60 /* the largest share of nonzeros that still pays */
 };
 
 #define EACH_VECTOR _Pragma("GCC unroll 8") for (size_t v = 0; v < VECTORS; v++)
 
-/* A bit for each of VW floats that is not zero, NaN among them. */
+/* Returns a mask of the nonzero values among VW floats. NaN counts as nonzero. */
 ALWAYS_INLINE uint64_t bits_of(const float *x)
 {
     return (uint64_t)_mm256_movemask_ps(
         _mm256_cmp_ps(_mm256_loadu_ps(x), _mm256_setzero_ps(), _CMP_NEQ_UQ));
 }
 
-bool gemm_zeros_pay(const struct gemm *g)
+bool gemm_zeros_worthwhile(const struct gemm *g)
 {
     if (g->n % ZEROS_COLUMNS != 0 || g->m < LEAST || g->k < ZEROS_WORD) return false;
     size_t vectors = (g->a.trans ? g->m : g->k) / VW;
@@ -47,6 +49,8 @@ static void copy_transposed(const float *a, size_t lda, struct gemm_zeros *z)
 void gemm_zeros_find(const struct gemm *g, size_t first, size_t rows,
                      struct gemm_zeros *z)
 {
+    assert(rows >= VW && rows <= ZEROS_ROWS && first + rows <= g->m);
+    assert(g->k <= ZEROS_K && g->k % VW == 0);
     z->rows = rows;
     z->k = g->k;
     z->a = g->a.trans ? z->copy : g->a.v + first * g->a.ld;
@@ -63,7 +67,7 @@ void gemm_zeros_find(const struct gemm *g, size_t first, size_t rows,
         }
 }
 
-/* The terms of k = [p, p + ZEROS_WORD); b is at p. */
+/* Adds the terms [p, p + ZEROS_WORD). b points at row p. */
 ALWAYS_INLINE void add_word(struct gemm_zeros *z, const bool first, size_t p,
                             const float *b, size_t strip)
 {
@@ -71,8 +75,8 @@ ALWAYS_INLINE void add_word(struct gemm_zeros *z, const bool first, size_t p,
     EACH_VECTOR
     {
         strips[v] = b + v * strip;
-        __asm__(""
-                : "+r"(strips[v])); /* a register each, not an addition for each term */
+        /* This keeps each pointer in a register, which saves an addition per term. */
+        __asm__("" : "+r"(strips[v]));
     }
     for (size_t i = 0; i < z->rows; i++, a += z->lda) {
         __m256 s[VECTORS];

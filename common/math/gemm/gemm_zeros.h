@@ -1,6 +1,6 @@
-/* Sums of a product that pass over the zeros of a, for gemm_avx2.c. A relu leaves half of
- * its outputs zero or more, and so of their gradients. A zero changes no chain of fused
- * multiply-adds while b is finite: the sums are those of all terms. */
+/* Skips the zeros of a in the products of gemm_avx2.c. At least half of the outputs of a
+ * ReLU, and of their gradients, tend to be zero. While b is finite, a zero term does not
+ * change a chain of fused multiply-adds, so the sums keep the same bits. */
 #ifndef MTPS_MATH_GEMM_GEMM_ZEROS_H
 #define MTPS_MATH_GEMM_GEMM_ZEROS_H
 
@@ -12,7 +12,7 @@ enum {
     ZEROS_ROWS = 120,   /* of a, at most */
     ZEROS_K = 320,      /* at most */
     ZEROS_COLUMNS = 64, /* of b, summed together */
-    ZEROS_WORD = 64     /* k of one word of bits; so many rows of b stay in the cache */
+    ZEROS_WORD = 64     /* terms per bit mask; that many rows of b fit in the cache */
 };
 
 /* Some rows of a, and which of their numbers are not zero. */
@@ -24,12 +24,12 @@ struct gemm_zeros {
     size_t rows, k, lda;
 };
 
-/* Is this way the faster one? Looks at a sample of a. */
-bool gemm_zeros_pay(const struct gemm *g);
-/* Rows [first, first + rows) of g's a; at least 8. */
+/* Estimates from a sample of a whether skipping zeros is faster. */
+bool gemm_zeros_worthwhile(const struct gemm *g);
+/* Finds the nonzeros in rows [first, first + rows) of a. It needs at least 8 rows. */
 void gemm_zeros_find(const struct gemm *g, size_t first, size_t rows,
                      struct gemm_zeros *z);
-/* z->sums = these rows times 8 strips [k, 8] of b, which are `strip` floats apart. */
+/* Sets z->sums to those rows times 8 strips [k, 8] of b, which are `strip` floats apart. */
 void gemm_zeros_sum(struct gemm_zeros *z, const float *b, size_t strip);
 
 #endif

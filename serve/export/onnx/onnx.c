@@ -3,8 +3,9 @@
 
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/math/target.h"
-#include "model/members.h"
+#include "model/ensemble.h"
 #include "model/layers/norm.h"
 #include "model/ops/op.h"
 #include "model/assemble/tables.h"
@@ -13,17 +14,9 @@
 
 static void add_piece(struct onnx_graph *g, size_t buf, size_t col, size_t n, const char *value)
 {
-    if (g->n_pieces == g->max_pieces) {
-        size_t max = 2 * g->max_pieces + 64;
-        struct onnx_piece *v = mem_resize(g->pieces, max, sizeof *v);
-        if (!v) {
-            g->o->failed = true;
-            return;
-        }
-        g->pieces = v;
-        g->max_pieces = max;
-    }
-    g->pieces[g->n_pieces++] = (struct onnx_piece){buf, col, n, value};
+    struct onnx_piece *p = ARRAY_PUSH(g->pieces, g->n_pieces, g->max_pieces);
+    if (p) *p = (struct onnx_piece){buf, col, n, value};
+    g->o->failed |= !p;
 }
 
 /* The piece written last that holds a column. */
@@ -332,10 +325,10 @@ static void reserve_names(struct onnx_graph *g)
 /* The model, or a member of it, becomes what is written; its inputs are its columns of the rows. */
 static void choose(struct onnx_graph *g, size_t member, const float *params)
 {
-    const struct members *all = g->m->model->members;
+    const struct ensemble *all = g->m->model->ensemble;
     g->n_pieces = 0;
-    g->model = all ? all->model[member] : g->m->model;
-    g->params = params + (all ? member * all->n_params : 0);
+    g->model = all ? all->members[member] : g->m->model;
+    g->params = params + (all ? member * all->stride : 0);
     for (size_t i = 0; i < g->model->n_inputs; i++) {
         const struct model_input *in = &g->model->inputs[i];
         bool shared = !all || in->kind != INPUT_ID;
@@ -362,8 +355,7 @@ static void put_levels(struct onnx_graph *g)
 
 static void put_net(struct onnx_graph *g)
 {
-    const struct members *members = g->m->model->members;
-    size_t n = members ? members->n : 1;
+    size_t n = g->m->model->ensemble ? g->m->model->ensemble->n : 1;
     const float *params = g->params;
     int64_t zero = 0, one = 1;
     const char **sum = arena_take(g->o->arena, g->m->model->n_tasks, sizeof *sum);

@@ -5,57 +5,10 @@
 #include <string.h>
 
 #include "build_id.h"
+#include "common/base/containers/array.h"
+#include "common/base/text/protobuf.h"
 
 enum { IR_VERSION = 8, OPSET = 17, OPSET_ML = 2 };
-
-/* ---- protocol buffers ---- */
-
-enum wire { VARINT = 0, BYTES = 2, FIXED32 = 5 };
-
-static void put_varint(struct buffer *b, uint64_t v)
-{
-    char bytes[10];
-    size_t n = 0;
-    do {
-        bytes[n] = (char)(v & 0x7f);
-        v >>= 7;
-        if (v) bytes[n] |= (char)0x80;
-        n++;
-    } while (v);
-    buffer_add(b, bytes, n);
-}
-
-static void put_tag(struct buffer *b, unsigned field, enum wire type)
-{
-    put_varint(b, field << 3 | type);
-}
-
-static void put_int(struct buffer *b, unsigned field, uint64_t v)
-{
-    put_tag(b, field, VARINT);
-    put_varint(b, v);
-}
-
-static void put_bytes(struct buffer *b, unsigned field, const void *v, size_t n)
-{
-    put_tag(b, field, BYTES);
-    put_varint(b, n);
-    buffer_add(b, v, n);
-}
-
-static void put_text(struct buffer *b, unsigned field, const char *v)
-{
-    put_bytes(b, field, v, strlen(v));
-}
-
-/* The message, which is closed. */
-static void put_message(struct buffer *b, unsigned field, struct buffer *m)
-{
-    if (m->failed) b->failed = true;
-    put_bytes(b, field, m->text ? m->text : "", m->n);
-    buffer_close(m);
-    *m = (struct buffer){0};
-}
 
 /* ---- the model ---- */
 
@@ -78,9 +31,9 @@ void onnx_close(struct onnx *o)
 static void put_opset(struct buffer *model, const char *domain, int version)
 {
     struct buffer b = {0};
-    put_text(&b, 1, domain);          /* OperatorSetIdProto.domain */
-    put_int(&b, 2, (uint64_t)version); /* .version */
-    put_message(model, 8, &b);        /* ModelProto.opset_import */
+    protobuf_text(&b, 1, domain);          /* OperatorSetIdProto.domain */
+    protobuf_int(&b, 2, (uint64_t)version); /* .version */
+    protobuf_message(model, 8, &b);        /* ModelProto.opset_import */
 }
 
 static void append(struct buffer *to, struct buffer *from)
@@ -104,7 +57,7 @@ enum status onnx_finish(struct onnx *o, const char *name, char **bytes, size_t *
     struct buffer graph = {0}, model = {0};
     if (!o->failed) TRY(check_names(o, err));
     append(&graph, &o->nodes); /* GraphProto.node = 1, already tagged */
-    put_text(&graph, 2, name);
+    protobuf_text(&graph, 2, name);
     append(&graph, &o->initializers); /* .initializer = 5 */
     append(&graph, &o->inputs);       /* .input = 11 */
     append(&graph, &o->outputs);      /* .output = 12 */
@@ -115,10 +68,10 @@ enum status onnx_finish(struct onnx *o, const char *name, char **bytes, size_t *
         return error_hint(err, ST_CANTCREATE,
                           "keep the tables out of it: --onnx-rows N, with N below their number of rows, writes them as flat files");
     }
-    put_int(&model, 1, IR_VERSION);
-    put_text(&model, 2, "mtps"); /* producer_name */
-    put_text(&model, 3, MTPS_VERSION);
-    put_message(&model, 7, &graph);
+    protobuf_int(&model, 1, IR_VERSION);
+    protobuf_text(&model, 2, "mtps"); /* producer_name */
+    protobuf_text(&model, 3, MTPS_VERSION);
+    protobuf_message(&model, 7, &graph);
     put_opset(&model, "", OPSET);
     put_opset(&model, "ai.onnx.ml", OPSET_ML);
     *n = model.n;
@@ -156,10 +109,10 @@ static void put_dimension(struct buffer *shape, size_t value, const char *name)
 {
     struct buffer d = {0};
     if (name)
-        put_text(&d, 2, name); /* Dimension.dim_param */
+        protobuf_text(&d, 2, name); /* Dimension.dim_param */
     else
-        put_int(&d, 1, value); /* .dim_value */
-    put_message(shape, 1, &d);
+        protobuf_int(&d, 1, value); /* .dim_value */
+    protobuf_message(shape, 1, &d);
 }
 
 /* ValueInfoProto */
@@ -168,12 +121,12 @@ static void put_value(struct buffer *to, unsigned field, const char *name, int t
     struct buffer shape = {0}, tensor = {0}, kind = {0}, value = {0};
     put_dimension(&shape, 0, batch);
     if (cols) put_dimension(&shape, cols, NULL);
-    put_int(&tensor, 1, (uint64_t)type); /* TypeProto.Tensor.elem_type */
-    put_message(&tensor, 2, &shape);
-    put_message(&kind, 1, &tensor); /* TypeProto.tensor_type */
-    put_text(&value, 1, name);
-    put_message(&value, 2, &kind);
-    put_message(to, field, &value);
+    protobuf_int(&tensor, 1, (uint64_t)type); /* TypeProto.Tensor.elem_type */
+    protobuf_message(&tensor, 2, &shape);
+    protobuf_message(&kind, 1, &tensor); /* TypeProto.tensor_type */
+    protobuf_text(&value, 1, name);
+    protobuf_message(&value, 2, &kind);
+    protobuf_message(to, field, &value);
 }
 
 static void note_clash(struct onnx *o)
@@ -186,13 +139,7 @@ static void note_clash(struct onnx *o)
 static void note_value(struct onnx *o, struct onnx_value v)
 {
     v.name = arena_printf(o->arena, "%s", v.name);
-    if (o->n_values == o->max_values) {
-        size_t max = 2 * o->max_values + 64;
-        struct onnx_value *more = mem_resize(o->values, max, sizeof *more);
-        if (more) o->values = more, o->max_values = max;
-        o->failed |= !more;
-    }
-    o->failed |= !v.name;
+    o->failed |= !v.name || !ARRAY_RESERVE(o->values, o->max_values, o->n_values + 1);
     if (o->failed) return;
     o->values[o->n_values++] = v;
     note_clash(o);
@@ -217,12 +164,12 @@ static const char *put_tensor(struct onnx *o, int type, size_t rows, size_t cols
 {
     const char *name = onnx_new(o, "c");
     struct buffer t = {0};
-    if (rows || cols) put_int(&t, 1, rows); /* TensorProto.dims */
-    if (cols) put_int(&t, 1, cols);
-    put_int(&t, 2, (uint64_t)type); /* .data_type */
-    put_text(&t, 8, name);
-    put_message(&t, 9, raw); /* .raw_data */
-    put_message(&o->initializers, 5, &t);
+    if (rows || cols) protobuf_int(&t, 1, rows); /* TensorProto.dims */
+    if (cols) protobuf_int(&t, 1, cols);
+    protobuf_int(&t, 2, (uint64_t)type); /* .data_type */
+    protobuf_text(&t, 8, name);
+    protobuf_message(&t, 9, raw); /* .raw_data */
+    protobuf_message(&o->initializers, 5, &t);
     return name;
 }
 
@@ -257,16 +204,15 @@ const char *onnx_node_of(struct onnx *o, const char *op, const char *domain, con
 {
     struct buffer b = {0};
     if (!out) out = onnx_new(o, op);
-    for (size_t i = 0; i < n; i++) put_text(&b, 1, inputs[i]);
-    put_text(&b, 2, out);
-    put_text(&b, 4, op);
+    for (size_t i = 0; i < n; i++) protobuf_text(&b, 1, inputs[i]);
+    protobuf_text(&b, 2, out);
+    protobuf_text(&b, 4, op);
     if (attributes) {
         append(&b, attributes);
         buffer_close(attributes);
-        *attributes = (struct buffer){0};
     }
-    if (*domain) put_text(&b, 7, domain);
-    put_message(&o->nodes, 1, &b);
+    if (*domain) protobuf_text(&b, 7, domain);
+    protobuf_message(&o->nodes, 1, &b);
     return out;
 }
 
@@ -287,36 +233,35 @@ enum { ATTRIBUTE_FLOAT = 1, ATTRIBUTE_INT = 2, ATTRIBUTE_TEXT = 3, ATTRIBUTE_INT
 void onnx_attribute_int(struct buffer *attributes, const char *name, int64_t v)
 {
     struct buffer a = {0};
-    put_text(&a, 1, name);
-    put_int(&a, 3, (uint64_t)v);
-    put_int(&a, 20, ATTRIBUTE_INT);
-    put_message(attributes, 5, &a);
+    protobuf_text(&a, 1, name);
+    protobuf_int(&a, 3, (uint64_t)v);
+    protobuf_int(&a, 20, ATTRIBUTE_INT);
+    protobuf_message(attributes, 5, &a);
 }
 
 void onnx_attribute_float(struct buffer *attributes, const char *name, float v)
 {
     struct buffer a = {0};
-    put_text(&a, 1, name);
-    put_tag(&a, 2, FIXED32);
-    buffer_add(&a, (const char *)&v, sizeof v);
-    put_int(&a, 20, ATTRIBUTE_FLOAT);
-    put_message(attributes, 5, &a);
+    protobuf_text(&a, 1, name);
+    protobuf_float(&a, 2, v);
+    protobuf_int(&a, 20, ATTRIBUTE_FLOAT);
+    protobuf_message(attributes, 5, &a);
 }
 
 void onnx_attribute_ints(struct buffer *attributes, const char *name, const int64_t *v, size_t n)
 {
     struct buffer a = {0};
-    put_text(&a, 1, name);
-    for (size_t i = 0; i < n; i++) put_int(&a, 8, (uint64_t)v[i]);
-    put_int(&a, 20, ATTRIBUTE_INTS);
-    put_message(attributes, 5, &a);
+    protobuf_text(&a, 1, name);
+    for (size_t i = 0; i < n; i++) protobuf_int(&a, 8, (uint64_t)v[i]);
+    protobuf_int(&a, 20, ATTRIBUTE_INTS);
+    protobuf_message(attributes, 5, &a);
 }
 
 void onnx_attribute_text(struct buffer *attributes, const char *name, const char *v)
 {
     struct buffer a = {0};
-    put_text(&a, 1, name);
-    put_text(&a, 4, v);
-    put_int(&a, 20, ATTRIBUTE_TEXT);
-    put_message(attributes, 5, &a);
+    protobuf_text(&a, 1, name);
+    protobuf_text(&a, 4, v);
+    protobuf_int(&a, 20, ATTRIBUTE_TEXT);
+    protobuf_message(attributes, 5, &a);
 }

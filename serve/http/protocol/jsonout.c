@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/text/json_quote.h"
 #include "common/base/text/raw_text.h"
 
 enum { FIRST = 1024 };
@@ -61,30 +62,15 @@ void jsonout_finish(struct jsonout *w, char bracket)
     w->comma = true;
 }
 
-static void put_escaped(struct jsonout *w, struct text t)
+static void put_bytes(void *w, const char *bytes, size_t n)
 {
-    for (size_t i = 0; i < t.n;) {
-        unsigned char c = (unsigned char)t.s[i];
-        size_t n = c < 0x80 ? 1 : raw_text_character((struct text){t.s + i, t.n - i});
-        char code[8];
-        if (!n)
-            jsonout_raw(w, "\xEF\xBF\xBD", 3);
-        else if (c < 0x20 || c == 0x7F)
-            jsonout_raw(w, code, (size_t)snprintf(code, sizeof code, "\\u%04x", c));
-        else {
-            if (c == '"' || c == '\\') put(w, '\\');
-            jsonout_raw(w, t.s + i, n);
-        }
-        i += n ? n : 1;
-    }
+    jsonout_raw(w, bytes, n);
 }
 
 void jsonout_string(struct jsonout *w, struct text t)
 {
     before_value(w);
-    put(w, '"');
-    put_escaped(w, t);
-    put(w, '"');
+    json_quote(t, JSON_QUOTE_VALID, put_bytes, w);
 }
 
 void jsonout_key(struct jsonout *w, const char *key)

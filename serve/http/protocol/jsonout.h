@@ -1,5 +1,7 @@
 /* JSON written into a request's memory. Commas are put by the writer; after a failed
- * allocation nothing is added and `failed` stays. */
+ * allocation nothing is added and `failed` stays. This is no struct buffer, because the text
+ * must count against the memory budget that all requests share (pad.h), and a small answer
+ * must need no allocation. */
 #ifndef MTPS_SERVE_HTTP_PROTOCOL_JSONOUT_H
 #define MTPS_SERVE_HTTP_PROTOCOL_JSONOUT_H
 

@@ -319,7 +319,7 @@ static enum ask_status fill(struct reading *in, struct error *err)
 
 enum ask_status kserve_read(struct ask *a, const struct ask_body *body, struct error *err)
 {
-    struct reading in = {.a = a, .max = 2 * a->names->n_inputs + a->names->n_times};
+    struct reading in = {.a = a, .max = 2 * a->names->n_inputs + a->names->times.n};
     struct jsonin r;
     in.tensors = pad_take(a->pad, in.max + 1, sizeof *in.tensors);
     in.columns = pad_take(a->pad, a->names->n_inputs + 1, sizeof *in.columns);

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/base/containers/sets.h"
 #include "common/base/status.h"
 #include "common/base/text/text.h"
 #include "serve/infer/include/mtps.h"
@@ -13,11 +14,8 @@
 struct names {
     const struct mtps_model *model;
     size_t n_inputs, n_tasks;
-    size_t *n_bytes;  /* [n_inputs] of each input's name */
-    uint32_t *places; /* [mask + 1] input + 1; 0: free */
-    size_t mask;
-    char **times; /* [n_times] columns that the times of counters are read from */
-    size_t n_times;
+    struct text_set inputs; /* numbered like the model's inputs */
+    struct text_set times;  /* columns that the times of counters are read from */
 };
 
 enum status names_open(struct names *n, const struct mtps_model *model, struct error *err) MUST_USE;

@@ -258,11 +258,11 @@ static void test_kernels_with_wrong_products_are_found(void **state)
     use_tiles();
     const struct bf16_kernels *here = bf16_pick(&refused);
     assert_null(refused);
-    assert_true(bf16_kernels_right(here));
-    assert_true(bf16_kernels_right(&bf16_kernels_amx));
+    assert_true(bf16_kernels_self_test(here));
+    assert_true(bf16_kernels_self_test(&bf16_kernels_amx));
     struct bf16_kernels wrong = bf16_kernels_plain;
     wrong.block = wrong_block;
-    assert_false(bf16_kernels_right(&wrong));
+    assert_false(bf16_kernels_self_test(&wrong));
 }
 
 int main(void)

@@ -10,6 +10,7 @@
 #include "common/base/rng.h"
 #include "common/math/chain/chain.h"
 #include "common/math/chain/chain_kernels.h"
+#include "tests/lib/reference.h"
 #include "tests/unit/math/avx512.h"
 
 enum { MAX_M = 27, MAX_N = 300, MAX_K = 600, SHIFTS = 17, GAP = 3 };

@@ -110,7 +110,7 @@ static void check_definition(struct space *s, const struct bf16_kernels *bf16,
     check_got(s, &g);
     for (size_t i = 0; gemm_kernel_at(i) != NULL; i++) {
         g = product(s, shape, form, s->got);
-        if (!gemm_kernel_at(i)->takes(&g)) continue;
+        if (!gemm_kernel_at(i)->supports(&g)) continue;
         gemm_kernel_at(i)->run(&g);
         check_got(s, &g);
     }
@@ -179,7 +179,8 @@ static void test_zeros_of_a_change_no_bit(void **state)
             for (size_t n = 64; n <= 384; n += 64, form += 37) {
                 const size_t shape[] = {rows[i], n, terms[j]};
                 const struct gemm g = product(s, shape, form % FORMS, s->got);
-                if (strcmp(gemm_name(), "avx2") == 0) assert_true(gemm_zeros_pay(&g));
+                if (strcmp(gemm_name(), "avx2") == 0)
+                    assert_true(gemm_zeros_worthwhile(&g));
                 check_bits(s, shape, form % FORMS);
             }
 }

@@ -8,6 +8,7 @@
 
 #include "common/base/rng.h"
 #include "common/math/optim.h"
+#include "tests/lib/reference.h"
 
 enum { MAX_DIM = 129, STEPS = 5 };
 

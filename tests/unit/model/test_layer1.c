@@ -128,6 +128,41 @@ static double gap(const float *a, const float *b, size_t n)
     return worst;
 }
 
+static void reference_id(const struct layer1 *l, const struct batch *b, const struct model_rows *rows,
+                         size_t input, size_t s, float *x)
+{
+    const struct model_input *in = &l->inputs[input];
+    const struct batch_id *id = &b->ids[in->place];
+    size_t dim = l->table_dim[in->table];
+    size_t first = id->off ? id->off[s] : s, end = id->off ? id->off[s + 1] : s + 1;
+    for (size_t d = 0; d < dim; d++) {
+        double sum = 0, n = (double)(end - first);
+        for (size_t o = first; o < end; o++)
+            sum += (id->factor ? (double)id->factor[o] : 1) * (double)layer1_row(l, b, rows, in, id->idx[o])[d];
+        bool scaled = id->off && n > 0 && !id->factor;
+        if (scaled && in->pool == POOL_MEAN) sum /= n;
+        if (scaled && in->pool == POOL_SQRTN) sum /= __builtin_sqrt(n);
+        x[d] = (float)sum;
+    }
+}
+
+/* x[B, D] in plain loops. */
+static void layer1_input_reference(const struct layer1 *l, const struct batch *b, const struct model_rows *rows,
+                                   float *x)
+{
+    memset(x, 0, b->n_rows * l->n_in * sizeof *x);
+    for (size_t s = 0; s < b->n_rows; s++)
+        for (size_t i = 0; i < l->n_inputs; i++) {
+            const struct model_input *in = &l->inputs[i];
+            float *to = x + s * l->n_in + l->offset[i];
+            if (in->kind == INPUT_ID) reference_id(l, b, rows, i, s, to);
+            if (in->kind == INPUT_ONE_HOT && b->one_hot[in->place][s] != ONE_HOT_NONE)
+                to[b->one_hot[in->place][s]] = 1;
+            for (size_t d = 0; in->kind == INPUT_DENSE && d < in->width; d++)
+                to[d] = b->dense[s * b->n_dense + in->place + d];
+        }
+}
+
 /* Sums of up to some hundred terms below 1 in single precision. */
 static const double TOLERANCE = 2e-5;
 

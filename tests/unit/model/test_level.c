@@ -13,6 +13,7 @@
 #include "common/math/gemm/blas.h"
 #include "model/layers/layers.h"
 #include "model/layers/mix.h"
+#include "tests/lib/reference.h"
 
 /* Sums of at most 100 products of numbers below 1, in float. */
 static const double TOLERANCE = 1e-5;

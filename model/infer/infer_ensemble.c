@@ -1,0 +1,81 @@
+/* Scores with an ensemble (model/ensemble.h): each member scores the batch, and the scores
+ * are averaged. The members share one infer_work, which then stays in the cache, and lists
+ * of ids are pooled once for all of them. */
+#include <assert.h>
+
+#include "model/ensemble.h"
+#include "model/infer/infer_impl.h"
+#include "model/layers/gather.h"
+
+struct infer_ensemble_work {
+    size_t max_rows;
+    float **logits;       /* [members][max_rows, K] of the last forward pass */
+    float **pooled;       /* [n_ids] for model_rows.pooled; points into pooled_floats */
+    float *pooled_floats; /* [max_rows, members * widths of all id inputs] */
+};
+
+enum status infer_ensemble_work_create(const struct ensemble *e, size_t max_rows,
+                                       struct arena *arena,
+                                       struct infer_ensemble_work **out,
+                                       struct error *err)
+{
+    const struct model *m = e->members[0];
+    struct infer_ensemble_work *w = ARENA_ARRAY(arena, *out, 1);
+    if (w == NULL) return arena_status(arena, "the ensemble's scores", err);
+    size_t width = 0;
+    for (size_t i = 0; i < m->n_inputs; i++)
+        if (m->inputs[i].kind == INPUT_ID) width += m->inputs[i].width;
+    w->max_rows = max_rows;
+    ARENA_ARRAY(arena, w->pooled, m->n_ids + m->n_attention);
+    ARENA_WITH(mem_array, arena, w->pooled_floats, max_rows * e->n * width);
+    ARENA_ARRAY(arena, w->logits, e->n);
+    for (size_t i = 0; w->logits != NULL && i < e->n; i++)
+        ARENA_ARRAY(arena, w->logits[i], max_rows * m->n_tasks);
+    return arena_status(arena, "the ensemble's scores", err);
+}
+
+/* Pooling is elementwise, so pooling full rows gives each member the bits that it would
+ * compute itself. A model with attention reads a batch of its own and pools by itself. */
+static void pool_lists(const struct ensemble *e, const struct batch *b,
+                       const struct model_rows *rows, struct infer_ensemble_work *w)
+{
+    const struct model *m = e->members[0];
+    float *to = w->pooled_floats;
+    for (size_t i = 0; i < m->n_inputs && m->n_attention == 0; i++) {
+        struct model_input full = m->inputs[i];
+        if (full.kind != INPUT_ID || full.direct) continue;
+        const struct batch_id *id = &b->ids[full.place];
+        w->pooled[full.place] = id->off != NULL ? to : NULL;
+        if (id->off == NULL) continue;
+        full.width *= e->n;
+        gather_pooled_rows(id, &full, rows, 0, b->n_rows, to, full.width);
+        to += b->n_rows * full.width;
+    }
+}
+
+void infer_ensemble_forward(const struct infer *f, const struct batch *b,
+                            const struct model_rows *rows, struct infer_work *w,
+                            float *logits)
+{
+    const struct ensemble *e = f->m->ensemble;
+    infer_see *see = w->see;
+    assert(b->n_rows <= w->ensemble->max_rows);
+    pool_lists(e, b, rows, w->ensemble);
+    for (size_t i = 0; i < e->n; i++) {
+        const struct infer *member = i == 0 ? f : f->others[i - 1];
+        struct model_rows own = ensemble_rows(e, i, rows);
+        own.pooled = w->ensemble->pooled;
+        w->chunk->rounded = member->rounded;
+        w->has_user = false; /* the cached sum belongs to the previous member */
+        infer_one_model(member, b, &own, w, w->ensemble->logits[i]);
+        w->see = NULL; /* health statistics cover member 0 only */
+    }
+    w->see = see;
+    ensemble_mean(e, (const float *const *)w->ensemble->logits, b->n_rows, logits);
+}
+
+const float *infer_member(const struct infer_work *w, size_t member)
+{
+    assert(member < model_n_members(w->f->m));
+    return w->ensemble->logits[member];
+}
