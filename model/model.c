@@ -39,14 +39,15 @@ static enum status check_sides(const struct model_spec *s, struct error *err)
         for (size_t i = 0; i < s->n_inputs && s->side != NULL; i++)
             n += s->side[i] == (enum model_side)side && !s->inputs[i].direct;
         if (n == 0)
-            return error_set(err, ST_USAGE, "two_tower: no input on the %s's side",
+            return error_set(err, ST_USAGE, "model type two_tower: the %s tower has no input feature",
                              side == SIDE_USER ? "user" : "item");
     }
     if (user->v[user->n - 1] != item->v[item->n - 1])
-        return error_set(err, ST_USAGE, "vectors of %zu floats do not match vectors of %zu",
+        return error_set(err, ST_USAGE, "model type two_tower: the last layers of the user and item towers must have "
+                                        "the same size, but have %zu and %zu units",
                          user->v[user->n - 1], item->v[item->n - 1]);
     if (!(s->cfg.temperature > 0))
-        return error_set(err, ST_USAGE, "model.temperature: %g is not above 0",
+        return error_set(err, ST_USAGE, "model.temperature: must be greater than 0, but is %g",
                          s->cfg.temperature);
     return ST_OK;
 }
@@ -63,7 +64,7 @@ static enum status check_experts(const struct model_spec *s, struct error *err)
     for (size_t k = 0; k < s->n_tasks; k++) {
         if (s->tasks[k].own + c->expert_shared > 0) continue;
         return error_set(err, ST_USAGE,
-                         "task %s has no expert: own and shared are both 0",
+                         "task %s has no expert: its numbers of task-specific (own) and shared experts are both 0",
                          s->tasks[k].name);
     }
     return ST_OK;
@@ -77,25 +78,26 @@ static enum status check_steps(const struct model_spec *s, struct error *err)
     for (size_t i = 0; i < steps->n; i++) {
         size_t k = steps->v[i];
         if (k >= s->n_tasks)
-            return error_set(err, ST_USAGE, "model.funnel: task %zu of %zu", k, s->n_tasks);
+            return error_set(err, ST_USAGE, "model.funnel: task index %zu is out of range; there are %zu tasks",
+                                            k, s->n_tasks);
         if (s->tasks[k].loss != LOSS_BCE)
-            return error_set(err, ST_USAGE, "model.funnel: the loss of task %s is not bce",
+            return error_set(err, ST_USAGE, "model.funnel: task %s must use the loss bce",
                              s->tasks[k].name);
         for (size_t j = 0; j < i; j++)
             if (steps->v[j] == k)
-                return error_set(err, ST_USAGE, "model.funnel: task %s is given twice",
+                return error_set(err, ST_USAGE, "model.funnel: task %s is listed twice",
                                  s->tasks[k].name);
     }
     for (size_t i = 0; i < s->n_inputs; i++)
         if (s->inputs[i].direct)
             return error_set(err, ST_USAGE,
-                             "feature %s: esmm and aitm take no direct inputs",
+                             "feature %s: the model types esmm and aitm do not support wide (linear) inputs",
                              s->inputs[i].name);
     enum balance_kind balance = s->cfg.balance.kind;
     if (balance == BALANCE_PCGRAD || balance == BALANCE_MGDA)
         return error_set(err, ST_USAGE,
-                         "model.balance: pcgrad and mgda do not fit esmm and aitm: a step's "
-                         "loss reaches the towers of others");
+                         "model.balance: pcgrad and mgda cannot be used with esmm or aitm, because there one task's "
+                         "loss also trains other tasks' towers");
     return ST_OK;
 }
 
@@ -104,7 +106,7 @@ static enum status check_aitm(const struct model_spec *s, struct error *err)
     TRY(check_steps(s, err));
     for (size_t k = 0; k < s->n_tasks; k++)
         if (s->tasks[k].tower.layers.n == 0)
-            return error_set(err, ST_USAGE, "task %s: a tower of aitm needs a layer",
+            return error_set(err, ST_USAGE, "task %s: in model type aitm every tower needs at least one hidden layer",
                              s->tasks[k].name);
     const struct sizes_cfg *steps = &s->cfg.steps;
     const struct sizes_cfg *first = &s->tasks[steps->v[0]].tower.layers;
@@ -112,7 +114,8 @@ static enum status check_aitm(const struct model_spec *s, struct error *err)
         const struct sizes_cfg *t = &s->tasks[steps->v[i]].tower.layers;
         if (t->v[t->n - 1] != first->v[first->n - 1])
             return error_set(err, ST_USAGE,
-                             "towers of aitm end with %zu and %zu units: they must be equal",
+                             "model type aitm: the last layers of all funnel towers must have the same size, but "
+                             "have %zu and %zu units",
                              first->v[first->n - 1], t->v[t->n - 1]);
     }
     return ST_OK;
@@ -122,7 +125,7 @@ static enum status check_parts(const struct model_spec *s, struct error *err)
 {
     const struct model_cfg *c = &s->cfg;
     if (s->n_tasks == 0)
-        return error_set(err, ST_USAGE, "tasks: a model needs at least one");
+        return error_set(err, ST_USAGE, "tasks: the model needs at least one task");
     TRY(check_sizes("model.bottom", &c->bottom, err));
     TRY(check_sizes("model.experts", &c->experts, err));
     TRY(check_sizes("model.gates", &c->gates, err));
@@ -133,7 +136,7 @@ static enum status check_parts(const struct model_spec *s, struct error *err)
         TRY(check_sizes("gate", &s->tasks[k].gate, err));
         for (size_t j = 0; j < k; j++)
             if (strcmp(s->tasks[j].name, s->tasks[k].name) == 0)
-                return error_set(err, ST_USAGE, "task %s is given twice", s->tasks[k].name);
+                return error_set(err, ST_USAGE, "task %s is defined twice", s->tasks[k].name);
     }
     switch (c->type) {
     case MODEL_LR:
@@ -161,25 +164,26 @@ static enum status check_input(const struct model_spec *s, const struct model_in
         return error_set(err, ST_USAGE, "feature %s has width 0", in->name);
     if (in->kind == INPUT_DENSE && in->place + in->width > s->n_dense) {
         return error_set(err, ST_USAGE,
-                         "feature %s: columns %zu to %zu of %zu dense ones", in->name,
+                         "feature %s: dense columns %zu to %zu are out of range; there are %zu", in->name,
                          in->place, in->place + in->width, s->n_dense);
     }
     if (in->kind != INPUT_ID) return ST_OK;
     if (in->table >= s->n_tables)
-        return error_set(err, ST_USAGE, "feature %s: table %zu of %zu", in->name,
+        return error_set(err, ST_USAGE, "feature %s: table index %zu is out of range; there are %zu tables", in->name,
                          in->table, s->n_tables);
     size_t dim = s->table_dim[in->table];
     if (in->width != dim)
-        return error_set(err, ST_USAGE, "feature %s has width %zu, its table has dim %zu",
+        return error_set(err, ST_USAGE, "feature %s has width %zu, but its table has dim %zu",
                          in->name, in->width, dim);
     if ((s->cfg.type == MODEL_LR || in->direct) && dim != s->n_tasks)
         return error_set(
             err, ST_USAGE,
-            "feature %s: direct rows have one weight per task (%zu), not %zu", in->name,
+            "feature %s: a wide (linear) input needs one weight per task (%zu), but its table has dim %zu", in->name,
             s->n_tasks, dim);
     bool pairs = s->cfg.type == MODEL_FM || s->cfg.type == MODEL_DEEPFM;
     if (pairs && !in->direct && dim != s->vector)
-        return error_set(err, ST_USAGE, "feature %s has width %zu, a field's vector %zu",
+        return error_set(err, ST_USAGE, "feature %s has dim %zu, but the factorization machine needs dim %zu for "
+                                        "every feature",
                          in->name, dim, s->vector);
     return ST_OK;
 }
@@ -196,10 +200,11 @@ static enum status check_attention(const struct model_spec *s, struct error *err
             s->inputs[a->target].kind != INPUT_ID ||
             s->inputs[a->target].width != in->width)
             return error_set(err, ST_USAGE,
-                             "feature %s: attention without a target of its width",
+                             "feature %s: attention pooling needs a target that is an id feature of the same dim",
                              in->name);
         if (s->cfg.type == MODEL_TWO_TOWER && s->side[i] != s->side[a->target])
-            return error_set(err, ST_USAGE, "feature %s: attention to the other side",
+            return error_set(err, ST_USAGE, "feature %s: the target of its attention pooling must be in the same "
+                                            "tower (user or item)",
                              in->name);
     }
     return ST_OK;
@@ -208,13 +213,13 @@ static enum status check_attention(const struct model_spec *s, struct error *err
 static enum status check_inputs(const struct model_spec *s, struct error *err)
 {
     if (s->n_inputs == 0)
-        return error_set(err, ST_USAGE, "features: a model needs at least one");
+        return error_set(err, ST_USAGE, "features: the model needs at least one feature");
     TRY(check_attention(s, err));
     for (size_t i = 0; i < s->n_inputs; i++) {
         TRY(check_input(s, &s->inputs[i], err));
         for (size_t j = 0; j < i; j++)
             if (strcmp(s->inputs[j].name, s->inputs[i].name) == 0)
-                return error_set(err, ST_USAGE, "feature %s is given twice",
+                return error_set(err, ST_USAGE, "feature %s is defined twice",
                                  s->inputs[i].name);
     }
     return ST_OK;

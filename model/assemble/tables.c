@@ -52,10 +52,10 @@ static enum status check_targets(const struct schema *schema, const struct model
         bool attends = f->kind == FEATURE_ID && f->pool == POOL_ATTENTION && t->deep[i];
         if (!attends || t->deep[f->target]) continue;
         error_set(err, ST_USAGE,
-                  "model.wide: feature %s, the target of the attention of %s, is read by the "
-                  "wide part alone",
+                  "model.wide.only: feature %s is used only by the wide part, but the attention pooling of %s needs "
+                  "it as its target",
                   schema->features[f->target].name, f->name);
-        return error_hint(err, ST_USAGE, "take it out of model.wide.only");
+        return error_hint(err, ST_USAGE, "remove the feature from model.wide.only");
     }
     return ST_OK;
 }
@@ -77,8 +77,8 @@ static enum status choose_readers(const struct settings *s, const struct schema 
     TRY(check_known(schema, t->wide, &m->wide_only, "model.wide.only", t->arena, err));
     TRY(check_targets(schema, t, err));
     if (any) return ST_OK;
-    error_set(err, ST_USAGE, "model.wide: every feature is read by the wide part alone");
-    return error_hint(err, ST_USAGE, "leave some to the deep part, or take model.type=lr");
+    error_set(err, ST_USAGE, "model.wide.only lists every feature, so the deep part has no input");
+    return error_hint(err, ST_USAGE, "remove some features from model.wide.only, or set model.type=lr");
 }
 
 /* Vectors that are multiplied have one length. */
@@ -95,12 +95,11 @@ static enum status find_vector(const struct settings *s, const struct schema *sc
         size_t dim = schema->tables[f->table]->dim;
         if (dim == t->vector) continue;
         error_set(err, ST_USAGE,
-                  "%s:%u:%u: model type %s multiplies the vectors of all features, but "
-                  "feature %s has dim %zu and feature %s has dim %zu",
+                  "%s:%u:%u: model type %s needs the same embedding dim for all features, but feature %s has dim %zu "
+                  "and feature %s has dim %zu",
                   f->cfg->at.file, f->cfg->at.line, f->cfg->at.column,
                   model_type_name(s->model.type), f->name, dim, first->name, t->vector);
-        return error_hint(err, ST_USAGE, "give their tables one dim, for example --set "
-                                         "tables.%s.dim=%zu",
+        return error_hint(err, ST_USAGE, "give their tables the same dim, for example --set tables.%s.dim=%zu",
                           schema->table_names[f->table], t->vector);
     }
     return ST_OK;
@@ -134,7 +133,7 @@ static enum status add_wide(const struct settings *s, const struct schema *schem
     if (!strcmp(name, "wide")) {
         error_set(err, ST_USAGE, "tables: 'wide' is a reserved name in model type %s",
                   model_type_name(s->model.type));
-        return error_hint(err, ST_USAGE, "give the feature another 'table'");
+        return error_hint(err, ST_USAGE, "set the feature's 'table' to another name");
     }
     name = arena_printf(t->arena, "%s%s", wide_prefix, name);
     if (name == NULL) return no_memory(err);

@@ -139,7 +139,7 @@ enum status health_merge(struct health *h, const void *bytes, size_t n, struct e
     if (n >= sizeof blocks) memcpy(&blocks, p, sizeof blocks);
     if (n < sizeof blocks + h->n_units || blocks > (n - sizeof blocks) / one ||
         n != sizeof blocks + blocks * one + h->n_units)
-        return error_set(err, ST_PEER, "health of the model: %zu bytes do not fit", n);
+        return error_set(err, ST_PEER, "a worker sent model health statistics of an unexpected size (%zu bytes)", n);
     TRY(room(h, blocks, err));
     if (blocks > 0)
         memcpy(h->blocks + h->n_blocks * stride(h), p + sizeof blocks, blocks * one);
@@ -217,7 +217,7 @@ enum status health_finalize(struct health *h, struct health_result *out,
     add_blocks(h);
     for (size_t i = 1; i < h->n_blocks; i++)
         if (h->blocks[i * stride(h)] == h->blocks[(i - 1) * stride(h)])
-            return error_set(err, ST_INTERNAL, "health: block %.0f was added twice",
+            return error_set(err, ST_INTERNAL, "model health statistics: block %.0f of the examples was counted twice",
                              h->blocks[i * stride(h)]);
     const double *gram = make_gates(h);
     bool meet = gram < h->sum + h->n_values - 1;

@@ -164,7 +164,8 @@ void metric_pack(const struct metric *m, void *out)
 
 static enum status bad_bytes(struct error *err)
 {
-    return error_set(err, ST_INTERNAL, "metrics: packed rows do not fit this run");
+    return error_set(err, ST_INTERNAL, "metrics: the scores that a worker sent are malformed or have a different "
+                                       "number of tasks");
 }
 
 static enum status merge_block(struct metric *m, const char **at, size_t *left,
@@ -224,7 +225,7 @@ static enum status sort_blocks(struct metric *m, struct error *err)
     mem_free(other);
     for (size_t i = 1; i < n; i++)
         if (m->blocks[i].index == m->blocks[i - 1].index)
-            return error_set(err, ST_INTERNAL, "metrics: row block %llu was scored twice",
+            return error_set(err, ST_INTERNAL, "metrics: block %llu of the examples was scored twice",
                              (unsigned long long)m->blocks[i].index);
     return ST_OK;
 }

@@ -257,9 +257,8 @@ static enum status plan_balance(struct plan *p)
     bool surgery = kind == BALANCE_PCGRAD || kind == BALANCE_MGDA;
     if (!surgery || p->m->n_tasks == 1 || tasks_meet(p->net)) return ST_OK;
     return error_set(p->err, ST_USAGE,
-                     "model.balance: %s compares the gradients that tasks send to a shared "
-                     "bottom, a shared mixture or shared experts; this model has "
-                     "none of them",
+                     "model.balance: %s needs a layer that the tasks share (a bottom network, a gate or experts), "
+                     "but this model has none",
                      kind == BALANCE_MGDA ? "mgda" : "pcgrad");
 }
 

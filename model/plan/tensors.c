@@ -247,7 +247,7 @@ enum status model_describe(const struct model *m, char **out, struct error *err)
         if (m->net.ops[i].text != NULL) fprintf(f, "%s\n", m->net.ops[i].text);
     for (size_t i = 0; i < m->n_attention; i++) attention_print(f, &m->attention[i]);
     if (m->ensemble != NULL) fprintf(f, "ensemble of %zu such models with different seeds\n", m->ensemble->n);
-    fprintf(f, "inputs %zu, width of x %zu, tasks %zu, dense parameters %zu", m->n_inputs,
+    fprintf(f, "inputs %zu, total input width %zu, tasks %zu, dense parameters %zu", m->n_inputs,
             m->n_x, m->n_tasks, count_params(m));
     if (fclose(f) == 0) *out = mem_strdup(text);
     free(text);

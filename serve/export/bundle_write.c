@@ -50,8 +50,9 @@ enum status bundle_plan_add(struct bundle_plan *p, const char *name, enum sectio
                             size_t rows, size_t cols, struct error *err)
 {
     if (p->n == BUNDLE_MAX_SECTIONS)
-        return error_set(err, ST_CANTCREATE, "%s: a bundle holds %d sections at most", name, BUNDLE_MAX_SECTIONS);
-    if (!bundle_good_name(name)) return error_set(err, ST_CANTCREATE, "'%s' cannot be the name of a section", name);
+        return error_set(err, ST_CANTCREATE, "%s: a bundle can hold at most %d sections", name, BUNDLE_MAX_SECTIONS);
+    if (!bundle_good_name(name)) return error_set(err, ST_CANTCREATE,
+            "'%s' is not a valid name for a bundle section", name);
     TRY(ARRAY_NEED(p->sections, p->max, p->n + 1, "sections of the bundle", err));
     char *copy = arena_strdup(p->arena, name);
     if (!copy) return mem_error(err, name, strlen(name));
@@ -98,7 +99,7 @@ static enum status make_id(const struct bundle_writer *w, char id[BUNDLE_ID], st
     TRY(header_text(w, blank, &text, err));
     bool made = bundle_header_id(text, strlen(text), id);
     mem_free(text);
-    return made ? ST_OK : error_set(err, ST_INTERNAL, "%s: the header has no id", w->path);
+    return made ? ST_OK : error_set(err, ST_INTERNAL, "%s: the bundle's header has no id", w->path);
 }
 
 static enum status place_sections(struct bundle_writer *w, struct error *err)
@@ -111,12 +112,12 @@ static enum status place_sections(struct bundle_writer *w, struct error *err)
     w->header_bytes = strlen(text);
     mem_free(text);
     if (w->header_bytes > BUNDLE_MAX_HEADER)
-        return error_set(err, ST_CANTCREATE, "%s: the header is longer than 16 MiB", w->path);
+        return error_set(err, ST_CANTCREATE, "%s: the bundle's header would exceed the limit of 16 MiB", w->path);
     uint64_t at = bundle_align(BUNDLE_PREFIX + w->header_bytes);
     for (size_t i = 0; i < p->n; i++) {
         struct bundle_section *s = &p->sections[i];
         if (i && !strcmp(s[-1].name, s->name))
-            return error_set(err, ST_CANTCREATE, "%s: section %s is given twice", w->path, s->name);
+            return error_set(err, ST_CANTCREATE, "%s: section %s is defined twice", w->path, s->name);
         if (!bundle_section_bytes(s, &s->bytes) || __builtin_add_overflow(at, s->bytes, &at) || at > INT64_MAX / 2)
             return error_set(err, ST_CANTCREATE, "%s: section %s is too large", w->path, s->name);
         s->offset = at - s->bytes;
@@ -177,10 +178,10 @@ enum status bundle_writer_add(struct bundle_writer *w, const char *name, const v
                               size_t bytes, struct error *err)
 {
     struct bundle_section *s = plan_find(w->plan, name);
-    if (!s) return error_set(err, ST_INTERNAL, "%s: section %s was not planned", w->path, name);
+    if (!s) return error_set(err, ST_INTERNAL, "%s: section %s was written without being declared", w->path, name);
     struct filling *f = &w->filling[s - w->plan->sections];
     if (bytes > s->bytes - f->written - f->n)
-        return error_set(err, ST_INTERNAL, "%s: section %s: more bytes than planned", w->path, name);
+        return error_set(err, ST_INTERNAL, "%s: section %s got more bytes than were declared", w->path, name);
     if (!f->hash && f->written < s->bytes) TRY(begin(w, f, err));
     const unsigned char *from = data;
     while (bytes) {
@@ -209,7 +210,7 @@ static enum status open_file(struct bundle_writer *w, struct error *err)
     int why = posix_fallocate(w->fd, 0, (off_t)w->file_bytes);
     if (!why) return ST_OK;
     errno = why;
-    return failed(w, "make room for", err);
+    return failed(w, "reserve disk space for", err);
 }
 
 enum status bundle_writer_create(const char *path, struct bundle_plan *plan, const char *head,
@@ -248,7 +249,7 @@ static enum status finish(struct bundle_writer *w, char id[BUNDLE_ID], struct er
 {
     for (size_t i = 0; i < w->plan->n; i++)
         if (w->filling[i].written < w->plan->sections[i].bytes)
-            return error_set(err, ST_INTERNAL, "%s: section %s: fewer bytes than planned", w->path,
+            return error_set(err, ST_INTERNAL, "%s: section %s got fewer bytes than were declared", w->path,
                              w->plan->sections[i].name);
     char *text;
     TRY(make_id(w, id, err));

@@ -39,8 +39,9 @@ enum status export_columns(struct export *e, struct error *err)
     const struct data_cfg *d = &e->settings->data;
     enum status st = raw_columns_read(d, &d->train, &e->columns, err);
     if (st == ST_OK) return ST_OK;
-    error_wrap(err, st, "the checkpoint does not name the columns of its data");
-    return error_hint(err, st, "export where the files of data.train are, or save a checkpoint with this version");
+    error_wrap(err, st, "the checkpoint does not record the column names of its training data");
+    return error_hint(err, st, "export on a machine that has the files of data.train, or save a new checkpoint with "
+                               "this version of mtps");
 }
 
 static void use_expr(bool *used, const struct schema_expr *e)
@@ -372,8 +373,8 @@ static enum status fill_folder(struct export *e, const char *temp, struct export
 
 static enum status exists(const char *path, struct error *err)
 {
-    error_set(err, ST_CANTCREATE, "%s: this version exists already", path);
-    return error_hint(err, ST_CANTCREATE, "choose another one with --version N");
+    error_set(err, ST_CANTCREATE, "%s: this version already exists", path);
+    return error_hint(err, ST_CANTCREATE, "choose another version number with --version N");
 }
 
 static enum status publish(const char *dir, const char *temp, const char *final, struct error *err)
@@ -382,10 +383,10 @@ static enum status publish(const char *dir, const char *temp, const char *final,
     if (renameat2(AT_FDCWD, temp, AT_FDCWD, final, RENAME_NOREPLACE)) {
         if (errno == EEXIST) return exists(final, err);
         if (errno != EINVAL && errno != ENOSYS)
-            return error_set(err, ST_IO, "%s: cannot rename to it: %s", final, strerror(errno));
+            return error_set(err, ST_IO, "%s: cannot move the exported files to this path: %s", final, strerror(errno));
         if (file_exists(final)) return exists(final, err);
         if (rename(temp, final))
-            return error_set(err, ST_IO, "%s: cannot rename to it: %s", final, strerror(errno));
+            return error_set(err, ST_IO, "%s: cannot move the exported files to this path: %s", final, strerror(errno));
     }
     return file_fsync(dir, err);
 }
@@ -403,7 +404,8 @@ static void warn_of_newer(const struct export *e)
     if (d) closedir(d);
     if (newest == e->version) return;
     char text[256];
-    snprintf(text, sizeof text, "version %llu, which is there too, counts as the newest and goes on being served: export with --version %llu",
+    snprintf(text, sizeof text, "the output folder also has version %llu, and the highest version is the one that is "
+                                "served; to serve this export instead, repeat it with --version %llu",
              (unsigned long long)newest, (unsigned long long)newest + 1);
     e->spec->warn(NULL, text);
 }
@@ -418,8 +420,9 @@ static enum status write_folder(struct export *e, struct export_result *out, str
     snprintf(name, sizeof name, ".tmp-%llu-XXXXXX", (unsigned long long)e->version);
     TRY(join_path(temp, dir, name, err));
     enum status made = file_mkdirs(dir, err);
-    if (made != ST_OK) return error_hint(err, made, "-o names the folder of versions, which is made; each gets a folder in it");
-    if (!mkdtemp(temp)) return error_set(err, ST_CANTCREATE, "%s: cannot make a folder: %s", dir, strerror(errno));
+    if (made != ST_OK) return error_hint(err, made, "-o must be a folder that exists or can be created; each "
+                                                    "exported version becomes a subfolder of it");
+    if (!mkdtemp(temp)) return error_set(err, ST_CANTCREATE, "%s: cannot create a subfolder: %s", dir, strerror(errno));
     enum status st = chmod(temp, 0755) ? error_set(err, ST_CANTCREATE, "%s: %s", temp, strerror(errno)) : ST_OK;
     if (st == ST_OK) st = fill_folder(e, temp, out, err);
     if (st == ST_OK) st = publish(dir, temp, final, err);
@@ -438,31 +441,33 @@ static enum status check_spec(const struct export_spec *s, struct error *err)
 {
     const enum status wrong = ST_USAGE;
     if (s->project && s->delta_from) {
-        error_set(err, wrong, "--project: projected rows change with every step, a delta cannot have them");
-        return error_hint(err, wrong, "leave one of --project and --delta-from out");
+        error_set(err, wrong, "--project cannot be combined with --delta-from, because every projected embedding row "
+                              "changes in each training step");
+        return error_hint(err, wrong, "remove either --project or --delta-from");
     }
     if (s->project && s->rows != SECTION_F32) {
-        error_set(err, wrong, "--project: projected rows are f32, not %s", section_type_name(s->rows));
-        return error_hint(err, wrong, "leave one of --project and --rows out");
+        error_set(err, wrong, "--project supports only f32 embedding rows, but --rows is %s", section_type_name(s->rows));
+        return error_hint(err, wrong, "remove either --project or --rows");
     }
     if (s->onnx && s->rows != SECTION_F32) {
-        error_set(err, wrong, "--to onnx: rows are f32, not %s", section_type_name(s->rows));
-        return error_hint(err, wrong, "leave --rows out");
+        error_set(err, wrong, "--to onnx supports only f32 embedding rows, but --rows is %s", section_type_name(s->rows));
+        return error_hint(err, wrong, "remove --rows");
     }
     if (s->onnx && (s->project || s->delta_from || s->with_joins)) {
-        error_set(err, wrong, "--to onnx: --project, --delta-from and --with-joins are for bundles");
-        return error_hint(err, wrong, "leave them out, or --to");
+        error_set(err, wrong, "--to onnx cannot be combined with --project, --delta-from or --with-joins");
+        return error_hint(err, wrong, "remove these options, or remove --to to export a bundle");
     }
     if (s->onnx && s->shared.n) {
-        error_set(err, wrong, "--to onnx: --shared is for bundles");
-        return error_hint(err, wrong, "leave it out, or --to");
+        error_set(err, wrong, "--to onnx cannot be combined with --shared");
+        return error_hint(err, wrong, "remove this option, or remove --to to export a bundle");
     }
     if (s->onnx && s->n_item_files) {
-        error_set(err, wrong, "--to onnx: --item-vectors goes with bundles");
-        return error_hint(err, wrong, "leave it out, or --to");
+        error_set(err, wrong, "--to onnx cannot be combined with --item-vectors");
+        return error_hint(err, wrong, "remove this option, or remove --to to export a bundle");
     }
     if (!s->n_item_files != !s->item_key) {
-        error_set(err, wrong, "--item-vectors and --item-key go together: files, and the column that names an item");
+        error_set(err, wrong, "--item-vectors (the files of items) and --item-key (their id column) must be given "
+                              "together");
         return error_hint(err, wrong, s->item_key ? "add --item-vectors FILE..." : "add --item-key COLUMN");
     }
     return ST_OK;
@@ -471,8 +476,8 @@ static enum status check_spec(const struct export_spec *s, struct error *err)
 static enum status check_vectors(const struct export *e, struct error *err)
 {
     if (!e->spec->n_item_files || e->settings->model.type == MODEL_TWO_TOWER) return ST_OK;
-    error_set(err, ST_USAGE, "--item-vectors: the model has none");
-    return error_hint(err, ST_USAGE, "only model type two_tower has vectors");
+    error_set(err, ST_USAGE, "--item-vectors: this model does not compute item vectors");
+    return error_hint(err, ST_USAGE, "remove --item-vectors, which needs model type two_tower");
 }
 
 /* Every name and pattern of --shared is that of a feature. */
@@ -480,15 +485,15 @@ static enum status check_shared(const struct export *e, struct error *err)
 {
     const struct list_cfg *all = &e->spec->shared;
     if (all->n && (e->settings->model.type == MODEL_LR || e->settings->model.type == MODEL_TWO_TOWER)) {
-        error_set(err, ST_USAGE, "--shared: models of type %s have no layer to share", model_type_name(e->settings->model.type));
-        return error_hint(err, ST_USAGE, "leave it out");
+        error_set(err, ST_USAGE, "--shared is not supported for model type %s", model_type_name(e->settings->model.type));
+        return error_hint(err, ST_USAGE, "remove --shared");
     }
     for (size_t i = 0; i < all->n; i++) {
         const struct list_cfg one = {.v = all->v + i, .n = 1};
         size_t f = 0;
         while (f < e->schema->n_features && !settings_names_fit(&one, e->schema->features[f].name)) f++;
         if (f < e->schema->n_features) continue;
-        error_set(err, ST_USAGE, "--shared: no feature is called '%s'", all->v[i]);
+        error_set(err, ST_USAGE, "--shared: no feature matches '%s'", all->v[i]);
         return error_hint(err, ST_USAGE, "'mtps config show' lists the features");
     }
     return ST_OK;
@@ -517,7 +522,8 @@ static enum status export_from(void *arg, struct ckpt *ckpt, struct error *err)
             out->rows_all += ckpt_table_rows(e.ckpt, e.table[t]);
         }
         if (spec->delta_from && out->rows > out->rows_all && spec->warn)
-            spec->warn(NULL, "a complete version would be smaller than this delta: leave --delta-from out");
+            spec->warn(NULL, "this delta has more embedding rows than a full version would; export without "
+                             "--delta-from to save space");
         st = write_folder(&e, out, err);
     }
     close_export(&e);

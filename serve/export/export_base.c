@@ -119,21 +119,22 @@ static enum status hint_candidates(const struct export *e, enum status st, struc
     struct candidates c;
     if (list_candidates(e, e->spec->dir, &c, NULL) != ST_OK || !c.n) {
         mem_free(c.v);
-        return error_hint(err, st, "no complete version is in %s: export one, without --delta-from", e->spec->dir);
+        return error_hint(err, st, "%s has no full version yet; export one first, without --delta-from", e->spec->dir);
     }
     for (size_t i = 0; i < c.n && i < MAX_SHOWN; i++)
         at += (size_t)snprintf(text + at, sizeof text - at, "%s%" PRIu64 " (step %" PRIu64 ")", i ? ", " : "",
                                c.v[i].version, c.v[i].step);
     if (c.n > MAX_SHOWN) snprintf(text + at, sizeof text - at, " and %zu more", c.n - MAX_SHOWN);
     mem_free(c.v);
-    return error_hint(err, st, "complete versions in %s: %s; or export a complete one, without --delta-from",
+    return error_hint(err, st, "the full versions in %s are: %s; use one of them as the base, or export a full "
+                               "version without --delta-from",
                       e->spec->dir, text);
 }
 
 static enum status misfit(const struct export *e, const char *why, struct error *err)
 {
     error_set(err, ST_MISMATCH, "--delta-from %s: %s", e->spec->delta_from, why);
-    return error_hint(err, ST_MISMATCH, "export a complete bundle, without --delta-from");
+    return error_hint(err, ST_MISMATCH, "export a full version, without --delta-from");
 }
 
 static enum status no_base(const struct export *e, const char *why, struct error *err)
@@ -157,14 +158,14 @@ static enum status check_place(const struct export *e, struct error *err)
 {
     char base[PATH_MAX], dir[PATH_MAX];
     if (!realpath(e->base->bundle->path, base) || !realpath(e->spec->dir, dir))
-        return no_base(e, "it is not in the folder that -o names", err);
+        return no_base(e, "the base version must be in the output folder (-o)", err);
     char *slash = strrchr(base, '/');
     *slash = '\0';
     char want[PATH_MAX + 32];
     snprintf(want, sizeof want, "%s/%" PRIu64, dir, e->base->info.version);
     return !strcmp(base, want) && !strcmp(slash + 1, BUNDLE_FILE)
                ? ST_OK
-               : no_base(e, "it is no version in the folder that -o names", err);
+               : no_base(e, "the base must be one of the numbered versions in the output folder (-o)", err);
 }
 
 /* ---- which one is meant ---- */
@@ -194,7 +195,8 @@ static enum status version_of_checkpoint(const struct export *e, uint64_t *out, 
     *out = pick(&c, hex);
     mem_free(c.v);
     TRY(st);
-    return *out ? ST_OK : no_base(e, "no complete version in the folder that -o names was exported from this checkpoint", err);
+    return *out ? ST_OK : no_base(e, "the output folder (-o) has no full version that was exported from this "
+                                     "checkpoint", err);
 }
 
 static enum status newest_version(const struct export *e, uint64_t *out, struct error *err)
@@ -204,7 +206,7 @@ static enum status newest_version(const struct export *e, uint64_t *out, struct 
     *out = pick(&c, NULL);
     mem_free(c.v);
     TRY(st);
-    return *out ? ST_OK : no_base(e, "no complete version is in it", err);
+    return *out ? ST_OK : no_base(e, "this folder contains no full version", err);
 }
 
 /* A bundle or the folder of a version as it is; of a folder of versions the newest complete
@@ -256,18 +258,20 @@ enum status export_open_base(struct export *e, struct error *err)
     if (st == ST_NOINPUT) return hint_candidates(e, error_wrap(err, st, "--delta-from"), err);
     TRY(st);
     const struct mtps_model *b = e->base;
-    if (count_bases(b) == LOADED_MOST_BASES) return misfit(e, "too many deltas are below it, each made from the one before", err);
+    if (count_bases(b) == LOADED_MOST_BASES) return misfit(e, "the chain of deltas has reached its maximum length", err);
     TRY(check_place(e, err));
-    if (b->projected_width) return misfit(e, "its rows are projected, and the first layer has changed", err);
+    if (b->projected_width) return misfit(e, "the base was exported with --project, which deltas do not support", err);
     TRY(check_settings(e, err));
-    if (b->kinds->n != e->kinds->n) return misfit(e, "it has other tables", err);
+    if (b->kinds->n != e->kinds->n) return misfit(e, "the base has different embedding tables than the checkpoint", err);
     for (size_t t = 0; t < e->kinds->n; t++) {
         const char *name = e->kinds->name[t];
-        if (strcmp(b->kinds->name[t], name) != 0) return misfit(e, "it has other tables", err);
+        if (strcmp(b->kinds->name[t], name) != 0) return misfit(e,
+                "the base has different embedding tables than the checkpoint", err);
         if (b->tables[t].type != e->spec->rows)
-            return misfit(e, "its rows are kept in another form: give it with --rows", err);
+            return misfit(e, "the base stores its embedding rows in a different type; pass the same --rows as for "
+                             "the base", err);
         if (b->table_dim[t] != ckpt_table(e->ckpt, e->table[t])->dim)
-            return misfit(e, "its tables have another dim", err);
+            return misfit(e, "the embedding tables of the base have a different dim than those of the checkpoint", err);
     }
     e->since = find_since(e);
     return ST_OK;

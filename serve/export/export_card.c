@@ -49,18 +49,21 @@ static void put_input(struct buffer *b, const struct export *e, const struct mtp
     buffer_puts(b, "- ");
     export_put_code(b, in->name);
     buffer_printf(b, ": %s%s%s\n", kinds[in->is_number][in->is_list],
-                  is_of_side_table(e, in->name) ? " (of a side table in training)" : "",
+                  is_of_side_table(e, in->name) ? " (came from a side table in training)" : "",
                   is_key(e, in->name) ? " (key of a side table)" : "");
 }
 
 static void put_inputs(struct buffer *b, const struct export *e, const struct mtps_model *m)
 {
     buffer_puts(b, "\n## Inputs\n\n");
-    buffer_puts(b, e->spec->onnx ? "Features are made of these raw values of a row; what the graph takes is below.\n\n"
-                                 : "A request carries these raw values; one that is absent counts as missing.\n\n");
+    buffer_puts(b, e->spec->onnx ? "The features are computed from these raw columns. The inputs of the graph itself "
+                                   "are listed under ONNX inputs.\n\n"
+                                 : "A request provides these raw columns. A column that it omits is treated as "
+                                   "missing.\n\n");
     for (size_t i = 0; i < mtps_n_inputs(m); i++) put_input(b, e, mtps_input(m, i));
-    if (e->joins) buffer_puts(b, "\nSide tables are inside: their columns need not be given.\n");
-    buffer_puts(b, "\n| feature | kind | made of |\n| --- | --- | --- |\n");
+    if (e->joins) buffer_puts(b, "\nThe bundle contains the side tables, so a request does not need to provide their "
+                                 "columns.\n");
+    buffer_puts(b, "\n| feature | kind | computed from |\n| --- | --- | --- |\n");
     for (size_t i = 0; i < e->schema->n_features; i++) {
         buffer_puts(b, "| ");
         export_put_cell(b, e->schema->features[i].name);
@@ -74,7 +77,7 @@ static void put_counter(struct buffer *b, const struct counter_cfg *c)
 {
     buffer_puts(b, "| ");
     export_put_code(b, c->name);
-    buffer_printf(b, " | %s | ", c->gives == COUNTER_ROWS ? "number of earlier rows" : "seconds since the last row");
+    buffer_printf(b, " | %s | ", c->gives == COUNTER_ROWS ? "number of earlier rows" : "seconds since the previous row");
     for (size_t k = 0; k < c->of.n; k++) {
         buffer_puts(b, k ? ", " : "");
         export_put_code(b, c->of.v[k]);
@@ -93,10 +96,10 @@ static void put_counters(struct buffer *b, const struct export *e, const struct 
     for (size_t i = 0, shown = 0; i < d->n_counters; i++) {
         if (mtps_find_input(m, d->counters[i].name) < 0) continue;
         if (!shown++)
-            buffer_puts(b, "\n## Counters\n\nThe caller counts these inputs. Only rows with an earlier time count; without "
-                           "one, the number is 0 and the seconds are missing.\n\n"
-                           "| input | is | with the same | time | starts anew after a pause over |\n"
-                           "| --- | --- | --- | --- | --- |\n");
+            buffer_puts(b, "\n## Counters\n\nThe caller must compute these inputs from earlier rows (events) with "
+                           "the same key. If there is no earlier row, a count is 0 and a number of seconds is "
+                           "missing.\n\n| input | meaning | key columns | time column | resets after a gap of more "
+                           "than |\n| --- | --- | --- | --- | --- |\n");
         put_counter(b, &d->counters[i]);
     }
 }
@@ -117,29 +120,31 @@ static void put_tasks(struct buffer *b, const struct export *e)
 static void put_tables(struct buffer *b, const struct export *e)
 {
     const struct export_spec *s = e->spec;
-    buffer_puts(b, "\n## Embeddings\n\n| table | rows | of | dim |\n| --- | ---: | ---: | ---: |\n");
+    buffer_puts(b, "\n## Embeddings\n\n| table | rows exported | rows in the checkpoint | dim |\n| --- | ---: | ---: "
+                   "| ---: |\n");
     for (size_t t = 0; t < e->kinds->n; t++) {
         buffer_puts(b, "| ");
         export_put_cell(b, e->kinds->name[t]);
         buffer_printf(b, " | %" PRIu64 " | %" PRIu64 " | %zu |\n", e->kept[t],
                       ckpt_table_rows(e->ckpt, e->table[t]), ckpt_table(e->ckpt, e->table[t])->dim);
     }
-    buffer_printf(b, "\nRows are kept as %s.", section_type_name(s->rows));
+    buffer_printf(b, "\nEmbedding rows are stored as %s.", section_type_name(s->rows));
     if (s->min_count) buffer_printf(b, " Ids that occurred fewer than %" PRIu64 " times are left out.", s->min_count);
     if (s->max_age)
         buffer_printf(b, " Ids that did not occur in the last %" PRIu64 " steps are left out.", s->max_age);
     if (e->base)
-        buffer_printf(b, " This is a delta: it holds the rows that differ from version %" PRIu64 " (id %s), which must stand beside it.",
+        buffer_printf(b, " This is a delta: it contains only the rows that differ from version %" PRIu64 " (id %s), which "
+                         "must be in the same folder of versions.",
                       e->base->info.version, e->base->info.id);
-    buffer_puts(b, " An id that has no row counts as one that training never saw.\n");
+    buffer_puts(b, " An id without an embedding row is treated like one that never occurred in training.\n");
 }
 
 /* What a key of a feature is made of. Levels are always texts. */
 static const char *key_name(const struct export *e, size_t i)
 {
     const struct schema_feature *f = &e->schema->features[i];
-    if (e->schema->plan->features[i].from == FROM_CROSS) return "mix of the keys of two features";
-    return f->kind == FEATURE_ID && f->cfg->key == KEY_UINT64 ? "the number" : "XXH3-64 of the text";
+    if (e->schema->plan->features[i].from == FROM_CROSS) return "the combined keys of the two crossed features";
+    return f->kind == FEATURE_ID && f->cfg->key == KEY_UINT64 ? "the number itself" : "XXH3-64 of the text";
 }
 
 static void put_onnx_input(struct buffer *b, const struct export *e, size_t i, bool wide)
@@ -150,28 +155,34 @@ static void put_onnx_input(struct buffer *b, const struct export *e, size_t i, b
     buffer_puts(b, wide ? "| wide/" : "| ");
     export_put_cell(b, f->name);
     if (number) {
-        buffer_printf(b, " | float [batch, %zu] | NaN is missing; before transforms |\n", f->kind == FEATURE_ID ? 1 : f->width);
+        buffer_printf(b, " | float [batch, %zu] | raw values, before transforms; NaN means missing |\n",
+                         f->kind == FEATURE_ID ? 1 : f->width);
     } else if (f->kind == FEATURE_ONE_HOT) {
-        buffer_printf(b, " | int64 [batch] | key of the level: %s |\n", key_name(e, i));
+        buffer_printf(b, " | int64 [batch] | key of the category: %s |\n", key_name(e, i));
     } else if (!tables) {
-        buffer_printf(b, " | float [batch, %zu] | vector%s of table ", e->kinds->dim[table], f->weighted ? "s, pooled by their weights," : f->multi ? "s, pooled," : "");
+        buffer_printf(b, " | float [batch, %zu] | embedding%s from table ",
+                         e->kinds->dim[table], f->weighted ? "s, pooled with their weights," : f->multi ? "s, pooled," : "");
         export_put_cell(b, e->kinds->name[table]);
         buffer_printf(b, "; key: %s |\n", key_name(e, i));
     } else if (!f->multi) {
         buffer_printf(b, " | int64 [batch] | key of the id: %s |\n", key_name(e, i));
     } else {
-        buffer_printf(b, " | int64 [n], and `.offsets` int64 [batch + 1]%s | keys of all rows: %s; where each row's begin%s |\n",
-                      f->weighted ? ", `.weights` float [n]" : "", key_name(e, i), f->weighted ? "; weight of each key" : "");
+        buffer_printf(b, " | int64 [n], and `.offsets` int64 [batch + 1]%s | the keys of all examples, concatenated: "
+                         "%s; the index of each example's first key%s |\n",
+                      f->weighted ? ", `.weights` float [n]" : "", key_name(e, i), f->weighted ?
+                              "; the weight of each key" : "");
     }
 }
 
 static void put_onnx(struct buffer *b, const struct export *e)
 {
     char ids[160], vectors[160];
-    buffer_puts(b, "\n## ONNX inputs\n\nA key is the XXH3-64 of the id's text as int64 (`key: uint64`: the number; a cross: "
-                   "the mix of the keys of two); a missing id has the key of `missing`. libmtps_infer and its Python module "
-                   "make all inputs of raw rows, with a bundle of the same checkpoint: `mtps_make_keys`, `Model.onnx_inputs`. "
-                   "A key that training never saw counts as zeros.\n\n| input | shape | holds |\n| --- | --- | --- |\n");
+    buffer_puts(b, "\n## ONNX inputs\n\nThe graph takes ids as keys. A key is the XXH3-64 hash of the id's text, as "
+                   "int64. With `key: uint64` it is the number itself, and for a cross it combines the keys of the "
+                   "two features. A missing id has the key of `missing`. To compute all inputs from raw rows, open a "
+                   "bundle of the same checkpoint and call `mtps_make_keys` (C) or `Model.onnx_inputs` (Python). A "
+                   "key that never occurred in training gets an embedding of zeros.\n\n| input | shape | contents |\n"
+                   "| --- | --- | --- |\n");
     for (size_t i = 0; i < e->schema->n_features; i++) {
         bool by_vector = e->schema->features[i].kind == FEATURE_ID &&
                        e->schema->plan->features[i].store != STORE_NUMBER && !export_onnx_has_tables(e);
@@ -185,7 +196,7 @@ static void put_onnx(struct buffer *b, const struct export *e)
             buffer_puts(b, ".duration | float [batch, 1] | duration |\n");
         }
     if (export_onnx_has_tables(e)) return;
-    buffer_puts(b, "\n| table | keys, uint64 | vectors, float |\n| --- | --- | --- |\n");
+    buffer_puts(b, "\n| table | file of keys (uint64) | file of embeddings (float32) |\n| --- | --- | --- |\n");
     for (size_t t = 0; t < e->kinds->n; t++) {
         export_onnx_file(e, t, "ids", ids, sizeof ids);
         export_onnx_file(e, t, "vectors", vectors, sizeof vectors);
@@ -198,30 +209,34 @@ static void put_onnx(struct buffer *b, const struct export *e)
 static void put_vectors(struct buffer *b, const struct export *e)
 {
     const struct sizes_cfg *layers = &e->settings->model.item.mlp.layers;
-    buffer_puts(b, "\n## Vectors of items\n\n`item_ids.txt` has an item a line (column ");
+    buffer_puts(b, "\n## Item vectors\n\n`item_ids.txt` lists one item per line (from column ");
     export_put_cell(b, e->spec->item_key);
     buffer_printf(b,
-                  "), `item_vectors.f32` its vectors: %zu tasks x %zu float32 of unit length, tasks in the order above. "
-                  "The logit of a task is <user, item> / %g plus a constant.\n",
+                  "). `item_vectors.f32` has the vectors in the same order: per item %zu tasks x %zu float32, each "
+                  "of unit length, with the tasks in the order above. The logit of a task is dot(user, item) / %g "
+                  "plus a constant.\n",
                   e->settings->n_tasks, layers->v[layers->n - 1], e->settings->model.temperature);
 }
 
 static void put_promise(struct buffer *b, const struct export *e)
 {
     bool filtered = e->spec->min_count || e->spec->max_age;
-    buffer_puts(b, "\n## Numbers\n\n");
+    buffer_puts(b, "\n## Numerical accuracy\n\n");
     if (e->spec->onnx)
-        buffer_puts(b, "ONNX Runtime's scores are within 1e-5 of those of `mtps predict --ckpt` for rows whose ids have rows.");
+        buffer_puts(b, "For examples whose ids all have embedding rows, the scores of ONNX Runtime are within 1e-5 "
+                       "of those of `mtps predict --ckpt`.");
     else if (e->spec->rows != SECTION_F32)
-        buffer_puts(b, "Rows are rounded, so scores differ slightly from those of the checkpoint: "
-                       "`mtps verify-export` says by how much.");
+        buffer_puts(b, "The embedding rows are rounded, so scores differ slightly from those of the checkpoint. "
+                       "`mtps verify-export` measures the difference.");
     else if (e->spec->project)
-        buffer_puts(b, "Rows were multiplied by the first layer at export, which changes the order of sums: logits are "
-                       "within 1e-6 of those of `mtps predict --ckpt`, relative to their size.");
+        buffer_puts(b, "The embedding rows were multiplied by the first layer at export (`--project`), which changes "
+                       "the order of summation. Logits differ from those of `mtps predict --ckpt` by a relative "
+                       "error of at most 1e-6.");
     else
-        buffer_puts(b, "Scores are those of `mtps predict --ckpt`, bit for bit, on processors of the same kind, for any "
-                       "batch size: `mtps verify-export` checks it.");
-    buffer_puts(b, filtered && !e->spec->onnx ? " Rows with ids that were left out differ.\n" : "\n");
+        buffer_puts(b, "Scores are identical to those of `mtps predict --ckpt`, bit for bit, for any batch size on "
+                       "processors of the same kind. `mtps verify-export` checks this.");
+    buffer_puts(b, filtered && !e->spec->onnx ? " Examples with ids that were left out of the export get different "
+                                                "scores.\n" : "\n");
 }
 
 enum status export_card(const struct export *e, const struct mtps_model *m, const struct export_result *r,
@@ -246,7 +261,8 @@ enum status export_card(const struct export *e, const struct mtps_model *m, cons
                   meta->step, meta->updates, meta->epoch, meta->batch_size, hex, meta->build, e->spec->build, e->spec->onnx ? "model.onnx" : BUNDLE_FILE,
                   r->bytes, *r->id ? ", id " : "", r->id);
     if (e->settings->model.members > 1)
-        buffer_printf(&b, "| members | %zu: a score is the mean of theirs, and a table's dim is that of all together |\n",
+        buffer_printf(&b, "| members | %zu (an ensemble: a score is the mean over the members, and a table's dim is "
+                          "the sum of their dims) |\n",
                       e->settings->model.members);
     put_inputs(&b, e, m);
     put_counters(&b, e, m);

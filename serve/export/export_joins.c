@@ -90,7 +90,7 @@ static enum status sort_rows(struct export_join *x, const char *key, struct erro
     if (x->n_rows) qsort(x->order, x->n_rows, sizeof *x->order, by_mixed);
     for (size_t r = 1; r < x->n_rows; r++)
         if (x->order[r].hash == x->order[r - 1].hash)
-            return error_set(err, ST_DATA, "side table by %s: two keys have one hash, %016llx", key,
+            return error_set(err, ST_DATA, "side table joined on %s: two different keys have the same hash, %016llx", key,
                              (unsigned long long)x->order[r].hash);
     return ST_OK;
 }

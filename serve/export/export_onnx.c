@@ -73,7 +73,7 @@ static enum status write_model(const struct export *e, struct mtps_model *m, con
 static enum status folder_name(const char *dir, char name[PATH_MAX], struct error *err)
 {
     char *real = realpath(dir, NULL);
-    if (!real) return error_set(err, ST_IO, "%s: cannot find its name: %s", dir, strerror(errno));
+    if (!real) return error_set(err, ST_IO, "%s: cannot resolve the path: %s", dir, strerror(errno));
     snprintf(name, PATH_MAX, "%s", strrchr(real, '/') + 1);
     free(real);
     return ST_OK;
@@ -88,8 +88,10 @@ static enum status check_config(const char *path, const char *signature, struct 
     bool same = strstr(text, signature) != NULL;
     mem_free(text);
     if (same) return ST_OK;
-    error_set(err, ST_MISMATCH, "%s: its inputs or outputs differ from this model's", path);
-    return error_hint(err, ST_MISMATCH, "versions of one model share it: export to another folder, or remove it when no version is there");
+    error_set(err, ST_MISMATCH, "%s: the inputs or outputs in this file differ from those of the model being exported",
+                                path);
+    return error_hint(err, ST_MISMATCH, "all versions of a Triton model share this file; export to another folder, "
+                                        "or delete the file if the folder has no versions left");
 }
 
 /* DIR/config.pbtxt, which all versions share. Written before the first version appears: without

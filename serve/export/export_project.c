@@ -42,11 +42,13 @@ static enum status make_plan(struct projecting *p, struct error *err)
     }
     if (n) return ST_OK;
     if (model_n_members(p->from->model)) {
-        error_set(err, ST_USAGE, "--project: a model of %zu members cannot be projected", model_n_members(p->from->model));
-        return error_hint(err, ST_USAGE, "leave --project out, or train with model.members=1");
+        error_set(err, ST_USAGE, "--project is not supported for ensembles, and this model has %zu members",
+                                 model_n_members(p->from->model));
+        return error_hint(err, ST_USAGE, "remove --project, or train with model.members=1");
     }
-    error_set(err, ST_USAGE, "--project: the model has no first layer that reads the rows of ids as they are");
-    return error_hint(err, ST_USAGE, "leave --project out: lr, two_tower, wide parts, cross layers and attention pooling cannot be projected");
+    error_set(err, ST_USAGE, "--project needs a model whose embeddings go directly into its first dense layer");
+    return error_hint(err, ST_USAGE, "remove --project; it does not support lr, two_tower, wide parts, cross layers "
+                                     "or attention pooling");
 }
 
 static enum status project_feature(struct projecting *p, size_t feature, struct error *err)

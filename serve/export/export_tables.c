@@ -380,7 +380,7 @@ enum status export_count_rows(struct export *e, struct error *err)
         uint64_t n = ckpt_table_rows(e->ckpt, e->table[t]);
         if (e->spec->min_count || e->spec->max_age || e->base) TRY(go_over_table(e, t, NULL, &n, err));
         if (n >= UINT32_MAX)
-            return error_set(err, ST_CANTCREATE, "table %s: %llu rows, a bundle's table holds %u",
+            return error_set(err, ST_CANTCREATE, "table %s has %llu rows, but a table in a bundle can hold at most %u",
                              e->kinds->name[t], (unsigned long long)n, UINT32_MAX - 1);
         e->kept[t] = n;
     }

@@ -38,11 +38,11 @@ static void put_valid(struct buffer *b, const struct valid_cfg *v)
         buffer_puts(b, "rows of data.train where ");
         export_put_code(b, v->where.text);
     } else {
-        buffer_printf(b, "%.6g of the rows of data.train, by the hash of ", v->fraction);
+        buffer_printf(b, "a fraction %.6g of the rows of data.train, chosen by the hash of ", v->fraction);
         if (v->by.text)
             export_put_code(b, v->by.text);
         else
-            buffer_puts(b, "their number");
+            buffer_puts(b, "the row number");
     }
 }
 
@@ -54,19 +54,19 @@ static void put_data(struct buffer *b, const struct export *e)
     buffer_puts(b, "| data.train | ");
     put_source(b, &d->train);
     if (known)
-        buffer_printf(b, " |\n| rows of one pass | %" PRIu64 " |\n", ((const uint64_t *)rows->data)[0]);
+        buffer_printf(b, " |\n| training rows per epoch | %" PRIu64 " |\n", ((const uint64_t *)rows->data)[0]);
     else
-        buffer_puts(b, " |\n| rows of one pass | not known: the checkpoint does not say |\n");
-    buffer_puts(b, "| dates of these rows | not known: checkpoints do not hold them |\n");
+        buffer_puts(b, " |\n| training rows per epoch | unknown: the checkpoint does not record it |\n");
+    buffer_puts(b, "| dates of these rows | unknown: checkpoints do not record them |\n");
     for (size_t j = 0; j < d->n_joins; j++) {
         buffer_puts(b, "| side table | ");
         put_source(b, &d->joins[j].source);
-        buffer_puts(b, ", by ");
+        buffer_puts(b, ", joined on ");
         export_put_code(b, d->joins[j].key.text);
         buffer_puts(b, " |\n");
     }
     if (d->valid.given) {
-        buffer_puts(b, "| left out for validation | ");
+        buffer_puts(b, "| held out for validation | ");
         put_valid(b, &d->valid);
         buffer_puts(b, " |\n");
     }
@@ -86,7 +86,7 @@ void export_card_training(const struct export *e, struct buffer *b)
         buffer_puts(b, " |\n");
     }
     if (hot->given && hot->from) {
-        buffer_puts(b, "| went on from | ");
+        buffer_puts(b, "| hot start from | ");
         export_put_code(b, hot->from);
         buffer_printf(b, ", mode %s |\n", hot_mode_name(hot->mode));
     }

@@ -28,7 +28,7 @@ static enum status take_block(void *arg, const struct scored_block *b, struct er
     for (size_t i = 0; i < b->n; i++) {
         struct text id = b->kept[i];
         if (!id.n || memchr(id.s, '\n', id.n))
-            return error_set(err, ST_DATA, "--item-vectors: row %llu has no id, or one with a line end in it",
+            return error_set(err, ST_DATA, "--item-vectors: the item id in row %llu is missing or contains a line break",
                              (unsigned long long)(b->index * SCORE_ROWS_BLOCK + i));
         if (fwrite(id.s, 1, id.n, w->ids) != id.n || fputc('\n', w->ids) == EOF) return cannot_write(w, err);
     }
@@ -55,7 +55,7 @@ static void warn_bad_rows(const struct export_spec *spec, const struct bad_rows 
 {
     char text[128];
     if (!b->n_bad || !spec->warn) return;
-    snprintf(text, sizeof text, "--item-vectors: %llu bad rows left out of %llu", (unsigned long long)b->n_bad,
+    snprintf(text, sizeof text, "--item-vectors: skipped %llu invalid rows out of %llu", (unsigned long long)b->n_bad,
              (unsigned long long)(b->n_bad + b->n_good));
     spec->warn(NULL, text);
     for (size_t i = 0; i < b->n_shown; i++) spec->warn(NULL, b->shown[i]);

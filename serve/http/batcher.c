@@ -177,7 +177,7 @@ static enum status start(struct batcher *b, struct error *err)
         struct table *t = &b->tables[b->n_started];
         t->b = b;
         int code = pthread_create(&t->thread, NULL, work, t);
-        if (code) return error_set(err, ST_INTERNAL, "a thread cannot be started: %s", strerror(code));
+        if (code) return error_set(err, ST_INTERNAL, "cannot start a thread: %s", strerror(code));
     }
     return ST_OK;
 }

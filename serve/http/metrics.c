@@ -25,9 +25,10 @@ static void one(struct jsonout *out, const char *name, const char *type, const c
 static void put_forms(struct metrics *m, struct jsonout *out)
 {
     static const char *const labels[METRICS_FORMS] = {"form=\"infer\"", "form=\"predict\"", "form=\"other\""};
-    head(out, "mtps_answers_total", "counter", "Answers by form of the request and status.");
+    head(out, "mtps_answers_total", "counter", "HTTP responses, by kind of endpoint and status code.");
     for (size_t f = 0; f < METRICS_FORMS; f++) counts_write_answers(&m->forms[f], "mtps_answers_total", labels[f], out);
-    head(out, "mtps_answer_seconds", "histogram", "Time from the whole request to the whole answer.");
+    head(out, "mtps_answer_seconds", "histogram", "Seconds from receiving the complete request to having the "
+                                                  "complete response.");
     for (size_t f = 0; f < METRICS_FORMS; f++) counts_write_seconds(&m->forms[f], "mtps_answer_seconds", labels[f], out);
 }
 
@@ -38,9 +39,10 @@ static void put_models(struct models *models, struct jsonout *out)
         size_t place;
     } counters[] = {
         {"mtps_rows_total", "Rows scored.", offsetof(struct models_item, rows)},
-        {"mtps_requests_total", "Requests for scores that were answered with them.", offsetof(struct models_item, requests)},
-        {"mtps_versions_opened_total", "Versions opened since the start.", offsetof(struct models_item, opened)},
-        {"mtps_versions_refused_total", "Versions that could not be used.", offsetof(struct models_item, refused)}};
+        {"mtps_requests_total", "Scoring requests that succeeded.", offsetof(struct models_item, requests)},
+        {"mtps_versions_opened_total", "Model versions loaded since the server started.",
+                                       offsetof(struct models_item, opened)},
+        {"mtps_versions_refused_total", "Model versions that failed to load.", offsetof(struct models_item, refused)}};
     for (size_t c = 0; c < sizeof counters / sizeof *counters; c++) {
         head(out, counters[c].name, "counter", counters[c].help);
         for (size_t i = 0; i < models->n_items; i++) {
@@ -80,10 +82,12 @@ static void put_versions(struct models *models, struct jsonout *out)
         const char *name, *type, *help;
         void (*put)(struct served *v, const char *name, const char *labels, struct jsonout *out);
     } families[] = {
-        {"mtps_version", "gauge", "1 for each version that is open.", put_open},
-        {"mtps_version_rows_total", "counter", "Rows scored by a version.", put_rows},
-        {"mtps_version_answers_total", "counter", "Answers to requests for a version's scores, by status.", put_version_answers},
-        {"mtps_version_answer_seconds", "histogram", "Their time from the whole request to the whole answer.", put_version_seconds}};
+        {"mtps_version", "gauge", "1 for each model version that is loaded.", put_open},
+        {"mtps_version_rows_total", "counter", "Rows scored, by model version.", put_rows},
+        {"mtps_version_answers_total", "counter", "Responses to scoring requests, by model version and status code.",
+                                                  put_version_answers},
+        {"mtps_version_answer_seconds", "histogram", "Latency of scoring requests in seconds, by model version.",
+                                                     put_version_seconds}};
     for (size_t f = 0; f < sizeof families / sizeof *families; f++) {
         head(out, families[f].name, families[f].type, families[f].help);
         for (size_t i = 0; i < models->n_items; i++) {
@@ -104,8 +108,8 @@ static void put_batches(struct batcher *batcher, struct jsonout *out)
     struct batcher_counts c;
     batcher_count(batcher, &c);
     one(out, "mtps_batches_total", "counter", "Batches scored.", c.batches);
-    one(out, "mtps_batch_rows_total", "counter", "Rows of all batches.", c.rows);
-    one(out, "mtps_batch_waiting", "gauge", "Requests that wait for their batch.", c.waiting);
+    one(out, "mtps_batch_rows_total", "counter", "Rows scored in batches.", c.rows);
+    one(out, "mtps_batch_waiting", "gauge", "Requests waiting in the queue for a batch.", c.waiting);
 }
 
 static uint64_t resident_bytes(void)
@@ -124,10 +128,12 @@ void metrics_write(struct metrics *m, struct models *models, struct batcher *bat
     put_models(models, out);
     put_versions(models, out);
     if (batcher) put_batches(batcher, out);
-    head(out, "mtps_connections_cut_total", "counter", "Connections cut at a time limit.");
+    head(out, "mtps_connections_cut_total", "counter", "Connections closed because of a timeout.");
     for (size_t i = 0; i < METRICS_LIMITS; i++)
         counts_print(out, "mtps_connections_cut_total{limit=\"%s\"} %" PRIu64 "\n", limits[i], get(&m->cut[i]));
     one(out, "mtps_connections", "gauge", "Open connections.", (uint64_t)atomic_load(&m->connections));
-    one(out, "mtps_request_memory_bytes", "gauge", "Memory that large requests take now.", atomic_load(&memory->used));
-    one(out, "process_resident_memory_bytes", "gauge", "Resident memory, with the pages of bundles.", resident_bytes());
+    one(out, "mtps_request_memory_bytes", "gauge", "Bytes of memory that large requests are using.",
+                                                   atomic_load(&memory->used));
+    one(out, "process_resident_memory_bytes", "gauge", "Resident memory in bytes, including the mapped pages of "
+                                                       "bundles.", resident_bytes());
 }

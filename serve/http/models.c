@@ -149,8 +149,9 @@ static void remember_broken(struct models_item *item, uint64_t version, struct s
 
 static enum status not_followed(const char *path, struct error *err)
 {
-    error_set(err, ST_NOINPUT, "%s: a symbolic link, which is not followed", path);
-    return error_hint(err, ST_NOINPUT, "put the folder or file itself there; the path given to --bundle may be a link");
+    error_set(err, ST_NOINPUT, "%s: is a symbolic link, and links inside a served folder are not followed", path);
+    return error_hint(err, ST_NOINPUT, "replace the link with the folder or file itself; only the path given to "
+                                       "--bundle may be a link");
 }
 
 /* version 0: the place is a bundle itself. */
@@ -180,14 +181,15 @@ static bool is_name(const char *name)
 static enum status check_name(const struct models *m, const struct models_item *item, const char *name, struct error *err)
 {
     if (!is_name(name)) {
-        error_set(err, ST_USAGE, "%s: \"%s\" cannot be part of a URL", item->path, name);
-        return error_hint(err, ST_USAGE, "give it a name of letters, digits, '.', '_' and '-': NAME=%s", item->path);
+        error_set(err, ST_USAGE, "%s: the model name \"%s\" cannot be used in a URL", item->path, name);
+        return error_hint(err, ST_USAGE, "choose a name of letters, digits, '.', '_' and '-' with --bundle NAME=%s",
+                                         item->path);
     }
     for (size_t i = 0; i < m->n_items; i++) {
         const struct models_item *other = &m->items[i];
         if (other == item || !other->name || strcmp(other->name, name) != 0) continue;
         error_set(err, ST_USAGE, "two models have the name %s: %s and %s", name, other->path, item->path);
-        return error_hint(err, ST_USAGE, "give one of them another name: NAME=PATH");
+        return error_hint(err, ST_USAGE, "give one of them another name with --bundle NAME=PATH");
     }
     return ST_OK;
 }
@@ -215,9 +217,9 @@ static enum status open_version(struct models *m, struct models_item *item, uint
     /* Once a model: its clients may send what a file held in another form. */
     bool as_written = (*out)->model->settings->data.values.reading == READ_AS_WRITTEN;
     if (!atomic_fetch_add(&item->opened, 1) && as_written)
-        say(m, false, "%s: reads values as written: the ids 101.0 and 101 are two; train with "
-                      "data.values: normalized to make them one (docs/values.md)", item->name);
-    say(m, false, "%s: version %" PRIu64 " is open", item->name, (*out)->version);
+        say(m, false, "%s: this model compares ids exactly as written, so 101.0 and 101 are different ids; train "
+                      "with data.values: normalized to treat them as the same (docs/values.md)", item->name);
+    say(m, false, "%s: version %" PRIu64 " is loaded", item->name, (*out)->version);
     return ST_OK;
 }
 
@@ -241,7 +243,7 @@ static struct served *open_stamped(struct models *m, struct models_item *item, u
     }
     atomic_fetch_add(&item->refused, 1);
     remember_broken(item, version, t);
-    say(m, true, "%s: version %" PRIu64 " cannot be used: %s", item->name ? item->name : item->path, version,
+    say(m, true, "%s: version %" PRIu64 " cannot be loaded: %s", item->name ? item->name : item->path, version,
         err->text);
     return NULL;
 }
@@ -270,7 +272,7 @@ static void put_versions(struct models *m, struct models_item *item, struct serv
     item->n_versions = n;
     pthread_mutex_unlock(&item->lock);
     for (size_t i = 0; i < n_old; i++) {
-        if (!open_one(item, old[i]->version)) say(m, false, "%s: version %" PRIu64 " is let go", item->name, old[i]->version);
+        if (!open_one(item, old[i]->version)) say(m, false, "%s: version %" PRIu64 " is unloaded", item->name, old[i]->version);
         served_release(old[i]);
     }
 }
@@ -310,7 +312,7 @@ static enum status open_first(struct models *m, struct models_item *item, struct
 {
     struct served *v = NULL;
     if (!is_bundle(item->path)) {
-        error_set(err, ST_NOINPUT, "%s: neither a bundle nor a folder of versions", item->path);
+        error_set(err, ST_NOINPUT, "%s: is neither a bundle nor a folder of exported versions", item->path);
         return look_at(m, item, err);
     }
     TRY(open_version(m, item, 0, &v, err));

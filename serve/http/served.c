@@ -53,7 +53,8 @@ static enum status read_all(const char *path, struct warm_up *w, struct error *e
         w->n += (size_t)got;
     }
     close(fd);
-    if (!ok) return error_set(err, ST_DATA, "%s: not readable, or over %d bytes", path, SERVED_MAX_WARM_UP);
+    if (!ok) return error_set(err, ST_DATA, "%s: the warm-up request cannot be read, or is larger than %d bytes",
+                                            path, SERVED_MAX_WARM_UP);
     if (!w->text) return mem_error(err, path, (size_t)s.st_size);
     w->text[w->n] = 0;
     return ST_OK;

@@ -16,24 +16,30 @@ enum { MIB = 1 << 20, OTHER_FILES = 256 + CLOSING_MOST };
     {name, unit, help, least, most, usual, offsetof(struct server_numbers, field)}
 
 const struct server_option server_options[] = {
-    OPTION("port", port, "N", 0, 65535, 8080, "port; 0: one that is free"),
-    OPTION("threads", threads, "N", 0, 1024, 0, "threads that read, score and answer; 0: as many as processors"),
-    OPTION("versions", versions, "N", 1, MODELS_MAX_VERSIONS, 1, "newest versions of each model that are open"),
-    OPTION("poll", poll, "S", 0, 86400, 2, "seconds between two looks for new versions; 0: only on SIGHUP"),
-    OPTION("batch-rows", batch_rows, "N", 1, 65536, 1, "score requests together, up to N rows; 1: each by itself"),
+    OPTION("port", port, "N", 0, 65535, 8080, "TCP port to listen on; 0 picks a free one"),
+    OPTION("threads", threads, "N", 0, 1024, 0, "threads that handle requests; 0 means one per processor"),
+    OPTION("versions", versions, "N", 1, MODELS_MAX_VERSIONS, 1,
+            "how many of the newest versions of each model to keep loaded"),
+    OPTION("poll", poll, "S", 0, 86400, 2, "seconds between checks for new versions; 0 checks only on SIGHUP"),
+    OPTION("batch-rows", batch_rows, "N", 1, 65536, 1, "combine requests into batches of up to N rows; 1 turns "
+                                                       "batching off"),
     OPTION("batch-window", batch_window, "US", 0, 1000000, 500, "microseconds that a batch waits for more requests"),
-    OPTION("max-waiting", max_waiting, "N", 1, 1000000, 256, "requests that wait for their batch; more: 503"),
-    OPTION("max-rows", max_rows, "N", 1, 1 << 24, 4096, "rows of a request; more: 413"),
-    OPTION("max-values", max_values, "N", 1, 1 << 30, 1000000, "values of a request, in all rows and inputs; more: 413"),
-    OPTION("max-body", max_body, "BYTES", 1, UINT64_C(1) << 31, 8 * MIB, "bytes of a request's body; more: 413"),
+    OPTION("max-waiting", max_waiting, "N", 1, 1000000, 256,
+            "maximum number of requests waiting for a batch; further ones get HTTP 503"),
+    OPTION("max-rows", max_rows, "N", 1, 1 << 24, 4096, "maximum rows per request; larger requests get HTTP 413"),
+    OPTION("max-values", max_values, "N", 1, 1 << 30, 1000000,
+            "maximum values per request, over all rows and inputs; larger requests get HTTP 413"),
+    OPTION("max-body", max_body, "BYTES", 1, UINT64_C(1) << 31, 8 * MIB,
+            "maximum size of a request body; larger requests get HTTP 413"),
     OPTION("max-memory", max_memory, "BYTES", MIB, UINT64_C(1) << 40, 512 * (uint64_t)MIB,
-           "memory that the large requests of a moment take together; more: 503"),
-    OPTION("max-connections", max_connections, "N", 1, 1000000, 1024, "open connections; more: 503"),
-    OPTION("header-time", header_time, "S", 1, 86400, 10, "seconds for a request's headers"),
-    OPTION("body-time", body_time, "S", 1, 86400, 30, "seconds for a request's body"),
-    OPTION("idle-time", idle_time, "S", 1, 86400, 60, "seconds between two requests of a connection"),
-    OPTION("write-time", write_time, "S", 1, 86400, 30, "seconds in which a client takes its answer"),
-    OPTION("drain-time", drain_time, "S", 0, 86400, 5, "seconds that requests have to end after SIGTERM")};
+           "maximum memory for all large requests in progress; further ones get HTTP 503"),
+    OPTION("max-connections", max_connections, "N", 1, 1000000, 1024,
+            "maximum number of open connections; further ones get HTTP 503"),
+    OPTION("header-time", header_time, "S", 1, 86400, 10, "timeout in seconds for receiving a request's headers"),
+    OPTION("body-time", body_time, "S", 1, 86400, 30, "timeout in seconds for receiving a request's body"),
+    OPTION("idle-time", idle_time, "S", 1, 86400, 60, "seconds after which an idle connection is closed"),
+    OPTION("write-time", write_time, "S", 1, 86400, 30, "timeout in seconds for sending a response"),
+    OPTION("drain-time", drain_time, "S", 0, 86400, 5, "seconds that requests in progress get to finish after SIGTERM")};
 const size_t n_server_options = sizeof server_options / sizeof *server_options;
 
 void server_defaults(struct server_numbers *numbers)
@@ -93,7 +99,7 @@ static enum status start_watch(struct server *s, struct error *err)
     pthread_condattr_destroy(&attr);
     int code = pthread_create(&s->watcher, NULL, watch, s);
     s->watching = code == 0;
-    return code ? error_set(err, ST_INTERNAL, "a thread cannot be started: %s", strerror(code)) : ST_OK;
+    return code ? error_set(err, ST_INTERNAL, "cannot start a thread: %s", strerror(code)) : ST_OK;
 }
 
 static void stop_watch(struct server *s)
@@ -131,19 +137,21 @@ static enum status allow_files(uint64_t connections, struct error *err)
     rlim_t need = connections + OTHER_FILES;
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= need) return ST_OK;
     if (limit.rlim_max != RLIM_INFINITY && limit.rlim_max < need) {
-        error_set(err, ST_USAGE, "--max-connections %llu needs %llu open files, and %llu are allowed",
+        error_set(err, ST_USAGE, "--max-connections %llu needs %llu open files, but the system limit is %llu",
                   (unsigned long long)connections, (unsigned long long)need, (unsigned long long)limit.rlim_max);
-        return error_hint(err, ST_USAGE, "allow more (ulimit -Hn) or take fewer connections");
+        return error_hint(err, ST_USAGE, "raise the hard limit (ulimit -Hn), or lower --max-connections");
     }
     limit.rlim_cur = need;
-    return setrlimit(RLIMIT_NOFILE, &limit) == 0 ? ST_OK : error_set(err, ST_INTERNAL, "the number of open files cannot be set");
+    return setrlimit(RLIMIT_NOFILE, &limit) == 0 ? ST_OK : error_set(err, ST_INTERNAL,
+            "cannot raise the limit on open files");
 }
 
 /* Said to people; somebody should look. */
 static void say_waiting(const struct server *s, const struct server_place *p)
 {
     char text[1024];
-    snprintf(text, sizeof text, "%s: no version that can be used: the other models are served, and this one when a version comes",
+    snprintf(text, sizeof text, "%s: no usable version yet; the other models are served, and this one will be once a "
+                                "version appears",
              p->name ? p->name : p->path);
     if (s->spec.say) s->spec.say(s->spec.arg, true, text);
 }

@@ -87,11 +87,11 @@ static bool find_model(struct service *s, struct call *call)
     raw_text_print(*m, SHOWN, model, sizeof model);
     raw_text_print(*v, SHOWN, number, sizeof number);
     if (waits)
-        snprintf(text, sizeof text, "model %s has no version that can be used yet", model);
+        snprintf(text, sizeof text, "model %s has no usable version yet", model);
     else if (call->item)
-        snprintf(text, sizeof text, "version %s of model %s is not open", number, model);
+        snprintf(text, sizeof text, "version %s of model %s is not loaded", number, model);
     else
-        snprintf(text, sizeof text, "there is no model %s", model);
+        snprintf(text, sizeof text, "there is no model named %s", model);
     fail(call, waits ? 503 : 404, text, "");
     return false;
 }
@@ -185,7 +185,7 @@ static enum service_step score(struct service *s, struct call *call)
 enum service_step service_submit(struct service *s, struct call *call)
 {
     if (batcher_submit(s->batcher, &call->job)) return SERVICE_WAIT;
-    service_refuse(s, call, 503, "too many requests wait");
+    service_refuse(s, call, 503, "too many requests are waiting; retry later");
     let_go(call);
     return SERVICE_DONE;
 }

@@ -26,11 +26,11 @@ enum mtps_status mtps_open(const char *path, unsigned flags, struct mtps_model *
 {
     struct error err;
     bool skip = flags & MTPS_SKIP_BIG_CHECKS;
-    if (!model) return misuse("mtps_open: model is NULL: there is no place for it", error);
+    if (!model) return misuse("mtps_open: model is NULL; it must point to the variable that receives the model", error);
     *model = NULL;
     if (!path) return misuse("mtps_open: path is NULL", error);
     if (flags & ~(unsigned)(MTPS_SKIP_BIG_CHECKS | MTPS_BF16))
-        return misuse("mtps_open: flags has bits that this version does not know", error);
+        return misuse("mtps_open: flags contains bits that this version of the library does not support", error);
     enum status st = loaded_open(path, skip ? BUNDLE_CHECK_SMALL : BUNDLE_CHECK_ALL, model, &err);
     if (st == ST_OK && flags & MTPS_BF16) {
         st = infer_use_bf16((*model)->infer, &err);

@@ -88,7 +88,8 @@ static enum status find_file(const char *path, char *out, size_t size, struct er
     struct stat s;
     if (stat(path, &s)) {
         error_set(err, ST_NOINPUT, "%s: cannot open it: %s", path, strerror(errno));
-        return error_hint(err, ST_NOINPUT, "name what 'mtps export -o' wrote: %s, the folder of a version or that of versions", BUNDLE_FILE);
+        return error_hint(err, ST_NOINPUT, "give the folder that 'mtps export -o' wrote, one of its version folders, "
+                                           "or a %s file", BUNDLE_FILE);
     }
     int n = snprintf(out, size, "%s", path);
     if (S_ISDIR(s.st_mode)) {
@@ -96,9 +97,9 @@ static enum status find_file(const char *path, char *out, size_t size, struct er
         if (n > 0 && (size_t)n < size && access(out, F_OK)) {
             unsigned long version = newest_version(path);
             if (!version) {
-                error_set(err, ST_NOINPUT, "%s: neither %s nor a folder of a version is in it", path,
+                error_set(err, ST_NOINPUT, "%s: contains neither %s nor a numbered version folder", path,
                           BUNDLE_FILE);
-                return error_hint(err, ST_NOINPUT, "'mtps export --ckpt PATH -o %s' makes one", path);
+                return error_hint(err, ST_NOINPUT, "create a version with 'mtps export --ckpt PATH -o %s'", path);
             }
             n = snprintf(out, size, "%s/%lu/%s", path, version, BUNDLE_FILE);
         }
@@ -112,7 +113,7 @@ static enum status map_fd(struct bundle *b, int fd, struct error *err)
     struct stat s;
     if (fstat(fd, &s) || !S_ISREG(s.st_mode)) return error_set(err, ST_NOINPUT, "%s: not a regular file", b->path);
     b->bytes = (uint64_t)s.st_size;
-    if (b->bytes < BUNDLE_PREFIX) return damaged(b, err, "shorter than a bundle's first 64 bytes");
+    if (b->bytes < BUNDLE_PREFIX) return damaged(b, err, "the file is too short to be a bundle (under 64 bytes)");
     void *map = mmap(NULL, b->bytes, PROT_READ, MAP_SHARED, fd, 0);
     if (map == MAP_FAILED)
         return error_set(err, ST_IO, "%s: cannot map %llu bytes: %s", b->path, (unsigned long long)b->bytes,
@@ -144,19 +145,22 @@ static bool all_zero(const void *bytes, size_t n)
 static enum status read_prefix(struct bundle *b, struct bundle_prefix *p, struct error *err)
 {
     memcpy(p, b->map, sizeof *p);
-    if (memcmp(p->magic, bundle_magic, sizeof p->magic) != 0) return damaged(b, err, "not a bundle: the first 8 bytes differ");
+    if (memcmp(p->magic, bundle_magic, sizeof p->magic) != 0) return damaged(b, err,
+            "not a bundle: the file does not start with a bundle's signature");
     if (p->version != BUNDLE_VERSION)
-        return error_set(err, ST_DATA, "%s: bundle version %llu, this program reads %d", b->path,
+        return error_set(err, ST_DATA, "%s: the bundle has format version %llu, but this program reads version %d", b->path,
                          (unsigned long long)p->version, BUNDLE_VERSION);
-    if (!all_zero(p->zero, sizeof p->zero)) return damaged(b, err, "reserved bytes of the prefix are not 0");
+    if (!all_zero(p->zero, sizeof p->zero)) return damaged(b, err,
+            "corrupt bundle: the reserved bytes at the start of the file are not 0");
     if (p->file_bytes != b->bytes)
-        return error_set(err, ST_DATA, "%s: %llu bytes long, the prefix says %llu", b->path,
+        return error_set(err, ST_DATA, "%s: truncated or corrupt bundle: the file has %llu bytes, but should have "
+                                       "%llu", b->path,
                          (unsigned long long)b->bytes, (unsigned long long)p->file_bytes);
     if (p->header_bytes > BUNDLE_MAX_HEADER || p->header_bytes > b->bytes - BUNDLE_PREFIX)
-        return damaged(b, err, "the header is longer than the file or than 16 MiB");
+        return damaged(b, err, "corrupt bundle: the header's length exceeds the file size or 16 MiB");
     const unsigned char *text = b->map + BUNDLE_PREFIX;
     if (hash_bytes(text, p->header_bytes, 0) != p->header_checksum)
-        return damaged(b, err, "checksum of the header");
+        return damaged(b, err, "corrupt bundle: the checksum of the header does not match");
     return ST_OK;
 }
 
@@ -170,7 +174,7 @@ enum status bundle_text(const struct bundle *b, const char *key, const char **ou
                         struct error *err)
 {
     const struct node *n = node_get(b->header, key);
-    if (!n || n->kind != NODE_SCALAR || n->plain) return header_fault(b, key, "a text is expected", err);
+    if (!n || n->kind != NODE_SCALAR || n->plain) return header_fault(b, key, "expected a string", err);
     *out = n->text;
     return ST_OK;
 }
@@ -193,7 +197,7 @@ enum status bundle_number(const struct bundle *b, const char *key, uint64_t *out
 {
     return bundle_whole(node_get(b->header, key), out)
                ? ST_OK
-               : header_fault(b, key, "a whole number is expected", err);
+               : header_fault(b, key, "expected a non-negative integer", err);
 }
 
 static bool hex16(const struct node *n, uint64_t *out)
@@ -268,26 +272,27 @@ static enum status read_section(struct bundle *b, const struct node *list, size_
     struct bundle_section *s = &b->sections[i];
     const struct node *e = list->items[i];
     uint64_t rows, cols, limit = UINT64_C(1) << 40;
-    if (e->kind != NODE_LIST || e->n != 5) return section_fault(b, i, "five values are expected", err);
+    if (e->kind != NODE_LIST || e->n != 5) return section_fault(b, i,
+            "expected five values (name, type, rows, columns, checksum)", err);
     if (e->items[0]->kind != NODE_SCALAR || !bundle_good_name(e->items[0]->text))
-        return section_fault(b, i, "not a name", err);
+        return section_fault(b, i, "invalid name", err);
     s->name = e->items[0]->text;
     if (i && strcmp(b->sections[i - 1].name, s->name) >= 0)
-        return section_fault(b, i, "names are not in strictly increasing order", err);
+        return section_fault(b, i, "the section names are not in strictly increasing order", err);
     if (!read_type(e->items[1], &s->type)) return section_fault(b, i, "unknown type", err);
     if (!bundle_whole(e->items[2], &rows) || !bundle_whole(e->items[3], &cols) || rows > limit || cols > limit)
-        return section_fault(b, i, "not a shape", err);
+        return section_fault(b, i, "invalid shape", err);
     s->rows = rows;
     s->cols = cols;
-    if (!hex16(e->items[4], &s->checksum)) return section_fault(b, i, "not a checksum", err);
+    if (!hex16(e->items[4], &s->checksum)) return section_fault(b, i, "invalid checksum", err);
     s->offset = *at;
     if (!bundle_section_bytes(s, &s->bytes) || s->bytes > b->bytes - *at)
-        return section_fault(b, i, "does not fit the file", err);
+        return section_fault(b, i, "extends past the end of the file", err);
     s->data = b->map + *at;
     uint64_t end = s->offset + s->bytes;
     *at = bundle_align(end);
-    if (*at > b->bytes) return section_fault(b, i, "the file ends before its padding", err);
-    if (!all_zero(b->map + end, *at - end)) return section_fault(b, i, "bytes behind it are not 0", err);
+    if (*at > b->bytes) return section_fault(b, i, "the file ends before the section's padding does", err);
+    if (!all_zero(b->map + end, *at - end)) return section_fault(b, i, "the padding after the section is not 0", err);
     return ST_OK;
 }
 
@@ -295,12 +300,12 @@ static enum status read_sections(struct bundle *b, uint64_t at, struct error *er
 {
     const struct node *list = node_get(b->header, "sections");
     if (!list || list->kind != NODE_LIST || list->n > BUNDLE_MAX_SECTIONS)
-        return header_fault(b, "sections", "a list of at most 65536 is expected", err);
+        return header_fault(b, "sections", "expected a list of at most 65536 entries", err);
     b->n_sections = list->n;
     b->sections = arena_take(b->arena, list->n + 1, sizeof *b->sections);
     if (!b->sections) return mem_error(err, b->path, list->n * sizeof *b->sections);
     for (size_t i = 0; i < list->n; i++) TRY(read_section(b, list, i, &at, err));
-    return at == b->bytes ? ST_OK : damaged(b, err, "bytes follow the last section");
+    return at == b->bytes ? ST_OK : damaged(b, err, "corrupt bundle: extra bytes follow the last section");
 }
 
 static enum status check_sections(const struct bundle *b, enum bundle_checks checks,
@@ -309,7 +314,7 @@ static enum status check_sections(const struct bundle *b, enum bundle_checks che
     for (size_t i = 0; i < b->n_sections; i++) {
         const struct bundle_section *s = &b->sections[i];
         if (checks == BUNDLE_CHECK_SMALL && s->bytes > BUNDLE_SMALL) continue;
-        if (hash_bytes(s->data, s->bytes, 0) != s->checksum) return section_fault(b, i, "checksum", err);
+        if (hash_bytes(s->data, s->bytes, 0) != s->checksum) return section_fault(b, i, "the checksum does not match; the bundle is corrupt", err);
     }
     return ST_OK;
 }
@@ -319,8 +324,8 @@ static enum status check_id(struct bundle *b, const char *header, size_t n, stru
 {
     const char *id = NULL;
     TRY(bundle_text(b, "id", &id, err));
-    if (!bundle_header_id(header, n, b->id)) return header_fault(b, "id", "it does not stand where it belongs", err);
-    return strcmp(id, b->id) == 0 ? ST_OK : header_fault(b, "id", "is not that of this header", err);
+    if (!bundle_header_id(header, n, b->id)) return header_fault(b, "id", "must be at the start of the header", err);
+    return strcmp(id, b->id) == 0 ? ST_OK : header_fault(b, "id", "does not match the header's contents", err);
 }
 
 static enum status parse_header(struct bundle *b, const struct bundle_prefix *p,
@@ -332,11 +337,11 @@ static enum status parse_header(struct bundle *b, const struct bundle_prefix *p,
     enum status st = flow_parse(b->arena, text, p->header_bytes, "header", &header, &inner);
     if (st == ST_NOMEM) return mem_error(err, b->path, p->header_bytes);
     if (st != ST_OK) return damaged(b, err, inner.text);
-    if (header->kind != NODE_MAP) return damaged(b, err, "header: a mapping is expected");
+    if (header->kind != NODE_MAP) return damaged(b, err, "corrupt bundle: the header is not a JSON object");
     b->header = header;
     const char *format = NULL;
     TRY(bundle_text(b, "format", &format, err));
-    if (strcmp(format, "mtps-bundle") != 0) return header_fault(b, "format", "mtps-bundle is expected", err);
+    if (strcmp(format, "mtps-bundle") != 0) return header_fault(b, "format", "expected mtps-bundle", err);
     TRY(bundle_text(b, "settings", &b->settings, err));
     return check_id(b, text, p->header_bytes, err);
 }
@@ -349,7 +354,7 @@ static enum status read_file(struct bundle *b, enum bundle_checks checks, struct
     TRY(parse_header(b, &p, err));
     uint64_t end = BUNDLE_PREFIX + p.header_bytes, at = bundle_align(end);
     if (at > b->bytes || !all_zero(b->map + end, at - end))
-        return damaged(b, err, "bytes behind the header are not 0");
+        return damaged(b, err, "corrupt bundle: the padding after the header is not 0");
     TRY(read_sections(b, at, err));
     return check_sections(b, checks, err);
 }

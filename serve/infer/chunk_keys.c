@@ -44,14 +44,16 @@ static void check_keys(const struct schema_feature *f, const struct mtps_column 
     for (size_t r = 0; c->offsets && r < k->n; r++) {
         struct key_range at = keys_of(c, k, r);
         if (at.end < at.begin) {
-            fault(k, r, error_set(k->err, ST_DATA, "%s: offsets are not in order", f->name));
+            fault(k, r, error_set(k->err, ST_DATA, "%s: offsets must not decrease", f->name));
         } else if (at.end - at.begin > 1 && !many) {
-            fault(k, r, error_set(k->err, ST_DATA, "%s: %zu keys where one is expected", f->name, at.end - at.begin));
+            fault(k, r, error_set(k->err, ST_DATA, "%s: got %zu keys, but this feature takes a single key",
+                                                   f->name, at.end - at.begin));
         } else if (at.end > at.begin && !c->keys) {
-            fault(k, r, error_set(k->err, ST_USAGE, "%s: keys are not given", f->name));
+            fault(k, r, error_set(k->err, ST_USAGE, "%s: the column's keys are NULL", f->name));
         }
     }
-    if (!c->offsets && !c->keys && k->n) fault(k, 0, error_set(k->err, ST_USAGE, "%s: keys are not given", f->name));
+    if (!c->offsets && !c->keys && k->n) fault(k, 0, error_set(k->err, ST_USAGE,
+            "%s: the column's keys are NULL", f->name));
 }
 
 static void check_weights(const struct schema_feature *f, const struct mtps_column *c, struct rows_of_keys *k)
@@ -60,7 +62,7 @@ static void check_weights(const struct schema_feature *f, const struct mtps_colu
         struct key_range at = keys_of(c, k, r);
         for (size_t i = at.begin; i < at.end; i++)
             if (!isfinite(c->numbers[i])) {
-                fault(k, r, error_set(k->err, ST_DATA, "%s: a weight that is not finite", f->name));
+                fault(k, r, error_set(k->err, ST_DATA, "%s: a weight is NaN or infinite", f->name));
                 break;
             }
     }
@@ -109,13 +111,13 @@ static void copy_numbers(struct mtps_scorer *s, size_t feature, const struct mtp
     const struct schema_feature *f = &s->model->schema->features[feature];
     size_t width = s->model->features[feature].width;
     if (!c->numbers) {
-        if (k->n) fault(k, 0, error_set(k->err, ST_USAGE, "%s: numbers are not given", f->name));
+        if (k->n) fault(k, 0, error_set(k->err, ST_USAGE, "%s: the column's numbers are NULL", f->name));
         return;
     }
     for (size_t r = 0; r < k->n; r++)
         for (size_t j = 0; j < width; j++)
             if (isinf(c->numbers[(k->first + r) * width + j]))
-                fault(k, r, error_set(k->err, ST_DATA, "%s: a number that is not finite", f->name));
+                fault(k, r, error_set(k->err, ST_DATA, "%s: a number is not finite", f->name));
     if (f->kind == FEATURE_ID && !has_room(&s->ids[f->place], k->n, k)) return;
     for (size_t r = 0; r < k->n; r++) {
         if (f->kind == FEATURE_ID) s->ids[f->place].off[r] = (uint32_t)r;
@@ -150,7 +152,7 @@ static void copy_durations(struct mtps_scorer *s, const float *durations, struct
         for (size_t t = 0; t < tasks; t++) {
             float d = durations[(k->first + r) * tasks + t];
             if (settings->tasks[t].loss != LOSS_COMPLETION) continue;
-            if (isinf(d)) fault(k, r, error_set(k->err, ST_DATA, "%s: a duration that is not finite", settings->tasks[t].name));
+            if (isinf(d)) fault(k, r, error_set(k->err, ST_DATA, "%s: a duration is not finite", settings->tasks[t].name));
             s->durations[r * tasks + t] = d > 0 ? d : 0;
         }
 }

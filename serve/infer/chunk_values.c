@@ -59,9 +59,9 @@ static enum status scalar(struct mtps_scorer *s, const struct mtps_value *v, siz
         x = (struct value){.kind = VALUE_FLOAT, .f = v->u.real};
         break;
     case MTPS_LIST:
-        return misfit(s, input, "a list where one value is expected", err);
+        return misfit(s, input, "got a list, but this input takes a single value", err);
     default:
-        return misfit(s, input, "a value of unknown kind", err);
+        return misfit(s, input, "the value has an unknown kind", err);
     }
     *out = value_id_text(&x, s->digits + s->n_digits);
     s->n_digits += out->n;
@@ -105,9 +105,9 @@ static void put_escaped(struct mtps_scorer *s, struct text t)
 static enum status put_pair(struct mtps_scorer *s, const struct mtps_value *v,
                             const struct loaded_column *c, bool quotes, struct error *err)
 {
-    if (!c->pair) return misfit(s, c->input, "a list where one value is expected", err);
+    if (!c->pair) return misfit(s, c->input, "got a list, but this input takes a single value", err);
     if (v->n != 2)
-        return error_set(err, ST_DATA, "%s: a list of %zu values where an id and its weight are expected",
+        return error_set(err, ST_DATA, "%s: expected an id and its weight, but got a list of %zu values",
                          s->model->inputs[c->input].name, v->n);
     for (size_t i = 0; i < 2; i++) {
         struct text t;

@@ -76,7 +76,7 @@ static enum status read_columns(const struct mtps_model *m, struct raw_columns *
 {
     const struct node *list = node_get(m->bundle->header, "columns");
     if (!list || list->kind != NODE_LIST || list->n > LOADED_MAX_FEATURES)
-        return loaded_fault(m, err, "header: columns: a list of at most 65536 is expected");
+        return loaded_fault(m, err, "header: columns: expected a list of at most 65536 entries");
     const char **names = arena_take(m->arena, list->n + 1, sizeof *names);
     int *owner = arena_take(m->arena, list->n + 1, sizeof *owner);
     if (!names || !owner) return loaded_no_memory(err);
@@ -84,10 +84,11 @@ static enum status read_columns(const struct mtps_model *m, struct raw_columns *
         const struct node *e = list->items[i];
         bool pair = e->kind == NODE_LIST && e->n == 2 && e->items[0]->kind == NODE_SCALAR &&
                     e->items[1]->kind == NODE_SCALAR;
-        if (!pair) return loaded_fault(m, err, "header: columns: a name and an owner are expected");
+        if (!pair) return loaded_fault(m, err, "header: columns: each entry must be a name and the index of its "
+                                               "source table");
         names[i] = e->items[0]->text;
         if (!loaded_owner(e->items[1], m->settings->data.n_joins, &owner[i]))
-            return loaded_fault(m, err, "header: columns: there is no such owner");
+            return loaded_fault(m, err, "header: columns: the index of a column's source table is out of range");
     }
     *out = (struct raw_columns){.names = names, .owner = owner, .n = list->n};
     return ST_OK;
@@ -99,9 +100,9 @@ static enum status make_schema(struct mtps_model *m, struct error *err)
     enum status st = settings_parse_flow(text, strlen(text), "settings", &m->settings, err);
     const char *by;
     if (st == ST_USAGE && bundle_text(m->bundle, "created_by", &by, NULL) == ST_OK)
-        error_hint(err, st, "the bundle was made by mtps %s: read it with that version or a newer one", by);
+        error_hint(err, st, "the bundle was written by mtps %s; open it with that version or a newer one", by);
     TRY(as_fault(m, st, err));
-    if (!plausible(m)) return loaded_fault(m, err, "settings: a larger model than the sections hold");
+    if (!plausible(m)) return loaded_fault(m, err, "settings: they describe a larger model than the bundle contains");
     struct raw_columns columns;
     TRY(read_columns(m, &columns, err));
     return as_fault(m, schema_build(m->settings, &columns, true, &m->schema, err), err);
@@ -151,9 +152,9 @@ static enum status find_tensor(const struct mtps_model *m, const struct model_te
     const struct bundle_section *s = *out = bundle_find(m->bundle, name);
     if (!s) return error_set(err, ST_DATA, "%s: section %s is missing", m->bundle->path, name);
     if (s->type != SECTION_F32 || s->rows != t->rows || s->cols != t->cols)
-        return error_set(err, ST_DATA, "%s: section %s has another type or shape", m->bundle->path, name);
+        return error_set(err, ST_DATA, "%s: section %s has an unexpected type or shape", m->bundle->path, name);
     if (!bundle_is_finite(s))
-        return error_set(err, ST_DATA, "%s: section %s holds a number that is not finite", m->bundle->path, name);
+        return error_set(err, ST_DATA, "%s: section %s contains a number that is not finite", m->bundle->path, name);
     return ST_OK;
 }
 
@@ -175,7 +176,7 @@ enum status loaded_params(struct mtps_model *m, float **out, struct error *err)
         floats += t[i].rows * t[i].cols;
     }
     if (model_n_params(m->model) / PADDED > floats + 65536)
-        return loaded_fault(m, err, "a larger model than the sections hold");
+        return loaded_fault(m, err, "the settings describe a larger model than the bundle contains");
     float *flat = *out = mem_zeroed(model_n_params(m->model), sizeof *flat);
     if (!flat) return mem_error(err, "parameters", model_n_params(m->model) * sizeof *flat);
     for (size_t i = 0; i < n; i++) place_tensor(&t[i], from[i]->data, flat);
@@ -188,7 +189,7 @@ static enum status find_shared(struct mtps_model *m, bool **out, struct error *e
     const struct node *list = node_get(m->bundle->header, "shared");
     *out = NULL;
     if (!list) return ST_OK;
-    if (list->kind != NODE_LIST) return loaded_fault(m, err, "header: shared: a list of names is expected");
+    if (list->kind != NODE_LIST) return loaded_fault(m, err, "header: shared: expected a list of feature names");
     *out = arena_take(m->arena, model_n_inputs(m->model) + 1, sizeof **out);
     if (!*out) return loaded_no_memory(err);
     for (size_t i = 0; i < list->n; i++) {
@@ -224,14 +225,16 @@ static enum status open_base(struct mtps_model *m, enum bundle_checks checks, st
     const char *own = m->bundle->path, *slash = strrchr(own, '/');
     int n = snprintf(path, sizeof path, "%.*s/../%llu/%s", slash ? (int)(slash - own) : 1, slash ? own : ".",
                      (unsigned long long)version, BUNDLE_FILE);
-    if (n < 0 || (size_t)n >= sizeof path) return loaded_fault(m, err, "the path of its base is too long");
-    if (m->above == LOADED_MOST_BASES) return loaded_fault(m, err, "too many deltas, each made from the one before");
+    if (n < 0 || (size_t)n >= sizeof path) return loaded_fault(m, err, "the path of this delta's base version is too long");
+    if (m->above == LOADED_MOST_BASES) return loaded_fault(m, err, "the chain of deltas exceeds the maximum length");
     enum status st = open_model(path, checks, m->above + 1, &m->base, err);
     if (st == ST_NOINPUT && access(path, F_OK)) /* else it is a base of the base */
-        error_hint(err, st, "a delta needs its base, version %llu, beside it", (unsigned long long)version);
+        error_hint(err, st, "this is a delta, so its base, version %llu, must be in the same folder of versions",
+                            (unsigned long long)version);
     TRY(st);
     if (strcmp(m->base->info.id, id) != 0)
-        return error_set(err, ST_DATA, "%s: its base is %s, %s is %s", own, id, path, m->base->info.id);
+        return error_set(err, ST_DATA, "%s: this delta needs the base with id %s, but %s has id %s",
+                                       own, id, path, m->base->info.id);
     return ST_OK;
 }
 
@@ -243,7 +246,7 @@ static enum status join_base(struct mtps_model *m, size_t t, struct error *err)
     if (!b) return ST_OK;
     while (i < b->kinds->n && strcmp(b->kinds->name[i], name) != 0) i++;
     if (i == b->kinds->n || b->table_dim[i] != m->table_dim[t])
-        return error_set(err, ST_DATA, "%s: table %s is not in its base", m->bundle->path, name);
+        return error_set(err, ST_DATA, "%s: table %s is missing from this delta's base version", m->bundle->path, name);
     m->tables[t].base = &b->tables[i];
     return ST_OK;
 }
@@ -289,9 +292,10 @@ static enum status find_projected(struct mtps_model *m, bool check, struct error
     if (!node_get(m->bundle->header, "projected")) return ST_OK;
     TRY(bundle_number(m->bundle, "projected", &inside, err));
     if (!inside) return ST_OK;
-    if (m->base) return loaded_fault(m, err, "header: projected: a delta has no projected rows");
+    if (m->base) return loaded_fault(m, err, "header: projected: a delta cannot contain projected embedding rows");
     m->projected_width = m->kinds->same ? infer_projected_width(m->infer) : 0;
-    if (!m->projected_width) return loaded_fault(m, err, "header: projected: this model has no rows to project");
+    if (!m->projected_width) return loaded_fault(m, err, "header: projected: this model type does not support "
+                                                         "projected embedding rows");
     for (size_t i = 0; i < n; i++) {
         const struct bundle_section *s;
         const struct schema_feature *f = &m->schema->features[i];
@@ -299,7 +303,7 @@ static enum status find_projected(struct mtps_model *m, bool check, struct error
         TRY(lookup_section(m->bundle, "projected", f->name, SECTION_F32, m->tables[f->table].keys.n,
                            m->projected_width, &s, err));
         if (check && !bundle_is_finite(s))
-            return error_set(err, ST_DATA, "%s: section %s holds a number that is not finite", m->bundle->path, s->name);
+            return error_set(err, ST_DATA, "%s: section %s contains a number that is not finite", m->bundle->path, s->name);
         m->projected[i] = s->data;
         TRY(project_missing(m, i, err));
     }

@@ -92,14 +92,15 @@ static enum status read_join(struct mtps_model *m, const struct node *e, struct 
 {
     bool pair = e->kind == NODE_LIST && e->n == 2 && e->items[0]->kind == NODE_SCALAR &&
                 e->items[1]->kind == NODE_LIST && e->items[1]->n <= LOADED_MAX_FEATURES;
-    if (!pair) return loaded_fault(m, err, "header: joins: an owner and a list of columns are expected");
+    if (!pair) return loaded_fault(m, err, "header: joins: each entry must be the index of a side table and a list "
+                                           "of its columns");
     if (!loaded_owner(e->items[0], join->index, &join->owner))
-        return loaded_fault(m, err, "header: joins: there is no such owner");
+        return loaded_fault(m, err, "header: joins: the index of a side table is out of range");
     join->names = arena_take(m->arena, e->items[1]->n + 1, sizeof *join->names);
     if (!join->names) return loaded_no_memory(err);
     for (; join->n_cells < e->items[1]->n; join->n_cells++) {
         const struct node *name = e->items[1]->items[join->n_cells];
-        if (name->kind != NODE_SCALAR) return loaded_fault(m, err, "header: joins: a column's name is expected");
+        if (name->kind != NODE_SCALAR) return loaded_fault(m, err, "header: joins: expected a column name");
         join->names[join->n_cells] = name->text;
     }
     return ST_OK;
@@ -111,7 +112,7 @@ static enum status open_joins(struct mtps_model *m, struct error *err)
     size_t n = m->settings->data.n_joins;
     if (!inside || !n) return ST_OK;
     if (inside->kind != NODE_LIST || inside->n != n)
-        return loaded_fault(m, err, "header: joins: one of each side table is expected");
+        return loaded_fault(m, err, "header: joins: expected one entry per side table");
     m->joins = arena_take(m->arena, n, sizeof *m->joins);
     if (!m->joins) return loaded_no_memory(err);
     for (size_t j = 0; j < n; j++) {
@@ -161,7 +162,7 @@ static enum status open_cells(const struct mtps_model *m, struct loaded_join *jo
     join->n_bytes = bytes->rows;
     for (size_t i = 0; check && i <= cells; i++)
         if (join->offsets[i] > join->n_bytes || (i && join->offsets[i] < join->offsets[i - 1]))
-            return error_set(err, ST_DATA, "%s: %s: offsets are not in order at cell %zu", m->bundle->path, prefix, i);
+            return error_set(err, ST_DATA, "%s: %s: the offsets are out of order at cell %zu", m->bundle->path, prefix, i);
     return ST_OK;
 }
 
@@ -191,7 +192,8 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
     for (size_t i = 0; i < m->schema->n_features; i++) use_feature(m, i);
     for (size_t k = 0; k < m->settings->n_tasks; k++) {
         if (m->settings->tasks[k].loss != LOSS_COMPLETION) continue;
-        if (!p->tasks[k].duration.expr) return loaded_fault(m, err, "settings: a completion without a duration");
+        if (!p->tasks[k].duration.expr) return loaded_fault(m, err,
+                "settings: a task with the loss completion has no duration");
         m->has_durations = true;
         use_duration(m, &p->tasks[k].duration);
     }

@@ -28,7 +28,7 @@ enum status lookup_section(const struct bundle *b, const char *prefix, const cha
     if (!s) return error_set(err, ST_DATA, "%s: section %s is missing", b->path, name);
     if ((type == SECTION_TYPES || s->type == type) && (rows == SIZE_MAX || s->rows == rows) && s->cols == cols)
         return ST_OK;
-    return error_set(err, ST_DATA, "%s: section %s has another type or shape", b->path, name);
+    return error_set(err, ST_DATA, "%s: section %s has an unexpected type or shape", b->path, name);
 }
 
 /* Keys are in order and the directory fits them, without a branch that depends on them: key
@@ -60,7 +60,7 @@ static enum status say_disorder(const struct bundle *b, const struct lookup_keys
     for (size_t i = 0; i < l->n; i++) {
         uint64_t mixed = hash_mix(l->keys[i]);
         if (i && mixed <= before)
-            return error_set(err, ST_DATA, "%s: %s: keys are not in order at row %zu", b->path, prefix, i);
+            return error_set(err, ST_DATA, "%s: %s: the keys are out of order at row %zu", b->path, prefix, i);
         before = mixed;
         size_t of = lookup_entry(mixed, l->bits);
         for (; entry <= of; entry++)
@@ -68,7 +68,7 @@ static enum status say_disorder(const struct bundle *b, const struct lookup_keys
     }
     while (entry <= entries && l->directory[entry] == l->n) entry++;
 misfit:
-    return error_set(err, ST_DATA, "%s: %s: entry %zu of the directory does not fit the keys", b->path, prefix, entry);
+    return error_set(err, ST_DATA, "%s: %s: entry %zu of the lookup index does not match the keys", b->path, prefix, entry);
 }
 
 enum status lookup_open_keys(const struct bundle *b, const char *prefix, const char *name, bool order,
@@ -93,11 +93,11 @@ enum status lookup_open(const struct bundle *b, const char *name, size_t dim,
     TRY(lookup_open_keys(b, prefix, "keys", check, &keys, err));
     TRY(lookup_section(b, prefix, "rows", SECTION_TYPES, keys.n, dim, &rows, err));
     if (rows->type != SECTION_F32 && rows->type != SECTION_F16 && rows->type != SECTION_I8)
-        return error_set(err, ST_DATA, "%s: table %s: rows are of type %s", b->path, name,
+        return error_set(err, ST_DATA, "%s: table %s: unsupported type of embedding rows, %s", b->path, name,
                          section_type_name(rows->type));
     if (rows->type == SECTION_I8) TRY(lookup_section(b, prefix, "scales", SECTION_F32, keys.n, 0, &scales, err));
     if (check && !(bundle_is_finite(rows) && (!scales || bundle_is_finite(scales))))
-        return error_set(err, ST_DATA, "%s: table %s holds a number that is not finite", b->path, name);
+        return error_set(err, ST_DATA, "%s: table %s contains a number that is not finite", b->path, name);
     *out = (struct lookup){.keys = keys,
                            .dim = dim,
                            .type = rows->type,

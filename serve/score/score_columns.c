@@ -59,7 +59,7 @@ static enum status add_inputs(struct score_columns *c, const struct score_rows_s
         if (m->n_inputs - there > 1)
             snprintf(more, sizeof more, " and %zu more", m->n_inputs - there - 1);
         snprintf(text, sizeof text,
-                 "%s: no row has '%s'%s, which the model reads: taken as missing",
+                 "%s: no row has the field '%s'%s, which the model reads; the values are treated as missing",
                  c->first, absent, more);
         spec->warn(NULL, text);
     }
@@ -101,8 +101,9 @@ static enum status lacks(const struct score_columns *c, const char *name, struct
     error_set(err, ST_USAGE, "%s: has no column '%s', which the model reads", c->first, name);
     if (c->columns.cause[0]) return error_hint(err, ST_USAGE, "%s", c->columns.cause);
     if (near)
-        return error_hint(err, ST_USAGE, "the nearest column is '%s'; a column without known values must exist, and be empty", near);
-    return error_hint(err, ST_USAGE, "add the column, empty where values are unknown");
+        return error_hint(err, ST_USAGE, "the closest column name is '%s'; every column that the model reads must "
+                                         "exist, even if it is empty", near);
+    return error_hint(err, ST_USAGE, "add the column, and leave it empty where values are unknown");
 }
 
 enum status score_columns_check(const struct score_columns *c, const struct score_rows_spec *spec,
@@ -118,7 +119,8 @@ enum status score_columns_check(const struct score_columns *c, const struct scor
 enum status score_columns_fault(const struct score_columns *c, enum status st, struct error *err)
 {
     if (st != ST_USAGE || !c->absent) return st;
-    return error_hint(err, st, "if it is of a side table: the bundle holds only what the model reads, the rest is read from files, and %s is not there",
+    return error_hint(err, st, "the column may come from a side table: the bundle contains only the side-table "
+                               "columns that the model reads, and the file with the others, %s, was not found",
                       c->absent);
 }
 
@@ -162,6 +164,7 @@ void score_columns_warn(const struct score_columns *c, const struct score_rows_s
     }
     if (s->data.group.text && schema->plan->group == SIZE_MAX) append(out, sizeof out, "data.group, ", s->data.group.text);
     if (!*out) return;
-    snprintf(text, sizeof text, "%s is not there, and no other file has columns of: %s; metrics are without them", c->absent, out);
+    snprintf(text, sizeof text, "%s was not found, and no other file has the columns for: %s; the metrics are "
+                                "computed without them", c->absent, out);
     spec->warn(NULL, text);
 }

@@ -74,7 +74,8 @@ static enum status unknown_kept(const struct scoring *s, const char *name, struc
     const char *near = s->files.absent ? NULL : nearest_word(name, c->names, c->n);
     error_set(err, ST_USAGE, "%s: column \"%s\" is not in the data", s->spec->keep_option, name);
     if (near) return error_hint(err, ST_USAGE, "did you mean \"%s\"?", near);
-    if (c->n) error_hint(err, ST_USAGE, "name one of the columns there are, \"%s\" to \"%s\"", c->names[0], c->names[c->n - 1]);
+    if (c->n) error_hint(err, ST_USAGE, "choose one of the data's columns (the first is \"%s\", the last \"%s\")",
+                                        c->names[0], c->names[c->n - 1]);
     return score_columns_fault(&s->files, ST_USAGE, err);
 }
 

@@ -73,9 +73,10 @@ enum status blas_setup(struct error *err)
                 test_form(spaces, false, true);
     mem_free(spaces);
     if (same) return ST_OK;
-    error_set(err, ST_INTERNAL, "BLAS self-test: %s gives other bits when called from several threads",
+    error_set(err, ST_INTERNAL, "BLAS self-test failed: %s returns different results when several threads call it at once",
               blas_describe());
-    return error_hint(err, ST_INTERNAL, "use an OpenBLAS built with locking (Debian's is), or cluster.threads=1");
+    return error_hint(err, ST_INTERNAL, "use an OpenBLAS that was built with locking (such as Debian's), or set "
+                                        "cluster.threads=1");
 }
 
 const char *blas_describe(void)

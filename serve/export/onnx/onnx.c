@@ -305,13 +305,15 @@ static void put_outputs(struct onnx_graph *g, const char *const *sum, size_t n_m
 static enum status check(const struct mtps_model *m, struct error *err)
 {
     if (m->model->n_attention > 0) {
-        error_set(err, ST_USAGE, "attention pooling cannot be written as ONNX");
-        return error_hint(err, ST_USAGE, "export a bundle, or a model without it");
+        error_set(err, ST_USAGE, "attention pooling cannot be exported to ONNX");
+        return error_hint(err, ST_USAGE, "export a bundle instead, or train a model without attention pooling");
     }
-    if (m->base) return error_set(err, ST_USAGE, "a delta cannot be written as ONNX: it has not all rows");
+    if (m->base) return error_set(err, ST_USAGE, "a delta cannot be exported to ONNX, because it contains only some "
+                                                 "of the embedding rows");
     for (size_t t = 0; t < m->kinds->n; t++)
         if (m->tables[t].type != SECTION_F32)
-            return error_set(err, ST_USAGE, "rows are f32, not %s", section_type_name(m->tables[t].type));
+            return error_set(err, ST_USAGE, "ONNX export supports only f32 embedding rows, not %s",
+                                            section_type_name(m->tables[t].type));
     return ST_OK;
 }
 

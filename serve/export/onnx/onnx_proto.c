@@ -48,7 +48,8 @@ static enum status check_names(const struct onnx *o, struct error *err)
     const struct onnx_value *a = &o->values[o->clash[0]], *b = &o->values[o->clash[1]];
     error_set(err, ST_USAGE, "ONNX: two inputs or outputs are named %s: %s %s, and %s %s", a->name, a->what, a->owner,
               b->what, b->owner);
-    return error_hint(err, ST_USAGE, "a graph tells values apart by name alone: rename one of the two in the configuration");
+    return error_hint(err, ST_USAGE, "ONNX needs a unique name for each input and output; rename one of the two in "
+                                     "the configuration");
 }
 
 enum status onnx_finish(struct onnx *o, const char *name, char **bytes, size_t *n,
@@ -64,9 +65,10 @@ enum status onnx_finish(struct onnx *o, const char *name, char **bytes, size_t *
     if (o->failed) graph.failed = true;
     if (graph.n > INT32_MAX - 4096) {
         buffer_close(&graph);
-        error_set(err, ST_CANTCREATE, "ONNX: the model is larger than 2 GiB");
+        error_set(err, ST_CANTCREATE, "ONNX: the model exceeds the format's limit of 2 GiB");
         return error_hint(err, ST_CANTCREATE,
-                          "keep the tables out of it: --onnx-rows N, with N below their number of rows, writes them as flat files");
+                          "pass --onnx-rows N, with N below the number of embedding rows, to write the tables as "
+                          "separate files");
     }
     protobuf_int(&model, 1, IR_VERSION);
     protobuf_text(&model, 2, "mtps"); /* producer_name */

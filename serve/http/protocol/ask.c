@@ -17,7 +17,7 @@ enum ask_status ask_bad(struct error *err, const char *fmt, ...)
 
 enum ask_status ask_too_many(struct error *err, const char *what, size_t most)
 {
-    error_set(err, ST_DATA, "more than %zu %s in a request", most, what);
+    error_set(err, ST_DATA, "the request has more than the maximum of %zu %s", most, what);
     return ASK_TOO_LARGE;
 }
 
@@ -58,7 +58,7 @@ enum ask_status ask_count(struct ask *a, size_t n, struct error *err)
     return ASK_OK;
 }
 
-static const char no_scalar[] = "a text, a number, true, false or null is expected";
+static const char no_scalar[] = "expected a string, a number, true, false or null";
 
 bool ask_is_coded(const struct jsonin *r)
 {

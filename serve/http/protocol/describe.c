@@ -88,7 +88,7 @@ static void put_entry(const struct models_item *item, const struct served *v, st
     else
         jsonout_text_of(out, "version", "");
     jsonout_text_of(out, "state", v ? "READY" : "UNAVAILABLE");
-    jsonout_text_of(out, "reason", v ? "" : "no version that can be used");
+    jsonout_text_of(out, "reason", v ? "" : "no usable version");
     jsonout_finish(out, '}');
 }
 

@@ -50,7 +50,7 @@ static enum ask_status read_inputs(struct reading *in, struct jsonin *r, struct 
     in->has_inputs = true;
     jsonin_array(r);
     while (jsonin_item(r)) {
-        if (in->n == in->max) return ask_bad(err, "more tensors than the model has inputs");
+        if (in->n == in->max) return ask_bad(err, "the request has more tensors than the model has inputs");
         ASK_TRY(tensor_read_head(r, &in->tensors[in->n], err));
         in->n++;
     }
@@ -78,9 +78,10 @@ static enum ask_status read_output(struct reading *in, struct jsonin *r, struct 
     size_t task = name.s ? names_task(a->names, name) : SIZE_MAX;
     char shown[128];
     raw_text_print(name, 64, shown, sizeof shown);
-    if (task == SIZE_MAX) return ask_bad(err, "outputs: %s: the model has no such output", name.s ? shown : "an output without a name");
+    if (task == SIZE_MAX) return ask_bad(err, "outputs: %s: the model has no such output", name.s ? shown :
+            "(an output without a name)");
     for (size_t i = 0; i < a->n_outputs; i++)
-        if (a->outputs[i] == task) return ask_bad(err, "outputs: %s: is given twice", shown);
+        if (a->outputs[i] == task) return ask_bad(err, "outputs: %s: is requested twice", shown);
     a->outputs[a->n_outputs] = task;
     a->binary[a->n_outputs++] = binary;
     return ASK_OK;
@@ -128,7 +129,7 @@ static enum ask_status read_members(struct reading *in, struct jsonin *r, struct
     }
     jsonin_end(r);
     if (r->why) return ask_not_json(r, err);
-    return in->n ? ASK_OK : ask_bad(err, "inputs: none is given, so that the number of rows is not known");
+    return in->n ? ASK_OK : ask_bad(err, "inputs: at least one input is required, to determine the number of rows");
 }
 
 /* Without "outputs": all of them. */
@@ -155,11 +156,13 @@ static enum ask_status place_bytes(struct reading *in, const struct ask_body *bo
     for (size_t i = 0; i < in->n; i++) {
         struct tensor *t = &in->tensors[i];
         if (!t->is_binary) continue;
-        if (t->n_bytes > body->n - at) return tensor_bad(t, err, "the body ends inside of its bytes");
+        if (t->n_bytes > body->n - at) return tensor_bad(t, err,
+                "the request body ends before the end of this tensor's binary data");
         t->bytes = (const unsigned char *)body->bytes + at;
         at += t->n_bytes;
     }
-    return at == body->n ? ASK_OK : ask_bad(err, "%zu bytes behind the last tensor", body->n - at);
+    return at == body->n ? ASK_OK : ask_bad(err, "the request body has %zu extra bytes after the last tensor",
+                                                 body->n - at);
 }
 
 static size_t input_of_lengths(const struct names *names, struct text name, size_t after)
@@ -196,13 +199,14 @@ static enum ask_status check_column(const struct reading *in, size_t input, stru
     const struct column *c = &in->columns[input];
     const struct tensor *t = c->values ? c->values : c->lengths;
     if (!t) return ASK_OK;
-    if (!c->values) return tensor_bad(t, err, "lengths of an input that is not given");
+    if (!c->values) return tensor_bad(t, err, "the list lengths are given, but the tensor of values that they "
+                                              "describe is missing");
     if (c->lengths) {
-        if (!tensor_is_whole(c->lengths)) return tensor_bad(c->lengths, err, "lengths are integers");
+        if (!tensor_is_whole(c->lengths)) return tensor_bad(c->lengths, err, "list lengths must have an integer datatype");
         if (c->lengths->shape[1] != 1 || t->shape[1] != 1)
-            return tensor_bad(c->lengths, err, "lengths and their values have one dimension");
+            return tensor_bad(c->lengths, err, "list lengths and their values must both be one-dimensional");
     } else if (t->shape[1] != 1 && !mtps_input(in->a->names->model, input)->is_list) {
-        return tensor_bad(t, err, "%zu values a row where one is expected", t->shape[1]);
+        return tensor_bad(t, err, "has %zu values per row, but this input takes a single value", t->shape[1]);
     }
     return ASK_OK;
 }
@@ -216,10 +220,12 @@ static enum ask_status count_rows(struct reading *in, struct error *err)
         if (!c->values) continue;
         const struct tensor *t = c->lengths ? c->lengths : c->values;
         if (rows == SIZE_MAX) rows = t->shape[0];
-        if (t->shape[0] != rows) return tensor_bad(t, err, "%zu rows, the inputs before have %zu", t->shape[0], rows);
+        if (t->shape[0] != rows) return tensor_bad(t, err, "has %zu rows, but the previous inputs have %zu",
+                                                           t->shape[0], rows);
         ASK_TRY(ask_count(in->a, c->values->count, err));
     }
-    if (rows == SIZE_MAX) return ask_bad(err, "inputs: none of the model, so that the number of rows is not known");
+    if (rows == SIZE_MAX) return ask_bad(err, "inputs: at least one of the model's inputs is required, to determine "
+                                              "the number of rows");
     return ask_make_rows(in->a, rows, err);
 }
 
@@ -260,8 +266,9 @@ static enum ask_status fill_row(struct reading *in, size_t input, struct tensor 
                                 struct mtps_value **list, struct error *err)
 {
     bool is_list = mtps_input(in->a->names->model, input)->is_list;
-    if (length > t->count - t->done) return tensor_bad(t, err, "its lengths add up to more than its %zu elements", t->count);
-    if (!is_list && length > 1) return tensor_bad(t, err, "%zu values where one is expected", length);
+    if (length > t->count - t->done) return tensor_bad(t, err,
+            "the list lengths add up to more than the tensor's %zu elements", t->count);
+    if (!is_list && length > 1) return tensor_bad(t, err, "has %zu values, but this input takes a single value", length);
     if (!is_list) return length ? tensor_next(t, ask_value(in->a, row, input), err) : ASK_OK;
     size_t n = 0;
     for (size_t j = 0; j < length; j++) {
@@ -277,7 +284,7 @@ static enum ask_status next_length(struct tensor *lengths, size_t *out, struct e
 {
     struct mtps_value v;
     ASK_TRY(tensor_next(lengths, &v, err));
-    if (v.kind != MTPS_INTEGER || v.u.integer < 0) return tensor_bad(lengths, err, "not a length");
+    if (v.kind != MTPS_INTEGER || v.u.integer < 0) return tensor_bad(lengths, err, "a list length must be a non-negative integer");
     *out = (size_t)v.u.integer;
     return ASK_OK;
 }
@@ -294,7 +301,8 @@ static enum ask_status fill_ragged(struct reading *in, size_t input, struct tens
         ASK_TRY(ask_at_row(fill_row(in, input, t, row, length, &list, err), row, err));
     }
     ASK_TRY(tensor_finish(lengths, err));
-    if (t->done != t->count) return tensor_bad(t, err, "its lengths add up to %zu, not to its %zu elements", t->done, t->count);
+    if (t->done != t->count) return tensor_bad(t, err, "the list lengths add up to %zu, but the tensor has %zu "
+                                                       "elements", t->done, t->count);
     return ASK_OK;
 }
 

@@ -10,7 +10,7 @@ struct pad_block {
     struct pad_block *next;
     size_t bytes; /* with this head */
 };
-_Static_assert(sizeof(struct pad_block) % ALIGN == 0, "what stands behind the head is aligned");
+_Static_assert(sizeof(struct pad_block) % ALIGN == 0, "the data after a block's header is aligned");
 
 void pad_open(struct pad *p, struct budget *budget)
 {

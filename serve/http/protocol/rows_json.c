@@ -41,7 +41,7 @@ static enum ask_status read_pair(struct ask *a, size_t input, struct jsonin *r, 
         if (!ask_scalar(r, &pair[n++])) return at_input(a, input, r, err);
     } else {
         for (jsonin_array(r); jsonin_item(r); n++) {
-            if (n == 2) jsonin_fault(r, "an id and its weight are expected");
+            if (n == 2) jsonin_fault(r, "expected an id and its weight");
             if (n == 2 || !ask_scalar(r, &pair[n])) return at_input(a, input, r, err);
         }
         if (r->why) return at_input(a, input, r, err);
@@ -99,7 +99,7 @@ static enum ask_status read_value(struct ask *a, size_t input, struct jsonin *r,
 {
     if (jsonin_peek(r) == JSONIN_ARRAY) {
         if (mtps_input(a->names->model, input)->is_list) return read_list(a, input, r, out, err);
-        jsonin_fault(r, "a list where one value is expected");
+        jsonin_fault(r, "got a list, but this input takes a single value");
     }
     if (jsonin_peek(r) == JSONIN_OBJECT && mtps_input(a->names->model, input)->is_weighted && !ask_is_coded(r))
         return read_weights(a, input, r, out, err);
@@ -166,7 +166,8 @@ static enum ask_status read_column(struct ask *a, size_t input, struct jsonin *r
     bool whole = count_items(r, &n);
     if (first) ASK_TRY(ask_make_rows(a, n, err));
     if (n > a->n_rows || (whole && n != a->n_rows))
-        return ask_bad(err, "%s: %zu rows, the inputs before have %zu", mtps_input(a->names->model, input)->name, n, a->n_rows);
+        return ask_bad(err, "%s: has %zu rows, but the previous inputs have %zu",
+                            mtps_input(a->names->model, input)->name, n, a->n_rows);
     jsonin_array(r);
     for (size_t row = 0; jsonin_item(r); row++)
         ASK_TRY(ask_at_row(read_value(a, input, r, ask_value(a, row, input), err), row, err));
@@ -198,7 +199,7 @@ static enum ask_status read_columns(struct ask *a, struct jsonin *r, struct erro
         n++;
     }
     if (r->why) return ask_not_json(r, err);
-    return n ? ASK_OK : ask_bad(err, "inputs: empty, so that the number of rows is not known");
+    return n ? ASK_OK : ask_bad(err, "inputs: at least one input is required, to determine the number of rows");
 }
 
 /* ---- the whole ---- */
@@ -208,7 +209,8 @@ enum ask_status rows_json_read(struct ask *a, const struct ask_body *body, struc
     struct jsonin r;
     struct text key;
     bool found = false;
-    if (body->json != body->n) return ask_bad(err, "tensors behind the JSON: only infer takes them");
+    if (body->json != body->n) return ask_bad(err, "binary tensor data after the JSON is accepted only by the /infer "
+                                                   "endpoint");
     jsonin_open(&r, body->bytes, body->n);
     jsonin_object(&r);
     while (jsonin_key(&r, &key)) {
@@ -218,14 +220,14 @@ enum ask_status rows_json_read(struct ask *a, const struct ask_body *body, struc
             jsonin_skip(&r);
             continue;
         }
-        if (found) return ask_bad(err, "one of \"instances\" and \"inputs\", once, is expected");
+        if (found) return ask_bad(err, "the request must have exactly one of \"instances\" and \"inputs\"");
         found = true;
         a->columns = columns;
         ASK_TRY(columns ? read_columns(a, &r, err) : read_instances(a, &r, err));
     }
     jsonin_end(&r);
     if (r.why) return ask_not_json(&r, err);
-    return found ? ASK_OK : ask_bad(err, "neither \"instances\" nor \"inputs\" is given");
+    return found ? ASK_OK : ask_bad(err, "the request has neither \"instances\" nor \"inputs\"");
 }
 
 static void write_plain(const struct ask *a, struct jsonout *out)

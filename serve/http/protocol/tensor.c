@@ -82,11 +82,11 @@ static bool read_shape(struct jsonin *r, struct tensor *t)
     jsonin_array(r);
     while (jsonin_item(r)) {
         if (!read_size(r, &size)) return false;
-        if (t->rank == 2) return jsonin_fault(r, "a shape of more than two dimensions");
+        if (t->rank == 2) return jsonin_fault(r, "the shape has more than two dimensions");
         t->shape[t->rank++] = size;
     }
     t->count = t->shape[0] * t->shape[1];
-    return r->why || t->rank ? !r->why : jsonin_fault(r, "a shape without dimensions");
+    return r->why || t->rank ? !r->why : jsonin_fault(r, "the shape is empty");
 }
 
 static bool read_type(struct jsonin *r, struct tensor *t)
@@ -95,7 +95,8 @@ static bool read_type(struct jsonin *r, struct tensor *t)
     if (!jsonin_string(r, &name)) return false;
     for (size_t i = TENSOR_BOOL; i < N_TYPES && t->type == TENSOR_NONE; i++)
         if (raw_text_equal(name, raw_text_of(types[i].name))) t->type = (enum tensor_type)i;
-    return t->type != TENSOR_NONE || jsonin_fault(r, "a datatype that is none of BOOL, INT8 to INT64, UINT8 to UINT64, FP16, BF16, FP32, FP64, BYTES");
+    return t->type != TENSOR_NONE || jsonin_fault(r, "the datatype must be one of BOOL, INT8 to INT64, UINT8 to "
+                                                     "UINT64, FP16, BF16, FP32, FP64, BYTES");
 }
 
 static bool read_parameters(struct jsonin *r, struct tensor *t)
@@ -140,7 +141,7 @@ enum ask_status tensor_read_head(struct jsonin *r, struct tensor *t, struct erro
     if (!t->rank) return tensor_bad(t, err, "\"shape\" is missing");
     if (t->type == TENSOR_NONE) return tensor_bad(t, err, "\"datatype\" is missing");
     if (t->has_data == t->is_binary)
-        return tensor_bad(t, err, "one of \"data\" and the parameter binary_data_size is expected");
+        return tensor_bad(t, err, "a tensor needs exactly one of \"data\" and the parameter binary_data_size");
     return ASK_OK;
 }
 
@@ -163,10 +164,11 @@ static struct mtps_value whole(struct tensor *t, const unsigned char *p, size_t 
 static enum ask_status text_element(struct tensor *t, struct mtps_value *out, struct error *err)
 {
     const unsigned char *end = t->bytes + t->n_bytes;
-    if (end - t->next < 4) return tensor_bad(t, err, "its bytes end inside of element %zu", t->done);
+    if (end - t->next < 4) return tensor_bad(t, err, "the binary data ends in the middle of element %zu", t->done);
     size_t n = little_endian(t->next, 4);
     t->next += 4;
-    if (n > (size_t)(end - t->next)) return tensor_bad(t, err, "its bytes end inside of element %zu", t->done);
+    if (n > (size_t)(end - t->next)) return tensor_bad(t, err,
+            "the binary data ends in the middle of element %zu", t->done);
     *out = (struct mtps_value){.kind = MTPS_TEXT, .n = n, .u.text = (const char *)t->next};
     t->next += n;
     return ASK_OK;
@@ -217,7 +219,7 @@ static enum ask_status byte_element(struct tensor *t, struct mtps_value *out, st
 
 static bool not_as_shaped(struct tensor *t)
 {
-    return jsonin_fault(&t->data, "data is neither flat nor nested as its shape is");
+    return jsonin_fault(&t->data, "data must be either a flat array or nested like the tensor's shape");
 }
 
 /* To the next element of the list that stands for a row; false at its end. */
@@ -238,7 +240,7 @@ static bool to_element(struct tensor *t)
         bool row = jsonin_peek(&t->data) == JSONIN_ARRAY, begun = t->done || t->n_rows;
         if (begun && row != (t->n_rows > 0)) return not_as_shaped(t);
         if (!row) return true;
-        if (t->rank == 1) return jsonin_fault(&t->data, "data is nested deeper than its shape");
+        if (t->rank == 1) return jsonin_fault(&t->data, "data is nested deeper than the shape has dimensions");
         jsonin_array(&t->data);
         t->in_row = true;
         t->n_rows++;
@@ -281,7 +283,7 @@ static enum ask_status json_element(struct tensor *t, struct mtps_value *out, st
     default:
         fits = kind == JSONIN_NUMBER && in_range(t, out);
     }
-    return fits ? ASK_OK : tensor_bad(t, err, "element %zu is no %s", t->done, types[t->type].name);
+    return fits ? ASK_OK : tensor_bad(t, err, "element %zu is not a valid %s", t->done, types[t->type].name);
 }
 
 /* ---- both ---- */
@@ -295,7 +297,8 @@ enum ask_status tensor_begin(struct tensor *t, struct pad *pad, struct error *er
     size_t bytes = types[t->type].bytes;
     if (t->is_binary) {
         if (bytes && t->n_bytes != t->count * bytes)
-            return tensor_bad(t, err, "%zu bytes for %zu elements of %s", t->n_bytes, t->count, types[t->type].name);
+            return tensor_bad(t, err, "%zu bytes of binary data do not match %zu elements of type %s",
+                                      t->n_bytes, t->count, types[t->type].name);
         return ASK_OK;
     }
     return jsonin_array(&t->data) ? ASK_OK : bad_json(t, &t->data, err);
@@ -303,7 +306,7 @@ enum ask_status tensor_begin(struct tensor *t, struct pad *pad, struct error *er
 
 static enum ask_status short_of(const struct tensor *t, struct error *err)
 {
-    return tensor_bad(t, err, "%zu elements where its shape says %zu", t->done, t->count);
+    return tensor_bad(t, err, "has %zu elements, but its shape requires %zu", t->done, t->count);
 }
 
 enum ask_status tensor_next(struct tensor *t, struct mtps_value *out, struct error *err)
@@ -322,11 +325,12 @@ enum ask_status tensor_finish(struct tensor *t, struct error *err)
 {
     if (t->is_binary)
         return t->next == t->bytes + t->n_bytes ? ASK_OK
-                                                : tensor_bad(t, err, "bytes behind its last element");
+                                                : tensor_bad(t, err,
+                                                        "the binary data has extra bytes after the last element");
     if (!to_element(t)) {
         if (t->data.why) return bad_json(t, &t->data, err);
         if (!t->n_rows || t->n_rows == t->shape[0]) return ASK_OK;
-        return tensor_bad(t, err, "%zu rows of data where its shape says %zu", t->n_rows, t->shape[0]);
+        return tensor_bad(t, err, "has %zu rows of data, but its shape requires %zu", t->n_rows, t->shape[0]);
     }
-    return tensor_bad(t, err, "more elements than the %zu of its shape", t->count);
+    return tensor_bad(t, err, "has more elements than the %zu that its shape requires", t->count);
 }

@@ -112,7 +112,7 @@ enum status closing_create(unsigned seconds, struct closing **out, struct error 
     if (c->started) return ST_OK;
     closing_destroy(c);
     *out = NULL;
-    return error_set(err, ST_INTERNAL, "a thread cannot be started: %s", strerror(code));
+    return error_set(err, ST_INTERNAL, "cannot start a thread: %s", strerror(code));
 }
 
 void closing_destroy(struct closing *c)

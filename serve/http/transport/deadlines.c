@@ -98,7 +98,7 @@ enum status deadlines_create(const unsigned *seconds, _Atomic uint64_t *cut, str
     if (d->started) return ST_OK;
     deadlines_destroy(d);
     *out = NULL;
-    return error_set(err, ST_INTERNAL, "a thread cannot be started: %s", strerror(code));
+    return error_set(err, ST_INTERNAL, "cannot start a thread: %s", strerror(code));
 }
 
 void deadlines_stop(struct deadlines *d)

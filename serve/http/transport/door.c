@@ -78,7 +78,7 @@ enum status door_open(const struct door_spec *spec, struct door **out, struct er
     if (d->wake >= 0) close(d->wake);
     mem_free(d);
     *out = NULL;
-    return error_set(err, ST_INTERNAL, "a thread cannot be started: %s", strerror(code));
+    return error_set(err, ST_INTERNAL, "cannot start a thread: %s", strerror(code));
 }
 
 void door_has_room(struct door *d)

@@ -3,7 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
-const char head_too_large[] = "the body is over the size limit";
+const char head_too_large[] = "the request body exceeds the size limit (--max-body)";
 
 static bool is_token(const char *s)
 {
@@ -64,14 +64,15 @@ int head_check(const struct head *h, const char **why)
     if (strlen(h->method) + h->line + sizeof " HTTP/1.1\r\n" > HEAD_REQUEST_LINE)
         return refuse(414, "the request line is over 4 KiB", why);
     if (h->bytes > HEAD_BYTES) return refuse(431, "the headers are over 16 KiB", why);
-    if (h->n > HEAD_HEADERS) return refuse(431, "more than 100 headers", why);
+    if (h->n > HEAD_HEADERS) return refuse(431, "the request has more than 100 headers", why);
     if (strcmp(h->version, "HTTP/1.1") != 0 && strcmp(h->version, "HTTP/1.0") != 0)
         return refuse(400, "use HTTP/1.1", why);
     if (!is_well_formed(h)) return refuse(400, "malformed line in the headers", why);
     if (h->n_lengths > 1) return refuse(400, "Content-Length is given twice", why);
-    if (h->n_lengths && h->encoding) return refuse(400, "Content-Length and Transfer-Encoding", why);
+    if (h->n_lengths && h->encoding) return refuse(400, "a request must not have both Content-Length and "
+                                                        "Transfer-Encoding", why);
     if (h->n_encodings > 1) return refuse(400, "Transfer-Encoding is given twice", why);
-    if (h->encoding && !strcmp(h->version, "HTTP/1.0")) return refuse(400, "Transfer-Encoding in HTTP/1.0", why);
+    if (h->encoding && !strcmp(h->version, "HTTP/1.0")) return refuse(400, "HTTP/1.0 does not allow Transfer-Encoding", why);
     if (h->n_hosts > 1 || (!h->n_hosts && !strcmp(h->version, "HTTP/1.1")))
         return refuse(400, "exactly one Host header is expected", why);
     return 200;
@@ -120,7 +121,7 @@ static int check_length(const struct head *h, bool must, size_t max_body, struct
         return strcasecmp(h->encoding, "chunked") ? refuse(501, "the only Transfer-Encoding accepted is chunked", why) : 200;
     }
     if (h->length && !whole_number(h->length, &out->length)) return refuse(400, "Content-Length is not a number", why);
-    if (must && !h->length) return refuse(411, "send Content-Length, or the body in chunks", why);
+    if (must && !h->length) return refuse(411, "a Content-Length header or a chunked body is required", why);
     return out->length > max_body ? refuse(413, head_too_large, why) : 200;
 }
 
@@ -131,10 +132,10 @@ int head_check_body(const struct head *h, bool must, size_t max_body, struct hea
     if (status != 200) return status;
     if (must && h->type && !is_json_type(h->type)) return refuse(415, "Content-Type: application/json is expected", why);
     if (must && h->coding && strcasecmp(h->coding, "identity") != 0)
-        return refuse(415, "Content-Encoding is not accepted", why);
+        return refuse(415, "Content-Encoding is not supported; send the body uncompressed", why);
     if (!h->json) return 200;
     if (!whole_number(h->json, &json) || json > out->length)
-        return refuse(400, "Inference-Header-Content-Length is not a number, or more than the body has", why);
+        return refuse(400, "Inference-Header-Content-Length is not a number, or exceeds the size of the body", why);
     out->json = (int64_t)json;
     return 200;
 }

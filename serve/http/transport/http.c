@@ -234,7 +234,7 @@ static int find_route(struct connection *c, const char *url, const char *method,
     if (status == 200) return status;
     call->route = NULL;
     if (status == 405) call->allow = c->allow;
-    *why = status == 404 ? "there is no such address" : "not with this method";
+    *why = status == 404 ? "there is no endpoint at this path" : "this endpoint does not accept this HTTP method";
     return status;
 }
 
@@ -334,7 +334,7 @@ static enum MHD_Result end_request(struct connection *c)
     body->bytes[body->n] = 0;
     body->json = c->body.json == HEAD_ALL_JSON ? body->n : (size_t)c->body.json;
     if (body->json > body->n) {
-        service_refuse(s, &c->call, 400, "Inference-Header-Content-Length is more than the body has");
+        service_refuse(s, &c->call, 400, "Inference-Header-Content-Length exceeds the size of the body");
         return send_answer(c, true);
     }
     c->call.wake = on_scored;
@@ -376,7 +376,8 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *mhd, const c
 static enum status no_socket(const struct http_spec *spec, const char *why, struct error *err)
 {
     error_set(err, ST_CANTCREATE, "%s, port %u: %s", spec->address, spec->port, why);
-    return error_hint(err, ST_CANTCREATE, "--listen takes an address of this machine, --port one that is free");
+    return error_hint(err, ST_CANTCREATE, "check that --listen is an address of this machine and that --port is not "
+                                          "in use");
 }
 
 static int listening_socket(const struct addrinfo *a)
@@ -407,7 +408,7 @@ static enum status open_socket(struct http *h, int *fd, struct error *err)
     if (*fd < 0) return no_socket(spec, strerror(why), err);
     if (getsockname(*fd, (struct sockaddr *)&bound, &size) != 0 ||
         getnameinfo((struct sockaddr *)&bound, size, NULL, 0, port, sizeof port, NI_NUMERICSERV) != 0)
-        return no_socket(spec, "its port is not known", err);
+        return no_socket(spec, "cannot determine the port of the listening socket", err);
     h->port = (uint16_t)strtoul(port, NULL, 10);
     bool six = strchr(spec->address, ':') != NULL;
     snprintf(h->url, sizeof h->url, "http://%s%s%s:%s", six ? "[" : "", spec->address, six ? "]" : "", port);
@@ -442,7 +443,7 @@ static enum status start_daemon(struct http *h, struct error *err)
         {n > 1 ? MHD_OPTION_THREAD_POOL_SIZE : MHD_OPTION_END, (intptr_t)n, NULL},
         {MHD_OPTION_END, 0, NULL}};
     h->daemon = MHD_start_daemon(flags, 0, NULL, NULL, on_request, h, MHD_OPTION_ARRAY, options, MHD_OPTION_END);
-    if (!h->daemon) return error_set(err, ST_INTERNAL, "the server's threads cannot be started");
+    if (!h->daemon) return error_set(err, ST_INTERNAL, "cannot start the server's threads");
     return ST_OK;
 }
 

@@ -34,9 +34,9 @@ static int decode(const char *from, char *to, const char **why)
             continue;
         }
         int high = hex(from[1]), low = high < 0 ? -1 : hex(from[2]);
-        if (low < 0) return refuse(400, "invalid %-encoding in the address", why);
+        if (low < 0) return refuse(400, "invalid %-encoding in the URL", why);
         int c = high * 16 + low;
-        if (c < 0x20 || c == 0x7F) return refuse(400, "encoded control character in the address", why);
+        if (c < 0x20 || c == 0x7F) return refuse(400, "the URL contains an encoded control character", why);
         if (c == '/') {
             memcpy(to, "%2F", 3);
             to += 3;
@@ -55,6 +55,6 @@ int target_path(const char *target, char *out, const char **why)
     /* A request for https that came without TLS is another server's (RFC 9110, 7.4). */
     if (!strncasecmp(target, "https://", 8)) return refuse(421, "https is not supported", why);
     if (!strncasecmp(target, "http://", 7)) path = behind_host(target + 7);
-    if (!path) return refuse(400, "no valid host in the address", why);
+    if (!path) return refuse(400, "the URL has no valid host", why);
     return decode(*path ? path : "/", out, why);
 }

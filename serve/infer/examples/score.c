@@ -51,7 +51,7 @@ static int score_rows(struct mtps_model *model, struct mtps_scorer *scorer)
     struct mtps_error error;
     int result = EXIT_SUCCESS;
     if (!row || !scores || !next_line(line)) {
-        fprintf(stderr, row && scores ? "there is no line with names of columns\n" : "out of memory\n");
+        fprintf(stderr, row && scores ? "the input has no header line with column names\n" : "out of memory\n");
         result = EXIT_FAILURE;
     }
 
