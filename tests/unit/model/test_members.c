@@ -1,4 +1,5 @@
-/* A model of several members is those models side by side: their gradients, their mean. */
+/* Each member of an ensemble gets the gradients that it would get alone, and a score is the
+ * mean of the members' scores. */
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -96,38 +97,41 @@ static void become(struct both *b, size_t i)
 }
 
 /* Every gradient of a member has the bits that it has alone; losses are means. */
+static void learn_as_if_alone(const struct toy_cfg *cfg)
+{
+    struct both b;
+    struct error err;
+    struct model_work *work;
+    double loss[TASKS], sum[TASKS] = {0};
+    create(&b, cfg);
+    struct toy *t = &b.toy;
+    struct model_caps caps = caps_of(&b);
+    assert_int_equal(model_work_create(b.all, &caps, &work, &err), ST_OK);
+    assert_true(model_step(b.all, b.params, &t->batch, &b.at, t->scale, work, b.grad,
+                           b.row_grad, loss));
+    for (size_t i = 0; i < N; i++) {
+        become(&b, i);
+        assert_true(toy_step(t));
+        assert_memory_equal(t->grad, b.grad + i * (b.n_params / N),
+                            t->n_params * sizeof(float));
+        for (size_t k = 0; k < t->spec.n_tables; k++)
+            for (size_t u = 0, dim = t->table_dim[k]; u < t->batch.tables[k].n; u++)
+                assert_memory_equal(t->row_grad[k] + u * dim,
+                                    b.row_grad[k] + u * b.dim[k] + i * dim,
+                                    dim * sizeof(float));
+        for (size_t k = 0; k < t->cfg.n_tasks; k++) sum[k] += t->loss[k];
+    }
+    for (size_t k = 0; k < t->cfg.n_tasks; k++)
+        assert_true(fabs(loss[k] - sum[k] / N) <= 1e-12 * sum[k]);
+    model_work_destroy(work);
+    destroy(&b);
+}
+
 static void test_members_learn_as_if_alone(void **state)
 {
     (void)state;
-    for (size_t type = 0; type < N_TOY_TYPES; type++) {
-        struct both b;
-        struct error err;
-        struct model_work *work;
-        double loss[TASKS], sum[TASKS] = {0};
-        if (toy_types[type].type == MODEL_TWO_TOWER) continue;
-        create(&b, &toy_types[type]);
-        struct toy *t = &b.toy;
-        struct model_caps caps = caps_of(&b);
-        assert_int_equal(model_work_create(b.all, &caps, &work, &err), ST_OK);
-        assert_true(model_step(b.all, b.params, &t->batch, &b.at, t->scale, work, b.grad,
-                               b.row_grad, loss));
-        for (size_t i = 0; i < N; i++) {
-            become(&b, i);
-            assert_true(toy_step(t));
-            assert_memory_equal(t->grad, b.grad + i * (b.n_params / N),
-                                t->n_params * sizeof(float));
-            for (size_t k = 0; k < t->spec.n_tables; k++)
-                for (size_t u = 0, dim = t->table_dim[k]; u < t->batch.tables[k].n; u++)
-                    assert_memory_equal(t->row_grad[k] + u * dim,
-                                        b.row_grad[k] + u * b.dim[k] + i * dim,
-                                        dim * sizeof(float));
-            for (size_t k = 0; k < t->cfg.n_tasks; k++) sum[k] += t->loss[k];
-        }
-        for (size_t k = 0; k < t->cfg.n_tasks; k++)
-            assert_true(fabs(loss[k] - sum[k] / N) <= 1e-12 * sum[k]);
-        model_work_destroy(work);
-        destroy(&b);
-    }
+    for (size_t type = 0; type < N_TOY_TYPES; type++)
+        if (toy_types[type].type != MODEL_TWO_TOWER) learn_as_if_alone(&toy_types[type]);
 }
 
 /* What users see of a row is the mean of what they would see of each member. */
@@ -199,7 +203,7 @@ static void test_members_score_as_if_alone_on_bf16(void **state)
     destroy(&b);
 }
 
-/* Sure members stay sure: shares near 0 and 1 keep their digits. */
+/* The mean of probabilities near 0 or 1 keeps its precision. */
 static void test_mean_of_sure_members(void **state)
 {
     (void)state;
@@ -210,7 +214,7 @@ static void test_mean_of_sure_members(void **state)
     assert_true(isfinite(target_mean(LOSS_BCE, (const float[]){3e38F, 3e38F}, 2)));
 }
 
-/* The first one's tensors have their names, so that a model alone can go on as a member. */
+/* Member 0 keeps the plain tensor names, so that a single model can hot-start it. */
 static void test_tensors_have_names_of_their_own(void **state)
 {
     (void)state;
@@ -229,10 +233,18 @@ static void test_tensors_have_names_of_their_own(void **state)
     destroy(&b);
 }
 
+/* The ids of lists that are pooled by attention need memory for their gradients too. */
+static void test_members_learn_with_attention(void **state)
+{
+    (void)state;
+    learn_as_if_alone(&(struct toy_cfg){MMOE, .attends = true, .attention = {4}});
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_members_learn_as_if_alone),
+        cmocka_unit_test(test_members_learn_with_attention),
         cmocka_unit_test(test_scores_are_the_mean),
         cmocka_unit_test(test_members_score_as_if_alone_on_bf16),
         cmocka_unit_test(test_mean_of_sure_members),

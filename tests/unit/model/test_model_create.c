@@ -93,7 +93,7 @@ static void test_wrong_sides_are_refused(void **state)
     toy_create(&t, &(struct toy_cfg){TWO_TOWER});
     struct model_spec s = t.spec;
     s.cfg.user.mlp.layers.n = 1;
-    expect_usage(&t, &s, "vectors of 5 floats");
+    expect_usage(&t, &s, "the same size, but have 5 and");
     s.cfg.user.mlp.layers.n = 0;
     expect_usage(&t, &s, "model.user.layers");
     s = t.spec;

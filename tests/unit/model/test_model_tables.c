@@ -162,7 +162,7 @@ static void test_mistakes_are_named(void **state)
     expect_error(s, "features: [{name: user}]",
                  (const char *const[]){unknown[0], unknown[1], "model.wide.features=[user]",
                                        "model.wide.only=['*']", NULL},
-                 "every feature is read by the wide part alone", "leave some");
+                 "lists every feature, so the deep part has no input", "remove some features");
     expect_error(s, "features: [{name: user, table: wide}]",
                  (const char *const[]){"model.type=fm", NULL}, "'wide' is a reserved name",
                  "another 'table'");

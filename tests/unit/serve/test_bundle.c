@@ -12,6 +12,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <fcntl.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -84,6 +85,12 @@ static enum status try_open(struct bundle_sample *s, const char *path)
     return st;
 }
 
+/* Other processes on a busy machine do not add to this time. */
+static double processor_seconds(void)
+{
+    return (double)clock() / CLOCKS_PER_SEC;
+}
+
 /* Most memory that the process has had, KiB. */
 static long most_memory(void)
 {
@@ -99,11 +106,11 @@ static void refuses(struct bundle_sample *s, const unsigned char *bytes, size_t 
     char path[600];
     tmpdir_path(&s->dir, "hostile", path, sizeof path);
     bundle_sample_put(path, bytes, n);
-    double start = clock_seconds();
+    double start = processor_seconds();
     long before = most_memory();
     enum status st = try_open(s, path);
-    if (clock_seconds() - start > MOST_SECONDS || most_memory() - before > MOST_KIB)
-        fail_msg("'%s' took %g s, %ld KiB", why, clock_seconds() - start, most_memory() - before);
+    if (processor_seconds() - start > MOST_SECONDS || most_memory() - before > MOST_KIB)
+        fail_msg("'%s' took %g s, %ld KiB", why, processor_seconds() - start, most_memory() - before);
     if (st != ST_DATA || !strstr(s->err.text, why) || strchr(s->err.text, '\n'))
         fail_msg("status %d, '%s' without '%s'", (int)st, s->err.text, why);
 }
@@ -150,13 +157,13 @@ static void other_lengths_are_refused(void **state)
     struct bundle_sample *s = *state;
     size_t n;
     unsigned char *bytes = bundle_sample_read(s->path, &n);
-    refuses(s, bytes, 0, "shorter than");
-    refuses(s, bytes, BUNDLE_PREFIX - 1, "shorter than");
-    for (size_t cut = BUNDLE_PREFIX; cut < n; cut += 61) refuses(s, bytes, cut, "the prefix says");
-    refuses(s, bytes, n - 1, "the prefix says");
+    refuses(s, bytes, 0, "too short to be a bundle");
+    refuses(s, bytes, BUNDLE_PREFIX - 1, "too short to be a bundle");
+    for (size_t cut = BUNDLE_PREFIX; cut < n; cut += 61) refuses(s, bytes, cut, "bytes, but should have");
+    refuses(s, bytes, n - 1, "bytes, but should have");
     unsigned char *longer = mem_zeroed(n + 64, 1);
     memcpy(longer, bytes, n);
-    refuses(s, longer, n + 64, "the prefix says");
+    refuses(s, longer, n + 64, "bytes, but should have");
     mem_free(longer);
     mem_free(bytes);
 }
@@ -217,9 +224,9 @@ static void hostile_prefixes_are_refused(void **state)
             if (*fields[field] == edges[i]) continue;
             *fields[field] = edges[i];
             memcpy(bytes, &p, sizeof p);
-            refuses(s, bytes, n, field == 0   ? "bundle version"
+            refuses(s, bytes, n, field == 0   ? "has format version"
                                  : field == 4 ? "reserved bytes"
-                                 : field == 3 ? "the prefix says"
+                                 : field == 3 ? "bytes, but should have"
                                               : "header");
         }
     }
@@ -230,7 +237,7 @@ static void hostile_prefixes_are_refused(void **state)
     p = good;
     p.version = __builtin_bswap64(1); /* of a machine with the other byte order */
     memcpy(bytes, &p, sizeof p);
-    refuses(s, bytes, n, "bundle version");
+    refuses(s, bytes, n, "has format version");
     mem_free(bytes);
 }
 
@@ -244,10 +251,10 @@ static void hostile_headers_are_refused(void **state)
         {"{\"format\"", "[\"format\"", "',' or ']' is expected"},
         {"\"mtps-bundle\"", "\"mtps-bundles\"", "format: mtps-bundle"},
         {"\"mtps-bundle\"", "[]", "format: a text"},
-        {"\"id\": \"", "\"id\": \"0", "id: is not that of this header"},
+        {"\"id\": \"", "\"id\": \"0", "id: does not match the header's contents"},
         {"\"id\"", "\"ID\"", "id: a text"},
-        {"{\"format\"", "{ \"format\"", "id: it does not stand where it belongs"},
-        {"\"id\": \"", "\"Id\": 1, \"id\": \"", "id: it does not stand where it belongs"},
+        {"{\"format\"", "{ \"format\"", "id: must be at the start of the header"},
+        {"\"id\": \"", "\"Id\": 1, \"id\": \"", "id: must be at the start of the header"},
         {"\"settings\"", "\"Settings\"", "settings: a text"},
         {"\"settings\": \"{", "\"settings\": \"", "settings"},
         {"type: mmoe", "type: moe", "moe"},
@@ -255,46 +262,46 @@ static void hostile_headers_are_refused(void **state)
         {"model: {type: mmoe", "model: {type: mmoe, cross: {layers: 40}", "is given twice"},
         {"cross: {layers: 0", "cross: {layers: 40", "larger model"},
         {"layers: [6]", "layers: [65536, 65536, 65536]", "section tensor/"},
-        {"dim: 4", "dim: 5", "another type or shape"},
+        {"dim: 4", "dim: 5", "an unexpected type or shape"},
         {"max_len: 3", "max_len: -3", "max_len"},
         {"floor(hourmin / 100)", "floor(hourmin / 100", "expression"},
         {"floor(hourmin / 100)", "floor(minute / 100)", "minute"},
         {"{name: color,", "{names: [u0..60000],", "larger model"},
         {"\"columns\"", "\"Columns\"", "columns: a list"},
-        {"[user, -1]", "[user, 7]", "no such owner"},
-        {"[user, -1]", "[user, 0x]", "no such owner"},
-        {"[user, -1]", "[user, -2]", "no such owner"},
-        {"[user, -1]", "[user, 18446744073709551616]", "no such owner"},
-        {"[user, -1]", "[user, \"-1\"]", "no such owner"},
-        {"[user, -1]", "[user]", "a name and an owner"},
+        {"[user, -1]", "[user, 7]", "table is out of range"},
+        {"[user, -1]", "[user, 0x]", "table is out of range"},
+        {"[user, -1]", "[user, -2]", "table is out of range"},
+        {"[user, -1]", "[user, 18446744073709551616]", "table is out of range"},
+        {"[user, -1]", "[user, \"-1\"]", "table is out of range"},
+        {"[user, -1]", "[user]", "a name and the index of its source table"},
         {"[user, -1]", "[uzer, -1]", "column \"user\""},
         {"\"sections\"", "\"Sections\"", "sections: a list"},
         {"\"u32\", 33, 0", "\"u31\", 33, 0", "unknown type"},
         {"\"u32\", 33, 0", "\"u32\", 34, 0", "section"},
-        {"\"u32\", 33, 0", "\"u32\", 033, 0", "not a shape"},
-        {"\"u32\", 33, 0", "\"u32\", -33, 0", "not a shape"},
-        {"\"u32\", 33, 0", "\"u32\", 1e3, 0", "not a shape"},
-        {"\"u32\", 33, 0", "\"u32\", 9223372036854775807, 0", "not a shape"},
-        {"\"u32\", 33, 0", "\"u32\", 18446744073709551616, 0", "not a shape"},
-        {"\"u32\", 33, 0", "\"u32\", 1099511627776, 1099511627776", "does not fit the file"},
-        {"\"u32\", 33, 0", "\"u32\", 1099511627776, 4194304", "does not fit the file"},
+        {"\"u32\", 33, 0", "\"u32\", 033, 0", "invalid shape"},
+        {"\"u32\", 33, 0", "\"u32\", -33, 0", "invalid shape"},
+        {"\"u32\", 33, 0", "\"u32\", 1e3, 0", "invalid shape"},
+        {"\"u32\", 33, 0", "\"u32\", 9223372036854775807, 0", "invalid shape"},
+        {"\"u32\", 33, 0", "\"u32\", 18446744073709551616, 0", "invalid shape"},
+        {"\"u32\", 33, 0", "\"u32\", 1099511627776, 1099511627776", "extends past the end of the file"},
+        {"\"u32\", 33, 0", "\"u32\", 1099511627776, 4194304", "extends past the end of the file"},
         {"\"u32\", 33, 0", "\"u32\", 0, 0", "section"},
         {"\"table/age/keys\"", "\"table/age/keyz\"", "table/age/keys is missing"},
         {"\"table/age/keys\"", "\"table/age/directory\"", "strictly increasing"},
         {"\"table/age/keys\"", "\"a\"", "strictly increasing"},
-        {"\"table/age/keys\"", "\"\"", "not a name"},
-        {"\"table/age/keys\"", "\"table/age/\\u0007\"", "not a name"},
-        {"\"table/age/keys\"", "\"../keys\"", "not a name"},
-        {"\"table/age/keys\"", "\"table/../keys\"", "not a name"},
-        {"\"table/age/keys\"", "\"table/age/..\"", "not a name"},
-        {"\"table/age/keys\"", "\"table/./keys\"", "not a name"},
-        {"\"table/age/keys\"", "\"/table/age/keys\"", "not a name"},
-        {"\"table/age/keys\"", "\"table/age/keys/\"", "not a name"},
-        {"\"table/age/keys\"", "\"table//keys\"", "not a name"},
+        {"\"table/age/keys\"", "\"\"", "invalid name"},
+        {"\"table/age/keys\"", "\"table/age/\\u0007\"", "invalid name"},
+        {"\"table/age/keys\"", "\"../keys\"", "invalid name"},
+        {"\"table/age/keys\"", "\"table/../keys\"", "invalid name"},
+        {"\"table/age/keys\"", "\"table/age/..\"", "invalid name"},
+        {"\"table/age/keys\"", "\"table/./keys\"", "invalid name"},
+        {"\"table/age/keys\"", "\"/table/age/keys\"", "invalid name"},
+        {"\"table/age/keys\"", "\"table/age/keys/\"", "invalid name"},
+        {"\"table/age/keys\"", "\"table//keys\"", "invalid name"},
         {"[\"table/age/keys\", ", "[", "five values"},
-        {"\"step\": 12", "\"step\": 12.5", "step: a whole number"},
-        {"\"step\": 12", "\"stop\": 12", "step: a whole number"},
-        {"\"f32\", 1, 5,", "\"f32\", 5, 1,", "another type or shape"},
+        {"\"step\": 12", "\"step\": 12.5", "step: expected a non-negative integer"},
+        {"\"step\": 12", "\"stop\": 12", "step: expected a non-negative integer"},
+        {"\"f32\", 1, 5,", "\"f32\", 5, 1,", "an unexpected type or shape"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) forge(s, cases[i].old, cases[i].new, cases[i].why);
 }
@@ -313,7 +320,7 @@ static void long_names_are_refused(void **state)
     name[PART + 1] = '\0';
     assert_false(bundle_good_name(name));
     snprintf(quoted, sizeof quoted, "\"%s\"", name);
-    forge(s, "\"table/age/keys\"", quoted, "not a name");
+    forge(s, "\"table/age/keys\"", quoted, "invalid name");
     memset(name, 'x', sizeof name);
     for (size_t i = 1; i < sizeof name; i += 2) name[i] = '/';
     name[BUNDLE_MAX_NAME - 1] = '\0';
@@ -322,7 +329,7 @@ static void long_names_are_refused(void **state)
     name[BUNDLE_MAX_NAME + 1] = '\0';
     assert_false(bundle_good_name(name));
     snprintf(quoted, sizeof quoted, "\"%s\"", name);
-    forge(s, "\"table/age/keys\"", quoted, "not a name");
+    forge(s, "\"table/age/keys\"", quoted, "invalid name");
     struct bundle_plan p;
     assert_int_equal(bundle_plan_init(&p, &s->err), ST_OK);
     assert_int_equal(bundle_plan_add(&p, name, SECTION_F32, 1, 1, &s->err), ST_CANTCREATE);
@@ -358,12 +365,12 @@ static void an_id_belongs_to_its_header(void **state)
     for (size_t i = 0; i < BUNDLE_ID - 1; i++) {
         unsigned char was = id[i];
         id[i] = was == '0' ? '1' : '0';
-        refuses_header(s, bytes, n, "id: is not that of this header");
+        refuses_header(s, bytes, n, "id: does not match the header's contents");
         id[i] = was;
     }
     unsigned char *step = memmem(bytes, n, "\"step\": 12", 10);
     memcpy(step, "\"step\": 13", 10);
-    refuses_header(s, bytes, n, "id: is not that of this header");
+    refuses_header(s, bytes, n, "id: does not match the header's contents");
     mem_free(bytes);
 }
 
@@ -428,8 +435,8 @@ static void hostile_contents_are_refused(void **state)
     static const struct forgery cases[] = {
         {"table/user/keys", "table/user: ", 8 * 20, {1, 2, 3, 4}},
         {"table/user/keys", "table/user: ", 8 * 20 + 4, {9, 9, 9, 9}},
-        {"table/user/directory", "does not fit the keys", 0, {1, 0, 0, 0}},
-        {"table/user/directory", "does not fit the keys", 4 * 32, {0xff, 0xff, 0xff, 0xff}},
+        {"table/user/directory", "does not match the keys", 0, {1, 0, 0, 0}},
+        {"table/user/directory", "does not match the keys", 4 * 32, {0xff, 0xff, 0xff, 0xff}},
         {"tensor/tower/click/layer0/b", "not finite", 0, {0, 0, 0xc0, 0x7f}},
         {"state/fit/feature/price/statistics", "statistics", 4, {0, 0, 0xf0, 0x7f}},
     };
@@ -440,7 +447,7 @@ static void hostile_contents_are_refused(void **state)
 static void rows_that_are_not_finite_are_refused(void **state)
 {
     struct bundle_sample *s = *state;
-    static const char why[] = "table user holds a number that is not finite";
+    static const char why[] = "table user contains a number that is not finite";
     static const struct {
         enum section_type rows;
         struct forgery forgery;
@@ -470,31 +477,31 @@ static void hostile_side_tables_are_refused(void **state)
     bundle_sample_write_whole(s, whole);
     assert_int_equal(try_open(s, whole), ST_OK);
     static const struct forgery contents[] = {
-        {"join/0/hashes", "join/0: keys are not in order", 8 * 10 + 4, {9, 9, 9, 9}},
+        {"join/0/hashes", "join/0: the keys are out of order", 8 * 10 + 4, {9, 9, 9, 9}},
         {"join/0/directory", "join/0: entry", 0, {1, 0, 0, 0}},
         {"join/0/directory", "join/0: entry", 4 * 16, {0xff, 0xff, 0xff, 0xff}},
-        {"join/0/offsets", "offsets are not in order at cell 1", 0, {5, 0, 0, 0}},
-        {"join/0/offsets", "offsets are not in order at cell 20", 8 * 20, {0xff, 0xff, 0xff, 0xff}},
-        {"join/0/offsets", "offsets are not in order", 8 * 20, {0, 0, 0, 0}},
-        {"projected/user", "projected/user holds a number that is not finite", 4, {0, 0, 0x80, 0x7f}},
+        {"join/0/offsets", "offsets are out of order at cell 1", 0, {5, 0, 0, 0}},
+        {"join/0/offsets", "offsets are out of order at cell 20", 8 * 20, {0xff, 0xff, 0xff, 0xff}},
+        {"join/0/offsets", "offsets are out of order", 8 * 20, {0, 0, 0, 0}},
+        {"projected/user", "projected/user contains a number that is not finite", 4, {0, 0, 0x80, 0x7f}},
     };
     for (size_t i = 0; i < sizeof contents / sizeof *contents; i++) forge_contents(s, whole, &contents[i]);
     static const struct {
         const char *old, *new, *why;
     } headers[] = {
-        {"\"joins\": [[-1, [\"price\"]]]", "\"joins\": {}", "one of each side table"},
-        {"\"joins\": [[-1, [\"price\"]]]", "\"joins\": []", "one of each side table"},
-        {"\"joins\": [[-1, [\"price\"]]]", "\"joins\": [1]", "an owner and a list"},
-        {"\"joins\": [[-1, ", "\"joins\": [[-2, ", "no such owner"},
-        {"\"joins\": [[-1, ", "\"joins\": [[0, ", "no such owner"},
-        {"\"joins\": [[-1, ", "\"joins\": [[minus, ", "no such owner"},
+        {"\"joins\": [[-1, [\"price\"]]]", "\"joins\": {}", "one entry per side table"},
+        {"\"joins\": [[-1, [\"price\"]]]", "\"joins\": []", "one entry per side table"},
+        {"\"joins\": [[-1, [\"price\"]]]", "\"joins\": [1]", "the index of a side table and a list"},
+        {"\"joins\": [[-1, ", "\"joins\": [[-2, ", "table is out of range"},
+        {"\"joins\": [[-1, ", "\"joins\": [[0, ", "table is out of range"},
+        {"\"joins\": [[-1, ", "\"joins\": [[minus, ", "table is out of range"},
         {"[\"price\"]]]", "[\"prize\"]]]", "no column price"},
-        {"[\"price\"]]]", "[]]]", "another type or shape"},
-        {"[\"price\"]]]", "[\"price\", \"x\"]]]", "another type or shape"},
-        {"[\"price\"]]]", "[[]]]]", "name is expected"},
+        {"[\"price\"]]]", "[]]]", "an unexpected type or shape"},
+        {"[\"price\"]]]", "[\"price\", \"x\"]]]", "an unexpected type or shape"},
+        {"[\"price\"]]]", "[[]]]]", "expected a column name"},
         {"\"join/0/hashes\"", "\"join/0/hashez\"", "join/0/hashes is missing"},
         {"\"join/0/bytes\"", "\"join/0/bytez\"", "join/0/bytes is missing"},
-        {"\"projected\": 1", "\"projected\": -1", "projected: a whole number"},
+        {"\"projected\": 1", "\"projected\": -1", "projected: expected a non-negative integer"},
         {"\"projected/user\"", "\"projected/uzer\"", "projected/user is missing"},
     };
     for (size_t i = 0; i < sizeof headers / sizeof *headers; i++)
@@ -507,7 +514,7 @@ static void hostile_side_tables_are_refused(void **state)
     char other[64];
     snprintf(other, sizeof other, "\"projected/user\", \"f32\", 25, %zu", 2 * x->cols);
     bundle_close(b);
-    forge_file(s, whole, shape, other, "projected/user has another type or shape");
+    forge_file(s, whole, shape, other, "projected/user has an unexpected type or shape");
 }
 
 /* What is no regular file is refused at once. */

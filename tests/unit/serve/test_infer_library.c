@@ -417,20 +417,20 @@ static void keys_that_do_not_fit_are_refused(void **state)
     make_keys(f, &p);
     p.columns[0].keys = NULL;
     assert_int_equal(mtps_score_keys(f->scorer, p.columns, NULL, 1, out, &f->err), MTPS_USAGE);
-    assert_string_equal(f->err.text, "row 0: user: keys are not given");
+    assert_string_equal(f->err.text, "row 0: user: the column's keys are NULL");
     make_keys(f, &p);
     p.columns[4].numbers = NULL;
     assert_int_equal(mtps_score_keys(f->scorer, p.columns, NULL, 1, out, &f->err), MTPS_USAGE);
-    assert_string_equal(f->err.text, "row 0: price: numbers are not given");
+    assert_string_equal(f->err.text, "row 0: price: the column's numbers are NULL");
     make_keys(f, &p);
     p.off[3] = 0;
     assert_int_equal(mtps_score_keys(f->scorer, p.columns, NULL, 4, out, &f->err), MTPS_DATA);
-    assert_string_equal(f->err.text, "row 2: tags: offsets are not in order");
+    assert_string_equal(f->err.text, "row 2: tags: offsets must not decrease");
     make_keys(f, &p);
     static const uint32_t two[] = {0, 2};
     p.columns[0].offsets = two;
     assert_int_equal(mtps_score_keys(f->scorer, p.columns, NULL, 1, out, &f->err), MTPS_DATA);
-    assert_string_equal(f->err.text, "row 0: user: 2 keys where one is expected");
+    assert_string_equal(f->err.text, "row 0: user: got 2 keys, but this feature takes a single key");
     static const uint32_t none[] = {0, 0};
     p.columns[0].offsets = none; /* missing */
     assert_int_equal(mtps_score_keys(f->scorer, p.columns, NULL, 1, out, &f->err), MTPS_OK);
@@ -448,10 +448,10 @@ static void prepared_numbers_are_finite(void **state)
     p.columns[4].numbers = numbers;
     numbers[2] = INFINITY;
     assert_int_equal(mtps_score_keys(f->scorer, p.columns, NULL, 4, out, &f->err), MTPS_DATA);
-    assert_string_equal(f->err.text, "row 2: price: a number that is not finite");
+    assert_string_equal(f->err.text, "row 2: price: a number is not finite");
     durations[1 * TASKS + 1] = INFINITY;
     assert_int_equal(mtps_score_keys(f->scorer, p.columns, durations, 4, out, &f->err), MTPS_DATA);
-    assert_string_equal(f->err.text, "row 1: watched: a duration that is not finite");
+    assert_string_equal(f->err.text, "row 1: watched: a duration is not finite");
     numbers[2] = NAN;
     durations[1 * TASKS + 1] = NAN;
     durations[2 * TASKS + 1] = -5;
@@ -482,11 +482,11 @@ static void values_that_do_not_fit_are_refused(void **state)
     struct mtps_value inner[] = {mtps_integer(1)}, nested[] = {mtps_list(inner, 1)};
     refused(f, "price", mtps_text("cheap"), "row 5: price: not a number");
     refused(f, "price", mtps_text("1e99"), "row 5: price: number out of range");
-    refused(f, "user", mtps_list(inner, 1), "row 5: user: a list where one value is expected");
-    refused(f, "tags", mtps_list(nested, 1), "row 5: tags: a list where one value is expected");
+    refused(f, "user", mtps_list(inner, 1), "row 5: user: got a list, but this input takes a single value");
+    refused(f, "tags", mtps_list(nested, 1), "row 5: tags: got a list, but this input takes a single value");
     refused(f, "hourmin", mtps_text("noon"), "row 5: ");
     refused(f, "length", mtps_text("long"), "row 5: length: not a number");
-    refused(f, "user", (struct mtps_value){.kind = (enum mtps_kind)17}, "row 5: user: a value of unknown kind");
+    refused(f, "user", (struct mtps_value){.kind = (enum mtps_kind)17}, "row 5: user: the value has an unknown kind");
 }
 
 /* ---- memory, threads, versions ---- */

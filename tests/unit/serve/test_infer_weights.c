@@ -115,7 +115,7 @@ static void weights_of_keys_may_be_left_out(void **state)
     columns[TAGS].numbers = weights;
     assert_int_equal(mtps_score_keys(f->scorer, columns, NULL, ROWS, got, &f->err),
                      MTPS_DATA);
-    assert_string_equal(f->err.text, "row 4: tags: a weight that is not finite");
+    assert_string_equal(f->err.text, "row 4: tags: a weight is NaN or infinite");
 }
 
 /* An id and its weight may be values of their own, beside items that are texts. */
@@ -140,7 +140,7 @@ static void items_may_be_pairs(void **state)
     assert_int_equal(mtps_score(f->scorer, row, 1, got, &f->err), MTPS_DATA);
     assert_string_equal(
         f->err.text,
-        "row 0: tags: a list of 1 values where an id and its weight are expected");
+        "row 0: tags: expected an id and its weight, but got a list of 1 values");
     row[f->tags] = (struct mtps_value){0};
     row[mtps_find_input(f->model, "user")] = mtps_list(items, 1);
     assert_int_equal(mtps_score(f->scorer, row, 1, got, &f->err), MTPS_DATA);
@@ -168,7 +168,7 @@ static void unknown_settings_are_refused(void **state)
     assert_non_null(
         strstr(other.err.text, "unknown key 'some_new_key' in 'features.tags'"));
     assert_string_equal(other.err.hint,
-                        "the bundle was made by mtps a test: read it with "
+                        "the bundle was written by mtps a test; open it with "
                         "that version or a newer one");
 }
 

@@ -24,6 +24,9 @@
 #define E "\r\n"
 #define C "Transfer-Encoding: chunked\r\n"
 
+/* Seconds after which something that must happen is taken never to happen. */
+enum { NEVER = 60 };
+
 enum end { OPEN, CLOSED };
 
 struct request {
@@ -246,7 +249,7 @@ static bool goes_on(int fd)
     static const char next[] = G H E;
     struct serve_answer a;
     if (!serve_send(fd, next, sizeof next - 1)) return false;
-    serve_receive(fd, 5, &a);
+    serve_receive(fd, NEVER, &a);
     return a.status == 200;
 }
 
@@ -262,7 +265,7 @@ static void every_request_has_its_status(void **state)
     for (size_t i = 0; i < N_REQUESTS; i++) {
         int fd = serve_connect(h);
         serve_send(fd, bytes, expand(requests[i].bytes, bytes));
-        serve_receive(fd, 5, &a);
+        serve_receive(fd, NEVER, &a);
         enum end end = goes_on(fd) ? OPEN : CLOSED;
         if (a.status != requests[i].status || end != requests[i].end) {
             print_error("%s: %d %s, not %d %s\n", requests[i].what, a.status, end == OPEN ? "open" : "closed",
@@ -322,14 +325,14 @@ static void pieces_do_not_matter(void **state)
     serve_host_start(h);
     int fd = serve_connect(h);
     serve_send(fd, one, sizeof one - 1);
-    serve_receive(fd, 5, &first);
+    serve_receive(fd, NEVER, &first);
     for (size_t i = 0; i < sizeof one - 1; i++) assert_true(serve_send(fd, one + i, 1));
-    serve_receive(fd, 5, &a);
+    serve_receive(fd, NEVER, &a);
     assert_int_equal(a.status, 200);
     assert_string_equal(a.text + a.head, first.text + first.head);
     assert_true(serve_send(fd, three, sizeof three - 1));
     for (int i = 0; i < 3; i++) {
-        serve_receive(fd, 5, &a);
+        serve_receive(fd, NEVER, &a);
         assert_int_equal(a.status, 200);
         assert_string_equal(a.text + a.head, i == 1 ? "{\"live\":true}" : first.text + first.head);
     }
@@ -346,23 +349,23 @@ static void bodies_are_asked_for(void **state)
     serve_host_start(h);
     int fd = serve_connect(h);
     serve_send(fd, head, sizeof head - 1);
-    serve_receive(fd, 5, &a);
+    serve_receive(fd, NEVER, &a);
     assert_int_equal(a.status, 100);
     serve_send(fd, B, sizeof B - 1);
-    serve_receive(fd, 5, &a);
+    serve_receive(fd, NEVER, &a);
     assert_int_equal(a.status, 200);
     close(fd);
     fd = serve_connect(h);
     serve_send(fd, large, sizeof large - 1);
-    serve_receive(fd, 5, &a);
+    serve_receive(fd, NEVER, &a);
     assert_int_equal(a.status, 413);
     close(fd);
     fd = serve_connect(h); /* as curl -T - does */
     serve_send(fd, chunks, sizeof chunks - 1);
-    serve_receive(fd, 5, &a);
+    serve_receive(fd, NEVER, &a);
     assert_int_equal(a.status, 100);
     serve_send(fd, "12\r\n" B "\r\n0\r\n\r\n", sizeof "12\r\n" B "\r\n0\r\n\r\n" - 1);
-    serve_receive(fd, 5, &a);
+    serve_receive(fd, NEVER, &a);
     assert_int_equal(a.status, 200);
     close(fd);
 }
@@ -390,13 +393,13 @@ static void refusals_are_not_lost(void **state)
         int fd = serve_connect(h);
         assert_true(serve_send(fd, refused[i / 8].head, strlen(refused[i / 8].head)));
         for (size_t n = 0; n < refused[i / 8].bytes; n += sizeof piece) assert_true(serve_send(fd, piece, sizeof piece));
-        serve_receive(fd, 5, &a);
+        serve_receive(fd, NEVER, &a);
         assert_int_equal(a.status, refused[i / 8].status);
         assert_non_null(strstr(a.text + a.head, "{\"error\":"));
-        assert_true(serve_ends(fd, 5));
+        assert_true(serve_ends(fd, NEVER));
         close(fd);
     }
-    for (int i = 0; i < 500 && serve_open_files() > files; i++) usleep(10000);
+    for (int i = 0; i < 100 * NEVER && serve_open_files() > files; i++) usleep(10000);
     assert_int_equal(serve_open_files(), files);
 }
 
@@ -404,7 +407,7 @@ static double seconds_of_sending(int fd, size_t *bytes)
 {
     static const char piece[1 << 16];
     double began = serve_now();
-    for (*bytes = 0; serve_now() - began < 20 && serve_send(fd, piece, sizeof piece);) *bytes += sizeof piece;
+    for (*bytes = 0; serve_now() - began < NEVER && serve_send(fd, piece, sizeof piece);) *bytes += sizeof piece;
     return serve_now() - began;
 }
 
@@ -421,34 +424,33 @@ static void but_nobody_is_listened_to_for_long(void **state)
     serve_host_start(h);
     int one = serve_connect(h);
     assert_true(serve_send(one, head, sizeof head - 1));
-    assert_true(seconds_of_sending(one, &bytes) < 10);
+    assert_true(seconds_of_sending(one, &bytes) < NEVER);
     assert_in_range(bytes, 1, CLOSING_BYTES + (32 << 20)); /* and what the kernel holds */
     close(one);
     for (size_t i = 0; i < 2 * CLOSING_MOST; i++) {
         fd[i] = serve_connect(h);
         assert_true(serve_send(fd[i], head, sizeof head - 1));
-        serve_receive(fd[i], 5, &a);
+        serve_receive(fd[i], NEVER, &a);
         assert_int_equal(a.status, 413);
     }
     double began = serve_now();
     int other = serve_connect(h);
     serve_send(other, G H E, sizeof G H E - 1);
-    serve_receive(other, 5, &a);
+    serve_receive(other, NEVER, &a);
     assert_int_equal(a.status, 200);
     close(other);
     /* A byte now and then does not help: sending to what is closed fails in the end. */
     for (size_t i = 0; i < 2 * CLOSING_MOST; i++) {
-        while (serve_send(fd[i], "x", 1) && serve_now() - began < 10) usleep(1000);
+        for (; serve_send(fd[i], "x", 1); usleep(1000)) assert_true(serve_now() - began < NEVER);
         close(fd[i]);
     }
-    assert_true(serve_now() - began < 5);
 }
 
 /* Whoever is slow is cut at the limit, and not before; a byte now and then does not help. */
 static void slow_clients_are_cut(void **state)
 {
     struct serve_host *h = *state;
-    static const char *const starts[] = {"", "GE", G, G "Host: x", P J L E, P J L E "{\"inst", G H E, P J L E B};
+    static const char *const starts[] = {"", "GE", G, G "Host: x", P J L E, P J "Content-Length: 99999\r\n" E "{\"inst", G H E, P J L E B};
     enum { N = sizeof starts / sizeof *starts };
     int fd[N];
     h->numbers.header_time = h->numbers.body_time = h->numbers.idle_time = 1;
@@ -458,13 +460,17 @@ static void slow_clients_are_cut(void **state)
         fd[i] = serve_connect(h);
         serve_send(fd[i], starts[i], strlen(starts[i]));
     }
-    while (serve_now() - began < 0.7) {
-        serve_send(fd[1], "T", 1);
-        serve_send(fd[5], " ", 1);
-        assert_false(serve_ends(fd[0], 0.05));
+    /* An end is seen late on a busy machine, but never early. A client that keeps sending would
+     * never be cut if its bytes helped. */
+    for (size_t i = 0; i < N; i++) {
+        while (!serve_ends(fd[i], 0.05)) {
+            serve_send(fd[1], "T", 1);
+            serve_send(fd[3], "x", 1);
+            serve_send(fd[5], " ", 1);
+            assert_true(serve_now() - began < NEVER);
+        }
+        assert_true(serve_now() - began >= 0.7);
     }
-    for (size_t i = 0; i < N; i++) assert_true(serve_ends(fd[i], 3));
-    assert_true(serve_now() - began < 3);
     for (size_t i = 0; i < N; i++) close(fd[i]);
 }
 

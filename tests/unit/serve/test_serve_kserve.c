@@ -84,7 +84,7 @@ static void null_members_are_absent(void **state)
                      ASK_OK);
     assert_memory_equal(f->ask.id.s, "12", 2);
     assert_int_equal(f->ask.binary[0] + f->ask.binary[1], 0);
-    serve_sample_refused(f, kserve_read, "{\"inputs\": null}", ASK_BAD, "none is given");
+    serve_sample_refused(f, kserve_read, "{\"inputs\": null}", ASK_BAD, "at least one input is required");
     refused(f, T("user", "null", "INT8", "[1]"), "user: \"shape\" is missing");
     refused(f, T("user", "[1]", "INT8", "null"), "user: one of \"data\"");
 }
@@ -102,7 +102,7 @@ static void odd_numbers_are_missing(void **state)
     serve_sample_is(f, 0, "tags", "i1");
     serve_sample_is(f, 1, "tags", "");
     serve_sample_is(f, 2, "tags", "i2");
-    refused(f, T("tags", "[1]", "INT8", "[1]") "," T("tags.lengths", "[2]", "INT32", "[1, NaN]"), "row 1: tags.lengths: not a length");
+    refused(f, T("tags", "[1]", "INT8", "[1]") "," T("tags.lengths", "[2]", "INT32", "[1, NaN]"), "row 1: tags.lengths: a list length must be a non-negative integer");
 }
 
 /* Data is flat, or nested as its shape is; anything between could be read in two ways. */
@@ -125,8 +125,8 @@ static void data_is_flat_or_nested_as_its_shape(void **state)
         refused(f, text, "tags: ");
     }
     taken(f, T("tags", "[2,0]", "INT8", "[]"));
-    refused(f, T("tags", "[2,0]", "INT8", "[[]]"), "tags: 1 rows of data where its shape says 2");
-    refused(f, T("tags", "[2,0]", "INT8", "[[],[],[]]"), "tags: 3 rows of data where its shape says 2");
+    refused(f, T("tags", "[2,0]", "INT8", "[[]]"), "tags: has 1 rows of data, but its shape requires 2");
+    refused(f, T("tags", "[2,0]", "INT8", "[[],[],[]]"), "tags: has 3 rows of data, but its shape requires 2");
     refused(f, T("user", "[2]", "INT8", "[[1,2]]"), "nested deeper");
 }
 
@@ -287,15 +287,15 @@ static void bytes_refused(struct serve_sample *f, const char *json, const void *
 static void damaged_bytes_are_refused(void **state)
 {
     struct serve_sample *f = *state;
-    bytes_refused(f, "{\"inputs\": [" B("user", "[1]", "INT64", 8) "]}", "1234567", 7, "user: the body ends inside of its bytes");
-    bytes_refused(f, "{\"inputs\": [" B("user", "[1]", "INT64", 8) "]}", "123456789", 9, "1 bytes behind the last tensor");
-    bytes_refused(f, "{\"inputs\": [" B("user", "[1]", "INT64", 4) "]}", "1234", 4, "user: 4 bytes for 1 elements of INT64");
-    bytes_refused(f, "{\"inputs\": [" B("user", "[1]", "BYTES", 3) "]}", "\0\0", 3, "user: its bytes end inside of element 0");
-    bytes_refused(f, "{\"inputs\": [" B("user", "[1]", "BYTES", 5) "]}", "\2\0\0\0x", 5, "user: its bytes end inside of element 0");
-    bytes_refused(f, "{\"inputs\": [" B("user", "[1]", "BYTES", 5) "]}", "\xFF\xFF\xFF\xFFx", 5, "end inside of element 0");
-    bytes_refused(f, "{\"inputs\": [" B("user", "[1]", "BYTES", 6) "]}", "\1\0\0\0xy", 6, "user: bytes behind its last element");
+    bytes_refused(f, "{\"inputs\": [" B("user", "[1]", "INT64", 8) "]}", "1234567", 7, "user: the request body ends before the end of this tensor's binary data");
+    bytes_refused(f, "{\"inputs\": [" B("user", "[1]", "INT64", 8) "]}", "123456789", 9, "1 extra bytes after the last tensor");
+    bytes_refused(f, "{\"inputs\": [" B("user", "[1]", "INT64", 4) "]}", "1234", 4, "user: 4 bytes of binary data do not match 1 elements of type INT64");
+    bytes_refused(f, "{\"inputs\": [" B("user", "[1]", "BYTES", 3) "]}", "\0\0", 3, "user: the binary data ends in the middle of element 0");
+    bytes_refused(f, "{\"inputs\": [" B("user", "[1]", "BYTES", 5) "]}", "\2\0\0\0x", 5, "user: the binary data ends in the middle of element 0");
+    bytes_refused(f, "{\"inputs\": [" B("user", "[1]", "BYTES", 5) "]}", "\xFF\xFF\xFF\xFFx", 5, "ends in the middle of element 0");
+    bytes_refused(f, "{\"inputs\": [" B("user", "[1]", "BYTES", 6) "]}", "\1\0\0\0xy", 6, "user: the binary data has extra bytes after the last element");
     bytes_refused(f, "{\"inputs\": [" B("age", "[1]", "BOOL", 1) "]}", "\2", 1, "age: element 0 is neither");
-    bytes_refused(f, "{\"inputs\": [" T("user", "[1]", "INT64", "[1]") "]}", "x", 1, "1 bytes behind");
+    bytes_refused(f, "{\"inputs\": [" T("user", "[1]", "INT64", "[1]") "]}", "x", 1, "1 extra bytes after");
 }
 
 /* ---- faults ---- */
@@ -305,46 +305,46 @@ static void faults_are_named(void **state)
 {
     struct serve_sample *f = *state;
     serve_sample_refused(f, kserve_read, "", ASK_BAD, "byte 0: an object is expected");
-    serve_sample_refused(f, kserve_read, "{}", ASK_BAD, "none is given");
+    serve_sample_refused(f, kserve_read, "{}", ASK_BAD, "at least one input is required");
     serve_sample_refused(f, kserve_read, "{\"inputs\": {}}", ASK_BAD, "an array is expected");
     serve_sample_refused(f, kserve_read, "{\"inputs\": [], \"inputs\": []}", ASK_BAD, "is given twice");
-    refused(f, "", "none is given");
+    refused(f, "", "at least one input is required");
     refused(f, "7", "an object is expected");
     refused(f, "{}", "\"name\" is missing");
     refused(f, "{\"name\": \"user\"}", "user: \"shape\" is missing");
     refused(f, "{\"name\": \"user\", \"shape\": [1]}", "user: \"datatype\" is missing");
     refused(f, "{\"name\": \"user\", \"shape\": [1], \"datatype\": \"BYTES\"}", "user: one of \"data\"");
-    refused(f, T("user", "[]", "BYTES", "[]"), "a shape without dimensions");
+    refused(f, T("user", "[]", "BYTES", "[]"), "the shape is empty");
     refused(f, T("user", "[1,1,1]", "BYTES", "[\"a\"]"), "more than two dimensions");
     refused(f, T("user", "[-1]", "BYTES", "[\"a\"]"), "not a size");
     refused(f, T("user", "[1.5]", "BYTES", "[\"a\"]"), "not a size");
     refused(f, T("user", "[9999999999]", "BYTES", "[\"a\"]"), "not a size");
-    refused(f, T("user", "[1]", "FP8", "[1]"), "a datatype that is none of");
+    refused(f, T("user", "[1]", "FP8", "[1]"), "the datatype must be one of");
     refused(f, T("usr", "[1]", "BYTES", "[\"a\"]"), "usr: the model has no such input");
     refused(f, T("user", "[1]", "BYTES", "[\"a\"]") "," T("user", "[1]", "BYTES", "[\"a\"]"), "user: is given twice");
-    refused(f, T("user", "[2]", "BYTES", "[\"a\"]"), "user: 1 elements where its shape says 2");
+    refused(f, T("user", "[2]", "BYTES", "[\"a\"]"), "user: has 1 elements, but its shape requires 2");
     refused(f, T("user", "[1]", "BYTES", "[\"a\", \"b\"]"), "user: more elements than the 1");
     refused(f, T("user", "[1]", "BYTES", "\"a\""), "an array is expected");
     refused(f, T("user", "[1]", "BYTES", "[[\"a\"]]"), "nested deeper");
-    refused(f, T("user", "[1]", "BYTES", "[1]"), "user: element 0 is no BYTES");
-    refused(f, T("user", "[1]", "INT64", "[\"1\"]"), "user: element 0 is no INT64");
-    refused(f, T("user", "[1]", "INT64", "[1.0]"), "user: element 0 is no INT64");
+    refused(f, T("user", "[1]", "BYTES", "[1]"), "user: element 0 is not a valid BYTES");
+    refused(f, T("user", "[1]", "INT64", "[\"1\"]"), "user: element 0 is not a valid INT64");
+    refused(f, T("user", "[1]", "INT64", "[1.0]"), "user: element 0 is not a valid INT64");
     refused(f, T("user", "[1]", "INT64", "[9223372036854775808]"), "no INT64");
-    refused(f, T("user", "[2]", "INT8", "[-128, 128]"), "user: element 1 is no INT8");
+    refused(f, T("user", "[2]", "INT8", "[-128, 128]"), "user: element 1 is not a valid INT8");
     refused(f, T("user", "[1]", "UINT64", "[-1]"), "no UINT64");
     refused(f, T("user", "[1]", "UINT64", "[18446744073709551616]"), "no UINT64");
-    refused(f, T("price", "[1]", "FP32", "[\"1\"]"), "price: element 0 is no FP32");
+    refused(f, T("price", "[1]", "FP32", "[\"1\"]"), "price: element 0 is not a valid FP32");
     refused(f, T("price", "[1]", "FP32", "[true]"), "no FP32");
     refused(f, T("age", "[1]", "BOOL", "[2]"), "no BOOL");
-    refused(f, T("user", "[1]", "BYTES", "[\"a\"]") "," T("item", "[2]", "INT8", "[1,2]"), "2 rows, the inputs before have 1");
-    refused(f, T("user", "[1,2]", "BYTES", "[\"a\",\"b\"]"), "user: 2 values a row where one is expected");
-    refused(f, T("tags.lengths", "[1]", "INT32", "[0]"), "lengths of an input that is not given");
-    refused(f, T("tags", "[1]", "INT8", "[1]") "," T("tags.lengths", "[1]", "FP32", "[1]"), "lengths are integers");
-    refused(f, T("tags", "[1]", "INT8", "[1]") "," T("tags.lengths", "[1]", "INT32", "[-1]"), "row 0: tags.lengths: not a length");
-    refused(f, T("tags", "[1]", "INT8", "[1]") "," T("tags.lengths", "[1]", "INT32", "[2]"), "tags: its lengths add up to more");
-    refused(f, T("tags", "[2]", "INT8", "[1,2]") "," T("tags.lengths", "[1]", "INT32", "[1]"), "tags: its lengths add up to 1, not to its 2");
-    refused(f, T("tags", "[1,1]", "INT8", "[1]") "," T("tags.lengths", "[1,2]", "INT32", "[1,0]"), "have one dimension");
-    refused(f, T("user", "[2]", "INT8", "[1,2]") "," T("user.lengths", "[1]", "INT32", "[2]"), "row 0: user: 2 values where one is expected");
+    refused(f, T("user", "[1]", "BYTES", "[\"a\"]") "," T("item", "[2]", "INT8", "[1,2]"), "has 2 rows, but the previous inputs have 1");
+    refused(f, T("user", "[1,2]", "BYTES", "[\"a\",\"b\"]"), "user: has 2 values per row, but this input takes a single value");
+    refused(f, T("tags.lengths", "[1]", "INT32", "[0]"), "the tensor of values that they describe is missing");
+    refused(f, T("tags", "[1]", "INT8", "[1]") "," T("tags.lengths", "[1]", "FP32", "[1]"), "lengths must have an integer datatype");
+    refused(f, T("tags", "[1]", "INT8", "[1]") "," T("tags.lengths", "[1]", "INT32", "[-1]"), "row 0: tags.lengths: a list length must be a non-negative integer");
+    refused(f, T("tags", "[1]", "INT8", "[1]") "," T("tags.lengths", "[1]", "INT32", "[2]"), "tags: the list lengths add up to more");
+    refused(f, T("tags", "[2]", "INT8", "[1,2]") "," T("tags.lengths", "[1]", "INT32", "[1]"), "tags: the list lengths add up to 1, but the tensor has 2");
+    refused(f, T("tags", "[1,1]", "INT8", "[1]") "," T("tags.lengths", "[1,2]", "INT32", "[1,0]"), "must both be one-dimensional");
+    refused(f, T("user", "[2]", "INT8", "[1,2]") "," T("user.lengths", "[1]", "INT32", "[2]"), "row 0: user: has 2 values, but this input takes a single value");
     refused(f, T("nobody.lengths", "[1]", "INT32", "[0]"), "nobody.lengths: the model has no such input");
 }
 
@@ -371,9 +371,9 @@ static void odd_numbers_are_named(void **state)
         snprintf(text, sizeof text, T("tags", "[1]", "INT8", "[1]") ",{\"name\":\"tags.lengths\",\"shape\":[2],\"datatype\":\"INT32\",\"data\":[1, %s]}", odd[i][0]);
         refused(f, text, "row 1: tags.lengths: byte ");
     }
-    refused(f, T("user", "[2]", "INT64", "[1, 123456789012345678901234567890]"), "row 1: user: element 1 is no INT64");
-    refused(f, T("user", "[2]", "UINT64", "[1, 123456789012345678901234567890]"), "row 1: user: element 1 is no UINT64");
-    refused(f, T("tags", "[2,2]", "INT8", "[1, 2, 3, 400]"), "row 1: tags: element 3 is no INT8");
+    refused(f, T("user", "[2]", "INT64", "[1, 123456789012345678901234567890]"), "row 1: user: element 1 is not a valid INT64");
+    refused(f, T("user", "[2]", "UINT64", "[1, 123456789012345678901234567890]"), "row 1: user: element 1 is not a valid UINT64");
+    refused(f, T("tags", "[2,2]", "INT8", "[1, 2, 3, 400]"), "row 1: tags: element 3 is not a valid INT8");
     refused(f, T("user", "[2]", "INT64", "[1, nan]"), "byte ");
 }
 
@@ -443,7 +443,7 @@ static void unknown_outputs_are_refused(void **state)
 #define WITH(outputs) "{\"inputs\":[" T("user", "[1]", "INT8", "[1]") "],\"outputs\":[" outputs "]}"
     serve_sample_refused(f, kserve_read, WITH("{\"name\":\"clck\"}"), ASK_BAD, "outputs: clck: the model has no such output");
     serve_sample_refused(f, kserve_read, WITH("{}"), ASK_BAD, "without a name");
-    serve_sample_refused(f, kserve_read, WITH("{\"name\":\"click\"},{\"name\":\"click\"}"), ASK_BAD, "click: is given twice");
+    serve_sample_refused(f, kserve_read, WITH("{\"name\":\"click\"},{\"name\":\"click\"}"), ASK_BAD, "click: is requested twice");
     serve_sample_refused(f, kserve_read, WITH("7"), ASK_BAD, "an object is expected");
 }
 

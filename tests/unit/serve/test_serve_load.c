@@ -1,7 +1,7 @@
 /* The server under attack, overload and change: changed requests, many slow clients, more
  * clients than it takes, new versions and the end in the middle of it all.
  *
- *   test_unit_serve_load        in a minute
+ *   test_unit_serve_load        in seconds
  *   test_unit_serve_load full   at the counts of a release */
 #include <pthread.h>
 #include <setjmp.h>
@@ -23,7 +23,7 @@ static struct {
     size_t slow;      /* connections */
     size_t versions;
     double seconds; /* of overload */
-} counts = {200000, 120, 50, 1.5};
+} counts = {12000, 120, 50, 0.5};
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 enum { SANITIZED = 1 };
@@ -271,7 +271,7 @@ static void slow_clients_harm_nobody(void **state)
         assert_true(fd[i] >= 0 && serve_send(fd[i], starts[i % 4], strlen(starts[i % 4])));
     }
     start_clients(c, 2, h, &stop, NULL, false);
-    for (double began = serve_now(); serve_now() - began < 1.5;)
+    for (double began = serve_now(); serve_now() - began < 1.5; usleep(1000))
         for (size_t i = 0; i < counts.slow; i += 7) serve_send(fd[i], "a", 1);
     await_answers(c, 2, 100, 0);
     struct answers all = stop_clients(c, 2, &stop);
@@ -350,7 +350,7 @@ static char *body_of(struct serve_host *h, unsigned v)
     struct serve_answer *a = calloc(1, sizeof *a);
     struct served *open = NULL;
     server_look(h->server);
-    for (int i = 0; i < 3000 && !open; i++) {
+    for (int i = 0; i < 60000 && !open; i++) {
         open = models_hold(&server_models(h->server)->items[0], v);
         if (!open) nanosleep(&(struct timespec){0, 1000000}, NULL);
     }

@@ -132,7 +132,7 @@ static void damaged_versions_are_left_out(void **state)
     assert_int_equal(open_folder(f, 1), ST_OK);
     open_are(f, "1");
     assert_int_equal(f->n_failed, 1);
-    assert_non_null(strstr(f->said, "m: version 2 cannot be used: "));
+    assert_non_null(strstr(f->said, "m: version 2 cannot be loaded: "));
     models_look(f->models, false);
     assert_int_equal(f->n_failed, 1);
     models_look(f->models, true);
@@ -235,7 +235,7 @@ static void links_are_not_followed(void **state)
     open_are(f, "1");
     assert_int_equal(f->n_failed, 3);
     assert_int_equal(f->models->items[0].refused, 3);
-    snprintf(to, sizeof to, "m: version 2 cannot be used: %s: a symbolic link, which is not followed", tmpdir_path(&f->dir, "2", path, sizeof path));
+    snprintf(to, sizeof to, "m: version 2 cannot be loaded: %s: is a symbolic link, and links inside a served folder are not followed", tmpdir_path(&f->dir, "2", path, sizeof path));
     assert_string_equal(f->said, to);
     models_look(f->models, false);
     assert_int_equal(f->n_failed, 3);
@@ -333,7 +333,7 @@ static void unusable_models_are_refused(void **state)
 {
     struct fixture *f = *state;
     assert_int_equal(open_folder(f, 1), ST_NOINPUT);
-    assert_non_null(strstr(f->err.text, "neither a bundle nor a folder of versions"));
+    assert_non_null(strstr(f->err.text, "neither a bundle nor a folder of exported versions"));
     put(f, 1, true);
     assert_int_equal(models_add(f->models, "m", f->dir.path, &f->err), ST_NOINPUT);
     drop(f, 1);

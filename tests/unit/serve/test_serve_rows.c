@@ -101,7 +101,7 @@ static void single_inputs_and_outputs_may_be_plain(void **state)
         serve_sample_is(f, 3, "user", "ab");
         serve_sample_is(f, 4, "user", "i9");
     }
-    refused(f, "{\"instances\": [7, [8]]}", "row 1: user: byte 18: a list where one value is expected");
+    refused(f, "{\"instances\": [7, [8]]}", "row 1: user: byte 18: got a list, but this input takes a single value");
     f->names = all;
     for (size_t i = 0; i < 2; i++) {
         serve_sample_score(f, rows_json_read, i ? "{\"inputs\": {\"user\": [7, 8]}}" : "{\"instances\": [{\"user\": 7}, {\"user\": 8}]}");
@@ -166,9 +166,9 @@ static void faults_are_named(void **state)
     refused(f, "{}", "neither");
     refused(f, "{\"instances\": {}}", "an array is expected");
     refused(f, "{\"instances\": [1]}", "row 0: byte 15: an object is expected");
-    refused(f, "{\"instances\": [{}, {\"user\": {}}]}", "row 1: user: byte 28: a text, a number, true, false or null is expected");
-    refused(f, "{\"instances\": [{\"user\": [1]}]}", "row 0: user: byte 24: a list where one value is expected");
-    refused(f, "{\"instances\": [{\"tags\": [[1]]}]}", "row 0: tags: byte 25: a text, a number, true, false or null is expected");
+    refused(f, "{\"instances\": [{}, {\"user\": {}}]}", "row 1: user: byte 28: expected a string, a number, true, false or null");
+    refused(f, "{\"instances\": [{\"user\": [1]}]}", "row 0: user: byte 24: got a list, but this input takes a single value");
+    refused(f, "{\"instances\": [{\"tags\": [[1]]}]}", "row 0: tags: byte 25: expected a string, a number, true, false or null");
     refused(f, "{\"instances\": [{\"usr\": 1}]}", "row 0: usr: the model has no such input");
     assert_string_equal(f->err.hint, "did you mean user?");
     refused(f, "{\"instances\": [{\"us\\u0000er\": 1}]}", "no such input");
@@ -176,10 +176,10 @@ static void faults_are_named(void **state)
     refused(f, "{\"instances\": [{}]} x", "behind the value");
     refused(f, "{\"instances\": [{}], \"instances\": []}", "once");
     refused(f, "{\"instances\": [{}], \"inputs\": {}}", "once");
-    refused(f, "{\"inputs\": {}}", "not known");
+    refused(f, "{\"inputs\": {}}", "at least one input is required");
     refused(f, "{\"inputs\": {\"user\": 7}}", "user: byte 20: an array is expected");
-    refused(f, "{\"inputs\": {\"user\": [7], \"item\": [1, 2]}}", "item: 2 rows, the inputs before have 1");
-    refused(f, "{\"inputs\": {\"user\": [7, {}]}}", "row 1: user: byte 24: a text, a number, true, false or null is expected");
+    refused(f, "{\"inputs\": {\"user\": [7], \"item\": [1, 2]}}", "item: has 2 rows, but the previous inputs have 1");
+    refused(f, "{\"inputs\": {\"user\": [7, {}]}}", "row 1: user: byte 24: expected a string, a number, true, false or null");
     refused(f, "{\"inputs\": {\"user\": [7], \"user\": [8]}}", "user: is given twice");
     refused(f, "{\"inputs\": {\"nobody\": [7]}}", "nobody: the model has no such input");
     assert_int_equal(serve_sample_read_bytes(f, rows_json_read, "{\"instances\": [{}]}1234", 23, 19), ASK_BAD);
@@ -192,7 +192,7 @@ static void odd_numbers_are_named(void **state)
     static const char *const odd[][2] = {{"-NaN", "not a number"}, {"1e400", "too large"}, {"-1e400", "too large"},
                                          {"nan", "a value is expected"}, {"01", "not a number"}, {"1.", "not a number"}, {"-", "not a number"},
                                          {"tru", "a value is expected"}, {"'x'", "a value is expected"}, {"\"\\x\"", "not an escape"},
-                                         {"[1,", "one value"}, {"", "a value is expected"}};
+                                         {"[1,", "a single value"}, {"", "a value is expected"}};
     static const char *const forms[][2] = {{"{\"instances\": [{\"price\": 1}, {\"user\": 1, \"price\": ", "}, {}]}"},
                                            {"{\"inputs\": {\"user\": [1, 2, 3], \"price\": [1, ", ", 3]}}"},
                                            {"{\"inputs\": {\"price\": [1, ", ", 3], \"user\": [1, 2, 3]}}"}};
@@ -214,7 +214,7 @@ static void odd_numbers_are_named(void **state)
     refused(f, "{\"instances\": [{}, {\"user\" 1}]}", "row 1: byte 27: ':' is expected");
     refused(f, "{\"instances\": [{}, {}", "byte 21: ',' or ']' is expected");
     refused(f, "{\"inputs\": {\"user\": [1, 2], \"price\": [1", "price: byte 39: ',' or ']' is expected");
-    refused(f, "{\"inputs\": {\"user\": [1], \"price\": [1, 2, nan]}}", "price: 3 rows, the inputs before have 1");
+    refused(f, "{\"inputs\": {\"user\": [1], \"price\": [1, 2, nan]}}", "price: has 3 rows, but the previous inputs have 1");
     refused(f, "{\"instances\": [{}], \"more\": nan}", "byte 28: a value is expected");
 }
 

@@ -186,11 +186,11 @@ static void bytes_are_announced(void **state)
 static void faults_have_their_status(void **state)
 {
     struct fixture *f = *state;
-    says(f, "/v1/models/nobody:predict", "{}", 404, "there is no model nobody");
-    says(f, "/v1/models/m/versions/4:predict", "{}", 404, "version 4 of model m is not open");
+    says(f, "/v1/models/nobody:predict", "{}", 404, "there is no model named nobody");
+    says(f, "/v1/models/m/versions/4:predict", "{}", 404, "version 4 of model m is not loaded");
     says(f, "/v1/models/m/versions/0:predict", "{}", 404, "version 0 of model m");
     says(f, "/v1/models/m/versions/x3:predict", "{}", 404, "version x3");
-    says(f, "/v1/models/m/versions/99999999999999999999999999:predict", "{}", 404, "is not open");
+    says(f, "/v1/models/m/versions/99999999999999999999999999:predict", "{}", 404, "is not loaded");
     says(f, "/v1/models/m:predict", "{", 400, "byte 1: ");
     says(f, "/v1/models/m:predict", "{\"instances\":[{\"price\":\"cheap\"}]}", 400, "row 0: price");
     says(f, "/v2/models/m/infer", "{\"inputs\":[{\"name\":\"x\"}]}", 400, "x: \"shape\" is missing");
