@@ -17,7 +17,7 @@ enum ask_status ask_bad(struct error *err, const char *fmt, ...)
 
 enum ask_status ask_too_many(struct error *err, const char *what, size_t most)
 {
-    error_set(err, ST_DATA, "the request has more than the maximum of %zu %s", most, what);
+    error_set(err, ST_DATA, "the request has more than %zu %s, which is the limit", most, what);
     return ASK_TOO_LARGE;
 }
 

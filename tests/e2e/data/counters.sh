@@ -88,7 +88,7 @@ expect_exit 0 "a counter by a side table's column" "$MTPS" "${later[@]}" --run-d
 expect_exit 0 "a bundle with that table" "$MTPS" export --ckpt runs/age -o age --with-joins
 rm ages.csv
 expect_error 64 "no column 'age'" "cannot count without its file" "$MTPS" predict --bundle age -i log.csv
-check "and names it" grep -q '^hint: .*ages.csv is not there' "$err"
+check "and names it" grep -q '^hint: .*ages.csv, was not found' "$err"
 
 for model in --ckpt=runs/c --bundle=bundles; do
     for case in b.csv:1 ./log.csv:0 values.csv:0; do
@@ -115,7 +115,7 @@ same "it may carry the time, too" "$text" "$(ask v1/models/c:predict "{\"instanc
 check "in columns" grep -qF "$score" <(ask v1/models/c:predict "{\"inputs\":{$(sed -E 's/:([^,]+)/:[\1]/g' <<<"$row")}}")
 tensors() { ask v2/models/c/infer "{\"inputs\":[$(sed -E 's/("[a-z]+"):([^,]+)/{"name":\1,"datatype":"FP64","shape":[1],"data":[\2]}/g' <<<"$1")]}"; }
 check "and in tensors" grep -qF "$score" <(tensors "$row")
-check "but not alone" grep -q 'number of rows is not known' <(tensors '"t":1')
+check "but not alone" grep -q 'to determine the number of rows' <(tensors '"t":1')
 check "other names are refused" grep -q 'no such input' <(ask v1/models/c:predict '{"instances":[{"tt":1}]}')
 kill "$pid"
 wait "$pid" || true

@@ -45,7 +45,7 @@ for number in {50..64}; do
     "$MTPS" export --ckpt runs/small -o b --version "$number" --delta-from "b/$last" >/dev/null 2>"$err" || break
     last=$number
 done
-check "there is an end to it, with what to do" grep -q '^hint: export a complete bundle' "$err"
+check "there is an end to it, with what to do" grep -q '^hint: export a full version' "$err"
 expect_exit 0 "the last one before scores" "$MTPS" verify-export --ckpt runs/small --bundle "b/$last"
 rm -r b/5? b/6? 2>/dev/null || true
 
@@ -82,27 +82,27 @@ for from in b runs/small; do
     number=$((number + 1))
 done
 rm -r b/20 b/21
-expect_error 78 'runs/next: no complete version in the folder .* from this checkpoint' "a checkpoint that was not exported" \
+expect_error 78 'runs/next: the output folder .* has no full version .* from this checkpoint' "a checkpoint that was not exported" \
     "$MTPS" export --ckpt runs/next -o b --version 9 --delta-from runs/next
-check "the hint names those that are there" grep -q "^hint: complete versions in b: 1 (step $first); or" "$err"
-expect_error 78 'no complete version' "an output folder without any" "$MTPS" export --ckpt runs/next -o fresh --delta-from runs/small
-check "the hint says what to do" grep -q '^hint: no complete version is in fresh: export one' "$err"
+check "the hint names those that are there" grep -q "^hint: the full versions in b are: 1 (step $first); use" "$err"
+expect_error 78 'no full version' "an output folder without any" "$MTPS" export --ckpt runs/next -o fresh --delta-from runs/small
+check "the hint says what to do" grep -q '^hint: fresh has no full version yet; export one' "$err"
 mkdir nothing
-expect_error 78 'no complete version is in it' "a folder without versions" "$MTPS" export --ckpt runs/next -o b --version 9 --delta-from nothing
+expect_error 78 'this folder contains no full version' "a folder without versions" "$MTPS" export --ckpt runs/next -o b --version 9 --delta-from nothing
 expect_error 66 'delta-from: nowhere' "what is not there" "$MTPS" export --ckpt runs/next -o b --version 9 --delta-from nowhere
-check "the hint names versions, too" grep -q "^hint: complete versions in b: 1 (step $first)" "$err"
+check "the hint names versions, too" grep -q "^hint: the full versions in b are: 1 (step $first)" "$err"
 
 # ---- a delta applies to its base only
-expect_error 78 'no version in the folder' "a base elsewhere" "$MTPS" export --ckpt runs/next -o b --version 9 --delta-from complete
-check "the hint names one that is not" grep -q "^hint: complete versions in b: 1 (step $first)" "$err"
-expect_error 78 'another form' "other rows" "$MTPS" export --ckpt runs/next -o b --version 9 --delta-from b/1 --rows f16
-expect_error 64 'a delta cannot have them' "projected rows" "$MTPS" export --ckpt runs/next -o b --version 9 --delta-from b/1 --project
+expect_error 78 'one of the numbered versions in the output folder' "a base elsewhere" "$MTPS" export --ckpt runs/next -o b --version 9 --delta-from complete
+check "the hint names one that is not" grep -q "^hint: the full versions in b are: 1 (step $first)" "$err"
+expect_error 78 'in a different type' "other rows" "$MTPS" export --ckpt runs/next -o b --version 9 --delta-from b/1 --rows f16
+expect_error 64 'project cannot be combined with --delta-from' "projected rows" "$MTPS" export --ckpt runs/next -o b --version 9 --delta-from b/1 --project
 "$MTPS" train -c small.yaml --set model.experts.count=3 --run-dir runs/other >/dev/null 2>&1
 expect_error 78 'model.experts.count' "another model" "$MTPS" export --ckpt runs/other -o b --version 9 --delta-from b/1
 check "and leave no version" test ! -e b/9 -a ! -e fresh
 mkdir alone && cp -r b/3 alone/3
 expect_error 66 'alone/3' "a delta without its base" "$MTPS" predict --bundle alone/3 -o x.csv
-check "says which one it needs" grep -q 'version 1, beside it' "$err"
+check "says which one it needs" grep -q 'version 1, must be in the same folder' "$err"
 cp -r complete/"$first" alone/1
-expect_error 65 'its base is' "a delta beside another bundle" "$MTPS" predict --bundle alone/3 -o x.csv
+expect_error 65 'this delta needs the base with id' "a delta beside another bundle" "$MTPS" predict --bundle alone/3 -o x.csv
 finish

@@ -16,7 +16,7 @@ same "the file has the size it says" "$(json bytes <"$out")" "$(stat -c %s "bund
 expect_error 66 'checkpoint' "a bundle in a checkpoint's place" "$MTPS" predict bundles eval.csv
 check "the hint says what to write" grep -q 'hint: this is a bundle, .*mtps predict --bundle bundles' "$err"
 for word in '`tags`: list of ids' '`user`: id' '`price`: number' 'play >= length' mmoe 'bit for bit' '(32 updates), 1 epochs' \
-    '| data.train | `train.csv` |' '| rows of one pass | 4000 |' 'dates of these rows | not known' 'On data.eval: `eval.csv`'; do
+    '| data.train | `train.csv` |' '| training rows per epoch | 4000 |' 'dates of these rows | unknown' 'On data.eval: `eval.csv`'; do
     check "the model card says $word" grep -qF -e "$word" "bundles/$step/MODEL_CARD.md"
 done
 # Names are text, whatever a viewer of Markdown or HTML would make of them.
@@ -43,10 +43,10 @@ expect_exit 0 "exported once more" "$MTPS" export --ckpt runs/small -o b/again
 check "it has the same card" cmp "bundles/$step/MODEL_CARD.md" "b/again/$step/MODEL_CARD.md"
 mkdir -p alone/checkpoints && cp -r "$checkpoint" alone/ && cp -r "$checkpoint" alone/checkpoints
 expect_exit 0 "a checkpoint out of its run" "$MTPS" export --ckpt "alone/$(basename "$checkpoint")" -o b/alone
-check "has no known metrics, and its card says so" grep -q '^Not known: the checkpoint is not in the folder of its run' b/alone/*/MODEL_CARD.md
+check "has no known metrics, and its card says so" grep -q '^Unknown: the checkpoint is not inside a run directory' b/alone/*/MODEL_CARD.md
 { grep -v '"kind":"eval"' runs/small/metrics.jsonl; grep '"kind":"eval"' runs/small/metrics.jsonl | sed "s/\"step\":$step,/\"step\":1,/"; printf '{"kind":"eval","step":%d' "$step"; } >alone/metrics.jsonl
 expect_exit 0 "a run that was evaluated at another step" "$MTPS" export --ckpt "alone/checkpoints/$(basename "$checkpoint")" -o b/alone --version 2
-check "has no metrics of this one" grep -q "^Not known: .* no evaluation after step $step" b/alone/2/MODEL_CARD.md
+check "has no metrics of this one" grep -q "^Unknown: .* no evaluation at step $step" b/alone/2/MODEL_CARD.md
 rm -r alone
 same "no file of an unfinished export stays" "$step" "$(ls -A bundles)"
 expect_exit 0 "(a checkpoint of step 0)" "$MTPS" train -c small.yaml --set data.eval=null --set train.max_steps=0 --run-dir runs/step0 -q
@@ -184,14 +184,14 @@ check "have the same scores" cmp want.out alone/got.out
 check "without a warning" bash -c "! grep -qi warn '$err'"
 expect_exit 0 "rows with labels" bash -c "cd alone && '$MTPS' predict --bundle ../b/sides --input eval.csv -o got.out"
 check "get a warning of what is left out" \
-    grep -q 'items.csv is not there.*: the label of long, the label of seconds, data.group, shelf;' "$err"
+    grep -q 'items.csv was not found.*: the label of long, the label of seconds, data.group, shelf;' "$err"
 check "and the metrics of the others" grep -q '^click .*auc' "$out"
 expect_error 64 'tasks.long.label: .*no column' "rows of data.eval, whose labels must be there" \
     bash -c "cd alone && '$MTPS' predict --bundle ../b/sides --set data.eval.where=null -o x.csv"
-check "say which file is missed" grep -q '^hint: .*items.csv is not there' "$err"
+check "say which file is missed" grep -q '^hint: .*items.csv, was not found' "$err"
 for option in "--where 'floor == \"f1\"'" "--keep shelf"; do
     expect_error 64 'no column|not in the data' "$option" bash -c "cd alone && '$MTPS' predict --bundle ../b/sides --input plain.csv $option -o x.csv"
-    check "too" grep -q '^hint: .*items.csv is not there' "$err"
+    check "too" grep -q '^hint: .*items.csv, was not found' "$err"
 done
 rm -r runs/sides
 cat >slot.yaml <<'YAML'
@@ -230,16 +230,16 @@ expect_exit 0 "projected rows" "$MTPS" export --ckpt runs/small -o b/projected -
 check "make the file larger" test "$(json bytes <"$out")" -gt "$(stat -c %s "bundles/$step/model.mtps")"
 check "the card says so" grep -q 'within 1e-6' b/projected/*/MODEL_CARD.md
 expect_exit 0 "with fewer rows" "$MTPS" export --ckpt runs/small -o b/projected-some --project --min-count 40
-check "the card says that, too" grep -q 'within 1e-6.*Rows with ids that were left out differ' b/projected-some/*/MODEL_CARD.md
-check "which holds for no other" bash -c '! grep -q "left out differ" b/projected/*/MODEL_CARD.md'
+check "the card says that, too" grep -q 'at most 1e-6.*Examples with ids that were left out of the export get different scores' b/projected-some/*/MODEL_CARD.md
+check "which holds for no other" bash -c '! grep -q "get different scores" b/projected/*/MODEL_CARD.md'
 same "nothing else is left in the folder" "MODEL_CARD.md SHA256SUMS model.mtps" "$(ls b/projected/* | xargs)"
 expect_exit 0 "scores" "$MTPS" verify-export --ckpt runs/small --bundle b/projected --json
 same "are within the promise" 1e-6 "$(json promise <"$out")"
 check "but for some bits" test "$(json different <"$out")" -gt 0
 expect_exit 0 "also with a dozen kinds of features" "$MTPS" export --ckpt runs/ple -o b/projected-ple --project
 expect_exit 0 "and shared tables" "$MTPS" verify-export --ckpt runs/ple --bundle b/projected-ple
-expect_error 64 'no first layer' "a model without such a layer" "$MTPS" export --ckpt runs/lr -o b/unprojected --project
-expect_error 64 'projected rows are f32' "other rows" "$MTPS" export --ckpt runs/small -o b/unprojected --project --rows f16
+expect_error 64 'directly into its first dense layer' "a model without such a layer" "$MTPS" export --ckpt runs/lr -o b/unprojected --project
+expect_error 64 'project supports only f32' "other rows" "$MTPS" export --ckpt runs/small -o b/unprojected --project --rows f16
 check "leave nothing" test -z "$(ls -A b/unprojected 2>/dev/null)"
 expect_exit 0 "f16 rows" "$MTPS" export --ckpt runs/small -o bundles --rows f16 --version 1000 --json
 check "are about half as large" test "$(json bytes <"$out")" -lt "$(stat -c %s "bundles/$step/model.mtps")"
@@ -271,7 +271,7 @@ done
 check "the others count as never seen" bash -c "! cmp -s frequent.csv want.csv"
 
 # ---- what cannot be done
-expect_error 73 'bundles/.*exists already' "a version is never replaced" "$MTPS" export --ckpt runs/small -o bundles
+expect_error 73 'bundles/.*already exists' "a version is never replaced" "$MTPS" export --ckpt runs/small -o bundles
 "$MTPS" export --ckpt runs/small -o numbers --version 900 >/dev/null 2>&1
 expect_exit 0 "a version may be older than the newest" "$MTPS" export --ckpt runs/small -o numbers
 check "which goes on being served, as is said" grep -q 'version 900,.*--version 901' "$err"

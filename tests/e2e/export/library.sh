@@ -51,7 +51,7 @@ check "with the scores of predict, bit for bit" cmp want.csv got.csv
 run bash -c './score nowhere <eval.csv'
 check "it says what is wrong" grep -q '^open: nowhere: ' "$err"
 run bash -c './score bundles </dev/null'
-check "also that there are no rows" grep -q 'no line with names' "$err"
+check "also that there are no rows" grep -q 'no header line with column names' "$err"
 run bash -c "{ echo user; head -c 70000 /dev/zero | tr '\\0' x; echo; } | ./score bundles"
 check "and that a line is too long" grep -q 'a line has more than' "$err"
 

@@ -17,8 +17,8 @@ same "are files of keys and vectors" "0-day.ids.bin 0-day.vectors.bin" "$(ls onn
 same "one vector for each key" "$(($(stat -c %s onnx/2/3-user.ids.bin) / 8 * 8 * 4))" "$(stat -c %s onnx/2/3-user.vectors.bin)"
 expect_error 64 'not one of bundle, onnx' "another form" "$MTPS" export --ckpt runs/small -o onnx --to pickle
 expect_error 64 'onnx-rows is for' "rows of ONNX in a bundle" "$MTPS" export --ckpt runs/small -o b --onnx-rows 100
-expect_error 64 'are for bundles' "options of bundles" "$MTPS" export --ckpt runs/small -o onnx --to onnx --with-joins
-expect_error 64 'rows are f32' "other rows" "$MTPS" export --ckpt runs/small -o onnx --to onnx --rows int8
+expect_error 64 'cannot be combined with --project, --delta-from or --with-joins' "options of bundles" "$MTPS" export --ckpt runs/small -o onnx --to onnx --with-joins
+expect_error 64 'supports only f32 embedding rows' "other rows" "$MTPS" export --ckpt runs/small -o onnx --to onnx --rows int8
 
 # ---- a model of Triton's repository
 expect_exit 0 "export for Triton" "$MTPS" export --ckpt runs/small -o repository/small --to triton --version 1
@@ -40,10 +40,10 @@ check "and outputs" bash -c "sed -n '/^output/,\$p' repository/small/config.pbtx
 printf 'instance_group [ { kind: KIND_CPU } ]\n' >>repository/small/config.pbtxt
 expect_exit 0 "another version" "$MTPS" export --ckpt runs/small -o repository/small --to triton --version 2
 check "leaves what a site added" grep -q '^instance_group' repository/small/config.pbtxt
-expect_error 78 'inputs or outputs differ' "a version with other inputs" "$MTPS" export --ckpt runs/small -o repository/small --to triton --onnx-rows 0 --version 3
+expect_error 78 'inputs or outputs in this file differ' "a version with other inputs" "$MTPS" export --ckpt runs/small -o repository/small --to triton --onnx-rows 0 --version 3
 same "does not appear" "1 2 config.pbtxt" "$(ls -A repository/small | xargs)"
 "$MTPS" train -c small.yaml --set 'features.tags.pool={attention: {target: user, layers: [4]}}' --run-dir runs/attention >/dev/null 2>&1
-expect_error 64 'attention pooling cannot be written as ONNX' "a model with parts that it does not know" \
+expect_error 64 'attention pooling cannot be exported to ONNX' "a model with parts that it does not know" \
     "$MTPS" export --ckpt runs/attention -o onnx --to onnx --version 9
 check "leaves nothing" test ! -e onnx/9
 

@@ -40,7 +40,7 @@ for form in shared both; do
     expect_exit 0 "a bundle with shared features ($form)" "$MTPS" verify-export --ckpt runs/small --bundle b/$form
     check "is within 1e-6" grep -q '^OK: largest difference .* (tolerance 1e-06)' "$out"
 done
-expect_error 64 "no feature is called 'usr'" "a name that is no feature's" "$MTPS" export --ckpt runs/small -o b/usr --shared usr
+expect_error 64 "no feature matches 'usr'" "a name that is no feature's" "$MTPS" export --ckpt runs/small -o b/usr --shared usr
 for form in f32 both; do
     expect_exit 0 "$form on bf16 promises nothing" "$MTPS" verify-export --ckpt runs/small --bundle b/$form --precision bf16
     check "but the difference is shown" grep -qE '^click +(0\.0|[0-9.]+e-)' "$out"
@@ -57,7 +57,7 @@ export MTPS_PYTHON=/nowhere/python
 expect_exit 0 "without a Python" "$MTPS" verify-export --ckpt runs/small --bundle b/f32
 check "it is said that ONNX Runtime is not compared" grep -q '^ONNX Runtime was not checked: /nowhere/python' "$out"
 expect_exit 0 "as JSON" "$MTPS" verify-export --ckpt runs/small --bundle b/int8 --json
-check "rounded rows are not written as ONNX" grep -q '"onnx_skipped":"rows are f32, not i8"' "$out"
+check "rounded rows are not written as ONNX" grep -q '"onnx_skipped":"ONNX export supports only f32 embedding rows, not i8"' "$out"
 cat >python <<'SH'
 #!/bin/sh
 # python -c SCRIPT FOLDER ROWS: scores of 0 for three tasks

@@ -101,14 +101,14 @@ check "its vectors are those of predict" bash -c "paste -d' ' floats <(tail -n +
     for (i = 1; i <= 24; i++) { d = \$i - \$(24 + i); if (d > 1e-6 || d < -1e-6) bad = 1 } } END { exit bad || NR != 1000 || NF != 48 }'"
 check "the card says what they are" grep -q '3 tasks x 8 float32' b/1/MODEL_CARD.md
 awk -F, -v OFS=, 'NR == 5 { $3 = "" } 1' eval.csv >gap.csv
-expect_error 65 'row 3 has no id' "an item without an id" "$MTPS" export --ckpt runs/whole -o b --version 2 --item-vectors gap.csv --item-key item
+expect_error 65 'the item id in row 3 is missing' "an item without an id" "$MTPS" export --ckpt runs/whole -o b --version 2 --item-vectors gap.csv --item-key item
 check "leaves nothing" test ! -e b/2
-expect_error 64 'go together' "files without their key" "$MTPS" export --ckpt runs/whole -o b --version 2 --item-vectors eval.csv
-expect_error 64 'the model has none' "vectors of another type" "$MTPS" export --ckpt runs/mmoe -o b --version 2 --item-vectors eval.csv --item-key item
+expect_error 64 'must be given together' "files without their key" "$MTPS" export --ckpt runs/whole -o b --version 2 --item-vectors eval.csv
+expect_error 64 'does not compute item vectors' "vectors of another type" "$MTPS" export --ckpt runs/mmoe -o b --version 2 --item-vectors eval.csv --item-key item
 { cat eval.csv; echo '12,u1,i1,t1'; } >short.csv
 expect_exit 0 "a row that cannot be read" "$MTPS" export --ckpt runs/whole -o b --version 3 --item-vectors short.csv --item-key item
 same "is left out" 1000 "$(grep -c . b/3/item_ids.txt)"
-check "which a warning says" grep -q 'item-vectors: 1 bad rows left out of 1001' "$err"
+check "which a warning says" grep -q 'item-vectors: skipped 1 invalid rows out of 1001' "$err"
 check "with its place" grep -q 'short.csv:1002:' "$err"
 expect_error 64 '--item-key: column "itm"' "a key that is no column" "$MTPS" export --ckpt runs/whole -o b --version 2 --item-vectors eval.csv --item-key itm
 

@@ -68,7 +68,7 @@ fails({"tags": ["t1", ["t2"]]}, "row 1: tags: a list in a list")
 circle = []
 circle.append(circle)
 fails({"tags": circle}, "row 1: tags: a list in a list")
-fails({"user": ["u1", "u2"]}, "user: a list where one value is expected")
+fails({"user": ["u1", "u2"]}, "user: got a list, but this input takes a single value")
 
 def refuses(kind, call, text):
     try:

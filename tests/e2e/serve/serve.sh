@@ -96,7 +96,7 @@ same "only what is there" '"extensions":["binary_tensor_data"]' "$(get /v2 | gre
 same "models are neither loaded nor let go by request" "404 404" "$(post_status /v2/repository/models/small/load '{}') $(post_status /v2/repository/models/small/unload '{}')"
 same "also as a proxy is asked" '{"live":true}' "$(curl -s -m "$patience" -x "$url" http://models.example/v2/health/live)"
 same "and in coded letters" '{"name":"small","ready":true}' "$(get /v2/models/sm%61ll/ready)"
-same "a name that no model has comes back in plain letters" '{"error":"there is no model a%2Fb é\\xff"}' "$(get '/v2/models/a%2Fb%20%C3%A9%FF')"
+same "a name that no model has comes back in plain letters" '{"error":"there is no model named a%2Fb é\\xff"}' "$(get '/v2/models/a%2Fb%20%C3%A9%FF')"
 same "the model is ready" '{"name":"small","ready":true}' "$(get /v2/models/small/ready)"
 same "its index" '[{"name":"small","version":"7","state":"READY","reason":""}]' "$(curl -s -X POST "$url/v2/repository/index")"
 check "its inputs" bash -c 'grep -q "{\"name\":\"tags\",\"datatype\":\"BYTES\",\"shape\":\[-1,-1\]}" <<<"$1"' _ "$(get /v2/models/small)"
@@ -157,7 +157,7 @@ for _ in range(10):
     print(answer.status, answer.read().decode())
 PY
 if have python3; then
-    same "20 MiB are refused, ten times of ten" '10 413 {"error":"the body is over the size limit"}' \
+    same "20 MiB are refused, ten times of ten" '10 413 {"error":"the request body exceeds the size limit (--max-body)"}' \
         "$(python3 large.py "127.0.0.1:$port" "$predict" 20971520 | sort | uniq -c | sed 's/^ *//')"
 fi
 
@@ -301,9 +301,9 @@ old=$(post /v1/models/a:predict plain.json)
 new=$(post /v1/models/b:predict plain.json)
 check "(two versions differ)" test "$old" != "$new"
 same "one path is one model" "$old" "$(post /v1/models/small:predict plain.json)"
-check "and that values are read as written" grep -q 'small: reads values as written' serve.err
-same "every version that is open is said by its model's name" "a: version 7 is open|b: version 8 is open|small: version 7 is open" \
-    "$(grep -oE '[^ ]+: version [0-9]+ is open' serve.err | paste -sd'|')"
+check "and that values are read as written" grep -q 'small: this model compares ids exactly as written' serve.err
+same "every version that is open is said by its model's name" "a: version 7 is loaded|b: version 8 is loaded|small: version 7 is loaded" \
+    "$(grep -oE '[^ ]+: version [0-9]+ is loaded' serve.err | paste -sd'|')"
 same "and counted" "a 1|b 1|small 1" "$(get /metrics | sed -nE 's/^mtps_versions_opened_total\{model="(.*)"\} (.*)$/\1 \2/p' | paste -sd'|')"
 add() { # FROM NUMBER: appears at once
     cp -r "$1" "models/a/.tmp" && mv models/a/.tmp "models/a/$2"
@@ -349,17 +349,17 @@ two_more_scans() { # returns when the server has looked at all folders again, wi
 }
 mkdir models/a/.tmp && head -c 20000 bundles/7/model.mtps >models/a/.tmp/model.mtps && mv models/a/.tmp models/a/13
 kill -HUP "$pid"
-until_true grep -q 'version 13 cannot be used' serve.err
+until_true grep -q 'version 13 cannot be loaded' serve.err
 same "a damaged version is left out" "$new" "$(post /v1/models/a:predict plain.json)"
 two_more_scans
-same "said once, with its reason" 1 "$(grep -c 'a: version 13 cannot be used: models/a/13/model.mtps: .*' serve.err)"
+same "said once, with its reason" 1 "$(grep -c 'a: version 13 cannot be loaded: models/a/13/model.mtps: .*' serve.err)"
 check "and counted" bash -c 'curl -s "$1/metrics" | grep -q "^mtps_versions_refused_total{model=\"a\"} 1$"' _ "$url"
 mkdir elsewhere && cp -r other/8 elsewhere/14 && ln -s ../../elsewhere/14 models/a/14
 kill -HUP "$pid"
-until_true grep -q 'version 14 cannot be used' serve.err
+until_true grep -q 'version 14 cannot be loaded' serve.err
 same "a version that is a link is not followed" "$new" "$(post /v1/models/a:predict plain.json)"
 two_more_scans
-same "said once, too" 1 "$(grep -c 'a: version 14 cannot be used: models/a/14: a symbolic link, which is not followed$' serve.err)"
+same "said once, too" 1 "$(grep -c 'a: version 14 cannot be loaded: models/a/14: is a symbolic link, and links inside a served folder are not followed$' serve.err)"
 rm models/a/14
 rm -r models/a/12
 until_true bash -c '[ "$(curl -s "$1/v2/models/a" | grep -oE "\"versions\":\[[^]]*")" = "\"versions\":[\"11\",\"10\"" ]' _ "$url"
@@ -371,7 +371,7 @@ start --bundle a=links-versions --bundle current
 same "the path itself may be a link, to versions or to one" '{"a":11,"small":7}' "$(grep -oE '"models":[^}]*}' serve.out | sed 's/"models"://')"
 stop
 mkdir only-links && ln -s ../bundles/7 only-links/7
-expect_error 66 'only-links/7: a symbolic link, which is not followed' "links alone are no versions" "$MTPS" serve --bundle only-links
+expect_error 66 'only-links/7: is a symbolic link, and links inside a served folder are not followed' "links alone are no versions" "$MTPS" serve --bundle only-links
 
 # ---- a model of one output, plain where that is asked for
 "$MTPS" train -c small.yaml --set model.type=lr --set tasks.like=null --set tasks.finish=null --run-dir runs/one >/dev/null 2>&1
@@ -391,12 +391,12 @@ stop
 mkdir empty
 start --bundle small=bundles --bundle later=empty --bundle empty
 same "keeps no other model from being served" '{"small":7,"later":null}' "$(grep -oE '"models":[^}]*}' serve.out | sed 's/"models"://')"
-check "which is said" grep -q 'later: no version that can be used' serve.err
+check "which is said" grep -q 'later: no usable version' serve.err
 same "the others score" "$want" "$(score -d "$one")"
 same "it is not ready" '{"name":"later","ready":false}503' "$(curl -s -w '%{http_code}' "$url/v2/models/later/ready")"
-same "nor has it scores" '{"error":"model later has no version that can be used yet"}503' "$(curl -s -w '%{http_code}' -d "$one" "$url/v1/models/later:predict")"
+same "nor has it scores" '{"error":"model later has no usable version yet"}503' "$(curl -s -w '%{http_code}' -d "$one" "$url/v1/models/later:predict")"
 same "the server is ready" 200 "$(status "$url/v2/health/ready")"
-check "the index says so" grep -qF '{"name":"later","version":"","state":"UNAVAILABLE","reason":"no version that can be used"}' <<<"$(get /v2/repository/index)"
+check "the index says so" grep -qF '{"name":"later","version":"","state":"UNAVAILABLE","reason":"no usable version"}' <<<"$(get /v2/repository/index)"
 cp -r one/1 empty/.tmp && mv empty/.tmp empty/1
 kill -HUP "$pid"
 until_true bash -c 'curl -s "$1/v2/models/later/ready" | grep -q true' _ "$url"
@@ -405,8 +405,8 @@ until_true grep -q "two models have the name small" serve.err
 stop
 same "and the end is well" 0 "$code"
 rm -r empty/1
-expect_error 66 'empty: neither a bundle nor a folder of versions' "alone it has nothing to serve" "$MTPS" serve --bundle empty
-expect_error 66 'nowhere: neither a bundle' "a path that is not there is an error, whatever else is served" "$MTPS" serve --bundle bundles --bundle nowhere
+expect_error 66 'empty: is neither a bundle nor a folder of exported versions' "alone it has nothing to serve" "$MTPS" serve --bundle empty
+expect_error 66 'nowhere: is neither a bundle' "a path that is not there is an error, whatever else is served" "$MTPS" serve --bundle bundles --bundle nowhere
 
 # ---- warm-up rows
 printf '%s\n' '{"user":"u1","price":2}' '' '{}' >models/a/warm_up.jsonl
@@ -417,7 +417,7 @@ same "rows to warm up with" 0 "$code"
 echo '{"user":"u1","colour":2}' >>models/a/warm_up.jsonl
 expect_error 66 'models/a/warm_up.jsonl:4: colour: the model has no such input' "that do not fit" "$MTPS" serve --bundle a=models/a
 mv models/a/warm_up.jsonl elsewhere && ln -s ../../elsewhere/warm_up.jsonl models/a
-expect_error 66 'models/a/warm_up.jsonl: a symbolic link, which is not followed' "nor are they taken through a link" "$MTPS" serve --bundle a=models/a
+expect_error 66 'models/a/warm_up.jsonl: is a symbolic link, and links inside a served folder are not followed' "nor are they taken through a link" "$MTPS" serve --bundle a=models/a
 rm models/a/warm_up.jsonl
 
 # ---- the end, in the middle of a request
@@ -437,12 +437,12 @@ same "and then it ends well" 0 "$code"
 
 # ---- the command line
 expect_error 64 'bundle is missing' "no bundle" "$MTPS" serve
-expect_error 66 'nowhere: neither a bundle' "a bundle that is not there" "$MTPS" serve --bundle nowhere
+expect_error 66 'nowhere: is neither a bundle' "a bundle that is not there" "$MTPS" serve --bundle nowhere
 hint() { # SENTENCE TEXT: what the last error tells to do
     check "$1" grep -qxF "hint: $2" "$err"
 }
-expect_error 64 'cannot be part of a URL' "a name that is none" "$MTPS" serve --bundle 'a b=bundles'
-expect_error 64 'cannot be part of a URL' "a name that leads up" "$MTPS" serve --bundle ..=bundles
+expect_error 64 'cannot be used in a URL' "a name that is none" "$MTPS" serve --bundle 'a b=bundles'
+expect_error 64 'cannot be used in a URL' "a name that leads up" "$MTPS" serve --bundle ..=bundles
 expect_error 64 'two models have the name' "a name twice" "$MTPS" serve --bundle a=bundles --bundle a=other
 hint "(give another)" "give one of them another name: NAME=PATH"
 expect_error 64 'two models have the name small' "one bundle twice" "$MTPS" serve --bundle bundles --bundle other

@@ -101,7 +101,7 @@ static void test_wrong_sides_are_refused(void **state)
     expect_usage(&t, &s, "model.temperature");
     s = t.spec;
     s.side = NULL;
-    expect_usage(&t, &s, "side");
+    expect_usage(&t, &s, "tower has no input");
     for (size_t i = 0; i < 2; i++) {
         enum model_side both[TOY_INPUTS];
         for (size_t k = 0; k < TOY_INPUTS; k++) both[k] = (enum model_side)i;
@@ -111,7 +111,7 @@ static void test_wrong_sides_are_refused(void **state)
     toy_destroy(&t);
     toy_create(&t, &(struct toy_cfg){TWO_TOWER, .attends = true, .attention = {3}});
     t.side[0] = SIDE_ITEM;
-    expect_usage(&t, &t.spec, "other side");
+    expect_usage(&t, &t.spec, "must be in the same tower");
     toy_destroy(&t);
 }
 

@@ -251,7 +251,7 @@ static void test_wrong_funnels_are_refused(void **state)
     s.cfg.steps = (struct sizes_cfg){steps, 2};
     expect_usage(&s, "twice");
     s.cfg.steps = (struct sizes_cfg){far, 2};
-    expect_usage(&s, "task 7 of 3");
+    expect_usage(&s, "task index 7 is out of range; there are 3");
     s = t.spec;
     s.cfg.balance.kind = BALANCE_PCGRAD;
     expect_usage(&s, "pcgrad");
@@ -260,9 +260,9 @@ static void test_wrong_funnels_are_refused(void **state)
     memcpy(tasks, t.tasks, sizeof tasks);
     s.tasks = tasks;
     tasks[0].tower.layers = (struct sizes_cfg){width, 2};
-    expect_usage(&s, "equal");
+    expect_usage(&s, "must have the same size");
     tasks[0].tower.layers.n = 0;
-    expect_usage(&s, "needs a layer");
+    expect_usage(&s, "needs at least one hidden layer");
     tasks[0] = t.tasks[0];
     tasks[1].loss = LOSS_MSE;
     expect_usage(&s, "bce");
@@ -277,7 +277,7 @@ static void test_wrong_funnels_are_refused(void **state)
     s.cfg.type = MODEL_ESMM;
     steps[1] = 0;
     s.cfg.steps = (struct sizes_cfg){steps, 2};
-    expect_usage(&s, "direct");
+    expect_usage(&s, "wide (linear) inputs");
     toy_destroy(&wide);
 }
 

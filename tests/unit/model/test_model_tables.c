@@ -165,7 +165,7 @@ static void test_mistakes_are_named(void **state)
                  "lists every feature, so the deep part has no input", "remove some features");
     expect_error(s, "features: [{name: user, table: wide}]",
                  (const char *const[]){"model.type=fm", NULL}, "'wide' is a reserved name",
-                 "another 'table'");
+                 "'table' to another name");
 }
 
 /* A view shows the keys of the schema's tables under the model's tables, and is the batch

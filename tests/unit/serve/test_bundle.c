@@ -233,7 +233,7 @@ static void hostile_prefixes_are_refused(void **state)
     p = good;
     memcpy(p.magic, "PK\3\4", 4);
     memcpy(bytes, &p, sizeof p);
-    refuses(s, bytes, n, "first 8 bytes");
+    refuses(s, bytes, n, "signature");
     p = good;
     p.version = __builtin_bswap64(1); /* of a machine with the other byte order */
     memcpy(bytes, &p, sizeof p);
@@ -249,13 +249,13 @@ static void hostile_headers_are_refused(void **state)
         const char *old, *new, *why;
     } cases[] = {
         {"{\"format\"", "[\"format\"", "',' or ']' is expected"},
-        {"\"mtps-bundle\"", "\"mtps-bundles\"", "format: mtps-bundle"},
-        {"\"mtps-bundle\"", "[]", "format: a text"},
+        {"\"mtps-bundle\"", "\"mtps-bundles\"", "format: expected mtps-bundle"},
+        {"\"mtps-bundle\"", "[]", "format: expected a string"},
         {"\"id\": \"", "\"id\": \"0", "id: does not match the header's contents"},
-        {"\"id\"", "\"ID\"", "id: a text"},
+        {"\"id\"", "\"ID\"", "id: expected a string"},
         {"{\"format\"", "{ \"format\"", "id: must be at the start of the header"},
         {"\"id\": \"", "\"Id\": 1, \"id\": \"", "id: must be at the start of the header"},
-        {"\"settings\"", "\"Settings\"", "settings: a text"},
+        {"\"settings\"", "\"Settings\"", "settings: expected a string"},
         {"\"settings\": \"{", "\"settings\": \"", "settings"},
         {"type: mmoe", "type: moe", "moe"},
         {"count: 2", "count: 4096", "larger model"},
@@ -267,7 +267,7 @@ static void hostile_headers_are_refused(void **state)
         {"floor(hourmin / 100)", "floor(hourmin / 100", "expression"},
         {"floor(hourmin / 100)", "floor(minute / 100)", "minute"},
         {"{name: color,", "{names: [u0..60000],", "larger model"},
-        {"\"columns\"", "\"Columns\"", "columns: a list"},
+        {"\"columns\"", "\"Columns\"", "columns: expected a list"},
         {"[user, -1]", "[user, 7]", "table is out of range"},
         {"[user, -1]", "[user, 0x]", "table is out of range"},
         {"[user, -1]", "[user, -2]", "table is out of range"},
@@ -275,7 +275,7 @@ static void hostile_headers_are_refused(void **state)
         {"[user, -1]", "[user, \"-1\"]", "table is out of range"},
         {"[user, -1]", "[user]", "a name and the index of its source table"},
         {"[user, -1]", "[uzer, -1]", "column \"user\""},
-        {"\"sections\"", "\"Sections\"", "sections: a list"},
+        {"\"sections\"", "\"Sections\"", "sections: expected a list"},
         {"\"u32\", 33, 0", "\"u31\", 33, 0", "unknown type"},
         {"\"u32\", 33, 0", "\"u32\", 34, 0", "section"},
         {"\"u32\", 33, 0", "\"u32\", 033, 0", "invalid shape"},

@@ -86,7 +86,7 @@ static void null_members_are_absent(void **state)
     assert_int_equal(f->ask.binary[0] + f->ask.binary[1], 0);
     serve_sample_refused(f, kserve_read, "{\"inputs\": null}", ASK_BAD, "at least one input is required");
     refused(f, T("user", "null", "INT8", "[1]"), "user: \"shape\" is missing");
-    refused(f, T("user", "[1]", "INT8", "null"), "user: one of \"data\"");
+    refused(f, T("user", "[1]", "INT8", "null"), "user: a tensor needs exactly one of \"data\"");
 }
 
 /* What is no finite number is missing, in JSON and as bytes, and no item of a list. */
@@ -313,7 +313,7 @@ static void faults_are_named(void **state)
     refused(f, "{}", "\"name\" is missing");
     refused(f, "{\"name\": \"user\"}", "user: \"shape\" is missing");
     refused(f, "{\"name\": \"user\", \"shape\": [1]}", "user: \"datatype\" is missing");
-    refused(f, "{\"name\": \"user\", \"shape\": [1], \"datatype\": \"BYTES\"}", "user: one of \"data\"");
+    refused(f, "{\"name\": \"user\", \"shape\": [1], \"datatype\": \"BYTES\"}", "user: a tensor needs exactly one of \"data\"");
     refused(f, T("user", "[]", "BYTES", "[]"), "the shape is empty");
     refused(f, T("user", "[1,1,1]", "BYTES", "[\"a\"]"), "more than two dimensions");
     refused(f, T("user", "[-1]", "BYTES", "[\"a\"]"), "not a size");
@@ -323,19 +323,19 @@ static void faults_are_named(void **state)
     refused(f, T("usr", "[1]", "BYTES", "[\"a\"]"), "usr: the model has no such input");
     refused(f, T("user", "[1]", "BYTES", "[\"a\"]") "," T("user", "[1]", "BYTES", "[\"a\"]"), "user: is given twice");
     refused(f, T("user", "[2]", "BYTES", "[\"a\"]"), "user: has 1 elements, but its shape requires 2");
-    refused(f, T("user", "[1]", "BYTES", "[\"a\", \"b\"]"), "user: more elements than the 1");
+    refused(f, T("user", "[1]", "BYTES", "[\"a\", \"b\"]"), "user: has more elements than the 1");
     refused(f, T("user", "[1]", "BYTES", "\"a\""), "an array is expected");
     refused(f, T("user", "[1]", "BYTES", "[[\"a\"]]"), "nested deeper");
     refused(f, T("user", "[1]", "BYTES", "[1]"), "user: element 0 is not a valid BYTES");
     refused(f, T("user", "[1]", "INT64", "[\"1\"]"), "user: element 0 is not a valid INT64");
     refused(f, T("user", "[1]", "INT64", "[1.0]"), "user: element 0 is not a valid INT64");
-    refused(f, T("user", "[1]", "INT64", "[9223372036854775808]"), "no INT64");
+    refused(f, T("user", "[1]", "INT64", "[9223372036854775808]"), "not a valid INT64");
     refused(f, T("user", "[2]", "INT8", "[-128, 128]"), "user: element 1 is not a valid INT8");
-    refused(f, T("user", "[1]", "UINT64", "[-1]"), "no UINT64");
-    refused(f, T("user", "[1]", "UINT64", "[18446744073709551616]"), "no UINT64");
+    refused(f, T("user", "[1]", "UINT64", "[-1]"), "not a valid UINT64");
+    refused(f, T("user", "[1]", "UINT64", "[18446744073709551616]"), "not a valid UINT64");
     refused(f, T("price", "[1]", "FP32", "[\"1\"]"), "price: element 0 is not a valid FP32");
-    refused(f, T("price", "[1]", "FP32", "[true]"), "no FP32");
-    refused(f, T("age", "[1]", "BOOL", "[2]"), "no BOOL");
+    refused(f, T("price", "[1]", "FP32", "[true]"), "not a valid FP32");
+    refused(f, T("age", "[1]", "BOOL", "[2]"), "not a valid BOOL");
     refused(f, T("user", "[1]", "BYTES", "[\"a\"]") "," T("item", "[2]", "INT8", "[1,2]"), "has 2 rows, but the previous inputs have 1");
     refused(f, T("user", "[1,2]", "BYTES", "[\"a\",\"b\"]"), "user: has 2 values per row, but this input takes a single value");
     refused(f, T("tags.lengths", "[1]", "INT32", "[0]"), "the tensor of values that they describe is missing");

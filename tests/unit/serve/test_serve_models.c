@@ -248,7 +248,7 @@ static void links_are_not_followed(void **state)
     put(f, 5, false);
     models_look(f->models, false);
     open_are(f, "2 1");
-    assert_non_null(strstr(f->said, MODELS_WARM_UP ": a symbolic link"));
+    assert_non_null(strstr(f->said, MODELS_WARM_UP ": is a symbolic link"));
     assert_int_equal(unlink(path), 0);
     assert_int_equal(symlink("2", tmpdir_path(&f->dir, "current", path, sizeof path)), 0);
     assert_int_equal(models_add(f->models, "c", path, &f->err), ST_OK);
@@ -261,11 +261,11 @@ static void every_opening_is_said_and_counted(void **state)
     char path[512];
     put(f, 4, false);
     assert_int_equal(open_folder(f, 1), ST_OK);
-    assert_string_equal(f->well, "m: version 4 is open");
+    assert_string_equal(f->well, "m: version 4 is loaded");
     assert_int_equal(models_add(f->models, "one", tmpdir_path(&f->dir, "4", path, sizeof path), &f->err), ST_OK);
-    assert_string_equal(f->well, "one: version 3 is open");
+    assert_string_equal(f->well, "one: version 3 is loaded");
     assert_int_equal(models_add(f->models, NULL, f->bundle->path, &f->err), ST_OK);
-    assert_string_equal(f->well, "sample: version 3 is open");
+    assert_string_equal(f->well, "sample: version 3 is loaded");
     for (size_t i = 0; i < 3; i++) assert_int_equal(f->models->items[i].opened, 1);
     models_look(f->models, true);
     for (size_t i = 0; i < 3; i++) assert_int_equal(f->models->items[i].opened, 1);

@@ -174,8 +174,8 @@ static void faults_are_named(void **state)
     refused(f, "{\"instances\": [{\"us\\u0000er\": 1}]}", "no such input");
     refused(f, "{\"instances\": [{\"user\": 1, \"user\": 2}]}", "row 0: user: is given twice");
     refused(f, "{\"instances\": [{}]} x", "behind the value");
-    refused(f, "{\"instances\": [{}], \"instances\": []}", "once");
-    refused(f, "{\"instances\": [{}], \"inputs\": {}}", "once");
+    refused(f, "{\"instances\": [{}], \"instances\": []}", "exactly one of");
+    refused(f, "{\"instances\": [{}], \"inputs\": {}}", "exactly one of");
     refused(f, "{\"inputs\": {}}", "at least one input is required");
     refused(f, "{\"inputs\": {\"user\": 7}}", "user: byte 20: an array is expected");
     refused(f, "{\"inputs\": {\"user\": [7], \"item\": [1, 2]}}", "item: has 2 rows, but the previous inputs have 1");
