@@ -135,7 +135,7 @@ expect_exit 0 "export with joins, crosses, buckets, levels, lists, times" "$MTPS
 expect_exit 0 "predict with it" "$MTPS" predict --bundle b/other -o got.out
 check "gives the same file" cmp want.out got.out
 check "its card says which rows it was trained on" grep -q '^| data.train | `train.csv`, rows where `day > 1` |' b/other/*/MODEL_CARD.md
-check "and with which side tables" grep -q '^| side table | `items.csv`, by `item` |' b/other/*/MODEL_CARD.md
+check "and with which side tables" grep -q '^| side table | `items.csv`, joined on `item` |' b/other/*/MODEL_CARD.md
 check "its card lists the columns of side tables as inputs" grep -q 'weight.*side table' b/other/*/MODEL_CARD.md
 expect_exit 0 "the same with the side tables inside" "$MTPS" export --ckpt runs/other -o b/joined --with-joins
 check "its card asks for the main columns" bash -c '! grep -q "^- .weight" b/joined/*/MODEL_CARD.md && grep -q "^- .item" b/joined/*/MODEL_CARD.md'
@@ -228,7 +228,7 @@ check "gives the same file" cmp want.out got.out
 # ---- options
 expect_exit 0 "projected rows" "$MTPS" export --ckpt runs/small -o b/projected --project --json
 check "make the file larger" test "$(json bytes <"$out")" -gt "$(stat -c %s "bundles/$step/model.mtps")"
-check "the card says so" grep -q 'within 1e-6' b/projected/*/MODEL_CARD.md
+check "the card says so" grep -q 'at most 1e-6' b/projected/*/MODEL_CARD.md
 expect_exit 0 "with fewer rows" "$MTPS" export --ckpt runs/small -o b/projected-some --project --min-count 40
 check "the card says that, too" grep -q 'at most 1e-6.*Examples with ids that were left out of the export get different scores' b/projected-some/*/MODEL_CARD.md
 check "which holds for no other" bash -c '! grep -q "get different scores" b/projected/*/MODEL_CARD.md'
@@ -283,7 +283,7 @@ expect_error 64 'one of --ckpt' "neither" "$MTPS" predict -o x.csv
 for from in "--ckpt runs/small" "--bundle bundles"; do
     # shellcheck disable=SC2086
     expect_error 64 'column "nobody"' "an unknown column to keep" "$MTPS" predict $from --keep nobody -o x.csv
-    check "the hint says which there are" grep -q '^hint: .*"day" to "length"' "$err"
+    check "the hint says which there are" grep -q '^hint: .*first is "day", the last "length"' "$err"
 done
 expect_error 64 'from 1 to 9223372036854775807' "a version that is too large" "$MTPS" export --ckpt runs/small -o b/none --version 99999999999999999999
 while IFS='|' read -r code words; do
@@ -311,7 +311,7 @@ head -c 5000 /dev/zero | tr '\0' X | # more than there is between two sections
     dd of=damaged.mtps bs=1 seek=$(($(stat -c %s damaged.mtps) / 2)) conv=notrunc status=none
 expect_error 65 'damaged.mtps: section' "a damaged bundle" "$MTPS" predict --bundle damaged.mtps -o x.csv
 mkdir empty
-expect_error 66 'empty: neither' "a folder without a bundle" "$MTPS" predict --bundle empty -o x.csv
+expect_error 66 'empty: contains neither' "a folder without a bundle" "$MTPS" predict --bundle empty -o x.csv
 expect_error 65 'not a bundle' "another file" "$MTPS" predict --bundle eval.csv -o x.csv
 check "no output of what failed" test ! -e x.csv
 if [ "$(id -u)" != 0 ]; then

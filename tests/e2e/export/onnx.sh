@@ -16,7 +16,7 @@ expect_exit 0 "tables beside it, when they are large" "$MTPS" export --ckpt runs
 same "are files of keys and vectors" "0-day.ids.bin 0-day.vectors.bin" "$(ls onnx/2 | grep '^0' | xargs)"
 same "one vector for each key" "$(($(stat -c %s onnx/2/3-user.ids.bin) / 8 * 8 * 4))" "$(stat -c %s onnx/2/3-user.vectors.bin)"
 expect_error 64 'not one of bundle, onnx' "another form" "$MTPS" export --ckpt runs/small -o onnx --to pickle
-expect_error 64 'onnx-rows is for' "rows of ONNX in a bundle" "$MTPS" export --ckpt runs/small -o b --onnx-rows 100
+expect_error 64 'onnx-rows requires --to onnx' "rows of ONNX in a bundle" "$MTPS" export --ckpt runs/small -o b --onnx-rows 100
 expect_error 64 'cannot be combined with --project, --delta-from or --with-joins' "options of bundles" "$MTPS" export --ckpt runs/small -o onnx --to onnx --with-joins
 expect_error 64 'supports only f32 embedding rows' "other rows" "$MTPS" export --ckpt runs/small -o onnx --to onnx --rows int8
 

@@ -37,7 +37,7 @@ same "to the same model" "$(digest runs/one)" "$(digest runs/half)"
 
 "$MTPS" export --ckpt runs/one -o bundles >/dev/null 2>&1
 expect_exit 0 "a bundle scores with the mean, too" "$MTPS" verify-export --ckpt runs/one --bundle bundles
-check "with the same bits" grep -q '^well: at most 0' "$out"
+check "with the same bits" grep -q '^OK: largest difference 0 ' "$out"
 check "its card names the members" grep -q '^| members | 3' bundles/*/MODEL_CARD.md
 expect_error 64 'project is not supported .*3 members' "members are not projected" "$MTPS" export --ckpt runs/one --project -o projected
 
