@@ -37,7 +37,7 @@ same "a line for each stage" "prepare read batches" "$(sed -E 's/.*"name":"([a-z
 same "all are rows a second" 3 "$(grep -cE '"value":[1-9][0-9.e+]*,"unit":"rows/s"' "$out")"
 check "its prepared files are gone" rmdir cache
 
-expect_error 64 "which benchmark" "a benchmark has to be named" "$MTPS" bench -c small.yaml
+expect_error 64 "no benchmark is given" "a benchmark has to be named" "$MTPS" bench -c small.yaml
 expect_error 64 "no benchmark 'stp'" "an unknown one is refused" "$MTPS" bench stp -c small.yaml
 expect_error 66 "nowhere.csv" "missing data is one line" "$MTPS" bench data -c small.yaml --set 'data.train.files=[nowhere.csv]' --set data.cache=cache
 finish

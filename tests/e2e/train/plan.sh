@@ -45,6 +45,6 @@ echo '{"state": "failed", "message": "\u001b[2Jgone", "step": 1, "time": 1}' >od
 expect_exit 0 "top of a message with control characters" "$MTPS" top odd
 check "shows them as text" grep -qF '?[2Jgone' "$out"
 echo '{"state": ' >odd/status.json
-expect_error 65 'odd/status.json:[0-9]*: damaged' "a state that was cut" "$MTPS" top odd
+expect_error 65 'odd/status.json:[0-9]*: invalid JSON' "a state that was cut" "$MTPS" top odd
 expect_error 66 'not a run directory' "top of another folder" "$MTPS" top .
 finish

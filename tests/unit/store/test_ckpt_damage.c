@@ -77,15 +77,12 @@ static char *load(struct fixture *f, const char *file, size_t *n)
     return data;
 }
 
-/* Overwrites in place: ext4 writes a file to disk when it is closed after having been
- * truncated to nothing, which would take most of this test's time. */
 static void store(struct fixture *f, const char *file, const char *data, size_t n)
 {
-    int fd = open(name_of(f, file), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
-    assert_true(fd >= 0);
-    assert_int_equal(write(fd, data, n), n);
-    assert_int_equal(ftruncate(fd, (off_t)n), 0);
-    assert_int_equal(close(fd), 0);
+    FILE *out = fopen(name_of(f, file), "wb");
+    assert_non_null(out);
+    assert_int_equal(fwrite(data, 1, n, out), n);
+    assert_int_equal(fclose(out), 0);
 }
 
 /* Verifying and opening with hashes both refuse it and say where; nothing
