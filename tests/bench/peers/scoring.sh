@@ -1,0 +1,63 @@
+#!/usr/bin/env bash
+# Scoring configs/kuairand-w2.yaml on one thread, in turn with ONNX Runtime, in microseconds a call: one row,
+# 256 rows, and the 200 candidates of one user.
+#
+#   tests/bench/peers/scoring.sh [ROUNDS] [DIR]         rounds.sh has the settings
+#
+# BENCH_INFER names bench_infer, which a build with -DMTPS_TESTS=ON has beside mtps.
+# shellcheck source=tests/bench/peers/rounds.sh
+. "$(dirname "${BASH_SOURCE[0]}")/rounds.sh"
+bench=$(realpath -e "${BENCH_INFER:-${mtps%/*}/bench_infer}")
+candidates=200
+user_features='user_id,user_active_degree,is_lowactive_period,is_live_streamer,is_video_author,*_range,onehot_feat*'
+cd "$top"
+
+bundle() { # NAME export-option...
+    [ -d "$dir/$1" ] || "$mtps" export --ckpt "$dir/run" -o "$dir/$1" --version 1 --with-joins "${@:2}" >/dev/null
+}
+"$mtps" train -q -c configs/kuairand-w2.yaml --set "data.cache=$dir/cache" --set data.eval=null --run-dir "$dir/run" >/dev/null 2>&1
+bundle plain
+bundle projected --project
+bundle shared --shared "$user_features"
+bundle projected-shared --project --shared "$user_features"
+[ -f "$dir/w2.onnx" ] || "$python" "$peers/onnx_score.py" "$dir"
+
+# The evaluation rows, and the same with one user for each 200 rows.
+zstd -dcq datasets/kuairand-pure/log_standard*.csv.zst | tr -d '"' | awk -F, 'NR == 1 || $3 > 20220503' >"$dir/rows.csv"
+awk -F, -v OFS=, -v n=$candidates 'NR > 1 { if ((NR - 2) % n == 0) user = $1; $1 = user } NR <= 40 * n + 1' \
+    "$dir/rows.csv" >"$dir/candidates.csv"
+
+score() { # BUNDLE
+    local out input size
+    out=$(taskset -c 1 "$bench" "$dir/$1/1/model.mtps" <"$dir/rows.csv")
+    for input in keys texts; do
+        for size in 1 256; do note "$1-$input-$size" "$(grep -w "$input.batch$size" <<<"$out" | number value)"; done
+    done
+}
+rank() { # BUNDLE PRECISION
+    local precision=${2#f32}
+    note "rank-$1-$2" "$(taskset -c 1 "$bench" "$dir/$1/1/model.mtps" $candidates ${precision:+"$precision"} \
+        <"$dir/candidates.csv" | grep -w "keys.batch$candidates" | number value)"
+}
+
+for round in $(seq "$rounds"); do
+    echo "round $round"
+    score plain
+    score projected
+    mapfile -t onnx < <(taskset -c 1 "$python" "$peers/onnx_score.py" "$dir" 1 256 $candidates)
+    note onnx-1 "${onnx[0]:-}"
+    note onnx-256 "${onnx[1]:-}"
+    note rank-onnx "${onnx[2]:-}"
+    for precision in $precisions; do rank plain "$precision" && rank shared "$precision"; done
+    rank projected-shared f32
+done
+
+heading onnxruntime
+row "" "1 row" "ONNX Runtime / this" "256 rows" "ONNX Runtime / this"
+for case in onnx {plain,projected}-{keys,texts}; do
+    row "$case" "$(median "$case-1" %.1f)" "$(ratio onnx-1 "$case-1")" "$(median "$case-256")" "$(ratio onnx-256 "$case-256")"
+done
+row "" "$candidates candidates" "ONNX Runtime / this"
+for case in onnx {plain,shared,projected-shared}-{f32,bf16}; do
+    [ -z "$(values "rank-$case")" ] || row "$case" "$(median "rank-$case")" "$(ratio rank-onnx "rank-$case")"
+done

@@ -1,0 +1,106 @@
+"""Prints the samples a second of whole training steps in PyTorch, on arrays of workloads.py.
+
+A step looks rows up, runs forward and backward, and applies fused Adam to the network and AdaGrad to the
+embedding rows of the batch. The rows' gradients are summed by hand, which is faster than sparse tensors.
+"""
+
+import argparse
+from itertools import pairwise
+from pathlib import Path
+
+import numpy as np
+import torch
+from timing import samples_per_second
+from torch import Tensor, nn
+from torch.nn import functional
+
+DIM = 16
+
+
+class KuaiRandMMoE(nn.Module):
+    """configs/kuairand-w2.yaml. All experts are one product, all gates one, and the towers are batched."""
+
+    batch, ids, tasks, experts, width, tower = 1024, 36, 4, 8, 64, 32
+
+    def __init__(self) -> None:
+        super().__init__()
+        inputs = (self.ids + 1) * DIM
+        self.expert = nn.Linear(inputs, self.experts * self.width)
+        self.gate = nn.Linear(inputs, self.tasks * self.experts)
+        self.w1 = nn.Parameter(torch.randn(self.tasks, self.width, self.tower) / self.width**0.5)
+        self.w2 = nn.Parameter(torch.randn(self.tasks, self.tower, 1) / self.tower**0.5)
+        self.b1 = nn.Parameter(torch.zeros(self.tasks, 1, self.tower))
+        self.b2 = nn.Parameter(torch.zeros(self.tasks, 1, 1))
+
+    def forward(self, rows: Tensor, pooling: Tensor) -> Tensor:
+        single, tags = rows.split([self.ids, rows.shape[1] - self.ids], 1)
+        x = torch.cat([single.flatten(1), (tags * pooling.unsqueeze(2)).sum(1)], 1)
+        gates = self.gate(x).view(-1, self.tasks, self.experts).softmax(2)
+        mixed = torch.bmm(gates, self.expert(x).relu().view(-1, self.experts, self.width))
+        hidden = torch.baddbmm(self.b1, mixed.transpose(0, 1), self.w1).relu()
+        return torch.baddbmm(self.b2, hidden, self.w2).squeeze(2).t()
+
+
+class DeepMMoE(nn.Module):
+    batch, ids, tasks, experts, widths = 2048, 17, 2, 4, (256, 192, 128, 64)
+
+    def __init__(self) -> None:
+        super().__init__()
+        inputs, last = self.ids * DIM, self.widths[-1]
+        self.expert = nn.ModuleList(self.stack(inputs) for _ in range(self.experts))
+        self.gate = nn.ModuleList(nn.Linear(inputs, self.experts) for _ in range(self.tasks))
+        self.tower = nn.ModuleList(self.stack(last).append(nn.Linear(last, 1)) for _ in range(self.tasks))
+
+    def stack(self, inputs: int) -> nn.Sequential:
+        sizes = pairwise((inputs, *self.widths))
+        return nn.Sequential(*(layer for n, m in sizes for layer in (nn.Linear(n, m), nn.ReLU())))
+
+    def forward(self, rows: Tensor, _pooling: None) -> Tensor:
+        x = rows.flatten(1)
+        experts = torch.stack([expert(x) for expert in self.expert], 1)
+        mixed = [(gate(x).softmax(1).unsqueeze(2) * experts).sum(1) for gate in self.gate]
+        return torch.cat([tower(y) for tower, y in zip(self.tower, mixed, strict=True)], 1)
+
+
+@torch.no_grad()
+def adagrad(table: Tensor, squares: Tensor, ids: Tensor, gradients: Tensor) -> None:
+    distinct, position = torch.unique(ids, return_inverse=True)
+    summed = torch.zeros(len(distinct), DIM).index_add_(0, position, gradients)
+    square = squares.index_select(0, distinct).addcmul_(summed, summed)
+    squares.index_copy_(0, distinct, square)
+    table.index_copy_(0, distinct, table.index_select(0, distinct).addcdiv_(summed, square.sqrt_(), value=-0.05))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("folder", type=Path)
+    parser.add_argument("workload", choices=["w2", "deep"])
+    parser.add_argument("--threads", type=int, default=1)
+    parser.add_argument("--seconds", type=float, default=3)
+    parser.add_argument("--precision", choices=["f32", "bf16"], default="f32")
+    args = parser.parse_args()
+    torch.set_num_threads(args.threads)
+    torch.manual_seed(0)
+    data = {name: torch.from_numpy(array) for name, array in np.load(args.folder / f"{args.workload}.npz").items()}
+    net = KuaiRandMMoE() if args.workload == "w2" else DeepMMoE()
+    optimizer = torch.optim.Adam(net.parameters(), 1e-3, fused=True)
+    table = torch.randn(int(data["ids"].max()) + 1, DIM) * 0.01
+    squares = torch.full_like(table, 1e-6)
+
+    def step(i: int) -> None:
+        first = i * net.batch % (len(data["ids"]) - net.batch)
+        batch = {name: array[first : first + net.batch] for name, array in data.items()}
+        ids = batch["ids"].reshape(-1)
+        rows = table.index_select(0, ids).requires_grad_()
+        with torch.autocast("cpu", dtype=torch.bfloat16, enabled=args.precision == "bf16"):
+            logits = net(rows.view(net.batch, -1, DIM), batch.get("pooling"))
+        functional.binary_cross_entropy_with_logits(logits.float(), batch["labels"], batch["present"]).backward()
+        optimizer.step()
+        optimizer.zero_grad()
+        adagrad(table, squares, ids, rows.grad)
+
+    print(samples_per_second(step, net.batch, args.seconds))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,53 @@
+#!/usr/bin/env bash
+# Training on two cores, in turn with PyTorch, JAX and Vowpal Wabbit, in samples a second. Networks are
+# timed over whole steps on rows in memory (workloads.py), and lr from the raw text of a click log to the
+# saved model (click_log.py).
+#
+#   tests/bench/peers/training.sh [ROUNDS] [DIR]        rounds.sh has the settings
+# shellcheck source=tests/bench/peers/rounds.sh
+. "$(dirname "${BASH_SOURCE[0]}")/rounds.sh"
+pinned=(taskset -c "0,1")
+click_rows=1000000
+
+steps() { # WORKLOAD PRECISION: over 3 s, like the peers
+    local from=$dir config=$1.yaml
+    [ "$1" != w2 ] || from=$top config=configs/kuairand-w2.yaml
+    cd "$from"
+    "${pinned[@]}" "$mtps" bench step -q --json --rounds 6 -c "$config" --set "data.cache=$dir/cache" \
+        --set cluster.threads=2 --set "train.precision=$2" 2>/dev/null | number samples_per_s
+}
+
+one_pass() { # command...: runs in the click log's folder, with nothing cached
+    cd "$dir/click"
+    rm -rf runs .cache model.vw
+    local start=$EPOCHREALTIME
+    "${pinned[@]}" "$@" >/dev/null 2>&1 || return 0
+    awk -v start="$start" -v end="$EPOCHREALTIME" -v rows=$click_rows 'BEGIN { printf "%.0f", rows / (end - start) }'
+}
+
+[ -f "$dir/click/lr.yaml" ] || "$python" "$peers/click_log.py" "$dir/click" --rows $click_rows --vw
+
+for round in $(seq "$rounds"); do
+    echo "round $round"
+    for workload in w2 deep attention; do
+        note "$workload-f32-JAX" "$("${pinned[@]}" "$python" "$peers/jax_step.py" "$dir" $workload)"
+        for precision in $precisions; do
+            [ $workload != attention ] || [ "$precision" = f32 ] || continue
+            note "$workload-$precision-mtps" "$(steps $workload "$precision")"
+            [ $workload != attention ] || continue
+            note "$workload-$precision-PyTorch" \
+                "$("${pinned[@]}" "$python" "$peers/torch_step.py" "$dir" $workload --threads 2 --precision "$precision")"
+        done
+    done
+    note lr-f32-mtps "$(one_pass "$mtps" train -q -c lr.yaml)"
+    note lr-f32-VW "$(one_pass "$python" -m vowpalwabbit --quiet -d all.vw -b 24 --loss_function logistic -f model.vw)"
+done
+
+heading torch jax vowpalwabbit
+row workload precision peer mtps "the peer" ratio
+for case in {w2,deep,attention,lr}-{f32,bf16}; do
+    for peer in PyTorch JAX VW; do
+        [ -z "$(values "$case-$peer")" ] ||
+            row "${case%-*}" "${case#*-}" $peer "$(median "$case-mtps")" "$(median "$case-$peer")" "$(ratio "$case-mtps" "$case-$peer")"
+    done
+done
