@@ -1,4 +1,4 @@
-/* Time that only goes forward, for durations and deadlines. */
+/* The monotonic clock, for durations and deadlines. */
 #ifndef MTPS_BASE_CLOCK_H
 #define MTPS_BASE_CLOCK_H
 

@@ -55,14 +55,15 @@ static enum status flush_and_rename(const struct atomic_file *f, enum atomic_syn
                                     struct error *err)
 {
     if (sync != ATOMIC_SYNC_NONE && fsync(f->fd))
-        return file_error(ST_IO, err, "cannot sync it", f->path);
+        return file_error(ST_IO, err, "cannot flush it to disk", f->path);
     /* NFS reports failed writes at close(). Closing a copy asks for them and keeps the
      * lock until the file has its name. */
     int copy = fcntl(f->fd, F_DUPFD_CLOEXEC, 0);
     if (copy >= 0 && close(copy))
         return file_error(ST_IO, err, "cannot close it", f->path);
     if (rename(f->temp, f->path))
-        return file_error(ST_IO, err, "cannot rename to it", f->path);
+        return file_error(ST_IO, err, "cannot rename the temporary file to this name",
+                          f->path);
     return ST_OK;
 }
 

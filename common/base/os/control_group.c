@@ -7,7 +7,7 @@
 
 enum { PATH = 4096 };
 
-/* One number; "max" and what cannot be read are no limit. */
+/* Reads a file with one number. "max", or a file that cannot be read, means no limit. */
 static uint64_t read_number(const char *dir, const char *name)
 {
     char path[PATH + 64];
@@ -20,7 +20,7 @@ static uint64_t read_number(const char *dir, const char *name)
     return n;
 }
 
-/* File pages that the group gives up when it needs memory; they count as used. */
+/* The page cache counts as used memory, but the kernel frees it when the group needs to. */
 static uint64_t reclaimable(const char *dir)
 {
     char path[PATH + 64], name[64];
@@ -34,7 +34,7 @@ static uint64_t reclaimable(const char *dir)
     return found;
 }
 
-/* What a group allows; UINT64_MAX: anything. */
+/* Gives the limit of one group, or UINT64_MAX when it has none. */
 typedef uint64_t (*limit_fn)(const char *dir, bool first_version);
 
 static uint64_t memory_in(const char *dir, bool first_version)
@@ -44,13 +44,13 @@ static uint64_t memory_in(const char *dir, bool first_version)
     uint64_t used =
         read_number(dir, first_version ? "memory.usage_in_bytes" : "memory.current");
     if (limit >= INT64_MAX / 2 || used == UINT64_MAX)
-        return UINT64_MAX; /* version 1 has a huge one */
+        return UINT64_MAX; /* version 1 writes a huge number for "no limit" */
     uint64_t free = reclaimable(dir);
     used = used > free ? used - free : 0;
     return limit > used ? limit - used : 0;
 }
 
-/* Processor time of a period, in periods: "200000 100000" is 2. */
+/* The CPU quota divided by its period: "200000 100000" is 2 processors. */
 static uint64_t processors_in(const char *dir, bool first_version)
 {
     char path[PATH + 64];
@@ -68,7 +68,7 @@ static uint64_t processors_in(const char *dir, bool first_version)
     return quota < period ? 1 : (uint64_t)(quota / period);
 }
 
-/* The least of a group and those above it. */
+/* Limits are inherited, so the smallest of a group and its ancestors applies. */
 static uint64_t least_above(char *dir, size_t top, bool first_version, limit_fn limit)
 {
     uint64_t least = UINT64_MAX;
@@ -81,7 +81,7 @@ static uint64_t least_above(char *dir, size_t top, bool first_version, limit_fn 
     }
 }
 
-/* Is it among the names in "4:cpu,cpuacct:/path"? */
+/* Is the controller among those of a line such as "4:cpu,cpuacct:/path"? */
 static bool controls(const char *names, size_t length, const char *controller)
 {
     size_t n = strlen(controller);

@@ -31,7 +31,7 @@ enum status file_hint(struct error *err, enum status st, int why)
     if (why == EROFS) return error_hint(err, st, "the file system is read-only: use another folder");
     if (why == EACCES || why == EPERM)
         return error_hint(err, st, "no permission: use another folder");
-    if (why == EFBIG) return error_hint(err, st, "the limit of file sizes is reached: see 'ulimit -f'");
+    if (why == EFBIG) return error_hint(err, st, "the file exceeds the size limit of this process: see 'ulimit -f'");
     return st;
 }
 
@@ -97,7 +97,7 @@ enum status file_read_all(const char *path, char **data, size_t *bytes, size_t l
     char *block = NULL;
     enum status st = ST_OK;
     if (size > limit)
-        st = error_set(err, ST_NOINPUT, "%s: %llu bytes, at most %zu are accepted", path,
+        st = error_set(err, ST_NOINPUT, "%s: the file has %llu bytes, but at most %zu are accepted", path,
                        (unsigned long long)size, limit);
     else if (!(block = mem_alloc(size + 1)))
         st = mem_error(err, path, size + 1);
@@ -135,7 +135,7 @@ enum status file_fsync(const char *path, struct error *err)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) return file_error(ST_IO, err, "cannot open it", path);
-    enum status st = fsync(fd) ? file_error(ST_IO, err, "cannot sync it", path) : ST_OK;
+    enum status st = fsync(fd) ? file_error(ST_IO, err, "cannot flush it to disk", path) : ST_OK;
     close(fd);
     return st;
 }

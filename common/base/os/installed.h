@@ -1,13 +1,13 @@
-/* What `cmake --install` puts beside the program: example configurations and their data. */
+/* Finds the example configurations and data that `cmake --install` installs. */
 #ifndef MTPS_BASE_OS_INSTALLED_H
 #define MTPS_BASE_OS_INSTALLED_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The path of a relative name in PREFIX/share/mtps, whether it is there or not. The prefix
- * is found from where the program is, so that an installed folder may be moved. False: the
- * name is absolute, or there is no room. */
+/* Gives the path of a relative name in PREFIX/share/mtps, whether or not it exists. The
+ * prefix follows from the location of the program, so an installation can be moved. False
+ * when the name is absolute or the buffer is too small. */
 bool installed_path(const char *name, char *out, size_t size);
 
 #endif

@@ -9,7 +9,7 @@
 
 enum { PATH = 4096 };
 
-/* Of a line such as "VmRSS:   1234 kB". */
+/* Reads the value of a line such as "VmRSS:   1234 kB". */
 static uint64_t read_bytes(const char *path, const char *label)
 {
     FILE *f = fopen(path, "re");

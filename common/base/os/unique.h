@@ -1,5 +1,5 @@
-/* Numbers for the names of temporary files in folders that many hosts and containers share:
- * process numbers repeat there. */
+/* Random numbers for the names of temporary files. Process ids would not do: they repeat
+ * among the hosts and containers that share a folder. */
 #ifndef MTPS_BASE_OS_UNIQUE_H
 #define MTPS_BASE_OS_UNIQUE_H
 
@@ -9,7 +9,6 @@
 
 #include "common/base/clock.h"
 
-/* Another one at every call, everywhere. */
 static inline uint32_t unique_number(void)
 {
     uint32_t n;

@@ -1,10 +1,10 @@
-/* Seconds for people: "45 s", "12 min", "3.2 h". */
+/* Formats seconds for people: "45 s", "12 min", "3.2 h". */
 #ifndef MTPS_BASE_TEXT_DURATION_H
 #define MTPS_BASE_TEXT_DURATION_H
 
 enum { DURATION_SIZE = 32 };
 
-/* Negative and undefined ones are "0 s". Gives out back. */
+/* A negative duration or NaN becomes "0 s". Returns out. */
 const char *duration_text(double seconds, char out[DURATION_SIZE]);
 
 #endif

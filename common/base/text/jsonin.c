@@ -17,7 +17,7 @@ void jsonin_open(struct jsonin *r, char *text, size_t n)
 {
     bool marked = n >= 3 && !memcmp(text, "\xEF\xBB\xBF", 3); /* by editors of Windows */
     *r = (struct jsonin){.text = text, .n = n, .at = marked ? 3 : 0};
-    if (is_utf16(text, n)) r->why = "UTF-16, where UTF-8 is expected";
+    if (is_utf16(text, n)) r->why = "the text is UTF-16, but UTF-8 is expected";
 }
 
 bool jsonin_fault(struct jsonin *r, const char *why)
@@ -167,7 +167,7 @@ bool jsonin_number(struct jsonin *r, struct jsonin_number *out)
     *out = (struct jsonin_number){.whole = whole, .digits = {s, n}};
     out->fits = whole && integer_of(out->digits, &out->integer);
     out->real = out->fits ? (double)out->integer : strtod(s, NULL);
-    if (!isfinite(out->real)) return jsonin_fault(r, "a number that is too large");
+    if (!isfinite(out->real)) return jsonin_fault(r, "the number is too large");
     r->at += n;
     return true;
 }
@@ -232,10 +232,10 @@ static bool string(struct jsonin *r, char *to, size_t *n_to)
         r->at = at;
         size_t n_c;
         if (s[at] == '\\') {
-            if (!(k = escape(s + at, c, &n_c))) return jsonin_fault(r, "not an escape of JSON");
+            if (!(k = escape(s + at, c, &n_c))) return jsonin_fault(r, "invalid escape sequence in a string");
         } else {
-            if (at >= r->n) return jsonin_fault(r, "the text ends inside of a string");
-            if ((unsigned char)s[at] < 0x20) return jsonin_fault(r, "a control character in a string");
+            if (at >= r->n) return jsonin_fault(r, "the text ends inside a string");
+            if ((unsigned char)s[at] < 0x20) return jsonin_fault(r, "unescaped control character in a string");
             if (!(k = n_c = raw_text_character((struct text){s + at, r->n - at})))
                 return jsonin_fault(r, "not UTF-8");
             memcpy(c, s + at, k);
@@ -262,7 +262,7 @@ bool jsonin_string(struct jsonin *r, struct text *out)
 
 static bool enter(struct jsonin *r)
 {
-    if (r->depth == JSONIN_DEPTH) return jsonin_fault(r, "more than 16 levels");
+    if (r->depth == JSONIN_DEPTH) return jsonin_fault(r, "nested more than 16 levels deep");
     r->begun &= ~(UINT32_C(1) << r->depth);
     r->depth++;
     r->at++;
@@ -382,5 +382,5 @@ bool jsonin_end(struct jsonin *r)
 {
     if (r->why) return false;
     next_byte(r);
-    return r->at == r->n || jsonin_fault(r, "something stands behind the value");
+    return r->at == r->n || jsonin_fault(r, "unexpected text after the value");
 }
