@@ -4,7 +4,7 @@
 #
 # An include points to a folder of a lower level or stays in its own folder, is
 # written from the top of the tree, and a library that we wrap is named in one
-# file only.
+# file only. A struct tag is defined in one header only.
 cmake_minimum_required(VERSION 3.25)
 if(NOT ROOT)
   get_filename_component(ROOT "${CMAKE_CURRENT_LIST_DIR}/.." ABSOLUTE)
@@ -33,6 +33,11 @@ set(may_cli_report "common/base;common/config;common/store;worker")
 set(may_cli_compare "cli/report;common/base;common/config;common/math;common/store;worker")
 set(may_cli "common;data;model;ps;worker;serve;cli")
 set(may_tests "common;data;model;ps;worker;serve;cli")
+
+# Rooms from the bottom up, where they have an order: a room may include itself and those before it.
+set(rooms_worker worker/state worker/client worker/hot/plan worker/session worker/step worker/ckpt worker/eval
+    worker/hot worker/report worker/bench worker)
+set(rooms_ps ps/table ps ps/rank)
 
 # Made by the build, included by bare name.
 set(generated build_id.h)
@@ -82,6 +87,17 @@ foreach(top common data model ps worker serve cli tests)
   foreach(path IN LISTS files)
     math(EXPR n_files "${n_files} + 1")
     folder_of("${path}" from)
+    if(path MATCHES "\\.h$" AND NOT top STREQUAL "tests")
+      file(STRINGS "${ROOT}/${path}" definitions REGEX "^struct [a-z0-9_]+ {")
+      string(REGEX MATCHALL "struct [a-z0-9_]+" definitions "${definitions}")
+      list(TRANSFORM definitions REPLACE "struct " "")
+      foreach(tag IN LISTS definitions)
+        if(DEFINED header_of_${tag})
+          complain("${path}: struct ${tag} is also defined in ${header_of_${tag}}")
+        endif()
+        set(header_of_${tag} "${path}")
+      endforeach()
+    endif()
     file(STRINGS "${ROOT}/${path}" lines REGEX "^[ \t]*#[ \t]*include")
     foreach(line IN LISTS lines)
       if(line MATCHES "\"([^\"]+)\"")
@@ -94,6 +110,13 @@ foreach(top common data model ps worker serve cli tests)
           continue()
         endif()
         allowed("${from}" "${target}" ok)
+        get_filename_component(room "${path}" DIRECTORY)
+        get_filename_component(target_room "${target}" DIRECTORY)
+        list(FIND rooms_${top} "${room}" level)
+        list(FIND rooms_${top} "${target_room}" target_level)
+        if(level GREATER -1 AND target_level GREATER level)
+          complain("${path}: ${room} lies below ${target_room} and must not include \"${target}\"")
+        endif()
         if(NOT ok)
           complain("${path}: ${from} must not include \"${target}\"")
         endif()
