@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# Makes report.png and compare.png in this folder: the pages of `mtps report` and `mtps compare` for
+# the shipped KuaiRand data. It takes about a minute, and needs Debian's chromium-headless-shell.
+#
+#   docs/images/screenshots.sh          MTPS names the program (default: build/release/bin/mtps)
+set -euo pipefail
+images=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+top=$images/../..
+mtps=$(realpath "${MTPS:-$top/build/release/bin/mtps}")
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+ln -s "$top/configs" "$top/datasets" .
+
+shoot() { # PAGE NAME HEIGHT
+    chromium-headless-shell --no-sandbox --hide-scrollbars --window-size="1200,$3" --virtual-time-budget=2000 \
+        --screenshot="$images/$2.png" "file://$work/$1" 2>/dev/null
+}
+
+job=(-q -c configs/kuairand-mmoe.yaml --set 'data.valid={where: "date == 20220503"}'
+    --set 'train.eval_every=20 steps' --set 'log.every=5 steps')
+"$mtps" train "${job[@]}" --run-dir runs/kuairand-mmoe >/dev/null
+shoot runs/kuairand-mmoe/report.html report 900
+"$mtps" compare "${job[@]}" --vary model.type=mmoe,share_bottom,cgc,lr --seeds 3 --out runs/types >/dev/null
+shoot runs/types/compare.html compare 930

@@ -1,0 +1,13 @@
+# docs/results.md: its commands of mtps run on small data, and its charts show its tables.
+# shellcheck shell=bash
+before() {
+    few_rows
+    shorten compare --seeds 2 --set train.max_steps=2
+    shorten bench --set train.batch_size=256
+    shrink '-n 300000' '-n 3000'
+    shrink '/usr/bin/time -v ' ''
+}
+
+after() {
+    expect_exit 0 "the pictures are up to date" python3 "$TOP/docs/images/draw.py" --check
+}
