@@ -229,7 +229,7 @@ static enum status prepare_by_all(struct data_args *a, struct job *j, struct err
     enum status st = j->leader ? file_mkdirs(data->cache, err) : ST_OK;
     TRY(job_agree(j, st, "creating the data cache folder", err));
     TRY(start_check_shared(j, data->cache, "the folder of prepared data (data.cache)", err));
-    if (!j->is_server) st = session_make_texts(&spec, j->crew.worker, j->crew.n_workers, err);
+    if (!j->is_server) st = session_convert_inputs(&spec, j->crew.worker, j->crew.n_workers, err);
     TRY(job_agree(j, st, "converting the input files", err));
     a->crew = &j->crew;
     spec.uses = data->train.files.n ? SESSION_TRAIN : SESSION_EVAL; /* as in open_schema() */

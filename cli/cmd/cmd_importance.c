@@ -133,7 +133,7 @@ static enum status make_groups(const struct args *a, const struct schema *s,
 /* ---- results ---- */
 
 /* A group, what it is worth on average over the tasks, and its drops. */
-struct row {
+struct importance_row {
     const char *name;
     double worth;
     const struct importance *drops; /* [n_scores] */
@@ -141,25 +141,25 @@ struct row {
 
 static int by_worth(const void *a, const void *b)
 {
-    const struct row *x = a, *y = b;
+    const struct importance_row *x = a, *y = b;
     if (x->worth != y->worth) return x->worth < y->worth ? 1 : -1;
     return strcmp(x->name, y->name);
 }
 
 static void sort_rows(const struct groups *g, const struct importance *drops,
-                      size_t n_scores, struct row *rows)
+                      size_t n_scores, struct importance_row *rows)
 {
     for (size_t i = 0; i < g->n; i++) {
         double sum = 0;
         for (size_t k = 0; k < n_scores; k++)
             if (isfinite(drops[i * n_scores + k].drop)) sum += drops[i * n_scores + k].drop;
-        rows[i] = (struct row){g->v[i].name, sum / (double)n_scores, drops + i * n_scores};
+        rows[i] = (struct importance_row){g->v[i].name, sum / (double)n_scores, drops + i * n_scores};
     }
     qsort(rows, g->n, sizeof *rows, by_worth);
 }
 
 static void print_text(const struct settings *s, const struct metric_result *whole,
-                       const struct row *rows, size_t n)
+                       const struct importance_row *rows, size_t n)
 {
     printf("%-28s", "drop when shuffled");
     for (size_t k = 0; k < s->n_scores; k++) printf(" %20s", s->scores[k].name);
@@ -186,7 +186,7 @@ static void set_number(json_t *object, const char *name, double v)
     if (isfinite(v)) json_object_set_new(object, name, json_real(v));
 }
 
-static json_t *row_json(const struct settings *s, const struct row *row)
+static json_t *row_json(const struct settings *s, const struct importance_row *row)
 {
     json_t *tasks = json_object();
     for (size_t k = 0; k < s->n_scores; k++) {
@@ -199,7 +199,7 @@ static json_t *row_json(const struct settings *s, const struct row *row)
 }
 
 static void print_json(const struct settings *s, uint64_t n_rows, size_t repeats,
-                       const struct metric_result *whole, const struct row *rows,
+                       const struct metric_result *whole, const struct importance_row *rows,
                        size_t n)
 {
     json_t *tasks = json_object(), *list = json_array();
@@ -230,7 +230,7 @@ static enum status measure(const struct args *a, struct job *j, const struct gro
     size_t n_scores = j->settings->n_scores, shown = 0;
     struct metric_result *whole = mem_zeroed(n_scores, sizeof *whole);
     struct importance *drops = mem_zeroed(g->n * n_scores, sizeof *drops);
-    struct row *rows = mem_zeroed(g->n, sizeof *rows);
+    struct importance_row *rows = mem_zeroed(g->n, sizeof *rows);
     struct importance_spec spec = {
         .scorer = {j->session, j->session->eval, j->client, &j->crew, j->threads, NULL, NULL},
         .groups = g->v,

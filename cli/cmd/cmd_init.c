@@ -28,20 +28,20 @@ enum {
     KEY_IDS
 };
 
-struct names {
+struct argument_list {
     const char *v[MAX_NAMES];
     size_t n;
 };
 
 struct init_args {
     struct common_args common;
-    struct names files, eval, labels, joins, columns, ids;
+    struct argument_list files, eval, labels, joins, columns, ids;
     const char *output, *paddlerec, *easyrec, *command;
     uint64_t rows;
     bool force, each_class, quick;
 };
 
-static void add(struct names *to, const char *word, struct argp_state *state)
+static void add(struct argument_list *to, const char *word, struct argp_state *state)
 {
     if (to->n == MAX_NAMES)
         argp_error(state, "too many values for one option: the limit is %d", MAX_NAMES);
@@ -49,7 +49,7 @@ static void add(struct names *to, const char *word, struct argp_state *state)
 }
 
 /* Names separated by commas; arg is cut in place. */
-static void add_all(struct names *to, char *arg, struct argp_state *state)
+static void add_all(struct argument_list *to, char *arg, struct argp_state *state)
 {
     for (char *name; (name = cli_next_name(&arg));) add(to, name, state);
 }
@@ -285,7 +285,7 @@ static enum status check_draft(const char *text, struct error *err)
     return st;
 }
 
-static struct list_cfg list(const struct names *names)
+static struct list_cfg list(const struct argument_list *names)
 {
     return (struct list_cfg){(const char **)names->v, names->n, {0}};
 }

@@ -14,7 +14,7 @@
 enum { KEY_JSON = 1000, KEY_LISTEN, KEY_SKIP, KEY_PLAIN, KEY_PRECISION, KEY_NUMBERS, MAX_PLACES = 256 };
 
 struct args {
-    struct server_spec spec;
+    struct model_server_spec spec;
     char *given[MAX_PLACES]; /* [NAME=]PATH */
     struct server_place places[MAX_PLACES];
     bool json;
@@ -148,7 +148,7 @@ static void say(void *unused, bool failed, const char *text)
     log_line(failed ? LOG_WARN : LOG_INFO, "serve", "%s", text);
 }
 
-static enum status print_address(const struct args *a, const struct server *s, struct error *err)
+static enum status print_address(const struct args *a, const struct model_server *s, struct error *err)
 {
     const struct http *h = server_http(s);
     struct models *m = server_models(s);
@@ -172,7 +172,7 @@ static enum status print_address(const struct args *a, const struct server *s, s
 }
 
 /* Until a signal says stop; one more ends the process the usual way. */
-static void serve(struct server *s, const sigset_t *signals)
+static void serve(struct model_server *s, const sigset_t *signals)
 {
     for (int sig = 0; sig != SIGTERM && sig != SIGINT;) {
         if (sigwait(signals, &sig) != 0) return;
@@ -189,7 +189,7 @@ static void serve(struct server *s, const sigset_t *signals)
 int cmd_serve(int argc, char **argv)
 {
     static struct args a = {.spec = {.address = "127.0.0.1", .version = MTPS_VERSION, .say = say}};
-    struct server *server = NULL;
+    struct model_server *server = NULL;
     struct error err;
     sigset_t signals;
     a.spec.places = a.places;

@@ -290,7 +290,7 @@ static enum status replace(struct ckpt **ckpt, const char *path, struct error *e
 {
     struct ckpt *damaged = *ckpt;
     TRY(ckpt_open(path, false, ckpt, err));
-    enum status st = saver_check_older(damaged, *ckpt, err);
+    enum status st = saver_check_fallback(damaged, *ckpt, err);
     ckpt_close(damaged);
     return st;
 }

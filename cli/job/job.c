@@ -176,7 +176,7 @@ static enum status make_texts(struct job *j, const struct session_spec *spec, st
 {
     size_t n = j->crew.n_workers;
     if (!j->net || n < 2) return ST_OK;
-    enum status st = j->is_server ? ST_OK : session_make_texts(spec, j->topology.index, n, err);
+    enum status st = j->is_server ? ST_OK : session_convert_inputs(spec, j->topology.index, n, err);
     return job_agree(j, st, "converting the input files", err);
 }
 
@@ -275,13 +275,13 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
 static enum status make_client(struct job *j, struct error *err)
 {
     const struct session *s = j->session;
-    const struct stale stale = stale_of(&j->settings->train);
+    const struct staleness stale = staleness_of(&j->settings->train);
     struct client_spec spec = {.worker = j->crew.worker,
                                .n_tables = s->tables->n,
                                .dim = s->tables->dim,
                                .n_dense = model_n_params(s->model),
                                .max_parts = j->settings->train.lanes,
-                               .depth = stale_depth(&stale),
+                               .depth = staleness_depth(&stale),
                                .bf16 = j->settings->cluster.wire == WIRE_FORMAT_BF16};
     if (j->net) return client_create_remote(&spec, j->net, &j->topology, &j->client, err);
     j->port = server_port(j->server);

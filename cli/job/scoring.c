@@ -98,7 +98,7 @@ static enum status load(struct job *j, struct ckpt *ckpt, const char *given, str
     enum status st = saver_load(j->session, j->client, ckpt_path(ckpt), ckpt, NULL, err);
     if (!saver_may_be_damage(st)) return st;
     TRY(ckpt_open_resolved(given, cli_warn, NULL, &valid, err));
-    st = saver_check_older(ckpt, valid, err);
+    st = saver_check_fallback(ckpt, valid, err);
     if (st == ST_OK) st = saver_load(j->session, j->client, ckpt_path(valid), valid, NULL, err);
     ckpt_close(valid);
     return st;

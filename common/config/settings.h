@@ -356,7 +356,7 @@ struct side_cfg {
     struct mlp_cfg mlp;       /* its last layer is the vector */
 };
 
-/* How the losses of several tasks become one gradient (docs/models.md, Balancing). */
+/* How the losses of several tasks become one gradient (docs/models.md). */
 enum balance_kind { BALANCE_FIXED, BALANCE_UNCERTAINTY, BALANCE_DWA, BALANCE_PCGRAD, BALANCE_MGDA };
 struct balance_cfg {
     enum balance_kind kind;

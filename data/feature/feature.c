@@ -384,10 +384,10 @@ static enum status text_float(const struct schema *s, struct text t, size_t colu
 {
     struct value v;
     double d;
-    enum values_fit fit = values_number(values_of(s), t, &v);
+    enum values_result fit = values_number(values_of(s), t, &v);
     *out = NAN;
     if (fit == VALUES_NONE) return ST_OK;
-    if (fit != VALUES_FIT || !value_number(&v, &d)) return bad(x, column, err, values_why(fit, false), name);
+    if (fit != VALUES_OK || !value_number(&v, &d)) return bad(x, column, err, values_why(fit, false), name);
     *out = (float)d;
     return isfinite(*out) ? ST_OK : bad(x, column, err, "number out of range", name);
 }
@@ -472,7 +472,7 @@ static enum status is_present(const struct schema *s, const struct schema_expr *
     } else {
         TRY(evaluate(s, e, fields, x, &v, err));
     }
-    enum status st = values_decide(values_of(s), &v, present, err);
+    enum status st = values_condition(values_of(s), &v, present, err);
     if (st == ST_DATA) x->bad_column = e->n == 1 ? e->inputs[0] : SIZE_MAX;
     return st;
 }

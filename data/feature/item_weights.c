@@ -36,8 +36,8 @@ enum status item_weight_split(const struct values_cfg *values, const char *featu
     struct text number = {at + strlen(split), item->n - id.n - strlen(split)};
     struct value v;
     double d;
-    enum values_fit result = values_number(values, number, &v);
-    if (result != VALUES_FIT || !value_number(&v, &d))
+    enum values_result result = values_number(values, number, &v);
+    if (result != VALUES_OK || !value_number(&v, &d))
         return invalid_weight(feature, *item,
                               result == VALUES_NONE ? "the weight is missing"
                                                     : values_why(result, false),

@@ -12,7 +12,7 @@
 
 enum { LINES = 4, LINE_BYTES = 4096, NAMES_SHOWN = 8, NAME_COLUMNS = 40 };
 
-struct first_lines {
+struct file_start {
     char line[LINES][LINE_BYTES]; /* beginnings of the first lines */
     size_t n;
 };
@@ -26,7 +26,7 @@ static size_t count(const char *line, const char *separator)
 }
 
 static enum status read_first_lines(const struct raw_form *form, const char *file,
-                                    struct first_lines *h, struct error *err)
+                                    struct file_start *h, struct error *err)
 {
     struct source_lines *lines;
     const char *path;
@@ -47,7 +47,7 @@ static enum status read_first_lines(const struct raw_form *form, const char *fil
 
 /* If the configured separator does not occur in the first line, returns another one
  * that occurs equally often in the first two lines, or NULL. */
-static const char *other_separator(const struct first_lines *h, const char *configured)
+static const char *other_separator(const struct file_start *h, const char *configured)
 {
     static const char *const known[] = {";", "\t", ",", "|", "::"};
     if (h->n < 2 || count(h->line[0], configured)) return NULL;
@@ -67,7 +67,7 @@ static bool ends_with(const char *line, const char *end)
 
 /* A title has fewer values than the next lines, or is padded with empty ones, as
  * spreadsheets do. */
-static bool looks_titled(const struct first_lines *h, const char *separator)
+static bool looks_titled(const struct file_start *h, const char *separator)
 {
     if (h->n < 3) return false;
     size_t first = count(h->line[0], separator), next = count(h->line[1], separator);
@@ -76,7 +76,7 @@ static bool looks_titled(const struct first_lines *h, const char *separator)
            (ends_with(h->line[0], separator) && !ends_with(h->line[1], separator));
 }
 
-static void find_cause(const struct source_cfg *source, const struct first_lines *h,
+static void find_cause(const struct source_cfg *source, const struct file_start *h,
                        char *out, size_t size)
 {
     const char *separator = source->delimiter ? source->delimiter : ",";
@@ -127,7 +127,7 @@ static enum status describe(const struct raw_form *form, const char *path,
 {
     list_names(path, c, c->found, sizeof c->found);
     if (source_names_values(form->source.format)) return ST_OK;
-    struct first_lines *h = mem_zeroed(1, sizeof *h);
+    struct file_start *h = mem_zeroed(1, sizeof *h);
     if (!h) return mem_error(err, path, sizeof *h);
     enum status st = read_first_lines(form, path, h, err);
     if (st == ST_OK) find_cause(&form->source, h, c->cause, sizeof c->cause);

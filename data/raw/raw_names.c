@@ -2,13 +2,6 @@
 
 #include "common/base/containers/array.h"
 
-enum status raw_names_init(struct raw_names *names, struct error *err)
-{
-    (void)err;
-    *names = (struct raw_names){0};
-    return ST_OK;
-}
-
 void raw_names_close(struct raw_names *names)
 {
     mem_free(names->v);

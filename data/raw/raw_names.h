@@ -9,6 +9,7 @@
 #include "common/base/containers/sets.h"
 #include "common/base/mem.h"
 
+/* A zeroed struct is an empty set. */
 struct raw_names {
     const char **v; /* [n] in order of adding, each ended by 0 */
     size_t n, capacity;
@@ -16,7 +17,6 @@ struct raw_names {
     struct arena strings;
 };
 
-enum status raw_names_init(struct raw_names *names, struct error *err) MUST_USE;
 void raw_names_close(struct raw_names *names);
 /* Place of a name, or SIZE_MAX. */
 size_t raw_names_find(const struct raw_names *names, struct text name);

@@ -17,7 +17,7 @@ struct sums {
     uint64_t rows;
 };
 
-struct block {
+struct metric_block {
     uint64_t index;
     size_t n;
     struct sums *sums;      /* [K] */
@@ -29,7 +29,7 @@ struct block {
 struct metric {
     struct arena arena; /* owns the arrays of the blocks */
     size_t n_tasks, n_blocks, cap;
-    struct block *blocks;
+    struct metric_block *blocks;
     struct sizes_cfg top_k;
 };
 
@@ -58,12 +58,12 @@ void metric_destroy(struct metric *m)
 
 /* A new block with arrays for n rows at the end of the list. */
 static enum status block_new(struct metric *m, uint64_t index, size_t n, bool weighted,
-                             bool grouped, struct block **out, struct error *err)
+                             bool grouped, struct metric_block **out, struct error *err)
 {
     size_t K = m->n_tasks;
     TRY(ARRAY_NEED(m->blocks, m->cap, m->n_blocks + 1, "metrics", err));
-    struct block *b = *out = &m->blocks[m->n_blocks];
-    *b = (struct block){.index = index, .n = n};
+    struct metric_block *b = *out = &m->blocks[m->n_blocks];
+    *b = (struct metric_block){.index = index, .n = n};
     ARENA_ARRAY(&m->arena, b->sums, K);
     ARENA_WITH(mem_array, &m->arena, b->scores, n * K);
     ARENA_WITH(mem_array, &m->arena, b->labels, n * K);
@@ -91,7 +91,7 @@ enum status metric_add(struct metric *m, uint64_t block, size_t n, const float *
                        const float *logits, const float *labels, const float *weights,
                        const uint64_t *group, struct error *err)
 {
-    struct block *b;
+    struct metric_block *b;
     size_t K = m->n_tasks;
     TRY(block_new(m, block, n, weights != NULL, group != NULL, &b, err));
     if (n == 0) return ST_OK;
@@ -151,7 +151,7 @@ void metric_pack(const struct metric *m, void *out)
     struct pack_head h = {PACK_MAGIC, K, m->n_blocks};
     char *at = put(out, &h, sizeof h);
     for (size_t i = 0; i < m->n_blocks; i++) {
-        const struct block *b = &m->blocks[i];
+        const struct metric_block *b = &m->blocks[i];
         struct pack_block p = {b->index, b->n, b->weights != NULL, b->group != NULL};
         at = put(at, &p, sizeof p);
         at = put(at, b->sums, K * sizeof *b->sums);
@@ -172,7 +172,7 @@ static enum status merge_block(struct metric *m, const char **at, size_t *left,
                                struct error *err)
 {
     struct pack_block p;
-    struct block *b;
+    struct metric_block *b;
     size_t K = m->n_tasks;
     if (*left < sizeof p) return bad_bytes(err);
     get(*at, &p, sizeof p);
@@ -208,7 +208,7 @@ enum status metric_merge(struct metric *m, const void *bytes, size_t n, struct e
 static enum status sort_blocks(struct metric *m, struct error *err)
 {
     size_t n = m->n_blocks;
-    struct block *other = mem_array(n, sizeof *other);
+    struct metric_block *other = mem_array(n, sizeof *other);
     if (other == NULL) return mem_error(err, "metrics", n * sizeof *other);
     for (size_t width = 1; width < n; width *= 2) {
         for (size_t first = 0; first < n; first += 2 * width) {
@@ -422,7 +422,7 @@ static void collect(const struct metric *m, size_t k, struct rows *r)
 {
     r->n = 0;
     for (size_t i = 0; i < m->n_blocks; i++) {
-        const struct block *b = &m->blocks[i];
+        const struct metric_block *b = &m->blocks[i];
         for (size_t j = 0; j < b->n; j++) {
             float y = b->labels[j * m->n_tasks + k];
             float weight = b->weights != NULL ? b->weights[j * m->n_tasks + k] : 1;

@@ -7,7 +7,7 @@
 #include "common/base/mem.h"
 
 /* Memory of one thread for the rows of several jobs side by side. */
-struct table {
+struct job_table {
     struct batcher *b;
     pthread_t thread;
     struct mtps_value *rows;
@@ -22,7 +22,7 @@ struct batcher {
     struct batch_job *first, **end; /* in order of arrival */
     struct batcher_counts counts;
     bool stop;
-    struct table *tables; /* [n_started] */
+    struct job_table *tables; /* [n_started] */
     size_t n_started;
 };
 
@@ -35,7 +35,7 @@ static size_t count_rows(const struct batch_job *job)
     return n;
 }
 
-static bool table_room(struct table *t, size_t values, size_t scores)
+static bool table_room(struct job_table *t, size_t values, size_t scores)
 {
     if (values > t->max_values) {
         mem_free(t->rows);
@@ -56,7 +56,7 @@ static void score_alone(struct batch_job *job)
 }
 
 /* All jobs at once; false when a row does not fit, or memory is short. */
-static bool score_together(struct table *t, struct batch_job *jobs, size_t n_rows)
+static bool score_together(struct job_table *t, struct batch_job *jobs, size_t n_rows)
 {
     struct served *v = jobs->served;
     size_t inputs = v->names.n_inputs, tasks = v->names.n_tasks, at = 0;
@@ -73,7 +73,7 @@ static bool score_together(struct table *t, struct batch_job *jobs, size_t n_row
 }
 
 /* A request that is at fault must not fail its neighbours. */
-static void run(struct table *t, struct batch_job *jobs)
+static void run(struct job_table *t, struct batch_job *jobs)
 {
     bool together = jobs->next && score_together(t, jobs, count_rows(jobs));
     for (struct batch_job *j = jobs, *next; j; j = next) {
@@ -131,7 +131,7 @@ static struct batch_job *await_batch(struct batcher *b)
 
 static void *work(void *arg)
 {
-    struct table *t = arg;
+    struct job_table *t = arg;
     struct batcher *b = t->b;
     struct batch_job *jobs;
     pthread_mutex_lock(&b->lock);
@@ -174,7 +174,7 @@ static enum status start(struct batcher *b, struct error *err)
     b->tables = mem_zeroed(b->spec.n_threads, sizeof *b->tables);
     if (!b->tables) return mem_error(err, "batches", b->spec.n_threads * sizeof *b->tables);
     for (; b->n_started < b->spec.n_threads; b->n_started++) {
-        struct table *t = &b->tables[b->n_started];
+        struct job_table *t = &b->tables[b->n_started];
         t->b = b;
         int code = pthread_create(&t->thread, NULL, work, t);
         if (code) return error_set(err, ST_INTERNAL, "cannot start a thread: %s", strerror(code));

@@ -48,8 +48,8 @@ void server_defaults(struct server_numbers *numbers)
         memcpy((char *)numbers + server_options[i].place, &server_options[i].usual, sizeof(uint64_t));
 }
 
-struct server {
-    struct server_spec spec;
+struct model_server {
+    struct model_server_spec spec;
     struct service service;
     struct http *http;
     pthread_mutex_t lock;
@@ -61,7 +61,7 @@ struct server {
 /* ---- the watch ---- */
 
 /* Until a look is due; false at the end. *again: it was asked for. */
-static bool await_look(struct server *s, bool *again)
+static bool await_look(struct model_server *s, bool *again)
 {
     struct timespec until;
     clock_gettime(CLOCK_MONOTONIC, &until);
@@ -77,7 +77,7 @@ static bool await_look(struct server *s, bool *again)
 
 static void *watch(void *arg)
 {
-    struct server *s = arg;
+    struct model_server *s = arg;
     bool again;
     pthread_mutex_lock(&s->lock);
     while (await_look(s, &again)) {
@@ -89,7 +89,7 @@ static void *watch(void *arg)
     return NULL;
 }
 
-static enum status start_watch(struct server *s, struct error *err)
+static enum status start_watch(struct model_server *s, struct error *err)
 {
     pthread_condattr_t attr;
     pthread_mutex_init(&s->lock, NULL);
@@ -102,7 +102,7 @@ static enum status start_watch(struct server *s, struct error *err)
     return code ? error_set(err, ST_INTERNAL, "cannot start a thread: %s", strerror(code)) : ST_OK;
 }
 
-static void stop_watch(struct server *s)
+static void stop_watch(struct model_server *s)
 {
     if (!s->watching) return;
     pthread_mutex_lock(&s->lock);
@@ -114,7 +114,7 @@ static void stop_watch(struct server *s)
     pthread_mutex_destroy(&s->lock);
 }
 
-void server_look(struct server *s)
+void server_look(struct model_server *s)
 {
     pthread_mutex_lock(&s->lock);
     s->look = true;
@@ -147,7 +147,7 @@ static enum status allow_files(uint64_t connections, struct error *err)
 }
 
 /* Said to people; somebody should look. */
-static void say_waiting(const struct server *s, const struct server_place *p)
+static void say_waiting(const struct model_server *s, const struct server_place *p)
 {
     char text[1024];
     snprintf(text, sizeof text, "%s: no usable version yet; the other models are served, and this one will be once a "
@@ -157,7 +157,7 @@ static void say_waiting(const struct server *s, const struct server_place *p)
 }
 
 /* waits[i]: the folder of place i has no version that can be used. *err is that of the first. */
-static enum status open_places(struct server *s, bool *waits, struct error *err)
+static enum status open_places(struct model_server *s, bool *waits, struct error *err)
 {
     enum status failed = ST_OK;
     for (size_t i = 0; i < s->spec.n_places; i++) {
@@ -173,7 +173,7 @@ static enum status open_places(struct server *s, bool *waits, struct error *err)
     return s->service.models->n_items ? ST_OK : failed;
 }
 
-static enum status open_models(struct server *s, struct error *err)
+static enum status open_models(struct model_server *s, struct error *err)
 {
     const struct server_numbers *n = &s->spec.numbers;
     struct models_spec spec = {n->versions, n->threads, s->spec.open_flags, s->spec.say, s->spec.arg};
@@ -191,7 +191,7 @@ static enum status open_models(struct server *s, struct error *err)
     return st;
 }
 
-static enum status start_batcher(struct server *s, struct error *err)
+static enum status start_batcher(struct model_server *s, struct error *err)
 {
     const struct server_numbers *n = &s->spec.numbers;
     if (n->batch_rows == 1) return ST_OK;
@@ -199,7 +199,7 @@ static enum status start_batcher(struct server *s, struct error *err)
     return batcher_create(&spec, &s->service.batcher, err);
 }
 
-static enum status start_http(struct server *s, struct error *err)
+static enum status start_http(struct model_server *s, struct error *err)
 {
     const struct server_numbers *n = &s->spec.numbers;
     struct http_spec spec = {.address = s->spec.address,
@@ -213,7 +213,7 @@ static enum status start_http(struct server *s, struct error *err)
     return http_start(&spec, &s->http, err);
 }
 
-static enum status start(struct server *s, struct error *err)
+static enum status start(struct model_server *s, struct error *err)
 {
     struct server_numbers *n = &s->spec.numbers;
     if (!n->threads) n->threads = processors();
@@ -228,9 +228,9 @@ static enum status start(struct server *s, struct error *err)
     return start_http(s, err);
 }
 
-enum status server_start(const struct server_spec *spec, struct server **out, struct error *err)
+enum status server_start(const struct model_server_spec *spec, struct model_server **out, struct error *err)
 {
-    struct server *s = *out = mem_zeroed(1, sizeof *s);
+    struct model_server *s = *out = mem_zeroed(1, sizeof *s);
     if (!s) return mem_error(err, "server", sizeof *s);
     s->spec = *spec;
     enum status st = start(s, err);
@@ -240,17 +240,17 @@ enum status server_start(const struct server_spec *spec, struct server **out, st
     return st;
 }
 
-const struct http *server_http(const struct server *s)
+const struct http *server_http(const struct model_server *s)
 {
     return s->http;
 }
 
-struct models *server_models(const struct server *s)
+struct models *server_models(const struct model_server *s)
 {
     return s->service.models;
 }
 
-void server_stop(struct server *s)
+void server_stop(struct model_server *s)
 {
     if (!s) return;
     if (s->http) http_drain(s->http, (unsigned)s->spec.numbers.drain_time);

@@ -28,7 +28,7 @@ struct server_place {
     const char *path;
 };
 
-struct server_spec {
+struct model_server_spec {
     const char *address;
     const struct server_place *places;
     size_t n_places;
@@ -40,15 +40,15 @@ struct server_spec {
     void *arg;
 };
 
-struct server;
+struct model_server;
 /* Every model is open and warm when it answers. Signals must be blocked: the server's
  * threads are not to get them. */
-enum status server_start(const struct server_spec *spec, struct server **out, struct error *err) MUST_USE;
-const struct http *server_http(const struct server *s);
-struct models *server_models(const struct server *s);
+enum status server_start(const struct model_server_spec *spec, struct model_server **out, struct error *err) MUST_USE;
+const struct http *server_http(const struct model_server *s);
+struct models *server_models(const struct model_server *s);
 /* Look at the folders now, also at versions that could not be used. */
-void server_look(struct server *s);
+void server_look(struct model_server *s);
 /* Ends when every request is answered, or after drain_time. NULL is fine. */
-void server_stop(struct server *s);
+void server_stop(struct model_server *s);
 
 #endif

@@ -154,14 +154,14 @@ static bool is_missing(const struct loaded_column *c, struct text *t)
 {
     if (!t->s) return true;
     if (c->trim) *t = raw_text_trim(*t);
-    return !values_take(c->values, c->missing, c->alone, t);
+    return !values_present(c->values, c->missing, c->alone, t);
 }
 
 /* A text of the request with its letters as a file's reader gives them: in room of its own, which
  * value_bytes() has asked for. */
 static struct text composed(struct mtps_scorer *s, const struct values_cfg *values, struct text t)
 {
-    if (!t.s || !values_normalized(values) || !values_is_loose(t)) return t;
+    if (!t.s || !values_normalized(values) || !values_may_compose(t)) return t;
     char *own = s->digits + s->n_digits;
     put_bytes(s, t.s, t.n);
     return (struct text){own, values_compose(own, t.n)};

@@ -188,7 +188,7 @@ static enum status is_selected(struct scoring *s, const struct raw_row *row, boo
     struct value v;
     *column = s->where.n == 1 ? s->where.inputs[0] : SIZE_MAX;
     TRY(expr_eval(s->where.expr, s->where_inputs, s->where_scratch, &v, err));
-    return values_decide(&s->spec->settings->data.values, &v, out, err);
+    return values_condition(&s->spec->settings->data.values, &v, out, err);
 }
 
 static struct mtps_value value_of(struct text t)

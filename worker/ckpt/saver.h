@@ -58,7 +58,7 @@ enum status saver_load(const struct session *session, struct client *client, con
 /* After such a failure of saver_load an older checkpoint is worth a try. */
 bool saver_may_be_damage(enum status st);
 /* ST_MISMATCH unless it can be loaded into a session that was made from the damaged one. */
-enum status saver_check_older(const struct ckpt *damaged, struct ckpt *older, struct error *err) MUST_USE;
+enum status saver_check_fallback(const struct ckpt *damaged, struct ckpt *older, struct error *err) MUST_USE;
 /* Fresh start: initial dense parameters to the servers. */
 enum status saver_init(const struct session *session, struct client *client, struct error *err) MUST_USE;
 

@@ -47,8 +47,8 @@ static enum status count_differences(const struct ckpt *a, const struct ckpt *b,
     return st;
 }
 
-enum status saver_check_older(const struct ckpt *damaged, struct ckpt *older,
-                              struct error *err)
+enum status saver_check_fallback(const struct ckpt *damaged, struct ckpt *older,
+                                 struct error *err)
 {
     const struct ckpt_meta *a = ckpt_meta(damaged), *b = ckpt_meta(older);
     size_t n = 0;

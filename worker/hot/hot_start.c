@@ -121,7 +121,7 @@ enum status hot_start_replace(struct hot_start *h, struct session *s, struct err
     struct hot_start damaged = *h;
     *h = (struct hot_start){0};
     enum status st = hot_start_find(s->spec.settings, true, h, err);
-    if (st == ST_OK) st = saver_check_older(damaged.ckpt, h->ckpt, err);
+    if (st == ST_OK) st = saver_check_fallback(damaged.ckpt, h->ckpt, err);
     hot_start_close(&damaged);
     s->hot = h->ckpt;
     return st == ST_OK ? hot_start_plan(h, s, err) : st;

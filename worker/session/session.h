@@ -47,7 +47,7 @@ struct session {
 /* Text that has to be made first, by a command, of Parquet or of lists: worker `part` of n_parts makes
  * its part, and the leader's session finds all of it in data.cache. Only ST_STOPPED is a failure: what
  * a worker cannot make, the leader makes, and says what is wrong with it. */
-enum status session_make_texts(const struct session_spec *spec, size_t part, size_t n_parts,
+enum status session_convert_inputs(const struct session_spec *spec, size_t part, size_t n_parts,
                                struct error *err) MUST_USE;
 
 /* Read headers, prepare (or find) the files in use, open and select. */

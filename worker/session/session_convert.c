@@ -30,8 +30,8 @@ static enum status convert_share(const struct source_cfg *source, size_t part,
     return ST_OK;
 }
 
-enum status session_make_texts(const struct session_spec *spec, size_t part,
-                               size_t n_parts, struct error *err)
+enum status session_convert_inputs(const struct session_spec *spec, size_t part,
+                                   size_t n_parts, struct error *err)
 {
     const struct data_cfg *data = &spec->settings->data;
     const struct source_cfg *sources[N_SOURCES] = {

@@ -20,7 +20,7 @@ struct reply_queue {
 
 static enum status fill(struct reply_queue *q, struct error *err)
 {
-    struct stale *s = &q->spec.staleness;
+    struct staleness *s = &q->spec.staleness;
     const struct stale_state *restored = q->spec.restored;
     /* A checkpoint without stale state has no older versions, so the warm-up extends to
      * the resumed step. */
@@ -28,7 +28,7 @@ static enum status fill(struct reply_queue *q, struct error *err)
     q->n_restored = q->spec.start > s->warmup ? restored->n_steps : 0;
     q->next_pull = q->spec.start + q->n_restored;
     q->end = q->spec.end + s->rows;
-    q->depth = stale_depth(s);
+    q->depth = staleness_depth(s);
     ARENA_ARRAY(&q->arena, q->ring, q->depth);
     ARENA_ARRAY(&q->arena, q->restored_rows, q->n_restored);
     return arena_status(&q->arena, "reply queue", err);
@@ -60,7 +60,7 @@ void reply_queue_destroy(struct reply_queue *q)
 
 uint64_t reply_queue_next_pull(const struct reply_queue *q, uint64_t updates)
 {
-    const struct stale *s = &q->spec.staleness;
+    const struct staleness *s = &q->spec.staleness;
     bool due = q->next_pull < q->end &&
                staleness_version(q->next_pull, s->rows, s->warmup) == updates;
     return due ? q->next_pull : NO_STEP;
@@ -113,7 +113,7 @@ static const struct step_reply *find(const struct reply_queue *q, bool rows, uin
 
 const float *reply_queue_dense(const struct reply_queue *q, uint64_t step)
 {
-    const struct stale *s = &q->spec.staleness;
+    const struct staleness *s = &q->spec.staleness;
     uint64_t updates = staleness_version(step, s->network, s->warmup);
     const struct step_reply *reply = find(q, false, updates);
     if (reply) return reply->answer.dense;
@@ -134,7 +134,7 @@ const float *const *reply_queue_rows(const struct reply_queue *q, uint64_t step)
 
 uint64_t reply_queue_lag(const struct reply_queue *q, uint64_t step, uint64_t *network)
 {
-    const struct stale *s = &q->spec.staleness;
+    const struct staleness *s = &q->spec.staleness;
     *network = step - staleness_version(step, s->network, s->warmup);
     return step - staleness_version(step, s->rows, s->warmup);
 }
@@ -189,7 +189,7 @@ enum status reply_queue_snapshot(const struct reply_queue *q, uint64_t step,
                                                                  uint64_t step),
                                  void *arg, struct stale_state **out, struct error *err)
 {
-    const struct stale *s = &q->spec.staleness;
+    const struct staleness *s = &q->spec.staleness;
     *out = NULL;
     assert(!reply_queue_pending(q));
     if (step <= s->warmup || (!s->rows && !s->network)) return ST_OK;

@@ -23,7 +23,7 @@ struct step_reply {
 struct reply_queue;
 struct reply_queue_spec {
     struct client *client; /* borrowed, like every pointer here */
-    struct stale staleness;
+    struct staleness staleness;
     uint64_t start, end; /* steps to compute */
     size_t n_tables, n_params;
     const size_t *dim; /* [n_tables] */

@@ -12,14 +12,14 @@
 
 #include "common/config/settings.h"
 
-struct stale {
+struct staleness {
     uint64_t rows, network; /* the lag of embedding rows and of dense parameters */
     uint64_t warmup;        /* synchronous steps at the start (train.fresh_steps) */
 };
 
-static inline struct stale stale_of(const struct train_cfg *t)
+static inline struct staleness staleness_of(const struct train_cfg *t)
 {
-    return (struct stale){t->staleness, t->network_staleness, t->fresh_steps};
+    return (struct staleness){t->staleness, t->network_staleness, t->fresh_steps};
 }
 
 /* The version of the parameters that a step computes with. */
@@ -30,7 +30,7 @@ static inline uint64_t staleness_version(uint64_t step, uint64_t lag, uint64_t w
 }
 
 /* The number of replies that may be in use or in flight at one time. */
-static inline size_t stale_depth(const struct stale *s)
+static inline size_t staleness_depth(const struct staleness *s)
 {
     uint64_t most = s->rows > s->network ? s->rows : s->network;
     return most ? (size_t)most + 2 : 1;

@@ -123,7 +123,7 @@ static enum status make_replies(struct trainer *t, struct error *err)
     const struct stale_state shape = {
         .n_params = model_n_params(s->model), .n_tables = t->n_tables, .dim = s->tables->dim};
     struct reply_queue_spec spec = {.client = t->spec.client,
-                                .staleness = stale_of(&s->spec.settings->train),
+                                .staleness = staleness_of(&s->spec.settings->train),
                                 .start = t->spec.start_step,
                                 .end = t->spec.end_step,
                                 .n_tables = t->n_tables,
@@ -132,7 +132,7 @@ static enum status make_replies(struct trainer *t, struct error *err)
     if (t->spec.ckpt) TRY(stale_state_read(t->spec.ckpt, &shape, &t->restored, err));
     spec.restored = t->restored;
     t->n_slots = (size_t)spec.staleness.rows + STREAM_SLOTS;
-    t->n_in_flight = stale_depth(&spec.staleness);
+    t->n_in_flight = staleness_depth(&spec.staleness);
     return reply_queue_create(&spec, &t->replies, err);
 }
 

@@ -39,7 +39,7 @@ static enum guess_time time_of(const struct profiler *p, struct text t,
     if (v && is_seconds((double)v->i)) return TIME_SECONDS;
     if (v && is_seconds((double)v->i / 1000)) return TIME_MILLIS;
     if (v && t.n != 8) return TIME_NONE;
-    if (t.n < 8 || t.n > 40 || values_time(cfg, t, &seconds) != VALUES_FIT ||
+    if (t.n < 8 || t.n > 40 || values_time(cfg, t, &seconds) != VALUES_OK ||
         !is_seconds(seconds))
         return TIME_NONE;
     /* 14102100 has an hour, 20141021 has none. */
@@ -168,7 +168,7 @@ static enum status add_value(struct profiler *r, struct guess_profile *p, struct
     bool plain = text_number(t, &v), number = plain;
     guess_locale_add(p, t, plain);
     if (!plain && values_truth(t) < 0)
-        number = values_number(&r->g->data.values, t, &v) == VALUES_FIT;
+        number = values_number(&r->g->data.values, t, &v) == VALUES_OK;
     size_t place, token = number ? SIZE_MAX : guess_token(t);
     uint64_t n_before = p->tally.n;
     double x = !number ? (double)NAN : v.kind == VALUE_INT ? (double)v.i : v.f;

@@ -52,11 +52,11 @@ void guess_locale_add(struct guess_profile *p, struct text t, bool plain)
     if (t.n > 40 || values_missing(t)) return;
     p->forms[form_of(t)]++;
     if (plain) return;
-    if (values_time(&unspecified, t, &seconds) == VALUES_UNCLEAR)
+    if (values_time(&unspecified, t, &seconds) == VALUES_AMBIGUOUS)
         p->dates_unclear++;
     else if (memchr(t.s, '/', t.n) || memchr(t.s, '-', t.n)) {
-        bool month = values_time(&point, t, &seconds) == VALUES_FIT;
-        bool day = values_time(&comma, t, &seconds) == VALUES_FIT;
+        bool month = values_time(&point, t, &seconds) == VALUES_OK;
+        bool day = values_time(&comma, t, &seconds) == VALUES_OK;
         p->day_first += day && !month;
         p->month_first += month && !day;
     }

@@ -64,7 +64,7 @@ static enum status add_row(void *arg, const struct raw_row *row, const double *y
         struct value v;
         double x = (double)NAN;
         if (f->n && (text_number(f->v[0], &v) ||
-                     values_number(&t->g->data.values, f->v[0], &v) == VALUES_FIT))
+                     values_number(&t->g->data.values, f->v[0], &v) == VALUES_OK))
             x = v.kind == VALUE_INT ? (double)v.i : v.f;
         t->values[i * t->most_rows + r] = (float)x;
     }

@@ -14,12 +14,12 @@ struct eval_inputs {
     const struct value *values; /* when texts is NULL */
 };
 
-static enum status misfit(const struct expr *e, size_t column, struct text t, enum values_fit fit,
+static enum status misfit(const struct expr *e, size_t column, struct text t, enum values_result fit,
                           struct error *err)
 {
     char shown[160];
     raw_text_print(t, 40, shown, sizeof shown);
-    if (fit == VALUES_UNCLEAR)
+    if (fit == VALUES_AMBIGUOUS)
         return error_set(err, ST_DATA, "column %s: '%s': %s", e->columns[column].name, shown,
                          values_why(fit, false));
     return error_set(err, ST_DATA, "column %s: '%s' is %s", e->columns[column].name, shown,
@@ -54,8 +54,8 @@ static enum status column_of_text(const struct expr *e, const struct expr_instr 
         return ST_OK;
     }
     struct value v;
-    enum values_fit fit = values_number(e->values, t, &v);
-    if (LIKELY(fit == VALUES_FIT)) {
+    enum values_result fit = values_number(e->values, t, &v);
+    if (LIKELY(fit == VALUES_OK)) {
         *out = expr_cell_of(&v);
         return ST_OK;
     }

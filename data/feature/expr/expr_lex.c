@@ -54,7 +54,7 @@ static bool lex_number(struct expr_lexer *l, struct expr_token *t)
                     "a column name that starts with a digit must be in backquotes");
     /* A point is a point here, whatever the files say. */
     struct values_cfg exact = {.reading = values_normalized(l->values) ? READ_NORMALIZED : READ_AS_WRITTEN};
-    if (values_number(&exact, t->text, &t->number) != VALUES_FIT)
+    if (values_number(&exact, t->text, &t->number) != VALUES_OK)
         return fail(l, t->at, "the number is too large");
     return true;
 }

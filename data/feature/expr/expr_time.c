@@ -85,15 +85,15 @@ static enum status read_time(const struct values_cfg *values, struct expr_scratc
         static const struct values_cfg normalized = {.reading = READ_NORMALIZED};
         struct text unread = {c->u.s, c->n};
         *out = seconds_of(c, seconds);
-        if (!*out && c->kind == VALUE_STRING && values_time(&normalized, unread, seconds) != VALUES_MISFIT)
+        if (!*out && c->kind == VALUE_STRING && values_time(&normalized, unread, seconds) != VALUES_INVALID)
             expr_text_unread(s, unread);
         return ST_OK;
     }
     struct text t = {c->u.s, c->n};
     bool text = c->kind == VALUE_STRING;
-    enum values_fit fit = text ? values_time(values, t, seconds) : values_time_of_number(expr_cell_number(c), seconds);
-    *out = fit == VALUES_FIT;
-    if (!text || fit == VALUES_FIT || fit == VALUES_NONE) return ST_OK;
+    enum values_result fit = text ? values_time(values, t, seconds) : values_time_of_number(expr_cell_number(c), seconds);
+    *out = fit == VALUES_OK;
+    if (!text || fit == VALUES_OK || fit == VALUES_NONE) return ST_OK;
     char shown[160];
     raw_text_print(t, 40, shown, sizeof shown);
     return error_set(err, ST_DATA, "'%s': %s", shown, values_why(fit, true));

@@ -101,8 +101,8 @@ bool values_in_list(const struct list_cfg *list, struct text t)
     return false;
 }
 
-bool values_take(const struct values_cfg *cfg, const struct list_cfg *missing, bool alone,
-                 struct text *t)
+bool values_present(const struct values_cfg *cfg, const struct list_cfg *missing,
+                    bool alone, struct text *t)
 {
     if (!values_normalized(cfg)) return !values_in_list(missing, *t);
     if (t->n && may_have_spaces(*t)) *t = values_trim(*t);
@@ -219,8 +219,8 @@ int values_truth(struct text t)
     return text_number(t, &v) ? value_is_true(&v) : -1;
 }
 
-enum status values_decide(const struct values_cfg *cfg, const struct value *v,
-                          bool *truth, struct error *err)
+enum status values_condition(const struct values_cfg *cfg, const struct value *v,
+                             bool *truth, struct error *err)
 {
     *truth = value_is_true(v);
     if (!values_normalized(cfg) || v->kind != VALUE_STRING || !v->s.n ||
@@ -289,24 +289,24 @@ static bool find_separators(struct text t, struct separators *s)
 }
 
 /* Finds the decimal separator; *at is SIZE_MAX if there is none. */
-static enum values_fit find_fraction(const struct values_cfg *cfg, struct text t,
-                                     const struct separators *s, size_t *at)
+static enum values_result find_fraction(const struct values_cfg *cfg, struct text t,
+                                        const struct separators *s, size_t *at)
 {
     *at = SIZE_MAX;
     if (s->commas && s->points) {
         *at = s->last_comma > s->last_point ? s->last_comma : s->last_point;
         size_t times = s->last_comma > s->last_point ? s->commas : s->points;
-        return times == 1 ? VALUES_FIT : VALUES_MISFIT;
+        return times == 1 ? VALUES_OK : VALUES_INVALID;
     }
-    if (s->commas + s->points != 1) return VALUES_FIT; /* all separate groups */
+    if (s->commas + s->points != 1) return VALUES_OK; /* all separate groups */
     size_t one = s->commas ? s->last_comma : s->last_point;
     bool comma = s->commas,
          group = s->n - one == 4 && one >= 1 && one <= 3 && t.s[0] != '0' && !s->gaps;
-    if (comma && cfg->decimal == DECIMAL_POINT) return group ? VALUES_FIT : VALUES_MISFIT;
-    if (!comma && cfg->decimal == DECIMAL_COMMA && group) return VALUES_FIT;
-    if (comma && group && cfg->decimal == DECIMAL_OPEN) return VALUES_UNCLEAR;
+    if (comma && cfg->decimal == DECIMAL_POINT) return group ? VALUES_OK : VALUES_INVALID;
+    if (!comma && cfg->decimal == DECIMAL_COMMA && group) return VALUES_OK;
+    if (comma && group && cfg->decimal == DECIMAL_OPEN) return VALUES_AMBIGUOUS;
     *at = one;
-    return VALUES_FIT;
+    return VALUES_OK;
 }
 
 /* Writes the number without group separators. False unless the groups have three
@@ -333,52 +333,52 @@ static bool write_plain(struct text t, size_t fraction, size_t end, char *out, s
     return !groups || group == 3;
 }
 
-static enum values_fit parse_formatted(const struct values_cfg *cfg, struct text t,
-                                       struct value *out)
+static enum values_result parse_formatted(const struct values_cfg *cfg, struct text t,
+                                          struct value *out)
 {
     enum { LONGEST = 64 };
     char plain[LONGEST + 1];
     size_t n = 0, fraction;
     struct separators s;
-    if (t.n > LONGEST) return VALUES_MISFIT;
+    if (t.n > LONGEST) return VALUES_INVALID;
     size_t minus =
         t.n > 3 && !memcmp(t.s, "\xe2\x88\x92", 3) ? 3 : t.s[0] == '-' || t.s[0] == '+';
     if (minus && t.s[0] != '+') plain[n++] = '-';
     t.s += minus;
     t.n -= minus;
-    if (!t.n || !find_separators(t, &s)) return VALUES_MISFIT;
-    enum values_fit result = find_fraction(cfg, t, &s, &fraction);
-    if (result != VALUES_FIT) return result;
-    if (!write_plain(t, fraction, s.n, plain, &n)) return VALUES_MISFIT;
+    if (!t.n || !find_separators(t, &s)) return VALUES_INVALID;
+    enum values_result result = find_fraction(cfg, t, &s, &fraction);
+    if (result != VALUES_OK) return result;
+    if (!write_plain(t, fraction, s.n, plain, &n)) return VALUES_INVALID;
     struct text written = {plain, n};
-    if (!text_number(written, out)) return VALUES_MISFIT;
+    if (!text_number(written, out)) return VALUES_INVALID;
     if (out->kind == VALUE_FLOAT) keep_digits(written, out);
-    return VALUES_FIT;
+    return VALUES_OK;
 }
 
-enum values_fit values_number(const struct values_cfg *cfg, struct text t,
-                              struct value *out)
+enum values_result values_number(const struct values_cfg *cfg, struct text t,
+                                 struct value *out)
 {
-    if (!values_normalized(cfg)) return text_number(t, out) ? VALUES_FIT : VALUES_MISFIT;
+    if (!values_normalized(cfg)) return text_number(t, out) ? VALUES_OK : VALUES_INVALID;
     if (cfg->decimal != DECIMAL_COMMA && text_number(t, out)) {
         if (out->kind == VALUE_FLOAT) keep_digits(t, out);
-        return VALUES_FIT;
+        return VALUES_OK;
     }
     t = values_trim(t);
     if (values_missing(t) || (t.n == 2 && !memcmp(t.s, "NA", 2))) return VALUES_NONE;
     char buf[VALUES_ID];
     struct text id = values_id(t, buf);
     if (id.n == 1 && (t.s[0] | 0x20) >= 'a')
-        return text_number(id, out) ? VALUES_FIT : VALUES_MISFIT; /* true, false */
+        return text_number(id, out) ? VALUES_OK : VALUES_INVALID; /* true, false */
     return parse_formatted(cfg, t, out);
 }
 
-const char *values_why(enum values_fit result, bool time)
+const char *values_why(enum values_result result, bool time)
 {
-    if (result == VALUES_SMALL)
+    if (result == VALUES_TOO_SMALL)
         return "too small for a Unix time (a year, or a spreadsheet day number?). Save "
                "dates as text; if column x does hold seconds, write x + 0";
-    if (result == VALUES_UNCLEAR)
+    if (result == VALUES_AMBIGUOUS)
         return time ? "ambiguous date: set data.dates to day_first or month_first"
                     : "the comma may separate thousands or decimals: set data.decimal to "
                       "point or comma";

@@ -2,7 +2,7 @@
  * expression, is interpreted here and nowhere else, so a row gets the same score
  * however it was saved or sent. docs/values.md describes the rules for users.
  *
- *   missing?        values_take     trims spaces; "", NaN, NULL, #N/A ... are missing
+ *   missing?        values_present  trims spaces; "", NaN, NULL, #N/A ... are missing
  *   an id           values_id       1005.0, 1.005e3 -> 1005; True -> 1
  *   true or false   values_truth    True, yes, t, 1
  *   a number        values_number   1,780.55; 1780,55; long integers exactly
@@ -16,7 +16,7 @@
  *
  * A text's meaning depends only on the text and the configuration, never on other
  * rows, because a request may have just one row. If a text can mean two things,
- * data.decimal or data.dates decides; without them the result is VALUES_UNCLEAR.
+ * data.decimal or data.dates decides; without them the result is VALUES_AMBIGUOUS.
  *
  * No function allocates memory, and all are thread-safe. */
 #ifndef MTPS_DATA_FEATURE_VALUES_VALUES_H
@@ -44,15 +44,15 @@ bool values_missing(struct text t);
 /* Trims *t and returns whether it is a value. The texts in `missing` are not, and
  * unless `alone` is set, neither are the common markers. With as_written nothing is
  * trimmed and only the list counts. */
-bool values_take(const struct values_cfg *cfg, const struct list_cfg *missing, bool alone,
-                 struct text *t);
+bool values_present(const struct values_cfg *cfg, const struct list_cfg *missing,
+                    bool alone, struct text *t);
 
 /* Composes letters with their combining accents (macOS writes them apart) and turns
  * full-width letters and digits into ASCII. Works in place and returns the new length,
  * which is never greater. */
 size_t values_compose(char *s, size_t n);
 /* A quick test of whether values_compose() might change the text. */
-static inline bool values_is_loose(struct text t)
+static inline bool values_may_compose(struct text t)
 {
     for (size_t i = 0; i < t.n; i++) {
         unsigned char c = (unsigned char)t.s[i];
@@ -82,26 +82,27 @@ int values_truth(struct text t);
 /* Turns the result of `where` or `present` into a truth value; missing is false. A
  * text that is neither true nor false is ST_DATA if normalized; with as_written any
  * non-empty text is true. */
-enum status values_decide(const struct values_cfg *cfg, const struct value *v,
-                          bool *truth, struct error *err) MUST_USE;
+enum status values_condition(const struct values_cfg *cfg, const struct value *v,
+                             bool *truth, struct error *err) MUST_USE;
 
-enum values_fit {
-    VALUES_FIT,
-    VALUES_NONE,    /* the text marks a missing value */
-    VALUES_MISFIT,  /* the text cannot be parsed */
-    VALUES_UNCLEAR, /* the text is ambiguous */
-    VALUES_SMALL    /* a time that is more likely a year or a spreadsheet day */
+enum values_result {
+    VALUES_OK,
+    VALUES_NONE,      /* the text marks a missing value */
+    VALUES_INVALID,   /* the text cannot be parsed */
+    VALUES_AMBIGUOUS, /* the text is ambiguous */
+    VALUES_TOO_SMALL  /* a time that is more likely a year or a spreadsheet day */
 };
 /* Parses a number. With as_written this is text_number(). */
-enum values_fit values_number(const struct values_cfg *cfg, struct text t,
-                              struct value *out);
+enum values_result values_number(const struct values_cfg *cfg, struct text t,
+                                 struct value *out);
 /* Parses a time into seconds since 1970-01-01 00:00 UTC. The default zone is UTC. */
-enum values_fit values_time(const struct values_cfg *cfg, struct text t, double *seconds);
+enum values_result values_time(const struct values_cfg *cfg, struct text t,
+                               double *seconds);
 /* Reads a number as a time: as the digits of a date (20260105, 20260105211000), or by
  * its magnitude as seconds, milliseconds, microseconds or nanoseconds. */
-enum values_fit values_time_of_number(double number, double *seconds);
+enum values_result values_time_of_number(double number, double *seconds);
 /* Explains, for a message, why a number or a time could not be parsed. */
-const char *values_why(enum values_fit result, bool time);
+const char *values_why(enum values_result result, bool time);
 
 /* An iterator over the items of a list:
  *

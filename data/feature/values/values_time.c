@@ -144,36 +144,36 @@ static bool month_first(struct time_cursor *r, struct date_time *m)
 }
 
 /* 05.01.2026, 5/1/2026, 05-01-26. Dates with dots always have the day first. */
-static enum values_fit year_last(const struct values_cfg *cfg, struct time_cursor *r,
-                                 struct date_time *m, int64_t a)
+static enum values_result year_last(const struct values_cfg *cfg, struct time_cursor *r,
+                                    struct date_time *m, int64_t a)
 {
     int64_t b;
     char sign = take_char(r, "./-");
     if (!sign || !take_digits(r, 1, 2, &b) || take_char(r, "./-") != sign ||
         !take_year(r, &m->year))
-        return VALUES_MISFIT;
+        return VALUES_INVALID;
     bool day_first = cfg->dates == DATES_DAY_FIRST || sign == '.' || a > 12;
     if (cfg->dates == DATES_OPEN && sign != '.' && a <= 12 && b <= 12 && a != b)
-        return VALUES_UNCLEAR;
+        return VALUES_AMBIGUOUS;
     if (cfg->dates == DATES_MONTH_FIRST && sign != '.') day_first = false;
     if (cfg->dates == DATES_OPEN && b > 12) day_first = false;
     m->day = day_first ? a : b;
     m->month = day_first ? b : a;
-    return VALUES_FIT;
+    return VALUES_OK;
 }
 
-static enum values_fit take_date(const struct values_cfg *cfg, struct time_cursor *r,
-                                 struct date_time *m)
+static enum values_result take_date(const struct values_cfg *cfg, struct time_cursor *r,
+                                    struct date_time *m)
 {
     int64_t first;
     skip_weekday(r);
-    if (!r->n) return VALUES_MISFIT;
-    if (!is_digit(r->s[0])) return month_first(r, m) ? VALUES_FIT : VALUES_MISFIT;
+    if (!r->n) return VALUES_INVALID;
+    if (!is_digit(r->s[0])) return month_first(r, m) ? VALUES_OK : VALUES_INVALID;
     if (r->n >= 4 && is_digit(r->s[1]) && is_digit(r->s[2]) && is_digit(r->s[3]))
-        return year_first(r, m) ? VALUES_FIT : VALUES_MISFIT;
-    if (!take_digits(r, 1, 2, &first)) return VALUES_MISFIT;
+        return year_first(r, m) ? VALUES_OK : VALUES_INVALID;
+    if (!take_digits(r, 1, 2, &first)) return VALUES_INVALID;
     if (r->n > 1 && (r->s[1] | 0x20) >= 'a' && (r->s[1] | 0x20) <= 'z')
-        return named_month(r, m, first) ? VALUES_FIT : VALUES_MISFIT;
+        return named_month(r, m, first) ? VALUES_OK : VALUES_INVALID;
     return year_last(cfg, r, m, first);
 }
 
@@ -233,24 +233,24 @@ static bool take_zone(struct time_cursor *r, struct date_time *m)
 
 /* ---- date and time together ---- */
 
-static enum values_fit take_date_time(const struct values_cfg *cfg, struct text t,
-                                      struct date_time *m)
+static enum values_result take_date_time(const struct values_cfg *cfg, struct text t,
+                                         struct date_time *m)
 {
     struct time_cursor r = {t.s, t.n};
     *m = (struct date_time){0};
-    enum values_fit result = take_date(cfg, &r, m);
-    if (result != VALUES_FIT) return result;
+    enum values_result result = take_date(cfg, &r, m);
+    if (result != VALUES_OK) return result;
     if (r.n && !take(&r, "T") && !take(&r, ":") && !take(&r, "_")) {
         take_char(&r, ",");
         size_t before = r.n;
         skip_spaces(&r);
-        if (r.n == before && !(r.n && is_digit(r.s[0]))) return VALUES_MISFIT;
+        if (r.n == before && !(r.n && is_digit(r.s[0]))) return VALUES_INVALID;
     }
-    if (r.n && is_digit(r.s[0]) && !take_clock(&r, m)) return VALUES_MISFIT;
-    return take_zone(&r, m) && r.n == 0 ? VALUES_FIT : VALUES_MISFIT;
+    if (r.n && is_digit(r.s[0]) && !take_clock(&r, m)) return VALUES_INVALID;
+    return take_zone(&r, m) && r.n == 0 ? VALUES_OK : VALUES_INVALID;
 }
 
-enum values_fit values_time_of_number(double number, double *seconds)
+enum values_result values_time_of_number(double number, double *seconds)
 {
     double size = fabs(number), whole = floor(number);
     /* A number that looks like a date is read as one: as a Unix time it would lie in
@@ -268,12 +268,12 @@ enum values_fit values_time_of_number(double number, double *seconds)
         *seconds = (double)(calendar_days(day / 10000, day / 100 % 100, day % 100) *
                                 CALENDAR_DAY_S +
                             h * CALENDAR_HOUR_S + min * 60 + s);
-        return VALUES_FIT;
+        return VALUES_OK;
     }
     double unit = size < 1e11 ? 1 : size < 1e14 ? 1e3 : size < 1e17 ? 1e6 : 1e9;
     *seconds = number / unit;
-    return *seconds >= -62167219200.0 && *seconds < 253402300800.0 ? VALUES_FIT
-                                                                   : VALUES_MISFIT;
+    return *seconds >= -62167219200.0 && *seconds < 253402300800.0 ? VALUES_OK
+                                                                   : VALUES_INVALID;
 }
 
 /* Parses yymmddhh, such as 14102100, which advertising logs use. Numbers that begin
@@ -294,25 +294,27 @@ static bool parse_yymmddhh(struct text t, double *seconds)
     return true;
 }
 
-enum values_fit values_time(const struct values_cfg *cfg, struct text t, double *seconds)
+enum values_result values_time(const struct values_cfg *cfg, struct text t,
+                               double *seconds)
 {
     struct date_time m;
     struct value v;
     double number;
     t = values_trim(t);
     if (values_missing(t) || (t.n == 2 && !memcmp(t.s, "NA", 2))) return VALUES_NONE;
-    if (parse_yymmddhh(t, seconds)) return VALUES_FIT;
+    if (parse_yymmddhh(t, seconds)) return VALUES_OK;
     if (text_number(t, &v) && value_number(&v, &number)) {
         /* 46027.38 is a day of 2026 in a spreadsheet, but 1970-01-01 as a Unix time. */
         bool date = number >= 19000101 && number <= 21001231;
-        if (number > 0 && number < 1e8 && !date) return VALUES_SMALL;
-        enum values_fit result = values_time_of_number(number, seconds);
-        return number == *seconds && number > 0 && number < 1e8 ? VALUES_SMALL : result;
+        if (number > 0 && number < 1e8 && !date) return VALUES_TOO_SMALL;
+        enum values_result result = values_time_of_number(number, seconds);
+        return number == *seconds && number > 0 && number < 1e8 ? VALUES_TOO_SMALL
+                                                                : result;
     }
-    enum values_fit result = take_date_time(cfg, t, &m);
-    if (result != VALUES_FIT) return result;
-    if (!calendar_has(m.year, m.month, m.day)) return VALUES_MISFIT;
+    enum values_result result = take_date_time(cfg, t, &m);
+    if (result != VALUES_OK) return result;
+    if (!calendar_has(m.year, m.month, m.day)) return VALUES_INVALID;
     *seconds = (double)(calendar_days(m.year, m.month, m.day) * CALENDAR_DAY_S) +
                m.of_day - m.zone;
-    return VALUES_FIT;
+    return VALUES_OK;
 }

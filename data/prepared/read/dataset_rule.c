@@ -119,7 +119,7 @@ static enum status rule_value(struct rule *r, const struct block *b, size_t i,
 
 static enum status decide(const struct rule *r, const struct value *v, bool *truth, struct error *err)
 {
-    enum status st = values_decide(r->cfg, v, truth, err);
+    enum status st = values_condition(r->cfg, v, truth, err);
     return st == ST_OK ? st : error_wrap(err, st, "%s", r->what);
 }
 

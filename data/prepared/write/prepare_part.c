@@ -202,7 +202,7 @@ bool aux_number(const struct prep *p, struct text t, double *out)
 {
     struct value v;
     if (!values_normalized(values_of(p))) return text_number(t, &v) && value_number(&v, out);
-    return values_number(values_of(p), t, &v) == VALUES_FIT && value_number(&v, out) &&
+    return values_number(values_of(p), t, &v) == VALUES_OK && value_number(&v, out) &&
            (v.kind == VALUE_FLOAT || fabs(*out) <= 0x1p53);
 }
 

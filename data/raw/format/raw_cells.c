@@ -47,13 +47,13 @@ enum status raw_cells_find(struct raw_cells *c, struct text name, size_t *index,
 void raw_cells_put(struct raw_cells *c, size_t index, struct text value, size_t offset)
 {
     const struct source_cfg *source = c->want.source;
-    if (values_normalized(source->values) && values_is_loose(value))
+    if (values_normalized(source->values) && values_may_compose(value))
         value.n = values_compose((char *)value.s, value.n);
     for (uint32_t i = c->first[index]; i != RAW_NO_COLUMN; i = c->next[i]) {
         const struct list_cfg *missing = c->want.missing ? c->want.missing[i] : NULL;
         c->texts[i] = value;
-        bool present = values_take(source->values, missing ? missing : &source->missing,
-                                   missing, &c->texts[i]);
+        bool present = values_present(
+            source->values, missing ? missing : &source->missing, missing, &c->texts[i]);
         c->fields[i] = (struct raw_field){&c->texts[i], present};
         c->offset[i] = offset;
     }

@@ -413,13 +413,13 @@ enum status raw_csv_parse(struct raw_csv *c, struct source_lines *lines,
         struct raw_cell *cell = &c->split.cells[c->place[i]];
         struct text *t = &c->texts[i];
         *t = raw_split_text(&c->split, cell, (char *)record->s);
-        if (loose && values_is_loose(*t)) {
+        if (loose && values_may_compose(*t)) {
             /* In the record, where another wanted column may look for it. */
             cell->end = cell->begin + (uint32_t)values_compose((char *)record->s + cell->begin, cell->end - cell->begin);
             *t = raw_split_text(&c->split, cell, (char *)record->s);
         }
         bool alone = c->missing[i] != &c->want.source->missing;
-        c->fields[i].n = values_take(values, c->missing[i], alone, t);
+        c->fields[i].n = values_present(values, c->missing[i], alone, t);
     }
     return ST_OK;
 }

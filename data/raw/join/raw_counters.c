@@ -171,11 +171,11 @@ static enum status read_time(struct counter_pass *g, size_t i, const struct raw_
     *out = NAN;
     TRY(evaluate(g, &g->time[i], row, &v, err));
     if (v.kind == VALUE_MISSING) return ST_OK;
-    enum values_fit parsed = v.kind == VALUE_STRING ? values_time(&g->times, v.s, out)
-                             : value_number(&v, &number)
-                                 ? values_time_of_number(number, out)
-                                 : VALUES_MISFIT;
-    if (parsed == VALUES_FIT) return ST_OK;
+    enum values_result parsed = v.kind == VALUE_STRING ? values_time(&g->times, v.s, out)
+                                : value_number(&v, &number)
+                                    ? values_time_of_number(number, out)
+                                    : VALUES_INVALID;
+    if (parsed == VALUES_OK) return ST_OK;
     *out = NAN;
     if (parsed == VALUES_NONE) return ST_OK;
     char text[COUNTER_TEXT], shown[160];

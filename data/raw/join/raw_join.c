@@ -270,7 +270,7 @@ static enum status is_wanted(struct loader *l, const struct raw_field *fields,
     struct value v;
     struct error why;
     enum status st = expr_eval(l->where, l->inputs, l->scratch, &v, &why);
-    if (st == ST_OK) st = values_decide(l->join->values, &v, wanted, &why);
+    if (st == ST_OK) st = values_condition(l->join->values, &v, wanted, &why);
     *wanted &= st == ST_OK;
     if (st == ST_OK) return ST_OK;
     if (st != ST_DATA) return error_set(err, st, "%s", why.text);

@@ -36,8 +36,8 @@ static const char *show_number(const struct values_cfg *cfg, struct text t)
     static char out[CELL];
     char buf[VALUES_ID];
     struct value v;
-    enum values_fit fit = values_number(cfg, t, &v);
-    if (fit != VALUES_FIT) return fit == VALUES_NONE ? "missing" : "refused";
+    enum values_result fit = values_number(cfg, t, &v);
+    if (fit != VALUES_OK) return fit == VALUES_NONE ? "missing" : "refused";
     struct text id = value_id_text(&v, buf);
     snprintf(out, sizeof out, "%.*s", (int)id.n, id.s);
     return out;
@@ -47,8 +47,8 @@ static const char *show_time(const struct values_cfg *cfg, struct text t)
 {
     static char out[CELL];
     double seconds;
-    enum values_fit fit = values_time(cfg, t, &seconds);
-    if (fit != VALUES_FIT) return fit == VALUES_NONE ? "missing" : "refused";
+    enum values_result fit = values_time(cfg, t, &seconds);
+    if (fit != VALUES_OK) return fit == VALUES_NONE ? "missing" : "refused";
     int64_t s = (int64_t)floor(seconds),
             days = s / CALENDAR_DAY_S - (s % CALENDAR_DAY_S < 0);
     int date = (int)calendar_date(days), of_day = (int)(s - days * CALENDAR_DAY_S);
@@ -420,9 +420,9 @@ static void test_random_texts(void **state)
         double seconds;
         struct text one = values_id(t, id);
         assert_true(raw_text_equal(values_id(one, again), one));
-        if (values_number(&cfg, t, &v) == VALUES_FIT)
+        if (values_number(&cfg, t, &v) == VALUES_OK)
             assert_true(value_id_text(&v, again).n < VALUES_ID);
-        if (values_time(&cfg, t, &seconds) == VALUES_FIT) assert_true(isfinite(seconds));
+        if (values_time(&cfg, t, &seconds) == VALUES_OK) assert_true(isfinite(seconds));
         (void)values_truth(t);
         struct values_items items = values_items(t, round % 2 ? "," : " ");
         while (values_next(&items, room, &item))
@@ -446,13 +446,13 @@ static void test_missing_lists(void **state)
     struct list_cfg list = {.v = words, .n = 1};
     struct text one = raw_text_of(" -1 "), none = raw_text_of("None"),
                 text = raw_text_of(" x ");
-    assert_false(values_take(&normalized, &list, false, &one));
-    assert_false(values_take(&normalized, &list, false, &none));
-    assert_true(values_take(&normalized, &list, true, &none));
-    assert_true(values_take(&normalized, &list, false, &text));
+    assert_false(values_present(&normalized, &list, false, &one));
+    assert_false(values_present(&normalized, &list, false, &none));
+    assert_true(values_present(&normalized, &list, true, &none));
+    assert_true(values_present(&normalized, &list, false, &text));
     assert_int_equal(text.n, 1);
     one = raw_text_of(" -1 ");
-    assert_true(values_take(NULL, &list, false, &one));
+    assert_true(values_present(NULL, &list, false, &one));
     assert_int_equal(one.n, 4);
 }
 

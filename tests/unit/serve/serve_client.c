@@ -42,7 +42,7 @@ void serve_host_open(struct serve_host *h)
 void serve_host_start(struct serve_host *h)
 {
     const struct server_place place = {"m", h->dir.path};
-    struct server_spec spec = {.address = "127.0.0.1",
+    struct model_server_spec spec = {.address = "127.0.0.1",
                                .places = &place,
                                .n_places = 1,
                                .numbers = h->numbers,

@@ -9,7 +9,7 @@ struct serve_host {
     struct bundle_sample *bundle;
     struct tmpdir dir; /* of versions; 1 is there */
     struct server_numbers numbers; /* defaults; change before starting */
-    struct server *server;
+    struct model_server *server;
     _Atomic size_t n_failed; /* lines of what went wrong */
     struct error err;
 };

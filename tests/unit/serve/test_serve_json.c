@@ -80,7 +80,7 @@ static void refuses_what_is_no_json(void **state)
     for (size_t i = 0; i < 4; i++) {
         struct input in = open_bytes(wide[i], i < 2 ? 6 : 4);
         assert_false(jsonin_object(&in.r));
-        assert_string_equal(in.r.why, "UTF-16, where UTF-8 is expected");
+        assert_string_equal(in.r.why, "the text is UTF-16, but UTF-8 is expected");
         free(in.bytes);
     }
 }

@@ -217,7 +217,7 @@ static void warm_up_rows_must_fit(void **state)
     tmpdir_write(&f->dir, MODELS_WARM_UP, "{\"user\": 7} x\n");
     models_look(f->models, true);
     open_are(f, "1");
-    assert_non_null(strstr(f->said, ":1: byte 12: something stands behind"));
+    assert_non_null(strstr(f->said, ":1: byte 12: unexpected text after"));
 }
 
 /* A version that is a link, or whose file or rows are, is left out and said once; the place

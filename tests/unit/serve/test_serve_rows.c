@@ -173,7 +173,7 @@ static void faults_are_named(void **state)
     assert_string_equal(f->err.hint, "did you mean user?");
     refused(f, "{\"instances\": [{\"us\\u0000er\": 1}]}", "no such input");
     refused(f, "{\"instances\": [{\"user\": 1, \"user\": 2}]}", "row 0: user: is given twice");
-    refused(f, "{\"instances\": [{}]} x", "behind the value");
+    refused(f, "{\"instances\": [{}]} x", "after the value");
     refused(f, "{\"instances\": [{}], \"instances\": []}", "exactly one of");
     refused(f, "{\"instances\": [{}], \"inputs\": {}}", "exactly one of");
     refused(f, "{\"inputs\": {}}", "at least one input is required");
@@ -191,7 +191,7 @@ static void odd_numbers_are_named(void **state)
     struct serve_sample *f = *state;
     static const char *const odd[][2] = {{"-NaN", "not a number"}, {"1e400", "too large"}, {"-1e400", "too large"},
                                          {"nan", "a value is expected"}, {"01", "not a number"}, {"1.", "not a number"}, {"-", "not a number"},
-                                         {"tru", "a value is expected"}, {"'x'", "a value is expected"}, {"\"\\x\"", "not an escape"},
+                                         {"tru", "a value is expected"}, {"'x'", "a value is expected"}, {"\"\\x\"", "invalid escape"},
                                          {"[1,", "a single value"}, {"", "a value is expected"}};
     static const char *const forms[][2] = {{"{\"instances\": [{\"price\": 1}, {\"user\": 1, \"price\": ", "}, {}]}"},
                                            {"{\"inputs\": {\"user\": [1, 2, 3], \"price\": [1, ", ", 3]}}"},
@@ -206,10 +206,10 @@ static void odd_numbers_are_named(void **state)
         memset(big, '9', 400);
         big[400] = 0;
         snprintf(text, sizeof text, "%s%s%s", forms[form][0], big, forms[form][1]);
-        snprintf(want, sizeof want, "row 1: price: byte %d: a number that is too large", (int)(strstr(text, "999") - text));
+        snprintf(want, sizeof want, "row 1: price: byte %d: the number is too large", (int)(strstr(text, "999") - text));
         refused(f, text, want);
     }
-    refused(f, "{\"inputs\": {\"tags\": [[1], [1, 2, 1e400]]}}", "row 1: tags: byte 33: a number that is too large");
+    refused(f, "{\"inputs\": {\"tags\": [[1], [1, 2, 1e400]]}}", "row 1: tags: byte 33: the number is too large");
     refused(f, "{\"instances\": [{}, {\"tags\": [1, 2", "row 1: tags: byte 33: ',' or ']' is expected");
     refused(f, "{\"instances\": [{}, {\"user\" 1}]}", "row 1: byte 27: ':' is expected");
     refused(f, "{\"instances\": [{}, {}", "byte 21: ',' or ']' is expected");

@@ -131,12 +131,12 @@ static void job_open(struct job *j, size_t n_threads, const char *const *sets, s
     check(server_create(&server, &j->server, &err), &err);
     j->port = forged.real = server_port(j->server);
     j->port.answer = forge_answer;
-    const struct stale stale = stale_of(&j->settings->train);
+    const struct staleness stale = staleness_of(&j->settings->train);
     struct client_spec client = {.n_tables = schema->n_tables,
                                  .dim = j->session->tables->dim,
                                  .n_dense = server.n_dense,
                                  .max_parts = server.n_lanes,
-                                 .depth = stale_depth(&stale)};
+                                 .depth = staleness_depth(&stale)};
     check(client_create_local(&client, &j->port, &j->client, &err), &err);
     check(saver_init(j->session, j->client, &err), &err);
     struct trainer_spec trainer = {.session = j->session,
