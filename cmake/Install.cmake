@@ -4,7 +4,8 @@ set(man_page ${CMAKE_BINARY_DIR}/mtps.1.gz)
 add_custom_command(OUTPUT ${man_page}
   COMMAND ${CMAKE_SOURCE_DIR}/cli/install/man.sh $<TARGET_FILE:mtps> ${PROJECT_VERSION} > mtps.1
   COMMAND gzip -9nf mtps.1
-  DEPENDS mtps ${CMAKE_SOURCE_DIR}/cli/install/man.sh WORKING_DIRECTORY ${CMAKE_BINARY_DIR})
+  DEPENDS mtps ${CMAKE_SOURCE_DIR}/cli/install/man.sh ${CMAKE_SOURCE_DIR}/cli/install/help_records.sh
+  WORKING_DIRECTORY ${CMAKE_BINARY_DIR})
 add_custom_target(mtps_man ALL DEPENDS ${man_page})
 
 set(zsh_functions site-functions)

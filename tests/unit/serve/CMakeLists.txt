@@ -14,5 +14,7 @@ mtps_test(unit serve_models LINK mtps::http mtps::export SOURCES bundle_sample.c
 mtps_test(unit serve_service LINK mtps::http mtps::export PkgConfig::JANSSON SOURCES bundle_sample.c)
 mtps_test(unit serve_conformance LINK mtps::http mtps::export mtps::config SOURCES serve_client.c bundle_sample.c)
 mtps_test(unit serve_load LINK mtps::http mtps::export SOURCES serve_client.c bundle_sample.c TIMEOUT 300)
+add_test(NAME unit.serve_load_long COMMAND test_unit_serve_load long)
+mtps_test_properties(unit.serve_load_long LABELS unit serve/http TIMEOUT 600 EXTENDED "it sends 200,000 requests")
 add_test(NAME unit.serve_load_full COMMAND test_unit_serve_load full)
 set_tests_properties(unit.serve_load_full PROPERTIES LABELS thorough TIMEOUT 3600)

@@ -2,6 +2,7 @@
  * clients than it takes, new versions and the end in the middle of it all.
  *
  *   test_unit_serve_load        in seconds
+ *   test_unit_serve_load long   at counts that show a slow leak
  *   test_unit_serve_load full   at the counts of a release */
 #include <pthread.h>
 #include <setjmp.h>
@@ -450,6 +451,10 @@ static void the_end_cuts_no_answer(void **state)
 
 int main(int argc, char **argv)
 {
+    if (argc > 1 && !strcmp(argv[1], "long")) {
+        counts.changed = 200000;
+        counts.seconds = 1.5;
+    }
     if (argc > 1 && !strcmp(argv[1], "full")) {
         counts.changed = 1000000;
         counts.slow = 500;
