@@ -84,8 +84,8 @@ static const struct argp_option options[] = {
     {"form", 'f', "gather|project|auto", 0, "how the first layer is computed from the embeddings "
                                             "(default: train.form)", 0},
     {"rounds", 'n', "N", 0, "number of measurements; their median is reported (default: 7)", 0},
-    {"seconds", 't', "S", 0, "step: seconds of training in each round, and again of matrix "
-                             "products alone (default: 0.5)", 0},
+    {"seconds", 't', "S", 0, "step: seconds that each round spends on training; it spends as long "
+                             "on timing the matrix products alone (default: 0.5)", 0},
     {"servers", 's', "S", 0, "under mpirun: number of ranks that act as parameter servers", 0},
     {"compute", OPT_COMPUTE, "MS", 0, "cluster: milliseconds that a worker sleeps in each step to "
                                       "simulate computation (default: 50)", 0},

@@ -34,7 +34,7 @@ void layout_unbind(void)
     if (sched_setaffinity(0, sizeof all, &all))
         log_line(LOG_WARN, "job",
                  "the CPU binding set by mpirun could not be removed, so this rank may "
-                 "use fewer cores than it could");
+                 "leave some cores unused");
 }
 
 /* A container may see many cores but have a CPU quota for only a few. */

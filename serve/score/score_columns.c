@@ -119,8 +119,9 @@ enum status score_columns_check(const struct score_columns *c, const struct scor
 enum status score_columns_fault(const struct score_columns *c, enum status st, struct error *err)
 {
     if (st != ST_USAGE || !c->absent) return st;
-    return error_hint(err, st, "the column may come from a side table: the bundle contains only the side-table "
-                               "columns that the model reads, and the file with the others, %s, was not found",
+    return error_hint(err, st, "the column may be in a side table whose file, %s, was not found; "
+                               "the bundle contains only the side-table columns that the model "
+                               "reads",
                       c->absent);
 }
 

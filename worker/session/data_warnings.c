@@ -23,12 +23,13 @@ void warn_empty(const struct dataset *d, const char *what)
     if (rows < MIN_ROWS) return;
     for (size_t j = 0; joined && j < data->n_joins; j++) {
         if (joined[j] == JOIN_UNREAD || joined[j] * 100 >= rows) continue;
-        log_line(LOG_WARN, "data",
-                 "%s: only %llu of %llu rows find their %s in the joined file %s; check "
-                 "that the key "
-                 "is formatted the same way in both files",
-                 what, (unsigned long long)joined[j], rows, data->joins[j].key.text,
-                 data->joins[j].source.files.v[0]);
+        log_line(
+            LOG_WARN, "data",
+            "%s: only %llu of %llu rows have a matching %s in the joined file %s; check "
+            "that the key "
+            "is formatted the same way in both files",
+            what, (unsigned long long)joined[j], rows, data->joins[j].key.text,
+            data->joins[j].source.files.v[0]);
     }
     for (size_t i = 0; filled && i < schema->n_features; i++)
         if (!filled[i])

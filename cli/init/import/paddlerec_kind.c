@@ -33,7 +33,7 @@ static const struct {
     {"difm", KIND_DEEPFM, "the input-aware feature weights are omitted"},
     {"ifm", KIND_DEEPFM, "the input-aware feature weights are omitted"},
     {"nfm", KIND_DEEPFM,
-     "the MLP on top of the interactions is replaced by one next to them, as in DeepFM"},
+     "the MLP on top of the interactions is replaced by a parallel MLP, as in DeepFM"},
     {"dlrm", KIND_DEEPFM,
      "the dot-product interactions are replaced by a factorization machine"},
     {"flen", KIND_DEEPFM,

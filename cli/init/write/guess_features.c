@@ -253,8 +253,8 @@ static void write_amounts(struct guess *g, struct buffer *b)
         if (c->kind != GUESS_ID || !c->unsure) continue;
         if (first)
             text_comment(b, 2,
-                         "Integer columns that could be either ids or quantities. They "
-                         "are ids above, and also dense features here.");
+                         "Integer columns that could be either ids or quantities. Each is used "
+                         "twice: as an id above, and as a dense feature here.");
         first = false;
         write_second(g, c, "_number", b);
         buffer_printf(b, ", kind: dense%s,\n     transform: [%sstandardize, {clip: [-3, 3]}]}\n",

@@ -233,7 +233,7 @@ static void write_model(const struct guess *g, struct buffer *b)
     if (g->trial_note) text_comment(b, 2, "%s", g->trial_note);
     if (p->expert && p->bottom && p->own)
         text_comment(b, 2,
-                     "These sizes also cover share_bottom, omoe, cgc and ple: try one "
+                     "These settings also work for share_bottom, omoe, cgc and ple: try one "
                      "with --set model.type=TYPE.");
     if (p->expert) {
         buffer_puts(b, "  experts: {");

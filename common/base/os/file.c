@@ -26,8 +26,10 @@ enum status file_error(enum status st, struct error *err, const char *what, cons
 
 enum status file_hint(struct error *err, enum status st, int why)
 {
-    if (why == ENOSPC) return error_hint(err, st, "the disk is full: make room on it, or use another");
-    if (why == EDQUOT) return error_hint(err, st, "the quota is used up: make room, or use another disk");
+    if (why == ENOSPC) return error_hint(err, st, "the disk is full: free some space, or use "
+                                                  "another disk");
+    if (why == EDQUOT) return error_hint(err, st, "the disk quota is used up: free some space, or "
+                                                  "use another disk");
     if (why == EROFS) return error_hint(err, st, "the file system is read-only: use another folder");
     if (why == EACCES || why == EPERM)
         return error_hint(err, st, "no permission: use another folder");

@@ -79,7 +79,7 @@ static enum status set_in_named(struct set *s, const struct option *o, struct no
         name = part;
     }
     if (is_last(s)) return put(s, map, name, s->value);
-    if (!o->group) return config_fail(s->err, s->at, "'%s': '%s' has no keys", s->key, name);
+    if (!o->group) return config_fail(s->err, s->at, "'%s': '%s' has no nested keys", s->key, name);
     struct node *element = NULL;
     TRY(descend(s, map, name, &element));
     return set_in_group(s, o->group, element, o->key);

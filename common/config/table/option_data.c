@@ -93,11 +93,10 @@ static const struct option item_rows[] = {
      .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
      .help = "Name of the new column that contains the item."},
     {"in", OPTION_PAIRS, .def = "{}", AT(items_cfg, in),
-     .help = "Each entry NEW: LIST adds a column NEW that is 1 if the item also occurs "
-             "in the same "
-             "row's column LIST, and 0 otherwise. In a side table, NEW is the mean of "
-             "this over all "
-             "rows with the same key."},
+     .help = "Indicator columns, written as {NEW: LIST}. The new column NEW is 1 if the "
+             "item also occurs in the list column LIST of the same row, and 0 otherwise. "
+             "In a side table, NEW is a rate: the indicator's mean over all rows with "
+             "the same key."},
 };
 static const struct option_group items = {ROWS(item_rows)};
 
@@ -284,14 +283,14 @@ static const struct option data_rows[] = {
     {"decimal", OPTION_ENUM, .def = "open", .names = decimals,
      AT(data_cfg, values.decimal), .shapes = SHAPES_DATA | SHAPES_MODEL,
      .unhashed = "open",
-     .help = "Decimal separator for ambiguous numbers, with values: normalized. 1,234 is "
-             "read as "
-             "1234 with point, as 1.234 with comma, and is rejected with open."},
+     .help = "Decimal separator for ambiguous numbers, with values: normalized. point: "
+             "1,234 is read as 1234. comma: it is read as 1.234. open (undecided): it is "
+             "rejected."},
     {"dates", OPTION_ENUM, .def = "open", .names = date_orders,
      AT(data_cfg, values.dates), .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "open",
      .help = "Order of day and month in ambiguous dates such as 05/01/2026, with values: "
              "normalized. "
-             "open rejects such dates."},
+             "open (undecided): such dates are rejected."},
     {"slot", OPTION_GROUP, .group = &slot, AT(data_cfg, slot),
      .help = "Settings of format: slot. An absent slot is an empty list. Slots that no "
              "feature "

@@ -16,7 +16,7 @@ static const struct option state_rows[] = {
     {"sparse", OPTION_ENUM, .def = "keep", .names = states, AT(hot_start_cfg, state_sparse),
      .help = "Whether loaded embedding rows keep their optimiser state. keep requires the same "
              "optimiser as in the checkpoint."},
-    {"dense", OPTION_ENUM, .def_text = "keep with mode: all, else reset", .names = states,
+    {"dense", OPTION_ENUM, .def_text = "keep if mode is all, otherwise reset", .names = states,
      AT(hot_start_cfg, state_dense),
      .help = "Whether loaded dense tensors keep their optimiser state."},
 };
@@ -29,8 +29,9 @@ static const struct option row_rows[] = {
              "training."},
     {"max_age", OPTION_COUNT, .def = "0", UP_TO_ANY, .unit = "steps",
      AT(hot_start_cfg, rows.max_age),
-     .help = "Loads only the embedding rows that were used in the checkpoint's last this many "
-             "steps, including the steps of runs that it was hot-started from. 0: no limit."},
+     .help = "Loads only the embedding rows that were used at most this many steps before the "
+             "checkpoint. The count includes the steps of earlier runs in a chain of hot starts. "
+             "0: no limit."},
 };
 static const struct option_group rows = {ROWS(row_rows)};
 
@@ -88,8 +89,9 @@ static const struct option hot_start_rows[] = {
     {"exclude", OPTION_STRINGS, .def = "[]", AT(hot_start_cfg, exclude),
      .help = "Name patterns of tables and tensors that are not loaded."},
     {"rename", OPTION_PAIRS, .def = "{}", AT(hot_start_cfg, rename),
-     .help = "Each entry NEW: OLD loads the part named NEW from the part named OLD in the "
-             "checkpoint. Names are table/T, task/T, feature/F, or a prefix of tensor names."},
+     .help = "Renamed parts, written as {NEW: OLD}. The part NEW of this model is loaded from the "
+             "part OLD of the checkpoint. Names are table/T, task/T, feature/F, or a prefix of "
+             "tensor names."},
     {"state", OPTION_GROUP, .group = &state,
      .help = "Whether the optimiser state is loaded or reset."},
     {"perturb", OPTION_NAMED, .group = &perturb, AT(hot_start_cfg, perturb),
@@ -100,8 +102,8 @@ static const struct option hot_start_rows[] = {
      N_AT(hot_start_cfg, n_freeze), .def_text = "nothing",
      .help = "Parameters that are frozen at the start. The last matching pattern applies."},
     {"lr_scale", OPTION_PAIRS, .def = "{}", AT(hot_start_cfg, lr_scale),
-     .help = "Each entry PATTERN: FACTOR multiplies the learning rate of the matching parameters "
-             "by a factor of at least 0. The last matching pattern applies."},
+     .help = "Learning rate multipliers (0 or more) for the parameters whose names match a "
+             "pattern, written as {PATTERN: FACTOR}. The last matching pattern applies."},
     {"resize", OPTION_ENUM, .def = "error", .names = resizes, AT(hot_start_cfg, resize),
      .help = "Handling of parameters whose shape differs from the checkpoint's. error: stop. "
              "pad: accept a larger shape; new inputs get weight 0, and new outputs and "
@@ -111,7 +113,7 @@ static const struct option hot_start_rows[] = {
                                                    "loaded."},
     {"new_task", OPTION_GROUP, .group = &new_task,
      .help = "How tasks and experts that the checkpoint lacks are phased in."},
-    {"statistics", OPTION_ENUM, .def_text = "keep with sparse+shared and all, else fit",
+    {"statistics", OPTION_ENUM, .def_text = "keep if mode is sparse+shared or all, otherwise fit",
      .names = statistics, AT(hot_start_cfg, statistics),
      .help = "Source of the feature statistics (transforms, bucket boundaries and one_hot "
              "values). keep: the checkpoint. fit: the new training rows. The base rates of "

@@ -257,8 +257,9 @@ static const struct option evict_rows[] = {
              "limits the ids that await admission. 0: no limit (docs/tables.md)."},
     {"each_epoch", OPTION_BOOL, .def = "false", AT(table_cfg, evict.each_epoch),
      .unhashed = "false",
-     .help = "Resets the table at the start of every epoch after the first, so that the network "
-             "can train for several epochs without overfitting on rare ids. train.schedule does "
+     .help = "Reinitialises the embeddings at the start of every epoch after the first. The dense "
+             "layers keep their weights, so they can train for several epochs without overfitting "
+             "on rare ids. train.schedule does "
              "not apply to such a table (docs/models.md)."},
 };
 static const struct option_group evict = {ROWS(evict_rows)};
@@ -673,8 +674,8 @@ static const struct option checkpoint_rows[] = {
      AT(checkpoint_cfg, keep),
      OPERATIONAL,
      .help = "Number of most recent checkpoints to keep. The two newest full checkpoints are "
-             "always kept, so 1 acts like 2. The best checkpoint, and those that kept "
-             "incremental ones depend on, are kept too."},
+             "always kept, so 1 acts like 2. The best checkpoint is also kept, and so are the "
+             "bases of every incremental checkpoint that is kept."},
     {"increments", OPTION_COUNT, .def = "0", .max = 100, .unit = "checkpoints",
      AT(checkpoint_cfg, increments),
      OPERATIONAL,

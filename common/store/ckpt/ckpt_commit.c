@@ -365,8 +365,8 @@ enum status ckpt_commit(struct ckpt_save *s, const struct ckpt_meta *meta,
     char final[CKPT_PATH];
     if (n_files < 3 || meta->step != s->step)
         return error_set(err, ST_INTERNAL,
-                         "checkpoint: cannot commit %zu files of step %" PRIu64 " to a save that "
-                         "began at step %" PRIu64,
+                         "checkpoint: cannot commit: too few files or the wrong step (got %zu "
+                         "files for step %" PRIu64 "; the save began at step %" PRIu64 ")",
                          n_files, meta->step, s->step);
     TRY(manifest_path(s->dir, s->name, final, sizeof final, err));
     char *result = mem_strdup(final);

@@ -87,7 +87,7 @@ static enum status add_kept(struct aux *a, const struct prepare_options *opt,
             if (!c->n) return ST_USAGE;
             return error_hint(
                 err, ST_USAGE,
-                "the data's columns run from \"%s\" to \"%s\"; name one of them",
+                "choose one of the data's columns (the first is \"%s\", the last \"%s\")",
                 c->names[0], c->names[c->n - 1]);
         }
         TRY(add(a, opt->keep[i], false, true, err));

@@ -249,10 +249,11 @@ static enum status check_later_file(const struct counter_pass *g, const char *fi
     for (size_t i = 0; st == ST_OK && i < g->out->n; i++) {
         const char *name = counter_at(g, i)->name;
         if (raw_names_find(&names, raw_text_of(name)) == SIZE_MAX) continue;
-        error_set(err, ST_DATA,
-                  "%s: has a column '%s', but the first file, %s, has none, so the "
-                  "counter of that name is computed",
-                  file, name, g->out->files.v[0]);
+        error_set(
+            err, ST_DATA,
+            "%s: has a column '%s', which clashes with the counter of that name; mtps "
+            "computes the counter because the first file, %s, has no such column",
+            file, name, g->out->files.v[0]);
         st = error_hint(err, ST_DATA,
                         "either all files must have the counter's column, or none");
     }

@@ -46,8 +46,8 @@ static enum status check_names(const struct onnx *o, struct error *err)
 {
     if (o->clash[0] == o->clash[1]) return ST_OK;
     const struct onnx_value *a = &o->values[o->clash[0]], *b = &o->values[o->clash[1]];
-    error_set(err, ST_USAGE, "ONNX: two inputs or outputs are named %s: %s %s, and %s %s", a->name, a->what, a->owner,
-              b->what, b->owner);
+    error_set(err, ST_USAGE, "ONNX: two inputs or outputs are named %s: one is %s %s, the other is %s %s",
+              a->name, a->what, a->owner, b->what, b->owner);
     return error_hint(err, ST_USAGE, "ONNX needs a unique name for each input and output; rename one of the two in "
                                      "the configuration");
 }

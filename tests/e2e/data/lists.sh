@@ -80,7 +80,7 @@ expect_exit 0 "statistics by another key or of another list stand beside the inc
     "$MTPS" config check -c more.yaml
 
 expect_exit 0 "a side table that nothing reads" "$MTPS" train -c log.yaml --run-dir runs/unread --set 'features=[{name: item}]'
-same "is not said to lack keys" 0 "$(grep -c 'rows find their' "$err")"
+same "is not said to lack keys" 0 "$(grep -c 'rows have a matching' "$err")"
 
 expect_exit 0 "a training on the lists of some users" "$MTPS" train -c log.yaml --run-dir runs/some --set "data.joins.0.where=user < 50"
 check "does not take the data prepared for all" test "$(digest runs/log)" != "$(digest runs/some)"

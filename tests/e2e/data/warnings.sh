@@ -57,11 +57,11 @@ check "alike" cmp spoilt-scores.csv bundle-scores.csv
 { echo item,brand; seq 1 50 | awk '{ print "item-" $1 ",b" $1 % 3 }'; } >items.csv
 expect_exit 0 "a side table that no row finds" "$MTPS" train -c small.yaml --run-dir runs/join \
     --set 'data.joins=[{files: [items.csv], key: item}]' --set 'features=[{names: [user, item, brand]}]'
-warns 'data.train: only 0 of 4000 rows find their item in the joined file items.csv' "is warned of"
+warns 'data.train: only 0 of 4000 rows have a matching item in the joined file items.csv' "is warned of"
 warns 'data.train: feature brand is empty in all 4000 rows' "and so is what it should bring"
 expect_exit 0 "a second start finds the prepared data" "$MTPS" train -c small.yaml --run-dir runs/join-2 \
     --set 'data.joins=[{files: [items.csv], key: item}]' --set 'features=[{names: [user, item, brand]}]'
-warns 'data.train: only 0 of 4000 rows find their item in the joined file items.csv' "and warns again"
+warns 'data.train: only 0 of 4000 rows have a matching item in the joined file items.csv' "and warns again"
 
 # Hardly any: less than one row in a hundred, of 4,000.
 awk -F, -v OFS=, '{ print $0, (NR > 1 ? "r" NR - 1 : "row") }' train.csv >numbered.csv
@@ -72,7 +72,7 @@ joined() { # ROWS SENTENCE: a side table that has the key of so many rows
         --set 'features=[{names: [user, item, brand]}]'
 }
 joined 39 "a side table that just under one row in a hundred finds"
-warns 'data.train: only 39 of 4000 rows find their row in the joined file first-39.csv' "is warned of"
+warns 'data.train: only 39 of 4000 rows have a matching row in the joined file first-39.csv' "is warned of"
 joined 41 "one that just over one row in a hundred finds"
 quiet "is not"
 

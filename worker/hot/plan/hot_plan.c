@@ -202,7 +202,7 @@ static enum status plan_table(struct planning *pl, struct hot_target *t)
     t->reason = wanted ? "not in the checkpoint" : reason;
     if (!wanted || !t->source) return ST_OK;
     if (hot_is_by_task(&pl->now, t->name) != hot_is_by_task(&pl->then, t->source)) {
-        t->reason = "holds per-task weights in one model, embeddings in the other";
+        t->reason = "a wide (linear) table in one model, but embeddings in the other";
         return ST_OK;
     }
     t->reason = "";
