@@ -148,7 +148,7 @@ static void a_full_device_is_an_error(void **state)
     assert_int_equal(write_as(f, f->path, "lost", ST_OK), ST_IO);
     assert_non_null(strstr(f->err.text, f->path));
     assert_non_null(strstr(f->err.text, "No space left"));
-    assert_non_null(strstr(f->err.hint, "room"));
+    assert_non_null(strstr(f->err.hint, "free some space"));
     struct stat s;
     assert_int_equal(stat("/dev/full", &s), 0);
     assert_true(S_ISCHR(s.st_mode));
