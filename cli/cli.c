@@ -309,6 +309,15 @@ static enum status usage_error(const struct argp *argp, int argc, char **argv,
     return error_hint(err, ST_USAGE, "see '%s --help'", program);
 }
 
+void cli_append(const struct argp_state *state, const char **list, size_t *n, size_t max, const char *word,
+                const char *what)
+{
+    if (*n < max)
+        list[(*n)++] = word;
+    else
+        argp_error(state, "too many %s: the limit is %zu", what, max);
+}
+
 /* argp and getopt report on stderr in several lines, and leave. They are made
  * to write into a buffer and to come back, so that the error is told like any
  * other. */

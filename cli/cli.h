@@ -49,6 +49,10 @@ double cli_positive(const struct argp_state *state, const char *option, const ch
 /* The index of an option's value in `choices`, such as "csv, tsv"; any other is a usage error. */
 size_t cli_choice(const struct argp_state *state, const char *option, const char *arg,
                   const char *choices);
+/* Appends a word to list[max]. A full list is a usage error that names `what`. Under cli_parse(),
+ * argp_error() returns to its caller, so it alone cannot guard an array. */
+void cli_append(const struct argp_state *state, const char **list, size_t *n, size_t max, const char *word,
+                const char *what);
 /* ST_USAGE with a hint unless `name`, which may be NULL, is one of the n subcommands. */
 enum status cli_subcommand(const char *command, const char *name, const char *const *known, size_t n,
                            struct error *err) MUST_USE;

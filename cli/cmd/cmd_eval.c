@@ -36,8 +36,7 @@ struct args {
 
 static void add_file(struct args *a, const char *file, const struct argp_state *state)
 {
-    if (a->n_files == MAX_FILES) argp_error(state, "more than %d files", MAX_FILES);
-    a->files[a->n_files++] = file;
+    cli_append(state, a->files, &a->n_files, MAX_FILES, file, "files");
 }
 
 static error_t parse(int key, char *arg, struct argp_state *state)
@@ -74,8 +73,8 @@ static const struct argp_option options[] = {
                                 "work without '--data'", 0},
     {"by", 'b', "EXPR", 0, "also print the metrics for each value of this column or expression", 0},
     {"on", 'o', "eval|valid|train", 0,
-     "split to evaluate on: data.eval, the validation rows, or the training rows (excluding "
-     "validation rows) (default: eval)", 0},
+     "rows to evaluate on: eval is data.eval (the default), valid is the validation rows, and train "
+     "is the training rows without the validation rows", 0},
     {0}};
 static const struct argp_child children[] = {{&scoring_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {

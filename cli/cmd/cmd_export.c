@@ -62,8 +62,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_SHARED:
         for (char *name = strtok(arg, ","); name; name = strtok(NULL, ",")) {
-            if (a->spec.shared.n == MAX_SHARED) argp_error(state, "--shared: more than %d names", MAX_SHARED);
-            a->shared[a->spec.shared.n++] = name;
+            cli_append(state, a->shared, &a->spec.shared.n, MAX_SHARED, name, "names for --shared");
         }
         return 0;
     case KEY_DELTA_FROM:
@@ -82,8 +81,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         if (key == ARGP_KEY_ARG && !a->spec.n_item_files)
             argp_error(state, "unexpected argument '%s': to name item files, put --item-vectors "
                               "before them", arg);
-        if (a->spec.n_item_files == MAX_FILES) argp_error(state, "--item-vectors: more than %d files", MAX_FILES);
-        a->item_files[a->spec.n_item_files++] = arg;
+        cli_append(state, a->item_files, &a->spec.n_item_files, MAX_FILES, arg, "files for --item-vectors");
         return 0;
     case KEY_ITEM_KEY:
         a->spec.item_key = arg;
@@ -127,13 +125,14 @@ static const struct argp_option options[] = {
                                       "layer; scoring gets faster, the file gets larger, and "
                                       "scores change by at most 1e-6", 0},
     {"shared", KEY_SHARED, "FEATURE,...", 0,
-     "features that are equal in all rows of a ranking request, such as user features; patterns "
+     "features that have the same value in all rows of a ranking request, such as user features; patterns "
      "such as user_* work. Their part of the first layer is computed once for consecutive rows, "
      "and scores change by at most 1e-6", 0},
     {"delta-from", KEY_DELTA_FROM, "PATH", 0,
      "write a delta: the dense parameters, and only the embedding rows that differ from an "
-     "earlier version in DIR. PATH is that version (full or delta), a folder of versions (its "
-     "newest full version is used), or the checkpoint that a full version was exported from", 0},
+     "earlier version in DIR. "
+     "PATH names that version, which can be a delta itself. It can also be a folder of versions, "
+     "for its newest full version, or the checkpoint of a full version", 0},
     {"item-vectors", KEY_ITEM_VECTORS, "FILE...", 0,
      "two_tower models: also write the vector of each item in these files", 0},
     {"item-key", KEY_ITEM_KEY, "COL", 0, "column that identifies the item in the files of "

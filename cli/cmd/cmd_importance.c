@@ -28,9 +28,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         state->child_inputs[0] = &a->scoring;
         return 0;
     case 'f':
-        if (a->n_groups == MAX_GROUPS)
-            argp_error(state, "--feature: given more than %d times", MAX_GROUPS);
-        a->groups[a->n_groups++] = arg;
+        cli_append(state, a->groups, &a->n_groups, MAX_GROUPS, arg, "uses of --feature");
         return 0;
     case 'r':
         a->repeats = (size_t)cli_whole(state, "--repeats", arg, 1, MAX_REPEATS);

@@ -43,9 +43,7 @@ struct init_args {
 
 static void add(struct argument_list *to, const char *word, struct argp_state *state)
 {
-    if (to->n == MAX_NAMES)
-        argp_error(state, "too many values for one option: the limit is %d", MAX_NAMES);
-    to->v[to->n++] = word;
+    cli_append(state, to->v, &to->n, MAX_NAMES, word, "values for one option");
 }
 
 /* Names separated by commas; arg is cut in place. */

@@ -27,8 +27,7 @@ struct args {
 static void add_keep(struct args *a, char *arg, struct argp_state *state)
 {
     for (char *name; (name = cli_next_name(&arg));) {
-        if (a->n_keep == MAX_NAMES) argp_error(state, "--keep: more than %d columns", MAX_NAMES);
-        a->keep[a->n_keep++] = name;
+        cli_append(state, a->keep, &a->n_keep, MAX_NAMES, name, "columns for --keep");
     }
 }
 
@@ -46,8 +45,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
             a->scoring.ckpt = arg;
             return 0;
         }
-        if (a->n_input == MAX_NAMES) argp_error(state, "--input: more than %d files", MAX_NAMES);
-        a->input[a->n_input++] = arg;
+        cli_append(state, a->input, &a->n_input, MAX_NAMES, arg, "input files");
         return 0;
     case 'w':
         a->where = arg;

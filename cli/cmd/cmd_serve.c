@@ -23,8 +23,7 @@ struct args {
 
 static void add_place(const struct argp_state *state, struct args *a, char *arg)
 {
-    if (a->spec.n_places == MAX_PLACES) argp_error(state, "more than %d bundles", MAX_PLACES);
-    a->given[a->spec.n_places++] = arg;
+    cli_append(state, (const char **)a->given, &a->spec.n_places, MAX_PLACES, arg, "bundles");
 }
 
 /* [NAME=]PATH; a path with '=' in its first part needs "./" in front. */

@@ -120,6 +120,10 @@ enum status hosts_read(const char *list, struct hosts *out, struct error *err)
         st = read_slurm(out, err);
     if (st == ST_OK && !out->n && list)
         st = error_set(err, ST_USAGE, "--hosts: '%s' contains no host name", list);
+    if (st == ST_OK && !out->n && pbs) {
+        error_set(err, ST_NOINPUT, "PBS_NODEFILE: '%s' contains no host name", pbs);
+        st = error_hint(err, ST_NOINPUT, "name the hosts with --hosts");
+    }
     if (st == ST_OK && !out->n) st = add(out, "localhost", strlen("localhost"), err);
     if (st != ST_OK) hosts_close(out);
     return st;
@@ -252,7 +256,7 @@ enum status hosts_line(const struct hosts *h, size_t most, size_t per_host, char
         ++*n;
     }
     if (*n) return buffer_take(&line, out, err);
-    error_set(err, ST_PEER, "none of %zu hosts answers", h->n);
+    error_set(err, ST_PEER, "none of the %zu hosts is reachable", h->n);
     return error_hint(err, ST_PEER,
                       "check that 'ssh HOST true' works without a password");
 }

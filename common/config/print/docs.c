@@ -53,7 +53,7 @@ static const char *default_text(const struct option *o, bool inherits, char *out
     if (o->flags & OPTION_REQUIRED)
         snprintf(out, size, "required");
     else if (inherits && !(o->flags & OPTION_INHERITS))
-        snprintf(out, size, "inherited from the outer level");
+        snprintf(out, size, "the value of the general key that this one overrides");
     else if (o->def)
         snprintf(out, size, "%s", o->def);
     else

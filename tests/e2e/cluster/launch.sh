@@ -64,7 +64,7 @@ finished runs/frozen "after a frozen rank"
 
 launch runs/away --hosts 10.77.0.2
 host_cut 2
-until_true grep -q 'none of 1 hosts answers' runs/away/attempts.jsonl
+until_true grep -q 'none of the 1 hosts is reachable' runs/away/attempts.jsonl
 host_mend 2
 finished runs/away "after its only host was away for a while"
 

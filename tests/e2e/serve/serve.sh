@@ -444,15 +444,15 @@ hint() { # SENTENCE TEXT: what the last error tells to do
 expect_error 64 'cannot be used in a URL' "a name that is none" "$MTPS" serve --bundle 'a b=bundles'
 expect_error 64 'cannot be used in a URL' "a name that leads up" "$MTPS" serve --bundle ..=bundles
 expect_error 64 'two models have the name' "a name twice" "$MTPS" serve --bundle a=bundles --bundle a=other
-hint "(give another)" "give one of them another name: NAME=PATH"
+hint "(give another)" "give one of them another name with --bundle NAME=PATH"
 expect_error 64 'two models have the name small' "one bundle twice" "$MTPS" serve --bundle bundles --bundle other
 expect_error 64 "'a=': no path" "a name without a path" "$MTPS" serve --bundle a=
 hint "(give one)" "name a bundle or a folder of versions: [NAME=]PATH"
 expect_error 64 "'': no path" "no path" "$MTPS" serve --bundle ''
 expect_error 64 "'=bundles': the model name before '=' is empty" "a path behind no name" "$MTPS" serve --bundle =bundles
-hint "(give both or the path)" "NAME=PATH, or PATH alone for the name in the bundle"
+hint "(give both or the path)" "use NAME=PATH, or only PATH to take the name stored in the bundle"
 expect_error 64 "'a=b=c': more than one" "two signs of equality" "$MTPS" serve --bundle a=b=c
-hint "(say what is the path)" "a path with '=' in it needs './' in front: a=./b=c"
+hint "(say what is the path)" "put './' before a path that contains '=': a=./b=c"
 cp -r bundles 'b=c'
 start --bundle 'a=./b=c' --bundle './b=c'
 same "such a path, with a name and without" '{"a":7,"small":7}' "$(grep -oE '"models":[^}]*}' serve.out | sed 's/"models"://')"

@@ -15,4 +15,15 @@ check "with metrics" grep -q '^click .*auc' "$out"
 run "$MTPS" train small.yaml --epochs 2
 same "a key given as an option is refused" 64 "$code"
 check "and told its --set" grep -q -- '--set train.epochs=2' "$err"
+
+# A shell pattern can name more files than a list of arguments holds.
+mapfile -t many < <(seq 20000)
+too_many() { expect_error 64 "too many .*: the limit is [0-9]+" "$1 refuses a list that is too long" "$MTPS" "$@"; }
+too_many eval runs/small "${many[@]}"
+too_many predict runs/small "${many[@]}"
+too_many predict runs/small --keep "$(seq -s, 20000)"
+too_many export --ckpt runs/small -o b --shared "$(seq -s, 20000)"
+too_many importance --ckpt runs/small "${many[@]/#/--feature=}"
+too_many init --data "${many[@]}"
+too_many serve "${many[@]/#/--bundle=}"
 finish

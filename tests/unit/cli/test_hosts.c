@@ -68,6 +68,19 @@ static void test_a_failing_scontrol_is_an_error(void **state)
     }
 }
 
+static void test_an_empty_pbs_node_file_is_an_error(void **state)
+{
+    (void)state;
+    struct tmpdir dir;
+    struct hosts hosts;
+    char path[512];
+    tmpdir_create(&dir);
+    tmpdir_write(&dir, "nodes", "\n");
+    setenv("PBS_NODEFILE", tmpdir_path(&dir, "nodes", path, sizeof path), 1);
+    assert_int_equal(hosts_read(NULL, &hosts, NULL), ST_NOINPUT);
+    tmpdir_remove(&dir);
+}
+
 static void test_without_an_allocation_the_host_is_localhost(void **state)
 {
     (void)state;
@@ -85,6 +98,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_scontrol_lists_the_hosts),
         cmocka_unit_test(test_a_failing_scontrol_is_an_error),
+        cmocka_unit_test(test_an_empty_pbs_node_file_is_an_error),
         cmocka_unit_test(test_without_an_allocation_the_host_is_localhost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
