@@ -379,16 +379,9 @@ static enum status exists(const char *path, struct error *err)
 
 static enum status publish(const char *dir, const char *temp, const char *final, struct error *err)
 {
-    /* A folder that is there is never replaced, not even an empty one. */
-    if (renameat2(AT_FDCWD, temp, AT_FDCWD, final, RENAME_NOREPLACE)) {
-        if (errno == EEXIST) return exists(final, err);
-        if (errno != EINVAL && errno != ENOSYS)
-            return error_set(err, ST_IO, "%s: cannot move the exported files to this path: %s", final, strerror(errno));
-        if (file_exists(final)) return exists(final, err);
-        if (rename(temp, final))
-            return error_set(err, ST_IO, "%s: cannot move the exported files to this path: %s", final, strerror(errno));
-    }
-    return file_fsync(dir, err);
+    if (file_rename_new(temp, final)) return file_fsync(dir, err);
+    if (errno == EEXIST) return exists(final, err);
+    return error_set(err, ST_IO, "%s: cannot move the exported files to this path: %s", final, strerror(errno));
 }
 
 /* Who serves the folder takes the highest number. */

@@ -165,6 +165,16 @@ enum status file_write_atomic(const char *path, const void *data, size_t bytes,
 
 /* ---- folders ---- */
 
+bool file_rename_new(const char *from, const char *to)
+{
+    if (renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0) return true;
+    if (errno != EINVAL && errno != ENOSYS) return false;
+    /* NFS, for one, has no RENAME_NOREPLACE. */
+    if (!file_exists(to)) return rename(from, to) == 0;
+    errno = EEXIST;
+    return false;
+}
+
 /* A new folder is lost with the power unless the one above it is synced. */
 static enum status make_dir(const char *path, struct error *err)
 {

@@ -25,6 +25,8 @@ enum status file_remove_tree(const char *path, struct error *err) MUST_USE; /* g
 enum status file_hint(struct error *err, enum status st, int why);
 /* Sets "PATH: WHAT: REASON" and that hint from errno, which stays. Gives st back. */
 enum status file_error(enum status st, struct error *err, const char *what, const char *path);
+/* Renames, but never onto anything that exists, not even an empty folder. False sets errno. */
+bool file_rename_new(const char *from, const char *to) MUST_USE;
 bool file_exists(const char *path);
 bool file_is_dir(const char *path);
 enum status file_size(const char *path, uint64_t *bytes, struct error *err) MUST_USE;

@@ -315,9 +315,7 @@ static enum status settle_existing(const struct ckpt_save *s, const char *final,
 /* Never onto something that exists. */
 static enum status rename_new(const char *from, const char *to, struct error *err)
 {
-    if (renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0) return ST_OK;
-    bool unsupported = errno == EINVAL || errno == ENOSYS;
-    if (unsupported && !file_exists(to) && rename(from, to) == 0) return ST_OK;
+    if (file_rename_new(from, to)) return ST_OK;
     return error_set(err, ST_IO, "%s: cannot rename it to %s: %s", from, to,
                      strerror(errno));
 }
