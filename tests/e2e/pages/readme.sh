@@ -138,7 +138,7 @@ faults_of() { # COMMAND
         elif [ -n "$help" ] && [[ "$word" == --?* ]]; then
             grep -qE -e "${word%%=*}([^a-z-]|\$)" <<<"$help" || echo "no option ${word%%=*}"
         elif [ -n "$help" ] && [[ "$previous" =~ ^--(set|vary)$ ]]; then
-            "$MTPS" config explain "${word%%=*}" >/dev/null 2>&1 || echo "no key ${word%%=*}"
+            [[ $word == vars.* ]] || "$MTPS" config explain "${word%%=*}" >/dev/null 2>&1 || echo "no key ${word%%=*}"
         fi
         previous=$word
     done

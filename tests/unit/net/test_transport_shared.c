@@ -261,12 +261,12 @@ static void test_wrong_notes(void **state)
     assert_true(write_message(&out, 1, 5000, &good));
     bad = good;
     bad.buffer = SHARED_BUFFERS;
-    expect_refusal(getpid(), &bad, 5000, "impossible");
+    expect_refusal(getpid(), &bad, 5000, "invalid location or size");
     bad = good;
     bad.capacity = 100;
-    expect_refusal(getpid(), &bad, 50, "impossible");
-    expect_refusal(getpid(), &good, (size_t)good.capacity, "impossible");
-    expect_refusal(getpid(), &good, SIZE_MAX, "impossible");
+    expect_refusal(getpid(), &bad, 50, "invalid location or size");
+    expect_refusal(getpid(), &good, (size_t)good.capacity, "invalid location or size");
+    expect_refusal(getpid(), &good, SIZE_MAX, "invalid location or size");
     bad = good;
     bad.capacity += 4096;
     expect_refusal(getpid(), &bad, 5000, "size");
