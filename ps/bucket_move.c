@@ -39,7 +39,7 @@ void bucket_move_count(struct server *s, size_t table, const uint64_t *keys, siz
 }
 
 enum status bucket_move_loads(struct server *s, struct wire_reader *r,
-                              struct wire_buffer *reply, struct error *err)
+                              struct buffer *reply, struct error *err)
 {
     TRY(wire_close(r, err));
     wire_begin_reply(reply, ST_OK, NULL);
@@ -54,7 +54,7 @@ enum status bucket_move_loads(struct server *s, struct wire_reader *r,
 }
 
 enum status bucket_move_boundaries(struct server *s, struct wire_reader *r,
-                                   struct wire_buffer *reply, struct error *err)
+                                   struct buffer *reply, struct error *err)
 {
     size_t n = s->spec.n_servers;
     const size_t *boundaries = wire_get_array(r, n + 1, sizeof *boundaries);
@@ -96,8 +96,7 @@ static enum status adopt(struct server *s, size_t store, const struct row *row,
 }
 
 /* Moves one row to another shard or into the reply, or advances to the next store. */
-static enum status move_next(struct server *s, struct wire_buffer *reply,
-                             struct error *err)
+static enum status move_next(struct server *s, struct buffer *reply, struct error *err)
 {
     struct bucket_move *m = &s->move;
     size_t store = m->source / s->spec.n_shards;
@@ -119,20 +118,20 @@ static enum status move_next(struct server *s, struct wire_buffer *reply,
     return table_remove(t, row->key, err);
 }
 
-enum status bucket_move_out(struct server *s, struct wire_reader *r,
-                            struct wire_buffer *reply, struct error *err)
+enum status bucket_move_out(struct server *s, struct wire_reader *r, struct buffer *reply,
+                            struct error *err)
 {
     uint64_t bytes = wire_get(r), end = 2 * s->spec.n_tables * s->spec.n_shards;
     TRY(wire_close(r, err));
     wire_begin_reply(reply, ST_OK, NULL);
-    size_t head = reply->bytes;
-    while (s->move.source < end && !reply->failed && reply->bytes <= head + bytes)
+    size_t head = reply->n;
+    while (s->move.source < end && !reply->failed && reply->n <= head + bytes)
         TRY(move_next(s, reply, err));
     return ST_OK;
 }
 
-enum status bucket_move_in(struct server *s, struct wire_reader *r,
-                           struct wire_buffer *reply, struct error *err)
+enum status bucket_move_in(struct server *s, struct wire_reader *r, struct buffer *reply,
+                           struct error *err)
 {
     while (r->at < r->bytes && !r->bad) {
         uint64_t store = wire_get(r);

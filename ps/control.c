@@ -11,7 +11,7 @@
 /* Rows of keys for evaluation: {dense wanted, tables, per table n and keys} ->
  * {dense floats or 0, dense, per table n and rows}. Nothing is inserted. */
 static enum status handle_pull(struct server *s, struct wire_reader *r,
-                               struct wire_buffer *reply, struct error *err)
+                               struct buffer *reply, struct error *err)
 {
     uint64_t dense = wire_get(r), n_tables = wire_get(r);
     if (dense > 1 || n_tables != s->spec.n_tables)
@@ -27,13 +27,13 @@ static enum status handle_pull(struct server *s, struct wire_reader *r,
         wire_put(reply, n);
         size_t at = wire_put_room(reply, (size_t)n * s->tables[t].dim * sizeof(float));
         if (reply->failed) break;
-        server_pull(s, t, (size_t)n, keys, (float *)(void *)(reply->data + at));
+        server_pull(s, t, (size_t)n, keys, (float *)(void *)(reply->text + at));
     }
     return wire_close(r, err);
 }
 
 static enum status handle_dense_get(struct server *s, struct wire_reader *r,
-                                    struct wire_buffer *reply, struct error *err)
+                                    struct buffer *reply, struct error *err)
 {
     TRY(wire_close(r, err));
     struct wire_dense d = {
@@ -59,7 +59,7 @@ static enum status set_decay(struct server *s, const uint8_t *mask, struct error
 }
 
 static enum status handle_dense_put(struct server *s, struct wire_reader *r,
-                                    struct wire_buffer *reply, struct error *err)
+                                    struct buffer *reply, struct error *err)
 {
     struct wire_dense d;
     wire_get_dense(r, &d);
@@ -84,7 +84,7 @@ static enum status handle_dense_put(struct server *s, struct wire_reader *r,
 }
 
 static enum status handle_rates(struct server *s, struct wire_reader *r,
-                                struct wire_buffer *reply, struct error *err)
+                                struct buffer *reply, struct error *err)
 {
     struct wire_rate rates[WIRE_MAX_RATES];
     struct wire_rates all;
@@ -98,7 +98,7 @@ static enum status handle_rates(struct server *s, struct wire_reader *r,
 enum { MAX_PATH_BYTES = 4096 };
 
 static enum status handle_load(struct server *s, struct wire_reader *r,
-                               struct wire_buffer *reply, struct error *err)
+                               struct buffer *reply, struct error *err)
 {
     char path[MAX_PATH_BYTES];
     wire_get_text(r, path, sizeof path);
@@ -117,7 +117,7 @@ static enum status handle_load(struct server *s, struct wire_reader *r,
 }
 
 static enum status handle_save(struct server *s, struct wire_reader *r,
-                               struct wire_buffer *reply, struct error *err)
+                               struct buffer *reply, struct error *err)
 {
     char path[MAX_PATH_BYTES];
     wire_get_text(r, path, sizeof path);
@@ -130,7 +130,7 @@ static enum status handle_save(struct server *s, struct wire_reader *r,
 }
 
 static enum status handle_saved(struct server *s, struct wire_reader *r,
-                                struct wire_buffer *reply, struct error *err)
+                                struct buffer *reply, struct error *err)
 {
     TRY(wire_close(r, err));
     struct wire_file *files = NULL;
@@ -143,7 +143,7 @@ static enum status handle_saved(struct server *s, struct wire_reader *r,
 }
 
 static enum status handle_stats(struct server *s, struct wire_reader *r,
-                                struct wire_buffer *reply, struct error *err)
+                                struct buffer *reply, struct error *err)
 {
     TRY(wire_close(r, err));
     struct wire_stats stats = s->stats;
@@ -159,7 +159,7 @@ static enum status handle_stats(struct server *s, struct wire_reader *r,
 }
 
 static enum status handle_bye(struct server *s, struct wire_reader *r,
-                              struct wire_buffer *reply, struct error *err)
+                              struct buffer *reply, struct error *err)
 {
     (void)s;
     TRY(wire_close(r, err));
@@ -168,7 +168,7 @@ static enum status handle_bye(struct server *s, struct wire_reader *r,
 }
 
 enum status server_control(struct server *s, const struct message *request,
-                           struct wire_buffer *reply, struct error *err)
+                           struct buffer *reply, struct error *err)
 {
     static request_handler *const handlers[WIRE_KIND_END] = {
         [WIRE_PULL] = handle_pull,   [WIRE_DENSE_GET] = handle_dense_get,

@@ -313,7 +313,7 @@ static enum status load_all(struct loading *l, struct error *err)
 }
 
 /* The leader adds up the sums of all servers and compares them (client_load). */
-static enum status load_and_reply(struct loading *l, struct wire_buffer *reply,
+static enum status load_and_reply(struct loading *l, struct buffer *reply,
                                   struct error *err)
 {
     size_t n = ckpt_n_sums(l->ckpt);
@@ -331,7 +331,7 @@ static enum status load_and_reply(struct loading *l, struct wire_buffer *reply,
 }
 
 enum status server_load(struct server *s, const char *path, const struct wire_load *loads,
-                        struct wire_buffer *reply, struct error *err)
+                        struct buffer *reply, struct error *err)
 {
     struct loading l = {.server = s, .loads = loads};
     TRY(ckpt_open(path, false, &l.ckpt, err));

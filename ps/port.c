@@ -20,7 +20,7 @@ static enum status port_answer(void *s, size_t worker, struct wire_answer *out,
 }
 
 static enum status port_control(void *s, const struct message *request,
-                                struct wire_buffer *reply, struct error *err)
+                                struct buffer *reply, struct error *err)
 {
     return server_control(s, request, reply, err);
 }

@@ -115,7 +115,7 @@ struct server_port server_port(struct server *s);
  * reply (see wire.h for the kinds: read-only pull, dense get/put, save, load,
  * stats). */
 enum status server_control(struct server *s, const struct message *request,
-                           struct wire_buffer *reply, struct error *err) MUST_USE;
+                           struct buffer *reply, struct error *err) MUST_USE;
 
 /* For reports: rows held per table, bytes of memory. */
 uint64_t server_rows(const struct server *s, size_t table);

@@ -133,7 +133,7 @@ enum status rates_set(struct server *s, const struct wire_rates *r, struct error
 
 /* Reads a request and makes its reply; a failure becomes the reply (control.c). */
 typedef enum status request_handler(struct server *s, struct wire_reader *r,
-                                    struct wire_buffer *reply, struct error *err);
+                                    struct buffer *reply, struct error *err);
 request_handler bucket_move_loads, bucket_move_boundaries, bucket_move_out, bucket_move_in;
 /* These keys are pulled in a step. */
 void bucket_move_count(struct server *s, size_t table, const uint64_t *keys, size_t n);
@@ -151,7 +151,7 @@ bool server_is_part(const struct server *s, size_t f, size_t *end);
 /* loads: [n_tables], or NULL: every table is there, and fits, under its own name; the reply then has
  * the digests of what was read (ckpt_sum_rows). */
 enum status server_load(struct server *s, const char *path, const struct wire_load *loads,
-                        struct wire_buffer *reply, struct error *err) MUST_USE;
+                        struct buffer *reply, struct error *err) MUST_USE;
 
 /* The rows as they are now go into this folder (save.c). Steps go on; begin, end, load and stop
  * come between them. */

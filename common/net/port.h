@@ -16,7 +16,7 @@ struct server_port {
     enum status (*answer)(void *server, size_t worker, struct wire_answer *out,
                           struct error *err);
     enum status (*control)(void *server, const struct message *request,
-                           struct wire_buffer *reply, struct error *err);
+                           struct buffer *reply, struct error *err);
 };
 
 #endif

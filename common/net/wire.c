@@ -19,55 +19,44 @@ size_t wire_padded(size_t bytes)
 
 /* ---- buffer ---- */
 
-void wire_buffer_close(struct wire_buffer *b)
+size_t wire_put_room(struct buffer *b, size_t bytes)
 {
-    mem_free(b->data);
-    *b = (struct wire_buffer){0};
-}
-
-size_t wire_put_room(struct wire_buffer *b, size_t bytes)
-{
-    size_t need = wire_padded(bytes), at = b->bytes;
-    if (b->failed) return 0;
-    /* Not a struct buffer: sections are padded to 8 bytes, and a failure empties the message. */
+    size_t need = wire_padded(bytes), at = b->n;
     size_t spare = (at + need) / 2 + 256; /* so that later steps allocate nothing */
-    if (at + need > b->capacity && !ARRAY_RESERVE(b->data, b->capacity, at + need + spare)) {
-        b->failed = true;
-        b->bytes = 0;
-        return 0;
-    }
-    if (need > bytes) memset(b->data + at + bytes, 0, need - bytes);
-    b->bytes += need;
+    if (!b->failed && at + need >= b->capacity) b->failed = !ARRAY_RESERVE(b->text, b->capacity, at + need + spare);
+    char *room = buffer_extend(b, need);
+    if (!room) return b->n = 0;
+    memset(room + bytes, 0, need - bytes);
     return at;
 }
 
-void *wire_scratch(struct wire_buffer *b, size_t bytes)
+void *wire_scratch(struct buffer *b, size_t bytes)
 {
-    b->bytes = 0;
+    b->n = 0;
     b->failed = false;
     wire_put_room(b, bytes + 1);
-    return b->failed ? NULL : b->data;
+    return b->failed ? NULL : b->text;
 }
 
-void wire_put_bytes(struct wire_buffer *b, const void *data, size_t bytes)
+void wire_put_bytes(struct buffer *b, const void *data, size_t bytes)
 {
     size_t at = wire_put_room(b, bytes);
-    if (!b->failed && bytes) memcpy(b->data + at, data, bytes);
+    if (!b->failed && bytes) memcpy(b->text + at, data, bytes);
 }
 
-void wire_put(struct wire_buffer *b, uint64_t x)
+void wire_put(struct buffer *b, uint64_t x)
 {
     wire_put_bytes(b, &x, sizeof x);
 }
 
-void wire_put_text(struct wire_buffer *b, const char *s)
+void wire_put_text(struct buffer *b, const char *s)
 {
     wire_put(b, strlen(s));
     wire_put_bytes(b, s, strlen(s));
 }
 
 /* Prefix: magic u32, version u16, kind u16, bytes of the whole message u64. */
-void wire_put_prefix(unsigned char *at, enum wire_kind kind, uint64_t bytes)
+void wire_put_prefix(char *at, enum wire_kind kind, uint64_t bytes)
 {
     uint32_t magic = MAGIC;
     uint16_t version = WIRE_VERSION, k = (uint16_t)kind;
@@ -77,23 +66,23 @@ void wire_put_prefix(unsigned char *at, enum wire_kind kind, uint64_t bytes)
     memcpy(at + 8, &bytes, 8);
 }
 
-void wire_begin(struct wire_buffer *b, enum wire_kind kind)
+void wire_begin(struct buffer *b, enum wire_kind kind)
 {
-    b->bytes = 0;
+    b->n = 0;
     b->failed = false;
     size_t at = wire_put_room(b, PREFIX_BYTES);
-    if (!b->failed) wire_put_prefix(b->data + at, kind, 0);
+    if (!b->failed) wire_put_prefix(b->text + at, kind, 0);
 }
 
-enum status wire_finish(struct wire_buffer *b, struct error *err)
+enum status wire_finish(struct buffer *b, struct error *err)
 {
     if (b->failed) return mem_error(err, "message", b->capacity);
-    uint64_t bytes = b->bytes;
-    memcpy(b->data + 8, &bytes, 8);
+    uint64_t bytes = b->n;
+    memcpy(b->text + 8, &bytes, 8);
     return ST_OK;
 }
 
-void wire_begin_reply(struct wire_buffer *b, enum status st, const struct error *err)
+void wire_begin_reply(struct buffer *b, enum status st, const struct error *err)
 {
     wire_begin(b, WIRE_REPLY);
     wire_put(b, (uint64_t)status_exit_code(st));
@@ -218,7 +207,7 @@ enum status wire_open_reply(const struct message *m, struct wire_reader *r,
 
 /* ---- parts of control messages ---- */
 
-void wire_put_dense(struct wire_buffer *b, const struct wire_dense *d)
+void wire_put_dense(struct buffer *b, const struct wire_dense *d)
 {
     wire_put(b, d->step);
     wire_put(b, d->updates);
@@ -252,7 +241,7 @@ void wire_get_dense(struct wire_reader *r, struct wire_dense *d)
     d->n_slots = (size_t)n_slots;
 }
 
-static void put_real(struct wire_buffer *b, double x)
+static void put_real(struct buffer *b, double x)
 {
     uint64_t bits;
     memcpy(&bits, &x, sizeof bits);
@@ -267,7 +256,7 @@ static double get_real(struct wire_reader *r)
     return x;
 }
 
-void wire_put_load(struct wire_buffer *b, const struct wire_load *l)
+void wire_put_load(struct buffer *b, const struct wire_load *l)
 {
     wire_put_text(b, l->source);
     wire_put(b, l->keep_state);
@@ -299,7 +288,7 @@ void wire_get_load(struct wire_reader *r, struct wire_load *l)
     l->noise = get_real(r);
 }
 
-void wire_put_rates(struct wire_buffer *b, const struct wire_rates *r)
+void wire_put_rates(struct buffer *b, const struct wire_rates *r)
 {
     wire_put(b, r->n);
     for (size_t i = 0; i < r->n; i++) {
@@ -343,7 +332,7 @@ void wire_get_rates(struct wire_reader *r, struct wire_rate *rates, struct wire_
     check_rates(r, out->tables, out->n_tables, out->n);
 }
 
-void wire_put_save(struct wire_buffer *b, const struct wire_save *s)
+void wire_put_save(struct buffer *b, const struct wire_save *s)
 {
     wire_put(b, s->files);
     wire_put(b, s->changes);
@@ -363,7 +352,7 @@ void wire_get_save(struct wire_reader *r, struct wire_save *s)
     if (s->files < 1 || s->files > N_BUCKETS || s->changes > 1) r->bad = true;
 }
 
-void wire_put_file(struct wire_buffer *b, const struct wire_file *f)
+void wire_put_file(struct buffer *b, const struct wire_file *f)
 {
     wire_put_text(b, f->name);
     wire_put(b, f->bytes);
@@ -390,7 +379,7 @@ void wire_get_file(struct wire_reader *r, struct wire_file *f)
 #define GET_COUNT(name) s->name = wire_get(r);
 
 /* Times travel in whole nanoseconds. */
-void wire_put_stats(struct wire_buffer *b, const struct wire_stats *s)
+void wire_put_stats(struct buffer *b, const struct wire_stats *s)
 {
     STATS_COUNTS(PUT_COUNT)
     wire_put(b, (uint64_t)(s->busy_s * 1e9));

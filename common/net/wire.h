@@ -28,6 +28,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/base/containers/buffer.h"
 #include "common/base/status.h"
 #include "common/net/dense_delta.h"
 #include "common/net/transport.h"
@@ -129,17 +130,10 @@ struct wire_answer {
     const bool *rows16;       /* to encode, [n_tables] or NULL: the rows are bf16 values */
 };
 
-/* A growable byte buffer for encoded messages; reused, so that nothing is
- * allocated once it has its size. Puts that find no memory set `failed`, which
- * wire_finish() reports. */
-struct wire_buffer {
-    unsigned char *data;
-    size_t bytes, capacity;
-    bool failed;
-};
-void wire_buffer_close(struct wire_buffer *b);
+/* Messages are encoded into buffers that are reused, so that nothing is allocated once they have
+ * their size. Puts that find no memory set `failed`, which wire_finish() reports. */
 /* The buffer as plain memory of so many bytes; what it held is lost. NULL: out of memory. */
-void *wire_scratch(struct wire_buffer *b, size_t bytes);
+void *wire_scratch(struct buffer *b, size_t bytes);
 
 /* ---- step and answer ---- */
 
@@ -148,7 +142,7 @@ void *wire_scratch(struct wire_buffer *b, size_t bytes);
 struct wire_pieces {
     bool copies; /* when sent; else the view stays borrowed as transport_send says */
     bool bf16;   /* floats of this message are narrowed; it is then copied too */
-    struct wire_buffer head;
+    struct buffer head;
     struct piece *v;
     bool *narrow; /* the piece stands for floats, of which the upper halves travel */
     size_t n, capacity;
@@ -194,18 +188,18 @@ enum status wire_decode_answer(const struct message *m, const size_t *dims,
 /* ---- control messages: put fields and sections, finish; open, get in the same order
  * ---- */
 
-void wire_begin(struct wire_buffer *b, enum wire_kind kind); /* forgets what b held */
-void wire_put(struct wire_buffer *b, uint64_t x);
-void wire_put_bytes(struct wire_buffer *b, const void *data,
+void wire_begin(struct buffer *b, enum wire_kind kind); /* forgets what b held */
+void wire_put(struct buffer *b, uint64_t x);
+void wire_put_bytes(struct buffer *b, const void *data,
                     size_t bytes); /* padded to 8 */
-void wire_put_text(struct wire_buffer *b, const char *s);
+void wire_put_text(struct buffer *b, const char *s);
 /* Room of this many bytes (padded to 8, the padding zeroed) to fill in place, as
  * an offset into data, which later puts may move. */
-size_t wire_put_room(struct wire_buffer *b, size_t bytes);
-enum status wire_finish(struct wire_buffer *b, struct error *err) MUST_USE;
+size_t wire_put_room(struct buffer *b, size_t bytes);
+enum status wire_finish(struct buffer *b, struct error *err) MUST_USE;
 
 /* Start a reply with this outcome; anything but ST_OK carries err and ends it. */
-void wire_begin_reply(struct wire_buffer *b, enum status st, const struct error *err);
+void wire_begin_reply(struct buffer *b, enum status st, const struct error *err);
 
 /* Reading never passes the end: what is missing reads as 0 or NULL and sets
  * `bad`, which wire_close() turns into ST_PEER. */
@@ -245,7 +239,7 @@ struct wire_dense {
     const float *slots[2]; /* [n] each */
     const uint8_t *decay;  /* [n] of 0 and 1; NULL = no weight decay anywhere */
 };
-void wire_put_dense(struct wire_buffer *b, const struct wire_dense *d);
+void wire_put_dense(struct buffer *b, const struct wire_dense *d);
 void wire_get_dense(struct wire_reader *r, struct wire_dense *d);
 
 /* How a group of parameters learns beside what its optimiser says. In steps before `from`
@@ -263,7 +257,7 @@ struct wire_rates {
     const uint8_t *dense;          /* [n_dense] which one; of this server's floats */
     const uint8_t *tables;         /* [n_tables] */
 };
-void wire_put_rates(struct wire_buffer *b, const struct wire_rates *r);
+void wire_put_rates(struct buffer *b, const struct wire_rates *r);
 /* rates[WIRE_MAX_RATES] takes the groups, which `out` points to. */
 void wire_get_rates(struct wire_reader *r, struct wire_rate *rates, struct wire_rates *out);
 
@@ -285,7 +279,7 @@ struct wire_load {
     uint64_t min_count, min_step; /* other rows are left out */
     double shrink, noise;         /* w becomes shrink w + noise z, z normal; 1 and 0: as it is */
 };
-void wire_put_load(struct wire_buffer *b, const struct wire_load *l);
+void wire_put_load(struct buffer *b, const struct wire_load *l);
 void wire_get_load(struct wire_reader *r, struct wire_load *l);
 
 /* What a server writes, in the request of WIRE_SAVE. */
@@ -295,7 +289,7 @@ struct wire_save {
     uint64_t base;
     uint64_t first, all; /* number of its first file, of so many; the client sets them */
 };
-void wire_put_save(struct wire_buffer *b, const struct wire_save *s);
+void wire_put_save(struct buffer *b, const struct wire_save *s);
 void wire_get_save(struct wire_reader *r, struct wire_save *s);
 
 /* A server's file in a checkpoint, in the reply of WIRE_SAVED. */
@@ -305,7 +299,7 @@ struct wire_file {
     char sha256[65];
     uint64_t digest_low, digest_high;
 };
-void wire_put_file(struct wire_buffer *b, const struct wire_file *f);
+void wire_put_file(struct buffer *b, const struct wire_file *f);
 void wire_get_file(struct wire_reader *r, struct wire_file *f);
 
 /* Reply of WIRE_STATS. */
@@ -321,7 +315,7 @@ struct wire_stats {
     uint64_t changed_bytes; /* have changed since the last one was begun, or loaded */
     double busy_s, wait_s; /* joining, applying, copying; waiting for messages */
 };
-void wire_put_stats(struct wire_buffer *b, const struct wire_stats *s);
+void wire_put_stats(struct buffer *b, const struct wire_stats *s);
 void wire_get_stats(struct wire_reader *r, struct wire_stats *s);
 
 #endif

@@ -11,7 +11,7 @@ static const uint64_t ROWS16 = UINT64_C(1) << 63; /* in the number of rows of an
 
 void wire_pieces_close(struct wire_pieces *p)
 {
-    wire_buffer_close(&p->head);
+    buffer_close(&p->head);
     mem_free(p->v);
     mem_free(p->narrow);
     *p = (struct wire_pieces){0};
@@ -67,7 +67,7 @@ static enum status put_head(struct wire_pieces *p, uint32_t flags, struct error 
 {
     p->bf16 = flags & WIRE_BF16;
     TRY(wire_finish(&p->head, err));
-    put_section(p, p->head.data, p->head.bytes);
+    put_section(p, p->head.text, p->head.n);
     return ST_OK;
 }
 
@@ -99,7 +99,7 @@ enum status wire_send(const struct wire_pieces *p, struct transport *t, int peer
 #define GET_FIELD(name) uint64_t name = wire_get(&r);
 
 /* Per part: node and run lengths; then the lengths of the pulls. */
-static void put_step_head(struct wire_buffer *head, const struct wire_step *m)
+static void put_step_head(struct buffer *head, const struct wire_step *m)
 {
     wire_begin(head, WIRE_STEP);
     STEP_FIELDS(PUT_FIELD)
@@ -129,7 +129,7 @@ enum status wire_encode_step(const struct wire_step *m, const size_t *dims,
     }
     for (size_t t = 0; m->pulls && t < m->n_tables; t++)
         put_section(out, m->pulls[t].keys, m->pulls[t].n * sizeof *m->pulls[t].keys);
-    wire_put_prefix(out->head.data, WIRE_STEP, out->bytes);
+    wire_put_prefix(out->head.text, WIRE_STEP, out->bytes);
     return ST_OK;
 }
 
@@ -157,7 +157,7 @@ enum status wire_encode_answer(const struct wire_answer *view, const size_t *dim
     struct wire_answer flagged = *view, *m = &flagged;
     if (m->delta) m->flags |= WIRE_DENSE_DELTA;
     TRY(reserve_pieces(out, 1 + 2 * (2 + m->n_tables), err));
-    struct wire_buffer *head = &out->head;
+    struct buffer *head = &out->head;
     wire_begin(head, WIRE_ANSWER);
     ANSWER_FIELDS(PUT_FIELD)
     for (size_t t = 0; t < m->n_tables; t++)
@@ -167,7 +167,7 @@ enum status wire_encode_answer(const struct wire_answer *view, const size_t *dim
     put_params(out, m);
     for (size_t t = 0; t < m->n_tables; t++)
         put_floats(out, m->rows[t], m->n_rows[t] * dims[t], m->flags & WIRE_BF16 || has_rows16(m, t));
-    wire_put_prefix(out->head.data, WIRE_ANSWER, out->bytes);
+    wire_put_prefix(out->head.text, WIRE_ANSWER, out->bytes);
     return ST_OK;
 }
 

@@ -13,9 +13,9 @@
 struct subtree {
     struct wire_node node;
     struct join_plan plan;
-    float *dense;               /* [n_dense] */
-    struct wire_run *runs;      /* [n_tables] */
-    struct wire_buffer *memory; /* [n_tables] of the runs */
+    float *dense;          /* [n_dense] */
+    struct wire_run *runs; /* [n_tables] */
+    struct buffer *memory; /* [n_tables] of the runs */
 };
 
 enum { MAX_SUBTREES = 2 * 32 }; /* at most two on each level */
@@ -85,14 +85,14 @@ void combine_destroy(struct combine *c)
     if (!c) return;
     for (struct subtree *s = c->subtrees; s < c->subtrees + c->n_subtrees; s++)
         for (size_t t = 0; s->memory && t < c->spec.n_tables; t++)
-            wire_buffer_close(&s->memory[t]);
+            buffer_close(&s->memory[t]);
     arena_close(&c->arena);
     mem_free(c);
 }
 
 /* ---- the work of the threads ---- */
 
-static void *reserve(struct combine *c, struct wire_buffer *b, size_t bytes)
+static void *reserve(struct combine *c, struct buffer *b, size_t bytes)
 {
     void *p = wire_scratch(b, bytes);
     if (!p) atomic_store(&c->failed_bytes, bytes + 1);

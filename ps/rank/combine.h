@@ -24,7 +24,7 @@ struct combine_pull {
     size_t n;          /* distinct keys */
     size_t *first;     /* [n_workers + 1] where each worker's indices begin */
     uint32_t *indices; /* of each worker's keys among the distinct ones */
-    struct wire_buffer memory;
+    struct buffer memory;
 };
 
 struct combine;

@@ -33,7 +33,7 @@ struct relay {
     float *dense;       /* [n_dense] floats, or bfloat16 */
     const float **rows; /* [n_tables] into memory */
     size_t *n_rows;     /* [n_tables] */
-    struct wire_buffer memory;
+    struct buffer memory;
 };
 
 /* ---- making ---- */
@@ -125,9 +125,9 @@ void relay_destroy(struct relay *r)
     for (size_t i = 0; r->links && i < r->n_servers; i++) link_close(&r->links[i]);
     for (struct pending_step *a = r->pending; a < r->pending + LINK_MAX_AWAITED; a++)
         for (size_t t = 0; a->pulls && t < r->n_tables; t++)
-            wire_buffer_close(&a->pulls[t].memory);
+            buffer_close(&a->pulls[t].memory);
     combine_destroy(r->combine);
-    wire_buffer_close(&r->memory);
+    buffer_close(&r->memory);
     arena_close(&r->arena);
     mem_free(r);
 }

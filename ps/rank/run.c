@@ -14,7 +14,7 @@
 
 /* A worker as far as its requests go. */
 struct worker_requests {
-    struct wire_buffer reply;
+    struct buffer reply;
     bool left;
 };
 
@@ -32,7 +32,7 @@ struct server_loop {
     struct inbox *boxes;      /* [RELAY_INBOXES + n_senders + n_workers] */
     size_t *owners;           /* the same: number of the sender or worker */
     size_t n_left;
-    struct wire_buffer squares, failure;
+    struct buffer squares, failure;
     double *all_squares; /* of all blocks, with clipping */
     struct arena arena;
 };
@@ -53,7 +53,7 @@ static enum status send_squares(struct server_loop *r, struct error *err)
     wire_put(&r->squares, n);
     wire_put_bytes(&r->squares, squares, n * sizeof *squares);
     TRY(wire_finish(&r->squares, err));
-    const struct piece piece = {r->squares.data, r->squares.bytes};
+    const struct piece piece = {r->squares.text, r->squares.n};
     for (size_t i = 0; i < r->topology->n_servers; i++)
         if (i != r->server->spec.index)
             TRY(transport_send(r->net, r->topology->server_rank[i], CHANNEL_STEP, &piece,
@@ -119,10 +119,10 @@ static enum status exchange_norm(void *arg, double *norm, struct error *err)
 static enum status answer_failure(struct server_loop *r, enum status why, const struct error *err)
 {
     struct error ignored;
-    struct wire_buffer *reply = &r->failure;
+    struct buffer *reply = &r->failure;
     wire_begin_reply(reply, why, err);
     enum status st = wire_finish(reply, &ignored);
-    const struct piece piece = {reply->data, reply->bytes};
+    const struct piece piece = {reply->text, reply->n};
     for (size_t w = r->relayed.first; st == ST_OK && w < r->relayed.end; w++)
         st = transport_send(r->net, rank_of(r, w), CHANNEL_STEP, &piece, 1, &ignored);
     for (const struct sender *s = r->senders; st == ST_OK && s < r->senders + r->server->n_senders; s++)
@@ -179,7 +179,7 @@ static enum status take_request(struct server_loop *r, size_t w, struct error *e
     bool bye = reader.kind == WIRE_BYE;
     enum status st = server_control(r->server, &m, &v->reply, err);
     if (st != ST_OK) return error_wrap(err, st, "worker %zu", w);
-    const struct piece piece = {v->reply.data, v->reply.bytes};
+    const struct piece piece = {v->reply.text, v->reply.n};
     TRY(transport_send(r->net, rank_of(r, w), CHANNEL_CONTROL, &piece, 1, err));
     if (bye && !v->left) {
         v->left = true;
@@ -268,11 +268,11 @@ static enum status run_make(struct server_loop *r, struct error *err)
 static void run_close(struct server_loop *r)
 {
     for (size_t w = 0; r->workers && w < r->server->spec.n_workers; w++)
-        wire_buffer_close(&r->workers[w].reply);
+        buffer_close(&r->workers[w].reply);
     for (size_t i = 0; r->senders && i < r->server->n_senders; i++) sender_close(&r->senders[i]);
     relay_destroy(r->relay);
-    wire_buffer_close(&r->failure);
-    wire_buffer_close(&r->squares);
+    buffer_close(&r->failure);
+    buffer_close(&r->squares);
     arena_close(&r->arena);
 }
 

@@ -113,8 +113,8 @@ void client_destroy(struct client *c)
     if (!c) return;
     for (size_t i = 0; i < c->n_links; i++) {
         link_close(&c->links[i]);
-        wire_buffer_close(&c->calls[i].request);
-        wire_buffer_close(&c->calls[i].reply);
+        buffer_close(&c->calls[i].request);
+        buffer_close(&c->calls[i].reply);
     }
     link_close(&c->relay);
     for (size_t i = 0; c->exchanges && i < c->depth; i++)

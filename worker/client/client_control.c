@@ -10,10 +10,10 @@ static enum status ask_one(struct client *c, size_t i, struct error *err)
 {
     struct server_call *call = &c->calls[i];
     TRY(wire_finish(&call->request, err));
-    const struct message request = {.data = call->request.data, .bytes = call->request.bytes};
+    const struct message request = {.data = (const void *)call->request.text, .bytes = call->request.n};
     if (c->port) {
         TRY(c->port->control(c->port->server, &request, &call->reply, err));
-        call->got = (struct message){.data = call->reply.data, .bytes = call->reply.bytes};
+        call->got = (struct message){.data = (const void *)call->reply.text, .bytes = call->reply.n};
         return ST_OK;
     }
     const struct piece piece = {request.data, request.bytes};

@@ -7,7 +7,7 @@
 
 /* A request to one server. */
 struct server_call {
-    struct wire_buffer request, reply; /* reply only when local */
+    struct buffer request, reply; /* reply only when local */
     struct message got;
     struct wire_reader reader; /* of the reply */
     size_t files_saved; /* by the newest save */

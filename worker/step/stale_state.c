@@ -95,7 +95,7 @@ static enum status take_rows(void *arg, size_t worker, const struct message *m,
 enum status stale_state_gather(struct stale_state *state, const struct crew *crew,
                                struct error *err)
 {
-    struct wire_buffer b = {0};
+    struct buffer b = {0};
     wire_begin_reply(&b, ST_OK, NULL);
     for (size_t i = 0; i < state->n_steps * state->n_tables; i++) {
         const struct stale_rows *own = &state->rows[i];
@@ -106,9 +106,9 @@ enum status stale_state_gather(struct stale_state *state, const struct crew *cre
     }
     enum status st = wire_finish(&b, err);
     if (st == ST_OK)
-        st = crew_gather(crew, b.data, b.bytes, "stale embedding rows", take_rows, state,
-                         err);
-    wire_buffer_close(&b);
+        st =
+            crew_gather(crew, b.text, b.n, "stale embedding rows", take_rows, state, err);
+    buffer_close(&b);
     return st;
 }
 

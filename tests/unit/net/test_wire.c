@@ -298,24 +298,24 @@ static void test_huge_sizes_are_refused(void **state)
 static void test_foreign_messages_are_named(void **state)
 {
     (void)state;
-    struct wire_buffer b = {0};
+    struct buffer b = {0};
     struct wire_reader r;
     struct error err;
     wire_begin(&b, WIRE_STATS);
     assert_int_equal(wire_finish(&b, NULL), ST_OK);
-    const struct message m = {b.data, b.bytes};
+    const struct message m = {(const void *)b.text, b.n};
     assert_int_equal(wire_open(&m, &r, &err), ST_OK);
-    b.data[4]++;
+    b.text[4]++;
     assert_int_equal(wire_open(&m, &r, &err), ST_PEER);
     assert_non_null(strstr(err.text, "protocol version 2, expected 1"));
-    b.data[4]--;
-    b.data[6] = 200;
+    b.text[4]--;
+    b.text[6] = (char)200;
     assert_int_equal(wire_open(&m, &r, &err), ST_PEER);
     assert_non_null(strstr(err.text, "unknown kind 200"));
-    b.data[0] = 'X';
+    b.text[0] = 'X';
     assert_int_equal(wire_open(&m, &r, &err), ST_PEER);
     assert_non_null(strstr(err.text, "MTPS"));
-    wire_buffer_close(&b);
+    buffer_close(&b);
 }
 
 /* A reply that carries a failure gives its status, text and hint on the other
@@ -323,32 +323,32 @@ static void test_foreign_messages_are_named(void **state)
 static void test_failures_travel(void **state)
 {
     (void)state;
-    struct wire_buffer b = {0};
+    struct buffer b = {0};
     struct wire_reader r;
     struct error err, got;
     error_set(&err, ST_IO, "disk full");
     error_hint(&err, ST_IO, "make room");
     wire_begin_reply(&b, ST_IO, &err);
     assert_int_equal(wire_finish(&b, NULL), ST_OK);
-    const struct message m = {b.data, b.bytes};
+    const struct message m = {(const void *)b.text, b.n};
     assert_int_equal(wire_open_reply(&m, &r, &got), ST_IO);
     assert_string_equal(got.text, "disk full");
     assert_string_equal(got.hint, "make room");
-    wire_buffer_close(&b);
+    buffer_close(&b);
 }
 
 /* Leftover bytes and missing ones are both refused by wire_close. */
 static void test_reader_counts_every_byte(void **state)
 {
     (void)state;
-    struct wire_buffer b = {0};
+    struct buffer b = {0};
     struct wire_reader r;
     char text[8];
     wire_begin(&b, WIRE_LOAD);
     wire_put_text(&b, "path");
     wire_put(&b, 7);
     assert_int_equal(wire_finish(&b, NULL), ST_OK);
-    const struct message m = {b.data, b.bytes};
+    const struct message m = {(const void *)b.text, b.n};
     assert_int_equal(wire_open(&m, &r, NULL), ST_OK);
     assert_true(wire_get_text(&r, text, sizeof text));
     assert_string_equal(text, "path");
@@ -359,14 +359,14 @@ static void test_reader_counts_every_byte(void **state)
     assert_int_equal(wire_close(&r, NULL), ST_PEER);
     assert_int_equal(wire_open(&m, &r, NULL), ST_OK);
     assert_false(wire_get_text(&r, text, 4));
-    wire_buffer_close(&b);
+    buffer_close(&b);
 }
 
 /* Dense floats, files and statistics come back as they were. */
 static void test_control_parts_come_back(void **state)
 {
     (void)state;
-    struct wire_buffer b = {0};
+    struct buffer b = {0};
     struct wire_reader r;
     const uint8_t decay[3] = {1, 0, 1};
     const struct wire_dense d = {.step = 5,
@@ -394,7 +394,7 @@ static void test_control_parts_come_back(void **state)
     wire_put_file(&b, &f);
     wire_put_stats(&b, &s);
     assert_int_equal(wire_finish(&b, NULL), ST_OK);
-    const struct message m = {b.data, b.bytes};
+    const struct message m = {(const void *)b.text, b.n};
     struct wire_dense d2;
     struct wire_file f2;
     struct wire_stats s2;
@@ -416,7 +416,7 @@ static void test_control_parts_come_back(void **state)
     assert_string_equal(f2.name, f.name);
     assert_int_equal(f2.digest_high, 2);
     assert_true(s2.busy_s == 1.5 && s2.rows == 3);
-    wire_buffer_close(&b);
+    buffer_close(&b);
 }
 
 /* Every allocation that can fail gives ST_NOMEM, never a crash. */

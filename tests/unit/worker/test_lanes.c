@@ -103,7 +103,7 @@ static void check(size_t n_lanes, size_t first, size_t end, uint32_t empty_mask,
     uint64_t bytes = 0, most = lanes_message_bytes(l);
     for (size_t i = 0; i < pieces.n; i++) bytes += pieces.v[i].bytes;
     uint64_t sections = 8 * (4 * n_parts + 1); /* each ends on 8 bytes */
-    assert_in_range(bytes, 1, pieces.head.bytes + most + sections);
+    assert_in_range(bytes, 1, pieces.head.n + most + sections);
     assert_in_range(most, 1, f->n * (N_PARAMS * 4 + MAX_KEYS * (8 + 4 + DIM * 4 + 8)));
     wire_pieces_close(&pieces);
 
