@@ -388,7 +388,7 @@ static void huge_headers_are_refused(void **state)
     for (size_t i = 0; i < BIG; i += 2) memcpy(text + i, i ? ",1" : "[1", 2);
     strcpy(text + BIG, "]");
     sprintf(value, "\"step\": %s", text);
-    forge(s, "\"step\": 12", value, "more values");
+    forge(s, "\"step\": 12", value, "too many values");
     mem_free(text);
     mem_free(value);
 }
