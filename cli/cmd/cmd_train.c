@@ -73,7 +73,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 
 static const struct argp_option options[] = {
     {"servers", 's', "S", 0, "under mpirun: number of ranks that act as parameter servers", 0},
-    {"servers-on", 'o', "HOSTS", 0, "comma-separated hosts that may run parameter servers", 0},
+    {"servers-on", 'o', "HOSTS", 0, "comma-separated names of the hosts that may run parameter servers", 0},
     {"dry-run", 'd', NULL, 0, "prepare the data and print the job's resource needs, without "
                               "training", 0},
     {"until", 'u', "STEP", 0,

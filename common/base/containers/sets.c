@@ -34,7 +34,7 @@ static void *resize(void *block, size_t used, size_t max)
     void *p = mem_alloc(max);
     if (!p) return NULL;
     mem_large(p, max);
-    if (used) memcpy(p, block, used);
+    if (block) memcpy(p, block, used);
     mem_free(block);
     return p;
 }

@@ -16,6 +16,14 @@ run "$MTPS" train small.yaml --epochs 2
 same "a key given as an option is refused" 64 "$code"
 check "and told its --set" grep -q -- '--set train.epochs=2' "$err"
 
+# With texts of certain lengths, argp puts the indentation of a description before its option.
+# Another wording of a text above that option mends it.
+for command in $("$MTPS" --help | sed -n 's/^  \([a-z][a-z-]*\) .*/\1/p') "data synth"; do
+    read -ra words <<<"$command"
+    same "the options of '$command' are laid out" "misplaced:" "misplaced:$("$MTPS" "${words[@]}" --help |
+        grep -A1 -E '^  -.,  +--|^ {7,}--[a-z-]+(=[^ ]+)?$' | grep -B1 '^[a-z]')"
+done
+
 # A shell pattern can name more files than a list of arguments holds.
 mapfile -t many < <(seq 20000)
 too_many() { expect_error 64 "too many .*: the limit is [0-9]+" "$1 refuses a list that is too long" "$MTPS" "$@"; }

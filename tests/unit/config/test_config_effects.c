@@ -60,12 +60,37 @@ static const char *const contexts[][3] = {
 };
 
 /* Every key accepts at least two of these, or two of its own words. */
-static const char *const values[] = {
-    "4",      "8",       "0.25",    "0.5",          "true",         "false",
-    "user",   "item",    "[4]",     "[8, 4]",       "[user, item]", "[item, user]",
-    "{a: 1}", "{a: 2}",  "log1p",   "minmax",       "4 steps",      "8 steps",
-    "click",  "like",    "auc",     "logloss",      "[click, like]", "[like, click]",
-    "[user, f]", "[f, user]", "f", "g", "[item, item]", "[a, '{file}']", "[b, '{file}']"};
+static const char *const values[] = {"4",
+                                     "8",
+                                     "0.25",
+                                     "0.5",
+                                     "true",
+                                     "false",
+                                     "user",
+                                     "item",
+                                     "[4]",
+                                     "[8, 4]",
+                                     "[user, item]",
+                                     "[item, user]",
+                                     "{a: 1}",
+                                     "{a: 2}",
+                                     "log1p",
+                                     "minmax",
+                                     "4 steps",
+                                     "8 steps",
+                                     "click",
+                                     "like",
+                                     "auc",
+                                     "logloss",
+                                     "[click, like]",
+                                     "[like, click]",
+                                     "[user, f]",
+                                     "[f, user]",
+                                     "f",
+                                     "g",
+                                     "[item, item]",
+                                     "[a, '{file}']",
+                                     "[b, '{file}']"};
 
 static bool is_leaf(const struct option *o)
 {
@@ -129,7 +154,8 @@ static void settable_path(const char *path, char out[MAX_TEXT])
 static const char *value_to_try(const struct option *o, size_t i)
 {
     if (o->type == OPTION_ENUM) return o->names[i];
-    if (o->type == OPTION_CHOICE) return i < o->group->n ? o->group->options[i].key : NULL;
+    if (o->type == OPTION_CHOICE)
+        return i < o->group->n ? o->group->options[i].key : NULL;
     return i < COUNT(values) ? values[i] : NULL;
 }
 

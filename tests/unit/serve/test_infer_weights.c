@@ -154,7 +154,8 @@ static void weights_are_numbers(void **state)
     float scores[2 * MOST];
     rows[f->n_inputs + f->tags] = mtps_text("1:2 4:much");
     assert_int_equal(mtps_score(f->scorer, rows, 2, scores, &f->err), MTPS_DATA);
-    assert_non_null(strstr(f->err.text, "invalid weight in the list item '4:much': not a number"));
+    assert_non_null(
+        strstr(f->err.text, "invalid weight in the list item '4:much': not a number"));
     assert_int_equal(f->err.row, 1);
 }
 
