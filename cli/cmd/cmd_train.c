@@ -73,7 +73,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 
 static const struct argp_option options[] = {
     {"servers", 's', "S", 0, "under mpirun: number of ranks that act as parameter servers", 0},
-    {"servers-on", 'o', "HOSTS", 0, "comma-separated names of the hosts that may run parameter servers", 0},
+    {"servers-on", 'o', "HOSTS", 0, "comma-separated hosts that may run parameter servers", 0},
     {"dry-run", 'd', NULL, 0, "prepare the data and print the job's resource needs, without "
                               "training", 0},
     {"until", 'u', "STEP", 0,
@@ -81,7 +81,7 @@ static const struct argp_option options[] = {
      "the command again without --until to resume",
      0},
     {"pause-fd", KEY_PAUSE_FD, "FD", OPTION_HIDDEN, "for mtps compare: see worker/pause.h", 0},
-    {"resume", 'r', "auto|require|never", 0,
+    {"resume", 'r', "WHEN", 0,
      "whether to resume from the newest checkpoint in the run directory: auto resumes if there is "
      "one, require fails if there is none, never fails if there is one (default: auto)", 0},
     {0}};

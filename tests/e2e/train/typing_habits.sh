@@ -17,7 +17,7 @@ same "a key given as an option is refused" 64 "$code"
 check "and told its --set" grep -q -- '--set train.epochs=2' "$err"
 
 # With texts of certain lengths, argp puts the indentation of a description before its option.
-# Another wording of a text above that option mends it.
+# A shorter name for the value of that option mends it.
 for command in $("$MTPS" --help | sed -n 's/^  \([a-z][a-z-]*\) .*/\1/p') "data synth"; do
     read -ra words <<<"$command"
     same "the options of '$command' are laid out" "misplaced:" "misplaced:$("$MTPS" "${words[@]}" --help |
