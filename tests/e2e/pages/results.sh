@@ -5,7 +5,6 @@ before() {
     shorten compare --seeds 2 --set train.max_steps=2
     shorten bench --set train.batch_size=256
     shrink '-n 300000' '-n 3000'
-    shrink '/usr/bin/time -v ' ''
 }
 
 after() {
