@@ -14,4 +14,7 @@ fi
 if [ "$ranks" -gt "$(nproc)" ]; then
     flags+=(--mca mpi_yield_when_idle 1)
 fi
+# On a crowded machine mpirun can see a rank exit before it sees its MPI_Finalize, and then fails a
+# job that has succeeded. A rank that fails or is killed still ends the job.
+export OMPI_MCA_orte_allowed_exit_without_sync=1
 exec mpirun "${flags[@]}" "$@" </dev/null

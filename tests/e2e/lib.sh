@@ -18,6 +18,8 @@ children=()
 # Tests run at the same time, so each has its own folder for temporary files: two mpiruns would race
 # to create and remove one session folder. Some tests run commands as another user.
 export TMPDIR=$work.tmp OMPI_MCA_orte_tmpdir_base=$work.tmp
+# launch/local.sh says why a crowded machine needs this.
+export OMPI_MCA_orte_allowed_exit_without_sync=1
 mkdir -m 1777 "$TMPDIR"
 # At every start, mpirun and each rank would load hwloc's plugins to look for GPUs and PCI devices.
 export HWLOC_PLUGINS_PATH=$TMPDIR/no-plugins

@@ -7,6 +7,8 @@ shift 2
 # Jobs that run at the same time would race to create and remove one session folder.
 OMPI_MCA_orte_tmpdir_base=$(mktemp -d)
 export OMPI_MCA_orte_tmpdir_base
+# launch/local.sh says why a crowded machine needs this.
+export OMPI_MCA_orte_allowed_exit_without_sync=1
 trap 'rm -rf "$OMPI_MCA_orte_tmpdir_base"' EXIT
 out=$("$@" 2>&1)
 code=$?

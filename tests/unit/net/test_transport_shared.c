@@ -272,7 +272,7 @@ static void test_wrong_notes(void **state)
     expect_refusal(getpid(), &bad, 5000, "size");
     bad = good;
     bad.version = 7;
-    expect_refusal(getpid(), &bad, 5000, "start");
+    expect_refusal(getpid(), &bad, 5000, "header differs");
     bad = good;
     bad.fd = 12345;
     expect_refusal(getpid(), &bad, 5000, "No such file");
