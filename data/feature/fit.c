@@ -56,6 +56,7 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
     }
     size_t tasks = s->settings->n_tasks + 1;
     f->columns = arena_take(f->arena, s->n_dense + 1, sizeof *f->columns);
+    f->observed = arena_take(f->arena, s->plan->n_number + 1, sizeof *f->observed);
     f->borders = arena_take(f->arena, s->n_features + 1, sizeof *f->borders);
     f->levels = arena_take(f->arena, s->n_one_hot + 1, sizeof *f->levels);
     f->n_levels = arena_take(f->arena, s->n_one_hot + 1, sizeof *f->n_levels);
@@ -65,8 +66,9 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
     f->funnel = arena_take(f->arena, tasks, sizeof *f->funnel);
     f->distinct_share = arena_take(f->arena, s->n_ids + 1, sizeof *f->distinct_share);
     f->mean_per_row = arena_take(f->arena, s->n_ids + 1, sizeof *f->mean_per_row);
-    if (!f->columns || !f->borders || !f->levels || !f->n_levels || !f->presence ||
-        !f->base || !f->labels || !f->funnel || !f->distinct_share || !f->mean_per_row) {
+    if (!f->columns || !f->observed || !f->borders || !f->levels || !f->n_levels ||
+        !f->presence || !f->base || !f->labels || !f->funnel || !f->distinct_share ||
+        !f->mean_per_row) {
         fit_destroy(f);
         return no_memory(err);
     }

@@ -4,14 +4,21 @@
 #include "common/base/mem.h"
 #include "data/feature/fit_impl.h"
 
-/* Names: fit/feature/NAME/{default,statistics,borders,levels}, fit/feature/NAME/repeat,
- * fit/task/NAME. Everything is found by name, so the order of features may change. */
+/* Names: fit/feature/NAME/{default,statistics,borders,levels,repeat}, fit/task/NAME and
+ * observed/NAME. Everything is found by name, so the order of features may change. */
 
-enum { REPEAT = 2, LABELS = 2 };
+enum { REPEAT = 2, LABELS = 2, OBSERVED = sizeof(struct fit_observed) / sizeof(double) };
 
 static enum status no_memory(struct error *err)
 {
     return mem_error(err, "statistics", sizeof(struct named_array));
+}
+
+/* How many numbers feature i has. */
+static size_t numbers_of(const struct schema *s, size_t i)
+{
+    const struct schema_feature *g = &s->features[i];
+    return g->kind == FEATURE_DENSE ? g->width : g->kind == FEATURE_ID && g->cfg->bucketize;
 }
 
 /* ---- listing ---- */
@@ -30,6 +37,12 @@ static bool add(struct fit *f, const char *name, enum dtype type, size_t rows,
 static const char *feature_array(struct fit *f, const char *feature, const char *what)
 {
     return arena_printf(f->arena, "fit/feature/%s/%s", feature, what);
+}
+
+/* Outside fit/, because scoring does not need it and bundles leave it out. */
+static const char *observed_array(struct fit *f, const char *feature)
+{
+    return arena_printf(f->arena, "observed/%s", feature);
 }
 
 static bool list_dense(struct fit *f, const struct schema_feature *g)
@@ -58,7 +71,7 @@ static bool list_id(struct fit *f, size_t i, const struct schema_feature *g)
 enum status fit_list_arrays(struct fit *f, struct error *err)
 {
     const struct schema *s = f->schema;
-    size_t most = 2 * s->n_features + s->settings->n_tasks + 1;
+    size_t most = 3 * s->n_features + s->settings->n_tasks + 1;
     f->arrays = arena_take(f->arena, most, sizeof *f->arrays);
     f->n_arrays = 0;
     bool ok = f->arrays != NULL;
@@ -71,6 +84,11 @@ enum status fit_list_arrays(struct fit *f, struct error *err)
         else
             ok = add(f, feature_array(f, g->name, "levels"), DTYPE_U64,
                      f->n_levels[g->place], 0, f->levels[g->place]);
+        if (!ok || !numbers_of(s, i)) continue;
+        const struct fit_observed *o = &f->observed[s->plan->features[i].at];
+        if (o->count != FIT_COUNT_UNKNOWN)
+            ok = add(f, observed_array(f, g->name), DTYPE_F64, numbers_of(s, i),
+                     OBSERVED, o);
     }
     for (size_t k = 0; ok && k < s->settings->n_tasks; k++) {
         double labels[LABELS] = {f->presence[k], f->base[k]};
@@ -164,6 +182,20 @@ static enum status restore_levels(struct fit *f, const struct fit_source *from,
     return ST_OK;
 }
 
+static void restore_observed(struct fit *f, const struct fit_source *from, size_t i)
+{
+    const struct schema *s = f->schema;
+    size_t n = numbers_of(s, i);
+    if (!n) return;
+    struct fit_observed *o = &f->observed[s->plan->features[i].at];
+    const char *name = observed_array(f, s->features[i].name);
+    const struct named_array *a = name ? from->find(from->arg, name) : NULL;
+    if (a && a->type == DTYPE_F64 && a->rows == n && a->cols == OBSERVED)
+        memcpy(o, a->data, n * sizeof *o);
+    else
+        for (size_t j = 0; j < n; j++) o[j].count = FIT_COUNT_UNKNOWN;
+}
+
 static enum status restore(struct fit *f, const struct fit_source *from, struct error *err)
 {
     const struct schema *s = f->schema;
@@ -175,6 +207,7 @@ static enum status restore(struct fit *f, const struct fit_source *from, struct 
             TRY(restore_id(f, from, i, g, err));
         else
             TRY(restore_levels(f, from, g, err));
+        restore_observed(f, from, i);
     }
     for (size_t k = 0; k < s->settings->n_tasks; k++) {
         const struct named_array *a;

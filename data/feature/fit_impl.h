@@ -13,9 +13,17 @@ struct fit_column {
     double stat[MAX_TRANSFORMS][2];
 };
 
+/* The values that a number had in the training rows, before `default` and transforms.
+ * count is that of the values that were not missing; low and high are 0 without any. */
+struct fit_observed {
+    double count, low, high;
+};
+enum { FIT_COUNT_UNKNOWN = -1 }; /* in bundles and in older checkpoints */
+
 struct fit {
     const struct schema *schema;
     struct fit_column *columns; /* [n_dense] */
+    struct fit_observed *observed; /* [n_number]: dense columns, then bucketized ones */
     float **borders;            /* [n_features] of bucketized ones: [bucketize - 1] */
     uint64_t **levels;          /* [n_one_hot] keys, most frequent first */
     size_t *n_levels;

@@ -11,7 +11,7 @@
 #include "data/prepared/fit/fit_sample.h"
 
 /* Of what statistics come to: another number when the same rows give other ones. */
-enum { STATISTICS_VERSION = 2, LABEL_COLUMNS = 4, FUNNEL_COLUMNS = 3 };
+enum { STATISTICS_VERSION = 3, LABEL_COLUMNS = 4, FUNNEL_COLUMNS = 3 };
 
 struct fitting {
     const struct dataset *d;

@@ -6,6 +6,7 @@
 
 #include "common/base/mem.h"
 #include "common/math/target.h"
+#include "data/feature/fit_values.h"
 #include "data/prepared/fit/fit_levels.h"
 
 /* Quantiles are exact up to this many numbers; beyond it they are those of an
@@ -84,7 +85,7 @@ static void count_numbers(struct fit_counter *g, size_t k, uint64_t first)
 {
     const struct fit_column *c = &g->fit->columns[k];
     size_t t = settled(g, k), width = g->fit->schema->plan->n_number;
-    bool raw = !g->pass && (c->cfg->default_mean || c->cfg->n_transforms);
+    bool raw = !g->pass;
     bool transformed = g->mean_known[k] && !is_done(g, k);
     for (size_t i = 0; (raw || transformed) && i < g->block->n; i++) {
         if (!dataset_is_selected(g->d, first + i)) continue;
@@ -221,7 +222,6 @@ static int compare_floats(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Border i of n buckets is the smallest number that i/n of the numbers lie below. */
 static enum status take_borders(struct fit_counter *g, struct error *err)
 {
     const struct schema *s = g->fit->schema;
@@ -231,8 +231,10 @@ static enum status take_borders(struct fit_counter *g, struct error *err)
         qsort(g->values[f], n, sizeof(float), compare_floats);
         float *borders = arena_take(g->fit->arena, buckets, sizeof *borders);
         if (!borders) return no_memory(err);
-        for (size_t i = 1; i < buckets; i++)
-            borders[i - 1] = n ? g->values[f][(size_t)((__uint128_t)n * i / buckets)] : 0;
+        fit_choose_boundaries(g->values[f], NULL, n, buckets, borders);
+        if (n)
+            g->fit->observed[s->plan->features[f].at] =
+                (struct fit_observed){(double)n, g->values[f][0], g->values[f][n - 1]};
         g->fit->borders[f] = borders;
     }
     return ST_OK;
@@ -349,7 +351,7 @@ static void end_pass(struct fit_counter *g)
 static bool next_pass(const struct fit_counter *g, struct block_shape *shape)
 {
     const struct prepared *p = g->d->file;
-    bool needed[N_COLUMNS] = {[COL_NUMBERS] = g->needs_values}, any = false;
+    bool needed[N_COLUMNS] = {[COL_NUMBERS] = g->needs_values || !g->pass}, any = false;
     for (int c = COL_LENGTHS; !g->pass && c <= COL_DURATIONS; c++) needed[c] = true;
     for (size_t k = 0; k < p->schema->n_dense; k++) needed[COL_NUMBERS] |= !is_done(g, k);
     for (size_t k = 0; k < p->schema->n_one_hot; k++) {
@@ -384,6 +386,10 @@ enum status counter_finish(struct fit_counter *g, struct error *err)
     if (g->nth) end_pass(g);
     for (struct block_shape shape = {0}; next_pass(g, &shape); end_pass(g))
         TRY(read_pass(g, &shape, err));
+    for (size_t k = 0; k < g->fit->schema->n_dense; k++)
+        g->fit->observed[k] =
+            (struct fit_observed){(double)g->raw[k].n, g->raw[k].low, g->raw[k].high};
+    fit_settle_constants(g->fit, dataset_rows(g->d));
     TRY(check_logs(g, err));
     take_lengths(g);
     TRY(take_borders(g, err));

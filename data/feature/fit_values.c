@@ -1,0 +1,128 @@
+#include "data/feature/fit_values.h"
+
+#include <float.h>
+#include <math.h>
+
+/* ---- bucket boundaries ---- */
+
+struct sorted {
+    const float *values;
+    const uint64_t *counts;
+    size_t n;
+};
+
+/* The examples that have the value at *at. Moves *at to the next larger value. */
+static double take_value(const struct sorted *s, size_t *at)
+{
+    uint64_t count = 0;
+    float value = s->values[*at];
+    do count += s->counts ? s->counts[*at] : 1;
+    while (++*at < s->n && s->values[*at] == value);
+    return (double)count;
+}
+
+/* Frequent values get a bucket each. All others are rare. */
+struct frequent {
+    double least; /* examples that make a value frequent */
+    size_t n;
+    double rare; /* examples with rare values */
+};
+
+static struct frequent count_frequent(const struct sorted *s, double least)
+{
+    struct frequent f = {.least = least};
+    for (size_t at = 0; at < s->n;) {
+        double count = take_value(s, &at);
+        if (count >= least)
+            f.n++;
+        else
+            f.rare += count;
+    }
+    return f;
+}
+
+/* Each frequent value lowers the share of the remaining buckets, which can make more
+ * values frequent. */
+static struct frequent find_frequent(const struct sorted *s, size_t buckets)
+{
+    struct frequent f = count_frequent(s, INFINITY);
+    while (f.rare > 0 && f.n < buckets) {
+        struct frequent more = count_frequent(s, f.rare / (double)(buckets - f.n));
+        if (more.n == f.n) break;
+        f = more;
+    }
+    return f;
+}
+
+/* Whether a bucket with `filled` examples of rare values ends before a value with `next`
+ * examples. `rest` and `buckets` include this bucket. */
+static bool ends_before(const struct frequent *rest, size_t buckets, double filled,
+                        double next)
+{
+    if (buckets <= rest->n) return false;
+    size_t spare = buckets - rest->n;
+    if (next < rest->least) return filled + next / 2 >= rest->rare / (double)spare;
+    /* The last spare bucket goes to the side that has more examples. */
+    return spare > 1 || 2 * filled >= rest->rare;
+}
+
+void fit_choose_boundaries(const float *values, const uint64_t *counts, size_t n,
+                           size_t buckets, float *boundaries)
+{
+    const struct sorted s = {values, counts, n};
+    struct frequent rest = find_frequent(&s, buckets);
+    size_t chosen = 0;
+    double filled = 0;
+    bool has_frequent = false;
+    for (size_t at = 0; at < n && chosen + 1 < buckets;) {
+        float value = values[at];
+        double count = take_value(&s, &at);
+        if (has_frequent ||
+            (filled > 0 && ends_before(&rest, buckets - chosen, filled, count))) {
+            boundaries[chosen++] = value;
+            rest.rare -= filled;
+            rest.n -= has_frequent;
+            filled = 0;
+        }
+        has_frequent = count >= rest.least;
+        if (!has_frequent) filled += count;
+    }
+    float last = chosen ? boundaries[chosen - 1] : n ? values[0] : 0;
+    while (chosen + 1 < buckets) boundaries[chosen++] = last;
+}
+
+/* ---- constant columns ---- */
+
+bool fit_is_rounding_noise(double low, double high)
+{
+    double spread = high - low;
+    /* A spread of 1 or more is a better divisor than the 1 that would replace it. */
+    return spread < 1 && spread <= 4 * (double)FLT_EPSILON * fmax(fabs(low), fabs(high));
+}
+
+static void settle_column(struct fit_column *c, const struct fit_observed *o,
+                          uint64_t rows)
+{
+    double low = o->count > 0 ? o->low : c->default_value;
+    double high = o->count > 0 ? o->high : c->default_value;
+    if (o->count < (double)rows) {
+        low = fmin(low, c->default_value);
+        high = fmax(high, c->default_value);
+    }
+    if (fit_is_rounding_noise(low, high)) high = low;
+    /* Transforms keep the order of numbers, so the two ends tell. */
+    for (size_t t = 0; t < c->cfg->n_transforms; t++) {
+        double x = fit_transform_first(c, low, t);
+        if (x != fit_transform_first(c, high, t)) continue;
+        enum transform_kind kind = c->cfg->transform[t].kind;
+        if (kind != TRANSFORM_STANDARDIZE && kind != TRANSFORM_MINMAX) continue;
+        c->stat[t][0] = x;
+        c->stat[t][1] = kind == TRANSFORM_MINMAX ? x : 0;
+    }
+}
+
+void fit_settle_constants(struct fit *f, uint64_t rows)
+{
+    for (size_t k = 0; k < f->schema->n_dense; k++)
+        settle_column(&f->columns[k], &f->observed[k], rows);
+}
