@@ -15,12 +15,14 @@ enum { MAX_NAMES = 4096 };
 struct args {
     struct scoring_args scoring;
     const char *input[MAX_NAMES], *keep[MAX_NAMES];
+    const char *keep_as[MAX_NAMES]; /* the names of keep in the output */
     size_t n_input, n_keep;
+    struct arena arena; /* owns the names that differ from keep */
     const char *bundle, *where, *output;
     enum score_format format;
     enum model_side vectors; /* N_SIDES: scores */
     unsigned precision;
-    bool precision_given;
+    bool precision_given, escape_formulas;
 };
 
 /* Column names; arg is cut in place. */
@@ -66,6 +68,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         a->precision = cli_precision(state, arg);
         a->precision_given = true;
         return 0;
+    case 'x' + 256:
+        a->escape_formulas = true;
+        return 0;
     case 'v' + 256:
         a->vectors = cli_choice(state, "--vectors", arg, "user, item") ? SIDE_ITEM : SIDE_USER;
         return 0;
@@ -77,6 +82,8 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         if (a->bundle && a->vectors != N_SIDES) argp_error(state,
             "--vectors requires --ckpt, not --bundle");
         if (a->precision_given && !a->bundle) argp_error(state, "--precision requires --bundle");
+        if (a->escape_formulas && a->format == SCORE_JSONL)
+            argp_error(state, "--escape-formulas requires --format csv or tsv");
         if (a->where && !a->n_input) argp_error(state, "--where requires --input");
         return 0;
     default:
@@ -91,7 +98,11 @@ static const struct argp_option options[] = {
     {"data", 0, NULL, OPTION_ALIAS, NULL, 0},
     {"where", 'w', "EXPR", 0, "score only the rows of --input for which this expression is true", 0},
     {"keep", 'e', "COL,...", 0, "input columns to copy to the output, before the scores; put a "
-                                "name that contains commas in double quotes", 0},
+                                "name that contains commas in double quotes; a column with the "
+                                "name of a task is written as NAME_input", 0},
+    {"escape-formulas", 'x' + 256, NULL, 0, "for spreadsheets: put an apostrophe before text that "
+                                            "begins with =, +, -, @, a tab or a CR; negative "
+                                            "numbers are not changed", 0},
     {"output", 'o', "FILE", 0, "file to write (default: standard output)", 0},
     {"format", 'f', "csv|tsv|jsonl", 0, "output format (default: csv)", 0},
     {"precision", 'p' + 256, "f32|bf16", 0, "with --bundle: " CLI_PRECISION_HELP, 0},
@@ -155,24 +166,6 @@ static enum status check_output(const struct args *a, const struct settings *s,
     return ST_OK;
 }
 
-/* A name that stands twice in a header line cannot be told apart. */
-static enum status check_keep(const struct args *a, const struct settings *s, struct error *err)
-{
-    for (size_t i = 0; i < a->n_keep; i++) {
-        for (size_t k = 0; k < i; k++)
-            if (!strcmp(a->keep[i], a->keep[k]))
-                return error_set(err, ST_USAGE, "--keep: column \"%s\" is given twice", a->keep[i]);
-        for (size_t k = 0; k < s->n_scores; k++) {
-            if (strcmp(a->keep[i], s->scores[k].name) != 0) continue;
-            error_set(err, ST_USAGE, "--keep: column \"%s\" has the name of a task, so it would "
-                                     "clash with that task's score column",
-                      a->keep[i]);
-            return error_hint(err, ST_USAGE, "leave it out of --keep");
-        }
-    }
-    return ST_OK;
-}
-
 /* TASK_0 up to its vector's width. */
 static bool is_column_of(const char *name, const char *task, size_t width)
 {
@@ -182,23 +175,48 @@ static bool is_column_of(const char *name, const char *task, size_t width)
     return digits && !name[n + 1 + digits] && strtoul(name + n + 1, NULL, 10) < width;
 }
 
-static enum status check_vectors(const struct args *a, const struct settings *s, struct error *err)
+static bool is_score_column(const struct args *a, const struct settings *s, const char *name)
 {
     const struct sizes_cfg *layers = &s->model.user.mlp.layers;
-    if (a->vectors == N_SIDES) return ST_OK;
-    if (s->model.type != MODEL_TWO_TOWER) {
-        error_set(err, ST_USAGE, "--vectors: this model has no user or item vectors");
-        return error_hint(err, ST_USAGE, "only two_tower models have vectors; omit --vectors to "
-                                         "get scores");
+    for (size_t k = 0; k < s->n_scores; k++)
+        if (!strcmp(name, s->scores[k].name)) return true;
+    for (size_t k = 0; k < s->n_tasks && a->vectors != N_SIDES; k++)
+        if (is_column_of(name, s->tasks[k].name, layers->v[layers->n - 1])) return true;
+    return false;
+}
+
+static bool is_among(const char *name, const char *const *names, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (!strcmp(name, names[i])) return true;
+    return false;
+}
+
+/* Sets keep_as. Scores always have their own names, so a kept column with such a name,
+ * usually the label, is the one that gets a suffix. */
+static enum status name_kept(struct args *a, const struct settings *s, struct error *err)
+{
+    for (size_t i = 0; i < a->n_keep; i++) {
+        const char *name = a->keep[i];
+        if (is_among(name, a->keep, i))
+            return error_set(err, ST_USAGE, "--keep: column \"%s\" is given twice", name);
+        for (bool taken = is_score_column(a, s, name); taken;) {
+            name = arena_printf(&a->arena, "%s_input", name);
+            if (!name) return mem_error(err, "--keep", strlen(a->keep[i]));
+            taken = is_score_column(a, s, name) || is_among(name, a->keep, a->n_keep) ||
+                    is_among(name, a->keep_as, i);
+        }
+        a->keep_as[i] = name;
     }
-    for (size_t i = 0; i < a->n_keep; i++)
-        for (size_t k = 0; k < s->n_tasks; k++)
-            if (is_column_of(a->keep[i], s->tasks[k].name, layers->v[layers->n - 1]))
-                return error_set(err, ST_USAGE,
-                                 "--keep: column \"%s\" has the same name as an output column of "
-                                 "the vector of task %s",
-                                 a->keep[i], s->tasks[k].name);
     return ST_OK;
+}
+
+static enum status check_vectors(const struct args *a, const struct settings *s, struct error *err)
+{
+    if (a->vectors == N_SIDES || s->model.type == MODEL_TWO_TOWER) return ST_OK;
+    error_set(err, ST_USAGE, "--vectors: this model has no user or item vectors");
+    return error_hint(err, ST_USAGE, "only two_tower models have vectors; omit --vectors to "
+                                     "get scores");
 }
 
 static enum status run(struct args *a, struct job *j, const char *path, struct error *err)
@@ -211,8 +229,8 @@ static enum status run(struct args *a, struct job *j, const char *path, struct e
                                 .keep = a->keep,
                                 .n_keep = a->n_keep,
                                 .keep_option = "--keep"};
-    enum status st = j->leader ? check_keep(a, j->settings, err) : ST_OK;
-    if (st == ST_OK && j->leader) st = check_vectors(a, j->settings, err);
+    enum status st = j->leader ? check_vectors(a, j->settings, err) : ST_OK;
+    if (st == ST_OK && j->leader) st = name_kept(a, j->settings, err);
     if (st == ST_OK && j->leader) st = check_output(a, j->settings, &input, path, err);
     TRY(job_agree(j, st, "checking --keep, --vectors and -o", err));
     TRY(scoring_open(j, &data, path, a->scoring.ckpt, err));
@@ -221,8 +239,10 @@ static enum status run(struct args *a, struct job *j, const char *path, struct e
         .scorer = {j->session, j->session->eval, j->client, &j->crew, j->threads,
                    a->vectors == N_SIDES ? NULL : &a->vectors, NULL, NULL},
         .keep = a->keep,
+        .keep_as = a->keep_as,
         .n_keep = a->n_keep,
         .format = a->format,
+        .escape_formulas = a->escape_formulas,
         .every_row = a->n_input ? !a->where : !j->settings->data.eval.where.text,
         .path = a->output};
     uint64_t rows = 0;
@@ -255,12 +275,14 @@ static enum status run_bundle(struct args *a, struct error *err)
                                                                         : !settings->data.eval.where.text,
                                                 .model = model},
                                        .path = a->output,
+                                       .keep_as = a->keep_as,
                                        .format = a->format,
+                                       .escape_formulas = a->escape_formulas,
                                        .json = a->scoring.common.json};
     enum status st = ST_OK;
     if (!spec.rows.source->files.n)
         st = error_hint(err, error_set(err, ST_USAGE, "data.eval is not given"), "name the files to score with --input");
-    if (st == ST_OK) st = check_keep(a, settings, err);
+    if (st == ST_OK) st = name_kept(a, settings, err);
     if (st == ST_OK) st = check_output(a, settings, &input, model->bundle->path, err);
     if (st == ST_OK) st = predict_bundle(&spec, err);
     settings_destroy(settings);
@@ -289,6 +311,7 @@ int cmd_predict(int argc, char **argv)
     enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
     if (st == ST_OK && a.bundle) {
         st = run_bundle(&a, &err);
+        arena_close(&a.arena);
         free(a.scoring.common.sets);
         return cli_finish(st, &err);
     }
@@ -299,6 +322,7 @@ int cmd_predict(int argc, char **argv)
     int code = job_close(&job, st, &err);
     settings_destroy(settings);
     mem_free(path);
+    arena_close(&a.arena);
     free(a.scoring.common.sets);
     return code;
 }

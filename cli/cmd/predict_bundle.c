@@ -94,7 +94,7 @@ static void begin(struct predicting *p)
     if (p->begun) return;
     p->begun = true;
     const struct score_rows_spec *rows = &p->spec->rows;
-    for (size_t k = 0; k < rows->n_keep; k++) score_text_name(&p->text, rows->keep[k]);
+    for (size_t k = 0; k < rows->n_keep; k++) score_text_name(&p->text, p->spec->keep_as[k]);
     for (size_t k = 0; k < rows->settings->n_scores; k++)
         score_text_name(&p->text, rows->settings->scores[k].name);
     score_text_end(&p->text);
@@ -109,7 +109,7 @@ static enum status write_block(void *arg, const struct scored_block *b, struct e
     for (size_t i = 0; i < b->n; i++) {
         make_scores(p, b, i);
         for (size_t k = 0; k < rows->n_keep; k++)
-            score_text_field(&p->text, rows->keep[k], b->kept[i * rows->n_keep + k]);
+            score_text_field(&p->text, p->spec->keep_as[k], b->kept[i * rows->n_keep + k]);
         for (size_t k = 0; k < s->n_scores; k++)
             score_text_value(&p->text, s->scores[k].name, p->scores[i * s->n_scores + k]);
         score_text_end(&p->text);
@@ -134,7 +134,9 @@ static enum status write_file(struct predicting *p, struct bad_rows *bad, uint64
     spec.arg = p;
     spec.warn = warn;
     TRY(output_open(p->spec->path, &p->output, err));
-    p->text = (struct score_text){.file = output_stream(p->output), .format = p->spec->format};
+    p->text = (struct score_text){.file = output_stream(p->output),
+                                  .format = p->spec->format,
+                                  .escape_formulas = p->spec->escape_formulas};
     enum status st = score_rows(&spec, bad, rows, err);
     if (st == ST_OK) begin(p); /* of no rows, too */
     if (p->text.not_utf8)

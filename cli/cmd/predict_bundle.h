@@ -18,7 +18,9 @@ enum status predict_bundle_open(const char *path, unsigned flags, const struct c
 struct predict_bundle_spec {
     struct score_rows_spec rows; /* all but take and arg */
     const char *path;            /* output; "-" is stdout */
+    const char *const *keep_as;  /* the names of rows.keep in the output */
     enum score_format format;
+    bool escape_formulas;
     bool json; /* the result as JSON on stdout, with metrics where there are labels */
 };
 enum status predict_bundle(const struct predict_bundle_spec *spec, struct error *err) MUST_USE;

@@ -8,6 +8,7 @@
 #include "cli/compare/compare_halving.h"
 #include "cli/compare/compare_plots.h"
 #include "cli/report/run_page.h"
+#include "common/base/text/csv_quote.h"
 #include "common/base/text/number.h"
 #include "common/config/load/yaml.h"
 #include "common/base/os/file.h"
@@ -186,18 +187,14 @@ enum status compare_json(const struct compare *c, json_t **out, struct error *er
 
 /* ---- CSV ---- */
 
+static void put_bytes(void *out, const char *bytes, size_t n)
+{
+    buffer_add(out, bytes, n);
+}
+
 static void put_field(struct buffer *out, const char *text)
 {
-    if (!strpbrk(text, ",\"\n")) {
-        buffer_puts(out, text);
-        return;
-    }
-    buffer_puts(out, "\"");
-    for (const char *t = text; *t; t++) {
-        if (*t == '"') buffer_puts(out, "\"");
-        buffer_add(out, t, 1);
-    }
-    buffer_puts(out, "\"");
+    csv_quote((struct text){text, strlen(text)}, ',', CSV_QUOTE_NO_FORMULA, put_bytes, out);
 }
 
 static void csv_run(const struct compare *c, const struct compare_run *r,

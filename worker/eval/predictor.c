@@ -58,7 +58,7 @@ static void put_header(struct writer *w)
 {
     const struct predict_spec *spec = w->spec;
     const struct settings *settings = spec->scorer.session->spec.settings;
-    for (size_t i = 0; i < spec->n_keep; i++) score_text_name(&w->text, spec->keep[i]);
+    for (size_t i = 0; i < spec->n_keep; i++) score_text_name(&w->text, spec->keep_as[i]);
     size_t n = scorer_width(&spec->scorer) / settings->n_tasks;
     for (size_t k = 0; k < settings->n_tasks && spec->scorer.vectors; k++)
         score_text_vector_name(&w->text, settings->tasks[k].name, n);
@@ -90,7 +90,7 @@ static enum status put_skipped(struct writer *w, uint64_t row, size_t width, str
         TRY(dataset_skipped_at(d, w->skipped, &at, err));
         if (at > row) break;
         for (size_t i = 0; i < spec->n_keep; i++)
-            score_text_field(&w->text, spec->keep[i],
+            score_text_field(&w->text, spec->keep_as[i],
                              dataset_skipped_text(d, w->skipped, spec->keep[i]));
         put_scores(w, w->nothing, width);
     }
@@ -105,7 +105,7 @@ static enum status put_row(struct writer *w, uint64_t row, const float *values, 
     for (size_t i = 0; i < spec->n_keep; i++) {
         struct text t;
         TRY(dataset_kept(spec->scorer.data, spec->keep[i], row, &t, err));
-        score_text_field(&w->text, spec->keep[i], t);
+        score_text_field(&w->text, spec->keep_as[i], t);
     }
     put_scores(w, values, width);
     w->rows++;
@@ -168,7 +168,9 @@ static enum status write_file(const struct predict_spec *spec, const void *own, 
         mem_free(w.nothing);
         return st;
     }
-    w.text = (struct score_text){.file = output_stream(w.output), .format = spec->format};
+    w.text = (struct score_text){.file = output_stream(w.output),
+                                 .format = spec->format,
+                                 .escape_formulas = spec->escape_formulas};
     put_header(&w);
     st = crew_gather(spec->scorer.crew, own, bytes, "scores", write_scores, &w, err);
     if (st == ST_OK) st = put_skipped(&w, UINT64_MAX, width, err);

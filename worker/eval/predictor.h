@@ -10,8 +10,10 @@
 struct predict_spec {
     struct scorer_spec scorer;
     const char *const *keep;
-    size_t n_keep; /* names that are no task and stand once */
+    const char *const *keep_as; /* their names in the output, which are unique in it */
+    size_t n_keep;
     enum score_format format;
+    bool escape_formulas;
     bool every_row;   /* rows that cannot be read have a line, too, with empty scores */
     const char *path; /* common/store/output.h; "-" is stdout */
 };

@@ -3,36 +3,25 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/base/text/csv_quote.h"
 #include "common/base/text/json_quote.h"
 #include "common/base/text/raw_text.h"
-
-static bool has(struct text t, char c)
-{
-    return t.n && memchr(t.s, c, t.n) != NULL;
-}
 
 static char separator_of(const struct score_text *t)
 {
     return t->format == SCORE_TSV ? '\t' : ',';
 }
 
-static void put_quoted(struct score_text *t, struct text v)
-{
-    if (!has(v, separator_of(t)) && !has(v, '"') && !has(v, '\n') && !has(v, '\r')) {
-        fwrite(v.s, 1, v.n, t->file);
-        return;
-    }
-    putc('"', t->file);
-    for (size_t i = 0; i < v.n; i++) {
-        if (v.s[i] == '"') putc('"', t->file);
-        putc(v.s[i], t->file);
-    }
-    putc('"', t->file);
-}
-
 static void put_bytes(void *file, const char *bytes, size_t n)
 {
     fwrite(bytes, 1, n, file);
+}
+
+static void put_quoted(struct score_text *t, struct text v)
+{
+    csv_quote(v, separator_of(t), t->escape_formulas ? CSV_QUOTE_NO_FORMULA : CSV_QUOTE_EXACT,
+              put_bytes, t->file);
+    if (v.n) t->empty = false;
 }
 
 static void put_json(struct score_text *t, struct text v)
@@ -48,6 +37,7 @@ static void begin(struct score_text *t, const char *name)
         putc(separator_of(t), t->file);
     else if (json)
         putc('{', t->file);
+    t->empty = !t->begun && !json;
     t->begun = true;
     if (!json) return;
     put_json(t, raw_text_of(name));
@@ -76,6 +66,7 @@ static void put_value(struct score_text *t, float value)
         fprintf(t->file, "%.9g", (double)value);
     else if (t->format == SCORE_JSONL)
         fputs("null", t->file);
+    if (isfinite(value)) t->empty = false;
 }
 
 void score_text_value(struct score_text *t, const char *name, float value)
@@ -112,6 +103,7 @@ void score_text_vector(struct score_text *t, const char *name, const float *v, s
 void score_text_end(struct score_text *t)
 {
     if (!t->begun) return; /* the header line of jsonl */
+    if (t->empty) fputs("\"\"", t->file);
     fputs(t->format == SCORE_JSONL ? "}\n" : "\n", t->file);
     t->begun = false;
 }

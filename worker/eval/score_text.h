@@ -1,7 +1,8 @@
 /* Scores as text that reads back as what it was.
  *
  *   csv, tsv  a field with the separator, a quote or a line end in it is quoted as
- *             RFC 4180 says; bytes are copied as they are
+ *             RFC 4180 says; bytes are copied as they are. A line whose only field is empty
+ *             is written as "", because most readers skip empty lines
  *   jsonl     one object a line; a byte that is no UTF-8 becomes U+FFFD */
 #ifndef MTPS_WORKER_EVAL_SCORE_TEXT_H
 #define MTPS_WORKER_EVAL_SCORE_TEXT_H
@@ -16,8 +17,10 @@ enum score_format { SCORE_CSV, SCORE_TSV, SCORE_JSONL };
 struct score_text {
     FILE *file;
     enum score_format format;
+    bool escape_formulas; /* csv, tsv: see CSV_QUOTE_NO_FORMULA */
     bool not_utf8; /* set when a byte was replaced */
     bool begun;    /* the line has a field */
+    bool empty;    /* but no byte yet */
 };
 
 /* The fields of the header line (none in jsonl) or of a row, one after another,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import html
 import json
 import os
@@ -129,12 +130,13 @@ class Run:
         """Scores each row of data (by default the evaluation data), with one column per task.
 
         The scores of a pandas table have its index.
-        keep: input columns to put before the scores, as text"""
+        keep: input columns to put before the scores, as text. A column with the name of a task is named NAME_input."""
         pandas = _pandas()
         words = ["predict", f"--ckpt={self._path}", *(["--keep", listed(texts(keep))] if keep else [])]
         left_out: list[str] = []
         if data is not None and frames.is_table(data) and not len(data):
-            return pandas.DataFrame(columns=[*texts(keep), *self.metrics.index], dtype=float)
+            tasks = list(self.metrics.index)
+            return pandas.DataFrame(columns=[*(f"{name}_input" if name in tasks else name for name in texts(keep)), *tasks], dtype=float)
         if data is not None:
             files = [os.path.abspath(path) for path in paths(data, left_out)]
             words += source("data.eval", files) + [f"--input={path}" for path in files]
@@ -146,10 +148,7 @@ class Run:
                 if left_out:  # the model may read one of these
                     error = Error(error.text, "these columns could not be converted and were left out: " + "; ".join(left_out), error.code)
                 raise error from None
-            kept = {name: str for name in texts(keep)}
-            scores = pandas.read_csv(path, dtype=kept, keep_default_na=False, na_values={}, float_precision="round_trip")
-        for name in scores.columns.difference(list(kept)):  # empty: a row that cannot be scored
-            scores[name] = pandas.to_numeric(scores[name], errors="coerce")
+            scores = _read_scores(path, len(texts(keep)))
         index = getattr(data, "index", None)
         if frames.is_table(data) and isinstance(index, pandas.Index):
             scores.index = index
@@ -201,10 +200,23 @@ class Run:
             return {}
 
     def _lines(self) -> list[dict[str, Any]]:
-        """The lines of metrics.jsonl, without a last line that is still being written."""
-        with open(os.path.join(self._path, "metrics.jsonl"), encoding="utf-8") as file:
-            lines = [json.loads(text) for text in file if text.endswith("\n")]
+        """The lines of metrics.jsonl, without incomplete ones, such as a last line that is still being written."""
+        lines = []
+        with open(os.path.join(self._path, "metrics.jsonl"), "rb") as file:
+            for text in file:
+                with contextlib.suppress(ValueError):
+                    lines.append(json.loads(text))
         return [line for line in lines if line["kind"] in ("train", "valid", "eval")]
+
+
+def _read_scores(path: str, n_kept: int) -> pandas.DataFrame:
+    """Reads the output of `mtps predict`: text in the first n_kept columns, then scores, which are NaN for a bad row."""
+    pandas = _pandas()
+    options = {"keep_default_na": False, "skip_blank_lines": False}
+    names = list(pandas.read_csv(path, nrows=0, **options).columns)
+    types = {name: str if i < n_kept else float for i, name in enumerate(names)}
+    missing = {name: [""] for name in names[n_kept:]}
+    return pandas.read_csv(path, dtype=types, na_values=missing, float_precision="round_trip", **options)
 
 
 def _sums(bundle: str) -> str:

@@ -89,7 +89,6 @@ sed 's/, like\]/, lik]/' funnel.yaml >misspelt.yaml
 expect_error 64 'misspelt.yaml:[0-9]+:[0-9]+: model.funnel: there is no task .lik' "a step that is no task" "$MTPS" train -c misspelt.yaml
 expect_error 64 "needs 'model.funnel'" "esmm without a funnel" "$MTPS" train -c funnel.yaml --set model.type=esmm --set model.funnel=null
 expect_error 78 'model.funnel' "another funnel on resume" "$MTPS" train -c funnel.yaml --run-dir runs/esmm --set model.type=esmm --set 'model.funnel=[like, click]' --set train.epochs=2
-expect_error 64 'like.click' "a kept column with the name of a score" "$MTPS" predict --ckpt runs/esmm --keep 'like|click' -o no.csv
 
 # ---- the rate after a click, on rows with and without one, against the known one
 expect_exit 0 "a funnel with known rates" "$MTPS" data synth funnel -o f --rows 200000 --ids 50 --correlation 0.9 --rate 0.1,0.3 --interaction 0

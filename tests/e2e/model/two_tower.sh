@@ -88,7 +88,9 @@ same "the same values" "$(md5sum <item.csv)" "$(tr '\t' , <item.tsv | md5sum)"
 expect_exit 0 "as jsonl" vectors item --keep item -o item.jsonl --format jsonl
 same "a list per task" "$(sed -n 2p item.csv)" "$(head -n 1 item.jsonl | sed 's/"[a-z]*"://g; s/[]["{}]//g')"
 expect_error 64 'not one of user, item' "a side that is none" vectors both -o x.csv
-expect_error 64 "same name as an output column of the vector of task click" "a kept column of a vector's name" vectors item --keep click_7 -o x.csv
+sed '1s/$/,click_7/; 2,$s/$/,x/' eval.csv >clash.csv
+expect_exit 0 "a kept column of a vector's name" vectors item --input clash.csv --keep click_7 -o x.csv
+same "gets a suffix" click_7_input,click_0 "$(head -n 1 x.csv | cut -d, -f1,2)"
 expect_exit 0 "a model of another type" "$MTPS" train -c small.yaml -q --run-dir runs/mmoe "${short[@]}"
 expect_error 64 'this model has no user or item vectors' "has no vectors" "$MTPS" predict --ckpt runs/mmoe --input eval.csv --vectors item -o x.csv
 

@@ -106,7 +106,13 @@ check "and nothing is written then" test ! -e x.csv
 { head -n 1 eval.csv; printf '11,"u\t1","i""2",t1,3,1,0,4,5\n'; } >odd.csv
 expect_exit 0 "a tab and a quote as tsv" "$MTPS" predict --ckpt runs/small --input odd.csv --keep user,item -o odd.tsv --format tsv
 same "are quoted" "$(printf '"u\t1"\t"i""2"')" "$(sed -n 2p odd.tsv | cut -f1-3)"
-expect_error 64 'click.*task' "a kept column of a task's name" "$MTPS" predict --ckpt runs/small --keep user,click -o x.csv
+{ head -n 1 eval.csv | sed 's/$/,click_input/'; echo '11,=u1,i2,t1,3,1,0,4,5,-2'; } >formula.csv
+expect_exit 0 "a bundle" "$MTPS" export runs/small -o bundle
+for from in --ckpt=runs/small --bundle=bundle; do
+    expect_exit 0 "labels and formulas with $from" "$MTPS" predict "$from" -i formula.csv --keep user,click,click_input --escape-formulas -o kept.csv
+    same "every column has its own name" user,click_input_input,click_input,click "$(head -n 1 kept.csv | cut -d, -f1-4)"
+    same "and only the formula is changed" "'=u1,1,-2" "$(sed -n 2p kept.csv | cut -d, -f1-3)"
+done
 expect_error 64 'user.*twice' "a kept column twice" "$MTPS" predict --ckpt runs/small --keep user,item,user -o x.csv
 
 # ---- where the scores go

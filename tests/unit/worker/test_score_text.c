@@ -109,11 +109,50 @@ static void vectors_are_columns_or_a_list(void **state)
     }
 }
 
+/* Most readers skip an empty line, which would move all later scores to other rows. */
+static void no_line_is_empty(void **state)
+{
+    (void)state;
+    char out[32] = "";
+    struct score_text t = {.file = fmemopen(out, sizeof out, "w"), .format = SCORE_CSV};
+    assert_non_null(t.file);
+    score_text_value(&t, "click", NAN);
+    score_text_end(&t);
+    score_text_value(&t, "click", 0.5f);
+    score_text_end(&t);
+    fclose(t.file);
+    assert_string_equal(out, "\"\"\n0.5\n");
+    written(SCORE_CSV, "u", TEXT(""), NAN, "u,click\n,\n");
+}
+
+static void formulas_are_escaped_on_request(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"=A1", "'=A1\n"},   {"+49", "'+49\n"},     {"-1+2", "'-1+2\n"},
+        {"@a", "'@a\n"},     {"\tx", "'\tx\n"},     {"\rx", "\"'\rx\"\n"},
+        {"-", "'-\n"},       {"-e5", "'-e5\n"},     {"-1e", "'-1e\n"},
+        {"-inf", "'-inf\n"}, {"=\"a\"", "\"'=\"\"a\"\"\"\n"},
+        {"-3", "-3\n"},      {"-.5", "-.5\n"},      {"-1.5E-07", "-1.5E-07\n"},
+        {"a=b", "a=b\n"}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char out[32] = "";
+        struct score_text t = {.file = fmemopen(out, sizeof out, "w"), .escape_formulas = true};
+        assert_non_null(t.file);
+        score_text_field(&t, "u", (struct text){cases[i][0], strlen(cases[i][0])});
+        score_text_end(&t);
+        fclose(t.file);
+        assert_string_equal(out, cases[i][1]);
+    }
+    written(SCORE_CSV, "@u", TEXT("=A1"), -1, "@u,click\n=A1,-1\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(plain_text_is_not_quoted), cmocka_unit_test(values_are_quoted),
-        cmocka_unit_test(names_are_quoted),
+        cmocka_unit_test(names_are_quoted), cmocka_unit_test(no_line_is_empty),
+        cmocka_unit_test(formulas_are_escaped_on_request),
         cmocka_unit_test(bytes_that_are_no_utf8_are_replaced_in_json_only),
         cmocka_unit_test(values_read_back), cmocka_unit_test(vectors_are_columns_or_a_list)};
     return cmocka_run_group_tests(tests, NULL, NULL);
