@@ -33,8 +33,9 @@ enum decimal_sign { DECIMAL_OPEN, DECIMAL_POINT, DECIMAL_COMMA };
 enum date_order { DATES_OPEN, DATES_DAY_FIRST, DATES_MONTH_FIRST };
 struct values_cfg {
     enum value_reading reading;
-    enum decimal_sign decimal; /* these two: normalized alone */
+    enum decimal_sign decimal; /* these three: normalized alone */
     enum date_order dates;
+    bool hex_ids; /* 12e4 is an id of its own, not 120000 */
 };
 
 /* An expression or other text that is parsed later: errors point into it. */
@@ -200,6 +201,7 @@ struct data_cfg {
     size_t dictionary_limit;  /* distinct keys per table beyond which codes are not stored */
     bool shuffle;             /* false: training rows come as the files have them */
     size_t shuffle_window;    /* rows permuted together, 65,536 */
+    bool one_pass;            /* rows are trained on as they are parsed, not prepared */
 };
 
 /* ---- features and tables ---- */
@@ -529,7 +531,10 @@ struct metrics_cfg {
     struct sizes_cfg top_k; /* at most MOST_TOP_K, all different */
 };
 
+enum { SETTINGS_VERSION = 2 }; /* the newest version of the configuration format */
+
 struct settings {
+    size_t version; /* of the outermost file; it only selects defaults */
     const char *name;
     uint64_t seed;
     const char *run_dir; /* default runs/NAME */

@@ -5,5 +5,6 @@ mtps_library(feature
     expr/expr_build.c expr/expr_eval.c expr/expr_lex.c expr/expr_parse.c expr/expr_text.c expr/expr_time.c
     expr/expr_value.c
     values/values.c values/values_compose.c values/values_items.c values/values_time.c
+    values/values_vector.c
   PUBLIC mtps::base mtps::config_core
   PRIVATE mtps::math_core)

@@ -7,6 +7,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "common/base/text/raw_text.h"
 #include "common/math/target.h"
 #include "data/feature/feature_notes.h"
 #include "data/feature/item_weights.h"
@@ -108,7 +109,7 @@ static struct text result_id(const struct values_cfg *values, struct text t, cha
 {
     if (!values_normalized(values)) return t;
     t = values_trim(t);
-    return t.n ? values_id(t, buf) : (struct text){NULL, 0};
+    return t.n ? values_id_by(values, t, buf) : (struct text){NULL, 0};
 }
 
 /* Text of a single-valued feature; s == NULL: missing. buf: ID_TEXT bytes. */
@@ -349,10 +350,11 @@ static enum status single_text(const struct schema *s, size_t feature,
 }
 
 /* Items as they are hashed: each in a place of its own, as short ones may change. */
-static bool show_ids(struct feature_scratch *x, size_t n)
+static bool show_ids(const struct values_cfg *values, struct feature_scratch *x, size_t n)
 {
     if (!ARRAY_RESERVE(x->shown, x->max_shown, n * VALUES_ID + 1)) return false;
-    for (size_t i = 0; i < n; i++) x->pieces[i] = values_id(x->pieces[i], x->shown + i * VALUES_ID);
+    for (size_t i = 0; i < n; i++)
+        x->pieces[i] = values_id_by(values, x->pieces[i], x->shown + i * VALUES_ID);
     return true;
 }
 
@@ -370,7 +372,7 @@ enum status feature_texts(const struct schema *s, size_t feature,
     else
         for (size_t i = 0; i < 2; i++)
             TRY(single_text(s, p->cross[i], fields, x, buf + i * ID_TEXT, n, err));
-    if (p->store == STORE_MULTI && values_normalized(values_of(s)) && !show_ids(x, *n))
+    if (p->store == STORE_MULTI && values_normalized(values_of(s)) && !show_ids(values_of(s), x, *n))
         return mem_error(err, "texts", *n * VALUES_ID);
     *out = kept_pieces(s->features[feature].cfg, x, n);
     *weights = s->features[feature].weighted ? x->weights + (*out - x->pieces) : NULL;
@@ -405,6 +407,32 @@ static enum status value_float(const struct schema *s, const struct value *v, co
     return isfinite(*out) ? ST_OK : bad(x, SIZE_MAX, err, "number out of range", name);
 }
 
+static enum status wrong_width(const struct schema *s, size_t feature, size_t found,
+                               struct feature_scratch *x, struct error *err)
+{
+    const struct feature_plan *p = &s->plan->features[feature];
+    x->bad_column = p->column;
+    return error_set(err, ST_DATA, "%s: found %zu number%s, expected %zu (the feature's width)",
+                     s->features[feature].name, found, found == 1 ? "" : "s", p->width);
+}
+
+/* A vector that is written as one text. An empty one is missing. */
+static enum status text_vector(const struct schema *s, size_t feature, struct text t,
+                               struct feature_scratch *x, float *out, struct error *err)
+{
+    const struct feature_plan *p = &s->plan->features[feature];
+    struct values_vector v = values_vector(values_of(s), t, p->width, out);
+    if (v.result != VALUES_OK) {
+        char shown[160];
+        raw_text_print(v.element, 40, shown, sizeof shown);
+        x->bad_column = p->column;
+        return error_set(err, ST_DATA, "%s: element %zu of the vector, '%s', is not a float32 number",
+                         s->features[feature].name, v.n, shown);
+    }
+    for (size_t i = 0; !v.n && i < p->width; i++) out[i] = NAN;
+    return !v.n || v.n == p->width ? ST_OK : wrong_width(s, feature, v.n, x, err);
+}
+
 enum status feature_numbers(const struct schema *s, size_t feature,
                             const struct raw_field *fields, struct feature_scratch *x,
                             float *out, struct error *err)
@@ -417,11 +445,8 @@ enum status feature_numbers(const struct schema *s, size_t feature,
         return value_float(s, &v, name, x, out, err);
     }
     const struct raw_field *f = &fields[p->column];
-    if (f->n && f->n != p->width) {
-        x->bad_column = p->column;
-        return error_set(err, ST_DATA, "%s: found %zu numbers, expected %zu", name, f->n,
-                         p->width);
-    }
+    if (f->n == 1 && p->width > 1) return text_vector(s, feature, f->v[0], x, out, err);
+    if (f->n && f->n != p->width) return wrong_width(s, feature, f->n, x, err);
     for (size_t i = 0; i < p->width; i++) {
         out[i] = NAN;
         if (f->n) TRY(text_float(s, f->v[i], p->column, name, x, &out[i], err));

@@ -443,11 +443,17 @@ static enum status place_dense(struct schema *s, struct schema_feature *f,
     p->store = STORE_NUMBER;
     p->at = f->place;
     p->width = f->width;
-    if (f->width > 1 &&
-        (p->from != FROM_COLUMN || s->settings->data.train.format != SOURCE_SLOT))
+    if (f->width == 1) return ST_OK;
+    enum source_format format = s->settings->data.train.format;
+    if (p->from != FROM_COLUMN)
         return config_fail(err, c->at,
-                           "feature %s: width %zu needs format: slot; in other formats a "
-                           "column or expression holds only one number",
+                           "feature %s: an expression gives one number, so width %zu needs "
+                           "`column` instead of `expr`",
+                           f->name, f->width);
+    if (p->owner < 0 && source_is_sparse(format) && format != SOURCE_SLOT)
+        return config_fail(err, c->at,
+                           "feature %s: width %zu needs a column of vectors, but a column of "
+                           "this format contains one number; list the columns in `names`",
                            f->name, f->width);
     return ST_OK;
 }

@@ -66,9 +66,10 @@ struct schema_plan {
     const int *known_owner;
     const char *found, *cause; /* of raw_columns, for messages */
     size_t n_known;
-    size_t next_known;   /* the next search starts here: most come in order */
-    const char *text;    /* schema_describe(); part of the cache key */
-    struct expr **exprs; /* all of them, to be destroyed */
+    size_t next_known;          /* the next search starts here: most come in order */
+    struct schema_index *index; /* finds columns and features by name */
+    const char *text;           /* schema_describe(); part of the cache key */
+    struct expr **exprs;        /* all of them, to be destroyed */
     size_t n_exprs;
 };
 

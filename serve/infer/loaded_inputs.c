@@ -64,8 +64,9 @@ static void use_feature(struct mtps_model *m, size_t i)
     use_column(m, p->column, p->store == STORE_NUMBER);
     struct loaded_column *l = &m->columns[p->column];
     if (l->join) return;
-    bool many = f->multi || (l->list && f->width > 1 && p->store == STORE_NUMBER);
+    bool vector = p->store == STORE_NUMBER && p->width > 1, many = f->multi || vector;
     if (!l->list && f->multi) l->joint = f->cfg->split;
+    if (!l->list && vector && !l->joint) l->joint = ",";
     if (f->weighted) l->pair = f->cfg->weight_split;
     if (many && (l->list || l->joint)) m->inputs[l->input].is_list = 1;
     if (f->weighted) m->inputs[l->input].is_weighted = 1;

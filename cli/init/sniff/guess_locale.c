@@ -7,10 +7,12 @@
 
 enum { ENOUGH = 5 };
 
-static const struct values_cfg point = {READ_NORMALIZED, DECIMAL_POINT,
-                                        DATES_MONTH_FIRST};
-static const struct values_cfg comma = {READ_NORMALIZED, DECIMAL_COMMA, DATES_DAY_FIRST};
-static const struct values_cfg unspecified = {READ_NORMALIZED, DECIMAL_OPEN, DATES_OPEN};
+static const struct values_cfg point = {
+    .reading = READ_NORMALIZED, .decimal = DECIMAL_POINT, .dates = DATES_MONTH_FIRST};
+static const struct values_cfg comma = {
+    .reading = READ_NORMALIZED, .decimal = DECIMAL_COMMA, .dates = DATES_DAY_FIRST};
+static const struct values_cfg unspecified = {
+    .reading = READ_NORMALIZED, .decimal = DECIMAL_OPEN, .dates = DATES_OPEN};
 
 /* Classifies a number with one comma or point, which may be a decimal sign or a thousands
  * separator. */

@@ -7,6 +7,7 @@
 
 #include "common/config/config.h"
 #include "common/config/load/yaml.h"
+#include "common/config/tree/read.h"
 
 enum { MAX_INCLUDE_DEPTH = 8, MAX_INCLUDED_FILES = 64, MAX_PATH = 4096 };
 
@@ -215,6 +216,20 @@ static const char *beside(struct arena *a, const char *file, const char *path)
 static enum status expand(struct include *inc, const char *file, struct node **root,
                           size_t depth);
 
+/* The outermost file alone decides the version, so that a file keeps its meaning when one
+ * that it includes moves to a newer version. */
+static enum status drop_version(struct include *inc, struct node *root)
+{
+    size_t at = node_find(root, "version"), version;
+    if (at == root->n) return ST_OK;
+    const struct node *value = root->items[at];
+    node_remove(root, at);
+    bool unknown = node_is_null(value) || (value->kind == NODE_SCALAR && strstr(value->text, "${"));
+    if (unknown) return ST_OK;
+    return read_value(inc->arena, option_find(&option_root, "version"), "version", value, &version,
+                      NULL, inc->err);
+}
+
 static enum status include_one(struct include *inc, const char *file,
                                const struct node *what, struct node **base, size_t depth)
 {
@@ -239,6 +254,7 @@ static enum status include_one(struct include *inc, const char *file,
                           "paths in include are relative to the directory of the including file");
     }
     if (st == ST_OK) st = expand(inc, path, &root, depth + 1);
+    if (st == ST_OK) st = drop_version(inc, root);
     if (st != ST_OK) return st;
     if (!*base) {
         *base = root;

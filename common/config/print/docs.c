@@ -36,8 +36,8 @@ static const char *value_text(const struct option *o, char *out, size_t size)
     char range[128], choices[256];
     option_range_text(o, range, sizeof range);
     option_choices_text(o, choices, sizeof choices);
-    if (o->type == OPTION_ENUM || o->type == OPTION_FIXED) {
-        snprintf(out, size, "%s", *choices ? choices : o->def);
+    if (o->type == OPTION_ENUM) {
+        snprintf(out, size, "%s", choices);
         return out;
     }
     int n = snprintf(out, size, "%s", option_type_text(o));
@@ -54,6 +54,8 @@ static const char *default_text(const struct option *o, bool inherits, char *out
         snprintf(out, size, "required");
     else if (inherits && !(o->flags & OPTION_INHERITS))
         snprintf(out, size, "the value of the general key that this one overrides");
+    else if (o->def_v2)
+        snprintf(out, size, "%s; in version 1: %s", o->def_v2, o->def);
     else if (o->def)
         snprintf(out, size, "%s", o->def);
     else
@@ -171,7 +173,7 @@ static void put_row(struct buffer *out, const struct option_place *place)
 {
     const struct option *o = place->o;
     char text[MAX_TEXT];
-    bool code = o->def && !(o->flags & OPTION_REQUIRED) && !place->inherits;
+    bool code = o->def && !o->def_v2 && !(o->flags & OPTION_REQUIRED) && !place->inherits;
     buffer_puts(out, "| ");
     put_cell(out, place->path, true);
     buffer_puts(out, " | ");

@@ -122,8 +122,8 @@ static json_t *schema_value(const struct option *o)
         return json_pack("{s:s, s:o}", "type", "object", "additionalProperties", schema_text());
     case OPTION_TRANSFORMS:
         return schema_transforms();
-    case OPTION_FIXED:
-        return json_pack("{s:i}", "const", atoi(o->def));
+    case OPTION_VERSION:
+        return json_pack("{s:[i,i]}", "enum", 1, SETTINGS_VERSION);
     case OPTION_PRELUDE:
         if (!strcmp(o->key, "vars")) return typed("object");
         return any_of(typed("string"), list_of(typed("string"), false));

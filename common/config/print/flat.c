@@ -235,7 +235,7 @@ static bool is_left_out(const struct flattening *f, const struct option_group *g
                         const char *prefix)
 {
     const struct option *o = option_row(group, i).o;
-    if (o->type == OPTION_PRELUDE || o->type == OPTION_FIXED) return true;
+    if (o->type == OPTION_PRELUDE || o->type == OPTION_VERSION) return true;
     if (o->models && !(o->models & FOR(f->s->model.type))) return true;
     if (!strncmp(prefix, "features.", 9)) {
         /* Names are in the key, the kind stands for the feature, and dim is its table's. */
@@ -247,6 +247,8 @@ static bool is_left_out(const struct flattening *f, const struct option_group *g
     /* The tasks have taken these over. */
     if (!strcmp(prefix, "model") && !strcmp(o->key, "towers")) return true;
     if (!strcmp(prefix, "model.experts") && !strcmp(o->key, "own")) return true;
+    if (!strcmp(prefix, "data") && !strcmp(o->key, "hex_ids"))
+        return f->s->data.values.reading == READ_AS_WRITTEN;
     /* How files are read is a matter of each source. */
     return !strcmp(prefix, "data") && i < option_count(group->shared);
 }

@@ -270,9 +270,9 @@ static const struct option data_rows[] = {
      .help = "Computed columns that count a group's earlier rows, or the time since its "
              "previous row "
              "(docs/joins.md)."},
-    {"values", OPTION_ENUM, .def = "as_written", .names = readings,
-     AT(data_cfg, values.reading), .shapes = SHAPES_DATA | SHAPES_MODEL,
-     .unhashed = "as_written",
+    {"values", OPTION_ENUM, .def = "as_written", .def_v2 = "normalized",
+     .names = readings, AT(data_cfg, values.reading),
+     .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "as_written",
      .help =
          "How values are interpreted in files, side tables, requests and expressions "
          "(docs/values.md). normalized: different spellings of a value are equal, so "
@@ -280,6 +280,12 @@ static const struct option data_rows[] = {
          "1005.0 and 1.005e3 are one id, True equals 1, and NaN and NULL are missing. "
          "as_written: values are compared byte for byte. Changing this key requires "
          "retraining."},
+    {"hex_ids", OPTION_BOOL, .def = "false", .def_v2 = "true",
+     AT(data_cfg, values.hex_ids), .shapes = SHAPES_DATA | SHAPES_MODEL,
+     .unhashed = "false",
+     .help = "Keeps hexadecimal ids that look like numbers, such as 12e4, unchanged with "
+             "values: normalized. With false, 12e4 and 120000 are one id. Changing this "
+             "key requires retraining."},
     {"decimal", OPTION_ENUM, .def = "open", .names = decimals,
      AT(data_cfg, values.decimal), .shapes = SHAPES_DATA | SHAPES_MODEL,
      .unhashed = "open",
@@ -336,6 +342,10 @@ static const struct option data_rows[] = {
              "epoch, and then the rows within each buffer. With shuffle: false, it is "
              "the number "
              "of rows that are read at once."},
+    {"one_pass", OPTION_BOOL, .def = "false", AT(data_cfg, one_pass),
+     .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "false",
+     .help = "Trains on each row once while the files are parsed, without preparing "
+             "them."},
 };
 const struct option_group option_data = {ROWS(data_rows), .shared = &reading,
                                          .shared_offset =

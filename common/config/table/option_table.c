@@ -127,7 +127,9 @@ static const struct option feature_rows[] = {
      .help = "How an id becomes the key of an embedding row. hash: a 64-bit hash of its text. "
              "uint64: the id itself, which must be an integer from 0 to 2^64 - 1."},
     {"width", OPTION_COUNT, .def = "1", .min = 1, .max = 65536, .unit = "numbers",
-     AT(feature_cfg, width), .kinds = DENSE, .help = "Length of the vector."},
+     AT(feature_cfg, width), .kinds = DENSE,
+     .help = "Length of a vector, such as a content embedding. Its column contains an array or a "
+             "list of exactly this many numbers (docs/values.md)."},
     {"transform", OPTION_TRANSFORMS, .def = "[]", .kinds = DENSE,
      .help = "Transforms, applied in order: log1p, standardize, minmax, {clip: [low, high]}. The "
              "statistics of standardize and minmax are fitted on the training rows and stored in "
@@ -752,7 +754,11 @@ static const struct option metrics_rows[] = {
 static const struct option_group metrics = {ROWS(metrics_rows)};
 
 static const struct option root_rows[] = {
-    {"version", OPTION_FIXED, .def = "1", .help = "Version of the configuration format."},
+    {"version", OPTION_VERSION, .def = "1", .min = 1, .max = SETTINGS_VERSION,
+     AT(settings, version),
+     .help = "Version of the configuration format. Write 2 in new files. The versions differ "
+             "only in the defaults of data.values and data.hex_ids. The outermost file decides; "
+             "the version of an included file has no effect."},
     {"name", OPTION_STRING, .def_text = "the file name without its extension",
      AT(settings, name), .flags = OPTION_NOT_EMPTY | OPTION_IDENTIFIER,
      .shapes = SHAPES_NOTHING,

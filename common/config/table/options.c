@@ -164,7 +164,7 @@ const char *option_type_text(const struct option *o)
         return "mapping from names to values";
     case OPTION_TRANSFORMS:
         return "list of transforms";
-    case OPTION_FIXED:
+    case OPTION_VERSION:
         return "whole number";
     case OPTION_PRELUDE:
         return !strcmp(o->key, "vars") ? "mapping" : "file, or list of files";

@@ -25,7 +25,7 @@ enum option_type {
     OPTION_SIZES,          /* struct sizes_cfg */
     OPTION_PAIRS,          /* struct pairs_cfg: a mapping from names to single values */
     OPTION_TRANSFORMS,     /* struct feature_cfg itself */
-    OPTION_FIXED,          /* only the default is allowed; kept nowhere */
+    OPTION_VERSION,        /* size_t: of the configuration format; it only selects defaults */
     OPTION_PRELUDE,        /* include, vars: used up before options are read */
     OPTION_NOTHING,        /* a choice without a value (init: zero) */
     OPTION_GROUP,          /* a mapping with the keys of `group` */
@@ -76,6 +76,7 @@ struct option {
     const char *key;
     enum option_type type;
     const char *def;         /* YAML; NULL = none, then def_text says what happens */
+    const char *def_v2;      /* replaces def in `version: 2`; NULL = def applies there too */
     const char *def_text;
     double min, max;         /* a range when min < max */
     const char *unit;

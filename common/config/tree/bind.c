@@ -63,9 +63,10 @@ static enum status keep(struct bind *b, struct node *effective, const char *key,
 
 static enum status default_node(struct bind *b, const struct option *o, struct node **out)
 {
-    if (strpbrk(o->def, "[{\""))
-        return flow_parse(b->arena, o->def, strlen(o->def), "default", out, b->err);
-    *out = node_scalar(b->arena, o->def, strlen(o->def), true, (struct origin){"default", 0, 0});
+    /* `version` is the first row of the table, so it is bound before any other key. */
+    const char *def = o->def_v2 && b->s->version >= 2 ? o->def_v2 : o->def;
+    if (strpbrk(def, "[{\"")) return flow_parse(b->arena, def, strlen(def), "default", out, b->err);
+    *out = node_scalar(b->arena, def, strlen(def), true, (struct origin){"default", 0, 0});
     return *out ? ST_OK : config_no_memory(b->err);
 }
 

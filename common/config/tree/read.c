@@ -310,12 +310,17 @@ static enum status read_transforms(const struct reading *r, const struct node *v
 
 /* ---- all of them ---- */
 
-static enum status read_fixed(const struct reading *r, const struct node *value)
+static enum status read_version(const struct reading *r, const struct node *value, size_t *out)
 {
-    if (value->kind == NODE_SCALAR && !strcmp(value->text, r->o->def)) return ST_OK;
+    uint64_t n;
+    if (value->kind == NODE_SCALAR && number_count(value->text, &n) && n >= 1 &&
+        n <= SETTINGS_VERSION) {
+        *out = n;
+        return ST_OK;
+    }
     char what[160];
-    return config_fail(r->err, value->at, "%s: only %s is supported, not %s", r->path, r->o->def,
-                       node_describe(value, what, sizeof what));
+    return config_fail(r->err, value->at, "%s: only 1 and %d are supported, not %s", r->path,
+                       SETTINGS_VERSION, node_describe(value, what, sizeof what));
 }
 
 /* A word that stands for a number (threads: auto) leaves the number 0. */
@@ -367,8 +372,8 @@ static enum status read_field(const struct reading *r, const struct node *value,
         return read_pairs(r, value, field);
     case OPTION_TRANSFORMS:
         return read_transforms(r, value, field);
-    case OPTION_FIXED:
-        return read_fixed(r, value);
+    case OPTION_VERSION:
+        return read_version(r, value, field);
     default:
         return ST_OK;
     }

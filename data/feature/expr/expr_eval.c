@@ -248,7 +248,8 @@ static bool is_same(const struct expr *e, const struct expr_cell *a, const struc
 {
     if (a->kind != VALUE_STRING || !values_normalized(e->values)) return expr_cell_compare(a, b) == 0;
     char x[VALUES_ID], y[VALUES_ID];
-    return raw_text_equal(values_id((struct text){a->u.s, a->n}, x), values_id((struct text){b->u.s, b->n}, y));
+    return raw_text_equal(values_id_by(e->values, (struct text){a->u.s, a->n}, x),
+                          values_id_by(e->values, (struct text){b->u.s, b->n}, y));
 }
 
 static struct expr_cell is_in(const struct expr *e, const struct expr_cell *a,

@@ -190,10 +190,26 @@ struct text values_id(struct text t, char *buf)
     return t;
 }
 
+bool values_is_hex_number(struct text t)
+{
+    size_t e = 0, end;
+    while (e < t.n && is_digit(t.s[e])) e++;
+    if (e == 0 || e + 1 >= t.n || (t.s[e] != 'e' && t.s[e] != 'E')) return false;
+    for (end = e + 1; end < t.n && is_digit(t.s[end]);) end++;
+    return end == t.n;
+}
+
+struct text values_id_by(const struct values_cfg *cfg, struct text t, char *buf)
+{
+    if (!values_normalized(cfg)) return t;
+    struct text id = values_id(t, buf);
+    return id.s == buf && cfg->hex_ids && values_is_hex_number(t) ? t : id;
+}
+
 bool values_differ(struct text t)
 {
     char buf[VALUES_ID];
-    if (!t.n) return false;
+    if (!t.n || values_is_hex_number(t)) return false;
     if (may_have_spaces(t) && values_trim(t).n != t.n) return true;
     for (size_t i = 0; i < t.n; i++)
         if ((unsigned char)t.s[i] >= 0x80) return !raw_text_is_utf8(t);

@@ -8,6 +8,7 @@
  *   a number        values_number   1,780.55; 1780,55; long integers exactly
  *   a time          values_time     2026-01-05T21:10:00Z, 5.1.2026, 20260105, epoch ms
  *   a list          values_items    a|b; a, b; ["a", "b"]; ['a' 'b']; [1, 2]
+ *   a vector        values_vector   [0.1, 0.2]; 0.1 0.2
  *
  * These are the rules of data.values: normalized. With as_written, or with cfg NULL, a
  * text is its bytes, and anything but a plain number or time is rejected or missing.
@@ -67,12 +68,11 @@ static inline bool values_may_compose(struct text t)
  * which has VALUES_ID bytes. */
 enum { VALUES_ID = 48 };
 struct text values_id(struct text t, char *buf);
-/* values_id() if cfg is normalized, else t. */
-static inline struct text values_id_by(const struct values_cfg *cfg, struct text t,
-                                       char *buf)
-{
-    return values_normalized(cfg) ? values_id(t, buf) : t;
-}
+/* The id of a text under a configuration: t itself with as_written, else values_id(),
+ * except that data.hex_ids keeps texts such as 12e4. */
+struct text values_id_by(const struct values_cfg *cfg, struct text t, char *buf);
+/* Whether t is digits, an e and digits: a hexadecimal id that is also a number. */
+bool values_is_hex_number(struct text t);
 
 /* Whether normalized would read this id differently from as_written, or reject it. */
 bool values_differ(struct text t);
@@ -127,5 +127,16 @@ struct values_items values_items(struct text t, const char *split);
  * bytes. */
 struct values_items values_pairs(struct text t, const char *split, const char *pair);
 bool values_next(struct values_items *i, char *buffer, struct text *item);
+
+/* Parses a vector into out[width]; a missing element is NaN. The elements are separated by
+ * commas, semicolons, bars or spaces, and may be in brackets. These rules also apply with
+ * as_written. The caller compares n with width; an empty vector has n = 0. */
+struct values_vector {
+    enum values_result result; /* if not VALUES_OK, the n-th element is at fault */
+    size_t n;                  /* elements that were read, including those beyond width */
+    struct text element;       /* the last of them */
+};
+struct values_vector values_vector(const struct values_cfg *cfg, struct text t,
+                                   size_t width, float *out);
 
 #endif

@@ -236,6 +236,12 @@ static bool is_padding(const struct mtps_value *v)
     return v->kind == MTPS_MISSING || (v->kind == MTPS_TEXT && !v->n) || (v->kind == MTPS_INTEGER && v->u.integer == -1);
 }
 
+/* A missing element of a vector keeps its position. */
+static bool is_vector(const struct reading *in, size_t input)
+{
+    return mtps_input(in->a->names->model, input)->is_number;
+}
+
 /* shape [n], or [n, 1] of a single value: an element a row. */
 static enum ask_status fill_single(struct reading *in, size_t input, struct tensor *t, struct error *err)
 {
@@ -253,7 +259,7 @@ static enum ask_status fill_padded(struct reading *in, size_t input, struct tens
         size_t n = 0;
         for (size_t j = 0; j < t->shape[1]; j++) {
             ASK_TRY(ask_at_row(tensor_next(t, &list[n], err), row, err));
-            n += !is_padding(&list[n]);
+            n += is_vector(in, input) || !is_padding(&list[n]);
         }
         *ask_value(in->a, row, input) = mtps_list(list, n);
         list += n;
@@ -273,7 +279,7 @@ static enum ask_status fill_row(struct reading *in, size_t input, struct tensor 
     size_t n = 0;
     for (size_t j = 0; j < length; j++) {
         ASK_TRY(tensor_next(t, &(*list)[n], err));
-        n += (*list)[n].kind != MTPS_MISSING;
+        n += is_vector(in, input) || (*list)[n].kind != MTPS_MISSING;
     }
     *ask_value(in->a, row, input) = mtps_list(*list, n);
     *list += n;

@@ -81,13 +81,14 @@ static enum ask_status read_list(struct ask *a, size_t input, struct jsonin *r, 
     struct mtps_value *list = pad_take(a->pad, n, sizeof *list);
     if (!list) return ask_no_memory(err);
     bool weighted = mtps_input(a->names->model, input)->is_weighted;
+    bool vector = mtps_input(a->names->model, input)->is_number; /* positions count */
     jsonin_array(r);
     while (jsonin_item(r)) {
         if (weighted && jsonin_peek(r) == JSONIN_ARRAY)
             ASK_TRY(read_pair(a, input, r, NULL, &list[kept], err));
         else if (!ask_scalar(r, &list[kept]))
             return at_input(a, input, r, err);
-        kept += list[kept].kind != MTPS_MISSING;
+        kept += vector || list[kept].kind != MTPS_MISSING;
     }
     if (r->why) return at_input(a, input, r, err);
     *out = mtps_list(list, kept);

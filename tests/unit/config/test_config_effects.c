@@ -55,6 +55,7 @@ static const char *const contexts[][3] = {
     {"features=[{names: [f, g]}, {name: user}]", "pretrain=null"},
     {"features.f.pool={attention: {target: item}}"},
     {"data.valid={files: v, columns: [x]}"},
+    {"data.values=normalized"},
     {"tasks.click.loss=completion"},
     {"train.schedule.decay={step: {every: 3}}"},
 };
@@ -94,7 +95,7 @@ static const char *const values[] = {"4",
 
 static bool is_leaf(const struct option *o)
 {
-    if (o->type == OPTION_PRELUDE || o->type == OPTION_FIXED) return false;
+    if (o->type == OPTION_PRELUDE || o->type == OPTION_VERSION) return false;
     return o->type == OPTION_CHOICE || (!o->group && o->type != OPTION_NOTHING);
 }
 

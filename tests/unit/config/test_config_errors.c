@@ -81,7 +81,7 @@ static void values_out_of_range_are_errors(void **state)
     config_more_refused("train: {staleness: 65}\n",
                         "c.yaml:5:20: train.staleness: 65 is out of range: expected 0 to 64 "
                         "updates", NULL);
-    config_more_refused("version: 2\n", "c.yaml:5:10: version: only 1 is supported, not '2'", NULL);
+    config_more_refused("version: 3\n", "c.yaml:5:10: version: only 1 and 2 are supported, not '3'", NULL);
 }
 
 /* Words outside of a set say the set and the nearest word. */

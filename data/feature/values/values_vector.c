@@ -1,0 +1,80 @@
+/* Parses vectors of numbers, in the forms in which programs write them. */
+#include <math.h>
+#include <string.h>
+
+#include "data/feature/values/values.h"
+
+enum { BY_SPACES = ' ' };
+
+static bool is_space(char c)
+{
+    return (unsigned char)c <= ' ';
+}
+
+/* Removes the brackets or quotes around the text, if `pairs` lists them. */
+static bool strip(struct text *t, const char *pairs)
+{
+    for (; t->n >= 2 && *pairs; pairs += 2) {
+        if (t->s[0] != pairs[0] || t->s[t->n - 1] != pairs[1]) continue;
+        *t = values_trim((struct text){t->s + 1, t->n - 2});
+        return true;
+    }
+    return false;
+}
+
+/* With a decimal comma, "0,5 1,5" has two elements and "0.5,1.5" has two as well. */
+static char separator_of(struct text t, bool decimal_comma)
+{
+    if (memchr(t.s, ';', t.n)) return ';';
+    if (memchr(t.s, '|', t.n)) return '|';
+    if (decimal_comma && memchr(t.s, ' ', t.n)) return BY_SPACES;
+    return memchr(t.s, ',', t.n) ? ',' : BY_SPACES;
+}
+
+/* Returns the length of the first element. */
+static size_t element_length(struct text t, char separator)
+{
+    size_t n = 0;
+    while (n < t.n && (separator == BY_SPACES ? !is_space(t.s[n]) : t.s[n] != separator))
+        n++;
+    return n;
+}
+
+static enum values_result parse_element(const struct values_cfg *cfg, struct text t,
+                                        float *out)
+{
+    struct value v;
+    double number;
+    *out = NAN;
+    strip(&t, "\"\"''");
+    enum values_result result = t.n ? values_number(cfg, t, &v) : VALUES_NONE;
+    if (result == VALUES_NONE) return VALUES_OK;
+    if (result != VALUES_OK) return result;
+    if (!value_number(&v, &number)) return VALUES_INVALID;
+    *out = (float)number;
+    return isfinite(*out) ? VALUES_OK : VALUES_INVALID;
+}
+
+struct values_vector values_vector(const struct values_cfg *cfg, struct text t,
+                                   size_t width, float *out)
+{
+    static const struct values_cfg point = {.reading = READ_NORMALIZED,
+                                            .decimal = DECIMAL_POINT};
+    struct values_vector v = {.result = VALUES_OK};
+    t = values_trim(t);
+    bool enclosed = strip(&t, "[](){}");
+    if (!t.n) return v;
+    bool comma = !enclosed && values_normalized(cfg) && cfg->decimal == DECIMAL_COMMA;
+    char separator = separator_of(t, comma);
+    if (!comma || separator == ',') cfg = &point;
+    for (;;) {
+        size_t n = element_length(t, separator);
+        float surplus;
+        v.element = values_trim((struct text){t.s, n});
+        v.result = parse_element(cfg, v.element, v.n < width ? &out[v.n] : &surplus);
+        v.n++;
+        if (v.result != VALUES_OK || n == t.n) return v;
+        t = (struct text){t.s + n + 1, t.n - n - 1};
+        if (separator == BY_SPACES) t = values_trim(t);
+    }
+}
