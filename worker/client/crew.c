@@ -39,3 +39,35 @@ enum status crew_tell(const struct crew *c, void *data, size_t bytes, const char
     memcpy(data, m.data, bytes);
     return ST_OK;
 }
+
+/* ---- as a team ---- */
+
+static enum status send_copy(void *link, size_t to, struct text bytes, struct error *err)
+{
+    const struct crew *c = link;
+    const struct piece piece = {bytes.s ? bytes.s : "", bytes.n};
+    const struct pieces pieces = {&piece, 1};
+    const struct message_writer writer = transport_writer(&pieces);
+    return transport_write(c->net, c->topology->worker_rank[to], CHANNEL_WORKERS, &writer, err);
+}
+
+static enum status receive(void *link, size_t from, struct text *bytes, struct error *err)
+{
+    const struct crew *c = link;
+    struct message m;
+    TRY(transport_recv(c->net, c->topology->worker_rank[from], CHANNEL_WORKERS,
+                       "another worker's part of the data", &m, err));
+    *bytes = (struct text){(const char *)m.data, m.bytes};
+    return ST_OK;
+}
+
+static enum status flush(void *link, struct error *err)
+{
+    const struct crew *c = link;
+    return transport_flush(c->net, err);
+}
+
+struct team crew_team(const struct crew *c)
+{
+    return (struct team){c->worker, c->n_workers, send_copy, receive, flush, (void *)(uintptr_t)c};
+}

@@ -5,6 +5,7 @@
 #ifndef MTPS_WORKER_CLIENT_CREW_H
 #define MTPS_WORKER_CLIENT_CREW_H
 
+#include "common/base/team.h"
 #include "common/net/topology.h"
 #include "common/net/transport.h"
 
@@ -24,5 +25,8 @@ enum status crew_gather(const struct crew *c, const void *data, size_t bytes, co
 /* Copy `bytes` bytes of the leader into everybody's data. */
 enum status crew_tell(const struct crew *c, void *data, size_t bytes, const char *what,
                       struct error *err) MUST_USE;
+
+/* The same workers for the collective operations of common/base/team.h. Borrows c. */
+struct team crew_team(const struct crew *c);
 
 #endif
