@@ -13,8 +13,8 @@ mtps_library(raw
     convert/raw_parquet.c
     format/raw_cells.c format/raw_csv.c format/raw_json.c format/raw_lists.c format/raw_slot.c
     format/raw_sparse.c format/raw_split.c
-    io/gzip_check.c io/source_archive.c io/source_compress.c io/source_decode.c io/source_file.c
-    io/source_hash.c io/source_lines.c io/source_readahead.c
+    io/source_archive.c io/source_compress.c io/source_decode.c io/source_file.c io/source_foreign.c
+    io/source_guard.c io/source_gzip.c io/source_hash.c io/source_lines.c io/source_readahead.c
     join/counter_warnings.c join/list_stats.c join/raw_counters.c join/raw_join.c join/records.c
     join/stored_stats.c
   PUBLIC mtps::base mtps::config mtps::feature

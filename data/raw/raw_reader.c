@@ -212,7 +212,9 @@ static enum status open_lines(struct raw_reader *r, const char *file, struct err
 {
     const char *path;
     TRY(raw_convert_path(&r->form, file, &path, err));
-    return source_lines_open(path, r->form.source.encoding, &r->lines, err);
+    TRY(source_lines_open(path, r->form.source.encoding, &r->lines, err));
+    if (path != file) source_lines_unguard(r->lines); /* converted text */
+    return ST_OK;
 }
 
 /* Open the next file and read what stands before its rows. */

@@ -11,7 +11,7 @@
 
 #include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
-#include "data/raw/io/gzip_check.h"
+#include "data/raw/io/source_gzip.h"
 
 enum { READ_BLOCK = 256 * 1024 };
 
@@ -23,8 +23,7 @@ struct source_archive {
     bool ended; /* for this decoder */
     bool finished; /* and nothing is left for another */
     bool damaged;
-    bool is_gzip; /* and nothing else around or inside */
-    struct gzip_check gzip;
+    struct source_gzip *gzip; /* feeds libarchive, which unpacks what is inside; or NULL */
     char reason[128];
     /* the compressed bytes */
     const char *path; /* borrowed */
@@ -49,8 +48,15 @@ static const struct {
     {"bzip2", {'B', 'Z', 'h'}, 3},
 };
 
+/* A frame of zstd or lz4 with other data, such as the one that begins each file of pzstd. */
+static bool is_skippable(const unsigned char *head)
+{
+    return (head[0] & 0xf0) == 0x50 && !memcmp(head + 1, "\x2a\x4d\x18", 3);
+}
+
 bool source_archive_knows(const unsigned char *head, size_t n)
 {
+    if (n >= 4 && is_skippable(head)) return true;
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (n >= known[i].n && memcmp(head, known[i].magic, known[i].n) == 0) return true;
     return false;
@@ -59,30 +65,36 @@ bool source_archive_knows(const unsigned char *head, size_t n)
 /* The stream ends here for us, with the reason libarchive gives. */
 static void set_damaged(struct source_archive *a)
 {
-    const char *why = archive_error_string(a->archive);
+    const char *why = a->gzip ? source_gzip_damage(a->gzip) : NULL;
+    if (!why) why = archive_error_string(a->archive);
     snprintf(a->reason, sizeof a->reason, "%s",
              why ? why : "compressed stream is damaged");
     a->damaged = true;
 }
 
-static la_ssize_t read_in(struct archive *archive, void *arg, const void **block)
+/* The next bytes of the file; none at its end and after a failure. */
+static size_t read_file(void *arg, const void **block)
 {
     struct source_archive *a = arg;
     ssize_t n;
     size_t again = a->n_read - a->at < READ_BLOCK ? (size_t)(a->n_read - a->at) : READ_BLOCK;
     do n = again ? pread(a->fd, a->in, again, (off_t)a->at) : read(a->fd, a->in, READ_BLOCK);
     while (n < 0 && errno == EINTR);
-    if (n < 0) {
-        a->failed = errno;
-        archive_set_error(archive, errno, "%s", strerror(errno));
-    }
+    if (n < 0) a->failed = errno;
     if (n > 0) a->at += (uint64_t)n;
     if (n > 0 && !again) {
         a->n_read = a->at;
         if (a->hashing) source_hashing_add(a->hashing, a->in, (size_t)n);
     }
     *block = a->in;
-    return n;
+    return n > 0 ? (size_t)n : 0;
+}
+
+static la_ssize_t read_in(struct archive *archive, void *arg, const void **block)
+{
+    struct source_archive *a = arg;
+    (void)archive;
+    return (la_ssize_t)(a->gzip ? source_gzip_read(a->gzip, block) : read_file(a, block));
 }
 
 /* Damage is data; what a read or the decoder could not do is not, and may work elsewhere. */
@@ -129,7 +141,7 @@ static size_t peek(struct source_archive *a, uint64_t at, void *to, size_t n)
 static void check_header(struct source_archive *a)
 {
     char head[10];
-    if (a->damaged || archive_filter_code(a->archive, 0) != ARCHIVE_FILTER_NONE) return;
+    if (a->damaged || a->gzip || archive_filter_code(a->archive, 0) != ARCHIVE_FILTER_NONE) return;
     size_t n = peek(a, a->start, head, sizeof head);
     if (!n || (head[0] == 'B' && (n <= 4 || memcmp(head + 4, "1AY&SY", n - 4) != 0))) return;
     a->damaged = true;
@@ -150,17 +162,39 @@ static enum status begin_at(struct source_archive *a, uint64_t start, struct err
                          "%s: the installed libarchive does not support one of the "
                          "compression formats: %s",
                          a->path, archive_error_string(a->archive));
-    while (a->n_read < start && read_in(a->archive, a, &passed) > 0) continue;
+    while (a->n_read < start && read_file(a, &passed)) continue;
     a->start = a->at = start;
     int got = archive_read_open(a->archive, a, NULL, read_in, NULL);
     if (got == ARCHIVE_OK) got = archive_read_next_header(a->archive, &entry);
     a->ended = got == ARCHIVE_EOF;
     if (!a->ended && got != ARCHIVE_OK && got != ARCHIVE_WARN) set_damaged(a);
     check_header(a);
-    a->is_gzip = archive_filter_code(a->archive, 0) == ARCHIVE_FILTER_GZIP &&
-                 archive_filter_code(a->archive, 1) == ARCHIVE_FILTER_NONE;
-    if (a->is_gzip) gzip_check_begin(&a->gzip, a->fd);
     return check_reads(a, err);
+}
+
+/* Returns the offset after the whole skippable frames that begin at `at`. */
+static uint64_t skip_frames(struct source_archive *a, uint64_t at)
+{
+    uint32_t head[2];
+    char last;
+    while (peek(a, at, head, sizeof head) == sizeof head &&
+           is_skippable((const unsigned char *)head)) {
+        uint64_t end = at + sizeof head + le32toh(head[1]);
+        if (!peek(a, end - 1, &last, 1)) break;
+        at = end;
+    }
+    return at;
+}
+
+static enum status begin(struct source_archive *a, struct error *err)
+{
+    unsigned char head[2];
+    if (peek(a, 0, head, sizeof head) == sizeof head && !memcmp(head, "\x1f\x8b", 2)) {
+        a->gzip = source_gzip_open(read_file, a);
+        if (!a->gzip) return mem_error(err, "decompression", 0);
+    }
+    /* libarchive cannot tell zstd from lz4 by a skippable frame. */
+    return begin_at(a, skip_frames(a, 0), err);
 }
 
 enum status source_archive_open(const char *path, int fd, struct source_archive **out,
@@ -171,7 +205,7 @@ enum status source_archive_open(const char *path, int fd, struct source_archive 
     a->path = path;
     a->fd = fd;
     a->in = mem_alloc(READ_BLOCK);
-    enum status st = a->in ? begin_at(a, 0, err) : mem_error(err, "decompression", READ_BLOCK);
+    enum status st = a->in ? begin(a, err) : mem_error(err, "decompression", READ_BLOCK);
     if (st == ST_OK)
         *out = a;
     else
@@ -183,6 +217,7 @@ void source_archive_close(struct source_archive *a)
 {
     if (!a) return;
     archive_read_free(a->archive);
+    source_gzip_close(a->gzip);
     buffer_close(&a->held);
     mem_free(a->in);
     mem_free(a);
@@ -197,17 +232,10 @@ static void next_block(struct source_archive *a)
     a->block = block;
     if (got == ARCHIVE_EOF) {
         a->n_block = 0;
-        a->ended = !a->is_gzip || gzip_check_holds(&a->gzip);
-        if (a->ended) return;
-        a->damaged = true;
-        snprintf(
-            a->reason, sizeof a->reason,
-            "gzip: the data does not match the checksum or length in the file's trailer");
+        a->ended = true;
     } else if (got != ARCHIVE_OK && got != ARCHIVE_WARN) {
         set_damaged(a);
         a->n_block = 0;
-    } else if (a->is_gzip) {
-        gzip_check_add(&a->gzip, a->block, a->n_block);
     }
 }
 
@@ -236,27 +264,26 @@ static bool is_padding(struct source_archive *a, uint64_t at)
     return true;
 }
 
-/* Moves *at behind whole skippable frames. Does a frame of lz4 begin there? */
-static bool find_lz4_frame(struct source_archive *a, uint64_t *at)
+static bool is_lz4_frame(struct source_archive *a, uint64_t at)
 {
-    enum { FRAME = 0x184d2204, LEGACY = 0x184c2102, SKIPPABLE = 0x184d2a50 };
-    uint32_t head[2];
-    char last;
-    while (peek(a, *at, head, sizeof head) == sizeof head) {
-        uint32_t magic = le32toh(head[0]);
-        if ((magic & ~15u) != SKIPPABLE) return magic == FRAME || magic == LEGACY;
-        uint64_t end = *at + sizeof head + le32toh(head[1]);
-        if (!peek(a, end - 1, &last, 1)) break;
-        *at = end;
-    }
-    return false;
+    enum { FRAME = 0x184d2204, LEGACY = 0x184c2102 };
+    uint32_t magic;
+    return peek(a, at, &magic, sizeof magic) == sizeof magic &&
+           (le32toh(magic) == FRAME || le32toh(magic) == LEGACY);
 }
 
 /* libarchive ends without an error at bytes that begin no stream, and at an empty frame of lz4. */
 static enum status look_behind_end(struct source_archive *a, struct error *err)
 {
     uint64_t at = source_archive_bytes_in(a);
-    if (at > a->start && find_lz4_frame(a, &at)) return begin_at(a, at, err);
+    if (a->gzip && source_gzip_damage(a->gzip)) {
+        set_damaged(a);
+        return ST_OK;
+    }
+    if (!a->gzip && at > a->start) {
+        at = skip_frames(a, at);
+        if (is_lz4_frame(a, at)) return begin_at(a, at, err);
+    }
     a->finished = true;
     a->damaged = !is_padding(a, at);
     if (a->damaged)
@@ -295,6 +322,7 @@ void source_archive_hash(struct source_archive *a, struct source_hashing *to)
 
 uint64_t source_archive_bytes_in(const struct source_archive *a)
 {
+    if (a->gzip) return source_gzip_bytes_in(a->gzip);
     la_int64_t n = archive_filter_bytes(a->archive, -1);
     return a->start + (n > 0 ? (uint64_t)n : 0);
 }

@@ -1,4 +1,4 @@
-/* Decompressed bytes of one file: gz, zst, lz4, xz or bz2 through libarchive.
+/* Decompressed bytes of one file: gz through zlib; zst, lz4, xz or bz2 through libarchive.
  * Streams may follow each other; behind the last, anything but zeros and white space is damage.
  * Not thread-safe. */
 #ifndef MTPS_DATA_RAW_IO_SOURCE_ARCHIVE_H

@@ -8,12 +8,16 @@
 #include "common/base/mem.h"
 #include "data/raw/io/source_archive.h"
 #include "data/raw/io/source_decode.h"
+#include "data/raw/io/source_foreign.h"
+#include "data/raw/io/source_guard.h"
 
 enum { HEAD = 6, LATIN1_BLOCK = 64 * 1024 };
 
 struct source_file {
     const char *path;
     int fd;
+    struct source_guard guard; /* the file as it was opened */
+    bool unguarded;
     struct source_archive *archive; /* NULL: plain */
     uint64_t bytes_in, most;        /* plain */
     bool at_start;
@@ -28,6 +32,9 @@ struct source_file {
 static enum status look_at_head(struct source_file *f, struct error *err)
 {
     unsigned char head[HEAD];
+    struct stat info;
+    if (fstat(f->fd, &info)) return error_set(err, ST_IO, "%s: %s", f->path, strerror(errno));
+    f->guard = source_guard_of(&info);
     ssize_t n = pread(f->fd, head, sizeof head, 0);
     if (n < 0) return error_set(err, ST_NOINPUT, "%s: %s", f->path, strerror(errno));
     if (!source_archive_knows(head, (size_t)n)) return ST_OK;
@@ -72,11 +79,14 @@ void source_file_close(struct source_file *f)
     mem_free(f);
 }
 
-static enum status read_bytes(struct source_file *f, char *to, size_t capacity, size_t *n,
-                              const char **damage, struct error *err)
+void source_file_unguard(struct source_file *f)
 {
-    if (f->archive)
-        return source_archive_read(f->archive, to, capacity, n, damage, err);
+    f->unguarded = true;
+}
+
+static enum status read_plain(struct source_file *f, char *to, size_t capacity, size_t *n,
+                              struct error *err)
+{
     if (capacity > f->most - f->bytes_in) capacity = (size_t)(f->most - f->bytes_in);
     ssize_t got;
     do got = read(f->fd, to, capacity);
@@ -86,6 +96,21 @@ static enum status read_bytes(struct source_file *f, char *to, size_t capacity, 
     f->bytes_in += *n;
     if (f->hashing.chunk) source_hashing_add(&f->hashing, to, *n);
     return ST_OK;
+}
+
+/* The check after each read keeps changed bytes from the parser, which would blame the rows or
+ * the compression for them. */
+static enum status read_bytes(struct source_file *f, char *to, size_t capacity, size_t *n,
+                              const char **damage, struct error *err)
+{
+    enum status st = f->archive ? source_archive_read(f->archive, to, capacity, n, damage, err)
+                                : read_plain(f, to, capacity, n, err);
+    if (!f->unguarded) {
+        TRY(source_guard_check_open(&f->guard, f->fd, f->path, err));
+        if (st == ST_OK && !*n) TRY(source_guard_check(&f->guard, f->path, err));
+    }
+    if (st == ST_OK && f->at_start) st = source_foreign_check(f->path, to, *n, err);
+    return st;
 }
 
 /* Cut the UTF-8 byte order mark off the first block, which is longer than it
@@ -229,7 +254,7 @@ enum status source_file_hashed(struct source_file *f, struct source_hash *hash, 
     /* What stands behind a compressed stream, or behind damage. */
     TRY(hash_bytes_at(f, f->hashing.bytes, UINT64_MAX, bytes, err));
     *hash = source_hashing_end(&f->hashing);
-    return ST_OK;
+    return f->unguarded ? ST_OK : source_guard_check(&f->guard, f->path, err);
 }
 
 bool source_file_can_seek(const struct source_file *f)

@@ -1,6 +1,7 @@
 /* The bytes of one input file, decompressed when its content says so, whatever
  * its name, and as UTF-8. A byte order mark at the start is left out; that of UTF-16 decides
- * the encoding.
+ * the encoding. A read fails with ST_NOINPUT if the file has changed since it was opened
+ * (source_guard.h), and with ST_DATA if it is an archive or a known binary format.
  * Not thread-safe. */
 #ifndef MTPS_DATA_RAW_IO_SOURCE_FILE_H
 #define MTPS_DATA_RAW_IO_SOURCE_FILE_H
@@ -18,6 +19,9 @@ struct source_file;
 enum status source_file_open(const char *path, enum encoding encoding, struct source_file **out,
                              struct error *err) MUST_USE;
 void source_file_close(struct source_file *f);
+/* Lets the reading continue if the file is replaced or deleted. This is for files in the cache,
+ * which other jobs may replace but never write to. */
+void source_file_unguard(struct source_file *f);
 
 /* Up to `capacity` (>= 2) bytes; *n = 0 at the end. Where a compressed stream is
  * damaged *damage gives the reason (valid until close) and *n = 0. */

@@ -72,6 +72,11 @@ void source_lines_close(struct source_lines *l)
     mem_free(l);
 }
 
+void source_lines_unguard(struct source_lines *l)
+{
+    source_file_unguard(l->file);
+}
+
 /* Move what is still needed to the front and read behind it. */
 static enum status fill(struct source_lines *l, struct error *err)
 {

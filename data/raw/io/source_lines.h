@@ -31,6 +31,8 @@ struct source_lines;
 enum status source_lines_open(const char *path, enum encoding encoding, struct source_lines **out,
                               struct error *err) MUST_USE;
 void source_lines_close(struct source_lines *l);
+/* See source_file_unguard(). */
+void source_lines_unguard(struct source_lines *l);
 
 /* Lines of text in memory, of a part of a file that ends behind a line: first of nothing, then
  * of each text that is set. The text is borrowed and may be written to; damage as of

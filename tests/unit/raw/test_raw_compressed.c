@@ -15,7 +15,6 @@
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
-#include "data/raw/io/gzip_check.h"
 #include "data/raw/raw_chunks.h"
 #include "data/raw/io/source_archive.h"
 #include "tests/unit/raw/raw_sample.h"
@@ -304,22 +303,118 @@ static void test_damage_in_first_block_of_bzip2(void **state)
     free(out);
 }
 
-/* The check value of CRC-32, and the same for any cut of the bytes. */
-static void test_checksum_of_gzip(void **state)
+/* The checksum and length of each gzip member count, not only those of the last. */
+static void test_trailer_of_each_gzip_member(void **state)
 {
-    (void)state;
-    static const char digits[] = "123456789";
-    struct gzip_check whole, cut;
-    gzip_check_begin(&whole, -1);
-    gzip_check_add(&whole, digits, 9);
-    assert_int_equal(whole.crc, 0xcbf43926);
-    for (size_t first = 0; first <= 9; first++) {
-        gzip_check_begin(&cut, -1);
-        gzip_check_add(&cut, digits, first);
-        gzip_check_add(&cut, digits + first, 9 - first);
-        assert_int_equal(cut.crc, whole.crc);
-        assert_int_equal(cut.n, 9);
+    struct raw_sample *s = *state;
+    enum { MEMBERS = 3, TRAILER = 8 };
+    size_t n, ends[MEMBERS], bytes = 0;
+    char *text = table(300, &n), *out = malloc(2 * ROOM);
+    for (size_t i = 0; i < MEMBERS; i++) {
+        size_t from = n * i / MEMBERS, to = n * (i + 1) / MEMBERS;
+        ends[i] = bytes += squeeze(0, text + from, to - from, out + bytes);
     }
+    for (size_t i = 0; i < MEMBERS; i++) {
+        for (size_t at = ends[i] - TRAILER; at < ends[i]; at++) {
+            out[at] ^= 4;
+            raw_sample_bytes(s, "a.in", out, bytes);
+            out[at] ^= 4;
+            assert_int_equal(read_to_end(s), ST_DATA);
+            assert_non_null(strstr(s->err.text, "does not match the checksum or length"));
+            if (i == 1) assert_non_null(strstr(s->err.text, "gzip member 2"));
+        }
+    }
+    free(text);
+    free(out);
+}
+
+/* In every compression, damage in the first of two streams is found, and so is none when an empty
+ * stream lies between them. */
+static void test_first_of_two_streams(void **state)
+{
+    struct raw_sample *s = *state;
+    enum { ROWS = 400, LZ4 = 2 };
+    size_t n;
+    char *text = table(ROWS, &n), *out = malloc(2 * ROOM);
+    for (size_t i = 0; i < N_FILTERS; i++) {
+        size_t first = squeeze(i, text, n / 2, out), bytes = first;
+        if (i != LZ4) bytes += squeeze(i, "", 0, out + bytes);
+        bytes += squeeze(i, text + n / 2, n - n / 2, out + bytes);
+        raw_sample_bytes(s, "a.in", out, bytes);
+        assert_int_equal(count_rows(s), ROWS);
+        assert_int_equal(s->status, ST_OK);
+        memmove(out + first - 5, out + first, bytes - first);
+        raw_sample_bytes(s, "a.in", out, bytes - 5);
+        assert_int_equal(read_to_end(s), ST_DATA);
+    }
+    free(text);
+    free(out);
+}
+
+/* pzstd puts a skippable frame before each frame, and seekable zstd puts one at the end. */
+static void test_skippable_frames(void **state)
+{
+    struct raw_sample *s = *state;
+    enum { ROWS = 500, ZSTD = 1, LZ4 = 2 };
+    static const char skippable[] = "\x50\x2a\x4d\x18\4\0\0\0size";
+    size_t n;
+    char *text = table(ROWS, &n), *out = malloc(2 * ROOM);
+    for (size_t i = ZSTD; i <= LZ4; i++) {
+        char *at = out;
+        for (size_t half = 0; half < 2; half++) {
+            at = mempcpy(at, skippable, sizeof skippable - 1);
+            at += squeeze(i, text + half * (n / 2), half ? n - n / 2 : n / 2, at);
+        }
+        at = mempcpy(at, skippable, sizeof skippable - 1);
+        raw_sample_bytes(s, "a.in", out, (size_t)(at - out));
+        assert_int_equal(count_rows(s), ROWS);
+        assert_int_equal(s->status, ST_OK);
+        raw_sample_bytes(s, "a.in", out, (size_t)(at - out) - 1);
+        if (i == ZSTD) assert_int_equal(read_to_end(s), ST_DATA);
+    }
+    raw_sample_bytes(s, "a.in", skippable, sizeof skippable - 2);
+    assert_int_equal(read_to_end(s), ST_DATA);
+    free(text);
+    free(out);
+}
+
+/* A server that compresses its responses leaves such files. */
+static void test_compressed_twice(void **state)
+{
+    struct raw_sample *s = *state;
+    size_t n;
+    char *text = table(100, &n), *inner = malloc(ROOM), *out = malloc(ROOM);
+    for (size_t i = 0; i < N_FILTERS; i++) {
+        size_t bytes = squeeze(0, inner, squeeze(i, text, n, inner), out);
+        raw_sample_bytes(s, "a.in", out, bytes);
+        assert_int_equal(count_rows(s), 100);
+        assert_int_equal(s->status, ST_OK);
+        out[bytes - 6] ^= 1;
+        raw_sample_bytes(s, "a.in", out, bytes);
+        assert_int_equal(read_to_end(s), ST_DATA);
+    }
+    free(text);
+    free(inner);
+    free(out);
+}
+
+/* Without a header line, the rows of a tar archive would pass for data with two bad rows. */
+static void test_archives_are_named(void **state)
+{
+    struct raw_sample *s = *state;
+    char tar[1024] = "rows.csv", *out = malloc(ROOM);
+    strcpy(tar + 257, "ustar");
+    strcpy(tar + 512, "1,2\n3,4\n");
+    raw_sample_columns(s, "a,b");
+    raw_sample_bytes(s, "a.in", out, squeeze(0, tar, sizeof tar, out));
+    assert_int_equal(read_to_end(s), ST_DATA);
+    assert_non_null(strstr(s->err.text, "a.in: the file is a tar archive"));
+    raw_sample_bytes(s, "a.in", "PK\3\4\x14\0\0\0", 8);
+    assert_int_equal(read_to_end(s), ST_DATA);
+    assert_non_null(strstr(s->err.hint, "unzip"));
+    raw_sample_file(s, "a.in", "ORC,1\n");
+    assert_string_equal(raw_sample_read(s, "a,b"), "ORC|1\n");
+    free(out);
 }
 
 /* A stream that breaks inside quotes is the same error. */
@@ -428,7 +523,9 @@ int main(void)
         TEST(test_every_compression),   TEST(test_joined_streams),
         TEST(test_truncated),           TEST(test_corrupt),
         TEST(test_each_bit_of_gzip_counts),
-        TEST(test_padded_gzip_is_whole), cmocka_unit_test(test_checksum_of_gzip),
+        TEST(test_padded_gzip_is_whole), TEST(test_trailer_of_each_gzip_member),
+        TEST(test_first_of_two_streams), TEST(test_skippable_frames),
+        TEST(test_compressed_twice),    TEST(test_archives_are_named),
         TEST(test_nothing_but_padding_stays_unread),
         TEST(test_empty_lz4_frames),    TEST(test_damage_in_first_block_of_bzip2),
         TEST(test_truncated_in_quotes), TEST(test_only_a_head),

@@ -1,0 +1,15 @@
+/* Recognises archives and binary formats that mtps does not read. Parsed as text, they would
+ * give misleading errors, or in the case of tar, rows of several files mixed together. */
+#ifndef MTPS_DATA_RAW_IO_SOURCE_FOREIGN_H
+#define MTPS_DATA_RAW_IO_SOURCE_FOREIGN_H
+
+#include <stddef.h>
+
+#include "common/base/status.h"
+
+/* `head` is the first n bytes of the file after decompression. ST_DATA names the format and
+ * says how to read it. */
+enum status source_foreign_check(const char *path, const char *head, size_t n,
+                                 struct error *err) MUST_USE;
+
+#endif

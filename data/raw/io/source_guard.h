@@ -1,0 +1,38 @@
+/* Detects that an input file was overwritten, extended or replaced while it was read.
+ *
+ * A guard is the state of a file at one moment. Take it before the first byte is read and
+ * check it after the last one: if the check passes, all bytes came from one version of the
+ * file, however often it was opened in between. source_file.h does this for each open file.
+ *
+ * Device and inode numbers differ between hosts, so a guard is valid only on the host that
+ * took it. Thread-safe. */
+#ifndef MTPS_DATA_RAW_IO_SOURCE_GUARD_H
+#define MTPS_DATA_RAW_IO_SOURCE_GUARD_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/stat.h>
+
+#include "common/base/status.h"
+
+struct source_guard {
+    uint64_t device, inode, bytes;
+    int64_t modified_ns, changed_ns; /* of the contents and of the inode */
+};
+
+struct source_guard source_guard_of(const struct stat *info);
+bool source_guard_equal(const struct source_guard *a, const struct source_guard *b);
+
+/* ST_NOINPUT if the file does not exist. */
+enum status source_guard_take(const char *path, struct source_guard *out,
+                              struct error *err) MUST_USE;
+/* ST_NOINPUT if the path leads to another file, to none, or to changed contents. */
+enum status source_guard_check(const struct source_guard *guard, const char *path,
+                               struct error *err) MUST_USE;
+/* Checks an open file without looking up its path, which is only for the message. */
+enum status source_guard_check_open(const struct source_guard *guard, int fd,
+                                    const char *path, struct error *err) MUST_USE;
+/* Sets the error of a failed check, for callers that detect a change in another way. */
+enum status source_guard_error(const char *path, struct error *err);
+
+#endif

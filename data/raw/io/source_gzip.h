@@ -1,0 +1,28 @@
+/* Decompresses a gzip file of any number of members, and verifies the CRC-32 and the length
+ * of each. libarchive ignores both, so a damaged byte would change values unnoticed.
+ * Not thread-safe. */
+#ifndef MTPS_DATA_RAW_IO_SOURCE_GZIP_H
+#define MTPS_DATA_RAW_IO_SOURCE_GZIP_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+/* Gives the next block of the file and returns its length, or 0 if there is none. The block
+ * stays valid until the next call. */
+typedef size_t source_gzip_input(void *arg, const void **block);
+
+struct source_gzip;
+/* Returns NULL when memory is short. */
+struct source_gzip *source_gzip_open(source_gzip_input *input, void *arg);
+void source_gzip_close(struct source_gzip *g);
+
+/* Gives the next decompressed block, valid until the next call, and returns its length.
+ * Returns 0 after damage, at the end of the file, and at bytes that begin no member. */
+size_t source_gzip_read(struct source_gzip *g, const void **block);
+/* Describes the damage that ended the reading, or returns NULL. */
+const char *source_gzip_damage(const struct source_gzip *g);
+/* Returns the number of compressed bytes used. After a sound end, this is the offset at which
+ * the last member ends. */
+uint64_t source_gzip_bytes_in(const struct source_gzip *g);
+
+#endif
