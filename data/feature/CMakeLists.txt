@@ -1,7 +1,8 @@
 # What the texts of a row mean: all that scoring needs of data/. No file is opened here.
 mtps_library(feature
   SOURCES
-    feature.c feature_notes.c fit.c fit_arrays.c fit_values.c item_weights.c schema.c schema_text.c
+    feature.c feature_notes.c feature_uses.c
+    fit.c fit_arrays.c fit_values.c item_weights.c schema.c schema_text.c
     expr/expr_build.c expr/expr_eval.c expr/expr_lex.c expr/expr_parse.c expr/expr_text.c expr/expr_time.c
     expr/expr_value.c
     values/values.c values/values_compose.c values/values_items.c values/values_time.c

@@ -10,6 +10,7 @@
 #include "common/base/text/raw_text.h"
 #include "common/math/target.h"
 #include "data/feature/feature_notes.h"
+#include "data/feature/feature_uses.h"
 #include "data/feature/item_weights.h"
 #include "data/feature/values/values.h"
 
@@ -27,9 +28,10 @@ enum status feature_scratch_create(const struct schema *s, struct feature_scratc
     if (!x) return mem_error(err, "feature scratch", sizeof *x);
     x->bad_column = SIZE_MAX;
     x->inputs = mem_array(s->plan->n_columns + 1, sizeof *x->inputs);
+    x->typed = mem_array(s->plan->n_columns + 1, sizeof *x->typed);
     bool normalized = values_normalized(values_of(s));
     if (!normalized) x->notes = mem_zeroed(s->plan->n_columns + 1, sizeof *x->notes);
-    enum status st = x->inputs && (x->notes || normalized)
+    enum status st = x->inputs && x->typed && (x->notes || normalized)
                          ? expr_scratch_create(&x->expr, err)
                          : mem_error(err, "feature scratch", s->plan->n_columns);
     if (st == ST_OK)
@@ -44,6 +46,7 @@ void feature_scratch_destroy(struct feature_scratch *x)
     if (!x) return;
     expr_scratch_destroy(x->expr);
     mem_free(x->inputs);
+    mem_free(x->typed);
     mem_free(x->pieces);
     mem_free(x->weights);
     mem_free(x->room);
@@ -83,12 +86,31 @@ static size_t not_a_number(const struct values_cfg *values, const struct schema_
     return e->n == 1 ? e->inputs[0] : SIZE_MAX;
 }
 
+/* Evaluates an expression some of whose inputs are typed; x->inputs has the others. */
+static enum status evaluate_typed(const struct schema_expr *e, const struct raw_field *fields,
+                                  struct feature_scratch *x, struct value *out,
+                                  struct error *err)
+{
+    for (size_t i = 0; i < e->n; i++) {
+        const struct raw_field *f = &fields[e->inputs[i]];
+        if (f->typed) x->inputs[i] = (struct text){NULL, 0};
+        x->typed[i] = f->typed ? f->typed->number
+                               : (struct value){.kind = VALUE_STRING, .s = x->inputs[i]};
+    }
+    return expr_eval_values(e->expr, x->typed, x->expr, out, err);
+}
+
 static enum status evaluate(const struct schema *s, const struct schema_expr *e,
                             const struct raw_field *fields, struct feature_scratch *x, struct value *out,
                             struct error *err)
 {
-    for (size_t i = 0; i < e->n; i++) x->inputs[i] = first_text(&fields[e->inputs[i]]);
-    enum status st = expr_eval(e->expr, x->inputs, x->expr, out, err);
+    bool typed = false;
+    for (size_t i = 0; i < e->n; i++) {
+        x->inputs[i] = first_text(&fields[e->inputs[i]]);
+        typed |= fields[e->inputs[i]].typed != NULL;
+    }
+    enum status st = typed ? evaluate_typed(e, fields, x, out, err)
+                           : expr_eval(e->expr, x->inputs, x->expr, out, err);
     if (st == ST_DATA) x->bad_column = not_a_number(values_of(s), e, x);
     if (x->notes && e->n) feature_note_time(s, x, e->inputs[0]);
     for (size_t i = 0; x->notes && i < e->n; i++)
@@ -287,7 +309,9 @@ static enum status list_pieces(const struct schema *s, size_t feature,
     bool ok = true, cuts = split && values_normalized(values_of(s));
     if (p->from == FROM_COLUMN) {
         const struct raw_field *f = &fields[p->column];
-        if (cuts) ok = cut_items(x, f->v, f->n, c, n);
+        for (size_t i = 0; ok && f->typed && i < f->typed->n; i++)
+            ok = add_piece(x, n, f->typed->items[i]);
+        if (cuts && !f->typed) ok = cut_items(x, f->v, f->n, c, n);
         for (size_t i = 0; ok && !cuts && i < f->n; i++)
             ok = split ? cut(x, f->v[i], split, n) : add_piece(x, n, f->v[i]);
     } else {
@@ -407,6 +431,17 @@ static enum status value_float(const struct schema *s, const struct value *v, co
     return isfinite(*out) ? ST_OK : bad(x, SIZE_MAX, err, "number out of range", name);
 }
 
+/* The number of a field that is not missing. */
+static enum status field_float(const struct schema *s, const struct raw_field *f, size_t column,
+                               const char *name, struct feature_scratch *x, float *out,
+                               struct error *err)
+{
+    if (!f->typed) return text_float(s, f->v[0], column, name, x, out, err);
+    const struct value *v = &f->typed->number;
+    *out = (float)(v->kind == VALUE_INT ? (double)v->i : v->f);
+    return isfinite(*out) ? ST_OK : bad(x, column, err, "number out of range", name);
+}
+
 static enum status wrong_width(const struct schema *s, size_t feature, size_t found,
                                struct feature_scratch *x, struct error *err)
 {
@@ -433,6 +468,16 @@ static enum status text_vector(const struct schema *s, size_t feature, struct te
     return !v.n || v.n == p->width ? ST_OK : wrong_width(s, feature, v.n, x, err);
 }
 
+static enum status typed_vector(const struct schema *s, size_t feature,
+                                const struct raw_typed *v, struct feature_scratch *x, float *out,
+                                struct error *err)
+{
+    size_t width = s->plan->features[feature].width;
+    if (v->n && v->n != width) return wrong_width(s, feature, v->n, x, err);
+    for (size_t i = 0; i < width; i++) out[i] = v->n ? v->vector[i] : NAN;
+    return ST_OK;
+}
+
 enum status feature_numbers(const struct schema *s, size_t feature,
                             const struct raw_field *fields, struct feature_scratch *x,
                             float *out, struct error *err)
@@ -445,7 +490,9 @@ enum status feature_numbers(const struct schema *s, size_t feature,
         return value_float(s, &v, name, x, out, err);
     }
     const struct raw_field *f = &fields[p->column];
-    if (f->n == 1 && p->width > 1) return text_vector(s, feature, f->v[0], x, out, err);
+    if (f->n == 1 && p->width == 1) return field_float(s, f, p->column, name, x, out, err);
+    if (f->typed) return typed_vector(s, feature, f->typed, x, out, err);
+    if (f->n == 1) return text_vector(s, feature, f->v[0], x, out, err);
     if (f->n && f->n != p->width) return wrong_width(s, feature, f->n, x, err);
     for (size_t i = 0; i < p->width; i++) {
         out[i] = NAN;
@@ -462,9 +509,9 @@ static enum status expr_float(const struct schema *s, const struct schema_expr *
                               struct error *err)
 {
     if (expr_is_column(e->expr)) {
-        struct text t = first_text(&fields[e->inputs[0]]);
+        const struct raw_field *f = &fields[e->inputs[0]];
         *out = NAN;
-        return t.s ? text_float(s, t, e->inputs[0], name, x, out, err) : ST_OK;
+        return f->n ? field_float(s, f, e->inputs[0], name, x, out, err) : ST_OK;
     }
     struct value v;
     TRY(evaluate(s, e, fields, x, &v, err));

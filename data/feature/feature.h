@@ -27,6 +27,7 @@ struct feature_note {
 struct feature_scratch {
     struct expr_scratch *expr;
     struct text *inputs; /* of the expression being evaluated */
+    struct value *typed; /* the same, if some are typed */
     struct text *pieces; /* of a list being cut */
     float *weights;      /* [max_weights] of these, where items have weights */
     size_t max_pieces, max_weights;

@@ -15,6 +15,9 @@
 struct raw_field {
     const struct text *v;
     size_t n;
+    /* NULL unless the reader was told the column's use (feature_uses.h). If it is set, n is 1
+     * and the text is empty. */
+    const struct raw_typed *typed;
 };
 
 /* Columns that rows have. owner[i]: -1 the main rows, else the join that brings it, or

@@ -179,7 +179,7 @@ void raw_path_begin(struct raw_path_columns *p, const char *file)
         bool present =
             n >= 0 &&
             !values_in_list(missing ? missing : &p->want.source->missing, p->texts[i]);
-        p->fields[i] = (struct raw_field){&p->texts[i], present};
+        p->fields[i] = (struct raw_field){.v = &p->texts[i], .n = present};
     }
 }
 

@@ -181,7 +181,7 @@ static enum status fill_field(struct mtps_scorer *s, size_t column, const struct
     bool list = v->kind == MTPS_LIST && c->list, joined = v->kind == MTPS_LIST && !c->list && c->joint;
     size_t n = list ? v->n : 1;
     if (!ARRAY_RESERVE(s->texts[column], s->max_texts[column], n)) return mem_error(err, "values", n * sizeof t);
-    s->fields[column] = (struct raw_field){s->texts[column], 0};
+    s->fields[column] = (struct raw_field){.v = s->texts[column], .n = 0};
     if (joined) {
         TRY(join(s, v, c, &t, err));
         if (values_normalized(c->values)) t.n = values_compose(s->digits + (t.s - s->digits), t.n);
@@ -242,7 +242,7 @@ static enum status find_sides(struct mtps_scorer *s, const struct mtps_value *va
 static enum status fill_side(struct mtps_scorer *s, size_t column, struct error *err)
 {
     if (!ARRAY_RESERVE(s->texts[column], s->max_texts[column], 1)) return mem_error(err, "values", sizeof(struct text));
-    s->fields[column] = (struct raw_field){s->texts[column], 0};
+    s->fields[column] = (struct raw_field){.v = s->texts[column], .n = 0};
     put_text(s, column, side_text(s, &s->model->columns[column]));
     return ST_OK;
 }

@@ -45,6 +45,8 @@ const char *expr_column(const struct expr *e, size_t i);
 bool expr_column_is_string(const struct expr *e, size_t i); /* else number */
 /* A number column of which only yes or no, or a time, is asked: other texts may answer. */
 bool expr_column_asks(const struct expr *e, size_t i);
+/* A number column that is never read as a time, so its text does not matter. */
+bool expr_column_is_number(const struct expr *e, size_t i);
 /* True when the expression is one bare column (its value is then the column's text). */
 bool expr_is_column(const struct expr *e);
 /* True when the result is always a string (or missing). */

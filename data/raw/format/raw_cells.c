@@ -54,7 +54,7 @@ void raw_cells_put(struct raw_cells *c, size_t index, struct text value, size_t 
         c->texts[i] = value;
         bool present = values_present(
             source->values, missing ? missing : &source->missing, missing, &c->texts[i]);
-        c->fields[i] = (struct raw_field){&c->texts[i], present};
+        c->fields[i] = (struct raw_field){.v = &c->texts[i], .n = present};
         c->offset[i] = offset;
     }
 }

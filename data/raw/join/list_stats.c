@@ -43,7 +43,8 @@ static enum status allocate(struct list_stats *t, struct error *err)
     ARENA_ARRAY(&t->arena, t->texts, 1 + t->n);
     ARENA_ARRAY(&t->arena, t->fields, 1 + t->n);
     TRY(arena_status(&t->arena, "side table", err));
-    for (size_t i = 0; i <= t->n; i++) t->fields[i] = (struct raw_field){&t->texts[i], 1};
+    for (size_t i = 0; i <= t->n; i++)
+        t->fields[i] = (struct raw_field){.v = &t->texts[i], .n = 1};
     return ST_OK;
 }
 

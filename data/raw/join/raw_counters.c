@@ -495,7 +495,7 @@ enum status raw_counters_get(const struct raw_counters *c,
     for (size_t i = 0; i < c->n; i++) {
         const struct value v = {.kind = VALUE_FLOAT,
                                 .f = cells ? cells[1 + i].value : NAN};
-        out->fields[i] = (struct raw_field){&out->texts[i], !isnan(v.f)};
+        out->fields[i] = (struct raw_field){.v = &out->texts[i], .n = !isnan(v.f)};
         if (out->fields[i].n) out->texts[i] = value_id_text(&v, out->digits[i]);
     }
     return ST_OK;

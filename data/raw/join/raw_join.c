@@ -359,7 +359,7 @@ static enum status read_kept(struct loader *l, struct error *err)
     TRY(arena_status(&l->arena, "side table", err));
     for (size_t i = 0; i < n; i++) {
         l->names[i] = i ? l->spec->names[i - 1] : l->spec->cfg->key.text;
-        fields[i] = (struct raw_field){&l->inputs[i], 1};
+        fields[i] = (struct raw_field){.v = &l->inputs[i], .n = 1};
     }
     for (size_t r = 0; r < kept.n_rows; r++) {
         stored_stats_row(&kept, l->names, n, l->inputs);

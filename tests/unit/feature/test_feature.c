@@ -36,7 +36,7 @@ static void fill(const struct data_sample *s, struct row *row, const char *a,
         const char *name = p->columns[i].name;
         const char *v = *name == 'a' ? a : *name == 'b' ? b : y;
         row->text[i] = (struct text){v, v ? strlen(v) : 0};
-        row->fields[i] = (struct raw_field){&row->text[i], v != NULL};
+        row->fields[i] = (struct raw_field){.v = &row->text[i], .n = v != NULL};
     }
 }
 
