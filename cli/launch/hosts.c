@@ -2,6 +2,7 @@
 #include "cli/launch/hosts.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <errno.h>
 #include <ifaddrs.h>
 #include <netdb.h>
@@ -21,6 +22,7 @@
 #include "common/base/os/file.h"
 
 enum { MAX_FILE_BYTES = 16 << 20, MAX_AGENT_WORDS = 16 };
+static const char DIGITS[] = "0123456789";
 /* A host counts as unreachable once its probe has taken SLOWER times as long as the slowest
  * successful one, and at least MIN_WAIT_S. */
 static const double SLOWER = 5, MIN_WAIT_S = 2;
@@ -40,18 +42,67 @@ static enum status add(struct hosts *h, const char *name, size_t length,
     return ST_OK;
 }
 
-/* Adds the names in a text whose entries end with a character of `ends`. A name stops at a
- * space, ':' or '#'. */
-static enum status add_all(struct hosts *h, const char *text, const char *ends,
-                           struct error *err)
+static bool is_host_name(const char *s, size_t n)
 {
-    while (*text) {
-        size_t whole = strcspn(text, ends), name = strcspn(text, " \t\r:#");
-        if (name > whole) name = whole;
-        if (name) TRY(add(h, text, name, err));
-        text += whole + (text[whole] != '\0');
+    for (size_t i = 0; i < n; i++)
+        if (!isalnum((unsigned char)s[i]) && !strchr("._-@", s[i])) return false;
+    return n && s[0] != '-';
+}
+
+/* Adds the host of a word such as "node1" or "node1:4". */
+static enum status add_word(struct hosts *h, const char *word, struct error *err)
+{
+    size_t n = strcspn(word, ":");
+    /* An IPv6 address would be cut at its first colon. */
+    bool has_slots =
+        word[n] && strspn(word + n + 1, DIGITS) == strcspn(word + n + 1, ":");
+    if (is_host_name(word, n) && (!word[n] || has_slots) && !strstr(word, "::"))
+        return add(h, word, n, err);
+    error_set(err, ST_USAGE, "'%.100s' is not a host name or an IPv4 address", word);
+    if (!strchr(word, '[')) return ST_USAGE;
+    return error_hint(err, ST_USAGE,
+                      "list each host; 'scontrol show hostnames RANGE' expands a range");
+}
+
+/* Adds the hosts of one line. A name may be followed by settings such as "slots=4". After a
+ * number, as in Grid Engine's "node1 4 queue", the rest of the entry is about that host. */
+static enum status add_line(struct hosts *h, char *line, struct error *err)
+{
+    line[strcspn(line, "#")] = '\0';
+    for (char *entry; (entry = strsep(&line, ","));) {
+        bool first = true;
+        for (char *word; (word = strsep(&entry, " \t"));) {
+            if (!*word) continue;
+            bool setting = word[strcspn(word, ":=")] == '=' ||
+                           (entry && entry[strspn(entry, " \t")] == '=');
+            if (!first && (setting || !word[strspn(word, DIGITS)])) break;
+            TRY(add_word(h, word, err));
+            first = false;
+        }
     }
     return ST_OK;
+}
+
+/* Overwrites the text. `from` names it in messages. */
+static enum status add_all(struct hosts *h, char *text, const char *from,
+                           struct error *err)
+{
+    static const char mark[] = "\xef\xbb\xbf";
+    if (!strncmp(text, mark, strlen(mark))) text += strlen(mark);
+    for (char *line; (line = strsep(&text, "\r\n"));) {
+        enum status st = add_line(h, line, err);
+        if (st != ST_OK) return error_wrap(err, st, "%s", from);
+    }
+    return ST_OK;
+}
+
+static enum status read_list(const char *list, struct hosts *h, struct error *err)
+{
+    char *text = mem_strdup(list);
+    if (!text) return mem_error(err, "hosts", strlen(list));
+    enum status st = add_all(h, text, "--hosts", err);
+    mem_free(text);
+    return st;
 }
 
 static enum status read_file(const char *path, struct hosts *h, struct error *err)
@@ -59,7 +110,12 @@ static enum status read_file(const char *path, struct hosts *h, struct error *er
     char *text;
     size_t bytes;
     TRY(file_read_all(path, &text, &bytes, MAX_FILE_BYTES, err));
-    enum status st = add_all(h, text, "\n", err);
+    enum status st = strlen(text) == bytes
+                         ? add_all(h, text, path, err)
+                         : error_set(err, ST_USAGE,
+                                     "%s: the file contains zero bytes; save the list of "
+                                     "hosts as UTF-8 text",
+                                     path);
     mem_free(text);
     return st;
 }
@@ -83,7 +139,7 @@ static enum status read_slurm(struct hosts *h, struct error *err)
 {
     struct buffer output = {0};
     enum status st = run_scontrol(&output, err);
-    if (st == ST_OK && output.n) st = add_all(h, output.text, "\n", err);
+    if (st == ST_OK && output.n) st = add_all(h, output.text, "scontrol", err);
     buffer_close(&output);
     if (st == ST_OK && !h->n)
         st = error_set(err, ST_NOINPUT, "the command 'scontrol' printed no host");
@@ -113,7 +169,7 @@ enum status hosts_read(const char *list, struct hosts *out, struct error *err)
     enum status st = ST_OK;
     if (list)
         st = file_exists(list) || is_path(list) ? read_file(list, out, err)
-                                                : add_all(out, list, ",", err);
+                                                : read_list(list, out, err);
     else if (pbs)
         st = read_file(pbs, out, err);
     else if (getenv("SLURM_JOB_NODELIST"))

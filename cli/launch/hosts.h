@@ -17,10 +17,10 @@ struct hosts {
     size_t n, capacity;
 };
 
-/* `list` is comma-separated names, or a file with one name on each line. Text after a name,
- * such as "slots=4", and repeated names are ignored. With `list` NULL, the hosts are those
- * of PBS_NODEFILE or of the Slurm allocation, or else localhost. ST_NOINPUT if the file is
- * missing or Slurm cannot list the allocation. */
+/* `list` is host names, or a file of them, separated by commas, spaces or line ends. Comments,
+ * slot counts ("a:4", "a slots=4") and repeated names are ignored. With `list` NULL, the hosts
+ * are those of PBS_NODEFILE or of the Slurm allocation, or else localhost. ST_NOINPUT if the
+ * file is missing or Slurm cannot list the allocation; ST_USAGE if a word is no host name. */
 enum status hosts_read(const char *list, struct hosts *out, struct error *err) MUST_USE;
 void hosts_close(struct hosts *h);
 

@@ -93,9 +93,59 @@ static void test_without_an_allocation_the_host_is_localhost(void **state)
     hosts_close(&hosts);
 }
 
+/* The names joined by spaces, or the error's text. */
+static const char *names_of(const char *list)
+{
+    static struct error err;
+    struct hosts hosts;
+    if (hosts_read(list, &hosts, &err) != ST_OK) return err.text;
+    char *at = err.text;
+    for (size_t i = 0; i < hosts.n; i++)
+        at = stpcpy(stpcpy(at, i ? " " : ""), hosts.v[i].name);
+    hosts_close(&hosts);
+    return err.text;
+}
+
+static void test_no_host_is_left_out(void **state)
+{
+    (void)state;
+    static const char *const texts[] = {
+        "a,b,c",
+        " a , b,\tc,",
+        "a b c",
+        "a:2,b:2 c:2:binding=user",
+        "a\r\n\tb\r\n  c",
+        "a\rb\rc",
+        ("\xef\xbb\xbf"
+         "a slots=4\n# x, y\nb slots = 4 max_slots=8\nc # z\na\n"),
+        "a 4 all.q@a UNDEFINED\nb 4 all.q@b UNDEFINED\nc 4 all.q@c UNDEFINED\n",
+        "a slots=4, b slots=4, c"};
+    struct tmpdir dir;
+    char path[512];
+    tmpdir_create(&dir);
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        tmpdir_write(&dir, "hosts", texts[i]);
+        assert_string_equal(names_of(tmpdir_path(&dir, "hosts", path, sizeof path)),
+                            "a b c");
+        assert_string_equal(names_of(texts[i]), "a b c");
+    }
+    tmpdir_remove(&dir);
+}
+
+static void test_other_words_are_refused(void **state)
+{
+    (void)state;
+    static const char *const lists[] = {"a,node[1-4]",          "a;b",  "fd00::1",
+                                        "2001:db8:0:0:0:0:0:1", "a,-x", ":4"};
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+        assert_non_null(strstr(names_of(lists[i]), "is not a host name"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_no_host_is_left_out),
+        cmocka_unit_test(test_other_words_are_refused),
         cmocka_unit_test(test_scontrol_lists_the_hosts),
         cmocka_unit_test(test_a_failing_scontrol_is_an_error),
         cmocka_unit_test(test_an_empty_pbs_node_file_is_an_error),
