@@ -10,9 +10,11 @@
 #include <stdlib.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/containers/sets.h"
 #include "common/base/os/installed.h"
 #include "common/base/mem.h"
 #include "data/raw/raw.h"
+#include "data/raw/raw_tables.h"
 
 struct found {
     char *path;
@@ -113,6 +115,36 @@ static enum status add_all(struct found_list *list, const char *path, const stru
     return error_hint(err, ST_NOINPUT, "files whose names begin with . or _ are ignored");
 }
 
+/* ---- tables ---- */
+
+/* Removes from the files of `pattern`, which begin at index `first`, those that the log of a
+ * table excludes. `selected` as in raw_tables_check(). */
+static enum status keep_live(struct found_list *list, size_t first, const char *pattern,
+                             bool selected, struct error *err)
+{
+    struct raw_tables *tables = mem_zeroed(1, sizeof *tables);
+    if (!tables) return mem_error(err, "input files", sizeof *tables);
+    enum status st = ST_OK;
+    size_t kept = first;
+    for (size_t i = first; i < list->n; i++) {
+        bool live = true;
+        if (st == ST_OK) st = raw_tables_check(tables, list->v[i].path, selected, &live, err);
+        if (live)
+            list->v[kept++] = list->v[i];
+        else
+            mem_free(list->v[i].path);
+    }
+    if (st == ST_OK && kept == first && list->n > first)
+        st = error_set(err, ST_NOINPUT,
+                       "%s: none of these files belongs to the newest version of the Delta "
+                       "Lake table %s",
+                       pattern, tables->root);
+    list->n = kept;
+    raw_tables_close(tables);
+    mem_free(tables);
+    return st;
+}
+
 /* ---- patterns ---- */
 
 /* The pattern as a plain name: also of a file whose name holds glob signs. */
@@ -124,8 +156,10 @@ static enum status add_plain(struct found_list *list, const char *path, struct e
                   errno == ENOENT ? "no such file" : strerror(errno));
         return error_hint(err, ST_NOINPUT, "paths are relative to the current directory");
     }
-    if (S_ISDIR(info.st_mode)) return add_all(list, path, &info, err);
-    return add(list, path, &info, err);
+    if (!S_ISDIR(info.st_mode)) return add(list, path, &info, err);
+    size_t before = list->n;
+    TRY(add_all(list, path, &info, err));
+    return keep_live(list, before, path, false, err);
 }
 
 /* Folders count where a pattern finds nothing else. */
@@ -166,7 +200,7 @@ static enum status add_files(struct found_list *list, const char *pattern,
     globfree(&hits);
     if (st == ST_OK && list->n == before)
         return error_set(err, ST_NOINPUT, "%s: no regular file matches", pattern);
-    return st;
+    return st == ST_OK ? keep_live(list, before, pattern, true, err) : st;
 }
 
 /* What is not here may be data of the example configurations. */
@@ -179,24 +213,35 @@ static enum status add_pattern(struct found_list *list, const char *pattern,
     return add_files(list, example, NULL) == ST_OK ? ST_OK : st;
 }
 
-/* Sorted; a file reached by two paths is kept under the first. */
-static void sort_once(struct found_list *list)
+/* A file's identity, as a member of a text_set. */
+struct identity {
+    uint64_t device, inode;
+};
+
+static struct text as_text(const struct identity *id)
 {
-    sort_from(list, 0);
+    return (struct text){(const char *)id, sizeof *id};
+}
+
+/* Sorted; a file reached by two paths is kept under the first. */
+static enum status sort_once(struct found_list *list, struct error *err)
+{
+    struct text_set seen = {0};
+    enum status st = ST_OK;
     size_t kept = 0;
+    sort_from(list, 0);
     for (size_t i = 0; i < list->n; i++) {
         struct found *f = &list->v[i];
-        size_t k = 0;
-        while (k < kept &&
-               (list->v[k].device != f->device || list->v[k].inode != f->inode))
-            k++;
-        if (k < kept) {
-            mem_free(f->path);
-        } else {
+        uint32_t index = text_set_add(&seen, as_text(&(struct identity){f->device, f->inode}));
+        if (index == SET_NONE) st = mem_error(err, "input files", i * sizeof(struct identity));
+        if (index == kept)
             list->v[kept++] = *f;
-        }
+        else
+            mem_free(f->path);
     }
     list->n = kept;
+    text_set_close(&seen);
+    return st;
 }
 
 /* Array and strings in one block. */
@@ -225,8 +270,8 @@ enum status raw_expand(const struct source_cfg *source, const char ***files, siz
     for (size_t i = 0; st == ST_OK && i < source->files.n; i++)
         st = add_pattern(&list, source->files.v[i], err);
     if (st == ST_OK) {
-        if (!source->as_listed) sort_once(&list);
-        st = pack(&list, files, err);
+        if (!source->as_listed) st = sort_once(&list, err);
+        if (st == ST_OK) st = pack(&list, files, err);
     }
     if (st == ST_OK) *n = list.n;
     for (size_t i = 0; i < list.n; i++) mem_free(list.v[i].path);
@@ -237,17 +282,18 @@ enum status raw_expand(const struct source_cfg *source, const char ***files, siz
 static enum status find_common(const char *const *a, size_t n_a, const char *const *b, size_t n_b,
                                bool *shared, struct error *err)
 {
-    struct stat *known = mem_array(n_a + 1, sizeof *known), s;
-    size_t n = 0;
-    if (!known) return mem_error(err, "input files", n_a * sizeof *known);
-    for (size_t i = 0; i < n_a; i++) n += stat(a[i], &known[n]) == 0;
-    for (size_t k = 0; k < n_b && !*shared; k++) {
-        if (stat(b[k], &s) != 0) continue;
-        for (size_t i = 0; i < n; i++)
-            *shared |= known[i].st_dev == s.st_dev && known[i].st_ino == s.st_ino;
-    }
-    mem_free(known);
-    return ST_OK;
+    struct text_set known = {0};
+    struct stat s;
+    enum status st = ST_OK;
+    for (size_t i = 0; i < n_a && st == ST_OK; i++)
+        if (stat(a[i], &s) == 0 &&
+            text_set_add(&known, as_text(&(struct identity){s.st_dev, s.st_ino})) == SET_NONE)
+            st = mem_error(err, "input files", i * sizeof(struct identity));
+    for (size_t k = 0; k < n_b && !*shared; k++)
+        *shared = stat(b[k], &s) == 0 &&
+                  text_set_find(&known, as_text(&(struct identity){s.st_dev, s.st_ino})) != SET_NONE;
+    text_set_close(&known);
+    return st;
 }
 
 enum status raw_common_file(const struct source_cfg *a, const struct source_cfg *b, bool *shared,

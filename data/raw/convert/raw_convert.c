@@ -23,6 +23,7 @@
 #include "data/raw/convert/raw_items.h"
 #include "data/raw/convert/raw_parquet.h"
 #include "data/raw/io/source_compress.h"
+#include "data/raw/io/source_guard.h"
 
 enum {
     CACHE_VERSION = 1,
@@ -35,7 +36,8 @@ enum input_kind { PLAIN_TEXT, FROM_COMMAND, FROM_PARQUET, FROM_STDIN, FROM_ITEMS
 
 struct conversion {
     struct conversion *next;
-    struct source_hash key; /* identifies the input within this process */
+    struct source_hash key;    /* identifies the input within this process */
+    struct source_guard guard; /* the input before its cache key was computed */
     struct raw_converted text;
     char path[PATH_MAX + 64];
 };
@@ -237,7 +239,7 @@ static enum status run_command(const struct source_cfg *source, const char *file
 }
 
 static enum status write_text(const struct source_cfg *source, enum input_kind kind,
-                              const char *file, int fd, struct raw_converted *out,
+                              const char *file, int fd, struct conversion *m,
                               struct error *err)
 {
     assert(kind != PLAIN_TEXT && fd >= 0);
@@ -248,8 +250,11 @@ static enum status write_text(const struct source_cfg *source, enum input_kind k
         : kind == FROM_ITEMS   ? raw_items_write(source, file, compress, compressor, err)
         : kind == FROM_COMMAND ? run_command(source, file, compressor, err)
                                : raw_parquet_read(file, file, compress, compressor, err);
-    if (st == ST_OK) st = source_compress_end(compressor, &out->bytes, &out->hash, err);
+    if (st == ST_OK)
+        st = source_compress_end(compressor, &m->text.bytes, &m->text.hash, err);
     source_compress_close(compressor);
+    /* A change of the file is also the better explanation of a failure. */
+    if (strcmp(file, SOURCE_STREAM) != 0) TRY(source_guard_check(&m->guard, file, err));
     return st;
 }
 
@@ -272,7 +277,7 @@ static enum status convert_to_scratch(const struct source_cfg *source,
         return error_hint(err, st, "set data.cache or TMPDIR to a writable folder");
     }
     snprintf(m->path, sizeof m->path, "/proc/self/fd/%d", fd);
-    st = write_text(source, kind, file, fd, &m->text, err);
+    st = write_text(source, kind, file, fd, m, err);
     if (st != ST_OK) close(fd);
     return st;
 }
@@ -319,7 +324,7 @@ static enum status convert_to_cache(const struct source_cfg *source, enum input_
         atomic_file_open(m->path, 0666, &text, NULL) != ST_OK)
         return convert_to_scratch(source, kind, file, m, err);
     struct stat s = {0};
-    enum status st = write_text(source, kind, file, text.fd, &m->text, err);
+    enum status st = write_text(source, kind, file, text.fd, m, err);
     if (st == ST_OK && fstat(text.fd, &s))
         st = file_error(ST_IO, err, "cannot read it", m->path);
     st = atomic_file_close(&text, st, ATOMIC_SYNC_CONTENTS, err);
@@ -331,6 +336,7 @@ static enum status convert(const struct source_cfg *source, enum input_kind kind
                            const char *file, struct conversion *m, struct error *err)
 {
     struct source_hash key;
+    if (strcmp(file, SOURCE_STREAM) != 0) TRY(source_guard_take(file, &m->guard, err));
     bool cacheable = source->cache && strcmp(file, SOURCE_STREAM) != 0 &&
                      cache_key(source, kind, file, &key);
     enum status st = cacheable ? convert_to_cache(source, kind, file, &key, m, err)

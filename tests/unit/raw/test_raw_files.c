@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/file.h"
 #include "tests/unit/raw/raw_sample.h"
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, raw_sample_setup, raw_sample_teardown)
@@ -214,6 +215,79 @@ static void test_progress(void **state)
     raw_close(r);
 }
 
+static void write_nested(struct raw_sample *s, const char *name, const char *text)
+{
+    char path[512];
+    *strrchr((char *)tmpdir_path(&s->dir, name, path, sizeof path), '/') = '\0';
+    assert_int_equal(file_mkdirs(path, NULL), ST_OK);
+    raw_sample_file(s, name, text);
+}
+
+#define COMMIT(version) "t/_delta_log/0000000000000000000" #version ".json"
+
+static void write_delta_table(struct raw_sample *s)
+{
+    static const char *const files[] = {"t/d=1/old", "t/d=1/new", "t/d=a b/kept", "t/d=1/uncommitted",
+                                        "t/d=2/deleted", "u/plain"};
+    for (size_t i = 0; i < sizeof files / sizeof *files; i++) write_nested(s, files[i], "x");
+    write_nested(s, COMMIT(0),
+                 "{\"metaData\": {\"configuration\": {\"delta.columnMapping.mode\": \"none\"}}}\n"
+                 "{\"add\": {\"path\": \"d=1/old\", \"deletionVector\": null}}\n"
+                 "{\"add\": {\"size\": 1, \"path\": \"d=a%20b/kept\"}}\n{\"add\": {\"path\": \"d=2/deleted\"}}\n");
+    write_nested(s, COMMIT(1),
+                 "{\"commitInfo\": {}}\n{\"remove\": {\"path\": \"d=1/old\"}}\n"
+                 "{\"remove\": {\"path\": \"d=2/deleted\"}}\n{\"add\": {\"path\": \"d=1/new\"}}");
+}
+
+/* The log counts however the table is reached, except for a file that is named. */
+static void test_live_files_of_delta_lake(void **state)
+{
+    struct raw_sample *s = *state;
+    write_delta_table(s);
+    assert_string_equal(EXPAND(s, "t"), "t/d=1/new,t/d=a b/kept");
+    assert_string_equal(EXPAND(s, "t/*"), "t/d=1/new,t/d=a b/kept");
+    assert_string_equal(EXPAND(s, "t/d=1"), "t/d=1/new");
+    assert_string_equal(EXPAND(s, "t/d=1/*"), "t/d=1/new");
+    assert_string_equal(EXPAND(s, "."), "./t/d=1/new,./t/d=a b/kept,./u/plain");
+    assert_string_equal(EXPAND(s, "t/d=1/old"), "t/d=1/old");
+    assert_non_null(strstr(EXPAND(s, "t/d=2"), "none of these files belongs to the newest version"));
+}
+
+static void test_delta_logs_that_cannot_be_used(void **state)
+{
+    struct raw_sample *s = *state;
+    static const struct {
+        const char *name, *text, *why;
+    } cases[] = {
+        {COMMIT(2), "{\"add\": {\"path\": \"d=1/new\", \"deletionVector\": {}}}", "deletion vectors"},
+        {COMMIT(2), "{\"add\": {\"path\": \"s3://b/f\"}}", "files in other folders"},
+        {COMMIT(2), "{\"metaData\": {\"configuration\": {\"delta.columnMapping.mode\": \"id\"}}}", "column mapping"},
+        {COMMIT(2), "{}\n{\"add\": {\"pa", "2.json: line 2: "},
+        {COMMIT(3), "", "lacks some of the JSON commits"},
+        {"t/_delta_log/00000000000000000002.checkpoint.parquet", "", "lacks some of the JSON commits"}};
+    write_delta_table(s);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char path[512];
+        write_nested(s, cases[i].name, cases[i].text);
+        if (!strstr(EXPAND(s, "t"), cases[i].why)) fail_msg("case %zu: %s", i, s->err.text);
+        assert_int_equal(unlink(tmpdir_path(&s->dir, cases[i].name, path, sizeof path)), 0);
+    }
+}
+
+static void test_other_tables_are_named(void **state)
+{
+    struct raw_sample *s = *state;
+    static const char *const files[] = {"i/data/d=1/a", "i/metadata/v1.metadata.json", "h/2026/01/a",
+                                        "h/.hoodie/hoodie.properties", "p/metadata/a"};
+    for (size_t i = 0; i < sizeof files / sizeof *files; i++) write_nested(s, files[i], "x");
+    assert_non_null(strstr(EXPAND(s, "i"), "/i: the folder is an Iceberg table"));
+    assert_non_null(strstr(EXPAND(s, "i/data/d=1"), "/i: the folder is an Iceberg table"));
+    assert_non_null(strstr(EXPAND(s, "h/2026"), "/h: the folder is a Hudi table"));
+    assert_int_equal(s->status, ST_USAGE);
+    assert_string_equal(EXPAND(s, "i/data/*/*"), "i/data/d=1/a");
+    assert_string_equal(EXPAND(s, "p"), "p/metadata/a");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +295,9 @@ int main(void)
         TEST(test_nothing_there),
         TEST(test_folders),
         TEST(test_folder_in_itself),
+        TEST(test_live_files_of_delta_lake),
+        TEST(test_delta_logs_that_cannot_be_used),
+        TEST(test_other_tables_are_named),
         TEST(test_columns_of_paths), TEST(test_unreadable), TEST(test_empty_files),
         TEST(test_all_empty),     TEST(test_progress),
     };
