@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "common/base/os/terminal.h"
 #include "cli/launch/attempt.h"
 #include "common/base/text/duration.h"
 #include "common/store/run_log.h"
@@ -180,7 +181,7 @@ int cmd_top(int argc, char **argv)
     enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
     bool live = !a.once && isatty(STDOUT_FILENO);
     while (st == ST_OK) {
-        if (live) fputs("\033[H\033[2J", stdout); /* clear the screen */
+        if (live) terminal_control(STDOUT_FILENO, "\033[H\033[2J"); /* clear the screen */
         st = show(a.run_dir, &err);
         if (!live || st != ST_OK || fflush(stdout)) break;
         sleep(1);

@@ -11,6 +11,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/base/os/terminal.h"
+
 #define ERASE_LAST_LINE "\r\033[1A\033[2K"
 
 static struct {
@@ -72,8 +74,9 @@ static void form_line(enum log_level level, const char *topic, const char *text,
 /* A disk that is full or away loses the line: there is nothing left to say it to. */
 static void write_line(int file, enum log_level level, const char *topic, const char *text)
 {
-    char line[LINE + 64];
-    form_line(level, topic, text, line);
+    char escaped[LINE], line[LINE + 64];
+    terminal_escape(text, escaped, sizeof escaped);
+    form_line(level, topic, escaped, line);
     ssize_t written = write(file, line, strlen(line));
     (void)written;
 }
@@ -96,7 +99,7 @@ void log_line(enum log_level level, const char *topic, const char *fmt, ...)
     pthread_mutex_lock(&sink.lock);
     if (level <= sink.level) {
         if (!sink.quiet_terminal || level <= LOG_WARN) {
-            if (sink.moving && sink.unfinished) fputs(ERASE_LAST_LINE, stderr);
+            if (sink.moving && sink.unfinished) terminal_control(STDERR_FILENO, ERASE_LAST_LINE);
             write_line(STDERR_FILENO, level, topic, text);
             sink.moving = 0;
         }
@@ -127,12 +130,13 @@ static void cut(char *text, size_t columns)
 /* Up to the last line of progress, and over it. The caller has the lock. */
 static void show_in_place(const char *left, const char *said, const char *text, size_t columns)
 {
-    char line[1024];
+    char joined[1024], line[1024], shown[1024 + sizeof ERASE_LAST_LINE];
     if (sink.level < LOG_INFO || sink.quiet_terminal) return;
-    snprintf(line, sizeof line, "%s%s%s%s%s", left, *left ? "  " : "", said, *said ? "  " : "", text);
+    snprintf(joined, sizeof joined, "%s%s%s%s%s", left, *left ? "  " : "", said, *said ? "  " : "", text);
+    terminal_escape(joined, line, sizeof line);
     cut(line, columns - 1); /* a line that wraps would leave its head behind */
-    fprintf(stderr, "%s%s\n", sink.moving ? ERASE_LAST_LINE : "", line);
-    fflush(stderr);
+    snprintf(shown, sizeof shown, "%s%s\n", sink.moving ? ERASE_LAST_LINE : "", line);
+    terminal_control(STDERR_FILENO, shown);
     sink.moving = 1;
     sink.unfinished = *left != '\0';
 }

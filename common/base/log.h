@@ -4,7 +4,7 @@
  *
  * time, level, role and rank, topic, text. Levels say how much may be printed:
  * E the run fails, W somebody should look, I a few lines per phase, D per step.
- * Thread-safe. Libraries
+ * Control characters are escaped (os/terminal.h). Thread-safe. Libraries
  * below ps/ and worker/ do not log above D; they return. */
 #ifndef MTPS_BASE_LOG_H
 #define MTPS_BASE_LOG_H

@@ -9,6 +9,7 @@
 #include <sys/mman.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/os/memory_use.h"
 
 enum { ALIGNMENT = 64, ARENA_ALIGNMENT = 16, ARENA_CHUNK = 64 * 1024, LARGE_PAGE = 2 << 20 };
 
@@ -116,7 +117,11 @@ void mem_free(void *block)
 
 enum status mem_error(struct error *err, const char *what, size_t bytes)
 {
-    return error_set(err, ST_NOMEM, "out of memory: %s: %zu bytes", what, bytes);
+    uint64_t limit = memory_use_limit();
+    error_set(err, ST_NOMEM, "out of memory: %s: %zu bytes", what, bytes);
+    if (limit == UINT64_MAX) return ST_NOMEM;
+    return error_hint(err, ST_NOMEM, "raise the limit on virtual memory (ulimit -v or -d), which is %llu MiB",
+                      (unsigned long long)limit >> 20);
 }
 
 struct arena_chunk {

@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "common/base/clock.h"
 #include "common/base/mem.h"
@@ -106,6 +107,14 @@ void threads_run(struct threads *p, void (*work)(void *, size_t), void *arg)
     pthread_mutex_unlock(&p->lock);
 }
 
+enum status threads_error(struct error *err, const char *what, int code)
+{
+    error_set(err, ST_NOMEM, "cannot start %s: %s", what, strerror(code));
+    return error_hint(err, ST_NOMEM,
+                      "raise the limit on processes (ulimit -u, pids.max) or on virtual "
+                      "memory (ulimit -v), or use fewer threads");
+}
+
 enum status threads_create(size_t n_threads, struct threads **out, struct error *err)
 {
     struct threads *p = mem_zeroed(1, sizeof *p);
@@ -121,10 +130,10 @@ enum status threads_create(size_t n_threads, struct threads **out, struct error 
         return mem_error(err, "thread pool", n_threads * sizeof *p->helpers);
     }
     for (; p->n < n_threads; p->n++) {
-        if (pthread_create(&p->helpers[p->n - 1], NULL, helper_main, p)) {
+        int code = pthread_create(&p->helpers[p->n - 1], NULL, helper_main, p);
+        if (code) {
             threads_destroy(p);
-            return error_set(err, ST_INTERNAL, "cannot start computing thread %zu of %zu", p->n,
-                             n_threads);
+            return threads_error(err, "a compute thread", code);
         }
     }
     *out = p;

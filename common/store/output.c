@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/file.h"
+#include "common/base/os/terminal.h"
 
 struct output {
     FILE *file;
@@ -109,6 +110,7 @@ bool output_is_below(const char *path, const char *dir)
 /* A new file beside the target; *old: what it replaces, or NULL. */
 static enum status open_temp(struct output *o, const char *target, const struct stat *old, struct error *err)
 {
+    atomic_file_sweep_beside(target); /* a killed command may have left a large one */
     if (atomic_file_open(target, old ? 0600 : 0666, &o->atomic, NULL) != ST_OK)
         return refuse(o->name, strerror(errno), err);
     int fd = fcntl(o->atomic.fd, F_DUPFD_CLOEXEC, 0);
@@ -125,6 +127,7 @@ static enum status open_place(struct output *o, struct error *err)
     struct stat s;
     TRY(look_at(o->name, &place, &s, err));
     if (place == PLACE_STDOUT) {
+        terminal_carry_data(true);
         o->file = stdout;
         return ST_OK;
     }
@@ -176,6 +179,7 @@ enum status output_status(struct output *o, struct error *err)
 enum status output_close(struct output *o, enum status st, struct error *err)
 {
     if (st == ST_OK && (fflush(o->file) || ferror(o->file))) st = write_failed(o, err);
+    if (o->file == stdout) terminal_carry_data(false);
     if (o->file != stdout && fclose(o->file) && st == ST_OK) st = write_failed(o, err);
     if (o->atomic.fd >= 0) st = atomic_file_close(&o->atomic, st, ATOMIC_SYNC_CONTENTS, err);
     mem_free(o);

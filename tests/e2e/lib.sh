@@ -23,8 +23,6 @@ export OMPI_MCA_orte_allowed_exit_without_sync=1
 mkdir -m 1777 "$TMPDIR"
 # At every start, mpirun and each rank would load hwloc's plugins to look for GPUs and PCI devices.
 export HWLOC_PLUGINS_PATH=$TMPDIR/no-plugins
-# OpenBLAS starts a thread for each core, which mtps does not use; each would spin for 0.1 s first.
-export OPENBLAS_THREAD_TIMEOUT=4
 
 clean_up() {
     local pid

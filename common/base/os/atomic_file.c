@@ -7,14 +7,15 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/unique.h"
 
-enum { DIGITS = 8 };
-static const char ENDING[] = ".tmp";
+enum { DIGITS = 8, ABANDONED_S = 600 };
+static const char ENDING[] = ".tmp", HEX[] = "0123456789abcdef";
 
 /* False when a sweep found the new file before it was locked. A file system without locks
  * is never swept, so its refusal counts as success. */
@@ -89,27 +90,66 @@ enum status atomic_file_write(const char *path, const void *data, size_t bytes,
     return atomic_file_close(&f, file_write_all(f.fd, path, data, bytes, err), sync, err);
 }
 
-static bool is_temporary(const char *name)
+/* Returns the length of the target's name if this is the name of its temporary file, else 0. */
+static size_t target_length(const char *name)
 {
     size_t n = strlen(name), ending = sizeof ENDING - 1;
-    if (n < DIGITS + ending + 1 || strcmp(name + n - ending, ENDING) != 0) return false;
+    if (n < DIGITS + ending + 1 || strcmp(name + n - ending, ENDING) != 0) return 0;
     const char *number = name + n - ending - DIGITS;
-    return number[-1] == '.' && strspn(number, "0123456789abcdef") == DIGITS;
+    if (number[-1] != '.' || strspn(number, HEX) != DIGITS) return 0;
+    return (size_t)(number - 1 - name);
 }
 
-void atomic_file_sweep(const char *dir)
+/* Releases up to 0.2.0 appended ".tmp-" and a random number or a process id. */
+static size_t old_target_length(const char *name)
+{
+    const char *dot = strrchr(name, '.');
+    if (!dot || strncmp(dot, ".tmp-", 5) != 0) return 0;
+    size_t n = strlen(dot + 5);
+    if (!n || n > DIGITS || strspn(dot + 5, n == DIGITS ? HEX : "0123456789") != n)
+        return 0;
+    return (size_t)(dot - name);
+}
+
+/* Those releases did not lock the file, so only its age shows that its writer is gone. */
+static void remove_abandoned(const char *path, bool is_old)
+{
+    struct stat s;
+    int fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (fd < 0) return;
+    if (is_old ? !fstat(fd, &s) && time(NULL) - s.st_mtime > ABANDONED_S
+               : !flock(fd, LOCK_EX | LOCK_NB))
+        unlink(path);
+    close(fd);
+}
+
+/* With `target` NULL, it removes the temporary files of any target. */
+static void sweep(const char *dir, const char *target)
 {
     const char **names;
     size_t n;
     if (file_list(dir, &names, &n, NULL) != ST_OK) return;
     for (size_t i = 0; i < n; i++) {
         char path[PATH_MAX + NAME_MAX + 2];
-        if (!is_temporary(names[i])) continue;
+        size_t old = old_target_length(names[i]), length = old + target_length(names[i]);
+        if (!length) continue;
+        if (target && (strlen(target) != length || memcmp(target, names[i], length) != 0))
+            continue;
         snprintf(path, sizeof path, "%s/%s", dir, names[i]);
-        int fd = open(path, O_RDWR | O_CLOEXEC);
-        if (fd < 0) continue;
-        if (flock(fd, LOCK_EX | LOCK_NB) == 0) unlink(path);
-        close(fd);
+        remove_abandoned(path, old > 0);
     }
     mem_free(names);
+}
+
+void atomic_file_sweep(const char *dir)
+{
+    sweep(dir, NULL);
+}
+
+void atomic_file_sweep_beside(const char *path)
+{
+    char dir[PATH_MAX];
+    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+    snprintf(dir, sizeof dir, "%.*s.", (int)(name - path), path);
+    sweep(dir, name);
 }

@@ -40,7 +40,9 @@ enum status atomic_file_write(const char *path, const void *data, size_t bytes,
                               enum atomic_sync sync, struct error *err) MUST_USE;
 
 /* Removes the temporary files in a folder whose writers are gone. On a file system without
- * locks it removes none. */
+ * locks it removes only those of earlier releases. */
 void atomic_file_sweep(const char *dir);
+/* Removes only the temporary files of this path, for folders that belong to the user. */
+void atomic_file_sweep_beside(const char *path);
 
 #endif

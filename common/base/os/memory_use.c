@@ -1,9 +1,11 @@
 #include "common/base/os/memory_use.h"
 
+#include <malloc.h>
 #include <stdio.h>
-#include <sys/resource.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
 
 #include "common/base/os/control_group.h"
 
@@ -41,4 +43,30 @@ uint64_t memory_use_peak(void)
 {
     struct rusage usage;
     return getrusage(RUSAGE_SELF, &usage) ? 0 : (uint64_t)usage.ru_maxrss << 10;
+}
+
+uint64_t memory_use_limit(void)
+{
+    static const int resources[] = {RLIMIT_AS, RLIMIT_DATA};
+    uint64_t least = UINT64_MAX;
+    for (size_t i = 0; i < sizeof resources / sizeof *resources; i++) {
+        struct rlimit limit;
+        if (!getrlimit(resources[i], &limit) && limit.rlim_cur < least)
+            least = limit.rlim_cur;
+    }
+    return least;
+}
+
+bool memory_use_can_map(size_t bytes)
+{
+    void *p = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
+                   MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    return p != MAP_FAILED && munmap(p, bytes) == 0;
+}
+
+void memory_use_fit_limit(void)
+{
+    enum { MANY = 64 };
+    uint64_t gib = memory_use_limit() >> 30;
+    if (gib < MANY) mallopt(M_ARENA_MAX, gib ? (int)gib : 1);
 }

@@ -3,6 +3,8 @@
 #ifndef MTPS_BASE_OS_MEMORY_USE_H
 #define MTPS_BASE_OS_MEMORY_USE_H
 
+#include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 /* The bytes that can be used without swapping or exceeding the cgroup; 0 when unknown. */
@@ -13,5 +15,16 @@ uint64_t memory_use_resident(const char *root, int pid);
 
 /* The peak resident bytes of this process; 0 when unknown. */
 uint64_t memory_use_peak(void);
+
+/* The limit on virtual memory in bytes (ulimit -v or -d); UINT64_MAX if there is none. */
+uint64_t memory_use_limit(void);
+
+/* Whether the process can get this much more virtual memory. Ask before calling a library that
+ * hangs or crashes when an allocation fails. */
+bool memory_use_can_map(size_t bytes);
+
+/* Under a limit, restricts the number of malloc's arenas, each of which reserves 64 MiB. Call
+ * it before the first thread starts. */
+void memory_use_fit_limit(void);
 
 #endif

@@ -2,10 +2,71 @@
 
 #include <cblas.h>
 #include <pthread.h>
+#include <sched.h>
+#include <semaphore.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/memory_use.h"
+#include "common/base/threads.h"
+
+/* ---- no threads of OpenBLAS ----
+ * Its constructor starts a thread for each CPU that the process may use. mtps never uses them,
+ * but they would take signals meant for the main thread, reserve 128 MiB each, and abort the
+ * process under a limit on threads. setenv() has no effect that early, so the process is
+ * confined to one CPU while the constructors of the shared libraries run. */
+
+static cpu_set_t allowed_cpus[8]; /* for 8,192 CPUs */
+static bool confined;
+
+static void confine(void)
+{
+    cpu_set_t one[sizeof allowed_cpus / sizeof *allowed_cpus] = {0};
+    int cpu = sched_getcpu();
+    if (cpu < 0 || sched_getaffinity(0, sizeof allowed_cpus, allowed_cpus)) return;
+    CPU_SET_S((size_t)cpu, sizeof one, one);
+    confined = sched_setaffinity(0, sizeof one, one) == 0;
+}
+
+__attribute__((section(".preinit_array"), used)) static void (*const before_libraries)(void) = confine;
+
+__attribute__((constructor)) static void after_libraries(void)
+{
+    if (confined) sched_setaffinity(0, sizeof allowed_cpus, allowed_cpus);
+}
+
+/* ---- work buffers ----
+ * OpenBLAS maps a buffer for each concurrent call and keeps it. If that fails, it tries again
+ * for ever. Under a limit on virtual memory, the buffers are therefore mapped in advance, and
+ * calls wait for a free one. */
+
+enum { BUFFER_BYTES = 129 << 20, MAX_BUFFERS = 32 };
+
+/* OpenBLAS exports these without declaring them. */
+extern void *blas_memory_alloc(int position) __attribute__((weak));
+extern void blas_memory_free(void *buffer) __attribute__((weak));
+
+static bool rationed;
+static sem_t free_buffers;
+
+static enum status reserve_buffers(struct error *err)
+{
+    void *buffers[MAX_BUFFERS];
+    if (rationed) return ST_OK;
+    if (!memory_use_can_map(BUFFER_BYTES)) return mem_error(err, "the work buffer of OpenBLAS", BUFFER_BYTES);
+    if (memory_use_limit() == UINT64_MAX) return ST_OK;
+    if (!blas_memory_alloc || !blas_memory_free) return ST_OK;
+    /* One for each CPU, but at most an eighth of what is left: the model needs the rest. */
+    size_t n = 1, n_cpus = (size_t)CPU_COUNT_S(sizeof allowed_cpus, allowed_cpus);
+    while (n < n_cpus && n < MAX_BUFFERS && memory_use_can_map(8 * (n + 1) * BUFFER_BYTES)) n++;
+    for (size_t i = 0; i < n; i++) buffers[i] = blas_memory_alloc(0);
+    for (size_t i = 0; i < n; i++) blas_memory_free(buffers[i]);
+    rationed = sem_init(&free_buffers, 0, (unsigned)n) == 0;
+    return ST_OK;
+}
+
+/* ---- products ---- */
 
 static CBLAS_TRANSPOSE op(bool transposed)
 {
@@ -16,8 +77,10 @@ void blas_gemm(bool trans_a, bool trans_b, size_t m, size_t n, size_t k, float a
                size_t lda, const float *b, size_t ldb, float beta, float *c, size_t ldc)
 {
     if (m == 0 || n == 0) return;
+    while (rationed && sem_wait(&free_buffers)) continue; /* interrupted by a signal */
     cblas_sgemm(CblasRowMajor, op(trans_a), op(trans_b), (blasint)m, (blasint)n, (blasint)k, alpha, a,
                 (blasint)(lda ? lda : 1), b, (blasint)(ldb ? ldb : 1), beta, c, (blasint)ldc);
+    if (rationed) sem_post(&free_buffers);
 }
 
 /* ---- self-test: the same bits from several threads at once and at another
@@ -47,32 +110,37 @@ static void *test_once(void *arg)
     return NULL;
 }
 
-static bool test_form(struct test_space *spaces, bool trans_a, bool trans_b)
+/* Clears *same if a result differs. */
+static enum status test_form(struct test_space *spaces, bool trans_a, bool trans_b, bool *same, struct error *err)
 {
     struct test_run want = {&spaces[TEST_THREADS], 0, trans_a, trans_b}, runs[TEST_THREADS];
     pthread_t threads[TEST_THREADS];
-    bool same = true;
+    size_t n = 0;
+    int code = 0;
     test_once(&want);
-    for (size_t i = 0; i < TEST_THREADS; i++) {
-        runs[i] = (struct test_run){&spaces[i], i % (SHIFT + 1), trans_a, trans_b};
-        if (pthread_create(&threads[i], NULL, test_once, &runs[i])) return false;
+    for (; n < TEST_THREADS; n++) {
+        runs[n] = (struct test_run){&spaces[n], n % (SHIFT + 1), trans_a, trans_b};
+        code = pthread_create(&threads[n], NULL, test_once, &runs[n]);
+        if (code) break;
     }
-    for (size_t i = 0; i < TEST_THREADS; i++) {
+    for (size_t i = 0; i < n; i++) {
         pthread_join(threads[i], NULL);
-        same = same && !memcmp(spaces[i].c + runs[i].shift, want.space->c, TEST_M * TEST_N * sizeof(float));
+        *same &= !memcmp(spaces[i].c + runs[i].shift, want.space->c, TEST_M * TEST_N * sizeof(float));
     }
-    return same;
+    return code ? threads_error(err, "a thread for the BLAS self-test", code) : ST_OK;
 }
 
 enum status blas_setup(struct error *err)
 {
     openblas_set_num_threads(1);
+    TRY(reserve_buffers(err));
     struct test_space *spaces = mem_array(TEST_THREADS + 1, sizeof *spaces);
     if (!spaces) return mem_error(err, "BLAS self-test", (TEST_THREADS + 1) * sizeof *spaces);
-    bool same = test_form(spaces, false, false) && test_form(spaces, true, false) &&
-                test_form(spaces, false, true);
+    bool same = true;
+    enum status st = ST_OK;
+    for (int form = 0; form < 3 && st == ST_OK; form++) st = test_form(spaces, form == 1, form == 2, &same, err);
     mem_free(spaces);
-    if (same) return ST_OK;
+    if (st != ST_OK || same) return st;
     error_set(err, ST_INTERNAL, "BLAS self-test failed: %s returns different results when several threads call it at once",
               blas_describe());
     return error_hint(err, ST_INTERNAL, "use an OpenBLAS that was built with locking (such as Debian's), or set "

@@ -19,7 +19,7 @@ void blas_gemm_reference(bool trans_a, bool trans_b, size_t m, size_t n, size_t 
 
 /* Set one thread per call and check that the kernel gives the same bits from
  * several threads at once and at another alignment; once per process, before
- * any other call. */
+ * any other call. ST_NOMEM if a limit leaves too little for its buffer or its threads. */
 enum status blas_setup(struct error *err) MUST_USE;
 /* "OpenBLAS 0.3.21 SkylakeX pthread", for logs. */
 const char *blas_describe(void);

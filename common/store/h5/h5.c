@@ -12,12 +12,14 @@
 
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/base/os/memory_use.h"
 #include "common/store/h5/fletcher.h"
 #include "common/store/h5/h5_names.h"
 #include "common/store/h5/h5_why.h"
 
 enum {
     CHUNK_BYTES = 1 << 20,
+    WORK_BYTES = 8 << 20, /* the library may crash, or blame the file, if it cannot get about this much */
     DIRECT_BYTES = 16 << 10, /* whole chunks from this size on bypass the library's filter */
     TEXT_LIMIT = 60 * 1024 /* an attribute must fit its object's header (64 KiB) */
 };
@@ -114,6 +116,7 @@ static enum status PRINTF_LIKE(4, 5)
         snprintf(f->why, sizeof f->why, "%s%s", text, cause);
         f->why_system = why.system;
     }
+    if (!memory_use_can_map(WORK_BYTES)) return mem_error(err, f->path, WORK_BYTES);
     if (st == ST_NOINPUT && is_storage(why.system)) st = ST_IO;
     error_set(err, st, "%s: %s%s", f->path, text, cause);
     return file_hint(err, st, why.system);
@@ -194,6 +197,7 @@ static hid_t plain_creation_list(hid_t class)
 
 static enum status create_file(const char *path, bool over, struct h5 **out, struct error *err)
 {
+    if (!memory_use_can_map(WORK_BYTES)) return mem_error(err, path, WORK_BYTES);
     enter();
     struct h5 *f = file_new(path, true);
     if (!f) return leave(mem_error(err, path, sizeof *f));
@@ -277,6 +281,7 @@ static enum status open_checked(struct h5 *f, struct error *err)
 
 enum status h5_open(const char *path, struct h5 **out, struct error *err)
 {
+    if (!memory_use_can_map(WORK_BYTES)) return mem_error(err, path, WORK_BYTES);
     enter();
     struct h5 *f = file_new(path, false);
     if (!f) return leave(mem_error(err, path, sizeof *f));

@@ -1,12 +1,14 @@
 /* common/base/os/atomic_file: all or nothing, and what killed writers leave is removed. */
 #include "common/base/os/atomic_file.h"
 
+#include <fcntl.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -117,10 +119,48 @@ static void a_failure_names_the_file_and_leaves_nothing(void **state)
     tmpdir_remove(&d);
 }
 
+static void sweeps_by_name_and_age(void **state)
+{
+    (void)state;
+    enum { BESIDE, WHOLE_FOLDER, NEVER };
+    static const struct {
+        const char *name;
+        bool old;
+        int removed_by;
+    } files[] = {{"a.csv.0123abcd.tmp", false, BESIDE},
+                 {"a.csv.tmp-0123abcd", true, BESIDE},
+                 {"a.csv2.0123abcd.tmp", false, WHOLE_FOLDER},
+                 {"status.json.tmp-4711", true, WHOLE_FOLDER},
+                 {"a.csv.tmp-89abcdef", false, NEVER},
+                 {"a.csv.tmp-copy", true, NEVER},
+                 {"a.csv", true, NEVER}};
+    enum { N = sizeof files / sizeof *files };
+    const struct timespec long_ago[] = {{.tv_sec = 1000000000}, {.tv_sec = 1000000000}};
+    struct tmpdir d;
+    char path[512];
+    tmpdir_create(&d);
+    for (size_t i = 0; i < N; i++) {
+        tmpdir_write(&d, files[i].name, "x");
+        tmpdir_path(&d, files[i].name, path, sizeof path);
+        if (files[i].old) assert_int_equal(utimensat(AT_FDCWD, path, long_ago, 0), 0);
+    }
+    for (int step = BESIDE; step < NEVER; step++) {
+        if (step == BESIDE)
+            atomic_file_sweep_beside(tmpdir_path(&d, "a.csv", path, sizeof path));
+        if (step == WHOLE_FOLDER) atomic_file_sweep(d.path);
+        for (size_t i = 0; i < N; i++)
+            assert_int_equal(
+                file_exists(tmpdir_path(&d, files[i].name, path, sizeof path)),
+                files[i].removed_by > step);
+    }
+    tmpdir_remove(&d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_dead_lose_their_files),
+        cmocka_unit_test(sweeps_by_name_and_age),
         cmocka_unit_test(the_old_file_stays_until_the_new_one_is_complete),
         cmocka_unit_test(a_failure_names_the_file_and_leaves_nothing),
     };

@@ -1,0 +1,116 @@
+/* A filter for bytes, and stdio streams on top of it. */
+#include "common/base/os/terminal.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum {
+    MOST_PER_BYTE = 8, /* bytes that filter_byte() writes, with the final zero */
+    C1_LEAD = 0xc2,    /* U+0080 to U+009F begin with it */
+    BLOCK = 8 << 10
+};
+
+/* A write may end in the middle of a character. */
+struct filter {
+    int n_missing; /* bytes of the current UTF-8 character */
+    bool held;     /* C1_LEAD was read and is not written yet */
+};
+
+struct escaping_stream {
+    int fd;
+    bool unchanged;
+    struct filter filter;
+};
+
+static struct escaping_stream standard_out = {.fd = STDOUT_FILENO},
+                              standard_errors = {.fd = STDERR_FILENO};
+
+static size_t filter_byte(struct filter *f, unsigned char c, char out[MOST_PER_BYTE])
+{
+    bool c1 = c >= 0x80 && c < 0xa0, continues = f->n_missing && (c & 0xc0) == 0x80;
+    bool held = f->held;
+    size_t n = 0;
+    f->held = c == C1_LEAD;
+    if (continues)
+        f->n_missing--;
+    else
+        f->n_missing = c > 0xf4 ? 0 : (c >= 0xc2) + (c >= 0xe0) + (c >= 0xf0);
+    if (held && !c1) out[n++] = (char)C1_LEAD;
+    if ((held && c1) || c == 0x7f)
+        return n + (size_t)snprintf(out + n, MOST_PER_BYTE - n, "\\u%04x", c);
+    if ((c1 && !continues) || (c < 0x20 && c != '\n' && c != '\t'))
+        return n + (size_t)snprintf(out + n, MOST_PER_BYTE - n, "\\x%02x", c);
+    if (!f->held) out[n++] = (char)c;
+    return n;
+}
+
+void terminal_escape(const char *text, char *out, size_t size)
+{
+    struct filter filter = {0};
+    size_t at = 0;
+    for (; *text; text++) {
+        char bytes[MOST_PER_BYTE];
+        size_t n = filter_byte(&filter, (unsigned char)*text, bytes);
+        if (at + n >= size) break;
+        memcpy(out + at, bytes, n);
+        at += n;
+    }
+    out[at] = '\0';
+}
+
+static bool write_all(int fd, const char *bytes, size_t n)
+{
+    while (n) {
+        ssize_t done = write(fd, bytes, n);
+        if (done < 0 && errno == EINTR) continue;
+        if (done < 0) return false;
+        bytes += done;
+        n -= (size_t)done;
+    }
+    return true;
+}
+
+/* Returns 0 after a failure, as stdio expects; errno has the reason. */
+static ssize_t write_escaped(void *cookie, const char *bytes, size_t n)
+{
+    struct escaping_stream *s = cookie;
+    if (s->unchanged) return write_all(s->fd, bytes, n) ? (ssize_t)n : 0;
+    for (size_t i = 0; i < n;) {
+        char block[BLOCK];
+        size_t filled = 0;
+        while (i < n && filled + MOST_PER_BYTE <= sizeof block)
+            filled += filter_byte(&s->filter, (unsigned char)bytes[i++], block + filled);
+        if (!write_all(s->fd, block, filled)) return 0;
+    }
+    return (ssize_t)n;
+}
+
+static FILE *open_stream(struct escaping_stream *s, int buffering, FILE *fallback)
+{
+    FILE *f = fopencookie(s, "w", (cookie_io_functions_t){.write = write_escaped});
+    if (f) setvbuf(f, NULL, buffering, 0);
+    return f ? f : fallback;
+}
+
+void terminal_protect(void)
+{
+    stdout = open_stream(&standard_out, isatty(STDOUT_FILENO) ? _IOLBF : _IOFBF, stdout);
+    stderr = open_stream(&standard_errors, _IONBF, stderr);
+}
+
+void terminal_carry_data(bool data)
+{
+    /* mpirun gives each rank a pseudo-terminal, wherever its own output goes. */
+    bool terminal = isatty(STDOUT_FILENO) && !getenv("OMPI_COMM_WORLD_RANK");
+    fflush(stdout); /* a failure stays in the stream's error flag */
+    standard_out.unchanged = data && !terminal;
+}
+
+void terminal_control(int fd, const char *sequence)
+{
+    fflush(fd == STDOUT_FILENO ? stdout : stderr);
+    write_all(fd, sequence, strlen(sequence));
+}
