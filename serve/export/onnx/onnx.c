@@ -61,9 +61,17 @@ static const char *sigmoid_times(struct onnx_graph *g, const char *x, const char
     return onnx_node(g->o, "Mul", NULL, NULL, x, onnx_node(g->o, "Sigmoid", NULL, NULL, of, NULL), NULL);
 }
 
+/* 1 / (1 + e^-z). ONNX Runtime's Sigmoid is an approximation with an absolute error of 1e-7, which leaves
+ * small probabilities few digits, or none. */
+static const char *probability(struct onnx_graph *g, const char *z)
+{
+    const char *odds = onnx_node(g->o, "Exp", NULL, NULL, onnx_node(g->o, "Neg", NULL, NULL, z, NULL), NULL);
+    return onnx_node(g->o, "Div", NULL, NULL, onnx_number(g, 1), add(g, odds, onnx_number(g, 1)), NULL);
+}
+
 static const char *scaled(struct onnx_graph *g, const char *x, float by)
 {
-    return onnx_node(g->o, "Mul", NULL, NULL, x, onnx_floats(g->o, 0, 0, 0, &by), NULL);
+    return onnx_node(g->o, "Mul", NULL, NULL, x, onnx_number(g, by), NULL);
 }
 
 static const char *activate(struct onnx_graph *g, enum activation act, const char *x)
@@ -190,6 +198,7 @@ static op_value trace_one(void *arg, enum op_step step, op_value a, op_value b)
     static const char *const names[] = {"Add", "Sub", "Mul", "Div", "Relu", "Sigmoid", "Sqrt", "Log"};
     struct onnx_graph *g = arg;
     struct buffer keep = {0};
+    if (step == STEP_SIGMOID) return probability(g, a);
     if (step != STEP_ROW_SUM) return onnx_node(g->o, names[step], NULL, NULL, a, b, NULL);
     onnx_attribute_int(&keep, "keepdims", 1);
     return onnx_node(g->o, "ReduceSum", NULL, &keep, a, g->axis1, NULL);
@@ -214,14 +223,7 @@ static void put_x(struct onnx_graph *g)
     for (size_t i = 0; i < m->n_inputs; i++) {
         size_t width = m->inputs[i].width;
         if (m->x_offset[i] == NET_NONE || m->net.x_buf[m->part[i]] == NET_NONE) continue;
-        const char *x = g->x[i];
-        if (m->inputs[i].kind == INPUT_ONE_HOT) {
-            float *unit = mem_zeroed(width * width, sizeof *unit);
-            g->o->failed |= !unit;
-            for (size_t j = 0; unit && j < width; j++) unit[j * width + j] = 1;
-            if (unit) x = onnx_product_of(g, i, unit, width, width);
-            mem_free(unit);
-        }
+        const char *x = m->inputs[i].kind == INPUT_ONE_HOT ? onnx_one_hot(g, g->x[i], width) : g->x[i];
         add_piece(g, m->net.x_buf[m->part[i]], m->x_offset[i], width, x);
     }
 }
@@ -247,17 +249,15 @@ static const char *direct_sum(struct onnx_graph *g)
 /* What a task's output says, but for the duration of completion. */
 static const char *link(struct onnx_graph *g, size_t task, const char *z)
 {
-    float one = 1, nothing = 0;
     switch (g->m->settings->tasks[task].loss) {
     case LOSS_BCE:
     case LOSS_COMPLETION:
-        return onnx_node(g->o, "Sigmoid", NULL, NULL, z, NULL);
+        return probability(g, z);
     case LOSS_WEIGHTED_LOGISTIC:
         return onnx_node(g->o, "Exp", NULL, NULL, z, NULL);
     case LOSS_LOG_MSE:
-        z = onnx_node(g->o, "Max", NULL, NULL, z, onnx_floats(g->o, 0, 0, 0, &nothing), NULL);
-        return onnx_node(g->o, "Sub", NULL, NULL, onnx_node(g->o, "Exp", NULL, NULL, z, NULL),
-                         onnx_floats(g->o, 0, 0, 0, &one), NULL);
+        z = onnx_node(g->o, "Max", NULL, NULL, z, onnx_number(g, 0), NULL);
+        return onnx_node(g->o, "Sub", NULL, NULL, onnx_node(g->o, "Exp", NULL, NULL, z, NULL), onnx_number(g, 1), NULL);
     case LOSS_MSE:
     case LOSS_HUBER:
         break;

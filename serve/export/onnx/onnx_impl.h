@@ -29,6 +29,9 @@ struct onnx_graph {
 void onnx_inputs(struct onnx_graph *g);
 /* What an input adds to a layer: x w, w[width, n] of the parameters with a stride. */
 const char *onnx_product_of(struct onnx_graph *g, size_t input, const float *w, size_t n, size_t stride);
+/* From the index of a level, [batch], to float [batch, width]; the index `width` gives zeros. */
+const char *onnx_one_hot(struct onnx_graph *g, const char *index, size_t width);
+const char *onnx_number(struct onnx_graph *g, float v); /* a scalar constant */
 const char *onnx_columns(struct onnx_graph *g, const char *value, size_t first, size_t end);
 
 /* Inputs and outputs in the text form of Triton's ModelConfig. */

@@ -11,6 +11,11 @@ static const char *int_scalar(struct onnx_graph *g, int64_t v)
     return onnx_ints(g->o, 0, &v);
 }
 
+const char *onnx_number(struct onnx_graph *g, float v)
+{
+    return onnx_floats(g->o, 0, 0, 0, &v);
+}
+
 static const char *cast(struct onnx_graph *g, const char *value, int type)
 {
     struct buffer a = {0};
@@ -48,7 +53,9 @@ static void declare(struct onnx_graph *g, size_t feature, const char *name, int 
 static const char *encode(struct onnx_graph *g, const char *keys, const int64_t *from, size_t n)
 {
     struct buffer a = {0};
-    int64_t *to = mem_array(n + 1, sizeof *to);
+    if (!n) /* LabelEncoder needs at least one key */
+        return onnx_node(g->o, "Mul", NULL, NULL, keys, int_scalar(g, 0), NULL);
+    int64_t *to = mem_array(n, sizeof *to);
     const char *inputs[] = {keys};
     if (!to) {
         g->o->failed = true;
@@ -78,73 +85,91 @@ static const char *table_rows(struct onnx_graph *g, const struct lookup *t)
 
 static const char *rows_of_keys(struct onnx_graph *g, const struct lookup *t, const char *keys)
 {
-    /* A table without a row has only the row of zeros; LabelEncoder wants a key. */
-    static const int64_t some_key = 0;
-    const int64_t *from = t->keys.n ? (const int64_t *)t->keys.keys : &some_key;
-    if (t->keys.n) return gather(g, table_rows(g, t), encode(g, keys, from, t->keys.n));
-    const char *none = onnx_node(g->o, "Mul", NULL, NULL, keys, int_scalar(g, 0), NULL);
-    return gather(g, table_rows(g, t), none);
+    return gather(g, table_rows(g, t), encode(g, keys, (const int64_t *)t->keys.keys, t->keys.n));
 }
 
-/* What the weighted sum of each list is divided by: [batch]. row: of each weight. */
-static const char *total_weight(struct onnx_graph *g, enum pool pool, const char *weights, const char *row,
-                                const char *starts)
+/* ---- lists ---- */
+
+/* value[first:end] along the first axis; a negative end counts from the back. */
+static const char *slice(struct onnx_graph *g, const char *value, int64_t first, int64_t end)
 {
-    struct onnx *o = g->o;
-    float nothing = 0, one = 1;
-    if (pool == POOL_SQRTN) weights = onnx_node(o, "Mul", NULL, NULL, weights, weights, NULL);
-    const char *size = onnx_node(o, "Shape", NULL, NULL, starts, NULL);
-    const char *zeros = onnx_node(o, "Expand", NULL, NULL, onnx_floats(o, 0, 0, 0, &nothing), size, NULL);
+    return onnx_node(g->o, "Slice", NULL, NULL, value, onnx_ints(g->o, 1, &first), onnx_ints(g->o, 1, &end), g->zero,
+                     NULL);
+}
+
+static const char *shape_of(struct onnx_graph *g, const char *value)
+{
+    return onnx_node(g->o, "Shape", NULL, NULL, value, NULL);
+}
+
+static const char *expand(struct onnx_graph *g, const char *value, const char *shape)
+{
+    return onnx_node(g->o, "Expand", NULL, NULL, value, shape, NULL);
+}
+
+/* to[index[j]] += values[j] along the first axis. Indices repeat, which rules out ScatterND: ONNX Runtime
+ * splits its updates among threads without a lock. ScatterElements adds along its axis in order. */
+static const char *scatter_add(struct onnx_graph *g, const char *to, const char *index, const char *values)
+{
     struct buffer add = {0};
     onnx_attribute_text(&add, "reduction", "add");
-    const char *total = onnx_node(o, "ScatterND", NULL, &add, zeros, unsqueeze(g, row, g->axis1), weights, NULL);
-    const char *some = onnx_node(o, "Greater", NULL, NULL, total, onnx_floats(o, 0, 0, 0, &nothing), NULL);
-    total = onnx_node(o, "Where", NULL, NULL, some, total, onnx_floats(o, 0, 0, 0, &one), NULL);
+    return onnx_node(g->o, "ScatterElements", NULL, &add, to, index, values, NULL);
+}
+
+/* The lists of one feature in a batch. Every tensor is linear in the number of items. */
+struct lists {
+    const char *starts, *ends; /* int64 [batch] */
+    const char *example;       /* int64 [items, 1]: the example of each item */
+};
+
+/* The example of item j is the number of lists that end at or before j. */
+static struct lists lists_of(struct onnx_graph *g, const char *keys, const char *offsets)
+{
+    struct lists l = {.starts = slice(g, offsets, 0, -1), .ends = slice(g, offsets, 1, INT64_MAX)};
+    const char *positions = onnx_node(g->o, "Add", NULL, NULL, shape_of(g, keys), int_scalar(g, 1), NULL);
+    const char *ended = scatter_add(g, expand(g, int_scalar(g, 0), positions), l.ends,
+                                    expand(g, int_scalar(g, 1), shape_of(g, l.ends)));
+    const char *example = onnx_node(g->o, "CumSum", NULL, NULL, ended, int_scalar(g, 0), NULL);
+    l.example = unsqueeze(g, slice(g, example, 0, -1), g->axis1);
+    return l;
+}
+
+/* From values [items, width] to their sum in each list, [batch, width]. */
+static const char *list_sums(struct onnx_graph *g, const struct lists *l, const char *values, size_t width)
+{
+    struct buffer axis = {0};
+    int64_t columns = (int64_t)width;
+    onnx_attribute_int(&axis, "axis", 0);
+    const char *shape = onnx_node(g->o, "Concat", NULL, &axis, shape_of(g, l->ends), onnx_ints(g->o, 1, &columns), NULL);
+    return scatter_add(g, expand(g, onnx_number(g, 0), shape), expand(g, l->example, shape_of(g, values)), values);
+}
+
+/* What the sum of each list is divided by, [batch, 1]. weights: [items, 1], or NULL. */
+static const char *divisor(struct onnx_graph *g, enum pool pool, const struct lists *l, const char *weights)
+{
+    struct onnx *o = g->o;
+    if (weights && pool == POOL_SQRTN) weights = onnx_node(o, "Mul", NULL, NULL, weights, weights, NULL);
+    const char *total =
+        weights ? list_sums(g, l, weights, 1)
+                : unsqueeze(g, cast(g, onnx_node(o, "Sub", NULL, NULL, l->ends, l->starts, NULL), ONNX_FLOAT), g->axis1);
+    const char *some = onnx_node(o, "Greater", NULL, NULL, total, onnx_number(g, 0), NULL);
+    total = onnx_node(o, "Where", NULL, NULL, some, total, onnx_number(g, 1), NULL);
     return pool == POOL_SQRTN ? onnx_node(o, "Sqrt", NULL, NULL, total, NULL) : total;
 }
 
-/* Sums of the rows between offsets: [batch, dim]. The row of occurrence j is the number
- * of ends at or before j. weights: of the occurrences (item_weights.h); NULL: none. */
-static const char *pool(struct onnx_graph *g, const struct model_input *in, const char *rows, size_t width,
-                        const char *weights, const char *offsets)
+/* From embedding rows [items, width] to [batch, width]. weights: [items] (item_weights.h), or NULL. */
+static const char *pool(struct onnx_graph *g, enum pool kind, const struct lists *l, const char *rows, size_t width,
+                        const char *weights)
 {
     struct onnx *o = g->o;
-    int64_t one = 1, big = INT64_MAX, last = -1;
-    const char *ends = onnx_node(o, "Slice", NULL, NULL, offsets, onnx_ints(o, 1, &one), onnx_ints(o, 1, &big),
-                                 g->zero, NULL);
-    const char *starts = onnx_node(o, "Slice", NULL, NULL, offsets, g->zero, onnx_ints(o, 1, &last), g->zero, NULL);
-    const char *n = onnx_node(o, "Squeeze", NULL, NULL,
-                              onnx_node(o, "Slice", NULL, NULL, onnx_node(o, "Shape", NULL, NULL, rows, NULL), g->zero,
-                                        g->axis1, g->zero, NULL),
-                              NULL);
-    const char *j = onnx_node(o, "Range", NULL, NULL, int_scalar(g, 0), n, int_scalar(g, 1), NULL);
-    const char *behind = onnx_node(o, "LessOrEqual", NULL, NULL, unsqueeze(g, ends, g->axis1), unsqueeze(g, j, g->zero),
-                                   NULL);
-    struct buffer keep = {0};
-    onnx_attribute_int(&keep, "keepdims", 0);
-    const char *row = onnx_node(o, "ReduceSum", NULL, &keep, cast(g, behind, ONNX_INT64), g->zero, NULL);
-    if (weights && in->pool != POOL_SUM) weights = onnx_node(o, "Relu", NULL, NULL, weights, NULL);
-    if (weights) rows = onnx_node(o, "Mul", NULL, NULL, rows, unsqueeze(g, weights, g->axis1), NULL);
-    struct buffer shape = {0};
-    int64_t dim = (int64_t)width;
-    onnx_attribute_int(&shape, "axis", 0);
-    const char *size = onnx_node(o, "Concat", NULL, &shape, onnx_node(o, "Shape", NULL, NULL, starts, NULL),
-                                 onnx_ints(o, 1, &dim), NULL);
-    float nothing = 0;
-    const char *zeros = onnx_node(o, "Expand", NULL, NULL, onnx_floats(o, 0, 0, 0, &nothing), size, NULL);
-    struct buffer add = {0};
-    onnx_attribute_text(&add, "reduction", "add");
-    const char *sum = onnx_node(o, "ScatterND", NULL, &add, zeros, unsqueeze(g, row, g->axis1), rows, NULL);
-    if (in->pool == POOL_SUM) return sum;
-    if (weights)
-        return onnx_node(o, "Div", NULL, NULL, sum, unsqueeze(g, total_weight(g, in->pool, weights, row, starts), g->axis1),
-                         NULL);
-    float least = 1;
-    const char *count = cast(g, onnx_node(o, "Sub", NULL, NULL, ends, starts, NULL), ONNX_FLOAT);
-    count = onnx_node(o, "Max", NULL, NULL, count, onnx_floats(o, 0, 0, 0, &least), NULL);
-    if (in->pool == POOL_SQRTN) count = onnx_node(o, "Sqrt", NULL, NULL, count, NULL);
-    return onnx_node(o, "Div", NULL, NULL, sum, unsqueeze(g, count, g->axis1), NULL);
+    if (weights && kind != POOL_SUM) weights = onnx_node(o, "Relu", NULL, NULL, weights, NULL);
+    if (weights) weights = unsqueeze(g, weights, g->axis1);
+    if (weights) rows = onnx_node(o, "Mul", NULL, NULL, rows, weights, NULL);
+    const char *sum = list_sums(g, l, rows, width);
+    return kind == POOL_SUM ? sum : onnx_node(o, "Div", NULL, NULL, sum, divisor(g, kind, l, weights), NULL);
 }
+
+/* ---- buckets ---- */
 
 /* Rows of the buckets, then of a missing number, then zeros never asked for. */
 static const char *bucket_rows(struct onnx_graph *g, size_t feature, const struct lookup *t)
@@ -223,7 +248,8 @@ static const char *id_input(struct onnx_graph *g, size_t input, size_t i)
     declare(g, i, f->name, ONNX_INT64, n ? n : "n", 0);
     if (first) onnx_input(g->o, offsets, "the offsets of feature", f->name, ONNX_INT64, "batch+1", 0);
     if (first && weights) onnx_input(g->o, weights, "the weights of feature", f->name, ONNX_FLOAT, n ? n : "n", 0);
-    return pool(g, in, rows_of_keys(g, t, f->name), t->dim, weights, offsets);
+    struct lists lists = lists_of(g, f->name, offsets);
+    return pool(g, in->pool, &lists, rows_of_keys(g, t, f->name), t->dim, weights);
 }
 
 /* ---- levels and numbers ---- */
@@ -306,6 +332,13 @@ void onnx_inputs(struct onnx_graph *g)
         g->of_all[input] = make_input(g, input, i % n);
         input++;
     }
+}
+
+const char *onnx_one_hot(struct onnx_graph *g, const char *index, size_t width)
+{
+    const char *levels = onnx_node(g->o, "Range", NULL, NULL, int_scalar(g, 0), int_scalar(g, (int64_t)width),
+                                   int_scalar(g, 1), NULL);
+    return cast(g, onnx_node(g->o, "Equal", NULL, NULL, unsqueeze(g, index, g->axis1), levels, NULL), ONNX_FLOAT);
 }
 
 const char *onnx_product_of(struct onnx_graph *g, size_t input, const float *w, size_t n, size_t stride)

@@ -244,6 +244,31 @@ for first, last in (0, len(rows)), (0, 1), (7, 107):
         for score, w in zip(scores, want[first:last]):
             assert abs(float(score) - float(w[output.name])) <= 1e-5 * max(1, abs(float(w[output.name]))), output.name
 PY
+cat >lists.py <<'PY'
+"""lists.py MODEL.onnx: long and empty lists get the same scores in any batch, on any number of threads."""
+import resource, sys
+import numpy as np, onnxruntime, mtps_infer
+
+def session(threads):
+    options = onnxruntime.SessionOptions()
+    options.intra_op_num_threads = threads
+    return onnxruntime.InferenceSession(sys.argv[1], options)
+
+def feed(lists):
+    return {"tags": np.concatenate([known[:0], *lists]), "tags.offsets": np.cumsum([0, *map(len, lists)])}
+
+random = np.random.default_rng(5)
+known = np.array([mtps_infer.key(f"t{i}") for i in range(10)])
+lists = [random.choice(known, n) for n in [0, 0, 3000, 1, 0, *[700] * 20, 0]]
+one, many = session(1), session(4)
+want = np.concatenate([one.run(None, feed([items]))[0] for items in lists])
+assert len(set(want)) > 20 and len(one.run(None, feed([]))[0]) == 0
+for _ in range(100):
+    np.testing.assert_allclose(many.run(None, feed(lists))[0], want, atol=1e-5)
+before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+one.run(None, feed([known] * 4000))  # a table of examples by items would take over 1 GiB
+assert resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before < 100_000  # KiB
+PY
 export MTPS_INFER_LIBRARY=$lib PYTHONPATH=$TOP/serve/python PYTHONDONTWRITEBYTECODE=1
 for run in more small; do
     "$MTPS" export --ckpt "runs/$run" -o "made/$run" --version 1 >/dev/null 2>&1
@@ -252,4 +277,14 @@ for run in more small; do
     expect_exit 0 "the module's keys of $run are those that the graph needs" \
         "$python" made.py "made/$run" "made/onnx-$run/1/model.onnx" want.csv train.csv
 done
+cat >lists.yaml <<'YAML'
+version: 1
+data: {train: train.csv}
+features: [{name: tags, split: " ", pool: sqrtn}]
+tasks: {click: {label: click}}
+model: {type: dnn, bottom: {layers: [8], activation: tanh}}
+YAML
+"$MTPS" train -c lists.yaml >/dev/null 2>&1
+"$MTPS" export --ckpt runs/lists -o lists --to onnx --version 1 >/dev/null 2>&1
+expect_exit 0 "lists are pooled without races, in linear memory" "$python" lists.py lists/1/model.onnx
 finish
