@@ -298,7 +298,10 @@ components:
           schema:
             type: object
             required: [inputs]
+            additionalProperties: false
             properties:
+              model_name: {type: string, nullable: true, description: Ignored; the URL names the model}
+              model_version: {type: string, nullable: true, description: Ignored; the URL names the version}
               id: {type: string, nullable: true}
               parameters:
                 type: object
@@ -328,8 +331,14 @@ components:
             description: >
               Send either instances (rows) or inputs (columns). For a model with one input, you can omit its name:
               {"instances": [7, 8]} or {"inputs": [7, 8]}
+            additionalProperties: false
             properties:
               signature_name: {type: string, nullable: true, description: Ignored}
+              context:
+                type: object
+                nullable: true
+                description: Values that all rows have in common. A row must not have its own value for these inputs.
+                additionalProperties: {$ref: "#/components/schemas/Value"}
               instances:
                 type: array
                 nullable: true

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/text/raw_text.h"
+
 enum ask_status ask_bad(struct error *err, const char *fmt, ...)
 {
     char text[512];
@@ -31,6 +33,13 @@ enum ask_status ask_not_json(const struct jsonin *r, struct error *err)
 {
     jsonin_error(r, err);
     return ASK_BAD;
+}
+
+enum ask_status ask_unknown_member(struct text key, const char *object, const char *known, struct error *err)
+{
+    char shown[4 * 64 + 8];
+    raw_text_print(key, 64, shown, sizeof shown);
+    return ask_bad(err, "%s: %s has no such member; its members are %s", shown, object, known);
 }
 
 enum ask_status ask_at_row(enum ask_status st, size_t row, struct error *err)

@@ -54,6 +54,8 @@ enum ask_status ask_too_many(struct error *err, const char *what, size_t most);
 enum ask_status ask_no_memory(struct error *err);
 /* Of r->why: where in the JSON. */
 enum ask_status ask_not_json(const struct jsonin *r, struct error *err);
+/* For a member of an object that has no meaning here. known: the members that have one. */
+enum ask_status ask_unknown_member(struct text key, const char *object, const char *known, struct error *err);
 /* Gives st; what is bad is bad in this row. */
 enum ask_status ask_at_row(enum ask_status st, size_t row, struct error *err);
 

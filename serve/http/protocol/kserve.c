@@ -28,6 +28,8 @@ static bool is_key(struct text key, const char *name)
     return raw_text_equal(key, raw_text_of(name));
 }
 
+/* Reads one flag of "parameters". The protocol lets clients add others, which are ignored unless they are
+ * known to ask for a different response. */
 static bool flag(struct jsonin *r, const char *name, bool *out)
 {
     struct text key;
@@ -37,6 +39,8 @@ static bool flag(struct jsonin *r, const char *name, bool *out)
             continue;
         else if (is_key(key, name))
             jsonin_bool(r, out);
+        else if (is_key(key, "classification") || is_key(key, "shared_memory_region"))
+            jsonin_fault(r, "the classification and shared-memory extensions are not supported");
         else
             jsonin_skip(r);
     return !r->why;
@@ -71,7 +75,7 @@ static enum ask_status read_output(struct reading *in, struct jsonin *r, struct 
         } else if (is_key(key, "parameters")) {
             if (flag(r, "binary_data", &yes)) binary = yes;
         } else {
-            jsonin_skip(r);
+            return ask_unknown_member(key, "an output", "name and parameters", err);
         }
     }
     if (r->why) return ask_not_json(r, err);
@@ -123,8 +127,10 @@ static enum ask_status read_members(struct reading *in, struct jsonin *r, struct
             read_id(a, r);
         } else if (is_key(key, "parameters")) {
             flag(r, "binary_data_output", &in->binary_outputs);
-        } else {
+        } else if (is_key(key, "model_name") || is_key(key, "model_version")) { /* clients repeat the URL's */
             jsonin_skip(r);
+        } else {
+            return ask_unknown_member(key, "a request", "inputs, outputs, parameters and id", err);
         }
     }
     jsonin_end(r);
@@ -250,7 +256,7 @@ static enum ask_status fill_single(struct reading *in, size_t input, struct tens
     return ASK_OK;
 }
 
-/* shape [n, k]: k elements a row, less padding. */
+/* shape [n, k]: k elements a row, less padding. A vector has none. */
 static enum ask_status fill_padded(struct reading *in, size_t input, struct tensor *t, struct error *err)
 {
     struct mtps_value *list = pad_take(in->a->pad, t->count + 1, sizeof *list);

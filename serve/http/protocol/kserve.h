@@ -13,7 +13,8 @@
  * (a list's text is split as in training) and [n, k] holds k values a row, where an
  * integer -1, an empty text, NaN and null are padding. Integers, FP16, BF16, FP32, FP64, BOOL
  * (1 or 0) and BYTES are taken; null, NaN and infinities are missing. An input that is not
- * named is missing on all rows; a member that is null, as one that is not there. */
+ * named is missing on all rows; a member that is null, as one that is not there. A vector of
+ * numbers has no padding. An unknown member is an error, except among "parameters". */
 #ifndef MTPS_SERVE_HTTP_PROTOCOL_KSERVE_H
 #define MTPS_SERVE_HTTP_PROTOCOL_KSERVE_H
 

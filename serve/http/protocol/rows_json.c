@@ -205,30 +205,66 @@ static enum ask_status read_columns(struct ask *a, struct jsonin *r, struct erro
 
 /* ---- the whole ---- */
 
+static size_t count_values(const struct mtps_value *v)
+{
+    return v->kind == MTPS_LIST ? v->n : 1;
+}
+
+/* Gives every row the values of "context". A list is shared, but counts toward the limit on each row. */
+static enum ask_status apply_context(struct ask *a, const struct mtps_value *context, struct error *err)
+{
+    for (size_t input = 0; input < a->names->n_inputs; input++)
+        for (size_t row = 0; context[input].kind != MTPS_MISSING && row < a->n_rows; row++) {
+            struct mtps_value *own = ask_value(a, row, input);
+            if (own->kind != MTPS_MISSING)
+                return ask_bad(err, "row %zu: %s: is also given in \"context\"", row,
+                               mtps_input(a->names->model, input)->name);
+            if (row) ASK_TRY(ask_count(a, count_values(&context[input]), err));
+            *own = context[input];
+        }
+    return ASK_OK;
+}
+
+static enum ask_status read_context(struct ask *a, struct jsonin *r, struct mtps_value **out, struct error *err)
+{
+    if (*out) return ask_bad(err, "\"context\" is given twice");
+    *out = pad_take(a->pad, a->names->n_inputs + 1, sizeof **out);
+    if (!*out) return ask_no_memory(err);
+    memset(*out, 0, a->names->n_inputs * sizeof **out);
+    enum ask_status st = rows_json_row(a, r, *out, err);
+    if (st == ASK_BAD) error_wrap(err, ST_DATA, "context");
+    return st;
+}
+
 enum ask_status rows_json_read(struct ask *a, const struct ask_body *body, struct error *err)
 {
     struct jsonin r;
     struct text key;
+    struct mtps_value *context = NULL;
     bool found = false;
     if (body->json != body->n) return ask_bad(err, "binary tensor data after the JSON is accepted only by the /infer "
                                                    "endpoint");
     jsonin_open(&r, body->bytes, body->n);
     jsonin_object(&r);
     while (jsonin_key(&r, &key)) {
-        bool instances = is_key(key, "instances"), columns = is_key(key, "inputs");
         if (jsonin_passed_null(&r)) continue;
-        if (!instances && !columns) { /* signature_name, and what later versions add */
+        if (is_key(key, "instances") || is_key(key, "inputs")) {
+            if (found) return ask_bad(err, "the request must have exactly one of \"instances\" and \"inputs\"");
+            found = true;
+            a->columns = is_key(key, "inputs");
+            ASK_TRY(a->columns ? read_columns(a, &r, err) : read_instances(a, &r, err));
+        } else if (is_key(key, "context")) {
+            ASK_TRY(read_context(a, &r, &context, err));
+        } else if (is_key(key, "signature_name")) { /* a bundle has one signature */
             jsonin_skip(&r);
-            continue;
+        } else {
+            return ask_unknown_member(key, "a request", "instances, inputs, context and signature_name", err);
         }
-        if (found) return ask_bad(err, "the request must have exactly one of \"instances\" and \"inputs\"");
-        found = true;
-        a->columns = columns;
-        ASK_TRY(columns ? read_columns(a, &r, err) : read_instances(a, &r, err));
     }
     jsonin_end(&r);
     if (r.why) return ask_not_json(&r, err);
-    return found ? ASK_OK : ask_bad(err, "the request has neither \"instances\" nor \"inputs\"");
+    if (!found) return ask_bad(err, "the request has neither \"instances\" nor \"inputs\"");
+    return context ? apply_context(a, context, err) : ASK_OK;
 }
 
 static void write_plain(const struct ask *a, struct jsonout *out)

@@ -6,7 +6,8 @@
  *   {"inputs": {"user": [7, 8], "tags": [["a", "b"], []]}}
  *   -> {"outputs": {"click": [0.25, 0.5]}}
  *
- * An input that is absent or null is missing; one that the model does not have is an error.
+ * "context": {"user": 7} beside either form gives its values to every row.
+ * An input that is absent or null is missing. An unknown input or member is an error.
  * {"b64": TEXT} is a text in base64. The values of a single input may stand without its name,
  * {"instances": [7, 8]} or {"inputs": [7, 8]}; so do the scores of a single task when
  * ask.plain is set, as those of TensorFlow Serving: {"predictions": [0.25, 0.5]}. */

@@ -115,27 +115,44 @@ static bool read_parameters(struct jsonin *r, struct tensor *t)
     return !r->why;
 }
 
-static bool read_member(struct jsonin *r, struct text key, struct tensor *t)
+static bool read_name(struct jsonin *r, struct tensor *t)
 {
-    if (raw_text_equal(key, raw_text_of("name"))) return jsonin_string(r, &t->name);
-    if (raw_text_equal(key, raw_text_of("shape"))) return read_shape(r, t);
-    if (raw_text_equal(key, raw_text_of("datatype"))) return read_type(r, t);
-    if (raw_text_equal(key, raw_text_of("parameters"))) return read_parameters(r, t);
-    if (raw_text_equal(key, raw_text_of("data"))) {
-        t->data = *r;
-        t->has_data = true;
-        return jsonin_skip_unread(r);
-    }
-    return jsonin_skip(r);
+    return jsonin_string(r, &t->name);
 }
+
+static bool find_data(struct jsonin *r, struct tensor *t)
+{
+    t->data = *r;
+    t->has_data = true;
+    return jsonin_skip_unread(r);
+}
+
+static const struct {
+    const char *name;
+    bool (*read)(struct jsonin *r, struct tensor *t);
+} members[] = {{"name", read_name},
+               {"shape", read_shape},
+               {"datatype", read_type},
+               {"parameters", read_parameters},
+               {"data", find_data}};
+enum { N_MEMBERS = sizeof members / sizeof *members };
 
 enum ask_status tensor_read_head(struct jsonin *r, struct tensor *t, struct error *err)
 {
     struct text key;
+    bool seen[N_MEMBERS] = {0};
     *t = (struct tensor){.type = TENSOR_NONE};
     jsonin_object(r);
-    while (jsonin_key(r, &key))
-        if (!jsonin_passed_null(r) && !read_member(r, key, t)) break;
+    while (jsonin_key(r, &key)) {
+        size_t i = 0;
+        if (jsonin_passed_null(r)) continue;
+        while (i < N_MEMBERS && !raw_text_equal(key, raw_text_of(members[i].name))) i++;
+        if (i == N_MEMBERS)
+            return ask_unknown_member(key, "a tensor", "name, shape, datatype, parameters and data", err);
+        if (seen[i]) return tensor_bad(t, err, "\"%s\" is given twice", members[i].name);
+        seen[i] = true;
+        if (!members[i].read(r, t)) break;
+    }
     if (r->why) return bad_json(t, r, err);
     if (!t->name.s) return tensor_bad(t, err, "\"name\" is missing");
     if (!t->rank) return tensor_bad(t, err, "\"shape\" is missing");

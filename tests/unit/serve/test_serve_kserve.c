@@ -58,7 +58,7 @@ static void order_does_not_matter(void **state)
     struct serve_sample *f = *state;
     assert_int_equal(serve_sample_read(f, kserve_read,
                                        "{\"parameters\": {\"x\": [1]}, \"inputs\": [{\"data\": [3, 4], \"parameters\": "
-                                       "{\"y\": 1}, \"datatype\": \"INT32\", \"extra\": {}, \"shape\": [2], \"name\": \"user\"}], "
+                                       "{\"y\": 1}, \"datatype\": \"INT32\", \"shape\": [2], \"name\": \"user\"}], "
                                        "\"id\": \"r\\n1\"}"),
                      ASK_OK);
     serve_sample_is(f, 1, "user", "i4");
@@ -440,6 +440,14 @@ static void answers_may_be_bytes(void **state)
 static void unknown_outputs_are_refused(void **state)
 {
     struct serve_sample *f = *state;
+    static const char *const unknown[][2] = {
+        {"{\"context\": {\"user\": 1}}", "context: a request has no such member"},
+        {"{\"inputs\": [{\"lengths\": [1]}]}", "lengths: a tensor has no such member"},
+        {"{\"inputs\": [{\"name\": \"user\", \"data\": [1], \"data\": [2]}]}", "user: \"data\" is given twice"},
+        {"{\"outputs\": [{\"name\": \"click\", \"top\": 3}]}", "top: an output has no such member"},
+        {"{\"outputs\": [{\"name\": \"click\", \"parameters\": {\"classification\": 3}}]}", "not supported"}};
+    for (size_t i = 0; i < sizeof unknown / sizeof *unknown; i++)
+        serve_sample_refused(f, kserve_read, unknown[i][0], ASK_BAD, unknown[i][1]);
 #define WITH(outputs) "{\"inputs\":[" T("user", "[1]", "INT8", "[1]") "],\"outputs\":[" outputs "]}"
     serve_sample_refused(f, kserve_read, WITH("{\"name\":\"clck\"}"), ASK_BAD, "outputs: clck: the model has no such output");
     serve_sample_refused(f, kserve_read, WITH("{}"), ASK_BAD, "without a name");

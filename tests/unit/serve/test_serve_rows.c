@@ -40,6 +40,30 @@ static void rows_are_read(void **state)
     serve_sample_is(f, 2, "user", "missing");
 }
 
+/* Wherever "context" is in the request, every row gets its values. */
+static void a_context_belongs_to_every_row(void **state)
+{
+    struct serve_sample *f = *state;
+    static const char *const forms[] = {
+        "{\"context\": {\"user\": \"u\", \"tags\": [\"a\", \"b\"]}, \"instances\": [{\"item\": \"x\"}, {\"item\": \"y\"}]}",
+        "{\"inputs\": {\"item\": [\"x\", \"y\"]}, \"context\": {\"tags\": [\"a\", \"b\"], \"user\": \"u\"}}"};
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(serve_sample_read(f, rows_json_read, forms[i]), ASK_OK);
+        assert_int_equal(f->ask.n_rows, 2);
+        for (size_t row = 0; row < 2; row++) {
+            serve_sample_is(f, row, "user", "u");
+            serve_sample_is(f, row, "tags", "a|b");
+            serve_sample_is(f, row, "item", row ? "y" : "x");
+        }
+    }
+    refused(f, "{\"context\": {\"user\": 1}, \"instances\": [{}, {\"user\": 2}]}", "row 1: user: is also given in \"context\"");
+    refused(f, "{\"context\": {\"usr\": 1}, \"instances\": []}", "context: usr: the model has no such input");
+    refused(f, "{\"context\": {}, \"context\": {}, \"instances\": []}", "\"context\" is given twice");
+    refused(f, "{\"instances\": [{}], \"contxt\": {\"user\": 1}}", "contxt: a request has no such member");
+    f->limits.ids = 7; /* the rows have 8 values */
+    serve_sample_refused(f, rows_json_read, forms[0], ASK_TOO_LARGE, "more than 7 values");
+}
+
 /* Columns give the values that rows give. */
 static void columns_are_read(void **state)
 {
@@ -60,7 +84,7 @@ static void clients_write_values_in_their_way(void **state)
 {
     struct serve_sample *f = *state;
     assert_int_equal(serve_sample_read(f, rows_json_read,
-                                       "{\"signature_name\": null, \"inputs\": null, \"more\": NaN, \"instances\": ["
+                                       "{\"signature_name\": null, \"inputs\": null, \"more\": null, \"instances\": ["
                                        "{\"price\": NaN, \"age\": Infinity, \"length\": -Infinity, \"tags\": [1, NaN, {\"b64\": \"YWI=\"}]},"
                                        "{\"user\": {\"b64\": \"w6k=\"}, \"item\": { \"b64\" : \"YWJj\" }, \"color\": {\"b64\": \"\"}}]}"),
                      ASK_OK);
@@ -215,7 +239,7 @@ static void odd_numbers_are_named(void **state)
     refused(f, "{\"instances\": [{}, {}", "byte 21: ',' or ']' is expected");
     refused(f, "{\"inputs\": {\"user\": [1, 2], \"price\": [1", "price: byte 39: ',' or ']' is expected");
     refused(f, "{\"inputs\": {\"user\": [1], \"price\": [1, 2, nan]}}", "price: has 3 rows, but the previous inputs have 1");
-    refused(f, "{\"instances\": [{}], \"more\": nan}", "byte 28: a value is expected");
+    refused(f, "{\"instances\": [{}], \"context\": nan}", "byte 31: a value is expected");
 }
 
 /* Rows and values beyond the limits are too large, up to them are not. */
@@ -249,7 +273,7 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, serve_sample_setup, serve_sample_teardown)
     const struct CMUnitTest tests[] = {
-        TEST(rows_are_read),      TEST(columns_are_read), TEST(clients_write_values_in_their_way),
+        TEST(rows_are_read), TEST(a_context_belongs_to_every_row),      TEST(columns_are_read), TEST(clients_write_values_in_their_way),
         TEST(single_inputs_and_outputs_may_be_plain), TEST(no_rows_have_no_scores), TEST(answers_name_tasks),
         TEST(faults_are_named),   TEST(odd_numbers_are_named), TEST(limits_hold),   TEST(short_memory_refuses),
     };
