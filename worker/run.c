@@ -356,7 +356,7 @@ static enum status validate(struct train_run *r, struct error *err)
         r->state.stopped_early = true;
         if (leads(r))
             log_line(LOG_INFO, "train",
-                     "stopped early at step %llu: the best validation result was at step %llu",
+                     "stopped early at step %llu: validation was best at step %llu",
                      (unsigned long long)r->state.step, (unsigned long long)r->state.best_step);
     }
     return ST_OK;
@@ -599,6 +599,10 @@ static json_t *result_json(const struct train_run *r)
         r->state.epoch, "rows", (json_int_t)rows, "skipped", (json_int_t)r->state.skipped,
         "samples_per_s", r->train_s > 0 ? (double)fresh / r->train_s : 0.0, "wall_s",
         clock_seconds() - r->started_s, "times", times_json(r), "checkpoint", r->path ? r->path : "");
+    if (doc && r->settings->train.early_stop && r->state.has_best) {
+        json_object_set_new(doc, "best_step", json_integer((json_int_t)r->state.best_step));
+        json_object_set_new(doc, "stopped_early", json_boolean(r->state.stopped_early));
+    }
     if (doc && r->spec->session->eval) {
         json_object_set_new(doc, "calibration", report_calibration_json(r->settings, r->results));
         json_object_set_new(doc, "eval", eval_json(r)); /* last, where scripts look for it */
@@ -642,7 +646,7 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     *result = result_json(r);
     if (!*result) return mem_error(err, "result", 1024);
     if (!trained) keep_speed(r, *result);
-    report_result(r->spec->report, *result);
+    TRY(report_result(r->spec->report, *result, err));
     report_state(r->spec->report, "done", r->state.step, NULL);
     return ST_OK;
 }

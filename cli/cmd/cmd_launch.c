@@ -1,5 +1,6 @@
 /* mtps launch: starts training on many hosts, supervises it, and restarts it from its
  * last checkpoint on the hosts that are still reachable. */
+#include <errno.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -131,11 +132,10 @@ static void write_attempt(const struct launch *l, const struct attempt *a, bool 
         a->hosts ? a->hosts : "", "ranks", (json_int_t)a->n_ranks, "code",
         status_exit_code(a->st), "mpirun", a->code, "step", (json_int_t)a->step,
         "checkpoint", (json_int_t)a->checkpoint, "message", a->message, "again", again);
-    FILE *f = fopen(path, "a");
-    bool written =
-        doc && f && json_dumpf(doc, f, JSON_COMPACT) == 0 && fputc('\n', f) != EOF;
-    if (f && fclose(f)) written = false;
-    if (!written) log_line(LOG_WARN, "launch", "%s cannot be written", path);
+    struct append_file log;
+    if (!append_file_open_lines(path, &log) || !run_log_add(&log, doc, 0))
+        log_line(LOG_WARN, "launch", "%s cannot be written: %s", path, strerror(errno));
+    append_file_close(&log);
     json_decref(doc);
 }
 

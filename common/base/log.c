@@ -1,6 +1,5 @@
 #include "common/base/log.h"
 
-#include <fcntl.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -11,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/base/os/append_file.h"
 #include "common/base/os/terminal.h"
 
 #define ERASE_LAST_LINE "\r\033[1A\033[2K"
@@ -22,8 +22,8 @@ static struct {
     int quiet_terminal;
     atomic_int moving; /* the last line on the terminal is one of progress */
     int unfinished;    /* it says a time left, so a newer one will come */
-    int file; /* -1: none */
-} sink = {.lock = PTHREAD_MUTEX_INITIALIZER, .level = LOG_INFO, .file = -1};
+    struct append_file file;
+} sink = {.lock = PTHREAD_MUTEX_INITIALIZER, .level = LOG_INFO};
 
 void log_setup(const char *role, int rank, enum log_level level)
 {
@@ -39,9 +39,8 @@ void log_setup(const char *role, int rank, enum log_level level)
 int log_file(const char *path)
 {
     pthread_mutex_lock(&sink.lock);
-    if (sink.file >= 0) close(sink.file);
-    sink.file = path ? open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666) : -1;
-    int ok = !path || sink.file >= 0;
+    append_file_close(&sink.file);
+    int ok = !path || append_file_open_lines(path, &sink.file);
     pthread_mutex_unlock(&sink.lock);
     return ok;
 }
@@ -56,8 +55,10 @@ void log_quiet_terminal(int quiet)
 enum { LINE = 2048 };
 
 /* The whole line, with its end. */
-static void form_line(enum log_level level, const char *topic, const char *text, char out[LINE + 64])
+static void form_line(enum log_level level, const char *topic, const char *raw, char out[LINE + 64])
 {
+    char text[LINE];
+    terminal_escape(raw, text, sizeof text);
     if (!sink.who[0]) {
         static const char *const names[] = {"error: ", "warning: ", "", ""};
         snprintf(out, LINE + 64, "%s%s\n", names[level], text);
@@ -72,19 +73,26 @@ static void form_line(enum log_level level, const char *topic, const char *text,
 }
 
 /* A disk that is full or away loses the line: there is nothing left to say it to. */
-static void write_line(int file, enum log_level level, const char *topic, const char *text)
+static void write_line(enum log_level level, const char *topic, const char *text)
 {
-    char escaped[LINE], line[LINE + 64];
-    terminal_escape(text, escaped, sizeof escaped);
-    form_line(level, topic, escaped, line);
-    ssize_t written = write(file, line, strlen(line));
+    char line[LINE + 64];
+    form_line(level, topic, text, line);
+    ssize_t written = write(STDERR_FILENO, line, strlen(line));
     (void)written;
+}
+
+static void append_line(enum log_level level, const char *topic, const char *text)
+{
+    char line[LINE + 64];
+    if (!sink.file.is_open) return;
+    form_line(level, topic, text, line);
+    append_file_add(&sink.file, line, strlen(line));
 }
 
 void log_apart(enum log_level level, const char *topic, const char *text)
 {
     sink.moving = 0;
-    write_line(STDERR_FILENO, level, topic, text);
+    write_line(level, topic, text);
 }
 
 void log_line(enum log_level level, const char *topic, const char *fmt, ...)
@@ -100,10 +108,10 @@ void log_line(enum log_level level, const char *topic, const char *fmt, ...)
     if (level <= sink.level) {
         if (!sink.quiet_terminal || level <= LOG_WARN) {
             if (sink.moving && sink.unfinished) terminal_control(STDERR_FILENO, ERASE_LAST_LINE);
-            write_line(STDERR_FILENO, level, topic, text);
+            write_line(level, topic, text);
             sink.moving = 0;
         }
-        if (sink.file >= 0) write_line(sink.file, level, topic, text);
+        append_line(level, topic, text);
     }
     pthread_mutex_unlock(&sink.lock);
 }
@@ -157,7 +165,7 @@ void log_aside(const char *topic, const char *text)
         return;
     }
     pthread_mutex_lock(&sink.lock);
-    if (sink.level >= LOG_INFO && sink.file >= 0) write_line(sink.file, LOG_INFO, topic, text);
+    if (sink.level >= LOG_INFO) append_line(LOG_INFO, topic, text);
     pthread_mutex_unlock(&sink.lock);
 }
 
@@ -171,7 +179,7 @@ void log_progress(const char *topic, const char *left, const char *said, const c
         return;
     }
     pthread_mutex_lock(&sink.lock);
-    if (sink.level >= LOG_INFO && sink.file >= 0) write_line(sink.file, LOG_INFO, topic, line);
+    if (sink.level >= LOG_INFO) append_line(LOG_INFO, topic, line);
     show_in_place(left, said, text, columns);
     pthread_mutex_unlock(&sink.lock);
 }

@@ -104,6 +104,7 @@ static enum status write_record(struct lock *l, struct error *err)
                      "host=%s pid=%ld attempt=%" PRIu64 " start=%lld\n", host,
                      (long)getpid(), l->attempt, (long long)time(NULL));
     ssize_t done = pwrite(l->fd, l->record, (size_t)n, 0);
+    if (done >= 0 && done != n) errno = ENOSPC;
     if (done != n || ftruncate(l->fd, n) || fsync(l->fd))
         return error_set(err, ST_CANTCREATE, "%s: cannot write it: %s", l->path,
                          strerror(errno));

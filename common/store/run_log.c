@@ -1,8 +1,10 @@
 #include "common/store/run_log.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 bool run_log_read(const char *run_dir, const char *name, size_t tail_bytes,
@@ -27,4 +29,16 @@ bool run_log_read(const char *run_dir, const char *name, size_t tail_bytes,
     free(text); /* getline() has it from malloc() */
     fclose(f);
     return true;
+}
+
+bool run_log_add(struct append_file *log, const json_t *doc, size_t flags)
+{
+    char *text = json_dumps(doc, JSON_COMPACT | flags);
+    errno = ENOMEM;
+    if (!text) return false;
+    size_t n = strlen(text);
+    text[n] = '\n'; /* in place of the final 0 */
+    bool added = append_file_add(log, text, n + 1);
+    free(text); /* jansson has it from malloc() */
+    return added;
 }

@@ -1,4 +1,4 @@
-/* Reads the logs of a run directory, which hold one JSON object a line: metrics.jsonl and
+/* Reads and writes the logs of a run directory, which hold one JSON object a line: metrics.jsonl and
  * attempts.jsonl. A job may be appending meanwhile, or may have been killed within a line,
  * so lines that are not complete JSON objects are skipped. */
 #ifndef MTPS_STORE_RUN_LOG_H
@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "common/base/os/append_file.h"
 #include "common/base/text/text.h"
 
 #define RUN_LOG_METRICS "metrics.jsonl"
@@ -24,5 +25,8 @@ struct run_log_line {
  * many bytes at its end are read. False when there is no such file. */
 bool run_log_read(const char *run_dir, const char *name, size_t tail_bytes,
                   void (*visit)(void *arg, const struct run_log_line *line), void *arg);
+
+/* Appends doc as one whole line, or nothing. flags: of json_dumps(). False sets errno. */
+bool run_log_add(struct append_file *log, const json_t *doc, size_t flags);
 
 #endif

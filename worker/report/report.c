@@ -1,6 +1,7 @@
 #include "worker/report/report.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,14 +15,19 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/store/run_log.h"
 #include "worker/report/tensorboard.h"
 
 #define REDRAW_S 0.25 /* between two lines of progress on a terminal */
 
+enum report_file { FILE_METRICS, FILE_EVENTS, FILE_STATUS, FILE_ENVIRONMENT, N_FILES };
+static const char *const file_names[N_FILES] = {RUN_LOG_METRICS, "the event file for TensorBoard", "status.json",
+                                                "environment.json"};
+
 struct report {
     const struct settings *settings; /* borrowed */
     char *dir;
-    FILE *metrics;
+    struct append_file metrics;
     struct tensorboard *tensorboard; /* the same for TensorBoard */
     uint64_t step; /* where training is */
     uint64_t total_steps;      /* of the run; 0: not known yet */
@@ -30,7 +36,7 @@ struct report {
     double epoch_steps, drawn_s;
     char measured[1024]; /* speed, losses and times of the latest report */
     char valid[256];     /* the latest validation, for terminals */
-    bool warned;
+    bool warned[N_FILES];
 };
 
 static double now_s(void)
@@ -40,32 +46,44 @@ static double now_s(void)
     return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
 }
 
-/* Trouble with report files is said once and does not stop the run. */
-static void warn(struct report *r, const char *what, const struct error *err)
+/* Trouble with these files does not stop the run, and is reported once for each. */
+static void warn(struct report *r, enum report_file file, const char *why)
 {
-    if (r->warned) return;
-    r->warned = true;
-    log_line(LOG_WARN, "report",
-             "%s cannot be written (%s); training continues without it", what, err->text);
+    if (r->warned[file]) return;
+    r->warned[file] = true;
+    log_line(LOG_WARN, "report", "%s cannot be written (%s); training continues, but the file may be incomplete",
+             file_names[file], why);
 }
 
-/* With all digits, so that report_last_result gives the same numbers. */
-static enum status put_json(const char *dir, const char *name, const json_t *doc,
-                            struct error *err)
+/* Replaces a short file's contents without a new block, which a full disk does not have. A reader may see
+ * a mixture, so this is a last resort. */
+static bool overwrite(const char *path, const char *text)
+{
+    size_t n = strlen(text);
+    int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (fd < 0) return false;
+    bool done = pwrite(fd, text, n, 0) == (ssize_t)n && ftruncate(fd, (off_t)n) == 0;
+    return close(fd) == 0 && done;
+}
+
+/* With all digits, so that report_last_result gives the same numbers. last: no later write will correct
+ * the file if this one fails. */
+static enum status put_json(const char *dir, const char *name, const json_t *doc, bool last, struct error *err)
 {
     char path[4096];
     snprintf(path, sizeof path, "%s/%s", dir, name);
     char *text = json_dumps(doc, JSON_INDENT(2) | JSON_REAL_PRECISION(17));
     if (!text) return mem_error(err, name, 1024);
     enum status st = file_write_atomic(path, text, strlen(text), err);
+    if (st != ST_OK && last && overwrite(path, text)) st = ST_OK;
     free(text);
     return st;
 }
 
-static void write_json(struct report *r, const char *name, const json_t *doc)
+static void write_json(struct report *r, enum report_file file, const json_t *doc, bool last)
 {
     struct error err;
-    if (put_json(r->dir, name, doc, &err) != ST_OK) warn(r, name, &err);
+    if (put_json(r->dir, file_names[file], doc, last, &err) != ST_OK) warn(r, file, err.text);
 }
 
 static void append_metrics(struct report *r, const char *kind, uint64_t step, json_t *line)
@@ -74,16 +92,9 @@ static void append_metrics(struct report *r, const char *kind, uint64_t step, js
     json_object_set_new(line, "t", json_real(floor(now_s() * 1e3) / 1e3));
     json_object_set_new(line, "kind", json_string(kind));
     json_object_set_new(line, "step", json_integer((json_int_t)step));
-    char *text = json_dumps(line, JSON_COMPACT | JSON_REAL_PRECISION(13) | JSON_SORT_KEYS);
-    if (text && r->metrics) {
-        fprintf(r->metrics, "%s\n", text);
-        if (fflush(r->metrics)) {
-            struct error err;
-            error_set(&err, ST_IO, "%s", "write failed");
-            warn(r, "metrics.jsonl", &err);
-        }
-    }
-    free(text);
+    if (!run_log_add(&r->metrics, line, JSON_REAL_PRECISION(13) | JSON_SORT_KEYS))
+        warn(r, FILE_METRICS, strerror(errno));
+    if (tensorboard_lost(r->tensorboard)) warn(r, FILE_EVENTS, strerror(tensorboard_lost(r->tensorboard)));
     json_decref(line);
 }
 
@@ -98,7 +109,7 @@ static void write_environment(struct report *r)
     if (f) fclose(f);
     json_t *doc = json_pack("{s:s, s:s, s:i, s:i}", "host", host, "cpu", cpu, "cores",
                             (int)sysconf(_SC_NPROCESSORS_ONLN), "pid", (int)getpid());
-    if (doc) write_json(r, "environment.json", doc);
+    if (doc) write_json(r, FILE_ENVIRONMENT, doc, false);
     json_decref(doc);
 }
 
@@ -110,21 +121,6 @@ static enum status write_config(struct report *r, struct error *err)
     enum status st = file_write_atomic(path, text, strlen(text), err);
     mem_free(text);
     return st;
-}
-
-/* Open to append. What a killed run left half written at the end is no line, and goes. */
-static FILE *open_metrics(const char *run_dir)
-{
-    char path[4096];
-    snprintf(path, sizeof path, "%s/metrics.jsonl", run_dir);
-    FILE *f = fopen(path, "a+");
-    if (!f || fseek(f, 0, SEEK_END)) return f;
-    long size = ftell(f), end = size;
-    while (end > 0 && fseek(f, end - 1, SEEK_SET) == 0 && fgetc(f) != '\n') end--;
-    if (end < size && ftruncate(fileno(f), end))
-        log_line(LOG_WARN, "report", "%s: its last line is incomplete", path);
-    fseek(f, 0, SEEK_END);
-    return f;
 }
 
 enum status report_open(const char *run_dir, const struct settings *s, struct report **out,
@@ -142,11 +138,11 @@ enum status report_open(const char *run_dir, const struct settings *s, struct re
         report_close(r);
         return st;
     }
-    struct error why;
-    r->metrics = open_metrics(run_dir);
-    error_set(&why, ST_IO, "%s", strerror(errno));
-    if (!r->metrics) warn(r, "metrics.jsonl", &why);
+    char path[4096];
+    snprintf(path, sizeof path, "%s/" RUN_LOG_METRICS, run_dir);
+    if (!append_file_open_lines(path, &r->metrics)) warn(r, FILE_METRICS, strerror(errno));
     r->tensorboard = tensorboard_open(run_dir, now_s());
+    if (!r->tensorboard) warn(r, FILE_EVENTS, strerror(errno));
     tensorboard_add_hparams(r->tensorboard, s, now_s());
     write_environment(r);
     *out = r;
@@ -156,7 +152,7 @@ enum status report_open(const char *run_dir, const struct settings *s, struct re
 void report_close(struct report *r)
 {
     if (!r) return;
-    if (r->metrics) fclose(r->metrics);
+    append_file_close(&r->metrics);
     tensorboard_close(r->tensorboard);
     mem_free(r->dir);
     mem_free(r);
@@ -180,7 +176,7 @@ static void put_state(struct report *r, const char *state, uint64_t step, const 
         json_object_set_new(doc, "total_steps", json_integer((json_int_t)r->total_steps));
     if (doc && r->total_steps && st == ST_COUNT)
         json_object_set_new(doc, "left_s", json_real(round(r->left_s)));
-    if (doc) write_json(r, "status.json", doc);
+    if (doc) write_json(r, FILE_STATUS, doc, st != ST_COUNT);
     json_decref(doc);
 }
 
@@ -191,6 +187,7 @@ void report_state(struct report *r, const char *state, uint64_t step, const char
     if (!r->began_s && !strcmp(state, "running")) {
         r->began_s = clock_seconds();
         r->first_step = step;
+        tensorboard_start_at(r->tensorboard, step + 1, now_s()); /* a resumed run repeats later steps */
     }
     put_state(r, state, step, message, strcmp(state, "done") ? ST_COUNT : ST_OK);
 }
@@ -209,7 +206,7 @@ void report_failed(const char *run_dir, enum status st, const char *message)
     json_int_t step = json_integer_value(json_object_get(last, "step"));
     json_t *doc = status_json("failed", step, message, st);
     struct error ignored;
-    if (doc && put_json(run_dir, "status.json", doc, &ignored) != ST_OK)
+    if (doc && put_json(run_dir, "status.json", doc, true, &ignored) != ST_OK)
         log_line(LOG_WARN, "report", "status.json: %s", ignored.text);
     json_decref(doc);
     json_decref(last);
@@ -456,9 +453,14 @@ void report_commit(struct report *r, uint64_t step, const char *path, double sec
     if (line) append_metrics(r, "checkpoint", step, line);
 }
 
-void report_result(struct report *r, const json_t *result)
+enum status report_result(struct report *r, const json_t *result, struct error *err)
 {
-    if (r) write_json(r, "result.json", result);
+    char path[4096];
+    enum status st = r ? put_json(r->dir, "result.json", result, false, err) : ST_OK;
+    if (st == ST_OK) return ST_OK;
+    snprintf(path, sizeof path, "%s/result.json", r->dir);
+    unlink(path); /* the result of a shorter run would pass for this one's */
+    return error_hint(err, ST_IO, "the model is saved; repeat the command once the file can be written");
 }
 
 json_t *report_last_result(const char *run_dir)

@@ -2,7 +2,8 @@
  * environment.json, status.json (rewritten atomically), metrics.jsonl (one
  * object a line), the same for TensorBoard (worker/report/tensorboard.h) and result.json; and progress lines in the log. Only the leader
  * has a report; every call accepts NULL and then does nothing. Problems with
- * these files are warnings: a full log disk does not stop training. */
+ * these files are warnings: a full log disk does not stop training. Only a result
+ * that cannot be stored is an error. */
 #ifndef MTPS_WORKER_REPORT_REPORT_H
 #define MTPS_WORKER_REPORT_REPORT_H
 
@@ -69,7 +70,7 @@ void report_health_line(const struct settings *s, const struct health_result *h,
 /* One line per task for people: "click  auc 0.7481  logloss ...". Caller frees (mem_free). */
 char *report_metric_line(const char *task, const struct metric_result *m);
 /* Keep the final JSON in result.json, read it back (NULL when there is none). */
-void report_result(struct report *r, const json_t *result);
+enum status report_result(struct report *r, const json_t *result, struct error *err) MUST_USE;
 json_t *report_last_result(const char *run_dir);
 
 #endif

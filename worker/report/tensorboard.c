@@ -2,18 +2,21 @@
  * Comments quote the fields of each message. */
 #include "worker/report/tensorboard.h"
 
+#include <errno.h>
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/append_file.h"
 #include "common/base/text/number.h"
 #include "common/base/text/protobuf.h"
 #include "common/config/print/flat.h"
 
 struct tensorboard {
-    FILE *file;
+    struct append_file file;
+    int lost; /* errno of the latest event that could not be written, or 0 */
     uint32_t crc_table[256];
 };
 
@@ -40,17 +43,21 @@ static uint32_t masked_crc(const struct tensorboard *tb, const void *data, size_
     return (crc >> 15 | crc << 17) + 0xa282ead8;
 }
 
+/* TensorBoard stops reading at an incomplete record, so a record is written whole or not at all. */
 static void put_record(struct tensorboard *tb, const struct buffer *event)
 {
+    struct buffer record = {0};
     uint64_t n = event->n;
-    uint32_t crc = masked_crc(tb, &n, sizeof n);
     if (event->failed) return;
-    fwrite(&n, sizeof n, 1, tb->file);
-    fwrite(&crc, sizeof crc, 1, tb->file);
-    fwrite(event->text, 1, event->n, tb->file);
-    crc = masked_crc(tb, event->text, event->n);
-    fwrite(&crc, sizeof crc, 1, tb->file);
-    fflush(tb->file);
+    uint32_t of_length = masked_crc(tb, &n, sizeof n),
+             of_event = masked_crc(tb, event->text, event->n);
+    buffer_add(&record, (const char *)&n, sizeof n);
+    buffer_add(&record, (const char *)&of_length, sizeof of_length);
+    buffer_add(&record, event->text, event->n);
+    buffer_add(&record, (const char *)&of_event, sizeof of_event);
+    if (!record.failed && !append_file_add(&tb->file, record.text, record.n))
+        tb->lost = errno;
+    buffer_close(&record);
 }
 
 /* Writes an event with this summary, and closes the summary.
@@ -230,8 +237,8 @@ struct tensorboard *tensorboard_open(const char *run_dir, double time)
     gethostname(host, sizeof host - 1);
     int n = snprintf(path, sizeof path, "%s/events.out.tfevents.%.0f.%s.%d", run_dir,
                      floor(time), host, (int)getpid());
-    if (tb && n > 0 && (size_t)n < sizeof path) tb->file = fopen(path, "we");
-    if (!tb || !tb->file) {
+    if (tb && n > 0 && (size_t)n < sizeof path) append_file_open(path, &tb->file);
+    if (!tb || !tb->file.is_open) {
         mem_free(tb);
         return NULL;
     }
@@ -244,9 +251,31 @@ struct tensorboard *tensorboard_open(const char *run_dir, double time)
     return tb;
 }
 
+/* message Event { SessionLog session_log = 7; }
+ * message SessionLog { SessionStatus status = 1; }, where START is 1
+ *
+ * TensorBoard ignores the first START of a run, and earlier files may have none. So there are two. */
+void tensorboard_start_at(struct tensorboard *tb, uint64_t step, double time)
+{
+    if (!tb) return;
+    struct buffer event = {0}, session = {0};
+    protobuf_int(&session, 1, 1);
+    protobuf_double(&event, 1, time);
+    protobuf_int(&event, 2, step);
+    protobuf_message(&event, 7, &session);
+    put_record(tb, &event);
+    put_record(tb, &event);
+    buffer_close(&event);
+}
+
+int tensorboard_lost(const struct tensorboard *tb)
+{
+    return tb ? tb->lost : 0;
+}
+
 void tensorboard_close(struct tensorboard *tb)
 {
     if (!tb) return;
-    fclose(tb->file);
+    append_file_close(&tb->file);
     mem_free(tb);
 }

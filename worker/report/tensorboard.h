@@ -21,6 +21,11 @@ struct tensorboard;
 struct tensorboard *tensorboard_open(const char *run_dir, double time);
 void tensorboard_close(struct tensorboard *tb);
 
+/* Makes TensorBoard discard the events of earlier files from this step on. */
+void tensorboard_start_at(struct tensorboard *tb, uint64_t step, double time);
+/* The errno of the latest event that could not be written; 0 if all were. */
+int tensorboard_lost(const struct tensorboard *tb);
+
 /* Writes every number in a line of metrics.jsonl as a scalar. Its tag is the kind
  * followed by the JSON path, as in "valid/tasks/click/auc"; list indices start at 0. */
 void tensorboard_add_scalars(struct tensorboard *tb, const json_t *line, const char *kind,

@@ -96,10 +96,13 @@ class Run:
 
     @property
     def metrics(self) -> pandas.DataFrame:
-        """One row per task: the metrics on the evaluation data, or else those of the latest validation."""
-        tasks = self._read("result.json").get("eval") if self.status["state"] == "done" else None
+        """One row per task: the metrics on the evaluation data, or else those of the validation of the kept model."""
+        result = self._read("result.json") if self.status["state"] == "done" else {}
+        tasks = result.get("eval")
         if not tasks:
-            tasks = next((line["tasks"] for line in reversed(self._lines()) if "tasks" in line), {})
+            measured = [line for line in self._lines() if "tasks" in line]
+            kept = [line for line in measured if line["step"] == result.get("best_step")] or measured
+            tasks = kept[-1]["tasks"] if kept else {}
         return _pandas().DataFrame.from_dict(tasks, orient="index")
 
     @property

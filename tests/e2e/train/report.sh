@@ -50,6 +50,15 @@ for width in 1200 420; do
     page_verdicts "$width"
 done
 
+# After an early stop, the page is about the model that was kept.
+mkdir early && echo '{"state":"done","step":30}' >early/status.json
+echo '{"steps":30,"best_step":10,"stopped_early":true}' >early/result.json
+printf '{"kind":"valid","step":%s,"tasks":{"click":{"auc":%s,"rows":9}}}\n' 10 0.81234 20 0.7 30 0.61234 >early/metrics.jsonl
+expect_exit 0 "a page about a run that stopped early" "$MTPS" report early
+browse "file://$work/early/report.html"
+check "names the step that was kept" grep -q 'stopped early at step 30. The model of step 10 ' "$out"
+check "and shows its metrics" grep -q '<span>0.81234</span>' "$out"
+
 # A run that never trained a step has a page, too.
 mkdir empty && echo '{"state":"failed","step":0,"message":"no <rows>"}' >empty/status.json
 expect_exit 0 "a page about a run that failed" "$MTPS" report empty

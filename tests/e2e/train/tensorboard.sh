@@ -52,4 +52,21 @@ assert settings["model.type"].string_value == "mmoe" and settings["train.batch_s
 assert settings["tables.default.optimizer.adagrad.lr"].number_value == 0.1 and data.session_start_info.start_time_secs > 1e9
 PY
 expect_exit 0 "TensorBoard has the numbers of metrics.jsonl" "$python" read.py runs/small
+
+# Without its newest checkpoint, a run repeats steps.
+rewound=(train -c small.yaml --run-dir rewound "${options[@]}" --set 'checkpoint.every=10 steps' --set checkpoint.keep=9)
+expect_exit 75 "a run that stops" "$MTPS" "${rewound[@]}" --until 20
+rm -r rewound/checkpoints/step-*20
+sleep 1 # TensorBoard orders event files by the second in their names
+expect_exit 0 "and resumes from an earlier step" "$MTPS" "${rewound[@]}"
+cat >once.py <<'PY'
+from tensorboard.backend.event_processing import event_accumulator, plugin_event_accumulator
+
+old = event_accumulator.EventAccumulator("rewound").Reload().Scalars("train/loss/click")
+new = plugin_event_accumulator.EventAccumulator("rewound").Reload().Tensors("train/loss/click")
+for events in old, new:
+    steps = [event.step for event in events]
+    assert steps == sorted(set(steps)) and {4, 8, 12, 16, 20} <= set(steps), steps
+PY
+expect_exit 0 "TensorBoard shows each step once" "$python" once.py
 finish
