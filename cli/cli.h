@@ -62,6 +62,8 @@ void cli_say_bf16(void);
 unsigned cli_precision(const struct argp_state *state, const char *arg);
 #define CLI_PRECISION_HELP \
     "precision of the matrix products; bf16 is faster on CPUs with AMX or AVX-512 BF16 (default: f32)"
+#define CLI_MMAP_HELP \
+    "map bundles instead of reading them into memory; a mapped file must not be overwritten while it is in use"
 /* Value of --servers. */
 size_t cli_servers(const struct argp_state *state, const char *arg);
 

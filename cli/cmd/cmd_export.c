@@ -141,7 +141,7 @@ static const struct argp_option options[] = {
     {0}};
 static const struct argp argp = {options, parse, "PATH",
                                  "Export a checkpoint for inference. The default format is a "
-                                 "bundle: one memory-mapped file with everything that 'mtps "
+                                 "bundle: one file with everything that 'mtps "
                                  "serve', 'mtps predict --bundle' and the inference library "
                                  "need.\v"
                                  "Example:\n"

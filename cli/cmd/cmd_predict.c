@@ -22,7 +22,7 @@ struct args {
     enum score_format format;
     enum model_side vectors; /* N_SIDES: scores */
     unsigned precision;
-    bool precision_given, escape_formulas;
+    bool precision_given, escape_formulas, mmap;
 };
 
 /* Column names; arg is cut in place. */
@@ -68,6 +68,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         a->precision = cli_precision(state, arg);
         a->precision_given = true;
         return 0;
+    case 'm' + 256:
+        a->mmap = true;
+        return 0;
     case 'x' + 256:
         a->escape_formulas = true;
         return 0;
@@ -81,6 +84,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         if (!a->output) a->output = "-";
         if (a->bundle && a->vectors != N_SIDES) argp_error(state,
             "--vectors requires --ckpt, not --bundle");
+        if (a->mmap && !a->bundle) argp_error(state, "--mmap requires --bundle");
         if (a->precision_given && !a->bundle) argp_error(state, "--precision requires --bundle");
         if (a->escape_formulas && a->format == SCORE_JSONL)
             argp_error(state, "--escape-formulas requires --format csv or tsv");
@@ -106,6 +110,7 @@ static const struct argp_option options[] = {
     {"output", 'o', "FILE", 0, "file to write (default: standard output)", 0},
     {"format", 'f', "csv|tsv|jsonl", 0, "output format (default: csv)", 0},
     {"precision", 'p' + 256, "f32|bf16", 0, "with --bundle: " CLI_PRECISION_HELP, 0},
+    {"mmap", 'm' + 256, NULL, 0, CLI_MMAP_HELP, 0},
     {"vectors", 'v' + 256, "user|item", 0, "two_tower models: write the user or item vector of "
                                            "each task instead of scores", 0},
     {0}};
@@ -263,7 +268,8 @@ static enum status run_bundle(struct args *a, struct error *err)
 {
     struct mtps_model *model = NULL;
     struct settings *settings = NULL;
-    TRY(predict_bundle_open(a->bundle, a->precision, &a->scoring.common, &model, &settings, err));
+    unsigned flags = a->precision | (a->mmap ? MTPS_MMAP : 0);
+    TRY(predict_bundle_open(a->bundle, flags, &a->scoring.common, &model, &settings, err));
     struct source_cfg input = input_source(a, settings);
     struct predict_bundle_spec spec = {.rows = {.settings = settings,
                                                 .source = a->n_input ? &input : &settings->data.eval,
@@ -295,7 +301,7 @@ static enum status hint_at_bundle(const char *path, enum status st, struct error
 {
     struct error unused;
     struct bundle *bundle;
-    if (st != ST_NOINPUT || bundle_open(path, BUNDLE_CHECK_SMALL, &bundle, &unused) != ST_OK) return st;
+    if (st != ST_NOINPUT || bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &bundle, &unused) != ST_OK) return st;
     bundle_close(bundle);
     return error_hint(err, st, "this is a bundle, not a checkpoint; use 'mtps predict --bundle %s'",
                                path);

@@ -1,5 +1,6 @@
 /* mtps serve: bundles behind HTTP until a signal says stop. */
 #include <jansson.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +12,7 @@
 #include "common/base/mem.h"
 #include "serve/http/server.h"
 
-enum { KEY_JSON = 1000, KEY_LISTEN, KEY_SKIP, KEY_PLAIN, KEY_PRECISION, KEY_NUMBERS, MAX_PLACES = 256 };
+enum { KEY_JSON = 1000, KEY_LISTEN, KEY_SKIP, KEY_MMAP, KEY_PLAIN, KEY_PRECISION, KEY_NUMBERS, MAX_PLACES = 256 };
 
 struct args {
     struct model_server_spec spec;
@@ -75,6 +76,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case KEY_SKIP:
         a->spec.open_flags |= MTPS_SKIP_BIG_CHECKS;
         return 0;
+    case KEY_MMAP:
+        a->spec.open_flags |= MTPS_MMAP;
+        return 0;
     case KEY_PRECISION:
         a->spec.open_flags |= cli_precision(state, arg);
         return 0;
@@ -105,7 +109,8 @@ static void make_options(struct argp_option *out, char (*help)[160])
          "IP address to listen on (default: 127.0.0.1, reachable only from this machine)", 0},
         {"skip-big-checks", KEY_SKIP, NULL, 0,
          "skip the checksums of bundle sections over 16 MiB, so that large bundles open "
-         "immediately", 0},
+         "faster", 0},
+        {"mmap", KEY_MMAP, NULL, 0, CLI_MMAP_HELP, 0},
         {"precision", KEY_PRECISION, "f32|bf16", 0, CLI_PRECISION_HELP, 0},
         {"plain-output", KEY_PLAIN, NULL, 0,
          "for a model with one output, ':predict' returns bare scores without the output's name, "
@@ -170,6 +175,26 @@ static enum status print_address(const struct args *a, const struct model_server
     return cli_flush(ST_OK, err);
 }
 
+static pthread_t main_thread;
+
+static void pass_to_main_thread(int sig)
+{
+    pthread_kill(main_thread, sig);
+}
+
+/* Signals stay pending until serve() waits for them. Threads that a library started before main() do not
+ * inherit the mask, so a handler passes on what they receive. */
+static void hold_signals(sigset_t *signals)
+{
+    static const int held[] = {SIGTERM, SIGINT, SIGHUP};
+    struct sigaction pass = {.sa_handler = pass_to_main_thread, .sa_flags = SA_RESTART};
+    main_thread = pthread_self();
+    sigemptyset(signals);
+    for (size_t i = 0; i < sizeof held / sizeof *held; i++) sigaddset(signals, held[i]);
+    pthread_sigmask(SIG_BLOCK, signals, NULL);
+    for (size_t i = 0; i < sizeof held / sizeof *held; i++) sigaction(held[i], &pass, NULL);
+}
+
 /* Until a signal says stop; one more ends the process the usual way. */
 static void serve(struct model_server *s, const sigset_t *signals)
 {
@@ -177,10 +202,10 @@ static void serve(struct model_server *s, const sigset_t *signals)
         if (sigwait(signals, &sig) != 0) return;
         if (sig == SIGHUP) server_look(s);
     }
-    sigset_t stop;
-    sigemptyset(&stop);
-    sigaddset(&stop, SIGTERM);
-    sigaddset(&stop, SIGINT);
+    sigset_t stop = *signals;
+    sigdelset(&stop, SIGHUP);
+    signal(SIGTERM, SIG_DFL);
+    signal(SIGINT, SIG_DFL);
     pthread_sigmask(SIG_UNBLOCK, &stop, NULL);
     log_line(LOG_INFO, "serve", "stop requested");
 }
@@ -197,11 +222,7 @@ int cmd_serve(int argc, char **argv)
     if (st != ST_OK) return cli_finish(st, &err);
     log_setup("", 0, a.verbosity < 0 ? LOG_WARN : LOG_INFO);
     if (a.spec.open_flags & MTPS_BF16) cli_say_bf16();
-    sigemptyset(&signals);
-    sigaddset(&signals, SIGTERM);
-    sigaddset(&signals, SIGINT);
-    sigaddset(&signals, SIGHUP);
-    pthread_sigmask(SIG_BLOCK, &signals, NULL);
+    hold_signals(&signals);
     st = server_start(&a.spec, &server, &err);
     if (st == ST_OK) st = print_address(&a, server, &err);
     if (st == ST_OK) serve(server, &signals);

@@ -379,7 +379,7 @@ int cmd_verify_export(int argc, char **argv)
     char *path = NULL, scores[4096] = "";
     bool kept = true;
     enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
-    if (st == ST_OK) st = predict_bundle_open(a.bundle, a.precision, &a.scoring.common, &model, &own, &err);
+    if (st == ST_OK) st = predict_bundle_open(a.bundle, a.precision | MTPS_MMAP, &a.scoring.common, &model, &own, &err);
     a.scoring.hash_first = true; /* as export has chosen */
     if (st == ST_OK) st = scoring_settings(&a.scoring, &path, &settings, &err);
     if (st == ST_OK) st = check_checkpoint(model, path, &err);

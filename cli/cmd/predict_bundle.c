@@ -41,10 +41,9 @@ enum status predict_bundle_open(const char *path, unsigned flags, const struct c
                                 struct error *err)
 {
     char *text;
-    TRY(loaded_open(path, BUNDLE_CHECK_ALL, model, err));
+    TRY(loaded_open_to_score(path, flags, NULL, 0, model, err));
     if (flags & MTPS_BF16) cli_say_bf16();
-    enum status st = flags & MTPS_BF16 ? infer_use_bf16((*model)->infer, err) : ST_OK;
-    if (st == ST_OK) st = settings_print((*model)->settings, false, &text, err);
+    enum status st = settings_print((*model)->settings, false, &text, err);
     if (st == ST_OK) {
         const struct lists_source lists = {find_lists, *model};
         st = scoring_settings_from(common, text, (*model)->bundle->path, lists, settings, err);

@@ -342,7 +342,7 @@ static enum status write_card(const struct export *e, const char *temp, const ch
     char path[PATH_MAX], *card = NULL;
     struct mtps_model *m;
     TRY(join_path(path, temp, "MODEL_CARD.md", err));
-    TRY(loaded_open(bundle, BUNDLE_CHECK_SMALL, &m, err));
+    TRY(loaded_open(bundle, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &m, err));
     enum status st = export_card(e, m, out, &card, err);
     loaded_release(m);
     if (st == ST_OK) st = file_write_atomic(path, card, strlen(card), err);

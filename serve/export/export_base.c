@@ -60,7 +60,7 @@ static void look_at(const struct export *e, const char *dir, uint64_t version, s
     struct candidate *c = &out->v[out->n];
     int n = snprintf(path, sizeof path, "%s/%" PRIu64 "/%s", dir, version, BUNDLE_FILE);
     if (n < 0 || (size_t)n >= sizeof path || !file_exists(path)) return; /* ONNX, perhaps */
-    if (bundle_open(path, BUNDLE_CHECK_SMALL, &b, &why) != ST_OK) {
+    if (bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &b, &why) != ST_OK) {
         if (e->spec->warn) e->spec->warn(NULL, why.text);
         return;
     }
@@ -254,7 +254,7 @@ enum status export_open_base(struct export *e, struct error *err)
     char path[PATH_MAX];
     if (!e->spec->delta_from) return ST_OK;
     TRY(find_base(e, path, err));
-    enum status st = loaded_open(path, BUNDLE_CHECK_ALL, &e->base, err);
+    enum status st = loaded_open(path, BUNDLE_CHECK_ALL | BUNDLE_MAPPED, &e->base, err);
     if (st == ST_NOINPUT) return hint_candidates(e, error_wrap(err, st, "--delta-from"), err);
     TRY(st);
     const struct mtps_model *b = e->base;

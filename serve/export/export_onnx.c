@@ -120,7 +120,7 @@ enum status export_onnx(const struct export *e, const char *plain, const char *f
     struct mtps_model *m;
     struct buffer b = {0};
     char *signature;
-    TRY(loaded_open(plain, BUNDLE_CHECK_SMALL, &m, err));
+    TRY(loaded_open(plain, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &m, err));
     enum status st = write_model(e, m, folder, &b, out, err);
     loaded_release(m);
     if (st != ST_OK || !e->spec->triton) {

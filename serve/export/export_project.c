@@ -93,7 +93,7 @@ enum status export_project(const char *plain, const char *path, const char *head
 {
     struct mtps_model *from;
     struct projecting p = {0};
-    TRY(loaded_open(plain, BUNDLE_CHECK_SMALL, &from, err));
+    TRY(loaded_open(plain, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &from, err));
     p.from = from;
     enum status st = bundle_plan_init(&p.plan, err);
     if (st == ST_OK) st = project(&p, path, head, out, err);

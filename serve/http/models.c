@@ -9,15 +9,26 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "common/base/containers/array.h"
+#include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "serve/infer/bundle.h"
 #include "serve/infer/loaded.h"
 
-enum { MAX_BROKEN = 256, MAX_FOUND = 4096 };
+enum { MAX_BROKEN = 256 };
 
 struct models_broken {
     uint64_t version;
-    struct served_stamp file;
+    uint64_t folder;  /* its state at the last attempt */
+    uint64_t failure; /* a hash of the file's stamp and the message */
+    bool lacked_memory;
+};
+
+/* A folder of versions at one look. */
+struct folder {
+    uint64_t *versions;
+    size_t n, capacity;
+    uint64_t state; /* changes with any bundle in it, and with the warm-up file */
 };
 
 static void say(const struct models *m, bool failed, const char *fmt, ...) PRINTF_LIKE(3, 4);
@@ -69,21 +80,23 @@ static int newest_first(const void *a, const void *b)
     return (x < y) - (x > y);
 }
 
-/* Numbers of the folder's versions, newest first. */
-static size_t list_versions(const char *path, uint64_t *found)
+/* Appends the numbers of the folder's versions to *f, newest first. */
+static enum status list_versions(const char *path, struct folder *f, struct error *err)
 {
-    size_t n = 0;
+    enum status st = ST_OK;
     const struct dirent *e;
     DIR *d = opendir(path);
-    while (d && n < MAX_FOUND && (e = readdir(d))) {
+    while (d && st == ST_OK && (e = readdir(d))) {
         if (e->d_name[0] < '1' || e->d_name[0] > '9') continue;
         char *end;
         unsigned long v = strtoul(e->d_name, &end, 10);
-        if (!*end && v < ULONG_MAX) found[n++] = v;
+        if (*end || v == ULONG_MAX) continue;
+        st = ARRAY_NEED(f->versions, f->capacity, f->n + 1, path, err);
+        if (st == ST_OK) f->versions[f->n++] = v;
     }
     if (d) closedir(d);
-    qsort(found, n, sizeof *found, newest_first);
-    return n;
+    if (f->n) qsort(f->versions, f->n, sizeof *f->versions, newest_first);
+    return st;
 }
 
 /* A place that is itself a bundle has one version for good. */
@@ -102,6 +115,11 @@ static bool is_link(const char *path)
     return lstat(path, &s) == 0 && S_ISLNK(s.st_mode);
 }
 
+static struct served_stamp stamp_of(const struct stat *s)
+{
+    return (struct served_stamp){s->st_mtim, s->st_ctim, s->st_ino, s->st_size};
+}
+
 /* Of the version's file, or of the link that stands in place of its folder; false: there is none. */
 static bool stamp(const struct models_item *item, uint64_t version, struct served_stamp *out)
 {
@@ -113,36 +131,57 @@ static bool stamp(const struct models_item *item, uint64_t version, struct serve
         version_path(item, version, BUNDLE_FILE, file, sizeof file);
         if (lstat(file, &s) != 0) return false;
     }
-    *out = (struct served_stamp){s.st_mtim, s.st_ino, s.st_size};
+    *out = stamp_of(&s);
     return true;
+}
+
+/* Clocks of file systems are coarse: two files of a moment differ in the rest. */
+static uint64_t stamp_hash(struct served_stamp t, uint64_t seed)
+{
+    const int64_t parts[] = {t.written.tv_sec,  t.written.tv_nsec, t.changed.tv_sec,
+                             t.changed.tv_nsec, (int64_t)t.inode,  t.bytes};
+    return hash_bytes(parts, sizeof parts, seed);
+}
+
+static bool same_file(struct served_stamp a, struct served_stamp b)
+{
+    return stamp_hash(a, 0) == stamp_hash(b, 0);
+}
+
+/* The caller frees f->versions, even after a failure. */
+static enum status read_folder(const struct models_item *item, struct folder *f, struct error *err)
+{
+    char rows[PATH_MAX];
+    struct served_stamp t;
+    struct stat s;
+    TRY(list_versions(item->path, f, err));
+    snprintf(rows, sizeof rows, "%s/" MODELS_WARM_UP, item->path);
+    if (lstat(rows, &s) == 0) f->state = stamp_hash(stamp_of(&s), 0);
+    for (size_t i = 0; i < f->n; i++)
+        if (stamp(item, f->versions[i], &t)) f->state = stamp_hash(t, f->state + f->versions[i]);
+    return ST_OK;
 }
 
 /* ---- versions that cannot be used ---- */
 
-/* Clocks of file systems are coarse: two files of a moment differ in the rest. */
-static bool same_file(struct served_stamp a, struct served_stamp b)
-{
-    return a.written.tv_sec == b.written.tv_sec && a.written.tv_nsec == b.written.tv_nsec &&
-           a.inode == b.inode && a.bytes == b.bytes;
-}
-
-static bool is_broken(const struct models_item *item, uint64_t version, struct served_stamp t)
+static struct models_broken *find_broken(const struct models_item *item, uint64_t version)
 {
     for (size_t i = 0; i < item->n_broken; i++)
-        if (item->broken[i].version == version && same_file(item->broken[i].file, t)) return true;
-    return false;
+        if (item->broken[i].version == version) return &item->broken[i];
+    return NULL;
 }
 
 /* The oldest of many is forgotten: then it is tried, and said, once more. */
-static void remember_broken(struct models_item *item, uint64_t version, struct served_stamp t)
+static void remember_broken(struct models_item *item, struct models_broken broken)
 {
     if (!item->broken) item->broken = mem_zeroed(MAX_BROKEN, sizeof *item->broken);
     if (!item->broken) return;
-    if (item->n_broken == MAX_BROKEN) {
+    struct models_broken *known = find_broken(item, broken.version);
+    if (!known && item->n_broken == MAX_BROKEN) {
         memmove(item->broken, item->broken + 1, (MAX_BROKEN - 1) * sizeof *item->broken);
         item->n_broken--;
     }
-    item->broken[item->n_broken++] = (struct models_broken){version, t};
+    *(known ? known : &item->broken[item->n_broken++]) = broken;
 }
 
 /* ---- opening ---- */
@@ -167,7 +206,10 @@ static enum status load(const struct models *m, const struct models_item *item, 
     }
     snprintf(rows, sizeof rows, "%s/" MODELS_WARM_UP, item->path);
     if (is_link(rows)) return not_followed(rows, err);
-    struct served_spec spec = {m->spec.n_scorers, m->spec.open_flags, stat(rows, &s) == 0 ? rows : NULL};
+    struct mtps_model *open[MODELS_MAX_VERSIONS];
+    for (size_t i = 0; i < item->n_versions; i++) open[i] = item->versions[i]->model;
+    struct served_spec spec = {m->spec.n_scorers, m->spec.open_flags, stat(rows, &s) == 0 ? rows : NULL, open,
+                               item->n_versions};
     return served_open(path, version, &spec, out, err);
 }
 
@@ -219,7 +261,7 @@ static enum status open_version(struct models *m, struct models_item *item, uint
     if (!atomic_fetch_add(&item->opened, 1) && as_written)
         say(m, false, "%s: this model compares ids exactly as written, so 101.0 and 101 are different ids; train "
                       "with data.values: normalized to treat them as the same (docs/values.md)", item->name);
-    say(m, false, "%s: version %" PRIu64 " is loaded", item->name, (*out)->version);
+    say(m, false, "%s: version %" PRIu64 " is open", item->name, (*out)->version);
     return ST_OK;
 }
 
@@ -230,33 +272,38 @@ static struct served *open_one(const struct models_item *item, uint64_t version)
     return NULL;
 }
 
-/* *st: of what was opened now. */
-static struct served *open_stamped(struct models *m, struct models_item *item, uint64_t version, struct served_stamp t,
-                                   enum status *st, struct error *err)
+/* *st: of what was opened now. A version may fail because of another file, such as its base or the warm-up,
+ * so it is tried again after any change of the folder. A failure is reported once. */
+static struct served *open_stamped(struct models *m, struct models_item *item, const struct folder *f,
+                                   uint64_t version, struct served_stamp t, enum status *st, struct error *err)
 {
     struct served *v;
-    if (is_broken(item, version, t)) return NULL;
+    const struct models_broken *before = find_broken(item, version);
+    if (before && before->folder == f->state && !before->lacked_memory) return NULL;
     *st = open_version(m, item, version, &v, err);
     if (*st == ST_OK) {
         v->file = t;
         return v;
     }
-    atomic_fetch_add(&item->refused, 1);
-    remember_broken(item, version, t);
-    say(m, true, "%s: version %" PRIu64 " cannot be loaded: %s", item->name ? item->name : item->path, version,
-        err->text);
+    uint64_t failure = hash_bytes(err->text, strlen(err->text), stamp_hash(t, 0));
+    if (!before || before->failure != failure) {
+        atomic_fetch_add(&item->refused, 1);
+        say(m, true, "%s: version %" PRIu64 " cannot be loaded: %s%s%s", item->name ? item->name : item->path,
+            version, err->text, err->hint[0] ? "; " : "", err->hint);
+    }
+    remember_broken(item, (struct models_broken){version, f->state, failure, *st == ST_NOMEM});
     return NULL;
 }
 
 /* A version that is open stays as long as its file does; what took its place is opened, and
  * follows it when it can be used. NULL: there is none of this number. */
-static struct served *get_version(struct models *m, struct models_item *item, uint64_t version, enum status *st,
-                                  struct error *err)
+static struct served *get_version(struct models *m, struct models_item *item, const struct folder *f, uint64_t version,
+                                  enum status *st, struct error *err)
 {
     struct served_stamp t;
     if (!stamp(item, version, &t)) return NULL;
     struct served *old = open_one(item, version);
-    struct served *v = old && same_file(old->file, t) ? NULL : open_stamped(m, item, version, t, st, err);
+    struct served *v = old && same_file(old->file, t) ? NULL : open_stamped(m, item, f, version, t, st, err);
     if (v || !old) return v;
     served_hold(old);
     return old;
@@ -272,7 +319,7 @@ static void put_versions(struct models *m, struct models_item *item, struct serv
     item->n_versions = n;
     pthread_mutex_unlock(&item->lock);
     for (size_t i = 0; i < n_old; i++) {
-        if (!open_one(item, old[i]->version)) say(m, false, "%s: version %" PRIu64 " is unloaded", item->name, old[i]->version);
+        if (!open_one(item, old[i]->version)) say(m, false, "%s: version %" PRIu64 " is closed", item->name, old[i]->version);
         served_release(old[i]);
     }
 }
@@ -281,15 +328,17 @@ static void put_versions(struct models *m, struct models_item *item, struct serv
  * when the name in its bundle is of no use, else ST_NOINPUT. */
 static enum status look_at(struct models *m, struct models_item *item, struct error *err)
 {
-    enum status st = ST_OK;
-    uint64_t *found = mem_array(MAX_FOUND, sizeof *found);
+    struct folder f = {0};
     struct served *v[MODELS_MAX_VERSIONS];
     size_t n = 0;
-    if (!found) return mem_error(err, item->path, MAX_FOUND * sizeof *found);
-    size_t n_found = list_versions(item->path, found);
-    for (size_t i = 0; i < n_found && n < m->spec.n_versions && st != ST_USAGE; i++)
-        if ((v[n] = get_version(m, item, found[i], &st, err))) n++;
-    mem_free(found);
+    enum status st = read_folder(item, &f, err);
+    if (st != ST_OK) {
+        mem_free(f.versions);
+        return st;
+    }
+    for (size_t i = 0; i < f.n && n < m->spec.n_versions && st != ST_USAGE; i++)
+        if ((v[n] = get_version(m, item, &f, f.versions[i], &st, err))) n++;
+    mem_free(f.versions);
     if (n) put_versions(m, item, v, n);
     return n ? ST_OK : st == ST_USAGE ? st : ST_NOINPUT;
 }

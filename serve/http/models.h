@@ -4,8 +4,8 @@
  * may be named through symbolic links; nothing inside of it is followed. Of a
  * folder the newest versions are open, as many as the specification says; a look at the
  * folder opens new ones, warm, before anything changes, and lets go of old ones, and of
- * those that were removed from disk. A version that cannot be opened is left out until its
- * file changes: what was served before stays. A file warm_up.jsonl beside the versions
+ * those that were removed from disk. A version that cannot be opened is left out until a
+ * file of the folder changes, such as the base of a delta: what was served before stays. A file warm_up.jsonl beside the versions
  * holds rows that every version must be able to score. */
 #ifndef MTPS_SERVE_HTTP_MODELS_H
 #define MTPS_SERVE_HTTP_MODELS_H

@@ -11,6 +11,7 @@
 #include "common/base/os/input.h"
 #include "common/base/mem.h"
 #include "serve/http/protocol/rows_json.h"
+#include "serve/infer/loaded.h"
 
 enum { BATCH = 128 }; /* rows of the largest piece that the library scores at once */
 
@@ -140,9 +141,7 @@ static enum status make_scorers(struct served *v, const struct served_spec *spec
 static enum status fill(struct served *v, const char *path, uint64_t version, const struct served_spec *spec,
                         struct error *err)
 {
-    struct mtps_error error;
-    enum mtps_status code = mtps_open(path, spec->open_flags, &v->model, &error);
-    if (code != MTPS_OK) return library_error(code, &error, err);
+    TRY(loaded_open_to_score(path, spec->open_flags, spec->open, spec->n_open, &v->model, err));
     mtps_describe(v->model, &v->info);
     v->version = version ? version : v->info.version;
     TRY(names_open(&v->names, v->model, err));

@@ -15,11 +15,13 @@ struct served_spec {
     size_t n_scorers;    /* that score at the same time */
     unsigned open_flags; /* enum mtps_open_flags */
     const char *warm_up; /* JSON lines, a row each as in "instances"; or NULL */
+    struct mtps_model *const *open; /* [n_open] models that a delta may share as its base */
+    size_t n_open;
 };
 
 /* What tells a file from the one that takes its place. */
 struct served_stamp {
-    struct timespec written;
+    struct timespec written, changed; /* `cp -p` can restore the first, but not the second */
     ino_t inode;
     off_t bytes;
 };

@@ -25,18 +25,12 @@ enum mtps_status mtps_open(const char *path, unsigned flags, struct mtps_model *
                            struct mtps_error *error)
 {
     struct error err;
-    bool skip = flags & MTPS_SKIP_BIG_CHECKS;
     if (!model) return misuse("mtps_open: model is NULL; it must point to the variable that receives the model", error);
     *model = NULL;
     if (!path) return misuse("mtps_open: path is NULL", error);
-    if (flags & ~(unsigned)(MTPS_SKIP_BIG_CHECKS | MTPS_BF16))
+    if (flags & ~(unsigned)(MTPS_SKIP_BIG_CHECKS | MTPS_BF16 | MTPS_MMAP))
         return misuse("mtps_open: flags contains bits that this version of the library does not support", error);
-    enum status st = loaded_open(path, skip ? BUNDLE_CHECK_SMALL : BUNDLE_CHECK_ALL, model, &err);
-    if (st == ST_OK && flags & MTPS_BF16) {
-        st = infer_use_bf16((*model)->infer, &err);
-        if (st != ST_OK) loaded_release(*model);
-        if (st != ST_OK) *model = NULL;
-    }
+    enum status st = loaded_open_to_score(path, flags, NULL, 0, model, &err);
     return st == ST_OK ? MTPS_OK : loaded_fail(st, &err, error);
 }
 

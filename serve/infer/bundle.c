@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/base/hash.h"
+#include "common/base/os/control_group.h"
 #include "common/base/sha256.h"
 #include "common/config/tree/flow.h"
 
@@ -108,28 +109,51 @@ static enum status find_file(const char *path, char *out, size_t size, struct er
     return error_set(err, ST_NOINPUT, "%s: the path is too long", path);
 }
 
-static enum status map_fd(struct bundle *b, int fd, struct error *err)
+static enum status map_contents(struct bundle *b, int fd, struct error *err)
 {
-    struct stat s;
-    if (fstat(fd, &s) || !S_ISREG(s.st_mode)) return error_set(err, ST_NOINPUT, "%s: not a regular file", b->path);
-    b->bytes = (uint64_t)s.st_size;
-    if (b->bytes < BUNDLE_PREFIX) return damaged(b, err, "the file is too short to be a bundle (under 64 bytes)");
     void *map = mmap(NULL, b->bytes, PROT_READ, MAP_SHARED, fd, 0);
     if (map == MAP_FAILED)
         return error_set(err, ST_IO, "%s: cannot map %llu bytes: %s", b->path, (unsigned long long)b->bytes,
                          strerror(errno));
-    b->map = map;
+    b->contents = map;
     return ST_OK;
 }
 
-static enum status map_file(struct bundle *b, struct error *err)
+static enum status changed(const struct bundle *b, struct error *err)
 {
-    /* Neither a link nor a pipe that would wait. */
-    int fd = open(b->path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    if (fd < 0) return error_set(err, ST_NOINPUT, "%s: cannot open it: %s", b->path, strerror(errno));
-    enum status st = map_fd(b, fd, err);
-    close(fd);
-    return st;
+    damaged(b, err, "the file changed while it was being read");
+    return error_hint(err, ST_DATA, "copy a bundle to a temporary name, then rename it");
+}
+
+static enum status read_start(const struct bundle *b, int fd, void *to, size_t bytes, struct error *err)
+{
+    for (size_t done = 0; done < bytes;) {
+        ssize_t n = pread(fd, (char *)to + done, bytes - done, (off_t)done);
+        if (n == 0) return changed(b, err);
+        if (n < 0 && errno != EINTR) return error_set(err, ST_IO, "%s: cannot read it: %s", b->path, strerror(errno));
+        if (n > 0) done += (size_t)n;
+    }
+    return ST_OK;
+}
+
+/* before: the state of the file when it was opened. Checksums may be skipped, so they cannot be relied on
+ * to find a write that overlaps the copy. */
+static enum status copy_contents(struct bundle *b, int fd, const struct stat *before, struct error *err)
+{
+    struct stat after;
+    bool fits = b->bytes <= BUNDLE_SMALL || b->bytes < memory_left("");
+    unsigned char *copy = fits ? mem_alloc(b->bytes) : NULL;
+    if (!copy) {
+        mem_error(err, b->path, b->bytes);
+        return error_hint(err, ST_NOMEM, "map the bundle instead of reading it into memory (--mmap, or MTPS_MMAP "
+                                         "in the library), or export it with --rows f16 or int8");
+    }
+    b->contents = copy;
+    mem_large(copy, b->bytes);
+    TRY(read_start(b, fd, copy, b->bytes, err));
+    bool same = fstat(fd, &after) == 0 && after.st_size == before->st_size &&
+                after.st_mtim.tv_sec == before->st_mtim.tv_sec && after.st_mtim.tv_nsec == before->st_mtim.tv_nsec;
+    return same ? ST_OK : changed(b, err);
 }
 
 /* ---- the header ---- */
@@ -142,9 +166,10 @@ static bool all_zero(const void *bytes, size_t n)
     return true;
 }
 
-static enum status read_prefix(struct bundle *b, struct bundle_prefix *p, struct error *err)
+static enum status read_prefix(const struct bundle *b, int fd, struct bundle_prefix *p, struct error *err)
 {
-    memcpy(p, b->map, sizeof *p);
+    if (b->bytes < BUNDLE_PREFIX) return damaged(b, err, "the file is too short to be a bundle (under 64 bytes)");
+    TRY(read_start(b, fd, p, sizeof *p, err));
     if (memcmp(p->magic, bundle_magic, sizeof p->magic) != 0) return damaged(b, err,
             "not a bundle: the file does not start with a bundle's signature");
     if (p->version != BUNDLE_VERSION)
@@ -158,8 +183,18 @@ static enum status read_prefix(struct bundle *b, struct bundle_prefix *p, struct
                          (unsigned long long)b->bytes, (unsigned long long)p->file_bytes);
     if (p->header_bytes > BUNDLE_MAX_HEADER || p->header_bytes > b->bytes - BUNDLE_PREFIX)
         return damaged(b, err, "corrupt bundle: the header's length exceeds the file size or 16 MiB");
-    const unsigned char *text = b->map + BUNDLE_PREFIX;
-    if (hash_bytes(text, p->header_bytes, 0) != p->header_checksum)
+    return ST_OK;
+}
+
+/* The prefix comes first, so that a foreign or incomplete file costs no memory. */
+static enum status read_contents(struct bundle *b, int fd, struct bundle_prefix *p, struct error *err)
+{
+    struct stat s;
+    if (fstat(fd, &s) || !S_ISREG(s.st_mode)) return error_set(err, ST_NOINPUT, "%s: not a regular file", b->path);
+    b->bytes = (uint64_t)s.st_size;
+    TRY(read_prefix(b, fd, p, err));
+    TRY(b->mapped ? map_contents(b, fd, err) : copy_contents(b, fd, &s, err));
+    if (hash_bytes(b->contents + BUNDLE_PREFIX, p->header_bytes, 0) != p->header_checksum)
         return damaged(b, err, "corrupt bundle: the checksum of the header does not match");
     return ST_OK;
 }
@@ -288,11 +323,11 @@ static enum status read_section(struct bundle *b, const struct node *list, size_
     s->offset = *at;
     if (!bundle_section_bytes(s, &s->bytes) || s->bytes > b->bytes - *at)
         return section_fault(b, i, "extends past the end of the file", err);
-    s->data = b->map + *at;
+    s->data = b->contents + *at;
     uint64_t end = s->offset + s->bytes;
     *at = bundle_align(end);
     if (*at > b->bytes) return section_fault(b, i, "the file ends before the section's padding does", err);
-    if (!all_zero(b->map + end, *at - end)) return section_fault(b, i, "the padding after the section is not 0", err);
+    if (!all_zero(b->contents + end, *at - end)) return section_fault(b, i, "the padding after the section is not 0", err);
     return ST_OK;
 }
 
@@ -308,12 +343,12 @@ static enum status read_sections(struct bundle *b, uint64_t at, struct error *er
     return at == b->bytes ? ST_OK : damaged(b, err, "corrupt bundle: extra bytes follow the last section");
 }
 
-static enum status check_sections(const struct bundle *b, enum bundle_checks checks,
+static enum status check_sections(const struct bundle *b, unsigned flags,
                                   struct error *err)
 {
     for (size_t i = 0; i < b->n_sections; i++) {
         const struct bundle_section *s = &b->sections[i];
-        if (checks == BUNDLE_CHECK_SMALL && s->bytes > BUNDLE_SMALL) continue;
+        if (flags & BUNDLE_CHECK_SMALL && s->bytes > BUNDLE_SMALL) continue;
         if (hash_bytes(s->data, s->bytes, 0) != s->checksum) return section_fault(b, i, "the checksum does not match; the bundle is corrupt", err);
     }
     return ST_OK;
@@ -332,7 +367,7 @@ static enum status parse_header(struct bundle *b, const struct bundle_prefix *p,
                                 struct error *err)
 {
     struct node *header;
-    const char *text = (const char *)b->map + BUNDLE_PREFIX;
+    const char *text = (const char *)b->contents + BUNDLE_PREFIX;
     struct error inner;
     enum status st = flow_parse(b->arena, text, p->header_bytes, "header", &header, &inner);
     if (st == ST_NOMEM) return mem_error(err, b->path, p->header_bytes);
@@ -346,20 +381,24 @@ static enum status parse_header(struct bundle *b, const struct bundle_prefix *p,
     return check_id(b, text, p->header_bytes, err);
 }
 
-static enum status read_file(struct bundle *b, enum bundle_checks checks, struct error *err)
+static enum status read_file(struct bundle *b, unsigned flags, struct error *err)
 {
     struct bundle_prefix p;
-    TRY(map_file(b, err));
-    TRY(read_prefix(b, &p, err));
+    /* Neither a link nor a pipe that would wait. */
+    int fd = open(b->path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (fd < 0) return error_set(err, ST_NOINPUT, "%s: cannot open it: %s", b->path, strerror(errno));
+    enum status st = read_contents(b, fd, &p, err);
+    close(fd);
+    TRY(st);
     TRY(parse_header(b, &p, err));
     uint64_t end = BUNDLE_PREFIX + p.header_bytes, at = bundle_align(end);
-    if (at > b->bytes || !all_zero(b->map + end, at - end))
+    if (at > b->bytes || !all_zero(b->contents + end, at - end))
         return damaged(b, err, "corrupt bundle: the padding after the header is not 0");
     TRY(read_sections(b, at, err));
-    return check_sections(b, checks, err);
+    return check_sections(b, flags, err);
 }
 
-enum status bundle_open(const char *path, enum bundle_checks checks, struct bundle **out,
+enum status bundle_open(const char *path, unsigned flags, struct bundle **out,
                         struct error *err)
 {
     char file[PATH_MAX];
@@ -374,7 +413,8 @@ enum status bundle_open(const char *path, enum bundle_checks checks, struct bund
     }
     b->arena = arena;
     b->path = copy;
-    enum status st = read_file(b, checks, err);
+    b->mapped = flags & BUNDLE_MAPPED;
+    enum status st = read_file(b, flags, err);
     if (st == ST_OK)
         *out = b;
     else
@@ -385,7 +425,10 @@ enum status bundle_open(const char *path, enum bundle_checks checks, struct bund
 void bundle_close(struct bundle *b)
 {
     if (!b) return;
-    if (b->map) munmap((void *)b->map, b->bytes);
+    if (!b->mapped)
+        mem_free((void *)b->contents);
+    else if (b->contents)
+        munmap((void *)b->contents, b->bytes);
     arena_destroy(b->arena);
 }
 

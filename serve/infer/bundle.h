@@ -1,4 +1,4 @@
-/* A bundle: a frozen model as one flat file that is read by mmap (docs/bundle-format.md).
+/* A bundle: a frozen model as one flat file that is used without decoding (docs/bundle-format.md).
  *
  *   prefix 64 bytes | header text | section | section | ...
  *
@@ -7,8 +7,8 @@
  * a file is trusted: sizes are compared with the file's before anything is allocated,
  * every byte is either under a checksum or must be 0, and only a regular file is opened.
  *
- * A mapped file must stay as it is: writing to it changes scores, and cutting it short
- * kills the process that reads (SIGBUS). Exports therefore only make new files.
+ * The file is read into memory and that copy is checked, so nothing that happens to the
+ * file later affects an open bundle. BUNDLE_MAPPED is the exception.
  *
  * Read-only after opening; may be read by any thread. */
 #ifndef MTPS_SERVE_BUNDLE_H
@@ -52,7 +52,7 @@ struct bundle_section {
     size_t rows, cols; /* cols 0: one-dimensional */
     uint64_t offset, bytes;
     uint64_t checksum; /* XXH3-64 */
-    const void *data;  /* mapped */
+    const void *data;  /* inside bundle.contents */
 };
 
 struct bundle {
@@ -63,21 +63,24 @@ struct bundle {
     const char *settings; /* flow text */
     struct bundle_section *sections;
     size_t n_sections;
-    const unsigned char *map;
+    const unsigned char *contents;
     uint64_t bytes;
+    bool mapped;
 };
 
-enum bundle_checks {
-    BUNDLE_CHECK_ALL,  /* every section's checksum */
-    BUNDLE_CHECK_SMALL /* those of sections up to BUNDLE_SMALL bytes: opening big tables
-                          takes no time, and damage in them is not noticed */
+enum bundle_flags {
+    BUNDLE_CHECK_ALL = 0,   /* every section's checksum */
+    BUNDLE_CHECK_SMALL = 1, /* only those of sections up to BUNDLE_SMALL bytes, so damage in
+                               big tables is not noticed */
+    BUNDLE_MAPPED = 2       /* mmap instead of a copy. The file must stay as it is: writing to
+                               it changes scores, and truncating it raises SIGBUS */
 };
 enum { BUNDLE_SMALL = 16 << 20 };
 
 /* path: a bundle's file, a folder that holds BUNDLE_FILE, or a folder of versions (the
  * one with the highest number). ST_NOINPUT when there is none, ST_DATA when it is damaged
  * or of another version: the text names the check. */
-enum status bundle_open(const char *path, enum bundle_checks checks, struct bundle **out,
+enum status bundle_open(const char *path, unsigned flags, struct bundle **out,
                         struct error *err) MUST_USE;
 void bundle_close(struct bundle *b);
 

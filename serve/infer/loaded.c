@@ -9,6 +9,12 @@
 #include "data/feature/feature.h"
 #include "model/assemble/assemble.h"
 
+struct loaded_options {
+    unsigned flags; /* enum bundle_flags */
+    struct mtps_model *const *open;
+    size_t n_open;
+};
+
 enum mtps_status loaded_fail(enum status st, const struct error *err, struct mtps_error *out)
 {
     if (out) {
@@ -19,7 +25,7 @@ enum mtps_status loaded_fail(enum status st, const struct error *err, struct mtp
     return (enum mtps_status)status_exit_code(st);
 }
 
-static enum status open_model(const char *path, enum bundle_checks checks, size_t above,
+static enum status open_model(const char *path, const struct loaded_options *options, size_t above,
                               struct mtps_model **out, struct error *err);
 
 enum status loaded_no_memory(struct error *err)
@@ -213,8 +219,22 @@ static enum status make_infer(struct mtps_model *m, struct error *err)
 
 /* ---- tables and levels ---- */
 
-/* A delta's base is a version beside it. */
-static enum status open_base(struct mtps_model *m, enum bundle_checks checks, struct error *err)
+/* The model with this id among the open ones and their bases, if m's chain of deltas has capacity for it. */
+static struct mtps_model *find_open(const struct mtps_model *m, const struct loaded_options *options, const char *id)
+{
+    for (size_t i = 0; i < options->n_open; i++) {
+        struct mtps_model *found = options->open[i];
+        size_t length = m->above;
+        while (found && strcmp(found->info.id, id) != 0) found = found->base;
+        for (const struct mtps_model *b = found; b; b = b->base) length++;
+        if (found && length <= LOADED_MOST_BASES) return found;
+    }
+    return NULL;
+}
+
+/* A delta's base is a version beside it. It must be there even if it is open already, because the next
+ * process will need it. */
+static enum status open_base(struct mtps_model *m, const struct loaded_options *options, struct error *err)
 {
     const char *id;
     uint64_t version;
@@ -227,7 +247,11 @@ static enum status open_base(struct mtps_model *m, enum bundle_checks checks, st
                      (unsigned long long)version, BUNDLE_FILE);
     if (n < 0 || (size_t)n >= sizeof path) return loaded_fault(m, err, "the path of this delta's base version is too long");
     if (m->above == LOADED_MOST_BASES) return loaded_fault(m, err, "the chain of deltas exceeds the maximum length");
-    enum status st = open_model(path, checks, m->above + 1, &m->base, err);
+    if (access(path, F_OK) == 0 && (m->base = find_open(m, options, id))) {
+        atomic_fetch_add(&m->base->holders, 1);
+        return ST_OK;
+    }
+    enum status st = open_model(path, options, m->above + 1, &m->base, err);
     if (st == ST_NOINPUT && access(path, F_OK)) /* else it is a base of the base */
         error_hint(err, st, "this is a delta, so its base, version %llu, must be in the same folder of versions",
                             (unsigned long long)version);
@@ -346,18 +370,19 @@ static enum status describe(struct mtps_model *m, struct error *err)
     return bundle_number(b, "step", &m->info.step, err);
 }
 
-static enum status load(struct mtps_model *m, const char *path, enum bundle_checks checks,
+static enum status load(struct mtps_model *m, const char *path, const struct loaded_options *options,
                         struct error *err)
 {
-    TRY(bundle_open(path, checks, &m->bundle, err));
+    bool check = !(options->flags & BUNDLE_CHECK_SMALL);
+    TRY(bundle_open(path, options->flags, &m->bundle, err));
     TRY(make_schema(m, err));
     TRY(make_model(m, err));
     TRY(make_infer(m, err));
-    TRY(open_base(m, checks, err));
-    TRY(open_tables(m, checks == BUNDLE_CHECK_ALL, err));
-    TRY(find_projected(m, checks == BUNDLE_CHECK_ALL, err));
+    TRY(open_base(m, options, err));
+    TRY(open_tables(m, check, err));
+    TRY(find_projected(m, check, err));
     TRY(sort_levels(m, err));
-    TRY(loaded_list_inputs(m, checks == BUNDLE_CHECK_ALL, err));
+    TRY(loaded_list_inputs(m, check, err));
     TRY(loaded_list_tasks(m, err));
     TRY(loaded_list_features(m, err));
     return describe(m, err);
@@ -378,19 +403,19 @@ static void destroy(struct mtps_model *m)
     mem_free(m);
 }
 
-static enum status load_plain(struct mtps_model *m, const char *path, enum bundle_checks checks,
+static enum status load_plain(struct mtps_model *m, const char *path, const struct loaded_options *options,
                               struct error *err)
 {
     m->plain = newlocale(LC_ALL_MASK, "C", (locale_t)0);
     if (!m->plain) return loaded_no_memory(err);
     TRY(arena_create(&m->arena, err));
     locale_t before = uselocale(m->plain);
-    enum status st = load(m, path, checks, err);
+    enum status st = load(m, path, options, err);
     uselocale(before);
     return st;
 }
 
-static enum status open_model(const char *path, enum bundle_checks checks, size_t above,
+static enum status open_model(const char *path, const struct loaded_options *options, size_t above,
                               struct mtps_model **out, struct error *err)
 {
     *out = NULL;
@@ -398,7 +423,7 @@ static enum status open_model(const char *path, enum bundle_checks checks, size_
     if (!m) return loaded_no_memory(err);
     atomic_init(&m->holders, 1);
     m->above = above;
-    enum status st = load_plain(m, path, checks, err);
+    enum status st = load_plain(m, path, options, err);
     if (st != ST_OK) {
         destroy(m);
         return st;
@@ -407,10 +432,23 @@ static enum status open_model(const char *path, enum bundle_checks checks, size_
     return ST_OK;
 }
 
-enum status loaded_open(const char *path, enum bundle_checks checks, struct mtps_model **out,
-                        struct error *err)
+enum status loaded_open(const char *path, unsigned flags, struct mtps_model **out, struct error *err)
 {
-    return open_model(path, checks, 0, out, err);
+    return open_model(path, &(struct loaded_options){.flags = flags}, 0, out, err);
+}
+
+enum status loaded_open_to_score(const char *path, unsigned open_flags, struct mtps_model *const *open,
+                                 size_t n_open, struct mtps_model **out, struct error *err)
+{
+    struct loaded_options options = {.open = open, .n_open = n_open};
+    if (open_flags & MTPS_SKIP_BIG_CHECKS) options.flags |= BUNDLE_CHECK_SMALL;
+    if (open_flags & MTPS_MMAP) options.flags |= BUNDLE_MAPPED;
+    TRY(open_model(path, &options, 0, out, err));
+    enum status st = open_flags & MTPS_BF16 ? infer_use_bf16((*out)->infer, err) : ST_OK;
+    if (st == ST_OK) return ST_OK;
+    loaded_release(*out);
+    *out = NULL;
+    return st;
 }
 
 void loaded_release(struct mtps_model *m)

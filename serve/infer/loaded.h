@@ -80,9 +80,12 @@ struct mtps_model {
     locale_t plain; /* numbers have a point, whatever the program around says */
 };
 
-/* What the functions of mtps.h do, with the errors of this program. */
-enum status loaded_open(const char *path, enum bundle_checks checks, struct mtps_model **out,
-                        struct error *err) MUST_USE;
+/* flags: enum bundle_flags, which also apply to the bases of a delta. */
+enum status loaded_open(const char *path, unsigned flags, struct mtps_model **out, struct error *err) MUST_USE;
+/* mtps_open with the errors of this program. A delta shares its base with the models in open[n_open]
+ * instead of loading it again; they must have been opened with the same flags. */
+enum status loaded_open_to_score(const char *path, unsigned open_flags, struct mtps_model *const *open,
+                                 size_t n_open, struct mtps_model **out, struct error *err) MUST_USE;
 void loaded_release(struct mtps_model *m);
 /* The dense parameters as the model lays them out (mem_free). */
 enum status loaded_params(struct mtps_model *m, float **out, struct error *err) MUST_USE;

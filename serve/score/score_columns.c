@@ -33,6 +33,25 @@ static enum status first_file(const struct source_cfg *source, char **out, struc
     return *out ? ST_OK : mem_error(err, "a file's name", 1);
 }
 
+/* An input that training took from a side table is missed there, not in the rows. */
+static enum status check_side_tables(const struct score_columns *c, const struct mtps_model *m, struct error *err)
+{
+    const struct schema_plan *plan = m->schema->plan;
+    for (size_t i = 0; i < plan->n_columns; i++) {
+        const struct schema_column *column = &plan->columns[i];
+        if (column->owner < 0 || (size_t)column->owner >= c->data.n_joins || m->columns[i].input == SIZE_MAX ||
+            score_columns_have(c, column->name))
+            continue;
+        const struct source_cfg *side = &c->data.joins[column->owner].source;
+        if (!side->files.n) continue;
+        error_set(err, ST_USAGE, "%s: this side table has no column '%s', which the model reads", side->files.v[0],
+                  column->name);
+        return error_hint(err, ST_USAGE, "check that the file has the separator and the header line that it had in "
+                                         "training, or export the bundle with --with-joins");
+    }
+    return ST_OK;
+}
+
 /* Rows of JSON Lines leave out what they have not: where some input is there, the others become
  * columns too. Those that side tables or counters give stay theirs. */
 static enum status add_inputs(struct score_columns *c, const struct score_rows_spec *spec,
@@ -76,6 +95,7 @@ enum status score_columns_read(const struct score_rows_spec *spec, struct score_
     if (out->absent) out->data.n_joins = 0;
     TRY(first_file(spec->source, &out->first, err));
     TRY(raw_columns_read(&out->data, &out->source, &out->columns, err));
+    TRY(check_side_tables(out, spec->model, err));
     return add_inputs(out, spec, err);
 }
 

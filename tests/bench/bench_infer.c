@@ -242,6 +242,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: bench_infer BUNDLE [ROWS [bf16]] [<ROWS.csv]\n");
         return status_exit_code(ST_USAGE);
     }
+    flags |= MTPS_MMAP; /* so that only the pages which scoring touches are resident */
     long before = resident();
     open_often(&b, argv[1], flags, "all_checks");
     mtps_close(b.model);

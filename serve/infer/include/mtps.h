@@ -65,8 +65,11 @@ MTPS_API const char *mtps_version(void);
 struct mtps_model;
 
 enum mtps_open_flags {
-    MTPS_SKIP_BIG_CHECKS = 1, /* no checksums of sections over 16 MiB: big tables open at
-                                 once, and damage in them is not noticed */
+    MTPS_SKIP_BIG_CHECKS = 1, /* no checksums of sections over 16 MiB: big tables open
+                                 faster, and damage in them is not noticed */
+    MTPS_MMAP = 4, /* maps the file instead of reading it, so that processes share its pages
+                      and it may be larger than memory. The file must then not be
+                      overwritten while the model is open: that changes scores or raises SIGBUS */
     MTPS_BF16 = 2 /* matrix products of operands rounded to 8 significant bits, for
                      processors with AMX or AVX-512 BF16. Scores are near those of f32
                      (`mtps verify-export --precision bf16` says how near) and depend on the
@@ -74,7 +77,7 @@ enum mtps_open_flags {
 };
 
 /* path: a bundle's file, its folder, or a folder of versions (the highest number). The
- * file is mapped and must not be changed while the model is open. flags: 0 or some of
+ * file is read into memory, so it may be replaced or removed afterwards. flags: 0 or some of
  * mtps_open_flags; others are MTPS_USAGE. *model is NULL unless it is opened. */
 MTPS_API enum mtps_status mtps_open(const char *path, unsigned flags, struct mtps_model **model,
                                     struct mtps_error *error);

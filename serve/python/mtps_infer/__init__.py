@@ -117,7 +117,7 @@ class _Column(ctypes.Structure):
 
 
 _TEXT, _INTEGER, _REAL, _LIST = 1, 2, 3, 4
-_DATA, _SKIP_BIG_CHECKS, _BF16 = 65, 1, 2
+_DATA, _SKIP_BIG_CHECKS, _BF16, _MMAP = 65, 1, 2, 4
 _SONAME = "libmtps_infer.so.0"
 
 
@@ -215,9 +215,12 @@ class Model:
 
     close(), or the end of a `with`, frees the model once no score() call is running.
     Otherwise the garbage collector frees it.
+
+    The file is read into memory. With mmap=True it is mapped, so processes share its pages,
+    but it must not be overwritten while the model is open.
     """
 
-    def __init__(self, path, check_all=True, precision="f32"):
+    def __init__(self, path, check_all=True, precision="f32", mmap=False):
         path = os.fsencode(path)
         if b"\0" in path:
             raise ValueError("mtps_infer.Model: the path contains a NUL character")
@@ -227,7 +230,7 @@ class Model:
         self._model, error = ctypes.c_void_p(), _Error()
         if precision not in ("f32", "bf16"):
             raise ValueError(f"mtps_infer.Model: precision {precision!r} is neither 'f32' nor 'bf16'")
-        flags = (0 if check_all else _SKIP_BIG_CHECKS) | (_BF16 if precision == "bf16" else 0)
+        flags = (0 if check_all else _SKIP_BIG_CHECKS) | (_BF16 if precision == "bf16" else 0) | (_MMAP if mmap else 0)
         _check(lib.mtps_open(path, flags, ctypes.byref(self._model), ctypes.byref(error)), error)
         n = range(lib.mtps_n_inputs(self._model))
         entries = [lib.mtps_input(self._model, i).contents for i in n]

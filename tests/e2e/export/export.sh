@@ -193,6 +193,14 @@ for option in "--where 'floor == \"f1\"'" "--keep shelf"; do
     expect_error 64 'no column|not in the data' "$option" bash -c "cd alone && '$MTPS' predict --bundle ../b/sides --input plain.csv $option -o x.csv"
     check "too" grep -q '^hint: .*items.csv, was not found' "$err"
 done
+expect_exit 0 "(an export without the side tables)" "$MTPS" export --ckpt runs/sides -o b/no-sides
+cp kinds.csv alone
+for change in "65 s/,/;/g" "65 1iItems of May" "64 1s/item_x/other/"; do
+    sed "${change#* }" items.csv >alone/items.csv
+    expect_error "${change%% *}" 'items.csv: .*has no column' "a side table is named after ${change#* }" \
+        bash -c "cd alone && '$MTPS' predict --bundle ../b/no-sides --input plain.csv -o x.csv"
+done
+rm alone/items.csv alone/kinds.csv
 rm -r runs/sides
 cat >slot.yaml <<'YAML'
 version: 1

@@ -302,8 +302,8 @@ new=$(post /v1/models/b:predict plain.json)
 check "(two versions differ)" test "$old" != "$new"
 same "one path is one model" "$old" "$(post /v1/models/small:predict plain.json)"
 check "and that values are read as written" grep -q 'small: this model compares ids exactly as written' serve.err
-same "every version that is open is said by its model's name" "a: version 7 is loaded|b: version 8 is loaded|small: version 7 is loaded" \
-    "$(grep -oE '[^ ]+: version [0-9]+ is loaded' serve.err | paste -sd'|')"
+same "every open version is said by its model's name" "a: version 7 is open|b: version 8 is open|small: version 7 is open" \
+    "$(grep -oE '[^ ]+: version [0-9]+ is open' serve.err | paste -sd'|')"
 same "and counted" "a 1|b 1|small 1" "$(get /metrics | sed -nE 's/^mtps_versions_opened_total\{model="(.*)"\} (.*)$/\1 \2/p' | paste -sd'|')"
 add() { # FROM NUMBER: appears at once
     cp -r "$1" "models/a/.tmp" && mv models/a/.tmp "models/a/$2"
@@ -359,7 +359,7 @@ kill -HUP "$pid"
 until_true grep -q 'version 14 cannot be loaded' serve.err
 same "a version that is a link is not followed" "$new" "$(post /v1/models/a:predict plain.json)"
 two_more_scans
-same "said once, too" 1 "$(grep -c 'a: version 14 cannot be loaded: models/a/14: is a symbolic link, and links inside a served folder are not followed$' serve.err)"
+same "said once, too" 1 "$(grep -c 'a: version 14 cannot be loaded: models/a/14: is a symbolic link, and links inside a served folder are not followed; ' serve.err)"
 rm models/a/14
 rm -r models/a/12
 until_true bash -c '[ "$(curl -s "$1/v2/models/a" | grep -oE "\"versions\":\[[^]]*")" = "\"versions\":[\"11\",\"10\"" ]' _ "$url"

@@ -28,6 +28,19 @@ for step in 20 30; do
     same "  is served with the checkpoint's scores" "{\"predictions\":[$(paste -sd , want.jsonl)]}" \
         "$(curl -s -m 60 -H 'Content-Type: application/json' --data-binary @asked.json "$url/v1/models/small:predict")"
 done
+mkdir late
+cp -r versions/10 versions/30 late
+"$MTPS" serve --port 0 --json --bundle late --poll 1 >late.out 2>late.err </dev/null &
+children+=("$!")
+until_true grep -q '"url"' late.out
+url=$(json url <late.out)
+check "a delta without its base is refused" grep -q 'version 30 cannot be loaded.*its base, version 20' late.err
+for thread in /proc/"$!"/task/*; do kill -HUP "${thread##*/}"; done # whichever thread gets it, the server survives
+cp -r versions/20 late
+until_true serves 30
+truncate -s 0 late/*/model.mtps
+same "and served once the base arrives, whatever happens to the files then" "{\"predictions\":[$(paste -sd , want.jsonl)]}" \
+    "$(curl -s -m 60 -H 'Content-Type: application/json' --data-binary @asked.json "$url/v1/models/small:predict")"
 printf damage | dd of="$(of_step 20)/sparse-00000-of-00001.h5" bs=1 seek=3000000 conv=notrunc status=none
 expect_error 66 'step-0*20/sparse.*changed' "damage in a link gives no delta" \
     "$MTPS" export --ckpt "$(of_step 30)" -o versions --delta-from versions/10 --version 31

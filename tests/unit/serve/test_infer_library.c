@@ -697,7 +697,7 @@ static void calls_that_cannot_be_are_refused(void **state)
     assert_string_equal(f->err.text, "mtps_open: path is NULL");
     assert_null(model);
     assert_int_equal(mtps_open(f->s->path, 0, NULL, &f->err), MTPS_USAGE);
-    for (unsigned bit = MTPS_BF16 << 1; bit; bit <<= 1) {
+    for (unsigned bit = MTPS_MMAP << 1; bit; bit <<= 1) {
         model = f->model;
         assert_int_equal(mtps_open(f->s->path, bit | MTPS_SKIP_BIG_CHECKS, &model, &f->err), MTPS_USAGE);
         assert_non_null(strstr(f->err.text, "flags"));

@@ -171,6 +171,47 @@ static void a_version_may_be_exchanged(void **state)
     served_release(first);
 }
 
+/* `cp` truncates the file and then writes it anew. */
+static void an_open_version_does_not_depend_on_its_file(void **state)
+{
+    struct fixture *f = *state;
+    struct mtps_value row[16] = {{0}};
+    float before[2], after[2];
+    char path[512];
+    put(f, 1, false);
+    assert_int_equal(open_folder(f, 1), ST_OK);
+    struct served *v = models_hold(&f->models->items[0], 1);
+    row[mtps_find_input(v->model, "user")] = mtps_integer(7);
+    assert_int_equal(served_score(v, row, 1, before, NULL), MTPS_OK);
+    tmpdir_path(&f->dir, "1/model.mtps", path, sizeof path);
+    for (size_t i = 0; i < 2; i++) { /* no bytes, then zeros */
+        assert_int_equal(truncate(path, i ? (off_t)v->info.bytes : 0), 0);
+        models_look(f->models, false);
+        open_are(f, "1");
+        assert_int_equal(served_score(v, row, 1, after, NULL), MTPS_OK);
+        assert_memory_equal(before, after, sizeof before);
+    }
+    served_release(v);
+}
+
+/* A version that failed because of another file is loaded once that file is right. */
+static void a_change_of_the_folder_brings_a_new_attempt(void **state)
+{
+    struct fixture *f = *state;
+    put(f, 1, false);
+    assert_int_equal(open_folder(f, 1), ST_OK);
+    tmpdir_write(&f->dir, MODELS_WARM_UP, "{\"price\": \"cheap\"}\n");
+    put(f, 3, false);
+    models_look(f->models, false);
+    assert_int_equal(f->n_failed, 1);
+    tmpdir_write(&f->dir, MODELS_WARM_UP, "{\"price\": \"cheap\"}\n\n");
+    models_look(f->models, false);
+    assert_int_equal(f->n_failed, 1); /* the same failure is not reported again */
+    tmpdir_write(&f->dir, MODELS_WARM_UP, "{\"price\": 2}\n");
+    models_look(f->models, false);
+    open_are(f, "3");
+}
+
 /* Also one of the same size and time. */
 static void a_file_of_the_same_moment_is_another(void **state)
 {
@@ -236,7 +277,7 @@ static void links_are_not_followed(void **state)
     assert_int_equal(f->n_failed, 3);
     assert_int_equal(f->models->items[0].refused, 3);
     snprintf(to, sizeof to, "m: version 2 cannot be loaded: %s: is a symbolic link, and links inside a served folder are not followed", tmpdir_path(&f->dir, "2", path, sizeof path));
-    assert_string_equal(f->said, to);
+    assert_int_equal(strncmp(f->said, to, strlen(to)), 0);
     models_look(f->models, false);
     assert_int_equal(f->n_failed, 3);
     assert_int_equal(unlink(tmpdir_path(&f->dir, "2", path, sizeof path)), 0);
@@ -261,11 +302,11 @@ static void every_opening_is_said_and_counted(void **state)
     char path[512];
     put(f, 4, false);
     assert_int_equal(open_folder(f, 1), ST_OK);
-    assert_string_equal(f->well, "m: version 4 is loaded");
+    assert_string_equal(f->well, "m: version 4 is open");
     assert_int_equal(models_add(f->models, "one", tmpdir_path(&f->dir, "4", path, sizeof path), &f->err), ST_OK);
-    assert_string_equal(f->well, "one: version 3 is loaded");
+    assert_string_equal(f->well, "one: version 3 is open");
     assert_int_equal(models_add(f->models, NULL, f->bundle->path, &f->err), ST_OK);
-    assert_string_equal(f->well, "sample: version 3 is loaded");
+    assert_string_equal(f->well, "sample: version 3 is open");
     for (size_t i = 0; i < 3; i++) assert_int_equal(f->models->items[i].opened, 1);
     models_look(f->models, true);
     for (size_t i = 0; i < 3; i++) assert_int_equal(f->models->items[i].opened, 1);
@@ -353,7 +394,8 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        TEST(the_newest_are_open),   TEST(damaged_versions_are_left_out), TEST(a_version_may_be_exchanged), TEST(other_names_are_passed_over),
+        TEST(the_newest_are_open),   TEST(damaged_versions_are_left_out), TEST(a_version_may_be_exchanged), TEST(an_open_version_does_not_depend_on_its_file),
+        TEST(a_change_of_the_folder_brings_a_new_attempt), TEST(other_names_are_passed_over),
         TEST(a_file_of_the_same_moment_is_another),
         TEST(warm_up_rows_must_fit), TEST(links_are_not_followed),        TEST(every_opening_is_said_and_counted),
         TEST(a_folder_may_be_empty_at_first),
