@@ -11,14 +11,29 @@
 #include "data/raw/raw_path.h"
 #include "data/raw/raw_reader.h"
 
-/* Names of one source that are not there yet belong to `owner`. */
+/* A side table that was saved with another separator, or with a title, seems to have one column. Its
+ * other columns would be missed in the main rows instead. */
+static enum status check_side_table(const struct source_cfg *source, const char *key,
+                                    const struct raw_names *own, struct error *err)
+{
+    char shown[256];
+    bool delimited = source->format == SOURCE_CSV || source->format == SOURCE_TSV;
+    if (!delimited || own->n != 1 || !strcmp(own->v[0], key) || strchr(source->files.v[0], '=')) return ST_OK;
+    raw_text_print(raw_text_of(own->v[0]), 60, shown, sizeof shown);
+    error_set(err, ST_DATA, "%s: has no column '%s'; its only column is '%s'", source->files.v[0], key, shown);
+    return error_hint(err, ST_DATA, "the first line must name the columns, separated by the side table's "
+                                    "delimiter");
+}
+
+/* Names of one source that are not there yet belong to `owner`. key: of a side table, else NULL. */
 static enum status add_source(const struct data_cfg *data,
-                              const struct source_cfg *source, struct raw_names *all,
+                              const struct source_cfg *source, const char *key, struct raw_names *all,
                               size_t *n_owned, struct error *err)
 {
     struct raw_wanted want = {.source = source, .slot = &data->slot};
     struct raw_names own = {0};
     enum status st = raw_reader_names(&want, &own, err);
+    if (st == ST_OK && key) st = check_side_table(source, key, &own, err);
     size_t place;
     for (size_t i = 0; st == ST_OK && i < own.n; i++)
         st = raw_names_add(all, raw_text_of(own.v[i]), &place, err);
@@ -109,8 +124,9 @@ static enum status add_join(const struct data_cfg *data, size_t j, struct raw_na
     if (join->source.format == SOURCE_SLOT)
         return config_fail(err, join->source.at,
                            "a side table cannot have format: slot; use csv or tsv");
-    enum status st = join->source.items.given ? add_tally(join, all, n_owned, err)
-                                              : add_source(data, &join->source, all, n_owned, err);
+    enum status st = join->source.items.given
+                         ? add_tally(join, all, n_owned, err)
+                         : add_source(data, &join->source, join->key.text, all, n_owned, err);
     return st == ST_OK ? st
                        : error_wrap(err, st, "side table with key %s", join->key.text);
 }
@@ -167,7 +183,7 @@ enum status raw_columns_read(const struct data_cfg *data, const struct source_cf
     struct raw_names all = {0};
     size_t *n_owned = mem_zeroed(data->n_joins + 1, sizeof *n_owned);
     if (!n_owned) return mem_error(err, "column names", sizeof *n_owned);
-    enum status st = add_source(data, source, &all, &n_owned[0], err);
+    enum status st = add_source(data, source, NULL, &all, &n_owned[0], err);
     if (st == ST_OK) st = add_optional(data, source, &all, &n_owned[0], err);
     size_t n_read = n_owned[0];
     if (st == ST_OK) st = add_counters(data, &all, &n_owned[0], err);
