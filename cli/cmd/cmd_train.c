@@ -163,6 +163,10 @@ static enum status check_config(const struct settings *now, const char *path, st
         log_line(LOG_WARN, "train", "training continues with train.precision %s, but the "
                                     "checkpoint was trained with a different precision",
                  now->train.precision == PRECISION_BF16 ? "bf16" : "f32");
+    if (st == ST_OK && then->cluster.wire != now->cluster.wire)
+        log_line(LOG_WARN, "train", "training continues with cluster.wire %s, but the checkpoint "
+                                    "was trained with a different wire format",
+                 now->cluster.wire == WIRE_FORMAT_BF16 ? "bf16" : "f32");
     if (st == ST_OK && n_diff) {
         st = error_set(err, ST_MISMATCH, "%s does not match the configuration: %s", path, diff);
         error_hint(err, st, "use a new run directory (--run-dir NEW), or undo the change");
@@ -213,6 +217,17 @@ static void open_log_file(const struct job *j)
                                   "%s cannot be opened, so this rank writes no log file", path);
 }
 
+/* One file may hold the sizes of several model types, so this is no warning. */
+static enum status log_unused_keys(const struct settings *s, struct error *err)
+{
+    char *keys;
+    TRY(settings_unused_model_keys(s, &keys, err));
+    if (*keys)
+        log_line(LOG_INFO, "config", "model type %s does not use %s", settings_model_name(s), keys);
+    mem_free(keys);
+    return ST_OK;
+}
+
 /* Leader: take the run directory and decide what to go on from. */
 static enum status take_place(const struct args *a, struct job *j, struct place *p, struct error *err)
 {
@@ -229,6 +244,7 @@ static enum status take_place(const struct args *a, struct job *j, struct place 
         log_line(LOG_WARN, "job", "%s: the file system has no locks; if a second job starts in "
                                   "this run directory on another host, it takes over and this job "
                                   "stops at its next checkpoint", s->run_dir);
+    TRY(log_unused_keys(s, err));
     TRY(find_checkpoint(a, dir, &p->resume, err));
     TRY(choose_lanes(j, p->resume, err));
     if (p->resume) TRY(check_config(s, p->resume, err));

@@ -1,16 +1,17 @@
 # The typed settings without a YAML library: what scoring needs.
 mtps_library(config_core
   SOURCES
-    names.c settings.c
+    name_match.c names.c settings.c
     check/check.c check/check_columns.c check/check_features.c check/check_funnel.c check/check_hot_start.c
-    check/check_metrics.c check/check_values.c check/check_wide.c check/command.c check/sides.c
-    table/key_search.c table/option_data.c table/option_hot_start.c table/option_pretrain.c
-    table/option_table.c table/options.c
+    check/check_metrics.c check/check_unused.c check/check_values.c check/check_wide.c check/command.c check/sides.c
+    table/key_search.c table/option_data.c table/option_features.c table/option_hot_start.c
+    table/option_model.c table/option_pretrain.c table/option_table.c table/options.c
     tree/bind.c tree/flow.c tree/node.c tree/read.c tree/settings_flow.c
   PUBLIC mtps::base)
 mtps_library(config
   SOURCES
-    load/elements.c load/merge.c load/pretrain.c load/set.c load/settings_load.c load/vars.c load/yaml.c
+    load/elements.c load/merge.c load/pretrain.c load/ranges.c load/set.c load/settings_load.c
+    load/vars.c load/yaml.c
     print/diff.c print/docs.c print/docs_schema.c print/flat.c print/print.c
   PUBLIC mtps::base mtps::config_core
   PRIVATE PkgConfig::FYAML PkgConfig::JANSSON)

@@ -1,6 +1,6 @@
 /* What the stages of loading share. Inside common/config only.
  *
- *   yaml -> tree -> merge (include) -> set (--set) -> vars -> bind -> check
+ *   yaml -> tree -> merge (include) -> set (--set) -> vars -> ranges -> bind -> check
  *
  * bind fills struct settings and the effective tree: the written keys with the
  * defaults of all others, in table order. */
@@ -45,6 +45,11 @@ enum status set_apply(struct arena *a, struct node *root, const char *assignment
 /* vars.c: replace ${name} everywhere and take `vars` out. ${seed} is there without it. */
 enum status vars_substitute(struct arena *a, struct node *root, struct error *err) MUST_USE;
 
+/* ranges.c: expand the ranges in keys with OPTION_RANGES, except in nodes whose origin is the
+ * file `stored`, which may be NULL. */
+enum status ranges_expand(struct arena *a, struct node *root, const char *stored,
+                          struct error *err) MUST_USE;
+
 /* bind.c: fill s and s->tree->root from the written tree. */
 enum status bind_settings(struct settings *s, const struct node *written,
                           struct error *err) MUST_USE;
@@ -69,6 +74,12 @@ enum status names_expand(struct arena *a, struct name_list *out, const char *tex
 enum status names_expand_list(struct arena *a, struct list_cfg *list,
                               struct error *err) MUST_USE;
 bool names_is_pattern(const char *text);
+bool names_is_range(const char *text);
+/* Only the entries of `names` can be patterns; a `name` is taken as it is. */
+static inline bool feature_is_pattern(const struct feature_cfg *f, size_t k)
+{
+    return f->is_group && names_is_pattern(f->names.v[k]);
+}
 
 /* elements.c: the names of an element of `features`, ranges expanded. */
 enum status element_names(struct arena *a, const struct node *element, struct name_list *out,
@@ -89,9 +100,8 @@ enum status check_settings(struct settings *s, struct error *err) MUST_USE;
 void check_values(struct settings *s);
 /* check_wide.c, called by it: the names of model.wide. */
 enum status check_wide(struct settings *s, struct error *err) MUST_USE;
-/* check_wide.c: each entry of the list, which is `key`, fits one of the n feature names. */
-enum status check_known(const struct list_cfg *list, const char *key,
-                        const char *const *names, size_t n, struct error *err) MUST_USE;
+/* check_unused.c, called by it: warns about keys that have no effect. */
+enum status check_unused(struct settings *s, struct error *err) MUST_USE;
 /* check_features.c, called by it. */
 enum status check_features(struct settings *s, struct error *err) MUST_USE;
 /* check_metrics.c, called by it. */

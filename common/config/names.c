@@ -35,6 +35,14 @@ static bool is_range(const char *text, size_t *prefix, unsigned long *low, unsig
     return true;
 }
 
+bool names_is_range(const char *text)
+{
+    size_t prefix;
+    unsigned long low, high;
+    int width;
+    return is_range(text, &prefix, &low, &high, &width);
+}
+
 enum status names_expand(struct arena *a, struct name_list *out, const char *text,
                          struct origin at, struct error *err)
 {

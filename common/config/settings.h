@@ -33,9 +33,10 @@ enum decimal_sign { DECIMAL_OPEN, DECIMAL_POINT, DECIMAL_COMMA };
 enum date_order { DATES_OPEN, DATES_DAY_FIRST, DATES_MONTH_FIRST };
 struct values_cfg {
     enum value_reading reading;
-    enum decimal_sign decimal; /* these three: normalized alone */
+    enum decimal_sign decimal; /* the rest: normalized alone */
     enum date_order dates;
     bool hex_ids; /* 12e4 is an id of its own, not 120000 */
+    bool typed;   /* typed numbers and timestamps are ids by value, not by spelling */
 };
 
 /* An expression or other text that is parsed later: errors point into it. */
@@ -598,6 +599,11 @@ enum status settings_unknown_name(const struct list_cfg *list, const char *key,
 
 /* Warnings found while loading, one line each. Valid until settings_destroy. */
 const struct list_cfg *settings_warnings(const struct settings *s);
+
+/* The keys under `model` that are set but that the model's type does not use, with ", "
+ * between them; "" if there are none. Caller frees with mem_free. */
+enum status settings_unused_model_keys(const struct settings *s, char **out,
+                                       struct error *err) MUST_USE;
 
 /* The effective configuration as YAML: every key with its value, defaults
  * included, includes and vars resolved, in a fixed order; loading it again gives

@@ -142,7 +142,10 @@ static enum status feature_text(const struct schema *s, size_t feature,
     const struct feature_plan *p = &s->plan->features[feature];
     if (p->from == FROM_COLUMN) {
         *out = first_text(&fields[p->column]);
-        if (out->s) *out = values_id_by(values_of(s), *out, buf);
+        if (!out->s || !values_normalized(values_of(s))) return ST_OK;
+        struct text id = values_id_by(values_of(s), *out, buf);
+        if (id.s == buf && !values_of(s)->hex_ids) feature_note_hex(s, x, p->column, *out);
+        *out = id;
         return ST_OK;
     }
     struct value v;

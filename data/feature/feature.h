@@ -35,6 +35,7 @@ struct feature_scratch {
     size_t max_room, max_shown;
     size_t bad_column; /* index into the schema's columns */
     struct feature_note *notes; /* [columns]; NULL: values are normalized */
+    char hex_note[320];         /* the first hexadecimal id that was read as a number */
 };
 
 enum status feature_scratch_create(const struct schema *s, struct feature_scratch **out,

@@ -14,6 +14,7 @@ enum {
     CHECK_EVERY = 16,
     SHOWN = 40,
     MIN_DIGITS = 19,
+    MIN_HEX = 6, /* shorter texts, such as 1e5, are more likely numbers */
     COLUMNS_NAMED = 2,
     SIMILAR_BYTES = 160
 };
@@ -52,6 +53,19 @@ void feature_note_id(const struct schema *s, struct feature_scratch *x, size_t c
         put_note(s, x, column, "", written, after);
         x->notes[column].two_ids = true;
     }
+}
+
+void feature_note_hex(const struct schema *s, struct feature_scratch *x, size_t column,
+                      struct text t)
+{
+    if (t.n < MIN_HEX || x->hex_note[0] || !values_is_hex_number(t)) return;
+    char buf[VALUES_ID];
+    struct text id = values_id(t, buf);
+    if (id.s != buf) return;
+    snprintf(x->hex_note, sizeof x->hex_note,
+             "column %.60s: the id '%.*s' is read as the number %.*s; if the ids are "
+             "hexadecimal, train with data.hex_ids: true (docs/values.md)",
+             s->plan->columns[column].name, (int)t.n, t.s, (int)id.n, id.s);
 }
 
 void feature_note_number(const struct schema *s, struct feature_scratch *x, size_t column,
@@ -98,6 +112,7 @@ static void list_similar(const struct schema *s, const struct feature_scratch *x
 void feature_tell(const struct schema *s, const struct feature_scratch *x,
                   void (*tell)(void *arg, const char *line), void *arg)
 {
+    if (x->hex_note[0]) tell(arg, x->hex_note);
     bool warned = false; /* about two spellings of one id */
     for (size_t c = 0; x->notes && c < s->plan->n_columns; c++) {
         char line[600], similar[SIMILAR_BYTES] = "";

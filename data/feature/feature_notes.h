@@ -8,6 +8,9 @@
 /* Checks a text that is hashed as an id. column is SIZE_MAX if it comes from several. */
 void feature_note_id(const struct schema *s, struct feature_scratch *x, size_t column,
                      struct text t);
+/* Checks a column's text that is normalized without data.hex_ids. */
+void feature_note_hex(const struct schema *s, struct feature_scratch *x, size_t column,
+                      struct text t);
 /* Checks a text that an expression reads as a number: beyond 64 bits digits are lost. */
 void feature_note_number(const struct schema *s, struct feature_scratch *x, size_t column,
                          struct text t);

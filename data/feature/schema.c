@@ -2,11 +2,13 @@
 
 #include <fnmatch.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "common/base/text/nearest.h"
+#include "common/config/name_match.h"
+#include "data/feature/schema_index.h"
 
 static enum status no_memory(struct error *err)
 {
@@ -15,21 +17,9 @@ static enum status no_memory(struct error *err)
 
 /* ---- columns ---- */
 
-static size_t known_index(struct schema_plan *p, const char *name)
+static size_t known_index(const struct schema_plan *p, const char *name)
 {
-    for (size_t k = 0; k < p->n_known; k++) {
-        size_t i = p->next_known + k;
-        if (i >= p->n_known) i -= p->n_known;
-        if (strcmp(p->known[i], name) != 0) continue;
-        p->next_known = (i + 1) % p->n_known;
-        return i;
-    }
-    return SIZE_MAX;
-}
-
-static uint64_t hash_name(const char *name)
-{
-    return hash_bytes(name, strlen(name), 0);
+    return name_index_find(&p->index->known, name);
 }
 
 int schema_owner(struct schema_plan *p, const char *name)
@@ -64,18 +54,19 @@ size_t schema_column_add(struct schema *s, const char *name,
                          const struct list_cfg *missing, struct error *err)
 {
     struct schema_plan *p = s->plan;
-    uint64_t hash = hash_name(name);
-    for (size_t i = 0; i < p->n_columns; i++)
-        if (p->columns[i].hash == hash && !strcmp(p->columns[i].name, name) &&
-            same_list(p->columns[i].missing, missing))
-            return i;
+    size_t last = SIZE_MAX;
+    for (size_t i = name_index_find(&p->index->columns, name); i != SIZE_MAX;
+         last = i, i = p->columns[i].next)
+        if (same_list(p->columns[i].missing, missing)) return i;
     char *copy = arena_strdup(s->arena, name);
     if (!copy || (p->n_columns == p->max_columns && !grow(s))) {
         no_memory(err);
         return SIZE_MAX;
     }
+    if (name_index_add(&p->index->columns, name, p->n_columns, err) != ST_OK) return SIZE_MAX;
+    if (last != SIZE_MAX) p->columns[last].next = p->n_columns;
     p->columns[p->n_columns] =
-        (struct schema_column){copy, hash, missing, schema_owner(p, name)};
+        (struct schema_column){copy, SIZE_MAX, missing, schema_owner(p, name)};
     return p->n_columns++;
 }
 
@@ -90,6 +81,7 @@ static enum status copy_columns(struct schema *s, const struct raw_columns *c,
         names[i] = arena_strdup(s->arena, c->names[i]);
         if (!names[i]) return no_memory(err);
         owner[i] = c->owner[i];
+        TRY(name_index_add(&p->index->known, names[i], i, err));
     }
     p->found = arena_strdup(s->arena, c->found);
     p->cause = arena_strdup(s->arena, c->cause);
@@ -155,12 +147,18 @@ static enum status resolve(struct schema *s, struct expr *expr,
     return ST_OK;
 }
 
+static enum status parse_known(const struct schema_plan *p, const struct text_cfg *text,
+                               struct expr **out, struct error *err)
+{
+    return expr_parse_indexed(text, p->known, p->n_known, &p->index->known.names, out, err);
+}
+
 static enum status parse(struct schema *s, const struct text_cfg *text,
                          const struct list_cfg *missing, struct schema_expr *out,
                          struct error *err)
 {
     struct expr *expr, *any;
-    enum status st = expr_parse(text, s->plan->known, s->plan->n_known, &expr, err);
+    enum status st = parse_known(s->plan, text, &expr, err);
     if (st == ST_USAGE && expr_parse(text, NULL, 0, &any, NULL) == ST_OK) {
         expr_destroy(any); /* only a column is unknown */
         return say_found(s, err);
@@ -180,17 +178,17 @@ static int joint_owner(const struct schema_plan *p, const struct schema_expr *e)
 
 /* ---- tasks ---- */
 
+/* The label may be the name of an absent column, such as "is like", so even a syntax error
+ * only means that the rows have no label. A label that --set changes must parse. */
 static bool label_is_absent(const struct schema *s, const struct task_cfg *t)
 {
-    struct expr *any;
-    if (expr_parse(&t->label, s->plan->known, s->plan->n_known, &any, NULL) == ST_OK) {
-        expr_destroy(any);
-        return false;
-    }
-    /* Only unknown columns make a label absent; another mistake is reported. */
-    if (expr_parse(&t->label, NULL, 0, &any, NULL) != ST_OK) return false;
-    expr_destroy(any);
-    return true;
+    struct expr *label = NULL;
+    enum status st = parse_known(s->plan, &t->label, &label, NULL);
+    bool absent = st == ST_USAGE;
+    if (absent && t->label.at.file && strcmp(t->label.at.file, "--set") == 0)
+        absent = expr_parse(&t->label, NULL, 0, &label, NULL) == ST_OK;
+    expr_destroy(label);
+    return absent;
 }
 
 /* An expression of a task. Without features the configuration is that of a bundle, whose
@@ -250,17 +248,25 @@ static bool is_pattern(const struct feature_cfg *c, const char *name)
     return c->is_group && strpbrk(name, "*?");
 }
 
-static bool is_excepted(const struct feature_cfg *c, const char *name)
+/* In `except`, brackets make a pattern too, but an entry always matches its own text. */
+static enum status open_except(const struct feature_cfg *c, struct name_match *m,
+                               struct error *err)
 {
-    for (size_t i = 0; i < c->except.n; i++)
-        if (!fnmatch(c->except.v[i], name, 0)) return true;
-    return false;
+    name_match_close(m);
+    for (size_t i = 0; i < c->except.n; i++) {
+        const char *entry = c->except.v[i];
+        TRY(name_match_add(m, entry, err));
+        if (!strpbrk(entry, "*?") && strpbrk(entry, "[\\"))
+            TRY(name_match_add_pattern(m, entry, err));
+    }
+    return ST_OK;
 }
 
 /* Work memory of the expansion. */
 struct feature_names {
     struct schema_expr *expr; /* per entry */
     bool *taken;              /* per known column: read by something else */
+    struct name_match except; /* of the entry at hand */
 };
 
 static void take_column(const struct schema *s, struct feature_names *n, const char *name)
@@ -306,14 +312,13 @@ static enum status add_feature(struct schema *s, const struct feature_cfg *c,
                                const struct schema_expr *expr, const char *name,
                                struct error *err)
 {
-    uint64_t hash = hash_name(name);
-    for (size_t i = 0; i < s->n_features; i++)
-        if (s->plan->features[i].hash == hash && !strcmp(s->features[i].name, name))
-            return config_fail(err, c->at, "feature \"%s\" is defined twice", name);
+    if (name_index_find(&s->plan->index->features, name) != SIZE_MAX)
+        return config_fail(err, c->at, "feature \"%s\" is defined twice", name);
+    TRY(name_index_add(&s->plan->index->features, name, s->n_features, err));
     struct schema_feature *f = &s->features[s->n_features];
     struct feature_plan *p = &s->plan->features[s->n_features];
     *f = (struct schema_feature){.name = arena_strdup(s->arena, name), .cfg = c};
-    *p = (struct feature_plan){.from = FROM_COLUMN, .hash = hash};
+    *p = (struct feature_plan){.from = FROM_COLUMN};
     if (!f->name) return no_memory(err);
     s->n_features++;
     if (c->cross.n) {
@@ -346,7 +351,7 @@ static enum status expand_pattern(struct schema *s, struct feature_names *n,
         const char *name = s->plan->known[i];
         if (fnmatch(pattern, name, 0) || s->plan->known_owner[i] == COLUMN_OF_PATH) continue;
         matched = true;
-        if (n->taken[i] || is_excepted(c, name)) continue;
+        if (n->taken[i] || name_match(&n->except, name)) continue;
         n->taken[i] = true;
         TRY(add_feature(s, c, &none, name, err));
     }
@@ -355,6 +360,21 @@ static enum status expand_pattern(struct schema *s, struct feature_names *n,
                        matched ? "matches only columns that are already used elsewhere "
                                  "or are listed in `except`"
                                : "matches no column of the data");
+}
+
+static enum status expand_entry(struct schema *s, struct feature_names *n, size_t entry,
+                                struct error *err)
+{
+    const struct feature_cfg *c = &s->settings->features[entry];
+    TRY(open_except(c, &n->except, err));
+    for (size_t j = 0; j < c->names.n; j++) {
+        const char *name = c->names.v[j];
+        if (is_pattern(c, name))
+            TRY(expand_pattern(s, n, c, name, err));
+        else if (!name_match(&n->except, name))
+            TRY(add_feature(s, c, &n->expr[entry], name, err));
+    }
+    return ST_OK;
 }
 
 static enum status expand(struct schema *s, struct error *err)
@@ -371,34 +391,26 @@ static enum status expand(struct schema *s, struct error *err)
     s->plan->features = arena_take(s->arena, most, sizeof *s->plan->features);
     if (!n.expr || !n.taken || !s->features || !s->plan->features) return no_memory(err);
     TRY(take_columns(s, &n, err));
-    for (size_t i = 0; i < settings->n_features; i++) {
-        const struct feature_cfg *c = &settings->features[i];
-        for (size_t j = 0; j < c->names.n; j++) {
-            const char *name = c->names.v[j];
-            if (is_pattern(c, name))
-                TRY(expand_pattern(s, &n, c, name, err));
-            else if (!c->is_group || !is_excepted(c, name))
-                TRY(add_feature(s, c, &n.expr[i], name, err));
-        }
-    }
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < settings->n_features; i++)
+        st = expand_entry(s, &n, i, err);
+    name_match_close(&n.except);
+    TRY(st);
     if (s->n_features) return ST_OK;
     return error_set(err, ST_USAGE, "features: the configuration defines no features");
 }
 
 /* ---- tables ---- */
 
-static size_t table_index(const struct schema *s, const char *name)
+static int by_name(const void *a, const void *b)
 {
-    for (size_t t = 0; t < s->n_tables; t++)
-        if (!strcmp(s->table_names[t], name)) return t;
-    return SIZE_MAX;
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-static const struct table_cfg *table_cfg_of(const struct settings *s, const char *name)
+static size_t table_index(const struct schema *s, const char *name)
 {
-    for (size_t i = 1; i < s->n_tables; i++)
-        if (!strcmp(s->tables[i].name, name)) return &s->tables[i];
-    return &s->tables[0];
+    const char **found = bsearch(&name, s->table_names, s->n_tables, sizeof name, by_name);
+    return (size_t)(found - s->table_names);
 }
 
 static const char *table_of(const struct schema_feature *f)
@@ -406,28 +418,25 @@ static const char *table_of(const struct schema_feature *f)
     return f->cfg->table ? f->cfg->table : f->name;
 }
 
-static void insert_table(struct schema *s, const char *name)
-{
-    size_t at = s->n_tables;
-    while (at > 0 && strcmp(s->table_names[at - 1], name) > 0) at--;
-    memmove(s->table_names + at + 1, s->table_names + at,
-            (s->n_tables - at) * sizeof *s->table_names);
-    s->table_names[at] = name;
-    s->n_tables++;
-}
-
 static enum status build_tables(struct schema *s, struct error *err)
 {
     s->table_names = arena_take(s->arena, s->n_features + 1, sizeof *s->table_names);
     s->tables = arena_take(s->arena, s->n_features + 1, sizeof *s->tables);
     if (!s->table_names || !s->tables) return no_memory(err);
-    for (size_t i = 0; i < s->n_features; i++) {
-        const char *name = table_of(&s->features[i]);
-        if (s->features[i].cfg->kind == FEATURE_ID && table_index(s, name) == SIZE_MAX)
-            insert_table(s, name);
+    size_t n = 0;
+    for (size_t i = 0; i < s->n_features; i++)
+        if (s->features[i].cfg->kind == FEATURE_ID) s->table_names[n++] = table_of(&s->features[i]);
+    qsort(s->table_names, n, sizeof *s->table_names, by_name);
+    for (size_t i = 0; i < n; i++)
+        if (!i || strcmp(s->table_names[i], s->table_names[s->n_tables - 1]) != 0)
+            s->table_names[s->n_tables++] = s->table_names[i];
+    struct name_index *written = &s->plan->index->tables;
+    for (size_t i = 1; i < s->settings->n_tables; i++)
+        TRY(name_index_add(written, s->settings->tables[i].name, i, err));
+    for (size_t t = 0; t < s->n_tables; t++) {
+        size_t i = name_index_find(written, s->table_names[t]);
+        s->tables[t] = &s->settings->tables[i == SIZE_MAX ? 0 : i];
     }
-    for (size_t t = 0; t < s->n_tables; t++)
-        s->tables[t] = table_cfg_of(s->settings, s->table_names[t]);
     return ST_OK;
 }
 
@@ -534,10 +543,8 @@ static enum status find_cross(struct schema *s, size_t index, struct error *err)
                            f->name, f->cfg->cross.n);
     for (size_t side = 0; side < 2; side++) {
         const char *name = f->cfg->cross.v[side];
-        size_t i = 0;
-        while (i < s->n_features && strcmp(s->features[i].name, name)) i++;
-        if (i == s->n_features)
-            return cross_error(f, name, "there is no such feature", err);
+        size_t i = name_index_find(&s->plan->index->features, name);
+        if (i == SIZE_MAX) return cross_error(f, name, "there is no such feature", err);
         const struct schema_feature *g = &s->features[i];
         if (g->kind != FEATURE_ID)
             return cross_error(f, name, "it is not an id feature", err);
@@ -588,10 +595,8 @@ static enum status unknown_target(const struct schema *s, const struct schema_fe
 static enum status find_target(struct schema *s, struct schema_feature *f,
                                struct error *err)
 {
-    size_t i = 0;
-    while (i < s->n_features && strcmp(s->features[i].name, f->cfg->attention.target))
-        i++;
-    if (i == s->n_features) return unknown_target(s, f, err);
+    size_t i = name_index_find(&s->plan->index->features, f->cfg->attention.target);
+    if (i == SIZE_MAX) return unknown_target(s, f, err);
     const struct schema_feature *g = &s->features[i];
     if (!f->multi) return attention_error(f, "only a list feature can be pooled", err);
     if (g->kind != FEATURE_ID)
@@ -648,9 +653,10 @@ static enum status build(struct schema *s, const struct raw_columns *columns,
 {
     s->plan = arena_take(s->arena, 1, sizeof *s->plan);
     if (!s->plan) return no_memory(err);
-    size_t n = 3 * s->settings->n_tasks + s->settings->n_features + 1;
+    size_t n = 4 * s->settings->n_tasks + s->settings->n_features + 1;
     s->plan->exprs = arena_take(s->arena, n, sizeof *s->plan->exprs);
-    if (!s->plan->exprs) return no_memory(err);
+    s->plan->index = arena_take(s->arena, 1, sizeof *s->plan->index);
+    if (!s->plan->exprs || !s->plan->index) return no_memory(err);
     s->plan->labels_optional = labels_optional;
     s->plan->has_features = features;
     TRY(copy_columns(s, columns, err));
@@ -696,6 +702,7 @@ void schema_destroy(struct schema *s)
     if (!s) return;
     for (size_t i = 0; s->plan && i < s->plan->n_exprs; i++)
         expr_destroy(s->plan->exprs[i]);
+    if (s->plan) schema_index_close(s->plan->index);
     arena_destroy(s->arena);
     mem_free(s);
 }

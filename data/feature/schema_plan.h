@@ -13,7 +13,8 @@
 /* A column as raw_open() delivers it. With `missing` NULL the source's list applies. */
 struct schema_column {
     const char *name;
-    uint64_t hash; /* of the name */
+    size_t
+        next; /* the next column of this name, which has another `missing`; or SIZE_MAX */
     const struct list_cfg *missing;
     int owner; /* -1 the main rows, else the join */
 };
@@ -31,7 +32,6 @@ enum feature_from { FROM_COLUMN, FROM_EXPR, FROM_CROSS };
  * of storage. */
 enum feature_store { STORE_SINGLE, STORE_MULTI, STORE_ONE_HOT, STORE_NUMBER };
 struct feature_plan {
-    uint64_t hash; /* of the feature's name */
     enum feature_from from;
     size_t column; /* FROM_COLUMN: index into columns */
     struct schema_expr expr;
@@ -66,8 +66,7 @@ struct schema_plan {
     const int *known_owner;
     const char *found, *cause; /* of raw_columns, for messages */
     size_t n_known;
-    size_t next_known;          /* the next search starts here: most come in order */
-    struct schema_index *index; /* finds columns and features by name */
+    struct schema_index *index; /* data/feature/schema_index.h */
     const char *text;           /* schema_describe(); part of the cache key */
     struct expr **exprs;        /* all of them, to be destroyed */
     size_t n_exprs;

@@ -114,8 +114,8 @@ const char *schema_describe(const struct schema *s)
     put_counters(&w, data);
     const struct values_cfg *v = &data->values;
     if (v->reading == READ_NORMALIZED)
-        buffer_printf(&w, "values normalized %d %d %d\n", (int)v->decimal, (int)v->dates,
-                      v->hex_ids);
+        buffer_printf(&w, "values normalized %d %d%s%s\n", (int)v->decimal, (int)v->dates,
+                      v->hex_ids ? " hex_ids" : "", v->typed ? " typed" : "");
     buffer_printf(&w, "slot order=%d", (int)data->slot.order);
     put_text(&w, "separator", data->slot.separator);
     put_list(&w, "fixed", &data->slot.fixed);

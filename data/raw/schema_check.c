@@ -2,12 +2,12 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/text/raw_text.h"
 #include "data/feature/expr/expr.h"
 #include "data/feature/schema_plan.h"
 #include "data/raw/raw.h"
 #include "data/raw/schema_check.h"
 
-/* The expression's words, and its columns where they are known. */
 static enum status check_text(const struct text_cfg *text, const struct raw_columns *c,
                               struct error *err)
 {
@@ -18,19 +18,42 @@ static enum status check_text(const struct text_cfg *text, const struct raw_colu
     return ST_OK;
 }
 
-/* All expressions alone, when there is no header line to hold them against. */
+/* Headers such as "is like", "buy?" and "Clicked (1=yes)" are common. A text that has an
+ * open parenthesis, a quote, a comparison or a final operator is a mistaken expression. */
+static bool may_be_column(const char *text)
+{
+    int depth = 0;
+    for (const char *c = text; *c && depth >= 0; c++) depth += (*c == '(') - (*c == ')');
+    struct text t = raw_text_trim(raw_text_of(text));
+    return depth == 0 && t.n && !strchr("+-*/<>=,", t.s[t.n - 1]) && !strpbrk(text, "\"`") &&
+           !strstr(text, "==") && !strstr(text, " = ");
+}
+
+/* Checks a text without the columns of the data, any of which it could name as a whole. */
+static enum status check_syntax(const struct text_cfg *text, struct error *err)
+{
+    return text->text && !may_be_column(text->text) ? check_text(text, NULL, err) : ST_OK;
+}
+
+/* All expressions alone, when there is no header line to check them against. */
 static enum status check_words(const struct settings *s, struct error *err)
 {
-    for (size_t i = 0; i < s->n_features; i++)
-        TRY(check_text(&s->features[i].expr, NULL, err));
+    for (size_t i = 0; i < s->n_features; i++) TRY(check_syntax(&s->features[i].expr, err));
     for (size_t i = 0; i < s->n_tasks; i++) {
         const struct task_cfg *t = &s->tasks[i];
-        TRY(check_text(&t->label, NULL, err));
-        TRY(check_text(&t->present, NULL, err));
-        TRY(check_text(&t->row_weight, NULL, err));
-        TRY(check_text(&t->duration, NULL, err));
+        TRY(check_syntax(&t->label, err));
+        TRY(check_syntax(&t->present, err));
+        TRY(check_syntax(&t->row_weight, err));
+        TRY(check_syntax(&t->duration, err));
     }
     return ST_OK;
+}
+
+static enum status check_unread(const struct settings *s, const struct source_cfg *source,
+                                struct error *err)
+{
+    if (source == &s->data.train) TRY(check_words(s, err));
+    return check_syntax(&source->where, err);
 }
 
 enum status schema_check_pretrain(const struct schema *schema, struct error *err)
@@ -99,12 +122,12 @@ static enum status check_source(const struct settings *s, const struct source_cf
                     ? "the rows come from a command, which this check does not run"
                     : "the rows come from standard input, which this check does not "
                       "read");
-        return check_text(&source->where, NULL, err);
+        return check_unread(s, source, err);
     }
     enum status st = raw_columns_read(&s->data, source, &columns, err);
     if (st == ST_NOINPUT) {
         if (!*unread) *unread = mem_strdup(err->text);
-        return check_text(&source->where, NULL, err);
+        return check_unread(s, source, err);
     }
     if (st != ST_OK) return st;
     st = check_header(s, source, &columns, err);
@@ -120,9 +143,7 @@ enum status schema_check(const struct settings *s, char **unread, struct error *
         enum status st = schema_check(s->pretrain.settings, unread, err);
         if (st != ST_OK) return error_wrap(err, st, "pretrain");
     }
-    TRY(check_words(s, err));
-    for (size_t i = 0; i < d->n_joins; i++)
-        TRY(check_text(&d->joins[i].source.where, NULL, err));
+    for (size_t i = 0; i < d->n_joins; i++) TRY(check_syntax(&d->joins[i].source.where, err));
     TRY(check_source(s, &d->train, unread, err));
     TRY(check_source(s, &d->eval, unread, err));
     return check_source(s, &d->valid.source, unread, err);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/config/name_match.h"
 
 static const char wide_prefix[] = "wide/"; /* no name of a table has a slash */
 
@@ -18,29 +19,24 @@ static bool has_pairs(enum model_type type)
 
 /* ---- who reads a feature ---- */
 
-static bool is_only_wide(const struct model_cfg *m, const struct schema_feature *f)
+/* Fills t->wide and t->deep from the lists of model.wide. */
+static enum status read_wide_lists(const struct model_cfg *m, const struct schema *schema,
+                                   struct model_tables *t, struct error *err)
 {
-    return m->has_wide_only ? settings_names_fit(&m->wide_only, f->name)
-                            : f->cfg->cross.n > 0;
-}
-
-/* Every entry of the list fits one of these features. */
-static enum status check_known(const struct schema *schema, const bool *among,
-                               const struct list_cfg *list, const char *key,
-                               struct arena *arena, struct error *err)
-{
-    const char **names = arena_take(arena, schema->n_features + 1, sizeof *names);
-    size_t n = 0;
-    if (names == NULL) return no_memory(err);
-    for (size_t i = 0; i < schema->n_features; i++)
-        if (among == NULL || among[i]) names[n++] = schema->features[i].name;
-    for (size_t i = 0; i < list->n; i++) {
-        const struct list_cfg entry = {&list->v[i], 1, list->at};
-        size_t k = 0;
-        while (k < n && !settings_names_fit(&entry, names[k])) k++;
-        if (k == n) return settings_unknown_name(list, key, list->v[i], names, n, err);
+    size_t n = schema->n_features, n_wide = 0;
+    const char **names = arena_take(t->arena, n + 1, sizeof *names);
+    bool *only = arena_take(t->arena, n + 1, sizeof *only);
+    if (names == NULL || only == NULL) return no_memory(err);
+    for (size_t i = 0; i < n; i++) names[i] = schema->features[i].name;
+    TRY(name_match_all_known(&m->wide_features, "model.wide.features", names, n, err));
+    TRY(name_match_each(&m->wide_features, names, n, t->wide, err));
+    TRY(name_match_each(&m->wide_only, names, n, only, err));
+    for (size_t i = 0; i < n; i++) {
+        if (!m->has_wide_only) only[i] = schema->features[i].cfg->cross.n > 0;
+        t->deep[i] = !(t->wide[i] && only[i]);
+        if (t->wide[i]) names[n_wide++] = names[i];
     }
-    return ST_OK;
+    return name_match_all_known(&m->wide_only, "model.wide.only", names, n_wide, err);
 }
 
 /* A list that the deep part pools by attention needs the embedding of its target. */
@@ -64,19 +60,15 @@ static enum status choose_readers(const struct settings *s, const struct schema 
                                   struct model_tables *t, struct error *err)
 {
     const struct model_cfg *m = &s->model;
-    bool wide_deep = m->type == MODEL_WIDE_DEEP, any = false;
     for (size_t i = 0; i < schema->n_features; i++) {
-        const struct schema_feature *f = &schema->features[i];
-        t->wide[i] = wide_deep ? settings_names_fit(&m->wide_features, f->name)
-                               : has_pairs(m->type);
-        t->deep[i] = !(wide_deep && t->wide[i] && is_only_wide(m, f));
-        any |= t->deep[i];
+        t->wide[i] = has_pairs(m->type);
+        t->deep[i] = true;
     }
-    if (!wide_deep) return ST_OK;
-    TRY(check_known(schema, NULL, &m->wide_features, "model.wide.features", t->arena, err));
-    TRY(check_known(schema, t->wide, &m->wide_only, "model.wide.only", t->arena, err));
+    if (m->type != MODEL_WIDE_DEEP) return ST_OK;
+    TRY(read_wide_lists(m, schema, t, err));
     TRY(check_targets(schema, t, err));
-    if (any) return ST_OK;
+    for (size_t i = 0; i < schema->n_features; i++)
+        if (t->deep[i]) return ST_OK;
     error_set(err, ST_USAGE, "model.wide.only lists every feature, so the deep part has no input");
     return error_hint(err, ST_USAGE, "remove some features from model.wide.only, or set model.type=lr");
 }

@@ -151,6 +151,7 @@ static bool reads_some(const struct score_columns *c, const struct text_cfg *tex
 {
     struct expr *e;
     bool some = false;
+    if (text->text && score_columns_have(c, text->text)) return true;
     if (!text->text || expr_parse(text, NULL, 0, &e, NULL) != ST_OK) return false;
     for (size_t i = 0; i < expr_n_columns(e); i++) some |= score_columns_have(c, expr_column(e, i));
     expr_destroy(e);

@@ -197,16 +197,6 @@ static enum status empty_expert(const struct settings *s, struct error *err)
     return error_hint(err, ST_USAGE, "for example experts: {layers: [64]}; for a model without experts use type share_bottom");
 }
 
-/* A rank alone looks like cross layers and makes none. */
-static enum status warn_rank(struct settings *s, struct error *err)
-{
-    bool is_default;
-    struct origin at = config_origin(s, "model.cross.rank", &is_default);
-    if (s->model.type == MODEL_LR || s->model.cross_layers || !s->model.cross_rank)
-        return ST_OK;
-    return config_warn(s, err, at, "model.cross.rank has no effect without model.cross.layers");
-}
-
 static enum status check_model(struct settings *s, struct error *err)
 {
     const struct model_cfg *m = &s->model;
@@ -233,7 +223,7 @@ static enum status check_model(struct settings *s, struct error *err)
         s->model.members = 1; /* vectors of several have no mean */
         TRY(check_sides(s, err));
     }
-    return warn_rank(s, err);
+    return ST_OK;
 }
 
 /* ---- tasks ---- */
@@ -469,5 +459,6 @@ enum status check_settings(struct settings *s, struct error *err)
     TRY(check_metrics(s, err));
     TRY(check_train(s, err));
     TRY(check_hot_start(s, err));
+    TRY(check_unused(s, err));
     return check_columns(s, err);
 }

@@ -61,11 +61,20 @@ static bool same(const char *name, size_t n, const char *other)
     return strlen(other) == n && !memcmp(name, other, n);
 }
 
+/* Two words in a row, as in "is like", are no expression: the text is one column's name. */
+static bool is_one_name(const char *text)
+{
+    size_t n;
+    const char *name = next_column(&text, &n), *after = text + strspn(text, " ");
+    return name && next_column(&text, &n) == after;
+}
+
 /* Does the text read the column? A text that is one column's name reads it,
  * whatever characters it has. */
 static bool reads(const char *text, const char *column)
 {
     if (!strcmp(text, column)) return true;
+    if (is_one_name(text)) return false;
     size_t n;
     const char *name;
     while ((name = next_column(&text, &n)))
@@ -95,12 +104,16 @@ enum status check_columns(struct settings *s, struct error *err)
         const struct feature_cfg *f = &s->features[i];
         const char *rest = f->expr.text, *name;
         size_t n;
+        if (rest && is_one_name(rest)) {
+            TRY(warn(s, f, f->names.v[0], rest, strlen(rest), err));
+            continue;
+        }
         while (rest && (name = next_column(&rest, &n)))
             TRY(warn(s, f, f->names.v[0], name, n, err));
         if (f->expr.text || f->cross.n) continue;
         if (f->column) TRY(warn(s, f, f->names.v[0], f->column, strlen(f->column), err));
         for (size_t k = 0; !f->column && k < f->names.n; k++)
-            if (!names_is_pattern(f->names.v[k]))
+            if (!feature_is_pattern(f, k))
                 TRY(warn(s, f, f->names.v[k], f->names.v[k], strlen(f->names.v[k]), err));
     }
     return ST_OK;

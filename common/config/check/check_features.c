@@ -1,11 +1,12 @@
 /* Rules between the keys of features, and what follows for their tables. */
-#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/config/config.h"
+#include "common/config/name_match.h"
 #include "common/base/text/nearest.h"
+#include "common/base/text/raw_text.h"
 
 static const char *first_name(const struct feature_cfg *f)
 {
@@ -15,7 +16,7 @@ static const char *first_name(const struct feature_cfg *f)
 static bool has_patterns(const struct feature_cfg *f)
 {
     for (size_t i = 0; i < f->names.n; i++)
-        if (names_is_pattern(f->names.v[i])) return true;
+        if (feature_is_pattern(f, i)) return true;
     return false;
 }
 
@@ -43,10 +44,12 @@ static enum status expand_names(struct settings *s, struct feature_cfg *f,
         struct origin at = names && names->kind == NODE_LIST ? names->items[i]->at : f->names.at;
         TRY(names_expand(s->arena, &out, f->names.v[i], at, err));
     }
-    if (name && (out.n != 1 || names_is_pattern(name->text))) {
+    /* A question mark is common in column names, so only a star counts as a pattern here. */
+    if (name && (out.n != 1 || strchr(name->text, '*'))) {
         config_fail(err, name->at, "features: '%s' is a range or pattern, but 'name' takes a "
                                    "single name", name->text);
-        return error_hint(err, ST_USAGE, "use names: [...] for ranges and patterns");
+        return error_hint(err, ST_USAGE, "use names: [...] for ranges and patterns; to read a "
+                                         "column of this very name, give it as `column`");
     }
     f->names.v = out.v;
     f->names.n = out.n;
@@ -117,7 +120,7 @@ static enum status sorted_names(const struct settings *s, struct named **out, si
     *n = 0;
     for (size_t i = 0; i < s->n_features; i++)
         for (size_t k = 0; k < s->features[i].names.n; k++)
-            if (!names_is_pattern(s->features[i].names.v[k]))
+            if (!feature_is_pattern(&s->features[i], k))
                 v[(*n)++] = (struct named){s->features[i].names.v[k], &s->features[i]};
     qsort(v, *n, sizeof *v, by_name);
     *out = v;
@@ -152,11 +155,10 @@ static const struct feature_cfg *find_feature(const struct named *v, size_t n, c
     return low < n && !strcmp(v[low].name, name) ? v[low].feature : NULL;
 }
 
-static enum status check_cross(const struct settings *s, const struct feature_cfg *f,
-                               const struct named *v, size_t n, struct error *err)
+/* patterns: there are more names, which only the data's columns will show. */
+static enum status check_cross(const struct feature_cfg *f, const struct named *v, size_t n,
+                               bool patterns, struct error *err)
 {
-    bool patterns = false; /* names that only the data's columns will show */
-    for (size_t i = 0; i < s->n_features; i++) patterns |= has_patterns(&s->features[i]);
     for (size_t i = 0; i < f->cross.n; i++) {
         const struct feature_cfg *part = find_feature(v, n, f->cross.v[i]);
         if (part && part->kind == FEATURE_ID && !part->cross.n) continue;
@@ -197,6 +199,7 @@ struct dims {
     struct table_cfg *tables;
     struct origin *at; /* who said the dim; line 0 and file NULL: nobody */
     size_t n;
+    struct text_set names; /* of tables[1..n), so a table may be called default */
 };
 
 static enum status two_dims(const struct dims *d, size_t i, const struct feature_cfg *f,
@@ -213,8 +216,9 @@ static enum status two_dims(const struct dims *d, size_t i, const struct feature
 static enum status set_dim(struct dims *d, const struct feature_cfg *f, const char *table,
                            struct error *err)
 {
-    size_t i = 1;
-    while (i < d->n && strcmp(d->tables[i].name, table) != 0) i++;
+    uint32_t found = text_set_add(&d->names, raw_text_of(table));
+    if (found == SET_NONE) return config_no_memory(err);
+    size_t i = (size_t)found + 1;
     if (i == d->n) {
         d->tables[d->n] = d->tables[0];
         d->tables[d->n].name = table;
@@ -256,26 +260,23 @@ static enum status merge_dims(struct settings *s, struct error *err)
     if (!d.tables || !d.at) return config_no_memory(err);
     memcpy(d.tables, s->tables, s->n_tables * sizeof *d.tables);
     const struct node *written = config_node(s, "tables");
-    for (size_t i = 1; i < s->n_tables; i++) {
+    enum status st = ST_OK;
+    for (size_t i = 1; st == ST_OK && i < s->n_tables; i++) {
+        if (text_set_add(&d.names, raw_text_of(s->tables[i].name)) == SET_NONE)
+            st = config_no_memory(err);
         const struct node *dim = node_get(node_get(written, s->tables[i].name), "dim");
         if (dim) d.at[i] = dim->at;
     }
-    for (size_t i = 0; i < s->n_features; i++) TRY(feature_dims(&d, &s->features[i], err));
+    for (size_t i = 0; st == ST_OK && i < s->n_features; i++)
+        st = feature_dims(&d, &s->features[i], err);
+    text_set_close(&d.names);
+    TRY(st);
     s->tables = d.tables;
     s->n_tables = d.n;
     return ST_OK;
 }
 
 /* ---- tables that nobody uses ---- */
-
-static bool uses_table(const struct feature_cfg *f, const char *table)
-{
-    if (f->kind != FEATURE_ID) return false;
-    if (f->table) return !strcmp(f->table, table);
-    for (size_t i = 0; i < f->names.n; i++)
-        if (!fnmatch(f->names.v[i], table, 0)) return true;
-    return false;
-}
 
 /* The table's name, of the features' tables, that is nearest. */
 static const char *nearest_table(const struct settings *s, const char *table)
@@ -298,32 +299,26 @@ static const char *nearest_table(const struct settings *s, const char *table)
 /* Only a warning: an included file may describe tables for other features, too. */
 static enum status check_used(struct settings *s, struct error *err)
 {
-    for (size_t t = 1; t < s->n_tables; t++) {
-        bool used = false;
-        for (size_t i = 0; i < s->n_features && !used; i++)
-            used = uses_table(&s->features[i], s->tables[t].name);
-        if (used) continue;
-        const char *near = nearest_table(s, s->tables[t].name);
-        TRY(config_warn(s, err, s->tables[t].at, "tables.%s: no feature uses this table%s%s%s",
-                        s->tables[t].name, near ? "; did you mean '" : "", near ? near : "",
-                        near ? "'?" : ""));
+    struct name_match used = {0};
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < s->n_features; i++) {
+        const struct feature_cfg *f = &s->features[i];
+        if (f->kind != FEATURE_ID) continue;
+        st = f->table ? name_match_add(&used, f->table, err)
+                      : name_match_add_list(&used, &f->names, err);
     }
-    return ST_OK;
+    for (size_t t = 1; st == ST_OK && t < s->n_tables; t++) {
+        if (name_match(&used, s->tables[t].name)) continue;
+        const char *near = nearest_table(s, s->tables[t].name);
+        st = config_warn(s, err, s->tables[t].at, "tables.%s: no feature uses this table%s%s%s",
+                         s->tables[t].name, near ? "; did you mean '" : "", near ? near : "",
+                         near ? "'?" : "");
+    }
+    name_match_close(&used);
+    return st;
 }
 
 /* ---- all of them ---- */
-
-static enum status check_table_name(const struct feature_cfg *f, struct error *err)
-{
-    bool is_default = f->kind == FEATURE_ID && f->table && !strcmp(f->table, "default");
-    for (size_t i = 0; f->kind == FEATURE_ID && !f->table && i < f->names.n; i++)
-        is_default |= !strcmp(f->names.v[i], "default");
-    if (!is_default) return ST_OK;
-    config_fail(err, f->at, "features.%s: a table cannot be named 'default', because "
-                            "tables.default holds the defaults of all tables",
-                first_name(f));
-    return error_hint(err, ST_USAGE, "set the feature's 'table' to another name");
-}
 
 enum status check_features(struct settings *s, struct error *err)
 {
@@ -332,7 +327,6 @@ enum status check_features(struct settings *s, struct error *err)
         const struct node *node = feature_node(s, i);
         TRY(expand_names(s, f, node, err));
         TRY(check_origin_of_value(f, err));
-        TRY(check_table_name(f, err));
         apply_slot(s, f, node);
         TRY(check_weights(f, err));
     }
@@ -340,8 +334,10 @@ enum status check_features(struct settings *s, struct error *err)
     size_t n = 0;
     TRY(sorted_names(s, &names, &n, err));
     enum status st = check_twice(names, n, err);
+    bool patterns = false;
+    for (size_t i = 0; i < s->n_features; i++) patterns |= has_patterns(&s->features[i]);
     for (size_t i = 0; st == ST_OK && i < s->n_features; i++)
-        st = check_cross(s, &s->features[i], names, n, err);
+        st = check_cross(&s->features[i], names, n, patterns, err);
     mem_free(names);
     if (st == ST_OK) st = merge_dims(s, err);
     return st == ST_OK ? check_used(s, err) : st;

@@ -5,6 +5,7 @@
 
 #include "common/base/mem.h"
 #include "common/config/config.h"
+#include "common/config/name_match.h"
 #include "common/base/text/nearest.h"
 
 bool settings_names_fit(const struct list_cfg *list, const char *name)
@@ -24,7 +25,9 @@ enum status settings_unknown_name(const struct list_cfg *list, const char *key,
     config_fail(err, list->at, "%s: there is no feature '%s'%s", key, entry,
                 strcmp(key, "model.wide.only") ? "" : " in model.wide.features");
     const char *near = nearest_word(entry, names, n);
-    return near ? error_hint(err, ST_USAGE, "did you mean '%s'?", near) : ST_USAGE;
+    if (near) return error_hint(err, ST_USAGE, "did you mean '%s'?", near);
+    return error_hint(err, ST_USAGE, "use feature names, or patterns that match at least one "
+                                     "feature");
 }
 
 /* All names of features that are no patterns; *patterns: there are more. */
@@ -37,22 +40,10 @@ static enum status known_names(struct settings *s, const char ***out, size_t *n,
     if (!*out) return config_no_memory(err);
     for (size_t i = 0; i < s->n_features; i++)
         for (size_t k = 0; k < s->features[i].names.n; k++) {
-            const char *name = s->features[i].names.v[k];
-            *patterns |= names_is_pattern(name);
-            if (!names_is_pattern(name)) (*out)[(*n)++] = name;
+            bool pattern = feature_is_pattern(&s->features[i], k);
+            *patterns |= pattern;
+            if (!pattern) (*out)[(*n)++] = s->features[i].names.v[k];
         }
-    return ST_OK;
-}
-
-enum status check_known(const struct list_cfg *list, const char *key,
-                        const char *const *names, size_t n, struct error *err)
-{
-    for (size_t i = 0; i < list->n; i++) {
-        const struct list_cfg entry = {&list->v[i], 1, list->at};
-        bool found = false;
-        for (size_t k = 0; k < n && !found; k++) found = settings_names_fit(&entry, names[k]);
-        if (!found) return settings_unknown_name(list, key, list->v[i], names, n, err);
-    }
     return ST_OK;
 }
 
@@ -66,8 +57,11 @@ enum status check_wide(struct settings *s, struct error *err)
     TRY(names_expand_list(s->arena, &m->wide_only, err));
     TRY(known_names(s, &names, &n, &patterns, err));
     if (patterns || m->type != MODEL_WIDE_DEEP) return ST_OK;
-    TRY(check_known(&m->wide_features, "model.wide.features", names, n, err));
+    TRY(name_match_all_known(&m->wide_features, "model.wide.features", names, n, err));
+    bool *wide = arena_take(s->arena, n + 1, sizeof *wide);
+    if (!wide) return config_no_memory(err);
+    TRY(name_match_each(&m->wide_features, names, n, wide, err));
     for (size_t i = 0; i < n; i++)
-        if (settings_names_fit(&m->wide_features, names[i])) names[n_wide++] = names[i];
-    return check_known(&m->wide_only, "model.wide.only", names, n_wide, err);
+        if (wide[i]) names[n_wide++] = names[i];
+    return name_match_all_known(&m->wide_only, "model.wide.only", names, n_wide, err);
 }

@@ -1,9 +1,8 @@
 /* Which features belong to which side of a two_tower model. */
-#include <fnmatch.h>
 #include <string.h>
 
 #include "common/config/config.h"
-#include "common/base/text/nearest.h"
+#include "common/config/name_match.h"
 
 static const char *const side_names[N_SIDES] = {"model.user", "model.item"};
 
@@ -14,12 +13,6 @@ static const struct side_cfg *side_of(const struct settings *s, size_t i)
 
 /* ---- who is where ---- */
 
-static bool matches(const char *entry, const char *feature)
-{
-    return names_is_pattern(entry) ? fnmatch(entry, feature, 0) == 0
-                                   : strcmp(entry, feature) == 0;
-}
-
 /* The entry that a feature comes from, or NULL. */
 static const struct feature_cfg *entry_of(const struct settings *s, const char *feature)
 {
@@ -28,12 +21,12 @@ static const struct feature_cfg *entry_of(const struct settings *s, const char *
     return NULL;
 }
 
-static enum status find_side(const struct settings *s, const char *feature, enum model_side *out,
-                             struct error *err)
+static enum status find_side(const struct settings *s, const struct name_match *lists,
+                             const char *feature, enum model_side *out, struct error *err)
 {
     const struct list_cfg *user = &s->model.user.features, *item = &s->model.item.features;
-    bool in_user = settings_names_fit(user, feature);
-    bool in_item = settings_names_fit(item, feature);
+    bool in_user = name_match(&lists[SIDE_USER], feature);
+    bool in_item = name_match(&lists[SIDE_ITEM], feature);
     *out = in_user ? SIDE_USER : SIDE_ITEM;
     if (in_user != in_item) return ST_OK;
     if (in_user) {
@@ -51,39 +44,21 @@ static enum status find_side(const struct settings *s, const char *feature, enum
 }
 
 /* Attention to the other side would make a vector of both. */
-static enum status check_attention(const struct settings *s, const char *const *features,
-                                   size_t n, const enum model_side *side, struct error *err)
+static enum status check_attention(const struct settings *s, const struct feature_cfg *f,
+                                   const char *const *features, size_t n,
+                                   const enum model_side *side, struct error *err)
 {
-    for (size_t i = 0; i < n; i++) {
-        const struct feature_cfg *f = entry_of(s, features[i]);
-        if (!f || f->kind != FEATURE_ID || f->pool != POOL_ATTENTION) continue;
-        for (size_t k = 0; k < n; k++) {
-            if (strcmp(features[k], f->attention.target) != 0 || side[k] == side[i]) continue;
-            config_fail(err, f->at, "features.%s: its attention target '%s' belongs to the other "
-                                    "tower",
-                        features[i], features[k]);
-            return error_hint(err, ST_USAGE, "a tower can only read its own features: use pool: "
-                                             "mean or sum, or a target in the same tower");
-        }
-    }
-    return ST_OK;
-}
-
-/* An entry that matches nothing is a slip of the pen. */
-static enum status check_entries(const struct settings *s, size_t side,
-                                 const char *const *features, size_t n, struct error *err)
-{
-    const struct list_cfg *list = &side_of(s, side)->features;
-    for (size_t i = 0; i < list->n; i++) {
-        size_t k = 0;
-        while (k < n && !matches(list->v[i], features[k])) k++;
-        if (k < n) continue;
-        config_fail(err, list->at, "%s.features: there is no feature '%s'", side_names[side],
-                    list->v[i]);
-        const char *nearest = nearest_word(list->v[i], features, n);
-        if (nearest) return error_hint(err, ST_USAGE, "did you mean '%s'?", nearest);
-        return error_hint(err, ST_USAGE, "use feature names, or patterns that match at least one "
-                                         "feature");
+    size_t k = 0;
+    while (k < n && strcmp(features[k], f->attention.target) != 0) k++;
+    for (size_t i = 0; k < n && i < n; i++) {
+        if (side[k] == side[i] || !settings_names_fit(&f->names, features[i]) ||
+            entry_of(s, features[i]) != f)
+            continue;
+        config_fail(err, f->at, "features.%s: its attention target '%s' belongs to the other "
+                                "tower",
+                    features[i], features[k]);
+        return error_hint(err, ST_USAGE, "a tower can only read its own features: use pool: "
+                                         "mean or sum, or a target in the same tower");
     }
     return ST_OK;
 }
@@ -91,10 +66,19 @@ static enum status check_entries(const struct settings *s, size_t side,
 enum status settings_sides(const struct settings *s, const char *const *features, size_t n,
                            enum model_side *out, struct error *err)
 {
-    for (size_t side = 0; side < N_SIDES; side++)
-        TRY(check_entries(s, side, features, n, err));
-    for (size_t i = 0; i < n; i++) TRY(find_side(s, features[i], &out[i], err));
-    return check_attention(s, features, n, out, err);
+    TRY(name_match_all_known(&s->model.user.features, "model.user.features", features, n, err));
+    TRY(name_match_all_known(&s->model.item.features, "model.item.features", features, n, err));
+    struct name_match lists[N_SIDES] = {0};
+    enum status st = ST_OK;
+    for (size_t side = 0; st == ST_OK && side < N_SIDES; side++)
+        st = name_match_add_list(&lists[side], &side_of(s, side)->features, err);
+    for (size_t i = 0; st == ST_OK && i < n; i++)
+        st = find_side(s, lists, features[i], &out[i], err);
+    for (size_t side = 0; side < N_SIDES; side++) name_match_close(&lists[side]);
+    for (size_t i = 0; st == ST_OK && i < s->n_features; i++)
+        if (s->features[i].kind == FEATURE_ID && s->features[i].pool == POOL_ATTENTION)
+            st = check_attention(s, &s->features[i], features, n, out, err);
+    return st;
 }
 
 /* ---- loading ---- */
@@ -127,13 +111,16 @@ static enum status check_widths(const struct settings *s, struct error *err)
 static enum status check_lists(struct settings *s, struct error *err)
 {
     struct name_list all = {0};
-    for (size_t i = 0; i < s->n_features; i++)
-        for (size_t k = 0; k < s->features[i].names.n; k++) {
-            const char *name = s->features[i].names.v[k];
-            if (names_is_pattern(name)) return ST_OK;
-            if (settings_names_fit(&s->features[i].except, name)) continue;
-            TRY(names_add(s->arena, &all, name, err));
+    for (size_t i = 0; i < s->n_features; i++) {
+        const struct feature_cfg *f = &s->features[i];
+        bool *excepted = arena_take(s->arena, f->names.n + 1, sizeof *excepted);
+        if (!excepted) return config_no_memory(err);
+        TRY(name_match_each(&f->except, f->names.v, f->names.n, excepted, err));
+        for (size_t k = 0; k < f->names.n; k++) {
+            if (feature_is_pattern(f, k)) return ST_OK;
+            if (!excepted[k]) TRY(names_add(s->arena, &all, f->names.v[k], err));
         }
+    }
     enum model_side *side = arena_take(s->arena, all.n + 1, sizeof *side);
     if (!side) return config_no_memory(err);
     return settings_sides(s, all.v, all.n, side, err);

@@ -23,6 +23,14 @@ static void drop(struct node *map, const char *key)
     if (i < map->n) node_remove(map, i);
 }
 
+/* A feature may be called null. */
+static struct node *name_node(struct arena *a, const char *name, struct origin at)
+{
+    struct node *node = node_scalar(a, name, strlen(name), true, at);
+    if (node && node_is_null(node)) node->plain = false;
+    return node;
+}
+
 /* A copy of a group for names[from..to) of it; NULL for none. */
 static enum status group_part(struct arena *a, const struct node *group,
                               const struct name_list *names, size_t from, size_t to,
@@ -34,8 +42,7 @@ static enum status group_part(struct arena *a, const struct node *group,
                 *list = part ? node_list(a, group->at) : NULL;
     if (!list) return config_no_memory(err);
     for (size_t i = from; i < to; i++) {
-        struct node *name =
-            node_scalar(a, names->v[i], strlen(names->v[i]), true, group->at);
+        struct node *name = name_node(a, names->v[i], group->at);
         if (!name || !node_append(a, list, NULL, name)) return config_no_memory(err);
     }
     if (!node_put(a, part, "names", group->at, list)) return config_no_memory(err);
@@ -49,7 +56,7 @@ enum status element_of_one(struct arena *a, const struct option_group *keys,
 {
     const char *key = option_find(keys, "name") ? "name" : "names";
     struct node *own = node_copy(a, group);
-    struct node *text = own ? node_scalar(a, name, strlen(name), true, group->at) : NULL;
+    struct node *text = own ? name_node(a, name, group->at) : NULL;
     if (!text) return config_no_memory(err);
     drop(own, "names");
     drop(own, "except");

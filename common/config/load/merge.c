@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/containers/sets.h"
+#include "common/base/text/raw_text.h"
 #include "common/config/config.h"
 #include "common/config/load/yaml.h"
 #include "common/config/tree/read.h"
@@ -106,18 +108,50 @@ static enum status merge_names(struct arena *a, const struct option_group *group
     return ST_OK;
 }
 
-/* Does base have any of the names? */
-static enum status shares_name(struct arena *a, const struct node *base,
-                               const struct node *over, bool *shares, struct error *err)
+/* Adds the names of an element to the set. *shares: one of them was already in it. */
+static enum status note_names(struct arena *a, const struct node *element, struct text_set *set,
+                              bool *shares, struct error *err)
 {
-    struct name_list mine = {0}, theirs = {0};
+    struct name_list names = {0};
+    size_t before = set->n;
     *shares = false;
-    TRY(element_names(a, over, &mine, err));
-    for (size_t i = 0; i < base->n; i++)
-        TRY(element_names(a, base->items[i], &theirs, err));
-    for (size_t i = 0; i < mine.n && !*shares; i++)
-        for (size_t k = 0; k < theirs.n && !*shares; k++)
-            *shares = !strcmp(mine.v[i], theirs.v[k]);
+    TRY(element_names(a, element, &names, err));
+    for (size_t i = 0; i < names.n; i++) {
+        uint32_t at = text_set_add(set, raw_text_of(names.v[i]));
+        if (at == SET_NONE) return config_no_memory(err);
+        *shares |= at < before;
+    }
+    return ST_OK;
+}
+
+/* The index of the element with the same identity, or base->n. The search starts at `from`,
+ * because overrides mostly come in the order of the base. */
+static size_t find_element(const struct node *base, const struct node *element, size_t from)
+{
+    for (size_t i = 0; i < base->n; i++) {
+        size_t k = (from + i) % base->n;
+        if (same_identity(base->items[k], element)) return k;
+    }
+    return base->n;
+}
+
+static enum status merge_each(struct arena *a, const struct option_group *group,
+                              struct node *base, const struct node *over,
+                              struct text_set *names, struct error *err)
+{
+    bool shares, by_name = option_find(group, "name") || option_find(group, "names");
+    for (size_t k = 0; k < base->n; k++) TRY(note_names(a, base->items[k], names, &shares, err));
+    for (size_t i = 0, from = 0; i < over->n; i++) {
+        TRY(note_names(a, over->items[i], names, &shares, err));
+        size_t k = shares || !by_name ? find_element(base, over->items[i], from) : base->n;
+        if (k < base->n && by_name) from = k;
+        if (k < base->n)
+            TRY(merge_group(a, group, base->items[k], over->items[i], err));
+        else if (shares)
+            TRY(merge_names(a, group, base, over->items[i], err));
+        else if (!node_append(a, base, NULL, over->items[i]))
+            return config_no_memory(err);
+    }
     return ST_OK;
 }
 
@@ -125,21 +159,10 @@ static enum status merge_elements(struct arena *a, const struct option_group *gr
                                   struct node *base, const struct node *over,
                                   struct error *err)
 {
-    for (size_t i = 0; i < over->n; i++) {
-        size_t k = 0;
-        while (k < base->n && !same_identity(base->items[k], over->items[i])) k++;
-        if (k < base->n) {
-            TRY(merge_group(a, group, base->items[k], over->items[i], err));
-            continue;
-        }
-        bool shares;
-        TRY(shares_name(a, base, over->items[i], &shares, err));
-        if (shares)
-            TRY(merge_names(a, group, base, over->items[i], err));
-        else if (!node_append(a, base, NULL, over->items[i]))
-            return config_no_memory(err);
-    }
-    return ST_OK;
+    struct text_set names = {0};
+    enum status st = merge_each(a, group, base, over, &names, err);
+    text_set_close(&names);
+    return st;
 }
 
 static enum status merge_named(struct arena *a, const struct option_group *group,

@@ -3,12 +3,14 @@
 #include <string.h>
 
 #include "common/config/config.h"
+#include "common/config/name_match.h"
 
 struct rewrite {
     struct arena *arena;
     const struct settings *main;
     const struct node *pretrain; /* with its defaults filled in */
     struct node *root;           /* the copy that is rewritten */
+    struct name_match features;  /* of pretrain.features */
     struct error *err;
 };
 
@@ -21,6 +23,7 @@ static const char *const fixed_changes[] = {
     "data.valid=",
     "data.group=",
     "data.shuffle=",
+    "data.one_pass=",
     "train.max_steps=",
     "train.schedule=",
     "train.eval_every=",
@@ -67,7 +70,7 @@ static enum status keep_names(const struct rewrite *w, struct node *element,
     struct node *list = node_list(w->arena, element->at);
     if (list == NULL) return config_no_memory(w->err);
     for (size_t i = 0; i < names.n; i++) {
-        if (!settings_names_fit(&w->main->pretrain.features, names.v[i])) continue;
+        if (!name_match(&w->features, names.v[i])) continue;
         struct node *name =
             node_scalar(w->arena, names.v[i], strlen(names.v[i]), false, element->at);
         if (name == NULL || !node_append(w->arena, list, NULL, name))
@@ -88,8 +91,8 @@ static enum status write_features(const struct rewrite *w)
         TRY(element_names(w->arena, all->items[i], &known, w->err));
         TRY(keep_names(w, all->items[i], kept));
     }
-    return check_known(&w->main->pretrain.features, "pretrain.features", known.v, known.n,
-                       w->err);
+    return name_match_all_known(&w->main->pretrain.features, "pretrain.features", known.v,
+                                known.n, w->err);
 }
 
 static bool share_file(const struct list_cfg *a, const struct list_cfg *b)
@@ -200,14 +203,17 @@ enum status pretrain_derive(struct settings *s, const struct node *written,
     TRY(check_dependencies(s, err));
 
     struct rewrite w = {s->arena, s, config_node(s, "pretrain"),
-                        node_copy(s->arena, written), err};
+                        node_copy(s->arena, written), .err = err};
     struct settings *derived = arena_take(s->arena, 1, sizeof *derived);
     struct config *tree = arena_take(s->arena, 1, sizeof *tree);
     if (w.root == NULL || derived == NULL || tree == NULL) return config_no_memory(err);
     *derived =
         (struct settings){.arena = s->arena, .tree = tree, .made_of = &s->pretrain};
-    TRY(rewrite(&w));
-    enum status st = bind_settings(derived, w.root, err);
+    enum status st = name_match_add_list(&w.features, &s->pretrain.features, err);
+    if (st == ST_OK) st = rewrite(&w);
+    name_match_close(&w.features);
+    TRY(st);
+    st = bind_settings(derived, w.root, err);
     if (st == ST_OK) st = check_settings(derived, err);
     if (st != ST_OK) return error_wrap(err, st, "pretrain");
     s->pretrain.settings = derived;

@@ -28,6 +28,7 @@ static enum status fill(struct settings *s, struct node *root, const char *file,
     TRY(merge_includes(s->arena, is_file ? file : NULL, &root, err));
     for (size_t i = 0; i < n_sets; i++) TRY(set_apply(s->arena, root, sets[i], err));
     TRY(vars_substitute(s->arena, root, err));
+    TRY(ranges_expand(s->arena, root, is_file ? NULL : file, err));
     TRY(default_name(s->arena, root, file, err));
     TRY(pretrain_imply_hot_start(s->arena, root, err));
     TRY(bind_settings(s, root, err));

@@ -78,7 +78,8 @@ static bool follows(const struct flat *from, const struct flat *other, const cha
     const char *type = look_up(from, "model.type"), *other_type = look_up(other, "model.type");
     bool typed = !strncmp(key, "model.", 6) || !strncmp(key, "tasks.", 6);
     if (typed && strcmp(type, other_type) != 0) return true;
-    if (!strcmp(key, "data.hex_ids")) return true; /* the other side has values: as_written */
+    /* The other side has values: as_written. */
+    if (!strcmp(key, "data.hex_ids") || !strcmp(key, "data.typed_values")) return true;
     char part[512];
     for (const char *dot = strchr(key, '.'); dot; dot = strchr(dot + 1, '.')) {
         snprintf(part, sizeof part, "%.*s", (int)(dot - key), key);

@@ -216,7 +216,9 @@ static enum status flat_list(struct flattening *f, const struct option *o, const
         char key[MAX_KEY];
         const char *element = elements + i * o->group->size, *name;
         memcpy(&name, element, sizeof name);
-        if (o->type == OPTION_NAMED)
+        if (o->type == OPTION_NAMED && i && !strcmp(o->key, "tables") && !strcmp(name, "default"))
+            snprintf(key, sizeof key, "tables.default (feature)");
+        else if (o->type == OPTION_NAMED)
             snprintf(key, sizeof key, "%.100s.%.255s", prefix, name);
         else
             snprintf(key, sizeof key, "%.100s.%zu", prefix, i);
@@ -247,7 +249,7 @@ static bool is_left_out(const struct flattening *f, const struct option_group *g
     /* The tasks have taken these over. */
     if (!strcmp(prefix, "model") && !strcmp(o->key, "towers")) return true;
     if (!strcmp(prefix, "model.experts") && !strcmp(o->key, "own")) return true;
-    if (!strcmp(prefix, "data") && !strcmp(o->key, "hex_ids"))
+    if (!strcmp(prefix, "data") && (!strcmp(o->key, "hex_ids") || !strcmp(o->key, "typed_values")))
         return f->s->data.values.reading == READ_AS_WRITTEN;
     /* How files are read is a matter of each source. */
     return !strcmp(prefix, "data") && i < option_count(group->shared);

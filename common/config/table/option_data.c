@@ -26,10 +26,10 @@ static const struct option reading_rows[] = {
          "from "
          "the content."},
     {"columns", OPTION_STRINGS, .def_text = "from the header line",
-     AT(source_cfg, columns), .flags = OPTION_NOT_EMPTY,
-     .help = "Column names in file order, for files without a header line. In libsvm, "
-             "libffm, vw "
-             "and aliccp they name the values that precede the features."},
+     AT(source_cfg, columns), .flags = OPTION_NOT_EMPTY | OPTION_RANGES,
+     .help = "Column names or ranges (C1..26) in file order, for files without a header "
+             "line. In libsvm, libffm, vw and aliccp they name the values that precede "
+             "the features."},
     {"header", OPTION_BOOL, .def_text = "true, or false when `columns` is given",
      AT(source_cfg, header),
      .help = "Whether the first line after skip_lines contains the column names. If "
@@ -193,7 +193,7 @@ static const struct option counter_rows[] = {
          "Name of the new column. If the input already has a column of this name, that "
          "column is used; this is how scoring requests supply the counter."},
     {"of", OPTION_STRINGS, AT(counter_cfg, of),
-     .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
+     .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY | OPTION_RANGES,
      .help = "Columns or expressions to group by. For example, [user_id, date] counts a "
              "user's "
              "earlier rows on the same day."},
@@ -221,7 +221,7 @@ static const struct option slot_rows[] = {
          "Order within an item: slot:value (name_first) or value:slot (value_first)."},
     {"separator", OPTION_STRING, .def = "\" \"", AT(slot_cfg, separator),
      .flags = OPTION_NOT_EMPTY, .help = "Separator between the items of a row."},
-    {"fixed", OPTION_STRINGS, .def = "[]", AT(slot_cfg, fixed),
+    {"fixed", OPTION_STRINGS, .def = "[]", AT(slot_cfg, fixed), .flags = OPTION_RANGES,
      .help = "Names of the positional values that precede the slots in each row, for "
              "example [id, "
              "click]."},
@@ -286,6 +286,12 @@ static const struct option data_rows[] = {
      .help = "Keeps hexadecimal ids that look like numbers, such as 12e4, unchanged with "
              "values: normalized. With false, 12e4 and 120000 are one id. Changing this "
              "key requires retraining."},
+    {"typed_values", OPTION_BOOL, .def = "false", .def_v2 = "true",
+     AT(data_cfg, values.typed), .shapes = SHAPES_DATA | SHAPES_MODEL,
+     .unhashed = "false",
+     .help = "Reads typed values by their value, with values: normalized. The JSON or "
+             "Parquet number 3.10 is the id 3.1, and an ISO timestamp is one id in every "
+             "spelling and time zone. Changing this key requires retraining."},
     {"decimal", OPTION_ENUM, .def = "open", .names = decimals,
      AT(data_cfg, values.decimal), .shapes = SHAPES_DATA | SHAPES_MODEL,
      .unhashed = "open",

@@ -14,4 +14,11 @@
 /* A key that only says where or how fast a job runs, or what it logs and saves. */
 #define OPERATIONAL .shapes = SHAPES_NOTHING, .flags = OPTION_RESUMABLE
 
+/* option_features.c */
+extern const struct option_group option_feature, option_table;
+extern const struct option_group option_sparse_optimizer, option_dense_optimizer;
+/* option_model.c */
+extern const struct option_group option_model, option_task;
+extern const char *const option_activations[];
+
 #endif

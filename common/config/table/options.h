@@ -1,7 +1,7 @@
 /* The one table of everything a configuration may say. Each key has its type,
  * place in struct settings, default, range, unit and help; from it come parsing,
  * --set, range errors, `config explain`, docs/configuration.md and the JSON
- * Schema. The rows are in option_table.c. */
+ * Schema. The rows are in the files option_*.c. */
 #ifndef MTPS_CONFIG_TABLE_OPTIONS_H
 #define MTPS_CONFIG_TABLE_OPTIONS_H
 
@@ -45,6 +45,7 @@ enum option_flags {
     OPTION_JOIN = 128,     /* ... but has columns and lines of its own */
     OPTION_COMMAND = 256,  /* strings: one text is cut into arguments (command.h) */
     OPTION_RESUMABLE = 512, /* may change on resume; on a mapping: with all keys inside */
+    OPTION_RANGES = 1024,   /* a list of columns: loading expands C1..26 (load/ranges.c) */
 };
 
 /* What a key's value shapes. Resuming, scoring and `mtps compare` have no lists of keys: they

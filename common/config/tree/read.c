@@ -177,7 +177,9 @@ static enum status check_identifier(const struct reading *r, const struct node *
     for (const char *c = text; *c && fits; c++) fits = *c != '/' && (unsigned char)*c >= ' ';
     if (fits) return ST_OK;
     config_fail(r->err, value->at, "%s: '%.60s' is not a valid name", r->path, text);
-    return error_hint(r->err, ST_USAGE, "a name must have 1 to 255 bytes and must not contain '/'");
+    bool feature = strncmp(r->path, "features.", strlen("features.")) == 0;
+    return error_hint(r->err, ST_USAGE, "a name must have 1 to 255 bytes and must not contain '/'%s",
+                      feature ? "; to read such a column, choose another name and give it as `column`" : "");
 }
 
 static enum status check_string(const struct reading *r, const struct node *value)

@@ -37,6 +37,11 @@ struct expr_scratch; /* memory of strings made while evaluating */
  * known column or function as hint. */
 enum status expr_parse(const struct text_cfg *text, const char *const *known,
                        size_t n_known, struct expr **out, struct error *err) MUST_USE;
+/* The same, faster for many columns: `index` is the set of the names in `known`. */
+struct text_set;
+enum status expr_parse_indexed(const struct text_cfg *text, const char *const *known,
+                               size_t n_known, const struct text_set *index,
+                               struct expr **out, struct error *err) MUST_USE;
 void expr_destroy(struct expr *e);
 
 /* Columns the expression reads, each once; the order of expr_eval's inputs. */

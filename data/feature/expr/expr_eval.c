@@ -30,7 +30,7 @@ static enum status misfit(const struct expr *e, size_t column, struct text t, en
 static bool same_id(const struct expr *e, struct text t, struct expr_scratch *scratch, struct expr_cell *out)
 {
     char buf[VALUES_ID];
-    struct text id = values_id_by(e->values, t, buf);
+    struct text id = values_operand(e->values, t, buf);
     if (id.s == buf) {
         char *kept = expr_text_take(scratch, id.n);
         if (!kept) return false;

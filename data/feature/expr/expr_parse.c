@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/containers/sets.h"
 #include "common/base/text/nearest.h"
 #include "data/feature/expr/expr_build.h"
 #include "data/feature/expr/expr_lex.h"
@@ -21,6 +22,7 @@ struct parser {
     const struct text_cfg *cfg;
     const char *const *known;
     size_t n_known;
+    const struct text_set *index; /* of known, or NULL */
     struct expr_lexer lexer;
     struct expr_token now; /* the word looked at */
     struct expr_build build;
@@ -199,11 +201,12 @@ static bool typed(struct parser *p, enum expr_type type, size_t at, struct expr_
 
 /* ---- names ---- */
 
-static const char *find_known(const struct parser *p, struct text name)
+static bool is_known(const struct parser *p, struct text name)
 {
+    if (p->index) return text_set_find(p->index, name) != SET_NONE;
     for (size_t i = 0; i < p->n_known; i++)
-        if (raw_text_equal(raw_text_of(p->known[i]), name)) return p->known[i];
-    return NULL;
+        if (raw_text_equal(raw_text_of(p->known[i]), name)) return true;
+    return false;
 }
 
 static const struct function *find_function(struct text name)
@@ -232,14 +235,13 @@ static bool hint_nearest(struct parser *p, struct text name, bool function_only)
 static bool parse_column(struct parser *p, struct text name, size_t at,
                          struct expr_part *out)
 {
-    const char *kept = find_known(p, name);
-    if (!kept && p->known) {
+    if (p->known && !is_known(p, name)) {
         char what[120], word[80];
         snprintf(what, sizeof what, "there is no column %s", shown(name, word));
         fail(p, at, what);
         return hint_nearest(p, name, false);
     }
-    kept = arena_strndup(p->arena, name.s, name.n);
+    const char *kept = arena_strndup(p->arena, name.s, name.n);
     size_t column;
     if (!kept || !expr_build_column(&p->build, kept, at, &column)) return fail_memory(p);
     *out = (struct expr_part){p->build.column_type[column], at, p->build.n_code + 1};
@@ -406,7 +408,7 @@ static bool parse_word(struct parser *p, struct expr_part *out)
     bool call = false;
     if (t.kind == TOKEN_NAME && !take(p, "(", &call)) return false;
     if (call) return parse_call(p, t.text, t.at, out);
-    if (!find_known(p, t.text)) {
+    if (!is_known(p, t.text)) {
         if (expr_token_is(&t, "true") || expr_token_is(&t, "false"))
             return parse_constant(p, expr_cell_int(t.text.s[0] == 't'), TYPE_NUMBER, t.at,
                                   out);
@@ -623,7 +625,7 @@ static bool parse_all(struct parser *p, struct expr *e)
 {
     struct text whole = {p->cfg->text, strlen(p->cfg->text)};
     struct expr_part part;
-    if (find_known(p, whole)) {
+    if (is_known(p, whole)) {
         if (!parse_column(p, whole, 0, &part)) return false;
     } else {
         if (whole.n > EXPR_TEXT_MAX)
@@ -643,12 +645,20 @@ static bool parse_all(struct parser *p, struct expr *e)
 enum status expr_parse(const struct text_cfg *text, const char *const *known,
                        size_t n_known, struct expr **out, struct error *err)
 {
+    return expr_parse_indexed(text, known, n_known, NULL, out, err);
+}
+
+enum status expr_parse_indexed(const struct text_cfg *text, const char *const *known,
+                               size_t n_known, const struct text_set *index,
+                               struct expr **out, struct error *err)
+{
     struct arena *arena;
     TRY(arena_create(&arena, err));
     struct expr *e = arena_take(arena, 1, sizeof *e);
     struct parser p = {.cfg = text,
                        .known = known,
                        .n_known = n_known,
+                       .index = index,
                        .arena = arena,
                        .err = err,
                        .status = ST_OK};

@@ -199,11 +199,19 @@ bool values_is_hex_number(struct text t)
     return end == t.n;
 }
 
-struct text values_id_by(const struct values_cfg *cfg, struct text t, char *buf)
+struct text values_operand(const struct values_cfg *cfg, struct text t, char *buf)
 {
     if (!values_normalized(cfg)) return t;
     struct text id = values_id(t, buf);
     return id.s == buf && cfg->hex_ids && values_is_hex_number(t) ? t : id;
+}
+
+struct text values_id_by(const struct values_cfg *cfg, struct text t, char *buf)
+{
+    if (values_normalized(cfg) && cfg->typed && t.n >= 16 && t.s[4] == '-' &&
+        t.s[7] == '-')
+        return values_timestamp_id(cfg, t, buf);
+    return values_operand(cfg, t, buf);
 }
 
 bool values_differ(struct text t)
@@ -386,7 +394,11 @@ enum values_result values_number(const struct values_cfg *cfg, struct text t,
     struct text id = values_id(t, buf);
     if (id.n == 1 && (t.s[0] | 0x20) >= 'a')
         return text_number(id, out) ? VALUES_OK : VALUES_INVALID; /* true, false */
-    return parse_formatted(cfg, t, out);
+    enum values_result result = parse_formatted(cfg, t, out);
+    double seconds;
+    if (result != VALUES_INVALID || !values_duration(t, &seconds)) return result;
+    *out = (struct value){.kind = VALUE_FLOAT, .f = seconds};
+    return VALUES_OK;
 }
 
 const char *values_why(enum values_result result, bool time)

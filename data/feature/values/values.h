@@ -69,10 +69,27 @@ static inline bool values_may_compose(struct text t)
 enum { VALUES_ID = 48 };
 struct text values_id(struct text t, char *buf);
 /* The id of a text under a configuration: t itself with as_written, else values_id(),
- * except that data.hex_ids keeps texts such as 12e4. */
+ * except that data.hex_ids keeps texts such as 12e4, and that data.typed_values applies
+ * values_timestamp_id(). */
 struct text values_id_by(const struct values_cfg *cfg, struct text t, char *buf);
+/* The same for the input of an expression, where a timestamp keeps its characters so that
+ * substr() finds them. */
+struct text values_operand(const struct values_cfg *cfg, struct text t, char *buf);
+/* An ISO timestamp in UTC, as 2026-01-05 21:10:07.25, or as its date at midnight. Any other
+ * text is returned unchanged. */
+struct text values_timestamp_id(const struct values_cfg *cfg, struct text t, char *buf);
 /* Whether t is digits, an e and digits: a hexadecimal id that is also a number. */
 bool values_is_hex_number(struct text t);
+
+/* The text of a cell that its format marks as a number, such as a JSON number. With
+ * data.typed_values it is the text that the same number has in a request: 3.10 is 3.1, and
+ * 12e4 is 120000. Its point never separates thousands. buf has VALUES_ID bytes. */
+struct text values_typed_number(const struct values_cfg *cfg, struct text t, char *buf);
+
+/* Whether a value of type bytes would be damaged if it were normalized as a text. */
+bool values_is_binary(struct text t);
+/* Writes such a value with \xNN escapes into out[4 * t.n], and returns the length. */
+size_t values_escape_binary(struct text t, char *out);
 
 /* Whether normalized would read this id differently from as_written, or reject it. */
 bool values_differ(struct text t);
@@ -95,6 +112,8 @@ enum values_result {
 /* Parses a number. With as_written this is text_number(). */
 enum values_result values_number(const struct values_cfg *cfg, struct text t,
                                  struct value *out);
+/* Parses PT1M30S or "0 days 00:01:30". values_number() reads these as seconds. */
+bool values_duration(struct text t, double *seconds);
 /* Parses a time into seconds since 1970-01-01 00:00 UTC. The default zone is UTC. */
 enum values_result values_time(const struct values_cfg *cfg, struct text t,
                                double *seconds);

@@ -303,7 +303,9 @@ enum values_result values_time(const struct values_cfg *cfg, struct text t,
     t = values_trim(t);
     if (values_missing(t) || (t.n == 2 && !memcmp(t.s, "NA", 2))) return VALUES_NONE;
     if (parse_yymmddhh(t, seconds)) return VALUES_OK;
-    if (text_number(t, &v) && value_number(&v, &number)) {
+    bool comma = cfg && cfg->decimal == DECIMAL_COMMA && memchr(t.s, ',', t.n);
+    bool is_number = comma ? values_number(cfg, t, &v) == VALUES_OK : text_number(t, &v);
+    if (is_number && value_number(&v, &number)) {
         /* 46027.38 is a day of 2026 in a spreadsheet, but 1970-01-01 as a Unix time. */
         bool date = number >= 19000101 && number <= 21001231;
         if (number > 0 && number < 1e8 && !date) return VALUES_TOO_SMALL;

@@ -22,7 +22,8 @@ struct raw_json {
     struct raw_names mappings; /* while names are collected: objects read whole */
     char *line;                /* a copy of the row, in which strings are decoded */
     size_t capacity;
-    char name[NAME_BYTES]; /* dotted name of the current member */
+    char (*numbers)[VALUES_ID]; /* [columns] numbers that are rewritten */
+    char name[NAME_BYTES];      /* dotted name of the current member */
 };
 
 /* Finds the columns from which a feature reads weighted ids. */
@@ -47,6 +48,8 @@ enum status raw_json_create(const struct raw_wanted *want, struct raw_json **out
     if (!j) return mem_error(err, "JSON reader", sizeof *j);
     enum status st = raw_cells_init(&j->cells, want, err);
     if (st == ST_OK) st = raw_lists_init(&j->lists, want->source, &j->cells.names, err);
+    j->numbers = mem_array(want->n + 1, sizeof *j->numbers);
+    if (st == ST_OK && !j->numbers) st = mem_error(err, "JSON reader", want->n);
     if (st == ST_OK && want->collect) st = find_mappings(j, want->source, err);
     if (st != ST_OK) {
         raw_json_destroy(j);
@@ -63,6 +66,7 @@ void raw_json_destroy(struct raw_json *j)
     raw_lists_close(&j->lists);
     raw_names_close(&j->mappings);
     mem_free(j->line);
+    mem_free(j->numbers);
     mem_free(j);
 }
 
@@ -92,6 +96,12 @@ static enum status read_member(struct raw_json *j, struct jsonin *r, size_t n,
     } else if (split && jsonin_peek(r) == JSONIN_ARRAY) {
         if (raw_lists_read(&j->lists, r, split, &value))
             raw_cells_put(&j->cells, index, value, from);
+    } else if (jsonin_peek(r) == JSONIN_NUMBER) {
+        if (!raw_lists_value(r, &value)) return ST_OK;
+        raw_cells_put(
+            &j->cells, index,
+            values_typed_number(j->cells.want.source->values, value, j->numbers[index]),
+            (size_t)(value.s - j->line));
     } else if (raw_lists_value(r, &value)) {
         raw_cells_put(&j->cells, index, value, (size_t)(value.s - j->line));
     }

@@ -35,8 +35,9 @@ struct source_hash stored_stats_recipe(const struct join_cfg *join)
     struct source_hash h = source_hash_contents();
     raw_items_hash(&h, s);
     source_hash_add(&h, numbers, sizeof numbers);
-    if (s->values && s->values->reading == READ_NORMALIZED && s->values->hex_ids)
-        source_hash_text(&h, "hex_ids");
+    bool normalized = s->values && s->values->reading == READ_NORMALIZED;
+    if (normalized && s->values->hex_ids) source_hash_text(&h, "hex_ids");
+    if (normalized && s->values->typed) source_hash_text(&h, "typed_values");
     for (size_t i = 0; i < s->files.n; i++) source_hash_text(&h, s->files.v[i]);
     for (size_t i = 0; i < s->command.n; i++) source_hash_text(&h, s->command.v[i]);
     for (size_t i = 0; i < width_of(join); i++) source_hash_text(&h, name_of(join, i));

@@ -257,9 +257,6 @@ static void features_do_not_contradict_themselves(void **state)
     feature_refused("{name: a, kind: dense, transform: {clip: [3, 1]}}",
                     "c.yaml:6:46: features.a.transform: clip: the lower bound must be less than "
                     "the upper bound", NULL);
-    feature_refused("{name: default}",
-                    "c.yaml:6:5: features.default: a table cannot be named 'default', because "
-                    "tables.default holds the defaults of all tables", NULL);
     feature_refused("{name: a, weight_split: ':'}",
                     "c.yaml:6:5: features.a: 'weight_split' applies to the items of a list, so "
                     "it needs 'split'", NULL);

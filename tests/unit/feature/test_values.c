@@ -120,7 +120,7 @@ static void check_line(const char *table, char cells[CELLS][CELL], size_t n)
         show_fn *show = strstr(table, "`decimal`") ? show_number : show_time;
         for (size_t i = 1; i < n; i++) {
             struct values_cfg cfg = {READ_NORMALIZED, (enum decimal_sign)(i - 1),
-                                     (enum date_order)(i - 1), false};
+                                     (enum date_order)(i - 1), false, false};
             check(table, cells[0], show(&cfg, t), cells[i]);
         }
     }
@@ -415,7 +415,7 @@ static void test_random_texts(void **state)
         text = realloc(text, n ? n : 1); /* so that a sanitizer sees the end */
         struct text t = {text, n}, item;
         struct values_cfg cfg = {READ_NORMALIZED, (enum decimal_sign)(round % 3),
-                                 (enum date_order)(round % 3), false};
+                                 (enum date_order)(round % 3), false, false};
         struct value v;
         double seconds;
         struct text one = values_id(t, id);

@@ -1,0 +1,181 @@
+/* Finds keys that are set but have no effect. A key that has its default value is never
+ * reported, because a printed configuration contains every key. */
+#include <string.h>
+
+#include "common/base/containers/buffer.h"
+#include "common/config/config.h"
+
+/* Warns about the key at `path` if `unused` holds. */
+static enum status warn_if(struct settings *s, bool unused, const char *path,
+                           const char *reason, struct error *err)
+{
+    bool is_default;
+    if (!unused || !config_given(s, path)) return ST_OK;
+    return config_warn(s, err, config_origin(s, path, &is_default), "%s has no effect %s",
+                       path, reason);
+}
+
+/* ---- data ---- */
+
+static bool any_source(const struct settings *s, bool (*has)(enum source_format))
+{
+    const struct data_cfg *d = &s->data;
+    const struct source_cfg *sources[] = {&d->train, &d->eval, &d->valid.source,
+                                          &s->pretrain.data};
+    for (size_t i = 0; i < sizeof sources / sizeof *sources; i++)
+        if (sources[i]->files.n && has(sources[i]->format)) return true;
+    for (size_t j = 0; j < d->n_joins; j++)
+        if (has(d->joins[j].source.format)) return true;
+    return false;
+}
+
+static bool is_slot(enum source_format format)
+{
+    return format == SOURCE_SLOT;
+}
+
+static bool is_delimited(enum source_format format)
+{
+    return !source_names_values(format);
+}
+
+static enum status check_reading(struct settings *s, struct error *err)
+{
+    const struct data_cfg *d = &s->data;
+    const struct slot_cfg *slot = &d->slot;
+    bool as_written = d->values.reading == READ_AS_WRITTEN;
+    const char *reason = "with data.values: as_written";
+    TRY(warn_if(s, as_written && d->values.decimal != DECIMAL_OPEN, "data.decimal",
+                reason, err));
+    TRY(warn_if(s, as_written && d->values.dates != DATES_OPEN, "data.dates", reason,
+                err));
+    bool slot_set = slot->order != SLOT_NAME_FIRST || slot->fixed.n ||
+                    strcmp(slot->separator, " ") != 0;
+    TRY(warn_if(s, slot_set && !any_source(s, is_slot), "data.slot",
+                "without format: slot", err));
+    if (any_source(s, is_delimited)) return ST_OK;
+    reason = "in formats other than csv and tsv";
+    TRY(warn_if(s, d->train.quotes != QUOTES_DOUBLE, "data.quotes", reason, err));
+    TRY(warn_if(s, d->train.backslash, "data.backslash", reason, err));
+    TRY(warn_if(s, d->train.short_rows, "data.short_rows", reason, err));
+    return warn_if(s, strcmp(d->train.delimiter, ",") != 0, "data.delimiter", reason,
+                   err);
+}
+
+/* ---- features and tasks ---- */
+
+/* Returns the first key of the feature that has no effect, or NULL. */
+static const char *unused_feature_key(const struct feature_cfg *f, const char **reason)
+{
+    if (f->kind != FEATURE_ID) return NULL;
+    *reason = "without `split`, because the feature is a single id";
+    if (!f->split && !f->multi && f->max_len) return "max_len";
+    if (!f->split && !f->multi && (f->pool == POOL_MEAN || f->pool == POOL_SQRTN))
+        return "pool";
+    *reason = "without max_len";
+    if (f->keep != KEEP_FIRST && !f->max_len) return "keep";
+    *reason = "on a cross, which takes its ids from the two crossed features";
+    if (f->cross.n && f->has_missing) return "missing";
+    if (f->cross.n && f->key != KEY_HASH) return "key";
+    *reason = "with bucketize";
+    return f->bucketize && f->key != KEY_HASH ? "key" : NULL;
+}
+
+static enum status check_elements(struct settings *s, struct error *err)
+{
+    for (size_t i = 0; i < s->n_features; i++) {
+        const struct feature_cfg *f = &s->features[i];
+        const char *reason, *key = unused_feature_key(f, &reason);
+        if (key)
+            TRY(config_warn(s, err, f->at, "features.%s.%s has no effect %s",
+                            f->names.v[0], key, reason));
+    }
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        const struct task_cfg *t = &s->tasks[k];
+        if (t->loss != LOSS_HUBER && t->huber_delta != 1)
+            TRY(config_warn(s, err, t->at,
+                            "tasks.%s.huber_delta has no effect without loss: huber",
+                            t->name));
+    }
+    return ST_OK;
+}
+
+/* ---- model and training ---- */
+
+static bool type_uses(const struct settings *s, const struct option *o)
+{
+    return !o->models || (o->models & FOR(s->model.type));
+}
+
+static const struct option_group *model_keys(void)
+{
+    return option_find(&option_root, "model")->group;
+}
+
+/* These keys add a part to the model, unlike the sizes that a file keeps for other types. */
+static enum status check_parts(struct settings *s, struct error *err)
+{
+    const struct model_cfg *m = &s->model;
+    const char *reason =
+        arena_printf(s->arena, "with model type %s", model_type_name(m->type));
+    if (!reason) return config_no_memory(err);
+    bool crosses = type_uses(s, option_find(model_keys(), "cross"));
+    TRY(warn_if(s, !crosses && m->cross_layers, "model.cross.layers", reason, err));
+    TRY(warn_if(s, m->cross_rank && !m->cross_layers && m->type != MODEL_LR,
+                "model.cross.rank", "without model.cross.layers", err));
+    /* check_model() has set model.members to 1 for this type. */
+    bool ensemble = strcmp(config_node(s, "model.members")->text, "1") != 0;
+    return warn_if(s, m->type == MODEL_TWO_TOWER && ensemble, "model.members", reason,
+                   err);
+}
+
+enum status check_unused(struct settings *s, struct error *err)
+{
+    TRY(check_reading(s, err));
+    TRY(check_elements(s, err));
+    return check_parts(s, err);
+}
+
+/* ---- sizes for other model types ---- */
+
+static bool is_default_value(const struct option *o, const struct node *value)
+{
+    if (value->kind == NODE_LIST) return o->def && !value->n;
+    if (value->kind == NODE_SCALAR) return o->def && strcmp(o->def, value->text) == 0;
+    return false;
+}
+
+/* Whether the value, or a key inside it, differs from its default. */
+static bool is_set(const struct option *o, const struct node *value)
+{
+    if (value->at.file && strcmp(value->at.file, "default") == 0) return false;
+    if (value->kind != NODE_MAP) return !is_default_value(o, value);
+    if (o->type == OPTION_CHOICE && strcmp(value->keys[0]->text, o->def) != 0)
+        return true;
+    for (size_t i = 0; i < value->n; i++)
+        if (is_set(option_find(o->group, value->keys[i]->text), value->items[i]))
+            return true;
+    return false;
+}
+
+static void list_unused(const struct settings *s, const struct option_group *group,
+                        const struct node *map, const char *outer, struct buffer *out)
+{
+    for (size_t i = 0; i < map->n; i++) {
+        const struct option *o = option_find(group, map->keys[i]->text);
+        if (!is_set(o, map->items[i])) continue;
+        if (!type_uses(s, o))
+            buffer_printf(out, "%smodel.%s%s%s", out->n ? ", " : "", outer,
+                          *outer ? "." : "", o->key);
+        else if (o->type == OPTION_GROUP)
+            list_unused(s, o->group, map->items[i], o->key, out);
+    }
+}
+
+enum status settings_unused_model_keys(const struct settings *s, char **out,
+                                       struct error *err)
+{
+    struct buffer keys = {0};
+    list_unused(s, model_keys(), config_node(s, "model"), "", &keys);
+    return buffer_take(&keys, out, err);
+}

@@ -1,0 +1,328 @@
+/* Rows of the option table for `features`, `tables` and the optimisers. */
+#include "common/config/table/option_rows.h"
+
+#define ID FOR(FEATURE_ID)
+#define DENSE FOR(FEATURE_DENSE)
+#define ONE_HOT FOR(FEATURE_ONE_HOT)
+
+static const char *const feature_kinds[] = {"id", "dense", "one_hot", NULL};
+static const char *const keep_sides[] = {"first", "last", NULL};
+static const char *const key_kinds[] = {"hash", "uint64", NULL};
+
+static const struct option attention_rows[] = {
+    {"target", OPTION_STRING, AT(attention_cfg, target), .flags = OPTION_REQUIRED,
+     .help =
+         "The feature that the list attends to, such as the candidate item. It must be a "
+         "single-valued id feature with the same embedding dim."},
+    {"layers", OPTION_SIZES, .def = "[36]", .min = 1, .max = 65536, .unit = "units",
+     AT(attention_cfg, layers),
+     .help = "Hidden layer widths of the network that computes the attention weights."},
+    {"activation", OPTION_ENUM, .def = "relu", .names = option_activations,
+     AT(attention_cfg, activation), .help = "Activation after every hidden layer."},
+};
+static const struct option_group attention = {ROWS(attention_rows)};
+
+static const struct option pool_rows[] = {
+    {"sum", OPTION_NOTHING, .value = POOL_SUM, .help = "The sum of the embeddings."},
+    {"mean", OPTION_NOTHING, .value = POOL_MEAN, .help = "The mean of the embeddings."},
+    {"sqrtn", OPTION_NOTHING, .value = POOL_SQRTN,
+     .help = "The sum of the embeddings, divided by the square root of their number."},
+    {"attention", OPTION_GROUP, .group = &attention, .value = POOL_ATTENTION,
+     .help = "A weighted sum, as in DIN: a small network computes each weight from the "
+             "embedding "
+             "and the target's embedding. Model type lr has no embeddings and uses the "
+             "plain sum."},
+};
+static const struct option_group pool = {ROWS(pool_rows)};
+
+static const struct option feature_rows[] = {
+    {"name", OPTION_NAME, .def_text = "none; give name or names", AT(feature_cfg, names),
+     .flags = OPTION_NOT_EMPTY | OPTION_IDENTIFIER,
+     .help = "Name of the feature. It is also the default name of its column and of its "
+             "embedding table."},
+    {"names", OPTION_STRINGS, .def_text = "none; give name or names",
+     AT(feature_cfg, names), FLAG(feature_cfg, is_group),
+     .flags = OPTION_NOT_EMPTY | OPTION_IDENTIFIER,
+     .help =
+         "Defines several features with the same settings. An entry may be a range "
+         "(feat0..17) or a pattern (user_*) over the input columns, including joined "
+         "ones. A "
+         "pattern skips columns that a label, `present`, `row_weight` or another feature "
+         "reads."},
+    {"except", OPTION_STRINGS, .def_text = "none", AT(feature_cfg, except),
+     .flags = OPTION_RANGES,
+     .help = "Names, ranges or patterns to exclude from `names`."},
+    {"kind", OPTION_ENUM, .def = "id", .names = feature_kinds, AT(feature_cfg, kind),
+     .help =
+         "Kind of the feature. id: a categorical value that is looked up in an embedding "
+         "table. dense: a number, or a vector of `width` numbers. one_hot: one input for "
+         "each distinct value in the training rows."},
+    {"column", OPTION_STRING, .def_text = "the feature's name", AT(feature_cfg, column),
+     .flags = OPTION_NOT_EMPTY, .help = "Input column."},
+    {"expr", OPTION_TEXT, .def_text = "a column", AT(feature_cfg, expr),
+     .help = "Computes the value from an expression instead of reading a column "
+             "(docs/expressions.md)."},
+    {"cross", OPTION_STRINGS, .def_text = "a column", AT(feature_cfg, cross), .kinds = ID,
+     .flags = OPTION_NOT_EMPTY | OPTION_RANGES,
+     .help = "Makes a feature cross of two id features: each pair of their values is one "
+             "id."},
+    {"bucketize", OPTION_COUNT, .min = 2, .max = 65536, .unit = "buckets",
+     .def_text = "no buckets", AT(feature_cfg, bucketize), .kinds = ID,
+     .help =
+         "Turns a number into an id by quantile bucketing, with this many buckets. The "
+         "boundaries are fitted on the training rows."},
+    {"split", OPTION_STRING, .def_text = "one value", AT(feature_cfg, split), .kinds = ID,
+     .flags = OPTION_NOT_EMPTY,
+     .help = "Separator that splits the value into a list, which makes the feature "
+             "multi-valued."},
+    {"weight_split", OPTION_STRING, .def_text = "items have no weights",
+     AT(feature_cfg, weight_split), .kinds = ID, .unhashed = "",
+     .help =
+         "Separator between id and weight in list items such as `id:weight`. Its last "
+         "occurrence in an item counts. An item without it has weight 1 "
+         "(docs/models.md)."},
+    {"keep", OPTION_ENUM, .def = "first", .names = keep_sides, AT(feature_cfg, keep),
+     .kinds = ID,
+     .help = "Which end of a list is kept when the list is longer than `max_len`."},
+    {"max_len", OPTION_COUNT, .def = "0", .max = 65536, .unit = "values",
+     AT(feature_cfg, max_len), .kinds = ID,
+     .help = "Maximum number of list items that are used. 0: no limit."},
+    {"pool", OPTION_CHOICE, .def = "sum", .group = &pool, AT(feature_cfg, pool),
+     N_AT(feature_cfg, attention), .kinds = ID,
+     .help = "How the embeddings of a list are pooled into one vector. An empty list "
+             "gives the "
+             "zero vector."},
+    {"table", OPTION_STRING, .def_text = "the feature's name", AT(feature_cfg, table),
+     .kinds = ID, .flags = OPTION_NOT_EMPTY | OPTION_IDENTIFIER,
+     .help = "Name of the embedding table. Features that name the same table share their "
+             "embeddings."},
+    {"dim", OPTION_COUNT, .min = 1, .max = 4096, .unit = "floats",
+     .def_text = "the table's dim", AT(feature_cfg, dim), .kinds = ID,
+     .help =
+         "Embedding dimension. Shorthand for tables.TABLE.dim of the feature's table."},
+    {"key", OPTION_ENUM, .def_text = "hash; uint64 for values of slots",
+     .names = key_kinds, AT(feature_cfg, key), .kinds = ID,
+     .help = "How an id becomes the key of an embedding row. hash: a 64-bit hash of its "
+             "text. "
+             "uint64: the id itself, which must be an integer from 0 to 2^64 - 1."},
+    {"width", OPTION_COUNT, .def = "1", .min = 1, .max = 65536, .unit = "numbers",
+     AT(feature_cfg, width), .kinds = DENSE,
+     .help = "Length of a vector, such as a content embedding. Its column contains an "
+             "array or a "
+             "list of exactly this many numbers (docs/values.md)."},
+    {"transform", OPTION_TRANSFORMS, .def = "[]", .kinds = DENSE,
+     .help = "Transforms, applied in order: log1p, standardize, minmax, {clip: [low, "
+             "high]}. The "
+             "statistics of standardize and minmax are fitted on the training rows and "
+             "stored in "
+             "the checkpoint."},
+    {"default", OPTION_REAL, .def = "0", .word = "mean", AT(feature_cfg, default_value),
+     FLAG(feature_cfg, default_mean), .kinds = DENSE,
+     .help = "Replaces a missing value before the transforms: a number, or `mean` for "
+             "the mean "
+             "of the training rows."},
+    {"max_levels", OPTION_COUNT, .def = "1000", .min = 1, .max = 65536, .unit = "values",
+     AT(feature_cfg, max_levels), .kinds = ONE_HOT,
+     .help = "Maximum number of one-hot inputs. The most frequent values get them."},
+    {"missing", OPTION_STRINGS, .def_text = "the source's `missing`",
+     AT(feature_cfg, missing), FLAG(feature_cfg, has_missing),
+     .help = "Strings that count as a missing value of this feature. They replace the "
+             "source's "
+             "`missing`."},
+};
+const struct option_group option_feature = {ROWS(feature_rows), ELEMENT(feature_cfg),
+                                            .max_elements = 65536};
+
+#define LR(default)                                                                      \
+    {                                                                                    \
+        "lr", OPTION_REAL, .def = default, .min = 0, .max = 1e6, AT(optimizer_cfg, lr),  \
+                           .help = "Learning rate."                                      \
+    }
+#define EPS(default)                                                                     \
+    {                                                                                    \
+        "eps", OPTION_REAL, .def = default, .min = 0, .max = 1, AT(optimizer_cfg, eps),  \
+                            .help = "Added to the denominator for numerical stability."  \
+    }
+#define ACCUMULATOR(default)                                                             \
+    {                                                                                    \
+        "initial_accumulator", OPTION_REAL,                                              \
+            .def = default, .min = 0, .max = 1e6,                                        \
+            AT(optimizer_cfg, initial_accumulator),                                      \
+            .help = "Initial value of the sum of squared gradients."                     \
+    }
+#define BETAS                                                                            \
+    {"beta1",                                                                            \
+     OPTION_REAL,                                                                        \
+     .def = "0.9",                                                                       \
+     .min = 0,                                                                           \
+     .max = 0.999999,                                                                    \
+     AT(optimizer_cfg, beta1),                                                           \
+     .help = "Decay rate of the first moment."},                                         \
+    {                                                                                    \
+        "beta2", OPTION_REAL, .def = "0.999", .min = 0, .max = 0.999999,                 \
+                              AT(optimizer_cfg, beta2),                                  \
+                              .help = "Decay rate of the second moment."                 \
+    }
+#define PENALTY(key, field, what)                                                        \
+    {                                                                                    \
+        key, OPTION_REAL, .def = "0", .min = 0, .max = 1e6, AT(optimizer_cfg, field),    \
+                          .help = what                                                   \
+    }
+#define FTRL(rate)                                                                       \
+    LR(rate),                                                                            \
+        {"beta",                                                                         \
+         OPTION_REAL,                                                                    \
+         .def = "1e-4",                                                                  \
+         .min = 0,                                                                       \
+         .max = 1e6,                                                                     \
+         AT(optimizer_cfg, beta),                                                        \
+         .flags = OPTION_ABOVE_MIN,                                                      \
+         .help = "Added to the denominator, the root of the summed squared gradients."}, \
+        PENALTY(                                                                         \
+            "l1", l1,                                                                    \
+            "L1 regularisation: it sets weights with small gradients to exactly 0."),    \
+        PENALTY("l2", l2, "L2 regularisation: it shrinks weights towards 0.")
+#define WEIGHT_DECAY                                                                     \
+    {                                                                                    \
+        "weight_decay", OPTION_REAL, .def = "0", .min = 0, .max = 1e6,                   \
+                                     AT(optimizer_cfg, weight_decay),                    \
+                                     .help = "Decoupled weight decay: each update "      \
+                                             "subtracts lr * weight_decay * weight."     \
+    }
+
+static const struct option sparse_sgd_rows[] = {LR("0.1")};
+static const struct option sparse_adagrad_rows[] = {LR("0.1"), ACCUMULATOR("1e-7"),
+                                                    EPS("1e-10")};
+static const struct option sparse_adam_rows[] = {LR("0.001"), BETAS, EPS("1e-8")};
+static const struct option sparse_ftrl_rows[] = {FTRL("0.1")};
+static const struct option dense_sgd_rows[] = {LR("0.01"), WEIGHT_DECAY};
+static const struct option dense_adagrad_rows[] = {LR("0.01"), ACCUMULATOR("0.1"),
+                                                   EPS("1e-10"), WEIGHT_DECAY};
+static const struct option dense_adam_rows[] = {LR("0.001"), BETAS, EPS("1e-8"),
+                                                WEIGHT_DECAY};
+static const struct option dense_ftrl_rows[] = {FTRL("0.01")};
+static const struct option_group sparse_sgd = {ROWS(sparse_sgd_rows)};
+static const struct option_group sparse_adagrad = {ROWS(sparse_adagrad_rows)};
+static const struct option_group sparse_adam = {ROWS(sparse_adam_rows)};
+static const struct option_group sparse_ftrl = {ROWS(sparse_ftrl_rows)};
+static const struct option_group dense_sgd = {ROWS(dense_sgd_rows)};
+static const struct option_group dense_adagrad = {ROWS(dense_adagrad_rows)};
+static const struct option_group dense_adam = {ROWS(dense_adam_rows)};
+static const struct option_group dense_ftrl = {ROWS(dense_ftrl_rows)};
+
+static const struct option sparse_optimizer_rows[] = {
+    {"sgd", OPTION_GROUP, .group = &sparse_sgd, .value = OPT_SGD,
+     .help = "Stochastic gradient descent. It needs no optimiser state."},
+    {"adagrad", OPTION_GROUP, .group = &sparse_adagrad, .value = OPT_ADAGRAD,
+     .help = "AdaGrad, with one accumulator per weight."},
+    {"rowwise_adagrad", OPTION_GROUP, .group = &sparse_adagrad,
+     .value = OPT_ROWWISE_ADAGRAD,
+     .help = "AdaGrad with one accumulator per embedding row, which sums the row's mean "
+             "squared "
+             "gradient."},
+    {"adam", OPTION_GROUP, .group = &sparse_adam, .value = OPT_ADAM,
+     .help = "Lazy Adam: an embedding row is updated only in steps whose batch contains "
+             "its id."},
+    {"ftrl", OPTION_GROUP, .group = &sparse_ftrl, .value = OPT_FTRL,
+     .help = "FTRL-Proximal: like AdaGrad, but l1 keeps weights with small gradients at "
+             "exactly "
+             "0. mtps averages gradients over the batch. To reuse beta, l1 and l2 from a "
+             "program "
+             "that sums them, divide these by train.batch_size."},
+};
+const struct option_group option_sparse_optimizer = {ROWS(sparse_optimizer_rows)};
+
+static const struct option dense_optimizer_rows[] = {
+    {"sgd", OPTION_GROUP, .group = &dense_sgd, .value = OPT_SGD,
+     .help = "Stochastic gradient descent."},
+    {"adagrad", OPTION_GROUP, .group = &dense_adagrad, .value = OPT_ADAGRAD,
+     .help = "AdaGrad, with one accumulator per weight."},
+    {"adam", OPTION_GROUP, .group = &dense_adam, .value = OPT_ADAM,
+     .help = "Adam with bias correction. With weight_decay it is AdamW."},
+    {"ftrl", OPTION_GROUP, .group = &dense_ftrl, .value = OPT_FTRL,
+     .help = "FTRL-Proximal, the same as for embedding tables."},
+};
+const struct option_group option_dense_optimizer = {ROWS(dense_optimizer_rows)};
+
+static const struct option init_rows[] = {
+    {"zero", OPTION_NOTHING, .value = INIT_ZERO, .help = "Zeros."},
+    {"normal", OPTION_REAL, .def = "1e-4", .min = 0, .max = 1e3, AT(init_cfg, scale),
+     .value = INIT_NORMAL, .help = "A normal distribution with this standard deviation."},
+    {"uniform", OPTION_REAL, .def = "0.01", .min = 0, .max = 1e3, AT(init_cfg, scale),
+     .value = INIT_UNIFORM,
+     .help = "A uniform distribution from -x to x, where x is this value."},
+    {"constant", OPTION_REAL, .def = "0", .min = -1e3, .max = 1e3, AT(init_cfg, scale),
+     .value = INIT_CONSTANT, .help = "This constant."},
+};
+static const struct option_group init = {ROWS(init_rows)};
+
+static const struct option admit_rows[] = {
+    {"min_count", OPTION_COUNT, .def = "1", .min = 1, .max = 4294967295.0,
+     .unit = "occurrences", AT(table_cfg, admit.min_count),
+     .help = "An id gets an embedding row once training has seen it this many times. "
+             "Until then "
+             "it uses the row's initial values and is not trained."},
+};
+static const struct option_group admit = {ROWS(admit_rows)};
+
+static const struct option evict_rows[] = {
+    {"unseen_days", OPTION_COUNT, .def = "0", .max = 366, .unit = "days",
+     AT(table_cfg, evict.unseen_days),
+     .help = "A hot start deletes the embedding rows and admission counts of ids that "
+             "were not "
+             "seen in this many days. Each hot start counts as one day. 0: nothing is "
+             "deleted."},
+    {"max_rows", OPTION_COUNT, .def = "0", .max = 1e12, .unit = "rows",
+     AT(table_cfg, evict.max_rows), .unhashed = "0",
+     .help =
+         "Maximum number of embedding rows on all servers together. Above it the least "
+         "recently used rows are evicted, 5 % at a time; an id that returns starts from "
+         "its "
+         "initial values. The limit is divided evenly among 1,024 hash buckets, and it "
+         "also "
+         "limits the ids that await admission. 0: no limit (docs/tables.md)."},
+    {"each_epoch", OPTION_BOOL, .def = "false", AT(table_cfg, evict.each_epoch),
+     .unhashed = "false",
+     .help = "Reinitialises the embeddings at the start of every epoch after the first. "
+             "The dense "
+             "layers keep their weights, so they can train for several epochs without "
+             "overfitting "
+             "on rare ids. train.schedule does "
+             "not apply to such a table (docs/models.md)."},
+};
+static const struct option_group evict = {ROWS(evict_rows)};
+
+static const char *const row_dtypes[] = {"f32", "bf16", NULL};
+static const struct option table_rows[] = {
+    {"dim", OPTION_COUNT, .def = "16", .min = 1, .max = 4096, .unit = "floats",
+     AT(table_cfg, dim), .help = "Embedding dimension."},
+    {"dtype", OPTION_ENUM, .def = "f32", .names = row_dtypes, AT(table_cfg, dtype),
+     .unhashed = "f32",
+     .help = "Storage type of the embeddings on the servers. bf16 halves their memory; "
+             "it has 8 "
+             "significant bits and uses stochastic rounding, so small updates count on "
+             "average. "
+             "Optimiser state, checkpoints and the weights of the wide part stay f32 "
+             "(docs/tables.md)."},
+    {"init", OPTION_CHOICE, .def = "{normal: 1e-4}", .group = &init,
+     AT(table_cfg, init.kind), N_AT(table_cfg, init),
+     .help = "Initialiser of the embeddings. The values depend only on the seed, the "
+             "table, the "
+             "id and the index within the row."},
+    {"optimizer", OPTION_CHOICE, .def = "adagrad", .group = &option_sparse_optimizer,
+     AT(table_cfg, optimizer.kind), N_AT(table_cfg, optimizer), .shapes = SHAPES_TRAINING,
+     .help = "Optimiser of the embeddings."},
+    {"l2", OPTION_REAL, .def = "0", .min = 0, .max = 1e3, AT(table_cfg, l2),
+     .shapes = SHAPES_TRAINING,
+     .help =
+         "L2 regularisation of the embedding rows that a batch uses. Each update adds l2 "
+         "* "
+         "weight to the gradient of such a row once, however often its id occurs. The "
+         "reported loss excludes this term."},
+    {"admit", OPTION_GROUP, .group = &admit, .shapes = SHAPES_TRAINING,
+     .help = "Admission: which ids get an embedding row (docs/tables.md)."},
+    {"evict", OPTION_GROUP, .group = &evict, .shapes = SHAPES_TRAINING,
+     .help = "Eviction: when embedding rows are deleted (docs/tables.md)."},
+};
+const struct option_group option_table = {ROWS(table_rows), ELEMENT(table_cfg),
+                                          .max_elements = 4096, .element = "TABLE"};

@@ -1,0 +1,330 @@
+/* Rows of the option table for `model` and `tasks`. */
+#include "common/config/table/option_rows.h"
+
+#define DNN (FOR(MODEL_DNN) | FOR(MODEL_WIDE_DEEP) | FOR(MODEL_DEEPFM))
+#define WIDE (FOR(MODEL_FM) | FOR(MODEL_WIDE_DEEP) | FOR(MODEL_DEEPFM))
+#define FUNNELS (FOR(MODEL_ESMM) | FOR(MODEL_AITM))
+#define BOTTOM (DNN | FOR(MODEL_SHARE_BOTTOM) | FUNNELS)
+#define ONE_POOL (FOR(MODEL_OMOE) | FOR(MODEL_MMOE))
+#define OWN_EXPERTS (FOR(MODEL_CGC) | FOR(MODEL_PLE))
+#define EXPERTS (ONE_POOL | OWN_EXPERTS)
+#define TOWERS (EXPERTS | FOR(MODEL_SHARE_BOTTOM) | FUNNELS)
+#define TWO_TOWER FOR(MODEL_TWO_TOWER)
+#define DEEP (BOTTOM | EXPERTS | TWO_TOWER)
+
+static const char *const losses[] = {
+    "bce", "mse", "huber", "weighted_logistic", "completion", "log_mse", NULL};
+const char *const option_activations[] = {"relu", "gelu", "silu", "tanh", NULL};
+static const char *const norms[] = {"none", "layer", NULL};
+static const char *const model_types[MODEL_AITM + 2] = {/* ends with NULL */
+                                                        [MODEL_LR] = "lr",
+                                                        [MODEL_FM] = "fm",
+                                                        [MODEL_DNN] = "dnn",
+                                                        [MODEL_WIDE_DEEP] = "wide_deep",
+                                                        [MODEL_DEEPFM] = "deepfm",
+                                                        [MODEL_SHARE_BOTTOM] =
+                                                            "share_bottom",
+                                                        [MODEL_OMOE] = "omoe",
+                                                        [MODEL_MMOE] = "mmoe",
+                                                        [MODEL_CGC] = "cgc",
+                                                        [MODEL_PLE] = "ple",
+                                                        [MODEL_TWO_TOWER] = "two_tower",
+                                                        [MODEL_ESMM] = "esmm",
+                                                        [MODEL_AITM] = "aitm"};
+
+/* The keys for what lies between the layers of a stack; `where` says after which of them. */
+#define BETWEEN_LAYERS(where)                                                            \
+    {"activation",                                                                       \
+     OPTION_ENUM,                                                                        \
+     .def = "relu",                                                                      \
+     .names = option_activations,                                                        \
+     AT(mlp_cfg, activation),                                                            \
+     .help = "Activation after every " where ". gelu uses the tanh approximation."},     \
+        {"norm",                                                                         \
+         OPTION_ENUM,                                                                    \
+         .def = "none",                                                                  \
+         .names = norms,                                                                 \
+         AT(mlp_cfg, norm),                                                              \
+         .help =                                                                         \
+             "Normalisation. layer: LayerNorm, with a learned gain and bias, before "    \
+             "the activation of every " where "."},                                      \
+    {                                                                                    \
+        "dropout", OPTION_REAL, .def = "0", .min = 0, .max = 0.95, AT(mlp_cfg, dropout), \
+                                .shapes = SHAPES_TRAINING,                               \
+                                .help = "Dropout probability after every " where         \
+                                        ". It applies only in training."                 \
+    }
+
+static const struct option mlp_rows[] = {
+    {"layers", OPTION_SIZES, .min = 1, .max = 65536, .unit = "units",
+     .def_text = "none; required by the model types that use it", AT(mlp_cfg, layers),
+     FLAG(mlp_cfg, given), .help = "Hidden layer widths. [] means no hidden layer."},
+    BETWEEN_LAYERS("hidden layer"),
+};
+static const struct option_group mlp = {ROWS(mlp_rows)};
+
+static const struct option expert_mlp_rows[] = {
+    {"layers", OPTION_SIZES, .min = 1, .max = 65536, .unit = "units",
+     .def_text = "none; required by the model types that use it", AT(mlp_cfg, layers),
+     FLAG(mlp_cfg, given),
+     .help = "Layer widths of each expert. At least one layer is required."},
+    BETWEEN_LAYERS("layer"),
+};
+static const struct option_group expert_mlp = {ROWS(expert_mlp_rows)};
+
+static const struct option expert_rows[] = {
+    {"count", OPTION_COUNT, .min = 1, .max = 4096, .unit = "experts",
+     .def_text = "none; required by the model types that use it",
+     AT(model_cfg, expert_count), .models = ONE_POOL,
+     .help = "Number of experts, which all tasks share."},
+    {"own", OPTION_COUNT, .min = 0, .max = 4096, .unit = "experts",
+     .def_text = "none; required by the model types that use it",
+     AT(model_cfg, expert_own), FLAG(model_cfg, has_expert_own), .models = OWN_EXPERTS,
+     .help = "Number of task-specific experts for each task, per level."},
+    {"shared", OPTION_COUNT, .min = 0, .max = 4096, .unit = "experts",
+     .def_text = "none; required by the model types that use it",
+     AT(model_cfg, expert_shared), FLAG(model_cfg, has_expert_shared),
+     .models = OWN_EXPERTS, .help = "Number of shared experts per level."},
+    {"levels", OPTION_COUNT, .def = "1", .min = 1, .max = 64, .unit = "levels",
+     AT(model_cfg, expert_levels), .models = FOR(MODEL_PLE),
+     .help = "Number of stacked extraction levels."},
+};
+static const struct option_group experts = {ROWS(expert_rows), .shared = &expert_mlp,
+                                            .shared_offset =
+                                                offsetof(struct model_cfg, experts)};
+
+static const struct option gate_rows[] = {
+    {"layers", OPTION_SIZES, .def = "[]", .min = 1, .max = 65536, .unit = "units",
+     AT(mlp_cfg, layers), FLAG(mlp_cfg, given),
+     .help = "Hidden layer widths. With [] the gate is a single linear layer."},
+    BETWEEN_LAYERS("hidden layer"),
+};
+static const struct option_group gates = {ROWS(gate_rows)};
+
+static const struct option cross_rows[] = {
+    {"layers", OPTION_COUNT, .def = "0", .min = 0, .max = 64, .unit = "layers",
+     AT(model_cfg, cross_layers), .help = "Number of stacked cross layers. 0: none."},
+    {"rank", OPTION_COUNT, .def = "0", .min = 0, .max = 65536, .unit = "units",
+     AT(model_cfg, cross_rank),
+     .help = "Rank of each layer's low-rank factorisation. 0: a full matrix. A rank of a "
+             "quarter "
+             "of the input width halves the computation."},
+};
+static const struct option_group cross = {ROWS(cross_rows)};
+static const struct option dwa_rows[] = {
+    {"window", OPTION_COUNT, .def = "100", .min = 1, .max = 1e15, .unit = "steps",
+     AT(balance_cfg, window),
+     .help = "Number of steps over which each task's loss is averaged."},
+    {"temperature", OPTION_REAL, .def = "2", .min = 0, .max = 1e6,
+     .flags = OPTION_ABOVE_MIN, AT(balance_cfg, temperature),
+     .help = "Softmax temperature. A higher one makes the task weights more equal."},
+};
+static const struct option_group dwa = {ROWS(dwa_rows)};
+
+static const struct option balance_rows[] = {
+    {"fixed", OPTION_NOTHING, .value = BALANCE_FIXED,
+     .help = "Uses only the weights in tasks.TASK.weight."},
+    {"uncertainty", OPTION_NOTHING, .value = BALANCE_UNCERTAINTY,
+     .help = "Uncertainty weighting: learns a log variance for each task."},
+    {"dwa", OPTION_GROUP, .group = &dwa, .value = BALANCE_DWA,
+     .help = "Dynamic weight average: a task whose loss falls slowly gets more weight."},
+    {"pcgrad", OPTION_NOTHING, .value = BALANCE_PCGRAD,
+     .help = "PCGrad: removes the conflicting components of the tasks' gradients at the "
+             "shared "
+             "representation."},
+    {"mgda", OPTION_NOTHING, .value = BALANCE_MGDA,
+     .help = "MGDA: uses the minimum-norm weighted mean of the tasks' gradients at the "
+             "shared "
+             "representation."},
+};
+static const struct option_group balance = {ROWS(balance_rows)};
+
+static const struct option side_mlp_rows[] = {
+    {"layers", OPTION_SIZES, .min = 1, .max = 65536, .unit = "units",
+     .def_text = "none; required by the model types that use it", AT(mlp_cfg, layers),
+     FLAG(mlp_cfg, given),
+     .help = "Layer widths of this tower. The last layer is linear and gives the output "
+             "vector; "
+             "it must have the same width in both towers. Each task has its own last "
+             "layer and "
+             "shares the others."},
+    BETWEEN_LAYERS("layer but the last"),
+};
+static const struct option_group side_mlp = {ROWS(side_mlp_rows)};
+
+static const struct option side_rows[] = {
+    {"features", OPTION_STRINGS,
+     .def_text = "none; required by the model types that use it", AT(side_cfg, features),
+     .flags = OPTION_NOT_EMPTY,
+     .help = "Features of this tower: names, ranges (a0..17), or patterns with * and ?. "
+             "Every "
+             "feature must belong to exactly one tower."},
+};
+static const struct option_group side = {ROWS(side_rows), .shared = &side_mlp,
+                                         .shared_offset = offsetof(struct side_cfg, mlp)};
+static const struct option aitm_rows[] = {
+    {"constraint", OPTION_REAL, .def = "0.6", .min = 0, .max = 1e6,
+     AT(model_cfg, aitm_constraint),
+     .help = "Weight of AITM's calibration loss, which penalises a funnel step whose "
+             "probability "
+             "exceeds that of the previous step."},
+    {"stop_gradient", OPTION_BOOL, .def = "false", AT(model_cfg, aitm_stop_gradient),
+     .help =
+         "Stops gradients from flowing back through the information that a funnel step "
+         "passes to later steps. The towers still share their input."},
+};
+static const struct option_group aitm = {ROWS(aitm_rows)};
+
+static const struct option wide_rows[] = {
+    {"features", OPTION_STRINGS, .def_text = "none; required by wide_deep",
+     AT(model_cfg, wide_features), .models = FOR(MODEL_WIDE_DEEP),
+     .flags = OPTION_NOT_EMPTY,
+     .help = "Features of the wide part: names, ranges (a0..17) or patterns (user_*)."},
+    {"only", OPTION_STRINGS, .def_text = "the feature crosses among `features`",
+     AT(model_cfg, wide_only), FLAG(model_cfg, has_wide_only),
+     .models = FOR(MODEL_WIDE_DEEP),
+     .help =
+         "The wide features that the deep part does not read. All other wide features "
+         "also "
+         "get embeddings in the deep part. With [] the deep part reads every feature."},
+    {"optimizer", OPTION_CHOICE, .def = "ftrl", .group = &option_sparse_optimizer,
+     AT(model_cfg, wide_optimizer.kind), N_AT(model_cfg, wide_optimizer), .models = WIDE,
+     .shapes = SHAPES_TRAINING,
+     .help = "Optimiser of the wide part. It applies to the weights of ids (the tables "
+             "wide/NAME) and to those of dense and one_hot features."},
+};
+static const struct option_group wide = {ROWS(wide_rows)};
+
+static const struct option model_rows[] = {
+    {"type", OPTION_ENUM, .names = model_types, AT(model_cfg, type),
+     .flags = OPTION_REQUIRED,
+     .help =
+         "Model architecture (docs/models.md). lr: logistic regression. fm: "
+         "factorisation "
+         "machine. dnn: a separate network for each task. wide_deep: dnn plus a linear "
+         "model "
+         "of selected features. deepfm: fm and dnn on shared embeddings. share_bottom: a "
+         "shared network and a tower for each task. omoe, mmoe: shared experts with one "
+         "gate, or with a gate for each task. cgc, ple: task-specific and shared experts "
+         "on "
+         "one level, or on several. two_tower: the cosine of a user vector and an item "
+         "vector. esmm, aitm: a tower for each step of `funnel`; esmm multiplies the "
+         "steps' "
+         "conditional probabilities, and aitm passes information from each step to the "
+         "next. "
+         "Keys that the type does not use are validated and then ignored, so one file "
+         "can "
+         "serve several types; training logs them."},
+    {"bottom", OPTION_GROUP, .group = &mlp, AT(model_cfg, bottom), .models = BOTTOM,
+     .help =
+         "The shared bottom network of share_bottom, esmm and aitm, or each task's own "
+         "network in dnn, wide_deep and deepfm. With no layers the towers read the "
+         "inputs "
+         "directly, and dnn is linear. It is optional for esmm and aitm."},
+    {"wide", OPTION_GROUP, .group = &wide, .models = WIDE,
+     .help = "The linear part, which is added to each task's logit. It covers selected "
+             "features "
+             "in wide_deep, and all features in fm and deepfm."},
+    {"experts", OPTION_GROUP, .group = &experts, .models = EXPERTS,
+     .help = "The expert networks: their number, layers and levels."},
+    {"gates", OPTION_GROUP, .group = &gates, AT(model_cfg, gates), .models = EXPERTS,
+     .help = "The gating networks, which mix the experts' outputs."},
+    {"towers", OPTION_GROUP, .group = &mlp, AT(model_cfg, towers), .models = TOWERS,
+     .help = "The task towers, which lead from the shared layers to each task's output. "
+             "In aitm "
+             "each tower needs at least one layer, and the towers of the funnel must end "
+             "with "
+             "the same width."},
+    {"cross", OPTION_GROUP, .group = &cross, .models = DEEP,
+     .help = "DCN-v2 cross layers, applied to the inputs before all other layers. Each "
+             "tower of "
+             "two_tower has its own."},
+    {"balance", OPTION_CHOICE, .def = "fixed", .group = &balance,
+     AT(model_cfg, balance.kind), N_AT(model_cfg, balance),
+     .help = "Method that balances the tasks' losses. Every method also applies "
+             "tasks.TASK.weight. pcgrad and mgda need shared layers: share_bottom, omoe, "
+             "mmoe, "
+             "cgc or ple."},
+    {"user", OPTION_GROUP, .group = &side, AT(model_cfg, user), .models = TWO_TOWER,
+     .help = "The user tower of two_tower."},
+    {"item", OPTION_GROUP, .group = &side, AT(model_cfg, item), .models = TWO_TOWER,
+     .help = "The item tower of two_tower."},
+    {"temperature", OPTION_REAL, .def = "0.1", .min = 0, .max = 1e3,
+     .flags = OPTION_ABOVE_MIN, AT(model_cfg, temperature), .models = TWO_TOWER,
+     .help = "Temperature of two_tower: the logit is cosine / temperature + bias."},
+    {"members", OPTION_COUNT, .def = "1", .min = 1, .max = 64, .unit = "models",
+     AT(model_cfg, members), .models = ~TWO_TOWER, .unhashed = "1",
+     .help = "Size of an ensemble. The members have different initial values, train on "
+             "the same "
+             "batches in one run, and their scores are averaged. Embeddings and dense "
+             "parameters "
+             "grow by this factor."},
+    {"funnel", OPTION_STRINGS,
+     .def_text = "none; required by the model types that use it", AT(model_cfg, funnel),
+     .flags = OPTION_NOT_EMPTY, .shapes = SHAPES_DATA | SHAPES_MODEL,
+     .help = "Two or more bce tasks in the order in which they can happen, such as "
+             "[click, buy]. "
+             "A step is positive only if all earlier steps are, and it has no label if "
+             "one of "
+             "their labels is missing. Predictions and metrics also include each step's "
+             "conditional probability, such as \"buy|click\". Works with every model "
+             "type; esmm "
+             "and aitm require it."},
+    {"aitm", OPTION_GROUP, .group = &aitm, .models = FOR(MODEL_AITM),
+     .help = "Settings of aitm."},
+};
+const struct option_group option_model = {ROWS(model_rows)};
+
+static const struct option task_rows[] = {
+    {"label", OPTION_TEXT, AT(task_cfg, label), .flags = OPTION_REQUIRED,
+     .shapes = SHAPES_DATA,
+     .help = "The label: a column or an expression. Labels of a bce task are between 0 "
+             "and 1. A "
+             "row with a missing label is skipped for this task only."},
+    {"present", OPTION_TEXT, .def_text = "every row that has a label",
+     AT(task_cfg, present), .shapes = SHAPES_DATA,
+     .help = "Condition under which the label is valid. Other rows are skipped for this "
+             "task."},
+    {"weight", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, AT(task_cfg, weight),
+     .shapes = SHAPES_TRAINING, .help = "Weight of the task's loss."},
+    {"row_weight", OPTION_TEXT, .def_text = "1", AT(task_cfg, row_weight),
+     .shapes = SHAPES_DATA,
+     .help = "Sample weight in this task's loss: a column or an expression, at least 0."},
+    {"loss", OPTION_ENUM, .def = "bce", .names = losses, AT(task_cfg, loss),
+     .help =
+         "Loss function. bce: binary cross-entropy; predicts a probability. mse, huber: "
+         "regression. The other three predict a watch time from labels of at least 0. "
+         "weighted_logistic: each row is a positive with weight `label` and a negative "
+         "with "
+         "weight 1, so the odds estimate the mean time. completion: bce on the watched "
+         "fraction of `duration`, capped at 1. log_mse: mse on log(1 + label)."},
+    {"duration", OPTION_TEXT, .def_text = "none; required by loss: completion",
+     AT(task_cfg, duration),
+     .help = "Length of the watched item, in the label's unit: a column or an "
+             "expression. Only "
+             "for loss: completion. A row whose duration is missing or not above 0 is "
+             "skipped "
+             "for this task, and its prediction is 0."},
+    {"huber_delta", OPTION_REAL, .def = "1", .min = 0, .max = 1e6,
+     AT(task_cfg, huber_delta), .flags = OPTION_ABOVE_MIN, .shapes = SHAPES_MODEL,
+     .help =
+         "The Huber loss is quadratic for errors up to this size and linear above it."},
+    {"tower", OPTION_GROUP, .group = &mlp, AT(task_cfg, tower), .models = TOWERS,
+     .flags = OPTION_INHERITS, .def_text = "model.towers", .shapes = SHAPES_MODEL,
+     .help = "Overrides model.towers for this task."},
+    {"gate", OPTION_GROUP, .group = &gates, AT(task_cfg, gate),
+     .models = EXPERTS & ~FOR(MODEL_OMOE), .flags = OPTION_INHERITS,
+     .def_text = "model.gates", .shapes = SHAPES_MODEL,
+     .help = "Overrides model.gates for this task."},
+    {"own", OPTION_COUNT, .min = 0, .max = 4096, .unit = "experts", AT(task_cfg, own),
+     FLAG(task_cfg, has_own), .models = OWN_EXPERTS, .flags = OPTION_INHERITS,
+     .def_text = "model.experts.own", .shapes = SHAPES_MODEL,
+     .help = "Number of task-specific experts of this task."},
+};
+const struct option_group option_task = {ROWS(task_rows), ELEMENT(task_cfg),
+                                         .max_elements = 256, .element = "TASK"};
+
+const char *model_type_name(enum model_type type)
+{
+    return model_types[type];
+}

@@ -1,0 +1,37 @@
+#include "data/feature/schema_index.h"
+
+#include "common/base/containers/array.h"
+#include "common/base/text/raw_text.h"
+
+enum status name_index_add(struct name_index *x, const char *name, size_t index,
+                           struct error *err)
+{
+    size_t n = x->names.n;
+    TRY(ARRAY_NEED(x->first, x->capacity, n + 1, "names", err));
+    uint32_t at = text_set_add(&x->names, raw_text_of(name));
+    if (at == SET_NONE) return mem_error(err, "names", strlen(name));
+    if (at == n) x->first[at] = index;
+    return ST_OK;
+}
+
+size_t name_index_find(const struct name_index *x, const char *name)
+{
+    uint32_t at = text_set_find(&x->names, raw_text_of(name));
+    return at == SET_NONE ? SIZE_MAX : x->first[at];
+}
+
+void name_index_close(struct name_index *x)
+{
+    text_set_close(&x->names);
+    mem_free(x->first);
+    *x = (struct name_index){0};
+}
+
+void schema_index_close(struct schema_index *x)
+{
+    if (!x) return;
+    name_index_close(&x->known);
+    name_index_close(&x->columns);
+    name_index_close(&x->features);
+    name_index_close(&x->tables);
+}

@@ -1,0 +1,193 @@
+/* Gives typed values one text, whichever program wrote them: numbers, timestamps, durations
+ * and bytes. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/text/raw_text.h"
+#include "data/feature/values/calendar.h"
+#include "data/feature/values/values.h"
+
+static bool is_digit(char c)
+{
+    return c >= '0' && c <= '9';
+}
+
+/* ---- numbers ---- */
+
+/* Most numbers are already in this form, and are returned without being parsed. */
+static struct text shortest_number(struct text t, char *buf)
+{
+    size_t sign = t.s[0] == '-';
+    bool exponent = memchr(t.s, 'e', t.n) || memchr(t.s, 'E', t.n);
+    bool tiny = t.n > sign + 6 && memcmp(t.s + sign, "0.0000", 6) == 0;
+    if (!exponent && !tiny && t.s[t.n - 1] != '0') return t;
+    struct text whole = values_id(t, buf);
+    struct value v;
+    if (whole.s == buf) return whole;
+    if (exponent || tiny) return text_number(t, &v) ? value_id_text(&v, buf) : t;
+    if (!memchr(t.s, '.', t.n)) return t;
+    while (t.s[t.n - 1] == '0') t.n--;
+    t.n -= t.s[t.n - 1] == '.';
+    return t;
+}
+
+/* Whether data.decimal: comma would read the point as a separator of thousands. */
+static bool looks_grouped(struct text t, size_t point)
+{
+    size_t digits = 0;
+    while (point + 1 + digits < t.n && is_digit(t.s[point + 1 + digits])) digits++;
+    size_t sign = t.s[0] == '-';
+    return digits == 3 && point - sign <= 3 && t.s[sign] != '0';
+}
+
+struct text values_typed_number(const struct values_cfg *cfg, struct text t, char *buf)
+{
+    if (!values_normalized(cfg) || !t.n || t.n >= VALUES_ID) return t;
+    if (cfg->typed) t = shortest_number(t, buf);
+    const char *point = cfg->decimal == DECIMAL_COMMA ? memchr(t.s, '.', t.n) : NULL;
+    if (!point) return t;
+    size_t at = (size_t)(point - t.s);
+    if (!cfg->typed && !looks_grouped(t, at)) return t;
+    memmove(buf, t.s, t.n);
+    buf[at] = ',';
+    return (struct text){buf, t.n};
+}
+
+/* ---- timestamps ---- */
+
+enum {
+    SECONDS_END = 19,
+    MOST_FRACTION = 10
+}; /* bytes; the fraction includes its point */
+
+static bool is_iso_timestamp(struct text t)
+{
+    return t.n >= 16 && t.n < VALUES_ID && t.s[4] == '-' && t.s[7] == '-' &&
+           (t.s[10] == ' ' || t.s[10] == 'T') && t.s[13] == ':' && is_digit(t.s[0]);
+}
+
+/* The fraction is kept as text, because a double cannot hold nanoseconds. */
+static struct text fraction_of(struct text t)
+{
+    size_t n = 0;
+    if (t.n > SECONDS_END && t.s[SECONDS_END] == '.')
+        for (n = 1; SECONDS_END + n < t.n && is_digit(t.s[SECONDS_END + n]);) n++;
+    return (struct text){n ? t.s + SECONDS_END : t.s + t.n, n};
+}
+
+struct text values_timestamp_id(const struct values_cfg *cfg, struct text t, char *buf)
+{
+    if (!is_iso_timestamp(t)) return t;
+    struct text fraction = fraction_of(t);
+    size_t before = (size_t)(fraction.s - t.s), after = t.n - before - fraction.n;
+    char whole[VALUES_ID];
+    double seconds;
+    memcpy(whole, t.s, before);
+    memcpy(whole + before, fraction.s + fraction.n, after);
+    if (fraction.n > MOST_FRACTION ||
+        values_time(cfg, (struct text){whole, before + after}, &seconds) != VALUES_OK)
+        return t;
+    while (fraction.n && strchr("0.", fraction.s[fraction.n - 1])) fraction.n--;
+
+    int64_t days = (int64_t)seconds / CALENDAR_DAY_S;
+    int clock = (int)((int64_t)seconds % CALENDAR_DAY_S);
+    if (clock < 0) clock += CALENDAR_DAY_S, days--;
+    int date = (int)calendar_date(days);
+    if (date < 0) return t;
+    int n = snprintf(buf, VALUES_ID, "%04d-%02d-%02d", date / 10000, date / 100 % 100,
+                     date % 100);
+    if (clock || fraction.n)
+        n += snprintf(buf + n, VALUES_ID - (size_t)n, " %02d:%02d:%02d%.*s",
+                      clock / CALENDAR_HOUR_S, clock / 60 % 60, clock % 60,
+                      (int)fraction.n, fraction.s);
+    return (struct text){buf, (size_t)n};
+}
+
+/* ---- durations ---- */
+
+static bool take(struct text *t, const char *word)
+{
+    size_t n = strlen(word);
+    if (t->n < n || memcmp(t->s, word, n) != 0) return false;
+    *t = (struct text){t->s + n, t->n - n};
+    return true;
+}
+
+/* Takes a number and the unit after it, and adds its seconds to the sum. */
+static bool take_part(struct text *t, const char *unit, double seconds, double *sum)
+{
+    size_t n = t->n && t->s[0] == '-';
+    while (n < t->n && (is_digit(t->s[n]) || t->s[n] == '.')) n++;
+    struct text rest = {t->s + n, t->n - n};
+    struct value v;
+    double count;
+    if (!take(&rest, unit) || !text_number((struct text){t->s, n}, &v) ||
+        !value_number(&v, &count))
+        return false;
+    *sum += count * seconds;
+    *t = rest;
+    return true;
+}
+
+/* P1DT2H3M4.5S. Years and months have no fixed length, so they are refused. */
+static bool parse_iso_duration(struct text t, double *seconds)
+{
+    bool negative = take(&t, "-");
+    if (!take(&t, "P")) return false;
+    bool any = take_part(&t, "D", CALENDAR_DAY_S, seconds);
+    if (take(&t, "T")) {
+        any = take_part(&t, "H", CALENDAR_HOUR_S, seconds);
+        any |= take_part(&t, "M", 60, seconds);
+        any |= take_part(&t, "S", 1, seconds);
+    }
+    if (negative) *seconds = -*seconds;
+    return any && !t.n;
+}
+
+/* "1 days 02:03:04.5" and "-1 days +23:59:00" of pandas, "1 day, 2:03:04" of Python. */
+static bool parse_days_and_clock(struct text t, double *seconds)
+{
+    if (!take_part(&t, " day", CALENDAR_DAY_S, seconds)) return false;
+    take(&t, "s");
+    take(&t, ",");
+    if (!take(&t, " ")) return false;
+    take(&t, "+");
+    return take_part(&t, ":", CALENDAR_HOUR_S, seconds) &&
+           take_part(&t, ":", 60, seconds) && take_part(&t, "", 1, seconds) && !t.n;
+}
+
+bool values_duration(struct text t, double *seconds)
+{
+    *seconds = 0;
+    if (parse_iso_duration(t, seconds)) return true;
+    *seconds = 0;
+    return parse_days_and_clock(t, seconds);
+}
+
+/* ---- bytes ---- */
+
+bool values_is_binary(struct text t)
+{
+    if (!t.n) return false;
+    return (unsigned char)t.s[0] < ' ' || (unsigned char)t.s[t.n - 1] < ' ' ||
+           !raw_text_is_utf8(t);
+}
+
+size_t values_escape_binary(struct text t, char *out)
+{
+    static const char digits[] = "0123456789ABCDEF";
+    size_t n = 0;
+    for (size_t i = 0; i < t.n; i++) {
+        unsigned char c = (unsigned char)t.s[i];
+        bool inner_space = c == ' ' && i > 0 && i + 1 < t.n;
+        if (inner_space || (c > ' ' && c < 0x7f && c != '\\')) {
+            out[n++] = (char)c;
+            continue;
+        }
+        out[n++] = '\\';
+        out[n++] = 'x';
+        out[n++] = digits[c >> 4];
+        out[n++] = digits[c & 15];
+    }
+    return n;
+}

@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# A column's name does not matter: odd names check, train, resume, export and score as plain ones do.
+. "${TOP:?}/tests/e2e/lib.sh"
+
+rows() { awk 'BEGIN { for (i = 0; i < 96; i++) print i % 5 "," i % 3 "," i % 7 "," i % 2 "," i % 11 "," i % 4 "," (i % 5 < 2) }'; }
+{ echo 'default,new?,null,km/h,leak[0],user id,Clicked (1=yes)' && rows; } >odd.csv
+{ echo 'a,c,d,b,leak,user,y' && rows; } >plain.csv
+common='version: 2
+tables: {default: {init: zero}}
+model: {type: lr}
+train: {batch_size: 8}'
+cat >odd.yaml <<YAML
+$common
+data: {train: odd.csv, eval: odd.csv, group: user id, valid: {fraction: 0.3, by: user id}}
+features:
+  - {name: default, dim: 4}
+  - {name: "new?"}
+  - {names: ["*"], except: ["leak[0]", user id]}
+tasks: {click: {label: Clicked (1=yes)}}
+YAML
+cat >plain.yaml <<YAML
+$common
+data: {train: plain.csv, eval: plain.csv, group: user, valid: {fraction: 0.3, by: user}}
+features: [{names: [a, c, d, b]}]
+tasks: {click: {label: y}}
+YAML
+for name in odd plain; do
+    expect_exit 0 "$name: the configuration is checked" "$MTPS" config check -c $name.yaml
+    check "$name: without a warning" [ ! -s "$err" ]
+    expect_exit 0 "$name: it trains" "$MTPS" train -c $name.yaml
+    expect_exit 0 "$name: it resumes" "$MTPS" train -c $name.yaml --set train.epochs=2 --resume require
+    expect_exit 0 "$name: it is exported" "$MTPS" export --ckpt runs/$name -o $name.bundle
+    cut -d, -f1-4 $name.csv >unlabelled.csv
+    expect_exit 0 "$name: rows without a label are scored" \
+        "$MTPS" predict --bundle $name.bundle --input unlabelled.csv -o $name.scores
+done
+check "the scores differ between rows" [ "$(sort -u plain.scores | wc -l)" -gt 20 ]
+check "the names do not change them" cmp odd.scores plain.scores
+
+rm odd.csv
+expect_exit 0 "the label is also accepted without the data" "$MTPS" config check -c odd.yaml
+expect_error 64 'in expression' "but a broken expression is not" \
+    "$MTPS" config check -c odd.yaml --set 'tasks.click.label=log(x'
+finish

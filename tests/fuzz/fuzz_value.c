@@ -1,0 +1,48 @@
+/* Values: any text is read or refused within its buffers, and an id's text is its own id. */
+#include <math.h>
+#include <stdlib.h>
+
+#include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
+#include "tests/fuzz/fuzz.h"
+
+enum { WIDTH = 4 };
+
+static void read_value(const struct values_cfg *cfg, struct text t)
+{
+    char first[VALUES_ID], second[VALUES_ID];
+    struct text id = values_id_by(cfg, t, first);
+    FUZZ_CHECK(raw_text_equal(values_id_by(cfg, id, second), id));
+
+    struct value v;
+    double number, again;
+    if (text_number(t, &v) && value_number(&v, &number) && t.n < VALUES_ID) {
+        FUZZ_CHECK(values_number(cfg, values_typed_number(cfg, t, first), &v) ==
+                   VALUES_OK);
+        FUZZ_CHECK(value_number(&v, &again) &&
+                   fabs(again - number) <= 1e-15 * fabs(number));
+    }
+    (void)values_duration(t, &number);
+
+    float x[WIDTH];
+    struct values_vector vector = values_vector(cfg, t, WIDTH, x);
+    for (size_t i = 0; vector.result == VALUES_OK && i < vector.n && i < WIDTH; i++)
+        FUZZ_CHECK(!isinf(x[i]));
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
+{
+    struct text t = {(const char *)data, n};
+    struct values_cfg cfg = {.reading = READ_NORMALIZED, .hex_ids = true, .typed = true};
+    if (!n) return 0;
+    read_value(&cfg, t);
+    cfg.decimal = DECIMAL_COMMA;
+    read_value(&cfg, t);
+
+    char *escaped = malloc(4 * n);
+    FUZZ_CHECK(escaped != NULL);
+    FUZZ_CHECK(
+        !values_is_binary((struct text){escaped, values_escape_binary(t, escaped)}));
+    free(escaped);
+    return 0;
+}

@@ -1,0 +1,193 @@
+/* A configuration means what it says: its version, its ranges, and keys without an effect. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "common/base/mem.h"
+#include "tests/unit/config/config_text.h"
+
+#define SETS(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+static void write_file(char *path, const char *first, const char *second)
+{
+    int fd = mkstemp(path);
+    assert_true(fd >= 0 && dprintf(fd, "%s%s", first, second) > 0);
+    close(fd);
+}
+
+/* Loads a file that has the lines `outer` and includes the least one, which has `inner`. */
+static struct settings *load_two(const char *outer, const char *inner)
+{
+    char base[] = "/tmp/mtps-config-XXXXXX", top[] = "/tmp/mtps-config-XXXXXX",
+         include[64];
+    write_file(base, inner, config_least);
+    snprintf(include, sizeof include, "include: %s\n", base);
+    write_file(top, include, outer);
+    struct settings *s = NULL;
+    struct error err;
+    enum status st = settings_load(top, NULL, 0, &s, &err);
+    unlink(base);
+    unlink(top);
+    if (st != ST_OK) fail_msg("%s", err.text);
+    return s;
+}
+
+static void check_version(struct settings *s, bool second)
+{
+    const struct values_cfg *v = &s->data.values;
+    assert_int_equal(s->version, second ? 2 : 1);
+    assert_int_equal(v->reading, second ? READ_NORMALIZED : READ_AS_WRITTEN);
+    assert_true(v->hex_ids == second && v->typed == second);
+    settings_destroy(s);
+}
+
+static void the_outermost_file_decides_the_version(void **state)
+{
+    (void)state;
+    check_version(load_two("", "version: 2\n"), false);
+    check_version(load_two("version: 1\n", "version: 2\n"), false);
+    check_version(load_two("version: 2\n", "version: 1\n"), true);
+    check_version(load_two("version: 2\n", ""), true);
+}
+
+static void the_stored_text_has_the_resolved_keys(void **state)
+{
+    (void)state;
+    struct settings *s = config_more("version: 2\n");
+    char *text;
+    assert_int_equal(settings_print(s, false, &text, NULL), ST_OK);
+    struct settings *stored = config_parse(text, SETS("version=1"));
+    const struct values_cfg *v = &stored->data.values;
+    assert_true(v->reading == READ_NORMALIZED && v->hex_ids && v->typed);
+    settings_destroy(stored);
+    settings_destroy(s);
+    mem_free(text);
+}
+
+static void check_resume(const char *const *then, const char *const *now,
+                         const char *want)
+{
+    struct settings *a = config_parse(config_least, then),
+                    *b = config_parse(config_least, now);
+    char *text;
+    size_t n;
+    assert_int_equal(settings_diff_resume(a, b, &text, &n, NULL), ST_OK);
+    assert_string_equal(text, want);
+    mem_free(text);
+    settings_destroy(a);
+    settings_destroy(b);
+}
+
+static void resuming_across_versions_names_the_remedy(void **state)
+{
+    (void)state;
+    check_resume(
+        NULL, SETS("version=2"),
+        "data.values: as_written (checkpoint) != normalized (config); the checkpoint has "
+        "the defaults of configuration version 1: add --set version=1 to keep them");
+    check_resume(NULL, SETS("version=2", "data.values=as_written"), "");
+    const char *const *named = SETS("features=[{name: default, dim: 3}]");
+    check_resume(named, named, "");
+}
+
+static void check_list(const struct list_cfg *list, const char *want)
+{
+    char got[200] = "";
+    for (size_t i = 0; i < list->n; i++)
+        snprintf(got + strlen(got), sizeof got - strlen(got), "%s%s", i ? " " : "",
+                 list->v[i]);
+    assert_string_equal(got, want);
+}
+
+static void ranges_list_columns_everywhere(void **state)
+{
+    (void)state;
+    struct settings *s = load_two("data:\n"
+                                  "  columns: [clicked, I08..10, X1..2]\n"
+                                  "  slot: {fixed: f1..2}\n"
+                                  "  joins: [{files: b, key: k1, columns: [k1..3]}]\n"
+                                  "  counters: [{name: n, of: [u1..2], time: t}]\n"
+                                  "features:\n"
+                                  "  - {names: [a1..9], except: [a2..3]}\n"
+                                  "  - {name: x, column: X1..2}\n",
+                                  "");
+    check_list(&s->data.train.columns, "clicked I08 I09 I10 X1..2");
+    check_list(&s->data.slot.fixed, "f1 f2");
+    check_list(&s->data.joins[0].source.columns, "k1 k2 k3");
+    check_list(&s->data.counters[0].of, "u1 u2");
+    check_list(&s->features[2].except, "a2 a3");
+    settings_destroy(s);
+}
+
+static void a_stored_name_is_no_range(void **state)
+{
+    (void)state;
+    struct settings *s = config_parse("data: {train: a, eval: b, columns: [X1..2]}\n"
+                                      "features: [{name: u}]\n"
+                                      "tasks: {y: {label: y}}\n"
+                                      "model: {type: lr}\n",
+                                      SETS("data.eval.columns=[X1..2]"));
+    check_list(&s->data.train.columns, "X1..2");
+    check_list(&s->data.eval.columns, "X1 X2");
+    settings_destroy(s);
+}
+
+static void keys_without_effect_get_a_warning(void **state)
+{
+    (void)state;
+    static const char *const cases[][3] = {
+        {"model.cross.layers has no effect with model type fm",
+         "model={type: fm, cross: {layers: 2}}"},
+        {"data.decimal has no effect with data.values: as_written", "data.decimal=comma"},
+        {"data.slot has no effect without format: slot", "data.slot.fixed=[a]"},
+        {"data.quotes has no effect in formats",
+         "data={train: a, format: jsonl, quotes: none}"},
+        {"features.user.pool has no effect without `split`", "features.user.pool=mean"},
+        {"features.user.keep has no effect without max_len",
+         "features.user={split: ' ', keep: last}"},
+        {"tasks.click.huber_delta has no effect", "tasks.click.huber_delta=3"},
+        {NULL, "features.user={split: ' ', keep: last, max_len: 3, pool: mean}"},
+        {NULL, "tasks.click.label=is user"}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct settings *s = config_parse(config_least, &cases[i][1]);
+        const struct list_cfg *warnings = settings_warnings(s);
+        assert_int_equal(warnings->n, cases[i][0] != NULL);
+        if (cases[i][0] && !strstr(warnings->v[0], cases[i][0]))
+            fail_msg("%s", warnings->v[0]);
+        settings_destroy(s);
+    }
+}
+
+static void sizes_of_other_model_types_are_listed(void **state)
+{
+    (void)state;
+    struct settings *s = config_parse(
+        config_least,
+        SETS("model={type: mmoe, experts: {count: 2, own: 1, levels: 1, layers: [4]}, "
+             "towers: {layers: []}, bottom: {layers: [8]}, aitm: {constraint: 0.6}}"));
+    char *keys;
+    assert_int_equal(settings_unused_model_keys(s, &keys, NULL), ST_OK);
+    assert_string_equal(keys, "model.bottom, model.experts.own");
+    mem_free(keys);
+    settings_destroy(s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_outermost_file_decides_the_version),
+        cmocka_unit_test(the_stored_text_has_the_resolved_keys),
+        cmocka_unit_test(resuming_across_versions_names_the_remedy),
+        cmocka_unit_test(ranges_list_columns_everywhere),
+        cmocka_unit_test(a_stored_name_is_no_range),
+        cmocka_unit_test(keys_without_effect_get_a_warning),
+        cmocka_unit_test(sizes_of_other_model_types_are_listed)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
