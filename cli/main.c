@@ -7,6 +7,8 @@
 
 #include "build_id.h"
 #include "cli/cli.h"
+#include "common/base/os/memory_use.h"
+#include "common/base/os/terminal.h"
 #include "common/base/text/nearest.h"
 
 struct command {
@@ -88,7 +90,13 @@ static void hold_standard_streams(void)
 int main(int argc, char **argv)
 {
     hold_standard_streams();
+<<<<<<< Updated upstream
     /* Writing to a closed pipe or beyond `ulimit -f` is an error like any other, not a death. */
+=======
+    terminal_protect();
+    memory_use_fit_limit();
+    /* Writing to a closed pipe is an error like any other, not a death. */
+>>>>>>> Stashed changes
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
     if (argc < 2) {
