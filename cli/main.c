@@ -90,13 +90,10 @@ static void hold_standard_streams(void)
 int main(int argc, char **argv)
 {
     hold_standard_streams();
-<<<<<<< Updated upstream
     /* Writing to a closed pipe or beyond `ulimit -f` is an error like any other, not a death. */
-=======
     terminal_protect();
     memory_use_fit_limit();
     /* Writing to a closed pipe is an error like any other, not a death. */
->>>>>>> Stashed changes
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
     if (argc < 2) {
