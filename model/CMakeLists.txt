@@ -6,7 +6,8 @@ mtps_library(model
     layer1/layer1_kernels_plain.c layer1/layer1_project.c
     layers/attention.c layers/bf16_weights.c layers/dropout.c layers/gather.c layers/layers.c layers/mix.c
     layers/norm.c
-    metrics/health.c metrics/metric.c metrics/metric_pairs.c metrics/metric_top.c metrics/watch.c
+    metrics/health.c metrics/metric.c metrics/metric_pairs.c metrics/metric_parts.c metrics/metric_rank.c
+    metrics/metric_top.c metrics/watch.c
     ops/op_cross.c ops/op_fm.c ops/op_joint.c ops/op_match.c ops/op_sum.c ops/op_transfer.c
     plan/plan.c plan/plan_block.c plan/plan_funnel.c plan/plan_level.c plan/plan_two_tower.c plan/tensors.c
     train/balance.c train/loss.c train/step.c train/step_ensemble.c train/surgery.c

@@ -6,6 +6,7 @@ target_link_libraries(mtps_testlib PUBLIC mtps_options mtps::base cmocka::cmocka
 # The plain reference of every model, and ranks that are threads of one process.
 mtps_library(reference SOURCES lib/reference.c PUBLIC mtps::model)
 mtps_library(loopback SOURCES lib/transport_loop.c PUBLIC mtps::net)
+mtps_library(team_run SOURCES lib/team_run.c PUBLIC mtps::loopback PRIVATE mtps::worker cmocka::cmocka)
 
 # A library that tests preload: calls that are slow or fail.
 add_library(mtps_faults MODULE lib/faults.c)

@@ -207,7 +207,10 @@ static enum status run(const struct args *a, struct job *j, const char *path, st
                                 .keep = keep, .keep_option = "--by"};
     struct text_cfg text = {.text = a->by, .at = {"--by", 1, 1}, .values = &j->settings->data.values};
     enum status st = check_rows(a, j->settings, err);
-    if (st == ST_OK && a->by) st = expr_parse(&text, NULL, 0, &by, err);
+    struct error syntax;
+    /* Text that is no expression may still be a column's name, such as "is new". */
+    bool as_column = a->by && expr_parse(&text, NULL, 0, &by, &syntax) != ST_OK;
+    if (as_column) keep[data.n_keep++] = a->by;
     if (by && expr_n_columns(by) > MAX_COLUMNS)
         st = error_set(err, ST_USAGE, "--by: more than %d columns", MAX_COLUMNS);
     for (size_t i = 0; st == ST_OK && by && i < expr_n_columns(by); i++) {
@@ -216,7 +219,8 @@ static enum status run(const struct args *a, struct job *j, const char *path, st
     }
     st = job_agree(j, st, "--by", err);
     if (st == ST_OK) st = scoring_open(j, &data, path, a->scoring.ckpt, err);
-    if (st == ST_OK && !j->is_server) st = measure(a, j, by ? &text : NULL, err);
+    if (st == ST_USAGE && as_column && strstr(err->text, "--by")) *err = syntax;
+    if (st == ST_OK && !j->is_server) st = measure(a, j, a->by ? &text : NULL, err);
     expr_destroy(by);
     return st;
 }

@@ -235,7 +235,7 @@ static enum status run(struct args *a, struct job *j, const char *path, struct e
                                 .n_keep = a->n_keep,
                                 .keep_option = "--keep"};
     enum status st = j->leader ? check_vectors(a, j->settings, err) : ST_OK;
-    if (st == ST_OK && j->leader) st = name_kept(a, j->settings, err);
+    if (st == ST_OK) st = name_kept(a, j->settings, err);
     if (st == ST_OK && j->leader) st = check_output(a, j->settings, &input, path, err);
     TRY(job_agree(j, st, "checking --keep, --vectors and -o", err));
     TRY(scoring_open(j, &data, path, a->scoring.ckpt, err));
@@ -250,9 +250,9 @@ static enum status run(struct args *a, struct job *j, const char *path, struct e
         .escape_formulas = a->escape_formulas,
         .every_row = a->n_input ? !a->where : !j->settings->data.eval.where.text,
         .path = a->output};
-    uint64_t rows = 0;
+    uint64_t rows = dataset_rows(spec.scorer.data);
     TRY(unseen_create(j->session, &spec.scorer.unseen, err));
-    st = predict(&spec, &rows, err);
+    st = predict(&spec, err);
     if (st == ST_OK && j->leader) unseen_warn(spec.scorer.unseen, a->n_input ? "--input" : "data.eval");
     unseen_destroy(spec.scorer.unseen);
     TRY(st);

@@ -133,8 +133,7 @@ static enum status score_with_trainer(struct job *j, const char *ckpt, const cha
     struct predict_spec spec = {.scorer = {j->session, j->session->eval, j->client, &j->crew, j->threads},
                                 .format = SCORE_TSV,
                                 .path = path};
-    uint64_t rows;
-    return predict(&spec, &rows, err);
+    return predict(&spec, err);
 }
 
 /* Next line of the trainer's scores: want[n_tasks]. An empty field is no number. */

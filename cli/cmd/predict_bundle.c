@@ -21,6 +21,7 @@ struct predicting {
     struct score_text text;
     struct metric *metric;
     bool begun; /* the header is written */
+    bool to_stdout; /* then no metrics are printed */
     bool labelled;
     float *scores, *logits, *labels, *weights; /* [SCORE_ROWS_BLOCK, n_scores] */
     float *task_labels;              /* [n_tasks] */
@@ -99,6 +100,15 @@ static void begin(struct predicting *p)
     score_text_end(&p->text);
 }
 
+static enum status write_lines(struct predicting *p, struct error *err)
+{
+    struct buffer *lines = &p->text.lines;
+    if (lines->failed) return mem_error(err, "scores", lines->n);
+    if (lines->n) fwrite(lines->text, 1, lines->n, output_stream(p->output));
+    buffer_clear(lines);
+    return output_status(p->output, err);
+}
+
 static enum status write_block(void *arg, const struct scored_block *b, struct error *err)
 {
     struct predicting *p = arg;
@@ -112,8 +122,9 @@ static enum status write_block(void *arg, const struct scored_block *b, struct e
         for (size_t k = 0; k < s->n_scores; k++)
             score_text_value(&p->text, s->scores[k].name, p->scores[i * s->n_scores + k]);
         score_text_end(&p->text);
-        TRY(output_status(p->output, err));
     }
+    TRY(write_lines(p, err));
+    if (p->to_stdout) return ST_OK;
     p->labelled |= has_label(b, s->n_tasks);
     return metric_add(p->metric, b->index, b->n, p->scores, p->logits, p->labels,
                       scorer_weighs(s) ? p->weights : NULL, b->group, err);
@@ -133,11 +144,12 @@ static enum status write_file(struct predicting *p, struct bad_rows *bad, uint64
     spec.arg = p;
     spec.warn = warn;
     TRY(output_open(p->spec->path, &p->output, err));
-    p->text = (struct score_text){.file = output_stream(p->output),
-                                  .format = p->spec->format,
+    p->text = (struct score_text){.format = p->spec->format,
                                   .escape_formulas = p->spec->escape_formulas};
     enum status st = score_rows(&spec, bad, rows, err);
     if (st == ST_OK) begin(p); /* of no rows, too */
+    if (st == ST_OK) st = write_lines(p, err);
+    buffer_close(&p->text.lines);
     if (p->text.not_utf8)
         log_line(LOG_WARN, "predict",
                  "a --keep column contains invalid UTF-8, which was replaced by U+FFFD in the "
@@ -171,11 +183,12 @@ static void print_text(const struct predicting *p, uint64_t rows, const struct m
 static enum status print_result(struct predicting *p, uint64_t rows, struct error *err)
 {
     const struct settings *s = p->spec->rows.settings;
-    if (output_is_stdout(p->spec->path)) return ST_OK;
+    if (p->to_stdout) return ST_OK;
     struct metric_result *results = mem_zeroed(s->n_scores, sizeof *results);
     if (!results) return mem_error(err, "metrics", s->n_scores * sizeof *results);
-    enum status st = p->labelled ? metric_finalize(p->metric, results, err) : ST_OK;
+    enum status st = p->labelled ? metric_finalize(p->metric, NULL, results, err) : ST_OK;
     if (st == ST_OK && p->labelled) evaluator_drop_meaningless(s, results);
+    if (st == ST_OK && p->labelled) warn_ungrouped(s, results, "the scored rows");
     if (st == ST_OK && p->spec->json) print_json(s, rows, p->labelled ? results : NULL);
     if (st == ST_OK && !p->spec->json) print_text(p, rows, p->labelled ? results : NULL);
     mem_free(results);
@@ -192,9 +205,7 @@ static enum status open_predicting(struct predicting *p, struct error *err)
     ARENA_ARRAY(&p->arena, p->weights, n);
     ARENA_ARRAY(&p->arena, p->task_labels, s->n_tasks);
     TRY(arena_status(&p->arena, "scores", err));
-    TRY(metric_create(s->n_scores, &p->metric, err));
-    metric_set_top_k(p->metric, s->metrics.top_k);
-    return ST_OK;
+    return evaluator_metric(s, s->n_scores, &p->metric, err);
 }
 
 /* A bundle may be anybody's: a command that it names itself is not run. */
@@ -222,7 +233,7 @@ static enum status check_commands(const struct score_rows_spec *rows, struct err
 
 enum status predict_bundle(const struct predict_bundle_spec *spec, struct error *err)
 {
-    struct predicting p = {.spec = spec};
+    struct predicting p = {.spec = spec, .to_stdout = output_is_stdout(spec->path)};
     struct bad_rows bad;
     uint64_t rows;
     TRY(check_commands(&spec->rows, err));

@@ -121,3 +121,33 @@ enum status team_swap(const struct team *t, const struct buffer *out, team_take 
     }
     return take_all(t, &out[team_self(t)], take, arg, err);
 }
+
+static enum status receive_state(const struct team *t, size_t from, void *state, size_t n,
+                                 struct error *err)
+{
+    struct text bytes;
+    TRY(t->receive(t->link, from, &bytes, err));
+    if (bytes.n != n)
+        return error_set(err, ST_PEER, "worker %zu sent %zu bytes, expected %zu", from,
+                         bytes.n, n);
+    memcpy(state, bytes.s, n);
+    return ST_OK;
+}
+
+enum status team_fold(const struct team *t, void *state, size_t bytes,
+                      void (*update)(void *arg, void *state), void *arg,
+                      struct error *err)
+{
+    size_t self = team_self(t), last = team_size(t) - 1;
+    const struct text message = {state, bytes};
+    if (self > 0) TRY(receive_state(t, self - 1, state, bytes, err));
+    update(arg, state);
+    if (last == 0) return ST_OK;
+    if (self < last) {
+        TRY(t->send(t->link, self + 1, message, err));
+        TRY(receive_state(t, last, state, bytes, err));
+    }
+    for (size_t m = 0; self == last && m < last; m++)
+        TRY(t->send(t->link, m, message, err));
+    return t->flush(t->link, err);
+}

@@ -63,5 +63,11 @@ enum status team_concatenate(const struct team *t, struct buffer *b,
  * one, in the order of the members. */
 enum status team_swap(const struct team *t, const struct buffer *out, team_take *take,
                       void *arg, struct error *err) MUST_USE;
+/* Passes a state of `bytes` bytes from the leader through all members in their order. Each
+ * calls `update` on it, and all receive the last one's result. Sums that are built this way
+ * have the same bits as in one process. */
+enum status team_fold(const struct team *t, void *state, size_t bytes,
+                      void (*update)(void *arg, void *state), void *arg,
+                      struct error *err) MUST_USE;
 
 #endif

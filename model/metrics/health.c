@@ -115,39 +115,6 @@ enum status health_take(struct health *h, uint64_t block, struct watch *w,
     return ST_OK;
 }
 
-/* Bytes: number of blocks, blocks, alive. */
-size_t health_pack_bytes(const struct health *h)
-{
-    return sizeof(uint64_t) + h->n_blocks * stride(h) * sizeof(double) + h->n_units;
-}
-
-void health_pack(const struct health *h, void *out)
-{
-    unsigned char *p = out;
-    uint64_t n = h->n_blocks;
-    size_t bytes = h->n_blocks * stride(h) * sizeof(double);
-    memcpy(p, &n, sizeof n);
-    if (bytes > 0) memcpy(p + sizeof n, h->blocks, bytes);
-    if (h->n_units > 0) memcpy(p + sizeof n + bytes, h->alive, h->n_units);
-}
-
-enum status health_merge(struct health *h, const void *bytes, size_t n, struct error *err)
-{
-    const unsigned char *p = bytes;
-    uint64_t blocks = 0;
-    size_t one = stride(h) * sizeof(double);
-    if (n >= sizeof blocks) memcpy(&blocks, p, sizeof blocks);
-    if (n < sizeof blocks + h->n_units || blocks > (n - sizeof blocks) / one ||
-        n != sizeof blocks + blocks * one + h->n_units)
-        return error_set(err, ST_PEER, "a worker sent model health statistics of an unexpected size (%zu bytes)", n);
-    TRY(room(h, blocks, err));
-    if (blocks > 0)
-        memcpy(h->blocks + h->n_blocks * stride(h), p + sizeof blocks, blocks * one);
-    h->n_blocks += blocks;
-    join_alive(h, p + sizeof blocks + blocks * one);
-    return ST_OK;
-}
-
 /* ---- results ---- */
 
 static int by_index(const void *a, const void *b)
@@ -156,14 +123,38 @@ static int by_index(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-static void add_blocks(struct health *h)
+static void add_blocks(struct health *h, double *sum)
 {
     if (h->n_blocks > 1)
         qsort(h->blocks, h->n_blocks, stride(h) * sizeof(double), by_index);
-    memset(h->sum, 0, h->n_values * sizeof *h->sum);
     for (size_t i = 0; i < h->n_blocks; i++)
-        for (size_t v = 0; v < h->n_values; v++)
-            h->sum[v] += h->blocks[i * stride(h) + 1 + v];
+        for (size_t v = 0; v < h->n_values; v++) sum[v] += h->blocks[i * stride(h) + 1 + v];
+}
+
+/* The state is the sums, then the flags of the units that are alive. */
+static void add_own(void *arg, void *state)
+{
+    struct health *h = arg;
+    uint8_t *alive = (uint8_t *)state + h->n_values * sizeof(double);
+    add_blocks(h, state);
+    for (size_t i = 0; i < h->n_units; i++) alive[i] |= h->alive[i];
+}
+
+enum status health_combine(struct health *h, const struct team *team, struct error *err)
+{
+    size_t bytes = h->n_values * sizeof(double) + h->n_units;
+    double *state = mem_zeroed(1, bytes);
+    enum status st = state ? room(h, 1, err) : mem_error(err, "health statistics", bytes);
+    st = team_agree(team, st, err);
+    if (st == ST_OK) st = team_fold(team, state, bytes, add_own, h, err);
+    if (st == ST_OK) {
+        h->n_blocks = 1;
+        h->blocks[0] = 0;
+        memcpy(h->blocks + 1, state, h->n_values * sizeof *state);
+        join_alive(h, (const uint8_t *)(state + h->n_values));
+    }
+    mem_free(state);
+    return st;
 }
 
 /* Gives what follows in the sums. */
@@ -214,7 +205,8 @@ static void make_cosine(struct health *h, const double *gram)
 enum status health_finalize(struct health *h, struct health_result *out,
                             struct error *err)
 {
-    add_blocks(h);
+    memset(h->sum, 0, h->n_values * sizeof *h->sum);
+    add_blocks(h, h->sum);
     for (size_t i = 1; i < h->n_blocks; i++)
         if (h->blocks[i * stride(h)] == h->blocks[(i - 1) * stride(h)])
             return error_set(err, ST_INTERNAL, "model health statistics: block %.0f of the examples was counted twice",

@@ -11,12 +11,12 @@
  *
  * Of several members it is the first one's.
  *
- * Whoever scores a block of rows watches it; the block is taken from the watch. Sets of
- * several workers are packed, sent and merged. health_finalize adds up blocks by index, so
- * that the result does not depend on who scored what. Not thread-safe. */
+ * Whoever scores a block of rows watches it; the block is taken from the watch. Blocks are
+ * added up by index, so that the result does not depend on who scored what. Not thread-safe. */
 #ifndef MTPS_MODEL_METRICS_HEALTH_H
 #define MTPS_MODEL_METRICS_HEALTH_H
 
+#include "common/base/team.h"
 #include "model/model.h"
 
 enum { HEALTH_ROWS = 128 };
@@ -37,12 +37,10 @@ void health_destroy(struct health *h);
 enum status health_take(struct health *h, uint64_t block, struct watch *w,
                         struct error *err) MUST_USE;
 
-/* Everything taken so far as bytes (for a peer of the same build and model). */
-size_t health_pack_bytes(const struct health *h);
-void health_pack(const struct health *h, void *out);
-/* Adds what another set packed. ST_PEER when the bytes are not of this model. */
-enum status health_merge(struct health *h, const void *bytes, size_t n,
-                         struct error *err) MUST_USE;
+/* Adds up the blocks of all members, and leaves the sum at each as its only block. A member's
+ * indices must exceed those of the members before it. Collective. */
+enum status health_combine(struct health *h, const struct team *team,
+                           struct error *err) MUST_USE;
 
 struct health_gate {
     const char *name;   /* LEVEL/TASK or LEVEL/shared, "0/click" */

@@ -1,20 +1,22 @@
 #include "model/metrics/metric.h"
 
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/math/fmath.h"
-#include "model/metrics/metric_pairs.h"
+#include "model/metrics/metric_rank.h"
 
-enum { PACK_MAGIC = 0x6d657472, DIGIT_BITS = 11, DIGITS = 1 << DIGIT_BITS };
+/* Values that some row has, and that rule out some metrics. */
+enum { SEEN_NAN_SCORE = 1, SEEN_FRACTION = 2, SEEN_NEGATIVE = 4, SEEN_ABOVE_ONE = 8 };
 
 /* Sums of one block and task. */
 struct sums {
     double logloss, predictions, labels, absolute, squared, weight;
     double positives; /* unweighted */
-    uint64_t rows;
+    uint64_t rows, ungrouped, seen;
 };
 
 struct metric_block {
@@ -31,6 +33,8 @@ struct metric {
     size_t n_tasks, n_blocks, cap;
     struct metric_block *blocks;
     struct sizes_cfg top_k;
+    bool has_missing_group;
+    uint64_t missing_group;
 };
 
 /* ---- collecting ---- */
@@ -46,6 +50,12 @@ enum status metric_create(size_t n_tasks, struct metric **out, struct error *err
 void metric_set_top_k(struct metric *m, struct sizes_cfg top_k)
 {
     m->top_k = top_k;
+}
+
+void metric_set_missing_group(struct metric *m, uint64_t key)
+{
+    m->has_missing_group = true;
+    m->missing_group = key;
 }
 
 void metric_destroy(struct metric *m)
@@ -85,6 +95,15 @@ static void sums_add(struct sums *s, double score, double z, double y, double we
     s->weight += weight;
     s->positives += y;
     s->rows++;
+    s->seen |= (isnan(score) ? SEEN_NAN_SCORE : 0u) | (y > 0 && y < 1 ? SEEN_FRACTION : 0u) |
+               (y < 0 ? SEEN_NEGATIVE : 0u) | (y > 1 ? SEEN_ABOVE_ONE : 0u);
+}
+
+static bool has_label(const float *labels, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (!isnan(labels[i])) return true;
+    return false;
 }
 
 enum status metric_add(struct metric *m, uint64_t block, size_t n, const float *scores,
@@ -93,413 +112,182 @@ enum status metric_add(struct metric *m, uint64_t block, size_t n, const float *
 {
     struct metric_block *b;
     size_t K = m->n_tasks;
+    if (!has_label(labels, n * K)) return ST_OK;
     TRY(block_new(m, block, n, weights != NULL, group != NULL, &b, err));
-    if (n == 0) return ST_OK;
     memcpy(b->scores, scores, n * K * sizeof *scores);
     memcpy(b->labels, labels, n * K * sizeof *labels);
     if (weights != NULL) memcpy(b->weights, weights, n * K * sizeof *weights);
     if (group != NULL) memcpy(b->group, group, n * sizeof *group);
-    for (size_t i = 0; i < n * K; i++) {
-        double weight = weights != NULL ? (double)weights[i] : 1;
-        if (isnan(labels[i]) || weight == 0) continue;
-        sums_add(&b->sums[i % K], (double)scores[i], (double)logits[i],
-                 (double)labels[i], weight);
+    for (size_t row = 0, i = 0; row < n; row++) {
+        bool ungrouped = group != NULL && m->has_missing_group && group[row] == m->missing_group;
+        for (size_t k = 0; k < K; k++, i++) {
+            double weight = weights != NULL ? (double)weights[i] : 1;
+            if (isnan(labels[i]) || weight == 0) continue;
+            sums_add(&b->sums[k], (double)scores[i], (double)logits[i], (double)labels[i], weight);
+            b->sums[k].ungrouped += ungrouped;
+        }
     }
     return ST_OK;
 }
 
-/* ---- sending ---- */
+/* ---- sums over all blocks of all members ---- */
 
-/* Header of the set, then of each block: index, n, weighted, grouped; then its arrays. */
-struct pack_head {
-    uint64_t magic, n_tasks, n_blocks;
-};
-struct pack_block {
-    uint64_t index, n, weighted, grouped;
+struct totals {
+    uint64_t next_block;          /* the lowest index that may follow */
+    bool misplaced, grouped;      /* some block is out of order, or has groups */
+    struct sums tasks[];
 };
 
-static size_t block_bytes(const struct metric *m, uint64_t n, bool weighted, bool grouped)
+struct finalizing {
+    const struct metric *metric;
+    struct totals *totals;
+    uint64_t *rows_before; /* [n_tasks] at the members before this one */
+    struct metric_share share;
+};
+
+static int compare_blocks(const void *left, const void *right)
 {
-    return sizeof(struct pack_block) + m->n_tasks * sizeof(struct sums) +
-           (weighted ? 3 : 2) * n * m->n_tasks * sizeof(float) + (grouped ? n * sizeof(uint64_t) : 0);
+    const struct metric_block *a = left, *b = right;
+    return (a->index > b->index) - (a->index < b->index);
 }
 
-size_t metric_pack_bytes(const struct metric *m)
+static void sums_join(struct sums *s, const struct sums *more)
 {
-    size_t n = sizeof(struct pack_head);
-    for (size_t i = 0; i < m->n_blocks; i++)
-        n += block_bytes(m, m->blocks[i].n, m->blocks[i].weights != NULL,
-                         m->blocks[i].group != NULL);
-    return n;
+    s->logloss += more->logloss;
+    s->predictions += more->predictions;
+    s->labels += more->labels;
+    s->absolute += more->absolute;
+    s->squared += more->squared;
+    s->weight += more->weight;
+    s->positives += more->positives;
+    s->rows += more->rows;
+    s->ungrouped += more->ungrouped;
+    s->seen |= more->seen;
 }
 
-static char *put(char *at, const void *from, size_t n)
+static void add_own_blocks(void *arg, void *state)
 {
-    if (n > 0) memcpy(at, from, n);
-    return at + n;
-}
-
-static const char *get(const char *at, void *to, size_t n)
-{
-    if (n > 0) memcpy(to, at, n);
-    return at + n;
-}
-
-void metric_pack(const struct metric *m, void *out)
-{
-    size_t K = m->n_tasks;
-    struct pack_head h = {PACK_MAGIC, K, m->n_blocks};
-    char *at = put(out, &h, sizeof h);
+    struct finalizing *f = arg;
+    struct totals *t = state;
+    const struct metric *m = f->metric;
+    for (size_t k = 0; k < m->n_tasks; k++) f->rows_before[k] = t->tasks[k].rows;
     for (size_t i = 0; i < m->n_blocks; i++) {
         const struct metric_block *b = &m->blocks[i];
-        struct pack_block p = {b->index, b->n, b->weights != NULL, b->group != NULL};
-        at = put(at, &p, sizeof p);
-        at = put(at, b->sums, K * sizeof *b->sums);
-        at = put(at, b->scores, b->n * K * sizeof *b->scores);
-        at = put(at, b->labels, b->n * K * sizeof *b->labels);
-        if (b->weights != NULL) at = put(at, b->weights, b->n * K * sizeof *b->weights);
-        if (b->group != NULL) at = put(at, b->group, b->n * sizeof *b->group);
+        t->misplaced |= b->index < t->next_block;
+        t->next_block = b->index + 1;
+        t->grouped |= b->group != NULL;
+        for (size_t k = 0; k < m->n_tasks; k++) sums_join(&t->tasks[k], &b->sums[k]);
     }
 }
 
-static enum status bad_bytes(struct error *err)
+/* Sets the metrics that need no sorting, and the others to NaN. */
+static void set_means(const struct metric *m, const struct sums *s, struct metric_result *out)
 {
-    return error_set(err, ST_INTERNAL, "metrics: the scores that a worker sent are malformed or have a different "
-                                       "number of tasks");
-}
-
-static enum status merge_block(struct metric *m, const char **at, size_t *left,
-                               struct error *err)
-{
-    struct pack_block p;
-    struct metric_block *b;
-    size_t K = m->n_tasks;
-    if (*left < sizeof p) return bad_bytes(err);
-    get(*at, &p, sizeof p);
-    if (p.weighted > 1 || p.grouped > 1 || p.n > *left / sizeof(float)) return bad_bytes(err);
-    size_t bytes = block_bytes(m, p.n, p.weighted != 0, p.grouped != 0);
-    if (bytes > *left) return bad_bytes(err);
-    TRY(block_new(m, p.index, p.n, p.weighted != 0, p.grouped != 0, &b, err));
-    const char *from = *at + sizeof p;
-    from = get(from, b->sums, K * sizeof *b->sums);
-    from = get(from, b->scores, b->n * K * sizeof *b->scores);
-    from = get(from, b->labels, b->n * K * sizeof *b->labels);
-    if (p.weighted) from = get(from, b->weights, b->n * K * sizeof *b->weights);
-    if (p.grouped) from = get(from, b->group, b->n * sizeof *b->group);
-    *at = from;
-    *left -= bytes;
-    return ST_OK;
-}
-
-enum status metric_merge(struct metric *m, const void *bytes, size_t n, struct error *err)
-{
-    struct pack_head h;
-    if (n < sizeof h) return bad_bytes(err);
-    const char *at = get(bytes, &h, sizeof h);
-    if (h.magic != PACK_MAGIC || h.n_tasks != m->n_tasks) return bad_bytes(err);
-    n -= sizeof h;
-    for (uint64_t i = 0; i < h.n_blocks; i++) TRY(merge_block(m, &at, &n, err));
-    return n == 0 ? ST_OK : bad_bytes(err);
-}
-
-/* ---- order ---- */
-
-/* Blocks by index, with a merge sort: they mostly come in order. */
-static enum status sort_blocks(struct metric *m, struct error *err)
-{
-    size_t n = m->n_blocks;
-    struct metric_block *other = mem_array(n, sizeof *other);
-    if (other == NULL) return mem_error(err, "metrics", n * sizeof *other);
-    for (size_t width = 1; width < n; width *= 2) {
-        for (size_t first = 0; first < n; first += 2 * width) {
-            size_t mid = first + width < n ? first + width : n;
-            size_t end = mid + width < n ? mid + width : n, a = first, b = mid;
-            for (size_t o = first; o < end; o++) {
-                bool left =
-                    a < mid && (b == end || m->blocks[a].index <= m->blocks[b].index);
-                other[o] = m->blocks[left ? a++ : b++];
-            }
-        }
-        memcpy(m->blocks, other, n * sizeof *other);
-    }
-    mem_free(other);
-    for (size_t i = 1; i < n; i++)
-        if (m->blocks[i].index == m->blocks[i - 1].index)
-            return error_set(err, ST_INTERNAL, "metrics: block %llu of the examples was scored twice",
-                             (unsigned long long)m->blocks[i].index);
-    return ST_OK;
-}
-
-/* Present rows of one task in block order, and the two arrays a radix sort needs. */
-struct rows {
-    size_t n;
-    float *score, *label;
-    float *weight;   /* NULL: 1 */
-    uint64_t *group; /* NULL without groups */
-    uint64_t *key;
-    uint32_t *order, *spare;
-    uint32_t *pair_label, *pair_score; /* of rows whose pairs are counted */
-    double *pair_weight;               /* the same, and room for as many; NULL without weights */
-    struct metric_top_row *top;        /* rows of one group; NULL without groups or top_k */
-};
-
-static double weight_of(const struct rows *r, uint32_t row)
-{
-    return r->weight != NULL ? (double)r->weight[row] : 1;
-}
-
-/* Stable: order[] by key[order[i]], 64 bits in digits; equal digits cost one pass
- * over the counts only. */
-static void radix_sort(struct rows *r)
-{
-    for (unsigned shift = 0; shift < 64; shift += DIGIT_BITS) {
-        size_t count[DIGITS + 1] = {0};
-        for (size_t i = 0; i < r->n; i++) count[(r->key[i] >> shift) % DIGITS + 1]++;
-        bool one = false;
-        for (size_t d = 1; d <= DIGITS; d++) one |= count[d] == r->n;
-        if (one) continue;
-        for (size_t d = 1; d <= DIGITS; d++) count[d] += count[d - 1];
-        for (size_t i = 0; i < r->n; i++)
-            r->spare[count[(r->key[r->order[i]] >> shift) % DIGITS]++] = r->order[i];
-        uint32_t *t = r->order;
-        r->order = r->spare;
-        r->spare = t;
-    }
-}
-
-/* Floats as numbers that sort alike; -0 equals 0. */
-static uint64_t sortable(float score)
-{
-    uint32_t bits;
-    float v = score + 0.0f;
-    memcpy(&bits, &v, sizeof bits);
-    return bits >> 31 ? ~bits : bits | UINT32_C(0x80000000);
-}
-
-/* ---- figures ---- */
-
-/* Area under the curve over order[first, end), which is in ascending score order:
- * every pair (positive, negative) counts 1, or 1/2 when tied. NaN with one class. */
-static double area(const struct rows *r, size_t first, size_t end)
-{
-    double below = 0, positives = 0, sum = 0;
-    for (size_t i = first; i < end;) {
-        float score = r->score[r->order[i]];
-        double p = 0, n = 0;
-        for (; i < end && r->score[r->order[i]] == score; i++) {
-            double y = (double)r->label[r->order[i]], w = weight_of(r, r->order[i]);
-            p += w * y;
-            n += w * (1 - y);
-        }
-        sum += p * (below + 0.5 * n);
-        below += n;
-        positives += p;
-    }
-    return positives > 0 && below > 0 ? sum / (positives * below) : (double)NAN;
-}
-
-/* Share of pairs in order over order[first, end), which is in ascending order of
- * (label, score). NaN with one label. */
-static double pairs(const struct rows *r, size_t first, size_t end)
-{
-    for (size_t i = first; i < end; i++) {
-        r->pair_label[i - first] = (uint32_t)sortable(r->label[r->order[i]]);
-        r->pair_score[i - first] = (uint32_t)sortable(r->score[r->order[i]]);
-        if (r->weight != NULL) r->pair_weight[i - first] = (double)r->weight[r->order[i]];
-    }
-    if (r->weight != NULL)
-        return metric_weigh_pairs(end - first, r->pair_label, r->pair_score, r->pair_weight,
-                                  r->spare);
-    struct metric_pairs p =
-        metric_count_pairs(end - first, r->pair_label, r->pair_score, r->spare);
-    return metric_pairs_share(&p);
-}
-
-/* Mean of a figure over groups, weighted by their rows' weights; rows come in the order that
- * the figure needs. */
-static double grouped(struct rows *r,
-                      double (*figure)(const struct rows *, size_t, size_t),
-                      uint64_t *groups)
-{
-    double sum = 0, rows = 0;
-    for (size_t i = 0; i < r->n; i++) r->key[i] = r->group[i];
-    radix_sort(r); /* stable, so each group stays in order */
-    *groups = 0;
-    for (size_t first = 0, end; first < r->n; first = end) {
-        uint64_t g = r->group[r->order[first]];
-        for (end = first + 1; end < r->n && r->group[r->order[end]] == g;) end++;
-        double v = figure(r, first, end), weight = 0;
-        if (isnan(v)) continue;
-        for (size_t i = first; i < end; i++) weight += weight_of(r, r->order[i]);
-        sum += v * weight;
-        rows += weight;
-        ++*groups;
-    }
-    return rows > 0 ? sum / rows : (double)NAN;
-}
-
-/* order[] is in ascending score order. */
-static void cut_tenths(const struct rows *r, struct metric_tenth out[METRIC_TENTHS])
-{
-    for (size_t t = 0; t < METRIC_TENTHS && r->n >= METRIC_TENTHS; t++) {
-        double predictions = 0, labels = 0, weight = 0;
-        for (size_t i = t * r->n / METRIC_TENTHS; i < (t + 1) * r->n / METRIC_TENTHS; i++) {
-            double w = weight_of(r, r->order[i]);
-            predictions += w * (double)r->score[r->order[i]];
-            labels += w * (double)r->label[r->order[i]];
-            weight += w;
-        }
-        out[t] = (struct metric_tenth){predictions / weight, labels / weight};
-    }
-}
-
-/* Labels that are shares of a positive; whole when all are 0 or 1. */
-enum label_kind { LABELS_CLASSES, LABELS_SHARES, LABELS_ANY };
-static enum label_kind kind_of_labels(const struct rows *r)
-{
-    enum label_kind kind = LABELS_CLASSES;
-    for (size_t i = 0; i < r->n; i++) {
-        float y = r->label[i];
-        if (y < 0 || y > 1) return LABELS_ANY;
-        if (y > 0 && y < 1) kind = LABELS_SHARES;
-    }
-    return kind;
-}
-
-static bool can_rank(const struct rows *r)
-{
-    for (size_t i = 0; i < r->n; i++)
-        if (isnan(r->score[i])) return false;
-    return true;
-}
-
-/* Areas of classes and shares; pairs of shares and numbers. Two classes have the same
- * area and share of pairs. */
-static void rank_task(struct rows *r, struct metric_result *out)
-{
-    enum label_kind kind = kind_of_labels(r);
-    if (kind != LABELS_ANY) {
-        radix_sort(r);
-        out->auc = area(r, 0, r->n);
-        cut_tenths(r, out->tenths);
-        if (r->group != NULL) out->gauc = grouped(r, area, &out->groups);
-    }
-    if (kind == LABELS_CLASSES) {
-        out->xauc = out->auc;
-        out->gxauc = out->gauc;
-        return;
-    }
-    for (size_t i = 0; i < r->n; i++)
-        r->key[i] = sortable(r->label[i]) << 32 | sortable(r->score[i]);
-    radix_sort(r);
-    out->xauc = pairs(r, 0, r->n);
-    uint64_t groups;
-    if (r->group != NULL) out->gxauc = grouped(r, pairs, &groups);
-}
-
-/* The rows of each group are together in order[], as rank_task leaves them. */
-static void rank_tops(const struct rows *r, struct metric_result *out)
-{
-    struct metric_top sums[MOST_TOP_K] = {0};
-    for (size_t i = 0; i < out->n_top; i++) sums[i].k = out->top[i].k;
-    size_t n_groups = 0, n = 0;
-    for (size_t i = 0; i < r->n; i++) {
-        uint32_t row = r->order[i];
-        if (r->label[row] < 0) return;
-        r->top[n++] = (struct metric_top_row){r->score[row], r->label[row],
-                                              (float)weight_of(r, row)};
-        if (i + 1 < r->n && r->group[r->order[i + 1]] == r->group[row]) continue;
-        n_groups += metric_top_add(r->top, n, sums, out->n_top);
-        n = 0;
-    }
-    for (size_t i = 0; i < out->n_top && n_groups > 0; i++) {
-        out->top[i].ndcg = sums[i].ndcg / (double)n_groups;
-        out->top[i].recall = sums[i].recall / (double)n_groups;
-    }
-}
-
-static void collect(const struct metric *m, size_t k, struct rows *r)
-{
-    r->n = 0;
-    for (size_t i = 0; i < m->n_blocks; i++) {
-        const struct metric_block *b = &m->blocks[i];
-        for (size_t j = 0; j < b->n; j++) {
-            float y = b->labels[j * m->n_tasks + k];
-            float weight = b->weights != NULL ? b->weights[j * m->n_tasks + k] : 1;
-            if (isnan(y) || weight == 0) continue;
-            if (r->weight != NULL) r->weight[r->n] = weight;
-            r->score[r->n] = b->scores[j * m->n_tasks + k];
-            r->label[r->n] = y;
-            if (r->group != NULL) r->group[r->n] = b->group[j];
-            r->key[r->n] = sortable(r->score[r->n]);
-            r->order[r->n] = (uint32_t)r->n;
-            r->n++;
-        }
-    }
-}
-
-static void finish_task(const struct metric *m, size_t k, struct rows *r,
-                        struct metric_result *out)
-{
-    struct sums s = {0};
-    for (size_t i = 0; i < m->n_blocks; i++) {
-        const struct sums *b = &m->blocks[i].sums[k];
-        s.logloss += b->logloss;
-        s.predictions += b->predictions;
-        s.labels += b->labels;
-        s.absolute += b->absolute;
-        s.squared += b->squared;
-        s.weight += b->weight;
-        s.positives += b->positives;
-        s.rows += b->rows;
-    }
-    double n = s.weight > 0 ? s.weight : (double)NAN;
+    double n = s->weight > 0 ? s->weight : (double)NAN;
     *out = (struct metric_result){.auc = (double)NAN,
                                   .gauc = (double)NAN,
                                   .xauc = (double)NAN,
                                   .gxauc = (double)NAN,
-                                  .logloss = s.logloss / n,
-                                  .pcoc = s.labels > 0 ? s.predictions / s.labels
-                                                       : (double)NAN,
-                                  .mae = s.absolute / n,
-                                  .rmse = __builtin_sqrt(s.squared / n),
-                                  .positives = s.positives,
-                                  .rows = s.rows,
+                                  .logloss = s->logloss / n,
+                                  .pcoc = s->labels > 0 ? s->predictions / s->labels : (double)NAN,
+                                  .mae = s->absolute / n,
+                                  .rmse = __builtin_sqrt(s->squared / n),
+                                  .positives = s->positives,
+                                  .rows = s->rows,
+                                  .ungrouped = s->ungrouped,
                                   .n_top = m->top_k.n};
     for (size_t i = 0; i < out->n_top; i++)
         out->top[i] = (struct metric_top){m->top_k.v[i], (double)NAN, (double)NAN};
-    collect(m, k, r);
-    if (!can_rank(r)) return;
-    rank_task(r, out);
-    if (r->top != NULL) rank_tops(r, out);
 }
 
-enum status metric_finalize(struct metric *m, struct metric_result *out,
+/* ---- metrics of the order ---- */
+
+/* Fills the share with this member's rows that count for task k. */
+static void collect(const struct metric *m, size_t k, struct metric_share *share)
+{
+    struct metric_row *to = share->rows;
+    for (size_t i = 0; i < m->n_blocks; i++) {
+        const struct metric_block *b = &m->blocks[i];
+        for (size_t row = 0, at = k; row < b->n; row++, at += m->n_tasks) {
+            float weight = b->weights != NULL ? b->weights[at] : 1;
+            uint64_t group = b->group != NULL ? b->group[row] : 0;
+            if (isnan(b->labels[at]) || weight == 0) continue;
+            *to++ = (struct metric_row){{[WORD_SCORE] = metric_word_of(b->scores[at]),
+                                         [WORD_LABEL] = metric_word_of(b->labels[at]),
+                                         [WORD_GROUP] = (uint32_t)group,
+                                         [WORD_GROUP_HIGH] = (uint32_t)(group >> 32)},
+                                        weight};
+        }
+    }
+    share->n = (size_t)(to - share->rows);
+}
+
+static enum status rank_task(struct finalizing *f, size_t k, struct metric_result *out,
+                             struct error *err)
+{
+    const struct metric *m = f->metric;
+    const struct sums *s = &f->totals->tasks[k];
+    if (s->rows == 0 || s->seen & SEEN_NAN_SCORE) return ST_OK;
+    bool has_auc = !(s->seen & (SEEN_NEGATIVE | SEEN_ABOVE_ONE));
+    bool two_classes = s->seen == 0; /* then XAUC equals AUC */
+    const struct metric_grouping which = {.gauc = has_auc,
+                                          .gxauc = !two_classes,
+                                          .top = m->top_k.n > 0 && !(s->seen & SEEN_NEGATIVE),
+                                          .missing = m->has_missing_group ? &m->missing_group : NULL};
+    collect(m, k, &f->share);
+    f->share.first = f->rows_before[k];
+    f->share.total = s->rows;
+    if (has_auc) TRY(metric_rank_auc(&f->share, out, err));
+    if (!two_classes) TRY(metric_rank_xauc(&f->share, out, err));
+    if (f->totals->grouped) TRY(metric_rank_groups(&f->share, &which, out, err));
+    if (two_classes) {
+        out->xauc = out->auc;
+        out->gxauc = out->gauc;
+    }
+    return ST_OK;
+}
+
+static enum status tell_results(const struct team *team, struct metric_result *results, size_t n,
+                                struct error *err)
+{
+    struct buffer b = {0};
+    buffer_add(&b, results, n * sizeof *results);
+    enum status st = team_tell(team, &b, err);
+    if (st == ST_OK) memcpy(results, b.text, n * sizeof *results);
+    buffer_close(&b);
+    return st;
+}
+
+static enum status finalize(struct finalizing *f, size_t totals_bytes, struct metric_result *out,
                             struct error *err)
 {
-    size_t n = 0;
-    bool groups = m->n_blocks > 0, weights = false;
-    TRY(sort_blocks(m, err));
-    for (size_t i = 0; i < m->n_blocks; i++) {
-        n += m->blocks[i].n;
-        groups &= m->blocks[i].group != NULL || m->blocks[i].n == 0;
-        weights |= m->blocks[i].weights != NULL;
+    const struct metric *m = f->metric;
+    TRY(team_fold(f->share.team, f->totals, totals_bytes, add_own_blocks, f, err));
+    if (f->totals->misplaced)
+        return error_set(err, ST_INTERNAL,
+                         "metrics: a block of the examples was scored twice or by the wrong worker");
+    for (size_t k = 0; k < m->n_tasks; k++) {
+        set_means(m, &f->totals->tasks[k], &out[k]);
+        TRY(rank_task(f, k, &out[k], err));
     }
+    return tell_results(f->share.team, out, m->n_tasks, err);
+}
+
+enum status metric_finalize(struct metric *m, const struct team *team, struct metric_result *out,
+                            struct error *err)
+{
     struct arena arena = {0};
-    struct rows r = {0};
-    ARENA_WITH(mem_array, &arena, r.score, n);
-    ARENA_WITH(mem_array, &arena, r.label, n);
-    ARENA_WITH(mem_array, &arena, r.key, n);
-    ARENA_WITH(mem_array, &arena, r.order, n);
-    ARENA_WITH(mem_array, &arena, r.spare, n);
-    ARENA_WITH(mem_array, &arena, r.pair_label, n);
-    ARENA_WITH(mem_array, &arena, r.pair_score, n);
-    if (weights) ARENA_WITH(mem_array, &arena, r.weight, n);
-    if (weights) ARENA_WITH(mem_array, &arena, r.pair_weight, 2 * n);
-    if (groups) ARENA_WITH(mem_array, &arena, r.group, n);
-    if (groups && m->top_k.n > 0) ARENA_WITH(mem_array, &arena, r.top, n);
-    enum status st = arena_status(&arena, "metrics", err);
-    for (size_t k = 0; k < m->n_tasks && st == ST_OK; k++) finish_task(m, k, &r, &out[k]);
+    struct finalizing f = {.metric = m, .share.team = team};
+    size_t n = 0, totals_bytes = sizeof *f.totals + m->n_tasks * sizeof *f.totals->tasks;
+    if (m->n_blocks > 1) qsort(m->blocks, m->n_blocks, sizeof *m->blocks, compare_blocks);
+    for (size_t i = 0; i < m->n_blocks; i++) n += m->blocks[i].n;
+    f.totals = arena_own(&arena, mem_zeroed(1, totals_bytes), 1, totals_bytes);
+    ARENA_ARRAY(&arena, f.rows_before, m->n_tasks);
+    ARENA_WITH(mem_array, &arena, f.share.rows, n);
+    ARENA_WITH(mem_array, &arena, f.share.part, n);
+    ARENA_WITH(mem_array, &arena, f.share.order, n);
+    enum status st = team_agree(team, arena_status(&arena, "metrics", err), err);
+    if (st == ST_OK) st = finalize(&f, totals_bytes, out, err);
     arena_close(&arena);
     return st;
 }

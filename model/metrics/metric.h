@@ -1,7 +1,6 @@
-/* Metrics of held-out rows, exact and mergeable. A row block is added by whoever
- * scored it; sets of several workers are packed, sent and merged; metric_finalize
- * sorts blocks by index first, so the result does not depend on who scored what,
- * nor in which order.
+/* Exact metrics of held-out rows. Each member of a team adds the blocks of rows that it has
+ * scored, and holds and sorts only its share. The results have the same bits for any number
+ * of members (metric_parts.h).
  *
  *   auc      rank sum with mean ranks for ties; a label y in (0, 1) counts as y
  *            positives and 1 - y negatives
@@ -31,7 +30,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/base/status.h"
+#include "common/base/team.h"
 #include "common/config/settings.h"
 #include "model/metrics/metric_top.h"
 
@@ -42,6 +41,7 @@ struct metric_result {
     double positives; /* sum of labels, unweighted */
     uint64_t rows;    /* with a label */
     uint64_t groups;  /* that count in gauc */
+    uint64_t ungrouped; /* rows with a label whose group is missing */
     struct metric_top top[MOST_TOP_K]; /* [n_top], as metric_set_top_k asked */
     size_t n_top;
     struct metric_tenth {
@@ -56,24 +56,21 @@ enum status metric_create(size_t n_tasks, struct metric **out,
 void metric_destroy(struct metric *m);
 /* Asks metric_finalize for `top` at these k, at most MOST_TOP_K. Borrowed. */
 void metric_set_top_k(struct metric *m, struct sizes_cfg top_k);
+/* Rows with this group key are in no group. Call it before the first block. */
+void metric_set_missing_group(struct metric *m, uint64_t key);
 
 /* A row block, once. scores (what users see), logits, labels: [n, n_tasks]; weights: the
  * same, at least 0, or NULL (then in all blocks): 1; group: [n] hashes, or NULL when there
- * are no groups (then in all blocks). Copied. */
+ * are no groups (then in all blocks). Copied, unless no row has a label. */
 enum status metric_add(struct metric *m, uint64_t block, size_t n, const float *scores,
                        const float *logits, const float *labels, const float *weights,
                        const uint64_t *group,
                        struct error *err) MUST_USE;
 
-/* Everything added so far as bytes (little-endian, for a peer of the same build). */
-size_t metric_pack_bytes(const struct metric *m);
-void metric_pack(const struct metric *m, void *out);
-/* Adds what another set packed. ST_INTERNAL when the bytes do not fit together. */
-enum status metric_merge(struct metric *m, const void *bytes, size_t n,
-                         struct error *err) MUST_USE;
-
-/* out[n_tasks]. More blocks may follow. ST_INTERNAL when a block was added twice. */
-enum status metric_finalize(struct metric *m, struct metric_result *out,
-                            struct error *err) MUST_USE;
+/* Collective; sets out[n_tasks] at every member. A member adds its blocks in any order, but
+ * their indices must exceed those of the members before it. ST_INTERNAL if they do not, or
+ * if a block was added twice. */
+enum status metric_finalize(struct metric *m, const struct team *team,
+                            struct metric_result *out, struct error *err) MUST_USE;
 
 #endif

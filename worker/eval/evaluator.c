@@ -4,6 +4,7 @@
 
 #include "common/base/mem.h"
 #include "common/math/target.h"
+#include "data/feature/feature.h"
 
 struct evaluation {
     const struct session *session;
@@ -31,44 +32,13 @@ static enum status add_block(void *arg, uint64_t block, const struct batch *b, c
                       b->group, err);
 }
 
-static enum status merge(void *arg, size_t worker, const struct message *m, struct error *err)
+enum status evaluator_metric(const struct settings *s, size_t n, struct metric **out,
+                             struct error *err)
 {
-    struct evaluation *e = arg;
-    return worker == 0 ? ST_OK : metric_merge(e->metric, m->data, m->bytes, err);
-}
-
-static enum status gather(const struct crew *crew, struct evaluation *e, struct error *err)
-{
-    void *data = NULL;
-    size_t bytes = crew->worker > 0 ? metric_pack_bytes(e->metric) : 0;
-    if (bytes) {
-        data = mem_alloc(bytes);
-        if (!data) return mem_error(err, "metrics", bytes);
-        metric_pack(e->metric, data);
-    }
-    enum status st = crew_gather(crew, data, bytes, "metrics", merge, e, err);
-    mem_free(data);
-    return st;
-}
-
-static enum status merge_health(void *arg, size_t worker, const struct message *m,
-                                struct error *err)
-{
-    return worker == 0 ? ST_OK : health_merge(arg, m->data, m->bytes, err);
-}
-
-/* Blocks of all workers come to the leader. */
-static enum status gather_health(const struct crew *crew, struct health *h, struct error *err)
-{
-    if (!h) return ST_OK;
-    size_t bytes = health_pack_bytes(h);
-    void *data = mem_alloc(bytes);
-    if (!data) return mem_error(err, "model health statistics", bytes);
-    health_pack(h, data);
-    enum status st = crew_gather(crew, data, bytes,
-                                 "model health statistics", merge_health, h, err);
-    mem_free(data);
-    return st;
+    TRY(metric_create(n, out, err));
+    metric_set_top_k(*out, s->metrics.top_k);
+    metric_set_missing_group(*out, feature_missing_key());
+    return ST_OK;
 }
 
 void evaluator_drop_meaningless(const struct settings *s, struct metric_result *results)
@@ -105,16 +75,16 @@ enum status evaluate_exchanged(const struct scorer_spec *spec, const struct scan
     ARENA_ARRAY(&arena, e.labels, n);
     if (scorer_weighs(settings)) ARENA_ARRAY(&arena, e.weights, n);
     enum status st = arena_status(&arena, "scores", err);
-    if (st == ST_OK) st = metric_create(e.n, &e.metric, err);
-    if (st == ST_OK) metric_set_top_k(e.metric, settings->metrics.top_k);
-    if (st == ST_OK) st = scorer_run_exchanged(spec, what, add_block, &e, err);
-    if (st == ST_OK) st = gather(spec->crew, &e, err);
-    if (st == ST_OK) st = gather_health(spec->crew, spec->health, err);
-    if (st == ST_OK && spec->crew->worker == 0) st = metric_finalize(e.metric, results, err);
+    if (st == ST_OK) st = evaluator_metric(settings, e.n, &e.metric, err);
+    if (st == ST_OK) st = scorer_run(spec, what, add_block, &e, err);
+    const struct team team = crew_team(spec->crew);
+    st = team_agree(&team, st, err);
+    if (st == ST_OK && spec->health) st = health_combine(spec->health, &team, err);
+    if (st == ST_OK) st = metric_finalize(e.metric, &team, results, err);
     metric_destroy(e.metric);
     arena_close(&arena);
     if (st != ST_OK) return st;
     for (size_t m = 0; m <= e.n_members; m++)
         evaluator_drop_meaningless(settings, results + m * e.n_scores);
-    return crew_tell(spec->crew, results, e.n * sizeof *results, "metrics", err);
+    return ST_OK;
 }

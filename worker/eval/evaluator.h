@@ -1,5 +1,5 @@
 /* Metrics of the current parameters on a data set: every worker scores its
- * blocks, the leader merges and computes, all workers get the results. */
+ * blocks and sorts a share of the scores, and all workers get the results. */
 #ifndef MTPS_WORKER_EVAL_EVALUATOR_H
 #define MTPS_WORKER_EVAL_EVALUATOR_H
 
@@ -8,13 +8,17 @@
 
 /* Collective over the workers. results[n_scores] (settings.scores), equal on all; with
  * spec->members as many of each member behind them. When the scorer has a
- * health, that of the leader holds the blocks of all workers afterwards. */
+ * health, it covers the blocks of all workers afterwards. */
 enum status evaluate(const struct scorer_spec *spec, struct metric_result *results,
                      struct error *err) MUST_USE;
 
 /* The same where some values come from other rows; what NULL: none. */
 enum status evaluate_exchanged(const struct scorer_spec *spec, const struct scan_exchange *what,
                                struct metric_result *results, struct error *err) MUST_USE;
+
+/* Creates the metrics that the settings ask for, for n columns of scores. */
+enum status evaluator_metric(const struct settings *s, size_t n, struct metric **out,
+                             struct error *err) MUST_USE;
 
 /* Metrics of the other kind of task say nothing (a regression has no AUC): NaN.
  * results[n_scores]. */

@@ -1,3 +1,5 @@
+/* The rows are cut into stripes. In each round, the workers score and format consecutive
+ * stripes, one each, and the leader writes their text in that order. */
 #include "worker/eval/predictor.h"
 
 #include <math.h>
@@ -7,194 +9,212 @@
 #include "common/base/mem.h"
 #include "common/store/output.h"
 
-/* Scores of this worker's rows, in input order. */
-struct scores {
-    size_t width; /* floats of a row */
-    uint64_t first; /* row of the selection that values[0] belongs to */
-    size_t n;
-    uint64_t *rows; /* [n] row of the prepared file */
-    float *values;  /* [n, width] what users see */
-    float *logits;  /* [width] scratch */
-    const struct session *session;
-    bool vectors; /* shown as they are */
+enum {
+    STRIPE_VALUES = 1 << 18, /* about 3 MB of text */
+    MOST_STRIPE_BLOCKS = 64,
+    LEAST_THREAD_BLOCKS = 4 /* repay opening a scan */
 };
 
-/* Floats of a row: a vector per task, or what users see of every score. */
-static size_t width_of(const struct predict_spec *spec)
+struct prediction {
+    const struct predict_spec *spec;
+    struct team team;
+    struct scorer *scorer;
+    size_t width;         /* floats of a row */
+    size_t stripe_blocks; /* the leader's choice */
+    uint64_t first_block; /* of the current stripe */
+    uint64_t *rows;       /* [stripe] numbers in the data set */
+    float *values;        /* [stripe, width] what users see */
+    float *logits;        /* [width] scratch */
+    float *nothing;       /* [width] NaN */
+    size_t skipped;       /* the next row that cannot be read */
+    struct score_text text;
+    struct output *output; /* the leader's */
+    struct arena arena;
+};
+
+static size_t smaller(size_t a, size_t b)
 {
-    if (spec->scorer.vectors) return scorer_width(&spec->scorer);
-    return spec->scorer.session->spec.settings->n_scores;
+    return a < b ? a : b;
 }
 
 static enum status keep_block(void *arg, uint64_t block, const struct batch *b, const float *z,
-                              struct error *err)
+                              UNUSED struct error *err)
 {
-    (void)err;
-    struct scores *s = arg;
-    size_t at = (size_t)(block * SCORE_BLOCK - s->first);
-    for (size_t i = 0; i < b->n_rows; i++) {
-        s->rows[at + i] = b->row[i];
-        if (!s->vectors)
-            scorer_scores(s->session, b, i, z + i * b->n_tasks, s->values + (at + i) * s->width,
-                          s->logits);
-    }
-    if (s->vectors)
-        memcpy(s->values + at * s->width, z, b->n_rows * s->width * sizeof *z);
+    struct prediction *p = arg;
+    const struct scorer_spec *scorer = &p->spec->scorer;
+    size_t at = (size_t)(block - p->first_block) * SCORE_BLOCK;
+    float *values = p->values + at * p->width;
+    memcpy(p->rows + at, b->row, b->n_rows * sizeof *b->row);
+    if (scorer->vectors) memcpy(values, z, b->n_rows * p->width * sizeof *z);
+    for (size_t i = 0; !scorer->vectors && i < b->n_rows; i++)
+        scorer_scores(scorer->session, b, i, z + i * b->n_tasks, values + i * p->width, p->logits);
     return ST_OK;
 }
 
-/* ---- writing ---- */
+/* ---- formatting ---- */
 
-struct writer {
-    const struct predict_spec *spec;
-    struct output *output;
-    struct score_text text;
-    uint64_t rows;
-    size_t skipped; /* rows that cannot be read, written so far */
-    float *nothing; /* [width] NaN */
-};
-
-static void put_header(struct writer *w)
+static void put_header(struct prediction *p)
 {
-    const struct predict_spec *spec = w->spec;
+    const struct predict_spec *spec = p->spec;
     const struct settings *settings = spec->scorer.session->spec.settings;
-    for (size_t i = 0; i < spec->n_keep; i++) score_text_name(&w->text, spec->keep_as[i]);
-    size_t n = scorer_width(&spec->scorer) / settings->n_tasks;
+    for (size_t i = 0; i < spec->n_keep; i++) score_text_name(&p->text, spec->keep_as[i]);
     for (size_t k = 0; k < settings->n_tasks && spec->scorer.vectors; k++)
-        score_text_vector_name(&w->text, settings->tasks[k].name, n);
+        score_text_vector_name(&p->text, settings->tasks[k].name, p->width / settings->n_tasks);
     for (size_t k = 0; k < settings->n_scores && !spec->scorer.vectors; k++)
-        score_text_name(&w->text, settings->scores[k].name);
-    score_text_end(&w->text);
+        score_text_name(&p->text, settings->scores[k].name);
+    score_text_end(&p->text);
 }
 
-static void put_scores(struct writer *w, const float *values, size_t width)
+static void put_scores(struct prediction *p, const float *values)
 {
-    const struct predict_spec *spec = w->spec;
+    const struct predict_spec *spec = p->spec;
     const struct settings *settings = spec->scorer.session->spec.settings;
-    size_t n = width / settings->n_tasks; /* of a task's vector */
+    size_t n = p->width / settings->n_tasks; /* of a task's vector */
     for (size_t k = 0; k < settings->n_tasks && spec->scorer.vectors; k++)
-        score_text_vector(&w->text, settings->tasks[k].name, values + k * n, n);
+        score_text_vector(&p->text, settings->tasks[k].name, values + k * n, n);
     for (size_t k = 0; k < settings->n_scores && !spec->scorer.vectors; k++)
-        score_text_value(&w->text, settings->scores[k].name, values[k]);
-    score_text_end(&w->text);
+        score_text_value(&p->text, settings->scores[k].name, values[k]);
+    score_text_end(&p->text);
+}
+
+/* Passes over the unreadable rows that belong to the stripes before this row. */
+static enum status find_skipped(struct prediction *p, uint64_t row, struct error *err)
+{
+    struct dataset *d = p->spec->scorer.data;
+    for (size_t end = p->spec->every_row ? dataset_skipped(d) : 0; p->skipped < end;) {
+        size_t middle = p->skipped + (end - p->skipped) / 2;
+        uint64_t at;
+        TRY(dataset_skipped_at(d, middle, &at, err));
+        if (at < row)
+            p->skipped = middle + 1;
+        else
+            end = middle;
+    }
+    return ST_OK;
 }
 
 /* Rows before this one that cannot be scored have a line, too, with empty scores; not where
  * rows are selected, since nobody knows whether they would have been. */
-static enum status put_skipped(struct writer *w, uint64_t row, size_t width, struct error *err)
+static enum status put_skipped(struct prediction *p, uint64_t row, struct error *err)
 {
-    const struct predict_spec *spec = w->spec;
+    const struct predict_spec *spec = p->spec;
     struct dataset *d = spec->scorer.data;
-    for (; spec->every_row && w->skipped < dataset_skipped(d); w->skipped++) {
+    for (; spec->every_row && p->skipped < dataset_skipped(d); p->skipped++) {
         uint64_t at;
-        TRY(dataset_skipped_at(d, w->skipped, &at, err));
+        TRY(dataset_skipped_at(d, p->skipped, &at, err));
         if (at > row) break;
         for (size_t i = 0; i < spec->n_keep; i++)
-            score_text_field(&w->text, spec->keep_as[i],
-                             dataset_skipped_text(d, w->skipped, spec->keep[i]));
-        put_scores(w, w->nothing, width);
+            score_text_field(&p->text, spec->keep_as[i],
+                             dataset_skipped_text(d, p->skipped, spec->keep[i]));
+        put_scores(p, p->nothing);
     }
     return ST_OK;
 }
 
-static enum status put_row(struct writer *w, uint64_t row, const float *values, size_t width,
-                           struct error *err)
+static enum status put_row(struct prediction *p, size_t i, struct error *err)
 {
-    const struct predict_spec *spec = w->spec;
-    TRY(put_skipped(w, row, width, err));
-    for (size_t i = 0; i < spec->n_keep; i++) {
+    const struct predict_spec *spec = p->spec;
+    TRY(put_skipped(p, p->rows[i], err));
+    for (size_t k = 0; k < spec->n_keep; k++) {
         struct text t;
-        TRY(dataset_kept(spec->scorer.data, spec->keep[i], row, &t, err));
-        score_text_field(&w->text, spec->keep_as[i], t);
+        TRY(dataset_kept(spec->scorer.data, spec->keep[k], p->rows[i], &t, err));
+        score_text_field(&p->text, spec->keep_as[k], t);
     }
-    put_scores(w, values, width);
-    w->rows++;
+    put_scores(p, p->values + i * p->width);
     return ST_OK;
 }
 
-/* Message of one worker: rows[n], values[n, width]. */
-static enum status write_scores(void *arg, size_t worker, const struct message *m, struct error *err)
+/* The first stripe has the header, and the last one the unreadable rows at the end. Data
+ * without rows has one empty stripe. */
+static enum status make_stripe(struct prediction *p, size_t stripe, struct error *err)
 {
-    struct writer *w = arg;
-    size_t width = width_of(w->spec);
-    size_t per_row = sizeof(uint64_t) + width * sizeof(float);
-    if (m->bytes % per_row)
-        return error_set(err, ST_PEER,
-                         "worker %zu sent a block of scores of the wrong size (%zu bytes)",
-                         worker, m->bytes);
-    size_t n = m->bytes / per_row;
-    const uint64_t *rows = (const void *)m->data;
-    const float *values = (const void *)(m->data + n * sizeof *rows);
-    for (size_t i = 0; i < n; i++) {
-        TRY(put_row(w, rows[i], values + i * width, width, err));
-        TRY(output_status(w->output, err));
-    }
-    return ST_OK;
+    struct dataset *d = p->spec->scorer.data;
+    size_t n_blocks = scorer_n_blocks(d), first = stripe * p->stripe_blocks;
+    buffer_clear(&p->text.lines);
+    if (stripe > 0 && first >= n_blocks) return ST_OK;
+    const struct range blocks = {first, smaller(first + p->stripe_blocks, n_blocks)};
+    size_t n_rows = smaller(blocks.end * SCORE_BLOCK, dataset_rows(d)) - first * SCORE_BLOCK;
+    p->first_block = first;
+    TRY(scorer_score(p->scorer, blocks, keep_block, p, err));
+    if (stripe == 0)
+        put_header(p);
+    else
+        TRY(find_skipped(p, p->rows[0], err));
+    for (size_t i = 0; i < n_rows; i++) TRY(put_row(p, i, err));
+    return blocks.end == n_blocks ? put_skipped(p, UINT64_MAX, err) : ST_OK;
 }
 
-static enum status make_scores(const struct predict_spec *spec, struct scores *s, void **block,
-                               struct error *err)
+/* ---- writing ---- */
+
+static enum status write_stripe(void *arg, UNUSED size_t from, struct text lines,
+                                struct error *err)
 {
-    const struct crew *crew = spec->scorer.crew;
-    uint64_t total = dataset_rows(spec->scorer.data);
-    struct range own = scorer_blocks(spec->scorer.data, crew->worker, crew->n_workers);
-    uint64_t first = (uint64_t)own.first * SCORE_BLOCK, end = (uint64_t)own.end * SCORE_BLOCK;
-    if (first > total) first = total;
-    if (end > total) end = total;
-    *s = (struct scores){.width = width_of(spec),
-                         .first = first,
-                         .n = (size_t)(end - first),
-                         .session = spec->scorer.session,
-                         .vectors = spec->scorer.vectors != NULL};
-    size_t per_row = sizeof *s->rows + s->width * sizeof *s->values;
-    *block = mem_array(s->n, per_row);
-    s->logits = mem_array(s->width, sizeof *s->logits);
-    if (!*block || !s->logits) return mem_error(err, "scores", s->n * per_row);
-    s->rows = *block;
-    s->values = (void *)(s->rows + s->n);
-    return ST_OK;
+    struct prediction *p = arg;
+    if (lines.n) fwrite(lines.s, 1, lines.n, output_stream(p->output));
+    return output_status(p->output, err);
 }
 
-static enum status write_file(const struct predict_spec *spec, const void *own, size_t bytes,
-                              uint64_t *rows, struct error *err)
+static void add_not_utf8(void *arg, void *state)
 {
-    struct writer w = {.spec = spec};
-    size_t width = width_of(spec);
-    w.nothing = mem_array(width, sizeof *w.nothing);
-    if (!w.nothing) return mem_error(err, "scores", width * sizeof *w.nothing);
-    for (size_t i = 0; i < width; i++) w.nothing[i] = NAN;
-    enum status st = output_open(spec->path, &w.output, err);
-    if (st != ST_OK) {
-        mem_free(w.nothing);
-        return st;
-    }
-    w.text = (struct score_text){.file = output_stream(w.output),
-                                 .format = spec->format,
-                                 .escape_formulas = spec->escape_formulas};
-    put_header(&w);
-    st = crew_gather(spec->scorer.crew, own, bytes, "scores", write_scores, &w, err);
-    if (st == ST_OK) st = put_skipped(&w, UINT64_MAX, width, err);
-    *rows = w.rows;
-    mem_free(w.nothing);
-    if (w.text.not_utf8)
+    *(bool *)state |= ((const struct prediction *)arg)->text.not_utf8;
+}
+
+static enum status write_stripes(struct prediction *p, struct error *err)
+{
+    const struct team *team = &p->team;
+    size_t n_blocks = scorer_n_blocks(p->spec->scorer.data), first = 0;
+    do {
+        TRY(team_agree(team, make_stripe(p, first + team->self, err), err));
+        TRY(team_gather(team, &p->text.lines, write_stripe, p, err));
+        first += team->size;
+    } while (first * p->stripe_blocks < n_blocks);
+    bool not_utf8 = false;
+    TRY(team_fold(team, &not_utf8, sizeof not_utf8, add_not_utf8, p, err));
+    if (not_utf8 && team->self == 0)
         log_line(LOG_WARN, "predict",
                  "some --keep values are not valid UTF-8, so their invalid bytes were replaced by "
                  "U+FFFD; csv and tsv output keep them unchanged");
-    return output_close(w.output, st, err);
+    return ST_OK;
 }
 
-enum status predict(const struct predict_spec *spec, uint64_t *rows, struct error *err)
+/* Large enough to keep all threads busy, and small enough to give every worker a stripe. */
+static size_t choose_stripe_blocks(const struct prediction *p)
 {
-    struct scores s;
-    void *block = NULL;
-    enum status st = make_scores(spec, &s, &block, err);
-    size_t bytes = s.n * (sizeof *s.rows + s.width * sizeof *s.values);
-    if (st == ST_OK) st = scorer_run(&spec->scorer, keep_block, &s, err);
-    if (st == ST_OK)
-        st = spec->scorer.crew->worker == 0
-                 ? write_file(spec, block, bytes, rows, err)
-                 : crew_gather(spec->scorer.crew, block, bytes, "scores", NULL, NULL, err);
-    mem_free(s.logits);
-    mem_free(block);
+    const struct scorer_spec *scorer = &p->spec->scorer;
+    size_t n_threads = threads_size(scorer->threads);
+    size_t blocks = smaller(STRIPE_VALUES / SCORE_BLOCK / p->width, MOST_STRIPE_BLOCKS);
+    size_t of_thread = (blocks / n_threads / LEAST_THREAD_BLOCKS + 1) * LEAST_THREAD_BLOCKS;
+    return smaller(of_thread * n_threads, scorer_n_blocks(scorer->data) / p->team.size + 1);
+}
+
+static enum status open_prediction(struct prediction *p, struct error *err)
+{
+    size_t n_rows = p->stripe_blocks * SCORE_BLOCK;
+    ARENA_WITH(mem_array, &p->arena, p->rows, n_rows);
+    ARENA_WITH(mem_array, &p->arena, p->values, n_rows * p->width);
+    ARENA_WITH(mem_array, &p->arena, p->logits, p->width);
+    ARENA_WITH(mem_array, &p->arena, p->nothing, p->width);
+    TRY(arena_status(&p->arena, "scores", err));
+    for (size_t i = 0; i < p->width; i++) p->nothing[i] = NAN;
+    TRY(scorer_open(&p->spec->scorer, NULL, &p->scorer, err));
+    return p->team.self == 0 ? output_open(p->spec->path, &p->output, err) : ST_OK;
+}
+
+enum status predict(const struct predict_spec *spec, struct error *err)
+{
+    const struct scorer_spec *scorer = &spec->scorer;
+    struct prediction p = {
+        .spec = spec,
+        .team = crew_team(scorer->crew),
+        .width = scorer->vectors ? scorer_width(scorer) : scorer->session->spec.settings->n_scores,
+        .text = {.format = spec->format, .escape_formulas = spec->escape_formulas}};
+    p.stripe_blocks = choose_stripe_blocks(&p);
+    TRY(crew_tell(scorer->crew, &p.stripe_blocks, sizeof p.stripe_blocks, "the start of scoring", err));
+    enum status st = team_agree(&p.team, open_prediction(&p, err), err);
+    if (st == ST_OK) st = write_stripes(&p, err);
+    if (p.output) st = output_close(p.output, st, err);
+    scorer_close(p.scorer);
+    buffer_close(&p.text.lines);
+    arena_close(&p.arena);
     return st;
 }

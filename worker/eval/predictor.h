@@ -18,7 +18,8 @@ struct predict_spec {
     const char *path; /* common/store/output.h; "-" is stdout */
 };
 
-/* Collective over the workers; the leader writes. */
-enum status predict(const struct predict_spec *spec, uint64_t *rows, struct error *err) MUST_USE;
+/* Collective over the workers. Each scores and formats its own rows, in memory that does not
+ * grow with the data, and the leader writes the text. */
+enum status predict(const struct predict_spec *spec, struct error *err) MUST_USE;
 
 #endif

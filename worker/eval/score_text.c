@@ -1,6 +1,7 @@
 #include "worker/eval/score_text.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/text/csv_quote.h"
@@ -12,21 +13,26 @@ static char separator_of(const struct score_text *t)
     return t->format == SCORE_TSV ? '\t' : ',';
 }
 
-static void put_bytes(void *file, const char *bytes, size_t n)
+static void put_bytes(void *lines, const char *bytes, size_t n)
 {
-    fwrite(bytes, 1, n, file);
+    buffer_add(lines, bytes, n);
+}
+
+static void put_char(struct score_text *t, char c)
+{
+    buffer_add(&t->lines, &c, 1);
 }
 
 static void put_quoted(struct score_text *t, struct text v)
 {
     csv_quote(v, separator_of(t), t->escape_formulas ? CSV_QUOTE_NO_FORMULA : CSV_QUOTE_EXACT,
-              put_bytes, t->file);
+              put_bytes, &t->lines);
     if (v.n) t->empty = false;
 }
 
 static void put_json(struct score_text *t, struct text v)
 {
-    if (!json_quote(v, JSON_QUOTE_VALID, put_bytes, t->file)) t->not_utf8 = true;
+    if (!json_quote(v, JSON_QUOTE_VALID, put_bytes, &t->lines)) t->not_utf8 = true;
 }
 
 /* What stands in front of a field. */
@@ -34,14 +40,14 @@ static void begin(struct score_text *t, const char *name)
 {
     bool json = t->format == SCORE_JSONL;
     if (t->begun)
-        putc(separator_of(t), t->file);
+        put_char(t, separator_of(t));
     else if (json)
-        putc('{', t->file);
+        put_char(t, '{');
     t->empty = !t->begun && !json;
     t->begun = true;
     if (!json) return;
     put_json(t, raw_text_of(name));
-    putc(':', t->file);
+    put_char(t, ':');
 }
 
 void score_text_name(struct score_text *t, const char *name)
@@ -62,10 +68,11 @@ void score_text_field(struct score_text *t, const char *name, struct text value)
 
 static void put_value(struct score_text *t, float value)
 {
+    char digits[32];
     if (isfinite(value))
-        fprintf(t->file, "%.9g", (double)value);
+        buffer_add(&t->lines, digits, (size_t)snprintf(digits, sizeof digits, "%.9g", (double)value));
     else if (t->format == SCORE_JSONL)
-        fputs("null", t->file);
+        buffer_puts(&t->lines, "null");
     if (isfinite(value)) t->empty = false;
 }
 
@@ -88,22 +95,22 @@ void score_text_vector(struct score_text *t, const char *name, const float *v, s
 {
     if (t->format == SCORE_JSONL) {
         begin(t, name);
-        putc('[', t->file);
+        put_char(t, '[');
     }
     for (size_t i = 0; i < n; i++) {
         if (t->format != SCORE_JSONL)
             begin(t, name);
         else if (i > 0)
-            putc(',', t->file);
+            put_char(t, ',');
         put_value(t, v[i]);
     }
-    if (t->format == SCORE_JSONL) putc(']', t->file);
+    if (t->format == SCORE_JSONL) put_char(t, ']');
 }
 
 void score_text_end(struct score_text *t)
 {
     if (!t->begun) return; /* the header line of jsonl */
-    if (t->empty) fputs("\"\"", t->file);
-    fputs(t->format == SCORE_JSONL ? "}\n" : "\n", t->file);
+    if (t->empty) buffer_puts(&t->lines, "\"\"");
+    buffer_puts(&t->lines, t->format == SCORE_JSONL ? "}\n" : "\n");
     t->begun = false;
 }

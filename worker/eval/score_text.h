@@ -8,14 +8,14 @@
 #define MTPS_WORKER_EVAL_SCORE_TEXT_H
 
 #include <stdbool.h>
-#include <stdio.h>
 
+#include "common/base/containers/buffer.h"
 #include "common/base/text/text.h"
 
 enum score_format { SCORE_CSV, SCORE_TSV, SCORE_JSONL };
 
 struct score_text {
-    FILE *file;
+    struct buffer lines; /* the caller empties and closes it */
     enum score_format format;
     bool escape_formulas; /* csv, tsv: see CSV_QUOTE_NO_FORMULA */
     bool not_utf8; /* set when a byte was replaced */

@@ -31,10 +31,9 @@ struct scorer {
     struct arena arena;
 };
 
-struct range scorer_blocks(const struct dataset *d, size_t worker, size_t n_workers)
+size_t scorer_n_blocks(const struct dataset *d)
 {
-    uint64_t n = (dataset_rows(d) + SCORE_BLOCK - 1) / SCORE_BLOCK;
-    return partition_part((size_t)n, worker, n_workers);
+    return (size_t)((dataset_rows(d) + SCORE_BLOCK - 1) / SCORE_BLOCK);
 }
 
 size_t scorer_width(const struct scorer_spec *spec)
@@ -100,19 +99,10 @@ static enum status make_infer(struct scorer *s, struct error *err)
     return st;
 }
 
-static enum status make_hand(struct scorer *s, struct scorer_thread *h, struct range blocks,
+static enum status make_hand(struct scorer *s, struct scorer_thread *h,
                              const struct session_caps *caps, struct error *err)
 {
     const struct session *session = s->spec->session;
-    struct dataset *data = s->spec->data;
-    uint64_t rows = dataset_rows(data);
-    uint64_t first = (uint64_t)blocks.first * SCORE_BLOCK, end = (uint64_t)blocks.end * SCORE_BLOCK;
-    h->block = blocks.first;
-    if (first > rows) first = rows;
-    if (end > rows) end = rows;
-    TRY(s->what ? scan_open_exchanged(data, session->fit, first, end, SCORE_BLOCK, s->what,
-                                      &h->scan, err)
-                : scan_open(data, session->fit, first, end, SCORE_BLOCK, &h->scan, err));
     TRY(infer_work_create(s->infer, SCORE_BLOCK, &h->work, err));
     if (s->spec->health) TRY(watch_create(session->model, h->work, &h->watch, err));
     TRY(batch_view_make(session->tables, &h->view, err));
@@ -135,20 +125,15 @@ static enum status make(struct scorer *s, struct error *err)
     TRY(make_infer(s, err));
     struct session_caps caps;
     TRY(session_caps_make(s->spec->session, s->spec->data, SCORE_BLOCK, &caps, err));
-    struct range own = scorer_blocks(s->spec->data, s->spec->crew->worker, s->spec->crew->n_workers);
     enum status st = ST_OK;
-    for (size_t i = 0; i < s->n && st == ST_OK; i++) {
-        struct range part = partition_part(own.end - own.first, i, s->n);
-        part.first += own.first;
-        part.end += own.first;
-        st = make_hand(s, &s->hands[i], part, &caps, err);
-    }
+    for (size_t i = 0; i < s->n && st == ST_OK; i++) st = make_hand(s, &s->hands[i], &caps, err);
     session_caps_close(&caps);
     return st;
 }
 
-static void dismantle(struct scorer *s)
+void scorer_close(struct scorer *s)
 {
+    if (!s) return;
     for (size_t i = 0; s->hands && i < s->n; i++) {
         struct scorer_thread *h = &s->hands[i];
         scan_close(h->scan);
@@ -158,6 +143,21 @@ static void dismantle(struct scorer *s)
     }
     arena_close(&s->arena);
     infer_destroy(s->infer);
+    mem_free(s);
+}
+
+enum status scorer_open(const struct scorer_spec *spec, const struct scan_exchange *what,
+                        struct scorer **out, struct error *err)
+{
+    struct scorer *s = mem_alloc(sizeof *s);
+    if (!s) return mem_error(err, "scorer", sizeof *s);
+    *s = (struct scorer){.spec = spec, .what = what};
+    enum status st = make(s, err);
+    if (st == ST_OK)
+        *out = s;
+    else
+        scorer_close(s);
+    return st;
 }
 
 /* ---- running ---- */
@@ -166,7 +166,8 @@ static void read_phase(void *arg, size_t thread)
 {
     struct scorer *s = arg;
     struct scorer_thread *h = &s->hands[thread];
-    h->status = scan_next(h->scan, &h->batch, &h->err);
+    h->batch = NULL;
+    h->status = h->scan ? scan_next(h->scan, &h->batch, &h->err) : ST_OK;
     if (h->status == ST_OK && h->batch)
         h->batch = batch_view_set(&h->view, s->spec->session->tables, h->batch);
 }
@@ -195,10 +196,8 @@ static enum status pull(struct scorer *s, struct scorer_thread *h, struct error 
 }
 
 /* One block per thread; *more is false when none had any. */
-static enum status round_of_blocks(struct scorer *s, bool *more,
-                                   enum status (*take)(void *, uint64_t, const struct batch *,
-                                                       const float *, struct error *),
-                                   void *arg, struct error *err)
+static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *take, void *arg,
+                                   struct error *err)
 {
     threads_run(s->spec->threads, read_phase, s);
     *more = false;
@@ -224,23 +223,39 @@ static enum status round_of_blocks(struct scorer *s, bool *more,
     return ST_OK;
 }
 
-enum status scorer_run(const struct scorer_spec *spec,
-                       enum status (*take)(void *arg, uint64_t block, const struct batch *b,
-                                           const float *logits, struct error *err),
-                       void *arg, struct error *err)
+/* Gives a thread its part of the blocks. */
+static enum status open_scan(struct scorer *s, size_t thread, struct range blocks, struct error *err)
 {
-    return scorer_run_exchanged(spec, NULL, take, arg, err);
+    struct scorer_thread *h = &s->hands[thread];
+    struct dataset *data = s->spec->data;
+    const struct fit *fit = s->spec->session->fit;
+    struct range part = partition_part(blocks.end - blocks.first, thread, s->n);
+    scan_close(h->scan);
+    h->scan = NULL;
+    if (part.first == part.end) return ST_OK;
+    h->block = blocks.first + part.first;
+    uint64_t first = h->block * SCORE_BLOCK, end = (uint64_t)(blocks.first + part.end) * SCORE_BLOCK;
+    if (end > dataset_rows(data)) end = dataset_rows(data);
+    return s->what ? scan_open_exchanged(data, fit, first, end, SCORE_BLOCK, s->what, &h->scan, err)
+                   : scan_open(data, fit, first, end, SCORE_BLOCK, &h->scan, err);
 }
 
-enum status scorer_run_exchanged(const struct scorer_spec *spec, const struct scan_exchange *what,
-                                 enum status (*take)(void *arg, uint64_t block,
-                                                     const struct batch *b,
-                                                     const float *logits, struct error *err),
-                                 void *arg, struct error *err)
+enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *take, void *arg,
+                         struct error *err)
 {
-    struct scorer s = {.spec = spec, .what = what};
-    enum status st = make(&s, err);
-    for (bool more = true; st == ST_OK && more;) st = round_of_blocks(&s, &more, take, arg, err);
-    dismantle(&s);
+    for (size_t i = 0; i < s->n; i++) TRY(open_scan(s, i, blocks, err));
+    for (bool more = true; more;) TRY(round_of_blocks(s, &more, take, arg, err));
+    return ST_OK;
+}
+
+enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchange *what,
+                       scorer_take *take, void *arg, struct error *err)
+{
+    struct scorer *s;
+    TRY(scorer_open(spec, what, &s, err));
+    struct range own = partition_part(scorer_n_blocks(spec->data), spec->crew->worker,
+                                      spec->crew->n_workers);
+    enum status st = scorer_score(s, own, take, arg, err);
+    scorer_close(s);
     return st;
 }

@@ -1,8 +1,7 @@
 /* Scores rows in input order with the inference forward: what evaluation and
- * prediction share. Rows are cut in blocks of SCORE_BLOCK; a worker takes a
- * contiguous range of blocks, its threads share the range. Rows of tables come by
- * read-only pulls, so tables stay as they are. Collective over the workers only
- * in the sense that each scores its own part. */
+ * prediction share. Rows are cut in blocks of SCORE_BLOCK; a worker takes ranges of
+ * blocks, and its threads share each range. Rows of tables come by read-only pulls,
+ * so tables stay as they are. No call is collective. */
 #ifndef MTPS_WORKER_EVAL_SCORER_H
 #define MTPS_WORKER_EVAL_SCORER_H
 
@@ -48,23 +47,25 @@ void scorer_weights(const struct settings *s, const float *weights, float *out);
 /* Some task has a row_weight: else all weights are 1. */
 bool scorer_weighs(const struct settings *s);
 
-/* Blocks [first, end) of the data that a worker scores. */
-struct range scorer_blocks(const struct dataset *d, size_t worker, size_t n_workers);
+size_t scorer_n_blocks(const struct dataset *d);
 
-/* take: called by the calling thread for every block of this worker, in no
- * particular order; logits[b->n_rows, scorer_width]. The block's first row is
- * block * SCORE_BLOCK of the selected rows. Parameters are asked from the
- * servers. */
-enum status scorer_run(const struct scorer_spec *spec,
-                       enum status (*take)(void *arg, uint64_t block, const struct batch *b,
-                                           const float *logits, struct error *err),
-                       void *arg, struct error *err) MUST_USE;
-/* The same over rows some of whose values come from other rows (data/prepared/dataset.h);
- * blocks are those of that sequence. */
-enum status scorer_run_exchanged(const struct scorer_spec *spec, const struct scan_exchange *what,
-                                 enum status (*take)(void *arg, uint64_t block,
-                                                     const struct batch *b,
-                                                     const float *logits, struct error *err),
-                                 void *arg, struct error *err) MUST_USE;
+/* Called by the scorer's own thread for every block, in no particular order;
+ * logits[b->n_rows, scorer_width]. The block's first row is block * SCORE_BLOCK of the
+ * selected rows. */
+typedef enum status scorer_take(void *arg, uint64_t block, const struct batch *b,
+                                const float *logits, struct error *err);
+
+/* Asks the servers for the dense parameters. With `what`, some values come from other rows
+ * (data/prepared/dataset.h), and blocks are those of that sequence. Both are borrowed. */
+struct scorer;
+enum status scorer_open(const struct scorer_spec *spec, const struct scan_exchange *what,
+                        struct scorer **out, struct error *err) MUST_USE;
+void scorer_close(struct scorer *s);
+enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *take, void *arg,
+                         struct error *err) MUST_USE;
+
+/* Opens a scorer and scores this worker's share: the workers take consecutive ranges. */
+enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchange *what,
+                       scorer_take *take, void *arg, struct error *err) MUST_USE;
 
 #endif

@@ -26,6 +26,7 @@ struct slicing {
 
 static enum status bin_of(struct slicing *s, struct text value, size_t *bin, struct error *err)
 {
+    value.n = strnlen(value.s, value.n); /* as it is printed */
     for (*bin = 0; *bin < s->n; ++*bin) {
         const char *have = s->bins[*bin].value;
         if (strlen(have) == value.n && !memcmp(have, value.s, value.n)) return ST_OK;
@@ -40,9 +41,7 @@ static enum status bin_of(struct slicing *s, struct text value, size_t *bin, str
     b->value = arena_strndup(&s->arena, value.s, value.n);
     if (!b->value) return mem_error(err, "--by", value.n);
     s->n++;
-    TRY(metric_create(s->n_scores, &b->metric, err));
-    metric_set_top_k(b->metric, s->spec->session->spec.settings->metrics.top_k);
-    return ST_OK;
+    return evaluator_metric(s->spec->session->spec.settings, s->n_scores, &b->metric, err);
 }
 
 static enum status add_bin(struct slicing *s, size_t bin, uint64_t block, const struct batch *b,
@@ -77,55 +76,20 @@ static enum status add_block(void *arg, uint64_t block, const struct batch *b, c
     return ST_OK;
 }
 
-/* ---- between workers: per bin {value bytes, metric bytes}, value, metric ---- */
-
-static enum status pack(const struct slicing *s, void **out, size_t *bytes, struct error *err)
+/* Gives every worker a bin for each value that any worker has met. */
+static enum status share_values(struct slicing *s, const struct team *team, struct error *err)
 {
-    *bytes = 0;
+    struct buffer values = {0};
     for (size_t i = 0; i < s->n; i++)
-        *bytes += 2 * sizeof(uint64_t) + strlen(s->bins[i].value) + metric_pack_bytes(s->bins[i].metric);
-    unsigned char *p = mem_alloc(*bytes);
-    if (!p) return mem_error(err, "--by", *bytes);
-    *out = p;
-    for (size_t i = 0; i < s->n; i++) {
-        uint64_t head[2] = {strlen(s->bins[i].value), metric_pack_bytes(s->bins[i].metric)};
-        memcpy(p, head, sizeof head);
-        memcpy(p + sizeof head, s->bins[i].value, head[0]);
-        metric_pack(s->bins[i].metric, p + sizeof head + head[0]);
-        p += sizeof head + head[0] + head[1];
+        buffer_add(&values, s->bins[i].value, strlen(s->bins[i].value) + 1);
+    enum status st = team_concatenate(team, &values, err);
+    for (size_t at = 0, bin; st == ST_OK && at < values.n;) {
+        const struct text value = {values.text + at, strlen(values.text + at)};
+        st = bin_of(s, value, &bin, err);
+        at += value.n + 1;
     }
-    return ST_OK;
-}
-
-static enum status merge(void *arg, size_t worker, const struct message *m, struct error *err)
-{
-    struct slicing *s = arg;
-    const unsigned char *p = m->data, *end = p + m->bytes;
-    while (worker > 0 && p < end) {
-        uint64_t head[2];
-        if ((size_t)(end - p) < sizeof head) return error_set(err, ST_PEER,
-            "--by: another worker sent truncated metrics");
-        memcpy(head, p, sizeof head);
-        p += sizeof head;
-        size_t left = (size_t)(end - p), bin;
-        if (head[0] > left || head[1] > left - head[0])
-            return error_set(err, ST_PEER, "--by: another worker sent truncated metrics");
-        TRY(bin_of(s, (struct text){(const char *)p, head[0]}, &bin, err));
-        TRY(metric_merge(s->bins[bin].metric, p + head[0], head[1], err));
-        p += head[0] + head[1];
-    }
-    return ST_OK;
-}
-
-static enum status gather(struct slicing *s, struct error *err)
-{
-    void *data = NULL;
-    size_t bytes = 0;
-    if (s->spec->crew->worker > 0) TRY(pack(s, &data, &bytes, err));
-    enum status st = crew_gather(s->spec->crew, data, bytes,
-                                 "the metrics of each --by group", merge, s, err);
-    mem_free(data);
-    return st;
+    buffer_close(&values);
+    return team_agree(team, st, err);
 }
 
 static int by_value(const void *a, const void *b)
@@ -133,20 +97,28 @@ static int by_value(const void *a, const void *b)
     return strcmp(((const struct bin *)a)->value, ((const struct bin *)b)->value);
 }
 
-static enum status results(struct slicing *s, struct slice **out, size_t *n, struct error *err)
+static enum status make_slices(const struct slicing *s, struct slice **out, size_t *n,
+                               struct error *err)
 {
-    *n = 0;
-    if (s->spec->crew->worker > 0) return ST_OK;
-    qsort(s->bins, s->n, sizeof *s->bins, by_value);
     *out = mem_zeroed(s->n, sizeof **out);
     if (!*out) return mem_error(err, "--by", s->n * sizeof **out);
-    for (; *n < s->n; ++*n) {
+    while (*n < s->n) {
         struct slice *slice = &(*out)[*n];
         slice->results = mem_zeroed(s->n_scores, sizeof *slice->results);
-        slice->value = mem_strdup(s->bins[*n].value);
+        slice->value = mem_strdup(s->bins[(*n)++].value);
         if (!slice->results || !slice->value) return mem_error(err, "--by", sizeof *slice->results);
-        TRY(metric_finalize(s->bins[*n].metric, slice->results, err));
-        evaluator_drop_meaningless(s->spec->session->spec.settings, slice->results);
+    }
+    return ST_OK;
+}
+
+static enum status results(struct slicing *s, const struct team *team, struct slice **out,
+                           size_t *n, struct error *err)
+{
+    qsort(s->bins, s->n, sizeof *s->bins, by_value);
+    TRY(team_agree(team, make_slices(s, out, n, err), err));
+    for (size_t i = 0; i < s->n; i++) {
+        TRY(metric_finalize(s->bins[i].metric, team, (*out)[i].results, err));
+        evaluator_drop_meaningless(s->spec->session->spec.settings, (*out)[i].results);
     }
     return ST_OK;
 }
@@ -172,9 +144,11 @@ enum status evaluate_slices(const struct scorer_spec *spec, const struct text_cf
     s->spec = spec;
     s->n_scores = spec->session->spec.settings->n_scores;
     enum status st = make(s, by, err);
-    if (st == ST_OK) st = scorer_run(spec, add_block, s, err);
-    if (st == ST_OK) st = gather(s, err);
-    if (st == ST_OK) st = results(s, slices, n, err);
+    if (st == ST_OK) st = scorer_run(spec, NULL, add_block, s, err);
+    const struct team team = crew_team(spec->crew);
+    st = team_agree(&team, st, err);
+    if (st == ST_OK) st = share_values(s, &team, err);
+    if (st == ST_OK) st = results(s, &team, slices, n, err);
     for (size_t i = 0; i < s->n; i++) metric_destroy(s->bins[i].metric);
     row_values_close(s->by);
     arena_close(&s->arena);

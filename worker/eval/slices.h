@@ -14,8 +14,8 @@ struct slice {
 };
 
 /* Collective over the workers. The columns of `by` must be kept in the data set
- * (session_spec.keep); by->at.file names it in errors. *slices: sorted by value; on workers other than the leader
- * *n is 0. ST_USAGE beyond MAX_SLICES values. */
+ * (session_spec.keep); by->at.file names it in errors. *slices: sorted by value, and equal
+ * on all workers. ST_USAGE beyond MAX_SLICES values. */
 enum status evaluate_slices(const struct scorer_spec *spec, const struct text_cfg *by,
                             struct slice **slices, size_t *n, struct error *err) MUST_USE;
 void slices_free(struct slice *slices, size_t n);

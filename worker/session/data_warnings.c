@@ -76,9 +76,24 @@ void warn_labels(const struct fit *fit, const struct settings *s)
     warn_funnel(fit, s);
 }
 
+void warn_ungrouped(const struct settings *s, const struct metric_result *results,
+                    const char *what)
+{
+    const struct metric_result *most = results;
+    for (size_t i = 1; i < s->n_scores; i++)
+        if (results[i].ungrouped > most->ungrouped) most = &results[i];
+    if (!most->ungrouped) return;
+    log_line(LOG_WARN, "data",
+             "%s: %llu of %llu labelled rows have no value in %s (data.group), so gauc "
+             "and the other metrics per group leave them out",
+             what, (unsigned long long)most->ungrouped, (unsigned long long)most->rows,
+             s->data.group.text);
+}
+
 void warn_results(const struct settings *s, const struct metric_result *results,
                   const char *what)
 {
+    warn_ungrouped(s, results, what);
     for (size_t i = 0; i < s->n_scores; i++) {
         const struct metric_result *r = &results[i];
         const struct task_cfg *t = &s->tasks[s->scores[i].task];

@@ -17,8 +17,12 @@ void warn_empty(const struct dataset *d, const char *what);
  * funnel. */
 void warn_labels(const struct fit *fit, const struct settings *s);
 
-/* Reports binary tasks whose evaluated rows have no labels or only one class, which makes
- * their metrics meaningless. results has n_scores entries. */
+/* Reports evaluated rows whose data.group is missing. results has n_scores entries. */
+void warn_ungrouped(const struct settings *s, const struct metric_result *results,
+                    const char *what);
+
+/* Calls warn_ungrouped(), and reports binary tasks whose evaluated rows have no labels
+ * or only one class, which makes their metrics meaningless. */
 void warn_results(const struct settings *s, const struct metric_result *results,
                   const char *what);
 

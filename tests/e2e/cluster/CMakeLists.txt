@@ -1,5 +1,6 @@
 mtps_e2e(bad_input_mpi bad_input_mpi COST 15 ROOMS cli worker)
 mtps_e2e(scaling scaling COST 20)
+mtps_e2e(scoring_shares scoring_shares COST 6 ROOMS worker model)
 mtps_e2e(same_bits same_bits COST 10)
 mtps_e2e(same_bits_types same_bits ARGS types COST 35 ROOMS model worker)
 mtps_e2e(same_bits_late same_bits ARGS late COST 25)

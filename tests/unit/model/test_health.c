@@ -11,6 +11,7 @@
 
 #include "common/base/mem.h"
 #include "model/metrics/health.h"
+#include "tests/lib/team_run.h"
 #include "tests/lib/reference.h"
 #include "tests/unit/model/test_model_toy.h"
 
@@ -282,17 +283,10 @@ static struct health *score_blocks(const struct toy *t, size_t first, size_t end
     return h;
 }
 
-static void merge(struct health *into, struct health *from)
+static enum status combine(const struct team *team, void *arg, struct error *err)
 {
-    struct error err;
-    size_t n = health_pack_bytes(from);
-    void *bytes = mem_alloc(n);
-    health_pack(from, bytes);
-    assert_int_equal(health_merge(into, bytes, n, &err), ST_OK);
-    assert_int_equal(health_merge(into, bytes, n - 1, &err), ST_PEER);
-    assert_int_equal(health_merge(into, bytes, 3, &err), ST_PEER);
-    mem_free(bytes);
-    health_destroy(from);
+    struct health **members = arg;
+    return health_combine(members[team->self], team, err);
 }
 
 static void expect_same_bits(const struct health_result *a, const struct health_result *b)
@@ -307,7 +301,7 @@ static void expect_same_bits(const struct health_result *a, const struct health_
     assert_memory_equal(a->cosine, b->cosine, a->n_tasks * a->n_tasks * sizeof(double));
 }
 
-/* However the blocks are shared out, and in whatever order they come together. */
+/* However the blocks are shared out, and in whatever order they are scored. */
 static void test_blocks_give_the_same_bits_from_anybody(void **state)
 {
     (void)state;
@@ -319,11 +313,13 @@ static void test_blocks_give_the_same_bits_from_anybody(void **state)
     struct health *one = score_blocks(&t, 0, PARTS);
     assert_int_equal(health_finalize(one, &want, &err), ST_OK);
     for (size_t cut = 0; cut <= PARTS; cut++) {
-        struct health *h = score_blocks(&t, cut, PARTS);
-        merge(h, score_blocks(&t, 0, cut));
-        assert_int_equal(health_finalize(h, &got, &err), ST_OK);
-        expect_same_bits(&want, &got);
-        health_destroy(h);
+        struct health *h[] = {score_blocks(&t, 0, cut), score_blocks(&t, cut, PARTS)};
+        team_run_ok(2, combine, h);
+        for (size_t m = 0; m < 2; m++) {
+            assert_int_equal(health_finalize(h[m], &got, &err), ST_OK);
+            expect_same_bits(&want, &got);
+            health_destroy(h[m]);
+        }
     }
     health_destroy(one);
     toy_destroy(&t);

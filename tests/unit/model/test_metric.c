@@ -1,5 +1,4 @@
-/* Metrics against values by hand and against brute force over all pairs; and that
- * neither blocks nor workers show in them. */
+/* Metrics against values by hand and against brute force over all pairs. */
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -22,7 +21,7 @@ static struct metric_result weighted_block(size_t n, const float *scores, const 
     for (size_t i = 0; i < n; i++) logits[i] = logf(scores[i] / (1 - scores[i]));
     assert_int_equal(metric_create(1, &m, &err), ST_OK);
     assert_int_equal(metric_add(m, 0, n, scores, logits, labels, weights, group, &err), ST_OK);
-    assert_int_equal(metric_finalize(m, &r, &err), ST_OK);
+    assert_int_equal(metric_finalize(m, NULL, &r, &err), ST_OK);
     metric_destroy(m);
     free(logits);
     return r;
@@ -193,7 +192,7 @@ static void test_weights_are_repeated_rows(void **state)
     }
 }
 
-/* ---- brute force, blocks and workers ---- */
+/* ---- brute force and blocks ---- */
 
 enum { N = 500, K = 2, BLOCK = 64 };
 
@@ -277,23 +276,15 @@ static void add_block(struct metric *m, const struct rows *r, size_t block)
                      ST_OK);
 }
 
-/* Blocks dealt to some workers in reverse order, packed and merged into the last. */
-static void evaluate(const struct rows *r, size_t workers, struct metric_result *out)
+/* Adds the blocks in reverse order. */
+static void evaluate(const struct rows *r, struct metric_result *out)
 {
-    struct metric *m[8];
+    struct metric *m;
     struct error err;
-    for (size_t w = 0; w < workers; w++)
-        assert_int_equal(metric_create(K, &m[w], &err), ST_OK);
-    for (size_t b = (N + BLOCK - 1) / BLOCK; b-- > 0;) add_block(m[b % workers], r, b);
-    for (size_t w = 0; w + 1 < workers; w++) {
-        size_t n = metric_pack_bytes(m[w]);
-        void *bytes = malloc(n);
-        metric_pack(m[w], bytes);
-        assert_int_equal(metric_merge(m[workers - 1], bytes, n, &err), ST_OK);
-        free(bytes);
-    }
-    assert_int_equal(metric_finalize(m[workers - 1], out, &err), ST_OK);
-    for (size_t w = 0; w < workers; w++) metric_destroy(m[w]);
+    assert_int_equal(metric_create(K, &m, &err), ST_OK);
+    for (size_t b = (N + BLOCK - 1) / BLOCK; b-- > 0;) add_block(m, r, b);
+    assert_int_equal(metric_finalize(m, NULL, out, &err), ST_OK);
+    metric_destroy(m);
 }
 
 /* AUC and GAUC equal the count over all pairs. */
@@ -303,7 +294,7 @@ static void test_auc_equals_brute_force(void **state)
     static struct rows r;
     struct metric_result got[K];
     random_rows(&r);
-    evaluate(&r, 1, got);
+    evaluate(&r, got);
     for (size_t k = 0; k < K; k++) {
         assert_true(fabs(got[k].auc - brute_auc(&r, k, 0, true)) < 1e-12);
         assert_true(fabs(got[k].gauc - brute_gauc(&r, k)) < 1e-12);
@@ -317,7 +308,7 @@ static void test_xauc_equals_brute_force(void **state)
     static struct rows r;
     struct metric_result got[K];
     random_times(&r);
-    evaluate(&r, 1, got);
+    evaluate(&r, got);
     assert_true(got[1].xauc == brute_xauc(&r, 0, true));
     double sum = 0, rows = 0;
     for (uint64_t g = 0; g < 20; g++) {
@@ -329,25 +320,6 @@ static void test_xauc_equals_brute_force(void **state)
     }
     assert_true(fabs(got[1].gxauc - sum / rows) < 1e-14);
     assert_true(isnan(got[1].auc) && got[0].xauc == got[0].auc);
-}
-
-/* One worker or several, blocks in any order: the same bits. */
-static void test_result_does_not_depend_on_workers(void **state)
-{
-    (void)state;
-    static struct rows r;
-    struct metric_result one[K], some[K];
-    for (int times = 0; times < 2; times++) {
-        if (times)
-            random_times(&r);
-        else
-            random_rows(&r);
-        evaluate(&r, 1, one);
-        for (size_t w = 2; w <= 8; w++) {
-            evaluate(&r, w, some);
-            assert_memory_equal(one, some, sizeof one);
-        }
-    }
 }
 
 /* A block scored twice is noticed. */
@@ -362,33 +334,8 @@ static void test_block_scored_twice_is_an_error(void **state)
     assert_int_equal(metric_create(K, &m, &err), ST_OK);
     add_block(m, &r, 3);
     add_block(m, &r, 3);
-    assert_int_equal(metric_finalize(m, out, &err), ST_INTERNAL);
+    assert_int_equal(metric_finalize(m, NULL, out, &err), ST_INTERNAL);
     metric_destroy(m);
-}
-
-/* Bytes that were cut or come from another set of tasks are refused. */
-static void test_bad_bytes_are_refused(void **state)
-{
-    (void)state;
-    static struct rows r;
-    struct metric *m, *other, *narrow;
-    struct error err;
-    random_rows(&r);
-    assert_int_equal(metric_create(K, &m, &err), ST_OK);
-    assert_int_equal(metric_create(1, &narrow, &err), ST_OK);
-    add_block(m, &r, 0);
-    size_t n = metric_pack_bytes(m);
-    unsigned char *bytes = malloc(n);
-    metric_pack(m, bytes);
-    assert_int_equal(metric_merge(narrow, bytes, n, &err), ST_INTERNAL);
-    for (size_t cut = 0; cut < n; cut += 13) {
-        assert_int_equal(metric_create(K, &other, &err), ST_OK);
-        assert_int_equal(metric_merge(other, bytes, cut, &err), ST_INTERNAL);
-        metric_destroy(other);
-    }
-    free(bytes);
-    metric_destroy(m);
-    metric_destroy(narrow);
 }
 
 /* Every failing allocation is reported and nothing leaks. */
@@ -407,7 +354,7 @@ static void test_every_failing_allocation_is_survived(void **state)
         st = metric_create(K, &m, &err);
         if (st == ST_OK)
             st = metric_add(m, 0, 9, r.scores, r.logits, r.labels, NULL, r.group, &err);
-        if (st == ST_OK) st = metric_finalize(m, out, &err);
+        if (st == ST_OK) st = metric_finalize(m, NULL, out, &err);
         mem_fail_at(0);
         assert_true(st == ST_OK || st == ST_NOMEM);
         metric_destroy(m);
@@ -431,9 +378,7 @@ int main(void)
         cmocka_unit_test(test_weights_are_repeated_rows),
         cmocka_unit_test(test_auc_equals_brute_force),
         cmocka_unit_test(test_xauc_equals_brute_force),
-        cmocka_unit_test(test_result_does_not_depend_on_workers),
         cmocka_unit_test(test_block_scored_twice_is_an_error),
-        cmocka_unit_test(test_bad_bytes_are_refused),
         cmocka_unit_test(test_every_failing_allocation_is_survived),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

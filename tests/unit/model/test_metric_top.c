@@ -22,7 +22,7 @@ static struct metric_top measure(size_t k, size_t n, const float *scores,
     metric_set_top_k(metric, (struct sizes_cfg){&k, 1});
     assert_int_equal(
         metric_add(metric, 0, n, scores, scores, labels, weights, groups, &err), ST_OK);
-    assert_int_equal(metric_finalize(metric, &result, &err), ST_OK);
+    assert_int_equal(metric_finalize(metric, NULL, &result, &err), ST_OK);
     metric_destroy(metric);
     assert_int_equal(result.top[0].k, k);
     return result.top[0];

@@ -18,20 +18,16 @@
 static bool written(enum score_format format, const char *name, struct text kept, float score,
                     const char *expected)
 {
-    char *out = NULL;
-    size_t n = 0;
-    struct score_text t = {.file = open_memstream(&out, &n), .format = format};
-    assert_non_null(t.file);
+    struct score_text t = {.format = format};
     score_text_name(&t, name);
     score_text_name(&t, "click");
     score_text_end(&t);
     score_text_field(&t, name, kept);
     score_text_value(&t, "click", score);
     score_text_end(&t);
-    fclose(t.file);
-    assert_int_equal(n, strlen(expected));
-    assert_string_equal(out, expected);
-    free(out); /* comes from open_memstream, not from mem.h */
+    assert_int_equal(t.lines.n, strlen(expected));
+    assert_string_equal(t.lines.text, expected);
+    buffer_close(&t.lines);
     return t.not_utf8;
 }
 
@@ -93,19 +89,15 @@ static void vectors_are_columns_or_a_list(void **state)
                                            "{\"u\":\"x\",\"a\":[0.5,null]}\n"};
     static const enum score_format formats[] = {SCORE_CSV, SCORE_TSV, SCORE_JSONL};
     for (size_t i = 0; i < 3; i++) {
-        char *out = NULL;
-        size_t n = 0;
-        struct score_text t = {.file = open_memstream(&out, &n), .format = formats[i]};
-        assert_non_null(t.file);
+        struct score_text t = {.format = formats[i]};
         score_text_name(&t, "u");
         score_text_vector_name(&t, "a", 2);
         score_text_end(&t);
         score_text_field(&t, "u", TEXT("x"));
         score_text_vector(&t, "a", (const float[]){0.5f, NAN}, 2);
         score_text_end(&t);
-        fclose(t.file);
-        assert_string_equal(out, expected[i]);
-        free(out);
+        assert_string_equal(t.lines.text, expected[i]);
+        buffer_close(&t.lines);
     }
 }
 
@@ -113,15 +105,13 @@ static void vectors_are_columns_or_a_list(void **state)
 static void no_line_is_empty(void **state)
 {
     (void)state;
-    char out[32] = "";
-    struct score_text t = {.file = fmemopen(out, sizeof out, "w"), .format = SCORE_CSV};
-    assert_non_null(t.file);
+    struct score_text t = {.format = SCORE_CSV};
     score_text_value(&t, "click", NAN);
     score_text_end(&t);
     score_text_value(&t, "click", 0.5f);
     score_text_end(&t);
-    fclose(t.file);
-    assert_string_equal(out, "\"\"\n0.5\n");
+    assert_string_equal(t.lines.text, "\"\"\n0.5\n");
+    buffer_close(&t.lines);
     written(SCORE_CSV, "u", TEXT(""), NAN, "u,click\n,\n");
 }
 
@@ -136,13 +126,11 @@ static void formulas_are_escaped_on_request(void **state)
         {"-3", "-3\n"},      {"-.5", "-.5\n"},      {"-1.5E-07", "-1.5E-07\n"},
         {"a=b", "a=b\n"}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        char out[32] = "";
-        struct score_text t = {.file = fmemopen(out, sizeof out, "w"), .escape_formulas = true};
-        assert_non_null(t.file);
+        struct score_text t = {.escape_formulas = true};
         score_text_field(&t, "u", (struct text){cases[i][0], strlen(cases[i][0])});
         score_text_end(&t);
-        fclose(t.file);
-        assert_string_equal(out, cases[i][1]);
+        assert_string_equal(t.lines.text, cases[i][1]);
+        buffer_close(&t.lines);
     }
     written(SCORE_CSV, "@u", TEXT("=A1"), -1, "@u,click\n=A1,-1\n");
 }

@@ -1,0 +1,96 @@
+/* Sorting the examples of one task when every member of a team holds some of them.
+ *
+ * The examples are split into parts, by ranges of a key or by group. The parts depend on
+ * the examples alone, not on the team. Each part is sent to one member, which reduces it to
+ * a summary, and the leader joins the summaries in the order of the parts. Every sum
+ * therefore has the same operands in the same order for any number of members. */
+#ifndef MTPS_MODEL_METRICS_METRIC_PARTS_H
+#define MTPS_MODEL_METRICS_METRIC_PARTS_H
+
+#include <stdint.h>
+#include <string.h>
+
+#include "common/base/team.h"
+
+enum { METRIC_MOST_PARTS = 1024 };
+
+/* The 32-bit words by which examples are sorted. */
+enum metric_word {
+    WORD_SCORE, /* from metric_word_of() */
+    WORD_LABEL, /* the same */
+    WORD_GROUP,
+    WORD_GROUP_HIGH,
+    WORD_RANK, /* position in another order, for counting reversed pairs */
+    METRIC_WORDS
+};
+
+struct metric_row {
+    uint32_t word[METRIC_WORDS];
+    float weight;
+};
+
+/* Maps floats to integers with the same order; -0 equals 0. */
+static inline uint32_t metric_word_of(float value)
+{
+    uint32_t bits;
+    value += 0.0F;
+    memcpy(&bits, &value, sizeof bits);
+    return bits >> 31 ? ~bits : bits | UINT32_C(0x80000000);
+}
+
+static inline float metric_value_of(uint32_t word)
+{
+    uint32_t bits = word >> 31 ? word & UINT32_C(0x7fffffff) : ~word;
+    float value;
+    memcpy(&value, &bits, sizeof value);
+    return value;
+}
+
+/* Two words as one key. The same word twice sorts like that word alone. */
+static inline uint64_t metric_key(const struct metric_row *row, enum metric_word major,
+                                  enum metric_word minor)
+{
+    return (uint64_t)row->word[major] << 32 | row->word[minor];
+}
+
+/* One member's examples, which follow those of the member before it. */
+struct metric_share {
+    const struct team *team;
+    struct metric_row *rows; /* [n] */
+    size_t n;
+    uint64_t first, total; /* examples of the members before it, and of all */
+    uint16_t *part;        /* [n] set by the two functions below */
+    uint32_t *order;       /* [n] scratch */
+};
+
+size_t metric_n_parts(const struct metric_share *s);
+/* Splits by ranges of metric_key(). Equal keys are ordered by position and may span parts,
+ * so ties do not unbalance them. Collective. */
+enum status metric_split_by_key(struct metric_share *s, enum metric_word major,
+                                enum metric_word minor, struct error *err) MUST_USE;
+/* Keeps each group in one part. Examples of the group *skipped (or NULL) are in no part. */
+void metric_split_by_group(struct metric_share *s, const uint64_t *skipped);
+
+struct metric_part {
+    struct metric_row *rows; /* [n] in their original order at first */
+    void *spare;             /* as many bytes; metric_sort() overwrites them */
+    size_t n;                /* at least 1 */
+    uint64_t first;          /* examples in the parts before it */
+};
+/* A stable sort by one word. */
+void metric_sort(struct metric_part *p, enum metric_word by);
+
+struct metric_reducer {
+    size_t summary_bytes; /* a multiple of 8 */
+    /* Runs at the member that received the part. The summary is zeroed. */
+    void (*summarize)(const void *arg, struct metric_part *p, void *summary);
+    /* Runs at the leader, in the order of the parts. */
+    void (*join)(void *arg, const void *summary);
+    void *arg;
+};
+/* Reduces all parts that have examples. A member holds only a few at a time. Collective. */
+enum status metric_reduce(const struct metric_share *s,
+                          const struct metric_reducer *reducer,
+                          struct error *err) MUST_USE;
+
+#endif

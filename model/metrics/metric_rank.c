@@ -1,0 +1,357 @@
+/* Each metric is a summary of one part and a way to join summaries (metric_parts.h). */
+#include "model/metrics/metric_rank.h"
+
+#include <assert.h>
+#include <math.h>
+
+#include "model/metrics/metric_pairs.h"
+
+static double ratio(double sum, double weight)
+{
+    return weight > 0 ? sum / weight : (double)NAN;
+}
+
+static double value_of(const struct metric_row *row, enum metric_word word)
+{
+    return (double)metric_value_of(row->word[word]);
+}
+
+/* ---- AUC and calibration ---- */
+
+struct tenth_sums {
+    double predictions, labels, weight;
+};
+
+struct auc_summary {
+    struct metric_stretch pairs;
+    struct tenth_sums tenths[METRIC_TENTHS];
+};
+
+struct auc_total {
+    uint64_t n_rows;
+    struct metric_pairs pairs;
+    struct tenth_sums tenths[METRIC_TENTHS];
+};
+
+static double auc_of(struct metric_pairs pairs)
+{
+    metric_pairs_end_run(&pairs);
+    return ratio(pairs.ascending + 0.5 * pairs.tied, pairs.upper * pairs.lower);
+}
+
+static void summarize_auc(const void *arg, struct metric_part *p, void *summary)
+{
+    const struct auc_total *total = arg;
+    struct auc_summary *s = summary;
+    metric_sort(p, WORD_SCORE);
+    s->pairs = metric_stretch_of(p->rows, p->n, WORD_SCORE, WORD_SCORE, PAIR_CLASSES);
+    for (size_t t = 0, i = 0; t < METRIC_TENTHS; t++) {
+        struct tenth_sums sums = {0};
+        uint64_t end = (t + 1) * total->n_rows / METRIC_TENTHS;
+        for (; i < p->n && p->first + i < end; i++) {
+            double w = (double)p->rows[i].weight;
+            sums.predictions += w * value_of(&p->rows[i], WORD_SCORE);
+            sums.labels += w * value_of(&p->rows[i], WORD_LABEL);
+            sums.weight += w;
+        }
+        s->tenths[t] = sums;
+    }
+}
+
+static void join_auc(void *arg, const void *summary)
+{
+    struct auc_total *total = arg;
+    const struct auc_summary *s = summary;
+    metric_pairs_join(&total->pairs, &s->pairs);
+    for (size_t t = 0; t < METRIC_TENTHS; t++) {
+        total->tenths[t].predictions += s->tenths[t].predictions;
+        total->tenths[t].labels += s->tenths[t].labels;
+        total->tenths[t].weight += s->tenths[t].weight;
+    }
+}
+
+enum status metric_rank_auc(struct metric_share *s, struct metric_result *out,
+                            struct error *err)
+{
+    struct auc_total total = {.n_rows = s->total};
+    const struct metric_reducer reducer = {sizeof(struct auc_summary), summarize_auc,
+                                           join_auc, &total};
+    TRY(metric_split_by_key(s, WORD_SCORE, WORD_SCORE, err));
+    TRY(metric_reduce(s, &reducer, err));
+    out->auc = auc_of(total.pairs);
+    for (size_t t = 0; t < METRIC_TENTHS && s->total >= METRIC_TENTHS; t++) {
+        const struct tenth_sums *sums = &total.tenths[t];
+        out->tenths[t] = (struct metric_tenth){ratio(sums->predictions, sums->weight),
+                                               ratio(sums->labels, sums->weight)};
+    }
+    return ST_OK;
+}
+
+/* ---- XAUC ----
+ *
+ * A pair is ranked wrongly if the orders by (score, label) and by (label, score) disagree
+ * on it. The examples are split twice, once by each order, and such a pair is counted
+ *   - with its score part, if both examples are in the same one;
+ *   - otherwise with its label part, if both are in the same one;
+ *   - otherwise by the leader, from the weight of each score part in each label part. */
+
+struct xauc_summary {
+    struct metric_stretch scores, both, labels;
+    double reversed;
+};
+
+struct label_summary {
+    struct xauc_summary counts;
+    double weights[]; /* of each score part */
+};
+
+struct xauc_total {
+    struct metric_pairs scores, both, labels;
+    double reversed;
+};
+
+struct xauc_pass {
+    struct xauc_total total;
+    size_t n_parts;
+    double
+        earlier[METRIC_MOST_PARTS]; /* weights of score parts in the label parts so far */
+};
+
+static double xauc_of(struct xauc_total t)
+{
+    metric_pairs_end_run(&t.scores);
+    metric_pairs_end_run(&t.both);
+    metric_pairs_end_run(&t.labels);
+    double all = t.labels.ascending, tied = t.both.ascending - t.scores.ascending;
+    return ratio(all - t.reversed - 0.5 * tied, all);
+}
+
+/* The rows are sorted by (score, label), and receive their ranks in that order. */
+static void count_by_score(struct metric_row *rows, size_t n, struct xauc_summary *s)
+{
+    s->scores = metric_stretch_of(rows, n, WORD_SCORE, WORD_SCORE, PAIR_ALL);
+    s->both = metric_stretch_of(rows, n, WORD_SCORE, WORD_LABEL, PAIR_ALL);
+    for (size_t i = 0; i < n; i++) rows[i].word[WORD_RANK] = (uint32_t)i;
+}
+
+static void summarize_score_part(UNUSED const void *arg, struct metric_part *p,
+                                 void *summary)
+{
+    struct xauc_summary *s = summary;
+    metric_sort(p, WORD_LABEL);
+    metric_sort(p, WORD_SCORE);
+    count_by_score(p->rows, p->n, s);
+    metric_sort(p, WORD_LABEL);
+    s->reversed = metric_reversed_pairs(p->rows, p->n, p->n, p->spare);
+}
+
+static void join_score_part(void *arg, const void *summary)
+{
+    struct xauc_total *total = &((struct xauc_pass *)arg)->total;
+    const struct xauc_summary *s = summary;
+    metric_pairs_join(&total->scores, &s->scores);
+    metric_pairs_join(&total->both, &s->both);
+    total->reversed += s->reversed;
+}
+
+/* An example's rank is the index of its score part. */
+static void summarize_label_part(const void *arg, struct metric_part *p, void *summary)
+{
+    const struct xauc_pass *pass = arg;
+    struct label_summary *s = summary;
+    double scratch[METRIC_MOST_PARTS];
+    metric_sort(p, WORD_RANK); /* within one label, this is the order of the scores */
+    metric_sort(p, WORD_LABEL);
+    s->counts.labels = metric_stretch_of(p->rows, p->n, WORD_LABEL, WORD_LABEL, PAIR_ALL);
+    s->counts.reversed = metric_reversed_pairs(p->rows, p->n, pass->n_parts, scratch);
+    for (size_t i = 0; i < p->n; i++)
+        s->weights[p->rows[i].word[WORD_RANK]] += (double)p->rows[i].weight;
+}
+
+static void join_label_part(void *arg, const void *summary)
+{
+    struct xauc_pass *pass = arg;
+    const struct label_summary *s = summary;
+    double reversed = s->counts.reversed, greater = 0;
+    for (size_t part = pass->n_parts; part-- > 0;) {
+        reversed += s->weights[part] * greater;
+        greater += pass->earlier[part];
+        pass->earlier[part] += s->weights[part];
+    }
+    pass->total.reversed += reversed;
+    metric_pairs_join(&pass->total.labels, &s->counts.labels);
+}
+
+enum status metric_rank_xauc(struct metric_share *s, struct metric_result *out,
+                             struct error *err)
+{
+    struct xauc_pass pass = {.n_parts = metric_n_parts(s)};
+    size_t label_bytes = sizeof(struct label_summary) + pass.n_parts * sizeof(double);
+    const struct metric_reducer by_score = {sizeof(struct xauc_summary),
+                                            summarize_score_part, join_score_part, &pass};
+    const struct metric_reducer by_label = {label_bytes, summarize_label_part,
+                                            join_label_part, &pass};
+    TRY(metric_split_by_key(s, WORD_SCORE, WORD_LABEL, err));
+    TRY(metric_reduce(s, &by_score, err));
+    for (size_t i = 0; i < s->n; i++) s->rows[i].word[WORD_RANK] = s->part[i];
+    TRY(metric_split_by_key(s, WORD_LABEL, WORD_SCORE, err));
+    TRY(metric_reduce(s, &by_label, err));
+    out->xauc = xauc_of(pass.total);
+    return ST_OK;
+}
+
+/* ---- groups ---- */
+
+struct group_mean {
+    double sum, weight;
+    uint64_t n_groups;
+};
+
+struct group_summary {
+    struct group_mean auc, xauc;
+    struct metric_top top[MOST_TOP_K];
+    uint64_t n_top_groups;
+};
+
+struct group_pass {
+    const struct metric_grouping *which;
+    const struct metric_result *result;
+    struct group_summary total;
+};
+
+static void add_mean(struct group_mean *mean, struct group_mean more)
+{
+    mean->sum += more.sum;
+    mean->weight += more.weight;
+    mean->n_groups += more.n_groups;
+}
+
+static void add_group(struct group_mean *mean, double value,
+                      const struct metric_row *rows, size_t n)
+{
+    if (isnan(value)) return;
+    double weight = 0;
+    for (size_t i = 0; i < n; i++) weight += (double)rows[i].weight;
+    add_mean(mean, (struct group_mean){value * weight, weight, 1});
+}
+
+static size_t group_size(const struct metric_part *p, size_t first)
+{
+    uint64_t group = metric_key(&p->rows[first], WORD_GROUP_HIGH, WORD_GROUP);
+    size_t end = first + 1;
+    while (end < p->n && metric_key(&p->rows[end], WORD_GROUP_HIGH, WORD_GROUP) == group)
+        end++;
+    return end - first;
+}
+
+/* The rows are sorted by score. */
+static double group_auc(const struct metric_row *rows, size_t n)
+{
+    struct metric_pairs pairs = {0};
+    struct metric_stretch all =
+        metric_stretch_of(rows, n, WORD_SCORE, WORD_SCORE, PAIR_CLASSES);
+    metric_pairs_join(&pairs, &all);
+    return auc_of(pairs);
+}
+
+/* Most groups are too small to repay the tables of a radix sort. */
+static void sort_group_by_label(struct metric_part *group)
+{
+    enum { FEW_ROWS = 192 };
+    if (group->n > FEW_ROWS) {
+        metric_sort(group, WORD_LABEL);
+        return;
+    }
+    struct metric_row *rows = group->rows;
+    for (size_t i = 1; i < group->n; i++) {
+        struct metric_row row = rows[i];
+        size_t to = i;
+        for (; to > 0 && rows[to - 1].word[WORD_LABEL] > row.word[WORD_LABEL]; to--)
+            rows[to] = rows[to - 1];
+        rows[to] = row;
+    }
+}
+
+/* The rows are sorted by (score, label) at first. */
+static void add_group_xauc(struct group_mean *mean, struct metric_part group)
+{
+    struct xauc_summary s;
+    struct xauc_total total = {0};
+    count_by_score(group.rows, group.n, &s);
+    sort_group_by_label(&group);
+    s.labels = metric_stretch_of(group.rows, group.n, WORD_LABEL, WORD_LABEL, PAIR_ALL);
+    metric_pairs_join(&total.scores, &s.scores);
+    metric_pairs_join(&total.both, &s.both);
+    metric_pairs_join(&total.labels, &s.labels);
+    total.reversed = metric_reversed_pairs(group.rows, group.n, group.n, group.spare);
+    add_group(mean, xauc_of(total), group.rows, group.n);
+}
+
+static void add_group_top(struct group_summary *s, size_t n_top,
+                          const struct metric_part *group)
+{
+    static_assert(sizeof(struct metric_top_row) <= sizeof(struct metric_row),
+                  "fits spare");
+    struct metric_top_row *top = group->spare;
+    for (size_t i = 0; i < group->n; i++) {
+        const struct metric_row *row = &group->rows[i];
+        top[i] =
+            (struct metric_top_row){metric_value_of(row->word[WORD_SCORE]),
+                                    metric_value_of(row->word[WORD_LABEL]), row->weight};
+    }
+    s->n_top_groups += metric_top_add(top, group->n, s->top, n_top);
+}
+
+static void summarize_groups(const void *arg, struct metric_part *p, void *summary)
+{
+    const struct group_pass *pass = arg;
+    const struct metric_grouping *which = pass->which;
+    struct group_summary *s = summary;
+    for (size_t i = 0; i < pass->result->n_top; i++) s->top[i].k = pass->result->top[i].k;
+    if (which->gxauc) metric_sort(p, WORD_LABEL);
+    metric_sort(p, WORD_SCORE);
+    metric_sort(p, WORD_GROUP);
+    metric_sort(p, WORD_GROUP_HIGH);
+    for (size_t first = 0, n; first < p->n; first += n) {
+        n = group_size(p, first);
+        const struct metric_part group = {
+            .rows = p->rows + first, .spare = p->spare, .n = n};
+        if (which->gauc) add_group(&s->auc, group_auc(group.rows, n), group.rows, n);
+        if (which->top) add_group_top(s, pass->result->n_top, &group);
+        if (which->gxauc)
+            add_group_xauc(&s->xauc, group); /* last: it reorders the rows */
+    }
+}
+
+static void join_groups(void *arg, const void *summary)
+{
+    struct group_summary *total = &((struct group_pass *)arg)->total;
+    const struct group_summary *s = summary;
+    add_mean(&total->auc, s->auc);
+    add_mean(&total->xauc, s->xauc);
+    total->n_top_groups += s->n_top_groups;
+    for (size_t i = 0; i < MOST_TOP_K; i++) {
+        total->top[i].ndcg += s->top[i].ndcg;
+        total->top[i].recall += s->top[i].recall;
+    }
+}
+
+enum status metric_rank_groups(struct metric_share *s,
+                               const struct metric_grouping *which,
+                               struct metric_result *out, struct error *err)
+{
+    struct group_pass pass = {.which = which, .result = out};
+    const struct metric_reducer reducer = {sizeof(struct group_summary), summarize_groups,
+                                           join_groups, &pass};
+    const struct group_summary *total = &pass.total;
+    metric_split_by_group(s, which->missing);
+    TRY(metric_reduce(s, &reducer, err));
+    out->gauc = ratio(total->auc.sum, total->auc.weight);
+    out->gxauc = ratio(total->xauc.sum, total->xauc.weight);
+    out->groups = total->auc.n_groups;
+    for (size_t i = 0; i < out->n_top; i++) {
+        out->top[i].ndcg = ratio(total->top[i].ndcg, (double)total->n_top_groups);
+        out->top[i].recall = ratio(total->top[i].recall, (double)total->n_top_groups);
+    }
+    return ST_OK;
+}

@@ -1,0 +1,23 @@
+/* The metrics of metric.h that depend on the order of the scores. All calls are collective,
+ * and only the leader's result is set. No score may be NaN. */
+#ifndef MTPS_MODEL_METRICS_METRIC_RANK_H
+#define MTPS_MODEL_METRICS_METRIC_RANK_H
+
+#include "model/metrics/metric.h"
+#include "model/metrics/metric_parts.h"
+
+/* Sets auc and tenths. Labels must be in [0, 1]. */
+enum status metric_rank_auc(struct metric_share *s, struct metric_result *out,
+                            struct error *err) MUST_USE;
+enum status metric_rank_xauc(struct metric_share *s, struct metric_result *out,
+                             struct error *err) MUST_USE;
+
+struct metric_grouping {
+    bool gauc, gxauc, top;   /* the metrics to set; `top` uses the k in the result */
+    const uint64_t *missing; /* the key of examples without a group, or NULL */
+};
+enum status metric_rank_groups(struct metric_share *s,
+                               const struct metric_grouping *which,
+                               struct metric_result *out, struct error *err) MUST_USE;
+
+#endif
