@@ -8,7 +8,7 @@ mtps_library(worker
     eval/unseen_ids.c
     hot/hot_coverage.c hot/hot_report.c hot/hot_start.c
     hot/plan/hot_names.c hot/plan/hot_plan.c hot/plan/hot_plan_check.c hot/plan/hot_plan_gate.c
-    hot/plan/hot_statistics.c hot/plan/rates.c
+    hot/plan/hot_changes.c hot/plan/hot_plan_changes.c hot/plan/rates.c
     report/curves.c report/report.c report/report_health.c report/tensorboard.c report/wait_times.c
     session/data_warnings.c session/session.c session/session_convert.c session/session_prepare.c
     session/signals.c

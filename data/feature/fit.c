@@ -91,6 +91,15 @@ void fit_destroy(struct fit *f)
     mem_free(f);
 }
 
+bool fit_input_range(const struct fit *f, size_t k, double *low, double *high)
+{
+    const struct fit_column *c = &f->columns[k];
+    const struct fit_observed *o = &f->observed[k];
+    *low = fit_transform_first(c, o->low, c->cfg->n_transforms);
+    *high = fit_transform_first(c, o->high, c->cfg->n_transforms);
+    return o->count != FIT_COUNT_UNKNOWN;
+}
+
 double fit_presence(const struct fit *f, size_t task)
 {
     return f->presence[task];

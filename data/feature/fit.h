@@ -37,14 +37,8 @@ struct fit_source {
 enum status fit_from_arrays(const struct schema *schema, const struct fit_source *from,
                             struct fit **out, struct error *err) MUST_USE;
 
-/* For a hot start: replaces the statistics of each feature by the checkpoint's, if
- * these have the same shape. source returns a feature's name in the checkpoint, or
- * NULL to leave the feature unchanged. Label rates and id frequencies are never
- * replaced. */
-enum status fit_keep(struct fit *f, const struct fit_source *from,
-                     const char *(*source)(void *arg, const char *feature), void *arg,
-                     struct error *err) MUST_USE;
-/* Whether feature i of the schema has exactly these levels; false for NULL. */
-bool fit_same_levels(const struct fit *f, size_t i, const struct named_array *levels);
+/* The lowest and highest input that dense column k gave the model in the rows that its
+ * statistics come from. False when they were not recorded. */
+bool fit_input_range(const struct fit *f, size_t k, double *low, double *high);
 
 #endif

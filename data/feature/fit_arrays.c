@@ -85,10 +85,8 @@ enum status fit_list_arrays(struct fit *f, struct error *err)
             ok = add(f, feature_array(f, g->name, "levels"), DTYPE_U64,
                      f->n_levels[g->place], 0, f->levels[g->place]);
         if (!ok || !numbers_of(s, i)) continue;
-        const struct fit_observed *o = &f->observed[s->plan->features[i].at];
-        if (o->count != FIT_COUNT_UNKNOWN)
-            ok = add(f, observed_array(f, g->name), DTYPE_F64, numbers_of(s, i),
-                     OBSERVED, o);
+        ok = add(f, observed_array(f, g->name), DTYPE_F64, numbers_of(s, i), OBSERVED,
+                 &f->observed[s->plan->features[i].at]);
     }
     for (size_t k = 0; ok && k < s->settings->n_tasks; k++) {
         double labels[LABELS] = {f->presence[k], f->base[k]};
@@ -231,84 +229,4 @@ enum status fit_from_arrays(const struct schema *schema, const struct fit_source
     else
         fit_destroy(f);
     return st;
-}
-
-/* ---- keeping ---- */
-
-static bool copy_reals(double *to, const struct fit_source *from, const char *name, size_t rows, size_t cols)
-{
-    const struct named_array *a = name ? from->find(from->arg, name) : NULL;
-    if (!a || a->type != DTYPE_F64 || a->rows != rows || a->cols != cols) return false;
-    memcpy(to, a->data, rows * (cols ? cols : 1) * sizeof *to);
-    return true;
-}
-
-/* All numbers of the feature, or none. */
-static enum status keep_dense(struct fit *f, const struct fit_source *from, const struct schema_feature *g,
-                              const char *old, struct error *err)
-{
-    size_t n = g->cfg->n_transforms;
-    double *def = arena_take(f->arena, g->width, sizeof *def);
-    double *stat = arena_take(f->arena, g->width * (n + 1) * 2, sizeof *stat);
-    if (!def || !stat) return no_memory(err);
-    if (!copy_reals(def, from, feature_array(f, old, "default"), g->width, 0)) return ST_OK;
-    if (n && !copy_reals(stat, from, feature_array(f, old, "statistics"), g->width, 2 * n))
-        return ST_OK;
-    for (size_t j = 0; j < g->width; j++) {
-        f->columns[g->place + j].default_value = def[j];
-        memcpy(f->columns[g->place + j].stat, stat + j * n * 2, n * 2 * sizeof *stat);
-    }
-    return ST_OK;
-}
-
-static enum status keep_borders(struct fit *f, const struct fit_source *from, size_t i, const char *old,
-                                struct error *err)
-{
-    const char *name = feature_array(f, old, "borders");
-    const struct named_array *a = name ? from->find(from->arg, name) : NULL;
-    size_t n = f->schema->features[i].cfg->bucketize - 1;
-    if (!name) return no_memory(err);
-    if (a && a->type == DTYPE_F32 && a->rows == n && !a->cols)
-        memcpy(f->borders[i], a->data, n * sizeof(float));
-    return ST_OK;
-}
-
-static enum status keep_levels(struct fit *f, const struct fit_source *from, const struct schema_feature *g,
-                               const char *old, struct error *err)
-{
-    const char *name = feature_array(f, old, "levels");
-    const struct named_array *a = name ? from->find(from->arg, name) : NULL;
-    if (!name) return no_memory(err);
-    if (!a || a->type != DTYPE_U64 || a->cols || a->rows > g->cfg->max_levels) return ST_OK;
-    uint64_t *keys = arena_take(f->arena, a->rows + 1, sizeof *keys);
-    if (!keys) return no_memory(err);
-    if (a->rows) memcpy(keys, a->data, a->rows * sizeof *keys);
-    f->levels[g->place] = keys;
-    f->n_levels[g->place] = a->rows;
-    return ST_OK;
-}
-
-enum status fit_keep(struct fit *f, const struct fit_source *from,
-                     const char *(*source)(void *arg, const char *feature), void *arg,
-                     struct error *err)
-{
-    for (size_t i = 0; i < f->schema->n_features; i++) {
-        const struct schema_feature *g = &f->schema->features[i];
-        const char *old = source(arg, g->name);
-        if (!old) continue;
-        if (g->kind == FEATURE_DENSE)
-            TRY(keep_dense(f, from, g, old, err));
-        else if (g->kind == FEATURE_ONE_HOT)
-            TRY(keep_levels(f, from, g, old, err));
-        else if (f->borders[i])
-            TRY(keep_borders(f, from, i, old, err));
-    }
-    return fit_list_arrays(f, err);
-}
-
-bool fit_same_levels(const struct fit *f, size_t i, const struct named_array *levels)
-{
-    size_t place = f->schema->features[i].place, n = f->n_levels[place];
-    return levels && levels->type == DTYPE_U64 && levels->rows == n &&
-           (!n || !memcmp(levels->data, f->levels[place], n * sizeof(uint64_t)));
 }

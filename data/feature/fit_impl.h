@@ -13,8 +13,9 @@ struct fit_column {
     double stat[MAX_TRANSFORMS][2];
 };
 
-/* The values that a number had in the training rows, before `default` and transforms.
- * count is that of the values that were not missing; low and high are 0 without any. */
+/* The values that a number had in the training rows, before its transforms. count is that
+ * of the values that were not missing. low and high are 0 without any, until
+ * fit_settle_constants() adds the default of a dense column. */
 struct fit_observed {
     double count, low, high;
 };

@@ -100,7 +100,7 @@ bool fit_is_rounding_noise(double low, double high)
     return spread < 1 && spread <= 4 * (double)FLT_EPSILON * fmax(fabs(low), fabs(high));
 }
 
-static void settle_column(struct fit_column *c, const struct fit_observed *o,
+static void settle_column(struct fit_column *c, struct fit_observed *o,
                           uint64_t rows)
 {
     double low = o->count > 0 ? o->low : c->default_value;
@@ -110,6 +110,8 @@ static void settle_column(struct fit_column *c, const struct fit_observed *o,
         high = fmax(high, c->default_value);
     }
     if (fit_is_rounding_noise(low, high)) high = low;
+    o->low = low;
+    o->high = high;
     /* Transforms keep the order of numbers, so the two ends tell. */
     for (size_t t = 0; t < c->cfg->n_transforms; t++) {
         double x = fit_transform_first(c, low, t);

@@ -16,7 +16,8 @@ void fit_choose_boundaries(const float *values, const uint64_t *counts, size_t n
 
 /* Gives a scale of exactly 0 to each `standardize` and `minmax` whose input is constant
  * up to rounding. Call it when the defaults, the statistics and f->observed are known;
- * rows is the number of training rows. */
+ * rows is the number of training rows. It adds the default to the observed range of a
+ * column that has missing values. */
 void fit_settle_constants(struct fit *f, uint64_t rows);
 
 /* Whether low and high differ by no more than the rounding of a few float operations. */

@@ -25,6 +25,7 @@ struct importing {
     struct ckpt_table *tables;
     size_t n_tables, target; /* place of the table that rows come into */
     float initial;           /* of its state */
+    uint64_t last_step;      /* the base's last step, counted as its rows count it */
     /* the rows being handed over */
     size_t table, bucket, next_new;
     struct merged rows;
@@ -59,7 +60,17 @@ static void close_rows(struct merged *m)
     *m = (struct merged){0};
 }
 
-static enum status add_new(struct importing *g, struct error *err)
+/* An imported row is as young as the base. A step of the file may belong to another run, and is never
+ * later than that. */
+static uint64_t last_step_of(const struct importing *g, size_t row)
+{
+    const struct table_csv *new = g->spec->rows;
+    bool own = new->has_last_step && (!g->spec->base || new->last_step[row] < g->last_step);
+    return own ? new->last_step[row] : g->last_step;
+}
+
+/* count: of the row that it replaces, or 0. */
+static enum status add_new(struct importing *g, uint64_t count, struct error *err)
 {
     const struct table_csv *new = g->spec->rows;
     const struct ckpt_table *t = &g->tables[g->table];
@@ -67,8 +78,8 @@ static enum status add_new(struct importing *g, struct error *err)
     size_t from = g->next_new++, at = m->n;
     if (!grow(m, t)) return no_memory(err);
     m->keys[at] = new->keys[from];
-    m->last_step[at] = new->last_step[from];
-    m->count[at] = new->count[from];
+    m->last_step[at] = last_step_of(g, from);
+    m->count[at] = new->has_count ? new->count[from] : count;
     memcpy(m->weights + at * t->dim, new->weights + from * t->dim, t->dim * sizeof(float));
     for (size_t k = 0; k < t->n_slots; k++)
         for (size_t j = 0; j < width(t, k); j++) m->slots[k][at * width(t, k) + j] = g->initial;
@@ -111,7 +122,7 @@ static enum status take_old(void *arg, const struct ckpt_rows *rows, struct erro
         bool replaced = false;
         while (new_comes(g, &rows->keys[i])) {
             replaced = g->spec->rows->keys[g->next_new] == rows->keys[i];
-            TRY(add_new(g, err));
+            TRY(add_new(g, replaced ? rows->count[i] : 0, err));
         }
         if (!replaced) TRY(add_old(g, rows, i, err));
     }
@@ -131,7 +142,7 @@ static enum status next(void *arg, size_t table, struct ckpt_rows *out, struct e
     for (m->n = 0; !m->n && g->bucket < N_BUCKETS; g->bucket += BUCKETS_AT_ONCE) {
         const struct range some = {g->bucket, g->bucket + BUCKETS_AT_ONCE};
         if (table < n_base) TRY(ckpt_read_rows(g->spec->base, table, some, take_old, g, err));
-        while (new_comes(g, NULL)) TRY(add_new(g, err));
+        while (new_comes(g, NULL)) TRY(add_new(g, 0, err));
     }
     *out = (struct ckpt_rows){.n = m->n,
                               .keys = m->keys,
@@ -161,6 +172,16 @@ static enum status find_initial(struct importing *g, struct error *err)
     return ST_OK;
 }
 
+static enum status find_last_step(struct importing *g, struct error *err)
+{
+    struct train_state state;
+    if (!g->spec->base) return ST_OK;
+    TRY(train_state_read(g->spec->base, &state, err));
+    uint64_t steps = state.past.steps + state.step;
+    g->last_step = steps ? steps - 1 : 0;
+    return ST_OK;
+}
+
 static enum status list_tables(struct importing *g, struct error *err)
 {
     const struct ckpt_import *spec = g->spec;
@@ -176,6 +197,7 @@ static enum status list_tables(struct importing *g, struct error *err)
     if (t->dim != spec->rows->dim)
         return error_set(err, ST_MISMATCH, "table %s: dim is %zu in the checkpoint, %zu in the csv",
                          spec->table, t->dim, spec->rows->dim);
+    TRY(find_last_step(g, err));
     return find_initial(g, err);
 }
 

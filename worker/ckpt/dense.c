@@ -1,6 +1,9 @@
 #include "worker/ckpt/dense.h"
 
+#include <string.h>
+
 #include "common/base/mem.h"
+#include "worker/hot/plan/hot_names.h"
 
 void dense_close(struct dense *d)
 {
@@ -40,6 +43,41 @@ enum status dense_make(const struct session *s, struct dense *d, struct error *e
 const struct optim_layout *dense_layout(const struct dense *d, const struct model_tensor *t)
 {
     return is_wide(d, t->offset) ? &d->wide_layout : &d->layout;
+}
+
+static bool is_always_zero(const struct fit *fit, size_t column)
+{
+    double low, high;
+    return fit_input_range(fit, column, &low, &high) && low == 0 && high == 0;
+}
+
+/* Rows stand for the feature's inputs, but in u/F and b/F of cross layers. */
+static bool has_rows_of(const char *tensor, const char *feature)
+{
+    struct hot_part p[HOT_FEATURES];
+    return hot_features(tensor, p) && hot_part_is(p[0], feature) &&
+           strncmp(p[0].at - 3, "/u/", 3) != 0 && strncmp(p[0].at - 3, "/b/", 3) != 0;
+}
+
+static void silence_feature(const struct session *s, const struct schema_feature *f, float *params)
+{
+    size_t n, first = 0;
+    while (first < f->width && !is_always_zero(s->fit, f->place + first)) first++;
+    if (first == f->width) return;
+    for (const struct model_tensor *t = model_tensors(s->model, &n); n > 0; n--, t++) {
+        if (!has_rows_of(t->name, f->name)) continue;
+        for (size_t j = first; j < f->width; j++)
+            if (is_always_zero(s->fit, f->place + j))
+                memset(params + t->offset + j * t->stride, 0, t->cols * sizeof *params);
+    }
+}
+
+void dense_init(const struct session *s, struct dense *d)
+{
+    model_init_params(s->model, s->spec.settings->seed, d->params);
+    for (size_t i = 0; i < s->schema->n_features; i++)
+        if (s->schema->features[i].kind == FEATURE_DENSE)
+            silence_feature(s, &s->schema->features[i], d->params);
 }
 
 void dense_fresh(const struct settings *s, struct dense *d)

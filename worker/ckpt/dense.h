@@ -19,6 +19,10 @@ struct dense {
 enum status dense_make(const struct session *s, struct dense *d, struct error *err) MUST_USE;
 void dense_close(struct dense *d);
 
+/* The parameters of a fresh model. An input that is 0 in every training row gets weights of 0:
+ * training cannot change them, and random ones would spoil the scores of any other value. */
+void dense_init(const struct session *s, struct dense *d);
+
 /* What the optimiser of a tensor keeps. */
 const struct optim_layout *dense_layout(const struct dense *d, const struct model_tensor *t);
 /* Slots as they are before the first update. */

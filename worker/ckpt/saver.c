@@ -25,7 +25,7 @@ enum status saver_init(const struct session *session, struct client *client, str
     const struct train_state fresh = {0};
     struct dense d;
     TRY(dense_make(session, &d, err));
-    model_init_params(session->model, session->spec.settings->seed, d.params);
+    dense_init(session, &d);
     enum status st = dense_put(session, client, &d, 0, &fresh, err);
     dense_close(&d);
     return st;

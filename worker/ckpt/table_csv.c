@@ -123,6 +123,8 @@ static enum status read_header(struct reading *r)
                      : is(name, "last_step") ? COLUMN_LAST_STEP
                                              : COLUMN_VALUE;
         r->out->dim += r->kind[i] == COLUMN_VALUE;
+        r->out->has_count |= r->kind[i] == COLUMN_COUNT;
+        r->out->has_last_step |= r->kind[i] == COLUMN_LAST_STEP;
     }
     return r->out->dim ? ST_OK : BAD(r,
                                      "the header has no column for embedding values (such as w0)");
@@ -218,7 +220,8 @@ static int in_order(const void *a, const void *b)
 
 static enum status permute(struct reading *r, const struct place *places)
 {
-    struct table_csv *t = r->out, sorted = {.n = t->n, .dim = t->dim, .ids = t->ids};
+    struct table_csv *t = r->out, sorted = {.n = t->n, .dim = t->dim, .ids = t->ids,
+                                            .has_count = t->has_count, .has_last_step = t->has_last_step};
     sorted.keys = mem_array(t->n, sizeof *sorted.keys);
     sorted.count = mem_array(t->n, sizeof *sorted.count);
     sorted.last_step = mem_array(t->n, sizeof *sorted.last_step);

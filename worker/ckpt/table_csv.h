@@ -18,6 +18,7 @@ struct table_csv {
     uint64_t *keys, *count, *last_step; /* [n] in (bucket, key) order */
     float *weights;                     /* [n, dim] */
     size_t n, dim;
+    bool has_count, has_last_step; /* the file has these columns; else their values are 0 */
     bool ids; /* the first column is id: keys are hashes of texts */
 };
 /* ST_NOINPUT when the file cannot be read, ST_DATA with its line for anything wrong in it:

@@ -6,7 +6,7 @@
 #include "common/base/mem.h"
 #include "data/prepared/file/dataset_keys.h"
 
-enum { SCAN_ROWS = 4096 };
+enum { SCAN_ROWS = 4096, SAMPLE_PARTS = 64, PART_ROWS = 65536 };
 
 /* Keys have numbers: first those of loaded rows, then what the data adds. */
 struct table_keys {
@@ -159,14 +159,25 @@ static enum status scan_rows(struct covering *c, struct scan *scan, struct error
     }
 }
 
-static enum status read_data(struct covering *c, struct error *err)
+static enum status read_part(struct covering *c, uint64_t first, uint64_t end, struct error *err)
 {
     struct scan *scan;
-    struct dataset *train = c->s->train;
-    TRY(scan_open(train, c->s->fit, 0, dataset_rows(train), SCAN_ROWS, &scan, err));
+    TRY(scan_open(c->s->train, c->s->fit, first, end, SCAN_ROWS, &scan, err));
     enum status st = scan_rows(c, scan, err);
     scan_close(scan);
     return st;
+}
+
+static enum status read_data(struct covering *c, struct error *err)
+{
+    uint64_t rows = dataset_rows(c->s->train);
+    if (rows <= SAMPLE_PARTS * PART_ROWS) return read_part(c, 0, rows, err);
+    c->out->sampled = SAMPLE_PARTS * PART_ROWS;
+    for (size_t i = 0; i < SAMPLE_PARTS; i++) {
+        uint64_t first = partition_part(rows, i, SAMPLE_PARTS).first;
+        TRY(read_part(c, first, first + PART_ROWS, err));
+    }
+    return ST_OK;
 }
 
 /* ---- the whole ---- */

@@ -16,11 +16,13 @@ struct hot_coverage {
     struct hot_share *features; /* [n_features] id features in order */
     struct hot_share *tables;   /* [n_tables] of the model, in order */
     uint64_t *rows;             /* [n_tables] rows that are loaded, behind the filters */
+    uint64_t sampled;           /* examples that were looked at; 0: all */
     size_t n_features, n_tables;
     struct arena arena;
 };
 
-/* One pass over the training rows, in this thread. net (NULL in one process) is told of the
+/* Reads the training rows in this thread; of more than four million, an evenly spread
+ * sample of that size. net (NULL in one process) is told of the
  * progress. Tables that are not loaded have no row. */
 enum status hot_coverage_make(const struct hot_start *h, const struct session *s,
                               struct transport *net, struct hot_coverage **out,

@@ -55,7 +55,18 @@ static json_t *coverage_json(const struct hot_coverage *c)
         json_object_set_new(o, "rows", json_integer((json_int_t)c->rows[i]));
         json_object_set_new(tables, c->tables[i].name, o);
     }
-    return json_pack("{s:o, s:o}", "features", features, "tables", tables);
+    json_t *doc = json_pack("{s:o, s:o}", "features", features, "tables", tables);
+    if (doc && c->sampled) json_object_set_new(doc, "sampled", json_integer((json_int_t)c->sampled));
+    return doc;
+}
+
+static json_t *changes_json(const struct hot_plan *p)
+{
+    json_t *changes = json_array();
+    for (size_t i = 0; i < p->n_notes; i++)
+        json_array_append_new(changes, json_pack("{s:s, s:s, s:s}", "name", p->notes[i].name, "action",
+                                                 p->notes[i].action, "reason", p->notes[i].reason));
+    return changes;
 }
 
 json_t *hot_report_json(const struct hot_start *h, const struct hot_coverage *coverage)
@@ -71,6 +82,7 @@ json_t *hot_report_json(const struct hot_start *h, const struct hot_coverage *co
                             "loaded", (json_int_t)p->n_loaded, "targets", targets);
     if (doc && h->ckpt)
         json_object_set_new(doc, "step", json_integer((json_int_t)ckpt_meta(h->ckpt)->step));
+    if (doc) json_object_set_new(doc, "changes", changes_json(p));
     if (doc && coverage) json_object_set_new(doc, "coverage", coverage_json(coverage));
     return doc;
 }
@@ -134,7 +146,9 @@ static void put_share(FILE *f, const char *kind, const struct hot_share *s)
 
 static void put_coverage(FILE *f, const struct hot_coverage *c)
 {
-    fputs("share of the training data's ids that have a loaded embedding:\n", f);
+    fputs("share of the training data's ids that have a loaded embedding", f);
+    if (c->sampled) fprintf(f, ", in a sample of %llu examples", (unsigned long long)c->sampled);
+    fputs(":\n", f);
     for (size_t i = 0; i < c->n_features; i++) put_share(f, "feature", &c->features[i]);
     for (size_t i = 0; i < c->n_tables; i++) put_share(f, "table", &c->tables[i]);
 }
@@ -150,6 +164,8 @@ enum status hot_report_text(const struct hot_start *h, const struct hot_coverage
     fprintf(f, "mode %s%s%s", mode_name(h), h->ckpt ? " from " : "", p->path);
     if (h->ckpt) fprintf(f, ", step %llu", (unsigned long long)ckpt_meta(h->ckpt)->step);
     fprintf(f, ": %zu of %zu tables and tensors loaded\n", p->n_loaded, p->n_tables + p->n_tensors);
+    for (size_t i = 0; i < p->n_notes; i++)
+        fprintf(f, "%-12s %-32s  %s\n", p->notes[i].action, p->notes[i].name, p->notes[i].reason);
     for (size_t i = 0; i < p->n;) i += put_line(f, p, coverage, i);
     if (coverage) put_coverage(f, coverage);
     bool written = fclose(f) == 0;
@@ -174,6 +190,18 @@ static void write_file(const struct hot_start *h, const struct hot_coverage *cov
     json_decref(doc);
 }
 
+static void warn_each_epoch(const struct hot_plan *p)
+{
+    for (size_t i = 0; i < p->n_tables && p->settings->train.epochs > 1; i++) {
+        const struct hot_target *t = &p->targets[i];
+        if (t->action != HOT_LOADED || !model_tables_cfg(p->settings, t->name + strlen("table/")).evict.each_epoch)
+            continue;
+        log_line(LOG_WARN, "hot",
+                 "hot start: evict.each_epoch deletes the loaded embedding rows of %s after the first epoch; "
+                 "set train.epochs=1 to keep them", t->name);
+    }
+}
+
 enum status hot_report_run(const struct hot_start *h, const struct hot_coverage *coverage,
                            const char *run_dir, struct error *err)
 {
@@ -183,6 +211,11 @@ enum status hot_report_run(const struct hot_start *h, const struct hot_coverage 
     for (char *line; (line = strsep(&rest, "\n")) && *line;)
         log_line(LOG_INFO, "hot", "%s", line);
     mem_free(text);
+    for (size_t i = 0; i < h->plan->n_notes; i++) {
+        const struct hot_note *n = &h->plan->notes[i];
+        if (n->warns) log_line(LOG_WARN, "hot", "hot start: %s is %s: %s", n->name, n->action, n->reason);
+    }
+    warn_each_epoch(h->plan);
     write_file(h, coverage, run_dir);
     return ST_OK;
 }

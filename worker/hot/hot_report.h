@@ -4,8 +4,9 @@
  *   {"from":…,"mode":…,"step":…,"loaded":N,
  *    "targets":[{"name":…,"kind":"table"|"tensor","action":"loaded"|"initialised"|"skipped",
  *                "reason":…,"source":…,"shape":[r,c],"source_shape":[r,c],"state":"kept"|"fresh"}…],
+ *    "changes":[{"name":…,"action":…,"reason":…}…],
  *    "coverage":{"features":{NAME:{"table":…,"distinct":…,"distinct_found":…,"lookups":…,
- *                "lookups_found":…}},"tables":{NAME:{"rows":…, …}}}}
+ *                "lookups_found":…}},"tables":{NAME:{"rows":…, …}},"sampled":…}}
  *
  * The shape of a table is its rows (in the checkpoint; loaded, behind the filters) and dim. */
 #ifndef MTPS_WORKER_HOT_HOT_REPORT_H

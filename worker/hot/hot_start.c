@@ -58,50 +58,6 @@ void hot_start_close(struct hot_start *h)
 
 /* ---- the plan ---- */
 
-static const struct schema_feature *find_one_hot(const struct session *s, struct hot_part name,
-                                                 size_t *place)
-{
-    for (*place = 0; *place < s->schema->n_features; ++*place) {
-        const struct schema_feature *f = &s->schema->features[*place];
-        if (hot_part_is(name, f->name)) return f->kind == FEATURE_ONE_HOT ? f : NULL;
-    }
-    return NULL;
-}
-
-/* Weights of a one_hot feature belong to levels by place. */
-static enum status check_level(const struct hot_start *h, const struct session *s,
-                               const struct hot_target *t, struct hot_part now,
-                               struct hot_part then, struct error *err)
-{
-    size_t place;
-    char array[HOT_NAME];
-    const struct schema_feature *f = find_one_hot(s, now, &place);
-    if (!f) return ST_OK;
-    snprintf(array, sizeof array, "fit/feature/%.*s/levels", (int)then.n, then.at);
-    if (fit_same_levels(s->fit, place, ckpt_find_state(h->ckpt, array))) return ST_OK;
-    error_set(err, ST_MISMATCH,
-              "hot_start: %s: the one-hot levels in the new training data differ from those "
-              "in the checkpoint", t->name);
-    return error_hint(err, ST_MISMATCH,
-                      "set hot_start.statistics=keep, or add feature/%s to hot_start.exclude",
-                      f->name);
-}
-
-static enum status check_levels(const struct hot_start *h, const struct session *s,
-                                struct error *err)
-{
-    const struct hot_plan *p = h->plan;
-    for (size_t i = p->n_tables; i < p->n_tables + p->n_tensors; i++) {
-        const struct hot_target *t = &p->targets[i];
-        struct hot_part now[HOT_FEATURES], then[HOT_FEATURES];
-        if (t->action != HOT_LOADED) continue;
-        size_t n = hot_features(t->name, now), old = hot_features(t->source, then);
-        for (size_t k = 0; k < n && k < old; k++)
-            TRY(check_level(h, s, t, now[k], then[k], err));
-    }
-    return ST_OK;
-}
-
 enum status hot_start_plan(struct hot_start *h, const struct session *s, struct error *err)
 {
     size_t n_tensors;
@@ -110,10 +66,10 @@ enum status hot_start_plan(struct hot_start *h, const struct session *s, struct 
                           .dims = s->tables->dim,
                           .n_tables = s->tables->n,
                           .tensors = tensors,
-                          .n_tensors = n_tensors};
+                          .n_tensors = n_tensors,
+                          .changes = s->changes};
     if (h->ckpt) TRY(ckpt_read_state(h->ckpt, err));
-    TRY(hot_plan_make(s->spec.settings, &m, h->ckpt, h->path, &h->plan, err));
-    return check_levels(h, s, err);
+    return hot_plan_make(s->spec.settings, &m, h->ckpt, h->path, &h->plan, err);
 }
 
 enum status hot_start_replace(struct hot_start *h, struct session *s, struct error *err)
@@ -137,14 +93,29 @@ struct origin_of {
     bool bias;
 };
 
+/* The source's index for index i; SIZE_MAX when it has none. */
+static size_t source_index(const int *map, size_t i, size_t n)
+{
+    if (map) return map[i] < 0 ? SIZE_MAX : (size_t)map[i];
+    return i < n ? i : SIZE_MAX;
+}
+
+static size_t source_row(const struct hot_target *t, size_t r)
+{
+    return source_index(t->inputs, r, t->source_rows);
+}
+
+static size_t source_column(const struct hot_target *t, size_t j)
+{
+    return source_index(t->columns ? t->columns : t->outputs, j, t->source_cols);
+}
+
 /* Value (r, j) of the source for place (r, j) now. */
 static const float *source_value(const struct origin_of *o, size_t r, size_t j)
 {
-    const struct hot_target *t = o->t;
-    if (t->columns && t->columns[j] == HOT_CLOSED) return NULL;
-    size_t column = t->columns ? (size_t)t->columns[j] : j;
-    if (r >= t->source_rows || column >= t->source_cols) return NULL;
-    return o->from + r * o->stride + column;
+    size_t row = source_row(o->t, r), column = source_column(o->t, j);
+    if (row >= o->t->source_rows || column >= o->t->source_cols) return NULL;
+    return o->from + row * o->stride + column;
 }
 
 /* What stands where the source has nothing: closed columns; no weight from new inputs to
@@ -154,7 +125,7 @@ static void fill_gap(const struct origin_of *o, size_t r, size_t j, float *w)
     const struct hot_target *t = o->t;
     if (t->columns)
         *w = o->bias ? CLOSED_BIAS : 0;
-    else if (r >= t->source_rows && j < t->source_cols)
+    else if (source_row(t, r) == SIZE_MAX && source_column(t, j) != SIZE_MAX)
         *w = 0;
 }
 
@@ -175,6 +146,7 @@ static void load_values(const struct origin_of *o, const struct model_tensor *m,
                              t->noise * perturb_noise(&noise, r * m->cols + j, 0));
             else
                 *w = *v;
+            if (v && t->shift != 0) *w += (float)t->shift;
         }
 }
 
@@ -238,7 +210,7 @@ static enum status fill_dense(const struct hot_start *h, const struct session *s
     const struct named_array *stored;
     const struct settings *settings = s->spec.settings;
     const struct model_tensor *tensors = model_tensors(s->model, &n);
-    model_init_params(s->model, settings->seed, d->params);
+    dense_init(s, d);
     dense_fresh(settings, d);
     TRY(ckpt_read_dense(h->ckpt, &stored, &n_stored, err));
     for (size_t i = 0; i < n; i++)

@@ -16,7 +16,7 @@
 #include "model/layer1/layer1.h"
 #include "worker/session/data_warnings.h"
 #include "worker/state/epochs.h"
-#include "worker/hot/plan/hot_statistics.h"
+#include "worker/hot/plan/hot_changes.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/session/session_prepare.h"
 #include "worker/session/signals.h"
@@ -266,6 +266,7 @@ void session_close(struct session *s)
     if (!s) return;
     model_destroy(s->model);
     rates_destroy(s->rates);
+    hot_changes_destroy(s->changes);
     fit_destroy(s->fit);
     dataset_close(s->train);
     dataset_close(s->valid);
@@ -376,8 +377,7 @@ enum status session_model(struct session *s, struct ckpt *ckpt, struct error *er
         TRY(fit_compute(s->train, session_lane_rows(settings), s->hot ? &tasks : NULL, &s->fit,
                         err));
         if (!s->spec.net || transport_rank(s->spec.net) == 0) warn_labels(s->fit, settings);
-        if (s->hot && settings->hot_start.statistics == HOT_STATISTICS_KEEP)
-            TRY(hot_statistics_keep(settings, s->hot, s->fit, err));
+        if (s->hot) TRY(hot_changes_make(schema, s->fit, s->hot, &s->changes, err));
         TRY(choose_forms(s, err));
     }
     return make_model(s, &s->model, err);

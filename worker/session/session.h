@@ -42,6 +42,7 @@ struct session {
     size_t n_lists;            /* arena; the leader of a training alone has them */
     struct rates *rates; /* of a hot start, or NULL: everything learns plainly */
     struct ckpt *hot;  /* borrowed: the checkpoint that training starts hot from, or NULL */
+    struct hot_changes *changes; /* of features and tasks since that checkpoint, or NULL */
 };
 
 /* Text that has to be made first, by a command, of Parquet or of lists: worker `part` of n_parts makes

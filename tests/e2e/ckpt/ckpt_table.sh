@@ -54,6 +54,10 @@ expect_error 78 'keys' "ids do not become numbers" "$MTPS" train -c small.yaml -
 expect_exit 0 "merged into the old checkpoint" "$MTPS" ckpt import --table user --csv pretrained.csv runs/old -o runs/merged
 same "one row is replaced, two are new" "$(($(rows_of runs/old) + 2))" "$(rows_of runs/merged)"
 expect_exit 0 "verifies" "$MTPS" ckpt verify runs/merged
+expect_exit 0 "(its rows)" "$MTPS" ckpt dump --table user runs/merged
+same "a new row is as young as the checkpoint" "0,19" "$(grep ',9,9,9,9,9,9,9,9$' "$out" | cut -d, -f2,3)"
+key=$(grep ',1,2,3,4,5,6,7,8$' "$out" | cut -d, -f1)
+same "a replaced row also keeps its count" "$(grep "^$key," user.csv | cut -d, -f2),19" "$(grep "^$key," "$out" | cut -d, -f2,3)"
 expect_exit 0 "a table that the old one does not have" "$MTPS" ckpt import --table extra --csv pretrained.csv runs/old -o runs/extra
 expect_exit 0 "verifies, too" "$MTPS" ckpt verify runs/extra
 

@@ -171,11 +171,17 @@ static void write_state(const struct session *s, const char *temp, struct ckpt_f
     size_t n;
     const struct named_array *fit = fit_arrays(s->fit, &n);
     size_t n_rates = s->rates ? s->rates->n_arrays : 0;
-    struct named_array *all = mem_array(n + TRAIN_STATE_ARRAYS + n_rates, sizeof *all);
+    struct named_array *all = mem_array(n + TRAIN_STATE_ARRAYS + 1 + n_rates, sizeof *all);
     memcpy(all, fit, n * sizeof *all);
     n += train_state_list(&state, &memory, all + n);
+    const struct raw_columns columns = schema_columns(s->schema);
+    char *names;
+    size_t n_names;
+    hot_sample_check(raw_columns_pack(&columns, &names, &n_names, &err), &err);
+    all[n++] = (struct named_array){"columns", DTYPE_U8, n_names, 0, 0, names};
     if (n_rates) memcpy(all + n, s->rates->arrays, n_rates * sizeof *all);
     hot_sample_check(ckpt_state_write(temp, all, n + n_rates, info, &err), &err);
+    mem_free(names);
     mem_free(all);
 }
 

@@ -32,11 +32,7 @@ static void pair_open(struct pair *p, const char *const *old_sets, const char *c
     hot_sample_open(&dir, old_sets, NULL, &p->old);
     hot_sample_save(&dir, name, &p->old, &p->path);
     assert_int_equal(hot_start_open(p->path, &p->hot, &p->err), ST_OK);
-    hot_sample_open(&dir, new_sets, NULL, &p->new);
-    if (p->new.settings->hot_start.statistics == HOT_STATISTICS_KEEP) {
-        hot_sample_close(&p->new);
-        hot_sample_open(&dir, new_sets, p->hot.ckpt, &p->new);
-    }
+    hot_sample_open(&dir, new_sets, p->hot.ckpt, &p->new);
     p->st = hot_start_plan(&p->hot, p->new.session, &p->err);
 }
 
@@ -391,13 +387,117 @@ static void nothing_loaded_is_refused(void **state)
     hot_sample_close(&s);
 }
 
-/* Levels of a one_hot feature that changed cannot take rows of weights by place. */
-static void other_levels_are_refused(void **state)
+static void says(const struct pair *p, const char *name, const char *action, const char *reason)
+{
+    if (p->st != ST_OK) fail_msg("%s", p->err.text);
+    for (size_t i = 0; i < p->hot.plan->n_notes; i++) {
+        const struct hot_note *n = &p->hot.plan->notes[i];
+        if (!strcmp(n->name, name) && !strcmp(n->action, action) && strstr(n->reason, reason)) return;
+    }
+    fail_msg("the plan does not say that %s is %s: %s", name, action, reason);
+}
+
+/* A change restarts what it touches and nothing else. A rename declares that there is none. */
+static void another_source_restarts_a_feature(void **state)
 {
     (void)state;
-    const char *turned = "features.phone={kind: one_hot, expr: \"concat(phone, user)\"}";
-    refused(NULL, SETS(ALL, turned, "hot_start.statistics=fit", "hot_start.resize=pad"), "levels",
-            "hot_start.statistics=keep");
+    struct pair p;
+    const char *other = "features.user.column=phone", *weights = "expert/level0/shared/0/layer0/w/user";
+    pair_open(&p, NULL, SETS(ALL, other));
+    says(&p, "feature/user", "restarted", "`column` changed");
+    is(&p, "table/user", HOT_INITIALISED, "its ids have another meaning in the checkpoint");
+    assert_true(find(&p, weights)->zero);
+    is(&p, "table/item", HOT_LOADED, "");
+    is(&p, "tower/click/layer1/w", HOT_LOADED, "");
+    pair_close(&p);
+    pair_open(&p, NULL, SETS(ALL, "features.item.column=phone")); /* `seen` still reads the table */
+    is(&p, "table/item", HOT_LOADED, "");
+    is(&p, "expert/level0/shared/0/layer0/w/item", HOT_INITIALISED, "its feature has changed");
+    pair_close(&p);
+    const char *const same[][2] = {{other, "hot_start.rename={feature/user: feature/user}"},
+                                   {"features.user.expr=user", "tasks.like.label=' like'"},
+                                   {"tasks.like.label=buy", "hot_start.rename={task/like: task/like}"}};
+    for (size_t i = 0; i < sizeof same / sizeof *same; i++) {
+        pair_open(&p, NULL, SETS(ALL, same[i][0], same[i][1]));
+        assert_int_equal(p.st, ST_OK);
+        assert_true(p.hot.plan->n_loaded == p.hot.plan->n && !p.hot.plan->n_notes);
+        pair_close(&p);
+    }
+}
+
+static void another_label_restarts_an_output(void **state)
+{
+    (void)state;
+    struct pair p;
+    pair_open(&p, NULL, SETS(ALL, "tasks.like.label=buy"));
+    says(&p, "task/like", "restarted", "`label` changed");
+    is(&p, "tower/like/layer1/w", HOT_INITIALISED, "its task has changed");
+    assert_true(find(&p, "tower/like/layer0/w")->keep_state);
+    pair_close(&p);
+    pair_open(&p, SETS("tasks.like={label: age, loss: mse}"), SETS(ALL, "tasks.like={label: age, loss: log_mse}"));
+    is(&p, "tower/like/layer0/w", HOT_INITIALISED, "its task has changed");
+    is(&p, "tower/click/layer1/w", HOT_LOADED, "");
+    assert_false(find(&p, "tower/click/layer1/w")->keep_state || find(&p, "table/user")->keep_state);
+    pair_close(&p);
+    pair_open(&p, NULL, SETS(FROM, "tasks.like.label=buy")); /* no tower would be loaded */
+    assert_true(p.st == ST_OK && !p.hot.plan->n_notes);
+    pair_close(&p);
+}
+
+/* Statistics of a constant, of nothing or of a few values give way to those of real values. */
+static void unfounded_statistics_are_refitted(void **state)
+{
+    (void)state;
+    static const char *const cases[][3] = {
+        {"{kind: dense, transform: [log1p, standardize]}", "age == 20", "very few values"},
+        {"{kind: dense, expr: 'max(age, 40)', transform: [minmax]}", "age < 40", "a constant"},
+        {"{kind: dense, expr: 'if(age > 39, age, 1 / 0)', default: mean}", "age < 40", "no values"},
+        {"{expr: 'max(age, 40)', bucketize: 4}", "age < 40", "a constant"},
+        {"{expr: 'if(age > 39, age, 1 / 0)', bucketize: 4}", "age < 40", "no values"}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct pair p;
+        char feature[128], where[64];
+        snprintf(feature, sizeof feature, "features.age=%s", cases[i][0]);
+        snprintf(where, sizeof where, "data.train.where=%s", cases[i][1]);
+        pair_open(&p, SETS(feature, where), SETS(ALL, feature));
+        says(&p, "feature/age", "refitted", cases[i][2]);
+        const struct hot_target *t = find(&p, "expert/level0/shared/0/layer0/w/age");
+        assert_true(t->zero || (t->inputs && t->inputs[0] == FIT_NEW_INPUT));
+        pair_close(&p);
+    }
+}
+
+/* Values that move under kept statistics get a warning; refitted buckets lose their rows. */
+static void moved_values_are_noticed(void **state)
+{
+    (void)state;
+    struct pair p;
+    const char *young = "data.train.where=age < 38", *old = "data.train.where=age >= 38";
+    const char *cents = "features.age.expr=if(age < 38, age, 100 * age)", *buckets = "features.age={bucketize: 8}";
+    pair_open(&p, SETS(cents, young), SETS(ALL, cents, old));
+    says(&p, "feature/age", "kept", "another scale");
+    pair_close(&p);
+    pair_open(&p, SETS(buckets, young), SETS(ALL, buckets, old));
+    says(&p, "feature/age", "kept", "another scale");
+    pair_close(&p);
+    pair_open(&p, SETS(buckets, young), SETS(FROM, buckets, old));
+    says(&p, "feature/age", "refitted", "boundaries have moved");
+    assert_int_equal(find(&p, "table/age")->action, HOT_INITIALISED);
+    pair_close(&p);
+    pair_open(&p, SETS(buckets), SETS(FROM, buckets, "data.train.where=click"));
+    is(&p, "table/age", HOT_LOADED, "");
+    pair_close(&p);
+}
+
+/* Layers that have only seen a constant may have no active unit. */
+static void layers_without_an_old_input_restart(void **state)
+{
+    (void)state;
+    struct pair p;
+    const char *alone = "features=[{name: x, kind: dense, expr: 'max(age, 40) - 40'}]";
+    pair_open(&p, SETS(alone, "data.train.where=age < 40"), SETS(ALL, alone));
+    is(&p, "tower/click/layer0/w", HOT_INITIALISED, "no feature gives its old input");
+    pair_close(&p);
 }
 
 /* Running out of memory anywhere leaves nothing behind. */
@@ -449,7 +549,11 @@ int main(void)
         cmocka_unit_test(new_tasks_are_not_frozen),
         cmocka_unit_test(rows_must_be_of_the_same_kind),
         cmocka_unit_test(nothing_loaded_is_refused),
-        cmocka_unit_test(other_levels_are_refused),
+        cmocka_unit_test(another_source_restarts_a_feature),
+        cmocka_unit_test(another_label_restarts_an_output),
+        cmocka_unit_test(unfounded_statistics_are_refitted),
+        cmocka_unit_test(moved_values_are_noticed),
+        cmocka_unit_test(layers_without_an_old_input_restart),
         cmocka_unit_test(every_failed_allocation_is_told),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);

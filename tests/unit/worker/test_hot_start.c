@@ -68,10 +68,6 @@ static void start(struct started *s, const char *const *sets)
     *s = (struct started){0};
     hot_sample_check(hot_start_open(path, &s->hot, &err), &err);
     hot_sample_open(&dir, sets, s->hot.ckpt, &s->side);
-    if (s->side.settings->hot_start.statistics == HOT_STATISTICS_FIT) {
-        hot_sample_close(&s->side);
-        hot_sample_open(&dir, sets, NULL, &s->side);
-    }
     hot_sample_check(hot_start_plan(&s->hot, s->side.session, &err), &err);
     hot_sample_check(session_rates(s->side.session, NULL, s->hot.plan, &err), &err);
     make_server(s);
@@ -435,6 +431,66 @@ static void statistics_are_kept_or_fitted(void **state)
     stop(&s);
 }
 
+/* Starts from a checkpoint of the sample with other settings. */
+static void start_after(struct started *s, const char *name, const char *const *then, const char *const *now)
+{
+    struct hot_side_sample old;
+    char *plain = path;
+    hot_sample_open(&dir, then, NULL, &old);
+    hot_sample_save(&dir, name, &old, &path);
+    hot_sample_close(&old);
+    start(s, now);
+    mem_free(path);
+    path = plain;
+}
+
+/* The old levels are p2 (100 examples) and p1 (fewer). The new ones are p1, then p0 and p2. */
+static void weights_follow_their_levels(void **state)
+{
+    (void)state;
+    const char *then = "data.train.where=phone == 'p2' or phone == 'p1' and age < 30";
+    const char *now = "data.train.where=phone == 'p1' or phone == 'p0' and age < 40 or age < 25";
+    const char *name = "expert/level0/shared/0/layer0/w/phone";
+    static const int from[2][3] = {{0, 1, FIT_NEW_INPUT}, {1, FIT_NEW_INPUT, 0}};
+    for (size_t fit = 0; fit < 2; fit++) {
+        struct started s;
+        start_after(&s, fit ? "levels-fit" : "levels-keep", SETS(then, "tasks.click.label=buy"),
+                    SETS(ALL, now, fit ? "hot_start.statistics=fit" : "hot_start.statistics=keep"));
+        struct named_array w = view(&s, s.now.params, name), slot = view(&s, s.now.slots[0], name);
+        assert_int_equal(w.rows, 3);
+        for (size_t r = 0; r < w.rows; r++)
+            for (size_t j = 0; j < w.cols; j++) {
+                float want = from[fit][r] < 0 ? 0 : at(saved(&s, name), (size_t)from[fit][r], j);
+                assert_true(at(&w, r, j) == want && at(&slot, r, j) == 2 * fabsf(want));
+            }
+        stop(&s);
+    }
+}
+
+/* One click in three becomes one in two: the odds double. */
+static void the_bias_follows_the_base_rate(void **state)
+{
+    (void)state;
+    struct started s;
+    start(&s, SETS(ALL, "tasks.click.present=phone != 'p1'"));
+    struct named_array b = view(&s, s.now.params, "tower/click/layer1/b");
+    assert_true(fabsf(at(&b, 0, 0) - at(saved(&s, "tower/click/layer1/b"), 0, 0) - logf(2)) < 1e-6f);
+    assert_true(is_saved(&s, "tower/click/layer1/w") && is_saved(&s, "tower/like/layer1/b"));
+    stop(&s);
+}
+
+/* Random weights of an input that is always 0 would never be trained. */
+static void a_constant_input_has_no_weights(void **state)
+{
+    (void)state;
+    struct started s;
+    start(&s, SETS(FROM, "features.age.expr=0 * age + 7"));
+    struct named_array w = view(&s, s.now.params, "expert/level0/shared/0/layer0/w/age");
+    struct named_array other = view(&s, s.now.params, "expert/level0/shared/0/layer0/w/phone");
+    for (size_t j = 0; j < w.cols; j++) assert_true(at(&w, 0, j) == 0 && at(&other, 0, j) != 0);
+    stop(&s);
+}
+
 /* ---- how it learns afterwards ---- */
 
 /* So many steps, then what the server holds. */
@@ -715,6 +771,9 @@ int main(void)
         cmocka_unit_test(columns_of_tasks_follow_names),
         cmocka_unit_test(loaded_values_are_perturbed),
         cmocka_unit_test(statistics_are_kept_or_fitted),
+        cmocka_unit_test(weights_follow_their_levels),
+        cmocka_unit_test(the_bias_follows_the_base_rate),
+        cmocka_unit_test(a_constant_input_has_no_weights),
         cmocka_unit_test(frozen_parts_thaw),
         cmocka_unit_test(factors_scale_changes),
         cmocka_unit_test(closed_columns_open),

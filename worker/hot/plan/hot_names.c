@@ -44,11 +44,17 @@ static const char *seen_by(const char *pattern, const char *name)
     return names_member(pattern) ? name : name + hot_member(name).n;
 }
 
+/* The units whose second component is a feature. */
+static bool is_of_feature(struct hot_part unit)
+{
+    return (hot_part_is(unit, "vector") || hot_part_is(unit, "attention")) && unit.at[unit.n];
+}
+
 struct hot_part hot_task(const char *name)
 {
     const struct hot_part none = {name, 0};
     struct hot_part p = component(name + hot_member(name).n);
-    if (hot_part_is(p, "table") || !p.at[p.n]) return none;
+    if (hot_part_is(p, "table") || is_of_feature(p) || !p.at[p.n]) return none;
     p = component(p.at + p.n + 1);
     if (!is_level(p)) return p;
     return p.at[p.n] ? component(p.at + p.n + 1) : none;
@@ -58,6 +64,11 @@ size_t hot_features(const char *name, struct hot_part out[HOT_FEATURES])
 {
     static const char *const before[] = {"/w/", "/v/", "/u/", "/b/"};
     const char *at = NULL;
+    struct hot_part unit = component(name + hot_member(name).n);
+    if (is_of_feature(unit)) {
+        out[0] = component(unit.at + unit.n + 1);
+        return 1;
+    }
     for (size_t i = 0; i < sizeof before / sizeof *before && !at; i++) at = strstr(name, before[i]);
     if (!at || !strncmp(name, "table/", 6)) return 0;
     out[0] = component(at + 3);

@@ -28,7 +28,7 @@ size_t hot_member_of(const char *name);
  * layer0 and the like when the tensor is no task's. */
 struct hot_part hot_task(const char *name);
 /* The features whose inputs or outputs the weights belong to, behind /w/, /v/, /u/ or /b/:
- * none, one, or two (cross/layer0/w/FROM/TO). */
+ * none, one, or two (cross/layer0/w/FROM/TO). Also that of vector/F and attention/F. */
 enum { HOT_FEATURES = 2 };
 size_t hot_features(const char *name, struct hot_part out[HOT_FEATURES]);
 bool hot_part_is(struct hot_part p, const char *text);

@@ -167,13 +167,13 @@ static enum status other_shape(struct planning *pl, const struct hot_target *t)
                       "set hot_start.resize=pad (or cut), or list it in hot_start.exclude");
 }
 
-/* Columns that follow names are of no number. */
+/* Rows and columns that follow names or levels are of no number. */
 static enum status check_shape(struct planning *pl, struct hot_target *t)
 {
     size_t old_cols = t->source_cols / t->source_members;
-    size_t cols = t->columns ? old_cols : t->cols / t->members;
+    size_t cols = t->columns || t->outputs ? old_cols : t->cols / t->members;
     size_t rows = t->is_table ? t->members : t->rows; /* a table's row is [members, dim] */
-    size_t old_rows = t->is_table ? t->source_members : t->source_rows;
+    size_t old_rows = t->is_table ? t->source_members : t->inputs ? rows : t->source_rows;
     bool rows_less = rows < old_rows, cols_less = cols < old_cols;
     bool rows_more = rows > old_rows, cols_more = cols > old_cols;
     if (!rows_less && !cols_less && !rows_more && !cols_more) return ST_OK;
@@ -209,6 +209,8 @@ static enum status plan_table(struct planning *pl, struct hot_target *t)
     t->action = HOT_LOADED;
     /* A table without state (imported, or of sgd) has none to keep. */
     t->keep_state = pl->h->state_sparse == HOT_KEEP && ckpt_table(pl->ckpt, t->place)->n_slots;
+    hot_change_table(pl, t);
+    if (t->action != HOT_LOADED) return ST_OK;
     choose_perturb(pl, t);
     count_members(pl, t);
     TRY(hot_task_columns(pl, t));
@@ -288,7 +290,7 @@ static void plan_new_feature(struct planning *pl, struct hot_target *t)
     char bias[HOT_NAME];
     if (t->action != HOT_INITIALISED || t->source || t->zero) return;
     size_t n = hot_features(t->name, p);
-    if (!n) return;
+    if (!n || p[0].at[-3] != '/') return; /* vector/F and attention/F feed no layer */
     size_t stem = (size_t)(p[0].at - t->name) - 2; /* before "w/" */
     char kind = t->name[stem];
     snprintf(bias, sizeof bias, "b%s%s", n == 2 ? "/" : "", n == 2 ? p[1].at : "");
@@ -300,10 +302,10 @@ static void plan_new_feature(struct planning *pl, struct hot_target *t)
     }
     if (!zero) return;
     t->zero = true;
-    t->reason = "new feature: its weights in a loaded layer start at zero";
+    if (!t->restarted) t->reason = "new feature: its weights in a loaded layer start at zero";
 }
 
-static enum status plan_targets(struct planning *pl)
+static enum status plan_targets(struct planning *pl, const struct model_tensor *tensors)
 {
     struct hot_plan *p = pl->p;
     for (size_t i = 0; i < p->n; i++) TRY(find_source(pl, &p->targets[i]));
@@ -313,8 +315,11 @@ static enum status plan_targets(struct planning *pl)
     for (size_t i = 0; i < p->n; i++) {
         struct hot_target *t = &p->targets[i];
         TRY(t->is_table ? plan_table(pl, t) : plan_tensor(pl, t));
-        dense |= !t->is_table && t->action == HOT_LOADED;
-        dense_state |= !t->is_table && t->keep_state;
+    }
+    hot_change_tensors(pl, tensors);
+    for (size_t i = p->n_tables; i < p->n; i++) {
+        dense |= p->targets[i].action == HOT_LOADED;
+        dense_state |= p->targets[i].keep_state;
     }
     for (size_t i = p->n_tables; i < p->n; i++) TRY(plan_shape(pl, &p->targets[i]));
     for (size_t i = p->n_tables; i < p->n && dense; i++) plan_new_feature(pl, &p->targets[i]);
@@ -347,7 +352,7 @@ static enum status check_loaded(struct planning *pl)
 {
     struct hot_plan *p = pl->p;
     for (size_t i = 0; i < p->n; i++) p->n_loaded += p->targets[i].action == HOT_LOADED;
-    if (p->n_loaded || pl->h->mode == HOT_COLD) return ST_OK;
+    if (p->n_loaded || pl->restarted || pl->h->mode == HOT_COLD) return ST_OK;
     error_set(pl->err, ST_MISMATCH, "hot_start: no table or tensor of %s would be loaded", p->path);
     return error_hint(pl->err, ST_MISMATCH,
                       "run `mtps hotstart plan` to see why, or set hot_start.mode=cold to train "
@@ -392,7 +397,9 @@ static enum status make(struct planning *pl, const struct hot_model *m)
     TRY(read_settings(pl));
     TRY(list_then(pl));
     TRY(hot_check_patterns(pl));
-    TRY(plan_targets(pl));
+    TRY(hot_begin_notes(pl));
+    TRY(plan_targets(pl, m->tensors));
+    hot_list_notes(pl);
     TRY(find_min_steps(pl));
     list_skipped(pl);
     return check_loaded(pl);
@@ -408,7 +415,8 @@ enum status hot_plan_make(const struct settings *s, const struct hot_model *m, s
         p->settings = s;
         p->ckpt = ckpt;
         p->path = arena_strdup(p->arena, path ? path : "");
-        struct planning pl = {.p = p, .h = &s->hot_start, .ckpt = ckpt, .err = err};
+        struct planning pl = {.p = p, .h = &s->hot_start, .ckpt = ckpt, .changes = m->changes,
+                              .err = err};
         st = p->path ? make(&pl, m) : hot_no_memory(&pl);
     }
     if (st == ST_OK)

@@ -1,6 +1,7 @@
 /* The plan of a hot start: what each table and tensor of the new model takes from a
  * checkpoint, and why. Made once from the configuration, the names and shapes of both
- * sides, without data, servers or MPI; the dry run, the report and the loading all read
+ * sides, and the changes of meaning (hot_changes.h),
+ * without servers or MPI; the dry run, the report and the loading all read
  * this one object.
  *
  * A target is a table or tensor of the new model, or (skipped) a part of the checkpoint
@@ -10,6 +11,7 @@
 
 #include "common/store/ckpt/ckpt.h"
 #include "model/model.h"
+#include "worker/hot/plan/hot_changes.h"
 
 enum hot_action {
     HOT_LOADED,
@@ -32,6 +34,10 @@ struct hot_target {
                                         those of one member; else 1 */
     const int *columns; /* [cols] the source's column or HOT_CLOSED: of loaded gates, and of tables
                            with a column per task that are others now; else NULL */
+    const int *inputs, *outputs; /* [rows], [cols]: hot_feature.inputs of the feature that they
+                                    stand for; NULL: in the source's order */
+    double shift;       /* added to the loaded values */
+    bool restarted;     /* initialised because its meaning has changed */
     bool zero;          /* initialised with zeros */
     bool keep_state;
     bool resized;
@@ -45,6 +51,8 @@ struct hot_plan {
     struct hot_target *targets; /* tables in order, tensors in order, then what is skipped */
     size_t n, n_tables, n_tensors;
     size_t n_loaded;
+    struct hot_note *notes; /* [n_notes] changes of meaning; texts are those of the changes */
+    size_t n_notes;
     bool *new_task; /* [n_tasks] nothing of it is in the checkpoint */
     const struct settings *settings; /* borrowed */
     struct ckpt *ckpt;               /* borrowed; NULL: there is none */
@@ -60,6 +68,7 @@ struct hot_model {
     size_t n_tables;
     const struct model_tensor *tensors;
     size_t n_tensors;
+    const struct hot_changes *changes; /* borrowed; NULL: none are known */
 };
 
 /* Statuses: ST_MISMATCH for everything that does not fit, one line each: a pattern that fits

@@ -109,10 +109,21 @@ static enum status check_found(struct planning *pl, size_t i)
                       "task/click}; `mtps hotstart plan` lists the names");
 }
 
+/* A feature of lr has no tensors, but its rename still applies to its table. */
+static bool pairs_features(const struct planning *pl, const char *key, const char *value)
+{
+    static const char prefix[] = "feature/";
+    size_t n = strlen(prefix);
+    if (!pl->changes || strncmp(key, prefix, n) != 0 || strncmp(value, prefix, n) != 0) return false;
+    const struct hot_feature *f = hot_changes_feature(pl->changes, (struct text){key + n, strlen(key + n)});
+    return f && f->old != SIZE_MAX;
+}
+
 static enum status check_renames(struct planning *pl)
 {
     const struct pairs_cfg *r = &pl->h->rename;
     for (size_t i = 0; i < r->n; i++) {
+        if (pairs_features(pl, r->key[i], r->value[i])) continue;
         if (!concerns_side(r->key[i], &pl->now))
             return fits_nothing(pl, "rename", r->key[i], "this model", &pl->now);
         if (!concerns_side(r->value[i], &pl->then))

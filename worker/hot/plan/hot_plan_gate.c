@@ -12,7 +12,6 @@
 /* gate/level0/GROUP/layer1/w/FEATURE in parts. */
 struct gate_name {
     struct hot_part member, level, group;
-    size_t layer;
 };
 
 static bool parse(const char *name, struct gate_name *g)
@@ -23,9 +22,7 @@ static bool parse(const char *name, struct gate_name *g)
     g->level = (struct hot_part){name + 5, strcspn(name + 5, "/")};
     g->group = hot_task(name);
     const char *layer = name + hot_unit(name);
-    if (!g->group.n || strncmp(layer, "/layer", 6) != 0) return false;
-    g->layer = strtoul(layer + 6, NULL, 10);
-    return true;
+    return g->group.n && !strncmp(layer, "/layer", 6);
 }
 
 bool hot_is_gate(const char *name)
@@ -42,11 +39,12 @@ static bool begins(const struct hot_side *side, const char *with)
     return false;
 }
 
-static bool is_last_layer(const struct hot_side *side, const char *name,
-                          const struct gate_name *g)
+bool hot_is_last_layer(const struct hot_side *side, const char *name)
 {
     char next[HOT_NAME];
-    snprintf(next, sizeof next, "%.*s/layer%zu/", (int)hot_unit(name), name, g->layer + 1);
+    size_t unit = hot_unit(name);
+    size_t layer = name[unit] ? strtoul(name + unit + strlen("/layer"), NULL, 10) : 0;
+    snprintf(next, sizeof next, "%.*s/layer%zu/", (int)unit, name, layer + 1);
     return !begins(side, next);
 }
 
@@ -165,8 +163,8 @@ enum status hot_gate_columns(struct planning *pl, struct hot_target *t, bool *kn
     struct gate_name now, then;
     *known = false;
     if (!parse(t->name, &now) || !parse(t->source, &then)) return ST_OK;
-    bool last = is_last_layer(&pl->now, t->name, &now);
-    if (!last || !is_last_layer(&pl->then, t->source, &then)) return ST_OK;
+    bool last = hot_is_last_layer(&pl->now, t->name);
+    if (!last || !hot_is_last_layer(&pl->then, t->source)) return ST_OK;
     size_t max = (t->cols > t->source_cols ? t->cols : t->source_cols) + 1;
     char(*names)[HOT_NAME] = mem_array(2 * max, sizeof *names);
     if (!names) return hot_no_memory(pl);
@@ -218,6 +216,7 @@ enum status hot_task_columns(struct planning *pl, struct hot_target *t)
     bool moved = cols != old, fresh = false;
     for (size_t j = 0; j < cols; j++) {
         TRY(old_column(pl, pl->now.settings->tasks[j].name, &columns[j]));
+        if (hot_change_column(pl, j)) columns[j] = HOT_CLOSED;
         moved |= columns[j] != (int)j;
         fresh |= columns[j] == HOT_CLOSED;
     }

@@ -18,6 +18,9 @@ struct planning {
     struct ckpt *ckpt;       /* NULL: there is none */
     struct hot_side now, then;
     bool *taken;             /* [then.n] some target has this source */
+    const struct hot_changes *changes; /* or NULL */
+    bool *noted;             /* [features, then tasks] its change touches a target */
+    bool restarted;          /* some target is */
     struct error *err;
 };
 
@@ -30,6 +33,16 @@ enum status hot_check_table(struct planning *pl, const struct hot_target *t) MUS
 /* Optimiser of the tensors, when their state is kept. */
 enum status hot_check_dense(struct planning *pl) MUST_USE;
 
+/* hot_plan_changes.c: a target that would be loaded is restarted, mapped or shifted. */
+enum status hot_begin_notes(struct planning *pl) MUST_USE;
+void hot_change_table(struct planning *pl, struct hot_target *t);
+void hot_change_tensors(struct planning *pl, const struct model_tensor *tensors);
+/* Whether the task's column in tables with one per task is restarted. */
+bool hot_change_column(struct planning *pl, size_t task);
+void hot_list_notes(struct planning *pl);
+
+/* Whether no later layer of the tensor's unit exists on this side. */
+bool hot_is_last_layer(const struct hot_side *side, const char *name);
 /* hot_plan_gate.c: columns of loaded gates, by the experts that they stand for. */
 bool hot_is_gate(const char *name);
 /* The gate is of a new task and copies that of new_task.gate: the source's name; NULL

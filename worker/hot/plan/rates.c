@@ -95,6 +95,7 @@ static struct wire_rate rate_of(const struct hot_target *t, const struct setting
 {
     const struct hot_start_cfg *h = &s->hot_start;
     struct wire_rate rate = {.scale = 1};
+    if (t->restarted) return rate; /* the patterns protect old values, and it has none */
     for (size_t i = 0; i < h->lr_scale.n; i++)
         if (hot_fits(h->lr_scale.key[i], t->name, s)) rate.scale = h->lr_factor[i];
     for (size_t i = 0; i < h->n_freeze; i++)

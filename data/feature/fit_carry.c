@@ -1,0 +1,297 @@
+#include "data/feature/fit_carry.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "common/base/containers/sets.h"
+#include "common/base/mem.h"
+#include "data/feature/feature.h"
+#include "data/feature/fit_values.h"
+
+enum {
+    FEW_VALUES = 30,    /* statistics of fewer values give way to those of ... */
+    MORE_VALUES = 10,   /* ... this many times as many */
+    MOVED_SCALES = 10,  /* factor or distance by which a fitted scale has moved */
+    MOVED_RANGES = 100, /* the same for a range, which one outlier decides */
+    MOVED_BUCKETS = 4   /* new buckets that fall into one old bucket, on average */
+};
+
+static enum status no_memory(struct error *err)
+{
+    return mem_error(err, "statistics", 0);
+}
+
+static const struct schema_feature *feature_of(const struct fit *f, size_t feature)
+{
+    return &f->schema->features[feature];
+}
+
+static struct fit_observed *observed(const struct fit *f, size_t feature, size_t j)
+{
+    return &f->observed[f->schema->plan->features[feature].at + j];
+}
+
+static struct fit_column *column(const struct fit *f, size_t feature, size_t j)
+{
+    return &f->columns[feature_of(f, feature)->place + j];
+}
+
+/* Why the old values were too poor a basis, compared with the new ones; or NULL. */
+static const char *poor_values(const struct fit_observed *old,
+                               const struct fit_observed *now)
+{
+    if (old->count == FIT_COUNT_UNKNOWN || now->count == 0) return NULL;
+    if (old->count == 0) return "no values";
+    if (old->count < FEW_VALUES && now->count >= MORE_VALUES * old->count)
+        return "very few values";
+    return NULL;
+}
+
+/* ---- numbers ---- */
+
+struct scale {
+    double center, spread;
+};
+
+/* That of the first `standardize` or `minmax`; false when there is neither. */
+static bool fitted_scale(const struct fit_column *c, struct scale *out)
+{
+    for (size_t t = 0; t < c->cfg->n_transforms; t++) {
+        const double *stat = c->stat[t];
+        enum transform_kind kind = c->cfg->transform[t].kind;
+        if (kind != TRANSFORM_STANDARDIZE && kind != TRANSFORM_MINMAX) continue;
+        *out = (struct scale){stat[0],
+                              kind == TRANSFORM_MINMAX ? stat[1] - stat[0] : stat[1]};
+        return true;
+    }
+    return false;
+}
+
+static struct scale range_of(const struct fit_column *c, const struct fit_observed *o)
+{
+    if (o->count <= 0) return (struct scale){0};
+    double low = fit_transform_first(c, o->low, c->cfg->n_transforms);
+    double high = fit_transform_first(c, o->high, c->cfg->n_transforms);
+    return (struct scale){low, high - low};
+}
+
+static bool is_far(struct scale old, struct scale now, double factor)
+{
+    if (old.spread == 0) return false;
+    return fabs(now.center - old.center) > factor * old.spread ||
+           now.spread > factor * old.spread ||
+           (now.spread > 0 && old.spread > factor * now.spread);
+}
+
+static bool column_has_moved(const struct fit_pair *p, size_t j)
+{
+    const struct fit_column *old = column(p->old, p->old_feature, j);
+    const struct fit_column *now = column(p->now, p->feature, j);
+    const struct fit_observed *values = observed(p->now, p->feature, j);
+    struct scale a, b;
+    if (values->count < FEW_VALUES) return false;
+    if (fitted_scale(old, &a) && fitted_scale(now, &b)) return is_far(a, b, MOVED_SCALES);
+    return is_far(range_of(old, observed(p->old, p->old_feature, j)),
+                  range_of(now, values), MOVED_RANGES);
+}
+
+/* Checkpoints without `observed` can have rounding noise in place of a scale of 0. */
+static const char *unfounded_column(const struct fit_pair *p, size_t j)
+{
+    const struct fit_column *old = column(p->old, p->old_feature, j);
+    const struct fit_observed *then = observed(p->old, p->old_feature, j);
+    const char *poor = poor_values(then, observed(p->now, p->feature, j));
+    struct scale a, b;
+    if (!fitted_scale(old, &a) || !fitted_scale(column(p->now, p->feature, j), &b))
+        return old->cfg->default_mean ? poor : NULL;
+    if (poor) return poor;
+    bool constant = a.spread == 0 || (then->count == FIT_COUNT_UNKNOWN &&
+                                      fit_is_rounding_noise(a.center, a.center + a.spread));
+    bool same = a.spread == b.spread && a.center == b.center;
+    return constant && !same ? "a constant" : NULL;
+}
+
+static enum status carry_numbers(const struct fit_pair *p, bool keep,
+                                 struct fit_carried *out, struct error *err)
+{
+    size_t width = feature_of(p->now, p->feature)->width;
+    int *inputs = arena_take(p->now->arena, width, sizeof *inputs);
+    if (!inputs) return no_memory(err);
+    for (size_t j = 0; j < width; j++) {
+        const char *unfounded = unfounded_column(p, j);
+        inputs[j] = unfounded ? FIT_NEW_INPUT : (int)j;
+        if (unfounded) {
+            out->unfounded = unfounded;
+            out->inputs = inputs;
+        }
+        struct fit_column *now = column(p->now, p->feature, j);
+        const struct fit_column *old = column(p->old, p->old_feature, j);
+        const struct fit_observed *then = observed(p->old, p->old_feature, j);
+        bool constant = then->count != FIT_COUNT_UNKNOWN && then->low == then->high;
+        out->informative |= !unfounded && !constant;
+        struct scale unused;
+        bool has_statistics = now->cfg->default_mean || fitted_scale(now, &unused);
+        if (unfounded || !keep || !has_statistics) continue;
+        now->default_value = old->default_value;
+        memcpy(now->stat, old->stat, sizeof now->stat);
+        *observed(p->now, p->feature, j) = *then;
+    }
+    return ST_OK;
+}
+
+/* ---- buckets ---- */
+
+static size_t n_boundaries(const struct fit_pair *p)
+{
+    return feature_of(p->now, p->feature)->cfg->bucketize - 1;
+}
+
+static bool buckets_have_moved(const struct fit_pair *p)
+{
+    const float *old = p->old->borders[p->old_feature], *now = p->now->borders[p->feature];
+    const struct fit_observed *values = observed(p->now, p->feature, 0);
+    size_t n = n_boundaries(p), buckets = 1, old_buckets = 1;
+    float below = (float)values->low;
+    for (size_t i = 0; i < n; below = now[i++]) {
+        buckets += now[i] > below;
+        old_buckets += fit_bucket(old, n, now[i]) > fit_bucket(old, n, below);
+    }
+    return values->count >= FEW_VALUES && buckets >= MOVED_BUCKETS * old_buckets;
+}
+
+static const char *unfounded_buckets(const struct fit_pair *p)
+{
+    const float *old = p->old->borders[p->old_feature], *now = p->now->borders[p->feature];
+    const struct fit_observed *then = observed(p->old, p->old_feature, 0);
+    const struct fit_observed *values = observed(p->now, p->feature, 0);
+    size_t n = n_boundaries(p);
+    const char *poor = poor_values(then, values);
+    if (poor || values->low == values->high) return poor;
+    if (then->count != FIT_COUNT_UNKNOWN) return then->low == then->high ? "a constant" : NULL;
+    /* Without that record: one boundary, where the new values need others. */
+    bool one = old[0] == old[n - 1];
+    bool useless = old[0] <= (float)values->low || now[0] != now[n - 1];
+    return one && useless ? "a constant" : NULL;
+}
+
+/* Each new boundary lies between the neighbours of the old one with its index. Many
+ * buckets widen the neighbourhood to a twentieth of them. */
+static bool are_similar_buckets(const struct fit_pair *p)
+{
+    const float *old = p->old->borders[p->old_feature], *now = p->now->borders[p->feature];
+    size_t n = n_boundaries(p), reach = 1 + n / 20;
+    for (size_t i = 0; i < n; i++)
+        if ((i >= reach && now[i] < old[i - reach]) ||
+            (i + reach < n && now[i] > old[i + reach]))
+            return false;
+    return true;
+}
+
+static void carry_buckets(const struct fit_pair *p, bool keep, struct fit_carried *out)
+{
+    out->unfounded = unfounded_buckets(p);
+    out->other_buckets = out->unfounded || (!keep && !are_similar_buckets(p));
+    if (out->unfounded || !keep) return;
+    memcpy(p->now->borders[p->feature], p->old->borders[p->old_feature],
+           n_boundaries(p) * sizeof(float));
+    *observed(p->now, p->feature, 0) = *observed(p->old, p->old_feature, 0);
+}
+
+/* ---- levels ---- */
+
+struct levels {
+    const uint64_t *keys;
+    size_t n;
+};
+
+/* A feature without values has one level that no example has. */
+static struct levels levels_of(const struct fit *f, size_t feature)
+{
+    size_t k = feature_of(f, feature)->place;
+    bool none = f->n_levels[k] == 1 && f->levels[k][0] == feature_missing_key();
+    return (struct levels){f->levels[k], none ? 0 : f->n_levels[k]};
+}
+
+/* The old levels in their order, then the new ones that max_levels allows. */
+static enum status append_levels(const struct fit_pair *p, const struct key_set *old,
+                                 struct fit_carried *out, struct error *err)
+{
+    const struct schema_feature *f = feature_of(p->now, p->feature);
+    struct levels now = levels_of(p->now, p->feature);
+    uint64_t *keys = arena_take(p->now->arena, old->n + now.n, sizeof *keys);
+    if (!keys) return no_memory(err);
+    size_t n = old->n;
+    memcpy(keys, old->keys, n * sizeof *keys);
+    for (size_t i = 0; i < now.n; i++) {
+        if (key_set_find(old, now.keys[i]) != SET_NONE) continue;
+        if (n < f->cfg->max_levels)
+            keys[n++] = now.keys[i];
+        else /* values come and go at the rare end every day */
+            out->full_levels += 2 * i < f->cfg->max_levels;
+    }
+    p->now->levels[f->place] = keys;
+    p->now->n_levels[f->place] = n;
+    return ST_OK;
+}
+
+static enum status map_levels(const struct fit_pair *p, const struct key_set *old,
+                              struct fit_carried *out, struct error *err)
+{
+    struct levels now = levels_of(p->now, p->feature);
+    int *inputs = arena_take(p->now->arena, now.n + 1, sizeof *inputs);
+    if (!inputs) return no_memory(err);
+    inputs[0] = FIT_NEW_INPUT;
+    bool same = now.n == old->n;
+    for (size_t i = 0; i < now.n; i++) {
+        uint32_t at = key_set_find(old, now.keys[i]);
+        inputs[i] = at == SET_NONE ? FIT_NEW_INPUT : (int)at;
+        out->new_levels += at == SET_NONE;
+        same &= at == i;
+    }
+    if (!same) out->inputs = inputs;
+    out->informative = old->n > 0;
+    return ST_OK;
+}
+
+static enum status carry_levels(const struct fit_pair *p, bool keep,
+                                struct fit_carried *out, struct error *err)
+{
+    struct levels levels = levels_of(p->old, p->old_feature);
+    struct key_set old = {0};
+    enum status st = ST_OK;
+    for (size_t i = 0; i < levels.n && st == ST_OK; i++)
+        if (key_set_add(&old, levels.keys[i]) == SET_NONE) st = no_memory(err);
+    bool fit = old.n <= feature_of(p->now, p->feature)->cfg->max_levels;
+    if (st == ST_OK && keep && old.n && fit) st = append_levels(p, &old, out, err);
+    if (st == ST_OK) st = map_levels(p, &old, out, err);
+    key_set_close(&old);
+    return st;
+}
+
+/* ---- any feature ---- */
+
+bool fit_has_moved(const struct fit_pair *p)
+{
+    const struct schema_feature *f = feature_of(p->now, p->feature);
+    if (f->kind != FEATURE_DENSE) return f->cfg->bucketize && buckets_have_moved(p);
+    size_t moved = 0;
+    for (size_t j = 0; j < f->width; j++) moved += column_has_moved(p, j);
+    return 2 * moved > f->width;
+}
+
+enum status fit_carry(const struct fit_pair *p, bool keep, struct fit_carried *out,
+                      struct error *err)
+{
+    const struct schema_feature *f = feature_of(p->now, p->feature);
+    *out = (struct fit_carried){0};
+    if (f->kind == FEATURE_DENSE) return carry_numbers(p, keep, out, err);
+    if (f->kind == FEATURE_ONE_HOT) return carry_levels(p, keep, out, err);
+    if (f->cfg->bucketize) carry_buckets(p, keep, out);
+    out->informative = !out->other_buckets;
+    return ST_OK;
+}
+
+enum status fit_relist(struct fit *f, struct error *err)
+{
+    return fit_list_arrays(f, err);
+}

@@ -1,0 +1,39 @@
+/* Carries the statistics of a feature from an older model into a hot start. */
+#ifndef MTPS_DATA_FEATURE_FIT_CARRY_H
+#define MTPS_DATA_FEATURE_FIT_CARRY_H
+
+#include "data/feature/fit.h"
+
+/* A feature in both models, with the same kind, buckets, transforms and default. */
+struct fit_pair {
+    struct fit *now; /* of the new training rows */
+    const struct fit *old;
+    size_t feature, old_feature; /* indices in their schemas */
+};
+
+/* Whether the new values have such a different center or spread that the old statistics
+ * do not describe them. Ask before fit_carry(). */
+bool fit_has_moved(const struct fit_pair *p);
+
+enum { FIT_NEW_INPUT = -1 };
+
+struct fit_carried {
+    /* For each input of a dense or one_hot feature, its index in the old model or
+     * FIT_NEW_INPUT. NULL: the same inputs. Valid until fit_destroy(now). */
+    const int *inputs;
+    /* Why old statistics were useless and are refitted, such as "no values"; or NULL. */
+    const char *unfounded;
+    bool informative;    /* an input that is carried took several values in the old model */
+    bool other_buckets;  /* the old embedding rows belong to other ranges of values */
+    size_t new_levels;   /* that get an input */
+    size_t full_levels;  /* frequent new values that get none, because of max_levels */
+};
+
+/* With keep, the old statistics replace the new ones unless they are unfounded, and new
+ * levels follow the old ones. Without it, the new statistics stay. Call fit_relist()
+ * after the last feature. */
+enum status fit_carry(const struct fit_pair *p, bool keep, struct fit_carried *out,
+                      struct error *err) MUST_USE;
+enum status fit_relist(struct fit *f, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,429 @@
+#include "worker/hot/plan/hot_changes.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/math/target.h"
+#include "data/feature/schema_compare.h"
+#include "data/raw/raw.h"
+#include "worker/hot/plan/hot_names.h"
+
+enum {
+    LONGER_LISTS = 2, /* factor by which pooled inputs may grow or shrink */
+    LOWER_WEIGHT = 10 /* factor by which a task's weight may fall */
+};
+
+struct comparing {
+    struct hot_changes *c;
+    const struct settings *settings;
+    struct fit *fit, *old_fit;
+    struct text_set old_names; /* of the features of c->then, in order */
+    const char *other_reading; /* a key, or NULL */
+    struct error *err;
+};
+
+static enum status no_memory(struct error *err)
+{
+    return mem_error(err, "plan of the hot start", 0);
+}
+
+static struct text text_of(const char *s)
+{
+    return (struct text){s, strlen(s)};
+}
+
+/* The old name that hot_start.rename gives to a feature or task, or NULL. kind ends
+ * with a slash. */
+static const char *declared_name(const struct settings *s, const char *kind,
+                                 const char *name)
+{
+    const struct pairs_cfg *r = &s->hot_start.rename;
+    size_t n = strlen(kind);
+    for (size_t i = 0; i < r->n; i++)
+        if (!strncmp(r->key[i], kind, n) && !strcmp(r->key[i] + n, name) &&
+            !strncmp(r->value[i], kind, n))
+            return r->value[i] + n;
+    return NULL;
+}
+
+/* A failed allocation shows in the arena. */
+PRINTF_LIKE(5, 6)
+static void say(struct comparing *g, struct hot_note *note, const char *action,
+                bool warns, const char *format, ...)
+{
+    char text[2 * HOT_NAME];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    note->action = action;
+    note->warns = warns;
+    note->reason = arena_strdup(&g->c->arena, text);
+}
+
+static void say_other_source(struct comparing *g, struct hot_note *note, const char *key)
+{
+    say(g, note, "restarted", true,
+        "`%s` changed; if the values mean the same, set hot_start.rename={%s: %s}", key,
+        note->name, note->name);
+}
+
+/* ---- features ---- */
+
+static bool same_transforms(const struct feature_cfg *a, const struct feature_cfg *b)
+{
+    for (size_t i = 0; a->n_transforms == b->n_transforms && i < a->n_transforms; i++) {
+        const struct transform_cfg *x = &a->transform[i], *y = &b->transform[i];
+        if (x->kind != y->kind) return false;
+        if (x->kind == TRANSFORM_CLIP && (x->low != y->low || x->high != y->high))
+            return false;
+    }
+    return a->n_transforms == b->n_transforms;
+}
+
+/* The key that turns the same raw value into another input, or NULL. */
+static const char *other_encoding(const struct feature_cfg *a, const struct feature_cfg *b)
+{
+    if (a->kind != b->kind) return "kind";
+    if (a->bucketize != b->bucketize) return "bucketize";
+    if (a->kind != FEATURE_DENSE && !a->bucketize) return NULL;
+    if (!schema_same_missing(a, b)) return "missing";
+    if (!same_transforms(a, b)) return "transform";
+    bool same_default = a->default_mean == b->default_mean &&
+                        (a->default_mean || a->default_value == b->default_value);
+    return same_default ? NULL : "default";
+}
+
+static bool same_string(const char *a, const char *b)
+{
+    return a && b ? !strcmp(a, b) : a == b;
+}
+
+/* The key that makes another input of the same embedding rows, or NULL. */
+static const char *other_pooling(const struct comparing *g, const struct fit_pair *p)
+{
+    const struct hot_changes *c = g->c;
+    const struct schema_feature *a = &c->now->features[p->feature];
+    const struct schema_feature *b = &c->then->features[p->old_feature];
+    if (a->weighted != b->weighted) return "weight_split";
+    if (a->multi && b->multi && a->pool != b->pool) return "pool";
+    if (a->pool == POOL_ATTENTION && b->pool == POOL_ATTENTION &&
+        (schema_other_source(c->now, a->target, c->then, b->target) ||
+         a->cfg->attention.activation != b->cfg->attention.activation))
+        return "pool";
+    double now = fit_mean_per_row(p->now, a->place), old = fit_mean_per_row(p->old, b->place);
+    if (a->pool == POOL_MEAN || (now <= LONGER_LISTS * old && old <= LONGER_LISTS * now))
+        return NULL;
+    if (!same_string(a->cfg->split, b->cfg->split)) return "split";
+    return a->cfg->max_len != b->cfg->max_len ? "max_len" : NULL;
+}
+
+/* Whether the feature reads a table that the checkpoint used for other features. */
+static bool reads_other_table(struct comparing *g, const struct fit_pair *p)
+{
+    const struct schema *now = g->c->now, *then = g->c->then;
+    const char *table = now->table_names[now->features[p->feature].table];
+    const char *source = declared_name(g->settings, "table/", table);
+    if (!source) source = table;
+    if (!strcmp(source, then->table_names[then->features[p->old_feature].table]))
+        return false;
+    for (size_t t = 0; t < then->n_tables; t++)
+        if (!strcmp(source, then->table_names[t])) return true;
+    return false;
+}
+
+/* Statistics go with the parameters that were trained on them. */
+static bool keeps_statistics(const struct comparing *g, size_t feature)
+{
+    const struct hot_start_cfg *h = &g->settings->hot_start;
+    const struct schema_feature *f = &g->c->now->features[feature];
+    char name[HOT_NAME];
+    if (f->kind == FEATURE_ID)
+        snprintf(name, sizeof name, "table/%s", g->c->now->table_names[f->table]);
+    else
+        snprintf(name, sizeof name, "input/w/%s", f->name);
+    for (size_t i = 0; i < h->exclude.n; i++) {
+        const char *pattern = h->exclude.v[i];
+        bool names_it = f->kind == FEATURE_ID || !strncmp(pattern, "feature/", 8);
+        if (names_it && hot_fits(pattern, name, g->settings)) return false;
+    }
+    return h->statistics == HOT_STATISTICS_KEEP;
+}
+
+static void say_carried(struct comparing *g, struct hot_note *note,
+                        const struct fit_carried *k)
+{
+    if (k->unfounded)
+        say(g, note, "refitted", false, "the checkpoint's statistics came from %s",
+            k->unfounded);
+    else if (k->other_buckets)
+        say(g, note, "refitted", false, "its bucket boundaries have moved");
+    else if (k->full_levels)
+        say(g, note, "mapped", true,
+            "%zu frequent new values get no input; raise `max_levels`, or set "
+            "hot_start.statistics=fit",
+            k->full_levels);
+    else if (k->inputs)
+        say(g, note, "mapped", false, "weights follow their levels; new levels: %zu",
+            k->new_levels);
+}
+
+/* The definition is the same, so the values decide. */
+static enum status compare_values(struct comparing *g, const struct fit_pair *p,
+                                  struct hot_feature *f)
+{
+    struct fit_carried carried;
+    bool keep = keeps_statistics(g, p->feature), moved = fit_has_moved(p);
+    const char *cause = schema_other_source(g->c->now, p->feature, g->c->then, f->old);
+    if (!cause) cause = g->other_reading;
+    if (moved && cause) {
+        f->other_ids = f->other_input = true;
+        say(g, &f->note, "restarted", true,
+            "`%s` changed, and its values have another scale", cause);
+        return ST_OK;
+    }
+    TRY(fit_carry(p, keep, &carried, g->err));
+    f->inputs = carried.inputs;
+    g->c->informative |= carried.informative;
+    f->other_ids = f->other_input = carried.other_buckets;
+    say_carried(g, &f->note, &carried);
+    if (moved && keep && !carried.unfounded)
+        say(g, &f->note, "kept", true,
+            "its values have another scale than in the checkpoint; if their unit has "
+            "changed, add %s%s to hot_start.exclude",
+            g->c->now->features[p->feature].kind == FEATURE_ID ? "its table and " : "",
+            f->note.name);
+    return ST_OK;
+}
+
+static enum status compare_feature(struct comparing *g, size_t i)
+{
+    const struct hot_changes *c = g->c;
+    const struct schema_feature *now = &c->now->features[i];
+    struct hot_feature *f = &c->features[i];
+    const char *declared = declared_name(g->settings, "feature/", now->name);
+    uint32_t old = text_set_find(&g->old_names, text_of(declared ? declared : now->name));
+    f->old = old == SET_NONE ? SIZE_MAX : old;
+    f->note.name = arena_printf(&g->c->arena, "feature/%s", now->name);
+    if (!f->note.name) return no_memory(g->err);
+    if (old == SET_NONE) return ST_OK;
+
+    const struct schema_feature *then = &c->then->features[old];
+    const struct fit_pair pair = {g->fit, g->old_fit, i, old};
+    const char *source = declared ? NULL : schema_other_source(c->now, i, c->then, old);
+    const char *key = other_encoding(now->cfg, then->cfg);
+    f->other_ids = source || key;
+    if (!f->other_ids && now->kind == FEATURE_ID)
+        key = reads_other_table(g, &pair) ? "table" : other_pooling(g, &pair);
+    f->other_input = source || key;
+    if (key)
+        say(g, &f->note, "restarted", true, "`%s` changed", key);
+    else if (source)
+        say_other_source(g, &f->note, source);
+    /* The plan refuses another width, or resizes the weights. */
+    bool resized = now->kind == FEATURE_DENSE && now->width != then->width;
+    g->c->informative |= resized && !f->other_input;
+    return f->other_input || resized ? ST_OK : compare_values(g, &pair, f);
+}
+
+/* ---- tasks ---- */
+
+/* Whether outputs and gradients grow with the labels. */
+static bool has_units(enum loss_kind loss)
+{
+    return loss == LOSS_MSE || loss == LOSS_HUBER || loss == LOSS_WEIGHTED_LOGISTIC;
+}
+
+static bool predicts_label(enum loss_kind loss)
+{
+    return loss == LOSS_MSE || loss == LOSS_HUBER;
+}
+
+/* The task's step in model.funnel; 0 for the first step and for other tasks. */
+static size_t step_of(const struct settings *s, size_t task)
+{
+    for (size_t i = 0; i < s->model.steps.n; i++)
+        if (s->model.steps.v[i] == task) return i;
+    return 0;
+}
+
+static bool is_conditional(const struct settings *s, size_t task)
+{
+    return s->model.type == MODEL_ESMM && step_of(s, task);
+}
+
+/* The key, other than the label, that gives the task's output another meaning. */
+static const char *other_output(const struct settings *now, size_t k,
+                                const struct settings *then, size_t old)
+{
+    const struct task_cfg *a = &now->tasks[k], *b = &then->tasks[old];
+    if (a->loss != b->loss && !(predicts_label(a->loss) && predicts_label(b->loss)))
+        return "loss";
+    if (is_conditional(now, k) != is_conditional(then, old))
+        return now->model.type != then->model.type ? "model.type" : "model.funnel";
+    bool hidden = now->model.type == then->model.type && a->tower.layers.n;
+    if (hidden && a->tower.activation != b->tower.activation) return "tower.activation";
+    return hidden && a->tower.norm != b->tower.norm ? "tower.norm" : NULL;
+}
+
+static void shift_bias(struct comparing *g, size_t k, size_t old, struct hot_task *t)
+{
+    const struct settings *then = g->c->old_settings;
+    enum loss_kind loss = g->settings->tasks[k].loss;
+    const char *key = schema_other_examples(g->c->now, k, g->c->then, old);
+    if (!key && step_of(g->settings, k) != step_of(then, old)) key = "model.funnel";
+    double from = fit_base(g->old_fit, old), to = fit_base(g->fit, k);
+    if (!key || from == to) return;
+    t->bias_shift = target_logit(loss, to) - target_logit(loss, from);
+    say(g, &t->note, "shifted", false,
+        "`%s` changed; the output bias follows the mean target from %.3g to %.3g", key,
+        from, to);
+}
+
+static bool has_smaller_gradients(const struct task_cfg *now, const struct task_cfg *then)
+{
+    return then->weight > LOWER_WEIGHT * now->weight && now->weight > 0;
+}
+
+static enum status no_labels(struct comparing *g, size_t k, const char *key)
+{
+    error_set(g->err, ST_MISMATCH,
+              "hot_start: task %s: `%s` changed, and the training rows have no labels to "
+              "learn it from",
+              g->settings->tasks[k].name, key);
+    return error_hint(g->err, ST_MISMATCH, "check the task's `label` and `present`");
+}
+
+static enum status compare_task(struct comparing *g, size_t k)
+{
+    struct hot_changes *c = g->c;
+    const struct settings *then = c->old_settings;
+    const struct task_cfg *now = &g->settings->tasks[k];
+    struct hot_task *t = &c->tasks[k];
+    const char *declared = declared_name(g->settings, "task/", now->name);
+    size_t old = 0;
+    while (old < then->n_tasks &&
+           strcmp(then->tasks[old].name, declared ? declared : now->name) != 0)
+        old++;
+    t->note.name = arena_printf(&c->arena, "task/%s", now->name);
+    if (!t->note.name) return no_memory(g->err);
+    if (old == then->n_tasks) return ST_OK;
+
+    const char *label = declared ? NULL : schema_other_label(c->now, k, c->then, old);
+    const char *key = other_output(g->settings, k, then, old);
+    t->other_output = label || key;
+    t->other_units = has_units(then->tasks[old].loss) && (label || same_string(key, "loss"));
+    c->other_gradients |= t->other_units || has_smaller_gradients(now, &then->tasks[old]);
+    if (t->other_output && fit_labels(g->fit, k) != FIT_LABELS_GIVEN)
+        return no_labels(g, k, key ? key : label);
+    if (key)
+        say(g, &t->note, "restarted", true, "`%s` changed", key);
+    else if (label)
+        say_other_source(g, &t->note, label);
+    else
+        shift_bias(g, k, old, t);
+    return ST_OK;
+}
+
+/* ---- the whole ---- */
+
+static const struct named_array *find_state(void *ckpt, const char *name)
+{
+    return ckpt_find_state(ckpt, name);
+}
+
+static enum status read_old(struct comparing *g, struct ckpt *ckpt,
+                            const struct named_array *names)
+{
+    struct hot_changes *c = g->c;
+    struct raw_columns columns;
+    TRY(settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &c->old_settings,
+                       g->err));
+    TRY(raw_columns_unpack(names->data, names->rows, &columns, g->err));
+    enum status st = schema_build(c->old_settings, &columns, false, &c->then, g->err);
+    raw_columns_close(&columns);
+    TRY(st);
+    return fit_from_arrays(c->then, &(struct fit_source){find_state, ckpt}, &g->old_fit,
+                           g->err);
+}
+
+static bool index_features(const struct schema *s, struct text_set *names)
+{
+    for (size_t i = 0; i < s->n_features; i++)
+        if (text_set_add(names, text_of(s->features[i].name)) == SET_NONE) return false;
+    return true;
+}
+
+static enum status compare(struct comparing *g)
+{
+    struct hot_changes *c = g->c;
+    ARENA_ARRAY(&c->arena, c->features, c->now->n_features);
+    ARENA_ARRAY(&c->arena, c->tasks, g->settings->n_tasks);
+    if (c->arena.failed_bytes || !index_features(c->now, &c->names) ||
+        !index_features(c->then, &g->old_names))
+        return no_memory(g->err);
+    g->other_reading = schema_other_reading(c->now, c->then);
+    c->reading.name = "data";
+    if (g->other_reading)
+        say(g, &c->reading, "kept", true,
+            "`%s` changed, so an id that is read differently starts without its embedding "
+            "row; the plan shows the share of ids that have one",
+            g->other_reading);
+    for (size_t i = 0; i < c->now->n_features; i++) TRY(compare_feature(g, i));
+    for (size_t k = 0; k < g->settings->n_tasks; k++) TRY(compare_task(g, k));
+    TRY(arena_status(&c->arena, "plan of the hot start", g->err));
+    return fit_relist(g->fit, g->err);
+}
+
+enum status hot_changes_make(const struct schema *now, struct fit *fit, struct ckpt *ckpt,
+                             struct hot_changes **out, struct error *err)
+{
+    const struct hot_start_cfg *h = &now->settings->hot_start;
+    *out = NULL;
+    TRY(ckpt_read_state(ckpt, err));
+    const struct named_array *columns = ckpt_find_state(ckpt, "columns");
+    bool cold = h->mode == HOT_COLD && !h->include.n && h->statistics == HOT_STATISTICS_FIT;
+    if (cold || !columns || columns->type != DTYPE_U8) return ST_OK;
+    struct comparing g = {.settings = now->settings, .fit = fit, .err = err};
+    if (!(g.c = mem_zeroed(1, sizeof *g.c))) return no_memory(err);
+    g.c->now = now;
+    enum status st = read_old(&g, ckpt, columns);
+    if (st != ST_OK && st != ST_NOMEM) st = error_wrap(err, ST_MISMATCH, "hot_start.from");
+    if (st == ST_OK) st = compare(&g);
+    text_set_close(&g.old_names);
+    fit_destroy(g.old_fit);
+    if (st == ST_OK)
+        *out = g.c;
+    else
+        hot_changes_destroy(g.c);
+    return st;
+}
+
+void hot_changes_destroy(struct hot_changes *c)
+{
+    if (!c) return;
+    schema_destroy(c->then);
+    settings_destroy(c->old_settings);
+    text_set_close(&c->names);
+    arena_close(&c->arena);
+    mem_free(c);
+}
+
+const struct hot_feature *hot_changes_feature(const struct hot_changes *c,
+                                              struct text name)
+{
+    uint32_t i = text_set_find(&c->names, name);
+    return i == SET_NONE ? NULL : &c->features[i];
+}
+
+const struct named_array *hot_past_task(void *past, const char *name)
+{
+    static const char prefix[] = "fit/task/";
+    const struct hot_past *p = past;
+    const char *task = name + strlen(prefix);
+    const char *declared = declared_name(p->settings, "task/", task);
+    char then[HOT_NAME];
+    snprintf(then, sizeof then, "%s%s", prefix, declared ? declared : task);
+    return ckpt_find_state(p->ckpt, then);
+}

@@ -1,0 +1,71 @@
+/* What the features and tasks of a hot start meant in the checkpoint, compared with what
+ * they mean in the new run (docs/hot-start.md). A name alone does not say that old
+ * statistics, embedding rows or weights still apply.
+ *
+ * The comparison runs before the model is built, because it decides the statistics and
+ * so the number of one-hot inputs. The plan then applies it to tables and tensors. An
+ * entry in hot_start.rename, even of a name to itself, declares that the source or the
+ * label is the same. */
+#ifndef MTPS_WORKER_HOT_PLAN_HOT_CHANGES_H
+#define MTPS_WORKER_HOT_PLAN_HOT_CHANGES_H
+
+#include "common/base/containers/sets.h"
+#include "common/base/mem.h"
+#include "common/store/ckpt/ckpt.h"
+#include "data/feature/fit_carry.h"
+
+/* One line of the plan. */
+struct hot_note {
+    const char *name;   /* "feature/price", "task/click", "data" */
+    const char *action; /* "restarted", "refitted", "mapped", "shifted" or "kept" */
+    const char *reason; /* NULL: there is nothing to say */
+    bool warns;         /* the user may not expect it */
+};
+
+struct hot_feature {
+    struct hot_note note;
+    size_t old;       /* index in the checkpoint's schema; SIZE_MAX: the feature is new */
+    bool other_ids;   /* its old embedding rows do not apply */
+    bool other_input; /* its old weights do not apply */
+    const int *inputs; /* fit_carried.inputs */
+};
+
+struct hot_task {
+    struct hot_note note;
+    bool other_output; /* its output layer does not apply */
+    bool other_units;  /* nor does its tower, which computed in the old label's units */
+    double bias_shift; /* added to its output bias */
+};
+
+struct hot_changes {
+    const struct schema *now;     /* borrowed */
+    struct schema *then;          /* the checkpoint's */
+    struct hot_feature *features; /* [now->n_features] */
+    struct hot_task *tasks;       /* [n_tasks] */
+    struct hot_note reading;      /* of keys such as data.values */
+    bool informative;     /* some feature gives the dense layers what they have learned from */
+    bool other_gradients; /* their size has changed, so no optimiser state applies */
+    struct settings *old_settings;
+    struct text_set names; /* of the features of now, in order */
+    struct arena arena;
+};
+
+/* Compares, and gives fit the checkpoint's statistics where they still apply. *out is
+ * NULL for mode cold and for a checkpoint of imported tables alone. The result borrows
+ * from now and fit, but not from ckpt. ST_MISMATCH when a changed task has no labels. */
+enum status hot_changes_make(const struct schema *now, struct fit *fit, struct ckpt *ckpt,
+                             struct hot_changes **out, struct error *err) MUST_USE;
+void hot_changes_destroy(struct hot_changes *c);
+
+/* The feature of the new run with this name, or NULL. */
+const struct hot_feature *hot_changes_feature(const struct hot_changes *c,
+                                              struct text name);
+
+/* For fit_compute(): the statistics of a task in the checkpoint, under its name there. */
+struct hot_past {
+    const struct settings *settings; /* the new ones */
+    struct ckpt *ckpt;               /* with its state read */
+};
+const struct named_array *hot_past_task(void *past, const char *name);
+
+#endif

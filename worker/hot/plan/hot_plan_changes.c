@@ -1,0 +1,241 @@
+/* Applies changes of meaning (hot_changes.h) to the tables and tensors of a plan. */
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "data/feature/schema_compare.h"
+#include "model/assemble/tables.h"
+#include "worker/hot/plan/hot_plan_impl.h"
+
+static void restart(struct planning *pl, struct hot_target *t, const char *reason)
+{
+    t->action = HOT_INITIALISED;
+    t->source = NULL;
+    t->keep_state = false;
+    t->restarted = pl->restarted = true;
+    t->reason = reason;
+}
+
+/* The plan tells of a change only if it touches something that would be loaded. */
+static void note_feature(struct planning *pl, const struct hot_feature *f)
+{
+    pl->noted[f - pl->changes->features] = true;
+}
+
+static void note_task(struct planning *pl, size_t task)
+{
+    pl->noted[pl->changes->now->n_features + task] = true;
+}
+
+/* ---- tables ---- */
+
+static bool reads(const struct schema *s, size_t feature, const char *table)
+{
+    const struct schema_feature *f = &s->features[feature];
+    return f->kind == FEATURE_ID && !strcmp(s->table_names[f->table], table);
+}
+
+/* Whether the old table holds ids of a feature that did not read it in the checkpoint.
+ * Bucket numbers mean nothing without their boundaries. */
+static bool has_ids_of(const struct hot_changes *c, size_t feature, const char *source,
+                       bool declared)
+{
+    bool buckets = c->now->features[feature].cfg->bucketize, known = false;
+    bool is_new = c->features[feature].old == SIZE_MAX;
+    for (size_t j = 0; j < c->then->n_features; j++) {
+        if (!reads(c->then, j, source)) continue;
+        known = true;
+        if (buckets || c->then->features[j].cfg->bucketize) continue;
+        if (declared || is_new || !schema_other_source(c->now, feature, c->then, j))
+            return true;
+    }
+    return !known; /* imported */
+}
+
+static bool rows_apply(const struct planning *pl, const struct hot_target *t,
+                       size_t feature, bool declared)
+{
+    const struct hot_changes *c = pl->changes;
+    const struct hot_feature *f = &c->features[feature];
+    const char *source = model_tables_source(t->source + strlen("table/"));
+    if (f->old == SIZE_MAX || !reads(c->then, f->old, source) || f->other_ids)
+        return has_ids_of(c, feature, source, declared);
+    /* Rows with a weight per task are the feature's weights. */
+    return !f->other_input || !hot_is_by_task(&pl->now, t->name);
+}
+
+static bool is_renamed(const struct planning *pl, const char *name)
+{
+    for (size_t i = 0; i < pl->h->rename.n; i++)
+        if (!strcmp(pl->h->rename.key[i], name)) return true;
+    return false;
+}
+
+/* The pairs of a factorization machine with one task go into its logit unweighted. */
+static bool rows_are_output(const struct settings *s)
+{
+    return s->n_tasks == 1 && (s->model.type == MODEL_FM || s->model.type == MODEL_DEEPFM);
+}
+
+void hot_change_table(struct planning *pl, struct hot_target *t)
+{
+    const struct hot_changes *c = pl->changes;
+    if (!c) return;
+    const char *table = model_tables_source(t->name + strlen("table/"));
+    bool declared = is_renamed(pl, t->name), applies = false;
+    for (size_t i = 0; i < c->now->n_features; i++) {
+        if (!reads(c->now, i, table)) continue;
+        bool own = rows_apply(pl, t, i, declared);
+        if (!own || !c->features[i].other_input) note_feature(pl, &c->features[i]);
+        applies |= own;
+    }
+    if (c->other_gradients) t->keep_state = false;
+    if (!applies)
+        restart(pl, t, "its ids have another meaning in the checkpoint");
+    else if (rows_are_output(pl->now.settings) && hot_change_column(pl, 0))
+        restart(pl, t, "its task has changed");
+}
+
+bool hot_change_column(struct planning *pl, size_t task)
+{
+    if (!pl->changes || !pl->changes->tasks[task].other_output) return false;
+    note_task(pl, task);
+    return true;
+}
+
+/* ---- tensors of features ---- */
+
+static const struct hot_feature *feature_of(const struct planning *pl, struct hot_part p)
+{
+    return hot_changes_feature(pl->changes, (struct text){p.at, p.n});
+}
+
+/* Rows stand for a feature's inputs in w/F, w/F/G, v/F and vector/F. In cross layers,
+ * columns do in w/G/F, u/F and b/F. */
+static void change_features(struct planning *pl, struct hot_target *t)
+{
+    struct hot_part p[HOT_FEATURES];
+    size_t n = hot_features(t->name, p);
+    for (size_t i = 0; i < n && t->action == HOT_LOADED; i++) {
+        const struct hot_feature *f = feature_of(pl, p[i]);
+        if (!f) continue;
+        note_feature(pl, f);
+        if (f->other_input) {
+            restart(pl, t, "its feature has changed");
+        } else if (f->inputs) {
+            bool column = i == 1 || !strncmp(p[0].at - 3, "/u/", 3) ||
+                          !strncmp(p[0].at - 3, "/b/", 3);
+            *(column ? &t->outputs : &t->inputs) = f->inputs;
+        }
+    }
+}
+
+/* ---- tensors of tasks ---- */
+
+static bool is_of(const char *name, const char *unit)
+{
+    name += hot_member(name).n;
+    return !strncmp(name, unit, strlen(unit)) && name[strlen(unit)] == '/';
+}
+
+static bool is_tower(const char *name)
+{
+    return is_of(name, "tower") || is_of(name, "dnn") || is_of(name, "head");
+}
+
+/* Whether the tensor computes its task's output directly. A tower of aitm feeds a head. */
+static bool is_output(const struct planning *pl, const char *name)
+{
+    if (is_of(name, "expert") || is_of(name, "gate") || is_of(name, "transfer"))
+        return false;
+    if (!is_tower(name)) return true;
+    char head[HOT_NAME];
+    struct hot_part task = hot_task(name);
+    snprintf(head, sizeof head, "head/%.*s/layer0/b", (int)task.n, task.at);
+    if (is_of(name, "tower") && hot_side_find(&pl->now, head) != SIZE_MAX) return false;
+    return hot_is_last_layer(&pl->now, name);
+}
+
+static bool ends_with(const char *name, const char *end)
+{
+    size_t n = strlen(name), k = strlen(end);
+    return n >= k && !strcmp(name + n - k, end);
+}
+
+/* A restarted output layer has no weights, so the task starts at its base rate whatever
+ * the loaded layers below it compute. */
+static void change_task(struct planning *pl, struct hot_target *t,
+                        const struct model_tensor *m)
+{
+    const struct hot_task *k = &pl->changes->tasks[t->task];
+    if (!k->note.reason) return;
+    bool output = is_output(pl, t->name);
+    if (!output && !(k->other_units && is_tower(t->name))) return;
+    note_task(pl, t->task);
+    if (k->other_output) {
+        restart(pl, t, "its task has changed");
+        t->zero = output && m->decay && is_tower(t->name);
+        t->zero |= is_of(t->name, "fm") && ends_with(t->name, "/w");
+    } else if (m->init == TENSOR_CONSTANT && ends_with(t->name, "/b")) {
+        t->shift = k->bias_shift;
+    }
+}
+
+/* Shared layers that served only labels in other units have the size of those units. */
+static bool all_tasks_have_other_units(const struct planning *pl)
+{
+    bool any = false;
+    for (size_t k = 0; k < pl->now.settings->n_tasks; k++) {
+        if (!pl->changes->tasks[k].other_units && !pl->p->new_task[k]) return false;
+        any |= pl->changes->tasks[k].other_units;
+    }
+    return any;
+}
+
+/* Layers that never saw one of today's inputs have learned nothing of use, and their
+ * units may be inactive for every example. */
+void hot_change_tensors(struct planning *pl, const struct model_tensor *tensors)
+{
+    if (!pl->changes) return;
+    const char *all = !pl->changes->informative ? "no feature gives its old input"
+                      : all_tasks_have_other_units(pl) ? "every task has changed"
+                                                       : NULL;
+    for (size_t i = 0; i < pl->p->n_tensors; i++) {
+        struct hot_target *t = &pl->p->targets[pl->p->n_tables + i];
+        if (t->action != HOT_LOADED) continue;
+        if (pl->changes->other_gradients) t->keep_state = false;
+        change_features(pl, t);
+        if (t->task != SIZE_MAX) change_task(pl, t, &tensors[i]);
+        if (is_of(t->name, "vector") && rows_are_output(pl->now.settings) &&
+            hot_change_column(pl, 0))
+            restart(pl, t, "its task has changed");
+        if (!all) continue;
+        restart(pl, t, all);
+        t->zero = false;
+    }
+}
+
+/* ---- notes ---- */
+
+enum status hot_begin_notes(struct planning *pl)
+{
+    if (!pl->changes) return ST_OK;
+    size_t n = pl->changes->now->n_features + pl->now.settings->n_tasks;
+    pl->noted = arena_take(pl->p->arena, n, sizeof *pl->noted);
+    pl->p->notes = arena_take(pl->p->arena, n + 1, sizeof *pl->p->notes);
+    return pl->noted && pl->p->notes ? ST_OK : hot_no_memory(pl);
+}
+
+void hot_list_notes(struct planning *pl)
+{
+    const struct hot_changes *c = pl->changes;
+    struct hot_plan *p = pl->p;
+    if (!c) return;
+    size_t n = c->now->n_features;
+    bool has_ids = c->now->n_ids + c->now->n_one_hot > 0;
+    if (c->reading.reason && has_ids) p->notes[p->n_notes++] = c->reading;
+    for (size_t i = 0; i < n + p->settings->n_tasks; i++) {
+        const struct hot_note *note = i < n ? &c->features[i].note : &c->tasks[i - n].note;
+        if (pl->noted[i] && note->reason) p->notes[p->n_notes++] = *note;
+    }
+}
