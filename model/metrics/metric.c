@@ -14,7 +14,7 @@ enum { SEEN_NAN_SCORE = 1, SEEN_FRACTION = 2, SEEN_NEGATIVE = 4, SEEN_ABOVE_ONE 
 
 /* Sums of one block and task. */
 struct sums {
-    double logloss, predictions, labels, absolute, squared, weight;
+    double logloss, predictions, labels, squared_labels, absolute, squared, weight;
     double positives; /* unweighted */
     uint64_t rows, ungrouped, seen;
 };
@@ -90,6 +90,7 @@ static void sums_add(struct sums *s, double score, double z, double y, double we
     s->logloss += weight * (fmath_softplus(z) - y * z);
     s->predictions += weight * score;
     s->labels += weight * y;
+    s->squared_labels += weight * (y * y);
     s->absolute += weight * (e < 0 ? -e : e);
     s->squared += weight * (e * e);
     s->weight += weight;
@@ -156,6 +157,7 @@ static void sums_join(struct sums *s, const struct sums *more)
     s->logloss += more->logloss;
     s->predictions += more->predictions;
     s->labels += more->labels;
+    s->squared_labels += more->squared_labels;
     s->absolute += more->absolute;
     s->squared += more->squared;
     s->weight += more->weight;
@@ -184,6 +186,7 @@ static void add_own_blocks(void *arg, void *state)
 static void set_means(const struct metric *m, const struct sums *s, struct metric_result *out)
 {
     double n = s->weight > 0 ? s->weight : (double)NAN;
+    double mean = s->labels / n, variance = s->squared_labels / n - mean * mean;
     *out = (struct metric_result){.auc = (double)NAN,
                                   .gauc = (double)NAN,
                                   .xauc = (double)NAN,
@@ -192,6 +195,8 @@ static void set_means(const struct metric *m, const struct sums *s, struct metri
                                   .pcoc = s->labels > 0 ? s->predictions / s->labels : (double)NAN,
                                   .mae = s->absolute / n,
                                   .rmse = __builtin_sqrt(s->squared / n),
+                                  .label_mean = mean,
+                                  .label_variance = variance < 0 ? 0 : variance,
                                   .positives = s->positives,
                                   .rows = s->rows,
                                   .ungrouped = s->ungrouped,

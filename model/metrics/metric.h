@@ -38,6 +38,7 @@ enum { METRIC_TENTHS = 10 };
 
 struct metric_result {
     double auc, logloss, pcoc, gauc, mae, rmse, xauc, gxauc;
+    double label_mean, label_variance; /* weighted; they describe a constant predictor */
     double positives; /* sum of labels, unweighted */
     uint64_t rows;    /* with a label */
     uint64_t groups;  /* that count in gauc */

@@ -33,7 +33,7 @@ struct splitter {
 
 static bool precedes(struct splitter a, struct splitter b)
 {
-    return (a.key < b.key) | ((a.key == b.key) & (a.position < b.position));
+    return a.key != b.key ? a.key < b.key : a.position < b.position;
 }
 
 static int compare_splitters(const void *left, const void *right)
@@ -58,12 +58,17 @@ static void add_samples(const struct metric_share *s, enum metric_word major,
     }
 }
 
-/* A binary search without branches. Part p > 0 begins at lowest[p]. */
+/* Part p > 0 begins at lowest[p]. The first search has no branches and compares only the
+ * keys, which decides unless the key is that of a splitter. */
 static size_t part_of(const struct splitter *lowest, size_t n_parts, struct splitter row)
 {
     size_t part = 0;
     for (size_t n = n_parts; n > 1; n -= n / 2)
-        part += n / 2 * !precedes(row, lowest[part + n / 2]);
+        part = lowest[part + n / 2].key <= row.key ? part + n / 2 : part;
+    if (lowest[part].key != row.key) return part;
+    size_t n = part + 1;
+    for (part = 0; n > 1; n -= n / 2)
+        if (!precedes(row, lowest[part + n / 2])) part += n / 2;
     return part;
 }
 
@@ -236,7 +241,9 @@ enum status metric_reduce(const struct metric_share *s,
 {
     size_t members = team_size(s->team);
     struct reduction r = {.share = s, .reducer = reducer, .n_parts = metric_n_parts(s)};
-    r.at_once = smaller((r.n_parts + members - 1) / members, PARTS_AT_ONCE);
+    /* Larger rounds save messages, of which one process has none. */
+    r.at_once =
+        smaller((r.n_parts + members - 1) / members, members > 1 ? PARTS_AT_ONCE : 1);
     r.out = mem_zeroed(members, sizeof *r.out);
     enum status st = r.out ? ST_OK : mem_error(err, "metrics", members * sizeof *r.out);
     st = team_agree(s->team, st, err);

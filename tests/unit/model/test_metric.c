@@ -49,6 +49,7 @@ static void test_values_by_hand(void **state)
     assert_true(near(r.pcoc, 1.65 / 2));
     assert_true(near(r.mae, (0.1 + 0.4 + 0.65 + 0.2) / 4));
     assert_true(near(r.rmse, sqrt((0.01 + 0.16 + 0.4225 + 0.04) / 4)));
+    assert_true(r.label_mean == 0.5 && r.label_variance == 0.25);
     assert_true(r.rows == 4 && r.positives == 2 && isnan(r.gauc));
 }
 
@@ -188,6 +189,7 @@ static void test_weights_are_repeated_rows(void **state)
         assert_true(near(got.mae, want.mae) && near(got.rmse, want.rmse));
         assert_true(near(got.xauc, want.xauc) && near(got.gxauc, want.gxauc));
         assert_true(kind ? isnan(got.auc) : near(got.auc, want.auc) && near(got.gauc, want.gauc));
+        assert_true(near(got.label_mean, want.label_mean) && near(got.label_variance, want.label_variance));
         assert_int_equal(got.rows, 7);
     }
 }
