@@ -3,7 +3,7 @@
 # the article's sizes and batches of 32.
 #
 #   mtps compare -c configs/census-article.yaml --vary model.type=share_bottom,mmoe,ple --on eval,train --seeds 5
-version: 1
+version: 2
 name: census-article
 seed: 42
 vars: {dir: datasets/census-income}

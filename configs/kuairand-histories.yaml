@@ -3,7 +3,7 @@
 # on the last four training days.
 #
 #   mtps train -c configs/kuairand-histories.yaml
-version: 1
+version: 2
 name: kuairand-histories
 include: kuairand-best.yaml
 

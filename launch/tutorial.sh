@@ -30,7 +30,7 @@ run() {
 
 step "1/7 write a configuration and look at the data"
 cat >"$dir/first.yaml" <<YAML
-version: 1
+version: 2
 name: first
 include: $top/configs/kuairand-w2.yaml
 data:
@@ -53,7 +53,7 @@ run compare -q -c "$dir/first.yaml" --vary model.experts.count=4,8 --vary 'model
 
 step "5/7 add the task 'like', hot-starting from the first model"
 cat >"$dir/second.yaml" <<YAML
-version: 1
+version: 2
 name: second
 include: $top/configs/kuairand-w2.yaml
 hot_start: {from: $dir/runs/first, mode: sparse+shared}

@@ -14,6 +14,7 @@ ln -s "$TOP/datasets/census-income" datasets/
 for name in kuairand-mmoe kuairand-w2 kuairand-watch kuairand-hot-base census-mmoe; do
     expect_exit 0 "$name trains some steps" "$MTPS" train -c "configs/$name.yaml" --run-dir "$work/$name" -q \
         --set train.max_steps=4 --set data.eval=null --set data.cache="$work/cache"
+    same "$name reads its data without a warning" 0 "$(grep -c 'data.values' "$err" || true)"
 done
 expect_exit 0 "kuairand-hot goes on from kuairand-hot-base" "$MTPS" train -c configs/kuairand-hot.yaml -q \
     --set hot_start.from="$work/kuairand-hot-base" --run-dir "$work/kuairand-hot" --set train.max_steps=4 \

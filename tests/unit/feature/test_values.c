@@ -18,6 +18,8 @@
 enum { CELL = 200, CELLS = 4 };
 
 static const struct values_cfg normalized = {.reading = READ_NORMALIZED};
+static const struct values_cfg version_2 = {
+    .reading = READ_NORMALIZED, .hex_ids = true, .typed = true};
 
 /* ---- results in writing ---- */
 
@@ -25,8 +27,7 @@ static const char *show_id(const struct values_cfg *cfg, struct text t)
 {
     static char out[CELL];
     char buf[VALUES_ID];
-    (void)cfg;
-    t = values_id(values_trim(t), buf);
+    t = values_id_by(cfg, values_trim(t), buf);
     snprintf(out, sizeof out, "%.*s", (int)t.n, t.s);
     return out;
 }
@@ -115,7 +116,7 @@ static void check_line(const char *table, char cells[CELLS][CELL], size_t n)
         snprintf(one, sizeof one, bare ? "`%s`" : "%s", cells[1]);
         check("items", cells[0], show_items(",", t), one);
     } else if (strstr(table, "| id |")) {
-        check("id", cells[0], show_id(&normalized, t), cells[1]);
+        check("id", cells[0], show_id(&version_2, t), cells[1]);
     } else {
         show_fn *show = strstr(table, "`decimal`") ? show_number : show_time;
         for (size_t i = 1; i < n; i++) {
@@ -147,8 +148,7 @@ static void test_page_holds(void **state)
             table[0] = '\0';
         } else if (!table[0]) {
             strcpy(table, line);
-        } else if (strncmp(line, "| ---", 5) != 0 && !strstr(table, "| rows |") &&
-                   !strstr(table, "| a line |")) {
+        } else if (strncmp(line, "| ---", 5) != 0 && strstr(table, "| text |")) {
             size_t n = cells_of(line, cells);
             if (strstr(table, "| source |"))
                 missing += check_missing(cells[0]);
