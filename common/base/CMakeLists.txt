@@ -5,6 +5,6 @@ mtps_library(base
     os/atomic_file.c os/child.c os/control_group.c os/file.c os/input.c os/installed.c
     os/append_file.c os/memory_use.c os/scratch.c os/terminal.c
     text/duration.c text/json_quote.c text/jsonin.c text/nearest.c text/number.c text/protobuf.c
-    text/csv_quote.c text/raw_text.c text/utf8.c
+    text/csv_quote.c text/raw_text.c text/shortest.c text/utf8.c
   PUBLIC Threads::Threads m)
 set_source_files_properties(bfloat16.c PROPERTIES COMPILE_OPTIONS -O3) # its loops become vector code
