@@ -90,10 +90,9 @@ static void hold_standard_streams(void)
 int main(int argc, char **argv)
 {
     hold_standard_streams();
-    /* Writing to a closed pipe or beyond `ulimit -f` is an error like any other, not a death. */
     terminal_protect();
     memory_use_fit_limit();
-    /* Writing to a closed pipe is an error like any other, not a death. */
+    /* Writing to a closed pipe or beyond `ulimit -f` is an error like any other, not a death. */
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
     if (argc < 2) {

@@ -126,6 +126,9 @@ static enum status describe(const struct raw_form *form, const char *path,
                             struct raw_columns *c, struct error *err)
 {
     list_names(path, c, c->found, sizeof c->found);
+    if (form->source.format == SOURCE_JSONL && !form->parquet)
+        snprintf(c->found + strlen(c->found), sizeof c->found - strlen(c->found),
+                 " (list fields that the first rows lack in data.columns)");
     if (source_names_values(form->source.format)) return ST_OK;
     struct file_start *h = mem_zeroed(1, sizeof *h);
     if (!h) return mem_error(err, path, sizeof *h);

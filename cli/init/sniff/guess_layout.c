@@ -22,18 +22,47 @@ static enum status take_json(struct guess *g, struct source_cfg *source,
     return st;
 }
 
+static enum status read_lines(const struct raw_form *form, const char *file,
+                              struct source_cfg *source, struct first_lines *l,
+                              struct error *err)
+{
+    const char *text;
+    TRY(raw_convert_path(form, file, &text, err));
+    return guess_lines(text, file, source, l, err);
+}
+
+/* Reads the first file with enough lines to show its format, or else the longest one. Spark and
+ * Hive write parts that are empty, or have only a header line. Sets form->first to it. */
+static enum status read_sample(struct raw_form *form, const char *const *files, size_t n_files,
+                               struct source_cfg *source, struct first_lines *l,
+                               struct error *err)
+{
+    enum { ENOUGH = 8 };
+    size_t best = 0, most = 0;
+    for (size_t i = 0; i < n_files && most < ENOUGH; i++) {
+        TRY(read_lines(form, files[i], source, l, err));
+        if (l->n <= most) continue;
+        best = i;
+        most = l->n;
+    }
+    form->first = files[best];
+    if (!most)
+        return error_set(err, ST_NOINPUT, "%s: the file is empty%s", files[0],
+                         n_files > 1 ? ", and so are all the others" : "");
+    return most < ENOUGH ? read_lines(form, files[best], source, l, err) : ST_OK;
+}
+
 enum status guess_source(struct guess *g, struct source_cfg *source,
                          const struct guess_request *q, bool *clean, struct error *err)
 {
-    const char **files, *text = NULL;
+    const char **files;
     size_t n_files;
     struct raw_form form;
     TRY(raw_expand(source, &files, &n_files, err));
     enum status st = raw_convert_form(source, files, n_files, &form, err);
-    if (st == ST_OK) st = raw_convert_path(&form, form.first, &text, err);
     struct first_lines *l = mem_zeroed(1, sizeof *l);
     if (st == ST_OK)
-        st = l ? guess_lines(text, source, l, err) : mem_error(err, "lines", sizeof *l);
+        st = l ? read_sample(&form, files, n_files, source, l, err) : mem_error(err, "lines", sizeof *l);
     if (st == ST_OK) st = guess_refuse_json(l, form.first, err);
     bool taken = st == ST_OK && l->v[0].n && l->v[0].s[0] == '{';
     *clean = true;
@@ -117,6 +146,7 @@ static enum status look_at_rows(struct guess *g, const struct guess_request *q,
     TRY(command_check(train, "--command", err));
     bool clean, eval_clean = true;
     TRY(guess_source(g, train, q, &clean, err));
+    if (clean && train->header) TRY(guess_compare_headers(train, err));
     g->names_listed = !clean;
     eval->features = train->features;
     eval->n_features = train->n_features;

@@ -8,35 +8,78 @@
 
 enum { MAX_BYTES = 4 << 20 };
 
-static enum status read_lines(const char *path, enum encoding encoding,
-                              struct first_lines *l, struct error *err)
+static enum status too_long(const char *path, uint64_t line, struct error *err)
 {
-    struct source_lines *source;
-    l->n = 0;
-    buffer_clear(&l->text);
-    TRY(source_lines_open(path, encoding, &source, err));
-    enum status st = ST_OK;
-    while (st == ST_OK && l->n < MAX_LINES && l->text.n < MAX_BYTES) {
+    error_set(err, ST_DATA, "%s:%llu: the line is longer than 1 MiB, which is the limit",
+              path, (unsigned long long)line);
+    return error_hint(err, ST_DATA, "shorten the longest values, or leave out columns");
+}
+
+/* A few overlong lines are bad rows, which training reports. */
+static enum status collect(struct source_lines *source, const char *path,
+                           struct first_lines *l, struct error *err)
+{
+    for (size_t n_long = 0; l->n < MAX_LINES && l->text.n < MAX_BYTES;) {
         enum source_line kind;
         struct text line;
-        st = source_lines_next(source, &kind, &line, err);
-        if (st != ST_OK || kind == LINE_END || kind == LINE_DAMAGED) break;
-        if (kind == LINE_OK && memchr(line.s, '\0', line.n))
-            st = error_set(err, ST_DATA,
-                           "%s: the file contains binary data; expected a text format "
-                           "such as CSV or JSON Lines, or Parquet",
-                           path);
-        else if (line.n && (kind == LINE_OK || (!l->n && line.s[0] == '['))) {
+        TRY(source_lines_next(source, &kind, &line, err));
+        if (kind == LINE_END) break;
+        if (kind == LINE_DAMAGED)
+            return error_set(err, ST_DATA,
+                             "%s: the compressed file is truncated or corrupt: %s", path,
+                             source_lines_damage(source));
+        if (memchr(line.s, '\0', line.n))
+            return error_set(err, ST_DATA,
+                             "%s: the file contains binary data; expected a text format "
+                             "such as CSV or JSON Lines, or Parquet",
+                             path);
+        /* The beginning of a JSON array is enough to recognise it. */
+        if (kind == LINE_TOO_LONG && (l->n || line.s[0] != '[')) {
+            if (!l->n || (++n_long > l->n && n_long > 1))
+                return too_long(path, source_lines_number(source), err);
+        } else if (line.n) {
             l->number[l->n] = source_lines_number(source);
             l->v[l->n++].n = line.n;
             buffer_add(&l->text, line.s, line.n);
             buffer_puts(&l->text, "\n");
         }
     }
+    return ST_OK;
+}
+
+static enum status open_lines(const char *path, const char *name, enum encoding encoding,
+                              struct source_lines **out, struct error *err)
+{
+    TRY(source_lines_open(path, encoding, out, err));
+    if (path != name) source_lines_unguard(*out); /* converted text */
+    return ST_OK;
+}
+
+enum status guess_has_lines(const char *path, const char *name, enum encoding encoding,
+                            bool *has, struct error *err)
+{
+    struct source_lines *source;
+    enum source_line kind = LINE_OK;
+    struct text line = {0};
+    enum status st = ST_OK;
+    TRY(open_lines(path, name, encoding, &source, err));
+    while (st == ST_OK && kind == LINE_OK && !line.n)
+        st = source_lines_next(source, &kind, &line, err);
+    source_lines_close(source);
+    *has = kind != LINE_END;
+    return st;
+}
+
+static enum status read_lines(const char *path, const char *name, enum encoding encoding,
+                              struct first_lines *l, struct error *err)
+{
+    struct source_lines *source;
+    l->n = 0;
+    buffer_clear(&l->text);
+    TRY(open_lines(path, name, encoding, &source, err));
+    enum status st = collect(source, name, l, err);
     source_lines_close(source);
     if (l->text.failed) return mem_error(err, "first lines", l->text.n);
-    if (st == ST_OK && !l->n)
-        st = error_set(err, ST_NOINPUT, "%s: the file is empty", path);
     const char *at = l->text.text;
     for (size_t i = 0; i < l->n; at += l->v[i++].n + 1) l->v[i].s = at;
     return st;
@@ -54,10 +97,10 @@ static enum encoding encoding_of(struct text t)
 
 /* A few invalid lines among valid UTF-8 do not change the encoding. They are bad rows,
  * which training reports. */
-enum status guess_lines(const char *path, struct source_cfg *source,
+enum status guess_lines(const char *path, const char *name, struct source_cfg *source,
                         struct first_lines *l, struct error *err)
 {
-    TRY(read_lines(path, ENCODING_UTF8, l, err));
+    TRY(read_lines(path, name, ENCODING_UTF8, l, err));
     size_t good = 0, bad = 0;
     for (size_t i = 0; i < l->n; i++) {
         if (raw_text_is_ascii(l->v[i])) continue;
@@ -69,5 +112,5 @@ enum status guess_lines(const char *path, struct source_cfg *source,
     source->encoding = ENCODING_UTF8;
     if (bad <= good) return ST_OK;
     source->encoding = encoding_of((struct text){l->text.text, l->text.n});
-    return read_lines(path, source->encoding, l, err);
+    return read_lines(path, name, source->encoding, l, err);
 }

@@ -10,12 +10,20 @@
 
 enum { MAX_FIELDS = 65536 };
 
+static const char *const delimiters[] = {"\t", "\001", "::", ",", "|", ";", " "};
+enum { N_DELIMITERS = sizeof delimiters / sizeof *delimiters, N_OF_SHORT_ROWS = 2 };
+static const double MOST_LINES = 0.9; /* the others may be bad rows */
+
+/* The column for which the header line has no cell. */
+enum unnamed { UNNAMED_NONE, UNNAMED_FIRST, UNNAMED_LAST };
+
 /* The cells of the first lines. */
 struct cell_grid {
     struct raw_split split;
     struct text *cells; /* [n, fields] */
     size_t fields, n;   /* cells of a record; records that have this many */
     bool short_rows;    /* lines omit their trailing empty cells */
+    enum unnamed unnamed;
 };
 
 /* Splits the record that begins at line *i, and moves *i past it. A record spans several
@@ -35,9 +43,9 @@ static bool next_record(struct raw_split *s, const struct first_lines *l, size_t
 }
 
 /* The most common number of fields in a record. *share is the fraction of records that
- * have it, and *first_fits says whether the first record does. */
+ * have it, and *first is the number of fields in the first record. */
 static size_t usual_fields(const struct first_lines *l, struct raw_split *s,
-                           double *share, bool *first_fits)
+                           double *share, size_t *first)
 {
     size_t counts[MAX_LINES] = {0}, n = 0, best = 0, most = 0;
     for (size_t i = 0; i < l->n;) {
@@ -54,7 +62,7 @@ static size_t usual_fields(const struct first_lines *l, struct raw_split *s,
         }
     }
     *share = (double)most / (double)n;
-    *first_fits = counts[0] == best;
+    *first = counts[0];
     return best;
 }
 
@@ -74,7 +82,7 @@ static bool joins_lines(const struct first_lines *l, struct raw_split *s)
 static bool quotes_are_literal(const struct first_lines *l, struct raw_split *s)
 {
     double share, plain_share;
-    bool first;
+    size_t first;
     size_t fields = usual_fields(l, s, &share, &first);
     s->plain = true;
     size_t plain = usual_fields(l, s, &plain_share, &first);
@@ -82,20 +90,65 @@ static bool quotes_are_literal(const struct first_lines *l, struct raw_split *s)
     return plain == fields && plain_share >= 1 && (share < 1 || joins_lines(l, s));
 }
 
+static void set_delimiter(struct raw_split *s, const char *delimiter)
+{
+    s->delimiter = delimiter;
+    s->n_delimiter = strlen(delimiter);
+}
+
 static const char *find_delimiter(const struct first_lines *l, struct raw_split *s,
                                   size_t *fields)
 {
-    static const char *const delimiters[] = {"\t", "\001", "::", ",", "|", ";", " "};
-    for (size_t d = 0; d < sizeof delimiters / sizeof *delimiters; d++) {
-        s->delimiter = delimiters[d];
-        s->n_delimiter = strlen(delimiters[d]);
+    for (size_t d = 0; d < N_DELIMITERS; d++) {
         double share;
-        bool first_fits;
-        *fields = usual_fields(l, s, &share, &first_fits);
-        if (*fields > 1 && *fields <= MAX_FIELDS && first_fits && share >= 0.9)
-            return delimiters[d];
+        size_t first;
+        set_delimiter(s, delimiters[d]);
+        *fields = usual_fields(l, s, &share, &first);
+        if (*fields > 1 && first == *fields && share >= MOST_LINES) return delimiters[d];
     }
     return NULL;
+}
+
+static struct text raw_cell(const struct raw_split *s, struct text record, size_t k)
+{
+    return (struct text){record.s + s->cells[k].begin,
+                         s->cells[k].end - s->cells[k].begin};
+}
+
+/* For a first line that is one cell short: the rows may end with a delimiter, or begin with a
+ * unique row name, as R's write.table() writes them. */
+static enum unnamed find_unnamed(const struct first_lines *l, struct raw_split *s,
+                                 size_t fields)
+{
+    struct text record, names[MAX_LINES];
+    struct value number;
+    size_t i = 0, n = 0;
+    bool unique = true, trailing = true;
+    (void)next_record(s, l, &i, &record);
+    for (size_t k = 0; k + 1 < fields; k++)
+        if (text_number(raw_cell(s, record, k), &number)) return UNNAMED_NONE;
+    while (i < l->n) {
+        if (!next_record(s, l, &i, &record) || s->n != fields) continue;
+        trailing &= !raw_cell(s, record, fields - 1).n;
+        names[n] = raw_cell(s, record, 0);
+        for (size_t k = 0; k < n; k++) unique &= !raw_text_equal(names[k], names[n]);
+        n++;
+    }
+    return trailing ? UNNAMED_LAST : unique ? UNNAMED_FIRST : UNNAMED_NONE;
+}
+
+/* Finds a delimiter that splits the lines after the first into the same number of cells, and
+ * returns the number of cells in the first line, or 0. */
+static size_t find_rows_delimiter(const struct first_lines *l, struct cell_grid *grid)
+{
+    for (size_t d = 0; d < N_DELIMITERS && l->n > 2; d++) {
+        double share, rows = (double)(l->n - 1) / (double)l->n;
+        size_t first;
+        set_delimiter(&grid->split, delimiters[d]);
+        grid->fields = usual_fields(l, &grid->split, &share, &first);
+        if (grid->fields > 1 && first > 1 && share >= MOST_LINES * rows) return first;
+    }
+    return 0;
 }
 
 /* Whether lines omit their trailing empty cells. Lines then differ in length, but none
@@ -104,8 +157,7 @@ static bool has_short_rows(const struct first_lines *l, struct raw_split *s,
                            const char *delimiter, size_t *fields)
 {
     size_t most = 0, full = 0, records = 0, empty = 0, single = 0;
-    s->delimiter = delimiter;
-    s->n_delimiter = 1;
+    set_delimiter(s, delimiter);
     for (size_t i = 0; i < l->n; records++) {
         struct text record;
         if (!next_record(s, l, &i, &record)) continue;
@@ -115,8 +167,7 @@ static bool has_short_rows(const struct first_lines *l, struct raw_split *s,
         single += s->n == 1;
         empty += !record.n || record.s[record.n - 1] == delimiter[0];
     }
-    if (most <= 2 || most > MAX_FIELDS || empty || 2 * single >= records ||
-        20 * (records - full) <= records)
+    if (most <= 2 || empty || 2 * single >= records || 20 * (records - full) <= records)
         return false;
     *fields = most;
     return true;
@@ -126,13 +177,38 @@ static bool has_short_rows(const struct first_lines *l, struct raw_split *s,
  * count as a table only with tabs or Hive's \001. */
 static bool find_cells(const struct first_lines *l, struct cell_grid *grid)
 {
-    static const char *const delimiters[] = {"\t", "\001"};
     const char *found = find_delimiter(l, &grid->split, &grid->fields);
-    for (size_t d = 0; d < 2 && !grid->short_rows; d++)
+    size_t first = found ? 0 : find_rows_delimiter(l, grid);
+    if (first && first + 1 == grid->fields && grid->fields <= MAX_FIELDS)
+        grid->unnamed = find_unnamed(l, &grid->split, grid->fields);
+    if (grid->unnamed) return true;
+    for (size_t d = 0; d < N_OF_SHORT_ROWS && !grid->short_rows; d++)
         if (!found || !strcmp(found, delimiters[d]))
             grid->short_rows =
                 has_short_rows(l, &grid->split, delimiters[d], &grid->fields);
     return found || grid->short_rows;
+}
+
+static enum status no_table(const struct first_lines *l, struct cell_grid *grid,
+                            const char *path, struct error *err)
+{
+    size_t first = find_rows_delimiter(l, grid);
+    if (first && first != grid->fields) {
+        error_set(err, ST_DATA,
+                  "%s:%zu: the line has %zu values, but the lines after it have %zu",
+                  path, l->number[0], first, grid->fields);
+        return error_hint(
+            err, ST_DATA,
+            "give the header line one name for each column; if there are lines "
+            "above it, remove them");
+    }
+    error_set(err, ST_DATA,
+              "%s: unknown file format: no delimiter splits the first %zu lines into "
+              "the same number of columns",
+              path, l->n);
+    return error_hint(err, ST_DATA,
+                      "the delimiter must be a tab, a comma, '|', ';', '::' or a "
+                      "space; if there are lines above the header line, remove them");
 }
 
 /* Whether most values after the first of their line begin with a space. */
@@ -154,29 +230,32 @@ static enum status fill_grid(struct first_lines *l, struct cell_grid *grid,
     grid->split.cells = mem_array(MAX_FIELDS, sizeof *grid->split.cells);
     if (!grid->split.cells) return mem_error(err, "cells", MAX_FIELDS);
     grid->split.capacity = MAX_FIELDS;
-    if (!find_cells(l, grid)) {
+    if (!find_cells(l, grid)) return no_table(l, grid, path, err);
+    if (grid->fields > MAX_FIELDS) {
         error_set(err, ST_DATA,
-                  "%s: unknown file format: no delimiter splits the first %zu lines into "
-                  "the same number of columns",
-                  path, l->n);
+                  "%s: the file has %zu columns, but the limit of mtps init is %d", path,
+                  grid->fields, MAX_FIELDS);
         return error_hint(err, ST_DATA,
-                          "the delimiter must be a tab, a comma, '|', ';', '::' or a "
-                          "space; if there are lines above the header line, remove them");
+                          "write the configuration by hand, with patterns such as "
+                          "names: [\"c*\"]");
     }
     grid->split.plain = quotes_are_literal(l, &grid->split);
     grid->cells = mem_array(l->n * grid->fields, sizeof *grid->cells);
     if (!grid->cells) return mem_error(err, "cells", l->n * grid->fields);
     for (size_t i = 0; i < l->n;) {
         struct text record;
+        enum unnamed unnamed = i ? UNNAMED_NONE : grid->unnamed;
         bool good = next_record(&grid->split, l, &i, &record);
-        size_t there = grid->split.n;
-        if (!good || (grid->short_rows ? there > grid->fields : there != grid->fields))
+        size_t there = grid->split.n, from = unnamed == UNNAMED_FIRST;
+        bool may_be_short = grid->short_rows || unnamed;
+        if (!good || there > grid->fields || (there < grid->fields && !may_be_short))
             continue;
         for (size_t k = 0; k < grid->fields; k++)
             grid->cells[grid->n * grid->fields + k] =
-                k < there ? raw_split_text(&grid->split, &grid->split.cells[k],
-                                           (char *)record.s)
-                          : (struct text){"", 0};
+                k >= from && k - from < there
+                    ? raw_split_text(&grid->split, &grid->split.cells[k - from],
+                                     (char *)record.s)
+                    : (struct text){"", 0};
         grid->n++;
     }
     return ST_OK;
@@ -340,7 +419,7 @@ static enum status take_names(struct guess *g, struct source_cfg *source,
     struct list_cfg names = {.n = grid->fields};
     names.v = arena_take(g->arena, grid->fields, sizeof *names.v);
     if (!names.v) return guess_no_memory(err);
-    source->header = has_header(grid, q);
+    source->header = grid->unnamed || has_header(grid, q);
     *clean = false;
     if (q->columns.n && q->columns.n != grid->fields)
         return error_set(err, ST_USAGE, "--columns has %zu names, but %s has %zu columns",

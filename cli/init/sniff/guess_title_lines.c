@@ -45,4 +45,5 @@ void guess_title_lines(struct first_lines *l, struct source_cfg *source)
     if (!n) return;
     l->n -= n;
     memmove(l->v, l->v + n, l->n * sizeof *l->v);
+    memmove(l->number, l->number + n, l->n * sizeof *l->number);
 }
