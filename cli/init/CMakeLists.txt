@@ -5,8 +5,8 @@ mtps_library(init
     columns/guess_boolean.c columns/guess_kind.c columns/guess_label.c columns/guess_label_values.c
     columns/guess_leak.c columns/guess_names.c columns/guess_profile.c columns/guess_split.c
     columns/guess_tally.c columns/guess_task.c
-    import/easyrec.c import/easyrec_features.c import/easyrec_model.c import/easyrec_train.c
-    import/easyrec_unsupported.c import/paddlerec.c import/paddlerec_data.c
+    import/easyrec.c import/easyrec_expand.c import/easyrec_features.c import/easyrec_model.c
+    import/easyrec_train.c import/easyrec_unsupported.c import/paddlerec.c import/paddlerec_data.c
     import/paddlerec_kind.c import/paddlerec_layout.c import/paddlerec_model.c import/prototext.c
     sniff/guess_head.c sniff/guess_joins.c sniff/guess_json.c sniff/guess_layout.c sniff/guess_lines.c
     sniff/guess_locale.c sniff/guess_sparse.c sniff/guess_table.c sniff/guess_title_lines.c

@@ -177,8 +177,10 @@ void optim_dense(const struct optim *o, size_t n, const float *g, float *w,
 
 static double decay_part(const struct schedule_cfg *s, uint64_t update, uint64_t total)
 {
-    if (s->decay == DECAY_STEP)
-        return s->decay_every ? power(s->decay_factor, update / s->decay_every) : 1.0;
+    if (s->decay == DECAY_STEP) {
+        double part = s->decay_every ? power(s->decay_factor, update / s->decay_every) : 1.0;
+        return part > s->decay_floor ? part : s->decay_floor;
+    }
     if (s->decay != DECAY_COSINE) return 1.0;
     if (total <= s->warmup_steps) return 1.0;
     uint64_t past = update > s->warmup_steps ? update - s->warmup_steps : 0;

@@ -70,7 +70,7 @@ void optim_dense(const struct optim *o, size_t n, const float *g, float *w,
 
 /* Learning rate of update number `update` (from 0): linear warm-up over
  * warmup_steps updates, then constant, cosine down to decay_floor * lr at `total`
- * updates, or times decay_factor every decay_every updates. */
+ * updates, or times decay_factor every decay_every updates, but at least decay_floor * lr. */
 double optim_lr(const struct schedule_cfg *schedule, double lr, uint64_t update,
                 uint64_t total);
 

@@ -32,11 +32,32 @@ void easyrec_task_option(struct easyrec *e, size_t k, const char *key, const cha
 const char *easyrec_count(struct proto *m, const char *name)
 {
     uint64_t n;
-    const char *text = proto_text(m, name);
-    return text && number_count(text, &n) && n > 0 && n < 1000000 ? text : NULL;
+    struct proto *f = proto_get(m, name);
+    if (!f) return NULL;
+    f->used = f->text &&
+              number_count(f->text, &n); /* Otherwise it is listed as not imported. */
+    return f->used && n > 0 ? f->text : NULL;
+}
+
+struct proto *easyrec_first_feature(struct easyrec *e)
+{
+    struct proto *f = proto_get(e->root, "feature_configs");
+    return f ? f : proto_get(proto_get(e->root, "feature_config"), "features");
 }
 
 /* ---- data ---- */
+
+/* Splits the text at `separator`, and cuts each part at the first character of `stop`. */
+static enum status split_list(struct guess *g, const char *text, const char *separator,
+                              const char *stop, struct list_cfg *out, struct error *err)
+{
+    *out = (struct list_cfg){.v = arena_take(g->arena, strlen(text) + 1, sizeof *out->v)};
+    if (!out->v) return guess_no_memory(err);
+    for (const char *at = text; *(at += strspn(at, separator));
+         at += strcspn(at, separator))
+        out->v[out->n++] = guess_print(g, "%.*s", (int)strcspn(at, stop), at);
+    return ST_OK;
+}
 
 static enum status import_files(struct easyrec *e, const char *key,
                                 const struct list_cfg *given, struct list_cfg *files,
@@ -45,7 +66,7 @@ static enum status import_files(struct easyrec *e, const char *key,
     const char *path = proto_text(e->root, key);
     if (given->n) return guess_copy_list(e->g, given->v, given->n, files, err);
     if (!path || !*path) return ST_OK;
-    if (!strstr(path, "://")) return guess_copy_list(e->g, &path, 1, files, err);
+    if (!strstr(path, "://")) return split_list(e->g, path, ",", ",", files, err);
     if (e->g->data.train.files.n) { /* Training is possible without evaluation data. */
         guess_unsupported(e->g, key, path,
                           "remote tables cannot be read; pass local files with --eval");
@@ -75,8 +96,14 @@ static enum status import_data(struct easyrec *e, const struct guess_request *q,
         if (name) names[n++] = name;
     }
     train->columns = (struct list_cfg){names, n, {0}};
-    if (!n) train->header = true; /* Only a header can name the columns then. */
-    g->names_listed = n > 0 && !train->header;
+    const char *fields = n ? NULL : proto_text(e->data, "input_fields_str");
+    if (fields) TRY(split_list(g, fields, ";", ":;", &train->columns, err));
+    if (!train->columns.n)
+        train->header = true; /* Only a header can name the columns then. */
+    g->names_listed = !train->header;
+    struct proto *type = proto_get(e->data, "input_type");
+    if (type && type->text)
+        type->used = strstr(type->text, "CSV") || strstr(type->text, "Parquet");
     g->data.eval = *train;
     TRY(import_files(e, "train_input_path", &q->files, &train->files, err));
     return import_files(e, "eval_input_path", &q->eval, &g->data.eval.files, err);
@@ -113,15 +140,27 @@ static void import_loss(struct guess_task *t, struct proto *m)
     proto_get(losses, "binary_cross_entropy");
 }
 
+/* The expression that weighs examples inside and outside the task's space, or NULL. */
+static const char *task_space_weight(struct easyrec *e, struct proto *tower)
+{
+    const char *label = proto_text(tower, "task_space_indicator_label");
+    if (!label) return NULL;
+    const char *in = proto_text(tower, "in_task_space_weight"),
+               *out = proto_text(tower, "out_task_space_weight");
+    return guess_print(e->g, "if(%s > 0, %s, %s)", guess_quoted(e->g, label),
+                       in ? in : "1", out ? out : "1");
+}
+
 /* Imports the task's loss weight and its column of example weights. */
 static void import_weights(struct easyrec *e, size_t k)
 {
     const char *weight = proto_text(e->towers[k], "weight");
     const char *column = proto_text(e->towers[k], "sample_weight_name");
     double x;
-    if (column)
-        easyrec_task_option(e, k, "row_weight",
-                            guess_print(e->g, "\"%s\"", guess_quoted(e->g, column)));
+    const char *rows = column ? guess_quoted(e->g, column) : NULL;
+    const char *space = task_space_weight(e, e->towers[k]);
+    if (space) rows = guess_append(e->g, rows ? rows : e->g->weight, " * ", space);
+    if (rows) easyrec_task_option(e, k, "row_weight", guess_print(e->g, "\"%s\"", rows));
     if (weight && number_real(weight, &x) && x >= 0 && x != 1)
         easyrec_task_option(e, k, "weight", weight);
 }
@@ -141,16 +180,17 @@ static enum status import_tasks(struct easyrec *e, struct error *err)
             if (next) next = proto_more(next);
             TRY(add_task(e, proto_text(t, "tower_name"), label, t, err));
         }
-    if (!g->n_tasks)
-        for (struct proto *l = labels; l; l = proto_more(l))
-            TRY(add_task(e, NULL, l->text, NULL, err));
+    /* A known model without task towers trains on the first label only. */
+    for (struct proto *l = g->n_tasks ? NULL : labels; l;
+         l = e->which == SIZE_MAX ? proto_more(l) : NULL)
+        TRY(add_task(e, NULL, l->text, NULL, err));
+    const char *weight = proto_text(e->data, "sample_weight");
+    if (!weight && !e->towers[0]) weight = proto_text(e->data, "sample_weight_fields");
+    if (weight) g->weight = guess_quoted(g, weight);
     for (size_t k = 0; k < g->n_tasks; k++) {
         import_loss(&g->tasks[k], e->towers[k] ? e->towers[k] : e->model);
         import_weights(e, k);
     }
-    const char *weight = proto_text(e->data, "sample_weight");
-    if (!weight && !e->towers[0]) weight = proto_text(e->data, "sample_weight_fields");
-    if (weight) g->weight = guess_quoted(g, weight);
     if (g->n_tasks) return ST_OK;
     return error_set(
         err, ST_USAGE,
@@ -169,6 +209,7 @@ static enum status import_all(struct easyrec *e, const struct guess_request *q,
             err, ST_USAGE,
             "%s: not an EasyRec configuration: data_config or model_config is missing",
             e->file);
+    TRY(easyrec_expand(e, err));
     easyrec_kind(e);
     TRY(import_data(e, q, err));
     if (!e->g->data.train.files.n)

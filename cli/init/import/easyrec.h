@@ -3,6 +3,7 @@
  * field that was not imported.
  *
  *   easyrec.c              data and labels
+ *   easyrec_expand.c       ranges of names, and shared features
  *   easyrec_features.c     features
  *   easyrec_model.c        model type and layers
  *   easyrec_train.c        optimizers, schedule and epochs
@@ -32,6 +33,7 @@ struct easyrec {
     struct proto *kind;     /* the message of the model type, such as deepfm {...} */
     struct proto *sides[2]; /* feature groups of the user and item towers, or NULL */
     size_t which;           /* index of the known model, or SIZE_MAX */
+    bool torch;             /* The file is for TorchEasyRec. */
     struct guess *g;
     struct buffer features; /* the entries of `features:` */
     const char **written;   /* [n_written] their names */
@@ -39,15 +41,18 @@ struct easyrec {
     struct proto *towers[EASYREC_TASKS]; /* each task's tower message, or NULL */
 };
 
-/* These steps run in this order. The first sets e->kind, e->which and e->sides. */
+/* These steps run in this order. The second sets e->kind, e->which and e->sides. */
+enum status easyrec_expand(struct easyrec *e, struct error *err) MUST_USE;
 void easyrec_kind(struct easyrec *e);
 enum status easyrec_features(struct easyrec *e, struct error *err) MUST_USE;
 enum status easyrec_model(struct easyrec *e, struct error *err) MUST_USE;
 void easyrec_train(struct easyrec *e);
 enum status easyrec_unsupported(struct easyrec *e, struct error *err) MUST_USE;
 
-/* The field's text if it is a positive integer below a million, or NULL. */
+/* The field's text if it is a positive integer, or NULL. */
 const char *easyrec_count(struct proto *m, const char *name);
+/* The first of the repeated messages that describe features, or NULL. */
+struct proto *easyrec_first_feature(struct easyrec *e);
 /* The first hidden_units below m, as "512, 256", or NULL. */
 const char *easyrec_units(struct easyrec *e, struct proto *m);
 /* Whether a feature group or an attention map below m names the feature. */

@@ -1,6 +1,7 @@
 /* Translates the features of EasyRec and TorchEasyRec into entries of `features:`. The
  * two schemas differ in field names and defaults, so most functions handle both. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/init/import/easyrec.h"
@@ -11,6 +12,7 @@
 
 /* More boundaries than this are replaced by as many quantile buckets. */
 enum { MOST_BOUNDARIES = 32 };
+static const char VECTOR_SEPARATORS[] = ",;| ";
 
 /* What a feature is, with the history that it belongs to. */
 struct easyrec_feature {
@@ -55,16 +57,10 @@ static const char *name_of(struct proto *f)
     return name ? name : column_of(f, NULL);
 }
 
-static struct proto *first_feature(struct easyrec *e)
-{
-    struct proto *f = proto_get(e->root, "feature_configs");
-    return f ? f : proto_get(proto_get(e->root, "feature_config"), "features");
-}
-
 /* The id feature with this name that is not a sequence, or NULL. */
 static struct proto *find_id(struct easyrec *e, const char *name)
 {
-    for (struct proto *f = first_feature(e); f; f = proto_more(f)) {
+    for (struct proto *f = easyrec_first_feature(e); f; f = proto_more(f)) {
         struct easyrec_feature x = feature_of(f);
         const char *own = name_of(x.own);
         if (own && !strcmp(own, name) && strcasestr(x.type, "id") &&
@@ -132,7 +128,7 @@ static bool are_together(const struct proto *m, const char *one, const char *oth
  * by putting both in one group. */
 static bool is_target(struct easyrec *e, const char *name)
 {
-    for (struct proto *f = first_feature(e); f; f = proto_more(f)) {
+    for (struct proto *f = easyrec_first_feature(e); f; f = proto_more(f)) {
         struct proto *sequence = feature_of(f).own;
         const char *first = proto_text(sequence, "sequence_name");
         for (struct proto *s = first ? proto_get(sequence, "features") : NULL; s;
@@ -169,8 +165,7 @@ static void open_entry(struct easyrec *e, const struct easyrec_feature *f)
     text_entry(&e->features, "  - {name: ", f->name, "");
 }
 
-/* The replacement for a missing number: the feature's default, that of its column, or the
- * mean. */
+/* The replacement for a missing number: the feature's default, that of its column, or 0. */
 static const char *default_of(struct easyrec *e, const struct easyrec_feature *f)
 {
     double x;
@@ -180,7 +175,7 @@ static const char *default_of(struct easyrec *e, const struct easyrec_feature *f
         const char *name = proto_text(c, "input_name");
         if (name && !strcmp(name, f->column)) text = proto_text(c, "default_val");
     }
-    return text && number_real(text, &x) ? text : "mean";
+    return text && number_real(text, &x) ? text : "0";
 }
 
 /* Reads a number from a text such as "method=minmax,min=2.1,max=2.2". */
@@ -252,7 +247,7 @@ static void put_table(struct easyrec *e, const struct easyrec_feature *f)
 static void add_number(struct easyrec *e, const struct easyrec_feature *f)
 {
     size_t boundaries = easyrec_repeats(f->own, "boundaries");
-    double offset, scale, missing;
+    double offset, scale;
     bool ranged = normalization_of(f, &offset, &scale);
     const char *number = guess_quoted(e->g, f->column);
     if (ranged && offset != 0)
@@ -260,18 +255,22 @@ static void add_number(struct easyrec *e, const struct easyrec_feature *f)
                              offset < 0 ? -offset : offset, scale);
     else if (ranged)
         number = guess_print(e->g, "%s / %.9g", number, scale);
+    const char *buckets =
+        ranged && !boundaries && !f->torch ? easyrec_count(f->own, "num_buckets") : NULL;
     open_entry(e, f);
-    if (boundaries) {
+    if (buckets &&
+        strcmp(buckets, "1") != 0) { /* of equal width; values below them share one */
+        put(&e->features, "expr",
+            guess_print(e->g, "clip(floor(%s * %s), -1, %s - 1)", number, buckets,
+                        buckets));
+        put_table(e, f);
+    } else if (boundaries) {
         put_boundaries(e, f, boundaries, number);
         put_table(e, f);
     } else if (ranged) {
-        const char *otherwise = default_of(e, f);
         put(&e->features, "expr", number);
-        buffer_puts(&e->features, ", kind: dense, default: ");
-        if (number_real(otherwise, &missing))
-            buffer_printf(&e->features, "%.9g", (missing - offset) / scale);
-        else
-            buffer_puts(&e->features, otherwise);
+        buffer_printf(&e->features, ", kind: dense, default: %.9g",
+                      (strtod(default_of(e, f), NULL) - offset) / scale);
     } else {
         put_column(e, f);
         buffer_printf(&e->features,
@@ -330,23 +329,11 @@ static void put_pool(struct easyrec *e, const struct easyrec_feature *f)
     const char *pool = f->sequence ? proto_find(e->model, types) : NULL;
     if (!pool && f->sequence) pool = "mean";
     if (!pool) pool = proto_text(f->own, f->torch ? "pooling" : "combiner");
-    if (!pool) pool = f->torch ? "sum" : "mean"; /* the defaults of their schemas */
+    if (!pool) pool = "sum"; /* the default of both schemas */
     if (!strcmp(pool, "mean") || !strcmp(pool, "sqrtn"))
         buffer_printf(&e->features, ", pool: %s", pool);
     else if (strcmp(pool, "sum") != 0 && !f->sequence) /* listed as not imported */
         proto_get(f->own, f->torch ? "pooling" : "combiner")->used = false;
-}
-
-/* The first message with this name at any depth below m. */
-static struct proto *find_message(struct proto *m, const char *name)
-{
-    for (struct proto *f = m ? m->first : NULL; f; f = f->next) {
-        if (f->text) continue;
-        if (!strcmp(f->name, name)) return f;
-        struct proto *below = find_message(f, name);
-        if (below) return below;
-    }
-    return NULL;
 }
 
 /* The hidden layers of the attention network, or NULL if none are given. The first
@@ -356,7 +343,7 @@ static const char *attention_layers(struct easyrec *e)
     static const char *const names[] = {"attn_mlp", "din_towers", "seq_dnn"};
     const char *layers = NULL;
     for (size_t i = 0; i < 3 && !layers; i++)
-        layers = easyrec_units(e, find_message(e->model, names[i]));
+        layers = easyrec_units(e, proto_find_message(e->model, names[i]));
     const char *last = layers ? strrchr(layers, ',') : NULL;
     if (!last || strcmp(last, ", 1") != 0) return layers;
     return guess_print(e->g, "%.*s", (int)(last - layers), layers);
@@ -412,10 +399,31 @@ static void omit(struct easyrec *e, const struct easyrec_feature *f, const char 
     guess_unsupported(e->g, "feature", f->name, why);
 }
 
+static void add_vector(struct easyrec *e, const struct easyrec_feature *f,
+                       const char *width)
+{
+    bool is_text = f->torch && easyrec_is(e->data, "dataset_type", "CsvDataset");
+    const char *separator =
+        is_text ? separator_of(e, f) : proto_text(f->own, "separator");
+    if (proto_get(f->own, "boundaries") ||
+        (separator &&
+         (strlen(separator) != 1 || !strchr(VECTOR_SEPARATORS, *separator)))) {
+        omit(e, f,
+             "a vector needs to be an array, or numbers separated by ',', ';', '|' or "
+             "spaces, and cannot have boundaries");
+        return;
+    }
+    open_entry(e, f);
+    put_column(e, f);
+    buffer_printf(&e->features, ", kind: dense, width: %s}\n", width);
+}
+
 static void add_feature(struct easyrec *e, const struct easyrec_feature *f,
                         const char *target)
 {
-    bool number = strcasestr(f->type, "raw");
+    bool number = strcasestr(f->type, "raw") ||
+                  (strcasestr(f->type, "sequence") &&
+                   easyrec_is(f->own, "sub_feature_type", "RawFeature"));
     const char *width = easyrec_count(f->own, "raw_input_dim");
     if (!width) width = easyrec_count(f->own, "value_dim");
     if (strcasestr(f->type, "combo"))
@@ -423,7 +431,7 @@ static void add_feature(struct easyrec *e, const struct easyrec_feature *f,
     else if (number && (f->sequence || strcasestr(f->type, "sequence")))
         omit(e, f, "numeric sequence features are not supported");
     else if (number && width && strcmp(width, "1") != 0)
-        omit(e, f, "a vector of numbers in one cell is not supported");
+        add_vector(e, f, width);
     else if (number)
         add_number(e, f);
     else if (strcasestr(f->type, "id") || strcasestr(f->type, "tag") ||
@@ -457,8 +465,9 @@ static void add_sequence(struct easyrec *e, struct proto *sequence)
 
 enum status easyrec_features(struct easyrec *e, struct error *err)
 {
-    for (struct proto *f = first_feature(e); f; f = proto_more(f)) {
+    for (struct proto *f = easyrec_first_feature(e); f; f = proto_more(f)) {
         struct easyrec_feature x = feature_of(f);
+        e->torch |= x.torch;
         if (proto_get(x.own, "sequence_name") && proto_get(x.own, "features")) {
             add_sequence(e, x.own);
             continue;

@@ -288,6 +288,23 @@ static void import_dropout(struct easyrec *e)
     proto_agree(e->kind, "dropout_ratio", drop);
 }
 
+/* A use_bn that is written stays unread, so the draft lists it like any other field. */
+static bool has_field(const struct proto *m, const char *name)
+{
+    for (const struct proto *f = m->first; f; f = f->next)
+        if (!strcmp(f->name, name) || has_field(f, name)) return true;
+    return false;
+}
+
+static void note_batch_norm(struct easyrec *e)
+{
+    if (e->torch || !has_field(e->model, "hidden_units") || has_field(e->model, "use_bn"))
+        return;
+    guess_unsupported(e->g, "use_bn: true (the default)", NULL,
+                      "batch normalization is not supported; `norm: layer` gives layer "
+                      "normalization");
+}
+
 enum status easyrec_model(struct easyrec *e, struct error *err)
 {
     struct guess_plan *p = &e->g->plan;
@@ -298,6 +315,7 @@ enum status easyrec_model(struct easyrec *e, struct error *err)
     if (several && !strcmp(type, "dnn")) type = "share_bottom";
     if (!several && (!strcmp(type, "esmm") || !strcmp(type, "aitm"))) type = "dnn";
     *p = (struct guess_plan){.type = type, .dim = 16};
+    note_batch_norm(e);
     if (!strcmp(type, "two_tower")) return import_two_tower(e, err);
     p->funnel = !strcmp(type, "esmm") || !strcmp(type, "aitm");
     p->bottom = bottom_of(e, type);

@@ -1,5 +1,6 @@
 /* Translates train_config into optimizers, a learning rate schedule, epochs and the batch
  * size. */
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -69,14 +70,21 @@ static struct proto *optimizer_of(struct proto *m)
     return NULL;
 }
 
-/* Gives "adam: {lr: 0.001}" for an optimizer_config, dense_optimizer or sparse_optimizer. */
-static const char *optimizer_text(struct easyrec *e, struct proto *m, bool dense)
+/* The base learning rate of an optimizer_config, dense_optimizer or sparse_optimizer. */
+static const char *rate_of(struct proto *m)
 {
     static const char *const rates[] = {"lr", "learning_rate", "initial_learning_rate",
                                         "learning_rate_base", NULL};
-    const char *lr = proto_find(m, rates), *kind = NULL;
-    struct proto *own = optimizer_of(m);
+    const char *lr = proto_find(m, rates);
     double x;
+    return lr && number_real(lr, &x) ? lr : "0.002"; /* the default of both projects */
+}
+
+/* Gives "adam: {lr: 0.001}" for an optimizer_config, dense_optimizer or sparse_optimizer. */
+static const char *optimizer_text(struct easyrec *e, struct proto *m, bool dense)
+{
+    const char *lr = rate_of(m), *kind = NULL;
+    struct proto *own = optimizer_of(m);
     for (size_t i = 0; own && i < sizeof optimizers / sizeof *optimizers; i++)
         if (!strcmp(own->name, optimizers[i].name))
             kind = dense ? optimizers[i].dense : optimizers[i].sparse;
@@ -84,7 +92,6 @@ static const char *optimizer_text(struct easyrec *e, struct proto *m, bool dense
         guess_unsupported(e->g, "train_config", own->name,
                           "this optimizer is not supported; the draft uses adam");
     if (!kind) kind = "adam";
-    if (!lr || !number_real(lr, &x)) lr = "0.002"; /* the default of both projects */
     const char *text = guess_print(e->g, "%s: {lr: %s", kind, lr);
     if (own)
         text =
@@ -112,22 +119,72 @@ static void import_optimizers(struct easyrec *e, struct proto *train)
         p->wide_optimizer = optimizer_text(e, first ? first : sparse, false);
 }
 
-/* Reads the first field with one of the names, and marks all that repeat its value. */
-static const char *read_all(struct proto *m, const char *const *names)
+/* ---- the schedule ---- */
+
+static const char EXPONENTIAL[] = "exponential_decay_learning_rate";
+
+/* The number in the field `name` of the schedule m, or the schema's default. The same value in
+ * the schedules of other optimizers counts as imported too. */
+static double setting(struct proto *train, struct proto *m, const char *name,
+                      double otherwise)
 {
-    const char *text = proto_find(m, names);
-    for (size_t i = 0; names[i]; i++) proto_agree(m, names[i], text);
-    return text;
+    double x;
+    const char *text = proto_text(m, name);
+    proto_agree(train, name, text);
+    return text && number_real(text, &x) && x >= 0 ? x : otherwise;
 }
 
-/* Imports warm-up and stepwise decay. */
+static void set_warmup(struct easyrec *e, double steps)
+{
+    if (steps >= 1) e->g->plan.warmup_steps = guess_print(e->g, "%.0f", steps);
+}
+
+/* The rate is multiplied by decay_factor at intervals, or smoothly without `staircase`, and
+ * never falls below min_learning_rate. */
+static void import_exponential(struct easyrec *e, struct proto *train,
+                               struct proto *optimizer)
+{
+    struct proto *m = proto_find_message(optimizer, EXPONENTIAL);
+    double every = setting(train, m, "decay_steps", setting(train, m, "decay_size", 0));
+    double factor = setting(train, m, "decay_factor", 0.95);
+    double least =
+        setting(train, m, "min_learning_rate", 0) / strtod(rate_of(optimizer), NULL);
+    /* Without a rate of its own, a burn-in keeps the base rate. */
+    bool rises = setting(train, m, "burnin_learning_rate", 0) > 0;
+    set_warmup(e, setting(train, m, rises ? "burnin_steps" : "warmup_size", 0));
+    if (every < 1) every = 4000000;
+    if (factor <= 0 || factor >= 1 || least >= 1) return;
+    if (easyrec_is(m, "staircase", "false")) {
+        factor = pow(factor, 1 / every);
+        every = 1;
+    }
+    proto_agree(train, "staircase", proto_text(m, "staircase"));
+    e->g->plan.schedule =
+        guess_print(e->g, "step: {every: %.0f, factor: %.14g%s}", every, factor,
+                    least > 0 ? guess_print(e->g, ", floor: %.6g", least) : "");
+}
+
+/* The cosine of mtps spans the training, so total_steps must agree with num_steps. */
+static void import_cosine(struct easyrec *e, struct proto *train, struct proto *m)
+{
+    const char *steps = easyrec_count(train, "num_steps");
+    set_warmup(e, setting(train, m, "warmup_steps", 10000));
+    if (!steps || !easyrec_is(m, "total_steps", steps)) {
+        guess_unsupported(
+            e->g, "train_config", m->name,
+            "its total_steps is not num_steps; the draft keeps the learning "
+            "rate constant after the warm-up");
+        return;
+    }
+    proto_agree(train, "total_steps", steps);
+    e->g->plan.schedule = "cosine: {}";
+}
+
+/* mtps has one schedule. The last optimizer that has one decides, because the dense parameters
+ * come last in EasyRec. */
 static void import_schedule(struct easyrec *e, struct proto *train)
 {
-    static const char *const steps[] = {"decay_steps", "decay_size", NULL},
-                             *const factors[] = {"decay_factor", NULL},
-                             *const warmups[] = {"burnin_steps", "warmup_steps",
-                                                 "warmup_size", NULL},
-                             *const units[] = {"by_epoch", NULL};
+    static const char *const units[] = {"by_epoch", NULL};
     const char *by_epoch = proto_find(train, units);
     if (by_epoch && !strcasecmp(by_epoch, "true")) {
         guess_unsupported(e->g, "train_config", "by_epoch",
@@ -135,17 +192,20 @@ static void import_schedule(struct easyrec *e, struct proto *train)
                           "learning rate constant");
         return;
     }
-    const char *every = read_all(train, steps), *factor = read_all(train, factors),
-               *warmup = read_all(train, warmups);
-    double x;
-    uint64_t n;
-    if (!factor) factor = "0.95"; /* the default of both projects */
-    if (every && number_count(every, &n) && n && number_real(factor, &x) && x > 0 &&
-        x <= 1)
-        e->g->plan.schedule =
-            guess_print(e->g, "step: {every: %s, factor: %s}", every, factor);
-    if (warmup && number_count(warmup, &n) && n) e->g->plan.warmup_steps = warmup;
+    struct proto *decaying = NULL;
+    struct proto *cosine = proto_find_message(train, "cosine_decay_learning_rate");
+    for (struct proto *f = train ? train->first : NULL; f; f = f->next)
+        if (proto_find_message(f, EXPONENTIAL)) decaying = f;
+    if (decaying)
+        import_exponential(e, train, decaying);
+    else if (cosine)
+        import_cosine(e, train, cosine);
+    if (e->g->plan.schedule && proto_find_message(train, "constant_learning_rate"))
+        guess_unsupported(e->g, "train_config", "constant_learning_rate",
+                          "the draft has one schedule for all parameters");
 }
+
+/* ---- the rest ---- */
 
 /* embedding_regularization is an L2 penalty on the embeddings that a batch uses. */
 static void import_penalty(struct easyrec *e)
@@ -176,8 +236,10 @@ void easyrec_train(struct easyrec *e)
                *steps = easyrec_count(train, "num_steps"),
                *batch = easyrec_count(e->data, "batch_size");
     if (!epochs) epochs = passes;
-    p->epochs = epochs ? epochs : steps ? "1000" : "1";
+    p->epochs = epochs  ? epochs
+                : steps ? "1000000"
+                        : "1"; /* the steps end the training */
     p->max_steps = steps;
-    p->batch_size = batch ? (size_t)strtoul(batch, NULL, 10) : 1024;
+    p->batch_size = batch ? (size_t)strtoul(batch, NULL, 10) : e->torch ? 1024 : 32;
     p->lanes = guess_lanes(p->batch_size);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "common/base/text/number.h"
 #include "common/config/load/yaml.h"
 
 /* Why a key is not taken over. A path that ends with '*' stands for all that begin
@@ -204,10 +205,8 @@ const char *paddlerec_text(struct paddlerec *p, const char *path)
 size_t paddlerec_count(struct paddlerec *p, const char *path)
 {
     const char *text = paddlerec_text(p, path);
-    char *end;
-    if (!text || *text == '-') return 0;
-    unsigned long long n = strtoull(text, &end, 10);
-    return *text && !*end && n <= 1000000 ? (size_t)n : 0;
+    uint64_t n;
+    return text && number_count(text, &n) && n <= UINT32_MAX ? (size_t)n : 0;
 }
 
 bool paddlerec_has(const struct paddlerec *p, const char *path)

@@ -1,5 +1,7 @@
 /* hyper_parameters and runner as model, optimisers and training. */
+#include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -175,6 +177,31 @@ static void optimizers(struct paddlerec *p, struct guess *g)
     g->plan.optimizer = g->plan.table_optimizer = rule(g, kind, lr);
 }
 
+static const char *rule_number(struct paddlerec *p, struct guess *g, const char *base,
+                               const char *key, const char *fallback)
+{
+    return number(p, guess_print(g, "%s.embedx_sgd_param.%s", base, key), fallback);
+}
+
+/* Paddle's sparse AdaGrad steps by lr * g * sqrt(g2sum0 / (g2sum0 + sum of g^2)), where g is the
+ * gradient of one example. mtps divides the loss by the batch size. The conversion is exact for
+ * an id that occurs once in a batch. */
+static const char *sparse_rule(struct paddlerec *p, struct guess *g, const char *base,
+                               const char *name)
+{
+    double batch = (double)g->plan.batch_size;
+    if (strstr(name, "Naive"))
+        return guess_print(g, "sgd: {lr: %.6g}",
+                           batch * strtod(rule_number(p, g, base, "naive.learning_rate", "0.05"), NULL));
+    if (!strstr(name, "AdaGrad"))
+        return rule(g, "adam", rule_number(p, g, base, "adam.learning_rate", "0.001"));
+    double lr = strtod(rule_number(p, g, base, "adagrad.learning_rate", "0.05"), NULL);
+    double start = strtod(rule_number(p, g, base, "adagrad.initial_g2sum", "3"), NULL);
+    return guess_print(g, "%s: {lr: %.6g, initial_accumulator: %.6g}",
+                       strstr(name, "Std") ? "adagrad" : "rowwise_adagrad", lr * sqrt(start),
+                       start / (batch * batch));
+}
+
 /* table_parameters.NAME.accessor, of the first table. */
 static void table_rule(struct paddlerec *p, struct guess *g)
 {
@@ -188,17 +215,7 @@ static void table_rule(struct paddlerec *p, struct guess *g)
     if (!*base) return;
     snprintf(path, sizeof path, "%s.embedx_sgd_param.name", base);
     const char *name = paddlerec_text(p, path);
-    const char *kind = kind_of(strstr(name ? name : "", "AdaGrad") ? "adagrad"
-                               : strstr(name ? name : "", "Naive") ? "sgd"
-                                                                   : "adam");
-    const char *part = !strcmp(kind, "sgd") ? "naive" : kind;
-    snprintf(path, sizeof path, "%s.embedx_sgd_param.%s.learning_rate", base, part);
-    const char *lr = number(p, path, "0.05");
-    snprintf(path, sizeof path, "%s.embedx_sgd_param.%s.initial_g2sum", base, part);
-    const char *start = !strcmp(kind, "adagrad") ? number(p, path, NULL) : NULL;
-    g->plan.table_optimizer =
-        start ? guess_print(g, "adagrad: {lr: %s, initial_accumulator: %s}", lr, start)
-              : rule(g, kind, lr);
+    g->plan.table_optimizer = sparse_rule(p, g, base, name ? name : "");
     snprintf(path, sizeof path, "%s.embedx_dim", base);
     size_t dim = paddlerec_count(p, path);
     if (dim) g->plan.dim = dim;
@@ -273,6 +290,7 @@ enum status paddlerec_model(struct paddlerec *p, struct guess *g, struct error *
                                        HYPER "main_embedding_size"};
     g->plan.amounts = AMOUNTS_AS_IDS;
     g->plan.buckets = 0; /* the file says what the features are */
+    training(p, g);
     optimizers(p, g);
     table_rule(p, g);
     for (size_t i = 0; i < sizeof dims / sizeof *dims; i++) {
@@ -285,7 +303,6 @@ enum status paddlerec_model(struct paddlerec *p, struct guess *g, struct error *
     }
     TRY(by_kind(p, g, err));
     if (guess_has_wide_part(&g->plan)) g->plan.wide_optimizer = g->plan.table_optimizer;
-    training(p, g);
     /* They say how many labels there are. */
     paddlerec_count(p, HYPER "task_num");
     paddlerec_count(p, HYPER "gate_num");

@@ -210,6 +210,39 @@ const char *proto_find(struct proto *m, const char *const *names)
     return NULL;
 }
 
+struct proto *proto_find_message(struct proto *m, const char *name)
+{
+    for (struct proto *f = m ? m->first : NULL; f; f = f->next) {
+        if (f->text) continue;
+        if (!strcmp(f->name, name)) return f;
+        struct proto *below = proto_find_message(f, name);
+        if (below) return below;
+    }
+    return NULL;
+}
+
+static struct proto *copy_of(struct arena *a, const struct proto *field)
+{
+    struct proto *copy = arena_take(a, 1, sizeof *copy);
+    if (!copy) return NULL;
+    *copy = (struct proto){.name = field->name, .text = field->text};
+    struct proto **end = &copy->first;
+    for (const struct proto *f = field->first; f; f = f->next) {
+        *end = copy_of(a, f);
+        if (!*end) return NULL;
+        end = &(*end)->next;
+    }
+    return copy;
+}
+
+struct proto *proto_repeat(struct arena *a, struct proto *field)
+{
+    struct proto *copy = copy_of(a, field);
+    if (!copy) return NULL;
+    copy->next = field->next;
+    return field->next = copy;
+}
+
 void proto_mark(struct proto *m)
 {
     for (struct proto *f = m ? m->first : NULL; f; f = f->next) {

@@ -35,6 +35,12 @@ const char *proto_text(struct proto *m, const char *name);
  * NULL. */
 const char *proto_find(struct proto *m, const char *const *names);
 
+/* The first message with this name at any depth below m. It is not marked as used. */
+struct proto *proto_find_message(struct proto *m, const char *name);
+
+/* Inserts a deep copy of the field after it, and returns the copy. NULL when memory is short. */
+struct proto *proto_repeat(struct arena *a, struct proto *field);
+
 /* Marks everything below m as used. */
 void proto_mark(struct proto *m);
 /* Marks the scalars below m that have this name and this text: they repeat a value that

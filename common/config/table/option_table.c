@@ -27,6 +27,9 @@ static const struct option step_rows[] = {
     {"factor", OPTION_REAL, .def = "0.5", .min = 0, .max = 1, AT(schedule_cfg, decay_factor),
      .flags = OPTION_ABOVE_MIN,
      .help = "Each reduction multiplies the learning rate by this factor."},
+    {"floor", OPTION_REAL, .def = "0", .min = 0, .max = 1, AT(schedule_cfg, decay_floor),
+     .unhashed = UNHASHED_ALWAYS,
+     .help = "Lowest learning rate as a fraction of the base learning rate."},
 };
 static const struct option_group step_decay = {ROWS(step_rows)};
 

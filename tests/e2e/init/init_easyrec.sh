@@ -37,7 +37,7 @@ expect_exit 0 "a DeepFM of EasyRec" "$MTPS" init --from-easyrec deepfm.config -o
 has "is one" deepfm 'type: deepfm'
 has "with its layers" deepfm 'bottom: \{layers: \[32, 16\]\}'
 has "its dimension" deepfm 'name: user, dim: 8'
-has "its separator, and the mean that its schema says" deepfm 'name: tags, split: "?\|"?, pool: mean, dim: 8'
+has "its separator, and the sum that its schema says" deepfm 'name: tags, split: "?\|"?, dim: 8'
 has "its rate" deepfm '^  optimizer: \{adam: \{lr: 0.003\}\}'
 has "for first-order weights, too" deepfm 'wide: \{optimizer: \{adam: \{lr: 0.003\}\}\}'
 has "its epochs" deepfm 'epochs: 2$'
@@ -212,11 +212,60 @@ rate='learning_rate { exponential_decay_learning_rate { initial_learning_rate'
 easyrec WideAndDeep 'feature_groups { group_name: "wide" feature_names: "item" wide_deep: WIDE } feature_groups { group_name: "deep" feature_names: ["item", "kind"] wide_deep: DEEP }
   wide_and_deep { dnn { hidden_units: [16] } }' "optimizer_config { ftrl_optimizer { $rate: 0.3 } } l2_reg: 0.01 } }
   optimizer_config { adagrad_optimizer { $rate: 0.2 } } } }
-  optimizer_config { momentum_optimizer { $rate: 0.1 decay_steps: 50 burnin_steps: 5 } } } }"
+  optimizer_config { momentum_optimizer { $rate: 0.1 decay_steps: 50 burnin_steps: 5 burnin_learning_rate: 0.01 } } } }"
 has "the first is for the wide part" WideAndDeep 'wide: \{features: \[item\], only: \[\], optimizer: \{ftrl: \{lr: 0.3, l2: 0.02\}\}\}'
 has "the second for embeddings" WideAndDeep 'optimizer: \{adagrad: \{lr: 0.2, initial_accumulator: 0.1\}\}, l2: 1e-5'
 has "one that is not there has a substitute, which is named" WideAndDeep '^#   train_config momentum_optimizer +this optimizer is not supported; the draft uses adam'
 has "rates rise, and fall by the schema's factor" WideAndDeep 'schedule: \{decay: \{step: \{every: 50, factor: 0.95\}\}, warmup_steps: 5\}'
+
+# ---- EasyRec's defaults and shorthands
+awk 'BEGIN { for (i = 0; i < 200; i++) print (i % 3 == 0) "," i % 2 "," i % 7 "," i % 5 "," i % 3 "," i % 11 ",0.5|" i % 4 ",1.5|2.5" }' | split -l 100 - part-
+cat >short.config <<'CONFIG'
+train_input_path: "part-aa,part-ab"
+train_config {
+  optimizer_config { adam_optimizer { learning_rate { exponential_decay_learning_rate {
+    initial_learning_rate: 0.001 decay_steps: 1000 decay_factor: 0.5 min_learning_rate: 0.00001 burnin_steps: 10 } } } }
+  num_steps: 2000000
+}
+data_config {
+  auto_expand_input_fields: true input_type: CSVInput label_fields: ["clk", "buy"]
+  input_fields { input_name: "clk" } input_fields { input_name: "buy" } input_fields { input_name: "F[1-3]" }
+  input_fields { input_name: "age" } input_fields { input_name: "vec" } input_fields { input_name: "prices" }
+}
+feature_config {
+  features { input_names: "F1" shared_names: "F[2-3]" embedding_dim: 4 }
+  features { input_names: "age" feature_type: RawFeature min_val: 2 max_val: 10 num_buckets: 4 embedding_dim: 4 }
+  features { input_names: "age" feature_name: "years" feature_type: RawFeature min_val: 2 max_val: 10 }
+  features { input_names: "vec" feature_type: RawFeature raw_input_dim: 2 }
+  features { input_names: "prices" feature_type: SequenceFeature sub_feature_type: RawFeature }
+}
+model_config {
+  feature_groups { group_name: "all" feature_names: ["F[1-3]", "age", "years", "vec", "prices"] }
+  multi_tower { towers { input: "all" dnn { hidden_units: [8] } } }
+}
+CONFIG
+expect_exit 0 "a configuration with ranges" "$MTPS" init --from-easyrec short.config -o short.yaml
+same "has a feature for each shared name" "$(grep -oE 'name: F., dim: 4' short.yaml | tr -dc 0-9)" 142434
+has "counts may exceed a million" short 'max_steps: 2000000$'
+has "a batch has 32 examples by default" short 'batch_size: 32$'
+has "the rate has its floor, and a burn-in without a rate is no warm-up" short 'step: \{every: 1000, factor: 0.5, floor: 0.01\}\}\}$'
+has "a missing number is 0 before it is scaled" short 'name: years, .*default: -0.25\}'
+has "a vector is a feature" short 'name: vec, kind: dense, width: 2\}'
+has "a sequence of numbers is not read as ids" short '^#   feature prices +numeric sequence'
+has "only the first label is a task" short '^#   data_config.label_fields: buy '
+has "batch normalization is named although the file relies on its default" short '^#   use_bn: true'
+run "$MTPS" data head -n 11 short.yaml
+same "buckets have equal width" "$(awk '$1 == "age" { printf "%s ", $3 }' "$out" | tr -d '[]"')" "-1 -1 0 0 1 1 2 2 3 3 3 "
+expect_exit 0 "steps end the training, not epochs" "$MTPS" train -q short.yaml --set train.max_steps=20 --run-dir runs/short
+sed 's/burnin_steps: 10/staircase: false/; s/decay_steps: 1000 decay_factor: 0.5/decay_steps: 2 decay_factor: 0.25/' short.config >smooth.config
+run "$MTPS" init --from-easyrec smooth.config -o smooth.yaml
+has "a smooth decay falls in every step" smooth 'step: \{every: 1, factor: 0.5, floor: 0.01\}'
+sed 's/exponential_decay/cosine_decay/; s/initial_learning_rate.*burnin_steps: 10/learning_rate_base: 0.01 total_steps: 2000000/' short.config >cosine.config
+run "$MTPS" init --from-easyrec cosine.config -o cosine.yaml
+has "a cosine has the schema's warm-up" cosine 'decay: \{cosine: \{\}\}, warmup_steps: 10000\}'
+sed 's/weight: 0.25 sample/task_space_indicator_label: "clk" out_task_space_weight: 0 sample/' lists.config >space.config
+run "$MTPS" init --from-easyrec space.config -o space.yaml
+has "a task's space weighs its examples" space 'row_weight: "w \* if\(clk > 0, 1, 0\)"'
 
 sed 's/item:tags/item:label_list/' lists.config >lacking.config
 expect_error 64 'label_list' "a column that the data lack" "$MTPS" init --from-easyrec lacking.config -o lacking.yaml

@@ -112,4 +112,14 @@ sed 's/class: Adam/class: Momentum/' models/fm/config.yaml >models/fm/momentum.y
 drafts "an optimiser without a counterpart" momentum --from-paddlerec models/fm/momentum.yaml
 has "is named" momentum '^#   hyper_parameters.optimizer.class: Momentum +this optimizer is not supported; the draft uses adam'
 has "as are layers that the model has not" momentum '^#   hyper_parameters.fc_sizes: '
+
+# 0.1 * sqrt(4) is 0.2, and 4 / 16^2 is 0.015625.
+sed 's/^runner:/runner:\n  seed: 20260105/' rec/config.yaml >rec/table.yaml
+cat >>rec/table.yaml <<'YAML'
+table_parameters:
+  embedding: {accessor: {embedx_sgd_param: {name: SparseAdaGradSGDRule, adagrad: {learning_rate: 0.1, initial_g2sum: 4}}}}
+YAML
+drafts "a table with Paddle's sparse AdaGrad" table --from-paddlerec rec/table.yaml
+has "takes steps of the same size" table 'rowwise_adagrad: \{lr: 0.2, initial_accumulator: 0.015625\}'
+has "a seed above a million is kept" table '^seed: 20260105'
 finish

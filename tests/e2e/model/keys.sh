@@ -208,6 +208,7 @@ key train.schedule.decay none
 on 'train.schedule.decay={step: {every: 3}}'
 key train.schedule.decay.step.every 2
 key train.schedule.decay.step.factor 0.1
+key train.schedule.decay.step.floor 0.4
 on train.staleness=1 train.fresh_steps=0
 key train.staleness 0 3
 key train.network_staleness 0

@@ -240,6 +240,7 @@ static void test_schedules(void **state)
     near(optim_lr(&s, 1, 9, 0), 1);
     near(optim_lr(&s, 1, 10, 0), 0.5);
     near(optim_lr(&s, 1, 35, 0), 0.125);
+    near(optim_lr(&s, 2, 40, 0), 0.2);
 }
 
 int main(void)
