@@ -102,10 +102,11 @@ static void begin(struct predicting *p)
 
 static enum status write_lines(struct predicting *p, struct error *err)
 {
-    struct buffer *lines = &p->text.lines;
-    if (lines->failed) return mem_error(err, "scores", lines->n);
-    if (lines->n) fwrite(lines->text, 1, lines->n, output_stream(p->output));
-    buffer_clear(lines);
+    struct buffer *bytes = &p->text.bytes;
+    score_text_flush(&p->text);
+    if (bytes->failed) return mem_error(err, "scores", bytes->n);
+    fwrite(bytes->text, 1, bytes->n, output_stream(p->output));
+    buffer_clear(bytes);
     return output_status(p->output, err);
 }
 
@@ -144,12 +145,11 @@ static enum status write_file(struct predicting *p, struct bad_rows *bad, uint64
     spec.arg = p;
     spec.warn = warn;
     TRY(output_open(p->spec->path, &p->output, err));
-    p->text = (struct score_text){.format = p->spec->format,
-                                  .escape_formulas = p->spec->escape_formulas};
+    p->text = score_text_for(p->spec->path, p->spec->format, p->spec->escape_formulas);
     enum status st = score_rows(&spec, bad, rows, err);
     if (st == ST_OK) begin(p); /* of no rows, too */
     if (st == ST_OK) st = write_lines(p, err);
-    buffer_close(&p->text.lines);
+    score_text_close(&p->text);
     if (p->text.not_utf8)
         log_line(LOG_WARN, "predict",
                  "a --keep column contains invalid UTF-8, which was replaced by U+FFFD in the "
@@ -188,7 +188,8 @@ static enum status print_result(struct predicting *p, uint64_t rows, struct erro
     if (!results) return mem_error(err, "metrics", s->n_scores * sizeof *results);
     enum status st = p->labelled ? metric_finalize(p->metric, NULL, results, err) : ST_OK;
     if (st == ST_OK && p->labelled) evaluator_drop_meaningless(s, results);
-    if (st == ST_OK && p->labelled) warn_ungrouped(s, results, "the scored rows");
+    if (st == ST_OK && p->labelled)
+        warn_ungrouped(s, results, p->spec->rows.labels_optional ? "--input" : "data.eval");
     if (st == ST_OK && p->spec->json) print_json(s, rows, p->labelled ? results : NULL);
     if (st == ST_OK && !p->spec->json) print_text(p, rows, p->labelled ? results : NULL);
     mem_free(results);

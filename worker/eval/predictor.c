@@ -130,7 +130,7 @@ static enum status make_stripe(struct prediction *p, size_t stripe, struct error
 {
     struct dataset *d = p->spec->scorer.data;
     size_t n_blocks = scorer_n_blocks(d), first = stripe * p->stripe_blocks;
-    buffer_clear(&p->text.lines);
+    buffer_clear(&p->text.bytes);
     if (stripe > 0 && first >= n_blocks) return ST_OK;
     const struct range blocks = {first, smaller(first + p->stripe_blocks, n_blocks)};
     size_t n_rows = smaller(blocks.end * SCORE_BLOCK, dataset_rows(d)) - first * SCORE_BLOCK;
@@ -140,8 +140,14 @@ static enum status make_stripe(struct prediction *p, size_t stripe, struct error
         put_header(p);
     else
         TRY(find_skipped(p, p->rows[0], err));
-    for (size_t i = 0; i < n_rows; i++) TRY(put_row(p, i, err));
-    return blocks.end == n_blocks ? put_skipped(p, UINT64_MAX, err) : ST_OK;
+    for (size_t i = 0; i < n_rows; i++) {
+        TRY(put_row(p, i, err));
+        if ((i + 1) % SCORE_BLOCK == 0) score_text_flush(&p->text); /* alike on any layout */
+    }
+    if (blocks.end < n_blocks) return ST_OK;
+    TRY(put_skipped(p, UINT64_MAX, err));
+    score_text_flush(&p->text);
+    return ST_OK;
 }
 
 /* ---- writing ---- */
@@ -165,7 +171,7 @@ static enum status write_stripes(struct prediction *p, struct error *err)
     size_t n_blocks = scorer_n_blocks(p->spec->scorer.data), first = 0;
     do {
         TRY(team_agree(team, make_stripe(p, first + team->self, err), err));
-        TRY(team_gather(team, &p->text.lines, write_stripe, p, err));
+        TRY(team_gather(team, &p->text.bytes, write_stripe, p, err));
         first += team->size;
     } while (first * p->stripe_blocks < n_blocks);
     bool not_utf8 = false;
@@ -207,14 +213,14 @@ enum status predict(const struct predict_spec *spec, struct error *err)
         .spec = spec,
         .team = crew_team(scorer->crew),
         .width = scorer->vectors ? scorer_width(scorer) : scorer->session->spec.settings->n_scores,
-        .text = {.format = spec->format, .escape_formulas = spec->escape_formulas}};
+        .text = score_text_for(spec->path, spec->format, spec->escape_formulas)};
     p.stripe_blocks = choose_stripe_blocks(&p);
     TRY(crew_tell(scorer->crew, &p.stripe_blocks, sizeof p.stripe_blocks, "the start of scoring", err));
     enum status st = team_agree(&p.team, open_prediction(&p, err), err);
     if (st == ST_OK) st = write_stripes(&p, err);
     if (p.output) st = output_close(p.output, st, err);
     scorer_close(p.scorer);
-    buffer_close(&p.text.lines);
+    score_text_close(&p.text);
     arena_close(&p.arena);
     return st;
 }

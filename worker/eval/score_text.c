@@ -7,6 +7,31 @@
 #include "common/base/text/csv_quote.h"
 #include "common/base/text/json_quote.h"
 #include "common/base/text/raw_text.h"
+#include "data/raw/io/source_gzip.h"
+
+struct score_text score_text_for(const char *path, enum score_format format, bool escape_formulas)
+{
+    const char *suffix = strrchr(path, '.');
+    return (struct score_text){.gzip = suffix && !strcmp(suffix, ".gz"),
+                               .format = format,
+                               .escape_formulas = escape_formulas};
+}
+
+void score_text_close(struct score_text *t)
+{
+    buffer_close(&t->lines);
+    buffer_close(&t->bytes);
+}
+
+void score_text_flush(struct score_text *t)
+{
+    t->bytes.failed |= t->lines.failed;
+    if (t->gzip)
+        source_gzip_compress(t->lines.text, t->lines.n, &t->bytes);
+    else
+        buffer_add(&t->bytes, t->lines.text, t->lines.n);
+    buffer_clear(&t->lines);
+}
 
 static char separator_of(const struct score_text *t)
 {

@@ -15,13 +15,22 @@
 enum score_format { SCORE_CSV, SCORE_TSV, SCORE_JSONL };
 
 struct score_text {
-    struct buffer lines; /* the caller empties and closes it */
+    struct buffer lines; /* since the last score_text_flush() */
+    struct buffer bytes; /* of the file; the caller takes them and clears it */
+    bool gzip;
     enum score_format format;
     bool escape_formulas; /* csv, tsv: see CSV_QUOTE_NO_FORMULA */
     bool not_utf8; /* set when a byte was replaced */
     bool begun;    /* the line has a field */
     bool empty;    /* but no byte yet */
 };
+
+/* Output to a path that ends in .gz is compressed. */
+struct score_text score_text_for(const char *path, enum score_format format, bool escape_formulas);
+void score_text_close(struct score_text *t);
+/* Moves the lines to `bytes`. With gzip they become one member, so the flushed bytes of
+ * several workers can be joined. A lack of memory shows in bytes.failed. */
+void score_text_flush(struct score_text *t);
 
 /* The fields of the header line (none in jsonl) or of a row, one after another,
  * then the end of the line. Nine digits of a value read back as the same float;

@@ -103,3 +103,22 @@ uint64_t source_gzip_bytes_in(const struct source_gzip *g)
 {
     return g->bytes_given - g->z.avail_in;
 }
+
+void source_gzip_compress(const void *bytes, size_t n, struct buffer *out)
+{
+    enum { MEMORY_LEVEL = 8 }; /* zlib's default */
+    z_stream z = {.next_in = bytes};
+    int code = deflateInit2(&z, Z_BEST_SPEED, Z_DEFLATED, GZIP_ONLY + MAX_WBITS,
+                            MEMORY_LEVEL, Z_DEFAULT_STRATEGY);
+    while (code == Z_OK) {
+        unsigned char block[BLOCK];
+        size_t left = n - z.total_in;
+        z.avail_in = left < BLOCK ? (uInt)left : BLOCK;
+        z.next_out = block;
+        z.avail_out = BLOCK;
+        code = deflate(&z, left <= BLOCK ? Z_FINISH : Z_NO_FLUSH);
+        buffer_add(out, block, BLOCK - z.avail_out);
+    }
+    out->failed |= code != Z_STREAM_END;
+    deflateEnd(&z);
+}

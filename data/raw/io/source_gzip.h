@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/base/containers/buffer.h"
+
 /* Gives the next block of the file and returns its length, or 0 if there is none. The block
  * stays valid until the next call. */
 typedef size_t source_gzip_input(void *arg, const void **block);
@@ -24,5 +26,9 @@ const char *source_gzip_damage(const struct source_gzip *g);
 /* Returns the number of compressed bytes used. After a sound end, this is the offset at which
  * the last member ends. */
 uint64_t source_gzip_bytes_in(const struct source_gzip *g);
+
+/* Appends n bytes to `out` as one member, which holds no name or time. When memory is short,
+ * it sets out->failed. */
+void source_gzip_compress(const void *bytes, size_t n, struct buffer *out);
 
 #endif

@@ -49,8 +49,14 @@ expect_exit 0 "predict in one process" "$MTPS" "${predict[@]}" -o alone.csv
 check "has a line for every row, in order" cmp <(cut -d, -f1 input.csv) <(cut -d, -f1 alone.csv)
 expect_exit 0 "predict on three threads" "$MTPS" "${predict[@]}" --set cluster.threads=3
 check "gives the same bytes" cmp alone.csv "$out"
-expect_exit 0 "predict on two workers" ranks 3 "$MTPS" "${predict[@]}" -o two.csv
-check "gives the same bytes" cmp alone.csv two.csv
+expect_exit 0 "predict on two workers" ranks 3 "$MTPS" "${predict[@]}" -o two.csv.gz
+check "gives the same text, compressed" cmp alone.csv <(gzip -dc two.csv.gz)
+expect_exit 0 "one process compresses" "$MTPS" "${predict[@]}" -o alone.csv.gz
+check "to the same bytes" cmp alone.csv.gz two.csv.gz
+expect_exit 0 "a bundle" "$MTPS" export --ckpt runs/c -o bundle
+expect_exit 0 "scores into a compressed file" "$MTPS" predict --bundle bundle input.csv --keep row -o bundle.csv.gz
+check "the same text" cmp alone.csv <(gzip -dc bundle.csv.gz)
+check "and reports rows without a group" grep -q '^warning: --input: 50000 of 150000 labelled rows have no value in user' "$err"
 head -n 4 input.csv >few.csv
 expect_exit 0 "predict with more workers than rows" ranks 4 "$MTPS" predict runs/c few.csv --keep row
 check "gives the same bytes" cmp <(head -n 4 alone.csv) "$out"
