@@ -10,6 +10,7 @@
 #include "worker/early_stop.h"
 #include "worker/state/epochs.h"
 #include "worker/eval/evaluator.h"
+#include "worker/loss_warning.h"
 #include "worker/pause.h"
 #include "worker/step/rebalance.h"
 #include "worker/session/signals.h"
@@ -41,6 +42,8 @@ struct train_run {
     uint64_t reported_rows;
     size_t failed_saves, skipped_in_row;
     struct metric_result *results; /* of the last evaluation: evaluator.h */
+    struct metric_result *valid;   /* [n_scores] on data.valid, at valid_step */
+    uint64_t valid_step;
     bool *undefined;               /* [n_scores] scratch of early stopping */
     bool said_undefined;
     bool looked; /* data.valid is due at this step */
@@ -160,6 +163,8 @@ static enum status say_progress(struct train_run *r, struct worker_progress *sum
                          .ranks = r->waits ? wait_times_json(r->waits) : NULL};
     trainer_lag(r->trainer, &p.rows_lag, &p.network_lag);
     report_progress(r->spec->report, &p);
+    const struct session *s = r->spec->session;
+    if (p.step == p.total_steps && !s->eval && !s->valid) loss_warn_training(s, sum->loss, sum->loss_rows);
     json_decref(p.ranks);
     const struct train_cfg *t = &r->settings->train;
     bool last = p.step == p.total_steps, fresh = t->staleness && p.step <= t->fresh_steps;
@@ -321,10 +326,18 @@ static enum status measure(struct train_run *r, struct dataset *data, const char
     if (st == ST_OK && last && leads(r)) {
         unseen_warn(scorer.unseen, "data.eval");
         warn_results(r->settings, r->results, "data.eval");
+        loss_warn_held_out(session, data, "data.eval", r->results, step);
     }
     unseen_destroy(scorer.unseen);
     health_destroy(health);
     return st;
+}
+
+/* The results are those of the model that the run would end with. */
+static void keep_valid(struct train_run *r)
+{
+    memcpy(r->valid, r->results, r->settings->n_scores * sizeof *r->valid);
+    r->valid_step = r->state.step;
 }
 
 /* *better: the watched value is the best so far, and noted as such. */
@@ -334,10 +347,14 @@ static enum status look(struct train_run *r, bool *better, struct error *err)
     *better = false;
     TRY(measure(r, r->spec->session->valid, "valid", r->state.step, err));
     r->last_valid_s = clock_seconds();
-    if (!r->settings->train.early_stop) return ST_OK;
+    if (!r->settings->train.early_stop) {
+        keep_valid(r);
+        return ST_OK;
+    }
     TRY(watch(r, &value, err));
     *better = !r->state.has_best || early_stop_better(r->settings, value, r->state.best);
     if (!*better) return ST_OK;
+    keep_valid(r);
     r->state.has_best = true;
     r->state.best = value;
     r->state.best_step = r->state.step;
@@ -518,6 +535,17 @@ static enum status wait_at_pause(struct train_run *r, uint32_t *flags, struct er
     return ST_OK;
 }
 
+/* A model that a hot start has loaded whole competes in early stopping: the new data may only
+ * make it worse. Its checkpoint is complete before training changes a row. */
+static enum status look_at_start(struct train_run *r, struct error *err)
+{
+    if (!r->spec->starts_trained || !r->settings->train.early_stop || !r->spec->session->valid) return ST_OK;
+    TRY(validate(r, err));
+    TRY(settle(r, err));
+    r->base = (struct saver_base){0};
+    return ST_OK;
+}
+
 static enum status loop(struct train_run *r, struct error *err)
 {
     struct trainer_spec spec = {.session = r->spec->session,
@@ -554,24 +582,50 @@ static enum status loop(struct train_run *r, struct error *err)
 
 /* ---- the end ---- */
 
-/* With early stopping the best checkpoint is the one that counts. */
-static enum status load_best(struct train_run *r, struct error *err)
+static enum status load_checkpoint(const struct train_run *r, const char *path, struct error *err)
 {
-    if (!r->state.has_best || r->state.best_step == r->state.step) return ST_OK;
-    if (leads(r)) {
-        char path[4200];
-        snprintf(path, sizeof path, "%s/checkpoints/step-%012llu", r->spec->run_dir,
-                 (unsigned long long)r->state.best_step);
-        struct ckpt *ckpt;
-        TRY(ckpt_open_to_load(path, &ckpt, err));
-        enum status st = saver_load(r->spec->session, r->spec->client, path, ckpt, NULL, err);
-        ckpt_close(ckpt);
-        TRY(st);
+    struct ckpt *ckpt;
+    TRY(ckpt_open_to_load(path, &ckpt, err));
+    enum status st = saver_load(r->spec->session, r->spec->client, path, ckpt, NULL, err);
+    ckpt_close(ckpt);
+    return st;
+}
+
+/* Leader. A damaged best checkpoint gives way to the last one, which is loaded again because the
+ * servers may hold a part of the damaged one. */
+static enum status load_best_or_last(struct train_run *r, uint64_t *step, struct error *err)
+{
+    char path[4200];
+    struct error why;
+    snprintf(path, sizeof path, "%s/checkpoints/step-%012llu", r->spec->run_dir,
+             (unsigned long long)r->state.best_step);
+    enum status st = load_checkpoint(r, path, &why);
+    if (st == ST_OK) {
+        *step = r->state.best_step;
         mem_free(r->path);
-        if (!(r->path = mem_strdup(path))) return mem_error(err, "path", sizeof path);
+        r->path = mem_strdup(path);
+        return r->path ? ST_OK : mem_error(err, "path", sizeof path);
     }
-    uint8_t ready = 1;
-    return crew_tell(r->spec->crew, &ready, sizeof ready, "the best checkpoint to be loaded", err);
+    if (!saver_may_be_damage(st) || !r->path || !ckpt_is_damaged(path)) {
+        if (err) *err = why;
+        return st;
+    }
+    log_line(LOG_WARN, "ckpt", "the best checkpoint is skipped in favour of the newest valid one: %s", why.text);
+    return load_checkpoint(r, r->path, err);
+}
+
+/* With early stopping the best checkpoint is the one that counts. *step: of the model that the
+ * servers hold afterwards. */
+static enum status load_best(struct train_run *r, uint64_t *step, struct error *err)
+{
+    *step = r->state.step;
+    if (!r->state.has_best || r->state.best_step == r->state.step) return ST_OK;
+    if (leads(r)) TRY(load_best_or_last(r, step, err));
+    if (leads(r) && !*step)
+        log_line(LOG_WARN, "train",
+                 "no step improved on the model that the hot start began with, so that model is the result; "
+                 "check the new data's labels and the learning rates");
+    return crew_tell(r->spec->crew, step, sizeof *step, "the best checkpoint to be loaded", err);
 }
 
 static json_t *eval_json(const struct train_run *r)
@@ -639,10 +693,12 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
 {
     TRY(settle(r, err));
     TRY(look_at_end(r, err));
-    TRY(load_best(r, err));
-    uint64_t scored = r->state.has_best ? r->state.best_step : r->state.step;
+    uint64_t scored;
+    TRY(load_best(r, &scored, err));
     if (r->spec->session->eval) TRY(measure(r, r->spec->session->eval, "eval", scored, err));
     if (!leads(r)) return ST_OK;
+    const struct session *s = r->spec->session;
+    if (s->valid && !s->eval && r->valid_step == scored) loss_warn_held_out(s, s->valid, "data.valid", r->valid, scored);
     *result = result_json(r);
     if (!*result) return mem_error(err, "result", 1024);
     if (!trained) keep_speed(r, *result);
@@ -667,7 +723,8 @@ static enum status prepare_run(struct train_run *r, struct error *err)
     r->results = mem_zeroed(r->settings->n_scores * (1 + model_n_members(r->spec->session->model)),
                             sizeof *r->results);
     r->undefined = mem_zeroed(r->settings->n_scores, sizeof *r->undefined);
-    if (!r->results || !r->undefined) return mem_error(err, "results", sizeof *r->results);
+    r->valid = mem_zeroed(r->settings->n_scores, sizeof *r->valid);
+    if (!r->results || !r->undefined || !r->valid) return mem_error(err, "results", sizeof *r->results);
     if (r->spec->start_path && !(r->path = mem_strdup(r->spec->start_path)))
         return mem_error(err, "path", strlen(r->spec->start_path));
     return ST_OK;
@@ -693,7 +750,8 @@ enum status run_train(const struct run_spec *spec, json_t **result, struct error
     if (st == ST_OK) st = name_best(&r, err);
     if (st == ST_OK) st = dwa_create(spec->session, spec->crew, spec->start_ckpt, &r.dwa, err);
     bool train = st == ST_OK && r.state.step < r.total_steps && !r.state.stopped_early;
-    if (train) st = loop(&r, err);
+    if (train) st = look_at_start(&r, err);
+    if (train && st == ST_OK) st = loop(&r, err);
     /* A run of no steps (max_steps 0) still leaves its first checkpoint. */
     if (st == ST_OK && !train && !spec->start_path) st = commit(&r, true, err);
     if (st == ST_OK) st = finish(&r, train, result, err);
@@ -703,6 +761,7 @@ enum status run_train(const struct run_spec *spec, json_t **result, struct error
     dwa_destroy(r.dwa);
     mem_free(r.path);
     mem_free(r.results);
+    mem_free(r.valid);
     mem_free(r.undefined);
     return st;
 }

@@ -23,6 +23,7 @@ struct run_spec {
     const char *run_uuid;     /* leader */
     const char *build;        /* id of this program */
     struct train_state start; /* all zero for a fresh run; same on all workers */
+    bool starts_trained;      /* a hot start has loaded every table and tensor, unchanged */
     const char *start_path;   /* the checkpoint it came from, or NULL */
     struct ckpt *start_ckpt; /* the same, open, its state read */
     uint64_t until; /* stop as on request after this step, with metrics on data.valid; 0: do not */

@@ -83,6 +83,15 @@ enum status hot_start_replace(struct hot_start *h, struct session *s, struct err
     return st == ST_OK ? hot_start_plan(h, s, err) : st;
 }
 
+bool hot_start_is_whole(const struct hot_start *h)
+{
+    const struct hot_plan *p = h->plan;
+    if (!p || p->n_loaded != p->n_tables + p->n_tensors) return false;
+    for (size_t i = 0; i < p->n_loaded; i++)
+        if (p->targets[i].resized) return false;
+    return true;
+}
+
 /* ---- tensors ---- */
 
 /* From which the values of a tensor come; NULL: the fresh model's stay. */

@@ -33,6 +33,8 @@ enum status hot_start_plan(struct hot_start *h, const struct session *s,
 /* Leader, when the checkpoint has turned out to be damaged: the newest valid one of the same
  * training takes its place, with a new plan. */
 enum status hot_start_replace(struct hot_start *h, struct session *s, struct error *err) MUST_USE;
+/* Whether there is a plan, and it leaves no table or tensor untrained. */
+bool hot_start_is_whole(const struct hot_start *h);
 /* Gives the counters that training starts from. */
 enum status hot_start_load(const struct hot_start *h, const struct session *s,
                            struct client *client, struct train_state *start,

@@ -154,22 +154,40 @@ static enum status read_best(const char *dir, const char *ckpt_dir, char **path,
     mem_free(text);
     const char *name = json_string_value(json_object_get(root, "checkpoint"));
     enum status st = ST_OK;
-    if (!name || !ckpt_parse_name(name, &step))
-        st = error_set(err, ST_NOINPUT, "%s: the file does not contain a valid checkpoint name", file);
-    else
+    if (!name || !ckpt_parse_name(name, &step)) {
+        error_set(err, ST_NOINPUT, "%s: the file does not contain a valid checkpoint name", file);
+        st = error_hint(err, ST_NOINPUT, "name a checkpoint in %s, or delete the file to use the newest", ckpt_dir);
+    } else {
         st = join(ckpt_dir, name, path, err);
+    }
     json_decref(root);
     return st;
 }
 
-/* The best one by its path, or the newest, open. */
-static enum status find_in(const char *run, const char *dir,
-                           const struct search *how, char **best,
+/* *out stays NULL when the checkpoint is damaged or missing. */
+static enum status open_best(const char *path, const struct search *how, struct ckpt **out,
+                             struct error *err)
+{
+    struct error why;
+    enum status st = how->to_load ? ckpt_open_to_load(path, out, &why) : ckpt_open(path, true, out, &why);
+    if (st == ST_OK) return ST_OK;
+    *out = NULL;
+    if (must_stop(st)) return error_set(err, st, "%s", why.text);
+    error_wrap(&why, st, "the best checkpoint is skipped in favour of the newest valid one");
+    if (how->warn) how->warn(how->arg, why.text);
+    return ST_OK;
+}
+
+/* The best one, or else the newest valid one, open. */
+static enum status find_in(const char *run, const char *dir, const struct search *how,
                            struct ckpt **newest, struct error *err)
 {
-    TRY(read_best(dir, dir, best, err));
-    if (!*best && strcmp(run, dir)) TRY(read_best(run, dir, best, err));
-    if (*best) return ST_OK;
+    char *best = NULL;
+    TRY(read_best(dir, dir, &best, err));
+    if (!best && strcmp(run, dir)) TRY(read_best(run, dir, &best, err));
+    enum status st = best ? open_best(best, how, newest, err) : ST_OK;
+    mem_free(best);
+    if (st != ST_OK || *newest) return st;
     TRY(open_newest(dir, how, newest, err));
     if (*newest) return ST_OK;
     error_set(err, ST_NOINPUT, "%s: contains no usable checkpoint", dir);
@@ -192,7 +210,7 @@ bool ckpt_is(const char *path)
     return file_exists(inner) || ckpt_parse_name(base_name(path), &step);
 }
 
-/* One of the two: the path of the one that is meant, or the newest, open. */
+/* One of the two: the path of the one that is named, or that of a run, open. */
 static enum status find(const char *path, const struct search *how,
                         char **named, struct ckpt **newest, struct error *err)
 {
@@ -209,7 +227,7 @@ static enum status find(const char *path, const struct search *how,
         return *named ? ST_OK : mem_error(err, path, strlen(path));
     }
     TRY(manifest_path(path, "checkpoints", inner, sizeof inner, err));
-    return find_in(path, file_is_dir(inner) ? inner : path, how, named, newest, err);
+    return find_in(path, file_is_dir(inner) ? inner : path, how, newest, err);
 }
 
 static enum status resolve(const char *path, const struct search *how, char **out, struct error *err)

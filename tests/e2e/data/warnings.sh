@@ -91,6 +91,18 @@ weighted=$(json auc <"$out")
 expect_exit 0 "or leave the rows out" "$MTPS" eval --json --ckpt runs/small --set 'data.eval={files: [ripe.csv], where: "ripe == 1"}'
 same "with the same AUC" "$(json auc <"$out")" "$weighted"
 
+# A loss that a constant prediction would beat: the warning names the likely feature.
+awk -F, -v OFS=, 'NR > 1 { $9 *= 10000 } { print }' eval.csv >cents.csv
+length=(-c small.yaml --set 'features=[{names: [user, item]}, {name: length, kind: dense, transform: [standardize]}]')
+expect_exit 0 "a number in another unit" "$MTPS" train "${length[@]}" --run-dir runs/cents --set 'data.eval.files=[cents.csv]'
+warns 'data.eval: task click: log loss .* no better than .*: feature length gives inputs up to .*e\+04, but only up to' "is named"
+expect_exit 0 "also for a regression, on validation rows" "$MTPS" train "${length[@]}" --run-dir runs/cents-valid \
+    --set data.eval=null --set 'data.valid={files: [cents.csv]}' --set 'tasks={play: {label: play, loss: mse}}'
+warns 'data.valid: task play: RMSE .* no better than .*: feature length' "is it named"
+expect_exit 0 "a large number without a transform" "$MTPS" train "${length[@]}" --run-dir runs/large --set data.eval=null \
+    --set 'features.length={kind: dense, expr: "length * 100000"}'
+warns 'data.train: task click: log loss .*: feature length gives inputs up to 2.9e\+06; scale it' "is named without held-out data"
+
 # One-hot of an empty column: as for other kinds, the column says nothing.
 awk -F, -v OFS=, 'NR == 1 { print $0, "coupon" } NR > 1 { print $0, "" }' train.csv >coupon.csv
 expect_exit 0 "an empty one_hot column trains" "$MTPS" train -c small.yaml --run-dir runs/coupon --set data.eval=null \

@@ -29,6 +29,32 @@ expect_exit 0 "the same on two workers" ranks 3 "$MTPS" train -c small.yaml "${e
 same "stops at the same epoch" "$epochs" "$(json epochs <"$out")"
 same "with the same best model" "$(digest runs/small)" "$(digest runs/mpi)"
 
+# A damaged best checkpoint gives way to the newest one.
+cp -r runs/small runs/damaged
+truncate -s -1 "runs/damaged/checkpoints/$(basename "$best")"/sparse-00000-*
+newest=runs/damaged/checkpoints/$(cat runs/damaged/checkpoints/LATEST)
+expect_exit 0 "a run whose best checkpoint is damaged" "$MTPS" train -c small.yaml "${early[@]}" --run-dir runs/damaged --json
+check "warns" grep -q 'the best checkpoint is skipped' "$err"
+same "and ends with the newest one" "$newest" "$(json checkpoint <"$out")"
+auc=$(json auc <"$out")
+expect_exit 0 "eval of its directory" "$MTPS" eval --ckpt runs/damaged --json
+check "warns, too" grep -q 'the best checkpoint is skipped' "$err"
+same "and scores the same model" "$auc" "$(json auc <"$out")"
+
+# The model that a hot start begins with competes. The new training rows have inverted labels.
+awk -F, -v OFS=, 'NR > 1 { $6 = 1 - $6 } { print }' train.csv >inverted.csv
+spoilt=(-c small.yaml --set 'data.train.files=[inverted.csv]' --set 'data.valid={files: [eval.csv]}' --set train.epochs=3
+    --set 'train.early_stop={task: click, metric: logloss, patience: 2}' --set 'hot_start={from: runs/small, mode: all}' --json)
+expect_exit 0 "a hot start on spoilt labels" ranks 3 "$MTPS" train "${spoilt[@]}" --servers 1 --run-dir runs/spoilt
+same "keeps the model that it began with" "$(json logloss <early.json)" "$(json logloss <"$out")"
+check "and says so" grep -q 'no step improved on the model that the hot start began with' "$err"
+mv runs/spoilt/checkpoints/step-*[1-9]* .
+expect_exit 0 "it resumes from step 0" "$MTPS" train "${spoilt[@]}" --run-dir runs/spoilt
+last=$(cat runs/spoilt/checkpoints/LATEST)
+same "to the same last checkpoint" "$(digest "./$last")" "$(digest "runs/spoilt/checkpoints/$last")"
+expect_exit 0 "with a new task" "$MTPS" train "${spoilt[@]}" --run-dir runs/more --set 'tasks.long={label: "play > 20"}'
+check "the untrained start does not compete" test "$(json best_step <"$out")" -gt 0
+
 # The end of a run is looked at, but a run that goes on from there does what one run does.
 legs=("${early[@]}" --set 'train.eval_every=7 steps' --set 'train.early_stop={task: mean, metric: auc, patience: 4}')
 expect_exit 0 "a run that looks every seven steps" "$MTPS" train -c small.yaml "${legs[@]}" --run-dir runs/one-leg

@@ -333,17 +333,26 @@ static const struct named_array *find_state(void *ckpt, const char *name)
     return ckpt_find_state(ckpt, name);
 }
 
-static enum status read_old(struct comparing *g, struct ckpt *ckpt,
-                            const struct named_array *names)
+/* A checkpoint that does not record its columns is read with those of the new data. */
+static enum status build_old_schema(struct comparing *g, struct ckpt *ckpt)
 {
     struct hot_changes *c = g->c;
-    struct raw_columns columns;
-    TRY(settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &c->old_settings,
-                       g->err));
+    const struct named_array *names = ckpt_find_state(ckpt, "columns");
+    struct raw_columns columns = schema_columns(c->now);
+    if (!names || names->type != DTYPE_U8)
+        return schema_build(c->old_settings, &columns, true, &c->then, g->err);
     TRY(raw_columns_unpack(names->data, names->rows, &columns, g->err));
     enum status st = schema_build(c->old_settings, &columns, false, &c->then, g->err);
     raw_columns_close(&columns);
-    TRY(st);
+    return st;
+}
+
+static enum status read_old(struct comparing *g, struct ckpt *ckpt)
+{
+    struct hot_changes *c = g->c;
+    TRY(settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0,
+                       &c->old_settings, g->err));
+    TRY(build_old_schema(g, ckpt));
     return fit_from_arrays(c->then, &(struct fit_source){find_state, ckpt}, &g->old_fit,
                            g->err);
 }
@@ -382,13 +391,12 @@ enum status hot_changes_make(const struct schema *now, struct fit *fit, struct c
     const struct hot_start_cfg *h = &now->settings->hot_start;
     *out = NULL;
     TRY(ckpt_read_state(ckpt, err));
-    const struct named_array *columns = ckpt_find_state(ckpt, "columns");
     bool cold = h->mode == HOT_COLD && !h->include.n && h->statistics == HOT_STATISTICS_FIT;
-    if (cold || !columns || columns->type != DTYPE_U8) return ST_OK;
+    if (cold || !ckpt_n_tensors(ckpt)) return ST_OK;
     struct comparing g = {.settings = now->settings, .fit = fit, .err = err};
     if (!(g.c = mem_zeroed(1, sizeof *g.c))) return no_memory(err);
     g.c->now = now;
-    enum status st = read_old(&g, ckpt, columns);
+    enum status st = read_old(&g, ckpt);
     if (st != ST_OK && st != ST_NOMEM) st = error_wrap(err, ST_MISMATCH, "hot_start.from");
     if (st == ST_OK) st = compare(&g);
     text_set_close(&g.old_names);

@@ -1,0 +1,243 @@
+#include "worker/loss_warning.h"
+
+#include <math.h>
+#include <stdio.h>
+
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "common/math/target.h"
+
+enum {
+    MIN_ROWS = 200,  /* fewer rows say little about a loss */
+    MIN_STEPS = 20,  /* a shorter training is not expected to beat a constant */
+    SAMPLE_PARTS = 4,
+    PART_ROWS = 2048,
+    LARGE_INPUT = 100, /* standardized inputs stay well below this */
+    FAR_OUTSIDE = 10   /* times the largest input of the training rows */
+};
+
+/* ---- the likely cause ---- */
+
+struct extent {
+    double low, high;
+};
+
+struct sample {
+    struct extent *inputs;   /* [n_dense] */
+    double *distinct, *uses; /* [n_ids] summed over the parts */
+    struct arena arena;
+};
+
+static void add_batch(struct sample *sample, const struct batch *b)
+{
+    for (size_t i = 0; i < b->n_rows * b->n_dense; i++) {
+        struct extent *e = &sample->inputs[i % b->n_dense];
+        e->low = fmin(e->low, b->dense[i]);
+        e->high = fmax(e->high, b->dense[i]);
+    }
+    for (size_t i = 0; i < b->n_ids; i++) {
+        sample->distinct[i] += (double)b->ids[i].n_distinct;
+        sample->uses[i] += (double)b->ids[i].n;
+    }
+}
+
+static bool add_part(struct sample *sample, const struct session *s, struct dataset *data,
+                     struct range rows)
+{
+    struct scan *scan;
+    struct error err;
+    const struct batch *b;
+    if (scan_open(data, s->fit, rows.first, rows.end, PART_ROWS, &scan, &err) != ST_OK)
+        return false;
+    bool read = scan_next(scan, &b, &err) == ST_OK && b;
+    if (read) add_batch(sample, b);
+    scan_close(scan);
+    return read;
+}
+
+static bool take_sample(struct sample *sample, const struct session *s,
+                        struct dataset *data)
+{
+    ARENA_ARRAY(&sample->arena, sample->inputs, s->schema->n_dense);
+    ARENA_ARRAY(&sample->arena, sample->distinct, s->schema->n_ids);
+    ARENA_ARRAY(&sample->arena, sample->uses, s->schema->n_ids);
+    if (sample->arena.failed_bytes) return false;
+    for (size_t k = 0; k < s->schema->n_dense; k++)
+        sample->inputs[k] = (struct extent){INFINITY, -INFINITY};
+    uint64_t rows = dataset_rows(data);
+    size_t parts = rows > SAMPLE_PARTS * PART_ROWS ? SAMPLE_PARTS : 1;
+    for (size_t i = 0; i < parts; i++)
+        if (!add_part(sample, s, data, partition_part(rows, i, parts))) return false;
+    return true;
+}
+
+/* From the least likely cause to the most likely one. */
+enum cause { NO_CAUSE, RARE_IDS, WAS_CONSTANT, IS_CONSTANT, LARGE, OUTSIDE };
+
+struct suspect {
+    enum cause cause;
+    const char *feature;
+    double size, trained_size; /* of the largest input; RARE_IDS: share of distinct ids */
+};
+
+static double size_of(struct extent e)
+{
+    return fmax(fabs(e.low), fabs(e.high));
+}
+
+static struct suspect judge_column(const struct session *s, struct extent seen, size_t k)
+{
+    struct extent trained;
+    bool known = fit_input_range(s->fit, k, &trained.low, &trained.high);
+    struct suspect c = {.size = size_of(seen), .trained_size = size_of(trained)};
+    bool varies = seen.low < seen.high, varied = trained.low < trained.high;
+    if (known && c.trained_size == 0) /* such an input has no weights */
+        c.cause = varies ? WAS_CONSTANT : NO_CAUSE;
+    else if (known && c.size > FAR_OUTSIDE * c.trained_size)
+        c.cause = OUTSIDE;
+    else if (c.size > LARGE_INPUT)
+        c.cause = LARGE;
+    else if (known && varies != varied)
+        c.cause = varies ? WAS_CONSTANT : IS_CONSTANT;
+    return c;
+}
+
+static struct suspect judge_ids(const struct session *s, const struct sample *sample,
+                                size_t id)
+{
+    double share = sample->uses[id] > 0 ? sample->distinct[id] / sample->uses[id] : 0;
+    bool repeated = s->spec.settings->train.epochs > 1;
+    return (struct suspect){.cause = repeated && share > 0.5 ? RARE_IDS : NO_CAUSE,
+                            .size = share};
+}
+
+static struct suspect find_suspect(const struct session *s, const struct sample *sample)
+{
+    struct suspect worst = {0};
+    for (size_t i = 0; i < s->schema->n_features; i++) {
+        const struct schema_feature *f = &s->schema->features[i];
+        size_t n = f->kind == FEATURE_DENSE ? f->width : f->kind == FEATURE_ID;
+        for (size_t k = f->place; k < f->place + n; k++) {
+            struct suspect c = f->kind == FEATURE_ID ? judge_ids(s, sample, k)
+                                                     : judge_column(s, sample->inputs[k], k);
+            c.feature = f->name;
+            if (c.cause > worst.cause || (c.cause == worst.cause && c.size > worst.size))
+                worst = c;
+        }
+    }
+    return worst;
+}
+
+static void describe(const struct suspect *c, char *out, size_t size)
+{
+    switch (c->cause) {
+    case OUTSIDE:
+        snprintf(out, size,
+                 "feature %s gives inputs up to %.3g, but only up to %.3g in training; "
+                 "check its unit, or add a `clip` transform",
+                 c->feature, c->size, c->trained_size);
+        break;
+    case LARGE:
+        snprintf(out, size,
+                 "feature %s gives inputs up to %.3g; scale it, for example with "
+                 "transform: [log1p, standardize]",
+                 c->feature, c->size);
+        break;
+    case IS_CONSTANT:
+        snprintf(out, size, "feature %s is constant in these rows, but not in training",
+                 c->feature);
+        break;
+    case WAS_CONSTANT:
+        snprintf(out, size, "feature %s varies in these rows, but is constant in training",
+                 c->feature);
+        break;
+    case RARE_IDS:
+        snprintf(out, size,
+                 "the model may have memorized the rare ids of feature %s; train for one "
+                 "epoch, or use train.early_stop",
+                 c->feature);
+        break;
+    case NO_CAUSE:
+        snprintf(out, size,
+                 "no feature stands out; check the label, the learning rates and the "
+                 "number of steps");
+    }
+}
+
+/* ---- the verdict ---- */
+
+/* The cause is looked for once, when the first task needs it. */
+struct warning {
+    const struct session *session;
+    struct dataset *data;
+    const char *what;
+    char cause[512];
+};
+
+static void warn(struct warning *w, size_t task, const char *metric, double loss,
+                 double constant)
+{
+    if (!*w->cause) {
+        struct sample sample = {0};
+        struct suspect suspect = {0};
+        if (take_sample(&sample, w->session, w->data))
+            suspect = find_suspect(w->session, &sample);
+        arena_close(&sample.arena);
+        describe(&suspect, w->cause, sizeof w->cause);
+    }
+    log_line(LOG_WARN, "train",
+             "%s: task %s: %s %.4g is no better than that of a constant prediction (%.4g): "
+             "%s",
+             w->what, w->session->spec.settings->tasks[task].name, metric, loss, constant,
+             w->cause);
+}
+
+static double entropy(double p)
+{
+    return p > 0 && p < 1 ? -p * log(p) - (1 - p) * log1p(-p) : 0;
+}
+
+/* NaN is absurd, too. */
+static bool is_absurd_logloss(double loss, double constant)
+{
+    return !(loss < 2 * constant + 0.1);
+}
+
+/* Of the losses for numbers only mse aims at the mean, so a good model with another loss
+ * can have a higher RMSE than the mean has. */
+static bool is_poor(enum loss_kind kind, const struct metric_result *r, double constant,
+                    bool trained)
+{
+    if (kind == LOSS_BCE)
+        return is_absurd_logloss(r->logloss, constant) || (trained && r->logloss >= constant);
+    bool useless = r->rmse >= constant && (kind == LOSS_MSE || r->xauc <= 0.5);
+    return !(r->rmse < 3 * constant) || (trained && useless);
+}
+
+void loss_warn_held_out(const struct session *s, struct dataset *data, const char *what,
+                        const struct metric_result *results, uint64_t steps)
+{
+    struct warning w = {.session = s, .data = data, .what = what};
+    for (size_t k = 0; k < s->spec.settings->n_tasks; k++) {
+        const struct metric_result *r = &results[k];
+        enum loss_kind kind = s->spec.settings->tasks[k].loss;
+        bool binary = kind == LOSS_BCE;
+        double constant = binary ? entropy(r->label_mean) : sqrt(r->label_variance);
+        if (r->rows >= MIN_ROWS && constant > 0 &&
+            is_poor(kind, r, constant, steps >= MIN_STEPS))
+            warn(&w, k, binary ? "log loss" : "RMSE", binary ? r->logloss : r->rmse,
+                 constant);
+    }
+}
+
+/* The last rows can differ from the rest by chance, so only an absurd loss counts. */
+void loss_warn_training(const struct session *s, const double *loss, uint64_t rows)
+{
+    const struct settings *settings = s->spec.settings;
+    struct warning w = {.session = s, .data = s->train, .what = settings_train_key(settings)};
+    for (size_t k = 0; k < settings->n_tasks && rows >= MIN_ROWS; k++) {
+        double constant = entropy(fit_base(s->fit, k));
+        if (target_is_share(settings->tasks[k].loss) && is_absurd_logloss(loss[k], constant))
+            warn(&w, k, "log loss", loss[k], constant);
+    }
+}
