@@ -7,6 +7,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
+#include "common/base/text/number.h"
 #include "data/feature/feature.h"
 #include "data/feature/item_weights.h"
 #include "common/base/text/raw_text.h"
@@ -39,6 +40,14 @@ static size_t between(const struct loaded_column *c)
     return (c->joint ? strlen(c->joint) : 0) + (c->pair ? strlen(c->pair) : 0);
 }
 
+/* Files contain the shortest digits of such a double, which differ from the integer that it equals. */
+static struct text large_real(struct mtps_scorer *s, double v)
+{
+    struct text t = raw_text_of(number_print_real(v, s->digits + s->n_digits, NUMBER_TEXT));
+    s->n_digits += t.n;
+    return t;
+}
+
 /* Text of a value that is no list; a number's is written into s->digits. */
 static enum status scalar(struct mtps_scorer *s, const struct mtps_value *v, size_t input,
                           struct text *out, struct error *err)
@@ -57,6 +66,8 @@ static enum status scalar(struct mtps_scorer *s, const struct mtps_value *v, siz
     case MTPS_REAL:
         if (!isfinite(v->u.real)) return ST_OK; /* how numbers say that there is none */
         x = (struct value){.kind = VALUE_FLOAT, .f = v->u.real};
+        if (fabs(x.f) > 0x1p53 && s->model->settings->data.values.typed) *out = large_real(s, x.f);
+        if (out->s) return ST_OK;
         break;
     case MTPS_LIST:
         return misfit(s, input, "got a list, but this input takes a single value", err);

@@ -72,6 +72,20 @@ static void use_feature(struct mtps_model *m, size_t i)
     if (f->weighted) m->inputs[l->input].is_weighted = 1;
 }
 
+/* A column that only n_items() or item() reads as a list takes lists too. */
+static enum status use_list_functions(struct mtps_model *m, const struct schema_expr *e, struct error *err)
+{
+    for (size_t i = 0; i < e->n; i++) {
+        struct loaded_column *l = &m->columns[e->inputs[i]];
+        struct text split = expr_column_split(e->expr, i);
+        if (!split.s || l->join || l->list || l->joint) continue;
+        l->joint = arena_strndup(m->arena, split.s, split.n);
+        if (!l->joint) return loaded_no_memory(err);
+        m->inputs[l->input].is_list = 1;
+    }
+    return ST_OK;
+}
+
 /* A column that one feature reads as a list and another as a plain text takes both. */
 static void share_joints(struct mtps_model *m)
 {
@@ -199,6 +213,8 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
         use_duration(m, &p->tasks[k].duration);
     }
     share_joints(m);
+    for (size_t i = 0; i < m->schema->n_features; i++)
+        if (p->features[i].from == FROM_EXPR) TRY(use_list_functions(m, &p->features[i].expr, err));
     return find_sides(m, check, err);
 }
 

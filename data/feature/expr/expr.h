@@ -52,6 +52,8 @@ bool expr_column_is_string(const struct expr *e, size_t i); /* else number */
 bool expr_column_asks(const struct expr *e, size_t i);
 /* A number column that is never read as a time, so its text does not matter. */
 bool expr_column_is_number(const struct expr *e, size_t i);
+/* The separator of a column that n_items() or item() reads as a list; its s is NULL otherwise. */
+struct text expr_column_split(const struct expr *e, size_t i);
 /* True when the expression is one bare column (its value is then the column's text). */
 bool expr_is_column(const struct expr *e);
 /* True when the result is always a string (or missing). */

@@ -18,6 +18,7 @@ static bool is_digit(char c)
 static struct text shortest_number(struct text t, char *buf)
 {
     size_t sign = t.s[0] == '-';
+    if (sign && t.n == 2 && t.s[1] == '0') return (struct text){t.s + 1, 1};
     bool exponent = memchr(t.s, 'e', t.n) || memchr(t.s, 'E', t.n);
     bool tiny = t.n > sign + 6 && memcmp(t.s + sign, "0.0000", 6) == 0;
     if (!exponent && !tiny && t.s[t.n - 1] != '0') return t;

@@ -4,12 +4,14 @@
  * null is missing. */
 #include <assert.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/text/jsonin.h"
 #include "common/base/text/raw_text.h"
+#include "common/base/text/utf8.h"
 #include "data/feature/values/values.h"
 #include "data/raw/format/raw_cells.h"
 #include "data/raw/format/raw_lists.h"
@@ -79,6 +81,28 @@ static bool is_column(const struct raw_json *j, struct text name)
            (j->mappings.n && raw_names_find(&j->mappings, name) != SIZE_MAX);
 }
 
+/* Replaces the \u escapes of non-ASCII letters in valid JSON by UTF-8, in place. The letters of a list
+ * are then composed like those of any other text. */
+static struct text decode_letters(struct text json)
+{
+    char *s = (char *)json.s;
+    size_t n = 0;
+    if (!memchr(s, '\\', json.n)) return json;
+    for (size_t i = 0; i < json.n; i++) {
+        char digits[5] = "0";
+        if (s[i] == '\\' && s[i + 1] == 'u') memcpy(digits, s + i + 2, 4);
+        uint32_t code = (uint32_t)strtoul(digits, NULL, 16);
+        if (code >= 0x80 && (code < 0xd800 || code >= 0xe000)) {
+            n += utf8_put(code, s + n);
+            i += 5;
+            continue;
+        }
+        if (s[i] == '\\') s[n++] = s[i++];
+        s[n++] = s[i];
+    }
+    return (struct text){s, n};
+}
+
 /* Reads the member whose name is j->name[0 .. n). */
 static enum status read_member(struct raw_json *j, struct jsonin *r, size_t n,
                                struct error *err)
@@ -102,7 +126,12 @@ static enum status read_member(struct raw_json *j, struct jsonin *r, size_t n,
             &j->cells, index,
             values_typed_number(j->cells.want.source->values, value, j->numbers[index]),
             (size_t)(value.s - j->line));
-    } else if (raw_lists_value(r, &value)) {
+    } else {
+        const struct values_cfg *values = j->cells.want.source->values;
+        bool list = jsonin_peek(r) == JSONIN_ARRAY || jsonin_peek(r) == JSONIN_OBJECT;
+        if (!raw_lists_value(r, &value)) return ST_OK;
+        if (list && values_normalized(values) && values->typed)
+            value = decode_letters(value);
         raw_cells_put(&j->cells, index, value, (size_t)(value.s - j->line));
     }
     return ST_OK;

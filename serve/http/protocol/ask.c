@@ -108,6 +108,16 @@ static bool coded_text(struct jsonin *r, struct text *out)
     return !r->why;
 }
 
+/* 9007199254740993.0 is an integer that no double can hold. */
+static bool drop_zero_fraction(struct text *digits)
+{
+    size_t n = digits->n;
+    while (digits->s[n - 1] == '0') n--;
+    if (digits->s[n - 1] != '.') return false;
+    digits->n = n - 1;
+    return true;
+}
+
 bool ask_scalar(struct jsonin *r, struct mtps_value *out)
 {
     struct jsonin_number number;
@@ -123,7 +133,9 @@ bool ask_scalar(struct jsonin *r, struct mtps_value *out)
         return true;
     case JSONIN_NUMBER:
         if (!jsonin_number(r, &number)) return false;
-        if (!number.whole)
+        if (!number.whole && fabs(number.real) >= 0x1p53 && drop_zero_fraction(&number.digits))
+            *out = (struct mtps_value){.kind = MTPS_TEXT, .n = number.digits.n, .u.text = number.digits.s};
+        else if (!number.whole)
             *out = ask_real(number.real);
         else if (number.fits)
             *out = mtps_integer(number.integer);

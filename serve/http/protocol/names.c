@@ -21,9 +21,22 @@ bool names_is_time(const struct names *n, struct text name)
     return text_set_find(&n->times, name) != SET_NONE;
 }
 
+bool names_is_object(const struct names *n, struct text name)
+{
+    return text_set_find(&n->outer, name) != SET_NONE;
+}
+
 static enum status add(struct text_set *set, const char *name, struct error *err)
 {
     return text_set_add(set, raw_text_of(name)) != SET_NONE ? ST_OK : mem_error(err, "input names", strlen(name));
+}
+
+static enum status add_input(struct names *n, const char *name, struct error *err)
+{
+    for (const char *dot = name; (dot = strchr(dot, '.')); dot++)
+        if (text_set_add(&n->outer, (struct text){name, (size_t)(dot - name)}) == SET_NONE)
+            return mem_error(err, "input names", strlen(name));
+    return add(&n->inputs, name, err);
 }
 
 /* A bundle does not say whether `event-time` was a column or an expression: both are taken. */
@@ -43,7 +56,7 @@ enum status names_open(struct names *n, const struct mtps_model *model, struct e
     *n = (struct names){.model = model, .n_inputs = mtps_n_inputs(model), .n_tasks = mtps_n_tasks(model)};
     const struct data_cfg *data = &model->settings->data;
     enum status st = ST_OK;
-    for (size_t i = 0; st == ST_OK && i < n->n_inputs; i++) st = add(&n->inputs, mtps_input(model, i)->name, err);
+    for (size_t i = 0; st == ST_OK && i < n->n_inputs; i++) st = add_input(n, mtps_input(model, i)->name, err);
     assert(st != ST_OK || n->inputs.n == n->n_inputs); /* names are distinct, so indices agree */
     for (size_t i = 0; st == ST_OK && i < data->n_counters; i++) st = add_times(n, &data->counters[i].time, err);
     if (st != ST_OK) names_close(n);
@@ -53,6 +66,7 @@ enum status names_open(struct names *n, const struct mtps_model *model, struct e
 void names_close(struct names *n)
 {
     text_set_close(&n->inputs);
+    text_set_close(&n->outer);
     text_set_close(&n->times);
 }
 

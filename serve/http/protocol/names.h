@@ -15,6 +15,7 @@ struct names {
     const struct mtps_model *model;
     size_t n_inputs, n_tasks;
     struct text_set inputs; /* numbered like the model's inputs */
+    struct text_set outer;  /* "a" and "a.b" for an input "a.b.c" */
     struct text_set times;  /* columns that the times of counters are read from */
 };
 
@@ -25,6 +26,8 @@ void names_close(struct names *n);
  * SIZE_MAX; requests that keep the model's order are not hashed. */
 size_t names_input(const struct names *n, struct text name, size_t after);
 size_t names_task(const struct names *n, struct text name);
+/* As in JSON Lines, the member "b" of a nested object "a" is the input "a.b". */
+bool names_is_object(const struct names *n, struct text name);
 /* A request may carry the time beside its counts. Unless it is an input, it is passed over. */
 bool names_is_time(const struct names *n, struct text name);
 

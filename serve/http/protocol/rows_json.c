@@ -110,31 +110,58 @@ static enum ask_status read_value(struct ask *a, size_t input, struct jsonin *r,
 
 /* ---- rows ---- */
 
-enum ask_status rows_json_row(struct ask *a, struct jsonin *r, struct mtps_value *values, struct error *err)
+struct row {
+    struct mtps_value *values;
+    uint64_t *seen; /* an input that is given twice would silently take the later value */
+    size_t last;    /* the input before this one */
+};
+
+/* The name of a member of the nested object `outer`; its s is NULL without memory. */
+static struct text inner_name(struct ask *a, struct text outer, struct text key)
 {
-    size_t n_inputs = a->names->n_inputs, input = SIZE_MAX;
-    struct text key;
-    /* An input that stands twice would silently take the later value. */
-    uint64_t *seen = pad_take(a->pad, n_inputs / 64 + 1, sizeof *seen);
-    if (!seen) return ask_no_memory(err);
-    memset(seen, 0, (n_inputs / 64 + 1) * sizeof *seen);
+    char *name = pad_take(a->pad, outer.n + 1 + key.n, 1);
+    if (!name) return (struct text){NULL, 0};
+    memcpy(name, outer.s, outer.n);
+    name[outer.n] = '.';
+    memcpy(name + outer.n + 1, key.s, key.n);
+    return (struct text){name, outer.n + 1 + key.n};
+}
+
+/* outer: the name of a nested object; empty for the row itself. */
+static enum ask_status read_members(struct ask *a, struct jsonin *r, struct row *row, struct text outer,
+                                    struct error *err)
+{
+    struct text name;
     jsonin_object(r);
-    while (jsonin_key(r, &key)) {
-        input = names_input(a->names, key, input);
-        if (input == SIZE_MAX && names_is_time(a->names, key)) {
+    while (jsonin_key(r, &name)) {
+        if (outer.n) name = inner_name(a, outer, name);
+        if (!name.s) return ask_no_memory(err);
+        size_t input = names_input(a->names, name, row->last);
+        if (input != SIZE_MAX) {
+            if (row->seen[input / 64] >> input % 64 & 1)
+                return ask_bad(err, "%s: is given twice", mtps_input(a->names->model, input)->name);
+            row->seen[input / 64] |= UINT64_C(1) << input % 64;
+            row->last = input;
+            ASK_TRY(read_value(a, input, r, &row->values[input], err));
+        } else if (names_is_time(a->names, name)) {
             jsonin_skip(r);
-            continue;
-        }
-        if (input == SIZE_MAX) {
-            names_unknown_input(a->names, key, err);
+        } else if (names_is_object(a->names, name) && jsonin_peek(r) == JSONIN_OBJECT) {
+            ASK_TRY(read_members(a, r, row, name, err));
+        } else if (!names_is_object(a->names, name) || !jsonin_passed_null(r)) {
+            names_unknown_input(a->names, name, err);
             return ASK_BAD;
         }
-        if (seen[input / 64] >> input % 64 & 1)
-            return ask_bad(err, "%s: is given twice", mtps_input(a->names->model, input)->name);
-        seen[input / 64] |= UINT64_C(1) << input % 64;
-        ASK_TRY(read_value(a, input, r, &values[input], err));
     }
     return r->why ? ask_not_json(r, err) : ASK_OK;
+}
+
+enum ask_status rows_json_row(struct ask *a, struct jsonin *r, struct mtps_value *values, struct error *err)
+{
+    size_t words = a->names->n_inputs / 64 + 1;
+    struct row row = {values, pad_take(a->pad, words, sizeof *row.seen), SIZE_MAX};
+    if (!row.seen) return ask_no_memory(err);
+    memset(row.seen, 0, words * sizeof *row.seen);
+    return read_members(a, r, &row, (struct text){NULL, 0}, err);
 }
 
 /* A model of one input takes its value without its name. */

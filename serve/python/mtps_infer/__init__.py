@@ -15,6 +15,7 @@ A row is a mapping from names of inputs to values:
     date, datetime "2026-01-05", "2026-01-05 10:30:00": the text that pandas writes into a file
     numpy, Arrow   scalars as the Python value that they hold, arrays as lists
     list, tuple    several of these
+    dict           weights by id; or nested inputs: {"user": {"age": 3}} gives "user.age"
     None           missing, like an absent name; so are NaN, pandas.NA and NaT
 
 Unknown names are an error. A table of pandas, polars or pyarrow is taken by its columns:
@@ -240,6 +241,7 @@ class Model:
         tasks = (lib.mtps_task(self._model, i).contents for i in range(lib.mtps_n_tasks(self._model)))
         self.tasks = [_text(t.name) for t in tasks]
         self._place = {name: i for i, name in enumerate(self.inputs)}
+        self._objects = {name[:i] for name in self.inputs for i, c in enumerate(name) if c == "."}  # "a" of "a.b"
         features = (lib.mtps_feature(self._model, i).contents for i in range(lib.mtps_n_features(self._model)))
         self._features = [(_text(f.name), f.width, f.is_weighted) for f in features]
         self._describe()
@@ -320,7 +322,7 @@ class Model:
             raise TypeError(f"score() takes a list of rows, not {type(rows).__name__}: score([row])")
         table = _columns(rows)
         for name, _ in table or ():
-            if name not in self._place:
+            if name not in self._place and name not in self._objects:
                 raise Error(_DATA, f"{name}: the model has no such input", "pass only the input columns: table[model.inputs]")
         rows = [] if table else list(rows)
         n_rows, n, keep = len(table[0][1]) if table else len(rows), len(self.inputs), []
@@ -328,6 +330,13 @@ class Model:
 
         def fill(row, name, value):
             place = self._place.get(name) if isinstance(name, str) else None
+            if place is None and isinstance(name, str) and name in self._objects:
+                members = _python(value)
+                if isinstance(members, Mapping):
+                    for inner, member in members.items():
+                        fill(row, f"{name}.{inner}", member)
+                if isinstance(members, Mapping) or _is_missing(members):
+                    return
             if place is None:
                 raise Error(_DATA, f"row {row}: {name}: the model has no such input", self._nearest(name), row=row)
             try:

@@ -1,3 +1,4 @@
+mtps_e2e(serve_values serve_values)
 mtps_e2e(serve_deltas serve_deltas)
 mtps_e2e(serve serve COST 25)
 mtps_e2e(serve_page serve_page)
