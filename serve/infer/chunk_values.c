@@ -43,9 +43,11 @@ static size_t between(const struct loaded_column *c)
 /* Files contain the shortest digits of such a double, which differ from the integer that it equals. */
 static struct text large_real(struct mtps_scorer *s, double v)
 {
-    struct text t = raw_text_of(number_print_real(v, s->digits + s->n_digits, NUMBER_TEXT));
+    char shortest[NUMBER_TEXT], whole[VALUES_ID];
+    struct text t = values_id(raw_text_of(number_print_real(v, shortest, sizeof shortest)), whole);
+    char *own = memcpy(s->digits + s->n_digits, t.s, t.n);
     s->n_digits += t.n;
-    return t;
+    return (struct text){own, t.n};
 }
 
 /* Text of a value that is no list; a number's is written into s->digits. */

@@ -1,6 +1,7 @@
 #include "serve/http/protocol/tensor.h"
 
 #include <errno.h>
+#include <float.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdarg.h>
@@ -10,6 +11,7 @@
 
 #include "common/math/half.h"
 #include "common/base/text/raw_text.h"
+#include "common/base/text/shortest.h"
 
 enum { SHOWN = 64 };
 
@@ -216,6 +218,15 @@ static double real(enum tensor_type type, const unsigned char *p)
     return (double)f;
 }
 
+/* A float32 means the shortest decimal that rounds to it, as in a Parquet file: 0.7, not 0.699999988.
+ * Clients that send JSON may print either. */
+static struct mtps_value real_element(enum tensor_type type, double v)
+{
+    bool narrow = (type == TENSOR_F32 || type == TENSOR_F16) && fabs(v) <= (double)FLT_MAX && (double)(float)v == v;
+    if (narrow && type == TENSOR_F16) narrow = (double)half_to_float(half_from_float((float)v)) == v;
+    return ask_real(narrow ? shortest_of(v, types[type].bytes).value : v);
+}
+
 static enum ask_status byte_element(struct tensor *t, struct mtps_value *out, struct error *err)
 {
     size_t bytes = types[t->type].bytes;
@@ -223,7 +234,7 @@ static enum ask_status byte_element(struct tensor *t, struct mtps_value *out, st
     const unsigned char *p = t->next;
     t->next += bytes;
     if (is_real(t)) {
-        *out = ask_real(real(t->type, p));
+        *out = real_element(t->type, real(t->type, p));
         return ASK_OK;
     }
     *out = whole(t, p, bytes);
@@ -293,6 +304,7 @@ static enum ask_status json_element(struct tensor *t, struct mtps_value *out, st
     case TENSOR_F32:
     case TENSOR_F64:
         fits = kind == JSONIN_NUMBER;
+        if (out->kind == MTPS_REAL) *out = real_element(t->type, out->u.real);
         break;
     case TENSOR_BOOL:
         fits = kind == JSONIN_BOOL || (kind == JSONIN_NUMBER && in_range(t, out));

@@ -240,7 +240,7 @@ static void binary_tensors_are_read(void **state)
     serve_sample_is(f, 1, "item", "i2");
     serve_sample_is(f, 0, "tags", "a");
     serve_sample_is(f, 1, "tags", "|bcd");
-    serve_sample_is(f, 1, "price", "r0.10000000149011612");
+    assert_true(serve_sample_value(f, 1, "price")->u.real == 0.1);
     serve_sample_is(f, 0, "age", "r2.5");
     serve_sample_is(f, 0, "color", "18446744073709551615");
     serve_sample_is(f, 1, "color", "i5");
@@ -271,6 +271,9 @@ static void short_floats_and_padded_texts_are_read(void **state)
     serve_sample_is(f, 0, "tags", "a|b");
     serve_sample_is(f, 1, "tags", "c");
     serve_sample_is(f, 2, "tags", "");
+    taken(f, T("price", "[2]", "FP32", "[0.699999988079071, 0.123456789012]"));
+    assert_true(serve_sample_value(f, 0, "price")->u.real == 0.7);
+    assert_true(serve_sample_value(f, 1, "price")->u.real == 0.123456789012);
     taken(f, T("price", "[2]", "FP16", "[1.5, 2]"));
     serve_sample_is(f, 0, "price", "r1.5");
 }
