@@ -8,11 +8,11 @@ add_custom_command(OUTPUT ${parquet_c}
 mtps_library(raw
   SOURCES
     ${parquet_c} raw.c raw_bad.c raw_chunks.c raw_columns.c raw_files.c raw_missing_column.c raw_names.c
-    raw_offsets.c raw_path.c raw_reader.c raw_tables.c schema_check.c
+    raw_offsets.c raw_path.c raw_range.c raw_reader.c raw_tables.c schema_check.c
     convert/raw_command.c convert/raw_convert.c convert/raw_convert_parallel.c convert/raw_items.c
     convert/raw_parquet.c
-    format/delta_log.c format/raw_cells.c format/raw_csv.c format/raw_json.c format/raw_lists.c format/raw_slot.c
-    format/raw_sparse.c format/raw_split.c
+    format/delta_log.c format/raw_boundary.c format/raw_cells.c format/raw_csv.c format/raw_json.c format/raw_lists.c format/raw_slot.c
+    format/raw_sparse.c format/raw_split.c format/raw_text_rows.c
     io/source_archive.c io/source_compress.c io/source_decode.c io/source_file.c io/source_foreign.c
     io/source_guard.c io/source_gzip.c io/source_hash.c io/source_lines.c io/source_readahead.c
     join/counter_warnings.c join/list_stats.c join/raw_counters.c join/raw_join.c join/records.c

@@ -1,6 +1,7 @@
 /* Main rows and side tables put together. */
 #include "data/raw/raw.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -9,6 +10,7 @@
 #include "common/base/text/raw_text.h"
 #include "data/raw/join/raw_counters.h"
 #include "data/raw/join/raw_join.h"
+#include "data/raw/raw_range.h"
 #include "data/raw/raw_reader.h"
 
 /* One join of an open raw. */
@@ -236,8 +238,6 @@ enum status raw_open(const struct data_cfg *data, const struct source_cfg *sourc
         raw_close(r);
         return st;
     }
-    r->row.fields = r->fields;
-    r->row.side = r->side;
     *out = r;
     return ST_OK;
 }
@@ -247,10 +247,7 @@ enum status raw_open(const struct data_cfg *data, const struct source_cfg *sourc
 static enum status copy_plan(struct raw *to, const struct raw *from, struct error *err)
 {
     TRY(allocate(to, err));
-    to->n_main = from->n_main;
     memcpy(to->columns, from->columns, from->n * sizeof *from->columns);
-    memcpy(to->names, from->names, from->n_main * sizeof *from->names);
-    memcpy(to->missing, from->missing, from->n_main * sizeof *from->missing);
     to->counted.table = from->counted.table;
     to->counted.n = from->counted.n;
     for (size_t j = 0; j < from->data->n_joins; j++) {
@@ -275,22 +272,33 @@ enum status raw_share(const struct raw *r, const struct source_cfg *source, stru
     v->n = r->n;
     v->shared = true;
     enum status st = copy_plan(v, r, err);
-    if (st == ST_OK) {
-        struct raw_wanted wanted = {.source = source,
-                                    .slot = &r->data->slot,
-                                    .names = v->names,
-                                    .missing = v->missing,
-                                    .n = v->n_main};
-        st = raw_reader_open_pieces(&wanted, bad, &v->main, err);
-    }
+    (void)source;
+    if (st == ST_OK) st = raw_reader_share(r->main, bad, &v->main, err);
     if (st != ST_OK) {
         raw_close(v);
         return st;
     }
-    v->row.fields = v->fields;
-    v->row.side = v->side;
     *out = v;
     return ST_OK;
+}
+
+enum status raw_take_range(struct raw *r, const char *path, const struct raw_range *range,
+                           struct error *err)
+{
+    assert(r->shared);
+    assert(!r->counted.n || !range->begin); /* counters are found by the line in the file */
+    r->rejected = false;
+    return raw_reader_take(r->main, path, range, err);
+}
+
+double raw_range_done(const struct raw *r)
+{
+    return raw_reader_done(r->main);
+}
+
+enum status raw_range_finish(struct raw *r, struct raw_range_end *out, struct error *err)
+{
+    return raw_reader_finish(r->main, out, err);
 }
 
 enum status raw_take(struct raw *r, const struct raw_chunk *piece, struct error *err)
@@ -307,7 +315,7 @@ size_t raw_cut(const struct raw *r, uint64_t *line)
 enum status raw_add_ignored(struct raw *r, const struct raw *other, struct error *err)
 {
     const struct raw_slot *from = raw_reader_slot(other->main);
-    return from ? raw_reader_add_ignored(r->main, from, err) : ST_OK;
+    return from ? raw_slot_add_ignored(raw_reader_slot(r->main), from, err) : ST_OK;
 }
 
 /* ---- rows ---- */
@@ -350,11 +358,13 @@ static enum status next_main(struct raw *r, bool *got, struct error *err)
     for (;;) {
         TRY(raw_reader_next(r->main, got, err));
         if (!*got) return ST_OK;
-        r->row.file = raw_reader_file(r->main);
-        r->row.line = raw_reader_line(r->main);
+        r->row = *raw_reader_row(r->main);
+        r->row.fields = r->fields;
+        r->row.side = r->side;
         if (c->n) TRY(raw_counters_get(c->table, &c->place, &r->row, &c->row, err));
         if (!c->row.fault) return ST_OK;
-        bad_rows_add(r->bad, r->row.file, r->row.line, 0, c->row.fault, (struct text){0});
+        bad_rows_add_after(r->bad, r->row.file, r->row.offset, r->row.line, 0, c->row.fault,
+                           (struct text){0});
         TRY(bad_rows_check(r->bad, false, err));
     }
 }
@@ -385,7 +395,8 @@ void raw_reject(struct raw *r, size_t column, const char *why)
     r->bad->n_good--;
     r->rejected = true;
     if (column == SIZE_MAX) {
-        bad_rows_add(r->bad, r->row.file, r->row.line, 0, why, (struct text){0});
+        bad_rows_add_after(r->bad, r->row.file, r->row.offset, r->row.line, 0, why,
+                           (struct text){0});
         return;
     }
     const struct raw_field *field = &r->fields[column];
@@ -403,7 +414,7 @@ void raw_reject(struct raw *r, size_t column, const char *why)
                  (unsigned long long)side_line);
         why = text;
     }
-    bad_rows_add(r->bad, r->row.file, line, at, why, value);
+    bad_rows_add_after(r->bad, r->row.file, r->row.offset, line, at, why, value);
 }
 
 int raw_column_owner(const struct raw *r, size_t column)

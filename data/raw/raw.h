@@ -31,6 +31,12 @@ struct bad_rows {
     bool max_is_share;
     size_t n_shown;
     char shown[BAD_ROWS_SHOWN][512]; /* "file:line:column: why: 'text'" */
+    /* For a row whose line in the file is not known yet: its line in its range, and the
+     * characters of `shown` that bad_rows_place() replaces. Otherwise zeros. */
+    struct bad_row_line {
+        uint64_t line;
+        uint32_t begin, end;
+    } relative[BAD_ROWS_SHOWN];
 };
 void bad_rows_init(struct bad_rows *b, const struct data_cfg *cfg);
 /* For predictions, which have a line for every row: a share in the configuration is raised to
@@ -40,6 +46,12 @@ void bad_rows_allow_half(struct bad_rows *b);
  * excerpt.s NULL = there is none. */
 void bad_rows_add(struct bad_rows *b, const char *file, uint64_t line, uint64_t column,
                   const char *why, struct text excerpt);
+/* The same for a line that counts from this byte offset of the file (raw_range.h). */
+void bad_rows_add_after(struct bad_rows *b, const char *file, uint64_t offset, uint64_t line,
+                        uint64_t column, const char *why, struct text excerpt);
+/* Completes the locations of a range's bad rows, before they are joined: the range starts at
+ * this line of its file. With 0 the line is not known, and they keep the range's byte offset. */
+void bad_rows_place(struct bad_rows *b, uint64_t first_line);
 /* ST_DATA when over the limit: an absolute limit at once, a share only when
  * `at_end` (or when it cannot be met any more). */
 enum status bad_rows_check(const struct bad_rows *b, bool at_end,
@@ -50,11 +62,14 @@ enum status bad_rows_check(const struct bad_rows *b, bool at_end,
 enum status bad_rows_join(struct bad_rows *b, const struct bad_rows *more,
                           struct error *err) MUST_USE;
 
+struct raw_range;
 struct raw_row {
     const struct raw_field *fields; /* [n_columns], in the order asked for */
     const uint32_t *side; /* [n_joins] row of the side table, RAW_NO_MATCH on a miss */
     const char *file;
-    uint64_t line; /* of the row's first line */
+    const struct raw_range *range; /* that is being read (raw_range.h) */
+    uint64_t line;   /* of the row's first line, counted from ... */
+    uint64_t offset; /* ... this byte of the file, which is 0 in its first range */
 };
 enum { RAW_NO_MATCH = UINT32_MAX };
 
@@ -113,7 +128,7 @@ size_t raw_side_rows(const struct raw *r, size_t join);
 bool raw_reads_side(const struct raw *r, size_t join);
 
 /* Another reader of the same rows, for another thread, over the side tables of r, which must
- * outlive it. It reads pieces (raw_chunks.h) instead of files: after raw_take() raw_next()
+ * outlive it. It reads the ranges that it is given (raw_range.h), or pieces (raw_chunks.h) instead of files: after raw_take() raw_next()
  * gives the rows of one, then raw_cut() the bytes at its end that belong in front of the next
  * piece, with their line number. bad: a ledger of its own. */
 struct raw_chunk;

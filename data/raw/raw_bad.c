@@ -22,17 +22,42 @@ void bad_rows_allow_half(struct bad_rows *b)
 void bad_rows_add(struct bad_rows *b, const char *file, uint64_t line, uint64_t column,
                   const char *why, struct text excerpt)
 {
+    bad_rows_add_after(b, file, 0, line, column, why, excerpt);
+}
+
+void bad_rows_add_after(struct bad_rows *b, const char *file, uint64_t offset, uint64_t line,
+                        uint64_t column, const char *why, struct text excerpt)
+{
     if (!b->n_bad++) b->n_before = b->n_good;
     if (b->n_shown == BAD_ROWS_SHOWN) return;
     char place[32] = "", text[4 * EXCERPT_COLUMNS + 8] = "";
     if (column) snprintf(place, sizeof place, ":%llu", (unsigned long long)column);
     if (excerpt.s) raw_text_print(excerpt, EXCERPT_COLUMNS, text, sizeof text);
-    char *out = b->shown[b->n_shown++];
+    char *out = b->shown[b->n_shown], from[48] = "";
+    if (offset) snprintf(from, sizeof from, " (from byte %llu)", (unsigned long long)offset);
     /* A very long path is cut at its front, the telling end stays. */
-    size_t n = strlen(file), keep = 180;
-    snprintf(out, sizeof b->shown[0], "%s:%llu%s: %s%s%s%s",
-             n > keep ? file + n - keep : file, (unsigned long long)line, place, why,
+    size_t n = strlen(file), keep = n < 180 ? n : 180;
+    int end = snprintf(out, sizeof b->shown[0], "%s%s:%llu", file + n - keep, from,
+                       (unsigned long long)line);
+    snprintf(out + end, sizeof b->shown[0] - (size_t)end, "%s: %s%s%s%s", place, why,
              excerpt.s ? ": '" : "", text, excerpt.s ? "'" : "");
+    if (offset) b->relative[b->n_shown] = (struct bad_row_line){line, (uint32_t)keep, (uint32_t)end};
+    b->n_shown++;
+}
+
+void bad_rows_place(struct bad_rows *b, uint64_t first_line)
+{
+    for (size_t i = 0; first_line && i < b->n_shown; i++) {
+        const struct bad_row_line at = b->relative[i];
+        char text[sizeof b->shown[0]];
+        /* The ledger may come from a file. */
+        if (!at.end || at.end > strnlen(b->shown[i], sizeof text - 1)) continue;
+        memcpy(text, b->shown[i], sizeof text);
+        text[sizeof text - 1] = '\0';
+        snprintf(b->shown[i], sizeof text, "%.*s:%llu%s", (int)at.begin, text,
+                 (unsigned long long)(first_line + at.line - 1), text + at.end);
+        b->relative[i] = (struct bad_row_line){0};
+    }
 }
 
 enum status bad_rows_join(struct bad_rows *b, const struct bad_rows *more, struct error *err)

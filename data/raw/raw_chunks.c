@@ -265,7 +265,7 @@ static enum status open_file(struct raw_chunks *p, size_t i, struct error *err)
         return error_set(err, ST_NOINPUT, "%s: %s", path, strerror(errno));
     TRY(source_file_open(path, p->form.source.encoding, &f->file, err));
     if (path != p->files[i]) source_file_unguard(f->file); /* converted text */
-    enum status st = f->hash ? source_file_hash(f->file, err) : ST_OK;
+    enum status st = f->hash ? source_file_hash(f->file, UINT64_MAX, err) : ST_OK;
     if (!whole) st = source_file_range(f->file, begin, end, err);
     if (st == ST_OK && p->n_ahead && source_file_is_packed(f->file))
         st = source_readahead_start(f->file, &f->ahead, err);

@@ -169,6 +169,20 @@ enum status raw_path_split(const struct raw_wanted *want, const char *const *fil
     return st;
 }
 
+enum status raw_path_share(const struct raw_path_columns *p,
+                           struct raw_path_columns **out, struct error *err)
+{
+    *out = NULL;
+    if (!p) return ST_OK;
+    TRY(create(&p->want, out, err));
+    struct raw_path_columns *copy = *out;
+    memcpy(copy->index, p->index, p->want.n * sizeof *p->index);
+    for (size_t i = 0; i < p->want.n; i++)
+        if (p->index[i] == SIZE_MAX)
+            ARENA_ARRAY(&copy->arena, copy->values[i], RAW_PATH_TEXT);
+    return arena_status(&copy->arena, "partition columns", err);
+}
+
 void raw_path_begin(struct raw_path_columns *p, const char *file)
 {
     for (size_t i = 0; i < p->want.n; i++) {

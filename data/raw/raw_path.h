@@ -23,6 +23,9 @@ struct raw_path_columns;
 enum status raw_path_split(const struct raw_wanted *want, const char *const *files,
                            size_t n, struct raw_wanted *parser,
                            struct raw_path_columns **out, struct error *err) MUST_USE;
+/* Copies p, which may be NULL, for another thread. p must outlive the copy. */
+enum status raw_path_share(const struct raw_path_columns *p,
+                           struct raw_path_columns **out, struct error *err) MUST_USE;
 void raw_path_close(struct raw_path_columns *p);
 /* Sets the file of the following rows. */
 void raw_path_begin(struct raw_path_columns *p, const char *file);

@@ -1,17 +1,19 @@
 /* Rows of the files of one source, one after another, as wanted columns; joins
  * are not its business (raw.h puts both together). Bad rows go to the ledger.
  *
- *   raw_reader   files, ledger, lines
- *     raw_csv      a record of csv or tsv -> fields
- *     raw_slot     a line of slot text    -> fields
- *     raw_json     a line of JSON         -> fields
- *     raw_sparse   a line of libsvm, ...  -> fields */
+ *   raw_reader       files, partition columns
+ *     raw_text_rows    a range of a text file (raw_kind.h): lines, ledger
+ *       raw_csv          a record of csv or tsv -> fields
+ *       raw_slot         a line of slot text    -> fields
+ *       raw_json         a line of JSON         -> fields
+ *       raw_sparse       a line of libsvm, ...  -> fields */
 #ifndef MTPS_DATA_RAW_READER_H
 #define MTPS_DATA_RAW_READER_H
 
 #include "data/raw/raw.h"
 #include "data/raw/raw_names.h"
 #include "data/raw/raw_chunks.h"
+#include "data/raw/format/raw_split.h"
 #include "data/raw/io/source_lines.h"
 
 /* What is wrong with a record. */
@@ -40,8 +42,8 @@ struct raw_csv;
 enum status raw_csv_create(const struct raw_wanted *want, struct raw_csv **out,
                            struct error *err) MUST_USE;
 void raw_csv_destroy(struct raw_csv *c);
-/* Start a file: read its header line, if the source has one, and find the wanted
- * columns. *kind LINE_OK, or why there are no rows. */
+/* Start a file, after its skip_lines: read its header line, if the source has one, and find the
+ * wanted columns. *kind LINE_OK, or why there are no rows. */
 enum status raw_csv_begin(struct raw_csv *c, const char *path, struct source_lines *lines,
                           enum source_line *kind, struct text *record,
                           struct error *err) MUST_USE;
@@ -57,6 +59,10 @@ enum status raw_csv_parse(struct raw_csv *c, struct source_lines *lines,
 /* What is known of the first good row: a column that holds a number there, SIZE_MAX: none. */
 void raw_csv_set_number(struct raw_csv *c, bool has_row, size_t number);
 size_t raw_csv_number(const struct raw_csv *c);
+/* Supposes that the next line begins inside a quoted cell, and reads to the end of its record,
+ * but not much more than `limit` bytes. *end is SPLIT_OPEN if it does not end there. */
+enum status raw_csv_skip_quoted(struct raw_csv *c, struct source_lines *lines, size_t limit,
+                                enum raw_split_end *end, struct error *err) MUST_USE;
 const struct raw_field *raw_csv_fields(const struct raw_csv *c);
 size_t raw_csv_offset(const struct raw_csv *c, size_t column);
 
@@ -112,9 +118,16 @@ size_t raw_sparse_offset(const struct raw_sparse *s, size_t column);
 struct raw_reader;
 enum status raw_reader_open(const struct raw_wanted *want, struct bad_rows *bad,
                             struct raw_reader **out, struct error *err) MUST_USE;
-/* One that reads pieces in place of the files: those it is given, each to its end. */
-enum status raw_reader_open_pieces(const struct raw_wanted *want, struct bad_rows *bad,
-                                   struct raw_reader **out, struct error *err) MUST_USE;
+/* Makes a reader for another thread, which reads the ranges that it is given instead of the
+ * files. r must outlive it. The next three are as in raw_range.h. */
+enum status raw_reader_share(const struct raw_reader *r, struct bad_rows *bad,
+                             struct raw_reader **out, struct error *err) MUST_USE;
+enum status raw_reader_take(struct raw_reader *r, const char *path,
+                            const struct raw_range *range, struct error *err) MUST_USE;
+double raw_reader_done(const struct raw_reader *r);
+struct raw_range_end;
+enum status raw_reader_finish(struct raw_reader *r, struct raw_range_end *out,
+                              struct error *err) MUST_USE;
 /* piece is borrowed; its text is changed where cells have doubled quotes. */
 enum status raw_reader_piece(struct raw_reader *r, const struct raw_chunk *piece,
                              struct error *err) MUST_USE;
@@ -131,6 +144,7 @@ enum status raw_reader_names(const struct raw_wanted *want, struct raw_names *ou
                              struct error *err) MUST_USE;
 
 /* Of the row just read. */
+const struct raw_row *raw_reader_row(const struct raw_reader *r); /* without `side` */
 const struct raw_field *raw_reader_fields(const struct raw_reader *r);
 const char *raw_reader_file(const struct raw_reader *r);
 uint64_t raw_reader_line(const struct raw_reader *r);
@@ -140,8 +154,5 @@ void raw_reader_place(const struct raw_reader *r, size_t i, uint64_t *line,
 
 void raw_reader_progress(const struct raw_reader *r, uint64_t *done, uint64_t *total);
 struct raw_slot *raw_reader_slot(const struct raw_reader *r); /* NULL for csv */
-/* r reads slot text too. */
-enum status raw_reader_add_ignored(struct raw_reader *r, const struct raw_slot *other,
-                                   struct error *err) MUST_USE;
 
 #endif

@@ -51,7 +51,7 @@ static enum status open_lines(const char *path, const char *name, enum encoding 
                               struct source_lines **out, struct error *err)
 {
     TRY(source_lines_open(path, encoding, out, err));
-    if (path != name) source_lines_unguard(*out); /* converted text */
+    if (path != name) source_file_unguard(source_lines_file(*out)); /* converted text */
     return ST_OK;
 }
 

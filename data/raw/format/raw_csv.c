@@ -424,6 +424,20 @@ enum status raw_csv_parse(struct raw_csv *c, struct source_lines *lines,
     return ST_OK;
 }
 
+enum status raw_csv_skip_quoted(struct raw_csv *c, struct source_lines *lines, size_t limit,
+                                enum raw_split_end *end, struct error *err)
+{
+    enum source_line kind;
+    struct text record;
+    TRY(source_lines_next(lines, &kind, &record, err));
+    *end = kind == LINE_OK ? raw_split_inside(&c->split, record) : SPLIT_OPEN;
+    while (*end == SPLIT_OPEN && kind == LINE_OK && record.n < limit) {
+        TRY(source_lines_extend(lines, &kind, &record, err));
+        if (kind == LINE_OK) *end = raw_split_more(&c->split, record);
+    }
+    return ST_OK;
+}
+
 void raw_csv_set_number(struct raw_csv *c, bool has_row, size_t number)
 {
     c->has_row = has_row;

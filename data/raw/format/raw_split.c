@@ -173,6 +173,14 @@ enum raw_split_end raw_split_more(struct raw_split *s, struct text record)
     return end == SPLIT_DONE ? split_from(s, record, next) : end;
 }
 
+enum raw_split_end raw_split_inside(struct raw_split *s, struct text rest)
+{
+    s->n = s->at = 0;
+    s->open = (struct raw_cell){0};
+    s->quoted = true;
+    return raw_split_more(s, rest);
+}
+
 /* The character that stands behind a backslash, or what it means there. */
 static char escaped(char c)
 {

@@ -45,6 +45,8 @@ enum raw_split_end {
 enum raw_split_end raw_split(struct raw_split *s, struct text record);
 /* record: the same one, longer. */
 enum raw_split_end raw_split_more(struct raw_split *s, struct text record);
+/* Splits a text that starts inside a quoted cell. */
+enum raw_split_end raw_split_inside(struct raw_split *s, struct text rest);
 
 /* Text of a cell, trimmed if asked for; doubled quotes are made single in place. */
 struct text raw_split_text(const struct raw_split *s, struct raw_cell *cell,

@@ -25,6 +25,7 @@ struct source_file {
     struct source_decode *decode; /* of other encodings, NULL: none needed */
     bool ended;
     struct source_hashing hashing; /* chunk NULL: nobody asks */
+    uint64_t hash_begin, hash_end;
     bool cr; /* lines end with "\r" alone, as on old Macs */
 };
 
@@ -93,8 +94,11 @@ static enum status read_plain(struct source_file *f, char *to, size_t capacity, 
     while (got < 0 && errno == EINTR);
     if (got < 0) return error_set(err, ST_IO, "%s: %s", f->path, strerror(errno));
     *n = (size_t)got;
+    if (f->hashing.chunk && f->bytes_in < f->hash_end) {
+        uint64_t left = f->hash_end - f->bytes_in;
+        source_hashing_add(&f->hashing, to, left < *n ? (size_t)left : *n);
+    }
     f->bytes_in += *n;
-    if (f->hashing.chunk) source_hashing_add(&f->hashing, to, *n);
     return ST_OK;
 }
 
@@ -223,7 +227,7 @@ static enum status read_text(struct source_file *f, char *to, size_t capacity, s
 static enum status hash_bytes_at(struct source_file *f, uint64_t from, uint64_t end, uint64_t *at,
                                  struct error *err)
 {
-    char block[16 * 1024];
+    char block[64 * 1024];
     for (*at = from; *at < end;) {
         size_t n = end - *at < sizeof block ? (size_t)(end - *at) : sizeof block;
         ssize_t got = pread(f->fd, block, n, (off_t)*at);
@@ -236,9 +240,11 @@ static enum status hash_bytes_at(struct source_file *f, uint64_t from, uint64_t 
     return ST_OK;
 }
 
-enum status source_file_hash(struct source_file *f, struct error *err)
+enum status source_file_hash(struct source_file *f, uint64_t end, struct error *err)
 {
     uint64_t at;
+    f->hash_begin = f->bytes_in;
+    f->hash_end = end;
     if (!source_hashing_begin(&f->hashing)) return mem_error(err, f->path, SOURCE_HASH_CHUNK);
     if (!f->archive) return ST_OK;
     /* The decoder has begun to read. */
@@ -252,7 +258,7 @@ enum status source_file_hashed(struct source_file *f, struct source_hash *hash, 
                                struct error *err)
 {
     /* What stands behind a compressed stream, or behind damage. */
-    TRY(hash_bytes_at(f, f->hashing.bytes, UINT64_MAX, bytes, err));
+    TRY(hash_bytes_at(f, f->hash_begin + f->hashing.bytes, f->hash_end, bytes, err));
     *hash = source_hashing_end(&f->hashing);
     return f->unguarded ? ST_OK : source_guard_check(&f->guard, f->path, err);
 }
@@ -268,6 +274,33 @@ enum status source_file_range(struct source_file *f, uint64_t begin, uint64_t en
     f->most = end - begin;
     if (lseek(f->fd, (off_t)begin, SEEK_SET) >= 0) return ST_OK;
     return error_set(err, ST_IO, "%s: %s", f->path, strerror(errno));
+}
+
+enum status source_file_seek(struct source_file *f, uint64_t offset, struct error *err)
+{
+    f->bytes_in = offset;
+    if (lseek(f->fd, (off_t)offset, SEEK_SET) >= 0) return ST_OK;
+    return error_set(err, ST_IO, "%s: %s", f->path, strerror(errno));
+}
+
+static bool is_continuation(char c)
+{
+    return (c & 0xc0) == 0x80;
+}
+
+uint64_t source_file_length_on_disk(const struct source_file *f, const char *end, size_t n)
+{
+    uint64_t length = n;
+    for (const char *at = end - n; f->latin1 && at < end; at++) length -= is_continuation(*at);
+    return length;
+}
+
+size_t source_file_length_as_text(const struct source_file *f, const char *end, uint64_t n)
+{
+    if (!f->latin1) return (size_t)n;
+    const char *at = end;
+    while (n) n -= !is_continuation(*--at);
+    return (size_t)(end - at);
 }
 
 bool source_file_is_packed(const struct source_file *f)

@@ -28,9 +28,10 @@ void source_file_unguard(struct source_file *f);
 enum status source_file_read(struct source_file *f, char *to, size_t capacity, size_t *n,
                              const char **damage, struct error *err) MUST_USE;
 
-/* Before the first read: hash the bytes of the file itself as they are read. Then, when nothing more
- * is wanted of its text: the hash of all of them, and how many there are. */
-enum status source_file_hash(struct source_file *f, struct error *err) MUST_USE;
+/* Hashes the bytes of the file itself as they are read, up to the offset `end` or the end of the
+ * file. Call the first before any read or right after a seek. The second reads what is still
+ * missing, and gives the hash and the offset at which it ends. */
+enum status source_file_hash(struct source_file *f, uint64_t end, struct error *err) MUST_USE;
 enum status source_file_hashed(struct source_file *f, struct source_hash *hash, uint64_t *bytes,
                                struct error *err) MUST_USE;
 
@@ -39,9 +40,15 @@ bool source_file_can_seek(const struct source_file *f);
 /* Before the first read of such a file: only its bytes [begin, end) are read. */
 enum status source_file_range(struct source_file *f, uint64_t begin, uint64_t end,
                               struct error *err) MUST_USE;
+/* Continues reading such a file at the start of a line. */
+enum status source_file_seek(struct source_file *f, uint64_t offset, struct error *err) MUST_USE;
+/* Converts between the length of the last bytes read from such a file, which end at `end` as
+ * text, and their length in the file. */
+uint64_t source_file_length_on_disk(const struct source_file *f, const char *end, size_t n);
+size_t source_file_length_as_text(const struct source_file *f, const char *end, uint64_t n);
 
 bool source_file_is_packed(const struct source_file *f);
-/* Bytes of the file itself read so far. */
+/* The offset in the file itself up to which it has been read. */
 uint64_t source_file_bytes_in(const struct source_file *f);
 
 #endif

@@ -3,15 +3,16 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "data/raw/io/source_file.h"
+#include "data/raw/io/source_readahead.h"
 
 /* Room for the longest record behind another one not looked at yet: a refill
  * that moves the rest to the front always has space for a large read. */
 enum { CAPACITY = 5 * SOURCE_LINE_MAX / 2, EXCERPT = 128 };
-enum { READ_AT_ONCE = 256 * 1024 }; /* stays in the cache until it is parsed */
+enum { READ_AT_ONCE = READAHEAD_BLOCK }; /* stays in the cache until it is parsed */
 
 struct source_lines {
     struct source_file *file; /* NULL: a text in memory, all of it in the buffer */
+    struct source_readahead *ahead; /* reads the file; NULL: this thread does */
     char *buffer;      /* [CAPACITY], or the text */
     size_t begin;      /* of the record */
     size_t end;        /* of the record's text, its last line end not included */
@@ -20,6 +21,10 @@ struct source_lines {
     size_t filled;     /* bytes in the buffer */
     uint64_t line;     /* number of the record's first line */
     uint64_t n_more;   /* further lines in the record */
+    uint64_t stop_offset; /* in the file: no record starts there or later */
+    size_t stop;          /* the same in the buffer; SIZE_MAX until it has been read */
+    size_t progress_at;   /* in the buffer: the position of the last refill ... */
+    double progress;      /* ... and source_lines_progress() there */
     bool eof;
     bool goes_on; /* behind the text in memory */
     const char *damage;
@@ -32,6 +37,8 @@ enum status source_lines_open(const char *path, enum encoding encoding, struct s
 {
     struct source_lines *l = mem_zeroed(1, sizeof *l);
     if (!l) return mem_error(err, "line reader", sizeof *l);
+    l->stop_offset = UINT64_MAX;
+    l->stop = SIZE_MAX;
     enum status st = source_file_open(path, encoding, &l->file, err);
     if (st == ST_OK) {
         l->buffer = mem_alloc(CAPACITY);
@@ -59,6 +66,7 @@ void source_lines_set(struct source_lines *l, const struct source_lines_text *te
     *l = (struct source_lines){.buffer = text->bytes,
                                .filled = text->n,
                                .line = text->line - 1,
+                               .stop = SIZE_MAX,
                                .eof = true,
                                .goes_on = !text->last,
                                .damage = text->damage};
@@ -67,20 +75,38 @@ void source_lines_set(struct source_lines *l, const struct source_lines_text *te
 void source_lines_close(struct source_lines *l)
 {
     if (!l) return;
+    source_readahead_stop(l->ahead);
     if (l->file) mem_free(l->buffer);
     source_file_close(l->file);
     mem_free(l);
 }
 
-void source_lines_unguard(struct source_lines *l)
+struct source_file *source_lines_file(const struct source_lines *l)
 {
-    source_file_unguard(l->file);
+    return l->file;
+}
+
+enum status source_lines_read_ahead(struct source_lines *l, struct error *err)
+{
+    return source_file_is_packed(l->file) ? source_readahead_start(l->file, &l->ahead, err) : ST_OK;
+}
+
+static enum status read_more(struct source_lines *l, size_t *n, struct error *err)
+{
+    char *to = l->buffer + l->filled;
+    if (!l->ahead) return source_file_read(l->file, to, READ_AT_ONCE, n, &l->damage, err);
+    TRY(source_readahead_read(l->ahead, to, n, &l->damage, err));
+    if (*n) return ST_OK;
+    source_readahead_stop(l->ahead);
+    l->ahead = NULL;
+    return ST_OK;
 }
 
 /* Move what is still needed to the front and read behind it. */
 static enum status fill(struct source_lines *l, struct error *err)
 {
     size_t gone = l->begin;
+    l->progress = source_lines_progress(l);
     if (gone) {
         memmove(l->buffer, l->buffer + gone, l->filled - gone);
         l->begin = 0;
@@ -88,12 +114,17 @@ static enum status fill(struct source_lines *l, struct error *err)
         l->first_next -= gone;
         l->next -= gone;
         l->filled -= gone;
+        if (l->stop != SIZE_MAX) l->stop = l->stop > gone ? l->stop - gone : 0;
     }
-    size_t n = 0, room = CAPACITY - l->filled;
-    if (room > READ_AT_ONCE) room = READ_AT_ONCE;
-    TRY(source_file_read(l->file, l->buffer + l->filled, room, &n, &l->damage, err));
+    size_t n = 0;
+    l->progress_at = l->next;
+    TRY(read_more(l, &n, err));
     l->filled += n;
     if (n == 0) l->eof = true;
+    uint64_t offset = source_lines_bytes_in(l);
+    if (l->stop == SIZE_MAX && offset >= l->stop_offset)
+        l->stop = l->filled - source_file_length_as_text(l->file, l->buffer + l->filled,
+                                                         offset - l->stop_offset);
     return ST_OK;
 }
 
@@ -149,6 +180,11 @@ enum status source_lines_next(struct source_lines *l, enum source_line *kind,
     l->line += 1 + l->n_more;
     l->n_more = 0;
     l->begin = l->next;
+    if (l->begin >= l->stop) {
+        l->line--;
+        *kind = LINE_END;
+        return ST_OK;
+    }
     size_t stop = l->begin;
     bool found;
     TRY(find_end(l, &stop, &found, err));
@@ -165,6 +201,7 @@ enum status source_lines_next(struct source_lines *l, enum source_line *kind,
         *kind = l->damage_told ? LINE_END : LINE_DAMAGED;
         l->damage_told = true;
     } else if (partial && l->begin == l->filled) {
+        l->line--;
         *kind = LINE_END;
     }
     return ST_OK;
@@ -215,5 +252,46 @@ const char *source_lines_damage(const struct source_lines *l)
 
 uint64_t source_lines_bytes_in(const struct source_lines *l)
 {
+    if (l->ahead) return source_readahead_bytes_in(l->ahead);
     return l->file ? source_file_bytes_in(l->file) : 0;
+}
+
+/* The bytes that have been read are spread evenly over the text that they gave. */
+double source_lines_progress(const struct source_lines *l)
+{
+    if (l->next <= l->progress_at) return l->progress;
+    double share = (double)(l->next - l->progress_at) / (double)(l->filled - l->progress_at);
+    return l->progress + share * ((double)source_lines_bytes_in(l) - l->progress);
+}
+
+/* ---- parts of a file ---- */
+
+enum status source_lines_can_seek(struct source_lines *l, bool *can, struct error *err)
+{
+    /* The first block tells the encoding and the kind of line ends. */
+    if (source_file_can_seek(l->file) && !source_file_bytes_in(l->file)) TRY(fill(l, err));
+    *can = source_file_can_seek(l->file);
+    return ST_OK;
+}
+
+uint64_t source_lines_offset(const struct source_lines *l)
+{
+    return source_file_bytes_in(l->file) -
+           source_file_length_on_disk(l->file, l->buffer + l->filled, l->filled - l->next);
+}
+
+uint64_t source_lines_count(const struct source_lines *l)
+{
+    return l->line + l->n_more;
+}
+
+enum status source_lines_seek(struct source_lines *l, uint64_t begin, uint64_t end,
+                              struct error *err)
+{
+    *l = (struct source_lines){.file = l->file,
+                               .buffer = l->buffer,
+                               .stop_offset = end,
+                               .stop = begin < end ? SIZE_MAX : 0,
+                               .progress = (double)begin};
+    return source_file_seek(l->file, begin, err);
 }

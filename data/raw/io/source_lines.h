@@ -15,6 +15,7 @@
 #include "common/base/status.h"
 #include "common/config/settings.h"
 #include "common/base/text/text.h"
+#include "data/raw/io/source_file.h"
 
 enum { SOURCE_LINE_MAX = 1 << 20 }; /* bytes of the longest accepted record */
 
@@ -31,8 +32,6 @@ struct source_lines;
 enum status source_lines_open(const char *path, enum encoding encoding, struct source_lines **out,
                               struct error *err) MUST_USE;
 void source_lines_close(struct source_lines *l);
-/* See source_file_unguard(). */
-void source_lines_unguard(struct source_lines *l);
 
 /* Lines of text in memory, of a part of a file that ends behind a line: first of nothing, then
  * of each text that is set. The text is borrowed and may be written to; damage as of
@@ -69,5 +68,27 @@ size_t source_lines_left(const struct source_lines *l);
 /* Why the stream is damaged; NULL when it is not. */
 const char *source_lines_damage(const struct source_lines *l);
 uint64_t source_lines_bytes_in(const struct source_lines *l);
+
+/* The open file, for its hash. It must not be read. */
+struct source_file *source_lines_file(const struct source_lines *l);
+/* Decompresses a compressed file on another thread, which ends with the last line. Call it
+ * before the first line. */
+enum status source_lines_read_ahead(struct source_lines *l, struct error *err) MUST_USE;
+/* Estimates the offset in the file itself after the record just given. It never decreases, and
+ * depends only on the file. */
+double source_lines_progress(const struct source_lines *l);
+
+/* ---- parts of a file ---- */
+
+/* Tells whether the file can be read from any line on, which the functions below require. */
+enum status source_lines_can_seek(struct source_lines *l, bool *can, struct error *err) MUST_USE;
+/* The offset in the file after the record just given. */
+uint64_t source_lines_offset(const struct source_lines *l);
+/* The number of lines up to there. */
+uint64_t source_lines_count(const struct source_lines *l);
+/* Continues at the offset `begin` with line 1. No record starts at or after `end`, but an earlier
+ * one may be extended beyond it. */
+enum status source_lines_seek(struct source_lines *l, uint64_t begin, uint64_t end,
+                              struct error *err) MUST_USE;
 
 #endif

@@ -3,16 +3,16 @@
 
 #include <assert.h>
 #include <pthread.h>
-#include <stdatomic.h>
 #include <string.h>
 
 #include "common/base/mem.h"
 
-enum { N_BLOCKS = 16 };
+enum { N_BLOCKS = 4 };
 
 /* The outcome of one read, which the consumer gets with its bytes. */
 struct read_result {
     size_t n;
+    uint64_t bytes_in;
     const char *damage;
     enum status st;
     struct error why;
@@ -23,8 +23,8 @@ struct source_readahead {
     char *bytes; /* [N_BLOCKS, READAHEAD_BLOCK] */
     struct read_result blocks[N_BLOCKS];
     uint64_t produced,
-        consumed; /* counts of blocks; modulo N_BLOCKS they index the ring */
-    _Atomic uint64_t bytes_in;
+        consumed;      /* counts of blocks; modulo N_BLOCKS they index the ring */
+    uint64_t bytes_in; /* of the last block that was consumed */
     bool stop;
     pthread_t thread;
     pthread_mutex_t lock; /* guards produced, consumed and stop */
@@ -45,7 +45,7 @@ static void *reader_main(void *arg)
         *b = (struct read_result){0};
         b->st = source_file_read(a->file, a->bytes + i * READAHEAD_BLOCK, READAHEAD_BLOCK,
                                  &b->n, &b->damage, &b->why);
-        atomic_store(&a->bytes_in, source_file_bytes_in(a->file));
+        b->bytes_in = source_file_bytes_in(a->file);
         last = b->st != ST_OK || !b->n;
         pthread_mutex_lock(&a->lock);
         a->produced++;
@@ -90,6 +90,7 @@ enum status source_readahead_read(struct source_readahead *a, char *to, size_t *
     pthread_mutex_unlock(&a->lock);
     const struct read_result *b = &a->blocks[i];
     *n = b->n;
+    a->bytes_in = b->bytes_in;
     if (b->damage) *damage = b->damage;
     if (b->st != ST_OK) {
         if (err) *err = b->why;
@@ -106,7 +107,7 @@ enum status source_readahead_read(struct source_readahead *a, char *to, size_t *
 
 uint64_t source_readahead_bytes_in(const struct source_readahead *a)
 {
-    return atomic_load(&a->bytes_in);
+    return a->bytes_in;
 }
 
 void source_readahead_stop(struct source_readahead *a)

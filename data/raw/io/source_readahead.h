@@ -1,4 +1,4 @@
-/* Reads and decompresses a file on its own thread, up to 4 MiB ahead of the consumer. */
+/* Reads and decompresses a file on its own thread, up to 1 MiB ahead of the consumer. */
 #ifndef MTPS_DATA_RAW_IO_SOURCE_READAHEAD_H
 #define MTPS_DATA_RAW_IO_SOURCE_READAHEAD_H
 
@@ -14,7 +14,7 @@ enum status source_readahead_start(struct source_file *file,
 /* Like source_file_read() with a capacity of READAHEAD_BLOCK bytes. */
 enum status source_readahead_read(struct source_readahead *a, char *to, size_t *n,
                                   const char **damage, struct error *err) MUST_USE;
-/* Returns the number of compressed bytes read so far. */
+/* Returns the number of compressed bytes from which the text read so far came. */
 uint64_t source_readahead_bytes_in(const struct source_readahead *a);
 /* Joins the thread and frees everything. Accepts NULL. */
 void source_readahead_stop(struct source_readahead *a);

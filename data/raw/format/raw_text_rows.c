@@ -1,0 +1,554 @@
+/* Reads the lines of a range, passes them to the format's parser, and reports bad rows. */
+#include "data/raw/format/raw_text_rows.h"
+
+#include <assert.h>
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/compiler.h"
+#include "common/base/mem.h"
+#include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
+#include "data/raw/format/raw_boundary.h"
+#include "data/raw/io/source_decode.h"
+#include "data/raw/io/source_guard.h"
+
+enum {
+    NAMES_FROM_ROWS = 10000,   /* rows that give the columns of a format without header */
+    MAX_EXPANSION = 8,         /* of a typical compressed file */
+    READ_AHEAD_FROM = 64 << 10 /* a smaller compressed file is not worth a thread */
+};
+
+/* The first row of the source. It shows the csv parser which column holds numbers. */
+struct first_row {
+    bool exists;
+    size_t file, number;
+    uint64_t offset, line; /* offset: after it, in a file that can be split */
+};
+
+struct text_rows {
+    struct raw_kind_spec spec;
+    const struct source_cfg *source;
+    struct raw_csv *csv; /* one of these four is set */
+    struct raw_slot *slot;
+    struct raw_json *json;
+    struct raw_sparse *sparse;
+    struct first_row first;
+
+    /* The current range. */
+    const char *path;
+    const struct raw_converted *converted; /* NULL: the file itself is read */
+    struct source_guard guard;
+    struct source_lines *lines;
+    bool whole, ended;
+    struct raw_bounds bounds; /* 0 and the size on disk for a whole file */
+    uint64_t offset;          /* from which its lines count */
+    uint64_t lines_before;    /* of the header, unless `lines` has counted them */
+    struct text record;
+
+    const char *began;
+    size_t cut;
+    uint64_t cut_line;
+};
+
+static bool is_whole(const struct raw_range *range)
+{
+    return range->end == UINT64_MAX;
+}
+
+/* ---- ranges ---- */
+
+static enum status look_at_start(const struct raw_form *form, const char *path,
+                                 bool *packed, bool *can_seek, struct error *err)
+{
+    struct source_lines *lines;
+    TRY(source_lines_open(path, form->source.encoding, &lines, err));
+    *packed = source_file_is_packed(source_lines_file(lines));
+    enum status st = source_lines_can_seek(lines, can_seek, err);
+    source_lines_close(lines);
+    return st;
+}
+
+static enum status split(const struct raw_form *form, const char *path,
+                         const struct raw_range *whole, uint64_t range_bytes,
+                         struct raw_range_list *out, struct error *err)
+{
+    struct raw_range range = *whole;
+    if (form->parquet || raw_range_is_converted(form->rows) || whole->one_process)
+        return raw_range_list_add(out, &range, err);
+    bool small = whole->bytes <= range_bytes / MAX_EXPANSION;
+    bool packed = false, can_seek = false;
+    if (!small) TRY(look_at_start(form, path, &packed, &can_seek, err));
+    uint64_t n = (whole->bytes + range_bytes / 2) / range_bytes;
+    range.bounded = small || can_seek || (!packed && n <= 1);
+    if (!can_seek || n <= 1) return raw_range_list_add(out, &range, err);
+    for (uint64_t i = 0; i < n; i++) {
+        range.begin = i * range_bytes;
+        range.end = i + 1 < n ? range.begin + range_bytes : whole->bytes;
+        range.bytes = range.end - range.begin;
+        TRY(raw_range_list_add(out, &range, err));
+    }
+    return ST_OK;
+}
+
+/* A quote in the last record makes the parser look ahead by up to one record. */
+static uint64_t hash_end(const struct raw_bounds *bounds)
+{
+    return (bounds->end > bounds->begin ? bounds->end : bounds->begin) + SOURCE_LINE_MAX +
+           1;
+}
+
+/* bounds is NULL for a whole file. */
+static enum status end_hash(struct source_file *file, const struct raw_bounds *bounds,
+                            struct source_hash *out, struct error *err)
+{
+    uint64_t end;
+    TRY(source_file_hashed(file, out, &end, err));
+    if (bounds) source_hash_add(out, &bounds->header, sizeof bounds->header);
+    return ST_OK;
+}
+
+static enum status hash_file(struct source_file *file, const struct raw_bounds *bounds,
+                             struct source_hash *out, struct error *err)
+{
+    if (bounds) TRY(source_file_seek(file, bounds->begin, err));
+    TRY(source_file_hash(file, bounds ? hash_end(bounds) : UINT64_MAX, err));
+    return end_hash(file, bounds, out, err);
+}
+
+static enum status hash(const struct raw_form *form, const char *path,
+                        const struct raw_range *range, struct source_hash *out,
+                        struct error *err)
+{
+    const struct raw_converted *converted;
+    struct source_file *file;
+    struct raw_bounds bounds;
+    TRY(raw_convert_find(form, path, &converted, err));
+    if (converted) {
+        *out = converted->hash;
+        return ST_OK;
+    }
+    TRY(source_file_open(path, form->source.encoding, &file, err));
+    bool whole = is_whole(range);
+    enum status st =
+        whole ? ST_OK : raw_boundary_find(&form->source, path, range, &bounds, err);
+    if (st == ST_OK) st = hash_file(file, whole ? NULL : &bounds, out, err);
+    source_file_close(file);
+    return st;
+}
+
+/* ---- bad rows ---- */
+
+static uint64_t line_number(const struct text_rows *r)
+{
+    return r->lines_before + source_lines_number(r->lines);
+}
+
+/* Gives the line and column of an offset into the record. */
+static void locate_offset(const struct text_rows *r, size_t offset, uint64_t *line,
+                          uint64_t *column)
+{
+    *line = line_number(r);
+    size_t start = 0;
+    for (size_t i = 0; i < offset && i < r->record.n; i++) {
+        if (r->record.s[i] != '\n') continue;
+        start = i + 1;
+        ++*line;
+    }
+    *column = offset - start + 1;
+}
+
+static enum status add_bad(struct text_rows *r, const struct raw_fault *fault,
+                           struct error *err)
+{
+    uint64_t line = line_number(r), column = 0;
+    if (fault->offset != SIZE_MAX) locate_offset(r, fault->offset, &line, &column);
+    bad_rows_add_after(r->spec.bad, r->path, r->offset, line, column, fault->why,
+                       fault->excerpt);
+    return bad_rows_check(r->spec.bad, false, err);
+}
+
+/* No limit of bad rows covers this: any number of rows is lost, and earlier ones may be
+ * wrong. */
+static enum status damaged(const struct text_rows *r, struct error *err)
+{
+    error_set(err, ST_DATA, "%s: the compressed file is truncated or corrupt: %s",
+              r->path, source_lines_damage(r->lines));
+    return error_hint(err, ST_DATA,
+                      "copy or create the file again, or remove it from the input");
+}
+
+/* ---- starting a range ---- */
+
+static void close_lines(struct text_rows *r)
+{
+    source_lines_close(r->lines);
+    r->lines = NULL;
+    r->ended = true;
+    r->offset = r->lines_before = 0;
+}
+
+static enum status open_lines(struct text_rows *r, const char *path, struct error *err)
+{
+    close_lines(r);
+    r->path = path;
+    TRY(raw_convert_find(r->spec.form, path, &r->converted, err));
+    if (r->converted) path = r->converted->path;
+    TRY(source_guard_take(path, &r->guard, err));
+    TRY(source_lines_open(path, r->source->encoding, &r->lines, err));
+    if (r->converted) source_file_unguard(source_lines_file(r->lines));
+    r->bounds = (struct raw_bounds){.end = r->guard.bytes};
+    return ST_OK;
+}
+
+/* The range has ended if the file ends before its header. */
+static enum status read_header(struct text_rows *r, bool report, struct error *err)
+{
+    enum source_line kind;
+    struct raw_fault fault;
+    TRY(raw_boundary_header(r->source, r->path, r->lines, r->csv, &kind, &r->record,
+                            err));
+    if (kind == LINE_DAMAGED) return damaged(r, err);
+    r->ended = kind != LINE_OK;
+    if (report && !r->ended && r->csv && raw_csv_header_fault(r->csv, &fault))
+        return add_bad(r, &fault, err);
+    return ST_OK;
+}
+
+static enum status start_whole(struct text_rows *r, struct error *err)
+{
+    if (r->spec.by_range && !r->converted)
+        TRY(source_file_hash(source_lines_file(r->lines), UINT64_MAX, err));
+    if (r->spec.by_range && r->guard.bytes >= READ_AHEAD_FROM)
+        TRY(source_lines_read_ahead(r->lines, err));
+    return read_header(r, true, err);
+}
+
+static enum status start_part(struct text_rows *r, const struct raw_range *range,
+                              struct error *err)
+{
+    bool can_seek;
+    TRY(source_lines_can_seek(r->lines, &can_seek, err));
+    if (!can_seek || r->guard.bytes < range->end) return source_guard_error(r->path, err);
+    TRY(read_header(r, range->begin == 0, err));
+    TRY(raw_boundary_find(r->source, r->path, range, &r->bounds, err));
+    r->offset = range->begin ? r->bounds.begin : 0;
+    r->lines_before = range->begin ? 0 : r->bounds.header_lines;
+    TRY(source_lines_seek(r->lines, r->bounds.begin, r->bounds.end, err));
+    return source_file_hash(source_lines_file(r->lines), hash_end(&r->bounds), err);
+}
+
+/* The path is compared too, because the range may come from another list of files. */
+static bool is_after_first_row(const struct text_rows *r, const struct raw_range *range)
+{
+    const struct first_row *first = &r->first;
+    if (!first->exists) return false;
+    if (range->file > first->file || strcmp(r->path, r->spec.files[range->file]) != 0)
+        return true;
+    return range->file == first->file && range->begin && r->bounds.begin >= first->offset;
+}
+
+static enum status take(void *self, const char *path, const struct raw_range *range,
+                        struct error *err)
+{
+    struct text_rows *r = self;
+    r->whole = is_whole(range);
+    enum status st = open_lines(r, path, err);
+    if (st == ST_OK) st = r->whole ? start_whole(r, err) : start_part(r, range, err);
+    if (st != ST_OK) close_lines(r);
+    if (st == ST_OK && r->csv && r->spec.by_range)
+        raw_csv_set_number(r->csv, is_after_first_row(r, range), r->first.number);
+    return st;
+}
+
+/* ---- rows ---- */
+
+/* Unless values are normalized, bytes that are not UTF-8 are an id like any other. */
+static bool is_text(const struct text_rows *r, struct text t)
+{
+    if (!values_normalized(r->source->values)) return true;
+    return raw_text_is_ascii(t) || raw_text_is_utf8(t);
+}
+
+static void describe_encoding(struct text record, struct raw_fault *fault)
+{
+    struct text rest = record;
+    for (size_t n; (n = raw_text_character(rest)); rest.n -= n) rest.s += n;
+    snprintf(fault->why, sizeof fault->why,
+             "the line is not valid UTF-8: set data.encoding (probably %s)",
+             source_decode_guess(record));
+    fault->offset = (size_t)(rest.s - record.s);
+    fault->excerpt = record;
+}
+
+static enum status parse(struct text_rows *r, enum raw_parsed *parsed, struct error *err)
+{
+    struct raw_fault fault;
+    const char *zero = memchr(r->record.s, '\0', r->record.n);
+    if (UNLIKELY(!is_text(r, r->record))) {
+        *parsed = PARSED_BAD;
+        describe_encoding(r->record, &fault);
+    } else if (zero) {
+        *parsed = PARSED_BAD;
+        snprintf(fault.why, sizeof fault.why,
+                 "the line contains a zero byte (binary data)");
+        fault.offset = (size_t)(zero - r->record.s);
+        fault.excerpt = r->record;
+    } else if (r->csv) {
+        TRY(raw_csv_parse(r->csv, r->lines, &r->record, parsed, &fault, err));
+    } else if (r->json) {
+        TRY(raw_json_parse(r->json, r->record, parsed, &fault, err));
+    } else if (r->sparse) {
+        TRY(raw_sparse_parse(r->sparse, r->record, parsed, &fault, err));
+    } else {
+        TRY(raw_slot_parse(r->slot, r->record, parsed, &fault, err));
+    }
+    return *parsed == PARSED_BAD ? add_bad(r, &fault, err) : ST_OK;
+}
+
+static const struct raw_field *fields_of(const struct text_rows *r)
+{
+    if (r->csv) return raw_csv_fields(r->csv);
+    if (r->json) return raw_json_fields(r->json);
+    return r->sparse ? raw_sparse_fields(r->sparse) : raw_slot_fields(r->slot);
+}
+
+static enum status add_long_line(struct text_rows *r, struct error *err)
+{
+    const struct raw_fault fault = {
+        .offset = SIZE_MAX, .excerpt = r->record, .why = "the line is longer than 1 MiB"};
+    return add_bad(r, &fault, err);
+}
+
+static enum status next(void *self, struct raw_row *row, struct error *err)
+{
+    struct text_rows *r = self;
+    enum raw_parsed parsed = PARSED_BLANK;
+    row->fields = NULL;
+    while (parsed != PARSED_ROW) {
+        enum source_line kind;
+        if (r->ended) return ST_OK;
+        TRY(source_lines_next(r->lines, &kind, &r->record, err));
+        if (kind == LINE_OK)
+            TRY(parse(r, &parsed, err));
+        else if (kind == LINE_TOO_LONG)
+            TRY(add_long_line(r, err));
+        else if (kind == LINE_DAMAGED)
+            return damaged(r, err);
+        else
+            r->ended = true;
+        if (parsed == PARSED_CUT) {
+            r->cut = source_lines_left(r->lines);
+            r->cut_line = source_lines_number(r->lines);
+            r->ended = true;
+        }
+    }
+    row->fields = fields_of(r);
+    row->line = line_number(r);
+    row->offset = r->offset;
+    return ST_OK;
+}
+
+static void locate(const void *self, size_t i, uint64_t *line, uint64_t *column)
+{
+    const struct text_rows *r = self;
+    *line = line_number(r);
+    *column = 0;
+    if (!r->csv && fields_of(r)[i].n == 0) return;
+    size_t offset = r->json     ? raw_json_offset(r->json, i)
+                    : r->sparse ? raw_sparse_offset(r->sparse, i)
+                    : r->csv    ? raw_csv_offset(r->csv, i)
+                                : raw_slot_offset(r->slot, i);
+    locate_offset(r, offset, line, column);
+}
+
+static double done(const void *self)
+{
+    const struct text_rows *r = self;
+    if (r->ended || r->bounds.end <= r->bounds.begin) return 1;
+    double bytes = source_lines_progress(r->lines) - (double)r->bounds.begin;
+    return fmin(1, bytes / (double)(r->bounds.end - r->bounds.begin));
+}
+
+static enum status finish(void *self, struct raw_range_end *out, struct error *err)
+{
+    struct text_rows *r = self;
+    assert(r->lines && r->ended);
+    *out = (struct raw_range_end){.lines = r->lines_before + source_lines_count(r->lines),
+                                  .cut = !r->whole &&
+                                         source_lines_offset(r->lines) != r->bounds.end};
+    if (r->converted) {
+        out->hash = r->converted->hash;
+    } else {
+        TRY(end_hash(source_lines_file(r->lines), r->whole ? NULL : &r->bounds,
+                     &out->hash, err));
+        TRY(source_guard_check(&r->guard, r->path, err));
+    }
+    close_lines(r);
+    return ST_OK;
+}
+
+/* ---- column names ---- */
+
+static enum status header_names(struct text_rows *r, struct raw_names *out,
+                                struct error *err)
+{
+    for (size_t i = 0; i < r->spec.n_files; i++) {
+        TRY(open_lines(r, r->spec.files[i], err));
+        TRY(read_header(r, false, err));
+        if (!r->ended) return raw_csv_names(r->csv, out, err);
+    }
+    return error_set(err, ST_NOINPUT,
+                     "%s: the file is empty, but a header line is expected",
+                     r->spec.files[0]);
+}
+
+/* Reads up to n rows from the start of the source. *file is that of the last one. */
+static enum status read_start(struct text_rows *r, size_t n, size_t *file,
+                              struct error *err)
+{
+    for (*file = 0; *file < r->spec.n_files; ++*file) {
+        const struct raw_range whole = {.file = *file, .end = UINT64_MAX};
+        struct raw_row row;
+        TRY(take(r, r->spec.files[*file], &whole, err));
+        do TRY(next(r, &row, err));
+        while (row.fields && --n);
+        if (!n) break;
+    }
+    return ST_OK;
+}
+
+/* Listed names come first, whether or not these rows have them. The parser collects the
+ * others. */
+static enum status names(void *self, struct raw_names *out, struct error *err)
+{
+    struct text_rows *r = self;
+    if (r->csv) return header_names(r, out, err);
+    const struct list_cfg *fixed =
+        r->slot ? &r->spec.want->slot->fixed : &r->source->columns;
+    const char *const *listed = fixed->v;
+    size_t n = fixed->n, index;
+    if (r->sparse) listed = raw_sparse_plain(r->source, &n);
+    for (size_t i = 0; i < n; i++)
+        TRY(raw_names_add(out, raw_text_of(listed[i]), &index, err));
+    return read_start(r, NAMES_FROM_ROWS, &index, err);
+}
+
+/* ---- instances ---- */
+
+static enum status find_first_row(struct text_rows *r, struct error *err)
+{
+    struct first_row *first = &r->first;
+    bool can_seek;
+    TRY(read_start(r, 1, &first->file, err));
+    first->exists = first->file < r->spec.n_files;
+    if (!first->exists) return ST_OK;
+    first->number = raw_csv_number(r->csv);
+    first->line = line_number(r);
+    TRY(source_lines_can_seek(r->lines, &can_seek, err));
+    if (can_seek) first->offset = source_lines_offset(r->lines);
+    return ST_OK;
+}
+
+static enum status create_csv(struct text_rows *r, struct error *err)
+{
+    const struct raw_kind_spec spec = r->spec;
+    struct bad_rows ignored = {.max = INFINITY};
+    TRY(raw_csv_create(spec.want, &r->csv, err));
+    if (!spec.by_range) return ST_OK;
+    r->spec.bad = &ignored;
+    r->spec.by_range = false;
+    enum status st = find_first_row(r, err);
+    r->spec = spec;
+    close_lines(r);
+    return st;
+}
+
+static enum status create(const struct raw_kind_spec *spec, void **self,
+                          struct error *err)
+{
+    const struct raw_wanted *want = spec->want;
+    struct text_rows *r = *self = mem_zeroed(1, sizeof *r);
+    if (!r) return mem_error(err, "raw reader", sizeof *r);
+    r->spec = *spec;
+    r->source = want->source;
+    r->ended = true;
+    enum source_format format = r->source->format;
+    if (!source_names_values(format)) return create_csv(r, err);
+    return format == SOURCE_SLOT    ? raw_slot_create(want, &r->slot, err)
+           : format == SOURCE_JSONL ? raw_json_create(want, &r->json, err)
+                                    : raw_sparse_create(want, &r->sparse, err);
+}
+
+static void destroy(void *self)
+{
+    struct text_rows *r = self;
+    close_lines(r);
+    raw_csv_destroy(r->csv);
+    raw_slot_destroy(r->slot);
+    raw_json_destroy(r->json);
+    raw_sparse_destroy(r->sparse);
+    mem_free(r);
+}
+
+struct raw_slot *raw_text_rows_slot(void *self)
+{
+    return ((struct text_rows *)self)->slot;
+}
+
+/* ---- pieces ---- */
+
+enum status raw_text_rows_piece(void *self, const struct raw_chunk *piece,
+                                struct error *err)
+{
+    struct text_rows *r = self;
+    const struct source_lines_text text = {.bytes = piece->bytes,
+                                           .n = piece->n,
+                                           .line = piece->line,
+                                           .last = piece->last,
+                                           .damage =
+                                               piece->damage[0] ? piece->damage : NULL};
+    r->cut = 0;
+    if (r->csv && !piece->first && r->began != piece->path) {
+        TRY(open_lines(r, piece->path, err));
+        TRY(read_header(r, false, err));
+        if (r->ended) return source_guard_error(piece->path, err);
+    }
+    close_lines(r);
+    r->began = r->path = piece->path;
+    if (r->csv) {
+        const struct first_row *f = &r->first;
+        bool behind = f->exists && (piece->file > f->file ||
+                                    (piece->file == f->file && piece->line > f->line));
+        raw_csv_set_number(r->csv, behind, f->number);
+    }
+    TRY(source_lines_in_memory(&r->lines, err));
+    source_lines_set(r->lines, &text);
+    r->ended = false;
+    if (!piece->first) return ST_OK;
+    TRY(read_header(r, true, err));
+    if (!r->ended || piece->last) return ST_OK;
+    /* The rows begin in a later piece. */
+    r->cut = piece->n;
+    r->cut_line = piece->line;
+    return ST_OK;
+}
+
+size_t raw_text_rows_cut(const void *self, uint64_t *line)
+{
+    const struct text_rows *r = self;
+    *line = r->cut_line;
+    return r->cut;
+}
+
+const struct raw_kind raw_text_kind = {.split = split,
+                                       .hash = hash,
+                                       .create = create,
+                                       .destroy = destroy,
+                                       .names = names,
+                                       .take = take,
+                                       .next = next,
+                                       .locate = locate,
+                                       .done = done,
+                                       .finish = finish};

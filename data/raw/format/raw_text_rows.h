@@ -1,0 +1,18 @@
+/* Text files as a kind of file: csv, tsv, slot text, JSON Lines and the sparse formats,
+ * compressed or not, and whatever is converted to them. */
+#ifndef MTPS_DATA_RAW_FORMAT_RAW_TEXT_ROWS_H
+#define MTPS_DATA_RAW_FORMAT_RAW_TEXT_ROWS_H
+
+#include "data/raw/raw_kind.h"
+
+extern const struct raw_kind raw_text_kind;
+
+/* Returns the parser of an instance that reads slot text, or NULL. */
+struct raw_slot *raw_text_rows_slot(void *self);
+
+/* As raw_reader_piece() and raw_reader_cut(). */
+enum status raw_text_rows_piece(void *self, const struct raw_chunk *piece,
+                                struct error *err) MUST_USE;
+size_t raw_text_rows_cut(const void *self, uint64_t *line);
+
+#endif

@@ -1,0 +1,61 @@
+/* Ranges of raw files: the units in which threads and workers share the reading of a
+ * source. A range is a whole file, a byte range of a large uncompressed text file, or
+ * consecutive row groups of a Parquet file. Every row belongs to exactly one range, and
+ * a range can be read without reading the ranges before it. */
+#ifndef MTPS_DATA_RAW_RAW_RANGE_H
+#define MTPS_DATA_RAW_RAW_RANGE_H
+
+#include "data/raw/io/source_hash.h"
+#include "data/raw/raw.h"
+
+/* Plain data, which may be sent to other workers. */
+struct raw_range {
+    uint64_t file;       /* index into the source's files */
+    uint64_t begin, end; /* bytes or row groups; 0 and UINT64_MAX for a whole file */
+    uint64_t bytes;      /* on disk */
+    bool bounded;     /* its text is no larger than about the size that was asked for */
+    bool one_process; /* only the listing process can read it, as with standard input */
+};
+
+struct raw_ranges {
+    const char **files; /* [n_files] as raw_expand() gives them */
+    size_t n_files;
+    struct raw_range *v; /* [n] in the order of the rows; at least one for each file */
+    size_t n;
+};
+/* Splits the files into ranges of about range_bytes; with 0 that is a 32nd of each file,
+ * but 4 to 128 MiB. A file's ranges depend on nothing but that file and range_bytes. Only
+ * the first bytes or the footer of large files are read, and nothing is converted. */
+enum status raw_ranges_list(const struct source_cfg *source, uint64_t range_bytes,
+                            struct raw_ranges *out, struct error *err) MUST_USE;
+void raw_ranges_close(struct raw_ranges *r);
+
+/* Makes a reader from raw_share() give the rows of a range. It may be left unfinished,
+ * and any thread may continue it. Bad rows go to the reader's ledger, with line numbers
+ * that count from the range's start (bad_rows_place() in raw.h). path is borrowed. */
+enum status raw_take_range(struct raw *r, const char *path, const struct raw_range *range,
+                           struct error *err) MUST_USE;
+/* The part of the range that the rows so far stand for, from 0 to 1. It is an estimate for
+ * compressed files, but the same on every machine and in every run. */
+double raw_range_done(const struct raw *r);
+
+struct raw_range_end {
+    struct source_hash hash; /* of all bytes that decided its rows, the header included */
+    uint64_t lines;          /* in the range; rows for Parquet */
+    /* A quoted cell continues after the range's end, so the next range began inside it.
+     * The file must then be read as one range. */
+    bool cut;
+};
+/* Ends a range after raw_next() has given its last row. ST_NOINPUT if the file has changed
+ * since the range was taken. */
+enum status raw_range_finish(struct raw *r, struct raw_range_end *out,
+                             struct error *err) MUST_USE;
+/* Gives the same hash without parsing. */
+enum status raw_range_hash(const struct source_cfg *source, const char *path,
+                           const struct raw_range *range, struct source_hash *out,
+                           struct error *err) MUST_USE;
+/* Whether the range's rows depend on more than its file, as with data.command. Then the
+ * file's size and time do not tell whether its hash has changed. */
+bool raw_range_is_converted(const struct source_cfg *source);
+
+#endif
