@@ -83,9 +83,20 @@ struct importing {
     struct table_csv rows;
 };
 
+/* Ids are read as the base's training read them. */
+static enum status read_rows(struct importing *g, struct ckpt *base, struct error *err)
+{
+    struct settings *s = NULL;
+    if (base) TRY(settings_parse(ckpt_meta(base)->config, ckpt_path(base), NULL, 0, &s, err));
+    enum status st = table_csv_read(g->args->csv, s ? &s->data.values : NULL, &g->rows, err);
+    settings_destroy(s);
+    return st;
+}
+
 static enum status import_into(void *arg, struct ckpt *base, struct error *err)
 {
-    const struct importing *g = arg;
+    struct importing *g = arg;
+    if (!g->rows.dim) TRY(read_rows(g, base, err)); /* once, also if the base is replaced */
     const struct ckpt_import spec = {g->args->table, &g->rows, base, g->args->output, MTPS_BUILD_ID};
     char *path;
     TRY(ckpt_import(&spec, &path, err));
@@ -103,7 +114,6 @@ enum status ckpt_table_import(const struct ckpt_table_args *a, struct error *err
     if (!is_name(a->table)) return error_set(err, ST_USAGE,
                                              "--table: '%s' is not a valid name: use 1 to 255 "
                                              "characters, without '/' or control characters", a->table);
-    TRY(table_csv_read(a->csv, &g.rows, err));
     enum status st = a->path ? ckpt_use(a->path, cli_warn, import_into, &g, err) : import_into(&g, NULL, err);
     table_csv_close(&g.rows);
     return st;

@@ -70,7 +70,8 @@ static bool other_items(const struct items_cfg *a, const struct items_cfg *b,
                         const char *column)
 {
     return makes(a, column) && makes(b, column) &&
-           !(same_text(a->of, b->of) && same_text(list_of(a, column), list_of(b, column)));
+           !(same_text(a->of, b->of) &&
+             same_text(list_of(a, column), list_of(b, column)));
 }
 
 /* Two columns with one name. A column that moves between the main files, a side table and
@@ -80,9 +81,11 @@ static const char *other_column(const struct schema *a, size_t i, const struct s
 {
     const struct schema_column *x = &a->plan->columns[i], *y = &b->plan->columns[j];
     const struct data_cfg *da = &a->settings->data, *db = &b->settings->data;
-    const struct counter_cfg *ca = find_counter(a, x->name), *cb = find_counter(b, y->name);
+    const struct counter_cfg *ca = find_counter(a, x->name),
+                             *cb = find_counter(b, y->name);
     if (ca && cb && !same_counter(ca, cb)) return "data.counters";
-    if (other_items(&da->train.items, &db->train.items, x->name)) return "data.train.items";
+    if (other_items(&da->train.items, &db->train.items, x->name))
+        return "data.train.items";
     if (x->owner < 0 || y->owner < 0) return NULL;
     const struct join_cfg *ja = &da->joins[x->owner], *jb = &db->joins[y->owner];
     bool same = same_text(ja->key.text, jb->key.text) &&
@@ -94,7 +97,8 @@ static const char *other_column(const struct schema *a, size_t i, const struct s
 
 static bool other_date_order(const struct schema *a, const struct schema *b)
 {
-    enum date_order x = a->settings->data.values.dates, y = b->settings->data.values.dates;
+    enum date_order x = a->settings->data.values.dates,
+                    y = b->settings->data.values.dates;
     return x != y && x != DATES_OPEN && y != DATES_OPEN;
 }
 
@@ -183,8 +187,11 @@ const char *schema_other_reading(const struct schema *a, const struct schema *b)
     if (x->values.reading != y->values.reading) return "data.values";
     if (x->values.reading == READ_NORMALIZED && x->values.hex_ids != y->values.hex_ids)
         return "data.hex_ids";
+    if (x->values.reading == READ_NORMALIZED && x->values.typed != y->values.typed)
+        return "data.typed_values";
     if (x->values.decimal != y->values.decimal) return "data.decimal";
     if (x->values.dates != y->values.dates) return "data.dates";
-    if (!same_list(&x->train.missing, &y->train.missing, same_text)) return "data.missing";
+    if (!same_list(&x->train.missing, &y->train.missing, same_text))
+        return "data.missing";
     return x->train.trim != y->train.trim ? "data.trim" : NULL;
 }

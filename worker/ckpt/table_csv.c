@@ -8,6 +8,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
+#include "data/feature/values/values.h"
 #include "data/raw/format/raw_split.h"
 #include "data/raw/io/source_lines.h"
 
@@ -47,8 +48,11 @@ enum status table_csv_write(struct ckpt *c, size_t table, FILE *out, struct erro
 
 enum { COLUMN_VALUE, COLUMN_COUNT, COLUMN_LAST_STEP };
 
+enum { MAX_COMPOSED = 4096 }; /* bytes of an id whose accents are composed */
+
 struct reading {
     const char *path;
+    const struct values_cfg *values;
     struct source_lines *lines;
     struct raw_split split;
     uint8_t *kind; /* [n_columns] of those behind the first */
@@ -173,6 +177,17 @@ static enum status read_cell(struct reading *r, size_t i, struct text text, size
                       (int)(text.n < 60 ? text.n : 60), text.s);
 }
 
+static uint64_t key_of_id(const struct reading *r, struct text id)
+{
+    char composed[MAX_COMPOSED], buf[VALUES_ID];
+    if (values_normalized(r->values) && id.n <= sizeof composed && values_may_compose(id)) {
+        memcpy(composed, id.s, id.n);
+        id = (struct text){composed, values_compose(composed, id.n)};
+    }
+    id = values_id_by(r->values, id, buf);
+    return hash_id(id.s, id.n);
+}
+
 static enum status read_row(struct reading *r, struct text record)
 {
     struct table_csv *t = r->out;
@@ -183,7 +198,7 @@ static enum status read_row(struct reading *r, struct text record)
     struct text first = cell(r, record, 0);
     t->count[t->n] = t->last_step[t->n] = 0;
     if (t->ids)
-        t->keys[t->n] = hash_id(first.s, first.n);
+        t->keys[t->n] = key_of_id(r, first);
     else if (!number_of(first, &t->keys[t->n]))
         return BAD(r, "'%.*s' is not a valid key: expected a whole number below 2^64",
                    (int)(first.n < 60 ? first.n : 60), first.s);
@@ -263,10 +278,11 @@ static enum status sort_rows(struct reading *r)
 
 enum { MAX_COLUMNS = 4096 + 3 };
 
-enum status table_csv_read(const char *path, struct table_csv *out, struct error *err)
+enum status table_csv_read(const char *path, const struct values_cfg *values, struct table_csv *out,
+                           struct error *err)
 {
     *out = (struct table_csv){0};
-    struct reading r = {.path = path, .out = out, .err = err};
+    struct reading r = {.path = path, .values = values, .out = out, .err = err};
     r.split = (struct raw_split){.delimiter = ",", .n_delimiter = 1, .trim = true,
                                  .cells = mem_array(MAX_COLUMNS, sizeof *r.split.cells),
                                  .capacity = MAX_COLUMNS};

@@ -10,6 +10,7 @@
 
 #include <stdio.h>
 
+#include "common/config/settings.h"
 #include "common/store/ckpt/ckpt.h"
 
 enum status table_csv_write(struct ckpt *c, size_t table, FILE *out, struct error *err) MUST_USE;
@@ -22,8 +23,10 @@ struct table_csv {
     bool ids; /* the first column is id: keys are hashes of texts */
 };
 /* ST_NOINPUT when the file cannot be read, ST_DATA with its line for anything wrong in it:
- * another number of cells, a value that is no finite number, an id that stands twice. */
-enum status table_csv_read(const char *path, struct table_csv *out, struct error *err) MUST_USE;
+ * another number of cells, a value that is no finite number, an id that stands twice.
+ * values: how ids are read; NULL: as written. */
+enum status table_csv_read(const char *path, const struct values_cfg *values, struct table_csv *out,
+                           struct error *err) MUST_USE;
 void table_csv_close(struct table_csv *t);
 
 #endif

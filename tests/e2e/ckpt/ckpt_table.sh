@@ -61,6 +61,12 @@ same "a replaced row also keeps its count" "$(grep "^$key," user.csv | cut -d, -
 expect_exit 0 "a table that the old one does not have" "$MTPS" ckpt import --table extra --csv pretrained.csv runs/old -o runs/extra
 expect_exit 0 "verifies, too" "$MTPS" ckpt verify runs/extra
 
+expect_exit 0 "a model with normalized ids" "$MTPS" train -c small.yaml --set data.eval=null --run-dir runs/normal -q \
+    --set data.values=normalized --set train.max_steps=31
+printf 'id,a,b,c,d,e,f,g,h\n3.0,1,2,3,4,5,6,7,8\n' >days.csv
+expect_exit 0 "takes the vector of day 3.0" "$MTPS" ckpt import --table day --csv days.csv runs/normal -o runs/days
+same "as that of day 3" "$(rows_of runs/normal)" "$(rows_of runs/days)"
+
 # ---- what is refused leaves nothing
 bad() { # CODE PATTERN SENTENCE CSV ARGS...
     local code=$1 pattern=$2 sentence=$3

@@ -118,6 +118,7 @@ CHANGES = [
     change("data.missing", {"data.missing": ["", "9999"]}, "restarted feature/size"),
     change("data.values", {"data.values": "as_written"}, "kept data"),
     change("data.hex_ids", {"data.hex_ids": True}, "kept data"),
+    change("data.typed_values", {"data.typed_values": True}, "kept data"),
     change("data.decimal", {"data.decimal": "comma"}, "restarted feature/weight",
            {"data.decimal": "point", "features.weight": STANDARD}),
     change("data.dates", {"data.dates": "month_first"}, "restarted feature/day",

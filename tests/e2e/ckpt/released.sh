@@ -35,6 +35,17 @@ checkpoint() { # NAME RUN ROWS SCORES DIGEST-FILE
     scores "$1: and gives the same scores" "$4" --bundle "$2.again" --input "$3"
 }
 
+# A hot start without steps loads everything, also when version 2 reads some values differently.
+hot_start() { # NAME CONFIG RUN ROWS SCORES
+    local hot=(train -c "$2" --set "hot_start={from: $3, mode: all}" --set train.max_steps=0 --set data.eval=null)
+    expect_exit 0 "$1: a hot start from it" "$MTPS" "${hot[@]}" --run-dir hot
+    scores "$1: gives the same scores" "$5" --ckpt hot --input "$4"
+    expect_exit 0 "$1: a hot start with other rules for values" "$MTPS" "${hot[@]}" --run-dir hot2 \
+        --set data.values=normalized --set data.hex_ids=true
+    check "$1: keeps the model, and warns" grep -q 'hot start: data is kept' "$err"
+    check "$1: and restarts nothing" test "$(grep -c initialised hot2/hot_start.json)" = 0
+}
+
 unpack() {
     mkdir "$work/$1" && cd "$work/$1" && tar -xzmf "$TOP/tests/e2e/ckpt/released/$1.tar.gz"
 }
@@ -42,8 +53,10 @@ unpack() {
 unpack 1
 checkpoint 0.1.0 run rows.csv scores.csv digest
 scores "0.1.0: the bundle gives the scores that it gave" scores.csv --bundle bundle --input rows.csv
+hot_start 0.1.0 run/config.yaml run rows.csv scores.csv
 
 unpack 2
+hot_start 0.2.0 config.yaml runs/plain test.csv scores/plain.csv
 while read -r name _; do
     checkpoint "0.2.0, $name" "runs/$name" test.csv "scores/$name.csv" "scores/$name.digest"
 done <variants.txt

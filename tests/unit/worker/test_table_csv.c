@@ -19,7 +19,7 @@ static enum status reads(const char *text, struct table_csv *out, struct error *
 {
     tmpdir_write(&dir, "rows.csv", text);
     tmpdir_path(&dir, "rows.csv", path, sizeof path);
-    return table_csv_read(path, out, err);
+    return table_csv_read(path, NULL, out, err);
 }
 
 static size_t find(const struct table_csv *t, uint64_t key)
