@@ -39,14 +39,17 @@ BASE = {
         "nth": STANDARD,
     },
     "tables": {"default": {"dim": 4}},
-    "tasks": {"y": {"label": "click"}, "watch": {"label": "seconds", "loss": "mse"}},
+    "tasks": {"y": {"label": "click"}, "watch": {"label": "seconds", "loss": "mse", "weight": 0.001}},
     "model": {"type": "share_bottom", "bottom": {"layers": [16]}, "towers": {"layers": [8]}},
     "train": {"batch_size": 32, "lanes": 1, "epochs": 2, "optimizer": {"adam": {"lr": 0.01}}},
 }
-BASE["tasks"]["watch"]["weight"] = 0.001
 COMPLETION = {"label": "seconds", "loss": "completion", "duration": "length"}
-MMOE = {"type": "cgc", "experts": {"own": 1, "shared": 1, "layers": [8]}, "gates": {"layers": [4]},
-        "towers": {"layers": [8]}}
+CGC = {
+    "type": "cgc",
+    "experts": {"own": 1, "shared": 1, "layers": [8]},
+    "gates": {"layers": [4]},
+    "towers": {"layers": [8]},
+}
 LR, DEEPFM = {"type": "lr"}, {"type": "deepfm", "bottom": {"layers": [8]}}
 CROSSED = {"model.cross": {"layers": 1, "rank": 2}}
 
@@ -64,43 +67,71 @@ CHANGES = [
     change("features[].expr", {"features.price.expr": "-log(price)"}, "restarted feature/price", {"model": DEEPFM}),
     change("features[].expr", {"features.price.expr": "-log(price)"}, "restarted feature/price", CROSSED),
     change("features[].kind", {"features.city": {}}, "restarted feature/city"),
-    change("features[].name", {"features.price": None, "features.cost": {"expr": "price / 1000", **STANDARD},
-                               "hot_start.rename": {"feature/cost": "feature/price"}}, "restarted feature/cost"),
+    change(
+        "features[].name",
+        {
+            "features.price": None,
+            "features.cost": {"expr": "price / 1000", **STANDARD},
+            "hot_start.rename": {"feature/cost": "feature/price"},
+        },
+        "restarted feature/cost",
+    ),
     change("features[].cross", {"features.pair.cross": ["shop", "item"]}, "restarted feature/pair"),
     change("features[].bucketize", {"features.age.bucketize": 12}, "restarted feature/age"),
     change("features[].transform", {"features.price.transform": ["log1p", "minmax"]}, "restarted feature/price"),
     change("features[].default", {"features.size.default": -500}, "restarted feature/size"),
     change("features[].missing", {"features.size.missing": ["", "9999"]}, "restarted feature/size"),
     change("features[].max_levels", {"features.city.max_levels": 3}, "mapped feature/city"),
-    change("features[].max_levels", {"features.city.max_levels": 9}, "mapped feature/city",
-           {"features.city.max_levels": 2, **CROSSED}),
+    change(
+        "features[].max_levels",
+        {"features.city.max_levels": 9},
+        "mapped feature/city",
+        {"features.city.max_levels": 2, **CROSSED},
+    ),
     change("features[].split", {"features.tags.split": ":"}),
     change("features[].weight_split", {"features.tags.weight_split": ":"}, "restarted feature/tags"),
     change("features[].keep", {"features.tags.keep": "last"}),
     change("features[].max_len", {"features.tags.max_len": 0}, "restarted feature/tags", {"features.tags.pool": "sum"}),
     change("features[].pool*", {"features.tags.pool": "sum", "features.tags.max_len": 0}, "restarted feature/tags"),
-    change("features[].pool*", {"features.tags.pool.attention.target": "shop"}, "restarted feature/tags",
-           {"features.tags": ATTENTION}),
-    change("features[].table", {"features.item.table": "shop", "features.shop.table": "item"},
-           "restarted feature/item"),
+    change(
+        "features[].pool*",
+        {"features.tags.pool.attention.target": "shop"},
+        "restarted feature/tags",
+        {"features.tags": ATTENTION},
+    ),
+    change(
+        "features[].table", {"features.item.table": "shop", "features.shop.table": "item"}, "restarted feature/item"
+    ),
     change("features[].dim", {"features.item.dim": 8}, "refused"),
     change("features[].key", {"features.item.key": "uint64"}, "refused"),
-    change("features[].width", {"features.vector": {"kind": "dense", "column": "three", "width": 3}},
-           "restarted feature/vector", {"features.vector": {"kind": "dense", "column": "two", "width": 2}}),
+    change(
+        "features[].width",
+        {"features.vector": {"kind": "dense", "column": "three", "width": 3}},
+        "restarted feature/vector",
+        {"features.vector": {"kind": "dense", "column": "two", "width": 2}},
+    ),
     change("tables.TABLE.dim", {"tables.default.dim": 2}, "refused"),
     change("tables.TABLE.dtype", {"tables.default.dtype": "bf16"}),
     change("tables.TABLE.optimizer*", {"tables.default.optimizer": "adam"}, "refused"),
     change("tasks.TASK.label", {"tasks.y.label": "1 - click"}, "restarted task/y"),
     change("tasks.TASK.label", {"tasks.y.label": "1 - click"}, "restarted task/y", {"model": LR}),
     change("tasks.TASK.label", {"tasks.y.label": "1 - click"}, "restarted task/y", {"model": DEEPFM}),
-    change("tasks.TASK.label", {"tasks.y.label": "1 - click"}, "restarted task/y",
-           {"model": DEEPFM, "tasks": {"y": {"label": "click"}}}),
+    change(
+        "tasks.TASK.label",
+        {"tasks.y.label": "1 - click"},
+        "restarted task/y",
+        {"model": DEEPFM, "tasks": {"y": {"label": "click"}}},
+    ),
     change("tasks.TASK.label", {"tasks.watch.label": "seconds / 60"}, "restarted task/watch"),
     change("tasks.TASK.loss", {"tasks.watch.loss": "log_mse"}, "restarted task/watch", {"tasks.watch.weight": 1}),
     change("tasks.TASK.loss", {"tasks.watch.loss": "weighted_logistic"}, "restarted task/watch"),
     change("tasks.TASK.loss", {"tasks.y.loss": "mse"}, "restarted task/y"),
-    change("tasks.TASK.duration", {"tasks.watch.duration": "20 * length"}, "restarted task/watch",
-           {"tasks.watch": COMPLETION}),
+    change(
+        "tasks.TASK.duration",
+        {"tasks.watch.duration": "20 * length"},
+        "restarted task/watch",
+        {"tasks.watch": COMPLETION},
+    ),
     change("tasks.TASK.present", {"tasks.y.present": "click or at % 8 == 0"}, "shifted task/y"),
     change("tasks.TASK.row_weight", {"tasks.y.row_weight": "1 + 9 * click"}, "shifted task/y"),
     change("tasks.TASK.weight", {"tasks.watch.weight": 0.00001}, old={"tasks.watch.weight": 1}),
@@ -108,34 +139,54 @@ CHANGES = [
     change("tasks.TASK.tower.layers", {"tasks.y.tower": {"layers": [8, 8]}}, "refused"),
     change("tasks.TASK.tower.activation", {"tasks.y.tower": {"activation": "tanh"}}, "restarted task/y"),
     change("tasks.TASK.tower.norm", {"tasks.y.tower": {"norm": "layer"}}, "restarted task/y"),
-    change("tasks.TASK.gate*", {"tasks.y.gate": {"activation": "tanh", "norm": "layer"}}, old={"model": MMOE}),
-    change("tasks.TASK.own", {"tasks.y.own": 2}, old={"model": MMOE}),
-    change("model.funnel", {"model.funnel": ["watch", "y"]}, "restarted task/y",
-           {"model.type": "esmm", "tasks.watch": {"label": "click or at % 2"}, "model.funnel": ["y", "watch"]}),
-    change("data.joins[].key", {"data.joins": [{"files": "side.csv", "key": "item"}]}, "restarted feature/size"),
-    change("data.counters[].*", {"data.counters": [{"name": "nth", "of": ["item"], "time": "at", "gives": "seconds"}]},
-           "restarted feature/nth"),
+    change("tasks.TASK.gate*", {"tasks.y.gate": {"activation": "tanh", "norm": "layer"}}, old={"model": CGC}),
+    change("tasks.TASK.own", {"tasks.y.own": 2}, old={"model": CGC}),
+    change(
+        "model.funnel",
+        {"model.funnel": ["watch", "y"]},
+        "restarted task/y",
+        {"model.type": "esmm", "tasks.watch": {"label": "click or at % 2"}, "model.funnel": ["y", "watch"]},
+    ),
+    change("data.joins[].key", {"data.joins": [{"files": "side_item.csv", "key": "item"}]}, "restarted feature/size"),
+    change(
+        "data.counters[].*",
+        {"data.counters": [{"name": "nth", "of": ["item"], "time": "at", "gives": "seconds"}]},
+        "restarted feature/nth",
+    ),
     change("data.missing", {"data.missing": ["", "9999"]}, "restarted feature/size"),
     change("data.values", {"data.values": "as_written"}, "kept data"),
     change("data.hex_ids", {"data.hex_ids": True}, "kept data"),
     change("data.typed_values", {"data.typed_values": True}, "kept data"),
-    change("data.decimal", {"data.decimal": "comma"}, "restarted feature/weight",
-           {"data.decimal": "point", "features.weight": STANDARD}),
-    change("data.dates", {"data.dates": "month_first"}, "restarted feature/day",
-           {"data.dates": "day_first", "features.day": {"expr": "weekday(date)"}}),
+    change(
+        "data.decimal",
+        {"data.decimal": "comma"},
+        "restarted feature/weight",
+        {"data.decimal": "point", "features.weight": STANDARD},
+    ),
+    change(
+        "data.dates",
+        {"data.dates": "month_first"},
+        "restarted feature/day",
+        {"data.dates": "day_first", "features.day": {"expr": "weekday(date)"}},
+    ),
     change("data.trim", {"data.trim": True}, "kept data"),
-    change("data.*.items*", {"data.joins": [{"files": "old.csv", "key": "item", "items": {
-        "of": "others", "name": "item", "count": "size"}}]}, "restarted feature/size",
-        {"data.joins": [{"files": "old.csv", "key": "item", "items": {"of": "tags", "name": "item", "count": "size"}}]}),
+    change(
+        "data.*.items*",
+        {
+            "data.joins": [
+                {"files": "old.csv", "key": "item", "items": {"of": "others", "name": "item", "count": "size"}}
+            ]
+        },
+        "restarted feature/size",
+        {"data.joins": [{"files": "old.csv", "key": "item", "items": {"of": "tags", "name": "item", "count": "size"}}]},
+    ),
 ]
 
 HARMLESS = {
     "they choose which features exist; each is then compared by its name": "features[].names features[].except",
-    "they apply only to new embedding rows, or to training from here on":
-        "tables.TABLE.init* tables.TABLE.l2 tables.TABLE.admit* tables.TABLE.evict* tasks.TASK.tower.dropout",
-    "they describe the files, which may change their form and keep their values":
-        "data.format data.columns data.header data.delimiter data.skip_lines data.encoding data.quotes "
-        "data.backslash data.short_rows data.command data.slot*",
+    "they apply only to new embedding rows, or to training from here on": "tables.TABLE.init* tables.TABLE.l2 tables.TABLE.admit* tables.TABLE.evict* tasks.TASK.tower.dropout",
+    "they describe the files, which may change their form and keep their values": "data.format data.columns data.header data.delimiter data.skip_lines data.encoding data.quotes "
+    "data.backslash data.short_rows data.command data.slot*",
     "they choose rows": "data.*.files data.*.where data.valid* data.eval* data.bad_rows*",
     "they change no value": "data.group data.join_memory data.dictionary_limit data.shuffle* data.one_pass",
 }
@@ -160,15 +211,32 @@ def write_data():
         f.write("item,size\n" + "".join(f"{i},{i * 7 % 20}\n" for i in range(20)))
     for name, n in ("old", 3000), ("new", 640), ("eval", 2000):
         with open(name + ".csv", "w") as f:
-            f.write("item,other_item,shop,tags,others,price,age,days,city,weight,date,two,three,at,length,click,seconds\n")
+            f.write(
+                "item,other_item,shop,tags,others,price,age,days,city,weight,date,two,three,at,length,click,seconds\n"
+            )
             for at in range(n):
                 item, shop, city, age = rng.randrange(20), rng.randrange(20), rng.randrange(6), rng.randrange(18, 70)
                 tags, x = [rng.randrange(20) for _ in range(12)], rng.gauss(0, 1)
                 z = 1.5 * (-1) ** item + x + (city - 2.5) / 2 + (age - 44) / 20 + (-1) ** tags[0] / 2 - 1
-                row = [item, item ^ 1, shop, " ".join(map(str, tags)), item, round(1000 * math.exp(x / 2)), age,
-                       30000 - 365 * age, f"c{city}", f"{age}.{at % 900 + 100}", f"{city + 1}/{12 - city}/2024",
-                       f"{x:.2f} 1", f"1 {-x:.2f} 2", 1700000000 + at, 300,
-                       int(rng.random() < 1 / (1 + math.exp(-z))), round(60 * math.exp(z / 4 + rng.gauss(0, 0.2)))]
+                row = [
+                    item,
+                    item ^ 1,
+                    shop,
+                    " ".join(map(str, tags)),
+                    item,
+                    round(1000 * math.exp(x / 2)),
+                    age,
+                    30000 - 365 * age,
+                    f"c{city}",
+                    f"{age}.{at % 900 + 100}",
+                    f"{city + 1}/{12 - city}/2024",
+                    f"{x:.2f} 1",
+                    f"1 {-x:.2f} 2",
+                    1700000000 + at,
+                    300,
+                    int(rng.random() < 1 / (1 + math.exp(-z))),
+                    round(60 * math.exp(z / 4 + rng.gauss(0, 0.2))),
+                ]
                 f.write(",".join(map(str, row)) + "\n")
 
 
@@ -182,12 +250,9 @@ def train(name, *changes):
             node = node.setdefault(key, {})
         node[last] = copy.deepcopy(value)
     config["features"] = [{"name": k, **v} for k, v in config["features"].items() if v is not None]
-    for join in config["data"]["joins"]:
-        if join["files"] == "side.csv" and join["key"] == "item":
-            join["files"] = "side_item.csv"
     with open(name + ".yaml", "w") as f:
         json.dump(config, f, indent=1)
-    r = subprocess.run([MTPS, "train", "-c", name + ".yaml", "--json"], capture_output=True, text=True)
+    r = subprocess.run([MTPS, "train", "-c", name + ".yaml", "--json"], capture_output=True, text=True, check=False)
     metrics = json.loads(r.stdout)["eval"] if not r.returncode else {}
     return r.returncode, r.stderr, {k: m.get("logloss", m.get("rmse")) for k, m in metrics.items()}
 

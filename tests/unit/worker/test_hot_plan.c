@@ -477,6 +477,10 @@ static void moved_values_are_noticed(void **state)
     pair_open(&p, SETS(cents, young), SETS(ALL, cents, old));
     says(&p, "feature/age", "kept", "another scale");
     pair_close(&p);
+    const char *label = "tasks.like={label: 'if(age < 38, age, 1000 * age)', loss: mse}";
+    pair_open(&p, SETS(label, young), SETS(ALL, label, old));
+    says(&p, "task/like", "kept", "mean target has moved");
+    pair_close(&p);
     pair_open(&p, SETS(buckets, young), SETS(ALL, buckets, old));
     says(&p, "feature/age", "kept", "another scale");
     pair_close(&p);

@@ -10,8 +10,9 @@
 #include "worker/hot/plan/hot_names.h"
 
 enum {
-    LONGER_LISTS = 2, /* factor by which pooled inputs may grow or shrink */
-    LOWER_WEIGHT = 10 /* factor by which a task's weight may fall */
+    MOVED_LABELS = 10, /* factor by which a mean target may change without a warning */
+    LONGER_LISTS = 2,  /* factor by which pooled inputs may grow or shrink */
+    LOWER_WEIGHT = 10  /* factor by which a task's weight may fall */
 };
 
 struct comparing {
@@ -83,7 +84,8 @@ static bool same_transforms(const struct feature_cfg *a, const struct feature_cf
 }
 
 /* The key that turns the same raw value into another input, or NULL. */
-static const char *other_encoding(const struct feature_cfg *a, const struct feature_cfg *b)
+static const char *other_encoding(const struct feature_cfg *a,
+                                  const struct feature_cfg *b)
 {
     if (a->kind != b->kind) return "kind";
     if (a->bucketize != b->bucketize) return "bucketize";
@@ -112,7 +114,8 @@ static const char *other_pooling(const struct comparing *g, const struct fit_pai
         (schema_other_source(c->now, a->target, c->then, b->target) ||
          a->cfg->attention.activation != b->cfg->attention.activation))
         return "pool";
-    double now = fit_mean_per_row(p->now, a->place), old = fit_mean_per_row(p->old, b->place);
+    double now = fit_mean_per_row(p->now, a->place),
+           old = fit_mean_per_row(p->old, b->place);
     if (a->pool == POOL_MEAN || (now <= LONGER_LISTS * old && old <= LONGER_LISTS * now))
         return NULL;
     if (!same_string(a->cfg->split, b->cfg->split)) return "split";
@@ -267,13 +270,25 @@ static const char *other_output(const struct settings *now, size_t k,
     return hidden && a->tower.norm != b->tower.norm ? "tower.norm" : NULL;
 }
 
-static void shift_bias(struct comparing *g, size_t k, size_t old, struct hot_task *t)
+/* A mean near 0 of labels with both signs says nothing about their scale. */
+static bool has_moved(enum loss_kind loss, double from, double to)
+{
+    if (predicts_label(loss) && (from < 1 || to < 1)) return false;
+    return to > MOVED_LABELS * from || from > MOVED_LABELS * to;
+}
+
+static void compare_base(struct comparing *g, size_t k, size_t old, struct hot_task *t)
 {
     const struct settings *then = g->c->old_settings;
     enum loss_kind loss = g->settings->tasks[k].loss;
     const char *key = schema_other_examples(g->c->now, k, g->c->then, old);
     if (!key && step_of(g->settings, k) != step_of(then, old)) key = "model.funnel";
     double from = fit_base(g->old_fit, old), to = fit_base(g->fit, k);
+    if (!key && has_moved(loss, from, to))
+        say(g, &t->note, "kept", true,
+            "its mean target has moved from %.3g to %.3g; if the label's meaning or unit "
+            "has changed, add %s to hot_start.exclude",
+            from, to, t->note.name);
     if (!key || from == to) return;
     t->bias_shift = target_logit(loss, to) - target_logit(loss, from);
     say(g, &t->note, "shifted", false,
@@ -313,7 +328,8 @@ static enum status compare_task(struct comparing *g, size_t k)
     const char *label = declared ? NULL : schema_other_label(c->now, k, c->then, old);
     const char *key = other_output(g->settings, k, then, old);
     t->other_output = label || key;
-    t->other_units = has_units(then->tasks[old].loss) && (label || same_string(key, "loss"));
+    t->other_units =
+        has_units(then->tasks[old].loss) && (label || same_string(key, "loss"));
     c->other_gradients |= t->other_units || has_smaller_gradients(now, &then->tasks[old]);
     if (t->other_output && fit_labels(g->fit, k) != FIT_LABELS_GIVEN)
         return no_labels(g, k, key ? key : label);
@@ -322,7 +338,7 @@ static enum status compare_task(struct comparing *g, size_t k)
     else if (label)
         say_other_source(g, &t->note, label);
     else
-        shift_bias(g, k, old, t);
+        compare_base(g, k, old, t);
     return ST_OK;
 }
 
@@ -376,7 +392,8 @@ static enum status compare(struct comparing *g)
     c->reading.name = "data";
     if (g->other_reading)
         say(g, &c->reading, "kept", true,
-            "`%s` changed, so an id that is read differently starts without its embedding "
+            "`%s` changed, so an id that is read differently starts without its "
+            "embedding "
             "row; the plan shows the share of ids that have one",
             g->other_reading);
     for (size_t i = 0; i < c->now->n_features; i++) TRY(compare_feature(g, i));
@@ -391,13 +408,15 @@ enum status hot_changes_make(const struct schema *now, struct fit *fit, struct c
     const struct hot_start_cfg *h = &now->settings->hot_start;
     *out = NULL;
     TRY(ckpt_read_state(ckpt, err));
-    bool cold = h->mode == HOT_COLD && !h->include.n && h->statistics == HOT_STATISTICS_FIT;
+    bool cold =
+        h->mode == HOT_COLD && !h->include.n && h->statistics == HOT_STATISTICS_FIT;
     if (cold || !ckpt_n_tensors(ckpt)) return ST_OK;
     struct comparing g = {.settings = now->settings, .fit = fit, .err = err};
     if (!(g.c = mem_zeroed(1, sizeof *g.c))) return no_memory(err);
     g.c->now = now;
     enum status st = read_old(&g, ckpt);
-    if (st != ST_OK && st != ST_NOMEM) st = error_wrap(err, ST_MISMATCH, "hot_start.from");
+    if (st != ST_OK && st != ST_NOMEM)
+        st = error_wrap(err, ST_MISMATCH, "hot_start.from");
     if (st == ST_OK) st = compare(&g);
     text_set_close(&g.old_names);
     fit_destroy(g.old_fit);

@@ -74,7 +74,8 @@ static bool is_renamed(const struct planning *pl, const char *name)
 /* The pairs of a factorization machine with one task go into its logit unweighted. */
 static bool rows_are_output(const struct settings *s)
 {
-    return s->n_tasks == 1 && (s->model.type == MODEL_FM || s->model.type == MODEL_DEEPFM);
+    return s->n_tasks == 1 &&
+           (s->model.type == MODEL_FM || s->model.type == MODEL_DEEPFM);
 }
 
 void hot_change_table(struct planning *pl, struct hot_target *t)
@@ -162,7 +163,7 @@ static bool ends_with(const char *name, const char *end)
     return n >= k && !strcmp(name + n - k, end);
 }
 
-/* A restarted output layer has no weights, so the task starts at its base rate whatever
+/* A restarted output layer has weights of 0, so the task starts at its base rate whatever
  * the loaded layers below it compute. */
 static void change_task(struct planning *pl, struct hot_target *t,
                         const struct model_tensor *m)
@@ -197,7 +198,7 @@ static bool all_tasks_have_other_units(const struct planning *pl)
 void hot_change_tensors(struct planning *pl, const struct model_tensor *tensors)
 {
     if (!pl->changes) return;
-    const char *all = !pl->changes->informative ? "no feature gives its old input"
+    const char *all = !pl->changes->informative        ? "no feature gives its old input"
                       : all_tasks_have_other_units(pl) ? "every task has changed"
                                                        : NULL;
     for (size_t i = 0; i < pl->p->n_tensors; i++) {
@@ -235,7 +236,8 @@ void hot_list_notes(struct planning *pl)
     bool has_ids = c->now->n_ids + c->now->n_one_hot > 0;
     if (c->reading.reason && has_ids) p->notes[p->n_notes++] = c->reading;
     for (size_t i = 0; i < n + p->settings->n_tasks; i++) {
-        const struct hot_note *note = i < n ? &c->features[i].note : &c->tasks[i - n].note;
+        const struct hot_note *note =
+            i < n ? &c->features[i].note : &c->tasks[i - n].note;
         if (pl->noted[i] && note->reason) p->notes[p->n_notes++] = *note;
     }
 }
