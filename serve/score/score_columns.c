@@ -33,6 +33,16 @@ static enum status first_file(const struct source_cfg *source, char **out, struc
     return *out ? ST_OK : mem_error(err, "a file's name", 1);
 }
 
+/* A side table cannot provide its own key. */
+static bool is_provided(const struct score_columns *c, const char *name)
+{
+    for (size_t i = 0; i < c->columns.n; i++) {
+        int owner = c->columns.owner[i];
+        if (!strcmp(c->columns.names[i], name)) return owner < 0 || strcmp(c->data.joins[owner].key.text, name) != 0;
+    }
+    return false;
+}
+
 /* An input that training took from a side table is missed there, not in the rows. */
 static enum status check_side_tables(const struct score_columns *c, const struct mtps_model *m, struct error *err)
 {
@@ -40,7 +50,7 @@ static enum status check_side_tables(const struct score_columns *c, const struct
     for (size_t i = 0; i < plan->n_columns; i++) {
         const struct schema_column *column = &plan->columns[i];
         if (column->owner < 0 || (size_t)column->owner >= c->data.n_joins || m->columns[i].input == SIZE_MAX ||
-            score_columns_have(c, column->name))
+            is_provided(c, column->name))
             continue;
         const struct source_cfg *side = &c->data.joins[column->owner].source;
         if (!side->files.n) continue;

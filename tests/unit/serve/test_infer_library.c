@@ -761,7 +761,8 @@ static void numbers_do_not_depend_on_the_sign_of_files(void **state)
     struct mtps_value rows[3 * INPUTS] = {{0}};
     float out[3 * TASKS];
     snprintf(path, sizeof path, "%s/comma.mtps", f->s->dir.path);
-    bundle_sample_write_changed(f->s, path, "values: as_written, decimal: open", "values: normalized, decimal: comma");
+    bundle_sample_write_changed(f->s, path, "values: as_written, hex_ids: false, typed_values: false, decimal: open",
+                                "values: normalized, hex_ids: false, typed_values: false, decimal: comma");
     assert_int_equal(mtps_open(path, 0, &model, &f->err), MTPS_OK);
     assert_int_equal(mtps_scorer_create(model, &scorer, &f->err), MTPS_OK);
     size_t price = (size_t)mtps_find_input(model, "price");
