@@ -3,6 +3,7 @@
 #include "model/ensemble.h"
 #include "model/layers/bf16_weights.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/math/target.h"
@@ -295,16 +296,18 @@ static enum status copy_spec(struct model *m, const struct model_spec *s,
     return attention_inputs(m, s, err);
 }
 
+static int compare_names(const void *a, const void *b, void *model)
+{
+    const struct model *m = model;
+    size_t i = *(const size_t *)a, k = *(const size_t *)b;
+    int order = strcmp(m->inputs[i].name, m->inputs[k].name);
+    return order ? order : (i > k) - (i < k);
+}
+
 static void sort_by_name(struct model *m)
 {
-    size_t *order = m->by_name;
-    for (size_t i = 0; i < m->n_inputs; i++) {
-        size_t at = i;
-        for (; at > 0 && strcmp(m->inputs[order[at - 1]].name, m->inputs[i].name) > 0;
-             at--)
-            order[at] = order[at - 1];
-        order[at] = i;
-    }
+    for (size_t i = 0; i < m->n_inputs; i++) m->by_name[i] = i;
+    qsort_r(m->by_name, m->n_inputs, sizeof *m->by_name, compare_names, m);
 }
 
 static void place_direct(struct model *m, size_t input)

@@ -702,7 +702,12 @@ void schema_destroy(struct schema *s)
     if (!s) return;
     for (size_t i = 0; s->plan && i < s->plan->n_exprs; i++)
         expr_destroy(s->plan->exprs[i]);
-    if (s->plan) schema_index_close(s->plan->index);
+    if (s->plan && s->plan->index) {
+        name_index_close(&s->plan->index->known);
+        name_index_close(&s->plan->index->columns);
+        name_index_close(&s->plan->index->features);
+        name_index_close(&s->plan->index->tables);
+    }
     arena_destroy(s->arena);
     mem_free(s);
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/containers/name_index.h"
 #include "common/base/mem.h"
 #include "common/base/text/nearest.h"
 #include "common/base/text/raw_text.h"
@@ -49,6 +50,7 @@ struct raw {
     size_t n_main;
     struct joined *joins; /* [data->n_joins] */
     struct counted counted;
+    struct name_index known, wanted; /* columns by name, while plan() runs */
     struct owned_column *columns;
     size_t n;
     struct bad_rows *bad;
@@ -107,15 +109,15 @@ static size_t want_counter(struct raw *r, const char *name)
     return c->n++;
 }
 
-/* Want a column of its owner; gives its place there. */
+/* Want a column of its owner; gives its place there. again: it may be wanted already. */
 static size_t want(struct raw *r, int owner, const char *name,
-                   const struct list_cfg *missing)
+                   const struct list_cfg *missing, bool again)
 {
     if (owner == COLUMN_OF_COUNTER) return want_counter(r, name);
     const char **names = owner < 0 ? r->names : r->joins[owner].names;
     const struct list_cfg **lists = owner < 0 ? r->missing : r->joins[owner].missing;
     size_t *n = owner < 0 ? &r->n_main : &r->joins[owner].n;
-    for (size_t i = 0; i < *n; i++)
+    for (size_t i = 0; again && i < *n; i++)
         if (strcmp(names[i], name) == 0 && lists[i] == missing) return i;
     names[*n] = name;
     lists[*n] = missing;
@@ -134,12 +136,12 @@ static enum status no_column(const struct raw_columns *known, const char *name,
 enum { OF_NOBODY = -4 };
 
 /* Who has a column: -1 main, a join, COLUMN_OF_COUNTER, or nobody. Sparse text may have any. */
-static int owner_of(const struct raw_columns *known, bool sparse, const char *name)
+static int owner_of(const struct raw *r, const struct raw_columns *known, bool sparse,
+                    const char *name)
 {
-    for (size_t i = 0; i < known->n; i++)
-        if (strcmp(known->names[i], name) == 0)
-            return known->owner[i] == COLUMN_OF_PATH ? -1 : known->owner[i];
-    return sparse ? -1 : OF_NOBODY;
+    size_t i = name_index_find(&r->known, name);
+    if (i == SIZE_MAX) return sparse ? -1 : OF_NOBODY;
+    return known->owner[i] == COLUMN_OF_PATH ? -1 : known->owner[i];
 }
 
 /* The key of join j comes from the main row or from an earlier join. */
@@ -147,7 +149,7 @@ static enum status plan_key(struct raw *r, const struct raw_columns *known, bool
                             size_t j, struct error *err)
 {
     const struct join_cfg *cfg = &r->data->joins[j];
-    int owner = owner_of(known, sparse, cfg->key.text);
+    int owner = owner_of(r, known, sparse, cfg->key.text);
     if (owner >= (int)j || owner < -1) {
         config_fail(err, cfg->key.at,
                     "join key '%s' is not a column of the main rows or of an earlier join%s%s",
@@ -164,7 +166,7 @@ static enum status plan_key(struct raw *r, const struct raw_columns *known, bool
                           "in the side table");
     }
     r->joins[j].key_owner = owner;
-    r->joins[j].key = want(r, owner, cfg->key.text, NULL);
+    r->joins[j].key = want(r, owner, cfg->key.text, NULL, true);
     return ST_OK;
 }
 
@@ -172,11 +174,14 @@ static enum status plan(struct raw *r, const struct raw_columns *known, bool spa
                         const char *const *names, const struct list_cfg *const *missing,
                         struct error *err)
 {
+    TRY(name_index_add_all(&r->known, known->names, known->n, err));
+    TRY(name_index_add_all(&r->wanted, names, r->n, err));
     for (size_t i = 0; i < r->n; i++) {
-        int owner = owner_of(known, sparse, names[i]);
+        bool again = name_index_find(&r->wanted, names[i]) != i;
+        int owner = owner_of(r, known, sparse, names[i]);
         if (owner == OF_NOBODY) return no_column(known, names[i], err);
         r->columns[i] = (struct owned_column){
-            owner, want(r, owner, names[i], missing ? missing[i] : NULL)};
+            owner, want(r, owner, names[i], missing ? missing[i] : NULL, again)};
     }
     /* From the last join on: a key may make an earlier join needed. */
     for (size_t j = r->data->n_joins; j-- > 0;)
@@ -210,6 +215,8 @@ static enum status set_up(struct raw *r, const struct source_cfg *source,
     struct raw_columns known;
     TRY(raw_columns_read(r->data, source, &known, err));
     enum status st = plan(r, &known, sparse, columns, missing, err);
+    name_index_close(&r->known);
+    name_index_close(&r->wanted);
     raw_columns_close(&known);
     TRY(st);
     TRY(read_sides(r, err));

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "data/feature/schema_index.h"
 #include "common/config/tree/flow.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/store/sha256.h"
@@ -104,16 +105,13 @@ static enum status open_export(struct export *e, struct error *err)
 
 /* ---- the file ---- */
 
-/* Place of the column that scoring reads under this name, SIZE_MAX: none. Most are met in order,
- * from `at` on. */
-static size_t used_column(const struct export *e, const char *name, size_t at)
+/* The first column of this name that scoring reads; SIZE_MAX: none. */
+static size_t used_column(const struct export *e, const char *name)
 {
     const struct schema_plan *p = e->schema->plan;
-    for (size_t k = 0; k < p->n_columns; k++) {
-        size_t c = (at + k) % p->n_columns;
-        if (e->used[c] && !strcmp(p->columns[c].name, name)) return c;
-    }
-    return SIZE_MAX;
+    size_t c = name_index_find(&p->index->columns, name);
+    while (c != SIZE_MAX && !e->used[c]) c = p->columns[c].next;
+    return c;
 }
 
 /* Every column that scoring reads, once, with its owner: -1 or a join. */
@@ -122,10 +120,8 @@ static void put_columns(const struct export *e, struct buffer *b)
     const struct schema_plan *p = e->schema->plan;
     bool any = false;
     buffer_puts(b, "\"columns\": [");
-    for (size_t k = 0, next = 0; k < p->n_known; k++) {
-        size_t c = used_column(e, p->known[k], next);
-        if (c == SIZE_MAX) continue;
-        next = c + 1;
+    for (size_t k = 0; k < p->n_known; k++) {
+        if (used_column(e, p->known[k]) == SIZE_MAX) continue;
         buffer_puts(b, any ? ", [" : "[");
         flow_put_string(b, p->known[k]);
         buffer_printf(b, ", %d]", p->known_owner[k] < 0 ? -1 : p->known_owner[k]);
@@ -133,11 +129,8 @@ static void put_columns(const struct export *e, struct buffer *b)
     }
     /* Slot text has names beyond those seen at the start of the file. */
     for (size_t c = 0; c < p->n_columns; c++) {
-        size_t k = 0;
-        while (k < p->n_known && strcmp(p->columns[c].name, p->known[k]) != 0) k++;
-        bool again = false;
-        for (size_t d = 0; d < c; d++) again |= e->used[d] && !strcmp(p->columns[d].name, p->columns[c].name);
-        if (k < p->n_known || !e->used[c] || again) continue;
+        const char *name = p->columns[c].name;
+        if (name_index_find(&p->index->known, name) != SIZE_MAX || used_column(e, name) != c) continue;
         buffer_puts(b, any ? ", [" : "[");
         flow_put_string(b, p->columns[c].name);
         buffer_puts(b, ", -1]");

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "data/feature/schema_index.h"
 #include "common/store/ckpt/ckpt.h"
 #include "serve/infer/lookup.h"
 
@@ -31,8 +32,8 @@ static void put_source(struct buffer *b, const struct export *e, size_t i)
 static bool is_of_side_table(const struct export *e, const char *name)
 {
     const struct schema_plan *p = e->schema->plan;
-    for (size_t c = 0; c < p->n_columns; c++)
-        if (e->used[c] && p->columns[c].owner >= 0 && !strcmp(p->columns[c].name, name)) return true;
+    for (size_t c = name_index_find(&p->index->columns, name); c != SIZE_MAX; c = p->columns[c].next)
+        if (e->used[c] && p->columns[c].owner >= 0) return true;
     return false;
 }
 

@@ -93,7 +93,8 @@ uint64_t mtps_value_key(const struct mtps_value *value)
 {
     char digits[32];
     struct value x;
-    if (value && value->kind == MTPS_TEXT) return mtps_key(value->u.text, value->n);
+    if (value && (value->kind == MTPS_TEXT || value->kind == MTPS_BYTES))
+        return mtps_key(value->u.text, value->n);
     if (value && value->kind == MTPS_INTEGER)
         x = (struct value){.kind = VALUE_INT, .i = value->u.integer};
     else if (value && value->kind == MTPS_REAL && isfinite(value->u.real))

@@ -23,6 +23,7 @@ static enum status make(struct mtps_scorer *s, struct error *err)
     ARENA_ARRAY(&s->arena, s->fields, n_columns + 1);
     ARENA_ARRAY(&s->arena, s->texts, n_columns + 1);
     ARENA_ARRAY(&s->arena, s->max_texts, n_columns + 1);
+    ARENA_ARRAY(&s->arena, s->vectors, n_columns + 1);
     ARENA_ARRAY(&s->arena, s->side, s->model->settings->data.n_joins + 1);
     ARENA_ARRAY(&s->arena, s->numbers, width);
     ARENA_ARRAY(&s->arena, s->projected, schema->n_features + 1);
@@ -77,6 +78,7 @@ void mtps_scorer_destroy(struct mtps_scorer *s)
         mem_free(s->ids[i].factor);
     }
     for (size_t c = 0; s->texts && c < schema->plan->n_columns; c++) mem_free(s->texts[c]);
+    for (size_t c = 0; s->vectors && c < schema->plan->n_columns; c++) mem_free(s->vectors[c].numbers);
     for (size_t t = 0; s->rows && t < s->model->kinds->n; t++) mem_free(s->rows[t]);
     for (size_t t = 0; s->at && t < s->model->kinds->n; t++) mem_free(s->at[t]);
     chunk_capture_free(s);
@@ -84,6 +86,7 @@ void mtps_scorer_destroy(struct mtps_scorer *s)
     infer_work_destroy(s->work);
     void *blocks[] = {s->digits, s->places, s->identity, s->list.v, s->born};
     for (size_t i = 0; i < sizeof blocks / sizeof *blocks; i++) mem_free(blocks[i]);
+    arena_close(&s->row_arena);
     arena_close(&s->arena);
     loaded_release(s->model);
     mem_free(s);

@@ -3,6 +3,7 @@
 #ifndef MTPS_SERVE_CHUNK_H
 #define MTPS_SERVE_CHUNK_H
 
+#include "data/feature/feature_uses.h"
 #include "data/feature/feature.h"
 #include "serve/infer/loaded.h"
 
@@ -25,6 +26,13 @@ struct chunk_wanted {
     size_t slot;      /* of its first key among the table's; SIZE_MAX: they are projected */
 };
 
+/* The numbers of a column that holds vectors, on the current row. */
+struct chunk_vector {
+    float *numbers;
+    size_t capacity;
+    struct raw_typed typed;
+};
+
 struct mtps_scorer {
     struct arena arena; /* owns the arrays that never grow */
     struct mtps_model *model;
@@ -40,6 +48,8 @@ struct mtps_scorer {
     struct raw_field *fields; /* [n_columns] */
     struct text **texts;      /* [n_columns] texts of each field */
     size_t *max_texts;
+    struct chunk_vector *vectors; /* [n_columns] */
+    struct arena row_arena;       /* the copy of a row that has bytes */
     char *digits; /* texts of numbers, and joined lists */
     size_t n_digits, max_digits;
     size_t *side;   /* [data.n_joins] row of each side table; SIZE_MAX: none */
@@ -105,5 +115,13 @@ void chunk_put_numbers(struct mtps_scorer *s, size_t feature, size_t row, const 
 uint64_t *chunk_ids_room(struct chunk_ids *ids, size_t n);
 /* Level of a key, ONE_HOT_NONE when it has none. */
 uint32_t chunk_level(const struct mtps_model *m, size_t one_hot, uint64_t key);
+
+/* chunk_typed.c. Makes a list of numbers the field of a column of vectors. False for any other
+ * value, which is then read as a text. */
+bool chunk_take_vector(struct mtps_scorer *s, size_t column, const struct mtps_value *v);
+/* If the row has MTPS_BYTES, replaces it with a copy that has their texts. The copy is valid
+ * until the next call. */
+enum status chunk_bytes_to_texts(struct mtps_scorer *s, const struct mtps_value **row,
+                                 struct error *err) MUST_USE;
 
 #endif

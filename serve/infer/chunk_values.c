@@ -190,6 +190,7 @@ static enum status fill_field(struct mtps_scorer *s, size_t column, const struct
                               struct error *err)
 {
     const struct loaded_column *c = &s->model->columns[column];
+    if (c->vector && chunk_take_vector(s, column, v)) return ST_OK;
     struct text t;
     bool list = v->kind == MTPS_LIST && c->list, joined = v->kind == MTPS_LIST && !c->list && c->joint;
     size_t n = list ? v->n : 1;
@@ -265,6 +266,7 @@ static enum status fill_fields(struct mtps_scorer *s, const struct mtps_value *v
 {
     const struct mtps_model *m = s->model;
     size_t n = m->schema->plan->n_columns, bytes = NUMBER_TEXT;
+    TRY(chunk_bytes_to_texts(s, &values, err));
     for (size_t c = 0; c < n; c++)
         if (m->columns[c].input != SIZE_MAX)
             bytes += value_bytes(&values[m->columns[c].input], between(&m->columns[c]));

@@ -29,6 +29,7 @@ struct loaded_column {
     bool alone; /* ... and no others */
     bool trim;
     bool list;         /* slot data: any number of texts */
+    bool vector;       /* only vectors read it, so a list of numbers needs no text */
     const char *joint; /* csv: what joins a list's values to one text; NULL: no list */
     const char *pair;  /* what stands between a value of a list and its weight; NULL: none */
 };

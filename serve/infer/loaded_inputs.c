@@ -4,6 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "data/feature/feature_uses.h"
+#include "data/feature/schema_index.h"
+
 /* ---- columns ---- */
 
 static size_t input_of(struct mtps_model *m, const char *name)
@@ -12,6 +15,20 @@ static size_t input_of(struct mtps_model *m, const char *name)
     while (i < m->n_inputs && strcmp(m->inputs[i].name, name) != 0) i++;
     if (i == m->n_inputs) m->inputs[m->n_inputs++] = (struct mtps_input){.name = name};
     return i;
+}
+
+static size_t first_column(const struct mtps_model *m, const char *name)
+{
+    return name_index_find(&m->schema->plan->index->columns, name);
+}
+
+/* input_of() without a search: columns of one name share their input. */
+static size_t input_of_column(struct mtps_model *m, const char *name)
+{
+    for (size_t c = first_column(m, name); c != SIZE_MAX; c = m->schema->plan->columns[c].next)
+        if (m->columns[c].input != SIZE_MAX) return m->columns[c].input;
+    m->inputs[m->n_inputs] = (struct mtps_input){.name = name};
+    return m->n_inputs++;
 }
 
 static const struct source_cfg *source_of(const struct mtps_model *m, int owner)
@@ -37,7 +54,7 @@ static void use_column(struct mtps_model *m, size_t column, bool number)
         l->side = c->name;
         return;
     }
-    l->input = input_of(m, c->name);
+    l->input = input_of_column(m, c->name);
     if (number) m->inputs[l->input].is_number = 1;
 }
 
@@ -91,12 +108,22 @@ static void share_joints(struct mtps_model *m)
 {
     const struct schema_plan *p = m->schema->plan;
     for (size_t c = 0; c < p->n_columns; c++)
-        for (size_t d = 0; d < p->n_columns; d++)
+        for (size_t d = first_column(m, p->columns[c].name); d != SIZE_MAX; d = p->columns[d].next)
             if (!m->columns[d].joint && m->columns[d].input != SIZE_MAX &&
                 m->columns[d].input == m->columns[c].input) {
                 m->columns[d].joint = m->columns[c].joint;
                 m->columns[d].pair = m->columns[c].pair;
             }
+}
+
+static enum status find_vectors(struct mtps_model *m, struct error *err)
+{
+    size_t n = m->schema->plan->n_columns;
+    enum column_use *uses = arena_take(m->arena, n + 1, sizeof *uses);
+    if (!uses) return loaded_no_memory(err);
+    feature_uses(m->schema, uses);
+    for (size_t c = 0; c < n; c++) m->columns[c].vector = uses[c] == COLUMN_VECTOR && !m->columns[c].list;
+    return ST_OK;
 }
 
 /* ---- side tables ---- */
@@ -213,6 +240,7 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
         use_duration(m, &p->tasks[k].duration);
     }
     share_joints(m);
+    TRY(find_vectors(m, err));
     for (size_t i = 0; i < m->schema->n_features; i++)
         if (p->features[i].from == FROM_EXPR) TRY(use_list_functions(m, &p->features[i].expr, err));
     return find_sides(m, check, err);

@@ -23,6 +23,14 @@ static const char *absent_files(const struct data_cfg *d)
     return NULL;
 }
 
+static enum status read_columns(struct score_columns *c, struct error *err)
+{
+    raw_columns_close(&c->columns);
+    name_index_close(&c->index);
+    TRY(raw_columns_read(&c->data, &c->source, &c->columns, err));
+    return name_index_add_all(&c->index, c->columns.names, c->columns.n, err);
+}
+
 static enum status first_file(const struct source_cfg *source, char **out, struct error *err)
 {
     const char **files;
@@ -92,8 +100,7 @@ static enum status add_inputs(struct score_columns *c, const struct score_rows_s
                  c->first, absent, more);
         spec->warn(NULL, text);
     }
-    raw_columns_close(&c->columns);
-    return raw_columns_read(&c->data, &c->source, &c->columns, err);
+    return read_columns(c, err);
 }
 
 enum status score_columns_read(const struct score_rows_spec *spec, struct score_columns *out,
@@ -104,7 +111,7 @@ enum status score_columns_read(const struct score_rows_spec *spec, struct score_
     if (spec->model->joins) out->absent = absent_files(&out->data);
     if (out->absent) out->data.n_joins = 0;
     TRY(first_file(spec->source, &out->first, err));
-    TRY(raw_columns_read(&out->data, &out->source, &out->columns, err));
+    TRY(read_columns(out, err));
     TRY(check_side_tables(out, spec->model, err));
     return add_inputs(out, spec, err);
 }
@@ -112,15 +119,14 @@ enum status score_columns_read(const struct score_rows_spec *spec, struct score_
 void score_columns_close(struct score_columns *c)
 {
     raw_columns_close(&c->columns);
+    name_index_close(&c->index);
     mem_free((void *)c->inputs);
     mem_free(c->first);
 }
 
 bool score_columns_have(const struct score_columns *c, const char *name)
 {
-    for (size_t i = 0; i < c->columns.n; i++)
-        if (!strcmp(c->columns.names[i], name)) return true;
-    return false;
+    return name_index_find(&c->index, name) != SIZE_MAX;
 }
 
 /* ---- what is not there ---- */

@@ -4,6 +4,7 @@
 #ifndef MTPS_SERVE_SCORE_SCORE_COLUMNS_H
 #define MTPS_SERVE_SCORE_SCORE_COLUMNS_H
 
+#include "common/base/containers/name_index.h"
 #include "serve/score/score_rows.h"
 
 struct score_columns {
@@ -11,6 +12,7 @@ struct score_columns {
     struct source_cfg source;   /* the files as they are read */
     const char **inputs;        /* columns of `source`; NULL: its own */
     struct raw_columns columns; /* of the files, and of side tables that are read */
+    struct name_index index;    /* of columns */
     char *first;                /* the first file */
     const char *absent;         /* files of a side table that are not there; NULL: nothing is amiss */
 };

@@ -152,7 +152,9 @@ bool number_period(const char *text, struct every_cfg *out)
 
 const char *number_print_real(double x, char *out, size_t size)
 {
-    for (int digits = 1; digits <= 17; digits++) {
+    /* %g drops trailing zeros, so 15 digits also give every shorter text of a fraction. */
+    bool fraction = isnormal(x) && fabs(x) < 1e15 && x != (double)(int64_t)x;
+    for (int digits = fraction ? 15 : 1; digits <= 17; digits++) {
         snprintf(out, size, "%.*g", digits, x);
         if (strtod(out, NULL) == x) break;
     }

@@ -122,6 +122,7 @@ static bool header_has_order(struct raw_csv *c)
     if (c->split.n != listed->n) return false;
     for (size_t i = 0; i < listed->n; i++) {
         struct text name = header_name(c, i);
+        if (raw_text_equal(raw_text_of(listed->v[i]), name)) continue;
         size_t k = 0;
         while (k < listed->n && !raw_text_equal(raw_text_of(listed->v[k]), name)) k++;
         if (name.n && k == listed->n) return false;
@@ -172,24 +173,39 @@ static enum status no_column(struct raw_csv *c, const char *path, const char *na
     return st;
 }
 
-/* Where the wanted columns stand in this file. */
+/* Numbers the distinct names of the file's cells. cell[i] is the cell with the i-th name, or
+ * SET_NONE if several have it. */
+static bool index_cells(struct raw_csv *c, struct text_set *names, uint32_t *cell)
+{
+    for (size_t k = 0; k < c->n_fields; k++) {
+        size_t before = names->n;
+        uint32_t i = text_set_add(names, name_of(c, k));
+        if (i == SET_NONE) return false;
+        cell[i] = i == before ? (uint32_t)k : SET_NONE;
+    }
+    return true;
+}
+
+/* Finds the cells of the wanted columns in this file. */
 static enum status find_columns(struct raw_csv *c, const char *path, struct error *err)
 {
-    for (size_t i = 0; i < c->want.n; i++) {
-        struct text wanted = raw_text_of(c->want.names[i]);
-        size_t found = SIZE_MAX;
-        for (size_t k = 0; k < c->n_fields; k++) {
-            struct text name = name_of(c, k);
-            if (!raw_text_equal(name, wanted)) continue;
-            if (found != SIZE_MAX)
-                return error_set(err, ST_DATA, "%s: has two columns named '%s'", path,
-                                 c->want.names[i]);
-            found = k;
-        }
-        if (found == SIZE_MAX) return no_column(c, path, c->want.names[i], err);
-        c->place[i] = (uint32_t)found;
+    struct text_set names = {0};
+    uint32_t *cell = mem_array(c->n_fields + 1, sizeof *cell);
+    enum status st = ST_OK;
+    if (!cell || !index_cells(c, &names, cell)) st = mem_error(err, "header", c->n_fields);
+    for (size_t i = 0; st == ST_OK && i < c->want.n; i++) {
+        const char *name = c->want.names[i];
+        uint32_t found = text_set_find(&names, raw_text_of(name));
+        if (found == SET_NONE)
+            st = no_column(c, path, name, err);
+        else if (cell[found] == SET_NONE)
+            st = error_set(err, ST_DATA, "%s: has two columns named '%s'", path, name);
+        else
+            c->place[i] = cell[found];
     }
-    return ST_OK;
+    text_set_close(&names);
+    mem_free(cell);
+    return st;
 }
 
 static enum status binary_header(const char *path, uint64_t line, size_t column, struct error *err)

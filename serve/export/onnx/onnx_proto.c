@@ -25,6 +25,7 @@ void onnx_close(struct onnx *o)
     buffer_close(&o->inputs);
     buffer_close(&o->outputs);
     mem_free(o->values);
+    name_index_close(&o->by_name);
     arena_destroy(o->arena);
 }
 
@@ -134,8 +135,9 @@ static void put_value(struct buffer *to, unsigned field, const char *name, int t
 static void note_clash(struct onnx *o)
 {
     size_t last = o->n_values - 1;
-    for (size_t i = 0; o->clash[0] == o->clash[1] && i < last; i++)
-        if (!strcmp(o->values[i].name, o->values[last].name)) o->clash[0] = i, o->clash[1] = last;
+    size_t first = name_index_find(&o->by_name, o->values[last].name);
+    if (first != SIZE_MAX && o->clash[0] == o->clash[1]) o->clash[0] = first, o->clash[1] = last;
+    o->failed |= name_index_add(&o->by_name, o->values[last].name, last, NULL) != ST_OK;
 }
 
 static void note_value(struct onnx *o, struct onnx_value v)

@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/base/containers/name_index.h"
 #include "common/base/mem.h"
 #include "common/base/containers/buffer.h"
 
@@ -27,6 +28,7 @@ struct onnx {
     struct arena *arena; /* owns names */
     struct onnx_value *values; /* inputs and outputs, in the order of the graph */
     size_t n_values, max_values;
+    struct name_index by_name; /* of values */
     size_t clash[2]; /* the first two of one name; equal: there are none */
     struct buffer nodes, initializers, inputs, outputs;
     size_t n_names;

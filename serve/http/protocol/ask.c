@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
 
 enum ask_status ask_bad(struct error *err, const char *fmt, ...)
 {
@@ -122,7 +123,7 @@ bool ask_scalar(struct jsonin *r, struct mtps_value *out)
 {
     struct jsonin_number number;
     struct text t;
-    bool yes;
+    bool yes, coded;
     switch (jsonin_peek(r)) {
     case JSONIN_NULL:
         *out = (struct mtps_value){.kind = MTPS_MISSING};
@@ -147,8 +148,9 @@ bool ask_scalar(struct jsonin *r, struct mtps_value *out)
     case JSONIN_ARRAY:
         return jsonin_fault(r, no_scalar);
     default:
-        if (!(jsonin_peek(r) == JSONIN_OBJECT ? coded_text(r, &t) : jsonin_string(r, &t))) return false;
-        *out = (struct mtps_value){.kind = MTPS_TEXT, .n = t.n, .u.text = t.s};
+        coded = jsonin_peek(r) == JSONIN_OBJECT;
+        if (!(coded ? coded_text(r, &t) : jsonin_string(r, &t))) return false;
+        *out = (struct mtps_value){.kind = coded && values_is_binary(t) ? MTPS_BYTES : MTPS_TEXT, .n = t.n, .u.text = t.s};
         return true;
     }
 }

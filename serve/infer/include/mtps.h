@@ -126,8 +126,10 @@ MTPS_API const struct mtps_task *mtps_task(const struct mtps_model *model, size_
 /* ---- scoring raw values ---- */
 
 /* Zeroed memory is a missing value. An integer counts as its decimal text, a real
- * number as the shortest text that reads back (21, not 21.0); NaN and infinities are missing. */
-enum mtps_kind { MTPS_MISSING, MTPS_TEXT, MTPS_INTEGER, MTPS_REAL, MTPS_LIST };
+ * number as the shortest text that reads back (21, not 21.0); NaN and infinities are missing.
+ * BYTES is given like TEXT, and means what a binary column of Parquet means: a binary id is not
+ * trimmed. A vector is a LIST of numbers, in which a missing one keeps its position. */
+enum mtps_kind { MTPS_MISSING, MTPS_TEXT, MTPS_INTEGER, MTPS_REAL, MTPS_LIST, MTPS_BYTES };
 struct mtps_value {
     enum mtps_kind kind;
     size_t n; /* TEXT: bytes; LIST: values, none of them a list but with its weight */

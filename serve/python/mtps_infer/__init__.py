@@ -9,9 +9,11 @@
 
 A row is a mapping from names of inputs to values:
 
-    str, bytes     a text; bytes as they are, for training data that was not UTF-8
+    str            a text
+    bytes          a binary id, or a text of training data that was not UTF-8
     int, bool      its decimal text; True is 1
-    float          the shortest text that reads back; what is not finite is missing
+    float, Decimal the shortest text that reads back in its own precision; NaN and infinity are missing
+    timedelta      a number of seconds
     date, datetime "2026-01-05", "2026-01-05 10:30:00": the text that pandas writes into a file
     numpy, Arrow   scalars as the Python value that they hold, arrays as lists
     list, tuple    several of these
@@ -37,8 +39,11 @@ import difflib
 import math
 import operator
 import os
+import struct
 import threading
+from collections import Counter
 from collections.abc import Mapping
+from typing import Any
 
 __all__ = ["Error", "Model", "cross_key", "key", "version"]
 
@@ -117,7 +122,7 @@ class _Column(ctypes.Structure):
     ]
 
 
-_TEXT, _INTEGER, _REAL, _LIST = 1, 2, 3, 4
+_TEXT, _INTEGER, _REAL, _LIST, _BYTES = 1, 2, 3, 4, 5
 _DATA, _SKIP_BIG_CHECKS, _BF16, _MMAP = 65, 1, 2, 4
 _SONAME = "libmtps_infer.so.0"
 
@@ -380,13 +385,65 @@ def _columns(table):
     if names is None or not hasattr(table, "__getitem__"):
         return None
     names = list(names)
-    twice = {name for name in names if names.count(name) > 1}
+    twice = [name for name, count in Counter(names).items() if count > 1]
     if twice:
         raise ValueError(f"the table has several columns named {sorted(map(str, twice))[0]}")
     if not names:
         raise ValueError("the table has no columns")
-    columns = (table[name] for name in names)
-    return [(name, c.to_pylist() if hasattr(c, "to_pylist") else c.to_list()) for name, c in zip(names, columns)]
+    return [(name, _column_values(table[name])) for name in names]
+
+
+def _column_values(column: Any) -> list[Any]:
+    values = column.to_pylist() if hasattr(column, "to_pylist") else column.to_list()
+    kind = column.type if hasattr(column, "to_pylist") else column.dtype
+    kind = kind.categories.dtype if type(kind).__name__ == "CategoricalDtype" else getattr(kind, "pyarrow_dtype", kind)
+    return [_shortest(value, kind) for value in values] if _has_short_floats(kind) else values
+
+
+# The struct formats of float32 and float16, by their names in numpy, pandas, polars and pyarrow.
+_SHORT_FLOATS = {"float32": "f", "float": "f", "float16": "e", "halffloat": "e"}
+
+
+def _inner_types(kind: Any) -> list[Any]:
+    """The types directly inside a list, map, dictionary or struct type of pyarrow or polars."""
+    if hasattr(kind, "item_type"):
+        return [kind.key_type, kind.item_type]
+    for name in ("value_type", "inner"):
+        if hasattr(kind, name):
+            return [getattr(kind, name)]
+    if hasattr(kind, "num_fields"):
+        return [kind.field(i).type for i in range(kind.num_fields)]
+    return [field.dtype for field in kind.fields] if type(kind).__name__ == "Struct" else []
+
+
+def _has_short_floats(kind: Any) -> bool:
+    return str(kind).lower() in _SHORT_FLOATS or any(map(_has_short_floats, _inner_types(kind)))
+
+
+def _shortest(value: Any, kind: Any) -> Any:
+    """Undoes the widening of float32 and float16 in a value of this type: 0.699999988 becomes 0.7."""
+    if isinstance(value, float) and (code := _SHORT_FLOATS.get(str(kind).lower())):
+        return _shortest_float(value, code)
+    inner = _inner_types(kind)
+    if value is None or not inner:
+        return value
+    if hasattr(kind, "item_type"):  # a map is a list of pairs
+        return [tuple(map(_shortest, pair, inner)) for pair in value]
+    if isinstance(value, dict):
+        return dict(zip(value, map(_shortest, value.values(), inner)))
+    return [_shortest(item, inner[0]) for item in value] if isinstance(value, list) else _shortest(value, inner[0])
+
+
+def _shortest_float(value: float, code: str) -> float:
+    bits = struct.pack(code, value)
+    for digits in range(6 if code == "f" and abs(value) > 1e-37 else 1, 10):
+        short = float(f"{value:.{digits}g}")
+        try:
+            if struct.pack(code, short) == bits:
+                return short
+        except OverflowError:  # rounded up beyond the largest number
+            continue
+    return value
 
 
 def _is_missing(value):
@@ -404,9 +461,17 @@ def _python(value):
     if type(value) in (str, int, float):
         return value
     if hasattr(value, "as_py"):
-        value = value.as_py()
+        kind, value = value.type, value.as_py()
+        value = _shortest(value, kind) if _has_short_floats(kind) else value
     if type(value).__module__ == "numpy" and value.dtype.kind in "Mm":
         return _times(value)
+    if type(value).__module__ == "numpy" and value.dtype.name in _SHORT_FLOATS:
+        return value.astype(str).astype(float).tolist()
+    if isinstance(value, datetime.timedelta):
+        microseconds = (value.days * 86400 + value.seconds) * 10**6 + value.microseconds
+        return (1000 * microseconds + getattr(value, "nanoseconds", 0)) / 10**9
+    if type(value).__name__ == "Series":
+        return _column_values(value)
     unpack = getattr(value, "tolist", None) or getattr(value, "to_list", None)
     if unpack:
         return unpack()
@@ -429,7 +494,7 @@ def _fill(to, value, keep, depth=1):
     elif isinstance(value, (str, bytes, bytearray)):
         text = _encode(value) if isinstance(value, str) else bytes(value)
         keep.append(text)
-        to.kind, to.n, to.u.text = _TEXT, len(text), text
+        to.kind, to.n, to.u.text = _TEXT if isinstance(value, str) else _BYTES, len(text), text
     elif _is_missing(value):
         return
     elif isinstance(value, (datetime.date, datetime.time)):
@@ -440,10 +505,12 @@ def _fill(to, value, keep, depth=1):
 
 def _times(value):
     """Times of numpy, whose own tolist() gives bare numbers for some units."""
-    if value.dtype.kind == "m":
-        raise ValueError("a time span is not supported: convert it to a number, such as seconds")
     import numpy as np
 
+    if value.dtype.kind == "m":
+        if np.datetime_data(value.dtype)[0] in ("Y", "M"):
+            raise ValueError("years and months have no fixed length: convert the time span to days or seconds")
+        return (value / np.timedelta64(1, "s")).tolist()
     texts = np.datetime_as_string(value).tolist()
     return _time(texts) if isinstance(texts, str) else [_time(t) for t in texts]
 
@@ -468,6 +535,9 @@ def _encode(text):
 def _fill_number(to, value, keep):
     if isinstance(value, decimal.Decimal) and value.is_finite() and value == value.to_integral_value():
         value = int(value)  # a float would lose digits
+    elif isinstance(value, decimal.Decimal) and value.is_finite() and decimal.Decimal(repr(float(value))) != value:
+        _fill(to, format(value, "f").rstrip("0"), keep)
+        return
     try:
         number = operator.index(value)  # int, bool
     except TypeError:

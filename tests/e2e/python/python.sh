@@ -144,7 +144,8 @@ else:
         equal({"user": np.datetime64("NaT", unit)}, {"user": None})
     equal({"user": np.datetime64("2026-01-01T10:30:00.500", "ns")}, {"user": "2026-01-01 10:30:00.5"})
     equal({"tags": np.array(["2026-01-01", "NaT"], "datetime64[ns]")}, {"tags": ["2026-01-01"]})
-    fails({"price": np.timedelta64(5, "s")}, "price: a time span is not supported")
+    equal({"price": np.timedelta64(5, "s")}, {"price": 5})
+    fails({"price": np.timedelta64(5, "M")}, "price: years and months have no fixed length")
     fails({"tags": np.zeros((2, 2))}, "row 1: tags: a list in a list")
 
 # Tables by their columns; what a column of theirs holds is what a file of theirs would.

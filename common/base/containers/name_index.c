@@ -1,4 +1,4 @@
-#include "data/feature/schema_index.h"
+#include "common/base/containers/name_index.h"
 
 #include "common/base/containers/array.h"
 #include "common/base/text/raw_text.h"
@@ -14,6 +14,13 @@ enum status name_index_add(struct name_index *x, const char *name, size_t index,
     return ST_OK;
 }
 
+enum status name_index_add_all(struct name_index *x, const char *const *names, size_t n,
+                               struct error *err)
+{
+    for (size_t i = 0; i < n; i++) TRY(name_index_add(x, names[i], i, err));
+    return ST_OK;
+}
+
 size_t name_index_find(const struct name_index *x, const char *name)
 {
     uint32_t at = text_set_find(&x->names, raw_text_of(name));
@@ -25,13 +32,4 @@ void name_index_close(struct name_index *x)
     text_set_close(&x->names);
     mem_free(x->first);
     *x = (struct name_index){0};
-}
-
-void schema_index_close(struct schema_index *x)
-{
-    if (!x) return;
-    name_index_close(&x->known);
-    name_index_close(&x->columns);
-    name_index_close(&x->features);
-    name_index_close(&x->tables);
 }

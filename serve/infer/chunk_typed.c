@@ -1,0 +1,86 @@
+/* Values of a request that need no text, or another one: vectors and bytes. */
+#include <math.h>
+
+#include "common/base/containers/array.h"
+#include "data/feature/values/values.h"
+#include "serve/infer/chunk.h"
+
+/* ---- vectors ---- */
+
+static bool to_float(const struct mtps_value *v, float *out)
+{
+    *out = NAN;
+    if (v->kind == MTPS_INTEGER) *out = (float)(double)v->u.integer;
+    if (v->kind == MTPS_REAL && isfinite(v->u.real)) *out = (float)v->u.real;
+    bool number = v->kind == MTPS_INTEGER || v->kind == MTPS_REAL;
+    return v->kind == MTPS_MISSING || (number && !isinf(*out));
+}
+
+bool chunk_take_vector(struct mtps_scorer *s, size_t column, const struct mtps_value *v)
+{
+    static const struct text empty = {"", 0};
+    struct chunk_vector *to = &s->vectors[column];
+    if (v->kind != MTPS_LIST || !v->n || !ARRAY_RESERVE(to->numbers, to->capacity, v->n))
+        return false;
+    for (size_t i = 0; i < v->n; i++)
+        if (!to_float(&v->u.list[i], &to->numbers[i])) return false;
+    to->typed = (struct raw_typed){.vector = to->numbers, .n = v->n};
+    s->fields[column] = (struct raw_field){.v = &empty, .n = 1, .typed = &to->typed};
+    return true;
+}
+
+/* ---- bytes ---- */
+
+enum { MOST_DEPTH = 2 }; /* a list of pairs */
+
+static bool has_bytes(const struct mtps_value *v, size_t n, size_t depth)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (v[i].kind == MTPS_BYTES) return true;
+        if (v[i].kind == MTPS_LIST && depth < MOST_DEPTH &&
+            has_bytes(v[i].u.list, v[i].n, depth + 1))
+            return true;
+    }
+    return false;
+}
+
+/* Returns false when memory is short. */
+static bool bytes_to_text(struct mtps_scorer *s, struct mtps_value *v)
+{
+    struct text bytes = {v->u.text, v->n};
+    v->kind = MTPS_TEXT;
+    if (!values_normalized(&s->model->settings->data.values) || !values_is_binary(bytes))
+        return true;
+    char *escaped = arena_take(&s->row_arena, bytes.n, 4);
+    if (!escaped) return false;
+    v->u.text = escaped;
+    v->n = values_escape_binary(bytes, escaped);
+    return true;
+}
+
+/* Returns NULL when memory is short. */
+static const struct mtps_value *copy_as_texts(struct mtps_scorer *s,
+                                              const struct mtps_value *from, size_t n,
+                                              size_t depth)
+{
+    struct mtps_value *copy = arena_take(&s->row_arena, n + 1, sizeof *copy);
+    for (size_t i = 0; copy && i < n; i++) {
+        struct mtps_value *v = &copy[i];
+        *v = from[i];
+        if (v->kind == MTPS_BYTES && !bytes_to_text(s, v)) return NULL;
+        if (v->kind != MTPS_LIST || depth == MOST_DEPTH) continue;
+        v->u.list = copy_as_texts(s, v->u.list, v->n, depth + 1);
+        if (!v->u.list) return NULL;
+    }
+    return copy;
+}
+
+enum status chunk_bytes_to_texts(struct mtps_scorer *s, const struct mtps_value **row,
+                                 struct error *err)
+{
+    size_t n = s->model->n_inputs;
+    if (!has_bytes(*row, n, 0)) return ST_OK;
+    arena_close(&s->row_arena);
+    *row = copy_as_texts(s, *row, n, 0);
+    return *row ? ST_OK : mem_error(err, "values", n * sizeof **row);
+}
