@@ -261,51 +261,50 @@ static const char *level_input(struct onnx_graph *g, size_t i)
     return encode(g, f->name, (const int64_t *)g->m->fit->levels[f->place], g->m->fit->n_levels[f->place]);
 }
 
-/* In double, as training does it; x [batch, 1]. */
-static const char *transform(struct onnx_graph *g, const struct fit_column *c, const char *x)
+/* Step i of the transforms of x [batch, width]. The columns share their steps, but not their statistics.
+ * scratch: [width]. */
+static const char *transform(struct onnx_graph *g, const struct fit_column *columns, size_t width, size_t i,
+                             const char *x, double *scratch)
 {
     struct onnx *o = g->o;
-    x = cast(g, x, ONNX_DOUBLE);
-    x = onnx_node(o, "Where", NULL, NULL, is_nan(g, cast(g, x, ONNX_FLOAT)), onnx_doubles(o, 0, &c->default_value), x,
-                  NULL);
-    for (size_t i = 0; i < c->cfg->n_transforms; i++) {
-        const struct transform_cfg *t = &c->cfg->transform[i];
-        double a = c->stat[i][0], b = 1, one = 1, lowest = -1 + 0x1p-53;
-        switch (t->kind) {
-        case TRANSFORM_LOG1P:
-            x = onnx_node(o, "Max", NULL, NULL, x, onnx_doubles(o, 0, &lowest), NULL);
-            x = onnx_node(o, "Log", NULL, NULL, onnx_node(o, "Add", NULL, NULL, x, onnx_doubles(o, 0, &one), NULL),
-                          NULL);
-            break;
-        case TRANSFORM_STANDARDIZE:
-        case TRANSFORM_MINMAX:
-            if (t->kind == TRANSFORM_STANDARDIZE && c->stat[i][1] > 0) b = c->stat[i][1];
-            if (t->kind == TRANSFORM_MINMAX && c->stat[i][1] > a) b = c->stat[i][1] - a;
-            x = onnx_node(o, "Sub", NULL, NULL, x, onnx_doubles(o, 0, &a), NULL);
-            x = onnx_node(o, "Div", NULL, NULL, x, onnx_doubles(o, 0, &b), NULL);
-            break;
-        case TRANSFORM_CLIP:
-            x = onnx_node(o, "Max", NULL, NULL, x, onnx_doubles(o, 0, &t->low), NULL);
-            x = onnx_node(o, "Min", NULL, NULL, x, onnx_doubles(o, 0, &t->high), NULL);
-            break;
+    const struct transform_cfg *t = &columns->cfg->transform[i];
+    double one = 1, lowest = -1 + 0x1p-53;
+    switch (t->kind) {
+    case TRANSFORM_LOG1P:
+        x = onnx_node(o, "Max", NULL, NULL, x, onnx_doubles(o, 0, &lowest), NULL);
+        return onnx_node(o, "Log", NULL, NULL, onnx_node(o, "Add", NULL, NULL, x, onnx_doubles(o, 0, &one), NULL), NULL);
+    case TRANSFORM_STANDARDIZE:
+    case TRANSFORM_MINMAX:
+        for (size_t j = 0; j < width; j++) scratch[j] = columns[j].stat[i][0];
+        x = onnx_node(o, "Sub", NULL, NULL, x, onnx_doubles(o, width, scratch), NULL);
+        for (size_t j = 0; j < width; j++) {
+            double scale = columns[j].stat[i][1] - (t->kind == TRANSFORM_MINMAX ? columns[j].stat[i][0] : 0);
+            scratch[j] = scale > 0 ? scale : 1;
         }
+        return onnx_node(o, "Div", NULL, NULL, x, onnx_doubles(o, width, scratch), NULL);
+    case TRANSFORM_CLIP:
+        x = onnx_node(o, "Max", NULL, NULL, x, onnx_doubles(o, 0, &t->low), NULL);
+        return onnx_node(o, "Min", NULL, NULL, x, onnx_doubles(o, 0, &t->high), NULL);
     }
-    return cast(g, x, ONNX_FLOAT);
+    return x;
 }
 
+/* In double, as training does it. */
 static const char *number_input(struct onnx_graph *g, size_t i)
 {
     const struct schema_feature *f = &g->m->schema->features[i];
+    const struct fit_column *columns = &g->m->fit->columns[f->place];
     declare(g, i, f->name, ONNX_FLOAT, "batch", f->width);
-    const char **columns = arena_take(g->o->arena, f->width, sizeof *columns);
-    if (!columns) g->o->failed = true;
-    for (size_t j = 0; columns && j < f->width; j++)
-        columns[j] = transform(g, &g->m->fit->columns[f->place + j],
-                               f->width > 1 ? onnx_columns(g, f->name, j, j + 1) : f->name);
-    if (!columns || f->width == 1) return columns ? columns[0] : f->name;
-    struct buffer a = {0};
-    onnx_attribute_int(&a, "axis", 1);
-    return onnx_node_of(g->o, "Concat", "", NULL, &a, columns, f->width);
+    double *scratch = arena_take(g->o->arena, f->width, sizeof *scratch);
+    if (!scratch) {
+        g->o->failed = true;
+        return f->name;
+    }
+    for (size_t j = 0; j < f->width; j++) scratch[j] = columns[j].default_value;
+    const char *x = onnx_node(g->o, "Where", NULL, NULL, is_nan(g, f->name), onnx_doubles(g->o, f->width, scratch),
+                              cast(g, f->name, ONNX_DOUBLE), NULL);
+    for (size_t k = 0; k < columns->cfg->n_transforms; k++) x = transform(g, columns, f->width, k, x, scratch);
+    return cast(g, x, ONNX_FLOAT);
 }
 
 static const char *make_input(struct onnx_graph *g, size_t input, size_t feature)

@@ -277,6 +277,20 @@ for run in more small; do
     expect_exit 0 "the module's keys of $run are those that the graph needs" \
         "$python" made.py "made/$run" "made/onnx-$run/1/model.onnx" want.csv train.csv
 done
+awk -F, '{ print $0 "," (NR == 1 ? "emb" : $5 ";" $1 * 100 ";7") }' train.csv >vectors.csv
+cat >vectors.yaml <<'YAML'
+version: 2
+data: {train: vectors.csv}
+features: [{name: user}, {name: emb, kind: dense, width: 3, default: mean, transform: [log1p, standardize, minmax]}]
+tasks: {click: {label: click}}
+model: {type: dnn, bottom: {layers: [8], activation: tanh}}
+YAML
+"$MTPS" train -c vectors.yaml >/dev/null 2>&1
+"$MTPS" export --ckpt runs/vectors -o made/vectors >/dev/null 2>&1
+"$MTPS" export --ckpt runs/vectors -o made/onnx-vectors --to onnx --version 1 >/dev/null 2>&1
+expect_exit 0 "(scores of a mapped bundle)" "$MTPS" predict --bundle made/vectors --mmap vectors.csv -o want.csv
+expect_exit 0 "each element of a vector has its own statistics" \
+    "$python" made.py made/vectors made/onnx-vectors/1/model.onnx want.csv vectors.csv
 cat >lists.yaml <<'YAML'
 version: 1
 data: {train: train.csv}
