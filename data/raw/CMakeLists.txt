@@ -15,7 +15,7 @@ mtps_library(raw
     format/raw_sparse.c format/raw_split.c format/raw_text_rows.c
     io/source_archive.c io/source_compress.c io/source_decode.c io/source_file.c io/source_foreign.c
     io/source_guard.c io/source_gzip.c io/source_hash.c io/source_lines.c io/source_readahead.c
-    join/counter_warnings.c join/list_stats.c join/raw_counters.c join/raw_join.c join/records.c
-    join/stored_stats.c
+    join/counter_warnings.c join/join_warnings.c join/list_stats.c join/raw_counters.c join/raw_join.c
+    join/record_exchange.c join/records.c join/stored_stats.c
   PUBLIC mtps::base mtps::config mtps::feature
   PRIVATE PkgConfig::ARCHIVE PkgConfig::ZLIB)

@@ -220,9 +220,6 @@ static enum status set_up(struct raw *r, const struct source_cfg *source,
     raw_columns_close(&known);
     TRY(st);
     TRY(read_sides(r, err));
-    if (r->counted.n)
-        TRY(raw_counters_create(r->data, source, r->counted.which, r->counted.n,
-                                &r->counted.table, err));
     struct raw_wanted wanted = {.source = source,
                                 .slot = &r->data->slot,
                                 .names = r->names,
@@ -231,9 +228,9 @@ static enum status set_up(struct raw *r, const struct source_cfg *source,
     return raw_reader_open(&wanted, r->bad, &r->main, err);
 }
 
-enum status raw_open(const struct data_cfg *data, const struct source_cfg *source,
-                     const char *const *columns, const struct list_cfg *const *missing,
-                     size_t n, struct bad_rows *bad, struct raw **out, struct error *err)
+enum status raw_open_uncounted(const struct data_cfg *data, const struct source_cfg *source,
+                               const char *const *columns, const struct list_cfg *const *missing,
+                               size_t n, struct bad_rows *bad, struct raw **out, struct error *err)
 {
     struct raw *r = mem_zeroed(1, sizeof *r);
     if (!r) return mem_error(err, "raw rows", sizeof *r);
@@ -247,6 +244,35 @@ enum status raw_open(const struct data_cfg *data, const struct source_cfg *sourc
     }
     *out = r;
     return ST_OK;
+}
+
+bool raw_has_counters(const struct raw *r)
+{
+    return r->counted.n > 0;
+}
+
+enum status raw_count(struct raw *r, const struct source_cfg *source,
+                      const struct raw_assignment *assignment, bool *cut, struct error *err)
+{
+    const struct raw_counters_spec spec = {r->data, source, r->counted.which, r->counted.n};
+    raw_counters_destroy(r->counted.table);
+    r->counted.table = NULL;
+    return raw_counters_create(&spec, assignment, cut, &r->counted.table, err);
+}
+
+enum status raw_open(const struct data_cfg *data, const struct source_cfg *source,
+                     const char *const *columns, const struct list_cfg *const *missing,
+                     size_t n, struct bad_rows *bad, struct raw **out, struct error *err)
+{
+    struct raw *r;
+    TRY(raw_open_uncounted(data, source, columns, missing, n, bad, &r, err));
+    const struct raw_counters_spec spec = {data, source, r->counted.which, r->counted.n};
+    enum status st = spec.n ? raw_counters_of_files(&spec, &r->counted.table, err) : ST_OK;
+    if (st == ST_OK)
+        *out = r;
+    else
+        raw_close(r);
+    return st;
 }
 
 /* ---- for several threads ---- */
@@ -293,7 +319,7 @@ enum status raw_take_range(struct raw *r, const char *path, const struct raw_ran
                            struct error *err)
 {
     assert(r->shared);
-    assert(!r->counted.n || !range->begin); /* counters are found by the line in the file */
+    assert(!r->counted.n || r->counted.table);
     r->rejected = false;
     return raw_reader_take(r->main, path, range, err);
 }

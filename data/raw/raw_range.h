@@ -5,6 +5,7 @@
 #ifndef MTPS_DATA_RAW_RAW_RANGE_H
 #define MTPS_DATA_RAW_RAW_RANGE_H
 
+#include "common/base/team.h"
 #include "data/raw/io/source_hash.h"
 #include "data/raw/raw.h"
 
@@ -57,5 +58,34 @@ enum status raw_range_hash(const struct source_cfg *source, const char *path,
 /* Whether the range's rows depend on more than its file, as with data.command. Then the
  * file's size and time do not tell whether its hash has changed. */
 bool raw_range_is_converted(const struct source_cfg *source);
+
+/* ---- counters, which depend on the rows of all ranges ---- */
+
+/* Every range must be in the `own` list of exactly one member of the team. */
+struct raw_assignment {
+    const struct team *team;
+    const struct raw_ranges *all;
+    const size_t *own; /* [n_own] indices into all->v */
+    size_t n_own;
+    /* Is told of bytes and rows that have been read, or NULL. Its failure ends the counting. */
+    enum status (*progress)(void *arg, double bytes, uint64_t rows, struct error *err);
+    void *arg;
+};
+
+/* Like raw_open(), but leaves the counters to raw_count(). */
+enum status raw_open_uncounted(const struct data_cfg *data,
+                               const struct source_cfg *source,
+                               const char *const *columns,
+                               const struct list_cfg *const *missing, size_t n,
+                               struct bad_rows *bad, struct raw **out,
+                               struct error *err) MUST_USE;
+/* Whether a column that was asked for is a counter. */
+bool raw_has_counters(const struct raw *r);
+/* Computes the counters of this member's ranges, for readers that are shared afterwards.
+ * r must have counters. Collective; cut[n_files] is set at all members; if any file is cut (raw_range_end), the
+ * counters of all files are wrong. */
+enum status raw_count(struct raw *r, const struct source_cfg *source,
+                      const struct raw_assignment *assignment, bool *cut,
+                      struct error *err) MUST_USE;
 
 #endif

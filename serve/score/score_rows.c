@@ -8,6 +8,7 @@
 #include "common/base/text/nearest.h"
 #include "data/feature/values/values.h"
 #include "data/raw/join/counter_warnings.h"
+#include "data/raw/join/join_warnings.h"
 #include "serve/score/score_columns.h"
 #include "serve/infer/chunk.h"
 
@@ -41,6 +42,7 @@ struct scoring {
     struct arena *texts; /* of the block */
     size_t n_scored;
     uint64_t rows;
+    uint64_t n_read, *n_matched; /* [n_joins] of the rows that were read */
 };
 
 /* ---- what is asked for ---- */
@@ -118,6 +120,7 @@ static enum status make_block(struct scoring *s, struct error *err)
     ARENA_WITH(mem_array, &s->arena, s->labels, n * tasks);
     ARENA_WITH(mem_array, &s->arena, s->weights, n * tasks);
     ARENA_WITH(mem_array, &s->arena, s->group, n);
+    ARENA_ARRAY(&s->arena, s->n_matched, s->files.data.n_joins);
     ARENA_WITH(mem_array, &s->arena, s->kept, n * (s->spec->n_keep + 1));
     ARENA_ARRAY(&s->arena, s->row, s->model->n_inputs + 1);
     s->width = s->spec->vectors ? tasks * model_vector_width(s->model->model) : 0;
@@ -378,6 +381,20 @@ static enum status next_row(struct scoring *s, const struct raw_row *row, struct
     return s->block.n == SCORE_ROWS_BLOCK ? give_block(s, err) : ST_OK;
 }
 
+static void count_matches(struct scoring *s, const struct raw_row *row)
+{
+    s->n_read++;
+    for (size_t j = 0; j < s->files.data.n_joins; j++) s->n_matched[j] += row->side[j] != RAW_NO_MATCH;
+}
+
+static void warn_unmatched(const struct scoring *s)
+{
+    const struct data_cfg *data = &s->files.data;
+    const char *what = s->spec->labels_optional ? "--input" : "data.eval";
+    for (size_t j = 0; j < data->n_joins; j++)
+        if (raw_reads_side(s->raw, j)) join_warn_unmatched(&data->joins[j], s->n_matched[j], s->n_read, what);
+}
+
 static enum status run(struct scoring *s, struct bad_rows *ledger, struct error *err)
 {
     TRY(open_rows(s, ledger, err));
@@ -387,9 +404,11 @@ static enum status run(struct scoring *s, struct bad_rows *ledger, struct error 
         TRY(raw_next(s->raw, &row, err));
         TRY(skip_rows(s, ledger->n_bad - bad, NULL, err));
         if (!row) break;
+        count_matches(s, row);
         TRY(next_row(s, row, err));
     }
     TRY(bad_rows_check(ledger, true, err));
+    if (s->spec->warn) warn_unmatched(s);
     if (s->spec->warn) feature_tell(s->model->schema, s->scorer->scratch, s->spec->warn, NULL);
     return give_block(s, err);
 }

@@ -3,6 +3,7 @@
 #include "worker/session/data_warnings.h"
 
 #include "common/base/log.h"
+#include "data/raw/join/join_warnings.h"
 
 enum { MIN_ROWS = 20 }; /* in fewer rows a column may be empty by chance */
 
@@ -20,17 +21,10 @@ void warn_empty(const struct dataset *d, const char *what)
     const struct data_cfg *data = &schema->settings->data;
     const uint64_t *filled = dataset_filled(d), *joined = dataset_joined(d);
     unsigned long long rows = dataset_rows_all(d);
+    for (size_t j = 0; joined && j < data->n_joins; j++)
+        if (joined[j] != JOIN_UNREAD)
+            join_warn_unmatched(&data->joins[j], joined[j], rows, what);
     if (rows < MIN_ROWS) return;
-    for (size_t j = 0; joined && j < data->n_joins; j++) {
-        if (joined[j] == JOIN_UNREAD || joined[j] * 100 >= rows) continue;
-        log_line(
-            LOG_WARN, "data",
-            "%s: only %llu of %llu rows have a matching %s in the joined file %s; check "
-            "that the key "
-            "is formatted the same way in both files",
-            what, (unsigned long long)joined[j], rows, data->joins[j].key.text,
-            data->joins[j].source.files.v[0]);
-    }
     for (size_t i = 0; filled && i < schema->n_features; i++)
         if (!filled[i])
             log_line(LOG_WARN, "data", "%s: feature %s is empty in all %llu rows", what,

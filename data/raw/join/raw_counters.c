@@ -1,7 +1,12 @@
-/* Counters are computed in a pass of their own. Each row adds one event per counter;
- * the events are sorted by key and time, counted, and the results are written back to
- * the rows. All three lists spill to disk (records.h). Readers then look rows up by
- * file and line. */
+/* Counters are computed in a pass of their own:
+ *
+ *   1. Each member of the team reads its ranges. A row gives one event per counter, which
+ *      is sent to the member that owns the event's key.
+ *   2. Each member sorts its events by key and time, counts them, and sends the results back.
+ *   3. Each member writes the results into its rows.
+ *
+ * Rows, events and results spill to disk (records.h). Readers then look rows up by range and
+ * line. */
 #include "data/raw/join/raw_counters.h"
 
 #include <assert.h>
@@ -10,7 +15,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "data/feature/expr/expr.h"
@@ -18,14 +22,18 @@
 #include "data/feature/values/values.h"
 #include "data/raw/raw_names.h"
 #include "data/raw/raw_reader.h"
+#include "data/raw/join/record_exchange.h"
 #include "data/raw/join/records.h"
 
 enum {
     PAGE_ROWS = 256,
-    MEMORY_PARTS = 4 /* rows, events, results, and the space for sorting */
+    MEMORY_PARTS =
+        4, /* rows, events, results, and the space for sorting or for messages */
+    MESSAGE_COPIES = 4, /* in the buffers of the sender and of the transport */
+    PROGRESS_ROWS = 4096
 };
 
-/* A stored row is its line number, which increases within a file, and then one value
+/* A stored row is its line number, which increases within a range, and then one value
  * per counter. NaN is missing. In a bad row the first value is -1 - its index in
  * `faults`. */
 union cell {
@@ -33,11 +41,18 @@ union cell {
     double value;
 };
 
+/* The stored rows [from, to) of one range. */
+struct range_rows {
+    const char *file; /* owned by raw_counters.files */
+    uint64_t begin;
+    size_t from, to;
+};
+
 struct raw_counters {
     size_t n;
     struct raw_names files;
-    size_t *first; /* [files + 1] first row of each file */
-    size_t first_capacity;
+    struct range_rows *ranges; /* [n_ranges] finally sorted by file and begin */
+    size_t n_ranges;
     struct records *rows; /* of 1 + n cells */
     struct error faults[BAD_ROWS_SHOWN];
     size_t n_faults; /* may exceed the size of `faults` */
@@ -47,7 +62,7 @@ void raw_counters_destroy(struct raw_counters *c)
 {
     if (!c) return;
     raw_names_close(&c->files);
-    mem_free(c->first);
+    mem_free(c->ranges);
     records_destroy(c->rows);
     mem_free(c);
 }
@@ -56,11 +71,13 @@ void raw_counters_destroy(struct raw_counters *c)
 struct event {
     uint64_t key; /* hash of the counter and its `of` values; 0: missing */
     double time;
-    size_t cell; /* index of the result among the cells of all rows */
+    uint64_t cell;     /* index of the result among the cells of the member's rows */
+    uint32_t member;   /* that has the row */
+    uint32_t repeated; /* its file is listed earlier too, so it is not counted again */
 };
 
 struct counter_result {
-    size_t cell;
+    uint64_t cell;
     double value;
 };
 
@@ -88,7 +105,19 @@ struct counter_pass {
     struct event *current; /* [n] of that row */
     struct records *events;
     struct records *results; /* sorted by cell first, if the rows are on disk */
-    struct raw *raw;
+    const struct raw_assignment *assignment;
+    bool *repeated;          /* [n_files] */
+    bool *cut;               /* [n_files] */
+    struct bad_rows ignored; /* the main pass reports them */
+    struct raw *raw, *reader;
+    const struct raw_range *range; /* that is being read, or NULL */
+    double range_done;
+    uint64_t checked_file;
+    /* Counting: the previous event and its result. */
+    size_t n_counted;
+    struct event last;
+    double last_value;
+    uint64_t n_in_series; /* events of the key so far, since its last gap */
 };
 
 static const struct counter_cfg *counter_at(const struct counter_pass *g, size_t i)
@@ -207,7 +236,9 @@ static enum status read_events(struct counter_pass *g, const struct raw_row *row
 {
     for (size_t i = 0; i < g->out->n; i++) {
         struct event *m = &g->current[i];
-        m->cell = records_count(g->out->rows) * (1 + g->out->n) + 1 + i;
+        *m = (struct event){.cell = records_count(g->out->rows) * (1 + g->out->n) + 1 + i,
+                            .member = (uint32_t)team_self(g->assignment->team),
+                            .repeated = g->repeated[g->range->file]};
         enum status st = read_time(g, i, row, &m->time, err);
         if (st == ST_OK) st = read_key(g, i, row, &m->key, err);
         if (st != ST_OK)
@@ -217,8 +248,9 @@ static enum status read_events(struct counter_pass *g, const struct raw_row *row
 }
 
 static enum status add_row(struct counter_pass *g, const struct raw_row *row,
-                           struct error *err)
+                           struct record_exchange *x, struct error *err)
 {
+    size_t members = team_size(g->assignment->team);
     struct raw_counters *c = g->out;
     struct error why;
     enum status st = read_events(g, row, &why);
@@ -227,7 +259,8 @@ static enum status add_row(struct counter_pass *g, const struct raw_row *row,
     for (size_t i = 0; i < c->n; i++) {
         const struct event *m = &g->current[i];
         g->row[1 + i].value = NAN;
-        if (st == ST_OK && m->key && !isnan(m->time)) TRY(records_add(g->events, m, err));
+        if (st == ST_OK && m->key && !isnan(m->time))
+            record_exchange_send(x, m->key % members, m);
     }
     if (st == ST_DATA) {
         if (c->n_faults < BAD_ROWS_SHOWN) c->faults[c->n_faults] = why;
@@ -253,7 +286,7 @@ static enum status check_later_file(const struct counter_pass *g, const char *fi
             err, ST_DATA,
             "%s: has a column '%s', which clashes with the counter of that name; mtps "
             "computes the counter because the first file, %s, has no such column",
-            file, name, g->out->files.v[0]);
+            file, name, g->assignment->all->files[0]);
         st = error_hint(err, ST_DATA,
                         "either all files must have the counter's column, or none");
     }
@@ -261,36 +294,62 @@ static enum status check_later_file(const struct counter_pass *g, const char *fi
     return st;
 }
 
-/* Records where each file begins. *repeated is set if the file is listed twice. */
-static enum status track_file(struct counter_pass *g, const struct raw_row *row,
-                              bool *repeated, struct error *err)
+static enum status begin_range(struct counter_pass *g, struct error *err)
 {
+    const struct raw_assignment *a = g->assignment;
     struct raw_counters *c = g->out;
-    size_t file, before = c->files.n;
-    TRY(raw_names_add(&c->files, raw_text_of(row->file), &file, err));
-    *repeated =
-        file + 1 < c->files.n || (c->files.n == before && row->line <= g->row[0].line);
-    if (c->files.n == before) return ST_OK;
-    TRY(ARRAY_NEED(c->first, c->first_capacity, c->files.n + 1, "counters", err));
-    c->first[file] = records_count(c->rows);
-    return file > 0 ? check_later_file(g, row->file, err) : ST_OK;
+    g->range = &a->all->v[a->own[c->n_ranges]];
+    g->range_done = 0;
+    const char *path = a->all->files[g->range->file];
+    c->ranges[c->n_ranges] = (struct range_rows){
+        .file = c->files.v[raw_names_find(&c->files, raw_text_of(path))],
+        .begin = g->range->begin,
+        .from = records_count(c->rows)};
+    return raw_take_range(g->reader, path, g->range, err);
 }
 
-static enum status read_rows(struct counter_pass *g, struct error *err)
+static enum status tell_progress(struct counter_pass *g, double done, uint64_t rows,
+                                 struct error *err)
 {
-    struct bad_rows ignored = {.max = INFINITY}; /* the main pass reports them */
-    const struct raw_row *row;
-    bool repeated;
-    TRY(raw_open(&g->data, g->source, g->columns.v, NULL, g->columns.n, &ignored, &g->raw,
-                 err));
-    for (;;) {
-        TRY(raw_next(g->raw, &row, err));
-        if (!row) break;
-        TRY(track_file(g, row, &repeated, err));
-        if (!repeated) TRY(add_row(g, row, err));
-    }
-    if (g->out->files.n) g->out->first[g->out->files.n] = records_count(g->out->rows);
+    const struct raw_assignment *a = g->assignment;
+    double bytes = (done - g->range_done) * (double)g->range->bytes;
+    g->range_done = done;
+    return a->progress ? a->progress(a->arg, bytes, rows, err) : ST_OK;
+}
+
+static enum status end_range(struct counter_pass *g, struct error *err)
+{
+    struct raw_counters *c = g->out;
+    struct raw_range_end end;
+    TRY(raw_range_finish(g->reader, &end, err));
+    TRY(tell_progress(g, 1, 0, err));
+    g->cut[g->range->file] |= end.cut;
+    c->ranges[c->n_ranges++].to = records_count(c->rows);
+    g->range = NULL;
     return ST_OK;
+}
+
+/* Reads one row of this member's ranges. */
+static enum status produce_events(void *arg, struct record_exchange *x, bool *done,
+                                  struct error *err)
+{
+    struct counter_pass *g = arg;
+    const struct raw_row *row;
+    *done = g->out->n_ranges == g->assignment->n_own;
+    if (*done) return ST_OK;
+    if (!g->range) TRY(begin_range(g, err));
+    TRY(raw_next(g->reader, &row, err));
+    if (!row) return end_range(g, err);
+    if (g->range->file != g->checked_file) TRY(check_later_file(g, row->file, err));
+    g->checked_file = g->range->file;
+    TRY(add_row(g, row, x, err));
+    if (records_count(g->out->rows) % PROGRESS_ROWS) return ST_OK;
+    return tell_progress(g, raw_range_done(g->reader), PROGRESS_ROWS, err);
+}
+
+static enum status consume_event(void *arg, const void *event, struct error *err)
+{
+    return records_add(((struct counter_pass *)arg)->events, event, err);
 }
 
 /* ---- counting ---- */
@@ -315,41 +374,59 @@ static enum status put_result(struct raw_counters *c, const struct counter_resul
                           sizeof r->value, err);
 }
 
-/* The events arrive sorted by key and then by time. */
-static enum status count(struct counter_pass *g, struct error *err)
+/* Counts the next event in the order of keys and times. Events of one moment share a result. */
+static enum status produce_result(void *arg, struct record_exchange *x, bool *done,
+                                  struct error *err)
 {
-    struct raw_counters *c = g->out;
-    struct event m, last = {0};
-    struct counter_result r = {0};
-    for (size_t i = 0, begin = 0; i < records_count(g->events); i++, last = m) {
-        TRY(records_next(g->events, &m, err));
-        r.cell = m.cell;
-        if (compare_events(&m, &last) != 0) {
-            const struct counter_cfg *cfg = counter_at(g, m.cell % (1 + c->n) - 1);
-            double since = m.time - last.time;
-            if (m.key != last.key || (cfg->gap > 0 && since > cfg->gap)) begin = i;
-            r.value = cfg->gives == COUNTER_ROWS ? (double)(i - begin)
-                      : begin == i               ? NAN
-                                                 : round(since * 1e6) / 1e6;
-        }
-        TRY(records_in_memory(c->rows) ? put_result(c, &r, err)
-                                       : records_add(g->results, &r, err));
+    struct counter_pass *g = arg;
+    struct event m;
+    *done = g->n_counted == records_count(g->events);
+    if (*done) return ST_OK;
+    TRY(records_next(g->events, &m, err));
+    if (compare_events(&m, &g->last) != 0) {
+        const struct counter_cfg *cfg = counter_at(g, m.cell % (1 + g->out->n) - 1);
+        double since = m.time - g->last.time;
+        if (m.key != g->last.key || (cfg->gap > 0 && since > cfg->gap))
+            g->n_in_series = 0;
+        g->last_value = cfg->gives == COUNTER_ROWS ? (double)g->n_in_series
+                        : g->n_in_series == 0      ? NAN
+                                                   : round(since * 1e6) / 1e6;
     }
+    g->last = m;
+    g->n_in_series += !m.repeated;
+    g->n_counted++;
+    record_exchange_send(x, m.member, &(struct counter_result){m.cell, g->last_value});
     return ST_OK;
 }
 
-static enum status count_all(struct counter_pass *g, struct error *err)
+static enum status consume_result(void *arg, const void *result, struct error *err)
 {
-    TRY(records_finish(g->events, err));
-    TRY(count(g, err));
+    struct counter_pass *g = arg;
+    return records_in_memory(g->out->rows) ? put_result(g->out, result, err)
+                                           : records_add(g->results, result, err);
+}
+
+static int compare_ranges(const void *left, const void *right)
+{
+    const struct range_rows *a = left, *b = right;
+    int order = strcmp(a->file, b->file);
+    return order ? order : (a->begin > b->begin) - (a->begin < b->begin);
+}
+
+static enum status complete_rows(struct counter_pass *g, struct error *err)
+{
+    struct raw_counters *c = g->out;
+    qsort(c->ranges, c->n_ranges, sizeof *c->ranges, compare_ranges);
     TRY(records_finish(g->results, err));
     for (size_t i = 0; i < records_count(g->results); i++) {
         struct counter_result r;
         TRY(records_next(g->results, &r, err));
-        TRY(put_result(g->out, &r, err));
+        TRY(put_result(c, &r, err));
     }
-    return records_finish(g->out->rows, err);
+    return records_finish(c->rows, err);
 }
+
+/* ---- the pass ---- */
 
 /* data.cache may not exist: rows are also read by commands that prepare nothing. */
 static const char *temporary_dir(const struct data_cfg *data)
@@ -379,6 +456,7 @@ static enum status create_lists(struct counter_pass *g, struct error *err)
 
 static void close_pass(struct counter_pass *g)
 {
+    raw_close(g->reader);
     raw_close(g->raw);
     for (size_t i = 0; g->time && g->of && i < g->out->n; i++) {
         expr_destroy(g->time[i].expr);
@@ -392,27 +470,78 @@ static void close_pass(struct counter_pass *g)
     arena_close(&g->arena);
 }
 
-static enum status compute(struct counter_pass *g, struct error *err)
+static enum status list_files(struct counter_pass *g, struct error *err)
+{
+    const struct raw_assignment *a = g->assignment;
+    struct raw_counters *c = g->out;
+    c->ranges = mem_array(a->n_own, sizeof *c->ranges);
+    g->repeated = arena_take(&g->arena, a->all->n_files, sizeof *g->repeated);
+    g->cut = arena_take(&g->arena, a->all->n_files, sizeof *g->cut);
+    if (!c->ranges || !g->repeated || !g->cut)
+        return mem_error(err, "counters", a->n_own * sizeof *c->ranges);
+    for (size_t i = 0; i < a->all->n_files; i++) {
+        size_t index, before = c->files.n;
+        TRY(raw_names_add(&c->files, raw_text_of(a->all->files[i]), &index, err));
+        g->repeated[i] = c->files.n == before;
+    }
+    return ST_OK;
+}
+
+static enum status open_pass(struct counter_pass *g, struct error *err)
 {
     TRY(parse_all(g, err));
     TRY(create_lists(g, err));
-    TRY(read_rows(g, err));
-    return count_all(g, err);
+    TRY(list_files(g, err));
+    if (!g->assignment->n_own) return ST_OK;
+    TRY(raw_open(&g->data, g->source, g->columns.v, NULL, g->columns.n, &g->ignored,
+                 &g->raw, err));
+    return raw_share(g->raw, g->source, &g->ignored, &g->reader, err);
 }
 
-enum status raw_counters_create(const struct data_cfg *data,
-                                const struct source_cfg *source, const size_t *which,
-                                size_t n, struct raw_counters **out, struct error *err)
+static void add_cut_files(void *arg, void *state)
 {
-    assert(n > 0);
+    const struct counter_pass *g = arg;
+    bool *cut = state;
+    for (size_t i = 0; i < g->assignment->all->n_files; i++) cut[i] |= g->cut[i];
+}
+
+static enum status compute(struct counter_pass *g, bool *cut, struct error *err)
+{
+    const struct team *team = g->assignment->team;
+    uint64_t memory = g->data.join_memory / MEMORY_PARTS / MESSAGE_COPIES;
+    const struct record_exchange_spec events = {
+        team, sizeof(struct event), memory, produce_events, consume_event, g};
+    const struct record_exchange_spec results = {
+        team, sizeof(struct counter_result), memory, produce_result, consume_result, g};
+    size_t cut_bytes = g->assignment->all->n_files * sizeof *cut;
+    TRY(team_agree(team, open_pass(g, err), err));
+    TRY(record_exchange_run(&events, err));
+    memset(cut, 0, cut_bytes);
+    TRY(team_fold(team, cut, cut_bytes, add_cut_files, g, err));
+    TRY(team_agree(team, records_finish(g->events, err), err));
+    TRY(record_exchange_run(&results, err));
+    return team_agree(team, complete_rows(g, err), err);
+}
+
+enum status raw_counters_create(const struct raw_counters_spec *spec,
+                                const struct raw_assignment *assignment, bool *cut,
+                                struct raw_counters **out, struct error *err)
+{
+    assert(spec->n > 0);
     struct raw_counters *c = mem_zeroed(1, sizeof *c);
-    if (!c) return mem_error(err, "counters", sizeof *c);
-    c->n = n;
-    struct counter_pass g = {
-        .out = c, .data = *data, .source = source, .which = which, .times = data->values};
+    if (!c)
+        return team_agree(assignment->team, mem_error(err, "counters", sizeof *c), err);
+    c->n = spec->n;
+    struct counter_pass g = {.out = c,
+                             .data = *spec->data,
+                             .source = spec->source,
+                             .which = spec->which,
+                             .times = spec->data->values,
+                             .assignment = assignment,
+                             .ignored.max = INFINITY};
     g.data.n_counters = 0;
     g.times.reading = READ_NORMALIZED;
-    enum status st = compute(&g, err);
+    enum status st = compute(&g, cut, err);
     close_pass(&g);
     if (st == ST_OK)
         *out = c;
@@ -421,15 +550,41 @@ enum status raw_counters_create(const struct data_cfg *data,
     return st;
 }
 
+enum status raw_counters_of_files(const struct raw_counters_spec *spec,
+                                  struct raw_counters **out, struct error *err)
+{
+    struct raw_ranges files;
+    TRY(raw_ranges_list(spec->source, UINT64_MAX, &files, err));
+    size_t *own = mem_array(files.n, sizeof *own);
+    bool *cut = mem_array(files.n_files, sizeof *cut);
+    for (size_t i = 0; own && i < files.n; i++) own[i] = i;
+    const struct raw_assignment all = {.all = &files, .own = own, .n_own = files.n};
+    enum status st = own && cut ? raw_counters_create(spec, &all, cut, out, err)
+                                : mem_error(err, "counters", files.n * sizeof *own);
+    mem_free(cut);
+    mem_free(own);
+    raw_ranges_close(&files);
+    return st;
+}
+
 /* ---- lookup ---- */
 
-static void find_file(const struct raw_counters *c, struct raw_counters_cursor *p,
-                      const char *file)
+static enum status find_range(const struct raw_counters *c, struct raw_counters_cursor *p,
+                              const struct raw_row *row, struct error *err)
 {
-    size_t i = raw_names_find(&c->files, raw_text_of(file));
-    p->file = file;
-    p->from = p->at = i == SIZE_MAX ? 0 : c->first[i];
-    p->to = i == SIZE_MAX ? 0 : c->first[i + 1];
+    const struct range_rows key = {.file = row->file, .begin = row->range->begin};
+    const struct range_rows *found =
+        bsearch(&key, c->ranges, c->n_ranges, sizeof key, compare_ranges);
+    if (!found) {
+        error_set(err, ST_NOINPUT,
+                  "%s: the file appeared after the counters were computed", row->file);
+        return error_hint(err, ST_NOINPUT, "run the command again");
+    }
+    p->file = row->file;
+    p->begin = key.begin;
+    p->from = p->at = found->from;
+    p->to = found->to;
+    return ST_OK;
 }
 
 void raw_counters_cursor_close(struct raw_counters_cursor *cursor)
@@ -489,7 +644,8 @@ enum status raw_counters_get(const struct raw_counters *c,
                              struct error *err)
 {
     const union cell *cells = NULL;
-    if (cursor->file != row->file) find_file(c, cursor, row->file);
+    if (cursor->file != row->file || cursor->begin != row->range->begin)
+        TRY(find_range(c, cursor, row, err));
     TRY(find_row(c, cursor, row->line, &cells, err));
     out->fault = fault_of(c, cells);
     for (size_t i = 0; i < c->n; i++) {

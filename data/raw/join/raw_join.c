@@ -1,5 +1,6 @@
 #include "data/raw/join/raw_join.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -121,6 +122,7 @@ struct loader {
     struct expr *where; /* NULL: all rows */
     struct expr_scratch *scratch;
     struct text *inputs;
+    bool first_only; /* read no further than the first row */
 };
 
 static const char *file_of(const struct loader *l)
@@ -290,6 +292,7 @@ static enum status load(struct loader *l, struct error *err)
         /* A row without a key can never be asked for. */
         if (!wanted || !fields[0].n) continue;
         TRY(l->tally ? list_stats_add(l->tally, fields, err) : add_row(l, fields, err));
+        if (l->first_only) break;
     }
     for (size_t i = 0; l->tally && i < list_stats_rows(l->tally); i++)
         TRY(add_row(l, list_stats_row(l->tally, i), err));
@@ -364,6 +367,7 @@ static enum status read_kept(struct loader *l, struct error *err)
     for (size_t r = 0; r < kept.n_rows; r++) {
         stored_stats_row(&kept, l->names, n, l->inputs);
         TRY(add_row(l, fields, err));
+        if (l->first_only) break;
     }
     return ST_OK;
 }
@@ -377,14 +381,14 @@ static void close_loader(struct loader *l)
     arena_close(&l->arena);
 }
 
-enum status raw_join_create(const struct raw_join_spec *spec, struct bad_rows *bad,
-                            struct raw_join **out, struct error *err)
+static enum status create(const struct raw_join_spec *spec, struct bad_rows *bad, bool first_only,
+                          struct raw_join **out, struct error *err)
 {
     struct raw_join *j = mem_zeroed(1, sizeof *j);
     if (!j) return mem_error(err, "side table", sizeof *j);
     j->n = spec->n;
     j->values = spec->cfg->source.values;
-    struct loader l = {.join = j, .spec = spec, .bad = bad};
+    struct loader l = {.join = j, .spec = spec, .bad = bad, .first_only = first_only};
     enum status st = spec->cfg->kept ? read_kept(&l, err) : read_table(&l, err);
     close_loader(&l);
     if (st != ST_OK) {
@@ -393,4 +397,22 @@ enum status raw_join_create(const struct raw_join_spec *spec, struct bad_rows *b
     }
     *out = j;
     return ST_OK;
+}
+
+enum status raw_join_create(const struct raw_join_spec *spec, struct bad_rows *bad,
+                            struct raw_join **out, struct error *err)
+{
+    return create(spec, bad, false, out, err);
+}
+
+bool raw_join_is_empty(const struct join_cfg *cfg)
+{
+    uint64_t used = 0;
+    const struct raw_join_spec spec = {.cfg = cfg, .limit = UINT64_MAX, .used = &used};
+    struct bad_rows ignored = {.max = INFINITY};
+    struct raw_join *j = NULL;
+    struct error unused;
+    bool empty = create(&spec, &ignored, true, &j, &unused) == ST_OK && j->rows == 0;
+    raw_join_destroy(j);
+    return empty;
 }

@@ -29,6 +29,8 @@ struct raw_join_spec {
 enum status raw_join_create(const struct raw_join_spec *spec, struct bad_rows *bad,
                             struct raw_join **out, struct error *err) MUST_USE;
 void raw_join_destroy(struct raw_join *j);
+/* Whether the table can be read and has no row to join. It reads up to the first one. */
+bool raw_join_is_empty(const struct join_cfg *cfg);
 
 /* Text of a row's key. */
 struct text raw_join_key(const struct raw_join *j, uint32_t row);

@@ -63,6 +63,21 @@ expect_exit 0 "a second start finds the prepared data" "$MTPS" train -c small.ya
     --set 'data.joins=[{files: [items.csv], key: item}]' --set 'features=[{names: [user, item, brand]}]'
 warns 'data.train: only 0 of 4000 rows have a matching item in the joined file items.csv' "and warns again"
 
+# The side table is empty later, or has keys of another form.
+expect_exit 0 "a bundle that reads the side table's file" "$MTPS" export --ckpt runs/join -o join-bundle
+expect_exit 0 "scores rows that match nothing" "$MTPS" predict --bundle join-bundle train.csv -o joined.csv
+check "with a warning" grep -q -- '--input: only 0 of 4000 rows have a matching item' "$err"
+echo item,brand >items.csv
+head -n 4 train.csv >three.csv
+for model in --ckpt=runs/join --bundle=join-bundle; do
+    expect_exit 0 "$model scores three rows with an empty side table" "$MTPS" predict "$model" -i three.csv -o joined.csv
+    same "and says that it is empty" 1 "$(grep -c 'side table items.csv has no rows' "$err")"
+done
+printf 'item,brand\n1,b\n' >items.csv
+expect_exit 0 "a side table whose where keeps nothing" "$MTPS" train -c small.yaml --run-dir runs/join-none \
+    --set "data.joins=[{files: [items.csv], key: item, where: 'item > 1'}]" --set 'features=[{names: [user, item, brand]}]'
+warns 'data.train: the side table items.csv has no rows .* that pass its `where`' "is said to be empty"
+
 # Hardly any: less than one row in a hundred, of 4,000.
 awk -F, -v OFS=, '{ print $0, (NR > 1 ? "r" NR - 1 : "row") }' train.csv >numbered.csv
 joined() { # ROWS SENTENCE: a side table that has the key of so many rows
