@@ -60,7 +60,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case 'o':
         if (snprintf(a->servers_on, sizeof a->servers_on, "cluster.servers_on=[%s]", arg) >=
             (int)sizeof a->servers_on)
-            argp_error(state, "--servers-on: too many hosts; name them in cluster.servers_on");
+            argp_error(state, "--servers-on: the list is longer than 4,074 bytes; name the hosts in cluster.servers_on");
         a->common.sets[a->common.n_sets++] = a->servers_on;
         return 0;
     case 'r':

@@ -594,8 +594,8 @@ static enum status verdict(struct crowd *w)
     return error_hint(w->err, ST_STOPPED, "run the same command again to resume");
 }
 
-/* OpenBLAS starts threads that block no signal. One that they receive would never reach the
- * signalfd, and the end of a child would go unnoticed. They pass it to the main thread. */
+/* A library may have started threads that block no signal. One that they receive would never
+ * reach the signalfd, so they pass it to the main thread. */
 static void forward_signal(int number)
 {
     syscall(SYS_tgkill, getpid(), getpid(), number);

@@ -43,8 +43,8 @@ static const char *skip_quoted(const char *text, const char *from)
 }
 
 /* The end of the value that starts at `from`: a comma outside of brackets and
- * quotes, or the end of the text. NULL when brackets do not match. */
-static const char *value_end(const char *text, const char *from)
+ * quotes, or the end of the text. NULL when brackets do not match or are too deep. */
+static const char *value_end(const char *text, const char *from, bool *too_deep)
 {
     static const char open[] = "[{(", close[] = "]})";
     char wanted[MAX_DEPTH];
@@ -59,7 +59,8 @@ static const char *value_end(const char *text, const char *from)
         if (*c == ',' && !depth) return c;
         const char *bracket = strchr(open, *c);
         if (bracket) {
-            if (depth == MAX_DEPTH) return NULL;
+            *too_deep = depth == MAX_DEPTH;
+            if (*too_deep) return NULL;
             wanted[depth++] = close[bracket - open];
         } else if (strchr(close, *c)) {
             if (!depth || wanted[--depth] != *c) return NULL;
@@ -75,14 +76,16 @@ static enum status split(struct arena *a, const char *text, const char *from,
     v->values = arena_take(a, capacity, sizeof *v->values);
     if (!v->values) return no_memory(err);
     for (const char *c = from;; c++) {
-        const char *end = value_end(text, c);
+        bool too_deep = false;
+        const char *end = value_end(text, c, &too_deep);
+        if (too_deep) return fail(err, text, "the brackets are nested more than 16 deep");
         if (!end) return fail(err, text, "the brackets do not match");
         const char *last = end;
         while (c < end && isspace((unsigned char)*c)) c++;
         while (last > c && isspace((unsigned char)last[-1])) last--;
         if (c == last)
             return fail(err, text, "a value is empty (write \"\" for an empty string)");
-        if (v->n == MAX_VALUES) return fail(err, text, "too many values");
+        if (v->n == MAX_VALUES) return fail(err, text, "too many values; the limit is 4096");
         if (!(v->values[v->n++] = arena_strndup(a, c, (size_t)(last - c))))
             return no_memory(err);
         c = end;

@@ -52,7 +52,8 @@ enum status bundle_plan_add(struct bundle_plan *p, const char *name, enum sectio
     if (p->n == BUNDLE_MAX_SECTIONS)
         return error_set(err, ST_CANTCREATE, "%s: a bundle can hold at most %d sections", name, BUNDLE_MAX_SECTIONS);
     if (!bundle_good_name(name)) return error_set(err, ST_CANTCREATE,
-            "'%s' is not a valid name for a bundle section", name);
+            "'%s' is not a valid name for a bundle section, which has at most %d bytes, 255 between slashes, "
+            "and no control characters", name, BUNDLE_MAX_NAME);
     TRY(ARRAY_NEED(p->sections, p->max, p->n + 1, "sections of the bundle", err));
     char *copy = arena_strdup(p->arena, name);
     if (!copy) return mem_error(err, name, strlen(name));

@@ -258,7 +258,7 @@ enum status export_open_base(struct export *e, struct error *err)
     if (st == ST_NOINPUT) return hint_candidates(e, error_wrap(err, st, "--delta-from"), err);
     TRY(st);
     const struct mtps_model *b = e->base;
-    if (count_bases(b) == LOADED_MOST_BASES) return misfit(e, "the chain of deltas has reached its maximum length", err);
+    if (count_bases(b) == LOADED_MOST_BASES) return misfit(e, "the chain of deltas has reached its maximum length of 16", err);
     TRY(check_place(e, err));
     if (b->projected_width) return misfit(e, "the base was exported with --project, which deltas do not support", err);
     TRY(check_settings(e, err));

@@ -246,7 +246,7 @@ static enum status open_base(struct mtps_model *m, const struct loaded_options *
     int n = snprintf(path, sizeof path, "%.*s/../%llu/%s", slash ? (int)(slash - own) : 1, slash ? own : ".",
                      (unsigned long long)version, BUNDLE_FILE);
     if (n < 0 || (size_t)n >= sizeof path) return loaded_fault(m, err, "the path of this delta's base version is too long");
-    if (m->above == LOADED_MOST_BASES) return loaded_fault(m, err, "the chain of deltas exceeds the maximum length");
+    if (m->above == LOADED_MOST_BASES) return loaded_fault(m, err, "the chain of deltas exceeds the maximum length of 16");
     if (access(path, F_OK) == 0 && (m->base = find_open(m, options, id))) {
         atomic_fetch_add(&m->base->holders, 1);
         return ST_OK;

@@ -81,7 +81,8 @@ static enum status next_record(struct reading *r, struct text *record, bool *end
         TRY(source_lines_next(r->lines, &kind, record, r->err));
         *end = kind == LINE_END;
         if (*end) return ST_OK;
-        if (kind != LINE_OK) return BAD(r, "the line is too long, or the file is damaged");
+        if (kind == LINE_TOO_LONG) return BAD(r, "the line is longer than 1 MiB");
+        if (kind != LINE_OK) return BAD(r, "the compressed file is truncated or corrupt");
     } while (!record->n);
     enum raw_split_end how = raw_split(&r->split, *record);
     while (how == SPLIT_OPEN) {

@@ -259,9 +259,13 @@ static enum status include_one(struct include *inc, const char *file,
     if (what->kind != NODE_SCALAR || !what->text[0])
         return config_fail(inc->err, what->at, "include: expected a file name");
     if (strlen(what->text) > MAX_PATH)
-        return config_fail(inc->err, what->at, "include: the path is too long");
-    if (depth == MAX_INCLUDE_DEPTH || ++inc->n_files > MAX_INCLUDED_FILES) {
-        config_fail(inc->err, what->at, "include: '%s' is nested too deep", what->text);
+        return config_fail(inc->err, what->at, "include: the path is longer than %d bytes", MAX_PATH);
+    if (++inc->n_files > MAX_INCLUDED_FILES)
+        return config_fail(inc->err, what->at, "include: '%s' exceeds the limit of %d included files",
+                           what->text, MAX_INCLUDED_FILES);
+    if (depth == MAX_INCLUDE_DEPTH) {
+        config_fail(inc->err, what->at, "include: '%s' is nested too deep; the limit is %d levels",
+                    what->text, MAX_INCLUDE_DEPTH);
         return error_hint(inc->err, ST_USAGE,
                           "a file may not include itself, directly or "
                           "through others");

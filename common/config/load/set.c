@@ -27,8 +27,10 @@ static bool is_last(const struct set *s)
 static enum status next_part(struct set *s, char *part)
 {
     size_t n = strcspn(s->rest, ".");
-    if (!n || n >= MAX_PART)
-        return config_fail(s->err, s->at, "'%s' is not a key", s->key);
+    if (!n) return config_fail(s->err, s->at, "'%s' is not a key", s->key);
+    if (n >= MAX_PART)
+        return config_fail(s->err, s->at, "'%.60s...' is not a key: a part of it is longer than %d bytes",
+                           s->key, MAX_PART - 1);
     memcpy(part, s->rest, n);
     part[n] = '\0';
     s->rest = s->rest[n] ? s->rest + n + 1 : NULL;

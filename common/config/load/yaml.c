@@ -176,7 +176,7 @@ static enum status read_alias(struct reader *r, struct fy_event *event, size_t d
     if (!found) return fail(r, r->last, "this alias refers to an anchor that is not defined "
                                         "before it");
     r->n_nodes += count_nodes(found);
-    if (r->n_nodes > YAML_MAX_NODES) return fail(r, r->last, "aliases expand to too many values");
+    if (r->n_nodes > YAML_MAX_NODES) return fail(r, r->last, "aliases expand to too many values; the limit is 200,000");
     if (depth + depth_of(found) > YAML_MAX_DEPTH)
         return fail(r, r->last, "nested deeper than 16 levels");
     *out = node_copy(r->arena, found);

@@ -186,11 +186,11 @@ static enum status value(struct flow *f, size_t depth, struct node **out)
 {
     skip_blanks(f);
     if (f->at >= f->n) return fail(f, "a value is expected");
-    if (++f->n_nodes > FLOW_MAX_NODES) return fail(f, "too many values");
+    if (++f->n_nodes > FLOW_MAX_NODES) return fail(f, "too many values; the limit is 400,000");
     char c = f->text[f->at];
     if (c == '"') return quoted(f, out);
     if (c != '[' && c != '{') return word(f, false, out);
-    if (depth == FLOW_MAX_DEPTH) return fail(f, "nested too deep");
+    if (depth == FLOW_MAX_DEPTH) return fail(f, "nested too deep; the limit is 24 levels");
     return collection(f, depth + 1, out);
 }
 

@@ -354,7 +354,7 @@ static bool parse_arguments(struct parser *p, const struct function *f, size_t a
         struct expr_part part;
         char kind = argument_kind(f->args, *n);
         if (kind == '\0') return wrong_arguments(p, f, p->now.at);
-        if (*n == EXPR_STACK - 1) return fail(p, p->now.at, "too many arguments");
+        if (*n == EXPR_STACK - 1) return fail(p, p->now.at, "too many arguments; the limit is 255");
         if (!parse_or(p, &part) || !check_argument(p, f, kind, &part, branch))
             return false;
         ++*n;

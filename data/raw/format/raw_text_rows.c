@@ -16,6 +16,8 @@
 
 enum {
     NAMES_FROM_ROWS = 10000,   /* rows that give the columns of a format without header */
+    LATER_FILES = 8,           /* JSON Lines: further files that give columns ... */
+    LATER_ROWS = 500,          /* ... by this many rows each */
     MAX_EXPANSION = 8,         /* of a typical compressed file */
     READ_AHEAD_FROM = 64 << 10 /* a smaller compressed file is not worth a thread */
 };
@@ -419,6 +421,28 @@ static enum status read_start(struct text_rows *r, size_t n, size_t *file,
     return ST_OK;
 }
 
+/* A log may gain a field on a later day. This reads the first rows of some files after `first`,
+ * evenly spaced up to the last. A file without rows is replaced by the one before it. */
+static enum status read_later_files(struct text_rows *r, size_t first, struct error *err)
+{
+    size_t n_later = first < r->spec.n_files ? r->spec.n_files - 1 - first : 0;
+    /* A command would have to run for each of them. */
+    size_t most = r->source->command.n ? 1 : LATER_FILES, done = first;
+    size_t n = n_later < most ? n_later : most;
+    for (size_t i = 1; i <= n; i++) {
+        size_t chosen = first + i * n_later / n, rows = 0;
+        for (size_t file = chosen; file > done && !rows; file--) {
+            const struct raw_range whole = {.file = file, .end = UINT64_MAX};
+            struct raw_row row;
+            TRY(take(r, r->spec.files[file], &whole, err));
+            do TRY(next(r, &row, err));
+            while (row.fields && ++rows < LATER_ROWS);
+        }
+        done = chosen;
+    }
+    return ST_OK;
+}
+
 /* Listed names come first, whether or not these rows have them. The parser collects the
  * others. */
 static enum status names(void *self, struct raw_names *out, struct error *err)
@@ -432,7 +456,8 @@ static enum status names(void *self, struct raw_names *out, struct error *err)
     if (r->sparse) listed = raw_sparse_plain(r->source, &n);
     for (size_t i = 0; i < n; i++)
         TRY(raw_names_add(out, raw_text_of(listed[i]), &index, err));
-    return read_start(r, NAMES_FROM_ROWS, &index, err);
+    TRY(read_start(r, NAMES_FROM_ROWS, &index, err));
+    return r->json ? read_later_files(r, index, err) : ST_OK;
 }
 
 /* ---- instances ---- */

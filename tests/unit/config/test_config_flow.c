@@ -122,7 +122,7 @@ static void bounds_what_it_accepts(void **state)
     struct error err;
     assert_int_equal(flow_parse(arena, deep, 2 * FLOW_MAX_DEPTH, "t", &node, &err), ST_OK);
     memset(deep, '[', FLOW_MAX_DEPTH + 1);
-    refused(deep, FLOW_MAX_DEPTH + 1, "t: byte 24: nested too deep");
+    refused(deep, FLOW_MAX_DEPTH + 1, "t: byte 24: nested too deep; the limit is 24 levels");
 
     size_t n = 2 * (size_t)FLOW_MAX_NODES + 2;
     char *wide = mem_alloc(n);

@@ -62,7 +62,7 @@ static void test_mostly_empty_parts(void **state)
 static void test_field_of_a_later_day(void **state)
 {
     struct guess_sample *f = *state;
-    static const int first_days[] = {90, 900};
+    static const int first_days[] = {90, 10500};
     for (size_t k = 0; k < 2; k++) {
         for (int i = 0; i < first_days[k]; i++)
             guess_line(f, "{\"old\": \"o%d\", \"click\": %d}", i % 9, guess_click(i));
