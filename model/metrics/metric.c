@@ -131,6 +131,59 @@ enum status metric_add(struct metric *m, uint64_t block, size_t n, const float *
     return ST_OK;
 }
 
+uint64_t metric_n_rows(const struct metric *m)
+{
+    uint64_t n = 0;
+    for (size_t i = 0; i < m->n_blocks; i++) n += m->blocks[i].n;
+    return n;
+}
+
+/* ---- sending: the number of blocks, then each one's head and arrays ---- */
+
+struct block_head {
+    uint64_t index, n, weighted, grouped;
+};
+
+void metric_pack(const struct metric *m, struct buffer *out)
+{
+    size_t K = m->n_tasks;
+    buffer_add(out, &m->n_blocks, sizeof m->n_blocks);
+    for (size_t i = 0; i < m->n_blocks; i++) {
+        const struct metric_block *b = &m->blocks[i];
+        const struct block_head head = {b->index, b->n, b->weights != NULL, b->group != NULL};
+        buffer_add(out, &head, sizeof head);
+        buffer_add(out, b->sums, K * sizeof *b->sums);
+        buffer_add(out, b->scores, b->n * K * sizeof *b->scores);
+        buffer_add(out, b->labels, b->n * K * sizeof *b->labels);
+        if (head.weighted) buffer_add(out, b->weights, b->n * K * sizeof *b->weights);
+        if (head.grouped) buffer_add(out, b->group, b->n * sizeof *b->group);
+    }
+}
+
+static void take(const char **from, void *to, size_t bytes)
+{
+    memcpy(to, *from, bytes);
+    *from += bytes;
+}
+
+enum status metric_unpack(struct metric *m, const char **bytes, struct error *err)
+{
+    size_t K = m->n_tasks, n_blocks;
+    take(bytes, &n_blocks, sizeof n_blocks);
+    for (size_t i = 0; i < n_blocks; i++) {
+        struct block_head head;
+        struct metric_block *b;
+        take(bytes, &head, sizeof head);
+        TRY(block_new(m, head.index, head.n, head.weighted, head.grouped, &b, err));
+        take(bytes, b->sums, K * sizeof *b->sums);
+        take(bytes, b->scores, b->n * K * sizeof *b->scores);
+        take(bytes, b->labels, b->n * K * sizeof *b->labels);
+        if (head.weighted) take(bytes, b->weights, b->n * K * sizeof *b->weights);
+        if (head.grouped) take(bytes, b->group, b->n * sizeof *b->group);
+    }
+    return ST_OK;
+}
+
 /* ---- sums over all blocks of all members ---- */
 
 struct totals {
@@ -283,9 +336,8 @@ enum status metric_finalize(struct metric *m, const struct team *team, struct me
 {
     struct arena arena = {0};
     struct finalizing f = {.metric = m, .share.team = team};
-    size_t n = 0, totals_bytes = sizeof *f.totals + m->n_tasks * sizeof *f.totals->tasks;
+    size_t n = metric_n_rows(m), totals_bytes = sizeof *f.totals + m->n_tasks * sizeof *f.totals->tasks;
     if (m->n_blocks > 1) qsort(m->blocks, m->n_blocks, sizeof *m->blocks, compare_blocks);
-    for (size_t i = 0; i < m->n_blocks; i++) n += m->blocks[i].n;
     f.totals = arena_own(&arena, mem_zeroed(1, totals_bytes), 1, totals_bytes);
     ARENA_ARRAY(&arena, f.rows_before, m->n_tasks);
     ARENA_WITH(mem_array, &arena, f.share.rows, n);

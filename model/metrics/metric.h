@@ -68,6 +68,13 @@ enum status metric_add(struct metric *m, uint64_t block, size_t n, const float *
                        const uint64_t *group,
                        struct error *err) MUST_USE;
 
+/* Rows in the blocks so far. */
+uint64_t metric_n_rows(const struct metric *m);
+/* Appends the blocks so far, for a member of the same build that finalizes them alone. */
+void metric_pack(const struct metric *m, struct buffer *out);
+/* Adds the blocks that begin at *bytes, and advances it. */
+enum status metric_unpack(struct metric *m, const char **bytes, struct error *err) MUST_USE;
+
 /* Collective; sets out[n_tasks] at every member. A member adds its blocks in any order, but
  * their indices must exceed those of the members before it. ST_INTERNAL if they do not, or
  * if a block was added twice. */

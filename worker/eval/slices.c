@@ -6,6 +6,10 @@
 #include "common/base/mem.h"
 #include "worker/eval/evaluator.h"
 
+/* A bin of at most this many rows is sent whole to one worker. Sharing its sorting would
+ * take longer, in rounds of messages, than the sorting itself. */
+enum { SMALL_BIN = 16384 };
+
 /* Rows of one value, as scored so far. */
 struct bin {
     char *value;
@@ -17,6 +21,8 @@ struct slicing {
     struct row_values *by;
     size_t n_scores, n;
     struct bin bins[MAX_SLICES];
+    uint64_t n_rows[MAX_SLICES]; /* of each bin, at all workers together */
+    struct team team;
     size_t of_row[SCORE_BLOCK];
     float *scores, *logits, *labels; /* [SCORE_BLOCK, n_scores] rows of one bin, packed */
     float *weights;                  /* the same; NULL: all are 1 */
@@ -77,8 +83,9 @@ static enum status add_block(void *arg, uint64_t block, const struct batch *b, c
 }
 
 /* Gives every worker a bin for each value that any worker has met. */
-static enum status share_values(struct slicing *s, const struct team *team, struct error *err)
+static enum status share_values(struct slicing *s, struct error *err)
 {
+    const struct team *team = &s->team;
     struct buffer values = {0};
     for (size_t i = 0; i < s->n; i++)
         buffer_add(&values, s->bins[i].value, strlen(s->bins[i].value) + 1);
@@ -111,14 +118,73 @@ static enum status make_slices(const struct slicing *s, struct slice **out, size
     return ST_OK;
 }
 
-static enum status results(struct slicing *s, const struct team *team, struct slice **out,
-                           size_t *n, struct error *err)
+static void add_own_rows(void *arg, void *state)
+{
+    const struct slicing *s = arg;
+    uint64_t *n_rows = state;
+    for (size_t i = 0; i < s->n; i++) n_rows[i] += metric_n_rows(s->bins[i].metric);
+}
+
+/* The worker that measures a bin alone, or SIZE_MAX if all do it together. */
+static size_t owner_of(const struct slicing *s, size_t bin)
+{
+    return s->n_rows[bin] <= SMALL_BIN ? bin % s->team.size : SIZE_MAX;
+}
+
+static enum status take_small_bins(void *arg, size_t from, struct text bytes, struct error *err)
+{
+    struct slicing *s = arg;
+    for (size_t i = 0; from != s->team.self && i < s->n; i++)
+        if (owner_of(s, i) == s->team.self) TRY(metric_unpack(s->bins[i].metric, &bytes.s, err));
+    return ST_OK;
+}
+
+static enum status send_small_bins(struct slicing *s, struct error *err)
+{
+    struct buffer *out;
+    ARENA_ARRAY(&s->arena, out, s->team.size);
+    TRY(team_agree(&s->team, arena_status(&s->arena, "--by", err), err));
+    for (size_t i = 0; i < s->n; i++) {
+        size_t owner = owner_of(s, i);
+        if (owner != SIZE_MAX && owner != s->team.self) metric_pack(s->bins[i].metric, &out[owner]);
+    }
+    enum status st = team_swap(&s->team, out, take_small_bins, s, err);
+    for (size_t m = 0; m < s->team.size; m++) buffer_close(&out[m]);
+    return st;
+}
+
+static enum status measure_small_bins(struct slicing *s, struct slice *slices, struct error *err)
+{
+    size_t bytes = s->n_scores * sizeof *slices->results;
+    struct buffer all = {0};
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < s->n; i++) {
+        if (owner_of(s, i) != s->team.self) continue;
+        st = metric_finalize(s->bins[i].metric, NULL, slices[i].results, err);
+        buffer_add(&all, &i, sizeof i);
+        buffer_add(&all, slices[i].results, bytes);
+    }
+    st = team_agree(&s->team, st, err);
+    if (st == ST_OK) st = team_concatenate(&s->team, &all, err);
+    for (size_t at = 0, i; st == ST_OK && at < all.n; at += sizeof i + bytes) {
+        memcpy(&i, all.text + at, sizeof i);
+        memcpy(slices[i].results, all.text + at + sizeof i, bytes);
+    }
+    buffer_close(&all);
+    return st;
+}
+
+static enum status results(struct slicing *s, struct slice **out, size_t *n, struct error *err)
 {
     qsort(s->bins, s->n, sizeof *s->bins, by_value);
-    TRY(team_agree(team, make_slices(s, out, n, err), err));
+    TRY(team_agree(&s->team, make_slices(s, out, n, err), err));
+    TRY(team_fold(&s->team, s->n_rows, sizeof s->n_rows, add_own_rows, s, err));
+    TRY(send_small_bins(s, err));
+    TRY(measure_small_bins(s, *out, err));
     for (size_t i = 0; i < s->n; i++) {
-        TRY(metric_finalize(s->bins[i].metric, team, (*out)[i].results, err));
-        evaluator_drop_meaningless(s->spec->session->spec.settings, (*out)[i].results);
+        struct metric_result *results = (*out)[i].results;
+        if (owner_of(s, i) == SIZE_MAX) TRY(metric_finalize(s->bins[i].metric, &s->team, results, err));
+        evaluator_drop_meaningless(s->spec->session->spec.settings, results);
     }
     return ST_OK;
 }
@@ -142,13 +208,13 @@ enum status evaluate_slices(const struct scorer_spec *spec, const struct text_cf
     *n = 0;
     if (!s) return mem_error(err, "--by", sizeof *s);
     s->spec = spec;
+    s->team = crew_team(spec->crew);
     s->n_scores = spec->session->spec.settings->n_scores;
     enum status st = make(s, by, err);
     if (st == ST_OK) st = scorer_run(spec, NULL, add_block, s, err);
-    const struct team team = crew_team(spec->crew);
-    st = team_agree(&team, st, err);
-    if (st == ST_OK) st = share_values(s, &team, err);
-    if (st == ST_OK) st = results(s, &team, slices, n, err);
+    st = team_agree(&s->team, st, err);
+    if (st == ST_OK) st = share_values(s, err);
+    if (st == ST_OK) st = results(s, slices, n, err);
     for (size_t i = 0; i < s->n; i++) metric_destroy(s->bins[i].metric);
     row_values_close(s->by);
     arena_close(&s->arena);
