@@ -64,7 +64,7 @@ static enum status apply_file(struct delta_log *log, struct jsonin *r, bool adde
             jsonin_skip(r);
     }
     if (!path.n) jsonin_fault(r, "the action has no path");
-    if (r->why) return ST_OK;
+    if (r->why || !path.s) return ST_OK;
     if (path.s[0] == '/' || memmem(path.s, path.n, ":/", 2))
         log->unusable = "it refers to files in other folders";
     path = decode_uri(r->text + (path.s - r->text), path.n);
