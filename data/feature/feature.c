@@ -189,9 +189,9 @@ static enum status text_key(const struct schema *s, size_t feature, struct text 
                "the id is not an integer from 0 to 2^64 - 1", f->name);
 }
 
-enum status feature_id(const struct schema *s, size_t feature,
-                       const struct raw_field *fields, struct feature_scratch *x,
-                       uint64_t *key, struct error *err)
+static enum status any_id(const struct schema *s, size_t feature,
+                          const struct raw_field *fields, struct feature_scratch *x,
+                          uint64_t *key, struct error *err)
 {
     const struct feature_plan *p = &s->plan->features[feature];
     if (p->from == FROM_CROSS) {
@@ -206,6 +206,24 @@ enum status feature_id(const struct schema *s, size_t feature,
     TRY(feature_text(s, feature, fields, x, buf, &t, err));
     if (t.s) return text_key(s, feature, t, x, key, err);
     *key = feature_missing_key();
+    return ST_OK;
+}
+
+/* Most ids are the hash of a column's text as it is. */
+enum status feature_id(const struct schema *s, size_t feature,
+                       const struct raw_field *fields, struct feature_scratch *x,
+                       uint64_t *key, struct error *err)
+{
+    const struct feature_plan *p = &s->plan->features[feature];
+    if (p->from != FROM_COLUMN || s->features[feature].cfg->key != KEY_HASH ||
+        !fields[p->column].n)
+        return any_id(s, feature, fields, x, key, err);
+    struct text t = fields[p->column].v[0];
+    if (x->notes)
+        feature_note_id(s, x, p->column, t);
+    else if (!values_is_word(t))
+        return any_id(s, feature, fields, x, key, err);
+    *key = hash_id(t.s, t.n);
     return ST_OK;
 }
 
@@ -481,9 +499,9 @@ static enum status typed_vector(const struct schema *s, size_t feature,
     return ST_OK;
 }
 
-enum status feature_numbers(const struct schema *s, size_t feature,
-                            const struct raw_field *fields, struct feature_scratch *x,
-                            float *out, struct error *err)
+static enum status any_numbers(const struct schema *s, size_t feature,
+                               const struct raw_field *fields, struct feature_scratch *x,
+                               float *out, struct error *err)
 {
     const struct feature_plan *p = &s->plan->features[feature];
     const char *name = s->features[feature].name;
@@ -501,6 +519,24 @@ enum status feature_numbers(const struct schema *s, size_t feature,
         out[i] = NAN;
         if (f->n) TRY(text_float(s, f->v[i], p->column, name, x, &out[i], err));
     }
+    return ST_OK;
+}
+
+/* Most numbers are a column with a few digits, or are missing. */
+enum status feature_numbers(const struct schema *s, size_t feature,
+                            const struct raw_field *fields, struct feature_scratch *x,
+                            float *out, struct error *err)
+{
+    const struct feature_plan *p = &s->plan->features[feature];
+    if (p->from != FROM_COLUMN || p->width != 1) return any_numbers(s, feature, fields, x, out, err);
+    const struct raw_field *f = &fields[p->column];
+    int64_t digits;
+    if (!f->n)
+        *out = NAN;
+    else if (f->n == 1 && values_digits(f->v[0], &digits))
+        *out = (float)(double)digits;
+    else
+        return any_numbers(s, feature, fields, x, out, err);
     return ST_OK;
 }
 

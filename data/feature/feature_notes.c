@@ -7,24 +7,13 @@
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 
-/* The first values of a column are all checked, later ones only in part: a file with
- * such values has many of them. */
 enum {
-    CHECK_FIRST = 1 << 14,
-    CHECK_EVERY = 16,
     SHOWN = 40,
     MIN_DIGITS = 19,
     MIN_HEX = 6, /* shorter texts, such as 1e5, are more likely numbers */
     COLUMNS_NAMED = 2,
     SIMILAR_BYTES = 160
 };
-
-static bool should_check(struct feature_note *note)
-{
-    if (note->text[0]) return false;
-    uint32_t seen = note->seen++;
-    return seen < CHECK_FIRST || seen % CHECK_EVERY == 0;
-}
 
 static void put_note(const struct schema *s, struct feature_scratch *x, size_t column,
                      const char *before, const char *value, const char *after)
@@ -34,11 +23,10 @@ static void put_note(const struct schema *s, struct feature_scratch *x, size_t c
              s->plan->columns[column].name, before, value, after);
 }
 
-void feature_note_id(const struct schema *s, struct feature_scratch *x, size_t column,
-                     struct text t)
+void feature_note_check_id(const struct schema *s, struct feature_scratch *x,
+                           size_t column, struct text t)
 {
-    if (column == SIZE_MAX || !should_check(&x->notes[column]) || !values_differ(t))
-        return;
+    if (x->notes[column].text[0] || !values_differ(t)) return;
     char written[160], normalized[SHOWN + 40], buf[VALUES_ID], after[SHOWN + 80];
     struct text id = values_trim(t);
     raw_text_print(t, SHOWN, written, sizeof written);

@@ -58,6 +58,7 @@ struct raw {
     uint32_t *side;           /* [n_joins] */
     struct raw_row row;
     uint64_t join_bytes;
+    bool direct;   /* the columns are those of the main rows, in their order */
     bool rejected; /* the last row, after the limit was last checked */
     bool shared;   /* the side tables are another's */
 };
@@ -182,6 +183,7 @@ static enum status plan(struct raw *r, const struct raw_columns *known, bool spa
         if (owner == OF_NOBODY) return no_column(known, names[i], err);
         r->columns[i] = (struct owned_column){
             owner, want(r, owner, names[i], missing ? missing[i] : NULL, again)};
+        r->direct = (r->direct || !i) && owner == -1 && r->columns[i].place == i;
     }
     /* From the last join on: a key may make an earlier join needed. */
     for (size_t j = r->data->n_joins; j-- > 0;)
@@ -281,6 +283,7 @@ static enum status copy_plan(struct raw *to, const struct raw *from, struct erro
 {
     TRY(allocate(to, err));
     memcpy(to->columns, from->columns, from->n * sizeof *from->columns);
+    to->direct = from->direct;
     to->counted.table = from->counted.table;
     to->counted.n = from->counted.n;
     for (size_t j = 0; j < from->data->n_joins; j++) {
@@ -392,7 +395,7 @@ static enum status next_main(struct raw *r, bool *got, struct error *err)
         TRY(raw_reader_next(r->main, got, err));
         if (!*got) return ST_OK;
         r->row = *raw_reader_row(r->main);
-        r->row.fields = r->fields;
+        if (!r->direct) r->row.fields = r->fields;
         r->row.side = r->side;
         if (c->n) TRY(raw_counters_get(c->table, &c->place, &r->row, &c->row, err));
         if (!c->row.fault) return ST_OK;
@@ -412,7 +415,7 @@ enum status raw_next(struct raw *r, const struct raw_row **row, struct error *er
     if (!got) return ST_OK;
     const struct raw_field *main = raw_reader_fields(r->main);
     if (r->data->n_joins) join_row(r, main);
-    for (size_t i = 0; i < r->n; i++) {
+    for (size_t i = 0; !r->direct && i < r->n; i++) {
         struct owned_column c = r->columns[i];
         r->fields[i] = c.owner == COLUMN_OF_COUNTER ? r->counted.row.fields[c.place]
                        : c.owner < 0                ? main[c.place]
@@ -432,7 +435,7 @@ void raw_reject(struct raw *r, size_t column, const char *why)
                            (struct text){0});
         return;
     }
-    const struct raw_field *field = &r->fields[column];
+    const struct raw_field *field = &r->row.fields[column];
     struct text value = field->n ? field->v[0] : (struct text){"", 0};
     struct owned_column c = r->columns[column];
     uint64_t line = r->row.line, at = 0;

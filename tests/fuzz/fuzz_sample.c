@@ -1,33 +1,65 @@
 /* Files of samples: csv, tsv and slot text. The first byte says which, the rest is the file.
- * Every row comes out whole or is counted as bad. */
+ * Every row comes out whole or is counted as bad, and ranges give the same rows as the file. */
 #include <string.h>
 
+#include "common/base/hash.h"
 #include "data/feature/expr/expr.h"
-#include "data/raw/raw.h"
+#include "data/raw/raw_range.h"
 #include "tests/fuzz/fuzz.h"
 
-enum { TAB = 1, TRIM = 2, LATIN1 = 4, HEADER = 8, SLOT = 16 };
+enum { TAB = 1, TRIM = 2, LATIN1 = 4, HEADER = 8, SLOT = 16, ESCAPES = 32, SHORT = 64, FINE = 128 };
 
-static volatile uint64_t sink; /* every byte of a text is read */
+enum { COLUMNS = 3 };
 
-static void read_rows(const struct data_cfg *data, const char *const *columns, size_t n)
+/* Hashes the remaining rows into *hash. */
+static bool hash_rows(struct raw *r, uint64_t first_line, uint64_t *hash)
 {
-    struct bad_rows bad;
-    struct raw *r;
     const struct raw_row *row;
-    struct error err;
-    bad_rows_init(&bad, data);
-    if (raw_open(data, &data->train, columns, NULL, n, &bad, &r, &err) != ST_OK) return;
-    while (raw_next(r, &row, &err) == ST_OK && row) {
-        for (size_t i = 0; i < n; i++)
+    enum status st;
+    while ((st = raw_next(r, &row, NULL)) == ST_OK && row) {
+        *hash = hash_pair(*hash, first_line + row->line);
+        for (size_t i = 0; i < COLUMNS; i++)
             for (size_t k = 0; k < row->fields[i].n; k++) {
                 struct value v;
                 const struct text *t = &row->fields[i].v[k];
-                for (size_t j = 0; j < t->n; j++) sink += (unsigned char)t->s[j];
+                *hash = hash_bytes(t->s, t->n, *hash + i);
                 (void)text_number(*t, &v);
             }
     }
-    raw_close(r);
+    return st == ST_OK;
+}
+
+/* Returns false if a range is cut. */
+static bool hash_ranges(struct raw *r, const struct raw_ranges *ranges, uint64_t *hash)
+{
+    struct raw_range_end end = {0};
+    for (uint64_t i = 0, line = 0; i < ranges->n && !end.cut; i++, line += end.lines) {
+        FUZZ_CHECK(raw_take_range(r, ranges->files[0], &ranges->v[i], NULL) == ST_OK);
+        FUZZ_CHECK(hash_rows(r, line, hash));
+        FUZZ_CHECK(raw_range_finish(r, &end, NULL) == ST_OK);
+    }
+    return !end.cut;
+}
+
+static void read_rows(const struct data_cfg *data, const char *const *columns,
+                      uint64_t range_bytes)
+{
+    struct bad_rows bad, bad_in_ranges;
+    struct raw *file, *r;
+    struct raw_ranges ranges;
+    uint64_t whole = 0, parts = 0;
+    bad_rows_init(&bad, data);
+    bad_rows_init(&bad_in_ranges, data);
+    if (raw_open(data, &data->train, columns, NULL, COLUMNS, &bad, &file, NULL) != ST_OK) return;
+    if (hash_rows(file, 0, &whole)) {
+        FUZZ_CHECK(raw_ranges_list(&data->train, range_bytes, &ranges, NULL) == ST_OK);
+        FUZZ_CHECK(raw_share(file, &data->train, &bad_in_ranges, &r, NULL) == ST_OK);
+        if (hash_ranges(r, &ranges, &parts))
+            FUZZ_CHECK(parts == whole && bad_in_ranges.n_bad == bad.n_bad);
+        raw_close(r);
+        raw_ranges_close(&ranges);
+    }
+    raw_close(file);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
@@ -42,6 +74,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
                                   .header = (form & HEADER) != 0,
                                   .delimiter = form & TAB ? "\t" : ",",
                                   .trim = (form & TRIM) != 0,
+                                  .backslash = (form & ESCAPES) != 0,
+                                  .short_rows = (form & SHORT) != 0,
                                   .encoding = form & LATIN1 ? ENCODING_LATIN1 : ENCODING_UTF8,
                                   .missing = {(const char **)nothing, 1, {0}}};
     if (!(form & HEADER)) d.train.columns = (struct list_cfg){(const char **)names, 3, {0}};
@@ -51,6 +85,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         d.slot.fixed = (struct list_cfg){fixed, 2, {0}};
         d.slot.order = form & TRIM ? SLOT_NAME_FIRST : SLOT_VALUE_FIRST;
     }
-    read_rows(&d, form & SLOT ? slots : names, 3);
+    read_rows(&d, form & SLOT ? slots : names, 1 + n / (form & FINE ? 13 : 3));
     return 0;
 }

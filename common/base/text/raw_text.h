@@ -26,13 +26,17 @@ static inline struct text raw_text_of(const char *s)
 static inline bool raw_text_is_ascii(struct text t)
 {
     size_t i = 0;
-    uint64_t eight;
-    for (; i + 8 <= t.n; i += 8) {
-        memcpy(&eight, t.s + i, 8);
-        if (eight & UINT64_C(0x8080808080808080)) return false;
+    uint64_t words[4], all = 0;
+    for (; i + sizeof words <= t.n; i += sizeof words) {
+        memcpy(words, t.s + i, sizeof words);
+        all |= words[0] | words[1] | words[2] | words[3];
     }
-    while (i < t.n && (unsigned char)t.s[i] < 0x80) i++;
-    return i == t.n;
+    for (; i + sizeof *words <= t.n; i += sizeof *words) {
+        memcpy(words, t.s + i, sizeof *words);
+        all |= words[0];
+    }
+    for (; i < t.n; i++) all |= (unsigned char)t.s[i];
+    return !(all & UINT64_C(0x8080808080808080));
 }
 
 /* Without blanks (space, tab) at both ends. */

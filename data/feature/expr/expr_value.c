@@ -75,23 +75,13 @@ static bool small_double(const struct parts *p, double *out)
     return true;
 }
 
-/* Most numbers are a few digits. */
-static bool take_digits(struct text t, struct value *out)
-{
-    int64_t v = 0;
-    if (t.n == 0 || t.n > 18) return false;
-    for (size_t i = 0; i < t.n; i++) {
-        unsigned digit = (unsigned)(unsigned char)t.s[i] - '0';
-        if (digit > 9) return false;
-        v = 10 * v + (int)digit;
-    }
-    *out = (struct value){.kind = VALUE_INT, .i = v};
-    return true;
-}
-
 bool text_number(struct text t, struct value *out)
 {
-    if (take_digits(t, out)) return true;
+    int64_t digits;
+    if (values_digits(t, &digits)) {
+        *out = (struct value){.kind = VALUE_INT, .i = digits};
+        return true;
+    }
     struct parts p;
     if (t.n == 0 || !take_parts(t, &p)) return false;
     uint64_t limit = (uint64_t)INT64_MAX + p.negative;

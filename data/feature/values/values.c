@@ -71,23 +71,23 @@ static bool may_be_missing(struct text t)
     }
 }
 
+/* Markers of pandas, numpy, R, SQL, Hive, Excel, LibreOffice, and printf on Linux
+ * and Windows. "NA" is not among them: in some columns it is Namibia. */
+static const char *const markers[] = {
+    "NaN",      "nan",      "NAN",       "NaT",      "NULL",     "null",      "Null",
+    "None",     "N/A",      "n/a",       "\\N",      "inf",      "Inf",       "INF",
+    "infinity", "Infinity", "-inf",      "-Inf",     "-INF",     "-infinity", "-Infinity",
+    "+inf",     "+Inf",     "+Infinity", "-nan",     "-NaN",     "<NA>",      "<null>",
+    "<nil>",    "(null)",   "[NULL]",    "#N/A",     "#N/A N/A", "#NA",       "#NV",
+    "#DIV/0!",  "#VALUE!",  "#REF!",     "#NAME?",   "#NUM!",    "#NULL!",    "1.#INF",
+    "-1.#INF",  "1.#QNAN",  "-1.#IND",   "-nan(ind)"};
+
 bool values_missing(struct text t)
 {
-    /* Markers of pandas, numpy, R, SQL, Hive, Excel, LibreOffice, and printf on Linux
-     * and Windows. "NA" is not among them: in some columns it is Namibia. */
-    static const char *const words[] = {
-        "NaN",     "nan",       "NAN",       "NaT",      "NULL",   "null",
-        "Null",    "None",      "N/A",       "n/a",      "\\N",    "inf",
-        "Inf",     "INF",       "infinity",  "Infinity", "-inf",   "-Inf",
-        "-INF",    "-infinity", "-Infinity", "+inf",     "+Inf",   "+Infinity",
-        "-nan",    "-NaN",      "<NA>",      "<null>",   "<nil>",  "(null)",
-        "[NULL]",  "#N/A",      "#N/A N/A",  "#NA",      "#NV",    "#DIV/0!",
-        "#VALUE!", "#REF!",     "#NAME?",    "#NUM!",    "#NULL!", "1.#INF",
-        "-1.#INF", "1.#QNAN",   "-1.#IND",   "-nan(ind)"};
     if (t.n == 0) return true;
     if (!may_be_missing(t)) return false;
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-        if (strlen(words[i]) == t.n && !memcmp(words[i], t.s, t.n)) return true;
+    for (size_t i = 0; i < sizeof markers / sizeof *markers; i++)
+        if (strlen(markers[i]) == t.n && !memcmp(markers[i], t.s, t.n)) return true;
     return false;
 }
 
@@ -96,7 +96,7 @@ bool values_in_list(const struct list_cfg *list, struct text t)
     for (size_t i = 0; i < list->n; i++) {
         const char *word = list->v[i];
         if (word[0] != (t.n ? t.s[0] : '\0')) continue; /* nearly always */
-        if (strncmp(word, t.s, t.n) == 0 && word[t.n] == '\0') return true;
+        if (raw_text_equal(raw_text_of(word), t)) return true;
     }
     return false;
 }
@@ -108,6 +108,35 @@ bool values_present(const struct values_cfg *cfg, const struct list_cfg *missing
     if (t->n && may_have_spaces(*t)) *t = values_trim(*t);
     if (values_in_list(missing, *t)) return false;
     return alone || !values_missing(*t);
+}
+
+/* A text needs a closer look if its first and its last byte share one of these. */
+enum { SPACE_FIRST = 1, SPACE_LAST = 2, LISTED = 4, MARKER = 8, DIGIT_MARKER = 16 };
+
+static void screen_word(struct values_screen *s, const char *word, uint8_t flag)
+{
+    size_t n = strlen(word);
+    if (!n) return;
+    s->first[(unsigned char)word[0]] |= flag;
+    s->last[(unsigned char)word[n - 1]] |= flag;
+}
+
+void values_screen_init(struct values_screen *s, const struct values_cfg *cfg,
+                        const struct list_cfg *missing)
+{
+    struct text empty = {"", 0};
+    *s = (struct values_screen){.cfg = cfg,
+                                .missing = missing,
+                                .empty = values_present(cfg, missing, false, &empty)};
+    for (size_t i = 0; i < missing->n; i++) screen_word(s, missing->v[i], LISTED);
+    if (!values_normalized(cfg)) return;
+    for (size_t i = 0; i < sizeof markers / sizeof *markers; i++)
+        screen_word(s, markers[i], is_digit(markers[i][0]) ? DIGIT_MARKER : MARKER);
+    for (size_t c = 0; c < sizeof s->first; c++) {
+        bool space = may_have_spaces((struct text){&(char){(char)c}, 1});
+        s->first[c] |= space ? SPACE_FIRST | SPACE_LAST : SPACE_LAST;
+        s->last[c] |= space ? SPACE_FIRST | SPACE_LAST : SPACE_FIRST;
+    }
 }
 
 /* ---- ids ---- */
@@ -176,7 +205,7 @@ static struct text integer_id(struct text t, char *buf)
 
 struct text values_id(struct text t, char *buf)
 {
-    if (t.n == 0 || t.n > 64) return t;
+    if (t.n == 0 || t.n > 64 || values_is_word(t)) return t;
     size_t i = t.s[0] == '-';
     while (i < t.n && is_digit(t.s[i])) i++;
     if (i == t.n) return t;

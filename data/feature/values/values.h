@@ -25,6 +25,8 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
+#include <string.h>
 
 #include "common/config/settings.h"
 #include "data/feature/expr/expr.h"
@@ -48,6 +50,24 @@ bool values_missing(struct text t);
 bool values_present(const struct values_cfg *cfg, const struct list_cfg *missing,
                     bool alone, struct text *t);
 
+/* values_present() for many texts with one list, and `alone` false. Two table look-ups
+ * decide nearly all of them. */
+struct values_screen {
+    const struct values_cfg *cfg;
+    const struct list_cfg *missing;
+    bool empty; /* is a value */
+    uint8_t first[256], last[256];
+};
+void values_screen_init(struct values_screen *s, const struct values_cfg *cfg,
+                        const struct list_cfg *missing);
+static inline bool values_screen_present(const struct values_screen *s, struct text *t)
+{
+    if (!t->n) return s->empty;
+    if (s->first[(unsigned char)t->s[0]] & s->last[(unsigned char)t->s[t->n - 1]])
+        return values_present(s->cfg, s->missing, false, t);
+    return true;
+}
+
 /* Composes letters with their combining accents (macOS writes them apart) and turns
  * full-width letters and digits into ASCII. Works in place and returns the new length,
  * which is never greater. */
@@ -68,6 +88,18 @@ static inline bool values_may_compose(struct text t)
  * which has VALUES_ID bytes. */
 enum { VALUES_ID = 48 };
 struct text values_id(struct text t, char *buf);
+/* A quick test that values_id_by() leaves a text unchanged: one of its first eight bytes is
+ * a letter that no number has. This is true of most hashes. */
+static inline bool values_is_word(struct text t)
+{
+    const uint64_t each = UINT64_C(0x0101010101010101);
+    uint64_t bytes;
+    if (t.n < sizeof bytes) return false;
+    memcpy(&bytes, t.s, sizeof bytes);
+    /* Letters have the bit 0x40. The sum sets it unless the low bits are those of e. */
+    uint64_t not_e = ((bytes ^ 'e' * each) & 0x1f * each) + 0x3f * each;
+    return bytes & not_e & 0x40 * each;
+}
 /* The id of a text under a configuration: t itself with as_written, else values_id(),
  * except that data.hex_ids keeps texts such as 12e4, and that data.typed_values applies
  * values_timestamp_id(). */
@@ -109,6 +141,19 @@ enum values_result {
     VALUES_AMBIGUOUS, /* the text is ambiguous */
     VALUES_TOO_SMALL  /* a time that is more likely a year or a spreadsheet day */
 };
+/* Parses 1 to 18 digits, as most numbers are. They mean the same under any configuration. */
+static inline bool values_digits(struct text t, int64_t *out)
+{
+    int64_t v = 0;
+    if (t.n == 0 || t.n > 18) return false;
+    for (size_t i = 0; i < t.n; i++) {
+        unsigned digit = (unsigned)(unsigned char)t.s[i] - '0';
+        if (digit > 9) return false;
+        v = 10 * v + (int)digit;
+    }
+    *out = v;
+    return true;
+}
 /* Parses a number. With as_written this is text_number(). */
 enum values_result values_number(const struct values_cfg *cfg, struct text t,
                                  struct value *out);

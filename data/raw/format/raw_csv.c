@@ -24,6 +24,7 @@ struct raw_csv {
     bool has_row;
     uint32_t *place;        /* [n] wanted column -> cell */
     const struct list_cfg **missing; /* [n] */
+    struct values_screen screen;     /* for the source's list */
     struct text *texts;              /* [n] */
     struct raw_field *fields;        /* [n] */
 };
@@ -46,6 +47,7 @@ enum status raw_csv_create(const struct raw_wanted *want, struct raw_csv **out,
     c->split.trim = want->source->trim;
     c->split.plain = want->source->quotes == QUOTES_NONE;
     c->split.backslash = want->source->backslash;
+    values_screen_init(&c->screen, want->source->values, &want->source->missing);
     ARENA_ARRAY(&c->arena, c->place, n);
     ARENA_ARRAY(&c->arena, c->missing, n);
     ARENA_ARRAY(&c->arena, c->texts, n);
@@ -394,6 +396,34 @@ static void fill_up(struct raw_csv *c, size_t n)
     while (c->split.n < c->n_fields) c->split.cells[c->split.n++] = empty;
 }
 
+/* The text of a cell that may need unescaping, trimming or composing. */
+static struct text cell_text(struct raw_csv *c, struct raw_cell *cell, char *record, bool compose)
+{
+    struct text t = raw_split_text(&c->split, cell, record);
+    if (!compose || !values_may_compose(t)) return t;
+    /* In the record, where another wanted column may look for it. */
+    cell->end = cell->begin + (uint32_t)values_compose(record + cell->begin, cell->end - cell->begin);
+    return raw_split_text(&c->split, cell, record);
+}
+
+static void set_fields(struct raw_csv *c, struct text record)
+{
+    const struct values_screen *screen = &c->screen;
+    bool compose = values_normalized(screen->cfg) && !raw_text_is_ascii(record);
+    bool verbatim = !compose && !c->split.trim;
+    for (size_t i = 0, n = c->want.n; i < n; i++) {
+        struct raw_cell *cell = &c->split.cells[c->place[i]];
+        struct text *t = &c->texts[i];
+        if (LIKELY(verbatim && !cell->doubled))
+            *t = (struct text){record.s + cell->begin, cell->end - cell->begin};
+        else
+            *t = cell_text(c, cell, (char *)record.s, compose);
+        c->fields[i].n = LIKELY(c->missing[i] == screen->missing)
+                             ? values_screen_present(screen, t)
+                             : values_present(screen->cfg, c->missing[i], true, t);
+    }
+}
+
 enum status raw_csv_parse(struct raw_csv *c, struct source_lines *lines,
                           struct text *record, enum raw_parsed *parsed,
                           struct raw_fault *fault, struct error *err)
@@ -422,21 +452,8 @@ enum status raw_csv_parse(struct raw_csv *c, struct source_lines *lines,
             *parsed = PARSED_BLANK;
         return ST_OK;
     }
-    const struct values_cfg *values = c->want.source->values;
-    bool loose = values_normalized(values) && !raw_text_is_ascii(*record);
     *parsed = PARSED_ROW;
-    for (size_t i = 0; i < c->want.n; i++) {
-        struct raw_cell *cell = &c->split.cells[c->place[i]];
-        struct text *t = &c->texts[i];
-        *t = raw_split_text(&c->split, cell, (char *)record->s);
-        if (loose && values_may_compose(*t)) {
-            /* In the record, where another wanted column may look for it. */
-            cell->end = cell->begin + (uint32_t)values_compose((char *)record->s + cell->begin, cell->end - cell->begin);
-            *t = raw_split_text(&c->split, cell, (char *)record->s);
-        }
-        bool alone = c->missing[i] != &c->want.source->missing;
-        c->fields[i].n = values_present(values, c->missing[i], alone, t);
-    }
+    set_fields(c, *record);
     return ST_OK;
 }
 

@@ -1,5 +1,6 @@
 #include "data/raw/format/raw_split.h"
 
+#include <endian.h>
 #include <string.h>
 
 #include "common/base/compiler.h"
@@ -37,17 +38,52 @@ static size_t skip_blanks(const struct raw_split *s, struct text r, size_t at)
     return at;
 }
 
+/* Bit i is set if s[i] is the byte c, for 16 bytes. */
+static uint64_t find_in_16(const char *s, char c)
+{
+    typedef char bytes16 VECTOR_OF(16);
+    bytes16 bytes;
+    memcpy(&bytes, s, sizeof bytes);
+    bytes16 equal = (bytes16)(bytes == c);
+#ifdef __SSE2__
+    return (unsigned)__builtin_ia32_pmovmskb128(equal);
+#else
+    /* Each byte keeps another bit, and the product adds up the bytes of a half. */
+    const uint64_t bits = UINT64_C(0x8040201008040201), each = UINT64_C(0x0101010101010101);
+    uint64_t half[2];
+    memcpy(half, &equal, sizeof half);
+    return (le64toh(half[0]) & bits) * each >> 56 | (le64toh(half[1]) & bits) * each >> 56 << 8;
+#endif
+}
+
+/* The same for up to 64 bytes of a record, from `at` on. */
+static uint64_t find_in_64(struct text r, size_t at, char c)
+{
+    const char *s = r.s + at;
+    size_t n = r.n - at, i = 0;
+    uint64_t found = 0;
+    if (n >= 64)
+        return find_in_16(s, c) | find_in_16(s + 16, c) << 16 | find_in_16(s + 32, c) << 32 |
+               find_in_16(s + 48, c) << 48;
+    for (; i + 16 <= n; i += 16) found |= find_in_16(s + i, c) << i;
+    if (r.n >= 16) return found | find_in_16(r.s + r.n - 16, c) >> (16 - (n - i)) << i;
+    for (; i < n; i++) found |= (uint64_t)(s[i] == c) << i;
+    return found;
+}
+
 /* Records without any quote and a delimiter of one byte: the usual ones. */
 static enum raw_split_end split_plain(struct raw_split *s, struct text r)
 {
-    char delimiter = s->delimiter[0];
-    size_t begin = 0, n = 0;
-    for (size_t i = 0; i < r.n; i++) {
-        if (LIKELY(r.s[i] != delimiter)) continue;
-        if (n < s->capacity)
-            s->cells[n] = (struct raw_cell){(uint32_t)begin, (uint32_t)i, false};
-        n++;
-        begin = i + 1;
+    struct raw_cell *cells = s->cells;
+    size_t begin = 0, n = 0, capacity = s->capacity;
+    for (size_t at = 0; at < r.n; at += 64) {
+        for (uint64_t found = find_in_64(r, at, s->delimiter[0]); found; found &= found - 1) {
+            size_t end = at + (size_t)__builtin_ctzll(found);
+            if (LIKELY(n < capacity))
+                cells[n] = (struct raw_cell){(uint32_t)begin, (uint32_t)end, false};
+            n++;
+            begin = end + 1;
+        }
     }
     s->n = n;
     add_cell(s, begin, r.n, false);

@@ -456,6 +456,49 @@ static void test_missing_lists(void **state)
     assert_int_equal(one.n, 4);
 }
 
+static void expect_screened(const struct values_screen *screen, struct text t)
+{
+    struct text quick = t, slow = t;
+    assert_int_equal(values_screen_present(screen, &quick),
+                     values_present(screen->cfg, screen->missing, false, &slow));
+    assert_true(quick.s == slow.s && quick.n == slow.n);
+}
+
+static void test_screen(void **state)
+{
+    (void)state;
+    static const char *const parts[] = {
+        "",   " ", "\t",   "\xc2\xa0", "\xe3\x80\x80", "-",    "1",   "?",        "x",
+        "NA", "/", "null", "#N/A",     "1.#INF",       "<NA>", "\\N", "-nan(ind)"};
+    const size_t n = sizeof parts / sizeof *parts;
+    const char *words[] = {"-1", "?", ""};
+    for (size_t k = 0; k < 4; k++) {
+        const struct list_cfg list = {.v = words, .n = 2 + k / 2};
+        struct values_screen screen;
+        values_screen_init(&screen, k % 2 ? &normalized : NULL, &list);
+        for (size_t i = 0; i < n * n * n; i++) {
+            char text[CELL];
+            snprintf(text, sizeof text, "%s%s%s", parts[i % n], parts[i / n % n],
+                     parts[i / n / n]);
+            expect_screened(&screen, raw_text_of(text));
+        }
+    }
+}
+
+static void test_words(void **state)
+{
+    (void)state;
+    for (size_t at = 0; at < 9; at++) {
+        for (int c = 1; c < 0x80; c++) {
+            char text[] = "123456789";
+            text[at] = (char)c;
+            assert_int_equal(values_is_word(raw_text_of(text)),
+                             at < 8 && c >= '@' && c != 'e' && c != 'E');
+        }
+    }
+    assert_false(values_is_word(raw_text_of("False")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -463,6 +506,7 @@ int main(void)
         cmocka_unit_test(test_truths),       cmocka_unit_test(test_numbers),
         cmocka_unit_test(test_times),        cmocka_unit_test(test_items),
         cmocka_unit_test(test_pairs),        cmocka_unit_test(test_composing),
-        cmocka_unit_test(test_random_texts), cmocka_unit_test(test_missing_lists)};
+        cmocka_unit_test(test_random_texts), cmocka_unit_test(test_missing_lists),
+        cmocka_unit_test(test_screen),       cmocka_unit_test(test_words)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

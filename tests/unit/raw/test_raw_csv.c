@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "common/base/hash.h"
+#include "data/raw/format/raw_split.h"
 #include "tests/unit/raw/raw_sample.h"
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, raw_sample_setup, raw_sample_teardown)
@@ -358,6 +359,28 @@ static void test_columns_read(void **state)
     raw_columns_close(&c);
 }
 
+/* Delimiters are found many bytes at a time, so each length ends in another way. */
+static void test_records_of_any_length(void **state)
+{
+    enum { LONGEST = 150 };
+    struct raw_cell cells[LONGEST + 1];
+    struct raw_split split = {
+        .delimiter = "\xa7", .n_delimiter = 1, .cells = cells, .capacity = LONGEST + 1};
+    (void)state;
+    for (size_t round = 0; round < 8 * LONGEST; round++) {
+        size_t n = 1 + round % LONGEST, cell = 0;
+        char *text = malloc(n);
+        assert_non_null(text);
+        for (size_t i = 0; i < n; i++)
+            text[i] = hash_pair(round, i) % (1 + round / LONGEST) ? '\'' : '\xa7';
+        assert_int_equal(raw_split(&split, (struct text){text, n}), SPLIT_DONE);
+        for (size_t i = 0; i <= n; i++)
+            if (i == n || text[i] != '\'') assert_int_equal(cells[cell++].end, i);
+        assert_int_equal(split.n, cell);
+        free(text);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -381,6 +404,7 @@ int main(void)
         TEST(test_repeated_name),
         TEST(test_places),
         TEST(test_random_tables),
+        TEST(test_records_of_any_length),
         TEST(test_columns_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

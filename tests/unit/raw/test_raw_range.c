@@ -9,10 +9,10 @@
 #include <sys/stat.h>
 
 #include <cmocka.h>
-#include <zlib.h>
 
 #include "common/base/containers/buffer.h"
 #include "common/base/hash.h"
+#include "data/raw/io/source_gzip.h"
 #include "data/raw/io/source_lines.h"
 #include "data/raw/raw_range.h"
 #include "tests/unit/raw/raw_sample.h"
@@ -185,7 +185,6 @@ static void test_random_csv(void **state)
         s->source->encoding = below(&seed, 4) ? ENCODING_UTF8 : ENCODING_LATIN1;
         n_cut += expect_same(s, i % 30 ? 10 + below(&seed, 150) : 1).n_cut;
     }
-    print_message("%zu of %zu files are cut\n", n_cut, n_files);
     assert_in_range(n_cut, 1, n_files / 5);
 }
 
@@ -296,14 +295,13 @@ static void test_long_lines(void **state)
 
 static void write_gzip(struct raw_sample *s, const char *name, size_t n_rows)
 {
-    char path[1024];
-    snprintf(path, sizeof path, "%s/%s", s->dir.path, name);
-    gzFile out = gzopen(path, "w1");
-    assert_non_null(out);
-    gzputs(out, "a,b\n");
+    struct buffer text = {0}, packed = {0};
+    buffer_puts(&text, "a,b\n");
     for (size_t i = 0; i < n_rows; i++)
-        gzprintf(out, "%llx,%zu\n", (unsigned long long)hash_mix(i), i);
-    assert_int_equal(gzclose(out), Z_OK);
+        buffer_printf(&text, "%llx,%zu\n", (unsigned long long)hash_mix(i), i);
+    source_gzip_compress(text.text, text.n, &packed);
+    buffer_close(&text);
+    write_buffer(s, name, &packed);
 }
 
 /* Compressed text, UTF-16 and lines that end with CR can only be read from the start. */
