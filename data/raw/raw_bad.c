@@ -41,8 +41,8 @@ void bad_rows_add_after(struct bad_rows *b, const char *file, uint64_t offset, u
                        (unsigned long long)line);
     snprintf(out + end, sizeof b->shown[0] - (size_t)end, "%s: %s%s%s%s", place, why,
              excerpt.s ? ": '" : "", text, excerpt.s ? "'" : "");
-    if (offset) b->relative[b->n_shown] = (struct bad_row_line){line, (uint32_t)keep, (uint32_t)end};
-    b->n_shown++;
+    const struct bad_row_line relative = {line, (uint32_t)keep, (uint32_t)end};
+    b->relative[b->n_shown++] = offset ? relative : (struct bad_row_line){0};
 }
 
 void bad_rows_place(struct bad_rows *b, uint64_t first_line)

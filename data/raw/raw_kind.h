@@ -25,6 +25,8 @@ struct raw_kind_spec {
     struct bad_rows *bad;
     /* False: it takes the whole files in their order, and finish() is never called. */
     bool by_range;
+    /* With by_range: the instance of the reader that this one shares with other threads. */
+    void *origin;
 };
 
 struct raw_kind {

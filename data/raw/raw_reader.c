@@ -70,6 +70,7 @@ enum status raw_reader_share(const struct raw_reader *from, struct bad_rows *bad
     if (!r) return mem_error(err, "raw reader", sizeof *r);
     r->spec = from->spec;
     r->spec.by_range = true;
+    r->spec.origin = from->spec.origin ? from->spec.origin : from->rows;
     r->next_file = r->spec.n_files;
     return create_rows(r, raw_path_share(from->paths, &r->paths, err), bad, out, err);
 }

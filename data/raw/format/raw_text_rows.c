@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <math.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -24,7 +25,7 @@ enum {
 
 /* The first row of the source. It shows the csv parser which column holds numbers. */
 struct first_row {
-    bool exists;
+    bool known, exists;
     size_t file, number;
     uint64_t offset, line; /* offset: after it, in a file that can be split */
 };
@@ -37,6 +38,7 @@ struct text_rows {
     struct raw_json *json;
     struct raw_sparse *sparse;
     struct first_row first;
+    pthread_mutex_t lock; /* guards `first` of an origin */
 
     /* The current range. */
     const char *path;
@@ -476,17 +478,34 @@ static enum status find_first_row(struct text_rows *r, struct error *err)
     return ST_OK;
 }
 
+/* The first row is read once for all readers, which may be thousands. */
+static enum status share_first_row(struct text_rows *r, struct text_rows *origin,
+                                   struct error *err)
+{
+    if (!origin->first.known) {
+        const struct raw_kind_spec spec = r->spec;
+        struct bad_rows ignored = {.max = INFINITY};
+        r->spec.bad = &ignored;
+        r->spec.by_range = false;
+        enum status st = find_first_row(r, err);
+        r->spec = spec;
+        close_lines(r);
+        origin->first = r->first;
+        origin->first.known = st == ST_OK;
+        TRY(st);
+    }
+    r->first = origin->first;
+    return ST_OK;
+}
+
 static enum status create_csv(struct text_rows *r, struct error *err)
 {
-    const struct raw_kind_spec spec = r->spec;
-    struct bad_rows ignored = {.max = INFINITY};
-    TRY(raw_csv_create(spec.want, &r->csv, err));
-    if (!spec.by_range) return ST_OK;
-    r->spec.bad = &ignored;
-    r->spec.by_range = false;
-    enum status st = find_first_row(r, err);
-    r->spec = spec;
-    close_lines(r);
+    struct text_rows *origin = r->spec.origin;
+    TRY(raw_csv_create(r->spec.want, &r->csv, err));
+    if (!origin) return ST_OK;
+    pthread_mutex_lock(&origin->lock);
+    enum status st = share_first_row(r, origin, err);
+    pthread_mutex_unlock(&origin->lock);
     return st;
 }
 
@@ -496,6 +515,7 @@ static enum status create(const struct raw_kind_spec *spec, void **self,
     const struct raw_wanted *want = spec->want;
     struct text_rows *r = *self = mem_zeroed(1, sizeof *r);
     if (!r) return mem_error(err, "raw reader", sizeof *r);
+    pthread_mutex_init(&r->lock, NULL);
     r->spec = *spec;
     r->source = want->source;
     r->ended = true;
@@ -514,6 +534,7 @@ static void destroy(void *self)
     raw_slot_destroy(r->slot);
     raw_json_destroy(r->json);
     raw_sparse_destroy(r->sparse);
+    pthread_mutex_destroy(&r->lock);
     mem_free(r);
 }
 
