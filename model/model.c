@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/containers/name_index.h"
 #include "common/math/target.h"
 
 size_t model_row_dim(enum model_type type, size_t cfg_dim, size_t n_tasks)
@@ -216,14 +217,17 @@ static enum status check_inputs(const struct model_spec *s, struct error *err)
     if (s->n_inputs == 0)
         return error_set(err, ST_USAGE, "features: the model needs at least one feature");
     TRY(check_attention(s, err));
-    for (size_t i = 0; i < s->n_inputs; i++) {
-        TRY(check_input(s, &s->inputs[i], err));
-        for (size_t j = 0; j < i; j++)
-            if (strcmp(s->inputs[j].name, s->inputs[i].name) == 0)
-                return error_set(err, ST_USAGE, "feature %s is defined twice",
-                                 s->inputs[i].name);
+    struct name_index names = {0};
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < s->n_inputs; i++) {
+        const char *name = s->inputs[i].name;
+        st = check_input(s, &s->inputs[i], err);
+        if (st == ST_OK) st = name_index_add(&names, name, i, err);
+        if (st == ST_OK && name_index_find(&names, name) != i)
+            st = error_set(err, ST_USAGE, "feature %s is defined twice", name);
     }
-    return ST_OK;
+    name_index_close(&names);
+    return st;
 }
 
 /* ---- building ---- */
@@ -403,9 +407,16 @@ size_t model_n_inputs(const struct model *m)
 
 size_t model_find_input(const struct model *m, const char *name)
 {
-    size_t i = 0;
-    while (i < m->n_inputs && strcmp(m->inputs[i].name, name) != 0) i++;
-    return i;
+    for (size_t low = 0, high = m->n_inputs; low < high;) {
+        size_t middle = (low + high) / 2;
+        int order = strcmp(m->inputs[m->by_name[middle]].name, name);
+        if (order == 0) return m->by_name[middle];
+        if (order < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return m->n_inputs;
 }
 
 struct model_direct model_direct_params(const struct model *m)

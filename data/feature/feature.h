@@ -41,7 +41,8 @@ struct feature_scratch {
 enum status feature_scratch_create(const struct schema *s, struct feature_scratch **out,
                                    struct error *err) MUST_USE;
 void feature_scratch_destroy(struct feature_scratch *x);
-/* What the rows since its creation have to say about data.values, a line a column. */
+/* What the rows since its creation have to say about data.values, a line a column, and
+ * the names in `except` that are no column. */
 void feature_tell(const struct schema *s, const struct feature_scratch *x, void (*tell)(void *arg, const char *line),
                   void *arg);
 

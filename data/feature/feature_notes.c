@@ -4,7 +4,9 @@
 
 #include <stdio.h>
 
+#include "common/base/text/nearest.h"
 #include "common/base/text/raw_text.h"
+#include "data/feature/schema_index.h"
 #include "data/feature/values/values.h"
 
 enum {
@@ -97,9 +99,35 @@ static void list_similar(const struct schema *s, const struct feature_scratch *x
                  n - COLUMNS_NAMED);
 }
 
+/* A misspelt name in `except` would let a pattern take the column that it should leave out. */
+static void tell_unknown_exceptions(const struct schema *s, const struct feature_cfg *f,
+                                    void (*tell)(void *arg, const char *line), void *arg)
+{
+    bool patterns = false;
+    for (size_t i = 0; f->except.n && i < f->names.n; i++)
+        patterns |= strpbrk(f->names.v[i], "*?") != NULL;
+    if (!patterns || source_is_sparse(s->settings->data.train.format)) return;
+    for (size_t i = 0; i < f->except.n; i++) {
+        const char *name = f->except.v[i];
+        if (strpbrk(name, "*?[\\") ||
+            name_index_find(&s->plan->index->known, name) != SIZE_MAX)
+            continue;
+        const char *near = nearest_word(name, s->plan->known, s->plan->n_known);
+        char line[600];
+        snprintf(line, sizeof line,
+                 "features.%.100s.except: the data has no column '%.100s'%s%.100s%s",
+                 f->names.v[0], name, near ? "; did you mean '" : "", near ? near : "",
+                 near ? "'?" : "");
+        tell(arg, line);
+        return;
+    }
+}
+
 void feature_tell(const struct schema *s, const struct feature_scratch *x,
                   void (*tell)(void *arg, const char *line), void *arg)
 {
+    for (size_t i = 0; !s->plan->labels_optional && i < s->settings->n_features; i++)
+        tell_unknown_exceptions(s, &s->settings->features[i], tell, arg);
     if (x->hex_note[0]) tell(arg, x->hex_note);
     bool warned = false; /* about two spellings of one id */
     for (size_t c = 0; x->notes && c < s->plan->n_columns; c++) {

@@ -1,8 +1,10 @@
 #include "worker/ckpt/dense.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "data/feature/schema_index.h"
 #include "worker/hot/plan/hot_names.h"
 
 void dense_close(struct dense *d)
@@ -51,33 +53,32 @@ static bool is_always_zero(const struct fit *fit, size_t column)
     return fit_input_range(fit, column, &low, &high) && low == 0 && high == 0;
 }
 
-/* Rows stand for the feature's inputs, but in u/F and b/F of cross layers. */
-static bool has_rows_of(const char *tensor, const char *feature)
+/* The feature whose inputs the rows of a tensor stand for, or NULL. In u/F and b/F of cross
+ * layers they stand for outputs. */
+static const struct schema_feature *feature_of_rows(const struct schema *schema, const char *tensor)
 {
     struct hot_part p[HOT_FEATURES];
-    return hot_features(tensor, p) && hot_part_is(p[0], feature) &&
-           strncmp(p[0].at - 3, "/u/", 3) != 0 && strncmp(p[0].at - 3, "/b/", 3) != 0;
-}
-
-static void silence_feature(const struct session *s, const struct schema_feature *f, float *params)
-{
-    size_t n, first = 0;
-    while (first < f->width && !is_always_zero(s->fit, f->place + first)) first++;
-    if (first == f->width) return;
-    for (const struct model_tensor *t = model_tensors(s->model, &n); n > 0; n--, t++) {
-        if (!has_rows_of(t->name, f->name)) continue;
-        for (size_t j = first; j < f->width; j++)
-            if (is_always_zero(s->fit, f->place + j))
-                memset(params + t->offset + j * t->stride, 0, t->cols * sizeof *params);
-    }
+    char first[HOT_NAME];
+    if (!hot_features(tensor, p) || strncmp(p[0].at - 3, "/u/", 3) == 0 ||
+        strncmp(p[0].at - 3, "/b/", 3) == 0)
+        return NULL;
+    const struct name_index *features = &schema->plan->index->features;
+    size_t i = name_index_find(features, p[0].at); /* the name may contain a slash */
+    snprintf(first, sizeof first, "%.*s", (int)p[0].n, p[0].at);
+    if (i == SIZE_MAX) i = name_index_find(features, first);
+    return i == SIZE_MAX ? NULL : &schema->features[i];
 }
 
 void dense_init(const struct session *s, struct dense *d)
 {
+    size_t n;
     model_init_params(s->model, s->spec.settings->seed, d->params);
-    for (size_t i = 0; i < s->schema->n_features; i++)
-        if (s->schema->features[i].kind == FEATURE_DENSE)
-            silence_feature(s, &s->schema->features[i], d->params);
+    for (const struct model_tensor *t = model_tensors(s->model, &n); n > 0; n--, t++) {
+        const struct schema_feature *f = feature_of_rows(s->schema, t->name);
+        for (size_t j = 0; f && f->kind == FEATURE_DENSE && j < f->width && j < t->rows; j++)
+            if (is_always_zero(s->fit, f->place + j))
+                memset(d->params + t->offset + j * t->stride, 0, t->cols * sizeof *d->params);
+    }
 }
 
 void dense_fresh(const struct settings *s, struct dense *d)

@@ -37,6 +37,9 @@ done
 check "the scores differ between rows" [ "$(sort -u plain.scores | wc -l)" -gt 20 ]
 check "the names do not change them" cmp odd.scores plain.scores
 
+run "$MTPS" train -c plain.yaml --run-dir typo --set 'features=[{names: ["*"], except: [laek]}]'
+check "a misspelt exception is reported" grep -q "except: the data has no column 'laek'; did you mean 'leak'?" "$err"
+
 rm odd.csv
 expect_exit 0 "the label is also accepted without the data" "$MTPS" config check -c odd.yaml
 expect_error 64 'in expression' "but a broken expression is not" \

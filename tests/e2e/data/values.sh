@@ -73,4 +73,11 @@ check "as written, ids with a point are warned of" grep -q "column user: '1001.0
 sed -E '2,$s/^([0-9]+),([0-9]+),/\1.0,\2.0,/' train.csv >floats.csv
 run "$MTPS" train -c old.yaml --run-dir older --set "data.train.files=[floats.csv]"
 same "in one line for all columns" 1 "$(grep -c 'are read as two different ids, likewise in item;' "$err")"
+
+printf 'user,click\n0e4711,1\n0e0815,0\n' >hex.csv
+hex=(data head -c v.yaml --set 'data={train: hex.csv, values: normalized}' --set 'features=[{name: user}]')
+run "$MTPS" "${hex[@]}"
+check "version 1 warns that it merges hexadecimal ids" grep -q "the id '0e4711' is read as the number 0;" "$err"
+run "$MTPS" "${hex[@]}" --set version=2
+same "version 2 keeps them apart" '"0e4711" "0e0815"' "$(grep -o '"0e[0-9]*"' "$out" "$err" -h | paste -sd ' ')"
 finish
