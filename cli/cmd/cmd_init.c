@@ -143,7 +143,7 @@ static const struct argp_option options[] = {
      0},
     {"rows", KEY_ROWS, "N", 0, "number of rows to inspect (default: 100000)", 0},
     {"quick", KEY_QUICK, NULL, 0,
-     "skip the trial training runs and use default layer sizes and learning rates", 0},
+     "skip the trial training runs and choose layer sizes and training length by rule", 0},
     {"from-paddlerec", KEY_PADDLEREC, "FILE", 0,
      "import the model and training settings from a PaddleRec YAML file", 0},
     {"from-easyrec", KEY_EASYREC, "FILE", 0,
@@ -260,7 +260,12 @@ static void tell(const struct init_args *a, const struct guess *g)
         n_left_out++;
         if (!strncmp(c->why, GUESS_LEAK, strlen(GUESS_LEAK)))
             log_line(LOG_WARN, "init", "dropped column '%s' as a %s", c->name, c->why);
+        if (!strcmp(c->why, GUESS_OUTCOME))
+            log_line(LOG_INFO, "init", "dropped column '%s': %s", c->name, c->why);
     }
+    if (g->split_note && !g->data.eval.files.n)
+        log_line(LOG_WARN, "init", "the draft has no evaluation rows: %s; pass --eval FILE "
+                 "to get final metrics", g->split_note);
     log_line(LOG_INFO, "init",
              "inspected %llu rows: %zu columns (%zu dropped), %zu task%s%s%s",
              (unsigned long long)g->rows_seen, g->n_columns, n_left_out, g->n_tasks,
@@ -305,8 +310,7 @@ static enum status run(const struct init_args *a, struct error *err)
     enum status st = a->easyrec     ? easyrec_draft(a->easyrec, &q, &g, err)
                      : a->paddlerec ? paddlerec_draft(a->paddlerec, &q, &g, err)
                                     : guess_read(&q, &g, err);
-    if (st == ST_OK && !a->quick && !a->paddlerec && !a->easyrec)
-        st = guess_search(g, err);
+    if (st == ST_OK && !a->paddlerec && !a->easyrec) st = guess_tune(g, !a->quick, err);
     if (st == ST_OK) st = write_top(g, a, err);
     if (st == ST_OK) st = guess_yaml(g, &text, err);
     /* Values that another trainer's file has and no option allows. */

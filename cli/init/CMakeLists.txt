@@ -2,9 +2,9 @@
 mtps_library(init
   SOURCES
     guess.c guess_tools.c
-    columns/guess_boolean.c columns/guess_kind.c columns/guess_label.c columns/guess_label_values.c
-    columns/guess_leak.c columns/guess_names.c columns/guess_profile.c columns/guess_split.c
-    columns/guess_tally.c columns/guess_task.c
+    columns/guess_bad_values.c columns/guess_boolean.c columns/guess_kind.c columns/guess_label.c
+    columns/guess_label_values.c columns/guess_leak.c columns/guess_names.c columns/guess_profile.c
+    columns/guess_split.c columns/guess_tally.c columns/guess_task.c
     import/easyrec.c import/easyrec_expand.c import/easyrec_features.c import/easyrec_model.c
     import/easyrec_train.c import/easyrec_unsupported.c import/paddlerec.c import/paddlerec_data.c
     import/paddlerec_kind.c import/paddlerec_layout.c import/paddlerec_model.c import/prototext.c
@@ -13,4 +13,4 @@ mtps_library(init
     tune/guess_bin_edges.c tune/guess_search.c tune/guess_trial_runner.c
     write/guess_features.c write/guess_text.c write/guess_yaml.c
   PUBLIC mtps::base mtps::config mtps::raw
-  PRIVATE mtps::store PkgConfig::JANSSON)
+  PRIVATE mtps::math mtps::store PkgConfig::JANSSON)

@@ -1,6 +1,5 @@
 #include "cli/init/guess.h"
 
-#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -21,6 +20,8 @@ enum status guess_create(struct guess **out, struct error *err)
     g->data.train.missing = (struct list_cfg){(const char **)nothing, 1, {0}};
     g->data.train.delimiter = ",";
     g->data.values.reading = READ_NORMALIZED;
+    g->data.values.hex_ids = true;
+    g->data.values.typed = true;
     g->data.train.values = &g->data.values;
     g->data.eval = g->data.train;
     *out = g;
@@ -31,6 +32,7 @@ void guess_destroy(struct guess *g)
 {
     if (!g) return;
     for (size_t i = 0; i < g->n_columns; i++) guess_profile_close(g->columns[i].profile);
+    text_set_close(&g->index);
     buffer_close(&g->unsupported);
     arena_destroy(g->arena);
 }
@@ -44,23 +46,6 @@ static size_t batch_for(double rows)
     return rows >= 5e3 ? 64 : 32;
 }
 
-enum status guess_plan_updates(struct guess *g, double rows, struct error *err)
-{
-    struct guess_plan *p = &g->plan;
-    p->batch_size = rows >= 5e5 ? 1024 : rows >= 5e4 ? 512 : rows >= 1e4 ? 128 : rows >= 2500 ? 64 : 32;
-    double epochs = round((double)p->updates * (double)p->batch_size / rows);
-    p->epochs = guess_print(g, "%.0f", epochs < 1 ? 1 : epochs > 100 ? 100 : epochs);
-    p->early_stop = false;
-    p->schedule = "cosine: {}";
-    return guess_status(g, ST_OK, err);
-}
-
-/* Buckets of a number: more where rows are many. */
-static size_t buckets_for(double rows)
-{
-    return rows >= 1e5 ? 32 : rows >= 2000 ? 16 : 0;
-}
-
 void guess_plan_default(struct guess *g)
 {
     bool one = g->n_tasks == 1, few = g->rows < 5e4;
@@ -71,12 +56,10 @@ void guess_plan_default(struct guess *g)
                                   .dim = few ? 8 : 16,
                                   .table_optimizer = rate,
                                   .optimizer = rate,
-                                  .buckets = buckets_for(g->rows),
                                   .amounts = AMOUNTS_AS_BOTH,
                                   .batch_size = batch_for(g->rows)};
     struct guess_plan *p = &g->plan;
-    p->early_stop = g->valid_fraction > 0 || g->valid_where;
-    p->epochs = p->early_stop ? "20" : g->rows > 1e6 ? "1" : "3";
+    p->epochs = g->rows > 1e6 ? "1" : "3";
     if (one) return;
     p->experts = g->n_tasks < 2 ? 4 : g->n_tasks > 8 ? 16 : 2 * g->n_tasks;
     if (p->experts < 4) p->experts = 4;
@@ -127,6 +110,7 @@ static enum status read_all(struct guess *g, const struct guess_request *q,
     TRY(guess_drop_constant(g, q->keep_constant, err));
     TRY(check_inputs(g, err));
     TRY(guess_split(g, err));
+    TRY(guess_bad_values(g, q->rows, err));
     guess_plan_default(g);
     return ST_OK;
 }

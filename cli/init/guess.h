@@ -8,6 +8,7 @@
 #define MTPS_DATA_GUESS_H
 
 #include "common/base/containers/buffer.h"
+#include "common/base/containers/sets.h"
 #include "common/config/settings.h"
 
 struct arena;
@@ -27,8 +28,6 @@ struct guess_request {
     bool each_class;    /* a label of several texts is a task each */
     bool keep_constant; /* a sample: its only label may be one value throughout */
 };
-
-enum { GUESS_EDGES = 3 }; /* most bin edges of a numeric column */
 
 enum guess_kind {
     GUESS_ID,
@@ -85,23 +84,31 @@ struct guess_column {
     const char *attends; /* GUESS_LIST: column that its items are weighed against */
     enum guess_time time;
     bool read; /* by the expression of a label */
+    const char *doubt; /* why it may be known only after the label; NULL: no such sign */
     bool of_path; /* in the names of folders */
     bool has_missing;
-    bool weak;         /* GUESS_NUMBER: trees make no more of it than of chance */
     bool unsure;       /* GUESS_ID: whole numbers that may be amounts */
     bool log;          /* GUESS_NUMBER: not negative and far from even */
-    double edges[GUESS_EDGES]; /* GUESS_NUMBER: bin edges from trees, ascending */
-    size_t n_edges;
     bool whole_keys;   /* slot text: every value is a number below 2^64 */
-    size_t width;      /* GUESS_NUMBER: 1, or that of a vector in slot text */
+    size_t width;      /* GUESS_NUMBER: 1, or that of a vector */
     uint64_t distinct; /* among the rows looked at; at least that many if capped */
     bool capped;
     struct guess_profile *profile;
 };
 
+/* What boosted trees found in a numeric column. */
+enum { GUESS_EDGES = 10 };
+struct guess_shape {
+    bool weak;  /* it has no more signal than a shuffled column */
+    bool coded; /* single values have effects of their own, as those of an id do */
+    double edges[GUESS_EDGES]; /* of its piecewise-linear encoding, ascending */
+    size_t n_edges;
+};
+
 struct guess_task {
     const char *name;
     const char *label; /* expression as it goes into the configuration */
+    const char *present; /* expression that excludes odd labels; NULL: none */
     enum loss_kind loss;
     const char *note;             /* for the comment; may be NULL */
     const char *options;          /* more keys, as "weight: 0.5"; may be NULL */
@@ -109,8 +116,9 @@ struct guess_task {
     double sum, squares, low, high;
 };
 
-/* Whole numbers that may be ids or amounts are one of these, or both. */
-enum guess_amounts { AMOUNTS_AS_IDS, AMOUNTS_AS_BOTH, AMOUNTS_AS_NUMBERS };
+/* How whole numbers are used that may be ids or amounts. AMOUNTS_BY_SHAPE is like
+ * AMOUNTS_AS_BOTH, but a column of many values is an id only if its shape is `coded`. */
+enum guess_amounts { AMOUNTS_AS_IDS, AMOUNTS_AS_BOTH, AMOUNTS_BY_SHAPE };
 
 /* What is trained and how: filled from the number of rows, changed by the caller. */
 struct guess_plan {
@@ -122,9 +130,10 @@ struct guess_plan {
     size_t dim;
     enum guess_amounts amounts;
     bool screened;  /* weak numbers are left out */
-    size_t buckets;  /* of numbers beside the numbers, by rows; 0: none */
-    bool tree_buckets; /* numbers are also bucketized at their bin edges */
-    bool no_numbers; /* ids of their parts alone */
+    bool pieces;    /* numbers also get their piecewise-linear encoding */
+    bool trend;     /* the time of the row is a feature */
+    bool reset;     /* tables of rare ids are emptied in each epoch */
+    size_t members; /* 0: not written */
     size_t cross, cross_rank;     /* cross layers below everything; 0: none */
     const char *wide;             /* names for wide_deep; NULL: not written */
     bool funnel;                  /* the tasks are steps, in their order */
@@ -133,12 +142,11 @@ struct guess_plan {
     const char *table_optimizer; /* "adagrad: {lr: 0.05}" */
     const char *optimizer;       /* dense part */
     const char *schedule; /* how rates fall: "cosine: {}"; NULL: they stay */
-    size_t updates; /* rates fall to 0 with the last of about so many; 0: they stay */
     size_t batch_size;
     size_t lanes; /* 0: not written */
     const char *epochs;
     const char *max_steps; /* NULL: not written */
-    bool early_stop;
+    size_t patience; /* of early stopping; 0: none */
     const char *seed;                          /* NULL: not written */
     const char *log_every, *run_dir;           /* the same */
     /* Only importers set these. Each is YAML, or NULL when it is not written. */
@@ -157,7 +165,9 @@ struct guess {
     const char *found, *cause; /* of the rows' columns, for messages (struct raw_columns) */
     struct guess_column *columns;
     const char **names; /* [n_columns] of the columns, once data have been read */
+    struct text_set index; /* of these names */
     size_t n_columns;
+    const struct guess_shape *shapes; /* [n_columns]; NULL: no trees were fitted */
     struct guess_task *tasks;
     size_t n_tasks;
     struct guess_task *idle; /* labels that are one value throughout: no tasks */
@@ -173,6 +183,7 @@ struct guess {
         *split_note; /* how rows to evaluate on were found, or why there are none */
     const char *trial_note; /* what was measured; NULL: nothing */
     uint64_t rows_seen, bad_seen;
+    double bad_share; /* of rows that are malformed or have a bad value */
     bool whole;  /* rows_seen is all there are */
     double rows; /* training and evaluation, estimated unless whole */
     struct guess_plan plan;
@@ -191,13 +202,12 @@ enum status guess_read(const struct guess_request *q, struct guess **out,
 enum status guess_create(struct guess **out, struct error *err) MUST_USE;
 void guess_destroy(struct guess *g);
 
-/* Sizes and rates that follow from the number of rows and tasks. */
+/* A plain model for the number of tasks, which the importers and guess_tune() refine. */
 void guess_plan_default(struct guess *g);
-/* Rates that fall to 0: batch size and epochs so that so many rows make plan->updates. */
-enum status guess_plan_updates(struct guess *g, double rows, struct error *err) MUST_USE;
 
 /* The reason of a dropped column begins so when the column reveals a label. */
 #define GUESS_LEAK "label leak: "
+#define GUESS_OUTCOME "its name suggests an outcome, unknown at prediction time"
 
 /* The configuration as text; caller frees with mem_free. It parses, which is
  * checked here: ST_INTERNAL when it does not. */

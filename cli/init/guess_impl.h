@@ -9,11 +9,12 @@
  *   guess_leaks          columns/guess_leak.c     losses; columns that reveal a label
  *   guess_drop_constant  columns/guess_leak.c     labels that never vary
  *   guess_split          columns/guess_split.c    evaluation and validation rows
- *   guess_plan_default   guess.c                  sizes and learning rates by rule
+ *   guess_bad_values     columns/guess_bad_values.c   cells that do not fit their column
+ *   guess_plan_default   guess.c                  a plain model
  *
  * Then the command calls:
  *
- *   guess_search         tune/guess_search.c      trial runs, unless --quick is given
+ *   guess_tune           tune/guess_search.c      sizes and rates, by rule and by trials
  *   guess_yaml           write/guess_yaml.c       the draft as text
  *
  * The importers in import/ fill a guess from another trainer's configuration instead. */
@@ -37,7 +38,8 @@ enum guess_hint {
     HINT_DAY = 32,     /* date, dt */
     HINT_OUTCOME = 64, /* click, is_like: what happened, 0 or 1 */
     HINT_AMOUNT = 128, /* rating, watch_time: what happened, as a number */
-    HINT_ROW = 256     /* request_id: one row, or a few that were shown together */
+    HINT_ROW = 256,    /* request_id: one row, or a few that were shown together */
+    HINT_KEY = 512     /* shop_id, zip_code: HINT_ID, and its values surely have no order */
 };
 unsigned guess_hints(const char *name);
 
@@ -48,7 +50,7 @@ size_t guess_token(struct text t);
 
 /* ---- what values look like (guess_profile.c) ---- */
 
-enum { LIST_SEPARATORS = 9, SHOWN_TEXTS = 32 };
+enum { LIST_SEPARATORS = 9, SHOWN_TEXTS = 32, PROFILE_WORDS = 8 };
 extern const char list_separators[LIST_SEPARATORS];
 
 /* Values as lists cut at one separator. */
@@ -56,7 +58,7 @@ struct list_profile {
     uint64_t rows, cells; /* with the separator; distinct ones of these */
     uint64_t pieces;      /* of these rows */
     uint64_t fewest, most;
-    uint64_t plain;    /* pieces of letters, digits, '_', '-', '\'' and '.' */
+    uint64_t plain;    /* pieces that look like an id or a name */
     uint64_t digits;   /* pieces with a digit */
     uint64_t weighted; /* id:weight, of which the id is looked at */
     uint64_t large;    /* weights above 1000 */
@@ -85,7 +87,21 @@ struct guess_profile {
     bool token_seen[GUESS_TOKENS];
     /* What settles data.decimal and data.dates (guess_locale.c). */
     uint64_t forms[N_FORMS], day_first, month_first, dates_unclear;
-    double low, high, sum; /* of the numbers */
+    double low, high, last; /* of the numbers */
+    uint64_t falls;         /* numbers that are less than the one before */
+    /* The range and the mean of the numbers without the few smallest and largest. */
+    double usual_low, usual_high, usual_mean;
+    /* The first distinct texts that are neither numbers nor tokens, with their counts. */
+    struct profile_word {
+        const char *text;
+        uint64_t n;
+    } words[PROFILE_WORDS];
+    uint64_t markers; /* values among these that stand for a missing number */
+    uint64_t signed_numbers; /* numbers with a sign of a currency or of percent */
+    uint64_t arrays;         /* values like ["a", "b"] */
+    /* The usual width of vectors of floats, and its lead over other texts in a vote. */
+    size_t width;
+    uint64_t width_lead;
     uint64_t bytes;
     struct value_tally tally;
     const char *texts[SHOWN_TEXTS]; /* the first distinct ones */
@@ -94,10 +110,19 @@ struct guess_profile {
 
 /* Frees the tallies; p may be NULL. */
 void guess_profile_close(struct guess_profile *p);
-/* Are the values numbers, apart from words for missing? A stray one may be wrong. */
+/* Whether n of so many values are stray ones, which must not affect a decision. */
+bool guess_few(uint64_t n, uint64_t of);
+/* Whether the values are numbers, apart from words for missing and up to 5% of others. */
 bool guess_is_number(const struct guess_profile *p);
-/* Words for missing stand among the numbers. */
-bool guess_has_token(const struct guess_profile *p);
+/* Whether the word is a frequent one among numbers, such as "unknown". */
+bool guess_is_marker(const struct guess_profile *p, const struct profile_word *word);
+/* Whether the numbers are not negative and have a long tail. */
+bool guess_is_skewed(const struct guess_profile *p);
+/* Whether a few numbers are so far from the others that they would set the scale. */
+bool guess_has_outliers(const struct guess_profile *p);
+/* If all but a few values are one of two, sets their indexes in p->texts and returns the
+ * count of the rarer one. Otherwise returns 0. Words for missing are ignored. */
+uint64_t guess_two_values(const struct guess_profile *p, size_t two[2]);
 
 /* Rows to look at: as asked, fewer when the data are very wide. */
 uint64_t guess_rows(const struct guess *g, uint64_t rows);
@@ -145,6 +170,7 @@ enum status guess_leaks(struct guess *g, uint64_t rows, struct error *err) MUST_
 /* Labels that are one value throughout, to g->idle. keep: no error when none is left. */
 enum status guess_drop_constant(struct guess *g, bool keep, struct error *err) MUST_USE;
 enum status guess_split(struct guess *g, struct error *err) MUST_USE;
+enum status guess_bad_values(struct guess *g, uint64_t rows, struct error *err) MUST_USE;
 
 /* Counts what the text says about the decimal sign and the order of dates (guess_locale.c). */
 void guess_locale_add(struct guess_profile *p, struct text t, bool plain);
@@ -165,12 +191,22 @@ enum status guess_label_spelling(struct guess *g, const struct guess_column *c,
 /* 'hash(concat(user, "/", item))' of the columns that tell rows apart best; NULL when none
  * do. */
 const char *guess_row_hash(struct guess *g);
+/* The time of the row as an expression with a number: whole days, or the number itself. */
+const char *guess_time_expression(struct guess *g);
 /* Are the training files small enough to be read once more? */
 bool guess_is_small(const struct guess *g);
 
-/* Sets c->edges and c->weak of numeric columns by boosted trees (guess_bin_edges.c). */
-enum status guess_bin_edges(struct guess *g, struct error *err) MUST_USE;
+/* Fits boosted trees to the training rows. *shapes has an entry for each column and is
+ * owned by the guess (guess_bin_edges.c). */
+enum status guess_bin_edges(struct guess *g, const struct guess_shape **shapes,
+                            struct error *err) MUST_USE;
 
+/* Whether the column has an embedding table under g->plan, and whether its ids have so few
+ * examples each that a second epoch would memorise their labels (guess_features.c). */
+bool guess_is_embedded(const struct guess *g, const struct guess_column *c);
+bool guess_has_rare_ids(const struct guess *g, const struct guess_column *c);
+/* The name of the column's own feature and table. */
+const char *guess_feature_name(struct guess *g, const struct guess_column *c);
 /* `features:` of the configuration, appended (guess_features.c). */
 void guess_features(struct guess *g, struct buffer *b);
 
@@ -194,6 +230,8 @@ const char *guess_append(struct guess *g, const char *list, const char *separato
 const char *guess_take(struct guess *g, struct buffer *b);
 /* A column name for use in an expression, in backticks if it needs them. */
 const char *guess_quoted(struct guess *g, const char *name);
+/* The shortest text that reads back as x. */
+const char *guess_number(struct guess *g, double x);
 /* The text as a string literal of the expression language. */
 const char *guess_constant(struct guess *g, const char *text);
 

@@ -2,8 +2,10 @@
  * expressions write them. */
 #include <assert.h>
 #include <ctype.h>
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
@@ -33,6 +35,11 @@ enum status guess_status(const struct guess *g, enum status st, struct error *er
 
 struct guess_column *guess_find(const struct guess *g, const char *name)
 {
+    if (g->n_columns && g->index.n == g->n_columns) {
+        uint32_t i = text_set_find(&g->index, (struct text){name, strlen(name)});
+        return i == SET_NONE ? NULL : &g->columns[i];
+    }
+    /* Importers make columns without an index. */
     for (size_t i = 0; i < g->n_columns; i++)
         if (!strcmp(g->columns[i].name, name)) return &g->columns[i];
     return NULL;
@@ -81,7 +88,22 @@ const char *guess_quoted(struct guess *g, const char *name)
     for (const char *c = name; *c; c++)
         plain &= isalnum((unsigned char)*c) || *c == '_' || (unsigned char)*c >= 0x80;
     plain &= !guess_contains(words, sizeof words / sizeof *words, name);
-    return plain ? name : guess_print(g, "`%s`", name);
+    if (plain) return name;
+    struct buffer b = {0};
+    buffer_puts(&b, "`");
+    for (const char *c = name; *c; c++) buffer_printf(&b, *c == '`' ? "%c`" : "%c", *c);
+    buffer_puts(&b, "`");
+    return guess_take(g, &b);
+}
+
+const char *guess_number(struct guess *g, double x)
+{
+    if (x == floor(x) && fabs(x) < 1e15) return guess_print(g, "%.0f", x);
+    char text[64];
+    int digits = 1;
+    do snprintf(text, sizeof text, "%.*g", digits, x);
+    while (strtod(text, NULL) != x && ++digits <= 17);
+    return guess_copy(g, text);
 }
 
 const char *guess_constant(struct guess *g, const char *text)

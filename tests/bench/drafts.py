@@ -1,32 +1,34 @@
 #!/usr/bin/env python3
-"""AUC of what `mtps init` drafts, trained as it is, beside LightGBM's defaults.
+"""AUC and log loss of what `mtps init` drafts, trained unedited, beside LightGBM's defaults.
 
-    tests/bench/drafts.py [--mtps PROGRAM] [--movielens FOLDER] [--keep FOLDER] [SET...]
+    tests/bench/drafts.py [--mtps PROGRAM] [--label COLUMN] [--keep FOLDER] [SET...]
 
-Prints a row a data set: rows, columns, both AUCs on the same test rows, and the time
-of init and train. Without the module lightgbm its column is empty, and a line says so. The
-tables are generated here, but for Census-Income (datasets/) and MovieLens 1M, which is
-read when --movielens names a folder with ratings.csv.zst, users.dat.zst and
-movies.dat.zst. Needs the modules numpy, pandas, scikit-learn and zstandard.
+A SET is the name of a table that is generated here, or a folder. A folder contains train.csv
+and test.csv with a binary label, or the files of one of these public sets: Census-Income,
+Bank Marketing, Hillstrom, LightGBM's binary example, MovieLens 100K or 1M. Files may be
+compressed. Prints one row for each set, with both models scored on the same test rows.
+Needs the modules lightgbm, numpy, pandas, scikit-learn and zstandard.
 """
 
 from __future__ import annotations
 
 import argparse
 import json
+import os
+import shutil
 import subprocess
-import sys
 import tempfile
-import time
 from collections.abc import Callable
 from pathlib import Path
 
+import lightgbm
 import numpy as np
 import pandas as pd
 from sklearn import datasets, metrics
 
 TOP = Path(__file__).resolve().parents[2]
 LABEL = "label"
+Split = tuple[pd.DataFrame, pd.DataFrame]  # training rows, test rows
 
 
 def table(x: np.ndarray, y: np.ndarray, digits: int = 4) -> pd.DataFrame:
@@ -163,133 +165,157 @@ MADE: dict[str, tuple[Callable[[np.random.Generator, int], pd.DataFrame], int, i
 }
 
 
-def census() -> tuple[pd.DataFrame, pd.DataFrame]:
-    folder = TOP / "datasets" / "census-income"
-    parts = [
-        pd.read_csv(folder / f"census-income.{part}.csv.zst")
+def find(folder: Path, name: str) -> Path | None:
+    """The file of this name, compressed or not."""
+    endings = ("", ".zst", ".gz")
+    return next((p for e in endings if (p := folder / f"{name}{e}").exists()), None)
+
+
+def every_fifth(frame: pd.DataFrame) -> Split:
+    test = np.arange(len(frame)) % 5 == 4
+    return frame[~test], frame[test]
+
+
+def census(folder: Path) -> Split:
+    train, test = (
+        pd.read_csv(find(folder, f"census-income.{part}.csv")).rename(columns={"income": LABEL})
         for part in ("train", "test")
-    ]
-    return parts[0].rename(columns={"income": LABEL}), parts[1].rename(
-        columns={"income": LABEL}
     )
+    return train, test
 
 
-def movielens(folder: Path) -> tuple[pd.DataFrame, pd.DataFrame]:
-    """Is a rating four or five? A tenth of the ratings is for testing, by a hash."""
+def bank(folder: Path) -> Split:
+    frame = pd.read_csv(find(folder, "bank-full.csv"), sep=";")
+    frame[LABEL] = (frame.pop("y") == "yes").astype(int)
+    return every_fifth(frame)
 
-    def part(name: str, names: list[str]) -> pd.DataFrame:
-        return pd.read_csv(
-            folder / name, sep="::", names=names, engine="python", encoding="latin1"
+
+def hillstrom(folder: Path) -> Split:
+    """Does a customer visit? The two later outcomes are no inputs."""
+    frame = pd.read_csv(find(folder, "hillstrom.csv")).drop(columns=["conversion", "spend"])
+    return every_fifth(frame.rename(columns={"visit": LABEL}))
+
+
+def lightgbm_example(folder: Path) -> Split:
+    names = [LABEL, *(f"x{i}" for i in range(28))]
+    train, test = (
+        pd.read_csv(find(folder, f"binary.{part}"), sep="\t", names=names)
+        for part in ("train", "test")
+    )
+    return train, test
+
+
+def liked(ratings: pd.DataFrame) -> Split:
+    """Is a rating four or five?"""
+    ratings[LABEL] = (ratings.pop("rating") >= 4).astype(int)
+    return every_fifth(ratings.sample(frac=1, random_state=1))
+
+
+def movielens_100k(folder: Path) -> Split:
+    ratings, users, items = (
+        pd.read_csv(find(folder, f"ml-100k.{part}.tsv"), sep="\t").rename(
+            columns=lambda name: name.split(":")[0]
         )
-
-    ratings = pd.read_csv(folder / "ratings.csv.zst")[["user_id", "movie_id", "rating"]]
-    users = part("users.dat.zst", ["user_id", "gender", "age", "occupation", "zip"])
-    movies = part("movies.dat.zst", ["movie_id", "title", "genres"])
-    frame = ratings.merge(users, on="user_id").merge(movies, on="movie_id")
-    frame[LABEL] = (frame.pop("rating") >= 4).astype(int)
-    test = (frame.user_id * 1000003 + frame.movie_id * 7919) % 10 == 9
-    return frame[~test].sample(frac=1, random_state=1), frame[test]
+        for part in ("inter", "user", "item")
+    )
+    return liked(ratings.merge(users, on="user_id").merge(items, on="item_id"))
 
 
-def load(name: str, folder: Path | None) -> tuple[pd.DataFrame, pd.DataFrame]:
-    if name == "census":
-        return census()
-    if name == "movielens":
-        assert folder, "--movielens is missing"
-        return movielens(folder)
-    make, n_train, n_test = MADE[name]
-    frame = make(np.random.default_rng(7), n_train + n_test)
-    return frame[:n_train], frame[n_train : n_train + n_test]
+def movielens_1m(folder: Path) -> Split:
+    def part(name: str, names: list[str]) -> pd.DataFrame:
+        return pd.read_csv(find(folder, name), sep="::", names=names, engine="python", encoding="latin1")
+
+    ratings = pd.read_csv(find(folder, "ratings.csv"))[["user_id", "movie_id", "rating"]]
+    users = part("users.dat", ["user_id", "gender", "age", "occupation", "zip"])
+    movies = part("movies.dat", ["movie_id", "title", "genres"])
+    return liked(ratings.merge(users, on="user_id").merge(movies, on="movie_id"))
 
 
-def boosted_trees(train: pd.DataFrame, test: pd.DataFrame) -> float | None:
-    """AUC with the defaults: numbers as numbers, texts as categories."""
-    try:
-        import lightgbm
-    except ImportError:
-        return None
-    texts = [c for c in train if not pd.api.types.is_numeric_dtype(train[c])]
-    train, test = train.copy(), test.copy()
-    for column in texts:
-        train[column] = train[column].astype("category")
-        test[column] = test[column].astype(train[column].dtype)
+# the file by which a public set is recognised: how the set is read
+PUBLIC: dict[str, Callable[[Path], Split]] = {
+    "census-income.train.csv": census,
+    "bank-full.csv": bank,
+    "hillstrom.csv": hillstrom,
+    "binary.train": lightgbm_example,
+    "ml-100k.inter.tsv": movielens_100k,
+    "movies.dat": movielens_1m,
+}
+
+
+def load(name: str, label: str) -> Split:
+    if name in MADE:
+        make, n_train, n_test = MADE[name]
+        frame = make(np.random.default_rng(7), n_train + n_test)
+        return frame[:n_train], frame[n_train : n_train + n_test]
+    folder = Path(name)
+    for file, read in PUBLIC.items():
+        if find(folder, file):
+            return read(folder)
+    files = [find(folder, f"{part}.csv") for part in ("train", "test")]
+    if not all(files):
+        raise SystemExit(f"{name}: expected a folder with train.csv and test.csv; see --help")
+    train, test = (pd.read_csv(file).rename(columns={label: LABEL}) for file in files)
+    return train, test
+
+
+def boosted_trees(train: pd.DataFrame, test: pd.DataFrame) -> tuple[float, float]:
+    """AUC and log loss with the defaults: numbers as numbers, texts as categories."""
+    rows = pd.concat([train, test]).drop(columns=LABEL)
+    rows.columns = pd.Index([f"x{i}" for i in range(rows.shape[1])])  # LightGBM refuses some names.
+    rows = rows.astype({c: "category" for c in rows if not pd.api.types.is_numeric_dtype(rows[c])})
     model = lightgbm.LGBMClassifier(n_jobs=1, verbose=-1)
-    model.fit(train.drop(columns=LABEL), train[LABEL])
-    scores = np.asarray(model.predict_proba(test.drop(columns=LABEL)))[:, 1]
-    return float(metrics.roc_auc_score(test[LABEL], scores))
+    model.fit(rows[: len(train)], train[LABEL])
+    scores = np.asarray(model.predict_proba(rows[len(train) :]))[:, 1]
+    return float(metrics.roc_auc_score(test[LABEL], scores)), float(metrics.log_loss(test[LABEL], scores))
 
 
-def drafted(
-    mtps: str, train: pd.DataFrame, test: pd.DataFrame, work: Path
-) -> tuple[float, float, float]:
-    """AUC of the draft, and the seconds that init and train took."""
+def processor_seconds(command: list[str], work: Path) -> tuple[float, str]:
+    """Runs the command, and gives the processor time of it and its children, and its output."""
+    before = sum(os.times()[2:4])
+    done = subprocess.run(command, cwd=work, check=True, stdout=subprocess.PIPE, text=True)
+    return sum(os.times()[2:4]) - before, done.stdout
+
+
+def drafted(mtps: str, train: pd.DataFrame, test: pd.DataFrame, work: Path) -> tuple[float, float, float, float]:
+    """AUC and log loss of the draft, and the processor seconds of init and of train."""
     work.mkdir(parents=True, exist_ok=True)
+    shutil.rmtree(work / "runs", ignore_errors=True)
     train.to_csv(work / "train.csv", index=False)
     test.to_csv(work / "test.csv", index=False)
-    start = time.monotonic()
-    command = [
-        mtps,
-        "init",
-        "-q",
-        "--data",
-        "train.csv",
-        "--eval",
-        "test.csv",
-        "--label",
-        LABEL,
-    ]
-    subprocess.run([*command, "--force", "-o", "draft.yaml"], cwd=work, check=True)
-    drafted_at = time.monotonic()
-    command = [
-        mtps,
-        "train",
-        "-q",
-        "--json",
-        "-c",
-        "draft.yaml",
-        "--set",
-        "cluster.threads=1",
-    ]
-    out = subprocess.run(
-        command, cwd=work, check=True, capture_output=True, text=True
-    ).stdout
-    auc = json.loads(out)["eval"][LABEL]["auc"]
-    return float(auc), drafted_at - start, time.monotonic() - drafted_at
+    options = f"-q --data train.csv --eval test.csv --label {LABEL} --force -o draft.yaml"
+    init_s, _ = processor_seconds([mtps, "init", *options.split()], work)
+    options = "-q --json -c draft.yaml --set cluster.threads=1"
+    train_s, out = processor_seconds([mtps, "train", *options.split()], work)
+    result = json.loads(out)["eval"][LABEL]
+    return float(result["auc"]), float(result["logloss"]), init_s, train_s
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--mtps", default=str(TOP / "build/release/bin/mtps"))
-    parser.add_argument("--movielens", type=Path)
+    parser.add_argument("--mtps", type=Path, default=TOP / "build/release/bin/mtps")
+    parser.add_argument("--label", default=LABEL, help="label column of train.csv (default: label)")
     parser.add_argument(
         "--keep", type=Path, help="folder for the data and drafts (default: removed)"
     )
     parser.add_argument(
-        "sets", nargs="*", metavar="SET", help=f"census, movielens, {', '.join(MADE)}"
+        "sets", nargs="*", metavar="SET", help=f"a folder, or one of {', '.join(MADE)} (default: all of these)"
     )
     args = parser.parse_args()
-    names = args.sets or ["census", *(["movielens"] if args.movielens else []), *MADE]
     scratch = tempfile.TemporaryDirectory()
     top = args.keep or Path(scratch.name)
-    print("| set | rows | columns | draft | LightGBM | difference | init s | train s |")
-    print("| --- | --- | --- | --- | --- | --- | --- | --- |")
-    absent = False
-    for name in names:
-        train, test = load(name, args.movielens)
-        trees = boosted_trees(train, test)
-        auc, init_s, train_s = drafted(args.mtps, train, test, top / name)
-        absent |= trees is None
-        others = "| |" if trees is None else f"{trees:.4f} | {auc - trees:+.4f} |"
+    print("| set | training rows | test rows | AUC | LightGBM | log loss | LightGBM | init s | train s |")
+    print("| --- " * 9 + "|")
+    for given in args.sets or MADE:
+        name = Path(given).name
+        train, test = load(given, args.label)
+        trees_auc, trees_loss = boosted_trees(train, test)
+        auc, loss, init_s, train_s = drafted(str(args.mtps.resolve()), train, test, top / name)
         print(
-            f"| {name} | {len(train)} | {train.shape[1] - 1} | {auc:.4f} | {others} {init_s:.1f} | {train_s:.1f} |",
+            f"| {name} | {len(train):,} | {len(test):,} | {auc:.4f} | {trees_auc:.4f} "
+            f"| {loss:.4f} | {trees_loss:.4f} | {init_s:.0f} | {train_s:.0f} |",
             flush=True,
-        )
-    if absent:
-        print(
-            "LightGBM is not there: `pip install lightgbm` fills its column.",
-            file=sys.stderr,
         )
 
 

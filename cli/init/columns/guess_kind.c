@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "common/base/log.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 
@@ -12,9 +13,10 @@ enum { ROWS_UNIQUE = 50, ROWS_CONSTANT = 200 };
 /* Values from which on whole numbers may be amounts, and how large these are at most. */
 enum { FEWEST_AMOUNTS = 6, MOST_AMOUNT = 100000000 };
 
+/* All but a few. */
 static bool all(uint64_t part, uint64_t whole)
 {
-    return whole > 0 && part == whole;
+    return part > 0 && guess_few(whole - part, whole);
 }
 
 /* ---- times ---- */
@@ -30,10 +32,12 @@ static enum guess_time time_of(const struct guess_column *c, unsigned hints)
     /* Numbers of nine or ten digits may be ids: the name, or that nearly every row
      * has its own, decides. */
     bool fine = hints & (HINT_TIME | HINT_DAY) ||
-                (p->tally.n * 2 > p->values && p->high < 2 * p->low);
+                (p->tally.n * 2 > p->values && p->usual_high < 2 * p->usual_low);
     if (fine && all(p->times[TIME_SECONDS], values)) return TIME_SECONDS;
     if (fine && all(p->times[TIME_MILLIS], values)) return TIME_MILLIS;
-    if (hints & HINT_TIME && guess_is_number(p) && p->tally.n * 4 > p->values &&
+    /* A column that is just called "time" may be a duration, unless it mostly grows. */
+    bool moment = strcasecmp(c->name, "time") != 0 || p->falls * 4 < p->numbers;
+    if (hints & HINT_TIME && moment && guess_is_number(p) && p->tally.n * 4 > p->values &&
         p->tally.n > 24)
         return TIME_OTHER;
     return TIME_NONE;
@@ -41,40 +45,56 @@ static enum guess_time time_of(const struct guess_column *c, unsigned hints)
 
 /* ---- numbers ---- */
 
-/* Far from even: the mean is far from the middle of the range. */
-static bool is_skewed(const struct guess_profile *p)
+static bool is_numeric(const struct guess_profile *p)
 {
-    double mean = p->sum / (double)p->numbers;
-    return p->low >= 0 && p->high > 20 && p->high > 5 * mean;
+    return guess_is_number(p) && p->most <= 1 && guess_few(p->zero_led, p->numbers);
 }
 
 static bool is_quantity(const struct guess_column *c, unsigned hints)
 {
     const struct guess_profile *p = c->profile;
-    if (!guess_is_number(p) || p->most > 1 || p->zero_led) return false;
-    if (p->whole < p->numbers) return !(hints & (HINT_USER | HINT_ITEM | HINT_ROW));
+    if (!is_numeric(p)) return false;
+    if (!all(p->whole, p->numbers)) return !(hints & (HINT_USER | HINT_ITEM | HINT_ROW));
     if (hints & HINT_ID) return false;
     if (hints & HINT_NUMBER) return true;
-    /* Ids are not negative, but for one or two that stand for unknown. */
+    /* Ids are not negative, but for one or two that stand for unknown. Signed hashes are. */
     uint64_t negative = 0;
     for (size_t i = 0; i < p->tally.n; i++) negative += p->tally.v[i].number < 0;
-    return negative > 2;
+    return negative > 2 && p->usual_low > -MOST_AMOUNT;
 }
 
 /* Whole numbers of which neither the name nor the values say what they are: they are
- * drafted as ids and as a number. */
+ * drafted as ids and as a number. Long ones are ids, unless they have a long tail. */
 static bool is_unsure(const struct guess_column *c, unsigned hints)
 {
     const struct guess_profile *p = c->profile;
-    return guess_is_number(p) && p->most <= 1 && !p->zero_led && !(hints & HINT_ID) &&
-           p->tally.n >= FEWEST_AMOUNTS && p->high < MOST_AMOUNT;
+    return is_numeric(p) && !(hints & HINT_KEY) && p->tally.n >= FEWEST_AMOUNTS &&
+           (p->usual_high < MOST_AMOUNT || guess_is_skewed(p));
+}
+
+/* Whole numbers that never repeat number the rows if they are sorted, or if amounts from
+ * their range would have repeated by chance. */
+static bool numbers_rows(const struct guess_profile *p)
+{
+    double n = (double)p->tally.n;
+    return p->falls * 10 < p->numbers || n * n > 20 * (p->usual_high - p->usual_low);
 }
 
 static void take_number(struct guess_column *c)
 {
     c->kind = GUESS_NUMBER;
     c->width = 1;
-    c->log = is_skewed(c->profile);
+    c->log = guess_is_skewed(c->profile);
+}
+
+static bool take_vector(struct guess_column *c)
+{
+    const struct guess_profile *p = c->profile;
+    uint64_t values = p->values - p->tokens;
+    if (p->width < 2 || p->most > 1 || p->width_lead * 2 < values) return false;
+    c->kind = GUESS_NUMBER;
+    c->width = p->width;
+    return true;
 }
 
 /* ---- lists of ids in a cell ---- */
@@ -87,8 +107,10 @@ static bool is_weighted(const struct list_profile *l)
 
 static bool is_list(const struct guess_profile *p, const struct list_profile *l)
 {
-    if (l->rows < 2 || l->rows * 20 < p->present || l->plain < l->pieces) return false;
-    if (l->weighted) return is_weighted(l);
+    if (l->rows < 2 || l->rows * 20 < p->present) return false;
+    if (2 * p->arrays > p->present) return l->rows >= p->arrays;
+    if (!all(l->plain, l->pieces)) return false;
+    if (!guess_few(l->weighted, l->pieces)) return is_weighted(l);
     bool combined = l->pieces >= 3 * l->tally.n && l->tally.n < l->cells;
     bool numbered = all(l->digits, l->pieces) && l->most >= 3 && l->fewest < l->most;
     return !l->tally.n_more ? combined || numbered : numbered;
@@ -119,8 +141,8 @@ static bool take_list(struct guess *g, struct guess_column *c)
         const struct list_profile *l = &c->profile->lists[i];
         if (!is_list(c->profile, l) && !(l->rows && is_mapping(g, c))) continue;
         set_list(g, c, i);
-        c->weighted = l->weighted > 0;
-        c->counted = l->large > 0;
+        c->weighted = is_weighted(l) || (l->weighted && is_mapping(g, c));
+        c->counted = c->weighted && l->large > 0;
         c->capped = l->tally.n_more > 0;
         return true;
     }
@@ -133,12 +155,23 @@ static enum status decide_text(struct guess *g, struct guess_column *c, unsigned
 {
     const struct guess_profile *p = c->profile;
     bool known = hints & (HINT_USER | HINT_ITEM);
-    if (take_list(g, c)) return ST_OK;
-    bool unique =
-        !known && p->rows >= ROWS_UNIQUE && p->tally.n + p->tally.n_more == p->values;
+    if (take_vector(c) || take_list(g, c)) return ST_OK;
+    if (2 * p->signed_numbers > p->values)
+        log_line(LOG_WARN, "init",
+                 "column '%s' is not read as numbers, because values such as '%.40s' have "
+                 "a currency or percent sign; remove the sign to use it as a dense feature",
+                 c->name, p->words[0].text);
+    bool unique = !known && p->rows >= ROWS_UNIQUE && !p->markers &&
+                  all(p->tally.n + p->tally.n_more, p->values);
     if (unique && 2 * p->dates_unclear > p->values)
         return guess_leave_out(
             c, "ambiguous dates: set data.dates to day_first or month_first");
+    if (unique && is_unsure(c, hints) && !numbers_rows(p)) {
+        take_number(c);
+        return ST_OK;
+    }
+    if (unique && 2 * p->signed_numbers > p->values)
+        return guess_leave_out(c, "numbers with a currency or percent sign");
     if (unique && p->tally.n_more == 0)
         return guess_leave_out(c, "unique: every row has a different value");
     if (p->texts[0] && !strncmp(p->texts[0], "[{", 2))
@@ -160,7 +193,7 @@ static void decide_slot(struct guess_column *c)
     bool vector = guess_is_number(p) && p->whole < p->numbers && p->fewest == p->most;
     c->kind = vector ? GUESS_NUMBER : GUESS_LIST;
     c->width = p->most;
-    c->log = vector && p->most == 1 && is_skewed(p);
+    c->log = vector && p->most == 1 && guess_is_skewed(p);
     c->per_row = (double)p->values / (double)p->present;
     c->most = p->most;
     c->whole_keys = p->keys == p->values;
@@ -197,6 +230,7 @@ static enum status decide_sparse(struct guess *g, struct guess_column *c)
 static enum status decide_typed(struct guess *g, struct guess_column *c)
 {
     const struct guess_profile *p = c->profile;
+    if (c->said == SAID_FLOATS && take_vector(c)) return ST_OK;
     if (c->said == SAID_FLOATS)
         return guess_leave_out(
             c, "several numbers in one cell; select one with the item() function");
@@ -222,7 +256,7 @@ static enum status decide(struct guess *g, struct guess_column *c)
                 !guess_contains(fixed->v, fixed->n, c->name);
     c->distinct = p->tally.n;
     c->capped = p->tally.n_more > 0;
-    c->has_missing = p->present < p->rows || p->tokens > 0;
+    c->has_missing = p->present < p->rows || p->tokens > 0 || p->markers > 0;
     if (c->kind == GUESS_LABEL || c->kind == GUESS_OUT) return ST_OK;
     if (!p->present) return guess_leave_out(c, "empty in every inspected row");
     if (!*c->name) return guess_leave_out(c, "it has no name");
@@ -230,14 +264,14 @@ static enum status decide(struct guess *g, struct guess_column *c)
     bool texts = slot || c->said == SAID_TOKEN || c->said == SAID_TOKENS;
     c->time = texts ? TIME_NONE : time_of(c, hints);
     c->kind = GUESS_TIME;
-    if (c->time != TIME_NONE) return ST_OK;
+    if (c->time != TIME_NONE) return c->doubt ? guess_leave_out(c, c->doubt) : ST_OK;
     if (p->tally.n == 1 && !p->tally.n_more && p->present == p->rows &&
         (!slot || p->rows >= ROWS_CONSTANT))
         return guess_leave_out(c,
                                guess_print(g, "constant: always '%.40s'", p->texts[0]));
-    if (hints & (HINT_OUTCOME | HINT_AMOUNT))
-        return guess_leave_out(
-            c, "its name suggests an outcome, unknown at prediction time");
+    /* Signed numbers are no outcome, whatever their name: y may be a coordinate. */
+    bool outcome = hints & (HINT_OUTCOME | HINT_AMOUNT) && !(p->usual_low < -1);
+    if (outcome && !c->doubt && c->said != SAID_TOKEN) c->doubt = GUESS_OUTCOME;
     if (slot && p->most == 1 && hints & (HINT_ROW | HINT_TIME) && p->tally.n * 20 > p->values)
         return guess_leave_out(
             c, "its name suggests a timestamp, or a row, request or session id");
@@ -252,7 +286,7 @@ static enum status decide(struct guess *g, struct guess_column *c)
     }
     TRY(decide_text(g, c, hints));
     c->unsure = c->kind == GUESS_ID && is_unsure(c, hints);
-    if (c->unsure) c->log = is_skewed(p);
+    if (c->unsure) c->log = guess_is_skewed(p);
     return ST_OK;
 }
 
@@ -264,7 +298,7 @@ static void find_group(struct guess *g)
     for (size_t i = 0; i < g->n_columns && !g->group; i++) {
         const struct guess_column *c = &g->columns[i];
         const struct guess_profile *p = c->profile;
-        if (c->kind == GUESS_ID && guess_hints(c->name) & HINT_USER &&
+        if (c->kind == GUESS_ID && !c->doubt && guess_hints(c->name) & HINT_USER &&
             p->tally.n * 10 < p->values * 9)
             g->group = c->name;
     }
@@ -273,7 +307,7 @@ static void find_group(struct guess *g)
 /* A time that some rows lack is one of something that happened later, if at all. */
 static bool is_of_all_rows(const struct guess_column *c)
 {
-    return c->profile->present == c->profile->rows && !c->profile->tokens;
+    return all(c->profile->present - c->profile->tokens, c->profile->rows);
 }
 
 /* The time of the row, of several: a moment before a day, a good name before others. */
@@ -303,28 +337,36 @@ static void find_time(struct guess *g)
     }
 }
 
-/* Words that stand for a missing number or label somewhere mean it everywhere. */
-static enum status take_tokens(struct guess *g, struct error *err)
+static enum status add_missing(struct guess *g, const char *text, struct error *err)
 {
     struct list_cfg *missing = &g->data.train.missing;
-    const char **v = arena_take(g->arena, GUESS_TOKENS + 1, sizeof *v);
-    if (!v) return guess_no_memory(err);
-    size_t n = 0;
-    v[n++] = "";
-    for (size_t k = 0; k < GUESS_TOKENS; k++) {
-        bool seen = false;
-        for (size_t i = 0; i < g->n_columns; i++) {
-            const struct guess_column *c = &g->columns[i];
-            bool number = c->kind == GUESS_NUMBER || c->kind == GUESS_TIME || c->read;
-            seen |= number && c->profile->token_seen[k] && guess_has_token(c->profile);
-        }
-        /* Without the usual ones, which data.values: normalized knows. */
-        bool usual = values_missing(raw_text_of(guess_tokens[k])) || !strcmp(guess_tokens[k], "NA");
-        if (seen && !usual) v[n++] = guess_tokens[k];
-    }
-    missing->v = v;
-    missing->n = n;
+    /* Without the usual ones, which data.values: normalized knows. */
+    if (values_missing(raw_text_of(text)) || !strcmp(text, "NA") ||
+        guess_contains(missing->v, missing->n, text))
+        return ST_OK;
+    TRY(guess_copy_list(g, missing->v, missing->n, missing, err)); /* It has a spare entry. */
+    missing->v[missing->n++] = text;
     g->data.eval.missing = *missing;
+    return ST_OK;
+}
+
+/* Words that stand for a missing number or label somewhere mean it everywhere. */
+static enum status take_tokens(struct guess *g, const struct guess_column *c,
+                               struct error *err)
+{
+    const struct guess_profile *p = c->profile;
+    bool number = (c->kind == GUESS_NUMBER || c->unsure || c->read) && guess_is_number(p);
+    if (!number && c->kind != GUESS_TIME && c->kind != GUESS_LABEL) return ST_OK;
+    for (size_t k = 0; k < GUESS_TOKENS; k++)
+        if (p->token_seen[k]) TRY(add_missing(g, guess_tokens[k], err));
+    for (const struct profile_word *w = p->words; w < p->words + PROFILE_WORDS; w++) {
+        if (!number || !guess_is_marker(p, w)) continue;
+        log_line(LOG_WARN, "init",
+                 "column '%s' contains numbers and %llu times '%.40s', which the draft "
+                 "reads as a missing value (data.missing)",
+                 c->name, (unsigned long long)w->n, w->text);
+        TRY(add_missing(g, w->text, err));
+    }
     return ST_OK;
 }
 
@@ -342,7 +384,7 @@ enum status guess_kinds(struct guess *g, struct error *err)
 {
     for (size_t i = 0; i < g->n_columns; i++) TRY(decide(g, &g->columns[i]));
     if (g->data.train.format == SOURCE_LIBSVM) g->sparse = !is_full(g);
-    TRY(take_tokens(g, err));
+    for (size_t i = 0; i < g->n_columns; i++) TRY(take_tokens(g, &g->columns[i], err));
     find_group(g);
     find_time(g);
     return ST_OK;

@@ -1,6 +1,7 @@
 /* Turns a column into a label expression by deciding which of its values means 1. The
  * expression also covers other spellings that evaluation files or later files may use. A
  * value is never taken as the positive one only because it is rare. */
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -84,6 +85,34 @@ static void add_train(const struct guess_profile *p, struct label_values *all)
 {
     for (size_t i = 0; i < SHOWN_TEXTS && p->texts[i]; i++)
         add_text(all, raw_text_of(p->texts[i]), false);
+}
+
+/* Whether the text is a stray one among two classes, and not just another spelling. */
+static bool is_stray(const struct guess_profile *p, const size_t two[2], const char *text)
+{
+    char folded[BOOLEAN_TEXT], usual[BOOLEAN_TEXT];
+    if (text == p->texts[two[0]] || text == p->texts[two[1]]) return false;
+    if (guess_token(raw_text_of(text)) != SIZE_MAX) return false;
+    if (!boolean_fold(raw_text_of(text), folded)) return true;
+    for (size_t k = 0; k < 2; k++)
+        if (boolean_fold(raw_text_of(p->texts[two[k]]), usual) && !strcmp(folded, usual))
+            return false;
+    return boolean_of(folded) == BOOLEAN_UNKNOWN;
+}
+
+/* Like add_train(), but leaves out stray values. Returns them as a list of constants. */
+static const char *add_classes(struct guess *g, const struct guess_profile *p,
+                               struct label_values *all)
+{
+    size_t two[2];
+    bool binary = guess_two_values(p, two) > 0;
+    const char *strays = "";
+    for (size_t i = 0; i < SHOWN_TEXTS && p->texts[i]; i++)
+        if (binary && is_stray(p, two, p->texts[i]))
+            strays = guess_append(g, strays, ", ", guess_constant(g, p->texts[i]));
+        else
+            add_text(all, raw_text_of(p->texts[i]), false);
+    return strays;
 }
 
 /* Builds lower(x) in ["yes", ...] from the values marked in `yes`. The usual words for
@@ -241,18 +270,48 @@ static enum status label_of_strings(struct guess *g, const struct guess_column *
     return ST_OK;
 }
 
-static bool is_probability(const struct guess_profile *p)
-{
-    return guess_is_number(p) && p->low >= 0 && p->high <= 1;
-}
-
-/* Whether all values are numbers, in the evaluation files too. */
+/* Whether the column has numbers, and the evaluation files do not write yes or no. */
 static bool all_numbers(const struct guess_profile *p, const struct label_values *all)
 {
     struct value v;
     for (size_t i = 0; i < all->n; i++)
-        if (all->eval_only[i] && !text_number(raw_text_of(all->v[i]), &v)) return false;
-    return guess_is_number(p);
+        if (all->eval_only[i] && !text_number(raw_text_of(all->v[i]), &v) &&
+            boolean_of(all->v[i]) != BOOLEAN_UNKNOWN)
+            return false;
+    return guess_is_number(p) && !(p->words[0].text && all->n == 2 && p->low == p->high);
+}
+
+/* Two numbers other than 0 and 1 become a comparison. Stray numbers, which would change
+ * the loss or dominate it, are excluded. */
+static void label_of_numbers(struct guess *g, const struct guess_column *c,
+                             struct guess_task *t)
+{
+    const struct guess_profile *p = c->profile;
+    const char *name = guess_quoted(g, c->name);
+    size_t two[2];
+    if (p->low >= 0 && p->high <= 1) return;
+    if (guess_two_values(p, two)) {
+        double a = p->tally.v[two[0]].number, b = p->tally.v[two[1]].number;
+        const char *low = guess_number(g, fmin(a, b)),
+                   *high = guess_number(g, fmax(a, b));
+        if (p->numbers > p->tally.v[two[0]].n + p->tally.v[two[1]].n)
+            t->present = guess_print(g, "%s in [%s, %s]", name, low, high);
+        if (fmin(a, b) >= 0 && fmax(a, b) <= 1) return;
+        t->label = guess_print(g, "%s == %s", name, high);
+        t->note = guess_print(g, "The negative class is %s.", low);
+        return;
+    }
+    double span = p->usual_high - p->usual_low;
+    bool probability =
+        p->usual_low >= 0 && p->usual_high <= 1 && p->whole * 2 < p->numbers;
+    if (probability && (p->high > 2 || p->low < 0))
+        t->present = guess_print(g, "%s >= 0 and %s <= 1", name, name);
+    else if (guess_is_skewed(p) && p->low < 0)
+        t->present = guess_print(g, "%s >= 0", name);
+    else if (guess_has_outliers(p) && !guess_is_skewed(p))
+        t->present =
+            guess_print(g, "%s >= %.6g and %s <= %.6g", name, p->usual_low - 10 * span,
+                        name, p->usual_high + 10 * span);
 }
 
 enum status guess_label(struct guess *g, struct guess_column *c, struct guess_task *t,
@@ -268,7 +327,7 @@ enum status guess_label(struct guess *g, struct guess_column *c, struct guess_ta
                              ? "a row has several values, but a label needs exactly one"
                              : "the column is empty in every inspected row");
     struct label_values *all = &(struct label_values){0};
-    add_train(p, all);
+    const char *strays = add_classes(g, p, all);
     all->incomplete |= p->tally.n > SHOWN_TEXTS || p->tally.n_more > 0;
     size_t n_train = all->n;
     bool many = all->incomplete;
@@ -277,13 +336,13 @@ enum status guess_label(struct guess *g, struct guess_column *c, struct guess_ta
     bool only_positives = n_train == 1 && !many && p->values > p->tokens &&
                           boolean_of(all->v[0]) == BOOLEAN_YES &&
                           (p->tokens || p->present < p->rows);
-    if (only_positives || !all_numbers(p, all))
-        return label_of_strings(g, c, t, all, n_train, err);
-    if (is_probability(p) || p->tally.n != 2 || p->tally.n_more || p->tokens)
+    if (!only_positives && all_numbers(p, all)) {
+        label_of_numbers(g, c, t);
         return ST_OK;
-    t->label = guess_print(g, "%s == %.17g", guess_quoted(g, c->name), p->high);
-    t->note = guess_print(g, "The negative class is %g.", p->low);
-    return ST_OK;
+    }
+    if (*strays)
+        t->present = guess_print(g, "%s not in [%s]", guess_quoted(g, c->name), strays);
+    return label_of_strings(g, c, t, all, n_train, err);
 }
 
 /* ---- label expressions that compare with a string ---- */

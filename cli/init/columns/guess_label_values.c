@@ -15,9 +15,10 @@ struct bound_expr {
 
 struct label_reader {
     struct guess *g;
-    struct bound_expr *labels; /* [n_tasks] */
-    struct bound_expr where;   /* e is NULL when all rows are training rows */
-    double *y;                 /* [n_tasks] labels of the current row */
+    struct bound_expr *labels;  /* [n_tasks] */
+    struct bound_expr *present; /* [n_tasks]; e is NULL when all labels count */
+    struct bound_expr where;    /* e is NULL when all rows are training rows */
+    double *y;                  /* [n_tasks] labels of the current row */
     struct expr_scratch *scratch;
     guess_labeled_fn *visit;
     void *arg;
@@ -62,12 +63,19 @@ static double evaluate(struct label_reader *l, struct bound_expr *of,
     return good && value_number(&v, &y) ? y : (double)NAN;
 }
 
+static bool holds(struct label_reader *l, struct bound_expr *condition,
+                  const struct raw_row *row)
+{
+    return !condition->e || fabs(evaluate(l, condition, row)) > 0;
+}
+
 static enum status visit_row(void *arg, const struct raw_row *row, struct error *err)
 {
     struct label_reader *l = arg;
-    double selected = l->where.e ? evaluate(l, &l->where, row) : 1;
-    if (isnan(selected) || selected == 0) return ST_OK;
-    for (size_t k = 0; k < l->g->n_tasks; k++) l->y[k] = evaluate(l, &l->labels[k], row);
+    if (!holds(l, &l->where, row)) return ST_OK;
+    for (size_t k = 0; k < l->g->n_tasks; k++)
+        l->y[k] =
+            holds(l, &l->present[k], row) ? evaluate(l, &l->labels[k], row) : (double)NAN;
     return l->visit(l->arg, row, l->y, err);
 }
 
@@ -76,8 +84,11 @@ static enum status read_rows(struct label_reader *l, uint64_t most_rows,
 {
     struct guess *g = l->g;
     const char *where = g->data.train.where.text;
-    for (size_t k = 0; k < g->n_tasks; k++)
-        TRY(bind_expr(g, g->tasks[k].label, &l->labels[k], err));
+    for (size_t k = 0; k < g->n_tasks; k++) {
+        const struct guess_task *t = &g->tasks[k];
+        TRY(bind_expr(g, t->label, &l->labels[k], err));
+        if (t->present) TRY(bind_expr(g, t->present, &l->present[k], err));
+    }
     if (where) TRY(bind_expr(g, where, &l->where, err));
     TRY(expr_scratch_create(&l->scratch, err));
     struct guess_head head = {.most_rows = most_rows,
@@ -95,9 +106,13 @@ enum status guess_label_values(struct guess *g, uint64_t most_rows,
     struct label_reader l = {.g = g, .visit = visit, .arg = arg};
     l.labels = arena_take(g->arena, g->n_tasks, sizeof *l.labels);
     l.y = arena_take(g->arena, g->n_tasks, sizeof *l.y);
-    if (!l.labels || !l.y) return guess_no_memory(err);
+    l.present = arena_take(g->arena, g->n_tasks, sizeof *l.present);
+    if (!l.labels || !l.y || !l.present) return guess_no_memory(err);
     enum status st = read_rows(&l, most_rows, err);
-    for (size_t k = 0; k < g->n_tasks; k++) expr_destroy(l.labels[k].e);
+    for (size_t k = 0; k < g->n_tasks; k++) {
+        expr_destroy(l.labels[k].e);
+        expr_destroy(l.present[k].e);
+    }
     expr_destroy(l.where.e);
     expr_scratch_destroy(l.scratch);
     return st;

@@ -8,12 +8,15 @@
 #include "cli/init/guess_impl.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/math/fmath.h"
 
 enum { VALUES_IN_ALL = 8 << 20 };
 /* A column orders a label too well from this AUC on, if there are enough rows of
  * both kinds to say so. */
 static const double too_well = 0.999;
 enum { ENOUGH_ORDER = 20, ENOUGH_PURE = 10, ROWS_A_VALUE = 5 };
+/* Ids that may explain a doubtful column, and the columns that they may explain. */
+enum { MOST_KEYS = 16, MOST_DOUBTS = 8 };
 
 /* Sums per value of a column and task. */
 enum { LABELLED, POSITIVES, LABELS, N_SUMS };
@@ -24,8 +27,18 @@ struct suspect {
     double *filled;     /* [n_tasks][2] rows with a value, or a number but 0, by label */
 };
 
+/* Tests whether a doubtful column is an attribute of an id, as the duration is of a video.
+ * Each row is compared with the first row of its id. */
+struct attribute_test {
+    size_t key, column;       /* indexes into g->columns */
+    struct value_tally first; /* width 2: hashes of the column's value and of the labels */
+    double repeats, changes, label_changes;
+};
+
 struct leak {
     struct guess *g;
+    struct attribute_test tests[MOST_KEYS * MOST_DOUBTS];
+    size_t n_tests;
     struct suspect *suspects;
     size_t n_suspects;
 };
@@ -36,12 +49,32 @@ static bool is_suspect(const struct guess_column *c)
 {
     bool input = c->kind == GUESS_ID || c->kind == GUESS_NUMBER ||
                  (c->kind == GUESS_LIST && c->split);
-    return input && c->profile->most <= 1;
+    return input && c->profile->most <= 1 && c->width <= 1;
+}
+
+static void set_up_tests(struct leak *l)
+{
+    const struct guess *g = l->g;
+    size_t n_doubts = 0;
+    for (size_t i = 0; i < g->n_columns && n_doubts < MOST_DOUBTS; i++) {
+        const struct guess_column *c = &g->columns[i];
+        if (!c->doubt || !is_suspect(c) || (!c->read && c->distinct <= 2)) continue;
+        n_doubts++;
+        for (size_t k = 0, n_keys = 0; k < g->n_columns && n_keys < MOST_KEYS; k++) {
+            const struct guess_column *key = &g->columns[k];
+            if (key->kind != GUESS_ID || key->doubt || key->distinct < ENOUGH_ORDER) continue;
+            n_keys++;
+            struct attribute_test *t = &l->tests[l->n_tests++];
+            *t = (struct attribute_test){.key = k, .column = i};
+            tally_init(&t->first, tally_limit(VALUES_IN_ALL / (4 * MOST_KEYS * MOST_DOUBTS)), 2);
+        }
+    }
 }
 
 static enum status set_up(struct leak *l, struct error *err)
 {
     struct guess *g = l->g;
+    set_up_tests(l);
     l->suspects = arena_take(g->arena, g->n_columns, sizeof *l->suspects);
     if (!l->suspects) return guess_no_memory(err);
     size_t limit =
@@ -75,11 +108,35 @@ static void add_labels(struct guess *g, const double *labels)
     }
 }
 
+/* 52 bits of a hash, which a double holds. */
+static double digest(const void *bytes, size_t n)
+{
+    return (double)(hash_id(bytes, n) >> 12);
+}
+
+static enum status add_to_test(struct attribute_test *t, const struct raw_row *row,
+                               double labels, struct error *err)
+{
+    const struct raw_field *key = &row->fields[t->key], *f = &row->fields[t->column];
+    size_t i;
+    if (!key->n || !f->n) return ST_OK;
+    TRY(tally_add(&t->first, hash_id(key->v[0].s, key->v[0].n), 0, &i, err));
+    if (i == SIZE_MAX) return ST_OK;
+    double *first = t->first.sums + 2 * i, value = digest(f->v[0].s, f->v[0].n);
+    if (t->first.v[i].n == 1) first[0] = value, first[1] = labels;
+    t->repeats += t->first.v[i].n > 1;
+    t->changes += first[0] != value;
+    t->label_changes += first[1] != labels;
+    return ST_OK;
+}
+
 static enum status add_row(void *arg, const struct raw_row *row, const double *y,
                            struct error *err)
 {
     struct leak *l = arg;
     add_labels(l->g, y);
+    for (size_t i = 0; i < l->n_tests; i++)
+        TRY(add_to_test(&l->tests[i], row, digest(y, l->g->n_tasks * sizeof *y), err));
     for (size_t i = 0; i < l->n_suspects; i++) {
         struct suspect *s = &l->suspects[i];
         const struct raw_field *f = &row->fields[s->c - l->g->columns];
@@ -128,24 +185,25 @@ static bool is_equal(const struct suspect *s, size_t k, bool opposite)
     return n > 1;
 }
 
-/* Every value goes with one label, and values are met often enough to tell. */
+/* Every value goes with one label, but for a few rows, and values are met often enough to
+ * tell. */
 static bool is_pure(const struct suspect *s, size_t k)
 {
-    double positives = 0, negatives = 0;
-    size_t n_positive = 0, n_negative = 0;
+    double rows[2] = {0}, values[2] = {0}, exceptions = 0;
     if (s->tally.n_more) return false;
     for (size_t i = 0; i < s->tally.n; i++) {
         const double *sums = sums_of(s, i, k);
-        double other = sums[LABELLED] - sums[POSITIVES];
-        if (sums[POSITIVES] > 0 && other > 0) return false;
-        positives += sums[POSITIVES];
-        negatives += other;
-        n_positive += sums[POSITIVES] > 0;
-        n_negative += other > 0;
+        double by_label[2] = {sums[LABELLED] - sums[POSITIVES], sums[POSITIVES]};
+        size_t label = by_label[1] > by_label[0];
+        rows[label] += by_label[label];
+        values[label] += by_label[label] > 0;
+        exceptions += by_label[!label];
     }
-    return positives >= ENOUGH_PURE && negatives >= ENOUGH_PURE &&
-           positives >= ROWS_A_VALUE * (double)n_positive &&
-           negatives >= ROWS_A_VALUE * (double)n_negative;
+    for (size_t label = 0; label < 2; label++)
+        if (rows[label] < ENOUGH_PURE || rows[label] < ROWS_A_VALUE * values[label] ||
+            !guess_few((uint64_t)exceptions, (uint64_t)rows[label]))
+            return false;
+    return true;
 }
 
 struct point {
@@ -186,19 +244,81 @@ static enum status auc_of(const struct suspect *s, size_t k, double *auc,
     return ST_OK;
 }
 
-/* Filled on most rows of one label and on no other row: what happened after it, such as the
- * reason of a refund. */
-static bool is_aftermath(const struct suspect *s, const struct guess_task *t, size_t k)
+/* Whether rows that were chosen without the label, with[label] of each, have one label only.
+ * They must be too many for chance, and most of their class unless that is the rarer one:
+ * a feature may well rule out a rare event. Returns that label, or -1. */
+static int only_label(const struct guess_task *t, const double with[2], double tries)
 {
-    double positives = (double)t->positives;
-    double rows[2] = {(double)t->labelled - positives, positives};
-    for (size_t label = 0; label < 2; label++) {
-        double with = s->filled[2 * k + label], others = s->filled[2 * k + !label];
-        if (with >= ENOUGH_ORDER && 2 * with >= rows[label] && others == 0 &&
-            rows[!label] >= ENOUGH_ORDER)
-            return true;
+    double rows[2] = {(double)(t->labelled - t->positives), (double)t->positives};
+    int label = with[1] > with[0];
+    double share = rows[label] / (double)t->labelled;
+    if (with[label] < ENOUGH_ORDER || rows[!label] < ENOUGH_ORDER ||
+        !guess_few((uint64_t)with[!label], (uint64_t)with[label]))
+        return -1;
+    bool unlikely = with[label] * fmath_log(share) < fmath_log(1e-7 / tries);
+    bool rarer = share < 0.5 || label == 1;
+    return 2 * with[label] >= rows[label] || (rarer && unlikely) ? label : -1;
+}
+
+/* A column that leaves its usual value only on rows of one label records what happened
+ * afterwards, such as the reason of a refund. Returns that label, or -1. */
+static int aftermath(const struct suspect *s, const struct guess_task *t, size_t k,
+                     const char **what)
+{
+    *what = "has a non-zero value";
+    int label = only_label(t, s->filled + 2 * k, 1);
+    if (label >= 0 || !s->tally.n) return label;
+    size_t usual = 0;
+    for (size_t i = 0; i < s->tally.n; i++)
+        if (s->tally.v[i].n > s->tally.v[usual].n) usual = i;
+    const double *sums = sums_of(s, usual, k);
+    double with[2] = {(double)(t->labelled - t->positives) - sums[LABELLED] + sums[POSITIVES],
+                      (double)t->positives - sums[POSITIVES]};
+    *what = "differs from its most frequent value";
+    return only_label(t, with, 1);
+}
+
+/* One value that settles the label may be a leak or a true rule, so the column stays. */
+static void warn_of_pure_value(const struct suspect *s, const struct guess_task *t, size_t k)
+{
+    for (size_t i = 0; i < s->tally.n; i++) {
+        const double *sums = sums_of(s, i, k);
+        double with[2] = {sums[LABELLED] - sums[POSITIVES], sums[POSITIVES]};
+        if (2 * t->positives > t->labelled || only_label(t, with, (double)s->tally.n) != 1)
+            continue;
+        log_line(LOG_WARN, "init",
+                 "column '%s' may leak the label: one of its values occurs in %.0f rows with "
+                 "%s = 1 and in %.0f others; remove the feature if the value is unknown at "
+                 "prediction time",
+                 s->c->name, with[1], t->name, with[0]);
+        return;
     }
-    return false;
+}
+
+/* Whether the column hardly changes within an id, although its values vary and the labels
+ * change. It is then known before the example. */
+static bool is_attribute(const struct guess *g, const struct attribute_test *t)
+{
+    const struct guess_profile *p = g->columns[t->column].profile;
+    double same = 0; /* the chance that two rows have the same value */
+    for (size_t i = 0; i < p->tally.n; i++) {
+        double share = (double)p->tally.v[i].n / (double)p->values;
+        same += share * share;
+    }
+    double expected = t->repeats * (1 - same);
+    return g->columns[t->key].kind == GUESS_ID && expected >= ENOUGH_ORDER &&
+           20 * t->changes <= expected && t->label_changes >= ENOUGH_PURE + 5 * t->changes;
+}
+
+static void settle_doubts(struct leak *l)
+{
+    struct guess *g = l->g;
+    for (size_t i = 0; i < l->n_tests; i++)
+        if (is_attribute(g, &l->tests[i])) g->columns[l->tests[i].column].doubt = NULL;
+    for (size_t i = 0; i < g->n_columns; i++) {
+        struct guess_column *c = &g->columns[i];
+        if (c->doubt && c->kind != GUESS_LABEL) guess_leave_out(c, c->doubt);
+    }
 }
 
 static enum status judge(struct guess *g, const struct suspect *s, size_t k,
@@ -216,10 +336,11 @@ static enum status judge(struct guess *g, const struct suspect *s, size_t k,
         return guess_leave_out(
             s->c, guess_print(g, GUESS_LEAK "each of its %zu values fully determines %s",
                               s->tally.n, t->name));
-    if (is_aftermath(s, t, k))
+    const char *what;
+    int label = aftermath(s, t, k, &what);
+    if (label >= 0)
         return guess_leave_out(
-            s->c, guess_print(g, GUESS_LEAK "it has a non-zero value only when %s is %d",
-                              t->name, s->filled[2 * k + 1] > 0));
+            s->c, guess_print(g, GUESS_LEAK "it %s only when %s is %d", what, t->name, label));
     if (s->c->kind != GUESS_NUMBER && !guess_is_number(s->c->profile)) return ST_OK;
     double auc;
     TRY(auc_of(s, k, &auc, err));
@@ -245,8 +366,10 @@ static enum status decide_loss(struct guess *g, struct guess_task *t, struct err
         t->loss = LOSS_BCE;
         return ST_OK;
     }
+    const struct guess_column *c = guess_find(g, t->label);
     double mean = t->sum / (double)t->labelled;
-    t->loss = t->low >= 0 && t->high > 20 && t->high > 5 * mean ? LOSS_LOG_MSE : LOSS_MSE;
+    bool skewed = c ? guess_is_skewed(c->profile) : t->high > 20 && t->high > 5 * mean;
+    t->loss = t->low >= 0 && skewed ? LOSS_LOG_MSE : LOSS_MSE;
     return ST_OK;
 }
 
@@ -260,6 +383,11 @@ static enum status look_again(struct leak *l, uint64_t rows, struct error *err)
         for (size_t k = 0; k < g->n_tasks; k++)
             if (l->suspects[i].c->kind != GUESS_OUT)
                 TRY(judge(g, &l->suspects[i], k, err));
+    settle_doubts(l);
+    for (size_t i = 0; i < l->n_suspects; i++)
+        for (size_t k = 0; k < g->n_tasks; k++)
+            if (l->suspects[i].c->kind == GUESS_ID && g->tasks[k].loss == LOSS_BCE)
+                warn_of_pure_value(&l->suspects[i], &g->tasks[k], k);
     return ST_OK;
 }
 
@@ -268,6 +396,7 @@ enum status guess_leaks(struct guess *g, uint64_t rows, struct error *err)
     struct leak l = {.g = g};
     enum status st = look_again(&l, rows, err);
     for (size_t i = 0; i < l.n_suspects; i++) tally_close(&l.suspects[i].tally);
+    for (size_t i = 0; i < l.n_tests; i++) tally_close(&l.tests[i].first);
     return st;
 }
 

@@ -89,6 +89,8 @@ LIST(id_words, "id", "ids", "code", "codes", "zip", "postcode", "category", "cat
      "topic", "site", "domain", "os", "browser", "model", "version", "cluster", "bucket",
      "range", "recode", "onehot", "sparse", "ip", "tab", "scene", "token", "device",
      "slot", "did");
+/* Id words that also name ordered values or quantities: grade, glucose_level. */
+LIST(ordered_words, "level", "grade", "range", "class", "bucket", "version");
 LIST(number_words, "age", "price", "amount", "count", "cnt", "num", "n", "rate", "ratio",
      "score", "avg", "mean", "sum", "std", "len", "length", "size", "width", "height",
      "weight", "duration", "seconds", "secs", "ms", "minutes", "days", "weeks", "months",
@@ -115,7 +117,10 @@ LIST(amount_names, "rating", "stars", "watchtime", "watchratio", "playtime", "pl
 static unsigned by_words(const struct words *w)
 {
     for (size_t i = w->n; i-- > 0;) {
-        if (is_one_of(w->v[i], id_words)) return HINT_ID;
+        if (is_one_of(w->v[i], ordered_words)) return HINT_ID;
+        /* A word further from the end may only qualify a quantity: store_area. */
+        bool last = i + 1 == w->n || isdigit((unsigned char)w->v[i + 1][0]);
+        if (is_one_of(w->v[i], id_words)) return last ? HINT_ID | HINT_KEY : HINT_ID;
         if (is_one_of(w->v[i], number_words)) return HINT_NUMBER;
     }
     /* Criteo's I1..I13 and C1..C26. */
@@ -164,7 +169,7 @@ unsigned guess_hints(const char *name)
     else if (is_one_of(what, amount_names))
         hints |= HINT_AMOUNT;
     if (!(hints & (HINT_TIME | HINT_DAY))) hints |= by_words(&w);
-    if (hints & (HINT_USER | HINT_ITEM | HINT_ROW)) hints |= HINT_ID;
+    if (hints & (HINT_USER | HINT_ITEM | HINT_ROW)) hints |= HINT_ID | HINT_KEY;
     if (hints & HINT_ID) hints &= ~(unsigned)HINT_NUMBER;
     return hints;
 }

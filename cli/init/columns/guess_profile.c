@@ -1,5 +1,6 @@
 /* What the values of every column look like: one pass over the head. */
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
@@ -75,7 +76,7 @@ static bool is_clock(struct text t)
     return t.s[t.n - 2] < '6' && (t.n == 4 || t.s[0] <= '2');
 }
 
-/* An id that has a weight may be any words. */
+/* An id may be several words, unless it is in a list that is split at spaces. */
 static bool is_word(char c)
 {
     return is_plain(c) ||
@@ -85,8 +86,8 @@ static bool is_word(char c)
 }
 
 /* Large numbers behind a colon are rather ids of a slot or ports, but for those of a mapping. */
-static enum status add_piece(struct list_profile *l, struct text piece, bool mapping,
-                             struct error *err)
+static enum status add_piece(struct list_profile *l, struct text piece, char separator,
+                             bool mapping, struct error *err)
 {
     enum { LARGE = 1000 };
     bool plain = true, digits = false;
@@ -100,7 +101,10 @@ static enum status add_piece(struct list_profile *l, struct text piece, bool map
         piece = id;
     }
     for (size_t i = 0; i < piece.n; i++) {
-        plain &= weighted ? is_word(piece.s[i]) : is_plain(piece.s[i]);
+        if (weighted || separator != ' ')
+            plain &= is_word(piece.s[i]) || (separator == '|' && piece.s[i] == ',');
+        else
+            plain &= is_plain(piece.s[i]);
         digits |= piece.s[i] >= '0' && piece.s[i] <= '9';
     }
     l->pieces++;
@@ -127,7 +131,8 @@ static enum status add_list(struct profiler *r, struct list_profile *l, char sep
     struct values_items items;
     bool mapping = is_mapping(t, &items);
     if (!mapping) items = values_items(t, split);
-    while (values_next(&items, r->room, &piece)) TRY(add_piece(l, piece, mapping, err));
+    while (values_next(&items, r->room, &piece))
+        TRY(add_piece(l, piece, separator, mapping, err));
     uint64_t n = l->pieces - before;
     if (!l->rows || n < l->fewest) l->fewest = n;
     if (n > l->most) l->most = n;
@@ -143,8 +148,9 @@ static void add_number(struct guess_profile *p, struct text t, const struct valu
     double x = v->kind == VALUE_INT ? (double)v->i : v->f;
     if (!p->numbers || x < p->low) p->low = x;
     if (!p->numbers || x > p->high) p->high = x;
+    p->falls += p->numbers && x < p->last;
+    p->last = x;
     p->numbers++;
-    p->sum += x;
     p->whole += x == floor(x);
     p->zero_led += t.n > 1 && t.s[0] == '0' && t.s[1] >= '0' && t.s[1] <= '9';
     bool digits = t.n > 0 && t.n < 20;
@@ -159,6 +165,40 @@ static bool is_long_key(struct text t)
     for (size_t i = 0; i < t.n; i++)
         if (t.s[i] < '0' || t.s[i] > '9') return false;
     return memcmp(t.s, "18446744073709551615", 20) <= 0;
+}
+
+/* $12, 12 % or 12€ */
+static bool is_signed_number(struct text t)
+{
+    static const char *const signs[] = {"$", "%", "€", "£", "¥"};
+    struct value v;
+    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++) {
+        size_t n = strlen(signs[i]);
+        if (t.n <= n) continue;
+        bool first = !memcmp(t.s, signs[i], n);
+        if (first || !memcmp(t.s + t.n - n, signs[i], n))
+            return text_number(values_trim((struct text){t.s + (first ? n : 0), t.n - n}), &v);
+    }
+    return false;
+}
+
+/* A value that is neither a number nor a word for missing. */
+static void add_word(struct guess *g, struct guess_profile *p, struct text t)
+{
+    for (struct profile_word *w = p->words; w < p->words + PROFILE_WORDS; w++) {
+        if (!w->text) w->text = guess_print(g, "%.*s", (int)t.n, t.s);
+        if (!raw_text_equal(t, raw_text_of(w->text))) continue;
+        w->n++;
+        break;
+    }
+    p->signed_numbers += is_signed_number(t);
+    struct values_vector v = values_vector(&g->data.values, t, 0, NULL);
+    if (v.result == VALUES_OK && !v.n) return;
+    /* Boyer and Moore's majority vote. Whole numbers may be ids, and do not vote. */
+    size_t width = v.result == VALUES_OK ? v.n : 0;
+    if (width && !memchr(t.s, '.', t.n)) return;
+    if (!p->width_lead) p->width = width;
+    p->width_lead = width == p->width ? p->width_lead + 1 : p->width_lead - 1;
 }
 
 static enum status add_value(struct profiler *r, struct guess_profile *p, struct text t,
@@ -187,14 +227,17 @@ static enum status add_value(struct profiler *r, struct guess_profile *p, struct
         p->token_seen[token] = true;
         return ST_OK;
     }
+    if (!number) add_word(r->g, p, t);
     enum guess_time time = time_of(r, t, plain ? &v : NULL);
     if (time != TIME_NONE) p->times[time]++;
     /* 1,234 is one number, once the file's decimal sign is known. */
     bool one = plain || (number && r->g->data.values.decimal != DECIMAL_OPEN);
     struct values_items items;
     bool mapping = !one && is_mapping(t, &items);
+    bool array = t.n > 3 && t.s[0] == '[' && (t.s[1] == '"' || t.s[1] == '\'');
+    p->arrays += array;
     for (size_t i = 0; !one && i < LIST_SEPARATORS; i++)
-        if (mapping ? list_separators[i] == ','
+        if (mapping || array ? list_separators[i] == ','
                     : memchr(t.s, list_separators[i], t.n) != NULL)
             TRY(add_list(r, &p->lists[i], list_separators[i], t, fresh, err));
     return ST_OK;
@@ -258,7 +301,9 @@ static enum status create_columns(struct guess *g, const struct raw_columns *kno
         c->name = g->names[i] = arena_strdup(g->arena, known->names[i]);
         c->of_path = known->owner[i] == COLUMN_OF_PATH;
         c->profile = arena_take(g->arena, 1, sizeof *c->profile);
-        if (!c->name || !c->profile) return guess_no_memory(err);
+        if (!c->name || !c->profile ||
+            text_set_add(&g->index, raw_text_of(c->name)) == SET_NONE)
+            return guess_no_memory(err);
         int join = known->owner[i];
         c->said = guess_says(g, join < 0 ? &g->data.train : &g->data.joins[join].source, c->name);
         create_tallies(c->profile, limit);
@@ -294,6 +339,40 @@ static enum status add_row(void *arg, const struct raw_row *row, struct error *e
     return ST_OK;
 }
 
+static int by_number(const void *a, const void *b)
+{
+    double x = ((const struct tally_value *)a)->number;
+    double y = ((const struct tally_value *)b)->number;
+    return (x > y) - (x < y);
+}
+
+static enum status summarize(struct guess_profile *p, struct error *err)
+{
+    for (size_t i = 0; i < PROFILE_WORDS; i++)
+        if (guess_is_marker(p, &p->words[i])) p->markers += p->words[i].n;
+    struct tally_value *v = mem_array(p->tally.n + 1, sizeof *v);
+    if (!v) return guess_no_memory(err);
+    size_t n = 0, first = 0;
+    uint64_t all = 0, kept = 0;
+    for (size_t i = 0; i < p->tally.n; i++)
+        if (!isnan(p->tally.v[i].number)) all += (v[n++] = p->tally.v[i]).n;
+    qsort(v, n, sizeof *v, by_number);
+    for (uint64_t cut = 0; first < n && guess_few(cut += v[first].n, all);) first++;
+    for (uint64_t cut = 0; first < n && guess_few(cut += v[n - 1].n, all);) n--;
+    double sum = 0;
+    for (size_t i = first; i < n; i++) {
+        sum += v[i].number * (double)v[i].n;
+        kept += v[i].n;
+    }
+    if (kept) {
+        p->usual_low = v[first].number;
+        p->usual_high = v[n - 1].number;
+        p->usual_mean = sum / (double)kept;
+    }
+    mem_free(v);
+    return ST_OK;
+}
+
 static enum status read_rows(struct profiler *r, uint64_t rows, struct error *err)
 {
     struct guess *g = r->g;
@@ -307,6 +386,7 @@ static enum status read_rows(struct profiler *r, uint64_t rows, struct error *er
     g->bad_seen = head.n_bad;
     g->whole = head.whole;
     g->rows = head.all_rows;
+    for (size_t i = 0; i < g->n_columns; i++) TRY(summarize(g->columns[i].profile, err));
     return ST_OK;
 }
 
@@ -376,13 +456,54 @@ enum status guess_profile(struct guess *g, uint64_t rows, struct error *err)
     return st == ST_OK ? check_rows(g, err) : st;
 }
 
-bool guess_is_number(const struct guess_profile *p)
+/* ---- questions to a profile ---- */
+
+bool guess_few(uint64_t n, uint64_t of)
 {
-    uint64_t junk = p->values - p->numbers - p->tokens;
-    return p->numbers > 0 && p->numbers >= p->tokens && junk * 10000 <= p->values;
+    return n * 1000 <= of || (n <= 3 && n * 30 <= of);
 }
 
-bool guess_has_token(const struct guess_profile *p)
+/* Enough distinct values that the texts among numbers are not just more categories. */
+static bool is_varied(const struct guess_profile *p)
 {
-    return guess_is_number(p) && p->tokens > 0;
+    return p->tally.n >= 12 + PROFILE_WORDS;
+}
+
+bool guess_is_marker(const struct guess_profile *p, const struct profile_word *word)
+{
+    return word->n > 3 && word->n * 100 > p->values && is_varied(p) &&
+           p->numbers >= p->tally.n - PROFILE_WORDS &&
+           values_truth(raw_text_of(word->text)) < 0;
+}
+
+bool guess_is_number(const struct guess_profile *p)
+{
+    uint64_t others = p->values - p->numbers - p->tokens - p->markers;
+    return p->numbers > 0 && (p->numbers >= p->tokens || is_varied(p)) &&
+           others * 20 <= p->numbers;
+}
+
+bool guess_is_skewed(const struct guess_profile *p)
+{
+    return p->usual_low >= 0 && p->usual_high > 20 && p->usual_high > 5 * p->usual_mean;
+}
+
+bool guess_has_outliers(const struct guess_profile *p)
+{
+    double reach = (guess_is_skewed(p) ? 1000 : 10) * (p->usual_high - p->usual_low);
+    return reach > 0 && (p->high > p->usual_high + reach || p->low < p->usual_low - reach);
+}
+
+uint64_t guess_two_values(const struct guess_profile *p, size_t two[2])
+{
+    uint64_t n[2] = {0, 0};
+    for (size_t i = 0; i < SHOWN_TEXTS && p->texts[i]; i++) {
+        uint64_t count = p->tally.v[i].n;
+        if (count <= n[1] || guess_token(raw_text_of(p->texts[i])) != SIZE_MAX) continue;
+        size_t rank = count <= n[0];
+        if (!rank && n[0]) n[1] = n[0], two[1] = two[0];
+        n[rank] = count, two[rank] = i;
+    }
+    uint64_t others = p->values - p->tokens - n[0] - n[1];
+    return guess_few(others, p->values) && others * 5 <= n[1] ? n[1] : 0;
 }

@@ -39,8 +39,7 @@ static int by_value(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* The time as an expression with a number: whole days, or the number itself. */
-static const char *time_expression(struct guess *g)
+const char *guess_time_expression(struct guess *g)
 {
     const struct guess_column *c = guess_find(g, g->when);
     const char *name = guess_quoted(g, c->name);
@@ -100,7 +99,8 @@ static double cut_at(const struct times *t, size_t n, size_t *kept)
     return best;
 }
 
-/* Would a share of the rows have some of either kind of every task? */
+/* Would so many rows have enough of either class for some task? A rare label does not
+ * keep the others from being evaluated. */
 static bool is_enough(const struct guess *g, double rows)
 {
     for (size_t k = 0; k < g->n_tasks; k++) {
@@ -109,9 +109,9 @@ static bool is_enough(const struct guess *g, double rows)
         uint64_t rare =
             t->loss == LOSS_BCE && t->positives < other ? t->positives : other;
         if (t->loss != LOSS_BCE) rare = t->labelled;
-        if ((double)rare * rows / (double)g->rows_seen < ENOUGH_ROWS) return false;
+        if ((double)rare * rows / (double)g->rows_seen >= ENOUGH_ROWS) return true;
     }
-    return true;
+    return false;
 }
 
 static void wheres(struct guess *g, const char *train, const char *eval)
@@ -135,33 +135,28 @@ bool guess_is_small(const struct guess *g)
     return total <= most_bytes;
 }
 
-/* Whole numbers as they are, others so that they read back. */
-static const char *number_text(struct guess *g, double x)
-{
-    return x == floor(x) && fabs(x) < 1e15 ? guess_print(g, "%.0f", x)
-                                           : guess_print(g, "%.17g", x);
-}
-
 static void cut_by_time(struct guess *g, const struct times *t, const char *name)
 {
     size_t kept = 0, left = 0;
     double at = cut_at(t, t->n, &kept);
     if (isnan(at) || !is_enough(g, g->rows * (double)(t->n - kept) / (double)t->n))
         return;
-    const char *text = number_text(g, at);
-    wheres(g, guess_print(g, "%s < %s", name, text),
+    const char *text = guess_number(g, at);
+    /* The few rows without a time are training rows. */
+    bool gaps = guess_find(g, g->when)->has_missing;
+    wheres(g, guess_print(g, gaps ? "coalesce(%s, 0) < %s" : "%s < %s", name, text),
            guess_print(g, "%s >= %s", name, text));
     g->split_note = guess_print(g, "the newest %.0f%% of the rows, by %s",
                                 100.0 * (double)(t->n - kept) / (double)t->n, g->when);
     at = cut_at(t, kept, &left);
     double rows = g->rows * (double)(kept - left) / (double)t->n;
     if (!isnan(at) && g->rows <= many_rows && is_enough(g, rows))
-        g->valid_where = guess_print(g, "%s >= %s", name, number_text(g, at));
+        g->valid_where = guess_print(g, "%s >= %s", name, guess_number(g, at));
 }
 
 static enum status split_by_time(struct guess *g, struct error *err)
 {
-    const char *name = time_expression(g);
+    const char *name = guess_time_expression(g);
     struct times *t = mem_zeroed(1, sizeof *t);
     if (!t) return mem_error(err, "timestamps", sizeof *t);
     t->step = 1;
@@ -222,7 +217,7 @@ static void find_time_features(struct guess *g)
 {
     const struct guess_column *c = g->when ? guess_find(g, g->when) : NULL;
     if (!c) return;
-    double span = c->profile->high - c->profile->low;
+    double span = c->profile->usual_high - c->profile->usual_low;
     if (c->time == TIME_MILLIS) span /= 1000;
     bool number = c->time == TIME_SECONDS || c->time == TIME_MILLIS;
     g->hours = c->time == TIME_TEXT || (number && span > DAY_SECONDS);
@@ -239,9 +234,14 @@ static enum status check_eval(struct guess *g, struct error *err)
     enum status st = ST_OK;
     for (size_t i = 0; st == ST_OK && i < g->n_columns; i++) {
         struct guess_column *c = &g->columns[i];
-        bool found = c->kind == GUESS_OUT && !c->read;
-        if (c->kind == GUESS_TIME) found |= !g->hours && !g->weekdays;
-        if (found || guess_contains(known.names, known.n, c->name)) continue;
+        bool found = (i < known.n && !strcmp(known.names[i], c->name)) ||
+                     guess_contains(known.names, known.n, c->name);
+        if (found || (c->kind == GUESS_OUT && !c->read)) continue;
+        if (c->kind == GUESS_TIME && !g->hours && !g->weekdays) {
+            guess_leave_out(c, "a timestamp that only the training files have");
+            g->when = NULL;
+            continue;
+        }
         if (c->of_path && !c->read)
             guess_leave_out(
                 c, "it comes from folder names that only the training files have");
@@ -271,7 +271,7 @@ enum status guess_split(struct guess *g, struct error *err)
     if (!held)
         g->split_note =
             g->valid_fraction > 0
-                ? "init did not hold out a test set; pass --eval to get final metrics"
+                ? "no column tells the rows apart well enough to hold out a test set"
                 : "too few rows, or too few positives of some label, to hold out a test "
                   "set";
     return ST_OK;

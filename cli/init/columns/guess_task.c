@@ -18,9 +18,8 @@ enum { MOST_PICKED = 12, MOST_LISTED = 12, MAX_NAME = 64 };
 /* Its rows of the rarer of two values; 0 when it has not just two. */
 static uint64_t rarer(const struct guess_profile *p)
 {
-    if (p->tally.n != 2 || p->tally.n_more) return 0;
-    uint64_t a = p->tally.v[0].n, b = p->tally.v[1].n;
-    return a < b ? a : b;
+    size_t two[2];
+    return guess_two_values(p, two);
 }
 
 /* One value a row. */
@@ -67,7 +66,20 @@ static const char *name_of_expression(struct guess *g, const char *text)
     return n ? guess_print(g, "%.*s", (int)n, name) : "task";
 }
 
-/* Columns that the label reads are not inputs. */
+/* The column's name, if a task may have it. */
+static const char *name_of_column(struct guess *g, const struct guess_column *c)
+{
+    bool valid = strlen(c->name) <= 255;
+    for (const char *at = c->name; *at; at++) valid &= *at != '/' && (unsigned char)*at >= ' ';
+    if (!strcmp(c->name, "mean") || !strcmp(c->name, "shared"))
+        return guess_print(g, "%s_task", c->name);
+    return valid ? c->name
+                 : guess_print(g, "%s_%zu", name_of_expression(g, c->name),
+                               (size_t)(c - g->columns) + 1);
+}
+
+/* Columns that the label reads are not inputs, unless guess_leaks() clears one of
+ * several. */
 static enum status label_of_expression(struct guess *g, struct guess_task *t,
                                        struct error *err)
 {
@@ -87,7 +99,8 @@ static enum status label_of_expression(struct guess *g, struct guess_task *t,
     for (size_t i = 0; st == ST_OK && i < expr_n_columns(e); i++) {
         struct guess_column *c = guess_find(g, expr_column(e, i));
         c->read = true;
-        guess_leave_out(c, guess_print(g, "the label %s is computed from it", t->name));
+        c->doubt = guess_print(g, "the label %s is computed from it", t->name);
+        if (expr_n_columns(e) == 1 && c->kind != GUESS_LABEL) guess_leave_out(c, c->doubt);
         st = guess_label_spelling(g, c, t, err);
     }
     expr_destroy(e);
@@ -133,7 +146,7 @@ static enum status add_asked(struct guess *g, const struct guess_request *q,
     struct guess_task *t = &g->tasks[g->n_tasks++];
     struct guess_column *c = guess_find(g, text);
     size_t n = c ? 0 : given_name(text);
-    t->name = c   ? c->name
+    t->name = c   ? name_of_column(g, c)
               : n ? guess_print(g, "%.*s", (int)n, text)
                   : name_of_expression(g, text);
     for (size_t i = 0; i + 1 < g->n_tasks; i++)
@@ -223,7 +236,7 @@ static enum status pick(struct guess *g, struct error *err)
         struct guess_column *c = &g->columns[i];
         if (!is_good(c, ways[w].kind)) continue;
         struct guess_task *t = &g->tasks[g->n_tasks++];
-        t->name = c->name;
+        t->name = name_of_column(g, c);
         TRY(guess_label(g, c, t, err));
     }
     return ST_OK;

@@ -232,8 +232,7 @@ static void training(struct paddlerec *p, struct guess *g)
     plan->lanes = guess_lanes(plan->batch_size);
     const char *epochs = number(p, "runner.epochs", NULL);
     if (epochs) plan->epochs = guess_copy(g, epochs);
-    plan->early_stop = false; /* the file's epochs, on all rows */
-    g->valid_fraction = 0;
+    g->valid_fraction = 0; /* the file's epochs, on all rows */
     g->valid_where = NULL;
     plan->clip = guess_copy(g, number(p, HYPER "clip_by_norm", NULL));
     size_t steps = paddlerec_count(p, "runner.print_interval");
@@ -288,8 +287,7 @@ enum status paddlerec_model(struct paddlerec *p, struct guess *g, struct error *
                                        HYPER "embedding_dim", HYPER "embed_dim",
                                        HYPER "feature_dim", HYPER "mf_dim",
                                        HYPER "main_embedding_size"};
-    g->plan.amounts = AMOUNTS_AS_IDS;
-    g->plan.buckets = 0; /* the file says what the features are */
+    g->plan.amounts = AMOUNTS_AS_IDS; /* the file says what the features are */
     training(p, g);
     optimizers(p, g);
     table_rule(p, g);

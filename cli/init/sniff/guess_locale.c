@@ -78,9 +78,10 @@ static enum decimal_sign decimal_of(const struct guess *g)
     uint64_t commas = 0, points = 0, comma_like = 0, point_like = 0, unclear = 0;
     for (size_t i = 0; i < g->n_columns; i++) {
         const uint64_t *f = g->columns[i].profile->forms;
-        if (f[FORM_OTHER]) continue; /* not a numeric column */
-        commas += f[FORM_COMMA] > 0;
-        points += f[FORM_POINT] > 0;
+        uint64_t n = g->columns[i].profile->values;
+        if (f[FORM_OTHER] * 20 > n) continue; /* not a numeric column */
+        commas += !guess_few(f[FORM_COMMA], n);
+        points += !guess_few(f[FORM_POINT], n);
         unclear += f[FORM_COMMA_OPEN] > 0;
         comma_like += has_thousands(f, FORM_POINT_OPEN);
         point_like += has_thousands(f, FORM_COMMA_OPEN);
@@ -101,8 +102,8 @@ bool guess_locale(struct guess *g)
     uint64_t days = 0, months = 0;
     for (size_t i = 0; i < g->n_columns; i++) {
         const struct guess_profile *p = g->columns[i].profile;
-        if (p->dates_unclear && p->day_first && !p->month_first) days++;
-        if (p->dates_unclear && p->month_first && !p->day_first) months++;
+        if (p->dates_unclear && p->day_first > 10 * p->month_first) days++;
+        if (p->dates_unclear && p->month_first > 10 * p->day_first) months++;
     }
     enum decimal_sign decimal = decimal_of(g);
     if (decimal != DECIMAL_OPEN) cfg->decimal = decimal;

@@ -1,24 +1,27 @@
-/* Chooses bin edges for numeric columns with gradient-boosted trees. A network learns a step
- * in a number much faster from a bucket id, and a few buckets with the right edges need far
- * fewer rows than many quantile buckets. The trees are small and fitted on a sample; only
- * their best split points are kept.
+/* Describes numeric columns with gradient-boosted trees. A network learns a step or a bend in
+ * a number much faster from a piecewise-linear encoding (Gorishniy et al. 2022), and a few
+ * pieces with the right edges need far fewer rows than many quantiles. The trees are small
+ * and fitted on a sample; only their split points are kept.
  *
  * A column's total gain also tells whether it has any signal. It is compared with the gain
- * of shadow columns, which are copies of real columns with their rows rotated.
+ * of shadow columns, which are real columns with their values drawn from random rows.
  *
  * The method is second-order boosting on histograms, level by level. Missing values have
  * their own bin, below all others. */
-#include <assert.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "common/base/hash.h"
+#include "common/math/fmath.h"
 #include "data/feature/values/values.h"
 
 enum { MOST_ROWS = 30000, MOST_CELLS = 2 << 20, BINS = 64, TREES = 60, DEPTH = 3 };
 enum { NODES = 1 << DEPTH, LEAST_IN_NODE = 20, SHADOWS = 8 };
+/* Pieces of all columns together, about. */
+enum { MOST_PIECES = 96 };
 static const double shrinkage = 0.2, ridge = 1;
 
 struct histogram_bin {
@@ -26,17 +29,24 @@ struct histogram_bin {
     size_t rows;
 };
 
+struct value_row {
+    float value;
+    uint32_t row;
+};
+
 struct booster {
     struct guess *g;
-    struct arena arena;      /* owns all arrays */
-    size_t *columns;         /* [n_columns] indexes into g->columns */
-    size_t n_columns, n_all; /* n_all includes the shadow columns */
+    struct arena arena;         /* owns all arrays */
+    size_t *columns;            /* [n_columns] indexes into g->columns */
+    size_t n_columns, n_all;    /* n_all includes the shadow columns */
+    struct guess_shape *shapes; /* [g->n_columns] the result */
     size_t n_rows, most_rows;
-    float *sorted;        /* [most_rows] scratch for one column */
-    float *values;        /* [n_columns][most_rows], NaN: missing */
-    float *y;             /* [n_tasks][most_rows], NaN: no label */
-    unsigned char *bins;  /* [n_all][most_rows]; 0: missing */
-    float (*edges)[BINS]; /* [n_all]; edges[b] is the least value of bin b + 1 */
+    uint64_t n_seen, stride;  /* every stride-th row is kept */
+    struct value_row *sorted; /* [most_rows] scratch for one column */
+    float *values;            /* [n_columns][most_rows], NaN: missing */
+    float *y;                 /* [n_tasks][most_rows], NaN: no label */
+    unsigned char *bins;      /* [n_all][most_rows]; 0: missing */
+    float (*edges)[BINS];     /* [n_all]; edges[b] is the least value of bin b + 1 */
     size_t *n_bins;
     double (*gains)[BINS]; /* [n_all]; total gain of splitting after bin b */
     unsigned char *node;   /* [most_rows] each row's node in the current tree */
@@ -57,7 +67,7 @@ static enum status add_row(void *arg, const struct raw_row *row, const double *y
 {
     struct booster *t = arg;
     (void)err;
-    if (t->n_rows == t->most_rows) return ST_OK;
+    if (t->n_seen++ % t->stride || t->n_rows == t->most_rows) return ST_OK;
     size_t r = t->n_rows++;
     for (size_t i = 0; i < t->n_columns; i++) {
         const struct raw_field *f = &row->fields[t->columns[i]];
@@ -76,22 +86,34 @@ static enum status add_row(void *arg, const struct raw_row *row, const double *y
 
 static int by_value(const void *a, const void *b)
 {
-    float x = *(const float *)a, y = *(const float *)b;
-    return (x > y) - (x < y);
+    const struct value_row *x = a, *y = b;
+    if (x->value != y->value) return x->value < y->value ? -1 : 1;
+    return (x->row > y->row) - (x->row < y->row);
 }
 
-static void find_edges(struct booster *t, size_t column, float *sorted)
+/* Fills t->sorted with the column's values that are not missing. Returns their number. */
+static size_t sort_column(struct booster *t, size_t column)
+{
+    const float *x = t->values + column * t->most_rows;
+    size_t n = 0;
+    for (size_t r = 0; r < t->n_rows; r++)
+        if (isfinite(x[r])) t->sorted[n++] = (struct value_row){x[r], (uint32_t)r};
+    qsort(t->sorted, n, sizeof *t->sorted, by_value);
+    return n;
+}
+
+static void find_bins(struct booster *t, size_t column)
 {
     const float *x = t->values + column * t->most_rows;
     float *edges = t->edges[column];
-    size_t n = 0, bins = 1;
-    for (size_t r = 0; r < t->n_rows; r++)
-        if (!isnan(x[r])) sorted[n++] = x[r];
-    qsort(sorted, n, sizeof *sorted, by_value);
-    if (n) edges[0] = sorted[0];
-    for (size_t b = 1; b < BINS - 1 && n; b++) {
-        float edge = sorted[b * n / (BINS - 1)];
-        if (edge > edges[bins - 1]) edges[bins++] = edge;
+    size_t n = sort_column(t, column), bins = 1;
+    if (n) edges[0] = t->sorted[0].value;
+    /* Each bin takes its share of the remaining rows, so a frequent value uses only one. */
+    for (size_t i = 1, start = 0; i < n && bins < BINS - 1; i++) {
+        if (t->sorted[i].value == t->sorted[i - 1].value) continue;
+        if ((i - start) * (BINS - bins) < n - start) continue;
+        edges[bins++] = t->sorted[i].value;
+        start = i;
     }
     t->n_bins[column] = n ? bins + 1 : 1;
     unsigned char *out = t->bins + column * t->most_rows;
@@ -108,15 +130,14 @@ static void find_edges(struct booster *t, size_t column, float *sorted)
     }
 }
 
-/* Makes a shadow column: a real column's bins, rotated so that they meet the labels of
- * other rows. */
+/* Makes a shadow column from random rows of a real one. Any order that it kept would carry
+ * signal in files that are sorted by time. */
 static void add_shadow(struct booster *t, size_t k)
 {
     size_t of = k * t->n_columns / SHADOWS, shadow = t->n_columns + k;
-    size_t shift = t->n_rows / 3 + k * t->n_rows / (3 * SHADOWS);
     const unsigned char *from = t->bins + of * t->most_rows;
     unsigned char *to = t->bins + shadow * t->most_rows;
-    for (size_t r = 0; r < t->n_rows; r++) to[r] = from[(r + shift) % t->n_rows];
+    for (size_t r = 0; r < t->n_rows; r++) to[r] = from[hash_pair(k, r) % t->n_rows];
     t->n_bins[shadow] = t->n_bins[of];
 }
 
@@ -191,6 +212,27 @@ static void grow_tree(struct booster *t)
         t->score[r] -= shrinkage * gradient[t->node[r]] / (hessian[t->node[r]] + ridge);
 }
 
+/* Whether the residuals of rows with the same value agree more than by chance, which the
+ * trees could not explain by the order of the values. The statistic is the sum of the
+ * products of all such pairs, divided by its standard deviation. */
+static bool is_coded(struct booster *t, size_t column)
+{
+    size_t n = sort_column(t, column);
+    double products = 0, variance = 0;
+    for (size_t i = 0; i < n;) {
+        double sum = 0, squares = 0;
+        for (float value = t->sorted[i].value; i < n && t->sorted[i].value == value;
+             i++) {
+            double residual = t->gradient[t->sorted[i].row];
+            products += residual * sum;
+            variance += residual * residual * squares;
+            sum += residual;
+            squares += residual * residual;
+        }
+    }
+    return products > 2.5 * sqrt(variance);
+}
+
 static void boost(struct booster *t, size_t task)
 {
     const float *y = t->y + task * t->most_rows;
@@ -198,10 +240,12 @@ static void boost(struct booster *t, size_t task)
     double mean = of->sum / (double)of->labelled;
     double deviation = sqrt(of->squares / (double)of->labelled - mean * mean);
     bool binary = of->loss == LOSS_BCE;
-    for (size_t r = 0; r < t->n_rows; r++) t->score[r] = 0;
+    if (!(of->low < of->high)) return;
+    double start = binary ? fmath_log(mean / (1 - mean)) : 0;
+    for (size_t r = 0; r < t->n_rows; r++) t->score[r] = start;
     for (size_t tree = 0; tree < TREES; tree++) {
         for (size_t r = 0; r < t->n_rows; r++) {
-            double p = binary ? 1 / (1 + exp(-t->score[r])) : t->score[r];
+            double p = binary ? fmath_sigmoid(t->score[r]) : t->score[r];
             double target = binary ? (double)y[r] : ((double)y[r] - mean) / deviation;
             bool known = !isnan(y[r]) && (binary || deviation > 0);
             t->gradient[r] = known ? p - target : 0;
@@ -209,50 +253,52 @@ static void boost(struct booster *t, size_t task)
         }
         grow_tree(t);
     }
+    for (size_t i = 0; i < t->n_columns; i++)
+        t->shapes[t->columns[i]].coded |= is_coded(t, i);
 }
 
 /* ---- the best edges ---- */
 
-/* The number with the fewest digits in (low, high], which keeps the draft readable. */
-static double between(double low, double high)
+/* The number with the fewest digits within `slack` of x, which keeps the draft readable. */
+static double shortest(double x, double slack)
 {
     char text[64];
-    double x = high;
-    for (int digits = 1; digits < 17; digits++) {
-        snprintf(text, sizeof text, "%.*g", digits, (low + high) / 2);
-        x = strtod(text, NULL);
-        if (x > low && x <= high) return x;
+    for (int digits = 1; digits < 9; digits++) {
+        snprintf(text, sizeof text, "%.*g", digits, x);
+        if (fabs(strtod(text, NULL) - x) <= slack) return strtod(text, NULL);
     }
-    return high;
+    return x;
 }
 
-/* The greatest value below the edge. */
-static double below(const struct booster *t, size_t column, float edge)
+/* Chooses the edges of about n pieces at quantiles of the splits, which are weighted by the
+ * root of their gain. A split that holds several quantiles is a step, and gets a steep piece
+ * from the bin before it. */
+static void choose_edges(struct booster *t, size_t column, size_t n)
 {
-    const float *x = t->values + column * t->most_rows;
-    double best = -INFINITY;
-    for (size_t r = 0; r < t->n_rows; r++)
-        if (x[r] < edge && (double)x[r] > best) best = (double)x[r];
-    return best;
-}
-
-static void keep_best(struct booster *t, size_t column)
-{
-    assert(column < t->n_columns);
-    struct guess_column *c = &t->g->columns[t->columns[column]];
-    while (c->n_edges < GUESS_EDGES) {
-        size_t best = 0;
-        /* Split 0 separates the missing values, which get their own id anyway. */
-        for (size_t b = 1; b + 1 < t->n_bins[column]; b++)
-            if (t->gains[column][b] > t->gains[column][best] || !best) best = b;
-        if (!best || t->gains[column][best] <= 0) break;
-        t->gains[column][best] = 0;
-        float edge = t->edges[column][best];
-        double threshold = between(below(t, column, edge), (double)edge);
-        size_t at = c->n_edges++;
-        for (; at > 0 && c->edges[at - 1] > threshold; at--)
-            c->edges[at] = c->edges[at - 1];
-        c->edges[at] = threshold;
+    const double *gains = t->gains[column];
+    const float *bins = t->edges[column];
+    size_t n_values = sort_column(t, column), n_edges = 0;
+    double total = 0, passed = 0, edges[GUESS_EDGES];
+    /* Split 0 separates the missing values, which get their own indicator. */
+    for (size_t b = 1; b + 1 < t->n_bins[column]; b++) total += sqrt(gains[b]);
+    if (!(total > 0)) return;
+    edges[n_edges++] = t->sorted[n_values / 200].value;
+    for (size_t b = 1, k = 0; b + 1 < t->n_bins[column]; b++) {
+        size_t before = k;
+        passed += sqrt(gains[b]);
+        while (k < n && ((double)k + 0.5) * total <= passed * (double)n) k++;
+        if (k > before + 1 && (double)bins[b - 1] > edges[n_edges - 1])
+            edges[n_edges++] = bins[b - 1];
+        if (k > before && (double)bins[b] > edges[n_edges - 1])
+            edges[n_edges++] = bins[b];
+    }
+    double high = t->sorted[n_values - 1 - n_values / 200].value;
+    if (high > edges[n_edges - 1]) edges[n_edges++] = high;
+    struct guess_shape *s = &t->shapes[t->columns[column]];
+    for (size_t i = 0; n_edges > 2 && i < n_edges; i++) {
+        double gap = fmin(i ? edges[i] - edges[i - 1] : HUGE_VAL,
+                          i + 1 < n_edges ? edges[i + 1] - edges[i] : HUGE_VAL);
+        s->edges[s->n_edges++] = shortest(edges[i], gap / 100);
     }
 }
 
@@ -263,19 +309,21 @@ static double gain_of(const struct booster *t, size_t column)
     return sum;
 }
 
-/* Marks the columns without signal, and keeps the best edges of the others. There are
+/* Marks the columns without signal, and gives the others pieces by their gain. There are
  * only a few shadow columns, so up to 1.5 times their best gain still counts as noise. */
 static void select_edges(struct booster *t)
 {
-    double noise = 0;
-    for (size_t i = t->n_columns; i < t->n_all; i++)
-        if (gain_of(t, i) > noise) noise = gain_of(t, i);
+    double noise = 1, wanted = 0;
+    for (size_t i = t->n_columns; i < t->n_all; i++) noise = fmax(noise, gain_of(t, i));
     for (size_t i = 0; i < t->n_columns; i++) {
-        struct guess_column *c = &t->g->columns[t->columns[i]];
-        bool weak = gain_of(t, i) <= 1.5 * noise;
-        c->weak = weak && c->kind == GUESS_NUMBER;
-        c->n_edges = 0;
-        if (!weak) keep_best(t, i);
+        t->shapes[t->columns[i]].weak = gain_of(t, i) <= 1.5 * noise;
+        if (!t->shapes[t->columns[i]].weak)
+            wanted += 1 + fmin(sqrt(gain_of(t, i) / noise), GUESS_EDGES - 2);
+    }
+    for (size_t i = 0; i < t->n_columns; i++) {
+        if (t->shapes[t->columns[i]].weak) continue;
+        double n = fmin(sqrt(gain_of(t, i) / noise), GUESS_EDGES - 2);
+        choose_edges(t, i, (size_t)round(n * fmin(1, MOST_PIECES / wanted)));
     }
 }
 
@@ -284,7 +332,8 @@ static void select_edges(struct booster *t)
 static enum status allocate(struct booster *t, struct error *err)
 {
     struct guess *g = t->g;
-    if (!ARENA_ARRAY(&t->arena, t->columns, g->n_columns + 1))
+    if (!ARENA_ARRAY(g->arena, t->shapes, g->n_columns + 1) ||
+        !ARENA_ARRAY(&t->arena, t->columns, g->n_columns + 1))
         return guess_no_memory(err);
     for (size_t i = 0; i < g->n_columns; i++)
         if (is_candidate(&g->columns[i])) t->columns[t->n_columns++] = i;
@@ -292,6 +341,7 @@ static enum status allocate(struct booster *t, struct error *err)
     size_t m = t->n_columns + SHADOWS, n = MOST_CELLS / m;
     t->n_all = m;
     t->most_rows = n < MOST_ROWS ? n : MOST_ROWS;
+    t->stride = (uint64_t)fmax(1, round((double)g->rows_seen / (double)t->most_rows));
     ARENA_ARRAY(&t->arena, t->values, t->n_columns * t->most_rows);
     ARENA_ARRAY(&t->arena, t->bins, m * t->most_rows);
     ARENA_ARRAY(&t->arena, t->y, g->n_tasks * t->most_rows);
@@ -307,18 +357,20 @@ static enum status allocate(struct booster *t, struct error *err)
     return arena_status(&t->arena, "boosted trees", err);
 }
 
-enum status guess_bin_edges(struct guess *g, struct error *err)
+enum status guess_bin_edges(struct guess *g, const struct guess_shape **shapes,
+                            struct error *err)
 {
     struct booster t = {.g = g};
     enum status st = allocate(&t, err);
     if (st == ST_OK && t.n_columns)
-        st = guess_label_values(g, t.most_rows, add_row, &t, err);
+        st = guess_label_values(g, g->rows_seen, add_row, &t, err);
     if (st == ST_OK && t.n_columns && t.n_rows) {
-        for (size_t i = 0; i < t.n_columns; i++) find_edges(&t, i, t.sorted);
+        for (size_t i = 0; i < t.n_columns; i++) find_bins(&t, i);
         for (size_t k = 0; k < SHADOWS; k++) add_shadow(&t, k);
         for (size_t k = 0; k < g->n_tasks; k++) boost(&t, k);
         select_edges(&t);
     }
     arena_close(&t.arena);
+    *shapes = t.shapes;
     return st;
 }

@@ -1,332 +1,340 @@
-/* A greedy search: each step changes one aspect of the best plan so far, and keeps the
+/* A greedy search: each step changes one aspect of the best recipe so far, and keeps the
  * change if the held-out score improves. */
 #include "cli/init/tune/guess_search.h"
 
-#include <assert.h>
 #include <math.h>
-#include <string.h>
+#include <stdlib.h>
 
 #include "cli/init/guess_impl.h"
 #include "cli/init/tune/guess_trial_runner.h"
-#include "common/base/clock.h"
 #include "common/base/log.h"
 
-/* A trial samples about TRIAL_ROWS rows. With fewer than LEAST_ROWS, scores are noise. */
-enum { TRIAL_ROWS = 30000, LEAST_ROWS = 300 };
+/* With fewer rows, scores are noise, and so are the edges of pieces. */
+enum { LEAST_ROWS = 300, ROWS_FOR_EDGES = 1000 };
 /* Smaller data are cross-validated, because one small validation set is too noisy. */
 enum { ROWS_FOR_VALID = 20000 };
-/* Bin edges that are fitted on fewer rows are noise. */
-enum { ROWS_FOR_EDGES = 1000 };
-/* The length of a run whose learning rate decays to 0. */
-enum { UPDATES = 1800 };
-/* The user is waiting: no trial starts after this much processor time or wall-clock time. */
-static const double cpu_limit = 30, clock_limit = 60;
+/* The work of all trials, in multiply-adds of forward passes. It takes about 40 seconds on
+ * one core. The rows are sampled so that it pays for at least LEAST_TRIALS. */
+static const double budget = 4e11;
+enum { LEAST_TRIALS = 7 };
+
+/* ---- recipes ---- */
+
+/* Choices that do not depend on the number of rows, so that they carry over from a sample. */
+struct recipe {
+    bool screened, pieces, trend, wide;
+    enum guess_amounts amounts;
+    double length; /* multiplies the usual number of epochs */
+    double memory; /* the epochs in which weight decay shrinks a weight by the factor e */
+    double dropout;
+};
+
+static bool has_rare_ids(const struct guess *g)
+{
+    for (size_t i = 0; i < g->n_columns; i++)
+        if (guess_has_rare_ids(g, &g->columns[i])) return true;
+    return false;
+}
+
+/* Weight decay limits the size of the outputs, and regression labels are not rescaled. */
+static bool has_large_labels(const struct guess *g)
+{
+    for (size_t k = 0; k < g->n_tasks; k++)
+        if (g->tasks[k].loss == LOSS_MSE && g->tasks[k].high - g->tasks[k].low > 100)
+            return true;
+    return false;
+}
+
+/* Sets g->plan for training on so many rows: AdamW with a cosine schedule. Its weight decay
+ * keeps the network from growing overconfident, so it can train to the end of the schedule. */
+static void apply(struct guess *g, const struct recipe *r, double rows)
+{
+    struct guess_plan *p = &g->plan;
+    p->screened = r->screened;
+    p->pieces = r->pieces;
+    p->trend = r->trend;
+    p->amounts = r->amounts;
+    p->dropout = r->dropout;
+    if (p->expert)
+        p->expert = r->wide ? "128" : "64";
+    else
+        p->bottom = r->wide ? "256, 128" : "128, 64";
+    p->batch_size = 32;
+    while (p->batch_size < 1024 && 3.0 * (double)(p->batch_size * p->batch_size) < rows)
+        p->batch_size *= 2;
+    double epochs = fmax(1, floor(r->length * fmin(25, 2800 / sqrt(rows))));
+    double rate = rows < 5e5 ? 0.01 : 0.003;
+    double decay = fmin((double)p->batch_size / (rate * rows), 3) / r->memory;
+    p->epochs = guess_print(g, "%.0f", epochs);
+    p->optimizer =
+        has_large_labels(g)
+            ? guess_print(g, "adam: {lr: %g}", rate)
+            : guess_print(g, "adam: {lr: %g, weight_decay: %.2g}", rate, decay);
+    p->table_optimizer = "adagrad: {lr: 0.1}";
+    p->schedule = "cosine: {}";
+    p->reset = epochs > 1;
+    p->dim = has_rare_ids(g) && g->rows >= 5e4 ? 16 : 8;
+}
+
+/* The work of training g->plan on so many rows. Reading a value costs about as much as 300
+ * multiply-adds, and an update as much as 32 more examples. */
+static double work_of(const struct guess *g, double rows)
+{
+    const struct guess_plan *p = &g->plan;
+    double inputs = 0, values = 0;
+    for (size_t i = 0; i < g->n_columns; i++) {
+        const struct guess_column *c = &g->columns[i];
+        const struct guess_shape *s = &g->shapes[i];
+        bool dense = (c->kind == GUESS_NUMBER || c->unsure) && !(p->screened && s->weak);
+        double numbers =
+            fmax((double)c->width, p->pieces ? fmax((double)s->n_edges, 1) : 1);
+        inputs += dense * numbers + guess_is_embedded(g, c) * (double)p->dim;
+        values += dense * numbers + guess_is_embedded(g, c) * 2 * fmax(c->per_row, 1);
+    }
+    double width = strtod(p->expert ? p->expert : p->bottom, NULL);
+    double products =
+        p->expert ? width * (inputs * (double)p->experts + 64 * (double)g->n_tasks)
+                  : width * (inputs + width / 2);
+    double example = products * (1 + 32 / (double)p->batch_size) + 300 * values + 3000;
+    return strtod(p->epochs, NULL) * rows * example;
+}
+
+/* ---- trials ---- */
 
 struct search {
     struct guess *g;
     struct trial_runner *runner;
-    double rows;               /* training rows of one trial */
-    double began, used_before; /* wall-clock and processor seconds at the start */
-    double first, best;        /* scores, higher is better; NaN until a trial succeeds */
-    size_t epoch;              /* the best epoch of the best trial */
-    size_t n_tried;
+    struct trial_fold folds[TRIAL_FOLDS];
+    size_t n_folds, n_tried;
+    double sampled, rows; /* rows of the sample, and training rows of a fold */
+    double spent;         /* of the budget */
+    struct recipe best;
+    struct trial_result result; /* of best; NaN until a trial succeeds */
+    bool improved;              /* by the latest attempt */
 };
 
-/* ---- the sample ---- */
-
-static double sampled_rows(const struct guess *g)
+/* AUC alone would not notice overconfidence. */
+static double score_of(struct trial_result r)
 {
-    return g->rows < TRIAL_ROWS * 1.5 ? g->rows : TRIAL_ROWS;
+    return r.auc - r.loss;
 }
 
-/* The row filter of the trials. Small data are not sampled. */
-static const char *sample_filter(struct guess *g)
-{
-    const char *where = g->data.train.where.text, *hash = guess_row_hash(g);
-    double share = g->rows / TRIAL_ROWS;
-    if (share < 1.5 || !hash) return where;
-    const char *part = guess_print(g, "%s %% %.0f == 1", hash, ceil(share));
-    return where ? guess_print(g, "(%s) and (%s)", where, part) : part;
-}
-
-/* ---- the variants ---- */
-
-/* The improvement that a variant must reach. On small data a small gain is noise. */
-static double least_gain(const struct guess *g)
-{
-    return g->rows < 2000 ? 1 / g->rows : 0.0005;
-}
-
-static double seconds_left(const struct search *t)
-{
-    if (clock_seconds() - t->began > clock_limit) return 0;
-    return cpu_limit - (trial_runner_seconds() - t->used_before);
-}
-
-/* Trains the plan, and makes it g->plan if it beats the best score so far. */
-static enum status attempt(struct search *t, const struct guess_plan *plan,
+/* Trains the recipe if the budget allows it, and keeps it if it is the best so far. */
+static enum status attempt(struct search *t, const struct recipe *r, const char *what,
                            struct error *err)
 {
     struct guess *g = t->g;
-    const struct guess_plan before = g->plan;
-    struct trial_result o;
-    double left = seconds_left(t);
-    if (left < 1) return ST_OK;
-    g->plan = *plan;
-    if (plan->updates) TRY(guess_plan_updates(g, t->rows, err));
-    TRY(trial_runner_train(t->runner, left, &o, err));
-    double score = plan->updates ? o.last : o.best;
-    log_line(LOG_DEBUG, "init",
-             "trial with %s%s%zu quantile buckets, layers [%s], %s, %zu decay steps, "
-             "dropout %g: score %.5f, best epoch %zu of %s",
-             plan->no_numbers ? "bucketized numbers only, " : "",
-             plan->tree_buckets ? "tree buckets, " : "", plan->buckets,
-             plan->expert ? plan->expert : plan->bottom, plan->optimizer, plan->updates,
-             plan->dropout, score, o.epoch, g->plan.epochs);
-    t->n_tried++;
-    if (isnan(t->first)) t->first = score;
-    if (isnan(score) || (!isnan(t->best) && score <= t->best + least_gain(g))) {
-        g->plan = before;
+    apply(g, r, t->rows);
+    double reading = g->rows * (double)g->n_columns * 300;
+    double work = (double)t->n_folds * (work_of(g, t->rows) + reading);
+    t->improved = false;
+    if (t->n_tried && t->spent + work > budget) return ST_OK;
+    struct trial_result result;
+    TRY(trial_runner_train(t->runner, t->folds, t->n_folds, &result, err));
+    t->spent += work;
+    /* A small gain on few rows is noise. */
+    double gain = score_of(result) - score_of(t->result);
+    t->improved =
+        t->n_tried++ ? gain > fmax(0.0005, 2 / t->sampled) : !isnan(result.loss);
+    if (isnan(result.loss))
+        log_line(LOG_INFO, "init", "trial %zu, %s: failed", t->n_tried, what);
+    else
+        log_line(LOG_INFO, "init", "trial %zu, %s: AUC %.4f, relative loss %.4f%s",
+                 t->n_tried, what, result.auc, result.loss,
+                 t->improved ? " (best so far)" : "");
+    if (t->improved) {
+        t->best = *r;
+        t->result = result;
+    }
+    return ST_OK;
+}
+
+/* What the trees found in all columns together. */
+struct findings {
+    bool weak, strong, pieces, amounts;
+};
+
+static struct findings findings_of(const struct guess *g,
+                                   const struct guess_shape *shapes)
+{
+    struct findings f = {false, false, false, false};
+    struct guess by_shape = *g;
+    by_shape.plan.amounts = AMOUNTS_BY_SHAPE;
+    by_shape.shapes = shapes;
+    for (size_t i = 0; i < g->n_columns; i++) {
+        const struct guess_column *c = &g->columns[i];
+        bool embedded = guess_is_embedded(&by_shape, c);
+        f.weak |= shapes[i].weak;
+        f.strong |=
+            embedded || ((c->kind == GUESS_NUMBER || c->unsure) && !shapes[i].weak);
+        f.pieces |= shapes[i].n_edges > 0;
+        f.amounts |= c->kind == GUESS_ID && !embedded;
+    }
+    return f;
+}
+
+static enum status try_features(struct search *t, struct error *err)
+{
+    const struct findings f = findings_of(t->g, t->g->shapes);
+    struct recipe r = t->best;
+    r.screened = false;
+    if (t->best.screened) TRY(attempt(t, &r, "with all numeric columns", err));
+    r = t->best;
+    r.trend = true;
+    if (t->g->when) TRY(attempt(t, &r, "with the period of the row", err));
+    r = t->best;
+    r.amounts = AMOUNTS_AS_BOTH;
+    if (f.amounts) TRY(attempt(t, &r, "with all integer columns as ids too", err));
+    r = t->best;
+    r.pieces = false;
+    if (t->best.pieces && f.pieces)
+        TRY(attempt(t, &r, "without piecewise-linear encoding", err));
+    return ST_OK;
+}
+
+/* Halves the epochs while that helps. If it never does, doubles them. */
+static enum status try_lengths(struct search *t, struct error *err)
+{
+    struct recipe r = t->best;
+    apply(t->g, &r, t->rows);
+    for (t->improved = true; t->improved && strtod(t->g->plan.epochs, NULL) > 1;) {
+        r.length /= 2;
+        TRY(attempt(t, &r, "half the epochs", err));
+    }
+    if (t->best.length < 1) return ST_OK;
+    r.length = 2;
+    return attempt(t, &r, "twice the epochs", err);
+}
+
+static enum status try_networks(struct search *t, struct error *err)
+{
+    struct recipe r = t->best;
+    r.memory /= 2;
+    r.dropout = 0.05;
+    TRY(attempt(t, &r, "more weight decay and less dropout", err));
+    r.memory *= 6;
+    r.dropout = 0.3;
+    if (!t->improved) TRY(attempt(t, &r, "less weight decay and more dropout", err));
+    r = t->best;
+    r.wide = true;
+    return t->best.wide ? ST_OK : attempt(t, &r, "wider layers", err);
+}
+
+/* ---- the rows of the trials ---- */
+
+static const char *both(struct guess *g, const char *a, const char *b)
+{
+    return a ? guess_print(g, "(%s) and (%s)", a, b) : b;
+}
+
+/* Makes t->g a draft for trials: on a sample of the rows, and scored on validation rows. */
+static enum status prepare_trials(struct search *t, struct error *err)
+{
+    /* A prime, so that the sample is independent of the evaluation rows and the folds. */
+    enum { SAMPLE_PARTS = 1009 };
+    struct guess *g = t->g;
+    const char *hash = guess_row_hash(g), *where = g->data.train.where.text;
+    size_t parts = SAMPLE_PARTS;
+    for (;; parts = parts * 3 / 4) {
+        t->sampled = g->rows * (double)parts / SAMPLE_PARTS;
+        t->rows = 0.8 * t->sampled;
+        apply(g, &t->best, t->rows);
+        if (!hash || parts < 4 || LEAST_TRIALS * work_of(g, t->rows) <= budget) break;
+    }
+    if (parts < SAMPLE_PARTS)
+        where =
+            both(g, where, guess_print(g, "%s %% %d < %zu", hash, SAMPLE_PARTS, parts));
+    bool folds = hash && !g->valid_where && g->rows < ROWS_FOR_VALID &&
+                 2 * LEAST_TRIALS * work_of(g, t->rows) <= budget;
+    t->n_folds = folds ? TRIAL_FOLDS : 1;
+    if (folds) t->rows = t->sampled * (TRIAL_FOLDS - 1) / TRIAL_FOLDS;
+    for (size_t i = 0; i < t->n_folds; i++) {
+        struct trial_fold *fold = &t->folds[i];
+        *fold = (struct trial_fold){g->valid_where, g->shapes};
+        if (!folds) break;
+        /* Shapes that have seen the validation rows of small data look better than they are. */
+        fold->valid_where = guess_print(g, "%s %% %d == %zu", hash, TRIAL_FOLDS, i);
+        g->data.train.where.text =
+            both(g, where, guess_print(g, "not %s", fold->valid_where));
+        TRY(guess_bin_edges(g, &fold->shapes, err));
+        t->best.screened &= findings_of(g, fold->shapes).strong;
+    }
+    g->data.train.where.text = where;
+    g->data.eval.files.n = 0;
+    g->valid_fraction = 0.2;
+    return ST_OK;
+}
+
+/* The steps are ordered by their usual gain, because the budget may end before the last. */
+static enum status run_trials(struct search *t, struct error *err)
+{
+    TRY(prepare_trials(t, err));
+    log_line(LOG_INFO, "init",
+             "tuning the model with trial runs on %.0f rows; --quick skips them",
+             t->sampled);
+    TRY(attempt(t, &t->best, "the usual settings", err));
+    if (!t->improved) return ST_OK;
+    TRY(try_features(t, err));
+    TRY(try_lengths(t, err));
+    return try_networks(t, err);
+}
+
+/* Replaces *recipe by the best one and sets g->trial_note, if some trial succeeds. */
+static enum status search_recipe(struct guess *g, struct recipe *recipe,
+                                 struct error *err)
+{
+    struct guess trial = *g;
+    const struct findings f = findings_of(g, g->shapes);
+    struct search t = {
+        .g = &trial, .best = *recipe, .result = {(double)NAN, (double)NAN}};
+    t.best.screened = f.weak && f.strong;
+    t.best.amounts = AMOUNTS_BY_SHAPE;
+    struct error why = {.text = "the first one failed"};
+    if (trial_runner_open(&trial, &t.runner, &why) == ST_OK) {
+        enum status st = run_trials(&t, err);
+        trial_runner_close(t.runner);
+        TRY(st);
+    }
+    if (isnan(t.result.loss)) {
+        log_line(LOG_WARN, "init",
+                 "skipping the trial runs, so rules choose the settings: %s", why.text);
         return ST_OK;
     }
-    t->best = score;
-    t->epoch = o.epoch;
-    return ST_OK;
-}
-
-/* Counts the numeric columns, or only those without signal. */
-static size_t count_numbers(const struct guess *g, bool weak)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < g->n_columns; i++) {
-        const struct guess_column *c = &g->columns[i];
-        n += c->kind == GUESS_NUMBER && c->width == 1 && (c->weak || !weak);
-    }
-    return n;
-}
-
-static size_t count_ids(const struct guess *g, bool unsure)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < g->n_columns; i++) {
-        const struct guess_column *c = &g->columns[i];
-        n += (c->kind == GUESS_ID || c->kind == GUESS_LIST) && (c->unsure || !unsure);
-    }
-    return n;
-}
-
-static struct guess_plan with_size(const struct guess_plan *p, const char *bottom,
-                                   const char *expert, double dropout)
-{
-    struct guess_plan out = *p;
-    if (p->expert)
-        out.expert = expert;
-    else
-        out.bottom = bottom;
-    out.dropout = dropout;
-    return out;
-}
-
-/* A small network with a decaying learning rate and no buckets. It trains quickly, so it
- * is the starting point for comparing features. */
-static struct guess_plan baseline(const struct guess_plan *p)
-{
-    struct guess_plan out = with_size(p, "64, 32", "32", 0.1);
-    out.updates = UPDATES;
-    out.optimizer = out.table_optimizer = "adam: {lr: 0.002}";
-    out.buckets = 0;
-    return out;
-}
-
-/* Tries a larger network, and then the current one with bucketized numbers only. */
-static enum status try_wide_or_bucketized(struct search *t, struct error *err)
-{
-    struct guess *g = t->g;
-    const struct guess_plan before = g->plan;
-    struct guess_plan p = with_size(&before, "256, 128", "128", 0.4);
-    TRY(attempt(t, &p, err));
-    if (!count_numbers(g, false) || g->sparse || g->rows < ROWS_FOR_EDGES) return ST_OK;
-    p = before;
-    p.buckets = 0;
-    p.tree_buckets = p.no_numbers = true;
-    return attempt(t, &p, err);
-}
-
-/* Tries buckets in addition to the numbers: with edges from trees, and with quantiles. */
-static enum status try_extra_buckets(struct search *t, size_t buckets, struct error *err)
-{
-    struct guess *g = t->g;
-    struct guess_plan p = g->plan;
-    if (!count_numbers(g, false) || g->sparse) return ST_OK;
-    p.buckets = 0;
-    p.tree_buckets = true;
-    p.no_numbers = false;
-    if (g->rows >= ROWS_FOR_EDGES) TRY(attempt(t, &p, err));
-    p.tree_buckets = false;
-    p.buckets = g->plan.buckets ? 0 : buckets;
-    return attempt(t, &p, err);
-}
-
-/* Toggles the numeric columns in which trees found no signal. */
-static enum status try_screening(struct search *t, struct error *err)
-{
-    size_t weak = count_numbers(t->g, true);
-    if (!weak || weak == count_numbers(t->g, false)) return ST_OK;
-    struct guess_plan p = t->g->plan;
-    p.screened = !p.screened;
-    return attempt(t, &p, err);
-}
-
-/* Tries ambiguous integer columns as ids only, and as numbers only. */
-static enum status try_amounts(struct search *t, struct error *err)
-{
-    for (size_t i = 0; count_ids(t->g, true) && i < 2; i++) {
-        struct guess_plan p = t->g->plan;
-        p.amounts = i ? AMOUNTS_AS_NUMBERS : AMOUNTS_AS_IDS;
-        TRY(attempt(t, &p, err));
-    }
-    return ST_OK;
-}
-
-static enum status try_sizes(struct search *t, struct error *err)
-{
-    const struct guess_plan before = t->g->plan;
-    struct guess_plan p = with_size(&before, "256, 128", "128", 0.2);
-    if (before.dropout != p.dropout) TRY(attempt(t, &p, err));
-    if (before.dropout == 0.4) return ST_OK;
-    p.dropout = 0.4;
-    return attempt(t, &p, err);
-}
-
-/* Tries twice as many updates, and half as many if that does not help. */
-static enum status try_updates(struct search *t, struct error *err)
-{
-    struct guess_plan p = t->g->plan;
-    size_t before = p.updates;
-    if (!before) return ST_OK;
-    p.updates = 2 * before;
-    TRY(attempt(t, &p, err));
-    if (t->g->plan.updates != before) return ST_OK;
-    p.updates = before / 2;
-    return attempt(t, &p, err);
-}
-
-/* The steps are ordered by their usual gain, because time may run out before the last. */
-static enum status try_all(struct search *t, struct error *err)
-{
-    const struct guess_plan defaults = t->g->plan;
-    struct guess_plan p = baseline(&defaults);
-    /* Many columns without signal would use up the time budget, so start without them. */
-    size_t weak = count_numbers(t->g, true), numbers = count_numbers(t->g, false);
-    p.screened = 2 * weak > numbers && weak < numbers;
-    TRY(attempt(t, &p, err));
-    if (count_ids(t->g, false) || isnan(t->best)) TRY(attempt(t, &defaults, err));
-    if (isnan(t->best)) return ST_OK;
-    if (!t->g->plan.updates) {
-        p = defaults;
-        p.updates = UPDATES;
-        p.optimizer = p.table_optimizer = "adam: {lr: 0.002}";
-        TRY(attempt(t, &p, err));
-    }
-    TRY(try_screening(t, err));
-    TRY(try_wide_or_bucketized(t, err));
-    TRY(try_extra_buckets(t, defaults.buckets, err));
-    TRY(try_sizes(t, err));
-    TRY(try_amounts(t, err));
-    return try_updates(t, err);
-}
-
-/* ---- the search ---- */
-
-/* Adapts the draft to trials: a sample of the rows, scored on validation rows only. */
-static void prepare_trials(struct guess *g, bool folds)
-{
-    g->data.train.where.text = sample_filter(g);
-    g->data.eval.files.n = 0;
-    if (!g->valid_where && !folds) g->valid_fraction = 0.2;
-    g->plan.early_stop = true;
-    g->plan.epochs = g->rows < ROWS_FOR_VALID ? "30" : "12";
-    g->split_note = NULL;
-}
-
-static void describe_result(struct guess *g, const struct search *t)
-{
+    *recipe = t.best;
     g->trial_note =
         guess_print(g,
-                    "Best of %zu trial runs on %.0f rows: held-out %s %.4f (first trial: "
-                    "%.4f). The trials chose the layer sizes, the learning rates and how "
-                    "numeric columns are bucketized.",
-                    t->n_tried, sampled_rows(g), t->best > 0 ? "AUC" : "error",
-                    fabs(t->best), fabs(t->first));
-}
-
-/* If the trials saw all rows, they have fixed the training length, and the draft trains
- * on all rows without validation. After trials on a sample, early stopping must find the
- * length. */
-static enum status set_training_length(struct guess *g, const struct search *t,
-                                       size_t batch_size, struct error *err)
-{
-    assert(!isnan(t->best));
-    bool sampled = g->rows >= TRIAL_ROWS * 1.5;
-    if (g->plan.updates && !sampled) {
-        TRY(guess_plan_updates(g, g->rows, err));
-    } else if (g->rows < ROWS_FOR_VALID && g->whole && !g->valid_where) {
-        g->plan.epochs = guess_print(g, "%zu", t->epoch);
-        g->plan.early_stop = false;
-    } else {
-        g->plan.schedule = NULL;
-        g->plan.batch_size = batch_size;
-        return ST_OK;
-    }
-    g->valid_fraction = 0;
-    g->valid_where = NULL;
+                    "Best of %zu trial runs on %.0f rows: held-out AUC %.2f. The trials "
+                    "chose the features, the layer sizes, the regularisation and the "
+                    "number of epochs.",
+                    t.n_tried, t.sampled, t.result.auc);
     return ST_OK;
 }
 
-static enum status search_plan(struct search *t, const char *hash, struct error *err)
+enum status guess_tune(struct guess *g, bool search, struct error *err)
 {
-    struct guess *g = t->g, saved = *g;
-    prepare_trials(g, hash != NULL);
-    t->rows = sampled_rows(g) * (hash ? 2 / 3.0 : 0.8);
-    enum status st = guess_bin_edges(g, err);
-    if (st == ST_OK) st = try_all(t, err);
-    if (st == ST_OK && hash)
-        st = guess_bin_edges(g, err); /* The folds have overwritten the edges. */
-    struct guess_plan plan = g->plan;
-    *g = saved;
-    TRY(st);
-    if (isnan(t->best)) {
-        log_line(LOG_WARN, "init",
-                 "no trial run produced a score, so the draft uses default layer sizes "
-                 "and learning rates");
-        return ST_OK;
+    struct recipe recipe = {.pieces = g->rows >= ROWS_FOR_EDGES && !g->sparse,
+                            .wide = g->rows >= 5e5,
+                            .amounts = AMOUNTS_AS_BOTH,
+                            .length = 1,
+                            .memory = 3,
+                            .dropout = g->rows >= 3e6 ? 0 : 0.2};
+    TRY(guess_bin_edges(g, &g->shapes, err));
+    if (search && g->rows >= LEAST_ROWS && guess_is_small(g))
+        TRY(search_recipe(g, &recipe, err));
+    apply(g, &recipe, g->rows);
+    size_t epochs = strtoul(g->plan.epochs, NULL, 10);
+    if (g->trial_note) {
+        double members = fmin(4, floor(budget / 3 / work_of(g, g->rows)));
+        g->plan.members = members > 1 ? (size_t)members : 0;
     }
-    g->plan = plan;
-    g->plan.early_stop = saved.plan.early_stop;
-    g->plan.epochs = saved.plan.epochs;
-    describe_result(g, t);
-    return set_training_length(g, t, saved.plan.batch_size, err);
-}
-
-enum status guess_search(struct guess *g, struct error *err)
-{
-    if (g->rows < LEAST_ROWS || !guess_is_small(g)) return ST_OK;
-    struct search t = {.g = g,
-                       .began = clock_seconds(),
-                       .used_before = trial_runner_seconds(),
-                       .first = (double)NAN,
-                       .best = (double)NAN};
-    bool folds = !g->valid_where && g->rows < ROWS_FOR_VALID;
-    const char *hash = folds ? guess_row_hash(g) : NULL;
-    struct error why;
-    if (trial_runner_open(g, hash, &t.runner, &why) != ST_OK) {
-        log_line(LOG_WARN, "init",
-                 "skipping the trial runs, so the draft uses default layer sizes and "
-                 "learning rates: %s",
-                 why.text);
-        return ST_OK;
+    /* Early stopping guards a length that no trial has checked. Otherwise all rows train,
+     * unless the validation rows are the only source of metrics. */
+    bool guard = !g->trial_note && epochs > 1;
+    if (guard && (g->valid_where || g->valid_fraction > 0))
+        g->plan.patience = 2 + epochs / 4;
+    if (!guard && g->data.eval.files.n) {
+        g->valid_fraction = 0;
+        g->valid_where = NULL;
     }
-    enum status st = search_plan(&t, hash, err);
-    trial_runner_close(t.runner);
-    return guess_status(g, st, err);
+    return guess_status(g, ST_OK, err);
 }

@@ -1,8 +1,6 @@
-/* Trials run as children so that one that fails or overruns can be killed without harming
- * init. */
+/* Trials run as children, so that one that fails cannot harm init. */
 #include "cli/init/tune/guess_trial_runner.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <jansson.h>
 #include <math.h>
@@ -10,84 +8,81 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "cli/init/guess_impl.h"
-#include "common/base/clock.h"
 #include "common/base/os/child.h"
 #include "common/base/os/file.h"
+#include "common/math/fmath.h"
 #include "common/store/run_log.h"
 #include "data/raw/convert/raw_convert.h"
 
 enum { PATH = 4096 };
-/* On a busy machine, a run may take this many times its processor time limit. */
-enum { PATIENCE = 4 };
+
+static const int stop_signals[] = {SIGINT, SIGTERM, SIGHUP};
+enum { N_SIGNALS = sizeof stop_signals / sizeof *stop_signals };
+/* The signal that has arrived, or 0. It is caught and not blocked, because the threads of the
+ * BLAS library exist already and do not share this thread's mask. */
+static volatile sig_atomic_t stopped;
 
 struct trial_runner {
     struct guess *g;
     char dir[PATH];
-    sigset_t before; /* the signal mask to restore */
+    struct sigaction before[N_SIGNALS];
     size_t n_runs;
-    bool stopped;      /* SIGINT or SIGTERM is pending */
-    const char *hash;  /* NULL without cross-validation */
     const char *input; /* the saved copy of streamed rows, or NULL */
 };
 
 /* ---- a child ---- */
 
-/* Kills the child after so many seconds, or when this process gets a signal. Returns whether
- * the training finished. */
-static bool wait_for(struct trial_runner *r, pid_t pid, double seconds)
+/* Kills the child when this process gets a signal. Returns whether the training finished. */
+static bool wait_for(pid_t pid)
 {
     const struct timespec pause = {0, 5000000};
-    const double start = clock_seconds();
     struct child_exit end;
     while (!child_poll(pid, &end)) {
-        sigset_t pending;
-        sigpending(&pending);
-        r->stopped |= sigismember(&pending, SIGINT) || sigismember(&pending, SIGTERM);
-        if (r->stopped || clock_seconds() - start > seconds) {
-            kill(pid, SIGKILL);
-            return child_wait(pid).code == 0;
-        }
+        if (stopped) kill(pid, SIGKILL);
         nanosleep(&pause, NULL);
     }
     return end.code == 0;
 }
 
-/* ---- its scores ---- */
+/* ---- its score ---- */
 
-/* One line of metrics.jsonl, which may tell of the rows kept apart. */
 struct score_reader {
-    size_t n_tasks, epoch;
+    const struct guess *g;
     struct trial_result result;
 };
 
-/* A trial validates once an epoch. */
+static double metric(const json_t *metrics, const char *name, double otherwise)
+{
+    const json_t *value = json_object_get(metrics, name);
+    return json_is_number(value) ? json_number_value(value) : otherwise;
+}
+
+/* The loss of always predicting the mean label. */
+static double plain_loss(const struct guess_task *t)
+{
+    double mean = t->sum / (double)t->labelled;
+    if (t->loss != LOSS_BCE) return sqrt(t->squares / (double)t->labelled - mean * mean);
+    return -mean * fmath_log(mean) - (1 - mean) * fmath_log(1 - mean);
+}
+
+/* Reads one line of metrics.jsonl. The last validation counts. */
 static void read_line(void *arg, const struct run_log_line *line)
 {
     struct score_reader *s = arg;
-    struct trial_result *o = &s->result;
     if (strcmp(line->kind, "valid") != 0) return;
-    const char *task;
-    json_t *metrics;
-    double sum = 0;
-    size_t n = 0;
-    json_object_foreach(json_object_get(line->json, "tasks"), task, metrics)
-    {
-        json_t *auc = json_object_get(metrics, "auc");
-        json_t *rmse = json_object_get(metrics, "rmse");
-        if (!auc && !rmse) continue;
-        sum += auc ? json_number_value(auc) : -json_number_value(rmse);
-        n++;
-    }
-    s->epoch++;
-    o->last = n >= s->n_tasks ? sum / (double)n : (double)NAN;
-    if (!isnan(o->last) && (isnan(o->best) || o->last > o->best)) {
-        o->best = o->last;
-        o->epoch = s->epoch;
+    s->result = (struct trial_result){0, 0};
+    for (size_t k = 0; k < s->g->n_tasks; k++) {
+        const struct guess_task *t = &s->g->tasks[k];
+        const json_t *metrics =
+            json_object_get(json_object_get(line->json, "tasks"), t->name);
+        double plain = plain_loss(t), n = (double)s->g->n_tasks;
+        double loss = metric(metrics, t->loss == LOSS_BCE ? "logloss" : "rmse", plain);
+        s->result.auc += metric(metrics, t->loss == LOSS_BCE ? "auc" : "xauc", 0.5) / n;
+        s->result.loss += (plain > 0 ? loss / plain : 1) / n;
     }
 }
 
@@ -98,70 +93,52 @@ struct fold_run {
     pid_t pid;       /* 0 if no child was started */
 };
 
-/* Fits the bin edges on the fold's training rows only. Edges that have seen the validation
- * rows would look better than they are. */
-static enum status fit_fold_edges(struct guess *g, struct error *err)
+/* Writes the draft with the validation rows and the shapes of one fold. */
+static enum status write_config(struct trial_runner *r, const struct trial_fold *fold,
+                                const char *path, struct error *err)
 {
-    const char *all = g->data.train.where.text;
-    if (!g->plan.tree_buckets && !g->plan.screened) return ST_OK;
-    g->data.train.where.text =
-        all ? guess_print(g, "(%s) and not (%s)", all, g->valid_where)
-            : guess_print(g, "not (%s)", g->valid_where);
-    enum status st = guess_bin_edges(g, err);
-    g->data.train.where.text = all;
-    return st;
-}
-
-/* Writes the draft with the rows of one fold as its validation rows. */
-static enum status write_config(struct trial_runner *r, size_t fold, const char *path,
-                                struct error *err)
-{
-    struct guess *g = r->g;
-    if (r->hash) {
-        g->valid_where = guess_print(g, "%s %% %d == %zu", r->hash, TRIAL_FOLDS, fold);
-        TRY(fit_fold_edges(g, err));
-    }
+    struct guess trial = *r->g;
     char *text = NULL;
-    const struct list_cfg command = g->data.train.command;
-    if (r->input) g->data.train.command = (struct list_cfg){0};
-    enum status st = guess_yaml(g, &text, err);
-    g->data.train.command = command;
+    trial.valid_where = fold->valid_where;
+    trial.shapes = fold->shapes;
+    if (r->input) trial.data.train.command = (struct list_cfg){0};
+    enum status st = guess_yaml(&trial, &text, err);
     if (st == ST_OK) st = file_write_atomic(path, text, strlen(text), err);
     mem_free(text);
     return st;
 }
 
-static enum status start(struct trial_runner *r, size_t fold, double seconds,
-                         struct fold_run *run, struct error *err)
+static enum status start(struct trial_runner *r, const struct trial_fold *fold,
+                         size_t index, struct fold_run *run, struct error *err)
 {
     struct guess *g = r->g;
     const char *dir = guess_print(g, "%s/%zu", r->dir, r->n_runs++);
     const char *config = guess_print(g, "%s.yaml", dir);
-    const char *cache = guess_print(g, "data.cache=%s/cache%zu", r->dir, fold);
+    const char *cache = guess_print(g, "--set=data.cache=%s/cache%zu", r->dir, index);
+    const char *once = guess_print(g, "--set=train.eval_every=%s epochs", g->plan.epochs);
     TRY(guess_status(g, ST_OK, err));
     run->dir = dir;
     TRY(write_config(r, fold, config, err));
-    /* Folds run in parallel, so each gets one thread. Otherwise the list ends early. */
+    /* With fixed lanes, the result does not depend on the number of processors. */
     const char *argv[] = {"mtps",
                           "train",
                           "-q",
                           "-c",
                           config,
                           "--run-dir",
-                          run->dir,
-                          "--set",
+                          dir,
                           cache,
-                          r->hash ? "--set" : NULL,
-                          "cluster.threads=1",
+                          once,
+                          "--set=cluster.threads=1",
+                          "--set=train.lanes=1",
+                          "--set=data.bad_rows.max=100%",
                           NULL};
     const struct child_spec spec = {.argv = argv,
                                     .program = CHILD_SELF,
                                     .in = {.path = r->input ? r->input : "/dev/null"},
                                     .out = {.path = "/dev/null"},
                                     .errors = {.fd = STDOUT_FILENO},
-                                    .death_signal = SIGTERM,
-                                    .cpu_seconds = (unsigned)seconds + 1,
-                                    .mask = &r->before};
+                                    .death_signal = SIGTERM};
     struct error why;
     if (child_start(&spec, &run->pid, &why) == ST_OK) return ST_OK;
     /* Without /proc there are no trials, but the draft is still useful. */
@@ -169,41 +146,26 @@ static enum status start(struct trial_runner *r, size_t fold, double seconds,
     return error_set(err, ST_INTERNAL, "cannot start a trial run: %s", strerror(errno));
 }
 
-double trial_runner_seconds(void)
+enum status trial_runner_train(struct trial_runner *r, const struct trial_fold *folds,
+                               size_t n, struct trial_result *out, struct error *err)
 {
-    struct rusage used;
-    getrusage(RUSAGE_CHILDREN, &used);
-    return (double)(used.ru_utime.tv_sec + used.ru_stime.tv_sec) +
-           (double)(used.ru_utime.tv_usec + used.ru_stime.tv_usec) / 1e6;
-}
-
-enum status trial_runner_train(struct trial_runner *r, double seconds,
-                               struct trial_result *out, struct error *err)
-{
-    assert(seconds > 0);
     struct fold_run runs[TRIAL_FOLDS] = {{.pid = 0}};
-    size_t n = r->hash ? TRIAL_FOLDS : 1, epochs = 0;
     enum status st = ST_OK;
-    *out = (struct trial_result){0, 0, 0};
+    *out = (struct trial_result){0, 0};
     for (size_t i = 0; i < n && st == ST_OK; i++)
-        st = start(r, i, seconds / (double)n, &runs[i], err);
+        st = start(r, &folds[i], i, &runs[i], err);
     for (size_t i = 0; i < n && runs[i].dir; i++) {
-        bool finished = runs[i].pid && wait_for(r, runs[i].pid, PATIENCE * seconds);
-        struct score_reader s = {r->g->n_tasks, 0, {(double)NAN, (double)NAN, 0}};
-        run_log_read(runs[i].dir, RUN_LOG_METRICS, 0, read_line, &s);
-        out->best += s.result.best / (double)n;
-        out->last += finished ? s.result.last / (double)n : (double)NAN;
-        epochs += s.result.epoch;
+        struct score_reader s = {r->g, {(double)NAN, (double)NAN}};
+        if (runs[i].pid && wait_for(runs[i].pid))
+            run_log_read(runs[i].dir, RUN_LOG_METRICS, 0, read_line, &s);
+        out->auc += s.result.auc / (double)n;
+        out->loss += s.result.loss / (double)n;
         struct error ignored;
         (void)!file_remove_tree(runs[i].dir, &ignored);
     }
-    out->epoch = (epochs + n / 2) / n;
-    if (st != ST_OK) return st;
-    return r->stopped
-               ? error_set(
-                     err, ST_STOPPED,
-                     "interrupted during the trial runs; no configuration was written")
-               : ST_OK;
+    if (st != ST_OK || !stopped) return st;
+    return error_set(err, ST_STOPPED,
+                     "interrupted during the trial runs; no configuration was written");
 }
 
 /* ---- opening and closing ---- */
@@ -219,13 +181,17 @@ static enum status find_input(struct trial_runner *r, struct error *err)
     return raw_convert_path(&form, SOURCE_STREAM, &r->input, err);
 }
 
-enum status trial_runner_open(struct guess *g, const char *hash,
-                              struct trial_runner **out, struct error *err)
+static void on_signal(int number)
+{
+    stopped = number;
+}
+
+enum status trial_runner_open(struct guess *g, struct trial_runner **out,
+                              struct error *err)
 {
     struct trial_runner *r = mem_zeroed(1, sizeof *r);
     if (!r) return mem_error(err, "trial", sizeof *r);
     r->g = g;
-    r->hash = hash;
     enum status st = find_input(r, err);
     if (st != ST_OK) {
         mem_free(r);
@@ -239,11 +205,12 @@ enum status trial_runner_open(struct guess *g, const char *hash,
         mem_free(r);
         return ST_CANTCREATE;
     }
-    sigset_t caught;
-    sigemptyset(&caught);
-    sigaddset(&caught, SIGINT);
-    sigaddset(&caught, SIGTERM);
-    sigprocmask(SIG_BLOCK, &caught, &r->before);
+    const struct sigaction catch = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
+    stopped = 0;
+    for (size_t i = 0; i < N_SIGNALS; i++) {
+        sigaction(stop_signals[i], NULL, &r->before[i]);
+        if (r->before[i].sa_handler != SIG_IGN) sigaction(stop_signals[i], &catch, NULL);
+    }
     *out = r;
     return ST_OK;
 }
@@ -252,6 +219,8 @@ void trial_runner_close(struct trial_runner *r)
 {
     struct error ignored;
     (void)!file_remove_tree(r->dir, &ignored);
-    sigprocmask(SIG_SETMASK, &r->before, NULL); /* A pending signal is delivered here. */
+    for (size_t i = 0; i < N_SIGNALS; i++)
+        sigaction(stop_signals[i], &r->before[i], NULL);
     mem_free(r);
+    if (stopped) raise(stopped);
 }

@@ -1,6 +1,7 @@
 /* The features of a guess as YAML: groups of columns of one kind, and what is left
  * out with the reason. */
 #include <ctype.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,9 +9,10 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/write/guess_text.h"
 
-enum { MAX_NAME = 255, LONG_LIST = 50, RUN_LEAST = 3 };
-/* Whole numbers as ids: rows that a value has on average, values, size of their rows. */
-enum { ROWS_A_CODE = 50, MOST_CODES = 2000, CODE_DIM = 4 };
+/* A name may have 255 bytes, and those of derived features add a suffix. */
+enum { MAX_NAME = 230, LONG_LIST = 50, RUN_LEAST = 3 };
+/* Up to so many values, an id is cheap and learns fast. */
+enum { FEW_VALUES = 100 };
 
 /* ---- names of features ---- */
 
@@ -68,14 +70,28 @@ static void write_names(struct guess *g, const struct guess_column *const *v, si
     text_list(b, "  - {names: ", &names, 12, "");
 }
 
-/* "- {name: age". A column whose name cannot be a feature's is named by its number. */
-static void write_name(const struct guess *g, const struct guess_column *c,
+/* The name, made longer until no column has it. */
+static const char *free_name(struct guess *g, const char *name)
+{
+    while (*name && guess_find(g, name)) name = guess_print(g, "%s_", name);
+    return name;
+}
+
+/* A column whose name cannot be a feature's is named by its number. */
+const char *guess_feature_name(struct guess *g, const struct guess_column *c)
+{
+    if (is_simple(c->name)) return c->name;
+    return free_name(g, guess_print(g, "column%zu", (size_t)(c - g->columns) + 1));
+}
+
+/* "- {name: age", or with a suffix "- {name: age_id, column: age". */
+static void write_name(struct guess *g, const struct guess_column *c, const char *suffix,
                        struct buffer *b)
 {
-    buffer_puts(b, "  - {name: ");
-    if (!is_simple(c->name))
-        buffer_printf(b, "column%zu, column: ", (size_t)(c - g->columns) + 1);
-    text_scalar(b, c->name);
+    const char *name = guess_feature_name(g, c);
+    if (suffix) name = free_name(g, guess_print(g, "%s_%s", name, suffix));
+    text_entry(b, "  - {name: ", name, "");
+    if (name != c->name) text_entry(b, ", column: ", c->name, "");
 }
 
 /* ---- features ---- */
@@ -106,17 +122,37 @@ static void write_group(struct guess *g, choose_fn choose, unsigned way,
     }
     for (size_t i = 0; i < g->n_columns; i++) {
         if (!choose(g, &g->columns[i], way) || is_simple(g->columns[i].name)) continue;
-        write_name(g, &g->columns[i], b);
+        write_name(g, &g->columns[i], NULL, b);
         buffer_printf(b, "%s%s}\n", *keys ? ", " : "", keys);
     }
 }
 
 enum { WAY_HASH = 1, WAY_LOG = 1, WAY_MEAN = 2 };
 
-/* Ids that are numbers alone, as a trial has shown. */
+static const struct guess_shape *shape_of(const struct guess *g,
+                                          const struct guess_column *c)
+{
+    static const struct guess_shape none;
+    return g->shapes ? &g->shapes[c - g->columns] : &none;
+}
+
+/* An id by its form that is only a number by its shape. */
 static bool is_amount(const struct guess *g, const struct guess_column *c)
 {
-    return c->kind == GUESS_ID && c->unsure && g->plan.amounts == AMOUNTS_AS_NUMBERS;
+    return c->kind == GUESS_ID && c->unsure && g->plan.amounts == AMOUNTS_BY_SHAPE &&
+           c->distinct > FEW_VALUES && !shape_of(g, c)->coded;
+}
+
+bool guess_is_embedded(const struct guess *g, const struct guess_column *c)
+{
+    return c->kind == GUESS_LIST || (c->kind == GUESS_ID && !is_amount(g, c));
+}
+
+bool guess_has_rare_ids(const struct guess *g, const struct guess_column *c)
+{
+    double values = (double)g->rows_seen * fmax(c->per_row, 1);
+    double enough = c->distinct > FEW_VALUES ? 300 : 10; /* examples of an id */
+    return guess_is_embedded(g, c) && (c->capped || values < enough * (double)c->distinct);
 }
 
 static bool is_id(const struct guess *g, const struct guess_column *c, unsigned way)
@@ -132,28 +168,34 @@ static bool is_slot_list(const struct guess *g, const struct guess_column *c,
     return list && c->whole_keys == !(way & WAY_HASH);
 }
 
+static bool is_scalar(const struct guess *g, const struct guess_column *c)
+{
+    return (c->kind == GUESS_NUMBER && c->width == 1) ||
+           (c->kind == GUESS_ID && c->unsure && g->plan.amounts != AMOUNTS_AS_IDS);
+}
+
 /* A number that the model does without. */
 static bool is_screened(const struct guess *g, const struct guess_column *c)
 {
-    return g->plan.screened && c->weak && c->kind == GUESS_NUMBER && c->width == 1;
+    return g->plan.screened && is_scalar(g, c) && shape_of(g, c)->weak;
 }
 
-/* A number beside itself: steps that a sum cannot make are learnt from it. Whole numbers
- * of few values are ids as they stand, the others buckets with as many rows each, or what
- * lies between the borders that trees choose. */
-static bool is_coded(const struct guess *g, const struct guess_column *c)
+static bool is_dense(const struct guess *g, const struct guess_column *c)
 {
-    bool number = c->kind == GUESS_NUMBER && c->width == 1 && !is_screened(g, c);
-    if (g->plan.tree_buckets) return (number || is_amount(g, c)) && c->n_edges;
-    return number && c->distinct > 2;
+    return is_scalar(g, c) && !is_screened(g, c);
+}
+
+/* A few extreme values would set the scale of all others, and log1p refuses negative ones. */
+static bool is_clipped(const struct guess *g, const struct guess_column *c)
+{
+    const struct guess_profile *p = c->profile;
+    return p && !g->sparse && (guess_has_outliers(p) || (c->log && p->low < 0));
 }
 
 static bool is_number(const struct guess *g, const struct guess_column *c, unsigned way)
 {
-    bool number = c->kind == GUESS_NUMBER && c->width == 1 && !is_screened(g, c);
-    if (g->plan.no_numbers && is_coded(g, c)) return false;
-    return (number || is_amount(g, c)) && c->log == !!(way & WAY_LOG) &&
-           c->has_missing == !!(way & WAY_MEAN);
+    return is_dense(g, c) && !guess_is_embedded(g, c) && !is_clipped(g, c) &&
+           c->log == !!(way & WAY_LOG) && c->has_missing == !!(way & WAY_MEAN);
 }
 
 /* Ids with weights, as sparse text has them. */
@@ -180,7 +222,7 @@ static void write_history(const struct guess_column *c, struct buffer *b)
                   c->name, c->split, c->table, c->attends);
 }
 
-static void write_lists(const struct guess *g, struct buffer *b)
+static void write_lists(struct guess *g, struct buffer *b)
 {
     for (size_t i = 0; i < g->n_columns; i++)
         if (g->columns[i].kind == GUESS_ID && g->columns[i].table)
@@ -201,7 +243,7 @@ static void write_lists(const struct guess *g, struct buffer *b)
                      c->counted    ? "weighted mean"
                      : c->weighted ? "weighted sum"
                                    : "mean");
-        write_name(g, c, b);
+        write_name(g, c, NULL, b);
         buffer_puts(b, ", split: ");
         if ((unsigned char)c->split[0] < ' ')
             buffer_printf(b, "\"\\x%02x\"", (unsigned)c->split[0]);
@@ -215,134 +257,104 @@ static void write_lists(const struct guess *g, struct buffer *b)
     }
 }
 
-/* ---- numbers once more, as ids ---- */
+/* ---- numbers that need an entry of their own ---- */
 
-static bool is_whole(const struct guess *g, const struct guess_column *c)
+/* Writes the comment before the first entry only. */
+static void introduce(bool *first, const char *comment, struct buffer *b)
 {
-    const struct guess_profile *p = c->profile;
-    uint64_t most = (uint64_t)(g->rows / ROWS_A_CODE);
-    if (most > MOST_CODES) most = MOST_CODES;
-    return p && p->whole == p->numbers && !c->capped && c->distinct <= most;
+    if (*first) text_comment(b, 2, "%s", comment);
+    *first = false;
 }
 
-/* "- {name: age_id" with an end that no column's name has. */
-static void write_second_name(struct guess *g, const struct guess_column *c,
-                              const char *end, struct buffer *b)
+static const char *clip_text(struct guess *g, double low, double high)
 {
-    const char *name = is_simple(c->name)
-                           ? c->name
-                           : guess_print(g, "column%zu", (size_t)(c - g->columns) + 1);
-    do name = guess_print(g, "%s%s", name, end);
-    while (*name && guess_find(g, name));
-    text_entry(b, "  - {name: ", name, "");
+    return guess_print(g, "{clip: [%s, %s]}", guess_number(g, low), guess_number(g, high));
 }
 
-static void write_second(struct guess *g, const struct guess_column *c, const char *end,
-                         struct buffer *b)
-{
-    write_second_name(g, c, end, b);
-    text_entry(b, ", column: ", c->name, "");
-}
-
-/* Ids that may be amounts, as numbers. */
-static void write_amounts(struct guess *g, struct buffer *b)
+static void write_single_numbers(struct guess *g, bool embedded, const char *comment,
+                                 struct buffer *b)
 {
     bool first = true;
-    for (size_t i = 0; g->plan.amounts == AMOUNTS_AS_BOTH && i < g->n_columns; i++) {
-        const struct guess_column *c = &g->columns[i];
-        if (c->kind != GUESS_ID || !c->unsure) continue;
-        if (first)
-            text_comment(b, 2,
-                         "Integer columns that could be either ids or quantities. Each is used "
-                         "twice: as an id above, and as a dense feature here.");
-        first = false;
-        write_second(g, c, "_number", b);
-        buffer_printf(b, ", kind: dense%s,\n     transform: [%sstandardize, {clip: [-3, 3]}]}\n",
-                      c->has_missing ? ", default: mean" : "", c->log ? "log1p, " : "");
+    for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
+        if (!is_dense(g, c) || guess_is_embedded(g, c) != embedded) continue;
+        if (!embedded && !is_clipped(g, c)) continue;
+        introduce(&first, comment, b);
+        write_name(g, c, embedded ? "number" : NULL, b);
+        buffer_printf(b, ", kind: dense%s,\n     transform: [",
+                      c->has_missing ? ", default: mean" : "");
+        if (is_clipped(g, c))
+            buffer_printf(b, "%s, ", clip_text(g, c->profile->usual_low, c->profile->usual_high));
+        buffer_printf(b, "%sstandardize, {clip: [-3, 3]}]}\n", c->log ? "log1p, " : "");
     }
 }
 
-/* The shortest text that is this number. */
-static const char *number_text(struct guess *g, double x)
-{
-    char text[64];
-    int digits = 1;
-    do snprintf(text, sizeof text, "%.*g", digits, x);
-    while (strtod(text, NULL) != x && ++digits <= 17);
-    return guess_print(g, "%s", text);
-}
-
-/* How many of the borders the number is above. */
-static const char *part_expression(struct guess *g, const struct guess_column *c)
-{
-    const char *name = guess_quoted(g, c->name), *text = "";
-    for (size_t i = 0; i < c->n_edges; i++)
-        text =
-            guess_append(g, text, " + ",
-                         guess_print(g, "(%s > %s)", name, number_text(g, c->edges[i])));
-    return text;
-}
-
-static void write_cuts(struct guess *g, struct buffer *b)
+static void write_pieces(struct guess *g, struct buffer *b)
 {
     bool first = true;
-    for (size_t i = 0; i < g->n_columns; i++) {
-        const struct guess_column *c = &g->columns[i];
-        if (!is_coded(g, c)) continue;
-        if (first)
-            text_comment(b, 2,
-                         g->plan.no_numbers
-                             ? "Numeric columns, bucketized and embedded. Boosted trees "
-                               "chose the bucket boundaries."
-                             : "The numeric columns again, bucketized and embedded. "
-                               "Boosted trees chose the bucket boundaries.");
-        first = false;
-        write_second_name(g, c, "_part", b);
-        text_entry(b, ", expr: ", part_expression(g, c), "");
-        buffer_printf(b, ", dim: %d}\n", CODE_DIM);
+    for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
+        const struct guess_shape *s = shape_of(g, c);
+        for (size_t k = 1; is_dense(g, c) && k < s->n_edges; k++) {
+            introduce(&first,
+                      "A piecewise-linear encoding of the numeric columns: each feature rises "
+                      "from 0 to 1 over one interval. Boosted trees chose the intervals.",
+                      b);
+            write_name(g, c, guess_print(g, "part%zu", k), b);
+            buffer_printf(b, ", kind: dense, %stransform: [%s, minmax]}\n",
+                          c->has_missing ? "default: mean, " : "",
+                          clip_text(g, s->edges[k - 1], s->edges[k]));
+        }
     }
 }
 
-static void write_codes(struct guess *g, struct buffer *b)
+/* What a number cannot express: that it is missing, and effects of single values. */
+static void write_indicators(struct guess *g, struct buffer *b)
 {
-    bool first = true;
-    for (size_t i = 0; g->plan.buckets && i < g->n_columns; i++) {
-        if (!is_coded(g, &g->columns[i])) continue;
-        if (first)
-            text_comment(b, 2,
-                         "The numeric columns again, as embeddings: integers with few "
-                         "distinct values are used as ids, and other columns are split "
-                         "into quantile buckets.");
-        first = false;
-        write_second(g, &g->columns[i], "_id", b);
-        if (!is_whole(g, &g->columns[i]))
-            buffer_printf(b, ", bucketize: %zu", g->plan.buckets);
-        buffer_printf(b, ", dim: %d}\n", CODE_DIM);
+    bool first_gap = true, first_code = true;
+    for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
+        if (!is_dense(g, c) || !c->has_missing || shape_of(g, c)->weak) continue;
+        introduce(&first_gap, "Indicators of missing values.", b);
+        const char *name = guess_print(g, "%s_missing", guess_feature_name(g, c));
+        text_entry(b, "  - {name: ", free_name(g, name), ", kind: dense");
+        text_entry(b, ", expr: ",
+                   guess_print(g, "is_missing(%s + 0)", guess_quoted(g, c->name)), "}\n");
+    }
+    for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
+        if (c->kind != GUESS_NUMBER || !shape_of(g, c)->coded || c->distinct > FEW_VALUES)
+            continue;
+        introduce(&first_code,
+                  "Numeric columns again as ids, because single values have their own effect.", b);
+        write_name(g, c, "id", b);
+        buffer_puts(b, "}\n");
     }
 }
 
-static void write_vectors(const struct guess *g, struct buffer *b)
+static void write_vectors(struct guess *g, struct buffer *b)
 {
-    for (size_t i = 0; i < g->n_columns; i++) {
-        const struct guess_column *c = &g->columns[i];
+    bool first = true, slots = g->data.train.format == SOURCE_SLOT;
+    for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
         if (c->kind != GUESS_NUMBER || c->width == 1) continue;
-        text_comment(b, 2, "A fixed-length vector of numbers.");
-        write_name(g, c, b);
-        buffer_printf(b, ", kind: dense, width: %zu}\n", c->width);
+        introduce(&first, "Fixed-length vectors of numbers.", b);
+        write_name(g, c, NULL, b);
+        buffer_printf(b, ", kind: dense, width: %zu%s}\n", c->width,
+                      slots ? "" : ", default: mean,\n     transform: [standardize, {clip: [-3, 3]}]");
     }
 }
 
-/* A name that no column has. */
-static void write_time_feature(struct guess *g, const char *what, const char *expr,
-                               struct buffer *b)
+/* ---- the time of the row ---- */
+
+static void write_time_feature(struct guess *g, const char *name, const char *expr,
+                               const char *end, struct buffer *b)
 {
-    const char *name = guess_find(g, what) ? guess_print(g, "%s_of_row", what) : what;
-    buffer_printf(b, "  - {name: %s", name);
-    text_entry(b, ", expr: ", expr, "}\n");
+    buffer_printf(b, "  - {name: %s", free_name(g, name));
+    text_entry(b, ", expr: ", expr, end);
 }
 
 static void write_time(struct guess *g, struct buffer *b)
 {
+    if (g->plan.trend) {
+        text_comment(b, 2, "The period of the row. Later times belong to the last period.");
+        write_time_feature(g, "period", guess_time_expression(g), ", bucketize: 32}\n", b);
+    }
     if (!g->hours && !g->weekdays) return;
     const struct guess_column *c = guess_find(g, g->when);
     const char *name = guess_quoted(g, c->name), *time = name;
@@ -354,9 +366,9 @@ static void write_time(struct guess *g, struct buffer *b)
                      ? "Features derived from the timestamp, in UTC. For another time "
                        "zone, add its offset: hour(x, 8) is UTC+8."
                      : "Features derived from the date or time column.");
-    if (g->hours) write_time_feature(g, "hour", guess_print(g, "hour(%s)", time), b);
+    if (g->hours) write_time_feature(g, "hour", guess_print(g, "hour(%s)", time), "}\n", b);
     if (g->weekdays)
-        write_time_feature(g, "weekday", guess_print(g, "weekday(%s)", time), b);
+        write_time_feature(g, "weekday", guess_print(g, "weekday(%s)", time), "}\n", b);
 }
 
 static void write_left_out(const struct guess *g, struct buffer *b)
@@ -364,7 +376,7 @@ static void write_left_out(const struct guess *g, struct buffer *b)
     bool first = true;
     for (size_t i = 0; i < g->n_columns; i++) {
         const struct guess_column *c = &g->columns[i];
-        bool time = c->kind == GUESS_TIME && !g->hours && !g->weekdays;
+        bool time = c->kind == GUESS_TIME && !g->hours && !g->weekdays && !g->plan.trend;
         if (c->kind != GUESS_OUT && !time) continue;
         if (first)
             text_comment(b, 2,
@@ -384,7 +396,7 @@ static void write_screened(struct guess *g, struct buffer *b)
 {
     struct buffer names = {0};
     for (size_t i = 0; i < g->n_columns; i++)
-        if (is_screened(g, &g->columns[i]))
+        if (is_screened(g, &g->columns[i]) && !guess_is_embedded(g, &g->columns[i]))
             buffer_printf(&names, "%s%s", names.n ? ", " : "", g->columns[i].name);
     const char *text = guess_take(g, &names);
     if (*text)
@@ -400,7 +412,7 @@ static const char *id_comment(struct guess *g)
     size_t n = 0;
     for (size_t i = 0; i < g->n_columns; i++) {
         const struct guess_column *c = &g->columns[i];
-        if (c->kind != GUESS_ID) continue;
+        if (!is_id(g, c, 0)) continue;
         n++;
         if (!most || c->distinct > most->distinct) most = c;
     }
@@ -455,9 +467,12 @@ void guess_features(struct guess *g, struct buffer *b)
         write_group(g, is_number, way, zero ? absent : numbers[way],
                     zero ? "kind: dense, default: 0" : keys[way], b);
     }
-    write_amounts(g, b);
-    if (g->plan.tree_buckets && !g->sparse) write_cuts(g, b);
-    if (!g->plan.tree_buckets && !g->sparse) write_codes(g, b);
+    write_single_numbers(g, false, "Dense features with a few extreme values, which are clipped.", b);
+    write_single_numbers(g, true,
+                         "Integer columns that could be either ids or quantities. Each is used "
+                         "twice: as an id above, and as a dense feature here.", b);
+    if (g->plan.pieces) write_pieces(g, b);
+    if (g->shapes && !g->sparse) write_indicators(g, b);
     write_vectors(g, b);
     write_time(g, b);
     write_screened(g, b);

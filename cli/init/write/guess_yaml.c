@@ -1,4 +1,5 @@
 /* A guess as a configuration with comments. */
+#include <math.h>
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
@@ -16,7 +17,7 @@ static void write_head(const struct guess *g, struct buffer *b)
         buffer_puts(b, "\n#\n");
     }
     text_comment(b, 0, "Run `mtps config explain KEY` for a description of any key.");
-    buffer_puts(b, "version: 1\n");
+    buffer_puts(b, "version: 2\n");
     if (g->plan.seed) buffer_printf(b, "seed: %s\n", g->plan.seed);
     if (g->plan.run_dir) text_entry(b, "run_dir: ", g->plan.run_dir, "\n");
     buffer_puts(b, "\n");
@@ -63,9 +64,6 @@ static void write_reading(const struct guess *g, struct buffer *b)
         buffer_puts(
             b,
             "  short_rows: true                # rows may omit trailing empty values\n");
-    buffer_puts(
-        b,
-        "  values: normalized              # read 1005.0 as 1005, and NaN as missing\n");
     if (values->decimal != DECIMAL_OPEN)
         buffer_printf(b, "  decimal: %s\n",
                       values->decimal == DECIMAL_COMMA ? "comma" : "point");
@@ -119,28 +117,29 @@ static void write_joins(const struct guess *g, struct buffer *b)
 static void write_valid(const struct guess *g, struct buffer *b)
 {
     if (!g->valid_where && !(g->valid_fraction > 0)) return;
-    text_comment(b, 2,
-                 "Validation rows: held out from training and used for early stopping.");
+    text_comment(b, 2, "Validation rows: held out from training%s.",
+                 g->plan.patience ? " and used for early stopping" : "");
     if (g->valid_where) {
         text_entry(b, "  valid: {where: ", g->valid_where, "}\n");
     } else {
         /* Rows that are ranked against one another stay together. */
         bool ranked = g->group && guess_find(g, g->group) && guess_find(g, g->group)->said == SAID_GROUP;
-        buffer_printf(b, "  valid: {fraction: %g%s%s}\n", g->valid_fraction, ranked ? ", by: " : "",
-                      ranked ? g->group : "");
+        buffer_printf(b, "  valid: {fraction: %g", g->valid_fraction);
+        if (ranked) text_entry(b, ", by: ", g->group, "");
+        buffer_puts(b, "}\n");
     }
 }
 
 static void write_bad_rows(const struct guess *g, struct buffer *b)
 {
-    if (g->bad_seen * 1000 <= g->rows_seen) return;
-    double share = (double)g->bad_seen / (double)(g->bad_seen + g->rows_seen);
-    text_comment(
-        b, 2,
-        "%llu of the inspected rows are malformed: their columns do not match those of "
-        "the other rows. Training skips such rows, up to this limit. Check the data.",
-        (unsigned long long)g->bad_seen);
-    buffer_printf(b, "  bad_rows: {max: %.2g%%}\n", 200 * share);
+    /* The default limit is 0.1%. All such rows may be in a held-out tenth of the data. */
+    double limit = fmin(fmax(2 * g->bad_share, fmin(10 * g->bad_share, 30 / g->rows)), 1);
+    if (!(g->bad_share > 0) || limit <= 0.001) return;
+    text_comment(b, 2,
+                 "%.2g%% of the inspected rows are malformed or have a value that cannot be "
+                 "read. Training skips such rows, up to this limit. Check the data.",
+                 100 * g->bad_share);
+    buffer_printf(b, "  bad_rows: {max: %g%%}\n", ceil(1000 * limit) / 10);
 }
 
 static void write_data(const struct guess *g, struct buffer *b)
@@ -169,13 +168,25 @@ static void write_data(const struct guess *g, struct buffer *b)
 
 /* ---- tables, tasks, model, training ---- */
 
-static void write_tables(const struct guess *g, struct buffer *b)
+static void write_tables(struct guess *g, struct buffer *b)
 {
     const struct guess_plan *p = &g->plan;
     buffer_printf(b, "tables:\n  %s: {dim: %zu, init: {normal: 0.01}, optimizer: {%s}",
                   p->table ? p->table : "default", p->dim, p->table_optimizer);
     if (p->l2) buffer_printf(b, ", l2: %s", p->l2);
-    buffer_puts(b, "}\n\n");
+    buffer_puts(b, "}\n");
+    bool first = true;
+    for (size_t i = 0; p->reset && i < g->n_columns; i++) {
+        if (!guess_has_rare_ids(g, &g->columns[i])) continue;
+        if (first)
+            text_comment(b, 2,
+                         "These ids have few examples each, so later epochs would memorise their "
+                         "labels. Their embeddings restart in every epoch. For a hot start, set "
+                         "train.epochs to 1, which keeps the loaded embeddings.");
+        first = false;
+        text_entry(b, "  ", guess_feature_name(g, &g->columns[i]), ": {evict: {each_epoch: true}}\n");
+    }
+    buffer_puts(b, "\n");
 }
 
 static void write_task(const struct guess *g, const struct guess_task *t,
@@ -186,6 +197,7 @@ static void write_task(const struct guess *g, const struct guess_task *t,
     if (t->note) text_comment(b, 2, "%s", t->note);
     text_entry(b, "  ", t->name, ": ");
     text_entry(b, "{label: ", t->label, "");
+    if (t->present) text_entry(b, ", present: ", t->present, "");
     if (t->loss != LOSS_BCE) buffer_printf(b, ", loss: %s", losses[t->loss]);
     if (g->weight) text_entry(b, ", row_weight: ", g->weight, "");
     if (t->options) buffer_printf(b, ", %s", t->options);
@@ -225,6 +237,8 @@ static void write_model(const struct guess *g, struct buffer *b)
 {
     const struct guess_plan *p = &g->plan;
     buffer_printf(b, "model:\n  type: %s\n", p->type);
+    if (p->members)
+        buffer_printf(b, "  members: %zu                      # an ensemble, which costs little on small data\n", p->members);
     if (p->user_tower) buffer_printf(b, "  user: %s\n", p->user_tower);
     if (p->item_tower) buffer_printf(b, "  item: %s\n", p->item_tower);
     if (p->temperature) buffer_printf(b, "  temperature: %s\n", p->temperature);
@@ -270,7 +284,7 @@ static void write_model(const struct guess *g, struct buffer *b)
     buffer_puts(b, "\n");
 }
 
-/* By AUC where a task has one, else by error. */
+/* By log loss where a task has one: AUC does not notice when a model grows overconfident. */
 static void write_early_stop(const struct guess *g, struct buffer *b)
 {
     size_t binary = 0, first = g->n_tasks;
@@ -284,7 +298,8 @@ static void write_early_stop(const struct guess *g, struct buffer *b)
         text_scalar(b, g->tasks[first].name);
     else
         buffer_puts(b, "mean");
-    buffer_printf(b, ", metric: %s, patience: 2}\n", binary ? "auc" : "rmse");
+    buffer_printf(b, ", metric: %s, patience: %zu}\n", binary ? "logloss" : "rmse",
+                  g->plan.patience);
 }
 
 static void write_train(const struct guess *g, struct buffer *b)
@@ -294,11 +309,7 @@ static void write_train(const struct guess *g, struct buffer *b)
     if (p->warmup_steps && !p->schedule)
         buffer_printf(b, "  schedule: {warmup_steps: %s}\n", p->warmup_steps);
     if (p->lanes) buffer_printf(b, "  lanes: %zu\n", p->lanes);
-    buffer_printf(
-        b, "  epochs: %s%s\n", p->epochs,
-        p->early_stop
-            ? "                      # upper limit; early stopping may end sooner"
-            : "");
+    buffer_printf(b, "  epochs: %s\n", p->epochs);
     if (p->max_steps) buffer_printf(b, "  max_steps: %s\n", p->max_steps);
     buffer_printf(b, "  optimizer: {%s}\n", p->optimizer);
     if (p->schedule) {
@@ -307,7 +318,7 @@ static void write_train(const struct guess *g, struct buffer *b)
         buffer_puts(b, "}\n");
     }
     if (p->clip) buffer_printf(b, "  clip_norm: %s\n", p->clip);
-    if (p->early_stop) write_early_stop(g, b);
+    if (p->patience) write_early_stop(g, b);
     if (p->log_every) buffer_printf(b, "\nlog: {every: %s}\n", p->log_every);
 }
 

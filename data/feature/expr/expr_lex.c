@@ -78,12 +78,16 @@ static char escaped(char c)
 /* Offset of the closing quote, or n. */
 static size_t find_end(const struct expr_lexer *l, size_t at, char quote)
 {
-    while (at < l->n && l->text[at] != quote)
-        at += l->text[at] == '\\' && quote != '`' ? 2 : 1;
+    while (at < l->n) {
+        bool doubled = at + 1 < l->n && l->text[at] == '`' && l->text[at + 1] == '`';
+        bool escape = quote == '`' ? doubled : l->text[at] == '\\';
+        if (!escape && l->text[at] == quote) break;
+        at += escape ? 2 : 1;
+    }
     return at < l->n ? at : l->n;
 }
 
-/* A string in ' or ", or a name in back quotes, which knows no escapes. */
+/* A string in ' or ", or a name in back quotes, whose only escape is a doubled one. */
 static bool lex_quoted(struct expr_lexer *l, struct expr_token *t)
 {
     char quote = l->text[l->at++];
@@ -104,6 +108,7 @@ static bool lex_quoted(struct expr_lexer *l, struct expr_token *t)
                     "unknown escape sequence; the valid ones are \\\\ \\' \\\" \\t \\n");
             l->at++;
         }
+        if (c == '`' && quote == '`') l->at++;
         to[n++] = c;
     }
     l->at++;

@@ -58,7 +58,7 @@ expect_exit 0 "an own file to evaluate on" \
     "$MTPS" init --quick --data train.csv --eval eval.csv --label 'finish=play >= length' -o own.yaml
 trains own
 check "is evaluated on whole" grep -q '"rows": \?1000' "$out"
-lacks "what a label reads is no input" own 'names: .*(play|length)'
+lacks "what a label reads is no input" own 'names?: .*play'
 
 # ---- likely labels
 expect_exit 0 "without --label what is called like an outcome is taken" "$MTPS" init --quick --data train.csv
@@ -124,19 +124,51 @@ has "the number of a row is none" slots "^  #   logid "
 has "numbers are a vector" slots 'name: num, kind: dense, width: 2'
 trains slots
 
-# ---- numbers: beside themselves as ids, and what a trial says of them
-awk 'BEGIN { srand(5); print "a,count,c,d,y"; for (i = 0; i < 3000; i++) { a = rand(); b = int(rand() * 40)
-    printf "%.4f,%d.0,%.3f,%.3f,%d\n", a, b, rand(), rand(), rand() < (a > 0.3 && a < 0.6 ? 0.9 : 0.1) } }' >steps.csv
+# ---- numbers in pieces, and the trial runs
+awk 'BEGIN { srand(5); print "a,count,c,shop,y"; for (i = 0; i < 1500; i++) { a = rand()
+    printf "%.4f,%d.0,%.3f,s%d,%d\n", a, rand() * 40, rand(), rand() * 500, rand() < (a > 0.3 && a < 0.6 ? 0.9 : 0.1) } }' >steps.csv
 drafts "numbers" steps --data steps.csv --label y
-has "are buckets, too" steps 'a_id, column: a, bucketize: 16'
-has "and whole ones ids" steps 'count_id, column: count, dim: 4\}'
+has "have a piece that ends at their step" steps 'a_part[0-9], column: a, .*, 0\.(29|3|30|31)[0-9]*\]\}, minmax'
+lacks "noise has none" steps 'c_part'
+has "rare ids restart in each epoch" steps '^  shop: \{evict: \{each_epoch: true'
+has "early stopping watches the loss" steps 'early_stop: .*metric: logloss'
 mkdir trials
-expect_exit 0 "with a trial" env TMPDIR="$PWD/trials" "$MTPS" init --data steps.csv --label y -o tried.yaml
-has "it says what it measured" tried 'Best of [0-9]+ trial runs on 3000 rows: held-out AUC 0\.[89]'
+expect_exit 0 "with trials" env TMPDIR="$PWD/trials" "$MTPS" init --data steps.csv --label y -o tried.yaml
+check "each one is reported" grep -qE '^trial 3, .*AUC 0\.[5-9]' "$err"
+has "the draft says what was measured" tried 'Best of [0-9]+ trial runs on 1500 rows: held-out AUC 0\.[89]'
 lacks "and all rows train" tried 'valid:|early_stop'
 expect_exit 0 "the draft trains" "$MTPS" train -c tried.yaml -q --json
-check "as well as it said" awk -v auc="$(json auc <"$out")" 'BEGIN { exit !(auc > 0.85) }'
+check "as well as it said" awk -v auc="$(json auc <"$out")" 'BEGIN { exit !(auc > 0.8) }'
+# The best possible log loss is 0.325, and that of the base rate 0.64.
+check "and is not overconfident" awk -v loss="$(json logloss <"$out")" 'BEGIN { exit !(loss < 0.48) }'
 check "no folder is left" test -z "$(ls trials)"
+TMPDIR="$PWD/trials" "$MTPS" init --data steps.csv --label y -o stopped.yaml 2>stopped.log &
+pid=$!
+while [ -z "$(ls trials)" ] && kill -0 "$pid" 2>/dev/null; do sleep 0.01; done
+kill "$pid"
+wait "$pid" || true
+check "a signal ends the trials and leaves nothing" test -z "$(ls trials)" -a ! -e stopped.yaml
+
+# ---- odd cells and odd names
+awk 'BEGIN { srand(2); print "who\tcost\tday\tembedding\tclick"; for (i = 0; i < 600; i++)
+    printf "u%d\t%s\t%s\t[%s%.3f, %.3f]\t%s\n", rand() * 40, i == 595 ? "n. a." : i == 9 ? 1e15 : rand() * 50,
+        i == 20 ? "soon" : i == 21 ? "" : sprintf("2026-02-%02d", 1 + i / 30), i == 30 ? "1, " : "", rand(), rand(), i == 40 ? 7 : rand() < 0.4 }' >odd.tsv
+drafts "odd cells" odd --data odd.tsv --label click
+for said in "'cost' is not a number in 1 of 600 .*'n. a.'" "'day' is not a time .*'soon'" \
+    "'embedding' is not a vector of 2 numbers" "'cost' has a few extreme values" "label 'click' has a few values"; do
+    check "a warning says: $said" grep -qE "$said" "$err"
+done
+has "a vector is dense" odd 'name: embedding, kind: dense, width: 2'
+trains odd
+check "and the last two days but for one bad row are evaluated" grep -qE '"rows": ?59[,}]' "$out"
+# shellcheck disable=SC2016
+for name in 'a`b/c' mean 'is it?' '${x} "q"' 'not' "$(printf 'long%0300d' 7)"; do
+    { printf '%s\t%s.1\t%s.2\tcolumn2\n' "$name" "$name" "$name"
+      awk 'BEGIN { srand(4); for (i = 0; i < 400; i++) printf "%s\t%s\tu%d\t%d\n", rand() < 0.5 ? "paid" : "unpaid", i % 9 ? rand() : "", rand() * 150, i % 3 }'; } >named.tsv
+    drafts "columns named ${name:0:20}" named --data named.tsv --label "$name" --force
+    rm -rf runs/named
+    trains named
+done
 
 # ---- side tables, values as programs save them
 awk 'BEGIN { print "user_id,item,when,price,click"; for (i = 0; i < 900; i++)

@@ -162,7 +162,104 @@ static void test_ids_are_no_times(void **state)
     assert_string_equal(guess_kinds_text(f), "user_id id, music id, click label");
 }
 
+/* ---- odd cells ---- */
+
+enum { ODD_COLUMNS = 8, ODD_CELL = 48 };
+
+/* Drafts from a table in which one cell of the column is replaced, and describes the draft. */
+static void draft_with(struct guess_sample *f, size_t column, const char *odd, char *out,
+                       size_t size)
+{
+    guess_line(f, "thing\tprice\tage\tts\ttags\tvector\tserial\tclick");
+    for (int i = 0; i < 400; i++) {
+        char v[ODD_COLUMNS][ODD_CELL];
+        snprintf(v[0], ODD_CELL, "%d", i % 23);
+        snprintf(v[1], ODD_CELL, "%d.25", 3 + i * 7 % 401);
+        snprintf(v[2], ODD_CELL, "%d", 20 + i % 50);
+        snprintf(v[3], ODD_CELL, "%d", 1650000000 + i / 8 * 40000);
+        snprintf(v[4], ODD_CELL, "Film Noir %c|Rock & Roll %c", 'a' + i % 5, 'a' + i % 7);
+        snprintf(v[5], ODD_CELL, "[0.%d, -1.5, %d.5]", i % 9, i % 4);
+        snprintf(v[6], ODD_CELL, "k%d", i);
+        snprintf(v[7], ODD_CELL, "%d", guess_click(i));
+        if (odd && i == 1) snprintf(v[column], ODD_CELL, "%s", odd);
+        guess_line(f, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s", v[0], v[1], v[2], v[3], v[4],
+                   v[5], v[6], v[7]);
+    }
+    guess_good(f, "click");
+    const struct guess *g = f->g;
+    snprintf(out, size, "%s; log %d %d, width %zu, loss %d, eval %s", guess_kinds_text(f),
+             g->columns[1].log, g->columns[2].log, g->columns[5].width,
+             (int)g->tasks[0].loss, g->data.eval.where.text);
+}
+
+/* No single cell changes a kind, a transform, the loss or the split. */
+static void test_one_odd_cell(void **state)
+{
+    struct guess_sample *f = *state;
+    static const char *const odd[] = {"about 9", "",           "?",  "007",
+                                      "2.5",     "1,5",        "-3", "99999999999",
+                                      "a:1|{b}", "[1.5, 2.5]", "k0"};
+    char plain[512], changed[512];
+    draft_with(f, 0, NULL, plain, sizeof plain);
+    assert_string_equal(plain,
+                        "thing id, price number, age number, ts time, tags list, vector "
+                        "number, serial out, click label; log 0 0, width 3, loss 0, "
+                        "eval ts >= 1651800000");
+    assert_true(f->g->bad_share == 0);
+    for (size_t column = 0; column < ODD_COLUMNS; column++)
+        for (size_t k = 0; k < sizeof odd / sizeof *odd; k++) {
+            draft_with(f, column, odd[k], changed, sizeof changed);
+            if (strcmp(plain, changed) != 0)
+                fail_msg("'%s' in column %zu: %s", odd[k], column + 1, changed);
+        }
+    draft_with(f, 1, "about 9", changed, sizeof changed);
+    assert_true(f->g->bad_share == 1.0 / 400);
+}
+
+/* A frequent word among numbers is a missing value, also where most values are missing. */
+static void test_markers_among_numbers(void **state)
+{
+    struct guess_sample *f = *state;
+    guess_line(f, "x,z,click");
+    for (int i = 0; i < 600; i++) {
+        char number[16];
+        snprintf(number, sizeof number, "%d.5", i % 97);
+        guess_line(f, "%s,%s,%d", i % 4 ? number : "not asked", i % 5 ? "NA" : number,
+                   guess_click(i));
+    }
+    guess_good(f, "click");
+    assert_string_equal(guess_kinds_text(f), "x number, z number, click label");
+    assert_int_equal(f->g->data.train.missing.n, 2);
+    assert_string_equal(f->g->data.train.missing.v[1], "not asked");
+    assert_true(f->g->bad_share == 0);
+}
+
+/* Whole numbers that never repeat are amounts if their range makes that likely. */
+static void test_unique_amounts(void **state)
+{
+    struct guess_sample *f = *state;
+    guess_line(f, "a,b,c,click");
+    for (int i = 0; i < 300; i++)
+        guess_line(f, "%d,%d,%d,%d", i * 7919 % 10007 * 311, i * 119 % 300, 5000 * i,
+                   guess_click(i));
+    guess_good(f, "click");
+    assert_string_equal(guess_kinds_text(f), "a number, b out, c out, click label");
+}
+
 /* ---- evaluation rows ---- */
+
+/* A label with few positives does not take the held-out rows from the others. */
+static void test_split_with_a_rare_label(void **state)
+{
+    struct guess_sample *f = *state;
+    guess_line(f, "user,click,buy");
+    for (int i = 0; i < 3000; i++)
+        guess_line(f, "%d,%d,%d", i % 131, guess_click(i), i % 200 == 3);
+    guess_good(f, "");
+    assert_int_equal(f->g->n_tasks, 2);
+    assert_non_null(f->g->data.eval.where.text);
+    assert_true(f->g->valid_fraction > 0);
+}
 
 /* With a time the newest tenth is for the end and the tenth before for the epoch. */
 static void test_split_by_time(void **state)
@@ -287,6 +384,10 @@ int main(void)
         GUESS_TEST(test_left_out),
         GUESS_TEST(test_times),
         GUESS_TEST(test_ids_are_no_times),
+        GUESS_TEST(test_one_odd_cell),
+        GUESS_TEST(test_markers_among_numbers),
+        GUESS_TEST(test_unique_amounts),
+        GUESS_TEST(test_split_with_a_rare_label),
         GUESS_TEST(test_split_by_time),
         GUESS_TEST(test_split_by_day),
         GUESS_TEST(test_split_by_hash),

@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "tests/unit/init/guess_sample.h"
 
@@ -199,6 +200,80 @@ static void test_aftermath(void **state)
     assert_non_null(strstr(guess_column_of(f, "reason")->why, "only when click is 1"));
 }
 
+/* A column that leaves its usual value on a few positive rows only is a leak, also with one
+ * exception. One that rules out the rarer class on a few rows is a feature. */
+static void test_leaks_through_rare_values(void **state)
+{
+    struct guess_sample *f = *state;
+    guess_line(f, "user,refund,state,blocked,coupon,click");
+    for (int i = 0; i < 6000; i++) {
+        int c = guess_click(i);
+        bool rare = i % 37 == 0;
+        guess_line(f, "%d,%.1f,%s,%d,%d,%d", i % 31, (c && rare) || i == 1 ? i + 0.5 : 0,
+                   c && rare ? "returned" : "open", !c && rare, rare, c);
+    }
+    guess_good(f, "click");
+    assert_string_equal(
+        guess_kinds_text(f),
+        "user id, refund out, state out, blocked id, coupon id, click label");
+}
+
+/* A column that a label reads, or that is named like an outcome, stays if it has one value
+ * for each item. Repeated rows do not make the watch time such a column. */
+static void test_attributes_of_ids(void **state)
+{
+    struct guess_sample *f = *state;
+    guess_line(f, "clip,visit,length,seen,rating,dwell");
+    for (int n = 0; n < 3000; n++) {
+        uint64_t i = (uint64_t)n / 2, clip = hash_mix(i + 1) % 200;
+        guess_line(f, "c%d,v%d,%d,%d,%.1f,%d", (int)clip, (int)i, 10 + (int)clip % 90,
+                   (int)(hash_mix(i + 5000) % 120), (double)(clip % 41) / 10,
+                   i % 50 ? 0 : (int)i);
+    }
+    guess_good(f, "done=seen >= length");
+    assert_string_equal(
+        guess_kinds_text(f),
+        "clip id, visit id, length number, seen out, rating number, dwell out");
+}
+
+/* One stray label changes neither the expression nor the loss, and its row is not counted. */
+static void test_stray_labels(void **state)
+{
+    struct guess_sample *f = *state;
+    static const struct {
+        const char *no, *yes, *stray, *label;
+    } cases[] = {{"0", "1", "2", "click"},
+                 {"0", "1", "-1", "click"},
+                 {"0", "1", "maybe", "click"},
+                 {"no", "yes", "perhaps", "click"},
+                 {"-1", "1", "0", "click == 1"},
+                 {"unpaid", "paid", "??", "lower(click) == \"paid\""}};
+    for (size_t k = 0; k < 2 * sizeof cases / sizeof *cases; k++) {
+        guess_line(f, "user,click");
+        for (int i = 0; i < 301; i++)
+            guess_line(f, "%d,%s", i % 31,
+                       i == 0  ? cases[k / 2].stray
+                       : i % 3 ? cases[k / 2].no
+                               : cases[k / 2].yes);
+        guess_good(f, k % 2 ? "click" : "");
+        const struct guess_task *t = f->g->tasks;
+        assert_string_equal(t->label, cases[k / 2].label);
+        assert_int_equal(t->loss, LOSS_BCE);
+        assert_int_equal(t->labelled, 300);
+        assert_int_equal(t->positives, 100);
+    }
+    guess_line(f, "user,stars,minutes");
+    for (int i = 0; i < 300; i++)
+        guess_line(f, "%d,%d,%d", i % 31, i == 7 ? 9999 : 1 + i % 5,
+                   i == 7   ? -1
+                   : i % 30 ? i % 7
+                            : 900);
+    guess_good(f, "stars;minutes");
+    assert_int_equal(f->g->tasks[0].loss, LOSS_MSE);
+    assert_true(f->g->tasks[0].high == 5);
+    assert_int_equal(f->g->tasks[1].loss, LOSS_LOG_MSE);
+}
+
 /* ---- what trees make of numbers ---- */
 
 /* Steps are found where they are, alone or of two columns together; what is chance is weak,
@@ -219,22 +294,38 @@ static void test_cuts(void **state)
                    i % 3 ? "0.5" : "", (x[0] > 0.37) + either > 1 || x[4] < 0.1);
     }
     guess_good(f, "click");
-    assert_int_equal(guess_bin_edges(f->g, &f->err), ST_OK);
-    static const struct {
-        const char *name;
-        double at;
-    } steps[] = {{"step", 0.37}, {"left", 0.5}, {"right", 0.25}};
+    const struct guess_shape *shapes;
+    assert_int_equal(guess_bin_edges(f->g, &shapes, &f->err), ST_OK);
+    static const double steps[] = {0.37, 0.5, 0.25};
     for (size_t k = 0; k < 3; k++) {
-        const struct guess_column *c = guess_column_of(f, steps[k].name);
         double nearest = 1;
-        for (size_t i = 0; i < c->n_edges; i++)
-            if (fabs(c->edges[i] - steps[k].at) < nearest)
-                nearest = fabs(c->edges[i] - steps[k].at);
-        if (nearest > 0.03) fail_msg("%s: %g away", c->name, nearest);
-        assert_false(c->weak);
+        for (size_t i = 0; i < shapes[k].n_edges; i++) {
+            nearest = fmin(nearest, fabs(shapes[k].edges[i] - steps[k]));
+            assert_true(i == 0 || shapes[k].edges[i] > shapes[k].edges[i - 1]);
+        }
+        if (nearest > 0.03) fail_msg("%s: %g away", f->g->names[k], nearest);
+        assert_false(shapes[k].weak);
     }
-    assert_true(guess_column_of(f, "noise")->weak);
-    assert_int_equal(guess_column_of(f, "gaps")->n_edges, 0);
+    assert_true(shapes[3].weak);
+    assert_int_equal(shapes[4].n_edges, 0);
+}
+
+/* Of two integer columns without telling names, the one whose values have unrelated effects
+ * is an id, and the one with a smooth effect is a number. */
+static void test_ids_and_amounts_by_their_effect(void **state)
+{
+    struct guess_sample *f = *state;
+    guess_line(f, "a,b,click");
+    for (uint64_t i = 0; i < 9000; i++) {
+        uint64_t a = hash_mix(3 * i + 1) % 400, b = hash_mix(3 * i + 2) % 400;
+        uint64_t rate = 100 + hash_mix(a + 77) % 2 * 300 + b;
+        guess_line(f, "%d,%d,%d", (int)a, (int)b, hash_mix(3 * i + 3) % 1000 < rate);
+    }
+    guess_good(f, "click");
+    assert_int_equal(guess_bin_edges(f->g, &f->g->shapes, &f->err), ST_OK);
+    f->g->plan.amounts = AMOUNTS_BY_SHAPE;
+    assert_true(guess_has_rare_ids(f->g, guess_column_of(f, "a")));
+    assert_false(guess_is_embedded(f->g, guess_column_of(f, "b")));
 }
 
 /* A label that the evaluation files write with a full stop, as those of Census Income do. */
@@ -275,7 +366,7 @@ static void test_memory_of_cuts(void **state)
     enum status st = ST_NOMEM;
     for (uint64_t k = 1; st == ST_NOMEM; k++) {
         mem_fail_at(k);
-        st = guess_bin_edges(f->g, &f->err);
+        st = guess_bin_edges(f->g, &f->g->shapes, &f->err);
         mem_fail_at(0);
         assert_true(k < 1000);
     }
@@ -285,12 +376,21 @@ static void test_memory_of_cuts(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        GUESS_TEST(test_forms_of_labels), GUESS_TEST(test_odd_labels),
-        GUESS_TEST(test_truth_of_labels), GUESS_TEST(test_constant_label_among_others),
-        GUESS_TEST(test_picked_labels),   GUESS_TEST(test_labels_of_eval),
-        GUESS_TEST(test_leaks),           GUESS_TEST(test_leaks_in_few_rows),
-        GUESS_TEST(test_aftermath),       GUESS_TEST(test_cuts),
+        GUESS_TEST(test_forms_of_labels),
+        GUESS_TEST(test_odd_labels),
+        GUESS_TEST(test_truth_of_labels),
+        GUESS_TEST(test_constant_label_among_others),
+        GUESS_TEST(test_picked_labels),
+        GUESS_TEST(test_labels_of_eval),
+        GUESS_TEST(test_leaks),
+        GUESS_TEST(test_leaks_in_few_rows),
+        GUESS_TEST(test_aftermath),
+        GUESS_TEST(test_cuts),
         GUESS_TEST(test_memory_of_cuts),
+        GUESS_TEST(test_stray_labels),
+        GUESS_TEST(test_leaks_through_rare_values),
+        GUESS_TEST(test_attributes_of_ids),
+        GUESS_TEST(test_ids_and_amounts_by_their_effect),
     };
     return cmocka_run_group_tests_name("guess_labels", tests, NULL, NULL);
 }
