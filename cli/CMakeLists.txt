@@ -11,7 +11,7 @@ add_dependencies(mtps_cli mtps_build_id)
 add_executable(mtps
   main.c
   cmd/ckpt_diff.c cmd/ckpt_table.c cmd/cmd_bench.c cmd/cmd_ckpt.c cmd/cmd_compare.c cmd/cmd_data.c
-  cmd/cmd_data_synth.c cmd/cmd_eval.c cmd/cmd_export.c cmd/cmd_hotstart.c cmd/cmd_importance.c
+  cmd/cmd_data_cache.c cmd/cmd_data_synth.c cmd/cmd_eval.c cmd/cmd_export.c cmd/cmd_hotstart.c cmd/cmd_importance.c
   cmd/cmd_init.c cmd/cmd_launch.c cmd/cmd_plan.c cmd/cmd_predict.c cmd/cmd_report.c cmd/cmd_serve.c
   cmd/cmd_top.c cmd/cmd_train.c cmd/cmd_verify_export.c cmd/predict_bundle.c cmd/verify_onnx.c
   job/job.c job/layout.c job/scoring.c job/start_check.c

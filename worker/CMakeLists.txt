@@ -10,7 +10,7 @@ mtps_library(worker
     hot/plan/hot_names.c hot/plan/hot_plan.c hot/plan/hot_plan_check.c hot/plan/hot_plan_gate.c
     hot/plan/hot_changes.c hot/plan/hot_plan_changes.c hot/plan/rates.c
     report/curves.c report/report.c report/report_health.c report/tensorboard.c report/wait_times.c
-    session/data_warnings.c session/session.c session/session_convert.c session/session_prepare.c
+    session/data_warnings.c session/session.c session/session_data.c
     session/signals.c
     state/train_state.c
     step/dwa.c step/lanes.c step/rebalance.c step/reply_queue.c step/stale_state.c step/trainer.c

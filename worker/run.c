@@ -30,7 +30,9 @@ struct train_run {
     struct dwa *dwa; /* NULL: another balance */
     struct wait_times *waits; /* at the leader of several ranks; else NULL */
     struct train_state state;
-    uint64_t total_steps, steps_per_epoch;
+    uint64_t total_steps;     /* with data.one_pass, a limit until the end of the data is known */
+    uint64_t steps_per_epoch; /* with data.one_pass, an estimate */
+    bool pass_is_over;        /* data.one_pass has come to the end of the data */
     uint64_t until;          /* step of the next pause; 0 = none */
     uint64_t last_commit;    /* step of the newest checkpoint; UINT64_MAX = none */
     char *path;              /* of the newest checkpoint (leader) */
@@ -62,6 +64,8 @@ static bool leads(const struct train_run *r)
 static bool due(const struct train_run *r, const struct every_cfg *e, uint64_t step)
 {
     if (e->steps && step % e->steps == 0) return true;
+    if (e->epochs > 0 && r->settings->data.one_pass && (r->pass_is_over || step >= r->steps_per_epoch))
+        return r->pass_is_over;
     return e->epochs > 0 && epochs_passed(e->epochs, r->steps_per_epoch, step) >
                                 epochs_passed(e->epochs, r->steps_per_epoch, step - 1);
 }
@@ -92,10 +96,12 @@ static uint32_t due_by_time(const struct train_run *r)
            (valid ? WIRE_VALIDATE : 0);
 }
 
-/* Rows that training has used after so many steps. */
-static uint64_t rows_until(const struct train_run *r, uint64_t step)
+/* Rows that training had used in this state. */
+static uint64_t rows_until(const struct train_run *r, const struct train_state *state)
 {
     const struct train_cfg *t = &r->settings->train;
+    if (r->settings->data.one_pass) return state->position.rows;
+    uint64_t step = state->step;
     uint64_t n = dataset_rows(r->spec->session->train);
     uint64_t epochs = step / r->steps_per_epoch;
     uint64_t rows = epochs * n, used = step % r->steps_per_epoch * (t->batch_size / t->lanes);
@@ -105,6 +111,14 @@ static uint64_t rows_until(const struct train_run *r, uint64_t step)
         rows += used < size ? used : size;
     }
     return rows;
+}
+
+/* The step at which the run is expected to end. */
+static uint64_t expected_end(const struct train_run *r)
+{
+    uint64_t step = r->state.step, planned = session_total_steps(r->spec->session);
+    if (r->total_steps <= planned || r->total_steps == step) return r->total_steps;
+    return planned > step ? planned : step + 1;
 }
 
 /* ---- progress ---- */
@@ -149,10 +163,10 @@ static enum status say_progress(struct train_run *r, struct worker_progress *sum
     size_t n = r->settings->n_tasks;
     for (size_t k = 0; k < n && sum->loss_rows; k++) sum->loss[k] /= (double)sum->loss_rows;
     struct progress p = {.step = r->state.step,
-                         .total_steps = r->total_steps,
+                         .total_steps = expected_end(r),
                          .updates = r->state.updates,
                          .skipped = r->state.skipped,
-                         .rows = rows_until(r, r->spec->start.step) + sum->rows,
+                         .rows = rows_until(r, &r->spec->start) + sum->rows,
                          .epoch = r->state.epoch,
                          .seconds = now - r->started_s,
                          .rows_per_s = (double)(sum->rows - r->reported_rows) / (now - r->reported_s),
@@ -164,7 +178,7 @@ static enum status say_progress(struct train_run *r, struct worker_progress *sum
     trainer_lag(r->trainer, &p.rows_lag, &p.network_lag);
     report_progress(r->spec->report, &p);
     const struct session *s = r->spec->session;
-    if (p.step == p.total_steps && !s->eval && !s->valid) loss_warn_training(s, sum->loss, sum->loss_rows);
+    if (p.step == p.total_steps && !session_has_eval(s) && !s->valid) loss_warn_training(s, sum->loss, sum->loss_rows);
     json_decref(p.ranks);
     const struct train_cfg *t = &r->settings->train;
     bool last = p.step == p.total_steps, fresh = t->staleness && p.step <= t->fresh_steps;
@@ -428,6 +442,16 @@ static enum status check_skipped(struct train_run *r, uint64_t skipped_before, s
                                         "for huge values with `mtps data stats`");
 }
 
+/* Takes from the trainer how far one pass has come, and where it ends. */
+static void follow_pass(struct train_run *r)
+{
+    if (!r->settings->data.one_pass) return;
+    r->total_steps = trainer_end_step(r->trainer);
+    r->pass_is_over = r->state.step == r->total_steps && r->total_steps < session_step_limit(r->spec->session);
+    trainer_position(r->trainer, &r->state.position);
+    if (r->pass_is_over || r->state.epoch > 1) r->state.epoch = 1;
+}
+
 static enum status one_step(struct train_run *r, uint32_t *flags, struct error *err)
 {
     double start = clock_seconds();
@@ -442,6 +466,7 @@ static enum status one_step(struct train_run *r, uint32_t *flags, struct error *
     report_at(r->spec->report, r->state.step);
     r->state.updates = trainer_updates(r->trainer);
     r->state.epoch = (double)r->state.step / (double)r->steps_per_epoch;
+    follow_pass(r);
     return check_skipped(r, skipped, err);
 }
 
@@ -520,7 +545,7 @@ static enum status wait_at_pause(struct train_run *r, uint32_t *flags, struct er
         return error_set(err, ST_STOPPED,
                          "stopped at step %llu of %llu: the hyperparameter search dropped this "
                          "trial",
-                         (unsigned long long)step, (unsigned long long)r->total_steps);
+                         (unsigned long long)step, (unsigned long long)expected_end(r));
     if (answer == PAUSE_SAVE) {
         *flags |= WIRE_STOP;
         return r->last_commit == step ? ST_OK : commit(r, true, err);
@@ -555,9 +580,15 @@ static enum status loop(struct train_run *r, struct error *err)
                                 .n_workers = r->spec->crew->n_workers,
                                 .start_step = r->state.step,
                                 .end_step = r->total_steps,
+                                .position = r->settings->data.one_pass ? &r->spec->start.position : NULL,
                                 .dwa = r->dwa,
                                 .ckpt = r->spec->start_ckpt};
     TRY(trainer_create(&spec, &r->trainer, err));
+    follow_pass(r);
+    if (r->pass_is_over) { /* it was finished before */
+        r->looked = due(r, &r->settings->train.eval_every, r->state.step);
+        return ST_OK;
+    }
     TRY(say_messages(r, err));
     if (leads(r) && r->spec->crew->net) TRY(wait_times_create(r->settings, r->spec->crew, &r->waits, err));
     TRY(trainer_begin(r->trainer, err));
@@ -573,7 +604,7 @@ static enum status loop(struct train_run *r, struct error *err)
         if (flags & WIRE_STOP && r->state.step < r->total_steps) {
             TRY(settle(r, err));
             error_set(err, ST_STOPPED, "stopped at step %llu of %llu after saving a checkpoint",
-                      (unsigned long long)r->state.step, (unsigned long long)r->total_steps);
+                      (unsigned long long)r->state.step, (unsigned long long)expected_end(r));
             return error_hint(err, ST_STOPPED, "run the same command again to resume");
         }
     }
@@ -646,8 +677,8 @@ static json_t *times_json(const struct train_run *r)
 
 static json_t *result_json(const struct train_run *r)
 {
-    uint64_t rows = rows_until(r, r->state.step);
-    uint64_t fresh = rows - rows_until(r, r->spec->start.step);
+    uint64_t rows = rows_until(r, &r->state);
+    uint64_t fresh = rows - rows_until(r, &r->spec->start);
     json_t *doc = json_pack(
         "{s:I, s:f, s:I, s:I, s:f, s:f, s:o, s:s}", "steps", (json_int_t)r->state.step, "epochs",
         r->state.epoch, "rows", (json_int_t)rows, "skipped", (json_int_t)r->state.skipped,
@@ -695,6 +726,7 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     TRY(look_at_end(r, err));
     uint64_t scored;
     TRY(load_best(r, &scored, err));
+    TRY(session_open_eval(r->spec->session, err));
     if (r->spec->session->eval) TRY(measure(r, r->spec->session->eval, "eval", scored, err));
     if (!leads(r)) return ST_OK;
     const struct session *s = r->spec->session;
@@ -716,9 +748,8 @@ static enum status prepare_run(struct train_run *r, struct error *err)
     r->started_s = clock_seconds();
     if (r->spec->start_ckpt) saver_base_make(r->spec->start_ckpt, &r->base);
     r->last_commit = r->spec->start_path ? r->state.step : UINT64_MAX;
-    r->total_steps = session_total_steps(s);
-    r->steps_per_epoch = stream_steps_per_epoch(
-        dataset_rows(s->train), r->settings->train.batch_size, r->settings->train.lanes);
+    r->total_steps = session_step_limit(s);
+    r->steps_per_epoch = session_epoch_steps(s);
     r->looked = r->state.step && due(r, &r->settings->train.eval_every, r->state.step);
     r->results = mem_zeroed(r->settings->n_scores * (1 + model_n_members(r->spec->session->model)),
                             sizeof *r->results);
@@ -754,7 +785,7 @@ enum status run_train(const struct run_spec *spec, json_t **result, struct error
     if (train && st == ST_OK) st = loop(&r, err);
     /* A run of no steps (max_steps 0) still leaves its first checkpoint. */
     if (st == ST_OK && !train && !spec->start_path) st = commit(&r, true, err);
-    if (st == ST_OK) st = finish(&r, train, result, err);
+    if (st == ST_OK) st = finish(&r, r.state.step > spec->start.step, result, err);
     leave_saving(&r, st);
     trainer_destroy(r.trainer);
     wait_times_destroy(r.waits);

@@ -13,7 +13,7 @@
 #include "worker/eval/scorer.h"
 
 struct run_spec {
-    const struct session *session; /* train, valid and eval opened; model made */
+    struct session *session; /* train, valid and eval opened; model made */
     struct client *client;
     const struct crew *crew;
     struct threads *threads;

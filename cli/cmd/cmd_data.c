@@ -18,7 +18,7 @@
 #include "common/base/text/raw_text.h"
 #include "data/prepared/read/dataset_stats.h"
 #include "worker/session/data_warnings.h"
-#include "worker/session/session_prepare.h"
+#include "worker/session/session.h"
 
 enum { HEAD_ROWS = 10, KEY_FORCE = 1, KEY_SOURCE };
 
@@ -27,7 +27,9 @@ struct data_args {
     const char *verb, *source;
     uint64_t rows;
     bool force;
-    const struct crew *crew; /* under mpirun; else NULL */
+    const struct team *team; /* the workers under mpirun; else NULL */
+    struct transport *net;
+    size_t threads;
 };
 
 /* One source of the configuration. */
@@ -68,20 +70,21 @@ static const struct argp_option options[] = {
     {"rows", 'n', "N", 0, "head: number of rows to print (default: 10)", 0},
     {"source", KEY_SOURCE, "NAME", 0,
      "split to use: train, eval or valid (default: train; for prepare, all three)", 0},
-    {"force", KEY_FORCE, NULL, 0, "prepare: rebuild the prepared files even if they are cached", 0},
+    {"force", KEY_FORCE, NULL, 0, "prepare: parse the files even if they are cached", 0},
     {0}};
 static const struct argp_child children[] = {{&cli_common_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {
     options,
     parse,
-    "prepare|head|stats -c FILE\nsynth mmoe|tasks|funnel -o DIR",
+    "prepare|head|stats -c FILE\ncache ls|clean [-c FILE]\nsynth mmoe|tasks|funnel -o DIR",
     "Prepare, inspect or generate data.\v"
-    "prepare  convert the raw files to the columnar files that training reads, unless data.cache "
-    "already has them; under mpirun with three or more ranks, the workers split the work (--set "
+    "prepare  parse the raw files that data.cache does not have yet, as training does at its "
+    "start; under mpirun with three or more ranks, the workers split the work (--set "
     "cluster.servers=N sets how many ranks are servers)\n"
     "head     print the feature values and labels of the first rows\n"
     "stats    print label rates and each feature's fill rate, value count and distinct ids, over "
     "the selected rows\n"
+    "cache    list or trim data.cache (see 'mtps data cache --help')\n"
     "synth    generate synthetic data (see 'mtps data synth --help')\n\n"
     "Examples:\n"
     "  mtps data head my.yaml --rows 3\n"
@@ -117,41 +120,46 @@ static enum status find_source(const struct settings *s, const char *name,
 
 /* The header line of the training rows names the columns, or that of the source
  * when there is no training. */
-static enum status open_schema(const struct settings *s,
+static enum status open_schema(const struct data_args *a, const struct settings *s,
                                const struct named_source *source, struct schema **out,
                                struct error *err)
 {
     const struct source_cfg *header =
         s->data.train.files.n ? &s->data.train : source->cfg;
-    struct raw_columns columns;
-    TRY(raw_columns_read(&s->data, header, &columns, err));
-    enum status st = schema_build(s, &columns, false, out, err);
-    raw_columns_close(&columns);
-    return st;
+    return session_schema(s, header, false, a->team, out, err);
 }
 
-static void on_progress(void *net, uint64_t done, uint64_t total, uint64_t rows,
+static void on_progress(void *args, uint64_t done, uint64_t total, uint64_t rows,
                         const char *phase)
 {
-    if (net) transport_progress(net, done);
-    if (total)
+    const struct data_args *a = args;
+    if (a->net) transport_progress(a->net, done);
+    if (total && !team_self(a->team))
         log_line(LOG_INFO, "prepare", "%s  %.0f%%  %" PRIu64 " rows", phase,
                  100.0 * (double)done / (double)total, rows);
 }
 
-static enum status prepare_source(const struct data_args *a, struct schema *schema,
-                                  const struct named_source *source, bool with_statistics,
-                                  char **path, struct bad_rows *bad, struct error *err)
+static bool is_one_pass(const struct settings *s, const struct named_source *source)
 {
-    struct session_share share = {a->crew, schema, source->use};
-    const struct prepare_crew crew = session_share_crew(&share);
-    struct prepare_options opt = {
-        .crew = &crew, .force = a->force, .progress = on_progress, .arg = a->crew ? a->crew->net : NULL};
-    if (with_statistics) opt.lane_rows = session_lane_rows(schema->settings);
+    return s->data.one_pass && source->cfg == &s->data.train;
+}
+
+static enum status open_source(const struct data_args *a, const struct schema *schema,
+                               const struct named_source *source, struct bad_rows *bad,
+                               struct dataset **out, struct error *err)
+{
+    const struct dataset_spec spec = {.schema = schema,
+                                      .source = source->cfg,
+                                      .use = source->use,
+                                      .team = a->team,
+                                      .threads = a->threads,
+                                      .one_pass = is_one_pass(schema->settings, source),
+                                      .force = a->force,
+                                      .progress = on_progress,
+                                      .arg = (void *)(uintptr_t)a};
     bad_rows_init(bad, &schema->settings->data);
-    enum status st = prepare(schema, source->cfg, &opt, path, bad, err);
-    warn_bad_rows(bad);
-    if (st == ST_OK && with_statistics) fit_prepare(*path, schema, opt.lane_rows);
+    enum status st = dataset_open(&spec, bad, out, err);
+    if (!team_self(a->team)) warn_bad_rows(bad);
     return st == ST_OK ? st : error_wrap(err, st, "data.%s", source->name);
 }
 
@@ -167,24 +175,40 @@ static json_t *integer(uint64_t v)
 
 /* ---- prepare ---- */
 
+/* The statistics are cached for training, which also reports what is wrong with the rows. */
+static enum status prepare_statistics(struct dataset *train, struct error *err)
+{
+    struct fit *fit = NULL;
+    enum status st = fit_compute(train, 1, NULL, &fit, err);
+    fit_destroy(fit);
+    return st == ST_DATA ? ST_OK : st;
+}
+
 static enum status prepare_one(const struct data_args *a, const struct settings *s,
                                const struct named_source *source, json_t *done,
                                struct error *err)
 {
-    struct schema *schema;
+    struct schema *schema = NULL;
     struct bad_rows bad;
-    char *path = NULL;
-    TRY(open_schema(s, source, &schema, err));
-    enum status st = prepare_source(a, schema, source, source->use == USE_TRAIN, &path, &bad, err);
+    struct dataset *d = NULL;
+    bool leader = !team_self(a->team);
+    if (is_one_pass(s, source)) {
+        if (leader)
+            log_line(LOG_INFO, "prepare", "data.%s needs no preparing with data.one_pass", source->name);
+        return ST_OK;
+    }
+    enum status st = open_schema(a, s, source, &schema, err);
+    if (st == ST_OK) st = open_source(a, schema, source, &bad, &d, err);
+    if (st == ST_OK && source->use == USE_TRAIN) st = prepare_statistics(d, err);
     if (st == ST_OK && a->common.json)
         json_array_append_new(done,
                               json_pack("{s:s, s:s, s:I, s:I}", "source", source->name,
-                                        "path", path, "rows", (json_int_t)bad.n_good,
+                                        "path", dataset_path(d), "rows", (json_int_t)bad.n_good,
                                         "bad_rows", (json_int_t)bad.n_bad));
-    else if (st == ST_OK)
+    else if (st == ST_OK && leader)
         printf("%s: %" PRIu64 " rows, %" PRIu64 " bad: %s\n", source->name, bad.n_good,
-               bad.n_bad, path);
-    mem_free(path);
+               bad.n_bad, dataset_path(d));
+    dataset_close(d);
     schema_destroy(schema);
     return st;
 }
@@ -205,7 +229,7 @@ static enum status run_prepare(const struct data_args *a, const struct settings 
         bool part = source.use == USE_VALID && source.cfg == &s->data.train;
         if (!part || a->source) st = prepare_one(a, s, &source, done, err);
     }
-    if (st == ST_OK && a->common.json)
+    if (st == ST_OK && a->common.json && !team_self(a->team))
         print_json(json_pack("{s:o}", "prepared", done));
     else
         json_decref(done);
@@ -214,27 +238,19 @@ static enum status run_prepare(const struct data_args *a, const struct settings 
 
 /* ---- prepare under mpirun ---- */
 
-static unsigned uses_of(const char *source)
-{
-    if (!source) return SESSION_TRAIN | SESSION_EVAL | SESSION_VALID;
-    if (!strcmp(source, "train")) return SESSION_TRAIN;
-    return !strcmp(source, "eval") ? SESSION_EVAL : SESSION_VALID;
-}
-
 /* The ranks have the roles of a training. */
-static enum status prepare_by_all(struct data_args *a, struct job *j, struct error *err)
+static enum status prepare_by_all(const struct data_args *a, struct job *j, struct error *err)
 {
     const struct data_cfg *data = &j->settings->data;
-    struct session_spec spec = {.settings = j->settings, .net = j->net, .uses = uses_of(a->source)};
+    const struct team team = crew_team(&j->crew);
     enum status st = j->leader ? file_mkdirs(data->cache, err) : ST_OK;
     TRY(job_agree(j, st, "creating the data cache folder", err));
     TRY(start_check_shared(j, data->cache, "the folder of prepared data (data.cache)", err));
-    if (!j->is_server) st = session_convert_inputs(&spec, j->crew.worker, j->crew.n_workers, err);
-    TRY(job_agree(j, st, "converting the input files", err));
-    a->crew = &j->crew;
-    spec.uses = data->train.files.n ? SESSION_TRAIN : SESSION_EVAL; /* as in open_schema() */
-    if (j->leader) st = session_share_end(&j->crew, run_prepare(a, j->settings, err), err);
-    else if (!j->is_server) st = session_help(&spec, &j->crew, threads_size(j->threads), err);
+    struct data_args own = *a;
+    own.team = &team;
+    own.net = j->net;
+    own.threads = threads_size(j->threads);
+    if (!j->is_server) st = run_prepare(&own, j->settings, err);
     return st == ST_PEER ? st : job_agree(j, st, "preparing data", err);
 }
 
@@ -428,7 +444,7 @@ static enum status run_head(const struct data_args *a, const struct settings *s,
     struct named_source source;
     struct schema *schema;
     TRY(find_source(s, a->source ? a->source : "train", &source, err));
-    TRY(open_schema(s, &source, &schema, err));
+    TRY(open_schema(a, s, &source, &schema, err));
     enum status st = head_of(a, schema, &source, err);
     schema_destroy(schema);
     return st;
@@ -553,11 +569,10 @@ static enum status stats_of(const struct data_args *a, struct schema *schema,
     struct bad_rows bad;
     struct dataset *d = NULL;
     struct dataset_stats stats;
-    char *path = NULL;
-    TRY(prepare_source(a, schema, source, false, &path, &bad, err));
-    enum status st = dataset_open(path, schema, source->cfg, source->use, &d, err);
-    mem_free(path);
-    if (st == ST_OK) st = dataset_stats(d, &stats, err);
+    TRY(open_source(a, schema, source, &bad, &d, err));
+    if (is_one_pass(schema->settings, source))
+        log_line(LOG_INFO, "data", "with data.one_pass, these are the statistics of a sample");
+    enum status st = dataset_stats(d, &stats, err);
     if (st == ST_OK) {
         if (a->common.json)
             stats_json(schema, &stats, &bad);
@@ -575,7 +590,7 @@ static enum status run_stats(const struct data_args *a, const struct settings *s
     struct named_source source;
     struct schema *schema;
     TRY(find_source(s, a->source ? a->source : "train", &source, err));
-    TRY(open_schema(s, &source, &schema, err));
+    TRY(open_schema(a, s, &source, &schema, err));
     enum status st = stats_of(a, schema, &source, err);
     schema_destroy(schema);
     return st;
@@ -591,26 +606,28 @@ static enum status run(const struct data_args *a, const struct settings *s,
     return run_stats(a, s, err);
 }
 
-/* argv[1] is "synth": a verb with a command line of its own. */
-static int run_synth(int argc, char **argv)
+/* argv[1] is a verb with a command line of its own. */
+static int run_own(int (*command)(int, char **), int argc, char **argv)
 {
-    char title[] = "mtps data synth";
+    char title[32];
+    snprintf(title, sizeof title, "mtps data %s", argv[1]);
     argv[1] = title;
-    return cmd_data_synth(argc - 1, argv + 1);
+    return command(argc - 1, argv + 1);
 }
 
 int cmd_data(int argc, char **argv)
 {
-    if (argc > 1 && !strcmp(argv[1], "synth")) return run_synth(argc, argv);
-    static const char *const verbs[] = {"prepare", "head", "stats", "synth"};
+    if (argc > 1 && !strcmp(argv[1], "synth")) return run_own(cmd_data_synth, argc, argv);
+    if (argc > 1 && !strcmp(argv[1], "cache")) return run_own(cmd_data_cache, argc, argv);
+    static const char *const verbs[] = {"prepare", "head", "stats", "synth", "cache"};
     struct data_args a = {.rows = HEAD_ROWS};
     struct settings *settings = NULL;
     struct error err = {0};
     enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
-    if (st == ST_OK) st = cli_subcommand("data", a.verb, verbs, 4, &err);
-    /* synth has its own options, so it must come first. */
-    if (st == ST_OK && !strcmp(a.verb, "synth"))
-        st = error_set(&err, ST_USAGE, "mtps data: put 'synth' before all options");
+    if (st == ST_OK) st = cli_subcommand("data", a.verb, verbs, 5, &err);
+    /* These have their own options, so they must come first. */
+    if (st == ST_OK && (!strcmp(a.verb, "synth") || !strcmp(a.verb, "cache")))
+        st = error_set(&err, ST_USAGE, "mtps data: put '%s' before all options", a.verb);
     if (st == ST_OK) st = cli_settings(&a.common, &settings, &err);
     if (st == ST_OK) log_setup("", 0, (enum log_level)settings->log.level);
     bool shared = a.verb && !strcmp(a.verb, "prepare") && transport_mpi_launched();

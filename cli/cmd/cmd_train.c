@@ -427,8 +427,9 @@ static void describe(const struct job *j)
     if (!j->leader || model_describe(j->session->model, &text, &err) != ST_OK) return;
     for (char *line = strtok(text, "\n"); line; line = strtok(NULL, "\n"))
         log_line(LOG_INFO, "model", "%s", line);
-    log_line(LOG_INFO, "data", "%llu rows to train on, %llu steps",
-             (unsigned long long)dataset_rows(j->session->train),
+    const char *about = j->settings->data.one_pass ? "about " : "";
+    log_line(LOG_INFO, "data", "%s%llu rows to train on, %s%llu steps", about,
+             (unsigned long long)dataset_expected_rows(j->session->train), about,
              (unsigned long long)session_total_steps(j->session));
     mem_free(text);
 }

@@ -401,8 +401,7 @@ static enum status describe_training(struct planner *p, struct compare_cell *cel
     const struct train_cfg *t = &s->train;
     view.spec.settings = s;
     cell->steps = session_total_steps(&view);
-    cell->epoch_steps =
-        stream_steps_per_epoch(dataset_rows(view.train), t->batch_size, t->lanes);
+    cell->epoch_steps = session_epoch_steps(&view);
     cell->early_stop = t->early_stop;
     if (!t->early_stop) return ST_OK;
     bool mean = !strcmp(t->early_stop_task, "mean");

@@ -46,7 +46,8 @@ listed() { # KIND PATTERN: the indented lines of the overview whose first word m
 listed summary '^[a-z-]+$'
 for command in $(listed summary '^[a-z-]+$' | cut -f2); do
     describe "$command"
-    # The only subcommand with options of its own.
+    # The only subcommands with options of their own.
+    [ "$command" != data ] || describe data cache
     [ "$command" != data ] || describe data synth
 done
 listed exit '^[0-9]+$'

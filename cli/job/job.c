@@ -153,45 +153,17 @@ enum status job_tell(struct job *j, char **text, struct error *err)
 
 /* ---- data ---- */
 
-/* The other workers get to know what the leader has made of the rows. */
-static enum status open_others(struct job *j, const struct session_spec *spec, struct error *err)
-{
-    struct session_spec own = *spec;
-    char *found = NULL;
-    enum status st = j->leader ? session_found(j->session, &found, &own.n_found, err) : ST_OK;
-    void *data = found;
-    struct error lost;
-    enum status told = transport_bcast(j->net, j->topology.worker_rank[0], &data, &own.n_found, &lost);
-    if (told != ST_OK) {
-        *err = lost;
-        st = told;
-    }
-    own.found = data;
-    if (st == ST_OK && !j->leader && !j->is_server) st = session_open(&own, &j->session, err);
-    mem_free(data);
-    return st;
-}
-
-static enum status make_texts(struct job *j, const struct session_spec *spec, struct error *err)
-{
-    size_t n = j->crew.n_workers;
-    if (!j->net || n < 2) return ST_OK;
-    enum status st = j->is_server ? ST_OK : session_convert_inputs(spec, j->topology.index, n, err);
-    return job_agree(j, st, "converting the input files", err);
-}
-
 enum status job_data(struct job *j, const struct session_spec *spec, struct error *err)
 {
     enum status st = ST_OK;
     layout_log(j);
     if (j->leader && spec->uses & SESSION_TRAIN && j->settings->train.precision == PRECISION_BF16)
         cli_say_bf16();
-    TRY(make_texts(j, spec, err));
-    if (j->leader) st = session_lead(spec, &j->crew, &j->session, err);
-    else if (!j->is_server) st = session_help(spec, &j->crew, threads_size(j->threads), err);
-    if (st == ST_PEER) return st;
-    TRY(job_agree(j, st, "preparing data", err));
-    return j->net ? job_agree(j, open_others(j, spec, err), "opening data", err) : ST_OK;
+    struct session_spec own = *spec;
+    own.crew = &j->crew;
+    own.threads = j->net ? threads_size(j->threads) : 0;
+    if (!j->is_server) st = session_open(&own, &j->session, err);
+    return st == ST_PEER ? st : job_agree(j, st, "preparing data", err);
 }
 
 /* ---- servers ---- */
@@ -205,7 +177,8 @@ static char *plan_text(const struct job *j)
         json_array_append_new(tables, json_pack("{s:s, s:I}", "name", s->tables->name[t], "dim",
                                                 (json_int_t)s->tables->dim[t]));
     uint64_t steps = s->train ? session_total_steps(s) : 0;
-    uint64_t epoch_steps = s->train ? session_epoch_steps(s) : 0;
+    /* One pass has no second epoch, though it may take longer than expected. */
+    uint64_t epoch_steps = s->train && !j->settings->data.one_pass ? session_epoch_steps(s) : 0;
     struct model_direct direct = model_direct_params(s->model);
     json_t *doc = json_pack("{s:I, s:I, s:I, s:[I, I, I], s:o}", "n_dense",
                             (json_int_t)model_n_params(s->model), "total_steps",
@@ -300,15 +273,10 @@ static enum status make_ends(struct job *j, const char *plan, struct error *err)
     return st;
 }
 
-/* The leader comes first: the others find the statistics of the training rows where it has kept
- * them. */
 enum status job_make_model(struct job *j, struct ckpt *ckpt, struct error *err)
 {
-    enum status st = j->leader ? session_model(j->session, ckpt, err) : ST_OK;
-    TRY(job_agree(j, st, "building the model", err));
-    if (!j->net) return ST_OK;
-    st = j->leader || j->is_server ? ST_OK : session_model(j->session, ckpt, err);
-    return job_agree(j, st, "building the model", err);
+    enum status st = j->is_server ? ST_OK : session_model(j->session, ckpt, err);
+    return st == ST_PEER ? st : job_agree(j, st, "building the model", err);
 }
 
 enum status job_model(struct job *j, struct ckpt *ckpt, struct error *err)

@@ -9,10 +9,11 @@
 
 #include "cli/cli.h"
 #include "common/base/clock.h"
+#include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/unique.h"
 #include "common/math/optim.h"
-#include "data/prepared/file/dataset_keys.h"
+#include "data/prepared/read/key_order.h"
 
 enum {
     SCAN_ROWS = 4096,
@@ -78,7 +79,7 @@ static enum status fill_steps(const struct session *s, size_t workers, struct es
     struct session_caps caps;
     size_t lanes = s->spec.settings->train.lanes, own = (lanes + workers - 1) / workers;
     uint64_t grads = e->n_params * sizeof(float), keys = 0;
-    TRY(session_caps_make(s, s->train, session_lane_rows(s->spec.settings), &caps, err));
+    TRY(session_caps_expected(s, &caps, err));
     for (size_t t = 0; t < e->n; t++) {
         uint64_t floats = s->tables->dim[t] * sizeof(float);
         grads += caps.max_keys[t] * floats;
@@ -96,6 +97,11 @@ enum status estimate_make(const struct session *s, size_t workers, struct estima
 {
     size_t n = s->schema->n_tables;
     *out = (struct estimate){.n = s->tables->n, .n_params = model_n_params(s->model)};
+    if (s->spec.settings->data.one_pass)
+        log_line(LOG_WARN, "plan",
+                 "with data.one_pass, ids are counted in a sample of %llu rows, so the "
+                 "tables will probably grow larger than this estimate",
+                 (unsigned long long)dataset_rows(s->train));
     struct key_set *sets = mem_zeroed(n + 1, sizeof *sets);
     out->tables = mem_zeroed(out->n + 1, sizeof *out->tables);
     enum status st =

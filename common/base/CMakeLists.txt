@@ -1,6 +1,6 @@
 mtps_library(base
   SOURCES
-    bfloat16.c hash.c log.c mem.c rng.c sha256.c status.c team.c threads.c
+    bfloat16.c hash.c log.c mem.c rng.c sha256.c status.c parallel.c team.c threads.c
     containers/array.c containers/buffer.c containers/name_index.c containers/sets.c
     os/atomic_file.c os/child.c os/control_group.c os/file.c os/input.c os/installed.c
     os/append_file.c os/memory_use.c os/scratch.c os/terminal.c

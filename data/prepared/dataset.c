@@ -1,48 +1,83 @@
-#include <string.h>
+/* Opens a data set, and answers questions about it. */
+#include <inttypes.h>
+#include <math.h>
+#include <stdio.h>
+#include <unistd.h>
 
-#include "common/base/mem.h"
-#include "data/prepared/read/dataset_impl.h"
+#include "common/base/containers/array.h"
+#include "data/prepared/cache/catalog.h"
+#include "data/prepared/dataset_impl.h"
+#include "data/prepared/read/cursor.h"
 
-void dataset_count_blocks(struct dataset *d)
+/* Digests begin with a letter that is no hexadecimal digit, unlike the released ones. */
+#define DIGEST_MARK "s"
+
+enum status dataset_check_stop(const struct dataset_spec *spec, struct error *err)
 {
-    d->before[0] = 0;
-    for (uint64_t b = 0; b < d->file->n_blocks; b++) {
-        uint64_t n = 0, left = d->file->rows - b * BLOCK_ROWS;
-        if (!d->selected) n = left < BLOCK_ROWS ? left : BLOCK_ROWS;
-        for (size_t w = 0; d->selected && w < BLOCK_ROWS / 64; w++)
-            n += (uint64_t)__builtin_popcountll(d->selected[b * (BLOCK_ROWS / 64) + w]);
-        d->before[b + 1] = d->before[b] + n;
-    }
+    if (!spec->stop || !spec->stop(spec->arg)) return ST_OK;
+    error_set(err, ST_STOPPED, "stopped on request while preparing the data");
+    return error_hint(err, ST_STOPPED, "run the same command again to continue");
 }
 
-enum status dataset_create(struct prepared *file, const struct source_cfg *source,
-                           enum use use, struct dataset **out, struct error *err)
+enum status dataset_add_segment(struct dataset *d, struct data_segment s, struct text report,
+                                uint64_t first_line, struct error *err)
 {
-    size_t n = file->n_blocks + 1;
-    struct dataset *d = mem_zeroed(1, sizeof *d);
-    if (!d || !(d->before = mem_array(n, sizeof *d->before))) {
-        mem_free(d);
-        prepared_close(file);
-        return mem_error(err, "data set", n * sizeof(uint64_t));
-    }
-    d->file = file;
-    d->schema = file->schema;
-    d->source = source;
-    d->use = use;
-    dataset_count_blocks(d);
-    *out = d;
+    TRY(ARRAY_NEED(d->segments, d->max_segments, d->n_segments + 2, "segments", err));
+    TRY(parse_report_add(&d->report, report, first_line, err));
+    struct data_segment *end = &d->segments[d->n_segments++];
+    s.first_row = end->first_row;
+    s.first_skipped = end->first_skipped;
+    end[0] = s;
+    end[1] = (struct data_segment){.first_row = s.first_row + s.n_rows,
+                              .first_skipped = s.first_skipped + s.n_skipped};
     return ST_OK;
 }
 
-enum status dataset_open(const char *path, const struct schema *schema,
-                         const struct source_cfg *source, enum use use,
+void dataset_set_digest(struct dataset *d, struct source_hash hash)
+{
+    snprintf(d->digest, sizeof d->digest, DIGEST_MARK "%015" PRIx64 "%016" PRIx64,
+             hash.a >> 4, hash.b);
+}
+
+bool dataset_digest_is_released(const char *digest)
+{
+    return digest[0] != DIGEST_MARK[0];
+}
+
+static enum status make_arrays(struct dataset *d, struct error *err)
+{
+    TRY(parse_report_open(d->spec.schema, &d->report, err));
+    d->report.bad = d->limit;
+    TRY(ARRAY_NEED(d->segments, d->max_segments, 1, "segments", err));
+    d->segments[0] = (struct data_segment){0};
+    return ST_OK;
+}
+
+static enum status fill(struct dataset *d, struct error *err)
+{
+    const struct team *team = d->spec.team;
+    TRY(inputs_open(&d->spec, &d->inputs, err));
+    TRY(team_agree(team, make_arrays(d, err), err));
+    TRY(d->spec.one_pass ? dataset_sample(d, err) : dataset_prepare(d, err));
+    TRY(bad_rows_check(&d->report.bad, true, err));
+    if (!d->spec.one_pass && !team_self(team)) catalog_add(d);
+    return dataset_select(d, err);
+}
+
+enum status dataset_open(const struct dataset_spec *spec, struct bad_rows *bad,
                          struct dataset **out, struct error *err)
 {
-    struct prepared *file;
-    struct dataset *d = NULL;
-    TRY(prepared_open(path, schema, &file, err));
-    TRY(dataset_create(file, source, use, &d, err));
-    enum status st = dataset_select(d, err);
+    const char *cache = spec->schema->settings->data.cache;
+    bool uses_cache = !spec->one_pass && !team_self(spec->team);
+    int preparing = -1;
+    struct dataset *d = mem_zeroed(1, sizeof *d);
+    enum status st = d ? ST_OK : mem_error(err, "data set", sizeof *d);
+    if (st == ST_OK && uses_cache) st = catalog_enter(cache, &preparing, err);
+    st = team_agree(spec->team, st, err);
+    if (d) *d = (struct dataset){.spec = *spec, .limit = *bad, .report.bad = *bad, .lock = -1};
+    if (d && st == ST_OK) st = fill(d, err);
+    if (d) *bad = d->report.bad;
+    if (preparing >= 0) close(preparing);
     if (st == ST_OK)
         *out = d;
     else
@@ -53,64 +88,67 @@ enum status dataset_open(const char *path, const struct schema *schema,
 void dataset_close(struct dataset *d)
 {
     if (!d) return;
-    for (size_t i = 0; d->kept && i < d->file->n_kept; i++) kept_close(&d->kept[i]);
-    mem_free(d->kept);
-    text_page_close(&d->skipped.texts);
-    block_destroy(d->block);
-    mem_free(d->selected);
+    if (d->lock >= 0) close(d->lock);
+    cursor_close(d->kept);
+    cursor_close(d->skipped);
+    parse_report_close(&d->report);
+    inputs_close(&d->inputs);
+    buffer_close(&d->sample);
+    mem_free(d->segments);
     mem_free(d->before);
-    prepared_close(d->file);
     mem_free(d);
-}
-
-uint64_t dataset_rows(const struct dataset *d)
-{
-    return d->before[d->file->n_blocks];
-}
-
-uint64_t dataset_rows_all(const struct dataset *d)
-{
-    return d->file->rows;
-}
-
-const char *dataset_digest(const struct dataset *d)
-{
-    return d->file->key;
 }
 
 const struct schema *dataset_schema(const struct dataset *d)
 {
-    return d->schema;
+    return d->spec.schema;
 }
 
-const uint64_t *dataset_filled(const struct dataset *d)
+uint64_t dataset_rows(const struct dataset *d)
 {
-    return d->file->filled;
+    return d->before[d->n_blocks];
 }
 
-const uint64_t *dataset_joined(const struct dataset *d)
+uint64_t dataset_rows_all(const struct dataset *d)
 {
-    return d->file->joined;
+    return d->segments[d->n_segments].first_row;
 }
 
-size_t dataset_max_per_row(const struct dataset *d, size_t id)
+uint64_t dataset_expected_rows(const struct dataset *d)
 {
-    const struct schema_plan *plan = d->schema->plan;
-    const struct feature_plan *f = &plan->features[plan->ids[id]];
-    return f->store == STORE_MULTI ? (size_t)d->file->max_length[f->at] : 1;
+    double times = d->sample_bytes > 0 ? (double)d->inputs.bytes / d->sample_bytes : 1;
+    return (uint64_t)round((double)dataset_rows(d) * times);
 }
 
-void dataset_caps(const struct dataset *d, const struct fit *f, size_t rows,
+const struct parse_report *dataset_report(const struct dataset *d)
+{
+    return &d->report;
+}
+
+uint64_t dataset_raw_bytes(const struct dataset *d)
+{
+    return d->inputs.bytes;
+}
+
+const char *dataset_path(const struct dataset *d)
+{
+    return d->path;
+}
+
+const char *dataset_digest(const struct dataset *d)
+{
+    return d->digest;
+}
+
+void dataset_caps(const struct dataset *d, size_t rows,
                   size_t *max_distinct, size_t *max_occurrences)
 {
-    (void)f;
-    const struct schema *s = d->schema;
+    const struct schema *s = d->spec.schema;
     for (size_t i = 0; i < s->n_ids; i++) {
-        const struct schema_feature *g = &s->features[s->plan->ids[i]];
-        size_t n = rows * dataset_max_per_row(d, i);
+        const struct feature_plan *plan = &s->plan->features[s->plan->ids[i]];
+        size_t buckets = s->features[s->plan->ids[i]].cfg->bucketize;
+        size_t n = plan->store == STORE_MULTI ? rows * d->report.longest[plan->at] : rows;
         max_occurrences[i] = n;
-        max_distinct[i] = !d->file->keyed[g->table] && d->file->n_keys[g->table] < n
-                              ? d->file->n_keys[g->table]
-                              : n;
+        max_distinct[i] = plan->store == STORE_NUMBER && buckets < n ? buckets + 1 : n;
     }
 }

@@ -42,30 +42,19 @@ static enum status time_read(struct dataset *d, struct speeds *out, struct error
     return st;
 }
 
-static enum status time_prepare(const struct schema *schema, struct speeds *out,
-                                char **path, struct error *err)
-{
-    const struct source_cfg *train = &schema->settings->data.train;
-    struct prepare_options opt = {.force = true};
-    struct bad_rows bad;
-    bad_rows_init(&bad, &schema->settings->data);
-    double start = clock_seconds();
-    TRY(prepare(schema, train, &opt, path, &bad, err));
-    out->prepare[out->n] = (double)(bad.n_good + bad.n_bad) / (clock_seconds() - start);
-    return ST_OK;
-}
-
 static enum status one_round(const struct schema *schema, struct speeds *out,
                              struct error *err)
 {
-    struct dataset *d = NULL;
-    char *path = NULL;
-    enum status st = time_prepare(schema, out, &path, err);
-    if (st == ST_OK)
-        st = dataset_open(path, schema, &schema->settings->data.train, USE_TRAIN, &d, err);
-    if (st == ST_OK) st = time_read(d, out, err);
+    const struct dataset_spec spec = {
+        .schema = schema, .source = &schema->settings->data.train, .force = true};
+    struct dataset *d;
+    struct bad_rows bad;
+    bad_rows_init(&bad, &schema->settings->data);
+    double start = clock_seconds();
+    TRY(dataset_open(&spec, &bad, &d, err));
+    out->prepare[out->n] = (double)(bad.n_good + bad.n_bad) / (clock_seconds() - start);
+    enum status st = time_read(d, out, err);
     dataset_close(d);
-    mem_free(path);
     out->n++;
     return st;
 }

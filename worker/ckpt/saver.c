@@ -114,7 +114,8 @@ static enum status write_state(const struct saver_spec *s, const struct train_st
     const struct session *session = s->session;
     const struct settings *settings = session->spec.settings;
     struct train_state_arrays memory;
-    uint64_t shape[2] = {settings->train.lanes, settings->train.batch_size}, rows = dataset_rows(session->train);
+    uint64_t shape[2] = {settings->train.lanes, settings->train.batch_size};
+    uint64_t rows = settings->data.one_pass ? state->position.rows : dataset_rows(session->train);
     size_t n;
     const struct named_array *fit = fit_arrays(session->fit, &n);
     const struct rates *rates = session->rates;

@@ -4,7 +4,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
-#include "data/prepared/file/dataset_keys.h"
+#include "data/prepared/read/key_order.h"
 
 enum { SCAN_ROWS = 4096, SAMPLE_PARTS = 64, PART_ROWS = 65536 };
 

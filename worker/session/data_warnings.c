@@ -19,13 +19,14 @@ void warn_empty(const struct dataset *d, const char *what)
 {
     const struct schema *schema = dataset_schema(d);
     const struct data_cfg *data = &schema->settings->data;
-    const uint64_t *filled = dataset_filled(d), *joined = dataset_joined(d);
-    unsigned long long rows = dataset_rows_all(d);
-    for (size_t j = 0; joined && j < data->n_joins; j++)
+    const struct parse_report *counts = dataset_report(d);
+    const uint64_t *filled = counts->filled, *joined = counts->joined;
+    unsigned long long rows = counts->summary.rows;
+    for (size_t j = 0; j < data->n_joins; j++)
         if (joined[j] != JOIN_UNREAD)
             join_warn_unmatched(&data->joins[j], joined[j], rows, what);
     if (rows < MIN_ROWS) return;
-    for (size_t i = 0; filled && i < schema->n_features; i++)
+    for (size_t i = 0; i < schema->n_features; i++)
         if (!filled[i])
             log_line(LOG_WARN, "data", "%s: feature %s is empty in all %llu rows", what,
                      schema->features[i].name, rows);

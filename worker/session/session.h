@@ -1,7 +1,7 @@
 /* What a worker holds besides the servers: the data it reads, the statistics
  * that are part of the model, and the model. Built the same way for train, eval,
- * predict and bench. The leader prepares data with the help of the other workers, which then find it
- * in the cache. */
+ * predict and bench. With a crew, the functions that open data, and session_model(), are
+ * collective: all workers share the work, and get the same result. */
 #ifndef MTPS_WORKER_SESSION_SESSION_H
 #define MTPS_WORKER_SESSION_SESSION_H
 
@@ -16,28 +16,31 @@ enum session_use { SESSION_TRAIN = 1, SESSION_VALID = 2, SESSION_EVAL = 4, SESSI
 struct session_spec {
     const struct settings *settings; /* borrowed, as everything here */
     struct transport *net;           /* NULL in one process */
-    const struct crew *crew;         /* set by session_lead() */
+    const struct crew *crew;         /* NULL: this process works alone */
+    size_t threads;                  /* that read the data; 0: all cores */
     unsigned uses;
-    const char *found;               /* what the leader's session has found (session_found), or */
-    size_t n_found;                  /* NULL: then no raw file is read */
     const struct source_cfg *input;  /* SESSION_INPUT: rows to score */
     const char *const *keep;         /* columns whose text is kept */
     size_t n_keep;
     const char *keep_option;         /* who asks for them: "--keep" */
 };
 
+enum { SESSION_DIGEST = 2 * DATASET_DIGEST };
+
 struct session {
     struct session_spec spec;
+    struct team workers;
+    const struct team *team; /* the workers, or NULL without a crew */
     struct schema *schema;
     struct dataset *train, *valid, *eval; /* those in use; eval also holds SESSION_INPUT */
-    struct bad_rows bad;                  /* of the training (or only) source */
     struct fit *fit;
     struct model *model;
     uint8_t *project;  /* [n_features] form of layer 1, kept in checkpoints */
     struct model_tables *tables;
-    char *files[4];    /* prepared ones, by enum use */
-    double preparing_since; /* of the source that is prepared, clock_seconds */
-    char *data_digest; /* of what training reads; its session alone has one */
+    enum use preparing;     /* the source that is being prepared, ... */
+    double preparing_since; /* ... and since when, by clock_seconds() */
+    bool advised;           /* the log has advised data.one_pass */
+    char data_digest[SESSION_DIGEST]; /* of what training reads; "" in other sessions */
     struct named_array *lists; /* [n_lists] statistics of lists for checkpoints, in the schema's */
     size_t n_lists;            /* arena; the leader of a training alone has them */
     struct rates *rates; /* of a hot start, or NULL: everything learns plainly */
@@ -45,26 +48,19 @@ struct session {
     struct hot_changes *changes; /* of features and tasks since that checkpoint, or NULL */
 };
 
-/* Text that has to be made first, by a command, of Parquet or of lists: worker `part` of n_parts makes
- * its part, and the leader's session finds all of it in data.cache. Only ST_STOPPED is a failure: what
- * a worker cannot make, the leader makes, and says what is wrong with it. */
-enum status session_convert_inputs(const struct session_spec *spec, size_t part, size_t n_parts,
-                               struct error *err) MUST_USE;
-
-/* Read headers, prepare (or find) the files in use, open and select. */
+/* Reads the headers, and opens the data sets in use. A training with data.one_pass leaves
+ * data.eval to session_open_eval(), so that its first step does not wait for it. */
 enum status session_open(const struct session_spec *spec, struct session **out, struct error *err) MUST_USE;
 void session_close(struct session *s);
+bool session_has_eval(const struct session *s);
+enum status session_open_eval(struct session *s, struct error *err) MUST_USE;
+/* The second half of session_open(). */
+enum status session_open_data(struct session *s, struct error *err) MUST_USE;
 
-/* session_open() by the leader, while all other workers are in session_help() and parse their shares
- * of the text. These fail only with ST_PEER: what one cannot read, the leader reads. */
-enum status session_lead(const struct session_spec *spec, const struct crew *crew, struct session **out,
-                         struct error *err) MUST_USE;
-enum status session_help(const struct session_spec *spec, const struct crew *crew, size_t n_threads,
-                         struct error *err) MUST_USE;
-
-/* Names of the columns and of the prepared files in one block (mem_free), for the sessions of
- * other workers. */
-enum status session_found(const struct session *s, char **bytes, size_t *n, struct error *err) MUST_USE;
+/* Collective. Builds the schema from the source's columns, which only the leader reads. */
+enum status session_schema(const struct settings *settings, const struct source_cfg *source,
+                           bool labels_optional, const struct team *team, struct schema **out,
+                           struct error *err) MUST_USE;
 
 /* Statistics and model: from a checkpoint (its statistics and forms), or with
  * ckpt NULL fitted on the training rows. */
@@ -76,14 +72,17 @@ enum status session_rates(struct session *s, struct ckpt *ckpt, const struct hot
                           struct error *err) MUST_USE;
 
 /* ST_MISMATCH unless the session's training data (and validation data in files of
- * its own) is what the checkpoint was trained on. */
-enum status session_same_data(const struct session *s, const struct ckpt *ckpt,
+ * its own) is what the checkpoint was trained on. Only the leader checks. */
+enum status session_same_data(const struct session *s, struct ckpt *ckpt,
                               struct error *err) MUST_USE;
 
-/* Rows of a full lane batch, steps of an epoch, and steps that training will take. */
+/* Rows of a full lane batch, steps of an epoch, and steps that training will take. With
+ * data.one_pass the last two are estimates. */
 size_t session_lane_rows(const struct settings *s);
 uint64_t session_epoch_steps(const struct session *s);
 uint64_t session_total_steps(const struct session *s);
+/* The step at which training ends, unless data.one_pass reaches the end of the data before. */
+uint64_t session_step_limit(const struct session *s);
 
 /* Dense parameters (what checkpoints hold, no padding) of the model that these
  * settings make of the session's features and statistics. They may differ from
@@ -95,10 +94,15 @@ enum status session_count_params(const struct session *s, const struct settings 
  * in the session's caps, freed with it. */
 struct session_caps {
     struct model_caps caps;
+    size_t *distinct; /* caps.max_distinct, to write to */
     size_t *max_keys; /* [tables->n] distinct keys at most */
 };
 enum status session_caps_make(const struct session *s, const struct dataset *d, size_t rows,
                               struct session_caps *out, struct error *err) MUST_USE;
+/* Capacities for the batches of a lane, with twice the usual distinct ids of lists. A batch may
+ * exceed them, and then session_caps_grow() raises them and returns true. */
+enum status session_caps_expected(const struct session *s, struct session_caps *out, struct error *err) MUST_USE;
+bool session_caps_grow(const struct session *s, const struct batch *b, struct session_caps *c);
 void session_caps_close(struct session_caps *c);
 
 #endif

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+enum { POSITION_WORDS = sizeof(struct pass_position) / sizeof(uint64_t) };
+
 size_t train_state_list(const struct train_state *s, struct train_state_arrays *m,
                         struct named_array *out)
 {
@@ -10,7 +12,8 @@ size_t train_state_list(const struct train_state *s, struct train_state_arrays *
                    (uint64_t)s->has_best | (uint64_t)s->stopped_early << 1},
         .past = {s->past.steps, s->past.sparse_updates, s->past.dense_updates},
         .evicted = s->evicted,
-        .reals = {s->epoch, s->best}};
+        .reals = {s->epoch, s->best},
+        .position = s->position};
     out[0] = (struct named_array){"counts", DTYPE_U64, TRAIN_STATE_COUNTS, 0, 0, m->counts};
     out[1] = (struct named_array){"reals", DTYPE_F64, TRAIN_STATE_REALS, 0, 0, m->reals};
     out[2] = (struct named_array){"past", DTYPE_U64, TRAIN_STATE_PAST, 0, 0, m->past};
@@ -18,6 +21,8 @@ size_t train_state_list(const struct train_state *s, struct train_state_arrays *
     size_t n = 3;
     if (s->n_days) out[n++] = (struct named_array){"days", DTYPE_U64, s->n_days, 0, 0, m->days};
     if (s->evicted) out[n++] = (struct named_array){"evicted", DTYPE_U64, 1, 0, 0, &m->evicted};
+    if (s->position.rows)
+        out[n++] = (struct named_array){"one_pass", DTYPE_U64, POSITION_WORDS, 0, 0, &m->position};
     return n;
 }
 
@@ -50,6 +55,8 @@ enum status train_state_read(struct ckpt *ckpt, struct train_state *s, struct er
     if (past) s->past = (struct wire_past){past[0], past[1], past[2]};
     const uint64_t *evicted = find(ckpt, "evicted", DTYPE_U64, 1);
     if (evicted) s->evicted = *evicted;
+    const struct pass_position *position = find(ckpt, "one_pass", DTYPE_U64, POSITION_WORDS);
+    if (position) s->position = *position;
     const struct named_array *days = ckpt_find_state(ckpt, "days");
     if (!days) return ST_OK;
     if (days->type != DTYPE_U64 || days->cols || days->rows > TRAIN_STATE_DAYS)

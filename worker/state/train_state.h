@@ -4,6 +4,7 @@
 
 #include "common/net/wire.h"
 #include "common/store/ckpt/ckpt.h"
+#include "data/prepared/pass/position.h"
 
 enum { TRAIN_STATE_DAYS = 366 };
 
@@ -18,6 +19,7 @@ struct train_state {
     uint64_t best_step, stale;
     bool stopped_early;
     struct wire_past past;
+    struct pass_position position; /* of data.one_pass; else all 0 */
     /* First steps of the runs before this one that hot starts went on from, the last
      * TRAIN_STATE_DAYS of them; this one's is past.steps. In steps as rows' last_step. */
     size_t n_days;
@@ -25,10 +27,11 @@ struct train_state {
 };
 
 /* Counters and early stopping in arrays, so that a reader needs no schema. */
-enum { TRAIN_STATE_ARRAYS = 5, TRAIN_STATE_COUNTS = 6, TRAIN_STATE_REALS = 2, TRAIN_STATE_PAST = 3 };
+enum { TRAIN_STATE_ARRAYS = 6, TRAIN_STATE_COUNTS = 6, TRAIN_STATE_REALS = 2, TRAIN_STATE_PAST = 3 };
 struct train_state_arrays {
     uint64_t counts[TRAIN_STATE_COUNTS], past[TRAIN_STATE_PAST], days[TRAIN_STATE_DAYS], evicted;
     double reals[TRAIN_STATE_REALS];
+    struct pass_position position;
 };
 /* Fills out[TRAIN_STATE_ARRAYS], views into memory; gives their number. */
 size_t train_state_list(const struct train_state *s, struct train_state_arrays *memory,

@@ -56,6 +56,11 @@ void reply_queue_destroy(struct reply_queue *q)
     mem_free(q);
 }
 
+void reply_queue_end_at(struct reply_queue *q, uint64_t end)
+{
+    q->end = end + q->spec.staleness.rows;
+}
+
 /* ---- messages ---- */
 
 uint64_t reply_queue_next_pull(const struct reply_queue *q, uint64_t updates)

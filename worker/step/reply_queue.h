@@ -33,6 +33,8 @@ struct reply_queue_spec {
 enum status reply_queue_create(const struct reply_queue_spec *spec,
                                struct reply_queue **out, struct error *err) MUST_USE;
 void reply_queue_destroy(struct reply_queue *q);
+/* Moves the end of the steps to compute forward, to a step whose rows are not pulled yet. */
+void reply_queue_end_at(struct reply_queue *q, uint64_t end);
 
 /* The step whose rows the next message should pull, given that its reply will have
  * version `updates`; NO_STEP when there is none. Pulls continue past the last step as far

@@ -6,6 +6,7 @@
 
 #include "common/base/bfloat16.h"
 #include "common/base/clock.h"
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/partition.h"
 #include "worker/step/reply_queue.h"
@@ -35,7 +36,10 @@ struct trainer {
     struct arena arena; /* owns the arrays */
     size_t n_local, first_lane, n_tables, n_tasks;
     bool bf16;
+    struct session_caps caps;
     struct lanes *lanes;
+    struct lanes **outgrown; /* [n_outgrown] earlier ones, to which messages may still point */
+    size_t n_outgrown, max_outgrown;
     struct stream *stream;
     struct trainer_lane *lane;                   /* [n_local] */
     float **grads;                       /* [n_local] = lane[i].grad */
@@ -44,6 +48,7 @@ struct trainer {
     const struct batch ***batches;       /* [n_slots] -> [n_local] */
     uint64_t built;                      /* next step whose batches are to be built */
     _Atomic size_t next_lane, next_table; /* of that step, for the next free thread */
+    size_t uniting;                      /* slot whose keys are being united */
     _Atomic size_t computing;            /* threads that still have lanes to compute */
     double *scale;                       /* [n_tasks] of a loss, without what rises */
     double *scale_now;                   /* [n_tasks] of this step */
@@ -63,25 +68,22 @@ struct trainer {
 
 /* ---- making ---- */
 
-static enum status make_lane(struct trainer *t, struct trainer_lane *lane, const struct session_caps *caps,
-                             struct error *err)
+static enum status make_lane(struct trainer *t, size_t i, struct error *err)
 {
     const struct session *s = t->spec.session;
+    struct trainer_lane *lane = &t->lane[i];
     struct arena *a = &t->arena;
-    if ((size_t)(lane - t->lane) < threads_size(t->spec.threads))
-        TRY(model_work_create(s->model, &caps->caps, &lane->work, err));
-    ARENA_WITH(mem_hot, a, lane->grad, model_n_params(s->model));
+    t->grads[i] = ARENA_WITH(mem_hot, a, lane->grad, model_n_params(s->model));
+    t->row_grads[i] = ARENA_ARRAY(a, lane->row_grad, t->n_tables);
     ARENA_ARRAY(a, lane->loss, t->n_tasks);
-    ARENA_ARRAY(a, lane->row_grad, t->n_tables);
-    for (size_t i = 0; lane->row_grad && i < t->n_tables; i++)
-        ARENA_ARRAY(a, lane->row_grad[i], caps->max_keys[i] * s->tables->dim[i]);
     ARENA_ARRAY(a, lane->views, t->n_slots);
     TRY(arena_status(a, "trainer", err));
-    for (size_t i = 0; i < t->n_slots; i++) TRY(batch_view_make(s->tables, &lane->views[i], err));
+    for (size_t k = 0; k < t->n_slots; k++) TRY(batch_view_make(s->tables, &lane->views[k], err));
     return ST_OK;
 }
 
-static enum status make_lanes(struct trainer *t, const struct session_caps *caps, struct error *err)
+/* Makes, or makes again, everything whose size follows from t->caps. */
+static enum status make_buffers(struct trainer *t, struct error *err)
 {
     const struct session *s = t->spec.session;
     struct lanes_spec spec = {.n_lanes = s->spec.settings->train.lanes,
@@ -89,15 +91,37 @@ static enum status make_lanes(struct trainer *t, const struct session_caps *caps
                               .end = t->first_lane + t->n_local,
                               .n_tables = t->n_tables,
                               .dim = s->tables->dim,
-                              .max_keys = caps->max_keys,
+                              .max_keys = t->caps.max_keys,
                               .n_params = model_n_params(s->model),
                               .n_slots = t->n_slots,
                               .bf16 = t->bf16};
+    if (t->lanes) {
+        TRY(ARRAY_NEED(t->outgrown, t->max_outgrown, t->n_outgrown + 1, "trainer", err));
+        t->outgrown[t->n_outgrown++] = t->lanes;
+        t->lanes = NULL;
+    }
     TRY(lanes_create(&spec, &t->lanes, err));
     for (size_t i = 0; i < t->n_local; i++) {
-        TRY(make_lane(t, &t->lane[i], caps, err));
-        t->grads[i] = t->lane[i].grad;
-        t->row_grads[i] = t->lane[i].row_grad;
+        struct trainer_lane *lane = &t->lane[i];
+        model_work_destroy(lane->work);
+        lane->work = NULL;
+        if (i < threads_size(t->spec.threads))
+            TRY(model_work_create(s->model, &t->caps.caps, &lane->work, err));
+        for (size_t k = 0; k < t->n_tables; k++)
+            ARENA_ARRAY(&t->arena, lane->row_grad[k], t->caps.max_keys[k] * s->tables->dim[k]);
+    }
+    return arena_status(&t->arena, "trainer", err);
+}
+
+/* Lets the stream get to the step that is built next, and learns where one pass ends. */
+static enum status reach(struct trainer *t, struct error *err)
+{
+    bool ended = false;
+    if (t->built < reply_queue_prefetch_end(t->replies, t->spec.end_step))
+        TRY(stream_reach(t->stream, t->built, &ended, err));
+    if (ended && t->built < t->spec.end_step) {
+        t->spec.end_step = t->built;
+        reply_queue_end_at(t->replies, t->built);
     }
     return ST_OK;
 }
@@ -113,7 +137,8 @@ static enum status make_stream(struct trainer *t, struct error *err)
                                .batch_size = settings->train.batch_size,
                                .start_step = t->spec.start_step,
                                .end_step = reply_queue_prefetch_end(t->replies, t->spec.end_step),
-                               .n_slots = t->n_slots};
+                               .n_slots = t->n_slots,
+                               .position = t->spec.position};
     return stream_open(s->train, s->fit, &spec, &t->stream, err);
 }
 
@@ -171,11 +196,11 @@ static enum status fill(struct trainer *t, struct error *err)
     TRY(make_arrays(t, err));
     for (size_t k = 0; k < t->n_tasks; k++)
         t->scale[k] = 1 / ((double)settings->train.batch_size * fit_presence(s->fit, k));
-    struct session_caps caps;
-    TRY(session_caps_make(s, s->train, session_lane_rows(settings), &caps, err));
-    enum status st = make_lanes(t, &caps, err);
-    session_caps_close(&caps);
-    return st == ST_OK && t->n_local ? make_stream(t, err) : st;
+    TRY(session_caps_expected(s, &t->caps, err));
+    for (size_t i = 0; i < t->n_local; i++) TRY(make_lane(t, i, err));
+    TRY(make_buffers(t, err));
+    TRY(make_stream(t, err));
+    return reach(t, err);
 }
 
 enum status trainer_create(const struct trainer_spec *spec, struct trainer **out, struct error *err)
@@ -197,6 +222,9 @@ void trainer_destroy(struct trainer *t)
     if (!t) return;
     stream_close(t->stream);
     lanes_destroy(t->lanes);
+    for (size_t i = 0; i < t->n_outgrown; i++) lanes_destroy(t->outgrown[i]);
+    mem_free(t->outgrown);
+    session_caps_close(&t->caps);
     for (size_t i = 0; t->lane && i < t->n_local; i++) {
         struct trainer_lane *lane = &t->lane[i];
         model_work_destroy(lane->work);
@@ -242,7 +270,7 @@ static void unite_phase(void *arg, UNUSED size_t thread)
 {
     struct trainer *t = arg;
     for (size_t i; (i = atomic_fetch_add(&t->next_table, 1)) < t->n_tables;)
-        lanes_unite(t->lanes, t->built % t->n_slots, i);
+        lanes_unite(t->lanes, t->uniting, i);
 }
 
 /* The gradients of a lane's rows as they travel, before any sum. */
@@ -294,33 +322,47 @@ static void reduce_phase(void *arg, size_t thread)
 static double busy_since(struct trainer *t, double start)
 {
     double before = t->times.read;
-    if (t->stream) t->times.read = stream_wait_s(t->stream);
+    t->times.read = stream_wait_s(t->stream);
     return clock_seconds() - start - (t->times.read - before);
+}
+
+static void unite(struct trainer *t, uint64_t step)
+{
+    t->uniting = step % t->n_slots;
+    t->next_table = 0;
+    lanes_set(t->lanes, t->uniting, t->batches[t->uniting]);
+    threads_run(t->spec.threads, unite_phase, t);
 }
 
 /* Batches of the next step and the union of their keys. */
 static enum status build(struct trainer *t, struct error *err)
 {
-    size_t slot = t->built % t->n_slots;
-    double start = clock_seconds();
+    bool grown = false;
     if (t->next_lane < t->n_local) threads_run(t->spec.threads, build_phase, t);
-    for (size_t i = 0; i < t->n_local; i++)
+    for (size_t i = 0; i < t->n_local; i++) {
         if (t->lane[i].status != ST_OK) {
             if (err) *err = t->lane[i].err;
             return t->lane[i].status;
         }
-    lanes_set(t->lanes, slot, t->batches[slot]);
-    threads_run(t->spec.threads, unite_phase, t);
-    t->built++;
-    t->next_lane = t->next_table = 0;
-    t->times.keys += busy_since(t, start);
+        grown |= session_caps_grow(t->spec.session, t->batches[t->built % t->n_slots][i], &t->caps);
+    }
+    if (grown) TRY(make_buffers(t, err));
+    for (uint64_t step = grown ? t->step : t->built; step <= t->built; step++) unite(t, step);
+    t->next_lane = 0;
     return ST_OK;
 }
 
-/* All steps before this one, as far as there are any. */
-static enum status build_until(struct trainer *t, uint64_t step, struct error *err)
+/* Builds what the message after so many updates needs. A worker without lanes still takes its
+ * part in reading. */
+static enum status build_until(struct trainer *t, uint64_t updates, struct error *err)
 {
-    while (t->n_local && t->built < step) TRY(build(t, err));
+    while (t->built < reply_queue_prefetch_end(t->replies, updates)) {
+        double start = clock_seconds();
+        if (t->n_local) TRY(build(t, err));
+        t->built++;
+        TRY(reach(t, err));
+        t->times.keys += busy_since(t, start);
+    }
     return ST_OK;
 }
 
@@ -400,7 +442,7 @@ static enum status exchange(struct trainer *t, struct wire_step *m, uint64_t nex
         more.flags = WIRE_NO_PUSH;
         TRY(send(t, &more, err));
     }
-    TRY(build_until(t, reply_queue_prefetch_end(t->replies, m->step + 1), err));
+    TRY(build_until(t, m->step + 1, err));
     if (next >= t->spec.end_step) return trainer_settle(t, err);
     while (!has_replies(t, next)) TRY(receive(t, err));
     return ST_OK;
@@ -414,7 +456,7 @@ static const struct wire_keys *keys_of(void *arg, uint64_t step)
 
 enum status trainer_begin(struct trainer *t, struct error *err)
 {
-    TRY(build_until(t, reply_queue_prefetch_end(t->replies, t->step), err));
+    TRY(build_until(t, t->step, err));
     for (uint64_t step = t->step; step < reply_queue_restored_end(t->replies); step++)
         TRY(reply_queue_restore(t->replies, step, keys_of(t, step), err));
     struct wire_step first = empty_message(t, t->step);
@@ -514,6 +556,16 @@ const struct wire_keys *trainer_keys(const struct trainer *t)
 uint64_t trainer_next_step(const struct trainer *t)
 {
     return t->step;
+}
+
+uint64_t trainer_end_step(const struct trainer *t)
+{
+    return t->spec.end_step;
+}
+
+void trainer_position(const struct trainer *t, struct pass_position *out)
+{
+    stream_position(t->stream, t->step, out);
 }
 
 uint64_t trainer_updates(const struct trainer *t)

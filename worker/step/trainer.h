@@ -8,12 +8,14 @@
  *
  * Where updates come late (staleness.h) the rows are those of a later step, and the answer is received
  * when its step comes. Three batches are in flight, and one for each update that comes late. After
- * the first steps nothing is allocated. Only the thread that made the trainer calls it. */
+ * the first steps nothing is allocated, unless a batch has far more distinct ids than all before.
+ * Only the thread that made the trainer calls it. */
 #ifndef MTPS_WORKER_STEP_TRAINER_H
 #define MTPS_WORKER_STEP_TRAINER_H
 
 #include "worker/client/client.h"
 #include "common/base/threads.h"
+#include "data/prepared/stream/stream.h"
 #include "worker/step/dwa.h"
 #include "worker/step/stale_state.h"
 #include "worker/step/stage_times.h"
@@ -25,6 +27,7 @@ struct trainer_spec {
     struct threads *threads;
     size_t worker, n_workers;
     uint64_t start_step, end_step; /* steps [start, end) */
+    const struct pass_position *position; /* of data.one_pass at start_step; or NULL (stream.h) */
     struct dwa *dwa;               /* gets the lanes' losses, gives weights; NULL: none */
     struct ckpt *ckpt;             /* that start_step is from, its state read; NULL: none */
     double sleep_s; /* benchmarks: a step sleeps so long in place of the model; gradients are 0 */
@@ -54,6 +57,10 @@ uint64_t trainer_message_bytes(const struct trainer *t); /* of a step message, a
 /* Keys of the next step, [n_tables]; NULL: a worker without lanes. */
 const struct wire_keys *trainer_keys(const struct trainer *t);
 uint64_t trainer_next_step(const struct trainer *t); /* steps done so far, from 0 */
+/* The spec's end_step, or the earlier end of one pass. That is known before its last step. */
+uint64_t trainer_end_step(const struct trainer *t);
+/* Where one pass stands before the next step. */
+void trainer_position(const struct trainer *t, struct pass_position *out);
 uint64_t trainer_updates(const struct trainer *t);   /* as the servers count them */
 /* Updates that the last step's rows and dense part lacked (train.staleness). */
 void trainer_lag(const struct trainer *t, uint64_t *rows, uint64_t *network);

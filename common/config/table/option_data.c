@@ -332,9 +332,8 @@ static const struct option data_rows[] = {
     {"dictionary_limit", OPTION_COUNT, .def = "4M", UP_TO_ANY, .unit = "keys",
      AT(data_cfg, dictionary_limit),
      .help =
-         "Tables with up to this many distinct ids are dictionary-encoded in the cache, "
-         "which saves hashing during training. It also limits the distinct values of a "
-         "one_hot feature or a column that preprocessing keeps in memory."},
+         "Number of distinct values of a one_hot feature that are counted at once. With "
+         "more, its most frequent values are found in several rounds over the data."},
     {"shuffle", OPTION_BOOL, .def = "true", AT(data_cfg, shuffle), .unhashed = "true",
      .help =
          "Shuffles the training rows. With false, every epoch reads them in file order, "
@@ -350,8 +349,9 @@ static const struct option data_rows[] = {
              "of rows that are read at once."},
     {"one_pass", OPTION_BOOL, .def = "false", AT(data_cfg, one_pass),
      .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "false",
-     .help = "Trains on each row once while the files are parsed, without preparing "
-             "them."},
+     .help = "Trains on each row once while the files are parsed. Training starts at "
+             "once and nothing is cached, but the statistics come from a sample "
+             "(docs/cache.md)."},
 };
 const struct option_group option_data = {ROWS(data_rows), .shared = &reading,
                                          .shared_offset =

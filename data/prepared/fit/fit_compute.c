@@ -1,104 +1,108 @@
-/* Statistics of the training rows: read from beside the prepared file, or counted and kept there. */
+/* Turns the summary of the training rows into the model's statistics. */
 #include <math.h>
 #include <stdio.h>
-#include <string.h>
 
-#include "common/base/mem.h"
 #include "common/math/target.h"
-#include "data/prepared/cache/findings.h"
-#include "data/prepared/fit/fit_count.h"
-#include "data/prepared/fit/fit_feed.h"
-#include "data/prepared/fit/fit_sample.h"
-
-/* Of what statistics come to: another number when the same rows give other ones. */
-enum { STATISTICS_VERSION = 3, LABEL_COLUMNS = 4, FUNNEL_COLUMNS = 3 };
+#include "data/feature/fit_values.h"
+#include "data/prepared/dataset_impl.h"
+#include "data/prepared/fit/repeats.h"
+#include "data/prepared/fit/summary.h"
 
 struct fitting {
     const struct dataset *d;
-    struct fit *fit;
-    struct label_count *labels; /* [n_tasks] */
+    const struct schema *schema;
     const struct fit_source *past; /* or NULL */
-    size_t lane_rows;
-    struct fit_counter *counter; /* these two: NULL until rows are looked at */
-    struct lane_sample *sample;
+    struct fit *fit;
+    struct summary_request request;
+    struct best_levels *levels; /* [n_one_hot] */
+    bool needs_round;
+    struct arena arena;
 };
 
-/* ---- kept beside the prepared file ---- */
-
-static void add_feature(struct source_hash *h, const struct schema_feature *f)
+static enum status no_memory(struct error *err)
 {
-    const struct feature_cfg *c = f->cfg;
-    double numbers[] = {c->default_value, c->default_mean, (double)c->max_levels,
-                        (double)c->n_transforms};
-    source_hash_text(h, f->name);
-    source_hash_add(h, numbers, sizeof numbers);
-    for (size_t i = 0; i < c->n_transforms; i++) {
-        const struct transform_cfg *t = &c->transform[i];
-        double transform[] = {t->kind, t->low, t->high};
-        source_hash_add(h, transform, sizeof transform);
+    return mem_error(err, "statistics", sizeof(struct fit));
+}
+
+/* ---- dense columns ---- */
+
+/* The first transform from `from` on that has statistics; n_transforms if none has. */
+static size_t next_fitted(const struct feature_cfg *c, size_t from)
+{
+    while (from < c->n_transforms && c->transform[from].kind != TRANSFORM_STANDARDIZE &&
+           c->transform[from].kind != TRANSFORM_MINMAX)
+        from++;
+    return from;
+}
+
+/* The lowest and highest input of transform t, the default included. Transforms keep the
+ * order of numbers, so the ends of the raw values tell. */
+static void input_range(const struct fitting *g, size_t k, size_t t, double range[2])
+{
+    const struct fit_column *c = &g->fit->columns[k];
+    const struct fit_observed *o = &g->fit->observed[k];
+    double low = o->count > 0 ? o->low : c->default_value;
+    double high = o->count > 0 ? o->high : c->default_value;
+    if (o->count < (double)dataset_rows(g->d)) {
+        low = fmin(low, c->default_value);
+        high = fmax(high, c->default_value);
+    }
+    range[0] = fit_transform_first(c, low, t);
+    range[1] = fit_transform_first(c, high, t);
+}
+
+static void standardize(struct fitting *g, size_t k, size_t t, const struct number_summary *s)
+{
+    struct fit_column *c = &g->fit->columns[k];
+    struct exact_sum sum = s->sum, squares = s->squares;
+    double n = (double)dataset_rows(g->d), n_missing = n - (double)s->n, range[2];
+    double x = fit_transform_first(c, NAN, t), square = x * x;
+    exact_sum_add_product(&sum, x, n_missing, 1);
+    exact_sum_add_product(&squares, square, n_missing, 1);
+    exact_sum_add_product(&squares, fma(x, x, -square), n_missing, 1);
+    input_range(g, k, t, range);
+    double mean = range[0] == range[1] ? range[0] : exact_sum_value(&sum) / n;
+    c->stat[t][0] = mean;
+    c->stat[t][1] = sqrt(exact_sum_deviations(&sum, &squares, n, mean) / n);
+}
+
+/* Fits the transforms of a column as far as this round allows. */
+static void fit_transforms(struct fitting *g, size_t k, const struct number_summary *s)
+{
+    struct fit_column *c = &g->fit->columns[k];
+    size_t summed = g->request.stage[k];
+    if (!g->request.is_first && summed == NO_STAGE) return;
+    g->request.stage[k] = NO_STAGE;
+    for (size_t t = next_fitted(c->cfg, summed == NO_STAGE ? 0 : summed);
+         t < c->cfg->n_transforms; t = next_fitted(c->cfg, t + 1)) {
+        if (c->cfg->transform[t].kind == TRANSFORM_MINMAX) {
+            input_range(g, k, t, c->stat[t]);
+        } else if (t == summed) {
+            standardize(g, k, t, s);
+        } else {
+            g->request.stage[k] = t;
+            g->needs_round = true;
+            return;
+        }
     }
 }
 
-/* All that statistics depend on besides the prepared file, whose key covers the schema. */
-static struct source_hash inputs_of(const struct dataset *d)
+static enum status check_logs(const struct fitting *g, const struct schema_feature *f,
+                              struct error *err)
 {
-    const struct schema *s = d->schema;
-    const struct settings *settings = s->settings;
-    uint64_t words = d->file->n_blocks * (BLOCK_ROWS / 64);
-    struct source_hash h = {STATISTICS_VERSION, 0};
-    if (d->selected) source_hash_add(&h, d->selected, words * sizeof *d->selected);
-    for (size_t i = 0; i < s->n_features; i++) add_feature(&h, &s->features[i]);
-    for (size_t k = 0; k < settings->n_tasks; k++) {
-        uint64_t task[] = {settings->tasks[k].loss, funnel_step(settings, k)};
-        source_hash_text(&h, settings->tasks[k].name);
-        source_hash_add(&h, task, sizeof task);
-    }
-    return h;
-}
-
-static bool has_shape(const struct named_array *a, enum dtype type, size_t rows, size_t cols)
-{
-    return a && a->type == type && a->rows == rows && a->cols == cols;
-}
-
-static bool take_findings(struct fitting *g, struct findings *found)
-{
-    size_t n = g->d->schema->settings->n_tasks;
-    const struct named_array *labels = findings_find(found, "labels"),
-                             *funnel = findings_find(found, "funnel");
-    struct fit_source from = {findings_find, found};
-    if (!has_shape(labels, DTYPE_F64, n, LABEL_COLUMNS) ||
-        !has_shape(funnel, DTYPE_U64, n, FUNNEL_COLUMNS) ||
-        fit_from_arrays(g->d->schema, &from, &g->fit, NULL) != ST_OK)
-        return false;
-    memcpy(g->labels, labels->data, n * sizeof *g->labels);
-    memcpy(g->fit->funnel, funnel->data, n * sizeof *g->fit->funnel);
-    return true;
-}
-
-static bool recall(struct fitting *g, const struct source_hash *inputs)
-{
-    struct findings found;
-    if (!findings_open(g->d->file, "statistics", inputs, &found)) return false;
-    bool ok = take_findings(g, &found);
-    findings_close(&found);
-    return ok;
-}
-
-static enum status keep(const struct fitting *g, const struct source_hash *inputs, struct error *err)
-{
-    _Static_assert(sizeof *g->labels == LABEL_COLUMNS * sizeof(double), "an array of doubles");
-    _Static_assert(sizeof *g->fit->funnel == FUNNEL_COLUMNS * sizeof(uint64_t), "an array of integers");
-    size_t n, tasks = g->d->schema->settings->n_tasks;
-    TRY(fit_list_arrays(g->fit, err));
-    const struct named_array *arrays = fit_arrays(g->fit, &n);
-    struct named_array *all = mem_array(n + 2, sizeof *all);
-    if (!all) return mem_error(err, "statistics", n * sizeof *all);
-    memcpy(all, arrays, n * sizeof *all);
-    all[n++] = (struct named_array){"labels", DTYPE_F64, tasks, LABEL_COLUMNS, 0, g->labels};
-    all[n++] = (struct named_array){"funnel", DTYPE_U64, tasks, FUNNEL_COLUMNS, 0, g->fit->funnel};
-    findings_keep(g->d->file, "statistics", inputs, all, n);
-    mem_free(all);
+    for (size_t k = f->place; k < f->place + f->width; k++)
+        for (size_t t = 0; t < f->cfg->n_transforms; t++) {
+            double range[2];
+            if (f->cfg->transform[t].kind != TRANSFORM_LOG1P) continue;
+            input_range(g, k, t, range);
+            if (range[0] > -1) continue;
+            error_set(err, ST_DATA,
+                      "feature %s: log1p got the value %g, but needs values above -1", f->name,
+                      range[0]);
+            return error_hint(
+                err, ST_DATA,
+                "put {clip: [0, HIGH]} before log1p, or shift the values with an `expr`");
+        }
     return ST_OK;
 }
 
@@ -106,200 +110,164 @@ static enum status keep(const struct fitting *g, const struct source_hash *input
 
 static enum status no_label(const struct fitting *g, size_t k, struct error *err)
 {
-    error_set(err, ST_DATA, "task %s: none of the %llu training rows has a label",
-              g->d->schema->settings->tasks[k].name,
-              (unsigned long long)dataset_rows(g->d));
-    return error_hint(
-        err, ST_DATA,
-        "check the task's `present` and `row_weight`, and data.train.where");
+    error_set(err, ST_DATA, "task %s: none of the %llu training rows%s has a label",
+              g->schema->settings->tasks[k].name, (unsigned long long)dataset_rows(g->d),
+              g->d->spec.one_pass ? " in the sample of data.one_pass" : "");
+    return error_hint(err, ST_DATA,
+                      "check the task's `present` and `row_weight`, and data.train.where");
 }
 
-static enum status equal_labels(const struct fitting *g, size_t k, struct error *err)
+static enum status equal_labels(const struct fitting *g, size_t k, double label,
+                                struct error *err)
 {
-    error_set(err, ST_DATA, "task %s: all training labels are %g",
-              g->d->schema->settings->tasks[k].name, g->labels[k].low);
-    return error_hint(err, ST_DATA,
-                      "a binary task needs both classes: check the task's `label`");
+    error_set(err, ST_DATA, "task %s: all training labels%s are %g",
+              g->schema->settings->tasks[k].name,
+              g->d->spec.one_pass ? " in the sample of data.one_pass" : "", label);
+    return error_hint(err, ST_DATA, "a binary task needs both classes: check the task's `label`");
 }
 
 /* The earlier training's {presence, base} of the task, or NULL. */
 static const double *past_labels(const struct fitting *g, size_t k)
 {
     char name[512];
-    snprintf(name, sizeof name, "fit/task/%s", g->d->schema->settings->tasks[k].name);
+    snprintf(name, sizeof name, "fit/task/%s", g->schema->settings->tasks[k].name);
     const struct named_array *a = g->past ? g->past->find(g->past->arg, name) : NULL;
-    return has_shape(a, DTYPE_F64, 2, 0) ? a->data : NULL;
+    return a && a->type == DTYPE_F64 && a->rows == 2 && !a->cols ? a->data : NULL;
 }
 
-static enum status take_labels(struct fitting *g, struct error *err)
+static enum status fit_task(struct fitting *g, size_t k, const struct label_summary *l,
+                            struct error *err)
 {
-    const struct settings *settings = g->d->schema->settings;
+    const struct task_cfg *t = &g->schema->settings->tasks[k];
+    const double *past = past_labels(g, k), weight = exact_sum_value(&l->weight);
     struct fit *f = g->fit;
-    for (size_t k = 0; k < settings->n_tasks; k++) {
-        const struct task_cfg *t = &settings->tasks[k];
-        const struct label_count *l = &g->labels[k];
-        const double *past = past_labels(g, k);
-        bool absent = !(l->weight > 0);
-        if (absent && !past) return no_label(g, k, err);
-        bool equal = !absent && t->loss == LOSS_BCE && l->low == l->high;
-        if (equal && !past) return equal_labels(g, k, err);
-        f->labels[k] = absent ? FIT_LABELS_ABSENT : equal ? FIT_LABELS_EQUAL : FIT_LABELS_GIVEN;
-        f->presence[k] = absent ? past[0] : l->weight / (double)dataset_rows(g->d);
-        f->base[k] = absent || equal ? past[1] : l->target / l->weight;
-        if (isfinite(target_logit(t->loss, f->base[k]))) continue;
-        error_set(err, ST_DATA, "task %s: the mean training label is %g", t->name,
-                  f->base[k]);
-        return error_hint(
-            err, ST_DATA,
-            "the task's loss cannot learn from such labels: check the task's `label`");
-    }
-    return fit_list_arrays(f, err);
+    bool absent = !(weight > 0);
+    if (absent && !past) return no_label(g, k, err);
+    bool equal = !absent && t->loss == LOSS_BCE && l->low == l->high;
+    if (equal && !past) return equal_labels(g, k, l->low, err);
+    f->funnel[k] = l->funnel;
+    f->labels[k] = absent ? FIT_LABELS_ABSENT : equal ? FIT_LABELS_EQUAL : FIT_LABELS_GIVEN;
+    f->presence[k] = absent ? past[0] : weight / (double)dataset_rows(g->d);
+    f->base[k] = absent || equal ? past[1] : exact_sum_value(&l->target) / weight;
+    if (isfinite(target_logit(t->loss, f->base[k]))) return ST_OK;
+    error_set(err, ST_DATA, "task %s: the mean training label is %g", t->name, f->base[k]);
+    return error_hint(err, ST_DATA,
+                      "the task's loss cannot learn from such labels: check the task's `label`");
 }
 
-/* ---- the whole ---- */
+/* ---- rounds ---- */
 
-static enum status begin_count(struct fitting *g, struct error *err)
+static enum status take_first_round(struct fitting *g, struct summary *s, struct error *err)
 {
-    TRY(fit_create(g->d->schema, &g->fit, err));
-    return counter_create(g->d, g->fit, g->labels, &g->counter, err);
-}
-
-static enum status find_shares(struct fitting *g, struct source_hash inputs, struct error *err)
-{
-    const struct named_array shares = {"shares", DTYPE_F64, g->d->schema->n_ids, 0, 0, g->fit->distinct_share};
-    struct findings found;
-    source_hash_add(&inputs, &g->lane_rows, sizeof g->lane_rows);
-    if (findings_open(g->d->file, "sample", &inputs, &found)) {
-        const struct named_array *a = findings_find(&found, shares.name);
-        bool ok = has_shape(a, DTYPE_F64, shares.rows, 0);
-        if (ok) memcpy(shares.data, a->data, shares.rows * sizeof(double));
-        findings_close(&found);
-        if (ok) return ST_OK;
+    const struct schema *schema = g->schema;
+    struct fit *fit = g->fit;
+    for (size_t q = 0; q < schema->plan->n_number; q++) {
+        const struct number_summary *t = &s->numbers[q];
+        fit->observed[q] = (struct fit_observed){(double)t->n, t->low, t->high};
+        if (q < schema->n_dense && fit->columns[q].cfg->default_mean && t->n)
+            fit->columns[q].default_value = exact_sum_value(&t->raw) / (double)t->n;
     }
-    if (!g->sample) TRY(sample_create(g->d, g->lane_rows, &g->sample, err));
-    TRY(sample_finish(g->sample, shares.data, err));
-    findings_keep(g->d->file, "sample", &inputs, &shares, 1);
+    for (size_t i = 0; i < schema->n_ids; i++) {
+        size_t f = schema->plan->ids[i];
+        const struct feature_plan *p = &schema->plan->features[f];
+        fit->mean_per_row[i] =
+            p->store == STORE_MULTI ? (double)s->items[p->at] / (double)dataset_rows(g->d) : 1;
+        if (p->store != STORE_NUMBER) continue;
+        struct histogram *h = &s->histograms[p->at - schema->n_dense];
+        fit->borders[f] = arena_take(fit->arena, h->n_buckets, sizeof(float));
+        if (!fit->borders[f] || !histogram_boundaries(h, fit->borders[f])) return no_memory(err);
+    }
+    for (size_t k = 0; k < schema->settings->n_tasks; k++)
+        TRY(fit_task(g, k, &s->labels[k], err));
     return ST_OK;
 }
 
-static enum status find_or_count(struct fitting *g, struct error *err)
+static bool take_levels(struct fitting *g, size_t o, const struct level_count *counted)
 {
+    const struct schema *s = g->schema;
+    struct level_request *next = &g->request.levels[o];
+    struct best_levels *best = &g->levels[o];
+    struct hash_range r = counted->range;
+    if (next->done) return true;
+    if (!best_levels_add(best, s->features[s->plan->one_hot[o]].cfg->max_levels, counted))
+        return false;
+    *next = (struct level_request){{r.to + 1, r.to + 1 + (r.to - r.from)}, r.to == UINT64_MAX};
+    g->needs_round |= !next->done;
+    if (!next->done) return true;
+    uint64_t *keys = g->fit->levels[o] = arena_take(g->fit->arena, best->n + 1, sizeof *keys);
+    if (!keys) return false;
+    for (size_t i = 0; i < best->n; i++) keys[i] = best->v[i].key;
+    if (!best->n) keys[0] = feature_missing_key(); /* a level that no row has */
+    g->fit->n_levels[o] = best->n ? best->n : 1;
+    return true;
+}
+
+static enum status take_round(struct fitting *g, struct summary *s, struct error *err)
+{
+    const struct schema *schema = g->schema;
+    g->needs_round = false;
+    if (g->request.is_first) TRY(take_first_round(g, s, err));
+    for (size_t k = 0; k < schema->n_dense; k++) fit_transforms(g, k, &s->numbers[k]);
+    for (size_t o = 0; o < schema->n_one_hot; o++)
+        if (!take_levels(g, o, &s->levels[o])) return no_memory(err);
+    g->request.is_first = false;
+    if (g->needs_round) return ST_OK;
+    fit_settle_constants(g->fit, dataset_rows(g->d));
+    for (size_t f = 0; f < schema->n_features; f++)
+        if (schema->features[f].kind == FEATURE_DENSE)
+            TRY(check_logs(g, &schema->features[f], err));
+    return ST_OK;
+}
+
+static enum status begin(struct fitting *g, struct error *err)
+{
+    const struct schema *s = g->schema;
+    struct summary_request *r = &g->request;
     if (!dataset_rows(g->d))
         return error_set(err, ST_DATA,
                          "no training rows are left after filtering (`where`) and the "
                          "validation split");
-    struct source_hash inputs = inputs_of(g->d);
-    if (!g->counter && !recall(g, &inputs)) TRY(begin_count(g, err));
-    if (g->counter) {
-        TRY(counter_finish(g->counter, err));
-        TRY(keep(g, &inputs, err));
+    TRY(fit_create(s, &g->fit, err));
+    *r = (struct summary_request){.fit = g->fit, .is_first = true};
+    ARENA_ARRAY(&g->arena, r->stage, s->n_dense);
+    ARENA_ARRAY(&g->arena, r->levels, s->n_one_hot);
+    ARENA_ARRAY(&g->arena, g->levels, s->n_one_hot);
+    TRY(arena_status(&g->arena, "statistics", err));
+    for (size_t k = 0; k < s->n_dense; k++) {
+        const struct feature_cfg *c = g->fit->columns[k].cfg;
+        size_t t = next_fitted(c, 0);
+        bool sums = t < c->n_transforms && c->transform[t].kind == TRANSFORM_STANDARDIZE;
+        r->stage[k] = sums ? t : NO_STAGE;
     }
-    return find_shares(g, inputs, err);
+    for (size_t o = 0; o < s->n_one_hot; o++) r->levels[o].range.to = UINT64_MAX;
+    return ST_OK;
 }
 
-static enum status fitting_open(struct fitting *g, const struct dataset *train, size_t lane_rows,
-                                struct error *err)
+static enum status run(struct fitting *g, size_t lane_rows, struct error *err)
 {
-    *g = (struct fitting){.d = train, .lane_rows = lane_rows};
-    g->labels = mem_zeroed(train->schema->settings->n_tasks, sizeof *g->labels);
-    return g->labels ? ST_OK : mem_error(err, "statistics", sizeof *g->labels);
+    const struct team *team = g->d->spec.team;
+    TRY(team_agree(team, begin(g, err), err));
+    do {
+        struct summary s = {0};
+        enum status st = summary_of_dataset(g->d, &g->request, &s, err);
+        if (st == ST_OK) st = team_agree(team, take_round(g, &s, err), err);
+        summary_close(&s);
+        TRY(st);
+    } while (g->needs_round);
+    TRY(repeats_measure(g->d, lane_rows, g->fit->distinct_share, err));
+    return team_agree(team, fit_list_arrays(g->fit, err), err);
 }
 
-static void fitting_close(struct fitting *g)
+enum status fit_compute(struct dataset *train, size_t lane_rows, const struct fit_source *past,
+                        struct fit **out, struct error *err)
 {
-    counter_destroy(g->counter);
-    sample_destroy(g->sample);
-    fit_destroy(g->fit);
-    mem_free(g->labels);
-}
-
-enum status fit_compute(struct dataset *train, size_t lane_rows,
-                        const struct fit_source *past, struct fit **out, struct error *err)
-{
-    struct fitting g;
-    TRY(fitting_open(&g, train, lane_rows, err));
-    g.past = past;
-    enum status st = find_or_count(&g, err);
-    if (st == ST_OK) st = take_labels(&g, err);
-    if (st == ST_OK) {
+    struct fitting g = {.d = train, .schema = train->spec.schema, .past = past};
+    enum status st = run(&g, lane_rows, err);
+    for (size_t o = 0; g.levels && o < g.schema->n_one_hot; o++) mem_free(g.levels[o].v);
+    arena_close(&g.arena);
+    if (st == ST_OK)
         *out = g.fit;
-        g.fit = NULL;
-    }
-    fitting_close(&g);
+    else
+        fit_destroy(g.fit);
     return st;
-}
-
-void fit_prepare(const char *path, const struct schema *schema, size_t lane_rows)
-{
-    struct prepared *file;
-    struct dataset *train;
-    struct fit *fit;
-    if (prepared_open_head(NULL, path, schema, &file, NULL) != ST_OK ||
-        dataset_create(file, &schema->settings->data.train, USE_TRAIN, &train, NULL) != ST_OK)
-        return;
-    if (prepared_open_rows(file, NULL) == ST_OK && dataset_select(train, NULL) == ST_OK &&
-        fit_compute(train, lane_rows, NULL, &fit, NULL) == ST_OK)
-        fit_destroy(fit);
-    dataset_close(train);
-}
-
-/* ---- while the file is written ---- */
-
-struct fit_feed {
-    struct dataset *train;
-    struct selection *selection; /* NULL: all rows */
-    struct fitting g;
-    uint64_t rows; /* so far */
-    enum status status;
-    struct error ignored;
-};
-
-static enum status begin_feed(struct fit_feed *f, struct prepared *file, size_t lane_rows, struct error *err)
-{
-    TRY(dataset_create(file, &file->schema->settings->data.train, USE_TRAIN, &f->train, err));
-    TRY(selection_open(f->train, &f->selection, err));
-    TRY(fitting_open(&f->g, f->train, lane_rows, err));
-    /* Which rows make the sample depends on how many are selected. */
-    if (!f->selection) TRY(sample_create(f->train, lane_rows, &f->g.sample, err));
-    return begin_count(&f->g, err);
-}
-
-struct fit_feed *fit_feed_open(struct h5 *h5, const char *path, const struct schema *s, size_t lane_rows)
-{
-    struct prepared *file;
-    struct fit_feed *f = mem_zeroed(1, sizeof *f);
-    if (!f) return NULL;
-    f->status = prepared_open_head(h5, path, s, &file, &f->ignored);
-    if (f->status == ST_OK) f->status = begin_feed(f, file, lane_rows, &f->ignored);
-    return f;
-}
-
-static enum status feed_rows(struct fit_feed *f, const struct block *rows, struct error *err)
-{
-    uint64_t first = f->rows;
-    f->rows += rows->n;
-    TRY(f->selection ? selection_add(f->selection, rows, first, err) : sample_add(f->g.sample, rows, first, err));
-    return counter_add(f->g.counter, rows, first, err);
-}
-
-void fit_feed_add(struct fit_feed *f, const struct block *rows)
-{
-    if (f && f->status == ST_OK) f->status = feed_rows(f, rows, &f->ignored);
-}
-
-void fit_feed_finish(struct fit_feed *f)
-{
-    if (!f || f->status != ST_OK) return;
-    if (f->selection) selection_finish(f->selection);
-    f->status = prepared_open_rows(f->train->file, &f->ignored);
-    if (f->status == ST_OK) f->status = find_or_count(&f->g, &f->ignored);
-}
-
-void fit_feed_close(struct fit_feed *f)
-{
-    if (!f) return;
-    fitting_close(&f->g);
-    selection_close(f->selection);
-    dataset_close(f->train);
-    mem_free(f);
 }

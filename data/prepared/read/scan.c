@@ -1,93 +1,43 @@
-#include "common/base/mem.h"
-#include "common/base/rng.h"
-#include "data/prepared/read/dataset_impl.h"
+/* Reads selected rows in batches, a window of them at a time. */
+#include "data/prepared/read/builder.h"
+#include "data/prepared/read/cursor.h"
 
-/* Rows that are in memory together: a batch, or a window within which rows exchange
- * values. */
+/* Finding a window's first row may read up to a block, so windows are larger than that. */
+enum { LEAST_WINDOW = 2 * BLOCK_ROWS };
+
 struct scan {
-    struct arena arena; /* owns the arrays */
-    const struct dataset *data;
-    uint64_t at, end; /* of the sequence of rows */
+    const struct dataset *d;
+    uint64_t at, end; /* positions in the sequence of rows */
     size_t batch_rows, window_rows;
-    uint64_t loaded; /* window in memory; UINT64_MAX = none */
-    struct loading *loading;
+    uint64_t first, n_loaded; /* the window in memory */
+    struct record record;
+    struct cursor *cursor;
     struct store *store;
-    struct block *scratch;
     struct builder *builder;
     struct batch_buffer *buffer;
-    uint32_t *order; /* 0, 1, 2 ... */
-    /* with an exchange */
-    const struct scan_exchange *what; /* NULL: in input order, nothing is exchanged */
+    uint32_t *order;                  /* 0, 1, 2 ... */
+    const struct scan_exchange *what; /* NULL: in input order, and nothing is exchanged */
     uint32_t *donor;                  /* [window_rows] */
-    uint32_t *blocks;                 /* permuted */
-    uint64_t *before;                 /* [n_blocks + 1] rows in earlier blocks */
+    struct block_order blocks;
+    struct arena arena;
 };
-
-/* ---- making ---- */
 
 static enum status fill(struct scan *s, const struct fit *fit, struct error *err)
 {
-    TRY(loading_create(s->data, fit, &s->loading, err));
-    TRY(store_create(s->loading, s->window_rows, &s->store, err));
-    TRY(loading_block(s->loading, &s->scratch, err));
-    TRY(builder_create(s->loading, s->batch_rows, &s->builder, err));
-    TRY(batch_buffer_create(s->loading, s->batch_rows, &s->buffer, err));
+    TRY(record_open(s->d->spec.schema, fit, &s->record, err));
+    TRY(cursor_open(s->d, &s->cursor, err));
+    TRY(store_create(&s->record, &s->store, err));
+    TRY(builder_create(&s->record, &s->builder, err));
+    TRY(batch_buffer_create(&s->record, s->batch_rows, &s->buffer, err));
     ARENA_WITH(mem_array, &s->arena, s->order, s->window_rows);
+    if (s->what) {
+        ARENA_WITH(mem_array, &s->arena, s->donor, s->window_rows);
+        block_order_allocate(s->d, &s->arena, &s->blocks);
+    }
     TRY(arena_status(&s->arena, "scan", err));
     for (size_t i = 0; i < s->window_rows; i++) s->order[i] = (uint32_t)i;
+    if (s->what) block_order_shuffle(s->d, s->what->seed, 0, &s->blocks);
     return ST_OK;
-}
-
-static enum status order_blocks(struct scan *s, struct error *err)
-{
-    uint32_t n = (uint32_t)s->data->file->n_blocks;
-    const uint64_t *before = s->data->before;
-    ARENA_WITH(mem_array, &s->arena, s->donor, s->window_rows);
-    ARENA_WITH(mem_array, &s->arena, s->blocks, n);
-    ARENA_ARRAY(&s->arena, s->before, (size_t)n + 1);
-    TRY(arena_status(&s->arena, "scan", err));
-    struct rng r = rng_make(s->what->seed, RNG_BLOCK_ORDER, 0);
-    rng_permutation(&r, n, s->blocks);
-    for (uint32_t i = 0; i < n; i++)
-        s->before[i + 1] =
-            s->before[i] + (before[s->blocks[i] + 1] - before[s->blocks[i]]);
-    return ST_OK;
-}
-
-static enum status make(struct dataset *d, const struct fit *fit, uint64_t first,
-                        uint64_t end, size_t batch_rows, const struct scan_exchange *what,
-                        struct scan **out, struct error *err)
-{
-    struct scan *s = mem_zeroed(1, sizeof *s);
-    if (!s) return mem_error(err, "scan", sizeof *s);
-    uint64_t rows = dataset_rows(d);
-    s->data = d;
-    s->at = first < rows ? first : rows;
-    s->end = end < rows ? end : rows;
-    s->batch_rows = s->window_rows = batch_rows;
-    s->what = what;
-    s->loaded = UINT64_MAX;
-    if (what) {
-        uint64_t wanted = d->schema->settings->data.shuffle_window;
-        if (wanted > rows) wanted = rows;
-        s->window_rows = (size_t)((wanted + batch_rows - 1) / batch_rows * batch_rows);
-        if (!s->window_rows) s->window_rows = batch_rows;
-    }
-    enum status st = fill(s, fit, err);
-    if (st == ST_OK && what) st = order_blocks(s, err);
-    if (st != ST_OK) {
-        scan_close(s);
-        return st;
-    }
-    *out = s;
-    return ST_OK;
-}
-
-enum status scan_open(struct dataset *d, const struct fit *fit, uint64_t first,
-                      uint64_t end, size_t batch_rows, struct scan **out,
-                      struct error *err)
-{
-    return make(d, fit, first, end, batch_rows, NULL, out, err);
 }
 
 enum status scan_open_exchanged(struct dataset *d, const struct fit *fit, uint64_t first,
@@ -95,7 +45,29 @@ enum status scan_open_exchanged(struct dataset *d, const struct fit *fit, uint64
                                 const struct scan_exchange *what, struct scan **out,
                                 struct error *err)
 {
-    return make(d, fit, first, end, batch_rows, what, out, err);
+    struct scan *s = mem_zeroed(1, sizeof *s);
+    if (!s) return mem_error(err, "scan", sizeof *s);
+    uint64_t rows = dataset_rows(d);
+    uint64_t window = what ? d->spec.schema->settings->data.shuffle_window : LEAST_WINDOW;
+    if (window > rows) window = rows ? rows : 1;
+    *s = (struct scan){.d = d,
+                       .at = first < rows ? first : rows,
+                       .end = end < rows ? end : rows,
+                       .batch_rows = batch_rows,
+                       .window_rows = (window + batch_rows - 1) / batch_rows * batch_rows,
+                       .what = what};
+    enum status st = fill(s, fit, err);
+    if (st == ST_OK)
+        *out = s;
+    else
+        scan_close(s);
+    return st;
+}
+
+enum status scan_open(struct dataset *d, const struct fit *fit, uint64_t first, uint64_t end,
+                      size_t batch_rows, struct scan **out, struct error *err)
+{
+    return scan_open_exchanged(d, fit, first, end, batch_rows, NULL, out, err);
 }
 
 void scan_close(struct scan *s)
@@ -103,33 +75,31 @@ void scan_close(struct scan *s)
     if (!s) return;
     batch_buffer_destroy(s->buffer);
     builder_destroy(s->builder);
-    block_destroy(s->scratch);
     store_destroy(s->store);
-    loading_destroy(s->loading);
+    cursor_close(s->cursor);
+    record_close(&s->record);
     arena_close(&s->arena);
     mem_free(s);
 }
 
-/* ---- batches ---- */
-
-static enum status load(struct scan *s, const uint32_t *blocks, const uint64_t *before,
-                        uint64_t first, uint64_t end, struct error *err)
+/* Rows exchange values within a whole window, whichever part of it is scanned. */
+static enum status load_window(struct scan *s, struct error *err)
 {
-    store_clear(s->store);
-    TRY(dataset_load(s->data, blocks, before, first, end, s->store, s->scratch, err));
-    return store_seal(s->store, err);
-}
-
-/* The whole window of the next row, whichever part of it is asked for. */
-static enum status load_window(struct scan *s, uint64_t window, struct error *err)
-{
-    uint64_t first = window * s->window_rows, end = first + s->window_rows;
-    if (s->loaded == window) return ST_OK;
-    if (end > dataset_rows(s->data)) end = dataset_rows(s->data);
-    TRY(load(s, s->blocks, s->before, first, end, err));
-    struct rng r = rng_make(s->what->seed, RNG_IMPORTANCE, window);
-    rng_permutation(&r, (uint32_t)(end - first), s->donor);
-    s->loaded = window;
+    uint64_t window = s->at / s->window_rows;
+    uint64_t first = s->what ? window * s->window_rows : s->at;
+    uint64_t end = s->what ? dataset_rows(s->d) : s->end;
+    if (end - first > s->window_rows) end = first + s->window_rows;
+    s->n_loaded = 0;
+    store_clear(s->store, end - first);
+    TRY(cursor_walk(s->cursor, s->what ? &s->blocks : NULL, first, end, store_add, s->store,
+                    err));
+    TRY(store_seal(s->store, err));
+    if (s->what) {
+        struct rng r = rng_make(s->what->seed, RNG_IMPORTANCE, window);
+        rng_permutation(&r, (uint32_t)(end - first), s->donor);
+    }
+    s->first = first;
+    s->n_loaded = end - first;
     return ST_OK;
 }
 
@@ -137,18 +107,28 @@ enum status scan_next(struct scan *s, const struct batch **out, struct error *er
 {
     *out = NULL;
     if (s->at >= s->end) return ST_OK;
-    uint64_t stop = s->at + s->batch_rows < s->end ? s->at + s->batch_rows : s->end;
-    size_t n = (size_t)(stop - s->at);
+    if (s->at - s->first >= s->n_loaded) TRY(load_window(s, err));
+    size_t from = s->at - s->first;
+    struct batch_rows rows = {.store = s->store, .order = s->order + from};
+    rows.n = s->end - s->at < s->batch_rows ? s->end - s->at : s->batch_rows;
     if (s->what) {
-        size_t from = (size_t)(s->at % s->window_rows);
-        TRY(load_window(s, s->at / s->window_rows, err));
-        TRY(builder_build_exchanged(s->builder, s->store, s->order + from,
-                                    s->donor + from, n, s->what->features, s->what->n,
-                                    s->buffer, out, err));
-    } else {
-        TRY(load(s, NULL, s->data->before, s->at, stop, err));
-        TRY(builder_build(s->builder, s->store, s->order, n, s->buffer, out, err));
+        rows.exchanged = s->what->features;
+        rows.n_exchanged = s->what->n;
+        rows.donor = s->donor + from;
     }
-    s->at = stop;
+    TRY(builder_build(s->builder, &rows, s->buffer, out, err));
+    s->at += rows.n;
     return ST_OK;
+}
+
+enum status dataset_read(struct dataset *d, const struct fit *fit, struct error *err)
+{
+    struct scan *s;
+    size_t window = d->spec.schema->settings->data.shuffle_window;
+    TRY(scan_open(d, fit, 0, dataset_rows(d), 1, &s, err));
+    enum status st = ST_OK;
+    for (s->window_rows = window; st == ST_OK && s->at < s->end; s->at += window)
+        st = load_window(s, err);
+    scan_close(s);
+    return st;
 }

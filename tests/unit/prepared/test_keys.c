@@ -10,7 +10,7 @@
 #include "common/base/mem.h"
 #include "common/base/partition.h"
 #include "common/base/rng.h"
-#include "data/prepared/file/dataset_keys.h"
+#include "data/prepared/read/key_order.h"
 
 /* Ranks and keys of n members, in turn of 64 - even and of 64 - odd bits: hashes, or low numbers, as
  * `key: uint64` has them. */

@@ -1,0 +1,59 @@
+/* Threads take the next iteration from one counter. */
+#include "common/base/parallel.h"
+
+#include <pthread.h>
+#include <sched.h>
+#include <stdatomic.h>
+
+#include "common/base/threads.h"
+
+struct loop {
+    parallel_work *work;
+    void *arg;
+    size_t n;
+    _Atomic size_t next;
+    pthread_mutex_t lock; /* guards the failure */
+    size_t failed;        /* its iteration */
+    enum status status;
+    struct error *err;
+};
+
+size_t parallel_threads(size_t wanted, size_t n)
+{
+    cpu_set_t cores;
+    if (!wanted)
+        wanted =
+            sched_getaffinity(0, sizeof cores, &cores) ? 1 : (size_t)CPU_COUNT(&cores);
+    if (wanted > n) wanted = n;
+    return wanted ? wanted : 1;
+}
+
+static void run(void *arg, size_t thread)
+{
+    struct loop *l = arg;
+    struct error why;
+    for (size_t i; (i = atomic_fetch_add(&l->next, 1)) < l->n;) {
+        enum status st = l->work(l->arg, thread, i, &why);
+        if (st == ST_OK) continue;
+        l->next = l->n;
+        pthread_mutex_lock(&l->lock);
+        if (l->status == ST_OK || i < l->failed) {
+            l->failed = i;
+            l->status = st;
+            if (l->err) *l->err = why;
+        }
+        pthread_mutex_unlock(&l->lock);
+    }
+}
+
+enum status parallel_for(size_t wanted, size_t n, parallel_work *work, void *arg,
+                         struct error *err)
+{
+    struct loop l = {
+        .work = work, .arg = arg, .n = n, .lock = PTHREAD_MUTEX_INITIALIZER, .err = err};
+    struct threads *pool;
+    TRY(threads_create(parallel_threads(wanted, n), &pool, err));
+    threads_run(pool, run, &l);
+    threads_destroy(pool);
+    return l.status;
+}

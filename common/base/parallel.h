@@ -1,0 +1,20 @@
+/* A loop whose iterations run on several threads, for work that is long compared with
+ * starting a thread. The step loop has the pool of threads.h instead. */
+#ifndef MTPS_BASE_PARALLEL_H
+#define MTPS_BASE_PARALLEL_H
+
+#include <stddef.h>
+
+#include "common/base/status.h"
+
+/* The number of threads that parallel_for() uses for n iterations. `wanted` 0 stands for
+ * all cores that the process may use. */
+size_t parallel_threads(size_t wanted, size_t n);
+
+typedef enum status parallel_work(void *arg, size_t thread, size_t i, struct error *err);
+/* Calls work for i = 0 .. n - 1, starting them in this order. The caller is thread 0. After
+ * a failure no further iteration starts, and the failure with the lowest i is returned. */
+enum status parallel_for(size_t wanted, size_t n, parallel_work *work, void *arg,
+                         struct error *err) MUST_USE;
+
+#endif

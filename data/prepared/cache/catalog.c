@@ -1,0 +1,289 @@
+/* Writes the lists of data sets, reads them back, and deletes what they leave unused. */
+#include "data/prepared/cache/catalog.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "common/base/os/atomic_file.h"
+#include "common/base/os/file.h"
+#include "data/prepared/cache/cache_file.h"
+#include "data/prepared/cache/segment.h"
+#include "data/prepared/dataset_impl.h"
+
+#define SET_SUFFIX ".set"
+
+/* Gives a descriptor that holds the lock, or -1 with errno set. A file system without
+ * locks counts as locked. */
+static int lock_file(const char *path, int flags, int how)
+{
+    int fd = open(path, flags | O_CLOEXEC, 0666);
+    if (fd < 0 || !flock(fd, how) || errno != EWOULDBLOCK) return fd;
+    close(fd);
+    errno = EWOULDBLOCK;
+    return -1;
+}
+
+static int lock_folder(const char *folder, int how)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/.lock", folder);
+    return lock_file(path, O_RDWR | O_CREAT, how);
+}
+
+enum status catalog_enter(const char *folder, int *lock, struct error *err)
+{
+    TRY(file_mkdirs(folder, err));
+    *lock = lock_folder(folder, LOCK_SH);
+    atomic_file_sweep(folder);
+    return ST_OK;
+}
+
+void catalog_add(struct dataset *d)
+{
+    const struct inputs *in = &d->inputs;
+    struct source_hash name = {0};
+    struct buffer b = {0};
+    pack_string(&b, in->files[0].path);
+    pack_u64(&b, in->n_files);
+    pack_u64(&b, in->bytes);
+    pack_u64(&b, dataset_rows_all(d));
+    for (size_t i = 0; i < d->n_segments; i++) {
+        pack(&b, &d->segments[i].name, sizeof d->segments[i].name);
+        source_hash_add(&name, &d->segments[i].name, sizeof d->segments[i].name);
+    }
+    cache_path(d->spec.schema->settings->data.cache, name, SET_SUFFIX, d->path);
+    /* A file that is there stays, because another job may hold its lock. */
+    if (utimensat(AT_FDCWD, d->path, NULL, 0) && errno == ENOENT)
+        cache_file_write(d->path, &b);
+    buffer_close(&b);
+    d->lock = lock_file(d->path, O_RDONLY, LOCK_SH);
+}
+
+/* ---- reading ---- */
+
+struct cached_file {
+    const char *name;
+    uint64_t bytes;
+    time_t modified;
+    size_t n_users; /* data sets */
+};
+
+struct catalog_files {
+    const char *folder;
+    struct cached_file *v; /* sorted by name */
+    size_t n;
+};
+
+/* The folder may hold the user's files, too. Those of mtps begin with a hash. */
+static bool is_ours(const char *name)
+{
+    const char *old = "contents-"; /* up to release 0.2.0 */
+    if (!strncmp(name, old, strlen(old))) return strlen(name) == strlen(old) + 16;
+    static const char *const suffixes[] = {
+        SEGMENT_SUFFIX, SET_SUFFIX, ".summary", ".contents", ".rows",
+        ".known",       ".lists",   ".h5",      ".sample",   ".statistics"};
+    const char *dot = strrchr(name, '.');
+    for (size_t i = 0; dot && i < sizeof suffixes / sizeof *suffixes; i++)
+        if (!strcmp(dot, suffixes[i])) return strspn(name, "0123456789abcdef") >= 16;
+    return false;
+}
+
+static void path_of(const struct catalog *c, const char *name, char out[PATH_MAX])
+{
+    snprintf(out, PATH_MAX, "%s/%s", c->files->folder, name);
+}
+
+static enum status list_files(struct catalog *c, struct error *err)
+{
+    const char **names;
+    size_t n;
+    TRY(file_list(c->files->folder, &names, &n, err));
+    arena_own(&c->arena, names, n, sizeof *names);
+    ARENA_ARRAY(&c->arena, c->files->v, n);
+    ARENA_ARRAY(&c->arena, c->sets, n);
+    TRY(arena_status(&c->arena, "files of the cache", err));
+    for (size_t i = 0; i < n; i++) {
+        char path[PATH_MAX];
+        struct stat info;
+        path_of(c, names[i], path);
+        if (!is_ours(names[i]) || lstat(path, &info) || !S_ISREG(info.st_mode)) continue;
+        c->files->v[c->files->n++] =
+            (struct cached_file){names[i], (uint64_t)info.st_size, info.st_mtime, 0};
+        c->bytes += (uint64_t)info.st_size;
+    }
+    return ST_OK;
+}
+
+typedef void visit_file(void *arg, struct cached_file *f);
+
+static void visit_prefix(const struct catalog *c, const char *prefix, visit_file *visit,
+                         void *arg)
+{
+    const struct catalog_files *files = c->files;
+    size_t low = 0, high = files->n;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (strcmp(files->v[middle].name, prefix) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    for (; low < files->n && !strncmp(files->v[low].name, prefix, strlen(prefix)); low++)
+        visit(arg, &files->v[low]);
+}
+
+/* Reads a data set's file into *set, and visits that file, its segments and their
+ * summaries. False if it is damaged. */
+static bool visit_set(struct catalog *c, struct catalog_set *set, visit_file *visit,
+                      void *arg)
+{
+    char path[PATH_MAX];
+    struct buffer b = {0};
+    path_of(c, set->name, path);
+    bool whole = cache_file_read(path, &b);
+    struct unpacker u = {b.text, b.n, !whole};
+    set->first_file = arena_strdup(&c->arena, unpack_string(&u));
+    set->n_files = unpack_u64(&u);
+    set->raw_bytes = unpack_u64(&u);
+    set->rows = unpack_u64(&u);
+    whole = !u.bad;
+    if (whole) visit_prefix(c, set->name, visit, arg);
+    for (const struct source_hash *name; (name = unpack(&u, 1, sizeof *name));) {
+        snprintf(path, sizeof path, "%016" PRIx64 "%016" PRIx64, name->a, name->b);
+        visit_prefix(c, path, visit, arg);
+    }
+    buffer_close(&b);
+    return whole;
+}
+
+static void count_use(void *set, struct cached_file *f)
+{
+    ((struct catalog_set *)set)->bytes += f->bytes;
+    f->n_users++;
+}
+
+static bool is_in_use(const struct catalog *c, const char *name)
+{
+    char path[PATH_MAX];
+    path_of(c, name, path);
+    int fd = lock_file(path, O_RDWR, LOCK_EX | LOCK_NB);
+    if (fd >= 0) close(fd);
+    return fd < 0 && errno == EWOULDBLOCK;
+}
+
+static int compare_use(const void *a, const void *b)
+{
+    const struct catalog_set *x = a, *y = b;
+    return x->used != y->used ? (x->used < y->used) - (x->used > y->used)
+                              : strcmp(x->name, y->name);
+}
+
+enum status catalog_read(const char *folder, struct catalog *out, struct error *err)
+{
+    *out = (struct catalog){0};
+    ARENA_ARRAY(&out->arena, out->files, 1);
+    TRY(arena_status(&out->arena, "files of the cache", err));
+    out->files->folder = folder;
+    if (!file_exists(folder)) return ST_OK;
+    TRY(list_files(out, err));
+    const struct cached_file *f, *end = out->files->v + out->files->n;
+    for (f = out->files->v; f < end; f++) {
+        const char *dot = strrchr(f->name, '.');
+        if (!dot || strcmp(dot, SET_SUFFIX) != 0) continue;
+        struct catalog_set *set = &out->sets[out->n_sets];
+        *set = (struct catalog_set){
+            .name = f->name, .used = f->modified, .in_use = is_in_use(out, f->name)};
+        out->n_sets += visit_set(out, set, count_use, set);
+    }
+    for (f = out->files->v; f < end; f++)
+        if (!f->n_users) out->other_bytes += f->bytes;
+    qsort(out->sets, out->n_sets, sizeof *out->sets, compare_use);
+    return arena_status(&out->arena, "files of the cache", err);
+}
+
+void catalog_close(struct catalog *c)
+{
+    arena_close(&c->arena);
+}
+
+/* ---- trimming ---- */
+
+struct trimming {
+    struct catalog *catalog;
+    struct catalog_trim *trim;
+    enum status status; /* of the first file that could not be deleted */
+    struct error *err;
+};
+
+static void delete_file(struct trimming *t, const struct cached_file *f)
+{
+    char path[PATH_MAX];
+    path_of(t->catalog, f->name, path);
+    if (!t->trim->dry_run && unlink(path) && errno != ENOENT) {
+        if (t->status == ST_OK)
+            t->status = file_error(ST_IO, t->err, "cannot delete", path);
+        return;
+    }
+    t->trim->freed_bytes += f->bytes;
+    t->trim->left_bytes -= f->bytes;
+}
+
+static void release(void *trimming, struct cached_file *f)
+{
+    if (f->n_users && !--f->n_users) delete_file(trimming, f);
+}
+
+static bool must_go(const struct catalog_trim *trim, time_t used)
+{
+    if (trim->older_than_s <= 0 && !trim->max_bytes) return true;
+    return (trim->max_bytes && trim->left_bytes > trim->max_bytes) ||
+           (trim->older_than_s > 0 && difftime(time(NULL), used) > trim->older_than_s);
+}
+
+static void trim_catalog(struct trimming *t)
+{
+    struct catalog *c = t->catalog;
+    bool busy = false;
+    for (size_t i = 0; i < c->n_sets; i++) busy |= c->sets[i].in_use;
+    /* The hashes of raw files are tiny, and spare the remaining data sets a new parse. Text
+     * that a command has produced may be open in a running job. */
+    bool all = t->trim->older_than_s <= 0 && !t->trim->max_bytes && !busy;
+    for (const struct cached_file *f = c->files->v; f < c->files->v + c->files->n; f++) {
+        const char *suffix = strrchr(f->name, '.');
+        bool needed = suffix && (!strcmp(suffix, ".contents") ||
+                                 (busy && !strcmp(suffix, ".rows")));
+        if (!f->n_users && (all || (!needed && must_go(t->trim, f->modified))))
+            delete_file(t, f);
+    }
+    for (size_t i = c->n_sets; i-- > 0;) {
+        if (!must_go(t->trim, c->sets[i].used)) continue;
+        t->trim->n_in_use += c->sets[i].in_use;
+        if (!c->sets[i].in_use)
+            t->trim->n_deleted += visit_set(c, &c->sets[i], release, t);
+    }
+}
+
+enum status catalog_trim(const char *folder, struct catalog_trim *trim, struct error *err)
+{
+    if (!file_exists(folder)) return ST_OK;
+    int lock = lock_folder(folder, LOCK_EX | LOCK_NB);
+    if (lock < 0 && errno != EWOULDBLOCK)
+        return file_error(ST_CANTCREATE, err, "cannot lock the cache", folder);
+    if (lock < 0) {
+        error_set(err, ST_BUSY, "%s: a job is preparing data in this cache", folder);
+        return error_hint(err, ST_BUSY, "try again when that job has started to train");
+    }
+    struct catalog c;
+    struct trimming t = {&c, trim, catalog_read(folder, &c, err), err};
+    trim->left_bytes = c.bytes;
+    if (t.status == ST_OK) trim_catalog(&t);
+    if (!trim->dry_run) atomic_file_sweep(folder);
+    catalog_close(&c);
+    close(lock);
+    return t.status;
+}

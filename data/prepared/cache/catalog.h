@@ -1,0 +1,57 @@
+/* What data.cache holds, and how it is trimmed while other jobs use it.
+ *
+ * Each data set has a small file that lists its segments. Its modification time is the
+ * last use, and a job holds a shared lock on it. While a job prepares, it also holds a
+ * shared lock on the folder's lock file, because its new segments are in no list yet. */
+#ifndef MTPS_DATA_PREPARED_CACHE_CATALOG_H
+#define MTPS_DATA_PREPARED_CACHE_CATALOG_H
+
+#include <time.h>
+
+#include "data/prepared/dataset.h"
+
+/* Creates the folder, and takes the lock for preparing. Closing *lock releases it; it is -1
+ * where the folder cannot be written. */
+enum status catalog_enter(const char *folder, int *lock, struct error *err) MUST_USE;
+/* Lists a data set, or notes its use, and locks it until it is closed. */
+void catalog_add(struct dataset *d);
+
+struct catalog_set {
+    const char *name;       /* of its file */
+    const char *first_file; /* the first raw one */
+    uint64_t n_files, raw_bytes, rows;
+    uint64_t bytes; /* of its segments, which other data sets may share */
+    time_t used;
+    bool in_use;
+};
+
+struct catalog {
+    struct catalog_set *sets; /* [n_sets] the most recently used first */
+    size_t n_sets;
+    uint64_t bytes;       /* of all files that mtps has cached */
+    uint64_t other_bytes; /* of those that belong to no data set */
+    struct catalog_files *files;
+    struct arena arena;
+};
+
+/* A missing folder is an empty cache. Close the catalog also after a failure. */
+enum status catalog_read(const char *folder, struct catalog *out,
+                         struct error *err) MUST_USE;
+void catalog_close(struct catalog *c);
+
+/* With neither limit, everything that no job uses is deleted. */
+struct catalog_trim {
+    double
+        older_than_s;   /* deletes what has not been used for so long; 0: no such limit */
+    uint64_t max_bytes; /* deletes the least recently used down to this; 0: no limit */
+    bool dry_run;
+    /* The outcome. */
+    size_t n_deleted, n_in_use; /* data sets */
+    uint64_t freed_bytes, left_bytes;
+};
+/* Never deletes what a running job uses, or a file that mtps has not named. ST_BUSY while a
+ * job is preparing data. */
+enum status catalog_trim(const char *folder, struct catalog_trim *trim,
+                         struct error *err) MUST_USE;
+
+#endif

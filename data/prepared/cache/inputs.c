@@ -1,0 +1,327 @@
+/* Lists a source's files, and hashes what its rows depend on. */
+#include "data/prepared/cache/inputs.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "common/base/os/input.h"
+#include "data/prepared/cache/contents.h"
+#include "data/prepared/cache/segment.h"
+#include "data/prepared/dataset_impl.h"
+#include "data/raw/convert/raw_convert.h"
+#include "data/raw/join/stored_stats.h"
+
+/* One pass shuffles ranges, so they are small, but not more than this many. */
+enum { ONE_PASS_RANGE_BYTES = 1 << 20, ONE_PASS_RANGES = 1 << 20 };
+
+/* ---- hashes of whole files ---- */
+
+static enum status read_hash(const struct dataset_spec *spec, const char *path, int fd,
+                             struct source_hash *out, struct error *err)
+{
+    char *chunk = mem_alloc(SOURCE_HASH_CHUNK);
+    enum status st = chunk ? ST_OK : mem_error(err, "reading a file", SOURCE_HASH_CHUNK);
+    *out = source_hash_contents();
+    for (size_t n = SOURCE_HASH_CHUNK; st == ST_OK && n == SOURCE_HASH_CHUNK;) {
+        ssize_t got = 1;
+        for (n = 0; n < SOURCE_HASH_CHUNK && got > 0; n += got > 0 ? (size_t)got : 0)
+            got = read(fd, chunk + n, SOURCE_HASH_CHUNK - n);
+        if (n) source_hash_add(out, chunk, n);
+        st = got < 0 ? error_set(err, ST_NOINPUT, "%s: cannot be read: %s", path,
+                                 strerror(errno))
+                     : dataset_check_stop(spec, err);
+    }
+    mem_free(chunk);
+    return st;
+}
+
+static enum status hash_file(const struct dataset_spec *spec, const char *path,
+                             struct raw_converted *out, struct error *err)
+{
+    const struct data_cfg *data = &spec->schema->settings->data;
+    const struct contents_key key = {.cache = data->cache, .path = path};
+    struct source_guard before;
+    const char *why;
+    TRY(source_guard_take(path, &before, err));
+    out->bytes = before.bytes;
+    bool remembered =
+        before.bytes > SOURCE_SAMPLE; /* a smaller file's sample is all of it */
+    if (remembered && !data->verify &&
+        contents_recall(&key, &out->hash) == CONTENTS_KNOWN)
+        return ST_OK;
+    int fd = input_open(path, &why);
+    if (fd < 0) return error_set(err, ST_NOINPUT, "%s: cannot be read: %s", path, why);
+    enum status st = read_hash(spec, path, fd, &out->hash, err);
+    close(fd);
+    if (st == ST_OK && remembered) contents_remember(&key, &before, out->hash);
+    return st;
+}
+
+static void add_file(struct source_hash *h, const char *path,
+                     const struct raw_converted *f)
+{
+    source_hash_text(h, path);
+    source_hash_add(h, &f->bytes, sizeof f->bytes);
+    source_hash_add(h, &f->hash, sizeof f->hash);
+}
+
+/* A file that is converted counts by its text. */
+static enum status add_files(const struct dataset_spec *spec,
+                             const struct source_cfg *source, struct source_hash *h,
+                             bool *parquet, struct error *err)
+{
+    const char **files;
+    size_t n;
+    struct raw_form form;
+    TRY(raw_expand(source, &files, &n, err));
+    enum status st = raw_convert_form(source, files, n, &form, err);
+    for (size_t i = 0; i < n && st == ST_OK; i++) {
+        const struct raw_converted *converted;
+        struct raw_converted plain;
+        *parquet |= form.parquet;
+        st = raw_convert_find(&form, files[i], &converted, err);
+        if (st == ST_OK && !converted) st = hash_file(spec, files[i], &plain, err);
+        if (st == ST_OK) add_file(h, files[i], converted ? converted : &plain);
+    }
+    mem_free(files);
+    return st;
+}
+
+static enum status add_side_tables(const struct dataset_spec *spec, struct source_hash *h,
+                                   bool *parquet, struct error *err)
+{
+    const struct data_cfg *data = &spec->schema->settings->data;
+    for (const struct join_cfg *j = data->joins; j < data->joins + data->n_joins; j++) {
+        struct stored_stats stored = {0};
+        /* Statistics of lists from a model name the files that they were counted in. */
+        TRY(j->kept ? stored_stats_open(j, &stored, err)
+                    : add_files(spec, &j->source, h, parquet, err));
+        for (size_t i = 0; i < stored.n_files; i++) {
+            const struct raw_converted file = stored_stats_file(&stored);
+            add_file(h, file.path, &file);
+        }
+    }
+    return ST_OK;
+}
+
+static void add_form(struct source_hash *h, const struct source_cfg *s)
+{
+    char text[256];
+    snprintf(text, sizeof text, "source %d %d %zu %d %d", (int)s->format, s->header,
+             s->skip_lines, s->trim, (int)s->encoding);
+    source_hash_text(h, text);
+    if (s->quotes != QUOTES_DOUBLE) source_hash_text(h, "no quotes");
+    if (s->backslash) source_hash_text(h, "backslash");
+    if (s->short_rows) source_hash_text(h, "short rows");
+    source_hash_text(h, s->delimiter ? s->delimiter : "");
+    for (size_t i = 0; i < s->columns.n; i++) source_hash_text(h, s->columns.v[i]);
+    source_hash_text(h, "missing");
+    for (size_t i = 0; i < s->missing.n; i++) source_hash_text(h, s->missing.v[i]);
+}
+
+/* Released checkpoints hold this hash, so the functions above must keep their results. */
+enum status dataset_released_digest(const struct dataset *d, char out[DATASET_DIGEST],
+                                    struct error *err)
+{
+    struct source_hash h = {1, HASH_VERSION};
+    bool parquet = false;
+    source_hash_text(&h, d->spec.schema->plan->text);
+    add_form(&h, d->spec.source);
+    TRY(add_files(&d->spec, d->spec.source, &h, &parquet, err));
+    TRY(add_side_tables(&d->spec, &h, &parquet, err));
+    snprintf(out, DATASET_DIGEST, "%016" PRIx64 "%016" PRIx64, h.a, h.b);
+    if (parquet) out[0] = '\0';
+    return ST_OK;
+}
+
+/* ---- the leader's list ---- */
+
+static enum status list_ranges(const struct dataset_spec *spec, struct raw_ranges *out,
+                               struct error *err)
+{
+    uint64_t bytes = spec->range_bytes;
+    if (spec->schema->settings->data.n_counters) bytes = UINT64_MAX;
+    if (spec->one_pass && !bytes) {
+        TRY(raw_ranges_list(spec->source, UINT64_MAX, out, err));
+        for (size_t i = 0; i < out->n; i++) bytes += out->v[i].bytes;
+        bytes /= ONE_PASS_RANGES;
+        if (bytes < ONE_PASS_RANGE_BYTES) bytes = ONE_PASS_RANGE_BYTES;
+        raw_ranges_close(out);
+    }
+    return raw_ranges_list(spec->source, bytes, out, err);
+}
+
+static void pack_files(const struct dataset_spec *spec, const char *const *paths,
+                       size_t n, struct buffer *out)
+{
+    for (size_t i = 0; i < n; i++) {
+        struct stat info;
+        struct source_guard guard = {0};
+        uint64_t sample = 0;
+        bool regular =
+            strcmp(paths[i], "-") != 0 && !stat(paths[i], &info) && S_ISREG(info.st_mode);
+        if (regular) guard = source_guard_of(&info);
+        /* One pass must start at once, however many files there are. */
+        if (regular && team_size(spec->team) > 1 && !spec->one_pass &&
+            !source_sample(paths[i], &sample))
+            sample = 0;
+        pack_string(out, paths[i]);
+        pack(out, &guard, sizeof guard);
+        pack_u64(out, sample);
+    }
+}
+
+static enum status pack_side_files(const struct dataset_spec *spec, struct buffer *out,
+                                   size_t *n_all, struct error *err)
+{
+    const struct data_cfg *data = &spec->schema->settings->data;
+    for (size_t j = 0; j < data->n_joins; j++) {
+        const char **files;
+        size_t n;
+        if (data->joins[j].kept) continue;
+        TRY(raw_expand(&data->joins[j].source, &files, &n, err));
+        pack_files(spec, files, n, out);
+        mem_free(files);
+        *n_all += n;
+    }
+    return ST_OK;
+}
+
+static enum status hash_meaning(const struct dataset_spec *spec, struct source_hash *h,
+                                struct error *err)
+{
+    const struct data_cfg *data = &spec->schema->settings->data;
+    bool parquet = false;
+    *h = (struct source_hash){HASH_VERSION, 0};
+    source_hash_text(h, spec->schema->plan->text);
+    add_form(h, spec->source);
+    for (size_t j = 0; j < data->n_joins; j++) {
+        const char *where = data->joins[j].source.where.text;
+        source_hash_text(h, where ? where : "");
+    }
+    TRY(add_side_tables(spec, h, &parquet, err));
+    /* A counter depends on the rows of all files. */
+    return data->n_counters ? add_files(spec, spec->source, h, &parquet, err) : ST_OK;
+}
+
+static enum status pack_list(const struct dataset_spec *spec, const struct raw_ranges *r,
+                             struct buffer *out, struct error *err)
+{
+    struct buffer files = {0};
+    struct source_hash meaning;
+    size_t n_all = r->n_files;
+    pack_files(spec, r->files, r->n_files, &files);
+    enum status st = pack_side_files(spec, &files, &n_all, err);
+    pack_u64(out, r->n_files);
+    pack_u64(out, n_all);
+    pack_u64(out, r->n);
+    pack(out, r->v, r->n * sizeof *r->v);
+    pack(out, files.text, files.n);
+    out->failed |= files.failed;
+    buffer_close(&files);
+    TRY(st);
+    TRY(layout_choose_kept(spec->schema, spec->source, &spec->keep, out, err));
+    TRY(hash_meaning(spec, &meaning, err));
+    pack(out, &meaning, sizeof meaning);
+    return packed_status(out, "the list of input files", err);
+}
+
+static enum status make_list(const struct dataset_spec *spec, struct buffer *out,
+                             struct error *err)
+{
+    struct raw_ranges ranges;
+    TRY(list_ranges(spec, &ranges, err));
+    enum status st = pack_list(spec, &ranges, out, err);
+    raw_ranges_close(&ranges);
+    return st;
+}
+
+/* ---- every worker ---- */
+
+static enum status unpack_list(struct inputs *in, struct error *err)
+{
+    struct unpacker u = unpacker_of(&in->packed);
+    in->n_files = unpack_u64(&u);
+    in->n_all = unpack_u64(&u);
+    in->n_ranges = unpack_u64(&u);
+    in->ranges = (void *)(uintptr_t)unpack(&u, in->n_ranges, sizeof *in->ranges);
+    in->files = mem_array(in->n_all, sizeof *in->files);
+    if (!in->files) return mem_error(err, "input files", in->n_all * sizeof *in->files);
+    for (struct input_file *f = in->files; f < in->files + in->n_all; f++) {
+        f->path = unpack_string(&u);
+        f->guard = *(const struct source_guard *)unpack(&u, 1, sizeof f->guard);
+        f->sample = unpack_u64(&u);
+    }
+    for (size_t i = 0; i < in->n_ranges; i++) in->bytes += in->ranges[i].bytes;
+    const char *kept = u.at;
+    TRY(layout_open(in->spec->schema, &u, &in->layout, err));
+    in->rules = (struct source_hash){SEGMENT_VERSION, sizeof(struct bad_rows)};
+    source_hash_add(&in->rules, kept, (size_t)(u.at - kept));
+    in->meaning = *(const struct source_hash *)unpack(&u, 1, sizeof in->meaning);
+    source_hash_add(&in->rules, &in->meaning, sizeof in->meaning);
+    add_form(&in->form, in->spec->source);
+    return ST_OK;
+}
+
+enum status inputs_open(const struct dataset_spec *spec, struct inputs *out,
+                        struct error *err)
+{
+    const struct team *team = spec->team;
+    *out = (struct inputs){.spec = spec};
+    TRY(team_agree(team, team_self(team) ? ST_OK : make_list(spec, &out->packed, err),
+                   err));
+    TRY(team_tell(team, &out->packed, err));
+    return team_agree(team, unpack_list(out, err), err);
+}
+
+void inputs_close(struct inputs *in)
+{
+    layout_close(&in->layout);
+    mem_free(in->files);
+    buffer_close(&in->packed);
+}
+
+static enum status check_copy(const struct input_file *f, struct error *err)
+{
+    const int64_t second = 1000000000;
+    struct source_guard own;
+    uint64_t sample = 0;
+    TRY(source_guard_take(f->path, &own, err));
+    if (own.bytes == f->guard.bytes &&
+        own.modified_ns / second == f->guard.modified_ns / second &&
+        (!f->sample || (source_sample(f->path, &sample) && sample == f->sample)))
+        return ST_OK;
+    error_set(err, ST_NOINPUT, "%s: the file differs from the one that the leader listed",
+              f->path);
+    return error_hint(
+        err, ST_NOINPUT,
+        "give all hosts the same files, and do not change them during a job");
+}
+
+enum status inputs_check(const struct inputs *in, size_t first, size_t end,
+                         struct error *err)
+{
+    for (const struct input_file *f = in->files + first; f < in->files + end; f++) {
+        if (!f->guard.modified_ns && !f->guard.inode) continue;
+        TRY(team_self(in->spec->team) ? check_copy(f, err)
+                                      : source_guard_check(&f->guard, f->path, err));
+    }
+    return ST_OK;
+}
+
+void inputs_join_ranges(struct inputs *in, const bool *whole)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < in->n_ranges; i++) {
+        const struct raw_range r = in->ranges[i];
+        if (!whole[r.file] || !r.begin) {
+            in->ranges[n++] = r;
+            continue;
+        }
+        in->ranges[n - 1].end = UINT64_MAX;
+        in->ranges[n - 1].bytes += r.bytes;
+    }
+    in->n_ranges = n;
+}

@@ -1,0 +1,43 @@
+/* The files of a source and their ranges. The leader lists them once and tells the other
+ * workers, so all agree on the list even while files are being added. */
+#ifndef MTPS_DATA_PREPARED_CACHE_INPUTS_H
+#define MTPS_DATA_PREPARED_CACHE_INPUTS_H
+
+#include "data/prepared/dataset.h"
+#include "data/raw/io/source_guard.h"
+
+struct input_file {
+    const char *path;
+    struct source_guard guard; /* at the leader; all 0 for standard input and the like */
+    uint64_t sample;           /* of its bytes; 0 if none was taken */
+};
+
+struct inputs {
+    const struct dataset_spec *spec;
+    struct layout layout;
+    struct input_file
+        *files; /* [n_all] the source's n_files, then those of side tables */
+    size_t n_files, n_all;
+    struct raw_range *ranges; /* [n_ranges] in the order of the rows */
+    size_t n_ranges;
+    uint64_t bytes;
+    struct source_hash form;    /* how the source's files are read */
+    struct source_hash meaning; /* that, the schema and the side tables' contents */
+    struct source_hash rules;   /* all that a segment depends on besides its range */
+    struct buffer packed;
+};
+
+/* Collective. Close the result also after a failure. */
+enum status inputs_open(const struct dataset_spec *spec, struct inputs *out,
+                        struct error *err) MUST_USE;
+void inputs_close(struct inputs *in);
+
+/* Checks that files [first, end) are those that the leader listed. ST_NOINPUT if one has
+ * changed since, or if this host has a different copy. */
+enum status inputs_check(const struct inputs *in, size_t first, size_t end,
+                         struct error *err) MUST_USE;
+
+/* Replaces the ranges of each file f with whole[f] by one. */
+void inputs_join_ranges(struct inputs *in, const bool *whole);
+
+#endif

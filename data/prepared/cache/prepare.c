@@ -1,0 +1,400 @@
+/* Finds or makes the segment of every range, in three rounds:
+ *
+ *   1. each worker looks up its share of all ranges in the cache
+ *   2. each worker parses its share of those that are missing
+ *   3. the leader parses those that another worker could not read
+ *
+ * After each round the workers exchange the reports of their segments, never rows. So all
+ * know the same, and make the same decisions. */
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/base/os/file.h"
+#include "common/base/parallel.h"
+#include "data/prepared/cache/cache_file.h"
+#include "data/prepared/cache/contents.h"
+#include "data/prepared/cache/segment.h"
+#include "data/prepared/dataset_impl.h"
+#include "data/prepared/rows/parser.h"
+
+enum range_state {
+    RANGE_MISSING,
+    RANGE_CACHED,
+    RANGE_PARSED,
+    RANGE_ABANDONED, /* for too many bad rows; it has a report, but no segment */
+    RANGE_TROUBLE    /* in messages only: the report is why a worker gave up */
+};
+
+/* A message is a row of these, each followed by its report. */
+struct outcome {
+    uint64_t range, state, owner;
+    struct source_hash name;
+};
+
+struct range_result {
+    struct outcome outcome;
+    struct text report;
+};
+
+struct preparation {
+    struct dataset *d;
+    const struct dataset_spec *spec;
+    const struct inputs *in;
+    const struct data_cfg *data;
+    struct arena arena;
+    struct range_result *results; /* [n_ranges] */
+    size_t *own, n_own;           /* this worker's ranges in this round */
+    struct parsers *parsers;
+    _Atomic size_t abandoned; /* the first such range; later ones need not be parsed */
+    pthread_mutex_t lock;     /* guards the rest */
+    struct buffer message;
+    double done, total, told; /* bytes of this round; the time of the last progress */
+    uint64_t rows;
+};
+
+static void add_outcome(struct preparation *p, size_t range, enum range_state state,
+                        struct source_hash name, struct text report)
+{
+    const struct outcome outcome = {range, state, team_self(p->spec->team), name};
+    pthread_mutex_lock(&p->lock);
+    pack(&p->message, &outcome, sizeof outcome);
+    pack_text(&p->message, report.s, report.n);
+    pthread_mutex_unlock(&p->lock);
+}
+
+static enum status progress(struct preparation *p, double bytes, uint64_t rows,
+                            const char *phase, struct error *err)
+{
+    double now = clock_seconds();
+    pthread_mutex_lock(&p->lock);
+    p->done += bytes;
+    p->rows += rows;
+    if (p->spec->progress && now - p->told >= 1) {
+        p->told = now;
+        p->spec->progress(p->spec->arg, (uint64_t)p->done, (uint64_t)p->total, p->rows,
+                          phase);
+    }
+    pthread_mutex_unlock(&p->lock);
+    return dataset_check_stop(p->spec, err);
+}
+
+/* ---- one range ---- */
+
+struct range_job {
+    size_t index;
+    const struct raw_range *range;
+    struct contents_key key;
+    bool remembered; /* its hash is worth remembering */
+    struct source_guard before;
+    struct source_hash name;
+    char path[PATH_MAX]; /* of the segment */
+};
+
+static enum status begin_range(const struct preparation *p, size_t i, struct range_job *j,
+                               struct error *err)
+{
+    j->index = p->own[i];
+    j->range = &p->in->ranges[j->index];
+    const struct input_file *file = &p->in->files[j->range->file];
+    j->key = (struct contents_key){p->data->cache, file->path, p->in->form};
+    const uint64_t place[] = {SEGMENT_VERSION, j->range->begin, j->range->end};
+    source_hash_add(&j->key.part, place, sizeof place);
+    j->remembered =
+        file->guard.bytes > SOURCE_SAMPLE && !raw_range_is_converted(p->spec->source);
+    if (j->remembered) TRY(source_guard_take(file->path, &j->before, err));
+    return inputs_check(p->in, j->range->file, j->range->file + 1, err);
+}
+
+static void name_segment(const struct preparation *p, struct range_job *j,
+                         struct source_hash contents)
+{
+    j->name = p->in->rules;
+    source_hash_text(&j->name, j->key.path);
+    source_hash_add(&j->name, &j->key.part, sizeof j->key.part);
+    source_hash_add(&j->name, &contents, sizeof contents);
+    cache_path(p->data->cache, j->name, SEGMENT_SUFFIX, j->path);
+}
+
+static enum status look_up(void *arg, UNUSED size_t thread, size_t i, struct error *err)
+{
+    struct preparation *p = arg;
+    struct range_job j;
+    struct source_hash contents;
+    TRY(begin_range(p, i, &j, err));
+    TRY(progress(p, (double)j.range->bytes, 0, "checking", err));
+    enum contents known =
+        j.remembered ? contents_recall(&j.key, &contents) : CONTENTS_CHANGED;
+    if (known == CONTENTS_NEW) return ST_OK;
+    if (known == CONTENTS_CHANGED || p->data->verify) {
+        TRY(raw_range_hash(p->spec->source, j.key.path, j.range, &contents, err));
+        if (j.remembered) contents_remember(&j.key, &j.before, contents);
+    }
+    name_segment(p, &j, contents);
+    if (!file_exists(j.path)) return ST_OK;
+    struct segment_reader reader = {0};
+    struct error why;
+    enum status st = segment_reader_open(&reader, j.path, (struct text){0}, &why);
+    if (st == ST_OK) add_outcome(p, j.index, RANGE_CACHED, j.name, reader.report);
+    segment_reader_close(&reader);
+    if (st == ST_NOINPUT)
+        log_line(LOG_WARN, "prepare", "%s; preparing it again", why.text);
+    if (st == ST_OK || st == ST_NOINPUT) return ST_OK;
+    *err = why;
+    return st;
+}
+
+static enum status write_pages(struct preparation *p, const struct range_job *j,
+                               struct parser *parser, struct segment_writer *writer,
+                               struct error *err)
+{
+    for (double done = 0; j->index < p->abandoned;) {
+        const struct page *page;
+        TRY(parser_next(parser, PAGE_ROWS, &page, err));
+        if (!page) break;
+        TRY(segment_writer_add(writer, page, err));
+        double now = parser_done(parser) * (double)j->range->bytes;
+        TRY(progress(p, now - done, page->n_rows, "reading", err));
+        done = now;
+    }
+    return ST_OK;
+}
+
+static enum status write_segment(struct preparation *p, struct range_job *j,
+                                 struct parser *parser, struct segment_writer *writer,
+                                 struct buffer *report, struct error *err)
+{
+    struct report_summary summary;
+    TRY(segment_writer_open(p->data->cache, writer, err));
+    TRY(write_pages(p, j, parser, writer, err));
+    TRY(parser_report(parser, report, &summary, err));
+    bool complete = parser_is_complete(parser);
+    size_t first = p->abandoned;
+    if (!complete && j->index > first) return ST_OK;
+    while (!complete && j->index < first &&
+           !atomic_compare_exchange_weak(&p->abandoned, &first, j->index))
+        continue;
+    name_segment(p, j, summary.hash);
+    if (complete) TRY(segment_writer_finish(writer, report, j->path, err));
+    if (complete && j->remembered) contents_remember(&j->key, &j->before, summary.hash);
+    add_outcome(p, j->index, complete ? RANGE_PARSED : RANGE_ABANDONED, j->name,
+                (struct text){report->text, report->n});
+    return ST_OK;
+}
+
+static enum status parse(void *arg, UNUSED size_t thread, size_t i, struct error *err)
+{
+    struct preparation *p = arg;
+    struct range_job j;
+    struct parser *parser;
+    struct segment_writer writer = {0};
+    struct buffer report = {0};
+    if (p->own[i] > p->abandoned) return ST_OK;
+    TRY(begin_range(p, i, &j, err));
+    TRY(parser_open(p->parsers, j.key.path, j.range, &parser, err));
+    enum status st = write_segment(p, &j, parser, &writer, &report, err);
+    segment_writer_close(&writer);
+    buffer_close(&report);
+    parser_close(parser);
+    return st;
+}
+
+/* ---- rounds ---- */
+
+/* Divides the missing ranges among the first n_workers, in contiguous shares of about equal
+ * bytes. Returns whether any are missing. */
+static bool choose_own(struct preparation *p, size_t n_workers)
+{
+    const struct raw_range *ranges = p->in->ranges;
+    uint64_t total = 0, before = 0;
+    size_t end = 0;
+    for (; end < p->in->n_ranges && p->results[end].outcome.state != RANGE_ABANDONED;
+         end++)
+        if (p->results[end].outcome.state == RANGE_MISSING)
+            total += ranges[end].bytes + 1;
+    p->n_own = 0;
+    p->done = p->total = 0;
+    for (size_t i = 0; i < end; i++) {
+        if (p->results[i].outcome.state != RANGE_MISSING) continue;
+        __uint128_t middle = before + ranges[i].bytes / 2;
+        size_t worker = ranges[i].one_process ? 0 : (size_t)(middle * n_workers / total);
+        before += ranges[i].bytes + 1;
+        if (worker != team_self(p->spec->team)) continue;
+        p->own[p->n_own++] = i;
+        p->total += (double)ranges[i].bytes;
+    }
+    return total > 0;
+}
+
+static enum status take_outcomes(struct preparation *p, bool parsing, struct error *err)
+{
+    char *bytes = arena_own(&p->arena, p->message.text, p->message.n, 1);
+    struct unpacker u = {bytes, p->message.n, false};
+    p->message = (struct buffer){0};
+    if (u.left && !bytes) return mem_error(err, "counts of rows", u.left);
+    while (u.left) {
+        const struct outcome *o = unpack(&u, 1, sizeof *o);
+        struct text report = unpack_text(&u);
+        if (o->state != RANGE_TROUBLE)
+            p->results[o->range] = (struct range_result){*o, report};
+        else if (parsing && !team_self(p->spec->team))
+            log_line(
+                LOG_INFO, "prepare",
+                "worker %llu cannot parse its share of the files, so the leader does: "
+                "%.*s",
+                (unsigned long long)o->owner, (int)report.n, report.s);
+    }
+    return ST_OK;
+}
+
+/* Runs `work` on this worker's ranges, unless it has failed already, and exchanges the
+ * outcomes. Only the leader's failure, or a stop, ends the preparation. */
+static enum status run_round(struct preparation *p, enum status st, struct error *why,
+                             parallel_work *work, struct error *err)
+{
+    const struct team *team = p->spec->team;
+    if (st == ST_OK && p->n_own)
+        st = parallel_for(p->spec->threads, p->n_own, work, p, why);
+    if (st != ST_OK && st != ST_STOPPED && team_self(team)) {
+        add_outcome(p, 0, RANGE_TROUBLE, (struct source_hash){0},
+                    (struct text){why->text, strlen(why->text)});
+        st = ST_OK;
+    }
+    if (st != ST_OK && err) *err = *why;
+    TRY(team_agree(team, st, err));
+    TRY(team_concatenate(team, &p->message, err));
+    return team_agree(team, p->message.n ? take_outcomes(p, work == parse, err) : ST_OK,
+                      err);
+}
+
+static enum status look_up_round(struct preparation *p, size_t n_workers,
+                                 struct error *err)
+{
+    struct error why;
+    if (p->spec->force || !choose_own(p, n_workers)) return ST_OK;
+    return run_round(p, ST_OK, &why, look_up, err);
+}
+
+static enum status parse_round(struct preparation *p, size_t n_workers, struct error *err)
+{
+    const struct team *team = p->spec->team;
+    const struct inputs *in = p->in;
+    struct error why;
+    enum status st = ST_OK;
+    if (!choose_own(p, n_workers)) return ST_OK;
+    if (p->n_own && !p->parsers)
+        st = parsers_open(&in->layout, p->spec->source, &p->d->limit, &p->parsers, &why);
+    /* Segments are named after the side tables as the leader hashed them. It checks these
+     * files when all workers have read them, and before any segment is stored. */
+    size_t first = p->data->n_counters ? 0 : in->n_files;
+    TRY(team_agree(team, ST_OK, err));
+    TRY(team_agree(
+        team, team_self(team) ? ST_OK : inputs_check(in, first, in->n_all, err), err));
+    if (st == ST_OK && p->n_own && team_self(team))
+        st = inputs_check(in, first, in->n_all, &why);
+    return run_round(p, st, &why, parse, err);
+}
+
+/* ---- the result ---- */
+
+static const struct report_summary *summary_of(const struct range_result *r)
+{
+    return (const void *)r->report.s;
+}
+
+/* A file in which a quoted cell crosses the end of a range is read again as one range. */
+static enum status join_cut_files(struct preparation *p, bool *any, struct error *err)
+{
+    const struct inputs *in = p->in;
+    bool *whole = mem_zeroed(in->n_files, sizeof *whole);
+    if (!whole) return mem_error(err, "input files", in->n_files);
+    *any = false;
+    for (size_t i = 0; i < in->n_ranges; i++)
+        if (p->results[i].report.s && summary_of(&p->results[i])->cut)
+            *any = whole[in->ranges[i].file] = true;
+    inputs_join_ranges(&p->d->inputs, whole);
+    mem_free(whole);
+    return ST_OK;
+}
+
+static void log_reuse(const struct preparation *p)
+{
+    const struct inputs *in = p->in;
+    size_t n_parsed = 0;
+    uint64_t cached_bytes = 0, last_parsed = UINT64_MAX;
+    for (size_t i = 0; i < in->n_ranges; i++) {
+        if (p->results[i].outcome.state == RANGE_CACHED) {
+            cached_bytes += in->ranges[i].bytes;
+        } else if (in->ranges[i].file != last_parsed) {
+            last_parsed = in->ranges[i].file;
+            n_parsed++;
+        }
+    }
+    if (!n_parsed) return;
+    parse_report_log_notes(&p->d->report);
+    if (n_parsed < in->n_files)
+        log_line(LOG_INFO, "prepare",
+                 "reusing %zu of %zu files from the cache; %.1f MB of text need not be "
+                 "parsed again",
+                 in->n_files - n_parsed, in->n_files, (double)cached_bytes / 1e6);
+}
+
+static enum status add_segments(struct preparation *p, struct error *err)
+{
+    const struct inputs *in = p->in;
+    struct source_hash digest = in->meaning;
+    uint64_t line = 1;
+    for (size_t i = 0; i < in->n_ranges; i++) {
+        const struct range_result *r = &p->results[i];
+        const struct data_segment segment = {.name = r->outcome.name,
+                                             .n_rows = summary_of(r)->rows,
+                                             .n_skipped = summary_of(r)->skipped,
+                                             .owner = r->outcome.owner};
+        if (!in->ranges[i].begin) line = 1;
+        TRY(dataset_add_segment(p->d, segment, r->report, line, err));
+        line += summary_of(r)->lines;
+        source_hash_text(&digest, in->files[in->ranges[i].file].path);
+        source_hash_add(&digest, &summary_of(r)->hash, sizeof summary_of(r)->hash);
+    }
+    dataset_set_digest(p->d, digest);
+    if (team_self(p->spec->team)) return ST_OK;
+    log_reuse(p);
+    /* Two ranges of a file may have been read before and after a change. */
+    return inputs_check(in, 0, in->n_files, err);
+}
+
+static enum status run(struct preparation *p, struct error *err)
+{
+    const struct team *team = p->spec->team;
+    size_t n = p->in->n_ranges, n_workers = team_size(team);
+    ARENA_ARRAY(&p->arena, p->results, n);
+    ARENA_ARRAY(&p->arena, p->own, n);
+    TRY(team_agree(team, arena_status(&p->arena, "ranges of the input", err), err));
+    for (bool again = true; again;) {
+        memset(p->results, 0, n * sizeof *p->results);
+        p->abandoned = SIZE_MAX;
+        TRY(look_up_round(p, n_workers, err));
+        /* Counters are computed by the process that parses. */
+        TRY(parse_round(p, p->data->n_counters ? 1 : n_workers, err));
+        if (n_workers > 1) TRY(look_up_round(p, 1, err));
+        if (n_workers > 1) TRY(parse_round(p, 1, err));
+        TRY(team_agree(team, join_cut_files(p, &again, err), err));
+    }
+    return team_agree(team, add_segments(p, err), err);
+}
+
+enum status dataset_prepare(struct dataset *d, struct error *err)
+{
+    struct preparation p = {.d = d,
+                            .spec = &d->spec,
+                            .in = &d->inputs,
+                            .data = &d->spec.schema->settings->data,
+                            .lock = PTHREAD_MUTEX_INITIALIZER,
+                            .told = clock_seconds()};
+    enum status st = run(&p, err);
+    parsers_close(p.parsers);
+    buffer_close(&p.message);
+    arena_close(&p.arena);
+    return st;
+}

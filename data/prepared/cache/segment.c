@@ -1,0 +1,173 @@
+/* Writes and reads the files of segments. */
+#include "data/prepared/cache/segment.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/hash.h"
+#include "common/base/os/file.h"
+
+struct footer {
+    uint64_t n_pages, tail_bytes; /* the tail is the index and the report */
+    uint64_t checksum;            /* of the tail, seeded with n_pages */
+};
+
+/* ---- writing ---- */
+
+enum status segment_writer_open(const char *folder, struct segment_writer *out,
+                                struct error *err)
+{
+    char path[PATH_MAX];
+    *out = (struct segment_writer){0};
+    if (!folder) return ST_OK;
+    /* Its name is known only when the range has been read. */
+    snprintf(path, sizeof path, "%s/new" SEGMENT_SUFFIX, folder);
+    TRY(atomic_file_open(path, 0666, &out->file, err));
+    out->has_file = true;
+    return ST_OK;
+}
+
+static enum status put(struct segment_writer *w, const void *bytes, size_t n,
+                       struct error *err)
+{
+    w->size += n;
+    if (w->has_file) return file_write_all(w->file.fd, w->file.temp, bytes, n, err);
+    buffer_add(&w->bytes, bytes, n);
+    return packed_status(&w->bytes, "rows in memory", err);
+}
+
+static void add_entry(struct segment_writer *w, uint64_t checksum)
+{
+    const struct page_entry entry = {w->size, checksum, w->rows, w->skipped};
+    pack(&w->index, &entry, sizeof entry);
+}
+
+enum status segment_writer_add(struct segment_writer *w, const struct page *p,
+                               struct error *err)
+{
+    add_entry(w, hash_bytes(p->bytes.s, p->bytes.n, 0));
+    w->rows += p->n_rows;
+    w->skipped += p->n_skipped;
+    return put(w, p->bytes.s, p->bytes.n, err);
+}
+
+enum status segment_writer_finish(struct segment_writer *w, const struct buffer *report,
+                                  const char *path, struct error *err)
+{
+    struct footer footer = {.n_pages = w->index.n / sizeof(struct page_entry)};
+    struct buffer *tail = &w->index;
+    add_entry(w, 0);
+    pack(tail, report->text, report->n);
+    TRY(packed_status(tail, "the index of a segment", err));
+    footer.tail_bytes = tail->n;
+    footer.checksum = hash_bytes(tail->text, tail->n, footer.n_pages);
+    TRY(put(w, tail->text, tail->n, err));
+    TRY(put(w, &footer, sizeof footer, err));
+    if (!w->has_file) return ST_OK;
+    w->has_file = false;
+    snprintf(w->file.path, sizeof w->file.path, "%s", path);
+    return atomic_file_close(&w->file, ST_OK, ATOMIC_SYNC_CONTENTS, err);
+}
+
+void segment_writer_close(struct segment_writer *w)
+{
+    if (w->has_file) atomic_file_discard(&w->file);
+    buffer_close(&w->bytes);
+    buffer_close(&w->index);
+}
+
+/* ---- reading ---- */
+
+static enum status unusable(const struct segment_reader *r, const char *why,
+                            struct error *err)
+{
+    error_set(err, ST_NOINPUT, "%s: the prepared data %s", r->path, why);
+    return error_hint(err, ST_NOINPUT, "run the command again to prepare it anew");
+}
+
+static enum status damaged(const struct segment_reader *r, struct error *err)
+{
+    if (r->has_file) unlink(r->path);
+    return unusable(r, "is damaged", err);
+}
+
+/* Gives bytes [offset, offset + n), in `space` if they come from a file. */
+static enum status get(struct segment_reader *r, uint64_t offset, uint64_t n,
+                       struct buffer *space, struct text *out, struct error *err)
+{
+    if (offset > r->size || n > r->size - offset || offset % 8) return damaged(r, err);
+    if (!r->has_file) {
+        *out = (struct text){r->memory.s + offset, n};
+        return ST_OK;
+    }
+    buffer_clear(space);
+    char *to = buffer_extend(space, n);
+    if (!to) return mem_error(err, r->path, n);
+    for (size_t done = 0; done < n;) {
+        ssize_t got = pread(r->fd, to + done, n - done, (off_t)(offset + done));
+        if (got < 0 && errno != EINTR)
+            return file_error(ST_IO, err, "cannot read", r->path);
+        if (!got) return damaged(r, err);
+        if (got > 0) done += (size_t)got;
+    }
+    *out = (struct text){to, n};
+    return ST_OK;
+}
+
+static enum status open_file(struct segment_reader *r, struct error *err)
+{
+    struct stat info;
+    r->fd = open(r->path, O_RDONLY | O_CLOEXEC);
+    if (r->fd < 0 && errno == ENOENT) return unusable(r, "has been deleted", err);
+    r->has_file = r->fd >= 0;
+    if (r->fd < 0 || fstat(r->fd, &info))
+        return file_error(ST_IO, err, "cannot open", r->path);
+    r->size = (uint64_t)info.st_size;
+    return ST_OK;
+}
+
+enum status segment_reader_open(struct segment_reader *r, const char *path,
+                                struct text memory, struct error *err)
+{
+    struct footer f;
+    struct text bytes = {0};
+    if (r->has_file) close(r->fd);
+    r->has_file = false;
+    r->memory = memory;
+    r->size = memory.n;
+    snprintf(r->path, sizeof r->path, "%s", path ? path : "memory");
+    if (path) TRY(open_file(r, err));
+    uint64_t end = r->size - sizeof f;
+    TRY(get(r, end, sizeof f, &r->tail, &bytes, err));
+    memcpy(&f, bytes.s, sizeof f);
+    TRY(get(r, end - f.tail_bytes, f.tail_bytes, &r->tail, &bytes, err));
+    if (f.checksum != hash_bytes(bytes.s, bytes.n, f.n_pages)) return damaged(r, err);
+    struct unpacker u = {bytes.s, bytes.n, f.n_pages == UINT64_MAX};
+    r->n_pages = f.n_pages;
+    r->index = unpack(&u, f.n_pages + 1, sizeof *r->index);
+    r->report = (struct text){u.at, u.left};
+    return u.bad ? damaged(r, err) : ST_OK;
+}
+
+enum status segment_reader_page(struct segment_reader *r, size_t i, struct page *p,
+                                struct error *err)
+{
+    const struct page_entry *e = &r->index[i];
+    struct text bytes = {0};
+    TRY(get(r, e->offset, e[1].offset - e->offset, &r->page, &bytes, err));
+    bool whole = e->checksum == hash_bytes(bytes.s, bytes.n, 0) && page_view(p, bytes) &&
+                 p->n_rows == e[1].first_row - e->first_row &&
+                 p->n_skipped == e[1].first_skipped - e->first_skipped;
+    return whole ? ST_OK : damaged(r, err);
+}
+
+void segment_reader_close(struct segment_reader *r)
+{
+    if (r->has_file) close(r->fd);
+    r->has_file = false;
+    buffer_close(&r->tail);
+    buffer_close(&r->page);
+}

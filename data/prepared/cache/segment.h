@@ -1,0 +1,66 @@
+/* The file of a segment: its pages, then their index, the report of the range and a footer.
+ * Every part has a checksum. A segment is named after everything that it is made from, so it
+ * is written once and never changed. The same bytes may also be kept in memory. */
+#ifndef MTPS_DATA_PREPARED_CACHE_SEGMENT_H
+#define MTPS_DATA_PREPARED_CACHE_SEGMENT_H
+
+#include "common/base/os/atomic_file.h"
+#include "data/prepared/rows/page.h"
+
+#define SEGMENT_SUFFIX ".segment"
+/* Raise this when the same input gives other bytes. It is part of every segment's name. */
+enum { SEGMENT_VERSION = 1 };
+
+/* ---- writing ---- */
+
+struct segment_writer {
+    struct atomic_file file;
+    bool has_file;
+    struct buffer bytes; /* not written yet; without a file, the whole segment */
+    struct buffer index;
+    uint64_t size, rows, skipped;
+};
+
+/* With folder NULL the segment stays in memory. Close the writer also after a failure. */
+enum status segment_writer_open(const char *folder, struct segment_writer *out,
+                                struct error *err) MUST_USE;
+enum status segment_writer_add(struct segment_writer *w, const struct page *p,
+                               struct error *err) MUST_USE;
+/* Ends the segment, and gives a file this path. */
+enum status segment_writer_finish(struct segment_writer *w, const struct buffer *report,
+                                  const char *path, struct error *err) MUST_USE;
+/* Removes an unfinished file. */
+void segment_writer_close(struct segment_writer *w);
+
+/* ---- reading ---- */
+
+/* The index has an entry for each page, and one for the end of the pages. */
+struct page_entry {
+    uint64_t offset, checksum;
+    uint64_t first_row, first_skipped; /* within the segment */
+};
+
+/* A zeroed reader is closed. Opening one again keeps its buffers. */
+struct segment_reader {
+    char path[PATH_MAX];
+    bool has_file;
+    int fd;
+    struct text memory;
+    uint64_t size;
+    const struct page_entry *index; /* [n_pages + 1] */
+    size_t n_pages;
+    struct text report;
+    struct buffer tail, page;
+};
+
+/* Reads the index and the report, from the file or, with path NULL, from `memory`. Both
+ * functions give ST_NOINPUT for a missing or damaged file, and remove a damaged one so that
+ * the next job makes it again. */
+enum status segment_reader_open(struct segment_reader *r, const char *path,
+                                struct text memory, struct error *err) MUST_USE;
+/* Makes p a view of page i, valid until the next call. */
+enum status segment_reader_page(struct segment_reader *r, size_t i, struct page *p,
+                                struct error *err) MUST_USE;
+void segment_reader_close(struct segment_reader *r);
+
+#endif

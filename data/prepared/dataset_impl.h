@@ -1,0 +1,55 @@
+/* The inside of a data set, for the rooms of data/prepared. */
+#ifndef MTPS_DATA_PREPARED_DATASET_IMPL_H
+#define MTPS_DATA_PREPARED_DATASET_IMPL_H
+
+#include <limits.h>
+
+#include "data/prepared/cache/inputs.h"
+
+/* Training shuffles blocks of this many accepted rows, which run across segments. Released
+ * checkpoints resume in this order. */
+enum { BLOCK_ROWS = 4096 };
+
+struct data_segment {
+    struct source_hash name;
+    struct text memory;                /* its bytes, if it is not in the cache */
+    uint64_t n_rows, n_skipped;        /* accepted and bad ones */
+    uint64_t first_row, first_skipped; /* those of earlier segments */
+    size_t owner;                      /* the worker that selects and counts its rows */
+};
+
+struct dataset {
+    struct dataset_spec spec;
+    struct inputs inputs;
+    struct bad_rows limit;
+    struct data_segment *segments; /* [n_segments + 1]; the last has the totals */
+    size_t n_segments, max_segments;
+    struct parse_report report;
+    char digest[DATASET_DIGEST];
+    size_t n_blocks;
+    uint64_t *before; /* [n_blocks + 1] selected rows in earlier blocks */
+    /* With one_pass: the segments' bytes, and the raw bytes that they stand for. */
+    struct buffer sample;
+    double sample_bytes;
+    /* The cache's list of the segments, which is locked while they are in use. */
+    char path[PATH_MAX];
+    int lock;
+    struct cursor *kept, *skipped; /* opened on demand */
+};
+
+/* ST_STOPPED once the spec asks for it. */
+enum status dataset_check_stop(const struct dataset_spec *spec,
+                               struct error *err) MUST_USE;
+/* Appends a segment and adds up its packed report (parse_report_add()). */
+enum status dataset_add_segment(struct dataset *d, struct data_segment s,
+                                struct text report, uint64_t first_line,
+                                struct error *err) MUST_USE;
+void dataset_set_digest(struct dataset *d, struct source_hash hash);
+
+/* The steps of dataset_open(), all collective. The first two are alternatives, and fill in
+ * the segments, the report and the digest. */
+enum status dataset_prepare(struct dataset *d, struct error *err) MUST_USE; /* cache/ */
+enum status dataset_sample(struct dataset *d, struct error *err) MUST_USE;  /* pass/ */
+enum status dataset_select(struct dataset *d, struct error *err) MUST_USE;  /* read/ */
+
+#endif

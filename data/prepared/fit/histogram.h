@@ -1,0 +1,36 @@
+/* The distribution of a number, in bounded memory, for the boundaries of buckets.
+ *
+ * A bin holds the floats that agree in their leading bits. As few bits are dropped as keep
+ * the bins within a limit, so up to that many distinct values are counted exactly. The
+ * result depends only on the values, not on their order or on how histograms are merged. */
+#ifndef MTPS_DATA_PREPARED_FIT_HISTOGRAM_H
+#define MTPS_DATA_PREPARED_FIT_HISTOGRAM_H
+
+#include "common/base/containers/sets.h"
+#include "data/prepared/rows/packed.h"
+
+struct histogram_bin {
+    float low, high;
+    uint64_t count;
+    uint64_t
+        n_low; /* values equal to `low`; frequent values are round, and begin a bin */
+};
+
+/* Set n_buckets, and zero the rest. Functions return false when memory is short. */
+struct histogram {
+    size_t n_buckets;
+    unsigned dropped; /* bits */
+    struct key_set index;
+    struct histogram_bin *bins; /* [index.n] */
+    size_t capacity;
+};
+
+bool histogram_add(struct histogram *h, float value, uint64_t count) MUST_USE;
+void histogram_pack(const struct histogram *h, struct buffer *out);
+bool histogram_merge(struct histogram *h, struct unpacker *packed) MUST_USE;
+/* Gives boundaries[n_buckets - 1], as fit_choose_boundaries() does for all the values.
+ * Within a bin they are taken to be evenly spread. Nothing can be added afterwards. */
+bool histogram_boundaries(struct histogram *h, float *boundaries) MUST_USE;
+void histogram_close(struct histogram *h);
+
+#endif

@@ -1,0 +1,12 @@
+/* Measures how often ids repeat in the batch of a lane. A sample of that many rows, from
+ * evenly spaced places in the data, stands for such a batch. */
+#ifndef MTPS_DATA_PREPARED_FIT_REPEATS_H
+#define MTPS_DATA_PREPARED_FIT_REPEATS_H
+
+#include "data/prepared/dataset.h"
+
+/* Collective. Sets share[n_ids], for fit_distinct_share(). */
+enum status repeats_measure(const struct dataset *d, size_t lane_rows, double *share,
+                            struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,288 @@
+/* Counts pages into summaries, and merges these over segments and workers. */
+#include "data/prepared/fit/summary.h"
+
+#include <math.h>
+
+#include "common/math/target.h"
+#include "data/prepared/read/survey.h"
+
+enum {
+    SUMMARY_VERSION = 1, /* raise this when the same rows give another summary */
+    LEAST_LEVELS =
+        1 << 17 /* are counted in one round, whatever data.dictionary_limit is */
+};
+
+static const struct schema *schema_of(const struct summary *s)
+{
+    return s->request->fit->schema;
+}
+
+static size_t n_histograms(const struct schema *s)
+{
+    return s->plan->n_number - s->n_dense;
+}
+
+static enum status no_memory(struct error *err)
+{
+    return mem_error(err, "statistics", sizeof(struct summary));
+}
+
+static enum status summary_open(const struct summary_request *request, struct summary *s,
+                                struct error *err)
+{
+    const struct schema *schema = request->fit->schema;
+    const struct settings *settings = schema->settings;
+    *s = (struct summary){.request = request};
+    ARENA_ARRAY(&s->arena, s->numbers, schema->plan->n_number);
+    ARENA_ARRAY(&s->arena, s->histograms, n_histograms(schema));
+    ARENA_ARRAY(&s->arena, s->levels, schema->n_one_hot);
+    ARENA_ARRAY(&s->arena, s->labels, settings->n_tasks);
+    ARENA_ARRAY(&s->arena, s->items, schema->plan->n_multi);
+    ARENA_ARRAY(&s->arena, s->row_labels, settings->n_tasks);
+    TRY(arena_status(&s->arena, "statistics", err));
+    for (size_t f = 0; f < schema->n_features; f++) {
+        const struct feature_plan *p = &schema->plan->features[f];
+        if (p->store == STORE_NUMBER && p->at >= schema->n_dense)
+            s->histograms[p->at - schema->n_dense].n_buckets =
+                schema->features[f].cfg->bucketize;
+    }
+    size_t limit = settings->data.dictionary_limit;
+    for (size_t o = 0; o < schema->n_one_hot; o++)
+        s->levels[o] =
+            (struct level_count){.most_keys = limit > LEAST_LEVELS ? limit : LEAST_LEVELS,
+                                 .range = request->levels[o].range};
+    for (size_t k = 0; k < settings->n_tasks; k++) {
+        s->labels[k].low = INFINITY;
+        s->labels[k].high = -INFINITY;
+    }
+    return ST_OK;
+}
+
+void summary_close(struct summary *s)
+{
+    for (size_t i = 0; s->histograms && i < n_histograms(schema_of(s)); i++)
+        histogram_close(&s->histograms[i]);
+    for (size_t o = 0; s->levels && o < schema_of(s)->n_one_hot; o++)
+        level_count_close(&s->levels[o]);
+    arena_close(&s->arena);
+    *s = (struct summary){0};
+}
+
+/* ---- counting ---- */
+
+/* Adding 0 turns -0 into 0, whose order would otherwise depend on that of the rows. */
+static void extend(struct number_summary *t, uint64_t n, double low, double high)
+{
+    if (n && (!t->n || low < t->low)) t->low = low + 0.0;
+    if (n && (!t->n || high > t->high)) t->high = high + 0.0;
+    t->n += n;
+}
+
+static bool count_numbers(struct summary *s, const struct page_slice *slice, size_t q)
+{
+    const struct summary_request *r = s->request;
+    const struct column *c = &slice->page->columns[slice->page->layout->numbers + q];
+    size_t n_dense = schema_of(s)->n_dense, stage = q < n_dense ? r->stage[q] : NO_STAGE;
+    struct number_summary *t = &s->numbers[q];
+    uint32_t counts[PAGE_ROWS];
+    if (!r->is_first && stage == NO_STAGE) return true;
+    slice_count(slice, c, counts);
+    for (size_t v = 0; v < c->n_values; v++) {
+        double x = c->numbers[v];
+        if (!counts[v] || isnan(x)) continue;
+        extend(t, counts[v], x, x);
+        if (q >= n_dense) {
+            if (!histogram_add(&s->histograms[q - n_dense], c->numbers[v], counts[v]))
+                return false;
+            continue;
+        }
+        if (r->fit->columns[q].cfg->default_mean) exact_sum_add(&t->raw, x, counts[v]);
+        if (stage == NO_STAGE) continue;
+        x = fit_transform_first(&r->fit->columns[q], x, stage);
+        exact_sum_add(&t->sum, x, counts[v]);
+        exact_sum_add_product(&t->squares, x, x, counts[v]);
+    }
+    return true;
+}
+
+static bool count_levels(struct summary *s, const struct page_slice *slice, size_t o)
+{
+    const struct column *c = &slice->page->columns[slice->page->layout->levels + o];
+    uint32_t counts[PAGE_ROWS];
+    if (s->request->levels[o].done) return true;
+    slice_count(slice, c, counts);
+    for (size_t v = 0; v < c->n_values; v++)
+        if (counts[v] && c->keys[v] != LEVEL_MISSING &&
+            !level_count_add(&s->levels[o], c->keys[v], counts[v]))
+            return false;
+    return true;
+}
+
+static void count_labels(struct summary *s, const struct page *p, size_t row)
+{
+    const struct schema *schema = schema_of(s);
+    const struct settings *settings = schema->settings;
+    const struct layout *l = p->layout;
+    for (size_t k = 0; k < settings->n_tasks; k++)
+        s->row_labels[k] = column_number(&p->columns[l->labels + k], row);
+    for (size_t k = 0; k < settings->n_tasks; k++) {
+        struct label_summary *t = &s->labels[k];
+        float y = funnel_label(settings, s->row_labels, k), weight = 1, duration = 0;
+        funnel_count(settings, s->row_labels, k, &t->funnel);
+        if (isnan(y)) continue;
+        if (schema->plan->row_weights)
+            weight = column_number(&p->columns[l->weights + k], row);
+        if (schema->plan->durations)
+            duration = column_number(&p->columns[l->durations + k], row);
+        if (y < t->low) t->low = y;
+        if (y > t->high) t->high = y;
+        exact_sum_add(&t->weight, weight, 1);
+        exact_sum_add(&t->target,
+                      weight * target_of_label(settings->tasks[k].loss, y, duration), 1);
+    }
+}
+
+static enum status count_slice(void *summary, const struct page_slice *slice,
+                               struct error *err)
+{
+    struct summary *s = summary;
+    const struct schema_plan *plan = schema_of(s)->plan;
+    for (size_t q = 0; q < plan->n_number; q++)
+        if (!count_numbers(s, slice, q)) return no_memory(err);
+    for (size_t o = 0; o < plan->n_one_hot; o++)
+        if (!count_levels(s, slice, o)) return no_memory(err);
+    for (size_t i = 0; s->request->is_first && i < slice->n; i++) {
+        count_labels(s, slice->page, slice->rows[i]);
+        for (size_t m = 0; m < plan->n_multi; m++) {
+            const uint32_t *starts = page_starts(slice->page, m) + slice->rows[i];
+            s->items[m] += starts[1] - starts[0];
+        }
+    }
+    return ST_OK;
+}
+
+/* ---- merging ---- */
+
+static void pack_summary(const struct summary *s, struct buffer *out)
+{
+    const struct schema *schema = schema_of(s);
+    pack(out, s->numbers, schema->plan->n_number * sizeof *s->numbers);
+    pack(out, s->labels, schema->settings->n_tasks * sizeof *s->labels);
+    pack(out, s->items, schema->plan->n_multi * sizeof *s->items);
+    for (size_t i = 0; i < n_histograms(schema); i++)
+        histogram_pack(&s->histograms[i], out);
+    for (size_t o = 0; o < schema->n_one_hot; o++) level_count_pack(&s->levels[o], out);
+}
+
+static void merge_labels(struct label_summary *t, const struct label_summary *more)
+{
+    exact_sum_merge(&t->weight, &more->weight);
+    exact_sum_merge(&t->target, &more->target);
+    t->low = fmin(t->low, more->low);
+    t->high = fmax(t->high, more->high);
+    t->funnel.violations += more->funnel.violations;
+    t->funnel.ended += more->funnel.ended;
+    t->funnel.unlabelled += more->funnel.unlabelled;
+}
+
+static enum status merge(struct summary *s, struct unpacker *u, struct error *err)
+{
+    const struct schema *schema = schema_of(s);
+    size_t n_numbers = schema->plan->n_number, n_tasks = schema->settings->n_tasks;
+    const struct number_summary *numbers = unpack(u, n_numbers, sizeof *numbers);
+    const struct label_summary *labels = unpack(u, n_tasks, sizeof *labels);
+    for (size_t q = 0; numbers && q < n_numbers; q++) {
+        struct number_summary *t = &s->numbers[q];
+        extend(t, numbers[q].n, numbers[q].low, numbers[q].high);
+        exact_sum_merge(&t->raw, &numbers[q].raw);
+        exact_sum_merge(&t->sum, &numbers[q].sum);
+        exact_sum_merge(&t->squares, &numbers[q].squares);
+    }
+    for (size_t k = 0; labels && k < n_tasks; k++)
+        merge_labels(&s->labels[k], &labels[k]);
+    for (size_t m = 0; m < schema->plan->n_multi; m++) s->items[m] += unpack_u64(u);
+    for (size_t i = 0; i < n_histograms(schema); i++)
+        if (!histogram_merge(&s->histograms[i], u)) return no_memory(err);
+    for (size_t o = 0; o < schema->n_one_hot; o++)
+        if (!level_count_merge(&s->levels[o], u)) return no_memory(err);
+    return ST_OK;
+}
+
+/* ---- the whole data set ---- */
+
+/* Hashes what the first round depends on besides the rows and the schema. */
+static struct source_hash first_round_key(const struct summary_request *r)
+{
+    const struct schema *s = r->fit->schema;
+    struct source_hash h = {SUMMARY_VERSION, 1};
+    for (size_t k = 0; k < s->n_dense; k++) {
+        const struct feature_cfg *c = r->fit->columns[k].cfg;
+        const uint64_t column[] = {c->default_mean, r->stage[k]};
+        source_hash_add(&h, column, sizeof column);
+        for (size_t i = 0; r->stage[k] != NO_STAGE && i < r->stage[k]; i++) {
+            const struct transform_cfg *t = &c->transform[i];
+            const double transform[] = {t->kind, t->low, t->high};
+            source_hash_add(&h, transform, sizeof transform);
+        }
+    }
+    for (size_t k = 0; k < s->settings->n_tasks; k++) {
+        const uint64_t task[] = {s->settings->tasks[k].loss, funnel_step(s->settings, k)};
+        source_hash_add(&h, task, sizeof task);
+    }
+    return h;
+}
+
+static enum status summarise_segment(void *total, struct cursor *c, size_t segment,
+                                     struct buffer *out, struct error *err)
+{
+    struct summary own;
+    enum status st = summary_open(((const struct summary *)total)->request, &own, err);
+    if (st == ST_OK) st = cursor_walk_segment(c, segment, count_slice, &own, err);
+    if (st == ST_OK) pack_summary(&own, out);
+    summary_close(&own);
+    return st;
+}
+
+static enum status merge_segment(void *total, UNUSED size_t segment, struct unpacker *u,
+                                 struct error *err)
+{
+    return merge(total, u, err);
+}
+
+static enum status merge_worker(void *total, size_t from, struct text bytes,
+                                struct error *err)
+{
+    return from ? merge(total, &(struct unpacker){bytes.s, bytes.n, false}, err) : ST_OK;
+}
+
+static enum status merge_workers(const struct team *team, struct summary *s,
+                                 struct buffer *message, struct error *err)
+{
+    const struct summary_request *request = s->request;
+    if (team->self) pack_summary(s, message);
+    TRY(team_gather(team, message, merge_worker, s, err));
+    if (!team->self) pack_summary(s, message);
+    TRY(team_tell(team, message, err));
+    summary_close(s);
+    struct unpacker u = unpacker_of(message);
+    enum status st = summary_open(request, s, err);
+    return team_agree(team, st == ST_OK ? merge(s, &u, err) : st, err);
+}
+
+enum status summary_of_dataset(const struct dataset *d,
+                               const struct summary_request *request, struct summary *out,
+                               struct error *err)
+{
+    const struct team *team = d->spec.team;
+    const struct source_hash key = first_round_key(request);
+    /* Later rounds depend on all rows, so a new file would make their results useless. */
+    const struct survey survey = {request->is_first ? &key : NULL, summarise_segment,
+                                  merge_segment, out};
+    struct buffer message = {0};
+    TRY(team_agree(team, summary_open(request, out, err), err));
+    TRY(survey_run(d, &survey, err));
+    enum status st =
+        team_size(team) > 1 ? merge_workers(team, out, &message, err) : ST_OK;
+    buffer_close(&message);
+    return st;
+}

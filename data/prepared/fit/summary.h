@@ -1,0 +1,59 @@
+/* Everything that statistics need to know of some training rows. Summaries merge without
+ * rounding, so that of a data set is the same however its rows are divided.
+ *
+ * One round over the rows nearly always suffices. Another is needed only for a `standardize`
+ * that follows a transform with statistics, and for a one_hot with very many values. */
+#ifndef MTPS_DATA_PREPARED_FIT_SUMMARY_H
+#define MTPS_DATA_PREPARED_FIT_SUMMARY_H
+
+#include "common/math/exact_sum.h"
+#include "data/feature/fit_impl.h"
+#include "data/prepared/dataset.h"
+#include "data/prepared/fit/histogram.h"
+#include "data/prepared/fit/level_count.h"
+
+#define NO_STAGE SIZE_MAX
+
+struct summary_request {
+    const struct fit *fit; /* with the statistics of the transforms before each stage */
+    bool is_first;         /* only the first round counts what is not listed here */
+    size_t *stage; /* [n_dense] the transform whose input is summed, or NO_STAGE */
+    struct level_request {
+        struct hash_range range;
+        bool done;
+    } * levels; /* [n_one_hot] */
+};
+
+/* Missing values are left out. */
+struct number_summary {
+    uint64_t n;
+    double low, high;
+    struct exact_sum raw;          /* for `default: mean` */
+    struct exact_sum sum, squares; /* at the requested stage */
+};
+
+struct label_summary {
+    struct exact_sum weight, target; /* of row weights, and of weighted targets */
+    double low, high;                /* INFINITY and -INFINITY without a label */
+    struct funnel_rows funnel;
+};
+
+struct summary {
+    const struct summary_request *request;
+    struct number_summary *numbers; /* [Q] */
+    struct histogram *histograms;   /* [Q - n_dense] of the bucketized features */
+    struct level_count *levels;     /* [n_one_hot] */
+    struct label_summary *labels;   /* [n_tasks] */
+    uint64_t *items;                /* [M] in all lists */
+    float *row_labels;              /* [n_tasks] scratch */
+    struct arena arena;
+};
+
+/* Collective: summarises the selected rows, each worker those of its segments, and gives all
+ * workers the result. Close it also after a failure. */
+enum status summary_of_dataset(const struct dataset *d,
+                               const struct summary_request *request, struct summary *out,
+                               struct error *err) MUST_USE;
+void summary_close(struct summary *s);
+
+#endif

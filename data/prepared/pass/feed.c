@@ -1,0 +1,94 @@
+/* Packed slices, and the feed of prepared rows in the order of the files. */
+#include "data/prepared/pass/feed.h"
+
+#include "common/base/partition.h"
+#include "data/prepared/read/cursor.h"
+
+void slice_pack(const struct page_slice *s, struct buffer *out)
+{
+    pack_u64(out, s->first_row);
+    pack_u64(out, s->n);
+    pack(out, s->rows, s->n * sizeof *s->rows);
+    pack(out, s->offsets, s->n * sizeof *s->offsets);
+    pack_text(out, s->page->bytes.s, s->page->bytes.n);
+}
+
+struct text slice_unpack(struct unpacker *u, struct page_slice *out)
+{
+    out->first_row = unpack_u64(u);
+    out->n = unpack_u64(u);
+    out->rows = unpack(u, out->n, sizeof *out->rows);
+    out->offsets = unpack(u, out->n, sizeof *out->offsets);
+    return unpack_text(u);
+}
+
+struct in_order {
+    struct feed feed;
+    struct feed_spec spec;
+    struct cursor *cursor;
+    uint64_t steps_per_epoch, steps_per_pass;
+    struct pass next;
+    struct pass_part part;
+};
+
+static enum status add_slice(void *arg, const struct page_slice *s, struct error *err)
+{
+    struct buffer *slices = arg;
+    slice_pack(s, slices);
+    return packed_status(slices, "training rows", err);
+}
+
+static enum status read_share(struct feed *feed, struct error *err)
+{
+    struct in_order *f = (struct in_order *)feed;
+    const struct team *team = f->spec.d->spec.team;
+    uint64_t first = f->next.start.first_step % f->steps_per_epoch * f->spec.batch_size;
+    uint64_t n = dataset_rows(f->spec.d) - first,
+             most = f->steps_per_pass * f->spec.batch_size;
+    f->next.n_rows = n < most ? n : most;
+    f->next.n_steps = (f->next.n_rows + f->spec.batch_size - 1) / f->spec.batch_size;
+    struct range own = partition_part(f->next.n_rows, team_self(team), team_size(team));
+    f->part.position = own.first;
+    buffer_clear(&f->part.slices);
+    return cursor_walk(f->cursor, NULL, first + own.first, first + own.end, add_slice,
+                       &f->part.slices, err);
+}
+
+static enum status finish_pass(struct feed *feed, struct pass *out,
+                               UNUSED struct error *err)
+{
+    struct in_order *f = (struct in_order *)feed;
+    *out = f->next;
+    f->next.start.first_step += out->n_steps;
+    return ST_OK;
+}
+
+static void close_feed(struct feed *feed)
+{
+    struct in_order *f = (struct in_order *)feed;
+    cursor_close(f->cursor);
+    buffer_close(&f->part.slices);
+    mem_free(f);
+}
+
+enum status feed_in_order(const struct feed_spec *spec, uint64_t step, struct feed **out,
+                          struct error *err)
+{
+    struct in_order *f = mem_zeroed(1, sizeof *f);
+    if (!f) return mem_error(err, "stream", sizeof *f);
+    size_t window = spec->d->spec.schema->settings->data.shuffle_window;
+    f->feed =
+        (struct feed){.read = read_share, .finish = finish_pass, .close = close_feed};
+    f->spec = *spec;
+    f->steps_per_epoch =
+        (dataset_rows(spec->d) + spec->batch_size - 1) / spec->batch_size;
+    f->steps_per_pass = window > spec->batch_size ? window / spec->batch_size : 1;
+    f->next = (struct pass){.parts = &f->part, .n_parts = 1};
+    f->next.start.first_step = step - step % f->steps_per_epoch % f->steps_per_pass;
+    enum status st = cursor_open(spec->d, &f->cursor, err);
+    if (st == ST_OK)
+        *out = &f->feed;
+    else
+        close_feed(&f->feed);
+    return st;
+}

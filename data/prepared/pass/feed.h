@@ -1,0 +1,62 @@
+/* A *pass* is a sequence of rows that is trained on as a whole. A *feed* gives one pass after
+ * another: each worker reads some *parts* of it, whoever will train on their rows. */
+#ifndef MTPS_DATA_PREPARED_PASS_FEED_H
+#define MTPS_DATA_PREPARED_PASS_FEED_H
+
+#include <stdatomic.h>
+
+#include "data/prepared/dataset.h"
+#include "data/prepared/pass/position.h"
+
+/* Consecutive rows of a pass. */
+struct pass_part {
+    uint64_t position;    /* of its first row in the pass */
+    struct buffer slices; /* as slice_pack() appends them */
+};
+
+/* Appends a slice with a copy of its page. */
+void slice_pack(const struct page_slice *s, struct buffer *out);
+/* Gives the next slice without its page, and that page's bytes. */
+struct text slice_unpack(struct unpacker *u, struct page_slice *out);
+
+struct pass {
+    struct pass_position start;
+    uint64_t n_rows, n_steps;
+    bool is_last;
+    const struct pass_part *parts; /* [n_parts] that this worker has read */
+    size_t n_parts;
+};
+
+struct feed {
+    /* Reads this worker's parts of the next pass. It runs on a thread of its own, and may
+     * return early once `cancelled` is set. */
+    enum status (*read)(struct feed *f, struct error *err);
+    /* Collective, after every worker has read. The parts are valid until the next read. */
+    enum status (*finish)(struct feed *f, struct pass *out, struct error *err);
+    void (*close)(struct feed *f);
+    _Atomic bool cancelled;
+};
+
+struct feed_spec {
+    const struct dataset *d;
+    uint64_t seed;
+    size_t n_lanes, batch_size;
+};
+
+/* The prepared rows in the order of the files, epoch after epoch. A pass is
+ * data.shuffle_window rows, in whole batches. The first is the one with this step. */
+enum status feed_in_order(const struct feed_spec *spec, uint64_t step, struct feed **out,
+                          struct error *err) MUST_USE;
+
+/* The source of a data set with one_pass, parsed once, from a position on. */
+enum status feed_one_pass(const struct feed_spec *spec, const struct pass_position *from,
+                          struct feed **out, struct error *err) MUST_USE;
+
+/* The number that one pass gives to a range's accepted row. Random choices for a row, such as
+ * the validation split and dropout, depend on it. */
+static inline uint64_t one_pass_row_number(uint64_t range, uint64_t row)
+{
+    return (range << 40) + row;
+}
+
+#endif

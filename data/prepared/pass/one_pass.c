@@ -1,0 +1,346 @@
+/* The feed of data.one_pass, which parses the raw files while training runs.
+ *
+ * Ranges take turns, in shuffled order unless data.shuffle is false. A pass takes the next
+ * ranges until they are expected to hold its rows. A range that is too large for that, such as
+ * a compressed file, stays open and gives some rows to each pass. These choices depend on the
+ * files and the position alone, never on who parses or how fast. */
+#include <math.h>
+#include <pthread.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/log.h"
+#include "common/base/parallel.h"
+#include "data/prepared/dataset_impl.h"
+#include "data/prepared/pass/feed.h"
+#include "data/prepared/rows/filter.h"
+#include "data/prepared/rows/parser.h"
+
+enum {
+    FIRST_PASS_ROWS = 1 << 17, /* passes double from here, so that training starts soon */
+    LEAST_OPEN = 16 /* large ranges that a shuffled pass mixes, if there are so many */
+};
+
+/* What a pass takes from one range. */
+struct share {
+    uint64_t turn, skip, quota; /* accepted rows */
+    struct parser *parser;      /* at the worker that reads the range */
+    struct buffer report;
+    /* The outcome, which all workers learn. */
+    struct share_outcome {
+        uint64_t index, n_accepted, n_selected, complete, cut;
+    } outcome;
+    struct text packed_report;
+};
+
+struct one_pass {
+    struct feed feed;
+    struct feed_spec spec;
+    const struct inputs *in;
+    const struct team *team;
+    bool shuffle;
+    uint32_t *order; /* [n_ranges] the range of each turn */
+    double rows_per_byte;
+    struct pass_position next; /* of the pass that is read next */
+    struct share *shares;      /* [n_shares] of that pass, the open ranges first */
+    struct pass_part *parts;   /* [n_shares]; empty where another worker reads */
+    size_t n_shares, max_shares, max_parts;
+    struct parsers *parsers;
+    struct parse_report total;
+    size_t n_logged; /* bad rows */
+    struct buffer message;
+    pthread_mutex_t lock; /* guards n_parsed */
+    uint64_t n_parsed;
+};
+
+static const struct raw_range *range_of(const struct one_pass *f, const struct share *s)
+{
+    return &f->in->ranges[f->order[s->turn]];
+}
+
+/* ---- planning ---- */
+
+static uint64_t pass_rows(const struct one_pass *f)
+{
+    uint64_t rows =
+        f->spec.n_lanes * f->spec.d->spec.schema->settings->data.shuffle_window;
+    if (f->next.pass < 32 && rows > (uint64_t)FIRST_PASS_ROWS << f->next.pass)
+        rows = (uint64_t)FIRST_PASS_ROWS << f->next.pass;
+    return rows > f->spec.batch_size ? rows : f->spec.batch_size;
+}
+
+static bool add_share(struct one_pass *f, struct share s)
+{
+    size_t n = f->n_shares + 1, had = f->max_parts;
+    if (!ARRAY_RESERVE(f->shares, f->max_shares, n) ||
+        !ARRAY_RESERVE(f->parts, f->max_parts, n))
+        return false;
+    memset(f->parts + had, 0, (f->max_parts - had) * sizeof *f->parts);
+    f->shares[f->n_shares++] = s;
+    return true;
+}
+
+/* Adds new ranges to the open ones. In the order of the files, a large range is the last of
+ * its pass. */
+static enum status plan_pass(struct one_pass *f, struct error *err)
+{
+    size_t lanes = f->spec.n_lanes, n_large = f->n_shares;
+    size_t most_open = lanes < LEAST_OPEN ? LEAST_OPEN : lanes;
+    if (most_open > PASS_MOST_OPEN) most_open = PASS_MOST_OPEN;
+    if (!f->shuffle) most_open = 1;
+    /* The quotas count accepted rows, of which a filter may select only a part. */
+    uint64_t wanted = pass_rows(f), large = (wanted + most_open - 1) / most_open,
+             small_rows = 0;
+    for (uint64_t turn = f->next.next;
+         turn < f->in->n_ranges && small_rows + n_large * large < wanted; turn++) {
+        struct share s = {.turn = turn};
+        double rows = ceil((double)range_of(f, &s)->bytes * f->rows_per_byte);
+        if (rows > (double)large) {
+            n_large++;
+        } else {
+            s.quota = UINT64_MAX;
+            small_rows += (uint64_t)rows;
+        }
+        if (!add_share(f, s)) return mem_error(err, "ranges of a pass", turn);
+    }
+    uint64_t quota = n_large && wanted > small_rows ? (wanted - small_rows) / n_large : 0;
+    for (struct share *s = f->shares; s < f->shares + f->n_shares; s++)
+        if (s->quota != UINT64_MAX)
+            s->quota = quota > large && f->shuffle ? quota : large;
+    return ST_OK;
+}
+
+/* ---- reading ---- */
+
+static bool is_own(const struct one_pass *f, const struct share *s)
+{
+    size_t worker = range_of(f, s)->one_process ? 0 : s->turn % team_size(f->team);
+    return worker == team_self(f->team);
+}
+
+/* Parses up to n accepted rows. With `slices`, their selected rows are appended there. */
+static enum status parse_rows(struct one_pass *f, struct share *s, uint64_t n,
+                              struct filter *filter, struct buffer *slices,
+                              struct error *err)
+{
+    const struct dataset_spec *spec = &f->spec.d->spec;
+    struct share_outcome *o = &s->outcome;
+    *o = (struct share_outcome){.index = (uint64_t)(s - f->shares)};
+    while (o->n_accepted < n && !f->feed.cancelled) {
+        const struct page *page;
+        struct page_slice slice = {0};
+        uint64_t number = one_pass_row_number(f->order[s->turn], s->skip + o->n_accepted);
+        TRY(parser_next(s->parser, n - o->n_accepted, &page, err));
+        if (!page) break;
+        if (slices) TRY(filter_page(filter, page, number, &slice, err));
+        if (slice.n) slice_pack(&slice, slices);
+        o->n_accepted += page->n_rows;
+        o->n_selected += slice.n;
+        pthread_mutex_lock(&f->lock); /* other ranks see that this one is at work */
+        if (spec->progress) spec->progress(spec->arg, ++f->n_parsed, 0, 0, "reading");
+        pthread_mutex_unlock(&f->lock);
+    }
+    struct report_summary summary;
+    buffer_clear(&s->report);
+    TRY(parser_report(s->parser, &s->report, &summary, err));
+    o->complete = parser_is_complete(s->parser);
+    o->cut = summary.cut;
+    return slices ? packed_status(slices, "training rows", err) : ST_OK;
+}
+
+static enum status read_share(void *arg, UNUSED size_t thread, size_t i,
+                              struct error *err)
+{
+    struct one_pass *f = arg;
+    const struct dataset_spec *spec = &f->spec.d->spec;
+    struct share *s = &f->shares[i];
+    const struct raw_range *range = range_of(f, s);
+    buffer_clear(&f->parts[i].slices);
+    if (!is_own(f, s)) return ST_OK;
+    if (!s->parser) {
+        TRY(inputs_check(f->in, range->file, range->file + 1, err));
+        TRY(parser_open(f->parsers, f->in->files[range->file].path, range, &s->parser,
+                        err));
+        if (s->skip) TRY(parse_rows(f, s, s->skip, NULL, NULL, err)); /* after a resume */
+    }
+    struct filter filter;
+    enum status st = filter_open(&f->in->layout, spec->source, spec->use, &filter, err);
+    if (st == ST_OK) st = parse_rows(f, s, s->quota, &filter, &f->parts[i].slices, err);
+    filter_close(&filter);
+    if (!s->outcome.complete) return st;
+    parser_close(s->parser);
+    s->parser = NULL;
+    return st;
+}
+
+static enum status read_pass(struct feed *feed, struct error *err)
+{
+    struct one_pass *f = (struct one_pass *)feed;
+    const struct dataset *d = f->spec.d;
+    if (!f->parsers) {
+        TRY(parsers_open(&f->in->layout, d->spec.source, &d->limit, &f->parsers, err));
+        TRY(inputs_check(f->in, f->in->n_files, f->in->n_all, err));
+    }
+    TRY(plan_pass(f, err));
+    return parallel_for(d->spec.threads, f->n_shares, read_share, f, err);
+}
+
+/* ---- finishing ---- */
+
+static enum status exchange_outcomes(struct one_pass *f, struct error *err)
+{
+    buffer_clear(&f->message);
+    for (const struct share *s = f->shares; s < f->shares + f->n_shares; s++) {
+        if (!is_own(f, s)) continue;
+        pack(&f->message, &s->outcome, sizeof s->outcome);
+        pack_text(&f->message, s->report.text, s->report.n);
+    }
+    TRY(team_concatenate(f->team, &f->message, err));
+    for (struct unpacker u = unpacker_of(&f->message); u.left;) {
+        const struct share_outcome *o = unpack(&u, 1, sizeof *o);
+        f->shares[o->index].outcome = *o;
+        f->shares[o->index].packed_report = unpack_text(&u);
+    }
+    return ST_OK;
+}
+
+static enum status add_report(struct one_pass *f, const struct share *s,
+                              struct error *err)
+{
+    const struct raw_range *range = range_of(f, s);
+    if (!s->outcome.cut)
+        return parse_report_add(&f->total, s->packed_report, !range->begin, err);
+    error_set(
+        err, ST_DATA,
+        "%s: data.one_pass cannot find where a row begins near byte %llu, because of a "
+        "quoted cell with line breaks or a stray quote",
+        f->in->files[range->file].path, (unsigned long long)range->end);
+    return error_hint(err, ST_DATA,
+                      "compress this file, which is then read from its start, or set "
+                      "data.one_pass: false");
+}
+
+static void log_bad_rows(struct one_pass *f, bool is_last)
+{
+    const struct bad_rows *b = &f->total.bad;
+    for (; f->n_logged < b->n_shown; f->n_logged++)
+        log_line(LOG_WARN, "data", "skipped a bad row: %s", b->shown[f->n_logged]);
+    if (is_last && b->n_bad)
+        log_line(LOG_WARN, "data", "skipped %llu bad rows out of %llu",
+                 (unsigned long long)b->n_bad,
+                 (unsigned long long)(b->n_bad + b->n_good));
+}
+
+/* Keeps the shares of unfinished ranges, and moves the position past the pass. */
+static void advance(struct one_pass *f, const struct pass *done)
+{
+    struct pass_position *next = &f->next;
+    next->pass++;
+    next->first_step += done->n_steps;
+    next->rows_before += done->n_rows;
+    next->n_good = f->total.bad.n_good;
+    next->n_bad = f->total.bad.n_bad;
+    next->next += f->n_shares - next->n_open;
+    next->n_open = 0;
+    memset(next->open, 0, sizeof next->open);
+    for (struct share *s = f->shares; s < f->shares + f->n_shares; s++) {
+        buffer_close(&s->report);
+        if (s->outcome.complete) continue;
+        uint64_t rows = s->skip + s->outcome.n_accepted;
+        next->open[next->n_open] = (struct open_range){s->turn, rows};
+        f->shares[next->n_open++] =
+            (struct share){.turn = s->turn, .skip = rows, .parser = s->parser};
+    }
+    f->n_shares = next->n_open;
+}
+
+static enum status finish_pass(struct feed *feed, struct pass *out, struct error *err)
+{
+    struct one_pass *f = (struct one_pass *)feed;
+    enum status st = ST_OK;
+    TRY(exchange_outcomes(f, err));
+    *out = (struct pass){.start = f->next, .parts = f->parts, .n_parts = f->n_shares};
+    for (size_t i = 0; i < f->n_shares && st == ST_OK; i++) {
+        st = add_report(f, &f->shares[i], err);
+        f->parts[i].position = out->n_rows;
+        out->n_rows += f->shares[i].outcome.n_selected;
+    }
+    /* A limit that is a share of the rows applies to the rows so far. */
+    if (st == ST_OK) st = bad_rows_check(&f->total.bad, true, err);
+    TRY(team_agree(f->team, st, err));
+    out->n_steps = (out->n_rows + f->spec.batch_size - 1) / f->spec.batch_size;
+    advance(f, out);
+    out->is_last = !f->next.n_open && f->next.next == f->in->n_ranges;
+    if (!team_self(f->team)) log_bad_rows(f, out->is_last);
+    return ST_OK;
+}
+
+/* ---- opening ---- */
+
+static void close_feed(struct feed *feed)
+{
+    struct one_pass *f = (struct one_pass *)feed;
+    for (size_t i = 0; i < f->n_shares; i++) {
+        parser_close(f->shares[i].parser);
+        buffer_close(&f->shares[i].report);
+    }
+    for (size_t i = 0; i < f->max_parts; i++) buffer_close(&f->parts[i].slices);
+    parsers_close(f->parsers);
+    parse_report_close(&f->total);
+    buffer_close(&f->message);
+    pthread_mutex_destroy(&f->lock);
+    mem_free(f->shares);
+    mem_free(f->parts);
+    mem_free(f->order);
+    mem_free(f);
+}
+
+static enum status fill(struct one_pass *f, struct error *err)
+{
+    const struct dataset *d = f->spec.d;
+    const struct pass_position *from = &f->next;
+    size_t n = f->in->n_ranges;
+    bool fits = from->next <= n && from->n_open <= PASS_MOST_OPEN;
+    for (size_t i = 0; fits && i < from->n_open; i++) {
+        fits = from->open[i].turn < n;
+        if (!add_share(f, (struct share){.turn = from->open[i].turn,
+                                         .skip = from->open[i].rows}))
+            return mem_error(err, "ranges of a pass", i);
+    }
+    if (!fits)
+        return error_set(
+            err, ST_MISMATCH,
+            "the checkpoint's position in data.train does not fit the files");
+    f->order = mem_array(n, sizeof *f->order);
+    if (!f->order) return mem_error(err, "ranges of the input", n * sizeof *f->order);
+    struct rng r = rng_make(f->spec.seed, RNG_BLOCK_ORDER, 0);
+    for (size_t i = 0; i < n; i++) f->order[i] = (uint32_t)i;
+    if (f->shuffle) rng_permutation(&r, (uint32_t)n, f->order);
+    f->rows_per_byte = (double)d->report.summary.rows / fmax(d->sample_bytes, 1);
+    TRY(parse_report_open(d->spec.schema, &f->total, err));
+    f->total.bad = d->limit;
+    f->total.bad.n_good = from->n_good;
+    f->total.bad.n_bad = from->n_bad;
+    f->total.has_side_rows = true; /* their bad rows were counted with the sample */
+    return ST_OK;
+}
+
+enum status feed_one_pass(const struct feed_spec *spec, const struct pass_position *from,
+                          struct feed **out, struct error *err)
+{
+    struct one_pass *f = mem_zeroed(1, sizeof *f);
+    if (!f) return mem_error(err, "stream", sizeof *f);
+    f->feed =
+        (struct feed){.read = read_pass, .finish = finish_pass, .close = close_feed};
+    f->spec = *spec;
+    f->in = &spec->d->inputs;
+    f->team = spec->d->spec.team;
+    f->shuffle = spec->d->spec.schema->settings->data.shuffle;
+    f->next = *from;
+    pthread_mutex_init(&f->lock, NULL);
+    enum status st = fill(f, err);
+    if (st == ST_OK)
+        *out = &f->feed;
+    else
+        close_feed(&f->feed);
+    return st;
+}

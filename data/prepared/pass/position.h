@@ -1,0 +1,23 @@
+/* How far data.one_pass has come. Checkpoints store this as an array of 64-bit integers, so
+ * its layout is part of their format. A zeroed position is the start. */
+#ifndef MTPS_DATA_PREPARED_PASS_POSITION_H
+#define MTPS_DATA_PREPARED_PASS_POSITION_H
+
+#include <stdint.h>
+
+enum { PASS_MOST_OPEN = 64 };
+
+/* Ranges are named by their turn: their index in the order in which they are read. */
+struct pass_position {
+    uint64_t rows; /* trained on so far */
+    /* The rest describes the start of the pass that is being trained on. */
+    uint64_t pass, first_step, rows_before;
+    uint64_t n_good, n_bad; /* rows that were parsed before it */
+    uint64_t next;          /* the first range that has not been begun */
+    uint64_t n_open;
+    struct open_range {
+        uint64_t turn, rows; /* accepted rows that earlier passes have taken */
+    } open[PASS_MOST_OPEN];
+};
+
+#endif

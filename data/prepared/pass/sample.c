@@ -1,0 +1,251 @@
+/* The data set of data.one_pass: the first selected rows of ranges from all over the source,
+ * in memory at every worker. The time that this takes does not grow with the source.
+ *
+ * The ranges are divided into stretches, and each round reads one range of each stretch. More
+ * than one round is needed only if a filter selects few rows. */
+#include <stdlib.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/parallel.h"
+#include "common/base/partition.h"
+#include "data/prepared/cache/segment.h"
+#include "data/prepared/dataset_impl.h"
+#include "data/prepared/pass/feed.h"
+#include "data/prepared/rows/filter.h"
+#include "data/prepared/rows/parser.h"
+
+enum {
+    SAMPLE_ROWS = 1 << 17,
+    N_STRETCHES = 64,
+    MOST_ROUNDS = 4,   /* unless no row has been selected yet */
+    PARSED_PER_ROW = 8 /* at most, for each row that is wanted */
+};
+
+/* d->sample is a row of these, each followed by its segment. */
+struct sampled {
+    uint64_t range, rows;
+    double raw_bytes; /* that were parsed for it */
+};
+
+struct sample_job {
+    struct dataset *d;
+    struct parsers *parsers;
+    uint64_t quota;  /* selected rows of each range */
+    bool exhaustive; /* nothing was found so far, so ranges are read to their end */
+    size_t ranges[N_STRETCHES], n; /* this worker's in this round */
+    struct buffer results[N_STRETCHES];
+};
+
+/* One range on its way into a segment. */
+struct range_sample {
+    struct parser *parser;
+    struct filter filter;
+    struct page_writer writer;
+    struct page page;
+    struct buffer bytes;
+    struct segment_writer segment;
+};
+
+static enum status add_slice(struct range_sample *r, const struct page_slice *s,
+                             struct error *err)
+{
+    if (s->n == s->page->n_rows) return segment_writer_add(&r->segment, s->page, err);
+    buffer_clear(&r->bytes);
+    page_write_slice(&r->writer, s, &r->bytes);
+    TRY(packed_status(&r->bytes, "a sample of the rows", err));
+    if (!page_view(&r->page, (struct text){r->bytes.text, r->bytes.n}))
+        return error_set(err, ST_INTERNAL, "a new page of rows cannot be read back");
+    return segment_writer_add(&r->segment, &r->page, err);
+}
+
+static enum status take_rows(const struct sample_job *j, size_t range,
+                             struct range_sample *r, struct error *err)
+{
+    uint64_t parsed = 0;
+    while (r->segment.rows < j->quota &&
+           (j->exhaustive || parsed < PARSED_PER_ROW * j->quota)) {
+        const struct page *page;
+        struct page_slice slice;
+        TRY(dataset_check_stop(&j->d->spec, err));
+        TRY(parser_next(r->parser, PAGE_ROWS, &page, err));
+        if (!page) break;
+        TRY(filter_page(&r->filter, page, one_pass_row_number(range, parsed), &slice,
+                        err));
+        if (slice.n) TRY(add_slice(r, &slice, err));
+        parsed += page->n_rows;
+    }
+    return ST_OK;
+}
+
+static enum status sample_into(struct sample_job *j, size_t i, struct range_sample *r,
+                               struct error *err)
+{
+    const struct inputs *in = &j->d->inputs;
+    const struct raw_range *range = &in->ranges[j->ranges[i]];
+    struct report_summary summary;
+    TRY(inputs_check(in, range->file, range->file + 1, err));
+    TRY(filter_open(&in->layout, in->spec->source, in->spec->use, &r->filter, err));
+    TRY(page_writer_open(&in->layout, &r->writer, err));
+    TRY(page_open(&in->layout, &r->page, err));
+    TRY(segment_writer_open(NULL, &r->segment, err));
+    TRY(parser_open(j->parsers, in->files[range->file].path, range, &r->parser, err));
+    TRY(take_rows(j, j->ranges[i], r, err));
+    buffer_clear(&r->bytes);
+    TRY(parser_report(r->parser, &r->bytes, &summary, err));
+    TRY(segment_writer_finish(&r->segment, &r->bytes, NULL, err));
+    const struct sampled head = {j->ranges[i], r->segment.rows,
+                                 parser_done(r->parser) * (double)range->bytes};
+    pack(&j->results[i], &head, sizeof head);
+    pack_text(&j->results[i], r->segment.bytes.text, r->segment.bytes.n);
+    return packed_status(&j->results[i], "a sample of the rows", err);
+}
+
+static enum status sample_range(void *arg, UNUSED size_t thread, size_t i,
+                                struct error *err)
+{
+    struct range_sample *r = mem_zeroed(1, sizeof *r);
+    if (!r) return mem_error(err, "a sample of the rows", sizeof *r);
+    enum status st = sample_into(arg, i, r, err);
+    parser_close(r->parser);
+    filter_close(&r->filter);
+    page_writer_close(&r->writer);
+    page_close(&r->page);
+    buffer_close(&r->bytes);
+    segment_writer_close(&r->segment);
+    mem_free(r);
+    return st;
+}
+
+/* Goes backwards in each stretch, so that the first round sees the newest rows. Returns
+ * whether any worker has a range in this round. */
+static bool choose_ranges(struct sample_job *j, size_t round)
+{
+    const struct inputs *in = &j->d->inputs;
+    const struct team *team = in->spec->team;
+    size_t n_all = 0;
+    j->n = 0;
+    for (size_t i = 0; i < N_STRETCHES; i++) {
+        struct range stretch = partition_part(in->n_ranges, i, N_STRETCHES);
+        if (stretch.end - stretch.first <= round) continue;
+        size_t range = stretch.end - 1 - round, worker = n_all++ % team_size(team);
+        if (team_self(team) == (in->ranges[range].one_process ? 0 : worker))
+            j->ranges[j->n++] = range;
+    }
+    return n_all > 0;
+}
+
+static enum status read_own(struct sample_job *j, struct buffer *out, struct error *err)
+{
+    const struct dataset *d = j->d;
+    if (j->n && !j->parsers)
+        TRY(parsers_open(&d->inputs.layout, d->spec.source, &d->limit, &j->parsers, err));
+    enum status st = parallel_for(d->spec.threads, j->n, sample_range, j, err);
+    for (size_t i = 0; i < j->n; i++) {
+        buffer_add(out, j->results[i].text, j->results[i].n);
+        buffer_close(&j->results[i]);
+    }
+    return st;
+}
+
+/* Appends a round to d->sample, and adds its selected rows to *rows. */
+static enum status run_round(struct sample_job *j, uint64_t *rows, struct error *err)
+{
+    const struct team *team = j->d->spec.team;
+    struct buffer found = {0};
+    enum status st = team_agree(team, read_own(j, &found, err), err);
+    if (st == ST_OK) st = team_concatenate(team, &found, err);
+    for (struct unpacker u = unpacker_of(&found); st == ST_OK && u.left; unpack_text(&u))
+        *rows += ((const struct sampled *)unpack(&u, 1, sizeof(struct sampled)))->rows;
+    buffer_add(&j->d->sample, found.text, found.n);
+    buffer_close(&found);
+    return st;
+}
+
+static enum status run_rounds(struct sample_job *j, struct error *err)
+{
+    size_t n = j->d->inputs.n_ranges;
+    uint64_t rows = 0;
+    j->quota = SAMPLE_ROWS / (n < N_STRETCHES ? n : N_STRETCHES);
+    for (size_t round = 0; rows < SAMPLE_ROWS / 2 && (round < MOST_ROUNDS || !rows);
+         round++) {
+        if (choose_ranges(j, round)) {
+            TRY(run_round(j, &rows, err));
+        } else if (rows || j->exhaustive) {
+            break;
+        } else {
+            j->exhaustive = true;
+            buffer_clear(&j->d->sample);
+            round = SIZE_MAX; /* starts again from 0 */
+        }
+    }
+    return ST_OK;
+}
+
+/* ---- the data set ---- */
+
+struct sampled_segment {
+    const struct sampled *head;
+    struct text bytes;
+};
+
+static int compare_ranges(const void *a, const void *b)
+{
+    uint64_t x = ((const struct sampled_segment *)a)->head->range;
+    uint64_t y = ((const struct sampled_segment *)b)->head->range;
+    return (x > y) - (x < y);
+}
+
+/* Hashing all contents would take as long as reading them, so the digest has the files' names
+ * and sizes, and the sample. */
+static enum status add_segments(struct dataset *d, const struct sampled_segment *v,
+                                size_t n, struct error *err)
+{
+    const struct inputs *in = &d->inputs;
+    struct source_hash digest = in->meaning;
+    struct segment_reader reader = {0};
+    for (const struct input_file *f = in->files; f < in->files + in->n_files; f++) {
+        source_hash_text(&digest, f->path);
+        source_hash_add(&digest, &f->guard.bytes, sizeof f->guard.bytes);
+    }
+    for (size_t i = 0; i < n; i++) {
+        TRY(segment_reader_open(&reader, NULL, v[i].bytes, err));
+        const struct page_entry *end = &reader.index[reader.n_pages];
+        const struct data_segment segment = {.memory = v[i].bytes,
+                                             .n_rows = end->first_row,
+                                             .n_skipped = end->first_skipped,
+                                             .owner = i % team_size(d->spec.team)};
+        TRY(dataset_add_segment(d, segment, reader.report,
+                                !in->ranges[v[i].head->range].begin, err));
+        source_hash_add(&digest, reader.index, reader.n_pages * sizeof *reader.index);
+        d->sample_bytes += v[i].head->raw_bytes;
+    }
+    dataset_set_digest(d, digest);
+    if (!team_self(d->spec.team) && d->spec.use == USE_TRAIN)
+        parse_report_log_notes(&d->report);
+    return ST_OK;
+}
+
+static enum status sort_segments(struct dataset *d, struct error *err)
+{
+    struct sampled_segment *v = NULL;
+    size_t n = 0, capacity = 0;
+    enum status st = packed_status(&d->sample, "a sample of the rows", err);
+    for (struct unpacker u = unpacker_of(&d->sample); st == ST_OK && u.left;) {
+        st = ARRAY_NEED(v, capacity, n + 1, "a sample of the rows", err);
+        if (st != ST_OK) break;
+        v[n].head = unpack(&u, 1, sizeof *v[n].head);
+        v[n++].bytes = unpack_text(&u);
+    }
+    if (n) qsort(v, n, sizeof *v, compare_ranges);
+    if (st == ST_OK) st = add_segments(d, v, n, err);
+    mem_free(v);
+    return st;
+}
+
+enum status dataset_sample(struct dataset *d, struct error *err)
+{
+    struct sample_job j = {.d = d};
+    enum status st = run_rounds(&j, err);
+    parsers_close(j.parsers);
+    return st == ST_OK ? team_agree(d->spec.team, sort_segments(d, err), err) : st;
+}

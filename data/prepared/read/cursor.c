@@ -1,0 +1,183 @@
+/* Finds rows by binary searches over segments, pages and blocks. */
+#include "data/prepared/read/cursor.h"
+
+#include "data/prepared/cache/cache_file.h"
+
+enum status cursor_open(const struct dataset *d, struct cursor **out, struct error *err)
+{
+    struct cursor *c = mem_zeroed(1, sizeof *c);
+    if (!c) return mem_error(err, "reading rows", sizeof *c);
+    c->d = d;
+    c->segment = c->index = SIZE_MAX;
+    enum status st = page_open(&d->inputs.layout, &c->page, err);
+    /* A sample holds only selected rows. */
+    const struct source_cfg *source = d->spec.one_pass ? NULL : d->spec.source;
+    if (st == ST_OK)
+        st = filter_open(&d->inputs.layout, source, d->spec.use, &c->filter, err);
+    if (st == ST_OK)
+        *out = c;
+    else
+        cursor_close(c);
+    return st;
+}
+
+void cursor_close(struct cursor *c)
+{
+    if (!c) return;
+    segment_reader_close(&c->reader);
+    page_close(&c->page);
+    filter_close(&c->filter);
+    mem_free(c);
+}
+
+/* ---- pages ---- */
+
+/* The last of n ascending numbers, `stride` bytes apart, that is at most x. */
+static size_t last_at_most(const uint64_t *first, size_t stride, size_t n, uint64_t x)
+{
+    size_t low = 0, high = n;
+    while (high - low > 1) {
+        size_t middle = low + (high - low) / 2;
+        if (first[middle * (stride / sizeof *first)] <= x)
+            low = middle;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static enum status open_segment(struct cursor *c, size_t segment, struct error *err)
+{
+    const struct data_segment *s = &c->d->segments[segment];
+    char path[PATH_MAX];
+    if (c->segment == segment) return ST_OK;
+    c->segment = c->index = SIZE_MAX;
+    cache_path(c->d->spec.schema->settings->data.cache, s->name, SEGMENT_SUFFIX, path);
+    TRY(segment_reader_open(&c->reader, s->memory.s ? NULL : path, s->memory, err));
+    c->segment = segment;
+    return ST_OK;
+}
+
+static enum status load_page(struct cursor *c, size_t index, struct error *err)
+{
+    const struct data_segment *s = &c->d->segments[c->segment];
+    if (c->index == index) return ST_OK;
+    c->index = SIZE_MAX;
+    c->selected.page = NULL;
+    TRY(segment_reader_page(&c->reader, index, &c->page, err));
+    c->index = index;
+    c->first_row = s->first_row + c->reader.index[index].first_row;
+    c->first_skipped = s->first_skipped + c->reader.index[index].first_skipped;
+    return ST_OK;
+}
+
+enum status cursor_seek(struct cursor *c, uint64_t row, struct error *err)
+{
+    const struct data_segment *s = c->d->segments;
+    const struct segment_reader *r = &c->reader;
+    if (c->index != SIZE_MAX && row - c->first_row < c->page.n_rows) return ST_OK;
+    TRY(open_segment(c, last_at_most(&s->first_row, sizeof *s, c->d->n_segments, row),
+                     err));
+    row -= s[c->segment].first_row;
+    return load_page(
+        c, last_at_most(&r->index->first_row, sizeof *r->index, r->n_pages, row), err);
+}
+
+enum status cursor_seek_skipped(struct cursor *c, uint64_t i, struct error *err)
+{
+    const struct data_segment *s = c->d->segments;
+    const struct segment_reader *r = &c->reader;
+    TRY(open_segment(c, last_at_most(&s->first_skipped, sizeof *s, c->d->n_segments, i),
+                     err));
+    i -= s[c->segment].first_skipped;
+    return load_page(
+        c, last_at_most(&r->index->first_skipped, sizeof *r->index, r->n_pages, i), err);
+}
+
+static enum status select_rows(struct cursor *c, struct error *err)
+{
+    struct page_slice s;
+    if (c->selected.page) return ST_OK;
+    TRY(filter_page(&c->filter, &c->page, c->first_row, &s, err));
+    c->selected = s;
+    return ST_OK;
+}
+
+enum status cursor_walk_segment(struct cursor *c, size_t segment, take_slice *take,
+                                void *arg, struct error *err)
+{
+    TRY(open_segment(c, segment, err));
+    for (size_t i = 0; i < c->reader.n_pages; i++) {
+        TRY(dataset_check_stop(&c->d->spec, err));
+        TRY(load_page(c, i, err));
+        TRY(select_rows(c, err));
+        if (c->selected.n) TRY(take(arg, &c->selected, err));
+    }
+    return ST_OK;
+}
+
+/* ---- blocks ---- */
+
+void block_order_allocate(const struct dataset *d, struct arena *arena,
+                          struct block_order *o)
+{
+    ARENA_WITH(mem_array, arena, o->blocks, d->n_blocks);
+    ARENA_ARRAY(arena, o->before, d->n_blocks + 1);
+}
+
+void block_order_shuffle(const struct dataset *d, uint64_t seed, uint64_t epoch,
+                         struct block_order *o)
+{
+    struct rng r = rng_make(seed, RNG_BLOCK_ORDER, epoch);
+    rng_permutation(&r, (uint32_t)d->n_blocks, o->blocks);
+    for (size_t i = 0; i < d->n_blocks; i++)
+        o->before[i + 1] =
+            o->before[i] + d->before[o->blocks[i] + 1] - d->before[o->blocks[i]];
+}
+
+void block_order_positions(const struct dataset *d, const struct block_order *o,
+                           uint64_t first, uint64_t end, uint32_t *out)
+{
+    size_t b = last_at_most(o->before, sizeof *o->before, d->n_blocks, first);
+    for (uint64_t at = first; at < end; b++)
+        for (; at < end && at < o->before[b + 1]; at++)
+            *out++ = (uint32_t)(d->before[o->blocks[b]] + at - o->before[b]);
+}
+
+/* Visits n selected rows from the accepted row `row` on, after skipping `skip` of them. */
+static enum status walk_rows(struct cursor *c, uint64_t row, uint64_t skip, uint64_t n,
+                             take_slice *take, void *arg, struct error *err)
+{
+    if (filter_selects_all(&c->filter)) {
+        row += skip;
+        skip = 0;
+    }
+    for (; n; row = c->first_row + c->page.n_rows) {
+        TRY(cursor_seek(c, row, err));
+        TRY(select_rows(c, err));
+        struct page_slice s = c->selected;
+        size_t first = 0;
+        while (first < s.n && c->first_row + s.rows[first] < row) first++;
+        size_t skipped = skip < s.n - first ? skip : s.n - first;
+        skip -= skipped;
+        first += skipped;
+        s.offsets = s.rows += first;
+        s.n = n < s.n - first ? n : s.n - first;
+        n -= s.n;
+        if (s.n) TRY(take(arg, &s, err));
+    }
+    return ST_OK;
+}
+
+enum status cursor_walk(struct cursor *c, const struct block_order *o, uint64_t first,
+                        uint64_t end, take_slice *take, void *arg, struct error *err)
+{
+    const uint64_t *before = o ? o->before : c->d->before;
+    size_t b = last_at_most(before, sizeof *before, c->d->n_blocks, first);
+    for (uint64_t at = first, stop; at < end; at = stop, b++) {
+        uint64_t block = o ? o->blocks[b] : b;
+        stop = before[b + 1] < end ? before[b + 1] : end;
+        TRY(walk_rows(c, block * BLOCK_ROWS, at - before[b], stop - at, take, arg, err));
+    }
+    return ST_OK;
+}

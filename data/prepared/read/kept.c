@@ -1,0 +1,83 @@
+/* The texts of kept columns, by row number. */
+#include "data/prepared/read/cursor.h"
+
+static struct text text_at(const struct cursor *c, size_t kept, size_t cell)
+{
+    const struct column *column = &c->page.columns[c->page.layout->texts + kept];
+    struct text t = column_text(column, column_code(column, cell));
+    return t.s ? t : (struct text){"", 0};
+}
+
+enum status dataset_kept(struct dataset *d, const char *column, uint64_t row,
+                         struct text *out, struct error *err)
+{
+    size_t kept = layout_kept(&d->inputs.layout, column);
+    if (kept == SIZE_MAX)
+        return error_set(err, ST_INTERNAL,
+                         "column \"%s\" is not stored in the prepared data", column);
+    if (!d->kept) TRY(cursor_open(d, &d->kept, err));
+    TRY(cursor_seek(d->kept, row, err));
+    *out = text_at(d->kept, kept, row - d->kept->first_row);
+    return ST_OK;
+}
+
+size_t dataset_skipped(const struct dataset *d)
+{
+    return d->segments[d->n_segments].first_skipped;
+}
+
+enum status dataset_skipped_at(struct dataset *d, size_t i, uint64_t *out,
+                               struct error *err)
+{
+    if (!d->skipped) TRY(cursor_open(d, &d->skipped, err));
+    struct cursor *c = d->skipped;
+    TRY(cursor_seek_skipped(c, i, err));
+    *out = c->first_row + c->page.skipped[i - c->first_skipped];
+    return ST_OK;
+}
+
+struct text dataset_skipped_text(const struct dataset *d, size_t i, const char *column)
+{
+    const struct cursor *c = d->skipped;
+    size_t kept = layout_kept(&d->inputs.layout, column);
+    if (kept == SIZE_MAX) return (struct text){"", 0};
+    return text_at(c, kept, c->page.n_rows + i - c->first_skipped);
+}
+
+struct row_values {
+    struct cursor *cursor;
+    struct row_expr expr;
+    uint64_t first_row; /* of the page that expr has; UINT64_MAX: none */
+};
+
+enum status row_values_open(const struct dataset *d, const struct text_cfg *expr,
+                            const char *what, struct row_values **out, struct error *err)
+{
+    struct row_values *v = mem_zeroed(1, sizeof *v);
+    if (!v) return mem_error(err, what, sizeof *v);
+    v->first_row = UINT64_MAX;
+    enum status st = row_expr_open(&d->inputs.layout, expr, what, &v->expr, err);
+    if (st == ST_OK) st = cursor_open(d, &v->cursor, err);
+    if (st == ST_OK)
+        *out = v;
+    else
+        row_values_close(v);
+    return st;
+}
+
+void row_values_close(struct row_values *v)
+{
+    if (!v) return;
+    cursor_close(v->cursor);
+    row_expr_close(&v->expr);
+    mem_free(v);
+}
+
+enum status row_values_text(struct row_values *v, uint64_t row, struct text *out,
+                            struct error *err)
+{
+    TRY(cursor_seek(v->cursor, row, err));
+    if (v->first_row != v->cursor->first_row) row_expr_begin(&v->expr, &v->cursor->page);
+    v->first_row = v->cursor->first_row;
+    return row_expr_text(&v->expr, row - v->first_row, out, err);
+}

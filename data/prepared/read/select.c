@@ -1,0 +1,124 @@
+/* Counts the selected rows of each block. Each worker counts those of its segments. */
+#include <stdio.h>
+
+#include "common/base/log.h"
+#include "data/prepared/read/survey.h"
+
+/* A segment's result has a bit for each row, since its blocks depend on the files before
+ * it. Readers run the filter again, so only the counts are kept in memory. */
+struct selection {
+    struct dataset *d;
+    uint64_t *bits, first_row; /* of the segment that one thread computes */
+    char warning[FILTER_WARNING];
+};
+
+static enum status set_bits(void *arg, const struct page_slice *s,
+                            UNUSED struct error *err)
+{
+    const struct selection *own = arg;
+    for (size_t i = 0; i < s->n; i++) {
+        uint64_t row = s->first_row + s->rows[i] - own->first_row;
+        own->bits[row / 64] |= UINT64_C(1) << row % 64;
+    }
+    return ST_OK;
+}
+
+static enum status select_segment(UNUSED void *arg, struct cursor *c, size_t segment,
+                                  struct buffer *out, struct error *err)
+{
+    size_t bytes = (c->d->segments[segment].n_rows + 63) / 64 * sizeof(uint64_t);
+    struct selection own = {.bits = pack_space(out, bytes),
+                            .first_row = c->d->segments[segment].first_row};
+    if (!own.bits) return mem_error(err, "selected rows", bytes);
+    memset(own.bits, 0, bytes);
+    filter_clear_warning(&c->filter);
+    TRY(cursor_walk_segment(c, segment, set_bits, &own, err));
+    pack_string(out, filter_warning(&c->filter));
+    return ST_OK;
+}
+
+static void take_warning(struct selection *s, struct unpacker *u)
+{
+    const char *warning = unpack_string(u);
+    if (!s->warning[0]) snprintf(s->warning, sizeof s->warning, "%s", warning);
+}
+
+static enum status count_segment(void *arg, size_t segment, struct unpacker *u,
+                                 UNUSED struct error *err)
+{
+    struct selection *s = arg;
+    uint64_t first = s->d->segments[segment].first_row,
+             n = s->d->segments[segment].n_rows;
+    const uint64_t *bits = unpack(u, (n + 63) / 64, sizeof *bits);
+    for (uint64_t row = 0, end; bits && row < n; row = end) {
+        uint64_t block = (first + row) / BLOCK_ROWS, word = bits[row / 64] >> row % 64;
+        uint64_t block_end = (block + 1) * BLOCK_ROWS - first;
+        end = row / 64 * 64 + 64;
+        if (block_end < end) word &= (UINT64_C(1) << ((end = block_end) - row)) - 1;
+        s->d->before[block + 1] += (uint64_t)__builtin_popcountll(word);
+    }
+    take_warning(s, u);
+    return ST_OK;
+}
+
+static void pack_counts(const struct selection *s, struct buffer *out)
+{
+    buffer_clear(out);
+    pack_string(out, s->warning);
+    pack(out, s->d->before, (s->d->n_blocks + 1) * sizeof *s->d->before);
+}
+
+static enum status add_counts(void *arg, size_t from, struct text bytes,
+                              UNUSED struct error *err)
+{
+    struct selection *s = arg;
+    struct unpacker u = {bytes.s, bytes.n, false};
+    take_warning(s, &u);
+    for (size_t b = 0; from && b <= s->d->n_blocks; b++)
+        s->d->before[b] += unpack_u64(&u);
+    return ST_OK;
+}
+
+static enum status count_selected(struct dataset *d, struct buffer *message,
+                                  struct error *err)
+{
+    static const struct source_hash key = {1, 0}; /* the version of the results */
+    const struct team *team = d->spec.team;
+    struct selection s = {.d = d};
+    TRY(survey_run(d, &(struct survey){&key, select_segment, count_segment, &s}, err));
+    pack_counts(&s, message);
+    TRY(team_gather(team, message, add_counts, &s, err));
+    pack_counts(&s, message);
+    TRY(team_tell(team, message, err));
+    struct unpacker u = unpacker_of(message);
+    take_warning(&s, &u);
+    if (s.warning[0] && !team_self(team)) log_line(LOG_WARN, "data", "%s", s.warning);
+    for (size_t b = 0; b <= d->n_blocks; b++)
+        d->before[b] = unpack_u64(&u) + (b ? d->before[b - 1] : 0);
+    return ST_OK;
+}
+
+static enum status begin_selection(struct dataset *d, bool *all, struct error *err)
+{
+    struct cursor *c;
+    d->n_blocks = (dataset_rows_all(d) + BLOCK_ROWS - 1) / BLOCK_ROWS;
+    d->before = mem_zeroed(d->n_blocks + 1, sizeof *d->before);
+    if (!d->before)
+        return mem_error(err, "blocks of rows", d->n_blocks * sizeof *d->before);
+    TRY(cursor_open(d, &c, err));
+    *all = filter_selects_all(&c->filter);
+    cursor_close(c);
+    return ST_OK;
+}
+
+enum status dataset_select(struct dataset *d, struct error *err)
+{
+    struct buffer message = {0};
+    bool all = false;
+    TRY(team_agree(d->spec.team, begin_selection(d, &all, err), err));
+    for (size_t b = 1; all && b <= d->n_blocks; b++)
+        d->before[b] = b < d->n_blocks ? b * BLOCK_ROWS : dataset_rows_all(d);
+    enum status st = all ? ST_OK : count_selected(d, &message, err);
+    buffer_close(&message);
+    return st;
+}

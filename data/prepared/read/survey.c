@@ -1,0 +1,75 @@
+/* Threads take one segment after another, and add up the results under a lock. */
+#include "data/prepared/read/survey.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdio.h>
+
+#include "common/base/parallel.h"
+#include "data/prepared/cache/cache_file.h"
+
+struct survey_thread {
+    struct cursor *cursor;
+    struct buffer result;
+};
+
+struct survey_job {
+    const struct dataset *d;
+    const struct survey *survey;
+    struct survey_thread *threads;
+    pthread_mutex_t lock;
+};
+
+/* SEGMENT-KEY.summary */
+static void result_path(const struct cursor *c, size_t segment, struct source_hash key,
+                        char out[PATH_MAX])
+{
+    const struct data_segment *s = &c->d->segments[segment];
+    char suffix[64];
+    source_hash_add(&key, &c->filter.hash, sizeof c->filter.hash);
+    if (filter_uses_numbers(&c->filter))
+        source_hash_add(&key, &s->first_row, sizeof s->first_row);
+    snprintf(suffix, sizeof suffix, "-%016" PRIx64 "%016" PRIx64 ".summary", key.a,
+             key.b);
+    cache_path(c->d->spec.schema->settings->data.cache, s->name, suffix, out);
+}
+
+static enum status survey_segment(void *arg, size_t thread, size_t i, struct error *err)
+{
+    struct survey_job *j = arg;
+    const struct survey *s = j->survey;
+    struct survey_thread *t = &j->threads[thread];
+    char path[PATH_MAX];
+    if (j->d->segments[i].owner != team_self(j->d->spec.team)) return ST_OK;
+    if (!t->cursor) TRY(cursor_open(j->d, &t->cursor, err));
+    bool cached = s->key && !j->d->segments[i].memory.s;
+    if (cached) result_path(t->cursor, i, *s->key, path);
+    if (!cached || j->d->spec.force || !cache_file_read(path, &t->result)) {
+        buffer_clear(&t->result);
+        TRY(s->compute(s->arg, t->cursor, i, &t->result, err));
+        TRY(packed_status(&t->result, "statistics", err));
+        if (cached) cache_file_write(path, &t->result);
+    }
+    struct unpacker u = unpacker_of(&t->result);
+    pthread_mutex_lock(&j->lock);
+    enum status st = s->take(s->arg, i, &u, err);
+    pthread_mutex_unlock(&j->lock);
+    if (st == ST_OK && u.bad)
+        return error_set(err, ST_INTERNAL, "the statistics of a segment are truncated");
+    return st;
+}
+
+enum status survey_run(const struct dataset *d, const struct survey *s, struct error *err)
+{
+    size_t n = parallel_threads(d->spec.threads, d->n_segments);
+    struct survey_job j = {d, s, mem_zeroed(n, sizeof *j.threads),
+                           PTHREAD_MUTEX_INITIALIZER};
+    enum status st = j.threads ? parallel_for(n, d->n_segments, survey_segment, &j, err)
+                               : mem_error(err, "statistics", n * sizeof *j.threads);
+    for (size_t i = 0; j.threads && i < n; i++) {
+        cursor_close(j.threads[i].cursor);
+        buffer_close(&j.threads[i].result);
+    }
+    mem_free(j.threads);
+    return team_agree(d->spec.team, st, err);
+}

@@ -1,0 +1,24 @@
+/* Computes something for each segment that this worker owns, on several threads. The result
+ * for a segment is cached next to it, so a later job reads only the new segments. */
+#ifndef MTPS_DATA_PREPARED_READ_SURVEY_H
+#define MTPS_DATA_PREPARED_READ_SURVEY_H
+
+#include "data/prepared/read/cursor.h"
+
+struct survey {
+    /* The hash of all that a result depends on besides the selected rows. NULL if results
+     * are not worth caching. */
+    const struct source_hash *key;
+    enum status (*compute)(void *arg, struct cursor *c, size_t segment,
+                           struct buffer *out, struct error *err);
+    /* Called for one segment at a time, in any order. */
+    enum status (*take)(void *arg, size_t segment, struct unpacker *result,
+                        struct error *err);
+    void *arg;
+};
+
+/* Collective only in that the workers agree on the outcome. */
+enum status survey_run(const struct dataset *d, const struct survey *s,
+                       struct error *err) MUST_USE;
+
+#endif

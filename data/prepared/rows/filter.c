@@ -1,0 +1,214 @@
+/* Evaluates expressions on the rows of a page, and selects rows by them. */
+#include "data/prepared/rows/filter.h"
+
+#include <stdio.h>
+
+#include "common/base/hash.h"
+#include "data/feature/values/values.h"
+
+enum {
+    MOST_TEXTS = 2 * PAGE_ROWS + 1
+}; /* of rows and skipped rows, and the missing one */
+
+/* ---- expressions ---- */
+
+enum status row_expr_open(const struct layout *l, const struct text_cfg *text,
+                          const char *what, struct row_expr *out, struct error *err)
+{
+    *out = (struct row_expr){.what = what, .values = text->values};
+    if (!text->text) return ST_OK;
+    TRY(expr_parse(text, l->kept_names, l->n_kept, &out->expr, err));
+    out->n = expr_n_columns(out->expr);
+    ARENA_ARRAY(&out->arena, out->columns, out->n);
+    ARENA_WITH(mem_array, &out->arena, out->parsed, out->n * MOST_TEXTS);
+    ARENA_ARRAY(&out->arena, out->inputs, out->n);
+    if (out->n == 1) ARENA_ARRAY(&out->arena, out->truth, MOST_TEXTS);
+    TRY(arena_status(&out->arena, what, err));
+    for (size_t i = 0; i < out->n; i++) {
+        size_t kept = layout_kept(l, expr_column(out->expr, i));
+        if (kept == SIZE_MAX)
+            return error_set(err, ST_USAGE, "%s: column \"%s\" is not in the data", what,
+                             expr_column(out->expr, i));
+        out->columns[i] = l->texts + kept;
+    }
+    return expr_scratch_create(&out->scratch, err);
+}
+
+void row_expr_close(struct row_expr *e)
+{
+    arena_close(&e->arena);
+    expr_scratch_destroy(e->scratch);
+    expr_destroy(e->expr);
+    *e = (struct row_expr){0};
+}
+
+void row_expr_begin(struct row_expr *e, const struct page *p)
+{
+    e->page = p;
+    for (size_t i = 0; i < e->n; i++) {
+        const struct column *c = &p->columns[e->columns[i]];
+        struct value *v = e->parsed + i * MOST_TEXTS;
+        /* A bare column is a number where its text is one. */
+        bool as_text = values_normalized(e->values) ||
+                       (expr_column_is_string(e->expr, i) && !expr_is_column(e->expr));
+        v[0] = (struct value){.kind = VALUE_MISSING};
+        for (uint32_t code = 1; code < c->n_values; code++) {
+            struct text t = column_text(c, code);
+            if (as_text || !text_number(t, &v[code]))
+                v[code] = (struct value){.kind = VALUE_STRING, .s = t};
+        }
+        if (e->truth) memset(e->truth, 0, c->n_values);
+    }
+}
+
+static uint32_t code_of(const struct row_expr *e, size_t i, size_t row)
+{
+    return column_code(&e->page->columns[e->columns[i]], row);
+}
+
+static enum status evaluate(struct row_expr *e, size_t row, struct value *out,
+                            struct error *err)
+{
+    for (size_t i = 0; i < e->n; i++)
+        e->inputs[i] = e->parsed[i * MOST_TEXTS + code_of(e, i, row)];
+    if (expr_is_column(e->expr)) {
+        *out = e->inputs[0];
+        return ST_OK;
+    }
+    enum status st = expr_eval_values(e->expr, e->inputs, e->scratch, out, err);
+    const char *unread = e->warning[0] ? NULL : expr_unread_time(e->scratch);
+    if (unread)
+        snprintf(e->warning, sizeof e->warning,
+                 "%s: the time '%s' cannot be parsed and is treated as missing; set "
+                 "data.values: normalized to read this format (docs/values.md)",
+                 e->what, unread);
+    return st == ST_OK ? st : error_wrap(err, st, "%s", e->what);
+}
+
+/* A missing value is false. */
+static enum status is_true(struct row_expr *e, size_t row, bool *out, struct error *err)
+{
+    int8_t unknown = 0, *truth = e->truth ? &e->truth[code_of(e, 0, row)] : &unknown;
+    if (!*truth) {
+        struct value v;
+        TRY(evaluate(e, row, &v, err));
+        enum status st = values_condition(e->values, &v, out, err);
+        if (st != ST_OK) return error_wrap(err, st, "%s", e->what);
+        *truth = *out ? 1 : -1;
+    }
+    *out = *truth > 0;
+    return ST_OK;
+}
+
+enum status row_expr_text(struct row_expr *e, size_t row, struct text *out,
+                          struct error *err)
+{
+    *out = (struct text){"missing", strlen("missing")};
+    if (expr_is_column(e->expr)) {
+        /* The id is the column's text, not its number. */
+        struct text t = column_text(&e->page->columns[e->columns[0]], code_of(e, 0, row));
+        if (t.s) *out = values_id_by(e->values, t, e->text);
+        return ST_OK;
+    }
+    struct value v;
+    TRY(evaluate(e, row, &v, err));
+    if (v.kind != VALUE_MISSING) *out = value_id_text(&v, e->text);
+    return ST_OK;
+}
+
+/* ---- filters ---- */
+
+static enum status open_part(struct filter *f, const struct layout *l,
+                             const struct text_cfg *text, const char *what,
+                             struct row_expr *out, struct error *err)
+{
+    source_hash_text(&f->hash, what);
+    source_hash_text(&f->hash, text->text ? text->text : "");
+    return row_expr_open(l, text, what, out, err);
+}
+
+enum status filter_open(const struct layout *l, const struct source_cfg *source,
+                        enum use use, struct filter *out, struct error *err)
+{
+    const struct settings *s = l->schema->settings;
+    const struct valid_cfg *v = &s->data.valid;
+    *out = (struct filter){.rng = rng_make(s->seed, RNG_VALID, 0)};
+    for (uint32_t i = 0; i < PAGE_ROWS; i++) out->rows[i] = i;
+    if (!source) return ST_OK;
+    TRY(open_part(out, l, &source->where, "where", &out->where, err));
+    bool split = (use == USE_TRAIN || use == USE_VALID) && v->given && !v->source.files.n;
+    if (!split) return ST_OK;
+    out->wants_valid = use == USE_VALID;
+    source_hash_add(&out->hash, &out->wants_valid, sizeof out->wants_valid);
+    if (v->where.text)
+        return open_part(out, l, &v->where, "valid.where", &out->valid, err);
+    out->fraction = v->fraction;
+    source_hash_add(&out->hash, &v->fraction, sizeof v->fraction);
+    source_hash_add(&out->hash, &s->seed, sizeof s->seed);
+    return open_part(out, l, &v->by, "valid.by", &out->by, err);
+}
+
+void filter_close(struct filter *f)
+{
+    row_expr_close(&f->where);
+    row_expr_close(&f->valid);
+    row_expr_close(&f->by);
+}
+
+static bool splits(const struct filter *f)
+{
+    return f->valid.expr || f->fraction > 0;
+}
+
+bool filter_selects_all(const struct filter *f)
+{
+    return !f->where.expr && !splits(f);
+}
+
+bool filter_uses_numbers(const struct filter *f)
+{
+    return f->fraction > 0 && !f->by.expr;
+}
+
+static enum status is_valid(struct filter *f, size_t row, uint64_t number, bool *out,
+                            struct error *err)
+{
+    if (f->valid.expr) return is_true(&f->valid, row, out, err);
+    if (f->by.expr) {
+        struct text t;
+        TRY(row_expr_text(&f->by, row, &t, err));
+        number = hash_id(t.s, t.n);
+    }
+    *out = rng_uniform(&f->rng, number, 0) < f->fraction;
+    return ST_OK;
+}
+
+enum status filter_page(struct filter *f, const struct page *p, uint64_t first_row,
+                        struct page_slice *out, struct error *err)
+{
+    *out = (struct page_slice){p, f->rows, p->n_rows, first_row, f->rows};
+    if (filter_selects_all(f)) return ST_OK;
+    row_expr_begin(&f->where, p);
+    row_expr_begin(&f->valid, p);
+    row_expr_begin(&f->by, p);
+    out->n = 0;
+    for (uint32_t row = 0; row < p->n_rows; row++) {
+        bool selected = true, valid = f->wants_valid;
+        if (f->where.expr) TRY(is_true(&f->where, row, &selected, err));
+        if (selected && splits(f)) TRY(is_valid(f, row, first_row + row, &valid, err));
+        if (selected && valid == f->wants_valid) f->rows[out->n++] = row;
+    }
+    return ST_OK;
+}
+
+const char *filter_warning(const struct filter *f)
+{
+    return f->where.warning[0]   ? f->where.warning
+           : f->valid.warning[0] ? f->valid.warning
+                                 : f->by.warning;
+}
+
+void filter_clear_warning(struct filter *f)
+{
+    f->where.warning[0] = f->valid.warning[0] = f->by.warning[0] = '\0';
+}

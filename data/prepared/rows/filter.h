@@ -1,0 +1,67 @@
+/* Expressions over the kept columns of pages: `where`, the validation split, and the values
+ * by which metrics are sliced. Each distinct text of a page is parsed once. */
+#ifndef MTPS_DATA_PREPARED_ROWS_FILTER_H
+#define MTPS_DATA_PREPARED_ROWS_FILTER_H
+
+#include "common/base/rng.h"
+#include "data/prepared/rows/page.h"
+#include "data/prepared/use.h"
+#include "data/raw/io/source_hash.h"
+
+enum { ROW_EXPR_TEXT = 64, FILTER_WARNING = 256 };
+
+/* Used by one thread at a time, like a filter. */
+struct row_expr {
+    const char *what; /* names it in errors */
+    const struct values_cfg *values;
+    struct expr *expr; /* NULL: not given */
+    size_t n;
+    size_t *columns;      /* [n] of the page */
+    struct value *parsed; /* [n, 2 * PAGE_ROWS + 1] by code */
+    struct value *inputs; /* [n] */
+    int8_t *truth;        /* by code, if there is one column: 1, -1, or 0 for unknown */
+    const struct page *page;
+    struct expr_scratch *scratch;
+    char text[ROW_EXPR_TEXT];
+    char warning[FILTER_WARNING]; /* about a time that cannot be parsed, or "" */
+    struct arena arena;
+};
+
+/* ST_USAGE when the expression is not valid. `what` is borrowed. Close it also after a
+ * failure. */
+enum status row_expr_open(const struct layout *l, const struct text_cfg *text,
+                          const char *what, struct row_expr *out,
+                          struct error *err) MUST_USE;
+void row_expr_close(struct row_expr *e);
+/* Prepares for the rows of a page, which stays borrowed. */
+void row_expr_begin(struct row_expr *e, const struct page *p);
+/* Gives a row's value as the text of an id, or "missing"; valid until the next call. */
+enum status row_expr_text(struct row_expr *e, size_t row, struct text *out,
+                          struct error *err) MUST_USE;
+
+/* Selects the rows of one use of a source. */
+struct filter {
+    struct row_expr where, valid, by;
+    double fraction; /* of the rows that go to validation by chance */
+    struct rng rng;
+    bool wants_valid;
+    struct source_hash hash; /* of all that decides the selection */
+    uint32_t rows[PAGE_ROWS];
+};
+
+/* With source NULL it selects all rows. Close it also after a failure. */
+enum status filter_open(const struct layout *l, const struct source_cfg *source,
+                        enum use use, struct filter *out, struct error *err) MUST_USE;
+void filter_close(struct filter *f);
+bool filter_selects_all(const struct filter *f);
+/* Whether the selection depends on the rows' numbers, and so on the files before them. */
+bool filter_uses_numbers(const struct filter *f);
+/* Gives the selected rows of a page whose first row has this number in the data set. They
+ * are valid until the next call. */
+enum status filter_page(struct filter *f, const struct page *p, uint64_t first_row,
+                        struct page_slice *out, struct error *err) MUST_USE;
+/* A warning about the values so far, or "". */
+const char *filter_warning(const struct filter *f);
+void filter_clear_warning(struct filter *f);
+
+#endif

@@ -1,0 +1,183 @@
+/* Chooses the kept columns, and numbers all columns. */
+#include "data/prepared/rows/layout.h"
+
+#include <stdlib.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/text/nearest.h"
+#include "data/raw/raw.h"
+
+enum { AS_NUMBER = 1, STRICT = 2 };
+
+/* The columns of a source, and how each is used. */
+struct choice {
+    struct raw_columns columns;
+    struct kept_column *v; /* may repeat a name */
+    size_t n, capacity;
+    struct arena names;
+};
+
+static enum status add(struct choice *c, struct kept_column column, struct error *err)
+{
+    column.name = arena_strdup(&c->names, column.name);
+    if (!column.name || !ARRAY_RESERVE(c->v, c->capacity, c->n + 1))
+        return mem_error(err, "kept columns", c->n * sizeof column);
+    c->v[c->n++] = column;
+    return ST_OK;
+}
+
+static enum status add_filter(struct choice *c, const struct text_cfg *text,
+                              struct error *err)
+{
+    if (!text->text) return ST_OK;
+    struct expr *e;
+    TRY(expr_parse(text, c->columns.names, c->columns.n, &e, err));
+    enum status st = ST_OK;
+    for (size_t i = 0; i < expr_n_columns(e) && st == ST_OK; i++) {
+        bool number = !expr_is_column(e) && !expr_column_is_string(e, i);
+        bool strict = number && !expr_column_asks(e, i);
+        st = add(c, (struct kept_column){expr_column(e, i), number, strict}, err);
+    }
+    expr_destroy(e);
+    return st;
+}
+
+static bool same_files(const struct source_cfg *a, const struct source_cfg *b)
+{
+    if (!a->files.n || a->files.n != b->files.n) return false;
+    for (size_t i = 0; i < a->files.n; i++)
+        if (strcmp(a->files.v[i], b->files.v[i]) != 0) return false;
+    return true;
+}
+
+static enum status add_filters(struct choice *c, const struct data_cfg *d,
+                               const struct source_cfg *source, struct error *err)
+{
+    const struct source_cfg *all[] = {&d->train, &d->eval, &d->valid.source};
+    TRY(add_filter(c, &source->where, err));
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
+        if (all[i] == source || !same_files(source, all[i])) continue;
+        /* A mistake in another source's filter is reported when that source is opened. */
+        if (add_filter(c, &all[i]->where, NULL) == ST_NOMEM)
+            return mem_error(err, "kept columns", 0);
+    }
+    if (!same_files(source, &d->train) || !d->valid.given || d->valid.source.files.n)
+        return ST_OK;
+    TRY(add_filter(c, &d->valid.where, err));
+    return add_filter(c, &d->valid.by, err);
+}
+
+static enum status not_in_data(const struct raw_columns *c, const char *option,
+                               const char *name, struct error *err)
+{
+    error_set(err, ST_USAGE, "%s: column \"%s\" is not in the data", option, name);
+    const char *near = nearest_word(name, c->names, c->n);
+    if (near) return error_hint(err, ST_USAGE, "did you mean \"%s\"?", near);
+    if (!c->n) return ST_USAGE;
+    return error_hint(
+        err, ST_USAGE,
+        "choose one of the data's columns (the first is \"%s\", the last \"%s\")",
+        c->names[0], c->names[c->n - 1]);
+}
+
+static enum status add_requested(struct choice *c, const struct keep_request *keep,
+                                 struct error *err)
+{
+    for (size_t i = 0; i < keep->n; i++) {
+        size_t j = 0;
+        while (j < c->columns.n && strcmp(c->columns.names[j], keep->names[i]) != 0) j++;
+        if (j == c->columns.n)
+            return not_in_data(&c->columns, keep->option, keep->names[i], err);
+        TRY(add(c, (struct kept_column){.name = keep->names[i]}, err));
+    }
+    return ST_OK;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(((const struct kept_column *)a)->name,
+                  ((const struct kept_column *)b)->name);
+}
+
+static void pack_distinct(struct choice *c, struct buffer *out)
+{
+    size_t n = 0;
+    if (c->n) qsort(c->v, c->n, sizeof *c->v, compare_names);
+    for (size_t i = 0; i < c->n; i++) {
+        if (!n || compare_names(&c->v[n - 1], &c->v[i])) c->v[n++] = c->v[i];
+        c->v[n - 1].as_number |= c->v[i].as_number;
+        c->v[n - 1].strict |= c->v[i].strict;
+    }
+    pack_u64(out, n);
+    for (size_t i = 0; i < n; i++) {
+        pack_string(out, c->v[i].name);
+        pack_u64(out,
+                 (c->v[i].as_number ? AS_NUMBER : 0) | (c->v[i].strict ? STRICT : 0));
+    }
+}
+
+enum status layout_choose_kept(const struct schema *s, const struct source_cfg *source,
+                               const struct keep_request *keep, struct buffer *out,
+                               struct error *err)
+{
+    struct choice c = {0};
+    TRY(raw_columns_read(&s->settings->data, source, &c.columns, err));
+    enum status st = add_filters(&c, &s->settings->data, source, err);
+    if (st == ST_OK) st = add_requested(&c, keep, err);
+    if (st == ST_OK) pack_distinct(&c, out);
+    raw_columns_close(&c.columns);
+    mem_free(c.v);
+    arena_close(&c.names);
+    return st;
+}
+
+enum status layout_open(const struct schema *s, struct unpacker *kept, struct layout *out,
+                        struct error *err)
+{
+    const struct schema_plan *plan = s->plan;
+    size_t n_tasks = s->settings->n_tasks;
+    *out = (struct layout){.schema = s, .n_kept = unpack_u64(kept)};
+    ARENA_ARRAY(&out->arena, out->kept, out->n_kept);
+    ARENA_ARRAY(&out->arena, out->kept_names, out->n_kept);
+    TRY(arena_status(&out->arena, "kept columns", err));
+    for (size_t i = 0; i < out->n_kept; i++) {
+        const char *name = out->kept_names[i] = unpack_string(kept);
+        uint64_t use = unpack_u64(kept);
+        out->kept[i] = (struct kept_column){name, use & AS_NUMBER, use & STRICT};
+    }
+    out->levels = plan->n_single;
+    out->group = out->levels + plan->n_one_hot;
+    out->numbers = out->group + (plan->group != SIZE_MAX);
+    out->labels = out->numbers + plan->n_number;
+    out->weights = out->labels + n_tasks;
+    out->durations = out->weights + (plan->row_weights ? n_tasks : 0);
+    out->lengths = out->durations + (plan->durations ? n_tasks : 0);
+    out->items = out->lengths + plan->n_multi;
+    out->item_weights = out->items + plan->n_multi;
+    out->texts = out->item_weights + plan->n_multi;
+    out->n_columns = out->texts + out->n_kept;
+    return ST_OK;
+}
+
+void layout_close(struct layout *l)
+{
+    arena_close(&l->arena);
+}
+
+size_t layout_kept(const struct layout *l, const char *name)
+{
+    const struct kept_column key = {.name = name};
+    const struct kept_column *found =
+        bsearch(&key, l->kept, l->n_kept, sizeof key, compare_names);
+    return found ? (size_t)(found - l->kept) : SIZE_MAX;
+}
+
+size_t layout_column(const struct layout *l, size_t feature)
+{
+    const struct feature_plan *f = &l->schema->plan->features[feature];
+    const size_t first[] = {[STORE_SINGLE] = 0,
+                            [STORE_MULTI] = l->items,
+                            [STORE_ONE_HOT] = l->levels,
+                            [STORE_NUMBER] = l->numbers};
+    return first[f->store] + f->at;
+}

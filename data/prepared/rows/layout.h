@@ -1,0 +1,62 @@
+/* The columns of prepared rows. The letters are those of data/feature/schema_plan.h.
+ *
+ *   keys, 8 bytes     S single ids, O one_hot levels, the group
+ *   words, 4 bytes    Q numbers, K labels, K row weights, K durations, M list lengths
+ *   items             the keys of each of the M lists, then the weights of each
+ *   texts             the kept columns
+ *
+ * Numbers are not transformed, and rows are not selected, so that other models, seeds and
+ * filters can use the same rows. */
+#ifndef MTPS_DATA_PREPARED_ROWS_LAYOUT_H
+#define MTPS_DATA_PREPARED_ROWS_LAYOUT_H
+
+#include "data/feature/schema_plan.h"
+#include "data/prepared/rows/packed.h"
+
+/* The key of a one_hot feature without a value. */
+#define LEVEL_MISSING UINT64_C(0)
+
+/* A raw column whose text is stored, because a filter or the output needs it. */
+struct kept_column {
+    const char *name;
+    bool as_number; /* a filter reads it as a number, so other texts make a row bad */
+    bool strict;    /* that includes yes, no and times */
+};
+
+struct layout {
+    const struct schema *schema;
+    struct kept_column *kept; /* [n_kept] sorted by name */
+    const char **kept_names;
+    size_t n_kept;
+    /* The first column of each kind; single ids begin at 0. A kind without columns has the
+     * position of the next. */
+    size_t levels, group, numbers, labels, weights, durations, lengths;
+    size_t items, item_weights, texts, n_columns;
+    struct arena arena;
+};
+
+/* Columns to keep besides those of the filters. */
+struct keep_request {
+    const char *const *names;
+    size_t n;
+    const char *option; /* who asks for them: "--keep" */
+};
+
+/* Reads the source's header and packs the list of its kept columns. They cover the filters
+ * of all sources with the same files, which can so share their segments. ST_USAGE when a
+ * requested column is not in the data. */
+enum status layout_choose_kept(const struct schema *s, const struct source_cfg *source,
+                               const struct keep_request *keep, struct buffer *out,
+                               struct error *err) MUST_USE;
+/* Unpacks that list, whose bytes stay borrowed. Close the layout also after a failure. */
+enum status layout_open(const struct schema *s, struct unpacker *kept, struct layout *out,
+                        struct error *err) MUST_USE;
+void layout_close(struct layout *l);
+
+/* The index among the kept columns, or SIZE_MAX. */
+size_t layout_kept(const struct layout *l, const char *name);
+
+/* The first column of a feature; for a list, that of its items. */
+size_t layout_column(const struct layout *l, size_t feature);
+
+#endif

@@ -1,0 +1,158 @@
+/* A page is up to PAGE_ROWS consecutive rows, by column (layout.h), in one block of bytes.
+ * Segments consist of pages, and rows travel between workers as pages.
+ *
+ * Each column lists its distinct values once, and has a code of 1, 2 or 4 bytes for each
+ * cell. That halves the size, and whatever depends on a value alone, such as a transform or
+ * a look-up, is computed once for each page. A page needs nothing from other pages. */
+#ifndef MTPS_DATA_PREPARED_ROWS_PAGE_H
+#define MTPS_DATA_PREPARED_ROWS_PAGE_H
+
+#include "common/base/containers/sets.h"
+#include "data/prepared/rows/layout.h"
+
+enum { PAGE_ROWS = 1024 };
+
+/* ---- reading ---- */
+
+struct column {
+    size_t n, n_values; /* cells, and the values that their codes refer to */
+    union {
+        const uint64_t *keys;
+        const float *numbers;
+        const uint32_t *words; /* list lengths; for texts, where each ends */
+    };
+    const void *codes;
+    size_t code_bytes; /* 0: cell i has value i */
+    const char *texts;
+};
+
+static inline uint32_t column_code(const struct column *c, size_t cell)
+{
+    return c->code_bytes == 1   ? ((const uint8_t *)c->codes)[cell]
+           : c->code_bytes == 2 ? ((const uint16_t *)c->codes)[cell]
+           : c->code_bytes == 4 ? ((const uint32_t *)c->codes)[cell]
+                                : (uint32_t)cell;
+}
+
+static inline uint64_t column_key(const struct column *c, size_t cell)
+{
+    return c->keys[column_code(c, cell)];
+}
+
+static inline float column_number(const struct column *c, size_t cell)
+{
+    return c->numbers[column_code(c, cell)];
+}
+
+/* The value of a text column with this code. Code 0 is the missing value, with s NULL. */
+static inline struct text column_text(const struct column *c, uint32_t code)
+{
+    if (!code) return (struct text){NULL, 0};
+    return (struct text){c->texts + c->words[code - 1],
+                         c->words[code] - c->words[code - 1]};
+}
+
+/* A view of a page's bytes. */
+struct page {
+    const struct layout *layout;
+    struct text bytes;
+    size_t n_rows;
+    /* Bad rows have a line in predictions, so the page notes how many of its rows precede
+     * each. Their kept texts follow those of the rows. */
+    const uint32_t *skipped;
+    size_t n_skipped;
+    struct column *columns; /* [layout->n_columns] */
+    uint32_t *starts;       /* [M, PAGE_ROWS + 1] first item of each row */
+};
+
+enum status page_open(const struct layout *l, struct page *out,
+                      struct error *err) MUST_USE;
+void page_close(struct page *p);
+/* Makes p a view of the bytes, which are aligned to 8. False if they are not a page of its
+ * layout. */
+bool page_view(struct page *p, struct text bytes) MUST_USE;
+
+/* Row r has the items [starts[r], starts[r + 1]) of list m. */
+static inline const uint32_t *page_starts(const struct page *p, size_t m)
+{
+    return p->starts + m * (PAGE_ROWS + 1);
+}
+
+/* Some rows of a page, in ascending order. */
+struct page_slice {
+    const struct page *page;
+    const uint32_t *rows; /* [n] */
+    size_t n;
+    /* Row i of the slice has the number first_row + offsets[i] in its data set. */
+    uint64_t first_row;
+    const uint32_t *offsets;
+};
+
+/* counts[c->n_values] = how often the slice's rows have each value. */
+void slice_count(const struct page_slice *s, const struct column *c, uint32_t *counts);
+
+/* ---- writing ---- */
+
+/* A column of list items. */
+struct item_column {
+    uint64_t *keys;
+    float *weights; /* NULL if the list has none */
+    size_t n, capacity;
+};
+
+struct text_column {
+    struct text_set texts;
+    uint32_t codes[PAGE_ROWS], skipped_codes[PAGE_ROWS];
+};
+
+/* Collects rows for a page. To add one, fill in page_next_keys(), page_next_words(), the
+ * items and the texts, and then call page_add_row(). */
+struct page_writer {
+    const struct layout *layout;
+    size_t n_rows, capacity, n_keys, n_words;
+    uint64_t *keys;            /* [capacity, n_keys] */
+    uint32_t *words;           /* [capacity, n_words] */
+    struct item_column *lists; /* [M] */
+    struct text_column *texts; /* [n_kept] */
+    uint32_t skipped[PAGE_ROWS];
+    size_t n_skipped, extra_bytes; /* the bytes of items and texts */
+    struct page_dictionary *dictionary;
+    struct arena arena;
+};
+
+/* Close the writer also after a failure. */
+enum status page_writer_open(const struct layout *l, struct page_writer *out,
+                             struct error *err) MUST_USE;
+void page_writer_close(struct page_writer *w);
+
+static inline uint64_t *page_next_keys(const struct page_writer *w)
+{
+    return w->keys + w->n_rows * w->n_keys;
+}
+
+/* The result is indexed by the column less layout->numbers. */
+static inline uint32_t *page_next_words(const struct page_writer *w)
+{
+    return w->words + w->n_rows * w->n_words;
+}
+
+/* Sets list m of the next row. Returns false when memory is short. */
+bool page_set_list(struct page_writer *w, size_t m, const uint64_t *keys,
+                   const float *weights, size_t n) MUST_USE;
+/* Sets a kept column of the next row, or of the next skipped one; t.s NULL is missing. */
+bool page_set_text(struct page_writer *w, size_t kept, bool skipped,
+                   struct text t) MUST_USE;
+/* Forgets the lists that were set for a row that turned out to be bad. */
+void page_drop_lists(struct page_writer *w);
+void page_add_row(struct page_writer *w);
+void page_add_skipped(struct page_writer *w);
+/* Whether the page must end, because of its rows or its bytes. */
+bool page_is_full(const struct page_writer *w);
+
+/* Appends the page's bytes to `out`, and empties the writer. */
+void page_write(struct page_writer *w, struct buffer *out);
+/* The same for a page of the slice's rows, without their kept texts. */
+void page_write_slice(struct page_writer *w, const struct page_slice *s,
+                      struct buffer *out);
+
+#endif

@@ -1,0 +1,100 @@
+/* Finds the columns in a page's bytes, and checks every length and code, so that readers
+ * need no checks of their own. */
+#include "data/prepared/rows/page_format.h"
+
+enum status page_open(const struct layout *l, struct page *out, struct error *err)
+{
+    size_t n_starts = l->schema->plan->n_multi * (PAGE_ROWS + 1);
+    *out = (struct page){.layout = l,
+                         .columns = mem_zeroed(l->n_columns, sizeof *out->columns),
+                         .starts = mem_array(n_starts, sizeof *out->starts)};
+    if (out->columns && out->starts) return ST_OK;
+    return mem_error(err, "a page of rows", l->n_columns * sizeof *out->columns);
+}
+
+void page_close(struct page *p)
+{
+    mem_free(p->columns);
+    mem_free(p->starts);
+    *p = (struct page){0};
+}
+
+/* Each width has a loop of its own, which the compiler vectorises. */
+static bool codes_fit(const struct column *c)
+{
+    uint8_t small = 0;
+    uint16_t medium = 0;
+    uint32_t large = 0;
+    const uint8_t *a = c->codes;
+    const uint16_t *b = c->codes;
+    const uint32_t *d = c->codes;
+    if (!c->code_bytes) return c->n == c->n_values;
+    if (c->code_bytes == 1)
+        for (size_t i = 0; i < c->n; i++) small = a[i] > small ? a[i] : small;
+    else if (c->code_bytes == 2)
+        for (size_t i = 0; i < c->n; i++) medium = b[i] > medium ? b[i] : medium;
+    else
+        for (size_t i = 0; i < c->n; i++) large = d[i] > large ? d[i] : large;
+    return !c->n || (large | medium | small) < c->n_values;
+}
+
+static bool texts_fit(const struct column *c, uint32_t bytes)
+{
+    for (size_t i = 1; i < c->n_values; i++)
+        if (c->words[i] < c->words[i - 1]) return false;
+    return c->n_values && c->words[c->n_values - 1] <= bytes;
+}
+
+static bool view_column(struct page *p, size_t column, struct unpacker *u)
+{
+    struct column *c = &p->columns[column];
+    const struct column_header *h = unpack(u, 1, sizeof *h);
+    if (!h || h->code_bytes > 4 || h->code_bytes == 3) return false;
+    *c = (struct column){.n = h->n, .n_values = h->n_values, .code_bytes = h->code_bytes};
+    c->keys = unpack(u, c->n_values, column_value_bytes(p->layout, column));
+    c->codes = unpack(u, (uint64_t)c->n * c->code_bytes, 1);
+    c->texts = unpack(u, h->text_bytes, 1);
+    if (u->bad || !codes_fit(c)) return false;
+    if (column >= p->layout->texts)
+        return c->n == p->n_rows + p->n_skipped && c->n_values <= c->n + 1 &&
+               texts_fit(c, h->text_bytes);
+    return c->n_values <= c->n && (column >= p->layout->items || c->n == p->n_rows);
+}
+
+static bool find_starts(struct page *p, size_t m)
+{
+    const struct layout *l = p->layout;
+    const struct column *lengths = &p->columns[l->lengths + m];
+    uint32_t *starts = p->starts + m * (PAGE_ROWS + 1);
+    uint64_t n = starts[0] = 0;
+    for (size_t r = 0; r < p->n_rows; r++) {
+        n += lengths->words[column_code(lengths, r)];
+        starts[r + 1] = (uint32_t)n;
+    }
+    bool weighted = l->schema->features[l->schema->plan->multi[m]].weighted;
+    return p->columns[l->items + m].n == n &&
+           p->columns[l->item_weights + m].n == (weighted ? n : 0);
+}
+
+bool page_view(struct page *p, struct text bytes)
+{
+    struct unpacker u = {bytes.s, bytes.n, false};
+    const struct page_header *h = unpack(&u, 1, sizeof *h);
+    if (!h || h->n_rows > PAGE_ROWS || h->n_skipped > PAGE_ROWS) return false;
+    p->bytes = bytes;
+    p->n_rows = h->n_rows;
+    p->n_skipped = h->n_skipped;
+    p->skipped = unpack(&u, p->n_skipped, sizeof *p->skipped);
+    for (size_t c = 0; c < p->layout->n_columns; c++)
+        if (!view_column(p, c, &u)) return false;
+    for (size_t m = 0; m < p->layout->schema->plan->n_multi; m++)
+        if (!find_starts(p, m)) return false;
+    return !u.bad && !u.left;
+}
+
+void slice_count(const struct page_slice *s, const struct column *c, uint32_t *counts)
+{
+    const struct column column = *c; /* a copy, which the counts cannot alias */
+    memset(counts, 0, column.n_values * sizeof *counts);
+    for (size_t i = 0; i < s->n; i++) counts[column_code(&column, s->rows[i])]++;
+}

@@ -1,0 +1,487 @@
+/* Turns raw rows into the rows of a page. Features that depend on one side table alone are
+ * computed once for each side row, by the first thread that needs it. */
+#include "data/prepared/rows/parser.h"
+
+#include <math.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "data/feature/values/values.h"
+
+enum { WHY_BYTES = 256 };
+
+/* Features that are computed together: those of the main row, or of one side table. */
+struct feature_group {
+    size_t *features, n;
+    _Atomic(const void *) *known; /* [n_known] packed values of each side row, or NULL */
+    size_t n_known;               /* the last stands for rows without a match */
+};
+
+struct parsers {
+    const struct layout *layout;
+    const struct source_cfg *source;
+    const char **names; /* [n_names] the raw columns that are read */
+    const struct list_cfg **missing;
+    size_t n_names;
+    size_t *kept_field; /* [n_kept] index into names */
+    struct raw *raw;
+    struct bad_rows side_bad;
+    double most_bad;                   /* in one range */
+    struct feature_group main, *sides; /* [n_joins] */
+    pthread_mutex_t lock;              /* guards the two fields below */
+    struct arena arena;
+    uint64_t known_bytes;
+};
+
+struct parser {
+    struct parsers *all;
+    struct raw *raw;
+    struct feature_scratch *scratch;
+    struct feature_keys list;
+    struct page_writer writer;
+    struct buffer bytes, side_values;
+    struct page page;
+    struct parse_report report;
+    bool starts_file, complete;
+    /* The reader skips unreadable lines by itself. They are noted before this row. */
+    const struct raw_row *pending;
+    uint64_t n_unreadable, n_bad, ignored_values;
+    bool at_end;
+};
+
+/* ---- shared by all parsers ---- */
+
+static enum status list_columns(struct parsers *all, struct error *err)
+{
+    const struct layout *l = all->layout;
+    const struct schema_plan *plan = l->schema->plan;
+    ARENA_ARRAY(&all->arena, all->names, plan->n_columns + l->n_kept);
+    ARENA_ARRAY(&all->arena, all->missing, plan->n_columns + l->n_kept);
+    ARENA_ARRAY(&all->arena, all->kept_field, l->n_kept);
+    TRY(arena_status(&all->arena, "columns", err));
+    for (size_t k = 0; k < l->n_kept; k++) all->kept_field[k] = SIZE_MAX;
+    for (size_t i = 0; i < plan->n_columns; i++) {
+        all->names[i] = plan->columns[i].name;
+        all->missing[i] = plan->columns[i].missing;
+        size_t k = all->missing[i] ? SIZE_MAX : layout_kept(l, all->names[i]);
+        if (k != SIZE_MAX) all->kept_field[k] = i;
+    }
+    all->n_names = plan->n_columns;
+    for (size_t k = 0; k < l->n_kept; k++) {
+        if (all->kept_field[k] != SIZE_MAX) continue;
+        all->kept_field[k] = all->n_names;
+        all->names[all->n_names++] = l->kept[k].name;
+    }
+    return ST_OK;
+}
+
+static enum status group_features(struct parsers *all, struct error *err)
+{
+    const struct schema *s = all->layout->schema;
+    size_t n_joins = s->settings->data.n_joins;
+    ARENA_ARRAY(&all->arena, all->main.features, s->n_features);
+    ARENA_ARRAY(&all->arena, all->sides, n_joins);
+    for (size_t j = 0; all->sides && j < n_joins; j++) {
+        all->sides[j].n_known = raw_side_rows(all->raw, j) + 1;
+        ARENA_ARRAY(&all->arena, all->sides[j].features, s->n_features);
+        ARENA_ARRAY(&all->arena, all->sides[j].known, all->sides[j].n_known);
+    }
+    TRY(arena_status(&all->arena, "rows of side tables", err));
+    for (size_t f = 0; f < s->n_features; f++) {
+        int owner = s->plan->features[f].owner;
+        struct feature_group *g = owner < 0 ? &all->main : &all->sides[owner];
+        g->features[g->n++] = f;
+    }
+    return ST_OK;
+}
+
+enum status parsers_open(const struct layout *l, const struct source_cfg *source,
+                         const struct bad_rows *limit, struct parsers **out,
+                         struct error *err)
+{
+    struct parsers *all = mem_zeroed(1, sizeof *all);
+    if (!all) return mem_error(err, "parsers", sizeof *all);
+    all->layout = l;
+    all->source = source;
+    all->side_bad.max = limit->max;
+    all->side_bad.max_is_share = limit->max_is_share;
+    all->most_bad = limit->max_is_share && limit->max > 0 ? (double)INFINITY : limit->max;
+    pthread_mutex_init(&all->lock, NULL);
+    enum status st = list_columns(all, err);
+    if (st == ST_OK)
+        st = raw_open(&l->schema->settings->data, source, all->names, all->missing,
+                      all->n_names, &all->side_bad, &all->raw, err);
+    if (st == ST_OK) st = group_features(all, err);
+    if (st == ST_OK)
+        *out = all;
+    else
+        parsers_close(all);
+    return st;
+}
+
+void parsers_close(struct parsers *all)
+{
+    if (!all) return;
+    raw_close(all->raw);
+    arena_close(&all->arena);
+    pthread_mutex_destroy(&all->lock);
+    mem_free(all);
+}
+
+/* ---- features ---- */
+
+static float *next_numbers(const struct parser *p, size_t column)
+{
+    return (float *)page_next_words(&p->writer) + (column - p->all->layout->numbers);
+}
+
+static enum status no_memory(struct error *err)
+{
+    return mem_error(err, "a page of rows", PAGE_ROWS);
+}
+
+static enum status compute_feature(struct parser *p, size_t f,
+                                   const struct raw_field *fields, struct error *err)
+{
+    const struct layout *l = p->all->layout;
+    const struct schema *s = l->schema;
+    size_t at = s->plan->features[f].at;
+    uint64_t *keys = page_next_keys(&p->writer);
+    bool present;
+    switch (s->plan->features[f].store) {
+    case STORE_SINGLE:
+        return feature_id(s, f, fields, p->scratch, &keys[at], err);
+    case STORE_NUMBER:
+        return feature_numbers(s, f, fields, p->scratch, next_numbers(p, l->numbers + at),
+                               err);
+    case STORE_ONE_HOT:
+        TRY(feature_level(s, f, fields, p->scratch, &keys[l->levels + at], &present,
+                          err));
+        if (!present) keys[l->levels + at] = LEVEL_MISSING;
+        break;
+    case STORE_MULTI:
+        TRY(feature_ids(s, f, fields, p->scratch, &p->list, err));
+        if (!page_set_list(&p->writer, at, p->list.v, p->list.weights, p->list.n))
+            return no_memory(err);
+    }
+    return ST_OK;
+}
+
+/* Packs the value that compute_feature() has just given. */
+static void pack_feature(const struct parser *p, size_t f, struct buffer *out)
+{
+    const struct layout *l = p->all->layout;
+    const struct feature_plan *plan = &l->schema->plan->features[f];
+    size_t column = layout_column(l, f), n = p->list.n;
+    if (plan->store == STORE_NUMBER) {
+        pack(out, next_numbers(p, column), plan->width * sizeof(float));
+    } else if (plan->store == STORE_MULTI) {
+        pack_u64(out, n);
+        pack(out, p->list.v, n * sizeof *p->list.v);
+        if (l->schema->features[f].weighted)
+            pack(out, p->list.weights, n * sizeof(float));
+    } else {
+        pack_u64(out, page_next_keys(&p->writer)[column]);
+    }
+}
+
+static bool unpack_feature(struct parser *p, size_t f, struct unpacker *u)
+{
+    const struct layout *l = p->all->layout;
+    const struct feature_plan *plan = &l->schema->plan->features[f];
+    size_t column = layout_column(l, f);
+    if (plan->store == STORE_NUMBER) {
+        float *to = next_numbers(p, column);
+        const float *from = unpack(u, plan->width, sizeof *from);
+        for (size_t j = 0; j < plan->width; j++) to[j] = from[j];
+        return true;
+    }
+    uint64_t first = unpack_u64(u);
+    if (plan->store != STORE_MULTI) {
+        page_next_keys(&p->writer)[column] = first;
+        return true;
+    }
+    const uint64_t *keys = unpack(u, first, sizeof *keys);
+    const float *weights =
+        l->schema->features[f].weighted ? unpack(u, first, sizeof *weights) : NULL;
+    return page_set_list(&p->writer, plan->at, keys, weights, first);
+}
+
+/* Side rows beyond data.join_memory are computed every time. */
+static enum status remember(struct parsers *all, _Atomic(const void *) *known,
+                            const struct buffer *values, struct error *err)
+{
+    TRY(packed_status(values, "rows of side tables", err));
+    pthread_mutex_lock(&all->lock);
+    bool fits = all->known_bytes < all->layout->schema->settings->data.join_memory;
+    void *copy = fits ? arena_take(&all->arena, values->n, 1) : NULL;
+    if (copy) all->known_bytes += values->n;
+    pthread_mutex_unlock(&all->lock);
+    if (copy) *known = memcpy(copy, values->text, values->n);
+    return copy || !fits ? ST_OK : mem_error(err, "rows of side tables", values->n);
+}
+
+static enum status set_side(struct parser *p, size_t join, const struct raw_row *row,
+                            struct error *err)
+{
+    const struct feature_group *g = &p->all->sides[join];
+    uint32_t side = row->side[join];
+    _Atomic(const void *) *known =
+        &g->known[side == RAW_NO_MATCH ? g->n_known - 1 : side];
+    struct unpacker u = {atomic_load_explicit(known, memory_order_acquire), SIZE_MAX,
+                         false};
+    if (u.at) {
+        for (size_t i = 0; i < g->n; i++)
+            if (!unpack_feature(p, g->features[i], &u)) return no_memory(err);
+        return ST_OK;
+    }
+    buffer_clear(&p->side_values);
+    for (size_t i = 0; i < g->n; i++) {
+        TRY(compute_feature(p, g->features[i], row->fields, err));
+        pack_feature(p, g->features[i], &p->side_values);
+    }
+    return remember(p->all, known, &p->side_values, err);
+}
+
+/* ---- rows ---- */
+
+static enum status set_tasks(struct parser *p, const struct raw_field *fields,
+                             struct error *err)
+{
+    const struct layout *l = p->all->layout;
+    const struct schema *s = l->schema;
+    for (size_t k = 0; k < s->settings->n_tasks; k++) {
+        float weight;
+        TRY(feature_label(s, k, fields, p->scratch, next_numbers(p, l->labels + k),
+                          &weight, err));
+        if (s->plan->row_weights) *next_numbers(p, l->weights + k) = weight;
+    }
+    for (size_t k = 0; s->plan->durations && k < s->settings->n_tasks; k++) {
+        float *duration = next_numbers(p, l->durations + k);
+        *duration = 0;
+        if (s->plan->tasks[k].duration.expr)
+            TRY(feature_duration(s, k, fields, p->scratch, duration, err));
+    }
+    return ST_OK;
+}
+
+/* A filter that reads a column as a number must be able to. */
+static enum status check_kept(struct parser *p, const struct raw_field *fields,
+                              struct error *err)
+{
+    const struct layout *l = p->all->layout;
+    const struct values_cfg *values = &l->schema->settings->data.values;
+    for (size_t k = 0; k < l->n_kept; k++) {
+        const struct raw_field *f = &fields[p->all->kept_field[k]];
+        struct value number;
+        double seconds;
+        if (!l->kept[k].as_number || !f->n) continue;
+        if (values_number(values, f->v[0], &number) <= VALUES_NONE) continue;
+        if (!l->kept[k].strict && (values_truth(f->v[0]) >= 0 ||
+                                   values_time(values, f->v[0], &seconds) <= VALUES_NONE))
+            continue;
+        p->scratch->bad_column = p->all->kept_field[k];
+        return error_set(err, ST_DATA, "%s: not a number", l->kept[k].name);
+    }
+    return ST_OK;
+}
+
+/* ST_DATA means a bad row. */
+static enum status set_row(struct parser *p, const struct raw_row *row, struct error *err)
+{
+    const struct parsers *all = p->all;
+    const struct schema *s = all->layout->schema;
+    for (size_t i = 0; i < all->main.n; i++)
+        TRY(compute_feature(p, all->main.features[i], row->fields, err));
+    TRY(check_kept(p, row->fields, err));
+    for (size_t j = 0; j < s->settings->data.n_joins; j++)
+        if (all->sides[j].n) TRY(set_side(p, j, row, err));
+    if (s->plan->group != SIZE_MAX)
+        page_next_keys(&p->writer)[all->layout->group] =
+            feature_group(s, &row->fields[s->plan->group]);
+    return set_tasks(p, row->fields, err);
+}
+
+/* row is NULL for an unreadable line. */
+static enum status finish_row(struct parser *p, const struct raw_row *row, bool skipped,
+                              struct error *err)
+{
+    const struct layout *l = p->all->layout;
+    for (size_t k = 0; k < l->n_kept; k++) {
+        const struct raw_field *f = row ? &row->fields[p->all->kept_field[k]] : NULL;
+        if (!page_set_text(&p->writer, k, skipped,
+                           f && f->n ? f->v[0] : (struct text){0}))
+            return no_memory(err);
+    }
+    if (skipped) {
+        p->n_bad++;
+        page_add_skipped(&p->writer);
+        return ST_OK;
+    }
+    for (size_t j = 0; j < l->schema->settings->data.n_joins; j++)
+        p->report.joined[j] += row->side[j] != RAW_NO_MATCH;
+    page_add_row(&p->writer);
+    return ST_OK;
+}
+
+static enum status add_row(struct parser *p, const struct raw_row *row, struct error *err)
+{
+    struct error why;
+    enum status st = set_row(p, row, &why);
+    if (st == ST_DATA) {
+        why.text[WHY_BYTES - 1] = '\0';
+        raw_reject(p->raw, p->scratch->bad_column, why.text);
+        page_drop_lists(&p->writer);
+    } else if (st != ST_OK) {
+        if (err) *err = why;
+        return st;
+    }
+    return finish_row(p, row, st == ST_DATA, err);
+}
+
+static enum status fill_page(struct parser *p, uint64_t most, struct error *err)
+{
+    while (!page_is_full(&p->writer) && p->writer.n_rows < most &&
+           (double)p->n_bad <= p->all->most_bad) {
+        if (p->n_unreadable) {
+            p->n_unreadable--;
+            TRY(finish_row(p, NULL, true, err));
+        } else if (p->pending) {
+            TRY(add_row(p, p->pending, err));
+            p->pending = NULL;
+        } else if (p->at_end) {
+            break;
+        } else {
+            uint64_t before = p->report.bad.n_bad;
+            TRY(raw_next(p->raw, &p->pending, err));
+            p->n_unreadable = p->report.bad.n_bad - before;
+            p->at_end = !p->pending;
+        }
+    }
+    return ST_OK;
+}
+
+/* ---- one range ---- */
+
+static enum status set_up(struct parser *p, const char *path,
+                          const struct raw_range *range, struct error *err)
+{
+    const struct layout *l = p->all->layout;
+    TRY(parse_report_open(l->schema, &p->report, err));
+    TRY(feature_scratch_create(l->schema, &p->scratch, err));
+    TRY(page_writer_open(l, &p->writer, err));
+    TRY(page_open(l, &p->page, err));
+    TRY(raw_share(p->all->raw, p->all->source, &p->report.bad, &p->raw, err));
+    TRY(raw_take_range(p->raw, path, range, err));
+    p->starts_file = !range->begin;
+    /* Later ranges check only a part of their values for notes (feature_notes.c). */
+    for (size_t c = 0;
+         range->begin && p->scratch->notes && c < l->schema->plan->n_columns; c++)
+        p->scratch->notes[c].seen = UINT16_MAX;
+    return ST_OK;
+}
+
+enum status parser_open(struct parsers *all, const char *path,
+                        const struct raw_range *range, struct parser **out,
+                        struct error *err)
+{
+    struct parser *p = mem_zeroed(1, sizeof *p);
+    if (!p) return mem_error(err, "parser", sizeof *p);
+    p->all = all;
+    enum status st = set_up(p, path, range, err);
+    if (st == ST_OK)
+        *out = p;
+    else
+        parser_close(p);
+    return st;
+}
+
+void parser_close(struct parser *p)
+{
+    if (!p) return;
+    raw_close(p->raw);
+    feature_scratch_destroy(p->scratch);
+    mem_free(p->list.v);
+    page_writer_close(&p->writer);
+    page_close(&p->page);
+    buffer_close(&p->bytes);
+    buffer_close(&p->side_values);
+    parse_report_close(&p->report);
+    mem_free(p);
+}
+
+static enum status complete(struct parser *p, struct error *err)
+{
+    struct raw_range_end end;
+    TRY(raw_range_finish(p->raw, &end, err));
+    p->report.summary.hash = end.hash;
+    p->report.summary.lines = end.lines;
+    p->report.summary.cut = end.cut;
+    p->complete = true;
+    return ST_OK;
+}
+
+enum status parser_next(struct parser *p, uint64_t most, const struct page **out,
+                        struct error *err)
+{
+    *out = NULL;
+    TRY(fill_page(p, most, err));
+    if (!p->writer.n_rows && !p->writer.n_skipped)
+        return p->at_end && !p->n_unreadable && !p->complete ? complete(p, err) : ST_OK;
+    buffer_clear(&p->bytes);
+    page_write(&p->writer, &p->bytes);
+    TRY(packed_status(&p->bytes, "a page of rows", err));
+    if (!page_view(&p->page, (struct text){p->bytes.text, p->bytes.n}))
+        return error_set(err, ST_INTERNAL, "a new page of rows cannot be read back");
+    parse_report_count(&p->report, &p->page);
+    *out = &p->page;
+    return ST_OK;
+}
+
+bool parser_is_complete(const struct parser *p)
+{
+    return p->complete;
+}
+
+double parser_done(const struct parser *p)
+{
+    return p->complete ? 1 : raw_range_done(p->raw);
+}
+
+/* Completes the report with what the reader and the features have counted. */
+static enum status collect(struct parser *p, struct error *err)
+{
+    struct parse_report *r = &p->report;
+    const struct schema *s = r->schema;
+    uint64_t *names;
+    size_t n;
+    for (size_t j = 0; j < s->settings->data.n_joins; j++)
+        if (!raw_reads_side(p->all->raw, j)) r->joined[j] = JOIN_UNREAD;
+    if (p->scratch->notes)
+        memcpy(r->notes, p->scratch->notes, s->plan->n_columns * sizeof *r->notes);
+    r->summary.ignored_values = raw_ignored_values(p->raw) - p->ignored_values;
+    p->ignored_values += r->summary.ignored_values;
+    TRY(raw_ignored(p->raw, &names, &n, err));
+    bool ok = true;
+    for (size_t i = 0; i < n && ok; i++)
+        ok = key_set_add(&r->ignored, names[i]) != SET_NONE;
+    mem_free(names);
+    return ok ? ST_OK : mem_error(err, "unused names", n * sizeof *names);
+}
+
+enum status parser_report(struct parser *p, struct buffer *out,
+                          struct report_summary *summary, struct error *err)
+{
+    static const struct bad_rows none;
+    struct parse_report *r = &p->report;
+    const struct schema *s = r->schema;
+    TRY(collect(p, err));
+    parse_report_pack(r, p->starts_file ? &p->all->side_bad : &none, out);
+    *summary = r->summary;
+    r->summary.rows = r->summary.skipped = 0;
+    r->bad.n_bad = r->bad.n_good = r->bad.n_shown = 0;
+    memset(r->filled, 0, s->n_features * sizeof *r->filled);
+    memset(r->joined, 0, s->settings->data.n_joins * sizeof *r->joined);
+    return packed_status(out, "counts of rows", err);
+}

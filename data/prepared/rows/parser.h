@@ -1,0 +1,39 @@
+/* Parses a range of a raw file into pages. The result depends only on the range's bytes,
+ * the layout and the side tables, so any thread of any worker may parse any range. */
+#ifndef MTPS_DATA_PREPARED_ROWS_PARSER_H
+#define MTPS_DATA_PREPARED_ROWS_PARSER_H
+
+#include "data/prepared/rows/report.h"
+
+/* The side tables of a source, which the parsers of one process share. */
+struct parsers;
+/* Reads the side tables. The layout and the source are borrowed, and limit gives the
+ * allowed bad rows. */
+enum status parsers_open(const struct layout *l, const struct source_cfg *source,
+                         const struct bad_rows *limit, struct parsers **out,
+                         struct error *err) MUST_USE;
+void parsers_close(struct parsers *all);
+
+/* Used by one thread at a time. */
+struct parser;
+/* path is borrowed. */
+enum status parser_open(struct parsers *all, const char *path,
+                        const struct raw_range *range, struct parser **out,
+                        struct error *err) MUST_USE;
+void parser_close(struct parser *p);
+
+/* Gives the next page, with at most `most` rows, valid until the next call. *out is NULL at
+ * the range's end, and also once the range alone has more bad rows than the limit allows.
+ * Whoever adds up the reports then finds that the limit is exceeded. */
+enum status parser_next(struct parser *p, uint64_t most, const struct page **out,
+                        struct error *err) MUST_USE;
+/* Whether the whole range has been parsed. */
+bool parser_is_complete(const struct parser *p);
+/* The part of the range that has been parsed, from 0 to 1. */
+double parser_done(const struct parser *p);
+
+/* Packs the report of the rows since the last call. *summary is a copy of its start. */
+enum status parser_report(struct parser *p, struct buffer *out,
+                          struct report_summary *summary, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,54 @@
+/* The counts and warnings that parsing gives besides the rows. Each range has a report,
+ * which is stored with its segment, and the reports of a source are added up in order. */
+#ifndef MTPS_DATA_PREPARED_ROWS_REPORT_H
+#define MTPS_DATA_PREPARED_ROWS_REPORT_H
+
+#include "data/feature/feature.h"
+#include "data/prepared/rows/page.h"
+#include "data/raw/raw_range.h"
+
+/* Stands in report.joined for a side table that nothing reads. */
+#define JOIN_UNREAD UINT64_MAX
+
+/* A packed report begins with this. */
+struct report_summary {
+    uint64_t rows, skipped;  /* accepted and bad rows */
+    uint64_t ignored_values; /* in slot text, under names that no feature reads */
+    uint64_t lines, cut;     /* these three are from struct raw_range_end */
+    struct source_hash hash;
+};
+
+struct parse_report {
+    const struct schema *schema;
+    struct report_summary summary;
+    struct bad_rows bad;
+    bool has_side_rows;         /* `bad` includes the bad rows of the side tables */
+    uint64_t *filled;           /* [n_features] rows with a value */
+    uint64_t *joined;           /* [n_joins] rows with a match in the side table */
+    uint64_t *longest;          /* [M] items on one row */
+    struct key_set ignored;     /* hashes of the names that no feature reads */
+    struct feature_note *notes; /* [the schema's columns] */
+    struct arena arena;
+};
+
+/* An empty report without a limit of bad rows. Close it also after a failure. */
+enum status parse_report_open(const struct schema *s, struct parse_report *out,
+                              struct error *err) MUST_USE;
+void parse_report_close(struct parse_report *r);
+
+/* Counts the rows of a page. */
+void parse_report_count(struct parse_report *r, const struct page *p);
+
+/* side has the bad rows of the side tables. */
+void parse_report_pack(const struct parse_report *r, const struct bad_rows *side,
+                       struct buffer *out);
+/* Adds the packed report of the following rows, whose range starts at first_line of its
+ * file (0: not known). ST_DATA when that exceeds a limit of total->bad that does not depend
+ * on later rows. */
+enum status parse_report_add(struct parse_report *total, struct text packed,
+                             uint64_t first_line, struct error *err) MUST_USE;
+
+/* Logs a warning for each column with values that data.values: as_written misreads. */
+void parse_report_log_notes(const struct parse_report *r);
+
+#endif

@@ -1,0 +1,237 @@
+/* A message is a row of slices, each after the position of its first row in the pass. */
+#include "data/prepared/stream/deal.h"
+
+#include <stdlib.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/partition.h"
+#include "common/base/rng.h"
+#include "data/prepared/dataset_impl.h"
+
+#define NOBODY UINT32_MAX
+
+struct dealt_slice {
+    uint64_t position;
+    struct unpacker packed;
+};
+
+struct dealer {
+    const struct stream_spec *spec;
+    const struct team *team;
+    bool shuffle;
+    size_t lane_rows;
+    uint32_t *workers;       /* [n_lanes] who has each lane */
+    struct buffer *messages; /* [workers] */
+    struct buffer received;
+    struct dealt_slice *slices;
+    size_t max_slices;
+    struct page page, small_page;
+    struct page_writer writer; /* for the small page */
+    struct buffer small_bytes;
+    uint32_t identity[PAGE_ROWS];
+    struct arena arena;
+};
+
+static enum status fill(struct dealer *d, const struct layout *layout, struct error *err)
+{
+    const struct stream_spec *spec = d->spec;
+    size_t n = team_size(d->team);
+    ARENA_ARRAY(&d->arena, d->workers, spec->n_lanes);
+    ARENA_ARRAY(&d->arena, d->messages, n);
+    TRY(arena_status(&d->arena, "stream", err));
+    for (size_t w = 0; w < n; w++) {
+        struct range lanes = partition_part(spec->n_lanes, w, n);
+        for (size_t l = lanes.first; l < lanes.end; l++) d->workers[l] = (uint32_t)w;
+    }
+    for (size_t l = 0; n == 1 && l < spec->n_lanes; l++)
+        if (l < spec->lane_first || l >= spec->lane_end) d->workers[l] = NOBODY;
+    for (uint32_t i = 0; i < PAGE_ROWS; i++) d->identity[i] = i;
+    TRY(page_open(layout, &d->page, err));
+    return page_writer_open(layout, &d->writer, err);
+}
+
+enum status dealer_create(const struct dataset *data, const struct stream_spec *spec,
+                          struct dealer **out, struct error *err)
+{
+    struct dealer *d = mem_zeroed(1, sizeof *d);
+    if (!d) return mem_error(err, "stream", sizeof *d);
+    d->spec = spec;
+    d->team = data->spec.team;
+    d->shuffle = data->spec.schema->settings->data.shuffle;
+    d->lane_rows = spec->batch_size / spec->n_lanes;
+    enum status st = fill(d, &data->inputs.layout, err);
+    if (st == ST_OK)
+        *out = d;
+    else
+        dealer_destroy(d);
+    return st;
+}
+
+void dealer_destroy(struct dealer *d)
+{
+    if (!d) return;
+    for (size_t w = 0; d->messages && w < team_size(d->team); w++)
+        buffer_close(&d->messages[w]);
+    buffer_close(&d->received);
+    buffer_close(&d->small_bytes);
+    mem_free(d->slices);
+    page_close(&d->page);
+    page_writer_close(&d->writer);
+    arena_close(&d->arena);
+    mem_free(d);
+}
+
+/* ---- sending ---- */
+
+/* The lane of a position; *end is the first later position that may have another. */
+static size_t lane_at(const struct dealer *d, uint64_t n_rows, uint64_t position,
+                      uint64_t *end)
+{
+    size_t n_lanes = d->spec->n_lanes;
+    if (!d->shuffle) {
+        *end = (position / d->lane_rows + 1) * d->lane_rows;
+        return position / d->lane_rows % n_lanes;
+    }
+    size_t lane = (size_t)((((__uint128_t)position + 1) * n_lanes - 1) / n_rows);
+    *end = partition_part(n_rows, lane, n_lanes).end;
+    return lane;
+}
+
+static enum status unreadable(struct error *err)
+{
+    return error_set(err, ST_INTERNAL, "a page of training rows cannot be read back");
+}
+
+/* A few rows of a page travel in a page of their own. */
+static void send_slice(struct dealer *d, size_t worker, uint64_t position,
+                       struct page_slice s)
+{
+    bool is_own = worker == team_self(d->team);
+    struct buffer *to = is_own ? &d->received : &d->messages[worker];
+    if (!is_own && s.n <= s.page->n_rows / 2) {
+        buffer_clear(&d->small_bytes);
+        page_write_slice(&d->writer, &s, &d->small_bytes);
+        to->failed |= d->small_bytes.failed;
+        d->small_page.bytes = (struct text){d->small_bytes.text, d->small_bytes.n};
+        s.page = &d->small_page;
+        s.rows = d->identity;
+    }
+    pack_u64(to, position);
+    slice_pack(&s, to);
+}
+
+static void deal_slice(struct dealer *d, uint64_t n_rows, uint64_t position,
+                       const struct page_slice *s)
+{
+    uint32_t workers[PAGE_ROWS], rows[PAGE_ROWS], offsets[PAGE_ROWS];
+    for (size_t i = 0; i < s->n;) {
+        uint64_t end;
+        uint32_t worker = d->workers[lane_at(d, n_rows, position + i, &end)];
+        for (; i < s->n && position + i < end; i++) workers[i] = worker;
+    }
+    for (size_t first = 0; first < s->n; first++) {
+        uint32_t worker = workers[first];
+        struct page_slice part = {s->page, rows, 0, s->first_row, offsets};
+        for (size_t i = first; worker != NOBODY && i < s->n; i++) {
+            if (workers[i] != worker) continue;
+            workers[i] = NOBODY;
+            rows[part.n] = s->rows[i];
+            offsets[part.n++] = s->offsets[i];
+        }
+        if (part.n) send_slice(d, worker, position + first, part);
+    }
+}
+
+static enum status write_messages(struct dealer *d, const struct pass *pass,
+                                  struct error *err)
+{
+    buffer_clear(&d->received);
+    for (size_t w = 0; w < team_size(d->team); w++) buffer_clear(&d->messages[w]);
+    for (const struct pass_part *part = pass->parts; part < pass->parts + pass->n_parts;
+         part++) {
+        struct unpacker u = unpacker_of(&part->slices);
+        struct page_slice s = {.page = &d->page};
+        for (uint64_t position = part->position; u.left; position += s.n) {
+            if (!page_view(&d->page, slice_unpack(&u, &s))) return unreadable(err);
+            deal_slice(d, pass->n_rows, position, &s);
+        }
+    }
+    return ST_OK;
+}
+
+static enum status receive(void *dealer, UNUSED size_t from, struct text bytes,
+                           struct error *err)
+{
+    struct dealer *d = dealer;
+    buffer_add(&d->received, bytes.s, bytes.n);
+    return packed_status(&d->received, "training rows", err);
+}
+
+enum status dealer_deal(struct dealer *d, const struct pass *pass, struct error *err)
+{
+    TRY(team_agree(d->team, write_messages(d, pass, err), err));
+    return team_swap(d->team, d->messages, receive, d, err);
+}
+
+/* ---- receiving ---- */
+
+static int compare_positions(const void *a, const void *b)
+{
+    const struct dealt_slice *x = a, *y = b;
+    return (x->position > y->position) - (x->position < y->position);
+}
+
+/* The store gets the rows in the order of the pass. */
+static enum status fill_store(struct dealer *d, struct store *store, struct error *err)
+{
+    struct page_slice s = {.page = &d->page};
+    size_t n = 0, n_rows = 0;
+    for (struct unpacker u = unpacker_of(&d->received); u.left && !u.bad;
+         n++, n_rows += s.n) {
+        TRY(ARRAY_NEED(d->slices, d->max_slices, n + 1, "training rows", err));
+        d->slices[n].position = unpack_u64(&u);
+        d->slices[n].packed = u;
+        slice_unpack(&u, &s);
+    }
+    if (n) qsort(d->slices, n, sizeof *d->slices, compare_positions);
+    store_clear(store, n_rows);
+    for (size_t i = 0; i < n; i++) {
+        if (!page_view(&d->page, slice_unpack(&d->slices[i].packed, &s)))
+            return unreadable(err);
+        TRY(store_add(store, &s, err));
+    }
+    return store_seal(store, err);
+}
+
+/* Writes the order of one of this worker's lanes, and returns its length. */
+static size_t order_lane(const struct dealer *d, const struct pass *pass, size_t own,
+                         const struct hand *hand)
+{
+    const struct stream_spec *spec = d->spec;
+    uint32_t *order = hand->order + hand->first[own];
+    size_t n = 0, stride = (spec->lane_end - spec->lane_first) * d->lane_rows;
+    if (!d->shuffle) {
+        for (size_t batch = own * d->lane_rows; batch < hand->store->n; batch += stride)
+            for (size_t i = batch; i < batch + d->lane_rows && i < hand->store->n; i++)
+                order[n++] = (uint32_t)i;
+        return n;
+    }
+    size_t lane = spec->lane_first + own;
+    struct range part = partition_part(pass->n_rows, lane, spec->n_lanes);
+    struct rng r =
+        rng_make(spec->seed, RNG_WINDOW_ORDER, hash_pair(pass->start.pass, lane));
+    n = part.end - part.first;
+    rng_permutation(&r, (uint32_t)n, order);
+    for (size_t i = 0; i < n; i++) order[i] += (uint32_t)hand->first[own];
+    return n;
+}
+
+enum status dealer_take(struct dealer *d, const struct pass *pass, struct hand *hand,
+                        struct error *err)
+{
+    TRY(fill_store(d, hand->store, err));
+    TRY(ARRAY_NEED(hand->order, hand->capacity, hand->store->n + 1, "row order", err));
+    for (size_t own = 0; own < d->spec->lane_end - d->spec->lane_first; own++)
+        hand->first[own + 1] = hand->first[own] + order_lane(d, pass, own, hand);
+    return ST_OK;
+}

@@ -1,0 +1,33 @@
+/* Sends the rows of a pass from the workers that have read them to those that train on them.
+ *
+ * In a shuffled pass each lane has an equal, contiguous part of the rows. Otherwise a batch is
+ * the next rows of the pass, and the lanes are its parts from left to right. */
+#ifndef MTPS_DATA_PREPARED_STREAM_DEAL_H
+#define MTPS_DATA_PREPARED_STREAM_DEAL_H
+
+#include "data/prepared/pass/feed.h"
+#include "data/prepared/read/store.h"
+#include "data/prepared/stream/stream.h"
+
+struct dealer;
+/* The arguments are borrowed. */
+enum status dealer_create(const struct dataset *d, const struct stream_spec *spec,
+                          struct dealer **out, struct error *err) MUST_USE;
+void dealer_destroy(struct dealer *d);
+
+/* Collective. Afterwards the pass's parts are no longer needed. */
+enum status dealer_deal(struct dealer *d, const struct pass *pass,
+                        struct error *err) MUST_USE;
+
+/* The rows that a worker's lanes have of one pass. */
+struct hand {
+    struct store *store;
+    uint32_t *order; /* rows of the store, lane after lane, in the order of training */
+    size_t capacity;
+    size_t *first; /* [own lanes + 1] where each lane's begin */
+};
+/* Fills a hand with what the last deal has brought. Any thread may call this. */
+enum status dealer_take(struct dealer *d, const struct pass *pass, struct hand *hand,
+                        struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,214 @@
+/* Moves passes through their stages. Each background stage is a thread that is started for
+ * one pass and joined when its result is needed. */
+#include "data/prepared/stream/passes.h"
+
+#include <assert.h>
+#include <pthread.h>
+
+#include "common/base/clock.h"
+#include "common/base/containers/array.h"
+#include "data/prepared/dataset_impl.h"
+#include "data/prepared/stream/deal.h"
+
+struct stage {
+    struct passes *passes;
+    enum status (*work)(struct passes *p, struct error *err);
+    pthread_t thread;
+    bool running;
+    enum status status;
+    struct error err;
+};
+
+struct passes {
+    const struct stream_spec *spec;
+    const struct team *team;
+    struct feed *feed;
+    struct dealer *dealer;
+    struct stage read, take;
+    bool is_reading, has_next; /* a pass has been begun; it has been dealt */
+    struct pass next;
+    struct hand hands[2]; /* of the current pass and of the next */
+    /* The current pass is the last of these. Checkpoints may still name the earlier ones. */
+    struct pass *recent;
+    size_t n_recent, max_recent;
+    double wait_s;
+    struct arena arena;
+};
+
+/* ---- stages ---- */
+
+static void *run_stage(void *arg)
+{
+    struct stage *s = arg;
+    s->status = s->work(s->passes, &s->err);
+    return NULL;
+}
+
+/* Without a thread the work is done at once. */
+static void start(struct stage *s)
+{
+    s->running = !pthread_create(&s->thread, NULL, run_stage, s);
+    if (!s->running) run_stage(s);
+}
+
+static enum status finish(struct stage *s, struct error *err)
+{
+    if (s->running) pthread_join(s->thread, NULL);
+    s->running = false;
+    if (s->status != ST_OK && err) *err = s->err;
+    return s->status;
+}
+
+static enum status read_pass(struct passes *p, struct error *err)
+{
+    return p->feed->read(p->feed, err);
+}
+
+static enum status take_pass(struct passes *p, struct error *err)
+{
+    return dealer_take(p->dealer, &p->next, &p->hands[1], err);
+}
+
+/* ---- opening ---- */
+
+static enum status fill(struct passes *p, const struct dataset *d,
+                        const struct record *record, struct error *err)
+{
+    const struct stream_spec *spec = p->spec;
+    const struct feed_spec feed = {d, spec->seed, spec->n_lanes, spec->batch_size};
+    for (struct hand *h = p->hands; h < p->hands + 2; h++) {
+        ARENA_ARRAY(&p->arena, h->first, spec->lane_end - spec->lane_first + 1);
+        TRY(store_create(record, &h->store, err));
+    }
+    TRY(arena_status(&p->arena, "stream", err));
+    TRY(dealer_create(d, spec, &p->dealer, err));
+    TRY(spec->position ? feed_one_pass(&feed, spec->position, &p->feed, err)
+                       : feed_in_order(&feed, spec->start_step, &p->feed, err));
+    p->is_reading = true;
+    start(&p->read);
+    return ST_OK;
+}
+
+enum status passes_open(const struct dataset *d, const struct record *record,
+                        const struct stream_spec *spec, struct passes **out,
+                        struct error *err)
+{
+    struct passes *p = mem_zeroed(1, sizeof *p);
+    if (!p) return mem_error(err, "stream", sizeof *p);
+    p->spec = spec;
+    p->team = d->spec.team;
+    p->read = (struct stage){.passes = p, .work = read_pass};
+    p->take = (struct stage){.passes = p, .work = take_pass};
+    enum status st = fill(p, d, record, err);
+    if (st == ST_OK)
+        *out = p;
+    else
+        passes_close(p);
+    return st;
+}
+
+void passes_close(struct passes *p)
+{
+    if (!p) return;
+    if (p->feed) p->feed->cancelled = true;
+    if (p->read.running) pthread_join(p->read.thread, NULL);
+    if (p->take.running) pthread_join(p->take.thread, NULL);
+    if (p->feed) p->feed->close(p->feed);
+    dealer_destroy(p->dealer);
+    for (struct hand *h = p->hands; h < p->hands + 2; h++) {
+        store_destroy(h->store);
+        mem_free(h->order);
+    }
+    mem_free(p->recent);
+    arena_close(&p->arena);
+    mem_free(p);
+}
+
+/* ---- steps ---- */
+
+static uint64_t end_step(const struct pass *pass)
+{
+    return pass->start.first_step + pass->n_steps;
+}
+
+static const struct pass *current(const struct passes *p)
+{
+    return p->n_recent ? &p->recent[p->n_recent - 1] : NULL;
+}
+
+static enum status deal_next(struct passes *p, struct error *err)
+{
+    TRY(team_agree(p->team, finish(&p->read, err), err));
+    TRY(p->feed->finish(p->feed, &p->next, err));
+    TRY(dealer_deal(p->dealer, &p->next, err));
+    p->has_next = true;
+    start(&p->take);
+    p->is_reading = !p->next.is_last && end_step(&p->next) < p->spec->end_step;
+    if (p->is_reading) start(&p->read);
+    return ST_OK;
+}
+
+static enum status begin_next(struct passes *p, uint64_t step, struct error *err)
+{
+    TRY(finish(&p->take, err));
+    const struct hand done = p->hands[0];
+    p->hands[0] = p->hands[1];
+    p->hands[1] = done;
+    p->has_next = false;
+    size_t n = 0;
+    for (const struct pass *old = p->recent; old < p->recent + p->n_recent; old++)
+        if (old->n_steps && end_step(old) + p->spec->n_slots >= step)
+            p->recent[n++] = *old;
+    p->n_recent = n;
+    TRY(ARRAY_NEED(p->recent, p->max_recent, n + 1, "stream", err));
+    p->recent[p->n_recent++] = p->next;
+    return ST_OK;
+}
+
+static enum status reach(struct passes *p, uint64_t step, struct error *err)
+{
+    while ((p->has_next || p->is_reading) &&
+           (!current(p) || step >= end_step(current(p)))) {
+        if (!p->has_next) TRY(deal_next(p, err));
+        TRY(begin_next(p, step, err));
+    }
+    const struct pass *now = current(p);
+    bool half_done = step > now->start.first_step + now->n_steps / 2;
+    return half_done && p->is_reading && !p->has_next ? deal_next(p, err) : ST_OK;
+}
+
+enum status passes_reach(struct passes *p, uint64_t step, bool *ended, struct error *err)
+{
+    double began = clock_seconds();
+    TRY(reach(p, step, err));
+    p->wait_s += clock_seconds() - began;
+    *ended = current(p)->is_last && step >= end_step(current(p));
+    return ST_OK;
+}
+
+void passes_rows(const struct passes *p, size_t lane, struct batch_rows *rows)
+{
+    const struct hand *h = &p->hands[0];
+    size_t lane_rows = p->spec->batch_size / p->spec->n_lanes;
+    uint64_t n = h->first[lane + 1] - h->first[lane];
+    uint64_t at = (rows->step - current(p)->start.first_step) * lane_rows;
+    if (at > n) at = n;
+    rows->store = h->store;
+    rows->order = h->order + h->first[lane] + at;
+    rows->n = n - at < lane_rows ? n - at : lane_rows;
+}
+
+void passes_position(const struct passes *p, uint64_t step, struct pass_position *out)
+{
+    const struct pass *pass = current(p);
+    while (pass > p->recent && pass->start.first_step > step) pass--;
+    assert(pass->start.first_step <= step);
+    uint64_t rows = (step - pass->start.first_step) * p->spec->batch_size;
+    *out = pass->start;
+    out->rows = out->rows_before + (rows < pass->n_rows ? rows : pass->n_rows);
+}
+
+double passes_wait_s(const struct passes *p)
+{
+    return p->wait_s;
+}

@@ -1,0 +1,52 @@
+/* The batches of training. Their rows are a function of the seed, the lane and the step, so
+ * they are the same for any number of workers and threads.
+ *
+ * Prepared rows that are shuffled are read by each lane for itself (windows.h). Rows in the
+ * order of the files, and those of data.one_pass, are read by all workers together and then
+ * sent to the lanes that need them (passes.h). */
+#ifndef MTPS_DATA_PREPARED_STREAM_STREAM_H
+#define MTPS_DATA_PREPARED_STREAM_STREAM_H
+
+#include "data/prepared/dataset.h"
+#include "data/prepared/pass/position.h"
+
+enum { STREAM_SLOTS = 3 };
+
+struct stream_spec {
+    uint64_t seed;
+    /* This worker's lanes, which may be none. In a team they must be partition_part()'s. */
+    size_t n_lanes, lane_first, lane_end;
+    size_t batch_size; /* of all lanes */
+    uint64_t start_step, end_step;
+    size_t n_slots; /* buffers of a lane; 0: STREAM_SLOTS */
+    /* For a data set with one_pass, the position at start_step: the stream parses the source
+     * from there. NULL: it goes through the data set's own rows, epoch after epoch. */
+    const struct pass_position *position;
+};
+
+struct stream;
+enum status stream_open(struct dataset *train, const struct fit *fit,
+                        const struct stream_spec *spec, struct stream **out,
+                        struct error *err) MUST_USE;
+void stream_close(struct stream *s);
+
+uint64_t stream_steps_per_epoch(uint64_t rows, size_t batch_size, size_t n_lanes);
+
+/* Collective. Call it for each step in turn, before the step's first batch is built and after
+ * the last one of the step before. *ended: one pass is over, and the step has no rows. */
+enum status stream_reach(struct stream *s, uint64_t step, bool *ended,
+                         struct error *err) MUST_USE;
+/* Builds the lane's batch for that step in one of its slots, where it stays valid until the
+ * slot is used again. Threads may build different lanes at the same time. */
+enum status stream_next(struct stream *s, size_t lane, size_t slot,
+                        const struct batch **out, struct error *err) MUST_USE;
+
+/* With a position: the one that a stream can resume from at this step. The step is at most
+ * n_slots behind the one that was reached last, or one ahead. */
+void stream_position(const struct stream *s, uint64_t step, struct pass_position *out);
+
+/* The seconds that callers have waited for rows; simultaneous waits count once. Ask between
+ * calls only. */
+double stream_wait_s(const struct stream *s);
+
+#endif

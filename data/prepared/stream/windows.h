@@ -1,0 +1,29 @@
+/* The shuffled order of prepared rows:
+ *
+ *   epoch     blocks of 4,096 accepted rows in permuted order; their selected rows are the
+ *             epoch's sequence of N rows
+ *   lane      positions [l N / L, (l + 1) N / L) of it
+ *   window    data.shuffle_window rows of the lane's part, rounded down to whole batches, and
+ *             permuted
+ *
+ * A lane holds two windows: the one in use, and the next, which a thread reads meanwhile. If
+ * all rows need no more memory than that, they are read once; the batches are the same. */
+#ifndef MTPS_DATA_PREPARED_STREAM_WINDOWS_H
+#define MTPS_DATA_PREPARED_STREAM_WINDOWS_H
+
+#include "data/prepared/read/builder.h"
+#include "data/prepared/stream/stream.h"
+
+struct windows;
+/* The arguments are borrowed. */
+enum status windows_open(const struct dataset *d, const struct record *record,
+                         const struct stream_spec *spec, struct windows **out,
+                         struct error *err) MUST_USE;
+void windows_close(struct windows *s);
+/* Fills in the rows of one of this worker's lanes, counted from 0, for rows->step. Waits if
+ * they have not been read yet. */
+enum status windows_rows(struct windows *s, size_t lane, struct batch_rows *rows,
+                         struct error *err) MUST_USE;
+double windows_wait_s(const struct windows *s);
+
+#endif

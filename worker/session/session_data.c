@@ -1,0 +1,310 @@
+/* Opens the data sets of a session. All workers take the same steps together. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "common/base/text/duration.h"
+#include "data/prepared/fit/lists.h"
+#include "data/raw/convert/raw_command.h"
+#include "data/raw/join/counter_warnings.h"
+#include "data/raw/schema_check.h"
+#include "worker/session/data_warnings.h"
+#include "worker/session/session.h"
+#include "worker/session/signals.h"
+
+/* From this much training text on, a single epoch is better off with data.one_pass. */
+#define ONE_PASS_ADVICE_BYTES 1e9
+
+static bool leads(const struct session *s)
+{
+    return !team_self(s->team);
+}
+
+/* ---- progress ---- */
+
+static void advise_one_pass(struct session *s, uint64_t own_bytes)
+{
+    const struct settings *settings = s->spec.settings;
+    double bytes = (double)own_bytes * (double)team_size(s->team);
+    if (s->advised || s->preparing != USE_TRAIN || bytes < ONE_PASS_ADVICE_BYTES ||
+        settings->train.epochs > 1 || settings->data.n_counters)
+        return;
+    s->advised = true;
+    log_line(LOG_INFO, "prepare",
+             "%.1f GB of training data must be prepared for a single epoch; with "
+             "data.one_pass: true, training starts at once and needs no cache",
+             bytes / 1e9);
+}
+
+static void on_progress(void *arg, uint64_t done, uint64_t total, uint64_t rows,
+                        const char *phase)
+{
+    struct session *s = arg;
+    if (s->spec.net) transport_progress(s->spec.net, done);
+    if (!total || !leads(s)) return; /* the leader's share stands for all */
+    if (rows) advise_one_pass(s, total);
+    char text[128], time[DURATION_SIZE], left[64] = "";
+    double part = (double)done / (double)total,
+           took = clock_seconds() - s->preparing_since;
+    snprintf(text, sizeof text, "%s  %.0f%%  %llu rows%s", phase, 100 * part,
+             (unsigned long long)rows, team_size(s->team) > 1 ? " at this worker" : "");
+    if (done && done < total)
+        snprintf(left, sizeof left, "%s left",
+                 duration_text(took * (1 - part) / part, time));
+    log_progress("prepare", left, "", text);
+}
+
+static bool on_stop(UNUSED void *arg)
+{
+    return signals_stopping();
+}
+
+/* ---- sources ---- */
+
+static const char *use_name(const struct session *s, enum use use)
+{
+    static const char *const names[] = {
+        [USE_EVAL] = "data.eval", [USE_VALID] = "data.valid", [USE_INPUT] = "--input"};
+    return use == USE_TRAIN ? settings_train_key(s->spec.settings) : names[use];
+}
+
+static const struct source_cfg *source_of(const struct session_spec *spec, enum use use)
+{
+    const struct data_cfg *data = &spec->settings->data;
+    if (use == USE_INPUT) return spec->input;
+    if (use == USE_EVAL) return &data->eval;
+    return use == USE_VALID && data->valid.source.files.n ? &data->valid.source
+                                                          : &data->train;
+}
+
+static void warn_source(const struct session *s, enum use use, const struct dataset *d)
+{
+    const struct raw_columns columns = schema_columns(s->schema);
+    warn_empty(d, use_name(s, use));
+    if (use == USE_TRAIN) {
+        counter_warn_labels(s->schema);
+        counter_warn_hidden(s->schema);
+    } else {
+        counter_warn_restart(s->schema, source_of(&s->spec, use), &columns);
+    }
+}
+
+static enum status open_source(struct session *s, enum use use, struct dataset **out,
+                               struct error *err)
+{
+    const struct data_cfg *data = &s->spec.settings->data;
+    struct dataset_spec spec = {.schema = s->schema,
+                                .source = source_of(&s->spec, use),
+                                .use = use,
+                                .team = s->team,
+                                .threads = s->spec.threads,
+                                .progress = on_progress,
+                                .stop = on_stop,
+                                .arg = s};
+    spec.one_pass = data->one_pass && spec.source == &data->train && use != USE_INPUT;
+    if (use == USE_EVAL || use == USE_INPUT)
+        spec.keep =
+            (struct keep_request){s->spec.keep, s->spec.n_keep, s->spec.keep_option};
+    struct bad_rows bad;
+    bad_rows_init(&bad, data);
+    if (use == USE_INPUT) bad_rows_allow_half(&bad);
+    s->preparing = use;
+    s->preparing_since = clock_seconds();
+    TRY(team_agree(s->team,
+                   signals_stopping()
+                       ? error_set(err, ST_STOPPED, "stopped before the first step")
+                       : ST_OK,
+                   err));
+    TRY(dataset_open(&spec, &bad, out, err));
+    /* One pass reports bad rows when it comes to them. */
+    if (leads(s) && !spec.one_pass) warn_bad_rows(&bad);
+    if (leads(s)) warn_source(s, use, *out);
+    if (use == USE_INPUT || dataset_rows(*out)) return ST_OK;
+    /* Metrics of nothing would look like a success. */
+    return error_set(
+        err, ST_DATA,
+        "%s: no row is left to %s after filtering and splitting (the files have "
+        "%llu rows)",
+        use_name(s, use), use == USE_TRAIN ? "train on" : "evaluate on",
+        (unsigned long long)dataset_report(*out)->summary.rows);
+}
+
+/* ---- the schema ---- */
+
+static enum status pack_columns(const struct settings *settings,
+                                const struct source_cfg *source,
+                                struct raw_columns *columns, struct buffer *out,
+                                struct error *err)
+{
+    char *bytes;
+    size_t n;
+    TRY(raw_columns_read(&settings->data, source, columns, err));
+    TRY(raw_columns_pack(columns, &bytes, &n, err));
+    buffer_add(out, bytes, n);
+    mem_free(bytes);
+    return ST_OK;
+}
+
+enum status session_schema(const struct settings *settings,
+                           const struct source_cfg *source, bool labels_optional,
+                           const struct team *team, struct schema **out,
+                           struct error *err)
+{
+    struct raw_columns columns = {0};
+    struct buffer packed = {0};
+    bool leader = !team_self(team);
+    enum status st =
+        leader ? pack_columns(settings, source, &columns, &packed, err) : ST_OK;
+    st = team_agree(team, st, err);
+    if (st == ST_OK) st = team_tell(team, &packed, err);
+    if (st == ST_OK) {
+        if (!leader) st = raw_columns_unpack(packed.text, packed.n, &columns, err);
+        if (st == ST_OK) st = schema_build(settings, &columns, labels_optional, out, err);
+        st = team_agree(team, st, err);
+    }
+    raw_columns_close(&columns);
+    buffer_close(&packed);
+    return st;
+}
+
+static enum status build_schema(struct session *s, struct error *err)
+{
+    unsigned uses = s->spec.uses;
+    enum use use = uses & SESSION_INPUT   ? USE_INPUT
+                   : uses & SESSION_TRAIN ? USE_TRAIN
+                                          : USE_EVAL;
+    const struct source_cfg *source = source_of(&s->spec, use);
+    if (!source->files.n)
+        return error_set(err, ST_USAGE,
+                         "%s is not set: list its files in the configuration",
+                         use_name(s, uses & SESSION_TRAIN ? USE_TRAIN : USE_EVAL));
+    TRY(session_schema(s->spec.settings, source, use == USE_INPUT, s->team, &s->schema,
+                       err));
+    return team_agree(s->team, leads(s) ? schema_check_pretrain(s->schema, err) : ST_OK,
+                      err);
+}
+
+/* ---- all of them ---- */
+
+static enum status count_lists(struct session *s, struct error *err)
+{
+    const struct data_cfg *data = &s->spec.settings->data;
+    struct arena *arena = s->schema->arena;
+    for (size_t j = 0; leads(s) && j < data->n_joins; j++) {
+        if (!data->joins[j].source.items.given || data->joins[j].kept) continue;
+        if (!s->lists) s->lists = arena_take(arena, data->n_joins, sizeof *s->lists);
+        if (!s->lists)
+            return mem_error(err, "statistics of lists",
+                             data->n_joins * sizeof *s->lists);
+        TRY(lists_count(data, j, arena, &s->lists[s->n_lists++], err));
+    }
+    return ST_OK;
+}
+
+static bool has_valid_files(const struct session *s)
+{
+    return s->valid && s->spec.settings->data.valid.source.files.n;
+}
+
+static void join_digests(const struct session *s, const char *train, const char *valid,
+                         char out[SESSION_DIGEST])
+{
+    snprintf(out, SESSION_DIGEST, "%s%s%s", train, has_valid_files(s) ? "+" : "",
+             has_valid_files(s) ? valid : "");
+}
+
+bool session_has_eval(const struct session *s)
+{
+    return s->spec.uses & SESSION_EVAL && s->spec.settings->data.eval.files.n;
+}
+
+enum status session_open_eval(struct session *s, struct error *err)
+{
+    return s->eval || !session_has_eval(s) ? ST_OK
+                                           : open_source(s, USE_EVAL, &s->eval, err);
+}
+
+/* A mistake in the names of the files should not wait for the end of training. */
+static enum status check_eval(const struct session *s, struct error *err)
+{
+    const struct data_cfg *data = &s->spec.settings->data;
+    struct raw_columns columns;
+    if (!leads(s) || !session_has_eval(s)) return ST_OK;
+    TRY(raw_columns_read(data, &data->eval, &columns, err));
+    raw_columns_close(&columns);
+    return ST_OK;
+}
+
+enum status session_open_data(struct session *s, struct error *err)
+{
+    const struct data_cfg *data = &s->spec.settings->data;
+    unsigned uses = s->spec.uses;
+    raw_command_stop_when(signals_stopping);
+    TRY(build_schema(s, err));
+    TRY(data->one_pass && uses & SESSION_TRAIN
+            ? team_agree(s->team, check_eval(s, err), err)
+            : session_open_eval(s, err));
+    if (uses & SESSION_INPUT) TRY(open_source(s, USE_INPUT, &s->eval, err));
+    if (uses & SESSION_VALID && data->valid.given)
+        TRY(open_source(s, USE_VALID, &s->valid, err));
+    if (!(uses & SESSION_TRAIN)) return ST_OK;
+    TRY(team_agree(s->team, count_lists(s, err), err));
+    TRY(open_source(s, USE_TRAIN, &s->train, err));
+    join_digests(s, dataset_digest(s->train), s->valid ? dataset_digest(s->valid) : "",
+                 s->data_digest);
+    return ST_OK;
+}
+
+/* ---- resuming ---- */
+
+/* Gives the digest that releases up to 0.2.0 had for this data. For Parquet files, where that
+ * cannot be computed, it is the checkpoint's if the number of rows agrees. */
+static enum status released_digest(const struct session *s, struct ckpt *ckpt,
+                                   char out[SESSION_DIGEST], struct error *err)
+{
+    char train[DATASET_DIGEST], valid[DATASET_DIGEST] = "-";
+    TRY(dataset_released_digest(s->train, train, err));
+    if (has_valid_files(s)) TRY(dataset_released_digest(s->valid, valid, err));
+    join_digests(s, train, valid, out);
+    if (*train && *valid) return ST_OK;
+    const char *then = ckpt_meta(ckpt)->data_digest;
+    TRY(ckpt_read_state(ckpt, err));
+    const struct named_array *rows = ckpt_find_state(ckpt, "data_rows");
+    if (!*train) snprintf(out, SESSION_DIGEST, "%s", s->data_digest);
+    if (strncmp(train, then, strlen(train)) != 0 || !rows || rows->type != DTYPE_U64 ||
+        rows->rows != 1 || *(const uint64_t *)rows->data != dataset_rows(s->train))
+        return ST_OK;
+    log_line(
+        LOG_WARN, "data",
+        "the checkpoint is from an earlier release, whose digest of Parquet files cannot "
+        "be checked; training resumes because the number of training rows is the same");
+    snprintf(out, SESSION_DIGEST, "%s", then);
+    return ST_OK;
+}
+
+/* The rows of a step follow from the data, so other data cannot continue from there. */
+enum status session_same_data(const struct session *s, struct ckpt *ckpt,
+                              struct error *err)
+{
+    const struct ckpt_meta *meta = ckpt_meta(ckpt);
+    char digest[SESSION_DIGEST];
+    if (!leads(s)) return ST_OK;
+    snprintf(digest, sizeof digest, "%s", s->data_digest);
+    if (dataset_digest_is_released(meta->data_digest))
+        TRY(released_digest(s, ckpt, digest, err));
+    if (!strcmp(digest, meta->data_digest)) return ST_OK;
+    size_t train = strcspn(meta->data_digest, "+"), now = strcspn(digest, "+");
+    bool same_train = train == now && !strncmp(digest, meta->data_digest, now);
+    error_set(
+        err, ST_MISMATCH,
+        "%s%s: the files have changed since the checkpoint at step %llu (their digest is "
+        "%s, the checkpoint has %s)",
+        use_name(s, same_train ? USE_VALID : USE_TRAIN),
+        same_train ? "" : " or data.joins", (unsigned long long)meta->step, digest,
+        meta->data_digest);
+    return error_hint(
+        err, ST_MISMATCH,
+        "use a new run directory (--run-dir NEW), or restore the old files");
+}
