@@ -20,10 +20,10 @@ static enum status warn_if(struct settings *s, bool unused, const char *path,
 static bool any_source(const struct settings *s, bool (*has)(enum source_format))
 {
     const struct data_cfg *d = &s->data;
-    const struct source_cfg *sources[] = {&d->train, &d->eval, &d->valid.source,
-                                          &s->pretrain.data};
-    for (size_t i = 0; i < sizeof sources / sizeof *sources; i++)
-        if (sources[i]->files.n && has(sources[i]->format)) return true;
+    if (has(d->train.format) || (d->eval.files.n && has(d->eval.format)) ||
+        (d->valid.source.files.n && has(d->valid.source.format)) ||
+        (s->pretrain.given && has(s->pretrain.data.format)))
+        return true;
     for (size_t j = 0; j < d->n_joins; j++)
         if (has(d->joins[j].source.format)) return true;
     return false;
