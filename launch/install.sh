@@ -30,8 +30,8 @@ extended=(
     clang-format clang-tidy shellcheck mypy
 )
 ruff=0.17.5        # a linter
-duckdb=2.0.1       # reads and writes Parquet
-pyarrow=26.0.1     # reads Parquet; installed beside duckdb
+duckdb=2.0.1       # reads Parquet where pyarrow is absent
+pyarrow=26.0.1     # reads Parquet; installed beside the duckdb program
 old_pyarrow=21.0.0 # for the tests of data frames: it works with Debian's NumPy 1
 onnxruntime=1.32.0 # scores exported ONNX models
 tensorboard=2.22.0 # reads event files
@@ -104,6 +104,7 @@ pypi_module() { # PACKAGE==VERSION
 if [ -n "${1:-}" ]; then
     pypi_program duckdb "duckdb-cli==$duckdb" "pyarrow==$pyarrow"
     pypi_module "pyarrow==$old_pyarrow"
+    pypi_module "duckdb==$duckdb"
 fi
 if [ "${1:-}" = extended ]; then
     pypi_program ruff "ruff==$ruff"

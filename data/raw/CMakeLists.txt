@@ -1,21 +1,27 @@
-# Text files, compressed or not, to the fields of rows. convert/parquet.py becomes a part of the program.
-set(parquet_c ${CMAKE_BINARY_DIR}/generated/parquet_py.c)
-add_custom_command(OUTPUT ${parquet_c}
-  COMMAND ${CMAKE_COMMAND} -DINPUT=${CMAKE_CURRENT_SOURCE_DIR}/convert/parquet.py -DOUTPUT=${parquet_c} -DNAME=parquet_py
-          -DHEADER=data/raw/convert/raw_parquet.h -P ${CMAKE_SOURCE_DIR}/cmake/Embed.cmake
-  DEPENDS convert/parquet.py ${CMAKE_SOURCE_DIR}/cmake/Embed.cmake
-  COMMENT "Putting convert/parquet.py into the program" VERBATIM)
+# Files to the fields of rows. The Parquet decoder's Python sources become a part of the program.
+set(embedded "")
+foreach(script data/raw/parquet/decoder.py serve/python/mtps/batches.py)
+  cmake_path(GET script STEM name)
+  set(output ${CMAKE_BINARY_DIR}/generated/${name}_py.c)
+  add_custom_command(OUTPUT ${output}
+    COMMAND ${CMAKE_COMMAND} -DINPUT=${CMAKE_SOURCE_DIR}/${script} -DOUTPUT=${output} -DNAME=${name}_py
+            -DHEADER=data/raw/parquet/parquet_decoder.h -P ${CMAKE_SOURCE_DIR}/cmake/Embed.cmake
+    DEPENDS ${CMAKE_SOURCE_DIR}/${script} ${CMAKE_SOURCE_DIR}/cmake/Embed.cmake
+    COMMENT "Putting ${script} into the program" VERBATIM)
+  list(APPEND embedded ${output})
+endforeach()
 mtps_library(raw
   SOURCES
-    ${parquet_c} raw.c raw_bad.c raw_chunks.c raw_columns.c raw_files.c raw_missing_column.c raw_names.c
+    ${embedded} raw.c raw_bad.c raw_chunks.c raw_columns.c raw_files.c raw_missing_column.c raw_names.c
     raw_offsets.c raw_path.c raw_range.c raw_reader.c raw_tables.c schema_check.c
     convert/raw_command.c convert/raw_convert.c convert/raw_convert_parallel.c convert/raw_items.c
-    convert/raw_parquet.c
     format/delta_log.c format/raw_boundary.c format/raw_cells.c format/raw_csv.c format/raw_json.c format/raw_lists.c format/raw_slot.c
     format/raw_sparse.c format/raw_split.c format/raw_text_rows.c
     io/source_archive.c io/source_compress.c io/source_decode.c io/source_file.c io/source_foreign.c
     io/source_guard.c io/source_gzip.c io/source_hash.c io/source_lines.c io/source_readahead.c
     join/counter_warnings.c join/join_warnings.c join/list_stats.c join/raw_counters.c join/raw_join.c
     join/record_exchange.c join/records.c join/stored_stats.c
+    parquet/arrow_batch.c parquet/arrow_rows.c parquet/arrow_text.c parquet/parquet_decoder.c
+    parquet/parquet_file.c parquet/raw_parquet.c
   PUBLIC mtps::base mtps::config mtps::feature
   PRIVATE PkgConfig::ARCHIVE PkgConfig::ZLIB)

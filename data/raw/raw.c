@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "common/base/text/nearest.h"
 #include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
 #include "data/raw/join/raw_counters.h"
 #include "data/raw/join/raw_join.h"
 #include "data/raw/raw_range.h"
@@ -279,6 +280,23 @@ enum status raw_open(const struct data_cfg *data, const struct source_cfg *sourc
 
 /* ---- for several threads ---- */
 
+enum status raw_set_uses(struct raw *r, const enum column_use *uses, struct error *err)
+{
+    enum column_use *main;
+    ARENA_ARRAY(&r->arena, main, r->n_main + 1);
+    TRY(arena_status(&r->arena, "raw columns", err));
+    /* Several of the columns may be one column of the main rows, which may also be a key. */
+    for (size_t i = 0; i < r->n; i++)
+        if (r->columns[i].owner == -1) main[r->columns[i].place] = uses[i];
+    for (size_t i = 0; i < r->n; i++) {
+        struct owned_column c = r->columns[i];
+        if (c.owner == -1) main[c.place] = feature_uses_merge(main[c.place], uses[i]);
+    }
+    for (size_t j = 0; j < r->data->n_joins; j++)
+        if (r->joins[j].table && r->joins[j].key_owner < 0) main[r->joins[j].key] = COLUMN_TEXT;
+    return raw_reader_set_uses(r->main, main, r->n_main, err);
+}
+
 static enum status copy_plan(struct raw *to, const struct raw *from, struct error *err)
 {
     TRY(allocate(to, err));
@@ -437,6 +455,8 @@ void raw_reject(struct raw *r, size_t column, const char *why)
     }
     const struct raw_field *field = &r->row.fields[column];
     struct text value = field->n ? field->v[0] : (struct text){"", 0};
+    char digits[VALUES_ID];
+    if (field->typed) value = value_id_text(&field->typed->number, digits);
     struct owned_column c = r->columns[column];
     uint64_t line = r->row.line, at = 0;
     char text[512];

@@ -20,7 +20,7 @@
 #include <stdint.h>
 
 #include "common/config/settings.h"
-#include "data/feature/schema.h"
+#include "data/feature/feature_uses.h"
 
 /* Bad rows of one pass over some sources: how many, the first ten, the limit. */
 enum { BAD_ROWS_SHOWN = 10 };
@@ -111,6 +111,9 @@ enum status raw_open(const struct data_cfg *data, const struct source_cfg *sourc
                      size_t n, struct bad_rows *bad, struct raw **out,
                      struct error *err) MUST_USE;
 void raw_close(struct raw *r);
+/* Lets the readers that raw_share() makes afterwards give typed values instead of texts, where
+ * the files have them. uses: one for each of the columns that were asked for. */
+enum status raw_set_uses(struct raw *r, const enum column_use *uses, struct error *err) MUST_USE;
 
 /* Next readable row, valid until the next call. *row = NULL at the end. ST_DATA
  * when there are too many bad rows already (bad_rows_check, not at_end). */

@@ -7,6 +7,7 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
+#include "data/raw/convert/raw_convert.h"
 #include "data/raw/raw_missing_column.h"
 #include "data/raw/raw_path.h"
 #include "data/raw/raw_reader.h"
@@ -68,15 +69,28 @@ static enum status add_lacking(const struct source_cfg *source,
     return st;
 }
 
+/* A source that cannot be listed has its error elsewhere. */
+static bool is_parquet(const struct source_cfg *source)
+{
+    const char **files;
+    size_t n;
+    struct raw_form form;
+    if (raw_expand(source, &files, &n, NULL) != ST_OK) return false;
+    bool parquet = raw_convert_form(source, files, n, &form, NULL) == ST_OK && form.parquet;
+    mem_free(files);
+    return parquet;
+}
+
 /* Members that some training rows of JSON Lines leave out may be left out by all rows of another
- * source. One that they all have is missed there. */
+ * source. One that they all have is missed there. In Parquet, this applies to the keys of maps. */
 static enum status add_optional(const struct data_cfg *data,
                                 const struct source_cfg *source, struct raw_names *all,
                                 size_t *n_owned, struct error *err)
 {
     const struct source_cfg *train = &data->train;
-    bool fixed = source->format != SOURCE_JSONL || train->format != SOURCE_JSONL;
-    if (fixed || source == train || !train->files.n || train->command.n) return ST_OK;
+    bool json = source->format == SOURCE_JSONL && train->format == SOURCE_JSONL;
+    if (source == train || !train->files.n || train->command.n) return ST_OK;
+    if (!json && !(is_parquet(source) && is_parquet(train))) return ST_OK;
     struct raw_wanted want = {.source = train, .slot = &data->slot};
     struct raw_names names = {0}, fresh = {0};
     size_t place;
@@ -84,7 +98,8 @@ static enum status add_optional(const struct data_cfg *data,
     /* Files that are gone by now say nothing. */
     bool there = raw_reader_names(&want, &names, NULL) == ST_OK;
     for (size_t i = 0; there && st == ST_OK && i < names.n; i++)
-        if (raw_names_find(all, raw_text_of(names.v[i])) == SIZE_MAX)
+        if ((json || strchr(names.v[i], '.')) &&
+            raw_names_find(all, raw_text_of(names.v[i])) == SIZE_MAX)
             st = raw_names_add(&fresh, raw_text_of(names.v[i]), &place, err);
     if (st == ST_OK && fresh.n) st = add_lacking(train, &fresh, all, err);
     raw_names_close(&names);

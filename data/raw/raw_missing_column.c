@@ -126,7 +126,8 @@ static enum status describe(const struct raw_form *form, const char *path,
                             struct raw_columns *c, struct error *err)
 {
     list_names(path, c, c->found, sizeof c->found);
-    if (form->source.format == SOURCE_JSONL && !form->parquet)
+    if (form->parquet) return ST_OK;
+    if (form->source.format == SOURCE_JSONL)
         snprintf(c->found + strlen(c->found), sizeof c->found - strlen(c->found),
                  " (list fields that the first rows lack in data.columns)");
     if (source_names_values(form->source.format)) return ST_OK;

@@ -7,13 +7,13 @@
 #include "common/base/mem.h"
 #include "data/raw/format/raw_text_rows.h"
 #include "data/raw/io/source_guard.h"
+#include "data/raw/parquet/raw_parquet.h"
 
 enum { RANGES_OF_FILE = 32, MIN_RANGE = 4 << 20, MAX_RANGE = 128 << 20 };
 
 const struct raw_kind *raw_kind_of(const struct raw_form *form)
 {
-    (void)form;
-    return &raw_text_kind;
+    return form->parquet ? &raw_parquet_kind : &raw_text_kind;
 }
 
 enum status raw_range_list_add(struct raw_range_list *list, const struct raw_range *range,

@@ -8,10 +8,11 @@
 #include "data/raw/raw_path.h"
 
 struct raw_reader {
-    /* A shared reader borrows these three from the one that it was made from. */
+    /* A shared reader borrows these four from the one that it was made from. */
     struct raw_wanted want; /* without partition columns */
     struct raw_form form;
     const char **files;
+    enum column_use *uses; /* of want */
 
     struct raw_kind_spec spec;
     const struct raw_kind *kind;
@@ -63,6 +64,19 @@ enum status raw_reader_open(const struct raw_wanted *want, struct bad_rows *bad,
     return create_rows(r, open_files(r, want, err), bad, out, err);
 }
 
+enum status raw_reader_set_uses(struct raw_reader *r, const enum column_use *uses, size_t n,
+                                struct error *err)
+{
+    mem_free(r->uses);
+    r->want.uses = r->uses = mem_zeroed(n + 1, sizeof *r->uses);
+    if (!r->uses) return mem_error(err, "columns", n * sizeof *r->uses);
+    for (size_t i = 0; i < n; i++) {
+        size_t index = r->paths ? raw_path_index(r->paths, i) : i;
+        if (index != SIZE_MAX) r->uses[index] = uses[i];
+    }
+    return ST_OK;
+}
+
 enum status raw_reader_share(const struct raw_reader *from, struct bad_rows *bad,
                              struct raw_reader **out, struct error *err)
 {
@@ -81,6 +95,7 @@ void raw_reader_close(struct raw_reader *r)
     if (r->rows) r->kind->destroy(r->rows);
     raw_path_close(r->paths);
     mem_free(r->files);
+    mem_free(r->uses);
     mem_free(r);
 }
 

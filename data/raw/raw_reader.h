@@ -30,6 +30,7 @@ struct raw_wanted {
     const char *const *names;              /* [n], may repeat */
     const struct list_cfg *const *missing; /* [n]; an entry NULL: the source's */
     size_t n;
+    const enum column_use *uses; /* [n]; NULL: all are read as text */
     struct raw_names *collect; /* unless csv: gets every name met; NULL = not wanted */
 };
 
@@ -118,6 +119,9 @@ size_t raw_sparse_offset(const struct raw_sparse *s, size_t column);
 struct raw_reader;
 enum status raw_reader_open(const struct raw_wanted *want, struct bad_rows *bad,
                             struct raw_reader **out, struct error *err) MUST_USE;
+/* As raw_set_uses(), with a use for each of the n wanted columns. */
+enum status raw_reader_set_uses(struct raw_reader *r, const enum column_use *uses, size_t n,
+                                struct error *err) MUST_USE;
 /* Makes a reader for another thread, which reads the ranges that it is given instead of the
  * files. r must outlive it. The next three are as in raw_range.h. */
 enum status raw_reader_share(const struct raw_reader *r, struct bad_rows *bad,

@@ -21,6 +21,7 @@ function(mtps_fuzz name room)
   mtps_test_properties(fuzz.${name} LABELS fuzz ${room})
 endfunction()
 
+mtps_fuzz(batch data/raw LINK mtps::raw)
 mtps_fuzz(body serve LINK mtps::http mtps::math)
 target_compile_definitions(fuzz_body PRIVATE FUZZ_BUNDLE="${CMAKE_CURRENT_SOURCE_DIR}/corpus/bundle/whole")
 mtps_fuzz(bundle serve LINK mtps::infer_core mtps::math)

@@ -6,6 +6,7 @@
 #include "common/config/check/command.h"
 #include "data/raw/raw.h"
 #include "data/raw/convert/raw_convert.h"
+#include "data/raw/parquet/raw_parquet.h"
 
 /* Members of the first rows' objects are the columns. */
 static enum status take_json(struct guess *g, struct source_cfg *source,
@@ -20,6 +21,21 @@ static enum status take_json(struct guess *g, struct source_cfg *source,
     enum status st = guess_copy_list(g, found.names, found.n, &source->columns, err);
     raw_columns_close(&found);
     return st;
+}
+
+/* Parquet needs no format in the draft, so csv files of the same table may follow. */
+static enum status take_parquet(struct guess *g, struct source_cfg *source, const char *const *files,
+                                size_t n_files, struct first_lines *l,
+                                const struct guess_request *q, struct error *err)
+{
+    TRY(raw_parquet_sample_maps(files, n_files, MAX_LINES, &l->text, err));
+    for (size_t at = 0; at < l->text.n; at += l->v[l->n++].n + 1)
+        l->v[l->n] = (struct text){l->text.text + at, strcspn(l->text.text + at, "\n")};
+    TRY(take_json(g, source, l, q, err));
+    source->format = SOURCE_CSV;
+    source->delimiter = ",";
+    source->header = true;
+    return ST_OK;
 }
 
 static enum status read_lines(const struct raw_form *form, const char *file,
@@ -52,6 +68,19 @@ static enum status read_sample(struct raw_form *form, const char *const *files, 
     return most < ENOUGH ? read_lines(form, files[best], source, l, err) : ST_OK;
 }
 
+static enum status take_text(struct guess *g, struct source_cfg *source, const char *path,
+                             struct first_lines *l, const struct guess_request *q, bool *clean,
+                             struct error *err)
+{
+    bool taken;
+    TRY(guess_refuse_json(l, path, err));
+    if (l->v[0].n && l->v[0].s[0] == '{') return take_json(g, source, l, q, err);
+    TRY(guess_sparse(g, source, l, q, path, &taken, err));
+    if (taken) return ST_OK;
+    guess_title_lines(l, source);
+    return guess_table(g, source, l, q, path, clean, err);
+}
+
 enum status guess_source(struct guess *g, struct source_cfg *source,
                          const struct guess_request *q, bool *clean, struct error *err)
 {
@@ -59,23 +88,16 @@ enum status guess_source(struct guess *g, struct source_cfg *source,
     size_t n_files;
     struct raw_form form;
     TRY(raw_expand(source, &files, &n_files, err));
-    enum status st = raw_convert_form(source, files, n_files, &form, err);
     struct first_lines *l = mem_zeroed(1, sizeof *l);
-    if (st == ST_OK)
-        st = l ? read_sample(&form, files, n_files, source, l, err) : mem_error(err, "lines", sizeof *l);
-    if (st == ST_OK) st = guess_refuse_json(l, form.first, err);
-    bool taken = st == ST_OK && l->v[0].n && l->v[0].s[0] == '{';
+    enum status st = l ? raw_convert_form(source, files, n_files, &form, err)
+                       : mem_error(err, "lines", sizeof *l);
     *clean = true;
-    if (taken) st = take_json(g, source, l, q, err);
-    if (st == ST_OK && form.parquet) { /* csv files of the same table may follow */
-        source->format = SOURCE_CSV;
-        source->delimiter = ",";
-        source->header = true;
+    if (st == ST_OK && form.parquet) {
+        st = take_parquet(g, source, files, n_files, l, q, err);
+    } else if (st == ST_OK) {
+        st = read_sample(&form, files, n_files, source, l, err);
+        if (st == ST_OK) st = take_text(g, source, form.first, l, q, clean, err);
     }
-    if (st == ST_OK && !taken)
-        st = guess_sparse(g, source, l, q, form.first, &taken, err);
-    if (st == ST_OK && !taken) guess_title_lines(l, source);
-    if (st == ST_OK && !taken) st = guess_table(g, source, l, q, form.first, clean, err);
     if (l) buffer_close(&l->text);
     mem_free(l);
     mem_free(files);

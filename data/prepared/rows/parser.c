@@ -96,6 +96,18 @@ static enum status group_features(struct parsers *all, struct error *err)
     return ST_OK;
 }
 
+/* Kept columns are stored as text. All others are only read by features and labels. */
+static enum status set_uses(struct parsers *all, struct error *err)
+{
+    enum column_use *uses;
+    ARENA_ARRAY(&all->arena, uses, all->n_names + 1);
+    TRY(arena_status(&all->arena, "columns", err));
+    feature_uses(all->layout->schema, uses);
+    for (size_t k = 0; k < all->layout->n_kept; k++)
+        uses[all->kept_field[k]] = COLUMN_TEXT;
+    return raw_set_uses(all->raw, uses, err);
+}
+
 enum status parsers_open(const struct layout *l, const struct source_cfg *source,
                          const struct bad_rows *limit, struct parsers **out,
                          struct error *err)
@@ -112,6 +124,7 @@ enum status parsers_open(const struct layout *l, const struct source_cfg *source
     if (st == ST_OK)
         st = raw_open(&l->schema->settings->data, source, all->names, all->missing,
                       all->n_names, &all->side_bad, &all->raw, err);
+    if (st == ST_OK) st = set_uses(all, err);
     if (st == ST_OK) st = group_features(all, err);
     if (st == ST_OK)
         *out = all;

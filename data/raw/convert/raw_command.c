@@ -57,7 +57,7 @@ static enum status start(struct command_run *r, struct error *err)
                          "command '%s': %s",
                          c->what, c->argv[0], strerror(errno));
     const struct child_spec spec = {.argv = c->argv,
-                                    .in.path = c->input ? c->input : "/dev/null",
+                                    .in.path = "/dev/null",
                                     .errors.fd = fileno(r->errors),
                                     .close_other_fds = true,
                                     .own_group = r->group};
@@ -117,29 +117,26 @@ static enum status fail(const struct command_run *r, struct child_exit end,
 }
 
 /* Waits for the command. After a failure on our side it is terminated first. */
-static enum status finish(struct command_run *r, enum status st, int *code,
-                          struct error *err)
+static enum status finish(struct command_run *r, enum status st, struct error *err)
 {
     char errors[TAIL + 1];
     close(r->out);
     if (st != ST_OK) kill(r->group ? -r->pid : r->pid, SIGTERM);
     struct child_exit end = child_wait(r->pid);
     if (st != ST_OK) return st;
-    *code = end.signal ? -1 : end.code;
     read_errors(r->errors, errors);
     if (end.code) return fail(r, end, errors, err);
     if (*errors) log_line(LOG_INFO, "data", "%s: %s", r->c->argv[0], errors);
     return ST_OK;
 }
 
-enum status raw_command_run(const struct raw_command *c, int *code, struct error *err)
+enum status raw_command_run(const struct raw_command *c, struct error *err)
 {
     assert(c->argv && c->argv[0] && c->sink);
     struct command_run r = {
         .c = c, .pid = -1, .group = atomic_load(&stopping) != NULL, .out = -1};
-    *code = -1;
     enum status st = start(&r, err);
-    if (st == ST_OK) st = finish(&r, read_all(&r, err), code, err);
+    if (st == ST_OK) st = finish(&r, read_all(&r, err), err);
     if (r.errors) fclose(r.errors);
     return st;
 }

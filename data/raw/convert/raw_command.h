@@ -1,5 +1,5 @@
 /* Runs a program and reads its standard output to the end. No shell is involved. The
- * program inherits no open files, and its standard input is a given file or empty. */
+ * program inherits no open files, and its standard input is empty. */
 #ifndef MTPS_DATA_RAW_CONVERT_RAW_COMMAND_H
 #define MTPS_DATA_RAW_CONVERT_RAW_COMMAND_H
 
@@ -13,17 +13,14 @@ typedef enum status raw_sink(void *arg, const char *bytes, size_t n, struct erro
 
 struct raw_command {
     const char *const *argv; /* ends with NULL; argv[0] is searched for in PATH */
-    const char *input;       /* path of its standard input; NULL: empty */
     const char *what;        /* names the source in messages */
     raw_sink *sink;          /* receives the output */
     void *arg;
 };
 
 /* ST_NOINPUT if the program cannot be started or fails; the message then ends with its
- * standard error. *code is its exit code, or -1 if it has none. ST_STOPPED if this
- * process was asked to stop. */
-enum status raw_command_run(const struct raw_command *c, int *code,
-                            struct error *err) MUST_USE;
+ * standard error. ST_STOPPED if this process was asked to stop. */
+enum status raw_command_run(const struct raw_command *c, struct error *err) MUST_USE;
 
 /* Sets the function that tells whether this process was asked to stop. Without one,
  * commands stay in our process group and receive its signals. */

@@ -21,9 +21,9 @@
 #include "common/base/os/scratch.h"
 #include "data/raw/convert/raw_command.h"
 #include "data/raw/convert/raw_items.h"
-#include "data/raw/convert/raw_parquet.h"
 #include "data/raw/io/source_compress.h"
 #include "data/raw/io/source_guard.h"
+#include "data/raw/parquet/parquet_file.h"
 
 enum {
     CACHE_VERSION = 1,
@@ -32,7 +32,7 @@ enum {
 };
 
 /* Where the text of a file comes from. The values are part of cache keys. */
-enum input_kind { PLAIN_TEXT, FROM_COMMAND, FROM_PARQUET, FROM_STDIN, FROM_ITEMS };
+enum input_kind { PLAIN_TEXT, FROM_COMMAND, PARQUET, FROM_STDIN, FROM_ITEMS };
 
 struct conversion {
     struct conversion *next;
@@ -52,13 +52,13 @@ static struct conversion *conversions;
 
 static bool starts_as_parquet(const char *path)
 {
-    char head[4];
+    char head[PARQUET_MAGIC_BYTES];
     const char *why;
     int fd = input_open(path, &why);
     if (fd < 0) return false;
     ssize_t n = pread(fd, head, sizeof head, 0);
     close(fd);
-    return n > 0 && raw_parquet_has_magic(head, (size_t)n);
+    return n > 0 && parquet_file_has_magic(head, (size_t)n);
 }
 
 static enum input_kind kind_of(const struct source_cfg *source, const char *file)
@@ -67,7 +67,12 @@ static enum input_kind kind_of(const struct source_cfg *source, const char *file
     if (!strcmp(file, SOURCE_STREAM))
         return source_is_command(source) ? FROM_COMMAND : FROM_STDIN;
     if (source_command_takes_file(source)) return FROM_COMMAND;
-    return starts_as_parquet(file) ? FROM_PARQUET : PLAIN_TEXT;
+    return starts_as_parquet(file) ? PARQUET : PLAIN_TEXT;
+}
+
+static bool needs_conversion(enum input_kind kind)
+{
+    return kind != PLAIN_TEXT && kind != PARQUET;
 }
 
 /* A source that raw_items_source() derived is converted from the original one. */
@@ -93,18 +98,27 @@ enum status raw_convert_form(const struct source_cfg *source, const char *const 
         out->source = raw_items_source(out->rows);
         return ST_OK;
     }
-    out->parquet = n && kind_of(source, out->first) == FROM_PARQUET;
+    out->parquet = n && kind_of(source, out->first) == PARQUET;
     if (!out->parquet) return ST_OK;
     if (source->format == SOURCE_SLOT)
         return error_set(err, ST_USAGE,
                          "%s: is a Parquet file, but the configuration has format: slot",
                          out->first);
-    out->source.format = SOURCE_JSONL;
-    out->source.encoding = ENCODING_UTF8;
-    out->source.columns = (struct list_cfg){0};
-    out->source.skip_lines = 0;
-    out->source.header = false;
     return ST_OK;
+}
+
+enum status raw_convert_check(const struct raw_form *form, const char *file,
+                              struct error *err)
+{
+    if ((kind_of(form->rows, file) == PARQUET) == form->parquet || is_empty(file))
+        return ST_OK;
+    struct source_guard state;
+    if (form->parquet) TRY(source_guard_take(file, &state, err)); /* it may be gone */
+    return error_set(
+        err, ST_DATA,
+        "%s: is %s file, but %s %s: a source cannot mix Parquet and text files", file,
+        form->parquet ? "not a Parquet" : "a Parquet", form->first,
+        form->parquet ? "is" : "is not");
 }
 
 /* ---- keys ---- */
@@ -131,7 +145,6 @@ static void add_recipe(struct source_hash *h, const struct source_cfg *source,
     if (kind == FROM_ITEMS) raw_items_hash(h, source);
     for (size_t i = 0; uses_command(kind) && i < source->command.n; i++)
         source_hash_text(h, source->command.v[i]);
-    if (kind == FROM_PARQUET) source_hash_add(h, parquet_py, parquet_py_bytes);
     source_hash_text(h, file);
 }
 
@@ -180,7 +193,7 @@ static enum status compress(void *arg, const char *bytes, size_t n, struct error
 static enum status check_input(const char *block, ssize_t n, struct error *err)
 {
     if (!n) return error_set(err, ST_NOINPUT, "standard input is empty");
-    if (!raw_parquet_has_magic(block, (size_t)n)) return ST_OK;
+    if (!parquet_file_has_magic(block, (size_t)n)) return ST_OK;
     error_set(err, ST_NOINPUT,
               "standard input is a Parquet file, which cannot be read as a stream");
     return error_hint(err, ST_NOINPUT, "give the path of the file instead of -");
@@ -228,12 +241,10 @@ static enum status run_command(const struct source_cfg *source, const char *file
                                     before ? file : name)
                      : command->v[i];
     }
-    const struct raw_command c = {argv, NULL,
-                                  source_is_command(source) ? "data.command" : file,
+    const struct raw_command c = {argv, source_is_command(source) ? "data.command" : file,
                                   compress, compressor};
-    int code;
     enum status st = arena_status(&arena, "command", err);
-    if (st == ST_OK) st = raw_command_run(&c, &code, err);
+    if (st == ST_OK) st = raw_command_run(&c, err);
     arena_close(&arena);
     return st;
 }
@@ -242,14 +253,13 @@ static enum status write_text(const struct source_cfg *source, enum input_kind k
                               const char *file, int fd, struct conversion *m,
                               struct error *err)
 {
-    assert(kind != PLAIN_TEXT && fd >= 0);
+    assert(needs_conversion(kind) && fd >= 0);
     struct source_compressor *compressor;
     TRY(source_compress_open(fd, &compressor, err));
-    enum status st =
-        kind == FROM_STDIN     ? read_input(compressor, err)
-        : kind == FROM_ITEMS   ? raw_items_write(source, file, compress, compressor, err)
-        : kind == FROM_COMMAND ? run_command(source, file, compressor, err)
-                               : raw_parquet_read(file, file, compress, compressor, err);
+    enum status st = kind == FROM_STDIN ? read_input(compressor, err)
+                     : kind == FROM_ITEMS
+                         ? raw_items_write(source, file, compress, compressor, err)
+                         : run_command(source, file, compressor, err);
     if (st == ST_OK)
         st = source_compress_end(compressor, &m->text.bytes, &m->text.hash, err);
     source_compress_close(compressor);
@@ -390,13 +400,8 @@ enum status raw_convert_find(const struct raw_form *form, const char *file,
     const struct source_cfg *source = form->rows;
     enum input_kind kind = kind_of(source, file);
     *out = NULL;
-    if ((kind == FROM_PARQUET) != form->parquet && !is_empty(file))
-        return error_set(
-            err, ST_DATA,
-            "%s: is %s file, but %s %s: a source cannot mix Parquet and text files", file,
-            form->parquet ? "not a Parquet" : "a Parquet", form->first,
-            form->parquet ? "is" : "is not");
-    if (kind == PLAIN_TEXT) return ST_OK;
+    TRY(raw_convert_check(form, file, err));
+    if (!needs_conversion(kind)) return ST_OK;
     pthread_mutex_lock(&lock);
     enum status st = find_or_convert(source, kind, file, out, err);
     pthread_mutex_unlock(&lock);
@@ -417,7 +422,7 @@ bool raw_convert_is_cached(const struct raw_form *form, const char *file)
     const struct source_cfg *source = form->rows;
     struct source_hash key;
     enum input_kind kind = kind_of(source, file);
-    return kind != PLAIN_TEXT && source->cache && strcmp(file, SOURCE_STREAM) != 0 &&
+    return needs_conversion(kind) && source->cache && strcmp(file, SOURCE_STREAM) != 0 &&
            cache_key(source, kind, file, &key);
 }
 
@@ -428,7 +433,8 @@ uint64_t raw_convert_bytes(const struct source_cfg *source, const char *file)
     source = origin_of(source);
     enum input_kind kind = kind_of(source, file);
     pthread_mutex_lock(&lock);
-    struct conversion *m = kind == PLAIN_TEXT ? NULL : look_up(source, kind, file, &key);
+    struct conversion *m =
+        needs_conversion(kind) ? look_up(source, kind, file, &key) : NULL;
     pthread_mutex_unlock(&lock);
     return stat(m ? m->path : file, &s) ? 0 : (uint64_t)s.st_size;
 }

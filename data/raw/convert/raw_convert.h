@@ -1,5 +1,5 @@
-/* Input that must be converted to text before it can be read: a command's output, a
- * Parquet file, lists that become rows, and standard input. Each is converted
+/* Input that must be converted to text before it can be read: a command's output,
+ * lists that become rows, and standard input. Each is converted
  * completely, once per process, before its first line is used. After that it is an
  * ordinary file that several threads may read repeatedly.
  *
@@ -22,8 +22,9 @@ struct raw_converted {
     struct source_hash hash;
 };
 
-/* The format of a source's text after conversion: the configured one, or JSON Lines
- * for Parquet. The first bytes of the first non-empty file decide, not its name. */
+/* The format of a source's text after conversion: the configured one, unless the files
+ * are Parquet or stored data frames. The first bytes of the first non-empty file decide,
+ * not its name. */
 struct raw_form {
     struct source_cfg source;
     const struct source_cfg *rows; /* the source before conversion; borrowed */
@@ -32,9 +33,12 @@ struct raw_form {
 };
 enum status raw_convert_form(const struct source_cfg *source, const char *const *files,
                              size_t n, struct raw_form *out, struct error *err) MUST_USE;
+/* ST_DATA if the file makes the source a mix of Parquet and text files. */
+enum status raw_convert_check(const struct raw_form *form, const char *file,
+                              struct error *err) MUST_USE;
 
 /* Converts the file unless that is already done. *out is NULL if it needs no
- * conversion. ST_DATA if the source mixes Parquet and text files. */
+ * conversion. It includes raw_convert_check(). */
 enum status raw_convert_find(const struct raw_form *form, const char *file,
                              const struct raw_converted **out,
                              struct error *err) MUST_USE;

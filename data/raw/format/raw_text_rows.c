@@ -79,7 +79,7 @@ static enum status split(const struct raw_form *form, const char *path,
                          struct raw_range_list *out, struct error *err)
 {
     struct raw_range range = *whole;
-    if (form->parquet || raw_range_is_converted(form->rows) || whole->one_process)
+    if (raw_range_is_converted(form->rows) || whole->one_process)
         return raw_range_list_add(out, &range, err);
     bool small = whole->bytes <= range_bytes / MAX_EXPANSION;
     bool packed = false, can_seek = false;

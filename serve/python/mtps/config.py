@@ -13,7 +13,8 @@ from mtps import frames
 from mtps.program import Error, call
 
 _FOLDER = os.path.join(".cache", "mtps", "configs")
-_FORMATS = {".csv": "csv", ".tsv": "tsv", ".jsonl": "jsonl", ".ndjson": "jsonl"}
+# A stored frame is recognized by its contents. As in JSON Lines, it may lack members that some training rows lack.
+_FORMATS = {".csv": "csv", ".tsv": "tsv", ".jsonl": "jsonl", ".ndjson": "jsonl", frames.SUFFIX: "jsonl"}
 _COMPRESSED = (".gz", ".zst", ".lz4", ".xz", ".bz2")
 
 Data = Any  # a table of pandas, polars or pyarrow, a path or pattern, or a list of them

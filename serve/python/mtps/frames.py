@@ -1,22 +1,36 @@
-"""Writes tables as JSON Lines files for the program, keeping the type of each value.
+"""Stores tables as files of typed columns, which the program reads as it reads Parquet.
 
-Values are converted as mtps_infer converts them, so that training and scoring see the same features."""
+Buffers of numpy and Arrow are copied as they are. Python objects are converted as mtps_infer
+converts them, so that training and scoring see the same features."""
 
 from __future__ import annotations
 
+import array
+import collections
 import datetime
+import decimal
 import hashlib
-import json
+import io
+import itertools
 import math
 import os
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any, Optional
 
 import mtps_infer as infer
+from mtps import batches
+from mtps.batches import Column
 
+SUFFIX = ".frame"
+_MAGIC = b"\x89mtpsdf1"
 _FOLDER = os.path.join(".cache", "mtps", "frames")  # beside prepared data
-_ROWS = 65536  # converted at a time
+_ROWS = 16384  # of a batch
+_DEPTH = 16  # of lists and dicts
+_NUMBERS = dict(
+    i1="c", i2="s", i4="i", i8="l", u1="C", u2="S", u4="I", u8="L", f2="e", f4="f", f8="g"
+)  # Arrow's formats
+_PLAIN: dict[Any, Any] = {str: str.__str__, float: float, (list, tuple): list, dict: dict, (bytes, bytearray): bytes}
 
 
 def is_table(data: object) -> bool:
@@ -50,11 +64,15 @@ def _write(table: Any) -> str:
     handle, path = tempfile.mkstemp(dir=_FOLDER)
     try:
         with os.fdopen(handle, "wb") as file:
-            for lines in _chunks(table):
-                digest.update(lines)
-                file.write(lines)
+            file.write(_MAGIC)
+            for batch in _batches(table):
+                message = io.BytesIO()
+                batches.send_batch(message, batch, batches.FROM_FRAME)
+                digest.update(message.getbuffer())
+                file.write(message.getbuffer())
+            batches.send(file, batches.END)
         os.chmod(path, 0o666 & ~_umask())
-        final = os.path.join(_FOLDER, f"{digest.hexdigest()}.jsonl")
+        final = os.path.join(_FOLDER, digest.hexdigest() + SUFFIX)
         os.replace(path, final)
     except BaseException:
         os.unlink(path)
@@ -68,7 +86,7 @@ def _writable(table: Any, left_out: list[str]) -> Any:
     good = []
     for name in names:
         try:
-            for _ in _chunks(table.select([name]) if hasattr(table, "select") else table[[name]]):
+            for _ in _batches(table.select([name]) if hasattr(table, "select") else table[[name]]):
                 pass
             good.append(name)
         except ValueError as why:
@@ -83,105 +101,180 @@ def _umask() -> int:
         return next((int(line.split()[1], 8) for line in status if line.startswith("Umask:")), 0o022)
 
 
-def _chunks(table: Any) -> Iterator[bytes]:
+def _batches(table: Any) -> Iterator[Column]:
+    names = list(table.column_names if hasattr(table, "column_names") else table.columns)
+    if not names:
+        raise ValueError("the table has no columns")
+    name, times = collections.Counter(map(str, names)).most_common(1)[0]
+    if times > 1:
+        raise ValueError(f"the table has several columns named {name}")
     for first in range(0, len(table), _ROWS):
-        if hasattr(table, "iloc"):
-            chunk = table.iloc[first : first + _ROWS]
-        else:
-            chunk = table.slice(first, _ROWS)
-        yield _lines(_columns(chunk), first)
+        rows = table.iloc[first : first + _ROWS] if hasattr(table, "iloc") else table.slice(first, _ROWS)
+        yield Column("+s", len(rows), children=[_named(str(name), rows[name], first) for name in names])
 
 
-def _columns(table: Any) -> list[tuple[str, list[Any]]]:
-    columns = []
-    for name, values in infer._columns(table):
-        kind = getattr(table[name], "dtype", None)
-        if type(kind).__name__ == "CategoricalDtype":  # tolist() makes integers floats if one is missing
-            levels = [*table[name].cat.categories.tolist(), None]  # a missing value has the code -1
-            columns.append((str(name), [levels[code] for code in table[name].cat.codes.tolist()]))
-        else:
-            columns.append((str(name), values))
-    return columns
-
-
-def _lines(columns: list[tuple[str, list[Any]]], first: int) -> bytes:
-    names = (_string(name).replace("%", "%%") for name, _ in columns)
-    line = "{%s}\n" % ",".join(f"{name}:%s" for name in names)
-    texts = [_texts(name, values, first) for name, values in columns]
+def _named(name: str, values: Any, first: int) -> Column:
     try:
-        return "".join(map(lambda *row: line % row, *texts)).encode()
-    except UnicodeEncodeError:
-        for i, (name, _) in enumerate(columns):
-            for row, text in enumerate(texts[i], first):
-                if any("\ud800" <= letter <= "\udfff" for letter in text):
-                    raise ValueError(f"row {row}: {name}: {text!a} contains a lone surrogate, which is not valid Unicode") from None
-        raise
-
-
-def _texts(name: str, values: list[Any], first: int) -> list[str]:
-    try:
-        return [_WRITERS.get(type(value), _other)(value) for value in values]
+        column = _of_pandas(values) if hasattr(values, "iloc") else _of_arrow(values)
     except ValueError:
-        for row, value in enumerate(values, first):  # a second pass finds the row for the message
+        for row, value in enumerate(infer._column_values(values), first):  # a second pass finds the row for the message
             try:
-                _WRITERS.get(type(value), _other)(value)
+                _of_objects([value])
             except ValueError as why:
                 raise ValueError(f"row {row}: {name}: {why}") from None
         raise
+    column.name = name
+    return column
 
 
-def _real(value: float) -> str:
-    if not math.isfinite(value):
-        return "null"
-    whole = value.is_integer() and abs(value) < 2**53
-    return str(int(value)) if whole else repr(value)
+# ---- typed columns ----
 
 
-def _list(values: Any) -> str:
-    items = [infer._python(value) for value in values]
-    if any(isinstance(item, (list, tuple, dict)) for item in items):
-        raise ValueError("a list in a list is not supported")
-    return "[%s]" % ",".join(_WRITERS.get(type(item), _other)(item) for item in items)
+def _of_arrow(values: Any) -> Column:
+    """A column of pyarrow or polars."""
+    if hasattr(values, "rechunk") and hasattr(values, "__arrow_c_stream__") and str(values.dtype) != "Object":
+        slices = batches.of_stream(values.rechunk(), _ROWS)
+    elif hasattr(values, "to_pylist") and "extension<" not in str(values.type):
+        whole = values.combine_chunks() if hasattr(values, "combine_chunks") else values
+        large = len(getattr(whole, "dictionary", ())) > len(whole)
+        slices = batches.of_pyarrow(whole.dictionary_decode() if large else whole, _ROWS)
+    else:
+        slices = iter(())
+    for column in slices:
+        # A time keeps its own zone in its text, as it does in mtps_infer.
+        if any(c.format.startswith("?") or (c.format.startswith("ts") and c.format[4:]) for c in column.walk()):
+            break
+        for c in column.walk():
+            c.valid, c.values, c.data = bytes(c.valid), bytes(c.values), bytes(c.data)
+        return column
+    return _of_objects(infer._column_values(values))
 
 
-def _members(value: dict[Any, Any]) -> str:
-    """The members of a dict become separate columns, named "outer.inner"."""
-    items = (f"{_string(str(key))}:{_WRITERS.get(type(item), _other)(item)}" for key, item in value.items())
-    return "{%s}" % ",".join(items)
+def _bits(flags: Any) -> bytes:
+    import numpy as np
+
+    return np.packbits(flags, bitorder="little").tobytes()
 
 
-def _other(value: Any) -> str:
-    value = infer._python(value)
-    writer = _WRITERS.get(type(value))
-    if writer:
-        return writer(value)
-    if infer._is_missing(value):
-        return "null"
-    if isinstance(value, str):
-        return _string(value)
-    if isinstance(value, (bytes, bytearray)):
+def _of_numpy(values: Any) -> Optional[Column]:
+    """None if Arrow has no such type."""
+    kind = values.dtype.str[1:]
+    if kind == "b1":
+        return Column("b", len(values), values=_bits(values))
+    if kind[0] in "Mm" and kind[2:] in ("[s]", "[ms]", "[us]", "[ns]") and values.dtype.isnative:
+        arrow = f"ts{kind[3]}:" if kind[0] == "M" else f"tD{kind[3]}"
+        return Column(arrow, len(values), _bits(values.view("i8") != -(2**63)), values.tobytes())  # NaT
+    if kind in _NUMBERS and values.dtype.isnative:
+        return Column(_NUMBERS[kind], len(values), values=values.tobytes())
+    return None
+
+
+def _of_pandas(values: Any) -> Column:
+    storage = type(values.array).__name__
+    column = None
+    if "Arrow" in storage:
+        return _of_arrow(values.array.__arrow_array__())
+    if storage == "Categorical":
+        used = values.cat.remove_unused_categories().cat
+        codes = used.codes.to_numpy("int32")
+        return Column(
+            "i", len(codes), _bits(codes >= 0), codes.tobytes(), children=[_of_pandas(used.categories.to_series())]
+        )
+    if storage in ("IntegerArray", "FloatingArray", "BooleanArray"):
+        column = _of_numpy(values.to_numpy(values.dtype.numpy_dtype, na_value=0))
+        if column:
+            column.valid = _bits(values.notna().to_numpy())
+    elif type(values.dtype).__module__.startswith("numpy"):
+        column = _of_numpy(values.to_numpy())
+    return column or _of_objects(values.to_list())
+
+
+# ---- Python objects ----
+
+
+def _of_objects(values: list[Any], depth: int = 0) -> Column:
+    """Values of several types become a union, with a child for each type."""
+    if depth > _DEPTH:
+        raise ValueError(f"lists and dicts are nested more than {_DEPTH} deep")
+    if set(map(type, values)) == {str}:
+        return _of_type(str, values, depth)
+    groups: dict[Any, list[Any]] = {}
+    kinds: dict[Any, int] = {}
+    valid, children, positions = (
+        bytearray(-(-len(values) // 8)),
+        bytearray(len(values)),
+        array.array("i", bytes(4 * len(values))),
+    )
+    for i, value in enumerate(map(_plain, values)):
+        if value is not None:
+            kind = getattr(value, "dtype", type(value))
+            key = kind if isinstance(kind, type) else kind.str
+            group = groups.setdefault(key, [])
+            valid[i // 8] |= 1 << i % 8
+            children[i], positions[i] = kinds.setdefault(key, len(kinds)), len(group)
+            group.append(value)
+    columns = [_of_type(kind, group, depth) for kind, group in groups.items()]
+    if len(columns) == 1 and columns[0].length == len(values):
+        return columns[0]
+    return (
+        Column("+ud", len(values), valid, children, positions.tobytes(), columns)
+        if columns
+        else batches.nulls(len(values))
+    )
+
+
+def _of_type(kind: Any, values: list[Any], depth: int) -> Column:
+    """kind: a type that _plain returns, or the name of the dtype of numpy vectors"""
+    if kind is str:
         try:
-            return _string(bytes(value).decode())
-        except UnicodeDecodeError:
-            raise ValueError("the bytes are not valid UTF-8") from None
+            return batches.strings("U", list(map(str.encode, values)))
+        except UnicodeEncodeError as why:
+            raise ValueError(f"{why.object!a} contains a lone surrogate, which is not valid Unicode") from None
+    if kind is bytes:
+        return batches.strings("Z", values)
+    if kind in (int, float):
+        return Column(
+            "l" if kind is int else "g", len(values), values=array.array("q" if kind is int else "d", values).tobytes()
+        )
+    if kind is dict:
+        keys = _of_objects([str(key) for value in values for key in value], depth + 1)
+        items = _of_objects([item for value in values for item in value.values()], depth + 1)
+        ends = array.array("i", itertools.accumulate(map(len, values), initial=0))
+        return Column(
+            "+m", len(values), values=ends.tobytes(), children=[Column("+s", keys.length, children=[keys, items])]
+        )
+    if kind is list:
+        items = _of_objects([item for value in values for item in value], depth + 1)
+    else:
+        items = Column(_NUMBERS[kind[1:]], sum(map(len, values)), values=b"".join(value.tobytes() for value in values))
+    return Column("+L", len(values), values=batches.offsets(map(len, values)), children=[items])
+
+
+def _plain(value: Any) -> Any:
+    """The value as None, str, bytes, a 64-bit int, float, list, dict or numeric numpy vector."""
+    if (
+        type(value).__name__ == "ndarray"
+        and value.ndim == 1
+        and value.dtype.isnative
+        and value.dtype.str[1:] in _NUMBERS
+    ):
+        return value
+    value = infer._python(value)
+    for kind, plain in _PLAIN.items():
+        if isinstance(value, kind):
+            return plain(value)
+    if infer._is_missing(value):
+        return None
     if isinstance(value, (datetime.date, datetime.time)):
-        return _string(infer._time(str(value)))
+        return infer._time(str(value))
     if hasattr(value, "__index__"):
-        return str(value.__index__())
-    if hasattr(value, "__float__"):  # a Decimal may have more digits than a float
-        number = float(value)
-        return str(int(value)) if math.isfinite(number) and value == int(value) else _real(number)
-    raise ValueError(f"a value of type {type(value).__name__} is not supported")
-
-
-_string: Callable[[str], str] = json.JSONEncoder(ensure_ascii=False).encode
-_WRITERS: dict[type, Callable[[Any], str]] = {
-    str: _string,
-    int: str,
-    bool: lambda value: "1" if value else "0",
-    float: _real,
-    type(None): lambda value: "null",
-    list: _list,
-    tuple: _list,
-    dict: _members,
-}
+        whole = int(value.__index__())
+    elif not hasattr(value, "__float__"):
+        raise ValueError(f"a value of type {type(value).__name__} is not supported")
+    elif math.isfinite(value) and value == int(value):  # a Decimal may have more digits than a float
+        whole = int(value)
+    elif isinstance(value, decimal.Decimal) and value.is_finite() and decimal.Decimal(repr(float(value))) != value:
+        return format(value, "f").rstrip("0")
+    else:
+        return float(value)
+    return whole if -(2**63) <= whole < 2**63 else str(whole)

@@ -10,13 +10,17 @@ small_data
 "$MTPS" train -c small.yaml --set data.values=normalized --run-dir runs/file >/dev/null 2>&1
 
 cat >values.py <<'PY'
-import datetime, decimal, json, uuid
+import datetime, decimal, json, os, subprocess, uuid
 import numpy as np, pandas as pd
 from mtps import frames
 
-def written(table):
-    with open(frames.write(table), encoding="utf-8") as file:
-        return [json.loads(line, parse_int=str, parse_float=str) for line in file]
+def read(table, column, **keys):
+    """The texts that the program reads from a column; a list is split into its items."""
+    config = {"data": {"train": frames.write(table)}, "features": [{"name": "f", "column": column, **keys}], "tasks": {"y": {"label": "1"}}, "model": {"type": "lr"}}
+    with open("head.yaml", "w") as file:
+        json.dump(config, file)
+    done = subprocess.run([os.environ["MTPS_PROGRAM"], "data", "head", "-q", "-c", "head.yaml", "--json"], stdout=subprocess.PIPE, check=True)
+    return [row["features"]["f"] for row in json.loads(done.stdout)["rows"]]
 
 # Each value as the text that docs/values.md gives it; None is missing.
 cases = {
@@ -31,49 +35,55 @@ cases = {
     "times": (pd.to_datetime(["2026-01-05 21:10:07", None, "2026-01-05 00:00:00"]), ["2026-01-05 21:10:07", None, "2026-01-05"]),
     "zones": (pd.to_datetime(["2026-01-05 21:10"]).tz_localize("Asia/Shanghai"), ["2026-01-05 21:10:00+08:00"]),
     "days": ([datetime.date(2026, 1, 5)], ["2026-01-05"]),
-    "lists": ([["a, b", None], np.array([2**60 + 1]), (), None], [["a, b", None], [str(2**60 + 1)], [], None]),
-    'a "name", %s\n': (['say "a, b"\n\\', "", " ü"], ['say "a, b"\n\\', "", " ü"]),
+    "lists": ([["a, b", None], np.array([2**60 + 1]), (), None], [["a, b"], [str(2**60 + 1)], [], []]),
+    "float32 lists": ([np.array([0.7, 2], "float32")], [["0.7", "2"]]),
+    "float32": (np.array([0.7, np.nan], "float32"), ["0.7", None]),
+    "spans": (pd.to_timedelta(["90.5s", None]), ["90.5", None]),
+    "bytes": ([b"\xff", b"text"], ["\\xFF", "text"]),
+    'a "name", %s\n': (['say "a, b"\n\\', "", " ü"], ['say "a, b"\n\\', None, " ü"]),
     "decimals": ([decimal.Decimal("12345678901234567890"), decimal.Decimal("1.5")], ["12345678901234567890", "1.5"]),
     "months": (pd.period_range("2026-01", periods=2, freq="M"), ["2026-01", "2026-02"]),
     "uuids": ([uuid.UUID(int=7), None], ["00000000-0000-0000-0000-000000000007", None]),
     "anything": ([np.int64(3), pd.NA, pd.NaT, None, "x", 2.0], ["3", None, None, None, "x", "2"]),
 }
 for name, (values, want) in cases.items():
-    got = [row[name] for row in written(pd.DataFrame({name: values}))]
-    assert got == want, (name, got, want)
     column = pd.Series(values, index=range(len(want), 0, -1)).to_frame(name)
-    assert [row[name] for row in written(column)] == want, name
-assert written(pd.DataFrame({"a": [1], 7: ["b"]})) == [{"a": "1", "7": "b"}]
+    got = read(column, name, **({"split": "|"} if "lists" in name else {}))
+    assert got == want, (name, got, want)
+assert read(pd.DataFrame({"a": [1], 7: ["b"]}), "7") == ["b"]
+dicts = pd.DataFrame({"d": [{"a": 0.5, "in": {"b": "x"}}, None, {"a": 2}], "w": [[("a", 0.5)], {"b": 2}, None]})
+assert read(dicts, "d.a") == ["0.5", None, "2"] and read(dicts, "d.in.b") == ["x", None, None]
+assert read(dicts, "w", split="|", weight_split=":") == [[["a", 0.5]], [["b", 2.0]], []]
 
 def refuses(values, text):
     try:
-        written(pd.DataFrame({"x": pd.Series(values, dtype=object)}))
+        frames.write(pd.DataFrame({"x": pd.Series(values, dtype=object)}))
     except ValueError as e:
         assert text in str(e), e
         return
     raise AssertionError(text)
 
 refuses([1, object()], "row 1: x: a value of type object")
-refuses([[[1]]], "row 0: x: a list in a list")
-refuses([b"\xff"], "row 0: x: the bytes are not valid UTF-8")
-refuses(["a"] * 70000 + ["\ud800"], "row 70000: x: ")
+refuses(["a"] * 20000 + ["\ud800"], "row 20000: x: ")
 try:
     import pyarrow as pa
 except ImportError:
     print("skipped: the cases that need pyarrow")
 else:
-    table = pa.table({
-        "i": pa.array([2**63 - 1, None], pa.int64()),
-        "d": pa.array(["a", None]).dictionary_encode(),
-        "l": pa.array([[2**60 + 1, None], []], pa.list_(pa.int64())),
-        "t": pa.array([0, 1_500_000], pa.timestamp("us", "UTC")),
-        "s": pa.array([{"inner": 1}, None]),
-    })
-    want = [
-        {"i": str(2**63 - 1), "d": "a", "l": [str(2**60 + 1), None], "t": "1970-01-01 00:00:00+00:00", "s": {"inner": "1"}},
-        {"i": None, "d": None, "l": [], "t": "1970-01-01 00:00:01.500000+00:00", "s": None},
-    ]
-    assert written(table) == written(table.to_batches()[0]) == want, written(table)
+    cases = {
+        "i": (pa.array([2**63 - 1, None]), [str(2**63 - 1), None]),
+        "b": (pa.array([None, True]), [None, "1"]),
+        "d": (pa.array(["a", None]).dictionary_encode(), ["a", None]),
+        "v": (pa.array(["longer than a view", "short"], pa.string_view()), ["longer than a view", "short"]),
+        "l": (pa.array([[2**60 + 1, None], []]), [[str(2**60 + 1)], []]),
+        "t": (pa.array([0, 1_500_000], pa.timestamp("us", "UTC")), ["1970-01-01 00:00:00+00:00", "1970-01-01 00:00:01.500000+00:00"]),
+        "s.inner": (pa.array([{"inner": 1}, None]), ["1", None]),
+    }
+    # A slice begins inside its buffers and bitmaps.
+    table = pa.table({name[0]: values.take([1, 1, 1, 0, 1, 0]) if name != "v" else pa.concat_arrays([values] * 4)[1:7] for name, (values, _) in cases.items()})
+    for name, (_, want) in cases.items():
+        got = read(table.to_batches()[0].slice(3, 2) if name == "i" else table.slice(3, 2), name, **({"split": "|"} if name == "l" else {}))
+        assert got == want, (name, got, want)
 PY
 expect_exit 0 "values of frames keep their meaning" "$python" values.py
 report_skips

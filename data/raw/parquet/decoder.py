@@ -1,0 +1,345 @@
+"""Decodes Parquet files into record batches for mtps, with pyarrow or else duckdb.
+
+Standard input is a socket, over which mtps passes connections. The library is imported once,
+and a forked process serves each connection. parquet_decoder.h describes the requests."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import importlib
+import itertools
+import json
+import os
+import signal
+import socket
+import struct
+from dataclasses import replace
+from typing import IO, TYPE_CHECKING, Any
+
+from mtps.batches import END, ERROR, GROUPS, NO_LIBRARY, Column, nulls, of_pyarrow, of_stream, send, send_batch
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    Path = tuple[str, ...]  # names from a column down to a value; "" is the element of a list or map
+
+BATCH_BYTES = 4 << 20
+BATCH_ROWS = 8192
+READ_BYTES = 256 << 10  # of a column at a time
+QUERY_ROWS = 1 << 17  # duckdb keeps the result of a query in memory
+
+
+def prefixes(names: list[str]) -> set[str]:
+    """The structs and maps that these names may be inside of."""
+    return {name[:i] for name in names for i, letter in enumerate(name) if letter == "."}
+
+
+def retype(column: Column, formats: dict[Path, str], path: Path = ()) -> None:
+    """Restores the types that a library has dropped."""
+    if path in formats and column.format[0] in "lfw" and not column.children:
+        if (column.format, formats[path]) == ("f", "e"):
+            halves = (x if abs(x) < 65520 else float("nan") for x in memoryview(column.values).cast("f"))
+            column.values = struct.pack(f"={column.length}e", *halves)
+        column.format = formats[path]
+    for child in column.children:
+        if column.format == "+m":
+            retype(child.children[1], formats, (*path, ""))
+        else:
+            retype(child, formats, (*path, child.name if column.format == "+s" else ""))
+
+
+class Pyarrow:
+    """A file that pyarrow reads."""
+
+    module = "pyarrow.parquet"
+
+    def __init__(self, path: str) -> None:
+        import pyarrow as pa
+        import pyarrow.parquet as pq
+
+        self.types = pa.types
+        checks = {"page_checksum_verification": True} if int(pa.__version__.split(".")[0]) >= 13 else {}
+        # INT96 times in nanoseconds would overflow after the year 2262.
+        self.file = pq.ParquetFile(
+            pa.OSFile(path), buffer_size=READ_BYTES, pre_buffer=False, coerce_int96_timestamp_unit="us", **checks
+        )
+        self.meta, self.schema = self.file.metadata, self.file.schema_arrow
+        self.has_dictionaries = any(map(pa.types.is_dictionary, self.schema.types))
+        self.rows = [self.meta.row_group(g).num_rows for g in range(self.meta.num_row_groups)]
+        self.leaves = [path for column in self.schema for path in self._leaves(column.type, (column.name,))]
+        logical = {path: str(self.meta.schema.column(i).logical_type).lower() for i, path in enumerate(self.leaves)}
+        self.formats = {path: kind for path, kind in logical.items() if kind in ("uuid", "interval")}
+
+    def _leaves(self, kind: Any, path: Path) -> Iterator[Path]:
+        kind = getattr(kind, "storage_type", kind)
+        if self.types.is_map(kind):
+            yield from self._leaves(kind.key_type, (*path, "", "key"))
+            yield from self._leaves(kind.item_type, (*path, ""))
+        elif self.types.is_struct(kind):
+            for member in kind:
+                yield from self._leaves(member.type, (*path, member.name))
+        elif self.types.is_nested(kind):
+            yield from self._leaves(kind.value_type, (*path, ""))
+        else:
+            yield path
+
+    def extent(self, group: int) -> tuple[int, int]:
+        chunks = map(self.meta.row_group(group).column, range(self.meta.num_columns))
+        spans = [(c.dictionary_page_offset or c.data_page_offset, c.total_compressed_size) for c in chunks]
+        return min((at for at, _ in spans), default=0), max((at + size for at, size in spans), default=0)
+
+    def _members(self, fields: Any, outer: str = "") -> Iterator[tuple[str, Any]]:
+        for member in fields:
+            yield outer + member.name, member.type
+            if self.types.is_struct(member.type):
+                yield from self._members(member.type, f"{outer}{member.name}.")
+
+    def maps(self) -> list[str]:
+        return [name for name, kind in self._members(self.schema) if self.types.is_map(kind)]
+
+    def empty(self) -> Column:
+        def column(name: str, kind: Any) -> Column:
+            if self.types.is_struct(kind) and kind.num_fields:
+                return Column("+s", 0, children=[column(m.name, m.type) for m in kind], name=name)
+            return empty_map(name) if self.types.is_map(kind) else replace(nulls(0), name=name)
+
+        return Column("+s", 0, children=[column(m.name, m.type) for m in self.schema])
+
+    def choose(self, names: list[str]) -> list[str]:
+        wanted, outer = set(names), prefixes(names)
+        members = self._members(self.schema)
+        return [name for name, kind in members if name in wanted or (name in outer and self.types.is_map(kind))]
+
+    def _batch_rows(self, chosen: list[str], group: int) -> int:
+        wanted, meta = set(chosen), self.meta.row_group(group)
+        used = (
+            i for i, path in enumerate(self.leaves) if any(".".join(path[: k + 1]) in wanted for k in range(len(path)))
+        )
+        size = sum(meta.column(i).total_uncompressed_size for i in used)
+        return int(max(16, min(BATCH_ROWS, BATCH_BYTES * meta.num_rows // (size + 1))))
+
+    def _without_large_dictionaries(self, batch: Any) -> Any:
+        """Each batch has the dictionary of its whole row group, which can be much larger than itself."""
+        if not self.has_dictionaries:
+            return batch
+        columns = [c.dictionary_decode() if len(getattr(c, "dictionary", ())) > len(c) else c for c in batch.columns]
+        return batch.from_arrays(columns, batch.schema.names)
+
+    def batches(self, chosen: list[str], groups: range) -> Iterator[Column]:
+        rows = self._batch_rows(chosen, max(groups, key=self.rows.__getitem__))
+        # One row group at a time: pyarrow cannot join the dictionaries of nested columns.
+        for group in groups:
+            for batch in self.file.iter_batches(rows, [group], chosen, use_threads=False):
+                yield from of_pyarrow(self._without_large_dictionaries(batch), rows)
+
+
+def empty_map(name: str) -> Column:
+    return Column("+m", 0, values=bytes(4), children=[Column("+s", 0, children=[nulls(0), nulls(0)])], name=name)
+
+
+def stored_formats(encoded: bytes) -> dict[Path, str]:
+    """The durations and half floats in an ARROW:schema, which is a FlatBuffers message (Schema.fbs)."""
+    floating, struct_, map_, duration = 3, 13, 17, 18
+    data = base64.b64decode(encoded)
+    data = data[8:] if data.startswith(b"\xff" * 4) else data[4:]
+
+    def read(kind: str, at: int) -> int:
+        return int(struct.unpack_from("<" + kind, data, at)[0])
+
+    def slot(table: int, index: int) -> int:
+        """The position of a table's member, or 0 if it has its default."""
+        slots = table - read("i", table)
+        at = read("H", slots + 4 + 2 * index) if 4 + 2 * index < read("H", slots) else 0
+        return at and table + at
+
+    def follow(at: int) -> int:
+        return at and at + read("I", at)
+
+    def tables(at: int) -> list[int]:
+        return [follow(follow(at) + 4 + 4 * i) for i in range(read("I", follow(at)))] if at else []
+
+    def name(field: int) -> str:
+        at = follow(slot(field, 0))
+        return data[at + 4 : at + 4 + read("I", at)].decode() if at else ""
+
+    def walk(field: int, path: Path) -> Iterator[tuple[Path, str]]:
+        kind, children = read("B", slot(field, 2)), tables(slot(field, 5))
+        if kind in (duration, floating):
+            at = slot(follow(slot(field, 3)), 0)
+            if kind == duration:
+                yield path, "tD" + "smun"[read("h", at) if at else 1]
+            elif not at or not read("h", at):
+                yield path, "e"
+        for child in tables(slot(children[0], 5))[1:] if kind == map_ else children:
+            yield from walk(child, (*path, name(child) if kind == struct_ else ""))
+
+    schema = follow(slot(read("I", 0), 2))
+    return dict(found for field in tables(slot(schema, 1)) for found in walk(field, (name(field),)))
+
+
+class Duckdb:
+    """A file that duckdb reads."""
+
+    module = "duckdb"
+    connection: Any = None
+
+    def __init__(self, path: str) -> None:
+        import duckdb
+
+        if not Duckdb.connection:
+            Duckdb.connection = duckdb.connect(config={"threads": 1, "autoinstall_known_extensions": False})
+            with contextlib.suppress(duckdb.CatalogException):  # different files have the same path here
+                Duckdb.connection.execute("SET enable_external_file_cache = false")
+        self.path = path
+        self.groups = self._query(
+            "any_value(row_group_num_rows), min(at_), max(at_ + total_compressed_size) FROM (SELECT *,"
+            " coalesce(nullif(dictionary_page_offset, 0), data_page_offset) AS at_ FROM parquet_metadata(?))"
+            " GROUP BY row_group_id ORDER BY row_group_id"
+        )
+        self.rows = [int(rows) for rows, _, _ in self.groups]
+        stored = self._query("value FROM parquet_kv_metadata(?) WHERE key = 'ARROW:schema'")
+        self.formats = stored_formats(stored[0][0]) if stored else {}
+        # duckdb renames a column whose name differs from another one only in case.
+        self.names: list[str] = []
+        inside = 0
+        for name, n_children in self._query("name, num_children FROM parquet_schema(?)")[1:]:
+            self.names += [] if inside else [name]
+            inside += (n_children or 0) - bool(inside)
+        self.kinds = self.connection.sql(f"FROM read_parquet('{path}')").types
+
+    def _query(self, query: str) -> Any:
+        return self.connection.execute("SELECT " + query, [self.path]).fetchall()
+
+    def extent(self, group: int) -> tuple[int, int]:
+        return int(self.groups[group][1]), int(self.groups[group][2])
+
+    def maps(self) -> list[str]:
+        return [c.name for c in self.empty().children if any(inner.format == "+m" for inner in c.walk())]
+
+    def empty(self) -> Column:
+        def column(name: str, kind: Any) -> Column:
+            if kind.id == "struct":
+                return Column("+s", 0, children=list(itertools.starmap(column, kind.children)), name=name)
+            return empty_map(name) if kind.id == "map" else replace(nulls(0), name=name)
+
+        return Column("+s", 0, children=list(map(column, self.names, self.kinds)))
+
+    def choose(self, names: list[str]) -> list[str]:
+        wanted = {*names, *prefixes(names)}
+        return [name for name in self.names if name in wanted]
+
+    def batches(self, chosen: list[str], groups: range) -> Iterator[Column]:
+        wanted = set(chosen)
+        columns = ", ".join(f"#{i + 1} AS c{i}" for i, name in enumerate(self.names) if name in wanted)
+        begin = end = sum(self.rows[: groups.start])
+        for group in groups:
+            end += self.rows[group]
+            if end - begin < QUERY_ROWS and group != groups[-1]:
+                continue
+            query = f"SELECT {columns} FROM read_parquet('{self.path}'"
+            if end - begin < sum(self.rows):
+                query += f", file_row_number = true) WHERE (file_row_number >= {begin} AND file_row_number < {end}"
+            for batch in of_stream(self.connection.sql(query + ")"), BATCH_ROWS):
+                for i, column in enumerate(batch.children):
+                    column.name = chosen[i]
+                yield batch
+            begin = end
+
+
+def send_rows(out: IO[bytes], file: Pyarrow | Duckdb, chosen: list[str], groups: range, limit: float) -> None:
+    rows = sum(file.rows[groups.start : groups.stop])
+    if not chosen:
+        for first in range(0, rows, BATCH_ROWS):
+            send_batch(out, Column("+s", min(BATCH_ROWS, rows - first)))
+    for batch in file.batches(chosen, groups) if chosen and rows else ():
+        if file.formats:
+            retype(batch, file.formats)
+        send_batch(out, batch)
+        out.flush()
+        limit -= batch.length
+        if limit <= 0:
+            break
+
+
+def answer(out: IO[bytes], file: Pyarrow | Duckdb, request: dict[str, Any]) -> None:
+    groups = range(len(file.rows))[request["begin"] : request["end"]]
+    if "sample" in request:
+        send_batch(out, file.empty())
+        if maps := file.maps():
+            send_rows(out, file, maps, groups, request["sample"])
+        return
+    before = struct.pack("=Q", sum(file.rows[: groups.start]))
+    send(out, GROUPS, [before, *(struct.pack("=3Q", file.rows[g], *file.extent(g)) for g in groups)])
+    if "columns" in request:
+        send_rows(out, file, file.choose(request["columns"]), groups, float("inf"))
+
+
+def send_error(out: IO[bytes], why: BaseException) -> None:
+    send(out, ERROR, [(str(why).partition("\n")[0] or type(why).__name__).encode("utf-8", "replace")])
+
+
+def serve(connection: socket.socket, library: type[Pyarrow | Duckdb]) -> None:
+    out = open(connection.fileno(), "wb", 64 << 10, closefd=False)
+    while True:
+        size, files, _, _ = socket.recv_fds(connection, 8, 1)
+        if not size:
+            return
+        request = connection.recv(struct.unpack("=Q", size)[0], socket.MSG_WAITALL)
+        try:
+            answer(out, library(f"/proc/self/fd/{files[0]}"), json.loads(request.decode("utf-8", "surrogateescape")))
+            send(out, END)
+        except Exception as why:  # one line for people, whatever it is
+            send_error(out, why)
+        out.flush()
+        os.close(files[0])
+
+
+def load(out: IO[bytes]) -> type[Pyarrow | Duckdb] | None:
+    """Imports the first library that works, and tells mtps the outcome."""
+    broken = None
+    libraries: list[type[Pyarrow | Duckdb]] = [Pyarrow, Duckdb]
+    for library in libraries:
+        try:
+            importlib.import_module(library.module)
+        except Exception as why:  # a library built for another numpy raises anything
+            absent = isinstance(why, ModuleNotFoundError) and library.module.startswith(str(why.name))
+            broken = broken if absent else why
+            continue
+        send(out, END)
+        return library
+    if broken:
+        send_error(out, broken)
+    else:
+        send(out, NO_LIBRARY)
+    return None
+
+
+def main() -> None:
+    # A scheduler signals all processes of a job. This one ends when mtps closes the socket.
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2):
+        signal.signal(number, signal.SIG_IGN)
+    os.environ.update(OMP_NUM_THREADS="1", OPENBLAS_NUM_THREADS="1")
+    control = socket.socket(fileno=0)
+    with control.makefile("wb") as out:
+        library = load(out)
+    children: set[int] = set()
+    while library and (passed := socket.recv_fds(control, 1, 1)[1]):
+        children = {pid for pid in children if not os.waitpid(pid, os.WNOHANG)[0]}
+        pid = os.fork()
+        if not pid:
+            try:
+                control.close()
+                serve(socket.socket(fileno=passed[0]), library)
+            finally:
+                os._exit(0)
+        children.add(pid)
+        os.close(passed[0])
+    for pid in children:
+        os.kill(pid, signal.SIGKILL)
+        os.waitpid(pid, 0)
+    os._exit(0)  # the libraries' destructors take time and achieve nothing here
+
+
+if __name__ == "__main__":
+    main()

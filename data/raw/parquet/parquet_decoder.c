@@ -1,0 +1,249 @@
+/* Starts the decoder and passes connections to it. */
+#include "data/raw/parquet/parquet_decoder.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "common/base/os/child.h"
+#include "common/base/text/raw_text.h"
+
+/* The current folder holds data, so no module is imported from it. */
+static const char bootstrap[] =
+    "# the Parquet decoder of mtps\n"
+    "import sys\n"
+    "sys.path[:] = filter(None, sys.path)\n"
+    "batches = sys.modules['mtps.batches'] = type(sys)('mtps.batches')\n"
+    "exec(sys.stdin.buffer.read(int(sys.argv[1])), vars(batches))\n"
+    "exec(sys.stdin.buffer.read(int(sys.argv[2])))\n";
+
+enum { SOCKET_BUFFER = 1 << 20 };
+
+/* Importing the library takes longer than reading most files, so a process has only one
+ * decoder, whatever its configurations. */
+static struct {
+    pthread_mutex_t lock;
+    pid_t pid;
+    int control; /* -1: it is not running */
+    int idle;    /* a connection without a request, or -1 */
+    bool stops_at_exit;
+} decoder = {PTHREAD_MUTEX_INITIALIZER, 0, -1, -1, false};
+
+/* ---- sockets ---- */
+
+bool parquet_decoder_read(int connection, void *to, size_t n)
+{
+    for (size_t done = 0; done < n;) {
+        ssize_t got = recv(connection, (char *)to + done, n - done, MSG_WAITALL);
+        if (got <= 0 && (got == 0 || errno != EINTR)) return false;
+        if (got > 0) done += (size_t)got;
+    }
+    return true;
+}
+
+static bool send_all(int connection, const void *bytes, size_t n)
+{
+    for (size_t done = 0; done < n;) {
+        ssize_t sent =
+            send(connection, (const char *)bytes + done, n - done, MSG_NOSIGNAL);
+        if (sent < 0 && errno != EINTR) return false;
+        if (sent > 0) done += (size_t)sent;
+    }
+    return true;
+}
+
+/* Sends a few bytes together with a descriptor. */
+static bool send_descriptor(int connection, void *bytes, size_t n, int fd)
+{
+    union {
+        struct cmsghdr header;
+        char space[CMSG_SPACE(sizeof(int))];
+    } control = {.space = {0}};
+    struct iovec part = {bytes, n};
+    struct msghdr message = {.msg_iov = &part,
+                             .msg_iovlen = 1,
+                             .msg_control = &control,
+                             .msg_controllen = sizeof control};
+    control.header = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof fd),
+                                      .cmsg_level = SOL_SOCKET,
+                                      .cmsg_type = SCM_RIGHTS};
+    memcpy(CMSG_DATA(&control.header), &fd, sizeof fd);
+    ssize_t sent;
+    while ((sent = sendmsg(connection, &message, MSG_NOSIGNAL)) < 0 && errno == EINTR) {
+    }
+    return sent == (ssize_t)n;
+}
+
+static enum status open_pair(int ends[2], struct error *err)
+{
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == 0) return ST_OK;
+    return error_set(err, ST_IO, "cannot connect to the Parquet decoder: %s",
+                     strerror(errno));
+}
+
+/* ---- starting and stopping ---- */
+
+static void stop(void)
+{
+    if (decoder.idle >= 0) close(decoder.idle);
+    if (decoder.control >= 0) {
+        close(decoder.control);
+        child_wait(decoder.pid);
+    }
+    decoder.idle = decoder.control = -1;
+}
+
+static void stop_at_exit(void)
+{
+    if (pthread_mutex_trylock(&decoder.lock)) return; /* it ends with our socket anyway */
+    stop();
+    pthread_mutex_unlock(&decoder.lock);
+}
+
+static enum status no_library(const char *python, const char *why, struct error *err)
+{
+    error_set(err, ST_NOINPUT,
+              "reading a Parquet file needs pyarrow or duckdb, but %s %s", python, why);
+    return error_hint(
+        err, ST_NOINPUT,
+        "run 'python3 -m pip install pyarrow' (or 'conda install pyarrow'), or "
+        "set MTPS_PYTHON to a Python that has it");
+}
+
+/* Sends the program, which answers whether it has found a library. */
+static enum status greet(const char *python, struct error *err)
+{
+    struct parquet_message m;
+    char text[400], why[512] = "cannot import them: ";
+    if (!send_all(decoder.control, batches_py, batches_py_bytes) ||
+        !send_all(decoder.control, decoder_py, decoder_py_bytes) ||
+        !parquet_decoder_read(decoder.control, &m, sizeof m))
+        return no_library(python, "is not a working Python 3.9 or later", err);
+    if (m.kind == MESSAGE_END) return ST_OK;
+    size_t n = m.bytes < sizeof text ? m.bytes : sizeof text, at = strlen(why);
+    if (m.kind != MESSAGE_ERROR || !parquet_decoder_read(decoder.control, text, n))
+        return no_library(python, "has neither", err);
+    raw_text_print((struct text){text, n}, 200, why + at, sizeof why - at);
+    return no_library(python, why, err);
+}
+
+static enum status start_with(const char *python, struct error *err)
+{
+    char sizes[2][24];
+    int ends[2];
+    snprintf(sizes[0], sizeof sizes[0], "%zu", batches_py_bytes);
+    snprintf(sizes[1], sizeof sizes[1], "%zu", decoder_py_bytes);
+    const char *argv[] = {python, "-c", bootstrap, sizes[0], sizes[1], NULL};
+    TRY(open_pair(ends, err));
+    const struct child_spec spec = {.argv = argv,
+                                    .in.fd = ends[1],
+                                    .out.path = "/dev/null",
+                                    .errors.path = "/dev/null",
+                                    .close_other_fds = true,
+                                    .own_group = true,
+                                    .ignored = {SIGTERM, SIGUSR1}};
+    enum status st = child_start(&spec, &decoder.pid, err);
+    close(ends[1]);
+    if (st != ST_OK) {
+        close(ends[0]);
+        return no_library(python, "cannot be started", err);
+    }
+    decoder.control = ends[0];
+    st = greet(python, err);
+    if (st != ST_OK) stop();
+    return st;
+}
+
+/* A `duckdb` program from PyPI is a script, whose first line names its own Python. */
+static bool find_python_of_duckdb(char line[PATH_MAX])
+{
+    for (const char *folder = getenv("PATH"); folder && *folder;) {
+        size_t n = strcspn(folder, ":");
+        snprintf(line, PATH_MAX, "%.*s/duckdb", (int)n, folder);
+        folder += n + (folder[n] == ':');
+        FILE *script = access(line, X_OK) ? NULL : fopen(line, "re");
+        if (!script) continue;
+        bool found = fgetc(script) == '#' && fscanf(script, "! %4095s", line) == 1;
+        fclose(script);
+        return found && strstr(basename(line), "python") != NULL;
+    }
+    return false;
+}
+
+static enum status start(struct error *err)
+{
+    char other[PATH_MAX];
+    const char *named = getenv("MTPS_PYTHON");
+    if (!decoder.stops_at_exit) decoder.stops_at_exit = atexit(stop_at_exit) == 0;
+    enum status st = start_with(named && *named ? named : "python3", err);
+    if (st == ST_NOINPUT && find_python_of_duckdb(other) &&
+        start_with(other, NULL) == ST_OK)
+        return ST_OK;
+    return st;
+}
+
+/* ---- connections ---- */
+
+static enum status connect_locked(int *connection, struct error *err)
+{
+    int ends[2], size = SOCKET_BUFFER;
+    char any = 0;
+    TRY(open_pair(ends, err));
+    setsockopt(ends[1], SOL_SOCKET, SO_SNDBUF, &size, sizeof size); /* only for speed */
+    enum status st = ST_OK;
+    if (decoder.control < 0 || !send_descriptor(decoder.control, &any, 1, ends[1])) {
+        stop();
+        st = start(err);
+        if (st == ST_OK && !send_descriptor(decoder.control, &any, 1, ends[1]))
+            st = error_set(err, ST_IO, "the Parquet decoder has ended: %s",
+                           strerror(errno));
+    }
+    close(ends[1]);
+    if (st != ST_OK) close(ends[0]);
+    *connection = st == ST_OK ? ends[0] : -1;
+    return st;
+}
+
+static bool send_request(int connection, int file, struct text request)
+{
+    uint64_t size = request.n;
+    if (send_descriptor(connection, &size, sizeof size, file) &&
+        send_all(connection, request.s, request.n))
+        return true;
+    close(connection);
+    return false;
+}
+
+enum status parquet_decoder_ask(int file, struct text request, int *connection,
+                                struct error *err)
+{
+    pthread_mutex_lock(&decoder.lock);
+    int fd = decoder.idle;
+    decoder.idle = -1;
+    pthread_mutex_unlock(&decoder.lock);
+    if (fd < 0 || !send_request(fd, file, request)) {
+        pthread_mutex_lock(&decoder.lock);
+        enum status st = connect_locked(&fd, err);
+        pthread_mutex_unlock(&decoder.lock);
+        TRY(st);
+        if (!send_request(fd, file, request))
+            return error_set(err, ST_IO, "the Parquet decoder does not take requests");
+    }
+    *connection = fd;
+    return ST_OK;
+}
+
+void parquet_decoder_release(int connection, bool answered)
+{
+    pthread_mutex_lock(&decoder.lock);
+    bool keep = answered && decoder.idle < 0 && decoder.control >= 0;
+    if (keep) decoder.idle = connection;
+    pthread_mutex_unlock(&decoder.lock);
+    if (!keep) close(connection);
+}

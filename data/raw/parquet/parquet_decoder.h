@@ -1,0 +1,55 @@
+/* Connections to the Parquet decoder: decoder.py, run by a Python that has pyarrow or
+ * duckdb. It is started on first use and ends with this process. Each connection has a
+ * process of its own, so threads decode in parallel and a crash affects only one file.
+ *
+ * A request is an open file and a JSON object, whose "begin" and "end" select row groups:
+ *
+ *   other members     messages of the answer, before MESSAGE_END or MESSAGE_ERROR
+ *   none              GROUPS
+ *   "columns": [...]  GROUPS, then batches with the columns that these names need
+ *   "sample": N       an empty batch with all columns, then about N rows of the maps
+ *
+ * The decoder stays at most one batch ahead of the reader. Thread-safe. */
+#ifndef MTPS_DATA_RAW_PARQUET_PARQUET_DECODER_H
+#define MTPS_DATA_RAW_PARQUET_PARQUET_DECODER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/status.h"
+#include "common/base/text/text.h"
+
+enum parquet_message_kind {
+    MESSAGE_BATCH = 1, /* arrow_batch.h */
+    MESSAGE_END,
+    MESSAGE_ERROR,  /* a line of text */
+    MESSAGE_GROUPS, /* the rows before the first group, then a parquet_group for each */
+    MESSAGE_NO_LIBRARY
+};
+enum { MESSAGE_FROM_FRAME = 1 };
+
+struct parquet_message {
+    uint32_t kind, flags;
+    uint64_t bytes; /* that follow */
+};
+
+struct parquet_group {
+    uint64_t rows;
+    uint64_t begin, end; /* its bytes in the file */
+};
+
+/* Sends a request and gives the connection on which it is answered. ST_NOINPUT, with a hint
+ * on what to install, if there is no decoder. */
+enum status parquet_decoder_ask(int file, struct text request, int *connection,
+                                struct error *err) MUST_USE;
+/* Reads exactly n bytes. False if the other side has ended. */
+bool parquet_decoder_read(int connection, void *to, size_t n) MUST_USE;
+/* A connection whose answer was read to the end is used again. */
+void parquet_decoder_release(int connection, bool answered);
+
+/* The sources of decoder.py and serve/python/mtps/batches.py. */
+extern const unsigned char decoder_py[], batches_py[];
+extern const size_t decoder_py_bytes, batches_py_bytes;
+
+#endif

@@ -1,0 +1,282 @@
+/* Reads messages from the decoder, or from the file of a data frame. */
+#include "data/raw/parquet/parquet_file.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/containers/buffer.h"
+#include "common/base/os/input.h"
+#include "common/base/text/json_quote.h"
+#include "common/base/text/raw_text.h"
+
+static const char parquet_magic[] = "PAR1", frame_magic[] = "\x89mtpsdf1";
+
+static bool is_frame(const char *head, size_t n)
+{
+    return n >= PARQUET_MAGIC_BYTES && !memcmp(head, frame_magic, PARQUET_MAGIC_BYTES);
+}
+
+bool parquet_file_has_magic(const char *head, size_t n)
+{
+    return (n >= 4 && !memcmp(head, parquet_magic, 4)) || is_frame(head, n);
+}
+
+static enum status check_unchanged(const struct parquet_file *f, struct error *err)
+{
+    return source_guard_check(&f->guard, f->path, err);
+}
+
+/* A file that is being overwritten also looks damaged. */
+static enum status damaged(const struct parquet_file *f, struct text why,
+                           struct error *err)
+{
+    char shown[1024];
+    TRY(check_unchanged(f, err));
+    raw_text_print(why, 240, shown, sizeof shown);
+    error_set(err, ST_NOINPUT, "%s: cannot read the %s: %s", f->path,
+              f->is_frame ? "stored data frame" : "Parquet file", shown);
+    return error_hint(err, ST_NOINPUT, "copy or create the file again, or remove it from the input%s",
+                      f->is_frame ? "" : "; if it is intact, install a recent pyarrow");
+}
+
+static enum status read_at(const struct parquet_file *f, void *to, size_t n, uint64_t at,
+                           struct error *err)
+{
+    for (size_t done = 0; done < n;) {
+        ssize_t got = pread(f->fd, (char *)to + done, n - done, (off_t)(at + done));
+        if (got > 0)
+            done += (size_t)got;
+        else if (got == 0 || errno != EINTR)
+            return damaged(f, raw_text_of(got ? strerror(errno) : "it is truncated"),
+                           err);
+    }
+    return ST_OK;
+}
+
+static enum status reserve_message(struct parquet_file *f, uint64_t bytes,
+                                   struct error *err)
+{
+    return ARRAY_NEED(f->message, f->message_capacity, bytes, "a batch of columns", err);
+}
+
+/* ---- stored data frames ---- */
+
+static enum status list_frame(struct parquet_file *f, const struct parquet_selection *s,
+                              struct error *err)
+{
+    struct parquet_message m;
+    for (uint64_t at = PARQUET_MAGIC_BYTES, i = 0; i < s->end; i++, at += m.bytes) {
+        uint64_t rows;
+        TRY(read_at(f, &m, sizeof m, at, err));
+        at += sizeof m;
+        if (m.kind == MESSAGE_END && at == f->guard.bytes) break;
+        if (m.kind != MESSAGE_BATCH || m.bytes > f->guard.bytes - at)
+            return damaged(f, raw_text_of("it is truncated or corrupt"), err);
+        TRY(read_at(f, &rows, sizeof rows, at, err));
+        if (i < s->begin) {
+            f->rows_before += rows;
+            continue;
+        }
+        TRY(ARRAY_NEED(f->groups, f->groups_capacity, f->n_groups + 1, "row groups",
+                       err));
+        f->groups[f->n_groups++] = (struct parquet_group){rows, at, at + m.bytes};
+    }
+    return ST_OK;
+}
+
+static enum status next_of_frame(struct parquet_file *f, struct parquet_message *m,
+                                 struct error *err)
+{
+    *m = (struct parquet_message){.kind = MESSAGE_END};
+    if (f->next_group == f->n_groups || (f->sample && f->rows_read >= f->sample))
+        return ST_OK;
+    const struct parquet_group *g = &f->groups[f->next_group++];
+    *m = (struct parquet_message){MESSAGE_BATCH, MESSAGE_FROM_FRAME, g->end - g->begin};
+    TRY(reserve_message(f, m->bytes, err));
+    return read_at(f, f->message, m->bytes, g->begin, err);
+}
+
+/* ---- Parquet ---- */
+
+static void release_connection(struct parquet_file *f, bool answered)
+{
+    if (f->connection >= 0) parquet_decoder_release(f->connection, answered);
+    f->connection = -1;
+}
+
+static enum status receive(struct parquet_file *f, struct parquet_message *m,
+                           struct error *err)
+{
+    bool alive = parquet_decoder_read(f->connection, m, sizeof *m);
+    if (alive) TRY(reserve_message(f, m->bytes, err));
+    if (!alive || !parquet_decoder_read(f->connection, f->message, m->bytes))
+        return damaged(f, raw_text_of("the decoder crashed or ran out of memory"), err);
+    if (m->kind == MESSAGE_END || m->kind == MESSAGE_ERROR) release_connection(f, true);
+    if (m->kind != MESSAGE_ERROR) return ST_OK;
+    return damaged(f, (struct text){f->message, m->bytes}, err);
+}
+
+static void add_bytes(void *buffer, const char *bytes, size_t n)
+{
+    buffer_add(buffer, bytes, n);
+}
+
+static enum status ask(struct parquet_file *f, const struct parquet_selection *s,
+                       struct error *err)
+{
+    struct buffer b = {0};
+    buffer_printf(&b, "{\"begin\":%" PRIu64 ",\"end\":%" PRIu64, s->begin, s->end);
+    if (s->sample) {
+        buffer_printf(&b, ",\"sample\":%" PRIu64, s->sample);
+    } else if (!s->only_groups) {
+        buffer_puts(&b, ",\"columns\":[");
+        for (size_t i = 0; i < s->n_columns; i++) {
+            if (i) buffer_puts(&b, ",");
+            json_quote(raw_text_of(s->columns[i]), JSON_QUOTE_LOSSLESS, add_bytes, &b);
+        }
+        buffer_puts(&b, "]");
+    }
+    buffer_puts(&b, "}");
+    enum status st = b.failed ? mem_error(err, "column names", b.n)
+                              : parquet_decoder_ask(f->fd, (struct text){b.text, b.n},
+                                                    &f->connection, err);
+    buffer_close(&b);
+    return st == ST_OK ? st : error_wrap(err, st, "%s", f->path);
+}
+
+static enum status unexpected(const struct parquet_file *f, struct error *err)
+{
+    return damaged(f, raw_text_of("the decoder sent an unexpected message"), err);
+}
+
+static enum status receive_groups(struct parquet_file *f, struct error *err)
+{
+    struct parquet_message m;
+    TRY(receive(f, &m, err));
+    if (m.kind != MESSAGE_GROUPS || m.bytes < sizeof f->rows_before)
+        return unexpected(f, err);
+    size_t n = (m.bytes - sizeof f->rows_before) / sizeof *f->groups;
+    TRY(ARRAY_NEED(f->groups, f->groups_capacity, n + 1, "row groups", err));
+    memcpy(&f->rows_before, f->message, sizeof f->rows_before);
+    memcpy(f->groups, f->message + sizeof f->rows_before, n * sizeof *f->groups);
+    f->n_groups = n;
+    /* Some old writers misstate the sizes of column chunks. */
+    for (struct parquet_group *g = f->groups; g < f->groups + n; g++) {
+        if (g->end > f->guard.bytes) g->end = f->guard.bytes;
+        if (g->begin > g->end) g->begin = g->end;
+    }
+    return ST_OK;
+}
+
+/* ---- both ---- */
+
+static void leave(struct parquet_file *f)
+{
+    if (f->path) {
+        release_connection(f, false);
+        close(f->fd);
+    }
+    f->path = NULL;
+    f->n_groups = f->next_group = 0;
+    f->rows_before = f->rows = f->rows_read = 0;
+    f->ended = true;
+}
+
+static enum status open_file(struct parquet_file *f, const char *path, struct error *err)
+{
+    const char *why;
+    struct stat info;
+    char head[PARQUET_MAGIC_BYTES];
+    f->fd = input_open(path, &why);
+    if (f->fd < 0) return error_set(err, ST_NOINPUT, "%s: %s", path, why);
+    f->path = path;
+    f->connection = -1;
+    ssize_t n = fstat(f->fd, &info) ? -1 : pread(f->fd, head, sizeof head, 0);
+    if (n < 0) return error_set(err, ST_NOINPUT, "%s: %s", path, strerror(errno));
+    f->guard = source_guard_of(&info);
+    f->is_frame = is_frame(head, (size_t)n);
+    return ST_OK;
+}
+
+enum status parquet_file_open(struct parquet_file *f, const char *path,
+                              const struct parquet_selection *selection,
+                              struct error *err)
+{
+    struct parquet_message end;
+    leave(f);
+    TRY(open_file(f, path, err));
+    if (!f->guard.bytes) return ST_OK;
+    f->sample = selection->sample;
+    TRY(f->is_frame ? list_frame(f, selection, err) : ask(f, selection, err));
+    if (!f->is_frame && !f->sample) TRY(receive_groups(f, err));
+    if (!f->is_frame && selection->only_groups) TRY(receive(f, &end, err));
+    for (size_t i = 0; i < f->n_groups; i++) f->rows += f->groups[i].rows;
+    f->ended = selection->only_groups;
+    return ST_OK;
+}
+
+enum status parquet_file_next(struct parquet_file *f, const struct arrow_batch **batch,
+                              struct error *err)
+{
+    struct parquet_message m;
+    struct error why;
+    *batch = NULL;
+    if (f->ended) return ST_OK;
+    f->ended = true; /* also after an error */
+    TRY(f->is_frame ? next_of_frame(f, &m, err) : receive(f, &m, err));
+    if (m.kind == MESSAGE_END && !f->sample && f->rows_read != f->rows)
+        return damaged(f, raw_text_of("its footer states another number of rows"), err);
+    if (m.kind == MESSAGE_END) return check_unchanged(f, err);
+    if (m.kind != MESSAGE_BATCH) return unexpected(f, err);
+    enum status st =
+        arrow_batch_parse(&f->batch, (struct text){f->message, m.bytes}, &why);
+    if (st == ST_DATA) return damaged(f, raw_text_of(why.text), err);
+    if (st != ST_OK) return error_set(err, st, "%s: %s", f->path, why.text);
+    /* No row of a changed file is delivered, because one pass trains on it at once. */
+    TRY(source_guard_check_open(&f->guard, f->fd, f->path, err));
+    f->batch.from_frame = m.flags & MESSAGE_FROM_FRAME;
+    f->rows_read += f->batch.columns->n;
+    f->ended = false;
+    *batch = &f->batch;
+    return ST_OK;
+}
+
+static enum status hash_span(struct parquet_file *f, uint64_t begin, uint64_t end,
+                             struct source_hash *hash, struct error *err)
+{
+    TRY(reserve_message(f, SOURCE_HASH_CHUNK, err));
+    for (uint64_t at = begin; at < end; at += SOURCE_HASH_CHUNK) {
+        size_t n = end - at < SOURCE_HASH_CHUNK ? end - at : SOURCE_HASH_CHUNK;
+        TRY(read_at(f, f->message, n, at, err));
+        source_hash_add(hash, f->message, n);
+    }
+    return ST_OK;
+}
+
+enum status parquet_file_hash(struct parquet_file *f, struct source_hash *out,
+                              struct error *err)
+{
+    enum { TRAILER = 8 }; /* the footer's length and the magic number */
+    uint64_t size = f->guard.bytes;
+    *out = source_hash_contents();
+    for (size_t i = 0; i < f->n_groups; i++)
+        TRY(hash_span(f, f->groups[i].begin, f->groups[i].end, out, err));
+    if (!f->is_frame && size >= TRAILER) {
+        uint32_t length;
+        TRY(read_at(f, &length, sizeof length, size - TRAILER, err));
+        uint64_t footer = (uint64_t)length + TRAILER;
+        TRY(hash_span(f, footer < size ? size - footer : 0, size, out, err));
+    }
+    return check_unchanged(f, err);
+}
+
+void parquet_file_close(struct parquet_file *f)
+{
+    leave(f);
+    mem_free(f->groups);
+    mem_free(f->message);
+    arrow_batch_close(&f->batch);
+    *f = (struct parquet_file){0};
+}

@@ -1,0 +1,58 @@
+/* The record batches of one file of typed columns. A Parquet file goes through the decoder.
+ * A data frame that the Python package has stored is its magic number, batch messages and
+ * an end message (parquet_decoder.h), so it needs no decoder; each batch is a row group.
+ * An empty file has no rows and no columns.
+ *
+ * Errors name the file. A damaged file, and one that changes, is ST_NOINPUT. */
+#ifndef MTPS_DATA_RAW_PARQUET_PARQUET_FILE_H
+#define MTPS_DATA_RAW_PARQUET_PARQUET_FILE_H
+
+#include "data/raw/io/source_guard.h"
+#include "data/raw/io/source_hash.h"
+#include "data/raw/parquet/arrow_batch.h"
+#include "data/raw/parquet/parquet_decoder.h"
+
+/* Whether the first n bytes of a file are those of Parquet or of a stored data frame. */
+enum { PARQUET_MAGIC_BYTES = 8 };
+bool parquet_file_has_magic(const char *head, size_t n);
+
+struct parquet_selection {
+    uint64_t begin, end;        /* row groups; `end` may be beyond the last one */
+    const char *const *columns; /* [n_columns] at least these are in the batches */
+    size_t n_columns;
+    bool only_groups; /* no batches are wanted */
+    /* If not 0, the batches show all columns, and about so many rows of the maps. */
+    uint64_t sample;
+};
+
+/* A zeroed struct is closed. It keeps its memory from file to file. */
+struct parquet_file {
+    struct parquet_group *groups; /* [n_groups] that were selected; none for a sample */
+    size_t n_groups;
+    uint64_t rows_before, rows; /* of these groups */
+    struct source_guard guard;
+
+    /* private */
+    const char *path; /* NULL: no file is open */
+    int fd, connection;
+    bool is_frame, ended;
+    size_t next_group, groups_capacity;
+    uint64_t rows_read, sample;
+    char *message;
+    size_t message_capacity;
+    struct arrow_batch batch;
+};
+
+/* Leaves the previous file, if there is one. The path is borrowed. */
+enum status parquet_file_open(struct parquet_file *f, const char *path,
+                              const struct parquet_selection *selection,
+                              struct error *err) MUST_USE;
+/* The batch is valid until the next call. It is NULL at the end. */
+enum status parquet_file_next(struct parquet_file *f, const struct arrow_batch **batch,
+                              struct error *err) MUST_USE;
+/* Hashes the bytes of the selected row groups and the footer. */
+enum status parquet_file_hash(struct parquet_file *f, struct source_hash *out,
+                              struct error *err) MUST_USE;
+void parquet_file_close(struct parquet_file *f);
+
+#endif

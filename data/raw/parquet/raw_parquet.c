@@ -1,0 +1,251 @@
+/* Splits Parquet files into ranges, and reads the rows of a range. */
+#include "data/raw/parquet/raw_parquet.h"
+
+#include <stdatomic.h>
+
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "data/raw/parquet/arrow_rows.h"
+#include "data/raw/parquet/arrow_text.h"
+#include "data/raw/parquet/parquet_file.h"
+
+enum {
+    SPREAD_FILES = 48, /* whose names are read, evenly spaced ... */
+    LAST_FILES = 16,   /* ... and at the end, where new columns appear */
+    KEYS_FROM_ROWS = 10000,
+    KEYS_FROM_LATER_ROWS = 256 /* of each further file */
+};
+
+struct parquet_rows {
+    struct raw_kind_spec spec;
+    struct parquet_file file;
+    struct arrow_rows *rows;
+    const char *path;
+    size_t next, n; /* rows of the current batch */
+    uint64_t given; /* rows of the range so far, including bad ones */
+};
+
+/* ---- ranges ---- */
+
+static enum status open_groups(struct parquet_file *f, const char *path,
+                               const struct raw_range *range, struct error *err)
+{
+    const struct parquet_selection groups = {range->begin, range->end,
+                                             .only_groups = true};
+    return parquet_file_open(f, path, &groups, err);
+}
+
+/* A range ends with the row group that brings it nearest to the size. */
+static enum status add_ranges(const struct parquet_file *f, const struct raw_range *whole,
+                              uint64_t size, struct raw_range_list *out,
+                              struct error *err)
+{
+    struct raw_range range = {.file = whole->file};
+    for (size_t i = 0; i < f->n_groups; i++) {
+        const struct parquet_group *g = &f->groups[i];
+        range.bytes += g->end - g->begin;
+        if (i + 1 < f->n_groups && range.bytes + (g[1].end - g[1].begin) / 2 <= size)
+            continue;
+        if (!range.begin && i + 1 == f->n_groups) break;
+        range.end = i + 1;
+        range.bounded = range.bytes <= 2 * size;
+        TRY(raw_range_list_add(out, &range, err));
+        range = (struct raw_range){.file = whole->file, .begin = i + 1};
+    }
+    if (range.begin) return ST_OK;
+    range = *whole;
+    range.bounded = range.bytes <= 2 * size;
+    return raw_range_list_add(out, &range, err);
+}
+
+static enum status split(const struct raw_form *form, const char *path,
+                         const struct raw_range *whole, uint64_t range_bytes,
+                         struct raw_range_list *out, struct error *err)
+{
+    struct parquet_file f = {0};
+    TRY(raw_convert_check(form, path, err));
+    enum status st =
+        whole->bytes > range_bytes ? open_groups(&f, path, whole, err) : ST_OK;
+    if (st == ST_OK) st = add_ranges(&f, whole, range_bytes, out, err);
+    parquet_file_close(&f);
+    return st;
+}
+
+static enum status hash(const struct raw_form *form UNUSED, const char *path,
+                        const struct raw_range *range, struct source_hash *out,
+                        struct error *err)
+{
+    struct parquet_file f = {0};
+    enum status st = open_groups(&f, path, range, err);
+    if (st == ST_OK) st = parquet_file_hash(&f, out, err);
+    parquet_file_close(&f);
+    return st;
+}
+
+/* ---- readers ---- */
+
+static enum status create(const struct raw_kind_spec *spec, void **self,
+                          struct error *err)
+{
+    struct parquet_rows *r = *self = mem_zeroed(1, sizeof *r);
+    if (!r) return mem_error(err, "Parquet reader", sizeof *r);
+    r->spec = *spec;
+    return arrow_rows_create(spec->want, &r->rows, err);
+}
+
+static void destroy(void *self)
+{
+    struct parquet_rows *r = self;
+    parquet_file_close(&r->file);
+    arrow_rows_destroy(r->rows);
+    mem_free(r);
+}
+
+static enum status open_sample(struct parquet_file *f, const char *path, uint64_t rows,
+                               struct error *err)
+{
+    const struct parquet_selection sample = {.end = UINT64_MAX, .sample = rows};
+    return parquet_file_open(f, path, &sample, err);
+}
+
+static enum status add_names(struct parquet_rows *r, const char *path, uint64_t *rows,
+                             struct raw_names *out, struct error *err)
+{
+    TRY(raw_convert_check(r->spec.form, path, err));
+    TRY(open_sample(&r->file, path,
+                    *rows < KEYS_FROM_ROWS ? KEYS_FROM_ROWS : KEYS_FROM_LATER_ROWS, err));
+    for (const struct arrow_batch *batch;; *rows += batch->columns->n) {
+        TRY(parquet_file_next(&r->file, &batch, err));
+        if (!batch) return ST_OK;
+        TRY(arrow_rows_names(r->rows, batch, out, err));
+    }
+}
+
+static enum status names(void *self, struct raw_names *out, struct error *err)
+{
+    struct parquet_rows *r = self;
+    size_t n = r->spec.n_files, step = n / SPREAD_FILES + 1;
+    uint64_t rows = 0;
+    for (size_t i = 0; i < n; i++)
+        if (i % step == 0 || i + LAST_FILES >= n || !out->n)
+            TRY(add_names(r, r->spec.files[i], &rows, out, err));
+    return ST_OK;
+}
+
+static enum status take(void *self, const char *path, const struct raw_range *range,
+                        struct error *err)
+{
+    struct parquet_rows *r = self;
+    const struct parquet_selection wanted = {
+        range->begin, range->end, r->spec.want->names, .n_columns = r->spec.want->n};
+    r->path = path;
+    r->next = r->n = r->given = 0;
+    TRY(raw_convert_check(r->spec.form, path, err));
+    return parquet_file_open(&r->file, path, &wanted, err);
+}
+
+/* A column may have been added on a later day, but also renamed. One line is enough for a
+ * process, however many files and threads it has. */
+static void warn_of_absent_column(const struct parquet_rows *r)
+{
+    static atomic_flag warned = ATOMIC_FLAG_INIT;
+    const char *name = arrow_rows_absent(r->rows);
+    if (name && !atomic_flag_test_and_set(&warned))
+        log_line(LOG_WARN, "data",
+                 "%s has no column '%s': its values are missing in all files without it",
+                 r->path, name);
+}
+
+/* Afterwards r->n is 0 only at the end of the range. */
+static enum status next_batch(struct parquet_rows *r, struct error *err)
+{
+    const struct arrow_batch *batch;
+    r->next = r->n = 0;
+    do TRY(parquet_file_next(&r->file, &batch, err));
+    while (batch && !batch->columns->n);
+    if (!batch) return ST_OK;
+    enum status st = arrow_rows_bind(r->rows, batch, err);
+    if (st != ST_OK) return error_wrap(err, st, "%s", r->path);
+    if (!r->given) warn_of_absent_column(r);
+    r->n = batch->columns->n;
+    return ST_OK;
+}
+
+static enum status next(void *self, struct raw_row *row, struct error *err)
+{
+    struct parquet_rows *r = self;
+    row->fields = NULL;
+    row->offset = 0;
+    for (;;) {
+        struct raw_fault fault;
+        if (r->next == r->n) TRY(next_batch(r, err));
+        if (!r->n) return ST_OK;
+        row->line = r->file.rows_before + ++r->given;
+        TRY(arrow_rows_get(r->rows, r->next++, &row->fields, &fault, err));
+        if (row->fields) return ST_OK;
+        bad_rows_add(r->spec.bad, r->path, row->line, 0, fault.why, fault.excerpt);
+        TRY(bad_rows_check(r->spec.bad, false, err));
+    }
+}
+
+static void locate(const void *self, size_t i UNUSED, uint64_t *line, uint64_t *column)
+{
+    const struct parquet_rows *r = self;
+    *line = r->file.rows_before + r->given;
+    *column = 0;
+}
+
+static double done(const void *self)
+{
+    const struct parquet_rows *r = self;
+    return r->given < r->file.rows ? (double)r->given / (double)r->file.rows : 1;
+}
+
+static enum status finish(void *self, struct raw_range_end *out, struct error *err)
+{
+    struct parquet_rows *r = self;
+    *out = (struct raw_range_end){.lines = r->given};
+    return parquet_file_hash(&r->file, &out->hash, err);
+}
+
+const struct raw_kind raw_parquet_kind = {.split = split,
+                                          .hash = hash,
+                                          .create = create,
+                                          .destroy = destroy,
+                                          .names = names,
+                                          .take = take,
+                                          .next = next,
+                                          .locate = locate,
+                                          .done = done,
+                                          .finish = finish};
+
+/* ---- a sample for init ---- */
+
+static enum status sample_file(struct parquet_file *f, struct arrow_writer *w,
+                               size_t *left, struct buffer *out, struct error *err)
+{
+    for (const struct arrow_batch *batch; *left;) {
+        TRY(parquet_file_next(f, &batch, err));
+        if (!batch) break;
+        for (size_t i = 0; *left && i < batch->columns->n; i++, --*left) {
+            arrow_text_json(w, arrow_at(batch->columns, i), false, out);
+            buffer_puts(out, "\n");
+        }
+    }
+    return out->failed ? mem_error(err, "first rows", out->n) : ST_OK;
+}
+
+enum status raw_parquet_sample_maps(const char *const *files, size_t n_files,
+                                    size_t n_rows, struct buffer *out, struct error *err)
+{
+    struct parquet_file f = {0};
+    struct arrow_writer w = {0};
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && n_rows && i < n_files && i < LAST_FILES; i++) {
+        st = open_sample(&f, files[i], n_rows, err);
+        if (st == ST_OK) st = sample_file(&f, &w, &n_rows, out, err);
+    }
+    buffer_close(&w.scalar);
+    parquet_file_close(&f);
+    return st;
+}

@@ -1,0 +1,25 @@
+/* Parquet files and stored data frames as rows. A range is consecutive row groups, and a
+ * row's line is its number in the file. The parts of the reader are:
+ *
+ *   parquet_decoder   runs pyarrow or duckdb, which decode only the wanted columns
+ *   parquet_file      gives the record batches of a range
+ *   arrow_batch       checks a batch and finds values in it
+ *   arrow_rows        makes fields of them, typed or as text (arrow_text)
+ *
+ * Files of a source may have different columns. Its names are those of a sample of its
+ * files, which includes the first and the last ones. */
+#ifndef MTPS_DATA_RAW_PARQUET_RAW_PARQUET_H
+#define MTPS_DATA_RAW_PARQUET_RAW_PARQUET_H
+
+#include "common/base/containers/buffer.h"
+#include "data/raw/raw_kind.h"
+
+extern const struct raw_kind raw_parquet_kind;
+
+/* Appends about n_rows rows of the source's map columns as JSON Lines, so that `init` can
+ * tell maps of ids to weights from maps of named values. */
+enum status raw_parquet_sample_maps(const char *const *files, size_t n_files,
+                                    size_t n_rows, struct buffer *out,
+                                    struct error *err) MUST_USE;
+
+#endif
