@@ -46,7 +46,7 @@ set(generated build_id.h)
 # Headers of wrapped libraries -> the file that may include them (and tests that must).
 set(home_mpi.h common/net/transport_mpi.c)
 # tests write what h5.c never would
-set(home_hdf5.h common/store/h5/h5.c tests/unit/store/test_h5_hostile.c tests/unit/prepared/test_many_rows.c)
+set(home_hdf5.h common/store/h5/h5.c tests/unit/store/test_h5_hostile.c)
 set(home_cblas.h common/math/gemm/blas.c)
 set(home_libfyaml.h common/config/load/yaml.c)
 set(home_archive.h data/raw/io/source_archive.c;data/raw/io/source_compress.c tests/unit/raw/test_raw_compressed.c) # a test writes them

@@ -85,16 +85,3 @@ enum status key_set_rank(const struct key_set *s, uint32_t *rank, uint64_t *sort
     mem_free(r);
     return ST_OK;
 }
-
-size_t keys_find(const uint64_t *sorted, size_t n, uint64_t key)
-{
-    size_t low = 0, high = n;
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-        if (partition_before(sorted[mid], key))
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    return low < n && sorted[low] == key ? low : SIZE_MAX;
-}

@@ -14,7 +14,4 @@
 enum status key_set_rank(const struct key_set *s, uint32_t *rank, uint64_t *sorted,
                          struct error *err) MUST_USE;
 
-/* Place of a key in a dictionary in (bucket, key) order; SIZE_MAX = not there. */
-size_t keys_find(const uint64_t *sorted, size_t n, uint64_t key);
-
 #endif

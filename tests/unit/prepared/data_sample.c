@@ -20,12 +20,10 @@ void data_sample_close(struct data_sample *s)
 {
     fit_destroy(s->fit);
     dataset_close(s->data);
-    mem_free(s->path);
     schema_destroy(s->schema);
     settings_destroy(s->settings);
     s->fit = NULL;
     s->data = NULL;
-    s->path = NULL;
     s->schema = NULL;
     s->settings = NULL;
 }
@@ -106,13 +104,15 @@ enum status data_sample_schema(struct data_sample *s, enum use use)
     return st;
 }
 
-enum status data_sample_prepare(struct data_sample *s, enum use use)
+enum status data_sample_dataset(struct data_sample *s, enum use use)
 {
-    mem_free(s->path);
-    s->path = NULL;
+    dataset_close(s->data);
+    s->data = NULL;
     bad_rows_init(&s->bad, &s->settings->data);
-    s->opt.labels_optional = use == USE_INPUT;
-    return prepare(s->schema, source_of(s, use), &s->opt, &s->path, &s->bad, &s->err);
+    s->spec.schema = s->schema;
+    s->spec.source = source_of(s, use);
+    s->spec.use = use;
+    return dataset_open(&s->spec, &s->bad, &s->data, &s->err);
 }
 
 enum status data_sample_open(struct data_sample *s, enum use use)
@@ -120,8 +120,7 @@ enum status data_sample_open(struct data_sample *s, enum use use)
     dataset_close(s->data);
     s->data = NULL;
     TRY(data_sample_schema(s, use));
-    TRY(data_sample_prepare(s, use));
-    return dataset_open(s->path, s->schema, source_of(s, use), use, &s->data, &s->err);
+    return data_sample_dataset(s, use);
 }
 
 enum status data_sample_fit(struct data_sample *s, size_t lane_rows)

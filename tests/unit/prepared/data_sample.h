@@ -21,9 +21,8 @@ struct data_sample {
     struct tmpdir dir;
     struct settings *settings;
     struct schema *schema;
-    struct prepare_options opt;
+    struct dataset_spec spec; /* opening fills in its schema, source and use */
     struct bad_rows bad;
-    char *path;
     struct dataset *data;
     struct fit *fit;
     struct error err;
@@ -47,7 +46,8 @@ enum status data_sample_config(struct data_sample *s, const char *body,
                                const char *const *sets);
 /* Columns of data.train (data.eval when `use` is USE_EVAL) and the schema. */
 enum status data_sample_schema(struct data_sample *s, enum use use);
-enum status data_sample_prepare(struct data_sample *s, enum use use);
+/* The data set, with the schema that is there. */
+enum status data_sample_dataset(struct data_sample *s, enum use use);
 enum status data_sample_open(struct data_sample *s, enum use use); /* all of the above */
 enum status data_sample_fit(struct data_sample *s, size_t lane_rows);
 /* config, open for training, fit: each must succeed. */

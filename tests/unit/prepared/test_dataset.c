@@ -33,12 +33,7 @@ static uint64_t selected(struct data_sample *s, enum use use, const char *const 
     expect_ok(s, data_sample_config(s, BODY, sets));
     expect_ok(s, data_sample_open(s, USE_TRAIN));
     expect_ok(s, data_sample_fit(s, 16));
-    expect_ok(s, data_sample_prepare(s, use));
-    dataset_close(s->data);
-    s->data = NULL;
-    const struct data_cfg *d = &s->settings->data;
-    expect_ok(s, dataset_open(s->path, s->schema, use == USE_EVAL ? &d->eval : &d->train,
-                              use, &s->data, &s->err));
+    expect_ok(s, data_sample_dataset(s, use));
     assert_int_equal(dataset_rows_all(s->data), ROWS);
     expect_ok(s, scan_open(s->data, s->fit, 0, UINT64_MAX, 64, &scan, &s->err));
     uint64_t n = 0, last = 0;
@@ -160,8 +155,7 @@ static void test_kept_texts(void **state)
     expect_ok(
         s, data_sample_config(
                s, BODY, SETS("data.joins=[{files: [\"${dir}/users.csv\"], key: user}]")));
-    s->opt.keep = keep;
-    s->opt.n_keep = 3;
+    s->spec.keep = (struct keep_request){keep, 3, "--keep"};
     expect_ok(s, data_sample_open(s, USE_TRAIN));
     for (uint64_t i = 0; i < ROWS; i += 37) {
         char want[64];
@@ -178,7 +172,6 @@ static void test_kept_texts(void **state)
     }
     struct text t;
     assert_int_equal(dataset_kept(s->data, "nothing", 0, &t, &s->err), ST_INTERNAL);
-    s->opt.n_keep = 0;
 }
 
 /* A column to keep that is not there is a usage error with the nearest one. */
@@ -187,12 +180,10 @@ static void test_keep_unknown(void **state)
     struct data_sample *s = *state;
     const char *const keep[] = {"usr"};
     data_sample_rows(s, "a.csv", 0, 10);
-    s->opt.keep = keep;
-    s->opt.n_keep = 1;
+    s->spec.keep = (struct keep_request){keep, 1, "--keep"};
     expect_ok(s, data_sample_config(s, BODY, NULL));
     assert_int_equal(data_sample_open(s, USE_TRAIN), ST_USAGE);
     assert_non_null(strstr(s->err.hint, "user"));
-    s->opt.n_keep = 0;
 }
 
 static uint64_t hash_of(const char *prefix, size_t n)
@@ -244,14 +235,12 @@ static void test_capacities(void **state)
     size_t distinct[5], occurrences[5];
     data_sample_rows(s, "a.csv", 0, 5000);
     data_sample_train(s, BODY, NULL);
-    dataset_caps(s->data, s->fit, 100, distinct, occurrences);
+    dataset_caps(s->data, 100, distinct, occurrences);
     assert_int_equal(occurrences[0], 100);
-    assert_int_equal(distinct[0], 53);
+    assert_int_equal(distinct[0], 100);
     assert_int_equal(occurrences[2], 300);
-    assert_int_equal(distinct[2], 11);
+    assert_int_equal(distinct[2], 300);
     assert_int_equal(distinct[4], 100);
-    assert_int_equal(dataset_max_per_row(s->data, 2), 3);
-    assert_int_equal(dataset_max_per_row(s->data, 0), 1);
 }
 
 /* Statistics count the selected rows. */
@@ -286,8 +275,7 @@ static void test_failing_allocations(void **state)
     expect_ok(s, data_sample_open(s, USE_TRAIN));
     dataset_close(s->data);
     s->data = NULL;
-    EACH_ALLOCATION_FAILS(dataset_open(s->path, s->schema, &s->settings->data.train,
-                                       USE_TRAIN, &s->data, &s->err));
+    EACH_ALLOCATION_FAILS(data_sample_dataset(s, USE_TRAIN));
 }
 
 int main(void)

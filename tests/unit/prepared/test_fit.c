@@ -7,7 +7,6 @@
 #include "common/store/ckpt/ckpt.h"
 #include "data/feature/fit_impl.h"
 #include "tests/lib/failing.h"
-#include "data/prepared/fit/fit_levels.h"
 #include "tests/unit/prepared/data_sample.h"
 
 #define TEST(f)                                                                          \
@@ -165,24 +164,6 @@ static void test_log_domain(void **state)
     assert_non_null(strstr(s->err.text, "feature x"));
 }
 
-/* Levels that are counted some at a time are those that one pass gives. */
-static void test_levels_in_passes(void **state)
-{
-    (void)state;
-    enum { MOST = 40, ROWS = 5000 };
-    struct level_count both[] = {level_count_make(MOST, ROWS), level_count_make(MOST, 30)};
-    for (struct level_count *c = both; c < both + 2; c++)
-        for (; !c->done; level_count_end_pass(c))
-            for (uint64_t i = 0; i < ROWS; i++) {
-                assert_true(level_count_add(c, i * i % 2003 % 700));
-                assert_true(c->set.n <= c->room);
-            }
-    assert_int_equal(both[1].n_best, MOST);
-    assert_memory_equal(both[0].v, both[1].v, MOST * sizeof(struct level_frequency));
-    level_count_close(&both[0]);
-    level_count_close(&both[1]);
-}
-
 /* Levels: the most frequent first, ties in the order of keys, at most max_levels;
  * missing and rare values have none. */
 static void test_levels(void **state)
@@ -222,11 +203,11 @@ static void test_buckets(void **state)
     struct schema *schema = s->schema;
     struct dataset *d;
     struct source_cfg source = s->settings->data.train;
-    char path[512], *prepared;
+    char path[512];
     const char *files[] = {tmpdir_path(&s->dir, "e.csv", path, sizeof path)};
     source.files.v = files;
-    expect_ok(s, prepare(schema, &source, &s->opt, &prepared, &s->bad, &s->err));
-    expect_ok(s, dataset_open(prepared, schema, &source, USE_EVAL, &d, &s->err));
+    const struct dataset_spec spec = {.schema = schema, .source = &source, .use = USE_EVAL};
+    expect_ok(s, dataset_open(&spec, &s->bad, &d, &s->err));
     expect_ok(s, scan_open(d, fit, 0, 4, 4, &scan, &s->err));
     expect_ok(s, scan_next(scan, &b, &s->err));
     static const char *const other[] = {"0", "3", "1", "0"};
@@ -234,7 +215,6 @@ static void test_buckets(void **state)
         assert_int_equal(batch_key(s, b, "x", r, 0), hash_id(other[r], 1));
     scan_close(scan);
     dataset_close(d);
-    mem_free(prepared);
 }
 
 /* Border search against a walk over the borders. */
@@ -438,7 +418,7 @@ static enum status fit_anew(struct data_sample *s)
     DIR *dir = opendir(tmpdir_path(&s->dir, "cache", path, sizeof path));
     assert_non_null(dir);
     for (struct dirent *e; (e = readdir(dir));)
-        if (strstr(e->d_name, ".statistics")) assert_int_equal(unlinkat(dirfd(dir), e->d_name, 0), 0);
+        if (strstr(e->d_name, ".summary")) assert_int_equal(unlinkat(dirfd(dir), e->d_name, 0), 0);
     closedir(dir);
     return data_sample_fit(s, 16);
 }
@@ -464,7 +444,7 @@ int main(void)
         TEST(test_large_offset),
         TEST(test_training_rows_only),
         TEST(test_log_domain),
-        TEST(test_levels), TEST(test_levels_in_passes),
+        TEST(test_levels),
         TEST(test_buckets),
         TEST(test_bucket_search),
         TEST(test_presence_and_base),

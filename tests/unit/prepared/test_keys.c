@@ -1,4 +1,4 @@
-/* data/prepared/dataset_keys: the order of dictionaries. */
+/* data/prepared/read/key_order: the order of dictionaries. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -27,14 +27,13 @@ static void check_ranks(size_t n, unsigned even, unsigned odd)
     for (size_t i = 0; i < s.n; i++) {
         assert_true(sorted[rank[i]] == s.keys[i]);
         if (i) assert_true(partition_before(sorted[i - 1], sorted[i]));
-        assert_int_equal(keys_find(sorted, s.n, s.keys[i]), rank[i]);
     }
     mem_free(rank);
     mem_free(sorted);
     key_set_close(&s);
 }
 
-/* Every key has its place in (bucket, key) order, where it is found. */
+/* Every key has its place in (bucket, key) order. */
 static void test_rank(void **state)
 {
     (void)state;

@@ -1,12 +1,13 @@
-/* data/prepare: the cache, bad rows, dictionaries, what happens on failures. */
+/* data/prepare: the cache, bad rows, and what happens on failures. */
 #include <sys/stat.h>
 
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
-#include "common/base/partition.h"
 #include "common/base/os/file.h"
-#include "data/prepared/file/prepare_file.h"
+#include "data/prepared/cache/cache_file.h"
+#include "data/prepared/cache/segment.h"
+#include "data/prepared/dataset_impl.h"
 #include "tests/unit/prepared/data_sample.h"
 
 #define TEST(f)                                                                          \
@@ -23,7 +24,7 @@
 
 enum { ROWS = 10000 };
 
-/* Prepared ones, and those that are being made. */
+/* Segments, and those that are being made. */
 static size_t files_in_cache(const struct data_sample *s)
 {
     char dir[512];
@@ -32,7 +33,7 @@ static size_t files_in_cache(const struct data_sample *s)
     snprintf(dir, sizeof dir, "%s/cache", s->dir.path);
     if (!file_is_dir(dir)) return 0;
     assert_int_equal(file_list(dir, &names, &n, NULL), ST_OK);
-    for (size_t i = 0; i < n; i++) prepared += strstr(names[i], ".h5") != NULL;
+    for (size_t i = 0; i < n; i++) prepared += strstr(names[i], ".segment") != NULL;
     mem_free(names);
     return prepared;
 }
@@ -45,58 +46,35 @@ static void expect_ok(const struct data_sample *s, enum status st)
 static void prepare_with(struct data_sample *s, const char *const *sets)
 {
     expect_ok(s, data_sample_config(s, BODY, sets));
-    expect_ok(s, data_sample_schema(s, USE_TRAIN));
-    expect_ok(s, data_sample_prepare(s, USE_TRAIN));
+    expect_ok(s, data_sample_open(s, USE_TRAIN));
+}
+
+/* The path of the data set's first segment. */
+static void segment_path(const struct data_sample *s, char out[PATH_MAX])
+{
+    cache_path(s->settings->data.cache, s->data->segments[0].name, SEGMENT_SUFFIX, out);
 }
 
 #define SETS(...) ((const char *const[]){__VA_ARGS__, NULL})
 
-/* Keys of a table stand in (bucket, key) order, each once, those of buckets too. */
-static void test_dictionaries(void **state)
-{
-    struct data_sample *s = *state;
-    struct prepared *p;
-    data_sample_rows(s, "a.csv", 0, ROWS);
-    prepare_with(s, NULL);
-    expect_ok(s, prepared_open(s->path, s->schema, &p, &s->err));
-    assert_int_equal(p->rows, ROWS);
-    /* tables by name: item, tags, user */
-    assert_int_equal(p->n_keys[0], 31 + 1);
-    assert_int_equal(p->n_keys[1], 11);
-    assert_int_equal(p->n_keys[2], 53 + 4 + 1);
-    for (size_t t = 0; t < 3; t++)
-        for (size_t i = 1; i < p->n_keys[t]; i++)
-            assert_true(partition_before(p->keys[t][i - 1], p->keys[t][i]));
-    assert_true(keys_find(p->keys[2], p->n_keys[2], hash_id("u7", 2)) != SIZE_MAX);
-    assert_true(keys_find(p->keys[2], p->n_keys[2], hash_id("3", 1)) != SIZE_MAX);
-    assert_int_equal(p->n_levels[0], 31); /* missing is no level */
-    assert_int_equal(p->max_length[0], 3);
-    prepared_close(p);
-}
-
-/* Another seed, other transforms, another `where` on columns that are there: the
- * same file. */
+/* Another seed, other transforms, another `where` on the same columns: the same segment. */
 static void test_cache_is_found(void **state)
 {
     struct data_sample *s = *state;
+    const char *where = "data.train.where=click == 1 and price > 2";
     data_sample_rows(s, "a.csv", 0, 100);
-    prepare_with(s, NULL);
-    char *path = mem_strdup(s->path);
     const char *const changes[] = {
         "seed=9",
         "features.price.transform=[minmax]",
-        "data.train.where=item == \"i3\"",
-        "data.train.where=click == 1 and price > 2",
-        "data.valid={fraction: 0.2, by: user}",
+        "data.train.where=price < 1 or click == 0",
+        "data.valid={fraction: 0.2}",
         "train.batch_size=32",
     };
     for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
-        prepare_with(s, SETS(changes[i]));
-        assert_string_equal(s->path, path);
+        prepare_with(s, SETS(where, changes[i]));
         assert_int_equal(s->bad.n_good, 100);
     }
     assert_int_equal(files_in_cache(s), 1);
-    mem_free(path);
 }
 
 /* Changed contents, another feature, a column that was not kept: another file. */
@@ -120,15 +98,16 @@ static void test_damaged_file(void **state)
     struct data_sample *s = *state;
     data_sample_rows(s, "a.csv", 0, 300);
     prepare_with(s, NULL);
-    char *data;
+    char *data, path[PATH_MAX];
     size_t n;
-    assert_int_equal(file_read_all(s->path, &data, &n, 1 << 26, NULL), ST_OK);
+    segment_path(s, path);
+    assert_int_equal(file_read_all(path, &data, &n, 1 << 26, NULL), ST_OK);
     for (size_t length = 0; length < n; length += 1 + n / 40) {
-        assert_int_equal(file_write_atomic(s->path, data, length, NULL), ST_OK);
+        assert_int_equal(file_write_atomic(path, data, length, NULL), ST_OK);
         prepare_with(s, NULL);
         char *again;
         size_t n_again;
-        assert_int_equal(file_read_all(s->path, &again, &n_again, 1 << 26, NULL), ST_OK);
+        assert_int_equal(file_read_all(path, &again, &n_again, 1 << 26, NULL), ST_OK);
         assert_int_equal(n_again, n);
         assert_memory_equal(again, data, n);
         mem_free(again);
@@ -144,34 +123,37 @@ static void test_flipped_byte(void **state)
 {
     struct data_sample *s = *state;
     size_t n, n_read = 0;
-    char *data;
+    char *data, path[PATH_MAX];
     data_sample_rows(s, "a.csv", 0, 3000);
-    prepare_with(s, NULL);
-    assert_int_equal(file_read_all(s->path, &data, &n, 1 << 26, NULL), ST_OK);
-    for (size_t at = 100; at < n; at += 1 + n / 60) {
+    data_sample_train(s, BODY, NULL);
+    uint64_t want = data_sample_hash(s, 512);
+    segment_path(s, path);
+    assert_int_equal(file_read_all(path, &data, &n, 1 << 26, NULL), ST_OK);
+    for (size_t at = 100; at < n; at += 1 + n / 20) {
         data[at] ^= 0x40;
-        assert_int_equal(file_write_atomic(s->path, data, n, NULL), ST_OK);
+        assert_int_equal(file_write_atomic(path, data, n, NULL), ST_OK);
         data[at] ^= 0x40;
         prepare_with(s, NULL);
-        enum status st = data_sample_open(s, USE_TRAIN);
-        if (st == ST_OK) st = data_sample_fit(s, 64);
+        enum status st = data_sample_fit(s, 64);
         if (st == ST_OK) st = dataset_read(s->data, s->fit, &s->err);
-        if (st == ST_OK) continue; /* a byte that holds nothing, or made again */
+        if (st == ST_OK) assert_int_equal(data_sample_hash(s, 512), want); /* made again */
+        if (st == ST_OK) continue;
         assert_int_equal(st, ST_NOINPUT);
-        assert_non_null(strstr(s->err.hint, "run the same command again"));
+        assert_non_null(strstr(s->err.hint, "run the command again"));
         assert_int_equal(files_in_cache(s), 0);
         n_read++;
-        prepare_with(s, NULL);
-        expect_ok(s, data_sample_open(s, USE_TRAIN));
-        expect_ok(s, data_sample_fit(s, 64));
+        data_sample_train(s, BODY, NULL);
+        assert_int_equal(data_sample_hash(s, 512), want);
     }
     assert_true(n_read > 5);
     mem_free(data);
 }
 
-static ino_t inode(const char *path)
+static ino_t inode(const struct data_sample *s)
 {
+    char path[PATH_MAX];
     struct stat st;
+    segment_path(s, path);
     assert_int_equal(stat(path, &st), 0);
     return st.st_ino;
 }
@@ -182,12 +164,12 @@ static void test_force(void **state)
     struct data_sample *s = *state;
     data_sample_rows(s, "a.csv", 0, 100);
     prepare_with(s, NULL);
-    ino_t before = inode(s->path);
+    ino_t before = inode(s);
     prepare_with(s, NULL);
-    assert_true(inode(s->path) == before);
-    s->opt.force = true;
+    assert_true(inode(s) == before);
+    s->spec.force = true;
     prepare_with(s, NULL);
-    assert_true(inode(s->path) != before);
+    assert_true(inode(s) != before);
 }
 
 static const char *const bad_lines[] = {
@@ -253,8 +235,8 @@ static void test_bad_rows_limit(void **state)
     for (int cached = 0; cached < 2; cached++) {
         expect_ok(s, data_sample_config(s, BODY, SETS(file, "data.bad_rows.max=4")));
         expect_ok(s, data_sample_schema(s, USE_TRAIN));
-        assert_int_equal(data_sample_prepare(s, USE_TRAIN), ST_DATA);
-        assert_null(s->path);
+        assert_int_equal(data_sample_dataset(s, USE_TRAIN), ST_DATA);
+        assert_null(s->data);
         if (!cached) assert_int_equal(files_in_cache(s), 0);
         prepare_with(s, SETS(file, "data.bad_rows.max=5"));
     }
@@ -277,29 +259,6 @@ static void test_where_checks_numbers(void **state)
     }
     expect_ok(s, data_sample_open(s, USE_TRAIN));
     assert_int_equal(dataset_rows(s->data), 1);
-}
-
-/* A table with more keys than dictionary_limit keeps keys instead of codes, and
- * batches are the same. */
-static void test_without_dictionary(void **state)
-{
-    struct data_sample *s = *state;
-    data_sample_rows(s, "a.csv", 0, 5000);
-    data_sample_train(s, BODY, NULL);
-    uint64_t want = data_sample_hash(s, 32);
-    static const char *const limits[] = {"data.dictionary_limit=40",
-                                         "data.dictionary_limit=12",
-                                         "data.dictionary_limit=1"};
-    for (size_t i = 0; i < 3; i++) {
-        data_sample_train(s, BODY, SETS(limits[i]));
-        struct prepared *p;
-        expect_ok(s, prepared_open(s->path, s->schema, &p, &s->err));
-        assert_true(p->keyed[2]);
-        assert_int_equal(p->keyed[0], i >= 1);
-        assert_int_equal(p->keyed[1], i >= 2);
-        prepared_close(p);
-        assert_int_equal(data_sample_hash(s, 32), want);
-    }
 }
 
 /* A join's row gives its columns; a row without a match has them missing. */
@@ -361,25 +320,6 @@ static void test_no_rows(void **state)
     assert_int_equal(data_sample_fit(s, 16), ST_DATA);
 }
 
-static void count_calls(void *arg, uint64_t done, uint64_t total, uint64_t rows,
-                        const char *phase)
-{
-    assert_true((done <= total || !total) && rows <= 200 && *phase);
-    ++*(size_t *)arg;
-}
-
-/* Progress is told at the end at least. */
-static void test_progress(void **state)
-{
-    struct data_sample *s = *state;
-    size_t calls = 0;
-    data_sample_rows(s, "a.csv", 0, 200);
-    s->opt.progress = count_calls;
-    s->opt.arg = &calls;
-    prepare_with(s, NULL);
-    assert_true(calls > 0);
-}
-
 static bool stop_at(void *arg)
 {
     size_t *left = arg;
@@ -395,39 +335,20 @@ static void test_stopping(void **state)
     data_sample_rows(s, "a.csv", 0, 10000);
     expect_ok(s, data_sample_config(s, BODY, NULL));
     expect_ok(s, data_sample_schema(s, USE_TRAIN));
-    s->opt.stop = stop_at;
+    s->spec.stop = stop_at;
     for (enum status st = ST_STOPPED; st != ST_OK;) {
         size_t left = ++n;
-        s->opt.arg = &left;
-        mem_free(s->path);
-        s->path = NULL;
-        st = data_sample_prepare(s, USE_TRAIN);
+        s->spec.arg = &left;
+        st = data_sample_dataset(s, USE_TRAIN);
         assert_true(st == ST_OK || st == ST_STOPPED);
         assert_int_equal(files_in_cache(s), st == ST_OK);
     }
-    assert_true(n > 6); /* hashing, three blocks read, three written, one not asked for */
+    assert_true(n > 10); /* it is asked for each page */
     assert_int_equal(files_in_cache(s), 1);
 }
 
-/* Prepared again with these threads and pieces: the contents of the file. */
-static char *prepared_bytes(struct data_sample *s, const char *body, const char *const *sets,
-                            size_t threads,
-                            size_t piece_bytes, size_t *n)
-{
-    char *data;
-    s->opt.force = true;
-    s->opt.threads = threads;
-    s->opt.piece_bytes = piece_bytes;
-    expect_ok(s, data_sample_config(s, body, sets));
-    expect_ok(s, data_sample_schema(s, USE_TRAIN));
-    expect_ok(s, data_sample_prepare(s, USE_TRAIN));
-    assert_int_equal(file_read_all(s->path, &data, n, 1 << 26, NULL), ST_OK);
-    return data;
-}
-
-/* However many threads read pieces of whatever size, and wherever a table or a kept column
- * changes its form meanwhile, the file has the same bytes. */
-static void test_threads_and_pieces(void **state)
+/* However many threads read ranges of whatever size, the rows and the statistics are the same. */
+static void test_threads_and_ranges(void **state)
 {
     struct data_sample *s = *state;
     data_sample_rows(s, "a.csv", 0, 3000);
@@ -436,90 +357,55 @@ static void test_threads_and_pieces(void **state)
                      "row,user,item,price,tags,click\n1,\"u\n1\",\"i\"\"1\",2,\"a\nb\",1\n"
                      "2,\"u\n\n\n\n2\",\"\n\",3,\"\n\n\",0\n3,u3,i,1,t,1\n");
     data_sample_file(s, "items.csv", "item,kind,words\ni1,x,a b\ni2,y,\ni3,x,c\n");
-    const char *files = "data.train={files: [\"${dir}/[abc].csv\"]}";
     const char *body =
-        "data: {train: {files: [\"${dir}/a.csv\"]}, group: user, "
+        "data: {train: {files: [\"${dir}/[abc].csv\"]}, group: user, bad_rows: {max: 10}, "
         "joins: [{files: [\"${dir}/items.csv\"], key: item}]}\n"
         "features: [{names: [user, item, kind]}, {name: words, split: ' '}, "
-        "{name: tags, split: ' '}, {name: price, kind: dense}, "
+        "{name: tags, split: ' '}, {name: price, kind: dense, transform: [standardize]}, "
         "{name: level, column: item, kind: one_hot}]\n" TASKS;
-    const char *const limits[] = {"data.dictionary_limit=4M", "data.dictionary_limit=40",
-                                  "data.dictionary_limit=0"};
-    static const size_t kept[] = {0, 60, 3};
-    for (size_t i = 0; i < 3; i++) {
-        const char *const *sets = SETS(files, limits[i], "data.bad_rows.max=10");
-        size_t n, n_again;
-        s->opt.kept_texts = kept[i];
-        char *want = prepared_bytes(s, body, sets, 1, 0, &n);
+    uint64_t want = 0;
+    for (size_t threads = 1; threads <= 4; threads++) {
+        s->spec.threads = threads;
+        s->spec.range_bytes = (threads - 1) * 7000;
+        data_sample_train(s, body, NULL);
         assert_int_equal(s->bad.n_good, 6003);
         assert_int_equal(s->bad.n_bad, N_BAD);
-        for (size_t threads = 1; threads <= 4; threads++) {
-            char *again = prepared_bytes(s, body, sets, threads, 40 + 1000 * threads * threads, &n_again);
-            assert_int_equal(n_again, n);
-            assert_memory_equal(again, want, n);
-            assert_int_equal(s->bad.n_bad, N_BAD);
-            mem_free(again);
-        }
-        mem_free(want);
+        if (threads == 1) want = data_sample_hash(s, 512);
+        assert_true(threads == 1 || s->data->n_segments > 6);
+        assert_int_equal(data_sample_hash(s, 512), want);
     }
 }
 
-/* A selection sees the same rows whether a column is kept as texts or as numbers. */
-static void test_kept_as_numbers(void **state)
-{
-    struct data_sample *s = *state;
-    data_sample_rows(s, "a.csv", 0, 5000);
-    const char *const *sets = SETS("data.train.where=row < 2000 and price > 2");
-    uint64_t rows[2];
-    for (size_t i = 0; i < 2; i++) {
-        s->opt.kept_texts = i ? 100 : 0;
-        s->opt.piece_bytes = 10000;
-        s->opt.force = true;
-        prepare_with(s, sets);
-        struct prepared *p;
-        expect_ok(s, prepared_open(s->path, s->schema, &p, &s->err));
-        assert_int_equal(p->kept[prepared_kept(p, "row")].kind, i ? AUX_NUMBER : AUX_TEXT);
-        /* Many texts, not numbers, and nobody asks for them. */
-        assert_int_equal(prepared_kept(p, "tags"), SIZE_MAX);
-        prepared_close(p);
-        expect_ok(s, dataset_open(s->path, s->schema, &s->settings->data.train, USE_TRAIN,
-                                  &s->data, &s->err));
-        rows[i] = dataset_rows(s->data);
-        dataset_close(s->data);
-        s->data = NULL;
-    }
-    assert_true(rows[0] > 0 && rows[0] < 2000);
-    assert_int_equal(rows[0], rows[1]);
-}
-
-/* Whichever allocation fails, nothing is left in the cache and nothing leaks. */
+/* Whichever allocation fails, no unfinished file is left and nothing leaks. */
 static void test_failing_allocations(void **state)
 {
     struct data_sample *s = *state;
     data_sample_rows(s, "a.csv", 0, 40);
     expect_ok(s, data_sample_config(s, BODY, NULL));
     expect_ok(s, data_sample_schema(s, USE_TRAIN));
-    mem_free(s->path);
-    s->path = NULL;
+    s->spec.force = true;
     uint64_t live = mem_live_bytes(), k = 1;
-    for (;; k++) {
+    for (bool reached = true; reached; k++) {
+        uint64_t calls = mem_calls();
         mem_fail_at(k);
-        enum status st = data_sample_prepare(s, USE_TRAIN);
+        enum status st = data_sample_dataset(s, USE_TRAIN);
         mem_fail_at(0);
-        if (st == ST_OK) break;
-        assert_int_equal(st, ST_NOMEM);
-        assert_int_equal(files_in_cache(s), 0);
+        reached = mem_calls() - calls >= k;
+        /* Some allocations only save work. */
+        if (st != ST_OK && (st != ST_NOMEM || !reached)) fail_msg("%s", s->err.text);
+        if (st == ST_OK) assert_int_equal(dataset_rows(s->data), 40);
+        dataset_close(s->data);
+        s->data = NULL;
+        assert_true(files_in_cache(s) <= 1);
         assert_int_equal(mem_live_bytes(), live);
     }
-    assert_true(k > 100);
-    assert_int_equal(files_in_cache(s), 1);
+    assert_true(k > 50);
 }
 
 int main(void)
 {
     log_setup("", 0, LOG_ERROR); /* damaged files are warned of */
     const struct CMUnitTest tests[] = {
-        TEST(test_dictionaries),
         TEST(test_cache_is_found),
         TEST(test_cache_is_not_found),
         TEST(test_damaged_file),
@@ -528,14 +414,11 @@ int main(void)
         TEST(test_bad_rows),
         TEST(test_bad_rows_limit),
         TEST(test_where_checks_numbers),
-        TEST(test_without_dictionary),
         TEST(test_joins),
         TEST(test_bad_side_row),
         TEST(test_no_rows),
-        TEST(test_progress),
         TEST(test_stopping),
-        TEST(test_threads_and_pieces),
-        TEST(test_kept_as_numbers),
+        TEST(test_threads_and_ranges),
         TEST(test_failing_allocations),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,6 @@
 /* data/prepared/contents: which raw files are known without reading them. */
 #include <fcntl.h>
-#include <inttypes.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -12,6 +12,7 @@ enum { BYTES = 600000 };
 struct lane_sample {
     struct tmpdir dir;
     char path[300];
+    struct contents_key key;
     struct source_hash hash;
 };
 
@@ -40,6 +41,7 @@ static int setup(void **state)
     tmpdir_write(&s->dir, "day.csv", text);
     free(text);
     s->hash = (struct source_hash){UINT64_C(0xfedcba9876543210), 5};
+    s->key = (struct contents_key){.cache = s->dir.path, .path = s->path};
     set_time(s, 1000000000);
     *state = s;
     return 0;
@@ -55,15 +57,15 @@ static int teardown(void **state)
 
 static void remember(const struct lane_sample *s)
 {
-    struct stat before;
-    assert_int_equal(stat(s->path, &before), 0);
-    contents_remember(s->dir.path, s->path, &before, &s->hash);
+    struct source_guard before;
+    assert_int_equal(source_guard_take(s->path, &before, NULL), ST_OK);
+    contents_remember(&s->key, &before, s->hash);
 }
 
 static enum contents recall(const struct lane_sample *s)
 {
     struct source_hash hash = {0};
-    enum contents found = contents_recall(s->dir.path, s->path, &hash);
+    enum contents found = contents_recall(&s->key, &hash);
     if (found == CONTENTS_KNOWN) assert_memory_equal(&hash, &s->hash, sizeof hash);
     return found;
 }
@@ -132,25 +134,20 @@ static void test_fresh_file(void **state)
 static void test_changed_meanwhile(void **state)
 {
     const struct lane_sample *s = *state;
-    struct stat before;
-    assert_int_equal(stat(s->path, &before), 0);
+    struct source_guard before;
+    assert_int_equal(source_guard_take(s->path, &before, NULL), ST_OK);
     set_time(s, 1000000001);
-    contents_remember(s->dir.path, s->path, &before, &s->hash);
+    contents_remember(&s->key, &before, s->hash);
     assert_int_equal(recall(s), CONTENTS_NEW);
 }
 
-/* The release's notes tell that the file was read, not more. */
-static void test_notes_of_the_release(void **state)
+/* Each range of a file has a hash of its own. */
+static void test_parts(void **state)
 {
-    const struct lane_sample *s = *state;
-    char name[64];
-    snprintf(name, sizeof name, "contents-%016" PRIx64,
-             hash_bytes(s->path, strlen(s->path), 0));
-    tmpdir_write(&s->dir, name,
-                 "65024 7 600000 1000000000.000000005 1000000000.000000005 12 34\n");
-    assert_int_equal(recall(s), CONTENTS_CHANGED);
+    struct lane_sample *s = *state;
     remember(s);
-    assert_int_equal(recall(s), CONTENTS_KNOWN);
+    s->key.part.a++;
+    assert_int_equal(recall(s), CONTENTS_NEW);
 }
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -161,9 +158,9 @@ int main(void)
         TEST(test_known_once_remembered),
         TEST(test_times_of_several_hosts),
         TEST(test_sample),
+        TEST(test_parts),
         TEST(test_fresh_file),
         TEST(test_changed_meanwhile),
-        TEST(test_notes_of_the_release),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -210,18 +210,16 @@ static void check_windows_differ(const struct seen *plain, const struct seen *mo
 }
 
 /* Every row is met once and has, in the features of the list, the values of one other
- * row, whose values no third row has; the rest is its own. In one window or several,
- * with dictionaries in the file or without. */
+ * row, whose values no third row has; the rest is its own. In one window or several. */
 static void test_exchanged_values(void **state)
 {
     struct data_sample *s = *state;
     static struct seen plain[EXCHANGE_ROWS], moved[EXCHANGE_ROWS], again[EXCHANGE_ROWS];
     static const char *const names[] = {"row", "tags", "price", "level", "quarter"};
     static const char *const sets[][3] = {{"data.shuffle_window=100000", NULL},
-                                          {"data.shuffle_window=500", NULL},
-                                          {"data.dictionary_limit=0", NULL}};
+                                          {"data.shuffle_window=500", NULL}};
     data_sample_rows(s, "a.csv", 0, EXCHANGE_ROWS);
-    for (size_t i = 0; i < 3; i++) {
+    for (size_t i = 0; i < 2; i++) {
         struct scan *scan;
         data_sample_train(s, EXCHANGE_BODY, sets[i]);
         memset(plain, 0, sizeof plain);
