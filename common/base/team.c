@@ -43,7 +43,7 @@ static enum status receive_outcome(const struct team *t, size_t from, struct out
 enum status team_agree(const struct team *t, enum status mine, struct error *err)
 {
     if (team_size(t) == 1 || mine == ST_PEER) return mine;
-    struct outcome first = {.status = mine}, other;
+    struct outcome first = {.status = mine}, other = {0};
     if (mine != ST_OK && err) first.error = *err;
     if (t->self) {
         TRY(send_outcome(t, 0, &first, err));

@@ -142,7 +142,6 @@ static enum status list_ranges(const struct dataset_spec *spec, struct raw_range
                                struct error *err)
 {
     uint64_t bytes = spec->range_bytes;
-    if (spec->schema->settings->data.n_counters) bytes = UINT64_MAX;
     if (spec->one_pass && !bytes) {
         TRY(raw_ranges_list(spec->source, UINT64_MAX, out, err));
         for (size_t i = 0; i < out->n; i++) bytes += out->v[i].bytes;

@@ -5,7 +5,10 @@
  *   3. the leader parses those that another worker could not read
  *
  * After each round the workers exchange the reports of their segments, never rows. So all
- * know the same, and make the same decisions. */
+ * know the same, and make the same decisions.
+ *
+ * Counters depend on all rows. Before they parse, the workers therefore read all ranges and
+ * count together. If one of them cannot, the leader counts and parses alone. */
 #include <pthread.h>
 #include <stdatomic.h>
 
@@ -24,6 +27,7 @@ enum range_state {
     RANGE_CACHED,
     RANGE_PARSED,
     RANGE_ABANDONED, /* for too many bad rows; it has a report, but no segment */
+    RANGE_CUT,       /* in messages only: counting found that the range's file is cut */
     RANGE_TROUBLE    /* in messages only: the report is why a worker gave up */
 };
 
@@ -46,6 +50,7 @@ struct preparation {
     struct arena arena;
     struct range_result *results; /* [n_ranges] */
     size_t *own, n_own;           /* this worker's ranges in this round */
+    bool *cut;                    /* [n_files] must be read as one range */
     struct parsers *parsers;
     _Atomic size_t abandoned; /* the first such range; later ones need not be parsed */
     pthread_mutex_t lock;     /* guards the rest */
@@ -202,21 +207,33 @@ static enum status parse(void *arg, UNUSED size_t thread, size_t i, struct error
 
 /* ---- rounds ---- */
 
-/* Divides the missing ranges among the first n_workers, in contiguous shares of about equal
- * bytes. Returns whether any are missing. */
-static bool choose_own(struct preparation *p, size_t n_workers)
+/* The ranges after one that was abandoned are not needed. */
+static size_t n_needed(const struct preparation *p)
+{
+    size_t n = 0;
+    while (n < p->in->n_ranges && p->results[n].outcome.state != RANGE_ABANDONED) n++;
+    return n;
+}
+
+static bool is_missing(const struct preparation *p, size_t range)
+{
+    return p->results[range].outcome.state == RANGE_MISSING;
+}
+
+/* Divides all ranges, or the missing ones, among the first n_workers, in contiguous shares
+ * of about equal bytes. Returns whether there are any. */
+enum range_choice { MISSING_RANGES, ALL_RANGES };
+static bool choose_own(struct preparation *p, size_t n_workers, enum range_choice choice)
 {
     const struct raw_range *ranges = p->in->ranges;
     uint64_t total = 0, before = 0;
-    size_t end = 0;
-    for (; end < p->in->n_ranges && p->results[end].outcome.state != RANGE_ABANDONED;
-         end++)
-        if (p->results[end].outcome.state == RANGE_MISSING)
-            total += ranges[end].bytes + 1;
+    size_t end = choice == ALL_RANGES ? p->in->n_ranges : n_needed(p);
+    for (size_t i = 0; i < end; i++)
+        if (choice == ALL_RANGES || is_missing(p, i)) total += ranges[i].bytes + 1;
     p->n_own = 0;
     p->done = p->total = 0;
     for (size_t i = 0; i < end; i++) {
-        if (p->results[i].outcome.state != RANGE_MISSING) continue;
+        if (choice != ALL_RANGES && !is_missing(p, i)) continue;
         __uint128_t middle = before + ranges[i].bytes / 2;
         size_t worker = ranges[i].one_process ? 0 : (size_t)(middle * n_workers / total);
         before += ranges[i].bytes + 1;
@@ -236,7 +253,9 @@ static enum status take_outcomes(struct preparation *p, bool parsing, struct err
     while (u.left) {
         const struct outcome *o = unpack(&u, 1, sizeof *o);
         struct text report = unpack_text(&u);
-        if (o->state != RANGE_TROUBLE)
+        if (o->state == RANGE_CUT)
+            p->cut[p->in->ranges[o->range].file] = true;
+        else if (o->state != RANGE_TROUBLE)
             p->results[o->range] = (struct range_result){*o, report};
         else if (parsing && !team_self(p->spec->team))
             log_line(
@@ -272,8 +291,14 @@ static enum status look_up_round(struct preparation *p, size_t n_workers,
                                  struct error *err)
 {
     struct error why;
-    if (p->spec->force || !choose_own(p, n_workers)) return ST_OK;
+    if (p->spec->force || !choose_own(p, n_workers, MISSING_RANGES)) return ST_OK;
     return run_round(p, ST_OK, &why, look_up, err);
+}
+
+static enum status open_parsers(struct preparation *p, struct error *err)
+{
+    if (p->parsers) return ST_OK;
+    return parsers_open(&p->in->layout, p->spec->source, &p->d->limit, &p->parsers, err);
 }
 
 static enum status parse_round(struct preparation *p, size_t n_workers, struct error *err)
@@ -282,18 +307,94 @@ static enum status parse_round(struct preparation *p, size_t n_workers, struct e
     const struct inputs *in = p->in;
     struct error why;
     enum status st = ST_OK;
-    if (!choose_own(p, n_workers)) return ST_OK;
-    if (p->n_own && !p->parsers)
-        st = parsers_open(&in->layout, p->spec->source, &p->d->limit, &p->parsers, &why);
+    if (!choose_own(p, n_workers, MISSING_RANGES)) return ST_OK;
+    if (p->n_own) st = open_parsers(p, &why);
     /* Segments are named after the side tables as the leader hashed them. It checks these
      * files when all workers have read them, and before any segment is stored. */
-    size_t first = p->data->n_counters ? 0 : in->n_files;
     TRY(team_agree(team, ST_OK, err));
     TRY(team_agree(
-        team, team_self(team) ? ST_OK : inputs_check(in, first, in->n_all, err), err));
+        team, team_self(team) ? ST_OK : inputs_check(in, in->n_files, in->n_all, err),
+        err));
     if (st == ST_OK && p->n_own && team_self(team))
-        st = inputs_check(in, first, in->n_all, &why);
+        st = inputs_check(in, in->n_files, in->n_all, &why);
     return run_round(p, st, &why, parse, err);
+}
+
+/* ---- counters ---- */
+
+static enum status count_progress(void *arg, double bytes, uint64_t rows,
+                                  struct error *err)
+{
+    return progress(arg, bytes, rows, "counting", err);
+}
+
+static bool is_any_cut(const struct preparation *p)
+{
+    return memchr(p->cut, true, p->in->n_files) != NULL;
+}
+
+/* Leaves the counted ranges that are to be parsed. If a file is cut, all counters are wrong.
+ * Only that file is then parsed, so that the cache tells later jobs of the cut. */
+static void keep_missing(struct preparation *p)
+{
+    size_t n = 0, end = n_needed(p);
+    bool any_cut = is_any_cut(p);
+    p->done = p->total = 0;
+    p->rows = 0;
+    for (size_t i = 0; i < p->n_own; i++) {
+        size_t index = p->own[i];
+        const struct raw_range *range = &p->in->ranges[index];
+        bool cut = p->cut[range->file];
+        if (cut)
+            add_outcome(p, index, RANGE_CUT, (struct source_hash){0}, (struct text){0});
+        if (index >= end || !is_missing(p, index) || cut != any_cut) continue;
+        p->own[n++] = index;
+        p->total += (double)range->bytes;
+    }
+    p->n_own = n;
+}
+
+/* Collective over `team`, which is NULL if the leader counts alone. */
+static enum status count(struct preparation *p, const struct team *team,
+                         struct error *err)
+{
+    const struct inputs *in = p->in;
+    struct raw_ranges all = {.n_files = in->n_files, .v = in->ranges, .n = in->n_ranges};
+    ARENA_ARRAY(&p->arena, all.files, in->n_files);
+    TRY(team_agree(team, arena_status(&p->arena, "input files", err), err));
+    for (size_t i = 0; i < in->n_files; i++) all.files[i] = in->files[i].path;
+    choose_own(p, team_size(team), ALL_RANGES);
+    const struct raw_assignment assignment = {team,     &all,           p->own,
+                                              p->n_own, count_progress, p};
+    TRY(team_agree(team, open_parsers(p, err), err));
+    TRY(parsers_count(p->parsers, &assignment, p->cut, err));
+    /* One worker's stale copy of a file would spoil the counters of all. */
+    TRY(team_agree(team, ST_OK, err));
+    TRY(team_agree(team, inputs_check(in, 0, in->n_all, err), err));
+    keep_missing(p);
+    return ST_OK;
+}
+
+static enum status count_and_parse_round(struct preparation *p, size_t n_workers,
+                                         struct error *err)
+{
+    const struct team *team = n_workers > 1 ? p->spec->team : NULL;
+    bool leads = !team_self(p->spec->team);
+    struct error why;
+    if (!choose_own(p, n_workers, MISSING_RANGES)) return ST_OK;
+    enum status st = team || leads ? count(p, team, &why) : ST_OK;
+    if (!team || st == ST_OK) return run_round(p, st, &why, parse, err);
+    if (st == ST_PEER || st == ST_STOPPED) {
+        if (err) *err = why;
+        return st;
+    }
+    memset(p->cut, 0, p->in->n_files * sizeof *p->cut);
+    if (leads)
+        log_line(
+            LOG_INFO, "prepare",
+            "the workers cannot compute the counters together, so the leader does: %s",
+            why.text);
+    return ST_OK;
 }
 
 /* ---- the result ---- */
@@ -304,18 +405,14 @@ static const struct report_summary *summary_of(const struct range_result *r)
 }
 
 /* A file in which a quoted cell crosses the end of a range is read again as one range. */
-static enum status join_cut_files(struct preparation *p, bool *any, struct error *err)
+static bool join_cut_files(struct preparation *p)
 {
     const struct inputs *in = p->in;
-    bool *whole = mem_zeroed(in->n_files, sizeof *whole);
-    if (!whole) return mem_error(err, "input files", in->n_files);
-    *any = false;
     for (size_t i = 0; i < in->n_ranges; i++)
         if (p->results[i].report.s && summary_of(&p->results[i])->cut)
-            *any = whole[in->ranges[i].file] = true;
-    inputs_join_ranges(&p->d->inputs, whole);
-    mem_free(whole);
-    return ST_OK;
+            p->cut[in->ranges[i].file] = true;
+    inputs_join_ranges(&p->d->inputs, p->cut);
+    return is_any_cut(p);
 }
 
 static void log_reuse(const struct preparation *p)
@@ -364,23 +461,29 @@ static enum status add_segments(struct preparation *p, struct error *err)
     return inputs_check(in, 0, in->n_files, err);
 }
 
+static enum status find_or_parse(struct preparation *p, size_t n_workers,
+                                 struct error *err)
+{
+    TRY(look_up_round(p, n_workers, err));
+    return p->data->n_counters ? count_and_parse_round(p, n_workers, err)
+                               : parse_round(p, n_workers, err);
+}
+
 static enum status run(struct preparation *p, struct error *err)
 {
     const struct team *team = p->spec->team;
     size_t n = p->in->n_ranges, n_workers = team_size(team);
     ARENA_ARRAY(&p->arena, p->results, n);
     ARENA_ARRAY(&p->arena, p->own, n);
+    ARENA_ARRAY(&p->arena, p->cut, p->in->n_files);
     TRY(team_agree(team, arena_status(&p->arena, "ranges of the input", err), err));
-    for (bool again = true; again;) {
+    do {
         memset(p->results, 0, n * sizeof *p->results);
+        memset(p->cut, 0, p->in->n_files * sizeof *p->cut);
         p->abandoned = SIZE_MAX;
-        TRY(look_up_round(p, n_workers, err));
-        /* Counters are computed by the process that parses. */
-        TRY(parse_round(p, p->data->n_counters ? 1 : n_workers, err));
-        if (n_workers > 1) TRY(look_up_round(p, 1, err));
-        if (n_workers > 1) TRY(parse_round(p, 1, err));
-        TRY(team_agree(team, join_cut_files(p, &again, err), err));
-    }
+        TRY(find_or_parse(p, n_workers, err));
+        if (n_workers > 1 && !is_any_cut(p)) TRY(find_or_parse(p, 1, err));
+    } while (join_cut_files(p));
     return team_agree(team, add_segments(p, err), err);
 }
 

@@ -122,8 +122,9 @@ enum status parsers_open(const struct layout *l, const struct source_cfg *source
     pthread_mutex_init(&all->lock, NULL);
     enum status st = list_columns(all, err);
     if (st == ST_OK)
-        st = raw_open(&l->schema->settings->data, source, all->names, all->missing,
-                      all->n_names, &all->side_bad, &all->raw, err);
+        st = raw_open_uncounted(&l->schema->settings->data, source, all->names,
+                                all->missing, all->n_names, &all->side_bad, &all->raw,
+                                err);
     if (st == ST_OK) st = set_uses(all, err);
     if (st == ST_OK) st = group_features(all, err);
     if (st == ST_OK)
@@ -131,6 +132,13 @@ enum status parsers_open(const struct layout *l, const struct source_cfg *source
     else
         parsers_close(all);
     return st;
+}
+
+enum status parsers_count(struct parsers *all, const struct raw_assignment *assignment,
+                          bool *cut, struct error *err)
+{
+    if (!raw_has_counters(all->raw)) return ST_OK;
+    return raw_count(all->raw, all->source, assignment, cut, err);
 }
 
 void parsers_close(struct parsers *all)

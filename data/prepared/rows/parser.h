@@ -12,6 +12,9 @@ struct parsers;
 enum status parsers_open(const struct layout *l, const struct source_cfg *source,
                          const struct bad_rows *limit, struct parsers **out,
                          struct error *err) MUST_USE;
+/* With data.counters, this must precede the parsing; it is collective (raw_count()). */
+enum status parsers_count(struct parsers *all, const struct raw_assignment *assignment,
+                          bool *cut, struct error *err) MUST_USE;
 void parsers_close(struct parsers *all);
 
 /* Used by one thread at a time. */

@@ -68,11 +68,38 @@ expect_error 64 "data.counters, now: .*no column" "rows with neither times nor c
     "$MTPS" predict --bundle bundles --input bare.csv -o none.csv
 check "with what to do" grep -q "^hint: .*provide the counter's values as a column named" "$err"
 
+# A file of several ranges, which the workers share. In cut.csv a range begins inside a cell.
+pad() { # ROW: the row whose cell has 100,000 lines
+    awk -v long="$1" 'BEGIN { pad = sprintf("%2500s", "x") } NR == 1 { print $0 ",pad"; next }
+        NR != long { print $0 "," pad; next }
+        { printf "%s,\"", $0; for (i = 0; i < 100000; i++) print "a b"; print "\"" }' log.csv
+}
+pad 0 >wide.csv
+pad 1580 >cut.csv
+expect_exit 0 "counters of the plain file" "$MTPS" predict --bundle bundles -i log.csv "${keep[@]}" -o plain.csv
+for file in wide.csv cut.csv; do
+    expect_exit 0 "$file on three workers" ranks 4 "$MTPS" predict --ckpt runs/c -i $file "${keep[@]}" -o shared.csv
+    check "has the same counters" cmp plain.csv shared.csv
+    same "which the leader did not compute alone" 0 "$(grep -c 'so the leader does' "$err")"
+done
+
+# Rank 1 works in a folder with another copy of the file.
+mkdir stale
+sed '2,$s/^[0-9]*,/1,/' wide.csv >stale/wide.csv
+cp log.csv stale
+# shellcheck disable=SC2016
+expect_exit 0 "a worker with a stale copy" ranks 4 bash -c '[ "$OMPI_COMM_WORLD_RANK" != 1 ] || cd stale; exec "$@"' - \
+    "$MTPS" predict --ckpt "$PWD/runs/c" -i wide.csv "${keep[@]}" --set "data.cache=$PWD/stale-cache" -o shared.csv
+check "leaves the counters to the leader" grep -q 'so the leader does: .*wide.csv' "$err"
+check "which are right" cmp plain.csv shared.csv
+
 awk '{ print $0 "," (NR == 1 ? "today" : 1) }' b.csv >own.csv
 for model in --ckpt=runs/c --bundle=bundles; do
     expect_error 65 "own.csv: has a column 'today'.*a.csv" "$model does not count over a later file's own values" \
         "$MTPS" predict "$model" -i a.csv -i own.csv -o none.csv
 done
+expect_error 65 "own.csv: has a column 'today'" "nor does another worker" \
+    ranks 3 "$MTPS" predict --ckpt runs/c -i a.csv -i own.csv -o none.csv
 
 # JSON Lines may leave out an input; the counters are made all the same.
 awk -F, 'NR > 1 { printf "{\"user\": %d, \"item\": %d, \"t\": %d, \"click\": %d}\n", $1, $2, $3, $4 }' log.csv >log.jsonl
