@@ -12,9 +12,9 @@ foreach(script data/raw/parquet/decoder.py serve/python/mtps/batches.py)
 endforeach()
 mtps_library(raw
   SOURCES
-    ${embedded} raw.c raw_bad.c raw_chunks.c raw_columns.c raw_files.c raw_missing_column.c raw_names.c
-    raw_offsets.c raw_path.c raw_range.c raw_reader.c raw_tables.c schema_check.c
-    convert/raw_command.c convert/raw_convert.c convert/raw_convert_parallel.c convert/raw_items.c
+    ${embedded} raw.c raw_bad.c raw_columns.c raw_files.c raw_missing_column.c raw_names.c
+    raw_path.c raw_range.c raw_reader.c raw_tables.c schema_check.c
+    convert/raw_command.c convert/raw_convert.c convert/raw_items.c
     format/delta_log.c format/raw_boundary.c format/raw_cells.c format/raw_csv.c format/raw_json.c format/raw_lists.c format/raw_slot.c
     format/raw_sparse.c format/raw_split.c format/raw_text_rows.c
     io/source_archive.c io/source_compress.c io/source_decode.c io/source_file.c io/source_foreign.c

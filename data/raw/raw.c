@@ -316,8 +316,8 @@ static enum status copy_plan(struct raw *to, const struct raw *from, struct erro
     return ST_OK;
 }
 
-enum status raw_share(const struct raw *r, const struct source_cfg *source, struct bad_rows *bad,
-                      struct raw **out, struct error *err)
+enum status raw_share(const struct raw *r, struct bad_rows *bad, struct raw **out,
+                      struct error *err)
 {
     struct raw *v = mem_zeroed(1, sizeof *v);
     if (!v) return mem_error(err, "raw rows", sizeof *v);
@@ -326,7 +326,6 @@ enum status raw_share(const struct raw *r, const struct source_cfg *source, stru
     v->n = r->n;
     v->shared = true;
     enum status st = copy_plan(v, r, err);
-    (void)source;
     if (st == ST_OK) st = raw_reader_share(r->main, bad, &v->main, err);
     if (st != ST_OK) {
         raw_close(v);
@@ -355,23 +354,6 @@ enum status raw_range_finish(struct raw *r, struct raw_range_end *out, struct er
     return raw_reader_finish(r->main, out, err);
 }
 
-enum status raw_take(struct raw *r, const struct raw_chunk *piece, struct error *err)
-{
-    r->rejected = false;
-    return raw_reader_piece(r->main, piece, err);
-}
-
-size_t raw_cut(const struct raw *r, uint64_t *line)
-{
-    return raw_reader_cut(r->main, line);
-}
-
-enum status raw_add_ignored(struct raw *r, const struct raw *other, struct error *err)
-{
-    const struct raw_slot *from = raw_reader_slot(other->main);
-    return from ? raw_slot_add_ignored(raw_reader_slot(r->main), from, err) : ST_OK;
-}
-
 /* ---- rows ---- */
 
 static void side_cells(const struct joined *join, uint32_t side)
@@ -380,15 +362,6 @@ static void side_cells(const struct joined *join, uint32_t side)
         raw_join_get(join->table, side, join->texts, join->fields);
     else
         for (size_t i = 0; i < join->n; i++) join->fields[i].n = 0;
-}
-
-const struct raw_field *raw_side_fields(struct raw *r, size_t join, uint32_t side)
-{
-    side_cells(&r->joins[join], side);
-    for (size_t i = 0; i < r->n; i++)
-        if (r->columns[i].owner == (int)join)
-            r->fields[i] = r->joins[join].fields[r->columns[i].place];
-    return r->fields;
 }
 
 /* Find the side rows of the main row just read and their cells. */
@@ -473,12 +446,6 @@ void raw_reject(struct raw *r, size_t column, const char *why)
     bad_rows_add_after(r->bad, r->row.file, r->row.offset, line, at, why, value);
 }
 
-int raw_column_owner(const struct raw *r, size_t column)
-{
-    int owner = r->columns[column].owner;
-    return owner < 0 ? -1 : owner;
-}
-
 size_t raw_side_rows(const struct raw *r, size_t join)
 {
     return r->joins[join].table ? raw_join_rows(r->joins[join].table) : 0;
@@ -500,23 +467,10 @@ uint64_t raw_ignored_values(const struct raw *r)
     return slot ? raw_slot_ignored_values(slot) : 0;
 }
 
-size_t raw_ignored_names(const struct raw *r)
-{
-    const struct raw_slot *slot = raw_reader_slot(r->main);
-    return slot ? raw_slot_ignored_names(slot) : 0;
-}
-
 enum status raw_ignored(const struct raw *r, uint64_t **hashes, size_t *n, struct error *err)
 {
     const struct raw_slot *slot = raw_reader_slot(r->main);
     *hashes = NULL;
     *n = 0;
     return slot ? raw_slot_ignored(slot, hashes, n, err) : ST_OK;
-}
-
-enum status raw_ignore(struct raw *r, const uint64_t *hashes, size_t n, uint64_t n_values,
-                       struct error *err)
-{
-    struct raw_slot *slot = raw_reader_slot(r->main);
-    return slot ? raw_slot_ignore(slot, hashes, n, n_values, err) : ST_OK;
 }

@@ -123,37 +123,23 @@ enum status raw_next(struct raw *r, const struct raw_row **row,
  * asked for, or SIZE_MAX. */
 void raw_reject(struct raw *r, size_t column, const char *why);
 
-/* Which join delivers column i (-1: the main row), and how many side rows there
- * are: lets a caller work out what depends on a side row once per side row. */
-int raw_column_owner(const struct raw *r, size_t column);
+/* Lets a caller compute whatever depends on a side row once for each. */
 size_t raw_side_rows(const struct raw *r, size_t join);
 /* False when no column of the side table is needed, so that no row is looked up in it. */
 bool raw_reads_side(const struct raw *r, size_t join);
 
-/* Another reader of the same rows, for another thread, over the side tables of r, which must
- * outlive it. It reads the ranges that it is given (raw_range.h), or pieces (raw_chunks.h) instead of files: after raw_take() raw_next()
- * gives the rows of one, then raw_cut() the bytes at its end that belong in front of the next
- * piece, with their line number. bad: a ledger of its own. */
-struct raw_chunk;
-enum status raw_share(const struct raw *r, const struct source_cfg *source, struct bad_rows *bad,
-                      struct raw **out, struct error *err) MUST_USE;
-enum status raw_take(struct raw *r, const struct raw_chunk *piece, struct error *err) MUST_USE;
-size_t raw_cut(const struct raw *r, uint64_t *line);
-/* Fields of a side row of join j, of the columns that it delivers; RAW_NO_MATCH: all missing.
- * Valid until the next call for this reader. */
-const struct raw_field *raw_side_fields(struct raw *r, size_t join, uint32_t side);
-/* Count names and values that nobody asked for of such a reader as well. */
-enum status raw_add_ignored(struct raw *r, const struct raw *other, struct error *err) MUST_USE;
+/* Makes a reader for another thread, which reads the ranges that it is given (raw_range.h)
+ * instead of the files. It uses the side tables of r, which must outlive it, and a ledger of its
+ * own. Thread-safe. */
+enum status raw_share(const struct raw *r, struct bad_rows *bad, struct raw **out,
+                      struct error *err) MUST_USE;
 
-/* Progress: compressed bytes read so far and in all. */
+/* The bytes on disk that the rows so far stand for, and those of all files. */
 void raw_progress(const struct raw *r, uint64_t *done, uint64_t *total);
 
 /* Slot text: names that were met and that nobody asked for. */
 uint64_t raw_ignored_values(const struct raw *r);
-size_t raw_ignored_names(const struct raw *r);
-/* Hashes of these names, sorted (mem_free), and those of rows that need not be read again. */
+/* Hashes of these names, sorted (mem_free). */
 enum status raw_ignored(const struct raw *r, uint64_t **hashes, size_t *n, struct error *err) MUST_USE;
-enum status raw_ignore(struct raw *r, const uint64_t *hashes, size_t n, uint64_t n_values,
-                       struct error *err) MUST_USE;
 
 #endif

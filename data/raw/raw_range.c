@@ -26,7 +26,6 @@ enum status raw_range_list_add(struct raw_range_list *list, const struct raw_ran
     to->begin = range->begin;
     to->end = range->end;
     to->bytes = range->bytes;
-    to->bounded = range->bounded;
     to->one_process = range->one_process;
     return ST_OK;
 }

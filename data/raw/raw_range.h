@@ -14,7 +14,6 @@ struct raw_range {
     uint64_t file;       /* index into the source's files */
     uint64_t begin, end; /* bytes or row groups; 0 and UINT64_MAX for a whole file */
     uint64_t bytes;      /* on disk */
-    bool bounded;     /* its text is no larger than about the size that was asked for */
     bool one_process; /* only the listing process can read it, as with standard input */
 };
 

@@ -119,19 +119,6 @@ enum status raw_reader_finish(struct raw_reader *r, struct raw_range_end *out,
     return r->kind->finish(r->rows, out, err);
 }
 
-enum status raw_reader_piece(struct raw_reader *r, const struct raw_chunk *piece,
-                             struct error *err)
-{
-    r->row.file = piece->path;
-    if (r->paths) raw_path_begin(r->paths, piece->path);
-    return raw_text_rows_piece(r->rows, piece, err);
-}
-
-size_t raw_reader_cut(const struct raw_reader *r, uint64_t *line)
-{
-    return raw_text_rows_cut(r->rows, line);
-}
-
 enum status raw_reader_next(struct raw_reader *r, bool *got, struct error *err)
 {
     *got = false;

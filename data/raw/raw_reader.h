@@ -12,7 +12,6 @@
 
 #include "data/raw/raw.h"
 #include "data/raw/raw_names.h"
-#include "data/raw/raw_chunks.h"
 #include "data/raw/format/raw_split.h"
 #include "data/raw/io/source_lines.h"
 
@@ -34,8 +33,7 @@ struct raw_wanted {
     struct raw_names *collect; /* unless csv: gets every name met; NULL = not wanted */
 };
 
-/* CUT: the record goes on behind the piece that is read. */
-enum raw_parsed { PARSED_ROW, PARSED_BLANK, PARSED_BAD, PARSED_CUT };
+enum raw_parsed { PARSED_ROW, PARSED_BLANK, PARSED_BAD };
 
 /* ---- csv and tsv (raw_csv.c) ---- */
 
@@ -79,15 +77,9 @@ enum status raw_slot_parse(struct raw_slot *s, struct text record,
 const struct raw_field *raw_slot_fields(const struct raw_slot *s);
 size_t raw_slot_offset(const struct raw_slot *s, size_t column);
 uint64_t raw_slot_ignored_values(const struct raw_slot *s);
-size_t raw_slot_ignored_names(const struct raw_slot *s);
-/* As of raw_ignored() and raw_ignore(). */
+/* As of raw_ignored(). */
 enum status raw_slot_ignored(const struct raw_slot *s, uint64_t **hashes, size_t *n,
                              struct error *err) MUST_USE;
-enum status raw_slot_ignore(struct raw_slot *s, const uint64_t *hashes, size_t n, uint64_t n_values,
-                            struct error *err) MUST_USE;
-/* Count what another reader of the same source ignored as well. */
-enum status raw_slot_add_ignored(struct raw_slot *s, const struct raw_slot *other,
-                                 struct error *err) MUST_USE;
 
 /* ---- JSON Lines (raw_json.c) ---- */
 
@@ -132,12 +124,6 @@ double raw_reader_done(const struct raw_reader *r);
 struct raw_range_end;
 enum status raw_reader_finish(struct raw_reader *r, struct raw_range_end *out,
                               struct error *err) MUST_USE;
-/* piece is borrowed; its text is changed where cells have doubled quotes. */
-enum status raw_reader_piece(struct raw_reader *r, const struct raw_chunk *piece,
-                             struct error *err) MUST_USE;
-/* At the end of a piece: how many of its last bytes belong to a record (or to what stands
- * before the rows) that goes on in the next one, and the number of their first line. */
-size_t raw_reader_cut(const struct raw_reader *r, uint64_t *line);
 void raw_reader_close(struct raw_reader *r);
 /* *got false at the end. A row counts as good in the ledger unless the reader is
  * of a side table (count_good false). */

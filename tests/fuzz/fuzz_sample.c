@@ -53,7 +53,7 @@ static void read_rows(const struct data_cfg *data, const char *const *columns,
     if (raw_open(data, &data->train, columns, NULL, COLUMNS, &bad, &file, NULL) != ST_OK) return;
     if (hash_rows(file, 0, &whole)) {
         FUZZ_CHECK(raw_ranges_list(&data->train, range_bytes, &ranges, NULL) == ST_OK);
-        FUZZ_CHECK(raw_share(file, &data->train, &bad_in_ranges, &r, NULL) == ST_OK);
+        FUZZ_CHECK(raw_share(file, &bad_in_ranges, &r, NULL) == ST_OK);
         if (hash_ranges(r, &ranges, &parts))
             FUZZ_CHECK(parts == whole && bad_in_ranges.n_bad == bad.n_bad);
         raw_close(r);

@@ -20,7 +20,6 @@ struct feature_group {
 
 struct parsers {
     const struct layout *layout;
-    const struct source_cfg *source;
     const char **names; /* [n_names] the raw columns that are read */
     const struct list_cfg **missing;
     size_t n_names;
@@ -115,7 +114,6 @@ enum status parsers_open(const struct layout *l, const struct source_cfg *source
     struct parsers *all = mem_zeroed(1, sizeof *all);
     if (!all) return mem_error(err, "parsers", sizeof *all);
     all->layout = l;
-    all->source = source;
     all->side_bad.max = limit->max;
     all->side_bad.max_is_share = limit->max_is_share;
     all->most_bad = limit->max_is_share && limit->max > 0 ? (double)INFINITY : limit->max;
@@ -393,7 +391,7 @@ static enum status set_up(struct parser *p, const char *path,
     TRY(feature_scratch_create(l->schema, &p->scratch, err));
     TRY(page_writer_open(l, &p->writer, err));
     TRY(page_open(l, &p->page, err));
-    TRY(raw_share(p->all->raw, p->all->source, &p->report.bad, &p->raw, err));
+    TRY(raw_share(p->all->raw, &p->report.bad, &p->raw, err));
     TRY(raw_take_range(p->raw, path, range, err));
     p->starts_file = !range->begin;
     /* Later ranges check only a part of their values for notes (feature_notes.c). */

@@ -417,15 +417,6 @@ enum status raw_convert_path(const struct raw_form *form, const char *file,
     return ST_OK;
 }
 
-bool raw_convert_is_cached(const struct raw_form *form, const char *file)
-{
-    const struct source_cfg *source = form->rows;
-    struct source_hash key;
-    enum input_kind kind = kind_of(source, file);
-    return needs_conversion(kind) && source->cache && strcmp(file, SOURCE_STREAM) != 0 &&
-           cache_key(source, kind, file, &key);
-}
-
 uint64_t raw_convert_bytes(const struct source_cfg *source, const char *file)
 {
     struct source_hash key;

@@ -45,12 +45,6 @@ enum status raw_convert_find(const struct raw_form *form, const char *file,
 /* Gives the path from which the file's text is read, after converting it if need be. */
 enum status raw_convert_path(const struct raw_form *form, const char *file,
                              const char **path, struct error *err) MUST_USE;
-/* Whether converting the file would put its text in data.cache, for other processes. */
-bool raw_convert_is_cached(const struct raw_form *form, const char *file);
-/* Converts and caches one of n_parts groups of the source's files, which have about
- * equal sizes. Several processes can so share the conversion before one reads it all. */
-enum status raw_convert_part(const struct source_cfg *source, size_t part, size_t n_parts,
-                             struct error *err) MUST_USE;
 /* Returns the size of the converted file if there is one yet, else of the file itself. */
 uint64_t raw_convert_bytes(const struct source_cfg *source, const char *file);
 

@@ -344,18 +344,16 @@ static bool give_up_quote(struct raw_csv *c, struct source_lines *lines,
     return false;
 }
 
-/* Split, taking in further lines while a quote is open. *cut: they are not in this piece. */
+/* Split, taking in further lines while a quote is open. */
 static enum status split_record(struct raw_csv *c, struct source_lines *lines,
-                                struct text *record, enum raw_split_end *end, bool *cut,
+                                struct text *record, enum raw_split_end *end,
                                 struct error *err)
 {
-    *cut = false;
     *end = raw_split(&c->split, *record);
     while (*end == SPLIT_OPEN) {
         size_t before = record->n;
         enum source_line kind;
         TRY(source_lines_extend(lines, &kind, record, err));
-        *cut = kind == LINE_CUT;
         if (kind != LINE_OK) break;
         if (memchr(record->s + before, '\0', record->n - before)) break;
         *end = raw_split_more(&c->split, *record);
@@ -433,12 +431,7 @@ enum status raw_csv_parse(struct raw_csv *c, struct source_lines *lines,
         return ST_OK;
     }
     enum raw_split_end end;
-    bool goes_on;
-    TRY(split_record(c, lines, record, &end, &goes_on, err));
-    if (goes_on) {
-        *parsed = PARSED_CUT;
-        return ST_OK;
-    }
+    TRY(split_record(c, lines, record, &end, err));
     if (UNLIKELY(may_be_letters(c, *record, end)))
         end = take_plain(c, lines, record, end == SPLIT_DONE) ? SPLIT_DONE : raw_split(&c->split, *record);
     if (end == SPLIT_DONE && c->want.source->short_rows) fill_up(c, record->n);

@@ -110,22 +110,6 @@ enum status raw_slot_ignored(const struct raw_slot *s, uint64_t **hashes, size_t
     return ST_OK;
 }
 
-enum status raw_slot_ignore(struct raw_slot *s, const uint64_t *hashes, size_t n, uint64_t n_values,
-                            struct error *err)
-{
-    s->n_ignored += n_values;
-    for (size_t i = 0; i < n; i++)
-        if (hashes[i]) TRY(add_ignored(s, hashes[i], err));
-    return ST_OK;
-}
-
-enum status raw_slot_add_ignored(struct raw_slot *s, const struct raw_slot *other,
-                                 struct error *err)
-{
-    return raw_slot_ignore(s, other->ignored.keys, other->ignored.n, other->n_ignored,
-                           err);
-}
-
 /* Cut the next item off *rest; *last when nothing is behind it. */
 static struct text cut_item(const struct raw_slot *s, struct text *rest, bool *last)
 {
@@ -278,9 +262,4 @@ size_t raw_slot_offset(const struct raw_slot *s, size_t column)
 uint64_t raw_slot_ignored_values(const struct raw_slot *s)
 {
     return s->n_ignored;
-}
-
-size_t raw_slot_ignored_names(const struct raw_slot *s)
-{
-    return s->ignored.n;
 }

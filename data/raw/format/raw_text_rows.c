@@ -19,7 +19,6 @@ enum {
     NAMES_FROM_ROWS = 10000,   /* rows that give the columns of a format without header */
     LATER_FILES = 8,           /* JSON Lines: further files that give columns ... */
     LATER_ROWS = 500,          /* ... by this many rows each */
-    MAX_EXPANSION = 8,         /* of a typical compressed file */
     READ_AHEAD_FROM = 64 << 10 /* a smaller compressed file is not worth a thread */
 };
 
@@ -27,7 +26,7 @@ enum {
 struct first_row {
     bool known, exists;
     size_t file, number;
-    uint64_t offset, line; /* offset: after it, in a file that can be split */
+    uint64_t offset; /* after it, in a file that can be split */
 };
 
 struct text_rows {
@@ -50,10 +49,6 @@ struct text_rows {
     uint64_t offset;          /* from which its lines count */
     uint64_t lines_before;    /* of the header, unless `lines` has counted them */
     struct text record;
-
-    const char *began;
-    size_t cut;
-    uint64_t cut_line;
 };
 
 static bool is_whole(const struct raw_range *range)
@@ -63,13 +58,12 @@ static bool is_whole(const struct raw_range *range)
 
 /* ---- ranges ---- */
 
-static enum status look_at_start(const struct raw_form *form, const char *path,
-                                 bool *packed, bool *can_seek, struct error *err)
+static enum status can_split(const struct raw_form *form, const char *path, bool *can,
+                             struct error *err)
 {
     struct source_lines *lines;
     TRY(source_lines_open(path, form->source.encoding, &lines, err));
-    *packed = source_file_is_packed(source_lines_file(lines));
-    enum status st = source_lines_can_seek(lines, can_seek, err);
+    enum status st = source_lines_can_seek(lines, can, err);
     source_lines_close(lines);
     return st;
 }
@@ -79,14 +73,10 @@ static enum status split(const struct raw_form *form, const char *path,
                          struct raw_range_list *out, struct error *err)
 {
     struct raw_range range = *whole;
-    if (raw_range_is_converted(form->rows) || whole->one_process)
-        return raw_range_list_add(out, &range, err);
-    bool small = whole->bytes <= range_bytes / MAX_EXPANSION;
-    bool packed = false, can_seek = false;
-    if (!small) TRY(look_at_start(form, path, &packed, &can_seek, err));
     uint64_t n = (whole->bytes + range_bytes / 2) / range_bytes;
-    range.bounded = small || can_seek || (!packed && n <= 1);
-    if (!can_seek || n <= 1) return raw_range_list_add(out, &range, err);
+    bool can = n > 1 && !raw_range_is_converted(form->rows);
+    if (can) TRY(can_split(form, path, &can, err));
+    if (!can) return raw_range_list_add(out, &range, err);
     for (uint64_t i = 0; i < n; i++) {
         range.begin = i * range_bytes;
         range.end = i + 1 < n ? range.begin + range_bytes : whole->bytes;
@@ -342,11 +332,6 @@ static enum status next(void *self, struct raw_row *row, struct error *err)
             return damaged(r, err);
         else
             r->ended = true;
-        if (parsed == PARSED_CUT) {
-            r->cut = source_lines_left(r->lines);
-            r->cut_line = source_lines_number(r->lines);
-            r->ended = true;
-        }
     }
     row->fields = fields_of(r);
     row->line = line_number(r);
@@ -472,7 +457,6 @@ static enum status find_first_row(struct text_rows *r, struct error *err)
     first->exists = first->file < r->spec.n_files;
     if (!first->exists) return ST_OK;
     first->number = raw_csv_number(r->csv);
-    first->line = line_number(r);
     TRY(source_lines_can_seek(r->lines, &can_seek, err));
     if (can_seek) first->offset = source_lines_offset(r->lines);
     return ST_OK;
@@ -541,51 +525,6 @@ static void destroy(void *self)
 struct raw_slot *raw_text_rows_slot(void *self)
 {
     return ((struct text_rows *)self)->slot;
-}
-
-/* ---- pieces ---- */
-
-enum status raw_text_rows_piece(void *self, const struct raw_chunk *piece,
-                                struct error *err)
-{
-    struct text_rows *r = self;
-    const struct source_lines_text text = {.bytes = piece->bytes,
-                                           .n = piece->n,
-                                           .line = piece->line,
-                                           .last = piece->last,
-                                           .damage =
-                                               piece->damage[0] ? piece->damage : NULL};
-    r->cut = 0;
-    if (r->csv && !piece->first && r->began != piece->path) {
-        TRY(open_lines(r, piece->path, err));
-        TRY(read_header(r, false, err));
-        if (r->ended) return source_guard_error(piece->path, err);
-    }
-    close_lines(r);
-    r->began = r->path = piece->path;
-    if (r->csv) {
-        const struct first_row *f = &r->first;
-        bool behind = f->exists && (piece->file > f->file ||
-                                    (piece->file == f->file && piece->line > f->line));
-        raw_csv_set_number(r->csv, behind, f->number);
-    }
-    TRY(source_lines_in_memory(&r->lines, err));
-    source_lines_set(r->lines, &text);
-    r->ended = false;
-    if (!piece->first) return ST_OK;
-    TRY(read_header(r, true, err));
-    if (!r->ended || piece->last) return ST_OK;
-    /* The rows begin in a later piece. */
-    r->cut = piece->n;
-    r->cut_line = piece->line;
-    return ST_OK;
-}
-
-size_t raw_text_rows_cut(const void *self, uint64_t *line)
-{
-    const struct text_rows *r = self;
-    *line = r->cut_line;
-    return r->cut;
 }
 
 const struct raw_kind raw_text_kind = {.split = split,

@@ -10,9 +10,4 @@ extern const struct raw_kind raw_text_kind;
 /* Returns the parser of an instance that reads slot text, or NULL. */
 struct raw_slot *raw_text_rows_slot(void *self);
 
-/* As raw_reader_piece() and raw_reader_cut(). */
-enum status raw_text_rows_piece(void *self, const struct raw_chunk *piece,
-                                struct error *err) MUST_USE;
-size_t raw_text_rows_cut(const void *self, uint64_t *line);
-
 #endif

@@ -19,7 +19,7 @@ struct source_file {
     struct source_guard guard; /* the file as it was opened */
     bool unguarded;
     struct source_archive *archive; /* NULL: plain */
-    uint64_t bytes_in, most;        /* plain */
+    uint64_t bytes_in;              /* plain */
     bool at_start;
     char *latin1; /* [LATIN1_BLOCK] bytes before conversion, NULL: none needed */
     struct source_decode *decode; /* of other encodings, NULL: none needed */
@@ -47,7 +47,7 @@ enum status source_file_open(const char *path, enum encoding encoding, struct so
 {
     struct source_file *f = mem_zeroed(1, sizeof *f);
     if (!f) return mem_error(err, "input file", sizeof *f);
-    *f = (struct source_file){.path = path, .most = UINT64_MAX, .at_start = true};
+    *f = (struct source_file){.path = path, .at_start = true};
     const char *why;
     f->fd = input_open(path, &why);
     if (f->fd < 0) {
@@ -88,7 +88,6 @@ void source_file_unguard(struct source_file *f)
 static enum status read_plain(struct source_file *f, char *to, size_t capacity, size_t *n,
                               struct error *err)
 {
-    if (capacity > f->most - f->bytes_in) capacity = (size_t)(f->most - f->bytes_in);
     ssize_t got;
     do got = read(f->fd, to, capacity);
     while (got < 0 && errno == EINTR);
@@ -266,14 +265,6 @@ enum status source_file_hashed(struct source_file *f, struct source_hash *hash, 
 bool source_file_can_seek(const struct source_file *f)
 {
     return !f->archive && !f->decode && !f->cr;
-}
-
-enum status source_file_range(struct source_file *f, uint64_t begin, uint64_t end, struct error *err)
-{
-    f->at_start = begin == 0;
-    f->most = end - begin;
-    if (lseek(f->fd, (off_t)begin, SEEK_SET) >= 0) return ST_OK;
-    return error_set(err, ST_IO, "%s: %s", f->path, strerror(errno));
 }
 
 enum status source_file_seek(struct source_file *f, uint64_t offset, struct error *err)

@@ -37,9 +37,6 @@ enum status source_file_hashed(struct source_file *f, struct source_hash *hash, 
 
 /* After the first read: the text can also be read from the start of any line on. */
 bool source_file_can_seek(const struct source_file *f);
-/* Before the first read of such a file: only its bytes [begin, end) are read. */
-enum status source_file_range(struct source_file *f, uint64_t begin, uint64_t end,
-                              struct error *err) MUST_USE;
 /* Continues reading such a file at the start of a line. */
 enum status source_file_seek(struct source_file *f, uint64_t offset, struct error *err) MUST_USE;
 /* Converts between the length of the last bytes read from such a file, which end at `end` as

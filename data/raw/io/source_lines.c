@@ -11,9 +11,9 @@ enum { CAPACITY = 5 * SOURCE_LINE_MAX / 2, EXCERPT = 128 };
 enum { READ_AT_ONCE = READAHEAD_BLOCK }; /* stays in the cache until it is parsed */
 
 struct source_lines {
-    struct source_file *file; /* NULL: a text in memory, all of it in the buffer */
+    struct source_file *file;
     struct source_readahead *ahead; /* reads the file; NULL: this thread does */
-    char *buffer;      /* [CAPACITY], or the text */
+    char *buffer;      /* [CAPACITY] */
     size_t begin;      /* of the record */
     size_t end;        /* of the record's text, its last line end not included */
     size_t first_next; /* behind the record's first line and its line end */
@@ -26,7 +26,6 @@ struct source_lines {
     size_t progress_at;   /* in the buffer: the position of the last refill ... */
     double progress;      /* ... and source_lines_progress() there */
     bool eof;
-    bool goes_on; /* behind the text in memory */
     const char *damage;
     bool damage_told;
     char excerpt[EXCERPT];
@@ -52,31 +51,11 @@ enum status source_lines_open(const char *path, enum encoding encoding, struct s
     return ST_OK;
 }
 
-enum status source_lines_in_memory(struct source_lines **out, struct error *err)
-{
-    struct source_lines *l = mem_zeroed(1, sizeof *l);
-    if (!l) return mem_error(err, "line reader", sizeof *l);
-    source_lines_set(l, &(struct source_lines_text){.bytes = l->excerpt, .last = true});
-    *out = l;
-    return ST_OK;
-}
-
-void source_lines_set(struct source_lines *l, const struct source_lines_text *text)
-{
-    *l = (struct source_lines){.buffer = text->bytes,
-                               .filled = text->n,
-                               .line = text->line - 1,
-                               .stop = SIZE_MAX,
-                               .eof = true,
-                               .goes_on = !text->last,
-                               .damage = text->damage};
-}
-
 void source_lines_close(struct source_lines *l)
 {
     if (!l) return;
     source_readahead_stop(l->ahead);
-    if (l->file) mem_free(l->buffer);
+    mem_free(l->buffer);
     source_file_close(l->file);
     mem_free(l);
 }
@@ -89,6 +68,11 @@ struct source_file *source_lines_file(const struct source_lines *l)
 enum status source_lines_read_ahead(struct source_lines *l, struct error *err)
 {
     return source_file_is_packed(l->file) ? source_readahead_start(l->file, &l->ahead, err) : ST_OK;
+}
+
+static uint64_t bytes_in(const struct source_lines *l)
+{
+    return l->ahead ? source_readahead_bytes_in(l->ahead) : source_file_bytes_in(l->file);
 }
 
 static enum status read_more(struct source_lines *l, size_t *n, struct error *err)
@@ -121,7 +105,7 @@ static enum status fill(struct source_lines *l, struct error *err)
     TRY(read_more(l, &n, err));
     l->filled += n;
     if (n == 0) l->eof = true;
-    uint64_t offset = source_lines_bytes_in(l);
+    uint64_t offset = bytes_in(l);
     if (l->stop == SIZE_MAX && offset >= l->stop_offset)
         l->stop = l->filled - source_file_length_as_text(l->file, l->buffer + l->filled,
                                                          offset - l->stop_offset);
@@ -217,8 +201,6 @@ enum status source_lines_extend(struct source_lines *l, enum source_line *kind,
     *kind = LINE_OK;
     if (!found)
         *kind = LINE_TOO_LONG;
-    else if (partial && l->goes_on)
-        *kind = LINE_CUT;
     else if (partial && (l->damage || l->next == l->filled))
         *kind = LINE_END;
     if (*kind == LINE_OK) {
@@ -240,20 +222,9 @@ uint64_t source_lines_number(const struct source_lines *l)
     return l->line;
 }
 
-size_t source_lines_left(const struct source_lines *l)
-{
-    return l->filled - l->begin;
-}
-
 const char *source_lines_damage(const struct source_lines *l)
 {
     return l->damage;
-}
-
-uint64_t source_lines_bytes_in(const struct source_lines *l)
-{
-    if (l->ahead) return source_readahead_bytes_in(l->ahead);
-    return l->file ? source_file_bytes_in(l->file) : 0;
 }
 
 /* The bytes that have been read are spread evenly over the text that they gave. */
@@ -261,7 +232,7 @@ double source_lines_progress(const struct source_lines *l)
 {
     if (l->next <= l->progress_at) return l->progress;
     double share = (double)(l->next - l->progress_at) / (double)(l->filled - l->progress_at);
-    return l->progress + share * ((double)source_lines_bytes_in(l) - l->progress);
+    return l->progress + share * ((double)bytes_in(l) - l->progress);
 }
 
 /* ---- parts of a file ---- */

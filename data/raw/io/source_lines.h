@@ -23,7 +23,6 @@ enum source_line {
     LINE_OK,
     LINE_END,      /* of the file */
     LINE_TOO_LONG, /* the line was skipped; its text is its beginning */
-    LINE_CUT,      /* the text in memory ends, the file goes on (source_lines_extend) */
     LINE_DAMAGED   /* the compressed stream is damaged; the text is what was left of
                       a line; the file ends here */
 };
@@ -32,19 +31,6 @@ struct source_lines;
 enum status source_lines_open(const char *path, enum encoding encoding, struct source_lines **out,
                               struct error *err) MUST_USE;
 void source_lines_close(struct source_lines *l);
-
-/* Lines of text in memory, of a part of a file that ends behind a line: first of nothing, then
- * of each text that is set. The text is borrowed and may be written to; damage as of
- * source_file_read(), borrowed. */
-struct source_lines_text {
-    char *bytes;
-    size_t n;
-    uint64_t line;      /* number of its first line */
-    bool last;          /* the file ends with it */
-    const char *damage; /* NULL: sound */
-};
-enum status source_lines_in_memory(struct source_lines **out, struct error *err) MUST_USE;
-void source_lines_set(struct source_lines *l, const struct source_lines_text *text);
 
 /* The next line, as a new record, without its line end ("\n" or "\r\n"). The text
  * is valid until the next call and may be written to. */
@@ -63,11 +49,8 @@ void source_lines_cut_back(struct source_lines *l);
 
 /* Number of the record's first line, from 1. */
 uint64_t source_lines_number(const struct source_lines *l);
-/* Bytes of a text in memory from the record just given to the end. */
-size_t source_lines_left(const struct source_lines *l);
 /* Why the stream is damaged; NULL when it is not. */
 const char *source_lines_damage(const struct source_lines *l);
-uint64_t source_lines_bytes_in(const struct source_lines *l);
 
 /* The open file, for its hash. It must not be read. */
 struct source_file *source_lines_file(const struct source_lines *l);

@@ -495,7 +495,7 @@ static enum status open_pass(struct counter_pass *g, struct error *err)
     if (!g->assignment->n_own) return ST_OK;
     TRY(raw_open(&g->data, g->source, g->columns.v, NULL, g->columns.n, &g->ignored,
                  &g->raw, err));
-    return raw_share(g->raw, g->source, &g->ignored, &g->reader, err);
+    return raw_share(g->raw, &g->ignored, &g->reader, err);
 }
 
 static void add_cut_files(void *arg, void *state)

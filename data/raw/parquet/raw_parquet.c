@@ -48,13 +48,11 @@ static enum status add_ranges(const struct parquet_file *f, const struct raw_ran
             continue;
         if (!range.begin && i + 1 == f->n_groups) break;
         range.end = i + 1;
-        range.bounded = range.bytes <= 2 * size;
         TRY(raw_range_list_add(out, &range, err));
         range = (struct raw_range){.file = whole->file, .begin = i + 1};
     }
     if (range.begin) return ST_OK;
     range = *whole;
-    range.bounded = range.bytes <= 2 * size;
     return raw_range_list_add(out, &range, err);
 }
 

@@ -8,7 +8,6 @@ mtps_test(unit raw_counters_team LINK mtps::raw mtps::team_run SOURCES raw_sampl
 mtps_test(unit raw_items LINK mtps::raw SOURCES raw_sample.c)
 mtps_test(unit raw_join LINK mtps::raw SOURCES raw_sample.c)
 mtps_test(unit raw_files LINK mtps::raw SOURCES raw_sample.c)
-mtps_test(unit raw_chunks LINK mtps::raw SOURCES raw_sample.c)
 mtps_test(unit raw_range LINK mtps::raw SOURCES raw_sample.c)
 mtps_test(unit raw_compressed LINK mtps::raw PkgConfig::ARCHIVE SOURCES raw_sample.c)
 mtps_test(unit source_lines LINK mtps::raw)

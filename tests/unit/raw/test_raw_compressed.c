@@ -15,7 +15,6 @@
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
-#include "data/raw/raw_chunks.h"
 #include "data/raw/io/source_archive.h"
 #include "tests/unit/raw/raw_sample.h"
 
@@ -471,52 +470,6 @@ static void test_read_that_fails(void **state)
     close(fd);
 }
 
-/* A hash of the first `most` pieces and of all that is said of them. */
-static uint64_t hash_pieces(struct raw_sample *s, size_t n_ahead, uint64_t most)
-{
-    struct raw_chunks *pieces;
-    struct raw_chunk piece = {0};
-    uint64_t h = 0;
-    bool got = true;
-    assert_int_equal(raw_chunks_open(s->source, 0, &pieces, &s->err), ST_OK);
-    raw_chunks_read_ahead(pieces, n_ahead);
-    while (got && piece.index < most) {
-        assert_int_equal(raw_chunks_next(pieces, &piece, &got, &s->err), ST_OK);
-        if (!got) break;
-        uint64_t about[] = {piece.index, piece.file, piece.line, piece.first, piece.last};
-        h = hash_bytes(piece.bytes, piece.n, hash_bytes(about, sizeof about, h));
-        h = hash_bytes(piece.damage, strlen(piece.damage), h);
-    }
-    uint64_t done, total;
-    raw_chunks_progress(pieces, &done, &total);
-    if (!got) assert_int_equal(done, total);
-    raw_chunk_close(&piece);
-    raw_chunks_close(pieces);
-    return h;
-}
-
-/* Pieces are the same however many files are unpacked before their text is needed, damaged ones
- * too; and nobody waits for those that are never asked for. */
-static void test_read_ahead(void **state)
-{
-    struct raw_sample *s = *state;
-    size_t n;
-    char *text = table(240000, &n), *out = malloc(ROOM);
-    static const char *const names[] = {"a.in", "b.in", "c.in", "d.in"};
-    for (size_t i = 0; i < 4; i++) {
-        size_t bytes = squeeze(i % 3, text, i == 3 ? n / 9 : n, out);
-        raw_sample_bytes(s, names[i], out, i == 1 ? bytes / 2 : bytes);
-    }
-    raw_sample_bytes(s, "e.in", text, n / 5);
-    uint64_t want = hash_pieces(s, 0, UINT64_MAX), start = hash_pieces(s, 0, 2);
-    for (size_t ahead = 1; ahead < 8; ahead += 2) {
-        assert_true(hash_pieces(s, ahead, UINT64_MAX) == want);
-        assert_true(hash_pieces(s, ahead, 2) == start);
-    }
-    free(text);
-    free(out);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -529,7 +482,7 @@ int main(void)
         TEST(test_nothing_but_padding_stays_unread),
         TEST(test_empty_lz4_frames),    TEST(test_damage_in_first_block_of_bzip2),
         TEST(test_truncated_in_quotes), TEST(test_only_a_head),
-        cmocka_unit_test(test_read_that_fails), TEST(test_read_ahead),
+        cmocka_unit_test(test_read_that_fails),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

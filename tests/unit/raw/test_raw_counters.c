@@ -9,7 +9,6 @@
 
 #include <cmocka.h>
 
-#include "data/raw/raw_chunks.h"
 #include "tests/unit/raw/raw_sample.h"
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, raw_sample_setup, raw_sample_teardown)
@@ -93,40 +92,6 @@ static void test_order_of_files(void **state)
     assert_string_equal(raw_sample_read(s, "all"), again);
 }
 
-/* Readers of pieces, as every thread has one, see the same. */
-static void test_pieces(void **state)
-{
-    struct raw_sample *s = *state;
-    static const char *const names[] = {"all", "since"};
-    struct raw *all, *own;
-    struct raw_chunks *pieces;
-    struct raw_chunk piece = {0};
-    const struct raw_row *row;
-    bool got = true;
-    char out[256] = "";
-    set_counters(s);
-    raw_sample_file(s, "a.in", rows);
-    bad_rows_init(&s->bad, &s->data);
-    assert_int_equal(
-        raw_open(&s->data, s->source, names, NULL, 2, &s->bad, &all, &s->err), ST_OK);
-    assert_int_equal(raw_share(all, s->source, &s->bad, &own, &s->err), ST_OK);
-    assert_int_equal(raw_chunks_open(s->source, 40, &pieces, &s->err), ST_OK);
-    for (;;) {
-        assert_int_equal(raw_chunks_next(pieces, &piece, &got, &s->err), ST_OK);
-        if (!got) break;
-        assert_int_equal(raw_take(own, &piece, &s->err), ST_OK);
-        while (raw_next(own, &row, &s->err) == ST_OK && row)
-            snprintf(out + strlen(out), sizeof out - strlen(out), "%.*s ",
-                     row->fields[0].n ? (int)row->fields[0].v->n : 1,
-                     row->fields[0].n ? row->fields[0].v->s : "~");
-    }
-    assert_string_equal(out, "2 1 0 3 3 0 ~ ~ 5 ");
-    raw_chunk_close(&piece);
-    raw_chunks_close(pieces);
-    raw_close(own);
-    raw_close(all);
-}
-
 /* As requests do: the counter is a column like others then. */
 static void test_rows_bring_it(void **state)
 {
@@ -176,9 +141,8 @@ static void test_same_in_little_memory(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        TEST(test_counters), TEST(test_order_of_files),
-        TEST(test_pieces),   TEST(test_rows_bring_it),
-        TEST(test_faults),   TEST(test_same_in_little_memory)};
+    const struct CMUnitTest tests[] = {TEST(test_counters), TEST(test_order_of_files),
+                                       TEST(test_rows_bring_it), TEST(test_faults),
+                                       TEST(test_same_in_little_memory)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

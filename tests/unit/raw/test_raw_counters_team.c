@@ -116,7 +116,7 @@ static enum status count_and_read(const struct team *team, void *arg, struct err
                                         &bad, &all, err);
     st = team_agree(team, st, err);
     if (st == ST_OK) st = raw_count(all, s->source, &assignment, t->cut[team->self], err);
-    if (st == ST_OK) st = raw_share(all, s->source, &bad, &reader, err);
+    if (st == ST_OK) st = raw_share(all, &bad, &reader, err);
     for (size_t i = 0; st == ST_OK && i < assignment.n_own; i++)
         st = read_range(t, team->self, reader, &t->ranges.v[own[i]], err);
     raw_close(reader);

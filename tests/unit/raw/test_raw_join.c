@@ -185,8 +185,6 @@ static void test_side_rows(void **state)
     assert_int_equal(raw_open(&s->data, s->source, (const char *[]){"k", "a"}, NULL, 2,
                               &s->bad, &r, &s->err),
                      ST_OK);
-    assert_int_equal(raw_column_owner(r, 0), -1);
-    assert_int_equal(raw_column_owner(r, 1), 0);
     assert_int_equal(raw_side_rows(r, 0), 2);
     assert_int_equal(raw_side_rows(r, 1), 0);
     static const uint32_t want[] = {1, RAW_NO_MATCH, 0};

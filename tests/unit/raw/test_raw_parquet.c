@@ -146,7 +146,7 @@ static struct raw *open_shared(struct raw_sample *s, struct raw **whole)
     assert_int_equal(
         raw_open(&s->data, s->source, names, NULL, 3, &s->bad, whole, &s->err), ST_OK);
     assert_int_equal(raw_set_uses(*whole, uses, &s->err), ST_OK);
-    assert_int_equal(raw_share(*whole, s->source, &s->bad, &r, &s->err), ST_OK);
+    assert_int_equal(raw_share(*whole, &s->bad, &r, &s->err), ST_OK);
     return r;
 }
 

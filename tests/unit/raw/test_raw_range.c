@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -130,7 +131,7 @@ static struct outcome expect_same(struct raw_sample *s, uint64_t range_bytes)
     OK(raw_open(&s->data, s->source, columns, NULL, COUNT(columns), &s->bad, &files,
                 &s->err));
     OK(raw_ranges_list(s->source, range_bytes, &ranges, &s->err));
-    OK(raw_share(files, s->source, &r.bad, &r.raw, &s->err));
+    OK(raw_share(files, &r.bad, &r.raw, &s->err));
     for (size_t i = 0; i < ranges.n_files; i++) read_file(s, &r, &ranges, i);
     put_ledger(&r.all, &r.text);
     put_rows(s, files, 0, &want);
@@ -312,14 +313,40 @@ static void test_files_that_stay_whole(void **state)
                                 "1\0,\0"
                                 "2\0\n\0";
     struct raw_sample *s = *state;
-    struct raw_ranges ranges;
     write_gzip(s, "a.in", 60000);
     raw_sample_bytes(s, "b.in", utf16, sizeof utf16 - 1);
     raw_sample_file(s, "c.in", "a,b\r1,2\r3,4\r5,6\r");
     assert_int_equal(expect_same(s, 4).n_ranges, 3);
-    OK(raw_ranges_list(s->source, 1 << 20, &ranges, &s->err));
-    assert_true(!ranges.v[0].bounded && ranges.v[1].bounded && !ranges.v[0].one_process);
-    raw_ranges_close(&ranges);
+}
+
+/* A thread decompresses ahead. It must stop on request, and pass on damage. */
+static void test_reading_ahead(void **state)
+{
+    struct raw_sample *s = *state;
+    const struct raw_range whole = {.end = UINT64_MAX};
+    const struct raw_row *row;
+    struct raw *files, *r;
+    char path[1024];
+    write_gzip(s, "a.in", 120000);
+    tmpdir_path(&s->dir, "a.in", path, sizeof path);
+    bad_rows_init(&s->bad, &s->data);
+    OK(raw_open(&s->data, s->source, columns, NULL, 2, &s->bad, &files, &s->err));
+    OK(raw_share(files, &s->bad, &r, &s->err));
+    OK(raw_take_range(r, path, &whole, &s->err));
+    for (int i = 0; i < 40000; i++) OK(raw_next(r, &row, &s->err));
+    assert_true(raw_range_done(r) > 0.25 && raw_range_done(r) < 0.5);
+    OK(raw_take_range(r, path, &whole, &s->err));
+    raw_close(r);
+
+    assert_int_equal(truncate(path, 500000), 0);
+    OK(raw_share(files, &s->bad, &r, &s->err));
+    OK(raw_take_range(r, path, &whole, &s->err));
+    enum status st;
+    while ((st = raw_next(r, &row, &s->err)) == ST_OK) assert_non_null(row);
+    assert_int_equal(st, ST_DATA);
+    assert_non_null(strstr(s->err.text, "truncated or corrupt"));
+    raw_close(r);
+    raw_close(files);
 }
 
 static void test_partition_columns(void **state)
@@ -374,7 +401,7 @@ static void test_unplaced_rows_and_changed_files(void **state)
     raw_sample_file(s, "a.in", "a,b\n1,2\n3,4\n5,6\nbad\n7,8\n");
     bad_rows_init(&s->bad, &s->data);
     OK(raw_open(&s->data, s->source, columns, NULL, 2, &s->bad, &files, &s->err));
-    OK(raw_share(files, s->source, &s->bad, &r, &s->err));
+    OK(raw_share(files, &s->bad, &r, &s->err));
     OK(raw_ranges_list(s->source, 11, &ranges, &s->err));
     OK(raw_take_range(r, ranges.files[0], &ranges.v[1], &s->err));
     put_rows(s, r, 4, &text);
@@ -403,6 +430,7 @@ int main(void)
         TEST(test_late_header),
         TEST(test_long_lines),
         TEST(test_files_that_stay_whole),
+        TEST(test_reading_ahead),
         TEST(test_partition_columns),
         TEST(test_hash),
         TEST(test_unplaced_rows_and_changed_files),

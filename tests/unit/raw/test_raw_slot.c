@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/mem.h"
 #include "tests/unit/raw/raw_sample.h"
 
 static int setup(void **state)
@@ -113,6 +114,15 @@ static void test_missing_and_repeats(void **state)
     raw_close(r);
 }
 
+static size_t count_ignored_names(const struct raw *r)
+{
+    uint64_t *hashes;
+    size_t n;
+    assert_int_equal(raw_ignored(r, &hashes, &n, NULL), ST_OK);
+    mem_free(hashes);
+    return n;
+}
+
 /* Names that nobody asked for are counted: their values and how many they are. */
 static void test_ignored(void **state)
 {
@@ -127,7 +137,7 @@ static void test_ignored(void **state)
     do assert_int_equal(raw_next(r, &row, &s->err), ST_OK);
     while (row);
     assert_int_equal(raw_ignored_values(r), 4);
-    assert_int_equal(raw_ignored_names(r), 2);
+    assert_int_equal(count_ignored_names(r), 2);
     raw_close(r);
 }
 
@@ -149,7 +159,7 @@ static void test_many_ignored_names(void **state)
     do assert_int_equal(raw_next(r, &row, &s->err), ST_OK);
     while (row);
     assert_int_equal(raw_ignored_values(r), 2 * NAMES);
-    assert_int_equal(raw_ignored_names(r), NAMES);
+    assert_int_equal(count_ignored_names(r), NAMES);
     raw_close(r);
 }
 

@@ -158,7 +158,7 @@ static void test_random_lines(void **state)
         i = back ? i + 1 : at + 1;
     }
     expect(f, NULL);
-    assert_int_equal(source_lines_bytes_in(f->lines), n);
+    assert_int_equal(source_lines_offset(f->lines), n);
     free(text);
 }
 
