@@ -24,6 +24,7 @@ struct feature_note {
     bool two_ids; /* a number and its plain form: said once for all columns */
 };
 
+enum { FEATURE_HEX_NOTE = 320 };
 struct feature_scratch {
     struct expr_scratch *expr;
     struct text *inputs; /* of the expression being evaluated */
@@ -35,7 +36,7 @@ struct feature_scratch {
     size_t max_room, max_shown;
     size_t bad_column; /* index into the schema's columns */
     struct feature_note *notes; /* [columns]; NULL: values are normalized */
-    char hex_note[320];         /* the first hexadecimal id that was read as a number */
+    char hex_note[FEATURE_HEX_NOTE]; /* the first hexadecimal id that was read as a number */
 };
 
 enum status feature_scratch_create(const struct schema *s, struct feature_scratch **out,

@@ -11,7 +11,7 @@ enum { PAGE_BYTES = 4 << 20 };
 struct page_dictionary {
     uint64_t *cells, *values; /* [capacity] */
     uint32_t *codes;          /* [capacity] */
-    uint32_t *slots;          /* [4 * capacity] code + 1; 0 is empty */
+    uint32_t *slots;          /* [4 * capacity] codes; UINT32_MAX is empty */
     size_t capacity;
 };
 
@@ -152,19 +152,19 @@ static size_t find_values(struct page_dictionary *d, size_t n)
     const size_t mask = ((size_t)1 << bits) - 1;
     uint32_t *restrict slots = d->slots, *restrict codes = d->codes, n_values = 0;
     uint64_t *restrict values = d->values;
-    memset(slots, 0, (mask + 1) * sizeof *slots);
+    memset(slots, 0xff, (mask + 1) * sizeof *slots);
     for (size_t i = 0; i < n; i++) {
         uint64_t v = d->cells[i];
         size_t at = (v ^ v >> 29) * UINT64_C(0x9e3779b97f4a7c15) >> (64 - bits);
         /* A new value is stored first, and an empty slot then leads to it. So whether a
          * value is new, which no processor can predict, decides no branch. */
         values[n_values] = v;
-        uint32_t code = slots[at] ? slots[at] - 1 : n_values;
+        uint32_t code = slots[at] < n_values ? slots[at] : n_values;
         while (UNLIKELY(values[code] != v)) {
             at = (at + 1) & mask;
-            code = slots[at] ? slots[at] - 1 : n_values;
+            code = slots[at] < n_values ? slots[at] : n_values;
         }
-        slots[at] = code + 1;
+        slots[at] = code;
         n_values += code == n_values;
         codes[i] = code;
     }

@@ -306,13 +306,33 @@ static enum status check_kept(struct parser *p, const struct raw_field *fields,
     return ST_OK;
 }
 
+/* Single ids and numbers, which are most of the work, take the shortest way. */
+static enum status set_main(struct parser *p, const struct raw_field *fields,
+                            struct error *err)
+{
+    const struct feature_group g = p->all->main;
+    const struct schema *s = p->all->layout->schema;
+    const struct feature_plan *plans = s->plan->features;
+    uint64_t *keys = page_next_keys(&p->writer);
+    float *numbers = (float *)page_next_words(&p->writer);
+    for (size_t i = 0; i < g.n; i++) {
+        size_t f = g.features[i], at = plans[f].at;
+        if (plans[f].store == STORE_SINGLE)
+            TRY(feature_id(s, f, fields, p->scratch, &keys[at], err));
+        else if (plans[f].store == STORE_NUMBER)
+            TRY(feature_numbers(s, f, fields, p->scratch, &numbers[at], err));
+        else
+            TRY(compute_feature(p, f, fields, err));
+    }
+    return ST_OK;
+}
+
 /* ST_DATA means a bad row. */
 static enum status set_row(struct parser *p, const struct raw_row *row, struct error *err)
 {
     const struct parsers *all = p->all;
     const struct schema *s = all->layout->schema;
-    for (size_t i = 0; i < all->main.n; i++)
-        TRY(compute_feature(p, all->main.features[i], row->fields, err));
+    TRY(set_main(p, row->fields, err));
     TRY(check_kept(p, row->fields, err));
     for (size_t j = 0; j < s->settings->data.n_joins; j++)
         if (all->sides[j].n) TRY(set_side(p, j, row, err));
@@ -479,6 +499,7 @@ static enum status collect(struct parser *p, struct error *err)
         if (!raw_reads_side(p->all->raw, j)) r->joined[j] = JOIN_UNREAD;
     if (p->scratch->notes)
         memcpy(r->notes, p->scratch->notes, s->plan->n_columns * sizeof *r->notes);
+    memcpy(r->hex_note, p->scratch->hex_note, sizeof r->hex_note);
     r->summary.ignored_values = raw_ignored_values(p->raw) - p->ignored_values;
     p->ignored_values += r->summary.ignored_values;
     TRY(raw_ignored(p->raw, &names, &n, err));

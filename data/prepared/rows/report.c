@@ -3,6 +3,7 @@
 #include "data/prepared/rows/report.h"
 
 #include <math.h>
+#include <stdio.h>
 
 #include "common/base/log.h"
 
@@ -25,22 +26,42 @@ void parse_report_close(struct parse_report *r)
 
 /* ---- counting ---- */
 
+/* Counts the cells whose value has this code. */
+static size_t count_code(const struct column *c, size_t code)
+{
+    uint32_t n = 0;
+    if (c->code_bytes == 1)
+        for (size_t i = 0; i < c->n; i++)
+            n += ((const uint8_t *)c->codes)[i] == (uint8_t)code;
+    else
+        for (size_t i = 0; i < c->n; i++) n += column_code(c, i) == code;
+    return n;
+}
+
 static size_t count_other_keys(const struct column *c, uint64_t missing)
 {
-    size_t n = 0, v = 0;
-    while (v < c->n_values && c->keys[v] != missing) v++;
-    if (v == c->n_values) return c->n;
-    for (size_t i = 0; i < c->n; i++) n += column_key(c, i) != missing;
+    size_t n = c->n;
+    for (size_t v = 0; v < c->n_values; v++)
+        if (c->keys[v] == missing) n -= c->code_bytes ? count_code(c, v) : 1;
+    return n;
+}
+
+static size_t count_numbers(const struct column *c)
+{
+    size_t n = c->n;
+    for (size_t v = 0; v < c->n_values; v++)
+        if (isnan(c->numbers[v])) n -= c->code_bytes ? count_code(c, v) : 1;
     return n;
 }
 
 /* A vector counts when any of its numbers is there. */
-static size_t count_numbers(const struct column *c, size_t width)
+static size_t count_vectors(const struct column *c, size_t width)
 {
     size_t n = 0;
+    if (width == 1) return count_numbers(c);
     for (size_t i = 0; i < c->n; i++) {
-        bool any = !isnan(column_number(c, i));
-        for (size_t j = 1; j < width && !any; j++) any = !isnan(column_number(c + j, i));
+        bool any = false;
+        for (size_t j = 0; j < width && !any; j++) any = !isnan(column_number(c + j, i));
         n += any;
     }
     return n;
@@ -67,7 +88,7 @@ void parse_report_count(struct parse_report *r, const struct page *p)
         const struct feature_plan *plan = &r->schema->plan->features[f];
         const struct column *c = &p->columns[layout_column(p->layout, f)];
         r->filled[f] += plan->store == STORE_MULTI    ? count_lists(r, p, plan->at)
-                        : plan->store == STORE_NUMBER ? count_numbers(c, plan->width)
+                        : plan->store == STORE_NUMBER ? count_vectors(c, plan->width)
                         : plan->store == STORE_SINGLE
                             ? count_other_keys(c, missing)
                             : count_other_keys(c, LEVEL_MISSING);
@@ -91,6 +112,7 @@ void parse_report_pack(const struct parse_report *r, const struct bad_rows *side
     pack(out, r->filled, s->n_features * sizeof *r->filled);
     pack(out, r->joined, s->settings->data.n_joins * sizeof *r->joined);
     pack(out, r->longest, s->plan->n_multi * sizeof *r->longest);
+    pack_string(out, r->hex_note);
     pack_u64(out, r->ignored.n);
     pack(out, r->ignored.keys, r->ignored.n * sizeof *r->ignored.keys);
     for (size_t c = 0; c < s->plan->n_columns; c++) {
@@ -121,6 +143,8 @@ static enum status add_counts(struct parse_report *r, struct unpacker *u,
         uint64_t n = unpack_u64(u);
         if (n > r->longest[m]) r->longest[m] = n;
     }
+    const char *hex_note = unpack_string(u);
+    if (!r->hex_note[0]) snprintf(r->hex_note, sizeof r->hex_note, "%s", hex_note);
     for (uint64_t n = unpack_u64(u); n && !u->bad; n--)
         if (key_set_add(&r->ignored, unpack_u64(u)) == SET_NONE)
             return mem_error(err, "unused names", r->ignored.n * sizeof(uint64_t));
@@ -164,5 +188,7 @@ static void log_note(UNUSED void *arg, const char *line)
 
 void parse_report_log_notes(const struct parse_report *r)
 {
-    feature_tell(r->schema, &(struct feature_scratch){.notes = r->notes}, log_note, NULL);
+    struct feature_scratch found = {.notes = r->notes};
+    memcpy(found.hex_note, r->hex_note, sizeof found.hex_note);
+    feature_tell(r->schema, &found, log_note, NULL);
 }

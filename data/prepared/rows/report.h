@@ -28,6 +28,7 @@ struct parse_report {
     uint64_t *longest;          /* [M] items on one row */
     struct key_set ignored;     /* hashes of the names that no feature reads */
     struct feature_note *notes; /* [the schema's columns] */
+    char hex_note[FEATURE_HEX_NOTE];
     struct arena arena;
 };
 
