@@ -20,6 +20,7 @@ struct feature_group {
 
 struct parsers {
     const struct layout *layout;
+    const struct source_cfg *source;
     const char **names; /* [n_names] the raw columns that are read */
     const struct list_cfg **missing;
     size_t n_names;
@@ -114,6 +115,7 @@ enum status parsers_open(const struct layout *l, const struct source_cfg *source
     struct parsers *all = mem_zeroed(1, sizeof *all);
     if (!all) return mem_error(err, "parsers", sizeof *all);
     all->layout = l;
+    all->source = source;
     all->side_bad.max = limit->max;
     all->side_bad.max_is_share = limit->max_is_share;
     all->most_bad = limit->max_is_share && limit->max > 0 ? (double)INFINITY : limit->max;
