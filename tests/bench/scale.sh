@@ -1,120 +1,151 @@
 #!/usr/bin/env bash
-# What stands around training, at one size of the data and at ten times that. Times are seconds.
+# How preparing and training scale with the rows and the workers, on the generated click log.
 #
-#   tests/bench/scale.sh [ROWS] [DIR]    (default: 300000 rows, then 3000000; DIR gets about 6 GB, default: /tmp)
+#   tests/bench/scale.sh [PART...]    (default: costs hosts)
 #
-# Part "prepare": on one core and on all, the least of three rounds.
-# Part "checkpoints", of a training that writes one after its first epoch and goes on:
-#   pause   how much longer than the median the longest step took, in percent of the time of writing
-#   lost    how much longer all steps took until it was written; cost: that in percent of the default interval
-#   save    a checkpoint at the end;  load: that one, with an evaluation of 1,000 rows
-#   chain   the same after increments that come close to checkpoint.increments_share
+#   costs   the costs of a million rows, and how they change with 8 workers and with more rows
+#   hosts   time, memory and disk of each rank, for 3 and 30 million rows on four emulated hosts (needs root)
+#   auc     the AUC of data.one_pass against prepared data, on the click log
 #
-# MTPS names the program, PARTS one of the parts, DATA a folder that keeps the generated data for the next
-# time. Nothing else should run. Needs jq and taskset.
-set -euo pipefail
-shopt -s inherit_errexit
-export LC_ALL=C
-cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-for tool in jq taskset; do
-    command -v $tool >/dev/null || { echo "scale.sh: $tool is missing" >&2; exit 69; }
-done
-sizes=("${1:-300000}" $((10 * ${1:-300000})))
-batch=4096 ids=8 links=8
-if [[ ${PARTS:-checkpoints} = *checkpoints* ]] && ((sizes[0] < 4 * batch)); then
-    echo "scale.sh: timing steps around a checkpoint takes $((4 * batch)) rows or more; or set PARTS=prepare" >&2
-    exit 64
-fi
-interval=600                                       # the default of checkpoint.every
-core=$(taskset -cp $$ | sed 's/.*: //; s/[,-].*//') # the first that this process may use
-mtps=$(realpath "${MTPS:-build/release/bin/mtps}")
-work=$(mktemp -d "${2:-/tmp}/mtps-scale-XXXXXX")
-[ -n "${KEEP:-}" ] || trap 'rm -rf "$work"' EXIT
+# MTPS names the program, and OLD_MTPS an earlier release to compare with. DATA is a folder that keeps the
+# log (8 GB) for the next time, and PYTHON has numpy and pyarrow. Nothing else should run. Needs jq and GNU time.
+export TOP=${TOP:-$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)}
+export MTPS
+MTPS=$(realpath "${MTPS:-$TOP/build/release/bin/mtps}")
+python=${PYTHON:-python3}
+parts=("$@")
+[ $# -gt 0 ] || parts=(costs hosts)
+. "$TOP/tests/e2e/lib.sh"
+. "$TOP/tests/lib/hosts.sh"
+data=${DATA:-$work/log}
+files_per_million=8
+mpirun=(mpirun --allow-run-as-root --oversubscribe --bind-to none)
 
 calc() { jq -n "$1"; }
+quietly() { "$@" >"$out" 2>&1 </dev/null || { cat "$out" >&2; exit 1; }; }
+megabytes() { du -sbL "$1" | awk '{ print $1 / 1e6 }'; }
 
-quietly() { # command...: it ends, or stops as it was asked to
-    "$@" >"$work/log" 2>&1 || [ $? = 75 ] || { cat "$work/log" >&2; return 1; }
-}
+# Runs a process and appends a line of its costs to $work/costs.RANK. The counts of input and output
+# include those of children that have ended.
+cat >"$work/measured" <<EOF
+#!/bin/bash
+file=$work/costs.\${OMPI_COMM_WORLD_RANK:-0}
+/usr/bin/time -o "\$file.time" -f '%e %U %S %M' "\$@" || exit
+awk -v host="\$(hostname)" '
+    NR == 1 { printf "{\"host\": \"%s\", \"wall\": %s, \"cpu\": %s, \"mib\": %s", host, \$1, \$2 + \$3, \$4 / 1024 }
+    \$1 == "rchar:" { printf ", \"read\": %.1f", \$2 / 1e6 }
+    \$1 == "write_bytes:" { printf ", \"written\": %.1f}\n", \$2 / 1e6 }' "\$file.time" /proc/\$\$/io >"\$file"
+rm "\$file.time"
+EOF
+chmod +x "$work/measured"
 
-least() { # SECONDS command...: the less of these and its wall time
-    local start=$EPOCHREALTIME
-    quietly "${@:2}"
-    calc "[$1, $EPOCHREALTIME - $start] | min"
-}
-
-use_data() { # ROWS: sets $data and $options
-    data=${DATA:-$work}/$1
-    [ -f "$data/config.yaml" ] || quietly "$mtps" data synth tasks -n "$1" --eval-rows 1000 --id-features $ids \
-        --ids "$1" --zipf 0.6 --dense 4 -o "$data"
-    options=(-q -c "$data/config.yaml" --set "vars.dir=$data" --set "data.cache=$data/cache"
-        --set tables.default.dim=16 --set "train.batch_size=$batch")
-}
-
-part_prepare() {
-    local n one all times=()
-    echo "| rows | text MB | prepare, one core | all cores | faster by |"
-    echo "| --- | --- | --- | --- | --- |"
-    for n in "${sizes[@]}"; do
-        use_data "$n"
-        one=infinite all=infinite
-        for _ in 1 2 3; do
-            rm -rf "$data/cache"
-            one=$(least "$one" taskset -c "$core" "$mtps" data prepare "${options[@]}" --source train)
-            rm -rf "$data/cache"
-            all=$(least "$all" "$mtps" data prepare "${options[@]}" --source train)
-        done
-        times+=("$all")
-        printf '| %d | %d | %.2f | %.2f | %.2f |\n' "$n" $(($(stat -c %s "$data/train.csv") / 1000000)) \
-            "$one" "$all" "$(calc "$one / $all")"
+use_rows() { # MILLIONS: makes the current folder a log of that size, with an empty cache
+    local million file
+    mkdir -p "$data" "$work/$1"
+    for million in $(seq 0 $(($1 - 1))); do
+        [ -f "$data/done-$million" ] || quietly "$python" "$TOP/tests/bench/peers/click_log.py" "$data" \
+            --first $((million * files_per_million))
+        touch "$data/done-$million"
     done
-    printf '\nTen times the rows take %.1f times as long to prepare.\n\n' "$(calc "${times[1]} / ${times[0]}")"
+    cd "$work/$1" || exit
+    for file in $(seq -f 'part-%03g.tsv' 0 $(($1 * files_per_million - 1))) lr.yaml dnn.yaml; do ln -sf "$data/$file" .; done
+    rm -rf .cache runs
 }
 
-figures() { # RUN: last step, table rows, bytes a row, pause, lost, save. A step's record is written at its end.
-    jq -rs '
-        map(select(.kind == "train")) as $steps
-        | map(select(.kind == "checkpoint")) as [$during, $last]
-        | [range(1; $steps | length) | {step: $steps[.].step, since: $steps[. - 1].t, s: ($steps[.].t - $steps[. - 1].t)}] as $took
-        | ($took | map(select(.step <= $during.step).s) | sort | .[length / 2 | floor]) as $median
-        | ($took | map(select(.step > $during.step and .since <= $during.t) | .s - $median)) as $longer
-        | $steps[-1]
-        | [.step, .tables.rows, .tables.bytes / .tables.rows, 100 * ($longer | max) / $during.seconds,
-           ($longer | add) + ([$during.t - .t, 0] | max), $last.seconds] | @tsv' "$1/metrics.jsonl"
-}
-
-checkpoints_of() { # ROWS
-    local run=$work/run step rows bytes pause lost save every full chain load=infinite restore=infinite
-    local train=("$mtps" train "${options[@]}" --run-dir "$run" --set checkpoint.keep=2)
-    quietly "${train[@]}" --set train.epochs=1.6 --set 'log.every=1 steps' --set 'checkpoint.every=1 epochs'
-    read -r step rows bytes pause lost save < <(figures "$run")
-    full=$run/checkpoints/$(cat "$run/checkpoints/LATEST")
-    every=$(calc "[0.2 * $rows / $links / $ids / $batch | floor, 1] | max")
-    quietly "${train[@]}" --set train.epochs=100 --set checkpoint.increments=$links --set checkpoint.increments_share=10 \
-        --set "checkpoint.every=$every steps" --until $(((step / every + links) * every))
-    chain=("$run"/checkpoints/step-*)
-    while [ "${chain[0]}" != "$full" ]; do # an older full one is no part of it
-        rm -r "${chain[0]}"
-        chain=("${chain[@]:1}")
+measure() { # LAUNCHER... -- COMMAND...: leaves the costs of all ranks
+    local launcher=()
+    while [ "$1" != -- ]; do
+        launcher+=("$1")
+        shift
     done
-    for _ in 1 2; do
-        load=$(least "$load" "$mtps" eval -q "$full")
-        restore=$(least "$restore" "$mtps" eval -q "${chain[-1]}")
-    done
-    printf '| %d | %d | %.1f | %.1f | %.2f | %.2f | %d | %.2f | %.2f | %d | %d | %.2f |\n' "$1" "$rows" "$bytes" \
-        "$pause" "$lost" "$(calc "100 * $lost / $interval")" "$(du -sm "$full" | cut -f 1)" "$save" "$load" \
-        $((${#chain[@]} - 1)) "$(du -sm "$run/checkpoints" | cut -f 1)" "$(calc "$restore / $load")"
-    rm -rf "$run"
+    rm -f "$work"/costs.*
+    quietly "${launcher[@]}" "$work/measured" "${@:2}"
 }
 
-part_checkpoints() {
-    local n
-    echo "| rows | table rows | bytes a row | pause, % | lost | cost, % | MiB | save | load | increments | chain MiB | chain / load |"
-    echo "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |"
-    for n in "${sizes[@]}"; do
-        use_data "$n"
-        checkpoints_of "$n"
+most() { cat "$work"/costs.* | jq -s "map(.$1) | max"; } # FIELD, over the ranks
+
+least_cpu() { # LAUNCHER... -- PROGRAM: of the busiest rank in preparing, the least of three rounds
+    local best=infinite
+    for _ in 1 2 3; do
+        rm -rf .cache
+        measure "$@" data prepare -q -c lr.yaml --set cluster.servers=1
+        best=$(calc "[$best, $(most cpu)] | min")
     done
+    echo "$best"
 }
 
-for part in ${PARTS:-prepare checkpoints}; do "part_$part"; done
+first_step() { # the seconds of a whole job of one step, with its checkpoint
+    rm -rf .cache runs
+    measure -- "$MTPS" train -q -c lr.yaml --set data.one_pass=true --set train.max_steps=1
+    most wall
+}
+
+worker_memory() { # of the largest rank, while 8 workers prepare and then train for a while
+    rm -rf .cache runs
+    measure "${mpirun[@]}" -n 9 -- "$MTPS" train -q -c lr.yaml --servers 1 --set train.lanes=8 --set train.max_steps=300 \
+        --set data.shuffle_window=16384
+    most mib
+}
+
+row() { printf "| %s | $2 |\n" "$1" "${@:3}"; } # NAME FORMAT VALUE...
+
+part_costs() {
+    local one eight one_10 eight_10 step memory cache text
+    use_rows 1
+    text=$(megabytes .)
+    one=$(least_cpu -- "$MTPS")
+    cache=$(megabytes .cache)
+    eight=$(least_cpu "${mpirun[@]}" -n 9 -- "$MTPS")
+    echo "| a million rows of the click log | |"
+    echo "| --- | --- |"
+    row "processor time of preparing" "%.2f s" "$one"
+    [ -z "${OLD_MTPS:-}" ] || row "the same over that of $("$OLD_MTPS" --version | head -n 1)" %.2f \
+        "$(calc "$one / $(least_cpu -- "$OLD_MTPS")")"
+    step=$(first_step)
+    row "cache over text; with one pass" "%.2f; %d" "$(calc "$cache / $text")" "$(find . -path './.cache/*' -type f | wc -l)"
+    memory=$(worker_memory)
+    use_rows 10
+    one_10=$(least_cpu -- "$MTPS")
+    eight_10=$(least_cpu "${mpirun[@]}" -n 9 -- "$MTPS")
+    row "processor time of one process over that of the busiest of 8 workers; at 10 times the rows" "%.1f; %.1f" \
+        "$(calc "$one / $eight")" "$(calc "$one_10 / $eight_10")"
+    row "peak memory of a worker at 10 times the rows" "%.2f times" "$(calc "$(worker_memory) / $memory")"
+    use_rows 30
+    row "time to the first step of one pass; at 30 times the rows" "%.1f s; %.1f s" "$step" "$(first_step)"
+    echo
+    "$python" "$TOP/tests/bench/parquet.py" "$MTPS" "$work/1"
+    echo
+}
+
+ranks() { # MILLIONS PHASE: a line for each rank; every host has a worker and then a server
+    cat "$work"/costs.? | jq -rs --arg rows "$1 million" --arg phase "$2" 'to_entries[] | .key as $rank | .value
+        | "| \($rows) | \($phase) | \(if $rank % 2 == 0 then "worker" else "server" end) \($rank / 2 | floor) | \(.wall | round) | "
+          + "\(.cpu * 10 | round / 10) | \(.mib | round) | \(.read | round) | \(.written | round) |"'
+}
+
+part_hosts() {
+    local millions job=(-q -c lr.yaml --set train.batch_size=8192 --set train.lanes=4 --set cluster.threads=1
+        --set cluster.servers=4 --set checkpoint.every=never)
+    cd "$work" || exit
+    SLOTS=2 hosts_up 4
+    local launcher=(on_host 1 "${mpirun[@]}" --hostfile "$work/hosts" -n 8)
+    echo "| rows | phase | rank | wall, s | processor, s | peak memory, MiB | read, MB | written, MB |"
+    echo "| --- | --- | --- | --- | --- | --- | --- | --- |"
+    for millions in 3 30; do
+        use_rows "$millions"
+        measure "${launcher[@]}" -- "$MTPS" data prepare "${job[@]}"
+        ranks "$millions" preparing
+        measure "${launcher[@]}" -- "$MTPS" train "${job[@]}"
+        ranks "$millions" "one epoch"
+        rm -rf .cache runs
+    done
+    echo
+}
+
+part_auc() {
+    use_rows 3
+    "$MTPS" compare -q -c lr.yaml --set 'data.train.files=[part-00?.tsv, part-01?.tsv]' --set 'data.eval.files=[part-02?.tsv]' \
+        --vary data.one_pass=false,true --seeds 3
+}
+
+for part in "${parts[@]}"; do "part_$part"; done
