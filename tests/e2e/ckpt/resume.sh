@@ -59,7 +59,7 @@ early() { # RUN command...: starts it, and holds it at the first write of prepar
     local run=$1
     shift
     touch hold
-    "$@" env LD_PRELOAD="$BUILD/tests/libmtps_faults.so" FAULTS='write .h5. hold -1 0;' \
+    "$@" env LD_PRELOAD="$BUILD/tests/libmtps_faults.so" FAULTS='write .segment. hold -1 0;' \
         "$MTPS" train "${slow[@]}" --set 'data.train={files: [many.csv]}' --set "data.cache=.cache/$run" \
         --servers 1 --run-dir "runs/$run" >"$out" 2>"$err" </dev/null &
     pid=$!
@@ -75,7 +75,7 @@ ends_early() { # RUN CODES SENTENCE
     check "and in the log" grep -qr 'stop requested' "runs/$1/logs"
 }
 nothing_made() { # RUN
-    check "no half-made file is left" test -z "$(find ".cache/$1" -name '*.h5*')"
+    check "no half-made file is left" test -z "$(find ".cache/$1" -name '*.tmp')"
 }
 for signal in USR2 TERM; do
     early "early-$signal" env

@@ -24,13 +24,13 @@ expect_exit 0 "HDF5's own locks stay off, whatever the environment says" \
 
 # ---- errors of one rank
 expect_exit 0 "(prepared data)" "$MTPS" train "${common[@]}" --run-dir runs/cache --set data.cache=.cache/eio
-kept=$(ls .cache/eio/*.h5)
+kept=$(ls .cache/eio/*.segment)
 expect_exit 74 "a worker that cannot read prepared data ends the job" \
     faulty 'read .cache/eio EIO 1 0;' runs/eio --set data.cache=.cache/eio
-same "but the file stays for the others" "$kept" "$(ls .cache/eio/*.h5)"
+same "but the file stays for the others" "$kept" "$(ls .cache/eio/*.segment)"
 
 # ---- a preparation that was killed
-LD_PRELOAD=$faults FAULTS='write .h5. 60000 0 1;' "$MTPS" train "${common[@]}" --run-dir runs/killed --set data.cache=.cache/killed >"$out" 2>"$err" </dev/null &
+LD_PRELOAD=$faults FAULTS='write .segment. 60000 0 1;' "$MTPS" train "${common[@]}" --run-dir runs/killed --set data.cache=.cache/killed >"$out" 2>"$err" </dev/null &
 pid=$!
 children+=("$pid")
 until_true bash -c 'ls .cache/killed/*.tmp'

@@ -89,7 +89,7 @@ expect_exit 0 "(a checkpoint)" "$MTPS" train -c small.yaml --run-dir runs/whole
 for rank in 0 2; do
     in_background "$TOP/launch/local.sh" 3 "$MTPS" importance --ckpt runs/whole --repeats 10000 --servers 1 \
         --set data.cache=".cache/eval-$rank" --set 'cluster.deadline=3 s'
-    until_true bash -c "ls .cache/eval-$rank/*.h5" # the rows are there: it evaluates from now on
+    until_true bash -c "ls .cache/eval-$rank/*.set" # the rows are there: it evaluates from now on
     stopped_rank "$rank" "rank $rank stopped in an evaluation"
 done
 

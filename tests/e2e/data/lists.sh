@@ -63,9 +63,7 @@ plain=(train -c log.yaml --set hot_start=null
 expect_exit 0 "a plain side table" "$MTPS" "${plain[@]}" --run-dir runs/plain
 expect_exit 0 "and some of its rows" "$MTPS" "${plain[@]}" --run-dir runs/part --set "data.joins.0.where=user < 50"
 check "are prepared apart" test "$(digest runs/plain)" != "$(digest runs/part)"
-data_digest() { grep -ho '"data_digest": *"[0-9a-f]*"' "$1"/checkpoints/step-*/MANIFEST.json; }
-same "under the one digest by which checkpoints of 0.1.0 resume" "$(data_digest runs/plain || echo none)" "$(data_digest runs/part)"
-expect_error 78 'where' "but not with other rows" "$MTPS" "${plain[@]}" --run-dir runs/part
+expect_error 78 'where' "and a run does not resume with other rows" "$MTPS" "${plain[@]}" --run-dir runs/part
 
 cat >more.yaml <<'YAML'
 include: log.yaml
@@ -88,8 +86,8 @@ check "does not take the data prepared for all" test "$(digest runs/log)" != "$(
 expect_exit 0 "a bundle with side tables" "$MTPS" export --ckpt runs/log -o bundles --with-joins
 expect_exit 0 "and one without" "$MTPS" export --ckpt runs/log -o bare
 "$MTPS" eval runs/log --json -q >want.json
-same "eval finds the data that training prepared" "$(find . -name '*.h5' | sort)" \
-    "$("$MTPS" eval runs/log --on train -q >/dev/null && find . -name '*.h5' | sort)"
+same "eval finds the data that training prepared" "$(find . -name '*.segment' | sort)" \
+    "$("$MTPS" eval runs/log --on train -q >/dev/null && find . -name '*.segment' | sort)"
 scores() { # file that is expected, sentence, command
     run "${@:3}" --keep user,item,times,like_share -o got.csv
     same "$2" "0 $(cksum <"$1")" "$code $(cksum <got.csv)"

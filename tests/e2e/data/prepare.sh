@@ -62,11 +62,11 @@ expect_exit 0 "a line of 30 MB is one bad row" \
 same "and the rest trains as without it" "$want" "$(digest runs/long)"
 
 # ---- the cache
-made() { find "$1" -name '*.h5' | wc -l | tr -d ' '; }
+made() { find "$1" -name '*.segment' | wc -l | tr -d ' '; }
 cache=(--set data.cache=own-cache)
 expect_exit 0 "a cache of its own" "$MTPS" data prepare -c small.yaml "${cache[@]}"
 n=$(made own-cache)
-statistics() { find own-cache -name '*.statistics' | wc -l | tr -d ' '; }
+statistics() { find own-cache -name '*.summary' | wc -l | tr -d ' '; }
 same "has the statistics of the training rows" 1 "$(statistics)"
 expect_exit 0 "a training" "$MTPS" train -c small.yaml "${cache[@]}" --set train.max_steps=1 --run-dir runs/found
 same "finds them" 1 "$(statistics)"

@@ -34,9 +34,11 @@ same "  is made again" 5 "$(wc -l <calls)"
 sed -i '$d' train.csv
 
 trained "a command without a file is the source" alone --set 'data.train={command: [cat, train.csv]}'
+segments() { stat -c '%n %i' .cache/mtps/*.segment; }
+before=$(segments)
 expect_exit 0 "its output decides whether data are prepared again" "$MTPS" data prepare -c small.yaml --source train \
     --set 'data.train={command: [cat, train.csv]}'
-check "  and here they are not" test -z "$(grep writing "$err")"
+same "  and here they are not" "$before" "$(segments)"
 
 cat >half.sh <<'EOF'
 head -n 500 "$1"

@@ -153,5 +153,5 @@ zstd -q --long=31 -c <train.csv >wide.csv.zst
 expect_error 74 'wide.csv.zst: cannot decompress it' "a window that is too wide is an input/output error" \
     "$MTPS" data prepare -c small.yaml --set 'data={train: {files: [wide.csv.zst]}, cache: wide}'
 mkdir -p wide
-same "without prepared data" 0 "$(find wide -name '*.h5' | wc -l | tr -d ' ')"
+same "without prepared data" 0 "$(find wide -name '*.segment*' | wc -l | tr -d ' ')"
 finish

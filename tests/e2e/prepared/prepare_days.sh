@@ -21,6 +21,8 @@ day 2 16001 17000
 train "two days" two
 check "are both read" test -z "$(taken)"
 day 3 17001 18000
+cached() { stat -c '%n %i %y' .cache/mtps/*.{segment,summary}; }
+cached >before
 
 # What the sample of the first day does not see can no longer be read.
 old=logs/dt=2026-01-01/part.csv
@@ -30,12 +32,15 @@ printf '\n?\n?\n?\n' | dd of="$old" bs=1 seek=18000 conv=notrunc status=none
 touch -d 2026-01-01 "$old"
 train "a third day" three
 same "is read alone" "reusing 2 of 3 files from the cache" "$(taken)"
+same "into one new segment" 1 "$(cached | grep -vxFf before | grep -c '\.segment')"
+same "and no old file of the cache is rewritten" "$(cat before)" "$(cached | grep -xFf before)"
 cp -p whole.csv "$old"
 train "all three at once" once --set data.cache=another
 same "give the same model" "$(digest runs/once)" "$(digest runs/three)"
 rm -r logs/dt=2026-01-01
+cached >before
 train "without the first day" later
-same "nothing is read" "reusing 2 of 2 files from the cache" "$(taken)"
+same "nothing is parsed" "$(cat before)" "$(cached)"
 train "the last two at once" later-once --set data.cache=another-one
 same "give the same model" "$(digest runs/later-once)" "$(digest runs/later)"
 
@@ -47,11 +52,10 @@ for file in plain.csv packed.gz packed.zst; do
     check "$file is larger than the sample" test "$(stat -c %s "$file")" -gt 262144
     prepare=("$MTPS" data prepare -c days.yaml --set "data.train=$file" --set "data.cache=of-$file")
     expect_exit 0 "a new file" "${prepare[@]}"
-    first=$(cd "of-$file" && echo *.h5)
-    rm "of-$file"/*.h5
+    first=$(stat -c '%n %i' "of-$file"/*.segment)
     touch "$file"
     expect_exit 0 "one that may have changed" "${prepare[@]}"
-    same "has the same key" "$first" "$(cd "of-$file" && echo *.h5)"
+    same "is found in the cache" "$first" "$(stat -c '%n %i' "of-$file"/*.segment)"
 done
 
 # ---- a file that changes under its old size and time

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# What outgrows memory while data is prepared changes its form, and nothing else: levels of a one_hot, texts that
-# are compared or kept, rows that are left out.
+# A column with more distinct texts than data.dictionary_limit gives the same levels of a one_hot, the
+# same split and the same kept texts, also among many bad rows.
 . "${TOP:?}/tests/e2e/lib.sh"
 small_data
 mkdir days
@@ -20,14 +20,6 @@ expect_exit 0 "with a low limit" "$MTPS" train "${common[@]}" "${low[@]}" --run-
 same "the model is the same" "$(digest runs/whole)" "$(digest runs/low)"
 same "and so are the figures of the data" "$("$MTPS" data stats "${common[@]}" --set data.cache=whole 2>/dev/null)" \
     "$("$MTPS" data stats "${common[@]}" "${low[@]}" --set data.cache=low 2>/dev/null)"
-file=$(cd low && echo ./*.h5)
-for first in 1 2; do
-    prepare=("$MTPS" data prepare "${common[@]:1}" "${low[@]}" --set "data.cache=from$first")
-    expect_exit 0 "day $first alone" "${prepare[@]}" --set "data.train.files=days/$first.csv"
-    expect_exit 0 "then all days" "${prepare[@]}"
-    same "  without its text" "reusing 1 of 3 files from the cache" "$(grep -oE 'reusing 1 of 3 files from the cache|parsing all input files' "$err")"
-    check "  give the same file" cmp "low/$file" "from$first/$file"
-done
 expect_exit 0 "predictions that keep the text" "$MTPS" predict --ckpt runs/low --input days --keep request -o scores.csv
 check "have that of each row, good or bad" cmp <(tail -qn +2 days/*.csv | cut -d , -f 10) <(tail -n +2 scores.csv | cut -d , -f 1)
 finish

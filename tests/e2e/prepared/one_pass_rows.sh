@@ -1,0 +1,48 @@
+#!/usr/bin/env bash
+# data.one_pass trains on each row once, gives the same bits on any layout, and needs no cache.
+. "${TOP:?}/tests/e2e/lib.sh"
+. "$TOP/tests/e2e/prepared/one_pass_lib.sh"
+pass_data
+
+on_any_layout "a folder of small, large and compressed files" plain
+same "  its result counts the rows and one epoch" "20000 1.0" "$(json rows <"$out") $(json epochs <"$out")"
+trains_once plain
+check "  and creates no cache" test ! -e .cache
+expect_exit 0 "three threads, with a cache that cannot be created" \
+    "${train[@]}" --run-dir threads --set cluster.threads=3 --set data.cache=later.csv/cache
+same "  give the same bits" "$(digest plain)" "$(digest threads)"
+expect_exit 0 "two servers, and more workers than lanes" \
+    ranks 7 "${train[@]}" --servers 2 --run-dir many --set data.cache=later.csv/cache
+same "  give the same bits" "$(digest plain)" "$(digest many)"
+
+# steps_of_rows RUN: the step that trained on each row, in the order of the rows.
+steps_of_rows() { "$MTPS" ckpt dump --table row "$1" | tail -n +2 | sort -n | cut -d, -f3; }
+expect_exit 0 "another seed" "${train[@]}" --run-dir seed --seed 8
+check "  gives another order" test "$(steps_of_rows plain)" != "$(steps_of_rows seed)"
+
+on_any_layout "in the order of the files" ordered --set data.shuffle=false
+trains_once ordered
+check "  and never on a row before an earlier one" sort -nc <(steps_of_rows ordered)
+
+log_rows 1 20000 | gzip -1 >all.csv.gz
+on_any_layout "one compressed file that takes several passes, with staleness" stale \
+    --set data.train=all.csv.gz --set train.staleness=2 --set train.fresh_steps=5
+trains_once stale
+
+# Whole passes have no row, among them the last ones.
+on_any_layout "a filter" filtered --set data.shuffle=false \
+    --set 'data.train.where=row < 500 or (row > 9000 and row < 15000 and user < 100)'
+trains_once filtered 'row < 500 || (row > 9000 && row < 15000 && user < 100)'
+expect_error 65 'no row is left' "a filter that selects nothing" "${train[@]}" --run-dir none --set 'data.train.where=row < 0'
+
+# ---- bad rows, in a later range of a file
+sed -i '7001s/,.*//' logs/b.csv
+on_any_layout "a bad row" dirty --set data.bad_rows.max=1
+same "  is reported once" "1 1" "$(grep -c 'b\.csv' "$err") $(grep -c 'skipped 1 bad rows* out of 20000' "$err")"
+trains_once dirty 'row != 9000'
+expect_error 65 'logs/b\.csv' "and ends the job if it is one too many" \
+    ranks 3 "${train[@]}" --servers 1 --run-dir strict --set data.bad_rows.max=0
+
+expect_error 64 'train.epochs is 2' "a second epoch is refused" "${train[@]}" --set train.epochs=2
+expect_error 64 'data.counters' "and so are counters" "${train[@]}" --set 'data.counters=[{name: n, of: user, time: row}]'
+finish

@@ -1,0 +1,73 @@
+#!/usr/bin/env bash
+# Under mpirun each worker parses its share of the files, and reads its share of the cache.
+. "${TOP:?}/tests/e2e/lib.sh"
+small_data
+mkdir packed elsewhere
+# A file of four ranges, and the same rows in three compressed files.
+rows 1 8000 | awk '{ printf "%s,%s\n", $0, NR == 1 ? "pad" : sprintf("%02000d", NR) }' >large.csv
+for part in 0 1 2; do awk -v p=$part 'NR == 1 || NR % 3 == p' large.csv | gzip -1 >packed/$part.csv.gz; done
+use() { # NAME FILES: sets $train
+    train=("$MTPS" train -c "$work/small.yaml" --run-dir "$work/runs/$1" --set "data.cache=$work/$1"
+        --set "data.train=$2" --set data.eval=null --set train.max_steps=5)
+}
+cached() { (cd "$1" && sha256sum ./*.segment ./*.summary); }
+
+# counting command...: on one server and three workers, which write to read.RANK how many bytes they
+# have read from files. A shell's count includes its children once they have ended.
+counting() {
+    ranks 4 sh -c '"$@" && sed -n "s/^rchar: //p" /proc/$$/io >"read.$OMPI_COMM_WORLD_RANK"' _ "$@" --servers 1
+}
+# The server, rank 3, reads what a rank needs to start.
+reads_at_most() { # BYTES
+    local rank
+    for rank in 0 1 2; do [ $(($(cat read.$rank) - $(cat read.3))) -le "$1" ] || return; done
+}
+
+for files in packed large.csv; do
+    use "$files-1" $files
+    expect_exit 0 "one process reads $files" "${train[@]}"
+    use "$files-3" $files
+    expect_exit 0 "so do three workers" counting "${train[@]}"
+    same "  to the same cache" "$(cached "$files-1")" "$(cached "$files-3")"
+    same "  and the same model" "$(digest "runs/$files-1")" "$(digest "runs/$files-3")"
+done
+check "  none of which reads all of the file" reads_at_most $(($(stat -c %s large.csv) * 3 / 4))
+want=$(cached large.csv-1)
+alone=(ranks 4 "$MTPS" data prepare -c small.yaml --source train --set data.cache=alone)
+expect_exit 0 "three workers prepare without training" "${alone[@]}" --set data.train=large.csv
+same "  to the same cache" "$want" "$(cached alone)"
+same "  which one of them names" 1 "$(wc -l <"$out")"
+truncate -s -9 packed/2.csv.gz
+expect_error 65 'packed/2.csv.gz: the compressed file is truncated' "damage in a share ends them all" "${alone[@]}" --set data.train=packed
+expect_exit 0 "one process scores the rows" "$MTPS" predict --ckpt runs/large.csv-1 --input large.csv --keep pad -o 1.csv
+expect_exit 0 "and two workers" ranks 3 "$MTPS" predict --ckpt runs/large.csv-3 --input large.csv --keep pad -o 3.csv --servers 1
+check "  alike" cmp 1.csv 3.csv
+
+use blind large.csv
+expect_exit 0 "only the leader sees the raw files" \
+    ranks 3 sh -c '[ "$OMPI_COMM_WORLD_RANK" = 0 ] || cd elsewhere; exec "$@"' _ "${train[@]}" --servers 1
+check "  and parses them" grep -q 'worker 1 cannot parse its share of the files, so the leader does: .*large.csv' "$err"
+same "  to the same cache" "$want" "$(cached blind)"
+
+sed '7000s/,.*//' large.csv >broken.csv
+use broken broken.csv
+expect_error 65 "broken.csv:7000:" "a bad row in the last share is named by its line" \
+    ranks 3 "${train[@]}" --servers 1 --set data.bad_rows.max=0
+check "  and no temporary file is left" test -z "$(find broken -name '*.tmp')"
+
+# ---- in the order of the files, a worker reads only its share of the cache
+awk 'BEGIN { print "a,b,click"; for (i = 0; i < 300000; i++) printf "%d,%d,%d\n", i % 4093, i % 4091, i % 7 < 2 }' >long.csv
+touch -d yesterday long.csv
+cat >order.yaml <<'YAML'
+data: {train: long.csv, shuffle: false, cache: ordered}
+features: [{names: [a, b]}]
+tasks: {click: {label: click}}
+model: {type: lr}
+train: {batch_size: 6144, lanes: 6}
+cluster: {threads: 1}
+YAML
+expect_exit 0 "one process trains in order" "$MTPS" train -c order.yaml --run-dir runs/order-1
+expect_exit 0 "so do three workers" counting "$MTPS" train -c order.yaml --run-dir runs/order-3
+same "  to the same model" "$(digest runs/order-1)" "$(digest runs/order-3)"
+check "  and none reads more than 60 % of the cache" reads_at_most $(($(cat ordered/*.segment | wc -c) * 6 / 10))
+finish
