@@ -508,6 +508,18 @@ static enum status pretrain(const struct args *a, struct job *j, struct place *p
     return job_agree(j, st, "opening the pretrained checkpoint", err);
 }
 
+/* One pass needs the cache only for its other sources. */
+static enum status check_cache(struct job *j, struct error *err)
+{
+    const struct data_cfg *data = &j->settings->data;
+    if (data->one_pass && !data->eval.files.n && !data->valid.source.files.n &&
+        !j->settings->pretrain.settings)
+        return ST_OK;
+    enum status st = j->leader ? file_mkdirs(data->cache, err) : ST_OK;
+    TRY(job_agree(j, st, "creating the data cache folder", err));
+    return start_check_shared(j, data->cache, "the folder of prepared data (data.cache)", err);
+}
+
 static enum status train(const struct args *a, struct job *j, struct place *p, struct error *err)
 {
     const struct settings *s = j->settings;
@@ -518,9 +530,7 @@ static enum status train(const struct args *a, struct job *j, struct place *p, s
     if (lanes_open) TRY(tell_lanes(j, err));
     TRY(start_check_clocks(j, err));
     TRY(start_check_shared(j, s->run_dir, "the run directory", err));
-    if (j->leader) st = file_mkdirs(s->data.cache, err);
-    TRY(job_agree(j, st, "creating the data cache folder", err));
-    TRY(start_check_shared(j, s->data.cache, "the folder of prepared data (data.cache)", err));
+    TRY(check_cache(j, err));
     if (!j->leader) open_log_file(j);
     char *resume = p->resume ? mem_strdup(p->resume) : NULL;
     st = job_tell(j, &resume, err);
