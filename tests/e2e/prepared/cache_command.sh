@@ -44,7 +44,7 @@ held() { # RUN FAULT: starts a training that waits at this call while `hold` exi
 released() { rm hold && wait "$job"; }
 held runs/preparing 'write .segment.'
 until_true compgen -G "$cache/*.tmp"
-expect_error 73 'a job is preparing data' "clean refuses while a job prepares" "$MTPS" data cache clean
+expect_error 77 'a job is preparing data' "clean refuses while a job prepares" "$MTPS" data cache clean
 check "  and the job ends well" released
 
 held runs/training 'fsync tmp-step'

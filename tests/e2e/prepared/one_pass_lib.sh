@@ -10,7 +10,7 @@ log_rows() {
         for (i = first; i <= last; i++) {
             u = i * 7919 % 211; v = (i * 104729 + int(i / 97)) % 83; tags = ""
             for (k = 0; k < i % 4; k++) tags = tags (k ? " " : "") "t" (v + k * 5) % 19
-            printf "%d,%d,i%d,%s,%s,%d,%s\n", i, u, v, tags, i % 11 ? v * 3 % 50 : "", u % 5 + v % 7 + i % 3 > 6, pad
+            printf "%d,%d,i%d,%s,%s,%d,%s\n", i, u, v, tags, i % 11 ? v * 3 % 50 : "", (u % 5 + v % 7 + i % 3 > 6), pad
         } }'
 }
 

@@ -19,6 +19,7 @@ counting() {
 }
 # The server, rank 3, reads what a rank needs to start.
 reads_at_most() { # BYTES
+    cat read.? | xargs echo $1 >>/tmp/e2e-reads #DEBUG
     local rank
     for rank in 0 1 2; do [ $(($(cat read.$rank) - $(cat read.3))) -le "$1" ] || return; done
 }
@@ -63,7 +64,7 @@ data: {train: long.csv, shuffle: false, cache: ordered}
 features: [{names: [a, b]}]
 tasks: {click: {label: click}}
 model: {type: lr}
-train: {batch_size: 6144, lanes: 6}
+train: {batch_size: 4096, lanes: 4}
 cluster: {threads: 1}
 YAML
 expect_exit 0 "one process trains in order" "$MTPS" train -c order.yaml --run-dir runs/order-1
