@@ -23,6 +23,9 @@ enum {
     MAX_FAILED_SAVES = 3     /* in a row, then the run ends */
 };
 
+/* One pass may be this much longer or shorter than its estimate without a warning. */
+#define MISPLANNED_SHARE 0.1
+
 struct train_run {
     const struct run_spec *spec;
     const struct settings *settings;
@@ -452,6 +455,20 @@ static void follow_pass(struct train_run *r)
     if (r->pass_is_over || r->state.epoch > 1) r->state.epoch = 1;
 }
 
+/* A cosine decay is planned for the estimated length of one pass. */
+static void warn_misplanned(const struct train_run *r)
+{
+    uint64_t steps = r->state.step, planned = session_total_steps(r->spec->session);
+    if (!leads(r) || r->settings->train.schedule.decay != DECAY_COSINE ||
+        fabs((double)steps - (double)planned) <= MISPLANNED_SHARE * (double)planned)
+        return;
+    log_line(LOG_WARN, "train",
+             "the pass took %llu steps, but the cosine decay was planned for an estimated %llu, so %s; "
+             "use another schedule, or data.one_pass: false",
+             (unsigned long long)steps, (unsigned long long)planned,
+             steps > planned ? "the last steps had the lowest learning rate" : "it did not finish");
+}
+
 static enum status one_step(struct train_run *r, uint32_t *flags, struct error *err)
 {
     double start = clock_seconds();
@@ -467,6 +484,7 @@ static enum status one_step(struct train_run *r, uint32_t *flags, struct error *
     r->state.updates = trainer_updates(r->trainer);
     r->state.epoch = (double)r->state.step / (double)r->steps_per_epoch;
     follow_pass(r);
+    if (r->state.step == r->total_steps) warn_misplanned(r);
     return check_skipped(r, skipped, err);
 }
 

@@ -91,6 +91,17 @@ static void warn_source(const struct session *s, enum use use, const struct data
     }
 }
 
+static void log_sample(const struct session *s, enum use use, const struct dataset *d)
+{
+    if (dataset_expected_rows(d) <= dataset_rows(d)) return;
+    log_line(
+        LOG_INFO, "data",
+        "%s: with data.one_pass, %s come from a sample of %llu rows out of about %llu",
+        use_name(s, use), use == USE_TRAIN ? "statistics and metrics" : "metrics",
+        (unsigned long long)dataset_rows(d),
+        (unsigned long long)dataset_expected_rows(d));
+}
+
 static enum status open_source(struct session *s, enum use use, struct dataset **out,
                                struct error *err)
 {
@@ -120,6 +131,7 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
     TRY(dataset_open(&spec, &bad, out, err));
     /* One pass reports bad rows when it comes to them. */
     if (leads(s) && !spec.one_pass) warn_bad_rows(&bad);
+    if (leads(s) && spec.one_pass) log_sample(s, use, *out);
     if (leads(s)) warn_source(s, use, *out);
     if (use == USE_INPUT || dataset_rows(*out)) return ST_OK;
     /* Metrics of nothing would look like a success. */

@@ -64,6 +64,7 @@ struct trainer {
     double *loss; /* [n_tasks] of the rows since they were taken */
     uint64_t loss_rows;
     struct stage_times times;
+    double startup_wait_s; /* for the first rows; it is in none of the times */
 };
 
 /* ---- making ---- */
@@ -200,7 +201,9 @@ static enum status fill(struct trainer *t, struct error *err)
     for (size_t i = 0; i < t->n_local; i++) TRY(make_lane(t, i, err));
     TRY(make_buffers(t, err));
     TRY(make_stream(t, err));
-    return reach(t, err);
+    TRY(reach(t, err));
+    t->startup_wait_s = stream_wait_s(t->stream);
+    return ST_OK;
 }
 
 enum status trainer_create(const struct trainer_spec *spec, struct trainer **out, struct error *err)
@@ -322,7 +325,7 @@ static void reduce_phase(void *arg, size_t thread)
 static double busy_since(struct trainer *t, double start)
 {
     double before = t->times.read;
-    t->times.read = stream_wait_s(t->stream);
+    t->times.read = stream_wait_s(t->stream) - t->startup_wait_s;
     return clock_seconds() - start - (t->times.read - before);
 }
 

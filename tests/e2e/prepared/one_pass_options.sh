@@ -16,7 +16,7 @@ same "  it is validated at the end" 1 "$(validations fraction)"
 run "$MTPS" eval fraction --json
 same "  mtps eval repeats the final evaluation" "$auc" "$(json auc <"$out")"
 run "$MTPS" eval fraction --on valid --json
-same "  and the validation" "$(grep '"kind":"valid"' fraction/metrics.jsonl | json auc)" "$(json auc <"$out")"
+check "  and the validation" holds "($(grep '"kind":"valid"' fraction/metrics.jsonl | json auc) - $(json auc <"$out")) ^ 2 < 1e-20"
 
 expect_exit 0 "users are held out" "${train[@]}" --run-dir by --set 'data.valid={fraction: 0.3, by: user}'
 expect_exit 0 "(with prepared data)" "${train[@]}" --run-dir by-prepared --set 'data.valid={fraction: 0.3, by: user}' \

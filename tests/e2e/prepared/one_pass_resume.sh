@@ -25,12 +25,11 @@ expect_exit 75 "two threads resume it" "${train[@]}" --run-dir stopped --set clu
 expect_exit 0 "two servers and two workers take the last step" ranks 4 "${train[@]}" --json --servers 2 --run-dir stopped
 ends_alike stopped
 
-files() { find "$1/checkpoints" -name '*.h5' -printf '%p %T@\n' | sort; }
-before=$(files stopped)
+work_done() { find stopped/checkpoints -name '*.h5' -printf '%p %T@\n' | sort && grep -c '"kind":"valid"' stopped/metrics.jsonl; }
+before=$(work_done)
 expect_exit 0 "the finished run is started again" "${train[@]}" --json --run-dir stopped
 ends_alike stopped
-same "  and writes no checkpoint" "$before" "$(files stopped)"
-same "  nor validates again" 1 "$(grep -c '"kind":"valid"' stopped/metrics.jsonl)"
+same "  and neither saves nor validates" "$before" "$(work_done)"
 
 # held RUN STEP command...: starts a run that waits at the checkpoint of STEP while `hold` exists.
 held() {

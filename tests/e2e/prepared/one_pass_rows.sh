@@ -35,6 +35,15 @@ on_any_layout "a filter" filtered --set data.shuffle=false \
 trains_once filtered 'row < 500 || (row > 9000 && row < 15000 && user < 100)'
 expect_error 65 'no row is left' "a filter that selects nothing" "${train[@]}" --run-dir none --set 'data.train.where=row < 0'
 
+# The sample has only the long rows at the start, so the pass is longer than its estimate.
+awk 'BEGIN { print "row,click,pad"
+    for (i = 1; i <= 200000; i++) printf "%d,%d,%s\n", i, (i % 7 < 2), (i < 135000 ? rand() rand() : "") }' | gzip -1 >long.gz
+on_any_layout "more rows than estimated" long --set data.train=long.gz --set 'features=[{name: row, key: uint64}]' \
+    --set 'model={type: lr}' --set train.batch_size=4096 --set data.shuffle_window=16384 --set 'train.schedule.decay={cosine: {}}'
+check "  are all trained on" cmp <(trained_rows long) <(seq 200000)
+check "  the log names the sample" grep -q 'data.train: .* a sample of 131072 rows' "$err"
+check "  and warns that the decay ended early" grep -q 'the last steps had the lowest learning rate' "$err"
+
 # ---- bad rows, in a later range of a file
 sed -i '7001s/,.*//' logs/b.csv
 on_any_layout "a bad row" dirty --set data.bad_rows.max=1

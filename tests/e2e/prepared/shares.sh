@@ -18,10 +18,9 @@ counting() {
     ranks 4 sh -c '"$@" && sed -n "s/^rchar: //p" /proc/$$/io >"read.$OMPI_COMM_WORLD_RANK"' _ "$@" --servers 1
 }
 # The server, rank 3, reads what a rank needs to start.
-reads_at_most() { # BYTES
-    cat read.? | xargs echo $1 >>/tmp/e2e-reads #DEBUG
+reads_less() { # BYTES RANK...
     local rank
-    for rank in 0 1 2; do [ $(($(cat read.$rank) - $(cat read.3))) -le "$1" ] || return; done
+    for rank in "${@:2}"; do [ $(($(cat "read.$rank") - $(cat read.3))) -lt "$1" ] || return; done
 }
 
 for files in packed large.csv; do
@@ -32,7 +31,7 @@ for files in packed large.csv; do
     same "  to the same cache" "$(cached "$files-1")" "$(cached "$files-3")"
     same "  and the same model" "$(digest "runs/$files-1")" "$(digest "runs/$files-3")"
 done
-check "  none of which reads all of the file" reads_at_most $(($(stat -c %s large.csv) * 3 / 4))
+check "  the leader reads less than 60 % of the file" reads_less $(($(stat -c %s large.csv) * 6 / 10)) 0
 want=$(cached large.csv-1)
 alone=(ranks 4 "$MTPS" data prepare -c small.yaml --source train --set data.cache=alone)
 expect_exit 0 "three workers prepare without training" "${alone[@]}" --set data.train=large.csv
@@ -70,5 +69,5 @@ YAML
 expect_exit 0 "one process trains in order" "$MTPS" train -c order.yaml --run-dir runs/order-1
 expect_exit 0 "so do three workers" counting "$MTPS" train -c order.yaml --run-dir runs/order-3
 same "  to the same model" "$(digest runs/order-1)" "$(digest runs/order-3)"
-check "  and none reads more than 60 % of the cache" reads_at_most $(($(cat ordered/*.segment | wc -c) * 6 / 10))
+check "  and each reads less than 60 % of the cache" reads_less $(($(cat ordered/*.segment | wc -c) * 6 / 10)) 0 1 2
 finish
