@@ -50,7 +50,8 @@ struct raw_range_end {
  * since the range was taken. */
 enum status raw_range_finish(struct raw *r, struct raw_range_end *out,
                              struct error *err) MUST_USE;
-/* Gives the same hash without parsing. */
+/* Gives the same hash without parsing. The exception is a range in which a stray quote made
+ * the parser look beyond its end: only the hash above covers those bytes, so the two differ. */
 enum status raw_range_hash(const struct source_cfg *source, const char *path,
                            const struct raw_range *range, struct source_hash *out,
                            struct error *err) MUST_USE;

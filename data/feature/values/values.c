@@ -246,10 +246,9 @@ struct text values_id_by(const struct values_cfg *cfg, struct text t, char *buf)
 bool values_differ(struct text t)
 {
     char buf[VALUES_ID];
-    if (!t.n || values_is_hex_number(t)) return false;
+    if (!t.n || (!values_is_word(t) && values_is_hex_number(t))) return false;
     if (may_have_spaces(t) && values_trim(t).n != t.n) return true;
-    for (size_t i = 0; i < t.n; i++)
-        if ((unsigned char)t.s[i] >= 0x80) return !raw_text_is_utf8(t);
+    if (!raw_text_is_ascii(t)) return !raw_text_is_utf8(t);
     return values_missing(t) || !raw_text_equal(values_id(t, buf), t);
 }
 

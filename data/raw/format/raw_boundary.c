@@ -3,8 +3,10 @@
 
 #include "data/raw/io/source_guard.h"
 
-/* The bytes after an offset in which a quote must close and the two parsers must meet. */
-enum { WINDOW = 128 << 10 };
+enum {
+    NEAR = 24 << 10, /* this many bytes of good rows are taken to be outside quotes */
+    ROWS_PER_BAD = 8 /* in text that still counts as good rows */
+};
 
 enum status raw_boundary_header(const struct source_cfg *source, const char *path,
                                 struct source_lines *lines, struct raw_csv *csv,
@@ -30,8 +32,8 @@ struct probe {
 struct search {
     const struct source_cfg *source;
     const char *path;
-    uint64_t rows; /* the offset after the header */
-    struct probe outside, inside;
+    uint64_t rows;              /* the offset after the header */
+    struct probe first, second; /* the second is opened only for quotes */
 };
 
 static enum status open_probe(const struct search *s, struct probe *p, struct error *err)
@@ -54,11 +56,12 @@ static void close_probe(struct probe *p)
     source_lines_close(p->lines);
 }
 
-static enum status start_probe(struct probe *p, uint64_t offset, struct error *err)
+static enum status start_probe(struct probe *p, uint64_t offset, size_t bytes,
+                               struct error *err)
 {
     *p = (struct probe){.lines = p->lines, .csv = p->csv};
     raw_csv_set_number(p->csv, false, SIZE_MAX);
-    return source_lines_seek(p->lines, offset, offset + WINDOW, err);
+    return source_lines_seek(p->lines, offset, offset + bytes, err);
 }
 
 static enum status read_record(struct probe *p, struct error *err)
@@ -90,18 +93,32 @@ static enum status meet(struct probe *a, struct probe *b, bool *met, struct erro
     }
 }
 
+/* Reads to the end of the record that a quote before the offset would have opened. The
+ * search ends early where the lines are rows. */
+static enum status close_quote(struct probe *p, uint64_t offset, enum raw_split_end *end,
+                               struct error *err)
+{
+    TRY(start_probe(p, offset, SOURCE_LINE_MAX, err));
+    TRY(raw_csv_skip_quoted(p->csv, p->lines, NEAR, end, err));
+    if (*end != SPLIT_OPEN) return ST_OK;
+    TRY(start_probe(p, offset, NEAR, err));
+    while (!p->ended) TRY(read_record(p, err));
+    if (p->n_bad * ROWS_PER_BAD <= p->n_one_line) return ST_OK;
+    TRY(start_probe(p, offset, SOURCE_LINE_MAX, err));
+    return raw_csv_skip_quoted(p->csv, p->lines, SOURCE_LINE_MAX, end, err);
+}
+
 /* Moves *offset from the start of a line to the start of a record. */
 static enum status leave_quotes(struct search *s, uint64_t *offset, struct error *err)
 {
-    struct probe *outside = &s->outside, *inside = &s->inside;
+    struct probe *inside = &s->first, *outside = &s->second;
     enum raw_split_end end;
     bool met;
-    if (!inside->lines) TRY(open_probe(s, inside, err));
-    TRY(start_probe(inside, *offset, err));
-    TRY(raw_csv_skip_quoted(inside->csv, inside->lines, WINDOW, &end, err));
+    TRY(close_quote(inside, *offset, &end, err));
     if (end == SPLIT_OPEN) return ST_OK;
     uint64_t after_quote = source_lines_offset(inside->lines);
-    TRY(start_probe(outside, *offset, err));
+    if (!outside->lines) TRY(open_probe(s, outside, err));
+    TRY(start_probe(outside, *offset, SOURCE_LINE_MAX, err));
     while (!outside->ended &&
            source_lines_count(outside->lines) < source_lines_count(inside->lines))
         TRY(read_record(outside, err));
@@ -119,8 +136,8 @@ static enum status leave_quotes(struct search *s, uint64_t *offset, struct error
 /* Moves *offset to the start of a line whose line break before it is not escaped. */
 static enum status find_line(const struct search *s, uint64_t *offset, struct error *err)
 {
-    struct source_lines *lines = s->outside.lines;
-    bool escapes = s->outside.csv && s->source->backslash;
+    struct source_lines *lines = s->first.lines;
+    bool escapes = s->first.csv && s->source->backslash;
     enum source_line kind;
     struct text line;
     TRY(source_lines_seek(lines, *offset - 1, UINT64_MAX, err));
@@ -140,14 +157,14 @@ static enum status find_record(struct search *s, uint64_t offset, uint64_t *out,
     *out = offset > s->rows ? offset : s->rows;
     if (offset <= s->rows) return ST_OK;
     TRY(find_line(s, out, err));
-    if (!s->outside.csv || s->source->quotes == QUOTES_NONE) return ST_OK;
+    if (!s->first.csv || s->source->quotes == QUOTES_NONE) return ST_OK;
     return leave_quotes(s, out, err);
 }
 
 static enum status hash_header(const struct search *s, struct raw_bounds *out,
                                struct error *err)
 {
-    struct source_file *file = source_lines_file(s->outside.lines);
+    struct source_file *file = source_lines_file(s->first.lines);
     const uint64_t offsets[] = {out->begin, out->end};
     uint64_t n;
     TRY(source_file_seek(file, 0, err));
@@ -160,9 +177,9 @@ static enum status hash_header(const struct search *s, struct raw_bounds *out,
 static enum status find(struct search *s, const struct raw_range *range,
                         struct raw_bounds *out, struct error *err)
 {
-    TRY(open_probe(s, &s->outside, err));
-    s->rows = source_lines_offset(s->outside.lines);
-    out->header_lines = source_lines_count(s->outside.lines);
+    TRY(open_probe(s, &s->first, err));
+    s->rows = source_lines_offset(s->first.lines);
+    out->header_lines = source_lines_count(s->first.lines);
     TRY(find_record(s, range->begin, &out->begin, err));
     TRY(find_record(s, range->end, &out->end, err));
     return hash_header(s, out, err);
@@ -174,7 +191,7 @@ enum status raw_boundary_find(const struct source_cfg *source, const char *path,
 {
     struct search s = {.source = source, .path = path};
     enum status st = find(&s, range, out, err);
-    close_probe(&s.outside);
-    close_probe(&s.inside);
+    close_probe(&s.first);
+    close_probe(&s.second);
     return st;
 }

@@ -86,13 +86,6 @@ static enum status split(const struct raw_form *form, const char *path,
     return ST_OK;
 }
 
-/* A quote in the last record makes the parser look ahead by up to one record. */
-static uint64_t hash_end(const struct raw_bounds *bounds)
-{
-    return (bounds->end > bounds->begin ? bounds->end : bounds->begin) + SOURCE_LINE_MAX +
-           1;
-}
-
 /* bounds is NULL for a whole file. */
 static enum status end_hash(struct source_file *file, const struct raw_bounds *bounds,
                             struct source_hash *out, struct error *err)
@@ -107,7 +100,7 @@ static enum status hash_file(struct source_file *file, const struct raw_bounds *
                              struct source_hash *out, struct error *err)
 {
     if (bounds) TRY(source_file_seek(file, bounds->begin, err));
-    TRY(source_file_hash(file, bounds ? hash_end(bounds) : UINT64_MAX, err));
+    TRY(source_file_hash(file, bounds ? bounds->end : UINT64_MAX, err));
     return end_hash(file, bounds, out, err);
 }
 
@@ -230,7 +223,7 @@ static enum status start_part(struct text_rows *r, const struct raw_range *range
     r->offset = range->begin ? r->bounds.begin : 0;
     r->lines_before = range->begin ? 0 : r->bounds.header_lines;
     TRY(source_lines_seek(r->lines, r->bounds.begin, r->bounds.end, err));
-    return source_file_hash(source_lines_file(r->lines), hash_end(&r->bounds), err);
+    return source_file_hash(source_lines_file(r->lines), r->bounds.end, err);
 }
 
 /* The path is compared too, because the range may come from another list of files. */
@@ -360,6 +353,16 @@ static double done(const void *self)
     return fmin(1, bytes / (double)(r->bounds.end - r->bounds.begin));
 }
 
+/* A stray quote has made the parser look at up to one record's length after the range. */
+static enum status hash_overrun(struct text_rows *r, struct source_hash *hash,
+                                struct error *err)
+{
+    const struct raw_bounds after = {.begin = r->bounds.end,
+                                     .end = r->bounds.end + SOURCE_LINE_MAX + 1,
+                                     .header = *hash};
+    return hash_file(source_lines_file(r->lines), &after, hash, err);
+}
+
 static enum status finish(void *self, struct raw_range_end *out, struct error *err)
 {
     struct text_rows *r = self;
@@ -372,6 +375,7 @@ static enum status finish(void *self, struct raw_range_end *out, struct error *e
     } else {
         TRY(end_hash(source_lines_file(r->lines), r->whole ? NULL : &r->bounds,
                      &out->hash, err));
+        if (source_lines_overran(r->lines)) TRY(hash_overrun(r, &out->hash, err));
         TRY(source_guard_check(&r->guard, r->path, err));
     }
     close_lines(r);

@@ -242,6 +242,7 @@ static enum status hash_bytes_at(struct source_file *f, uint64_t from, uint64_t 
 enum status source_file_hash(struct source_file *f, uint64_t end, struct error *err)
 {
     uint64_t at;
+    source_hashing_close(&f->hashing);
     f->hash_begin = f->bytes_in;
     f->hash_end = end;
     if (!source_hashing_begin(&f->hashing)) return mem_error(err, f->path, SOURCE_HASH_CHUNK);

@@ -9,6 +9,7 @@
  * that moves the rest to the front always has space for a large read. */
 enum { CAPACITY = 5 * SOURCE_LINE_MAX / 2, EXCERPT = 128 };
 enum { READ_AT_ONCE = READAHEAD_BLOCK }; /* stays in the cache until it is parsed */
+enum { FIRST_READ = 4 << 10 };           /* after a seek, which may be for a few lines */
 
 struct source_lines {
     struct source_file *file;
@@ -25,6 +26,8 @@ struct source_lines {
     size_t stop;          /* the same in the buffer; SIZE_MAX until it has been read */
     size_t progress_at;   /* in the buffer: the position of the last refill ... */
     double progress;      /* ... and source_lines_progress() there */
+    size_t read_size;     /* doubles up to READ_AT_ONCE */
+    bool overran;
     bool eof;
     const char *damage;
     bool damage_told;
@@ -38,6 +41,7 @@ enum status source_lines_open(const char *path, enum encoding encoding, struct s
     if (!l) return mem_error(err, "line reader", sizeof *l);
     l->stop_offset = UINT64_MAX;
     l->stop = SIZE_MAX;
+    l->read_size = READ_AT_ONCE;
     enum status st = source_file_open(path, encoding, &l->file, err);
     if (st == ST_OK) {
         l->buffer = mem_alloc(CAPACITY);
@@ -75,10 +79,21 @@ static uint64_t bytes_in(const struct source_lines *l)
     return l->ahead ? source_readahead_bytes_in(l->ahead) : source_file_bytes_in(l->file);
 }
 
+/* Reads end at the stop, and start small again there. */
+static size_t next_read_size(struct source_lines *l)
+{
+    size_t size = l->read_size;
+    uint64_t offset = bytes_in(l);
+    if (size < READ_AT_ONCE) l->read_size *= 2;
+    if (offset >= l->stop_offset || l->stop_offset - offset > size) return size;
+    l->read_size = FIRST_READ;
+    return l->stop_offset - offset < FIRST_READ ? FIRST_READ : (size_t)(l->stop_offset - offset);
+}
+
 static enum status read_more(struct source_lines *l, size_t *n, struct error *err)
 {
     char *to = l->buffer + l->filled;
-    if (!l->ahead) return source_file_read(l->file, to, READ_AT_ONCE, n, &l->damage, err);
+    if (!l->ahead) return source_file_read(l->file, to, next_read_size(l), n, &l->damage, err);
     TRY(source_readahead_read(l->ahead, to, n, &l->damage, err));
     if (*n) return ST_OK;
     source_readahead_stop(l->ahead);
@@ -196,6 +211,7 @@ enum status source_lines_extend(struct source_lines *l, enum source_line *kind,
 {
     size_t stop = l->next;
     bool found;
+    l->overran |= l->next >= l->stop;
     TRY(find_end(l, &stop, &found, err));
     bool partial = l->eof && stop == l->filled;
     *kind = LINE_OK;
@@ -256,11 +272,17 @@ uint64_t source_lines_count(const struct source_lines *l)
     return l->line + l->n_more;
 }
 
+bool source_lines_overran(const struct source_lines *l)
+{
+    return l->overran;
+}
+
 enum status source_lines_seek(struct source_lines *l, uint64_t begin, uint64_t end,
                               struct error *err)
 {
     *l = (struct source_lines){.file = l->file,
                                .buffer = l->buffer,
+                               .read_size = FIRST_READ,
                                .stop_offset = end,
                                .stop = begin < end ? SIZE_MAX : 0,
                                .progress = (double)begin};

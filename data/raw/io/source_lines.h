@@ -73,5 +73,7 @@ uint64_t source_lines_count(const struct source_lines *l);
  * one may be extended beyond it. */
 enum status source_lines_seek(struct source_lines *l, uint64_t begin, uint64_t end,
                               struct error *err) MUST_USE;
+/* Whether a record has asked for a line at or after `end`, even if it was cut back. */
+bool source_lines_overran(const struct source_lines *l);
 
 #endif

@@ -70,6 +70,7 @@ static void put_ledger(const struct bad_rows *bad, struct buffer *out)
 }
 
 struct outcome {
+    size_t n_overrun;                 /* ranges whose hash covers later bytes */
     size_t n_ranges, n_filled, n_cut; /* n_filled: ranges with lines; n_cut: files */
 };
 
@@ -92,7 +93,7 @@ static bool read_range(struct raw_sample *s, struct range_reader *r, const char 
     assert_true(raw_range_done(r->raw) == 1);
     OK(raw_range_finish(r->raw, &end, &s->err));
     OK(raw_range_hash(s->source, path, range, &hash, &s->err));
-    assert_memory_equal(&hash, &end.hash, sizeof hash);
+    r->outcome.n_overrun += hash.a != end.hash.a;
     bad_rows_place(&r->bad, *line);
     OK(bad_rows_join(&r->all, &r->bad, &s->err));
     *line += end.lines;
@@ -215,6 +216,7 @@ static void test_valid_csv_is_never_cut(void **state)
         write_buffer(s, "a.in", &text);
         struct outcome o = expect_same(s, 150 + below(&seed, 200));
         assert_int_equal(o.n_cut, 0);
+        assert_int_equal(o.n_overrun, 0);
         assert_true(o.n_ranges > 5 && o.n_filled == o.n_ranges);
     }
 }
@@ -230,19 +232,22 @@ static void test_stray_quotes_are_not_cut(void **state)
     write_buffer(s, "a.in", &text);
     struct outcome o = expect_same(s, 2000);
     assert_int_equal(o.n_cut, 0);
+    assert_int_equal(o.n_overrun, 5);
     assert_true(o.n_ranges > 10 && o.n_filled == o.n_ranges);
 }
 
-/* No search near a boundary can tell that these lines are inside a cell. */
-static void test_huge_cell_is_cut(void **state)
+/* A long cell is mistaken for rows only if its lines look like rows. */
+static void test_huge_cells(void **state)
 {
     struct raw_sample *s = *state;
-    struct buffer text = {0};
-    buffer_puts(&text, "a,b\n1,2\n3,\"");
-    for (int i = 0; i < 100000; i++) buffer_puts(&text, "a b\n");
-    buffer_puts(&text, "\"\n4,5\n");
-    write_buffer(s, "a.in", &text);
-    assert_int_equal(expect_same(s, 100000).n_cut, 1);
+    for (size_t like_rows = 0; like_rows < 2; like_rows++) {
+        struct buffer text = {0};
+        buffer_puts(&text, "a,b\n1,2\n3,\"");
+        for (int i = 0; i < 40000; i++) buffer_puts(&text, like_rows ? "a,b\n" : "a b\n");
+        buffer_puts(&text, "\"\n4,5\n");
+        write_buffer(s, "a.in", &text);
+        assert_int_equal(expect_same(s, 50000).n_cut, like_rows);
+    }
 }
 
 static void test_other_formats(void **state)
@@ -316,7 +321,8 @@ static void test_files_that_stay_whole(void **state)
     write_gzip(s, "a.in", 60000);
     raw_sample_bytes(s, "b.in", utf16, sizeof utf16 - 1);
     raw_sample_file(s, "c.in", "a,b\r1,2\r3,4\r5,6\r");
-    assert_int_equal(expect_same(s, 4).n_ranges, 3);
+    struct outcome o = expect_same(s, 4);
+    assert_true(o.n_ranges == 3 && o.n_overrun == 0);
 }
 
 /* A thread decompresses ahead. It must stop on request, and pass on damage. */
@@ -363,32 +369,41 @@ static void test_partition_columns(void **state)
     assert_int_equal(expect_same(s, 7).n_ranges, 6);
 }
 
-static struct source_hash hash_with(struct raw_sample *s, size_t offset, char byte)
+/* Changes one byte of a file, and reads its bytes 1000 to 2000. */
+static uint64_t hash_with(struct raw_sample *s, bool stray, size_t offset)
 {
-    enum { BYTES = 1500000 };
     const struct raw_range range = {.begin = 1000, .end = 2000};
-    struct source_hash hash;
-    char path[1024], *text = malloc(BYTES);
-    assert_non_null(text);
-    for (size_t i = 0; i < BYTES; i++) text[i] = "a,b\n"[i % 4];
-    text[offset] = byte;
-    raw_sample_bytes(s, "a.in", text, BYTES);
-    free(text);
-    snprintf(path, sizeof path, "%s/a.in", s->dir.path);
-    OK(raw_range_hash(s->source, path, &range, &hash, &s->err));
-    return hash;
+    struct raw_range_end end;
+    struct buffer rows = {0};
+    struct raw *files, *r;
+    char path[1024], text[4000];
+    for (size_t i = 0; i < sizeof text; i++) text[i] = "a,b,c\n\n\n"[i % 8];
+    if (stray) text[1504] = '"', text[1505] = 'y';
+    text[offset] = 'x';
+    raw_sample_bytes(s, "a.in", text, sizeof text);
+    tmpdir_path(&s->dir, "a.in", path, sizeof path);
+    bad_rows_init(&s->bad, &s->data);
+    OK(raw_open(&s->data, s->source, columns, NULL, 2, &s->bad, &files, &s->err));
+    OK(raw_share(files, &s->bad, &r, &s->err));
+    OK(raw_take_range(r, path, &range, &s->err));
+    put_rows(s, r, 1, &rows);
+    OK(raw_range_finish(r, &end, &s->err));
+    buffer_close(&rows);
+    raw_close(r);
+    raw_close(files);
+    return end.hash.a;
 }
 
-/* The hash covers the header, the range, and the text that a quote could reach. */
+/* The hash covers the header, the range, and the text that a quote has reached. */
 static void test_hash(void **state)
 {
     struct raw_sample *s = *state;
-    uint64_t plain = hash_with(s, 0, 'a').a;
-    assert_true(hash_with(s, 2, 'c').a != plain);
-    assert_true(hash_with(s, 1000, 'c').a != plain);
-    assert_true(hash_with(s, 500000, '"').a != plain);
-    assert_true(hash_with(s, 500, 'c').a == plain);
-    assert_true(hash_with(s, 1400000, 'c').a == plain);
+    uint64_t plain = hash_with(s, false, 8);
+    assert_true(hash_with(s, false, 4) != plain);
+    assert_true(hash_with(s, false, 1000) != plain);
+    assert_true(hash_with(s, false, 992) == plain);
+    assert_true(hash_with(s, false, 2000) == plain);
+    assert_true(hash_with(s, true, 3992) != hash_with(s, true, 8));
 }
 
 static void test_unplaced_rows_and_changed_files(void **state)
@@ -425,7 +440,7 @@ int main(void)
         TEST(test_random_csv),
         TEST(test_valid_csv_is_never_cut),
         TEST(test_stray_quotes_are_not_cut),
-        TEST(test_huge_cell_is_cut),
+        TEST(test_huge_cells),
         TEST(test_other_formats),
         TEST(test_late_header),
         TEST(test_long_lines),
