@@ -96,13 +96,17 @@ struct guess_column {
     struct guess_profile *profile;
 };
 
+/* Piecewise-linear encodings of numbers: at the split points of trees, or at many quantiles
+ * for the most important columns. */
+enum guess_pieces { PIECES_NONE, PIECES_TREES, PIECES_FINE, N_PIECES };
+enum { GUESS_EDGES = 17 };
+
 /* What boosted trees found in a numeric column. */
-enum { GUESS_EDGES = 10 };
 struct guess_shape {
     bool weak;  /* it has no more signal than a shuffled column */
     bool coded; /* single values have effects of their own, as those of an id do */
-    double edges[GUESS_EDGES]; /* of its piecewise-linear encoding, ascending */
-    size_t n_edges;
+    double edges[N_PIECES][GUESS_EDGES]; /* ascending */
+    size_t n_edges[N_PIECES];
 };
 
 struct guess_task {
@@ -130,7 +134,7 @@ struct guess_plan {
     size_t dim;
     enum guess_amounts amounts;
     bool screened;  /* weak numbers are left out */
-    bool pieces;    /* numbers also get their piecewise-linear encoding */
+    enum guess_pieces pieces;
     bool trend;     /* the time of the row is a feature */
     bool reset;     /* tables of rare ids are emptied in each epoch */
     size_t members; /* 0: not written */

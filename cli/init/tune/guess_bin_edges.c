@@ -20,8 +20,8 @@
 
 enum { MOST_ROWS = 30000, MOST_CELLS = 2 << 20, BINS = 64, TREES = 60, DEPTH = 3 };
 enum { NODES = 1 << DEPTH, LEAST_IN_NODE = 20, SHADOWS = 8 };
-/* Pieces of all columns together, about. */
-enum { MOST_PIECES = 96 };
+/* Pieces at split points: of a column, and about of all. Columns with fine pieces. */
+enum { COLUMN_PIECES = 8, MOST_PIECES = 96, FINE_COLUMNS = 5 };
 static const double shrinkage = 0.2, ridge = 1;
 
 struct histogram_bin {
@@ -270,36 +270,51 @@ static double shortest(double x, double slack)
     return x;
 }
 
-/* Chooses the edges of about n pieces at quantiles of the splits, which are weighted by the
- * root of their gain. A split that holds several quantiles is a step, and gets a steep piece
- * from the bin before it. */
-static void choose_edges(struct booster *t, size_t column, size_t n)
+/* Stores the inner edges between two outer ones, which exclude the extreme values. */
+static void keep_edges(struct booster *t, size_t column, enum guess_pieces kind,
+                       const double *inner, size_t n_inner)
+{
+    struct guess_shape *s = &t->shapes[t->columns[column]];
+    size_t n_values = sort_column(t, column), n = 0;
+    double edges[GUESS_EDGES];
+    if (!n_inner) return;
+    edges[n++] = t->sorted[n_values / 200].value;
+    for (size_t i = 0; i <= n_inner; i++) {
+        double x = i < n_inner ? inner[i]
+                               : (double)t->sorted[n_values - 1 - n_values / 200].value;
+        if (x > edges[n - 1]) edges[n++] = x;
+    }
+    s->n_edges[kind] = n > 2 ? n : 0;
+    for (size_t i = 0; i < s->n_edges[kind]; i++) {
+        double gap = fmin(i ? edges[i] - edges[i - 1] : HUGE_VAL,
+                          i + 1 < n ? edges[i + 1] - edges[i] : HUGE_VAL);
+        s->edges[kind][i] = shortest(edges[i], gap / 100);
+    }
+}
+
+/* Chooses up to n edges at quantiles of the splits, which are weighted by the root of their
+ * gain. A split that holds several quantiles is a step, and gets a steep piece from the bin
+ * before it. */
+static void choose_edges(struct booster *t, size_t column, size_t n, bool fine)
 {
     const double *gains = t->gains[column];
     const float *bins = t->edges[column];
-    size_t n_values = sort_column(t, column), n_edges = 0;
-    double total = 0, passed = 0, edges[GUESS_EDGES];
+    size_t n_inner = 0, n_bins = t->n_bins[column];
+    double total = 0, passed = 0, inner[GUESS_EDGES];
     /* Split 0 separates the missing values, which get their own indicator. */
-    for (size_t b = 1; b + 1 < t->n_bins[column]; b++) total += sqrt(gains[b]);
-    if (!(total > 0)) return;
-    edges[n_edges++] = t->sorted[n_values / 200].value;
-    for (size_t b = 1, k = 0; b + 1 < t->n_bins[column]; b++) {
+    for (size_t b = 1; b + 1 < n_bins; b++) total += sqrt(gains[b]);
+    for (size_t b = 1, k = 0; total > 0 && b + 1 < n_bins; b++) {
         size_t before = k;
         passed += sqrt(gains[b]);
         while (k < n && ((double)k + 0.5) * total <= passed * (double)n) k++;
-        if (k > before + 1 && (double)bins[b - 1] > edges[n_edges - 1])
-            edges[n_edges++] = bins[b - 1];
-        if (k > before && (double)bins[b] > edges[n_edges - 1])
-            edges[n_edges++] = bins[b];
+        if (k > before + 1) inner[n_inner++] = bins[b - 1];
+        if (k > before) inner[n_inner++] = bins[b];
     }
-    double high = t->sorted[n_values - 1 - n_values / 200].value;
-    if (high > edges[n_edges - 1]) edges[n_edges++] = high;
-    struct guess_shape *s = &t->shapes[t->columns[column]];
-    for (size_t i = 0; n_edges > 2 && i < n_edges; i++) {
-        double gap = fmin(i ? edges[i] - edges[i - 1] : HUGE_VAL,
-                          i + 1 < n_edges ? edges[i + 1] - edges[i] : HUGE_VAL);
-        s->edges[s->n_edges++] = shortest(edges[i], gap / 100);
-    }
+    keep_edges(t, column, PIECES_TREES, inner, n_inner);
+    if (fine && n_bins > GUESS_EDGES)
+        for (n_inner = 0; n_inner < GUESS_EDGES - 2; n_inner++)
+            inner[n_inner] = bins[(n_inner + 1) * (n_bins - 1) / (GUESS_EDGES - 1)];
+    keep_edges(t, column, PIECES_FINE, inner, n_inner);
 }
 
 static double gain_of(const struct booster *t, size_t column)
@@ -318,12 +333,16 @@ static void select_edges(struct booster *t)
     for (size_t i = 0; i < t->n_columns; i++) {
         t->shapes[t->columns[i]].weak = gain_of(t, i) <= 1.5 * noise;
         if (!t->shapes[t->columns[i]].weak)
-            wanted += 1 + fmin(sqrt(gain_of(t, i) / noise), GUESS_EDGES - 2);
+            wanted += 1 + fmin(sqrt(gain_of(t, i) / noise), COLUMN_PIECES);
     }
     for (size_t i = 0; i < t->n_columns; i++) {
         if (t->shapes[t->columns[i]].weak) continue;
-        double n = fmin(sqrt(gain_of(t, i) / noise), GUESS_EDGES - 2);
-        choose_edges(t, i, (size_t)round(n * fmin(1, MOST_PIECES / wanted)));
+        double n = fmin(sqrt(gain_of(t, i) / noise), COLUMN_PIECES);
+        size_t rank = 0;
+        for (size_t k = 0; k < t->n_columns && rank < FINE_COLUMNS; k++)
+            rank += gain_of(t, k) > gain_of(t, i);
+        choose_edges(t, i, (size_t)round(n * fmin(1, MOST_PIECES / wanted)),
+                     rank < FINE_COLUMNS);
     }
 }
 

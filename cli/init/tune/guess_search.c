@@ -22,7 +22,8 @@ enum { LEAST_TRIALS = 7 };
 
 /* Choices that do not depend on the number of rows, so that they carry over from a sample. */
 struct recipe {
-    bool screened, pieces, trend, wide;
+    bool screened, trend, wide;
+    enum guess_pieces pieces;
     enum guess_amounts amounts;
     double length; /* multiplies the usual number of epochs */
     double memory; /* the epochs in which weight decay shrinks a weight by the factor e */
@@ -63,6 +64,7 @@ static void apply(struct guess *g, const struct recipe *r, double rows)
     while (p->batch_size < 1024 && 3.0 * (double)(p->batch_size * p->batch_size) < rows)
         p->batch_size *= 2;
     double epochs = fmax(1, floor(r->length * fmin(25, 2800 / sqrt(rows))));
+    if (g->data.one_pass) epochs = 1;
     double rate = rows < 5e5 ? 0.01 : 0.003;
     double decay = fmin((double)p->batch_size / (rate * rows), 3) / r->memory;
     p->epochs = guess_print(g, "%.0f", epochs);
@@ -86,8 +88,7 @@ static double work_of(const struct guess *g, double rows)
         const struct guess_column *c = &g->columns[i];
         const struct guess_shape *s = &g->shapes[i];
         bool dense = (c->kind == GUESS_NUMBER || c->unsure) && !(p->screened && s->weak);
-        double numbers =
-            fmax((double)c->width, p->pieces ? fmax((double)s->n_edges, 1) : 1);
+        double numbers = fmax((double)c->width, fmax((double)s->n_edges[p->pieces], 1));
         inputs += dense * numbers + guess_is_embedded(g, c) * (double)p->dim;
         values += dense * numbers + guess_is_embedded(g, c) * 2 * fmax(c->per_row, 1);
     }
@@ -167,7 +168,7 @@ static struct findings findings_of(const struct guess *g,
         f.weak |= shapes[i].weak;
         f.strong |=
             embedded || ((c->kind == GUESS_NUMBER || c->unsure) && !shapes[i].weak);
-        f.pieces |= shapes[i].n_edges > 0;
+        f.pieces |= shapes[i].n_edges[PIECES_FINE] > 0;
         f.amounts |= c->kind == GUESS_ID && !embedded;
     }
     return f;
@@ -186,10 +187,11 @@ static enum status try_features(struct search *t, struct error *err)
     r.amounts = AMOUNTS_AS_BOTH;
     if (f.amounts) TRY(attempt(t, &r, "with all integer columns as ids too", err));
     r = t->best;
-    r.pieces = false;
-    if (t->best.pieces && f.pieces)
-        TRY(attempt(t, &r, "without piecewise-linear encoding", err));
-    return ST_OK;
+    if (!r.pieces || !f.pieces) return ST_OK;
+    r.pieces = PIECES_FINE;
+    TRY(attempt(t, &r, "with finer pieces of the numbers", err));
+    r.pieces = PIECES_NONE;
+    return t->improved ? ST_OK : attempt(t, &r, "without pieces of the numbers", err);
 }
 
 /* Halves the epochs while that helps. If it never does, doubles them. */
@@ -213,8 +215,8 @@ static enum status try_networks(struct search *t, struct error *err)
     r.dropout = 0.05;
     TRY(attempt(t, &r, "more weight decay and less dropout", err));
     r.memory *= 6;
-    r.dropout = 0.3;
-    if (!t->improved) TRY(attempt(t, &r, "less weight decay and more dropout", err));
+    r.dropout = 0.1;
+    if (!t->improved) TRY(attempt(t, &r, "less weight decay and less dropout", err));
     r = t->best;
     r.wide = true;
     return t->best.wide ? ST_OK : attempt(t, &r, "wider layers", err);
@@ -310,16 +312,34 @@ static enum status search_recipe(struct guess *g, struct recipe *recipe,
     return ST_OK;
 }
 
+/* Large data are read once. Their held-out rows are validation rows, because evaluation rows
+ * in the training files would have all of these prepared. */
+static void plan_one_pass(struct guess *g)
+{
+    const double least_bytes = 4e9;
+    double bytes = 0;
+    for (size_t i = 0; i < g->n_own; i++)
+        bytes += (double)(g->columns[i].profile->bytes + g->columns[i].profile->values);
+    if (bytes * g->rows / (double)g->rows_seen < least_bytes) return;
+    g->data.one_pass = true;
+    if (g->data.eval.files.n && !g->data.eval.where.text) return;
+    g->data.eval.files.n = 0;
+    g->data.train.where.text = g->valid_where = g->split_note = NULL;
+    g->valid_fraction = 0.01;
+}
+
 enum status guess_tune(struct guess *g, bool search, struct error *err)
 {
-    struct recipe recipe = {.pieces = g->rows >= ROWS_FOR_EDGES && !g->sparse,
-                            .wide = g->rows >= 5e5,
-                            .amounts = AMOUNTS_AS_BOTH,
-                            .length = 1,
-                            .memory = 3,
-                            .dropout = g->rows >= 3e6 ? 0 : 0.2};
+    struct recipe recipe = {
+        .pieces = g->rows >= ROWS_FOR_EDGES && !g->sparse ? PIECES_TREES : PIECES_NONE,
+        .wide = g->rows >= 5e5,
+        .amounts = AMOUNTS_AS_BOTH,
+        .length = 1,
+        .memory = 3,
+        .dropout = g->rows >= 3e6 ? 0 : 0.2};
     TRY(guess_bin_edges(g, &g->shapes, err));
-    if (search && g->rows >= LEAST_ROWS && guess_is_small(g))
+    plan_one_pass(g);
+    if (search && !g->data.one_pass && g->rows >= LEAST_ROWS && guess_is_small(g))
         TRY(search_recipe(g, &recipe, err));
     apply(g, &recipe, g->rows);
     size_t epochs = strtoul(g->plan.epochs, NULL, 10);

@@ -136,11 +136,17 @@ static const struct guess_shape *shape_of(const struct guess *g,
     return g->shapes ? &g->shapes[c - g->columns] : &none;
 }
 
+/* Whether each value occurs often enough to learn an embedding without memorising labels. */
+static bool has_common_values(const struct guess *g, const struct guess_column *c)
+{
+    return !c->capped && 100 * c->distinct <= g->rows_seen;
+}
+
 /* An id by its form that is only a number by its shape. */
 static bool is_amount(const struct guess *g, const struct guess_column *c)
 {
     return c->kind == GUESS_ID && c->unsure && g->plan.amounts == AMOUNTS_BY_SHAPE &&
-           c->distinct > FEW_VALUES && !shape_of(g, c)->coded;
+           (c->distinct > FEW_VALUES || !has_common_values(g, c)) && !shape_of(g, c)->coded;
 }
 
 bool guess_is_embedded(const struct guess *g, const struct guess_column *c)
@@ -151,7 +157,7 @@ bool guess_is_embedded(const struct guess *g, const struct guess_column *c)
 bool guess_has_rare_ids(const struct guess *g, const struct guess_column *c)
 {
     double values = (double)g->rows_seen * fmax(c->per_row, 1);
-    double enough = c->distinct > FEW_VALUES ? 300 : 10; /* examples of an id */
+    double enough = c->distinct > FEW_VALUES ? 300 : 20; /* examples of an id */
     return guess_is_embedded(g, c) && (c->capped || values < enough * (double)c->distinct);
 }
 
@@ -290,18 +296,20 @@ static void write_single_numbers(struct guess *g, bool embedded, const char *com
 
 static void write_pieces(struct guess *g, struct buffer *b)
 {
+    enum guess_pieces kind = g->plan.pieces;
     bool first = true;
     for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
         const struct guess_shape *s = shape_of(g, c);
-        for (size_t k = 1; is_dense(g, c) && k < s->n_edges; k++) {
+        for (size_t k = 1; is_dense(g, c) && k < s->n_edges[kind]; k++) {
             introduce(&first,
-                      "A piecewise-linear encoding of the numeric columns: each feature rises "
-                      "from 0 to 1 over one interval. Boosted trees chose the intervals.",
+                      "A piecewise-linear encoding of the numeric columns that matter most: "
+                      "each feature follows its column over one interval.",
                       b);
             write_name(g, c, guess_print(g, "part%zu", k), b);
-            buffer_printf(b, ", kind: dense, %stransform: [%s, minmax]}\n",
+            buffer_printf(b, ", kind: dense, %stransform: [%s, %s]}\n",
                           c->has_missing ? "default: mean, " : "",
-                          clip_text(g, s->edges[k - 1], s->edges[k]));
+                          clip_text(g, s->edges[kind][k - 1], s->edges[kind][k]),
+                          kind == PIECES_FINE ? "standardize" : "minmax");
         }
     }
 }
@@ -319,7 +327,7 @@ static void write_indicators(struct guess *g, struct buffer *b)
                    guess_print(g, "is_missing(%s + 0)", guess_quoted(g, c->name)), "}\n");
     }
     for (const struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
-        if (c->kind != GUESS_NUMBER || !shape_of(g, c)->coded || c->distinct > FEW_VALUES)
+        if (c->kind != GUESS_NUMBER || !shape_of(g, c)->coded || !has_common_values(g, c))
             continue;
         introduce(&first_code,
                   "Numeric columns again as ids, because single values have their own effect.", b);
@@ -471,7 +479,7 @@ void guess_features(struct guess *g, struct buffer *b)
     write_single_numbers(g, true,
                          "Integer columns that could be either ids or quantities. Each is used "
                          "twice: as an id above, and as a dense feature here.", b);
-    if (g->plan.pieces) write_pieces(g, b);
+    write_pieces(g, b);
     if (g->shapes && !g->sparse) write_indicators(g, b);
     write_vectors(g, b);
     write_time(g, b);

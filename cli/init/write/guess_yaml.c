@@ -148,6 +148,10 @@ static void write_data(const struct guess *g, struct buffer *b)
     write_format(g, b);
     write_reading(g, b);
     write_joins(g, b);
+    if (g->data.one_pass) {
+        text_comment(b, 2, "The data is large, so training reads each row once, without a cache.");
+        buffer_puts(b, "  one_pass: true\n");
+    }
     write_source(g, "train", &g->data.train, b);
     if (g->split_note)
         text_comment(b, 2,

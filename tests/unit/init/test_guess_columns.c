@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "cli/init/tune/guess_search.h"
 #include "common/base/mem.h"
 #include "tests/unit/init/guess_sample.h"
 
@@ -345,6 +346,29 @@ static void test_yaml_ranges(void **state)
     assert_non_null(strstr(f->yaml, "names: [c1..3, c5, c6, d08, d09, d10]"));
 }
 
+/* Data of several gigabytes are read once, and their held-out rows need no preparing. */
+static void test_one_pass(void **state)
+{
+    struct guess_sample *f = *state;
+    for (int large = 0; large < 2; large++) {
+        guess_line(f, "user,item,click");
+        for (int i = 0; i < 2000; i++)
+            guess_line(f, "%d,%d,%d", 100 + i % 131, 100 + i % 97, guess_click(i));
+        guess_good(f, "click");
+        f->g->rows = large ? 5e8 : 3e8; /* of 10 bytes each */
+        assert_int_equal(guess_tune(f->g, false, &f->err), ST_OK);
+        mem_free(f->yaml);
+        assert_int_equal(guess_yaml(f->g, &f->yaml, &f->err), ST_OK);
+        struct settings *s;
+        assert_int_equal(settings_parse(f->yaml, "draft", NULL, 0, &s, &f->err), ST_OK);
+        assert_int_equal(s->data.one_pass, large);
+        assert_int_equal(s->data.eval.files.n, !large);
+        assert_int_equal(!s->data.train.where.text, large);
+        assert_int_equal(strstr(f->yaml, "valid: {fraction") != NULL, large);
+        settings_destroy(s);
+    }
+}
+
 /* Whichever allocation fails, it is said and nothing leaks. */
 static void test_memory(void **state)
 {
@@ -393,6 +417,7 @@ int main(void)
         GUESS_TEST(test_split_by_hash),
         GUESS_TEST(test_yaml_of_odd_names),
         GUESS_TEST(test_yaml_ranges),
+        GUESS_TEST(test_one_pass),
         GUESS_TEST(test_memory),
     };
     return cmocka_run_group_tests_name("guess_columns", tests, NULL, NULL);

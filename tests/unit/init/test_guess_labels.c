@@ -299,15 +299,20 @@ static void test_cuts(void **state)
     static const double steps[] = {0.37, 0.5, 0.25};
     for (size_t k = 0; k < 3; k++) {
         double nearest = 1;
-        for (size_t i = 0; i < shapes[k].n_edges; i++) {
-            nearest = fmin(nearest, fabs(shapes[k].edges[i] - steps[k]));
-            assert_true(i == 0 || shapes[k].edges[i] > shapes[k].edges[i - 1]);
+        for (size_t i = 0; i < shapes[k].n_edges[PIECES_TREES]; i++) {
+            nearest = fmin(nearest, fabs(shapes[k].edges[PIECES_TREES][i] - steps[k]));
+            assert_true(i == 0 || shapes[k].edges[PIECES_TREES][i] >
+                                      shapes[k].edges[PIECES_TREES][i - 1]);
         }
         if (nearest > 0.03) fail_msg("%s: %g away", f->g->names[k], nearest);
         assert_false(shapes[k].weak);
+        /* The values are uniform, so their quantiles are too. */
+        assert_int_equal(shapes[k].n_edges[PIECES_FINE], 17);
+        for (size_t i = 0; i < 17; i++)
+            assert_true(fabs(shapes[k].edges[PIECES_FINE][i] - (double)i / 16) < 0.05);
     }
     assert_true(shapes[3].weak);
-    assert_int_equal(shapes[4].n_edges, 0);
+    assert_int_equal(shapes[4].n_edges[PIECES_TREES], 0);
 }
 
 /* Of two integer columns without telling names, the one whose values have unrelated effects
