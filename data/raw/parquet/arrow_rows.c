@@ -25,6 +25,19 @@ struct cell {
     size_t vector_capacity, items_capacity;
 };
 
+/* A column of the commonest kinds, with all that a row needs of it in one place: strings that
+ * need no normalizing, and integers that stay typed. */
+struct plain_column {
+    const struct arrow_column *column;
+    const char *indices; /* 32-bit, into a dictionary; NULL if there is none */
+    const char *values;  /* numbers, or the 32-bit offsets of strings */
+    const char *data;
+    uint64_t base;
+    struct raw_field *field;
+    struct text *text;
+    struct cell *cell;
+};
+
 struct arrow_rows {
     struct raw_cells cells;
     struct cell *v;         /* [cells.names.n] */
@@ -38,6 +51,11 @@ struct arrow_rows {
         size_t name; /* index into outer */
     } * varying;
     size_t n_varying, varying_capacity;
+    /* The cells by their kind in the current batch; each array is [cells.names.n]. */
+    struct plain_column *strings, *integers;
+    size_t *others;
+    size_t n_strings, n_integers, n_others;
+    struct values_screen screen;
     struct raw_fault *fault; /* of the current row */
     bool no_memory;
 };
@@ -94,8 +112,13 @@ static enum column_use use_of(const struct raw_cells *cells, size_t index)
 static enum status plan(struct arrow_rows *r, struct error *err)
 {
     const struct raw_names *names = &r->cells.names;
-    r->v = mem_zeroed(names->n + 1, sizeof *r->v);
-    if (!r->v) return mem_error(err, "columns", names->n * sizeof *r->v);
+    struct arena *arena = &r->cells.arena;
+    ARENA_ARRAY(arena, r->v, names->n + 1);
+    ARENA_ARRAY(arena, r->strings, names->n + 1);
+    ARENA_ARRAY(arena, r->integers, names->n + 1);
+    ARENA_ARRAY(arena, r->others, names->n + 1);
+    TRY(arena_status(arena, "columns", err));
+    values_screen_init(&r->screen, r->values, &r->cells.want.source->missing);
     for (size_t i = 0; i < names->n; i++) {
         const char *name = names->v[i];
         const struct feature_cfg *f = list_feature(r->cells.want.source, name);
@@ -133,7 +156,6 @@ void arrow_rows_destroy(struct arrow_rows *r)
         mem_free(r->v[i].vector);
         mem_free(r->v[i].items);
     }
-    mem_free(r->v);
     mem_free(r->varying);
     raw_cells_close(&r->cells);
     raw_names_close(&r->outer);
@@ -300,6 +322,33 @@ static enum status bind_members(struct arrow_rows *r, const struct arrow_column 
     return ST_OK;
 }
 
+/* Returns false if the cell needs the general path. */
+static bool add_plain(struct arrow_rows *r, size_t index)
+{
+    struct cell *cell = &r->v[index];
+    const struct arrow_column *c = cell->column;
+    size_t i = r->cells.first[index];
+    if (!c || c->parent->parent || c->parent->valid ||
+        r->cells.next[i] != RAW_NO_COLUMN || own_missing(&r->cells.want, i))
+        return false;
+    bool coded = c->type == ARROW_DICTIONARY && c->width == 4 && !c->children->valid;
+    const struct arrow_column *of = coded ? c->children : c;
+    const struct plain_column plain = {
+        c,        coded ? c->values : NULL, of->values,         of->data,
+        of->base, &r->cells.fields[i],      &r->cells.texts[i], cell};
+    if (of->type == ARROW_STRING && of->width == 4 && of->ascii) {
+        *plain.field = (struct raw_field){.v = plain.text};
+        r->strings[r->n_strings++] = plain;
+        return true;
+    }
+    if (c->type != ARROW_INT || (cell->use != COLUMN_FLOAT && cell->use != COLUMN_NUMBER))
+        return false;
+    plain.field->v = &empty;
+    cell->typed.number.kind = VALUE_INT;
+    r->integers[r->n_integers++] = plain;
+    return true;
+}
+
 enum status arrow_rows_bind(struct arrow_rows *r, const struct arrow_batch *batch,
                             struct error *err)
 {
@@ -307,6 +356,9 @@ enum status arrow_rows_bind(struct arrow_rows *r, const struct arrow_batch *batc
     r->n_varying = 0;
     for (size_t i = 0; i < r->cells.names.n; i++) r->v[i].column = NULL;
     TRY(bind_members(r, batch->columns, 0, err));
+    r->n_strings = r->n_integers = r->n_others = 0;
+    for (size_t i = 0; i < r->cells.names.n; i++)
+        if (!add_plain(r, i)) r->others[r->n_others++] = i;
     return memory_status(r, err);
 }
 
@@ -495,8 +547,8 @@ static void put(struct arrow_rows *r, size_t index, struct arrow_value v)
         }
         const struct list_cfg *own = own_missing(&cells->want, i);
         cells->texts[i] = t;
-        bool present = values_present(r->values, own ? own : &cells->want.source->missing,
-                                      own != NULL, &cells->texts[i]);
+        bool present = own ? values_present(r->values, own, true, &cells->texts[i])
+                           : values_screen_present(&r->screen, &cells->texts[i]);
         cells->fields[i] = (struct raw_field){.v = &cells->texts[i], .n = present};
     }
 }
@@ -505,7 +557,7 @@ static enum status put_member(struct arrow_rows *r, struct text name,
                               struct arrow_value v, void *arg, struct error *err)
 {
     size_t index = raw_names_find(&r->cells.names, name);
-    if (index != SIZE_MAX) put(r, index, v);
+    if (index != SIZE_MAX && !r->v[index].column) put(r, index, v);
     return visit_members(r, v, put_member, arg, err);
 }
 
@@ -517,15 +569,51 @@ static struct arrow_value value_in_row(const struct arrow_column *c, size_t row)
     return arrow_at(c, row);
 }
 
+/* A row reads too many buffers side by side for the processor to notice their order. */
+enum { PREFETCH_BYTES = 128 };
+
+static void put_strings(struct arrow_rows *r, size_t row)
+{
+    for (const struct plain_column *p = r->strings, *end = p + r->n_strings; p < end;
+         p++) {
+        if (UNLIKELY(!arrow_is_valid(p->column, row))) {
+            p->field->n = 0;
+            continue;
+        }
+        const char *own = (p->indices ? p->indices : p->values) + 4 * row;
+        const char *offsets = p->indices ? p->values + 4 * arrow_load(own, 4) : own;
+        uint64_t begin = arrow_load(offsets, 4);
+        *p->text = (struct text){p->data + (begin - p->base),
+                                 arrow_load(offsets + 4, 4) - begin};
+        __builtin_prefetch(own + PREFETCH_BYTES);
+        __builtin_prefetch(p->text->s + PREFETCH_BYTES);
+        p->field->n = values_screen_present(&r->screen, p->text);
+    }
+}
+
+static void put_integers(struct arrow_rows *r, size_t row)
+{
+    for (const struct plain_column *p = r->integers, *end = p + r->n_integers; p < end;
+         p++) {
+        const struct raw_typed *const typed[] = {NULL, &p->cell->typed};
+        __builtin_prefetch(p->values + p->column->width * row + PREFETCH_BYTES);
+        p->cell->typed.number.i = arrow_signed(p->column, row);
+        p->field->n = arrow_is_valid(p->column, row);
+        p->field->typed = typed[p->field->n]; /* nulls follow no pattern, so no branch */
+    }
+}
+
 enum status arrow_rows_get(struct arrow_rows *r, size_t row,
                            const struct raw_field **fields, struct raw_fault *fault,
                            struct error *err)
 {
     r->fault = fault;
     fault->why[0] = '\0';
-    for (size_t i = 0; i < r->cells.names.n; i++) {
-        const struct arrow_column *c = r->v[i].column;
-        put(r, i, c ? value_in_row(c, row) : (struct arrow_value){0});
+    put_strings(r, row);
+    put_integers(r, row);
+    for (size_t i = 0; i < r->n_others; i++) {
+        const struct arrow_column *c = r->v[r->others[i]].column;
+        put(r, r->others[i], c ? value_in_row(c, row) : (struct arrow_value){0});
     }
     for (size_t i = 0; i < r->n_varying; i++) {
         set_name(r, 0, raw_text_of(r->outer.v[r->varying[i].name]));

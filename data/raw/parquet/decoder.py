@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import functools
 import importlib
 import itertools
 import json
@@ -14,18 +15,20 @@ import os
 import signal
 import socket
 import struct
+import sys
 from dataclasses import replace
 from typing import IO, TYPE_CHECKING, Any
 
-from mtps.batches import END, ERROR, GROUPS, NO_LIBRARY, Column, nulls, of_pyarrow, of_stream, send, send_batch
+from mtps.batches import BATCH, END, ERROR, GROUPS, NO_LIBRARY, Column, encode, nulls, of_pyarrow, of_stream, send
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
 
     Path = tuple[str, ...]  # names from a column down to a value; "" is the element of a list or map
 
 BATCH_BYTES = 4 << 20
 BATCH_ROWS = 8192
+DICTIONARY_BYTES = 12  # for each row of a batch
 READ_BYTES = 256 << 10  # of a column at a time
 QUERY_ROWS = 1 << 17  # duckdb keeps the result of a query in memory
 
@@ -61,11 +64,18 @@ class Pyarrow:
         self.types = pa.types
         checks = {"page_checksum_verification": True} if int(pa.__version__.split(".")[0]) >= 13 else {}
         # INT96 times in nanoseconds would overflow after the year 2262.
-        self.file = pq.ParquetFile(
-            pa.OSFile(path), buffer_size=READ_BYTES, pre_buffer=False, coerce_int96_timestamp_unit="us", **checks
+        self.open = functools.partial(
+            pq.ParquetFile,
+            pa.OSFile(path),
+            buffer_size=READ_BYTES,
+            pre_buffer=False,
+            coerce_int96_timestamp_unit="us",
+            **checks,
         )
-        self.meta, self.schema = self.file.metadata, self.file.schema_arrow
+        file = self.open()
+        self.meta, self.schema = file.metadata, file.schema_arrow
         self.has_dictionaries = any(map(pa.types.is_dictionary, self.schema.types))
+        self.strings = {(column.name,) for column in self.schema if column.type in (pa.string(), pa.binary())}
         self.rows = [self.meta.row_group(g).num_rows for g in range(self.meta.num_row_groups)]
         self.leaves = [path for column in self.schema for path in self._leaves(column.type, (column.name,))]
         logical = {path: str(self.meta.schema.column(i).logical_type).lower() for i, path in enumerate(self.leaves)}
@@ -111,13 +121,19 @@ class Pyarrow:
         members = self._members(self.schema)
         return [name for name, kind in members if name in wanted or (name in outer and self.types.is_map(kind))]
 
-    def _batch_rows(self, chosen: list[str], group: int) -> int:
-        wanted, meta = set(chosen), self.meta.row_group(group)
-        used = (
-            i for i, path in enumerate(self.leaves) if any(".".join(path[: k + 1]) in wanted for k in range(len(path)))
-        )
-        size = sum(meta.column(i).total_uncompressed_size for i in used)
-        return int(max(16, min(BATCH_ROWS, BATCH_BYTES * meta.num_rows // (size + 1))))
+    def _plan(self, used: list[int], group: int) -> tuple[int, list[int]]:
+        """The rows of a batch, and the string columns whose dictionary is small enough to go with each batch."""
+        meta = self.meta.row_group(group)
+        chunks = {i: meta.column(i) for i in used}
+        size = sum(c.total_uncompressed_size for c in chunks.values())
+        rows = int(max(16, min(BATCH_ROWS, BATCH_BYTES * meta.num_rows // (size + 1))))
+        return rows, [
+            i
+            for i, c in chunks.items()
+            if self.leaves[i] in self.strings
+            and c.dictionary_page_offset
+            and c.data_page_offset - c.dictionary_page_offset <= DICTIONARY_BYTES * rows
+        ]
 
     def _without_large_dictionaries(self, batch: Any) -> Any:
         """Each batch has the dictionary of its whole row group, which can be much larger than itself."""
@@ -127,10 +143,15 @@ class Pyarrow:
         return batch.from_arrays(columns, batch.schema.names)
 
     def batches(self, chosen: list[str], groups: range) -> Iterator[Column]:
-        rows = self._batch_rows(chosen, max(groups, key=self.rows.__getitem__))
+        wanted = set(chosen)
+        used = [
+            i for i, path in enumerate(self.leaves) if any(".".join(path[: k + 1]) in wanted for k in range(len(path)))
+        ]
         # One row group at a time: pyarrow cannot join the dictionaries of nested columns.
         for group in groups:
-            for batch in self.file.iter_batches(rows, [group], chosen, use_threads=False):
+            rows, dictionaries = self._plan(used, group)
+            file = self.open(metadata=self.meta, read_dictionary=dictionaries)
+            for batch in file.iter_batches(rows, [group], chosen, use_threads=False):
                 yield from of_pyarrow(self._without_large_dictionaries(batch), rows)
 
 
@@ -247,51 +268,67 @@ class Duckdb:
             begin = end
 
 
-def send_rows(out: IO[bytes], file: Pyarrow | Duckdb, chosen: list[str], groups: range, limit: float) -> None:
+class Connection:
+    """Messages go through shared memory, each when mtps asks for it."""
+
+    def __init__(self, channel: int, memory: int) -> None:
+        self.socket, self.memory = socket.socket(fileno=channel), open(memory, "wb", 64 << 10)
+
+    def send(self, kind: int, parts: Iterable[Any] = ()) -> None:
+        try:
+            if not self.socket.recv(1):
+                sys.exit()
+            self.memory.seek(0)
+            send(self.memory, kind, parts)
+            self.memory.flush()
+            self.socket.sendall(b".")
+        except OSError:  # it cannot be reported
+            sys.exit()
+
+
+def send_rows(to: Connection, file: Pyarrow | Duckdb, chosen: list[str], groups: range, limit: float) -> None:
     rows = sum(file.rows[groups.start : groups.stop])
     if not chosen:
         for first in range(0, rows, BATCH_ROWS):
-            send_batch(out, Column("+s", min(BATCH_ROWS, rows - first)))
+            to.send(BATCH, encode(Column("+s", min(BATCH_ROWS, rows - first))))
     for batch in file.batches(chosen, groups) if chosen and rows else ():
         if file.formats:
             retype(batch, file.formats)
-        send_batch(out, batch)
-        out.flush()
+        to.send(BATCH, encode(batch))
         limit -= batch.length
         if limit <= 0:
             break
 
 
-def answer(out: IO[bytes], file: Pyarrow | Duckdb, request: dict[str, Any]) -> None:
+def answer(to: Connection, file: Pyarrow | Duckdb, request: dict[str, Any]) -> None:
     groups = range(len(file.rows))[request["begin"] : request["end"]]
     if "sample" in request:
-        send_batch(out, file.empty())
+        to.send(BATCH, encode(file.empty()))
         if maps := file.maps():
-            send_rows(out, file, maps, groups, request["sample"])
+            send_rows(to, file, maps, groups, request["sample"])
         return
     before = struct.pack("=Q", sum(file.rows[: groups.start]))
-    send(out, GROUPS, [before, *(struct.pack("=3Q", file.rows[g], *file.extent(g)) for g in groups)])
+    to.send(GROUPS, [before, *(struct.pack("=3Q", file.rows[g], *file.extent(g)) for g in groups)])
     if "columns" in request:
-        send_rows(out, file, file.choose(request["columns"]), groups, float("inf"))
+        send_rows(to, file, file.choose(request["columns"]), groups, float("inf"))
 
 
-def send_error(out: IO[bytes], why: BaseException) -> None:
-    send(out, ERROR, [(str(why).partition("\n")[0] or type(why).__name__).encode("utf-8", "replace")])
+def first_line(why: BaseException) -> bytes:
+    return (str(why).partition("\n")[0] or type(why).__name__).encode("utf-8", "replace")
 
 
-def serve(connection: socket.socket, library: type[Pyarrow | Duckdb]) -> None:
-    out = open(connection.fileno(), "wb", 64 << 10, closefd=False)
+def serve(connection: Connection, library: type[Pyarrow | Duckdb]) -> None:
     while True:
-        size, files, _, _ = socket.recv_fds(connection, 8, 1)
+        size, files, _, _ = socket.recv_fds(connection.socket, 8, 1)
         if not size:
             return
-        request = connection.recv(struct.unpack("=Q", size)[0], socket.MSG_WAITALL)
+        request = connection.socket.recv(struct.unpack("=Q", size)[0], socket.MSG_WAITALL)
         try:
-            answer(out, library(f"/proc/self/fd/{files[0]}"), json.loads(request.decode("utf-8", "surrogateescape")))
-            send(out, END)
+            asked = json.loads(request.decode("utf-8", "surrogateescape"))
+            answer(connection, library(f"/proc/self/fd/{files[0]}"), asked)
+            connection.send(END)
         except Exception as why:  # one line for people, whatever it is
-            send_error(out, why)
-        out.flush()
+            connection.send(ERROR, [first_line(why)])
         os.close(files[0])
 
 
@@ -309,7 +346,7 @@ def load(out: IO[bytes]) -> type[Pyarrow | Duckdb] | None:
         send(out, END)
         return library
     if broken:
-        send_error(out, broken)
+        send(out, ERROR, [first_line(broken)])
     else:
         send(out, NO_LIBRARY)
     return None
@@ -324,17 +361,18 @@ def main() -> None:
     with control.makefile("wb") as out:
         library = load(out)
     children: set[int] = set()
-    while library and (passed := socket.recv_fds(control, 1, 1)[1]):
+    while library and (passed := socket.recv_fds(control, 1, 2)[1]):
         children = {pid for pid in children if not os.waitpid(pid, os.WNOHANG)[0]}
         pid = os.fork()
         if not pid:
             try:
                 control.close()
-                serve(socket.socket(fileno=passed[0]), library)
+                serve(Connection(*passed), library)
             finally:
                 os._exit(0)
         children.add(pid)
-        os.close(passed[0])
+        for descriptor in passed:
+            os.close(descriptor)
     for pid in children:
         os.kill(pid, signal.SIGKILL)
         os.waitpid(pid, 0)

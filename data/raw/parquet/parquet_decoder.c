@@ -8,9 +8,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "common/base/mem.h"
 #include "common/base/os/child.h"
 #include "common/base/text/raw_text.h"
 
@@ -23,21 +25,25 @@ static const char bootstrap[] =
     "exec(sys.stdin.buffer.read(int(sys.argv[1])), vars(batches))\n"
     "exec(sys.stdin.buffer.read(int(sys.argv[2])))\n";
 
-enum { SOCKET_BUFFER = 1 << 20 };
+struct parquet_connection {
+    int socket, memory;
+    char *mapped; /* [mapped_bytes] of the memory, which the decoder extends */
+    size_t mapped_bytes;
+};
 
 /* Importing the library takes longer than reading most files, so a process has only one
  * decoder, whatever its configurations. */
 static struct {
     pthread_mutex_t lock;
     pid_t pid;
-    int control; /* -1: it is not running */
-    int idle;    /* a connection without a request, or -1 */
+    int control;                     /* -1: it is not running */
+    struct parquet_connection *idle; /* a connection without a request, or NULL */
     bool stops_at_exit;
-} decoder = {PTHREAD_MUTEX_INITIALIZER, 0, -1, -1, false};
+} decoder = {PTHREAD_MUTEX_INITIALIZER, 0, -1, NULL, false};
 
 /* ---- sockets ---- */
 
-bool parquet_decoder_read(int connection, void *to, size_t n)
+static bool read_all(int connection, void *to, size_t n)
 {
     for (size_t done = 0; done < n;) {
         ssize_t got = recv(connection, (char *)to + done, n - done, MSG_WAITALL);
@@ -58,45 +64,61 @@ static bool send_all(int connection, const void *bytes, size_t n)
     return true;
 }
 
-/* Sends a few bytes together with a descriptor. */
-static bool send_descriptor(int connection, void *bytes, size_t n, int fd)
+/* Sends a few bytes together with one or two descriptors. */
+static bool send_descriptors(int connection, void *bytes, size_t n, const int *fds,
+                             size_t n_fds)
 {
     union {
         struct cmsghdr header;
-        char space[CMSG_SPACE(sizeof(int))];
+        char space[CMSG_SPACE(2 * sizeof(int))];
     } control = {.space = {0}};
     struct iovec part = {bytes, n};
     struct msghdr message = {.msg_iov = &part,
                              .msg_iovlen = 1,
                              .msg_control = &control,
-                             .msg_controllen = sizeof control};
-    control.header = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof fd),
+                             .msg_controllen = CMSG_SPACE(n_fds * sizeof *fds)};
+    control.header = (struct cmsghdr){.cmsg_len = CMSG_LEN(n_fds * sizeof *fds),
                                       .cmsg_level = SOL_SOCKET,
                                       .cmsg_type = SCM_RIGHTS};
-    memcpy(CMSG_DATA(&control.header), &fd, sizeof fd);
+    memcpy(CMSG_DATA(&control.header), fds, n_fds * sizeof *fds);
     ssize_t sent;
     while ((sent = sendmsg(connection, &message, MSG_NOSIGNAL)) < 0 && errno == EINTR) {
     }
     return sent == (ssize_t)n;
 }
 
-static enum status open_pair(int ends[2], struct error *err)
+static enum status cannot_connect(struct error *err)
 {
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == 0) return ST_OK;
     return error_set(err, ST_IO, "cannot connect to the Parquet decoder: %s",
                      strerror(errno));
 }
 
+static enum status open_pair(int ends[2], struct error *err)
+{
+    return socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) ? cannot_connect(err)
+                                                                    : ST_OK;
+}
+
 /* ---- starting and stopping ---- */
+
+static void disconnect(struct parquet_connection *c)
+{
+    if (!c) return;
+    if (c->socket >= 0) close(c->socket);
+    if (c->memory >= 0) close(c->memory);
+    if (c->mapped) munmap(c->mapped, c->mapped_bytes);
+    mem_free(c);
+}
 
 static void stop(void)
 {
-    if (decoder.idle >= 0) close(decoder.idle);
+    disconnect(decoder.idle);
     if (decoder.control >= 0) {
         close(decoder.control);
         child_wait(decoder.pid);
     }
-    decoder.idle = decoder.control = -1;
+    decoder.idle = NULL;
+    decoder.control = -1;
 }
 
 static void stop_at_exit(void)
@@ -123,11 +145,11 @@ static enum status greet(const char *python, struct error *err)
     char text[400], why[512] = "cannot import them: ";
     if (!send_all(decoder.control, batches_py, batches_py_bytes) ||
         !send_all(decoder.control, decoder_py, decoder_py_bytes) ||
-        !parquet_decoder_read(decoder.control, &m, sizeof m))
+        !read_all(decoder.control, &m, sizeof m))
         return no_library(python, "is not a working Python 3.9 or later", err);
     if (m.kind == MESSAGE_END) return ST_OK;
     size_t n = m.bytes < sizeof text ? m.bytes : sizeof text, at = strlen(why);
-    if (m.kind != MESSAGE_ERROR || !parquet_decoder_read(decoder.control, text, n))
+    if (m.kind != MESSAGE_ERROR || !read_all(decoder.control, text, n))
         return no_library(python, "has neither", err);
     raw_text_print((struct text){text, n}, 200, why + at, sizeof why - at);
     return no_library(python, why, err);
@@ -190,60 +212,88 @@ static enum status start(struct error *err)
 
 /* ---- connections ---- */
 
-static enum status connect_locked(int *connection, struct error *err)
+/* Passes the decoder's end of a connection, after starting the decoder if need be. */
+static enum status pass_locked(const int fds[2], struct error *err)
 {
-    int ends[2], size = SOCKET_BUFFER;
     char any = 0;
+    if (decoder.control >= 0 && send_descriptors(decoder.control, &any, 1, fds, 2))
+        return ST_OK;
+    stop();
+    TRY(start(err));
+    if (send_descriptors(decoder.control, &any, 1, fds, 2)) return ST_OK;
+    return cannot_connect(err);
+}
+
+static enum status connect_new(struct parquet_connection *c, struct error *err)
+{
+    int ends[2];
+    c->socket = -1;
+    c->memory = memfd_create("parquet", MFD_CLOEXEC);
+    if (c->memory < 0) return cannot_connect(err);
     TRY(open_pair(ends, err));
-    setsockopt(ends[1], SOL_SOCKET, SO_SNDBUF, &size, sizeof size); /* only for speed */
-    enum status st = ST_OK;
-    if (decoder.control < 0 || !send_descriptor(decoder.control, &any, 1, ends[1])) {
-        stop();
-        st = start(err);
-        if (st == ST_OK && !send_descriptor(decoder.control, &any, 1, ends[1]))
-            st = error_set(err, ST_IO, "the Parquet decoder has ended: %s",
-                           strerror(errno));
-    }
+    c->socket = ends[0];
+    pthread_mutex_lock(&decoder.lock);
+    enum status st = pass_locked((int[]){ends[1], c->memory}, err);
+    pthread_mutex_unlock(&decoder.lock);
     close(ends[1]);
-    if (st != ST_OK) close(ends[0]);
-    *connection = st == ST_OK ? ends[0] : -1;
     return st;
 }
 
-static bool send_request(int connection, int file, struct text request)
+static bool send_request(const struct parquet_connection *c, int file,
+                         struct text request)
 {
     uint64_t size = request.n;
-    if (send_descriptor(connection, &size, sizeof size, file) &&
-        send_all(connection, request.s, request.n))
-        return true;
-    close(connection);
-    return false;
+    return send_descriptors(c->socket, &size, sizeof size, &file, 1) &&
+           send_all(c->socket, request.s, request.n);
 }
 
-enum status parquet_decoder_ask(int file, struct text request, int *connection,
-                                struct error *err)
+enum status parquet_decoder_ask(int file, struct text request,
+                                struct parquet_connection **out, struct error *err)
 {
     pthread_mutex_lock(&decoder.lock);
-    int fd = decoder.idle;
-    decoder.idle = -1;
+    *out = decoder.idle;
+    decoder.idle = NULL;
     pthread_mutex_unlock(&decoder.lock);
-    if (fd < 0 || !send_request(fd, file, request)) {
-        pthread_mutex_lock(&decoder.lock);
-        enum status st = connect_locked(&fd, err);
-        pthread_mutex_unlock(&decoder.lock);
-        TRY(st);
-        if (!send_request(fd, file, request))
-            return error_set(err, ST_IO, "the Parquet decoder does not take requests");
-    }
-    *connection = fd;
-    return ST_OK;
+    if (*out && send_request(*out, file, request)) return ST_OK;
+    disconnect(*out);
+    *out = mem_zeroed(1, sizeof **out);
+    if (!*out) return mem_error(err, "Parquet decoder", sizeof **out);
+    enum status st = connect_new(*out, err);
+    if (st == ST_OK && !send_request(*out, file, request)) st = cannot_connect(err);
+    if (st == ST_OK) return ST_OK;
+    disconnect(*out);
+    *out = NULL;
+    return st;
 }
 
-void parquet_decoder_release(int connection, bool answered)
+static bool map_memory(struct parquet_connection *c, size_t bytes)
+{
+    if (bytes <= c->mapped_bytes) return true;
+    char *mapped = mmap(NULL, 2 * bytes, PROT_READ, MAP_SHARED, c->memory, 0);
+    if (mapped == MAP_FAILED) return false;
+    if (c->mapped) munmap(c->mapped, c->mapped_bytes);
+    c->mapped = mapped;
+    c->mapped_bytes = 2 * bytes;
+    return true;
+}
+
+bool parquet_decoder_next(struct parquet_connection *c, struct parquet_message *m,
+                          const char **bytes)
+{
+    char turn = 0;
+    if (!send_all(c->socket, &turn, 1) || !read_all(c->socket, &turn, 1) ||
+        pread(c->memory, m, sizeof *m, 0) != sizeof *m ||
+        !map_memory(c, sizeof *m + m->bytes))
+        return false;
+    *bytes = c->mapped + sizeof *m;
+    return true;
+}
+
+void parquet_decoder_release(struct parquet_connection *c, bool answered)
 {
     pthread_mutex_lock(&decoder.lock);
-    bool keep = answered && decoder.idle < 0 && decoder.control >= 0;
-    if (keep) decoder.idle = connection;
+    bool keep = answered && !decoder.idle && decoder.control >= 0;
+    if (keep) decoder.idle = c;
     pthread_mutex_unlock(&decoder.lock);
-    if (!keep) close(connection);
+    if (!keep) disconnect(c);
 }

@@ -9,7 +9,8 @@
  *   "columns": [...]  GROUPS, then batches with the columns that these names need
  *   "sample": N       an empty batch with all columns, then about N rows of the maps
  *
- * The decoder stays at most one batch ahead of the reader. Thread-safe. */
+ * Requests go over a socket. The decoder prepares one message ahead, and copies it into
+ * shared memory when it is asked for it. Different threads may use different connections. */
 #ifndef MTPS_DATA_RAW_PARQUET_PARQUET_DECODER_H
 #define MTPS_DATA_RAW_PARQUET_PARQUET_DECODER_H
 
@@ -39,14 +40,18 @@ struct parquet_group {
     uint64_t begin, end; /* its bytes in the file */
 };
 
-/* Sends a request and gives the connection on which it is answered. ST_NOINPUT, with a hint
- * on what to install, if there is no decoder. */
-enum status parquet_decoder_ask(int file, struct text request, int *connection,
+struct parquet_connection;
+/* Sends a request and gives the connection on which it is answered. ST_NOINPUT, with a
+ * hint on what to install, if there is no decoder. */
+enum status parquet_decoder_ask(int file, struct text request,
+                                struct parquet_connection **out,
                                 struct error *err) MUST_USE;
-/* Reads exactly n bytes. False if the other side has ended. */
-bool parquet_decoder_read(int connection, void *to, size_t n) MUST_USE;
-/* A connection whose answer was read to the end is used again. */
-void parquet_decoder_release(int connection, bool answered);
+/* Gives the next message, whose bytes are valid until the next call or the release. False if
+ * the decoder has ended, or if memory is short. */
+bool parquet_decoder_next(struct parquet_connection *c, struct parquet_message *m,
+                          const char **bytes) MUST_USE;
+/* A connection whose answer was read to the end is used again. It may be NULL. */
+void parquet_decoder_release(struct parquet_connection *c, bool answered);
 
 /* The sources of decoder.py and serve/python/mtps/batches.py. */
 extern const unsigned char decoder_py[], batches_py[];

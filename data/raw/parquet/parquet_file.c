@@ -37,7 +37,8 @@ static enum status damaged(const struct parquet_file *f, struct text why,
     raw_text_print(why, 240, shown, sizeof shown);
     error_set(err, ST_NOINPUT, "%s: cannot read the %s: %s", f->path,
               f->is_frame ? "stored data frame" : "Parquet file", shown);
-    return error_hint(err, ST_NOINPUT, "copy or create the file again, or remove it from the input%s",
+    return error_hint(err, ST_NOINPUT,
+                      "copy or create the file again, or remove it from the input%s",
                       f->is_frame ? "" : "; if it is intact, install a recent pyarrow");
 }
 
@@ -55,10 +56,10 @@ static enum status read_at(const struct parquet_file *f, void *to, size_t n, uin
     return ST_OK;
 }
 
-static enum status reserve_message(struct parquet_file *f, uint64_t bytes,
-                                   struct error *err)
+static enum status reserve_buffer(struct parquet_file *f, uint64_t bytes,
+                                  struct error *err)
 {
-    return ARRAY_NEED(f->message, f->message_capacity, bytes, "a batch of columns", err);
+    return ARRAY_NEED(f->buffer, f->buffer_capacity, bytes, "a batch of columns", err);
 }
 
 /* ---- stored data frames ---- */
@@ -94,28 +95,29 @@ static enum status next_of_frame(struct parquet_file *f, struct parquet_message 
         return ST_OK;
     const struct parquet_group *g = &f->groups[f->next_group++];
     *m = (struct parquet_message){MESSAGE_BATCH, MESSAGE_FROM_FRAME, g->end - g->begin};
-    TRY(reserve_message(f, m->bytes, err));
-    return read_at(f, f->message, m->bytes, g->begin, err);
+    TRY(reserve_buffer(f, m->bytes, err));
+    f->message = f->buffer;
+    return read_at(f, f->buffer, m->bytes, g->begin, err);
 }
 
 /* ---- Parquet ---- */
 
 static void release_connection(struct parquet_file *f, bool answered)
 {
-    if (f->connection >= 0) parquet_decoder_release(f->connection, answered);
-    f->connection = -1;
+    if (f->connection) parquet_decoder_release(f->connection, answered);
+    f->connection = NULL;
 }
 
 static enum status receive(struct parquet_file *f, struct parquet_message *m,
                            struct error *err)
 {
-    bool alive = parquet_decoder_read(f->connection, m, sizeof *m);
-    if (alive) TRY(reserve_message(f, m->bytes, err));
-    if (!alive || !parquet_decoder_read(f->connection, f->message, m->bytes))
+    if (!parquet_decoder_next(f->connection, m, &f->message))
         return damaged(f, raw_text_of("the decoder crashed or ran out of memory"), err);
+    enum status st = ST_OK;
+    if (m->kind == MESSAGE_ERROR)
+        st = damaged(f, (struct text){f->message, m->bytes}, err);
     if (m->kind == MESSAGE_END || m->kind == MESSAGE_ERROR) release_connection(f, true);
-    if (m->kind != MESSAGE_ERROR) return ST_OK;
-    return damaged(f, (struct text){f->message, m->bytes}, err);
+    return st;
 }
 
 static void add_bytes(void *buffer, const char *bytes, size_t n)
@@ -192,7 +194,6 @@ static enum status open_file(struct parquet_file *f, const char *path, struct er
     f->fd = input_open(path, &why);
     if (f->fd < 0) return error_set(err, ST_NOINPUT, "%s: %s", path, why);
     f->path = path;
-    f->connection = -1;
     ssize_t n = fstat(f->fd, &info) ? -1 : pread(f->fd, head, sizeof head, 0);
     if (n < 0) return error_set(err, ST_NOINPUT, "%s: %s", path, strerror(errno));
     f->guard = source_guard_of(&info);
@@ -246,11 +247,11 @@ enum status parquet_file_next(struct parquet_file *f, const struct arrow_batch *
 static enum status hash_span(struct parquet_file *f, uint64_t begin, uint64_t end,
                              struct source_hash *hash, struct error *err)
 {
-    TRY(reserve_message(f, SOURCE_HASH_CHUNK, err));
+    TRY(reserve_buffer(f, SOURCE_HASH_CHUNK, err));
     for (uint64_t at = begin; at < end; at += SOURCE_HASH_CHUNK) {
         size_t n = end - at < SOURCE_HASH_CHUNK ? end - at : SOURCE_HASH_CHUNK;
-        TRY(read_at(f, f->message, n, at, err));
-        source_hash_add(hash, f->message, n);
+        TRY(read_at(f, f->buffer, n, at, err));
+        source_hash_add(hash, f->buffer, n);
     }
     return ST_OK;
 }
@@ -276,7 +277,7 @@ void parquet_file_close(struct parquet_file *f)
 {
     leave(f);
     mem_free(f->groups);
-    mem_free(f->message);
+    mem_free(f->buffer);
     arrow_batch_close(&f->batch);
     *f = (struct parquet_file){0};
 }

@@ -34,12 +34,14 @@ struct parquet_file {
 
     /* private */
     const char *path; /* NULL: no file is open */
-    int fd, connection;
+    int fd;
+    struct parquet_connection *connection;
     bool is_frame, ended;
     size_t next_group, groups_capacity;
     uint64_t rows_read, sample;
-    char *message;
-    size_t message_capacity;
+    const char *message; /* the bytes of the last one */
+    char *buffer;        /* for what is read from the file itself */
+    size_t buffer_capacity;
     struct arrow_batch batch;
 };
 

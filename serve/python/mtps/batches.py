@@ -69,13 +69,14 @@ def send(out: IO[bytes], kind: int, parts: Iterable[Any] = (), flags: int = 0) -
     out.writelines(parts)
 
 
-def send_batch(out: IO[bytes], batch: Column, flags: int = 0) -> None:
+def encode(batch: Column) -> list[Any]:
+    """The parts of a BATCH message."""
     parts = []
     for c in batch.walk():
         buffers = (c.name.encode("utf-8", "surrogateescape"), c.format.encode(), c.valid, c.values, c.data)
         parts.append(struct.pack("=8Q", c.length, c.first_bit, len(c.children), *map(len, buffers)))
         parts += filter(len, buffers)
-    send(out, BATCH, parts, flags)
+    return parts
 
 
 # ---- the C data interface ----

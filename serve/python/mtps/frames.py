@@ -67,7 +67,7 @@ def _write(table: Any) -> str:
             file.write(_MAGIC)
             for batch in _batches(table):
                 message = io.BytesIO()
-                batches.send_batch(message, batch, batches.FROM_FRAME)
+                batches.send(message, batches.BATCH, batches.encode(batch), batches.FROM_FRAME)
                 digest.update(message.getbuffer())
                 file.write(message.getbuffer())
             batches.send(file, batches.END)
