@@ -218,6 +218,10 @@ enum status feature_id(const struct schema *s, size_t feature,
     if (p->from != FROM_COLUMN || s->features[feature].cfg->key != KEY_HASH ||
         !fields[p->column].n)
         return any_id(s, feature, fields, x, key, err);
+    if (fields[p->column].typed) {
+        *key = fields[p->column].typed->key;
+        return ST_OK;
+    }
     struct text t = fields[p->column].v[0];
     if (x->notes)
         feature_note_id(s, x, p->column, t);
@@ -533,6 +537,8 @@ enum status feature_numbers(const struct schema *s, size_t feature,
     int64_t digits;
     if (!f->n)
         *out = NAN;
+    else if (f->typed && f->typed->number.kind == VALUE_INT)
+        *out = (float)(double)f->typed->number.i;
     else if (f->n == 1 && values_digits(f->v[0], &digits))
         *out = (float)(double)digits;
     else

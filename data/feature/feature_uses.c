@@ -1,6 +1,7 @@
-/* Finds the columns that are only read as numbers, vectors or lists. */
+/* Finds the columns that are only read as numbers, keys, vectors or lists. */
 #include "data/feature/feature_uses.h"
 
+#include "common/base/hash.h"
 #include "data/feature/schema_plan.h"
 #include "data/feature/values/values.h"
 
@@ -12,6 +13,14 @@ enum column_use feature_uses_merge(enum column_use a, enum column_use b)
     bool numbers = (a == COLUMN_FLOAT || a == COLUMN_NUMBER) &&
                    (b == COLUMN_FLOAT || b == COLUMN_NUMBER);
     return numbers ? COLUMN_NUMBER : COLUMN_TEXT;
+}
+
+uint64_t feature_uses_key(const struct values_cfg *values, struct text t)
+{
+    char buf[VALUES_ID];
+    if (!values_normalized(values) && values_differ(t)) return 0;
+    t = values_id_by(values, t, buf);
+    return hash_id(t.s, t.n);
 }
 
 static void add(enum column_use *column, enum column_use use)
@@ -34,6 +43,7 @@ static enum column_use use_of_feature(const struct schema *s, size_t feature)
     const struct feature_plan *p = &s->plan->features[feature];
     const struct schema_feature *f = &s->features[feature];
     if (p->store == STORE_NUMBER) return p->width > 1 ? COLUMN_VECTOR : COLUMN_FLOAT;
+    if (p->store == STORE_SINGLE && f->cfg->key == KEY_HASH) return COLUMN_KEY;
     bool items = p->store == STORE_MULTI && f->cfg->split && !f->weighted &&
                  values_normalized(&s->settings->data.values);
     return items ? COLUMN_ITEMS : COLUMN_TEXT;

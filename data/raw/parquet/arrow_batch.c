@@ -111,8 +111,21 @@ static bool check_offsets(struct arrow_column *c, size_t bytes, size_t limit)
     return ordered && last - c->base <= limit;
 }
 
+/* A quick test for the usual dictionary, in which the indices of nulls are in range too. */
+static bool all_below(const struct arrow_column *c, size_t limit)
+{
+    uint32_t most = 0;
+    if (c->width != 4) return false;
+    for (size_t i = 0; i < c->n; i++) {
+        uint32_t index = (uint32_t)arrow_load(c->values + 4 * i, 4);
+        most = index > most ? index : most;
+    }
+    return most < limit;
+}
+
 static bool check_indices(const struct arrow_column *c)
 {
+    if (c->type == ARROW_DICTIONARY && all_below(c, c->children->n)) return true;
     for (size_t i = 0; i < c->n; i++) {
         if (!arrow_is_valid(c, i)) continue;
         uint64_t index = arrow_unsigned(c, i);

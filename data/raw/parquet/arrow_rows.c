@@ -22,11 +22,13 @@ struct cell {
     struct buffer text;
     float *vector;
     struct text *items;
-    size_t vector_capacity, items_capacity;
+    uint64_t *keys; /* of the batch's dictionary; 0 for an entry that is read as text */
+    struct buffer dictionary; /* the offsets and strings that the keys are of */
+    size_t vector_capacity, items_capacity, keys_capacity;
 };
 
-/* A column of the commonest kinds, with all that a row needs of it in one place: strings that
- * need no normalizing, and integers that stay typed. */
+/* A column of the commonest kinds, with all that a row needs of it in one place: ASCII
+ * strings, ids from a dictionary, and integers that stay typed. */
 struct plain_column {
     const struct arrow_column *column;
     const char *indices; /* 32-bit, into a dictionary; NULL if there is none */
@@ -52,9 +54,9 @@ struct arrow_rows {
     } * varying;
     size_t n_varying, varying_capacity;
     /* The cells by their kind in the current batch; each array is [cells.names.n]. */
-    struct plain_column *strings, *integers;
+    struct plain_column *strings, *integers, *keys;
     size_t *others;
-    size_t n_strings, n_integers, n_others;
+    size_t n_strings, n_integers, n_keys, n_others;
     struct values_screen screen;
     struct raw_fault *fault; /* of the current row */
     bool no_memory;
@@ -103,7 +105,8 @@ static enum column_use use_of(const struct raw_cells *cells, size_t index)
     for (uint32_t i = cells->first[index]; use && i != RAW_NO_COLUMN;
          i = cells->next[i]) {
         const struct list_cfg *own = own_missing(want, i);
-        if (may_be_listed(own ? own : &want->source->missing)) return COLUMN_TEXT;
+        if (use != COLUMN_KEY && may_be_listed(own ? own : &want->source->missing))
+            return COLUMN_TEXT;
         use = feature_uses_merge(use, want->uses[i]);
     }
     return use;
@@ -116,6 +119,7 @@ static enum status plan(struct arrow_rows *r, struct error *err)
     ARENA_ARRAY(arena, r->v, names->n + 1);
     ARENA_ARRAY(arena, r->strings, names->n + 1);
     ARENA_ARRAY(arena, r->integers, names->n + 1);
+    ARENA_ARRAY(arena, r->keys, names->n + 1);
     ARENA_ARRAY(arena, r->others, names->n + 1);
     TRY(arena_status(arena, "columns", err));
     values_screen_init(&r->screen, r->values, &r->cells.want.source->missing);
@@ -155,6 +159,8 @@ void arrow_rows_destroy(struct arrow_rows *r)
         buffer_close(&r->v[i].text);
         mem_free(r->v[i].vector);
         mem_free(r->v[i].items);
+        mem_free(r->v[i].keys);
+        buffer_close(&r->v[i].dictionary);
     }
     mem_free(r->varying);
     raw_cells_close(&r->cells);
@@ -322,6 +328,36 @@ static enum status bind_members(struct arrow_rows *r, const struct arrow_column 
     return ST_OK;
 }
 
+/* Whether the dictionary is that of the previous batch, as it is within a row group. */
+static bool is_known_dictionary(struct buffer *known, const struct arrow_column *entries)
+{
+    size_t offsets = (entries->n + 1) * entries->width;
+    size_t strings = arrow_unsigned(entries, entries->n) - entries->base;
+    if (!known->failed && known->n == offsets + strings &&
+        !memcmp(known->text, entries->values, offsets) &&
+        !memcmp(known->text + offsets, entries->data, strings))
+        return true;
+    buffer_clear(known);
+    buffer_add(known, entries->values, offsets);
+    buffer_add(known, entries->data, strings);
+    return false;
+}
+
+/* Hashes the entries of a dictionary, so that its rows need not be. */
+static bool find_keys(struct arrow_rows *r, struct cell *cell,
+                      const struct arrow_column *entries)
+{
+    if (!ARRAY_RESERVE(cell->keys, cell->keys_capacity, entries->n)) return false;
+    if (is_known_dictionary(&cell->dictionary, entries)) return true;
+    for (size_t i = 0; i < entries->n; i++) {
+        struct text t = arrow_bytes((struct arrow_value){entries, i});
+        bool plain = (entries->ascii || raw_text_is_ascii(t)) &&
+                     values_screen_present(&r->screen, &t);
+        cell->keys[i] = plain ? feature_uses_key(r->values, t) : 0;
+    }
+    return true;
+}
+
 /* Returns false if the cell needs the general path. */
 static bool add_plain(struct arrow_rows *r, size_t index)
 {
@@ -336,6 +372,11 @@ static bool add_plain(struct arrow_rows *r, size_t index)
     const struct plain_column plain = {
         c,        coded ? c->values : NULL, of->values,         of->data,
         of->base, &r->cells.fields[i],      &r->cells.texts[i], cell};
+    if (coded && cell->use == COLUMN_KEY && of->type == ARROW_STRING &&
+        find_keys(r, cell, of)) {
+        r->keys[r->n_keys++] = plain;
+        return true;
+    }
     if (of->type == ARROW_STRING && of->width == 4 && of->ascii) {
         *plain.field = (struct raw_field){.v = plain.text};
         r->strings[r->n_strings++] = plain;
@@ -356,7 +397,7 @@ enum status arrow_rows_bind(struct arrow_rows *r, const struct arrow_batch *batc
     r->n_varying = 0;
     for (size_t i = 0; i < r->cells.names.n; i++) r->v[i].column = NULL;
     TRY(bind_members(r, batch->columns, 0, err));
-    r->n_strings = r->n_integers = r->n_others = 0;
+    r->n_strings = r->n_integers = r->n_keys = r->n_others = 0;
     for (size_t i = 0; i < r->cells.names.n; i++)
         if (!add_plain(r, i)) r->others[r->n_others++] = i;
     return memory_status(r, err);
@@ -525,7 +566,7 @@ static bool take_typed(struct arrow_rows *r, struct cell *cell, struct arrow_val
 {
     if (cell->use == COLUMN_FLOAT || cell->use == COLUMN_NUMBER)
         return take_number(r, cell->use, v, &cell->typed.number);
-    if (!arrow_is_list(v.column)) return false;
+    if (cell->use == COLUMN_KEY || !arrow_is_list(v.column)) return false;
     return cell->use == COLUMN_VECTOR ? take_vector(r, cell, arrow_items(v))
                                       : take_items(r, cell, arrow_items(v));
 }
@@ -591,6 +632,19 @@ static void put_strings(struct arrow_rows *r, size_t row)
     }
 }
 
+static void put_keys(struct arrow_rows *r, size_t row)
+{
+    for (const struct plain_column *p = r->keys, *end = p + r->n_keys; p < end; p++) {
+        struct cell *cell = p->cell;
+        const char *index = p->indices + 4 * row;
+        __builtin_prefetch(index + PREFETCH_BYTES);
+        cell->typed.key =
+            arrow_is_valid(p->column, row) ? cell->keys[arrow_load(index, 4)] : 0;
+        *p->field = (struct raw_field){&empty, 1, &cell->typed};
+        if (!cell->typed.key) put(r, (size_t)(cell - r->v), arrow_at(p->column, row));
+    }
+}
+
 static void put_integers(struct arrow_rows *r, size_t row)
 {
     for (const struct plain_column *p = r->integers, *end = p + r->n_integers; p < end;
@@ -610,6 +664,7 @@ enum status arrow_rows_get(struct arrow_rows *r, size_t row,
     r->fault = fault;
     fault->why[0] = '\0';
     put_strings(r, row);
+    put_keys(r, row);
     put_integers(r, row);
     for (size_t i = 0; i < r->n_others; i++) {
         const struct arrow_column *c = r->v[r->others[i]].column;

@@ -13,12 +13,12 @@ import pyarrow as pa, pyarrow.parquet as pq
 def table(name):
     rows = list(csv.DictReader(open(name + ".csv")))
     for i, row in enumerate(rows):
-        row.update(share=f"0.{i % 10}", vector=f"[{i % 7 / 10}, {i % 3}]" if i % 50 else "")
+        row.update(code=("7.0", " 7", "NULL", "", "e\u0301", "é", f"c{i // 900}")[i % 7], share=f"0.{i % 10}", vector=f"[{i % 7 / 10}, {i % 3}]" if i % 50 else "")
     with open(name + ".csv", "w") as file:
         writer = csv.DictWriter(file, rows[0])
         writer.writeheader(), writer.writerows(rows)
     kinds = {
-        "day": (int, pa.int16()), "user": (str, pa.string()), "item": (str, pa.dictionary(pa.int32(), pa.string())),
+        "day": (int, pa.int16()), "code": (str, pa.string()), "user": (str, pa.string()), "item": (str, pa.dictionary(pa.int32(), pa.string())),
         "tags": (str.split, pa.list_(pa.string())), "price": (decimal.Decimal, pa.decimal128(9, 2)),
         "click": (lambda t: t == "1", pa.bool_()), "like": (int, pa.uint8()), "play": (float, pa.float64()),
         "length": (int, pa.int64()), "share": (float, pa.float32()), "vector": (eval, pa.list_(pa.float32())),
@@ -74,7 +74,8 @@ cat >typed.yaml <<'YAML'
 version: 2
 data: {train: train.csv, eval: eval.csv, group: user}
 features:
-  - {names: [user, item, day]}
+  - {names: [user, item, day, code]}
+  - {name: both, cross: [item, code]}
   - {name: tags, split: " "}
   - {name: high, expr: "share >= 0.7"}
   - {names: [price, play], kind: dense}
