@@ -1,5 +1,6 @@
 /* Finds the cells that do not fit the kind of their column, in the training and evaluation
  * files. Training skips their rows, so the draft must allow for them and the user is told. */
+#include <float.h>
 #include <math.h>
 
 #include "cli/init/guess_impl.h"
@@ -37,7 +38,7 @@ static bool is_checked(const struct guess_column *c)
 static bool fits(const struct guess *g, const struct guess_column *c, struct text t)
 {
     const struct values_cfg *cfg = &g->data.values;
-    struct value number;
+    struct value number = {.kind = VALUE_INT};
     double seconds;
     if (c->width > 1 && c->profile->most <= 1) {
         struct values_vector v = values_vector(cfg, t, 0, NULL);
@@ -45,8 +46,9 @@ static bool fits(const struct guess *g, const struct guess_column *c, struct tex
     }
     enum values_result result =
         is_time(c) ? values_time(cfg, t, &seconds) : values_number(cfg, t, &number);
-    return result == VALUES_OK || result == VALUES_NONE ||
-           (c->read && values_truth(t) >= 0);
+    if (result == VALUES_OK)
+        return number.kind == VALUE_INT || fabs(number.f) <= (double)FLT_MAX;
+    return result == VALUES_NONE || (c->read && values_truth(t) >= 0);
 }
 
 static enum status check_row(void *arg, const struct raw_row *row, struct error *err)

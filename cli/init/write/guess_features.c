@@ -23,7 +23,8 @@ static bool is_simple(const char *name)
         return false;
     for (const char *c = name; *c; c++)
         if ((unsigned char)*c < ' ') return false;
-    return *name && strcmp(name, ".") != 0;
+    /* tables.default sets all tables, so a table of that name could not have its own keys. */
+    return *name && strcmp(name, ".") != 0 && strcmp(name, "default") != 0;
 }
 
 /* Digits at the end of a name that could be a range's: no leading zero. */
@@ -81,6 +82,7 @@ static const char *free_name(struct guess *g, const char *name)
 const char *guess_feature_name(struct guess *g, const struct guess_column *c)
 {
     if (is_simple(c->name)) return c->name;
+    if (!strcmp(c->name, "default")) return free_name(g, c->name);
     return free_name(g, guess_print(g, "column%zu", (size_t)(c - g->columns) + 1));
 }
 

@@ -174,21 +174,26 @@ static void write_data(const struct guess *g, struct buffer *b)
 
 static void write_tables(struct guess *g, struct buffer *b)
 {
+    enum { MOST_LISTED = 100 }; /* beyond, all tables restart */
+    static const char evict[] = "evict: {each_epoch: true}";
     const struct guess_plan *p = &g->plan;
-    buffer_printf(b, "tables:\n  %s: {dim: %zu, init: {normal: 0.01}, optimizer: {%s}",
+    size_t n_rare = 0;
+    for (size_t i = 0; p->reset && i < g->n_columns; i++) n_rare += guess_has_rare_ids(g, &g->columns[i]);
+    buffer_puts(b, "tables:\n");
+    if (n_rare)
+        text_comment(b, 2,
+                     "Tables with each_epoch restart in every epoch, because their ids have few "
+                     "examples each and later epochs would memorise the labels. For a hot start, "
+                     "set train.epochs to 1, which keeps the loaded embeddings.");
+    buffer_printf(b, "  %s: {dim: %zu, init: {normal: 0.01}, optimizer: {%s}",
                   p->table ? p->table : "default", p->dim, p->table_optimizer);
     if (p->l2) buffer_printf(b, ", l2: %s", p->l2);
+    if (n_rare > MOST_LISTED) buffer_printf(b, ",\n    %s", evict);
     buffer_puts(b, "}\n");
-    bool first = true;
-    for (size_t i = 0; p->reset && i < g->n_columns; i++) {
+    for (size_t i = 0; n_rare && n_rare <= MOST_LISTED && i < g->n_columns; i++) {
         if (!guess_has_rare_ids(g, &g->columns[i])) continue;
-        if (first)
-            text_comment(b, 2,
-                         "These ids have few examples each, so later epochs would memorise their "
-                         "labels. Their embeddings restart in every epoch. For a hot start, set "
-                         "train.epochs to 1, which keeps the loaded embeddings.");
-        first = false;
-        text_entry(b, "  ", guess_feature_name(g, &g->columns[i]), ": {evict: {each_epoch: true}}\n");
+        text_entry(b, "  ", guess_feature_name(g, &g->columns[i]), ": ");
+        buffer_printf(b, "{%s}\n", evict);
     }
     buffer_puts(b, "\n");
 }

@@ -163,8 +163,8 @@ trains odd
 check "and the last two days but for one bad row are evaluated" grep -qE '"rows": ?59[,}]' "$out"
 # shellcheck disable=SC2016
 for name in 'a`b/c' mean 'is it?' '${x} "q"' 'not' "$(printf 'long%0300d' 7)"; do
-    { printf '%s\t%s.1\t%s.2\tcolumn2\n' "$name" "$name" "$name"
-      awk 'BEGIN { srand(4); for (i = 0; i < 400; i++) printf "%s\t%s\tu%d\t%d\n", rand() < 0.5 ? "paid" : "unpaid", i % 9 ? rand() : "", rand() * 150, i % 3 }'; } >named.tsv
+    { printf '%s\t%s.1\t%s.2\tcolumn2\tdefault\n' "$name" "$name" "$name"
+      awk 'BEGIN { srand(4); for (i = 0; i < 400; i++) printf "%s\t%s\tu%d\t%d\td%d\n", rand() < 0.5 ? "paid" : "unpaid", i % 9 ? rand() : "", rand() * 150, i % 3, i % 170 }'; } >named.tsv
     drafts "columns named ${name:0:20}" named --data named.tsv --label "$name" --force
     rm -rf runs/named
     trains named
