@@ -202,14 +202,14 @@ static void test_one_members_failure_ends_all(void **state)
     trial_close(t);
 }
 
-/* The cell is so long that a range begins inside it. */
+/* The cell is long and looks like rows, so a range begins inside it. */
 static void test_all_members_learn_of_a_cut_file(void **state)
 {
     struct raw_sample *s = *state;
     struct buffer text = {0};
     write_files(s);
     buffer_puts(&text, "row,user,t\n\"");
-    for (size_t i = 0; i < 100000; i++) buffer_puts(&text, "a b\n");
+    for (size_t i = 0; i < 100000; i++) buffer_puts(&text, "a,b,c\n");
     buffer_puts(&text, "\",1,1650844800\n");
     raw_sample_file(s, "c.in", text.text);
     buffer_close(&text);
