@@ -178,7 +178,9 @@ def every_fifth(frame: pd.DataFrame) -> Split:
 
 def census(folder: Path) -> Split:
     train, test = (
-        pd.read_csv(find(folder, f"census-income.{part}.csv")).rename(columns={"income": LABEL})
+        pd.read_csv(find(folder, f"census-income.{part}.csv")).rename(
+            columns={"income": LABEL}
+        )
         for part in ("train", "test")
     )
     return train, test
@@ -192,7 +194,9 @@ def bank(folder: Path) -> Split:
 
 def hillstrom(folder: Path) -> Split:
     """Does a customer visit? The two later outcomes are no inputs."""
-    frame = pd.read_csv(find(folder, "hillstrom.csv")).drop(columns=["conversion", "spend"])
+    frame = pd.read_csv(find(folder, "hillstrom.csv")).drop(
+        columns=["conversion", "spend"]
+    )
     return every_fifth(frame.rename(columns={"visit": LABEL}))
 
 
@@ -223,9 +227,17 @@ def movielens_100k(folder: Path) -> Split:
 
 def movielens_1m(folder: Path) -> Split:
     def part(name: str, names: list[str]) -> pd.DataFrame:
-        return pd.read_csv(find(folder, name), sep="::", names=names, engine="python", encoding="latin1")
+        return pd.read_csv(
+            find(folder, name),
+            sep="::",
+            names=names,
+            engine="python",
+            encoding="latin1",
+        )
 
-    ratings = pd.read_csv(find(folder, "ratings.csv"))[["user_id", "movie_id", "rating"]]
+    ratings = pd.read_csv(find(folder, "ratings.csv"))[
+        ["user_id", "movie_id", "rating"]
+    ]
     users = part("users.dat", ["user_id", "gender", "age", "occupation", "zip"])
     movies = part("movies.dat", ["movie_id", "title", "genres"])
     return liked(ratings.merge(users, on="user_id").merge(movies, on="movie_id"))
@@ -253,7 +265,9 @@ def load(name: str, label: str) -> Split:
             return read(folder)
     files = [find(folder, f"{part}.csv") for part in ("train", "test")]
     if not all(files):
-        raise SystemExit(f"{name}: expected a folder with train.csv and test.csv; see --help")
+        raise SystemExit(
+            f"{name}: expected a folder with train.csv and test.csv; see --help"
+        )
     train, test = (pd.read_csv(file).rename(columns={label: LABEL}) for file in files)
     return train, test
 
@@ -261,28 +275,40 @@ def load(name: str, label: str) -> Split:
 def boosted_trees(train: pd.DataFrame, test: pd.DataFrame) -> tuple[float, float]:
     """AUC and log loss with the defaults: numbers as numbers, texts as categories."""
     rows = pd.concat([train, test]).drop(columns=LABEL)
-    rows.columns = pd.Index([f"x{i}" for i in range(rows.shape[1])])  # LightGBM refuses some names.
-    rows = rows.astype({c: "category" for c in rows if not pd.api.types.is_numeric_dtype(rows[c])})
+    rows.columns = pd.Index(
+        [f"x{i}" for i in range(rows.shape[1])]
+    )  # LightGBM refuses some names.
+    rows = rows.astype(
+        {c: "category" for c in rows if not pd.api.types.is_numeric_dtype(rows[c])}
+    )
     model = lightgbm.LGBMClassifier(n_jobs=1, verbose=-1)
     model.fit(rows[: len(train)], train[LABEL])
     scores = np.asarray(model.predict_proba(rows[len(train) :]))[:, 1]
-    return float(metrics.roc_auc_score(test[LABEL], scores)), float(metrics.log_loss(test[LABEL], scores))
+    return float(metrics.roc_auc_score(test[LABEL], scores)), float(
+        metrics.log_loss(test[LABEL], scores)
+    )
 
 
 def processor_seconds(command: list[str], work: Path) -> tuple[float, str]:
     """Runs the command, and gives the processor time of it and its children, and its output."""
     before = sum(os.times()[2:4])
-    done = subprocess.run(command, cwd=work, check=True, stdout=subprocess.PIPE, text=True)
+    done = subprocess.run(
+        command, cwd=work, check=True, stdout=subprocess.PIPE, text=True
+    )
     return sum(os.times()[2:4]) - before, done.stdout
 
 
-def drafted(mtps: str, train: pd.DataFrame, test: pd.DataFrame, work: Path) -> tuple[float, float, float, float]:
+def drafted(
+    mtps: str, train: pd.DataFrame, test: pd.DataFrame, work: Path
+) -> tuple[float, float, float, float]:
     """AUC and log loss of the draft, and the processor seconds of init and of train."""
     work.mkdir(parents=True, exist_ok=True)
     shutil.rmtree(work / "runs", ignore_errors=True)
     train.to_csv(work / "train.csv", index=False)
     test.to_csv(work / "test.csv", index=False)
-    options = f"-q --data train.csv --eval test.csv --label {LABEL} --force -o draft.yaml"
+    options = (
+        f"-q --data train.csv --eval test.csv --label {LABEL} --force -o draft.yaml"
+    )
     init_s, _ = processor_seconds([mtps, "init", *options.split()], work)
     options = "-q --json -c draft.yaml --set cluster.threads=1"
     train_s, out = processor_seconds([mtps, "train", *options.split()], work)
@@ -295,23 +321,32 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--mtps", type=Path, default=TOP / "build/release/bin/mtps")
-    parser.add_argument("--label", default=LABEL, help="label column of train.csv (default: label)")
+    parser.add_argument(
+        "--label", default=LABEL, help="label column of train.csv (default: label)"
+    )
     parser.add_argument(
         "--keep", type=Path, help="folder for the data and drafts (default: removed)"
     )
     parser.add_argument(
-        "sets", nargs="*", metavar="SET", help=f"a folder, or one of {', '.join(MADE)} (default: all of these)"
+        "sets",
+        nargs="*",
+        metavar="SET",
+        help=f"a folder, or one of {', '.join(MADE)} (default: all of these)",
     )
     args = parser.parse_args()
     scratch = tempfile.TemporaryDirectory()
     top = args.keep or Path(scratch.name)
-    print("| set | training rows | test rows | AUC | LightGBM | log loss | LightGBM | init s | train s |")
+    print(
+        "| set | training rows | test rows | AUC | LightGBM | log loss | LightGBM | init s | train s |"
+    )
     print("| --- " * 9 + "|")
     for given in args.sets or MADE:
         name = Path(given).name
         train, test = load(given, args.label)
         trees_auc, trees_loss = boosted_trees(train, test)
-        auc, loss, init_s, train_s = drafted(str(args.mtps.resolve()), train, test, top / name)
+        auc, loss, init_s, train_s = drafted(
+            str(args.mtps.resolve()), train, test, top / name
+        )
         print(
             f"| {name} | {len(train):,} | {len(test):,} | {auc:.4f} | {trees_auc:.4f} "
             f"| {loss:.4f} | {trees_loss:.4f} | {init_s:.0f} | {train_s:.0f} |",
