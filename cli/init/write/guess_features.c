@@ -355,6 +355,7 @@ static void write_vectors(struct guess *g, struct buffer *b)
 static void write_time_feature(struct guess *g, const char *name, const char *expr,
                                const char *end, struct buffer *b)
 {
+    if (guess_find(g, name)) name = guess_print(g, "%s_of_row", name);
     buffer_printf(b, "  - {name: %s", free_name(g, name));
     text_entry(b, ", expr: ", expr, end);
 }
