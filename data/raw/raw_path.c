@@ -95,10 +95,7 @@ static enum status create(const struct raw_wanted *want, struct raw_path_columns
 {
     size_t n = want->n;
     struct raw_path_columns *p = *out = mem_zeroed(1, sizeof *p);
-    if (!p) {
-        mem_error(err, "partition columns", sizeof *p);
-        return ST_NOMEM;
-    }
+    if (!p) return mem_error(err, "partition columns", sizeof *p);
     p->want = *want;
     ARENA_ARRAY(&p->arena, p->index, n);
     ARENA_ARRAY(&p->arena, p->names, n);
