@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/os/atomic_file.h"
@@ -57,8 +58,11 @@ void catalog_add(struct dataset *d)
         source_hash_add(&name, &d->segments[i].name, sizeof d->segments[i].name);
     }
     cache_path(d->spec.schema->settings->data.cache, name, SET_SUFFIX, d->path);
-    /* A file that is there stays, because another job may hold its lock. */
-    if (utimensat(AT_FDCWD, d->path, NULL, 0) && errno == ENOENT)
+    /* A whole file stays, because another job may hold its lock. */
+    struct stat info;
+    if (!stat(d->path, &info) && (uint64_t)info.st_size > b.n)
+        (void)utimensat(AT_FDCWD, d->path, NULL, 0);
+    else
         cache_file_write(d->path, &b);
     buffer_close(&b);
     d->lock = lock_file(d->path, O_RDONLY, LOCK_SH);
@@ -77,19 +81,22 @@ struct catalog_files {
     const char *folder;
     struct cached_file *v; /* sorted by name */
     size_t n;
+    bool unknown_users; /* a data set is in use, but its list cannot be read */
 };
 
-/* The folder may hold the user's files, too. Those of mtps begin with a hash. */
+/* The folder may hold the user's files, too. Those of mtps are named by hashes. */
 static bool is_ours(const char *name)
 {
     const char *old = "contents-"; /* up to release 0.2.0 */
-    if (!strncmp(name, old, strlen(old))) return strlen(name) == strlen(old) + 16;
+    const char *hex = "0123456789abcdef";
+    if (!strncmp(name, old, strlen(old)))
+        return strspn(name + strlen(old), hex) == 16 && !name[strlen(old) + 16];
     static const char *const suffixes[] = {
         SEGMENT_SUFFIX, SET_SUFFIX, ".summary", ".contents", ".rows",
         ".known",       ".lists",   ".h5",      ".sample",   ".statistics"};
-    const char *dot = strrchr(name, '.');
-    for (size_t i = 0; dot && i < sizeof suffixes / sizeof *suffixes; i++)
-        if (!strcmp(dot, suffixes[i])) return strspn(name, "0123456789abcdef") >= 16;
+    const char *suffix = name + strspn(name, "0123456789abcdef-");
+    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
+        if (!strcmp(suffix, suffixes[i])) return strspn(name, hex) == CACHE_NAME_HEX;
     return false;
 }
 
@@ -171,9 +178,11 @@ static bool is_in_use(const struct catalog *c, const char *name)
 {
     char path[PATH_MAX];
     path_of(c, name, path);
+    /* NFS gives an exclusive lock only to a writer, but the file may be another user's. */
     int fd = lock_file(path, O_RDWR, LOCK_EX | LOCK_NB);
+    if (fd < 0 && errno == EACCES) fd = lock_file(path, O_RDONLY, LOCK_EX | LOCK_NB);
     if (fd >= 0) close(fd);
-    return fd < 0 && errno == EWOULDBLOCK;
+    return fd < 0 && (errno == EWOULDBLOCK || errno == EACCES);
 }
 
 static int compare_use(const void *a, const void *b)
@@ -198,7 +207,10 @@ enum status catalog_read(const char *folder, struct catalog *out, struct error *
         struct catalog_set *set = &out->sets[out->n_sets];
         *set = (struct catalog_set){
             .name = f->name, .used = f->modified, .in_use = is_in_use(out, f->name)};
-        out->n_sets += visit_set(out, set, count_use, set);
+        if (visit_set(out, set, count_use, set))
+            out->n_sets++;
+        else
+            out->files->unknown_users |= set->in_use;
     }
     for (f = out->files->v; f < end; f++)
         if (!f->n_users) out->other_bytes += f->bytes;
@@ -281,6 +293,14 @@ enum status catalog_trim(const char *folder, struct catalog_trim *trim, struct e
     struct catalog c;
     struct trimming t = {&c, trim, catalog_read(folder, &c, err), err};
     trim->left_bytes = c.bytes;
+    if (t.status == ST_OK && c.files->unknown_users) {
+        error_set(
+            err, ST_BUSY,
+            "%s: a job may be using this cache, and the list of its data cannot be read",
+            folder);
+        t.status = error_hint(
+            err, ST_BUSY, "try again when that job has ended, or as the user who ran it");
+    }
     if (t.status == ST_OK) trim_catalog(&t);
     if (!trim->dry_run) atomic_file_sweep(folder);
     catalog_close(&c);

@@ -50,7 +50,7 @@ struct catalog_trim {
     uint64_t freed_bytes, left_bytes;
 };
 /* Never deletes what a running job uses, or a file that mtps has not named. ST_BUSY while a
- * job is preparing data. */
+ * job is preparing data, or uses a data set whose list cannot be read. */
 enum status catalog_trim(const char *folder, struct catalog_trim *trim,
                          struct error *err) MUST_USE;
 
