@@ -29,5 +29,6 @@ mtps_fuzz(config common/config LINK mtps::config MORE ${CMAKE_SOURCE_DIR}/config
 mtps_fuzz(delta_log data/raw LINK mtps::raw)
 mtps_fuzz(expression data/feature LINK mtps::feature)
 mtps_fuzz(sample cli/init LINK mtps::init)
+mtps_fuzz(segment data/prepared LINK mtps::prepared)
 mtps_fuzz(value data/feature LINK mtps::feature m)
 mtps_fuzz(wire common/net LINK mtps::net)

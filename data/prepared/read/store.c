@@ -10,6 +10,8 @@
 #include "data/feature/fit_impl.h"
 #include "data/prepared/read/key_order.h"
 
+enum { MOST_GROWTH = 8 };
+
 /* ---- records ---- */
 
 static enum status list_singles(struct record *r, struct error *err)
@@ -104,12 +106,14 @@ void store_clear(struct store *s, size_t expected)
     memset(s->longest, 0, schema->plan->n_multi * sizeof *s->longest);
 }
 
-/* Makes space for n_words, which n_rows take, and for the rows that are still expected. */
+/* Makes space for n_words, which n_rows take, and for the rows that are still expected. The
+ * first rows may have far longer lists than the others, so with lists it grows in steps. */
 static bool reserve_words(struct store *s, size_t n_rows, size_t n_words)
 {
     if (n_words <= s->max_words) return true;
     double more = s->expected > n_rows ? (double)s->expected / (double)n_rows : 1;
-    size_t max = (size_t)((double)n_words * more * (s->start ? 1.125 : 1)) + 1;
+    if (s->start) more = 1.125 * fmin(more, MOST_GROWTH);
+    size_t max = (size_t)((double)n_words * more) + 1;
     if (max < n_words) max = n_words;
     uint32_t *words = mem_array(max, sizeof *words);
     if (!words) return false;
@@ -174,6 +178,19 @@ static void spread(const struct adding *a, const struct column *column,
         a->rows[i][at] = words[column_code(&c, rows[i])];
 }
 
+/* A filter may select few rows of a page. The store then takes only their keys, so that it
+ * never has more keys than cells. */
+static bool add_keys_of_rows(const struct adding *a, const struct column *c,
+                             const uint64_t *values, struct key_set *set, size_t at)
+{
+    uint64_t keys[PAGE_ROWS];
+    size_t n = a->slice->n;
+    for (size_t i = 0; i < n; i++) keys[i] = values[column_code(c, a->slice->rows[i])];
+    if (n && !key_set_add_all(set, keys, n, a->s->mapped)) return false;
+    for (size_t i = 0; i < n; i++) a->rows[i][at] = a->s->mapped[i];
+    return true;
+}
+
 static bool add_single(const struct adding *a, size_t k)
 {
     const struct record *r = a->s->record;
@@ -187,9 +204,9 @@ static bool add_single(const struct adding *a, size_t k)
         keys[v] = r->bucket_keys[k][bucket];
     }
     struct key_set *set = &a->s->tables[r->schema->features[f].table].set;
-    if (!key_set_add_all(set, r->bucket_keys[k] ? keys : c->keys, c->n_values,
-                         a->s->mapped))
-        return false;
+    const uint64_t *values = r->bucket_keys[k] ? keys : c->keys;
+    if (a->slice->n < c->n_values) return add_keys_of_rows(a, c, values, set, k);
+    if (!key_set_add_all(set, values, c->n_values, a->s->mapped)) return false;
     spread(a, c, a->s->mapped, k);
     return true;
 }
@@ -257,6 +274,26 @@ static void spread_items(struct adding *a, size_t m, const struct column *column
     }
 }
 
+/* Sets the words of the items of list m. As in add_keys_of_rows(), a few rows bring only
+ * their own keys. */
+static bool map_items(const struct adding *a, size_t m, const struct column *c,
+                      struct key_set *set)
+{
+    const uint32_t *starts = page_starts(a->slice->page, m), *rows = a->slice->rows;
+    size_t n_items = 0;
+    for (size_t i = 0; i < a->slice->n; i++)
+        n_items += starts[rows[i] + 1] - starts[rows[i]];
+    if (n_items >= c->n_values)
+        return key_set_add_all(set, c->keys, c->n_values, a->s->mapped);
+    for (size_t i = 0; i < a->slice->n; i++)
+        for (size_t item = starts[rows[i]]; item < starts[rows[i] + 1]; item++) {
+            uint32_t code = column_code(c, item);
+            a->s->mapped[code] = key_set_add(set, c->keys[code]);
+            if (a->s->mapped[code] == SET_NONE) return false;
+        }
+    return true;
+}
+
 static bool add_lists(struct adding *a)
 {
     const struct record *r = a->s->record;
@@ -270,7 +307,7 @@ static bool add_lists(struct adding *a)
         const struct column *c = &a->columns[a->layout->items + m];
         struct key_set *set =
             &a->s->tables[r->schema->features[plan->multi[m]].table].set;
-        if (!key_set_add_all(set, c->keys, c->n_values, a->s->mapped)) return false;
+        if (!map_items(a, m, c, set)) return false;
         spread_items(a, m, c, a->s->mapped);
     }
     for (size_t m = 0; m < plan->n_multi; m++) {

@@ -85,6 +85,8 @@ bool page_view(struct page *p, struct text bytes)
     p->n_rows = h->n_rows;
     p->n_skipped = h->n_skipped;
     p->skipped = unpack(&u, p->n_skipped, sizeof *p->skipped);
+    for (size_t i = 0; p->skipped && i < p->n_skipped; i++)
+        if (p->skipped[i] > p->n_rows) return false;
     for (size_t c = 0; c < p->layout->n_columns; c++)
         if (!view_column(p, c, &u)) return false;
     for (size_t m = 0; m < p->layout->schema->plan->n_multi; m++)
