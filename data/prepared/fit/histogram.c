@@ -24,9 +24,15 @@ static bool put(struct histogram *h, struct histogram_bin more)
     if (i == SET_NONE) return false;
     struct histogram_bin *bin = &h->bins[i];
     if (i == n) *bin = (struct histogram_bin){.low = more.low, .high = more.high};
-    if (more.low < bin->low) bin->n_low = 0;
-    if (more.low < bin->low) bin->low = more.low;
-    if (more.high > bin->high) bin->high = more.high;
+    if (more.low < bin->low) {
+        bin->low = more.low;
+        bin->n_low = 0;
+    }
+    if (more.high > bin->high) {
+        bin->high = more.high;
+        bin->n_high = 0;
+    }
+    if (more.high == bin->high) bin->n_high += more.n_high;
     if (more.low == bin->low) bin->n_low += more.n_low;
     bin->count += more.count;
     return true;
@@ -53,7 +59,7 @@ static bool add_bin(struct histogram *h, struct histogram_bin more)
 bool histogram_add(struct histogram *h, float value, uint64_t count)
 {
     if (value == 0) value = 0; /* not -0 */
-    return add_bin(h, (struct histogram_bin){value, value, count, count});
+    return add_bin(h, (struct histogram_bin){value, value, count, count, count});
 }
 
 void histogram_pack(const struct histogram *h, struct buffer *out)
@@ -79,17 +85,22 @@ static int compare_bins(const void *a, const void *b)
     return (x->low > y->low) - (x->low < y->low);
 }
 
+static uint64_t count_between_ends(const struct histogram_bin *bin)
+{
+    return bin->low < bin->high ? bin->count - bin->n_low - bin->n_high : 0;
+}
+
 bool histogram_boundaries(struct histogram *h, float *boundaries)
 {
     size_t n_bins = h->index.n, fine = BINS_PER_BUCKET * h->n_buckets, n = 0;
     uint64_t total = 0;
-    for (size_t i = 0; i < n_bins; i++) total += h->bins[i].count - h->bins[i].n_low;
+    for (size_t i = 0; i < n_bins; i++) total += count_between_ends(&h->bins[i]);
     if (n_bins) qsort(h->bins, n_bins, sizeof *h->bins, compare_bins);
-    float *values = mem_array(2 * n_bins + fine, sizeof *values);
-    uint64_t *counts = mem_array(2 * n_bins + fine, sizeof *counts);
+    float *values = mem_array(3 * n_bins + fine, sizeof *values);
+    uint64_t *counts = mem_array(3 * n_bins + fine, sizeof *counts);
     bool ok = values && counts;
     for (const struct histogram_bin *bin = h->bins; ok && bin < h->bins + n_bins; bin++) {
-        uint64_t rest = bin->count - bin->n_low;
+        uint64_t rest = count_between_ends(bin);
         uint64_t parts = rest ? 1 + (uint64_t)((__uint128_t)rest * fine / total) : 0;
         double width = (double)bin->high - (double)bin->low;
         if (parts > rest) parts = rest;
@@ -100,6 +111,9 @@ bool histogram_boundaries(struct histogram *h, float *boundaries)
                 (float)((double)bin->low + width * ((double)i + 0.5) / (double)parts);
             counts[n++] = rest / parts + (i < rest % parts);
         }
+        if (bin->low == bin->high) continue;
+        values[n] = bin->high;
+        counts[n++] = bin->n_high;
     }
     if (ok) fit_choose_boundaries(values, counts, n, h->n_buckets, boundaries);
     mem_free(values);

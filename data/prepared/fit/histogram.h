@@ -12,8 +12,9 @@
 struct histogram_bin {
     float low, high;
     uint64_t count;
-    uint64_t
-        n_low; /* values equal to `low`; frequent values are round, and begin a bin */
+    /* Values equal to each end. Frequent values tend to be round, or the limit of a
+     * range, and so at an end of their bin. */
+    uint64_t n_low, n_high;
 };
 
 /* Set n_buckets, and zero the rest. Functions return false when memory is short. */
@@ -29,7 +30,7 @@ bool histogram_add(struct histogram *h, float value, uint64_t count) MUST_USE;
 void histogram_pack(const struct histogram *h, struct buffer *out);
 bool histogram_merge(struct histogram *h, struct unpacker *packed) MUST_USE;
 /* Gives boundaries[n_buckets - 1], as fit_choose_boundaries() does for all the values.
- * Within a bin they are taken to be evenly spread. Nothing can be added afterwards. */
+ * Between the ends of a bin they are taken to be evenly spread. Nothing can be added afterwards. */
 bool histogram_boundaries(struct histogram *h, float *boundaries) MUST_USE;
 void histogram_close(struct histogram *h);
 
