@@ -27,7 +27,7 @@ set(may_serve_infer "common/base;common/config;common/math;data/feature;model")
 set(may_serve_score "common/base;common/config;data;serve/infer")
 set(may_serve_export "common/base;common/config;common/math;common/store;data;model;serve/infer;serve/score")
 set(may_serve_http "common/base;common/config;common/math;data/feature;serve/infer")
-set(may_cli_init "common/base;common/config;common/store;data/feature;data/raw")
+set(may_cli_init "common/base;common/config;common/math;common/store;data/feature;data/raw")
 set(may_cli_launch "common/base;common/store")
 set(may_cli_report "common/base;common/config;common/store;worker")
 set(may_cli_compare "cli/report;common/base;common/config;common/math;common/store;worker")
@@ -38,6 +38,8 @@ set(may_tests "common;data;model;ps;worker;serve;cli")
 set(rooms_worker worker/state worker/client worker/hot/plan worker/session worker/step worker/ckpt worker/eval
     worker/hot worker/report worker/bench worker)
 set(rooms_model model/layers model/layer1 model/ops model/train model/metrics model/infer model/assemble)
+set(rooms_data data/prepared/rows data/prepared/cache data/prepared/read data/prepared/fit
+    data/prepared/pass data/prepared/stream)
 set(rooms_ps ps/table ps ps/rank)
 
 # Made by the build, included by bare name.

@@ -1,6 +1,7 @@
 /* Finds or makes the segment of every range, in three rounds:
  *
- *   1. each worker looks up its share of all ranges in the cache
+ *   1. each worker looks up its share of all ranges in the cache; the leader steps in for one
+ *      that cannot read its share
  *   2. each worker parses its share of those that are missing
  *   3. the leader parses those that another worker could not read
  *
@@ -51,6 +52,7 @@ struct preparation {
     struct range_result *results; /* [n_ranges] */
     size_t *own, n_own;           /* this worker's ranges in this round */
     bool *cut;                    /* [n_files] must be read as one range */
+    bool troubled;                /* a worker has given up */
     struct parsers *parsers;
     _Atomic size_t abandoned; /* the first such range; later ones need not be parsed */
     pthread_mutex_t lock;     /* guards the rest */
@@ -253,6 +255,7 @@ static enum status take_outcomes(struct preparation *p, bool parsing, struct err
     while (u.left) {
         const struct outcome *o = unpack(&u, 1, sizeof *o);
         struct text report = unpack_text(&u);
+        p->troubled |= o->state == RANGE_TROUBLE;
         if (o->state == RANGE_CUT)
             p->cut[p->in->ranges[o->range].file] = true;
         else if (o->state != RANGE_TROUBLE)
@@ -461,10 +464,9 @@ static enum status add_segments(struct preparation *p, struct error *err)
     return inputs_check(in, 0, in->n_files, err);
 }
 
-static enum status find_or_parse(struct preparation *p, size_t n_workers,
+static enum status parse_missing(struct preparation *p, size_t n_workers,
                                  struct error *err)
 {
-    TRY(look_up_round(p, n_workers, err));
     return p->data->n_counters ? count_and_parse_round(p, n_workers, err)
                                : parse_round(p, n_workers, err);
 }
@@ -481,8 +483,10 @@ static enum status run(struct preparation *p, struct error *err)
         memset(p->results, 0, n * sizeof *p->results);
         memset(p->cut, 0, p->in->n_files * sizeof *p->cut);
         p->abandoned = SIZE_MAX;
-        TRY(find_or_parse(p, n_workers, err));
-        if (n_workers > 1 && !is_any_cut(p)) TRY(find_or_parse(p, 1, err));
+        TRY(look_up_round(p, n_workers, err));
+        if (p->troubled) TRY(look_up_round(p, 1, err));
+        TRY(parse_missing(p, n_workers, err));
+        if (n_workers > 1 && !is_any_cut(p)) TRY(parse_missing(p, 1, err));
     } while (join_cut_files(p));
     return team_agree(team, add_segments(p, err), err);
 }
