@@ -1,6 +1,7 @@
 /* Bins are found by a hash set of their leading bits. */
 #include "data/prepared/fit/histogram.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 #include "common/base/containers/array.h"
@@ -23,17 +24,23 @@ static bool put(struct histogram *h, struct histogram_bin more)
     uint32_t i = key_set_add(&h->index, bits >> h->dropped);
     if (i == SET_NONE) return false;
     struct histogram_bin *bin = &h->bins[i];
-    if (i == n) *bin = (struct histogram_bin){.low = more.low, .high = more.high};
+    if (i == n) {
+        *bin = more;
+        return true;
+    }
     if (more.low < bin->low) {
         bin->low = more.low;
         bin->n_low = 0;
     }
-    if (more.high > bin->high) {
-        bin->high = more.high;
-        bin->n_high = 0;
+    if (more.roundness > bin->roundness ||
+        (more.roundness == bin->roundness && more.round < bin->round)) {
+        bin->round = more.round;
+        bin->roundness = more.roundness;
+        bin->n_round = 0;
     }
-    if (more.high == bin->high) bin->n_high += more.n_high;
+    if (more.high > bin->high) bin->high = more.high;
     if (more.low == bin->low) bin->n_low += more.n_low;
+    if (more.round == bin->round) bin->n_round += more.n_round;
     bin->count += more.count;
     return true;
 }
@@ -56,25 +63,59 @@ static bool add_bin(struct histogram *h, struct histogram_bin more)
     return ok;
 }
 
+/* 0 for a value with more than three decimals, and 1 more for each digit fewer. */
+static uint32_t roundness(float value)
+{
+    static const double scales[] = {1e3, 1e2, 1e1, 1, 1e-1, 1e-2, 1e-3};
+    uint32_t n = 0;
+    while (n < sizeof scales / sizeof *scales &&
+           (float)(rint((double)value * scales[n]) / scales[n]) == value)
+        n++;
+    return n;
+}
+
 bool histogram_add(struct histogram *h, float value, uint64_t count)
 {
     if (value == 0) value = 0; /* not -0 */
-    return add_bin(h, (struct histogram_bin){value, value, count, count, count});
+    return add_bin(h, (struct histogram_bin){value, value, value, roundness(value), count,
+                                             count, count});
+}
+
+/* Most bins of a segment have one value, and the cache keeps them in this short form. */
+struct single_bin {
+    float value;
+    uint32_t count;
+};
+
+static bool is_single(const struct histogram_bin *bin)
+{
+    return bin->low == bin->high && bin->count <= UINT32_MAX;
 }
 
 void histogram_pack(const struct histogram *h, struct buffer *out)
 {
+    size_t n = h->index.n, n_single = 0;
+    for (size_t i = 0; i < n; i++) n_single += is_single(&h->bins[i]);
     pack_u64(out, h->dropped);
-    pack_u64(out, h->index.n);
-    pack(out, h->bins, h->index.n * sizeof *h->bins);
+    pack_u64(out, n_single);
+    pack_u64(out, n - n_single);
+    for (size_t i = 0; i < n; i++) {
+        const struct single_bin single = {h->bins[i].low, (uint32_t)h->bins[i].count};
+        if (is_single(&h->bins[i])) pack(out, &single, sizeof single);
+    }
+    for (size_t i = 0; i < n; i++)
+        if (!is_single(&h->bins[i])) pack(out, &h->bins[i], sizeof *h->bins);
 }
 
 bool histogram_merge(struct histogram *h, struct unpacker *packed)
 {
     unsigned dropped = unpack_u64(packed) % 32;
-    uint64_t n = unpack_u64(packed);
+    uint64_t n_single = unpack_u64(packed), n = unpack_u64(packed);
+    const struct single_bin *singles = unpack(packed, n_single, sizeof *singles);
     const struct histogram_bin *bins = unpack(packed, n, sizeof *bins);
     bool ok = dropped <= h->dropped || drop_bits(h, dropped);
+    for (size_t i = 0; ok && singles && i < n_single; i++)
+        ok = histogram_add(h, singles[i].value, singles[i].count);
     for (size_t i = 0; ok && bins && i < n; i++) ok = add_bin(h, bins[i]);
     return ok;
 }
@@ -85,39 +126,60 @@ static int compare_bins(const void *a, const void *b)
     return (x->low > y->low) - (x->low < y->low);
 }
 
-static uint64_t count_between_ends(const struct histogram_bin *bin)
+/* The number of values that are not known exactly. */
+static uint64_t n_others(const struct histogram_bin *bin)
 {
-    return bin->low < bin->high ? bin->count - bin->n_low - bin->n_high : 0;
+    return bin->count - bin->n_low - (bin->round > bin->low ? bin->n_round : 0);
+}
+
+/* Values in ascending order. */
+struct points {
+    float *values;
+    uint64_t *counts;
+    size_t n;
+};
+
+static void add_point(struct points *p, float value, uint64_t count)
+{
+    p->values[p->n] = value;
+    p->counts[p->n++] = count;
+}
+
+/* Adds the two known values of a bin, and the others in so many parts. */
+static void spread_bin(const struct histogram_bin *bin, uint64_t parts, struct points *p)
+{
+    uint64_t rest = n_others(bin);
+    double width = (double)bin->high - (double)bin->low;
+    bool round_is_due = bin->round > bin->low;
+    add_point(p, bin->low, bin->n_low);
+    for (uint64_t i = 0; i < parts; i++) {
+        float x = (float)((double)bin->low + width * ((double)i + 0.5) / (double)parts);
+        if (round_is_due && x >= bin->round) {
+            add_point(p, bin->round, bin->n_round);
+            round_is_due = false;
+        }
+        add_point(p, x, rest / parts + (i < rest % parts));
+    }
+    if (round_is_due) add_point(p, bin->round, bin->n_round);
 }
 
 bool histogram_boundaries(struct histogram *h, float *boundaries)
 {
-    size_t n_bins = h->index.n, fine = BINS_PER_BUCKET * h->n_buckets, n = 0;
+    size_t n_bins = h->index.n, fine = BINS_PER_BUCKET * h->n_buckets;
     uint64_t total = 0;
-    for (size_t i = 0; i < n_bins; i++) total += count_between_ends(&h->bins[i]);
+    for (size_t i = 0; i < n_bins; i++) total += n_others(&h->bins[i]);
     if (n_bins) qsort(h->bins, n_bins, sizeof *h->bins, compare_bins);
-    float *values = mem_array(3 * n_bins + fine, sizeof *values);
-    uint64_t *counts = mem_array(3 * n_bins + fine, sizeof *counts);
-    bool ok = values && counts;
-    for (const struct histogram_bin *bin = h->bins; ok && bin < h->bins + n_bins; bin++) {
-        uint64_t rest = count_between_ends(bin);
+    struct points p = {mem_array(3 * n_bins + fine, sizeof *p.values),
+                       mem_array(3 * n_bins + fine, sizeof *p.counts), 0};
+    bool ok = p.values && p.counts;
+    for (size_t i = 0; ok && i < n_bins; i++) {
+        uint64_t rest = n_others(&h->bins[i]);
         uint64_t parts = rest ? 1 + (uint64_t)((__uint128_t)rest * fine / total) : 0;
-        double width = (double)bin->high - (double)bin->low;
-        if (parts > rest) parts = rest;
-        values[n] = bin->low;
-        counts[n++] = bin->n_low;
-        for (uint64_t i = 0; i < parts; i++) {
-            values[n] =
-                (float)((double)bin->low + width * ((double)i + 0.5) / (double)parts);
-            counts[n++] = rest / parts + (i < rest % parts);
-        }
-        if (bin->low == bin->high) continue;
-        values[n] = bin->high;
-        counts[n++] = bin->n_high;
+        spread_bin(&h->bins[i], parts < rest ? parts : rest, &p);
     }
-    if (ok) fit_choose_boundaries(values, counts, n, h->n_buckets, boundaries);
-    mem_free(values);
-    mem_free(counts);
+    if (ok) fit_choose_boundaries(p.values, p.counts, p.n, h->n_buckets, boundaries);
+    mem_free(p.values);
+    mem_free(p.counts);
     return ok;
 }
 

@@ -9,12 +9,12 @@
 #include "common/base/containers/sets.h"
 #include "data/prepared/rows/packed.h"
 
+/* A frequent value needs a bucket of its own. It is nearly always the lowest of its bin or the
+ * one with the fewest decimal digits, such as -1 or 9.99, so these two are counted exactly. */
 struct histogram_bin {
-    float low, high;
-    uint64_t count;
-    /* Values equal to each end. Frequent values tend to be round, or the limit of a
-     * range, and so at an end of their bin. */
-    uint64_t n_low, n_high;
+    float low, high, round;
+    uint32_t roundness; /* of `round`; the lower value wins a tie */
+    uint64_t count, n_low, n_round;
 };
 
 /* Set n_buckets, and zero the rest. Functions return false when memory is short. */
@@ -30,7 +30,7 @@ bool histogram_add(struct histogram *h, float value, uint64_t count) MUST_USE;
 void histogram_pack(const struct histogram *h, struct buffer *out);
 bool histogram_merge(struct histogram *h, struct unpacker *packed) MUST_USE;
 /* Gives boundaries[n_buckets - 1], as fit_choose_boundaries() does for all the values.
- * Between the ends of a bin they are taken to be evenly spread. Nothing can be added afterwards. */
+ * The other values of a bin are taken to be evenly spread. Nothing can be added afterwards. */
 bool histogram_boundaries(struct histogram *h, float *boundaries) MUST_USE;
 void histogram_close(struct histogram *h);
 

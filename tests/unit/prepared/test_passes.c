@@ -214,6 +214,36 @@ static void test_one_pass_needs_no_cache(void **state)
     free(prepared);
 }
 
+/* The sample has the last range of each of 64 stretches, and of a large one only the start.
+ * It looks further if the filter has selected nothing there. */
+static void test_sample_of_many_files(void **state)
+{
+    enum { SMALL_FILES = 299, LARGE_ROWS = 20000 };
+    struct data_sample *s = *state;
+    data_sample_rows(s, "day000.csv", 0, LARGE_ROWS);
+    for (size_t i = 0; i < SMALL_FILES; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "day%03zu.csv", i + 1);
+        data_sample_rows(s, name, LARGE_ROWS + 10 * i, 10);
+    }
+    struct job *alone = job_new(s, 0, 0), *team = job_new(s, 0, 0);
+    for (int filtered = 0; filtered < 2; filtered++) {
+        configure(s, &orders[ONE_PASS],
+                  filtered ? "data.train.where=row >= 19000 and row < 19100" : NULL);
+        job_run(alone, 1);
+        job_run(team, 3);
+        job_expect_same(alone, team);
+        const struct job_worker *w = &alone->workers[0];
+        const uint64_t all = LARGE_ROWS + 10 * SMALL_FILES;
+        assert_string_equal(w->digest, team->workers[0].digest);
+        assert_int_equal(w->rows, filtered ? 100 : 2048 + 10 * (4 * 64 - 1));
+        /* The header takes much of a small file. */
+        if (!filtered) assert_in_range(w->expected_rows, all * 8 / 10, all * 12 / 10);
+    }
+    free(alone);
+    free(team);
+}
+
 /* The sample ends after 2^17 rows, so the rows that follow are met only by the pass. */
 static void write_long_file(struct data_sample *s, const char *tail)
 {
@@ -295,6 +325,6 @@ int main(void)
         TEST(test_each_row_once_on_any_team), TEST(test_any_files_and_ranges),
         TEST(test_resuming_at_every_step),    TEST(test_one_pass_needs_no_cache),
         TEST(test_one_pass_counts_bad_rows),  TEST(test_position_of_other_files),
-        TEST(test_failing_allocations)};
+        TEST(test_sample_of_many_files),      TEST(test_failing_allocations)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -105,7 +105,7 @@ static void test_error_of_quantiles(UNUSED void **state)
 /* A frequent value among many others has a bucket of its own, and no bucket is empty. */
 static void test_heavy_ties(UNUSED void **state)
 {
-    static const float ties[] = {0, 1, -1, 1.99f /* the highest */};
+    static const float ties[] = {0, 1, -1, 0.99f, -1.37f, 0.0625f, 1.99f};
     for (size_t t = 0; t < sizeof ties / sizeof *ties; t++) {
         struct rng r = rng_make(3, RNG_TEST, t);
         float boundaries[BUCKETS - 1];
