@@ -100,6 +100,25 @@ bool fit_input_range(const struct fit *f, size_t k, double *low, double *high)
     return o->count != FIT_COUNT_UNKNOWN;
 }
 
+bool fit_spread(const struct fit *f, size_t k, struct fit_spread *out)
+{
+    const struct fit_column *c = &f->columns[k];
+    const struct fit_observed *o = &f->observed[k];
+    size_t t = 0;
+    while (t < c->cfg->n_transforms && c->cfg->transform[t].kind != TRANSFORM_STANDARDIZE) t++;
+    if (t == c->cfg->n_transforms || o->count <= 0) return false;
+    double mean = c->stat[t][0], deviation = c->stat[t][1];
+    double below = mean - fit_transform_first(c, o->low, t);
+    double above = fit_transform_first(c, o->high, t) - mean;
+    double distance = fmax(below, above);
+    if (!(deviation > 0 && distance > 0)) return false;
+    *out = (struct fit_spread){.count = o->count,
+                               .extreme = below > above ? o->low : o->high,
+                               .distance = distance,
+                               .values = o->count * (deviation / distance) * (deviation / distance)};
+    return true;
+}
+
 double fit_presence(const struct fit *f, size_t task)
 {
     return f->presence[task];

@@ -41,4 +41,14 @@ enum status fit_from_arrays(const struct schema *schema, const struct fit_source
  * statistics come from. False when they were not recorded. */
 bool fit_input_range(const struct fit *f, size_t k, double *low, double *high);
 
+/* The values that the first `standardize` of a dense column was fitted on. */
+struct fit_spread {
+    double count;    /* of the values that were not missing */
+    double extreme;  /* the raw value that is farthest from the mean ... */
+    double distance; /* ... and how far, after the earlier transforms */
+    double values;   /* that many of them would explain the whole deviation */
+};
+/* False if column k is not standardized, is constant, or its values were not recorded. */
+bool fit_spread(const struct fit *f, size_t k, struct fit_spread *out);
+
 #endif

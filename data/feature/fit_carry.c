@@ -13,7 +13,8 @@ enum {
     MORE_VALUES = 10,   /* ... this many times as many */
     MOVED_SCALES = 10,  /* factor or distance by which a fitted scale has moved */
     MOVED_RANGES = 100, /* the same for a range, which one outlier decides */
-    MOVED_BUCKETS = 4   /* new buckets that fall into one old bucket, on average */
+    MOVED_BUCKETS = 4,  /* new buckets that fall into one old bucket, on average */
+    FEW_EXTREMES = 10   /* a deviation that fewer values explain comes from outliers */
 };
 
 static enum status no_memory(struct error *err)
@@ -51,6 +52,7 @@ static const char *poor_values(const struct fit_observed *old,
 
 struct scale {
     double center, spread;
+    size_t transform; /* index of the one that was fitted */
 };
 
 /* That of the first `standardize` or `minmax`; false when there is neither. */
@@ -61,7 +63,7 @@ static bool fitted_scale(const struct fit_column *c, struct scale *out)
         enum transform_kind kind = c->cfg->transform[t].kind;
         if (kind != TRANSFORM_STANDARDIZE && kind != TRANSFORM_MINMAX) continue;
         *out = (struct scale){stat[0],
-                              kind == TRANSFORM_MINMAX ? stat[1] - stat[0] : stat[1]};
+                              kind == TRANSFORM_MINMAX ? stat[1] - stat[0] : stat[1], t};
         return true;
     }
     return false;
@@ -72,7 +74,7 @@ static struct scale range_of(const struct fit_column *c, const struct fit_observ
     if (o->count <= 0) return (struct scale){0};
     double low = fit_transform_first(c, o->low, c->cfg->n_transforms);
     double high = fit_transform_first(c, o->high, c->cfg->n_transforms);
-    return (struct scale){low, high - low};
+    return (struct scale){.center = low, .spread = high - low};
 }
 
 static bool is_far(struct scale old, struct scale now, double factor)
@@ -95,6 +97,27 @@ static bool column_has_moved(const struct fit_pair *p, size_t j)
                   range_of(now, values), MOVED_RANGES);
 }
 
+/* A day with one outlier, or with a narrow part of the values, is no reason to give up a
+ * good mean and deviation. A range does not show how many values it rests on. */
+static bool column_is_outdated(const struct fit_pair *p, size_t j)
+{
+    const struct fit_column *now = column(p->now, p->feature, j);
+    struct scale a, b;
+    if (!column_has_moved(p, j) || !fitted_scale(now, &b) || b.spread == 0 ||
+        !fitted_scale(column(p->old, p->old_feature, j), &a))
+        return false;
+    if (now->cfg->transform[b.transform].kind == TRANSFORM_MINMAX)
+        return is_far(a, b, MOVED_RANGES);
+    struct fit_spread then, today;
+    if (!fit_spread(p->now, feature_of(p->now, p->feature)->place + j, &today))
+        return false;
+    bool narrower =
+        fabs(b.center - a.center) <= MOVED_SCALES * a.spread && b.spread < a.spread;
+    if (!narrower) return today.values >= FEW_EXTREMES;
+    return fit_spread(p->old, feature_of(p->old, p->old_feature)->place + j, &then) &&
+           then.values < FEW_EXTREMES && today.values >= FEW_EXTREMES;
+}
+
 /* Checkpoints without `observed` can have rounding noise in place of a scale of 0. */
 static const char *unfounded_column(const struct fit_pair *p, size_t j)
 {
@@ -105,8 +128,9 @@ static const char *unfounded_column(const struct fit_pair *p, size_t j)
     if (!fitted_scale(old, &a) || !fitted_scale(column(p->now, p->feature, j), &b))
         return old->cfg->default_mean ? poor : NULL;
     if (poor) return poor;
-    bool constant = a.spread == 0 || (then->count == FIT_COUNT_UNKNOWN &&
-                                      fit_is_rounding_noise(a.center, a.center + a.spread));
+    bool constant =
+        a.spread == 0 || (then->count == FIT_COUNT_UNKNOWN &&
+                          fit_is_rounding_noise(a.center, a.center + a.spread));
     bool same = a.spread == b.spread && a.center == b.center;
     return constant && !same ? "a constant" : NULL;
 }
@@ -148,7 +172,8 @@ static size_t n_boundaries(const struct fit_pair *p)
 
 static bool buckets_have_moved(const struct fit_pair *p)
 {
-    const float *old = p->old->borders[p->old_feature], *now = p->now->borders[p->feature];
+    const float *old = p->old->borders[p->old_feature],
+                *now = p->now->borders[p->feature];
     const struct fit_observed *values = observed(p->now, p->feature, 0);
     size_t n = n_boundaries(p), buckets = 1, old_buckets = 1;
     float below = (float)values->low;
@@ -159,15 +184,39 @@ static bool buckets_have_moved(const struct fit_pair *p)
     return values->count >= FEW_VALUES && buckets >= MOVED_BUCKETS * old_buckets;
 }
 
+static size_t distinct_buckets(const float *boundaries, size_t n)
+{
+    size_t buckets = 2;
+    for (size_t i = 1; i < n; i++) buckets += boundaries[i] > boundaries[i - 1];
+    return buckets;
+}
+
+/* Most new values lie outside the old ones, or the old ones filled few of the buckets. */
+static bool buckets_are_outdated(const struct fit_pair *p)
+{
+    const float *old = p->old->borders[p->old_feature],
+                *now = p->now->borders[p->feature];
+    const struct fit_observed *then = observed(p->old, p->old_feature, 0);
+    size_t n = n_boundaries(p);
+    if (!buckets_have_moved(p)) return false;
+    if (distinct_buckets(now, n) >= MOVED_BUCKETS * (distinct_buckets(old, n) - 1))
+        return true;
+    double median = now[n / 2];
+    return then->count != FIT_COUNT_UNKNOWN &&
+           (median < then->low || median > then->high);
+}
+
 static const char *unfounded_buckets(const struct fit_pair *p)
 {
-    const float *old = p->old->borders[p->old_feature], *now = p->now->borders[p->feature];
+    const float *old = p->old->borders[p->old_feature],
+                *now = p->now->borders[p->feature];
     const struct fit_observed *then = observed(p->old, p->old_feature, 0);
     const struct fit_observed *values = observed(p->now, p->feature, 0);
     size_t n = n_boundaries(p);
     const char *poor = poor_values(then, values);
     if (poor || values->low == values->high) return poor;
-    if (then->count != FIT_COUNT_UNKNOWN) return then->low == then->high ? "a constant" : NULL;
+    if (then->count != FIT_COUNT_UNKNOWN)
+        return then->low == then->high ? "a constant" : NULL;
     /* Without that record: one boundary, where the new values need others. */
     bool one = old[0] == old[n - 1];
     bool useless = old[0] <= (float)values->low || now[0] != now[n - 1];
@@ -178,7 +227,8 @@ static const char *unfounded_buckets(const struct fit_pair *p)
  * buckets widen the neighbourhood to a twentieth of them. */
 static bool are_similar_buckets(const struct fit_pair *p)
 {
-    const float *old = p->old->borders[p->old_feature], *now = p->now->borders[p->feature];
+    const float *old = p->old->borders[p->old_feature],
+                *now = p->now->borders[p->feature];
     size_t n = n_boundaries(p), reach = 1 + n / 20;
     for (size_t i = 0; i < n; i++)
         if ((i >= reach && now[i] < old[i - reach]) ||
@@ -277,6 +327,17 @@ bool fit_has_moved(const struct fit_pair *p)
     size_t moved = 0;
     for (size_t j = 0; j < f->width; j++) moved += column_has_moved(p, j);
     return 2 * moved > f->width;
+}
+
+bool fit_is_outdated(const struct fit_pair *p)
+{
+    const struct schema_feature *f = feature_of(p->now, p->feature);
+    if (f->kind != FEATURE_DENSE)
+        return f->cfg->bucketize && !unfounded_buckets(p) && buckets_are_outdated(p);
+    size_t outdated = 0;
+    for (size_t j = 0; j < f->width; j++)
+        outdated += !unfounded_column(p, j) && column_is_outdated(p, j);
+    return 2 * outdated > f->width;
 }
 
 enum status fit_carry(const struct fit_pair *p, bool keep, struct fit_carried *out,

@@ -14,6 +14,9 @@ struct fit_pair {
 /* Whether the new values have such a different center or spread that the old statistics
  * do not describe them. Ask before fit_carry(). */
 bool fit_has_moved(const struct fit_pair *p);
+/* Whether they have moved so that the old statistics would ruin the feature, and the new
+ * ones would not. Ask before fit_carry(). */
+bool fit_is_outdated(const struct fit_pair *p);
 
 enum { FIT_NEW_INPUT = -1 };
 
@@ -23,10 +26,10 @@ struct fit_carried {
     const int *inputs;
     /* Why old statistics were useless and are refitted, such as "no values"; or NULL. */
     const char *unfounded;
-    bool informative;    /* an input that is carried took several values in the old model */
-    bool other_buckets;  /* the old embedding rows belong to other ranges of values */
-    size_t new_levels;   /* that get an input */
-    size_t full_levels;  /* frequent new values that get none, because of max_levels */
+    bool informative; /* an input that is carried took several values in the old model */
+    bool other_buckets; /* the old embedding rows belong to other ranges of values */
+    size_t new_levels;  /* that get an input */
+    size_t full_levels; /* frequent new values that get none, because of max_levels */
 };
 
 /* With keep, the old statistics replace the new ones unless they are unfounded, and new

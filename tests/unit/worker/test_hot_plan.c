@@ -467,6 +467,31 @@ static void unfounded_statistics_are_refitted(void **state)
     }
 }
 
+/* The old model is trained on the ages below 38, the new one on the others. */
+static void outdated_statistics_restart_a_feature(void **state)
+{
+    (void)state;
+    static const char *const cases[][3] = {
+        {"kind: dense, transform: [standardize]", "if(age < 38, age, 100 * age)", "restarted"},
+        {"kind: dense, transform: [standardize]", "if(age < 38, age == 20 and click, age)", "restarted"},
+        {"kind: dense, transform: [standardize]", "if(age == 20 and click, 1e9, age)", "restarted"},
+        {"kind: dense, transform: [minmax]", "if(age < 38, age == 20 and click, 10 * age)", "restarted"},
+        {"bucketize: 16", "if(age < 38, age == 20 and click, age / 60)", "restarted"},
+        {"bucketize: 8", "age", "restarted"},
+        {"kind: dense, transform: [standardize]", "if(age == 40 and click, 1e9, age)", "kept"},
+        {"kind: dense, transform: [standardize]", "if(age < 38, age, 27 + age / 100)", "kept"},
+        {"bucketize: 8", "if(age < 38, age, 27 + age / 100)", "kept"}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct pair p;
+        char feature[160];
+        snprintf(feature, sizeof feature, "features.age={%s, expr: '%s'}", cases[i][0], cases[i][1]);
+        pair_open(&p, SETS(feature, "data.train.where=age < 38"), SETS(ALL, feature, "data.train.where=age >= 38"));
+        says(&p, "feature/age", cases[i][2], "another scale");
+        assert_int_equal(find(&p, "expert/level0/shared/0/layer0/w/age")->zero, cases[i][2][0] == 'r');
+        pair_close(&p);
+    }
+}
+
 /* Values that move under kept statistics get a warning; refitted buckets lose their rows. */
 static void moved_values_are_noticed(void **state)
 {
@@ -474,15 +499,12 @@ static void moved_values_are_noticed(void **state)
     struct pair p;
     const char *young = "data.train.where=age < 38", *old = "data.train.where=age >= 38";
     const char *cents = "features.age.expr=if(age < 38, age, 100 * age)", *buckets = "features.age={bucketize: 8}";
-    pair_open(&p, SETS(cents, young), SETS(ALL, cents, old));
+    pair_open(&p, SETS(cents, young), SETS(ALL, cents, old, "hot_start.rename={feature/age: feature/age}"));
     says(&p, "feature/age", "kept", "another scale");
     pair_close(&p);
     const char *label = "tasks.like={label: 'if(age < 38, age, 1000 * age)', loss: mse}";
     pair_open(&p, SETS(label, young), SETS(ALL, label, old));
     says(&p, "task/like", "kept", "mean target has moved");
-    pair_close(&p);
-    pair_open(&p, SETS(buckets, young), SETS(ALL, buckets, old));
-    says(&p, "feature/age", "kept", "another scale");
     pair_close(&p);
     pair_open(&p, SETS(buckets, young), SETS(FROM, buckets, old));
     says(&p, "feature/age", "refitted", "boundaries have moved");
@@ -556,6 +578,7 @@ int main(void)
         cmocka_unit_test(another_source_restarts_a_feature),
         cmocka_unit_test(another_label_restarts_an_output),
         cmocka_unit_test(unfounded_statistics_are_refitted),
+        cmocka_unit_test(outdated_statistics_restart_a_feature),
         cmocka_unit_test(moved_values_are_noticed),
         cmocka_unit_test(layers_without_an_old_input_restart),
         cmocka_unit_test(every_failed_allocation_is_told),

@@ -186,6 +186,16 @@ static enum status compare_values(struct comparing *g, const struct fit_pair *p,
             "`%s` changed, and its values have another scale", cause);
         return ST_OK;
     }
+    const char *name = g->c->now->features[p->feature].name;
+    if (keep && fit_is_outdated(p) && !declared_name(g->settings, "feature/", name)) {
+        f->other_ids = f->other_input = true;
+        say(g, &f->note, "restarted", true,
+            "its values have another scale than in the checkpoint; to keep its "
+            "statistics "
+            "and weights, set hot_start.rename={%s: %s}",
+            f->note.name, f->note.name);
+        return ST_OK;
+    }
     TRY(fit_carry(p, keep, &carried, g->err));
     f->inputs = carried.inputs;
     g->c->informative |= carried.informative;
