@@ -126,7 +126,7 @@ static enum status put_pair(struct mtps_scorer *s, const struct mtps_value *v,
         struct text t;
         if (i) put_bytes(s, c->pair, strlen(c->pair));
         TRY(scalar(s, &v->u.list[i], c->input, &t, err));
-        if (v->u.list[i].kind == MTPS_REAL) use_comma(s, c->values, t);
+        if (i && v->u.list[i].kind == MTPS_REAL) use_comma(s, c->values, t);
         if (v->u.list[i].kind != MTPS_TEXT) continue; /* a number is there already */
         if (quotes)
             put_escaped(s, t);

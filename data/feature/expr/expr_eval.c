@@ -26,6 +26,12 @@ static enum status misfit(const struct expr *e, size_t column, struct text t, en
                      values_why(fit, false));
 }
 
+/* A bad time can be blamed on a column if the expression reads no other. */
+static enum status name_column(const struct expr *e, enum status st, struct error *err)
+{
+    return st == ST_DATA && e->n_columns == 1 ? error_wrap(err, st, "column %s", e->columns[0].name) : st;
+}
+
 /* A text in the form in which it is an id. */
 static bool same_id(const struct expr *e, struct text t, struct expr_scratch *scratch, struct expr_cell *out)
 {
@@ -311,7 +317,7 @@ static enum status apply(const struct expr *e, const struct expr_instr *at, stru
     else if (op <= OP_CLIP)
         *a = on_numbers(e, op, a, at->n_args);
     else if (op >= OP_HOUR)
-        return expr_time(e->values, op, scratch, a, at->n_args, a, err);
+        return name_column(e, expr_time(e->values, op, scratch, a, at->n_args, a, err), err);
     else if (!on_texts(e, op, scratch, a, at->n_args))
         return mem_error(err, "text of an expression", a->n);
     return ST_OK;

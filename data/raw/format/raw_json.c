@@ -3,11 +3,13 @@
  * mapping from ids to weights. Arrays and such mappings become the text of a list.
  * null is missing. */
 #include <assert.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
 #include "common/base/text/jsonin.h"
 #include "common/base/text/raw_text.h"
@@ -25,8 +27,32 @@ struct raw_json {
     char *line;                /* a copy of the row, in which strings are decoded */
     size_t capacity;
     char (*numbers)[VALUES_ID]; /* [columns] numbers that are rewritten */
-    char name[NAME_BYTES];      /* dotted name of the current member */
+    struct buffer *rewritten;   /* [columns] lists whose numbers are rewritten */
+    bool *flat;            /* [columns] features read it as a list of single values */
+    bool misfit;           /* the row is valid JSON, but a value has the wrong shape */
+    char name[NAME_BYTES]; /* dotted name of the current member */
 };
+
+static bool reads_column(const struct feature_cfg *f, const char *column)
+{
+    if (f->column) return !strcmp(f->column, column);
+    for (size_t k = 0; !f->expr.text && k < f->names.n; k++)
+        if (!fnmatch(f->names.v[k], column, 0)) return true;
+    return false;
+}
+
+static bool is_flat_list(const struct source_cfg *source, const char *column)
+{
+    bool flat = false;
+    if (!values_normalized(source->values) || !source->values->typed) return false;
+    for (size_t i = 0; i < source->n_features; i++) {
+        const struct feature_cfg *f = &source->features[i];
+        if ((!f->split && !f->weight_split) || !reads_column(f, column)) continue;
+        if (f->weight_split) return false;
+        flat = true;
+    }
+    return flat;
+}
 
 /* Finds the columns from which a feature reads weighted ids. */
 static enum status find_mappings(struct raw_json *j, const struct source_cfg *source,
@@ -51,7 +77,12 @@ enum status raw_json_create(const struct raw_wanted *want, struct raw_json **out
     enum status st = raw_cells_init(&j->cells, want, err);
     if (st == ST_OK) st = raw_lists_init(&j->lists, want->source, &j->cells.names, err);
     j->numbers = mem_array(want->n + 1, sizeof *j->numbers);
-    if (st == ST_OK && !j->numbers) st = mem_error(err, "JSON reader", want->n);
+    j->rewritten = mem_zeroed(want->n + 1, sizeof *j->rewritten);
+    j->flat = mem_zeroed(want->n + 1, sizeof *j->flat);
+    if (st == ST_OK && (!j->numbers || !j->rewritten || !j->flat))
+        st = mem_error(err, "JSON reader", want->n);
+    for (size_t i = 0; st == ST_OK && i < j->cells.names.n; i++)
+        j->flat[i] = is_flat_list(want->source, j->cells.names.v[i]);
     if (st == ST_OK && want->collect) st = find_mappings(j, want->source, err);
     if (st != ST_OK) {
         raw_json_destroy(j);
@@ -64,6 +95,10 @@ enum status raw_json_create(const struct raw_wanted *want, struct raw_json **out
 void raw_json_destroy(struct raw_json *j)
 {
     if (!j) return;
+    for (size_t i = 0; j->rewritten && i < j->cells.names.n; i++)
+        buffer_close(&j->rewritten[i]);
+    mem_free(j->rewritten);
+    mem_free(j->flat);
     raw_cells_close(&j->cells);
     raw_lists_close(&j->lists);
     raw_names_close(&j->mappings);
@@ -103,6 +138,28 @@ static struct text decode_letters(struct text json)
     return (struct text){s, n};
 }
 
+/* Reads an array or a mapping as the text of a list, with data.values: normalized. */
+static enum status read_list(struct raw_json *j, struct jsonin *r, size_t index,
+                             struct error *err)
+{
+    const struct values_cfg *values = j->cells.want.source->values;
+    size_t from = r->at;
+    struct text list;
+    if (!raw_lists_value(r, &list)) return ST_OK;
+    if (j->flat[index] && raw_lists_is_nested(list)) {
+        j->misfit = true;
+        r->at = from;
+        jsonin_fault(r,
+                     "expected a list of single values: flatten it, or set weight_split "
+                     "for ids with weights");
+        return ST_OK;
+    }
+    if (values->typed) list = decode_letters(list);
+    TRY(raw_lists_rewrite_numbers(values, &list, &j->rewritten[index], err));
+    raw_cells_put(&j->cells, index, list, from);
+    return ST_OK;
+}
+
 /* Reads the member whose name is j->name[0 .. n). */
 static enum status read_member(struct raw_json *j, struct jsonin *r, size_t n,
                                struct error *err)
@@ -126,12 +183,10 @@ static enum status read_member(struct raw_json *j, struct jsonin *r, size_t n,
             &j->cells, index,
             values_typed_number(j->cells.want.source->values, value, j->numbers[index]),
             (size_t)(value.s - j->line));
-    } else {
-        const struct values_cfg *values = j->cells.want.source->values;
-        bool list = jsonin_peek(r) == JSONIN_ARRAY || jsonin_peek(r) == JSONIN_OBJECT;
-        if (!raw_lists_value(r, &value)) return ST_OK;
-        if (list && values_normalized(values) && values->typed)
-            value = decode_letters(value);
+    } else if ((jsonin_peek(r) == JSONIN_ARRAY || jsonin_peek(r) == JSONIN_OBJECT) &&
+               values_normalized(j->cells.want.source->values)) {
+        return read_list(j, r, index, err);
+    } else if (raw_lists_value(r, &value)) {
         raw_cells_put(&j->cells, index, value, (size_t)(value.s - j->line));
     }
     return ST_OK;
@@ -174,6 +229,7 @@ enum status raw_json_parse(struct raw_json *j, struct text record,
     TRY(copy_line(j, record, err));
     TRY(raw_lists_begin(&j->lists, record.n, err));
     raw_cells_clear(&j->cells);
+    j->misfit = false;
     jsonin_open(&r, j->line, record.n);
     if (jsonin_peek(&r) == JSONIN_OBJECT)
         TRY(read_members(j, &r, 0, err));
@@ -182,7 +238,8 @@ enum status raw_json_parse(struct raw_json *j, struct text record,
     jsonin_end(&r);
     *parsed = r.why ? PARSED_BAD : PARSED_ROW;
     if (!r.why) return ST_OK;
-    snprintf(fault->why, sizeof fault->why, "invalid JSON: %s", r.why);
+    snprintf(fault->why, sizeof fault->why, "%s%s",
+             j->misfit ? "" : "invalid JSON: ", r.why);
     fault->offset = r.at < record.n ? r.at : record.n - 1;
     fault->excerpt = (struct text){record.s + fault->offset, record.n - fault->offset};
     return ST_OK;

@@ -1,4 +1,4 @@
-/* Joins the items of JSON arrays with a feature's separator. */
+/* Turns JSON arrays and mappings into the text of a list. */
 #include "data/raw/format/raw_lists.h"
 
 #include <assert.h>
@@ -7,6 +7,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
+#include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 
 static const char *split_of(const struct source_cfg *source, const char *column)
@@ -77,4 +78,71 @@ bool raw_lists_read(struct raw_lists *l, struct jsonin *r, const char *split,
     l->n += out->n;
     assert(l->n <= l->capacity);
     return !r->why;
+}
+
+/* ---- lists that stay JSON ---- */
+
+static bool is_digit(char c)
+{
+    return c >= '0' && c <= '9';
+}
+
+/* The string or number at the offset, or else one byte. */
+static struct text token_at(struct text json, size_t at)
+{
+    const char *s = json.s + at;
+    size_t n = 1, left = json.n - at;
+    if (*s == '"') {
+        while (n < left && s[n] != '"') n += s[n] == '\\' ? 2 : 1;
+        return (struct text){s, n < left ? n + 1 : left};
+    }
+    if (*s != '-' && !is_digit(*s)) return (struct text){s, 1};
+    while (n < left && (is_digit(s[n]) || strchr(".eE+-", s[n]))) n++;
+    return (struct text){s, n};
+}
+
+bool raw_lists_is_nested(struct text list)
+{
+    for (size_t at = 0; at < list.n; at += token_at(list, at).n)
+        if (list.s[at] == '{' || (at && list.s[at] == '[')) return true;
+    return false;
+}
+
+/* Only weights are read by data.decimal. Ids and the elements of vectors keep their point. */
+static struct text number_text(const struct values_cfg *values, struct text number,
+                               bool is_weight, char *buf)
+{
+    struct values_cfg cfg = *values;
+    if (!is_weight) cfg.decimal = DECIMAL_POINT;
+    return values_typed_number(&cfg, number, buf);
+}
+
+enum status raw_lists_rewrite_numbers(const struct values_cfg *values, struct text *list,
+                                      struct buffer *buffer, struct error *err)
+{
+    size_t copied = 0, depth = 0;
+    bool is_weight = false; /* after the colon of a mapping, or the comma of a pair */
+    buffer_clear(buffer);
+    for (size_t at = 0; at < list->n;) {
+        struct text token = token_at(*list, at);
+        char first = token.s[0], buf[VALUES_ID];
+        size_t begin = at;
+        at += token.n;
+        depth += first == '[' || first == '{';
+        depth -= first == ']' || first == '}';
+        if (first == ':' || first == ',' || first == '[')
+            is_weight = first == ':' || (first == ',' && depth > 1);
+        if (first == '"' || !is_digit(token.s[token.n - 1])) continue;
+        struct text number = number_text(values, token, is_weight, buf);
+        if (raw_text_equal(number, token)) continue;
+        const char *quote = memchr(number.s, ',', number.n) ? "\"" : "";
+        buffer_add(buffer, list->s + copied, begin - copied);
+        buffer_printf(buffer, "%s%.*s%s", quote, (int)number.n, number.s, quote);
+        copied = at;
+    }
+    if (!copied) return ST_OK;
+    buffer_add(buffer, list->s + copied, list->n - copied);
+    if (buffer->failed) return mem_error(err, "lists of a row", list->n);
+    *list = (struct text){buffer->text, buffer->n};
+    return ST_OK;
 }

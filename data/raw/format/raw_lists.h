@@ -4,6 +4,7 @@
 #ifndef MTPS_DATA_RAW_FORMAT_RAW_LISTS_H
 #define MTPS_DATA_RAW_FORMAT_RAW_LISTS_H
 
+#include "common/base/containers/buffer.h"
 #include "common/base/text/jsonin.h"
 #include "data/raw/raw_names.h"
 #include "data/raw/raw_reader.h"
@@ -27,5 +28,14 @@ bool raw_lists_read(struct raw_lists *l, struct jsonin *r, const char *split,
                     struct text *out);
 /* Reads any value as the text of a cell. False for null and on invalid JSON. */
 bool raw_lists_value(struct jsonin *r, struct text *out);
+
+/* The text of `list` is a valid JSON array or object in both functions. */
+
+/* Whether it is an object, or contains an object or an array. */
+bool raw_lists_is_nested(struct text list);
+/* Gives its numbers the text that they have in a request (values_typed_number()). If one
+ * changes, *list then points into the buffer. */
+enum status raw_lists_rewrite_numbers(const struct values_cfg *values, struct text *list,
+                                      struct buffer *buffer, struct error *err) MUST_USE;
 
 #endif

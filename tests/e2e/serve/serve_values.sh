@@ -15,15 +15,22 @@ cat >rows.jsonl <<'JSON'
 {"seen": [7, 8, 9]}
 {"user": {"home": {"city": "Oslo"}}}
 {"user": {"home": null}}
+{"tags": [2.50, 12e4, 1e-7, "3.10"]}
+{"liked": {"a": 1.234, "2.50": 0.125}}
+{"liked": [[2.50, 1.500], ["a", 2]]}
+{"time": false}
+{"time": 1700000000}
 JSON
 sed 's/}$/, "click": 1}/; p; s/1}$/0}/' rows.jsonl >train.jsonl
 cat >values.yaml <<'YAML'
 version: 2
-data: {train: train.jsonl, format: jsonl}
+data: {train: train.jsonl, format: jsonl, decimal: comma}
 features:
   - {names: [id, user.home.city]}
   - {name: tags, split: " "}
   - {name: first, expr: 'item(seen, "|", 0)'}
+  - {name: liked, split: " ", weight_split: ":"}
+  - {name: hour, expr: hour(time)}
 tables: {default: {init: {normal: 0.5}}}
 tasks: {click: {label: click}}
 model: {type: lr}
@@ -31,7 +38,10 @@ YAML
 expect_exit 0 "a model" "$MTPS" train -c values.yaml
 expect_exit 0 "its bundle" "$MTPS" export runs/values -o bundle
 expect_exit 0 "scores of the file" "$MTPS" predict runs/values rows.jsonl --format jsonl -o want.jsonl
-same "differ from each other" 11 "$(sort -u want.jsonl | wc -l)"
+same "differ from each other" 16 "$(sort -u want.jsonl | wc -l)"
+printf '{"tags": {"a": 1}}\n{"tags": [["a"]]}\n{"tags": ["[{"]}\n{"tags": []}\n' >nested.jsonl
+expect_exit 0 "lists that are not flat" "$MTPS" predict runs/values nested.jsonl
+same "are bad rows, as in a request" 2 "$(grep -c 'nested.jsonl:[12]:10: expected a list of single values' "$err")"
 
 in_background "$MTPS" serve --bundle m=bundle --port 0 --json
 until_true grep -q '"url"' "$out"
@@ -42,6 +52,7 @@ same "an integer keeps its digits with a point" "$(post '{"id": 1844674407370955
     "$(post '{"id": 18446744073709551615.0}')"
 check "an unknown nested member is refused" grep -q 'user.home.town: the model has no such input' \
     <(post '{"user": {"home": {"town": 1}}}')
+check "a bad time names its input" grep -q "row 0: column time: 'soon': not a time" <(post '{"time": "soon"}')
 kill "$job"
 wait "$job" || true
 
