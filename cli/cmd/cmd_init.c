@@ -11,6 +11,8 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/store/output.h"
+#include "data/raw/raw.h"
 #include "data/raw/schema_check.h"
 
 enum {
@@ -232,9 +234,32 @@ static enum status write_top(struct guess *g, const struct init_args *a,
 
 /* ---- the command ---- */
 
+static struct list_cfg list(const struct argument_list *names)
+{
+    return (struct list_cfg){(const char **)names->v, names->n, {0}};
+}
+
+/* Files that are not there are reported where they are read. */
+static bool is_among(const char *output, const struct argument_list *patterns)
+{
+    const struct source_cfg source = {.files = list(patterns)};
+    const char **files = NULL;
+    size_t n = 0;
+    bool found = false;
+    if (!patterns->n || raw_expand(&source, &files, &n, NULL) != ST_OK) return false;
+    for (size_t i = 0; i < n; i++) found |= output_is_file(output, files[i]);
+    mem_free((void *)files);
+    return found;
+}
+
 static enum status check_output(const struct init_args *a, struct error *err)
 {
-    if (!a->output || a->force || !file_exists(a->output)) return ST_OK;
+    if (!a->output || !file_exists(a->output)) return ST_OK;
+    if (is_among(a->output, &a->files) || is_among(a->output, &a->eval)) {
+        error_set(err, ST_CANTCREATE, "%s: writing the draft would overwrite this data file", a->output);
+        return error_hint(err, ST_CANTCREATE, "name another file with -o");
+    }
+    if (a->force) return ST_OK;
     error_set(err, ST_CANTCREATE, "%s: the output file already exists", a->output);
     return error_hint(err, ST_CANTCREATE, "use --force to overwrite it");
 }
@@ -286,11 +311,6 @@ static enum status check_draft(const char *text, struct error *err)
     mem_free(unread);
     settings_destroy(s);
     return st;
-}
-
-static struct list_cfg list(const struct argument_list *names)
-{
-    return (struct list_cfg){(const char **)names->v, names->n, {0}};
 }
 
 static enum status run(const struct init_args *a, struct error *err)

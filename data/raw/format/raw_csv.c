@@ -11,7 +11,7 @@
 #include "data/raw/raw_reader.h"
 #include "data/raw/format/raw_split.h"
 
-enum { FIRST_CELLS = 64, NAME_IN_MESSAGE = 64 };
+enum { FIRST_CELLS = 64, NAME_IN_MESSAGE = 64, HEADER_LINES = 256 };
 
 struct raw_csv {
     struct arena arena; /* owns the arrays */
@@ -222,6 +222,27 @@ static enum status binary_header(const char *path, uint64_t line, size_t column,
                       "order mark set data.encoding: utf-16");
 }
 
+/* A quoted name may contain line breaks, as spreadsheets write them. If the lines do not
+ * make a header, the quote is a stray one and only the first line counts. */
+static enum status extend_header(struct raw_csv *c, struct source_lines *lines,
+                                 struct text *record, struct error *err)
+{
+    size_t first = record->n, listed = c->want.source->columns.n;
+    enum source_line kind = LINE_OK;
+    TRY(reserve_cells(c, FIRST_CELLS, err));
+    enum raw_split_end end = raw_split(&c->split, *record);
+    if (end != SPLIT_OPEN) return ST_OK;
+    for (size_t n = 1; n < HEADER_LINES && end == SPLIT_OPEN && kind == LINE_OK; n++) {
+        TRY(source_lines_extend(lines, &kind, record, err));
+        if (kind == LINE_OK) end = raw_split_more(&c->split, *record);
+    }
+    bool fits = end == SPLIT_DONE && (!listed || c->split.n == listed);
+    if (fits && !memchr(record->s, '\0', record->n)) return ST_OK;
+    source_lines_cut_back(lines);
+    record->n = first;
+    return ST_OK;
+}
+
 enum status raw_csv_begin(struct raw_csv *c, const char *path, struct source_lines *lines,
                           enum source_line *kind, struct text *record, struct error *err)
 {
@@ -248,6 +269,7 @@ enum status raw_csv_begin(struct raw_csv *c, const char *path, struct source_lin
         if (zero)
             return binary_header(path, source_lines_number(lines), (size_t)(zero - record->s) + 1,
                                  err);
+        TRY(extend_header(c, lines, record, err));
         c->header = *record;
     }
     c->by_header = !source->columns.n;

@@ -40,6 +40,21 @@ check "the names do not change them" cmp odd.scores plain.scores
 run "$MTPS" train -c plain.yaml --run-dir typo --set 'features=[{names: ["*"], except: [laek]}]'
 check "a misspelt exception is reported" grep -q "except: the data has no column 'laek'; did you mean 'leak'?" "$err"
 
+# Spreadsheets quote names that contain a line break.
+{ printf 'a,"c\n(per day)",d,b,leak,user,y\n' && rows; } >broken.csv
+broken=(--set data.train=broken.csv --set data.eval=broken.csv)
+expect_exit 0 "a name of two lines" "$MTPS" train -c plain.yaml "${broken[@]}" --run-dir runs/broken --set train.epochs=2 \
+    --set 'features=[{names: [a, b, d]}, {name: c, column: "c\n(per day)"}]'
+expect_exit 0 "is scored" "$MTPS" predict runs/broken -o broken.scores
+check "like a plain one" cmp broken.scores plain.scores
+expect_exit 0 "and drafted" "$MTPS" init --quick --data broken.csv --label y -o draft.yaml
+expect_exit 0 "so that it is read" "$MTPS" data stats draft.yaml
+check "without a bad row" grep -q ' of 96, 0 bad rows' "$out"
+{ echo 'a,"c,d,b,leak,user,y' && rows; } >broken.csv
+expect_error 65 'malformed quotes in the header line' "a stray quote is refused" "$MTPS" config check -c plain.yaml "${broken[@]}"
+expect_error 73 'would overwrite this data file' "a draft does not replace its data" \
+    "$MTPS" init --quick --data 'pl*.csv' --label y -o plain.csv --force
+
 rm odd.csv
 expect_exit 0 "the label is also accepted without the data" "$MTPS" config check -c odd.yaml
 expect_error 64 'in expression' "but a broken expression is not" \
