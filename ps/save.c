@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/threads.h"
 #include "common/store/ckpt/ckpt.h"
 #include "ps/table/snapshot.h"
 #include "ps/server_impl.h"
@@ -244,12 +245,10 @@ static enum status start(struct save *save, const char *temp, struct error *err)
     make_buffers(save);
     TRY(arena_status(&save->arena, "embedding rows for a checkpoint", err));
     TRY(snapshot_tables(save, err));
-    save->has_thread = pthread_create(&save->thread, NULL, write_files, save) == 0;
-    return save->has_thread
-               ? ST_OK
-               : error_set(err, ST_NOMEM,
-                           "cannot start the thread that writes embedding tables to the "
-                           "checkpoint");
+    int code = pthread_create(&save->thread, NULL, write_files, save);
+    save->has_thread = code == 0;
+    if (save->has_thread) return ST_OK;
+    return threads_error(err, "the thread that writes embedding tables", code);
 }
 
 /* Waits for the thread and ends the snapshots. */

@@ -5,6 +5,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/mem.h"
+#include "common/base/threads.h"
 
 /* Memory of one thread for the rows of several jobs side by side. */
 struct job_table {
@@ -177,7 +178,7 @@ static enum status start(struct batcher *b, struct error *err)
         struct job_table *t = &b->tables[b->n_started];
         t->b = b;
         int code = pthread_create(&t->thread, NULL, work, t);
-        if (code) return error_set(err, ST_INTERNAL, "cannot start a thread: %s", strerror(code));
+        if (code) return threads_error(err, "a thread that scores batches", code);
     }
     return ST_OK;
 }

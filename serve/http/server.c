@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "common/base/mem.h"
+#include "common/base/threads.h"
 #include "serve/http/transport/closing.h"
 
 enum { MIB = 1 << 20, OTHER_FILES = 256 + CLOSING_MOST };
@@ -99,7 +100,7 @@ static enum status start_watch(struct model_server *s, struct error *err)
     pthread_condattr_destroy(&attr);
     int code = pthread_create(&s->watcher, NULL, watch, s);
     s->watching = code == 0;
-    return code ? error_set(err, ST_INTERNAL, "cannot start a thread: %s", strerror(code)) : ST_OK;
+    return code ? threads_error(err, "the thread that looks for new versions", code) : ST_OK;
 }
 
 static void stop_watch(struct model_server *s)

@@ -14,6 +14,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/mem.h"
+#include "common/base/threads.h"
 
 enum { PIECE = 1 << 20 };
 
@@ -112,7 +113,7 @@ enum status closing_create(unsigned seconds, struct closing **out, struct error 
     if (c->started) return ST_OK;
     closing_destroy(c);
     *out = NULL;
-    return error_set(err, ST_INTERNAL, "cannot start a thread: %s", strerror(code));
+    return threads_error(err, "the thread that closes connections", code);
 }
 
 void closing_destroy(struct closing *c)

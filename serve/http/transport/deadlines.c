@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "common/base/mem.h"
+#include "common/base/threads.h"
 
 enum { LOOK_MS = 100, AT_ONCE = 64 };
 
@@ -98,7 +99,7 @@ enum status deadlines_create(const unsigned *seconds, _Atomic uint64_t *cut, str
     if (d->started) return ST_OK;
     deadlines_destroy(d);
     *out = NULL;
-    return error_set(err, ST_INTERNAL, "cannot start a thread: %s", strerror(code));
+    return threads_error(err, "the thread that enforces time limits", code);
 }
 
 void deadlines_stop(struct deadlines *d)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/mem.h"
+#include "common/base/threads.h"
 
 enum {
     PAUSE_MS = 1,  /* behind a refusal */
@@ -78,7 +79,7 @@ enum status door_open(const struct door_spec *spec, struct door **out, struct er
     if (d->wake >= 0) close(d->wake);
     mem_free(d);
     *out = NULL;
-    return error_set(err, ST_INTERNAL, "cannot start a thread: %s", strerror(code));
+    return threads_error(err, "the thread that accepts connections", code);
 }
 
 void door_has_room(struct door *d)

@@ -35,4 +35,12 @@ expect_exit '0|71' "one buffer of OpenBLAS for two threads is no hang" \
 expect_exit 0 "a generous limit is enough" limited $((least + 1024)) "${train[@]}" --run-dir enough
 run "$MTPS" "${train[@]}" --run-dir unlimited
 same "and gives the same model as no limit" "$(digest enough)" "$(digest unlimited)"
+
+# The stack of a thread does not fit under the limit.
+no_threads() { (ulimit -s $((2048 * 1024 + least * 1024)) && limited $((least + 1024)) "$@"); }
+if (ulimit -s $((2048 * 1024 + least * 1024))) 2>/dev/null; then
+    run "$MTPS" export unlimited -o bundle
+    expect_exit 71 "a server that cannot start a thread" no_threads serve --bundle bundle --port 0
+    check "names the limits" grep -q '^hint: .*ulimit -u' "$err"
+fi
 finish
