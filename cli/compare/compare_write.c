@@ -218,8 +218,11 @@ static void csv_run(const struct compare *c, const struct compare_run *r,
         put_field(out, task);
         buffer_puts(out, ",");
         put_field(out, metric);
-        buffer_printf(out, ",%s\n",
-                      number_print_real(json_number_value(value), text, sizeof text));
+        if (json_is_integer(value))
+            snprintf(text, sizeof text, "%lld", (long long)json_integer_value(value));
+        else
+            number_print_real(json_real_value(value), text, sizeof text);
+        buffer_printf(out, ",%s\n", text);
     }
 }
 
