@@ -10,7 +10,7 @@
 #include "common/base/mem.h"
 #include "serve/export/export.h"
 
-enum { KEY_JSON = 1000, KEY_VERSION, KEY_ROWS, KEY_MIN_COUNT, KEY_MAX_AGE, KEY_WITH_JOINS, KEY_RECOUNT, KEY_PROJECT, KEY_DELTA_FROM, KEY_TO, KEY_ONNX_ROWS, KEY_ITEM_VECTORS, KEY_ITEM_KEY, KEY_SHARED, MAX_FILES = 4096, MAX_SHARED = 4096 };
+enum { KEY_JSON = 1000, KEY_VERSION, KEY_ROWS, KEY_MIN_COUNT, KEY_MAX_AGE, KEY_WITH_JOINS, KEY_RECOUNT, KEY_PROJECT, KEY_DELTA_FROM, KEY_MMAP, KEY_TO, KEY_ONNX_ROWS, KEY_ITEM_VECTORS, KEY_ITEM_KEY, KEY_SHARED, MAX_FILES = 4096, MAX_SHARED = 4096 };
 
 struct args {
     struct export_spec spec;
@@ -24,6 +24,7 @@ static void check_usage(struct argp_state *state, const struct args *a)
     if (!a->spec.dir) argp_error(state, "-o is missing: name the output folder, which gets one "
                                         "subfolder for each version");
     if (a->spec.recount && !a->spec.with_joins) argp_error(state, "--recount requires --with-joins");
+    if (a->spec.mmap && !a->spec.delta_from) argp_error(state, "--mmap requires --delta-from");
     if (a->onnx_rows_given && !a->spec.onnx) argp_error(state,
         "--onnx-rows requires --to onnx or --to triton");
 }
@@ -67,6 +68,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_DELTA_FROM:
         a->spec.delta_from = arg;
+        return 0;
+    case KEY_MMAP:
+        a->spec.mmap = true;
         return 0;
     case KEY_TO:
         a->spec.triton = !strcmp(arg, "triton");
@@ -121,6 +125,7 @@ static const struct argp_option options[] = {
     {"recount", KEY_RECOUNT, NULL, 0, "with --with-joins: recompute the statistics of list "
                                       "columns from the current files (default: keep those from "
                                       "training)", 0},
+    {"mmap", KEY_MMAP, NULL, 0, "with --delta-from: " CLI_MMAP_HELP, 0},
     {"project", KEY_PROJECT, NULL, 0, "also store the embedding rows premultiplied by the first "
                                       "layer; scoring gets faster, the file gets larger, and "
                                       "scores change by at most 1e-6", 0},

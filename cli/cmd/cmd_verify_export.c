@@ -19,7 +19,7 @@ enum { EXIT_BEYOND = 1 }; /* beyond the promise: no failure of the program */
 struct args {
     struct scoring_args scoring;
     const char *bundle;
-    unsigned precision;
+    unsigned precision, mmap; /* flags for opening it */
     double tolerance; /* negative: what the bundle promises */
 };
 
@@ -61,6 +61,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case 'p' + 256:
         a->precision = cli_precision(state, arg);
         return 0;
+    case 'm' + 256:
+        a->mmap = MTPS_MMAP;
+        return 0;
     case 't':
         a->tolerance = strtod(arg, &end);
         if (!*arg || *end || !(a->tolerance >= 0)) argp_error(state, "--tolerance: '%s' is not a number of at least 0", arg);
@@ -76,6 +79,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 
 static const struct argp_option options[] = {
     {"bundle", 'u', "DIR", 0, "bundle file, folder of one version, or folder of versions", 0},
+    {"mmap", 'm' + 256, NULL, 0, CLI_MMAP_HELP, 0},
     {"precision", 'p' + 256, "f32|bf16", 0, "for the inference library: " CLI_PRECISION_HELP, 0},
     {"tolerance", 't', "X", 0, "largest difference that passes (default: depends on the bundle, "
                                "see above)", 0},
@@ -378,7 +382,7 @@ int cmd_verify_export(int argc, char **argv)
     char *path = NULL, scores[4096] = "";
     bool kept = true;
     enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
-    if (st == ST_OK) st = predict_bundle_open(a.bundle, a.precision | MTPS_MMAP, &a.scoring.common, &model, &own, &err);
+    if (st == ST_OK) st = predict_bundle_open(a.bundle, a.precision | a.mmap, &a.scoring.common, &model, &own, &err);
     a.scoring.hash_first = true; /* as export has chosen */
     if (st == ST_OK) st = scoring_settings(&a.scoring, &path, &settings, &err);
     if (st == ST_OK) st = check_checkpoint(model, path, &err);

@@ -17,6 +17,7 @@ struct export_spec {
     const char *delta_from; /* only rows that differ from this version in dir are written: a bundle, its
                                folder, a folder of versions (the newest complete one), or the checkpoint or run
                                that a complete one was exported from */
+    bool mmap;              /* that version is mapped instead of read into memory */
     bool project;           /* rows x layer 1 go into it: faster, larger, within 1e-6; f32 only */
     struct list_cfg shared; /* names and patterns of features that rows to be ranked have in common: their part of
                                layer 1 is computed once for them; scores within 1e-6; empty: none */

@@ -33,7 +33,7 @@ check "its card names the base" grep -q 'version 1 (id' b/3/MODEL_CARD.md
     --set train.epochs=20 --set "hot_start={from: runs/next, mode: all}" --run-dir runs/third >/dev/null 2>&1
 "$MTPS" export --ckpt runs/third -o b --version 5 --delta-from b/1 --json >"$out"
 since_first=$(json rows <"$out")
-expect_exit 0 "a delta of a delta" "$MTPS" export --ckpt runs/third -o b --version 6 --delta-from b/3 --json
+expect_exit 0 "a delta of a delta" "$MTPS" export --ckpt runs/third -o b --version 6 --delta-from b/3 --mmap --json
 check "has fewer rows" test "$(json rows <"$out")" -lt "$since_first"
 expect_exit 0 "scores" "$MTPS" verify-export --ckpt runs/third --bundle b/6
 same "have the bits of that model" 3 "$(grep -c 'bit-identical' "$out")"

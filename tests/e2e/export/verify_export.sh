@@ -98,4 +98,10 @@ expect_error 64 '\-\-ckpt is missing' "no checkpoint" "$MTPS" verify-export --bu
 expect_error 66 'nowhere' "a bundle that is not there" "$MTPS" verify-export --ckpt runs/small --bundle nowhere
 expect_error 64 'tolerance' "a tolerance that is none" "$MTPS" verify-export --ckpt runs/small --bundle b/f32 --tolerance x
 check "no temporary file stays" bash -c "! ls '${TMPDIR:-/tmp}'/mtps-verify-* 2>/dev/null | grep -q ."
+
+expect_exit 0 "one more bundle" "$MTPS" export runs/small -o copied --version 1
+expect_exit 0 "is verified when mapped" "$MTPS" verify-export runs/small --bundle copied --mmap
+expect_exit 0 "and when its file is truncated meanwhile" "$MTPS" verify-export runs/small --bundle copied \
+    --set 'data.eval={files: null, command: [sh, -c, ": >copied/1/model.mtps; cat eval.csv"]}'
+check "which it was" [ ! -s copied/1/model.mtps ]
 finish
