@@ -8,8 +8,8 @@
 #include "common/math/target.h"
 
 enum {
-    MIN_ROWS = 200,  /* fewer rows say little about a loss */
-    MIN_STEPS = 20,  /* a shorter training is not expected to beat a constant */
+    MIN_ROWS = 200, /* fewer rows say little about a loss */
+    MIN_STEPS = 20, /* a shorter training is not expected to beat a constant */
     SAMPLE_PARTS = 4,
     PART_ROWS = 2048,
     LARGE_INPUT = 100, /* standardized inputs stay well below this */
@@ -118,8 +118,9 @@ static struct suspect find_suspect(const struct session *s, const struct sample 
         const struct schema_feature *f = &s->schema->features[i];
         size_t n = f->kind == FEATURE_DENSE ? f->width : f->kind == FEATURE_ID;
         for (size_t k = f->place; k < f->place + n; k++) {
-            struct suspect c = f->kind == FEATURE_ID ? judge_ids(s, sample, k)
-                                                     : judge_column(s, sample->inputs[k], k);
+            struct suspect c = f->kind == FEATURE_ID
+                                   ? judge_ids(s, sample, k)
+                                   : judge_column(s, sample->inputs[k], k);
             c.feature = f->name;
             if (c.cause > worst.cause || (c.cause == worst.cause && c.size > worst.size))
                 worst = c;
@@ -148,7 +149,8 @@ static void describe(const struct suspect *c, char *out, size_t size)
                  c->feature);
         break;
     case WAS_CONSTANT:
-        snprintf(out, size, "feature %s varies in these rows, but is constant in training",
+        snprintf(out, size,
+                 "feature %s varies in these rows, but is constant in training",
                  c->feature);
         break;
     case RARE_IDS:
@@ -168,7 +170,8 @@ static void describe(const struct suspect *c, char *out, size_t size)
 
 /* The cause is looked for once, when the first task needs it. */
 struct warning {
-    const struct session *session;
+    const struct settings *settings;
+    const struct session *session; /* NULL if the cause is given */
     struct dataset *data;
     const char *what;
     char cause[512];
@@ -185,11 +188,11 @@ static void warn(struct warning *w, size_t task, const char *metric, double loss
         arena_close(&sample.arena);
         describe(&suspect, w->cause, sizeof w->cause);
     }
-    log_line(LOG_WARN, "train",
-             "%s: task %s: %s %.4g is no better than that of a constant prediction (%.4g): "
-             "%s",
-             w->what, w->session->spec.settings->tasks[task].name, metric, loss, constant,
-             w->cause);
+    log_line(
+        LOG_WARN, "train",
+        "%s: task %s: %s %.4g is no better than that of a constant prediction (%.4g): "
+        "%s",
+        w->what, w->settings->tasks[task].name, metric, loss, constant, w->cause);
 }
 
 static double entropy(double p)
@@ -209,35 +212,56 @@ static bool is_poor(enum loss_kind kind, const struct metric_result *r, double c
                     bool trained)
 {
     if (kind == LOSS_BCE)
-        return is_absurd_logloss(r->logloss, constant) || (trained && r->logloss >= constant);
+        return is_absurd_logloss(r->logloss, constant) ||
+               (trained && r->logloss >= constant);
     bool useless = r->rmse >= constant && (kind == LOSS_MSE || r->xauc <= 0.5);
     return !(r->rmse < 3 * constant) || (trained && useless);
+}
+
+static void judge(struct warning *w, const struct metric_result *results, uint64_t steps)
+{
+    for (size_t k = 0; k < w->settings->n_tasks; k++) {
+        const struct metric_result *r = &results[k];
+        enum loss_kind kind = w->settings->tasks[k].loss;
+        bool binary = kind == LOSS_BCE;
+        double constant = binary ? entropy(r->label_mean) : sqrt(r->label_variance);
+        if (r->rows >= MIN_ROWS && constant > 0 &&
+            is_poor(kind, r, constant, steps >= MIN_STEPS))
+            warn(w, k, binary ? "log loss" : "RMSE", binary ? r->logloss : r->rmse,
+                 constant);
+    }
 }
 
 void loss_warn_held_out(const struct session *s, struct dataset *data, const char *what,
                         const struct metric_result *results, uint64_t steps)
 {
-    struct warning w = {.session = s, .data = data, .what = what};
-    for (size_t k = 0; k < s->spec.settings->n_tasks; k++) {
-        const struct metric_result *r = &results[k];
-        enum loss_kind kind = s->spec.settings->tasks[k].loss;
-        bool binary = kind == LOSS_BCE;
-        double constant = binary ? entropy(r->label_mean) : sqrt(r->label_variance);
-        if (r->rows >= MIN_ROWS && constant > 0 &&
-            is_poor(kind, r, constant, steps >= MIN_STEPS))
-            warn(&w, k, binary ? "log loss" : "RMSE", binary ? r->logloss : r->rmse,
-                 constant);
-    }
+    struct warning w = {
+        .settings = s->spec.settings, .session = s, .data = data, .what = what};
+    judge(&w, results, steps);
+}
+
+void loss_warn_bundle(const struct settings *settings, const char *what,
+                      const struct metric_result *results, uint64_t steps)
+{
+    struct warning w = {.settings = settings,
+                        .what = what,
+                        .cause =
+                            "`mtps eval` on the checkpoint names the likely feature"};
+    judge(&w, results, steps);
 }
 
 /* The last rows can differ from the rest by chance, so only an absurd loss counts. */
 void loss_warn_training(const struct session *s, const double *loss, uint64_t rows)
 {
     const struct settings *settings = s->spec.settings;
-    struct warning w = {.session = s, .data = s->train, .what = settings_train_key(settings)};
+    struct warning w = {.settings = settings,
+                        .session = s,
+                        .data = s->train,
+                        .what = settings_train_key(settings)};
     for (size_t k = 0; k < settings->n_tasks && rows >= MIN_ROWS; k++) {
         double constant = entropy(fit_base(s->fit, k));
-        if (target_is_share(settings->tasks[k].loss) && is_absurd_logloss(loss[k], constant))
+        if (target_is_share(settings->tasks[k].loss) &&
+            is_absurd_logloss(loss[k], constant))
             warn(&w, k, "log loss", loss[k], constant);
     }
 }

@@ -10,6 +10,7 @@
 #include "data/feature/expr/expr.h"
 #include "worker/session/data_warnings.h"
 #include "worker/eval/evaluator.h"
+#include "worker/loss_warning.h"
 #include "worker/report/report.h"
 #include "worker/eval/slices.h"
 
@@ -179,6 +180,7 @@ static enum status measure(const struct args *a, struct job *j, const struct tex
     if (st == ST_OK && j->leader) {
         unseen_warn(watched.unseen, a->on->what);
         warn_results(j->settings, results, a->on->what);
+        loss_warn_held_out(j->session, scorer.data, a->on->what, results, j->step);
     }
     if (st == ST_OK && by) st = evaluate_slices(&scorer, by, &slices, &n, err);
     if (st == ST_OK && j->leader)

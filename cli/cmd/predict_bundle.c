@@ -11,6 +11,7 @@
 #include "common/store/output.h"
 #include "data/feature/funnel.h"
 #include "worker/eval/evaluator.h"
+#include "worker/loss_warning.h"
 #include "worker/report/report.h"
 #include "worker/session/data_warnings.h"
 
@@ -187,9 +188,12 @@ static enum status print_result(struct predicting *p, uint64_t rows, struct erro
     struct metric_result *results = mem_zeroed(s->n_scores, sizeof *results);
     if (!results) return mem_error(err, "metrics", s->n_scores * sizeof *results);
     enum status st = p->labelled ? metric_finalize(p->metric, NULL, results, err) : ST_OK;
-    if (st == ST_OK && p->labelled) evaluator_drop_meaningless(s, results);
-    if (st == ST_OK && p->labelled)
-        warn_ungrouped(s, results, p->spec->rows.labels_optional ? "--input" : "data.eval");
+    if (st == ST_OK && p->labelled) {
+        const char *what = p->spec->rows.labels_optional ? "--input" : "data.eval";
+        evaluator_drop_meaningless(s, results);
+        warn_ungrouped(s, results, what);
+        loss_warn_bundle(s, what, results, p->spec->rows.model->info.step);
+    }
     if (st == ST_OK && p->spec->json) print_json(s, rows, p->labelled ? results : NULL);
     if (st == ST_OK && !p->spec->json) print_text(p, rows, p->labelled ? results : NULL);
     mem_free(results);

@@ -35,6 +35,7 @@ struct job {
     struct server_port port;    /* one process: the server as the client sees it */
     struct client *client;      /* workers */
     bool serving;
+    uint64_t step;              /* of the checkpoint that scoring_open() has opened */
 };
 
 /* mine: outcome of what this rank did before (arguments, configuration), agreed

@@ -111,6 +111,7 @@ enum status scoring_open(struct job *j, const struct session_spec *data, const c
     TRY(job_data(j, data, err));
     enum status st = j->is_server ? ST_OK : ckpt_open_to_load(path, &ckpt, err);
     st = job_agree(j, st, "opening the checkpoint", err);
+    if (st == ST_OK && ckpt) j->step = ckpt_meta(ckpt)->step;
     if (st == ST_OK) st = job_model(j, ckpt, err);
     if (st == ST_OK && j->leader) st = load(j, ckpt, given, err);
     uint8_t ready = 1;

@@ -108,6 +108,14 @@ static enum status recount(struct settings *s, struct error *err)
     return ST_OK;
 }
 
+static void warn_empty_table(const struct export *e, const struct join_cfg *join)
+{
+    char text[1024];
+    snprintf(text, sizeof text, "--with-joins: the side table joined on %s has no rows, so all of its columns "
+                                "are missing for every request", join->key.text);
+    if (e->spec->warn) e->spec->warn(NULL, text);
+}
+
 enum status export_read_joins(struct export *e, struct error *err)
 {
     const struct data_cfg *d = &e->settings->data;
@@ -125,6 +133,7 @@ enum status export_read_joins(struct export *e, struct error *err)
         TRY(raw_join_create(&spec, &bad, &x->table, err));
         TRY(bad_rows_check(&bad, true, err));
         TRY(sort_rows(x, d->joins[j].key.text, err));
+        if (!x->n_rows) warn_empty_table(e, &d->joins[j]);
     }
     return ST_OK;
 }

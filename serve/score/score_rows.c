@@ -10,6 +10,7 @@
 #include "data/raw/join/counter_warnings.h"
 #include "data/raw/join/join_warnings.h"
 #include "serve/score/score_columns.h"
+#include "serve/score/score_warnings.h"
 #include "serve/infer/chunk.h"
 
 struct scoring {
@@ -43,6 +44,7 @@ struct scoring {
     size_t n_scored;
     uint64_t rows;
     uint64_t n_read, *n_matched; /* [n_joins] of the rows that were read */
+    struct score_warnings warnings;
 };
 
 /* ---- what is asked for ---- */
@@ -126,6 +128,7 @@ static enum status make_block(struct scoring *s, struct error *err)
     s->width = s->spec->vectors ? tasks * model_vector_width(s->model->model) : 0;
     ARENA_WITH(mem_array, &s->arena, s->vectors, n * s->width + 1);
     if (s->spec->values) ARENA_ARRAY(&s->arena, s->values, n * (s->model->n_inputs + 1));
+    score_warnings_init(&s->warnings, s->model, &s->arena);
     return arena_status(&s->arena, "scores", err);
 }
 
@@ -289,6 +292,7 @@ static enum status score_chunk(struct scoring *s, struct error *err)
         return ST_OK;
     }
     TRY(chunk_run(s->scorer, s->scores + s->n_scored * tasks, err));
+    score_warnings_add_chunk(&s->warnings, s->scorer);
     memcpy(s->logits + s->n_scored * tasks, s->scorer->logits, n * tasks * sizeof *s->logits);
     s->n_scored += n;
     return ST_OK;
@@ -377,6 +381,7 @@ static enum status next_row(struct scoring *s, const struct raw_row *row, struct
     }
     if (!selected) return ST_OK;
     TRY(keep_row(s, row, err));
+    score_warnings_add_row(&s->warnings, s->scorer, s->row);
     if (s->scorer->n_rows == CHUNK_ROWS) TRY(score_chunk(s, err));
     return s->block.n == SCORE_ROWS_BLOCK ? give_block(s, err) : ST_OK;
 }
@@ -387,12 +392,16 @@ static void count_matches(struct scoring *s, const struct raw_row *row)
     for (size_t j = 0; j < s->files.data.n_joins; j++) s->n_matched[j] += row->side[j] != RAW_NO_MATCH;
 }
 
-static void warn_unmatched(const struct scoring *s)
+static void warn_inputs(const struct scoring *s)
 {
     const struct data_cfg *data = &s->files.data;
     const char *what = s->spec->labels_optional ? "--input" : "data.eval";
     for (size_t j = 0; j < data->n_joins; j++)
         if (raw_reads_side(s->raw, j)) join_warn_unmatched(&data->joins[j], s->n_matched[j], s->n_read, what);
+    if (s->spec->vectors) return; /* the other tower's columns may be empty */
+    for (size_t j = 0; j < s->model->settings->data.n_joins; j++)
+        if (j >= data->n_joins || !raw_reads_side(s->raw, j)) score_warnings_log_join(&s->warnings, j, what);
+    score_warnings_log(&s->warnings, what);
 }
 
 static enum status run(struct scoring *s, struct bad_rows *ledger, struct error *err)
@@ -408,7 +417,8 @@ static enum status run(struct scoring *s, struct bad_rows *ledger, struct error 
         TRY(next_row(s, row, err));
     }
     TRY(bad_rows_check(ledger, true, err));
-    if (s->spec->warn) warn_unmatched(s);
+    TRY(score_chunk(s, err));
+    if (s->spec->warn) warn_inputs(s);
     if (s->spec->warn) feature_tell(s->model->schema, s->scorer->scratch, s->spec->warn, NULL);
     return give_block(s, err);
 }

@@ -5,7 +5,12 @@
 #include "common/base/log.h"
 #include "data/raw/join/join_warnings.h"
 
-enum { MIN_ROWS = 20 }; /* in fewer rows a column may be empty by chance */
+enum {
+    MIN_ROWS = 20,       /* in fewer rows a column may be empty by chance */
+    FEW_OUTLIERS = 10,   /* fewer values than this decide a deviation ... */
+    RARE_OUTLIERS = 200, /* ... and at most one value in this many */
+    FAR_OUTLIER = 1000   /* nearer to the mean, they may be the ones of a rare flag */
+};
 
 void warn_bad_rows(const struct bad_rows *b)
 {
@@ -69,6 +74,26 @@ void warn_labels(const struct fit *fit, const struct settings *s)
                                             : "all training rows have the same label");
     }
     warn_funnel(fit, s);
+}
+
+void warn_outliers(const struct fit *fit, const struct schema *schema)
+{
+    for (size_t i = 0; i < schema->n_features; i++) {
+        const struct schema_feature *f = &schema->features[i];
+        for (size_t k = 0; f->kind == FEATURE_DENSE && k < f->width; k++) {
+            struct fit_spread s;
+            if (!fit_spread(fit, f->place + k, &s) || s.distance < FAR_OUTLIER ||
+                s.values >= FEW_OUTLIERS || s.values * RARE_OUTLIERS > s.count)
+                continue;
+            log_line(
+                LOG_WARN, "data",
+                "feature %s: a few values such as %.9g decide its standard deviation, so "
+                "the others become almost equal; put `clip` or `log1p` before "
+                "`standardize`, or list such values in `missing`",
+                f->name, s.extreme);
+            break;
+        }
+    }
 }
 
 void warn_ungrouped(const struct settings *s, const struct metric_result *results,

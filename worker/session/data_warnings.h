@@ -17,6 +17,9 @@ void warn_empty(const struct dataset *d, const char *what);
  * funnel. */
 void warn_labels(const struct fit *fit, const struct settings *s);
 
+/* Reports features whose `standardize` rests on a few extreme values. */
+void warn_outliers(const struct fit *fit, const struct schema *schema);
+
 /* Reports evaluated rows whose data.group is missing. results has n_scores entries. */
 void warn_ungrouped(const struct settings *s, const struct metric_result *results,
                     const char *what);

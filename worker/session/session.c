@@ -131,6 +131,7 @@ enum status session_model(struct session *s, struct ckpt *ckpt, struct error *er
         TRY(fit_compute(s->train, session_lane_rows(settings), s->hot ? &tasks : NULL, &s->fit,
                         err));
         if (!team_self(s->team)) warn_labels(s->fit, settings);
+        if (!team_self(s->team)) warn_outliers(s->fit, schema);
         if (s->hot) TRY(hot_changes_make(schema, s->fit, s->hot, &s->changes, err));
         TRY(choose_forms(s, err));
     }

@@ -110,9 +110,11 @@ static enum status check_logs(const struct fitting *g, const struct schema_featu
 
 static enum status no_label(const struct fitting *g, size_t k, struct error *err)
 {
-    error_set(err, ST_DATA, "task %s: none of the %llu training rows%s has a label",
-              g->schema->settings->tasks[k].name, (unsigned long long)dataset_rows(g->d),
-              g->d->spec.one_pass ? " in the sample of data.one_pass" : "");
+    const struct task_cfg *t = &g->schema->settings->tasks[k];
+    error_set(err, ST_DATA, "task %s: none of the %llu training rows%s has a label%s", t->name,
+              (unsigned long long)dataset_rows(g->d),
+              g->d->spec.one_pass ? " in the sample of data.one_pass" : "",
+              t->row_weight.text ? " and a `row_weight` above 0" : "");
     return error_hint(err, ST_DATA,
                       "check the task's `present` and `row_weight`, and data.train.where");
 }

@@ -4,7 +4,7 @@
 small_data
 
 warns() { # PATTERN SENTENCE: the last command said so, once
-    same "$2" 1 "$(grep -cE " W .*$1" "$err")"
+    same "$2" 1 "$(grep -cE "( W |^warning: ).*$1" "$err")"
 }
 quiet() { # SENTENCE: the last command had nothing to warn of
     check "$1" bash -c "! grep -q ' W ' '$err'"
@@ -111,12 +111,39 @@ awk -F, -v OFS=, 'NR > 1 { $9 *= 10000 } { print }' eval.csv >cents.csv
 length=(-c small.yaml --set 'features=[{names: [user, item]}, {name: length, kind: dense, transform: [standardize]}]')
 expect_exit 0 "a number in another unit" "$MTPS" train "${length[@]}" --run-dir runs/cents --set 'data.eval.files=[cents.csv]'
 warns 'data.eval: task click: log loss .* no better than .*: feature length gives inputs up to .*e\+04, but only up to' "is named"
+expect_exit 0 "the same rows in an evaluation" "$MTPS" eval runs/cents
+warns 'data.eval: task click: log loss .* no better than .*: feature length' "get the same warning"
+expect_exit 0 "a bundle" "$MTPS" export runs/cents -o cents
+expect_exit 0 "scores them" "$MTPS" predict --bundle cents -o scores.csv
+warns 'data.eval: task click: log loss .* no better than' "with a warning"
+expect_exit 0 "and plain rows" "$MTPS" predict --bundle cents -i eval.csv -o scores.csv
+check "without one about its inputs" bash -c "! grep -qE 'empty|embedding row' '$err'"
+awk -F, -v OFS=, 'NR > 1 { $9 = "" } { print }' renamed.csv >useless.csv
+expect_exit 0 "and rows that give it little" "$MTPS" predict --bundle cents -i useless.csv -o scores.csv
+warns '--input: column length is empty in all [0-9]+ rows' "with a warning of the empty column"
+warns '--input: feature user: only 0 of [0-9]+ ids have an embedding row' "and of the unknown ids"
+awk -F, -v OFS=, 'NR == 70 { $9 = 999999999 } { print }' train.csv >sentinel.csv
+expect_exit 0 "one huge value among small ones" "$MTPS" train "${length[@]}" --run-dir runs/sentinel --set data.train=sentinel.csv
+warns 'feature length: a few values such as 1e\+09 decide its standard deviation' "is named"
+expect_error 65 'has a label and a `row_weight` above 0' "weights of 0 are named" \
+    "$MTPS" train -c small.yaml --run-dir runs/weightless --set 'tasks.click.row_weight=0 * length'
 expect_exit 0 "also for a regression, on validation rows" "$MTPS" train "${length[@]}" --run-dir runs/cents-valid \
     --set data.eval=null --set 'data.valid={files: [cents.csv]}' --set 'tasks={play: {label: play, loss: mse}}'
 warns 'data.valid: task play: RMSE .* no better than .*: feature length' "is it named"
 expect_exit 0 "a large number without a transform" "$MTPS" train "${length[@]}" --run-dir runs/large --set data.eval=null \
     --set 'features.length={kind: dense, expr: "length * 100000"}'
 warns 'data.train: task click: log loss .*: feature length gives inputs up to 2.9e\+06; scale it' "is named without held-out data"
+
+# Side tables in a bundle.
+awk -F, 'NR == 1 { print "user,town" } NR > 1 && !seen[$2]++ { print $2 ",t" NR % 5 }' train.csv >towns.csv
+expect_exit 0 "a model with a side table" "$MTPS" train -c small.yaml --run-dir runs/towns \
+    --set 'data.joins=[{files: towns.csv, key: user}]' --set 'features=[{names: [town, item]}]'
+expect_exit 0 "is bundled with it" "$MTPS" export runs/towns -o towns --with-joins
+expect_exit 0 "keys written otherwise" "$MTPS" predict --bundle towns -i renamed.csv -o scores.csv
+warns '--input: only 0 of [0-9]+ rows have a matching user' "are warned of"
+echo user,town >towns.csv
+expect_exit 0 "an emptied side table" "$MTPS" export runs/towns -o no-towns --with-joins
+check "is warned of" grep -q 'the side table joined on user has no rows' "$err"
 
 # One-hot of an empty column: as for other kinds, the column says nothing.
 awk -F, -v OFS=, 'NR == 1 { print $0, "coupon" } NR > 1 { print $0, "" }' train.csv >coupon.csv

@@ -1,0 +1,91 @@
+#include "serve/score/score_warnings.h"
+
+#include "common/base/log.h"
+#include "data/feature/values/values.h"
+
+enum {
+    MIN_COUNT = 20,    /* fewer rows or ids are too small a sample */
+    ENOUGH_IDS = 16384 /* of a feature */
+};
+
+void score_warnings_init(struct score_warnings *w, const struct mtps_model *model,
+                         struct arena *arena)
+{
+    *w = (struct score_warnings){.model = model};
+    ARENA_ARRAY(arena, w->filled, model->n_inputs + 1);
+    ARENA_ARRAY(arena, w->matched, model->settings->data.n_joins + 1);
+    ARENA_ARRAY(arena, w->ids, model->schema->n_ids + 1);
+    ARENA_ARRAY(arena, w->known, model->schema->n_ids + 1);
+}
+
+static bool has_join(const struct mtps_model *m, size_t join)
+{
+    return m->joins && join < m->settings->data.n_joins && m->joins[join].used;
+}
+
+static bool has_value(const struct data_cfg *data, const struct mtps_value *v)
+{
+    if (v->kind != MTPS_TEXT) return v->kind == MTPS_LIST && v->n;
+    struct text t = {v->u.text, v->n};
+    return values_present(&data->values, &data->train.missing, false, &t);
+}
+
+void score_warnings_add_row(struct score_warnings *w, const struct mtps_scorer *scorer,
+                            const struct mtps_value *row)
+{
+    const struct data_cfg *data = &w->model->settings->data;
+    w->rows++;
+    for (size_t i = 0; i < w->model->n_inputs; i++)
+        if (!w->filled[i]) w->filled[i] = has_value(data, &row[i]);
+    for (size_t j = 0; j < data->n_joins; j++)
+        w->matched[j] += has_join(w->model, j) && scorer->side[j] != SIZE_MAX;
+}
+
+void score_warnings_add_chunk(struct score_warnings *w, const struct mtps_scorer *scorer)
+{
+    uint64_t missing = feature_missing_key();
+    for (size_t k = 0; k < scorer->n_requests; k++) {
+        const struct lookup_request *r = &scorer->requests[k];
+        size_t id = scorer->wanted[k].id;
+        bool repeated = k && scorer->wanted[k - 1].id == id; /* for the wide part */
+        if (repeated || w->ids[id] >= ENOUGH_IDS) continue;
+        for (size_t i = 0; i < r->n; i++) {
+            if (r->keys[i] == missing) continue;
+            w->ids[id]++;
+            w->known[id] += r->place[i] != SIZE_MAX;
+        }
+    }
+}
+
+static bool is_almost_none(uint64_t part, uint64_t all)
+{
+    return all >= MIN_COUNT && 100 * part < all;
+}
+
+void score_warnings_log(const struct score_warnings *w, const char *what)
+{
+    const struct schema *schema = w->model->schema;
+    for (size_t i = 0; w->rows >= MIN_COUNT && i < w->model->n_inputs; i++)
+        if (!w->filled[i])
+            log_line(LOG_WARN, "data", "%s: column %s is empty in all %llu rows", what,
+                     w->model->inputs[i].name, (unsigned long long)w->rows);
+    for (size_t i = 0; i < schema->n_ids; i++)
+        if (is_almost_none(w->known[i], w->ids[i]))
+            log_line(LOG_WARN, "data",
+                     "%s: feature %s: only %llu of %llu ids have an embedding row in the "
+                     "bundle; check that they are formatted as in the training files",
+                     what, schema->features[schema->plan->ids[i]].name,
+                     (unsigned long long)w->known[i], (unsigned long long)w->ids[i]);
+}
+
+void score_warnings_log_join(const struct score_warnings *w, size_t join,
+                             const char *what)
+{
+    if (!has_join(w->model, join) || !is_almost_none(w->matched[join], w->rows)) return;
+    log_line(
+        LOG_WARN, "data",
+        "%s: only %llu of %llu rows have a matching %s in the bundle's side table; check "
+        "that the key is formatted the same way in both",
+        what, (unsigned long long)w->matched[join], (unsigned long long)w->rows,
+        w->model->settings->data.joins[join].key.text);
+}

@@ -1,0 +1,31 @@
+/* Counts how much of the scored rows a bundle can use, and warns of inputs that give it
+ * nothing: empty columns, unknown ids, and keys that its side tables lack. */
+#ifndef MTPS_SERVE_SCORE_SCORE_WARNINGS_H
+#define MTPS_SERVE_SCORE_SCORE_WARNINGS_H
+
+#include "serve/infer/chunk.h"
+
+struct score_warnings {
+    const struct mtps_model *model;
+    uint64_t rows;
+    bool *filled;          /* [n_inputs] some row has a value */
+    uint64_t *matched;     /* [n_joins] rows with a match in a side table of the bundle */
+    uint64_t *ids, *known; /* [n_ids] lookups, and those that found an embedding row */
+};
+
+/* A failed allocation shows in the arena. */
+void score_warnings_init(struct score_warnings *w, const struct mtps_model *model,
+                         struct arena *arena);
+/* Call it after the scorer has accepted the row. */
+void score_warnings_add_row(struct score_warnings *w, const struct mtps_scorer *scorer,
+                            const struct mtps_value *row);
+/* Call it after chunk_run(). */
+void score_warnings_add_chunk(struct score_warnings *w, const struct mtps_scorer *scorer);
+
+/* `what` names the rows, such as "--input". */
+void score_warnings_log(const struct score_warnings *w, const char *what);
+/* The same for one of the model's side tables, if the bundle contains it. */
+void score_warnings_log_join(const struct score_warnings *w, size_t join,
+                             const char *what);
+
+#endif
