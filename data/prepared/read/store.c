@@ -129,7 +129,8 @@ static bool reserve_words(struct store *s, size_t n_rows, size_t n_words)
 
 struct adding {
     struct store *s;
-    struct page_slice slice;
+    const struct page_slice *slice;
+    size_t n; /* its rows */
     const struct column *columns;
     const struct layout *layout;
     uint32_t *rows[PAGE_ROWS]; /* the records; for lists, where their next item goes */
@@ -138,13 +139,13 @@ struct adding {
 static bool place_rows(struct adding *a)
 {
     struct store *s = a->s;
-    const struct page_slice *slice = &a->slice;
+    const struct page_slice *slice = a->slice;
     const struct schema *schema = s->record->schema;
-    size_t n_lists = schema->plan->n_multi, n = s->n + slice->n, end = s->n_words;
+    size_t n_lists = schema->plan->n_multi, n = s->n + a->n, end = s->n_words;
     if (n_lists &&
         !ARRAY_RESERVE(s->start, s->max_starts, n > s->expected ? n : s->expected))
         return false;
-    for (size_t i = 0; i < slice->n; i++) {
+    for (size_t i = 0; i < a->n; i++) {
         if (n_lists) s->start[s->n + i] = end;
         end += s->record->items;
         for (size_t m = 0; m < n_lists; m++) {
@@ -162,7 +163,7 @@ static bool place_rows(struct adding *a)
     if (!reserve_words(s, n, end) ||
         !ARRAY_RESERVE(s->mapped, s->max_mapped, most_values))
         return false;
-    for (size_t i = 0; i < slice->n; i++) a->rows[i] = store_row(s, s->n + i);
+    for (size_t i = 0; i < a->n; i++) a->rows[i] = store_row(s, s->n + i);
     s->n = n;
     s->n_words = end;
     return true;
@@ -173,8 +174,8 @@ static void spread(const struct adding *a, const struct column *column,
                    const uint32_t *words, size_t at)
 {
     const struct column c = *column; /* a copy, which the records cannot alias */
-    const uint32_t *rows = a->slice.rows;
-    for (size_t i = 0, n = a->slice.n; i < n; i++)
+    const uint32_t *rows = a->slice->rows;
+    for (size_t i = 0, n = a->n; i < n; i++)
         a->rows[i][at] = words[column_code(&c, rows[i])];
 }
 
@@ -184,8 +185,8 @@ static bool add_keys_of_rows(const struct adding *a, const struct column *c,
                              const uint64_t *values, struct key_set *set, size_t at)
 {
     uint64_t keys[PAGE_ROWS];
-    size_t n = a->slice.n;
-    for (size_t i = 0; i < n; i++) keys[i] = values[column_code(c, a->slice.rows[i])];
+    size_t n = a->n;
+    for (size_t i = 0; i < n; i++) keys[i] = values[column_code(c, a->slice->rows[i])];
     if (n && !key_set_add_all(set, keys, n, a->s->mapped)) return false;
     for (size_t i = 0; i < n; i++) a->rows[i][at] = a->s->mapped[i];
     return true;
@@ -205,7 +206,7 @@ static bool add_single(const struct adding *a, size_t k)
     }
     struct key_set *set = &a->s->tables[r->schema->features[f].table].set;
     const uint64_t *values = r->bucket_keys[k] ? keys : c->keys;
-    if (a->slice.n < c->n_values) return add_keys_of_rows(a, c, values, set, k);
+    if (a->n < c->n_values) return add_keys_of_rows(a, c, values, set, k);
     if (!key_set_add_all(set, values, c->n_values, a->s->mapped)) return false;
     spread(a, c, a->s->mapped, k);
     return true;
@@ -242,7 +243,7 @@ static void add_tasks(const struct adding *a)
         const struct column *c = &a->columns[a->layout->labels + k];
         spread(a, c, c->words, r->labels + k);
     }
-    for (size_t i = 0; i < a->slice.n; i++) {
+    for (size_t i = 0; i < a->n; i++) {
         uint32_t *row = a->rows[i];
         float reached = 1, label;
         for (size_t step = 0; step < steps->n; step++) { /* as funnel_label() does */
@@ -251,10 +252,10 @@ static void add_tasks(const struct adding *a)
             memcpy(row + r->labels + steps->v[step], &reached, sizeof reached);
         }
         if (r->group < r->row) {
-            uint64_t group = column_key(&a->columns[a->layout->group], a->slice.rows[i]);
+            uint64_t group = column_key(&a->columns[a->layout->group], a->slice->rows[i]);
             memcpy(row + r->group, &group, sizeof group);
         }
-        uint64_t number = a->slice.first_row + a->slice.offsets[i];
+        uint64_t number = a->slice->first_row + a->slice->offsets[i];
         memcpy(row + r->row, &number, sizeof number);
     }
 }
@@ -264,10 +265,10 @@ static void spread_items(struct adding *a, size_t m, const struct column *column
                          const uint32_t *words)
 {
     const struct column c = *column;
-    const uint32_t *starts = page_starts(a->slice.page, m);
-    for (size_t i = 0; i < a->slice.n; i++) {
+    const uint32_t *starts = page_starts(a->slice->page, m);
+    for (size_t i = 0; i < a->n; i++) {
         uint32_t *to = a->rows[i];
-        size_t row = a->slice.rows[i];
+        size_t row = a->slice->rows[i];
         for (size_t item = starts[row], end = starts[row + 1]; item < end; item++)
             *to++ = words[column_code(&c, item)];
         a->rows[i] = to;
@@ -279,13 +280,12 @@ static void spread_items(struct adding *a, size_t m, const struct column *column
 static bool map_items(const struct adding *a, size_t m, const struct column *c,
                       struct key_set *set)
 {
-    const uint32_t *starts = page_starts(a->slice.page, m), *rows = a->slice.rows;
+    const uint32_t *starts = page_starts(a->slice->page, m), *rows = a->slice->rows;
     size_t n_items = 0;
-    for (size_t i = 0; i < a->slice.n; i++)
-        n_items += starts[rows[i] + 1] - starts[rows[i]];
+    for (size_t i = 0; i < a->n; i++) n_items += starts[rows[i] + 1] - starts[rows[i]];
     if (n_items >= c->n_values)
         return key_set_add_all(set, c->keys, c->n_values, a->s->mapped);
-    for (size_t i = 0; i < a->slice.n; i++)
+    for (size_t i = 0; i < a->n; i++)
         for (size_t item = starts[rows[i]]; item < starts[rows[i] + 1]; item++) {
             uint32_t code = column_code(c, item);
             a->s->mapped[code] = key_set_add(set, c->keys[code]);
@@ -302,7 +302,7 @@ static bool add_lists(struct adding *a)
         const struct column *c = &a->columns[a->layout->lengths + m];
         spread(a, c, c->words, r->lengths + m);
     }
-    for (size_t i = 0; i < a->slice.n; i++) a->rows[i] += r->items;
+    for (size_t i = 0; i < a->n; i++) a->rows[i] += r->items;
     for (size_t m = 0; m < plan->n_multi; m++) {
         const struct column *c = &a->columns[a->layout->items + m];
         struct key_set *set =
@@ -319,7 +319,8 @@ static bool add_lists(struct adding *a)
 
 enum status store_add(void *store, const struct page_slice *rows, struct error *err)
 {
-    struct adding a = {store, *rows, rows->page->columns, rows->page->layout, {0}};
+    struct adding a = {store, rows, rows->n, rows->page->columns, rows->page->layout,
+                       {0}};
     bool ok = place_rows(&a);
     for (size_t k = 0; ok && k < a.s->record->lengths; k++) ok = add_single(&a, k);
     if (ok) {
