@@ -63,15 +63,15 @@ same "and the rest trains as without it" "$want" "$(digest runs/long)"
 
 # ---- the cache
 made() { find "$1" -name '*.segment' | wc -l | tr -d ' '; }
-cache=(--set data.cache=own-cache)
+cache=(--set data.cache=own-cache --set 'data.train.where=day < 8')
 expect_exit 0 "a cache of its own" "$MTPS" data prepare -c small.yaml "${cache[@]}"
 n=$(made own-cache)
-statistics() { find own-cache -name '*.summary' | wc -l | tr -d ' '; }
-same "has the statistics of the training rows" 1 "$(statistics)"
+statistics() { stat -c '%n %i' own-cache/*.summary; }
+before=$(statistics)
 expect_exit 0 "a training" "$MTPS" train -c small.yaml "${cache[@]}" --set train.max_steps=1 --run-dir runs/found
-same "finds them" 1 "$(statistics)"
+same "finds the statistics of its rows" "$before" "$(statistics)"
 expect_exit 0 "another seed and filter" "$MTPS" train -c small.yaml "${cache[@]}" --seed 3 --run-dir runs/seed3 \
-    --set 'data.train={files: [train.csv], where: "day < 5"}' --set 'data.eval=null'
+    --set 'data.train.where=day < 5' --set 'data.eval=null'
 same "prepare nothing again" "$n" "$(made own-cache)"
 expect_exit 0 "another transform" "$MTPS" train -c small.yaml "${cache[@]}" --set features.price.transform='[standardize]' \
     --set 'data.eval=null' --run-dir runs/transform
