@@ -55,6 +55,16 @@ same "  keeps only its data set" 4000 "$(sets)"
 check "  and the job ends well" released
 same "  with the same model" "$(digest runs/preparing)" "$(digest runs/training)"
 
+# ---- damage
+segment=$(echo $cache/*.segment)
+printf 'damage' | dd of="$segment" bs=1 seek=2000 conv=notrunc status=none
+expect_error 66 'the prepared data is damaged' "a damaged page is an error" "${train[@]}" --run-dir runs/damaged
+expect_exit 0 "  the next start prepares it again" "${train[@]}" --run-dir runs/damaged
+same "  for the same model" "$(digest runs/training)" "$(digest runs/damaged)"
+truncate -s -8 "$segment"
+expect_exit 0 "a truncated segment is replaced at once" "${train[@]}" --run-dir runs/truncated
+same "  for the same model" "$(digest runs/training)" "$(digest runs/truncated)"
+
 # ---- other files in the folder
 echo mine | tee $cache/notes.txt $cache/model.h5 >$cache/0123456789abcdef0123456789abcdef.h5
 expect_exit 0 "clean without a limit" "$MTPS" data cache clean
