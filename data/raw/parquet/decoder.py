@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 BATCH_BYTES = 4 << 20
 BATCH_ROWS = 8192
 DICTIONARY_BYTES = 12  # for each row of a batch
+NEXT = b"n"
 READ_BYTES = 256 << 10  # of a column at a time
 QUERY_ROWS = 1 << 17  # duckdb keeps the result of a query in memory
 
@@ -268,16 +269,27 @@ class Duckdb:
             begin = end
 
 
+class Abandoned(BaseException):
+    """mtps does not want the rest of the answer."""
+
+
 class Connection:
     """Messages go through shared memory, each when mtps asks for it."""
 
     def __init__(self, channel: int, memory: int) -> None:
         self.socket, self.memory = socket.socket(fileno=channel), open(memory, "wb", 64 << 10)
 
+    def wait(self) -> None:
+        """Waits until mtps asks for the next message."""
+        word = self.socket.recv(1, socket.MSG_PEEK)
+        if word != NEXT:
+            self.socket.recv(1)
+            raise Abandoned if word else SystemExit
+
     def send(self, kind: int, parts: Iterable[Any] = ()) -> None:
         try:
-            if not self.socket.recv(1):
-                sys.exit()
+            self.wait()
+            self.socket.recv(1)
             self.memory.seek(0)
             send(self.memory, kind, parts)
             self.memory.flush()
@@ -291,13 +303,15 @@ def send_rows(to: Connection, file: Pyarrow | Duckdb, chosen: list[str], groups:
     if not chosen:
         for first in range(0, rows, BATCH_ROWS):
             to.send(BATCH, encode(Column("+s", min(BATCH_ROWS, rows - first))))
-    for batch in file.batches(chosen, groups) if chosen and rows else ():
+    for i, batch in enumerate(file.batches(chosen, groups) if chosen and rows else ()):
         if file.formats:
             retype(batch, file.formats)
         to.send(BATCH, encode(batch))
         limit -= batch.length
         if limit <= 0:
             break
+        if i == 0:  # a sample needs no more, so it is too early to decode ahead
+            to.wait()
 
 
 def answer(to: Connection, file: Pyarrow | Duckdb, request: dict[str, Any]) -> None:
@@ -323,12 +337,13 @@ def serve(connection: Connection, library: type[Pyarrow | Duckdb]) -> None:
         if not size:
             return
         request = connection.socket.recv(struct.unpack("=Q", size)[0], socket.MSG_WAITALL)
-        try:
-            asked = json.loads(request.decode("utf-8", "surrogateescape"))
-            answer(connection, library(f"/proc/self/fd/{files[0]}"), asked)
-            connection.send(END)
-        except Exception as why:  # one line for people, whatever it is
-            connection.send(ERROR, [first_line(why)])
+        with contextlib.suppress(Abandoned):
+            try:
+                asked = json.loads(request.decode("utf-8", "surrogateescape"))
+                answer(connection, library(f"/proc/self/fd/{files[0]}"), asked)
+                connection.send(END)
+            except Exception as why:  # one line for people, whatever it is
+                connection.send(ERROR, [first_line(why)])
         os.close(files[0])
 
 
@@ -357,6 +372,7 @@ def main() -> None:
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2):
         signal.signal(number, signal.SIG_IGN)
     os.environ.update(OMP_NUM_THREADS="1", OPENBLAS_NUM_THREADS="1")
+    os.environ.setdefault("ARROW_DEFAULT_MEMORY_POOL", "system")  # half the memory of the default one
     control = socket.socket(fileno=0)
     with control.makefile("wb") as out:
         library = load(out)

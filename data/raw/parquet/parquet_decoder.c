@@ -25,10 +25,13 @@ static const char bootstrap[] =
     "exec(sys.stdin.buffer.read(int(sys.argv[1])), vars(batches))\n"
     "exec(sys.stdin.buffer.read(int(sys.argv[2])))\n";
 
+enum { NEXT = 'n', ABANDON = 'a' }; /* what the decoder is told during an answer */
+
 struct parquet_connection {
     int socket, memory;
     char *mapped; /* [mapped_bytes] of the memory, which the decoder extends */
     size_t mapped_bytes;
+    bool answering, broken;
 };
 
 /* Importing the library takes longer than reading most files, so a process has only one
@@ -239,10 +242,10 @@ static enum status connect_new(struct parquet_connection *c, struct error *err)
     return st;
 }
 
-static bool send_request(const struct parquet_connection *c, int file,
-                         struct text request)
+static bool send_request(struct parquet_connection *c, int file, struct text request)
 {
     uint64_t size = request.n;
+    c->answering = true;
     return send_descriptors(c->socket, &size, sizeof size, &file, 1) &&
            send_all(c->socket, request.s, request.n);
 }
@@ -280,19 +283,24 @@ static bool map_memory(struct parquet_connection *c, size_t bytes)
 bool parquet_decoder_next(struct parquet_connection *c, struct parquet_message *m,
                           const char **bytes)
 {
-    char turn = 0;
+    char turn = NEXT;
+    c->broken = true;
     if (!send_all(c->socket, &turn, 1) || !read_all(c->socket, &turn, 1) ||
         pread(c->memory, m, sizeof *m, 0) != sizeof *m ||
         !map_memory(c, sizeof *m + m->bytes))
         return false;
     *bytes = c->mapped + sizeof *m;
+    c->broken = false;
+    c->answering = m->kind != MESSAGE_END && m->kind != MESSAGE_ERROR;
     return true;
 }
 
-void parquet_decoder_release(struct parquet_connection *c, bool answered)
+void parquet_decoder_release(struct parquet_connection *c)
 {
+    bool usable =
+        !c->broken && (!c->answering || send_all(c->socket, &(char){ABANDON}, 1));
     pthread_mutex_lock(&decoder.lock);
-    bool keep = answered && !decoder.idle && decoder.control >= 0;
+    bool keep = usable && !decoder.idle && decoder.control >= 0;
     if (keep) decoder.idle = c;
     pthread_mutex_unlock(&decoder.lock);
     if (!keep) disconnect(c);

@@ -50,8 +50,8 @@ enum status parquet_decoder_ask(int file, struct text request,
  * the decoder has ended, or if memory is short. */
 bool parquet_decoder_next(struct parquet_connection *c, struct parquet_message *m,
                           const char **bytes) MUST_USE;
-/* A connection whose answer was read to the end is used again. It may be NULL. */
-void parquet_decoder_release(struct parquet_connection *c, bool answered);
+/* Abandons the rest of the answer, if there is any. The connection may be used again. */
+void parquet_decoder_release(struct parquet_connection *c);
 
 /* The sources of decoder.py and serve/python/mtps/batches.py. */
 extern const unsigned char decoder_py[], batches_py[];

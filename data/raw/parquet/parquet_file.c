@@ -102,9 +102,9 @@ static enum status next_of_frame(struct parquet_file *f, struct parquet_message 
 
 /* ---- Parquet ---- */
 
-static void release_connection(struct parquet_file *f, bool answered)
+static void release_connection(struct parquet_file *f)
 {
-    if (f->connection) parquet_decoder_release(f->connection, answered);
+    if (f->connection) parquet_decoder_release(f->connection);
     f->connection = NULL;
 }
 
@@ -116,7 +116,7 @@ static enum status receive(struct parquet_file *f, struct parquet_message *m,
     enum status st = ST_OK;
     if (m->kind == MESSAGE_ERROR)
         st = damaged(f, (struct text){f->message, m->bytes}, err);
-    if (m->kind == MESSAGE_END || m->kind == MESSAGE_ERROR) release_connection(f, true);
+    if (m->kind == MESSAGE_END || m->kind == MESSAGE_ERROR) release_connection(f);
     return st;
 }
 
@@ -177,7 +177,7 @@ static enum status receive_groups(struct parquet_file *f, struct error *err)
 static void leave(struct parquet_file *f)
 {
     if (f->path) {
-        release_connection(f, false);
+        release_connection(f);
         close(f->fd);
     }
     f->path = NULL;
