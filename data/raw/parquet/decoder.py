@@ -8,7 +8,8 @@ from __future__ import annotations
 import base64
 import contextlib
 import functools
-import importlib
+import glob
+import importlib.util
 import itertools
 import json
 import os
@@ -347,8 +348,18 @@ def serve(connection: Connection, library: type[Pyarrow | Duckdb]) -> None:
         os.close(files[0])
 
 
+def keep_numpy_out() -> None:
+    """numpy takes as long to import as pyarrow, which needs it only before version 18."""
+    spec = importlib.util.find_spec("pyarrow")
+    packages = os.path.dirname(os.path.dirname(spec.origin)) if spec and spec.origin else ""
+    found = glob.glob(os.path.join(glob.escape(packages), "pyarrow-[1-9][0-9].*-info")) if packages else []
+    if found and all(os.path.basename(path) >= "pyarrow-18" for path in found):
+        sys.modules.setdefault("numpy", None)  # type: ignore[arg-type]
+
+
 def load(out: IO[bytes]) -> type[Pyarrow | Duckdb] | None:
     """Imports the first library that works, and tells mtps the outcome."""
+    keep_numpy_out()
     broken = None
     libraries: list[type[Pyarrow | Duckdb]] = [Pyarrow, Duckdb]
     for library in libraries:
