@@ -174,6 +174,7 @@ static enum status open_data(struct planner *p, struct settings *s)
     struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN | SESSION_VALID};
     if (s->data.eval.files.n) spec.uses |= SESSION_EVAL;
     TRY(session_open(&spec, &p->session, p->err));
+    TRY(session_open_eval(p->session, p->err)); /* its contents are part of a cell's name */
     return session_model(p->session, NULL, p->err);
 }
 
@@ -295,7 +296,9 @@ static enum status pretrain_digest(const struct settings *s, char hex[33], struc
     struct session *session = NULL;
     struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN};
     enum status st = session_open(&spec, &session, err);
-    if (st == ST_OK) snprintf(hex, 33, "%.32s", session->data_digest);
+    char name[SESSION_DATA_NAME];
+    if (st == ST_OK) st = session_data_name(session, name, err);
+    if (st == ST_OK) snprintf(hex, 33, "%.32s", name);
     session_close(session);
     return st == ST_OK ? st : error_wrap(err, st, "pretrain");
 }
@@ -324,13 +327,11 @@ static enum status start_digest(const struct settings *s, char hex[33], struct e
 static enum status name_cell(struct planner *p, struct compare_cell *cell,
                              const struct settings *s)
 {
-    const struct session *session = p->session;
     char more[4 * SHA256_HEX], hex[SHA256_HEX], exact[SHA256_HEX], slug[MAX_SLUG + 1], start[33];
     TRY(start_digest(s, start, p->err));
-    snprintf(more, sizeof more, "%s %s %s%s%s", session->data_digest,
-             session->eval ? dataset_digest(session->eval) : "",
-             session->valid ? dataset_digest(session->valid) : "", *start ? " " : "",
-             start);
+    char data[SESSION_DATA_NAME];
+    TRY(session_data_name(p->session, data, p->err));
+    snprintf(more, sizeof more, "%s%s%s", data, *start ? " " : "", start);
     TRY(hash_settings(p->c, s, is_in_name, more, hex, p->err));
     TRY(fingerprint(s, SHAPES_RESULT, exact, p->err));
     size_t n = 0;

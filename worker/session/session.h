@@ -71,6 +71,11 @@ struct hot_plan;
 enum status session_rates(struct session *s, struct ckpt *ckpt, const struct hot_plan *plan,
                           struct error *err) MUST_USE;
 
+/* Names the contents of all open data sets, as the same text in every release. The first 32
+ * characters name the training data. */
+enum { SESSION_DATA_NAME = 4 * DATASET_DIGEST };
+enum status session_data_name(const struct session *s, char out[SESSION_DATA_NAME], struct error *err) MUST_USE;
+
 /* ST_MISMATCH unless the session's training data (and validation data in files of
  * its own) is what the checkpoint was trained on. Only the leader checks. */
 enum status session_same_data(const struct session *s, struct ckpt *ckpt,

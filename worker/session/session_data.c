@@ -269,6 +269,34 @@ enum status session_open_data(struct session *s, struct error *err)
     return ST_OK;
 }
 
+/* ---- names of the data ---- */
+
+/* The released digest where there is one that is cheap enough, else the current kind. */
+static enum status lasting_digest(const struct session *s, const struct dataset *d,
+                                  bool side_filters, char out[DATASET_DIGEST],
+                                  struct error *err)
+{
+    out[0] = '\0';
+    if (d && !s->spec.settings->data.one_pass)
+        TRY(dataset_released_digest(d, side_filters, out, err));
+    if (d && !out[0]) snprintf(out, DATASET_DIGEST, "%s", dataset_digest(d));
+    return ST_OK;
+}
+
+enum status session_data_name(const struct session *s, char out[SESSION_DATA_NAME],
+                              struct error *err)
+{
+    char train[DATASET_DIGEST], valid[DATASET_DIGEST], eval[DATASET_DIGEST],
+        both[SESSION_DIGEST];
+    TRY(lasting_digest(s, s->train, false, train, err));
+    TRY(lasting_digest(s, s->valid, false, valid, err));
+    join_digests(s, train, valid, both);
+    TRY(lasting_digest(s, s->eval, true, eval, err));
+    TRY(lasting_digest(s, s->valid, true, valid, err));
+    snprintf(out, SESSION_DATA_NAME, "%s %s %s", both, eval, valid);
+    return ST_OK;
+}
+
 /* ---- resuming ---- */
 
 /* Gives the digest that releases up to 0.2.0 had for this data. For Parquet files, where that
@@ -277,8 +305,8 @@ static enum status released_digest(const struct session *s, struct ckpt *ckpt,
                                    char out[SESSION_DIGEST], struct error *err)
 {
     char train[DATASET_DIGEST], valid[DATASET_DIGEST] = "-";
-    TRY(dataset_released_digest(s->train, train, err));
-    if (has_valid_files(s)) TRY(dataset_released_digest(s->valid, valid, err));
+    TRY(dataset_released_digest(s->train, false, train, err));
+    if (has_valid_files(s)) TRY(dataset_released_digest(s->valid, false, valid, err));
     join_digests(s, train, valid, out);
     if (*train && *valid) return ST_OK;
     const char *then = ckpt_meta(ckpt)->data_digest;
