@@ -99,7 +99,7 @@ part_costs() {
     echo "| a million rows of the click log | |"
     echo "| --- | --- |"
     row "processor time of preparing" "%.2f s" "$one"
-    [ -z "${OLD_MTPS:-}" ] || row "the same over that of $("$OLD_MTPS" --version | head -n 1)" %.2f \
+    [ -z "${OLD_MTPS:-}" ] || row "the same over that of the earlier release" %.2f \
         "$(calc "$one / $(least_cpu -- "$OLD_MTPS")")"
     step=$(first_step)
     row "cache over text; with one pass" "%.2f; %d" "$(calc "$cache / $text")" "$(find . -path './.cache/*' -type f | wc -l)"

@@ -4,13 +4,25 @@
 #include "common/base/partition.h"
 #include "data/prepared/read/cursor.h"
 
-void slice_pack(const struct page_slice *s, struct buffer *out)
+void slice_pack(const struct page_slice *s, struct page_writer *writer,
+                struct buffer *out)
 {
+    bool own_page = writer && s->n <= s->page->n_rows / 2;
     pack_u64(out, s->first_row);
     pack_u64(out, s->n);
-    pack(out, s->rows, s->n * sizeof *s->rows);
+    uint32_t *rows = pack_space(out, s->n * sizeof *rows);
+    for (uint32_t i = 0; rows && i < s->n; i++) rows[i] = own_page ? i : s->rows[i];
     pack(out, s->offsets, s->n * sizeof *s->offsets);
-    pack_text(out, s->page->bytes.s, s->page->bytes.n);
+    if (!own_page) {
+        pack_text(out, s->page->bytes.s, s->page->bytes.n);
+        return;
+    }
+    /* The page's length precedes it, and is filled in afterwards. */
+    pack_u64(out, 0);
+    size_t start = out->n;
+    page_write_slice(writer, s, out);
+    uint64_t length = out->n - start;
+    if (!out->failed) memcpy(out->text + start - sizeof length, &length, sizeof length);
 }
 
 struct text slice_unpack(struct unpacker *u, struct page_slice *out)
@@ -34,7 +46,7 @@ struct in_order {
 static enum status add_slice(void *arg, const struct page_slice *s, struct error *err)
 {
     struct buffer *slices = arg;
-    slice_pack(s, slices);
+    slice_pack(s, NULL, slices);
     return packed_status(slices, "training rows", err);
 }
 

@@ -14,8 +14,10 @@ struct pass_part {
     struct buffer slices; /* as slice_pack() appends them */
 };
 
-/* Appends a slice with a copy of its page. */
-void slice_pack(const struct page_slice *s, struct buffer *out);
+/* Appends a slice with a copy of its page. With a writer, which must be empty, a slice of at
+ * most half of the page's rows gets a page of its own instead. */
+void slice_pack(const struct page_slice *s, struct page_writer *writer,
+                struct buffer *out);
 /* Gives the next slice without its page, and that page's bytes. */
 struct text slice_unpack(struct unpacker *u, struct page_slice *out);
 

@@ -17,6 +17,8 @@
 
 enum {
     FIRST_PASS_ROWS = 1 << 17, /* passes double from here, so that training starts soon */
+    MOST_PER_SELECTED =
+        8,          /* accepted rows that are read for each row that a pass wants */
     LEAST_OPEN = 16 /* large ranges that a shuffled pass mixes, if there are so many */
 };
 
@@ -38,8 +40,7 @@ struct one_pass {
     const struct inputs *in;
     const struct team *team;
     bool shuffle;
-    uint32_t *order; /* [n_ranges] the range of each turn */
-    double rows_per_byte;
+    uint32_t *order;           /* [n_ranges] the range of each turn */
     struct pass_position next; /* of the pass that is read next */
     struct share *shares;      /* [n_shares] of that pass, the open ranges first */
     struct pass_part *parts;   /* [n_shares]; empty where another worker reads */
@@ -59,13 +60,17 @@ static const struct raw_range *range_of(const struct one_pass *f, const struct s
 
 /* ---- planning ---- */
 
+/* The accepted rows of the next pass. A filter makes that more, but only with shuffling: in the
+ * order of the files, its rows may all come together. */
 static uint64_t pass_rows(const struct one_pass *f)
 {
     uint64_t rows =
         f->spec.n_lanes * f->spec.d->spec.schema->settings->data.shuffle_window;
     if (f->next.pass < 32 && rows > (uint64_t)FIRST_PASS_ROWS << f->next.pass)
         rows = (uint64_t)FIRST_PASS_ROWS << f->next.pass;
-    return rows > f->spec.batch_size ? rows : f->spec.batch_size;
+    if (rows < f->spec.batch_size) rows = f->spec.batch_size;
+    uint64_t times = f->shuffle ? f->next.sample_rows / f->next.sample_selected : 1;
+    return rows * (times < MOST_PER_SELECTED ? times : MOST_PER_SELECTED);
 }
 
 static bool add_share(struct one_pass *f, struct share s)
@@ -87,13 +92,13 @@ static enum status plan_pass(struct one_pass *f, struct error *err)
     size_t most_open = lanes < LEAST_OPEN ? LEAST_OPEN : lanes;
     if (most_open > PASS_MOST_OPEN) most_open = PASS_MOST_OPEN;
     if (!f->shuffle) most_open = 1;
-    /* The quotas count accepted rows, of which a filter may select only a part. */
+    double rows_per_byte = (double)f->next.sample_rows / (double)f->next.sample_bytes;
     uint64_t wanted = pass_rows(f), large = (wanted + most_open - 1) / most_open,
              small_rows = 0;
     for (uint64_t turn = f->next.next;
          turn < f->in->n_ranges && small_rows + n_large * large < wanted; turn++) {
         struct share s = {.turn = turn};
-        double rows = ceil((double)range_of(f, &s)->bytes * f->rows_per_byte);
+        double rows = ceil((double)range_of(f, &s)->bytes * rows_per_byte);
         if (rows > (double)large) {
             n_large++;
         } else {
@@ -117,10 +122,16 @@ static bool is_own(const struct one_pass *f, const struct share *s)
     return worker == team_self(f->team);
 }
 
-/* Parses up to n accepted rows. With `slices`, their selected rows are appended there. */
+/* Where the selected rows of a share go. */
+struct selecting {
+    struct filter filter;
+    struct page_writer writer;
+    struct buffer *slices;
+};
+
+/* Parses up to n accepted rows. With `to` NULL they are dropped. */
 static enum status parse_rows(struct one_pass *f, struct share *s, uint64_t n,
-                              struct filter *filter, struct buffer *slices,
-                              struct error *err)
+                              struct selecting *to, struct error *err)
 {
     const struct dataset_spec *spec = &f->spec.d->spec;
     struct share_outcome *o = &s->outcome;
@@ -131,8 +142,8 @@ static enum status parse_rows(struct one_pass *f, struct share *s, uint64_t n,
         uint64_t number = one_pass_row_number(f->order[s->turn], s->skip + o->n_accepted);
         TRY(parser_next(s->parser, n - o->n_accepted, &page, err));
         if (!page) break;
-        if (slices) TRY(filter_page(filter, page, number, &slice, err));
-        if (slice.n) slice_pack(&slice, slices);
+        if (to) TRY(filter_page(&to->filter, page, number, &slice, err));
+        if (to && slice.n) slice_pack(&slice, &to->writer, to->slices);
         o->n_accepted += page->n_rows;
         o->n_selected += slice.n;
         pthread_mutex_lock(&f->lock); /* other ranks see that this one is at work */
@@ -144,7 +155,7 @@ static enum status parse_rows(struct one_pass *f, struct share *s, uint64_t n,
     TRY(parser_report(s->parser, &s->report, &summary, err));
     o->complete = parser_is_complete(s->parser);
     o->cut = summary.cut;
-    return slices ? packed_status(slices, "training rows", err) : ST_OK;
+    return to ? packed_status(to->slices, "training rows", err) : ST_OK;
 }
 
 static enum status read_share(void *arg, UNUSED size_t thread, size_t i,
@@ -160,12 +171,15 @@ static enum status read_share(void *arg, UNUSED size_t thread, size_t i,
         TRY(inputs_check(f->in, range->file, range->file + 1, err));
         TRY(parser_open(f->parsers, f->in->files[range->file].path, range, &s->parser,
                         err));
-        if (s->skip) TRY(parse_rows(f, s, s->skip, NULL, NULL, err)); /* after a resume */
+        if (s->skip) TRY(parse_rows(f, s, s->skip, NULL, err)); /* after a resume */
     }
-    struct filter filter;
-    enum status st = filter_open(&f->in->layout, spec->source, spec->use, &filter, err);
-    if (st == ST_OK) st = parse_rows(f, s, s->quota, &filter, &f->parts[i].slices, err);
-    filter_close(&filter);
+    struct selecting to = {.slices = &f->parts[i].slices};
+    enum status st =
+        filter_open(&f->in->layout, spec->source, spec->use, &to.filter, err);
+    if (st == ST_OK) st = page_writer_open(&f->in->layout, &to.writer, err);
+    if (st == ST_OK) st = parse_rows(f, s, s->quota, &to, err);
+    filter_close(&to.filter);
+    page_writer_close(&to.writer);
     if (!s->outcome.complete) return st;
     parser_close(s->parser);
     s->parser = NULL;
@@ -315,7 +329,12 @@ static enum status fill(struct one_pass *f, struct error *err)
     struct rng r = rng_make(f->spec.seed, RNG_BLOCK_ORDER, 0);
     for (size_t i = 0; i < n; i++) f->order[i] = (uint32_t)i;
     if (f->shuffle) rng_permutation(&r, (uint32_t)n, f->order);
-    f->rows_per_byte = (double)d->report.summary.rows / fmax(d->sample_bytes, 1);
+    if (!from->sample_bytes || !from->sample_selected ||
+        from->sample_selected > from->sample_rows) {
+        f->next.sample_bytes = (uint64_t)fmax(d->sample_bytes, 1);
+        f->next.sample_rows = d->report.summary.rows;
+        f->next.sample_selected = dataset_rows(d);
+    }
     TRY(parse_report_open(d->spec.schema, &f->total, err));
     f->total.bad = d->limit;
     f->total.bad.n_good = from->n_good;

@@ -10,6 +10,9 @@ enum { PASS_MOST_OPEN = 64 };
 /* Ranges are named by their turn: their index in the order in which they are read. */
 struct pass_position {
     uint64_t rows; /* trained on so far */
+    /* The sample by which passes are planned. It is stored so that a later release, whose
+     * sample may differ, continues with the same passes. */
+    uint64_t sample_bytes, sample_rows, sample_selected;
     /* The rest describes the start of the pass that is being trained on. */
     uint64_t pass, first_step, rows_before;
     uint64_t n_good, n_bad; /* rows that were parsed before it */

@@ -195,18 +195,38 @@ static int compare_ranges(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Hashing all contents would take as long as reading them, so the digest has the files' names
- * and sizes, and the sample. */
-static enum status add_segments(struct dataset *d, const struct sampled_segment *v,
-                                size_t n, struct error *err)
+/* Hashing all contents would take as long as reading them, so the digest has the names and sizes
+ * of all files, and some bytes of evenly spaced ones. Only the leader reads these. */
+static enum status make_digest(struct dataset *d, struct error *err)
 {
     const struct inputs *in = &d->inputs;
     struct source_hash digest = in->meaning;
-    struct segment_reader reader = {0};
     for (const struct input_file *f = in->files; f < in->files + in->n_files; f++) {
         source_hash_text(&digest, f->path);
         source_hash_add(&digest, &f->guard.bytes, sizeof f->guard.bytes);
     }
+    for (size_t i = 0; i < N_STRETCHES; i++) {
+        struct range files = partition_part(in->n_files, i, N_STRETCHES);
+        if (files.first == files.end) continue;
+        const struct input_file *f = &in->files[files.end - 1];
+        const struct raw_range whole = {.file = files.end - 1, .end = UINT64_MAX};
+        struct source_hash contents = {0};
+        /* Converted text has been hashed while it was made. */
+        if (!f->guard.bytes || raw_range_is_converted(d->spec.source))
+            TRY(raw_range_hash(d->spec.source, f->path, &whole, &contents, err));
+        else if (!source_sample(f->path, &contents.a))
+            return source_guard_error(f->path, err);
+        source_hash_add(&digest, &contents, sizeof contents);
+    }
+    dataset_set_digest(d, digest);
+    return ST_OK;
+}
+
+static enum status add_segments(struct dataset *d, const struct sampled_segment *v,
+                                size_t n, struct error *err)
+{
+    const struct inputs *in = &d->inputs;
+    struct segment_reader reader = {0};
     for (size_t i = 0; i < n; i++) {
         TRY(segment_reader_open(&reader, NULL, v[i].bytes, err));
         const struct page_entry *end = &reader.index[reader.n_pages];
@@ -216,13 +236,11 @@ static enum status add_segments(struct dataset *d, const struct sampled_segment 
                                              .owner = i % team_size(d->spec.team)};
         TRY(dataset_add_segment(d, segment, reader.report,
                                 !in->ranges[v[i].head->range].begin, err));
-        source_hash_add(&digest, reader.index, reader.n_pages * sizeof *reader.index);
         d->sample_bytes += v[i].head->raw_bytes;
     }
-    dataset_set_digest(d, digest);
-    if (!team_self(d->spec.team) && d->spec.use == USE_TRAIN)
-        parse_report_log_notes(&d->report);
-    return ST_OK;
+    if (team_self(d->spec.team)) return ST_OK;
+    if (d->spec.use == USE_TRAIN) parse_report_log_notes(&d->report);
+    return make_digest(d, err);
 }
 
 static enum status sort_segments(struct dataset *d, struct error *err)
@@ -247,5 +265,12 @@ enum status dataset_sample(struct dataset *d, struct error *err)
     struct sample_job j = {.d = d};
     enum status st = run_rounds(&j, err);
     parsers_close(j.parsers);
-    return st == ST_OK ? team_agree(d->spec.team, sort_segments(d, err), err) : st;
+    TRY(st);
+    TRY(team_agree(d->spec.team, sort_segments(d, err), err));
+    struct buffer digest = {0};
+    buffer_add(&digest, d->digest, sizeof d->digest);
+    st = team_tell(d->spec.team, &digest, err);
+    if (st == ST_OK) memcpy(d->digest, digest.text, sizeof d->digest);
+    buffer_close(&digest);
+    return st;
 }

@@ -25,10 +25,8 @@ struct dealer {
     struct buffer received;
     struct dealt_slice *slices;
     size_t max_slices;
-    struct page page, small_page;
-    struct page_writer writer; /* for the small page */
-    struct buffer small_bytes;
-    uint32_t identity[PAGE_ROWS];
+    struct page page;
+    struct page_writer writer;
     struct arena arena;
 };
 
@@ -45,7 +43,6 @@ static enum status fill(struct dealer *d, const struct layout *layout, struct er
     }
     for (size_t l = 0; n == 1 && l < spec->n_lanes; l++)
         if (l < spec->lane_first || l >= spec->lane_end) d->workers[l] = NOBODY;
-    for (uint32_t i = 0; i < PAGE_ROWS; i++) d->identity[i] = i;
     TRY(page_open(layout, &d->page, err));
     return page_writer_open(layout, &d->writer, err);
 }
@@ -73,7 +70,6 @@ void dealer_destroy(struct dealer *d)
     for (size_t w = 0; d->messages && w < team_size(d->team); w++)
         buffer_close(&d->messages[w]);
     buffer_close(&d->received);
-    buffer_close(&d->small_bytes);
     mem_free(d->slices);
     page_close(&d->page);
     page_writer_close(&d->writer);
@@ -102,22 +98,13 @@ static enum status unreadable(struct error *err)
     return error_set(err, ST_INTERNAL, "a page of training rows cannot be read back");
 }
 
-/* A few rows of a page travel in a page of their own. */
 static void send_slice(struct dealer *d, size_t worker, uint64_t position,
-                       struct page_slice s)
+                       const struct page_slice *s)
 {
     bool is_own = worker == team_self(d->team);
     struct buffer *to = is_own ? &d->received : &d->messages[worker];
-    if (!is_own && s.n <= s.page->n_rows / 2) {
-        buffer_clear(&d->small_bytes);
-        page_write_slice(&d->writer, &s, &d->small_bytes);
-        to->failed |= d->small_bytes.failed;
-        d->small_page.bytes = (struct text){d->small_bytes.text, d->small_bytes.n};
-        s.page = &d->small_page;
-        s.rows = d->identity;
-    }
     pack_u64(to, position);
-    slice_pack(&s, to);
+    slice_pack(s, is_own ? NULL : &d->writer, to);
 }
 
 static void deal_slice(struct dealer *d, uint64_t n_rows, uint64_t position,
@@ -138,7 +125,7 @@ static void deal_slice(struct dealer *d, uint64_t n_rows, uint64_t position,
             rows[part.n] = s->rows[i];
             offsets[part.n++] = s->offsets[i];
         }
-        if (part.n) send_slice(d, worker, position + first, part);
+        if (part.n) send_slice(d, worker, position + first, &part);
     }
 }
 

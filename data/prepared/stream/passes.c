@@ -150,7 +150,7 @@ static enum status deal_next(struct passes *p, struct error *err)
 
 static enum status begin_next(struct passes *p, uint64_t step, struct error *err)
 {
-    TRY(finish(&p->take, err));
+    TRY(team_agree(p->team, finish(&p->take, err), err));
     const struct hand done = p->hands[0];
     p->hands[0] = p->hands[1];
     p->hands[1] = done;
