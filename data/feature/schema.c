@@ -159,7 +159,9 @@ static enum status parse(struct schema *s, const struct text_cfg *text,
 {
     struct expr *expr, *any;
     enum status st = parse_known(s->plan, text, &expr, err);
-    if (st == ST_USAGE && expr_parse(text, NULL, 0, &any, NULL) == ST_OK) {
+    enum status syntax = st == ST_USAGE ? expr_parse(text, NULL, 0, &any, NULL) : ST_USAGE;
+    if (syntax == ST_NOMEM) return no_memory(err);
+    if (syntax == ST_OK) {
         expr_destroy(any); /* only a column is unknown */
         return say_found(s, err);
     }
@@ -180,15 +182,18 @@ static int joint_owner(const struct schema_plan *p, const struct schema_expr *e)
 
 /* The label may be the name of an absent column, such as "is like", so even a syntax error
  * only means that the rows have no label. A label that --set changes must parse. */
-static bool label_is_absent(const struct schema *s, const struct task_cfg *t)
+static enum status find_label(const struct schema *s, const struct task_cfg *t, bool *absent,
+                              struct error *err)
 {
     struct expr *label = NULL;
     enum status st = parse_known(s->plan, &t->label, &label, NULL);
-    bool absent = st == ST_USAGE;
-    if (absent && t->label.at.file && strcmp(t->label.at.file, "--set") == 0)
-        absent = expr_parse(&t->label, NULL, 0, &label, NULL) == ST_OK;
+    *absent = st == ST_USAGE;
+    if (*absent && t->label.at.file && strcmp(t->label.at.file, "--set") == 0) {
+        st = expr_parse(&t->label, NULL, 0, &label, NULL);
+        *absent = st == ST_OK;
+    }
     expr_destroy(label);
-    return absent;
+    return st == ST_NOMEM ? no_memory(err) : ST_OK;
 }
 
 /* An expression of a task. Without features the configuration is that of a bundle, whose
@@ -202,9 +207,12 @@ static enum status parse_of(struct schema *s, const struct task_cfg *t, const ch
 }
 
 /* What is absent is let be. */
-static void parse_if_there(struct schema *s, const struct text_cfg *text, struct schema_expr *out)
+static enum status parse_if_there(struct schema *s, const struct text_cfg *text,
+                                  struct schema_expr *out, struct error *err)
 {
-    if (text->text && parse(s, text, NULL, out, NULL) != ST_OK) *out = (struct schema_expr){0};
+    enum status st = text->text ? parse(s, text, NULL, out, NULL) : ST_OK;
+    if (st != ST_OK) *out = (struct schema_expr){0};
+    return st == ST_NOMEM ? no_memory(err) : ST_OK;
 }
 
 static enum status build_task(struct schema *s, const struct task_cfg *t, struct task_plan *plan,
@@ -212,18 +220,18 @@ static enum status build_task(struct schema *s, const struct task_cfg *t, struct
 {
     struct schema_plan *p = s->plan;
     if (t->duration.text && p->labels_optional && !p->has_features) {
-        parse_if_there(s, &t->duration, &plan->duration);
+        TRY(parse_if_there(s, &t->duration, &plan->duration, err));
         if (!plan->duration.expr) return ST_OK; /* a label without it would not be a completion's */
     } else if (t->duration.text) {
         TRY(parse_of(s, t, "duration", &t->duration, &plan->duration, err));
     }
     if (plan->duration.expr) p->durations = true;
-    if (p->labels_optional && label_is_absent(s, t)) return ST_OK;
+    bool absent = false;
+    if (p->labels_optional) TRY(find_label(s, t, &absent, err));
+    if (absent) return ST_OK;
     TRY(parse_of(s, t, "label", &t->label, &plan->label, err));
-    if (p->labels_optional) {
-        parse_if_there(s, &t->present, &plan->present); /* nothing is learned from these rows */
-        return ST_OK;
-    }
+    if (p->labels_optional) /* nothing is learned from these rows */
+        return parse_if_there(s, &t->present, &plan->present, err);
     if (t->present.text) TRY(parse_of(s, t, "present", &t->present, &plan->present, err));
     if (t->row_weight.text) TRY(parse_of(s, t, "row_weight", &t->row_weight, &plan->weight, err));
     if (plan->weight.expr) p->row_weights = true;
