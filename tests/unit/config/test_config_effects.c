@@ -56,6 +56,7 @@ static const char *const contexts[][3] = {
     {"features.f.pool={attention: {target: item}}"},
     {"data.valid={files: v, columns: [x]}"},
     {"data.values=normalized"},
+    {"data.counters=[]"},
     {"tasks.click.loss=completion"},
     {"train.schedule.decay={step: {every: 3}}"},
 };
