@@ -2,21 +2,22 @@
 #include "common/base/os/terminal.h"
 
 #include <errno.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 enum {
-    MOST_PER_BYTE = 8, /* bytes that filter_byte() writes, with the final zero */
-    C1_LEAD = 0xc2,    /* U+0080 to U+009F begin with it */
+    MOST_PER_BYTE = 10, /* bytes that filter_byte() writes, with the final zero */
     BLOCK = 8 << 10
 };
 
 /* A write may end in the middle of a character. */
 struct filter {
     int n_missing; /* bytes of the current UTF-8 character */
-    bool held;     /* C1_LEAD was read and is not written yet */
+    uint32_t
+        held; /* its first one or two bytes, while it may become a control character */
 };
 
 struct escaping_stream {
@@ -28,19 +29,35 @@ struct escaping_stream {
 static struct escaping_stream standard_out = {.fd = STDOUT_FILENO},
                               standard_errors = {.fd = STDERR_FILENO};
 
+/* The code point of a control character with these UTF-8 bytes, or 0. */
+static uint32_t control_code(uint32_t bytes)
+{
+    if (bytes >= 0xc280 && bytes <= 0xc29f) return bytes - 0xc200;
+    if (bytes >= 0xe280aa && bytes <= 0xe280ae) return bytes - 0xe280aa + 0x202a;
+    if (bytes >= 0xe281a6 && bytes <= 0xe281a9) return bytes - 0xe281a6 + 0x2066;
+    return 0;
+}
+
+static bool begins_control(uint32_t bytes)
+{
+    return bytes == 0xc2 || bytes == 0xe2 || bytes == 0xe280 || bytes == 0xe281;
+}
+
 static size_t filter_byte(struct filter *f, unsigned char c, char out[MOST_PER_BYTE])
 {
     bool c1 = c >= 0x80 && c < 0xa0, continues = f->n_missing && (c & 0xc0) == 0x80;
-    bool held = f->held;
+    uint32_t held = f->held, bytes = held << 8 | c, code = control_code(bytes);
     size_t n = 0;
-    f->held = c == C1_LEAD;
     if (continues)
         f->n_missing--;
     else
         f->n_missing = c > 0xf4 ? 0 : (c >= 0xc2) + (c >= 0xe0) + (c >= 0xf0);
-    if (held && !c1) out[n++] = (char)C1_LEAD;
-    if ((held && c1) || c == 0x7f)
-        return n + (size_t)snprintf(out + n, MOST_PER_BYTE - n, "\\u%04x", c);
+    f->held = begins_control(bytes) ? bytes : begins_control(c) ? c : 0;
+    if (begins_control(bytes)) return 0;
+    if (code) return (size_t)snprintf(out, MOST_PER_BYTE, "\\u%04x", (uint16_t)code);
+    if (held >> 8) out[n++] = (char)(held >> 8);
+    if (held) out[n++] = (char)held;
+    if (c == 0x7f) return n + (size_t)snprintf(out + n, MOST_PER_BYTE - n, "\\u%04x", c);
     if ((c1 && !continues) || (c < 0x20 && c != '\n' && c != '\t'))
         return n + (size_t)snprintf(out + n, MOST_PER_BYTE - n, "\\x%02x", c);
     if (!f->held) out[n++] = (char)c;

@@ -2,9 +2,10 @@
  * configurations may contain escape sequences that would clear the screen, hide an error or
  * set the clipboard.
  *
- * Tabs and line ends pass. Other ASCII control characters become \xHH. DEL and U+0080 to
- * U+009F become \u00HH, which also keeps JSON and YAML valid, and the bytes 0x80 to 0x9f
- * become \xHH unless they are part of a UTF-8 character. */
+ * Tabs and line ends pass. Other ASCII control characters become \xHH. DEL, U+0080 to U+009F
+ * and the bidirectional embeddings, overrides and isolates, which reorder the text after them,
+ * become \uHHHH, which also keeps JSON and YAML valid. The bytes 0x80 to 0x9f become \xHH
+ * unless they are part of a UTF-8 character. */
 #ifndef MTPS_BASE_OS_TERMINAL_H
 #define MTPS_BASE_OS_TERMINAL_H
 
