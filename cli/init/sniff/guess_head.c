@@ -1,4 +1,6 @@
 /* Reads the first rows of the files, the same number from each. */
+#include <string.h>
+
 #include "cli/init/sniff/guess_layout.h"
 #include "common/base/containers/sets.h"
 #include "common/base/log.h"
@@ -10,6 +12,7 @@ enum { MAX_FILES = 32, LEAST_ROWS = 1000 };
 
 struct head_reader {
     struct data_cfg data; /* of one file, without a limit of bad rows */
+    struct raw_columns all; /* of all files; only read if there are joins */
     uint64_t quota;       /* rows of a file */
     struct bad_rows bad;
     uint64_t bytes_read, bytes_all;
@@ -25,15 +28,31 @@ static size_t spread(size_t i, size_t n, size_t n_files)
     return n > 1 ? i * (n_files - 1) / (n - 1) : 0;
 }
 
-static enum status read_names(const struct data_cfg *data, struct text_set *names,
-                              struct error *err)
+/* Whether the key of join j is neither in the main rows nor in an earlier join that has its key. */
+static bool lacks_key(const struct data_cfg *data, const struct raw_columns *known, int j)
+{
+    size_t i = 0;
+    while (i < known->n && strcmp(known->names[i], data->joins[j].key.text) != 0) i++;
+    if (i == known->n || known->owner[i] >= j) return true;
+    return known->owner[i] >= 0 && lacks_key(data, known, known->owner[i]);
+}
+
+/* Adds the names of the columns. all: the columns of all files together, or NULL. A side table's
+ * columns are left out if other files have its key, but these do not. */
+static enum status read_names(const struct data_cfg *data, const struct raw_columns *all,
+                              struct text_set *names, struct error *err)
 {
     struct raw_columns known;
     enum status st = ST_OK;
+    bool joinable = true;
     TRY(raw_columns_read(data, &data->train, &known, err));
-    for (size_t i = 0; i < known.n && st == ST_OK; i++)
-        if (text_set_add(names, raw_text_of(known.names[i])) == SET_NONE)
+    for (size_t i = 0; i < known.n && st == ST_OK; i++) {
+        int j = known.owner[i];
+        if (!i || j != known.owner[i - 1])
+            joinable = j < 0 || !all || !lacks_key(data, &known, j) || lacks_key(data, all, j);
+        if (joinable && text_set_add(names, raw_text_of(known.names[i])) == SET_NONE)
             st = mem_error(err, "column names", known.n);
+    }
     raw_columns_close(&known);
     return st;
 }
@@ -53,7 +72,7 @@ static enum status drop_absent(struct head_reader *r, struct error *err)
     struct text_set known = {0};
     bool may_lack = false;
     size_t kept = 0;
-    enum status st = read_names(&r->data, &known, err);
+    enum status st = read_names(&r->data, r->all.n ? &r->all : NULL, &known, err);
     if (st == ST_OK) st = may_lack_columns(&r->data.train, &may_lack, err);
     for (size_t i = 0; i < r->n && st == ST_OK; i++) {
         if (text_set_find(&known, raw_text_of(r->names[i])) != SET_NONE) {
@@ -172,7 +191,10 @@ enum status guess_head(const struct data_cfg *data, struct guess_head *h,
     ARENA_ARRAY(&arena, r.index, h->n_columns);
     ARENA_ARRAY(&arena, r.fields, h->n_columns);
     enum status st = arena_status(&arena, "columns", err);
+    if (st == ST_OK && data->n_joins && n_files > 1)
+        st = raw_columns_read(data, &data->train, &r.all, err);
     if (st == ST_OK) st = read_files(&r, files, n_files, h, err);
+    raw_columns_close(&r.all);
     arena_close(&arena);
     mem_free(files);
     h->n_bad = r.bad.n_bad;
@@ -192,12 +214,12 @@ enum status guess_compare_headers(const struct source_cfg *source, struct error 
     size_t n_files;
     data.train.columns = (struct list_cfg){0};
     TRY(raw_expand(source, &files, &n_files, err));
-    enum status st = n_files > 1 ? read_names(&data, &names, err) : ST_OK;
+    enum status st = n_files > 1 ? read_names(&data, NULL, &names, err) : ST_OK;
     size_t n_first = names.n, n_chosen = n_files < MAX_FILES ? n_files : MAX_FILES;
     for (size_t i = 1; i < n_chosen && st == ST_OK && names.n == n_first; i++) {
         data.train.files = (struct list_cfg){.v = &files[spread(i, n_chosen, n_files)], .n = 1};
         /* A file that cannot be read is reported when its rows are. */
-        if (read_names(&data, &names, NULL) != ST_OK || names.n == n_first) continue;
+        if (read_names(&data, NULL, &names, NULL) != ST_OK || names.n == n_first) continue;
         struct text name = text_set_get(&names, n_first);
         log_line(LOG_WARN, "init",
                  "%s has the column '%.*s'%s, which the first file lacks; the draft uses only "

@@ -182,6 +182,13 @@ has "a decimal comma is one" joined 'names: \[price\], kind: dense'
 expect_exit 0 "each row finds its city" "$MTPS" data stats -c joined.yaml
 check "though it was saved with a point" grep -qE '^city +id +100\.00%' "$out"
 trains joined
+for day in 1 2; do
+    awk -v day=$day 'BEGIN { for (i = 0; i < 300; i++)
+        printf "{%s\"item\": \"i%d\", \"click\": %d}\n", day == 2 ? "\"user_id\": " i % 50 ", " : "", i % 31, i * 7 % 10 < 4 }' >keyed$day.jsonl
+done
+drafts "a key that only a later file has" late_key --data 'keyed?.jsonl' --join users.csv:user_id --label click
+has "joins its table" late_key 'names: \[.*city'
+trains late_key
 printf 'user,click\n1,1\n2,0\n3,0\n' >calls.csv
 expect_error 64 "join key 'user_id' is not a column of the main rows.*; calls.csv has the columns user, click" \
     "a key that the rows call otherwise" "$MTPS" init --data calls.csv --join users.csv:user_id --label click
