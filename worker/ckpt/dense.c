@@ -58,14 +58,13 @@ static bool is_always_zero(const struct fit *fit, size_t column)
 static const struct schema_feature *feature_of_rows(const struct schema *schema, const char *tensor)
 {
     struct hot_part p[HOT_FEATURES];
-    char first[HOT_NAME];
-    if (!hot_features(tensor, p) || strncmp(p[0].at - 3, "/u/", 3) == 0 ||
+    const struct name_index *features = &schema->plan->index->features;
+    if (!hot_features(tensor, &features->names, p) || strncmp(p[0].at - 3, "/u/", 3) == 0 ||
         strncmp(p[0].at - 3, "/b/", 3) == 0)
         return NULL;
-    const struct name_index *features = &schema->plan->index->features;
-    size_t i = name_index_find(features, p[0].at); /* the name may contain a slash */
-    snprintf(first, sizeof first, "%.*s", (int)p[0].n, p[0].at);
-    if (i == SIZE_MAX) i = name_index_find(features, first);
+    char name[HOT_NAME];
+    snprintf(name, sizeof name, "%.*s", (int)p[0].n, p[0].at);
+    size_t i = name_index_find(features, name);
     return i == SIZE_MAX ? NULL : &schema->features[i];
 }
 

@@ -33,23 +33,52 @@ static void a_name_says_its_feature(void **state)
 {
     (void)state;
     struct hot_part p[HOT_FEATURES];
-    assert_int_equal(hot_features("tower/click/layer0/w/user", p), 1);
+    assert_int_equal(hot_features("tower/click/layer0/w/user", NULL, p), 1);
     assert_true(hot_part_is(p[0], "user"));
-    assert_int_equal(hot_features("wide/click/w/age", p), 1);
+    assert_int_equal(hot_features("wide/click/w/age", NULL, p), 1);
     assert_true(hot_part_is(p[0], "age"));
-    assert_int_equal(hot_features("cross/layer1/w/user/age", p), 2);
+    assert_int_equal(hot_features("cross/layer1/w/user/age", NULL, p), 2);
     assert_true(hot_part_is(p[0], "user") && hot_part_is(p[1], "age"));
-    assert_int_equal(hot_features("cross/layer1/v/user", p), 1);
-    assert_int_equal(hot_features("tower/click/layer1/w", p), 0);
-    assert_int_equal(hot_features("tower/click/layer0/b", p), 0);
-    assert_int_equal(hot_features("table/w/x", p), 0);
+    assert_int_equal(hot_features("cross/layer1/v/user", NULL, p), 1);
+    assert_int_equal(hot_features("tower/click/layer1/w", NULL, p), 0);
+    assert_int_equal(hot_features("tower/click/layer0/b", NULL, p), 0);
+    assert_int_equal(hot_features("table/w/x", NULL, p), 0);
     assert_int_equal(hot_unit("tower/click/layer0/w"), strlen("tower/click"));
     assert_int_equal(hot_unit("table/user"), strlen("table/user"));
 }
 
+static void assert_features(const char *name, const struct text_set *features, const char *first,
+                            const char *second)
+{
+    struct hot_part p[HOT_FEATURES];
+    assert_int_equal(hot_features(name, features, p), second ? 2 : 1);
+    if (!hot_part_is(p[0], first) || (second && !hot_part_is(p[1], second))) fail_msg("%s", name);
+}
+
+/* The names of features and tasks may look like the other parts of a name. */
+static void features_may_contain_slashes(void **state)
+{
+    (void)state;
+    struct text_set features = {0};
+    assert_int_equal(text_set_add(&features, (struct text){"km/h", 4}), 0);
+    assert_features("bottom/layer0/w/km/h", NULL, "km/h", NULL);
+    assert_features("member1/tower/w/layer0/w/a/w/b", NULL, "a/w/b", NULL);
+    assert_features("wide/w/w/km/h", NULL, "km/h", NULL);
+    assert_features("vector/km/h", NULL, "km/h", NULL);
+    assert_features("attention/seen/layers/layer1/b", NULL, "seen/layers", NULL);
+    assert_features("cross/layer0/u/a/w/b", NULL, "a/w/b", NULL);
+    assert_features("cross/layer0/w/km/h/age", &features, "km/h", "age");
+    assert_features("cross/layer0/w/age/km/h", &features, "age", "km/h");
+    assert_true(hot_fits("feature/km/h", "cross/layer0/w/km/h/age", &two_tasks, &features));
+    assert_false(hot_fits("feature/h", "bottom/layer0/w/km/h", &two_tasks, &features));
+    assert_true(hot_is_bias("gate/level0/w/layer0/b"));
+    assert_false(hot_is_bias("gate/level0/click/layer0/w/b"));
+    text_set_close(&features);
+}
+
 static bool fits(const char *pattern, const char *name)
 {
-    return hot_fits(pattern, name, &two_tasks);
+    return hot_fits(pattern, name, &two_tasks, NULL);
 }
 
 /* A pattern fits a whole name or the components it begins with, and * also stands for /. */
@@ -95,7 +124,7 @@ static const char *renamed(const char *const (*pairs)[2], size_t n, const char *
     }
     struct pairs_cfg cfg = {.key = key, .value = value, .n = n};
     size_t by;
-    return hot_renamed(arena, &cfg, name, &by, by2);
+    return hot_renamed(arena, &cfg, name, NULL, &by, by2);
 }
 
 /* Tasks, features and beginnings are renamed; a task and a feature at once. */
@@ -168,6 +197,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_name_says_its_task),
         cmocka_unit_test(a_name_says_its_feature),
+        cmocka_unit_test(features_may_contain_slashes),
         cmocka_unit_test(patterns_fit_names_and_beginnings),
         cmocka_unit_test(patterns_of_tasks_and_features),
         cmocka_unit_test(renames_follow_the_parts),

@@ -145,11 +145,11 @@ static bool keeps_statistics(const struct comparing *g, size_t feature)
     if (f->kind == FEATURE_ID)
         snprintf(name, sizeof name, "table/%s", g->c->now->table_names[f->table]);
     else
-        snprintf(name, sizeof name, "input/w/%s", f->name);
+        snprintf(name, sizeof name, "input/layer0/w/%s", f->name);
     for (size_t i = 0; i < h->exclude.n; i++) {
         const char *pattern = h->exclude.v[i];
         bool names_it = f->kind == FEATURE_ID || !strncmp(pattern, "feature/", 8);
-        if (names_it && hot_fits(pattern, name, g->settings)) return false;
+        if (names_it && hot_fits(pattern, name, g->settings, NULL)) return false;
     }
     return h->statistics == HOT_STATISTICS_KEEP;
 }

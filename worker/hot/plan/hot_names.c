@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/text/raw_text.h"
 #include "worker/hot/plan/hot_plan_impl.h"
 
 /* ---- parts of a name ---- */
@@ -15,9 +16,11 @@ static struct hot_part component(const char *at)
     return (struct hot_part){at, strcspn(at, "/")};
 }
 
-static bool is_level(struct hot_part p)
+/* Whether the part is the word and a number, such as level0. */
+static bool is_numbered(struct hot_part p, const char *word)
 {
-    return p.n > 5 && !strncmp(p.at, "level", 5) && strspn(p.at + 5, "0123456789") == p.n - 5;
+    size_t n = strlen(word);
+    return p.n > n && !strncmp(p.at, word, n) && strspn(p.at + n, "0123456789") == p.n - n;
 }
 
 static const char member_word[] = "member";
@@ -56,25 +59,71 @@ struct hot_part hot_task(const char *name)
     struct hot_part p = component(name + hot_member(name).n);
     if (hot_part_is(p, "table") || is_of_feature(p) || !p.at[p.n]) return none;
     p = component(p.at + p.n + 1);
-    if (!is_level(p)) return p;
+    if (!is_numbered(p, "level")) return p;
     return p.at[p.n] ? component(p.at + p.n + 1) : none;
 }
 
-size_t hot_features(const char *name, struct hot_part out[HOT_FEATURES])
+static struct hot_part rest_of(const char *at)
 {
-    static const char *const before[] = {"/w/", "/v/", "/u/", "/b/"};
-    const char *at = NULL;
+    return (struct hot_part){at, strlen(at)};
+}
+
+/* The feature of attention/FEATURE/layer0/w, given the text after "attention/". */
+static struct hot_part attended(const char *at)
+{
+    struct hot_part p = rest_of(at);
+    for (const char *layer = at; (layer = strstr(layer, "/layer")); layer++) p.n = (size_t)(layer - at);
+    return p;
+}
+
+/* The text after /w/, /v/, /u/ or /b/, which follows a layer or the task of a wide part. */
+static const char *feature_text(const char *name)
+{
+    bool wide = hot_part_is(component(name), "wide");
+    for (const char *at = name; (at = strchr(at, '/'));) {
+        struct hot_part p = component(++at);
+        const char *kind = at + p.n;
+        bool before = wide || is_numbered(p, "layer");
+        if (before && kind[0] && kind[1] && strchr("wvub", kind[1]) && kind[2] == '/') return kind + 3;
+    }
+    return NULL;
+}
+
+/* FROM/TO is cut after the first feature, or else at its first slash. */
+static size_t split_pair(const char *at, const struct text_set *features, struct hot_part out[HOT_FEATURES])
+{
+    const char *cut = strchr(at, '/');
+    out[0] = rest_of(at);
+    if (!cut) return 1;
+    for (const char *slash = cut; features && slash; slash = strchr(slash + 1, '/')) {
+        if (text_set_find(features, (struct text){at, (size_t)(slash - at)}) == SET_NONE) continue;
+        cut = slash;
+        break;
+    }
+    out[0].n = (size_t)(cut - at);
+    out[1] = rest_of(cut + 1);
+    return 2;
+}
+
+size_t hot_features(const char *name, const struct text_set *features, struct hot_part out[HOT_FEATURES])
+{
     struct hot_part unit = component(name + hot_member(name).n);
     if (is_of_feature(unit)) {
-        out[0] = component(unit.at + unit.n + 1);
+        const char *at = unit.at + unit.n + 1;
+        out[0] = hot_part_is(unit, "vector") ? rest_of(at) : attended(at);
         return 1;
     }
-    for (size_t i = 0; i < sizeof before / sizeof *before && !at; i++) at = strstr(name, before[i]);
-    if (!at || !strncmp(name, "table/", 6)) return 0;
-    out[0] = component(at + 3);
-    if (!out[0].at[out[0].n]) return out[0].n > 0;
-    out[1] = component(out[0].at + out[0].n + 1);
-    return 2;
+    const char *at = hot_part_is(unit, "table") ? NULL : feature_text(unit.at);
+    if (!at || !*at) return 0;
+    if (hot_part_is(unit, "cross") && at[-2] == 'w') return split_pair(at, features, out);
+    out[0] = rest_of(at);
+    return 1;
+}
+
+bool hot_is_bias(const char *name)
+{
+    size_t n = strlen(name);
+    return n > 2 && !strcmp(name + n - 2, "/b") && !feature_text(name + hot_member(name).n);
 }
 
 bool hot_part_is(struct hot_part p, const char *text)
@@ -107,7 +156,8 @@ static bool glob(const char *pattern, const char *text, size_t n)
     return fnmatch(pattern, part, FNM_NOESCAPE) == 0;
 }
 
-bool hot_fits(const char *pattern, const char *name, const struct settings *s)
+bool hot_fits(const char *pattern, const char *name, const struct settings *s,
+              const struct text_set *features)
 {
     if (!strncmp(pattern, "task/", 5)) {
         struct hot_part p = hot_task(name);
@@ -115,7 +165,7 @@ bool hot_fits(const char *pattern, const char *name, const struct settings *s)
     }
     if (!strncmp(pattern, "feature/", 8)) {
         struct hot_part p[HOT_FEATURES];
-        for (size_t i = hot_features(name, p); i-- > 0;)
+        for (size_t i = hot_features(name, features, p); i-- > 0;)
             if (glob(pattern + 8, p[i].at, p[i].n)) return true;
         return false;
     }
@@ -131,7 +181,7 @@ bool hot_fits(const char *pattern, const char *name, const struct settings *s)
 /* ---- renaming ---- */
 
 /* What a side of a rename names: all of a task, all of a feature, or a beginning. */
-static struct hot_part named_part(const char *side, const char *name)
+static struct hot_part named_part(const char *side, const char *name, const struct text_set *features)
 {
     const struct hot_part none = {name, 0};
     if (!strncmp(side, "task/", 5)) {
@@ -140,7 +190,7 @@ static struct hot_part named_part(const char *side, const char *name)
     }
     if (!strncmp(side, "feature/", 8)) {
         struct hot_part p[HOT_FEATURES];
-        for (size_t i = hot_features(name, p); i-- > 0;)
+        for (size_t i = hot_features(name, features, p); i-- > 0;)
             if (hot_part_is(p[i], side + 8)) return p[i];
         return none;
     }
@@ -150,9 +200,9 @@ static struct hot_part named_part(const char *side, const char *name)
     return (struct hot_part){name, begins ? n : 0};
 }
 
-bool hot_concerns(const char *side, const char *name)
+bool hot_concerns(const char *side, const char *name, const struct text_set *features)
 {
-    return named_part(side, name).n > 0;
+    return named_part(side, name, features).n > 0;
 }
 
 static const char *value_of(const char *old)
@@ -179,11 +229,11 @@ static size_t pair_of(const struct pairs_cfg *renames, const char *kind, struct 
 /* Its task and its features by their old names, all looked up as the name stands, so that
  * names may change places. From the end: parts before stay where they are. */
 static const char *rename_parts(struct arena *a, const struct pairs_cfg *renames,
-                                const char *name, size_t *by)
+                                const char *name, const struct text_set *features, size_t *by)
 {
     struct hot_part p[1 + HOT_FEATURES];
     const char *out = name;
-    size_t n = 1 + hot_features(name, p + 1);
+    size_t n = 1 + hot_features(name, features, p + 1);
     p[0] = hot_task(name);
     for (size_t i = n; i-- > 0 && out;) {
         size_t pair = pair_of(renames, i ? "feature/" : "task/", p[i]);
@@ -197,16 +247,16 @@ static const char *rename_parts(struct arena *a, const struct pairs_cfg *renames
 
 /* A task's and a feature's rename may both change one name; a beginning stands alone. */
 const char *hot_renamed(struct arena *a, const struct pairs_cfg *renames, const char *name,
-                        size_t *by, size_t *by2)
+                        const struct text_set *features, size_t *by, size_t *by2)
 {
     const char *whole = NULL, *parts;
     size_t whole_by = SIZE_MAX;
     *by = *by2 = SIZE_MAX;
-    if (!(parts = rename_parts(a, renames, name, by))) return NULL;
+    if (!(parts = rename_parts(a, renames, name, features, by))) return NULL;
     for (size_t i = 0; i < renames->n; i++) {
         const char *new = renames->key[i], *with = renames->value[i];
-        if (value_of(new) != new || !named_part(new, name).n) continue;
-        struct hot_part part = named_part(new, name);
+        if (value_of(new) != new || !named_part(new, name, features).n) continue;
+        struct hot_part part = named_part(new, name, features);
         const char *result = replace(a, names_member(with) ? part.at : name, part, value_of(with));
         if (!result) return NULL;
         if (!whole) {
@@ -227,9 +277,36 @@ enum status hot_no_memory(struct planning *pl)
     return mem_error(pl->err, "plan of the hot start", 0);
 }
 
+/* ---- finding names ---- */
+
+bool hot_add_prefixes(struct text_set *prefixes, const char *name)
+{
+    for (const char *at = name; (at = strchr(at, '/'));)
+        if (text_set_add(prefixes, (struct text){name, (size_t)(++at - name)}) == SET_NONE) return false;
+    return true;
+}
+
+enum status hot_side_index(struct planning *pl, struct hot_side *side)
+{
+    static const char cross_bias[] = "cross/layer0/b/"; /* every feature of a pair has one */
+    TRY(name_index_add_all(&side->index, side->names, side->n, pl->err));
+    for (size_t i = side->n_tables; i < side->n; i++) {
+        const char *name = side->names[i];
+        if (!hot_add_prefixes(&side->prefixes, name)) return hot_no_memory(pl);
+        if (strncmp(name, cross_bias, strlen(cross_bias)) != 0) continue;
+        if (text_set_add(side->features, raw_text_of(name + strlen(cross_bias))) == SET_NONE)
+            return hot_no_memory(pl);
+    }
+    return ST_OK;
+}
+
+void hot_side_close(struct hot_side *side)
+{
+    name_index_close(&side->index);
+    text_set_close(&side->prefixes);
+}
+
 size_t hot_side_find(const struct hot_side *side, const char *name)
 {
-    for (size_t i = 0; i < side->n; i++)
-        if (!strcmp(side->names[i], name)) return i;
-    return SIZE_MAX;
+    return name_index_find(&side->index, name);
 }

@@ -28,7 +28,8 @@ static enum status list_now(struct planning *pl, const struct hot_model *m)
     *side = (struct hot_side){.names = arena_take(p->arena, m->n_tables + m->n_tensors + 1,
                                                   sizeof *side->names),
                               .n_tables = m->n_tables,
-                              .settings = p->settings};
+                              .settings = p->settings,
+                              .features = &p->features};
     if (!side->names) return hot_no_memory(pl);
     for (size_t i = 0; i < m->n_tables; i++) {
         struct hot_target *t = &p->targets[p->n++];
@@ -50,7 +51,7 @@ static enum status list_now(struct planning *pl, const struct hot_model *m)
     }
     p->n_tables = m->n_tables;
     p->n_tensors = m->n_tensors;
-    return ST_OK;
+    return hot_side_index(pl, side);
 }
 
 static enum status list_then(struct planning *pl)
@@ -59,7 +60,8 @@ static enum status list_then(struct planning *pl)
     struct hot_side *side = &pl->then;
     size_t tables = ckpt_n_tables(pl->ckpt), n = tables + ckpt_n_tensors(pl->ckpt);
     *side = (struct hot_side){.names = arena_take(a, n + 1, sizeof *side->names),
-                              .n = n, .n_tables = tables, .settings = pl->p->then};
+                              .n = n, .n_tables = tables, .settings = pl->p->then,
+                              .features = &pl->old_features};
     pl->taken = arena_take(a, n + 1, sizeof *pl->taken);
     if (!side->names || !pl->taken) return hot_no_memory(pl);
     for (size_t i = 0; i < n; i++) {
@@ -68,7 +70,7 @@ static enum status list_then(struct planning *pl)
                            : ckpt_tensor_shape(pl->ckpt, i - tables).name;
         if (!side->names[i]) return hot_no_memory(pl);
     }
-    return ST_OK;
+    return hot_side_index(pl, side);
 }
 
 static enum status read_settings(struct planning *pl)
@@ -89,9 +91,9 @@ static bool is_wanted(struct planning *pl, const char *name, bool table, const c
     bool wanted = h->mode >= (table ? HOT_SPARSE : HOT_SPARSE_SHARED);
     *reason = wanted ? NULL : by_mode[h->mode];
     for (size_t i = 0; i < h->include.n; i++)
-        wanted |= hot_fits(h->include.v[i], name, pl->now.settings);
+        wanted |= hot_fits(h->include.v[i], name, pl->now.settings, pl->now.features);
     for (size_t i = 0; i < h->exclude.n; i++) {
-        if (!hot_fits(h->exclude.v[i], name, pl->now.settings)) continue;
+        if (!hot_fits(h->exclude.v[i], name, pl->now.settings, pl->now.features)) continue;
         *reason = arena_printf(pl->p->arena, "excluded by '%s'", h->exclude.v[i]);
         return false;
     }
@@ -117,7 +119,7 @@ static void set_source(struct planning *pl, struct hot_target *t, size_t at)
 static enum status find_source(struct planning *pl, struct hot_target *t)
 {
     size_t by, by2;
-    const char *name = hot_renamed(pl->p->arena, &pl->h->rename, t->name, &by, &by2);
+    const char *name = hot_renamed(pl->p->arena, &pl->h->rename, t->name, pl->now.features, &by, &by2);
     if (!name) return hot_no_memory(pl);
     size_t at = hot_side_find(&pl->then, name);
     if (at != SIZE_MAX && (at < pl->then.n_tables) == t->is_table) set_source(pl, t, at);
@@ -143,7 +145,7 @@ static void choose_perturb(struct planning *pl, struct hot_target *t)
 {
     for (size_t i = 0; i < pl->h->n_perturb; i++) {
         const struct perturb_cfg *p = &pl->h->perturb[i];
-        if (!hot_fits(p->name, t->name, pl->now.settings)) continue;
+        if (!hot_fits(p->name, t->name, pl->now.settings, pl->now.features)) continue;
         t->shrink = p->shrink;
         t->noise = p->noise;
     }
@@ -228,8 +230,8 @@ static enum status plan_new_gate(struct planning *pl, struct hot_target *t)
     }
     const char *copy = hot_gate_copied(pl, t->name);
     if (!copy) return ST_NOMEM;
-    size_t at = hot_side_find(&pl->then, copy), n = strlen(t->name);
-    if (at == SIZE_MAX && !strcmp(t->name + n - 2, "/b")) return hot_no_gate(pl, t, copy);
+    size_t at = hot_side_find(&pl->then, copy);
+    if (at == SIZE_MAX && hot_is_bias(t->name)) return hot_no_gate(pl, t, copy);
     if (at == SIZE_MAX) return ST_OK; /* of a new feature */
     set_source(pl, t, at);
     t->action = HOT_LOADED;
@@ -271,14 +273,10 @@ static enum status plan_shape(struct planning *pl, struct hot_target *t)
     return ST_OK;
 }
 
-static bool is_loaded(const struct planning *pl, const char *stem, size_t n, const char *rest)
+static bool is_loaded(const struct planning *pl, const char *name)
 {
-    for (size_t i = pl->p->n_tables; i < pl->p->n_tables + pl->p->n_tensors; i++) {
-        const struct hot_target *t = &pl->p->targets[i];
-        if (t->action == HOT_LOADED && !strncmp(t->name, stem, n) && !strcmp(t->name + n, rest))
-            return true;
-    }
-    return false;
+    size_t i = hot_side_find(&pl->now, name);
+    return i != SIZE_MAX && pl->p->targets[i].action == HOT_LOADED;
 }
 
 /* A new feature's weights into what is loaded: zeros leave it as it was. The names of what
@@ -289,17 +287,14 @@ static void plan_new_feature(struct planning *pl, struct hot_target *t)
     struct hot_part p[HOT_FEATURES];
     char bias[HOT_NAME];
     if (t->action != HOT_INITIALISED || t->source || t->zero) return;
-    size_t n = hot_features(t->name, p);
+    size_t n = hot_features(t->name, pl->now.features, p);
     if (!n || p[0].at[-3] != '/') return; /* vector/F and attention/F feed no layer */
     size_t stem = (size_t)(p[0].at - t->name) - 2; /* before "w/" */
     char kind = t->name[stem];
-    snprintf(bias, sizeof bias, "b%s%s", n == 2 ? "/" : "", n == 2 ? p[1].at : "");
-    bool zero = kind == 'w' && is_loaded(pl, t->name, stem, bias);
-    for (size_t i = 0; kind == 'v' && i < pl->now.n; i++) {
-        const char *other = pl->now.names[i];
-        if (!strncmp(other, t->name, stem + 2))
-            zero |= is_loaded(pl, other, strlen(other), "");
-    }
+    snprintf(bias, sizeof bias, "%.*sb%s%s", (int)stem, t->name, n == 2 ? "/" : "",
+             n == 2 ? p[1].at : "");
+    bool zero = kind == 'v' ? text_set_find(&pl->loaded, (struct text){t->name, stem + 2}) != SET_NONE
+                            : kind == 'w' && is_loaded(pl, bias);
     if (!zero) return;
     t->zero = true;
     if (!t->restarted) t->reason = "new feature: its weights in a loaded layer start at zero";
@@ -311,6 +306,7 @@ static enum status plan_targets(struct planning *pl, const struct model_tensor *
     for (size_t i = 0; i < p->n; i++) TRY(find_source(pl, &p->targets[i]));
     find_new_tasks(pl);
     TRY(hot_check_frozen(pl));
+    pl->one_key_kind = hot_has_one_key_kind(pl);
     bool dense = false, dense_state = false;
     for (size_t i = 0; i < p->n; i++) {
         struct hot_target *t = &p->targets[i];
@@ -318,8 +314,10 @@ static enum status plan_targets(struct planning *pl, const struct model_tensor *
     }
     hot_change_tensors(pl, tensors);
     for (size_t i = p->n_tables; i < p->n; i++) {
-        dense |= p->targets[i].action == HOT_LOADED;
         dense_state |= p->targets[i].keep_state;
+        if (p->targets[i].action != HOT_LOADED) continue;
+        dense = true;
+        if (!hot_add_prefixes(&pl->loaded, p->targets[i].name)) return hot_no_memory(pl);
     }
     for (size_t i = p->n_tables; i < p->n; i++) TRY(plan_shape(pl, &p->targets[i]));
     for (size_t i = p->n_tables; i < p->n && dense; i++) plan_new_feature(pl, &p->targets[i]);
@@ -397,7 +395,7 @@ static enum status make(struct planning *pl, const struct hot_model *m)
     TRY(read_settings(pl));
     TRY(list_then(pl));
     TRY(hot_check_patterns(pl));
-    TRY(hot_begin_notes(pl));
+    TRY(hot_begin_changes(pl));
     TRY(plan_targets(pl, m->tensors));
     hot_list_notes(pl);
     TRY(find_min_steps(pl));
@@ -418,6 +416,11 @@ enum status hot_plan_make(const struct settings *s, const struct hot_model *m, s
         struct planning pl = {.p = p, .h = &s->hot_start, .ckpt = ckpt, .changes = m->changes,
                               .err = err};
         st = p->path ? make(&pl, m) : hot_no_memory(&pl);
+        hot_side_close(&pl.now);
+        hot_side_close(&pl.then);
+        text_set_close(&pl.old_features);
+        text_set_close(&pl.loaded);
+        name_index_close(&pl.first_reader);
     }
     if (st == ST_OK)
         *out = p;
@@ -430,6 +433,7 @@ void hot_plan_destroy(struct hot_plan *p)
 {
     if (!p) return;
     settings_destroy(p->then);
+    text_set_close(&p->features);
     arena_destroy(p->arena);
     mem_free(p);
 }

@@ -58,6 +58,7 @@ struct hot_plan {
     struct ckpt *ckpt;               /* borrowed; NULL: there is none */
     const char *path;                /* of the checkpoint */
     struct settings *then;           /* the checkpoint's; NULL: nothing was looked at */
+    struct text_set features;        /* of the model's cross layers, for hot_names.h */
     struct arena *arena;
 };
 

@@ -84,8 +84,8 @@ void hot_change_table(struct planning *pl, struct hot_target *t)
     if (!c) return;
     const char *table = model_tables_source(t->name + strlen("table/"));
     bool declared = is_renamed(pl, t->name), applies = false;
-    for (size_t i = 0; i < c->now->n_features; i++) {
-        if (!reads(c->now, i, table)) continue;
+    for (size_t i = name_index_find(&pl->first_reader, table); i != SIZE_MAX;
+         i = pl->next_reader[i]) {
         bool own = rows_apply(pl, t, i, declared);
         if (!own || !c->features[i].other_input) note_feature(pl, &c->features[i]);
         applies |= own;
@@ -116,7 +116,7 @@ static const struct hot_feature *feature_of(const struct planning *pl, struct ho
 static void change_features(struct planning *pl, struct hot_target *t)
 {
     struct hot_part p[HOT_FEATURES];
-    size_t n = hot_features(t->name, p);
+    size_t n = hot_features(t->name, pl->now.features, p);
     for (size_t i = 0; i < n && t->action == HOT_LOADED; i++) {
         const struct hot_feature *f = feature_of(pl, p[i]);
         if (!f) continue;
@@ -177,7 +177,7 @@ static void change_task(struct planning *pl, struct hot_target *t,
         restart(pl, t, "its task has changed");
         t->zero = output && m->decay && is_tower(t->name);
         t->zero |= is_of(t->name, "fm") && ends_with(t->name, "/w");
-    } else if (m->init == TENSOR_CONSTANT && ends_with(t->name, "/b")) {
+    } else if (m->init == TENSOR_CONSTANT && hot_is_bias(t->name)) {
         t->shift = k->bias_shift;
     }
 }
@@ -218,9 +218,28 @@ void hot_change_tensors(struct planning *pl, const struct model_tensor *tensors)
 
 /* ---- notes ---- */
 
-enum status hot_begin_notes(struct planning *pl)
+/* Chains the features that read the same table. */
+static enum status link_readers(struct planning *pl)
+{
+    const struct schema *s = pl->changes->now;
+    pl->next_reader =
+        arena_take(pl->p->arena, s->n_features + 1, sizeof *pl->next_reader);
+    if (!pl->next_reader) return hot_no_memory(pl);
+    for (size_t i = 0; i < s->n_features; i++) {
+        if (s->features[i].kind != FEATURE_ID) continue;
+        const char *table = s->table_names[s->features[i].table];
+        TRY(name_index_add(&pl->first_reader, table, i, pl->err));
+        size_t first = name_index_find(&pl->first_reader, table);
+        pl->next_reader[i] = first == i ? SIZE_MAX : pl->next_reader[first];
+        if (first != i) pl->next_reader[first] = i;
+    }
+    return ST_OK;
+}
+
+enum status hot_begin_changes(struct planning *pl)
 {
     if (!pl->changes) return ST_OK;
+    TRY(link_readers(pl));
     size_t n = pl->changes->now->n_features + pl->now.settings->n_tasks;
     pl->noted = arena_take(pl->p->arena, n, sizeof *pl->noted);
     pl->p->notes = arena_take(pl->p->arena, n + 1, sizeof *pl->p->notes);

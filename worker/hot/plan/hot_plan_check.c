@@ -14,14 +14,14 @@
 static bool fits_side(const char *pattern, const struct hot_side *side)
 {
     for (size_t i = 0; i < side->n; i++)
-        if (hot_fits(pattern, side->names[i], side->settings)) return true;
+        if (hot_fits(pattern, side->names[i], side->settings, side->features)) return true;
     return false;
 }
 
 static bool concerns_side(const char *name, const struct hot_side *side)
 {
     for (size_t i = 0; i < side->n; i++)
-        if (hot_concerns(name, side->names[i])) return true;
+        if (hot_concerns(name, side->names[i], side->features)) return true;
     return false;
 }
 
@@ -33,8 +33,6 @@ struct words {
 
 static void put_word(struct words *w, const char *text)
 {
-    for (size_t i = 0; i < w->n; i++)
-        if (text && !strcmp(w->v[i], text)) return;
     if (text) w->v[w->n++] = text;
 }
 
@@ -50,7 +48,7 @@ static const char *nearest(struct planning *pl, const char *word, const struct h
         const char *name = side->names[i];
         struct hot_part p[HOT_FEATURES];
         put_word(&w, arena_strndup(a, name, hot_unit(name)));
-        if (hot_features(name, p))
+        if (hot_features(name, side->features, p))
             put_word(&w, arena_printf(a, "feature/%.*s", (int)p[0].n, p[0].at));
     }
     for (size_t i = 0; i < side->n; i++) w.v[w.n++] = side->names[i];
@@ -96,8 +94,8 @@ static enum status check_found(struct planning *pl, size_t i)
     const struct pairs_cfg *r = &pl->h->rename;
     for (size_t k = 0; k < pl->now.n; k++) {
         size_t by, by2;
-        if (!hot_concerns(r->key[i], pl->now.names[k])) continue;
-        const char *old = hot_renamed(pl->p->arena, r, pl->now.names[k], &by, &by2);
+        if (!hot_concerns(r->key[i], pl->now.names[k], pl->now.features)) continue;
+        const char *old = hot_renamed(pl->p->arena, r, pl->now.names[k], pl->now.features, &by, &by2);
         if (!old) return hot_no_memory(pl);
         if (hot_side_find(&pl->then, old) != SIZE_MAX) return ST_OK;
     }
@@ -132,7 +130,7 @@ static enum status check_renames(struct planning *pl)
     }
     for (size_t i = 0; i < pl->now.n; i++) {
         size_t by, by2;
-        if (!hot_renamed(pl->p->arena, r, pl->now.names[i], &by, &by2)) return hot_no_memory(pl);
+        if (!hot_renamed(pl->p->arena, r, pl->now.names[i], pl->now.features, &by, &by2)) return hot_no_memory(pl);
         if (by2 == SIZE_MAX) continue;
         error_set(pl->err, ST_MISMATCH,
                   "hot_start.rename: two entries apply to %s: '%s: %s' and '%s: %s'",
@@ -158,7 +156,7 @@ enum status hot_check_frozen(struct planning *pl)
         for (size_t f = 0; f < h->n_freeze; f++)
             for (size_t j = 0; j < h->freeze[f].names.n; j++) {
                 const char *pattern = h->freeze[f].names.v[j];
-                if (!hot_fits(pattern, t->name, pl->now.settings)) continue;
+                if (!hot_fits(pattern, t->name, pl->now.settings, pl->now.features)) continue;
                 error_set(pl->err, ST_MISMATCH, "hot_start.freeze: '%s' freezes %s, but task %s is "
                           "new", pattern, t->name, pl->now.settings->tasks[t->task].name);
                 return error_hint(pl->err, ST_MISMATCH,
@@ -187,6 +185,20 @@ static unsigned key_kinds(const struct settings *s, const char *table)
     for (size_t i = 0; i < s->n_features; i++)
         if (reads_table(&s->features[i], table)) kinds |= 1u << s->features[i].key;
     return kinds;
+}
+
+static unsigned all_key_kinds(const struct settings *s)
+{
+    unsigned kinds = 0;
+    for (size_t i = 0; i < s->n_features; i++)
+        if (s->features[i].kind == FEATURE_ID) kinds |= 1u << s->features[i].key;
+    return kinds;
+}
+
+bool hot_has_one_key_kind(const struct planning *pl)
+{
+    unsigned kinds = all_key_kinds(pl->now.settings) | all_key_kinds(pl->then.settings);
+    return !(kinds & (kinds - 1));
 }
 
 static enum status check_ids(struct planning *pl, const struct hot_target *t)
@@ -227,7 +239,7 @@ static enum status check_state(struct planning *pl, const struct hot_target *t)
 
 enum status hot_check_table(struct planning *pl, const struct hot_target *t)
 {
-    TRY(check_ids(pl, t));
+    if (!pl->one_key_kind) TRY(check_ids(pl, t));
     return t->keep_state ? check_state(pl, t) : ST_OK;
 }
 

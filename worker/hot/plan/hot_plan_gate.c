@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/text/raw_text.h"
 #include "model/assemble/tables.h"
 #include "worker/hot/plan/hot_plan_impl.h"
 
@@ -31,12 +32,10 @@ bool hot_is_gate(const char *name)
     return parse(name, &g);
 }
 
+/* Whether the name of a tensor begins with the text, which ends with a slash. */
 static bool begins(const struct hot_side *side, const char *with)
 {
-    size_t n = strlen(with);
-    for (size_t i = side->n_tables; i < side->n; i++)
-        if (!strncmp(side->names[i], with, n)) return true;
-    return false;
+    return text_set_find(&side->prefixes, raw_text_of(with)) != SET_NONE;
 }
 
 bool hot_is_last_layer(const struct hot_side *side, const char *name)
@@ -94,7 +93,7 @@ const char *hot_gate_copied(struct planning *pl, const char *name)
     size_t by, by2;
     const char *copy = with_task(pl, name, pl->h->new_task.gate);
     if (!copy) return NULL;
-    copy = hot_renamed(pl->p->arena, &pl->h->rename, copy, &by, &by2);
+    copy = hot_renamed(pl->p->arena, &pl->h->rename, copy, pl->now.features, &by, &by2);
     if (!copy) (void)hot_no_memory(pl);
     return copy;
 }
@@ -112,13 +111,9 @@ enum status hot_no_gate(struct planning *pl, const struct hot_target *t, const c
 /* Any part will do: weights of new features are none of the checkpoint. */
 static bool expert_loaded(const struct planning *pl, const char *expert)
 {
-    size_t n = strlen(expert);
-    for (size_t i = pl->p->n_tables; i < pl->p->n_tables + pl->p->n_tensors; i++) {
-        const struct hot_target *t = &pl->p->targets[i];
-        if (t->action == HOT_LOADED && !strncmp(t->name, expert, n) && t->name[n] == '/')
-            return true;
-    }
-    return false;
+    char prefix[HOT_NAME + 1];
+    snprintf(prefix, sizeof prefix, "%s/", expert);
+    return text_set_find(&pl->loaded, raw_text_of(prefix)) != SET_NONE;
 }
 
 /* The column of the source that stands for what is now this expert. */
@@ -134,7 +129,7 @@ static enum status find_column(struct planning *pl, const struct hot_target *t,
         name = with_task(pl, expert, pl->h->new_task.gate);
     else if (!expert_loaded(pl, expert))
         return ST_OK;
-    if (name) name = hot_renamed(pl->p->arena, &pl->h->rename, name, &by, &by2);
+    if (name) name = hot_renamed(pl->p->arena, &pl->h->rename, name, pl->now.features, &by, &by2);
     if (!name) return hot_no_memory(pl);
     for (size_t i = 0; i < n_old; i++)
         if (!strcmp(old[i], name)) *out = (int)i;
@@ -198,8 +193,8 @@ static enum status old_column(struct planning *pl, const char *task, int *out)
     const char *name = arena_printf(a, "column/%s", task);
     *out = HOT_CLOSED;
     for (size_t i = 0; name && i < pl->h->exclude.n; i++)
-        if (hot_fits(pl->h->exclude.v[i], name, pl->now.settings)) return ST_OK;
-    if (name) name = hot_renamed(a, &pl->h->rename, name, &by, &by2);
+        if (hot_fits(pl->h->exclude.v[i], name, pl->now.settings, pl->now.features)) return ST_OK;
+    if (name) name = hot_renamed(a, &pl->h->rename, name, pl->now.features, &by, &by2);
     if (!name) return hot_no_memory(pl);
     size_t k = hot_task_of(pl->then.settings, name);
     *out = k == SIZE_MAX ? HOT_CLOSED : (int)k;

@@ -2,6 +2,7 @@
 #ifndef MTPS_WORKER_HOT_PLAN_HOT_PLAN_IMPL_H
 #define MTPS_WORKER_HOT_PLAN_HOT_PLAN_IMPL_H
 
+#include "common/base/containers/name_index.h"
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/hot_plan.h"
 
@@ -10,6 +11,9 @@ struct hot_side {
     const char **names;
     size_t n, n_tables;
     const struct settings *settings;
+    struct name_index index;   /* into names */
+    struct text_set prefixes;  /* of the tensors' names, each up to and with a slash */
+    struct text_set *features; /* of its cross layers, for hot_names.h */
 };
 
 struct planning {
@@ -20,6 +24,11 @@ struct planning {
     bool *taken;             /* [then.n] some target has this source */
     const struct hot_changes *changes; /* or NULL */
     bool *noted;             /* [features, then tasks] its change touches a target */
+    struct text_set old_features; /* then.features */
+    struct text_set loaded;  /* prefixes of the loaded tensors, once their changes are applied */
+    struct name_index first_reader; /* a feature of each table, by the table's name ... */
+    size_t *next_reader;     /* ... and [features] the next one of that table, or SIZE_MAX */
+    bool one_key_kind;       /* the id features of both sides have the same `key` */
     bool restarted;          /* some target is */
     struct error *err;
 };
@@ -28,13 +37,15 @@ struct planning {
 enum status hot_check_patterns(struct planning *pl) MUST_USE;
 /* No pattern freezes parts of a new task. */
 enum status hot_check_frozen(struct planning *pl) MUST_USE;
+/* Whether all id features of both sides have the same `key`. */
+bool hot_has_one_key_kind(const struct planning *pl);
 /* What a table needs besides a name: ids of one definition, dim, optimiser. */
 enum status hot_check_table(struct planning *pl, const struct hot_target *t) MUST_USE;
 /* Optimiser of the tensors, when their state is kept. */
 enum status hot_check_dense(struct planning *pl) MUST_USE;
 
 /* hot_plan_changes.c: a target that would be loaded is restarted, mapped or shifted. */
-enum status hot_begin_notes(struct planning *pl) MUST_USE;
+enum status hot_begin_changes(struct planning *pl) MUST_USE;
 void hot_change_table(struct planning *pl, struct hot_target *t);
 void hot_change_tensors(struct planning *pl, const struct model_tensor *tensors);
 /* Whether the task's column in tables with one per task is restarted. */
@@ -59,6 +70,11 @@ bool hot_is_by_task(const struct hot_side *side, const char *name);
  * t->columns unless all are in their places. */
 enum status hot_task_columns(struct planning *pl, struct hot_target *t) MUST_USE;
 
+/* Adds each beginning of the name that ends with a slash. False when memory is short. */
+bool hot_add_prefixes(struct text_set *prefixes, const char *name);
+/* Fills the index and the sets of a side from its names. */
+enum status hot_side_index(struct planning *pl, struct hot_side *side) MUST_USE;
+void hot_side_close(struct hot_side *side);
 /* Place of a name on a side, or SIZE_MAX. */
 size_t hot_side_find(const struct hot_side *side, const char *name);
 enum status hot_no_memory(struct planning *pl);

@@ -91,25 +91,20 @@ static enum status place_of(struct rates *r, struct wire_rate rate, uint8_t *out
 }
 
 /* What the patterns say of a target; what was loaded waits for the new parts. */
-static struct wire_rate rate_of(const struct hot_target *t, const struct settings *s)
+static struct wire_rate rate_of(const struct hot_plan *plan, const struct hot_target *t)
 {
+    const struct settings *s = plan->settings;
     const struct hot_start_cfg *h = &s->hot_start;
     struct wire_rate rate = {.scale = 1};
     if (t->restarted) return rate; /* the patterns protect old values, and it has none */
     for (size_t i = 0; i < h->lr_scale.n; i++)
-        if (hot_fits(h->lr_scale.key[i], t->name, s)) rate.scale = h->lr_factor[i];
+        if (hot_fits(h->lr_scale.key[i], t->name, s, &plan->features)) rate.scale = h->lr_factor[i];
     for (size_t i = 0; i < h->n_freeze; i++)
         for (size_t j = 0; j < h->freeze[i].names.n; j++)
-            if (hot_fits(h->freeze[i].names.v[j], t->name, s)) rate.from = h->freeze[i].until;
+            if (hot_fits(h->freeze[i].names.v[j], t->name, s, &plan->features)) rate.from = h->freeze[i].until;
     if (t->action == HOT_LOADED && rate.from < h->new_task.only_new)
         rate.from = h->new_task.only_new;
     return rate;
-}
-
-static bool is_bias(const char *name)
-{
-    size_t n = strlen(name);
-    return n > 2 && !strcmp(name + n - 2, "/b");
 }
 
 /* The rates of the run that the checkpoint is of. */
@@ -166,20 +161,20 @@ static struct wire_rate opening_of(const struct old_rates *old, const uint8_t *p
 }
 
 static enum status mark_tensor(struct rates *r, const struct hot_target *t,
-                               const struct model_tensor *m, const struct settings *s,
+                               const struct model_tensor *m, const struct hot_plan *plan,
                                const struct old_rates *old, struct error *err)
 {
-    const struct wire_rate rate = rate_of(t, s);
+    const struct wire_rate rate = rate_of(plan, t);
     const uint8_t *places;
     uint8_t place = 0;
     TRY(place_of(r, rate, &place, err));
     for (size_t i = 0; i < m->rows; i++)
         memset(r->dense + m->offset + i * m->stride, place, m->cols);
-    if (t->action != HOT_LOADED || !t->columns || !is_bias(t->name)) return ST_OK;
+    if (t->action != HOT_LOADED || !t->columns || !hot_is_bias(t->name)) return ST_OK;
     TRY(old_places(old, t, r, &places, err));
     for (size_t j = 0; j < m->cols; j++) {
         struct wire_rate opening =
-            opening_of(old, places, t->columns[j], rate, s->hot_start.new_task.open);
+            opening_of(old, places, t->columns[j], rate, plan->settings->hot_start.new_task.open);
         TRY(place_of(r, opening, &place, err));
         r->dense[m->offset + j] = place;
     }
@@ -193,10 +188,9 @@ static enum status mark_all(struct rates *r, const struct hot_plan *plan,
     struct old_rates old;
     TRY(read_old(plan->ckpt, &old, err));
     for (size_t i = 0; i < m->n_tables; i++)
-        TRY(place_of(r, rate_of(&plan->targets[i], m->settings), &r->tables[i], err));
+        TRY(place_of(r, rate_of(plan, &plan->targets[i]), &r->tables[i], err));
     for (size_t i = 0; i < m->n_tensors; i++)
-        TRY(mark_tensor(r, &plan->targets[m->n_tables + i], &m->tensors[i], m->settings, &old,
-                        err));
+        TRY(mark_tensor(r, &plan->targets[m->n_tables + i], &m->tensors[i], plan, &old, err));
     r->ramp_from = n->only_new;
     r->ramp = n->ramp;
     for (size_t k = 0; k < r->n_tasks; k++) r->ramped[k] = n->ramp && plan->new_task[k];
