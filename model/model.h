@@ -176,9 +176,8 @@ struct model_rows {
 /* Memory of one lane: activations and gradients, sized once. */
 struct model_work;
 struct model_caps {
-    size_t max_rows;               /* B at most */
-    const size_t *max_distinct;    /* [n_ids] U_f at most */
-    const size_t *max_occurrences; /* [n_ids] N at most */
+    size_t max_rows;            /* B at most */
+    const size_t *max_distinct; /* [n_ids] U_f at most */
 };
 enum status model_work_create(const struct model *m, const struct model_caps *caps,
                               struct model_work **out, struct error *err) MUST_USE;

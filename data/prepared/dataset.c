@@ -140,15 +140,13 @@ const char *dataset_digest(const struct dataset *d)
     return d->digest;
 }
 
-void dataset_caps(const struct dataset *d, size_t rows,
-                  size_t *max_distinct, size_t *max_occurrences)
+void dataset_caps(const struct dataset *d, size_t rows, size_t *max_distinct)
 {
     const struct schema *s = d->spec.schema;
     for (size_t i = 0; i < s->n_ids; i++) {
         const struct feature_plan *plan = &s->plan->features[s->plan->ids[i]];
         size_t buckets = s->features[s->plan->ids[i]].cfg->bucketize;
         size_t n = plan->store == STORE_MULTI ? rows * d->report.longest[plan->at] : rows;
-        max_occurrences[i] = n;
         max_distinct[i] = plan->store == STORE_NUMBER && buckets < n ? buckets + 1 : n;
     }
 }

@@ -50,15 +50,14 @@ static float *zeros(size_t n)
 static void make_layer(const struct random_batch *r, bool project, struct layer1 **l, struct layer1_work **w)
 {
     struct model_input inputs[FEATURES];
-    size_t dims[FEATURES], distinct[FEATURES], occurrences[FEATURES];
+    size_t dims[FEATURES], distinct[FEATURES];
     struct error err;
     for (size_t i = 0; i < FEATURES; i++) {
         dims[i] = DIM;
         distinct[i] = r->ids[i].n_distinct;
-        occurrences[i] = r->ids[i].n;
         inputs[i] = (struct model_input){"f", INPUT_ID, i, DIM, i, POOL_MEAN, project, false};
     }
-    struct model_caps caps = {r->batch.n_rows, distinct, occurrences};
+    struct model_caps caps = {r->batch.n_rows, distinct};
     if (layer1_create(inputs, FEATURES, dims, FEATURES, N, l, &err) != ST_OK ||
         layer1_work_create(*l, &caps, w, &err) != ST_OK) {
         fprintf(stderr, "error: %s\n", err.text);

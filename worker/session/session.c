@@ -207,15 +207,15 @@ enum status session_caps_make(const struct session *s, const struct dataset *d, 
                               struct session_caps *out, struct error *err)
 {
     size_t n = s->schema->n_ids;
-    size_t *distinct = mem_zeroed(n, sizeof *distinct), *occur = mem_zeroed(n, sizeof *occur);
-    *out = (struct session_caps){.caps = {rows, distinct, occur},
+    size_t *distinct = mem_zeroed(n, sizeof *distinct);
+    *out = (struct session_caps){.caps = {rows, distinct},
                                  .distinct = distinct,
                                  .max_keys = mem_zeroed(s->tables->n + s->schema->n_tables, sizeof(size_t))};
-    if (!distinct || !occur || !out->max_keys) {
+    if (!distinct || !out->max_keys) {
         session_caps_close(out);
         return mem_error(err, "capacities", n * sizeof *distinct);
     }
-    dataset_caps(d, rows, distinct, occur);
+    dataset_caps(d, rows, distinct);
     count_keys(s, out);
     return ST_OK;
 }
@@ -248,7 +248,6 @@ bool session_caps_grow(const struct session *s, const struct batch *b, struct se
 void session_caps_close(struct session_caps *c)
 {
     mem_free(c->distinct);
-    mem_free((void *)c->caps.max_occurrences);
     mem_free(c->max_keys);
     *c = (struct session_caps){0};
 }

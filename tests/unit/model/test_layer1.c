@@ -75,12 +75,11 @@ static void fixture_open_on(const struct bf16_kernels *bf16, struct fixture *f, 
     struct error err;
     assert_int_equal(layer1_create(inputs, MAX_INPUTS, f->dims, 3, N, &f->layer, &err), ST_OK);
     layer1_use_bf16(f->layer, bf16);
-    size_t distinct[5], occurrences[5];
+    size_t distinct[5];
     for (size_t i = 0; i < 5; i++) {
         distinct[i] = f->r.ids[i].n_distinct;
-        occurrences[i] = f->r.ids[i].n;
     }
-    struct model_caps caps = {B, distinct, occurrences};
+    struct model_caps caps = {B, distinct};
     assert_int_equal(layer1_work_create(f->layer, &caps, &f->work, &err), ST_OK);
     size_t D = width_before(f, MAX_INPUTS);
     f->W = random_floats(D * N, 1);
@@ -376,7 +375,7 @@ static void test_creation_survives_failing_allocations(void **state)
     (void)state;
     const struct model_input in = {"a", INPUT_ID, 0, 8, 0, POOL_SUM, true, false};
     const size_t dim = 8, cap = 10;
-    const struct model_caps caps = {16, &cap, &cap};
+    const struct model_caps caps = {16, &cap};
     uint64_t live = mem_live_bytes();
     for (uint64_t k = 1;; k++) {
         struct layer1 *l = NULL;

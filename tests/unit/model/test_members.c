@@ -71,9 +71,8 @@ static void destroy(struct both *b)
 
 static struct model_caps caps_of(const struct both *b)
 {
-    static const size_t distinct[TOY_IDS] = {MOST, MOST, MOST, MOST, MOST},
-                        occurrences[TOY_IDS] = {99, 99, 99, 99, 99};
-    return (struct model_caps){b->toy.batch.n_rows, distinct, occurrences};
+    static const size_t distinct[TOY_IDS] = {MOST, MOST, MOST, MOST, MOST};
+    return (struct model_caps){b->toy.batch.n_rows, distinct};
 }
 
 /* The toy becomes member i of them: a model of that seed, with its floats. */

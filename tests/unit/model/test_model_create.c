@@ -119,8 +119,7 @@ static void check_failing_allocations(const struct toy_cfg *cfg)
 {
     struct toy t;
     toy_create(&t, cfg);
-    struct model_caps caps = {6, (size_t[]){7, 7, 7, 7, 7},
-                              (size_t[]){24, 24, 24, 24, 24}};
+    struct model_caps caps = {6, (size_t[]){7, 7, 7, 7, 7}};
     uint64_t live = mem_live_bytes();
     enum status st = ST_NOMEM;
     for (uint64_t k = 1; st != ST_OK && k < 1000; k++) {

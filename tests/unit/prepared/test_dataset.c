@@ -232,13 +232,11 @@ static void test_batches_hold_the_rows(void **state)
 static void test_capacities(void **state)
 {
     struct data_sample *s = *state;
-    size_t distinct[5], occurrences[5];
+    size_t distinct[5];
     data_sample_rows(s, "a.csv", 0, 5000);
     data_sample_train(s, BODY, NULL);
-    dataset_caps(s->data, 100, distinct, occurrences);
-    assert_int_equal(occurrences[0], 100);
+    dataset_caps(s->data, 100, distinct);
     assert_int_equal(distinct[0], 100);
-    assert_int_equal(occurrences[2], 300);
     assert_int_equal(distinct[2], 300);
     assert_int_equal(distinct[4], 100);
 }
