@@ -289,9 +289,11 @@ static const struct option data_rows[] = {
     {"typed_values", OPTION_BOOL, .def = "false", .def_v2 = "true",
      AT(data_cfg, values.typed), .shapes = SHAPES_DATA | SHAPES_MODEL,
      .unhashed = "false",
-     .help = "Reads typed values by their value, with values: normalized. The JSON or "
-             "Parquet number 3.10 is the id 3.1, and an ISO timestamp is one id in every "
-             "spelling and time zone. Changing this key requires retraining."},
+     .help =
+         "Reads typed values by their value, with values: normalized. The JSON or "
+         "Parquet number 3.10 is the id 3.1, and an ISO timestamp is one id in every "
+         "spelling and time zone. A list for a single id and a repeated header line are "
+         "bad rows. Changing this key requires retraining."},
     {"decimal", OPTION_ENUM, .def = "open", .names = decimals,
      AT(data_cfg, values.decimal), .shapes = SHAPES_DATA | SHAPES_MODEL,
      .unhashed = "open",

@@ -117,6 +117,9 @@ bool values_is_hex_number(struct text t);
  * data.typed_values it is the text that the same number has in a request: 3.10 is 3.1, and
  * 12e4 is 120000. Its point never separates thousands. buf has VALUES_ID bytes. */
 struct text values_typed_number(const struct values_cfg *cfg, struct text t, char *buf);
+/* The same for an id, whose fraction is also rounded to a double: 0.10000000000000001 is 0.1.
+ * This is slower, and changes nothing for a value that is read as a number. */
+struct text values_typed_id(const struct values_cfg *cfg, struct text t, char *buf);
 
 /* Whether a value of type bytes would be damaged if it were normalized as a text. */
 bool values_is_binary(struct text t);

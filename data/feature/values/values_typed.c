@@ -1,5 +1,6 @@
 /* Gives typed values one text, whichever program wrote them: numbers, timestamps, durations
  * and bytes. */
+#include <float.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -51,6 +52,28 @@ struct text values_typed_number(const struct values_cfg *cfg, struct text t, cha
     if (!cfg->typed && !looks_grouped(t, at)) return t;
     memmove(buf, t.s, t.n);
     buf[at] = ',';
+    return (struct text){buf, t.n};
+}
+
+/* Whether the number is written without an exponent and with more digits than a double keeps. */
+static bool is_long_fraction(struct text t)
+{
+    const char *point = t.n > DBL_DIG + 1 ? memchr(t.s, '.', t.n) : NULL;
+    if (!point || memchr(t.s, 'e', t.n) || memchr(t.s, 'E', t.n)) return false;
+    for (const char *c = point + 1; c < t.s + t.n; c++)
+        if (*c != '0') return true;
+    return false;
+}
+
+struct text values_typed_id(const struct values_cfg *cfg, struct text t, char *buf)
+{
+    char rounded[VALUES_ID];
+    struct value v;
+    if (!values_normalized(cfg) || !cfg->typed || !is_long_fraction(t) ||
+        !text_number(t, &v))
+        return values_typed_number(cfg, t, buf);
+    t = values_typed_number(cfg, value_id_text(&v, rounded), buf);
+    memmove(buf, t.s, t.n);
     return (struct text){buf, t.n};
 }
 

@@ -1,6 +1,9 @@
 /* Maps the names in a row to the requested columns. */
 #include "data/raw/format/raw_cells.h"
 
+#include <fnmatch.h>
+#include <string.h>
+
 #include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
@@ -15,6 +18,7 @@ enum status raw_cells_init(struct raw_cells *c, const struct raw_wanted *want,
     ARENA_ARRAY(&c->arena, c->texts, n);
     ARENA_ARRAY(&c->arena, c->fields, n);
     ARENA_ARRAY(&c->arena, c->offset, n);
+    ARENA_ARRAY(&c->arena, c->readers, n);
     TRY(arena_status(&c->arena, "columns", err));
     for (size_t i = want->n; i-- > 0;) {
         size_t known = c->names.n, index;
@@ -57,4 +61,50 @@ void raw_cells_put(struct raw_cells *c, size_t index, struct text value, size_t 
         c->fields[i] = (struct raw_field){.v = &c->texts[i], .n = present};
         c->offset[i] = offset;
     }
+}
+
+/* ---- who reads a column ---- */
+
+enum match { MATCH_NONE, MATCH_PATTERN, MATCH_NAME };
+
+static enum match match_column(const struct feature_cfg *f, const char *column)
+{
+    enum match match = MATCH_NONE;
+    if (f->column) return strcmp(f->column, column) ? MATCH_NONE : MATCH_NAME;
+    for (size_t k = 0; !f->expr.text && !f->cross.n && k < f->names.n; k++) {
+        if (!strcmp(f->names.v[k], column)) return MATCH_NAME;
+        if (!fnmatch(f->names.v[k], column, 0)) match = MATCH_PATTERN;
+    }
+    return match;
+}
+
+static unsigned find_readers(const struct source_cfg *source, const char *column)
+{
+    bool ids = false, named = false, list = false, weighted = false;
+    bool several = source->items.given;
+    for (size_t i = 0; i < source->n_features; i++) {
+        const struct feature_cfg *f = &source->features[i];
+        bool numbers = f->kind == FEATURE_DENSE || f->bucketize;
+        several |= f->expr.text && strstr(f->expr.text, column); /* item() takes a list */
+        enum match match =
+            numbers && f->width <= 1 ? MATCH_NONE : match_column(f, column);
+        if (match == MATCH_NONE) continue;
+        ids |= !numbers;
+        named |= match == MATCH_NAME;
+        list |= f->split != NULL;
+        weighted |= f->weight_split != NULL;
+        several |= numbers || list || weighted;
+    }
+    return (ids ? READ_AS_IDS : 0) | (named && !several ? READ_AS_SINGLE : 0) |
+           (list && !weighted ? READ_AS_FLAT_LIST : 0);
+}
+
+unsigned raw_cells_readers(struct raw_cells *c, size_t index)
+{
+    const struct source_cfg *source = c->want.source;
+    if (c->readers[index]) return c->readers[index];
+    bool typed = values_normalized(source->values) && source->values->typed;
+    unsigned readers = READ_KNOWN | (typed ? find_readers(source, c->names.v[index]) : 0);
+    c->readers[index] = (uint8_t)readers;
+    return readers;
 }

@@ -9,6 +9,15 @@
 
 enum { RAW_NO_COLUMN = UINT32_MAX }; /* ends a chain of `next` */
 
+/* How the features read a column, as flags. */
+enum raw_readers {
+    READ_KNOWN = 1,
+    READ_AS_IDS = 2, /* one or several */
+    READ_AS_SINGLE =
+        4, /* by a feature that names it and takes one id, and never as a list */
+    READ_AS_FLAT_LIST = 8 /* and never with weights */
+};
+
 struct raw_cells {
     struct arena arena; /* owns the arrays */
     struct raw_wanted want;
@@ -18,6 +27,7 @@ struct raw_cells {
     struct text *texts;       /* [n] */
     struct raw_field *fields; /* [n] */
     size_t *offset;           /* [n] of the value in the record */
+    uint8_t *readers;         /* [names.n] enum raw_readers; 0 until it is asked for */
 };
 
 /* Call raw_cells_close() even if this fails. */
@@ -34,5 +44,10 @@ enum status raw_cells_find(struct raw_cells *c, struct text name, size_t *index,
 /* Sets every requested column with this name, unless the value means missing for it.
  * The value's bytes must last for the row, and may be changed in place. */
 void raw_cells_put(struct raw_cells *c, size_t index, struct text value, size_t offset);
+/* The flags of the column with this index in `names`. Without data.typed_values, which lets
+ * them decide about a value, only READ_KNOWN is set. */
+unsigned raw_cells_readers(struct raw_cells *c, size_t index);
+/* The reason why a list in a READ_AS_SINGLE column is refused. */
+#define RAW_NOT_SINGLE "got a list, but a feature takes a single value: set its `split`"
 
 #endif

@@ -1,9 +1,12 @@
 /* Records of csv and tsv: header, quoted cells over several lines, field counts. */
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/compiler.h"
 #include "common/base/containers/array.h"
+#include "common/base/containers/buffer.h"
+#include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/text/nearest.h"
 #include "common/base/text/raw_text.h"
@@ -18,6 +21,8 @@ struct raw_csv {
     struct raw_wanted want;
     struct raw_split split; /* cells [n_fields + 1] while rows are read */
     struct text header;     /* line of the file just begun; empty without */
+    struct buffer header_copy; /* outlives that line, to recognize it among the rows */
+    const char *path;
     bool by_header;         /* its names say where columns are */
     size_t n_fields;        /* cells of a good row */
     size_t number;          /* a column that held a number on the first good row; SIZE_MAX: none */
@@ -70,6 +75,7 @@ void raw_csv_destroy(struct raw_csv *c)
 {
     if (!c) return;
     mem_free(c->split.cells);
+    buffer_close(&c->header_copy);
     arena_close(&c->arena);
     mem_free(c);
 }
@@ -249,6 +255,8 @@ enum status raw_csv_begin(struct raw_csv *c, const char *path, struct source_lin
     const struct source_cfg *source = c->want.source;
     *kind = LINE_OK;
     c->header = (struct text){"", 0};
+    c->path = path;
+    buffer_clear(&c->header_copy);
     if (!source->header && !source->columns.n)
         return error_hint(
             err,
@@ -271,6 +279,8 @@ enum status raw_csv_begin(struct raw_csv *c, const char *path, struct source_lin
                                  err);
         TRY(extend_header(c, lines, record, err));
         c->header = *record;
+        buffer_add(&c->header_copy, record->s, record->n);
+        if (c->header_copy.failed) return mem_error(err, "header", record->n);
     }
     c->by_header = !source->columns.n;
     if (source->header && (c->by_header || source->columns.n == count_header(c))) {
@@ -444,6 +454,33 @@ static void set_fields(struct raw_csv *c, struct text record)
     }
 }
 
+/* Concatenated files repeat their header line, possibly after a byte order mark. With one
+ * column, the line could as well be a value. */
+static bool repeats_header(const struct raw_csv *c, struct text record)
+{
+    static const char mark[] = "\xef\xbb\xbf";
+    size_t n = c->header_copy.n, extra = record.n - n;
+    if (LIKELY(extra != 0 && extra != sizeof mark - 1) || !n || c->n_fields < 2) return false;
+    return !memcmp(record.s + extra, c->header_copy.text, n) && !memcmp(record.s, mark, extra);
+}
+
+/* Without data.typed_values the line stays a row, because checkpoints resume by row number. */
+static bool refuse_header(const struct raw_csv *c, struct text record, struct raw_fault *fault)
+{
+    static atomic_flag warned = ATOMIC_FLAG_INIT; /* a file has many readers */
+    const struct values_cfg *values = c->want.source->values;
+    if (values_normalized(values) && values->typed) {
+        *fault = (struct raw_fault){
+            .why = "the line repeats the header", .offset = SIZE_MAX, .excerpt = record};
+        return true;
+    }
+    if (!atomic_flag_test_and_set(&warned))
+        log_line(LOG_WARN, "data",
+                 "%s: a line repeats the header and is read like any other row; remove it, or "
+                 "set version: 2 to make it a bad row", c->path);
+    return false;
+}
+
 enum status raw_csv_parse(struct raw_csv *c, struct source_lines *lines,
                           struct text *record, enum raw_parsed *parsed,
                           struct raw_fault *fault, struct error *err)
@@ -457,6 +494,10 @@ enum status raw_csv_parse(struct raw_csv *c, struct source_lines *lines,
     if (UNLIKELY(may_be_letters(c, *record, end)))
         end = take_plain(c, lines, record, end == SPLIT_DONE) ? SPLIT_DONE : raw_split(&c->split, *record);
     if (end == SPLIT_DONE && c->want.source->short_rows) fill_up(c, record->n);
+    if (repeats_header(c, *record) && refuse_header(c, *record, fault)) {
+        *parsed = PARSED_BAD;
+        return ST_OK;
+    }
     if (!c->has_row && end == SPLIT_DONE && c->split.n == c->n_fields) look_at_row(c, *record);
     if (end != SPLIT_DONE || c->split.n != c->n_fields) {
         *parsed = PARSED_BAD;

@@ -3,7 +3,7 @@
  * mapping from ids to weights. Arrays and such mappings become the text of a list.
  * null is missing. */
 #include <assert.h>
-#include <fnmatch.h>
+#include <float.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,31 +28,9 @@ struct raw_json {
     size_t capacity;
     char (*numbers)[VALUES_ID]; /* [columns] numbers that are rewritten */
     struct buffer *rewritten;   /* [columns] lists whose numbers are rewritten */
-    bool *flat;            /* [columns] features read it as a list of single values */
     bool misfit;           /* the row is valid JSON, but a value has the wrong shape */
     char name[NAME_BYTES]; /* dotted name of the current member */
 };
-
-static bool reads_column(const struct feature_cfg *f, const char *column)
-{
-    if (f->column) return !strcmp(f->column, column);
-    for (size_t k = 0; !f->expr.text && k < f->names.n; k++)
-        if (!fnmatch(f->names.v[k], column, 0)) return true;
-    return false;
-}
-
-static bool is_flat_list(const struct source_cfg *source, const char *column)
-{
-    bool flat = false;
-    if (!values_normalized(source->values) || !source->values->typed) return false;
-    for (size_t i = 0; i < source->n_features; i++) {
-        const struct feature_cfg *f = &source->features[i];
-        if ((!f->split && !f->weight_split) || !reads_column(f, column)) continue;
-        if (f->weight_split) return false;
-        flat = true;
-    }
-    return flat;
-}
 
 /* Finds the columns from which a feature reads weighted ids. */
 static enum status find_mappings(struct raw_json *j, const struct source_cfg *source,
@@ -78,11 +56,8 @@ enum status raw_json_create(const struct raw_wanted *want, struct raw_json **out
     if (st == ST_OK) st = raw_lists_init(&j->lists, want->source, &j->cells.names, err);
     j->numbers = mem_array(want->n + 1, sizeof *j->numbers);
     j->rewritten = mem_zeroed(want->n + 1, sizeof *j->rewritten);
-    j->flat = mem_zeroed(want->n + 1, sizeof *j->flat);
-    if (st == ST_OK && (!j->numbers || !j->rewritten || !j->flat))
+    if (st == ST_OK && (!j->numbers || !j->rewritten))
         st = mem_error(err, "JSON reader", want->n);
-    for (size_t i = 0; st == ST_OK && i < j->cells.names.n; i++)
-        j->flat[i] = is_flat_list(want->source, j->cells.names.v[i]);
     if (st == ST_OK && want->collect) st = find_mappings(j, want->source, err);
     if (st != ST_OK) {
         raw_json_destroy(j);
@@ -98,7 +73,6 @@ void raw_json_destroy(struct raw_json *j)
     for (size_t i = 0; j->rewritten && i < j->cells.names.n; i++)
         buffer_close(&j->rewritten[i]);
     mem_free(j->rewritten);
-    mem_free(j->flat);
     raw_cells_close(&j->cells);
     raw_lists_close(&j->lists);
     raw_names_close(&j->mappings);
@@ -138,6 +112,15 @@ static struct text decode_letters(struct text json)
     return (struct text){s, n};
 }
 
+/* Says why the readers of a column cannot take this array or mapping, or returns NULL. */
+static const char *misfit_of(struct text list, unsigned readers)
+{
+    if ((readers & READ_AS_SINGLE) && list.s[0] == '[') return RAW_NOT_SINGLE;
+    if (!(readers & READ_AS_FLAT_LIST) || !raw_lists_is_nested(list)) return NULL;
+    return "expected a list of single values: flatten it, or set weight_split for ids "
+           "with weights";
+}
+
 /* Reads an array or a mapping as the text of a list, with data.values: normalized. */
 static enum status read_list(struct raw_json *j, struct jsonin *r, size_t index,
                              struct error *err)
@@ -146,18 +129,28 @@ static enum status read_list(struct raw_json *j, struct jsonin *r, size_t index,
     size_t from = r->at;
     struct text list;
     if (!raw_lists_value(r, &list)) return ST_OK;
-    if (j->flat[index] && raw_lists_is_nested(list)) {
+    unsigned readers = raw_cells_readers(&j->cells, index);
+    const char *misfit = misfit_of(list, readers);
+    if (misfit) {
         j->misfit = true;
         r->at = from;
-        jsonin_fault(r,
-                     "expected a list of single values: flatten it, or set weight_split "
-                     "for ids with weights");
+        jsonin_fault(r, misfit);
         return ST_OK;
     }
     if (values->typed) list = decode_letters(list);
-    TRY(raw_lists_rewrite_numbers(values, &list, &j->rewritten[index], err));
+    TRY(raw_lists_rewrite_numbers(values, readers & READ_AS_IDS, &list,
+                                  &j->rewritten[index], err));
     raw_cells_put(&j->cells, index, list, from);
     return ST_OK;
+}
+
+/* Only a long number makes it worth finding the readers of its column. */
+static struct text number_text(struct raw_json *j, size_t index, struct text number)
+{
+    const struct values_cfg *values = j->cells.want.source->values;
+    if (number.n > DBL_DIG && (raw_cells_readers(&j->cells, index) & READ_AS_IDS))
+        return values_typed_id(values, number, j->numbers[index]);
+    return values_typed_number(values, number, j->numbers[index]);
 }
 
 /* Reads the member whose name is j->name[0 .. n). */
@@ -179,10 +172,8 @@ static enum status read_member(struct raw_json *j, struct jsonin *r, size_t n,
             raw_cells_put(&j->cells, index, value, from);
     } else if (jsonin_peek(r) == JSONIN_NUMBER) {
         if (!raw_lists_value(r, &value)) return ST_OK;
-        raw_cells_put(
-            &j->cells, index,
-            values_typed_number(j->cells.want.source->values, value, j->numbers[index]),
-            (size_t)(value.s - j->line));
+        raw_cells_put(&j->cells, index, number_text(j, index, value),
+                      (size_t)(value.s - j->line));
     } else if ((jsonin_peek(r) == JSONIN_ARRAY || jsonin_peek(r) == JSONIN_OBJECT) &&
                values_normalized(j->cells.want.source->values)) {
         return read_list(j, r, index, err);

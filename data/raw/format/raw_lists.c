@@ -110,15 +110,17 @@ bool raw_lists_is_nested(struct text list)
 
 /* Only weights are read by data.decimal. Ids and the elements of vectors keep their point. */
 static struct text number_text(const struct values_cfg *values, struct text number,
-                               bool is_weight, char *buf)
+                               bool has_ids, bool is_weight, char *buf)
 {
     struct values_cfg cfg = *values;
     if (!is_weight) cfg.decimal = DECIMAL_POINT;
-    return values_typed_number(&cfg, number, buf);
+    return has_ids && !is_weight ? values_typed_id(&cfg, number, buf)
+                                 : values_typed_number(&cfg, number, buf);
 }
 
-enum status raw_lists_rewrite_numbers(const struct values_cfg *values, struct text *list,
-                                      struct buffer *buffer, struct error *err)
+enum status raw_lists_rewrite_numbers(const struct values_cfg *values, bool has_ids,
+                                      struct text *list, struct buffer *buffer,
+                                      struct error *err)
 {
     size_t copied = 0, depth = 0;
     bool is_weight = false; /* after the colon of a mapping, or the comma of a pair */
@@ -133,7 +135,7 @@ enum status raw_lists_rewrite_numbers(const struct values_cfg *values, struct te
         if (first == ':' || first == ',' || first == '[')
             is_weight = first == ':' || (first == ',' && depth > 1);
         if (first == '"' || !is_digit(token.s[token.n - 1])) continue;
-        struct text number = number_text(values, token, is_weight, buf);
+        struct text number = number_text(values, token, has_ids, is_weight, buf);
         if (raw_text_equal(number, token)) continue;
         const char *quote = memchr(number.s, ',', number.n) ? "\"" : "";
         buffer_add(buffer, list->s + copied, begin - copied);

@@ -35,7 +35,8 @@ bool raw_lists_value(struct jsonin *r, struct text *out);
 bool raw_lists_is_nested(struct text list);
 /* Gives its numbers the text that they have in a request (values_typed_number()). If one
  * changes, *list then points into the buffer. */
-enum status raw_lists_rewrite_numbers(const struct values_cfg *values, struct text *list,
-                                      struct buffer *buffer, struct error *err) MUST_USE;
+enum status raw_lists_rewrite_numbers(const struct values_cfg *values, bool has_ids,
+                                      struct text *list, struct buffer *buffer,
+                                      struct error *err) MUST_USE;
 
 #endif

@@ -467,6 +467,8 @@ static void write_nested(struct arrow_rows *r, struct cell *cell, struct arrow_v
             "expected a list of single values: flatten it, or set weight_split for ids "
             "with weights",
             cell_text(r, cell));
+    if (list && (raw_cells_readers(&r->cells, (size_t)(cell - r->v)) & READ_AS_SINGLE))
+        reject(r, cell, RAW_NOT_SINGLE, cell_text(r, cell));
     if (cell->text.n > ARROW_TEXT_LIMIT)
         reject(r, cell, "the value is longer than 16 MiB as text", (struct text){0});
 }

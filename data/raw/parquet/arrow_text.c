@@ -316,18 +316,22 @@ static void add_json(struct arrow_writer *w, struct arrow_value v, bool is_weigh
         add_scalar(w, v, is_weight, out);
 }
 
-/* Finds the id and the weight in a list or a struct of two values. */
-static bool as_pair(struct arrow_value v, struct arrow_value pair[2])
+/* Finds the id and the weight in a list or a struct of two values. A struct in a pandas frame
+ * is a dict, which arrives as a map. */
+static bool as_pair(const struct arrow_writer *w, struct arrow_value v,
+                    struct arrow_value pair[2])
 {
     const struct arrow_column *c = v.column;
     if (c && c->type == ARROW_STRUCT && c->n_children == 2) {
         for (size_t k = 0; k < 2; k++) pair[k] = arrow_at(&c->children[k], v.i);
         return true;
     }
-    if (!c || !arrow_is_list(c)) return false;
+    bool dict = c && c->type == ARROW_MAP && w->from_frame;
+    if (!dict && (!c || !arrow_is_list(c))) return false;
     struct arrow_span items = arrow_items(v);
     if (items.end - items.begin != 2) return false;
-    for (size_t k = 0; k < 2; k++) pair[k] = arrow_at(items.column, items.begin + k);
+    const struct arrow_column *values = dict ? &c->children->children[1] : items.column;
+    for (size_t k = 0; k < 2; k++) pair[k] = arrow_at(values, items.begin + k);
     return true;
 }
 
@@ -384,7 +388,7 @@ static void add_array(struct arrow_writer *w, struct arrow_span items, bool weig
         struct arrow_value item = arrow_at(items.column, i), pair[2];
         if (weighted && !item.column) continue;
         if (out->text[out->n - 1] != '[') buffer_puts(out, ",");
-        if (!weighted || !as_pair(item, pair)) {
+        if (!weighted || !as_pair(w, item, pair)) {
             add_json(w, item, false, out);
             continue;
         }
@@ -445,7 +449,7 @@ void arrow_text_joined(struct arrow_writer *w, struct arrow_value v, const char 
         struct arrow_value item = arrow_at(items.column, i), two[2];
         if (!item.column) continue;
         if (out->n > start) buffer_puts(out, split);
-        if (pair && as_pair(item, two)) {
+        if (pair && as_pair(w, item, two)) {
             add_plain(w, two[0], out);
             buffer_puts(out, pair);
             item = two[1];

@@ -177,9 +177,8 @@ def _of_pandas(values: Any) -> Column:
     if storage == "Categorical":
         used = values.cat.remove_unused_categories().cat
         codes = used.codes.to_numpy("int32")
-        return Column(
-            "i", len(codes), _bits(codes >= 0), codes.tobytes(), children=[_of_pandas(used.categories.to_series())]
-        )
+        entries = used.categories.to_series().astype(infer._category_type(values.dtype))
+        return Column("i", len(codes), _bits(codes >= 0), codes.tobytes(), children=[_of_pandas(entries)])
     if storage in ("IntegerArray", "FloatingArray", "BooleanArray"):
         column = _of_numpy(values.to_numpy(values.dtype.numpy_dtype, na_value=0))
         if column:

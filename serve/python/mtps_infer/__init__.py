@@ -16,7 +16,7 @@ A row is a mapping from names of inputs to values:
     timedelta      a number of seconds
     date, datetime "2026-01-05", "2026-01-05 10:30:00": the text that pandas writes into a file
     numpy, Arrow   scalars as the Python value that they hold, arrays as lists
-    list, tuple    several of these
+    list, tuple    several of these; weighted items are pairs: ("a", 0.5) or {"id": "a", "weight": 0.5}
     dict           weights by id; or nested inputs: {"user": {"age": 3}} gives "user.age"
     None           missing, like an absent name; so are NaN, pandas.NA and NaT
 
@@ -396,8 +396,18 @@ def _columns(table):
 def _column_values(column: Any) -> list[Any]:
     values = column.to_pylist() if hasattr(column, "to_pylist") else column.to_list()
     kind = column.type if hasattr(column, "to_pylist") else column.dtype
-    kind = kind.categories.dtype if type(kind).__name__ == "CategoricalDtype" else getattr(kind, "pyarrow_dtype", kind)
+    kind = _category_type(kind) if type(kind).__name__ == "CategoricalDtype" else getattr(kind, "pyarrow_dtype", kind)
     return [_shortest(value, kind) for value in values] if _has_short_floats(kind) else values
+
+
+def _category_type(kind: Any) -> Any:
+    """The type of a pandas column's categories. Before version 2, pandas widens float32 categories, so
+    fractions are taken for float32 if every category is one exactly."""
+    if type(kind.categories).__name__ == "Float64Index":
+        values = kind.categories.to_numpy()
+        if (abs(values) < 2**127).all() and (values % 1).any() and (values.astype("float32") == values).all():
+            return "float32"
+    return kind.categories.dtype
 
 
 # The struct formats of float32 and float16, by their names in numpy, pandas, polars and pyarrow.
@@ -478,6 +488,12 @@ def _python(value):
     return str(value) if type(value).__name__ in ("UUID", "Period") else value
 
 
+def _pair(item: Any) -> Any:
+    """An item of a weighted list may be a struct of two members: the id, then the weight."""
+    item = _python(item)
+    return list(item.values()) if isinstance(item, Mapping) and len(item) == 2 else item
+
+
 def _fill(to, value, keep, depth=1):
     """depth: levels of lists. ValueError says what is wrong with the value."""
     value = _python(value)
@@ -488,7 +504,7 @@ def _fill(to, value, keep, depth=1):
             raise ValueError("a list in a list is not supported")
         items = (_Value * max(len(value), 1))()
         for item, v in zip(items, value):
-            _fill(item, v, keep, depth - 1)
+            _fill(item, _pair(v) if depth == 2 else v, keep, depth - 1)
         keep.append(items)
         to.kind, to.n, to.u.list = _LIST, len(value), items
     elif isinstance(value, (str, bytes, bytearray)):

@@ -54,6 +54,9 @@ assert read(pd.DataFrame({"a": [1], 7: ["b"]}), "7") == ["b"]
 dicts = pd.DataFrame({"d": [{"a": 0.5, "in": {"b": "x"}}, None, {"a": 2}], "w": [[("a", 0.5)], {"b": 2}, None]})
 assert read(dicts, "d.a") == ["0.5", None, "2"] and read(dicts, "d.in.b") == ["x", None, None]
 assert read(dicts, "w", split="|", weight_split=":") == [[["a", 0.5]], [["b", 2.0]], []]
+structs = pd.DataFrame({"w": [[{"id": "a", "weight": 0.5}, {"id": 7, "weight": 2}], []]})
+assert read(structs, "w", split="|", weight_split=":") == [[["a", 0.5], ["7", 2.0]], []]
+assert read(pd.DataFrame({"c": pd.Series([0.7, 0.5], dtype="float32").astype("category")}), "c") == ["0.7", "0.5"]
 
 def refuses(values, text):
     try:

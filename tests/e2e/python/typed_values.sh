@@ -6,11 +6,15 @@ lib=${BUILD:?the build folder}/serve/libmtps_infer.so
 if nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then skip "the library needs a sanitizer's runtime"; fi
 export MTPS_INFER_LIBRARY=$lib PYTHONPATH=$TOP/serve/python PYTHONDONTWRITEBYTECODE=1
 
-printf 'id,tags,emb,click\na,x|y,1 2,1\nb,y,3 4,0\n' >rows.csv
+printf 'id,tags,emb,liked,click\na,x|y,1 2,x:2,1\nb,y,3 4,y:3,0\n' >rows.csv
 cat >m.yaml <<'YAML'
 version: 2
 data: {train: rows.csv}
-features: [{name: id}, {name: tags, split: "|"}, {name: emb, kind: dense, width: 2}]
+features:
+  - {name: id}
+  - {name: tags, split: "|"}
+  - {name: emb, kind: dense, width: 2}
+  - {name: liked, split: "|", weight_split: ":"}
 tasks: {click: {label: click}}
 model: {type: lr}
 YAML
@@ -55,6 +59,10 @@ check([{"tags": np.array([0.1, 0.3], np.float32)}], "tags", "0.1", "0.3")
 for kind in ("float32", "Float32"):
     check(pd.DataFrame({"id": pd.Series([0.7, 0.1], dtype=kind)}), "id", "0.7", "0.1")
 check(pd.DataFrame({"id": pd.Series([0.7], dtype="float32").astype("category")}), "id", "0.7")
+check(pd.DataFrame({"id": pd.Series([0.7, 2.0**30]).astype("category")}), "id", "0.7", "1073741824")
+structs = pd.DataFrame({"liked": [[{"id": "x", "weight": 0.5}, {"id": 7, "weight": 2}]]})
+check(structs, "liked", "x", "7")
+assert model.onnx_inputs(structs)["liked.weights"].tolist() == [0.5, 2]
 try:
     import pyarrow as pa
 except ImportError:

@@ -7,6 +7,8 @@ cat >rows.jsonl <<'JSON'
 {"id": true}
 {"id": 2.50}
 {"id": -0}
+{"id": 0.10000000000000001}
+{"tags": [0.69999999999999996, 0.30000000000000004]}
 {"id": 1.2345678901234568e18}
 {"id": 18446744073709551615}
 {"tags": ["\uff21\uff22", "e\u0301", "\\u00e9", "\ud83d\ude00"]}
@@ -38,10 +40,11 @@ YAML
 expect_exit 0 "a model" "$MTPS" train -c values.yaml
 expect_exit 0 "its bundle" "$MTPS" export runs/values -o bundle
 expect_exit 0 "scores of the file" "$MTPS" predict runs/values rows.jsonl --format jsonl -o want.jsonl
-same "differ from each other" 16 "$(sort -u want.jsonl | wc -l)"
-printf '{"tags": {"a": 1}}\n{"tags": [["a"]]}\n{"tags": ["[{"]}\n{"tags": []}\n' >nested.jsonl
+same "differ from each other" 18 "$(sort -u want.jsonl | wc -l)"
+printf '{"tags": {"a": 1}}\n{"tags": [["a"]]}\n{"tags": ["[{"]}\n{"tags": []}\n{"id": [1]}\n{}\n{}\n' >nested.jsonl
 expect_exit 0 "lists that are not flat" "$MTPS" predict runs/values nested.jsonl
 same "are bad rows, as in a request" 2 "$(grep -c 'nested.jsonl:[12]:10: expected a list of single values' "$err")"
+check "and so is a list for a single id" grep -q 'nested.jsonl:5:8: got a list, but a feature takes a single value' "$err"
 
 in_background "$MTPS" serve --bundle m=bundle --port 0 --json
 until_true grep -q '"url"' "$out"

@@ -26,6 +26,22 @@ static void test_columns_by_name(void **state)
     assert_int_equal(s->bad.n_bad, 0);
 }
 
+/* Version 1 keeps the line as a row. A single column has no header to recognize. */
+static void test_repeated_header(void **state)
+{
+    struct raw_sample *s = *state;
+    static const struct values_cfg version_2 = {.reading = READ_NORMALIZED, .typed = true};
+    raw_sample_file(s, "a.in", "a,\"b\"\r\nx,y\r\na,\"b\"\r\na,z\r\n\xef\xbb\xbf" "a,\"b\"\r\n");
+    assert_string_equal(raw_sample_read(s, "b"), "y\nb\nz\nb\n");
+    s->source->values = &version_2;
+    s->data.bad_rows_max = 2;
+    assert_string_equal(raw_sample_read(s, "a"), "x\na\n");
+    assert_int_equal(s->bad.n_bad, 2);
+    assert_non_null(strstr(s->bad.shown[0], "a.in:3: the line repeats the header"));
+    raw_sample_file(s, "a.in", "a\nx\na\n");
+    assert_string_equal(raw_sample_read(s, "a"), "x\na\n");
+}
+
 /* Each form of quoting of RFC 4180, and quotes that are ordinary characters. */
 static void test_quoting(void **state)
 {
@@ -385,6 +401,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_columns_by_name),
+        TEST(test_repeated_header),
         TEST(test_quoting),
         TEST(test_quoted_header),
         TEST(test_line_ends_and_mark),
