@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "common/base/hash.h"
-#include "common/base/os/control_group.h"
+#include "common/base/os/memory_use.h"
 #include "common/base/sha256.h"
 #include "common/config/tree/flow.h"
 
@@ -141,8 +141,7 @@ static enum status read_start(const struct bundle *b, int fd, void *to, size_t b
 static enum status copy_contents(struct bundle *b, int fd, const struct stat *before, struct error *err)
 {
     struct stat after;
-    bool fits = b->bytes <= BUNDLE_SMALL || b->bytes < memory_left("");
-    unsigned char *copy = fits ? mem_alloc(b->bytes) : NULL;
+    unsigned char *copy = mem_alloc(b->bytes);
     if (!copy) {
         mem_error(err, b->path, b->bytes);
         return error_hint(err, ST_NOMEM, "map the bundle instead of reading it into memory (--mmap, or MTPS_MMAP "
@@ -193,6 +192,9 @@ static enum status read_contents(struct bundle *b, int fd, struct bundle_prefix 
     if (fstat(fd, &s) || !S_ISREG(s.st_mode)) return error_set(err, ST_NOINPUT, "%s: not a regular file", b->path);
     b->bytes = (uint64_t)s.st_size;
     TRY(read_prefix(b, fd, p, err));
+    /* A bundle that does not fit in memory can only be mapped. */
+    uint64_t available = b->bytes > BUNDLE_SMALL ? memory_use_available("") : 0;
+    if (available && b->bytes > available) b->mapped = true;
     TRY(b->mapped ? map_contents(b, fd, err) : copy_contents(b, fd, &s, err));
     if (hash_bytes(b->contents + BUNDLE_PREFIX, p->header_bytes, 0) != p->header_checksum)
         return damaged(b, err, "corrupt bundle: the checksum of the header does not match");

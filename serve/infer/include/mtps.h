@@ -67,8 +67,8 @@ struct mtps_model;
 enum mtps_open_flags {
     MTPS_SKIP_BIG_CHECKS = 1, /* no checksums of sections over 16 MiB: big tables open
                                  faster, and damage in them is not noticed */
-    MTPS_MMAP = 4, /* maps the file instead of reading it, so that processes share its pages
-                      and it may be larger than memory. The file must then not be
+    MTPS_MMAP = 4, /* maps the file instead of reading it, so that processes share its pages.
+                      One that does not fit in memory is always mapped. The file must then not be
                       overwritten while the model is open: that changes scores or raises SIGBUS */
     MTPS_BF16 = 2 /* matrix products of operands rounded to 8 significant bits, for
                      processors with AMX or AVX-512 BF16. Scores are near those of f32

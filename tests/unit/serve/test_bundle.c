@@ -535,6 +535,21 @@ static void other_files_are_refused(void **state)
 
 /* Every allocation of opening may fail: that is said, not that the file is bad, and nothing is
  * left behind. */
+/* The file is stretched by a hole. Only a reader that maps it gets as far as its sections. */
+static void a_bundle_larger_than_memory_is_mapped(void **state)
+{
+    struct bundle_sample *s = *state;
+    struct bundle_prefix prefix;
+    int fd = open(s->path, O_RDWR);
+    assert_int_equal(pread(fd, &prefix, sizeof prefix, 0), sizeof prefix);
+    prefix.file_bytes = 2 * (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+    assert_int_equal(pwrite(fd, &prefix, sizeof prefix, 0), sizeof prefix);
+    assert_int_equal(ftruncate(fd, (off_t)prefix.file_bytes), 0);
+    close(fd);
+    assert_int_equal(try_open(s, s->path), ST_DATA);
+    assert_non_null(strstr(s->err.text, "extra bytes follow the last section"));
+}
+
 static void any_allocation_may_fail(void **state)
 {
     struct bundle_sample *s = *state;
@@ -565,7 +580,8 @@ int main(void)
         CASE(long_names_are_refused),       CASE(names_of_configurations_are_names),
         CASE(an_id_belongs_to_its_header),  CASE(huge_headers_are_refused),     CASE(hostile_contents_are_refused),
         CASE(rows_that_are_not_finite_are_refused), CASE(hostile_side_tables_are_refused),
-        CASE(other_files_are_refused),      CASE(any_allocation_may_fail),
+        CASE(other_files_are_refused),      CASE(a_bundle_larger_than_memory_is_mapped),
+        CASE(any_allocation_may_fail),
     };
     return cmocka_run_group_tests_name("bundle", tests, NULL, NULL);
 }
