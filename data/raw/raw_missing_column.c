@@ -9,6 +9,7 @@
 #include "data/raw/raw.h"
 #include "data/raw/convert/raw_convert.h"
 #include "data/raw/io/source_lines.h"
+#include "data/raw/parquet/raw_parquet.h"
 
 enum { LINES = 4, LINE_BYTES = 4096, NAMES_SHOWN = 8, NAME_COLUMNS = 40 };
 
@@ -122,10 +123,15 @@ static void list_names(const char *path, const struct raw_columns *c, char *out,
         snprintf(out + at, size - at, " and %zu more", own - NAMES_SHOWN);
 }
 
-static enum status describe(const struct raw_form *form, const char *path,
+static enum status describe(const struct raw_form *form, const char *path, size_t n_files,
                             struct raw_columns *c, struct error *err)
 {
     list_names(path, c, c->found, sizeof c->found);
+    if (form->parquet && !raw_parquet_names_are_complete(n_files))
+        snprintf(c->found + strlen(c->found), sizeof c->found - strlen(c->found),
+                 " (names come from some of the %zu files; to search all of them for a "
+                 "column, list it in data.columns)",
+                 n_files);
     if (form->parquet) return ST_OK;
     if (form->source.format == SOURCE_JSONL)
         snprintf(c->found + strlen(c->found), sizeof c->found - strlen(c->found),
@@ -148,7 +154,7 @@ enum status raw_missing_column_describe(const struct source_cfg *source,
     enum status st = raw_expand(source, &files, &n, err);
     struct raw_form form;
     if (st == ST_OK) st = raw_convert_form(source, files, n, &form, err);
-    if (st == ST_OK && n) st = describe(&form, files[0], c, err);
+    if (st == ST_OK && n) st = describe(&form, files[0], n, c, err);
     mem_free(files);
     return st == ST_NOMEM ? st : ST_OK;
 }

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 BATCH_BYTES = 4 << 20
 BATCH_ROWS = 8192
 DICTIONARY_BYTES = 12  # for each row of a batch
+KEPT_SAMPLES = 256
 NEXT = b"n"
 READ_BYTES = 256 << 10  # of a column at a time
 QUERY_ROWS = 1 << 17  # duckdb keeps the result of a query in memory
@@ -279,6 +280,8 @@ class Connection:
 
     def __init__(self, channel: int, memory: int) -> None:
         self.socket, self.memory = socket.socket(fileno=channel), open(memory, "wb", 64 << 10)
+        # A job asks several times for the columns of the same files. Without maps, one message has them.
+        self.samples: dict[tuple[int, ...], list[bytes]] = {}
 
     def wait(self) -> None:
         """Waits until mtps asks for the next message."""
@@ -315,12 +318,21 @@ def send_rows(to: Connection, file: Pyarrow | Duckdb, chosen: list[str], groups:
             to.wait()
 
 
-def answer(to: Connection, file: Pyarrow | Duckdb, request: dict[str, Any]) -> None:
+def answer(to: Connection, library: type[Pyarrow | Duckdb], descriptor: int, request: dict[str, Any]) -> None:
+    info = os.fstat(descriptor)
+    version = (info.st_dev, info.st_ino, info.st_size, info.st_ctime_ns)
+    if "sample" in request and version in to.samples:
+        to.send(BATCH, to.samples[version])
+        return
+    file = library(f"/proc/self/fd/{descriptor}")
     groups = range(len(file.rows))[request["begin"] : request["end"]]
     if "sample" in request:
-        to.send(BATCH, encode(file.empty()))
+        empty = list(encode(file.empty()))
+        to.send(BATCH, empty)
         if maps := file.maps():
             send_rows(to, file, maps, groups, request["sample"])
+        elif len(to.samples) < KEPT_SAMPLES:
+            to.samples[version] = [b"".join(empty)]
         return
     before = struct.pack("=Q", sum(file.rows[: groups.start]))
     to.send(GROUPS, [before, *(struct.pack("=3Q", file.rows[g], *file.extent(g)) for g in groups)])
@@ -341,7 +353,7 @@ def serve(connection: Connection, library: type[Pyarrow | Duckdb]) -> None:
         with contextlib.suppress(Abandoned):
             try:
                 asked = json.loads(request.decode("utf-8", "surrogateescape"))
-                answer(connection, library(f"/proc/self/fd/{files[0]}"), asked)
+                answer(connection, library, files[0], asked)
                 connection.send(END)
             except Exception as why:  # one line for people, whatever it is
                 connection.send(ERROR, [first_line(why)])

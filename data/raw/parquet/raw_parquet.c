@@ -5,6 +5,7 @@
 
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/text/raw_text.h"
 #include "data/raw/parquet/arrow_rows.h"
 #include "data/raw/parquet/arrow_text.h"
 #include "data/raw/parquet/parquet_file.h"
@@ -119,14 +120,30 @@ static enum status add_names(struct parquet_rows *r, const char *path, uint64_t 
     }
 }
 
+bool raw_parquet_names_are_complete(size_t n_files)
+{
+    return n_files <= SPREAD_FILES + LAST_FILES;
+}
+
+static bool has_all(const struct raw_names *found, const struct list_cfg *sought)
+{
+    for (size_t i = 0; i < sought->n; i++)
+        if (raw_names_find(found, raw_text_of(sought->v[i])) == SIZE_MAX) return false;
+    return true;
+}
+
 static enum status names(void *self, struct raw_names *out, struct error *err)
 {
     struct parquet_rows *r = self;
-    size_t n = r->spec.n_files, step = n / SPREAD_FILES + 1;
+    size_t n = r->spec.n_files;
+    size_t step = raw_parquet_names_are_complete(n) ? 1 : n / SPREAD_FILES + 1;
     uint64_t rows = 0;
     for (size_t i = 0; i < n; i++)
         if (i % step == 0 || i + LAST_FILES >= n || !out->n)
             TRY(add_names(r, r->spec.files[i], &rows, out, err));
+    for (size_t i = 0; step > 1 && i < n && !has_all(out, &r->spec.want->source->columns);
+         i++)
+        TRY(add_names(r, r->spec.files[i], &rows, out, err));
     return ST_OK;
 }
 

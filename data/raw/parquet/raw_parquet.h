@@ -7,7 +7,8 @@
  *   arrow_rows        makes fields of them, typed or as text (arrow_text)
  *
  * Files of a source may have different columns. Its names are those of a sample of its
- * files, which includes the first and the last ones. */
+ * files, which includes the first and the last ones. The other files are searched only for
+ * names in the source's `columns`. */
 #ifndef MTPS_DATA_RAW_PARQUET_RAW_PARQUET_H
 #define MTPS_DATA_RAW_PARQUET_RAW_PARQUET_H
 
@@ -15,6 +16,9 @@
 #include "data/raw/raw_kind.h"
 
 extern const struct raw_kind raw_parquet_kind;
+
+/* Whether the names of a source with so many files come from all of them. */
+bool raw_parquet_names_are_complete(size_t n_files);
 
 /* Appends about n_rows rows of the source's map columns as JSON Lines, so that `init` can
  * tell maps of ids to weights from maps of named values. */

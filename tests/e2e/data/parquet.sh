@@ -46,6 +46,8 @@ part("log/dt=1/part-0.parquet", train.slice(0, 0).drop(["user"]))
 part("log/dt=1/part-1.parquet", train.slice(0, 2000).drop(["user"]))
 part("log/dt=2/part-0.parquet", train.slice(2000).select(train.column_names[::-1]))
 open("log/dt=1/a-empty.parquet", "w").close()
+for k in range(10, 80):
+    part(f"many/{k}.parquet", train.slice(k, 1).drop([] if k == 21 else ["user"]))
 pq.write_table(pa.table({"item": [f"i{k}" for k in range(83)], "class": [k % 3 for k in range(83)]}), "items.parquet")
 pq.write_table(pa.table({"y": [1, 7, 1], "lists": [[[1], [2]], [], []]}), "bad.parquet")
 
@@ -178,7 +180,16 @@ expect_exit 0 "a folder with empty parts, partitions and a later column" \
     "$MTPS" data head -n 4000 -c typed.yaml --set data.train=log "$(only 'dt, user')"
 same "  has the column where the files have it" "2000 2000" "$(grep -c 'user = null' "$out") $(grep -c 'dt = "2"' "$out")"
 check "  and says where it is absent" grep -q "dt=1/part-1.parquet has no column 'user'" "$err"
-expect_exit 0 "init drafts from it" "$MTPS" init --quick --data log --join items.parquet:item --label click -o drafted.yaml
+expect_error 64 'names come from some of the 70 files' "a column that only one of many files has" \
+    "$MTPS" data head -c typed.yaml --set data.train=many "$(only user)"
+expect_exit 0 "  is found if data.columns lists it" \
+    "$MTPS" data head -n 100 -c typed.yaml --set data.train=many --set 'data.columns=[user]' "$(only user)"
+same "  with its one value" "70 69" "$(grep -c 'user = ' "$out") $(grep -c 'user = null' "$out")"
+expect_error 64 'column "absent" is not in the data' "  unless no file has it" \
+    "$MTPS" data head -c typed.yaml --set data.train=many --set 'data.columns=[absent]' "$(only absent)"
+rm many/7*
+expect_exit 0 "  and among fewer files" "$MTPS" data head -c typed.yaml --set data.train=many "$(only user)"
+expect_exit 0 "init drafts from the partitions" "$MTPS" init --quick --data log --join items.parquet:item --label click -o drafted.yaml
 check "  with the later column and its side table" grep -qzE 'names:.*user.*class' drafted.yaml
 expect_exit 0 "  what trains" "$MTPS" train -c drafted.yaml --run-dir runs/drafted --set train.epochs=1
 expect_exit 0 "a bundle" "$MTPS" export runs/csv -o bundle
