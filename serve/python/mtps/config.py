@@ -92,7 +92,9 @@ def paths(data: Data, left_out: Optional[list[str]] = None) -> list[str]:
         return [os.fspath(data)]
     if isinstance(data, Mapping) or not isinstance(data, Iterable):
         raise TypeError(f"a table or a path is expected, not {type(data).__name__}")
-    return [path for item in data for path in paths(item, left_out)]
+    items = list(data)
+    filled = [item for item in items if not frames.is_table(item) or len(item)]
+    return [path for item in filled or items for path in paths(item, left_out)]
 
 
 def file_of(config: ConfigLike) -> str:

@@ -188,6 +188,8 @@ fails(64, "MTPS_PROGRAM: /nowhere/mtps is not an executable file", mtps.train, "
 del os.environ["MTPS_PROGRAM"]
 os.environ["PATH"], path = "/nowhere", os.environ["PATH"]
 fails(66, "the table has no rows", mtps.train, "small.yaml", rows[:0])
+fails(66, "the table has no rows", mtps.train, "small.yaml", [rows[:0], rows[:0]])
+assert mtps.config.paths([rows[:0], rows]) == mtps.config.paths(rows)
 fails(64, "the mtps program was not found (add its folder to PATH", mtps.train, "small.yaml")
 os.environ["MTPS_PROGRAM"], os.environ["PATH"] = program, path
 
