@@ -72,7 +72,7 @@ static bool take_sample(struct sample *sample, const struct session *s,
 }
 
 /* From the least likely cause to the most likely one. */
-enum cause { NO_CAUSE, RARE_IDS, WAS_CONSTANT, IS_CONSTANT, LARGE, OUTSIDE };
+enum cause { NO_CAUSE, SORTED, RARE_IDS, WAS_CONSTANT, IS_CONSTANT, LARGE, OUTSIDE };
 
 struct suspect {
     enum cause cause;
@@ -113,7 +113,7 @@ static struct suspect judge_ids(const struct session *s, const struct sample *sa
 
 static struct suspect find_suspect(const struct session *s, const struct sample *sample)
 {
-    struct suspect worst = {0};
+    struct suspect worst = {.cause = s->spec.settings->data.one_pass ? SORTED : NO_CAUSE};
     for (size_t i = 0; i < s->schema->n_features; i++) {
         const struct schema_feature *f = &s->schema->features[i];
         size_t n = f->kind == FEATURE_DENSE ? f->width : f->kind == FEATURE_ID;
@@ -158,6 +158,11 @@ static void describe(const struct suspect *c, char *out, size_t size)
                  "the model may have memorized the rare ids of feature %s; train for one "
                  "epoch, or use train.early_stop",
                  c->feature);
+        break;
+    case SORTED:
+        snprintf(out, size,
+                 "data.one_pass hardly shuffles sorted files, so try without it; also "
+                 "check the label and the learning rates");
         break;
     case NO_CAUSE:
         snprintf(out, size,

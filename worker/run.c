@@ -677,12 +677,20 @@ static enum status load_best(struct train_run *r, uint64_t *step, struct error *
     return crew_tell(r->spec->crew, step, sizeof *step, "the best checkpoint to be loaded", err);
 }
 
-static json_t *eval_json(const struct train_run *r)
+static json_t *metrics_json(const struct train_run *r, const struct metric_result *results)
 {
-    json_t *eval = json_object();
+    json_t *tasks = json_object();
     for (size_t k = 0; k < r->settings->n_scores; k++)
-        json_object_set_new(eval, r->settings->scores[k].name, report_metric_json(&r->results[k]));
-    return eval;
+        json_object_set_new(tasks, r->settings->scores[k].name, report_metric_json(&results[k]));
+    return tasks;
+}
+
+/* Evaluation rows in the files of one pass would have all of these prepared, so such a run often
+ * has validation rows alone. Their metrics are then its result. */
+static bool ends_with_validation(const struct train_run *r)
+{
+    const struct session *s = r->spec->session;
+    return r->settings->data.one_pass && s->valid && !session_has_eval(s);
 }
 
 static json_t *times_json(const struct train_run *r)
@@ -708,7 +716,7 @@ static json_t *result_json(const struct train_run *r)
     }
     if (doc && r->spec->session->eval) {
         json_object_set_new(doc, "calibration", report_calibration_json(r->settings, r->results));
-        json_object_set_new(doc, "eval", eval_json(r)); /* last, where scripts look for it */
+        json_object_set_new(doc, "eval", metrics_json(r, r->results)); /* last, where scripts look for it */
     }
     return doc;
 }
@@ -742,6 +750,8 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
 {
     TRY(settle(r, err));
     TRY(look_at_end(r, err));
+    bool better, unseen = !r->settings->train.early_stop && r->valid_step != r->state.step;
+    if (unseen && ends_with_validation(r)) TRY(look(r, &better, err));
     uint64_t scored;
     TRY(load_best(r, &scored, err));
     TRY(session_open_eval(r->spec->session, err));
@@ -751,6 +761,8 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     if (s->valid && !s->eval && r->valid_step == scored) loss_warn_held_out(s, s->valid, "data.valid", r->valid, scored);
     *result = result_json(r);
     if (!*result) return mem_error(err, "result", 1024);
+    if (ends_with_validation(r) && scored && r->valid_step == scored)
+        json_object_set_new(*result, "valid", metrics_json(r, r->valid));
     if (!trained) keep_speed(r, *result);
     TRY(report_result(r->spec->report, *result, err));
     report_state(r->spec->report, "done", r->state.step, NULL);

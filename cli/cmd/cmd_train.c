@@ -376,8 +376,9 @@ static void print_result(const struct args *a, json_t *result)
         return;
     }
     const char *task;
-    json_t *metrics, *value;
-    json_object_foreach(json_object_get(result, "eval"), task, metrics)
+    json_t *metrics, *value, *valid = json_object_get(result, "valid");
+    if (valid) puts("on data.valid:");
+    json_object_foreach(valid ? valid : json_object_get(result, "eval"), task, metrics)
     {
         const char *name;
         printf("%-12s", task);

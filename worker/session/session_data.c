@@ -28,7 +28,11 @@ static void advise_one_pass(struct session *s, uint64_t own_bytes)
 {
     const struct settings *settings = s->spec.settings;
     double bytes = (double)own_bytes * (double)team_size(s->team);
-    if (s->advised || s->preparing != USE_TRAIN || bytes < ONE_PASS_ADVICE_BYTES ||
+    /* Validation rows from the training files come first, and have all of these prepared. */
+    bool training_files = s->preparing == USE_TRAIN ||
+                          (s->preparing == USE_VALID && s->spec.uses & SESSION_TRAIN &&
+                           !settings->data.valid.source.files.n);
+    if (s->advised || !training_files || bytes < ONE_PASS_ADVICE_BYTES ||
         settings->train.epochs > 1 || settings->data.n_counters)
         return;
     s->advised = true;

@@ -125,7 +125,8 @@ static enum status equal_labels(const struct fitting *g, size_t k, double label,
     error_set(err, ST_DATA, "task %s: all training labels%s are %g",
               g->schema->settings->tasks[k].name,
               g->d->spec.one_pass ? " in the sample of data.one_pass" : "", label);
-    return error_hint(err, ST_DATA, "a binary task needs both classes: check the task's `label`");
+    return error_hint(err, ST_DATA, "a binary task needs both classes: check the task's `label`%s",
+                      g->d->spec.one_pass ? ", or set data.one_pass: false if the files are sorted" : "");
 }
 
 /* The earlier training's {presence, base} of the task, or NULL. */

@@ -18,6 +18,14 @@ same "  mtps eval repeats the final evaluation" "$auc" "$(json auc <"$out")"
 run "$MTPS" eval fraction --on valid --json
 check "  and the validation" holds "($(grep '"kind":"valid"' fraction/metrics.jsonl | json auc) - $(json auc <"$out")) ^ 2 < 1e-20"
 
+on_any_layout "without evaluation rows, and before the end of the pass" brief --set data.valid.fraction=0.2 \
+    --set train.max_steps=60
+auc=$(json auc <"$out")
+run "$MTPS" eval brief --on valid --json
+same "  the result has the metrics of the validation rows" "$(json auc <"$out")" "$auc"
+run "${train[@]}" --run-dir brief --set data.valid.fraction=0.2 --set train.max_steps=60
+check "  which a finished run prints again" grep -qzP "on data.valid:\nclick +auc $(printf %.5f "$auc")" "$out"
+
 expect_exit 0 "users are held out" "${train[@]}" --run-dir by --set 'data.valid={fraction: 0.3, by: user}'
 expect_exit 0 "(with prepared data)" "${train[@]}" --run-dir by-prepared --set 'data.valid={fraction: 0.3, by: user}' \
     --set data.one_pass=false

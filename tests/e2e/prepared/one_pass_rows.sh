@@ -52,6 +52,19 @@ trains_once dirty 'row != 9000'
 expect_error 65 'logs/b\.csv' "and ends the job if it is one too many" \
     ranks 3 "${train[@]}" --servers 1 --run-dir strict --set data.bad_rows.max=0
 
+# ---- files that do not suit one pass
+# The second range begins in the middle of a quoted cell whose lines look like rows.
+{ log_rows 1 2700 300 && printf '2701,1,i1,,1,0,"' && log_rows 1 1200 300 && echo '"' && log_rows 2702 6000 300 | tail -n +2; } >quoted.csv
+expect_error 65 'quoted.csv: data.one_pass cannot find where a row begins' "a range without a certain start is an error" \
+    "${train[@]}" --run-dir quoted --set data.train=quoted.csv
+gzip -1 quoted.csv
+expect_exit 0 "  and its hint helps" "${train[@]}" --run-dir compressed --set data.train=quoted.csv.gz
+trains_once compressed 'row <= 6000'
+
+{ log_rows 1 0 && log_rows 1 20000 | tail -n +2 | sort -t, -k6,6n; } | gzip -1 >sorted.gz
+expect_exit 0 "rows that are sorted by the label" "${train[@]}" --run-dir sorted --set data.train=sorted.gz --set data.eval=later.csv
+check "  are named as a cause of the poor model" grep -q 'hardly shuffles sorted files' "$err"
+
 expect_error 64 'train.epochs is 2' "a second epoch is refused" "${train[@]}" --set train.epochs=2
 expect_error 64 'data.counters' "and so are counters" "${train[@]}" --set 'data.counters=[{name: n, of: user, time: row}]'
 finish
