@@ -79,7 +79,7 @@ enum status schema_check_pretrain(const struct schema *schema, struct error *err
     return ST_OK;
 }
 
-static enum status check_header(const struct settings *s, const struct source_cfg *source,
+enum status schema_check_header(const struct settings *s, const struct source_cfg *source,
                                 const struct raw_columns *c, struct error *err)
 {
     struct schema *schema = NULL;
@@ -130,7 +130,7 @@ static enum status check_source(const struct settings *s, const struct source_cf
         return check_unread(s, source, err);
     }
     if (st != ST_OK) return st;
-    st = check_header(s, source, &columns, err);
+    st = schema_check_header(s, source, &columns, err);
     raw_columns_close(&columns);
     return st;
 }

@@ -11,6 +11,11 @@
 enum status schema_check(const struct settings *s, char **unread,
                          struct error *err) MUST_USE;
 
+/* Checks the features, the tasks and the filters of one source against its columns. */
+struct raw_columns;
+enum status schema_check_header(const struct settings *s, const struct source_cfg *source,
+                                const struct raw_columns *c, struct error *err) MUST_USE;
+
 /* ST_USAGE if pretraining reads a side table built from its own files, which would
  * leak its labels. The configuration already excludes tables with the same path; this
  * finds the same file under another name. */

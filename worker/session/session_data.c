@@ -242,15 +242,16 @@ enum status session_open_eval(struct session *s, struct error *err)
                                            : open_source(s, USE_EVAL, &s->eval, err);
 }
 
-/* A mistake in the names of the files should not wait for the end of training. */
+/* A mistake in the files or their columns should not wait for the end of training. */
 static enum status check_eval(const struct session *s, struct error *err)
 {
     const struct data_cfg *data = &s->spec.settings->data;
     struct raw_columns columns;
     if (!leads(s) || !session_has_eval(s)) return ST_OK;
     TRY(raw_columns_read(data, &data->eval, &columns, err));
+    enum status st = schema_check_header(s->spec.settings, &data->eval, &columns, err);
     raw_columns_close(&columns);
-    return ST_OK;
+    return st;
 }
 
 enum status session_open_data(struct session *s, struct error *err)

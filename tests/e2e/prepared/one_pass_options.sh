@@ -40,7 +40,12 @@ on_any_layout "early stopping on separate files" early --set data.valid.files=in
 same "  stops two validations after the best" "true 20 60" \
     "$(json stopped_early <"$out") $(json best_step <"$out") $(json steps <"$out")"
 expect_error 66 'absent.csv' "a missing evaluation file is an error" "${train[@]}" --run-dir absent --set data.eval=absent.csv
-check "  before the first step" test -z "$(find absent -name 'step-*')"
+cut -d, -f1-4,6 later.csv >narrow.csv
+expect_error 64 '"price" is not in the data; narrow.csv' "and so is one without a column" \
+    "${train[@]}" --run-dir absent --set data.eval=narrow.csv
+expect_error 64 'rw' "and a mistake in its filter" \
+    "${train[@]}" --run-dir absent --set 'data.eval={files: later.csv, where: rw > 5}'
+check "  each before the first step" test -z "$(find absent -name 'step-*')"
 
 # ---- a part of the pass, and schedules
 expect_exit 0 "half an epoch" "${train[@]}" --json --run-dir half --set train.epochs=0.5
