@@ -62,25 +62,33 @@ static enum status make_model(struct session *s, struct model **out, struct erro
     return assemble_model(&a, out, err);
 }
 
+/* With `discount` below 1, ids count as repeating that much more often. */
+static bool prefers_project(const struct session *s, size_t feature, size_t width, double discount)
+{
+    const struct schema_feature *f = &s->schema->features[feature];
+    enum layer1_form form = s->spec.settings->train.form;
+    if (f->kind != FEATURE_ID || !s->tables->deep[feature] || form == FORM_GATHER) return false;
+    size_t dim = s->tables->dim[s->tables->deep_table[f->table]] / s->spec.settings->model.members;
+    return form == FORM_PROJECT ||
+           layer1_prefers_project(discount * fit_distinct_share(s->fit, f->place),
+                                  fit_mean_per_row(s->fit, f->place), dim, width);
+}
+
 /* The form of each feature follows from how often its ids repeat in a lane and
  * from the width of layer 1, which a first model (any form) tells. Without a layer 1
  * nothing is projected. */
 static enum status choose_forms(struct session *s, struct error *err)
 {
-    enum layer1_form form = s->spec.settings->train.form;
     struct model *probe;
     TRY(make_model(s, &probe, err));
     size_t width = model_layer1_width(probe);
     model_destroy(probe);
-    for (size_t i = 0; i < s->schema->n_features && width > 0; i++) {
-        const struct schema_feature *f = &s->schema->features[i];
-        if (f->kind != FEATURE_ID || !s->tables->deep[i] || form == FORM_GATHER) continue;
-        size_t dim = s->tables->dim[s->tables->deep_table[f->table]] / s->spec.settings->model.members;
-        s->project[i] = form == FORM_PROJECT ||
-                        layer1_prefers_project(fit_distinct_share(s->fit, f->place),
-                                               fit_mean_per_row(s->fit, f->place),
-                                               dim, width);
-    }
+    size_t n = width > 0 ? s->schema->n_features : 0;
+    for (size_t i = 0; i < n; i++) s->project[i] = prefers_project(s, i, width, 1);
+    /* A gathered feature between two projected ones needs matrix products of its own, each with a
+     * pass over the layer's output, so it must be clearly cheaper. */
+    for (size_t i = 1; i + 1 < n; i++)
+        if (s->project[i - 1] && s->project[i + 1]) s->project[i] = prefers_project(s, i, width, 0.75);
     return ST_OK;
 }
 

@@ -14,17 +14,19 @@ struct ranked {
 
 /* In the order of one digit; what has the same one stays in its order. Gives how many have the
  * most frequent one. */
-static size_t sort_digit(const struct ranked *from, struct ranked *to, size_t n, unsigned shift)
+static size_t sort_digit(const struct ranked *from, struct ranked *to, size_t n, unsigned shift, unsigned width)
 {
-    uint32_t at[DIGITS] = {0}, next = 0, most = 0;
-    for (size_t i = 0; i < n; i++) at[from[i].key >> shift & (DIGITS - 1)]++;
-    for (size_t d = 0; d < DIGITS; d++) {
+    const size_t mask = ((size_t)1 << width) - 1;
+    uint32_t at[DIGITS], next = 0, most = 0;
+    memset(at, 0, (mask + 1) * sizeof *at);
+    for (size_t i = 0; i < n; i++) at[from[i].key >> shift & mask]++;
+    for (size_t d = 0; d <= mask; d++) {
         uint32_t here = at[d];
         if (here > most) most = here;
         at[d] = next;
         next += here;
     }
-    for (size_t i = 0; i < n; i++) to[at[from[i].key >> shift & (DIGITS - 1)]++] = from[i];
+    for (size_t i = 0; i < n; i++) to[at[from[i].key >> shift & mask]++] = from[i];
     return most;
 }
 
@@ -46,14 +48,17 @@ static void sort_bucket(struct ranked *r, struct ranked *spare, size_t n)
     for (size_t i = 1; i < n; i++) differ |= r[i].key ^ r[0].key;
     if (!differ) return;
     unsigned bits = 64 - (unsigned)__builtin_clzll(differ);
-    if (sort_digit(r, spare, n, bits > DIGIT ? bits - DIGIT : 0) <= NEAR) {
+    /* The keys of a window leave most buckets small, and a digit needs no more values than keys. */
+    unsigned width = 64 - (unsigned)__builtin_clzll(n);
+    if (width > DIGIT) width = DIGIT;
+    if (sort_digit(r, spare, n, bits > width ? bits - width : 0, width) <= NEAR) {
         sort_near(spare, r, n);
         return;
     }
     struct ranked *from = r, *to = spare;
     for (unsigned shift = 0; shift < 64; shift += DIGIT) {
         if (!(differ >> shift & (DIGITS - 1))) continue;
-        sort_digit(from, to, n, shift);
+        sort_digit(from, to, n, shift, DIGIT);
         struct ranked *other = from;
         from = to;
         to = other;
