@@ -100,8 +100,7 @@ bool fit_is_rounding_noise(double low, double high)
     return spread < 1 && spread <= 4 * (double)FLT_EPSILON * fmax(fabs(low), fabs(high));
 }
 
-static void settle_column(struct fit_column *c, struct fit_observed *o,
-                          uint64_t rows)
+static void settle_column(struct fit_column *c, struct fit_observed *o, uint64_t rows)
 {
     double low = o->count > 0 ? o->low : c->default_value;
     double high = o->count > 0 ? o->high : c->default_value;

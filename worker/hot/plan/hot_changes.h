@@ -43,7 +43,8 @@ struct hot_changes {
     struct hot_feature *features; /* [now->n_features] */
     struct hot_task *tasks;       /* [n_tasks] */
     struct hot_note reading;      /* of keys such as data.values */
-    bool informative;     /* some feature gives the dense layers what they have learned from */
+    bool
+        informative; /* some feature gives the dense layers what they have learned from */
     bool other_gradients; /* their size has changed, so no optimiser state applies */
     struct settings *old_settings;
     struct text_set names; /* of the features of now, in order */
