@@ -41,7 +41,8 @@ on_host 1 scancel --batch --signal=USR2 "$job" # as Slurm does before the time l
 rm hold
 until_true is PENDING
 same "the time limit stops a job, which is queued again" stopped "$(json state <runs/limit/status.json)"
-on_host 1 scontrol update "JobId=$job" StartTime=now
+# Slurm would wait two minutes. It refuses a start in the second in which the job's credential ended.
+on_host 1 scontrol update "JobId=$job" StartTime=now+2
 until_true is COMPLETED
 same "and goes on to the same model" "$want" "$(digest runs/limit)"
 
