@@ -152,11 +152,12 @@ static enum values_result year_last(const struct values_cfg *cfg, struct time_cu
     if (!sign || !take_digits(r, 1, 2, &b) || take_char(r, "./-") != sign ||
         !take_year(r, &m->year))
         return VALUES_INVALID;
-    bool day_first = cfg->dates == DATES_DAY_FIRST || sign == '.' || a > 12;
-    if (cfg->dates == DATES_OPEN && sign != '.' && a <= 12 && b <= 12 && a != b)
+    enum date_order order = cfg ? cfg->dates : DATES_OPEN;
+    bool day_first = order == DATES_DAY_FIRST || sign == '.' || a > 12;
+    if (order == DATES_OPEN && sign != '.' && a <= 12 && b <= 12 && a != b)
         return VALUES_AMBIGUOUS;
-    if (cfg->dates == DATES_MONTH_FIRST && sign != '.') day_first = false;
-    if (cfg->dates == DATES_OPEN && b > 12) day_first = false;
+    if (order == DATES_MONTH_FIRST && sign != '.') day_first = false;
+    if (order == DATES_OPEN && b > 12) day_first = false;
     m->day = day_first ? a : b;
     m->month = day_first ? b : a;
     return VALUES_OK;

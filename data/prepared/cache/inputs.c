@@ -257,7 +257,9 @@ static enum status unpack_list(struct inputs *in, struct error *err)
     in->n_files = unpack_u64(&u);
     in->n_all = unpack_u64(&u);
     in->n_ranges = unpack_u64(&u);
-    in->ranges = (void *)(uintptr_t)unpack(&u, in->n_ranges, sizeof *in->ranges);
+    /* The ranges stay in the buffer, where inputs_join_ranges() changes them. */
+    in->ranges = (void *)(in->packed.text + (u.at - in->packed.text));
+    unpack(&u, in->n_ranges, sizeof *in->ranges);
     in->files = mem_array(in->n_all, sizeof *in->files);
     if (!in->files) return mem_error(err, "input files", in->n_all * sizeof *in->files);
     for (struct input_file *f = in->files; f < in->files + in->n_all; f++) {

@@ -15,9 +15,11 @@ enum status dataset_kept(struct dataset *d, const char *column, uint64_t row,
     if (kept == SIZE_MAX)
         return error_set(err, ST_INTERNAL,
                          "column \"%s\" is not stored in the prepared data", column);
-    if (!d->kept) TRY(cursor_open(d, &d->kept, err));
-    TRY(cursor_seek(d->kept, row, err));
-    *out = text_at(d->kept, kept, row - d->kept->first_row);
+    struct cursor *c = d->kept;
+    if (!c) TRY(cursor_open(d, &c, err));
+    d->kept = c;
+    TRY(cursor_seek(c, row, err));
+    *out = text_at(c, kept, row - c->first_row);
     return ST_OK;
 }
 
@@ -29,8 +31,9 @@ size_t dataset_skipped(const struct dataset *d)
 enum status dataset_skipped_at(struct dataset *d, size_t i, uint64_t *out,
                                struct error *err)
 {
-    if (!d->skipped) TRY(cursor_open(d, &d->skipped, err));
     struct cursor *c = d->skipped;
+    if (!c) TRY(cursor_open(d, &c, err));
+    d->skipped = c;
     TRY(cursor_seek_skipped(c, i, err));
     *out = c->first_row + c->page.skipped[i - c->first_skipped];
     return ST_OK;

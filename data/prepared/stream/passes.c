@@ -156,9 +156,9 @@ static enum status begin_next(struct passes *p, uint64_t step, struct error *err
     p->hands[1] = done;
     p->has_next = false;
     size_t n = 0;
-    for (const struct pass *old = p->recent; old < p->recent + p->n_recent; old++)
-        if (old->n_steps && end_step(old) + p->spec->n_slots >= step)
-            p->recent[n++] = *old;
+    for (size_t i = 0; i < p->n_recent; i++)
+        if (p->recent[i].n_steps && end_step(&p->recent[i]) + p->spec->n_slots >= step)
+            p->recent[n++] = p->recent[i];
     p->n_recent = n;
     TRY(ARRAY_NEED(p->recent, p->max_recent, n + 1, "stream", err));
     p->recent[p->n_recent++] = p->next;
@@ -168,7 +168,7 @@ static enum status begin_next(struct passes *p, uint64_t step, struct error *err
 static enum status reach(struct passes *p, uint64_t step, struct error *err)
 {
     while ((p->has_next || p->is_reading) &&
-           (!current(p) || step >= end_step(current(p)))) {
+           (!p->n_recent || step >= end_step(current(p)))) {
         if (!p->has_next) TRY(deal_next(p, err));
         TRY(begin_next(p, step, err));
     }
