@@ -41,8 +41,9 @@ static struct frequent count_frequent(const struct sorted *s, double least)
     return f;
 }
 
-/* Each frequent value lowers the share of the remaining buckets, which can make more
- * values frequent. */
+/* Finds the values that have enough examples to fill a bucket alone. Taking them out
+ * leaves fewer examples for each other bucket, so the search repeats until it finds no
+ * more. */
 static struct frequent find_frequent(const struct sorted *s, size_t buckets)
 {
     struct frequent f = count_frequent(s, INFINITY);

@@ -24,8 +24,8 @@ void warn_outliers(const struct fit *fit, const struct schema *schema);
 void warn_ungrouped(const struct settings *s, const struct metric_result *results,
                     const char *what);
 
-/* Calls warn_ungrouped(), and reports binary tasks whose evaluated rows have no labels
- * or only one class, which makes their metrics meaningless. */
+/* Warns about metrics that mean nothing: those of a binary task whose evaluated rows have
+ * no labels or only one class. It also gives the warnings of warn_ungrouped(). */
 void warn_results(const struct settings *s, const struct metric_result *results,
                   const char *what);
 

@@ -178,7 +178,7 @@ static enum status open_best(const char *path, const struct search *how, struct 
     return ST_OK;
 }
 
-/* The best one, or else the newest valid one, open. */
+/* Opens the run's best checkpoint or, if it has none, its newest valid checkpoint. */
 static enum status find_in(const char *run, const char *dir, const struct search *how,
                            struct ckpt **newest, struct error *err)
 {
