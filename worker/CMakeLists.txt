@@ -1,6 +1,6 @@
 mtps_library(worker
   SOURCES
-    early_stop.c loss_warning.c pause.c run.c
+    early_stop.c loss_warning.c pause.c run.c validation.c
     bench/bench.c bench/bench_cluster.c bench/bench_data.c
     ckpt/ckpt_import.c ckpt/dense.c ckpt/saver.c ckpt/saver_fallback.c ckpt/table_csv.c
     client/client.c client/client_control.c client/client_move.c client/crew.c

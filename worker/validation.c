@@ -1,0 +1,161 @@
+#include "worker/validation.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "worker/early_stop.h"
+#include "worker/eval/evaluator.h"
+#include "worker/loss_warning.h"
+#include "worker/session/data_warnings.h"
+#include "worker/step/trainer.h"
+
+/* Names of the scores that are marked, for a message. */
+static void put_names(const struct settings *s, const bool *marked, char *out,
+                      size_t size)
+{
+    size_t n = 0;
+    *out = 0;
+    for (size_t k = 0; k < s->n_scores && n < size; k++)
+        if (marked[k])
+            n += (size_t)snprintf(out + n, size - n, "%s%s", n ? ", " : "",
+                                  s->scores[k].name);
+}
+
+/* The watched value. Tasks without one are left out of a mean, and named once. */
+static enum status watch(struct train_run *r, double *value, struct error *err)
+{
+    const struct settings *s = r->settings;
+    char names[512];
+    *value = early_stop_value(s, r->results, r->undefined);
+    put_names(s, r->undefined, names, sizeof names);
+    if (isfinite(*value)) {
+        if (*names && leads(r) && !r->said_undefined)
+            log_line(LOG_WARN, "train",
+                     "early stopping: %s of %s is not defined on data.valid, so it is "
+                     "left out of "
+                     "the mean over tasks",
+                     s->train.early_stop_metric, names);
+        r->said_undefined = true;
+        return ST_OK;
+    }
+    error_set(err, ST_DATA,
+              "train.early_stop: %s of %s is not defined on the rows of data.valid",
+              s->train.early_stop_metric, names);
+    return error_hint(
+        err, ST_DATA,
+        "use more validation rows (AUC needs both positive and negative labels), or "
+        "choose another task or metric in train.early_stop");
+}
+
+enum status validation_measure(struct train_run *r, struct dataset *data,
+                               const char *kind, uint64_t step, struct error *err)
+{
+    const struct session *session = r->spec->session;
+    bool last =
+        data == session->eval; /* once a run, when training has met what it will */
+    struct health_result found;
+    if (r->trainer) TRY(trainer_settle(r->trainer, err));
+    struct scorer_spec scorer = {.session = session,
+                                 .data = data,
+                                 .client = r->spec->client,
+                                 .crew = r->spec->crew,
+                                 .threads = r->spec->threads,
+                                 .members = last};
+    enum status st = health_create(session->model, &scorer.health, err);
+    if (st == ST_OK && last) st = unseen_create(session, &scorer.unseen, err);
+    if (st == ST_OK) st = evaluate(&scorer, r->results, err);
+    struct health *health = scorer.health;
+    if (st == ST_OK && leads(r)) st = health_finalize(health, &found, err);
+    if (st == ST_OK && leads(r))
+        report_metrics(r->spec->report, kind, step, r->results,
+                       last ? model_n_members(session->model) : 0, &found);
+    if (st == ST_OK && last && leads(r)) {
+        unseen_warn(scorer.unseen, "data.eval");
+        warn_results(r->settings, r->results, "data.eval");
+        loss_warn_held_out(session, data, "data.eval", r->results, step);
+    }
+    unseen_destroy(scorer.unseen);
+    health_destroy(health);
+    return st;
+}
+
+/* The results are those of the model that the run would end with. */
+static void keep_valid(struct train_run *r)
+{
+    memcpy(r->valid, r->results, r->settings->n_scores * sizeof *r->valid);
+    r->valid_step = r->state.step;
+}
+
+enum status validation_look(struct train_run *r, bool *better, struct error *err)
+{
+    double value;
+    *better = false;
+    TRY(validation_measure(r, r->spec->session->valid, "valid", r->state.step, err));
+    r->last_valid_s = clock_seconds();
+    if (!r->settings->train.early_stop) {
+        keep_valid(r);
+        return ST_OK;
+    }
+    TRY(watch(r, &value, err));
+    *better = !r->state.has_best || early_stop_better(r->settings, value, r->state.best);
+    if (!*better) return ST_OK;
+    keep_valid(r);
+    r->state.has_best = true;
+    r->state.best = value;
+    r->state.best_step = r->state.step;
+    r->state.stale = 0;
+    return ST_OK;
+}
+
+static enum status load_checkpoint(const struct train_run *r, const char *path,
+                                   struct error *err)
+{
+    struct ckpt *ckpt;
+    TRY(ckpt_open_to_load(path, &ckpt, err));
+    enum status st = saver_load(r->spec->session, r->spec->client, path, ckpt, NULL, err);
+    ckpt_close(ckpt);
+    return st;
+}
+
+/* Leader. A damaged best checkpoint gives way to the last one, which is loaded again because the
+ * servers may hold a part of the damaged one. */
+static enum status load_best_or_last(struct train_run *r, uint64_t *step,
+                                     struct error *err)
+{
+    char path[4200];
+    struct error why;
+    snprintf(path, sizeof path, "%s/checkpoints/step-%012llu", r->spec->run_dir,
+             (unsigned long long)r->state.best_step);
+    enum status st = load_checkpoint(r, path, &why);
+    if (st == ST_OK) {
+        *step = r->state.best_step;
+        mem_free(r->path);
+        r->path = mem_strdup(path);
+        return r->path ? ST_OK : mem_error(err, "path", sizeof path);
+    }
+    if (!saver_may_be_damage(st) || !r->path || !ckpt_is_damaged(path)) {
+        if (err) *err = why;
+        return st;
+    }
+    log_line(LOG_WARN, "ckpt",
+             "the best checkpoint is skipped in favour of the newest valid one: %s",
+             why.text);
+    return load_checkpoint(r, r->path, err);
+}
+
+enum status validation_load_best(struct train_run *r, uint64_t *step, struct error *err)
+{
+    *step = r->state.step;
+    if (!r->state.has_best || r->state.best_step == r->state.step) return ST_OK;
+    if (leads(r)) TRY(load_best_or_last(r, step, err));
+    if (leads(r) && !*step)
+        log_line(LOG_WARN, "train",
+                 "no step improved on the model that the hot start began with, so that "
+                 "model is the result; "
+                 "check the new data's labels and the learning rates");
+    return crew_tell(r->spec->crew, step, sizeof *step,
+                     "the best checkpoint to be loaded", err);
+}

@@ -1,0 +1,21 @@
+/* Evaluates the model of a training run, and keeps track of the best one. All workers
+ * make these calls together. */
+#ifndef MTPS_WORKER_VALIDATION_H
+#define MTPS_WORKER_VALIDATION_H
+
+#include "worker/train_run.h"
+
+/* Evaluates the model on `data` into r->results. The leader reports the metrics under
+ * `kind` and `step`. */
+enum status validation_measure(struct train_run *r, struct dataset *data,
+                               const char *kind, uint64_t step, struct error *err);
+
+/* Evaluates the model on data.valid. *better says that the value which early stopping
+ * watches is the best so far; r->state then records it. */
+enum status validation_look(struct train_run *r, bool *better, struct error *err);
+
+/* Loads the best checkpoint, if early stopping has chosen an earlier one. *step is the
+ * step of the model that the servers hold afterwards. */
+enum status validation_load_best(struct train_run *r, uint64_t *step, struct error *err);
+
+#endif
