@@ -9,6 +9,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/partition.h"
+#include "worker/step/batches.h"
 #include "worker/step/reply_queue.h"
 #include "worker/step/lanes.h"
 #include "worker/hot/plan/rates.h"
@@ -18,11 +19,8 @@ struct trainer_lane {
     struct model_work *work; /* of the thread with this lane's number; NULL: there is none */
     float *grad;      /* [P] */
     float **row_grad; /* [n_tables] -> [max_keys, dim] */
-    struct batch_view *views; /* [n_slots] */
     double *loss;     /* [n_tasks] */
     bool finite;
-    enum status status; /* of building a batch, with its error */
-    struct error err;
 };
 
 /* A step from its message until the answer to it: whether it counts is known then. */
@@ -40,16 +38,14 @@ struct trainer {
     struct lanes *lanes;
     struct lanes **outgrown; /* [n_outgrown] earlier ones, to which messages may still point */
     size_t n_outgrown, max_outgrown;
-    struct stream *stream;
+    struct batches *batches;
     struct trainer_lane *lane;                   /* [n_local] */
     float **grads;                       /* [n_local] = lane[i].grad */
     float *const **row_grads;            /* [n_local] = lane[i].row_grad */
     size_t n_slots;                      /* steps whose batches are held */
-    const struct batch ***batches;       /* [n_slots] -> [n_local] */
     uint64_t built;                      /* next step whose batches are to be built */
-    _Atomic size_t next_lane, next_table; /* of that step, for the next free thread */
+    _Atomic size_t next_table;           /* of that step, for the next free thread */
     size_t uniting;                      /* slot whose keys are being united */
-    _Atomic size_t computing;            /* threads that still have lanes to compute */
     double *scale;                       /* [n_tasks] of a loss, without what rises */
     double *scale_now;                   /* [n_tasks] of this step */
     uint64_t step;                       /* next one to compute */
@@ -77,10 +73,7 @@ static enum status make_lane(struct trainer *t, size_t i, struct error *err)
     t->grads[i] = ARENA_WITH(mem_hot, a, lane->grad, model_n_params(s->model));
     t->row_grads[i] = ARENA_ARRAY(a, lane->row_grad, t->n_tables);
     ARENA_ARRAY(a, lane->loss, t->n_tasks);
-    ARENA_ARRAY(a, lane->views, t->n_slots);
-    TRY(arena_status(a, "trainer", err));
-    for (size_t k = 0; k < t->n_slots; k++) TRY(batch_view_make(s->tables, &lane->views[k], err));
-    return ST_OK;
+    return arena_status(a, "trainer", err);
 }
 
 /* Makes, or makes again, everything whose size follows from t->caps. */
@@ -119,7 +112,7 @@ static enum status reach(struct trainer *t, struct error *err)
 {
     bool ended = false;
     if (t->built < reply_queue_prefetch_end(t->replies, t->spec.end_step))
-        TRY(stream_reach(t->stream, t->built, &ended, err));
+        TRY(batches_reach(t->batches, t->built, &ended, err));
     if (ended && t->built < t->spec.end_step) {
         t->spec.end_step = t->built;
         reply_queue_end_at(t->replies, t->built);
@@ -127,7 +120,7 @@ static enum status reach(struct trainer *t, struct error *err)
     return ST_OK;
 }
 
-static enum status make_stream(struct trainer *t, struct error *err)
+static enum status make_batches(struct trainer *t, struct error *err)
 {
     const struct session *s = t->spec.session;
     const struct settings *settings = s->spec.settings;
@@ -140,7 +133,7 @@ static enum status make_stream(struct trainer *t, struct error *err)
                                .end_step = reply_queue_prefetch_end(t->replies, t->spec.end_step),
                                .n_slots = t->n_slots,
                                .position = t->spec.position};
-    return stream_open(s->train, s->fit, &spec, &t->stream, err);
+    return batches_open(s, t->spec.threads, &spec, &t->batches, err);
 }
 
 static enum status make_replies(struct trainer *t, struct error *err)
@@ -173,8 +166,6 @@ static enum status make_arrays(struct trainer *t, struct error *err)
     ARENA_ARRAY(a, t->lane, t->n_local);
     ARENA_ARRAY(a, t->grads, t->n_local);
     ARENA_ARRAY(a, t->row_grads, t->n_local);
-    ARENA_ARRAY(a, t->batches, t->n_slots);
-    for (size_t i = 0; t->batches && i < t->n_slots; i++) ARENA_ARRAY(a, t->batches[i], t->n_local);
     ARENA_ARRAY(a, t->scale, t->n_tasks);
     ARENA_ARRAY(a, t->scale_now, t->n_tasks);
     ARENA_ARRAY(a, t->loss, t->n_tasks);
@@ -200,9 +191,9 @@ static enum status fill(struct trainer *t, struct error *err)
     TRY(session_caps_expected(s, &t->caps, err));
     for (size_t i = 0; i < t->n_local; i++) TRY(make_lane(t, i, err));
     TRY(make_buffers(t, err));
-    TRY(make_stream(t, err));
+    TRY(make_batches(t, err));
     TRY(reach(t, err));
-    t->startup_wait_s = stream_wait_s(t->stream);
+    t->startup_wait_s = stream_wait_s(batches_stream(t->batches));
     return ST_OK;
 }
 
@@ -223,7 +214,7 @@ enum status trainer_create(const struct trainer_spec *spec, struct trainer **out
 void trainer_destroy(struct trainer *t)
 {
     if (!t) return;
-    stream_close(t->stream);
+    batches_close(t->batches);
     lanes_destroy(t->lanes);
     for (size_t i = 0; i < t->n_outgrown; i++) lanes_destroy(t->outgrown[i]);
     mem_free(t->outgrown);
@@ -231,7 +222,6 @@ void trainer_destroy(struct trainer *t)
     for (size_t i = 0; t->lane && i < t->n_local; i++) {
         struct trainer_lane *lane = &t->lane[i];
         model_work_destroy(lane->work);
-        for (size_t j = 0; lane->views && j < t->n_slots; j++) batch_view_close(&lane->views[j]);
     }
     reply_queue_destroy(t->replies);
     stale_state_destroy(t->restored);
@@ -240,34 +230,6 @@ void trainer_destroy(struct trainer *t)
 }
 
 /* ---- phases, each run by all threads ---- */
-
-/* One batch of step t->built; false: all are taken. */
-static bool build_lane(struct trainer *t)
-{
-    size_t slot = t->built % t->n_slots, i = atomic_fetch_add(&t->next_lane, 1);
-    if (i >= t->n_local) return false;
-    struct trainer_lane *lane = &t->lane[i];
-    const struct batch **b = &t->batches[slot][i];
-    lane->status = stream_next(t->stream, t->first_lane + i, slot, b, &lane->err);
-    if (lane->status == ST_OK)
-        *b = batch_view_set(&lane->views[slot], t->spec.session->tables, *b);
-    return true;
-}
-
-static void build_phase(void *arg, UNUSED size_t thread)
-{
-    while (build_lane(arg)) continue;
-}
-
-/* Cores differ in speed: a thread that is done builds batches instead of waiting. Not with
- * other ranks, where the slot's last message may still be on its way. */
-static void build_meanwhile(struct trainer *t)
-{
-    atomic_fetch_sub(&t->computing, 1);
-    if (!client_is_local(t->spec.client) || t->built >= reply_queue_prefetch_end(t->replies, t->step + 2))
-        return;
-    while (atomic_load(&t->computing) > 0 && build_lane(t)) continue;
-}
 
 static void unite_phase(void *arg, UNUSED size_t thread)
 {
@@ -300,16 +262,16 @@ static void compute_phase(void *arg, size_t thread)
     struct range own = lanes_of(t, thread);
     for (size_t i = own.first; i < own.end; i++) {
         struct trainer_lane *lane = &t->lane[i];
+        const struct batch *batch = batches_of(t->batches, t->step)[i];
         struct model_rows rows = {.rows = t->pulled, .place = lanes_place(t->lanes, slot, i)};
         struct model_work *work = t->lane[thread].work;
         if (i != own.first) model_work_same_params(work);
         if (t->spec.dwa) model_work_weigh(work, dwa_weight(t->spec.dwa));
-        lane->finite = model_step(s->model, t->dense, t->batches[slot][i], &rows, t->scale_now,
+        lane->finite = model_step(s->model, t->dense, batch, &rows, t->scale_now,
                                   work, lane->grad, lane->row_grad, lane->loss);
-        if (t->bf16 && lane->finite) round_lane(t, lane, t->batches[slot][i]);
+        if (t->bf16 && lane->finite) round_lane(t, lane, batch);
     }
     lanes_reduce_own(t->lanes, slot, t->grads, own);
-    build_meanwhile(t);
 }
 
 static void reduce_phase(void *arg, size_t thread)
@@ -325,7 +287,7 @@ static void reduce_phase(void *arg, size_t thread)
 static double busy_since(struct trainer *t, double start)
 {
     double before = t->times.read;
-    t->times.read = stream_wait_s(t->stream) - t->startup_wait_s;
+    t->times.read = stream_wait_s(batches_stream(t->batches)) - t->startup_wait_s;
     return clock_seconds() - start - (t->times.read - before);
 }
 
@@ -333,7 +295,7 @@ static void unite(struct trainer *t, uint64_t step)
 {
     t->uniting = step % t->n_slots;
     t->next_table = 0;
-    lanes_set(t->lanes, t->uniting, t->batches[t->uniting]);
+    lanes_set(t->lanes, t->uniting, batches_of(t->batches, step));
     threads_run(t->spec.threads, unite_phase, t);
 }
 
@@ -341,17 +303,11 @@ static void unite(struct trainer *t, uint64_t step)
 static enum status build(struct trainer *t, struct error *err)
 {
     bool grown = false;
-    if (t->next_lane < t->n_local) threads_run(t->spec.threads, build_phase, t);
-    for (size_t i = 0; i < t->n_local; i++) {
-        if (t->lane[i].status != ST_OK) {
-            if (err) *err = t->lane[i].err;
-            return t->lane[i].status;
-        }
-        grown |= session_caps_grow(t->spec.session, t->batches[t->built % t->n_slots][i], &t->caps);
-    }
+    TRY(batches_build(t->batches, err));
+    for (size_t i = 0; i < t->n_local; i++)
+        grown |= session_caps_grow(t->spec.session, batches_of(t->batches, t->built)[i], &t->caps);
     if (grown) TRY(make_buffers(t, err));
     for (uint64_t step = grown ? t->step : t->built; step <= t->built; step++) unite(t, step);
-    t->next_lane = 0;
     return ST_OK;
 }
 
@@ -485,7 +441,7 @@ static uint64_t note_losses(struct trainer *t)
         for (size_t k = 0; k < t->n_tasks; k++)
             s->loss[i * t->n_tasks + k] =
                 t->lane[i].loss[k] / rates_loss(rates, k, t->step) * full;
-        s->rows[i] = t->batches[t->step % t->n_slots][i]->n_rows;
+        s->rows[i] = batches_of(t->batches, t->step)[i]->n_rows;
         rows += s->rows[i];
     }
     return rows;
@@ -511,7 +467,6 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
     double start = clock_seconds();
     for (size_t k = 0; k < t->n_tasks; k++)
         t->scale_now[k] = t->scale[k] * rates_loss(t->spec.session->rates, k, t->step);
-    t->computing = threads_size(t->spec.threads);
     if (t->spec.sleep_s > 0)
         sleep_instead(t);
     else
@@ -568,7 +523,7 @@ uint64_t trainer_end_step(const struct trainer *t)
 
 void trainer_position(const struct trainer *t, struct pass_position *out)
 {
-    stream_position(t->stream, t->step, out);
+    stream_position(batches_stream(t->batches), t->step, out);
 }
 
 uint64_t trainer_updates(const struct trainer *t)
