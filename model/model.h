@@ -206,6 +206,9 @@ bool model_step(const struct model *m, const float *params, const struct batch *
                 const struct model_rows *rows, const double *scale, struct model_work *w,
                 float *grad, float *const *row_grad, double *loss);
 
+/* The logits [B, K] of the last step's forward pass, with dropout where the model has it. */
+const float *model_work_logits(const struct model_work *w);
+
 /* The inference forward: a row's bits depend on the row and
  * the parameters alone. logits[B, K]; apply model_link() for what users see.
  *   infer_create copies and reorders params once (features by name); it must be

@@ -323,11 +323,11 @@ enum status server_update(struct server *s, struct threads *threads,
     assert(server_step_ready(s)); /* no float is added before all workers' parts are here */
     size_t n = threads_size(threads);
     if (server_clips(s) && s->pushing) {
-        threads_run(threads, run_shards, &(struct shard_phase){s, server_join, n});
+        threads_run(threads, "join", run_shards, &(struct shard_phase){s, server_join, n});
         double norm = server_norm(s);
         if (global_norm) TRY(global_norm(arg, &norm, err));
         server_set_norm(s, norm);
     }
-    threads_run(threads, run_shards, &(struct shard_phase){s, server_apply, n});
+    threads_run(threads, "apply", run_shards, &(struct shard_phase){s, server_apply, n});
     return ST_OK;
 }

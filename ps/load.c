@@ -302,7 +302,7 @@ static enum status load_all(struct loading *l, struct error *err)
     const struct server *s = l->server;
     struct threads *threads;
     TRY(threads_create(s->spec.n_shards, &threads, err));
-    threads_run(threads, load_shard, l);
+    threads_run(threads, "load", load_shard, l);
     threads_destroy(threads);
     for (size_t i = 0; i < s->spec.n_shards; i++) {
         if (s->shards[i].status == ST_OK) continue;

@@ -1,7 +1,7 @@
 mtps_library(worker
   SOURCES
     early_stop.c loss_warning.c pause.c run.c validation.c
-    bench/bench.c bench/bench_cluster.c bench/bench_data.c
+    bench/bench.c bench/bench_cluster.c bench/bench_data.c bench/bench_phases.c
     ckpt/ckpt_import.c ckpt/dense.c ckpt/saver.c ckpt/saver_fallback.c ckpt/table_csv.c
     client/client.c client/client_control.c client/client_move.c client/crew.c
     eval/evaluator.c eval/importance.c eval/predictor.c eval/score_text.c eval/scorer.c eval/slices.c

@@ -7,11 +7,12 @@
 #include "cli/job/job.h"
 #include "common/base/mem.h"
 #include "worker/bench/bench_cluster.h"
+#include "worker/bench/bench_phases.h"
 #include "worker/ckpt/saver.h"
 
-enum { MAX_ROUNDS = 1000000, MAX_TIME = 1000000 };
+enum { MAX_ROUNDS = 1000000, MAX_TIME = 1000000, MAX_THREADS = 4096 };
 
-enum { OPT_COMPUTE = 2000, OPT_STEPS, OPT_SLOW };
+enum { OPT_COMPUTE = 2000, OPT_STEPS, OPT_SLOW, OPT_THREADS };
 
 struct args {
     struct common_args common;
@@ -19,6 +20,7 @@ struct args {
     double seconds, compute_ms, slow_ms;
     const char *slow_host;
     char form_set[64]; /* --form as an assignment */
+    char threads_set[64]; /* --threads as one */
     enum benchmark { BENCH_NONE, BENCH_STEP, BENCH_DATA, BENCH_CLUSTER } what;
 };
 
@@ -60,6 +62,10 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case OPT_SLOW:
         parse_slow(state, arg, a);
         return 0;
+    case OPT_THREADS:
+        snprintf(a->threads_set, sizeof a->threads_set, "cluster.threads=%zu",
+                 (size_t)cli_whole(state, "--threads", arg, 1, MAX_THREADS));
+        return 0;
     case 'f':
         cli_choice(state, "--form", arg, "gather, project, auto");
         snprintf(a->form_set, sizeof a->form_set, "train.form=%s", arg);
@@ -86,6 +92,8 @@ static const struct argp_option options[] = {
     {"rounds", 'n', "N", 0, "number of measurements; their median is reported (default: 7)", 0},
     {"seconds", 't', "S", 0, "step: seconds that each round spends on training; it spends as long "
                              "on timing the matrix products alone (default: 0.5)", 0},
+    {"threads", OPT_THREADS, "N", 0, "step: number of compute threads, which may be more than this "
+                                     "machine has cores (default: cluster.threads)", 0},
     {"servers", 's', "S", 0, "under mpirun: number of ranks that act as parameter servers", 0},
     {"compute", OPT_COMPUTE, "MS", 0, "cluster: milliseconds that a worker sleeps in each step to "
                                       "simulate computation (default: 50)", 0},
@@ -98,7 +106,8 @@ static const struct argp argp = {
     options, parse, "step|data|cluster FILE",
     "Measure the speed of training, data loading or communication.\v"
     "step     training throughput, compared with the upper bound set by the model's matrix "
-    "products on one core\n"
+    "products on one core; and the processor time of each phase, from which follows the time of a "
+    "step with a core for every thread\n"
     "data     speed of preparing data.train and of reading the prepared data, on one thread; run "
     "it without mpirun\n"
     "cluster  speed of the parameter servers and the network, with workers that sleep instead of "
@@ -131,6 +140,22 @@ static void print_cluster(const json_t *r)
     puts(json_string_value(json_object_get(r, "advice")));
 }
 
+static void print_phases(const json_t *p, double threads)
+{
+    size_t i;
+    json_t *phase;
+    printf("\nprocessor time of a step with %.0f threads, in us\n%-14s %10s %16s %9s\n", threads, "phase",
+           "total", "busiest thread", "barriers");
+    json_array_foreach(json_object_get(p, "phases"), i, phase)
+        printf("%-14s %10.0f %16.0f %9.3g\n", json_string_value(json_object_get(phase, "name")),
+               number(phase, "total_us"), number(phase, "busiest_us"), number(phase, "barriers"));
+    printf("%-14s %10.0f %16.0f\n", "serial", number(p, "serial_us"), number(p, "serial_us"));
+    printf("total %.0f us, critical path %.0f us, %.3g barriers; with a core for every thread and %g us "
+           "for each barrier, a step takes %.0f us\n",
+           number(p, "total_us"), number(p, "critical_path_us"), number(p, "barriers"),
+           1e6 * BENCH_BARRIER_S, number(p, "predicted_us"));
+}
+
 static void print_step(const json_t *r)
 {
     printf("step   %.0f samples/s", number(r, "samples_per_s"));
@@ -144,6 +169,7 @@ static void print_step(const json_t *r)
     json_t *us;
     json_object_foreach(json_object_get(r, "stages"), stage, us)
         printf("%-8s %.0f us a step\n", stage, json_number_value(us));
+    print_phases(json_object_get(r, "processor"), number(r, "threads"));
 }
 
 static bool is_slow(const struct args *a, const struct job *j, size_t worker)
@@ -222,8 +248,9 @@ int cmd_bench(int argc, char **argv)
     struct settings *settings = NULL;
     struct error err = {0};
     enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
-    /* --form took a place of argv, so there is one among the assignments. */
+    /* Each option took a place of argv, so there is one among the assignments. */
     if (st == ST_OK && a.form_set[0]) a.common.sets[a.common.n_sets++] = a.form_set;
+    if (st == ST_OK && a.threads_set[0]) a.common.sets[a.common.n_sets++] = a.threads_set;
     if (st == ST_OK) st = cli_settings(&a.common, &settings, &err);
     int code = a.what == BENCH_DATA ? run_data(&a, settings, st, &err)
                                     : run_step(&a, settings, st, &err);

@@ -53,7 +53,7 @@ enum status parallel_for(size_t wanted, size_t n, parallel_work *work, void *arg
         .work = work, .arg = arg, .n = n, .lock = PTHREAD_MUTEX_INITIALIZER, .err = err};
     struct threads *pool;
     TRY(threads_create(parallel_threads(wanted, n), &pool, err));
-    threads_run(pool, run, &l);
+    threads_run(pool, "loop", run, &l);
     threads_destroy(pool);
     return l.status;
 }

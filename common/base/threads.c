@@ -17,18 +17,38 @@ enum { SPINS = 4000 };
  * this long at most. Waking an idle processor is slow, most of all in a virtual machine. */
 static const double AWAKE_S = 8e-3;
 
+enum { LINE = 64 }; /* bytes of a cache line */
+
+/* A count that threads wait on until it rises. */
+struct event {
+    _Alignas(LINE) _Atomic uint64_t count;
+    _Atomic size_t sleepers;
+    pthread_cond_t wake;
+};
+
+/* What one thread writes in every phase. */
+struct thread_clock {
+    _Alignas(LINE) double began; /* wall clock at the start of its phase */
+    double cpu_began, cpu_used;  /* while there is an account */
+};
+
 struct threads {
     size_t n;
+    bool crowded;       /* there are more threads than cores, so spinning only delays others */
     pthread_t *helpers; /* [n - 1] */
+    struct thread_clock *clocks; /* [n] */
     pthread_mutex_t lock;
-    pthread_cond_t start, done;
-    _Atomic uint64_t run;     /* number of the current run */
-    _Atomic size_t remaining; /* threads that have not finished it */
-    _Atomic int quit;
+    bool quit;
     void (*work)(void *, size_t);
     void *arg;
+    const char *phase;
+    struct threads_account *account;
     _Atomic size_t next_index;
+    struct event started, passed;          /* runs, and barriers */
+    _Alignas(LINE) _Atomic size_t arrived; /* at the current barrier */
 };
+
+/* ---- waiting ---- */
 
 static void pause_cpu(void)
 {
@@ -37,74 +57,131 @@ static void pause_cpu(void)
 #endif
 }
 
-static bool is_over(struct threads *p, uint64_t run)
+static void announce(struct threads *p, struct event *e)
 {
-    return atomic_load(&p->remaining) == 0 || atomic_load(&p->run) != run;
+    atomic_fetch_add(&e->count, 1);
+    if (atomic_load(&e->sleepers) == 0) return;
+    pthread_mutex_lock(&p->lock);
+    pthread_cond_broadcast(&e->wake);
+    pthread_mutex_unlock(&p->lock);
 }
 
-/* Does a thread's share of the run, and waits a while for the others. */
-static void take_part(struct threads *p, size_t index, uint64_t run)
+/* Spins, then yields until the clock shows awake_until, then sleeps. */
+static void await(struct threads *p, struct event *e, uint64_t seen, double awake_until)
 {
-    double start = clock_seconds();
-    p->work(p->arg, index);
-    if (atomic_fetch_sub(&p->remaining, 1) == 1) {
-        pthread_mutex_lock(&p->lock);
-        pthread_cond_signal(&p->done);
-        pthread_mutex_unlock(&p->lock);
+    for (int i = 0; i < SPINS && !p->crowded && atomic_load(&e->count) == seen; i++) pause_cpu();
+    while (!p->crowded && atomic_load(&e->count) == seen && clock_seconds() < awake_until)
+        sched_yield();
+    if (atomic_load(&e->count) != seen) return;
+    pthread_mutex_lock(&p->lock);
+    atomic_fetch_add(&e->sleepers, 1);
+    while (atomic_load(&e->count) == seen) pthread_cond_wait(&e->wake, &p->lock);
+    atomic_fetch_sub(&e->sleepers, 1);
+    pthread_mutex_unlock(&p->lock);
+}
+
+/* ---- the account ---- */
+
+static double thread_seconds(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
+}
+
+/* Phases beyond the capacity count towards the last one. */
+static void book_phase(struct threads *p)
+{
+    struct threads_account *a = p->account;
+    size_t i = 0;
+    while (i < a->n_phases && i + 1 < THREADS_MAX_PHASES && strcmp(a->phases[i].name, p->phase)) i++;
+    if (i == a->n_phases) a->phases[a->n_phases++] = (struct threads_phase){.name = p->phase};
+    double busiest = 0;
+    for (size_t t = 0; t < p->n; t++) {
+        a->phases[i].total_s += p->clocks[t].cpu_used;
+        if (p->clocks[t].cpu_used > busiest) busiest = p->clocks[t].cpu_used;
+    }
+    a->phases[i].busiest_s += busiest;
+    a->phases[i].barriers++;
+}
+
+static void book_serial(struct threads *p)
+{
+    if (p->account) p->account->serial_s += thread_seconds() - p->clocks[0].cpu_began;
+}
+
+void threads_measure(struct threads *p, struct threads_account *account)
+{
+    book_serial(p);
+    p->account = account;
+    p->clocks[0].cpu_began = thread_seconds();
+}
+
+/* ---- runs ---- */
+
+static void begin_phase(struct threads *p, size_t thread)
+{
+    if (p->n > 1) p->clocks[thread].began = clock_seconds();
+    if (p->account) p->clocks[thread].cpu_began = thread_seconds();
+}
+
+static void end_phase(struct threads *p, size_t thread, const char *next)
+{
+    struct thread_clock *c = &p->clocks[thread];
+    if (p->account) c->cpu_used = thread_seconds() - c->cpu_began;
+    uint64_t seen = atomic_load(&p->passed.count);
+    if (atomic_fetch_add(&p->arrived, 1) + 1 < p->n) {
+        double now = clock_seconds(), took = now - c->began;
+        await(p, &p->passed, seen, now + (took < AWAKE_S ? took : AWAKE_S));
         return;
     }
-    double now = clock_seconds(), end = now + (now - start < AWAKE_S ? now - start : AWAKE_S);
-    for (int i = 0; i < SPINS && !is_over(p, run); i++) pause_cpu();
-    while (!is_over(p, run) && clock_seconds() < end) sched_yield();
+    if (p->account) book_phase(p);
+    p->phase = next;
+    atomic_store(&p->arrived, 0);
+    announce(p, &p->passed);
 }
 
-static void wait_for_run(struct threads *p, uint64_t seen)
+void threads_barrier(struct threads *p, size_t thread, const char *phase)
 {
-    for (int i = 0; i < SPINS; i++) {
-        if (atomic_load_explicit(&p->run, memory_order_acquire) != seen) return;
-        pause_cpu();
-    }
-    pthread_mutex_lock(&p->lock);
-    while (atomic_load(&p->run) == seen) pthread_cond_wait(&p->start, &p->lock);
-    pthread_mutex_unlock(&p->lock);
+    end_phase(p, thread, phase);
+    begin_phase(p, thread);
+}
+
+static void take_part(struct threads *p, size_t thread)
+{
+    begin_phase(p, thread);
+    p->work(p->arg, thread);
+    end_phase(p, thread, NULL);
 }
 
 static void *helper_main(void *arg)
 {
     struct threads *p = arg;
     size_t index = atomic_fetch_add(&p->next_index, 1);
-    uint64_t seen = 0;
-    for (;;) {
-        wait_for_run(p, seen);
-        seen++;
-        if (atomic_load(&p->quit)) return NULL;
-        take_part(p, index, seen);
+    for (uint64_t seen = 0;; seen++) {
+        await(p, &p->started, seen, 0);
+        if (p->quit) return NULL;
+        take_part(p, index);
     }
 }
 
-static void start_run(struct threads *p)
+void threads_run(struct threads *p, const char *phase, void (*work)(void *, size_t), void *arg)
 {
-    pthread_mutex_lock(&p->lock);
-    atomic_store(&p->remaining, p->n);
-    atomic_fetch_add(&p->run, 1);
-    pthread_cond_broadcast(&p->start);
-    pthread_mutex_unlock(&p->lock);
-}
-
-void threads_run(struct threads *p, void (*work)(void *, size_t), void *arg)
-{
-    if (p->n == 1) {
-        work(arg, 0);
-        return;
-    }
+    book_serial(p);
+    p->phase = phase;
     p->work = work;
     p->arg = arg;
-    start_run(p);
-    take_part(p, 0, atomic_load(&p->run));
-    if (atomic_load(&p->remaining) == 0) return;
-    pthread_mutex_lock(&p->lock);
-    while (atomic_load(&p->remaining)) pthread_cond_wait(&p->done, &p->lock);
-    pthread_mutex_unlock(&p->lock);
+    announce(p, &p->started);
+    take_part(p, 0);
+    begin_phase(p, 0); /* the serial time begins */
+}
+
+/* ---- the pool ---- */
+
+static size_t usable_cores(void)
+{
+    cpu_set_t set;
+    return sched_getaffinity(0, sizeof set, &set) == 0 ? (size_t)CPU_COUNT(&set) : 1;
 }
 
 enum status threads_error(struct error *err, const char *what, int code)
@@ -122,10 +199,12 @@ enum status threads_create(size_t n_threads, struct threads **out, struct error 
     p->n = 1;
     atomic_store(&p->next_index, 1);
     pthread_mutex_init(&p->lock, NULL);
-    pthread_cond_init(&p->start, NULL);
-    pthread_cond_init(&p->done, NULL);
+    pthread_cond_init(&p->started.wake, NULL);
+    pthread_cond_init(&p->passed.wake, NULL);
+    p->crowded = n_threads > usable_cores();
     p->helpers = mem_array(n_threads, sizeof *p->helpers);
-    if (!p->helpers) {
+    p->clocks = mem_zeroed(n_threads > 1 ? n_threads : 1, sizeof *p->clocks);
+    if (!p->helpers || !p->clocks) {
         threads_destroy(p);
         return mem_error(err, "thread pool", n_threads * sizeof *p->helpers);
     }
@@ -143,12 +222,13 @@ enum status threads_create(size_t n_threads, struct threads **out, struct error 
 void threads_destroy(struct threads *p)
 {
     if (!p) return;
-    atomic_store(&p->quit, 1);
-    start_run(p);
+    p->quit = true;
+    announce(p, &p->started);
     for (size_t i = 0; i + 1 < p->n; i++) pthread_join(p->helpers[i], NULL);
     pthread_mutex_destroy(&p->lock);
-    pthread_cond_destroy(&p->start);
-    pthread_cond_destroy(&p->done);
+    pthread_cond_destroy(&p->started.wake);
+    pthread_cond_destroy(&p->passed.wake);
+    mem_free(p->clocks);
     mem_free(p->helpers);
     mem_free(p);
 }

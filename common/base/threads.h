@@ -1,6 +1,8 @@
-/* The computing threads of a process: fork, join, nothing else. The caller is
- * thread 0. Between runs threads spin briefly, then sleep. One run at a time;
- * only the thread that created the pool may start runs. */
+/* The computing threads of a process: fork, barriers, join. The caller is thread 0. Waiting
+ * threads spin briefly, then sleep. One run at a time; only the thread that created the pool
+ * may start runs.
+ *
+ * A *phase* is the work between two barriers; the end of a run is a barrier too. */
 #ifndef MTPS_BASE_THREADS_H
 #define MTPS_BASE_THREADS_H
 
@@ -16,7 +18,27 @@ size_t threads_size(const struct threads *p);
 /* Describes why pthread_create() failed with this code. Returns ST_NOMEM. */
 enum status threads_error(struct error *err, const char *what, int code);
 
-/* Call work(arg, thread) once per thread, in parallel, and wait for all. */
-void threads_run(struct threads *p, void (*work)(void *arg, size_t thread), void *arg);
+/* Calls work(arg, thread) once per thread, in parallel, and waits for all. `phase` names the
+ * first phase in the account below, and must be a string constant. */
+void threads_run(struct threads *p, const char *phase, void (*work)(void *arg, size_t thread),
+                 void *arg);
+/* Inside a run: waits until all threads have called it, and begins the next phase. */
+void threads_barrier(struct threads *p, size_t thread, const char *phase);
+
+/* Processor time by phase, without the time spent waiting. It shows what limits a host that
+ * has a core for every thread, even if this one has fewer. */
+enum { THREADS_MAX_PHASES = 32 };
+struct threads_account {
+    struct threads_phase {
+        const char *name;
+        size_t barriers;  /* how often it ran */
+        double total_s;   /* of all threads */
+        double busiest_s; /* of the busiest thread, added up over those times */
+    } phases[THREADS_MAX_PHASES]; /* in the order of their first run */
+    size_t n_phases;
+    double serial_s; /* of thread 0 between runs */
+};
+/* Adds to the account from now on; NULL stops. Call it between runs. */
+void threads_measure(struct threads *p, struct threads_account *account);
 
 #endif

@@ -25,6 +25,7 @@ struct model_work {
     float *y, *dy;            /* [max_rows, N]; beside y16, the rows of a chunk */
     uint16_t *y16, *dy16;     /* [max_rows, N] or NULL: see make_y */
     uint64_t *keys;           /* [rows of a chunk] of dropout */
+    float *logits;            /* [max_rows, K] */
     size_t max_rows;
     double *weight; /* [K] of dwa */
     double *factor; /* [K] of the step: what multiplies a task's gradient */
@@ -47,6 +48,7 @@ static enum status make_chunk(const struct model *m, struct model_work *w,
     ARENA_ARRAY(&w->arena, w->weight, m->n_tasks);
     ARENA_ARRAY(&w->arena, w->factor, m->n_tasks);
     ARENA_ARRAY(&w->arena, w->keys, rows);
+    ARENA_ARRAY(&w->arena, w->logits, w->max_rows * m->n_tasks);
     TRY(arena_status(&w->arena, "a lane's buffers", err));
     for (size_t k = 0; k < m->n_tasks; k++) w->weight[k] = 1;
     TRY(level_chunk_create(&m->net, true, rows, &w->chunk, err));
@@ -159,6 +161,11 @@ void model_work_weigh(struct model_work *w, const double *weight)
 void model_work_same_params(struct model_work *w)
 {
     w->same_params = w->ensemble == NULL || ensemble_work_same_params(w->ensemble);
+}
+
+const float *model_work_logits(const struct model_work *w)
+{
+    return w->logits;
 }
 
 /* ---- a step ---- */
@@ -283,6 +290,10 @@ static void chunk_step(const struct model *m, const float *params, const struct 
         level_forward(net, &net->levels[i], params, PRODUCT_BLAS, w->chunk);
     gather_direct_forward(m, m->direct, m->n_direct, params, b, rows, first, w->chunk);
     step_losses(m, b, first, scale, w->factor, w->chunk, loss);
+    for (size_t k = 0; k < m->n_tasks; k++) {
+        struct loss_rows z = task_rows(m, b, first, w->chunk, k);
+        for (size_t r = 0; r < z.n; r++) w->logits[(first + r) * m->n_tasks + k] = z.z[r * z.ldz];
+    }
     gather_direct_backward(m, b, first, w->chunk, grad, row_grad);
     for (size_t i = net->n_levels; i-- > 0;)
         level_backward(net, &net->levels[i], params, w->chunk, grad);

@@ -230,7 +230,7 @@ enum status combine_steps(struct combine *c, const struct wire_step *in,
     c->pulls = pulls;
     c->next_table = c->failed_bytes = 0;
     TRY(plan(c, &out->flags, err));
-    threads_run(c->spec.threads, combine_phase, c);
+    threads_run(c->spec.threads, "combine", combine_phase, c);
     if (c->failed_bytes)
         return mem_error(err, "gradient sums of this host's workers", c->failed_bytes);
     for (const struct subtree *s = c->subtrees; s < c->subtrees + c->n_subtrees; s++)

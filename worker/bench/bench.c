@@ -6,6 +6,7 @@
 #include "common/base/clock.h"
 #include "common/base/mem.h"
 #include "common/math/gemm/blas.h"
+#include "worker/bench/bench_phases.h"
 #include "worker/report/report.h"
 #include "worker/step/trainer.h"
 
@@ -169,17 +170,20 @@ static enum status measure(const struct bench_spec *spec, struct trainer *t,
     if (spec->crew->worker == 0) TRY(client_stats(spec->client, &server_before, err));
     TRY(rounds(spec, t, b, n, &samples, err));
     trainer_times(t, &after);
+    if (spec->crew->worker == 0) TRY(client_stats(spec->client, &server, err));
+    struct step_phases phases;
+    TRY(bench_phases(t, spec->threads, spec->rounds, &phases, err));
     if (spec->crew->worker) return ST_OK;
-    TRY(client_stats(spec->client, &server, err));
     double server_us =
         1e6 * (server.busy_s - server_before.busy_s) / (double)(n * spec->rounds);
     *result = json_pack(
-        "{s:s, s:f, s:o, s:o, s:I, s:f, s:o}", "name", "step", "samples_per_s",
+        "{s:s, s:f, s:o, s:o, s:I, s:f, s:o, s:I, s:o}", "name", "step", "samples_per_s",
         bench_median(samples.steps, spec->rounds), "bound_samples_per_s",
         number_or_null(b->n, bench_median(samples.bound, spec->rounds)), "ratio",
         number_or_null(b->n, bench_median(samples.ratio, spec->rounds)), "rounds",
         (json_int_t)spec->rounds, "server_us", server_us, "stages",
-        stages_json(&before, &after, n * spec->rounds));
+        stages_json(&before, &after, n * spec->rounds), "threads",
+        (json_int_t)threads_size(spec->threads), "processor", bench_phases_json(&phases));
     return *result ? ST_OK : mem_error(err, "bench", 1024);
 }
 

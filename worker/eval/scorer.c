@@ -199,7 +199,7 @@ static enum status pull(struct scorer *s, struct scorer_thread *h, struct error 
 static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *take, void *arg,
                                    struct error *err)
 {
-    threads_run(s->spec->threads, read_phase, s);
+    threads_run(s->spec->threads, "read", read_phase, s);
     *more = false;
     for (size_t i = 0; i < s->n; i++) {
         struct scorer_thread *h = &s->hands[i];
@@ -213,7 +213,7 @@ static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *ta
         if (s->spec->unseen && s->spec->crew->worker == 0)
             unseen_add(s->spec->unseen, h->batch, (const float *const *)h->rows);
     }
-    threads_run(s->spec->threads, infer_phase, s);
+    threads_run(s->spec->threads, "infer", infer_phase, s);
     for (size_t i = 0; i < s->n; i++) {
         struct scorer_thread *h = &s->hands[i];
         if (!h->batch) continue;

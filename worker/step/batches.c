@@ -84,7 +84,7 @@ static void build_lanes(void *arg, size_t thread)
 
 enum status batches_build(struct batches *b, struct error *err)
 {
-    threads_run(b->threads, build_lanes, b);
+    threads_run(b->threads, "keys", build_lanes, b);
     for (size_t i = 0; i < b->n_lanes; i++) {
         if (b->outcomes[i].status == ST_OK) continue;
         if (err) *err = b->outcomes[i].err;

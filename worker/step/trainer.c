@@ -20,6 +20,7 @@ struct trainer_lane {
     float *grad;      /* [P] */
     float **row_grad; /* [n_tables] -> [max_keys, dim] */
     double *loss;     /* [n_tasks] */
+    float *logits;    /* [max_rows, n_tasks] */
     bool finite;
 };
 
@@ -73,6 +74,7 @@ static enum status make_lane(struct trainer *t, size_t i, struct error *err)
     t->grads[i] = ARENA_WITH(mem_hot, a, lane->grad, model_n_params(s->model));
     t->row_grads[i] = ARENA_ARRAY(a, lane->row_grad, t->n_tables);
     ARENA_ARRAY(a, lane->loss, t->n_tasks);
+    ARENA_ARRAY(a, lane->logits, t->caps.caps.max_rows * t->n_tasks);
     return arena_status(a, "trainer", err);
 }
 
@@ -269,6 +271,7 @@ static void compute_phase(void *arg, size_t thread)
         if (t->spec.dwa) model_work_weigh(work, dwa_weight(t->spec.dwa));
         lane->finite = model_step(s->model, t->dense, batch, &rows, t->scale_now,
                                   work, lane->grad, lane->row_grad, lane->loss);
+        memcpy(lane->logits, model_work_logits(work), batch->n_rows * t->n_tasks * sizeof(float));
         if (t->bf16 && lane->finite) round_lane(t, lane, batch);
     }
     lanes_reduce_own(t->lanes, slot, t->grads, own);
@@ -296,7 +299,7 @@ static void unite(struct trainer *t, uint64_t step)
     t->uniting = step % t->n_slots;
     t->next_table = 0;
     lanes_set(t->lanes, t->uniting, batches_of(t->batches, step));
-    threads_run(t->spec.threads, unite_phase, t);
+    threads_run(t->spec.threads, "unite", unite_phase, t);
 }
 
 /* Batches of the next step and the union of their keys. */
@@ -470,14 +473,14 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
     if (t->spec.sleep_s > 0)
         sleep_instead(t);
     else
-        threads_run(t->spec.threads, compute_phase, t);
+        threads_run(t->spec.threads, "compute", compute_phase, t);
     t->times.model += busy_since(t, start);
     t->rows += note_losses(t);
     if (!all_finite(t)) {
         message.flags |= WIRE_NONFINITE;
     } else if (t->n_local) {
         start = clock_seconds();
-        if (t->n_local > 1 || t->bf16) threads_run(t->spec.threads, reduce_phase, t);
+        if (t->n_local > 1 || t->bf16) threads_run(t->spec.threads, "reduce", reduce_phase, t);
         message.parts = lanes_parts(t->lanes, slot, t->grads, t->row_grads, &message.n_parts);
         t->times.keys += clock_seconds() - start;
     }
@@ -499,6 +502,17 @@ enum status trainer_snapshot(struct trainer *t, const struct crew *crew, struct 
     stale_state_destroy(*out);
     *out = NULL;
     return st;
+}
+
+size_t trainer_n_lanes(const struct trainer *t)
+{
+    return t->n_local;
+}
+
+const float *trainer_logits(const struct trainer *t, size_t lane, const struct batch **batch)
+{
+    *batch = batches_of(t->batches, t->step - 1)[lane];
+    return t->lane[lane].logits;
 }
 
 uint64_t trainer_message_bytes(const struct trainer *t)

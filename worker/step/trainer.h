@@ -53,6 +53,11 @@ enum status trainer_settle(struct trainer *t, struct error *err) MUST_USE;
 enum status trainer_snapshot(struct trainer *t, const struct crew *crew, struct stale_state **out,
                         struct error *err) MUST_USE;
 
+/* The lanes of this worker, and what one of them saw in the last step: its batch, and the logits
+ * [B, K] of the forward pass before the update. Both are valid until the next step. */
+size_t trainer_n_lanes(const struct trainer *t);
+const float *trainer_logits(const struct trainer *t, size_t lane, const struct batch **batch);
+
 uint64_t trainer_message_bytes(const struct trainer *t); /* of a step message, at most */
 /* Keys of the next step, [n_tables]; NULL: a worker without lanes. */
 const struct wire_keys *trainer_keys(const struct trainer *t);

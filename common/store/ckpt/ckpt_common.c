@@ -217,7 +217,7 @@ enum status ckpt_in_threads(size_t first, size_t end,
     struct threads *threads;
     TRY(threads_create(n, &threads, err));
     pthread_mutex_init(&t.lock, NULL);
-    threads_run(threads, do_items, &t);
+    threads_run(threads, "checkpoint", do_items, &t);
     pthread_mutex_destroy(&t.lock);
     threads_destroy(threads);
     if (t.status != ST_OK && err) *err = t.err;

@@ -28,7 +28,7 @@ static void test_run_calls_every_thread_once(void **state)
         assert_int_equal(threads_create(n, &p, &err), ST_OK);
         for (size_t i = 0; i < 8; i++) calls[i] = 0;
         for (unsigned run = 1; run <= 2000; run++) {
-            threads_run(p, count, NULL);
+            threads_run(p, "count", count, NULL);
             for (size_t i = 0; i < n; i++) assert_int_equal(calls[i], run);
             if (run % 700 == 0) usleep(3000); /* threads fall asleep and are woken again */
         }
@@ -37,8 +37,50 @@ static void test_run_calls_every_thread_once(void **state)
     }
 }
 
+struct relay {
+    struct threads *pool;
+    size_t value[8];
+    _Atomic size_t wrong;
+};
+
+/* Each thread reads what its neighbour wrote before the barrier. */
+static void pass_on(void *arg, size_t thread)
+{
+    struct relay *r = arg;
+    size_t n = threads_size(r->pool);
+    for (size_t round = 1; round <= 200; round++) {
+        r->value[thread] = round;
+        threads_barrier(r->pool, thread, "read");
+        r->wrong += r->value[(thread + 1) % n] != round;
+        threads_barrier(r->pool, thread, "write");
+    }
+}
+
+static void test_barriers_separate_phases_and_are_counted(void **state)
+{
+    (void)state;
+    for (size_t n = 1; n <= 8; n += 1 + n / 2) {
+        struct relay r = {0};
+        struct threads_account a = {0};
+        assert_int_equal(threads_create(n, &r.pool, NULL), ST_OK);
+        threads_measure(r.pool, &a);
+        threads_run(r.pool, "write", pass_on, &r);
+        threads_measure(r.pool, NULL);
+        threads_run(r.pool, "write", pass_on, &r);
+        threads_destroy(r.pool);
+        assert_int_equal(r.wrong, 0);
+        assert_int_equal(a.n_phases, 2);
+        assert_string_equal(a.phases[1].name, "read");
+        assert_int_equal(a.phases[0].barriers, 201);
+        assert_int_equal(a.phases[1].barriers, 200);
+        assert_true(a.phases[1].busiest_s <= a.phases[1].total_s);
+        assert_true(a.phases[1].total_s <= (double)n * a.phases[1].busiest_s * (1 + 1e-9));
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_run_calls_every_thread_once)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_run_calls_every_thread_once),
+                                       cmocka_unit_test(test_barriers_separate_phases_and_are_counted)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
