@@ -151,9 +151,20 @@ bool source_command_takes_file(const struct source_cfg *source);
 /* Is its output the source, without any file? */
 bool source_is_command(const struct source_cfg *source);
 
+/* Makes a side table a log of events (data/raw/join/events.h). Durations are in seconds. */
+struct events_cfg {
+    bool given;
+    double wait, early;    /* an event belongs to a row of time t in [t - early, t + wait] */
+    double delay, timeout; /* of a followed log: how far out of order; when it has stalled */
+    struct text_cfg time;  /* of an event; data.time if it is not given */
+    struct list_cfg match; /* further columns of the key */
+    const char *flag;      /* column that says whether a row has an event, or NULL */
+};
+
 struct join_cfg {
     struct source_cfg source;
     struct text_cfg key; /* column present in the main rows and in the side table */
+    struct events_cfg events;
     const char *kept;    /* [n_kept] the table that a model brings, which is read in place */
     size_t n_kept;       /* of the files (data/raw/join/stored_stats.h); NULL: none */
 };
@@ -194,6 +205,7 @@ struct data_cfg {
     struct slot_cfg slot;
     struct values_cfg values; /* of all sources, requests and expressions */
     struct text_cfg group;    /* column for per-user metrics */
+    struct text_cfg time;     /* when a row happened, for event logs and eviction */
     double bad_rows_max;      /* absolute count, or a share when bad_rows_is_share */
     bool bad_rows_is_share;
     const char *cache;        /* folder of prepared files */
@@ -293,6 +305,7 @@ struct table_cfg {
     } admit;
     struct {
         size_t unseen_days; /* a hot start leaves such rows behind; 0: none */
+        double unseen;      /* seconds after which a followed job evicts a row; 0: never */
         size_t max_rows;    /* 0: any number */
         bool each_epoch;    /* all rows go when another epoch begins */
     } evict;

@@ -1,7 +1,7 @@
 # What the texts of a row mean: all that scoring needs of data/. No file is opened here.
 mtps_library(feature
   SOURCES
-    feature.c feature_notes.c feature_uses.c
+    counter.c feature.c feature_notes.c feature_uses.c
     fit.c fit_arrays.c fit_carry.c fit_values.c item_weights.c schema.c schema_text.c
     schema_compare.c
     expr/expr_build.c expr/expr_eval.c expr/expr_lex.c expr/expr_parse.c expr/expr_text.c expr/expr_time.c

@@ -56,13 +56,28 @@ static enum status check_counters(const struct data_cfg *d, struct error *err)
     return ST_OK;
 }
 
+static enum status check_events(const struct data_cfg *d, struct join_cfg *join, struct error *err)
+{
+    if (!join->events.given) return ST_OK;
+    if (join->source.items.given)
+        return config_fail(err, join->source.at, "data.joins: 'events' cannot be used with 'items'");
+    if (!d->time.text) {
+        config_fail(err, join->source.at, "data.joins: an event log needs data.time");
+        return error_hint(err, ST_USAGE, "set data.time to the column with the time of a row");
+    }
+    if (!join->events.time.text) join->events.time = d->time;
+    return ST_OK;
+}
+
 static enum status check_data(struct settings *s, struct error *err)
 {
     struct data_cfg *d = &s->data;
     TRY(check_layout(&d->train, settings_train_key(s), err));
     TRY(check_layout(&d->eval, "data.eval", err));
-    for (size_t i = 0; i < d->n_joins; i++)
+    for (size_t i = 0; i < d->n_joins; i++) {
         TRY(check_layout(&d->joins[i].source, "data.joins", err));
+        TRY(check_events(d, &d->joins[i], err));
+    }
     TRY(check_counters(d, err));
     return check_valid(s, err);
 }

@@ -23,10 +23,11 @@ void check_values(struct settings *s)
     link_source(&d->train, s);
     link_source(&d->eval, s);
     link_source(&d->valid.source, s);
-    d->valid.where.values = d->valid.by.values = d->group.values = values;
+    d->valid.where.values = d->valid.by.values = d->group.values = d->time.values =
+        values;
     for (size_t i = 0; i < d->n_joins; i++) {
         link_source(&d->joins[i].source, s);
-        d->joins[i].key.values = values;
+        d->joins[i].key.values = d->joins[i].events.time.values = values;
     }
     for (size_t i = 0; i < d->n_counters; i++) d->counters[i].time.values = values;
     for (size_t i = 0; i < s->n_features; i++) s->features[i].expr.values = values;

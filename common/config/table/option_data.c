@@ -156,6 +156,41 @@ static const struct option_group valid = {
     .shared_offset = offsetof(struct valid_cfg, source), .shared_inherits = true,
     .at = offsetof(struct valid_cfg, source.at) + 1};
 
+static const struct option events_rows[] = {
+    {"wait", OPTION_SECONDS, .flags = OPTION_REQUIRED | OPTION_ABOVE_MIN, .max = 1e10,
+     .unit = "seconds", AT(join_cfg, events.wait), .unhashed = UNHASHED_ALWAYS,
+     .help = "An event belongs to a row if it has the same key and happens at most this "
+             "long after the row, such as 10 min. With --follow, rows are not trained on "
+             "until the event log has passed that time."},
+    {"flag", OPTION_STRING, .def_text = "no such column", .flags = OPTION_NOT_EMPTY,
+     AT(join_cfg, events.flag), .unhashed = UNHASHED_ALWAYS,
+     .help =
+         "Name of a new column that is 1 in rows with an event, and 0 in the others."},
+    {"match", OPTION_STRINGS, .def = "[]", AT(join_cfg, events.match),
+     .unhashed = UNHASHED_ALWAYS,
+     .help = "Columns besides `key` that must be equal in the row and the event."},
+    {"time", OPTION_TEXT, .def_text = "as data.time", AT(join_cfg, events.time),
+     .unhashed = UNHASHED_ALWAYS,
+     .help = "Timestamp of an event: a column of the event log, or an expression."},
+    {"early", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
+     AT(join_cfg, events.early), .unhashed = UNHASHED_ALWAYS,
+     .help = "An event may be this much earlier than its row, to allow for clocks that "
+             "differ."},
+    {"delay", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
+     AT(join_cfg, events.delay), .flags = OPTION_RESUMABLE, .shapes = SHAPES_TRAINING,
+     .unhashed = UNHASHED_ALWAYS,
+     .help =
+         "With --follow: how far the files of the event log can be out of order. Rows "
+         "wait this much longer."},
+    {"timeout", OPTION_SECONDS, .def = "1 h", .max = 1e10, .unit = "seconds",
+     AT(join_cfg, events.timeout), .flags = OPTION_RESUMABLE, .shapes = SHAPES_TRAINING,
+     .unhashed = UNHASHED_ALWAYS,
+     .help = "With --follow: how much longer rows wait if the event log stalls. They are "
+             "then trained on without the tasks that depend on it. Events are also kept "
+             "this much longer, for rows that arrive late."},
+};
+static const struct option_group events = {ROWS(events_rows)};
+
 static const struct option join_rows[] = {
     {"files", OPTION_STRINGS, AT(join_cfg, source.files), .flags = OPTION_NOT_EMPTY,
      .def_text = "none; required unless `command` is set",
@@ -176,6 +211,10 @@ static const struct option join_rows[] = {
              "how often "
              "each key occurs, and how often its item is also in other lists "
              "(docs/joins.md)."},
+    {"events", OPTION_GROUP, .group = &events, FLAG(join_cfg, events.given),
+     .def_text = "an ordinary side table", .unhashed = UNHASHED_ALWAYS,
+     .help = "Makes the side table a log of events, such as likes, that provide labels "
+             "after their rows. It needs data.time (docs/joins.md)."},
 };
 static const struct option_group join = {ROWS(join_rows),
                                          .shared = &reading,
@@ -313,6 +352,10 @@ static const struct option data_rows[] = {
      .help = "Column that groups the rows for GAUC and other per-group metrics, usually "
              "the user "
              "id."},
+    {"time", OPTION_TEXT, .def_text = "none", AT(data_cfg, time),
+     .unhashed = UNHASHED_ALWAYS,
+     .help = "Timestamp of a row: a column or an expression (docs/values.md). Event logs "
+             "need it, and tables.TABLE.evict.unseen uses it instead of the clock."},
     {"bad_rows", OPTION_GROUP, .group = &bad_rows,
      .help = "Tolerance for unreadable rows."},
     {"cache", OPTION_STRING, .def = ".cache/mtps", AT(data_cfg, cache),

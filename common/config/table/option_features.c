@@ -272,6 +272,13 @@ static const struct option evict_rows[] = {
              "were not "
              "seen in this many days. Each hot start counts as one day. 0: nothing is "
              "deleted."},
+    {"unseen", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
+     AT(table_cfg, evict.unseen), .flags = OPTION_RESUMABLE, .unhashed = UNHASHED_ALWAYS,
+     .help =
+         "With --follow, deletes the embedding rows and admission counts of ids that "
+         "have not occurred for this long, such as 30 d. The time is that of the rows "
+         "if data.time is set, and otherwise that of the journal. 0: nothing is "
+         "deleted."},
     {"max_rows", OPTION_COUNT, .def = "0", .max = 1e12, .unit = "rows",
      AT(table_cfg, evict.max_rows), .unhashed = "0",
      .help =

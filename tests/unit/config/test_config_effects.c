@@ -57,6 +57,7 @@ static const char *const contexts[][3] = {
     {"data.valid={files: v, columns: [x]}"},
     {"data.values=normalized"},
     {"data.counters=[]"},
+    {"data.joins=[{files: c, key: user, events: {wait: 1}}]", "data.time=t"},
     {"tasks.click.loss=completion"},
     {"train.schedule.decay={step: {every: 3}}"},
 };
