@@ -4,13 +4,14 @@
 #include <string.h>
 
 #include "common/base/bfloat16.h"
+#include "common/base/bucket_range.h"
 #include "common/base/mem.h"
 
 /* Reads one part's run. */
 struct join_cursor {
     const struct wire_run *run;
-    size_t at, end;
-    uint32_t bucket; /* of the key at `at` */
+    size_t first, at, end;
+    __uint128_t order; /* of the key at `at`: its bucket, then the key; AT_END after the last */
 };
 
 /* ---- plan ---- */
@@ -188,82 +189,101 @@ const float *join_dense(const struct join_plan *p, struct join_work *w, size_t f
 
 /* ---- runs ---- */
 
-static void load_bucket(struct join_cursor *c)
+#define AT_END ((__uint128_t)N_BUCKETS << 64)
+
+static void load_order(struct join_cursor *c)
 {
-    if (c->at < c->end) c->bucket = partition_bucket(c->run->keys[c->at]);
+    const uint64_t *key = c->at < c->end ? &c->run->keys[c->at] : NULL;
+    c->order = key ? (__uint128_t)partition_bucket(*key) << 64 | *key : AT_END;
 }
 
-void join_runs_begin(const struct join_plan *p, struct join_work *w, size_t table,
-                     struct range buckets)
+size_t join_runs_begin(const struct join_plan *p, struct join_work *w, size_t table,
+                       struct range all, struct range some)
 {
+    size_t n = 0;
     for (size_t i = 0; i < p->n_parts; i++) {
-        struct join_cursor *c = &w->cursors[i];
         const struct wire_run *run = &p->parts[i]->runs[table];
-        c->run = run;
-        c->at = buckets.first ? partition_lower(run->keys, run->n, buckets.first) : 0;
-        c->end = buckets.end < N_BUCKETS ? partition_lower(run->keys, run->n, buckets.end)
-                                         : run->n;
-        load_bucket(c);
+        struct range r = bucket_range(run->keys, run->n, all, some);
+        w->cursors[i] = (struct join_cursor){run, r.first, r.first, r.end, 0};
+        if (p->n_parts > 1) load_order(&w->cursors[i]);
+        n += r.end - r.first;
     }
+    return n;
 }
 
-/* One part: nothing to merge or to add. */
-static void single_next(struct join_cursor *c, size_t dim, struct join_rows *out)
+struct wire_keys join_runs_keys(const struct join_work *w, size_t part)
 {
-    size_t n = c->end - c->at < JOIN_KEYS ? c->end - c->at : JOIN_KEYS;
-    for (size_t i = 0; i < n; i++) {
-        out->keys[i] = c->run->keys[c->at + i];
-        out->counts[i] = c->run->counts[c->at + i];
-        out->grads[i] = c->run->grads + (c->at + i) * dim;
-    }
+    const struct join_cursor *c = &w->cursors[part];
+    return (struct wire_keys){c->end - c->first, c->end ? c->run->keys + c->first : NULL};
+}
+
+/* One part: nothing to merge, to add or to copy. */
+static bool single_next(struct join_cursor *c, size_t dim, struct join_rows *out)
+{
+    size_t n = out->n = c->end - c->at < JOIN_KEYS ? c->end - c->at : JOIN_KEYS;
+    if (!n) return false;
+    out->keys = c->run->keys + c->at;
+    out->counts = c->run->counts + c->at;
+    out->grads = c->run->grads + c->at * dim;
+    uint32_t index = (uint32_t)(c->at - c->first);
+    for (uint32_t i = 0; i < n; i++) out->from[i] = (struct join_source){0, index + i};
     c->at += n;
-    out->n = n;
+    return true;
 }
 
-/* The cursor that stands at the least key, or NULL at the end. */
-static const struct join_cursor *least(const struct join_cursor *c, size_t n)
+/* The first part whose cursor is at the least key. *shared: another one is there too. */
+static size_t least(const struct join_cursor *c, size_t n, bool *shared)
 {
-    const struct join_cursor *best = NULL;
-    for (size_t i = 0; i < n; i++) {
-        if (c[i].at == c[i].end) continue;
-        if (!best || c[i].bucket < best->bucket ||
-            (c[i].bucket == best->bucket &&
-             c[i].run->keys[c[i].at] < best->run->keys[best->at]))
-            best = &c[i];
+    __uint128_t order = c[0].order;
+    size_t best = 0, n_same = 0;
+    for (size_t i = 1; i < n; i++) {
+        best = c[i].order < order ? i : best;
+        order = c[best].order;
     }
+    for (size_t i = 0; i < n; i++) n_same += c[i].order == order;
+    *shared = n_same > 1;
     return best;
 }
 
-/* Takes the key from every part that has it. */
-static void take_key(const struct join_plan *p, struct join_work *w, uint64_t key,
-                     size_t dim, struct join_rows *out)
+/* Moves a cursor past its key, and gives the key's gradient. */
+static const float *take(struct join_cursor *c, size_t dim, uint32_t *count)
 {
-    uint32_t count = 0;
-    for (size_t i = 0; i < p->n_parts; i++) {
-        struct join_cursor *c = &w->cursors[i];
-        w->values[i] = NULL;
-        if (c->at == c->end || c->run->keys[c->at] != key) continue;
-        w->values[i] = c->run->grads + c->at * dim;
-        count += c->run->counts[c->at++];
-        load_bucket(c);
-    }
-    size_t i = out->n++;
-    out->keys[i] = key;
-    out->counts[i] = count;
-    out->grads[i] = run_plan(p, w, dim, NULL, w->sums + i * dim);
+    size_t at = c->at++;
+    *count += c->run->counts[at];
+    load_order(c);
+    return c->run->grads + at * dim;
 }
 
-void join_runs_next(const struct join_plan *p, struct join_work *w, size_t dim,
+/* Takes a key from every part that has it, and gives the sum of its gradients. */
+static const float *take_all(const struct join_plan *p, struct join_work *w, __uint128_t order,
+                             size_t dim, uint32_t *count, float *sum)
+{
+    for (size_t i = 0; i < p->n_parts; i++)
+        w->values[i] = w->cursors[i].order == order ? take(&w->cursors[i], dim, count) : NULL;
+    return run_plan(p, w, dim, NULL, sum);
+}
+
+bool join_runs_next(const struct join_plan *p, struct join_work *w, size_t dim,
                     struct join_rows *out)
 {
-    out->n = 0;
-    if (p->n_parts == 1) {
-        single_next(w->cursors, dim, out);
-        return;
+    if (p->n_parts == 1) return single_next(w->cursors, dim, out);
+    size_t n = 0;
+    for (; n < JOIN_KEYS && p->n_parts; n++) {
+        bool shared;
+        size_t part = least(w->cursors, p->n_parts, &shared);
+        struct join_cursor *c = &w->cursors[part];
+        if (c->order == AT_END) break;
+        w->keys[n] = (uint64_t)c->order;
+        w->counts[n] = 0;
+        out->from[n] = (struct join_source){(uint32_t)part, (uint32_t)(c->at - c->first)};
+        float *sum = w->sums + n * dim;
+        const float *grad = shared ? take_all(p, w, c->order, dim, &w->counts[n], sum)
+                                   : take(c, dim, &w->counts[n]);
+        if (grad != sum) memcpy(sum, grad, dim * sizeof *sum);
     }
-    while (out->n < JOIN_KEYS) {
-        const struct join_cursor *c = least(w->cursors, p->n_parts);
-        if (!c) return;
-        take_key(p, w, c->run->keys[c->at], dim, out);
-    }
+    out->n = n;
+    out->keys = w->keys;
+    out->counts = w->counts;
+    out->grads = w->sums;
+    return n > 0;
 }

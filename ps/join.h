@@ -41,6 +41,8 @@ struct join_work {
     float *stack;                /* [depth + 1][width] */
     float *block;                /* [DENSE_BLOCK] */
     float *sums;                 /* [JOIN_KEYS][max_dim] */
+    uint64_t keys[JOIN_KEYS];
+    uint32_t counts[JOIN_KEYS];
     const float **slots;         /* [depth] */
     const float **values;        /* [n_lanes] */
     struct join_cursor *cursors; /* [n_lanes] */
@@ -52,17 +54,25 @@ void join_work_make(struct arena *a, size_t n_lanes, size_t max_dim, struct join
 const float *join_dense(const struct join_plan *p, struct join_work *w, size_t first,
                         size_t n);
 
-/* Merge of one table's runs, restricted to a bucket range, in (bucket, key)
- * order. */
-void join_runs_begin(const struct join_plan *p, struct join_work *w, size_t table,
-                     struct range buckets);
+/* Begins a merge of one table's runs, in (bucket, key) order. Their keys are in the buckets
+ * `all`, and the merge takes those in `some`. Gives the number of these keys over all parts. */
+size_t join_runs_begin(const struct join_plan *p, struct join_work *w, size_t table,
+                       struct range all, struct range some);
+/* The keys that the merge takes from one part of the plan. */
+struct wire_keys join_runs_keys(const struct join_work *w, size_t part);
+
+/* The next keys of a merge. The arrays are in a part or in the join_work. */
 struct join_rows {
-    size_t n; /* at most JOIN_KEYS; 0 = done */
-    uint64_t keys[JOIN_KEYS];
-    uint32_t counts[JOIN_KEYS];
-    const float *grads[JOIN_KEYS]; /* [dim], in a part or in w */
+    size_t n; /* at most JOIN_KEYS */
+    const uint64_t *keys;
+    const uint32_t *counts;
+    const float *grads; /* [n, dim] */
+    struct join_source {
+        uint32_t part, index; /* a part that has the key, and its index in join_runs_keys() */
+    } from[JOIN_KEYS];
 };
-void join_runs_next(const struct join_plan *p, struct join_work *w, size_t dim,
+/* False at the end. */
+bool join_runs_next(const struct join_plan *p, struct join_work *w, size_t dim,
                     struct join_rows *out);
 
 #endif

@@ -35,18 +35,19 @@ bool server_is_part(const struct server *s, size_t f, size_t *end)
     return inside;
 }
 
+/* The shards write these arrays first. */
 static void make_dense(struct server *s)
 {
     struct arena *a = &s->arena;
-    ARENA_WITH(mem_hot, a, s->params, s->n_dense);
+    ARENA_WITH(mem_huge, a, s->params, s->n_dense);
     if (s->spec.bf16) dense_delta_encoder_init(a, s->n_dense, &s->sent);
     const struct dense_part *part = &s->spec.dense_part;
     s->n_slots = optim_layout(s->spec.dense_optimizer.kind, 1).n_slots;
     size_t n = optim_layout(part->optimizer.kind, 1).n_slots;
     if (part->floats.end > part->floats.first && n > s->n_slots) s->n_slots = n;
-    for (size_t i = 0; i < s->n_slots; i++) ARENA_WITH(mem_hot, a, s->slots[i], s->n_dense);
+    for (size_t i = 0; i < s->n_slots; i++) ARENA_WITH(mem_huge, a, s->slots[i], s->n_dense);
     if (s->spec.clip_norm > 0) {
-        ARENA_WITH(mem_hot, a, s->joined, s->n_dense);
+        if (s->spec.n_lanes > 1) ARENA_WITH(mem_huge, a, s->joined, s->n_dense);
         ARENA_ARRAY(a, s->squares, s->n_blocks);
     }
 }
@@ -67,16 +68,28 @@ struct range server_shard_buckets(const struct server *s, size_t shard)
     return (struct range){s->buckets.first + r.first, s->buckets.first + r.end};
 }
 
+static void fresh_slots(struct server *s, struct range floats)
+{
+    float dense = optim_initial_state(&s->spec.dense_optimizer);
+    float part = optim_initial_state(&s->spec.dense_part.optimizer);
+    for (size_t i = 0; i < s->n_slots; i++) {
+        size_t end;
+        for (size_t f = floats.first; f < floats.end; f++)
+            s->slots[i][f] = server_is_part(s, f, &end) ? part : dense;
+    }
+}
+
 static enum status make_shard(struct server *s, size_t i, const struct server_spec *spec,
                               struct error *err)
 {
     struct shard *h = &s->shards[i];
     h->buckets = server_shard_buckets(s, i);
-    /* Shards lie end to end: every bucket of this server has one owning thread. */
-    assert(h->buckets.first == (i ? s->shards[i - 1].buckets.end : s->buckets.first));
     h->dense = shard_dense(s, i);
-    ARENA_ARRAY(&s->arena, h->tables, 2 * spec->n_tables);
-    TRY(arena_status(&s->arena, "server", err));
+    memset(s->params + h->dense.first, 0, (h->dense.end - h->dense.first) * sizeof *s->params);
+    fresh_slots(s, h->dense);
+    struct arena *a = &h->arena;
+    ARENA_ARRAY(a, h->tables, 2 * spec->n_tables);
+    TRY(arena_status(a, "server", err));
     h->waiting = h->tables + spec->n_tables; /* one list for table_evict_bytes */
     size_t max_dim = 1;
     for (size_t t = 0; t < spec->n_tables; t++) {
@@ -90,20 +103,63 @@ static enum status make_shard(struct server *s, size_t i, const struct server_sp
                                     .seed = spec->seed,
                                     .buckets = h->buckets,
                                     .max_rows = ts->max_rows,
-                                    .shares_memory = spec->table_memory > 0};
+                                    .shares_memory = spec->table_memory > 0,
+                                    .heap = &h->heap};
         TRY(table_create(&shape, &h->tables[t], err));
         if (spec->table_memory) TRY(table_check_memory(h->tables[t], spec->table_memory, err));
         const struct table_shape keys = {
             .name = s->tables[t].waiting, .buckets = h->buckets, .max_rows = ts->max_rows,
-            .shares_memory = shape.shares_memory};
+            .shares_memory = shape.shares_memory, .heap = &h->heap};
         if (keys.name) TRY(table_create(&keys, &h->waiting[t], err));
         if (ts->dim > max_dim) max_dim = ts->dim;
     }
-    ARENA_ARRAY(&s->arena, h->grad, max_dim);
-    ARENA_ARRAY(&s->arena, h->before, max_dim);
-    ARENA_ARRAY(&s->arena, h->weights, max_dim);
-    join_work_make(&s->arena, spec->n_lanes, max_dim, &h->work);
-    return memo_create(max_dim, &h->memo, err);
+    ARENA_ARRAY(a, h->grad, max_dim);
+    ARENA_ARRAY(a, h->before, max_dim);
+    ARENA_ARRAY(a, h->weights, max_dim);
+    ARENA_WITH(mem_array, a, h->drawn, JOIN_KEYS * max_dim);
+    ARENA_ARRAY(a, h->requests, spec->n_tables);
+    ARENA_ARRAY(a, h->recalled, spec->n_lanes);
+    ARENA_ARRAY(a, h->pulls, spec->n_workers);
+    for (size_t w = 0; h->pulls && w < spec->n_workers; w++)
+        pulls_make(a, spec->staleness + 1, spec->n_tables, &h->pulls[w]);
+    join_work_make(a, spec->n_lanes, max_dim, &h->work);
+    return arena_status(a, "server", err);
+}
+
+struct making {
+    struct server *server;
+    const struct server_spec *spec;
+    size_t n_threads;
+};
+
+static void make_own_shards(void *arg, size_t thread)
+{
+    const struct making *m = arg;
+    for (size_t i = thread; i < m->spec->n_shards; i += m->n_threads) {
+        struct shard *h = &m->server->shards[i];
+        h->status = make_shard(m->server, i, m->spec, &h->err);
+    }
+}
+
+/* The failure of the first shard that has one. */
+static enum status status_of_shards(const struct server *s, struct error *err)
+{
+    for (const struct shard *h = s->shards; h < s->shards + s->spec.n_shards; h++) {
+        if (h->status == ST_OK) continue;
+        if (err) *err = h->err;
+        return h->status;
+    }
+    return ST_OK;
+}
+
+static enum status make_shards(struct server *s, const struct server_spec *spec, struct error *err)
+{
+    struct making m = {s, spec, spec->threads ? threads_size(spec->threads) : 1};
+    if (spec->threads)
+        threads_run(spec->threads, "make shards", make_own_shards, &m);
+    else
+        make_own_shards(&m, 0);
+    return status_of_shards(s, err);
 }
 
 static enum status fill(struct server *s, const struct server_spec *spec,
@@ -111,6 +167,7 @@ static enum status fill(struct server *s, const struct server_spec *spec,
 {
     s->spec = *spec;
     s->spec.tables = NULL;
+    s->spec.threads = NULL;
     s->buckets = partition_buckets(spec->index, spec->n_servers);
     s->dense = partition_dense(spec->n_dense, spec->index, spec->n_servers);
     s->n_dense = s->dense.end - s->dense.first;
@@ -127,15 +184,14 @@ static enum status fill(struct server *s, const struct server_spec *spec,
         s->boundaries[i + 1] = partition_buckets(i, spec->n_servers).end;
     copy_tables(s, spec);
     make_dense(s);
-    for (size_t i = 0; i < spec->n_shards; i++) TRY(make_shard(s, i, spec, err));
     for (size_t w = 0; w < spec->n_workers; w++) {
         ARENA_ARRAY(a, s->workers[w].answer, spec->n_tables);
         ARENA_ARRAY(a, s->workers[w].n_rows, spec->n_tables);
     }
     join_plan_make(a, spec->n_lanes, spec->bf16, &s->plan);
+    ARENA_ARRAY(a, s->sender_of_part, spec->n_lanes);
     TRY(arena_status(a, "server", err));
-    server_clear(s);
-    return ST_OK;
+    return make_shards(s, spec, err);
 }
 
 enum status server_create(const struct server_spec *spec, struct server **out,
@@ -152,11 +208,12 @@ enum status server_create(const struct server_spec *spec, struct server **out,
     return ST_OK;
 }
 
-static void close_shard(struct shard *h, size_t n_tables)
+static void close_shard(struct shard *h, size_t n_tables, size_t n_workers)
 {
     for (size_t t = 0; h->tables && t < n_tables; t++) table_destroy(h->tables[t]);
     for (size_t t = 0; h->waiting && t < n_tables; t++) table_destroy(h->waiting[t]);
-    memo_destroy(h->memo);
+    for (size_t w = 0; h->pulls && w < n_workers; w++) pulls_close(&h->pulls[w]);
+    arena_close(&h->arena);
 }
 
 void server_destroy(struct server *s)
@@ -164,7 +221,7 @@ void server_destroy(struct server *s)
     if (!s) return;
     server_save_stop(s);
     for (size_t i = 0; s->shards && i < s->spec.n_shards; i++)
-        close_shard(&s->shards[i], s->spec.n_tables);
+        close_shard(&s->shards[i], s->spec.n_tables, s->spec.n_workers);
     for (size_t w = 0; s->workers && w < s->spec.n_workers; w++) mem_free(s->workers[w].rows);
     mem_free(s->decay);
     arena_close(&s->rates_arena);
@@ -185,13 +242,7 @@ void server_clear(struct server *s)
 
 void server_fresh_slots(struct server *s)
 {
-    float dense = optim_initial_state(&s->spec.dense_optimizer);
-    float part = optim_initial_state(&s->spec.dense_part.optimizer);
-    for (size_t i = 0; i < s->n_slots; i++) {
-        size_t end;
-        for (size_t f = 0; f < s->n_dense; f++)
-            s->slots[i][f] = server_is_part(s, f, &end) ? part : dense;
-    }
+    fresh_slots(s, (struct range){0, s->n_dense});
 }
 
 /* ---- accept ---- */
@@ -226,13 +277,28 @@ static enum status place_answer(struct server *s, struct worker_slot *slot,
     return ST_OK;
 }
 
+static bool has_part(const struct wire_step *m, const struct wire_part *part)
+{
+    for (size_t i = 0; i < m->n_parts; i++)
+        if (part == &m->parts[i]) return true;
+    return false;
+}
+
+/* Senders are in the order of their lanes, like the plan's parts, so the search is short. */
+static void find_senders(struct server *s)
+{
+    for (size_t i = 0, w = 0; i < s->plan.n_parts; i++) {
+        while (!has_part(&s->workers[w].view, s->plan.parts[i])) w = (w + 1) % s->n_senders;
+        s->sender_of_part[i] = w;
+    }
+}
+
 /* All messages are here: the order of additions and the numbers of this update. */
 static enum status plan_step(struct server *s, struct error *err)
 {
     join_plan_clear(&s->plan);
     s->clip_scale = 1.0f;
     s->finished = false;
-    for (size_t i = 0; i < s->spec.n_shards; i++) s->shards[i].status = ST_OK;
     if (s->flags & WIRE_NONFINITE) s->pushing = false;
     rates_step(s);
     if (!s->pushing) return ST_OK;
@@ -242,6 +308,7 @@ static enum status plan_step(struct server *s, struct error *err)
             TRY(join_plan_add(&s->plan, &m->parts[i], err));
     }
     TRY(join_plan_finish(&s->plan, err));
+    find_senders(s);
     const struct server_spec *spec = &s->spec;
     uint64_t t = s->updates + 1;
     const struct optimizer_cfg *o = &spec->dense_optimizer;
@@ -277,12 +344,9 @@ enum status server_accept(struct server *s, size_t worker, const struct wire_ste
 static enum status finish_step(struct server *s, struct error *err)
 {
     assert(server_step_ready(s));
+    TRY(status_of_shards(s, err));
     for (size_t i = 0; i < s->spec.n_shards; i++) {
         struct shard *h = &s->shards[i];
-        if (h->status != ST_OK) {
-            if (err) *err = h->err;
-            return h->status;
-        }
         s->stats.keys_pushed += h->keys_pushed;
         s->stats.keys_pulled += h->keys_pulled;
         s->stats.evicted += h->evicted;

@@ -57,6 +57,10 @@ struct server_spec {
     uint64_t table_memory; /* bytes of all tables on all servers; 0: no limit */
     bool increments; /* checkpoints may hold changes alone: removed keys are noted */
     bool ahead; /* workers send the next step's message before they have the answer */
+    size_t staleness; /* a pull's keys are pushed so many steps late; it only saves look-ups */
+    /* The threads that will update the shards, or NULL. Each makes its own shards, so that their
+     * memory is on its NUMA node. Borrowed during create. */
+    struct threads *threads;
     bool bf16; /* gradients come and answers go rounded (common/base/bfloat16.h) */
 };
 

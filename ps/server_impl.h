@@ -4,7 +4,7 @@
 
 #include "common/math/optim.h"
 #include "ps/join.h"
-#include "ps/table/memo.h"
+#include "ps/pulls.h"
 #include "ps/server.h"
 #include "ps/table/table.h"
 
@@ -34,9 +34,13 @@ struct shard {
     struct range dense;    /* floats of this server's part */
     struct table **tables; /* [n_tables] */
     struct table **waiting; /* [n_tables] of dim 0: ids without a row; NULL: none wait */
-    struct memo *memo;
+    struct arena arena; /* owns the shard's arrays */
+    struct heap heap;   /* of its tables */
+    struct pulls *pulls;                  /* [n_workers] by sender */
+    struct pull_request *requests;        /* [n_tables] of the pull at work */
+    const struct pulled_table **recalled; /* [n_lanes] by part of the plan, for the table at work */
     struct join_work work;
-    struct join_rows rows;
+    float *drawn; /* [JOIN_KEYS, largest dim] initial weights */
     float *grad; /* [widest row] with l2 added */
     float *before; /* [largest dim] a row as it was */
     float *weights; /* [largest dim] of a row that is not kept in floats */
@@ -82,7 +86,7 @@ struct server {
     uint8_t *rate_of;              /* [n_dense] */
     size_t n_rates;
     struct arena rates_arena;      /* owns these three; a request replaces them */
-    float *joined;                 /* [n_dense], only with clip_norm */
+    float *joined;                 /* [n_dense], only with clip_norm and several lanes */
     double *squares;               /* [n_blocks], only with clip_norm */
     float clip_scale;
 
@@ -90,6 +94,7 @@ struct server {
     struct worker_slot *workers;
     size_t n_senders; /* slots in use: a relay stands for all workers of its host */
     struct join_plan plan;
+    size_t *sender_of_part; /* [n_lanes] by part of the plan */
     struct optim dense_step, part_step;
 
     uint64_t step, updates; /* steps done; of these applied */
@@ -117,6 +122,12 @@ enum status step_sync_check(const struct server *s, size_t worker, const struct 
 void step_sync_arrive(struct server *s, size_t worker, const struct wire_step *m);
 bool step_sync_awaits(const struct server *s, size_t worker);
 void step_sync_leave(struct server *s, size_t worker);
+
+/* Joins the pushes for a shard's part of a table, and updates its rows (apply_rows.c). */
+enum status server_apply_rows(struct server *s, struct shard *h, size_t table,
+                              struct error *err) MUST_USE;
+/* Says that a joined gradient is not finite, and gives ST_INTERNAL. */
+enum status server_not_finite(const struct server *s, const char *what, struct error *err);
 
 /* What the rates are in this step; dense floats that do not learn plainly are put right after
  * the optimiser (rates.c). */

@@ -238,6 +238,8 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
         .table_memory = s->train.table_memory,
         .clip_norm = s->train.clip_norm,
         .increments = s->checkpoint.increments > 0,
+        .staleness = (size_t)s->train.staleness,
+        .threads = j->threads,
         .ahead = s->train.staleness || s->train.network_staleness,
         .bf16 = s->cluster.wire == WIRE_FORMAT_BF16};
     enum status st = server_create(&spec, &j->server, err);

@@ -7,4 +7,4 @@ mtps_library(base
     text/duration.c text/json_quote.c text/jsonin.c text/nearest.c text/number.c text/protobuf.c
     text/csv_quote.c text/raw_text.c text/shortest.c text/utf8.c
   PUBLIC Threads::Threads m)
-set_source_files_properties(bfloat16.c PROPERTIES COMPILE_OPTIONS -O3) # its loops become vector code
+set_source_files_properties(bfloat16.c rng.c PROPERTIES COMPILE_OPTIONS -O3) # their loops become vector code

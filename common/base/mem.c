@@ -11,7 +11,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/os/memory_use.h"
 
-enum { ALIGNMENT = 64, ARENA_ALIGNMENT = 16, ARENA_CHUNK = 64 * 1024, LARGE_PAGE = 2 << 20 };
+enum { ALIGNMENT = 64, ARENA_ALIGNMENT = 16, ARENA_CHUNK = 64 * 1024 };
 
 static _Atomic uint64_t n_calls;
 static _Atomic uint64_t fail_at; /* absolute call number, 0 = never */
@@ -69,19 +69,25 @@ void *mem_zeroed(size_t n, size_t size)
 
 void mem_large(void *block, size_t bytes)
 {
-    size_t first = ((size_t)block + LARGE_PAGE - 1) / LARGE_PAGE * LARGE_PAGE;
-    size_t end = ((size_t)block + bytes) / LARGE_PAGE * LARGE_PAGE;
+    size_t first = ((size_t)block + MEM_HUGE_PAGE - 1) / MEM_HUGE_PAGE * MEM_HUGE_PAGE;
+    size_t end = ((size_t)block + bytes) / MEM_HUGE_PAGE * MEM_HUGE_PAGE;
     if (!block || first >= end) return;
     /* Without them it is only slower. */
     (void)madvise((char *)block + (first - (size_t)block), end - first, MADV_HUGEPAGE);
 }
 
-void *mem_hot(size_t n, size_t size)
+void *mem_huge(size_t n, size_t size)
 {
     if (size && n > SIZE_MAX / size) return NULL;
-    if (n * size < LARGE_PAGE / 2) return mem_zeroed(n, size);
-    void *p = allocate(LARGE_PAGE, n * size);
-    mem_large(p, n * size + LARGE_PAGE / 2);
+    if (n * size < MEM_HUGE_PAGE / 2) return mem_array(n, size);
+    void *p = allocate(MEM_HUGE_PAGE, n * size);
+    mem_large(p, n * size + MEM_HUGE_PAGE / 2);
+    return p;
+}
+
+void *mem_hot(size_t n, size_t size)
+{
+    void *p = mem_huge(n, size);
     return p ? memset(p, 0, n * size) : NULL;
 }
 

@@ -25,6 +25,10 @@ void mem_large(void *block, size_t bytes);
 /* mem_zeroed for the few blocks that every step goes through: from 1 MiB on they lie on large
  * pages, which adds up to 1 MiB. */
 void *mem_hot(size_t n, size_t size) MUST_USE;
+/* mem_hot without the zeros. The thread that first writes to a page places it on its own NUMA
+ * node. */
+void *mem_huge(size_t n, size_t size) MUST_USE;
+enum { MEM_HUGE_PAGE = 2 << 20 };
 
 /* Says "out of memory: WHAT: N bytes" and gives ST_NOMEM. */
 enum status mem_error(struct error *err, const char *what, size_t bytes);

@@ -27,6 +27,9 @@ struct rng rng_named(uint64_t seed, enum rng_purpose purpose, const char *name);
 uint64_t rng_u64(const struct rng *r, uint64_t index, uint32_t sub);
 /* Uniform in [0, 1) with 53 bits. */
 double rng_uniform(const struct rng *r, uint64_t index, uint32_t sub);
+/* out[i] = rng_uniform() of index (high[i], low[i]) and sub[i], with its bits, in vectors. */
+void rng_uniforms(const struct rng *r, size_t n, const uint32_t *low, const uint32_t *high,
+                  const uint32_t *sub, double *out);
 /* Normal numbers: fmath_normal_quantile() of one of these (common/math). */
 
 /* out[0..n) = a permutation of 0..n-1 (Fisher-Yates). n < 2^32. */

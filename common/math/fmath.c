@@ -146,14 +146,23 @@ double fmath_log1mexp(double x)
     return fmath_log(u == 1 ? -x : (1 - u) * (x / fmath_log(u)));
 }
 
-static double polynomial(const double *c, int n, double x)
+/* ---- the normal quantile: a ratio of polynomials for the centre, the tail and the far tail ---- */
+
+ALWAYS_INLINE double polynomial(const double c[8], double x)
 {
-    double p = c[n - 1];
-    for (int i = n - 2; i >= 0; i--) p = p * x + c[i];
+    double p = c[7];
+#pragma GCC unroll 7
+    for (int i = 6; i >= 0; i--) p = p * x + c[i];
     return p;
 }
 
-double fmath_normal_quantile(double p)
+/* q = p - 1/2 */
+ALWAYS_INLINE bool is_central(double q)
+{
+    return fabs(q) <= 0.425;
+}
+
+ALWAYS_INLINE double central_quantile(double q)
 {
     static const double a[] = {3.3871328727963666080, 133.14166789178437745, 1971.5909503065514427,
                                13731.693765509461125, 45921.953931549871457, 67265.770927008700853,
@@ -161,6 +170,13 @@ double fmath_normal_quantile(double p)
     static const double b[] = {1.0, 42.313330701600911252, 687.18700749205790830,
                                5394.1960214247511077, 21213.794301586595867, 39307.895800092710610,
                                28729.085735721942674, 5226.4952788528545610};
+    double r = 0.180625 - q * q;
+    return q * polynomial(a, r) / polynomial(b, r);
+}
+
+/* r = sqrt(-log(the tail's probability)), up to 5. */
+ALWAYS_INLINE double tail_quantile(double r)
+{
     static const double c[] = {1.42343711074968357734, 4.63033784615654529590,
                                5.76949722146069140550, 3.64784832476320460504,
                                1.27045825245236838258, 0.241780725177450611770,
@@ -169,6 +185,11 @@ double fmath_normal_quantile(double p)
                                0.689767334985100004550, 0.148103976427480074590,
                                0.0151986665636164571966, 5.47593808499534494600e-4,
                                1.05075007164441684324e-9};
+    return polynomial(c, r - 1.6) / polynomial(d, r - 1.6);
+}
+
+static double far_quantile(double r)
+{
     static const double e[] = {6.65790464350110377720, 5.46378491116411436990,
                                1.78482653991729133580, 0.296560571828504891230,
                                0.0265321895265761230930, 0.00124266094738807843860,
@@ -177,16 +198,53 @@ double fmath_normal_quantile(double p)
                                0.0148753612908506148525, 7.86869131145613259100e-4,
                                1.84631831751005468180e-5, 1.42151175831644588870e-7,
                                2.04426310338993978564e-15};
+    return polynomial(e, r - 5) / polynomial(f, r - 5);
+}
+
+double fmath_normal_quantile(double p)
+{
     if (!(p > 0 && p < 1)) return p == 0 ? -INFINITY : p == 1 ? INFINITY : NAN;
     double q = p - 0.5;
-    if (q >= -0.425 && q <= 0.425) {
-        double r = 0.180625 - q * q;
-        return q * polynomial(a, 8, r) / polynomial(b, 8, r);
-    }
+    if (is_central(q)) return central_quantile(q);
     double r = sqrt(-fmath_log(q < 0 ? p : 1 - p));
-    double x = r <= 5 ? polynomial(c, 8, r - 1.6) / polynomial(d, 8, r - 1.6)
-                      : polynomial(e, 8, r - 5) / polynomial(f, 8, r - 5);
+    double x = r <= 5 ? tail_quantile(r) : far_quantile(r);
     return q < 0 ? -x : x;
+}
+
+/* fmath_log() of a normal x > 0, without branches. */
+ALWAYS_INLINE double log_of_normal(double x)
+{
+    uint64_t b = to_bits(x);
+    double k = from_bits(b >> 52 | to_bits(0x1p52)) - (0x1p52 + 1023);
+    double m = from_bits((b & UINT64_C(0xfffffffffffff)) | to_bits(1));
+    double halved = m <= 0x1.6a09e667f3bcdp+0 ? 0 : 1;
+    return log_of(m * (1 - 0.5 * halved), k + halved);
+}
+
+/* All values go through the centre's formula. The 15 % in the tails are then packed into
+ * vectors of their own. */
+VECTOR_CLONES void fmath_normal_quantiles(size_t n, const double *p, double *restrict x)
+{
+    enum { PIECE = 256, VECTOR = 8 };
+    const double far = 1e-10; /* r is below 5 up to here */
+    for (size_t i = 0; i < n; i++) x[i] = central_quantile(p[i] - 0.5);
+    for (size_t first = 0; first < n; first += PIECE) {
+        size_t at[PIECE], n_tail = 0, end = n - first < PIECE ? n : first + PIECE;
+        double tail[PIECE + VECTOR], y[PIECE];
+        for (size_t i = first; i < end; i++) {
+            at[n_tail] = i;
+            n_tail += !is_central(p[i] - 0.5);
+        }
+        for (size_t k = 0; k < n_tail; k++) {
+            double low = p[at[k]], high = 1 - low;
+            tail[k] = low < high ? low : high;
+        }
+        for (size_t k = 0; k < VECTOR; k++) tail[n_tail + k] = far;
+        size_t padded = (n_tail + VECTOR - 1) / VECTOR * VECTOR;
+        for (size_t k = 0; k < padded; k++) y[k] = tail_quantile(sqrt(-log_of_normal(tail[k])));
+        for (size_t k = 0; k < n_tail; k++)
+            x[at[k]] = tail[k] >= far ? copysign(y[k], p[at[k]] - 0.5) : fmath_normal_quantile(p[at[k]]);
+    }
 }
 
 /* Taylor series about the nearest of 0 and 1/2, where |argument| <= pi / 4. */

@@ -24,6 +24,8 @@ void fmath_logistic_terms(size_t n, const double *z, double *e, double *log1p_e)
 double fmath_log1mexp(double x);
 /* Quantile of the standard normal at p in [0, 1] (Wichura, AS 241). */
 double fmath_normal_quantile(double p);
+/* x = fmath_normal_quantile(p) of many, with its bits. The arrays do not overlap. */
+void fmath_normal_quantiles(size_t n, const double *p, double *x);
 double fmath_cos_pi(double x);   /* cos(pi x), 0 <= x <= 1: cosine schedule */
 
 #endif

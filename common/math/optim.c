@@ -1,6 +1,7 @@
 #include "common/math/optim.h"
 
 #include <math.h>
+#include <string.h>
 
 #include "common/base/compiler.h"
 #include "common/math/fmath.h"
@@ -56,14 +57,12 @@ struct optim optim_make(const struct optimizer_cfg *cfg, double lr, uint64_t t)
     return o;
 }
 
-VECTOR_CLONES
-static void sgd(size_t n, float lr, const float *restrict g, float *restrict w)
+ALWAYS_INLINE void sgd(size_t n, float lr, const float *restrict g, float *restrict w)
 {
     for (size_t i = 0; i < n; i++) w[i] -= lr * g[i];
 }
 
-VECTOR_CLONES
-static void adagrad(size_t n, float lr, float eps, const float *restrict g,
+ALWAYS_INLINE void adagrad(size_t n, float lr, float eps, const float *restrict g,
                     float *restrict w, float *restrict a)
 {
     for (size_t i = 0; i < n; i++) {
@@ -72,8 +71,7 @@ static void adagrad(size_t n, float lr, float eps, const float *restrict g,
     }
 }
 
-VECTOR_CLONES
-static void adam(const struct optim *o, size_t n, const float *restrict g,
+ALWAYS_INLINE void adam(const struct optim *o, size_t n, const float *restrict g,
                  float *restrict w, float *restrict m, float *restrict v)
 {
     const struct optim c = *o;
@@ -84,8 +82,7 @@ static void adam(const struct optim *o, size_t n, const float *restrict g,
     }
 }
 
-VECTOR_CLONES
-static void ftrl(const struct optim *o, size_t n, const float *restrict g,
+ALWAYS_INLINE void ftrl(const struct optim *o, size_t n, const float *restrict g,
                  float *restrict w, float *restrict z, float *restrict a)
 {
     const struct optim c = *o;
@@ -104,7 +101,7 @@ static void ftrl(const struct optim *o, size_t n, const float *restrict g,
 
 /* Sum of squares in eight chains by place mod 8, joined as a tree: a sequence
  * that depends on n alone. */
-static float mean_square(size_t n, const float *g)
+ALWAYS_INLINE float mean_square(size_t n, const float *g)
 {
     float s[8] = {0};
     for (size_t i = 0; i < n; i++) s[i & 7] += g[i] * g[i];
@@ -113,14 +110,15 @@ static float mean_square(size_t n, const float *g)
     return s[0] / (float)n;
 }
 
-static void rowwise_adagrad(const struct optim *o, size_t n, const float *g, float *w,
+ALWAYS_INLINE void rowwise_adagrad(const struct optim *o, size_t n, const float *g, float *w,
                             float *a)
 {
     *a += mean_square(n, g);
     sgd(n, o->lr / (sqrtf(*a) + o->eps), g, w);
 }
 
-void optim_row(const struct optim *o, size_t dim, const float *g, float *w, float *state)
+ALWAYS_INLINE void step_row(const struct optim *o, size_t dim, const float *g, float *w,
+                            float *state)
 {
     switch (o->kind) {
     case OPT_SGD:
@@ -142,18 +140,60 @@ void optim_row(const struct optim *o, size_t dim, const float *g, float *w, floa
 }
 
 VECTOR_CLONES
+void optim_row(const struct optim *o, size_t dim, const float *g, float *w, float *state)
+{
+    step_row(o, dim, g, w, state);
+}
+
+ALWAYS_INLINE void step_rows(const struct optim *o, size_t n, size_t dim, const float *g,
+                             float *const *rows)
+{
+    const struct optim c = *o;
+    for (size_t i = 0; i < n; i++)
+        if (rows[i]) step_row(&c, dim, g + i * dim, rows[i], rows[i] + dim);
+}
+
+/* The usual narrow widths are constants, so that a row costs no loop of its own. */
+VECTOR_CLONES
+void optim_rows(const struct optim *o, size_t n, size_t dim, const float *g, float *const *rows)
+{
+    if (dim == 1)
+        step_rows(o, n, 1, g, rows);
+    else if (dim == 4)
+        step_rows(o, n, 4, g, rows);
+    else if (dim == 8)
+        step_rows(o, n, 8, g, rows);
+    else if (dim == 16)
+        step_rows(o, n, 16, g, rows);
+    else
+        step_rows(o, n, dim, g, rows);
+}
+
+VECTOR_CLONES
+bool optim_is_finite(size_t n, const float *g)
+{
+    uint32_t bad = 0;
+    for (size_t i = 0; i < n; i++) {
+        uint32_t bits;
+        memcpy(&bits, &g[i], sizeof bits);
+        bad |= (uint32_t)((bits & 0x7f800000u) == 0x7f800000u);
+    }
+    return !bad;
+}
+
+VECTOR_CLONES
 void optim_add_l2(float l2, size_t dim, const float *g, const float *w, float *x)
 {
     for (size_t i = 0; i < dim; i++) x[i] = g[i] + l2 * w[i];
 }
 
-VECTOR_CLONES
-static void decay_weights(size_t n, float shrink, const float *restrict mask,
+ALWAYS_INLINE void decay_weights(size_t n, float shrink, const float *restrict mask,
                           float *restrict w)
 {
     for (size_t i = 0; i < n; i++) w[i] -= shrink * mask[i] * w[i];
 }
 
+VECTOR_CLONES
 void optim_dense(const struct optim *o, size_t n, const float *g, float *w,
                  float *const slots[OPTIM_MAX_SLOTS], const float *decay)
 {

@@ -59,6 +59,13 @@ struct optim optim_make(const struct optimizer_cfg *cfg, double lr, uint64_t t);
 /* One row: w[dim], state[layout.floats], gradient g[dim]. */
 void optim_row(const struct optim *o, size_t dim, const float *g, float *w, float *state);
 
+/* optim_row() for n rows with the gradients g[n, dim]. rows[i] has the weights and then the
+ * state; NULL is left out. */
+void optim_rows(const struct optim *o, size_t n, size_t dim, const float *g, float *const *rows);
+
+/* Whether none of g[n] is infinite or NaN, which would stay in the weights for good. */
+bool optim_is_finite(size_t n, const float *g);
+
 /* x = g + l2 w, the gradient of the loss + l2 |w|^2 / 2. x[dim] is g or apart from it. */
 void optim_add_l2(float l2, size_t dim, const float *g, const float *w, float *x);
 

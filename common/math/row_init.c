@@ -1,35 +1,73 @@
+/* Value j of a key's row comes from the random bits of counter (key, j). Values are drawn in
+ * pieces that run across rows, so that narrow rows fill vectors too. */
 #include "common/math/row_init.h"
 
 #include "common/base/bfloat16.h"
 #include "common/math/fmath.h"
 
+enum { PIECE = 256, VECTOR = 16 }; /* values; a piece is padded to whole vectors */
+
+/* The counters of some consecutive values. */
+struct piece {
+    size_t n;
+    uint32_t key_low[PIECE], key_high[PIECE], column[PIECE];
+};
+
+VECTOR_CLONES
+static void draw(const struct init_cfg *init, const struct rng *rng, struct piece *p, float *w)
+{
+    double u[PIECE], x[PIECE], scale = init->scale;
+    size_t n = p->n, padded = (n + VECTOR - 1) / VECTOR * VECTOR;
+    for (size_t i = n; i < padded; i++) p->key_low[i] = p->key_high[i] = p->column[i] = 0;
+    rng_uniforms(rng, padded, p->key_low, p->key_high, p->column, u);
+    if (init->kind == INIT_UNIFORM) {
+        for (size_t i = 0; i < n; i++) w[i] = (float)(scale * (2.0 * u[i] - 1.0));
+        return;
+    }
+    /* Half a unit up keeps the argument inside (0, 1). */
+    for (size_t i = 0; i < padded; i++) u[i] = i < n ? u[i] + 0x1p-54 : 0.5;
+    fmath_normal_quantiles(padded, u, x);
+    for (size_t i = 0; i < n; i++) w[i] = (float)(scale * x[i]);
+}
+
+VECTOR_CLONES
+static void draw_rows(const struct init_cfg *init, const struct rng *rng, size_t n,
+                      const uint64_t *keys, size_t dim, float *w)
+{
+    struct piece p;
+    for (size_t row = 0, column = 0; row < n; w += p.n) {
+        for (p.n = 0; row < n && p.n < PIECE;) {
+            size_t at = p.n, some = dim - column < PIECE - at ? dim - column : PIECE - at;
+            uint64_t key = keys[row];
+            for (size_t j = 0; j < some; j++) {
+                p.key_low[at + j] = (uint32_t)key;
+                p.key_high[at + j] = (uint32_t)(key >> 32);
+                p.column[at + j] = (uint32_t)column + (uint32_t)j;
+            }
+            p.n += some;
+            column += some;
+            if (column < dim) continue;
+            column = 0;
+            row++;
+        }
+        draw(init, rng, &p, w);
+    }
+}
+
+void row_init_many(const struct init_cfg *init, const struct rng *rng, size_t n,
+                   const uint64_t *keys, size_t dim, float *w)
+{
+    if (init->kind == INIT_UNIFORM || init->kind == INIT_NORMAL) {
+        draw_rows(init, rng, n, keys, dim, w);
+    } else {
+        float value = init->kind == INIT_CONSTANT ? (float)init->scale : 0.0f;
+        for (size_t i = 0; i < n * dim; i++) w[i] = value;
+    }
+    if (init->dtype == ROWS_BF16) bfloat16_round(n * dim, w);
+}
+
 void row_init(const struct init_cfg *init, const struct rng *rng, uint64_t key, size_t dim,
               float *w)
 {
-    double scale = init->scale;
-    for (size_t i = 0; i < dim; i++) {
-        switch (init->kind) {
-        case INIT_ZERO:
-            w[i] = 0.0f;
-            break;
-        case INIT_CONSTANT:
-            w[i] = (float)scale;
-            break;
-        case INIT_UNIFORM:
-            w[i] = (float)(scale * (2.0 * rng_uniform(rng, key, (uint32_t)i) - 1.0));
-            break;
-        case INIT_NORMAL: {
-            /* Half a unit up keeps the argument inside (0, 1). */
-            double p = rng_uniform(rng, key, (uint32_t)i) + 0x1p-54;
-            w[i] = (float)(scale * fmath_normal_quantile(p));
-            break;
-        }
-        }
-    }
-    if (init->dtype != ROWS_BF16) return;
-    for (size_t i = 0; i < dim; i++) {
-        uint16_t rounded;
-        bfloat16_from_floats(1, &w[i], &rounded);
-        bfloat16_to_floats(1, &rounded, &w[i]);
-    }
+    row_init_many(init, rng, 1, &key, dim, w);
 }

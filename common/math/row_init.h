@@ -15,5 +15,8 @@ static inline struct rng row_init_rng(uint64_t seed, const char *table)
 /* w[dim]: a pure function of (init, generator, key). */
 void row_init(const struct init_cfg *init, const struct rng *rng, uint64_t key, size_t dim,
               float *w);
+/* w[n, dim]: the rows of n keys, with the bits of row_init(). Faster for narrow rows. */
+void row_init_many(const struct init_cfg *init, const struct rng *rng, size_t n,
+                   const uint64_t *keys, size_t dim, float *w);
 
 #endif

@@ -118,15 +118,13 @@ static void sum_rows(struct combine *c, struct subtree *s, struct join_work *wor
     uint32_t *counts = (void *)(keys + most);
     float *grads = (void *)(counts + most);
     struct join_rows rows;
-    join_runs_begin(&s->plan, work, table, (struct range){0, N_BUCKETS});
-    do {
-        join_runs_next(&s->plan, work, dim, &rows);
-        for (size_t i = 0; i < rows.n; i++, n++) {
-            keys[n] = rows.keys[i];
-            counts[n] = rows.counts[i];
-            memcpy(grads + n * dim, rows.grads[i], dim * sizeof *grads);
-        }
-    } while (rows.n);
+    const struct range all = {0, N_BUCKETS};
+    join_runs_begin(&s->plan, work, table, all, all);
+    for (; join_runs_next(&s->plan, work, dim, &rows); n += rows.n) {
+        memcpy(keys + n, rows.keys, rows.n * sizeof *keys);
+        memcpy(counts + n, rows.counts, rows.n * sizeof *counts);
+        memcpy(grads + n * dim, rows.grads, rows.n * dim * sizeof *grads);
+    }
     s->runs[table] = (struct wire_run){n, keys, counts, grads};
 }
 

@@ -5,6 +5,9 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
 
 #include "common/base/bfloat16.h"
 #include "common/base/containers/array.h"
@@ -16,22 +19,14 @@ enum {
     FIRST_SLOTS = 128,
     FIRST_OF_BUCKET = 4, /* slots, where each bucket has a part */
     PARTED_ROWS = 64,    /* a bucket's, on average, with which it gets one */
+    SMALL_ROWS = 1 << 16,
     ROW_ALIGNMENT = 32,
-    HUGE_PAGE = 2 << 20,
-    PREFETCH_GROUP = 64,
+    LINE = 64,
+    PREFETCH_LINES = 5, /* of a row; the processor's own prefetching takes over from there */
     PAGE = 4096,
     INDEX_BYTES = 13, /* a row's, with slots 60 to 75 % full */
     SPARE = 32,       /* this part of a slab may stay without rows */
 };
-
-/* Big blocks are walked at random: ask for huge pages on their whole part. */
-static void advise_huge(void *p, size_t bytes)
-{
-    if (bytes < (size_t)2 * HUGE_PAGE) return;
-    uintptr_t first = ((uintptr_t)p + HUGE_PAGE - 1) / HUGE_PAGE * HUGE_PAGE;
-    uintptr_t end = ((uintptr_t)p + bytes) / HUGE_PAGE * HUGE_PAGE;
-    if (end > first) (void)madvise((void *)first, end - first, MADV_HUGEPAGE);
-}
 
 static size_t block_rows(size_t block)
 {
@@ -50,21 +45,28 @@ static size_t capacity(const struct table *t)
     return rows + ((t->n_blocks - growing) << LARGEST_BLOCK_LOG2);
 }
 
-static void free_parts(struct index_part *parts, size_t n)
+static void free_parts(const struct table *t, struct index_part *parts, size_t n)
 {
-    for (size_t i = 0; parts && i < n; i++) mem_free(parts[i].slots);
+    for (size_t i = 0; parts && i < n; i++) heap_free(t->heap, parts[i].slots);
     mem_free(parts);
 }
 
+static struct index_slot *make_slots(const struct table *t, size_t n)
+{
+    size_t bytes = (n + SLOT_WINDOW - 1) * sizeof(struct index_slot);
+    void *slots = n <= UINT32_MAX ? heap_alloc(t->heap, bytes) : NULL;
+    return slots ? memset(slots, 0, bytes) : NULL;
+}
+
 /* Parts of so many slots, at least: one for all buckets, or one for each. */
-static struct index_part *make_parts(size_t n_parts, size_t n_slots)
+static struct index_part *make_parts(const struct table *t, size_t n_parts, size_t n_slots)
 {
     struct index_part *parts = mem_zeroed(n_parts, sizeof *parts);
     for (size_t i = 0; parts && i < n_parts; i++) {
-        parts[i].slots = mem_zeroed(n_slots, sizeof *parts[i].slots);
+        parts[i].slots = make_slots(t, n_slots);
         parts[i].n_slots = (uint32_t)n_slots;
         if (parts[i].slots) continue;
-        free_parts(parts, i);
+        free_parts(t, parts, i);
         return NULL;
     }
     return parts;
@@ -73,8 +75,9 @@ static struct index_part *make_parts(size_t n_parts, size_t n_slots)
 enum status table_create(const struct table_shape *shape, struct table **out,
                          struct error *err)
 {
-    struct table *t = mem_zeroed(1, sizeof *t);
+    struct table *t = mem_zeroed(1, sizeof *t + (shape->heap ? 0 : sizeof *t->own_heap));
     if (!t) return mem_error(err, "table", sizeof *t);
+    t->heap = shape->heap ? shape->heap : t->own_heap;
     t->dim = shape->dim;
     t->n_state = shape->n_state;
     t->initial_state = shape->initial_state;
@@ -90,9 +93,10 @@ enum status table_create(const struct table_shape *shape, struct table **out,
     size_t bytes = sizeof(struct row) + t->n_values * sizeof(float);
     t->stride = (bytes + ROW_ALIGNMENT - 1) / ROW_ALIGNMENT * ROW_ALIGNMENT;
     t->name = mem_strdup(shape->name);
-    t->n_parts = t->max_rows || shape->shares_memory ? t->buckets.end - t->buckets.first : 1;
+    t->limited = t->max_rows || shape->shares_memory;
+    t->n_parts = t->limited ? t->buckets.end - t->buckets.first : 1;
     size_t n_slots = t->n_parts > 1 ? FIRST_OF_BUCKET : FIRST_SLOTS;
-    t->parts = make_parts(t->n_parts, n_slots);
+    t->parts = make_parts(t, t->n_parts, n_slots);
     if (!t->name || !t->parts) {
         size_t wanted = t->n_parts * n_slots * sizeof(struct index_slot);
         table_destroy(t);
@@ -104,7 +108,8 @@ enum status table_create(const struct table_shape *shape, struct table **out,
 
 static void free_blocks(struct table *t)
 {
-    for (size_t b = 0; b < t->n_blocks; b++) mem_free(t->blocks[b]);
+    for (size_t b = 0; b < t->n_blocks; b++) heap_free(t->heap, t->blocks[b]);
+    t->moves++;
     t->n_blocks = 0;
 }
 
@@ -116,7 +121,7 @@ void table_destroy(struct table *t)
     mem_free(t->removed);
     removals_close(&t->removals);
     mem_free(t->blocks);
-    free_parts(t->parts, t->n_parts);
+    free_parts(t, t->parts, t->n_parts);
     mem_free(t->name);
     mem_free(t);
 }
@@ -196,38 +201,106 @@ static struct index_slot *slot_of(const struct table *t, uint64_t key, uint64_t 
     return probe(t, p, home(p, (uint32_t)hash), key, (uint32_t)hash);
 }
 
-static void find_group(const struct table *t, size_t n, const uint64_t *keys,
-                       struct row **rows)
+/* The index of the first slot of s[SLOT_WINDOW] that has this hash, or SLOT_WINDOW. */
+static size_t match_window(const struct index_slot *s, uint32_t hash)
 {
-    struct index_slot *at[PREFETCH_GROUP];
-    const struct index_part *parts[PREFETCH_GROUP];
-    uint32_t hashes[PREFETCH_GROUP];
-    for (size_t i = 0; i < n; i++) {
-        uint64_t hash = hash_mix(keys[i]);
-        hashes[i] = (uint32_t)hash;
-        parts[i] = part_of(t, hash);
-        at[i] = home(parts[i], hashes[i]);
-        PREFETCH(at[i]);
+#ifdef __SSE2__
+    const float *words = (const void *)s;
+    __m128 low = _mm_shuffle_ps(_mm_loadu_ps(words), _mm_loadu_ps(words + 4), 0x88);
+    __m128 high = _mm_shuffle_ps(_mm_loadu_ps(words + 8), _mm_loadu_ps(words + 12), 0x88);
+    __m128i wanted = _mm_set1_epi32((int)hash);
+    __m128i same = _mm_packs_epi32(_mm_cmpeq_epi32(_mm_castps_si128(low), wanted),
+                                   _mm_cmpeq_epi32(_mm_castps_si128(high), wanted));
+    return (size_t)__builtin_ctz((unsigned)_mm_movemask_epi8(same) | 1u << 2 * SLOT_WINDOW) / 2;
+#else
+    size_t i = 0;
+    while (i < SLOT_WINDOW && s[i].hash != hash) i++;
+    return i;
+#endif
+}
+
+/* A key in the course of a search. */
+struct sought {
+    struct index_slot *home;
+    uint64_t hash;
+};
+
+static void fetch_slots(const struct table_search *s, struct sought *restrict sought)
+{
+    const struct table *t = s->table;
+    for (size_t i = 0; i < s->n; i++) {
+        uint64_t hash = hash_mix(s->keys[i]);
+        struct index_slot *slot = home(part_of(t, hash), (uint32_t)hash);
+        sought[i] = (struct sought){slot, hash};
+        PREFETCH(slot);
+        PREFETCH(slot + SLOT_WINDOW - 1);
     }
-    for (size_t i = 0; i < n; i++) {
-        at[i] = likely(parts[i], at[i], hashes[i]);
-        if (!at[i]->row) continue;
-        const char *row = (const char *)row_at(t, at[i]->row - 1);
-        PREFETCH(row);
-        PREFETCH(row + 64);
-        PREFETCH(row + 128);
+}
+
+/* Sets the rows that the hashes point to, which may be those of other keys. Nearly every key is
+ * within one window of its home, so the branches here are predictable for keys that have rows. */
+static void fetch_rows(const struct table_search *s, const struct sought *sought)
+{
+    const struct table *t = s->table;
+    struct row **restrict rows = s->rows;
+    size_t last = sizeof(struct row) + (t->n_values - t->n_state) * sizeof(float) - 1;
+    for (size_t i = 0; i < s->n; i++) {
+        uint32_t hash = (uint32_t)sought[i].hash;
+        size_t at = match_window(sought[i].home, hash);
+        const struct index_slot *slot = sought[i].home + at;
+        if (at == SLOT_WINDOW || !slot->row)
+            slot = likely(part_of(t, sought[i].hash), sought[i].home, hash);
+        rows[i] = slot->row ? row_at(t, slot->row - 1) : NULL;
+        if (!slot->row) continue;
+        PREFETCH(rows[i]);
+        if (last < LINE) continue;
+        PREFETCH((const char *)rows[i] + LINE);
+        PREFETCH((const char *)rows[i] + last);
     }
-    for (size_t i = 0; i < n; i++) {
-        const struct index_slot *s = probe(t, parts[i], at[i], keys[i], hashes[i]);
-        rows[i] = s->row ? row_at(t, s->row - 1) : NULL;
+}
+
+static void check_rows(const struct table_search *s, const struct sought *sought)
+{
+    for (size_t i = 0; i < s->n; i++) {
+        const uint64_t *key = s->rows[i] ? &s->rows[i]->key : &s->keys[i];
+        if (LIKELY(*key == s->keys[i])) continue;
+        const struct index_slot *slot = slot_of(s->table, s->keys[i], sought[i].hash);
+        s->rows[i] = slot->row ? row_at(s->table, slot->row - 1) : NULL;
     }
+}
+
+void table_search(size_t n, const struct table_search *searches)
+{
+    struct sought sought[TABLE_SEARCH_KEYS];
+    for (size_t i = 0, at = 0; i < n; at += searches[i++].n) {
+        assert(at + searches[i].n <= TABLE_SEARCH_KEYS);
+        fetch_slots(&searches[i], sought + at);
+    }
+    for (size_t i = 0, at = 0; i < n; at += searches[i++].n) fetch_rows(&searches[i], sought + at);
+    for (size_t i = 0, at = 0; i < n; at += searches[i++].n) check_rows(&searches[i], sought + at);
 }
 
 void table_find(const struct table *t, size_t n, const uint64_t *keys, struct row **rows)
 {
-    for (size_t i = 0; i < n; i += PREFETCH_GROUP)
-        find_group(t, n - i < PREFETCH_GROUP ? n - i : PREFETCH_GROUP, keys + i,
-                   rows + i);
+    for (size_t i = 0; i < n; i += TABLE_SEARCH_KEYS) {
+        size_t some = n - i < TABLE_SEARCH_KEYS ? n - i : TABLE_SEARCH_KEYS;
+        table_search(1, &(struct table_search){t, some, keys + i, rows + i});
+    }
+}
+
+uint64_t table_moves(const struct table *t)
+{
+    return t->moves;
+}
+
+void table_prefetch(const struct table *t, size_t n, struct row *const *rows)
+{
+    size_t bytes = t->stride < PREFETCH_LINES * LINE ? t->stride : PREFETCH_LINES * LINE;
+    for (size_t i = 0; i < n; i++) {
+        /* A prefetch of NULL does no harm, but costs a walk of the page tables. */
+        const char *row = rows[i] ? (const char *)rows[i] : (const char *)t;
+        for (size_t at = 0; at < bytes; at += LINE) PREFETCH(row + at);
+    }
 }
 
 void table_expect(const struct table *t, uint64_t key)
@@ -253,44 +326,53 @@ static void put_slot(const struct index_part *p, struct index_slot slot)
 
 static enum status grow_part(const struct table *t, struct index_part *p, size_t n, struct error *err)
 {
-    struct index_part bigger = {mem_array(n, sizeof(struct index_slot)), (uint32_t)n, p->n_rows};
+    struct index_part bigger = {make_slots(t, n), (uint32_t)n, p->n_rows};
     if (!bigger.slots) return no_room(t, n * sizeof *bigger.slots, err);
-    advise_huge(bigger.slots, n * sizeof *bigger.slots);
-    memset(bigger.slots, 0, n * sizeof *bigger.slots);
-    for (size_t i = 0; i < p->n_slots; i++)
-        if (p->slots[i].row) put_slot(&bigger, p->slots[i]);
-    mem_free(p->slots);
+    size_t used = 0;
+    for (size_t i = 0; i < p->n_slots; i++) { /* no branch on slots that are free at random */
+        struct index_slot slot = p->slots[i];
+        p->slots[used] = slot;
+        used += slot.row != 0;
+    }
+    for (size_t i = 0; i < used; i++) put_slot(&bigger, p->slots[i]);
+    heap_free(t->heap, p->slots);
     *p = bigger;
     return ST_OK;
 }
 
-/* One more row fits. */
+/* One more row fits. Larger steps move each slot less often, but leave more of them free: the
+ * index of a small table doubles, and that of a table with a limit grows by a quarter. */
 static enum status make_slot(const struct table *t, struct index_part *p, struct error *err)
 {
-    if (4 * ((uint64_t)p->n_rows + 1) <= 3 * (uint64_t)p->n_slots) return ST_OK;
-    return grow_part(t, p, p->n_slots + p->n_slots / 4 + 1, err);
+    size_t n = p->n_slots;
+    if (4 * ((uint64_t)p->n_rows + 1) <= 3 * (uint64_t)n) return ST_OK;
+    size_t more = t->limited ? n / 4 + 1 : t->n_rows < SMALL_ROWS ? n : n / 2;
+    return grow_part(t, p, n + more, err);
 }
 
 /* From one part to one for each bucket, of so many slots to begin with. */
 static enum status divide(struct table *t, size_t n_slots, struct error *err)
 {
+    enum { AHEAD = 32 };
     struct table after = *t;
     after.n_parts = t->buckets.end - t->buckets.first;
-    after.parts = make_parts(after.n_parts, n_slots);
+    after.parts = make_parts(t, after.n_parts, n_slots);
     if (!after.parts) return no_room(t, after.n_parts * n_slots * sizeof(struct index_slot), err);
     for (size_t i = 0; i < t->parts->n_slots; i++) {
         struct index_slot slot = t->parts->slots[i];
+        size_t ahead = i + AHEAD < t->parts->n_slots ? t->parts->slots[i + AHEAD].row : 0;
+        if (ahead) PREFETCH(row_at(t, ahead - 1));
         if (!slot.row) continue;
         struct index_part *p = part_of(&after, hash_mix(row_at(t, slot.row - 1)->key));
         enum status st = make_slot(t, p, err);
         if (st != ST_OK) {
-            free_parts(after.parts, after.n_parts);
+            free_parts(t, after.parts, after.n_parts);
             return st;
         }
         put_slot(p, slot);
         p->n_rows++;
     }
-    free_parts(t->parts, 1);
+    free_parts(t, t->parts, 1);
     *t = after;
     return ST_OK;
 }
@@ -298,11 +380,11 @@ static enum status divide(struct table *t, size_t n_slots, struct error *err)
 enum status table_add_parts(struct table *t, struct range buckets, struct error *err)
 {
     size_t n = buckets.end - buckets.first;
-    struct index_part *parts = make_parts(n, FIRST_OF_BUCKET);
+    struct index_part *parts = make_parts(t, n, FIRST_OF_BUCKET);
     if (!parts) return no_room(t, n * sizeof *parts, err);
     for (size_t i = 0; i < t->n_parts; i++) {
         struct index_part *p = &parts[t->buckets.first - buckets.first + i];
-        mem_free(p->slots);
+        heap_free(t->heap, p->slots);
         *p = t->parts[i];
     }
     mem_free(t->parts);
@@ -335,9 +417,8 @@ static enum status grow_slab(struct table *t, struct error *err)
     size_t bytes = block_rows(t->n_blocks) * t->stride;
     if (capacity(t) + block_rows(t->n_blocks) >= UINT32_MAX) return no_room(t, bytes, err);
     if (!ARRAY_RESERVE(t->blocks, t->max_blocks, t->n_blocks + 1)) return no_room(t, bytes, err);
-    unsigned char *block = mem_alloc(bytes);
+    unsigned char *block = heap_alloc(t->heap, bytes);
     if (!block) return no_room(t, bytes, err);
-    advise_huge(block, bytes);
     t->blocks[t->n_blocks++] = block;
     return ST_OK;
 }
@@ -346,7 +427,7 @@ enum status table_insert(struct table *t, uint64_t key, const float *weights,
                          struct row **out, struct error *err)
 {
     uint64_t hash = hash_mix(key);
-    if (is_large(t, t->n_rows)) TRY(divide(t, PARTED_ROWS * 3 / 2, err));
+    if (is_large(t, t->n_rows)) TRY(divide(t, PARTED_ROWS * 2, err));
     struct index_part *p = part_of(t, hash);
     TRY(make_slot(t, p, err));
     if (t->n_rows == capacity(t)) TRY(grow_slab(t, err));
@@ -360,19 +441,22 @@ enum status table_insert(struct table *t, uint64_t key, const float *weights,
     if (t->n_rows > t->most_rows) t->most_rows = t->n_rows;
     p->n_rows++;
     if (t->max_rows && p->n_rows > bucket_limit(t, hash >> 54)) t->over = true;
-    memset(r, 0, t->stride);
+    memset(r, 0, sizeof *r);
+    memset((char *)r + t->stride - ROW_ALIGNMENT, 0, ROW_ALIGNMENT); /* has the padding */
     r->key = key;
     if (t->snapshot) snapshot_exclude(t->snapshot, r);
     float *state = r->values + (t->n_values - t->n_state);
     for (size_t i = 0; i < t->n_state; i++) state[i] = t->initial_state;
     *out = r;
     assert(weights || !t->bf16);
-    if (t->bf16)
+    if (t->bf16) {
+        if (t->dim % 2) r->values[t->dim / 2] = 0; /* half of it is padding */
         bfloat16_from_floats(t->dim, weights, (uint16_t *)(void *)r->values);
-    else if (weights)
+    } else if (weights) {
         memcpy(r->values, weights, t->dim * sizeof *weights);
-    else
+    } else if (t->dim) {
         table_initial(t, key, r->values);
+    }
     return ST_OK;
 }
 
@@ -390,13 +474,14 @@ static void close_gap(const struct index_part *p, struct index_slot *gap)
         *gap = *s;
         gap = s;
     }
-    gap->row = 0;
+    *gap = (struct index_slot){0};
 }
 
 /* The last row takes the place of one whose key is gone. */
 static void fill_place(struct table *t, size_t number)
 {
     size_t last = --t->n_rows;
+    t->moves++;
     if (number == last) return;
     const struct row *moved = row_at(t, last);
     slot_of(t, moved->key, hash_mix(moved->key))->row = (uint32_t)number + 1;
@@ -422,6 +507,7 @@ enum status table_remove(struct table *t, uint64_t key, struct error *err)
     TRY(removals_add(&t->removals, key, err));
     if (t->snapshot) TRY(remove_later(t, number, err));
     close_gap(p, s);
+    t->moves++;
     p->n_rows--;
     if (!t->snapshot) fill_place(t, number);
     return ST_OK;
@@ -473,6 +559,49 @@ const float *table_read(const struct table *t, const struct row *r, float *room,
     return room;
 }
 
+/* Rows of a constant width are copied without a call or a branch. */
+ALWAYS_INLINE void copy_narrow(size_t n, struct row *const *rows, size_t dim, float *out)
+{
+    static const float none[16];
+    for (size_t i = 0; i < n; i++)
+        memcpy(out + i * dim, rows[i] ? rows[i]->values : none, dim * sizeof *out);
+}
+
+size_t table_copy_weights(const struct table *t, size_t n, struct row *const *rows, float *out,
+                          uint32_t *missing)
+{
+    size_t dim = t->dim, n_missing = 0;
+    for (size_t i = 0; i < n; i++) {
+        missing[n_missing] = (uint32_t)i;
+        n_missing += !rows[i];
+    }
+    switch (t->bf16 ? 0 : dim) {
+    case 1:
+        copy_narrow(n, rows, 1, out);
+        break;
+    case 8:
+        copy_narrow(n, rows, 8, out);
+        break;
+    case 16:
+        copy_narrow(n, rows, 16, out);
+        break;
+    default:
+        for (size_t i = 0; i < n; i++, out += dim) {
+            const float *weights = rows[i] ? table_read(t, rows[i], out, NULL) : out;
+            if (weights != out) memcpy(out, weights, dim * sizeof *out);
+        }
+    }
+    return n_missing;
+}
+
+bool table_change_many(struct table *t, size_t n, struct row *const *rows, float **values)
+{
+    for (size_t i = 0; t->snapshot && i < n; i++)
+        if (rows[i]) snapshot_preserve(t->snapshot, rows[i]);
+    for (size_t i = 0; i < n; i++) values[i] = rows[i] ? rows[i]->values : NULL;
+    return !t->bf16;
+}
+
 float *table_change(struct table *t, struct row *r, float *room, float **state)
 {
     if (t->snapshot) snapshot_preserve(t->snapshot, r);
@@ -492,4 +621,9 @@ void table_changed(const struct table *t, struct row *r, const float *weights)
 void table_initial(const struct table *t, uint64_t key, float *w)
 {
     row_init(&t->init, &t->rng, key, t->dim, w);
+}
+
+void table_initial_many(const struct table *t, size_t n, const uint64_t *keys, float *w)
+{
+    row_init_many(&t->init, &t->rng, n, keys, t->dim, w);
 }

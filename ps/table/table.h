@@ -26,6 +26,7 @@
 #include "common/base/partition.h"
 #include "common/base/status.h"
 #include "common/config/settings.h"
+#include "ps/table/heap.h"
 
 struct row {
     uint64_t key;
@@ -46,6 +47,7 @@ struct table_shape {
     struct range buckets; /* of its keys; {0, 0}: all */
     uint64_t max_rows;    /* of the table over all shards (table_evict); 0: any number */
     bool shares_memory;   /* it will be given to table_evict_bytes */
+    struct heap *heap;    /* borrowed; NULL: the table has its own */
 };
 
 struct table;
@@ -57,9 +59,30 @@ size_t table_dim(const struct table *t);
 uint64_t table_rows(const struct table *t);
 uint64_t table_bytes(const struct table *t); /* of memory in use */
 
-/* rows[i] = row of keys[i], or NULL when there is none. Prefetches all slots
- * first, and the rows it finds. Good for some dozens of keys at a time. */
+/* rows[i] = row of keys[i], or NULL when there is none. */
 void table_find(const struct table *t, size_t n, const uint64_t *keys, struct row **rows);
+
+/* table_find in several tables at once, of at most TABLE_SEARCH_KEYS keys in all. It prefetches
+ * the slots of all keys, then their rows, so that the cache misses overlap. */
+enum { TABLE_SEARCH_KEYS = 128 };
+struct table_search {
+    const struct table *table;
+    size_t n;
+    const uint64_t *keys;
+    struct row **rows;
+};
+void table_search(size_t n, const struct table_search *searches);
+
+/* Rows that were found stay valid as long as this number is the same. */
+uint64_t table_moves(const struct table *t);
+
+/* Prefetches rows[n], which may be NULL. */
+void table_prefetch(const struct table *t, size_t n, struct row *const *rows);
+
+/* Copies the weights of rows[n] to out[n, dim]. Gives the number of rows that are NULL, and their
+ * indices in missing[n]; their part of `out` is left for the caller to write. */
+size_t table_copy_weights(const struct table *t, size_t n, struct row *const *rows, float *out,
+                          uint32_t *missing);
 
 /* Room in the index for so many rows: cheaper than to grow on the way. */
 enum status table_reserve(struct table *t, uint64_t rows, struct error *err) MUST_USE;
@@ -79,6 +102,9 @@ const float *table_read(const struct table *t, const struct row *r, float *room,
                         const float **state);
 /* The same before the row changes, to work on. */
 float *table_change(struct table *t, struct row *r, float *room, float **state);
+/* Prepares rows[n], which may be NULL, for a change. True when the weights are floats: then
+ * values[i] points to a row's weights, followed by its state, or is NULL like the row. */
+bool table_change_many(struct table *t, size_t n, struct row *const *rows, float **values);
 /* After its weights have changed, with what table_change gave. Those of bf16 are rounded by a
  * random number that key and last_step decide: set that first. */
 void table_changed(const struct table *t, struct row *r, const float *weights);
@@ -117,6 +143,8 @@ enum status table_evict_bytes(struct table *const *tables, size_t n, uint64_t ma
 
 /* The weights that the row of this key has when it is born: w[dim]. */
 void table_initial(const struct table *t, uint64_t key, float *w);
+/* The same for n keys: w[n, dim]. */
+void table_initial_many(const struct table *t, size_t n, const uint64_t *keys, float *w);
 
 /* Forget all rows. Not while a snapshot is saved. */
 void table_clear(struct table *t);

@@ -10,8 +10,9 @@
 enum {
     /* Rows of slab block 0; block b has twice as many as b - 1, up to the largest size. */
     FIRST_BLOCK_LOG2 = 6,
-    LARGEST_BLOCK_LOG2 = 16,
-    N_GROWING = LARGEST_BLOCK_LOG2 - FIRST_BLOCK_LOG2 + 1
+    LARGEST_BLOCK_LOG2 = 10,
+    N_GROWING = LARGEST_BLOCK_LOG2 - FIRST_BLOCK_LOG2 + 1,
+    SLOT_WINDOW = 8 /* slots that a search compares at once */
 };
 
 struct index_slot {
@@ -24,7 +25,7 @@ struct index_slot {
 
 /* One hash table of the index. */
 struct index_part {
-    struct index_slot *slots;
+    struct index_slot *slots; /* followed by SLOT_WINDOW - 1 that stay free */
     uint32_t n_slots, n_rows;
 };
 
@@ -48,12 +49,16 @@ struct table {
     size_t stride;            /* bytes of a row */
     unsigned char **blocks;
     size_t n_blocks, max_blocks;
+    uint64_t moves;    /* see table_moves() */
+    struct heap *heap; /* has the blocks and the slots */
+    bool limited;      /* by max_rows or by a budget of bytes */
 
     struct snapshot *snapshot; /* being saved, or NULL */
     uint32_t n_snapshots;      /* also the number of the newest */
     uint32_t *removed;         /* rows removed during the snapshot */
     size_t n_removed, max_removed;
     struct removals removals;
+    struct heap own_heap[]; /* one, if the table was given none */
 };
 
 /* The growing blocks 0 .. b-1 hold 2^(b+k) - 2^k rows, where k is FIRST_BLOCK_LOG2, so
@@ -62,14 +67,11 @@ static inline struct row *block_row(unsigned char *const *blocks, size_t stride,
                                     size_t number)
 {
     size_t x = number + ((size_t)1 << FIRST_BLOCK_LOG2);
-    if (x >> (LARGEST_BLOCK_LOG2 + 1)) {
-        size_t block = N_GROWING - 2 + (x >> LARGEST_BLOCK_LOG2);
-        size_t at = x & (((size_t)1 << LARGEST_BLOCK_LOG2) - 1);
-        return (struct row *)(void *)(blocks[block] + at * stride);
-    }
     size_t top = 63 - (size_t)__builtin_clzll(x);
-    size_t place = x - ((size_t)1 << top);
-    return (struct row *)(void *)(blocks[top - FIRST_BLOCK_LOG2] + place * stride);
+    top = top < LARGEST_BLOCK_LOG2 ? top : LARGEST_BLOCK_LOG2;
+    size_t block = (x >> top) + top - (FIRST_BLOCK_LOG2 + 1);
+    return (struct row *)(void *)(blocks[block] +
+                                  (x & (((size_t)1 << top) - 1)) * stride);
 }
 
 static inline struct index_part *part_of(const struct table *t, uint64_t hash)

@@ -5,6 +5,9 @@ target_link_libraries(bench_layer1 PRIVATE mtps_options mtps::model mtps::math)
 add_executable(bench_synth_mmoe synth_mmoe.c)
 target_link_libraries(bench_synth_mmoe PRIVATE mtps_options mtps::synth mtps::prepared mtps::model mtps::math)
 
+add_executable(bench_tables bench_tables.c)
+target_link_libraries(bench_tables PRIVATE mtps_options mtps::ps)
+
 add_executable(bench_infer bench_infer.c)
 target_link_libraries(bench_infer PRIVATE mtps_options mtps::infer_core mtps::math)
 

@@ -7,6 +7,7 @@ set_source_files_properties(avx512_bf16.c avx512_chain.c avx512_layer1.c
                             PROPERTIES COMPILE_OPTIONS -Og) # slow to optimise
 mtps_test(unit optim LINK mtps::math mtps::reference)
 mtps_test(unit fmath LINK mtps::math)
+mtps_test(unit row_init LINK mtps::math_core m)
 mtps_test(unit exact_sum LINK mtps::math m)
 mtps_test(unit funnel LINK mtps::math)
 mtps_test(unit vec LINK mtps::math)

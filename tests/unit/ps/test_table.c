@@ -9,7 +9,6 @@
 
 #include "common/base/mem.h"
 #include "common/base/rng.h"
-#include "ps/table/memo.h"
 #include "ps/table/table.h"
 
 static const struct table_shape shape = {.name = "user",
@@ -233,30 +232,6 @@ static void test_birth_is_a_function_of_the_key(void **state)
     table_destroy(c);
 }
 
-/* The memo gives what table_initial gives, for tables of different widths, with
- * more keys than it has places. */
-static void test_memo_changes_nothing(void **state)
-{
-    (void)state;
-    struct table_shape wide = shape;
-    wide.name = "item";
-    wide.dim = 7;
-    struct table *tables[2] = {make(&shape), make(&wide)};
-    struct memo *memo;
-    assert_int_equal(memo_create(7, &memo, NULL), ST_OK);
-    for (uint64_t i = 0; i < 60000; i++) {
-        size_t n = i % 2;
-        float w[7];
-        uint64_t key = i / 3;
-        table_initial(tables[n], key, w);
-        assert_memory_equal(memo_initial(memo, n, tables[n], key), w,
-                            (n ? 7 : 4) * sizeof *w);
-    }
-    memo_destroy(memo);
-    table_destroy(tables[0]);
-    table_destroy(tables[1]);
-}
-
 /* The four ways to initialise have the mean and spread that they promise. */
 static void test_initial_distributions(void **state)
 {
@@ -367,7 +342,6 @@ int main(void)
         cmocka_unit_test(test_rows_stay_where_they_are),
         cmocka_unit_test(test_extreme_keys),
         cmocka_unit_test(test_birth_is_a_function_of_the_key),
-        cmocka_unit_test(test_memo_changes_nothing),
         cmocka_unit_test(test_initial_distributions),
         cmocka_unit_test(test_out_of_memory),
     };

@@ -1,0 +1,203 @@
+/* Applies a step's gradients to one shard of a table. Keys go through each stage in groups of
+ * some dozens, so that their cache misses overlap and the optimiser runs one loop for all. */
+#include <string.h>
+
+#include "ps/server_impl.h"
+
+/* The work on one table in a step. */
+struct update {
+    struct server *server;
+    struct shard *shard;
+    size_t index; /* of the table */
+    const struct server_table *info;
+    struct table *table;
+    uint64_t step; /* as the rows' last_step */
+    struct rate_now rate;
+
+    struct join_rows in;         /* the group of keys at work */
+    struct row *rows[JOIN_KEYS]; /* NULL: the key has no row */
+};
+
+/* The keys of a group that have no row, or whose row is not known yet. */
+struct missing {
+    size_t n;
+    uint32_t at[JOIN_KEYS]; /* index in the group */
+};
+
+/* A push of a row, or of an id that waits for one (dim 0). */
+static void touch(const struct update *u, size_t dim, struct row *r)
+{
+    if (r->last_step < u->server->marked)
+        u->shard->changed_bytes += server_row_bytes(u->info, dim);
+    table_touch(r, u->step);
+}
+
+/* ---- finding and making rows ---- */
+
+/* The pull that had key i of the group, or NULL. */
+static const struct pulled_table *pull_of(const struct update *u, size_t i)
+{
+    return u->shard->recalled[u->in.from[i].part];
+}
+
+static void recall_rows(struct update *u, struct missing *m)
+{
+    uint64_t moves = table_moves(u->table);
+    size_t n = 0;
+    for (size_t i = 0; i < u->in.n; i++) {
+        const struct pulled_table *p = pull_of(u, i);
+        struct row *r = p && p->moves == moves ? p->rows[u->in.from[i].index] : NULL;
+        u->rows[i] = r;
+        m->at[n] = (uint32_t)i;
+        n += !r;
+    }
+    m->n = n;
+    table_prefetch(u->table, u->in.n, u->rows);
+}
+
+/* A key that had no row at its pull may have got one since. */
+static void find_rows(struct update *u, struct missing *m)
+{
+    uint64_t keys[JOIN_KEYS];
+    struct row *found[JOIN_KEYS];
+    size_t n = 0;
+    for (size_t k = 0; k < m->n; k++) keys[k] = u->in.keys[m->at[k]];
+    table_find(u->table, m->n, keys, found);
+    for (size_t k = 0; k < m->n; k++) {
+        u->rows[m->at[k]] = found[k];
+        m->at[n] = m->at[k];
+        n += !found[k];
+    }
+    m->n = n;
+}
+
+/* Counts the push for ids without a row, and keeps in m those that get their row now.
+ * seen[]: their occurrences before this push. */
+static enum status admit(const struct update *u, struct missing *m, uint64_t *seen,
+                         struct error *err)
+{
+    struct table *waiting = u->shard->waiting[u->index];
+    size_t n = 0;
+    for (size_t k = 0; k < m->n; k++) table_expect(waiting, u->in.keys[m->at[k]]);
+    for (size_t k = 0; k < m->n; k++) {
+        uint64_t key = u->in.keys[m->at[k]];
+        struct row *r;
+        TRY(table_insert(waiting, key, NULL, &r, err));
+        table_change(waiting, r, NULL, NULL);
+        seen[n] = r->count;
+        r->count += u->in.counts[m->at[k]];
+        touch(u, 0, r);
+        if (r->count < u->info->admit) continue;
+        TRY(table_remove(waiting, key, err));
+        m->at[n++] = m->at[k];
+    }
+    m->n = n;
+    return ST_OK;
+}
+
+/* initial[k]: the weights of new row k, from its pull or else drawn here. */
+static void initial_weights(const struct update *u, const struct missing *m,
+                            const float **initial)
+{
+    uint64_t keys[JOIN_KEYS];
+    size_t n = 0;
+    for (size_t k = 0; k < m->n; k++) {
+        const struct pulled_table *p = pull_of(u, m->at[k]);
+        size_t index = u->in.from[m->at[k]].index;
+        if (p && !p->rows[index]) {
+            initial[k] = p->initial[index];
+        } else {
+            initial[k] = u->shard->drawn + n * u->info->dim;
+            keys[n++] = u->in.keys[m->at[k]];
+        }
+    }
+    if (n) table_initial_many(u->table, n, keys, u->shard->drawn);
+}
+
+static enum status make_rows(struct update *u, struct missing *m, struct error *err)
+{
+    uint64_t seen[JOIN_KEYS];
+    const float *initial[JOIN_KEYS];
+    bool waits = u->shard->waiting[u->index] != NULL;
+    if (waits) TRY(admit(u, m, seen, err));
+    initial_weights(u, m, initial);
+    for (size_t k = 0; k < m->n; k++) {
+        struct row **r = &u->rows[m->at[k]];
+        TRY(table_insert(u->table, u->in.keys[m->at[k]], initial[k], r, err));
+        if (waits) (*r)->count = seen[k];
+    }
+    return ST_OK;
+}
+
+/* ---- learning ---- */
+
+/* One row with all that a table may ask for: bf16 weights, L2, a frozen or scaled rate. */
+static void learn_row(const struct update *u, struct row *r, const float *grad)
+{
+    const struct server_table *info = u->info;
+    const struct shard *h = u->shard;
+    float *state, *w = table_change(u->table, r, h->weights, &state);
+    if (info->l2 > 0) {
+        optim_add_l2(info->l2, info->dim, grad, w, h->grad);
+        grad = h->grad;
+    }
+    if (u->rate.kind == RATE_SCALED) memcpy(h->before, w, info->dim * sizeof *w);
+    if (u->rate.kind != RATE_FROZEN) optim_row(&info->step, info->dim, grad, w, state);
+    for (size_t j = 0; u->rate.kind == RATE_SCALED && j < info->dim; j++)
+        w[j] = h->before[j] + u->rate.x * (w[j] - h->before[j]);
+    table_changed(u->table, r, w);
+}
+
+static void learn(const struct update *u)
+{
+    const struct server_table *info = u->info;
+    float *values[JOIN_KEYS];
+    size_t n = u->in.n;
+    bool in_place = table_change_many(u->table, n, u->rows, values);
+    for (size_t i = 0; i < n; i++) {
+        if (!u->rows[i]) continue;
+        touch(u, info->dim, u->rows[i]);
+        u->rows[i]->count += u->in.counts[i];
+    }
+    if (in_place && info->l2 <= 0 && u->rate.kind == RATE_PLAIN) {
+        optim_rows(&info->step, n, info->dim, u->in.grads, values);
+        return;
+    }
+    for (size_t i = 0; i < n; i++)
+        if (u->rows[i]) learn_row(u, u->rows[i], u->in.grads + i * info->dim);
+}
+
+static enum status apply_group(struct update *u, struct error *err)
+{
+    struct missing m;
+    recall_rows(u, &m);
+    if (!optim_is_finite(u->in.n * u->info->dim, u->in.grads))
+        return server_not_finite(u->server, u->info->name, err);
+    if (m.n) find_rows(u, &m);
+    if (m.n) TRY(make_rows(u, &m, err));
+    learn(u);
+    u->shard->keys_pushed += u->in.n;
+    return ST_OK;
+}
+
+enum status server_apply_rows(struct server *s, struct shard *h, size_t table,
+                              struct error *err)
+{
+    if (!join_runs_begin(&s->plan, &h->work, table, s->buckets, h->buckets)) return ST_OK;
+    for (size_t i = 0; i < s->plan.n_parts; i++) {
+        struct wire_keys keys = join_runs_keys(&h->work, i);
+        h->recalled[i] =
+            pulls_recall(&h->pulls[s->sender_of_part[i]], table, keys.n, keys.keys);
+    }
+    struct update u;
+    u.server = s;
+    u.shard = h;
+    u.index = table;
+    u.info = &s->tables[table];
+    u.table = h->tables[table];
+    u.step = s->past.steps + s->step;
+    u.rate = rates_of_table(s, table);
+    while (join_runs_next(&s->plan, &h->work, u.info->dim, &u.in))
+        TRY(apply_group(&u, err));
+    return ST_OK;
+}

@@ -1,0 +1,120 @@
+/* Keys are looked up in groups that run across tables: a shard among many has only a few keys
+ * of each table, and their cache misses should still overlap. */
+#include "ps/pulls.h"
+
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "common/net/wire.h"
+
+void pulls_make(struct arena *a, size_t depth, size_t n_tables, struct pulls *p)
+{
+    *p = (struct pulls){.depth = depth, .n_tables = n_tables};
+    ARENA_ARRAY(a, p->ring, depth);
+    for (size_t i = 0; p->ring && i < depth; i++)
+        ARENA_ARRAY(a, p->ring[i].tables, n_tables);
+}
+
+void pulls_close(struct pulls *p)
+{
+    for (size_t i = 0; p->ring && i < p->depth; i++) buffer_close(&p->ring[i].memory);
+}
+
+/* Lays out the arrays of a pull and copies its keys. *drawn: space for the initial weights of
+ * all its keys. */
+static enum status begin_pull(struct pull *pull, size_t n_tables,
+                              struct table *const *tables,
+                              const struct pull_request *requests, float **drawn,
+                              struct error *err)
+{
+    enum { KEY_BYTES = sizeof(uint64_t) + 2 * sizeof(void *), SPARE_KEYS = 64 };
+    size_t n = 0, bytes = 0, spare = 0;
+    for (size_t t = 0; t < n_tables; t++) {
+        size_t key_bytes = KEY_BYTES + table_dim(tables[t]) * sizeof(float);
+        pull->tables[t].n = 0;
+        n += requests[t].n;
+        bytes += requests[t].n * key_bytes;
+        if (SPARE_KEYS * key_bytes > spare) spare = SPARE_KEYS * key_bytes;
+    }
+    /* A shard's share varies from step to step, and steps should not allocate. */
+    if (bytes >= pull->memory.capacity) bytes += bytes / 2 + spare;
+    uint64_t *keys = wire_scratch(&pull->memory, bytes);
+    if (!keys) return mem_error(err, "embedding rows of a reply", bytes);
+    struct row **rows = (void *)(keys + n);
+    const float **initial = (void *)(rows + n);
+    *drawn = (void *)(initial + n);
+    for (size_t t = 0, at = 0; t < n_tables; at += requests[t++].n) {
+        if (!requests[t].n) continue;
+        pull->tables[t] = (struct pulled_table){requests[t].n, keys + at, rows + at,
+                                                initial + at, table_moves(tables[t])};
+        memcpy(keys + at, requests[t].keys, requests[t].n * sizeof *keys);
+    }
+    return ST_OK;
+}
+
+/* Keys that are looked up together. Each search has a stretch of one table's keys. */
+struct group {
+    size_t n, n_keys;
+    struct table_search searches[TABLE_SEARCH_KEYS];
+    float *weights[TABLE_SEARCH_KEYS];
+    const float **initial[TABLE_SEARCH_KEYS];
+    float *drawn; /* the next initial weights go here */
+};
+
+static void answer_search(struct group *g, size_t k)
+{
+    const struct table_search *s = &g->searches[k];
+    uint32_t missing[TABLE_SEARCH_KEYS];
+    size_t n = table_copy_weights(s->table, s->n, s->rows, g->weights[k], missing);
+    if (!n) return;
+    uint64_t keys[TABLE_SEARCH_KEYS];
+    size_t dim = table_dim(s->table);
+    for (size_t i = 0; i < n; i++) keys[i] = s->keys[missing[i]];
+    table_initial_many(s->table, n, keys, g->drawn);
+    for (size_t i = 0; i < n; i++, g->drawn += dim) {
+        g->initial[k][missing[i]] = g->drawn;
+        memcpy(g->weights[k] + missing[i] * dim, g->drawn, dim * sizeof *g->drawn);
+    }
+}
+
+static void answer_group(struct group *g)
+{
+    table_search(g->n, g->searches);
+    for (size_t k = 0; k < g->n; k++) answer_search(g, k);
+    g->n = g->n_keys = 0;
+}
+
+enum status pulls_answer(struct pulls *p, struct table *const *tables,
+                         const struct pull_request *requests, struct error *err)
+{
+    struct pull *pull = &p->ring[p->oldest];
+    struct group g;
+    g.n = g.n_keys = 0;
+    TRY(begin_pull(pull, p->n_tables, tables, requests, &g.drawn, err));
+    p->oldest = (p->oldest + 1) % p->depth;
+    for (size_t t = 0; t < p->n_tables; t++) {
+        const struct pulled_table *to = &pull->tables[t];
+        for (size_t at = 0, n; at < to->n; at += n) {
+            n = TABLE_SEARCH_KEYS - g.n_keys;
+            if (n > to->n - at) n = to->n - at;
+            g.weights[g.n] = requests[t].weights + at * table_dim(tables[t]);
+            g.initial[g.n] = to->initial + at;
+            g.searches[g.n++] =
+                (struct table_search){tables[t], n, to->keys + at, to->rows + at};
+            g.n_keys += n;
+            if (g.n_keys == TABLE_SEARCH_KEYS) answer_group(&g);
+        }
+    }
+    answer_group(&g);
+    return ST_OK;
+}
+
+const struct pulled_table *pulls_recall(const struct pulls *p, size_t table, size_t n,
+                                        const uint64_t *keys)
+{
+    for (size_t i = 0; n && i < p->depth; i++) {
+        const struct pulled_table *t = &p->ring[i].tables[table];
+        if (t->n == n && !memcmp(t->keys, keys, n * sizeof *keys)) return t;
+    }
+    return NULL;
+}

@@ -1,0 +1,54 @@
+/* Answers one sender's pulls from one shard, and remembers what it found. The keys of a pull
+ * come back with their gradients, in the next message or, with staleness, a few later. That
+ * push finds its rows here without a look-up, and a new row gets the initial weights that
+ * were drawn for its pull.
+ *
+ * The record only saves time: a push whose keys match no pull looks its rows up. */
+#ifndef MTPS_PS_PULLS_H
+#define MTPS_PS_PULLS_H
+
+#include "common/base/containers/buffer.h"
+#include "ps/table/table.h"
+
+/* The shard's keys of one table in a pull. */
+struct pulled_table {
+    size_t n;
+    uint64_t *keys;        /* [n] a copy */
+    struct row **rows;     /* [n]; NULL: the key had no row */
+    const float **initial; /* [n] weights; set only where the key had no row */
+    uint64_t moves;        /* table_moves() at the pull */
+};
+
+struct pull {
+    struct pulled_table *tables; /* [n_tables] */
+    struct buffer memory;        /* of their arrays */
+};
+
+/* The newest pulls, in a ring. */
+struct pulls {
+    struct pull *ring; /* [depth] */
+    size_t depth, n_tables, oldest;
+};
+
+/* depth: the number of pulls that may wait for their push. The arena owns the ring and
+ * remembers a failure; pulls_close() frees the rest. */
+void pulls_make(struct arena *a, size_t depth, size_t n_tables, struct pulls *p);
+void pulls_close(struct pulls *p);
+
+/* The keys that a sender wants from one table, and where their weights go. */
+struct pull_request {
+    size_t n;
+    const uint64_t *keys;
+    float *weights; /* [n, dim] */
+};
+
+/* Copies the weights for requests[n_tables] from tables[n_tables]. A key without a row gets its
+ * initial weights, and stays without a row. The pull replaces the oldest one. */
+enum status pulls_answer(struct pulls *p, struct table *const *tables,
+                         const struct pull_request *requests, struct error *err) MUST_USE;
+
+/* The record of the pull that had exactly these keys in this table, or NULL. */
+const struct pulled_table *pulls_recall(const struct pulls *p, size_t table, size_t n,
+                                        const uint64_t *keys);
+
+#endif

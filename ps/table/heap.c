@@ -1,0 +1,125 @@
+/* Segregated free lists with boundary tags. A freed block merges with its free neighbours,
+ * so the parts that an index has outgrown make space for larger ones.
+ *
+ *   chunk:  | padding | head | memory | head | memory | ... | head of size 0 | */
+#include "ps/table/heap.h"
+
+#include <stdbool.h>
+
+#include "common/base/mem.h"
+
+enum {
+    LINE = 64,
+    MIN_CHUNK = 64 << 10,
+    MAX_CHUNK = 64 << 20, /* unless one block needs more */
+    /* A smaller heap fits the TLB anyway, and a partly used huge page would be much of it. */
+    HUGE_FROM = 4 << 20,
+    IN_USE = 1 /* a bit of `size` */
+};
+
+struct heap_block {
+    size_t size;        /* in bytes with the head; a multiple of LINE */
+    size_t size_before; /* of the block before this one; 0: there is none */
+    struct heap_block *next, *previous; /* in a bin; a block in use has its memory here */
+};
+
+enum { HEAD = offsetof(struct heap_block, next) };
+
+static struct heap_block *block_at(void *base, ptrdiff_t offset)
+{
+    return (struct heap_block *)(void *)((char *)base + offset);
+}
+
+static struct heap_block *block_after(struct heap_block *b)
+{
+    return block_at(b, (ptrdiff_t)(b->size & ~(size_t)IN_USE));
+}
+
+static size_t bin_of(size_t size)
+{
+    size_t top = 63 - (size_t)__builtin_clzll(size);
+    size_t bin = 4 * (top - 6) + (size >> (top - 2) & 3);
+    return bin < HEAP_BINS ? bin : HEAP_BINS - 1;
+}
+
+static void add_free(struct heap *h, struct heap_block *b, size_t size)
+{
+    struct heap_block **bin = &h->bins[bin_of(size)];
+    b->size = block_at(b, (ptrdiff_t)size)->size_before = size;
+    b->previous = NULL;
+    b->next = *bin;
+    if (b->next) b->next->previous = b;
+    *bin = b;
+}
+
+static void remove_free(struct heap *h, const struct heap_block *b)
+{
+    *(b->previous ? &b->previous->next : &h->bins[bin_of(b->size)]) = b->next;
+    if (b->next) b->next->previous = b->previous;
+}
+
+static struct heap_block *find_free(const struct heap *h, size_t size)
+{
+    for (size_t bin = bin_of(size); bin < HEAP_BINS; bin++)
+        if (h->bins[bin] && h->bins[bin]->size >= size) return h->bins[bin];
+    return NULL;
+}
+
+/* Gives the new chunk's one free block. Chunks grow with the heap; their pages take memory
+ * only once they are used. */
+static struct heap_block *add_chunk(struct heap *h, size_t size)
+{
+    size_t bytes = h->bytes / 4 < MIN_CHUNK ? MIN_CHUNK : h->bytes / 4;
+    if (bytes > MAX_CHUNK) bytes = MAX_CHUNK;
+    if (bytes < size + LINE) bytes = size + LINE;
+    bool huge = h->bytes + bytes >= HUGE_FROM;
+    size_t unit = huge ? MEM_HUGE_PAGE : LINE;
+    bytes = (bytes + unit - 1) / unit * unit;
+    void *chunk = huge ? mem_huge(bytes, 1) : mem_alloc(bytes);
+    if (!chunk) return NULL;
+    h->bytes += bytes;
+    struct heap_block *b = block_at(chunk, LINE - HEAD);
+    b->size_before = 0;
+    block_at(chunk, (ptrdiff_t)bytes - HEAD)->size = IN_USE;
+    add_free(h, b, bytes - LINE);
+    return b;
+}
+
+void *heap_alloc(struct heap *h, size_t bytes)
+{
+    if (bytes > SIZE_MAX / 4) return NULL;
+    size_t size = (bytes + HEAD + LINE - 1) / LINE * LINE;
+    struct heap_block *b = find_free(h, size);
+    if (!b) b = add_chunk(h, size);
+    if (!b) return NULL;
+    remove_free(h, b);
+    if (b->size > size) {
+        struct heap_block *rest = block_at(b, (ptrdiff_t)size);
+        rest->size_before = size;
+        add_free(h, rest, b->size - size);
+    }
+    b->size = size | IN_USE;
+    return (char *)b + HEAD;
+}
+
+void heap_free(struct heap *h, void *memory)
+{
+    if (!memory) return;
+    struct heap_block *b = block_at(memory, -HEAD), *after = block_after(b);
+    struct heap_block *before = block_at(b, -(ptrdiff_t)b->size_before);
+    if (!(after->size & IN_USE)) {
+        remove_free(h, after);
+        after = block_after(after);
+    }
+    if (!(before->size & IN_USE)) {
+        remove_free(h, before);
+        b = before;
+    }
+    size_t size = (size_t)((char *)after - (char *)b);
+    if (b->size_before || after->size != IN_USE) {
+        add_free(h, b, size);
+        return;
+    }
+    h->bytes -= size + LINE;
+    mem_free(block_at(b, HEAD - LINE));
+}

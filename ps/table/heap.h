@@ -1,0 +1,30 @@
+/* Memory for the tables of one shard. Look-ups in a large table go to random addresses, so
+ * with small pages each costs a walk of the page tables. A heap packs the many small blocks
+ * of rows and parts of indexes into a few chunks, which lie on huge pages once the heap is
+ * large. The thread that grows a table touches its pages first, which places them on that
+ * thread's NUMA node.
+ *
+ * One thread at a time may use a heap. */
+#ifndef MTPS_PS_TABLE_HEAP_H
+#define MTPS_PS_TABLE_HEAP_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/compiler.h"
+
+enum { HEAP_BINS = 128 };
+
+/* A zeroed struct is an empty heap. It holds no memory once all its blocks are freed. */
+struct heap {
+    struct heap_block
+        *bins[HEAP_BINS]; /* free blocks by size, four bins for each doubling */
+    size_t bytes;         /* of all chunks */
+};
+
+/* A 64-byte aligned, uninitialised block, or NULL when out of memory. */
+void *heap_alloc(struct heap *h, size_t bytes) MUST_USE;
+/* NULL is fine. */
+void heap_free(struct heap *h, void *memory);
+
+#endif
