@@ -222,9 +222,9 @@ static bool block_fuses_backward(const struct net *net, const struct net_block *
     return true;
 }
 
-static struct gemm_cache *caches_of(const struct level_chunk *c, size_t i)
+static float *const *packed_of(const struct level_chunk *c, size_t i)
 {
-    return c->caches != NULL ? &c->caches[2 * i] : NULL;
+    return c->packed != NULL ? &c->packed[2 * i] : NULL;
 }
 
 static struct layers_dense block_dense(const struct net *net, const struct net_block *b,
@@ -235,7 +235,7 @@ static struct layers_dense block_dense(const struct net *net, const struct net_b
         .x = c->act[b->src], .ldx = net->buffers[b->src].width,
         .w = params + b->w, .ldw = b->n, .b = params + b->b,
         .rounded = bf16_weights_of_block(c->rounded, (size_t)(b - net->blocks)),
-        .caches = caches_of(c, (size_t)(b - net->blocks)),
+        .packed = packed_of(c, (size_t)(b - net->blocks)),
         .y16 = c->act16[b->dst]};
 }
 
@@ -291,7 +291,7 @@ static struct layers_dense layer_dense(const struct net *net, const struct net_l
         .x = c->act[l->src] + l->src_col, .ldx = net->buffers[l->src].width,
         .w = params + l->w, .ldw = l->ldw, .b = params + l->b,
         .rounded = bf16_weights_of_layer(c->rounded, (size_t)(l - net->layers)),
-        .caches = caches_of(c, net->n_blocks + (size_t)(l - net->layers)),
+        .packed = packed_of(c, net->n_blocks + (size_t)(l - net->layers)),
         .x16 = narrow(net, l - 1, c, c->act16), .y16 = narrow(net, l, c, c->act16)};
 }
 

@@ -24,7 +24,7 @@ struct level_chunk {
     struct mix_rows *rows; /* scratch: [most experts of a mix] */
     struct mix_use *uses;  /* scratch: [most mixes of a level] */
     const struct bf16_weights *rounded; /* of the caller: the step's weights for products on bf16; NULL: f32 */
-    struct gemm_cache *caches; /* of the caller: two for each block, then for each layer; or NULL */
+    float *const *packed; /* weights, of the caller: two for each block, then for each layer; or NULL */
     struct surgery *surgery; /* of the caller: what pcgrad and mgda do; NULL: nothing */
 };
 

@@ -183,14 +183,15 @@ static void log_hosts(const struct job *j)
 void layout_log(const struct job *j)
 {
     size_t lanes = j->settings->train.lanes, workers = j->crew.n_workers;
+    const char *products = gemm_is_blas() ? blas_describe() : gemm_name();
     if (!j->leader) return;
     if (!j->net) {
         log_line(LOG_INFO, "job", "one process, %zu threads, %zu lanes  %s",
-                 j->all_threads, lanes, blas_describe());
+                 j->all_threads, lanes, products);
     } else {
         log_line(LOG_INFO, "job",
                  "%zu servers, %zu workers with %zu threads, %zu lanes  %s",
-                 j->topology.n_servers, workers, j->all_threads, lanes, blas_describe());
+                 j->topology.n_servers, workers, j->all_threads, lanes, products);
         log_hosts(j);
     }
     if (workers > lanes)

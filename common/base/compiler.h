@@ -13,6 +13,8 @@
 #define PREFETCH_FAR(p) __builtin_prefetch(p, 0, 2)
 /* A function whose body must be part of its caller, such as of each VECTOR_CLONES variant. */
 #define ALWAYS_INLINE static inline __attribute__((always_inline))
+/* A function with a large stack frame, which its caller should not carry. */
+#define NEVER_INLINE static __attribute__((noinline))
 /* A vector type in place of an array: typedef float v8 VECTOR_OF(32); may alias floats. */
 #define VECTOR_OF(bytes) __attribute__((vector_size(bytes), may_alias))
 /* The same where only a float's alignment is sure. */

@@ -9,7 +9,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/math/chain/chain.h" /* the product of inference */
 
 void vec_add(size_t n, const float *x, float *y);               /* y += x */
 void vec_axpy(size_t n, float a, const float *x, float *y);     /* y += a x */

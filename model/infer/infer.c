@@ -4,7 +4,7 @@
  * the row and the parameters alone. */
 #include <string.h>
 
-#include "common/math/chain/chain.h"
+#include "common/math/gemm/gemm.h"
 #include "common/math/vec.h"
 #include "model/ensemble.h"
 #include "model/layers/attention.h"
@@ -77,7 +77,7 @@ static enum status copy_params(struct infer *f, const float *params, const bool 
     size_t n = model_layer1_width(m);
     ARENA_WITH(mem_array, &f->arena, f->params, m->net.n_params);
     ARENA_WITH(mem_hot, &f->arena, f->w, m->n_x * n);
-    ARENA_WITH(mem_hot, &f->arena, f->packed, m->n_x * n);
+    ARENA_WITH(mem_hot, &f->arena, f->packed, m->n_x * gemm_packed_width(n));
     ARENA_ARRAY(&f->arena, f->order, m->n_inputs);
     ARENA_ARRAY(&f->arena, f->direct, m->n_inputs);
     ARENA_ARRAY(&f->arena, f->segments, m->n_inputs);
@@ -90,8 +90,8 @@ static enum status copy_params(struct infer *f, const float *params, const bool 
     make_segments(f);
     reorder_weights(f);
     for (size_t i = 0; i < f->n_segments; i++)
-        chain_pack(n, f->segments[i].k, f->w + f->segments[i].row * n, n,
-                   f->packed + f->segments[i].row * n);
+        gemm_pack((struct gemm_operand){f->w + f->segments[i].row * n, n, false}, f->segments[i].k,
+                  n, 0, 1, f->packed + f->segments[i].row * gemm_packed_width(n));
     return ST_OK;
 }
 
@@ -230,17 +230,26 @@ static void add_levels(const struct infer *f, const struct segment *s,
 }
 
 /* A few rows read the weights best as they lie. */
+static struct gemm segment_product(const struct infer *f, const struct segment *s, size_t n,
+                                   struct infer_work *w)
+{
+    size_t ld = f->m->net.buffers[NET_Y].width;
+    bool packed = n >= PACKED_FROM && s->packed;
+    return (struct gemm){.m = n, .n = ld, .k = s->k,
+                         .a = {w->x + s->row, f->m->n_x, false}, .b = {f->w + s->row * ld, ld, false},
+                         .packed = packed ? f->packed + s->row * gemm_packed_width(ld) : NULL,
+                         .c = w->y, .ldc = ld, .ld_start = ld};
+}
+
 static void multiply_segment(const struct infer *f, const struct segment *s, size_t n,
                              struct infer_work *w, bool go_on)
 {
-    size_t ld = f->m->net.buffers[NET_Y].width, n_x = f->m->n_x;
-    const float *x = w->x + s->row;
+    struct gemm g = segment_product(f, s, n, w);
+    g.start = go_on ? w->y : NULL;
     if (f->rounded_w != NULL && s->packed)
-        bf16_gemm(f->bf16, false, n, ld, s->k, x, n_x, f->rounded_w + s->rounded, go_on, w->y, ld);
-    else if (n < PACKED_FROM || !s->packed)
-        chain_gemm(n, ld, s->k, x, n_x, f->w + s->row * ld, ld, NULL, go_on, w->y, ld);
+        bf16_run(f->bf16, &g, (struct bf16_operands){.b = f->rounded_w + s->rounded});
     else
-        chain_gemm_packed(n, ld, s->k, x, n_x, f->packed + s->row * ld, NULL, go_on, w->y, ld);
+        gemm_chain(&g);
 }
 
 void infer_add_segment(const struct infer *f, const struct segment *s, const struct batch *b,
@@ -359,8 +368,11 @@ static void layer1_chain(const struct infer *f, const struct batch *b,
         const struct segment *s = &f->segments[1];
         if (f->n_segments == 2 && s->kind == SEGMENT_DENSE && f->rounded_w == NULL) {
             gather_segment(f, s, b, rows, first, n, w->x);
-            chain_gemm_from(user, n, ld, s->k, w->x + s->row, f->m->n_x, f->packed + s->row * ld,
-                            f->bias, w->y, ld);
+            struct gemm g = segment_product(f, s, n, w);
+            g.start = user;
+            g.ld_start = 0;
+            g.bias = f->bias;
+            gemm_chain(&g);
             return;
         }
         for (size_t r = 0; r < n; r++) memcpy(w->y + r * ld, user, ld * sizeof *w->y);

@@ -25,7 +25,7 @@ struct infer {
     size_t n_others;
     float *params;         /* [P] a copy */
     float *w;              /* [D, N] rows of layer 1 in name order */
-    float *packed;         /* [D, N] the same, every segment as chain_pack has it */
+    float *packed;         /* [D, N] the same, every segment as gemm_pack has it */
     const float *bias;     /* [N] in params */
     size_t *order;         /* [n_order] inputs of x by name, shared ones first */
     size_t n_order, n_shared;

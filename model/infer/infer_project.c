@@ -3,7 +3,7 @@
  * of name; then the inputs that are not projected. */
 #include <string.h>
 
-#include "common/math/chain/chain.h"
+#include "common/math/gemm/gemm.h"
 #include "common/math/vec.h"
 #include "model/layers/gather.h"
 #include "model/infer/infer_impl.h"
@@ -48,8 +48,10 @@ static size_t first_row(const struct infer *f, size_t input)
 void infer_project(const struct infer *f, size_t input, const float *row, float *out)
 {
     size_t ld = f->m->net.buffers[NET_Y].width, dim = f->m->inputs[input].width;
-    chain_gemm(1, ld, dim, row, dim, f->w + first_row(f, input) * ld, ld, NULL, false,
-               out, ld);
+    struct gemm g = {.m = 1, .n = ld, .k = dim, .a = {row, dim, false},
+                     .b = {f->w + first_row(f, input) * ld, ld, false}, .ldc = ld};
+    g.c = out;
+    gemm_chain(&g);
 }
 
 /* ---- sums ---- */

@@ -19,13 +19,13 @@ void layers_dense_forward(const struct layers_dense *d, enum product kind, bool 
 {
     struct gemm g = {.m = d->rows, .n = d->out, .k = d->in,
                      .a = {d->x, d->ldx, false}, .b = {d->w, d->ldw, false},
-                     .c = y, .ldc = ldy, .bias = d->b, .relu = relu, .cache = d->caches};
+                     .c = y, .ldc = ldy, .bias = d->b, .relu = relu,
+                     .packed = d->packed != NULL ? d->packed[0] : NULL};
     if (d->rounded != NULL) {
         bf16_run(d->rounded->kernels, &g,
                  (struct bf16_operands){.b = d->rounded->forward, .a = d->x16, .c = d->y16});
     } else if (kind == PRODUCT_CHAIN) {
-        chain_gemm(g.m, g.n, g.k, d->x, d->ldx, d->w, d->ldw, d->b, false, y, ldy);
-        if (relu) layers_activate(ACT_RELU, g.m, g.n, y, NULL, ldy);
+        gemm_chain(&g);
     } else if (is_column(d)) {
         for (size_t r = 0; r < g.m; r++)
             y[r * ldy] = vec_dot(g.k, d->x + r * d->ldx, d->w) + (d->b != NULL ? d->b[0] : 0);
@@ -110,7 +110,7 @@ void layers_dense_backward(const struct layers_dense *d, const struct layers_gra
                             .c = g->dx, .ldc = g->lddx,
                             .start = g->add ? g->dx : NULL, .ld_start = g->lddx,
                             .mask = g->relu ? d->x : NULL,
-                            .cache = d->caches != NULL ? &d->caches[1] : NULL};
+                            .packed = d->packed != NULL ? d->packed[1] : NULL};
     if (g->db != NULL && g->dy16 != NULL)
         bf16_sum_rows(d->rows, d->out, g->dy16, g->ldy, g->db);
     else if (g->db != NULL)

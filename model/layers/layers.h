@@ -27,7 +27,6 @@ void layers_product_backward(bool add, size_t rows, size_t in, size_t out, const
                              size_t ldy, float *dx, size_t lddx, float *dw, float *db);
 
 /* The same two, also on bf16, and with a relu computed while results are stored. */
-struct gemm_cache;
 struct bf16_matrix;
 struct layers_dense {
     size_t rows, in, out;
@@ -36,7 +35,7 @@ struct layers_dense {
     const struct bf16_matrix *rounded; /* w for products on bf16; NULL: f32 */
     const uint16_t *x16; /* with rounded: x and y where they are stored as bf16, else NULL */
     uint16_t *y16;
-    struct gemm_cache *caches; /* [2] of w and of w transposed (gemm.h), or NULL */
+    float *const *packed; /* [2] w and w transposed after gemm_pack, or NULL */
 };
 struct layers_grads {
     const float *dy;

@@ -30,8 +30,8 @@ struct model_work {
     double *weight; /* [K] of dwa */
     double *factor; /* [K] of the step: what multiplies a task's gradient */
     struct bf16_weights *rounded; /* NULL: products in f32 */
-    struct gemm_cache *caches; /* f32: those of the chunk, or NULL */
-    size_t n_caches;
+    float **packed; /* f32: those of the chunk, or NULL */
+    size_t n_packed;
     bool same_params;        /* the next step need not pack its weights */
     struct surgery *surgery; /* NULL: balance does without */
 };
@@ -60,37 +60,46 @@ static enum status make_chunk(const struct model *m, struct model_work *w,
     return ST_OK;
 }
 
-/* Floats of cache i. First layers are multiplied by their blocks, or by layer 1. */
-static size_t cache_floats(const struct net *net, size_t i)
+struct weights {
+    size_t at, ld, k, n;
+};
+
+/* Packed matrix i; odd ones are transposed. First layers are multiplied by their blocks, or by
+ * layer 1. */
+static struct weights weights_of(const struct net *net, size_t i)
 {
-    size_t in, out;
+    struct weights w;
     if (i / 2 < net->n_blocks) {
         const struct net_block *b = &net->blocks[i / 2];
-        in = b->src != NET_X ? b->in : 0;
-        out = b->n;
+        w = (struct weights){b->w, b->n, b->src != NET_X ? b->in : 0, b->n};
     } else {
         const struct net_layer *l = &net->layers[i / 2 - net->n_blocks];
-        in = l->in;
-        out = l->out;
+        w = (struct weights){l->w, l->ldw, l->in, l->out};
         for (size_t u = 0; u < net->n_units; u++)
-            if (l == &net->layers[net->units[u].first]) return 0;
+            if (l == &net->layers[net->units[u].first]) w.k = 0;
     }
-    return i % 2 == 0 ? gemm_cache_floats(in, out) : gemm_cache_floats(out, in);
+    return i % 2 == 0 ? w : (struct weights){w.at, w.ld, w.n, w.k};
+}
+
+static size_t packed_floats(const struct net *net, size_t i)
+{
+    struct weights w = weights_of(net, i);
+    return gemm_packed_floats(w.k, w.n);
 }
 
 /* Weights are packed once a step where several chunks read them. */
-static enum status make_caches(const struct net *net, struct model_work *w, struct error *err)
+static enum status make_packed(const struct net *net, struct model_work *w, struct error *err)
 {
     size_t floats = 0;
     if (w->rounded != NULL || w->max_rows <= w->chunk->max) return ST_OK;
-    w->n_caches = 2 * (net->n_blocks + net->n_layers);
-    for (size_t i = 0; i < w->n_caches; i++) floats += cache_floats(net, i);
+    w->n_packed = 2 * (net->n_blocks + net->n_layers);
+    for (size_t i = 0; i < w->n_packed; i++) floats += packed_floats(net, i);
     float *packed;
-    w->chunk->caches = ARENA_ARRAY(&w->arena, w->caches, w->n_caches);
+    w->chunk->packed = ARENA_ARRAY(&w->arena, w->packed, w->n_packed);
     ARENA_WITH(mem_hot, &w->arena, packed, floats);
     TRY(arena_status(&w->arena, "a lane's buffers", err));
-    for (size_t i = 0, at = 0; i < w->n_caches; at += cache_floats(net, i++))
-        w->caches[i].packed = packed + at;
+    for (size_t i = 0, at = 0; i < w->n_packed; at += packed_floats(net, i++))
+        w->packed[i] = packed_floats(net, i) > 0 ? packed + at : NULL;
     return ST_OK;
 }
 
@@ -126,7 +135,7 @@ enum status model_work_create(const struct model *m, const struct model_caps *ca
     w->max_rows = caps->max_rows;
     enum status st = make_chunk(m, w, err);
     if (st == ST_OK) st = make_y(m, w, err);
-    if (st == ST_OK) st = make_caches(&m->net, w, err);
+    if (st == ST_OK) st = make_packed(&m->net, w, err);
     if (st == ST_OK && m->layer1 != NULL)
         st = layer1_work_create(m->layer1, caps, &w->layer1, err);
     if (st == ST_OK) st = attention_work_create(m, caps->max_rows, &w->attention, err);
@@ -172,7 +181,11 @@ const float *model_work_logits(const struct model_work *w)
 
 static void pack_weights(const struct model *m, const float *params, struct model_work *w)
 {
-    for (size_t i = 0; i < w->n_caches; i++) w->caches[i].filled = false;
+    for (size_t i = 0; i < w->n_packed; i++) {
+        struct weights b = weights_of(&m->net, i);
+        if (w->packed[i] == NULL) continue;
+        gemm_pack((struct gemm_operand){params + b.at, b.ld, i % 2 == 1}, b.k, b.n, 0, 1, w->packed[i]);
+    }
     if (w->rounded != NULL) bf16_weights_update(w->rounded, params);
     if (w->dy16 == NULL) return;
     const struct net_block *x = &m->net.blocks[m->net.x_block];

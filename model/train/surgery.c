@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "common/math/gemm/blas.h"
+#include "common/math/gemm/gemm.h"
 #include "common/math/vec.h"
 #include "model/train/balance.h"
 
@@ -67,8 +67,9 @@ static void tower_gradients(const struct net *net, const struct net_block *b,
     for (size_t i = 0; i < b->n_units; i++) {
         const struct net_unit *u = &net->units[b->first_unit + i];
         const struct net_layer *l = &net->layers[u->first];
-        blas_gemm(false, true, c->n, l->in, l->out, 1, c->grad[b->dst] + l->dst_col, ld,
-                  params + l->w, l->ldw, 0, d[u->task], ldz);
+        gemm_run(&(struct gemm){.m = c->n, .n = l->in, .k = l->out,
+                                .a = {c->grad[b->dst] + l->dst_col, ld, false},
+                                .b = {params + l->w, l->ldw, true}, .c = d[u->task], .ldc = ldz});
     }
 }
 

@@ -8,7 +8,7 @@ add_dependencies(mtps_infer_core mtps_build_id)
 
 # libmtps_infer: the same objects with everything below them, but without BLAS, MPI, HDF5
 # and YAML. Only mtps_ names are visible (e2e.library checks).
-add_library(mtps_infer SHARED blas_plain.c
+add_library(mtps_infer SHARED
   $<TARGET_OBJECTS:mtps_infer_core> $<TARGET_OBJECTS:mtps_assemble> $<TARGET_OBJECTS:mtps_model>
   $<TARGET_OBJECTS:mtps_feature> $<TARGET_OBJECTS:mtps_math_core> $<TARGET_OBJECTS:mtps_config_core>
   $<TARGET_OBJECTS:mtps_base>)

@@ -659,19 +659,6 @@ double layers_activation_reference(enum activation act, double x)
     return 0;
 }
 
-void chain_gemm_reference(size_t m, size_t n, size_t k, const float *a, size_t lda,
-                          const float *b, size_t ldb, const float *bias, bool accumulate,
-                          float *c, size_t ldc)
-{
-    for (size_t i = 0; i < m; i++)
-        for (size_t j = 0; j < n; j++) {
-            float s = accumulate ? c[i * ldc + j] : 0;
-            for (size_t p = 0; p < k; p++)
-                s = __builtin_fmaf(a[i * lda + p], b[p * ldb + j], s);
-            c[i * ldc + j] = bias && !accumulate ? s + bias[j] : s;
-        }
-}
-
 /* FTRL as in the paper, where z is not multiplied by the learning rate. */
 static void ftrl_reference(const struct optimizer_cfg *cfg, double lr, double g, double *w,
                            double *z, double *n)

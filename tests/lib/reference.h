@@ -19,11 +19,6 @@ void reference_logits(const struct model *m, const float *params, const struct b
 /* The activation functions in double, from libm. */
 double layers_activation_reference(enum activation act, double x);
 
-/* chain_gemm() as three loops of fmaf, which give the same bits. */
-void chain_gemm_reference(size_t m, size_t n, size_t k, const float *a, size_t lda,
-                          const float *b, size_t ldb, const float *bias, bool accumulate,
-                          float *c, size_t ldc);
-
 /* The update rules of common/math/optim.h in double; t counts updates from 1. */
 void optim_row_reference(const struct optimizer_cfg *cfg, double lr, uint64_t t,
                          size_t dim, const float *g, double *w, double *state);

@@ -57,12 +57,15 @@ static void multiply_part(const struct bf16_kernels *kernels, const struct gemm 
                           const struct bf16_operands *x, const struct bf16_part *t)
 {
     if (g->k == 0) memset(t->sums, 0, t->m * COLS * sizeof *t->sums);
+    for (size_t i = 0; i < t->m && g->start != NULL; i++)
+        memcpy(t->sums + i * COLS, g->start + (t->i + i) * g->ld_start + t->j,
+               t->n * sizeof *t->sums);
     for (size_t p = 0; p < g->k; p += DEPTH) {
         struct bf16_block block = rows_of_a(kernels, g, x->a, t, p);
         const uint16_t *a = block.a;
         block.ldb = bf16_packed(g->k, BF16_PANEL);
         block.ldc = COLS;
-        block.accumulate = p > 0;
+        block.accumulate = p > 0 || g->start != NULL;
         for (size_t j = 0; j < t->n; j += kernels->cols) {
             block.b = x->b + (t->j + j) / BF16_PANEL * block.ldb + p / 2 * BF16_PANEL;
             block.one_panel = t->n - j <= BF16_PANEL;
@@ -75,8 +78,7 @@ static void multiply_part(const struct bf16_kernels *kernels, const struct gemm 
     }
 }
 
-/* Adds start and bias to the sums and applies ReLU, in one pass. `to` may be the sums or
- * the start. */
+/* Adds the bias to the sums and applies ReLU, in one pass. `to` may be the sums. */
 VECTOR_CLONES
 static void finish_part(const struct gemm *g, const struct bf16_part *t, float *to,
                         size_t ld)
@@ -85,10 +87,9 @@ static void finish_part(const struct gemm *g, const struct bf16_part *t, float *
     const float *bias = g->bias != NULL ? g->bias + t->j : zeros, *sums = t->sums;
     const float least = g->relu ? 0 : -INFINITY;
     for (size_t i = t->i; i < t->i + t->m; i++, sums += COLS, to += ld) {
-        const float *start = g->start != NULL ? g->start + i * g->ld_start + t->j : zeros;
         ELEMENTWISE
         for (size_t j = 0; j < t->n; j++) {
-            float y = start[j] + sums[j] + bias[j];
+            float y = sums[j] + bias[j];
             to[j] = y < least ? least : y; /* keeps NaN */
         }
     }
@@ -109,8 +110,7 @@ static void store_part(const struct gemm *g, const struct bf16_operands *x,
 {
     size_t at = t->i * g->ldc + t->j;
     if (x->c != NULL) {
-        if (g->start != NULL || g->bias != NULL || g->relu)
-            finish_part(g, t, t->sums, COLS);
+        if (g->bias != NULL || g->relu) finish_part(g, t, t->sums, COLS);
         bf16_narrow(t->m, t->n, t->sums, COLS, x->c + at, g->ldc);
         if (x->mask != NULL) mask_narrow(t->m, t->n, x->mask + at, x->c + at, g->ldc);
         return;

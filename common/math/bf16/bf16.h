@@ -3,7 +3,8 @@
  * use AMX or AVX-512 BF16 if the processor has them, and f32 vectors otherwise. Matrices
  * are row-major, and any size may be 0. "Narrow" means stored as bf16, "wide" as f32.
  *
- * A row of the result depends only on its row of a and on b, not on the number of rows.
+ * A row of the result depends only on its row of a and on b, not on the number of rows. Sums
+ * begin from `start`, so a product may also be split along k, at multiples of 32.
  * The order of summation differs between AMX, AVX-512 BF16 and the other kernels. */
 #ifndef MTPS_MATH_BF16_BF16_H
 #define MTPS_MATH_BF16_BF16_H
@@ -29,6 +30,10 @@ void bf16_pack(bool trans, size_t k, size_t n, const float *b, size_t ldb,
                uint32_t *packed);
 void bf16_pack_narrow(size_t k, size_t n, const uint16_t *b, size_t ldb,
                       uint32_t *packed);
+/* Packs one of n_parts equal parts of b[k, n]. Threads may pack different parts at once. The
+ * columns from j on, for j a multiple of 16, are a packed matrix at packed + bf16_packed(k, j). */
+void bf16_pack_part(struct gemm_operand b, size_t k, size_t n, size_t part,
+                    size_t n_parts, uint32_t *packed);
 
 /* Operands that are stored as bf16. Each replaces the matrix of the same name in a struct
  * gemm and uses its stride; NULL means the f32 matrix is used. mask has the type of c. */

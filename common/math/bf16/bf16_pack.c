@@ -186,6 +186,17 @@ void bf16_pack(bool trans, size_t k, size_t n, const float *b, size_t ldb,
     pack_b(trans, k, n, (struct bf16_source){b, NULL, ldb}, packed);
 }
 
+void bf16_pack_part(struct gemm_operand b, size_t k, size_t n, size_t part,
+                    size_t n_parts, uint32_t *packed)
+{
+    size_t panels = (n + BF16_PANEL - 1) / BF16_PANEL;
+    size_t j = panels * part / n_parts * BF16_PANEL,
+           end = panels * (part + 1) / n_parts * BF16_PANEL;
+    if (j == end) return;
+    bf16_pack(b.trans, k, (end < n ? end : n) - j, b.v + (b.trans ? j * b.ld : j), b.ld,
+              packed + bf16_packed(k, j));
+}
+
 void bf16_pack_narrow(size_t k, size_t n, const uint16_t *b, size_t ldb, uint32_t *packed)
 {
     pack_b(false, k, n, (struct bf16_source){NULL, b, ldb}, packed);

@@ -83,6 +83,35 @@ void blas_gemm(bool trans_a, bool trans_b, size_t m, size_t n, size_t k, float a
     if (rationed) sem_post(&free_buffers);
 }
 
+static size_t smaller(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+static void run_tile(const struct gemm *g)
+{
+    gemm_begin(g);
+    blas_gemm(g->a.trans, g->b.trans, g->m, g->n, g->k, 1, g->a.v, g->a.ld, g->b.v, g->b.ld,
+              g->start != NULL ? 1 : 0, g->c, g->ldc);
+    gemm_end(g);
+}
+
+/* BLAS chooses its order of summation by the shape, so it gets tiles of a fixed size. */
+void gemm_run_blas(const struct gemm *g)
+{
+    size_t p = 0;
+    do { /* once if k is 0 */
+        const struct gemm terms = gemm_terms(g, p, smaller(g->k - p, GEMM_TERMS));
+        for (size_t j = 0; j < g->n; j += GEMM_COLUMNS)
+            for (size_t i = 0; i < g->m; i += GEMM_ROWS) {
+                const struct gemm tile = gemm_part(&terms, i, smaller(g->m - i, GEMM_ROWS), j,
+                                                   smaller(g->n - j, GEMM_COLUMNS));
+                run_tile(&tile);
+            }
+        p += terms.k;
+    } while (p < g->k);
+}
+
 /* ---- self-test: the same bits from several threads at once and at another
  * alignment, for the three forms of product that a layer uses ---- */
 
@@ -145,6 +174,13 @@ enum status blas_setup(struct error *err)
               blas_describe());
     return error_hint(err, ST_INTERNAL, "use an OpenBLAS that was built with locking (such as Debian's), or set "
                                         "cluster.threads=1");
+}
+
+enum status blas_select(bool selected, struct error *err)
+{
+    if (selected) TRY(blas_setup(err));
+    gemm_select_blas(selected ? gemm_run_blas : NULL);
+    return ST_OK;
 }
 
 const char *blas_describe(void)

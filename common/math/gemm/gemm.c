@@ -1,109 +1,145 @@
-/* Sends each product to a kernel that gives the same bits as BLAS, or else to BLAS. */
+/* Chooses the kernels for a product, and cuts products into parts. */
 #include "common/math/gemm/gemm.h"
 
 #include <assert.h>
-#include <pthread.h>
-#include <stdint.h>
+#include <string.h>
 
-#include "common/math/gemm/blas.h"
-#include "common/math/gemm/gemm_kernel.h"
+#include "common/base/compiler.h"
+#include "common/math/gemm/gemm_kernels.h"
 
-void gemm_run_blas(const struct gemm *g)
+/* ---- choosing the kernels ---- */
+
+const struct gemm_kernels *const gemm_kernels_all[] = {
+#if defined(__x86_64__)
+    &gemm_kernels_avx512, &gemm_kernels_avx2,
+#endif
+    &gemm_kernels_plain, NULL};
+
+static void (*run_blas)(const struct gemm *g);
+
+static const struct gemm_kernels *fastest(void)
 {
-    gemm_begin(g);
-    blas_gemm(g->a.trans, g->b.trans, g->m, g->n, g->k, 1, g->a.v, g->a.ld, g->b.v,
-              g->b.ld, g->start != NULL ? 1 : 0, g->c, g->ldc);
-    gemm_end(g);
+    const struct gemm_kernels *const *kernels = gemm_kernels_all;
+    while (!(*kernels)->runs_here()) kernels++;
+    return *kernels;
 }
 
-/* ---- choosing the kernel ---- */
-
-enum { TEST_FLOATS = 48 * 1024 }; /* the largest matrix of the self-test */
-
-static bool same_as_blas(const struct gemm_kernel *kernel, size_t m, size_t n, size_t k,
-                         const float *numbers)
+void gemm_select_blas(void (*run)(const struct gemm *g))
 {
-    float want[TEST_FLOATS], got[TEST_FLOATS];
-    assert(m * n <= TEST_FLOATS && m * k <= TEST_FLOATS && k * n < TEST_FLOATS);
-    const struct gemm_operand a[] = {{numbers, k, false}, {numbers, m, true}};
-    const struct gemm_operand b[] = {{numbers + 1, n, false}, {numbers + 1, k, true}};
-    for (size_t form = 0; form < 4; form++) {
-        struct gemm g = {.m = m,
-                         .n = n,
-                         .k = k,
-                         .a = a[form / 2],
-                         .b = b[form % 2],
-                         .c = want,
-                         .ldc = n};
-        if (!kernel->supports(&g)) continue;
-        gemm_run_blas(&g);
-        g.c = got;
-        kernel->run(&g);
-        for (size_t i = 0; i < m * n; i++)
-            if (got[i] != want[i]) return false;
-    }
-    return true;
+    if (run_blas != run) run_blas = run;
 }
 
-const struct gemm_kernel *gemm_kernel_at(size_t i)
+bool gemm_is_blas(void)
 {
-    const struct gemm_kernel *here[3];
-    size_t n = 0;
-    if (__builtin_cpu_supports("avx512f")) {
-        here[n++] = &gemm_skylake;
-        here[n++] = &gemm_cooper_lake;
-    }
-    if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma") &&
-        __builtin_cpu_supports("bmi"))
-        here[n++] = &gemm_haswell;
-    return i < n ? here[i] : NULL;
-}
-
-static pthread_once_t once = PTHREAD_ONCE_INIT;
-static const struct gemm_kernel *chosen; /* written once; NULL means BLAS */
-
-/* The shapes cover small products, and both full and halved blocks of n and of k. */
-static void choose(void)
-{
-    static const size_t shapes[][3] = {
-        {16, 16, 16}, {20, 80, 64}, {32, 680, 16}, {32, 40, 680}, {32, 48, 936}};
-    float numbers[TEST_FLOATS];
-    for (size_t i = 0; i < TEST_FLOATS; i++)
-        numbers[i] = (float)(i * 37 % 1009) / 1009 - 0.45f;
-    for (size_t i = 0; (chosen = gemm_kernel_at(i)) != NULL; i++) {
-        bool same = true;
-        for (size_t s = 0; s < sizeof shapes / sizeof *shapes && same; s++)
-            same =
-                same_as_blas(chosen, shapes[s][0], shapes[s][1], shapes[s][2], numbers);
-        if (same) return;
-    }
-}
-
-static bool kernel_supports(const struct gemm *g)
-{
-    pthread_once(&once, choose);
-    return chosen != NULL && chosen->supports(g);
+    return run_blas != NULL;
 }
 
 const char *gemm_name(void)
 {
-    pthread_once(&once, choose);
-    return chosen != NULL ? chosen->name : "BLAS";
+    return gemm_is_blas() ? "BLAS" : fastest()->name;
 }
 
-size_t gemm_cache_floats(size_t k, size_t n)
+/* ---- products ---- */
+
+void gemm_chain(const struct gemm *g)
 {
-    /* A kernel that supports this k and n for some m supports them for this m. */
-    const struct gemm g = {.m = 8192, .n = n, .k = k};
-    return kernel_supports(&g) ? chosen->packed(k, n) : 0;
+    assert(g->m <= 1 || g->ldc >= g->n);
+    if (g->m == 0 || g->n == 0) return;
+    if (g->k > 0) {
+        fastest()->run(g);
+        return;
+    }
+    for (size_t i = 0; i < g->m; i++)
+        for (size_t j = 0; j < g->n; j++)
+            g->c[i * g->ldc + j] =
+                g->start != NULL ? g->start[i * g->ld_start + j] + 0 : 0;
+    gemm_end(g);
 }
 
 void gemm_run(const struct gemm *g)
 {
-    assert(g->m <= 1 || g->ldc >= g->n);
-    assert(g->cache == NULL || (uintptr_t)g->cache->packed % 64 == 0);
-    if (kernel_supports(g))
-        chosen->run(g);
+    if (gemm_is_blas())
+        run_blas(g);
     else
-        gemm_run_blas(g);
+        gemm_chain(g);
+}
+
+size_t gemm_packed_floats(size_t k, size_t n)
+{
+    return gemm_is_blas() ? 0 : k * gemm_packed_width(n);
+}
+
+void gemm_pack(struct gemm_operand b, size_t k, size_t n, size_t part, size_t n_parts,
+               float *packed)
+{
+    assert(part < n_parts);
+    if (k > 0 && n > 0) fastest()->pack(b, k, n, part, n_parts, packed);
+}
+
+/* ---- parts ---- */
+
+static const float *advanced(const float *x, size_t floats)
+{
+    return x != NULL ? x + floats : NULL;
+}
+
+struct gemm gemm_part(const struct gemm *g, size_t i, size_t m, size_t j, size_t n)
+{
+    assert(i + m <= g->m && j + n <= g->n);
+    struct gemm part = *g;
+    part.m = m;
+    part.n = n;
+    part.a.v = advanced(g->a.v, g->a.trans ? i : i * g->a.ld);
+    part.b.v = advanced(g->b.v, g->b.trans ? j * g->b.ld : j);
+    part.packed = advanced(g->packed, j * g->k);
+    part.c = g->c != NULL ? g->c + i * g->ldc + j : NULL;
+    part.start = advanced(g->start, i * g->ld_start + j);
+    part.bias = advanced(g->bias, j);
+    part.mask = advanced(g->mask, i * g->ldc + j);
+    return part;
+}
+
+struct gemm gemm_terms(const struct gemm *g, size_t p, size_t k)
+{
+    assert(p + k <= g->k);
+    struct gemm part = *g;
+    part.k = k;
+    part.a.v = advanced(g->a.v, g->a.trans ? p * g->a.ld : p);
+    part.b.v = advanced(g->b.v, g->b.trans ? p : p * g->b.ld);
+    part.packed = NULL;
+    if (p > 0) {
+        part.start = g->c;
+        part.ld_start = g->ldc;
+    }
+    if (p + k < g->k) {
+        part.bias = part.mask = NULL;
+        part.relu = false;
+    }
+    return part;
+}
+
+/* ---- the steps before and after a product ---- */
+
+void gemm_begin(const struct gemm *g)
+{
+    if (g->start == NULL || g->start == g->c) return;
+    for (size_t i = 0; i < g->m; i++)
+        memcpy(g->c + i * g->ldc, g->start + i * g->ld_start, g->n * sizeof *g->c);
+}
+
+ALWAYS_INLINE void end_row(size_t n, const float *bias, bool relu, const float *mask,
+                           float *restrict c)
+{
+    if (bias != NULL)
+        for (size_t j = 0; j < n; j++) c[j] += bias[j];
+    if (relu)
+        for (size_t j = 0; j < n; j++) c[j] = c[j] <= 0 ? 0 : c[j];
+    if (mask != NULL)
+        for (size_t j = 0; j < n; j++) c[j] = mask[j] > 0 ? c[j] : 0;
+}
+
+VECTOR_CLONES void gemm_end(const struct gemm *g)
+{
+    for (size_t i = 0; i < g->m; i++)
+        end_row(g->n, g->bias, g->relu, advanced(g->mask, i * g->ldc), g->c + i * g->ldc);
 }

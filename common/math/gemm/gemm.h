@@ -1,15 +1,22 @@
-/* The matrix products of training in f32, fused with the elementwise steps around them.
- * Matrices are row-major, any size may be 0, and all functions are thread-safe.
+/* Matrix products in f32, fused with the elementwise steps around them. Matrices are
+ * row-major, any size may be 0, and all functions are thread-safe.
  *
- * Results have the same bits as blas_gemm followed by plain loops. BLAS copies both operands
- * and clears c in every call, which costs a fifth of the time at the sizes of a layer. So
- * a kernel of gemm_kernel.h is used instead, if a self-test at the first call shows that it
- * gives the same bits as the installed BLAS. */
+ * Every element of c is one chain of fused multiply-adds over k in ascending order:
+ *
+ *   s = start[i, j], or 0;  s = fma(a[i, p], b[p, j], s) for p = 0 .. k - 1;  s + bias[j]
+ *
+ * So its bits do not depend on the other rows and columns, on transposition, packing or
+ * alignment, or on the processor. A product may be split by rows, by columns, or along k
+ * with start = c. A result of zero is +0. Terms with a factor of zero may be skipped, so
+ * zero times infinity need not give NaN. */
 #ifndef MTPS_MATH_GEMM_GEMM_H
 #define MTPS_MATH_GEMM_GEMM_H
 
 #include <stdbool.h>
 #include <stddef.h>
+
+/* Products are best split at multiples of these. BLAS keeps its bits only with such splits. */
+enum { GEMM_ROWS = 16, GEMM_COLUMNS = 64, GEMM_TERMS = 256 };
 
 struct gemm_operand {
     const float *v;
@@ -17,19 +24,12 @@ struct gemm_operand {
     bool trans; /* stored transposed */
 };
 
-/* Caches the packed b between products that share it. Clear `filled` when b changes. */
-struct gemm_cache {
-    float *packed; /* [gemm_cache_floats(k, n)], 64-byte aligned */
-    bool filled;
-};
-/* Returns a multiple of 16, or 0 if products of this shape would not use a cache. */
-size_t gemm_cache_floats(size_t k, size_t n);
-
 /* c[m, n] = start + a[m, k] b[k, n], then bias, relu and mask in this order. A step whose
  * field is NULL or false is skipped. c must not overlap an input, but start may be c. */
 struct gemm {
     size_t m, n, k;
     struct gemm_operand a, b;
+    const float *packed; /* b after gemm_pack, which is then read instead of b; or NULL */
     float *c;
     size_t ldc;
     const float *start; /* [m, n] */
@@ -37,17 +37,46 @@ struct gemm {
     const float *bias;  /* [n] added to every row */
     bool relu;
     const float *mask; /* [m, n] with stride ldc: c is 0 where mask is not above 0 */
-    struct gemm_cache *cache;
 };
 
+/* Computes a product of training: as gemm_chain does, unless BLAS is selected. */
 void gemm_run(const struct gemm *g);
-/* Computes the product with BLAS. The kernels must match its bits. */
-void gemm_run_blas(const struct gemm *g);
-/* Names the kernel that gemm_run uses here: "avx512", "avx2" or "BLAS". */
+/* Computes a product in the order above. It needs 70 KB of stack, or 300 KB if a is
+ * transposed. */
+void gemm_chain(const struct gemm *g);
+/* Names what gemm_run uses: "avx512", "avx2", "plain" or "BLAS". */
 const char *gemm_name(void);
 
-/* The steps before and after a product that is computed elsewhere. gemm_begin copies
- * start to c, if there is one; gemm_end applies bias, relu and mask. */
+/* Returns the rows [i, i + m) and columns [j, j + n) of a product. If b is packed, j must be
+ * a multiple of GEMM_COLUMNS, and so must n unless the part ends at the last column. */
+struct gemm gemm_part(const struct gemm *g, size_t i, size_t m, size_t j, size_t n);
+/* Returns the terms [p, p + k) of a product, without `packed`. Their chains continue from
+ * what the terms before them left in c. */
+struct gemm gemm_terms(const struct gemm *g, size_t p, size_t k);
+
+/* ---- a b that many products share ---- */
+
+/* Returns the floats that one row of a packed b[k, n] takes. */
+static inline size_t gemm_packed_width(size_t n)
+{
+    return (n + 15) / 16 * 16;
+}
+/* Returns k * gemm_packed_width(n), or 0 if gemm_run would not read a packed b. */
+size_t gemm_packed_floats(size_t k, size_t n);
+/* Packs one of n_parts equal parts of b[k, n]. Threads may pack different parts at once.
+ * `packed` should be aligned to 64 bytes. Its layout depends on the processor. */
+void gemm_pack(struct gemm_operand b, size_t k, size_t n, size_t part, size_t n_parts,
+               float *packed);
+
+/* ---- products that are computed elsewhere ---- */
+
+/* Sends the products of gemm_run to BLAS (gemm_run_blas of blas.h), or with NULL back to
+ * gemm_chain. It applies to the whole process, and no product may be running. */
+void gemm_select_blas(void (*run)(const struct gemm *g));
+/* With BLAS, the bits of a result depend on the processor and on the other rows. */
+bool gemm_is_blas(void);
+
+/* gemm_begin copies start to c, if there is one; gemm_end applies bias, relu and mask. */
 void gemm_begin(const struct gemm *g);
 void gemm_end(const struct gemm *g);
 

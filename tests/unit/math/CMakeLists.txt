@@ -1,9 +1,9 @@
 mtps_test(unit half LINK mtps::math_core m)
 mtps_test(unit target LINK mtps::math)
 # Kernels for instructions that this machine may lack.
-add_library(mtps_emulated STATIC avx512_bf16.c avx512_chain.c avx512_layer1.c bf16_tiles.c)
-target_link_libraries(mtps_emulated PRIVATE mtps_options m)
-set_source_files_properties(avx512_bf16.c avx512_chain.c avx512_layer1.c
+add_library(mtps_emulated STATIC avx512_bf16.c avx512_gemm.c avx512_layer1.c bf16_tiles.c)
+target_link_libraries(mtps_emulated PRIVATE mtps::math_core m)
+set_source_files_properties(avx512_bf16.c avx512_gemm.c avx512_layer1.c
                             PROPERTIES COMPILE_OPTIONS -Og) # slow to optimise
 mtps_test(unit optim LINK mtps::math mtps::reference)
 mtps_test(unit fmath LINK mtps::math)
@@ -13,6 +13,5 @@ mtps_test(unit funnel LINK mtps::math)
 mtps_test(unit vec LINK mtps::math)
 mtps_test(unit activation LINK mtps::math)
 mtps_test(unit blas LINK mtps::math)
-mtps_test(unit gemm LINK mtps::math)
-mtps_test(unit chain LINK mtps::math mtps::reference mtps_emulated)
+mtps_test(unit gemm LINK mtps_emulated mtps::math)
 mtps_test(unit bf16 LINK mtps::math mtps_emulated)

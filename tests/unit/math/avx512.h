@@ -3,11 +3,11 @@
 #define MTPS_TESTS_UNIT_MATH_AVX512_H
 
 #include "common/math/bf16/bf16_kernels.h"
-#include "common/math/chain/chain_kernels.h"
+#include "common/math/gemm/gemm_kernels.h"
 #include "model/layer1/layer1_kernels.h"
 
 extern const struct bf16_kernels avx512_bf16;
-extern const struct chain_kernels avx512_chain;
+extern const struct gemm_kernels avx512_gemm;
 extern const struct layer1_kernels avx512_layer1;
 
 #endif

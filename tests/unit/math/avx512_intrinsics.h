@@ -62,6 +62,36 @@ static inline __m512 _mm512_fmadd_ps(__m512 a, __m512 b, __m512 c)
 #define _mm512_add_ps(a, b) _mm512_fmadd_ps(a, _mm512_set1_ps(1), b)
 #define _mm512_mul_ps(a, b) _mm512_fmadd_ps(a, b, _mm512_set1_ps(-0.0f))
 
+typedef uint16_t __mmask16;
+enum { _CMP_NEQ_UQ, _CMP_NLE_UQ, _CMP_LT_OQ };
+
+static inline __m512 _mm512_maskz_loadu_ps(__mmask16 k, const float *p)
+{
+    __m512 a;
+    EACH_LANE a.v[i] = k >> i & 1 ? p[i] : 0;
+    return a;
+}
+
+static inline void _mm512_mask_storeu_ps(float *p, __mmask16 k, __m512 a)
+{
+    EACH_LANE if (k >> i & 1) p[i] = a.v[i];
+}
+
+static inline __m512 _mm512_maskz_mov_ps(__mmask16 k, __m512 a)
+{
+    return _mm512_maskz_loadu_ps(k, a.v);
+}
+
+static inline __mmask16 _mm512_cmp_ps_mask(__m512 a, __m512 b, int how)
+{
+    unsigned k = 0;
+    EACH_LANE k |= (unsigned)(how == _CMP_NEQ_UQ   ? a.v[i] != b.v[i]
+                              : how == _CMP_NLE_UQ ? !(a.v[i] <= b.v[i])
+                                                   : a.v[i] < b.v[i])
+                   << i;
+    return (__mmask16)k;
+}
+
 static inline __m512 halves(__m512bh a, unsigned shift)
 {
     EACH_LANE a.v[i] = a.v[i] >> shift << 16;

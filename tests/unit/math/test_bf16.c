@@ -60,14 +60,14 @@ static void reference(struct space *s, struct shape d, size_t lda, size_t ldb, s
 {
     for (size_t i = 0; i < d.m; i++)
         for (size_t j = 0; j < d.n; j++) {
-            float start = d.add ? s->c[i * ldc + j] : 0, sum = 0, size = fabsf(start);
+            float start = d.add ? s->c[i * ldc + j] : 0, sum = start, size = fabsf(start);
             for (size_t p = 0; p < d.k; p++) {
                 float x = rounded(s->a[d.trans_a ? p * lda + i : i * lda + p]);
                 float y = rounded(s->b[d.trans_b ? j * ldb + p : p * ldb + j]);
                 sum = fmaf(x, y, sum);
                 size += fabsf(x * y);
             }
-            s->want[i * ldc + j] = start + sum;
+            s->want[i * ldc + j] = sum;
             s->bound[i * ldc + j] = 2 * (float)d.k * size * 0x1p-24f;
         }
 }

@@ -1,4 +1,4 @@
-/* Fused products: against their definition, and against the bits of BLAS. */
+/* The f32 products: against their definition bit for bit, and against doubles and BLAS. */
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,10 +12,11 @@
 #include "common/base/rng.h"
 #include "common/math/bf16/bf16.h"
 #include "common/math/gemm/blas.h"
-#include "common/math/gemm/gemm_kernel.h"
-#include "common/math/gemm/gemm_zeros.h"
+#include "common/math/gemm/gemm_kernels.h"
+#include "common/math/simd/simd_plain.h"
+#include "tests/unit/math/avx512.h"
 
-enum { FLOATS = 1 << 20, GAP = 3 };
+enum { FLOATS = 1 << 19, GAP = 3 };
 enum {
     TRANS_A = 1,
     TRANS_B = 2,
@@ -24,12 +25,19 @@ enum {
     BIAS = 16,
     RELU = 32,
     MASK = 64,
-    FORMS = 128
+    ZEROS_IN_A = 128,
+    ZEROS_IN_B = 256,
+    NO_GAPS = 512,
+    FORMS = 1024
 };
 
 struct space {
-    float numbers[FLOATS], got[FLOATS], want[FLOATS];
-    uint32_t packed[FLOATS];
+    float numbers[FLOATS], sparse[FLOATS], got[FLOATS], want[FLOATS], packed[FLOATS];
+    uint32_t pairs[FLOATS];
+};
+
+struct shape {
+    size_t m, n, k;
 };
 
 static int set_up(void **state)
@@ -38,8 +46,11 @@ static int set_up(void **state)
     struct space *s = *state = mem_alloc(sizeof *s);
     if (s == NULL || blas_setup(&err) != ST_OK) return -1;
     struct rng r = rng_make(3, RNG_TEST, 0);
-    for (size_t i = 0; i < FLOATS; i++)
+    for (size_t i = 0; i < FLOATS; i++) {
         s->numbers[i] = (float)rng_uniform(&r, i, 0) - 0.5f;
+        s->sparse[i] =
+            s->numbers[i] * (rng_uniform(&r, i, 1) < 0.3 ? 1.0f : 0); /* also -0 */
+    }
     return 0;
 }
 
@@ -49,164 +60,244 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* shape: m, n, k. Fills c, with its gaps and one more row. */
-static struct gemm product(const struct space *s, const size_t shape[3], unsigned form,
-                           float *c)
+/* Also fills c, with its gaps and one more row. */
+static struct gemm product(const struct space *s, struct shape d, unsigned form, float *c)
 {
-    size_t m = shape[0], n = shape[1], k = shape[2];
-    struct gemm g = {
-        .m = m,
-        .n = n,
-        .k = k,
-        .a = {s->numbers, (form & TRANS_A ? m : k) + GAP, form & TRANS_A},
-        .b = {s->numbers + 101, (form & TRANS_B ? k : n) + GAP, form & TRANS_B},
-        .c = c,
-        .ldc = n + GAP,
-        .bias = form & BIAS ? s->numbers + 202 : NULL,
-        .relu = form & RELU,
-        .mask = form & MASK ? s->numbers + 303 : NULL};
-    if (form & START) g.start = form & IN_PLACE ? c : s->numbers + 404;
+    size_t gap = form & NO_GAPS ? 0 : GAP;
+    struct gemm g = {.m = d.m,
+                     .n = d.n,
+                     .k = d.k,
+                     .a = {form & ZEROS_IN_A ? s->sparse : s->numbers,
+                           (form & TRANS_A ? d.m : d.k) + gap, form & TRANS_A},
+                     .b = {(form & ZEROS_IN_B ? s->sparse : s->numbers) + 101,
+                           (form & TRANS_B ? d.k : d.n) + gap, form & TRANS_B},
+                     .c = c,
+                     .ldc = d.n + gap,
+                     .bias = form & BIAS ? s->sparse + 202 : NULL,
+                     .relu = form & RELU,
+                     .mask = form & MASK ? s->sparse + 303 : NULL};
+    if (form & START) g.start = form & IN_PLACE ? c : s->sparse + 404;
     if (form & IN_PLACE) g.ld_start = g.ldc;
-    memcpy(c, s->numbers + 505, (m + 1) * g.ldc * sizeof *c);
+    memcpy(c, s->sparse + 505, (d.m + 1) * g.ldc * sizeof *c);
     return g;
 }
 
-static double entry(struct gemm_operand x, size_t row, size_t column)
+static float entry(struct gemm_operand x, size_t row, size_t column)
 {
-    return (double)x.v[x.trans ? column * x.ld + row : row * x.ld + column];
+    return x.v[x.trans ? column * x.ld + row : row * x.ld + column];
 }
 
-static float definition(const struct gemm *g, size_t i, size_t j)
+static float chain_of(const struct gemm *g, size_t i, size_t j)
+{
+    float sum = g->start != NULL ? g->start[i * g->ld_start + j] : 0;
+    for (size_t p = 0; p < g->k; p++)
+        sum = fmaf(entry(g->a, i, p), entry(g->b, p, j), sum);
+    return g->bias != NULL ? sum + g->bias[j] : sum;
+}
+
+static float in_double(const struct gemm *g, size_t i, size_t j)
 {
     double sum = g->start != NULL ? (double)g->start[i * g->ld_start + j] : 0;
-    for (size_t p = 0; p < g->k; p++) sum += entry(g->a, i, p) * entry(g->b, p, j);
-    if (g->bias != NULL) sum += (double)g->bias[j];
-    if (g->relu && sum < 0) return 0;
-    return g->mask == NULL || g->mask[i * g->ldc + j] > 0 ? (float)sum : 0;
+    for (size_t p = 0; p < g->k; p++)
+        sum += (double)entry(g->a, i, p) * (double)entry(g->b, p, j);
+    return (float)(g->bias != NULL ? sum + (double)g->bias[j] : sum);
 }
 
-/* NaN must be where the definition has it. */
-static void check_got(const struct space *s, const struct gemm *g)
+static void expect(struct space *s, struct shape d, unsigned form,
+                   float (*sum_of)(const struct gemm *, size_t, size_t))
 {
-    for (size_t i = 0; i < (g->m + 1) * g->ldc; i++)
-        if (isnan(s->want[i]) ? !isnan(s->got[i])
-                              : !(fabsf(s->got[i] - s->want[i]) < 2e-5f))
-            fail_msg("%zu x %zu x %zu: place %zu is %g, not %g", g->m, g->n, g->k, i,
-                     (double)s->got[i], (double)s->want[i]);
-}
-
-static void check_definition(struct space *s, const struct bf16_kernels *bf16,
-                             const size_t shape[3], unsigned form)
-{
-    struct gemm g = product(s, shape, form, s->want);
+    const struct gemm g = product(s, d, form, s->want);
     for (size_t i = 0; i < g.m; i++)
-        for (size_t j = 0; j < g.n; j++) g.c[i * g.ldc + j] = definition(&g, i, j);
-    g = product(s, shape, form, s->got);
-    gemm_run(&g);
-    check_got(s, &g);
-    g = product(s, shape, form, s->got);
-    bf16_pack(g.b.trans, g.k, g.n, g.b.v, g.b.ld, s->packed);
-    bf16_run(bf16, &g, (struct bf16_operands){.b = s->packed});
-    check_got(s, &g);
-    for (size_t i = 0; gemm_kernel_at(i) != NULL; i++) {
-        g = product(s, shape, form, s->got);
-        if (!gemm_kernel_at(i)->supports(&g)) continue;
-        gemm_kernel_at(i)->run(&g);
-        check_got(s, &g);
+        for (size_t j = 0; j < g.n; j++) {
+            float sum = sum_of(&g, i, j);
+            bool zero = sum == 0 || (g.relu && sum < 0) ||
+                        (g.mask != NULL && !(g.mask[i * g.ldc + j] > 0));
+            g.c[i * g.ldc + j] = zero ? 0 : sum;
+        }
+}
+
+/* A tolerance of 0 asks for the same bits. NaN must be where it is expected. */
+static void check(const struct space *s, const struct gemm *g, const char *by,
+                  unsigned form, float tolerance)
+{
+    for (size_t i = 0; i < (g->m + 1) * g->ldc; i++) {
+        float got = s->got[i], want = s->want[i];
+        bool same = fabsf(got - want) <= tolerance &&
+                    (tolerance > 0 || !signbit(got) == !signbit(want));
+        if (isnan(want) ? !isnan(got) : !same)
+            fail_msg("%s, %zu x %zu x %zu, form %u: element %zu is %.9g, not %.9g", by,
+                     g->m, g->n, g->k, form, i, (double)got, (double)want);
     }
 }
 
-/* On numbers that bf16 holds, so that all ways have one result. */
-static void test_every_form_follows_the_definition(void **state)
+static void check_kernels(struct space *s, const struct gemm_kernels *kernels,
+                          struct shape d, unsigned form)
 {
-    static const size_t shapes[][3] = {{0, 16, 8},   {4, 0, 8},     {4, 16, 0},
-                                       {5, 7, 3},    {4, 16, 8},    {76, 40, 24},
-                                       {20, 344, 8}, {16, 24, 648}, {17, 112, 21}};
+    struct gemm g = product(s, d, form, s->got);
+    kernels->run(&g);
+    check(s, &g, kernels->name, form, 0);
+
+    size_t floats = gemm_packed_floats(d.k, d.n), n_parts = 1 + form % 5;
+    for (size_t i = 0; i <= floats; i++) s->packed[i] = NAN;
+    for (size_t part = n_parts; part-- > 0;)
+        kernels->pack(g.b, d.k, d.n, part, n_parts, s->packed);
+    assert_true(isnan(s->packed[floats]));
+    g = product(s, d, form, s->got);
+    g.b.v = NULL;
+    g.packed = s->packed;
+    kernels->run(&g);
+    check(s, &g, kernels->name, form, 0);
+}
+
+static void check_bits(struct space *s, struct shape d, unsigned form)
+{
+    expect(s, d, form, chain_of);
+    for (const struct gemm_kernels *const *kernels = gemm_kernels_all; *kernels;
+         kernels++)
+        if ((*kernels)->runs_here()) check_kernels(s, *kernels, d, form);
+    if (!gemm_kernels_all[0]->runs_here()) check_kernels(s, &avx512_gemm, d, form);
+}
+
+static void test_every_remainder_of_a_tile_is_one_chain(void **state)
+{
+    static const size_t terms[] = {1, 7, 16, 33};
+    unsigned form = 0;
+    for (size_t m = 1; m <= 21; m++)
+        for (size_t n = 1; n <= 140; n += n < 18 ? 1 : 5, form += 37)
+            check_bits(*state, (struct shape){m, n, terms[form / 7 % 4]}, form % FORMS);
+}
+
+static void test_products_of_many_blocks_are_one_chain(void **state)
+{
+    static const struct shape shapes[] = {{1, 400, 70},   {1, 128, 300}, {400, 1, 290},
+                                          {395, 10, 40},  {17, 544, 65}, {33, 70, 530},
+                                          {150, 136, 97}, {64, 192, 64}};
+    struct space *s = *state;
+    unsigned form = 0;
+    s->numbers[0] = s->sparse[0] = NAN; /* in the first row of a */
+    for (size_t i = 0; i < sizeof shapes / sizeof *shapes; i++)
+        for (size_t j = 0; j < 8; j++, form += 37)
+            check_bits(s, shapes[i], form % FORMS & ~(unsigned)ZEROS_IN_B);
+}
+
+/* As after a ReLU, at every width that is summed together. */
+static void test_zeros_change_no_bit(void **state)
+{
+    static const size_t rows[] = {16, 37, 70}, terms[] = {32, 50, 131};
+    unsigned form = 0;
+    for (size_t n = 24; n <= 280; n += 8, form += 37) {
+        const struct shape d = {rows[n % 3], n - n / 8 % 3 / 2 * 5, terms[n / 16 % 3]};
+        check_bits(*state, d, form % FORMS | ZEROS_IN_A);
+        /* The gradient of the weights of a first layer. */
+        check_bits(*state, (struct shape){d.n, d.m, d.k},
+                   (form & (START | IN_PLACE | NO_GAPS)) | TRANS_A | ZEROS_IN_B);
+    }
+}
+
+static void test_parts_give_the_bits_of_the_whole(void **state)
+{
+    struct space *s = *state;
+    const struct shape d = {45, 150, 77};
+    for (unsigned form = 0; form < FORMS; form += 29) {
+        expect(s, d, form, chain_of);
+        struct gemm g = product(s, d, form, s->got);
+        gemm_pack(g.b, d.k, d.n, 0, 1, s->packed);
+        g.packed = s->packed;
+        for (size_t i = 0; i < d.m; i += 15)
+            for (size_t j = 0; j < d.n; j += GEMM_COLUMNS) {
+                struct gemm part = gemm_part(
+                    &g, i, 15, j, j + GEMM_COLUMNS < d.n ? GEMM_COLUMNS : d.n - j);
+                gemm_run(&part);
+            }
+        check(s, &g, "rectangles", form, 0);
+        g = product(s, d, form, s->got);
+        for (size_t p = 0; p < d.k; p += 11) {
+            struct gemm part = gemm_terms(&g, p, 11);
+            gemm_run(&part);
+        }
+        check(s, &g, "terms", form, 0);
+    }
+}
+
+/* On numbers that bf16 holds, so that all back ends have one result. */
+static void test_every_back_end_agrees_with_doubles(void **state)
+{
+    static const struct shape shapes[] = {{0, 16, 8},    {4, 0, 8},    {4, 16, 0},
+                                          {5, 7, 3},     {76, 40, 24}, {20, 344, 8},
+                                          {16, 24, 648}, {17, 112, 21}};
     struct space *s = *state;
     const struct bf16_kernels *bf16 = bf16_pick(NULL);
     bfloat16_round(FLOATS, s->numbers);
-    s->numbers[0] = NAN; /* in the first row of a */
-    for (size_t i = 0; i < sizeof shapes / sizeof *shapes; i++)
-        for (unsigned form = 0; form < FORMS; form++)
-            check_definition(s, bf16, shapes[i], form);
-}
-
-static void check_bits(struct space *s, const size_t shape[3], unsigned form)
-{
-    struct gemm got = product(s, shape, form, s->got),
-                want = product(s, shape, form, s->want);
-    gemm_run(&got);
-    gemm_run_blas(&want);
-    assert_memory_equal(s->got, s->want, (got.m + 1) * got.ldc * sizeof(float));
-    size_t floats = gemm_cache_floats(got.k, got.n);
-    struct gemm_cache cache = {mem_zeroed(floats + 1, sizeof(float)), false};
-    for (size_t use = 0; use < 2; use++) {
-        got = product(s, shape, form, s->got);
-        got.cache = &cache;
-        if (cache.filled) got.b.v = s->numbers; /* other numbers, which are not read */
-        gemm_run(&got);
-        assert_memory_equal(s->got, s->want, (got.m + 1) * got.ldc * sizeof(float));
-    }
-    assert_true(cache.packed[floats] == 0);
-    mem_free(cache.packed);
-}
-
-/* Every remainder of tiles and blocks, and sizes next to them that are left to BLAS. */
-static void test_results_have_the_bits_of_blas(void **state)
-{
-    static const size_t sizes[] = {8,   12,  16,  24,  64,  112, 320,
-                                   328, 344, 464, 640, 680, 897};
-    enum { N = sizeof sizes / sizeof *sizes };
-    unsigned form = 0;
-    for (size_t m = 1; m <= 36; m += m < 8 ? 1 : 2)
-        for (size_t i = 0; i < N * N; i++, form += 37)
-            check_bits(*state, (size_t[]){m, sizes[i % N], sizes[i / N]}, form % FORMS);
-    check_bits(*state, (size_t[]){8192, 40, 16}, 0);
-    check_bits(*state, (size_t[]){9001, 48, 17}, TRANS_A);
-}
-
-/* As after a relu, with more rows than are summed together. */
-static void test_zeros_of_a_change_no_bit(void **state)
-{
-    static const size_t rows[] = {32, 36, 128, 132, 256}, terms[] = {64, 72, 320, 648};
-    struct space *s = *state;
-    unsigned form = 0;
-    for (size_t i = 0; i < FLOATS; i++)
-        if (fabsf(s->numbers[i]) < 0.3f) s->numbers[i] *= 0;
     s->numbers[0] = NAN;
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-        for (size_t j = 0; j < sizeof terms / sizeof *terms; j++)
-            for (size_t n = 64; n <= 384; n += 64, form += 37) {
-                const size_t shape[] = {rows[i], n, terms[j]};
-                const struct gemm g = product(s, shape, form % FORMS, s->got);
-                if (strcmp(gemm_name(), "avx2") == 0)
-                    assert_true(gemm_zeros_worthwhile(&g));
-                check_bits(s, shape, form % FORMS);
-            }
+    for (size_t i = 0; i < sizeof shapes / sizeof *shapes; i++)
+        for (unsigned form = 0; form < ZEROS_IN_A; form++) {
+            expect(s, shapes[i], form, in_double);
+            struct gemm g = product(s, shapes[i], form, s->got);
+            gemm_run(&g);
+            check(s, &g, "own", form, 2e-5f);
+            g = product(s, shapes[i], form, s->got);
+            gemm_run_blas(&g);
+            check(s, &g, "BLAS", form, 2e-5f);
+            g = product(s, shapes[i], form, s->got);
+            for (size_t part = 0; part < 3; part++)
+                bf16_pack_part(g.b, g.k, g.n, part, 3, s->pairs);
+            bf16_run(bf16, &g, (struct bf16_operands){.b = s->pairs});
+            check(s, &g, "bf16", form, 2e-5f);
+        }
 }
 
-/* Else a kernel that lost the order of sums would only be slow, and pass the tests above. */
-static void test_the_fused_kernel_is_chosen_where_it_is_known_to_fit(void **state)
+static void fill_with_sevens(const struct gemm *g)
+{
+    for (size_t i = 0; i < g->m * g->ldc; i++) g->c[i] = 7;
+}
+
+/* Scoring must keep its order in a process that trains with BLAS. */
+static void test_selecting_blas_changes_only_the_products_of_training(void **state)
+{
+    struct space *s = *state;
+    const struct shape d = {3, 5, 9};
+    struct gemm g = product(s, d, NO_GAPS, s->got);
+    gemm_select_blas(fill_with_sevens);
+    assert_string_equal(gemm_name(), "BLAS");
+    assert_int_equal(gemm_packed_floats(d.k, d.n), 0);
+    gemm_run(&g);
+    assert_true(s->got[0] == 7);
+    gemm_chain(&g);
+    gemm_select_blas(NULL);
+    expect(s, d, NO_GAPS, chain_of);
+    check(s, &g, "chain", 0, 0);
+}
+
+/* In double, these sums round to halfway between two floats, normal or subnormal. */
+static void test_a_fused_multiply_add_without_the_instruction_rounds_once(void **state)
 {
     (void)state;
-    const char *blas = blas_describe();
-    if (strstr(blas, "0.3.21 Zen") || strstr(blas, "0.3.21 Haswell"))
-        assert_string_equal(gemm_name(), "avx2");
-    else if (strstr(blas, "0.3.21 SkylakeX") || strstr(blas, "0.3.21 Cooperlake"))
-        assert_string_equal(gemm_name(), "avx512");
-    else
-        skip();
+    static const float cases[][4] = {
+        {0x1.000002p0f, 0x1.fffffcp-25f, 0x1.000002p0f, 0x1.000002p0f},
+        {-0x1.000002p0f, 0x1.fffffcp-25f, -0x1.000002p0f, -0x1.000002p0f},
+        {0x1.000002p-75f, 0x1.fffffcp-76f, 0x1.00001p-129f, 0x1.00001p-129f}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        for (size_t lane = 0; lane < SIMD_WIDTH; lane++) {
+            const float *x = cases[i];
+            simd c = simd_all(3);
+            c[lane] = x[2];
+            assert_true((float)((double)x[0] * (double)x[1] + (double)x[2]) != x[3]);
+            assert_true(simd_fma(simd_all(x[0]), simd_all(x[1]), c)[lane] == x[3]);
+        }
 }
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_every_form_follows_the_definition, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(test_results_have_the_bits_of_blas, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(test_zeros_of_a_change_no_bit, set_up, tear_down),
-        cmocka_unit_test(test_the_fused_kernel_is_chosen_where_it_is_known_to_fit),
+        TEST(test_every_remainder_of_a_tile_is_one_chain),
+        TEST(test_products_of_many_blocks_are_one_chain),
+        TEST(test_zeros_change_no_bit),
+        TEST(test_parts_give_the_bits_of_the_whole),
+        TEST(test_every_back_end_agrees_with_doubles),
+        TEST(test_selecting_blas_changes_only_the_products_of_training),
+        cmocka_unit_test(test_a_fused_multiply_add_without_the_instruction_rounds_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

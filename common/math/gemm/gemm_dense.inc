@@ -1,0 +1,210 @@
+/* Products that compute every term. A tile of c stays in registers while it runs through a
+ * block of k. a is read in place, and b one panel at a time. */
+
+enum {
+    TILE_ROWS = 6,
+    THIN_ROWS = 8,    /* of a tile of one vector, which needs more sums to hide latency */
+    WIDE_VECTORS = 8, /* of a tile of one row, for the same reason */
+    DENSE_K = 256,    /* of a block */
+    DENSE_M = 384,    /* of a block; its part of a stays in the L2 cache */
+    ONE_ROW_K = 8     /* of a block, if one row reads b in the order in which it is stored */
+};
+
+#define EACH_SUM UNROLLED(r, rows) UNROLLED(v, vectors)
+
+/* These access vector v of a row of c. Only `last` floats of the last vector exist. */
+ALWAYS_INLINE simd load_of(const float *row, const size_t v, const size_t vectors, size_t last)
+{
+    return v + 1 < vectors ? simd_load(row + v * VW) : simd_load_first(row + v * VW, last);
+}
+
+ALWAYS_INLINE void store_of(float *row, const size_t v, const size_t vectors, size_t last,
+                            simd s)
+{
+    if (v + 1 < vectors)
+        simd_store(row + v * VW, s);
+    else
+        simd_store_first(row + v * VW, last, s);
+}
+
+/* Loads the sums s[rows * vectors] with which rows [i, i + rows) of g begin. */
+ALWAYS_INLINE void begin_sums(const size_t rows, const size_t vectors, const struct gemm *g,
+                              size_t i, simd *s)
+{
+    const size_t last = g->n - (vectors - 1) * VW;
+    if (g->start != NULL) {
+        EACH_SUM s[r * vectors + v] = load_of(g->start + (i + r) * g->ld_start, v, vectors, last);
+    } else {
+        EACH_SUM s[r * vectors + v] = simd_all(0);
+    }
+}
+
+/* Applies bias, relu and mask to the sums and stores them. */
+ALWAYS_INLINE void end_sums(const size_t rows, const size_t vectors, const struct gemm *g,
+                            size_t i, simd *s)
+{
+    const size_t last = g->n - (vectors - 1) * VW, ldc = g->ldc;
+    UNROLLED(v, vectors) {
+        /* Adding +0 turns -0 into +0, so a skipped term cannot change the sign of a zero. */
+        simd bias = simd_all(0);
+        if (g->bias != NULL) bias = simd_add(bias, load_of(g->bias, v, vectors, last));
+        UNROLLED(r, rows) s[r * vectors + v] = simd_add(s[r * vectors + v], bias);
+    }
+    if (g->relu) {
+        EACH_SUM s[r * vectors + v] = simd_relu(s[r * vectors + v]);
+    }
+    if (g->mask != NULL) {
+        EACH_SUM s[r * vectors + v] = simd_where_positive(
+            load_of(g->mask + (i + r) * ldc, v, vectors, last), s[r * vectors + v]);
+    }
+    float *c = g->c + i * ldc;
+    EACH_SUM store_of(c + r * ldc, v, vectors, last, s[r * vectors + v]);
+}
+
+/* Memory that a tile prefetches for later tiles, one cache line for each term. The layers of
+ * a deep model do not fit in the L2 cache, and the L3 cache of many servers is slow. */
+struct ahead {
+    const float *at;
+    size_t step;
+};
+
+ALWAYS_INLINE void run_tile(const size_t rows, const size_t vectors, const struct gemm *g,
+                            size_t i, struct ahead ahead)
+{
+    const size_t row_step = g->a.trans ? 1 : g->a.ld, k_step = g->a.trans ? g->a.ld : 1,
+                 ldb = g->b.ld;
+    const float *a = g->a.v + i * row_step, *b = g->b.v;
+    simd s[TILE_ROWS * VECTORS];
+    begin_sums(rows, vectors, g, i, s);
+#pragma GCC unroll 2
+    for (size_t left = g->k; left > 0; left--, a += k_step, b += ldb) {
+        simd y[WIDE_VECTORS];
+        UNROLLED(v, vectors) y[v] = simd_load(b + v * VW);
+        if (rows > 1) PREFETCH_FAR(ahead.at);
+        ahead.at += ahead.step;
+        EACH_SUM s[r * vectors + v] = simd_fma(simd_all(a[r * row_step]), y[v], s[r * vectors + v]);
+    }
+    end_sums(rows, vectors, g, i, s);
+}
+
+/* Prefetches what the tile at row i reads or writes of c's size. */
+ALWAYS_INLINE void prefetch_sums(const size_t vectors, const struct gemm *g, size_t i)
+{
+    for (size_t r = i; r < smaller(i + TILE_ROWS, g->m); r++)
+        UNROLLED(line, (vectors * VW + LINE - 1) / LINE) {
+            PREFETCH(g->c + r * g->ldc + line * LINE);
+            if (g->mask != NULL) PREFETCH(g->mask + r * g->ldc + line * LINE);
+        }
+}
+
+/* The first tiles prefetch the next panel of b, one column of cache lines each. The others
+ * prefetch a transposed a, whose rows are too far apart for the processor's own prefetching. */
+ALWAYS_INLINE struct ahead ahead_of(const struct gemm *g, size_t i, struct ahead next_b)
+{
+    size_t column = i / TILE_ROWS * LINE;
+    if (next_b.at != NULL && column < PANEL) return (struct ahead){next_b.at + column, next_b.step};
+    if (g->a.trans) return (struct ahead){g->a.v + i + 2 * LINE, g->a.ld};
+    return (struct ahead){g->b.v, 0};
+}
+
+/* Eight rows are split 4 + 4, not 6 + 2, because a tile of two rows would stall on the
+ * latency of its own sums. */
+ALWAYS_INLINE void run_tiles(const size_t vectors, const struct gemm *g, struct ahead next_b)
+{
+    for (size_t i = 0, rows; i < g->m; i += rows) {
+        size_t left = g->m - i;
+        struct ahead ahead = ahead_of(g, i, next_b);
+        rows = left == 7 || left == 8 ? 4 : smaller(left, TILE_ROWS);
+        if (vectors == 1 && left >= THIN_ROWS) rows = THIN_ROWS;
+        prefetch_sums(vectors, g, i + rows);
+        if (rows == TILE_ROWS) run_tile(TILE_ROWS, vectors, g, i, ahead);
+        else if (vectors == 1 && rows == THIN_ROWS) run_tile(THIN_ROWS, 1, g, i, ahead);
+        else if (rows == 5) run_tile(5, vectors, g, i, ahead);
+        else if (rows == 4) run_tile(4, vectors, g, i, ahead);
+        else if (rows == 3) run_tile(3, vectors, g, i, ahead);
+        else if (rows == 2) run_tile(2, vectors, g, i, ahead);
+        else run_tile(1, vectors, g, i, ahead);
+    }
+}
+
+/* g has at most PANEL columns. Its b is not transposed and can be read in whole vectors. */
+static void run_panel(const struct gemm *g, struct ahead next_b)
+{
+    switch ((g->n + VW - 1) / VW) {
+    case 1: run_tiles(1, g, next_b); break;
+#if VECTORS == 4
+    case 2: run_tiles(2, g, next_b); break;
+    case 3: run_tiles(3, g, next_b); break;
+#endif
+    default: run_tiles(VECTORS, g, next_b);
+    }
+}
+
+/* Copying b pays from a few tiles on, unless its rows are adjacent already. */
+static bool reads_b_in_place(const struct gemm *g)
+{
+    return !g->b.trans && g->n % VW == 0 && (g->m <= 2 * TILE_ROWS || g->b.ld <= PANEL);
+}
+
+NEVER_INLINE void copy_and_run_panel(struct gemm *g, struct ahead next_b)
+{
+    _Alignas(64) float copy[DENSE_K * PANEL];
+    size_t ld = panel_width(g->n);
+    pack_block(g->b, g->k, g->n, copy, ld);
+    g->b = (struct gemm_operand){copy, ld, false};
+    run_panel(g, next_b);
+}
+
+/* Computes the terms [p, p + k) of g. */
+static void dense_block(const struct gemm *g, size_t p, size_t k)
+{
+    const struct gemm block = gemm_terms(g, p, k);
+    for (size_t j = 0; j < g->n; j += PANEL) {
+        struct gemm panel = gemm_part(&block, 0, g->m, j, smaller(g->n - j, PANEL));
+        size_t next = j + PANEL < g->n ? j + PANEL : 0, next_p = next > 0 ? p : p + k;
+        struct ahead next_b = {NULL, 0};
+        if (g->packed != NULL) {
+            size_t ld = panel_width(g->n - j), next_ld = panel_width(g->n - next);
+            if (next_p < g->k)
+                next_b = (struct ahead){g->packed + next * g->k + next_p * next_ld, next_ld};
+            panel.b = (struct gemm_operand){g->packed + j * g->k + p * ld, ld, false};
+        } else if (!g->b.trans && next_p < g->k) {
+            next_b = (struct ahead){operand_at(g->b, next_p, next).v, g->b.ld};
+        }
+        if (g->packed != NULL || reads_b_in_place(&panel))
+            run_panel(&panel, next_b);
+        else
+            copy_and_run_panel(&panel, next_b);
+    }
+}
+
+/* Computes as many columns of a single row as fill wide tiles, and returns their number. */
+static size_t one_row_product(const struct gemm *g)
+{
+    enum { WIDE = WIDE_VECTORS * VW };
+    size_t n = g->n / WIDE * WIDE, k = n > WIDE ? ONE_ROW_K : g->k;
+    for (size_t p = 0; p < g->k && n > 0; p += k) {
+        const struct gemm block = gemm_terms(g, p, smaller(k, g->k - p));
+        struct gemm tile = block;
+        tile.n = WIDE;
+        for (size_t j = 0; j < n; j += WIDE) {
+            tile.b.v = block.b.v + j;
+            tile.c = block.c + j;
+            if (block.start != NULL) tile.start = block.start + j;
+            if (block.bias != NULL) tile.bias = block.bias + j;
+            if (block.mask != NULL) tile.mask = block.mask + j;
+            run_tile(1, WIDE_VECTORS, &tile, 0, (struct ahead){tile.b.v, 0});
+        }
+    }
+    return n;
+}
+
+static void dense_product(const struct gemm *g)
+{
+    size_t j = g->m == 1 && g->packed == NULL && !g->b.trans ? one_row_product(g) : 0;
+    size_t m = block_size(g->m, DENSE_M, TILE_ROWS), k = block_size(g->k, DENSE_K, 8);
+    for (size_t i = 0; i < g->m && j < g->n; i += m) {
+        const struct gemm rows = gemm_part(g, i, smaller(m, g->m - i), j, g->n - j);
+        for (size_t p = 0; p < g->k; p += k) dense_block(&rows, p, smaller(k, g->k - p));
+    }
+}

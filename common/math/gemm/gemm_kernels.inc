@@ -1,0 +1,50 @@
+/* The body that the f32 kernels share. The including file includes one header of
+ * common/math/simd and defines KERNELS, NAME and RUNS_HERE(). */
+#include <stdint.h>
+
+#include "common/base/compiler.h"
+#include "common/math/gemm/gemm_kernels.h"
+#include "common/math/transpose.h"
+
+#define VECTORS (SIMD_REGISTERS / 8) /* of a panel */
+enum {
+    VW = SIMD_WIDTH,
+    PANEL = VECTORS * VW, /* columns of b that are packed together */
+    LINE = 16             /* floats of a cache line */
+};
+_Static_assert(GEMM_COLUMNS % PANEL == 0, "a part of a packed b is whole panels");
+
+#define UNROLLED(i, n) _Pragma("GCC unroll 16") for (size_t i = 0; i < (n); i++)
+
+static inline size_t smaller(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+static inline size_t round_up(size_t n, size_t multiple)
+{
+    return (n + multiple - 1) / multiple * multiple;
+}
+
+/* Returns the size of equal blocks, at most `most`, that cover n. */
+static inline size_t block_size(size_t n, size_t most, size_t multiple)
+{
+    if (n <= most) return n;
+    size_t blocks = (n + most - 1) / most;
+    return round_up((n + blocks - 1) / blocks, multiple);
+}
+
+#include "common/math/gemm/gemm_pack.inc"
+#include "common/math/gemm/gemm_dense.inc"
+
+static void run(const struct gemm *g)
+{
+    dense_product(g);
+}
+
+static bool runs_here(void)
+{
+    return RUNS_HERE();
+}
+
+const struct gemm_kernels KERNELS = {NAME, runs_here, run, pack};
