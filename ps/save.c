@@ -1,6 +1,7 @@
-/* Writes the embedding tables to a checkpoint in a background thread while training
+/* Writes the embedding tables to a checkpoint in the background while training
  * continues. Rows are written in (bucket, key) order over all shards, as they were when
- * the save began (ps/table/snapshot.h). */
+ * the save began (ps/table/snapshot.h). One thread gathers them into a ring of chunks,
+ * and another writes the chunks. */
 #include <assert.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -13,8 +14,26 @@
 
 enum {
     CHUNK_ROWS = 8192,
+    N_CHUNKS = 3,
     COPY_BUDGET_DIVISOR = 4,   /* copies may take a quarter of the tables' memory, */
     MIN_COPY_BUDGET = 16 << 20 /* but at least this many bytes */
+};
+
+/* Rows of one table, in columns. An empty chunk ends the table's part of a file. */
+struct chunk {
+    size_t n;
+    uint64_t *keys, *last_step, *count;
+    float *weights, *slots[OPTIM_MAX_SLOTS];
+    enum status status;
+    struct error err;
+};
+
+struct ring {
+    struct chunk chunks[N_CHUNKS];
+    pthread_mutex_t lock; /* guards the rest */
+    pthread_cond_t changed;
+    uint64_t filled, taken; /* the writer still uses the last chunk that it has taken */
+    bool closed;            /* the writer takes no more */
 };
 
 struct save {
@@ -31,12 +50,9 @@ struct save {
 
     pthread_t thread;
     bool has_thread;
-    atomic_bool finished, stop; /* the thread has ended; it should end early */
+    atomic_bool finished, stop; /* the writer has ended; it should end early */
 
-    /* The thread's position, and one chunk of rows in columns. */
-    size_t table, shard, first;
-    uint64_t *keys, *last_step, *count;
-    float *weights, *slots[OPTIM_MAX_SLOTS];
+    struct ring ring;
     struct ckpt_file_info *info; /* [how.files] */
     size_t file;                 /* being written */
     enum status status;
@@ -72,57 +88,127 @@ static struct table *table_of(const struct server *s, size_t shard, size_t table
     }
 }
 
-/* ---- the thread ---- */
+static struct range file_buckets(const struct save *save, size_t file)
+{
+    return partition_buckets(save->how.first + file, save->how.all);
+}
+
+/* ---- the thread that gathers ---- */
+
+struct gathering {
+    const struct ckpt_table *columns;
+    const struct table *table; /* of the current shard */
+    struct chunk *chunk;
+};
+
+static void copy_floats(float *to, const float *from, size_t n)
+{
+    if (n == 1) /* in lr, a call for each value would take longer than all the rest */
+        *to = *from;
+    else
+        memcpy(to, from, n * sizeof *to);
+}
 
 static void put_row(void *arg, size_t i, const struct row *r)
 {
-    struct save *save = arg;
-    const struct ckpt_table *table = &save->tables[save->table];
-    i += save->first;
-    save->keys[i] = r->key;
-    save->last_step[i] = r->last_step;
-    save->count[i] = r->count;
-    const struct table *t = table_of(save->server, save->shard, save->table);
-    float *weights = save->weights + i * table->dim;
-    const float *state, *values = table_read(t, r, weights, &state);
-    if (values != weights) memcpy(weights, values, table->dim * sizeof *values);
+    const struct gathering *g = arg;
+    const struct ckpt_table *table = g->columns;
+    struct chunk *c = g->chunk;
+    i += c->n;
+    c->keys[i] = r->key;
+    c->last_step[i] = r->last_step;
+    c->count[i] = r->count;
+    float *weights = c->weights + i * table->dim;
+    const float *state, *values = table_read(g->table, r, weights, &state);
+    if (values != weights) copy_floats(weights, values, table->dim);
     for (size_t k = 0; k < table->n_slots; k++) {
         size_t width = table->slot_width[k];
-        memcpy(save->slots[k] + i * width, state, width * sizeof *state);
+        copy_floats(c->slots[k] + i * width, state, width);
         state += width;
     }
 }
 
 /* Shards are visited in order and each is sorted, so the order is that of the whole server. */
-static enum status next_rows(void *arg, size_t table, struct ckpt_rows *rows,
-                             struct error *err)
+static enum status fill_chunk(struct save *save, size_t table, size_t *shard,
+                              struct chunk *c)
 {
-    struct save *save = arg;
     size_t n_shards = save->server->spec.n_shards;
-    if (save->table != table) save->shard = 0;
-    save->table = table;
-    save->first = 0;
-    if (atomic_load(&save->stop))
-        return error_set(err, ST_IO, "writing the checkpoint was cancelled");
-    for (; save->shard < n_shards && save->first < CHUNK_ROWS; save->shard++) {
-        size_t got, wanted = CHUNK_ROWS - save->first;
-        TRY(snapshot_read(save->snapshots[table * n_shards + save->shard], wanted,
-                          put_row, save, &got, err));
-        save->first += got;
-        if (got == wanted) break;
+    for (c->n = 0; *shard < n_shards; ++*shard) {
+        struct gathering g = {&save->tables[table], table_of(save->server, *shard, table),
+                              c};
+        size_t got;
+        TRY(snapshot_read(save->snapshots[table * n_shards + *shard], CHUNK_ROWS - c->n,
+                          put_row, &g, &got, &c->err));
+        c->n += got;
+        if (c->n == CHUNK_ROWS) break;
     }
-    *rows = (struct ckpt_rows){.n = save->first,
-                               .keys = save->keys,
-                               .last_step = save->last_step,
-                               .count = save->count,
-                               .weights = save->weights,
-                               .slots = {save->slots[0], save->slots[1]}};
     return ST_OK;
 }
 
-static struct range file_buckets(const struct save *save, size_t file)
+/* NULL when the ring is closed. */
+static struct chunk *await_free_chunk(struct ring *r)
 {
-    return partition_buckets(save->how.first + file, save->how.all);
+    pthread_mutex_lock(&r->lock);
+    while (!r->closed && r->filled + 1 == r->taken + N_CHUNKS)
+        pthread_cond_wait(&r->changed, &r->lock);
+    struct chunk *c = r->closed ? NULL : &r->chunks[r->filled % N_CHUNKS];
+    pthread_mutex_unlock(&r->lock);
+    return c;
+}
+
+/* False when gathering must end. */
+static bool gather_table(struct save *save, size_t table)
+{
+    struct ring *r = &save->ring;
+    size_t shard = 0;
+    for (struct chunk *c; (c = await_free_chunk(r));) {
+        c->status = fill_chunk(save, table, &shard, c);
+        pthread_mutex_lock(&r->lock);
+        r->filled++;
+        pthread_cond_signal(&r->changed);
+        pthread_mutex_unlock(&r->lock);
+        if (c->status != ST_OK || !c->n) return c->status == ST_OK;
+    }
+    return false;
+}
+
+/* Each snapshot continues where the previous file ended. */
+static void *gather_files(void *arg)
+{
+    struct save *save = arg;
+    for (size_t file = 0; file < save->how.files; file++) {
+        size_t end =
+            file + 1 == save->how.files ? N_BUCKETS : file_buckets(save, file).end;
+        for (size_t i = 0; i < save->n_tables * save->server->spec.n_shards; i++)
+            snapshot_read_until(save->snapshots[i], end);
+        for (size_t t = 0; t < save->n_tables; t++)
+            if (!gather_table(save, t)) return NULL;
+    }
+    return NULL;
+}
+
+/* ---- the thread that writes ---- */
+
+static enum status next_rows(void *arg, UNUSED size_t table, struct ckpt_rows *rows,
+                             struct error *err)
+{
+    struct save *save = arg;
+    struct ring *r = &save->ring;
+    if (atomic_load(&save->stop))
+        return error_set(err, ST_IO, "writing the checkpoint was cancelled");
+    pthread_mutex_lock(&r->lock);
+    while (r->taken == r->filled) pthread_cond_wait(&r->changed, &r->lock);
+    const struct chunk *c = &r->chunks[r->taken++ % N_CHUNKS];
+    pthread_cond_signal(&r->changed);
+    pthread_mutex_unlock(&r->lock);
+    *rows = (struct ckpt_rows){.n = c->n,
+                               .keys = c->keys,
+                               .last_step = c->last_step,
+                               .count = c->count,
+                               .weights = c->weights,
+                               .slots = {c->slots[0], c->slots[1]}};
+    if (c->status != ST_OK && err) *err = c->err;
+    return c->status;
 }
 
 /* Lists the removed keys for an incremental checkpoint. Shards are in order, so their
@@ -156,30 +242,38 @@ static enum status removed_keys(void *arg, size_t table, struct ckpt_removed *ou
     return ST_OK;
 }
 
-/* Each snapshot continues where the previous file ended. */
 static enum status write_file(struct save *save, size_t file)
 {
-    const struct server_spec *spec = &save->server->spec;
     const struct ckpt_row_source rows = {.arg = save,
                                          .next = next_rows,
                                          .removed =
                                              save->how.changes ? removed_keys : NULL};
-    size_t end = file_buckets(save, file).end;
-    bool last = file + 1 == save->how.files;
-    for (size_t i = 0; i < save->n_tables * spec->n_shards; i++)
-        snapshot_read_until(save->snapshots[i], last ? N_BUCKETS : end);
     save->file = file;
-    save->table = SIZE_MAX;
     return ckpt_sparse_write(save->temp, save->how.first + file, save->how.all,
                              save->tables, save->n_tables, &rows, save->server->progress,
                              save->server->progress_arg, &save->info[file], &save->err);
 }
 
+static void close_ring(struct ring *r)
+{
+    pthread_mutex_lock(&r->lock);
+    r->closed = true;
+    pthread_cond_signal(&r->changed);
+    pthread_mutex_unlock(&r->lock);
+}
+
 static void *write_files(void *arg)
 {
     struct save *save = arg;
+    pthread_t gatherer;
+    int code = pthread_create(&gatherer, NULL, gather_files, save);
+    if (code)
+        save->status =
+            threads_error(&save->err, "the thread that gathers embedding rows", code);
     for (size_t i = 0; i < save->how.files && save->status == ST_OK; i++)
         save->status = write_file(save, i);
+    close_ring(&save->ring);
+    if (!code) pthread_join(gatherer, NULL);
     snapshot_budget_cancel(&save->budget);
     atomic_store(&save->finished, true);
     return NULL;
@@ -193,12 +287,14 @@ static void make_buffers(struct save *save)
     for (size_t t = 0; t < save->n_tables; t++)
         if (save->tables[t].dim > dim) dim = save->tables[t].dim;
     struct arena *a = &save->arena;
-    ARENA_WITH(mem_array, a, save->keys, CHUNK_ROWS);
-    ARENA_WITH(mem_array, a, save->last_step, CHUNK_ROWS);
-    ARENA_WITH(mem_array, a, save->count, CHUNK_ROWS);
-    ARENA_WITH(mem_array, a, save->weights, CHUNK_ROWS * dim);
-    for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++)
-        ARENA_WITH(mem_array, a, save->slots[i], CHUNK_ROWS * dim);
+    for (struct chunk *c = save->ring.chunks; c < save->ring.chunks + N_CHUNKS; c++) {
+        ARENA_WITH(mem_array, a, c->keys, CHUNK_ROWS);
+        ARENA_WITH(mem_array, a, c->last_step, CHUNK_ROWS);
+        ARENA_WITH(mem_array, a, c->count, CHUNK_ROWS);
+        ARENA_WITH(mem_array, a, c->weights, CHUNK_ROWS * dim);
+        for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++)
+            ARENA_WITH(mem_array, a, c->slots[i], CHUNK_ROWS * dim);
+    }
     ARENA_ARRAY(a, save->snapshots, save->n_tables * save->server->spec.n_shards);
 }
 
@@ -241,7 +337,6 @@ static enum status start(struct save *save, const char *temp, struct error *err)
     save->temp = arena_strdup(&save->arena, temp);
     TRY(arena_status(&save->arena, "table list for a checkpoint", err));
     save->n_tables = describe_tables(save->server, save->tables);
-    save->table = SIZE_MAX;
     make_buffers(save);
     TRY(arena_status(&save->arena, "embedding rows for a checkpoint", err));
     TRY(snapshot_tables(save, err));
@@ -259,6 +354,8 @@ static void close_save(struct server *s)
     for (size_t t = 0; save->snapshots && t < save->n_tables; t++)
         for (size_t i = 0; i < s->spec.n_shards; i++) snapshot_end(table_of(s, i, t));
     if (save->budget.limit) snapshot_budget_close(&save->budget);
+    pthread_cond_destroy(&save->ring.changed);
+    pthread_mutex_destroy(&save->ring.lock);
     mem_free(save->removed);
     arena_close(&save->arena);
     mem_free(save);
@@ -273,6 +370,8 @@ enum status server_save_begin(struct server *s, const char *temp,
     if (!save) return mem_error(err, "table list for a checkpoint", sizeof *save);
     save->server = s;
     save->how = *how;
+    pthread_mutex_init(&save->ring.lock, NULL);
+    pthread_cond_init(&save->ring.changed, NULL);
     save->since = s->past.steps + how->base;
     s->save = save;
     enum status st = start(save, temp, err);

@@ -5,7 +5,6 @@
 #include <assert.h>
 #include <sched.h>
 #include <stdatomic.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/containers/array.h"
@@ -343,7 +342,7 @@ static enum status sort_rows(struct snapshot *s, const uint32_t *list, size_t n,
         uint32_t number = list ? list[i] : (uint32_t)i;
         s->by_bucket[next[partition_bucket(row_of(s, number)->key)]++] = number;
     }
-    s->sorted = mem_array(peak, sizeof *s->sorted);
+    s->sorted = mem_array(2 * peak, sizeof *s->sorted); /* half is for sorting */
     return s->sorted ? ST_OK
                      : mem_error(err, "embedding rows for a checkpoint",
                                  peak * sizeof *s->sorted);
@@ -359,11 +358,45 @@ static enum status sort_buckets(struct snapshot *s, struct error *err)
     return st;
 }
 
-static int by_key(const void *a, const void *b)
+static void sort_by_insertion(struct keyed_row *v, size_t n)
 {
-    uint64_t x = ((const struct keyed_row *)a)->key,
-             y = ((const struct keyed_row *)b)->key;
-    return (x > y) - (x < y);
+    for (size_t i = 1; i < n; i++) {
+        const struct keyed_row row = v[i];
+        size_t at = i;
+        for (; at && v[at - 1].key > row.key; at--) v[at] = v[at - 1];
+        v[at] = row;
+    }
+}
+
+/* Spreads n distinct keys over bins of equal width. Hashes are then nearly in order. Keys that
+ * crowd into one bin, as raw numbers may, are spread again; each level takes at least 4 bits off
+ * their range. */
+static void sort_by_key(struct keyed_row *v, struct keyed_row *scratch, size_t n)
+{
+    enum { FEW = 12, LEAST_BITS = 4, MOST_BITS = 10 };
+    uint32_t end[(1 << MOST_BITS) + 1];
+    if (n <= FEW) {
+        sort_by_insertion(v, n);
+        return;
+    }
+    uint64_t low = UINT64_MAX, high = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (v[i].key < low) low = v[i].key;
+        if (v[i].key > high) high = v[i].key;
+    }
+    assert(low < high);
+    int bits = LEAST_BITS, range_bits = 64 - __builtin_clzll(high - low);
+    while (bits < MOST_BITS && (size_t)1 << bits < 2 * n) bits++;
+    const int shift = range_bits > bits ? range_bits - bits : 0;
+    const size_t n_bins = (size_t)((high - low) >> shift) + 1;
+    memset(end, 0, (n_bins + 1) * sizeof *end);
+    for (size_t i = 0; i < n; i++) end[((v[i].key - low) >> shift) + 1]++;
+    for (size_t b = 0; b < n_bins; b++) end[b + 1] += end[b];
+    for (size_t i = 0; i < n; i++) scratch[end[(v[i].key - low) >> shift]++] = v[i];
+    memcpy(v, scratch, n * sizeof *v);
+    for (size_t b = 0, first = 0; b < n_bins; first = end[b++])
+        if (end[b] - first > FEW) sort_by_key(v + first, scratch, end[b] - first);
+    sort_by_insertion(v, n);
 }
 
 void snapshot_read_until(struct snapshot *s, size_t bucket)
@@ -384,7 +417,7 @@ static bool next_bucket(struct snapshot *s)
         uint32_t number = s->by_bucket[first + i];
         s->sorted[i] = (struct keyed_row){row_of(s, number)->key, number};
     }
-    qsort(s->sorted, s->n_sorted, sizeof *s->sorted, by_key);
+    sort_by_key(s->sorted, s->sorted + s->n_sorted, s->n_sorted);
     return true;
 }
 

@@ -240,9 +240,44 @@ static void test_no_memory(void **state)
     destroy(m);
 }
 
+static void put_key(void *keys, size_t i, const struct row *r)
+{
+    ((uint64_t *)keys)[i] = r->key;
+}
+
+/* Raw numbers as keys are not spread like hashes. These crowd at three scales of one bucket. */
+static void test_crowded_keys_come_in_order(void **state)
+{
+    (void)state;
+    enum { N = 900 };
+    struct model *m = make(1);
+    struct snapshot_budget budget;
+    struct snapshot *s;
+    uint64_t keys[N + 1], number = 100000000;
+    size_t got;
+    for (size_t i = 0; i < N; i++) {
+        uint64_t base = i % 3 == 0   ? 0
+                        : i % 3 == 1 ? UINT64_C(1) << 40
+                                     : UINT64_MAX << 30;
+        struct row *r;
+        do number--;
+        while (partition_bucket(base + number) != 5);
+        assert_int_equal(table_insert(m->table, base + number, NULL, &r, NULL), ST_OK);
+    }
+    snapshot_budget_init(&budget, 1 << 20);
+    assert_int_equal(snapshot_begin(m->table, &budget, &s, NULL), ST_OK);
+    assert_int_equal(snapshot_read(s, N + 1, put_key, keys, &got, NULL), ST_OK);
+    assert_int_equal(got, N);
+    for (size_t i = 1; i < N; i++) assert_true(keys[i - 1] < keys[i]);
+    snapshot_end(m->table);
+    snapshot_budget_close(&budget);
+    destroy(m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_crowded_keys_come_in_order),
         cmocka_unit_test(test_snapshots_are_exact),
         cmocka_unit_test(test_no_memory),
     };
