@@ -53,7 +53,7 @@ set(home_cblas.h common/math/gemm/blas.c)
 set(home_libfyaml.h common/config/load/yaml.c)
 set(home_archive.h data/raw/io/source_archive.c;data/raw/io/source_compress.c tests/unit/raw/test_raw_compressed.c) # a test writes them
 set(home_zlib.h data/raw/io/source_gzip.c)
-set(home_xxhash.h common/base/hash.c)
+set(home_xxhash.h common/base/hash_inline.h)
 set(home_microhttpd.h serve/http/transport/http.c)
 set(home_Random123/philox.h common/base/rng.c)
 

@@ -1,9 +1,9 @@
 #include "common/base/hash.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
+#include "common/base/hash_inline.h"
 #include "common/base/mem.h"
+
+enum { VECTOR_BYTES = 1024 }; /* shorter inputs gain nothing from wider vectors */
 
 uint64_t hash_id(const void *bytes, size_t n)
 {
@@ -12,6 +12,9 @@ uint64_t hash_id(const void *bytes, size_t n)
 
 uint64_t hash_bytes(const void *bytes, size_t n, uint64_t seed)
 {
+#if defined(__x86_64__)
+    if (n >= VECTOR_BYTES && __builtin_cpu_supports("avx2")) return hash_bytes_avx2(bytes, n, seed);
+#endif
     return XXH3_64bits_withSeed(bytes, n, seed);
 }
 

@@ -3,6 +3,7 @@ mtps_library(prepared
   SOURCES
     dataset.c
     rows/filter.c rows/layout.c rows/page_read.c rows/page_write.c rows/parser.c rows/report.c
+    rows/runs.c
     cache/cache_file.c cache/catalog.c cache/contents.c cache/inputs.c cache/prepare.c cache/segment.c
     read/builder.c read/cursor.c read/dataset_stats.c read/kept.c read/key_order.c read/scan.c
     read/select.c read/store.c read/survey.c
@@ -11,3 +12,5 @@ mtps_library(prepared
     stream/deal.c stream/passes.c stream/stream.c stream/windows.c
   PUBLIC mtps::base mtps::config mtps::feature mtps::raw
   PRIVATE mtps::store mtps::math)
+# Their loops become vector code.
+set_source_files_properties(rows/page_read.c rows/page_write.c rows/report.c PROPERTIES COMPILE_OPTIONS -O3)

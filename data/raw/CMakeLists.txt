@@ -15,7 +15,8 @@ mtps_library(raw
     ${embedded} raw.c raw_bad.c raw_columns.c raw_files.c raw_missing_column.c raw_names.c
     raw_path.c raw_range.c raw_reader.c raw_tables.c schema_check.c
     convert/raw_command.c convert/raw_convert.c convert/raw_items.c
-    format/delta_log.c format/raw_boundary.c format/raw_cells.c format/raw_csv.c format/raw_json.c format/raw_lists.c format/raw_slot.c
+    format/delta_log.c format/plain_row.c
+    format/raw_boundary.c format/raw_cells.c format/raw_csv.c format/raw_json.c format/raw_lists.c format/raw_slot.c
     format/raw_sparse.c format/raw_split.c format/raw_text_rows.c
     io/source_archive.c io/source_compress.c io/source_decode.c io/source_file.c io/source_foreign.c
     io/source_guard.c io/source_gzip.c io/source_hash.c io/source_lines.c io/source_readahead.c
@@ -25,3 +26,4 @@ mtps_library(raw
     parquet/parquet_file.c parquet/raw_parquet.c
   PUBLIC mtps::base mtps::config mtps::feature
   PRIVATE PkgConfig::ARCHIVE PkgConfig::ZLIB)
+set_source_files_properties(format/plain_row.c PROPERTIES COMPILE_OPTIONS -O3) # inlines the hash

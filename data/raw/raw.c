@@ -297,6 +297,11 @@ enum status raw_set_uses(struct raw *r, const enum column_use *uses, struct erro
     return raw_reader_set_uses(r->main, main, r->n_main, err);
 }
 
+void raw_allow_plain(struct raw *r)
+{
+    if (r->direct && !r->data->n_joins && !r->counted.n) raw_reader_allow_plain(r->main);
+}
+
 static enum status copy_plan(struct raw *to, const struct raw *from, struct error *err)
 {
     TRY(allocate(to, err));

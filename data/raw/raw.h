@@ -63,8 +63,12 @@ enum status bad_rows_join(struct bad_rows *b, const struct bad_rows *more,
                           struct error *err) MUST_USE;
 
 struct raw_range;
+struct plain_row;
 struct raw_row {
     const struct raw_field *fields; /* [n_columns], in the order asked for */
+    /* NULL without raw_allow_plain(). If it is set, a field is valid only after
+     * plain_row_set_field() (data/raw/format/plain_row.h). */
+    const struct plain_row *plain;
     const uint32_t *side; /* [n_joins] row of the side table, RAW_NO_MATCH on a miss */
     const char *file;
     const struct raw_range *range; /* that is being read (raw_range.h) */
@@ -114,6 +118,8 @@ void raw_close(struct raw *r);
 /* Lets the readers that raw_share() makes afterwards give typed values instead of texts, where
  * the files have them. uses: one for each of the columns that were asked for. */
 enum status raw_set_uses(struct raw *r, const enum column_use *uses, struct error *err) MUST_USE;
+/* Lets these readers give plain rows, unless they need the fields themselves. */
+void raw_allow_plain(struct raw *r);
 
 /* Next readable row, valid until the next call. *row = NULL at the end. ST_DATA
  * when there are too many bad rows already (bad_rows_check, not at_end). */

@@ -77,6 +77,11 @@ enum status raw_reader_set_uses(struct raw_reader *r, const enum column_use *use
     return ST_OK;
 }
 
+void raw_reader_allow_plain(struct raw_reader *r)
+{
+    r->want.plain = !r->paths;
+}
+
 enum status raw_reader_share(const struct raw_reader *from, struct bad_rows *bad,
                              struct raw_reader **out, struct error *err)
 {

@@ -30,6 +30,7 @@ struct raw_wanted {
     const struct list_cfg *const *missing; /* [n]; an entry NULL: the source's */
     size_t n;
     const enum column_use *uses; /* [n]; NULL: all are read as text */
+    bool plain;                  /* rows may be plain (raw.h) */
     struct raw_names *collect; /* unless csv: gets every name met; NULL = not wanted */
 };
 
@@ -63,6 +64,8 @@ size_t raw_csv_number(const struct raw_csv *c);
 enum status raw_csv_skip_quoted(struct raw_csv *c, struct source_lines *lines, size_t limit,
                                 enum raw_split_end *end, struct error *err) MUST_USE;
 const struct raw_field *raw_csv_fields(const struct raw_csv *c);
+/* NULL unless the row just parsed is plain. */
+const struct plain_row *raw_csv_plain(const struct raw_csv *c);
 size_t raw_csv_offset(const struct raw_csv *c, size_t column);
 
 /* ---- slot text (raw_slot.c) ---- */
@@ -114,6 +117,7 @@ enum status raw_reader_open(const struct raw_wanted *want, struct bad_rows *bad,
 /* As raw_set_uses(), with a use for each of the n wanted columns. */
 enum status raw_reader_set_uses(struct raw_reader *r, const enum column_use *uses, size_t n,
                                 struct error *err) MUST_USE;
+void raw_reader_allow_plain(struct raw_reader *r);
 /* Makes a reader for another thread, which reads the ranges that it is given instead of the
  * files. r must outlive it. The next three are as in raw_range.h. */
 enum status raw_reader_share(const struct raw_reader *r, struct bad_rows *bad,

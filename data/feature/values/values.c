@@ -51,24 +51,13 @@ static bool may_have_spaces(struct text t)
  * with a digit are like 1.#INF. */
 static bool may_be_missing(struct text t)
 {
-    size_t i = t.s[0] == '-' || t.s[0] == '+';
-    if (i < t.n && is_digit(t.s[i])) return t.n > i + 2 && t.s[i + 2] == '#';
-    switch (t.s[0]) {
-    case 'n':
-    case 'N':
-    case 'i':
-    case 'I':
-    case '-':
-    case '+':
-    case '<':
-    case '(':
-    case '[':
-    case '#':
-    case '\\':
-        return t.n < 10;
-    default:
-        return false;
-    }
+    static const bool begins[256] = {
+        ['n'] = true, ['N'] = true, ['i'] = true, ['I'] = true,
+        ['-'] = true, ['+'] = true, ['<'] = true, ['('] = true,
+        ['['] = true, ['#'] = true, ['\\'] = true};
+    if (!begins[(unsigned char)t.s[0]]) return t.n > 2 && t.s[2] == '#';
+    if (t.n > 1 && is_digit(t.s[1])) return t.n > 3 && t.s[3] == '#';
+    return t.n < 10;
 }
 
 /* Markers of pandas, numpy, R, SQL, Hive, Excel, LibreOffice, and printf on Linux

@@ -60,12 +60,15 @@ struct values_screen {
 };
 void values_screen_init(struct values_screen *s, const struct values_cfg *cfg,
                         const struct list_cfg *missing);
+/* Whether a text, which is not empty, may be missing or need trimming. */
+static inline bool values_screen_doubts(const struct values_screen *s, struct text t)
+{
+    return s->first[(unsigned char)t.s[0]] & s->last[(unsigned char)t.s[t.n - 1]];
+}
 static inline bool values_screen_present(const struct values_screen *s, struct text *t)
 {
     if (!t->n) return s->empty;
-    if (s->first[(unsigned char)t->s[0]] & s->last[(unsigned char)t->s[t->n - 1]])
-        return values_present(s->cfg, s->missing, false, t);
-    return true;
+    return !values_screen_doubts(s, *t) || values_present(s->cfg, s->missing, false, t);
 }
 
 /* Composes letters with their combining accents (macOS writes them apart) and turns

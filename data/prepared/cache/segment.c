@@ -69,7 +69,8 @@ enum status segment_writer_finish(struct segment_writer *w, const struct buffer 
     if (!w->has_file) return ST_OK;
     w->has_file = false;
     snprintf(w->file.path, sizeof w->file.path, "%s", path);
-    return atomic_file_close(&w->file, ST_OK, ATOMIC_SYNC_CONTENTS, err);
+    /* Readers verify every page, so the parser need not wait for the disk. */
+    return atomic_file_close(&w->file, ST_OK, ATOMIC_SYNC_NONE, err);
 }
 
 void segment_writer_close(struct segment_writer *w)

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "data/feature/values/values.h"
+#include "data/prepared/rows/runs.h"
 
 enum { WHY_BYTES = 256 };
 
@@ -29,7 +30,8 @@ struct parsers {
     struct bad_rows side_bad;
     double most_bad;                   /* in one range */
     struct feature_group main, *sides; /* [n_joins] */
-    pthread_mutex_t lock;              /* guards the two fields below */
+    struct runs runs;
+    pthread_mutex_t lock; /* guards the two fields below */
     struct arena arena;
     uint64_t known_bytes;
 };
@@ -105,6 +107,7 @@ static enum status set_uses(struct parsers *all, struct error *err)
     feature_uses(all->layout->schema, uses);
     for (size_t k = 0; k < all->layout->n_kept; k++)
         uses[all->kept_field[k]] = COLUMN_TEXT;
+    raw_allow_plain(all->raw);
     return raw_set_uses(all->raw, uses, err);
 }
 
@@ -127,6 +130,9 @@ enum status parsers_open(const struct layout *l, const struct source_cfg *source
                                 err);
     if (st == ST_OK) st = set_uses(all, err);
     if (st == ST_OK) st = group_features(all, err);
+    if (st == ST_OK)
+        st = runs_find(l->schema, all->n_names, all->kept_field, l->n_kept, &all->arena,
+                       &all->runs, err);
     if (st == ST_OK)
         *out = all;
     else
@@ -329,12 +335,36 @@ static enum status set_main(struct parser *p, const struct raw_field *fields,
     return ST_OK;
 }
 
+/* A plain row has no side tables, so the runs have all features. */
+static enum status set_plain(struct parser *p, const struct plain_row *row,
+                             struct error *err)
+{
+    const struct runs *runs = &p->all->runs;
+    uint64_t *keys = page_next_keys(&p->writer);
+    float *numbers = (float *)page_next_words(&p->writer);
+    for (size_t i = 0; i < runs->n_other_columns; i++)
+        plain_row_set_field(row, runs->other_columns[i]);
+    for (const struct run *r = runs->v; r < runs->v + runs->n; r++) {
+        uint32_t left = 1;
+        if (r->kind == RUN_KEYS)
+            left = plain_row_keys(row, r->columns, r->n, keys + r->at);
+        else if (r->kind == RUN_NUMBERS)
+            left = plain_row_numbers(row, r->columns, r->n, numbers + r->at);
+        for (; left; left &= left - 1) {
+            size_t i = (size_t)__builtin_ctz(left);
+            if (r->kind != RUN_OTHER) plain_row_set_field(row, r->columns[i]);
+            TRY(compute_feature(p, r->first + i, row->fields, err));
+        }
+    }
+    return ST_OK;
+}
+
 /* ST_DATA means a bad row. */
 static enum status set_row(struct parser *p, const struct raw_row *row, struct error *err)
 {
     const struct parsers *all = p->all;
     const struct schema *s = all->layout->schema;
-    TRY(set_main(p, row->fields, err));
+    TRY(row->plain ? set_plain(p, row->plain, err) : set_main(p, row->fields, err));
     TRY(check_kept(p, row->fields, err));
     for (size_t j = 0; j < s->settings->data.n_joins; j++)
         if (all->sides[j].n) TRY(set_side(p, j, row, err));

@@ -12,6 +12,7 @@
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 #include "data/raw/raw_reader.h"
+#include "data/raw/format/plain_row.h"
 #include "data/raw/format/raw_split.h"
 
 enum { FIRST_CELLS = 64, NAME_IN_MESSAGE = 64, HEADER_LINES = 256 };
@@ -32,6 +33,9 @@ struct raw_csv {
     struct values_screen screen;     /* for the source's list */
     struct text *texts;              /* [n] */
     struct raw_field *fields;        /* [n] */
+    struct plain_row plain;
+    size_t max_starts; /* of plain */
+    bool is_plain;     /* the row just parsed */
 };
 
 static const char *delimiter_of(const struct source_cfg *s)
@@ -67,6 +71,13 @@ enum status raw_csv_create(const struct raw_wanted *want, struct raw_csv **out,
         c->missing[i] =
             want->missing && want->missing[i] ? want->missing[i] : &want->source->missing;
     }
+    c->want.plain &= c->split.n_delimiter == 1 && !c->split.trim && !c->split.backslash;
+    c->plain = (struct plain_row){.cell = c->place,
+                                  .missing = c->missing,
+                                  .texts = c->texts,
+                                  .fields = c->fields,
+                                  .screen = &c->screen};
+    if (c->want.plain) plain_row_init(&c->plain);
     *out = c;
     return ST_OK;
 }
@@ -75,6 +86,7 @@ void raw_csv_destroy(struct raw_csv *c)
 {
     if (!c) return;
     mem_free(c->split.cells);
+    mem_free(c->plain.starts);
     buffer_close(&c->header_copy);
     arena_close(&c->arena);
     mem_free(c);
@@ -289,6 +301,7 @@ enum status raw_csv_begin(struct raw_csv *c, const char *path, struct source_lin
     }
     c->n_fields = c->by_header ? c->split.n : source->columns.n;
     TRY(find_columns(c, path, err));
+    TRY(ARRAY_NEED(c->plain.starts, c->max_starts, c->n_fields + PLAIN_ROW_SPARE, "csv cells", err));
     return reserve_cells(c, c->n_fields + 1, err);
 }
 
@@ -481,12 +494,24 @@ static bool refuse_header(const struct raw_csv *c, struct text record, struct ra
     return false;
 }
 
+static bool split_as_plain(struct raw_csv *c, struct text record)
+{
+    return c->want.plain && c->has_row && !memchr(record.s, '"', record.n) &&
+           raw_text_is_ascii(record) && !repeats_header(c, record) &&
+           plain_row_split(&c->plain, record, c->split.delimiter[0], c->n_fields);
+}
+
 enum status raw_csv_parse(struct raw_csv *c, struct source_lines *lines,
                           struct text *record, enum raw_parsed *parsed,
                           struct raw_fault *fault, struct error *err)
 {
     if (c->n_fields > 1 && (record->n == 0 || is_spaces(*record))) {
         *parsed = PARSED_BLANK;
+        return ST_OK;
+    }
+    c->is_plain = split_as_plain(c, *record);
+    if (c->is_plain) {
+        *parsed = PARSED_ROW;
         return ST_OK;
     }
     enum raw_split_end end;
@@ -543,7 +568,13 @@ const struct raw_field *raw_csv_fields(const struct raw_csv *c)
     return c->fields;
 }
 
+const struct plain_row *raw_csv_plain(const struct raw_csv *c)
+{
+    return c->is_plain ? &c->plain : NULL;
+}
+
 size_t raw_csv_offset(const struct raw_csv *c, size_t column)
 {
+    if (c->is_plain) return c->plain.starts[c->place[column]];
     return c->split.cells[c->place[column]].begin;
 }

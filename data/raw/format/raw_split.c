@@ -1,10 +1,10 @@
 #include "data/raw/format/raw_split.h"
 
-#include <endian.h>
 #include <string.h>
 
 #include "common/base/compiler.h"
 #include "common/base/text/raw_text.h"
+#include "data/raw/format/find_byte.h"
 
 static void add_cell(struct raw_split *s, size_t begin, size_t end, bool doubled)
 {
@@ -38,35 +38,15 @@ static size_t skip_blanks(const struct raw_split *s, struct text r, size_t at)
     return at;
 }
 
-/* Bit i is set if s[i] is the byte c, for 16 bytes. */
-static uint64_t find_in_16(const char *s, char c)
-{
-    typedef char bytes16 VECTOR_OF(16);
-    bytes16 bytes;
-    memcpy(&bytes, s, sizeof bytes);
-    bytes16 equal = (bytes16)(bytes == c);
-#ifdef __SSE2__
-    return (unsigned)__builtin_ia32_pmovmskb128(equal);
-#else
-    /* Each byte keeps another bit, and the product adds up the bytes of a half. */
-    const uint64_t bits = UINT64_C(0x8040201008040201), each = UINT64_C(0x0101010101010101);
-    uint64_t half[2];
-    memcpy(half, &equal, sizeof half);
-    return (le64toh(half[0]) & bits) * each >> 56 | (le64toh(half[1]) & bits) * each >> 56 << 8;
-#endif
-}
-
-/* The same for up to 64 bytes of a record, from `at` on. */
+/* find_byte_in_64() for up to 64 bytes of a record, from `at` on. */
 static uint64_t find_in_64(struct text r, size_t at, char c)
 {
     const char *s = r.s + at;
     size_t n = r.n - at, i = 0;
     uint64_t found = 0;
-    if (n >= 64)
-        return find_in_16(s, c) | find_in_16(s + 16, c) << 16 | find_in_16(s + 32, c) << 32 |
-               find_in_16(s + 48, c) << 48;
-    for (; i + 16 <= n; i += 16) found |= find_in_16(s + i, c) << i;
-    if (r.n >= 16) return found | find_in_16(r.s + r.n - 16, c) >> (16 - (n - i)) << i;
+    if (n >= 64) return find_byte_in_64(s, c);
+    for (; i + 16 <= n; i += 16) found |= find_byte_in_16(s + i, c) << i;
+    if (r.n >= 16) return found | find_byte_in_16(r.s + r.n - 16, c) >> (16 - (n - i)) << i;
     for (; i < n; i++) found |= (uint64_t)(s[i] == c) << i;
     return found;
 }

@@ -327,6 +327,7 @@ static enum status next(void *self, struct raw_row *row, struct error *err)
             r->ended = true;
     }
     row->fields = fields_of(r);
+    row->plain = r->csv ? raw_csv_plain(r->csv) : NULL;
     row->line = line_number(r);
     row->offset = r->offset;
     return ST_OK;

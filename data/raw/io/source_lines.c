@@ -44,7 +44,7 @@ enum status source_lines_open(const char *path, enum encoding encoding, struct s
     l->read_size = READ_AT_ONCE;
     enum status st = source_file_open(path, encoding, &l->file, err);
     if (st == ST_OK) {
-        l->buffer = mem_alloc(CAPACITY);
+        l->buffer = mem_alloc(CAPACITY + SOURCE_LINE_PADDING);
         if (!l->buffer) st = mem_error(err, "line buffer", CAPACITY);
     }
     if (st != ST_OK) {

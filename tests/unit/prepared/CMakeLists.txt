@@ -11,3 +11,4 @@ mtps_test(unit prepare_team LINK mtps::prepared mtps::team_run SOURCES data_samp
 mtps_test(unit passes LINK mtps::prepared mtps::team_run SOURCES data_sample.c job.c)
 mtps_test(unit pages LINK mtps::prepared SOURCES data_sample.c)
 mtps_test(unit summaries LINK mtps::prepared m SOURCES data_sample.c)
+mtps_test(unit plain_rows LINK mtps::prepared SOURCES data_sample.c)

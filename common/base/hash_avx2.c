@@ -1,0 +1,10 @@
+/* xxHash chooses its vector instructions when it is compiled, so this file is a second copy. */
+#if defined(__x86_64__)
+#pragma GCC target("avx2")
+#endif
+#include "common/base/hash_inline.h"
+
+uint64_t hash_bytes_avx2(const void *bytes, size_t n, uint64_t seed)
+{
+    return XXH3_64bits_withSeed(bytes, n, seed);
+}

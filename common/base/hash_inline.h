@@ -1,0 +1,20 @@
+/* xxHash as inline functions, for the few files whose loops do little but hash. */
+#ifndef MTPS_BASE_HASH_INLINE_H
+#define MTPS_BASE_HASH_INLINE_H
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "common/base/hash.h"
+
+/* The same as hash_id(). Compilers find XXH3_64bits() too long to inline, so this calls its part
+ * for short inputs. */
+static inline uint64_t hash_id_inline(const void *bytes, size_t n)
+{
+    return n <= 16 ? XXH3_len_0to16_64b(bytes, n, XXH3_kSecret, 0) : hash_id(bytes, n);
+}
+
+/* The same as hash_bytes(), on x86-64 processors that have AVX2. */
+uint64_t hash_bytes_avx2(const void *bytes, size_t n, uint64_t seed);
+
+#endif

@@ -1,0 +1,31 @@
+/* Divides features into runs, for plain rows (data/raw/format/plain_row.h). The features of a
+ * run are each a column as it is, and their values are stored side by side. */
+#ifndef MTPS_DATA_PREPARED_ROWS_RUNS_H
+#define MTPS_DATA_PREPARED_ROWS_RUNS_H
+
+#include "common/base/mem.h"
+#include "data/feature/schema_plan.h"
+#include "data/raw/format/plain_row.h"
+
+struct run {
+    /* A feature that fits into no run is a RUN_OTHER by itself. */
+    enum { RUN_KEYS, RUN_NUMBERS, RUN_OTHER } kind;
+    size_t first, n; /* features */
+    size_t at;       /* that of the first feature (schema_plan.h) */
+    uint32_t columns[PLAIN_ROW_COLUMNS];
+};
+
+struct runs {
+    struct run *v; /* all features, in their order */
+    size_t n;
+    size_t *other_columns; /* those that are read outside of RUN_KEYS and RUN_NUMBERS */
+    size_t n_other_columns;
+};
+
+/* The rows have n_columns columns, of which the schema's come first. The caller reads those
+ * listed in kept[n_kept]. */
+enum status runs_find(const struct schema *s, size_t n_columns, const size_t *kept,
+                      size_t n_kept, struct arena *arena, struct runs *out,
+                      struct error *err) MUST_USE;
+
+#endif

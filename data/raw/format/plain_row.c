@@ -1,0 +1,145 @@
+/* No processor can predict how many cells a part of a line has, whether a number is missing, or
+ * how many digits it has. These loops therefore do not branch on any of it. */
+#include "data/raw/format/plain_row.h"
+
+#include <endian.h>
+#include <math.h>
+
+#include "common/base/hash_inline.h"
+#include "common/base/text/raw_text.h"
+#include "data/feature/feature.h"
+#include "data/raw/format/find_byte.h"
+#include "data/raw/io/source_lines.h"
+
+enum { BLOCK = 64, AT_ONCE = 8, SHORT = sizeof(uint64_t) };
+_Static_assert((int)BLOCK <= (int)SOURCE_LINE_PADDING, "a block may end after the line");
+_Static_assert(BLOCK + AT_ONCE + 2 <= PLAIN_ROW_SPARE, "a block may be all delimiters");
+
+void plain_row_init(struct plain_row *r)
+{
+    static const struct values_cfg normalized = {.reading = READ_NORMALIZED};
+    values_screen_init(&r->strict, &normalized, r->screen->missing);
+    r->missing_key = feature_missing_key();
+    r->reads_digits = !r->screen->empty;
+    for (size_t i = 0; i < r->screen->missing->n; i++) {
+        int64_t number;
+        r->reads_digits &= !values_digits(raw_text_of(r->screen->missing->v[i]), &number);
+    }
+}
+
+/* ---- cells ---- */
+
+/* Writes offset + the index of each set bit, and up to AT_ONCE - 1 numbers more. */
+ALWAYS_INLINE void list_bits(uint64_t bits, uint32_t offset, uint32_t *out)
+{
+    for (; bits; out += AT_ONCE)
+        for (size_t i = 0; i < AT_ONCE; i++, bits &= bits - 1)
+            out[i] = offset + (uint32_t)__builtin_ctzll(bits | UINT64_C(1) << 63);
+}
+
+VECTOR_CLONES static size_t find_starts(struct text line, char delimiter, size_t most,
+                                        uint32_t *starts)
+{
+    size_t n = 1;
+    starts[0] = 0;
+    for (size_t at = 0; at < line.n && n <= most; at += BLOCK) {
+        uint64_t found = find_byte_in_64(line.s + at, delimiter);
+        if (line.n - at < BLOCK) found &= (UINT64_C(1) << (line.n - at)) - 1;
+        list_bits(found, (uint32_t)at + 1, starts + n);
+        n += (size_t)__builtin_popcountll(found);
+    }
+    starts[n] = (uint32_t)line.n + 1;
+    return n;
+}
+
+bool plain_row_split(struct plain_row *r, struct text line, char delimiter,
+                     size_t n_cells)
+{
+    r->line = line.s;
+    return find_starts(line, delimiter, n_cells, r->starts) == n_cells;
+}
+
+static struct text text_of(const struct plain_row *r, size_t column)
+{
+    const uint32_t *start = r->starts + r->cell[column];
+    return (struct text){r->line + start[0], start[1] - start[0] - 1};
+}
+
+void plain_row_set_field(const struct plain_row *r, size_t column)
+{
+    struct text *t = &r->texts[column];
+    *t = text_of(r, column);
+    r->fields[column].n =
+        r->missing[column] == r->screen->missing
+            ? values_screen_present(r->screen, t)
+            : values_present(r->screen->cfg, r->missing[column], true, t);
+}
+
+/* ---- values ---- */
+
+/* Gives the bytes of a text of up to SHORT bytes less '0', with its last byte on top and zeros
+ * below its first. */
+static uint64_t short_digits(struct text t)
+{
+    static const uint64_t top[SHORT + 1] = {0,          1ull << 56, 1ull << 48,
+                                            1ull << 40, 1ull << 32, 1ull << 24,
+                                            1ull << 16, 1ull << 8,  1};
+    uint64_t bytes;
+    memcpy(&bytes, t.s, sizeof bytes);
+    return (le64toh(bytes) ^ UINT64_C(0x3030303030303030)) * top[t.n];
+}
+
+/* No byte is above 9. The line is ASCII, so the sum has no carries. */
+static bool are_digits(uint64_t digits)
+{
+    return !((digits + UINT64_C(0x7676767676767676)) & UINT64_C(0x8080808080808080));
+}
+
+/* Joins neighbouring digits, then pairs, then fours. */
+static int32_t value_of(uint64_t digits)
+{
+    uint64_t pairs = digits * (10 << 8 | 1) >> 8 & UINT64_C(0x00ff00ff00ff00ff);
+    uint64_t fours = pairs * (100 << 16 | 1) >> 16 & UINT64_C(0x0000ffff0000ffff);
+    return (int32_t)(fours * (UINT64_C(10000) << 32 | 1) >> 32);
+}
+
+static bool is_usual_id(const struct plain_row *r, struct text t)
+{
+    int64_t number;
+    if (values_screen_doubts(&r->strict, t)) return false;
+    if (LIKELY(values_is_word(t))) return true;
+    return t.n <= SHORT ? are_digits(short_digits(t)) : values_digits(t, &number);
+}
+
+uint32_t plain_row_keys(const struct plain_row *restrict r, const uint32_t *columns,
+                        size_t n, uint64_t *restrict keys)
+{
+    uint32_t unusual = 0;
+    for (size_t i = 0; i < n; i++) {
+        struct text t = text_of(r, columns[i]);
+        if (LIKELY(t.n && is_usual_id(r, t)))
+            keys[i] = hash_id_inline(t.s, t.n);
+        else if (!t.n && !r->screen->empty)
+            keys[i] = r->missing_key;
+        else
+            unusual |= 1u << i;
+    }
+    return unusual;
+}
+
+uint32_t plain_row_numbers(const struct plain_row *restrict r, const uint32_t *columns,
+                           size_t n, float *restrict numbers)
+{
+    static const float if_empty[SHORT + 1] = {NAN};
+    uint32_t unusual = 0;
+    if (!r->reads_digits) return UINT32_MAX >> (PLAIN_ROW_COLUMNS - n);
+    for (size_t i = 0; i < n; i++) {
+        struct text t = text_of(r, columns[i]);
+        uint64_t digits = t.n <= SHORT ? short_digits(t) : 0;
+        if (LIKELY(t.n <= SHORT && are_digits(digits)))
+            numbers[i] = (float)value_of(digits) + if_empty[t.n];
+        else
+            unusual |= 1u << i;
+    }
+    return unusual;
+}

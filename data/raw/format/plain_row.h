@@ -1,0 +1,49 @@
+/* A record of csv or tsv that is ASCII and has no quotes, as most lines of a log are. Only the
+ * offsets of its cells are known. The usual ids and numbers are computed straight from the line,
+ * several columns at a time, and a field is made only for the columns that need one.
+ *
+ * A usual value means the same under every setting of data.values, and is no cause for a warning.
+ * So the results are those of feature_id() and feature_numbers(). */
+#ifndef MTPS_DATA_RAW_FORMAT_PLAIN_ROW_H
+#define MTPS_DATA_RAW_FORMAT_PLAIN_ROW_H
+
+#include "data/feature/schema.h"
+#include "data/feature/values/values.h"
+
+enum {
+    PLAIN_ROW_COLUMNS = 32, /* at most, in one call */
+    PLAIN_ROW_SPARE = 80    /* entries of `starts` beyond the cells */
+};
+
+struct plain_row {
+    const char *line; /* SOURCE_LINE_PADDING bytes after it can be read */
+    uint32_t *starts; /* cell i is [starts[i], starts[i + 1] - 1) */
+    /* These four have an entry for each wanted column. */
+    const uint32_t *cell;
+    const struct list_cfg *const *missing;
+    struct text *texts;
+    struct raw_field *fields;
+    const struct values_screen *screen; /* of the source */
+    struct values_screen strict;        /* its list, with normalized values */
+    uint64_t missing_key;
+    bool reads_digits; /* an empty cell is missing, and no digits are */
+};
+
+/* Completes a row whose other members, but for `line` and `starts`, are set. */
+void plain_row_init(struct plain_row *r);
+
+/* Finds the cells of a line. False unless it has n_cells of them. */
+bool plain_row_split(struct plain_row *r, struct text line, char delimiter,
+                     size_t n_cells);
+
+/* Sets r->fields[column]. */
+void plain_row_set_field(const struct plain_row *r, size_t column);
+
+/* These compute a value for each of n columns that have the source's list of missing values.
+ * Bit i of the result is set if column i has an unusual text, and so has no value yet. */
+uint32_t plain_row_keys(const struct plain_row *r, const uint32_t *columns, size_t n,
+                        uint64_t *keys);
+uint32_t plain_row_numbers(const struct plain_row *r, const uint32_t *columns, size_t n,
+                           float *numbers);
+
+#endif

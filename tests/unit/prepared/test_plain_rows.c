@@ -1,0 +1,116 @@
+/* data/raw/format/plain_row.c: a line gives the same row with and without a quote in it. The
+ * quote sends it through the general parser. */
+#include "common/base/hash.h"
+#include "common/base/log.h"
+#include "data/prepared/read/cursor.h"
+#include "tests/unit/prepared/checks.h"
+
+enum { N_IDS = 40, N_NUMBERS = 5, N_ROWS = 1500 }; /* more ids than one run holds */
+
+static const char *const usual[] = {"",     "0",     "7",        "42",      "999",
+                                    "0012", "65535", "16777217", "99999999"};
+static const char *const odd_numbers[] = {
+    "123456789", "-1", "2.5", "1e3", " 5", "NaN", "1:", "/1", "12345678901234567890"};
+static const char *const ids[] = {"68fd1e64",
+                                  "12345e78",
+                                  "00000012",
+                                  "1005.0",
+                                  "True",
+                                  "x",
+                                  "infinity",
+                                  "null",
+                                  "NA",
+                                  "padded  ",
+                                  " padded",
+                                  "-1.#INF",
+                                  "123456789",
+                                  "2026-01-05 21:10",
+                                  "an id of more than sixteen bytes",
+                                  "caf\xc3\xa9 au lait",
+                                  "user_0001"};
+
+#define COUNT(array) (sizeof(array) / sizeof *(array))
+
+static const char *cell(size_t row, size_t column)
+{
+    uint64_t h = hash_mix(1 + row * 64 + column), pick = h >> 8;
+    if (column >= N_IDS && h % 16 == 0) return odd_numbers[pick % COUNT(odd_numbers)];
+    return column >= N_IDS || h % 2 ? usual[pick % COUNT(usual)]
+                                    : ids[pick % (COUNT(ids) - 2 * (row % 2))];
+}
+
+/* Some rows lack a cell or have many too many. The last has no line end. */
+static void write_rows(const struct data_sample *s, const char *quote)
+{
+    struct buffer text = {0};
+    for (size_t c = 0; c < N_IDS; c++) buffer_printf(&text, "c%zu,", c);
+    for (size_t c = 0; c < N_NUMBERS; c++) buffer_printf(&text, "x%zu,", c);
+    buffer_puts(&text, "click");
+    for (size_t row = 0; row < N_ROWS; row++) {
+        buffer_puts(&text, row % 3 ? "\n" : "\r\n");
+        for (size_t c = row % 101 == 50; c < N_IDS + N_NUMBERS; c++)
+            buffer_printf(&text, "%s,", cell(row, c));
+        for (size_t c = 0; row % 101 == 60 && c < 200; c++) buffer_puts(&text, ",");
+        const char *q =
+            row % 101 == 50 ? "" : quote; /* its message has the line's length */
+        buffer_printf(&text, "%s%zu%s", q, row % 2, q);
+    }
+    write_buffer(s, "a.csv", &text);
+}
+
+static void read_pages(struct data_sample *s, const char *const *sets, struct buffer *out)
+{
+    struct cursor *c;
+    expect_ok(s,
+              data_sample_config(
+                  s,
+                  "data: {train: {files: [\"${dir}/a.csv\"]}, bad_rows: {max: 5000}, "
+                  "group: c3}\n"
+                  "features: [{names: [c0..34]}, {names: [x0..2], kind: dense},\n"
+                  "  {name: both, cross: [c1, c2]}, {name: c35, missing: [NA]}, {names: "
+                  "[c36..39]},\n"
+                  "  {name: sum, expr: x0 + x3, kind: dense}, {name: x4, kind: dense}]\n"
+                  "tasks: {click: {label: click}}\n",
+                  sets));
+    expect_ok(s, data_sample_open(s, USE_TRAIN));
+    assert_in_range(dataset_rows(s->data), N_ROWS / 4, N_ROWS - 30);
+    expect_ok(s, cursor_open(s->data, &c, &s->err));
+    for (size_t first = 0; first < dataset_rows(s->data); first += c->page.n_rows) {
+        expect_ok(s, cursor_seek(c, first, &s->err));
+        buffer_add(out, c->page.bytes.s, c->page.bytes.n);
+    }
+    const struct bad_rows *bad = &s->data->report.bad;
+    for (size_t i = 0; i < bad->n_shown; i++) /* a line's excerpt may have the quote */
+        buffer_add(out, bad->shown[i], strcspn(bad->shown[i], "'"));
+    cursor_close(c);
+    data_sample_close(s);
+}
+
+static void test_plain_rows_are_read_like_others(void **state)
+{
+    static const char *const settings[][4] = {
+        {"data.values=as_written"},
+        {"data.values=normalized"},
+        {"data.values=normalized", "data.hex_ids=true", "data.typed_values=true"},
+        {"data.values=as_written", "data.train.missing=['', '999', '68fd1e64']"},
+        {"data.values=as_written", "data.train.missing=[x]"}};
+    struct data_sample *s = *state;
+    for (size_t i = 0; i < COUNT(settings); i++) {
+        struct buffer plain = {0}, quoted = {0};
+        write_rows(s, "");
+        read_pages(s, settings[i], &plain);
+        write_rows(s, "\"");
+        read_pages(s, settings[i], &quoted);
+        assert_int_equal(plain.n, quoted.n);
+        assert_true(!memcmp(plain.text, quoted.text, plain.n));
+        buffer_close(&plain);
+        buffer_close(&quoted);
+    }
+}
+
+int main(void)
+{
+    log_setup("", 0, LOG_ERROR);
+    const struct CMUnitTest tests[] = {TEST(test_plain_rows_are_read_like_others)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
