@@ -9,11 +9,11 @@
 
 #include "cli/cli.h"
 #include "common/base/clock.h"
+#include "common/base/containers/sets.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/unique.h"
 #include "common/math/optim.h"
-#include "data/prepared/read/key_order.h"
 
 enum {
     SCAN_ROWS = 4096,

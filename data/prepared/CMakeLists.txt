@@ -5,11 +5,12 @@ mtps_library(prepared
     rows/filter.c rows/layout.c rows/page_read.c rows/page_write.c rows/parser.c rows/report.c
     rows/runs.c
     cache/cache_file.c cache/catalog.c cache/contents.c cache/inputs.c cache/prepare.c cache/segment.c
-    read/builder.c read/cursor.c read/dataset_stats.c read/kept.c read/key_order.c read/scan.c
+    read/builder.c read/cursor.c read/dataset_stats.c read/distinct.c read/kept.c
+    read/loader.c read/scan.c
     read/select.c read/store.c read/survey.c
     fit/fit_compute.c fit/histogram.c fit/level_count.c fit/lists.c fit/repeats.c fit/summary.c
     pass/feed.c pass/one_pass.c pass/sample.c
-    stream/deal.c stream/passes.c stream/stream.c stream/windows.c
+    stream/ahead.c stream/deal.c stream/passes.c stream/stream.c stream/windows.c
   PUBLIC mtps::base mtps::config mtps::feature mtps::raw
   PRIVATE mtps::store mtps::math)
 # Their loops become vector code.

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/containers/sets.h"
 #include "common/base/mem.h"
-#include "data/prepared/read/key_order.h"
 
 enum { SCAN_ROWS = 4096, SAMPLE_PARTS = 64, PART_ROWS = 65536 };
 

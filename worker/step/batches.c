@@ -1,23 +1,15 @@
 #include "worker/step/batches.h"
 
 #include "common/base/mem.h"
-#include "common/base/partition.h"
-
-struct outcome {
-    enum status status;
-    struct error err;
-};
 
 struct batches {
     struct arena arena; /* owns the arrays */
     const struct model_tables *tables;
-    struct threads *threads;
     struct stream *stream;
     size_t first_lane, n_lanes, n_slots;
     size_t slot;                /* of the step that was reached last */
     struct batch_view *views;   /* [n_slots, n_lanes] */
     const struct batch **built; /* [n_slots, n_lanes] */
-    struct outcome *outcomes;   /* [n_lanes] */
 };
 
 static enum status fill(struct batches *b, const struct session *session,
@@ -26,7 +18,6 @@ static enum status fill(struct batches *b, const struct session *session,
     size_t n = b->n_slots * b->n_lanes;
     ARENA_ARRAY(&b->arena, b->views, n);
     ARENA_ARRAY(&b->arena, b->built, n);
-    ARENA_ARRAY(&b->arena, b->outcomes, b->n_lanes);
     TRY(arena_status(&b->arena, "batches", err));
     for (size_t i = 0; i < n; i++) TRY(batch_view_make(b->tables, &b->views[i], err));
     return stream_open(session->train, session->fit, spec, &b->stream, err);
@@ -39,11 +30,12 @@ enum status batches_open(const struct session *session, struct threads *threads,
     struct batches *b = mem_zeroed(1, sizeof *b);
     if (!b) return mem_error(err, "batches", sizeof *b);
     b->tables = session->tables;
-    b->threads = threads;
     b->first_lane = spec->lane_first;
     b->n_lanes = spec->lane_end - spec->lane_first;
     b->n_slots = spec->n_slots;
-    enum status st = fill(b, session, spec, err);
+    struct stream_spec with_threads = *spec;
+    with_threads.threads = threads;
+    enum status st = fill(b, session, &with_threads, err);
     if (st == ST_OK)
         *out = b;
     else
@@ -68,27 +60,12 @@ enum status batches_reach(struct batches *b, uint64_t step, bool *ended,
     return stream_reach(b->stream, step, ended, err);
 }
 
-static void build_lanes(void *arg, size_t thread)
-{
-    struct batches *b = arg;
-    struct range own = partition_part(b->n_lanes, thread, threads_size(b->threads));
-    for (size_t i = own.first; i < own.end; i++) {
-        size_t at = b->slot * b->n_lanes + i;
-        struct outcome *o = &b->outcomes[i];
-        const struct batch *batch;
-        o->status = stream_next(b->stream, b->first_lane + i, b->slot, &batch, &o->err);
-        if (o->status == ST_OK)
-            b->built[at] = batch_view_set(&b->views[at], b->tables, batch);
-    }
-}
-
 enum status batches_build(struct batches *b, struct error *err)
 {
-    threads_run(b->threads, "keys", build_lanes, b);
-    for (size_t i = 0; i < b->n_lanes; i++) {
-        if (b->outcomes[i].status == ST_OK) continue;
-        if (err) *err = b->outcomes[i].err;
-        return b->outcomes[i].status;
+    for (size_t i = 0, at = b->slot * b->n_lanes; i < b->n_lanes; i++, at++) {
+        const struct batch *batch;
+        TRY(stream_next(b->stream, b->first_lane + i, &batch, err));
+        b->built[at] = batch_view_set(&b->views[at], b->tables, batch);
     }
     return ST_OK;
 }

@@ -1,6 +1,6 @@
-/* The batches of a worker's lanes, as the model sees them. They are built one step after the
- * other by the computing threads, and those of the last n_slots steps stay valid. Only the
- * thread that made the threads calls these functions. */
+/* The batches of a worker's lanes, as the model sees them. The computing threads build them,
+ * and those of the last n_slots steps stay valid. Only the thread that made the threads calls
+ * these functions. */
 #ifndef MTPS_WORKER_STEP_BATCHES_H
 #define MTPS_WORKER_STEP_BATCHES_H
 

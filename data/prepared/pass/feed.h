@@ -25,7 +25,8 @@ struct pass {
     struct pass_position start;
     uint64_t n_rows, n_steps;
     bool is_last;
-    const struct pass_part *parts; /* [n_parts] that this worker has read */
+    /* Those that this worker has read. The caller may swap their buffers for others. */
+    struct pass_part *parts;
     size_t n_parts;
 };
 

@@ -1,25 +1,40 @@
-/* Builds batches (data/feature/batch.h) from the rows of a store. */
+/* Builds batches (data/feature/batch.h) from the rows of a store.
+ *
+ * A batch consists of *parts* that need nothing from each other: one for each table, with its
+ * keys and the indexes of its features, and a last one for everything else. Threads may build
+ * different parts of a batch at the same time, each with a builder of its own. */
 #ifndef MTPS_DATA_PREPARED_READ_BUILDER_H
 #define MTPS_DATA_PREPARED_READ_BUILDER_H
 
+#include "common/base/partition.h"
 #include "data/feature/batch.h"
 #include "data/prepared/read/store.h"
 
-/* Scratch memory for finding distinct ids; for one thread at a time. */
+/* Scratch memory for batches of up to max_rows rows. */
 struct builder;
-enum status builder_create(const struct record *r, struct builder **out,
+enum status builder_create(const struct record *r, size_t max_rows, struct builder **out,
                            struct error *err) MUST_USE;
 void builder_destroy(struct builder *b);
 
-/* The memory of one batch. It grows with the lists of the stores. */
+static inline size_t builder_n_parts(const struct record *r)
+{
+    return r->schema->n_tables + 1;
+}
+/* Estimates the time of each part from the fit, in a unit of its own. All are above 0. */
+void builder_costs(const struct record *r, double *costs);
+
+/* The memory of one batch. It grows with the lists that it gets. */
 struct batch_buffer;
 enum status batch_buffer_create(const struct record *r, size_t max_rows,
                                 struct batch_buffer **out, struct error *err) MUST_USE;
 void batch_buffer_destroy(struct batch_buffer *b);
+/* The batch is complete once all parts are built. It stays valid until the buffer is used
+ * again, also when the store changes. */
+const struct batch *batch_buffer_batch(const struct batch_buffer *b);
 
 struct batch_rows {
     const struct store *store;
-    const uint32_t *order; /* [n] rows of the store; n is at most the buffer's max_rows */
+    const uint32_t *order; /* [n] rows of the store; n is at most max_rows */
     size_t n;
     uint64_t step;
     /* These features take their values from the rows donor[n] instead. */
@@ -28,9 +43,8 @@ struct batch_rows {
     const uint32_t *donor;
 };
 
-/* The batch stays valid until the buffer is used again, also when the store changes. */
 enum status builder_build(struct builder *b, const struct batch_rows *rows,
-                          struct batch_buffer *to, const struct batch **out,
+                          struct range parts, struct batch_buffer *to,
                           struct error *err) MUST_USE;
 
 #endif

@@ -135,10 +135,17 @@ void block_order_shuffle(const struct dataset *d, uint64_t seed, uint64_t epoch,
             o->before[i] + d->before[o->blocks[i] + 1] - d->before[o->blocks[i]];
 }
 
+size_t block_order_find(const struct dataset *d, const struct block_order *o,
+                        uint64_t position)
+{
+    return last_at_most(o ? o->before : d->before, sizeof *d->before, d->n_blocks,
+                        position);
+}
+
 void block_order_positions(const struct dataset *d, const struct block_order *o,
                            uint64_t first, uint64_t end, uint32_t *out)
 {
-    size_t b = last_at_most(o->before, sizeof *o->before, d->n_blocks, first);
+    size_t b = block_order_find(d, o, first);
     for (uint64_t at = first; at < end; b++)
         for (; at < end && at < o->before[b + 1]; at++)
             *out++ = (uint32_t)(d->before[o->blocks[b]] + at - o->before[b]);
@@ -173,7 +180,7 @@ enum status cursor_walk(struct cursor *c, const struct block_order *o, uint64_t 
                         uint64_t end, take_slice *take, void *arg, struct error *err)
 {
     const uint64_t *before = o ? o->before : c->d->before;
-    size_t b = last_at_most(before, sizeof *before, c->d->n_blocks, first);
+    size_t b = block_order_find(c->d, o, first);
     for (uint64_t at = first, stop; at < end; at = stop, b++) {
         uint64_t block = o ? o->blocks[b] : b;
         stop = before[b + 1] < end ? before[b + 1] : end;

@@ -41,6 +41,9 @@ void block_order_allocate(const struct dataset *d, struct arena *arena,
                           struct block_order *o);
 void block_order_shuffle(const struct dataset *d, uint64_t seed, uint64_t epoch,
                          struct block_order *o);
+/* The index in the sequence of the block that has this position; with o NULL, in the files. */
+size_t block_order_find(const struct dataset *d, const struct block_order *o,
+                        uint64_t position);
 /* out[i] is the position in file order of the sequence's row first + i. */
 void block_order_positions(const struct dataset *d, const struct block_order *o,
                            uint64_t first, uint64_t end, uint32_t *out);

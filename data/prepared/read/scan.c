@@ -1,6 +1,7 @@
 /* Reads selected rows in batches, a window of them at a time. */
+#include "common/base/parallel.h"
 #include "data/prepared/read/builder.h"
-#include "data/prepared/read/cursor.h"
+#include "data/prepared/read/loader.h"
 
 /* Finding a window's first row may read up to a block, so windows are larger than that. */
 enum { LEAST_WINDOW = 2 * BLOCK_ROWS };
@@ -11,7 +12,7 @@ struct scan {
     size_t batch_rows, window_rows;
     uint64_t first, n_loaded; /* the window in memory */
     struct record record;
-    struct cursor *cursor;
+    struct loader *loader;
     struct store *store;
     struct builder *builder;
     struct batch_buffer *buffer;
@@ -25,9 +26,9 @@ struct scan {
 static enum status fill(struct scan *s, const struct fit *fit, struct error *err)
 {
     TRY(record_open(s->d->spec.schema, fit, &s->record, err));
-    TRY(cursor_open(s->d, &s->cursor, err));
-    TRY(store_create(&s->record, &s->store, err));
-    TRY(builder_create(&s->record, &s->builder, err));
+    TRY(loader_open(s->d, 1, &s->loader, err));
+    TRY(store_create(&s->record, 1, &s->store, err));
+    TRY(builder_create(&s->record, s->batch_rows, &s->builder, err));
     TRY(batch_buffer_create(&s->record, s->batch_rows, &s->buffer, err));
     ARENA_WITH(mem_array, &s->arena, s->order, s->window_rows);
     if (s->what) {
@@ -76,7 +77,7 @@ void scan_close(struct scan *s)
     batch_buffer_destroy(s->buffer);
     builder_destroy(s->builder);
     store_destroy(s->store);
-    cursor_close(s->cursor);
+    loader_close(s->loader);
     record_close(&s->record);
     arena_close(&s->arena);
     mem_free(s);
@@ -90,10 +91,7 @@ static enum status load_window(struct scan *s, struct error *err)
     uint64_t end = s->what ? dataset_rows(s->d) : s->end;
     if (end - first > s->window_rows) end = first + s->window_rows;
     s->n_loaded = 0;
-    store_clear(s->store, end - first);
-    TRY(cursor_walk(s->cursor, s->what ? &s->blocks : NULL, first, end, store_add, s->store,
-                    err));
-    TRY(store_seal(s->store, err));
+    TRY(loader_load(s->loader, s->what ? &s->blocks : NULL, first, end, s->store, err));
     if (s->what) {
         struct rng r = rng_make(s->what->seed, RNG_IMPORTANCE, window);
         rng_permutation(&r, (uint32_t)(end - first), s->donor);
@@ -116,19 +114,27 @@ enum status scan_next(struct scan *s, const struct batch **out, struct error *er
         rows.n_exchanged = s->what->n;
         rows.donor = s->donor + from;
     }
-    TRY(builder_build(s->builder, &rows, s->buffer, out, err));
+    const struct range parts = {0, builder_n_parts(&s->record)};
+    TRY(builder_build(s->builder, &rows, parts, s->buffer, err));
+    *out = batch_buffer_batch(s->buffer);
     s->at += rows.n;
     return ST_OK;
 }
 
 enum status dataset_read(struct dataset *d, const struct fit *fit, struct error *err)
 {
-    struct scan *s;
-    size_t window = d->spec.schema->settings->data.shuffle_window;
-    TRY(scan_open(d, fit, 0, dataset_rows(d), 1, &s, err));
-    enum status st = ST_OK;
-    for (s->window_rows = window; st == ST_OK && s->at < s->end; s->at += window)
-        st = load_window(s, err);
-    scan_close(s);
+    const uint64_t window = d->spec.schema->settings->data.shuffle_window;
+    const size_t n_threads = parallel_threads(d->spec.threads, d->n_blocks);
+    struct record record;
+    struct loader *loader = NULL;
+    struct store *store = NULL;
+    enum status st = record_open(d->spec.schema, fit, &record, err);
+    if (st == ST_OK) st = loader_open(d, n_threads, &loader, err);
+    if (st == ST_OK) st = store_create(&record, n_threads, &store, err);
+    for (uint64_t at = 0, n = dataset_rows(d); st == ST_OK && at < n; at += window)
+        st = loader_load(loader, NULL, at, n - at < window ? n : at + window, store, err);
+    store_destroy(store);
+    loader_close(loader);
+    record_close(&record);
     return st;
 }

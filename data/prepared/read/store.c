@@ -1,5 +1,5 @@
-/* Fills records column by column: first each distinct value of a page's column is mapped to
- * its word, and then the words are copied to the rows. */
+/* Turns the columns of a page into records. Each distinct value of a column is transformed
+ * once, and the results are then copied to the rows. */
 #include "data/prepared/read/store.h"
 
 #include <math.h>
@@ -8,22 +8,43 @@
 #include "data/feature/batch.h"
 #include "data/feature/feature.h"
 #include "data/feature/fit_impl.h"
-#include "data/prepared/read/key_order.h"
 
-enum { MOST_GROWTH = 8 };
+/* The records of a tile stay in the first-level cache while all columns are copied. */
+enum { TILE = 32, LINE_WORDS = 16 };
+
+struct store_block {
+    uint32_t *words;
+    size_t n;
+};
+
+/* A column with transformed values, and its words in a record. */
+struct field {
+    struct column column;
+    size_t at, words;
+};
+
+struct store_writer {
+    struct store *store;
+    size_t next; /* row */
+    struct field *fields;
+    size_t n_fields, max_fields;
+    uint64_t *keys; /* of bucketized numbers */
+    uint32_t *words; /* of levels and dense columns */
+    size_t max_keys, max_words;
+};
 
 /* ---- records ---- */
 
-static enum status list_singles(struct record *r, struct error *err)
+static enum status place_singles(struct record *r, struct error *err)
 {
     const struct schema *s = r->schema;
-    for (size_t i = 0; i < s->n_ids; i++) {
-        size_t f = s->plan->ids[i], n = s->features[f].cfg->bucketize;
+    for (size_t id = 0; id < s->n_ids; id++) {
+        size_t f = s->plan->ids[id], n = s->features[f].cfg->bucketize;
         if (s->plan->features[f].store == STORE_MULTI) continue;
-        r->singles[r->lengths++] = f;
+        r->id_word[id] = r->levels;
+        r->levels += KEY_WORDS;
         if (s->plan->features[f].store != STORE_NUMBER) continue;
-        uint64_t *keys =
-            ARENA_WITH(mem_array, &r->arena, r->bucket_keys[r->lengths - 1], n + 1);
+        uint64_t *keys = ARENA_WITH(mem_array, &r->arena, r->bucket_keys[id], n + 1);
         TRY(arena_status(&r->arena, "buckets", err));
         for (size_t b = 0; b < n; b++) keys[b] = feature_bucket_key(b);
         keys[n] = feature_missing_key();
@@ -35,21 +56,23 @@ enum status record_open(const struct schema *s, const struct fit *fit, struct re
                         struct error *err)
 {
     struct record *r = out;
-    size_t n_tasks = s->settings->n_tasks;
+    size_t n_tasks = s->settings->n_tasks, n_lists = s->plan->n_multi;
     *r = (struct record){.schema = s, .fit = fit};
-    ARENA_ARRAY(&r->arena, r->singles, s->n_ids);
+    ARENA_ARRAY(&r->arena, r->id_word, s->n_ids);
     ARENA_ARRAY(&r->arena, r->bucket_keys, s->n_ids);
     ARENA_ARRAY(&r->arena, r->level_keys, s->n_one_hot);
     TRY(arena_status(&r->arena, "rows in memory", err));
-    TRY(list_singles(r, err));
-    r->levels = r->lengths + s->plan->n_multi;
+    TRY(place_singles(r, err));
     r->dense = r->levels + s->n_one_hot;
     r->labels = r->dense + s->n_dense;
     r->weights = r->labels + n_tasks;
     r->durations = r->weights + (s->plan->row_weights ? n_tasks : 0);
     r->group = r->durations + (s->plan->durations ? n_tasks : 0);
-    r->row = r->group + (s->plan->group != SIZE_MAX ? 2 : 0);
-    r->items = r->row + 2;
+    r->row = r->group + (s->plan->group != SIZE_MAX ? KEY_WORDS : 0);
+    r->bounds = r->row + KEY_WORDS;
+    r->lists = r->bounds + (n_lists ? n_lists + 1 : 0);
+    for (size_t m = 0; m < n_lists; m++)
+        r->id_word[s->features[s->plan->multi[m]].place] = r->bounds + m;
     for (size_t o = 0; o < s->n_one_hot; o++)
         for (size_t i = 0; i < fit->n_levels[o]; i++)
             if (key_set_add(&r->level_keys[o], fit->levels[o][i]) == SET_NONE)
@@ -66,17 +89,18 @@ void record_close(struct record *r)
 
 /* ---- stores ---- */
 
-enum status store_create(const struct record *r, struct store **out, struct error *err)
+enum status store_create(const struct record *r, size_t n_writers, struct store **out,
+                         struct error *err)
 {
     struct store *s = mem_zeroed(1, sizeof *s);
-    if (!s) return mem_error(err, "rows in memory", sizeof *s);
-    s->record = r;
-    s->tables = mem_zeroed(r->schema->n_tables, sizeof *s->tables);
-    s->longest = mem_zeroed(r->schema->plan->n_multi, sizeof *s->longest);
-    if (!s->tables || !s->longest) {
-        store_destroy(s);
-        return mem_error(err, "rows in memory", r->schema->n_tables * sizeof *s->tables);
+    struct store_writer *writers = mem_zeroed(n_writers, sizeof *writers);
+    if (!s || !writers) {
+        mem_free(s);
+        mem_free(writers);
+        return mem_error(err, "rows in memory", sizeof *s + n_writers * sizeof *writers);
     }
+    *s = (struct store){.record = r, .writers = writers, .n_writers = n_writers};
+    pthread_mutex_init(&s->lock, NULL);
     *out = s;
     return ST_OK;
 }
@@ -84,293 +108,267 @@ enum status store_create(const struct record *r, struct store **out, struct erro
 void store_destroy(struct store *s)
 {
     if (!s) return;
-    for (size_t t = 0; s->tables && t < s->record->schema->n_tables; t++) {
-        key_set_close(&s->tables[t].set);
-        mem_free(s->tables[t].keys);
-        mem_free(s->tables[t].rank);
+    for (struct store_writer *w = s->writers; w < s->writers + s->n_writers; w++) {
+        mem_free(w->fields);
+        mem_free(w->keys);
+        mem_free(w->words);
     }
-    mem_free(s->tables);
-    mem_free(s->longest);
-    mem_free(s->words);
-    mem_free(s->start);
-    mem_free(s->mapped);
+    for (size_t i = 0; i < s->n_blocks; i++) mem_free(s->blocks[i].words);
+    pthread_mutex_destroy(&s->lock);
+    mem_free(s->blocks);
+    mem_free(s->writers);
+    mem_free(s->rows);
     mem_free(s);
 }
 
-void store_clear(struct store *s, size_t expected)
+enum status store_begin(struct store *s, size_t n, struct error *err)
 {
-    const struct schema *schema = s->record->schema;
-    s->n = s->n_words = 0;
-    s->expected = expected;
-    for (size_t t = 0; t < schema->n_tables; t++) key_set_clear(&s->tables[t].set);
-    memset(s->longest, 0, schema->plan->n_multi * sizeof *s->longest);
-}
-
-/* Makes space for n_words, which n_rows take, and for the rows that are still expected. The
- * first rows may have far longer lists than the others, so with lists it grows in steps. */
-static bool reserve_words(struct store *s, size_t n_rows, size_t n_words)
-{
-    if (n_words <= s->max_words) return true;
-    double more = s->expected > n_rows ? (double)s->expected / (double)n_rows : 1;
-    if (s->start) more = 1.125 * fmin(more, MOST_GROWTH);
-    size_t max = (size_t)((double)n_words * more) + 1;
-    if (max < n_words) max = n_words;
-    uint32_t *words = mem_array(max, sizeof *words);
-    if (!words) return false;
-    mem_large(words, max * sizeof *words);
-    if (s->n_words) memcpy(words, s->words, s->n_words * sizeof *words);
-    mem_free(s->words);
-    s->words = words;
-    s->max_words = max;
-    return true;
-}
-
-/* ---- adding rows ---- */
-
-struct adding {
-    struct store *s;
-    const struct page_slice *slice;
-    size_t n; /* its rows */
-    const struct column *columns;
-    const struct layout *layout;
-    uint32_t *rows[PAGE_ROWS]; /* the records; for lists, where their next item goes */
-};
-
-static bool place_rows(struct adding *a)
-{
-    struct store *s = a->s;
-    const struct page_slice *slice = a->slice;
-    const struct schema *schema = s->record->schema;
-    size_t n_lists = schema->plan->n_multi, n = s->n + a->n, end = s->n_words;
-    if (n_lists &&
-        !ARRAY_RESERVE(s->start, s->max_starts, n > s->expected ? n : s->expected))
-        return false;
-    for (size_t i = 0; i < a->n; i++) {
-        if (n_lists) s->start[s->n + i] = end;
-        end += s->record->items;
-        for (size_t m = 0; m < n_lists; m++) {
-            const uint32_t *starts = page_starts(slice->page, m) + slice->rows[i];
-            size_t length = starts[1] - starts[0];
-            end +=
-                schema->features[schema->plan->multi[m]].weighted ? 2 * length : length;
-            if (length > s->longest[m]) s->longest[m] = length;
-        }
-    }
-    size_t most_values = PAGE_ROWS;
-    for (size_t m = 0; m < n_lists; m++)
-        if (a->columns[a->layout->items + m].n_values > most_values)
-            most_values = a->columns[a->layout->items + m].n_values;
-    if (!reserve_words(s, n, end) ||
-        !ARRAY_RESERVE(s->mapped, s->max_mapped, most_values))
-        return false;
-    for (size_t i = 0; i < a->n; i++) a->rows[i] = store_row(s, s->n + i);
+    s->n = s->block = s->used_words = 0;
+    TRY(ARRAY_NEED(s->rows, s->max_rows, n, "rows in memory", err));
     s->n = n;
-    s->n_words = end;
+    return ST_OK;
+}
+
+struct store_writer *store_writer_at(struct store *s, size_t thread, size_t first)
+{
+    struct store_writer *w = &s->writers[thread];
+    w->store = s;
+    w->next = first;
+    return w;
+}
+
+/* The size of lists is not known in advance, so a store grows by half at a time. */
+static bool add_block(struct store *s, size_t least)
+{
+    size_t known = s->n * s->record->lists;
+    size_t n = known > s->max_words ? known - s->max_words : 0;
+    if (n < s->max_words / 2) n = s->max_words / 2;
+    if (n < least) n = least;
+    if (!ARRAY_RESERVE(s->blocks, s->max_blocks, s->n_blocks + 1)) return false;
+    uint32_t *words = mem_array(n, sizeof *words);
+    if (!words) return false;
+    mem_large(words, n * sizeof *words);
+    s->blocks[s->n_blocks++] = (struct store_block){words, n};
+    s->max_words += n;
     return true;
 }
 
-/* Gives each row, at this word of its record, the word of its value in the column. */
-static void spread(const struct adding *a, const struct column *column,
-                   const uint32_t *words, size_t at)
+/* NULL when memory is short. */
+static uint32_t *take_words(struct store *s, size_t n)
 {
-    const struct column c = *column; /* a copy, which the records cannot alias */
-    const uint32_t *rows = a->slice->rows;
-    for (size_t i = 0, n = a->n; i < n; i++)
-        a->rows[i][at] = words[column_code(&c, rows[i])];
-}
-
-/* A filter may select few rows of a page. The store then takes only their keys, so that it
- * never has more keys than cells. */
-static bool add_keys_of_rows(const struct adding *a, const struct column *c,
-                             const uint64_t *values, struct key_set *set, size_t at)
-{
-    uint64_t keys[PAGE_ROWS];
-    size_t n = a->n;
-    for (size_t i = 0; i < n; i++) keys[i] = values[column_code(c, a->slice->rows[i])];
-    if (n && !key_set_add_all(set, keys, n, a->s->mapped)) return false;
-    for (size_t i = 0; i < n; i++) a->rows[i][at] = a->s->mapped[i];
-    return true;
-}
-
-static bool add_single(const struct adding *a, size_t k)
-{
-    const struct record *r = a->s->record;
-    size_t f = r->singles[k], buckets = r->schema->features[f].cfg->bucketize;
-    const struct column *c = &a->columns[layout_column(a->layout, f)];
-    uint64_t keys[PAGE_ROWS];
-    for (size_t v = 0; r->bucket_keys[k] && v < c->n_values; v++) {
-        float x = c->numbers[v];
-        size_t bucket =
-            isnan(x) ? buckets : fit_bucket(r->fit->borders[f], buckets - 1, x);
-        keys[v] = r->bucket_keys[k][bucket];
+    uint32_t *words = NULL;
+    pthread_mutex_lock(&s->lock);
+    for (; s->block < s->n_blocks && s->used_words + n > s->blocks[s->block].n; s->block++)
+        s->used_words = 0;
+    if (s->block < s->n_blocks || add_block(s, n)) {
+        words = s->blocks[s->block].words + s->used_words;
+        s->used_words += n;
     }
-    struct key_set *set = &a->s->tables[r->schema->features[f].table].set;
-    const uint64_t *values = r->bucket_keys[k] ? keys : c->keys;
-    if (a->n < c->n_values) return add_keys_of_rows(a, c, values, set, k);
-    if (!key_set_add_all(set, values, c->n_values, a->s->mapped)) return false;
-    spread(a, c, a->s->mapped, k);
+    pthread_mutex_unlock(&s->lock);
+    return words;
+}
+
+/* Gives each row of the slice the memory of its record. */
+static bool place_rows(struct store *s, const struct page_slice *slice, uint32_t **records)
+{
+    const struct schema *schema = s->record->schema;
+    size_t sizes[PAGE_ROWS], total = 0;
+    for (size_t i = 0; i < slice->n; i++) sizes[i] = s->record->lists;
+    for (size_t m = 0; m < schema->plan->n_multi; m++) {
+        const uint32_t *starts = page_starts(slice->page, m);
+        size_t item_words = record_item_words(&schema->features[schema->plan->multi[m]]);
+        for (size_t i = 0; i < slice->n; i++)
+            sizes[i] += item_words * (starts[slice->rows[i] + 1] - starts[slice->rows[i]]);
+    }
+    for (size_t i = 0; i < slice->n; i++) total += sizes[i];
+    uint32_t *next = total <= UINT32_MAX ? take_words(s, total) : NULL;
+    if (!next) return false;
+    for (size_t i = 0; i < slice->n; next += sizes[i++]) records[i] = next;
     return true;
 }
 
-static void add_levels_and_numbers(const struct adding *a)
+/* ---- transforming the values of a page ---- */
+
+static bool reserve_fields(struct store_writer *w, const struct page *p)
 {
-    const struct record *r = a->s->record;
-    uint32_t *mapped = a->s->mapped;
+    const struct record *r = w->store->record;
+    const struct layout *l = p->layout;
+    size_t n_keys = 0, n_words = 0;
+    for (size_t id = 0; id < r->schema->n_ids; id++)
+        if (r->bucket_keys[id])
+            n_keys += p->columns[layout_column(l, r->schema->plan->ids[id])].n_values;
+    for (size_t o = 0; o < r->schema->n_one_hot; o++)
+        n_words += p->columns[l->levels + o].n_values;
+    for (size_t k = 0; k < r->schema->n_dense; k++)
+        n_words += p->columns[l->numbers + k].n_values;
+    w->n_fields = 0;
+    return ARRAY_RESERVE(w->fields, w->max_fields, r->row) &&
+           ARRAY_RESERVE(w->keys, w->max_keys, n_keys) &&
+           ARRAY_RESERVE(w->words, w->max_words, n_words);
+}
+
+static struct column *add_field(struct store_writer *w, const struct column *c, size_t at,
+                                size_t words)
+{
+    w->fields[w->n_fields] = (struct field){*c, at, words};
+    return &w->fields[w->n_fields++].column;
+}
+
+static void list_key_fields(struct store_writer *w, const struct page *p)
+{
+    const struct record *r = w->store->record;
+    uint64_t *keys = w->keys;
+    for (size_t id = 0; id < r->schema->n_ids; id++) {
+        size_t f = r->schema->plan->ids[id], n = r->schema->features[f].cfg->bucketize;
+        if (r->schema->features[f].multi) continue;
+        struct column *c = add_field(w, &p->columns[layout_column(p->layout, f)],
+                                     r->id_word[id], KEY_WORDS);
+        if (!r->bucket_keys[id]) continue;
+        for (size_t v = 0; v < c->n_values; v++) {
+            float x = c->numbers[v];
+            keys[v] = r->bucket_keys[id][isnan(x) ? n : fit_bucket(r->fit->borders[f], n - 1, x)];
+        }
+        c->keys = keys;
+        keys += c->n_values;
+    }
+    if (r->group < r->row) add_field(w, &p->columns[p->layout->group], r->group, KEY_WORDS);
+}
+
+static void list_word_fields(struct store_writer *w, const struct page *p)
+{
+    const struct record *r = w->store->record;
+    uint32_t *words = w->words;
     _Static_assert((uint32_t)SET_NONE == (uint32_t)ONE_HOT_NONE,
                    "an unknown level is none");
     for (size_t o = 0; o < r->schema->n_one_hot; o++) {
-        const struct column *c = &a->columns[a->layout->levels + o];
+        struct column *c = add_field(w, &p->columns[p->layout->levels + o], r->levels + o, 1);
         for (size_t v = 0; v < c->n_values; v++)
-            mapped[v] = key_set_find(&r->level_keys[o], c->keys[v]);
-        spread(a, c, mapped, r->levels + o);
+            words[v] = key_set_find(&r->level_keys[o], c->keys[v]);
+        c->words = words;
+        words += c->n_values;
     }
     for (size_t k = 0; k < r->schema->n_dense; k++) {
-        const struct column *c = &a->columns[a->layout->numbers + k];
+        struct column *c = add_field(w, &p->columns[p->layout->numbers + k], r->dense + k, 1);
         for (size_t v = 0; v < c->n_values; v++) {
             float x = fit_transform(&r->fit->columns[k], c->numbers[v]);
-            memcpy(&mapped[v], &x, sizeof x);
+            memcpy(&words[v], &x, sizeof x);
         }
-        spread(a, c, mapped, r->dense + k);
+        c->words = words;
+        words += c->n_values;
     }
-}
-
-static void add_tasks(const struct adding *a)
-{
-    const struct record *r = a->s->record;
-    const struct sizes_cfg *steps = &r->schema->settings->model.steps;
     /* Labels, weights and durations are in the same order in both. */
-    for (size_t k = 0; k < r->group - r->labels; k++) {
-        const struct column *c = &a->columns[a->layout->labels + k];
-        spread(a, c, c->words, r->labels + k);
-    }
-    for (size_t i = 0; i < a->n; i++) {
-        uint32_t *row = a->rows[i];
-        float reached = 1, label;
-        for (size_t step = 0; step < steps->n; step++) { /* as funnel_label() does */
-            memcpy(&label, row + r->labels + steps->v[step], sizeof label);
-            reached *= label;
-            memcpy(row + r->labels + steps->v[step], &reached, sizeof reached);
-        }
-        if (r->group < r->row) {
-            uint64_t group = column_key(&a->columns[a->layout->group], a->slice->rows[i]);
-            memcpy(row + r->group, &group, sizeof group);
-        }
-        uint64_t number = a->slice->first_row + a->slice->offsets[i];
-        memcpy(row + r->row, &number, sizeof number);
+    for (size_t k = 0; k < r->group - r->labels; k++)
+        add_field(w, &p->columns[p->layout->labels + k], r->labels + k, 1);
+}
+
+/* ---- copying values to records ---- */
+
+struct tile {
+    const struct page *page;
+    const uint32_t *rows; /* [n] of the page */
+    uint32_t *const *records;
+    size_t n;
+};
+
+ALWAYS_INLINE void copy_cells(const struct tile *tile, const struct field *f, size_t words,
+                              size_t code_bytes)
+{
+    /* These are copies, which the records cannot alias. */
+    const struct tile t = *tile;
+    const struct column c = {
+        .words = f->column.words, .codes = f->column.codes, .code_bytes = code_bytes};
+    const size_t at = f->at;
+#pragma GCC unroll 4
+    for (size_t i = 0; i < t.n; i++)
+        memcpy(t.records[i] + at, c.words + words * column_code(&c, t.rows[i]),
+               words * sizeof(uint32_t));
+}
+
+/* Each width of values and of codes gets a loop of its own. */
+ALWAYS_INLINE void copy_field(const struct tile *t, const struct field *f, size_t words)
+{
+    switch (f->column.code_bytes) {
+    case 0: copy_cells(t, f, words, 0); break;
+    case 1: copy_cells(t, f, words, 1); break;
+    case 2: copy_cells(t, f, words, 2); break;
+    default: copy_cells(t, f, words, 4); break;
     }
 }
 
-/* Appends the words of each row's items of list m. */
-static void spread_items(struct adding *a, size_t m, const struct column *column,
-                         const uint32_t *words)
+ALWAYS_INLINE void copy_items(const struct column *column, size_t words, size_t first,
+                              size_t n, uint32_t *to)
 {
     const struct column c = *column;
-    const uint32_t *starts = page_starts(a->slice->page, m);
-    for (size_t i = 0; i < a->n; i++) {
-        uint32_t *to = a->rows[i];
-        size_t row = a->slice->rows[i];
-        for (size_t item = starts[row], end = starts[row + 1]; item < end; item++)
-            *to++ = words[column_code(&c, item)];
-        a->rows[i] = to;
-    }
+    for (size_t i = 0; i < n; i++)
+        memcpy(to + words * i, c.words + words * column_code(&c, first + i),
+               words * sizeof *to);
 }
 
-/* Sets the words of the items of list m. As in add_keys_of_rows(), a few rows bring only
- * their own keys. */
-static bool map_items(const struct adding *a, size_t m, const struct column *c,
-                      struct key_set *set)
+static void copy_lists(const struct record *r, const struct tile *t)
 {
-    const uint32_t *starts = page_starts(a->slice->page, m), *rows = a->slice->rows;
-    size_t n_items = 0;
-    for (size_t i = 0; i < a->n; i++) n_items += starts[rows[i] + 1] - starts[rows[i]];
-    if (n_items >= c->n_values)
-        return key_set_add_all(set, c->keys, c->n_values, a->s->mapped);
-    for (size_t i = 0; i < a->n; i++)
-        for (size_t item = starts[rows[i]]; item < starts[rows[i] + 1]; item++) {
-            uint32_t code = column_code(c, item);
-            a->s->mapped[code] = key_set_add(set, c->keys[code]);
-            if (a->s->mapped[code] == SET_NONE) return false;
-        }
-    return true;
-}
-
-static bool add_lists(struct adding *a)
-{
-    const struct record *r = a->s->record;
-    const struct schema_plan *plan = r->schema->plan;
-    for (size_t m = 0; m < plan->n_multi; m++) {
-        const struct column *c = &a->columns[a->layout->lengths + m];
-        spread(a, c, c->words, r->lengths + m);
-    }
-    for (size_t i = 0; i < a->n; i++) a->rows[i] += r->items;
-    for (size_t m = 0; m < plan->n_multi; m++) {
-        const struct column *c = &a->columns[a->layout->items + m];
-        struct key_set *set =
-            &a->s->tables[r->schema->features[plan->multi[m]].table].set;
-        if (!map_items(a, m, c, set)) return false;
-        spread_items(a, m, c, a->s->mapped);
-    }
-    for (size_t m = 0; m < plan->n_multi; m++) {
-        const struct column *c = &a->columns[a->layout->item_weights + m];
-        if (c->n) spread_items(a, m, c, c->words);
-    }
-    return true;
-}
-
-enum status store_add(void *store, const struct page_slice *rows, struct error *err)
-{
-    struct adding a = {store, rows, rows->n, rows->page->columns, rows->page->layout,
-                       {0}};
-    bool ok = place_rows(&a);
-    for (size_t k = 0; ok && k < a.s->record->lengths; k++) ok = add_single(&a, k);
-    if (ok) {
-        add_levels_and_numbers(&a);
-        add_tasks(&a);
-    }
-    if (ok && add_lists(&a)) return ST_OK;
-    return mem_error(err, "rows in memory",
-                     a.s->expected * a.s->record->items * sizeof *a.s->words);
-}
-
-/* ---- sealing ---- */
-
-static enum status rank_keys(struct store_table *t, struct error *err)
-{
-    if (t->set.n > t->capacity) {
-        size_t capacity = t->set.n + t->set.n / 8;
-        if (!ARRAY_RESIZE(t->keys, capacity) || !ARRAY_RESIZE(t->rank, capacity))
-            return mem_error(err, "keys of rows in memory", capacity * sizeof *t->keys);
-        t->capacity = capacity;
-    }
-    return key_set_rank(&t->set, t->rank, t->keys, err);
-}
-
-static void recode(const struct store *s, size_t first, size_t end)
-{
-    const struct record *r = s->record;
-    const struct schema *schema = r->schema;
-    for (size_t k = 0; k < r->lengths; k++) {
-        const uint32_t *rank = s->tables[schema->features[r->singles[k]].table].rank;
-        for (size_t i = first; i < end; i++)
-            store_row(s, i)[k] = rank[store_row(s, i)[k]];
-    }
-    for (size_t i = first; s->start && i < end; i++) {
-        uint32_t *row = store_row(s, i), *item = row + r->items;
-        for (size_t m = 0; m < schema->plan->n_multi; m++) {
-            const uint32_t *rank =
-                s->tables[schema->features[schema->plan->multi[m]].table].rank;
-            for (uint32_t *stop = item + row[r->lengths + m]; item < stop; item++)
-                *item = rank[*item];
+    const struct layout *l = t->page->layout;
+    for (size_t i = 0; i < t->n; i++) t->records[i][r->bounds] = (uint32_t)r->lists;
+    for (size_t m = 0; m < r->schema->plan->n_multi; m++) {
+        const struct column *items = &t->page->columns[l->items + m];
+        const struct column *weights = &t->page->columns[l->item_weights + m];
+        const uint32_t *starts = page_starts(t->page, m);
+        for (size_t i = 0; i < t->n; i++) {
+            uint32_t *record = t->records[i], *bound = record + r->bounds + m;
+            uint32_t first = starts[t->rows[i]], n = starts[t->rows[i] + 1] - first;
+            copy_items(items, KEY_WORDS, first, n, record + bound[0]);
+            bound[1] = bound[0] + KEY_WORDS * n;
+            if (!weights->n) continue;
+            copy_items(weights, 1, first, n, record + bound[1]);
+            bound[1] += n;
         }
     }
 }
 
-enum status store_seal(struct store *s, struct error *err)
+/* As funnel_label() does, for each step. */
+static void multiply_labels(const struct record *r, uint32_t *record)
 {
-    enum { TILE = 128 }; /* rows that stay in the first-level cache */
-    for (size_t t = 0; t < s->record->schema->n_tables; t++)
-        TRY(rank_keys(&s->tables[t], err));
-    for (size_t first = 0; first < s->n; first += TILE)
-        recode(s, first, s->n - first < TILE ? s->n : first + TILE);
+    const struct sizes_cfg *steps = &r->schema->settings->model.steps;
+    float reached = 1, label;
+    for (size_t step = 0; step < steps->n; step++) {
+        memcpy(&label, record + r->labels + steps->v[step], sizeof label);
+        reached *= label;
+        memcpy(record + r->labels + steps->v[step], &reached, sizeof reached);
+    }
+}
+
+static void copy_tile(const struct store_writer *w, const struct page_slice *s, size_t first)
+{
+    const struct record *r = w->store->record;
+    const struct tile t = {s->page, s->rows + first, w->store->rows + w->next + first,
+                           s->n - first < TILE ? s->n - first : TILE};
+    /* The next tile's memory is requested a little with each field. */
+    size_t line = 0, n_lines = first + TILE < s->n ? TILE * r->lists / LINE_WORDS : 0;
+    for (size_t k = 0; k < w->n_fields; k++) {
+        for (size_t end = line + w->fields[k].words * TILE / LINE_WORDS;
+             line < end && line < n_lines; line++)
+            PREFETCH(t.records[TILE] + line * LINE_WORDS);
+        if (w->fields[k].words == KEY_WORDS)
+            copy_field(&t, &w->fields[k], KEY_WORDS);
+        else
+            copy_field(&t, &w->fields[k], 1);
+    }
+    for (size_t i = 0; i < t.n; i++) {
+        uint64_t number = s->first_row + s->offsets[first + i];
+        memcpy(t.records[i] + r->row, &number, sizeof number);
+        multiply_labels(r, t.records[i]);
+    }
+    if (r->bounds < r->lists) copy_lists(r, &t);
+}
+
+enum status store_add(void *writer, const struct page_slice *rows, struct error *err)
+{
+    struct store_writer *w = writer;
+    struct store *s = w->store;
+    if (!place_rows(s, rows, s->rows + w->next) || !reserve_fields(w, rows->page))
+        return mem_error(err, "rows in memory", s->n * s->record->lists * sizeof(uint32_t));
+    list_key_fields(w, rows->page);
+    list_word_fields(w, rows->page);
+    for (size_t first = 0; first < rows->n; first += TILE) copy_tile(w, rows, first);
+    w->next += rows->n;
     return ST_OK;
 }

@@ -1,25 +1,31 @@
 /* Rows in memory, transformed and ready for batches. Batches take rows in any order, so each
- * row is one record of 32-bit words:
+ * row is one record of 32-bit words, in which a key takes two:
  *
- *   ids[S'] lengths[M] levels[O] dense[D] labels[K] (weights[K]) (durations[K]) (group[2])
- *   row number[2] items[...] (item weights[...])
+ *   keys[S'] levels[O] dense[D] labels[K] (weights[K]) (durations[K]) (group) row number
+ *   bounds[M + 1] lists[M]
  *
  * S' counts the single-valued id features, bucketized ones too, in the configuration's
- * order. Ids are codes into the store's sorted list of each table's keys. */
+ * order. List m takes the words [bounds[m], bounds[m + 1]) of its record: first its keys, then
+ * their weights if it has any. No record depends on another, so threads can fill a store
+ * together. */
 #ifndef MTPS_DATA_PREPARED_READ_STORE_H
 #define MTPS_DATA_PREPARED_READ_STORE_H
 
+#include <pthread.h>
+
 #include "data/feature/fit.h"
 #include "data/prepared/rows/page.h"
+
+enum { KEY_WORDS = 2 };
 
 /* The records of a schema with a fit. Stores and threads share one. */
 struct record {
     const struct schema *schema;
     const struct fit *fit;
-    size_t lengths, levels, dense, labels, weights, durations, group, row,
-        items;              /* words */
-    size_t *singles;        /* [S'] features */
-    uint64_t **bucket_keys; /* [S'] of each bucket, and last that of a missing number */
+    /* The first word of each kind. A kind without words has that of the next. */
+    size_t levels, dense, labels, weights, durations, group, row, bounds, lists;
+    size_t *id_word;            /* [n_ids] of the feature's key, or of its list's bound */
+    uint64_t **bucket_keys;     /* [n_ids] of each bucket, and last of a missing number */
     struct key_set *level_keys; /* [O] */
     struct arena arena;
 };
@@ -29,40 +35,35 @@ enum status record_open(const struct schema *s, const struct fit *fit, struct re
                         struct error *err) MUST_USE;
 void record_close(struct record *r);
 
-struct store_table {
-    struct key_set set;
-    uint64_t *keys; /* [set.n] in (bucket, key) order, once the store is sealed */
-    uint32_t *rank; /* [set.n] of the set's members in that order */
-    size_t capacity;
-};
+static inline size_t record_item_words(const struct schema_feature *list)
+{
+    return KEY_WORDS + (list->weighted ? 1 : 0);
+}
 
 struct store {
     const struct record *record;
-    size_t n; /* rows */
-    uint32_t *words;
-    size_t n_words, max_words;
-    size_t *start; /* [n] each row's first word, if there are lists */
-    size_t max_starts, expected;
-    struct store_table *tables; /* [n_tables] */
-    size_t *longest;            /* [M] items on one row */
-    uint32_t *mapped;           /* the words for the values of one column */
-    size_t max_mapped;
+    size_t n;        /* rows */
+    uint32_t **rows; /* [n] their records */
+    size_t max_rows;
+    struct store_writer *writers;
+    size_t n_writers;
+    /* Records are cut from blocks, which are kept for the next rows. */
+    pthread_mutex_t lock;
+    struct store_block *blocks;
+    size_t n_blocks, max_blocks, block, used_words; /* the block that is being cut */
+    size_t max_words;                               /* of all blocks */
 };
 
-enum status store_create(const struct record *r, struct store **out,
+/* A store that up to n_writers threads fill at the same time. */
+enum status store_create(const struct record *r, size_t n_writers, struct store **out,
                          struct error *err) MUST_USE;
 void store_destroy(struct store *s);
-/* Empties the store, which is about to get this many rows. */
-void store_clear(struct store *s, size_t expected);
-/* Appends rows. The first argument is the store, as for take_slice. */
-enum status store_add(void *store, const struct page_slice *rows,
+/* Forgets the rows. Each of the n new ones must be added before a batch is built. */
+enum status store_begin(struct store *s, size_t n, struct error *err) MUST_USE;
+/* Gives a thread its writer, which adds the rows from index `first` on. */
+struct store_writer *store_writer_at(struct store *s, size_t thread, size_t first);
+/* Adds the writer's next rows. The arguments are those of take_slice. */
+enum status store_add(void *writer, const struct page_slice *rows,
                       struct error *err) MUST_USE;
-/* Sorts the keys, after the last rows and before the first batch. */
-enum status store_seal(struct store *s, struct error *err) MUST_USE;
-
-static inline uint32_t *store_row(const struct store *s, size_t i)
-{
-    return s->words + (s->start ? s->start[i] : i * s->record->items);
-}
 
 #endif

@@ -1,9 +1,11 @@
-/* A message is a row of slices, each after the position of its first row in the pass. */
+/* A message is a row of slices, each after the position of its first row in the pass.
+ * Slices that stay with their worker as a whole are used where the feed has put them. */
 #include "data/prepared/stream/deal.h"
 
 #include <stdlib.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/parallel.h"
 #include "common/base/partition.h"
 #include "common/base/rng.h"
 #include "data/prepared/dataset_impl.h"
@@ -13,6 +15,7 @@
 struct dealt_slice {
     uint64_t position;
     struct unpacker packed;
+    size_t first, n; /* its rows in the store */
 };
 
 struct dealer {
@@ -23,9 +26,13 @@ struct dealer {
     uint32_t *workers;       /* [n_lanes] who has each lane */
     struct buffer *messages; /* [workers] */
     struct buffer received;
-    struct dealt_slice *slices;
-    size_t max_slices;
-    struct page page;
+    struct buffer *held; /* [max_held] of the parts of the last pass */
+    size_t max_held;
+    struct dealt_slice *slices; /* this worker's, in `received` or `held` */
+    size_t n_slices, max_slices;
+    size_t n_threads;
+    struct page *pages;  /* [n_threads] */
+    struct store *store; /* that they are filling */
     struct page_writer writer;
     struct arena arena;
 };
@@ -36,6 +43,7 @@ static enum status fill(struct dealer *d, const struct layout *layout, struct er
     size_t n = team_size(d->team);
     ARENA_ARRAY(&d->arena, d->workers, spec->n_lanes);
     ARENA_ARRAY(&d->arena, d->messages, n);
+    ARENA_ARRAY(&d->arena, d->pages, d->n_threads);
     TRY(arena_status(&d->arena, "stream", err));
     for (size_t w = 0; w < n; w++) {
         struct range lanes = partition_part(spec->n_lanes, w, n);
@@ -43,7 +51,7 @@ static enum status fill(struct dealer *d, const struct layout *layout, struct er
     }
     for (size_t l = 0; n == 1 && l < spec->n_lanes; l++)
         if (l < spec->lane_first || l >= spec->lane_end) d->workers[l] = NOBODY;
-    TRY(page_open(layout, &d->page, err));
+    for (size_t i = 0; i < d->n_threads; i++) TRY(page_open(layout, &d->pages[i], err));
     return page_writer_open(layout, &d->writer, err);
 }
 
@@ -56,6 +64,7 @@ enum status dealer_create(const struct dataset *data, const struct stream_spec *
     d->team = data->spec.team;
     d->shuffle = data->spec.schema->settings->data.shuffle;
     d->lane_rows = spec->batch_size / spec->n_lanes;
+    d->n_threads = parallel_threads(data->spec.threads, SIZE_MAX);
     enum status st = fill(d, &data->inputs.layout, err);
     if (st == ST_OK)
         *out = d;
@@ -71,10 +80,17 @@ void dealer_destroy(struct dealer *d)
         buffer_close(&d->messages[w]);
     buffer_close(&d->received);
     mem_free(d->slices);
-    page_close(&d->page);
+    for (size_t i = 0; i < d->max_held; i++) buffer_close(&d->held[i]);
+    mem_free(d->held);
+    for (size_t i = 0; d->pages && i < d->n_threads; i++) page_close(&d->pages[i]);
     page_writer_close(&d->writer);
     arena_close(&d->arena);
     mem_free(d);
+}
+
+size_t dealer_threads(const struct dealer *d)
+{
+    return d->n_threads;
 }
 
 /* ---- sending ---- */
@@ -129,21 +145,58 @@ static void deal_slice(struct dealer *d, uint64_t n_rows, uint64_t position,
     }
 }
 
+static bool stays_here(const struct dealer *d, uint64_t n_rows, uint64_t position,
+                       size_t n)
+{
+    for (uint64_t end = position + n; position < end;)
+        if (d->workers[lane_at(d, n_rows, position, &position)] != team_self(d->team))
+            return false;
+    return true;
+}
+
+static enum status keep_slice(struct dealer *d, struct dealt_slice s, struct error *err)
+{
+    TRY(ARRAY_NEED(d->slices, d->max_slices, d->n_slices + 1, "training rows", err));
+    d->slices[d->n_slices++] = s;
+    return ST_OK;
+}
+
+static enum status deal_part(struct dealer *d, uint64_t n_rows,
+                             const struct pass_part *part, struct error *err)
+{
+    struct unpacker u = unpacker_of(&part->slices);
+    struct page_slice s = {.page = d->pages};
+    for (uint64_t position = part->position; u.left; position += s.n) {
+        const struct unpacker packed = u;
+        struct text page = slice_unpack(&u, &s);
+        if (u.bad) return unreadable(err);
+        if (stays_here(d, n_rows, position, s.n)) {
+            TRY(keep_slice(d, (struct dealt_slice){position, packed, 0, s.n}, err));
+            continue;
+        }
+        if (!page_view(d->pages, page)) return unreadable(err);
+        deal_slice(d, n_rows, position, &s);
+    }
+    return ST_OK;
+}
+
 static enum status write_messages(struct dealer *d, const struct pass *pass,
                                   struct error *err)
 {
+    size_t had = d->max_held;
+    TRY(ARRAY_NEED(d->held, d->max_held, pass->n_parts, "training rows", err));
+    for (size_t i = had; i < d->max_held; i++) d->held[i] = (struct buffer){0};
+    d->n_slices = 0;
     buffer_clear(&d->received);
     for (size_t w = 0; w < team_size(d->team); w++) buffer_clear(&d->messages[w]);
-    for (const struct pass_part *part = pass->parts; part < pass->parts + pass->n_parts;
-         part++) {
-        struct unpacker u = unpacker_of(&part->slices);
-        struct page_slice s = {.page = &d->page};
-        for (uint64_t position = part->position; u.left; position += s.n) {
-            if (!page_view(&d->page, slice_unpack(&u, &s))) return unreadable(err);
-            deal_slice(d, pass->n_rows, position, &s);
-        }
+    for (size_t i = 0; i < pass->n_parts; i++) {
+        struct buffer spare = d->held[i];
+        TRY(deal_part(d, pass->n_rows, &pass->parts[i], err));
+        buffer_clear(&spare);
+        d->held[i] = pass->parts[i].slices;
+        pass->parts[i].slices = spare;
     }
-    return ST_OK;
+    return packed_status(&d->received, "training rows", err);
 }
 
 static enum status receive(void *dealer, UNUSED size_t from, struct text bytes,
@@ -168,26 +221,36 @@ static int compare_positions(const void *a, const void *b)
     return (x->position > y->position) - (x->position < y->position);
 }
 
+static enum status store_slice(void *arg, size_t thread, size_t i, struct error *err)
+{
+    struct dealer *d = arg;
+    struct page_slice s = {.page = &d->pages[thread]};
+    if (!page_view(&d->pages[thread], slice_unpack(&d->slices[i].packed, &s)))
+        return unreadable(err);
+    return store_add(store_writer_at(d->store, thread, d->slices[i].first), &s, err);
+}
+
 /* The store gets the rows in the order of the pass. */
 static enum status fill_store(struct dealer *d, struct store *store, struct error *err)
 {
-    struct page_slice s = {.page = &d->page};
-    size_t n = 0, n_rows = 0;
-    for (struct unpacker u = unpacker_of(&d->received); u.left && !u.bad;
-         n++, n_rows += s.n) {
-        TRY(ARRAY_NEED(d->slices, d->max_slices, n + 1, "training rows", err));
-        d->slices[n].position = unpack_u64(&u);
-        d->slices[n].packed = u;
+    size_t n_rows = 0;
+    for (struct unpacker u = unpacker_of(&d->received); u.left;) {
+        struct page_slice s;
+        struct dealt_slice dealt = {.position = unpack_u64(&u)};
+        dealt.packed = u;
         slice_unpack(&u, &s);
+        if (u.bad) return unreadable(err);
+        dealt.n = s.n;
+        TRY(keep_slice(d, dealt, err));
     }
-    if (n) qsort(d->slices, n, sizeof *d->slices, compare_positions);
-    store_clear(store, n_rows);
-    for (size_t i = 0; i < n; i++) {
-        if (!page_view(&d->page, slice_unpack(&d->slices[i].packed, &s)))
-            return unreadable(err);
-        TRY(store_add(store, &s, err));
-    }
-    return store_seal(store, err);
+    if (d->n_slices) qsort(d->slices, d->n_slices, sizeof *d->slices, compare_positions);
+    for (size_t i = 0; i < d->n_slices; n_rows += d->slices[i++].n)
+        d->slices[i].first = n_rows;
+    TRY(store_begin(store, n_rows, err));
+    d->store = store;
+    /* A thread is started only for some pages' worth of rows. */
+    size_t n_threads = parallel_threads(d->n_threads, n_rows / (2 * (size_t)PAGE_ROWS));
+    return parallel_for(n_threads, d->n_slices, store_slice, d, err);
 }
 
 /* Writes the order of one of this worker's lanes, and returns its length. */

@@ -14,8 +14,11 @@ struct dealer;
 enum status dealer_create(const struct dataset *d, const struct stream_spec *spec,
                           struct dealer **out, struct error *err) MUST_USE;
 void dealer_destroy(struct dealer *d);
+/* The writers that the store of a hand needs. */
+size_t dealer_threads(const struct dealer *d);
 
-/* Collective. Afterwards the pass's parts are no longer needed. */
+/* Collective. The dealer keeps the buffers of the pass's parts until the next deal, and leaves
+ * empty ones in their place. */
 enum status dealer_deal(struct dealer *d, const struct pass *pass,
                         struct error *err) MUST_USE;
 

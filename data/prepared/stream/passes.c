@@ -76,12 +76,12 @@ static enum status fill(struct passes *p, const struct dataset *d,
 {
     const struct stream_spec *spec = p->spec;
     const struct feed_spec feed = {d, spec->seed, spec->n_lanes, spec->batch_size};
+    TRY(dealer_create(d, spec, &p->dealer, err));
     for (struct hand *h = p->hands; h < p->hands + 2; h++) {
         ARENA_ARRAY(&p->arena, h->first, spec->lane_end - spec->lane_first + 1);
-        TRY(store_create(record, &h->store, err));
+        TRY(store_create(record, dealer_threads(p->dealer), &h->store, err));
     }
     TRY(arena_status(&p->arena, "stream", err));
-    TRY(dealer_create(d, spec, &p->dealer, err));
     TRY(spec->position ? feed_one_pass(&feed, spec->position, &p->feed, err)
                        : feed_in_order(&feed, spec->start_step, &p->feed, err));
     p->is_reading = true;
@@ -196,6 +196,11 @@ void passes_rows(const struct passes *p, size_t lane, struct batch_rows *rows)
     rows->store = h->store;
     rows->order = h->order + h->first[lane] + at;
     rows->n = n - at < lane_rows ? n - at : lane_rows;
+}
+
+uint64_t passes_end(const struct passes *p)
+{
+    return end_step(current(p));
 }
 
 void passes_position(const struct passes *p, uint64_t step, struct pass_position *out)

@@ -2,7 +2,7 @@
  *
  *   read    each worker reads or parses its parts of a pass     threads in the background
  *   deal    the workers send each other the rows                the caller, in mid-pass
- *   take    a worker transforms and orders its lanes' rows      a thread in the background
+ *   take    a worker transforms and orders its lanes' rows      threads in the background
  *
  * Only the caller's thread may use the team, so all workers deal at the same step. The
  * functions are those of stream.h. */
@@ -22,6 +22,8 @@ enum status passes_reach(struct passes *p, uint64_t step, bool *ended,
                          struct error *err) MUST_USE;
 /* Fills in the rows of one of this worker's lanes, counted from 0, for rows->step. */
 void passes_rows(const struct passes *p, size_t lane, struct batch_rows *rows);
+/* The step after the current pass. passes_rows() has the rows of all steps before it. */
+uint64_t passes_end(const struct passes *p);
 void passes_position(const struct passes *p, uint64_t step, struct pass_position *out);
 double passes_wait_s(const struct passes *p);
 

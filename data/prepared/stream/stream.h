@@ -7,6 +7,7 @@
 #ifndef MTPS_DATA_PREPARED_STREAM_STREAM_H
 #define MTPS_DATA_PREPARED_STREAM_STREAM_H
 
+#include "common/base/threads.h"
 #include "data/prepared/dataset.h"
 #include "data/prepared/pass/position.h"
 
@@ -18,10 +19,12 @@ struct stream_spec {
     size_t n_lanes, lane_first, lane_end;
     size_t batch_size; /* of all lanes */
     uint64_t start_step, end_step;
-    size_t n_slots; /* buffers of a lane; 0: STREAM_SLOTS */
+    size_t n_slots; /* steps whose batches are valid at the same time; 0: STREAM_SLOTS */
     /* For a data set with one_pass, the position at start_step: the stream parses the source
      * from there. NULL: it goes through the data set's own rows, epoch after epoch. */
     const struct pass_position *position;
+    struct threads
+        *threads; /* the caller's, which build the batches; NULL: it does so alone */
 };
 
 struct stream;
@@ -36,17 +39,16 @@ uint64_t stream_steps_per_epoch(uint64_t rows, size_t batch_size, size_t n_lanes
  * the last one of the step before. *ended: one pass is over, and the step has no rows. */
 enum status stream_reach(struct stream *s, uint64_t step, bool *ended,
                          struct error *err) MUST_USE;
-/* Builds the lane's batch for that step in one of its slots, where it stays valid until the
- * slot is used again. Threads may build different lanes at the same time. */
-enum status stream_next(struct stream *s, size_t lane, size_t slot,
-                        const struct batch **out, struct error *err) MUST_USE;
+/* Gives the lane's batch for that step, which stays valid during the next n_slots - 1 steps.
+ * Some calls build the batches of several steps (ahead.h), and the others return at once. */
+enum status stream_next(struct stream *s, size_t lane, const struct batch **out,
+                        struct error *err) MUST_USE;
 
 /* With a position: the one that a stream can resume from at this step. The step is at most
  * n_slots behind the one that was reached last, or one ahead. */
 void stream_position(const struct stream *s, uint64_t step, struct pass_position *out);
 
-/* The seconds that callers have waited for rows; simultaneous waits count once. Ask between
- * calls only. */
+/* The seconds that the caller has waited for rows. */
 double stream_wait_s(const struct stream *s);
 
 #endif

@@ -1,11 +1,14 @@
-/* One thread reads the windows of all lanes, the most urgent first. */
+/* One thread chooses the windows of all lanes, the most urgent first. It reads each with as many
+ * helpers as there are computing threads: those wait for each other at every barrier, so a
+ * short load on all cores delays them less than a long one on a few. */
 #include "data/prepared/stream/windows.h"
 
 #include <pthread.h>
 
 #include "common/base/clock.h"
+#include "common/base/parallel.h"
 #include "common/base/partition.h"
-#include "data/prepared/read/cursor.h"
+#include "data/prepared/read/loader.h"
 
 struct window {
     struct store *store; /* NULL if all rows are in one store */
@@ -24,10 +27,10 @@ struct windows {
     const struct dataset *d;
     const struct stream_spec *spec;
     uint64_t steps_per_epoch, windows_per_epoch, last_window;
-    size_t lane_rows, window_rows, n_lanes;
+    size_t lane_rows, window_rows, n_lanes, n_threads;
     struct lane *lanes;
     /* These belong to the reading thread. */
-    struct cursor *cursor;
+    struct loader *loader;
     struct block_order order;
     uint64_t epoch;      /* of that order */
     struct store *all;   /* every selected row in file order, or NULL */
@@ -39,8 +42,7 @@ struct windows {
     bool stop;
     enum status status;
     struct error err;
-    size_t n_waiting;
-    double wait_s, wait_start;
+    double wait_s;
     struct arena arena;
 };
 
@@ -65,15 +67,6 @@ static size_t rows_in_window(const struct windows *s, const struct lane *l,
 
 /* ---- reading ---- */
 
-static enum status load(struct windows *s, struct store *store,
-                        const struct block_order *order, uint64_t first, size_t n,
-                        struct error *err)
-{
-    store_clear(store, n);
-    TRY(cursor_walk(s->cursor, order, first, first + n, store_add, store, err));
-    return store_seal(store, err);
-}
-
 static enum status read_window(struct windows *s, size_t lane, uint64_t window,
                                struct error *err)
 {
@@ -87,10 +80,11 @@ static enum status read_window(struct windows *s, size_t lane, uint64_t window,
                                 window % s->windows_per_epoch);
     struct rng r = rng_make(s->spec->seed, RNG_WINDOW_ORDER, stream);
     rng_permutation(&r, (uint32_t)n, w->order);
-    if (!s->all) return load(s, w->store, &s->order, l->first + from, n, err);
-    if (!s->all->n) TRY(load(s, s->all, NULL, 0, dataset_rows(s->d), err));
-    block_order_positions(s->d, &s->order, l->first + from, l->first + from + n,
-                          s->positions);
+    uint64_t first = l->first + from;
+    if (!s->all)
+        return loader_load(s->loader, &s->order, first, first + n, w->store, err);
+    if (!s->all->n) TRY(loader_load(s->loader, NULL, 0, dataset_rows(s->d), s->all, err));
+    block_order_positions(s->d, &s->order, first, first + n, s->positions);
     for (size_t i = 0; i < n; i++) w->order[i] = s->positions[w->order[i]];
     return ST_OK;
 }
@@ -143,7 +137,7 @@ static enum status make_lane(struct windows *s, const struct record *record, siz
     l->current = l->loading = window_of_step(s, s->spec->start_step);
     for (struct window *w = l->window; w < l->window + 2; w++) {
         ARENA_WITH(mem_array, &s->arena, w->order, smaller(l->n, s->window_rows));
-        if (!s->all) TRY(store_create(record, &w->store, err));
+        if (!s->all) TRY(store_create(record, s->n_threads, &w->store, err));
     }
     return arena_status(&s->arena, "window", err);
 }
@@ -165,9 +159,10 @@ static enum status fill(struct windows *s, const struct record *record, struct e
     ARENA_ARRAY(&s->arena, s->lanes, s->n_lanes);
     ARENA_WITH(mem_array, &s->arena, s->positions, window);
     TRY(arena_status(&s->arena, "row order", err));
-    TRY(cursor_open(s->d, &s->cursor, err));
+    s->n_threads = parallel_threads(s->d->spec.threads, s->d->n_blocks);
+    TRY(loader_open(s->d, s->n_threads, &s->loader, err));
     if (n <= 2 * window * s->n_lanes && n <= UINT32_MAX)
-        TRY(store_create(record, &s->all, err));
+        TRY(store_create(record, s->n_threads, &s->all, err));
     for (size_t i = 0; i < s->n_lanes; i++) TRY(make_lane(s, record, i, err));
     if (pthread_create(&s->reader, NULL, reader_main, s))
         return error_set(err, ST_NOMEM,
@@ -207,7 +202,7 @@ void windows_close(struct windows *s)
     for (size_t i = 0; s->lanes && i < 2 * s->n_lanes; i++)
         store_destroy(s->lanes[i / 2].window[i % 2].store);
     store_destroy(s->all);
-    cursor_close(s->cursor);
+    loader_close(s->loader);
     arena_close(&s->arena);
     pthread_mutex_destroy(&s->lock);
     pthread_cond_destroy(&s->changed);
@@ -228,9 +223,9 @@ static enum status take_window(struct windows *s, struct lane *l, uint64_t numbe
         pthread_cond_broadcast(&s->changed);
     }
     if (!w->ready) {
-        if (!s->n_waiting++) s->wait_start = clock_seconds();
+        double start = clock_seconds();
         while (!w->ready && s->status == ST_OK) pthread_cond_wait(&s->changed, &s->lock);
-        if (!--s->n_waiting) s->wait_s += clock_seconds() - s->wait_start;
+        s->wait_s += clock_seconds() - start;
     }
     enum status st = w->ready ? ST_OK : s->status;
     if (st != ST_OK && err) *err = s->err;
@@ -251,6 +246,12 @@ enum status windows_rows(struct windows *s, size_t lane, struct batch_rows *rows
     rows->order = w->order + at;
     rows->n = smaller(n - at, s->lane_rows);
     return ST_OK;
+}
+
+uint64_t windows_end(const struct windows *s, uint64_t step)
+{
+    uint64_t in_epoch = step % s->steps_per_epoch, steps = s->window_rows / s->lane_rows;
+    return step + smaller(steps - in_epoch % steps, s->steps_per_epoch - in_epoch);
 }
 
 double windows_wait_s(const struct windows *s)

@@ -6,7 +6,7 @@
  *   window    data.shuffle_window rows of the lane's part, rounded down to whole batches, and
  *             permuted
  *
- * A lane holds two windows: the one in use, and the next, which a thread reads meanwhile. If
+ * A lane holds two windows: the one in use, and the next, which is read meanwhile. If
  * all rows need no more memory than that, they are read once; the batches are the same. */
 #ifndef MTPS_DATA_PREPARED_STREAM_WINDOWS_H
 #define MTPS_DATA_PREPARED_STREAM_WINDOWS_H
@@ -24,6 +24,8 @@ void windows_close(struct windows *s);
  * they have not been read yet. */
 enum status windows_rows(struct windows *s, size_t lane, struct batch_rows *rows,
                          struct error *err) MUST_USE;
+/* The first later step that has another window. */
+uint64_t windows_end(const struct windows *s, uint64_t step);
 double windows_wait_s(const struct windows *s);
 
 #endif

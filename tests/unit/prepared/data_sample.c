@@ -202,7 +202,6 @@ void batch_check(const struct batch *b)
             counted += table->count[u];
             if (!u) continue;
             assert_true(partition_before(table->keys[u - 1], table->keys[u]));
-            assert_true(table->codes[u - 1] < table->codes[u]);
         }
     }
     uint32_t *count = calloc(1 << 20, sizeof *count);

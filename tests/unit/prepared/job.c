@@ -31,7 +31,7 @@ static enum status read_steps(struct job *j, const struct stream_spec *spec, boo
         for (size_t lane = spec->lane_first; lane < spec->lane_end; lane++) {
             const struct batch *b;
             struct job_batch *to = &j->batches[step][lane];
-            TRY(stream_next(stream, lane, step % STREAM_SLOTS, &b, err));
+            TRY(stream_next(stream, lane, &b, err));
             *to = (struct job_batch){.hash = batch_hash(b, b->step), .n = b->n_rows};
             for (size_t r = 0; b->n_dense && r < b->n_rows; r++)
                 to->first_dense[r] = b->dense[r * b->n_dense];

@@ -72,7 +72,7 @@ static void check_stream(struct data_sample *s)
         expect_ok(s, stream_reach(stream, step, &ended, &s->err));
         for (size_t lane = 0; lane < LANES; lane++) {
             const struct batch *b;
-            expect_ok(s, stream_next(stream, lane, 0, &b, &s->err));
+            expect_ok(s, stream_next(stream, lane, &b, &s->err));
             check_values(b);
             n += b->n_rows;
         }

@@ -147,10 +147,13 @@ static void test_very_long_lists(void **state)
     assert_int_equal(dataset_report(s->data)->longest[1], 110000);
     expect_ok(s, cursor_open(s->data, &c, &s->err));
     expect_ok(s, record_open(s->schema, s->fit, &record, &s->err));
-    expect_ok(s, store_create(&record, &store, &s->err));
-    store_clear(store, shape.n_rows);
-    expect_ok(s, cursor_walk(c, NULL, 0, shape.n_rows, store_add, store, &s->err));
-    assert_true(c->first_row == 5 && store->max_words < 10 * store->n_words);
+    expect_ok(s, store_create(&record, 1, &store, &s->err));
+    expect_ok(s, store_begin(store, shape.n_rows, &s->err));
+    expect_ok(s, cursor_walk(c, NULL, 0, shape.n_rows, store_add,
+                             store_writer_at(store, 0, 0), &s->err));
+    size_t n_words = 0;
+    for (size_t i = 0; i < store->n; i++) n_words += store->rows[i][record.lists - 1];
+    assert_true(c->first_row == 5 && store->max_words < 2 * n_words);
     store_destroy(store);
     record_close(&record);
     cursor_close(c);
@@ -170,10 +173,11 @@ static void test_store_of_few_rows(void **state)
     data_sample_train(s, BODY, SETS("data.train.where=x % 101 == 3"));
     expect_ok(s, cursor_open(s->data, &c, &s->err));
     expect_ok(s, record_open(s->schema, s->fit, &record, &s->err));
-    expect_ok(s, store_create(&record, &store, &s->err));
-    expect_ok(s, cursor_walk(c, NULL, 0, 30, store_add, store, &s->err));
-    assert_int_equal(store->tables[s->schema->features[ID].table].set.n, 30);
-    assert_int_equal(store->tables[s->schema->features[LIST].table].set.n, 60);
+    expect_ok(s, store_create(&record, 1, &store, &s->err));
+    expect_ok(s, store_begin(store, 30, &s->err));
+    expect_ok(
+        s, cursor_walk(c, NULL, 0, 30, store_add, store_writer_at(store, 0, 0), &s->err));
+    assert_true(store->max_words < 1000);
     expect_ok(s, scan_open(s->data, s->fit, 0, 30, 30, &scan, &s->err));
     expect_ok(s, scan_next(scan, &b, &s->err));
     for (size_t r = 0, i = 3; r < 30; r++, i += 101) {

@@ -1,6 +1,4 @@
 /* stream.c: the order of training rows. */
-#include <pthread.h>
-
 #include "common/base/mem.h"
 #include "data/prepared/stream/stream.h"
 #include "tests/unit/prepared/data_sample.h"
@@ -31,13 +29,13 @@ static struct stream *open_stream(struct data_sample *s, struct stream_spec spec
 }
 
 static const struct batch *batch_at(struct data_sample *s, struct stream *stream, uint64_t step,
-                                    size_t lane, size_t slot)
+                                    size_t lane)
 {
     const struct batch *b;
     bool ended;
     expect_ok(s, stream_reach(stream, step, &ended, &s->err));
     assert_false(ended);
-    expect_ok(s, stream_next(stream, lane, slot, &b, &s->err));
+    expect_ok(s, stream_next(stream, lane, &b, &s->err));
     return b;
 }
 
@@ -46,12 +44,12 @@ static uint64_t lane_hash(struct data_sample *s, size_t n_lanes, size_t first,
                           size_t last, size_t lane, size_t batch, uint64_t start,
                           uint64_t end)
 {
-    struct stream_spec spec = {5, n_lanes, first, last, batch, start, end, 0, NULL};
+    struct stream_spec spec = {5, n_lanes, first, last, batch, start, end, 0, NULL, NULL};
     struct stream *stream = open_stream(s, spec);
     uint64_t h = 0;
     for (uint64_t step = start; step < end; step++)
         for (size_t l = first; l < last; l++) {
-            const struct batch *b = batch_at(s, stream, step, l, step % STREAM_SLOTS);
+            const struct batch *b = batch_at(s, stream, step, l);
             batch_check(b);
             assert_int_equal(b->step, step);
             if (l == lane) h = batch_hash(b, h);
@@ -72,10 +70,10 @@ static void test_each_row_once(void **state)
         static uint32_t seen[3][ROWS], place[3][ROWS];
         memset(seen, 0, sizeof seen);
         struct stream *stream = open_stream(
-            s, (struct stream_spec){5, lanes, 0, lanes, 64, 0, 3 * per_epoch, 0, NULL});
+            s, (struct stream_spec){5, lanes, 0, lanes, 64, 0, 3 * per_epoch, 0, NULL, NULL});
         for (uint64_t step = 0; step < 3 * per_epoch; step++)
             for (size_t l = 0; l < lanes; l++) {
-                const struct batch *b = batch_at(s, stream, step, l, step % STREAM_SLOTS);
+                const struct batch *b = batch_at(s, stream, step, l);
                 for (size_t r = 0; r < b->n_rows; r++) {
                     seen[step / per_epoch][b->row[r]]++;
                     place[step / per_epoch][b->row[r]] = (uint32_t)(step % per_epoch);
@@ -101,7 +99,7 @@ static void expect_file_order(struct data_sample *s, struct stream_spec spec)
         for (size_t i = spec.lane_first; i < spec.lane_end; i++) {
             size_t l = step % 3 ? i : spec.lane_first + spec.lane_end - 1 - i;
             uint64_t at = step % per_epoch * spec.batch_size + l * lane_rows, n = 0;
-            const struct batch *b = batch_at(s, stream, step, l, 0);
+            const struct batch *b = batch_at(s, stream, step, l);
             batch_check(b);
             for (; n < lane_rows && at < selected; n++, at++)
                 assert_int_equal(b->row[n], at / 4 * 5 + at % 4 + 1);
@@ -117,10 +115,10 @@ static void test_file_order(void **state)
     data_sample_rows(s, "a.csv", 0, ROWS);
     static const char *const windows[] = {
         "data.shuffle_window=65536", "data.shuffle_window=700", "data.shuffle_window=1"};
-    static const struct stream_spec specs[] = {{5, 1, 0, 1, 100, 0, 0, 0, NULL},
-                                               {6, 8, 0, 8, 192, 0, 0, 0, NULL},
-                                               {7, 8, 5, 8, 192, 40, 0, 0, NULL},
-                                               {8, 4, 2, 4, 20000, 1, 0, 0, NULL}};
+    static const struct stream_spec specs[] = {{5, 1, 0, 1, 100, 0, 0, 0, NULL, NULL},
+                                               {6, 8, 0, 8, 192, 0, 0, 0, NULL, NULL},
+                                               {7, 8, 5, 8, 192, 40, 0, 0, NULL, NULL},
+                                               {8, 4, 2, 4, 20000, 1, 0, 0, NULL, NULL}};
     for (size_t w = 0; w < 3; w++) {
         data_sample_train(
             s, BODY, SETS("data.shuffle=false", "data.train.where=row % 5 > 0", windows[w]));
@@ -156,12 +154,12 @@ static void test_resuming(void **state)
     data_sample_rows(s, "a.csv", 0, 3000);
     data_sample_train(s, BODY, SETS("data.shuffle_window=200"));
     uint64_t per_epoch = stream_steps_per_epoch(3000, 64, 4);
-    struct stream_spec spec = {5, 4, 0, 4, 64, 0, 3 * per_epoch, 0, NULL};
+    struct stream_spec spec = {5, 4, 0, 4, 64, 0, 3 * per_epoch, 0, NULL, NULL};
     struct stream *stream = open_stream(s, spec);
     uint64_t *h = calloc(3 * per_epoch, sizeof *h);
     for (uint64_t step = 0; step < 3 * per_epoch; step++)
         for (size_t l = 0; l < 4; l++) {
-            const struct batch *b = batch_at(s, stream, step, l, 0);
+            const struct batch *b = batch_at(s, stream, step, l);
             h[step] = batch_hash(b, h[step]);
         }
     stream_close(stream);
@@ -171,7 +169,7 @@ static void test_resuming(void **state)
         for (uint64_t step = start; step < start + 5 && step < 3 * per_epoch; step++) {
             uint64_t got = 0;
             for (size_t l = 0; l < 4; l++) {
-                const struct batch *b = batch_at(s, stream, step, l, 0);
+                const struct batch *b = batch_at(s, stream, step, l);
                 got = batch_hash(b, got);
                 assert_int_equal(b->step, step);
             }
@@ -191,21 +189,11 @@ static void test_seeds(void **state)
     uint64_t h[2];
     for (uint64_t seed = 0; seed < 2; seed++) {
         struct stream *stream =
-            open_stream(s, (struct stream_spec){seed, 1, 0, 1, 64, 0, 1, 0, NULL});
-        h[seed] = batch_hash(batch_at(s, stream, 0, 0, 0), 0);
+            open_stream(s, (struct stream_spec){seed, 1, 0, 1, 64, 0, 1, 0, NULL, NULL});
+        h[seed] = batch_hash(batch_at(s, stream, 0, 0), 0);
         stream_close(stream);
     }
     assert_int_not_equal(h[0], h[1]);
-}
-
-/* A row's place in its window of 100, one after another: an epoch of one lane. */
-static void places_in_windows(struct data_sample *s, struct stream *stream, size_t lane,
-                              uint64_t step, size_t n, uint64_t *place)
-{
-    for (size_t i = 0; i < n; step++) {
-        const struct batch *b = batch_at(s, stream, step, lane, 0);
-        for (size_t r = 0; r < b->n_rows; r++) place[i++] = b->row[r] % 100;
-    }
 }
 
 /* Every window of every lane and epoch has an order of its own. */
@@ -216,10 +204,13 @@ static void test_each_window_has_its_order(void **state)
     uint64_t place[2][N];
     data_sample_rows(s, "a.csv", 0, N);
     data_sample_train(s, BODY, SETS("data.shuffle_window=100"));
-    struct stream *stream = open_stream(s, (struct stream_spec){5, LANES, 0, LANES, 100, 0, 2 * N / 100, 0, NULL});
-    for (size_t epoch = 0; epoch < 2; epoch++)
-        for (size_t l = 0; l < LANES; l++)
-            places_in_windows(s, stream, l, epoch * N / 100, N / LANES, place[epoch] + l * N / LANES);
+    struct stream *stream = open_stream(s, (struct stream_spec){5, LANES, 0, LANES, 100, 0, 2 * N / 100, 0, NULL, NULL});
+    for (size_t step = 0; step < 2 * WINDOWS; step++)
+        for (size_t l = 0; l < LANES; l++) {
+            const struct batch *b = batch_at(s, stream, step, l);
+            uint64_t *to = place[step / WINDOWS] + l * N / LANES + step % WINDOWS * 100 / LANES;
+            for (size_t r = 0; r < b->n_rows; r++) to[r] = b->row[r] % 100;
+        }
     stream_close(stream);
     for (size_t a = 0; a < 2 * WINDOWS; a++)
         for (size_t b = 0; b < a; b++)
@@ -235,8 +226,8 @@ static void test_each_epoch_has_its_order_of_blocks(void **state)
     uint64_t per_epoch = stream_steps_per_epoch(ROWS, 500, 1), blocks = 0;
     for (uint64_t epoch = 0; epoch < 12; epoch++) {
         struct stream *stream =
-            open_stream(s, (struct stream_spec){5, 1, 0, 1, 500, epoch * per_epoch, epoch * per_epoch + 1, 0, NULL});
-        const struct batch *b = batch_at(s, stream, epoch * per_epoch, 0, 0);
+            open_stream(s, (struct stream_spec){5, 1, 0, 1, 500, epoch * per_epoch, epoch * per_epoch + 1, 0, NULL, NULL});
+        const struct batch *b = batch_at(s, stream, epoch * per_epoch, 0);
         blocks |= UINT64_C(1) << b->row[0] / 4096;
         stream_close(stream);
     }
@@ -250,11 +241,11 @@ static void test_fewer_rows_than_lanes(void **state)
     data_sample_rows(s, "a.csv", 0, 6);
     data_sample_train(s, BODY, NULL);
     assert_int_equal(stream_steps_per_epoch(6, 64, 16), 1);
-    struct stream *stream = open_stream(s, (struct stream_spec){5, 16, 0, 16, 64, 0, 2, 0, NULL});
+    struct stream *stream = open_stream(s, (struct stream_spec){5, 16, 0, 16, 64, 0, 2, 0, NULL, NULL});
     for (uint64_t step = 0; step < 2; step++) {
         size_t n = 0;
         for (size_t l = 0; l < 16; l++) {
-            const struct batch *b = batch_at(s, stream, step, l, 0);
+            const struct batch *b = batch_at(s, stream, step, l);
             batch_check(b);
             assert_true(b->n_rows <= 1);
             n += b->n_rows;
@@ -274,27 +265,27 @@ static void test_short_ends(void **state)
     static const size_t want[3][4] = {{16, 16, 16, 16}, {16, 16, 16, 16}, {0, 1, 0, 1}};
     assert_int_equal(stream_steps_per_epoch(130, 64, 4), 3);
     assert_int_equal(stream_steps_per_epoch(128, 64, 4), 2);
-    struct stream *stream = open_stream(s, (struct stream_spec){5, 4, 0, 4, 64, 0, 6, 0, NULL});
+    struct stream *stream = open_stream(s, (struct stream_spec){5, 4, 0, 4, 64, 0, 6, 0, NULL, NULL});
     for (size_t step = 0; step < 6; step++)
         for (size_t l = 0; l < 4; l++) {
-            const struct batch *b = batch_at(s, stream, step, l, 0);
+            const struct batch *b = batch_at(s, stream, step, l);
             assert_int_equal(b->n_rows, want[step % 3][l]);
         }
     stream_close(stream);
 }
 
-/* A batch stays valid until its (lane, slot) is built again. */
+/* A batch stays valid during the next steps. */
 static void test_slots(void **state)
 {
     struct data_sample *s = *state;
     data_sample_rows(s, "a.csv", 0, 1000);
     data_sample_train(s, BODY, NULL);
-    struct stream *stream = open_stream(s, (struct stream_spec){5, 2, 0, 2, 64, 0, 15, 0, NULL});
+    struct stream *stream = open_stream(s, (struct stream_spec){5, 2, 0, 2, 64, 0, 15, 0, NULL, NULL});
     const struct batch *b[2][STREAM_SLOTS];
     uint64_t h[2][STREAM_SLOTS];
     for (size_t slot = 0; slot < STREAM_SLOTS; slot++)
         for (size_t l = 0; l < 2; l++) {
-            b[l][slot] = batch_at(s, stream, slot, l, slot);
+            b[l][slot] = batch_at(s, stream, slot, l);
             h[l][slot] = batch_hash(b[l][slot], 0);
         }
     for (size_t slot = 0; slot < STREAM_SLOTS; slot++)
@@ -303,8 +294,7 @@ static void test_slots(void **state)
     stream_close(stream);
 }
 
-/* Building batches allocates nothing once an epoch has been read. Reading a window needs
- * scratch memory to sort the keys of each table. */
+/* Building batches allocates nothing once an epoch has been read. */
 static void test_no_allocation(void **state)
 {
     struct data_sample *s = *state;
@@ -315,73 +305,60 @@ static void test_no_allocation(void **state)
         data_sample_train(s, BODY, SETS(windows[w]));
         uint64_t per_epoch = stream_steps_per_epoch(ROWS, 64, 4), calls = 0;
         struct stream *stream =
-            open_stream(s, (struct stream_spec){5, 4, 0, 4, 64, 0, 3 * per_epoch, 0, NULL});
+            open_stream(s, (struct stream_spec){5, 4, 0, 4, 64, 0, 3 * per_epoch, 0, NULL, NULL});
         for (uint64_t step = 0; step < 3 * per_epoch; step++) {
-            for (size_t l = 0; l < 4; l++) batch_at(s, stream, step, l, step % STREAM_SLOTS);
+            for (size_t l = 0; l < 4; l++) batch_at(s, stream, step, l);
             if (step == 2 * per_epoch) calls = mem_calls();
         }
-        uint64_t n_windows = w ? ROWS / 128 + 8 : 0;
-        assert_true(mem_calls() - calls <= n_windows * s->schema->n_tables);
+        assert_int_equal(mem_calls(), calls);
         stream_close(stream);
     }
 }
 
-struct worker {
-    pthread_t thread;
-    struct stream *stream;
-    pthread_barrier_t *barrier;
-    size_t lane;
-    uint64_t steps, hash;
-    enum status status;
-};
+enum { MOST_BATCHES = 80 };
 
-static void *read_lane(void *arg)
+/* The hash of each batch, which is taken when it is about to expire. */
+static void hash_batches(struct data_sample *s, struct stream_spec spec, size_t n_threads,
+                         uint64_t *hashes)
 {
-    struct worker *w = arg;
-    for (uint64_t step = 0; step < w->steps; step++) {
-        const struct batch *b;
-        bool ended;
-        if (!w->lane && w->status == ST_OK) w->status = stream_reach(w->stream, step, &ended, NULL);
-        pthread_barrier_wait(w->barrier);
-        if (w->status == ST_OK)
-            w->status = stream_next(w->stream, w->lane, step % STREAM_SLOTS, &b, NULL);
-        if (w->status == ST_OK) w->hash = batch_hash(b, w->hash);
-        pthread_barrier_wait(w->barrier);
+    const struct batch *held[STREAM_SLOTS][MAX_LANES];
+    expect_ok(s, threads_create(n_threads, &spec.threads, &s->err));
+    struct stream *stream = open_stream(s, spec);
+    for (uint64_t step = 0; step < spec.end_step; step++) {
+        for (size_t l = 0; l < spec.n_lanes; l++)
+            held[step % STREAM_SLOTS][l] = batch_at(s, stream, step, l);
+        for (size_t l = 0; step + 1 >= STREAM_SLOTS && l < spec.n_lanes; l++) {
+            const struct batch *b = held[(step + 1) % STREAM_SLOTS][l];
+            assert_int_equal(b->step, step + 1 - STREAM_SLOTS);
+            hashes[b->step * spec.n_lanes + l] = batch_hash(b, 0);
+        }
     }
-    return NULL;
+    stream_close(stream);
+    threads_destroy(spec.threads);
 }
 
-/* Each of n lanes is read by a thread of its own. */
-static void read_lanes(struct stream *stream, uint64_t steps, struct worker *w, unsigned n)
-{
-    pthread_barrier_t barrier;
-    pthread_barrier_init(&barrier, NULL, n);
-    for (size_t l = 0; l < n; l++) {
-        w[l] = (struct worker){.stream = stream, .barrier = &barrier, .lane = l, .steps = steps};
-        assert_int_equal(pthread_create(&w[l].thread, NULL, read_lane, &w[l]), 0);
-    }
-    for (size_t l = 0; l < n; l++) pthread_join(w[l].thread, NULL);
-    for (size_t l = 0; l < n; l++) assert_int_equal(w[l].status, ST_OK);
-    pthread_barrier_destroy(&barrier);
-}
-
-/* Lanes may be built at once by different threads, with the same result. */
+/* Batches do not depend on the threads that read and build them, whether those take whole
+ * batches or, at the end of a window, parts of one. */
 static void test_threads(void **state)
 {
     struct data_sample *s = *state;
-    data_sample_rows(s, "a.csv", 0, ROWS);
-    static const char *const orders[] = {"data.shuffle_window=65536",
-                                         "data.shuffle_window=512", "data.shuffle=false"};
-    for (size_t i = 0; i < 3; i++) {
-        data_sample_train(s, BODY, SETS(orders[i]));
-        uint64_t steps = 2 * stream_steps_per_epoch(ROWS, 512, 4);
-        struct stream *stream =
-            open_stream(s, (struct stream_spec){5, 4, 0, 4, 512, 0, steps, 0, NULL});
-        struct worker workers[4];
-        read_lanes(stream, steps, workers, 4);
-        stream_close(stream);
-        for (size_t l = 0; l < 4; l++)
-            assert_int_equal(workers[l].hash, lane_hash(s, 4, 0, 4, l, 512, 0, steps));
+    data_sample_rows(s, "a.csv", 0, 3 * ROWS);
+    static const char *const orders[][2] = {
+        {"data.shuffle_window=65536", "data.shuffle=true"},
+        {"data.shuffle_window=11000", "data.shuffle=true"},
+        {"data.shuffle_window=1", "data.shuffle=true"},
+        {"data.shuffle_window=11000", "data.shuffle=false"}};
+    for (size_t i = 0; i < sizeof orders / sizeof *orders; i++) {
+        size_t lanes = i == 1 ? 1 : 2;
+        struct stream_spec spec = {5, lanes, 0, lanes, 1000, 0, 40, 0, NULL, NULL};
+        uint64_t want[MOST_BATCHES] = {0};
+        for (size_t threads = 1; threads < 30; threads *= 3) {
+            uint64_t got[MOST_BATCHES] = {0};
+            s->spec.threads = threads;
+            data_sample_train(s, BODY, SETS(orders[i][0], orders[i][1]));
+            hash_batches(s, spec, threads, threads == 1 ? want : got);
+            if (threads > 1) assert_memory_equal(got, want, sizeof want);
+        }
     }
 }
 
@@ -393,28 +370,10 @@ static void test_closing_early(void **state)
     data_sample_train(s, BODY, SETS("data.shuffle_window=128"));
     for (uint64_t i = 0; i < 20; i++) {
         struct stream *stream =
-            open_stream(s, (struct stream_spec){5, 4, 0, 4, 64, 0, 1000, 0, NULL});
-        for (uint64_t k = 0; k < i; k++) batch_at(s, stream, k, 0, 0);
+            open_stream(s, (struct stream_spec){5, 4, 0, 4, 64, 0, 1000, 0, NULL, NULL});
+        for (uint64_t k = 0; k < i; k++) batch_at(s, stream, k, 0);
         stream_close(stream);
     }
-}
-
-/* Threads that wait for rows at the same time do not wait longer than the time that passes. */
-static void test_waiting_time(void **state)
-{
-    struct data_sample *s = *state;
-    data_sample_rows(s, "a.csv", 0, ROWS);
-    data_sample_train(s, BODY, SETS("data.shuffle_window=64"));
-    struct worker w[8];
-    struct timespec start, end;
-    uint64_t steps = stream_steps_per_epoch(ROWS, 512, 8);
-    clock_gettime(CLOCK_MONOTONIC, &start);
-    struct stream *stream = open_stream(s, (struct stream_spec){5, 8, 0, 8, 512, 0, steps, 0, NULL});
-    read_lanes(stream, steps, w, 8);
-    clock_gettime(CLOCK_MONOTONIC, &end);
-    double passed = (double)(end.tv_sec - start.tv_sec) + 1e-9 * (double)(end.tv_nsec - start.tv_nsec);
-    assert_true(stream_wait_s(stream) <= passed);
-    stream_close(stream);
 }
 
 /* Whichever allocation fails while opening, it is reported and nothing leaks. */
@@ -423,7 +382,7 @@ static void test_failing_allocations(void **state)
     struct data_sample *s = *state;
     data_sample_rows(s, "a.csv", 0, 200);
     data_sample_train(s, BODY, NULL);
-    struct stream_spec spec = {5, 4, 0, 4, 64, 0, 0, 0, NULL};
+    struct stream_spec spec = {5, 4, 0, 4, 64, 0, 0, 0, NULL, NULL};
     uint64_t live = mem_live_bytes();
     for (uint64_t k = 1;; k++) {
         struct stream *stream = NULL;
@@ -431,7 +390,7 @@ static void test_failing_allocations(void **state)
         enum status st = stream_open(s->data, s->fit, &spec, &stream, &s->err);
         const struct batch *b;
         /* The reading thread may be what meets it. */
-        if (st == ST_OK) st = stream_next(stream, 0, 0, &b, &s->err);
+        if (st == ST_OK) st = stream_next(stream, 0, &b, &s->err);
         bool failed = st != ST_OK;
         stream_close(stream);
         mem_fail_at(0);
@@ -456,7 +415,6 @@ int main(void)
         TEST(test_slots),
         TEST(test_no_allocation),
         TEST(test_threads),
-        TEST(test_waiting_time),
         TEST(test_closing_early),
         TEST(test_failing_allocations),
     };

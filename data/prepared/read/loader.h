@@ -1,0 +1,18 @@
+/* Reads rows of a data set into a store, on several threads that each take whole blocks. */
+#ifndef MTPS_DATA_PREPARED_READ_LOADER_H
+#define MTPS_DATA_PREPARED_READ_LOADER_H
+
+#include "data/prepared/read/cursor.h"
+#include "data/prepared/read/store.h"
+
+struct loader;
+/* The stores that it fills need n_threads writers. */
+enum status loader_open(const struct dataset *d, size_t n_threads, struct loader **out,
+                        struct error *err) MUST_USE;
+void loader_close(struct loader *l);
+
+/* Replaces the store's rows with those that cursor_walk() visits, in that order. */
+enum status loader_load(struct loader *l, const struct block_order *o, uint64_t first,
+                        uint64_t end, struct store *store, struct error *err) MUST_USE;
+
+#endif

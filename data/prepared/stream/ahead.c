@@ -1,0 +1,147 @@
+/* The batches of a run are laid end to end, each with length 1, and every thread takes an equal
+ * stretch. A part belongs to the stretch that has its middle. */
+#include "data/prepared/stream/ahead.h"
+
+struct ahead_thread {
+    struct builder *builder;
+    enum status status;
+    struct error err;
+};
+
+struct ahead {
+    struct arena arena; /* owns the arrays */
+    struct threads *pool;
+    size_t n_threads, n_lanes, n_parts;
+    size_t most_steps;
+    struct ahead_thread *threads;
+    size_t *first_part; /* [n_threads + 1] of the stretch that begins at i / n_threads */
+    struct batch_buffer **buffers; /* [n_ring, n_lanes] by step */
+    size_t n_ring;
+    uint64_t first, end;     /* the steps of the last run */
+    struct batch_rows *rows; /* [most_steps, n_lanes] of those steps */
+};
+
+/* The fewest steps whose batches divide evenly among the threads. */
+static size_t even_steps(size_t n_lanes, size_t n_threads)
+{
+    size_t steps = 1;
+    while (steps * n_lanes % n_threads) steps++;
+    return steps;
+}
+
+static void divide_parts(struct ahead *a, const double *costs)
+{
+    double total = 0, before = 0;
+    for (size_t part = 0; part < a->n_parts; part++) total += costs[part];
+    for (size_t i = 1, part = 0; i < a->n_threads; i++) {
+        double start = total * (double)i / (double)a->n_threads;
+        while (part < a->n_parts && before + costs[part] / 2 < start) before += costs[part++];
+        a->first_part[i] = part;
+    }
+    a->first_part[a->n_threads] = a->n_parts;
+}
+
+static enum status fill(struct ahead *a, const struct record *record, size_t lane_rows,
+                        struct error *err)
+{
+    double *costs = ARENA_ARRAY(&a->arena, costs, a->n_parts);
+    ARENA_ARRAY(&a->arena, a->threads, a->n_threads);
+    ARENA_ARRAY(&a->arena, a->first_part, a->n_threads + 1);
+    ARENA_ARRAY(&a->arena, a->buffers, a->n_ring * a->n_lanes);
+    ARENA_ARRAY(&a->arena, a->rows, a->most_steps * a->n_lanes);
+    TRY(arena_status(&a->arena, "batches", err));
+    builder_costs(record, costs);
+    divide_parts(a, costs);
+    for (size_t i = 0; i < a->n_threads; i++)
+        TRY(builder_create(record, lane_rows, &a->threads[i].builder, err));
+    for (size_t i = 0; i < a->n_ring * a->n_lanes; i++)
+        TRY(batch_buffer_create(record, lane_rows, &a->buffers[i], err));
+    return ST_OK;
+}
+
+enum status ahead_create(const struct record *record, const struct stream_spec *spec,
+                         size_t most_steps, struct ahead **out, struct error *err)
+{
+    struct ahead *a = mem_zeroed(1, sizeof *a);
+    if (!a) return mem_error(err, "batches", sizeof *a);
+    a->pool = spec->threads;
+    a->n_threads = a->pool ? threads_size(a->pool) : 1;
+    a->n_lanes = spec->lane_end - spec->lane_first;
+    a->n_parts = builder_n_parts(record);
+    a->most_steps = even_steps(a->n_lanes, a->n_threads);
+    if (a->most_steps > most_steps) a->most_steps = most_steps;
+    a->n_ring = spec->n_slots + a->most_steps - 1;
+    enum status st = fill(a, record, spec->batch_size / spec->n_lanes, err);
+    if (st == ST_OK)
+        *out = a;
+    else
+        ahead_destroy(a);
+    return st;
+}
+
+void ahead_destroy(struct ahead *a)
+{
+    if (!a) return;
+    for (size_t i = 0; a->threads && i < a->n_threads; i++)
+        builder_destroy(a->threads[i].builder);
+    for (size_t i = 0; a->buffers && i < a->n_ring * a->n_lanes; i++)
+        batch_buffer_destroy(a->buffers[i]);
+    arena_close(&a->arena);
+    mem_free(a);
+}
+
+static struct batch_buffer *buffer_of(const struct ahead *a, uint64_t step, size_t lane)
+{
+    return a->buffers[step % a->n_ring * a->n_lanes + lane];
+}
+
+/* Positions count in steps of 1 / n_threads of a batch. */
+static void build_stretch(void *arg, size_t thread)
+{
+    struct ahead *a = arg;
+    struct ahead_thread *own = &a->threads[thread];
+    const size_t n_batches = (a->end - a->first) * a->n_lanes, unit = a->n_threads;
+    own->status = ST_OK;
+    for (size_t at = thread * n_batches, end = at + n_batches, stop;
+         at < end && own->status == ST_OK; at = stop) {
+        size_t i = at / unit, begin = i * unit;
+        stop = end < begin + unit ? end : begin + unit;
+        struct range parts = {a->first_part[at - begin], a->first_part[stop - begin]};
+        if (parts.first == parts.end) continue;
+        own->status = builder_build(own->builder, &a->rows[i], parts,
+                                    buffer_of(a, a->rows[i].step, i % a->n_lanes), &own->err);
+    }
+}
+
+enum status ahead_build(struct ahead *a, uint64_t step, uint64_t end, ahead_rows *rows,
+                        void *arg, struct error *err)
+{
+    size_t n_steps = end - step < a->most_steps ? end - step : a->most_steps;
+    a->first = a->end = step;
+    for (size_t i = 0; i < n_steps * a->n_lanes; i++) {
+        a->rows[i] = (struct batch_rows){.step = step + i / a->n_lanes};
+        TRY(rows(arg, i % a->n_lanes, &a->rows[i], err));
+    }
+    a->end = step + n_steps;
+    if (a->pool)
+        threads_run(a->pool, "batches", build_stretch, a);
+    else
+        build_stretch(a, 0);
+    for (const struct ahead_thread *t = a->threads; t < a->threads + a->n_threads; t++) {
+        if (t->status == ST_OK) continue;
+        a->end = step;
+        if (err) *err = t->err;
+        return t->status;
+    }
+    return ST_OK;
+}
+
+bool ahead_has(const struct ahead *a, uint64_t step)
+{
+    return step >= a->first && step < a->end;
+}
+
+const struct batch *ahead_batch(const struct ahead *a, uint64_t step, size_t lane)
+{
+    return batch_buffer_batch(buffer_of(a, step, lane));
+}
