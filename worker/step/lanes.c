@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/bfloat16.h"
+#include "common/base/bucket_range.h"
 #include "common/base/mem.h"
 #include "common/base/partition.h"
 #include "common/math/vec.h"
@@ -17,9 +18,19 @@ struct lane_subtree {
 };
 
 struct table_union {
-    size_t n;
-    uint64_t *keys;   /* [cap] */
+    uint64_t *keys;   /* [cap]; unused when the keys of the only part serve */
     uint32_t **place; /* [n_local] -> [max_keys] */
+};
+
+/* Where the threads merge the keys of one table, each in a stretch of its own. */
+struct merge_space {
+    uint64_t *of_parts, *of_all, *scratch; /* [cap] */
+};
+
+/* What one thread knows while it unites the keys of its buckets. */
+struct uniter {
+    struct range *shares; /* [n_tables, n_local] its keys in each lane */
+    size_t *n_united;     /* [n_tables, n_parts + 1] of each part, then of all lanes */
 };
 
 /* What one part pushes of one table. Unused when the part is a single lane. */
@@ -49,7 +60,9 @@ struct lanes {
     struct step_slot *slots;
     struct wire_run *wire_runs;
     struct wire_part *wire_parts;
-    uint64_t **scratch; /* [n_tables] -> [cap] merge space */
+    struct threads *threads;
+    struct merge_space *spaces; /* [n_tables]; these two only with several lanes */
+    struct uniter *uniters;     /* [threads] */
     struct arena arena;
 };
 
@@ -69,7 +82,7 @@ static size_t find_parts(size_t first, size_t end, struct lane_subtree *out)
 static void make_union(struct lanes *l, struct table_union *u, size_t t)
 {
     if (l->n_local == 1) return;
-    ARENA_ARRAY(&l->arena, u->keys, l->n_local * l->max_keys[t]);
+    if (l->n_parts > 1) ARENA_ARRAY(&l->arena, u->keys, l->n_local * l->max_keys[t]);
     ARENA_ARRAY(&l->arena, u->place, l->n_local);
     for (size_t i = 0; u->place && i < l->n_local; i++)
         ARENA_ARRAY(&l->arena, u->place[i], l->max_keys[t]);
@@ -101,10 +114,29 @@ static enum status make_slot(struct lanes *l, struct step_slot *slot, struct err
     TRY(arena_status(a, "lanes", err));
     for (size_t t = 0; t < l->n_tables; t++) {
         make_union(l, &slot->unions[t], t);
+        for (size_t i = 0; slot->unions[t].place && i < l->n_local; i++)
+            slot->place[i * l->n_tables + t] = slot->unions[t].place[i];
         for (size_t p = 0, i = t; p < l->n_parts; p++, i += l->n_tables)
             make_run(l, &slot->runs[i], &l->parts[p], t, &l->slots[0].runs[i]);
     }
     return ST_OK;
+}
+
+static void make_uniters(struct lanes *l)
+{
+    struct arena *a = &l->arena;
+    ARENA_ARRAY(a, l->spaces, l->n_tables);
+    for (size_t t = 0; l->spaces && t < l->n_tables; t++) {
+        size_t cap = l->n_local * l->max_keys[t];
+        ARENA_WITH(mem_array, a, l->spaces[t].of_parts, cap);
+        ARENA_WITH(mem_array, a, l->spaces[t].scratch, cap);
+        if (l->n_parts > 1) ARENA_WITH(mem_array, a, l->spaces[t].of_all, cap);
+    }
+    ARENA_ARRAY(a, l->uniters, threads_size(l->threads));
+    for (size_t i = 0; l->uniters && i < threads_size(l->threads); i++) {
+        ARENA_ARRAY(a, l->uniters[i].shares, l->n_tables * l->n_local);
+        ARENA_ARRAY(a, l->uniters[i].n_united, l->n_tables * (l->n_parts + 1));
+    }
 }
 
 static enum status fill(struct lanes *l, const struct lanes_spec *spec, struct error *err)
@@ -113,7 +145,6 @@ static enum status fill(struct lanes *l, const struct lanes_spec *spec, struct e
     ARENA_ARRAY(a, l->dim, l->n_tables);
     ARENA_ARRAY(a, l->max_keys, l->n_tables);
     ARENA_ARRAY(a, l->parts, l->n_local);
-    ARENA_ARRAY(a, l->scratch, l->n_tables);
     ARENA_ARRAY(a, l->slots, l->n_slots);
     TRY(arena_status(a, "lanes", err));
     memcpy(l->dim, spec->dim, l->n_tables * sizeof *l->dim);
@@ -121,7 +152,7 @@ static enum status fill(struct lanes *l, const struct lanes_spec *spec, struct e
     l->n_parts = find_parts(spec->first, spec->end, l->parts);
     ARENA_ARRAY(a, l->wire_parts, l->n_parts);
     ARENA_ARRAY(a, l->wire_runs, l->n_parts * l->n_tables);
-    for (size_t t = 0; t < l->n_tables; t++) ARENA_ARRAY(a, l->scratch[t], l->n_local * l->max_keys[t]);
+    if (l->n_local > 1) make_uniters(l);
     for (size_t s = 0; s < l->n_slots; s++) TRY(make_slot(l, &l->slots[s], err));
     return arena_status(a, "lanes", err);
 }
@@ -137,6 +168,7 @@ enum status lanes_create(const struct lanes_spec *spec, struct lanes **out, stru
     l->n_params = spec->n_params;
     l->n_slots = spec->n_slots;
     l->bf16 = spec->bf16;
+    l->threads = spec->threads;
     enum status st = fill(l, spec, err);
     if (st != ST_OK) {
         lanes_destroy(l);
@@ -153,12 +185,36 @@ void lanes_destroy(struct lanes *l)
     mem_free(l);
 }
 
-void lanes_set(struct lanes *l, size_t slot, const struct batch *const *batches)
+/* ---- unions: each thread takes an equal range of buckets, of every table ---- */
+
+/* One thread's share of one table. */
+struct share {
+    const struct lanes *lanes;
+    struct step_slot *slot;
+    size_t thread, table;
+    struct range *of_lane; /* [n_local] indices of its keys */
+    size_t *n_united;      /* [n_parts + 1] */
+};
+
+static struct share share_of(const struct lanes *l, struct step_slot *slot, size_t thread, size_t table)
 {
-    for (size_t i = 0; i < l->n_local; i++) {
-        l->slots[slot].batches[i] = batches[i];
-        l->slots[slot].has_dense[i] = batches[i]->n_rows > 0;
-    }
+    const struct uniter *u = &l->uniters[thread];
+    return (struct share){l, slot, thread, table, u->shares + table * l->n_local,
+                          u->n_united + table * (l->n_parts + 1)};
+}
+
+static const struct batch_table *lane_keys(const struct share *s, size_t lane)
+{
+    return &s->slot->batches[lane]->tables[s->table];
+}
+
+/* Where the share's keys of this lane and the later ones are merged: after all keys of earlier
+ * threads, and after the share's own of earlier lanes. */
+static size_t merge_offset(const struct share *s, size_t lane)
+{
+    size_t at = 0;
+    for (size_t i = 0; i < s->lanes->n_local; i++) at += i < lane ? s->of_lane[i].end : s->of_lane[i].first;
+    return at;
 }
 
 /* out = sorted union of a and b, in (bucket, key) order. out may not overlap. */
@@ -178,77 +234,132 @@ static size_t merge_keys(const uint64_t *a, size_t na, const uint64_t *b, size_t
     return n + (nb - j);
 }
 
-/* keys = union of the lanes [first, end); scratch is of the same size. Halves
- * are merged first, so that each key moves log2(lanes) times. */
-static size_t unite(const struct batch *const *batches, size_t table, size_t first, size_t end,
-                    uint64_t *keys, uint64_t *scratch)
+/* The union of the lanes [first, end), in `keys` or in a lane; scratch is of the same size.
+ * Halves are merged first, so that each key moves log2(lanes) times. */
+static struct wire_keys unite(const struct share *s, size_t first, size_t end, uint64_t *keys,
+                              uint64_t *scratch)
 {
     if (end - first == 1) {
-        const struct batch_table *t = &batches[first]->tables[table];
-        if (t->n) memcpy(keys, t->keys, t->n * sizeof *keys);
-        return t->n;
+        struct range r = s->of_lane[first];
+        return (struct wire_keys){r.end - r.first, r.end ? lane_keys(s, first)->keys + r.first : keys};
     }
     size_t middle = first + (end - first) / 2;
-    size_t left = unite(batches, table, first, middle, scratch, keys);
-    size_t right = unite(batches, table, middle, end, scratch + left, keys + left);
-    return merge_keys(scratch, left, scratch + left, right, keys);
+    struct wire_keys a = unite(s, first, middle, scratch, keys);
+    struct wire_keys b = unite(s, middle, end, scratch + a.n, keys + a.n);
+    return (struct wire_keys){merge_keys(a.keys, a.n, b.keys, b.n, keys), keys};
 }
 
-static void find_places(const struct batch_table *t, const uint64_t *all, size_t n, uint32_t *place)
+static void merge_share(const struct share *s)
 {
-    uint32_t i = 0;
-    for (uint32_t k = 0; k < n && i < t->n; k++) {
-        place[i] = k;
-        i += all[k] == t->keys[i]; /* at random: no branch on it */
+    const struct lanes *l = s->lanes;
+    const struct merge_space *space = &l->spaces[s->table];
+    struct range buckets = partition_buckets(s->thread, threads_size(l->threads));
+    for (size_t lane = 0; lane < l->n_local; lane++) {
+        const struct batch_table *t = lane_keys(s, lane);
+        s->of_lane[lane] = bucket_range(t->keys, t->n, (struct range){0, N_BUCKETS}, buckets);
     }
-    assert(i == t->n); /* a union holds every key of its lanes, in their order */
+    for (size_t p = 0; p < l->n_parts; p++) {
+        const struct lane_subtree *part = &l->parts[p];
+        size_t at = merge_offset(s, part->first);
+        s->n_united[p] = unite(s, part->first, part->end, space->of_parts + at, space->scratch + at).n;
+    }
+    if (l->n_parts == 1) return;
+    size_t at = merge_offset(s, 0);
+    s->n_united[l->n_parts] = unite(s, 0, l->n_local, space->of_all + at, space->scratch + at).n;
 }
 
-/* place[lane]: where each of its keys stands in the run. */
-static void unite_part(const struct step_slot *slot, const struct lane_subtree *p, size_t table,
-                       struct part_run *run, uint32_t *const *place, uint64_t *scratch)
+/* Copies the share of union number `which` to its place among all keys of that union. */
+static struct range copy_share(const struct share *s, size_t which, const uint64_t *merged, uint64_t *keys)
 {
-    run->n = unite(slot->batches, table, p->first, p->end, run->keys, scratch);
-    memset(run->counts, 0, run->n * sizeof *run->counts);
-    for (size_t lane = p->first; lane < p->end; lane++) {
-        const struct batch_table *t = &slot->batches[lane]->tables[table];
-        uint32_t *at = run->at[lane - p->first];
-        find_places(t, run->keys, run->n, place[lane]);
-        memset(at, 0xff, run->n * sizeof *at); /* NO_ROW */
-        for (uint32_t i = 0; i < t->n; i++) {
-            at[place[lane][i]] = i;
-            run->counts[place[lane][i]] += t->count[i];
+    size_t first = 0, index = s->table * (s->lanes->n_parts + 1) + which;
+    for (size_t i = 0; i < s->thread; i++) first += s->lanes->uniters[i].n_united[index];
+    memcpy(keys + first, merged, s->n_united[which] * sizeof *keys);
+    return (struct range){first, first + s->n_united[which]};
+}
+
+/* Sets the index of each of a lane's keys in all[], of which the share has the range r. */
+static const uint32_t *find_places(const struct share *s, size_t lane, const uint64_t *all, struct range r)
+{
+    const uint64_t *keys = lane_keys(s, lane)->keys;
+    uint32_t *place = s->slot->unions[s->table].place[lane];
+    size_t i = s->of_lane[lane].first, end = s->of_lane[lane].end;
+    for (size_t k = r.first; k < r.end && i < end; k++) {
+        place[i] = (uint32_t)k;
+        i += all[k] == keys[i]; /* at random: no branch on it */
+    }
+    assert(i == end); /* a union holds every key of its lanes, in their order */
+    return place;
+}
+
+/* Gives the end of the share in the part's run. */
+static size_t write_run(const struct share *s, size_t p, struct part_run *run)
+{
+    const struct lane_subtree *part = &s->lanes->parts[p];
+    const uint64_t *merged = s->lanes->spaces[s->table].of_parts + merge_offset(s, part->first);
+    struct range r = copy_share(s, p, merged, run->keys);
+    memset(run->counts + r.first, 0, (r.end - r.first) * sizeof *run->counts);
+    for (size_t lane = part->first; lane < part->end; lane++) {
+        const uint32_t *count = lane_keys(s, lane)->count, *place = find_places(s, lane, run->keys, r);
+        uint32_t *at = run->at[lane - part->first];
+        memset(at + r.first, 0xff, (r.end - r.first) * sizeof *at); /* NO_ROW */
+        for (size_t i = s->of_lane[lane].first; i < s->of_lane[lane].end; i++) {
+            at[place[i]] = (uint32_t)i;
+            run->counts[place[i]] += count[i];
         }
     }
+    return r.end;
 }
 
-void lanes_unite(struct lanes *l, size_t s, size_t table)
+/* The last thread knows the sizes of the unions. */
+static void write_share(const struct share *s)
+{
+    const struct lanes *l = s->lanes;
+    bool last = s->thread + 1 == threads_size(l->threads);
+    struct wire_keys all = {0};
+    for (size_t p = 0; p < l->n_parts; p++) {
+        struct part_run *run = &s->slot->runs[p * l->n_tables + s->table];
+        if (l->parts[p].end - l->parts[p].first == 1) continue;
+        all = (struct wire_keys){write_run(s, p, run), run->keys};
+        if (last) run->n = all.n;
+    }
+    if (l->n_parts > 1) {
+        uint64_t *keys = s->slot->unions[s->table].keys;
+        struct range r = copy_share(s, l->n_parts, l->spaces[s->table].of_all + merge_offset(s, 0), keys);
+        for (size_t lane = 0; lane < l->n_local; lane++) find_places(s, lane, keys, r);
+        all = (struct wire_keys){r.end, keys};
+    }
+    if (last) s->slot->pull[s->table] = all;
+}
+
+struct uniting {
+    const struct lanes *lanes;
+    struct step_slot *slot;
+};
+
+static void unite_phases(void *arg, size_t thread)
+{
+    const struct uniting *u = arg;
+    for (size_t t = 0; t < u->lanes->n_tables; t++) {
+        const struct share s = share_of(u->lanes, u->slot, thread, t);
+        merge_share(&s);
+    }
+    threads_barrier(u->lanes->threads, thread, "index keys of lanes");
+    for (size_t t = 0; t < u->lanes->n_tables; t++) {
+        const struct share s = share_of(u->lanes, u->slot, thread, t);
+        write_share(&s);
+    }
+}
+
+void lanes_set(struct lanes *l, size_t s, const struct batch *const *batches)
 {
     struct step_slot *slot = &l->slots[s];
-    if (l->n_local == 1) {
-        const struct batch_table *t = &slot->batches[0]->tables[table];
-        slot->pull[table] = (struct wire_keys){t->n, t->keys};
-        slot->place[table] = NULL;
-        return;
+    for (size_t i = 0; i < l->n_local; i++) {
+        slot->batches[i] = batches[i];
+        slot->has_dense[i] = batches[i]->n_rows > 0;
     }
-    for (size_t p = 0; p < l->n_parts; p++)
-        if (l->parts[p].end - l->parts[p].first > 1)
-            unite_part(slot, &l->parts[p], table, &slot->runs[p * l->n_tables + table],
-                       slot->unions[table].place, l->scratch[table]);
-    struct table_union *u = &slot->unions[table];
-    const struct part_run *whole = &slot->runs[table];
-    if (l->n_parts == 1) { /* the part is all lanes: its keys are the union */
-        memcpy(u->keys, whole->keys, whole->n * sizeof *u->keys);
-        u->n = whole->n;
-    } else {
-        u->n = unite(slot->batches, table, 0, l->n_local, u->keys, l->scratch[table]);
-    }
-    for (size_t lane = 0; lane < l->n_local; lane++) {
-        if (l->n_parts > 1)
-            find_places(&slot->batches[lane]->tables[table], u->keys, u->n, u->place[lane]);
-        slot->place[lane * l->n_tables + table] = u->place[lane];
-    }
-    slot->pull[table] = (struct wire_keys){u->n, u->keys};
+    if (l->n_local > 1) threads_run(l->threads, "merge keys of lanes", unite_phases, &(struct uniting){l, slot});
+    for (size_t t = 0; l->n_local == 1 && t < l->n_tables; t++)
+        slot->pull[t] = (struct wire_keys){batches[0]->tables[t].n, batches[0]->tables[t].keys};
 }
 
 const struct wire_keys *lanes_pull(const struct lanes *l, size_t slot)
@@ -260,6 +371,8 @@ const uint32_t *const *lanes_place(const struct lanes *l, size_t slot, size_t la
 {
     return &l->slots[slot].place[lane * l->n_tables];
 }
+
+/* ---- sums ---- */
 
 static bool present(const struct step_slot *slot, size_t lane)
 {
@@ -404,11 +517,19 @@ void lanes_reduce_own(struct lanes *l, size_t s, float *const *grad, struct rang
     }
 }
 
+/* A thread's part of n floats, in whole cache lines. */
+static struct range whole_lines(size_t n, size_t thread, size_t n_threads)
+{
+    enum { FLOATS = 16 };
+    struct range r = partition_part((n + FLOATS - 1) / FLOATS, thread, n_threads);
+    return (struct range){r.first * FLOATS < n ? r.first * FLOATS : n, r.end * FLOATS < n ? r.end * FLOATS : n};
+}
+
 void lanes_reduce(struct lanes *l, size_t s, float *const *grad, float *const *const *row_grad,
                   size_t thread, size_t n_threads)
 {
     const struct step_slot *slot = &l->slots[s];
-    struct range dense = partition_part(l->n_params, thread, n_threads);
+    struct range dense = whole_lines(l->n_params, thread, n_threads);
     for (size_t p = 0; p < l->n_parts; p++) {
         const struct lane_subtree *part = &l->parts[p];
         if (l->bf16) round_single(slot, part, grad, dense);
@@ -416,8 +537,9 @@ void lanes_reduce(struct lanes *l, size_t s, float *const *grad, float *const *c
         reduce_pieces(slot, part->first, part->end, grad, dense, l->bf16);
         for (size_t t = 0; t < l->n_tables; t++) {
             struct part_run *run = &slot->runs[p * l->n_tables + t];
-            reduce_rows(part, run, t, l->dim[t], row_grad,
-                        partition_part(run->n, thread, n_threads), l->bf16);
+            /* The parts rotate, or the last thread would get a key of every small table. */
+            struct range keys = partition_part(run->n, (thread + t) % n_threads, n_threads);
+            reduce_rows(part, run, t, l->dim[t], row_grad, keys, l->bf16);
         }
     }
 }

@@ -9,12 +9,12 @@
  *
  * Per table and slot (steps in flight): the union of the lanes' keys (what is
  * pulled), each lane's place in it, and per part the keys it pushes.
- * lanes_unite() and lanes_reduce() may run for different tables / threads at
- * once. Nothing is allocated after lanes_create(). */
+ * A single lane needs neither unions nor sums. Nothing is allocated after lanes_create(). */
 #ifndef MTPS_WORKER_STEP_LANES_H
 #define MTPS_WORKER_STEP_LANES_H
 
 #include "common/base/partition.h"
+#include "common/base/threads.h"
 #include "common/net/wire.h"
 #include "data/feature/batch.h"
 
@@ -26,6 +26,7 @@ struct lanes_spec {
     size_t n_params;
     size_t n_slots; /* steps in flight */
     bool bf16; /* dense gradients and all sums are rounded (common/base/bfloat16.h); rows come so */
+    struct threads *threads; /* borrowed */
 };
 
 struct lanes;
@@ -36,10 +37,9 @@ void lanes_destroy(struct lanes *l);
  * keys to pull. */
 uint64_t lanes_message_bytes(const struct lanes *l);
 
-/* The batches of one step for this slot: batches[end - first]. Then, for every table,
- * lanes_unite once. */
+/* Takes the batches[end - first] of one step for this slot, and unites their keys. With several
+ * lanes it runs the threads, so call it between their runs. */
 void lanes_set(struct lanes *l, size_t slot, const struct batch *const *batches);
-void lanes_unite(struct lanes *l, size_t slot, size_t table);
 
 /* Keys to pull: [n_tables]. Valid until the slot is set again. */
 const struct wire_keys *lanes_pull(const struct lanes *l, size_t slot);

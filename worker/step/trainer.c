@@ -1,6 +1,5 @@
 #include "worker/step/trainer.h"
 
-#include <stdatomic.h>
 #include <string.h>
 #include <time.h>
 
@@ -45,8 +44,6 @@ struct trainer {
     float *const **row_grads;            /* [n_local] = lane[i].row_grad */
     size_t n_slots;                      /* steps whose batches are held */
     uint64_t built;                      /* next step whose batches are to be built */
-    _Atomic size_t next_table;           /* of that step, for the next free thread */
-    size_t uniting;                      /* slot whose keys are being united */
     double *scale;                       /* [n_tasks] of a loss, without what rises */
     double *scale_now;                   /* [n_tasks] of this step */
     uint64_t step;                       /* next one to compute */
@@ -90,7 +87,8 @@ static enum status make_buffers(struct trainer *t, struct error *err)
                               .max_keys = t->caps.max_keys,
                               .n_params = model_n_params(s->model),
                               .n_slots = t->n_slots,
-                              .bf16 = t->bf16};
+                              .bf16 = t->bf16,
+                              .threads = t->spec.threads};
     if (t->lanes) {
         TRY(ARRAY_NEED(t->outgrown, t->max_outgrown, t->n_outgrown + 1, "trainer", err));
         t->outgrown[t->n_outgrown++] = t->lanes;
@@ -233,13 +231,6 @@ void trainer_destroy(struct trainer *t)
 
 /* ---- phases, each run by all threads ---- */
 
-static void unite_phase(void *arg, UNUSED size_t thread)
-{
-    struct trainer *t = arg;
-    for (size_t i; (i = atomic_fetch_add(&t->next_table, 1)) < t->n_tables;)
-        lanes_unite(t->lanes, t->uniting, i);
-}
-
 /* The gradients of a lane's rows as they travel, before any sum. */
 static void round_lane(const struct trainer *t, struct trainer_lane *lane, const struct batch *b)
 {
@@ -294,14 +285,6 @@ static double busy_since(struct trainer *t, double start)
     return clock_seconds() - start - (t->times.read - before);
 }
 
-static void unite(struct trainer *t, uint64_t step)
-{
-    t->uniting = step % t->n_slots;
-    t->next_table = 0;
-    lanes_set(t->lanes, t->uniting, batches_of(t->batches, step));
-    threads_run(t->spec.threads, "unite", unite_phase, t);
-}
-
 /* Batches of the next step and the union of their keys. */
 static enum status build(struct trainer *t, struct error *err)
 {
@@ -310,7 +293,8 @@ static enum status build(struct trainer *t, struct error *err)
     for (size_t i = 0; i < t->n_local; i++)
         grown |= session_caps_grow(t->spec.session, batches_of(t->batches, t->built)[i], &t->caps);
     if (grown) TRY(make_buffers(t, err));
-    for (uint64_t step = grown ? t->step : t->built; step <= t->built; step++) unite(t, step);
+    for (uint64_t step = grown ? t->step : t->built; step <= t->built; step++)
+        lanes_set(t->lanes, step % t->n_slots, batches_of(t->batches, step));
     return ST_OK;
 }
 

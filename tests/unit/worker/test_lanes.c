@@ -15,6 +15,26 @@
 
 enum { MAX_LANES = 8, MAX_KEYS = 40, DIM = 3, N_PARAMS = 37 };
 
+/* With the most threads, many have no key. */
+enum { N_POOLS = 5 };
+static const size_t pool_sizes[N_POOLS] = {1, 2, 3, 7, 32};
+static struct threads *pools[N_POOLS];
+
+static int start_pools(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < N_POOLS; i++)
+        if (threads_create(pool_sizes[i], &pools[i], NULL) != ST_OK) return -1;
+    return 0;
+}
+
+static int stop_pools(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < N_POOLS; i++) threads_destroy(pools[i]);
+    return 0;
+}
+
 /* Random lanes: each picks some of 60 keys; their gradients are random. */
 struct fixture {
     size_t n;
@@ -70,7 +90,8 @@ static void check(size_t n_lanes, size_t first, size_t end, uint32_t empty_mask,
     assert_non_null(f);
     fixture_fill(f, end - first, seed, empty_mask);
     size_t dim = DIM, max_keys = MAX_KEYS;
-    struct lanes_spec spec = {n_lanes, first, end, 1, &dim, &max_keys, N_PARAMS, 3, false};
+    struct threads *threads = pools[seed % N_POOLS];
+    struct lanes_spec spec = {n_lanes, first, end, 1, &dim, &max_keys, N_PARAMS, 3, false, threads};
     struct lanes *l;
     struct error err;
     assert_int_equal(lanes_create(&spec, &l, &err), ST_OK);
@@ -87,7 +108,6 @@ static void check(size_t n_lanes, size_t first, size_t end, uint32_t empty_mask,
     }
     uint64_t allocations = mem_calls();
     lanes_set(l, 1, batches);
-    lanes_unite(l, 1, 0);
     for (size_t thread = 0; thread < seed % 4; thread++)
         lanes_reduce_own(l, 1, grad, partition_part(f->n, thread, seed % 4));
     lanes_reduce(l, 1, grad, row_grad, 0, 2);
@@ -181,7 +201,7 @@ static void test_thousands_of_lanes(void **state)
     uint64_t key = 7;
     uint32_t count = 1;
     size_t dim = 1, max_keys = 1, n_parts;
-    struct lanes_spec spec = {MANY, 0, MANY, 1, &dim, &max_keys, 1, 3, false};
+    struct lanes_spec spec = {MANY, 0, MANY, 1, &dim, &max_keys, 1, 3, false, pools[1]};
     struct batch_table table = {1, &key, NULL, &count};
     struct batch batch = {.n_rows = 1, .n_tables = 1, .tables = &table};
     struct lanes *l;
@@ -195,7 +215,6 @@ static void test_thousands_of_lanes(void **state)
         batches[i] = &batch;
     }
     lanes_set(l, 0, batches);
-    lanes_unite(l, 0, 0);
     lanes_reduce(l, 0, grads, row_grads, 0, 1);
     const struct wire_part *parts = lanes_parts(l, 0, grads, row_grads, &n_parts);
     assert_int_equal(n_parts, 1);
@@ -209,7 +228,7 @@ static void test_create_survives_failing_allocations(void **state)
 {
     (void)state;
     size_t dim = DIM, max_keys = MAX_KEYS;
-    struct lanes_spec spec = {4, 0, 3, 1, &dim, &max_keys, N_PARAMS, 3, false};
+    struct lanes_spec spec = {4, 0, 3, 1, &dim, &max_keys, N_PARAMS, 3, false, pools[1]};
     uint64_t live = mem_live_bytes();
     for (uint64_t k = 1;; k++) {
         struct lanes *l = NULL;
@@ -235,5 +254,5 @@ int main(void)
         cmocka_unit_test(test_thousands_of_lanes),
         cmocka_unit_test(test_create_survives_failing_allocations),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, start_pools, stop_pools);
 }
