@@ -29,11 +29,15 @@ train: {{batch_size: 1024, epochs: 1}}
 MODELS = {"lr": "{type: lr}", "dnn": "{type: dnn, bottom: {layers: [400, 400, 400]}, towers: {layers: []}}"}
 
 
-def zipf_ids(rng: np.random.Generator, feature: int, n: int) -> np.ndarray:
-    """Ranks by the inverse of the distribution function (exponent 1.1), hashed to 32 bits."""
+def zipf_ranks(rng: np.random.Generator, feature: int, n: int) -> np.ndarray:
+    """Ranks by the inverse of the distribution function (exponent 1.1)."""
     size = DISTINCT_IDS[feature]
-    rank = np.minimum(((1 - rng.random(n) * (1 - (size + 1.0) ** -0.1)) ** -10).astype("u8") - 1, size - 1)
-    mixed = (rank + np.uint64((feature + 1) << 32)) * np.uint64(0x9E3779B97F4A7C15)
+    return np.minimum(((1 - rng.random(n) * (1 - (size + 1.0) ** -0.1)) ** -10).astype("u8") - 1, size - 1)
+
+
+def zipf_ids(rng: np.random.Generator, feature: int, n: int) -> np.ndarray:
+    """The ranks, hashed to 32 bits."""
+    mixed = (zipf_ranks(rng, feature, n) + np.uint64((feature + 1) << 32)) * np.uint64(0x9E3779B97F4A7C15)
     mixed ^= mixed >> np.uint64(29)
     return (mixed * np.uint64(0xBF58476D1CE4E5B9) >> np.uint64(32)).astype("u4")
 

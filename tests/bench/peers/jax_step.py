@@ -17,7 +17,7 @@ from jax import Array
 from timing import samples_per_second
 
 DIM, DEEP = 16, (256, 192, 128, 64)
-BATCH = {"w2": 1024, "deep": 2048, "attention": 1024}
+BATCH = {"w2": 1024, "deep": 2048, "attention": 1024, "click": 1024}
 Layers = list[tuple[Array, Array]]
 Net = dict[str, Any]
 Batch = dict[str, Array]
@@ -35,6 +35,8 @@ def make_net(workload: str) -> Net:
     if workload == "deep":
         experts, towers = [layers(17 * DIM, *DEEP) for _ in range(4)], [layers(64, *DEEP, 1) for _ in range(2)]
         return {"experts": experts, "gates": layers(17 * DIM, 2 * 4), "towers": towers}
+    if workload == "click":
+        return {"network": layers(26 * DIM + 13, 400, 400, 400, 1)}
     return {"attention": layers(4 * DIM, 64, 16, 1), "network": layers(9 * DIM, 256, 128, 1)}
 
 
@@ -53,6 +55,8 @@ def logits(net: Net, rows: Array, batch: Batch) -> Array:
         weights = mlp(net["attention"], jnp.concatenate([history, target, history - target, history * target], 2))
         return mlp(net["network"], jnp.concatenate([rows[:, :8].reshape(n, -1), (weights * history).sum(1)], 1))
     x = rows.reshape(n, -1)
+    if "numbers" in batch:
+        return mlp(net["network"], jnp.concatenate([x, batch["numbers"]], 1))
     if "pooling" in batch:
         x = jnp.concatenate([rows[:, :36].reshape(n, -1), (rows[:, 36:] * batch["pooling"][:, :, None]).sum(1)], 1)
     experts = jnp.concatenate([jax.nn.relu(mlp(expert, x)).reshape(n, -1, 64) for expert in net["experts"]], 1)

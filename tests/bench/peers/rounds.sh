@@ -1,4 +1,4 @@
-# What training.sh and scoring.sh share; sourced, not run. They take [ROUNDS] [DIR]: 3 rounds, and
+# What training.sh and scoring.sh share; sourced, not run. They take [ROUNDS] [DIR]: 5 rounds, and
 # build/peers for data and models, which later runs use again. PYTHON has the packages of
 # requirements.txt, and MTPS names the program. Nothing else should run meanwhile.
 # shellcheck shell=bash disable=SC2034 # the scripts use the variables
@@ -6,7 +6,7 @@ set -euo pipefail
 export LC_ALL=C
 peers=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 top=$(cd "$peers/../../.." && pwd)
-rounds=${1:-3}
+rounds=${1:-5}
 mkdir -p "${2:-$top/build/peers}"
 dir=$(realpath "${2:-$top/build/peers}")
 mtps=$(realpath "${MTPS:-$top/build/release/bin/mtps}")
@@ -23,7 +23,7 @@ if ! "$python" -c 'import jax, onnx, onnxruntime, pandas, pyarrow, torch, vowpal
     printf 'error: %s lacks the peers\nhint: pip install -r tests/bench/peers/requirements.txt\n' "$python" >&2
     exit 69
 fi
-[ -f "$dir/w2.npz" ] || "$python" "$peers/workloads.py" "$dir"
+[ -f "$dir/click.npz" ] || "$python" "$peers/workloads.py" "$dir"
 
 number() { sed -nE "s/.*\"$1\": ?([0-9.e+]+).*/\1/p" | tail -n 1; }
 

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# Training on two cores, in turn with PyTorch, JAX and Vowpal Wabbit, in samples a second. Networks are
-# timed over whole steps on rows in memory (workloads.py), and lr from the raw text of a click log to the
-# saved model (click_log.py).
+# Training on two cores, in turn with PyTorch, JAX and Vowpal Wabbit, in samples a second:
+#
+#   w2, deep, attention   whole steps on rows in memory (workloads.py)
+#   click                 the steps of the first pass over a click log, in which new ids keep coming (click_log.py)
+#   lr, lr_one_pass       from the raw text of that log to the saved model, with the cache and with data.one_pass
 #
 #   tests/bench/peers/training.sh [ROUNDS] [DIR]        rounds.sh has the settings
 # shellcheck source=tests/bench/peers/rounds.sh
@@ -17,7 +19,13 @@ steps() { # WORKLOAD PRECISION: over 3 s, like the peers
         --set cluster.threads=2 --set "train.precision=$2" 2>/dev/null | number samples_per_s
 }
 
-one_pass() { # command...: runs in the click log's folder, with nothing cached
+first_pass() { # the rate of the steps alone, without preparing and saving
+    cd "$dir/click"
+    rm -rf runs
+    "${pinned[@]}" "$mtps" train -q --json -c dnn.yaml 2>/dev/null | number samples_per_s
+}
+
+whole_job() { # command...: runs in the click log's folder, with nothing cached
     cd "$dir/click"
     rm -rf runs .cache model.vw
     local start=$EPOCHREALTIME
@@ -39,13 +47,18 @@ for round in $(seq "$rounds"); do
                 "$("${pinned[@]}" "$python" "$peers/torch_step.py" "$dir" $workload --threads 2 --precision "$precision")"
         done
     done
-    note lr-f32-mtps "$(one_pass "$mtps" train -q -c lr.yaml)"
-    note lr-f32-VW "$(one_pass "$python" -m vowpalwabbit --quiet -d all.vw -b 24 --loss_function logistic -f model.vw)"
+    note click-f32-mtps "$(first_pass)"
+    note click-f32-JAX "$("${pinned[@]}" "$python" "$peers/jax_step.py" "$dir" click)"
+    note lr-f32-mtps "$(whole_job "$mtps" train -q -c lr.yaml)"
+    vw=$(whole_job "$python" -m vowpalwabbit --quiet -d all.vw -b 24 --loss_function logistic -f model.vw)
+    note lr-f32-VW "$vw"
+    note lr_one_pass-f32-mtps "$(whole_job "$mtps" train -q -c lr.yaml --set data.one_pass=true)"
+    note lr_one_pass-f32-VW "$vw"
 done
 
 heading torch jax vowpalwabbit
 row workload precision peer mtps "the peer" ratio
-for case in {w2,deep,attention,lr}-{f32,bf16}; do
+for case in {lr,lr_one_pass,click,deep,attention,w2}-{f32,bf16}; do
     for peer in PyTorch JAX VW; do
         [ -z "$(values "$case-$peer")" ] ||
             row "${case%-*}" "${case#*-}" $peer "$(median "$case-mtps")" "$(median "$case-$peer")" "$(ratio "$case-mtps" "$case-$peer")"

@@ -8,6 +8,9 @@ writes these into DIR, where mtps finds a configuration for each and the peers a
     deep       17 ids, 2 tasks; an MMoE of 4 experts and 2 towers of 256-192-128-64
     attention  8 ids and a history of 50 under attention, 1 task; a network of 256-128
 
+It also writes `click` for the peers: 26 ids and 13 numbers like those of click_log.py, with each feature's
+ids folded into 100,000 embedding rows. mtps trains on the log itself, and makes a row for every new id.
+
 The ids of all features are numbered in one range, so a peer needs one embedding table.
 """
 
@@ -16,6 +19,7 @@ from pathlib import Path
 
 import numpy as np
 import pandas as pd
+from click_log import DISTINCT_IDS, N_COUNTS, zipf_ranks
 
 KUAIRAND = Path(__file__).resolve().parents[3] / "datasets" / "kuairand-pure"
 LAST_TRAINING_DAY = 20220503
@@ -26,6 +30,7 @@ KUAIRAND_IDS = (
 ).split() + [f"onehot_feat{i}" for i in range(18)]
 
 ROWS, IDS_A_FEATURE, HISTORY = 100_000, 20_000, 50
+CLICK_ROWS, CLICK_IDS_A_FEATURE = 1 << 16, 100_000
 TABLES = "tables: {default: {dim: 16, optimizer: {adagrad: {lr: 0.05, initial_accumulator: 1e-6}}}}\n"
 DEEP = """features: [{names: [i0..16]}]
 tasks: {a: {label: y0}, b: {label: y1}}
@@ -97,6 +102,20 @@ def write_generated(folder: Path, name: str, n_features: int, n_tasks: int, hist
     np.savez(folder / f"{name}.npz", ids=ids, labels=labels.astype("f4"), present=np.ones(labels.shape, "f4"))
 
 
+def write_click(folder: Path) -> None:
+    rng = np.random.default_rng(0)
+    features = np.arange(len(DISTINCT_IDS))
+    ranks = np.column_stack([zipf_ranks(rng, int(k), CLICK_ROWS) for k in features]).astype("i8")
+    labels = (rng.random((CLICK_ROWS, 1)) < 0.2).astype("f4")
+    np.savez(
+        folder / "click.npz",
+        ids=ranks % CLICK_IDS_A_FEATURE + features * CLICK_IDS_A_FEATURE,
+        numbers=rng.normal(size=(CLICK_ROWS, N_COUNTS)).astype("f4"),
+        labels=labels,
+        present=np.ones_like(labels),
+    )
+
+
 def main() -> None:
     if len(sys.argv) != 2:
         sys.exit(__doc__)
@@ -105,6 +124,7 @@ def main() -> None:
     write_generated(folder, "deep", 17, 2, 0, DEEP)
     write_generated(folder, "attention", 8, 1, HISTORY, ATTENTION)
     write_w2(folder)
+    write_click(folder)
 
 
 if __name__ == "__main__":
