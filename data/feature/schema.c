@@ -70,6 +70,13 @@ size_t schema_column_add(struct schema *s, const char *name,
     return p->n_columns++;
 }
 
+static bool is_event_log(const struct schema *s, int owner)
+{
+    const struct data_cfg *data = &s->settings->data;
+    return owner >= 0 && (size_t)owner < data->n_joins && data->joins[owner].events.given;
+}
+
+/* Rows that are only scored have no events yet. */
 static enum status copy_columns(struct schema *s, const struct raw_columns *c,
                                 struct error *err)
 {
@@ -78,17 +85,18 @@ static enum status copy_columns(struct schema *s, const struct raw_columns *c,
     int *owner = arena_take(s->arena, c->n + 1, sizeof *owner);
     if (!names || !owner) return no_memory(err);
     for (size_t i = 0; i < c->n; i++) {
-        names[i] = arena_strdup(s->arena, c->names[i]);
-        if (!names[i]) return no_memory(err);
-        owner[i] = c->owner[i];
-        TRY(name_index_add(&p->index->known, names[i], i, err));
+        if (p->labels_optional && is_event_log(s, c->owner[i])) continue;
+        size_t at = p->n_known++;
+        names[at] = arena_strdup(s->arena, c->names[i]);
+        if (!names[at]) return no_memory(err);
+        owner[at] = c->owner[i];
+        TRY(name_index_add(&p->index->known, names[at], at, err));
     }
     p->found = arena_strdup(s->arena, c->found);
     p->cause = arena_strdup(s->arena, c->cause);
     if (!p->found || !p->cause) return no_memory(err);
     p->known = names;
     p->known_owner = owner;
-    p->n_known = c->n;
     return ST_OK;
 }
 
@@ -357,7 +365,8 @@ static enum status expand_pattern(struct schema *s, struct feature_names *n,
     bool matched = false;
     for (size_t i = 0; i < s->plan->n_known; i++) {
         const char *name = s->plan->known[i];
-        if (fnmatch(pattern, name, 0) || s->plan->known_owner[i] == COLUMN_OF_PATH) continue;
+        int owner = s->plan->known_owner[i];
+        if (fnmatch(pattern, name, 0) || owner == COLUMN_OF_PATH || is_event_log(s, owner)) continue;
         matched = true;
         if (n->taken[i] || name_match(&n->except, name)) continue;
         n->taken[i] = true;
@@ -646,9 +655,25 @@ static enum status find_group(struct schema *s, struct error *err)
     return s->plan->group == SIZE_MAX ? ST_NOMEM : ST_OK;
 }
 
+static enum status check_no_events(const struct schema *s, size_t f, struct error *err)
+{
+    const struct feature_plan *p = &s->plan->features[f];
+    const size_t *inputs = p->from == FROM_COLUMN ? &p->column : p->expr.inputs;
+    for (size_t i = 0; i < (p->from == FROM_COLUMN ? 1 : p->expr.n); i++) {
+        const struct schema_column *column = &s->plan->columns[inputs[i]];
+        if (!is_event_log(s, column->owner)) continue;
+        config_fail(err, s->features[f].cfg->at,
+                    "feature \"%s\": column %s comes from an event log, so it is not known when a "
+                    "row is scored", s->features[f].name, column->name);
+        return error_hint(err, ST_USAGE, "use the columns of events only in tasks");
+    }
+    return ST_OK;
+}
+
 static enum status build_features(struct schema *s, struct error *err)
 {
     TRY(expand(s, err));
+    for (size_t f = 0; f < s->n_features; f++) TRY(check_no_events(s, f, err));
     TRY(build_tables(s, err));
     TRY(place_features(s, err));
     TRY(find_crosses(s, err));

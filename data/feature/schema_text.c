@@ -86,6 +86,15 @@ static void put_tally(struct buffer *w, const struct source_cfg *s)
     put_text(w, "count", s->items.count);
 }
 
+static void put_events(struct buffer *w, const struct data_cfg *data, const struct events_cfg *e)
+{
+    buffer_printf(w, " wait=%.17g early=%.17g", e->wait, e->early);
+    put_text(w, "flag", e->flag);
+    put_list(w, "match", &e->match);
+    put_text(w, "event_time", e->time.text);
+    put_text(w, "row_time", data->time.text);
+}
+
 static void put_counters(struct buffer *w, const struct data_cfg *data)
 {
     for (size_t i = 0; i < data->n_counters; i++) {
@@ -109,6 +118,7 @@ const char *schema_describe(const struct schema *s)
         put_text(&w, "key", data->joins[j].key.text);
         put_source(&w, &data->joins[j].source);
         if (data->joins[j].source.items.given) put_tally(&w, &data->joins[j].source);
+        if (data->joins[j].events.given) put_events(&w, data, &data->joins[j].events);
         buffer_printf(&w, "\n");
     }
     put_counters(&w, data);

@@ -9,7 +9,7 @@ mtps_library(prepared
     read/loader.c read/scan.c
     read/select.c read/store.c read/survey.c
     fit/fit_compute.c fit/histogram.c fit/level_count.c fit/lists.c fit/repeats.c fit/summary.c
-    pass/feed.c pass/one_pass.c pass/sample.c
+    pass/count.c pass/feed.c pass/one_pass.c pass/sample.c
     stream/ahead.c stream/deal.c stream/passes.c stream/stream.c stream/windows.c
   PUBLIC mtps::base mtps::config mtps::feature mtps::raw
   PRIVATE mtps::store mtps::math)

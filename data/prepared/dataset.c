@@ -8,6 +8,7 @@
 #include "data/prepared/cache/catalog.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/read/cursor.h"
+#include "data/prepared/rows/parser.h"
 
 /* Digests begin with a letter that is no hexadecimal digit, unlike the released ones. */
 #define DIGEST_MARK "s"
@@ -88,6 +89,7 @@ enum status dataset_open(const struct dataset_spec *spec, struct bad_rows *bad,
 void dataset_close(struct dataset *d)
 {
     if (!d) return;
+    parsers_close(d->counted);
     if (d->lock >= 0) close(d->lock);
     cursor_close(d->kept);
     cursor_close(d->skipped);

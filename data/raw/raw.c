@@ -2,6 +2,7 @@
 #include "data/raw/raw.h"
 
 #include <assert.h>
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -10,6 +11,8 @@
 #include "common/base/text/nearest.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
+#include "data/raw/join/counts.h"
+#include "data/raw/join/events.h"
 #include "data/raw/join/raw_counters.h"
 #include "data/raw/join/raw_join.h"
 #include "data/raw/raw_range.h"
@@ -18,6 +21,8 @@
 /* One join of an open raw. */
 struct joined {
     struct raw_join *table; /* NULL: nobody needs it */
+    struct events *events;  /* in its place for an event log ... */
+    size_t way;             /* ... with the index of the row's moment */
     int key_owner;          /* -1: the main row, else an earlier join ... */
     size_t key;             /* ... and which of its wanted columns */
     const char **names;     /* [n] wanted of it */
@@ -53,7 +58,13 @@ struct raw {
     struct counted counted;
     struct name_index known, wanted; /* columns by name, while plan() runs */
     struct owned_column *columns;
-    size_t n;
+    size_t n, n_asked; /* the columns that were asked for, then those of the moments */
+    const struct raw_followed *followed; /* or NULL */
+    /* For event logs and followed counters; a shared reader has a view of them. The counters
+     * come first, in the order of counted.which. */
+    struct moments moments;
+    struct moment_scratch scratch;
+    struct moment *now; /* [moments.n] of the current row */
     struct bad_rows *bad;
     struct raw_field *fields; /* [n] */
     uint32_t *side;           /* [n_joins] */
@@ -68,8 +79,12 @@ void raw_close(struct raw *r)
 {
     if (!r) return;
     raw_reader_close(r->main);
-    for (size_t j = 0; !r->shared && r->joins && j < r->data->n_joins; j++)
+    for (size_t j = 0; !r->shared && r->joins && j < r->data->n_joins; j++) {
         raw_join_destroy(r->joins[j].table);
+        if (!r->followed) events_destroy(r->joins[j].events);
+    }
+    if (!r->shared) moments_close(&r->moments);
+    moment_scratch_close(&r->scratch);
     if (!r->shared) raw_counters_destroy(r->counted.table);
     raw_counters_cursor_close(&r->counted.place);
     arena_close(&r->arena);
@@ -86,6 +101,7 @@ static enum status allocate(struct raw *r, struct error *err)
     ARENA_ARRAY(&r->arena, r->columns, r->n);
     ARENA_ARRAY(&r->arena, r->fields, r->n);
     ARENA_ARRAY(&r->arena, r->side, n_joins);
+    ARENA_ARRAY(&r->arena, r->now, r->moments.n);
     ARENA_ARRAY(&r->arena, r->counted.which, r->data->n_counters);
     ARENA_ARRAY(&r->arena, r->counted.row.digits, r->data->n_counters);
     ARENA_ARRAY(&r->arena, r->counted.row.texts, r->data->n_counters);
@@ -111,11 +127,21 @@ static size_t want_counter(struct raw *r, const char *name)
     return c->n++;
 }
 
+/* A followed event log keeps the columns that any of its readers may want. */
+static size_t event_column(const struct joined *join, const char *name)
+{
+    size_t i = 0;
+    while (i < join->n && strcmp(join->names[i], name) != 0) i++;
+    assert(i < join->n);
+    return i;
+}
+
 /* Want a column of its owner; gives its place there. again: it may be wanted already. */
 static size_t want(struct raw *r, int owner, const char *name,
                    const struct list_cfg *missing, bool again)
 {
     if (owner == COLUMN_OF_COUNTER) return want_counter(r, name);
+    if (owner >= 0 && r->joins[owner].events) return event_column(&r->joins[owner], name);
     const char **names = owner < 0 ? r->names : r->joins[owner].names;
     const struct list_cfg **lists = owner < 0 ? r->missing : r->joins[owner].missing;
     size_t *n = owner < 0 ? &r->n_main : &r->joins[owner].n;
@@ -146,13 +172,18 @@ static int owner_of(const struct raw *r, const struct raw_columns *known, bool s
     return known->owner[i] == COLUMN_OF_PATH ? -1 : known->owner[i];
 }
 
+static bool is_event_log(const struct raw *r, int owner)
+{
+    return owner >= 0 && r->data->joins[owner].events.given;
+}
+
 /* The key of join j comes from the main row or from an earlier join. */
 static enum status plan_key(struct raw *r, const struct raw_columns *known, bool sparse,
                             size_t j, struct error *err)
 {
     const struct join_cfg *cfg = &r->data->joins[j];
     int owner = owner_of(r, known, sparse, cfg->key.text);
-    if (owner >= (int)j || owner < -1) {
+    if (owner >= (int)j || owner < -1 || is_event_log(r, owner)) {
         config_fail(err, cfg->key.at,
                     "join key '%s' is not a column of the main rows or of an earlier join%s%s",
                     cfg->key.text, *known->found ? "; " : "", known->found);
@@ -172,13 +203,73 @@ static enum status plan_key(struct raw *r, const struct raw_columns *known, bool
     return ST_OK;
 }
 
+static enum status add_counter(struct raw *r, const struct raw_columns *known, const char *name,
+                               struct error *err)
+{
+    const struct counter_cfg *c = r->data->counters;
+    while (strcmp(c->name, name) != 0) c++;
+    return moments_add_counter(&r->moments, c, known, err);
+}
+
+/* ways[n_joins]: for each event log that is wanted, the index of its moment + 1. */
+static enum status plan_moments(struct raw *r, const struct raw_columns *known,
+                                const char *const *names, size_t *ways, struct error *err)
+{
+    for (size_t i = 0; r->followed && i < r->n_asked; i++)
+        if (owner_of(r, known, false, names[i]) == COLUMN_OF_COUNTER &&
+            name_index_find(&r->wanted, names[i]) == i)
+            TRY(add_counter(r, known, names[i], err));
+    for (size_t i = 0; i < r->n_asked; i++) {
+        int j = owner_of(r, known, false, names[i]);
+        if (!is_event_log(r, j) || ways[j]) continue;
+        TRY(moments_add_events(&r->moments, &r->data->joins[j], &r->data->time, known, err));
+        ways[j] = r->moments.n;
+    }
+    r->n = r->n_asked + r->moments.columns.n;
+    return ST_OK;
+}
+
+static enum status borrow_events(struct raw *r, size_t j, struct error *err)
+{
+    struct joined *join = &r->joins[j];
+    join->events = r->followed->events[j];
+    join->names = (const char **)events_columns(join->events, &join->n);
+    ARENA_ARRAY(&r->arena, join->texts, join->n);
+    ARENA_ARRAY(&r->arena, join->fields, join->n);
+    return arena_status(&r->arena, "joined columns", err);
+}
+
+static enum status plan_moment_columns(struct raw *r, const struct raw_columns *known, bool sparse,
+                                       struct error *err)
+{
+    for (size_t i = r->n_asked; i < r->n; i++) {
+        const char *name = r->moments.columns.v[i - r->n_asked];
+        int owner = owner_of(r, known, sparse, name);
+        if (owner < -1 || is_event_log(r, owner))
+            return error_set(err, ST_USAGE, "column '%s' is part of a key or a time, so it must "
+                                            "come from the rows or from an ordinary side table", name);
+        r->columns[i] = (struct owned_column){owner, want(r, owner, name, NULL, true)};
+    }
+    r->direct &= !r->moments.n;
+    return ST_OK;
+}
+
 static enum status plan(struct raw *r, const struct raw_columns *known, bool sparse,
                         const char *const *names, const struct list_cfg *const *missing,
                         struct error *err)
 {
+    size_t *ways;
+    ARENA_ARRAY(&r->arena, ways, r->data->n_joins + 1);
+    TRY(arena_status(&r->arena, "raw columns", err));
     TRY(name_index_add_all(&r->known, known->names, known->n, err));
-    TRY(name_index_add_all(&r->wanted, names, r->n, err));
-    for (size_t i = 0; i < r->n; i++) {
+    TRY(name_index_add_all(&r->wanted, names, r->n_asked, err));
+    TRY(plan_moments(r, known, names, ways, err));
+    TRY(allocate(r, err));
+    for (size_t j = 0; j < r->data->n_joins; j++) {
+        r->joins[j].way = ways[j] - 1;
+        if (ways[j] && r->followed) TRY(borrow_events(r, j, err));
+    }
+    for (size_t i = 0; i < r->n_asked; i++) {
         bool again = name_index_find(&r->wanted, names[i]) != i;
         int owner = owner_of(r, known, sparse, names[i]);
         if (owner == OF_NOBODY) return no_column(known, names[i], err);
@@ -186,17 +277,34 @@ static enum status plan(struct raw *r, const struct raw_columns *known, bool spa
             owner, want(r, owner, names[i], missing ? missing[i] : NULL, again)};
         r->direct = (r->direct || !i) && owner == -1 && r->columns[i].place == i;
     }
+    TRY(plan_moment_columns(r, known, sparse, err));
     /* From the last join on: a key may make an earlier join needed. */
     for (size_t j = r->data->n_joins; j-- > 0;)
-        if (r->joins[j].n) TRY(plan_key(r, known, sparse, j, err));
+        if (r->joins[j].n && !is_event_log(r, (int)j)) TRY(plan_key(r, known, sparse, j, err));
     return ST_OK;
+}
+
+/* An event log that is not followed is finished. */
+static enum status read_events(struct raw *r, size_t j, struct error *err)
+{
+    const struct join_cfg *cfg = &r->data->joins[j];
+    const struct events_batch all = {.files = cfg->source.files};
+    struct joined *join = &r->joins[j];
+    struct events_read unused;
+    TRY(events_create(cfg, join->names, join->n, r->data->join_memory, &join->events, err));
+    events_set_complete(join->events, (struct time_span){-INFINITY, INFINITY});
+    return events_add(join->events, &all, r->bad, &unused, err);
 }
 
 static enum status read_sides(struct raw *r, struct error *err)
 {
     for (size_t j = 0; j < r->data->n_joins; j++) {
         struct joined *join = &r->joins[j];
-        if (!join->n) continue;
+        if (!join->n || join->events) continue;
+        if (is_event_log(r, (int)j)) {
+            TRY(read_events(r, j, err));
+            continue;
+        }
         struct raw_join_spec spec = {.cfg = &r->data->joins[j],
                                      .names = join->names,
                                      .missing = join->missing,
@@ -214,10 +322,9 @@ static enum status set_up(struct raw *r, const struct source_cfg *source,
                           const struct list_cfg *const *missing, struct error *err)
 {
     bool sparse = source_is_sparse(source->format);
-    TRY(allocate(r, err));
-    struct raw_columns known;
-    TRY(raw_columns_read(r->data, source, &known, err));
-    enum status st = plan(r, &known, sparse, columns, missing, err);
+    struct raw_columns known = {0};
+    if (!r->followed) TRY(raw_columns_read(r->data, source, &known, err));
+    enum status st = plan(r, r->followed ? &r->followed->columns : &known, sparse, columns, missing, err);
     name_index_close(&r->known);
     name_index_close(&r->wanted);
     raw_columns_close(&known);
@@ -231,15 +338,17 @@ static enum status set_up(struct raw *r, const struct source_cfg *source,
     return raw_reader_open(&wanted, r->bad, &r->main, err);
 }
 
-enum status raw_open_uncounted(const struct data_cfg *data, const struct source_cfg *source,
-                               const char *const *columns, const struct list_cfg *const *missing,
-                               size_t n, struct bad_rows *bad, struct raw **out, struct error *err)
+static enum status create(const struct data_cfg *data, const struct raw_followed *followed,
+                          const struct source_cfg *source, const char *const *columns,
+                          const struct list_cfg *const *missing, size_t n, struct bad_rows *bad,
+                          struct raw **out, struct error *err)
 {
     struct raw *r = mem_zeroed(1, sizeof *r);
     if (!r) return mem_error(err, "raw rows", sizeof *r);
     r->data = data;
+    r->followed = followed;
     r->bad = bad;
-    r->n = n;
+    r->n_asked = n;
     enum status st = set_up(r, source, columns, missing, err);
     if (st != ST_OK) {
         raw_close(r);
@@ -249,9 +358,23 @@ enum status raw_open_uncounted(const struct data_cfg *data, const struct source_
     return ST_OK;
 }
 
+enum status raw_open_uncounted(const struct data_cfg *data, const struct source_cfg *source,
+                               const char *const *columns, const struct list_cfg *const *missing,
+                               size_t n, struct bad_rows *bad, struct raw **out, struct error *err)
+{
+    return create(data, NULL, source, columns, missing, n, bad, out, err);
+}
+
+enum status raw_open_followed(const struct raw_followed *f, const struct source_cfg *source,
+                              const char *const *columns, const struct list_cfg *const *missing,
+                              size_t n, struct bad_rows *bad, struct raw **out, struct error *err)
+{
+    return create(f->data, f, source, columns, missing, n, bad, out, err);
+}
+
 bool raw_has_counters(const struct raw *r)
 {
-    return r->counted.n > 0;
+    return r->counted.n > 0 && !r->followed;
 }
 
 enum status raw_count(struct raw *r, const struct source_cfg *source,
@@ -267,7 +390,7 @@ enum status raw_open(const struct data_cfg *data, const struct source_cfg *sourc
                      const char *const *columns, const struct list_cfg *const *missing,
                      size_t n, struct bad_rows *bad, struct raw **out, struct error *err)
 {
-    struct raw *r;
+    struct raw *r = NULL;
     TRY(raw_open_uncounted(data, source, columns, missing, n, bad, &r, err));
     const struct raw_counters_spec spec = {data, source, r->counted.which, r->counted.n};
     enum status st = spec.n ? raw_counters_of_files(&spec, &r->counted.table, err) : ST_OK;
@@ -286,11 +409,12 @@ enum status raw_set_uses(struct raw *r, const enum column_use *uses, struct erro
     ARENA_ARRAY(&r->arena, main, r->n_main + 1);
     TRY(arena_status(&r->arena, "raw columns", err));
     /* Several of the columns may be one column of the main rows, which may also be a key. */
-    for (size_t i = 0; i < r->n; i++)
+    for (size_t i = 0; i < r->n_asked; i++)
         if (r->columns[i].owner == -1) main[r->columns[i].place] = uses[i];
     for (size_t i = 0; i < r->n; i++) {
         struct owned_column c = r->columns[i];
-        if (c.owner == -1) main[c.place] = feature_uses_merge(main[c.place], uses[i]);
+        if (c.owner != -1) continue;
+        main[c.place] = i < r->n_asked ? feature_uses_merge(main[c.place], uses[i]) : COLUMN_TEXT;
     }
     for (size_t j = 0; j < r->data->n_joins; j++)
         if (r->joins[j].table && r->joins[j].key_owner < 0) main[r->joins[j].key] = COLUMN_TEXT;
@@ -316,6 +440,9 @@ static enum status copy_plan(struct raw *to, const struct raw *from, struct erro
         b->key_owner = a->key_owner;
         b->key = a->key;
         b->n = a->n;
+        b->events = a->events;
+        b->way = a->way;
+        if (b->events && to->followed) TRY(borrow_events(to, j, err));
         for (size_t i = 0; i < b->n; i++) b->fields[i].v = &b->texts[i];
     }
     return ST_OK;
@@ -329,6 +456,9 @@ enum status raw_share(const struct raw *r, struct bad_rows *bad, struct raw **ou
     v->data = r->data;
     v->bad = bad;
     v->n = r->n;
+    v->n_asked = r->n_asked;
+    v->followed = r->followed;
+    v->moments = r->moments;
     v->shared = true;
     enum status st = copy_plan(v, r, err);
     if (st == ST_OK) st = raw_reader_share(r->main, bad, &v->main, err);
@@ -344,7 +474,7 @@ enum status raw_take_range(struct raw *r, const char *path, const struct raw_ran
                            struct error *err)
 {
     assert(r->shared);
-    assert(!r->counted.n || r->counted.table);
+    assert(!raw_has_counters(r) || r->counted.table);
     r->rejected = false;
     return raw_reader_take(r->main, path, range, err);
 }
@@ -393,9 +523,50 @@ static enum status next_main(struct raw *r, bool *got, struct error *err)
         r->row = *raw_reader_row(r->main);
         if (!r->direct) r->row.fields = r->fields;
         r->row.side = r->side;
-        if (c->n) TRY(raw_counters_get(c->table, &c->place, &r->row, &c->row, err));
+        if (c->table) TRY(raw_counters_get(c->table, &c->place, &r->row, &c->row, err));
         if (!c->row.fault) return ST_OK;
         bad_rows_add_after(r->bad, r->row.file, r->row.offset, r->row.line, 0, c->row.fault,
+                           (struct text){0});
+        TRY(bad_rows_check(r->bad, false, err));
+    }
+}
+
+static void gather(struct raw *r, const struct raw_field *main, size_t first, size_t end)
+{
+    for (size_t i = first; i < end; i++) {
+        struct owned_column c = r->columns[i];
+        r->fields[i] = c.owner == COLUMN_OF_COUNTER ? r->counted.row.fields[c.place]
+                       : c.owner < 0                ? main[c.place]
+                                                    : r->joins[c.owner].fields[c.place];
+    }
+}
+
+/* Looks up followed counters and events. ST_DATA means a bad row. */
+static enum status join_moments(struct raw *r, const struct raw_field *main, struct error *err)
+{
+    static const uint32_t sides[] = {[EVENT_NONE] = RAW_NO_MATCH, [EVENT_UNKNOWN] = RAW_UNKNOWN};
+    gather(r, main, r->n_asked, r->n);
+    TRY(moments_read(&r->moments, r->fields + r->n_asked, &r->scratch, r->now, err));
+    for (size_t i = 0; r->followed && i < r->counted.n; i++)
+        raw_counters_set(&r->counted.row, i, counts_find(r->followed->counts, r->now[i]));
+    for (size_t j = 0; j < r->data->n_joins; j++) {
+        struct joined *join = &r->joins[j];
+        if (join->events)
+            r->side[j] = sides[events_find(join->events, r->now[join->way], join->texts, join->fields)];
+    }
+    return ST_OK;
+}
+
+/* The next main row whose moments can be read, with its joins. */
+static enum status next_joined(struct raw *r, bool *got, struct error *err)
+{
+    for (struct error why;;) {
+        TRY(next_main(r, got, err));
+        if (!*got) return ST_OK;
+        if (r->data->n_joins) join_row(r, raw_reader_fields(r->main));
+        enum status st = r->moments.n ? join_moments(r, raw_reader_fields(r->main), &why) : ST_OK;
+        if (st != ST_DATA) return st == ST_OK ? st : error_set(err, st, "%s", why.text);
+        bad_rows_add_after(r->bad, r->row.file, r->row.offset, r->row.line, 0, why.text,
                            (struct text){0});
         TRY(bad_rows_check(r->bad, false, err));
     }
@@ -407,16 +578,9 @@ enum status raw_next(struct raw *r, const struct raw_row **row, struct error *er
     *row = NULL;
     if (r->rejected) TRY(bad_rows_check(r->bad, false, err));
     r->rejected = false;
-    TRY(next_main(r, &got, err));
+    TRY(next_joined(r, &got, err));
     if (!got) return ST_OK;
-    const struct raw_field *main = raw_reader_fields(r->main);
-    if (r->data->n_joins) join_row(r, main);
-    for (size_t i = 0; !r->direct && i < r->n; i++) {
-        struct owned_column c = r->columns[i];
-        r->fields[i] = c.owner == COLUMN_OF_COUNTER ? r->counted.row.fields[c.place]
-                       : c.owner < 0                ? main[c.place]
-                                                    : r->joins[c.owner].fields[c.place];
-    }
+    if (!r->direct) gather(r, raw_reader_fields(r->main), 0, r->n_asked);
     r->bad->n_good++;
     *row = &r->row;
     return ST_OK;
@@ -440,7 +604,7 @@ void raw_reject(struct raw *r, size_t column, const char *why)
     char text[512];
     if (c.owner == -1) {
         raw_reader_place(r->main, c.place, &line, &at);
-    } else if (c.owner >= 0 && r->side[c.owner] != RAW_NO_MATCH) {
+    } else if (c.owner >= 0 && r->joins[c.owner].table && r->side[c.owner] != RAW_NO_MATCH) {
         uint64_t side_line;
         const char *file =
             raw_join_place(r->joins[c.owner].table, r->side[c.owner], &side_line);
@@ -458,7 +622,7 @@ size_t raw_side_rows(const struct raw *r, size_t join)
 
 bool raw_reads_side(const struct raw *r, size_t join)
 {
-    return r->joins[join].table != NULL;
+    return r->joins[join].table || r->joins[join].events;
 }
 
 void raw_progress(const struct raw *r, uint64_t *done, uint64_t *total)

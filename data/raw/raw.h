@@ -75,7 +75,9 @@ struct raw_row {
     uint64_t line;   /* of the row's first line, counted from ... */
     uint64_t offset; /* ... this byte of the file, which is 0 in its first range */
 };
-enum { RAW_NO_MATCH = UINT32_MAX };
+/* The `side` of an event log is 0 if the row has an event, and RAW_UNKNOWN if the log cannot
+ * tell (data/raw/join/events.h). */
+enum { RAW_NO_MATCH = UINT32_MAX, RAW_UNKNOWN = UINT32_MAX - 1 };
 
 struct raw; /* an open stream of rows */
 
@@ -114,6 +116,19 @@ enum status raw_open(const struct data_cfg *data, const struct source_cfg *sourc
                      const char *const *columns, const struct list_cfg *const *missing,
                      size_t n, struct bad_rows *bad, struct raw **out,
                      struct error *err) MUST_USE;
+
+/* What the rows of a followed log are joined with. All of it is borrowed. */
+struct raw_followed {
+    const struct data_cfg *data; /* whose joins name the current side tables */
+    struct raw_columns columns;  /* of the log and its joins */
+    struct events *const *events; /* [n_joins] the table of each event log */
+    const struct counts *counts;
+};
+/* Like raw_open(), but events and counts are looked up there instead of being read. */
+enum status raw_open_followed(const struct raw_followed *f, const struct source_cfg *source,
+                              const char *const *columns, const struct list_cfg *const *missing,
+                              size_t n, struct bad_rows *bad, struct raw **out,
+                              struct error *err) MUST_USE;
 void raw_close(struct raw *r);
 /* Lets the readers that raw_share() makes afterwards give typed values instead of texts, where
  * the files have them. uses: one for each of the columns that were asked for. */

@@ -132,6 +132,20 @@ static enum status add_tally(const struct join_cfg *join, struct raw_names *all,
     return ST_OK;
 }
 
+/* The folder of an event log may be empty so far. Its flag is known without any file. */
+static enum status add_events(const struct data_cfg *data, const struct join_cfg *join,
+                              struct raw_names *all, size_t *n_owned, struct error *err)
+{
+    const char *flag = join->events.flag;
+    size_t index, before = all->n;
+    if (flag) TRY(raw_names_add(all, raw_text_of(flag), &index, err));
+    if (flag && all->n == before)
+        return config_fail(err, join->source.at, "events.flag: there is already a column '%s'", flag);
+    *n_owned = all->n;
+    enum status st = add_source(data, &join->source, join->key.text, all, n_owned, err);
+    return flag && (st == ST_NOINPUT || st == ST_DATA) ? ST_OK : st;
+}
+
 static enum status add_join(const struct data_cfg *data, size_t j, struct raw_names *all,
                             size_t *n_owned, struct error *err)
 {
@@ -139,8 +153,8 @@ static enum status add_join(const struct data_cfg *data, size_t j, struct raw_na
     if (join->source.format == SOURCE_SLOT)
         return config_fail(err, join->source.at,
                            "a side table cannot have format: slot; use csv or tsv");
-    enum status st = join->source.items.given
-                         ? add_tally(join, all, n_owned, err)
+    enum status st = join->source.items.given ? add_tally(join, all, n_owned, err)
+                     : join->events.given     ? add_events(data, join, all, n_owned, err)
                          : add_source(data, &join->source, join->key.text, all, n_owned, err);
     return st == ST_OK ? st
                        : error_wrap(err, st, "side table with key %s", join->key.text);

@@ -16,7 +16,7 @@ static const char *absent_files(const struct data_cfg *d)
         const struct source_cfg *source = &d->joins[j].source;
         const char **files;
         size_t n;
-        if (d->joins[j].kept) continue;
+        if (d->joins[j].kept || d->joins[j].events.given) continue;
         if (raw_expand(source, &files, &n, NULL) != ST_OK) return source->files.v[0];
         mem_free(files);
     }

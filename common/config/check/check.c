@@ -442,16 +442,10 @@ static enum status check_one_pass(const struct settings *s, struct error *err)
 {
     bool is_default;
     struct origin at = config_origin(s, "data.one_pass", &is_default);
-    if (!s->data.one_pass) return ST_OK;
-    if (s->train.epochs > 1) {
-        config_fail(err, at, "data.one_pass trains on each row once, but train.epochs is %g",
-                    s->train.epochs);
-        return error_hint(err, ST_USAGE, "set train.epochs: 1, or data.one_pass: false");
-    }
-    if (!s->data.n_counters) return ST_OK;
-    config_fail(err, at, "data.one_pass cannot compute data.counters, which need all rows "
-                         "before the first step");
-    return error_hint(err, ST_USAGE, "set data.one_pass: false");
+    if (!s->data.one_pass || s->train.epochs <= 1) return ST_OK;
+    config_fail(err, at, "data.one_pass trains on each row once, but train.epochs is %g",
+                s->train.epochs);
+    return error_hint(err, ST_USAGE, "set train.epochs: 1, or data.one_pass: false");
 }
 
 static enum status check_train(struct settings *s, struct error *err)

@@ -89,12 +89,19 @@ static enum status add_files(const struct dataset_spec *spec,
     return st;
 }
 
+/* Rows that are only scored are not joined with events. */
+static bool is_read(const struct dataset_spec *spec, const struct join_cfg *join)
+{
+    return !join->events.given || !spec->schema->plan->labels_optional;
+}
+
 static enum status add_side_tables(const struct dataset_spec *spec, struct source_hash *h,
                                    bool *parquet, struct error *err)
 {
     const struct data_cfg *data = &spec->schema->settings->data;
     for (const struct join_cfg *j = data->joins; j < data->joins + data->n_joins; j++) {
         struct stored_stats stored = {0};
+        if (!is_read(spec, j)) continue;
         /* Statistics of lists from a model name the files that they were counted in. */
         TRY(j->kept ? stored_stats_open(j, &stored, err)
                     : add_files(spec, &j->source, h, parquet, err));
@@ -191,7 +198,7 @@ static enum status pack_side_files(const struct dataset_spec *spec, struct buffe
     for (size_t j = 0; j < data->n_joins; j++) {
         const char **files;
         size_t n;
-        if (data->joins[j].kept) continue;
+        if (data->joins[j].kept || !is_read(spec, &data->joins[j])) continue;
         TRY(raw_expand(&data->joins[j].source, &files, &n, err));
         pack_files(spec, files, n, out);
         mem_free(files);

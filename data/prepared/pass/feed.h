@@ -55,6 +55,12 @@ enum status feed_in_order(const struct feed_spec *spec, uint64_t step, struct fe
 enum status feed_one_pass(const struct feed_spec *spec, const struct pass_position *from,
                           struct feed **out, struct error *err) MUST_USE;
 
+/* Counters depend on the order of time, whereas one pass shuffles the ranges. So the workers
+ * first count all rows, into d->counted. Collective. */
+enum status one_pass_count(struct dataset *d, struct error *err) MUST_USE;
+/* The worker that parses a range: the one that has its counters, or else each in its turn. */
+size_t one_pass_worker(const struct dataset *d, size_t range, uint64_t turn);
+
 /* The number that one pass gives to a range's accepted row. Random choices for a row, such as
  * the validation split and dropout, depend on it. */
 static inline uint64_t one_pass_row_number(uint64_t range, uint64_t row)

@@ -118,8 +118,7 @@ static enum status plan_pass(struct one_pass *f, struct error *err)
 
 static bool is_own(const struct one_pass *f, const struct share *s)
 {
-    size_t worker = range_of(f, s)->one_process ? 0 : s->turn % team_size(f->team);
-    return worker == team_self(f->team);
+    return one_pass_worker(f->spec.d, f->order[s->turn], s->turn) == team_self(f->team);
 }
 
 /* Where the selected rows of a share go. */
@@ -298,7 +297,7 @@ static void close_feed(struct feed *feed)
         buffer_close(&f->shares[i].report);
     }
     for (size_t i = 0; i < f->max_parts; i++) buffer_close(&f->parts[i].slices);
-    parsers_close(f->parsers);
+    if (!f->spec.d->counted) parsers_close(f->parsers);
     parse_report_close(&f->total);
     buffer_close(&f->message);
     pthread_mutex_destroy(&f->lock);
@@ -355,6 +354,7 @@ enum status feed_one_pass(const struct feed_spec *spec, const struct pass_positi
     f->team = spec->d->spec.team;
     f->shuffle = spec->d->spec.schema->settings->data.shuffle;
     f->next = *from;
+    f->parsers = spec->d->counted;
     pthread_mutex_init(&f->lock, NULL);
     enum status st = fill(f, err);
     if (st == ST_OK)

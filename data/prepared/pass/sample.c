@@ -127,8 +127,8 @@ static bool choose_ranges(struct sample_job *j, size_t round)
     for (size_t i = 0; i < N_STRETCHES; i++) {
         struct range stretch = partition_part(in->n_ranges, i, N_STRETCHES);
         if (stretch.end - stretch.first <= round) continue;
-        size_t range = stretch.end - 1 - round, worker = n_all++ % team_size(team);
-        if (team_self(team) == (in->ranges[range].one_process ? 0 : worker))
+        size_t range = stretch.end - 1 - round;
+        if (team_self(team) == one_pass_worker(j->d, range, n_all++))
             j->ranges[j->n++] = range;
     }
     return n_all > 0;
@@ -262,9 +262,11 @@ static enum status sort_segments(struct dataset *d, struct error *err)
 
 enum status dataset_sample(struct dataset *d, struct error *err)
 {
-    struct sample_job j = {.d = d};
+    if (d->spec.schema->settings->data.n_counters) TRY(one_pass_count(d, err));
+    struct sample_job j = {.d = d, .parsers = d->counted};
     enum status st = run_rounds(&j, err);
-    parsers_close(j.parsers);
+    if (d->spec.use != USE_TRAIN) d->counted = NULL;
+    if (!d->counted) parsers_close(j.parsers);
     TRY(st);
     TRY(team_agree(d->spec.team, sort_segments(d, err), err));
     struct buffer digest = {0};

@@ -115,6 +115,14 @@ enum status parsers_open(const struct layout *l, const struct source_cfg *source
                          const struct bad_rows *limit, struct parsers **out,
                          struct error *err)
 {
+    return parsers_open_followed(l, source, NULL, limit, out, err);
+}
+
+enum status parsers_open_followed(const struct layout *l, const struct source_cfg *source,
+                                  const struct raw_followed *followed,
+                                  const struct bad_rows *limit, struct parsers **out,
+                                  struct error *err)
+{
     struct parsers *all = mem_zeroed(1, sizeof *all);
     if (!all) return mem_error(err, "parsers", sizeof *all);
     all->layout = l;
@@ -124,7 +132,10 @@ enum status parsers_open(const struct layout *l, const struct source_cfg *source
     all->most_bad = limit->max_is_share && limit->max > 0 ? (double)INFINITY : limit->max;
     pthread_mutex_init(&all->lock, NULL);
     enum status st = list_columns(all, err);
-    if (st == ST_OK)
+    if (st == ST_OK && followed)
+        st = raw_open_followed(followed, source, all->names, all->missing, all->n_names,
+                               &all->side_bad, &all->raw, err);
+    else if (st == ST_OK)
         st = raw_open_uncounted(&l->schema->settings->data, source, all->names,
                                 all->missing, all->n_names, &all->side_bad, &all->raw,
                                 err);
@@ -374,6 +385,29 @@ static enum status set_row(struct parser *p, const struct raw_row *row, struct e
     return set_tasks(p, row->fields, err);
 }
 
+static bool reads_join(const struct schema_plan *plan, const struct schema_expr *e,
+                       size_t join)
+{
+    for (size_t i = 0; i < e->n; i++)
+        if (plan->columns[e->inputs[i]].owner == (int)join) return true;
+    return false;
+}
+
+/* A row whose events are unknown must not be learnt as one without events. */
+static void remove_labels(struct parser *p, size_t join)
+{
+    const struct layout *l = p->all->layout;
+    const struct schema_plan *plan = l->schema->plan;
+    for (size_t k = 0; k < l->schema->settings->n_tasks; k++) {
+        const struct task_plan *t = &plan->tasks[k];
+        if (!reads_join(plan, &t->label, join) && !reads_join(plan, &t->present, join) &&
+            !reads_join(plan, &t->weight, join) && !reads_join(plan, &t->duration, join))
+            continue;
+        *next_numbers(p, l->labels + k) = NAN;
+        if (plan->row_weights) *next_numbers(p, l->weights + k) = 0;
+    }
+}
+
 /* row is NULL for an unreadable line. */
 static enum status finish_row(struct parser *p, const struct raw_row *row, bool skipped,
                               struct error *err)
@@ -390,8 +424,10 @@ static enum status finish_row(struct parser *p, const struct raw_row *row, bool 
         page_add_skipped(&p->writer);
         return ST_OK;
     }
-    for (size_t j = 0; j < l->schema->settings->data.n_joins; j++)
-        p->report.joined[j] += row->side[j] != RAW_NO_MATCH;
+    for (size_t j = 0; j < l->schema->settings->data.n_joins; j++) {
+        p->report.joined[j] += row->side[j] < RAW_UNKNOWN;
+        if (row->side[j] == RAW_UNKNOWN) remove_labels(p, j);
+    }
     page_add_row(&p->writer);
     return ST_OK;
 }

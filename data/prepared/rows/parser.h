@@ -12,6 +12,11 @@ struct parsers;
 enum status parsers_open(const struct layout *l, const struct source_cfg *source,
                          const struct bad_rows *limit, struct parsers **out,
                          struct error *err) MUST_USE;
+/* The same for a log that is followed (raw_open_followed()). */
+enum status parsers_open_followed(const struct layout *l, const struct source_cfg *source,
+                                  const struct raw_followed *followed,
+                                  const struct bad_rows *limit, struct parsers **out,
+                                  struct error *err) MUST_USE;
 /* With data.counters, this must precede the parsing; it is collective (raw_count()). */
 enum status parsers_count(struct parsers *all, const struct raw_assignment *assignment,
                           bool *cut, struct error *err) MUST_USE;

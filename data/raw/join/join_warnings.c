@@ -20,8 +20,13 @@ static void warn_empty_table(const struct join_cfg *join, const char *what)
 void join_warn_unmatched(const struct join_cfg *join, uint64_t n_matched, uint64_t n_rows,
                          const char *what)
 {
-    if (n_matched * 100 >= n_rows) return;
-    if (n_matched == 0 && raw_join_is_empty(join))
+    if (n_matched * 100 >= n_rows || (join->events.given && n_matched)) return;
+    if (join->events.given)
+        log_line(LOG_WARN, "data",
+                 "%s: none of the %llu rows has an event in %s; check that the key is "
+                 "formatted the same way in both logs, and that their times agree",
+                 what, (unsigned long long)n_rows, join->source.files.v[0]);
+    else if (n_matched == 0 && raw_join_is_empty(join))
         warn_empty_table(join, what);
     else if (n_rows >= MIN_ROWS)
         log_line(LOG_WARN, "data",

@@ -15,12 +15,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/hash.h"
 #include "common/base/mem.h"
-#include "data/feature/expr/expr.h"
 #include "common/base/text/raw_text.h"
-#include "data/feature/values/values.h"
-#include "data/raw/raw_names.h"
+#include "data/feature/counter.h"
+#include "data/raw/join/moments.h"
 #include "data/raw/raw_reader.h"
 #include "data/raw/join/record_exchange.h"
 #include "data/raw/join/records.h"
@@ -81,28 +79,17 @@ struct counter_result {
     double value;
 };
 
-/* ---- expressions ---- */
-
-/* An expression, and the indices of its inputs among the columns that are read. */
-struct counter_expr {
-    struct expr *expr;
-    size_t *columns;
-};
-
 /* The state of the pass that computes the counters. */
 struct counter_pass {
     struct raw_counters *out;
     struct data_cfg data;
     const struct source_cfg *source;
     const size_t *which;
-    struct values_cfg times;
     struct arena arena;
-    struct raw_names columns;
-    struct counter_expr *time, **of; /* [n], [n][] */
-    struct text *values;
-    struct expr_scratch *scratch;
-    union cell *row;       /* [1 + n] the last one */
-    struct event *current; /* [n] of that row */
+    struct moments moments; /* a way for each counter */
+    struct moment_scratch scratch;
+    union cell *row;        /* [1 + n] the last one */
+    struct moment *current; /* [n] of that row */
     struct records *events;
     struct records *results; /* sorted by cell first, if the rows are on disk */
     const struct raw_assignment *assignment;
@@ -113,11 +100,8 @@ struct counter_pass {
     const struct raw_range *range; /* that is being read, or NULL */
     double range_done;
     uint64_t checked_file;
-    /* Counting: the previous event and its result. */
     size_t n_counted;
-    struct event last;
-    double last_value;
-    uint64_t n_in_series; /* events of the key so far, since its last gap */
+    struct counter_entry group; /* of the previous event */
 };
 
 static const struct counter_cfg *counter_at(const struct counter_pass *g, size_t i)
@@ -125,127 +109,18 @@ static const struct counter_cfg *counter_at(const struct counter_pass *g, size_t
     return &g->data.counters[g->which[i]];
 }
 
-static enum status parse(struct counter_pass *g, const char *counter,
-                         const struct text_cfg *text, const struct raw_columns *known,
-                         struct counter_expr *out, struct error *err)
-{
-    enum status st = expr_parse(text, known->names, known->n, &out->expr, err);
-    if (st != ST_OK) {
-        error_wrap(err, st, "data.counters, %s", counter);
-        return error_hint(err, st,
-                          "alternatively, provide the counter's values as a column named "
-                          "%s in the data",
-                          counter);
-    }
-    size_t n = expr_n_columns(out->expr);
-    out->columns = arena_take(&g->arena, n + 1, sizeof *out->columns);
-    if (!out->columns) return mem_error(err, "counters", n * sizeof *out->columns);
-    for (size_t i = 0; i < n; i++)
-        TRY(raw_names_add(&g->columns, raw_text_of(expr_column(out->expr, i)),
-                          &out->columns[i], err));
-    return ST_OK;
-}
-
-static enum status parse_counter(struct counter_pass *g, size_t i,
-                                 const struct raw_columns *known, struct error *err)
-{
-    const struct counter_cfg *c = counter_at(g, i);
-    TRY(parse(g, c->name, &c->time, known, &g->time[i], err));
-    g->of[i] = arena_take(&g->arena, c->of.n, sizeof **g->of);
-    if (!g->of[i]) return mem_error(err, "counters", c->of.n * sizeof **g->of);
-    for (size_t k = 0; k < c->of.n; k++) {
-        const struct text_cfg text = {
-            .text = c->of.v[k], .at = c->of.at, .values = c->time.values};
-        TRY(parse(g, c->name, &text, known, &g->of[i][k], err));
-    }
-    return ST_OK;
-}
-
 static enum status parse_all(struct counter_pass *g, struct error *err)
 {
     struct raw_columns known;
-    size_t n = g->out->n;
-    g->time = arena_take(&g->arena, n, sizeof *g->time);
-    g->of = arena_take(&g->arena, n, sizeof(void *));
-    if (!g->time || !g->of) return mem_error(err, "counters", n * sizeof *g->time);
     TRY(raw_columns_read(&g->data, g->source, &known, err));
     enum status st = ST_OK;
-    for (size_t i = 0; i < n && st == ST_OK; i++) st = parse_counter(g, i, &known, err);
+    for (size_t i = 0; i < g->out->n && st == ST_OK; i++)
+        st = moments_add_counter(&g->moments, counter_at(g, i), &known, err);
     raw_columns_close(&known);
-    TRY(st);
-    g->values = arena_take(&g->arena, g->columns.n + 1, sizeof *g->values);
-    if (!g->values) return mem_error(err, "counters", g->columns.n * sizeof *g->values);
-    return expr_scratch_create(&g->scratch, err);
+    return st;
 }
 
 /* ---- rows ---- */
-
-static enum status evaluate(struct counter_pass *g, const struct counter_expr *in,
-                            const struct raw_row *row, struct value *out,
-                            struct error *err)
-{
-    for (size_t i = 0; i < expr_n_columns(in->expr); i++) {
-        const struct raw_field *f = &row->fields[in->columns[i]];
-        g->values[i] = f->n ? f->v[0] : (struct text){NULL, 0};
-    }
-    return expr_eval(in->expr, g->values, g->scratch, out, err);
-}
-
-/* Gives NaN for a missing time, and ST_DATA for one that cannot be parsed. */
-static enum status read_time(struct counter_pass *g, size_t i, const struct raw_row *row,
-                             double *out, struct error *err)
-{
-    struct value v;
-    double number;
-    *out = NAN;
-    TRY(evaluate(g, &g->time[i], row, &v, err));
-    if (v.kind == VALUE_MISSING) return ST_OK;
-    enum values_result parsed = v.kind == VALUE_STRING ? values_time(&g->times, v.s, out)
-                                : value_number(&v, &number)
-                                    ? values_time_of_number(number, out)
-                                    : VALUES_INVALID;
-    if (parsed == VALUES_OK) return ST_OK;
-    *out = NAN;
-    if (parsed == VALUES_NONE) return ST_OK;
-    char text[COUNTER_TEXT], shown[160];
-    raw_text_print(value_id_text(&v, text), 40, shown, sizeof shown);
-    return error_set(err, ST_DATA, "'%s': %s", shown, values_why(parsed, true));
-}
-
-/* Hashes the counter's `of` values; gives 0 if one is missing. */
-static enum status read_key(struct counter_pass *g, size_t i, const struct raw_row *row,
-                            uint64_t *out, struct error *err)
-{
-    const struct counter_cfg *c = counter_at(g, i);
-    uint64_t key = hash_mix(i);
-    *out = 0;
-    for (size_t k = 0; k < c->of.n; k++) {
-        struct value v;
-        char text[COUNTER_TEXT], id[VALUES_ID];
-        TRY(evaluate(g, &g->of[i][k], row, &v, err));
-        if (v.kind == VALUE_MISSING) return ST_OK;
-        struct text t = values_id_by(c->time.values, value_id_text(&v, text), id);
-        key = hash_pair(key, hash_bytes(t.s, t.n, 0));
-    }
-    *out = key ? key : 1;
-    return ST_OK;
-}
-
-static enum status read_events(struct counter_pass *g, const struct raw_row *row,
-                               struct error *err)
-{
-    for (size_t i = 0; i < g->out->n; i++) {
-        struct event *m = &g->current[i];
-        *m = (struct event){.cell = records_count(g->out->rows) * (1 + g->out->n) + 1 + i,
-                            .member = (uint32_t)team_self(g->assignment->team),
-                            .repeated = g->repeated[g->range->file]};
-        enum status st = read_time(g, i, row, &m->time, err);
-        if (st == ST_OK) st = read_key(g, i, row, &m->key, err);
-        if (st != ST_OK)
-            return error_wrap(err, st, "data.counters, %s", counter_at(g, i)->name);
-    }
-    return ST_OK;
-}
 
 static enum status add_row(struct counter_pass *g, const struct raw_row *row,
                            struct record_exchange *x, struct error *err)
@@ -253,14 +128,19 @@ static enum status add_row(struct counter_pass *g, const struct raw_row *row,
     size_t members = team_size(g->assignment->team);
     struct raw_counters *c = g->out;
     struct error why;
-    enum status st = read_events(g, row, &why);
+    enum status st =
+        moments_read(&g->moments, row->fields, &g->scratch, g->current, &why);
     if (st != ST_OK && st != ST_DATA) return error_set(err, st, "%s", why.text);
     g->row[0].line = row->line;
     for (size_t i = 0; i < c->n; i++) {
-        const struct event *m = &g->current[i];
+        const struct event m = {.key = g->current[i].key,
+                                .time = g->current[i].time,
+                                .cell = records_count(c->rows) * (1 + c->n) + 1 + i,
+                                .member = (uint32_t)team_self(g->assignment->team),
+                                .repeated = g->repeated[g->range->file]};
         g->row[1 + i].value = NAN;
-        if (st == ST_OK && m->key && !isnan(m->time))
-            record_exchange_send(x, m->key % members, m);
+        if (st == ST_OK && m.key && !isnan(m.time))
+            record_exchange_send(x, m.key % members, &m);
     }
     if (st == ST_DATA) {
         if (c->n_faults < BAD_ROWS_SHOWN) c->faults[c->n_faults] = why;
@@ -383,19 +263,12 @@ static enum status produce_result(void *arg, struct record_exchange *x, bool *do
     *done = g->n_counted == records_count(g->events);
     if (*done) return ST_OK;
     TRY(records_next(g->events, &m, err));
-    if (compare_events(&m, &g->last) != 0) {
-        const struct counter_cfg *cfg = counter_at(g, m.cell % (1 + g->out->n) - 1);
-        double since = m.time - g->last.time;
-        if (m.key != g->last.key || (cfg->gap > 0 && since > cfg->gap))
-            g->n_in_series = 0;
-        g->last_value = cfg->gives == COUNTER_ROWS ? (double)g->n_in_series
-                        : g->n_in_series == 0      ? NAN
-                                                   : round(since * 1e6) / 1e6;
-    }
-    g->last = m;
-    g->n_in_series += !m.repeated;
+    const struct counter_cfg *cfg = counter_at(g, m.cell % (1 + g->out->n) - 1);
+    if (m.key != g->group.key) g->group = (struct counter_entry){.key = m.key};
+    const struct counter_result result = {m.cell, counter_value(cfg, &g->group, m.time)};
+    if (!m.repeated) counter_add(cfg, &g->group, m.time);
     g->n_counted++;
-    record_exchange_send(x, m.member, &(struct counter_result){m.cell, g->last_value});
+    record_exchange_send(x, m.member, &result);
     return ST_OK;
 }
 
@@ -458,13 +331,8 @@ static void close_pass(struct counter_pass *g)
 {
     raw_close(g->reader);
     raw_close(g->raw);
-    for (size_t i = 0; g->time && g->of && i < g->out->n; i++) {
-        expr_destroy(g->time[i].expr);
-        for (size_t k = 0; g->of[i] && k < counter_at(g, i)->of.n; k++)
-            expr_destroy(g->of[i][k].expr);
-    }
-    raw_names_close(&g->columns);
-    expr_scratch_destroy(g->scratch);
+    moments_close(&g->moments);
+    moment_scratch_close(&g->scratch);
     records_destroy(g->events);
     records_destroy(g->results);
     arena_close(&g->arena);
@@ -493,8 +361,8 @@ static enum status open_pass(struct counter_pass *g, struct error *err)
     TRY(create_lists(g, err));
     TRY(list_files(g, err));
     if (!g->assignment->n_own) return ST_OK;
-    TRY(raw_open(&g->data, g->source, g->columns.v, NULL, g->columns.n, &g->ignored,
-                 &g->raw, err));
+    TRY(raw_open(&g->data, g->source, g->moments.columns.v, NULL, g->moments.columns.n,
+                 &g->ignored, &g->raw, err));
     return raw_share(g->raw, &g->ignored, &g->reader, err);
 }
 
@@ -536,11 +404,9 @@ enum status raw_counters_create(const struct raw_counters_spec *spec,
                              .data = *spec->data,
                              .source = spec->source,
                              .which = spec->which,
-                             .times = spec->data->values,
                              .assignment = assignment,
                              .ignored.max = INFINITY};
     g.data.n_counters = 0;
-    g.times.reading = READ_NORMALIZED;
     enum status st = compute(&g, cut, err);
     close_pass(&g);
     if (st == ST_OK)
@@ -638,6 +504,13 @@ static const char *fault_of(const struct raw_counters *c, const union cell *row)
                : "data.counters: cannot parse the row's `time` or one of its `of` values";
 }
 
+void raw_counters_set(struct raw_counters_row *row, size_t i, double value)
+{
+    const struct value v = {.kind = VALUE_FLOAT, .f = value};
+    row->fields[i] = (struct raw_field){.v = &row->texts[i], .n = !isnan(value)};
+    if (!isnan(value)) row->texts[i] = value_id_text(&v, row->digits[i]);
+}
+
 enum status raw_counters_get(const struct raw_counters *c,
                              struct raw_counters_cursor *cursor,
                              const struct raw_row *row, struct raw_counters_row *out,
@@ -648,11 +521,7 @@ enum status raw_counters_get(const struct raw_counters *c,
         TRY(find_range(c, cursor, row, err));
     TRY(find_row(c, cursor, row->line, &cells, err));
     out->fault = fault_of(c, cells);
-    for (size_t i = 0; i < c->n; i++) {
-        const struct value v = {.kind = VALUE_FLOAT,
-                                .f = cells ? cells[1 + i].value : NAN};
-        out->fields[i] = (struct raw_field){.v = &out->texts[i], .n = !isnan(v.f)};
-        if (out->fields[i].n) out->texts[i] = value_id_text(&v, out->digits[i]);
-    }
+    for (size_t i = 0; i < c->n; i++)
+        raw_counters_set(out, i, cells ? cells[1 + i].value : (double)NAN);
     return ST_OK;
 }

@@ -46,6 +46,8 @@ struct raw_counters_row {
     struct raw_field *fields;
     const char *fault; /* why the row is bad, or NULL */
 };
+/* Sets counter i of a row; NaN is missing. */
+void raw_counters_set(struct raw_counters_row *row, size_t i, double value);
 /* Gives the counters of the row at row->file, row->range and row->line. */
 enum status raw_counters_get(const struct raw_counters *c,
                              struct raw_counters_cursor *cursor,

@@ -66,5 +66,16 @@ expect_exit 0 "rows that are sorted by the label" "${train[@]}" --run-dir sorted
 check "  are named as a cause of the poor model" grep -q 'hardly shuffles sorted files' "$err"
 
 expect_error 64 'train.epochs is 2' "a second epoch is refused" "${train[@]}" --set train.epochs=2
-expect_error 64 'data.counters' "and so are counters" "${train[@]}" --set 'data.counters=[{name: n, of: user, time: row}]'
+
+# ---- counters, in shuffled ranges and in a file whose ranges cannot be told apart
+# The ids of the table say which value each row had.
+counters=(--set 'data.counters=[{name: n, of: user, time: 1700000000 + row}]' --set 'model={type: lr}'
+    --set 'features=[{name: row, expr: "row * 100000 + n", key: uint64}]')
+log_rows 1 9000 300 >wide.csv
+counted=$(log_rows 1 9000 | awk -F, 'NR > 1 { print $1 * 100000 + n[$2]++ }')
+on_any_layout "counters" counted --set data.train=wide.csv "${counters[@]}"
+same "  have the values of the whole log" "$counted" "$(trained_rows counted)"
+gunzip quoted.csv.gz
+expect_exit 0 "counters in a file with a long quoted cell" "${train[@]}" --run-dir recounted --set data.train=quoted.csv "${counters[@]}"
+same "  count each row once" 6000 "$(trained_rows recounted | wc -l)"
 finish

@@ -1,0 +1,322 @@
+/* A group's entry is looked up in three layers: the delivery being counted, the deliveries that
+ * have ended since the last commit, and the committed counts.
+ *
+ * Changes and saved counts are a series of blocks: a struct block_head, then its n moments or
+ * entries. */
+#include "data/raw/join/counts.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/hash.h"
+#include "common/base/log.h"
+#include "data/feature/counter.h"
+
+enum {
+    GROUP_BYTES = 48,   /* of an entry with its part of the index */
+    FIRST_SWEEP = 4096, /* groups */
+    GAPS_KEPT = 2 /* so that rows which are late by less than a gap find their group */
+};
+
+struct group_map {
+    struct key_set index;
+    struct counter_entry *v; /* [index.n] */
+    size_t capacity;
+};
+
+struct block_head {
+    uint64_t definition, n;
+    /* Only in saved counts: */
+    uint64_t n_swept; /* groups after the last sweep */
+    double time;      /* at which the last committed delivery began */
+};
+
+struct running_counter {
+    const struct counter_cfg *cfg;
+    struct block_head head;
+    struct group_map committed, ended;
+    bool warned;
+};
+
+struct counts {
+    struct running_counter *v;
+    size_t n, most_groups; /* of one counter */
+    struct group_map current;
+    struct key_set moments; /* of the delivery's rows */
+    double *values;         /* [moments.n] */
+    size_t max_values;
+};
+
+static void close_map(struct group_map *m)
+{
+    key_set_close(&m->index);
+    mem_free(m->v);
+}
+
+static uint64_t hash_definition(const struct counter_cfg *cfg)
+{
+    uint64_t h = hash_bytes(&cfg->gap, sizeof cfg->gap, counter_key_begin(cfg->name));
+    h = hash_bytes(cfg->time.text, strlen(cfg->time.text) + 1, h + cfg->gives);
+    for (size_t k = 0; k < cfg->of.n; k++)
+        h = hash_bytes(cfg->of.v[k], strlen(cfg->of.v[k]) + 1, h);
+    return h;
+}
+
+enum status counts_create(const struct data_cfg *data, struct counts **out,
+                          struct error *err)
+{
+    struct counts *c = mem_zeroed(1, sizeof *c);
+    if (c) c->v = mem_zeroed(data->n_counters + 1, sizeof *c->v);
+    if (!c || !c->v) {
+        mem_free(c);
+        return mem_error(err, "counters", sizeof *c);
+    }
+    c->n = data->n_counters;
+    c->most_groups = data->join_memory / GROUP_BYTES / (c->n ? c->n : 1);
+    for (size_t i = 0; i < c->n; i++) {
+        c->v[i].cfg = &data->counters[i];
+        c->v[i].head.definition = hash_definition(&data->counters[i]);
+    }
+    *out = c;
+    return ST_OK;
+}
+
+void counts_destroy(struct counts *c)
+{
+    if (!c) return;
+    for (size_t i = 0; i < c->n; i++) {
+        close_map(&c->v[i].committed);
+        close_map(&c->v[i].ended);
+    }
+    close_map(&c->current);
+    key_set_close(&c->moments);
+    mem_free(c->values);
+    mem_free(c->v);
+    mem_free(c);
+}
+
+uint64_t counts_groups(const struct counts *c)
+{
+    uint64_t n = 0;
+    for (size_t i = 0; i < c->n; i++) n += c->v[i].committed.index.n;
+    return n;
+}
+
+/* ---- entries ---- */
+
+static struct counter_entry look_up(const struct running_counter *r, uint64_t key)
+{
+    uint32_t i = key_set_find(&r->ended.index, key);
+    if (i != SET_NONE) return r->ended.v[i];
+    i = key_set_find(&r->committed.index, key);
+    return i != SET_NONE ? r->committed.v[i] : (struct counter_entry){.key = key};
+}
+
+/* Gives the key's entry in the map, or NULL when memory is short. A new entry continues that of
+ * the counter `from`, unless that is NULL. */
+static struct counter_entry *entry_in(struct group_map *m, uint64_t key,
+                                      const struct running_counter *from)
+{
+    uint32_t i = key_set_find(&m->index, key);
+    if (i != SET_NONE) return &m->v[i];
+    if (!ARRAY_RESERVE(m->v, m->capacity, m->index.n + 1)) return NULL;
+    m->v[m->index.n] = from ? look_up(from, key) : (struct counter_entry){.key = key};
+    i = key_set_add(&m->index, key);
+    return i == SET_NONE ? NULL : &m->v[i];
+}
+
+static enum status no_memory(struct error *err)
+{
+    return mem_error(err, "counters", GROUP_BYTES);
+}
+
+/* ---- a delivery ---- */
+
+static uint64_t hash_moment(struct moment m)
+{
+    uint64_t bits;
+    memcpy(&bits, &m.time, sizeof bits);
+    return hash_pair(m.key, bits);
+}
+
+static int compare_moments(const void *a, const void *b)
+{
+    const struct moment *x = a, *y = b;
+    if (x->time != y->time) return x->time < y->time ? -1 : 1;
+    return (x->key > y->key) - (x->key < y->key);
+}
+
+static void sort_by_time(struct moment_list *rows)
+{
+    size_t i = 1;
+    while (i < rows->n && rows->v[i - 1].time <= rows->v[i].time) i++;
+    if (i < rows->n) qsort(rows->v, rows->n, sizeof *rows->v, compare_moments);
+}
+
+static enum status add_value(struct counts *c, const struct running_counter *r,
+                             struct moment m, struct error *err)
+{
+    size_t n = c->moments.n;
+    struct counter_entry *e = entry_in(&c->current, m.key, r);
+    TRY(ARRAY_NEED(c->values, c->max_values, n + 1, "counters", err));
+    if (!e || key_set_add(&c->moments, hash_moment(m)) == SET_NONE) return no_memory(err);
+    if (c->moments.n > n) c->values[n] = counter_value(r->cfg, e, m.time);
+    counter_add(r->cfg, e, m.time);
+    return ST_OK;
+}
+
+enum status counts_begin(struct counts *c, struct moment_list *rows, struct error *err)
+{
+    key_set_clear(&c->moments);
+    for (size_t i = 0; i < c->n; i++) {
+        key_set_clear(&c->current.index);
+        sort_by_time(&rows[i]);
+        for (size_t k = 0; k < rows[i].n; k++)
+            TRY(add_value(c, &c->v[i], rows[i].v[k], err));
+    }
+    return ST_OK;
+}
+
+double counts_find(const struct counts *c, struct moment row)
+{
+    uint32_t i = key_set_find(&c->moments, hash_moment(row));
+    return i == SET_NONE ? (double)NAN : c->values[i];
+}
+
+enum status counts_end(struct counts *c, const struct moment_list *rows,
+                       struct buffer *changes, struct error *err)
+{
+    for (size_t i = 0; i < c->n; i++) {
+        struct running_counter *r = &c->v[i];
+        const struct block_head head = {.definition = r->head.definition, .n = rows[i].n};
+        if (!head.n) continue;
+        for (const struct moment *m = rows[i].v; m < rows[i].v + head.n; m++) {
+            struct counter_entry *e = entry_in(&r->ended, m->key, r);
+            if (!e) return no_memory(err);
+            counter_add(r->cfg, e, m->time);
+        }
+        buffer_add(changes, &head, sizeof head);
+        buffer_add(changes, rows[i].v, head.n * sizeof *rows[i].v);
+    }
+    return changes->failed ? mem_error(err, "counters", changes->n) : ST_OK;
+}
+
+/* ---- forgetting ---- */
+
+static int compare_newest_first(const void *a, const void *b)
+{
+    const struct counter_entry *x = a, *y = b;
+    return compare_moments(&(struct moment){y->key, y->last},
+                           &(struct moment){x->key, x->last});
+}
+
+static size_t keep_newest(const struct counts *c, struct running_counter *r, size_t n)
+{
+    if (!r->warned)
+        log_line(
+            LOG_WARN, "data",
+            "counter %s has more groups than fit into data.join_memory, so those seen "
+            "least recently start again from zero; set its `gap`, or raise the limit",
+            r->cfg->name);
+    r->warned = true;
+    qsort(r->committed.v, n, sizeof *r->committed.v, compare_newest_first);
+    return c->most_groups / 4 * 3;
+}
+
+/* Runs whenever the groups have doubled, so that its cost for each row is constant. */
+static enum status sweep(const struct counts *c, struct running_counter *r, double now,
+                         struct error *err)
+{
+    struct group_map *m = &r->committed;
+    double oldest = r->cfg->gap > 0 ? now - GAPS_KEPT * r->cfg->gap : -(double)INFINITY;
+    bool doubled = m->index.n >= FIRST_SWEEP && m->index.n >= 2 * r->head.n_swept;
+    if (m->index.n <= c->most_groups && !(doubled && r->cfg->gap > 0)) return ST_OK;
+    size_t n = 0;
+    for (size_t i = 0; i < m->index.n; i++)
+        if (m->v[i].last >= oldest) m->v[n++] = m->v[i];
+    if (m->index.n > c->most_groups && n > c->most_groups / 4 * 3)
+        n = keep_newest(c, r, n);
+    key_set_clear(&m->index);
+    for (size_t i = 0; i < n; i++)
+        if (key_set_add(&m->index, m->v[i].key) == SET_NONE) return no_memory(err);
+    r->head.n_swept = n;
+    return ST_OK;
+}
+
+/* ---- blocks ---- */
+
+typedef enum status block_reader(struct counts *c, struct running_counter *r,
+                                 const struct block_head *head, const char *items,
+                                 struct error *err);
+
+static enum status read_blocks(struct counts *c, struct text bytes, size_t item_size,
+                               block_reader *read, struct error *err)
+{
+    for (size_t at = 0; at < bytes.n;) {
+        struct block_head head = {.n = UINT64_MAX};
+        if (bytes.n - at >= sizeof head) memcpy(&head, bytes.s + at, sizeof head);
+        at += sizeof head;
+        if (at > bytes.n || head.n > (bytes.n - at) / item_size)
+            return error_set(err, ST_DATA, "the stored counts are truncated");
+        for (struct running_counter *r = c->v; r < c->v + c->n; r++)
+            if (r->head.definition == head.definition)
+                TRY(read(c, r, &head, bytes.s + at, err));
+        at += head.n * item_size;
+    }
+    return ST_OK;
+}
+
+static enum status commit_block(struct counts *c, struct running_counter *r,
+                                const struct block_head *head, const char *items,
+                                struct error *err)
+{
+    double before = r->head.time;
+    for (size_t i = 0; i < head->n; i++) {
+        struct moment m;
+        memcpy(&m, items + i * sizeof m, sizeof m);
+        struct counter_entry *e = entry_in(&r->committed, m.key, NULL);
+        if (!e) return no_memory(err);
+        counter_add(r->cfg, e, m.time);
+        if (i == head->n / 100) r->head.time = m.time;
+    }
+    /* One delivery with wrong times must not make all groups look old. */
+    return sweep(c, r, fmin(before, r->head.time), err);
+}
+
+enum status counts_commit(struct counts *c, struct text changes, struct error *err)
+{
+    for (size_t i = 0; i < c->n; i++) key_set_clear(&c->v[i].ended.index);
+    return read_blocks(c, changes, sizeof(struct moment), commit_block, err);
+}
+
+void counts_save(const struct counts *c, struct buffer *out)
+{
+    for (const struct running_counter *r = c->v; r < c->v + c->n; r++) {
+        struct block_head head = r->head;
+        head.n = r->committed.index.n;
+        buffer_add(out, &head, sizeof head);
+        if (head.n) buffer_add(out, r->committed.v, head.n * sizeof *r->committed.v);
+    }
+}
+
+static enum status load_block(UNUSED struct counts *c, struct running_counter *r,
+                              const struct block_head *head, const char *items,
+                              struct error *err)
+{
+    r->head = *head;
+    for (size_t i = 0; i < head->n; i++) {
+        struct counter_entry saved;
+        memcpy(&saved, items + i * sizeof saved, sizeof saved);
+        struct counter_entry *e = entry_in(&r->committed, saved.key, NULL);
+        if (!e) return no_memory(err);
+        *e = saved;
+    }
+    return ST_OK;
+}
+
+enum status counts_load(struct counts *c, struct text bytes, struct error *err)
+{
+    return read_blocks(c, bytes, sizeof(struct counter_entry), load_block, err);
+}

@@ -1,0 +1,69 @@
+/* The events of an event log (data.joins.events) in memory, found by a row's key and time.
+ *
+ * An event belongs to a row of time t if it has the row's key and a time in
+ * [t - early, t + wait]. The row is joined with the earliest such event. The result therefore
+ * depends on the contents of the two logs, and not on when their files arrived.
+ *
+ * Events are added and dropped in *batches*, such as files. Any number of threads may call
+ * events_find() while nobody changes the table. */
+#ifndef MTPS_DATA_RAW_JOIN_EVENTS_H
+#define MTPS_DATA_RAW_JOIN_EVENTS_H
+
+#include "data/raw/join/moments.h"
+#include "data/raw/raw.h"
+
+struct events;
+/* names[n] are the columns to keep, which may include the flag. All is borrowed. `limit` is
+ * the memory that the events may take. */
+enum status events_create(const struct join_cfg *cfg, const char *const *names, size_t n,
+                          uint64_t limit, struct events **out,
+                          struct error *err) MUST_USE;
+void events_destroy(struct events *e);
+const char *const *events_columns(const struct events *e, size_t *n);
+
+/* What reading a batch has found. */
+struct events_read {
+    uint64_t n;       /* events that have a key and a time, and pass `where` */
+    uint64_t n_until; /* those of them with a time up to events_batch.until */
+    double earliest;  /* of those events; NaN if there is none */
+    /* Of all rows, which tell how far the log has come (moments_span()). A row without a key
+     * is a heartbeat, and is never an outlier. */
+    struct time_span span;
+};
+
+struct events_batch {
+    uint64_t id; /* chosen by the caller */
+    struct list_cfg files;
+    double until;
+    double limit; /* later times do not count for the span */
+};
+/* Adds all events of the files or, after a failure, none. */
+enum status events_add(struct events *e, const struct events_batch *batch,
+                       struct bad_rows *bad, struct events_read *out,
+                       struct error *err) MUST_USE;
+bool events_has(const struct events *e, uint64_t id);
+/* Drops the batches for which keep() is false. */
+void events_retain(struct events *e, bool (*keep)(const void *arg, uint64_t id),
+                   const void *arg);
+
+/* Declares that the table has all events of this period. At first it has none of any. */
+void events_set_complete(struct events *e, struct time_span period);
+
+enum event_match {
+    EVENT_FOUND,
+    EVENT_NONE,
+    EVENT_UNKNOWN /* the row lacks its key or time, or its window is not complete */
+};
+/* Gives a row's cells: texts[n], and fields[n] that point to them. */
+enum event_match events_find(struct events *e, struct moment row, struct text *texts,
+                             struct raw_field *fields);
+
+/* Events that a row has found for the first time: as its earliest one, or as a further one. */
+struct events_used {
+    uint64_t joined, repeated;
+};
+/* These give their counts since the last call. */
+struct events_used events_take_used(struct events *e, uint64_t id);
+uint64_t events_take_unknown(struct events *e);
+
+#endif

@@ -1,0 +1,190 @@
+/* Parses the expressions of keys and times, and evaluates them on rows. */
+#include "data/raw/join/moments.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/text/raw_text.h"
+#include "data/feature/counter.h"
+
+enum { SPAN_SAMPLE = 2048, LEAST_FOR_OUTLIERS = 8 };
+
+/* An expression, and the indices of its inputs among the columns that are read. */
+struct moment_expr {
+    struct expr *expr;
+    size_t *columns;
+};
+
+struct moment_way {
+    const char *what; /* for messages */
+    const struct values_cfg *values;
+    uint64_t seed;
+    bool trims; /* spaces around the key's values do not count, as in side tables */
+    struct moment_expr time, *of;
+    size_t n_of;
+};
+
+void moments_close(struct moments *m)
+{
+    for (struct moment_way *w = m->ways; w < m->ways + m->n; w++) {
+        expr_destroy(w->time.expr);
+        for (size_t k = 0; k < w->n_of; k++) expr_destroy(w->of[k].expr);
+    }
+    mem_free(m->ways);
+    raw_names_close(&m->columns);
+    arena_close(&m->arena);
+    *m = (struct moments){0};
+}
+
+void moment_scratch_close(struct moment_scratch *s)
+{
+    expr_scratch_destroy(s->expr);
+    mem_free(s->inputs);
+    *s = (struct moment_scratch){0};
+}
+
+/* ---- parsing ---- */
+
+static enum status parse(struct moments *m, const struct text_cfg *text,
+                         const struct raw_columns *known, struct moment_expr *out,
+                         struct error *err)
+{
+    TRY(expr_parse(text, known->names, known->n, &out->expr, err));
+    size_t n = expr_n_columns(out->expr);
+    ARENA_ARRAY(&m->arena, out->columns, n + 1);
+    TRY(arena_status(&m->arena, "keys and times", err));
+    for (size_t i = 0; i < n; i++)
+        TRY(raw_names_add(&m->columns, raw_text_of(expr_column(out->expr, i)),
+                          &out->columns[i], err));
+    return ST_OK;
+}
+
+/* The key is made of `first`, unless that is NULL, and `more`. */
+static enum status add(struct moments *m, struct moment_way way,
+                       const struct text_cfg *time, const struct text_cfg *first,
+                       const struct list_cfg *more, const struct raw_columns *known,
+                       struct error *err)
+{
+    ARENA_ARRAY(&m->arena, way.of, more->n + 1);
+    TRY(arena_status(&m->arena, "keys and times", err));
+    TRY(ARRAY_NEED(m->ways, m->capacity, m->n + 1, "keys and times", err));
+    struct moment_way *w = &m->ways[m->n++];
+    *w = way;
+    w->values = time->values;
+    enum status st = parse(m, time, known, &w->time, err);
+    if (st == ST_OK && first) st = parse(m, first, known, &w->of[w->n_of++], err);
+    for (size_t k = 0; st == ST_OK && k < more->n; k++) {
+        const struct text_cfg text = {more->v[k], more->at, time->values};
+        st = parse(m, &text, known, &w->of[w->n_of++], err);
+    }
+    return st == ST_OK ? st : error_wrap(err, st, "%s", w->what);
+}
+
+enum status moments_add_counter(struct moments *m, const struct counter_cfg *cfg,
+                                const struct raw_columns *known, struct error *err)
+{
+    const struct moment_way way = {
+        .what = arena_printf(&m->arena, "data.counters, %s", cfg->name),
+        .seed = counter_key_begin(cfg->name)};
+    if (!way.what) return mem_error(err, "counters", 1);
+    enum status st = add(m, way, &cfg->time, NULL, &cfg->of, known, err);
+    if (st != ST_USAGE) return st;
+    return error_hint(err, st,
+                      "alternatively, provide the counter's values as a column named %s "
+                      "in the data",
+                      cfg->name);
+}
+
+enum status moments_add_events(struct moments *m, const struct join_cfg *cfg,
+                               const struct text_cfg *time,
+                               const struct raw_columns *known, struct error *err)
+{
+    const struct moment_way way = {
+        .what = arena_printf(&m->arena, "event log %s", cfg->source.files.v[0]),
+        .seed = 1,
+        .trims = true};
+    if (!way.what) return mem_error(err, "event log", 1);
+    return add(m, way, time, &cfg->key, &cfg->events.match, known, err);
+}
+
+enum status moments_add_time(struct moments *m, const struct data_cfg *data,
+                             const struct raw_columns *known, struct error *err)
+{
+    const struct moment_way way = {.what = "data.time", .seed = 1};
+    return add(m, way, &data->time, NULL, &(struct list_cfg){0}, known, err);
+}
+
+/* ---- reading ---- */
+
+static enum status evaluate(const struct moment_expr *e, const struct raw_field *fields,
+                            struct moment_scratch *s, struct value *out,
+                            struct error *err)
+{
+    for (size_t i = 0; i < expr_n_columns(e->expr); i++) {
+        const struct raw_field *f = &fields[e->columns[i]];
+        s->inputs[i] = f->n ? f->v[0] : (struct text){NULL, 0};
+    }
+    return expr_eval(e->expr, s->inputs, s->expr, out, err);
+}
+
+static enum status read_one(const struct moment_way *w, const struct raw_field *fields,
+                            struct moment_scratch *s, struct moment *out,
+                            struct error *err)
+{
+    struct value v;
+    TRY(evaluate(&w->time, fields, s, &v, err));
+    TRY(counter_time(w->values, &v, &out->time, err));
+    out->key = w->seed;
+    for (size_t k = 0; k < w->n_of && out->key; k++) {
+        TRY(evaluate(&w->of[k], fields, s, &v, err));
+        if (w->trims && v.kind == VALUE_STRING) v.s = raw_text_trim(v.s);
+        out->key = v.kind == VALUE_MISSING ? 0 : counter_key_add(out->key, w->values, &v);
+    }
+    return ST_OK;
+}
+
+enum status moments_read(const struct moments *m, const struct raw_field *fields,
+                         struct moment_scratch *s, struct moment *out, struct error *err)
+{
+    if (!s->expr) TRY(expr_scratch_create(&s->expr, err));
+    if (!s->inputs) s->inputs = mem_array(m->columns.n + 1, sizeof *s->inputs);
+    if (!s->inputs) return mem_error(err, "keys and times", m->columns.n);
+    for (size_t i = 0; i < m->n; i++) {
+        enum status st = read_one(&m->ways[i], fields, s, &out[i], err);
+        if (st != ST_OK) return error_wrap(err, st, "%s", m->ways[i].what);
+    }
+    return ST_OK;
+}
+
+/* ---- spans ---- */
+
+static int compare_times(const void *a, const void *b)
+{
+    double x = *(const double *)a, y = *(const double *)b;
+    return (x > y) - (x < y);
+}
+
+struct time_span moments_span(const double *times, size_t n, double slack, double limit)
+{
+    double sample[SPAN_SAMPLE];
+    struct time_span span = {NAN, NAN};
+    size_t n_valid = 0, n_sample = 0;
+    for (size_t i = 0; i < n; i++) n_valid += times[i] <= limit;
+    if (!n_valid) return span;
+    size_t stride = (n_valid + SPAN_SAMPLE - 1) / SPAN_SAMPLE;
+    for (size_t i = 0, skip = 0; i < n; i++) {
+        if (!(times[i] <= limit) || skip--) continue;
+        sample[n_sample++] = times[i];
+        skip = stride - 1;
+    }
+    qsort(sample, n_sample, sizeof *sample, compare_times);
+    size_t k = n_sample / 100 + (n_sample >= LEAST_FOR_OUTLIERS);
+    double low = sample[k], high = sample[n_sample - 1 - k], reach = high - low + slack;
+    span = (struct time_span){low, high};
+    for (const double *t = times; t < times + n; t++) {
+        if (*t < span.first && *t >= low - reach) span.first = *t;
+        if (*t > span.last && *t <= high + reach && *t <= limit) span.last = *t;
+    }
+    return span;
+}

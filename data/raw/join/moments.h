@@ -1,0 +1,59 @@
+/* Reads *moments* from rows: a key, which is the hash of some expressions, and a time. Counters
+ * and event logs see rows only as moments. */
+#ifndef MTPS_DATA_RAW_JOIN_MOMENTS_H
+#define MTPS_DATA_RAW_JOIN_MOMENTS_H
+
+#include "data/feature/expr/expr.h"
+#include "data/feature/schema.h"
+#include "data/raw/raw_names.h"
+
+struct moment {
+    uint64_t key; /* 0: one of its values is missing */
+    double time;  /* in seconds; NaN: missing */
+};
+
+/* The ways in which moments are read from a row, numbered in the order of adding. A zeroed
+ * struct has none. Threads may share it once all are added. */
+struct moments {
+    struct raw_names columns; /* that they read */
+    struct moment_way *ways;
+    size_t n, capacity;
+    struct arena arena;
+};
+void moments_close(struct moments *m);
+
+/* These add a way. `known` has the columns of the rows, and the configuration is borrowed. */
+enum status moments_add_counter(struct moments *m, const struct counter_cfg *cfg,
+                                const struct raw_columns *known,
+                                struct error *err) MUST_USE;
+/* The key of an event log, with the time of either an event or a row. */
+enum status moments_add_events(struct moments *m, const struct join_cfg *cfg,
+                               const struct text_cfg *time,
+                               const struct raw_columns *known,
+                               struct error *err) MUST_USE;
+/* data.time, with a key that is never missing. */
+enum status moments_add_time(struct moments *m, const struct data_cfg *data,
+                             const struct raw_columns *known, struct error *err) MUST_USE;
+
+/* One thread's memory for reading, zeroed at first. */
+struct moment_scratch {
+    struct expr_scratch *expr;
+    struct text *inputs;
+};
+void moment_scratch_close(struct moment_scratch *s);
+
+/* Gives out[m->n] from the fields of m->columns. ST_DATA means a bad row. */
+enum status moments_read(const struct moments *m, const struct raw_field *fields,
+                         struct moment_scratch *s, struct moment *out,
+                         struct error *err) MUST_USE;
+
+/* The period that some times cover; both are NaN if there are none. */
+struct time_span {
+    double first, last;
+};
+/* The span of the times up to `limit`, without outliers. Those are the times that are further
+ * from the central 98 % than these are from each other, plus `slack` seconds. So a few rows
+ * from a device with a wrong clock do not move the time of a log. */
+struct time_span moments_span(const double *times, size_t n, double slack, double limit);
+
+#endif

@@ -1,0 +1,136 @@
+/* data/raw/join/counts.h: counters that are carried from pass to pass. */
+#include <math.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/base/hash.h"
+#include "data/raw/join/counts.h"
+
+enum { ROWS = 600, DELIVERY = 37 };
+
+static struct counter_cfg counter = {.name = "n", .time.text = "t"};
+static struct data_cfg data = {.counters = &counter, .n_counters = 1};
+
+static struct counts *create(double gap, enum counter_gives gives, uint64_t memory)
+{
+    struct counts *c;
+    counter.gap = gap;
+    counter.gives = gives;
+    data.join_memory = memory;
+    assert_int_equal(counts_create(&data, &c, NULL), ST_OK);
+    return c;
+}
+
+/* Counts a delivery as a pass of its own, and gives the value of each row. */
+static void deliver(struct counts *c, const struct moment *rows, size_t n, bool trained,
+                    double *values)
+{
+    struct moment copy[DELIVERY];
+    struct moment_list list = {copy, n, n};
+    struct buffer changes = {0};
+    for (size_t i = 0; i < n; i++) copy[i] = rows[n - 1 - i];
+    assert_int_equal(counts_begin(c, &list, NULL), ST_OK);
+    for (size_t i = 0; i < n; i++) values[i] = counts_find(c, rows[i]);
+    assert_int_equal(counts_end(c, &list, &changes, NULL), ST_OK);
+    const struct text kept = {changes.text, trained ? changes.n : 0};
+    assert_int_equal(counts_commit(c, kept, NULL), ST_OK);
+    buffer_close(&changes);
+}
+
+static double one(struct counts *c, uint64_t key, double time, bool trained)
+{
+    double value;
+    deliver(c, &(struct moment){key, time}, 1, trained, &value);
+    return value;
+}
+
+static struct counts *save_and_load(struct counts *c, double gap)
+{
+    struct buffer bytes = {0};
+    counts_save(c, &bytes);
+    counts_destroy(c);
+    c = create(gap, counter.gives, data.join_memory);
+    assert_int_equal(counts_load(c, (struct text){bytes.text, bytes.n}, NULL), ST_OK);
+    buffer_close(&bytes);
+    return c;
+}
+
+/* Walks back from a row through the finished log. */
+static double expected(const struct moment *log, size_t row)
+{
+    double n = 0, since = NAN, later = log[row].time;
+    for (size_t i = row; i-- > 0;) {
+        if (log[i].key != log[row].key || log[i].time == log[row].time) continue;
+        if (counter.gap > 0 && later - log[i].time > counter.gap) break;
+        if (n++ == 0) since = log[row].time - log[i].time;
+        later = log[i].time;
+    }
+    return counter.gives == COUNTER_ROWS ? n : since;
+}
+
+/* Deliveries of a log in time order give the values of the whole log, also where one moment is
+ * split between two of them, and when the counts are saved and loaded in between. */
+static void test_deliveries_give_the_values_of_the_finished_log(UNUSED void **state)
+{
+    struct moment log[ROWS];
+    double values[DELIVERY], time = 1e9;
+    for (size_t i = 0; i < ROWS; i++) {
+        time += (double)(hash_mix(i + 1) % 3);
+        log[i] = (struct moment){1 + hash_mix(i + ROWS) % 4, time};
+    }
+    for (int way = 0; way < 4; way++) {
+        struct counts *c =
+            create(way & 1 ? 5 : 0, way & 2 ? COUNTER_SECONDS : COUNTER_ROWS, 1 << 20);
+        for (size_t at = 0; at + DELIVERY <= ROWS; at += DELIVERY) {
+            deliver(c, log + at, DELIVERY, true, values);
+            for (size_t i = 0; i < DELIVERY; i++) {
+                double want = expected(log, at + i);
+                assert_true(isnan(want) ? isnan(values[i]) : values[i] == want);
+            }
+            if (at % 3 == 0) c = save_and_load(c, counter.gap);
+        }
+        counts_destroy(c);
+    }
+}
+
+static void test_late_rows_and_passes_that_are_set_aside(UNUSED void **state)
+{
+    struct counts *c = create(0, COUNTER_ROWS, 1 << 20);
+    assert_true(one(c, 7, 100, true) == 0);
+    assert_true(one(c, 7, 110, false) == 1);
+    assert_true(one(c, 7, 120, true) == 1);
+    assert_true(one(c, 7, 50, true) == 2);
+    assert_true(one(c, 7, 130, true) == 3);
+    c = save_and_load(c, 1000); /* another definition */
+    assert_true(one(c, 7, 140, true) == 0);
+    assert_int_equal(counts_commit(c, (struct text){"short", 5}, NULL), ST_DATA);
+    counts_destroy(c);
+}
+
+/* The number of groups levels off by the gap, or else by the memory. A busy group stays. */
+static void test_groups_are_forgotten(UNUSED void **state)
+{
+    for (int by_gap = 0; by_gap < 2; by_gap++) {
+        struct counts *c = create(by_gap ? 10 : 0, COUNTER_ROWS, by_gap ? 1 << 30 : 4800);
+        for (int i = 0; i < 10000; i++) {
+            assert_true(one(c, 2 + (uint64_t)i, i, true) == 0);
+            assert_true(one(c, 1, i, true) == i);
+            assert_true(counts_groups(c) <= (by_gap ? 4096 : 100));
+        }
+        counts_destroy(c);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_deliveries_give_the_values_of_the_finished_log),
+        cmocka_unit_test(test_late_rows_and_passes_that_are_set_aside),
+        cmocka_unit_test(test_groups_are_forgotten),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
