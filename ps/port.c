@@ -25,11 +25,18 @@ static enum status port_control(void *s, const struct message *request,
     return server_control(s, request, reply, err);
 }
 
+static void port_pull(const void *s, size_t table, size_t n, const uint64_t *keys,
+                      float *out)
+{
+    server_pull(s, table, n, keys, out);
+}
+
 struct server_port server_port(struct server *s)
 {
     return (struct server_port){.server = s,
                                 .accept = port_accept,
                                 .update = port_update,
                                 .answer = port_answer,
-                                .control = port_control};
+                                .control = port_control,
+                                .pull = port_pull};
 }

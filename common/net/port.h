@@ -17,6 +17,8 @@ struct server_port {
                           struct error *err);
     enum status (*control)(void *server, const struct message *request,
                            struct buffer *reply, struct error *err);
+    /* Between steps, several threads may call this at the same time. */
+    void (*pull)(const void *server, size_t table, size_t n, const uint64_t *keys, float *out);
 };
 
 #endif

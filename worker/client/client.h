@@ -70,6 +70,9 @@ enum status client_step_end(struct client *c, struct wire_answer *out,
  * into rows[t] ([n, dim]); dense[P] too unless NULL. */
 enum status client_pull(struct client *c, const struct wire_keys *keys,
                         float *const *rows, float *dense, struct error *err) MUST_USE;
+/* The same for one table of a local server. Several threads may call it at the same time. */
+void client_pull_local(const struct client *c, size_t table, const struct wire_keys *keys,
+                       float *rows);
 
 /* The whole dense vector with optimiser slots. n = P. Put: slots may be fresh
  * (n_slots 0). Get: params and slots (of the optimiser's number) are filled;

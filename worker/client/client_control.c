@@ -92,6 +92,12 @@ enum status client_pull(struct client *c, const struct wire_keys *keys,
     return ST_OK;
 }
 
+void client_pull_local(const struct client *c, size_t table, const struct wire_keys *keys,
+                       float *rows)
+{
+    c->port->pull(c->port->server, table, keys->n, keys->keys, rows);
+}
+
 /* Requests without a payload that comes back. */
 static enum status ask_plain(struct client *c, const char *what, struct error *err)
 {

@@ -162,14 +162,24 @@ enum status scorer_open(const struct scorer_spec *spec, const struct scan_exchan
 
 /* ---- running ---- */
 
+static struct wire_keys keys_of(const struct batch *b, size_t table)
+{
+    return (struct wire_keys){b->tables[table].n, b->tables[table].keys};
+}
+
+/* In a single process each thread also looks up its block's embedding rows. */
 static void read_phase(void *arg, size_t thread)
 {
     struct scorer *s = arg;
     struct scorer_thread *h = &s->hands[thread];
     h->batch = NULL;
     h->status = h->scan ? scan_next(h->scan, &h->batch, &h->err) : ST_OK;
-    if (h->status == ST_OK && h->batch)
-        h->batch = batch_view_set(&h->view, s->spec->session->tables, h->batch);
+    if (h->status != ST_OK || !h->batch) return;
+    h->batch = batch_view_set(&h->view, s->spec->session->tables, h->batch);
+    for (size_t t = 0; client_is_local(s->spec->client) && t < h->batch->n_tables; t++) {
+        const struct wire_keys keys = keys_of(h->batch, t);
+        client_pull_local(s->spec->client, t, &keys, h->rows[t]);
+    }
 }
 
 static void infer_phase(void *arg, size_t thread)
@@ -190,8 +200,7 @@ static void infer_phase(void *arg, size_t thread)
 
 static enum status pull(struct scorer *s, struct scorer_thread *h, struct error *err)
 {
-    for (size_t t = 0; t < h->batch->n_tables; t++)
-        s->keys[t] = (struct wire_keys){h->batch->tables[t].n, h->batch->tables[t].keys};
+    for (size_t t = 0; t < h->batch->n_tables; t++) s->keys[t] = keys_of(h->batch, t);
     return client_pull(s->spec->client, s->keys, h->rows, NULL, err);
 }
 
@@ -209,7 +218,7 @@ static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *ta
         }
         if (!h->batch) continue;
         *more = true;
-        TRY(pull(s, h, err));
+        if (!client_is_local(s->spec->client)) TRY(pull(s, h, err));
         if (s->spec->unseen && s->spec->crew->worker == 0)
             unseen_add(s->spec->unseen, h->batch, (const float *const *)h->rows);
     }
