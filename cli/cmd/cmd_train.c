@@ -23,7 +23,7 @@
 #include "worker/ckpt/saver.h"
 #include "worker/session/signals.h"
 
-enum { LOCK_WAIT_S = 3, KEY_PAUSE_FD = 0x200 };
+enum { LOCK_WAIT_S = 3, KEY_PAUSE_FD = 0x200, KEY_FOLLOW, KEY_PUBLISH };
 
 enum resume { RESUME_AUTO, RESUME_REQUIRE, RESUME_NEVER };
 
@@ -31,6 +31,7 @@ struct args {
     struct common_args common;
     size_t servers; /* SIZE_MAX: as configured */
     char servers_on[4096]; /* as an assignment */
+    char publish[4 * PATH_MAX]; /* likewise */
     enum resume resume;
     bool dry_run;
     uint64_t until; /* 0: the end */
@@ -63,6 +64,15 @@ static error_t parse(int key, char *arg, struct argp_state *state)
             argp_error(state, "--servers-on: the list is longer than 4,074 bytes; name the hosts in cluster.servers_on");
         a->common.sets[a->common.n_sets++] = a->servers_on;
         return 0;
+    case KEY_FOLLOW:
+        a->common.sets[a->common.n_sets++] = "follow.enabled=true";
+        return 0;
+    case KEY_PUBLISH:
+        if (settings_assign_bytes("follow.publish", arg) > sizeof a->publish)
+            argp_error(state, "--publish: the path is too long");
+        settings_assign_text("follow.publish", arg, a->publish);
+        a->common.sets[a->common.n_sets++] = a->publish;
+        return 0;
     case 'r':
         a->resume = (enum resume)cli_choice(state, "--resume", arg, "auto, require, never");
         return 0;
@@ -80,6 +90,10 @@ static const struct argp_option options[] = {
      "stop after this step: save a checkpoint, evaluate on data.valid and exit with code 75; run "
      "the command again without --until to resume",
      0},
+    {"follow", KEY_FOLLOW, NULL, 0,
+     "train on the files of data.train as they arrive, until the job is stopped", 0},
+    {"publish", KEY_PUBLISH, "DIR", 0,
+     "write the model to this folder as numbered versions for 'mtps serve'", 0},
     {"pause-fd", KEY_PAUSE_FD, "FD", OPTION_HIDDEN, "for mtps compare: see worker/pause.h", 0},
     {"resume", 'r', "WHEN", 0,
      "whether to resume from the newest checkpoint in the run directory: auto resumes if there is "

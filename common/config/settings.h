@@ -479,6 +479,21 @@ struct log_cfg {
     struct every_cfg every;
 };
 
+/* ---- following a log: docs/follow.md ---- */
+
+enum completion { COMPLETE_AUTO, COMPLETE_DONE_FILE, COMPLETE_RENAME, COMPLETE_UNCHANGED };
+
+struct follow_cfg {
+    bool enabled;
+    const char *publish; /* folder of versions, or NULL */
+    enum completion complete;
+    struct list_cfg done_files;
+    double settle_s, poll_s;
+    uint64_t pass_rows, min_rows, checkpoint_passes, journal_bytes;
+    bool stops_when_idle;
+    double idle_s;
+};
+
 /* ---- hot start: docs/hot-start.md ---- */
 
 enum hot_mode { HOT_COLD, HOT_SPARSE, HOT_SPARSE_SHARED, HOT_ALL };
@@ -570,6 +585,7 @@ struct settings {
     struct log_cfg log;
     struct pretrain_cfg pretrain;
     struct hot_start_cfg hot_start;
+    struct follow_cfg follow;
 
     struct arena *arena;  /* owns everything above */
     struct config *tree;  /* the merged tree, for printing and comparing (config.h) */

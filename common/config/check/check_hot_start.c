@@ -59,7 +59,8 @@ enum status check_hot_start(struct settings *s, struct error *err)
     fill_by_mode(s);
     for (size_t i = 0; i < h->n_freeze; i++)
         if (!h->freeze[i].until) h->freeze[i].until = UINT64_MAX;
-    if (!h->from && h->mode != HOT_COLD && !s->pretrain.given) {
+    /* A job that follows a log starts from its own checkpoint. */
+    if (!h->from && h->mode != HOT_COLD && !s->pretrain.given && !s->follow.enabled) {
         bool is_default;
         config_fail(err, config_origin(s, "hot_start", &is_default), "hot_start needs 'from'");
         return error_hint(err, ST_USAGE, "for example hot_start: {from: runs/yesterday}; to "

@@ -18,6 +18,7 @@ struct rewrite {
 static const char *const fixed_changes[] = {
     "pretrain=",
     "hot_start=",
+    "follow=",
     "metrics=",
     "data.eval=",
     "data.valid=",

@@ -284,6 +284,9 @@ static const struct option root_rows[] = {
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
      .help = "Initialises the model from a checkpoint of an earlier run (docs/hot-start.md). "
              "These keys are ignored when a run resumes from its own checkpoint."},
+    {"follow", OPTION_GROUP, .group = &option_follow, AT(settings, follow),
+     .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
+     .help = "Continuous training on a folder that receives new files (docs/follow.md)."},
     {"metrics", OPTION_GROUP, .group = &metrics, AT(settings, metrics),
      .def_text = "the usual metrics", .help = "Additional evaluation metrics (docs/metrics.md)."},
     {"checkpoint", OPTION_GROUP, .group = &checkpoint, AT(settings, checkpoint),

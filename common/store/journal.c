@@ -1,0 +1,384 @@
+/* A line is the record's JSON with one more member at its end: the hash of all that
+ * precedes it. */
+#include "common/store/journal.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/base/containers/buffer.h"
+#include "common/base/hash.h"
+#include "common/base/mem.h"
+#include "common/base/os/append_file.h"
+#include "common/base/os/atomic_file.h"
+#include "common/base/os/file.h"
+
+#define CHECK_FORMAT ",\"check\":\"%016" PRIx64 "\"}"
+enum {
+    CHECK_BYTES = sizeof ",\"check\":\"0123456789abcdef\"}" - 1,
+    NAME_DIGITS = 12,
+    FILES_OF_JOURNAL = 4
+};
+
+struct journal {
+    char *run_dir;
+    char path[PATH_MAX]; /* of the newest file */
+    struct append_file file;
+    uint64_t end;
+    uint64_t bytes, first_line_bytes; /* of the newest file */
+    json_t *last;                     /* by kind */
+};
+
+/* ---- records ---- */
+
+uint64_t journal_number(const json_t *record, const char *key)
+{
+    json_int_t n = json_integer_value(json_object_get(record, key));
+    return n > 0 ? (uint64_t)n : 0;
+}
+
+const char *journal_text(const json_t *record, const char *key)
+{
+    const char *text = json_string_value(json_object_get(record, key));
+    return text ? text : "";
+}
+
+bool journal_is(const json_t *record, const char *kind)
+{
+    return !strcmp(journal_text(record, "kind"), kind);
+}
+
+json_t *journal_parse(struct text line)
+{
+    char check[CHECK_BYTES + 1];
+    if (line.n <= CHECK_BYTES) return NULL;
+    size_t n = line.n - CHECK_BYTES;
+    snprintf(check, sizeof check, CHECK_FORMAT, hash_bytes(line.s, n, 0));
+    if (memcmp(line.s + n, check, CHECK_BYTES) != 0) return NULL;
+    json_t *record = json_loadb(line.s, line.n, 0, NULL);
+    if (journal_number(record, "n") && *journal_text(record, "kind")) {
+        json_object_del(record, "check");
+        return record;
+    }
+    json_decref(record);
+    return NULL;
+}
+
+static int add_bytes(const char *bytes, size_t n, void *buffer)
+{
+    buffer_add(buffer, bytes, n);
+    return 0;
+}
+
+/* Appends the line of a record, with the journal's own members first. */
+static enum status format(json_t *record, struct buffer *out, struct error *err)
+{
+    size_t start = out->n;
+    json_t *line = json_pack("{s:O, s:O}", "n", json_object_get(record, "n"), "kind",
+                             json_object_get(record, "kind"));
+    bool ok = line && !json_object_update(line, record) &&
+              !json_dump_callback(line, add_bytes, out, JSON_COMPACT) && !out->failed;
+    json_decref(line);
+    if (ok) {
+        out->n--; /* the closing brace */
+        buffer_printf(out, CHECK_FORMAT "\n",
+                      hash_bytes(out->text + start, out->n - start, 0));
+    }
+    return ok && !out->failed ? ST_OK : mem_error(err, "a journal record", out->n);
+}
+
+/* ---- files ---- */
+
+static void file_path(const char *run_dir, uint64_t first, char out[PATH_MAX])
+{
+    snprintf(out, PATH_MAX, "%s/" JOURNAL_FOLDER "/%012" PRIu64 ".jsonl", run_dir, first);
+}
+
+static void folder_path(const char *run_dir, char out[PATH_MAX])
+{
+    snprintf(out, PATH_MAX, "%s/" JOURNAL_FOLDER, run_dir);
+}
+
+/* The number of each file's first record, in ascending order (mem_free). */
+static enum status list_files(const char *run_dir, uint64_t **firsts, size_t *n,
+                              struct error *err)
+{
+    char folder[PATH_MAX];
+    const char **names = NULL;
+    size_t n_names = 0;
+    folder_path(run_dir, folder);
+    if (file_exists(folder)) TRY(file_list(folder, &names, &n_names, err));
+    *firsts = mem_array(n_names + 1, sizeof **firsts);
+    *n = 0;
+    for (size_t i = 0; *firsts && i < n_names; i++)
+        if (strspn(names[i], "0123456789") == NAME_DIGITS &&
+            !strcmp(names[i] + NAME_DIGITS, ".jsonl"))
+            (*firsts)[(*n)++] = strtoull(names[i], NULL, 10);
+    mem_free(names);
+    return *firsts ? ST_OK : mem_error(err, folder, n_names * sizeof **firsts);
+}
+
+bool journal_exists(const char *run_dir)
+{
+    uint64_t *firsts;
+    size_t n;
+    if (list_files(run_dir, &firsts, &n, NULL) != ST_OK) return false;
+    mem_free(firsts);
+    return n > 0;
+}
+
+/* ---- reading ---- */
+
+struct reading {
+    journal_visit *visit;
+    void *arg;
+    char path[PATH_MAX];              /* of the file that was read last, ... */
+    uint64_t bytes, first_line_bytes; /* ... and its whole records */
+    uint64_t next;                    /* the number that is expected */
+};
+
+static enum status damaged(const struct reading *r, struct error *err)
+{
+    error_set(err, ST_NOINPUT, "%s: journal record %" PRIu64 " is damaged or missing",
+              r->path, r->next);
+    return error_hint(err, ST_NOINPUT,
+                      "restore the journal from a backup, or start in a new run "
+                      "directory with hot_start.from set to this one");
+}
+
+static enum status read_lines(struct reading *r, FILE *file, bool is_last,
+                              struct error *err)
+{
+    char *line = NULL;
+    size_t capacity = 0;
+    enum status st = ST_OK;
+    r->bytes = r->first_line_bytes = 0;
+    for (ssize_t n; st == ST_OK && (n = getline(&line, &capacity, file)) > 0;) {
+        if (line[n - 1] != '\n' && is_last) break;
+        json_t *record = journal_parse((struct text){line, (size_t)n - 1});
+        if (!record && is_last && getc(file) == EOF) break;
+        st = journal_number(record, "n") == r->next ? r->visit(r->arg, record, err)
+                                                    : damaged(r, err);
+        json_decref(record);
+        r->next++;
+        if (!r->bytes) r->first_line_bytes = (uint64_t)n;
+        r->bytes += (uint64_t)n;
+    }
+    free(line);
+    if (st == ST_OK && !feof(file)) return file_error(ST_IO, err, "cannot read", r->path);
+    return st;
+}
+
+static enum status read_files(const char *run_dir, struct reading *r, struct error *err)
+{
+    uint64_t *firsts;
+    size_t n;
+    TRY(list_files(run_dir, &firsts, &n, err));
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < n; i++) {
+        file_path(run_dir, firsts[i], r->path);
+        FILE *file = fopen(r->path, "rbe");
+        /* The writer may have deleted an old file since it was listed. */
+        if (!file && errno == ENOENT && !r->next) continue;
+        if (!r->next) r->next = firsts[i];
+        st = file ? read_lines(r, file, i == n - 1, err)
+                  : file_error(ST_NOINPUT, err, "cannot open", r->path);
+        if (file) fclose(file);
+    }
+    mem_free(firsts);
+    return st;
+}
+
+enum status journal_read(const char *run_dir, journal_visit *visit, void *arg,
+                         struct error *err)
+{
+    struct reading r = {.visit = visit, .arg = arg};
+    return read_files(run_dir, &r, err);
+}
+
+/* ---- writing ---- */
+
+static enum status remember(void *journal, json_t *record, struct error *err)
+{
+    struct journal *j = journal;
+    json_t *earlier = json_object_get(record, "last");
+    int failed = !journal_is(record, "snapshot")
+                     ? json_object_set(j->last, journal_text(record, "kind"), record)
+                 : json_is_object(earlier) ? json_object_update(j->last, earlier)
+                                           : 0;
+    j->end = journal_number(record, "n");
+    return failed ? mem_error(err, "the journal", sizeof *record) : ST_OK;
+}
+
+static enum status open_newest(struct journal *j, struct error *err)
+{
+    append_file_close(&j->file);
+    if (!append_file_open(j->path, &j->file) || ftruncate(j->file.fd, (off_t)j->bytes))
+        return file_error(ST_CANTCREATE, err, "cannot open", j->path);
+    return file_fsync_parent(j->path, err);
+}
+
+static enum status recover(struct journal *j, struct error *err)
+{
+    char folder[PATH_MAX];
+    struct reading r = {.visit = remember, .arg = j};
+    folder_path(j->run_dir, folder);
+    TRY(file_mkdirs(folder, err));
+    TRY(file_fsync_parent(folder, err));
+    atomic_file_sweep(folder);
+    file_path(j->run_dir, 1, r.path);
+    TRY(read_files(j->run_dir, &r, err));
+    /* A later file appears with its snapshot, which so cannot have been cut short. */
+    if (r.next > 1 && !r.bytes) return damaged(&r, err);
+    memcpy(j->path, r.path, sizeof j->path);
+    j->bytes = r.bytes;
+    j->first_line_bytes = r.first_line_bytes;
+    return open_newest(j, err);
+}
+
+enum status journal_open(const char *run_dir, struct journal **out, struct error *err)
+{
+    struct journal *j = mem_zeroed(1, sizeof *j);
+    if (!j) return mem_error(err, "the journal", sizeof *j);
+    j->run_dir = mem_strdup(run_dir);
+    j->last = json_object();
+    enum status st = j->run_dir && j->last ? recover(j, err)
+                                           : mem_error(err, "the journal", sizeof *j);
+    if (st == ST_OK)
+        *out = j;
+    else
+        journal_close(j);
+    return st;
+}
+
+void journal_close(struct journal *j)
+{
+    if (!j) return;
+    append_file_close(&j->file);
+    json_decref(j->last);
+    mem_free(j->run_dir);
+    mem_free(j);
+}
+
+static enum status complete(const struct journal *j, const char *kind, json_t *record,
+                            struct buffer *line, struct error *err)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    double seconds = (double)now.tv_sec + 1e-9 * (double)now.tv_nsec;
+    if (json_object_set_new(record, "n", json_integer((json_int_t)j->end + 1)) ||
+        json_object_set_new(record, "kind", json_string(kind)) ||
+        (!json_object_get(record, "time") &&
+         json_object_set_new(record, "time", json_real(seconds))))
+        return mem_error(err, "a journal record", sizeof *record);
+    return format(record, line, err);
+}
+
+enum status journal_add(struct journal *j, const char *kind, json_t *record,
+                        struct error *err)
+{
+    struct buffer line = {0};
+    enum status st = complete(j, kind, record, &line, err);
+    if (st == ST_OK &&
+        (!append_file_add(&j->file, line.text, line.n) || fdatasync(j->file.fd)))
+        st = file_error(ST_IO, err, "cannot write", j->path);
+    if (st == ST_OK) j->bytes += line.n;
+    buffer_close(&line);
+    return st == ST_OK ? remember(j, record, err) : st;
+}
+
+uint64_t journal_end(const struct journal *j)
+{
+    return j->end;
+}
+
+const json_t *journal_last(const struct journal *j, const char *kind)
+{
+    return json_object_get(j->last, kind);
+}
+
+/* A snapshot may be large, and must not be written for every few records. */
+bool journal_is_full(const struct journal *j, uint64_t max_bytes)
+{
+    return j->bytes > max_bytes / FILES_OF_JOURNAL && j->bytes > 2 * j->first_line_bytes;
+}
+
+static enum status trim(const struct journal *j, uint64_t max_bytes, uint64_t covered,
+                        struct error *err)
+{
+    char path[PATH_MAX];
+    uint64_t *firsts, total = max_bytes / FILES_OF_JOURNAL, bytes = 0;
+    size_t n, kept;
+    TRY(list_files(j->run_dir, &firsts, &n, err));
+    for (kept = n ? n - 1 : 0; kept > 0; kept--) {
+        file_path(j->run_dir, firsts[kept - 1], path);
+        if (file_size(path, &bytes, NULL) == ST_OK) total += bytes;
+        if (total > max_bytes && firsts[kept] <= covered + 1) break;
+    }
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < kept; i++) {
+        file_path(j->run_dir, firsts[i], path);
+        st = file_remove_tree(path, err);
+    }
+    mem_free(firsts);
+    return st;
+}
+
+enum status journal_rotate(struct journal *j, json_t *snapshot, uint64_t max_bytes,
+                           uint64_t covered, struct error *err)
+{
+    struct buffer line = {0};
+    char path[PATH_MAX];
+    file_path(j->run_dir, j->end + 1, path);
+    enum status st = json_object_set(snapshot, "last", j->last)
+                         ? mem_error(err, "a journal record", sizeof *snapshot)
+                         : complete(j, "snapshot", snapshot, &line, err);
+    if (st == ST_OK) st = file_write_atomic(path, line.text, line.n, err);
+    size_t bytes = line.n;
+    buffer_close(&line);
+    TRY(st);
+    j->end++;
+    j->bytes = j->first_line_bytes = bytes;
+    memcpy(j->path, path, sizeof path);
+    TRY(open_newest(j, err));
+    return trim(j, max_bytes, covered, err);
+}
+
+/* ---- copying ---- */
+
+struct copy {
+    bool (*edit)(void *arg, json_t *record);
+    void *arg;
+    uint64_t first, next;
+    struct buffer lines;
+};
+
+static enum status copy_record(void *arg, json_t *record, struct error *err)
+{
+    struct copy *c = arg;
+    if (!c->first) c->first = c->next = journal_number(record, "n");
+    if (!c->edit(c->arg, record)) return ST_OK;
+    json_integer_set(json_object_get(record, "n"), (json_int_t)c->next++);
+    return format(record, &c->lines, err);
+}
+
+enum status journal_copy(const char *from, const char *to,
+                         bool (*edit)(void *arg, json_t *record), void *arg,
+                         struct error *err)
+{
+    char path[PATH_MAX];
+    struct copy c = {.edit = edit, .arg = arg};
+    enum status st = journal_read(from, copy_record, &c, err);
+    folder_path(to, path);
+    if (st == ST_OK) st = file_mkdirs(path, err);
+    file_path(to, c.first, path);
+    if (st == ST_OK && c.lines.n)
+        st = file_write_atomic(path, c.lines.text, c.lines.n, err);
+    buffer_close(&c.lines);
+    return st;
+}
