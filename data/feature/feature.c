@@ -435,6 +435,10 @@ static enum status text_float(const struct schema *s, struct text t, size_t colu
 {
     struct value v;
     double d;
+    if (values_digits(t, &v.i)) { /* as labels are */
+        *out = (float)(double)v.i;
+        return ST_OK;
+    }
     enum values_result fit = values_number(values_of(s), t, &v);
     *out = NAN;
     if (fit == VALUES_NONE) return ST_OK;

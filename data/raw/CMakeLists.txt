@@ -26,4 +26,5 @@ mtps_library(raw
     parquet/parquet_file.c parquet/raw_parquet.c
   PUBLIC mtps::base mtps::config mtps::feature
   PRIVATE PkgConfig::ARCHIVE PkgConfig::ZLIB)
-set_source_files_properties(format/plain_row.c PROPERTIES COMPILE_OPTIONS -O3) # inlines the hash
+# Their loops become vector code.
+set_source_files_properties(format/plain_row.c io/source_lines.c PROPERTIES COMPILE_OPTIONS -O3)

@@ -27,6 +27,7 @@ enum status raw_range_list_add(struct raw_range_list *list, const struct raw_ran
     to->end = range->end;
     to->bytes = range->bytes;
     to->one_process = range->one_process;
+    to->unhashed = range->unhashed;
     return ST_OK;
 }
 

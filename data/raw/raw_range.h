@@ -15,6 +15,7 @@ struct raw_range {
     uint64_t begin, end; /* bytes or row groups; 0 and UINT64_MAX for a whole file */
     uint64_t bytes;      /* on disk */
     bool one_process; /* only the listing process can read it, as with standard input */
+    bool unhashed;    /* nobody needs the hash that raw_range_finish() gives */
 };
 
 struct raw_ranges {

@@ -1,15 +1,34 @@
 /* Files of samples: csv, tsv and slot text. The first byte says which, the rest is the file.
- * Every row comes out whole or is counted as bad, and ranges give the same rows as the file. */
+ * Every row comes out whole or is counted as bad, and ranges give the same rows as the file.
+ * Only the ranges give plain rows, so these are compared with the general parser. */
+#include <math.h>
 #include <string.h>
 
 #include "common/base/hash.h"
 #include "data/feature/expr/expr.h"
+#include "data/feature/feature.h"
+#include "data/raw/format/plain_row.h"
 #include "data/raw/raw_range.h"
 #include "tests/fuzz/fuzz.h"
 
 enum { TAB = 1, TRIM = 2, LATIN1 = 4, HEADER = 8, SLOT = 16, ESCAPES = 32, SHORT = 64, FINE = 128 };
 
 enum { COLUMNS = 3 };
+
+/* Sets a field, and checks the values that are computed without it. */
+static void check_plain(const struct plain_row *row, uint32_t column)
+{
+    const struct raw_field *f = &row->fields[column];
+    uint64_t key;
+    float number;
+    int64_t digits;
+    plain_row_set_field(row, column);
+    if (!plain_row_keys(row, &column, 1, &key))
+        FUZZ_CHECK(f->n ? key == hash_id(f->v->s, f->v->n) && !values_differ(*f->v)
+                        : key == feature_missing_key());
+    if (!plain_row_numbers(row, &column, 1, &number))
+        FUZZ_CHECK(f->n ? values_digits(*f->v, &digits) && number == (float)digits : isnan(number));
+}
 
 /* Hashes the remaining rows into *hash. */
 static bool hash_rows(struct raw *r, uint64_t first_line, uint64_t *hash)
@@ -18,6 +37,7 @@ static bool hash_rows(struct raw *r, uint64_t first_line, uint64_t *hash)
     enum status st;
     while ((st = raw_next(r, &row, NULL)) == ST_OK && row) {
         *hash = hash_pair(*hash, first_line + row->line);
+        for (uint32_t i = 0; row->plain && i < COLUMNS; i++) check_plain(row->plain, i);
         for (size_t i = 0; i < COLUMNS; i++)
             for (size_t k = 0; k < row->fields[i].n; k++) {
                 struct value v;
@@ -53,6 +73,7 @@ static void read_rows(const struct data_cfg *data, const char *const *columns,
     if (raw_open(data, &data->train, columns, NULL, COLUMNS, &bad, &file, NULL) != ST_OK) return;
     if (hash_rows(file, 0, &whole)) {
         FUZZ_CHECK(raw_ranges_list(&data->train, range_bytes, &ranges, NULL) == ST_OK);
+        raw_allow_plain(file);
         FUZZ_CHECK(raw_share(file, &bad_in_ranges, &r, NULL) == ST_OK);
         if (hash_ranges(r, &ranges, &parts))
             FUZZ_CHECK(parts == whole && bad_in_ranges.n_bad == bad.n_bad);

@@ -168,7 +168,10 @@ static enum status list_ranges(const struct dataset_spec *spec, struct raw_range
         if (bytes < ONE_PASS_RANGE_BYTES) bytes = ONE_PASS_RANGE_BYTES;
         raw_ranges_close(out);
     }
-    return raw_ranges_list(spec->source, bytes, out, err);
+    TRY(raw_ranges_list(spec->source, bytes, out, err));
+    /* One pass stores no segments, which the hashes would name. */
+    for (size_t i = 0; i < out->n; i++) out->v[i].unhashed = spec->one_pass;
+    return ST_OK;
 }
 
 static void pack_files(const struct dataset_spec *spec, const char *const *paths,

@@ -156,6 +156,10 @@ static enum status run_round(struct sample_job *j, uint64_t *rows, struct error 
     if (st == ST_OK) st = team_concatenate(team, &found, err);
     for (struct unpacker u = unpacker_of(&found); st == ST_OK && u.left; unpack_text(&u))
         *rows += ((const struct sampled *)unpack(&u, 1, sizeof(struct sampled)))->rows;
+    if (!j->d->sample.text) {
+        j->d->sample = found; /* usually the only round */
+        return st;
+    }
     buffer_add(&j->d->sample, found.text, found.n);
     buffer_close(&found);
     return st;

@@ -494,10 +494,9 @@ static bool refuse_header(const struct raw_csv *c, struct text record, struct ra
     return false;
 }
 
-static bool split_as_plain(struct raw_csv *c, struct text record)
+static bool split_as_plain(struct raw_csv *c, struct source_lines *lines, struct text record)
 {
-    return c->want.plain && c->has_row && !memchr(record.s, '"', record.n) &&
-           raw_text_is_ascii(record) && !repeats_header(c, record) &&
+    return c->want.plain && c->has_row && source_lines_is_plain(lines) && !repeats_header(c, record) &&
            plain_row_split(&c->plain, record, c->split.delimiter[0], c->n_fields);
 }
 
@@ -509,7 +508,7 @@ enum status raw_csv_parse(struct raw_csv *c, struct source_lines *lines,
         *parsed = PARSED_BLANK;
         return ST_OK;
     }
-    c->is_plain = split_as_plain(c, *record);
+    c->is_plain = split_as_plain(c, lines, *record);
     if (c->is_plain) {
         *parsed = PARSED_ROW;
         return ST_OK;

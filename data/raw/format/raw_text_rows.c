@@ -44,7 +44,7 @@ struct text_rows {
     const struct raw_converted *converted; /* NULL: the file itself is read */
     struct source_guard guard;
     struct source_lines *lines;
-    bool whole, ended;
+    bool whole, hashed, ended;
     struct raw_bounds bounds; /* 0 and the size on disk for a whole file */
     uint64_t offset;          /* from which its lines count */
     uint64_t lines_before;    /* of the header, unless `lines` has counted them */
@@ -205,7 +205,7 @@ static enum status read_header(struct text_rows *r, bool report, struct error *e
 
 static enum status start_whole(struct text_rows *r, struct error *err)
 {
-    if (r->spec.by_range && !r->converted)
+    if (r->hashed && !r->converted)
         TRY(source_file_hash(source_lines_file(r->lines), UINT64_MAX, err));
     if (r->spec.by_range && r->guard.bytes >= READ_AHEAD_FROM)
         TRY(source_lines_read_ahead(r->lines, err));
@@ -223,7 +223,8 @@ static enum status start_part(struct text_rows *r, const struct raw_range *range
     r->offset = range->begin ? r->bounds.begin : 0;
     r->lines_before = range->begin ? 0 : r->bounds.header_lines;
     TRY(source_lines_seek(r->lines, r->bounds.begin, r->bounds.end, err));
-    return source_file_hash(source_lines_file(r->lines), r->bounds.end, err);
+    return r->hashed ? source_file_hash(source_lines_file(r->lines), r->bounds.end, err)
+                     : ST_OK;
 }
 
 /* The path is compared too, because the range may come from another list of files. */
@@ -241,6 +242,7 @@ static enum status take(void *self, const char *path, const struct raw_range *ra
 {
     struct text_rows *r = self;
     r->whole = is_whole(range);
+    r->hashed = r->spec.by_range && !range->unhashed;
     enum status st = open_lines(r, path, err);
     if (st == ST_OK) st = r->whole ? start_whole(r, err) : start_part(r, range, err);
     if (st != ST_OK) close_lines(r);
@@ -272,8 +274,9 @@ static void describe_encoding(struct text record, struct raw_fault *fault)
 static enum status parse(struct text_rows *r, enum raw_parsed *parsed, struct error *err)
 {
     struct raw_fault fault;
-    const char *zero = memchr(r->record.s, '\0', r->record.n);
-    if (UNLIKELY(!is_text(r, r->record))) {
+    bool plain = r->csv && source_lines_is_plain(r->lines);
+    const char *zero = plain ? NULL : memchr(r->record.s, '\0', r->record.n);
+    if (UNLIKELY(!plain && !is_text(r, r->record))) {
         *parsed = PARSED_BAD;
         describe_encoding(r->record, &fault);
     } else if (zero) {
@@ -364,6 +367,13 @@ static enum status hash_overrun(struct text_rows *r, struct source_hash *hash,
     return hash_file(source_lines_file(r->lines), &after, hash, err);
 }
 
+static enum status hash_read(struct text_rows *r, struct source_hash *hash,
+                             struct error *err)
+{
+    TRY(end_hash(source_lines_file(r->lines), r->whole ? NULL : &r->bounds, hash, err));
+    return source_lines_overran(r->lines) ? hash_overrun(r, hash, err) : ST_OK;
+}
+
 static enum status finish(void *self, struct raw_range_end *out, struct error *err)
 {
     struct text_rows *r = self;
@@ -374,9 +384,7 @@ static enum status finish(void *self, struct raw_range_end *out, struct error *e
     if (r->converted) {
         out->hash = r->converted->hash;
     } else {
-        TRY(end_hash(source_lines_file(r->lines), r->whole ? NULL : &r->bounds,
-                     &out->hash, err));
-        if (source_lines_overran(r->lines)) TRY(hash_overrun(r, &out->hash, err));
+        if (r->hashed) TRY(hash_read(r, &out->hash, err));
         TRY(source_guard_check(&r->guard, r->path, err));
     }
     close_lines(r);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/compiler.h"
 #include "common/base/mem.h"
 #include "data/raw/io/source_readahead.h"
 
@@ -20,6 +21,7 @@ struct source_lines {
     size_t first_next; /* behind the record's first line and its line end */
     size_t next;       /* behind the record and its line end */
     size_t filled;     /* bytes in the buffer */
+    size_t plain_end;  /* if it is after `begin`, the bytes between them are plain */
     uint64_t line;     /* number of the record's first line */
     uint64_t n_more;   /* further lines in the record */
     uint64_t stop_offset; /* in the file: no record starts there or later */
@@ -113,6 +115,7 @@ static enum status fill(struct source_lines *l, struct error *err)
         l->first_next -= gone;
         l->next -= gone;
         l->filled -= gone;
+        l->plain_end = l->plain_end > gone ? l->plain_end - gone : 0;
         if (l->stop != SIZE_MAX) l->stop = l->stop > gone ? l->stop - gone : 0;
     }
     size_t n = 0;
@@ -225,6 +228,37 @@ enum status source_lines_extend(struct source_lines *l, enum source_line *kind,
     }
     *record = record_of(l);
     return ST_OK;
+}
+
+static bool is_special(char c)
+{
+    return ((signed char)c <= 0) | (c == '"');
+}
+
+ALWAYS_INLINE bool has_special(const char *s, size_t n)
+{
+    unsigned char any = 0;
+    for (size_t i = 0; i < n; i++) any |= is_special(s[i]);
+    return any;
+}
+
+/* The number of plain bytes at the start of a text. */
+VECTOR_CLONES static size_t count_plain(const char *s, size_t n)
+{
+    enum { BLOCK = 256, SMALL_BLOCK = 16 };
+    size_t at = 0;
+    while (at + BLOCK <= n && !has_special(s + at, BLOCK)) at += BLOCK;
+    while (at + SMALL_BLOCK <= n && !has_special(s + at, SMALL_BLOCK)) at += SMALL_BLOCK;
+    while (at < n && !is_special(s[at])) at++;
+    return at;
+}
+
+bool source_lines_is_plain(struct source_lines *l)
+{
+    if (l->plain_end < l->begin) l->plain_end = l->begin;
+    if (l->plain_end < l->end)
+        l->plain_end += count_plain(l->buffer + l->plain_end, l->filled - l->plain_end);
+    return l->plain_end >= l->end;
 }
 
 void source_lines_cut_back(struct source_lines *l)

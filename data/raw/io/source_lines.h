@@ -45,6 +45,10 @@ enum status source_lines_next(struct source_lines *l, enum source_line *kind,
 enum status source_lines_extend(struct source_lines *l, enum source_line *kind,
                                 struct text *record, struct error *err) MUST_USE;
 
+/* Whether the record just given is ASCII without zero bytes and quotes. It is much faster than a
+ * search in each line, because one search covers all lines up to the next such byte. */
+bool source_lines_is_plain(struct source_lines *l);
+
 /* Only the first line of the record counts; the next call goes on behind it. */
 void source_lines_cut_back(struct source_lines *l);
 

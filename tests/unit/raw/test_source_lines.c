@@ -162,11 +162,37 @@ static void test_random_lines(void **state)
     free(text);
 }
 
+/* A special byte concerns its own line alone, wherever it lies among blocks and reads. */
+static void test_plain_lines(void **state)
+{
+    enum { LINES = 3000, WIDTH = 301 };
+    static const char special[] = {'"', '\0', '\x80', '\xff'};
+    struct fixture *f = *state;
+    tmpdir_path(&f->dir, "a", f->path, sizeof f->path);
+    FILE *file = fopen(f->path, "w");
+    assert_non_null(file);
+    for (size_t i = 0; i < LINES; i++) {
+        char line[WIDTH];
+        memset(line, 'a', sizeof line);
+        line[WIDTH - 1] = '\n';
+        if (i % 9 == 8) line[i / 9 % (WIDTH - 1)] = special[i % sizeof special];
+        assert_int_equal(fwrite(line, sizeof line, 1, file), 1);
+    }
+    assert_int_equal(fclose(file), 0);
+    assert_int_equal(source_lines_open(f->path, false, &f->lines, &f->err), ST_OK);
+    for (size_t i = 0; i < LINES; i++) {
+        enum source_line kind;
+        struct text t;
+        assert_int_equal(source_lines_next(f->lines, &kind, &t, &f->err), ST_OK);
+        if (i % 5) assert_int_equal(source_lines_is_plain(f->lines), i % 9 != 8);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_lines),    TEST(test_empty),        TEST(test_extend),
-        TEST(test_cut_back), TEST(test_random_lines),
+        TEST(test_cut_back), TEST(test_random_lines), TEST(test_plain_lines),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
