@@ -178,6 +178,7 @@ enum status server_control(struct server *s, const struct message *request,
         [WIRE_SAVED] = handle_saved, [WIRE_LOADS] = bucket_move_loads,
         [WIRE_MOVE_IN] = bucket_move_in,    [WIRE_BOUNDARIES] = bucket_move_boundaries,
         [WIRE_MOVE_OUT] = bucket_move_out,
+        [WIRE_LIST_CHANGES] = changed_rows_list, [WIRE_CHANGED_ROWS] = changed_rows_read,
     };
     struct wire_reader r;
     TRY(wire_open(request, &r, err));

@@ -220,6 +220,7 @@ void server_destroy(struct server *s)
 {
     if (!s) return;
     server_save_stop(s);
+    changed_rows_close(s);
     for (size_t i = 0; s->shards && i < s->spec.n_shards; i++)
         close_shard(&s->shards[i], s->spec.n_tables, s->spec.n_workers);
     for (size_t w = 0; s->workers && w < s->spec.n_workers; w++) mem_free(s->workers[w].rows);

@@ -67,6 +67,12 @@ struct bucket_move {
     size_t source, cursor; /* store * n_shards + shard, and the row, where moving goes on */
 };
 
+/* Keys of one table that the leader is reading for a version (changed_rows.c). */
+struct listed_keys {
+    uint64_t *keys;
+    size_t n;
+};
+
 struct server {
     struct server_spec spec; /* tables, dense optimiser and schedule copied */
     struct arena arena;      /* owns the arrays that last as long as the server */
@@ -107,6 +113,7 @@ struct server {
     struct wire_stats stats;
     uint64_t marked;   /* step of the newest snapshot or load, as rows' last_step */
     struct bucket_move move;
+    struct listed_keys *listed; /* [n_tables], or NULL */
     struct save *save; /* at work (save.c), or NULL */
 
     /* Called while saving and loading; NULL in one process. */
@@ -146,6 +153,8 @@ enum status rates_set(struct server *s, const struct wire_rates *r, struct error
 typedef enum status request_handler(struct server *s, struct wire_reader *r,
                                     struct buffer *reply, struct error *err);
 request_handler bucket_move_loads, bucket_move_boundaries, bucket_move_out, bucket_move_in;
+request_handler changed_rows_list, changed_rows_read;
+void changed_rows_close(struct server *s);
 /* These keys are pulled in a step. */
 void bucket_move_count(struct server *s, size_t table, const uint64_t *keys, size_t n);
 /* An equal part of the server's. */

@@ -70,6 +70,8 @@ enum wire_kind {
     WIRE_BOUNDARIES,
     WIRE_MOVE_OUT,
     WIRE_MOVE_IN,
+    WIRE_LIST_CHANGES, /* these two read the rows of a version to publish (ps/changed_rows.c) */
+    WIRE_CHANGED_ROWS,
     WIRE_KIND_END
 };
 

@@ -120,6 +120,7 @@ void table_destroy(struct table *t)
     free_blocks(t);
     mem_free(t->removed);
     removals_close(&t->removals);
+    changes_stop(t);
     mem_free(t->blocks);
     free_parts(t, t->parts, t->n_parts);
     mem_free(t->name);
@@ -138,6 +139,7 @@ void table_clear(struct table *t)
     t->n_rows = t->most_rows = 0;
     t->over = false;
     removals_close(&t->removals);
+    changes_stop(t);
 }
 
 void table_mark(struct table *t, uint64_t step)
@@ -507,6 +509,7 @@ enum status table_remove(struct table *t, uint64_t key, struct error *err)
     size_t number = s->row - 1;
     TRY(removals_add(&t->removals, key, err));
     if (t->snapshot) TRY(remove_later(t, number, err));
+    if (t->changes.since) changes_add(t, key);
     close_gap(p, s);
     t->moves++;
     p->n_rows--;
@@ -599,6 +602,8 @@ bool table_change_many(struct table *t, size_t n, struct row *const *rows, float
 {
     for (size_t i = 0; t->snapshot && i < n; i++)
         if (rows[i]) snapshot_preserve(t->snapshot, rows[i]);
+    for (size_t i = 0; t->changes.since && i < n; i++)
+        if (rows[i] && rows[i]->last_step < t->changes.since) changes_add(t, rows[i]->key);
     for (size_t i = 0; i < n; i++) values[i] = rows[i] ? rows[i]->values : NULL;
     return !t->bf16;
 }
@@ -606,6 +611,7 @@ bool table_change_many(struct table *t, size_t n, struct row *const *rows, float
 float *table_change(struct table *t, struct row *r, float *room, float **state)
 {
     if (t->snapshot) snapshot_preserve(t->snapshot, r);
+    if (r->last_step < t->changes.since) changes_add(t, r->key);
     if (state) *state = r->values + (t->n_values - t->n_state);
     if (!t->bf16) return r->values;
     bfloat16_to_floats(t->dim, (const uint16_t *)(const void *)r->values, room);

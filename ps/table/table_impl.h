@@ -4,6 +4,7 @@
 #define MTPS_PS_TABLE_TABLE_IMPL_H
 
 #include "common/base/rng.h"
+#include "ps/table/changes.h"
 #include "ps/table/removals.h"
 #include "ps/table/table.h"
 
@@ -58,6 +59,7 @@ struct table {
     uint32_t *removed;         /* rows removed during the snapshot */
     size_t n_removed, max_removed;
     struct removals removals;
+    struct changed_keys changes;
     struct heap own_heap[]; /* one, if the table was given none */
 };
 

@@ -1,0 +1,207 @@
+/* Gives the leader the embedding rows of a version to publish (worker/publish). It sends
+ * these requests between steps, and reads all rows before the next step:
+ *
+ *   WIRE_LIST_CHANGES  {all} -> {known, number of keys of each table}; lists the keys
+ *                      changed since the last such request, or all keys, in the order of
+ *                      their mixed hash. With known 0, only all keys can be listed.
+ *   WIRE_CHANGED_ROWS  {table, first, n} -> {keys, a byte for each that is 1 if its row
+ *                      was removed, weights}; a table's list ends with its last row. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/parallel.h"
+#include "ps/server_impl.h"
+#include "ps/table/changes.h"
+
+enum {
+    FEW_KEYS = 32,          /* are sorted by insertion */
+    BLOCK_ROWS = 4096,      /* that one thread copies at a time */
+    PARALLEL_KEYS = 1 << 15 /* fewer are not worth starting threads */
+};
+
+void changed_rows_close(struct server *s)
+{
+    for (size_t t = 0; s->listed && t < s->spec.n_tables; t++)
+        mem_free(s->listed[t].keys);
+    mem_free(s->listed);
+    s->listed = NULL;
+}
+
+/* ---- listing ---- */
+
+static int by_mixed_hash(const void *a, const void *b)
+{
+    uint64_t x = hash_mix(*(const uint64_t *)a), y = hash_mix(*(const uint64_t *)b);
+    return (x > y) - (x < y);
+}
+
+static void sort_cell(uint64_t *keys, size_t n)
+{
+    if (n > FEW_KEYS) {
+        qsort(keys, n, sizeof *keys, by_mixed_hash);
+        return;
+    }
+    for (size_t i = 1; i < n; i++) {
+        uint64_t key = keys[i], mixed = hash_mix(key);
+        size_t j = i;
+        for (; j > 0 && hash_mix(keys[j - 1]) > mixed; j--) keys[j] = keys[j - 1];
+        keys[j] = key;
+    }
+}
+
+/* Mixed hashes are spread evenly over the server's buckets, so a counting sort into as many
+ * cells as keys leaves little to do. ends[n + 1] is zeroed. Gives the distinct keys. */
+static size_t sort_keys(struct range buckets, const uint64_t *keys, size_t n,
+                        size_t *ends, uint64_t *out)
+{
+    uint64_t low = (uint64_t)buckets.first << 54;
+    uint64_t scale = n * N_BUCKETS / (buckets.end - buckets.first);
+    for (size_t i = 0; i < n; i++)
+        ends[(size_t)((__uint128_t)(hash_mix(keys[i]) - low) * scale >> 64) + 1]++;
+    for (size_t i = 0; i < n; i++) ends[i + 1] += ends[i];
+    for (size_t i = 0; i < n; i++)
+        out[ends[(size_t)((__uint128_t)(hash_mix(keys[i]) - low) * scale >> 64)]++] =
+            keys[i];
+    for (size_t i = 0, first = 0; i < n; first = ends[i++])
+        sort_cell(out + first, ends[i] - first);
+    size_t kept = 0;
+    for (size_t i = 0; i < n; i++)
+        if (!kept || out[kept - 1] != out[i]) out[kept++] = out[i];
+    return kept;
+}
+
+struct listing {
+    struct server *server;
+    bool all;
+};
+
+static size_t count_keys(const struct listing *l, size_t table)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < l->server->spec.n_shards; i++)
+        n += changes_count(l->server->shards[i].tables[table], l->all);
+    return n;
+}
+
+static enum status list_table(void *arg, size_t thread, size_t table, struct error *err)
+{
+    const struct listing *l = arg;
+    const struct server *s = l->server;
+    struct listed_keys *out = &s->listed[table];
+    size_t n = count_keys(l, table), *ends = mem_zeroed(n + 1, sizeof *ends);
+    uint64_t *keys = mem_array(n, sizeof *keys);
+    (void)thread;
+    out->keys = mem_array(n, sizeof *out->keys);
+    bool ok = keys && ends && out->keys;
+    for (size_t i = 0, at = 0; ok && i < s->spec.n_shards; i++) {
+        struct table *t = s->shards[i].tables[table];
+        size_t some = changes_count(t, l->all);
+        changes_take(t, l->all, s->past.steps + s->step, keys + at);
+        at += some;
+    }
+    if (ok) out->n = sort_keys(s->buckets, keys, n, ends, out->keys);
+    mem_free(keys);
+    mem_free(ends);
+    return ok ? ST_OK : mem_error(err, "keys to publish", 3 * n * sizeof *keys);
+}
+
+static bool all_changes_known(const struct server *s)
+{
+    for (size_t i = 0; i < s->spec.n_shards; i++)
+        for (size_t t = 0; t < s->spec.n_tables; t++)
+            if (!changes_are_known(s->shards[i].tables[t])) return false;
+    return true;
+}
+
+enum status changed_rows_list(struct server *s, struct wire_reader *r,
+                              struct buffer *reply, struct error *err)
+{
+    struct listing l = {s, wire_get(r) != 0};
+    size_t n_tables = s->spec.n_tables, n = 0;
+    TRY(wire_close(r, err));
+    changed_rows_close(s);
+    s->listed = mem_zeroed(n_tables, sizeof *s->listed);
+    if (!s->listed)
+        return mem_error(err, "keys to publish", n_tables * sizeof *s->listed);
+    bool known = l.all || all_changes_known(s);
+    for (size_t t = 0; t < n_tables; t++) n += count_keys(&l, t);
+    size_t threads = n < PARALLEL_KEYS ? 1 : s->spec.n_shards;
+    if (known) TRY(parallel_for(threads, n_tables, list_table, &l, err));
+    wire_begin_reply(reply, ST_OK, NULL);
+    wire_put(reply, known);
+    for (size_t t = 0; t < n_tables; t++) wire_put(reply, s->listed[t].n);
+    return ST_OK;
+}
+
+/* ---- reading ---- */
+
+struct copying {
+    const struct server *server;
+    size_t table, n;
+    const uint64_t *keys;
+    uint8_t *removed;
+    float *weights;
+};
+
+static void copy_from_shard(const struct copying *c, const struct table *t,
+                            struct range r)
+{
+    size_t dim = table_dim(t);
+    struct row *rows[JOIN_KEYS];
+    for (size_t first = r.first; first < r.end; first += JOIN_KEYS) {
+        size_t n = r.end - first < JOIN_KEYS ? r.end - first : JOIN_KEYS;
+        table_find(t, n, c->keys + first, rows);
+        for (size_t i = 0; i < n; i++) {
+            float *to = c->weights + (first + i) * dim;
+            const float *from = rows[i] ? table_read(t, rows[i], to, NULL) : NULL;
+            c->removed[first + i] = !from;
+            if (!from) memset(to, 0, dim * sizeof *to);
+            if (from && from != to) memcpy(to, from, dim * sizeof *to);
+        }
+    }
+}
+
+static enum status copy_block(void *arg, size_t thread, size_t block, struct error *err)
+{
+    const struct copying *c = arg;
+    size_t at = block * BLOCK_ROWS, n = c->n - at < BLOCK_ROWS ? c->n - at : BLOCK_ROWS;
+    (void)thread;
+    (void)err;
+    for (size_t i = 0; i < c->server->spec.n_shards; i++) {
+        const struct shard *h = &c->server->shards[i];
+        struct range own = {at + partition_lower(c->keys + at, n, h->buckets.first),
+                            at + partition_lower(c->keys + at, n, h->buckets.end)};
+        copy_from_shard(c, h->tables[c->table], own);
+    }
+    return ST_OK;
+}
+
+enum status changed_rows_read(struct server *s, struct wire_reader *r,
+                              struct buffer *reply, struct error *err)
+{
+    uint64_t table = wire_get(r), first = wire_get(r), n = wire_get(r);
+    TRY(wire_close(r, err));
+    struct listed_keys *l =
+        s->listed && table < s->spec.n_tables ? &s->listed[table] : NULL;
+    if (!l || first >= l->n || n > l->n - first)
+        return error_set(err, ST_PEER,
+                         "received a request for embedding rows to publish that this "
+                         "server has not listed");
+    wire_begin_reply(reply, ST_OK, NULL);
+    wire_put_bytes(reply, l->keys + first, n * sizeof *l->keys);
+    size_t removed = wire_put_room(reply, n);
+    size_t weights = wire_put_room(reply, n * s->tables[table].dim * sizeof(float));
+    if (reply->failed) return mem_error(err, "embedding rows to publish", reply->n);
+    struct copying c = {.server = s,
+                        .table = table,
+                        .n = n,
+                        .keys = l->keys + first,
+                        .removed = (uint8_t *)reply->text + removed,
+                        .weights = (float *)(void *)(reply->text + weights)};
+    TRY(parallel_for(s->spec.n_shards, (n + BLOCK_ROWS - 1) / BLOCK_ROWS, copy_block, &c,
+                     err));
+    if (first + n < l->n) return ST_OK;
+    mem_free(l->keys);
+    *l = (struct listed_keys){0};
+    return ST_OK;
+}

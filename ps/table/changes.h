@@ -1,0 +1,28 @@
+/* Tracks the keys whose rows were updated or removed, for publishing. A table tracks
+ * nothing until its keys are listed for the first time. Steps count as a row's last_step
+ * does (table.h). */
+#ifndef MTPS_PS_TABLE_CHANGES_H
+#define MTPS_PS_TABLE_CHANGES_H
+
+#include "ps/table/table.h"
+
+struct changed_keys {
+    uint64_t *keys; /* in no order; a key may occur several times */
+    size_t n, capacity;
+    uint64_t since; /* rows with a lower last_step are not listed yet; 0: not tracking */
+};
+
+/* Called by the table, only while it tracks. It stops tracking when memory is short, or
+ * when the list would be much longer than the table. */
+void changes_add(struct table *t, uint64_t key);
+void changes_stop(struct table *t);
+
+/* False if the table cannot tell what changed, for example after it was loaded. */
+bool changes_are_known(const struct table *t);
+/* The number of keys that changes_take() gives. */
+size_t changes_count(const struct table *t, bool all);
+/* Copies the keys changed since the last call, or with `all` those of every row, and
+ * starts a new list. `step` is that of the next push. */
+void changes_take(struct table *t, bool all, uint64_t step, uint64_t *out);
+
+#endif
