@@ -23,9 +23,11 @@ set(may_data_synth "common/base;common/math;common/store")
 set(may_model "common/base;common/config;common/math;data/feature")
 set(may_ps "common/base;common/config;common/math;common/net;common/store")
 set(may_worker "common;data;model")
+set(may_worker_publish "common;data;model;serve/publish;worker")
 set(may_serve_infer "common/base;common/config;common/math;data/feature;model")
 set(may_serve_score "common/base;common/config;data;serve/infer")
 set(may_serve_export "common/base;common/config;common/math;common/store;data;model;serve/infer;serve/score")
+set(may_serve_publish "common/base;common/config;common/store;data;serve/export;serve/infer")
 set(may_serve_http "common/base;common/config;common/math;data/feature;serve/infer")
 set(may_cli_init "common/base;common/config;common/math;common/store;data/feature;data/raw")
 set(may_cli_launch "common/base;common/store")
@@ -36,7 +38,7 @@ set(may_tests "common;data;model;ps;worker;serve;cli")
 
 # Rooms from the bottom up, where they have an order: a room may include itself and those before it.
 set(rooms_worker worker/state worker/client worker/hot/plan worker/session worker/step worker/ckpt worker/eval
-    worker/hot worker/report worker/bench worker)
+    worker/hot worker/publish worker/report worker/bench worker)
 set(rooms_model model/layers model/layer1 model/ops model/train model/metrics model/infer model/assemble)
 set(rooms_data data/prepared/rows data/prepared/cache data/prepared/read data/prepared/fit
     data/prepared/pass data/prepared/stream)

@@ -3,12 +3,13 @@ mtps_library(worker
     early_stop.c loss_warning.c pause.c run.c validation.c
     bench/bench.c bench/bench_cluster.c bench/bench_data.c bench/bench_phases.c
     ckpt/ckpt_import.c ckpt/dense.c ckpt/saver.c ckpt/saver_fallback.c ckpt/table_csv.c
-    client/client.c client/client_control.c client/client_move.c client/crew.c
+    client/client.c client/client_changes.c client/client_control.c client/client_move.c client/crew.c
     eval/evaluator.c eval/importance.c eval/predictor.c eval/score_text.c eval/scorer.c eval/slices.c
     eval/unseen_ids.c
     hot/hot_coverage.c hot/hot_report.c hot/hot_start.c
     hot/plan/hot_names.c hot/plan/hot_plan.c hot/plan/hot_plan_check.c hot/plan/hot_plan_gate.c
     hot/plan/hot_changes.c hot/plan/hot_plan_changes.c hot/plan/rates.c
+    publish/publisher.c publish/row_queue.c
     report/curves.c report/report.c report/report_health.c report/tensorboard.c report/wait_times.c
     session/data_warnings.c session/session.c session/session_data.c
     session/signals.c
@@ -16,4 +17,4 @@ mtps_library(worker
     step/batches.c
     step/dwa.c step/lanes.c step/rebalance.c step/reply_queue.c step/stale_state.c step/trainer.c
   PUBLIC mtps::base mtps::config mtps::net mtps::store mtps::prepared mtps::assemble mtps::model PkgConfig::JANSSON
-  PRIVATE mtps::math)
+  PRIVATE mtps::math mtps::publish)

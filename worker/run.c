@@ -542,6 +542,8 @@ static json_t *result_json(const struct train_run *r)
         json_object_set_new(doc, "best_step", json_integer((json_int_t)r->state.best_step));
         json_object_set_new(doc, "stopped_early", json_boolean(r->state.stopped_early));
     }
+    if (doc && r->spec->publisher)
+        json_object_set_new(doc, "version", json_integer((json_int_t)publisher_newest(r->spec->publisher)));
     if (doc && r->spec->session->eval) {
         json_object_set_new(doc, "calibration", report_calibration_json(r->settings, r->results));
         json_object_set_new(doc, "eval", metrics_json(r, r->results)); /* last, where scripts look for it */
@@ -574,6 +576,15 @@ static enum status look_at_end(struct train_run *r, struct error *err)
     return saver_mark_best(&saver, &r->state, err);
 }
 
+/* Only the result is published: an unfinished model must not replace the served one. */
+static enum status publish_result(const struct train_run *r, uint64_t step, struct error *err)
+{
+    const struct publish_request request = {.session = r->spec->session, .client = r->spec->client, .step = step};
+    TRY(publisher_publish(r->spec->publisher, &request, err));
+    enum status st = publisher_wait(r->spec->publisher, err);
+    return st == ST_OK ? st : error_wrap(err, st, "--publish");
+}
+
 static enum status finish(struct train_run *r, bool trained, json_t **result, struct error *err)
 {
     TRY(settle(r, err));
@@ -587,6 +598,7 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     if (!leads(r)) return ST_OK;
     const struct session *s = r->spec->session;
     if (s->valid && !s->eval && r->valid_step == scored) loss_warn_held_out(s, s->valid, "data.valid", r->valid, scored);
+    if (r->spec->publisher) TRY(publish_result(r, scored, err));
     *result = result_json(r);
     if (!*result) return mem_error(err, "result", 1024);
     if (ends_with_validation(r) && scored && r->valid_step == scored)

@@ -11,6 +11,7 @@
 #include "worker/report/report.h"
 #include "worker/ckpt/saver.h"
 #include "worker/eval/scorer.h"
+#include "worker/publish/publisher.h"
 
 struct run_spec {
     struct session *session; /* train, valid and eval opened; model made */
@@ -20,6 +21,7 @@ struct run_spec {
     const char *run_dir;
     struct lock *lock;        /* leader */
     struct report *report;    /* leader */
+    struct publisher *publisher; /* leader, with --publish; else NULL */
     const char *run_uuid;     /* leader */
     const char *build;        /* id of this program */
     struct train_state start; /* all zero for a fresh run; same on all workers */

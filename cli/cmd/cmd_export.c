@@ -115,7 +115,8 @@ static const struct argp_option options[] = {
     {"onnx-rows", KEY_ONNX_ROWS, "N", 0, "with --to onnx: store the embedding tables inside the "
                                          "ONNX file if they have at most N rows in total, "
                                          "otherwise in separate files (default: 2000000)", 0},
-    {"version", KEY_VERSION, "N", 0, "version number (default: the checkpoint's step, at least 1)", 0},
+    {"version", KEY_VERSION, "N", 0, "version number (default: the checkpoint's step, plus the steps of "
+                                     "the runs that it hot-started from; at least 1)", 0},
     {"rows", KEY_ROWS, "f32|f16|int8", 0, "data type of the exported embedding rows (default: f32)", 0},
     {"min-count", KEY_MIN_COUNT, "N", 0, "drop ids that occurred fewer than N times in training", 0},
     {"max-age", KEY_MAX_AGE, "STEPS", 0, "drop ids that did not occur in the last STEPS training "

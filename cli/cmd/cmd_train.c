@@ -113,6 +113,7 @@ static const struct argp argp = {
 struct place {
     struct lock *lock;
     struct report *report;
+    struct publisher *publisher; /* with --publish */
     char uuid[40];
     char *resume; /* checkpoint to go on from, or NULL */
     struct hot_start hot;
@@ -258,6 +259,8 @@ static enum status take_place(const struct args *a, struct job *j, struct place 
         log_line(LOG_WARN, "job", "%s: the file system has no locks; if a second job starts in "
                                   "this run directory on another host, it takes over and this job "
                                   "stops at its next checkpoint", s->run_dir);
+    if (s->follow.publish && !p->publisher && !a->dry_run && !a->pretraining)
+        TRY(publisher_open(s->follow.publish, MTPS_BUILD_ID, &p->publisher, err));
     TRY(log_unused_keys(s, err));
     TRY(find_checkpoint(a, dir, &p->resume, err));
     TRY(choose_lanes(j, p->resume, err));
@@ -294,6 +297,7 @@ static void write_page(const char *run_dir)
 static void leave_place(const struct job *j, struct place *p, enum status st,
                         const struct error *err)
 {
+    publisher_close(p->publisher);
     if (st != ST_OK) report_end(p->report, st, err->text);
     if (job_aborts(j, st) && !p->report && j->settings)
         report_failed(j->settings->run_dir, st, err->text);
@@ -401,6 +405,8 @@ static void print_result(const struct args *a, json_t *result)
         putchar('\n');
     }
     printf("checkpoint    %s\n", json_string_value(json_object_get(result, "checkpoint")));
+    json_t *version = json_object_get(result, "version");
+    if (version) printf("version       %lld\n", (long long)json_integer_value(version));
 }
 
 static enum status work(const struct args *a, struct job *j, struct place *p,
@@ -420,6 +426,7 @@ static enum status work(const struct args *a, struct job *j, struct place *p,
                             .run_dir = j->settings->run_dir,
                             .lock = p->lock,
                             .report = p->report,
+                            .publisher = p->publisher,
                             .run_uuid = p->uuid,
                             .build = MTPS_BUILD_ID,
                             .start = start,
@@ -495,6 +502,7 @@ static enum status make_model(struct job *j, struct place *p, const char *resume
     TRY(job_make_model(j, ckpt, err));
     if (!resume && j->settings->hot_start.given && !j->is_server) st = plan_hot(j, p, err);
     if (ckpt && !j->is_server) st = session_rates(j->session, ckpt, NULL, err);
+    if (st == ST_OK && p->publisher) st = publisher_check(p->publisher, j->session, err);
     TRY(job_agree(j, st, "planning the hot start", err));
     return job_serve(j, err);
 }

@@ -100,6 +100,19 @@ static const struct argp argp = {
     "  mtps verify-export runs/my --bundle models/my",
     children, NULL, NULL};
 
+/* A published version has no checkpoint of its own; one of the same step has its weights. */
+static enum status check_step(const struct mtps_model *model, const char *path, struct error *err)
+{
+    struct ckpt *ckpt;
+    TRY(ckpt_open(path, false, &ckpt, err));
+    unsigned long long step = ckpt_meta(ckpt)->step, published = model->info.step;
+    ckpt_close(ckpt);
+    if (step == published) return ST_OK;
+    error_set(err, ST_MISMATCH, "%s was published at step %llu, but %s is a checkpoint of step %llu",
+              model->info.path, published, path, step);
+    return error_hint(err, ST_MISMATCH, "name a version and a checkpoint of the same step");
+}
+
 /* A difference says something only about a bundle and the checkpoint that it was made of. */
 static enum status check_checkpoint(const struct mtps_model *model, const char *path, struct error *err)
 {
@@ -107,6 +120,7 @@ static enum status check_checkpoint(const struct mtps_model *model, const char *
     struct ckpt *ckpt;
     struct digest digest;
     char hex[33];
+    if (model->parts.n) return check_step(model, path, err);
     TRY(bundle_text(model->bundle, "checkpoint", &of, err));
     TRY(ckpt_open(path, false, &ckpt, err));
     enum status st = ckpt_digest(ckpt, &digest, err);

@@ -33,7 +33,7 @@ static enum status find_lists(void *model, const char *name, struct text *out, s
     const struct mtps_model *m = model;
     const char *full = arena_printf(m->arena, "state/%s", name);
     if (!full) return mem_error(err, name, strlen(name));
-    const struct bundle_section *s = bundle_find(m->bundle, full);
+    const struct bundle_section *s = bundle_find(loaded_side_file(m, full, NULL), full);
     if (s && s->type == SECTION_U8) *out = (struct text){s->data, s->bytes};
     return ST_OK;
 }
@@ -43,7 +43,7 @@ enum status predict_bundle_open(const char *path, unsigned flags, const struct c
                                 struct error *err)
 {
     char *text;
-    TRY(loaded_open_to_score(path, flags, NULL, 0, model, err));
+    TRY(loaded_open_to_score(path, flags | LOADED_ALL_TASKS, NULL, 0, model, err));
     if (flags & MTPS_BF16) cli_say_bf16();
     enum status st = settings_print((*model)->settings, false, &text, err);
     if (st == ST_OK) {

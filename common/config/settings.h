@@ -454,6 +454,14 @@ struct train_cfg {
     size_t early_stop_patience;
 };
 
+enum publish_rows { PUBLISH_F32, PUBLISH_F16, PUBLISH_INT8 };
+struct publish_cfg {
+    size_t keep; /* versions */
+    enum publish_rows rows;
+    bool with_joins;
+    struct list_cfg shared; /* names and patterns of features */
+};
+
 struct checkpoint_cfg {
     struct every_cfg every;
     size_t keep;
@@ -581,6 +589,7 @@ struct settings {
     struct train_cfg train;
     struct metrics_cfg metrics;
     struct checkpoint_cfg checkpoint;
+    struct publish_cfg publish;
     struct cluster_cfg cluster;
     struct log_cfg log;
     struct pretrain_cfg pretrain;

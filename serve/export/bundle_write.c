@@ -13,12 +13,12 @@
 #include "common/base/os/file.h"
 #include "serve/infer/bundle_layout.h"
 
-enum { PIECE_BYTES = 1 << 20 };
+enum { PIECE_BYTES = 1 << 20, DIRECT_BYTES = 256 << 10 /* or more are written without a copy */ };
 
 /* A section while it is being filled. */
 struct filling {
     struct hash_stream *hash;
-    unsigned char *buffer; /* [PIECE_BYTES] bytes from `written` on */
+    unsigned char *buffer; /* at most PIECE_BYTES, from `written` on */
     size_t n;
     uint64_t written;
 };
@@ -168,10 +168,10 @@ static enum status flush(struct bundle_writer *w, const struct bundle_section *s
     return ST_OK;
 }
 
-static enum status begin(const struct bundle_writer *w, struct filling *f, struct error *err)
+static enum status begin(const struct bundle_writer *w, struct filling *f, uint64_t bytes, struct error *err)
 {
     f->hash = hash_stream_create();
-    f->buffer = mem_alloc(PIECE_BYTES);
+    f->buffer = mem_alloc(bytes < PIECE_BYTES ? bytes : PIECE_BYTES);
     return f->hash && f->buffer ? ST_OK : mem_error(err, w->path, PIECE_BYTES);
 }
 
@@ -183,7 +183,13 @@ enum status bundle_writer_add(struct bundle_writer *w, const char *name, const v
     struct filling *f = &w->filling[s - w->plan->sections];
     if (bytes > s->bytes - f->written - f->n)
         return error_set(err, ST_INTERNAL, "%s: section %s got more bytes than were declared", w->path, name);
-    if (!f->hash && f->written < s->bytes) TRY(begin(w, f, err));
+    if (!f->hash && f->written < s->bytes) TRY(begin(w, f, s->bytes, err));
+    if (bytes >= DIRECT_BYTES && !f->n) {
+        TRY(write_at(w, s->offset + f->written, data, bytes, err));
+        hash_stream_add(f->hash, data, bytes);
+        f->written += bytes;
+        bytes = 0;
+    }
     const unsigned char *from = data;
     while (bytes) {
         size_t room = PIECE_BYTES - f->n, n = bytes < room ? bytes : room;
@@ -255,7 +261,7 @@ static enum status finish(struct bundle_writer *w, char id[BUNDLE_ID], struct er
     char *text;
     TRY(make_id(w, id, err));
     TRY(header_text(w, id, &text, err));
-    struct bundle_prefix p = {.version = BUNDLE_VERSION,
+    struct bundle_prefix p = {.version = w->plan->shares ? BUNDLE_VERSION_SHARED : BUNDLE_VERSION,
                               .header_bytes = w->header_bytes,
                               .header_checksum = hash_bytes(text, w->header_bytes, 0),
                               .file_bytes = w->file_bytes};

@@ -12,6 +12,7 @@ struct bundle_plan {
     struct arena *arena; /* owns the names */
     struct bundle_section *sections;
     size_t n, max;
+    bool shares; /* it needs BUNDLE_VERSION_SHARED */
 };
 enum status bundle_plan_init(struct bundle_plan *p, struct error *err) MUST_USE;
 void bundle_plan_close(struct bundle_plan *p);

@@ -1,6 +1,5 @@
 #include "serve/export/export_impl.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -20,7 +19,7 @@
 
 /* ---- the checkpoint ---- */
 
-static void close_export(struct export *e)
+void export_close(struct export *e)
 {
     export_close_joins(e);
     raw_columns_close(&e->columns);
@@ -86,20 +85,47 @@ static uint64_t all_steps(struct ckpt *c)
     return ckpt_meta(c)->step + (known ? ((const uint64_t *)past->data)[0] : 0);
 }
 
+/* Every name and pattern of --shared is that of a feature. */
+static enum status check_shared(const struct export *e, struct error *err)
+{
+    const struct list_cfg *all = &e->spec->shared;
+    const char *option = e->ckpt ? "--shared" : "publish.shared";
+    if (all->n && (e->settings->model.type == MODEL_LR || e->settings->model.type == MODEL_TWO_TOWER)) {
+        error_set(err, ST_USAGE, "%s is not supported for model type %s", option, model_type_name(e->settings->model.type));
+        return error_hint(err, ST_USAGE, "remove %s", option);
+    }
+    for (size_t i = 0; i < all->n; i++) {
+        const struct list_cfg one = {.v = all->v + i, .n = 1};
+        size_t f = 0;
+        while (f < e->schema->n_features && !settings_names_fit(&one, e->schema->features[f].name)) f++;
+        if (f < e->schema->n_features) continue;
+        error_set(err, ST_USAGE, "%s: no feature matches '%s'", option, all->v[i]);
+        return error_hint(err, ST_USAGE, "'mtps config show' lists the features");
+    }
+    return ST_OK;
+}
+
+enum status export_describe(struct export *e, struct error *err)
+{
+    TRY(schema_build(e->settings, &e->columns, true, &e->schema, err));
+    TRY(model_tables_make(e->settings, e->schema, &e->kinds, err));
+    TRY(find_used(e, err));
+    TRY(export_make_joins(e, err));
+    return check_shared(e, err);
+}
+
 static enum status open_export(struct export *e, struct error *err)
 {
     TRY(settings_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), NULL, 0, &e->settings, err));
     TRY(ckpt_read_state(e->ckpt, err));
     TRY(export_columns(e, err));
-    TRY(schema_build(e->settings, &e->columns, true, &e->schema, err));
-    TRY(model_tables_make(e->settings, e->schema, &e->kinds, err));
-    TRY(find_used(e, err));
+    TRY(export_describe(e, err));
     TRY(find_tables(e, err));
-    TRY(export_read_joins(e, err));
     TRY(export_open_base(e, err));
-    const uint64_t step = ckpt_meta(e->ckpt)->step;
-    e->version = e->spec->version ? e->spec->version : step ? step : 1; /* versions are from 1 on */
+    TRY(export_read_joins(e, err));
     e->steps = all_steps(e->ckpt);
+    /* Versions are from 1 on, and a hot start's are above that of the model it started from. */
+    e->version = e->spec->version ? e->spec->version : e->steps + !ckpt_meta(e->ckpt)->step;
     return export_count_rows(e, err);
 }
 
@@ -139,7 +165,7 @@ static void put_columns(const struct export *e, struct buffer *b)
     buffer_puts(b, "]");
 }
 
-static void put_member(struct buffer *b, const char *key, const char *text)
+void export_put_member(struct buffer *b, const char *key, const char *text)
 {
     buffer_printf(b, "\"%s\": ", key);
     flow_put_string(b, text);
@@ -159,51 +185,52 @@ static void put_shared(const struct export *e, struct buffer *b)
     if (e->spec->shared.n) buffer_puts(b, "], ");
 }
 
+enum status export_put_model(const struct export *e, struct buffer *b, struct error *err)
+{
+    char *settings;
+    TRY(settings_print_flow(e->settings, &settings, err));
+    put_shared(e, b);
+    export_put_joins(e, b);
+    export_put_member(b, "settings", settings);
+    buffer_puts(b, "\n");
+    put_columns(e, b);
+    mem_free(settings);
+    return ST_OK;
+}
+
 static enum status make_head(const struct export *e, bool projected, char **out, struct error *err)
 {
     const struct ckpt_meta *meta = ckpt_meta(e->ckpt);
     struct digest digest;
-    char hex[33], *settings;
+    char hex[33];
     struct buffer b = {0};
     TRY(ckpt_digest(e->ckpt, &digest, err));
     digest_hex(&digest, hex);
-    TRY(settings_print_flow(e->settings, &settings, err));
-    put_member(&b, "name", e->settings->name);
+    export_put_member(&b, "name", e->settings->name);
     buffer_printf(&b, "\"model_version\": %llu, \"step\": %llu, ", (unsigned long long)e->version,
                   (unsigned long long)meta->step);
-    put_member(&b, "created_by", e->spec->build);
-    put_member(&b, "trained_by", meta->build);
-    put_member(&b, "checkpoint", hex);
-    put_member(&b, "manifest", ckpt_sha256(e->ckpt));
-    put_member(&b, "rows", section_type_name(e->spec->rows));
+    export_put_member(&b, "created_by", e->spec->build);
+    export_put_member(&b, "trained_by", meta->build);
+    export_put_member(&b, "checkpoint", hex);
+    export_put_member(&b, "manifest", ckpt_sha256(e->ckpt));
+    export_put_member(&b, "rows", section_type_name(e->spec->rows));
     buffer_printf(&b, "\"projected\": %d, ", projected);
     buffer_printf(&b, "\"min_count\": %llu, \"max_age\": %llu,\n", (unsigned long long)e->spec->min_count,
                   (unsigned long long)e->spec->max_age);
     if (e->base) {
-        put_member(&b, "base", e->base->info.id);
+        export_put_member(&b, "base", e->base->info.id);
         buffer_printf(&b, "\"base_version\": %llu, ", (unsigned long long)e->base->info.version);
     }
-    put_shared(e, &b);
-    export_put_joins(e, &b);
-    put_member(&b, "settings", settings);
-    buffer_puts(&b, "\n");
-    put_columns(e, &b);
-    mem_free(settings);
-    return buffer_take(&b, out, err);
+    enum status st = export_put_model(e, &b, err);
+    if (st == ST_OK) return buffer_take(&b, out, err);
+    buffer_close(&b);
+    return st;
 }
 
 /* Those of lists go with the side tables, as they may be counted anew. */
 static bool is_statistic(const char *name)
 {
     return !strncmp(name, "fit/", 4) && strncmp(name, LISTS_PREFIX, strlen(LISTS_PREFIX)) != 0;
-}
-
-/* Arrays of the checkpoint's state, of which statistics go into the bundle. */
-static size_t statistics(struct export *e, const struct named_array **out)
-{
-    size_t n;
-    *out = ckpt_state(e->ckpt, &n);
-    return n;
 }
 
 static enum section_type type_of(enum dtype t)
@@ -213,21 +240,19 @@ static enum section_type type_of(enum dtype t)
     return types[t];
 }
 
-static enum status plan_arrays(struct export *e, struct bundle_plan *p, struct error *err)
+static enum status plan_array(struct bundle_plan *p, const char *kind, const struct named_array *a,
+                              struct error *err)
 {
-    const struct named_array *state, *tensors;
-    size_t n = statistics(e, &state), n_tensors;
     char name[2 * BUNDLE_MAX_NAME];
-    for (size_t i = 0; i < n; i++) {
-        if (!is_statistic(state[i].name)) continue;
-        snprintf(name, sizeof name, "state/%s", state[i].name);
-        TRY(bundle_plan_add(p, name, type_of(state[i].type), state[i].rows, state[i].cols, err));
-    }
-    TRY(ckpt_read_dense(e->ckpt, &tensors, &n_tensors, err));
-    for (size_t i = 0; i < n_tensors; i++) {
-        snprintf(name, sizeof name, "tensor/%s", tensors[i].name);
-        TRY(bundle_plan_add(p, name, type_of(tensors[i].type), tensors[i].rows, tensors[i].cols, err));
-    }
+    snprintf(name, sizeof name, "%s/%s", kind, a->name);
+    return bundle_plan_add(p, name, type_of(a->type), a->rows, a->cols, err);
+}
+
+enum status export_plan_arrays(const struct export_arrays *a, struct bundle_plan *p, struct error *err)
+{
+    for (size_t i = 0; i < a->n_state; i++)
+        if (is_statistic(a->state[i].name)) TRY(plan_array(p, "state", &a->state[i], err));
+    for (size_t i = 0; i < a->n_tensors; i++) TRY(plan_array(p, "tensor", &a->tensors[i], err));
     return ST_OK;
 }
 
@@ -243,15 +268,19 @@ static enum status write_array(struct bundle_writer *w, const char *kind, const 
     return ST_OK;
 }
 
-static enum status write_arrays(struct export *e, struct bundle_writer *w, struct error *err)
+enum status export_write_arrays(const struct export_arrays *a, struct bundle_writer *w, struct error *err)
 {
-    const struct named_array *state, *tensors;
-    size_t n = statistics(e, &state), n_tensors;
-    for (size_t i = 0; i < n; i++)
-        if (is_statistic(state[i].name)) TRY(write_array(w, "state", &state[i], err));
-    TRY(ckpt_read_dense(e->ckpt, &tensors, &n_tensors, err));
-    for (size_t i = 0; i < n_tensors; i++) TRY(write_array(w, "tensor", &tensors[i], err));
-    TRY(export_write_joins(e, w, err));
+    for (size_t i = 0; i < a->n_state; i++)
+        if (is_statistic(a->state[i].name)) TRY(write_array(w, "state", &a->state[i], err));
+    for (size_t i = 0; i < a->n_tensors; i++) TRY(write_array(w, "tensor", &a->tensors[i], err));
+    return ST_OK;
+}
+
+static enum status write_sections(const struct export *e, const struct export_arrays *arrays,
+                                  struct bundle_writer *w, struct error *err)
+{
+    TRY(export_write_arrays(arrays, w, err));
+    for (size_t j = 0; j < e->settings->data.n_joins; j++) TRY(export_write_join(e, j, w, err));
     return export_write_tables(e, w, err);
 }
 
@@ -260,15 +289,18 @@ static enum status write_planned(struct export *e, const char *path, struct bund
 {
     char *head;
     struct bundle_writer *w = NULL;
-    TRY(plan_arrays(e, plan, err));
+    struct export_arrays arrays;
+    arrays.state = ckpt_state(e->ckpt, &arrays.n_state);
+    TRY(ckpt_read_dense(e->ckpt, &arrays.tensors, &arrays.n_tensors, err));
+    TRY(export_plan_arrays(&arrays, plan, err));
     TRY(export_plan_tables(e, plan, err));
-    TRY(export_plan_joins(e, plan, err));
+    for (size_t j = 0; j < e->settings->data.n_joins; j++) TRY(export_plan_join(e, j, plan, err));
     TRY(make_head(e, false, &head, err));
     enum status st = bundle_writer_create(path, plan, head, &w, err);
     mem_free(head);
     TRY(st);
     out->bytes = bundle_writer_bytes(w);
-    st = write_arrays(e, w, err);
+    st = write_sections(e, &arrays, w, err);
     if (st == ST_OK) return bundle_writer_finish(w, out->id, err);
     bundle_writer_destroy(w);
     return st;
@@ -380,15 +412,8 @@ static enum status publish(const char *dir, const char *temp, const char *final,
 /* Who serves the folder takes the highest number. */
 static void warn_of_newer(const struct export *e)
 {
-    uint64_t newest = e->version;
-    DIR *d = e->spec->warn ? opendir(e->spec->dir) : NULL;
-    for (const struct dirent *f; d && (f = readdir(d));) {
-        char *end;
-        uint64_t n = strtoull(f->d_name, &end, 10);
-        if (*f->d_name >= '1' && *f->d_name <= '9' && !*end && n > newest) newest = n;
-    }
-    if (d) closedir(d);
-    if (newest == e->version) return;
+    uint64_t newest = bundle_newest_version(e->spec->dir);
+    if (!e->spec->warn || newest <= e->version) return;
     char text[256];
     snprintf(text, sizeof text, "the output folder also has version %llu, and the highest version is the one that is "
                                 "served; to serve this export instead, repeat it with --version %llu",
@@ -466,25 +491,6 @@ static enum status check_vectors(const struct export *e, struct error *err)
     return error_hint(err, ST_USAGE, "remove --item-vectors, which needs model type two_tower");
 }
 
-/* Every name and pattern of --shared is that of a feature. */
-static enum status check_shared(const struct export *e, struct error *err)
-{
-    const struct list_cfg *all = &e->spec->shared;
-    if (all->n && (e->settings->model.type == MODEL_LR || e->settings->model.type == MODEL_TWO_TOWER)) {
-        error_set(err, ST_USAGE, "--shared is not supported for model type %s", model_type_name(e->settings->model.type));
-        return error_hint(err, ST_USAGE, "remove --shared");
-    }
-    for (size_t i = 0; i < all->n; i++) {
-        const struct list_cfg one = {.v = all->v + i, .n = 1};
-        size_t f = 0;
-        while (f < e->schema->n_features && !settings_names_fit(&one, e->schema->features[f].name)) f++;
-        if (f < e->schema->n_features) continue;
-        error_set(err, ST_USAGE, "--shared: no feature matches '%s'", all->v[i]);
-        return error_hint(err, ST_USAGE, "'mtps config show' lists the features");
-    }
-    return ST_OK;
-}
-
 struct request {
     const struct export_spec *spec;
     struct export_result *out;
@@ -499,7 +505,6 @@ static enum status export_from(void *arg, struct ckpt *ckpt, struct error *err)
     *out = (struct export_result){0};
     enum status st = open_export(&e, err);
     if (st == ST_OK) st = check_vectors(&e, err);
-    if (st == ST_OK) st = check_shared(&e, err);
     if (st == ST_OK) {
         out->version = e.version;
         out->step = ckpt_meta(e.ckpt)->step;
@@ -512,7 +517,7 @@ static enum status export_from(void *arg, struct ckpt *ckpt, struct error *err)
                              "--delta-from to save space");
         st = write_folder(&e, out, err);
     }
-    close_export(&e);
+    export_close(&e);
     return st;
 }
 

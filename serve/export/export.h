@@ -10,7 +10,7 @@ struct export_spec {
     const char *ckpt; /* checkpoint or run directory */
     void (*warn)(void *, const char *); /* of checkpoints passed over and items left out, or NULL */
     const char *dir;
-    uint64_t version;       /* 0: the step */
+    uint64_t version;       /* 0: the steps of the run and of those that it hot-started from */
     enum section_type rows; /* SECTION_F32, SECTION_F16 or SECTION_I8 */
     uint64_t min_count;     /* rows of ids that occurred less often are left out */
     uint64_t max_age;       /* and those last changed more steps ago than this; 0: any age */

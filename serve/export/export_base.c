@@ -25,19 +25,6 @@ struct candidates {
     size_t n;
 };
 
-/* 0: the name is no version's. */
-static uint64_t number_of(const char *name)
-{
-    uint64_t v = 0;
-    if (*name < '1') return 0;
-    for (; *name; name++) {
-        unsigned digit = (unsigned)(unsigned char)*name - '0';
-        if (digit > 9 || v > ((uint64_t)INT64_MAX - digit) / 10) return 0;
-        v = 10 * v + digit;
-    }
-    return v;
-}
-
 static bool read_candidate(const struct export *e, const struct bundle *b, struct candidate *c)
 {
     const char *checkpoint, *rows;
@@ -85,7 +72,7 @@ static enum status list_candidates(const struct export *e, const char *dir, stru
     uint64_t *versions = mem_array(n + 1, sizeof *versions);
     out->v = mem_zeroed(n + 1, sizeof *out->v);
     for (size_t i = 0; versions && i < n; i++) {
-        versions[n_versions] = number_of(names[i]);
+        versions[n_versions] = bundle_version_of(names[i]);
         n_versions += versions[n_versions] > 0;
     }
     mem_free(names);
@@ -259,6 +246,7 @@ enum status export_open_base(struct export *e, struct error *err)
     TRY(st);
     const struct mtps_model *b = e->base;
     if (count_bases(b) == LOADED_MOST_BASES) return misfit(e, "the chain of deltas has reached its maximum length of 16", err);
+    if (b->parts.n) return misfit(e, "the base was published by a running job, which removes it in time", err);
     TRY(check_place(e, err));
     if (b->projected_width) return misfit(e, "the base was exported with --project, which deltas do not support", err);
     TRY(check_settings(e, err));

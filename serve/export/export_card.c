@@ -62,7 +62,7 @@ static void put_inputs(struct buffer *b, const struct export *e, const struct mt
                                  : "A request provides these raw columns. A column that it omits is treated as "
                                    "missing.\n\n");
     for (size_t i = 0; i < mtps_n_inputs(m); i++) put_input(b, e, mtps_input(m, i));
-    if (e->joins) buffer_puts(b, "\nThe bundle contains the side tables, so a request does not need to provide their "
+    if (e->spec->with_joins) buffer_puts(b, "\nThe bundle contains the side tables, so a request does not need to provide their "
                                  "columns.\n");
     buffer_puts(b, "\n| feature | kind | computed from |\n| --- | --- | --- |\n");
     for (size_t i = 0; i < e->schema->n_features; i++) {
@@ -105,11 +105,11 @@ static void put_counters(struct buffer *b, const struct export *e, const struct 
     }
 }
 
-static void put_tasks(struct buffer *b, const struct export *e)
+static void put_tasks(struct buffer *b, const struct export *e, const struct mtps_model *m)
 {
     buffer_puts(b, "\n## Outputs\n\n| task | score | label in training |\n| --- | --- | --- |\n");
-    for (size_t k = 0; k < e->settings->n_tasks; k++) {
-        const struct task_cfg *t = &e->settings->tasks[k];
+    for (size_t k = 0; k < m->n_outputs; k++) {
+        const struct task_cfg *t = &e->settings->tasks[m->output_task[k]];
         buffer_puts(b, "| ");
         export_put_cell(b, t->name);
         buffer_printf(b, " | %s | ", t->loss == LOSS_BCE ? "probability" : "value");
@@ -240,6 +240,14 @@ static void put_promise(struct buffer *b, const struct export *e)
                                                 "scores.\n" : "\n");
 }
 
+void export_card_interface(const struct export *e, const struct mtps_model *m, struct buffer *b)
+{
+    put_inputs(b, e, m);
+    put_counters(b, e, m);
+    if (e->spec->onnx) put_onnx(b, e);
+    put_tasks(b, e, m);
+}
+
 enum status export_card(const struct export *e, const struct mtps_model *m, const struct export_result *r,
                         char **text, struct error *err)
 {
@@ -265,10 +273,7 @@ enum status export_card(const struct export *e, const struct mtps_model *m, cons
         buffer_printf(&b, "| members | %zu (an ensemble: a score is the mean over the members, and a table's dim is "
                           "the sum of their dims) |\n",
                       e->settings->model.members);
-    put_inputs(&b, e, m);
-    put_counters(&b, e, m);
-    if (e->spec->onnx) put_onnx(&b, e);
-    put_tasks(&b, e);
+    export_card_interface(e, m, &b);
     put_tables(&b, e);
     if (e->spec->n_item_files) put_vectors(&b, e);
     put_promise(&b, e);

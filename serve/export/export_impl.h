@@ -10,7 +10,7 @@
 
 struct export {
     const struct export_spec *spec;
-    struct ckpt *ckpt;
+    struct ckpt *ckpt; /* NULL for a version that a running job publishes (serve/publish) */
     struct settings *settings;
     struct schema *schema;
     struct model_tables *kinds; /* the model's tables */
@@ -23,12 +23,28 @@ struct export {
     struct mtps_model *base; /* of a delta; else NULL */
     const struct ckpt *since; /* that the base was exported from, when the checkpoint holds the changes
                                  since then: others need not be read; else NULL */
-    struct export_join *joins; /* [data.n_joins] with_joins; else NULL */
+    struct export_join *joins; /* [data.n_joins] */
 };
 
 /* Columns of the training data: those that the checkpoint names, else (older ones) those
  * of the files that its configuration names. */
 enum status export_columns(struct export *e, struct error *err) MUST_USE;
+/* Makes schema, kinds, used and joins from settings and columns, and checks spec.shared. */
+enum status export_describe(struct export *e, struct error *err) MUST_USE;
+void export_close(struct export *e);
+/* The last members of the header, which describe the model. */
+enum status export_put_model(const struct export *e, struct buffer *b, struct error *err) MUST_USE;
+/* Appends "KEY": "TEXT", to a header. */
+void export_put_member(struct buffer *b, const char *key, const char *text);
+
+/* The dense part. Arrays of the state that scoring does not need are left out. */
+struct export_arrays {
+    const struct named_array *state, *tensors;
+    size_t n_state, n_tensors;
+};
+enum status export_plan_arrays(const struct export_arrays *a, struct bundle_plan *p, struct error *err) MUST_USE;
+enum status export_write_arrays(const struct export_arrays *a, struct bundle_writer *w, struct error *err) MUST_USE;
+
 /* Counts the rows that are written. */
 enum status export_count_rows(struct export *e, struct error *err) MUST_USE;
 enum status export_plan_tables(const struct export *e, struct bundle_plan *p,
@@ -37,11 +53,17 @@ enum status export_write_tables(const struct export *e, struct bundle_writer *w,
                                 struct error *err) MUST_USE;
 /* The base of a delta, with spec.delta_from: ST_MISMATCH when it is of another model. */
 enum status export_open_base(struct export *e, struct error *err) MUST_USE;
-/* Side tables, with spec.with_joins; else nothing. */
+/* Side tables: which columns are stored (none without spec.with_joins), then their rows and
+ * statistics of lists. Sections that the base of a delta has unchanged are left to it. */
+enum status export_make_joins(struct export *e, struct error *err) MUST_USE;
 enum status export_read_joins(struct export *e, struct error *err) MUST_USE;
 void export_close_joins(struct export *e);
-enum status export_plan_joins(const struct export *e, struct bundle_plan *p, struct error *err) MUST_USE;
-enum status export_write_joins(const struct export *e, struct bundle_writer *w, struct error *err) MUST_USE;
+/* One of them, whose join_cfg is borrowed until export_drop_join(). *used: bytes of side tables in memory. */
+enum status export_read_join(struct export *e, const struct data_cfg *data, size_t join, const struct join_cfg *cfg,
+                             uint64_t *used, struct error *err) MUST_USE;
+void export_drop_join(struct export *e, size_t join);
+enum status export_plan_join(const struct export *e, size_t join, struct bundle_plan *p, struct error *err) MUST_USE;
+enum status export_write_join(const struct export *e, size_t join, struct bundle_writer *w, struct error *err) MUST_USE;
 void export_put_joins(const struct export *e, struct buffer *b); /* member of the header */
 bool export_has_join(const struct export *e, size_t join);       /* it is inside */
 /* The bundle `plain` as FOLDER/model.onnx, with files of ids and vectors beside it when
@@ -61,6 +83,8 @@ enum status export_project(const char *plain, const char *path, const char *head
 /* MODEL_CARD.md of the bundle that is open as m; text is mem_free'd by the caller. */
 enum status export_card(const struct export *e, const struct mtps_model *m, const struct export_result *r,
                         char **text, struct error *err) MUST_USE;
+/* Its sections about inputs, counters and outputs. */
+void export_card_interface(const struct export *e, const struct mtps_model *m, struct buffer *b);
 /* Its sections about training. */
 void export_card_training(const struct export *e, struct buffer *b);
 void export_card_metrics(const struct export *e, struct buffer *b);

@@ -21,6 +21,8 @@ struct export_join {
     const char **names; /* [n] columns that scoring reads */
     const struct list_cfg **missing;
     size_t n;
+    const struct join_cfg *cfg;
+    bool lists_in_base, table_in_base;
     struct raw_join *table; /* NULL: none of its columns is read */
     struct side_row *order; /* [rows] */
     size_t n_rows;
@@ -46,7 +48,7 @@ static int owner_of(const struct export *e, const char *name)
     return -1;
 }
 
-static enum status make_joins(struct export *e, struct error *err)
+enum status export_make_joins(struct export *e, struct error *err)
 {
     const struct schema_plan *p = e->schema->plan;
     size_t n = e->settings->data.n_joins, most = p->n_columns + n + 1;
@@ -60,6 +62,7 @@ static enum status make_joins(struct export *e, struct error *err)
         x->fields = mem_zeroed(most, sizeof *x->fields);
         if (!x->names || !x->missing || !x->texts || !x->fields) return mem_error(err, "side tables", most);
     }
+    if (!e->spec->with_joins) return ST_OK;
     for (size_t c = 0; c < p->n_columns; c++)
         if (e->used[c] && p->columns[c].owner >= 0) add_name(&e->joins[p->columns[c].owner], p->columns[c].name);
     /* Last tables first: a key may be a column of an earlier one. */
@@ -111,41 +114,45 @@ static enum status recount(struct settings *s, struct error *err)
 static void warn_empty_table(const struct export *e, const struct join_cfg *join)
 {
     char text[1024];
-    snprintf(text, sizeof text, "--with-joins: the side table joined on %s has no rows, so all of its columns "
-                                "are missing for every request", join->key.text);
+    snprintf(text, sizeof text, "%s: the side table joined on %s has no rows, so all of its columns "
+                                "are missing for every request",
+             e->ckpt ? "--with-joins" : "publish.with_joins", join->key.text);
     if (e->spec->warn) e->spec->warn(NULL, text);
 }
 
-enum status export_read_joins(struct export *e, struct error *err)
+enum status export_read_join(struct export *e, const struct data_cfg *data, size_t join, const struct join_cfg *cfg,
+                             uint64_t *used, struct error *err)
 {
-    const struct data_cfg *d = &e->settings->data;
+    struct export_join *x = &e->joins[join];
     struct bad_rows bad;
-    uint64_t used = 0;
-    if (e->spec->recount) TRY(recount(e->settings, err));
-    else TRY(lists_attach(e->settings, lists_of_ckpt(e->ckpt), e->settings, err));
-    if (!e->spec->with_joins) return ST_OK;
-    TRY(make_joins(e, err));
-    bad_rows_init(&bad, d);
-    for (size_t j = 0; j < d->n_joins; j++) {
-        struct export_join *x = &e->joins[j];
-        if (!x->n) continue;
-        struct raw_join_spec spec = {&d->joins[j], x->names, x->missing, x->n, d->join_memory, &used};
-        TRY(raw_join_create(&spec, &bad, &x->table, err));
-        TRY(bad_rows_check(&bad, true, err));
-        TRY(sort_rows(x, d->joins[j].key.text, err));
-        if (!x->n_rows) warn_empty_table(e, &d->joins[j]);
-    }
+    x->cfg = cfg;
+    if (!x->n) return ST_OK;
+    bad_rows_init(&bad, data);
+    struct raw_join_spec spec = {cfg, x->names, x->missing, x->n, data->join_memory, used};
+    TRY(raw_join_create(&spec, &bad, &x->table, err));
+    TRY(bad_rows_check(&bad, true, err));
+    TRY(sort_rows(x, cfg->key.text, err));
+    if (!x->n_rows) warn_empty_table(e, cfg);
     return ST_OK;
+}
+
+void export_drop_join(struct export *e, size_t join)
+{
+    struct export_join *x = &e->joins[join];
+    raw_join_destroy(x->table);
+    mem_free(x->order);
+    x->table = NULL;
+    x->order = NULL;
+    x->cfg = NULL;
 }
 
 void export_close_joins(struct export *e)
 {
     for (size_t j = 0; e->joins && j < e->settings->data.n_joins; j++) {
         struct export_join *x = &e->joins[j];
-        raw_join_destroy(x->table);
+        export_drop_join(e, j);
         mem_free(x->names);
         mem_free(x->missing);
-        mem_free(x->order);
         mem_free(x->texts);
         mem_free(x->fields);
     }
@@ -172,7 +179,7 @@ static void get_row(const struct export_join *x, size_t r)
 }
 
 /* Rows lie in the order of keys, a row's cells together. */
-static enum status plan_join(const struct export *e, size_t join, struct bundle_plan *p, struct error *err)
+static enum status plan_table(const struct export *e, size_t join, struct bundle_plan *p, struct error *err)
 {
     char name[64];
     const struct export_join *x = &e->joins[join];
@@ -187,17 +194,20 @@ static enum status plan_join(const struct export *e, size_t join, struct bundle_
     return bundle_plan_add(p, part(name, sizeof name, join, "bytes"), SECTION_U8, bytes, 0, err);
 }
 
-enum status export_plan_joins(const struct export *e, struct bundle_plan *p, struct error *err)
+static const char *lists_name(char *out, size_t size, size_t join)
 {
-    for (size_t j = 0; j < e->settings->data.n_joins; j++) {
-        const struct join_cfg *join = &e->settings->data.joins[j];
-        char name[64];
-        snprintf(name, sizeof name, "state/" LISTS_PREFIX "%zu", j);
-        if (join->kept) TRY(bundle_plan_add(p, name, SECTION_U8, join->n_kept, 0, err));
-    }
-    for (size_t j = 0; e->joins && j < e->settings->data.n_joins; j++)
-        if (e->joins[j].table) TRY(plan_join(e, j, p, err));
-    return ST_OK;
+    snprintf(out, size, "state/" LISTS_PREFIX "%zu", join);
+    return out;
+}
+
+enum status export_plan_join(const struct export *e, size_t join, struct bundle_plan *p, struct error *err)
+{
+    char name[64];
+    const struct export_join *x = &e->joins[join];
+    p->shares |= x->lists_in_base || x->table_in_base;
+    if (x->cfg->kept && !x->lists_in_base)
+        TRY(bundle_plan_add(p, lists_name(name, sizeof name, join), SECTION_U8, x->cfg->n_kept, 0, err));
+    return x->table && !x->table_in_base ? plan_table(e, join, p, err) : ST_OK;
 }
 
 static enum status write_keys(const struct export_join *x, size_t join, struct bundle_writer *w, struct error *err)
@@ -235,19 +245,56 @@ static enum status write_cells(const struct export_join *x, size_t join, struct 
     return ST_OK;
 }
 
-enum status export_write_joins(const struct export *e, struct bundle_writer *w, struct error *err)
+enum status export_write_join(const struct export *e, size_t join, struct bundle_writer *w, struct error *err)
 {
-    for (size_t j = 0; j < e->settings->data.n_joins; j++) {
-        const struct join_cfg *join = &e->settings->data.joins[j];
-        char name[64];
-        snprintf(name, sizeof name, "state/" LISTS_PREFIX "%zu", j);
-        if (join->kept) TRY(bundle_writer_add(w, name, join->kept, join->n_kept, err));
+    char name[64];
+    const struct export_join *x = &e->joins[join];
+    if (x->cfg->kept && !x->lists_in_base)
+        TRY(bundle_writer_add(w, lists_name(name, sizeof name, join), x->cfg->kept, x->cfg->n_kept, err));
+    if (!x->table || x->table_in_base) return ST_OK;
+    TRY(write_keys(x, join, w, err));
+    return write_cells(x, join, w, err);
+}
+
+/* ---- against the base of a delta ---- */
+
+static bool base_has_lists(const struct export *e, size_t join)
+{
+    char name[64];
+    const struct join_cfg *cfg = e->joins[join].cfg;
+    lists_name(name, sizeof name, join);
+    const struct bundle_section *s = bundle_find(loaded_side_file(e->base, name, NULL), name);
+    return cfg->kept && s && s->bytes == cfg->n_kept && !memcmp(s->data, cfg->kept, s->bytes);
+}
+
+static bool base_has_table(const struct export *e, size_t join)
+{
+    const struct export_join *x = &e->joins[join];
+    if (!x->table || !e->base->joins || join >= e->base->settings->data.n_joins) return false;
+    const struct loaded_join *old = &e->base->joins[join];
+    if (!old->used || old->keys.n != x->n_rows || old->n_cells != x->n) return false;
+    const uint64_t *at = old->offsets;
+    for (size_t r = 0; r < x->n_rows; r++) {
+        if (old->keys.keys[r] != x->order[r].hash) return false;
+        get_row(x, r);
+        for (size_t c = 0; c < x->n; c++, at++) {
+            struct text t = cell(x, c);
+            if (at[1] - at[0] != t.n || memcmp(old->bytes + at[0], t.s, t.n) != 0) return false;
+        }
     }
-    for (size_t j = 0; e->joins && j < e->settings->data.n_joins; j++) {
-        const struct export_join *x = &e->joins[j];
-        if (!x->table) continue;
-        TRY(write_keys(x, j, w, err));
-        TRY(write_cells(x, j, w, err));
+    return true;
+}
+
+enum status export_read_joins(struct export *e, struct error *err)
+{
+    const struct data_cfg *d = &e->settings->data;
+    uint64_t used = 0;
+    if (e->spec->recount) TRY(recount(e->settings, err));
+    else TRY(lists_attach(e->settings, lists_of_ckpt(e->ckpt), e->settings, err));
+    for (size_t j = 0; j < d->n_joins; j++) {
+        TRY(export_read_join(e, d, j, &d->joins[j], &used, err));
+        e->joins[j].lists_in_base = e->base && base_has_lists(e, j);
+        e->joins[j].table_in_base = e->base && base_has_table(e, j);
     }
     return ST_OK;
 }
@@ -255,7 +302,7 @@ enum status export_write_joins(const struct export *e, struct bundle_writer *w, 
 /* Whose column each side table's key is (-1 the main rows), and the columns inside. */
 void export_put_joins(const struct export *e, struct buffer *b)
 {
-    if (!e->joins) return;
+    if (!e->spec->with_joins) return;
     buffer_puts(b, "\"joins\": [");
     for (size_t j = 0; j < e->settings->data.n_joins; j++) {
         const struct export_join *x = &e->joins[j];
@@ -271,5 +318,5 @@ void export_put_joins(const struct export *e, struct buffer *b)
 
 bool export_has_join(const struct export *e, size_t join)
 {
-    return e->joins && e->joins[join].table;
+    return e->joins[join].n > 0;
 }

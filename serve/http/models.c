@@ -28,7 +28,7 @@ struct models_broken {
 struct folder {
     uint64_t *versions;
     size_t n, capacity;
-    uint64_t state; /* changes with any bundle in it, and with the warm-up file */
+    uint64_t state; /* changes with any bundle in it, its parts and the warm-up file */
 };
 
 static void say(const struct models *m, bool failed, const char *fmt, ...) PRINTF_LIKE(3, 4);
@@ -87,10 +87,8 @@ static enum status list_versions(const char *path, struct folder *f, struct erro
     const struct dirent *e;
     DIR *d = opendir(path);
     while (d && st == ST_OK && (e = readdir(d))) {
-        if (e->d_name[0] < '1' || e->d_name[0] > '9') continue;
-        char *end;
-        unsigned long v = strtoul(e->d_name, &end, 10);
-        if (*end || v == ULONG_MAX) continue;
+        uint64_t v = bundle_version_of(e->d_name);
+        if (!v) continue;
         st = ARRAY_NEED(f->versions, f->capacity, f->n + 1, path, err);
         if (st == ST_OK) f->versions[f->n++] = v;
     }
@@ -157,6 +155,8 @@ static enum status read_folder(const struct models_item *item, struct folder *f,
     TRY(list_versions(item->path, f, err));
     snprintf(rows, sizeof rows, "%s/" MODELS_WARM_UP, item->path);
     if (lstat(rows, &s) == 0) f->state = stamp_hash(stamp_of(&s), 0);
+    snprintf(rows, sizeof rows, "%s/" PARTS_FOLDER, item->path);
+    if (lstat(rows, &s) == 0) f->state = stamp_hash(stamp_of(&s), f->state);
     for (size_t i = 0; i < f->n; i++)
         if (stamp(item, f->versions[i], &t)) f->state = stamp_hash(t, f->state + f->versions[i]);
     return ST_OK;
@@ -197,7 +197,7 @@ static enum status not_followed(const char *path, struct error *err)
 static enum status load(const struct models *m, const struct models_item *item, uint64_t version, struct served **out,
                         struct error *err)
 {
-    char path[PATH_MAX], rows[PATH_MAX];
+    char path[PATH_MAX], rows[PATH_MAX], parts[PATH_MAX];
     struct stat s;
     snprintf(path, sizeof path, "%s", item->path);
     if (version) {
@@ -206,6 +206,8 @@ static enum status load(const struct models *m, const struct models_item *item, 
     }
     snprintf(rows, sizeof rows, "%s/" MODELS_WARM_UP, item->path);
     if (is_link(rows)) return not_followed(rows, err);
+    snprintf(parts, sizeof parts, "%s/" PARTS_FOLDER, item->path);
+    if (is_link(parts)) return not_followed(parts, err);
     struct mtps_model *open[MODELS_MAX_VERSIONS];
     for (size_t i = 0; i < item->n_versions; i++) open[i] = item->versions[i]->model;
     struct served_spec spec = {m->spec.n_scorers, m->spec.open_flags, stat(rows, &s) == 0 ? rows : NULL, open,
@@ -285,6 +287,7 @@ static struct served *open_stamped(struct models *m, struct models_item *item, c
         v->file = t;
         return v;
     }
+    if (!stamp(item, version, &t)) return NULL; /* it was removed meanwhile */
     uint64_t failure = hash_bytes(err->text, strlen(err->text), stamp_hash(t, 0));
     if (!before || before->failure != failure) {
         atomic_fetch_add(&item->refused, 1);

@@ -5,11 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <time.h>
+#include <unistd.h>
 
 #include "common/base/mem.h"
-#include "common/base/threads.h"
+#include "common/base/os/file.h"
+#include "serve/http/folder_watch.h"
 #include "serve/http/transport/closing.h"
+#include "serve/infer/bundle.h"
 
 enum { MIB = 1 << 20, OTHER_FILES = 256 + CLOSING_MOST };
 
@@ -21,7 +23,8 @@ const struct server_option server_options[] = {
     OPTION("threads", threads, "N", 0, 1024, 0, "threads that handle requests; 0 means one per processor"),
     OPTION("versions", versions, "N", 1, MODELS_MAX_VERSIONS, 1,
             "how many of the newest versions of each model to keep loaded"),
-    OPTION("poll", poll, "S", 0, 86400, 2, "seconds between checks for new versions; 0 checks only on SIGHUP"),
+    OPTION("poll", poll, "S", 0, 86400, 2, "seconds between checks for versions that were not renamed into a local folder; "
+            "0 checks only on SIGHUP"),
     OPTION("batch-rows", batch_rows, "N", 1, 65536, 1, "combine requests into batches of up to N rows; 1 turns "
                                                        "batching off"),
     OPTION("batch-window", batch_window, "US", 0, 1000000, 500, "microseconds that a batch waits for more requests"),
@@ -53,74 +56,12 @@ struct model_server {
     struct model_server_spec spec;
     struct service service;
     struct http *http;
-    pthread_mutex_t lock;
-    pthread_cond_t due;
-    pthread_t watcher;
-    bool watching, stop, look;
+    struct folder_watch *watch;
 };
-
-/* ---- the watch ---- */
-
-/* Until a look is due; false at the end. *again: it was asked for. */
-static bool await_look(struct model_server *s, bool *again)
-{
-    struct timespec until;
-    clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec += (time_t)s->spec.numbers.poll;
-    int late = 0;
-    while (!s->stop && !s->look && !late)
-        late = s->spec.numbers.poll ? pthread_cond_timedwait(&s->due, &s->lock, &until)
-                                    : pthread_cond_wait(&s->due, &s->lock);
-    *again = s->look;
-    s->look = false;
-    return !s->stop;
-}
-
-static void *watch(void *arg)
-{
-    struct model_server *s = arg;
-    bool again;
-    pthread_mutex_lock(&s->lock);
-    while (await_look(s, &again)) {
-        pthread_mutex_unlock(&s->lock);
-        models_look(s->service.models, again);
-        pthread_mutex_lock(&s->lock);
-    }
-    pthread_mutex_unlock(&s->lock);
-    return NULL;
-}
-
-static enum status start_watch(struct model_server *s, struct error *err)
-{
-    pthread_condattr_t attr;
-    pthread_mutex_init(&s->lock, NULL);
-    pthread_condattr_init(&attr);
-    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-    pthread_cond_init(&s->due, &attr);
-    pthread_condattr_destroy(&attr);
-    int code = pthread_create(&s->watcher, NULL, watch, s);
-    s->watching = code == 0;
-    return code ? threads_error(err, "the thread that looks for new versions", code) : ST_OK;
-}
-
-static void stop_watch(struct model_server *s)
-{
-    if (!s->watching) return;
-    pthread_mutex_lock(&s->lock);
-    s->stop = true;
-    pthread_cond_signal(&s->due);
-    pthread_mutex_unlock(&s->lock);
-    pthread_join(s->watcher, NULL);
-    pthread_cond_destroy(&s->due);
-    pthread_mutex_destroy(&s->lock);
-}
 
 void server_look(struct model_server *s)
 {
-    pthread_mutex_lock(&s->lock);
-    s->look = true;
-    pthread_cond_signal(&s->due);
-    pthread_mutex_unlock(&s->lock);
+    folder_watch_look(s->watch);
 }
 
 /* ---- parts ---- */
@@ -151,27 +92,38 @@ static enum status allow_files(uint64_t connections, struct error *err)
 static void say_waiting(const struct model_server *s, const struct server_place *p)
 {
     char text[1024];
-    snprintf(text, sizeof text, "%s: no usable version yet; the other models are served, and this one will be once a "
-                                "version appears",
+    snprintf(text, sizeof text, "%s: no usable version yet; it will be served once a version appears",
              p->name ? p->name : p->path);
     if (s->spec.say) s->spec.say(s->spec.arg, true, text);
 }
 
-/* waits[i]: the folder of place i has no version that can be used. *err is that of the first. */
+/* A job that publishes may have been started at the same moment. It creates its folder first of all. */
+static void await_folder(const char *path)
+{
+    enum { TRIES = 20, PAUSE_US = 50000 };
+    for (int i = 0; i < TRIES && !file_exists(path); i++) usleep(PAUSE_US);
+}
+
+/* waits[i]: the folder of place i has no version that can be used. The server starts unless all folders have
+ * only broken versions; *err is then that of the first. */
 static enum status open_places(struct model_server *s, bool *waits, struct error *err)
 {
     enum status failed = ST_OK;
+    bool any_empty = false;
     for (size_t i = 0; i < s->spec.n_places; i++) {
         const struct server_place *p = &s->spec.places[i];
         struct error why;
+        await_folder(p->path);
+        bool empty = !bundle_newest_version(p->path);
         enum status st = models_add(s->service.models, p->name, p->path, &why);
         waits[i] = st == ST_NOINPUT && models_is_folder(p->path);
+        any_empty |= waits[i] && empty;
         if (st == ST_OK || (waits[i] && failed != ST_OK)) continue;
         *err = why;
         failed = st;
         if (!waits[i]) return st;
     }
-    return s->service.models->n_items ? ST_OK : failed;
+    return s->service.models->n_items || any_empty ? ST_OK : failed;
 }
 
 static enum status open_models(struct model_server *s, struct error *err)
@@ -225,7 +177,7 @@ static enum status start(struct model_server *s, struct error *err)
     TRY(allow_files(n->max_connections, err));
     TRY(open_models(s, err));
     TRY(start_batcher(s, err));
-    TRY(start_watch(s, err));
+    TRY(folder_watch_start(s->service.models, n->poll, &s->watch, err));
     return start_http(s, err);
 }
 
@@ -257,7 +209,7 @@ void server_stop(struct model_server *s)
     if (s->http) http_drain(s->http, (unsigned)s->spec.numbers.drain_time);
     batcher_destroy(s->service.batcher); /* wakes what waits: nothing is suspended after it */
     http_stop(s->http);
-    stop_watch(s);
+    folder_watch_stop(s->watch);
     models_destroy(s->service.models);
     mem_free(s);
 }

@@ -210,9 +210,19 @@ static void put_server(const struct service *s, struct jsonout *out)
     jsonout_finish(out, '}');
 }
 
+/* A server may start before any of its models has a version. */
+static bool has_version(struct models *m)
+{
+    struct served *v = NULL;
+    for (size_t i = 0; !v && i < m->n_items; i++) v = models_hold(&m->items[i], 0);
+    bool found = v != NULL;
+    served_release(v);
+    return found;
+}
+
 static void put_health(struct service *s, struct call *call, struct jsonout *out)
 {
-    bool ready = !atomic_load(&s->draining) && (!call->item || call->served);
+    bool ready = !atomic_load(&s->draining) && (call->item ? call->served != NULL : has_version(s->models));
     jsonout_begin(out, '{');
     if (call->route->operation == ROUTE_LIVE) {
         put_flag(out, "live", true);

@@ -66,12 +66,12 @@ ptrdiff_t mtps_find_input(const struct mtps_model *model, const char *name)
 
 size_t mtps_n_tasks(const struct mtps_model *model)
 {
-    return model ? model->settings->n_tasks : 0;
+    return model ? model->n_outputs : 0;
 }
 
 const struct mtps_task *mtps_task(const struct mtps_model *model, size_t i)
 {
-    return model && i < model->settings->n_tasks ? &model->tasks[i] : NULL;
+    return model && i < model->n_outputs ? &model->tasks[i] : NULL;
 }
 
 size_t mtps_n_features(const struct mtps_model *model)
@@ -151,10 +151,20 @@ static enum status fill(struct mtps_scorer *s, const struct rows *r, size_t firs
     return ST_OK;
 }
 
+/* Scores of the chunk, without those of withheld tasks. */
+static enum status run(struct mtps_scorer *s, float *scores, struct error *err)
+{
+    size_t n_rows = s->n_rows;
+    if (s->model->n_outputs == s->model->settings->n_tasks) return chunk_run(s, scores, err);
+    TRY(chunk_run(s, s->all_scores, err));
+    chunk_pick_outputs(s->model, s->all_scores, n_rows, scores);
+    return ST_OK;
+}
+
 static enum mtps_status score(struct mtps_scorer *s, const struct rows *r, size_t n_rows,
                               float *scores, struct mtps_error *error)
 {
-    size_t tasks = s->model->settings->n_tasks, row = 0;
+    size_t tasks = s->model->n_outputs, row = 0;
     struct error err;
     enum status st = ST_OK;
     locale_t before = uselocale(s->model->plain);
@@ -163,7 +173,7 @@ static enum mtps_status score(struct mtps_scorer *s, const struct rows *r, size_
         size_t left = n_rows - first;
         st = fill(s, r, first, left < CHUNK_ROWS ? left : CHUNK_ROWS, &err);
         row = first + s->n_rows;
-        if (st == ST_OK) st = chunk_run(s, scores + first * tasks, &err);
+        if (st == ST_OK) st = run(s, scores + first * tasks, &err);
     }
     uselocale(before);
     if (st == ST_OK) return MTPS_OK;

@@ -69,22 +69,31 @@ static enum status damaged(const struct bundle *b, struct error *err, const char
 
 /* ---- the file ---- */
 
-/* The highest number among the names in a folder; 0 when there is none. */
-static unsigned long newest_version(const char *path)
+uint64_t bundle_version_of(const char *name)
 {
-    unsigned long best = 0;
-    DIR *d = opendir(path);
-    const struct dirent *e;
-    while (d && (e = readdir(d))) {
-        char *end;
-        unsigned long v = e->d_name[0] >= '1' && e->d_name[0] <= '9' ? strtoul(e->d_name, &end, 10) : 0;
-        if (v > best && v < ULONG_MAX && !*end) best = v;
+    uint64_t v = 0;
+    if (*name < '1') return 0;
+    for (; *name; name++) {
+        unsigned digit = (unsigned)(unsigned char)*name - '0';
+        if (digit > 9 || v > (UINT64_MAX - 1 - digit) / 10) return 0;
+        v = 10 * v + digit;
+    }
+    return v;
+}
+
+uint64_t bundle_newest_version(const char *dir)
+{
+    uint64_t best = 0;
+    DIR *d = opendir(dir);
+    for (const struct dirent *e; d && (e = readdir(d));) {
+        uint64_t v = bundle_version_of(e->d_name);
+        if (v > best) best = v;
     }
     if (d) closedir(d);
     return best;
 }
 
-static enum status find_file(const char *path, char *out, size_t size, struct error *err)
+enum status bundle_locate(const char *path, char *out, size_t size, struct error *err)
 {
     struct stat s;
     if (stat(path, &s)) {
@@ -96,7 +105,7 @@ static enum status find_file(const char *path, char *out, size_t size, struct er
     if (S_ISDIR(s.st_mode)) {
         n = snprintf(out, size, "%s/%s", path, BUNDLE_FILE);
         if (n > 0 && (size_t)n < size && access(out, F_OK)) {
-            unsigned long version = newest_version(path);
+            unsigned long version = bundle_newest_version(path);
             if (!version) {
                 error_set(err, ST_NOINPUT, "%s: contains neither %s nor a numbered version folder", path,
                           BUNDLE_FILE);
@@ -171,9 +180,9 @@ static enum status read_prefix(const struct bundle *b, int fd, struct bundle_pre
     TRY(read_start(b, fd, p, sizeof *p, err));
     if (memcmp(p->magic, bundle_magic, sizeof p->magic) != 0) return damaged(b, err,
             "not a bundle: the file does not start with a bundle's signature");
-    if (p->version != BUNDLE_VERSION)
-        return error_set(err, ST_DATA, "%s: the bundle has format version %llu, but this program reads version %d", b->path,
-                         (unsigned long long)p->version, BUNDLE_VERSION);
+    if (p->version != BUNDLE_VERSION && p->version != BUNDLE_VERSION_SHARED)
+        return error_set(err, ST_DATA, "%s: the bundle has format version %llu, but this program reads versions %d and %d",
+                         b->path, (unsigned long long)p->version, BUNDLE_VERSION, BUNDLE_VERSION_SHARED);
     if (!all_zero(p->zero, sizeof p->zero)) return damaged(b, err,
             "corrupt bundle: the reserved bytes at the start of the file are not 0");
     if (p->file_bytes != b->bytes)
@@ -379,19 +388,15 @@ static enum status parse_header(struct bundle *b, const struct bundle_prefix *p,
     const char *format = NULL;
     TRY(bundle_text(b, "format", &format, err));
     if (strcmp(format, "mtps-bundle") != 0) return header_fault(b, "format", "expected mtps-bundle", err);
-    TRY(bundle_text(b, "settings", &b->settings, err));
+    b->format = p->version;
+    if (!node_get(header, "part")) TRY(bundle_text(b, "settings", &b->settings, err));
     return check_id(b, text, p->header_bytes, err);
 }
 
-static enum status read_file(struct bundle *b, unsigned flags, struct error *err)
+static enum status read_file(struct bundle *b, int fd, unsigned flags, struct error *err)
 {
     struct bundle_prefix p;
-    /* Neither a link nor a pipe that would wait. */
-    int fd = open(b->path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    if (fd < 0) return error_set(err, ST_NOINPUT, "%s: cannot open it: %s", b->path, strerror(errno));
-    enum status st = read_contents(b, fd, &p, err);
-    close(fd);
-    TRY(st);
+    TRY(read_contents(b, fd, &p, err));
     TRY(parse_header(b, &p, err));
     uint64_t end = BUNDLE_PREFIX + p.header_bytes, at = bundle_align(end);
     if (at > b->bytes || !all_zero(b->contents + end, at - end))
@@ -400,27 +405,43 @@ static enum status read_file(struct bundle *b, unsigned flags, struct error *err
     return check_sections(b, flags, err);
 }
 
-enum status bundle_open(const char *path, unsigned flags, struct bundle **out,
-                        struct error *err)
+enum status bundle_open_file(const char *file, int *fd, struct error *err)
 {
-    char file[PATH_MAX];
+    /* Neither a link nor a pipe that would wait. */
+    *fd = open(file, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    return *fd >= 0 ? ST_OK : error_set(err, ST_NOINPUT, "%s: cannot open it: %s", file, strerror(errno));
+}
+
+enum status bundle_read(const char *file, int fd, unsigned flags, struct bundle **out, struct error *err)
+{
     struct arena *arena;
-    TRY(find_file(path, file, sizeof file, err));
     TRY(arena_create(&arena, err));
     struct bundle *b = arena_take(arena, 1, sizeof *b);
     const char *copy = b ? arena_strdup(arena, file) : NULL;
     if (!copy) {
         arena_destroy(arena);
-        return mem_error(err, path, sizeof *b);
+        return mem_error(err, file, sizeof *b);
     }
     b->arena = arena;
     b->path = copy;
     b->mapped = flags & BUNDLE_MAPPED;
-    enum status st = read_file(b, flags, err);
+    enum status st = read_file(b, fd, flags, err);
     if (st == ST_OK)
         *out = b;
     else
         bundle_close(b);
+    return st;
+}
+
+enum status bundle_open(const char *path, unsigned flags, struct bundle **out,
+                        struct error *err)
+{
+    char file[PATH_MAX];
+    int fd;
+    TRY(bundle_locate(path, file, sizeof file, err));
+    TRY(bundle_open_file(file, &fd, err));
+    enum status st = bundle_read(file, fd, flags, out, err);
+    close(fd);
     return st;
 }
 

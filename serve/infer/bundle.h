@@ -23,7 +23,8 @@
 #define BUNDLE_FILE "model.mtps"
 
 enum {
-    BUNDLE_VERSION = 1,
+    BUNDLE_VERSION = 1,        /* of a bundle that has all its sections itself */
+    BUNDLE_VERSION_SHARED = 2, /* of one that leaves some to its parts or its base, and of a part */
     BUNDLE_ALIGN = 64,
     BUNDLE_PREFIX = 64,
     BUNDLE_MAX_HEADER = 16 << 20,
@@ -60,7 +61,8 @@ struct bundle {
     const struct node *header; /* the whole of it */
     const char *path;          /* of the file */
     char id[BUNDLE_ID];
-    const char *settings; /* flow text */
+    uint64_t format;      /* the format version */
+    const char *settings; /* flow text; NULL in a part (parts.h) */
     struct bundle_section *sections;
     size_t n_sections;
     const unsigned char *contents;
@@ -83,6 +85,16 @@ enum { BUNDLE_SMALL = 16 << 20 };
 enum status bundle_open(const char *path, unsigned flags, struct bundle **out,
                         struct error *err) MUST_USE;
 void bundle_close(struct bundle *b);
+/* The three steps of bundle_open(). The caller closes fd. */
+enum status bundle_locate(const char *path, char *file, size_t size, struct error *err) MUST_USE;
+enum status bundle_open_file(const char *file, int *fd, struct error *err) MUST_USE;
+enum status bundle_read(const char *file, int fd, unsigned flags, struct bundle **out,
+                        struct error *err) MUST_USE;
+
+/* The version that a name in a folder of versions stands for; 0: none. */
+uint64_t bundle_version_of(const char *name);
+/* The highest version in a folder; 0 when there is none. */
+uint64_t bundle_newest_version(const char *dir);
 
 /* NULL when there is none. */
 const struct bundle_section *bundle_find(const struct bundle *b, const char *name);

@@ -36,6 +36,7 @@ static enum status make(struct mtps_scorer *s, struct error *err)
     ARENA_ARRAY(&s->arena, s->wanted, 2 * schema->n_ids + 1);
     ARENA_ARRAY(&s->arena, s->batch_ids, schema->n_ids + 1);
     ARENA_ARRAY(&s->arena, s->logits, CHUNK_ROWS * tasks);
+    ARENA_ARRAY(&s->arena, s->all_scores, CHUNK_ROWS * tasks);
     TRY(arena_status(&s->arena, "scorer", err));
     for (size_t i = 0; i < schema->n_ids; i++) s->ids[i].weighted = schema->features[schema->plan->ids[i]].weighted;
     for (size_t k = 0; k < schema->n_one_hot; k++) ARENA_ARRAY(&s->arena, s->one_hot[k], CHUNK_ROWS);
@@ -202,6 +203,12 @@ enum status chunk_run(struct mtps_scorer *s, float *scores, struct error *err)
     write_scores(s, scores);
     chunk_empty(s);
     return ST_OK;
+}
+
+void chunk_pick_outputs(const struct mtps_model *m, const float *all, size_t n_rows, float *out)
+{
+    for (size_t r = 0; r < n_rows; r++, all += m->settings->n_tasks)
+        for (size_t k = 0; k < m->n_outputs; k++) *out++ = all[m->output_task[k]];
 }
 
 enum status chunk_vectors(struct mtps_scorer *s, enum model_side side, float *vectors, struct error *err)

@@ -71,6 +71,7 @@ struct mtps_scorer {
     struct batch_id *batch_ids;
     struct infer_work *work;
     float *logits; /* [CHUNK_ROWS, n_tasks] */
+    float *all_scores; /* the same, for a model with withheld tasks */
     struct captured_feature *captured; /* [n_features] of chunk_capture; NULL before the first call */
 };
 
@@ -101,6 +102,8 @@ enum status chunk_fill_keys(struct mtps_scorer *s, const struct mtps_column *col
                             size_t first, size_t n, struct error *err) MUST_USE;
 /* Scores of the chunk, which is empty then: scores[n_rows, n_tasks]. */
 enum status chunk_run(struct mtps_scorer *s, float *scores, struct error *err) MUST_USE;
+/* From all[n_rows, n_tasks] to out[n_rows, n_outputs]. */
+void chunk_pick_outputs(const struct mtps_model *m, const float *all, size_t n_rows, float *out);
 /* The vectors of one side in place of scores (two_tower): [n_rows, n_tasks, width]. */
 enum status chunk_vectors(struct mtps_scorer *s, enum model_side side, float *vectors,
                           struct error *err) MUST_USE;

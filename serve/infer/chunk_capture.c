@@ -76,14 +76,16 @@ enum status chunk_capture(struct mtps_scorer *s, const struct mtps_value *rows,
                           size_t *row, struct error *err)
 {
     struct capture c = {.scorer = s};
-    size_t tasks = s->model->settings->n_tasks;
     *row = 0;
     if (!begin_capture(s, n_rows)) return mem_error(err, "keys", n_rows);
     for (; c.row < n_rows; c.row++) {
         *row = c.row;
-        /* Durations that the caller does not want go to the unused logits. */
+        /* The durations of all tasks go to the unused logits. */
         TRY(chunk_see_values(s, rows + c.row * s->model->n_inputs, append_feature, &c,
-                             durations ? durations + c.row * tasks : s->logits, err));
+                             s->logits, err));
+        if (durations)
+            chunk_pick_outputs(s->model, s->logits, 1,
+                               durations + c.row * s->model->n_outputs);
         if (c.out_of_memory) return mem_error(err, "keys", n_rows);
     }
     for (size_t i = 0; i < s->model->schema->n_features; i++) {

@@ -149,8 +149,9 @@ static void copy_durations(struct mtps_scorer *s, const float *durations, struct
     size_t tasks = settings->n_tasks;
     memset(s->durations, 0, k->n * tasks * sizeof *s->durations);
     for (size_t r = 0; durations && r < k->n; r++)
-        for (size_t t = 0; t < tasks; t++) {
-            float d = durations[(k->first + r) * tasks + t];
+        for (size_t i = 0; i < s->model->n_outputs; i++) {
+            size_t t = s->model->output_task[i];
+            float d = durations[(k->first + r) * s->model->n_outputs + i];
             if (settings->tasks[t].loss != LOSS_COMPLETION) continue;
             if (isinf(d)) fault(k, r, error_set(k->err, ST_DATA, "%s: a duration is not finite", settings->tasks[t].name));
             s->durations[r * tasks + t] = d > 0 ? d : 0;

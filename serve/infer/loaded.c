@@ -11,6 +11,7 @@
 
 struct loaded_options {
     unsigned flags; /* enum bundle_flags */
+    bool all_tasks;
     struct mtps_model *const *open;
     size_t n_open;
 };
@@ -103,6 +104,10 @@ static enum status read_columns(const struct mtps_model *m, struct raw_columns *
 static enum status make_schema(struct mtps_model *m, struct error *err)
 {
     const char *text = m->bundle->settings;
+    if (!text) {
+        loaded_fault(m, err, "this file is only a part of a published version");
+        return error_hint(err, ST_DATA, "give the folder that contains the numbered versions");
+    }
     enum status st = settings_parse_flow(text, strlen(text), "settings", &m->settings, err);
     const char *by;
     if (st == ST_USAGE && bundle_text(m->bundle, "created_by", &by, NULL) == ST_OK)
@@ -240,6 +245,7 @@ static enum status open_base(struct mtps_model *m, const struct loaded_options *
     uint64_t version;
     char path[PATH_MAX];
     if (!node_get(m->bundle->header, "base")) return ST_OK;
+    if (m->parts.n) return loaded_fault(m, err, "header: base: a version with parts cannot have a base");
     TRY(bundle_text(m->bundle, "base", &id, err));
     TRY(bundle_number(m->bundle, "base_version", &version, err));
     const char *own = m->bundle->path, *slash = strrchr(own, '/');
@@ -275,17 +281,54 @@ static enum status join_base(struct mtps_model *m, size_t t, struct error *err)
     return ST_OK;
 }
 
+static struct shared_part *find_open_part(const void *arg, const char *id)
+{
+    const struct loaded_options *options = arg;
+    struct shared_part *part = NULL;
+    for (size_t i = 0; !part && i < options->n_open; i++) part = parts_find(&options->open[i]->parts, id);
+    return part;
+}
+
+const struct bundle *loaded_side_file(const struct mtps_model *m, const char *section, bool *is_new)
+{
+    bool ignored;
+    if (!is_new) is_new = &ignored;
+    *is_new = true;
+    if (bundle_find(m->bundle, section) || m->bundle->format != BUNDLE_VERSION_SHARED) return m->bundle;
+    for (size_t i = m->parts.n_of_rows; i < m->parts.n; i++) {
+        *is_new = m->parts.is_new[i];
+        if (bundle_find(m->parts.v[i]->bundle, section)) return m->parts.v[i]->bundle;
+    }
+    *is_new = false;
+    return m->base ? loaded_side_file(m->base, section, NULL) : m->bundle;
+}
+
+/* A table of a published version has one layer in each part of rows. */
+static enum status open_layers(struct mtps_model *m, size_t t, bool check, struct error *err)
+{
+    const struct table_cfg cfg = model_tables_cfg(m->settings, m->kinds->name[t]);
+    const struct version_parts *p = &m->parts;
+    struct lookup *l = &m->tables[t];
+    for (size_t i = 0;; i++) {
+        TRY(lookup_open(p->n_of_rows ? p->v[i]->bundle : m->bundle, m->kinds->name[t], m->table_dim[t], &cfg.init,
+                        m->settings->seed, check && (!p->n_of_rows || p->is_new[i]), l, err));
+        m->info.n_rows += l->keys.n;
+        if (i + 1 >= p->n_of_rows) return ST_OK;
+        struct lookup *older = arena_take(m->arena, 1, sizeof *older);
+        if (!older) return loaded_no_memory(err);
+        l->base = older;
+        l = older;
+    }
+}
+
 static enum status open_tables(struct mtps_model *m, bool check, struct error *err)
 {
     size_t n = m->kinds->n;
     m->tables = arena_take(m->arena, n + 1, sizeof *m->tables);
     if (!m->tables) return loaded_no_memory(err);
     for (size_t t = 0; t < n; t++) {
-        const struct table_cfg cfg = model_tables_cfg(m->settings, m->kinds->name[t]);
-        TRY(lookup_open(m->bundle, m->kinds->name[t], m->table_dim[t], &cfg.init, m->settings->seed, check,
-                        &m->tables[t], err));
+        TRY(open_layers(m, t, check, err));
         TRY(join_base(m, t, err));
-        m->info.n_rows += m->tables[t].keys.n;
     }
     m->info.rows = n ? section_type_name(m->tables[0].type) : section_type_name(SECTION_F32);
     return ST_OK;
@@ -316,7 +359,7 @@ static enum status find_projected(struct mtps_model *m, bool check, struct error
     if (!node_get(m->bundle->header, "projected")) return ST_OK;
     TRY(bundle_number(m->bundle, "projected", &inside, err));
     if (!inside) return ST_OK;
-    if (m->base) return loaded_fault(m, err, "header: projected: a delta cannot contain projected embedding rows");
+    if (m->base || m->parts.n) return loaded_fault(m, err, "header: projected: a delta cannot contain projected embedding rows");
     m->projected_width = m->kinds->same ? infer_projected_width(m->infer) : 0;
     if (!m->projected_width) return loaded_fault(m, err, "header: projected: this model type does not support "
                                                          "projected embedding rows");
@@ -365,6 +408,7 @@ static enum status describe(struct mtps_model *m, struct error *err)
     m->info.id = b->id;
     m->info.path = b->path;
     m->info.bytes = b->bytes;
+    for (size_t i = 0; i < m->parts.n; i++) m->info.bytes += m->parts.v[i]->bundle->bytes;
     TRY(bundle_text(b, "created_by", &m->info.created_by, err));
     TRY(bundle_number(b, "model_version", &m->info.version, err));
     return bundle_number(b, "step", &m->info.step, err);
@@ -375,6 +419,7 @@ static enum status load(struct mtps_model *m, const char *path, const struct loa
 {
     bool check = !(options->flags & BUNDLE_CHECK_SMALL);
     TRY(bundle_open(path, options->flags, &m->bundle, err));
+    TRY(parts_open(m->bundle, options->flags, find_open_part, options, &m->parts, err));
     TRY(make_schema(m, err));
     TRY(make_model(m, err));
     TRY(make_infer(m, err));
@@ -383,7 +428,7 @@ static enum status load(struct mtps_model *m, const char *path, const struct loa
     TRY(find_projected(m, check, err));
     TRY(sort_levels(m, err));
     TRY(loaded_list_inputs(m, check, err));
-    TRY(loaded_list_tasks(m, err));
+    TRY(loaded_list_tasks(m, options->all_tasks, err));
     TRY(loaded_list_features(m, err));
     return describe(m, err);
 }
@@ -397,6 +442,7 @@ static void destroy(struct mtps_model *m)
     schema_destroy(m->schema);
     settings_destroy(m->settings);
     bundle_close(m->bundle);
+    parts_close(&m->parts);
     loaded_release(m->base);
     arena_destroy(m->arena);
     if (m->plain) freelocale(m->plain);
@@ -432,18 +478,29 @@ static enum status open_model(const char *path, const struct loaded_options *opt
     return ST_OK;
 }
 
+/* A job that publishes into the folder may remove the newest version between finding and opening it. */
+static enum status open_newest(const char *path, const struct loaded_options *options, struct mtps_model **out,
+                               struct error *err)
+{
+    for (uint64_t newest = bundle_newest_version(path);;) {
+        enum status st = open_model(path, options, 0, out, err);
+        uint64_t before = newest;
+        if (st != ST_NOINPUT || (newest = bundle_newest_version(path)) <= before) return st;
+    }
+}
+
 enum status loaded_open(const char *path, unsigned flags, struct mtps_model **out, struct error *err)
 {
-    return open_model(path, &(struct loaded_options){.flags = flags}, 0, out, err);
+    return open_newest(path, &(struct loaded_options){.flags = flags}, out, err);
 }
 
 enum status loaded_open_to_score(const char *path, unsigned open_flags, struct mtps_model *const *open,
                                  size_t n_open, struct mtps_model **out, struct error *err)
 {
-    struct loaded_options options = {.open = open, .n_open = n_open};
+    struct loaded_options options = {.all_tasks = open_flags & LOADED_ALL_TASKS, .open = open, .n_open = n_open};
     if (open_flags & MTPS_SKIP_BIG_CHECKS) options.flags |= BUNDLE_CHECK_SMALL;
     if (open_flags & MTPS_MMAP) options.flags |= BUNDLE_MAPPED;
-    TRY(open_model(path, &options, 0, out, err));
+    TRY(open_newest(path, &options, out, err));
     enum status st = open_flags & MTPS_BF16 ? infer_use_bf16((*out)->infer, err) : ST_OK;
     if (st == ST_OK) return ST_OK;
     loaded_release(*out);

@@ -9,6 +9,7 @@
 #include "model/model.h"
 #include "serve/infer/include/mtps.h"
 #include "serve/infer/lookup.h"
+#include "serve/infer/parts.h"
 
 enum { LOADED_MAX_FEATURES = BUNDLE_MAX_SECTIONS }; /* and columns */
 
@@ -55,6 +56,7 @@ struct mtps_model {
     struct bundle *bundle;
     struct mtps_model *base; /* of a delta: holds the other rows; or NULL */
     size_t above;            /* deltas that it was opened for, one on the other */
+    struct version_parts parts; /* of a published version */
     struct arena *arena;
     struct settings *settings;
     struct schema *schema;
@@ -73,7 +75,9 @@ struct mtps_model {
     struct loaded_column *columns;
     struct loaded_join *joins; /* [data.n_joins]; NULL: requests carry their columns */
     struct mtps_input *inputs;
-    struct mtps_task *tasks;
+    struct mtps_task *tasks; /* [n_outputs] those that are not withheld */
+    size_t *output_task;     /* [n_outputs] the index of each among all tasks */
+    size_t n_outputs;
     struct mtps_feature *features;
     size_t n_inputs;
     bool has_durations; /* some score is a share of a duration */
@@ -83,11 +87,16 @@ struct mtps_model {
 
 /* flags: enum bundle_flags, which also apply to the bases of a delta. */
 enum status loaded_open(const char *path, unsigned flags, struct mtps_model **out, struct error *err) MUST_USE;
-/* mtps_open with the errors of this program. A delta shares its base with the models in open[n_open]
- * instead of loading it again; they must have been opened with the same flags. */
+/* An open flag beside those of mtps.h: withheld tasks are outputs too. */
+enum { LOADED_ALL_TASKS = 1 << 16 };
+/* mtps_open with the errors of this program. It shares its base and its parts with the models in open[n_open]
+ * instead of loading them again; they must have been opened with the same flags. */
 enum status loaded_open_to_score(const char *path, unsigned open_flags, struct mtps_model *const *open,
                                  size_t n_open, struct mtps_model **out, struct error *err) MUST_USE;
 void loaded_release(struct mtps_model *m);
+/* The file that has this section of a side table: the model's own, a part or a base. If none has
+ * it, the model's own. *is_new (or NULL): no other model has checked that file. */
+const struct bundle *loaded_side_file(const struct mtps_model *m, const char *section, bool *is_new);
 /* The dense parameters as the model lays them out (mem_free). */
 enum status loaded_params(struct mtps_model *m, float **out, struct error *err) MUST_USE;
 

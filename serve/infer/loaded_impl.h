@@ -13,7 +13,7 @@ bool loaded_owner(const struct node *e, size_t n, int *out);
 /* Fill in m->inputs with m->columns and m->joins, m->tasks, m->features. check: look into the side
  * tables, too. */
 enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *err) MUST_USE;
-enum status loaded_list_tasks(struct mtps_model *m, struct error *err) MUST_USE;
+enum status loaded_list_tasks(struct mtps_model *m, bool all, struct error *err) MUST_USE;
 enum status loaded_list_features(struct mtps_model *m, struct error *err) MUST_USE;
 
 #endif

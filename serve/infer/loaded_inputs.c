@@ -192,19 +192,23 @@ static enum status find_cell(const struct mtps_model *m, struct loaded_column *c
 static enum status open_cells(const struct mtps_model *m, struct loaded_join *join, bool check,
                               struct error *err)
 {
-    char prefix[64];
+    char prefix[64], hashes[80];
+    bool is_new;
     const struct bundle_section *offsets, *bytes;
     snprintf(prefix, sizeof prefix, "join/%zu", join->index);
-    TRY(lookup_open_keys(m->bundle, prefix, "hashes", check, &join->keys, err));
+    snprintf(hashes, sizeof hashes, "%s/hashes", prefix);
+    const struct bundle *file = loaded_side_file(m, hashes, &is_new);
+    check = check && is_new;
+    TRY(lookup_open_keys(file, prefix, "hashes", check, &join->keys, err));
     size_t cells = join->keys.n * join->n_cells; /* below 2^32 times 2^14 */
-    TRY(lookup_section(m->bundle, prefix, "offsets", SECTION_U64, cells + 1, 0, &offsets, err));
-    TRY(lookup_section(m->bundle, prefix, "bytes", SECTION_U8, SIZE_MAX, 0, &bytes, err));
+    TRY(lookup_section(file, prefix, "offsets", SECTION_U64, cells + 1, 0, &offsets, err));
+    TRY(lookup_section(file, prefix, "bytes", SECTION_U8, SIZE_MAX, 0, &bytes, err));
     join->offsets = offsets->data;
     join->bytes = bytes->data;
     join->n_bytes = bytes->rows;
     for (size_t i = 0; check && i <= cells; i++)
         if (join->offsets[i] > join->n_bytes || (i && join->offsets[i] < join->offsets[i - 1]))
-            return error_set(err, ST_DATA, "%s: %s: the offsets are out of order at cell %zu", m->bundle->path, prefix, i);
+            return error_set(err, ST_DATA, "%s: %s: the offsets are out of order at cell %zu", file->path, prefix, i);
     return ST_OK;
 }
 
@@ -246,15 +250,29 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
     return find_sides(m, check, err);
 }
 
-enum status loaded_list_tasks(struct mtps_model *m, struct error *err)
+static bool has_name(const struct node *list, const char *name)
 {
+    for (size_t i = 0; list && i < list->n; i++)
+        if (list->items[i]->kind == NODE_SCALAR && !strcmp(list->items[i]->text, name)) return true;
+    return false;
+}
+
+enum status loaded_list_tasks(struct mtps_model *m, bool all, struct error *err)
+{
+    const struct node *withheld = all ? NULL : node_get(m->bundle->header, "withheld");
     size_t n = m->settings->n_tasks;
+    if (withheld && withheld->kind != NODE_LIST)
+        return loaded_fault(m, err, "header: withheld: expected a list of task names");
     m->tasks = arena_take(m->arena, n + 1, sizeof *m->tasks);
-    if (!m->tasks) return loaded_no_memory(err);
-    for (size_t k = 0; k < n; k++)
-        m->tasks[k] = (struct mtps_task){m->settings->tasks[k].name,
-                                         m->settings->tasks[k].loss == LOSS_BCE ? MTPS_PROBABILITY : MTPS_NUMBER};
-    return ST_OK;
+    m->output_task = arena_take(m->arena, n + 1, sizeof *m->output_task);
+    if (!m->tasks || !m->output_task) return loaded_no_memory(err);
+    for (size_t k = 0; k < n; k++) {
+        const struct task_cfg *task = &m->settings->tasks[k];
+        if (has_name(withheld, task->name)) continue;
+        m->tasks[m->n_outputs] = (struct mtps_task){task->name, task->loss == LOSS_BCE ? MTPS_PROBABILITY : MTPS_NUMBER};
+        m->output_task[m->n_outputs++] = k;
+    }
+    return m->n_outputs ? ST_OK : loaded_fault(m, err, "header: withheld: no task is left");
 }
 
 /* Levels are always texts. */

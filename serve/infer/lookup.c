@@ -7,7 +7,7 @@
 #include "common/base/hash.h"
 #include "common/math/half.h"
 
-enum { I8_MAX = 127 };
+enum { I8_MAX = 127, CACHED_KEYS = 1 << 14 /* a smaller layer is not worth prefetching */ };
 
 unsigned lookup_bits(size_t n)
 {
@@ -86,8 +86,8 @@ enum status lookup_open(const struct bundle *b, const char *name, size_t dim,
                         const struct init_cfg *init, uint64_t seed, bool check,
                         struct lookup *out, struct error *err)
 {
-    char prefix[BUNDLE_MAX_NAME + 32];
-    const struct bundle_section *rows, *scales = NULL;
+    char prefix[BUNDLE_MAX_NAME + 32], optional[BUNDLE_MAX_NAME + 64];
+    const struct bundle_section *rows, *scales = NULL, *removed = NULL;
     struct lookup_keys keys;
     snprintf(prefix, sizeof prefix, "table/%s", name);
     TRY(lookup_open_keys(b, prefix, "keys", check, &keys, err));
@@ -96,6 +96,8 @@ enum status lookup_open(const struct bundle *b, const char *name, size_t dim,
         return error_set(err, ST_DATA, "%s: table %s: unsupported type of embedding rows, %s", b->path, name,
                          section_type_name(rows->type));
     if (rows->type == SECTION_I8) TRY(lookup_section(b, prefix, "scales", SECTION_F32, keys.n, 0, &scales, err));
+    snprintf(optional, sizeof optional, "%s/removed", prefix);
+    if (bundle_find(b, optional)) TRY(lookup_section(b, prefix, "removed", SECTION_U8, keys.n, 0, &removed, err));
     if (check && !(bundle_is_finite(rows) && (!scales || bundle_is_finite(scales))))
         return error_set(err, ST_DATA, "%s: table %s contains a number that is not finite", b->path, name);
     *out = (struct lookup){.keys = keys,
@@ -103,6 +105,7 @@ enum status lookup_open(const struct bundle *b, const char *name, size_t dim,
                            .type = rows->type,
                            .rows = rows->data,
                            .scales = scales ? scales->data : NULL,
+                           .removed = removed ? removed->data : NULL,
                            .init = *init,
                            .rng = row_init_rng(seed, name)};
     return ST_OK;
@@ -133,23 +136,32 @@ static void ask_directory(const struct lookup_request *r)
         r->place[i] = lookup_entry(hash_mix(r->keys[i]), k->bits);
         PREFETCH(k->directory + r->place[i]);
     }
+    for (const struct lookup *l = r->table->base; l; l = l->base)
+        for (size_t i = 0; l->keys.n > CACHED_KEYS && i < r->n; i++)
+            PREFETCH(l->keys.directory + lookup_entry(hash_mix(r->keys[i]), l->keys.bits));
 }
 
 static void ask_keys(const struct lookup_request *r)
 {
     const struct lookup_keys *k = &r->table->keys;
     for (size_t i = 0; i < r->n; i++) PREFETCH(k->keys + k->directory[r->place[i]]);
+    for (const struct lookup *l = r->table->base; l; l = l->base)
+        for (size_t i = 0; l->keys.n > CACHED_KEYS && i < r->n; i++)
+            PREFETCH(l->keys.keys + l->keys.directory[lookup_entry(hash_mix(r->keys[i]), l->keys.bits)]);
 }
 
 /* A row that the newest table of a chain has not got. */
 static size_t find_below(const struct lookup *l, uint64_t key)
 {
+    uint64_t mixed = hash_mix(key);
     size_t before = 0;
     while (l->base) {
         before += l->keys.n;
         l = l->base;
-        size_t place = lookup_find(&l->keys, key);
-        if (place != SIZE_MAX) return before + place;
+        size_t place = find(&l->keys, key, lookup_entry(mixed, l->keys.bits));
+        if (place == SIZE_MAX) continue;
+        PREFETCH((const char *)l->rows + place * l->dim * section_type_bytes(l->type));
+        return l->removed && l->removed[place] ? SIZE_MAX : before + place;
     }
     return SIZE_MAX;
 }
@@ -163,6 +175,7 @@ static void find_places(const struct lookup_request *r)
         size_t place = find(&l->keys, r->keys[i], r->place[i]);
         if (place != SIZE_MAX) {
             PREFETCH(rows + place * row_bytes);
+            if (l->removed && l->removed[place]) place = SIZE_MAX;
         } else if (l->base) {
             place = find_below(l, r->keys[i]);
         }

@@ -5,6 +5,7 @@
  *   keys      [n]
  *   rows      [n, dim]   f32, f16, or i8 with a factor per row in
  *   scales    [n]        f32
+ *   removed   [n]        u8, optional: not 0 if the key has no row, whatever older layers hold
  *
  * So a key is found in one place of the directory and the next few keys. A key that is
  * not there has the row that training would have given it before its first step. Read-
@@ -45,9 +46,10 @@ struct lookup {
     enum section_type type;
     const void *rows;
     const float *scales;
+    const uint8_t *removed; /* or NULL */
     struct init_cfg init;
     struct rng rng;
-    const struct lookup *base; /* of a delta: where keys are that are not here; or NULL */
+    const struct lookup *base; /* the next older layer, for keys that are not here; or NULL */
 };
 
 /* The sections table/NAME/... of a bundle. check: also that the keys are in order, that the

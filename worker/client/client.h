@@ -127,6 +127,19 @@ enum status client_loads(struct client *c, uint64_t *dense, uint64_t buckets[N_B
 enum status client_move(struct client *c, const size_t *boundaries, size_t piece_bytes,
                         struct error *err) MUST_USE;
 
+/* Leader: the servers list the keys whose rows were updated or removed since the last call, or with
+ * *all every key; counts[n_servers, n_tables]. *all becomes true if a server cannot tell what changed. */
+enum status client_list_changes(struct client *c, bool *all, uint64_t *counts, struct error *err) MUST_USE;
+/* Rows [first, first + n) of one such list, in the order of their mixed hash. They must be read before
+ * the next step, and stay valid until the next request. */
+struct changed_rows {
+    const uint64_t *keys;
+    const uint8_t *removed; /* [n] 1: the key has no row, and its weights are 0 */
+    const float *weights;   /* [n, dim] */
+};
+enum status client_changed_rows(struct client *c, size_t server, size_t table, uint64_t first, size_t n,
+                                struct changed_rows *out, struct error *err) MUST_USE;
+
 /* Goodbye: servers return from server_run when all workers have said it. */
 enum status client_bye(struct client *c, struct error *err) MUST_USE;
 

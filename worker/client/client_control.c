@@ -40,9 +40,7 @@ enum status client_call(struct client *c, size_t server, const char *what, struc
     return open_reply(c, server, r, err);
 }
 
-/* Send the requests of all links and wait for all replies; the first failure is
- * reported after every reply is here. The readers of the calls are then open. */
-static enum status ask(struct client *c, const char *what, struct error *err)
+enum status client_call_all(struct client *c, const char *what, struct error *err)
 {
     for (size_t i = 0; i < c->n_links; i++) TRY(ask_one(c, i, err));
     for (size_t i = 0; i < c->n_links; i++) TRY(await_reply(c, i, what, err));
@@ -85,7 +83,7 @@ enum status client_pull(struct client *c, const struct wire_keys *keys,
                            l->pulls[t].n * sizeof(uint64_t));
         }
     }
-    TRY(ask(c, "embedding rows", err));
+    TRY(client_call_all(c, "embedding rows", err));
     memset(c->done, 0, c->spec.n_tables * sizeof *c->done);
     for (size_t i = 0; i < c->n_links; i++)
         TRY(read_pull(c, &c->links[i], &c->calls[i].reader, c->done, rows, dense, err));
@@ -101,7 +99,7 @@ void client_pull_local(const struct client *c, size_t table, const struct wire_k
 /* Requests without a payload that comes back. */
 static enum status ask_plain(struct client *c, const char *what, struct error *err)
 {
-    TRY(ask(c, what, err));
+    TRY(client_call_all(c, what, err));
     for (size_t i = 0; i < c->n_links; i++) TRY(wire_close(&c->calls[i].reader, err));
     return ST_OK;
 }
@@ -151,7 +149,7 @@ enum status client_dense_get(struct client *c, float *params, float *const *slot
                              uint64_t *step, uint64_t *updates, struct error *err)
 {
     begin_all(c, WIRE_DENSE_GET, NULL);
-    TRY(ask(c, "the dense parameters", err));
+    TRY(client_call_all(c, "the dense parameters", err));
     for (size_t i = 0; i < c->n_links; i++) {
         struct wire_dense d;
         TRY(read_dense(&c->links[i], &c->calls[i].reader, &d, params, slots, err));
@@ -215,7 +213,7 @@ enum status client_load_tables(struct client *c, const char *ckpt_path,
         for (size_t t = 0; loads && t < c->spec.n_tables; t++)
             wire_put_load(&c->calls[i].request, &loads[t]);
     }
-    TRY(ask(c, "confirmation that the checkpoint is loaded", err));
+    TRY(client_call_all(c, "confirmation that the checkpoint is loaded", err));
     return check_loaded(c, ckpt_path, err);
 }
 
@@ -271,7 +269,7 @@ enum status client_save_begin(struct client *c, const char *temp, struct error *
 enum status client_save_end(struct client *c, struct ckpt_file_info *info, struct error *err)
 {
     begin_all(c, WIRE_SAVED, NULL);
-    TRY(ask(c, "confirmation that the checkpoint files are written", err));
+    TRY(client_call_all(c, "confirmation that the checkpoint files are written", err));
     for (size_t i = 0; i < c->n_links; i++) {
         for (size_t k = 0; k < c->calls[i].files_saved; k++) read_file(&c->calls[i].reader, info++);
         TRY(wire_close(&c->calls[i].reader, err));
@@ -317,7 +315,7 @@ enum status client_stats(struct client *c, struct wire_stats *s, struct error *e
 enum status client_stats_each(struct client *c, struct wire_stats *out, struct error *err)
 {
     begin_all(c, WIRE_STATS, NULL);
-    TRY(ask(c, "the statistics of a server", err));
+    TRY(client_call_all(c, "the statistics of a server", err));
     for (size_t i = 0; i < c->n_links; i++) {
         wire_get_stats(&c->calls[i].reader, &out[i]);
         TRY(wire_close(&c->calls[i].reader, err));

@@ -47,5 +47,8 @@ struct client {
 /* Sends the request of one server and opens its reply. */
 enum status client_call(struct client *c, size_t server, const char *what, struct wire_reader *r,
                         struct error *err) MUST_USE;
+/* Sends the requests of all servers and waits for all replies; the first failure is
+ * reported after every reply is here. The readers of the calls are then open. */
+enum status client_call_all(struct client *c, const char *what, struct error *err) MUST_USE;
 
 #endif

@@ -163,6 +163,26 @@ static const struct option checkpoint_rows[] = {
 };
 static const struct option_group checkpoint = {ROWS(checkpoint_rows)};
 
+static const char *const publish_row_types[] = {"f32", "f16", "int8", NULL};
+static const struct option publish_rows[] = {
+    {"keep", OPTION_COUNT, .def = "8", .min = 2, .max = 1e6, .unit = "versions",
+     AT(publish_cfg, keep), OPERATIONAL, .unhashed = UNHASHED_ALWAYS,
+     .help = "Number of most recent published versions to keep. They share their embedding "
+             "rows on disk. Versions written by `mtps export` are never removed."},
+    {"rows", OPTION_ENUM, .def = "f32", .names = publish_row_types, AT(publish_cfg, rows),
+     OPERATIONAL, .unhashed = UNHASHED_ALWAYS,
+     .help = "Data type of the published embedding rows, as `mtps export --rows`."},
+    {"with_joins", OPTION_BOOL, .def = "true", AT(publish_cfg, with_joins), OPERATIONAL,
+     .unhashed = UNHASHED_ALWAYS,
+     .help = "Includes the side tables that features read, so that requests need only their "
+             "keys. false: requests must send those columns."},
+    {"shared", OPTION_STRINGS, .def = "[]", AT(publish_cfg, shared), OPERATIONAL,
+     .unhashed = UNHASHED_ALWAYS,
+     .help = "Features that have the same value in all rows of a ranking request, as "
+             "`mtps export --shared`."},
+};
+static const struct option_group publish = {ROWS(publish_rows)};
+
 static const struct option cluster_rows[] = {
     {"servers", OPTION_COUNT, .def = "auto", .min = 1, .max = 65536, .word = "auto",
      .unit = "ranks", AT(cluster_cfg, servers),
@@ -291,6 +311,8 @@ static const struct option root_rows[] = {
      .def_text = "the usual metrics", .help = "Additional evaluation metrics (docs/metrics.md)."},
     {"checkpoint", OPTION_GROUP, .group = &checkpoint, AT(settings, checkpoint),
      .help = "When checkpoints are saved, and how many are kept."},
+    {"publish", OPTION_GROUP, .group = &publish, AT(settings, publish),
+     .help = "The versions that `mtps train --publish` writes (docs/publishing.md)."},
     {"cluster", OPTION_GROUP, .group = &cluster, AT(settings, cluster),
      .help = "Processes, threads and timeouts. Only `wire` changes the trained model."},
     {"log", OPTION_GROUP, .group = &logging, AT(settings, log),

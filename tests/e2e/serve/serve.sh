@@ -404,8 +404,8 @@ same "a version that comes is served" "$named" "$(curl -s -d "$one" "$url/v1/mod
 until_true grep -q "two models have the name small" serve.err
 stop
 same "and the end is well" 0 "$code"
-rm -r empty/1
-expect_error 66 'empty: is neither a bundle nor a folder of exported versions' "alone it has nothing to serve" "$MTPS" serve --bundle empty
+echo damaged >empty/1/model.mtps
+expect_error 66 'empty/1/model.mtps: ' "a folder whose only version is damaged has nothing to serve" "$MTPS" serve --bundle empty
 expect_error 66 'nowhere: is neither a bundle' "a path that is not there is an error, whatever else is served" "$MTPS" serve --bundle bundles --bundle nowhere
 
 # ---- warm-up rows

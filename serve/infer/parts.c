@@ -1,0 +1,125 @@
+/* All files are opened before the first is read. A job may remove them while a large one
+ * is loading, and an open file stays readable. */
+#include "serve/infer/parts.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static bool is_id(const struct node *n)
+{
+    return n->kind == NODE_SCALAR && strlen(n->text) == BUNDLE_ID - 1 &&
+           strspn(n->text, "0123456789abcdef") == BUNDLE_ID - 1;
+}
+
+static enum status add_list(const struct bundle *version, const char *key, size_t most,
+                            struct part_ids *out, struct error *err)
+{
+    const struct node *list = node_get(version->header, key);
+    if (!list) return ST_OK;
+    bool valid = list->kind == NODE_LIST && list->n <= most;
+    for (size_t i = 0; valid && i < list->n; i++) {
+        valid = is_id(list->items[i]);
+        if (valid) out->v[out->n++] = list->items[i]->text;
+    }
+    if (valid) return ST_OK;
+    return error_set(err, ST_DATA, "%s: header: %s: expected a list of at most %zu ids",
+                     version->path, key, most);
+}
+
+enum status parts_list(const struct bundle *version, struct part_ids *out,
+                       struct error *err)
+{
+    out->n = 0;
+    TRY(add_list(version, PARTS_OF_ROWS, PARTS_MAX_OF_ROWS, out, err));
+    out->n_of_rows = out->n;
+    return add_list(version, PARTS_OF_SIDE_TABLES, PARTS_MAX_OF_SIDE_TABLES, out, err);
+}
+
+static enum status part_path(const struct bundle *version, const char *id,
+                             char path[PATH_MAX], struct error *err)
+{
+    const char *own = version->path, *slash = strrchr(own, '/');
+    int n = snprintf(path, PATH_MAX, "%.*s/../" PARTS_FOLDER "/%s" PARTS_SUFFIX,
+                     slash ? (int)(slash - own) : 1, slash ? own : ".", id);
+    if (n > 0 && n < PATH_MAX) return ST_OK;
+    return error_set(err, ST_NOINPUT, "%s: the path is too long", own);
+}
+
+static enum status open_file(const struct bundle *version, const char *id, int *fd,
+                             struct error *err)
+{
+    char path[PATH_MAX];
+    TRY(part_path(version, id, path, err));
+    enum status st = bundle_open_file(path, fd, err);
+    if (st == ST_OK) return ST_OK;
+    return error_hint(err, st,
+                      "a published version needs the folder '" PARTS_FOLDER
+                      "' next to it; copy that folder with the version");
+}
+
+static enum status read_part(const struct bundle *version, const char *id, int fd,
+                             unsigned flags, struct shared_part **out, struct error *err)
+{
+    char path[PATH_MAX];
+    struct bundle *b;
+    TRY(part_path(version, id, path, err));
+    TRY(bundle_read(path, fd, flags, &b, err));
+    enum status st = ST_OK;
+    if (strcmp(b->id, id) != 0)
+        st = error_set(err, ST_DATA, "%s: the file is not this part: its id is %s", path,
+                       b->id);
+    else if (!(*out = mem_zeroed(1, sizeof **out)))
+        st = mem_error(err, path, sizeof **out);
+    if (st != ST_OK) {
+        bundle_close(b);
+        return st;
+    }
+    atomic_init(&(*out)->holders, 1);
+    (*out)->bundle = b;
+    return ST_OK;
+}
+
+enum status parts_open(const struct bundle *version, unsigned flags, parts_finder *find,
+                       const void *arg, struct version_parts *out, struct error *err)
+{
+    struct part_ids ids;
+    int fds[PARTS_MAX];
+    size_t n_fds = 0;
+    TRY(parts_list(version, &ids, err));
+    out->n_of_rows = ids.n_of_rows;
+    enum status st = ST_OK;
+    while (st == ST_OK && n_fds < ids.n) {
+        st = open_file(version, ids.v[n_fds], &fds[n_fds], err);
+        n_fds += st == ST_OK;
+    }
+    for (size_t i = 0; st == ST_OK && i < n_fds; i++) {
+        out->v[i] = find(arg, ids.v[i]);
+        out->is_new[i] = !out->v[i];
+        if (out->v[i])
+            atomic_fetch_add(&out->v[i]->holders, 1);
+        else
+            st = read_part(version, ids.v[i], fds[i], flags, &out->v[i], err);
+        out->n += st == ST_OK;
+    }
+    for (size_t i = 0; i < n_fds; i++) close(fds[i]);
+    return st;
+}
+
+void parts_close(struct version_parts *p)
+{
+    for (size_t i = 0; i < p->n; i++) {
+        if (atomic_fetch_sub(&p->v[i]->holders, 1) != 1) continue;
+        bundle_close(p->v[i]->bundle);
+        mem_free(p->v[i]);
+    }
+    p->n = 0;
+}
+
+struct shared_part *parts_find(const struct version_parts *p, const char *id)
+{
+    for (size_t i = 0; i < p->n; i++)
+        if (!strcmp(p->v[i]->bundle->id, id)) return p->v[i];
+    return NULL;
+}

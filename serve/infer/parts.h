@@ -1,0 +1,51 @@
+/* The parts of a published version: files of embedding rows and of side tables that it
+ * shares with the other versions of its folder (docs/bundle-format.md). A part is named
+ * after its contents, so models that are open at the same time share one copy of it. */
+#ifndef MTPS_SERVE_INFER_PARTS_H
+#define MTPS_SERVE_INFER_PARTS_H
+
+#include <stdatomic.h>
+
+#include "serve/infer/bundle.h"
+
+#define PARTS_FOLDER "parts"
+#define PARTS_SUFFIX ".mtps"
+/* The lists of ids in a version's header. */
+#define PARTS_OF_ROWS "row_parts"
+#define PARTS_OF_SIDE_TABLES "side_parts"
+
+enum {
+    PARTS_MAX_OF_ROWS = 64,
+    PARTS_MAX_OF_SIDE_TABLES = 256,
+    PARTS_MAX = PARTS_MAX_OF_ROWS + PARTS_MAX_OF_SIDE_TABLES
+};
+
+struct shared_part {
+    _Atomic size_t holders;
+    struct bundle *bundle;
+};
+
+struct version_parts {
+    struct shared_part *v[PARTS_MAX]; /* rows, newest first; then side tables */
+    bool is_new[PARTS_MAX];           /* no other model has checked it */
+    size_t n, n_of_rows;
+};
+
+/* The ids that a bundle's header lists, in the order of struct version_parts. */
+struct part_ids {
+    const char *v[PARTS_MAX];
+    size_t n, n_of_rows;
+};
+enum status parts_list(const struct bundle *version, struct part_ids *out,
+                       struct error *err) MUST_USE;
+
+/* Gives the part with this id if it is open already, or NULL. */
+typedef struct shared_part *parts_finder(const void *arg, const char *id);
+/* flags: enum bundle_flags. Close *out even after a failure. */
+enum status parts_open(const struct bundle *version, unsigned flags, parts_finder *find,
+                       const void *arg, struct version_parts *out,
+                       struct error *err) MUST_USE;
+void parts_close(struct version_parts *p);
+struct shared_part *parts_find(const struct version_parts *p, const char *id);
+
+#endif

@@ -1,0 +1,124 @@
+/* Merges work on disjoint runs of the chain: a new one takes only parts that are newer than
+ * the inputs of all others. */
+#include "serve/publish/compactor.h"
+
+#include <assert.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "common/base/log.h"
+
+enum {
+    LEAST_INPUTS = 4,
+    LONGEST_CHAIN = 48, /* then publishing waits for the merges */
+    NICE = 5            /* training comes first */
+};
+_Static_assert(LONGEST_CHAIN < (int)PARTS_MAX_OF_ROWS, "readers accept every chain");
+
+size_t compactor_plan(const struct stored_part *parts, size_t n)
+{
+    size_t inputs = 0;
+    uint64_t newer = 0;
+    for (size_t i = 0; i < n; newer += parts[i++].bytes)
+        if (i + 1 >= LEAST_INPUTS && newer >= parts[i].bytes) inputs = i + 1;
+    return inputs;
+}
+
+static void *run_compaction(void *arg)
+{
+    struct compaction *job = arg;
+    id_t self = (id_t)gettid();
+    (void)setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, self) + NICE);
+    job->status = row_merge_write(&job->merge, job->temp, &job->output, &job->err);
+    atomic_store(&job->done, true);
+    return NULL;
+}
+
+void compactor_start(struct compactor *c)
+{
+    struct compaction *job = NULL;
+    size_t idle_parts = c->n;
+    for (struct compaction *j = c->compactions; j < c->compactions + COMPACTOR_THREADS;
+         j++)
+        if (!j->running)
+            job = j;
+        else if (j->above < idle_parts)
+            idle_parts = j->above;
+    size_t n = compactor_plan(c->chain, idle_parts);
+    if (!job || !n) return;
+    memcpy(job->inputs, c->chain, n * sizeof *c->chain);
+    job->merge =
+        (struct row_merge){c->folder, &c->shape, job->inputs, n, n == c->n, &job->cancel};
+    job->above = 0;
+    atomic_store(&job->cancel, false);
+    atomic_store(&job->done, false);
+    version_folder_temp(c->folder, job->temp);
+    /* Without a thread, the next version tries again. */
+    job->running = pthread_create(&job->thread, NULL, run_compaction, job) == 0;
+}
+
+void compactor_add(struct compactor *c, const struct stored_part *part)
+{
+    assert(c->n < PARTS_MAX_OF_ROWS);
+    memmove(c->chain + 1, c->chain, c->n++ * sizeof *c->chain);
+    c->chain[0] = *part;
+    for (size_t i = 0; i < COMPACTOR_THREADS; i++) c->compactions[i].above++;
+}
+
+static void replace_inputs(struct compactor *c, const struct compaction *job)
+{
+    size_t fewer = job->merge.n_inputs - 1, end = job->above + job->merge.n_inputs;
+    c->chain[job->above] = job->output;
+    memmove(c->chain + job->above + 1, c->chain + end, (c->n - end) * sizeof *c->chain);
+    c->n -= fewer;
+    for (struct compaction *j = c->compactions; j < c->compactions + COMPACTOR_THREADS;
+         j++)
+        if (j->running && j->above >= end) j->above -= fewer;
+}
+
+/* Waits for a merge. False if it found the chain damaged. */
+static bool finish(struct compactor *c, struct compaction *job)
+{
+    pthread_join(job->thread, NULL);
+    job->running = false;
+    enum status st = job->status;
+    if (st == ST_OK)
+        st = version_folder_add_part(c->folder, job->temp, job->output.id, &job->err);
+    if (st == ST_OK)
+        replace_inputs(c, job);
+    else
+        log_line(LOG_WARN, "publish", "compaction failed: %s", job->err.text);
+    return st != ST_DATA && st != ST_NOINPUT;
+}
+
+void compactor_collect(struct compactor *c)
+{
+    bool intact = true, must_wait = c->n >= LONGEST_CHAIN;
+    for (struct compaction *j = c->compactions; j < c->compactions + COMPACTOR_THREADS;
+         j++)
+        if (j->running && (must_wait || atomic_load(&j->done))) intact &= finish(c, j);
+    for (size_t i = 0; intact && i < c->n; i++)
+        intact = version_folder_has_part(c->folder, c->chain[i].id);
+    if (!intact)
+        log_line(
+            LOG_WARN, "publish",
+            "%s: a file of embedding rows is damaged or missing, so the next version "
+            "is a full one",
+            version_folder_path(c->folder));
+    if (!intact || c->n >= PARTS_MAX_OF_ROWS) compactor_clear(c);
+}
+
+void compactor_clear(struct compactor *c)
+{
+    for (size_t i = 0; i < COMPACTOR_THREADS; i++)
+        atomic_store(&c->compactions[i].cancel, true);
+    for (struct compaction *j = c->compactions; j < c->compactions + COMPACTOR_THREADS;
+         j++) {
+        if (!j->running) continue;
+        pthread_join(j->thread, NULL);
+        j->running = false;
+        version_folder_discard(j->temp);
+    }
+    c->n = 0;
+}

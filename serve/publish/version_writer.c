@@ -1,0 +1,339 @@
+/* The model is described from the text of its configuration, as an export of a checkpoint
+ * describes it, so that both give the same scores. */
+#include "serve/publish/version_writer.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "common/base/hash.h"
+#include "common/base/log.h"
+#include "common/base/os/atomic_file.h"
+#include "common/base/os/file.h"
+#include "common/config/tree/flow.h"
+#include "data/raw/raw.h"
+#include "serve/publish/compactor.h"
+
+struct version_writer {
+    const char *build;
+    struct version_folder *folder;
+    struct compactor rows;
+    /* The model, as last described. */
+    bool described;
+    uint64_t description; /* a hash of its configuration and columns */
+    struct export_spec spec;
+    struct export model;
+    struct side_part *sides; /* [n_joins] */
+    struct buffer head;      /* the end of every header */
+    struct buffer interface; /* the end of every model card, ... */
+    uint64_t withheld;       /* ... while the withheld tasks have this hash */
+};
+
+/* ---- the model ---- */
+
+static void forget_model(struct version_writer *w)
+{
+    compactor_clear(&w->rows);
+    export_close(&w->model);
+    mem_free(w->sides);
+    buffer_close(&w->head);
+    buffer_close(&w->interface);
+    w->model = (struct export){.spec = &w->spec};
+    w->sides = NULL;
+    w->described = false;
+}
+
+static void warn(void *unused, const char *text)
+{
+    (void)unused;
+    log_line(LOG_WARN, "publish", "%s", text);
+}
+
+static enum status make_model(struct version_writer *w, const char *config,
+                              struct text columns, struct error *err)
+{
+    static const enum section_type row_types[] = {[PUBLISH_F32] = SECTION_F32,
+                                                  [PUBLISH_F16] = SECTION_F16,
+                                                  [PUBLISH_INT8] = SECTION_I8};
+    struct export *e = &w->model;
+    TRY(settings_parse(config, "the configuration", NULL, 0, &e->settings, err));
+    TRY(raw_columns_unpack(columns.s, columns.n, &e->columns, err));
+    const struct publish_cfg *cfg = &e->settings->publish;
+    w->spec =
+        (struct export_spec){.rows = row_types[cfg->rows],
+                             .with_joins = cfg->with_joins && e->settings->data.n_joins,
+                             .shared = cfg->shared,
+                             .warn = warn};
+    TRY(export_describe(e, err));
+    TRY(export_put_model(e, &w->head, err));
+    w->rows.shape =
+        (struct row_shape){e->kinds->n, e->kinds->name, e->kinds->dim, w->spec.rows};
+    w->sides = mem_zeroed(e->settings->data.n_joins, sizeof *w->sides);
+    w->described = w->sides && !w->head.failed;
+    return w->described ? ST_OK : mem_error(err, "the model to publish", w->head.n);
+}
+
+enum status version_writer_describe(struct version_writer *w,
+                                    const struct settings *settings,
+                                    const struct raw_columns *columns, struct error *err)
+{
+    char *config, *names = NULL;
+    size_t n = 0;
+    TRY(settings_print(settings, false, &config, err));
+    enum status st = raw_columns_pack(columns, &names, &n, err);
+    uint64_t description = hash_bytes(names, n, hash_bytes(config, strlen(config), 0));
+    if (st == ST_OK && (!w->described || description != w->description)) {
+        forget_model(w);
+        w->description = description;
+        st = make_model(w, config, (struct text){names, n}, err);
+    }
+    mem_free(config);
+    mem_free(names);
+    return st;
+}
+
+enum status version_writer_prepare(struct version_writer *w,
+                                   const struct side_source *sides, bool *needs_all,
+                                   struct error *err)
+{
+    TRY(version_folder_restore(w->folder, err));
+    compactor_collect(&w->rows);
+    *needs_all = w->rows.n == 0;
+    return side_parts_update(w->sides, &w->model, sides, w->folder, err);
+}
+
+void version_writer_forget_rows(struct version_writer *w)
+{
+    compactor_clear(&w->rows);
+}
+
+/* ---- embedding rows ---- */
+
+static enum status write_rows(struct version_writer *w, const struct version_contents *v,
+                              uint64_t *bytes, struct error *err)
+{
+    char temp[PATH_MAX];
+    struct row_part *part;
+    struct stored_part stored;
+    uint64_t left = 0;
+    for (size_t t = 0; t < w->rows.shape.n_tables; t++) left += v->counts[t];
+    if (v->has_all) compactor_clear(&w->rows);
+    if (!left && !v->has_all) return ST_OK;
+    version_folder_temp(w->folder, temp);
+    TRY(row_part_create(temp, &w->rows.shape, v->counts, true, &part, err));
+    enum status st = ST_OK;
+    for (struct row_piece piece = {0}; st == ST_OK && left; left -= piece.n) {
+        st = v->next(v->arg, &piece, err);
+        if (st == ST_OK) st = row_part_add_floats(part, &piece, err);
+    }
+    TRY(row_part_finish(part, st, &stored, err));
+    TRY(version_folder_add_part(w->folder, temp, stored.id, err));
+    compactor_add(&w->rows, &stored);
+    *bytes += stored.bytes;
+    return ST_OK;
+}
+
+/* ---- the version's own files ---- */
+
+static void list_parts(const struct version_writer *w, struct part_ids *out)
+{
+    for (out->n = 0; out->n < w->rows.n; out->n++)
+        out->v[out->n] = w->rows.chain[out->n].id;
+    out->n_of_rows = out->n;
+    for (size_t j = 0; j < w->model.settings->data.n_joins; j++)
+        if (*w->sides[j].stored.id) out->v[out->n++] = w->sides[j].stored.id;
+}
+
+static void put_ids(struct buffer *b, const char *key, const char *const *ids, size_t n)
+{
+    buffer_printf(b, "\"%s\": [", key);
+    for (size_t i = 0; i < n; i++) buffer_printf(b, "%s\"%s\"", i ? ", " : "", ids[i]);
+    buffer_puts(b, "],\n");
+}
+
+static void put_withheld(struct buffer *b, const struct settings *s, const bool *withheld)
+{
+    const char *before = "";
+    buffer_puts(b, "\"withheld\": [");
+    for (size_t k = 0; withheld && k < s->n_tasks; k++) {
+        if (!withheld[k]) continue;
+        buffer_puts(b, before);
+        flow_put_string(b, s->tasks[k].name);
+        before = ", ";
+    }
+    buffer_puts(b, "],\n");
+}
+
+static enum status make_head(const struct version_writer *w,
+                             const struct version_contents *v, char **out,
+                             struct error *err)
+{
+    struct buffer b = {0};
+    struct part_ids ids;
+    list_parts(w, &ids);
+    export_put_member(&b, "name", w->model.settings->name);
+    buffer_printf(&b, "\"model_version\": %" PRIu64 ", \"step\": %" PRIu64 ", ",
+                  v->number, v->step);
+    export_put_member(&b, "created_by", w->build);
+    export_put_member(&b, "trained_by", w->build);
+    export_put_member(&b, "rows", section_type_name(w->spec.rows));
+    buffer_puts(&b, "\"projected\": 0, \"min_count\": 0, \"max_age\": 0,\n");
+    put_ids(&b, PARTS_OF_ROWS, ids.v, ids.n_of_rows);
+    put_ids(&b, PARTS_OF_SIDE_TABLES, ids.v + ids.n_of_rows, ids.n - ids.n_of_rows);
+    put_withheld(&b, w->model.settings, v->withheld);
+    buffer_puts(&b, w->head.text);
+    return buffer_take(&b, out, err);
+}
+
+static enum status check_finite(const struct export_arrays *dense, struct error *err)
+{
+    for (const struct named_array *a = dense->tensors;
+         a < dense->tensors + dense->n_tensors; a++) {
+        size_t floats = a->rows ? (a->rows - 1) * a->stride + a->cols : 0;
+        const struct bundle_section s = {
+            .type = SECTION_F32, .bytes = floats * sizeof(float), .data = a->data};
+        if (!bundle_is_finite(&s))
+            return error_set(err, ST_DATA,
+                             "tensor %s contains a number that is not finite", a->name);
+    }
+    return ST_OK;
+}
+
+static enum status write_planned(const struct version_writer *w,
+                                 const struct version_contents *v,
+                                 struct bundle_plan *plan, const char *path,
+                                 uint64_t *bytes, struct error *err)
+{
+    char *head, id[BUNDLE_ID];
+    struct bundle_writer *file;
+    plan->shares = true;
+    TRY(export_plan_arrays(&v->dense, plan, err));
+    TRY(make_head(w, v, &head, err));
+    enum status st = bundle_writer_create(path, plan, head, &file, err);
+    mem_free(head);
+    TRY(st);
+    *bytes += bundle_writer_bytes(file);
+    st = export_write_arrays(&v->dense, file, err);
+    if (st == ST_OK) return bundle_writer_finish(file, id, err);
+    bundle_writer_destroy(file);
+    return st;
+}
+
+/* Opening the first version of a model also proves that a server can. */
+static enum status describe_interface(struct version_writer *w,
+                                      const struct version_contents *v,
+                                      const char *bundle, struct error *err)
+{
+    struct mtps_model *m;
+    size_t n_tasks = w->model.settings->n_tasks;
+    uint64_t withheld = v->withheld ? hash_bytes(v->withheld, n_tasks, 0) : 0;
+    if (w->interface.n && !w->interface.failed && withheld == w->withheld) return ST_OK;
+    TRY(loaded_open(bundle, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &m, err));
+    buffer_clear(&w->interface);
+    export_card_interface(&w->model, m, &w->interface);
+    w->withheld = withheld;
+    loaded_release(m);
+    return w->interface.failed ? mem_error(err, "model card", w->interface.n) : ST_OK;
+}
+
+static enum status write_card(const struct version_writer *w,
+                              const struct version_contents *v, const char *path,
+                              struct error *err)
+{
+    char *text;
+    struct buffer b = {0};
+    const struct settings *s = w->model.settings;
+    buffer_puts(&b, "# ");
+    export_put_cell(&b, s->name);
+    buffer_printf(&b,
+                  ", version %" PRIu64 "\n\n| | |\n| --- | --- |\n| model | %s |\n"
+                  "| published at | step %" PRIu64 " |\n| published by | %s |\n"
+                  "| embedding rows | %s, in the folder `../" PARTS_FOLDER "` |\n",
+                  v->number, settings_model_name(s), v->step, w->build,
+                  section_type_name(w->spec.rows));
+    buffer_puts(&b, w->interface.text);
+    TRY(buffer_take(&b, &text, err));
+    enum status st =
+        atomic_file_write(path, text, strlen(text), ATOMIC_SYNC_CONTENTS, err);
+    mem_free(text);
+    return st;
+}
+
+static enum status write_version(struct version_writer *w,
+                                 const struct version_contents *v, const char *temp,
+                                 uint64_t *bytes, struct error *err)
+{
+    char path[PATH_MAX + 32];
+    struct bundle_plan plan;
+    TRY(check_finite(&v->dense, err));
+    TRY(file_mkdirs(temp, err));
+    snprintf(path, sizeof path, "%s/" BUNDLE_FILE, temp);
+    TRY(bundle_plan_init(&plan, err));
+    enum status st = write_planned(w, v, &plan, path, bytes, err);
+    bundle_plan_close(&plan);
+    TRY(st);
+    TRY(describe_interface(w, v, path, err));
+    snprintf(path, sizeof path, "%s/MODEL_CARD.md", temp);
+    TRY(write_card(w, v, path, err));
+    return version_folder_commit(w->folder, temp, v->number, err);
+}
+
+/* ---- the whole ---- */
+
+static void remove_old(struct version_writer *w)
+{
+    struct part_ids ids;
+    struct error why;
+    list_parts(w, &ids);
+    if (version_folder_trim(w->folder, w->model.settings->publish.keep, &ids, &why) !=
+        ST_OK)
+        log_line(LOG_WARN, "publish", "old versions could not be removed: %s", why.text);
+}
+
+enum status version_writer_write(struct version_writer *w,
+                                 const struct version_contents *v, uint64_t *bytes,
+                                 struct error *err)
+{
+    char temp[PATH_MAX];
+    *bytes = 0;
+    version_folder_temp(w->folder, temp);
+    enum status st = write_rows(w, v, bytes, err);
+    if (st == ST_OK)
+        st = write_version(w, v, temp, bytes, err);
+    else
+        compactor_clear(&w->rows);
+    if (st != ST_OK) version_folder_discard(temp);
+    compactor_start(&w->rows);
+    remove_old(w);
+    return st;
+}
+
+uint64_t version_writer_newest(const struct version_writer *w)
+{
+    return bundle_newest_version(version_folder_path(w->folder));
+}
+
+enum status version_writer_open(const char *dir, const char *build,
+                                struct version_writer **out, struct error *err)
+{
+    struct version_writer *w = mem_zeroed(1, sizeof *w);
+    if (!w) return mem_error(err, dir, sizeof *w);
+    enum status st = version_folder_open(dir, &w->folder, err);
+    if (st != ST_OK) {
+        mem_free(w);
+        return st;
+    }
+    w->build = build;
+    w->rows.folder = w->folder;
+    *out = w;
+    return ST_OK;
+}
+
+void version_writer_close(struct version_writer *w)
+{
+    if (!w) return;
+    forget_model(w);
+    version_folder_close(w->folder);
+    mem_free(w);
+}

@@ -1,0 +1,50 @@
+/* Writes the versions of a running job into a folder (docs/bundle-format.md). A version is a
+ * small file with the dense parameters, which names the parts that hold its embedding rows
+ * and side tables. Each version adds one part with the rows that changed.
+ *
+ * For each version call version_writer_describe(), version_writer_prepare() and
+ * version_writer_write(), in this order and from one thread at a time. */
+#ifndef MTPS_SERVE_PUBLISH_VERSION_WRITER_H
+#define MTPS_SERVE_PUBLISH_VERSION_WRITER_H
+
+#include "serve/publish/row_part.h"
+#include "serve/publish/side_parts.h"
+
+struct version_writer;
+/* build, the id of this program, is borrowed. */
+enum status version_writer_open(const char *dir, const char *build,
+                                struct version_writer **out, struct error *err) MUST_USE;
+void version_writer_close(struct version_writer *w);
+/* The highest version in the folder, whoever wrote it; 0: none. Any thread. */
+uint64_t version_writer_newest(const struct version_writer *w);
+
+/* Takes a copy of the model's configuration and of the columns of its training data. If
+ * they have changed, the next version is a full one. */
+enum status version_writer_describe(struct version_writer *w,
+                                    const struct settings *settings,
+                                    const struct raw_columns *columns,
+                                    struct error *err) MUST_USE;
+/* Stores the side tables. *needs_all: the version must have every embedding row. */
+enum status version_writer_prepare(struct version_writer *w,
+                                   const struct side_source *sides, bool *needs_all,
+                                   struct error *err) MUST_USE;
+/* Call it if changed rows were taken from the servers but not written. */
+void version_writer_forget_rows(struct version_writer *w);
+
+struct version_contents {
+    uint64_t number, step;
+    const bool *withheld; /* [n_tasks] or NULL */
+    struct export_arrays dense;
+    bool has_all;           /* the rows replace all earlier ones */
+    const uint64_t *counts; /* [n_tables] of these rows */
+    /* Gives the next f32 rows, which stay valid until its next call. */
+    enum status (*next)(void *arg, struct row_piece *out, struct error *err);
+    void *arg;
+};
+/* *bytes: what it has written. After a failure, the folder has no new version, and the next
+ * one makes up for it. */
+enum status version_writer_write(struct version_writer *w,
+                                 const struct version_contents *v, uint64_t *bytes,
+                                 struct error *err) MUST_USE;
+
+#endif

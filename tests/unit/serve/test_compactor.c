@@ -1,0 +1,225 @@
+/* Chains of parts against a plain array of rows, whenever their merges finish. */
+#include <fcntl.h>
+#include <math.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "common/base/hash.h"
+#include "serve/infer/lookup.h"
+#include "serve/publish/compactor.h"
+#include "tests/lib/tmpdir.h"
+
+enum { KEYS = 2000, DIM = 8 };
+
+static const char *const names[] = {"empty", "item"};
+static const size_t dims[] = {3, DIM};
+
+struct fixture {
+    struct tmpdir dir;
+    struct compactor compactor;
+    uint64_t keys[KEYS]; /* in the order of their mixed hash */
+    float value[KEYS];   /* of all weights of the row; 0: it has none */
+    uint64_t random;
+};
+
+static int by_mixed_hash(const void *a, const void *b)
+{
+    uint64_t x = hash_mix(*(const uint64_t *)a), y = hash_mix(*(const uint64_t *)b);
+    return (x > y) - (x < y);
+}
+
+static int setup(void **state)
+{
+    struct fixture *f = *state = mem_zeroed(1, sizeof *f);
+    assert_non_null(f);
+    tmpdir_create(&f->dir);
+    assert_int_equal(version_folder_open(f->dir.path, &f->compactor.folder, NULL), ST_OK);
+    f->compactor.shape = (struct row_shape){2, names, dims, SECTION_F32};
+    for (size_t i = 0; i < KEYS; i++) f->keys[i] = i;
+    qsort(f->keys, KEYS, sizeof *f->keys, by_mixed_hash);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct fixture *f = *state;
+    compactor_clear(&f->compactor);
+    version_folder_close(f->compactor.folder);
+    tmpdir_remove(&f->dir);
+    mem_free(f);
+    return 0;
+}
+
+/* Changes about one row in `every`. Of these, one in `removes` is removed; 0: none. */
+static void add_part(struct fixture *f, uint64_t every, uint64_t removes)
+{
+    static uint64_t keys[KEYS];
+    static uint8_t removed[KEYS];
+    static float rows[KEYS][DIM];
+    uint64_t counts[2] = {0};
+    for (size_t i = 0; i < KEYS; i++) {
+        if (hash_mix(++f->random) % every) continue;
+        size_t n = counts[1]++;
+        removed[n] = removes && hash_mix(++f->random) % removes == 0;
+        f->value[i] = removed[n] ? 0 : (float)(1 + f->random % 100000);
+        keys[n] = f->keys[i];
+        for (size_t j = 0; j < DIM; j++) rows[n][j] = f->value[i];
+    }
+    char temp[PATH_MAX];
+    struct compactor *c = &f->compactor;
+    struct row_part *part;
+    struct stored_part stored;
+    version_folder_temp(c->folder, temp);
+    assert_int_equal(row_part_create(temp, &c->shape, counts, true, &part, NULL), ST_OK);
+    const struct row_piece piece = {1, counts[1], keys, removed, rows, NULL};
+    enum status st = row_part_add_floats(part, &piece, NULL);
+    assert_int_equal(row_part_finish(part, st, &stored, NULL), ST_OK);
+    assert_int_equal(version_folder_add_part(c->folder, temp, stored.id, NULL), ST_OK);
+    compactor_add(c, &stored);
+}
+
+/* Gives the number of rows that the chain stores. */
+static size_t check_chain(const struct fixture *f)
+{
+    static const struct init_cfg init;
+    const struct compactor *c = &f->compactor;
+    struct bundle *files[PARTS_MAX_OF_ROWS];
+    struct lookup layers[PARTS_MAX_OF_ROWS], empty;
+    size_t places[KEYS], stored = 0;
+    for (size_t i = 0; i < c->n; i++) {
+        char path[PATH_MAX];
+        version_folder_part(c->folder, c->chain[i].id, path);
+        assert_int_equal(bundle_open(path, BUNDLE_CHECK_ALL, &files[i], NULL), ST_OK);
+        assert_int_equal(lookup_open(files[i], "empty", 3, &init, 0, true, &empty, NULL),
+                         ST_OK);
+        assert_int_equal(
+            lookup_open(files[i], "item", DIM, &init, 0, true, &layers[i], NULL), ST_OK);
+        if (i) layers[i - 1].base = &layers[i];
+        stored += layers[i].keys.n;
+    }
+    lookup_places(&(struct lookup_request){layers, f->keys, KEYS, places}, 1);
+    for (size_t i = 0; i < KEYS; i++) {
+        float scratch[DIM];
+        assert_int_equal(places[i] == SIZE_MAX, f->value[i] == 0);
+        if (places[i] == SIZE_MAX) continue;
+        const float *row = lookup_row(layers, f->keys[i], places[i], scratch);
+        assert_true(fabsf(row[DIM - 1] - f->value[i]) <= 1e-3f * f->value[i]);
+    }
+    for (size_t i = 0; i < c->n; i++) bundle_close(files[i]);
+    return stored;
+}
+
+static void await_merges(struct compactor *c)
+{
+    for (size_t i = 0; i < COMPACTOR_THREADS; i++)
+        while (c->compactions[i].running && !atomic_load(&c->compactions[i].done))
+            usleep(200);
+}
+
+/* Merges are collected only now and then, so several of them are under way at once. */
+static void run_chain(struct fixture *f, int versions, int collect_every)
+{
+    add_part(f, 1, 0);
+    for (int v = 1; v <= versions; v++) {
+        add_part(f, 30, 3);
+        compactor_start(&f->compactor);
+        if (v % collect_every) continue;
+        await_merges(&f->compactor);
+        compactor_collect(&f->compactor);
+        assert_true(check_chain(f) < (size_t)3 * KEYS);
+        assert_true(f->compactor.n < 14);
+    }
+}
+
+static void test_a_chain_has_the_newest_rows(void **state)
+{
+    run_chain(*state, 80, 1);
+}
+
+static void test_merges_may_overlap_in_time(void **state)
+{
+    struct fixture *f = *state;
+    f->compactor.shape.type = SECTION_I8;
+    run_chain(f, 78, 13);
+}
+
+/* Only the merge that reaches the oldest part may forget a removed key. */
+static void test_removed_rows_leave_the_disk(void **state)
+{
+    struct fixture *f = *state;
+    add_part(f, 1, 0);
+    add_part(f, 50, 0);
+    add_part(f, 50, 0);
+    add_part(f, 1, 1);
+    compactor_start(&f->compactor);
+    await_merges(&f->compactor);
+    compactor_collect(&f->compactor);
+    assert_int_equal(f->compactor.n, 1);
+    assert_int_equal(check_chain(f), 0);
+}
+
+/* A damaged row is not copied under a new checksum. The chain is emptied instead, so that
+ * the next version is a full one. */
+static void test_damage_empties_the_chain(void **state)
+{
+    struct fixture *f = *state;
+    struct compactor *c = &f->compactor;
+    char path[PATH_MAX];
+    for (int i = 0; i < 4; i++) add_part(f, 1, 0);
+    version_folder_part(c->folder, c->chain[2].id, path);
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    assert_int_equal(pwrite(fd, "x", 1, (off_t)c->chain[2].bytes - 1000), 1);
+    close(fd);
+    compactor_start(c);
+    await_merges(c);
+    compactor_collect(c);
+    assert_int_equal(c->n, 0);
+
+    add_part(f, 1, 0);
+    version_folder_part(c->folder, c->chain[0].id, path);
+    assert_int_equal(unlink(path), 0);
+    compactor_collect(c);
+    assert_int_equal(c->n, 0);
+}
+
+/* With deltas of a thousandth of the model, a row is rewritten only a few times. */
+static void test_the_plan_bounds_work_and_length(void **state)
+{
+    enum { MODEL = 1000, VERSIONS = 5000 };
+    struct stored_part chain[PARTS_MAX_OF_ROWS] = {{.bytes = MODEL}};
+    size_t n = 1;
+    uint64_t written = 0;
+    (void)state;
+    for (int v = 0; v < VERSIONS; v++) {
+        memmove(chain + 1, chain, n++ * sizeof *chain);
+        chain[0].bytes = 1;
+        size_t inputs = compactor_plan(chain, n);
+        assert_true(n <= 13);
+        if (!inputs) continue;
+        for (size_t i = 1; i < inputs; i++) chain[0].bytes += chain[i].bytes;
+        if (chain[0].bytes > MODEL) chain[0].bytes = MODEL;
+        written += chain[0].bytes;
+        memmove(chain + 1, chain + inputs, (n - inputs) * sizeof *chain);
+        n -= inputs - 1;
+    }
+    assert_true(written < (uint64_t)6 * VERSIONS);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_chain_has_the_newest_rows, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_merges_may_overlap_in_time, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_removed_rows_leave_the_disk, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_damage_empties_the_chain, setup, teardown),
+        cmocka_unit_test(test_the_plan_bounds_work_and_length)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,270 @@
+/* One version is on its way at a time. Its thread alone uses the version writer until it is
+ * joined, which the next request does first. */
+#include "worker/publish/publisher.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/base/threads.h"
+#include "serve/publish/version_writer.h"
+#include "worker/ckpt/dense.h"
+#include "worker/publish/row_queue.h"
+
+enum { PIECE_BYTES = 2 << 20 }; /* of the rows in one reply of a server */
+
+/* A version on its way, with copies of all that its thread needs. */
+struct publication {
+    struct arena arena;
+    struct version_contents contents;
+    uint64_t *server_counts; /* [n_servers, n_tables] */
+    uint64_t n_rows;
+    struct row_queue queue;
+    double begun; /* clock_seconds() */
+    pthread_t thread;
+    bool has_thread;
+};
+
+struct publisher {
+    struct version_writer *writer;
+    uint64_t requested; /* the highest number so far */
+    _Atomic uint64_t newest;
+    struct publication current;
+    enum status status; /* of the last request */
+    struct error err;
+};
+
+enum status publisher_open(const char *dir, const char *build, struct publisher **out,
+                           struct error *err)
+{
+    struct publisher *p = mem_zeroed(1, sizeof *p);
+    if (!p) return mem_error(err, dir, sizeof *p);
+    enum status st = version_writer_open(dir, build, &p->writer, err);
+    if (st != ST_OK) {
+        mem_free(p);
+        return error_wrap(err, st, "--publish");
+    }
+    atomic_init(&p->newest, version_writer_newest(p->writer));
+    row_queue_init(&p->current.queue);
+    *out = p;
+    return ST_OK;
+}
+
+static void end_publication(struct publication *v)
+{
+    if (v->has_thread) pthread_join(v->thread, NULL);
+    row_queue_close(&v->queue);
+    arena_close(&v->arena);
+    *v = (struct publication){0};
+    row_queue_init(&v->queue);
+}
+
+enum status publisher_wait(struct publisher *p, struct error *err)
+{
+    end_publication(&p->current);
+    if (p->status != ST_OK && err) *err = p->err;
+    return p->status;
+}
+
+void publisher_close(struct publisher *p)
+{
+    if (!p) return;
+    end_publication(&p->current);
+    row_queue_close(&p->current.queue);
+    version_writer_close(p->writer);
+    mem_free(p);
+}
+
+enum status publisher_check(struct publisher *p, const struct session *session,
+                            struct error *err)
+{
+    const struct raw_columns columns = schema_columns(session->schema);
+    end_publication(&p->current);
+    return version_writer_describe(p->writer, session->spec.settings, &columns, err);
+}
+
+uint64_t publisher_next_version(const struct publisher *p)
+{
+    uint64_t on_disk = version_writer_newest(p->writer);
+    return (on_disk > p->requested ? on_disk : p->requested) + 1;
+}
+
+uint64_t publisher_newest(const struct publisher *p)
+{
+    return atomic_load(&p->newest);
+}
+
+/* ---- the thread ---- */
+
+static void warn_failed(const struct publisher *p, uint64_t version)
+{
+    log_line(LOG_WARN, "publish", "version %" PRIu64 " could not be written: %s%s%s",
+             version, p->err.text, *p->err.hint ? "; " : "", p->err.hint);
+}
+
+static void *write_version(void *arg)
+{
+    struct publisher *p = arg;
+    struct publication *v = &p->current;
+    uint64_t bytes;
+    p->status = version_writer_write(p->writer, &v->contents, &bytes, &p->err);
+    row_queue_end(&v->queue);
+    if (p->status == ST_OK) {
+        atomic_store(&p->newest, v->contents.number);
+        log_line(LOG_INFO, "publish",
+                 "version=%" PRIu64 " step=%" PRIu64 " %s=%" PRIu64 " bytes=%" PRIu64
+                 " secs=%.3f",
+                 v->contents.number, v->contents.step,
+                 v->contents.has_all ? "all_rows" : "changed_rows", v->n_rows, bytes,
+                 clock_seconds() - v->begun);
+    } else if (p->status != ST_STOPPED) {
+        warn_failed(p, v->contents.number);
+    }
+    return NULL;
+}
+
+/* ---- copies of the model ---- */
+
+static void *copy_bytes(struct arena *a, const void *data, size_t bytes)
+{
+    void *copy = arena_take(a, bytes + 1, 1);
+    if (copy && bytes) memcpy(copy, data, bytes);
+    return copy;
+}
+
+static enum status copy_statistics(struct publication *v, const struct session *s,
+                                   struct error *err)
+{
+    size_t n;
+    const struct named_array *fit = fit_arrays(s->fit, &n);
+    struct named_array *copies = copy_bytes(&v->arena, fit, n * sizeof *fit);
+    for (size_t i = 0; copies && i < n; i++) {
+        const struct named_array *a = &fit[i];
+        size_t stride = a->stride ? a->stride : a->cols ? a->cols : 1;
+        copies[i].name = arena_strdup(&v->arena, a->name);
+        copies[i].data =
+            copy_bytes(&v->arena, a->data, a->rows * stride * dtype_bytes(a->type));
+    }
+    v->contents.dense.state = copies;
+    v->contents.dense.n_state = n;
+    return arena_status(&v->arena, "statistics to publish", err);
+}
+
+static enum status copy_dense(struct publication *v, const struct publish_request *r,
+                              struct error *err)
+{
+    const struct model *model = r->session->model;
+    size_t n, n_tables = r->session->tables->n;
+    struct named_array *tensors;
+    struct wire_keys *no_keys;
+    float *params, **no_rows;
+    model_tensors(model, &n);
+    ARENA_WITH(mem_array, &v->arena, params, model_n_params(model));
+    ARENA_ARRAY(&v->arena, tensors, n);
+    ARENA_ARRAY(&v->arena, no_keys, n_tables);
+    ARENA_ARRAY(&v->arena, no_rows, n_tables);
+    TRY(arena_status(&v->arena, "parameters to publish", err));
+    TRY(client_pull(r->client, no_keys, no_rows, params, err));
+    dense_views(model, params, tensors);
+    for (size_t i = 0; i < n; i++)
+        tensors[i].name = arena_strdup(&v->arena, tensors[i].name);
+    v->contents.dense.tensors = tensors;
+    v->contents.dense.n_tensors = n;
+    if (r->withheld)
+        v->contents.withheld =
+            copy_bytes(&v->arena, r->withheld, r->session->spec.settings->n_tasks);
+    return arena_status(&v->arena, "parameters to publish", err);
+}
+
+static enum status list_rows(struct publication *v, const struct publish_request *r,
+                             struct error *err)
+{
+    size_t n_tables = r->session->tables->n, n_servers = client_n_servers(r->client);
+    uint64_t *counts;
+    ARENA_ARRAY(&v->arena, v->server_counts, n_servers * n_tables);
+    ARENA_ARRAY(&v->arena, counts, n_tables);
+    TRY(arena_status(&v->arena, "tables to publish", err));
+    TRY(client_list_changes(r->client, &v->contents.has_all, v->server_counts, err));
+    for (size_t i = 0; i < n_servers * n_tables; i++) {
+        counts[i % n_tables] += v->server_counts[i];
+        v->n_rows += v->server_counts[i];
+    }
+    v->contents.counts = counts;
+    return ST_OK;
+}
+
+static enum status copy_rows(struct publication *v, const struct publish_request *r,
+                             size_t server, size_t table, struct error *err)
+{
+    const struct model_tables *tables = r->session->tables;
+    size_t dim = tables->dim[table];
+    size_t most = PIECE_BYTES / (dim * sizeof(float) + sizeof(uint64_t)) + 1;
+    uint64_t count = v->server_counts[server * tables->n + table];
+    for (uint64_t first = 0; first < count; first += most) {
+        struct changed_rows got;
+        size_t n = count - first < most ? count - first : most;
+        TRY(client_changed_rows(r->client, server, table, first, n, &got, err));
+        const struct row_piece piece = {table,       n,           got.keys,
+                                        got.removed, got.weights, NULL};
+        TRY(row_queue_put(&v->queue, &piece, dim, err));
+    }
+    return ST_OK;
+}
+
+/* Servers own ascending ranges of the mixed hash, so their rows follow one another. */
+static enum status copy_tables(struct publisher *p, const struct publish_request *r,
+                               struct error *err)
+{
+    struct publication *v = &p->current;
+    TRY(list_rows(v, r, err));
+    int code = pthread_create(&v->thread, NULL, write_version, p);
+    v->has_thread = code == 0;
+    if (code) return threads_error(err, "the thread that writes a version", code);
+    for (size_t t = 0; t < r->session->tables->n; t++)
+        for (size_t i = 0; i < client_n_servers(r->client); i++)
+            TRY(copy_rows(v, r, i, t, err));
+    return ST_OK;
+}
+
+static enum status begin_publication(struct publisher *p, const struct publish_request *r,
+                                     uint64_t number, struct error *err)
+{
+    const struct session *s = r->session;
+    struct publication *v = &p->current;
+    struct side_source sides = {&s->spec.settings->data, s->lists, s->n_lists};
+    if (r->side_tables) sides = (struct side_source){.data = r->side_tables};
+    double begun = clock_seconds();
+    TRY(publisher_check(p, s, err));
+    v->begun = begun;
+    v->contents = (struct version_contents){
+        .number = number, .step = r->step, .next = row_queue_take, .arg = &v->queue};
+    TRY(version_writer_prepare(p->writer, &sides, &v->contents.has_all, err));
+    TRY(copy_statistics(v, s, err));
+    TRY(copy_dense(v, r, err));
+    enum status st = copy_tables(p, r, err);
+    if (st == ST_OK) return ST_OK;
+    row_queue_end(&v->queue);
+    end_publication(v);
+    version_writer_forget_rows(p->writer);
+    return st;
+}
+
+enum status publisher_publish(struct publisher *p, const struct publish_request *r,
+                              struct error *err)
+{
+    struct error why;
+    end_publication(&p->current);
+    uint64_t number = r->version ? r->version : publisher_next_version(p);
+    if (number > p->requested) p->requested = number;
+    p->status = ST_OK;
+    if (number <= version_writer_newest(p->writer)) return ST_OK;
+    enum status st = begin_publication(p, r, number, &why);
+    /* With ST_STOPPED, the thread has failed first and has reported it. */
+    if (st == ST_OK || st == ST_STOPPED) return ST_OK;
+    p->status = st;
+    p->err = why;
+    if (st == ST_PEER) return publisher_wait(p, err);
+    warn_failed(p, number);
+    return ST_OK;
+}

@@ -1,0 +1,52 @@
+/* Publishes the model of a running job as versions that `mtps serve` reads
+ * (docs/publishing.md). The leader copies the changed embedding rows and the dense
+ * parameters from the servers between two steps. A thread then writes them while training
+ * continues. No checkpoint is involved.
+ *
+ * A version is a full one if it is the first of this publisher, if the configuration has
+ * changed, or if the servers have loaded a checkpoint or moved buckets since the last one.
+ * A rollback therefore only needs to load its checkpoint and publish again.
+ *
+ * Only the leader has a publisher, and only its main thread calls these functions. */
+#ifndef MTPS_WORKER_PUBLISH_PUBLISHER_H
+#define MTPS_WORKER_PUBLISH_PUBLISHER_H
+
+#include "worker/client/client.h"
+#include "worker/session/session.h"
+
+struct publisher;
+/* Creates and locks the folder, and removes what a killed job has left. build is borrowed. */
+enum status publisher_open(const char *dir, const char *build, struct publisher **out,
+                           struct error *err) MUST_USE;
+/* Waits for the version that is being written. NULL is fine. */
+void publisher_close(struct publisher *p);
+
+/* Finds errors in the keys under `publish` before any time is spent on training. */
+enum status publisher_check(struct publisher *p, const struct session *session,
+                            struct error *err) MUST_USE;
+
+/* A number above all versions in the folder and all that were requested. */
+uint64_t publisher_next_version(const struct publisher *p);
+/* The newest complete version, as of the last one written; 0: none. Any thread. */
+uint64_t publisher_newest(const struct publisher *p);
+
+/* Everything is borrowed only during the call. */
+struct publish_request {
+    const struct session *session;
+    struct client *client;
+    uint64_t
+        version; /* 0: the next. One that is not above the folder's newest is skipped */
+    uint64_t step;
+    const bool
+        *withheld; /* [n_tasks] tasks that clients do not get, never all; or NULL */
+    const struct data_cfg
+        *side_tables; /* whose joins name the files; NULL: the session's */
+};
+/* Call it while the servers have no step to do (trainer_settle). It fails only if a server
+ * is lost. Any other failure is a warning, and the next version makes up for it. */
+enum status publisher_publish(struct publisher *p, const struct publish_request *r,
+                              struct error *err) MUST_USE;
+/* Waits until the last requested version is on disk, and gives its outcome. */
+enum status publisher_wait(struct publisher *p, struct error *err) MUST_USE;
+
+#endif

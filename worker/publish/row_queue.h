@@ -1,0 +1,31 @@
+/* Carries embedding rows from the thread that gets them from the servers to the thread that
+ * writes them. It holds a bounded number of bytes, so training waits for the disk only when
+ * a version is larger than that. */
+#ifndef MTPS_WORKER_PUBLISH_ROW_QUEUE_H
+#define MTPS_WORKER_PUBLISH_ROW_QUEUE_H
+
+#include <pthread.h>
+
+#include "serve/publish/row_part.h"
+
+struct row_queue {
+    pthread_mutex_t lock;
+    pthread_cond_t changed;
+    struct queued_rows *first, *last; /* waiting */
+    struct queued_rows *taken;        /* in use by the reader */
+    size_t bytes;
+    bool ended;
+};
+
+void row_queue_init(struct row_queue *q);
+void row_queue_close(struct row_queue *q);
+/* Either side gives up: the other's calls fail with ST_STOPPED. */
+void row_queue_end(struct row_queue *q);
+/* Copies f32 rows of this dim. */
+enum status row_queue_put(struct row_queue *q, const struct row_piece *piece, size_t dim,
+                          struct error *err) MUST_USE;
+/* Waits for the next rows, which stay valid until the next call. */
+enum status row_queue_take(void *queue, struct row_piece *out,
+                           struct error *err) MUST_USE;
+
+#endif
