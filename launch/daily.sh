@@ -15,8 +15,8 @@
 #
 # daily.tsv has one line per day: the embedding rows, the ids waiting for admission
 # (tables.*.admit) and the steps after training, and each task's AUC on that day before training.
-# Running the command again resumes an interrupted day and skips finished days. New days
-# continue from the last day in the table, whether or not you list the earlier days again.
+# Running the command again resumes an interrupted day and skips finished days. Every other day
+# continues from the last day in the table, also a day that arrives late.
 set -euo pipefail
 export LC_ALL=C
 
@@ -58,6 +58,9 @@ done
 
 table=$runs/daily.tsv
 mkdir -p "$runs"
+# Two commands at a time would both continue from the same day.
+exec {lock}>>"$runs/daily.lock"
+flock -w 3 "$lock" || [ $? != 1 ] || fail "$runs: another daily.sh is training here" "wait for it to finish" 77
 
 # FILE: "TASK<tab>AUC" of every task in the JSON of eval.
 auc_of() {
@@ -70,12 +73,36 @@ number() {
     grep -oE "\"$1\": ?[0-9]+" "$2" | head -n 1 | grep -oE '[0-9]+$'
 }
 
+# DAY SECTION: that section of the day's configuration, without its first line.
+section() {
+    "$mtps" config show -c "$config" "${sets[@]}" --set "vars.day=$1" | sed -n "/^$2:/,/^[a-z]/{/^ /p}"
+}
+
 # DAY BEFORE: AUC of the day before's model on this day's rows, kept so that it is measured once.
+# If the model's configuration has changed since then (exit code 78), it is measured with its own.
 evaluate() {
-    local out=$runs/day-$1.before.json
+    local out=$runs/day-$1.before.json code=0
+    local eval=("$mtps" eval -q --ckpt "$2" --on train --json)
     [ -s "$out" ] && return
-    "$mtps" eval -q -c "$config" "${sets[@]}" --set "vars.day=$1" --ckpt "$2" --on train --json >"$out.tmp" </dev/null
+    "${eval[@]}" -c "$config" "${sets[@]}" --set "vars.day=$1" >"$out.tmp" 2>"$out.err" </dev/null || code=$?
+    [ $code = 78 ] || cat "$out.err" >&2
+    rm "$out.err"
+    [ $code = 0 ] || [ $code = 78 ] || exit $code
+    if [ $code = 78 ] && ! "${eval[@]}" --set "data=$(section "$1" data)" >"$out.tmp" 2>/dev/null </dev/null; then
+        echo "warning: daily: day $1 has no AUC, because the previous model cannot read its data" >&2
+        echo '{}' >"$out.tmp"
+    fi
     mv "$out.tmp" "$out"
+}
+
+# DAY: an interrupted day starts over if other days have been trained since it began.
+drop_stale() {
+    local origin=$runs/day-$1.from
+    if [ -e "$origin" ] && [ "$(cat "$origin")" != "$(last_day)" ]; then
+        rm -rf "$runs/day-$1" "$runs/day-$1.before.json"
+    fi
+    last_day >"$origin.tmp"
+    mv "$origin.tmp" "$origin"
 }
 
 # DAY BEFORE: train, or go on with it.
@@ -100,21 +127,32 @@ column() {
     esac
 }
 
-# DAY: its line, once. Columns are those of the first line.
+# DAY: gives the table a column for each of the day's tasks.
+add_columns() {
+    local task
+    [ -s "$table" ] || printf 'day\trows\twaiting\tsteps\n' >"$table"
+    section "$1" tasks | sed -nE "s/^  ['\"]?([^ '\"#:]+)['\"]?:.*/\1/p" | while read -r task; do
+        awk -F '\t' -v name="auc.$task" 'NR == 1 { for (i = 1; i <= NF; i++) known += $i == name }
+            { print $0 (known ? "" : "\t" (NR == 1 ? name : "-")) }' "$table" >"$table.tmp"
+        mv "$table.tmp" "$table"
+    done
+}
+
+# DAY: appends its line.
 add_line() {
-    local tasks task name value line=
-    is_done "$1" && return
-    if [ ! -s "$table" ]; then
-        tasks=$("$mtps" config show -c "$config" "${sets[@]}" --set "vars.day=$1" | sed -n '/^tasks:/,/^[a-z]/p' |
-            sed -nE "s/^  ['\"]?([^ '\"#:]+)['\"]?:.*/\1/p")
-        printf 'day\trows\twaiting\tsteps%s\n' "$(for task in $tasks; do printf '\tauc.%s' "$task"; done)" >"$table"
-    fi
+    local name value line=
+    add_columns "$1"
     while read -r name; do
         value=$(column "$name" "$1") || value=
         line+=${line:+$'\t'}${value:--}
     done < <(head -n 1 "$table" | tr '\t' '\n')
     echo "$line" >>"$table"
     tail -n 1 "$table"
+}
+
+# Prints nothing before the first day is done.
+last_day() {
+    [ ! -s "$table" ] || tail -n +2 "$table" | tail -n 1 | cut -f 1
 }
 
 # Is the day done?
@@ -128,17 +166,18 @@ clean_up() {
     tail -n +2 "$table" | cut -f 1 | head -n "-$keep" | while read -r day; do rm -rf "$runs/day-$day"; done
 }
 
-previous=$from
-if [ -s "$table" ] && ! is_done "${days[0]}"; then
-    previous=$runs/day-$(tail -n 1 "$table" | cut -f 1)
-    [ -d "$previous" ] || fail "$previous: the run directory of the last day in $table is missing" "restore it, or start over with another --runs folder" 66
-fi
 for day in "${days[@]}"; do
-    if [ ! -d "$runs/day-$day" ] && is_done "$day"; then continue; fi # its folder is gone
+    if is_done "$day"; then continue; fi
+    previous=$from
+    if [ -n "$(last_day)" ]; then
+        previous=$runs/day-$(last_day)
+        [ -d "$previous" ] || fail "$previous: the run directory of the last day in $table is missing" "restore it, or start over with another --runs folder" 66
+    fi
+    drop_stale "$day"
     [ -z "$previous" ] || [ -s "$runs/day-$day/daily.json" ] || evaluate "$day" "$previous"
     train "$day" "$previous"
     add_line "$day"
-    rm -f "$runs/day-$day.before.json"
-    previous=$runs/day-$day
+    rm -f "$runs/day-$day.before.json" "$runs/day-$day.from"
     clean_up
 done
+[ ! -s "$table" ] || clean_up

@@ -19,6 +19,7 @@ YAML
     where=$work
 else
     rows 1 4000 >train.csv
+    rows 4001 4200 >eval.csv
     config daily >plain.yaml
     sed -e 's/^name:/vars: {day: 1}\nname:/' -e 's/^  train: .*/  train: {files: [train.csv], where: "day == ${day}"}/' \
         -e '/^  eval:/d' plain.yaml >daily.yaml
@@ -76,6 +77,38 @@ rm -r "$where/two/day-${days[5]}"
 expect_error 66 'the last day in .* is missing' "a last day that is gone is told" "$TOP/launch/daily.sh" -c "$file" --runs "$where/two" 20991231
 expect_exit 0 "on ranks" "$TOP/launch/daily.sh" -c "$file" --runs "$where/ranks" --launch "$TOP/launch/local.sh 3" "${days[@]:0:2}"
 same "the same bits" "$(digest "$where/whole/day-${days[1]}")" "$(digest "$where/ranks/day-${days[1]}")"
+
+if [ "${1:-}" != kuairand ]; then
+    # ---- days out of order
+    expect_exit 0 "(days 1, 3, 2 and 4 in this order)" daily --runs order 1 3 2 4
+    expect_exit 0 "(days 1 and 3)" daily --runs late 1 3
+    expect_exit 0 "a day that arrives late" daily --runs late 1 2 3 4
+    same "is trained on the newest model" "$(digest order/day-4)" "$(digest late/day-4)"
+    expect_exit 0 "a list with a gap, whose first day is removed" daily --runs late --keep 2 1 5
+    expect_exit 0 "(that day alone)" daily --runs order 5
+    same "continues from the newest model" "$(digest order/day-5)" "$(digest late/day-5)"
+    printf '#!/bin/sh\n"$@" --until 1\n' >interrupt && chmod +x interrupt
+    expect_exit 0 "(day 1)" daily --runs overtaken 1
+    expect_exit 75 "a day that is interrupted" daily --runs overtaken --launch ./interrupt 2
+    expect_exit 0 "and overtaken by another" daily --runs overtaken 3 2
+    same "starts over from that one" "$(digest order/day-2)" "$(digest overtaken/day-2)"
+    exec {held}>>order/daily.lock && flock "$held"
+    expect_error 77 'another daily.sh' "a second command at the same time is refused" daily --runs order 6
+
+    # ---- a model that changes between two days
+    expect_exit 0 "(day 1)" daily --runs changed 1
+    expect_exit 0 "a day with another task and table type" daily --runs changed \
+        --set 'tasks.long={label: "play > 9"}' --set tables.default.dtype=bf16 2
+    same "has the AUCs of the previous model" "$(sed -n 3p "$table" | cut -f 5-)"$'\t-' "$(sed -n 3p changed/daily.tsv | cut -f 5-)"
+    same "and a column for the new task" "auc.long - -" "$(cut -f 8 changed/daily.tsv | xargs)"
+
+    # ---- exports of days that are equally long
+    for day in 2 3 4; do
+        expect_exit 0 "day $day is exported without a version number" "$MTPS" export "whole/day-$day" -o versions
+    done
+    expect_exit 0 "and the last day is the newest version" "$MTPS" verify-export whole/day-4 --bundle versions --set data.eval=eval.csv
+fi
+
 expect_error 64 'no days' "no days" "$TOP/launch/daily.sh" -c "$file"
 expect_error 64 'keep 1' "one day is too few" "$TOP/launch/daily.sh" -c "$file" --keep 1 "${days[@]}"
 expect_error 64 'is not a valid name for a day' "a path is no day" "$TOP/launch/daily.sh" -c "$file" ../x
