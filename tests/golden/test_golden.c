@@ -91,7 +91,7 @@ static void part_tables(struct part *p, uint32_t item[N_IDS][MOST_ITEMS], const 
             p->keys[t][u] = p->codes[t][u] = v;
             p->count[t][u++] = count[v];
         }
-        p->tables[t] = (struct batch_table){u, p->keys[t], p->codes[t], p->count[t]};
+        p->tables[t] = (struct batch_table){u, p->keys[t], p->count[t]};
     }
 }
 
@@ -103,7 +103,7 @@ static void part_id(struct part *p, size_t f, const uint32_t *item, size_t n,
     for (uint32_t v = 0; v < t->n; v++) {
         bool used = false;
         for (size_t i = 0; i < n; i++) {
-            if (item[i] != t->codes[v]) continue;
+            if (item[i] != t->keys[v]) continue;
             p->idx[f][i] = (uint32_t)u;
             used = true;
         }

@@ -118,7 +118,8 @@ void builder_costs(const struct record *r, double *costs)
     for (size_t t = 0; t < s->n_tables; t++) costs[t] = of_feature;
     for (size_t id = 0; id < s->n_ids; id++)
         costs[id_feature(s, id)->table] +=
-            fit_mean_per_row(r->fit, id) + of_distinct_key * fit_distinct_share(r->fit, id);
+            fit_mean_per_row(r->fit, id) +
+            of_distinct_key * fit_distinct_share(r->fit, id);
     costs[s->n_tables] = 1 + of_word * (double)(r->bounds - r->levels);
 }
 
@@ -177,7 +178,8 @@ enum status batch_buffer_create(const struct record *r, size_t max_rows,
 void batch_buffer_destroy(struct batch_buffer *b)
 {
     if (!b) return;
-    for (size_t id = 0; b->id && id < b->schema->n_ids; id++) arena_close(&b->id[id].arena);
+    for (size_t id = 0; b->id && id < b->schema->n_ids; id++)
+        arena_close(&b->id[id].arena);
     for (size_t t = 0; b->table && t < b->schema->n_tables; t++) {
         mem_free(b->table[t].keys);
         mem_free(b->table[t].count);
@@ -250,7 +252,8 @@ static const uint32_t *const *records_of(const struct builder *b, size_t feature
     return b->own;
 }
 
-static void gather_keys(const uint32_t *const *records, size_t n, size_t at, uint64_t *keys)
+static void gather_keys(const uint32_t *const *records, size_t n, size_t at,
+                        uint64_t *keys)
 {
     size_t r = 0;
 #pragma GCC unroll 4
@@ -290,14 +293,15 @@ static void gather_items(const struct builder *b, size_t id, struct id_memory *m
         size_t first = m->off[r], n_items = m->off[r + 1] - first;
         memcpy(keys + first, items, n_items * sizeof *keys);
         if (!m->factor) continue;
-        memcpy(m->factor + first, items + KEY_WORDS * n_items, n_items * sizeof *m->factor);
+        memcpy(m->factor + first, items + KEY_WORDS * n_items,
+               n_items * sizeof *m->factor);
         item_weights_pool(id_feature(b->schema, id)->pool, n_items, m->factor + first);
     }
 }
 
 /* Copies `width` words of each record to rows that are `stride` words apart. */
-static void gather_words(const uint32_t *const *records, size_t n, size_t at, size_t width,
-                         void *to, size_t stride)
+static void gather_words(const uint32_t *const *records, size_t n, size_t at,
+                         size_t width, void *to, size_t stride)
 {
     char *row = to;
     for (size_t r = 0; r < n; r++, row += stride * sizeof(uint32_t)) {
@@ -317,7 +321,8 @@ static void build_rest(const struct builder *b, struct batch_buffer *to)
     gather_keys(b->own, n, w->row, to->row);
     if (to->group) gather_keys(b->own, n, w->group, to->group);
     gather_words(b->own, n, w->labels, tasks, to->labels, tasks);
-    if (s->plan->row_weights) gather_words(b->own, n, w->weights, tasks, to->weights, tasks);
+    if (s->plan->row_weights)
+        gather_words(b->own, n, w->weights, tasks, to->weights, tasks);
     if (to->durations) gather_words(b->own, n, w->durations, tasks, to->durations, tasks);
     if (dense) gather_words(b->own, n, w->dense, dense, to->dense, dense);
     for (size_t k = 0; k < s->n_one_hot; k++)
@@ -327,8 +332,8 @@ static void build_rest(const struct builder *b, struct batch_buffer *to)
         if (f->kind == FEATURE_ONE_HOT)
             gather_words(b->donors, n, w->levels + f->place, 1, to->one_hot[f->place], 1);
         else if (f->kind != FEATURE_ID)
-            gather_words(b->donors, n, w->dense + f->place, f->width, to->dense + f->place,
-                         dense);
+            gather_words(b->donors, n, w->dense + f->place, f->width,
+                         to->dense + f->place, dense);
     }
     to->batch.n_rows = n;
     to->batch.step = b->rows->step;
@@ -385,8 +390,8 @@ static void transpose(struct id_memory *m, size_t n_rows, const uint32_t *nth,
 }
 
 /* The only feature of a table has all of its keys. Returns their number. */
-static size_t index_alone(const struct builder *b, const struct batch_table *table, size_t n,
-                          struct id_memory *m)
+static size_t index_alone(const struct builder *b, const struct batch_table *table,
+                          size_t n, struct id_memory *m)
 {
     memcpy(m->idx, b->distinct.index, n * sizeof *m->idx);
     transpose(m, b->rows->n, b->distinct.nth, table->count, table->n);
@@ -396,8 +401,8 @@ static size_t index_alone(const struct builder *b, const struct batch_table *tab
 }
 
 /* One of several features has the table's cells [first, first + n). */
-static size_t index_shared(struct builder *b, const struct batch_table *table, size_t first,
-                           size_t n, struct id_memory *m)
+static size_t index_shared(struct builder *b, const struct batch_table *table,
+                           size_t first, size_t n, struct id_memory *m)
 {
     const uint32_t *in_table = b->distinct.index + first, *in_feature = b->subset.index;
     uint32_t *nth = b->distinct.nth + first, *counts = m->t_off, *idx = m->idx;
@@ -446,7 +451,8 @@ static enum status build_table(struct builder *b, size_t t, struct batch_buffer 
     struct batch_table *table = &to->tables[t];
     bool alone = b->first_id[t + 1] - b->first_id[t] == 1;
     size_t n_cells = 0;
-    if (!gather_table(b, t, to, &n_cells) || (!alone && !reserve_subset(&b->subset, n_cells)))
+    if (!gather_table(b, t, to, &n_cells) ||
+        (!alone && !reserve_subset(&b->subset, n_cells)))
         return mem_error(err, "batch", n_cells * sizeof(uint64_t));
     *table = (struct batch_table){.keys = memory->keys, .count = memory->count};
     table->n = distinct_find(&b->distinct, n_cells, memory->keys, memory->count);

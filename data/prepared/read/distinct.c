@@ -135,11 +135,11 @@ static void insertion_sort(struct ranked *r, size_t n)
     }
 }
 
-/* Fills sorted[] with the n first cells. With more bins than keys, hashes seldom share a
- * bin, and the insertion sort has little to move. */
+/* Fills sorted[] with the n first cells. With a bin for each key, few hashes share
+ * one, and the insertion sort has little to move. */
 static void sort_firsts(struct distinct *d, size_t n)
 {
-    const unsigned bits = bits_for(n) + (n < UINT32_MAX / 2), shift = 32 - bits;
+    const unsigned bits = bits_for(n), shift = 32 - bits;
     const size_t n_bins = (size_t)1 << bits;
     const uint64_t *restrict cells = d->cells;
     const uint32_t *restrict firsts = d->firsts;

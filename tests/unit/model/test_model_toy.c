@@ -76,7 +76,7 @@ static struct batch_table make_table(struct toy *t, const struct lists *const *f
     size_t u = distinct(all, total, place, codes);
     for (size_t i = 0; i < u; i++) keys[i] = codes[i];
     for (size_t i = 0; i < total; i++) count[place[all[i]]]++;
-    return (struct batch_table){u, keys, codes, count};
+    return (struct batch_table){u, keys, count};
 }
 
 static struct batch_id make_id(struct toy *t, const struct lists *l,
@@ -88,7 +88,7 @@ static struct batch_id make_id(struct toy *t, const struct lists *l,
     uint32_t *row = keep(t, u, 4), *idx = keep(t, n, 4), *t_off = keep(t, u + 1, 4);
     uint32_t *t_row = keep(t, n, 4);
     for (size_t i = 0; i < u; i++)
-        while (tab->codes[row[i]] != list[i]) row[i]++;
+        while (tab->keys[row[i]] != list[i]) row[i]++;
     for (size_t i = 0; i < n; i++) idx[i] = place[l->id[i]];
     bool weighted = multi && t->cfg.weighted;
     float *factor = weighted ? keep(t, n, 4) : NULL, *t_factor = weighted ? keep(t, n, 4) : NULL;

@@ -65,7 +65,7 @@ static void fixture_fill(struct fixture *f, size_t n, uint64_t seed, uint32_t em
         for (size_t i = 0; i < k; i++) f->counts[l][i] = 1 + (uint32_t)(rng_u64(&r, c++, 0) % 5);
         for (size_t i = 0; i < k * DIM; i++) f->row_grad[l][i] = (float)rng_uniform(&r, c++, 0) - 0.5f;
         for (size_t i = 0; i < N_PARAMS; i++) f->grad[l][i] = (float)rng_uniform(&r, c++, 0) - 0.5f;
-        f->tables[l] = (struct batch_table){k, f->keys[l], NULL, f->counts[l]};
+        f->tables[l] = (struct batch_table){k, f->keys[l], f->counts[l]};
         f->batches[l] = (struct batch){.n_rows = empty ? 0 : 5, .n_tables = 1, .tables = &f->tables[l]};
     }
 }
@@ -202,7 +202,7 @@ static void test_thousands_of_lanes(void **state)
     uint32_t count = 1;
     size_t dim = 1, max_keys = 1, n_parts;
     struct lanes_spec spec = {MANY, 0, MANY, 1, &dim, &max_keys, 1, 3, false, pools[1]};
-    struct batch_table table = {1, &key, NULL, &count};
+    struct batch_table table = {1, &key, &count};
     struct batch batch = {.n_rows = 1, .n_tables = 1, .tables = &table};
     struct lanes *l;
     struct error err;
