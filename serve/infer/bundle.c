@@ -389,6 +389,9 @@ static enum status parse_header(struct bundle *b, const struct bundle_prefix *p,
     TRY(bundle_text(b, "format", &format, err));
     if (strcmp(format, "mtps-bundle") != 0) return header_fault(b, "format", "expected mtps-bundle", err);
     b->format = p->version;
+    bool shares = node_get(header, "part") || node_get(header, "row_parts") || node_get(header, "base");
+    if (b->format == BUNDLE_VERSION_SHARED && !shares)
+        return damaged(b, err, "corrupt bundle: it has format version 2, but neither parts nor a base");
     if (!node_get(header, "part")) TRY(bundle_text(b, "settings", &b->settings, err));
     return check_id(b, text, p->header_bytes, err);
 }

@@ -348,7 +348,6 @@ two_more_scans() { # returns when the server has looked at all folders again, wi
     done
 }
 mkdir models/a/.tmp && head -c 20000 bundles/7/model.mtps >models/a/.tmp/model.mtps && mv models/a/.tmp models/a/13
-kill -HUP "$pid"
 until_true grep -q 'version 13 cannot be loaded' serve.err
 same "a damaged version is left out" "$new" "$(post /v1/models/a:predict plain.json)"
 two_more_scans

@@ -1,0 +1,192 @@
+"""Measures `mtps train --follow --publish` together with `mtps serve`.
+
+  publish.py latency [--rows 40000 4000000] [--versions 100]
+      The time from a complete file of 2,000 rows to a changed score at the server.
+  publish.py throughput FOLDER [--model dnn]
+      Rows a second with a version after each file, against one pass without publishing. FOLDER is
+      written by `peers/click_log.py FOLDER --rows 2000000 --files 20`.
+  publish.py endurance [--versions 2000]
+      Disk, memory and descriptors, while every file brings new ids and old ones are evicted.
+
+MTPS names the program. Temporary files go to TMPDIR, which should be on the disk to be measured.
+"""
+
+import argparse
+import http.client
+import json
+import os
+import random
+import resource
+import statistics
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+MTPS = os.environ.get("MTPS", "mtps")
+COLUMNS = [f"id{j}" for j in range(8)]
+FOLLOW = ["--follow", "--set", "follow.complete=rename"]
+PATIENCE = 300  # seconds
+
+
+def config(table_rows: int | None) -> str:
+    evict = f", evict: {{max_rows: {table_rows}}}" if table_rows else ""
+    return f"""version: 2
+name: m
+data: {{train: {{files: [log]}}}}
+features: [{{names: [{", ".join(COLUMNS)}]}}]
+tables: {{default: {{dim: 16{evict}}}}}
+tasks: {{click: {{label: click}}}}
+model: {{type: dnn, bottom: {{layers: [128, 64]}}}}
+train: {{batch_size: 512}}
+follow: {{pass_rows: 10000000}}
+"""
+
+
+class Pipeline:
+    """A job that follows the folder `log`, and a client of the server that serves its versions."""
+
+    def __init__(self, folder: Path, job: int, server: int, port: int) -> None:
+        self.folder, self.job, self.server = folder, job, server
+        self.connection = http.client.HTTPConnection("127.0.0.1", port)
+        self.random = random.Random(1)
+        self.n_files = 0
+
+    def score(self) -> bytes | None:
+        self.connection.request("POST", "/v1/models/m:predict", b'{"instances": [{"id0": 1}]}')
+        response = self.connection.getresponse()
+        body = response.read()
+        if response.status != 200 and self.n_files > 1:
+            raise SystemExit(f"a request failed: {response.status} {body!r}")
+        return body if response.status == 200 else None
+
+    def deliver(self, n_rows: int, id_of_row: Callable[[int], int]) -> float:
+        """Adds a file to the log. Gives the seconds until the served score has changed."""
+        temporary = self.folder / "next.csv"
+        with temporary.open("w") as out:
+            print(*COLUMNS, "click", sep=",", file=out)
+            for row in range(n_rows):
+                print(*(id_of_row(row) for _ in COLUMNS), int(self.random.random() < 0.3), sep=",", file=out)
+        self.connection.close()  # it may have been idle for long
+        before = self.score()
+        self.n_files += 1
+        start = time.monotonic()
+        temporary.rename(self.folder / "log" / f"{self.n_files:06}.csv")
+        while self.score() == before:
+            if time.monotonic() > start + PATIENCE:
+                raise SystemExit(f"file {self.n_files} was not served within {PATIENCE} s")
+            time.sleep(0.001)
+        return time.monotonic() - start
+
+
+@contextmanager
+def pipeline(sets: list[str], table_rows: int | None = None) -> Iterator[Pipeline]:
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        (folder / "log").mkdir()
+        (folder / "versions").mkdir()
+        (folder / "job.yaml").write_text(config(table_rows))
+        train = [MTPS, "train", "-q", "job.yaml", *FOLLOW, "--publish", "versions", *sets]
+        serve = [MTPS, "serve", "-q", "--json", "--port", "0", "--threads", "1", "--bundle", "m=versions"]
+        with (
+            subprocess.Popen(train, cwd=folder) as job,
+            subprocess.Popen(serve, cwd=folder, stdout=subprocess.PIPE) as server,
+        ):
+            try:
+                assert server.stdout
+                yield Pipeline(folder, job.pid, server.pid, json.loads(server.stdout.readline())["port"])
+            finally:
+                job.kill()
+                server.kill()
+
+
+def mean_latency(rows: int, args: argparse.Namespace) -> float:
+    ids = rows // len(COLUMNS)
+    with pipeline(args.sets) as p:
+        p.deliver(ids, lambda row: row)
+        times = [p.deliver(2000, lambda _: p.random.randrange(ids)) for _ in range(args.versions)]
+    mean = statistics.mean(times)
+    print(f"| {rows:,} | {1e3 * mean:.0f} | {1e3 * statistics.median(times):.0f} | {1e3 * max(times):.0f} |")
+    return mean
+
+
+def latency(args: argparse.Namespace) -> None:
+    print("| embedding rows | mean, ms | median, ms | longest, ms |\n| --- | --- | --- | --- |")
+    means = [mean_latency(rows, args) for rows in args.rows]
+    print(f"ratio of the last mean to the first: {means[-1] / means[0]:.2f}")
+
+
+def timed_training(folder: Path, model: str, options: list[str]) -> tuple[float, float]:
+    """Gives the elapsed time and the processor time of a whole run."""
+    with tempfile.TemporaryDirectory() as work:
+        command = [MTPS, "train", "-q", f"{model}.yaml", "--run-dir", f"{work}/run"]
+        before, start = resource.getrusage(resource.RUSAGE_CHILDREN), time.monotonic()
+        command += [option.replace("WORK", work) for option in options]
+        subprocess.run(command, cwd=folder, check=True, stdout=subprocess.DEVNULL)
+        after = resource.getrusage(resource.RUSAGE_CHILDREN)
+        return time.monotonic() - start, after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+
+
+def throughput(args: argparse.Namespace) -> None:
+    follow = [*FOLLOW, "--set", "follow.stop_when_idle=0s", *args.sets]
+    jobs = {
+        "one pass": ["--set", "data.one_pass=true"],
+        "`--follow`": follow,
+        "`--follow --publish`": [*follow, "--publish", "WORK/versions"],
+    }
+    rounds = [[timed_training(args.folder, args.model, o) for o in jobs.values()] for _ in range(args.rounds)]
+    medians = [[statistics.median(r[j][k] for r in rounds) for k in range(2)] for j in range(len(jobs))]
+    print("| job | seconds | processor seconds | relative speed |\n| --- | --- | --- | --- |")
+    for name, (elapsed, processor) in zip(jobs, medians, strict=True):
+        print(f"| {name} | {elapsed:.1f} | {processor:.1f} | {medians[0][0] / elapsed:.2f} |")
+
+
+def disk_mib(folder: Path) -> float:
+    # A file that the job removes meanwhile makes du fail, but it still prints the sum.
+    result = subprocess.run(["du", "-sk", folder], capture_output=True, check=False)
+    return int(result.stdout.split()[0]) / 1024
+
+
+def memory_and_files(pid: int) -> tuple[float, float]:
+    pages = int(Path(f"/proc/{pid}/statm").read_text().split()[1])
+    return pages * resource.getpagesize() / 2**20, len(list(Path(f"/proc/{pid}/fd").iterdir()))
+
+
+def endurance(args: argparse.Namespace) -> None:
+    print("| versions | versions on disk, MiB | job, MiB | job, files | server, MiB | server, files |")
+    print("| --- " * 6 + "|")
+    samples: list[tuple[float, ...]] = []
+    with pipeline(args.sets, table_rows=20480) as p:
+        for version in range(1, args.versions + 1):
+            p.deliver(200, lambda _: 100 * p.n_files + p.random.randrange(2000))
+            if version % 5 == 0:
+                samples.append((disk_mib(p.folder / "versions"), *memory_and_files(p.job), *memory_and_files(p.server)))
+            if version % (args.versions // 4) == 0:
+                print(f"| up to {version:,} |", *(f"{max(column):.0f} |" for column in zip(*samples, strict=True)))
+                samples.clear()
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--set", dest="sets", action="append", default=[], type=lambda key: f"--set={key}")
+    commands = parser.add_subparsers(required=True)
+    command = commands.add_parser("latency")
+    command.add_argument("--rows", type=int, nargs="+", default=[40_000, 4_000_000])
+    command.add_argument("--versions", type=int, default=100)
+    command.set_defaults(run=latency)
+    command = commands.add_parser("throughput")
+    command.add_argument("folder", type=Path)
+    command.add_argument("--model", choices=["lr", "dnn"], default="dnn")
+    command.add_argument("--rounds", type=int, default=3)
+    command.set_defaults(run=throughput)
+    command = commands.add_parser("endurance")
+    command.add_argument("--versions", type=int, default=2000)
+    command.set_defaults(run=endurance)
+    args = parser.parse_args()
+    args.run(args)
+
+
+if __name__ == "__main__":
+    main()
