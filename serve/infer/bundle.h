@@ -62,7 +62,7 @@ struct bundle {
     const char *path;          /* of the file */
     char id[BUNDLE_ID];
     uint64_t format;      /* the format version */
-    const char *settings; /* flow text; NULL in a part (parts.h) */
+    const char *settings; /* flow text; NULL in a part (version_parts.h) */
     struct bundle_section *sections;
     size_t n_sections;
     const unsigned char *contents;

@@ -285,7 +285,7 @@ static struct shared_part *find_open_part(const void *arg, const char *id)
 {
     const struct loaded_options *options = arg;
     struct shared_part *part = NULL;
-    for (size_t i = 0; !part && i < options->n_open; i++) part = parts_find(&options->open[i]->parts, id);
+    for (size_t i = 0; !part && i < options->n_open; i++) part = version_parts_find(&options->open[i]->parts, id);
     return part;
 }
 
@@ -419,7 +419,7 @@ static enum status load(struct mtps_model *m, const char *path, const struct loa
 {
     bool check = !(options->flags & BUNDLE_CHECK_SMALL);
     TRY(bundle_open(path, options->flags, &m->bundle, err));
-    TRY(parts_open(m->bundle, options->flags, find_open_part, options, &m->parts, err));
+    TRY(version_parts_open(m->bundle, options->flags, find_open_part, options, &m->parts, err));
     TRY(make_schema(m, err));
     TRY(make_model(m, err));
     TRY(make_infer(m, err));
@@ -442,7 +442,7 @@ static void destroy(struct mtps_model *m)
     schema_destroy(m->schema);
     settings_destroy(m->settings);
     bundle_close(m->bundle);
-    parts_close(&m->parts);
+    version_parts_close(&m->parts);
     loaded_release(m->base);
     arena_destroy(m->arena);
     if (m->plain) freelocale(m->plain);

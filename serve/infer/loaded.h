@@ -9,7 +9,7 @@
 #include "model/model.h"
 #include "serve/infer/include/mtps.h"
 #include "serve/infer/lookup.h"
-#include "serve/infer/parts.h"
+#include "serve/infer/version_parts.h"
 
 enum { LOADED_MAX_FEATURES = BUNDLE_MAX_SECTIONS }; /* and columns */
 

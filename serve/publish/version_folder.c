@@ -114,7 +114,7 @@ static enum status read_version(const struct version_folder *f, struct known_ver
     if (!file_exists(path)) return ST_OK;
     enum status st = bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &b, err);
     if (st != ST_OK) return st == ST_DATA ? ST_OK : st;
-    if (parts_list(b, &ids, NULL) != ST_OK) ids.n = 0;
+    if (version_parts_list(b, &ids, NULL) != ST_OK) ids.n = 0;
     v->parts = mem_array(ids.n, sizeof *v->parts);
     for (; v->parts && v->n_parts < ids.n; v->n_parts++)
         memcpy(v->parts[v->n_parts], ids.v[v->n_parts], BUNDLE_ID);

@@ -9,7 +9,7 @@
 
 #include <limits.h>
 
-#include "serve/infer/parts.h"
+#include "serve/infer/version_parts.h"
 
 /* A part on disk. */
 struct stored_part {

@@ -1,6 +1,6 @@
 /* All files are opened before the first is read. A job may remove them while a large one
  * is loading, and an open file stays readable. */
-#include "serve/infer/parts.h"
+#include "serve/infer/version_parts.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -28,8 +28,8 @@ static enum status add_list(const struct bundle *version, const char *key, size_
                      version->path, key, most);
 }
 
-enum status parts_list(const struct bundle *version, struct part_ids *out,
-                       struct error *err)
+enum status version_parts_list(const struct bundle *version, struct part_ids *out,
+                               struct error *err)
 {
     out->n = 0;
     TRY(add_list(version, PARTS_OF_ROWS, PARTS_MAX_OF_ROWS, out, err));
@@ -81,13 +81,14 @@ static enum status read_part(const struct bundle *version, const char *id, int f
     return ST_OK;
 }
 
-enum status parts_open(const struct bundle *version, unsigned flags, parts_finder *find,
-                       const void *arg, struct version_parts *out, struct error *err)
+enum status version_parts_open(const struct bundle *version, unsigned flags,
+                               version_parts_finder *find, const void *arg,
+                               struct version_parts *out, struct error *err)
 {
     struct part_ids ids;
     int fds[PARTS_MAX];
     size_t n_fds = 0;
-    TRY(parts_list(version, &ids, err));
+    TRY(version_parts_list(version, &ids, err));
     out->n_of_rows = ids.n_of_rows;
     enum status st = ST_OK;
     while (st == ST_OK && n_fds < ids.n) {
@@ -107,7 +108,7 @@ enum status parts_open(const struct bundle *version, unsigned flags, parts_finde
     return st;
 }
 
-void parts_close(struct version_parts *p)
+void version_parts_close(struct version_parts *p)
 {
     for (size_t i = 0; i < p->n; i++) {
         if (atomic_fetch_sub(&p->v[i]->holders, 1) != 1) continue;
@@ -117,7 +118,7 @@ void parts_close(struct version_parts *p)
     p->n = 0;
 }
 
-struct shared_part *parts_find(const struct version_parts *p, const char *id)
+struct shared_part *version_parts_find(const struct version_parts *p, const char *id)
 {
     for (size_t i = 0; i < p->n; i++)
         if (!strcmp(p->v[i]->bundle->id, id)) return p->v[i];

@@ -1,8 +1,8 @@
 /* The parts of a published version: files of embedding rows and of side tables that it
  * shares with the other versions of its folder (docs/bundle-format.md). A part is named
  * after its contents, so models that are open at the same time share one copy of it. */
-#ifndef MTPS_SERVE_INFER_PARTS_H
-#define MTPS_SERVE_INFER_PARTS_H
+#ifndef MTPS_SERVE_INFER_VERSION_PARTS_H
+#define MTPS_SERVE_INFER_VERSION_PARTS_H
 
 #include <stdatomic.h>
 
@@ -36,16 +36,16 @@ struct part_ids {
     const char *v[PARTS_MAX];
     size_t n, n_of_rows;
 };
-enum status parts_list(const struct bundle *version, struct part_ids *out,
-                       struct error *err) MUST_USE;
+enum status version_parts_list(const struct bundle *version, struct part_ids *out,
+                               struct error *err) MUST_USE;
 
 /* Gives the part with this id if it is open already, or NULL. */
-typedef struct shared_part *parts_finder(const void *arg, const char *id);
+typedef struct shared_part *version_parts_finder(const void *arg, const char *id);
 /* flags: enum bundle_flags. Close *out even after a failure. */
-enum status parts_open(const struct bundle *version, unsigned flags, parts_finder *find,
-                       const void *arg, struct version_parts *out,
-                       struct error *err) MUST_USE;
-void parts_close(struct version_parts *p);
-struct shared_part *parts_find(const struct version_parts *p, const char *id);
+enum status version_parts_open(const struct bundle *version, unsigned flags,
+                               version_parts_finder *find, const void *arg,
+                               struct version_parts *out, struct error *err) MUST_USE;
+void version_parts_close(struct version_parts *p);
+struct shared_part *version_parts_find(const struct version_parts *p, const char *id);
 
 #endif
