@@ -4,7 +4,8 @@ mtps_library(model
     infer/infer.c infer/infer_ensemble.c infer/infer_project.c
     layer1/layer1.c layer1/layer1_bf16.c layer1/layer1_kernels_avx2.c layer1/layer1_kernels_avx512.c
     layer1/layer1_kernels_plain.c layer1/layer1_project.c
-    layers/attention.c layers/bf16_weights.c layers/dropout.c layers/gather.c layers/layers.c layers/mix.c
+    layers/attention.c layers/attention_train.c
+    layers/bf16_weights.c layers/dropout.c layers/gather.c layers/layers.c layers/mix.c
     layers/norm.c
     metrics/health.c metrics/metric.c metrics/metric_pairs.c metrics/metric_parts.c metrics/metric_rank.c
     metrics/metric_top.c metrics/watch.c

@@ -177,7 +177,7 @@ struct model_rows {
 struct model_work;
 struct model_caps {
     size_t max_rows;            /* B at most */
-    const size_t *max_distinct; /* [n_ids] U_f at most */
+    const size_t *max_distinct; /* [n_ids] U_f at most; N for a list that attention pools */
 };
 enum status model_work_create(const struct model *m, const struct model_caps *caps,
                               struct model_work **out, struct error *err) MUST_USE;

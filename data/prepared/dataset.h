@@ -76,7 +76,8 @@ bool dataset_digest_is_released(const char *digest);
 enum status dataset_released_digest(const struct dataset *d, bool side_filters, char out[DATASET_DIGEST],
                                     struct error *err) MUST_USE;
 
-/* The largest U_f (batch.h) of a batch of `rows`, for each id feature. */
+/* The largest U_f (batch.h) of a batch of `rows`, for each id feature. For a list it is
+ * also the largest N. */
 void dataset_caps(const struct dataset *d, size_t rows, size_t *max_distinct);
 
 /* ---- kept columns: one thread at a time, and fastest in the order of the rows ---- */

@@ -435,8 +435,7 @@ static void next_chunk(const struct infer *f, const struct batch *b,
         chunk_forward(f, b, rows, first, w);
         return;
     }
-    const struct attention_view *v = attention_forward(
-        f->m, f->params, PRODUCT_CHAIN, b, rows, NULL, first, n, w->attention);
+    const struct attention_view *v = attention_score(f->m, f->params, b, rows, first, n, w->attention);
     chunk_forward(f, &v->batch, &v->rows, 0, w);
 }
 

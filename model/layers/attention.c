@@ -108,17 +108,16 @@ void attention_print(FILE *f, const struct attention *a)
 
 /* ---- memory ---- */
 
-/* An occurrence of a list: its row and the target's, and where their gradients are. */
+/* An occurrence of a list. */
 struct occurrence {
     size_t example;
-    const float *e, *q;
-    size_t e_row, q_row;
+    const float *e;
     float factor; /* the item's weight; 1 without one */
 };
 
 /* Activations of a layer for a piece. */
 struct activations {
-    float *y, *dy, *pre; /* [PIECE, ld] */
+    float *y; /* [PIECE, ld] */
     size_t ld;
 };
 
@@ -154,8 +153,6 @@ static void take_activations(struct attention_work *w, size_t width,
 {
     out->ld = net_round(width, NET_PAD);
     out->y = arena_take(&w->arena, PIECE * out->ld, sizeof *out->y);
-    out->dy = arena_take(&w->arena, PIECE * out->ld, sizeof *out->dy);
-    out->pre = arena_take(&w->arena, PIECE * out->ld, sizeof *out->pre);
 }
 
 static void take_layers(const struct model *m, struct attention_work *w)
@@ -244,7 +241,7 @@ static void view_batch(const struct model *m, const struct batch *b, size_t firs
 }
 
 static void view_rows(const struct model *m, const struct model_rows *rows,
-                      float *const *row_grad, size_t n, struct attention_work *w)
+                      float *const *row_grad, struct attention_work *w)
 {
     for (size_t t = 0; t < m->n_tables; t++) {
         w->rows[t] = rows->rows[t];
@@ -255,15 +252,23 @@ static void view_rows(const struct model *m, const struct model_rows *rows,
         w->row_grad[t] = row_grad != NULL ? row_grad[t] : NULL;
     }
     for (size_t i = 0; i < m->n_attention; i++) {
-        size_t bytes = n * m->attention[i].list.width * sizeof(float);
         w->rows[m->n_tables + i] = w->pooled[i];
         w->part[m->n_tables + i] = (struct model_part){0, m->attention[i].list.width};
         w->row_grad[m->n_tables + i] = w->grad[i];
-        memset(w->pooled[i], 0, bytes);
-        memset(w->grad[i], 0, bytes);
     }
     w->view.rows = (struct model_rows){w->rows, w->place, w->at, w->part, NULL};
     w->view.row_grad = w->row_grad;
+    w->view.pooled = w->pooled;
+}
+
+const struct attention_view *attention_view_of(const struct model *m, const struct batch *b,
+                                               const struct model_rows *rows,
+                                               float *const *row_grad, size_t first, size_t n,
+                                               struct attention_work *w)
+{
+    view_batch(m, b, first, n, w);
+    view_rows(m, rows, row_grad, w);
+    return &w->view;
 }
 
 /* ---- pieces ---- */
@@ -294,8 +299,7 @@ static size_t next_piece(const struct attention *a, const struct batch *b,
                 x[2 * dim + k] = e[k] - q[k];
                 x[3 * dim + k] = e[k] * q[k];
             }
-            w->piece[n++] = (struct occurrence){c->example, e, q, e_row, q_row,
-                                                    gather_factor(list, c->at, 1)};
+            w->piece[n++] = (struct occurrence){c->example, e, gather_factor(list, c->at, 1)};
         }
     }
     return n;
@@ -303,102 +307,37 @@ static size_t next_piece(const struct attention *a, const struct batch *b,
 
 /* Weights a_j of a piece; they stand in the last layer's activations. */
 static const struct activations *score(const struct attention *a, const float *params,
-                                       enum product kind, size_t n,
-                                       struct attention_work *w)
+                                       size_t n, struct attention_work *w)
 {
     const struct activations *x = &w->x;
     for (size_t j = 0; j < a->n_layers; j++) {
         const struct net_layer *l = &a->layers[j];
         struct activations *y = &w->layers[j];
-        layers_product(kind, n, l->in, l->out, x->y, x->ld, params + l->w, l->ldw,
+        layers_product(PRODUCT_CHAIN, n, l->in, l->out, x->y, x->ld, params + l->w, l->ldw,
                        params + l->b, y->y, y->ld);
         if (j + 1 < a->n_layers)
-            layers_activate(a->activation, n, l->out, y->y, y->pre, y->ld);
+            layers_activate(a->activation, n, l->out, y->y, NULL, y->ld);
         x = y;
     }
     return x;
 }
 
-const struct attention_view *attention_forward(const struct model *m, const float *params,
-                                               enum product kind, const struct batch *b,
-                                               const struct model_rows *rows,
-                                               float *const *row_grad, size_t first,
-                                               size_t n, struct attention_work *w)
+const struct attention_view *attention_score(const struct model *m, const float *params,
+                                             const struct batch *b, const struct model_rows *rows,
+                                             size_t first, size_t n, struct attention_work *w)
 {
-    view_batch(m, b, first, n, w);
-    view_rows(m, rows, row_grad, n, w);
+    attention_view_of(m, b, rows, NULL, first, n, w);
     for (size_t i = 0; i < m->n_attention; i++) {
         const struct attention *a = &m->attention[i];
         size_t dim = a->list.width, some;
         struct cursor c = {0, n, gather_first(&w->ids[a->list.place], 0)};
+        memset(w->pooled[i], 0, n * dim * sizeof(float));
         while ((some = next_piece(a, &w->view.batch, rows, &c, w)) > 0) {
-            const struct activations *s = score(a, params, kind, some, w);
+            const struct activations *s = score(a, params, some, w);
             for (size_t o = 0; o < some; o++)
                 vec_axpy(dim, w->piece[o].factor * s->y[o * s->ld], w->piece[o].e,
                          w->pooled[i] + w->piece[o].example * dim);
         }
     }
     return &w->view;
-}
-
-/* From the gradients of the piece's weights, in the last layer's dy, to those of
- * parameters and of w->x. */
-static void score_backward(const struct attention *a, const float *params, size_t n,
-                           struct attention_work *w, float *grad)
-{
-    for (size_t j = a->n_layers; j-- > 0;) {
-        const struct net_layer *l = &a->layers[j];
-        const struct activations *x = j > 0 ? &w->layers[j - 1] : &w->x;
-        struct activations *y = &w->layers[j];
-        if (j + 1 < a->n_layers)
-            layers_activate_backward(a->activation, n, l->out, y->y, y->pre, y->dy,
-                                     y->ld);
-        layers_product_backward(false, n, l->in, l->out, x->y, x->ld, params + l->w,
-                                l->ldw, y->dy, y->ld, x->dy, x->ld, grad + l->w,
-                                grad + l->b);
-    }
-}
-
-/* de = a d + dx_e + dx_(e-q) + dx_(eq) q; dq = dx_q - dx_(e-q) + dx_(eq) e, d the pooled
- * vector's gradient. */
-static void scatter(size_t dim, const struct occurrence *o, float weight, const float *d,
-                    const float *dx, float *de, float *dq)
-{
-    for (size_t k = 0; k < dim; k++) {
-        float by_difference = dx[2 * dim + k], by_product = dx[3 * dim + k];
-        de[k] += weight * d[k] + dx[k] + by_difference + by_product * o->q[k];
-        dq[k] += dx[dim + k] - by_difference + by_product * o->e[k];
-    }
-}
-
-static void one_backward(const struct model *m, size_t number, const float *params,
-                         const struct batch *b, const struct model_rows *rows,
-                         struct attention_work *w, float *grad, float *const *row_grad)
-{
-    const struct attention *a = &m->attention[number];
-    size_t dim = a->list.width, n;
-    struct activations *last = &w->layers[a->n_layers - 1];
-    struct cursor c = {0, b->n_rows, gather_first(&b->ids[a->list.place], 0)};
-    while ((n = next_piece(a, b, rows, &c, w)) > 0) {
-        score(a, params, PRODUCT_BLAS, n, w);
-        for (size_t o = 0; o < n; o++)
-            last->dy[o * last->ld] =
-                w->piece[o].factor *
-                vec_dot(dim, w->grad[number] + w->piece[o].example * dim, w->piece[o].e);
-        score_backward(a, params, n, w, grad);
-        for (size_t o = 0; o < n; o++) {
-            const struct occurrence *p = &w->piece[o];
-            scatter(dim, p, p->factor * last->y[o * last->ld], w->grad[number] + p->example * dim,
-                    w->x.dy + o * w->x.ld, row_grad[a->list.table] + p->e_row * dim,
-                    row_grad[a->target.table] + p->q_row * dim);
-        }
-    }
-}
-
-void attention_backward(const struct model *m, const float *params, const struct batch *b,
-                        const struct model_rows *rows, struct attention_work *w,
-                        float *grad, float *const *row_grad)
-{
-    for (size_t i = 0; i < m->n_attention; i++)
-        one_backward(m, i, params, b, rows, w, grad, row_grad);
 }

@@ -12,7 +12,7 @@
  * every op reads them like any other feature, and leaves their gradient where rows have
  * theirs. The list itself is not in x.
  *
- * Occurrences go through the MLP in pieces, examples in order, positions in order. */
+ * This file has the plan and the forward pass of scoring. attention_train.h has training. */
 #ifndef MTPS_MODEL_LAYERS_ATTENTION_H
 #define MTPS_MODEL_LAYERS_ATTENTION_H
 
@@ -41,25 +41,25 @@ enum status attention_work_create(const struct model *m, size_t max_rows,
 void attention_work_destroy(struct attention_work *w);
 
 /* What the rest of the model reads: examples [first, first + n) of the batch as a batch
- * and rows of their own. Valid until the next forward with this work. */
+ * and rows of their own. Valid until the next call with this work. */
 struct attention_view {
     struct batch batch;
     struct model_rows rows;
     float *const *row_grad; /* [n_tables and attentions] */
+    float *const *pooled;   /* [n_attention] -> [n, dim] the rows of the added tables */
 };
 
-/* Pools examples [first, first + n), n <= max_rows. row_grad NULL: no backward. */
-const struct attention_view *attention_forward(const struct model *m, const float *params,
-                                               enum product kind, const struct batch *b,
+/* The view of examples [first, first + n), n <= max_rows, before they are pooled. row_grad may
+ * be NULL. */
+const struct attention_view *attention_view_of(const struct model *m, const struct batch *b,
                                                const struct model_rows *rows,
-                                               float *const *row_grad, size_t first,
-                                               size_t n, struct attention_work *w);
+                                               float *const *row_grad, size_t first, size_t n,
+                                               struct attention_work *w);
 
-/* From the gradients that the rest of the model left in view->row_grad to those of
- * parameters (added to) and of the rows of lists and targets (added to). b, rows and
- * row_grad as in the forward before it, which had all examples. */
-void attention_backward(const struct model *m, const float *params, const struct batch *b,
-                        const struct model_rows *rows, struct attention_work *w,
-                        float *grad, float *const *row_grad);
+/* Pools those examples for scoring. It computes the formula above as it is written, because
+ * the order of its sums defines the scores of a stored model. */
+const struct attention_view *attention_score(const struct model *m, const float *params,
+                                             const struct batch *b, const struct model_rows *rows,
+                                             size_t first, size_t n, struct attention_work *w);
 
 #endif

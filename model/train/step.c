@@ -8,7 +8,7 @@
 
 #include "common/math/fmath.h"
 #include "common/math/vec.h"
-#include "model/layers/attention.h"
+#include "model/layers/attention_train.h"
 #include "model/train/balance.h"
 #include "model/layers/gather.h"
 #include "model/train/loss.h"
@@ -20,7 +20,8 @@ struct model_work {
     struct arena arena;
     struct ensemble_work *ensemble; /* NULL unless m owns an ensemble */
     struct layer1_work *layer1;
-    struct attention_work *attention; /* NULL: none */
+    struct attention_lane *attention; /* NULL: none */
+    struct attention_scratch *attention_scratch;
     struct level_chunk *chunk;
     float *y, *dy;            /* [max_rows, N]; beside y16, the rows of a chunk */
     uint16_t *y16, *dy16;     /* [max_rows, N] or NULL: see make_y */
@@ -138,7 +139,8 @@ enum status model_work_create(const struct model *m, const struct model_caps *ca
     if (st == ST_OK) st = make_packed(&m->net, w, err);
     if (st == ST_OK && m->layer1 != NULL)
         st = layer1_work_create(m->layer1, caps, &w->layer1, err);
-    if (st == ST_OK) st = attention_work_create(m, caps->max_rows, &w->attention, err);
+    if (st == ST_OK) st = attention_lane_create(m, caps, caps->max_rows, &w->attention, err);
+    if (st == ST_OK) st = attention_scratch_create(m, &w->attention_scratch, err);
     if (st == ST_OK && m->ensemble != NULL) st = ensemble_work_create(m->ensemble, caps, w, &w->ensemble, err);
     if (st != ST_OK) {
         model_work_destroy(w);
@@ -153,7 +155,8 @@ void model_work_destroy(struct model_work *w)
     if (w == NULL) return;
     ensemble_work_destroy(w->ensemble);
     layer1_work_destroy(w->layer1);
-    attention_work_destroy(w->attention);
+    attention_lane_destroy(w->attention);
+    attention_scratch_destroy(w->attention_scratch);
     level_chunk_destroy(w->chunk);
     surgery_destroy(w->surgery);
     bf16_weights_destroy(w->rounded);
@@ -392,10 +395,14 @@ static void attention_step(const struct model *m, const float *params,
                            const double *scale, struct model_work *w, float *grad,
                            float *const *row_grad, double *loss)
 {
-    const struct attention_view *v = attention_forward(
-        m, params, PRODUCT_BLAS, b, rows, row_grad, 0, b->n_rows, w->attention);
+    const struct attention_view *v = attention_lane_begin(m, params, b, rows, row_grad, w->attention);
+    attention_forward(w->attention, 0, b->n_rows, w->attention_scratch);
     lane_step(m, params, &v->batch, &v->rows, scale, w, grad, v->row_grad, loss);
-    attention_backward(m, params, b, rows, w->attention, grad, row_grad);
+    attention_backward(w->attention, 0, b->n_rows, w->attention_scratch);
+    struct attention_partials p = attention_partials(w->attention);
+    layers_sum_rows((b->n_rows + ATTENTION_BLOCK - 1) / ATTENTION_BLOCK, p.n, p.v, p.n, grad + p.at);
+    for (size_t t = 0; t < m->n_tables; t++)
+        attention_row_gradients(w->attention, t, (struct range){0, SIZE_MAX});
 }
 
 bool step_one_model(const struct model *m, const float *params, const struct batch *b,

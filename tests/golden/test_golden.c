@@ -396,7 +396,7 @@ static void case_open(const struct golden_file *f, size_t at, bool project,
                       const struct bf16_kernels *bf16, struct golden_case *c)
 {
     struct error err;
-    size_t distinct[N_IDS] = {5, 5, 5, 5};
+    size_t distinct[N_IDS] = {5, MOST_ITEMS, 5, 5};
     struct model_caps caps = {B, distinct};
     memset(c, 0, sizeof *c);
     c->file = f;

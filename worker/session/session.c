@@ -245,8 +245,10 @@ bool session_caps_grow(const struct session *s, const struct batch *b, struct se
 {
     bool grown = false;
     for (size_t i = 0; i < s->schema->n_ids; i++) {
-        if (b->ids[i].n_distinct <= c->distinct[i]) continue;
-        c->distinct[i] = 2 * b->ids[i].n_distinct;
+        bool attended = s->schema->features[s->schema->plan->ids[i]].pool == POOL_ATTENTION;
+        size_t needed = attended ? b->ids[i].n : b->ids[i].n_distinct;
+        if (needed <= c->distinct[i]) continue;
+        c->distinct[i] = 2 * needed;
         grown = true;
     }
     if (grown) count_keys(s, c);

@@ -71,7 +71,7 @@ static void destroy(struct both *b)
 
 static struct model_caps caps_of(const struct both *b)
 {
-    static const size_t distinct[TOY_IDS] = {MOST, MOST, MOST, MOST, MOST};
+    static const size_t distinct[TOY_IDS] = {MOST, MOST, MOST, 4 * ROWS, 4 * ROWS};
     return (struct model_caps){b->toy.batch.n_rows, distinct};
 }
 

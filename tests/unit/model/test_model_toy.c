@@ -333,7 +333,7 @@ static void make_spec(struct toy *t)
 static void make_work(struct toy *t)
 {
     size_t *cap = keep(t, TOY_IDS, sizeof *cap);
-    for (size_t f = 0; f < TOY_IDS; f++) cap[f] = VOCABULARY;
+    for (size_t f = 0; f < TOY_IDS; f++) cap[f] = VOCABULARY + t->batch.ids[f].n;
     struct model_caps caps = {t->batch.n_rows, cap};
     struct error err;
     assert_int_equal(model_work_create(t->model, &caps, &t->work, &err), ST_OK);
