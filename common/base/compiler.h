@@ -15,6 +15,8 @@
 #define ALWAYS_INLINE static inline __attribute__((always_inline))
 /* A function with a large stack frame, which its caller should not carry. */
 #define NEVER_INLINE static __attribute__((noinline))
+/* Makes the compiler compute a variable here, instead of folding it into its uses. */
+#define KEEP_IN_REGISTER(x) __asm__("" : "+r"(x))
 /* A vector type in place of an array: typedef float v8 VECTOR_OF(32); may alias floats. */
 #define VECTOR_OF(bytes) __attribute__((vector_size(bytes), may_alias))
 /* The same where only a float's alignment is sure. */

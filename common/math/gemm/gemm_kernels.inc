@@ -1,6 +1,7 @@
 /* The body that the f32 kernels share. The including file includes one header of
  * common/math/simd and defines KERNELS, NAME and RUNS_HERE(). */
 #include <stdint.h>
+#include <string.h>
 
 #include "common/base/compiler.h"
 #include "common/math/gemm/gemm_kernels.h"
@@ -36,10 +37,28 @@ static inline size_t block_size(size_t n, size_t most, size_t multiple)
 
 #include "common/math/gemm/gemm_pack.inc"
 #include "common/math/gemm/gemm_dense.inc"
+#include "common/math/gemm/gemm_zeros.inc"
+
+/* A contiguous column of c is computed as a row, which fills the vectors. */
+static void column_product(const struct gemm *g)
+{
+    struct gemm t = swapped(g);
+    t.c = g->c;
+    t.ldc = t.n;
+    t.start = g->start;
+    dense_product(&t);
+}
 
 static void run(const struct gemm *g)
 {
-    dense_product(g);
+    if (skipping_pays(g))
+        skipping_product(g);
+    else if (swapping_pays(g))
+        swap_and_skip(g);
+    else if (g->n == 1 && g->ldc == 1 && can_swap(g))
+        column_product(g);
+    else
+        dense_product(g);
 }
 
 static bool runs_here(void)
