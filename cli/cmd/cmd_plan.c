@@ -207,7 +207,7 @@ static enum status plan(const struct args *a, struct settings *s, struct error *
     size_t least;
     if (settings_lanes_auto(s, &least))
         TRY(settings_set_lanes(s, lanes_for(s, a->hosts * a->cores), err));
-    TRY(blas_setup(err));
+    TRY(blas_select(s->train.products == PRODUCTS_BLAS, err));
     TRY(session_open(&spec, &session, err));
     enum status st = session_model(session, NULL, err);
     if (st == ST_OK) st = estimate_make(session, a->hosts, &e, err);

@@ -96,7 +96,7 @@ static enum status setup(struct job *j, struct error *err)
     const struct cluster_cfg *c = &j->settings->cluster;
     size_t threads = j->is_server ? c->server_threads : c->threads, share = layout_threads(j);
     if (!threads) threads = j->is_server && share > MOST_SERVER_THREADS ? MOST_SERVER_THREADS : share;
-    if (!j->is_server) TRY(blas_setup(err));
+    if (!j->is_server) TRY(blas_select(j->settings->train.products == PRODUCTS_BLAS, err));
     return threads_create(threads, &j->threads, err);
 }
 

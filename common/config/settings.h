@@ -429,6 +429,7 @@ struct schedule_cfg {
 
 enum layer1_form { FORM_AUTO, FORM_GATHER, FORM_PROJECT };
 enum precision { PRECISION_F32, PRECISION_BF16 };
+enum products { PRODUCTS_OWN, PRODUCTS_BLAS };
 
 struct train_cfg {
     size_t batch_size; /* global */
@@ -446,6 +447,7 @@ struct train_cfg {
     double clip_norm; /* global norm of the dense gradient; 0 = off */
     enum layer1_form form;
     enum precision precision; /* of matrix products */
+    enum products products;   /* what computes them in f32 */
     struct every_cfg eval_every; /* on data.valid */
     bool early_stop;
     const char *early_stop_task; /* a score's name or "mean" (of the tasks) */

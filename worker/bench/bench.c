@@ -54,6 +54,7 @@ static enum status bound_make(const struct session *s, struct bound *b, struct e
         y = larger(y, b->rows[i] * p->out);
         w = larger(w, p->in * p->out);
     }
+    TRY(blas_setup(err));
     b->x = mem_zeroed(x, sizeof(float));
     b->w = mem_zeroed(w, sizeof(float));
     b->y = mem_zeroed(y, sizeof(float));

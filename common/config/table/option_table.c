@@ -10,6 +10,7 @@ _Static_assert(sizeof(size_t) == sizeof(uint64_t), "OPTION_COUNT fills both");
 _Static_assert(sizeof(enum model_type) == sizeof(int), "OPTION_ENUM fills an int");
 
 static const char *const precisions[] = {"f32", "bf16", NULL};
+static const char *const product_kinds[] = {"own", "blas", NULL};
 static const char *const forms[] = {"auto", "gather", "project", NULL};
 static const char *const log_levels[] = {"error", "warning", "info", "debug", NULL};
 static const char *const wire_formats[] = {"f32", "bf16", NULL};
@@ -127,6 +128,11 @@ static const struct option train_rows[] = {
              "bf16 rounds the operands to 8 significant bits and accumulates in f32. It is "
              "faster on processors with AMX or AVX-512 BF16; other processors emulate it. "
              "Weights, losses, output layers, optimisers, evaluation and scoring stay f32."},
+    {"products", OPTION_ENUM, .def = "own", .names = product_kinds, AT(train_cfg, products),
+     .flags = OPTION_RESUMABLE, .unhashed = "own",
+     .help = "Library for the f32 matrix products of training. own: the kernels of mtps, which "
+             "give the same bits on every processor. blas: OpenBLAS, whose bits depend on the "
+             "processor. It is usually slower, and serves as a cross-check."},
     {"eval_every", OPTION_PERIOD, .def_text = "1 epoch when data.valid is given",
      AT(train_cfg, eval_every),
      .flags = OPTION_RESUMABLE,

@@ -26,7 +26,7 @@ exec 3>&-
 
 least=64
 until limited $least --version >/dev/null 2>&1 || [ $least -gt 4096 ]; do least=$((least + 32)); done
-train=(train small.yaml --set cluster.threads=2)
+train=(train small.yaml --set cluster.threads=2 --set train.products=blas)
 expect_error 71 'out of memory' "too little memory for OpenBLAS is an error" \
     limited $((least + 32)) "${train[@]}" --run-dir least
 check "the hint names the limit" grep -q '^hint: .*ulimit -v' "$err"
