@@ -14,10 +14,11 @@
 enum {
     MMOE = 1 << SYNTH_KIND_MMOE,
     TASKS = 1 << SYNTH_KIND_TASKS,
-    FUNNEL = 1 << SYNTH_KIND_FUNNEL
+    FUNNEL = 1 << SYNTH_KIND_FUNNEL,
+    STREAM = 1 << SYNTH_KIND_STREAM
 };
 
-static const char *const kinds[] = {"mmoe", "tasks", "funnel"};
+static const char *const kinds[] = {"mmoe", "tasks", "funnel", "stream"};
 enum { N_KINDS = sizeof kinds / sizeof *kinds };
 
 enum { KEY_FORMAT = 1, KEY_EVAL_ROWS, KEY_SEED, KEY_JSON, KEY_SETTING };
@@ -40,6 +41,12 @@ enum target {
     TO_DENSE,
     TO_SIGNAL,
     TO_INTERACTION,
+    TO_HOURS,
+    TO_FIRST_HOUR,
+    TO_USERS,
+    TO_NEW_ITEMS,
+    TO_DRIFT,
+    TO_RHYTHM,
     N_TARGETS
 };
 
@@ -88,6 +95,17 @@ static const struct setting settings[N_TARGETS] = {
                         "fraction of the signal that comes from interactions between pairs of ids "
                         "(default: 0.5)",
                         TASKS | FUNNEL, false},
+    [TO_HOURS] = {"hours", "N", "stream: number of hourly files (default: 48)", STREAM, true},
+    [TO_FIRST_HOUR] = {"first-hour", "N",
+                       "stream: the first hour to write, to continue a log (default: 0)", STREAM, true},
+    [TO_USERS] = {"users", "N", "stream: number of users (default: 5000)", STREAM, true},
+    [TO_NEW_ITEMS] = {"new-items", "N", "stream: new items in each hour (default: 10)", STREAM, true},
+    [TO_DRIFT] = {"drift", "A",
+                  "stream: how fast tastes change, in radians a day; after 1.57 they are unrelated "
+                  "(default: 0.2)",
+                  STREAM, false},
+    [TO_RHYTHM] = {"rhythm", "A", "stream: amplitude of the logits over a day (default: 0.25)", STREAM,
+                   false},
 };
 
 struct args {
@@ -130,7 +148,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         a->kind = arg;
         return 0;
     case ARGP_KEY_END:
-        if (!a->kind) argp_error(state, "no kind of data is given; choose mmoe, tasks or funnel");
+        if (!a->kind) argp_error(state, "no kind of data is given; choose mmoe, tasks, funnel or stream");
         if (!a->dir)
             argp_error(state, "--output is missing: name a folder for the files");
         return 0;
@@ -142,8 +160,8 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 enum { N_PLAIN = 6 };
 static struct argp_option options[N_PLAIN + N_TARGETS + 1] = {
     {"output", 'o', "DIR", 0, "folder for the training file, the evaluation file and config.yaml", 0},
-    {"rows", 'n', "N", 0, "training rows (default: 100000; mmoe: 600000)", 0},
-    {"eval-rows", KEY_EVAL_ROWS, "N", 0, "evaluation rows (default: 20000; mmoe: 2000)",
+    {"rows", 'n', "N", 0, "training rows (default: 100000; mmoe: 600000; stream: 2000 an hour)", 0},
+    {"eval-rows", KEY_EVAL_ROWS, "N", 0, "evaluation rows (default: 20000; mmoe and stream: 2000)",
      0},
     {"seed", KEY_SEED, "N", 0, "random seed (default: 1)", 0},
     {"format", KEY_FORMAT, "csv|tsv", 0, "text format (default: csv)", 0},
@@ -160,12 +178,13 @@ static void fill_options(void)
 static const struct argp argp = {
     options,
     parse,
-    "mmoe|tasks|funnel -o DIR",
+    "mmoe|tasks|funnel|stream -o DIR",
     "Generate synthetic data and a configuration that trains on it.\v"
     "mmoe    the two regression tasks of the MMoE paper; --correlation sets how related they are\n"
     "tasks   binary tasks over Zipf-distributed ids and dense features, with the true "
     "probabilities as columns\n"
-    "funnel  a click task and a purchase task, with the true probabilities as columns\n\n"
+    "funnel  a click task and a purchase task, with the true probabilities as columns\n"
+    "stream  a log by the hour with new items and drift, for mtps train --follow\n\n"
     "Example:\n"
     "  mtps data synth tasks --rows 10000 -o synthetic",
     NULL,
@@ -226,11 +245,14 @@ static void store(enum target to, double v, struct synth_options *o)
     double *const reals[N_TARGETS] = {
         [TO_CORRELATION] = &o->tasks.correlation, [TO_SCALE] = &o->mmoe.scale,
         [TO_NOISE] = &o->mmoe.noise,              [TO_ZIPF] = &o->tasks.zipf,
-        [TO_SIGNAL] = &o->tasks.signal,           [TO_INTERACTION] = &o->tasks.interaction};
+        [TO_SIGNAL] = &o->tasks.signal,           [TO_INTERACTION] = &o->tasks.interaction,
+        [TO_DRIFT] = &o->stream.drift,            [TO_RHYTHM] = &o->stream.rhythm};
     size_t *const counts[N_TARGETS] = {
         [TO_FEATURES] = &o->mmoe.features, [TO_TERMS] = &o->mmoe.terms,
         [TO_TASKS] = &o->tasks.n_tasks,    [TO_ID_FEATURES] = &o->tasks.n_ids,
-        [TO_IDS] = &o->tasks.vocabulary,   [TO_DENSE] = &o->tasks.n_dense};
+        [TO_IDS] = &o->tasks.vocabulary,   [TO_DENSE] = &o->tasks.n_dense,
+        [TO_HOURS] = &o->stream.hours,     [TO_FIRST_HOUR] = &o->stream.first_hour,
+        [TO_USERS] = &o->stream.users,     [TO_NEW_ITEMS] = &o->stream.new_items};
     if (reals[to]) *reals[to] = v;
     if (counts[to]) *counts[to] = (size_t)v;
     if (to == TO_CORRELATION) o->mmoe.correlation = v;
@@ -269,21 +291,30 @@ static enum status make_options(const struct args *a, struct synth_options *o,
     o->tsv = a->tsv;
     if (a->rows != UINT64_MAX) o->rows = a->rows;
     if (a->eval_rows != UINT64_MAX) o->eval_rows = a->eval_rows;
-    if (a->seed != UINT64_MAX) o->mmoe.seed = o->tasks.seed = a->seed;
+    if (a->seed != UINT64_MAX) o->mmoe.seed = o->tasks.seed = o->stream.seed = a->seed;
     return apply(a, o, err);
 }
 
 /* ---- the command ---- */
 
+static uint64_t training_rows(const struct synth_options *o)
+{
+    if (o->kind != SYNTH_KIND_STREAM) return o->rows;
+    uint64_t rows = 0;
+    for (size_t i = 0; i < o->stream.hours; i++)
+        rows += synth_stream_rows(o->rows, o->stream.first_hour + i);
+    return rows;
+}
+
 static void print_written(const struct args *a, const struct synth_options *o)
 {
     if (!a->json) {
         printf("%s/config.yaml: %" PRIu64 " training rows, %" PRIu64 " evaluation rows\n",
-               o->dir, o->rows, o->eval_rows);
+               o->dir, training_rows(o), o->eval_rows);
         return;
     }
     json_t *doc = json_pack("{s:s+, s:I, s:I, s:I}", "config", o->dir, "/config.yaml",
-                            "rows", (json_int_t)o->rows, "eval_rows",
+                            "rows", (json_int_t)training_rows(o), "eval_rows",
                             (json_int_t)o->eval_rows, "seed", (json_int_t)o->tasks.seed);
     cli_print_json(doc, 0, NULL);
 }

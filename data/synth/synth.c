@@ -41,6 +41,9 @@ void synth_defaults(enum synth_kind kind, struct synth_options *out)
         out->tasks.rate[k] = 0.2;
         out->tasks.present[k] = 1;
     }
+    out->stream = (struct synth_stream_spec){
+        .hours = 48, .users = 5000, .new_items = 10, .drift = 0.2, .rhythm = 0.25, .seed = 1};
+    if (kind == SYNTH_KIND_STREAM) out->rows = out->eval_rows = 2000;
     if (kind != SYNTH_KIND_FUNNEL) return;
     out->tasks.funnel = true;
     out->tasks.n_tasks = 2;
@@ -85,6 +88,16 @@ static enum status check_tasks(const struct synth_tasks_spec *s, struct error *e
     return ST_OK;
 }
 
+static enum status check_stream(const struct synth_stream_spec *s, struct error *err)
+{
+    TRY(check_number("hours", (double)s->hours, 1, 50000, err));
+    TRY(check_number("first hour", (double)s->first_hour, 0, 50000, err));
+    TRY(check_number("users", (double)s->users, 1, 1e9, err));
+    TRY(check_number("new items", (double)s->new_items, 0, 1e9, err));
+    TRY(check_number("drift", s->drift, 0, 100, err));
+    return check_number("rhythm", s->rhythm, 0, 10, err);
+}
+
 /* The name goes into the configuration, where these mean something. */
 static enum status check_dir(const char *dir, struct error *err)
 {
@@ -103,8 +116,9 @@ enum status synth_write(const struct synth_options *o, struct error *err)
     TRY(check_dir(o->dir, err));
     TRY(check_number("rows", (double)o->rows, 1, 4e9, err));
     TRY(check_number("eval rows", (double)o->eval_rows, 1, 4e9, err));
-    TRY(o->kind == SYNTH_KIND_MMOE ? check_mmoe(&o->mmoe, err)
-                                   : check_tasks(&o->tasks, err));
+    TRY(o->kind == SYNTH_KIND_MMOE     ? check_mmoe(&o->mmoe, err)
+        : o->kind == SYNTH_KIND_STREAM ? check_stream(&o->stream, err)
+                                       : check_tasks(&o->tasks, err));
     TRY(file_mkdirs(o->dir, err));
     TRY(synth_write_rows(o, err));
     return synth_write_config(o, err);

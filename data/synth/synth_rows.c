@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/file.h"
 #include "data/synth/synth_impl.h"
 
 enum { FIELD = 40 }; /* bytes of a field at most, with its separator */
@@ -161,8 +162,56 @@ static enum status make(struct writer *w, struct error *err)
                 : synth_tasks_create(&o->tasks, &w->tasks, err);
 }
 
+/* ---- a stream ---- */
+
+static const char *const stream_columns[] = {
+    "time",  "user", "item",   "category",   "device",    "length",
+    "click", "like", "finish", "true_click", "true_like", "true_finish"};
+enum { STREAM_COLUMNS = sizeof stream_columns / sizeof *stream_columns };
+
+static void put_stream_row(struct line *l, const struct synth_stream_row *r)
+{
+    const uint64_t inputs[] = {r->time, r->user, r->item, r->category, r->device, r->length};
+    for (size_t i = 0; i < sizeof inputs / sizeof *inputs; i++) put_integer(l, inputs[i]);
+    for (size_t k = 0; k < SYNTH_STREAM_TASKS; k++) put_integer(l, r->label[k]);
+    for (size_t k = 0; k < SYNTH_STREAM_TASKS; k++) put_number(l, r->probability[k], 6);
+}
+
+static enum status write_hour(const struct synth_options *o, const char *name, uint64_t hour,
+                              uint64_t rows, struct error *err)
+{
+    char text[STREAM_COLUMNS * FIELD];
+    struct line line = {text, 0, o->tsv ? '\t' : ','};
+    struct output *f;
+    enum status st = ST_OK;
+    TRY(synth_file_open(o->dir, name, &f, err));
+    for (size_t i = 0; i < STREAM_COLUMNS; i++) put_text(&line, stream_columns[i]);
+    end_line(&line, output_stream(f));
+    for (uint64_t i = 0; i < rows && st == ST_OK; i++) {
+        struct synth_stream_row row = synth_stream_row(&o->stream, hour, i, rows);
+        put_stream_row(&line, &row);
+        end_line(&line, output_stream(f));
+        st = output_status(f, err);
+    }
+    return output_close(f, st, err);
+}
+
+static enum status write_stream(const struct synth_options *o, struct error *err)
+{
+    char name[4096];
+    size_t end = o->stream.first_hour + o->stream.hours;
+    snprintf(name, sizeof name, "%s/log", o->dir);
+    TRY(file_mkdirs(name, err));
+    for (size_t hour = o->stream.first_hour; hour < end; hour++) {
+        snprintf(name, sizeof name, "log/hour-%05zu.%s", hour, o->tsv ? "tsv" : "csv");
+        TRY(write_hour(o, name, hour, synth_stream_rows(o->rows, hour), err));
+    }
+    return write_hour(o, synth_part_file(o, SYNTH_EVAL), end, o->eval_rows, err);
+}
+
 enum status synth_write_rows(const struct synth_options *o, struct error *err)
 {
+    if (o->kind == SYNTH_KIND_STREAM) return write_stream(o, err);
     struct writer w = {.o = o};
     enum status st = make(&w, err);
     if (st == ST_OK) st = write_part(&w, SYNTH_TRAIN, o->rows, err);
