@@ -8,7 +8,7 @@ mtps_library(model
     layers/bf16_weights.c layers/dropout.c layers/gather.c layers/layers.c layers/mix.c
     layers/norm.c
     metrics/health.c metrics/metric.c metrics/metric_pairs.c metrics/metric_parts.c metrics/metric_rank.c
-    metrics/metric_top.c metrics/watch.c
+    metrics/metric_top.c metrics/progressive.c metrics/watch.c
     ops/op_cross.c ops/op_fm.c ops/op_joint.c ops/op_match.c ops/op_sum.c ops/op_transfer.c
     plan/plan.c plan/plan_block.c plan/plan_funnel.c plan/plan_level.c plan/plan_two_tower.c plan/tensors.c
     train/balance.c train/loss.c train/step.c train/step_ensemble.c train/surgery.c

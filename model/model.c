@@ -437,6 +437,11 @@ size_t model_vector_width(const struct model *m)
     return m->cfg.type == MODEL_TWO_TOWER ? s->v[s->n - 1] : 0;
 }
 
+bool model_has_dropout(const struct model *m)
+{
+    return m->net.dropout;
+}
+
 float model_link(const struct model *m, size_t task, float z)
 {
     return (float)target_value(m->tasks[task].loss, (double)z, 1);

@@ -206,6 +206,7 @@ bool model_step(const struct model *m, const float *params, const struct batch *
                 const struct model_rows *rows, const double *scale, struct model_work *w,
                 float *grad, float *const *row_grad, double *loss);
 
+bool model_has_dropout(const struct model *m);
 /* The logits [B, K] of the last step's forward pass, with dropout where the model has it. */
 const float *model_work_logits(const struct model_work *w);
 

@@ -6,11 +6,14 @@ mtps_library(worker
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/crew.c
     eval/evaluator.c eval/importance.c eval/predictor.c eval/score_text.c eval/scorer.c eval/slices.c
     eval/unseen_ids.c
+    guard/baseline.c guard/fitness.c guard/guard.c guard/profile.c guard/rules.c guard/sample.c guard/seen.c
+    guard/series.c
     hot/hot_coverage.c hot/hot_report.c hot/hot_start.c
     hot/plan/hot_names.c hot/plan/hot_plan.c hot/plan/hot_plan_check.c hot/plan/hot_plan_gate.c
     hot/plan/hot_changes.c hot/plan/hot_plan_changes.c hot/plan/rates.c
     publish/publisher.c publish/row_queue.c
-    report/curves.c report/report.c report/report_health.c report/tensorboard.c report/wait_times.c
+    report/curves.c report/pass_report.c report/report.c report/report_health.c report/tensorboard.c
+    report/wait_times.c
     session/data_warnings.c session/session.c session/session_data.c
     session/signals.c
     state/train_state.c

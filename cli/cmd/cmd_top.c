@@ -47,7 +47,8 @@ static const struct argp argp = {
     parse,
     "RUN",
     "Show the live status of a training run: state, speed, losses, metrics, "
-    "latest checkpoint and restarts.\v"
+    "latest checkpoint and restarts. For a job that follows a log, also the latest pass, "
+    "the lag and the published version.\v"
     "Example:\n"
     "  mtps top runs/my --once",
     NULL,
@@ -57,7 +58,14 @@ static const struct argp argp = {
 /* The latest log line of each kind, or NULL. */
 struct latest_lines {
     json_t *train, *valid, *eval, *attempt;
+    json_t *pass, *learnt, *aside; /* of a followed log: any, and the two outcomes */
+    json_t *version;               /* any line that names the published version */
 };
+
+static double number(const json_t *object, const char *name)
+{
+    return json_number_value(json_object_get(object, name));
+}
 
 static void replace_line(json_t **latest, const struct run_log_line *line)
 {
@@ -71,16 +79,15 @@ static void visit_metrics(void *arg, const struct run_log_line *line)
     if (!strcmp(line->kind, "train")) replace_line(&latest->train, line);
     if (!strcmp(line->kind, "valid")) replace_line(&latest->valid, line);
     if (!strcmp(line->kind, "eval")) replace_line(&latest->eval, line);
+    if (number(line->json, "version") > 0) replace_line(&latest->version, line);
+    if (strcmp(line->kind, "pass") != 0) return;
+    replace_line(&latest->pass, line);
+    replace_line(number(line->json, "aside") > 0 ? &latest->aside : &latest->learnt, line);
 }
 
 static void visit_attempt(void *arg, const struct run_log_line *line)
 {
     replace_line(&((struct latest_lines *)arg)->attempt, line);
-}
-
-static double number(const json_t *object, const char *name)
-{
-    return json_number_value(json_object_get(object, name));
 }
 
 static void show_values(const char *title, const json_t *values)
@@ -128,6 +135,32 @@ static const char *printable(const char *text, char out[1024])
     return out;
 }
 
+static void show_finding(const char *title, const json_t *pass, const char *key)
+{
+    char text[1024];
+    const char *why = json_string_value(json_object_get(pass, key));
+    if (why) printf("%-11s  pass %.0f: %s\n", title, number(pass, "pass"), printable(why, text));
+}
+
+static void show_passes(const struct latest_lines *latest, double now)
+{
+    char age[DURATION_SIZE];
+    const char *task;
+    json_t *values;
+    printf("%-11s  %.0f, %.0f rows, %s ago\n", "pass", number(latest->pass, "pass"),
+           number(latest->pass, "rows"), duration_text(now - number(latest->pass, "t"), age));
+    if (json_object_get(latest->pass, "lag_s"))
+        printf("%-11s  %s, %.0f files waiting\n", "lag",
+               duration_text(number(latest->pass, "lag_s"), age), number(latest->pass, "backlog"));
+    if (latest->version) printf("%-11s  %.0f\n", "version", number(latest->version, "version"));
+    show_finding("set aside", latest->aside, "why");
+    if (number(latest->learnt, "held") > 0) show_finding("held back", latest->learnt, "model_why");
+    show_finding("new task", latest->learnt, "waiting");
+    if (latest->learnt) printf("pass %.0f, before it was learnt\n", number(latest->learnt, "pass"));
+    json_object_foreach(json_object_get(latest->learnt, "tasks"), task, values)
+        show_values(task, values);
+}
+
 static enum status show(const char *dir, struct error *err)
 {
     char age[DURATION_SIZE], text[1024];
@@ -164,13 +197,13 @@ static enum status show(const char *dir, struct error *err)
         printf("%-11s  %.0f ended, the last with exit code %.0f%s%s\n", "attempts",
                number(attempt, "attempt"), number(attempt, "code"),
                why && *why ? ": " : "", why ? printable(why, text) : "");
+    if (latest.pass) show_passes(&latest, now);
     show_metrics(latest.valid, "valid");
     show_metrics(latest.eval, "eval");
     json_decref(status);
-    json_decref(latest.train);
-    json_decref(latest.valid);
-    json_decref(latest.eval);
-    json_decref(attempt);
+    json_t *lines[] = {latest.train, latest.valid,  latest.eval,  attempt,
+                       latest.pass,  latest.learnt, latest.aside, latest.version};
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) json_decref(lines[i]);
     return ST_OK;
 }
 

@@ -224,6 +224,28 @@ static enum status read_curves(const char *run_dir, json_t *lines, struct error 
     return st;
 }
 
+static bool has_finding(const json_t *pass)
+{
+    return json_object_get(pass, "why") || json_object_get(pass, "model_why");
+}
+
+/* The findings are taken before the lines are thinned. */
+static enum status read_passes(const char *run_dir, json_t *passes, json_t *findings,
+                               struct error *err)
+{
+    json_t *found, *line;
+    size_t i;
+    TRY(curves_read_passes(run_dir, &found, err));
+    json_array_foreach(found, i, line)
+    {
+        if (has_finding(line)) json_array_append(findings, line);
+        if (json_array_size(findings) > RUN_SUMMARY_MAX_WARNINGS) json_array_remove(findings, 0);
+    }
+    json_array_extend(passes, found);
+    json_decref(found);
+    return run_summary_thin(passes, "pass", RUN_SUMMARY_MAX_LINES, err);
+}
+
 static enum status check_dir(const char *run_dir, struct error *err)
 {
     static const char *const markers[] = {"status.json", "metrics.jsonl"};
@@ -244,18 +266,19 @@ enum status run_summary(const char *run_dir, json_t **out, struct error *err)
 {
     TRY(check_dir(run_dir, err));
     json_t *warnings = json_array(), *lines = json_array(), *config = json_array(),
-           *checkpoints = json_array();
+           *checkpoints = json_array(), *passes = json_array(), *findings = json_array();
     enum status st = read_logs(run_dir, warnings, err);
     if (st == ST_OK) st = read_curves(run_dir, lines, err);
+    if (st == ST_OK) st = read_passes(run_dir, passes, findings, err);
     if (st == ST_OK) st = read_config(run_dir, config, warnings, err);
     if (st == ST_OK) st = read_checkpoints(run_dir, checkpoints, err);
     json_t *status = read_object(run_dir, "status.json", warnings);
     json_t *result = read_object(run_dir, "result.json", warnings);
     json_t *environment = read_object(run_dir, "environment.json", warnings);
-    *out = json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name",
+    *out = json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name",
                      text_json(run_dir), "status", status, "result", result,
                      "environment", environment, "lines", lines, "checkpoints",
-                     checkpoints, "config", config, "warnings", warnings);
+                     checkpoints, "config", config, "warnings", warnings, "passes", passes, "findings", findings);
     if (st == ST_OK && !*out) st = mem_error(err, "report", 1);
     if (st != ST_OK) json_decref(*out);
     return st;

@@ -491,6 +491,15 @@ struct log_cfg {
 
 /* ---- following a log: docs/follow.md ---- */
 
+enum guard_mode { GUARD_MODE_ENFORCE, GUARD_MODE_WARN, GUARD_MODE_OFF };
+
+struct guard_cfg {
+    enum guard_mode passes, models;
+    size_t patience;
+    double tolerance;
+    struct list_cfg ignore; /* names and patterns of features and tasks */
+};
+
 enum completion { COMPLETE_AUTO, COMPLETE_DONE_FILE, COMPLETE_RENAME, COMPLETE_UNCHANGED };
 
 struct follow_cfg {
@@ -596,6 +605,7 @@ struct settings {
     struct log_cfg log;
     struct pretrain_cfg pretrain;
     struct hot_start_cfg hot_start;
+    struct guard_cfg guard;
     struct follow_cfg follow;
 
     struct arena *arena;  /* owns everything above */

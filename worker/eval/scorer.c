@@ -14,6 +14,7 @@ struct scorer_thread {
     struct batch_view view;
     float **rows;  /* [n_tables] -> [max_keys, dim] */
     float *logits; /* [SCORE_BLOCK, scorer_width], and so many of each member when they are asked for */
+    const struct batch *given; /* the next batch, without a scan */
     const struct batch *batch; /* NULL: at the end */
     uint64_t block;
     enum status status;
@@ -27,7 +28,7 @@ struct scorer {
     struct scorer_thread *hands;
     const uint32_t **nowhere; /* [n_tables] NULL: rows lie in the batch's own order */
     struct wire_keys *keys;   /* [n_tables] of a pull */
-    size_t n;
+    size_t n, n_used;         /* threads; those that have buffers */
     struct arena arena;
 };
 
@@ -126,7 +127,8 @@ static enum status make(struct scorer *s, struct error *err)
     struct session_caps caps;
     TRY(session_caps_make(s->spec->session, s->spec->data, SCORE_BLOCK, &caps, err));
     enum status st = ST_OK;
-    for (size_t i = 0; i < s->n && st == ST_OK; i++) st = make_hand(s, &s->hands[i], &caps, err);
+    for (size_t i = 0; i < s->n && i < s->n_used && st == ST_OK; i++)
+        st = make_hand(s, &s->hands[i], &caps, err);
     session_caps_close(&caps);
     return st;
 }
@@ -151,7 +153,7 @@ enum status scorer_open(const struct scorer_spec *spec, const struct scan_exchan
 {
     struct scorer *s = mem_alloc(sizeof *s);
     if (!s) return mem_error(err, "scorer", sizeof *s);
-    *s = (struct scorer){.spec = spec, .what = what};
+    *s = (struct scorer){.spec = spec, .what = what, .n_used = SIZE_MAX};
     enum status st = make(s, err);
     if (st == ST_OK)
         *out = s;
@@ -172,7 +174,8 @@ static void read_phase(void *arg, size_t thread)
 {
     struct scorer *s = arg;
     struct scorer_thread *h = &s->hands[thread];
-    h->batch = NULL;
+    h->batch = h->given;
+    h->given = NULL;
     h->status = h->scan ? scan_next(h->scan, &h->batch, &h->err) : ST_OK;
     if (h->status != ST_OK || !h->batch) return;
     h->batch = batch_view_set(&h->view, s->spec->session->tables, h->batch);
@@ -265,6 +268,32 @@ enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchang
     struct range own = partition_part(scorer_n_blocks(spec->data), spec->crew->worker,
                                       spec->crew->n_workers);
     enum status st = scorer_score(s, own, take, arg, err);
+    scorer_close(s);
+    return st;
+}
+
+static enum status copy_logits(void *logits, uint64_t block, const struct batch *b, const float *z,
+                               UNUSED struct error *err)
+{
+    memcpy((float *)logits + block * SCORE_BLOCK * b->n_tasks, z, b->n_rows * b->n_tasks * sizeof *z);
+    return ST_OK;
+}
+
+enum status scorer_batches(const struct scorer_spec *spec, const struct batch *const *batches, size_t n,
+                           float *logits, struct error *err)
+{
+    struct scorer *s = mem_alloc(sizeof *s);
+    if (!s) return mem_error(err, "scorer", sizeof *s);
+    *s = (struct scorer){.spec = spec, .n_used = n};
+    enum status st = make(s, err);
+    for (size_t next = 0; next < n && st == ST_OK;) {
+        bool more;
+        for (size_t i = 0; i < s->n && next < n; i++) {
+            s->hands[i].block = next;
+            s->hands[i].given = batches[next++];
+        }
+        st = round_of_blocks(s, &more, copy_logits, logits, err);
+    }
     scorer_close(s);
     return st;
 }

@@ -68,4 +68,9 @@ enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *tak
 enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchange *what,
                        scorer_take *take, void *arg, struct error *err) MUST_USE;
 
+/* Scores batches of rows from spec->data, of which all but the last have SCORE_BLOCK rows, into
+ * logits[rows, n_tasks]. */
+enum status scorer_batches(const struct scorer_spec *spec, const struct batch *const *batches, size_t n,
+                           float *logits, struct error *err) MUST_USE;
+
 #endif

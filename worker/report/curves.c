@@ -54,6 +54,31 @@ static void add_valid(void *lines, const struct run_log_line *line)
     if (!strcmp(line->kind, "valid")) insert_line(lines, line->json, false);
 }
 
+static bool is_aside(const json_t *line)
+{
+    return json_number_value(json_object_get(line, "aside")) != 0;
+}
+
+static double pass_of(const json_t *line)
+{
+    return json_number_value(json_object_get(line, "pass"));
+}
+
+/* A pass that is set aside has the step of the pass before it. */
+static bool undoes(const json_t *line, const json_t *earlier)
+{
+    if (step_of(earlier) != step_of(line)) return step_of(earlier) > step_of(line);
+    return !is_aside(line) || (is_aside(earlier) && pass_of(earlier) >= pass_of(line));
+}
+
+static void add_pass(void *lines, const struct run_log_line *line)
+{
+    if (strcmp(line->kind, "pass") != 0) return;
+    size_t n = json_array_size(lines);
+    while (n && undoes(line->json, json_array_get(lines, n - 1))) json_array_remove(lines, --n);
+    json_array_append(lines, line->json);
+}
+
 static enum status read_lines(const char *run_dir,
                               void (*add)(void *lines, const struct run_log_line *line),
                               json_t **out, struct error *err)
@@ -73,4 +98,9 @@ enum status curves_read(const char *run_dir, json_t **out, struct error *err)
 enum status curves_read_valid(const char *run_dir, json_t **out, struct error *err)
 {
     return read_lines(run_dir, add_valid, out, err);
+}
+
+enum status curves_read_passes(const char *run_dir, json_t **out, struct error *err)
+{
+    return read_lines(run_dir, add_pass, out, err);
 }

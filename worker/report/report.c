@@ -453,6 +453,12 @@ void report_commit(struct report *r, uint64_t step, const char *path, double sec
     if (line) append_metrics(r, "checkpoint", step, line);
 }
 
+void report_line(struct report *r, const char *kind, uint64_t step, json_t *line)
+{
+    if (r && line) append_metrics(r, kind, step, line);
+    else json_decref(line);
+}
+
 enum status report_result(struct report *r, const json_t *result, struct error *err)
 {
     char path[4096];

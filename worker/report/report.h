@@ -50,6 +50,8 @@ void report_metrics(struct report *r, const char *kind, uint64_t step,
                     const struct metric_result *results, size_t n_members,
                     const struct health_result *health);
 void report_commit(struct report *r, uint64_t step, const char *path, double seconds);
+/* Appends any other line to metrics.jsonl and TensorBoard, and releases it. It may be NULL. */
+void report_line(struct report *r, const char *kind, uint64_t step, json_t *line);
 
 /* One result as JSON: {"auc":…,"logloss":…,…}; absent metrics are left out. New reference. */
 json_t *report_metric_json(const struct metric_result *m);

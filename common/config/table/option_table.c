@@ -310,6 +310,9 @@ static const struct option root_rows[] = {
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
      .help = "Initialises the model from a checkpoint of an earlier run (docs/hot-start.md). "
              "These keys are ignored when a run resumes from its own checkpoint."},
+    {"guard", OPTION_GROUP, .group = &option_guard, AT(settings, guard),
+     .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
+     .help = "With --follow: the checks of each pass and of each new model (docs/guard.md)."},
     {"follow", OPTION_GROUP, .group = &option_follow, AT(settings, follow),
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
      .help = "Continuous training on a folder that receives new files (docs/follow.md)."},

@@ -112,6 +112,7 @@ struct option_group {
 extern const struct option_group option_root;
 extern const struct option_group option_data;      /* option_data.c */
 extern const struct option_group option_source;    /* option_data.c */
+extern const struct option_group option_guard;     /* option_guard.c */
 extern const struct option_group option_follow;    /* option_follow.c */
 extern const struct option_group option_pretrain;  /* option_pretrain.c */
 extern const struct option_group option_hot_start; /* option_hot_start.c */

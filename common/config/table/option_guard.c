@@ -1,0 +1,29 @@
+/* The rows of the option table under `guard`. */
+#include "common/config/table/option_rows.h"
+
+static const char *const modes[] = {"enforce", "warn", "off", NULL};
+
+static const struct option guard_rows[] = {
+    {"passes", OPTION_ENUM, .def = "enforce", .names = modes, AT(guard_cfg, passes),
+     .unhashed = UNHASHED_ALWAYS,
+     .help = "What happens to a pass that looks broken. enforce: it is set aside. warn: "
+             "it is learnt, with a warning. off: passes are not checked."},
+    {"models", OPTION_ENUM, .def = "enforce", .names = modes, AT(guard_cfg, models),
+     .unhashed = UNHASHED_ALWAYS,
+     .help = "What happens to a model that is worse than the served one, and to a new "
+             "task that is not fit yet. enforce: it is not published. warn: it is "
+             "published, with a warning. off: models are not checked."},
+    {"patience", OPTION_COUNT, .def = "8", .min = 0, .max = 64, .unit = "passes",
+     AT(guard_cfg, patience), .unhashed = UNHASHED_ALWAYS,
+     .help = "A change that lasts for this many passes in a row is accepted as real. 0: "
+             "only `mtps passes accept` accepts a change."},
+    {"tolerance", OPTION_REAL, .def = "0.02", .min = 0, .max = 1000,
+     AT(guard_cfg, tolerance), .unhashed = UNHASHED_ALWAYS,
+     .help = "A model is still published if a task's loss exceeds that of the served "
+             "model by this fraction."},
+    {"ignore", OPTION_STRINGS, .def = "[]", AT(guard_cfg, ignore),
+     .unhashed = UNHASHED_ALWAYS,
+     .help = "Features and tasks that are not checked: names, or patterns such as "
+             "campaign_*."},
+};
+const struct option_group option_guard = {ROWS(guard_rows)};

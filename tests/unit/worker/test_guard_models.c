@@ -1,0 +1,172 @@
+/* Verdicts on models, from the scores of models whose distance from the truth is chosen. */
+#include <math.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/rng.h"
+#include "worker/guard/fitness.h"
+
+enum { ROWS = 2000 };
+static const struct task_cfg click = {.name = "click", .loss = LOSS_BCE};
+
+/* Its logit is -1 + slope * truth + noise * a random number + bias. */
+struct model_like {
+    double slope, noise, bias;
+};
+static const struct model_like good = {1, 0.2, 0}, noisy = {1, 2, 0}, blind = {0, 0, 0.15};
+
+struct trial {
+    struct task_record record;
+    struct scored_row rows[ROWS];
+    uint64_t pass;
+    char why[200];
+};
+
+static double centred(const struct rng *r, size_t row, uint32_t sub)
+{
+    return sqrt(12) * (rng_uniform(r, row, sub) - 0.5);
+}
+
+static float logit(struct model_like m, const struct rng *r, size_t row, uint32_t sub)
+{
+    return (float)(-1 + m.slope * centred(r, row, 0) + m.noise * centred(r, row, sub) + m.bias);
+}
+
+static void draw(struct trial *t, struct model_like before, struct model_like late,
+                 struct model_like after)
+{
+    struct rng r = rng_make(7, RNG_TEST, t->pass++);
+    for (size_t i = 0; i < ROWS; i++) {
+        bool label = rng_uniform(&r, i, 1) < 1 / (1 + exp(1 - centred(&r, i, 0)));
+        t->rows[i] = (struct scored_row){label, 1, logit(before, &r, i, 2),
+                                         i % 2 ? logit(late, &r, i, 3) : NAN,
+                                         logit(after, &r, i, 4)};
+    }
+}
+
+static bool judge(struct trial *t, size_t n)
+{
+    struct task_evidence e;
+    task_evidence_of(&click, t->rows, n, &e);
+    return task_is_fit(&t->record, &e, 0.02, t->why, sizeof t->why);
+}
+
+static bool is_fit(struct trial *t, struct model_like before, struct model_like late,
+                   struct model_like after)
+{
+    draw(t, before, late, after);
+    return judge(t, ROWS);
+}
+
+static void serve_good_model(struct trial *t)
+{
+    *t = (struct trial){.record.state = TASK_TRUSTED};
+    for (int i = 0; i < 5; i++) assert_true(is_fit(t, good, good, good));
+}
+
+static void test_evidence_has_the_weighted_losses(void **state)
+{
+    (void)state;
+    const struct scored_row rows[] = {{1, 3, 0, NAN, 1}, {0, 1, 0, -2, 1}};
+    struct task_evidence e;
+    task_evidence_of(&click, rows, 2, &e);
+    assert_float_equal(e.learnt.own, (3 * log1p(exp(-1)) + log1p(exp(1))), 1e-6);
+    assert_float_equal(e.learnt.other, (4 * log(2)), 1e-6);
+    assert_float_equal(e.unlearnt.own, log1p(exp(-2)), 1e-6);
+    assert_float_equal(e.skill.other, (-3 * log(2.0 / 3) - log(1.0 / 3)), 1e-6);
+    assert_float_equal(e.after, (4 / (1 + exp(-1))), 1e-6);
+}
+
+static void test_equal_models_are_fit_on_few_rows_and_on_many(void **state)
+{
+    (void)state;
+    struct trial t;
+    serve_good_model(&t);
+    for (size_t n = 0; n < ROWS; n += 1 + n / 4) {
+        draw(&t, good, good, good);
+        assert_true(judge(&t, n));
+    }
+}
+
+static void test_a_worse_model_is_held_until_it_has_recovered(void **state)
+{
+    (void)state;
+    struct trial t;
+    serve_good_model(&t);
+    assert_false(is_fit(&t, good, good, noisy));
+    assert_non_null(strstr(t.why, "before the pass"));
+    /* It gets no worse, and fits the rows that it has learnt, but age does not excuse it. */
+    for (int i = 0; i < 30; i++) assert_false(is_fit(&t, noisy, noisy, good));
+    assert_non_null(strstr(t.why, "for the served model"));
+    assert_false(judge(&t, 0));
+    assert_true(is_fit(&t, good, good, good));
+}
+
+static void test_a_model_that_only_fits_its_training_rows_is_held(void **state)
+{
+    (void)state;
+    struct trial t;
+    serve_good_model(&t);
+    assert_false(is_fit(&t, good, noisy, good));
+}
+
+/* The bias is paid for by a better ranking, so the loss alone does not show it. */
+static void test_a_biased_model_is_held(void **state)
+{
+    (void)state;
+    struct trial t;
+    serve_good_model(&t);
+    assert_false(is_fit(&t, blind, blind, (struct model_like){1, 0, -0.75}));
+    assert_non_null(strstr(t.why, "mean score"));
+}
+
+static void test_scores_must_be_finite(void **state)
+{
+    (void)state;
+    struct trial t;
+    serve_good_model(&t);
+    t.rows[5].after = NAN;
+    assert_false(judge(&t, ROWS));
+}
+
+static void test_harm_from_a_hot_start_is_found(void **state)
+{
+    (void)state;
+    struct trial t;
+    serve_good_model(&t);
+    t.record.state = TASK_DOUBTED;
+    assert_true(is_fit(&t, good, good, good));
+    t.record.state = TASK_DOUBTED;
+    assert_false(is_fit(&t, noisy, noisy, noisy));
+}
+
+static void test_a_new_task_waits_for_skill_and_calibration(void **state)
+{
+    (void)state;
+    struct trial t = {0};
+    for (int i = 0; i < 10; i++) assert_false(is_fit(&t, blind, blind, good));
+    assert_int_equal(t.record.state, TASK_NEW);
+    assert_false(is_fit(&t, good, good, (struct model_like){1, 0, 1.2}));
+    assert_true(is_fit(&t, good, good, good));
+    assert_int_equal(t.record.state, TASK_TRUSTED);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_evidence_has_the_weighted_losses),
+        cmocka_unit_test(test_equal_models_are_fit_on_few_rows_and_on_many),
+        cmocka_unit_test(test_a_worse_model_is_held_until_it_has_recovered),
+        cmocka_unit_test(test_a_model_that_only_fits_its_training_rows_is_held),
+        cmocka_unit_test(test_a_biased_model_is_held),
+        cmocka_unit_test(test_scores_must_be_finite),
+        cmocka_unit_test(test_harm_from_a_hot_start_is_found),
+        cmocka_unit_test(test_a_new_task_waits_for_skill_and_calibration),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

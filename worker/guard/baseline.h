@@ -1,0 +1,58 @@
+/* The measurements of the sound passes so far, and the verdict on a new pass.
+ *
+ * A pass that breaks a rule is set aside, and its measurements stay out of the baseline. The
+ * change counts as real, and becomes the new norm, in two cases:
+ *
+ *   - `patience` passes in a row break the rule in the same direction. For a task without
+ *     any positive label, ten times as many are needed.
+ *   - The user has accepted such a pass, and the next one is like it.
+ *
+ * A zeroed struct is an empty baseline. */
+#ifndef MTPS_WORKER_GUARD_BASELINE_H
+#define MTPS_WORKER_GUARD_BASELINE_H
+
+#include "common/base/containers/sets.h"
+#include "data/prepared/rows/packed.h"
+#include "worker/guard/rules.h"
+
+enum { BASELINE_RECENT = 64, VERDICT_TEXT = 512 };
+
+struct baseline {
+    struct key_set keys;
+    struct track *tracks; /* [keys.n] one for each rule and subject */
+    size_t capacity;
+    uint64_t turn;                    /* passes so far */
+    uint64_t recent[BASELINE_RECENT]; /* their numbers, at turn % BASELINE_RECENT */
+};
+void baseline_close(struct baseline *base);
+
+struct readings {
+    struct reading *v;
+    size_t n, capacity;
+    size_t n_tasks;
+};
+
+struct verdict {
+    bool aside;
+    bool changed;           /* a lasting change is accepted with this pass */
+    const char *rule;       /* the name of the first broken rule, or NULL */
+    char why[VERDICT_TEXT]; /* its finding, or "" */
+    /* With `changed`: the passes that were set aside for that change alone, oldest first. */
+    uint64_t cleared[BASELINE_RECENT];
+    size_t n_cleared;
+};
+
+/* Judges the next pass, and adds it. With patience 0, only the user accepts a change. */
+enum status baseline_judge(struct baseline *base, uint64_t pass, const struct readings *r,
+                           size_t patience, struct verdict *out,
+                           struct error *err) MUST_USE;
+/* Notes that the user has accepted an earlier pass with these readings. */
+enum status baseline_approve(struct baseline *base, const struct readings *r,
+                             struct error *err) MUST_USE;
+
+void baseline_pack(const struct baseline *base, struct buffer *out);
+/* Fills an empty baseline. Damaged bytes set u->bad. */
+enum status baseline_unpack(struct baseline *base, struct unpacker *u,
+                            struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,207 @@
+#include "worker/guard/fitness.h"
+
+#include <math.h>
+#include <stdio.h>
+
+#include "common/math/fmath.h"
+#include "common/math/target.h"
+#include "model/train/loss.h"
+
+/* In standard deviations: a model is worse, and a new task is better than a constant. */
+static const double CLEARLY_WORSE = 4, CLEARLY_BETTER = 2;
+static const double MOST_BIAS = 1.5;    /* scores over labels, or the reverse */
+static const double RECENT_ROWS = 8192; /* that a record remembers */
+/* The served model ages, so the tolerance grows by this share with each held pass. */
+static const double AGEING = 0.1;
+enum { LEAST_ROWS = 20 };
+
+/* ---- evidence ---- */
+
+struct task_scores task_scores_of(const struct task_cfg *task, const struct scored_row *rows,
+                                  size_t n)
+{
+    struct task_scores s = {0};
+    bool has_mean = task->loss == LOSS_BCE && !task->row_weight.text;
+    double z_mean = 0, y_mean = 0, zz = 0, yy = 0, zy = 0;
+    for (const struct scored_row *r = rows; r < rows + n; r++) {
+        z_mean += (double)r->before;
+        y_mean += (double)r->target;
+        if (has_mean) s.mean += fmath_sigmoid((double)r->before) / (double)n;
+    }
+    for (const struct scored_row *r = rows; r < rows + n; r++) {
+        double z = (double)r->before - z_mean / (double)n;
+        double y = (double)r->target - y_mean / (double)n;
+        zz += z * z;
+        yy += y * y;
+        zy += z * y;
+    }
+    if (n < LEAST_ROWS || !(zz * yy > 0) || !isfinite(zz)) return s;
+    return (struct task_scores){s.mean, zy / sqrt(zz * yy), (double)n};
+}
+
+static double loss_of(const struct task_cfg *task, double logit, const struct scored_row *r)
+{
+    double slope;
+    return loss_value(task->loss, task->huber_delta, logit, (double)r->target, &slope);
+}
+
+static void add_losses(struct loss_pair *p, double weight, double own, double other)
+{
+    p->rows++;
+    p->weight += weight;
+    p->own += weight * own;
+    p->other += weight * other;
+    p->squares += weight * weight * (own - other) * (own - other);
+}
+
+/* The best constant logit. Half a positive and half a negative keep it finite. */
+static double constant_logit(enum loss_kind kind, const struct scored_row *rows, size_t n)
+{
+    double sum = 0, weight = 0;
+    for (const struct scored_row *r = rows; r < rows + n; r++) {
+        sum += (double)r->weight * (double)r->target;
+        weight += (double)r->weight;
+    }
+    double mean = sum / weight;
+    if (target_is_share(kind) || kind == LOSS_WEIGHTED_LOGISTIC)
+        mean = (mean * (double)n + 0.5) / ((double)n + 1);
+    return target_logit(kind, mean);
+}
+
+static void add_calibration(struct task_evidence *e, const struct scored_row *r)
+{
+    double weight = (double)r->weight, after = fmath_sigmoid((double)r->after);
+    double error = weight * (after - (double)r->target);
+    e->labels += weight * (double)r->target;
+    e->before += weight * fmath_sigmoid((double)r->before);
+    e->after += weight * after;
+    e->variance += fmax(error * error, weight * weight * after * (1 - after));
+}
+
+void task_evidence_of(const struct task_cfg *task, const struct scored_row *rows, size_t n,
+                      struct task_evidence *out)
+{
+    *out = (struct task_evidence){.finite = true};
+    double constant = n ? constant_logit(task->loss, rows, n) : 0;
+    for (const struct scored_row *r = rows; r < rows + n; r++) {
+        double weight = (double)r->weight, before = loss_of(task, (double)r->before, r);
+        double unlearnt = isnan(r->late) ? before : loss_of(task, (double)r->late, r);
+        if (!isnan(r->late)) add_losses(&out->unlearnt, weight, unlearnt, before);
+        add_losses(&out->learnt, weight, loss_of(task, (double)r->after, r), before);
+        add_losses(&out->skill, weight, unlearnt, loss_of(task, constant, r));
+        if (task->loss == LOSS_BCE) add_calibration(out, r);
+        out->finite = out->finite && isfinite(r->after);
+    }
+}
+
+/* ---- comparisons ---- */
+
+/* The standard deviation of own - other. */
+static double deviation(const struct loss_pair *p)
+{
+    double difference = p->own - p->other;
+    return sqrt(fmax(p->squares - difference * difference / p->rows, 0));
+}
+
+static bool is_worse(const struct loss_pair *p, double tolerance)
+{
+    return p->rows >= LEAST_ROWS && p->own > p->other * (1 + tolerance) &&
+           p->own - p->other > CLEARLY_WORSE * deviation(p);
+}
+
+static double bias(double scores, double labels)
+{
+    return fmax(scores / labels, labels / scores);
+}
+
+static bool is_biased(const struct task_evidence *e)
+{
+    return fabs(e->after - e->labels) > CLEARLY_WORSE * sqrt(e->variance) &&
+           bias(e->after, e->labels) > MOST_BIAS;
+}
+
+static void remember(struct loss_pair *p, const struct loss_pair *more, double rows)
+{
+    if (!(more->other > 0) || !isfinite(more->own)) return;
+    double keep = p->rows ? fmin(fmax(rows - more->rows, 0) / p->rows, 1) : 0;
+    *p = (struct loss_pair){keep * p->rows + more->rows, keep * p->weight + more->weight,
+                            keep * p->own + more->own, keep * p->other + more->other,
+                            keep * p->squares + more->squares};
+}
+
+/* ---- verdicts ---- */
+
+static bool unfit_by_bias(const struct task_evidence *e, char *why, size_t size)
+{
+    snprintf(why, size, "has a mean score of %.3g, but a mean label of %.3g",
+             e->after / e->learnt.weight, e->labels / e->learnt.weight);
+    return false;
+}
+
+static bool new_task_is_fit(struct task_record *r, const struct task_evidence *e, char *why,
+                            size_t size)
+{
+    const struct loss_pair *s = &r->skill;
+    remember(&r->skill, &e->skill, fmin(RECENT_ROWS, e->skill.rows + 0.8 * s->rows));
+    if (is_biased(e)) return unfit_by_bias(e, why, size);
+    if (s->rows >= LEAST_ROWS && s->other - s->own > CLEARLY_BETTER * deviation(s))
+        return true;
+    snprintf(why, size, "is not yet clearly better than a constant score");
+    return false;
+}
+
+static bool pass_did_no_harm(const struct task_evidence *e, double tolerance, char *why,
+                             size_t size)
+{
+    const struct loss_pair *p = is_worse(&e->unlearnt, tolerance) ? &e->unlearnt : &e->learnt;
+    if (is_worse(p, tolerance)) {
+        snprintf(why, size, "has a loss of %.4g, against %.4g before the pass",
+                 p->own / p->weight, p->other / p->weight);
+        return false;
+    }
+    if (is_biased(e) && fabs(e->after - e->labels) > fabs(e->before - e->labels))
+        return unfit_by_bias(e, why, size);
+    return true;
+}
+
+/* A held model has to show that it has recovered; a doubted one is held only on clear
+ * evidence. Age never excuses a model that is worse than a constant. */
+static bool matches_served(const struct task_record *r, const struct task_evidence *e,
+                           double tolerance, char *why, size_t size)
+{
+    const struct loss_pair *s = &e->skill;
+    if (!(s->other > 0)) return true;
+    double served = r->skill.other > 0 ? r->skill.own / r->skill.other : 1;
+    double limit = fmin(served * (1 + tolerance * (1 + AGEING * r->held)),
+                        fmax(served * (1 + tolerance), 1));
+    double slack = r->state == TASK_DOUBTED ? CLEARLY_WORSE * deviation(s) : 0;
+    if (s->own - slack <= limit * s->other) return true;
+    snprintf(why, size,
+             "has %.3g times the loss of a constant score, against %.3g for the served model",
+             s->own / s->other, served);
+    return false;
+}
+
+void task_record_forget(struct task_record *r)
+{
+    *r = (struct task_record){.state = r->state == TASK_NEW ? TASK_NEW : TASK_TRUSTED};
+}
+
+bool task_is_fit(struct task_record *r, const struct task_evidence *e, double tolerance,
+                 char *why, size_t size)
+{
+    bool fit = false;
+    if (!e->finite)
+        snprintf(why, size, "has scores that are not finite");
+    else if (r->state == TASK_NEW)
+        fit = new_task_is_fit(r, e, why, size);
+    else if (r->state == TASK_HELD && !e->skill.rows)
+        snprintf(why, size, "has no labels that could show its recovery");
+    else
+        fit = pass_did_no_harm(e, tolerance, why, size) &&
+              (r->state == TASK_TRUSTED || matches_served(r, e, tolerance, why, size));
+    if (fit && r->state != TASK_NEW) remember(&r->skill, &e->skill, RECENT_ROWS);
+    if (fit || r->state != TASK_NEW) r->state = fit ? TASK_TRUSTED : TASK_HELD;
+    r->held = fit ? 0 : r->held + 1;
+    return fit;
+}

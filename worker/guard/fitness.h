@@ -1,0 +1,76 @@
+/* Decides whether a model is fit to be served, from the scores of a sample of the newest pass.
+ *
+ * The sample is scored before the pass, which gives the served model's loss on rows that it
+ * has not learnt. The new model is compared with that on the same rows, twice:
+ *
+ *   unlearnt   by training's own scores in the second half of the pass, before each row's
+ *              update. This finds a model that fits its training rows at the cost of others.
+ *   learnt     by its scores after the pass. These flatter it, but include the last update.
+ *
+ * While a model is held back, the served one cannot score new rows. Losses are then compared
+ * relative to the loss of a constant score, which allows for easier and harder passes. */
+#ifndef MTPS_WORKER_GUARD_FITNESS_H
+#define MTPS_WORKER_GUARD_FITNESS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/config/settings.h"
+
+/* One labelled row of the sample, for one task. */
+struct scored_row {
+    float target, weight;      /* common/math/target.h */
+    float before, late, after; /* logits; `late` is NaN outside the second half */
+};
+
+/* What the model before the pass makes of a task's rows; 0 where that is not known. */
+struct task_scores {
+    double mean;           /* for a binary task without row weights */
+    double correlation, n; /* of logits and targets, and the rows that this rests on */
+};
+struct task_scores task_scores_of(const struct task_cfg *task, const struct scored_row *rows,
+                                  size_t n);
+
+/* Weighted sums over the rows, of a model's loss and of the loss that it is compared with. */
+struct loss_pair {
+    double rows, weight, own, other;
+    double squares; /* of the rows' differences */
+};
+
+struct task_evidence {
+    bool finite;               /* all scores after the pass are */
+    struct loss_pair unlearnt; /* late : before */
+    struct loss_pair learnt;   /* after : before */
+    struct loss_pair skill;    /* late, or else before : a constant */
+    /* For binary tasks, the sums of the labels and scores, and the variance of their
+     * difference; otherwise 0. */
+    double labels, before, after, variance;
+};
+
+void task_evidence_of(const struct task_cfg *task, const struct scored_row *rows, size_t n,
+                      struct task_evidence *out);
+
+enum task_state {
+    TASK_NEW,     /* it is not served yet */
+    TASK_TRUSTED, /* the model before the pass was fit */
+    TASK_DOUBTED, /* it was, but a hot start has changed it since */
+    TASK_HELD     /* it was worse than the served one */
+};
+
+/* What is known about one task. It is plain data; a zeroed struct is a new task. */
+struct task_record {
+    uint32_t state;
+    uint32_t held;          /* passes in a row */
+    struct loss_pair skill; /* of the served models, or of a new task, on recent rows */
+};
+
+/* For a task whose labels have a new meaning: it stays served if it was, but starts anew. */
+void task_record_forget(struct task_record *r);
+
+/* Updates the record, and returns whether the task's scores are fit to be served. If they
+ * are not, `why` continues "task NAME ...". The loss may rise by the share `tolerance`. */
+bool task_is_fit(struct task_record *r, const struct task_evidence *e, double tolerance,
+                 char *why, size_t size);
+
+#endif

@@ -1,0 +1,64 @@
+/* The guard of a job that follows a log (docs/guard.md). For each pass, in this order:
+ *
+ *   guard_judge     is the pass sound?               baseline.h, rules.h, seen.h, profile.h
+ *   guard_step      takes training's scores          model/metrics/progressive.h
+ *   guard_review    is the model fit to be served?   fitness.h
+ *
+ * The leader holds the state and decides. Verdicts depend only on the passes and the model, so
+ * they are the same on any layout and after any restart. The servers must have applied all
+ * steps when a pass is judged or reviewed. */
+#ifndef MTPS_WORKER_GUARD_GUARD_H
+#define MTPS_WORKER_GUARD_GUARD_H
+
+#include "model/metrics/metric.h"
+#include "worker/eval/scorer.h"
+#include "worker/guard/baseline.h"
+
+struct guard;
+/* Every worker has a guard. The spec is copied, and its `data` is not used. */
+enum status guard_create(const struct scorer_spec *spec, struct guard **out,
+                         struct error *err) MUST_USE;
+void guard_destroy(struct guard *g);
+
+/* The leader's state between passes, for checkpoints. */
+void guard_pack(const struct guard *g, struct buffer *out);
+/* Restores it in a new guard. The bytes are aligned to 8. Features and tasks are matched by
+ * name and definition. hot: a hot start has changed the model since. */
+enum status guard_unpack(struct guard *g, struct text bytes, bool hot,
+                         struct error *err) MUST_USE;
+
+/* Who decides whether a pass is learnt. */
+enum guard_order {
+    GUARD_DECIDE,
+    GUARD_WAS_LEARNT, /* the journal, in a replay */
+    GUARD_WAS_ASIDE,
+    GUARD_ACCEPTED /* the user or a later verdict, for a pass that was set aside */
+};
+
+/* Collective. Every worker gets out->aside, and the leader the rest. With guard.passes: warn,
+ * a pass may have a `why` without being set aside. The data stays borrowed until the review. */
+enum status guard_judge(struct guard *g, uint64_t pass, struct dataset *data,
+                        enum guard_order order, struct verdict *out,
+                        struct error *err) MUST_USE;
+
+/* Takes the logits that training computed for one lane in step `step` of `n_steps`, counted
+ * within the pass. */
+void guard_step(struct guard *g, const struct batch *b, const float *logits,
+                uint64_t step, uint64_t n_steps);
+
+struct review {
+    const struct metric_result
+        *metrics; /* [n_tasks] of the rows before they were learnt */
+    bool fit;
+    char why[VERDICT_TEXT];     /* the model is worse than the served one, or "" */
+    char waiting[VERDICT_TEXT]; /* why a new task is not served yet, or "" */
+    const bool *withheld;       /* [n_tasks] new tasks that are not served yet */
+    const bool *released; /* [n_tasks] new tasks that have become fit with this pass */
+};
+
+/* Collective, after the last step of a pass. */
+enum status guard_review(struct guard *g, struct error *err) MUST_USE;
+/* At the leader: the latest review. After a restore it has `fit` and `withheld` only. */
+const struct review *guard_latest(const struct guard *g);
+
+#endif

@@ -1,0 +1,52 @@
+/* The rules for a sound pass. Each compares one measurement with its values in earlier passes.
+ * A rule is broken by a change that is both large and too unlikely to be noise. docs/guard.md
+ * lists the rules for users. */
+#ifndef MTPS_WORKER_GUARD_RULES_H
+#define MTPS_WORKER_GUARD_RULES_H
+
+#include <stdbool.h>
+
+#include "worker/guard/series.h"
+
+/* Causes come before their effects, because a verdict names the first broken rule. For
+ * example, ids in another spelling also find nothing in a side table. */
+enum rule {
+    RULE_SEEN,     /* the share of the rows that were in one earlier pass */
+    RULE_KNOWN,    /* the share of a feature's distinct ids that earlier passes had */
+    RULE_FILLED,   /* the share of the rows where a feature has a value */
+    RULE_VARIED,   /* the share of its values that differ from the most frequent one */
+    RULE_SCALE,    /* the mean of log2 |x| over a feature's numbers other than 0 */
+    RULE_COPIES,   /* the share of the distinct rows that occur more than once */
+    RULE_LABELLED, /* the share of the rows that have a task's label */
+    RULE_RATE,     /* the mean of binary labels; for others, the share that is not 0 */
+    RULE_SIZE,     /* the mean of log2 |y| over real labels other than 0 */
+    RULE_SIGNAL,   /* the correlation of a task's labels with the model's scores */
+    N_RULES
+};
+
+/* One measurement of a pass. */
+struct reading {
+    enum rule rule;
+    const char *name; /* of the feature or task; "" for rules about whole rows */
+    uint64_t subject; /* hash of its name and definition */
+    struct point point;
+    double predicted; /* RULE_RATE: the mean score of the model; 0 if it is not known */
+    uint64_t pass;    /* RULE_SEEN: the earlier pass */
+};
+
+struct finding {
+    int direction; /* +1: too high; -1: too low; 0: the rule holds */
+    double usual;
+};
+
+/* The tasks of a pass share one chance of a false alarm, so n_tasks affects the limits. */
+struct finding rule_check(const struct reading *r, const struct series *history,
+                          size_t n_tasks);
+
+/* The finding for users: "task click has 21% positive labels, but 44% is usual". */
+void rule_explain(const struct reading *r, struct finding f, char *out, size_t size);
+
+/* A short name for programs: "label_rate". */
+const char *rule_name(enum rule rule);
+
+#endif

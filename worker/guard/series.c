@@ -1,0 +1,153 @@
+#include "worker/guard/series.h"
+
+#include <assert.h>
+#include <math.h>
+#include <string.h>
+
+#include "common/math/fmath.h"
+
+/* The grid. Scatter and drift are standard deviations relative to the level, and clustering
+ * multiplies the sampling variance. */
+struct choice {
+    double size, prior;
+};
+static const struct choice scatters[] = {{0, 0.3},     {0.03, 0.3},  {0.07, 0.25},
+                                         {0.15, 0.12}, {0.3, 0.028}, {0.8, 0.002}};
+static const struct choice drifts[] = {{0.003, 0.4}, {0.02, 0.3}, {0.05, 0.2}, {0.12, 0.1}};
+static const struct choice clusterings[] = {{1, 0.5}, {1.6, 0.35}, {3, 0.13}, {8, 0.02}};
+enum {
+    N_SCATTERS = sizeof scatters / sizeof *scatters,
+    N_DRIFTS = sizeof drifts / sizeof *drifts,
+    N_CLUSTERINGS = sizeof clusterings / sizeof *clusterings,
+    N_FILTERS = N_SCATTERS * N_DRIFTS * N_CLUSTERINGS
+};
+
+/* A point costs a filter at most this squared error, in variances. Otherwise one outlier
+ * would select the widest filter, and hide the next outlier. */
+static const double MOST_PENALTY = 12;
+static const double LEAST_VARIANCE = 1e-12;
+
+void series_add(struct series *s, struct point p)
+{
+    if (s->n == SERIES_POINTS) memmove(s->points, s->points + 1, --s->n * sizeof p);
+    s->points[s->n++] = p;
+}
+
+struct series_range series_range(const struct series *s)
+{
+    struct series_range r = {HUGE_VAL, -HUGE_VAL};
+    for (size_t i = 0; i < s->n; i++) {
+        r.low = fmin(r.low, (double)s->points[i].value);
+        r.high = fmax(r.high, (double)s->points[i].value);
+    }
+    return r;
+}
+
+/* What all filters of a series share. */
+struct units {
+    double variance; /* of one observation */
+    double scale;    /* of scatter and drift */
+    double least;    /* the smallest share that the observations can tell from 0 */
+};
+
+static struct units units_of(const struct series *s, enum series_kind kind)
+{
+    double n = 0, sum = 0, variances = 0;
+    for (const struct point *p = s->points; p < s->points + s->n; p++) {
+        n += (double)p->n;
+        sum += (double)p->n * (double)p->value;
+        variances += (double)p->n * (double)p->variance;
+    }
+    if (kind == SERIES_SHARE) {
+        double share = (sum + 0.5) / (n + 1), variance = share * (1 - share);
+        return (struct units){variance, variance, 0.5 / (n + 1)};
+    }
+    return (struct units){fmax(variances / n, LEAST_VARIANCE),
+                          kind == SERIES_LOG2 ? M_LOG2E : fabs(sum / n), 0};
+}
+
+struct filter {
+    double scatter, drift, sampling; /* variances; the last for one observation */
+    double level, earlier, variance; /* the last of the level */
+    double log_weight;
+};
+
+static double noise_of(const struct filter *f, struct point p)
+{
+    return f->scatter + f->sampling / (double)p.n;
+}
+
+static void run_filter(struct filter *f, const struct series *s)
+{
+    f->level = f->earlier = (double)s->points[0].value;
+    f->variance = noise_of(f, s->points[0]);
+    for (const struct point *p = s->points + 1; p < s->points + s->n; p++) {
+        double own = f->variance + f->drift * (p->turn - p[-1].turn);
+        double all = own + noise_of(f, *p), error = (double)p->value - f->level;
+        f->log_weight -= (fmath_log(all) + fmin(error * error / all, MOST_PENALTY)) / 2;
+        f->earlier = f->level;
+        f->level += error * own / all;
+        f->variance = own * (1 - own / all);
+    }
+}
+
+static struct filter make_filter(size_t index, struct units u)
+{
+    struct choice scatter = scatters[index % N_SCATTERS],
+                  drift = drifts[index / N_SCATTERS % N_DRIFTS],
+                  clustering = clusterings[index / N_SCATTERS / N_DRIFTS];
+    return (struct filter){
+        .scatter = scatter.size * scatter.size * u.scale * u.scale,
+        .drift = drift.size * drift.size * u.scale * u.scale,
+        .sampling = clustering.size * u.variance,
+        .log_weight = fmath_log(scatter.prior * drift.prior * clustering.prior)};
+}
+
+/* P(Z > z) of a standard normal, within 10 % (Boyd's bound on Mills' ratio). */
+static double normal_tail(double z)
+{
+    double density = fmath_exp(-z * z / 2) / sqrt(2 * M_PI);
+    return density * M_PI / ((M_PI - 1) * z + sqrt(z * z + 2 * M_PI));
+}
+
+static double divergence_term(double observed, double expected)
+{
+    return observed > 0 ? observed * fmath_log(observed / expected) : 0;
+}
+
+/* The distance of the next value from the level, in standard deviations. A share uses the
+ * binomial deviance, because a few positives are far from normally distributed. */
+static double distance(const struct filter *f, const struct series *s, enum series_kind kind,
+                       struct units u, struct point next)
+{
+    double variance = f->variance + f->drift * (next.turn - s->points[s->n - 1].turn) +
+                      noise_of(f, next);
+    double value = (double)next.value;
+    if (kind != SERIES_SHARE) return fabs(value - f->level) / sqrt(variance);
+    double level = fmin(fmax(f->level, u.least), 1 - u.least);
+    double divergence = divergence_term(value, level) + divergence_term(1 - value, 1 - level);
+    return sqrt(fmax(2 * divergence * u.variance / variance, 0));
+}
+
+struct forecast series_forecast(const struct series *s, enum series_kind kind,
+                                struct point next)
+{
+    assert(s->n);
+    struct units u = units_of(s, kind);
+    struct filter filters[N_FILTERS];
+    double best = -HUGE_VAL, all = 0;
+    for (size_t i = 0; i < N_FILTERS; i++) {
+        filters[i] = make_filter(i, u);
+        run_filter(&filters[i], s);
+        best = fmax(best, filters[i].log_weight);
+    }
+    struct forecast sum = {0};
+    for (const struct filter *f = filters; f < filters + N_FILTERS; f++) {
+        double weight = fmath_exp(f->log_weight - best);
+        all += weight;
+        sum.level += weight * f->level;
+        sum.earlier += weight * f->earlier;
+        sum.chance += weight * normal_tail(distance(f, s, kind, u, next));
+    }
+    return (struct forecast){sum.level / all, sum.earlier / all, sum.chance / all};
+}

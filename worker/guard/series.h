@@ -1,0 +1,57 @@
+/* The recent values of one measurement of passes, such as a click rate, and how surprising a
+ * new value is.
+ *
+ * A value is a level plus three kinds of noise:
+ *
+ *   sampling   shrinks with the rows of the pass; larger if rows come in clusters
+ *   scatter    differs from pass to pass, however many rows there are
+ *   drift      of the level itself, which covers the daily rhythm
+ *
+ * Their sizes are not known. A Kalman filter runs for each combination on a grid, and the
+ * filters are weighted by how well they have predicted the series. So a short series
+ * tolerates much, and a long and steady one little. A series is plain data. */
+#ifndef MTPS_WORKER_GUARD_SERIES_H
+#define MTPS_WORKER_GUARD_SERIES_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+enum series_kind {
+    SERIES_SHARE,    /* from 0 to 1, with binomial noise */
+    SERIES_RELATIVE, /* scatter and drift are proportional to the level */
+    SERIES_LOG2      /* scatter and drift are factors */
+};
+
+struct point {
+    float value;    /* a mean, ... */
+    float n;        /* ... over this many observations, ... */
+    float variance; /* ... each with this variance; not used for shares */
+    float rows;     /* of the pass */
+    uint32_t turn;  /* the passes that were judged before it */
+};
+
+enum { SERIES_POINTS = 72 };
+
+struct series {
+    uint32_t n;
+    struct point points[SERIES_POINTS]; /* oldest first */
+};
+
+/* A full series forgets its oldest point. */
+void series_add(struct series *s, struct point p);
+
+struct series_range {
+    double low, high;
+};
+/* This function and the next need at least one point. */
+struct series_range series_range(const struct series *s);
+
+struct forecast {
+    double level;   /* the expected value */
+    double earlier; /* the same without the newest point */
+    double chance;  /* of a value that is at least as far from the level, on its side */
+};
+struct forecast series_forecast(const struct series *s, enum series_kind kind,
+                                struct point next);
+
+#endif

@@ -1,0 +1,39 @@
+/* Reports the passes of a job that follows a log: lines in the log, a line of the kind "pass"
+ * in metrics.jsonl and TensorBoard, and metrics.prom in Prometheus' text format. docs/guard.md
+ * lists their contents. Only the leader reports, and a file that cannot be written is a
+ * warning. */
+#ifndef MTPS_WORKER_REPORT_PASS_REPORT_H
+#define MTPS_WORKER_REPORT_PASS_REPORT_H
+
+#include "worker/guard/guard.h"
+#include "worker/report/report.h"
+
+#define PASS_REPORT_PROMETHEUS "metrics.prom"
+
+struct pass_summary {
+    uint64_t pass, step; /* the step after the pass */
+    uint64_t rows, bad_rows;
+    const char *file;   /* its first file */
+    uint64_t backlog;   /* complete files that wait */
+    double time, lag_s; /* when the pass ended, and how old its newest file was by then */
+    bool replayed;      /* then there is no lag */
+    bool accepted;      /* it had been set aside */
+    json_t *events;     /* the counts of event logs in its journal record, or NULL */
+    const struct verdict *verdict;
+    const struct review *review; /* of the pass, or of the last one that was learnt */
+    uint64_t version;            /* the newest that has been published; 0: none */
+};
+
+struct pass_report;
+/* The arguments are borrowed. */
+enum status pass_report_open(struct report *report, const char *run_dir,
+                             const struct settings *s, struct pass_report **out,
+                             struct error *err) MUST_USE;
+void pass_report_close(struct pass_report *r);
+
+void pass_report_add(struct pass_report *r, const struct pass_summary *p);
+/* Reports a version that was published between passes, as after a rollback. It does nothing
+ * if the version is known. */
+void pass_report_version(struct pass_report *r, uint64_t step, uint64_t version);
+
+#endif
