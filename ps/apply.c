@@ -11,6 +11,8 @@
 #include "common/math/vec.h"
 #include "ps/server_impl.h"
 
+enum { LINE_FLOATS = 16 };
+
 enum status server_not_finite(const struct server *s, const char *what, struct error *err)
 {
     error_set(err, ST_INTERNAL,
@@ -70,11 +72,20 @@ static void round_block(struct server *s, size_t f, size_t n)
     dense_delta_update(&s->sent, f, n, bits);
 }
 
+/* The gradient comes from other cores, and is read alone first, for the check that it is
+ * finite. Its next block loads while the optimiser divides. */
+static void prefetch_block(const struct server *s, size_t f, size_t n)
+{
+    const float *grad = s->plan.n_parts == 1 ? s->plan.parts[0]->dense : NULL;
+    for (size_t at = f; grad && at < f + n; at += LINE_FLOATS) PREFETCH_FAR(grad + at);
+}
+
 static void step_dense(struct server *s, struct shard *h)
 {
     bool learns = s->pushing && s->plan.n_parts; /* no parts: no lane had a row */
     for (size_t f = h->dense.first; f < h->dense.end; f += DENSE_BLOCK) {
         size_t n = smaller(h->dense.end - f, DENSE_BLOCK);
+        if (learns) prefetch_block(s, f + n, smaller(h->dense.end - f - n, DENSE_BLOCK));
         if (learns && h->status == ST_OK) apply_block(s, h, f, n);
         if (s->spec.bf16) round_block(s, f, n);
     }
@@ -92,7 +103,7 @@ static enum status apply_tables(struct server *s, struct shard *h)
 {
     for (size_t t = 0; t < s->spec.n_tables; t++) {
         TRY(server_apply_rows(s, h, t, &h->err));
-        TRY(evict(h, t));
+        if (s->tables[t].has_max_rows) TRY(evict(h, t));
     }
     if (!s->spec.table_memory) return ST_OK;
     return table_evict_bytes(h->tables, 2 * s->spec.n_tables, s->spec.table_memory, &h->evicted,
@@ -164,11 +175,35 @@ static enum status empty_tables(const struct server *s, struct shard *h)
     return ST_OK;
 }
 
+/* A shard among many has a few keys of each table. Each table would begin with a chain of cache
+ * misses, for the keys, the gradients and the rows, which is longer than its work. */
+static void prefetch_step(const struct server *s, const struct shard *h)
+{
+    enum { GRAD_LINES = 4 };
+    for (size_t i = 0; s->pushing && i < s->plan.n_parts; i++)
+        for (size_t t = 0; t < s->spec.n_tables; t++) {
+            const struct wire_run *run = &s->plan.parts[i]->runs[t];
+            if (!run->n) continue;
+            size_t at = bucket_estimate(run->n, s->buckets, h->buckets.first);
+            size_t dim = s->tables[t].dim, end = smaller(run->n * dim, at * dim + (size_t)GRAD_LINES * LINE_FLOATS);
+            PREFETCH_FAR(run->keys + at);
+            PREFETCH_FAR(run->counts + at);
+            for (size_t f = at * dim; f < end; f += LINE_FLOATS) PREFETCH_FAR(run->grads + f);
+        }
+    for (size_t w = 0; w < s->n_senders; w++) {
+        const struct wire_keys *k = s->workers[w].view.pulls;
+        for (size_t t = 0; k && t < s->spec.n_tables; t++)
+            if (k[t].n) PREFETCH_FAR(k[t].keys + bucket_estimate(k[t].n, s->buckets, h->buckets.first));
+        if (s->pushing) pulls_prefetch(&h->pulls[w], h->tables);
+    }
+}
+
 void server_apply(struct server *s, size_t shard)
 {
     struct shard *h = &s->shards[shard];
     assert(shard < s->spec.n_shards && server_step_ready(s));
     h->status = ST_OK;
+    if (s->spec.n_shards > 1) prefetch_step(s, h);
     step_dense(s, h);
     if (h->status == ST_OK) h->status = empty_tables(s, h);
     if (h->status == ST_OK && s->pushing) h->status = apply_tables(s, h);

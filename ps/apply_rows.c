@@ -185,9 +185,12 @@ enum status server_apply_rows(struct server *s, struct shard *h, size_t table,
 {
     if (!join_runs_begin(&s->plan, &h->work, table, s->buckets, h->buckets)) return ST_OK;
     for (size_t i = 0; i < s->plan.n_parts; i++) {
-        struct wire_keys keys = join_runs_keys(&h->work, i);
-        h->recalled[i] =
-            pulls_recall(&h->pulls[s->sender_of_part[i]], table, keys.n, keys.keys);
+        struct range r = join_runs_range(&h->work, i);
+        const uint64_t *keys = s->plan.parts[i]->runs[table].keys;
+        const struct pulls *pulls = &h->pulls[s->sender_of_part[i]];
+        h->recalled[i] = r.end > r.first
+                             ? pulls_recall(pulls, table, r.end - r.first, keys + r.first)
+                             : NULL;
     }
     struct update u;
     u.server = s;

@@ -211,10 +211,9 @@ size_t join_runs_begin(const struct join_plan *p, struct join_work *w, size_t ta
     return n;
 }
 
-struct wire_keys join_runs_keys(const struct join_work *w, size_t part)
+struct range join_runs_range(const struct join_work *w, size_t part)
 {
-    const struct join_cursor *c = &w->cursors[part];
-    return (struct wire_keys){c->end - c->first, c->end ? c->run->keys + c->first : NULL};
+    return (struct range){w->cursors[part].first, w->cursors[part].end};
 }
 
 /* One part: nothing to merge, to add or to copy. */

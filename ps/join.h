@@ -58,8 +58,8 @@ const float *join_dense(const struct join_plan *p, struct join_work *w, size_t f
  * `all`, and the merge takes those in `some`. Gives the number of these keys over all parts. */
 size_t join_runs_begin(const struct join_plan *p, struct join_work *w, size_t table,
                        struct range all, struct range some);
-/* The keys that the merge takes from one part of the plan. */
-struct wire_keys join_runs_keys(const struct join_work *w, size_t part);
+/* The indices of the keys that the merge takes from one part of the plan. */
+struct range join_runs_range(const struct join_work *w, size_t part);
 
 /* The next keys of a merge. The arrays are in a part or in the join_work. */
 struct join_rows {
@@ -68,7 +68,7 @@ struct join_rows {
     const uint32_t *counts;
     const float *grads; /* [n, dim] */
     struct join_source {
-        uint32_t part, index; /* a part that has the key, and its index in join_runs_keys() */
+        uint32_t part, index; /* a part that has the key, and its index in join_runs_range() */
     } from[JOIN_KEYS];
 };
 /* False at the end. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/numa.h"
 #include "common/base/rng.h"
 #include "common/math/perturb.h"
 #include "common/store/ckpt/ckpt.h"
@@ -302,6 +303,7 @@ static enum status load_all(struct loading *l, struct error *err)
     const struct server *s = l->server;
     struct threads *threads;
     TRY(threads_create(s->spec.n_shards, &threads, err));
+    numa_spread(threads); /* like the threads that will use the rows */
     threads_run(threads, "load", load_shard, l);
     threads_destroy(threads);
     for (size_t i = 0; i < s->spec.n_shards; i++) {

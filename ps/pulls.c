@@ -30,8 +30,9 @@ static enum status begin_pull(struct pull *pull, size_t n_tables,
     enum { KEY_BYTES = sizeof(uint64_t) + 2 * sizeof(void *), SPARE_KEYS = 64 };
     size_t n = 0, bytes = 0, spare = 0;
     for (size_t t = 0; t < n_tables; t++) {
-        size_t key_bytes = KEY_BYTES + table_dim(tables[t]) * sizeof(float);
         pull->tables[t].n = 0;
+        if (!requests[t].n) continue;
+        size_t key_bytes = KEY_BYTES + table_dim(tables[t]) * sizeof(float);
         n += requests[t].n;
         bytes += requests[t].n * key_bytes;
         if (SPARE_KEYS * key_bytes > spare) spare = SPARE_KEYS * key_bytes;
@@ -107,6 +108,22 @@ enum status pulls_answer(struct pulls *p, struct table *const *tables,
     }
     answer_group(&g);
     return ST_OK;
+}
+
+void pulls_prefetch(const struct pulls *p, struct table *const *tables)
+{
+    enum { FIRST_ROWS = 64 };
+    const struct pulled_table *pulled = p->ring[p->oldest].tables;
+    for (size_t t = 0; t < p->n_tables; t++) {
+        if (!pulled[t].n) continue;
+        table_wake(tables[t]);
+        PREFETCH_FAR(pulled[t].keys);
+        PREFETCH_FAR(pulled[t].rows);
+    }
+    for (size_t t = 0; t < p->n_tables; t++) {
+        size_t n = pulled[t].n < FIRST_ROWS ? pulled[t].n : FIRST_ROWS;
+        if (n) table_prefetch(tables[t], n, pulled[t].rows);
+    }
 }
 
 const struct pulled_table *pulls_recall(const struct pulls *p, size_t table, size_t n,

@@ -47,6 +47,9 @@ struct pull_request {
 enum status pulls_answer(struct pulls *p, struct table *const *tables,
                          const struct pull_request *requests, struct error *err) MUST_USE;
 
+/* Prefetches the first rows of each table of the oldest pull, whose push is due. */
+void pulls_prefetch(const struct pulls *p, struct table *const *tables);
+
 /* The record of the pull that had exactly these keys in this table, or NULL. */
 const struct pulled_table *pulls_recall(const struct pulls *p, size_t table, size_t n,
                                         const uint64_t *keys);

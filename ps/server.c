@@ -19,6 +19,7 @@ static void copy_tables(struct server *s, const struct server_spec *spec)
         t->layout = optim_layout(t->optimizer.kind, t->dim);
         t->l2 = spec->tables[i].l2;
         t->empty_every = spec->tables[i].empty_every;
+        t->has_max_rows = spec->tables[i].max_rows > 0;
         t->admit = spec->tables[i].admit;
         if (t->admit > 1) t->waiting = arena_printf(&s->arena, "%s" CKPT_WAITING, spec->tables[i].name);
     }
@@ -323,7 +324,9 @@ static enum status plan_step(struct server *s, struct error *err)
         o = &s->tables[i].optimizer;
         lr = optim_lr(&spec->schedule, o->lr, s->updates, spec->total_steps);
         if (s->tables[i].empty_every) lr = o->lr;
-        s->tables[i].step = optim_make(o, lr, s->past.sparse_updates + t);
+        const struct optim step = optim_make(o, lr, s->past.sparse_updates + t);
+        /* Mostly it is the same, and a write would take its line from every thread's cache. */
+        if (!optim_equal(&step, &s->tables[i].step)) s->tables[i].step = step;
     }
     return ST_OK;
 }

@@ -19,6 +19,7 @@ struct server_table {
     float l2;
     uint64_t admit, empty_every;
     char *waiting; /* name of the ids that wait for a row; NULL: none do */
+    bool has_max_rows;
     uint8_t rate;      /* place in the server's rates */
 };
 

@@ -1,11 +1,12 @@
 mtps_library(base
   SOURCES
-    bfloat16.c hash.c hash_avx2.c log.c mem.c rng.c sha256.c status.c parallel.c team.c threads.c
+    bfloat16.c hash.c hash_avx2.c log.c mem.c rng.c rng_avx2.c sha256.c status.c parallel.c team.c threads.c
     containers/array.c containers/buffer.c containers/name_index.c containers/sets.c
     os/atomic_file.c os/child.c os/control_group.c os/file.c os/input.c os/installed.c
-    os/append_file.c os/memory_use.c os/scratch.c os/terminal.c
+    os/append_file.c os/memory_use.c os/numa.c os/scratch.c os/terminal.c
     text/duration.c text/json_quote.c text/jsonin.c text/nearest.c text/number.c text/protobuf.c
     text/csv_quote.c text/raw_text.c text/shortest.c text/utf8.c
   PUBLIC Threads::Threads m)
-set_source_files_properties(bfloat16.c rng.c PROPERTIES COMPILE_OPTIONS -O3) # their loops become vector code
+set_source_files_properties(bfloat16.c PROPERTIES COMPILE_OPTIONS -O3) # its loops become vector code
 mtps_vector_file(hash_avx2.c -mavx2)
+mtps_vector_file(rng_avx2.c -mavx2)

@@ -4,16 +4,21 @@
 
 #include "common/base/partition.h"
 
-/* partition_lower() for keys that are spread over the buckets `all`, which has or ends at
- * `bucket`. Hashing spreads them
- * evenly, so the answer is within about sqrt(n) / 2 keys of a linear estimate. Walking there
- * reads one or two cache lines of a list that another core wrote; bisection reads log n. */
+/* About where a bucket begins among n keys that are spread over the buckets `all`. Hashing
+ * spreads them evenly, so the error is about sqrt(n) / 2 keys. */
+static inline size_t bucket_estimate(size_t n, struct range all, size_t bucket)
+{
+    return n * (bucket - all.first) / (all.end - all.first);
+}
+
+/* partition_lower(), by a walk from the estimate. That reads one or two cache lines of a list
+ * that another core wrote, where bisection reads log n. */
 static inline size_t bucket_start(const uint64_t *keys, size_t n, struct range all,
                                   size_t bucket)
 {
     if (!bucket || !n) return 0;
     if (bucket >= N_BUCKETS) return n;
-    size_t i = n * (bucket - all.first) / (all.end - all.first);
+    size_t i = bucket_estimate(n, all, bucket);
     while (i && partition_bucket(keys[i - 1]) >= bucket) i--;
     while (i < n && partition_bucket(keys[i]) < bucket) i++;
     return i;
@@ -23,6 +28,18 @@ static inline size_t bucket_start(const uint64_t *keys, size_t n, struct range a
 static inline struct range bucket_range(const uint64_t *keys, size_t n, struct range all,
                                         struct range some)
 {
+    enum {
+        FEW = 24
+    }; /* so many keys cost less to hash than a walk's mispredicted branches */
+    if (n <= FEW) {
+        struct range r = {0, 0};
+        for (size_t i = 0; i < n; i++) {
+            size_t bucket = partition_bucket(keys[i]);
+            r.first += bucket < some.first;
+            r.end += bucket < some.end;
+        }
+        return r;
+    }
     size_t first = bucket_start(keys, n, all, some.first);
     size_t end = bucket_start(keys, n, all, some.end);
     return (struct range){first, end > first ? end : first};

@@ -18,18 +18,17 @@ struct rng rng_named(uint64_t seed, enum rng_purpose purpose, const char *name)
 
 /* Counter: index, sub and the low half of the stream; key: seed and the high
  * half, so that two streams of one seed never share a block. */
-ALWAYS_INLINE philox4x32_ctr_t block_of(const struct rng *r, uint32_t low, uint32_t high,
-                                        uint32_t sub)
+static uint64_t key_of(const struct rng *r)
 {
-    philox4x32_ctr_t counter = {{low, high, sub, (uint32_t)r->stream}};
-    uint64_t k = r->seed ^ (r->stream & UINT64_C(0xffffffff00000000));
-    philox4x32_key_t key = {{(uint32_t)k, (uint32_t)(k >> 32)}};
-    return philox4x32(counter, key);
+    return r->seed ^ (r->stream & UINT64_C(0xffffffff00000000));
 }
 
 uint64_t rng_u64(const struct rng *r, uint64_t index, uint32_t sub)
 {
-    philox4x32_ctr_t out = block_of(r, (uint32_t)index, (uint32_t)(index >> 32), sub);
+    philox4x32_ctr_t counter = {{(uint32_t)index, (uint32_t)(index >> 32), sub, (uint32_t)r->stream}};
+    uint64_t k = key_of(r);
+    philox4x32_key_t key = {{(uint32_t)k, (uint32_t)(k >> 32)}};
+    philox4x32_ctr_t out = philox4x32(counter, key);
     return (uint64_t)out.v[1] << 32 | out.v[0];
 }
 
@@ -38,17 +37,15 @@ double rng_uniform(const struct rng *r, uint64_t index, uint32_t sub)
     return (double)(rng_u64(r, index, sub) >> 11) * 0x1p-53;
 }
 
-/* The 53 bits become a double in two parts, since vectors convert only 32-bit integers. */
-VECTOR_CLONES
-void rng_uniforms(const struct rng *r, size_t n, const uint32_t *low, const uint32_t *high,
-                  const uint32_t *sub, double *restrict out)
+void rng_uniforms(const struct rng *r, size_t n, const uint64_t *index, const uint32_t *sub,
+                  double *out)
 {
-    const struct rng copy = *r;
-    for (size_t i = 0; i < n; i++) {
-        philox4x32_ctr_t x = block_of(&copy, low[i], high[i], sub[i]);
-        int32_t upper = (int32_t)(x.v[1] >> 1), lower = (int32_t)((x.v[1] & 1) << 21 | x.v[0] >> 11);
-        out[i] = upper * 0x1p-31 + lower * 0x1p-53;
-    }
+    size_t i = 0;
+#if defined(__x86_64__)
+    for (; i + RNG_GROUP <= n && __builtin_cpu_supports("avx2"); i += RNG_GROUP)
+        rng_group_avx2(key_of(r), (uint32_t)r->stream, index + i, sub + i, out + i);
+#endif
+    for (; i < n; i++) out[i] = rng_uniform(r, index[i], sub[i]);
 }
 
 void rng_permutation(const struct rng *r, uint32_t n, uint32_t *out)

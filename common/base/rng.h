@@ -27,12 +27,17 @@ struct rng rng_named(uint64_t seed, enum rng_purpose purpose, const char *name);
 uint64_t rng_u64(const struct rng *r, uint64_t index, uint32_t sub);
 /* Uniform in [0, 1) with 53 bits. */
 double rng_uniform(const struct rng *r, uint64_t index, uint32_t sub);
-/* out[i] = rng_uniform() of index (high[i], low[i]) and sub[i], with its bits, in vectors. */
-void rng_uniforms(const struct rng *r, size_t n, const uint32_t *low, const uint32_t *high,
-                  const uint32_t *sub, double *out);
+/* out[i] = rng_uniform(r, index[i], sub[i]). Whole groups are computed in vectors. */
+enum { RNG_GROUP = 16 };
+void rng_uniforms(const struct rng *r, size_t n, const uint64_t *index, const uint32_t *sub,
+                  double *out);
 /* Normal numbers: fmath_normal_quantile() of one of these (common/math). */
 
 /* out[0..n) = a permutation of 0..n-1 (Fisher-Yates). n < 2^32. */
 void rng_permutation(const struct rng *r, uint32_t n, uint32_t *out);
+
+/* For rng.c: one group, from Philox's key and the last word of its counter. */
+void rng_group_avx2(uint64_t key, uint32_t stream, const uint64_t *index, const uint32_t *sub,
+                    double *out);
 
 #endif

@@ -57,6 +57,11 @@ struct optim optim_make(const struct optimizer_cfg *cfg, double lr, uint64_t t)
     return o;
 }
 
+bool optim_equal(const struct optim *a, const struct optim *b)
+{
+    return !memcmp(a, b, sizeof *a); // NOLINT(bugprone-suspicious-memory-comparison): the same bits
+}
+
 ALWAYS_INLINE void sgd(size_t n, float lr, const float *restrict g, float *restrict w)
 {
     for (size_t i = 0; i < n; i++) w[i] -= lr * g[i];

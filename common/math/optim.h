@@ -55,6 +55,7 @@ struct optim {
 };
 /* lr: from optim_lr. t: number of this update, from 1. */
 struct optim optim_make(const struct optimizer_cfg *cfg, double lr, uint64_t t);
+bool optim_equal(const struct optim *a, const struct optim *b);
 
 /* One row: w[dim], state[layout.floats], gradient g[dim]. */
 void optim_row(const struct optim *o, size_t dim, const float *g, float *w, float *state);

@@ -5,28 +5,28 @@
 #include "common/base/bfloat16.h"
 #include "common/math/fmath.h"
 
-enum { PIECE = 256, VECTOR = 16 }; /* values; a piece is padded to whole vectors */
+enum { PIECE = 256 }; /* values */
 
 /* The counters of some consecutive values. */
 struct piece {
     size_t n;
-    uint32_t key_low[PIECE], key_high[PIECE], column[PIECE];
+    uint64_t key[PIECE];
+    uint32_t column[PIECE];
 };
 
 VECTOR_CLONES
-static void draw(const struct init_cfg *init, const struct rng *rng, struct piece *p, float *w)
+static void draw(const struct init_cfg *init, const struct rng *rng, const struct piece *p, float *w)
 {
     double u[PIECE], x[PIECE], scale = init->scale;
-    size_t n = p->n, padded = (n + VECTOR - 1) / VECTOR * VECTOR;
-    for (size_t i = n; i < padded; i++) p->key_low[i] = p->key_high[i] = p->column[i] = 0;
-    rng_uniforms(rng, padded, p->key_low, p->key_high, p->column, u);
+    size_t n = p->n;
+    rng_uniforms(rng, n, p->key, p->column, u);
     if (init->kind == INIT_UNIFORM) {
         for (size_t i = 0; i < n; i++) w[i] = (float)(scale * (2.0 * u[i] - 1.0));
         return;
     }
     /* Half a unit up keeps the argument inside (0, 1). */
-    for (size_t i = 0; i < padded; i++) u[i] = i < n ? u[i] + 0x1p-54 : 0.5;
-    fmath_normal_quantiles(padded, u, x);
+    for (size_t i = 0; i < n; i++) u[i] += 0x1p-54;
+    fmath_normal_quantiles(n, u, x);
     for (size_t i = 0; i < n; i++) w[i] = (float)(scale * x[i]);
 }
 
@@ -40,8 +40,7 @@ static void draw_rows(const struct init_cfg *init, const struct rng *rng, size_t
             size_t at = p.n, some = dim - column < PIECE - at ? dim - column : PIECE - at;
             uint64_t key = keys[row];
             for (size_t j = 0; j < some; j++) {
-                p.key_low[at + j] = (uint32_t)key;
-                p.key_high[at + j] = (uint32_t)(key >> 32);
+                p.key[at + j] = key;
                 p.column[at + j] = (uint32_t)column + (uint32_t)j;
             }
             p.n += some;

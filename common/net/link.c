@@ -13,7 +13,9 @@ enum status link_open(struct link *l, struct arena *arena, struct error *err)
     ARENA_ARRAY(arena, l->runs, parts * tables);
     ARENA_ARRAY(arena, l->pulls, tables);
     TRY(arena_status(arena, "connection to a server", err));
-    return wire_room_make(1, tables, &l->room, err);
+    TRY(wire_room_make(1, tables, &l->room, err));
+    l->pieces.threads = l->room.threads = l->spec->threads;
+    return ST_OK;
 }
 
 void link_close(struct link *l)

@@ -20,6 +20,7 @@ struct link_spec {
     const size_t *dim; /* [n_tables] */
     bool copies;       /* if false, a message is borrowed until its reply arrives */
     bool bf16;
+    struct threads *threads; /* that share the copying of messages, or NULL */
 };
 
 struct link {

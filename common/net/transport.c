@@ -361,7 +361,7 @@ enum status transport_write(struct transport *t, int peer, enum channel ch,
 {
     assert(peer >= 0 && peer < t->size);
     pthread_mutex_lock(&t->mutex);
-    enum status st = send_on(t, peer, ch, w, NULL, err);
+    enum status st = send_on(t, peer, ch, w, w->borrowed, err);
     pthread_mutex_unlock(&t->mutex);
     return st;
 }

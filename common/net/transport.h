@@ -59,19 +59,21 @@ long transport_pid(const struct transport *t, int rank);
 enum status transport_send(struct transport *t, int peer, enum channel ch,
                            const struct piece *pieces, size_t n,
                            struct error *err) MUST_USE;
+struct pieces {
+    const struct piece *v;
+    size_t n;
+};
 /* A message that is made where it leaves from, such as in memory shared with the peer. */
 struct message_writer {
     size_t bytes;
     void (*write)(const void *arg, unsigned char *to); /* must not call the transport */
     const void *arg;
-};
-struct pieces {
-    const struct piece *v;
-    size_t n;
+    /* The same message as pieces that may stay borrowed, which can save the copy; or NULL. */
+    const struct pieces *borrowed;
 };
 /* Lays pieces end to end; borrows its argument. */
 struct message_writer transport_writer(const struct pieces *p);
-/* As transport_send, but nothing stays borrowed. */
+/* As transport_send, but nothing stays borrowed except w->borrowed. */
 enum status transport_write(struct transport *t, int peer, enum channel ch,
                             const struct message_writer *w, struct error *err) MUST_USE;
 /* Wait until all sent messages may be overwritten. */

@@ -30,6 +30,7 @@
 
 #include "common/base/containers/buffer.h"
 #include "common/base/status.h"
+#include "common/base/threads.h"
 #include "common/net/dense_delta.h"
 #include "common/net/transport.h"
 
@@ -142,6 +143,7 @@ void *wire_scratch(struct buffer *b, size_t bytes);
 /* Pieces of one message to send; arrays grow and stay. The pieces point into
  * head and into the buffers of the encoded view. */
 struct wire_pieces {
+    struct threads *threads; /* that share the copying, or NULL */
     bool copies; /* when sent; else the view stays borrowed as transport_send says */
     bool bf16;   /* floats of this message are narrowed; it is then copied too */
     struct buffer head;
@@ -165,6 +167,7 @@ enum status wire_send(const struct wire_pieces *p, struct transport *t, int peer
 /* Room for views, made once. What is decoded stays valid until the next decode
  * with the same room, and while the message does. */
 struct wire_room {
+    struct threads *threads; /* that share the widening of floats, or NULL; set it after the make */
     size_t max_parts, n_tables;
     struct wire_part *parts; /* [max_parts] */
     struct wire_run *runs;   /* [max_parts, n_tables] */

@@ -2,7 +2,7 @@
  * stand, and read in place. */
 #include <string.h>
 
-#include "common/base/bfloat16.h"
+#include "common/net/copies.h"
 #include "common/base/mem.h"
 #include "common/net/wire_impl.h"
 
@@ -73,11 +73,11 @@ static enum status put_head(struct wire_pieces *p, uint32_t flags, struct error 
 
 void wire_write(const struct wire_pieces *p, unsigned char *to)
 {
+    struct copies copies;
+    copies_begin(&copies, p->threads);
     for (size_t i = 0; i < p->n; to += p->v[i++].bytes)
-        if (p->narrow[i])
-            bfloat16_pack(p->v[i].bytes / sizeof(uint16_t), p->v[i].data, (uint16_t *)(void *)to);
-        else
-            memcpy(to, p->v[i].data, p->v[i].bytes);
+        copies_add(&copies, p->narrow[i] ? COPY_PACK : COPY_BYTES, to, p->v[i].data, p->v[i].bytes);
+    copies_finish(&copies);
 }
 
 static void write_message(const void *pieces, unsigned char *to)
@@ -88,8 +88,9 @@ static void write_message(const void *pieces, unsigned char *to)
 enum status wire_send(const struct wire_pieces *p, struct transport *t, int peer, enum channel ch,
                       struct error *err)
 {
-    if (!p->copies && !p->bf16) return transport_send(t, peer, ch, p->v, p->n, err);
-    return transport_write(t, peer, ch, &(struct message_writer){p->bytes, write_message, p}, err);
+    const struct pieces all = {p->v, p->n};
+    const struct message_writer w = {p->bytes, write_message, p, p->copies || p->bf16 ? NULL : &all};
+    return transport_write(t, peer, ch, &w, err);
 }
 
 /* Fields in the order in which both sides handle them. */
@@ -213,15 +214,15 @@ static enum status reserve_floats(struct wire_room *room, uint64_t flags, size_t
     return ST_OK;
 }
 
-/* n elements of so many floats each. */
+/* n elements of so many floats each. Narrow ones are there once `widening` is finished. */
 static const float *get_floats(struct wire_reader *r, struct wire_room *room, uint64_t flags,
-                               uint64_t n, size_t floats)
+                               uint64_t n, size_t floats, struct copies *widening)
 {
     if (!(flags & WIRE_BF16)) return wire_get_array(r, n, floats * sizeof(float));
     const uint16_t *x = wire_get_array(r, n, floats * sizeof *x);
     float *out = room->floats + room->n_floats;
     if (!x) return NULL;
-    bfloat16_to_floats((size_t)n * floats, x, out);
+    copies_add(widening, COPY_WIDEN, out, x, (size_t)n * floats * sizeof *out);
     room->n_floats += (size_t)n * floats;
     return out;
 }
@@ -277,15 +278,18 @@ static void get_step_head(struct wire_reader *r, struct wire_room *room, size_t 
 static void get_step_sections(struct wire_reader *r, struct wire_room *room, uint64_t flags,
                               size_t n_parts, size_t n_dense, const size_t *dims)
 {
+    struct copies widening;
+    copies_begin(&widening, room->threads);
     for (size_t i = 0; i < n_parts; i++) {
         get_dense(r, flags, n_dense, &room->parts[i].dense, &room->parts[i].dense16);
         for (size_t t = 0; t < room->n_tables; t++) {
             struct wire_run *run = &room->runs[i * room->n_tables + t];
             run->keys = wire_get_array(r, run->n, sizeof *run->keys);
             run->counts = wire_get_array(r, run->n, sizeof *run->counts);
-            run->grads = get_floats(r, room, flags, run->n, dims[t]);
+            run->grads = get_floats(r, room, flags, run->n, dims[t], &widening);
         }
     }
+    copies_finish(&widening);
     for (size_t t = 0; t < room->n_tables; t++)
         room->pulls[t].keys =
             wire_get_array(r, room->pulls[t].n, sizeof *room->pulls[t].keys);
@@ -327,11 +331,14 @@ static enum status get_rows(struct wire_reader *r, struct wire_room *room, uint6
     uint64_t any = 0;
     for (size_t t = 0; t < room->n_tables; t++) any |= room->n_rows[t] & ROWS16;
     TRY(reserve_floats(room, any ? WIRE_BF16 : flags, r->bytes, err));
+    struct copies widening;
+    copies_begin(&widening, room->threads);
     for (size_t t = 0; t < room->n_tables; t++) {
         uint64_t form = room->n_rows[t] & ROWS16 ? WIRE_BF16 : flags;
         room->n_rows[t] &= ~ROWS16;
-        room->rows[t] = get_floats(r, room, form, room->n_rows[t], dims[t]);
+        room->rows[t] = get_floats(r, room, form, room->n_rows[t], dims[t], &widening);
     }
+    copies_finish(&widening);
     return ST_OK;
 }
 

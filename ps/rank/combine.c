@@ -1,21 +1,49 @@
-/* Threads split the dense gradient by range and take whole tables one at a time. The
- * order of additions depends on neither. */
+/* Threads split the dense gradient by range and every table by buckets; the order of additions
+ * depends on neither. A thread learns the size of its share of a table only by merging it. So
+ * it merges into a stretch of a staging array, and after a barrier copies that to its place. */
 #include "ps/rank/combine.h"
 
 #include <assert.h>
-#include <stdatomic.h>
 #include <string.h>
 
+#include "common/base/bucket_range.h"
 #include "common/base/mem.h"
 #include "ps/join.h"
+
+/* The arrays of a run. */
+struct run_arrays {
+    uint64_t *keys;
+    uint32_t *counts;
+    float *grads;
+};
+
+/* One table's sums over a subtree. */
+struct table_sum {
+    struct buffer memory;
+    struct run_arrays joined, staged;
+};
+
+/* A thread's share of a merge, in the staging array. */
+struct share {
+    size_t first, n;
+};
+
+/* What one thread owns. */
+struct combiner {
+    struct join_work work;
+    struct share
+        *shares;        /* [n_tables, n_subtrees + 1] of each subtree, then of the pull */
+    struct range *keys; /* [n_tables, n_workers] its part of each worker's pull */
+    size_t *at;         /* [n_workers] cursors in these */
+};
 
 /* A maximal aligned subtree of the lanes, with the sum of its gradients. */
 struct subtree {
     struct wire_node node;
     struct join_plan plan;
-    float *dense;          /* [n_dense] */
-    struct wire_run *runs; /* [n_tables] */
-    struct buffer *memory; /* [n_tables] of the runs */
+    float *dense;           /* [n_dense] */
+    struct wire_run *runs;  /* [n_tables] */
+    struct table_sum *sums; /* [n_tables] the memory of the runs */
 };
 
 enum { MAX_SUBTREES = 2 * 32 }; /* at most two on each level */
@@ -26,13 +54,13 @@ struct combine {
     struct subtree subtrees[MAX_SUBTREES];
     struct wire_part parts[MAX_SUBTREES];
     size_t n_subtrees;
-    struct wire_keys *keys; /* [n_tables] */
-    struct join_work *work; /* [threads] */
+    struct wire_keys *keys;     /* [n_tables] */
+    struct combiner *combiners; /* [n_threads] */
+    size_t n_threads;
 
     /* The state of the current call. */
     const struct wire_step *in;
     struct combine_pull *pulls;
-    atomic_size_t next_table, failed_bytes; /* failed_bytes: of a failed allocation */
 };
 
 /* ---- making ---- */
@@ -44,24 +72,29 @@ static void add_subtree(struct combine *c, struct wire_node node)
     s->node = node;
     ARENA_WITH(mem_array, &c->arena, s->dense, c->spec.n_dense);
     ARENA_ARRAY(&c->arena, s->runs, c->spec.n_tables);
-    ARENA_ARRAY(&c->arena, s->memory, c->spec.n_tables);
+    ARENA_ARRAY(&c->arena, s->sums, c->spec.n_tables);
     join_plan_make(&c->arena, c->spec.n_lanes, c->spec.bf16, &s->plan);
 }
 
 static enum status fill(struct combine *c, struct error *err)
 {
     const struct combine_spec *spec = &c->spec;
-    size_t n_threads = threads_size(spec->threads), max_dim = 1;
+    size_t max_dim = 1;
+    c->n_threads = threads_size(spec->threads);
     ARENA_ARRAY(&c->arena, c->keys, spec->n_tables);
-    ARENA_ARRAY(&c->arena, c->work, n_threads);
+    ARENA_ARRAY(&c->arena, c->combiners, c->n_threads);
     for (size_t t = 0; t < spec->n_tables; t++)
         if (spec->dim[t] > max_dim) max_dim = spec->dim[t];
-    for (size_t i = 0; c->work && i < n_threads; i++)
-        join_work_make(&c->arena, spec->n_lanes, max_dim, &c->work[i]);
     for (size_t lane = spec->lanes.first; lane < spec->lanes.end;) {
         struct wire_node node = wire_largest_node(lane, spec->lanes.end);
         add_subtree(c, node);
         lane += (size_t)1 << node.level;
+    }
+    for (struct combiner *x = c->combiners; x && x < c->combiners + c->n_threads; x++) {
+        join_work_make(&c->arena, spec->n_lanes, max_dim, &x->work);
+        ARENA_ARRAY(&c->arena, x->shares, spec->n_tables * (c->n_subtrees + 1));
+        ARENA_ARRAY(&c->arena, x->keys, spec->n_tables * spec->n_workers);
+        ARENA_ARRAY(&c->arena, x->at, spec->n_workers);
     }
     return arena_status(&c->arena, "gradient sums of this host's workers", err);
 }
@@ -84,19 +117,78 @@ void combine_destroy(struct combine *c)
 {
     if (!c) return;
     for (struct subtree *s = c->subtrees; s < c->subtrees + c->n_subtrees; s++)
-        for (size_t t = 0; s->memory && t < c->spec.n_tables; t++)
-            buffer_close(&s->memory[t]);
+        for (size_t t = 0; s->sums && t < c->spec.n_tables; t++)
+            buffer_close(&s->sums[t].memory);
     arena_close(&c->arena);
     mem_free(c);
 }
 
+/* ---- memory for a step ---- */
+
+static enum status no_memory(size_t bytes, struct error *err)
+{
+    return mem_error(err, "gradient sums of this host's workers", bytes);
+}
+
+static enum status reserve_sum(struct subtree *s, size_t table, size_t dim,
+                               struct error *err)
+{
+    struct table_sum *sum = &s->sums[table];
+    size_t most = 0;
+    for (size_t i = 0; i < s->plan.n_parts; i++) most += s->plan.parts[i]->runs[table].n;
+    size_t bytes = 2 * most * (sizeof(uint64_t) + sizeof(uint32_t) + dim * sizeof(float));
+    uint64_t *keys = wire_scratch(&sum->memory, bytes);
+    if (!keys) return no_memory(bytes, err);
+    uint32_t *counts = (void *)(keys + 2 * most);
+    float *grads = (void *)(counts + 2 * most);
+    sum->joined = (struct run_arrays){keys, counts, grads};
+    sum->staged = (struct run_arrays){keys + most, counts + most, grads + most * dim};
+    return ST_OK;
+}
+
+/* The memory has first[], the united keys, as many staged keys, and the indices. */
+static enum status reserve_pull(struct combine *c, size_t table, struct error *err)
+{
+    struct combine_pull *p = &c->pulls[table];
+    size_t workers = c->spec.n_workers, most = 0;
+    for (size_t w = 0; w < workers; w++) most += c->in[w].pulls[table].n;
+    size_t bytes = (workers + 1) * sizeof *p->first +
+                   most * (2 * sizeof(uint64_t) + sizeof *p->indices);
+    p->first = wire_scratch(&p->memory, bytes);
+    if (!p->first) return no_memory(bytes, err);
+    p->first[0] = 0;
+    for (size_t w = 0; w < workers; w++)
+        p->first[w + 1] = p->first[w] + c->in[w].pulls[table].n;
+    p->indices = (void *)((uint64_t *)(void *)(p->first + workers + 1) + 2 * most);
+    return ST_OK;
+}
+
+/* The first thread's share is at its place from the start, and needs no staging. */
+static uint64_t *pull_keys(const struct combine *c, size_t table, size_t thread)
+{
+    const struct combine_pull *p = &c->pulls[table];
+    uint64_t *united = (void *)(p->first + c->spec.n_workers + 1);
+    return thread ? united + p->first[c->spec.n_workers] : united;
+}
+
 /* ---- the work of the threads ---- */
 
-static void *reserve(struct combine *c, struct buffer *b, size_t bytes)
+static const struct range all_buckets = {0, N_BUCKETS};
+
+/* which: a subtree, or n_subtrees for the pull. */
+static struct share *share_of(const struct combine *c, size_t thread, size_t table,
+                              size_t which)
 {
-    void *p = wire_scratch(b, bytes);
-    if (!p) atomic_store(&c->failed_bytes, bytes + 1);
-    return p;
+    return &c->combiners[thread].shares[table * (c->n_subtrees + 1) + which];
+}
+
+/* The number of keys in the shares of the threads before this one. */
+static size_t keys_before(const struct combine *c, size_t thread, size_t table,
+                          size_t which)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < thread; i++) n += share_of(c, i, table, which)->n;
+    return n;
 }
 
 static void sum_dense(struct subtree *s, struct join_work *work, struct range floats)
@@ -107,76 +199,115 @@ static void sum_dense(struct subtree *s, struct join_work *work, struct range fl
     }
 }
 
-static void sum_rows(struct combine *c, struct subtree *s, struct join_work *work,
-                     size_t table)
+static void put_rows(const struct run_arrays *to, size_t at, const struct wire_run *rows,
+                     size_t dim)
 {
-    size_t dim = c->spec.dim[table], most = 0, n = 0;
-    for (size_t i = 0; i < s->plan.n_parts; i++) most += s->plan.parts[i]->runs[table].n;
-    size_t row_bytes = sizeof(uint64_t) + sizeof(uint32_t) + dim * sizeof(float);
-    uint64_t *keys = reserve(c, &s->memory[table], most * row_bytes);
-    if (!keys) return;
-    uint32_t *counts = (void *)(keys + most);
-    float *grads = (void *)(counts + most);
-    struct join_rows rows;
-    const struct range all = {0, N_BUCKETS};
-    join_runs_begin(&s->plan, work, table, all, all);
-    for (; join_runs_next(&s->plan, work, dim, &rows); n += rows.n) {
-        memcpy(keys + n, rows.keys, rows.n * sizeof *keys);
-        memcpy(counts + n, rows.counts, rows.n * sizeof *counts);
-        memcpy(grads + n * dim, rows.grads, rows.n * dim * sizeof *grads);
-    }
-    s->runs[table] = (struct wire_run){n, keys, counts, grads};
+    memcpy(to->keys + at, rows->keys, rows->n * sizeof *to->keys);
+    memcpy(to->counts + at, rows->counts, rows->n * sizeof *to->counts);
+    memcpy(to->grads + at * dim, rows->grads, rows->n * dim * sizeof *to->grads);
 }
 
-/* The smallest key at the workers' cursors at[n_workers], or NULL when all are at their
- * end. */
-static const uint64_t *least_key(const struct combine *c, size_t table, const size_t *at)
+static void sum_rows(const struct combine *c, size_t thread, size_t table, size_t subtree)
+{
+    const struct subtree *s = &c->subtrees[subtree];
+    const struct run_arrays *to =
+        thread ? &s->sums[table].staged : &s->sums[table].joined;
+    struct join_work *work = &c->combiners[thread].work;
+    size_t dim = c->spec.dim[table];
+    struct share share = {0};
+    join_runs_begin(&s->plan, work, table, all_buckets,
+                    partition_buckets(thread, c->n_threads));
+    for (size_t i = 0; i < s->plan.n_parts; i++)
+        share.first += join_runs_range(work, i).first;
+    for (struct join_rows r; join_runs_next(&s->plan, work, dim, &r); share.n += r.n)
+        put_rows(to, share.first + share.n,
+                 &(struct wire_run){r.n, r.keys, r.counts, r.grads}, dim);
+    *share_of(c, thread, table, subtree) = share;
+}
+
+static void place_rows(const struct combine *c, size_t thread, size_t table,
+                       size_t subtree)
+{
+    const struct subtree *s = &c->subtrees[subtree];
+    const struct run_arrays *from = &s->sums[table].staged, *to = &s->sums[table].joined;
+    const struct share *share = share_of(c, thread, table, subtree);
+    size_t at = keys_before(c, thread, table, subtree), dim = c->spec.dim[table];
+    const struct wire_run staged = {share->n, from->keys + share->first,
+                                    from->counts + share->first,
+                                    from->grads + share->first * dim};
+    if (thread) put_rows(to, at, &staged, dim);
+    if (thread + 1 == c->n_threads)
+        s->runs[table] =
+            (struct wire_run){at + share->n, to->keys, to->counts, to->grads};
+}
+
+/* The smallest key at the workers' cursors, or NULL when all are at their end. */
+static const uint64_t *least_key(const struct combine *c, size_t table, const size_t *at,
+                                 const struct range *own)
 {
     const uint64_t *least = NULL;
     for (size_t w = 0; w < c->spec.n_workers; w++) {
-        const struct wire_keys *k = &c->in[w].pulls[table];
-        if (at[w] < k->n && (!least || partition_before(k->keys[at[w]], *least)))
-            least = &k->keys[at[w]];
+        const uint64_t *keys = c->in[w].pulls[table].keys;
+        if (at[w] < own[w].end && (!least || partition_before(keys[at[w]], *least)))
+            least = &keys[at[w]];
     }
     return least;
 }
 
-static void unite_keys(struct combine *c, size_t table)
+/* The indices count from the start of the thread's share. */
+static void unite_keys(const struct combine *c, size_t thread, size_t table)
+{
+    const struct combine_pull *p = &c->pulls[table];
+    size_t workers = c->spec.n_workers, *at = c->combiners[thread].at;
+    struct range *own = c->combiners[thread].keys + table * workers;
+    struct share share = {0};
+    for (size_t w = 0; w < workers; w++) {
+        const struct wire_keys *k = &c->in[w].pulls[table];
+        own[w] = bucket_range(k->keys, k->n, all_buckets,
+                              partition_buckets(thread, c->n_threads));
+        share.first += at[w] = own[w].first;
+    }
+    uint64_t *keys = pull_keys(c, table, thread) + share.first;
+    for (const uint64_t *key; (key = least_key(c, table, at, own));
+         keys[share.n++] = *key)
+        for (size_t w = 0; w < workers; w++)
+            if (at[w] < own[w].end && c->in[w].pulls[table].keys[at[w]] == *key)
+                p->indices[p->first[w] + at[w]++] = (uint32_t)share.n;
+    *share_of(c, thread, table, c->n_subtrees) = share;
+}
+
+static void place_keys(const struct combine *c, size_t thread, size_t table)
 {
     struct combine_pull *p = &c->pulls[table];
-    size_t workers = c->spec.n_workers, most = 0;
-    for (size_t w = 0; w < workers; w++) most += c->in[w].pulls[table].n;
-    size_t *at = reserve(c, &p->memory,
-                         (2 * workers + 1) * sizeof *at +
-                             most * (sizeof(uint64_t) + sizeof *p->indices));
-    if (!at) return;
-    p->first = at + workers;
-    uint64_t *keys = (void *)(p->first + workers + 1);
-    p->indices = (void *)(keys + most);
-    p->n = p->first[0] = 0;
-    for (size_t w = 0; w < workers; w++) {
-        at[w] = 0;
-        p->first[w + 1] = p->first[w] + c->in[w].pulls[table].n;
-    }
-    for (const uint64_t *key; (key = least_key(c, table, at)); keys[p->n++] = *key)
-        for (size_t w = 0; w < workers; w++) {
-            const struct wire_keys *k = &c->in[w].pulls[table];
-            if (at[w] < k->n && k->keys[at[w]] == *key)
-                p->indices[p->first[w] + at[w]++] = (uint32_t)p->n;
-        }
+    const struct share *share = share_of(c, thread, table, c->n_subtrees);
+    const struct range *own = c->combiners[thread].keys + table * c->spec.n_workers;
+    size_t at = keys_before(c, thread, table, c->n_subtrees);
+    uint64_t *keys = pull_keys(c, table, 0);
+    if (thread)
+        memcpy(keys + at, pull_keys(c, table, thread) + share->first,
+               share->n * sizeof *keys);
+    for (size_t w = 0; at && w < c->spec.n_workers; w++)
+        for (size_t i = own[w].first; i < own[w].end; i++)
+            p->indices[p->first[w] + i] += (uint32_t)at;
+    if (thread + 1 < c->n_threads) return;
+    p->n = at + share->n;
     c->keys[table] = (struct wire_keys){p->n, keys};
 }
 
-static void combine_phase(void *arg, size_t thread)
+static void combine_phases(void *arg, size_t thread)
 {
     struct combine *c = arg;
-    struct join_work *work = &c->work[thread];
-    struct range floats =
-        partition_dense(c->spec.n_dense, thread, threads_size(c->spec.threads));
-    for (size_t i = 0; i < c->n_subtrees; i++) sum_dense(&c->subtrees[i], work, floats);
-    for (size_t t; (t = atomic_fetch_add(&c->next_table, 1)) < c->spec.n_tables;) {
-        for (size_t i = 0; i < c->n_subtrees; i++) sum_rows(c, &c->subtrees[i], work, t);
-        unite_keys(c, t);
+    struct range floats = partition_dense(c->spec.n_dense, thread, c->n_threads);
+    for (size_t i = 0; i < c->n_subtrees; i++)
+        sum_dense(&c->subtrees[i], &c->combiners[thread].work, floats);
+    for (size_t t = 0; t < c->spec.n_tables; t++) {
+        for (size_t i = 0; i < c->n_subtrees; i++) sum_rows(c, thread, t, i);
+        unite_keys(c, thread, t);
+    }
+    threads_barrier(c->spec.threads, thread, "place combined rows");
+    for (size_t t = 0; t < c->spec.n_tables; t++) {
+        for (size_t i = 0; i < c->n_subtrees; i++) place_rows(c, thread, t, i);
+        place_keys(c, thread, t);
     }
 }
 
@@ -226,11 +357,13 @@ enum status combine_steps(struct combine *c, const struct wire_step *in,
                               .pulls = c->keys};
     c->in = in;
     c->pulls = pulls;
-    c->next_table = c->failed_bytes = 0;
     TRY(plan(c, &out->flags, err));
-    threads_run(c->spec.threads, "combine", combine_phase, c);
-    if (c->failed_bytes)
-        return mem_error(err, "gradient sums of this host's workers", c->failed_bytes);
+    for (size_t t = 0; t < c->spec.n_tables; t++) {
+        for (size_t i = 0; i < c->n_subtrees; i++)
+            TRY(reserve_sum(&c->subtrees[i], t, c->spec.dim[t], err));
+        TRY(reserve_pull(c, t, err));
+    }
+    threads_run(c->spec.threads, "combine", combine_phases, c);
     for (const struct subtree *s = c->subtrees; s < c->subtrees + c->n_subtrees; s++)
         if (s->plan.n_parts)
             c->parts[out->n_parts++] =

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "common/net/copies.h"
 #include "common/base/mem.h"
 #include "common/net/link.h"
 #include "ps/rank/combine.h"
@@ -62,7 +63,8 @@ static enum status open_ends(struct relay *r, struct error *err)
                                       .max_parts = spec->server->n_lanes,
                                       .dim = spec->dim,
                                       .copies = true,
-                                      .bf16 = spec->server->bf16};
+                                      .bf16 = spec->server->bf16,
+                                      .threads = spec->threads};
     for (size_t i = 0; i < r->n_servers; i++) {
         r->links[i] = (struct link){
             .spec = &r->link_spec,
@@ -76,7 +78,8 @@ static enum status open_ends(struct relay *r, struct error *err)
             (struct sender){.net = spec->net,
                             .rank = spec->topology->worker_rank[spec->workers.first + w],
                             .dim = spec->dim,
-                            .copies = true};
+                            .copies = true,
+                            .threads = spec->threads};
         TRY(sender_open(&r->workers[w], spec->server, err));
     }
     return ST_OK;
@@ -164,15 +167,17 @@ static struct wire_answer common_answer(struct relay *r)
                               .dense16 = (const void *)r->dense,
                               .rows = r->rows,
                               .n_rows = r->n_rows};
+    struct copies copies;
+    copies_begin(&copies, r->spec.threads);
     for (const struct link *l = r->links; l < r->links + r->n_servers; l++) {
         const struct wire_answer *a = &l->answer;
+        bool narrow = a->flags & WIRE_BF16;
+        size_t size = narrow ? sizeof *a->dense16 : sizeof *a->dense;
         all.flags |= a->flags;
-        if (a->flags & WIRE_BF16)
-            memcpy((uint16_t *)(void *)r->dense + l->dense.first, a->dense16,
-                   a->n_dense * sizeof *a->dense16);
-        else
-            memcpy(r->dense + l->dense.first, a->dense, a->n_dense * sizeof *a->dense);
+        copies_add(&copies, COPY_BYTES, (char *)r->dense + l->dense.first * size,
+                   narrow ? (const void *)a->dense16 : a->dense, a->n_dense * size);
     }
+    copies_finish(&copies);
     return all;
 }
 
@@ -190,6 +195,28 @@ static void pick_rows(const struct relay *r, size_t table, const uint32_t *indic
     }
 }
 
+/* The rows of one worker's answer. */
+struct picking {
+    const struct relay *relay;
+    const struct combine_pull *pulls;
+    size_t worker;
+    float *out;
+};
+
+static void pick_share(void *arg, size_t thread)
+{
+    const struct picking *p = arg;
+    const struct relay *r = p->relay;
+    size_t n_threads = threads_size(r->spec.threads);
+    float *out = p->out;
+    for (size_t t = 0; t < r->n_tables; out += r->n_rows[t] * r->spec.dim[t], t++) {
+        struct range own =
+            partition_part(r->n_rows[t], (thread + t) % n_threads, n_threads);
+        pick_rows(r, t, p->pulls[t].indices + p->pulls[t].first[p->worker] + own.first,
+                  own.end - own.first, out + own.first * r->spec.dim[t]);
+    }
+}
+
 static enum status find_rows(struct relay *r, const struct combine_pull *pulls, size_t w,
                              struct error *err)
 {
@@ -200,8 +227,9 @@ static enum status find_rows(struct relay *r, const struct combine_pull *pulls, 
     }
     float *at = wire_scratch(&r->memory, floats * sizeof *at);
     if (!at) return mem_error(err, "embedding rows of a reply", floats * sizeof *at);
+    threads_run(r->spec.threads, "pick rows", pick_share,
+                &(struct picking){r, pulls, w, at});
     for (size_t t = 0; t < r->n_tables; t++) {
-        pick_rows(r, t, pulls[t].indices + pulls[t].first[w], r->n_rows[t], at);
         r->rows[t] = at;
         at += r->n_rows[t] * r->spec.dim[t];
     }

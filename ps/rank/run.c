@@ -235,7 +235,8 @@ static enum status open_sender(struct server_loop *r, size_t i, struct error *er
     const struct topology_sender *s = &r->topology->senders[i];
     const struct server_spec *spec = &r->server->spec;
     r->senders[i] = (struct sender){
-        .net = r->net, .rank = s->rank, .is_relay = s->is_relay, .dim = r->dims, .copies = spec->ahead};
+        .net = r->net, .rank = s->rank, .is_relay = s->is_relay, .dim = r->dims, .copies = spec->ahead,
+        .threads = r->threads};
     TRY(sender_open(&r->senders[i], spec, err));
     if (s->rank != transport_rank(r->net)) return ST_OK;
     r->relayed = s->workers;

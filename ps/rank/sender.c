@@ -5,7 +5,9 @@ enum status sender_open(struct sender *s, const struct server_spec *spec,
                         struct error *err)
 {
     s->pieces.copies = s->copies;
-    return wire_room_make(spec->n_lanes, spec->n_tables, &s->room, err);
+    TRY(wire_room_make(spec->n_lanes, spec->n_tables, &s->room, err));
+    s->pieces.threads = s->room.threads = s->threads;
+    return ST_OK;
 }
 
 void sender_close(struct sender *s)

@@ -6,6 +6,7 @@
 #include "ps/server.h"
 
 struct sender {
+    struct threads *threads; /* that share the copying of messages */
     struct transport *net;
     int rank;
     bool is_relay;

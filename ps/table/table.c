@@ -296,9 +296,17 @@ uint64_t table_moves(const struct table *t)
     return t->moves;
 }
 
+void table_wake(const struct table *t)
+{
+    PREFETCH_FAR(t);
+    PREFETCH_FAR((const char *)t + LINE);
+}
+
 void table_prefetch(const struct table *t, size_t n, struct row *const *rows)
 {
     size_t bytes = t->stride < PREFETCH_LINES * LINE ? t->stride : PREFETCH_LINES * LINE;
+    PREFETCH_FAR(t->parts);
+    PREFETCH_FAR(t->blocks);
     for (size_t i = 0; i < n; i++) {
         /* A prefetch of NULL does no harm, but costs a walk of the page tables. */
         const char *row = rows[i] ? (const char *)rows[i] : (const char *)t;

@@ -76,7 +76,9 @@ void table_search(size_t n, const struct table_search *searches);
 /* Rows that were found stay valid as long as this number is the same. */
 uint64_t table_moves(const struct table *t);
 
-/* Prefetches rows[n], which may be NULL. */
+/* Prefetches the table's own fields, without waiting for any of them. */
+void table_wake(const struct table *t);
+/* Prefetches rows[n], which may be NULL, and what a search reads before its slots. */
 void table_prefetch(const struct table *t, size_t n, struct row *const *rows);
 
 /* Copies the weights of rows[n] to out[n, dim]. Gives the number of rows that are NULL, and their

@@ -30,33 +30,34 @@ struct index_part {
     uint32_t n_slots, n_rows;
 };
 
+/* The fields that every step reads come first, and fill two cache lines. */
 struct table {
-    char *name;
     size_t dim, n_state;
-    bool bf16;
     size_t n_values; /* floats that weights and state take */
-    uint64_t rounding;
-    float initial_state;
-    struct init_cfg init;
-    struct rng rng;
-
-    struct range buckets;
+    size_t stride;   /* bytes of a row */
+    unsigned char **blocks;
     struct index_part *parts; /* one for all buckets, or one for each */
     size_t n_parts;
-    uint64_t max_rows;
-    bool over; /* a bucket may have more than its share of max_rows */
-
-    size_t n_rows, most_rows; /* the current number and its peak */
-    size_t stride;            /* bytes of a row */
-    unsigned char **blocks;
-    size_t n_blocks, max_blocks;
-    uint64_t moves;    /* see table_moves() */
-    struct heap *heap; /* has the blocks and the slots */
-    bool limited;      /* by max_rows or by a budget of bytes */
-
+    struct range buckets;
+    uint64_t moves;            /* see table_moves() */
     struct snapshot *snapshot; /* being saved, or NULL */
-    uint32_t n_snapshots;      /* also the number of the newest */
-    uint32_t *removed;         /* rows removed during the snapshot */
+    bool bf16;
+    bool limited; /* by max_rows or by a budget of bytes */
+    bool over;    /* a bucket may have more than its share of max_rows */
+    float initial_state;
+    uint64_t max_rows;
+    size_t n_rows, most_rows; /* the current number and its peak */
+    size_t n_blocks;
+
+    size_t max_blocks;
+    struct heap *heap; /* has the blocks and the slots */
+    struct init_cfg init;
+    struct rng rng;
+    uint64_t rounding;
+    char *name;
+
+    uint32_t n_snapshots; /* also the number of the newest */
+    uint32_t *removed;    /* rows removed during the snapshot */
     size_t n_removed, max_removed;
     struct removals removals;
     struct changed_keys changes;

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "common/base/bfloat16.h"
+#include "common/net/copies.h"
 #include "worker/client/client_impl.h"
 
 /* ---- create ---- */
@@ -26,7 +26,8 @@ static enum status open_links(struct client *c, const struct topology *topology,
                                       .max_parts = c->spec.max_parts,
                                       .dim = c->dim,
                                       .copies = c->depth > 1,
-                                      .bf16 = c->spec.bf16};
+                                      .bf16 = c->spec.bf16,
+                                      .threads = c->spec.threads};
     for (size_t i = 0; i < c->n_links; i++) TRY(open_link(c, &c->links[i], i, c->n_links, err));
     c->route = c->links;
     c->n_route = c->n_links;
@@ -187,27 +188,32 @@ static enum status make_room(const struct client *c, struct exchange *x, size_t 
     return ST_OK;
 }
 
-static void copy_dense(const struct link *l, struct exchange *x)
+static void copy_dense(const struct client *c, const struct link *l, struct exchange *x)
 {
     const struct wire_answer *a = &l->answer;
-    if (a->flags & WIRE_BF16)
-        bfloat16_to_floats(a->n_dense, a->dense16, x->dense + l->dense.first);
-    else
-        memcpy(x->dense + l->dense.first, a->dense, a->n_dense * sizeof *x->dense);
+    bool narrow = a->flags & WIRE_BF16;
+    struct copies dense;
+    copies_begin(&dense, c->spec.threads);
+    copies_add(&dense, narrow ? COPY_WIDEN : COPY_BYTES, x->dense + l->dense.first,
+               narrow ? (const void *)a->dense16 : a->dense, a->n_dense * sizeof *x->dense);
+    copies_finish(&dense);
 }
 
 /* Rows of several servers, laid end to end. */
 static enum status lay_out(struct client *c, struct exchange *x, struct error *err)
 {
+    struct copies rows;
+    copies_begin(&rows, c->spec.threads);
     for (size_t t = 0; t < c->spec.n_tables; t++) {
         TRY(make_room(c, x, t, err));
         float *at = x->rows[t];
         for (size_t i = 0; i < c->n_route; i++) {
             size_t n = c->route[i].answer.n_rows[t] * c->dim[t];
-            if (n) memcpy(at, c->route[i].answer.rows[t], n * sizeof *at);
+            copies_add(&rows, COPY_BYTES, at, c->route[i].answer.rows[t], n * sizeof *at);
             at += n;
         }
     }
+    copies_finish(&rows);
     x->answer.n_dense = c->spec.n_dense;
     x->answer.dense = x->dense;
     x->answer.rows = (const float *const *)x->rows;
@@ -225,7 +231,7 @@ static enum status take_answers(struct client *c, struct error *err)
     for (size_t i = 0; i < c->n_route; i++) {
         struct link *l = &c->route[(c->first_sent + c->n_route - 1 - i) % c->n_route];
         TRY(receive(c, l, x->step, err));
-        if (copies(c)) copy_dense(l, x);
+        if (copies(c)) copy_dense(c, l, x);
         flags |= l->answer.flags;
     }
     for (size_t t = 0; t < c->spec.n_tables; t++)

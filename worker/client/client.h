@@ -32,6 +32,7 @@ struct client_spec {
     size_t max_parts;  /* parts of one push at most */
     size_t depth;      /* steps begun whose answers are awaited or in use; 0 is 1 */
     bool bf16;         /* gradients are rounded (common/base/bfloat16.h), and travel so */
+    struct threads *threads; /* borrowed; they share the copying in steps. May be NULL */
 };
 
 struct client;

@@ -1,0 +1,67 @@
+#include "common/net/copies.h"
+
+#include <string.h>
+
+#include "common/base/bfloat16.h"
+#include "common/base/partition.h"
+
+enum {
+    LINE = 64,               /* a copy is only cut at multiples of it */
+    SPREAD_BYTES = 128 << 10 /* less takes no longer than waking the threads */
+};
+
+static size_t lines_of(size_t bytes)
+{
+    return (bytes + LINE - 1) / LINE;
+}
+
+/* The bytes [first, end) of the destination. */
+static void copy_part(const struct copy *c, size_t first, size_t end)
+{
+    void *to = (char *)c->to + first;
+    const char *from = c->from;
+    if (c->kind == COPY_PACK)
+        bfloat16_pack((end - first) / sizeof(uint16_t), (const void *)(from + 2 * first),
+                      to);
+    else if (c->kind == COPY_WIDEN)
+        bfloat16_to_floats((end - first) / sizeof(float),
+                           (const void *)(from + first / 2), to);
+    else
+        memcpy(to, from + first, end - first);
+}
+
+static void copy_share(void *arg, size_t thread)
+{
+    const struct copies *c = arg;
+    struct range own = partition_part(c->bytes / LINE, thread, threads_size(c->threads));
+    size_t at = 0; /* lines before the copy */
+    for (const struct copy *x = c->v; at < own.end; at += lines_of(x->bytes), x++) {
+        size_t first = own.first > at ? (own.first - at) * LINE : 0,
+               end = (own.end - at) * LINE;
+        if (first < x->bytes) copy_part(x, first, end < x->bytes ? end : x->bytes);
+    }
+}
+
+void copies_begin(struct copies *c, struct threads *threads)
+{
+    c->threads = threads;
+    c->n = c->bytes = 0;
+}
+
+void copies_add(struct copies *c, enum copy_kind kind, void *to, const void *from,
+                size_t bytes)
+{
+    if (!bytes) return;
+    if (c->n == COPIES_CAPACITY) copies_finish(c);
+    c->v[c->n++] = (struct copy){kind, to, from, bytes};
+    c->bytes += lines_of(bytes) * LINE;
+}
+
+void copies_finish(struct copies *c)
+{
+    if (c->threads && c->bytes >= SPREAD_BYTES)
+        threads_run(c->threads, "copy messages", copy_share, c);
+    else
+        for (size_t i = 0; i < c->n; i++) copy_part(&c->v[i], 0, c->v[i].bytes);
+    c->n = c->bytes = 0;
+}

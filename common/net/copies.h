@@ -1,0 +1,41 @@
+/* Collects copies of memory and spreads them evenly over threads, whatever their sizes. The
+ * messages of a step have megabytes, which one thread would copy while all others wait.
+ *
+ *   struct copies c;
+ *   copies_begin(&c, threads);
+ *   copies_add(&c, COPY_BYTES, to, from, bytes); ...
+ *   copies_finish(&c);
+ *
+ * A copy happens at any time up to the finish, so none may read what another one writes. */
+#ifndef MTPS_NET_COPIES_H
+#define MTPS_NET_COPIES_H
+
+#include "common/base/threads.h"
+
+enum copy_kind {
+    COPY_BYTES,
+    COPY_PACK, /* floats that are rounded already, to bfloat16 */
+    COPY_WIDEN /* bfloat16 to floats */
+};
+
+enum { COPIES_CAPACITY = 512 };
+
+struct copies {
+    struct threads *threads;
+    size_t n, bytes;
+    struct copy {
+        enum copy_kind kind;
+        void *to;
+        const void *from;
+        size_t bytes;
+    } v[COPIES_CAPACITY];
+};
+
+/* threads: a pool that is not in a run, or NULL for the caller alone. */
+void copies_begin(struct copies *c, struct threads *threads);
+/* bytes: of the destination. */
+void copies_add(struct copies *c, enum copy_kind kind, void *to, const void *from,
+                size_t bytes);
+void copies_finish(struct copies *c);
+
+#endif
