@@ -11,6 +11,7 @@
 #include "cli/job/layout.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/numa.h"
 #include "common/math/gemm/blas.h"
 #include "common/store/sha256.h"
 #include "worker/session/signals.h"
@@ -97,7 +98,9 @@ static enum status setup(struct job *j, struct error *err)
     size_t threads = j->is_server ? c->server_threads : c->threads, share = layout_threads(j);
     if (!threads) threads = j->is_server && share > MOST_SERVER_THREADS ? MOST_SERVER_THREADS : share;
     if (!j->is_server) TRY(blas_select(j->settings->train.products == PRODUCTS_BLAS, err));
-    return threads_create(threads, &j->threads, err);
+    TRY(threads_create(threads, &j->threads, err));
+    numa_spread(j->threads);
+    return ST_OK;
 }
 
 /* One of the processes says it, before srun ends the others. */
@@ -257,6 +260,7 @@ static enum status make_client(struct job *j, struct error *err)
                                .n_dense = model_n_params(s->model),
                                .max_parts = j->settings->train.lanes,
                                .depth = staleness_depth(&stale),
+                               .threads = j->threads,
                                .bf16 = j->settings->cluster.wire == WIRE_FORMAT_BF16};
     if (j->net) return client_create_remote(&spec, j->net, &j->topology, &j->client, err);
     j->port = server_port(j->server);
