@@ -25,6 +25,11 @@ enum {
 /* One pass may be this much longer or shorter than its estimate without a warning. */
 #define MISPLANNED_SHARE 0.1
 
+static bool follows(const struct train_run *r)
+{
+    return session_follows(r->spec->session);
+}
+
 /* ---- periods ---- */
 
 /* True when a period in steps or epochs ends at this step; the same on all workers.
@@ -32,6 +37,7 @@ enum {
 static bool due(const struct train_run *r, const struct every_cfg *e, uint64_t step)
 {
     if (e->steps && step % e->steps == 0) return true;
+    if (follows(r)) return false;
     if (e->epochs > 0 && r->settings->data.one_pass && (r->pass_is_over || step >= r->steps_per_epoch))
         return r->pass_is_over;
     return e->epochs > 0 && epochs_passed(e->epochs, r->steps_per_epoch, step) >
@@ -58,7 +64,7 @@ static uint32_t due_by_time(const struct train_run *r)
     if (!leads(r)) return 0;
     bool valid = r->spec->session->valid && elapsed(&s->train.eval_every, r->last_valid_s);
     /* The full checkpoint that ends a chain may take many intervals: training does not wait. */
-    bool save = !r->saving && elapsed(&s->checkpoint.every, r->last_commit_s);
+    bool save = !r->saving && !follows(r) && elapsed(&s->checkpoint.every, r->last_commit_s);
     return (save ? WIRE_CHECKPOINT : 0) |
            (elapsed(&s->log.every, r->reported_s) ? WIRE_REPORT : 0) |
            (valid ? WIRE_VALIDATE : 0);
@@ -68,7 +74,7 @@ static uint32_t due_by_time(const struct train_run *r)
 static uint64_t rows_until(const struct train_run *r, const struct train_state *state)
 {
     const struct train_cfg *t = &r->settings->train;
-    if (r->settings->data.one_pass) return state->position.rows;
+    if (r->settings->data.one_pass || follows(r)) return state->position.rows;
     uint64_t step = state->step;
     uint64_t n = dataset_rows(r->spec->session->train);
     uint64_t epochs = step / r->steps_per_epoch;
@@ -81,9 +87,10 @@ static uint64_t rows_until(const struct train_run *r, const struct train_state *
     return rows;
 }
 
-/* The step at which the run is expected to end. */
+/* The step at which the run is expected to end; 0 if it has no end. */
 static uint64_t expected_end(const struct train_run *r)
 {
+    if (follows(r)) return 0;
     uint64_t step = r->state.step, planned = session_total_steps(r->spec->session);
     if (r->total_steps <= planned || r->total_steps == step) return r->total_steps;
     return planned > step ? planned : step + 1;
@@ -143,7 +150,7 @@ static enum status say_progress(struct train_run *r, struct worker_progress *sum
                          .times = sum->times,
                          .servers = &servers,
                          .ranks = r->waits ? wait_times_json(r->waits) : NULL};
-    trainer_lag(r->trainer, &p.rows_lag, &p.network_lag);
+    if (r->trainer) trainer_lag(r->trainer, &p.rows_lag, &p.network_lag);
     report_progress(r->spec->report, &p);
     const struct session *s = r->spec->session;
     if (p.step == p.total_steps && !session_has_eval(s) && !s->valid) loss_warn_training(s, sum->loss, sum->loss_rows);
@@ -155,21 +162,46 @@ static enum status say_progress(struct train_run *r, struct worker_progress *sum
     return ST_OK;
 }
 
-static enum status progress(struct train_run *r, struct error *err)
+static size_t progress_bytes(const struct train_run *r)
 {
-    size_t n = r->settings->n_tasks;
-    size_t bytes = sizeof(struct worker_progress) + n * sizeof(double);
-    struct worker_progress *own = mem_zeroed(1, bytes), *sum = mem_zeroed(1, bytes);
-    enum status st = own && sum ? ST_OK : mem_error(err, "progress", bytes);
-    if (st == ST_OK) {
+    return sizeof(struct worker_progress) + r->settings->n_tasks * sizeof(double);
+}
+
+/* Sets `own`, which is zeroed, to this worker's progress with all its trainers. The losses are
+ * given only once. */
+static void take_progress(struct train_run *r, struct worker_progress *own)
+{
+    struct worker_progress *e = r->earlier;
+    if (r->trainer) {
         own->rows = trainer_rows(r->trainer);
         trainer_times(r->trainer, &own->times);
         trainer_take_losses(r->trainer, own->loss, &own->loss_rows);
+    }
+    own->rows += e->rows;
+    own->loss_rows += e->loss_rows;
+    own->times.read += e->times.read;
+    own->times.keys += e->times.keys;
+    own->times.wait += e->times.wait;
+    own->times.model += e->times.model;
+    own->times.apply += e->times.apply;
+    for (size_t k = 0; k < r->settings->n_tasks; k++) own->loss[k] += e->loss[k];
+    e->loss_rows = 0;
+    memset(e->loss, 0, r->settings->n_tasks * sizeof *e->loss);
+}
+
+static enum status progress(struct train_run *r, struct error *err)
+{
+    size_t bytes = progress_bytes(r);
+    struct worker_progress *own = mem_zeroed(1, bytes), *sum = mem_zeroed(1, bytes);
+    enum status st = own && sum ? ST_OK : mem_error(err, "progress", bytes);
+    if (st == ST_OK) {
+        take_progress(r, own);
         struct gathering g = {sum, r->waits};
         st = crew_gather(r->spec->crew, own, bytes, "progress", add_share, &g, err);
     }
     if (st == ST_OK && leads(r)) st = say_progress(r, sum, err);
     r->reported_s = clock_seconds();
+    r->reported_step = r->state.step;
     mem_free(own);
     mem_free(sum);
     return st;
@@ -185,7 +217,9 @@ static struct saver_spec saver_of(const struct train_run *r)
                                .lock = r->spec->lock,
                                .run_uuid = r->spec->run_uuid,
                                .build = r->spec->build,
-                               .balance = dwa_state(r->dwa)};
+                               .balance = dwa_state(r->dwa),
+                               .more = r->more,
+                               .n_more = r->n_more};
 }
 
 /* A failure is a warning until it happens too often, or the run cannot do without. */
@@ -201,8 +235,7 @@ static enum status judge(struct train_run *r, enum status st, const struct error
     return ST_OK;
 }
 
-/* Waits for the checkpoint on its way. */
-static enum status settle(struct train_run *r, struct error *err)
+enum status run_settle(struct train_run *r, struct error *err)
 {
     if (!r->saving) return ST_OK;
     struct error why;
@@ -223,10 +256,9 @@ static enum status settle(struct train_run *r, struct error *err)
     return ST_OK;
 }
 
-/* Leader: begin a checkpoint of this step, after the one before. */
-static enum status commit(struct train_run *r, bool must, struct error *err)
+enum status run_commit(struct train_run *r, bool must, struct error *err)
 {
-    if (leads(r)) TRY(settle(r, err));
+    if (leads(r)) TRY(run_settle(r, err));
     r->last_commit = r->state.step;
     r->last_commit_s = clock_seconds();
     struct stale_state *stale_state = NULL;
@@ -244,7 +276,7 @@ static enum status commit(struct train_run *r, bool must, struct error *err)
     r->saved = r->state;
     if (r->trainer) {
         r->saved.updates = trainer_updates(r->trainer);
-        r->saved.skipped = r->spec->start.skipped + trainer_skipped(r->trainer);
+        r->saved.skipped = r->skipped_earlier + trainer_skipped(r->trainer);
     }
     r->must_save = must;
     st = saver_begin(&saver, &r->saved, &r->saving, &why);
@@ -257,7 +289,7 @@ static enum status validate(struct train_run *r, struct error *err)
 {
     bool better;
     TRY(validation_look(r, &better, err));
-    if (better) return commit(r, true, err);
+    if (better) return run_commit(r, true, err);
     if (!r->settings->train.early_stop) return ST_OK;
     r->state.stale++;
     if (r->state.stale >= r->settings->train.early_stop_patience) {
@@ -303,7 +335,7 @@ static enum status say_messages(const struct train_run *r, struct error *err)
 
 static enum status check_skipped(struct train_run *r, uint64_t skipped_before, struct error *err)
 {
-    uint64_t now = r->spec->start.skipped + trainer_skipped(r->trainer);
+    uint64_t now = r->skipped_earlier + trainer_skipped(r->trainer);
     r->skipped_in_row = now > skipped_before ? r->skipped_in_row + 1 : 0;
     r->state.skipped = now;
     if (now > skipped_before && leads(r))
@@ -356,6 +388,7 @@ static enum status one_step(struct train_run *r, uint32_t *flags, struct error *
     r->state.step = trainer_next_step(r->trainer);
     report_at(r->spec->report, r->state.step);
     r->state.updates = trainer_updates(r->trainer);
+    if (follows(r)) return check_skipped(r, skipped, err);
     r->state.epoch = (double)r->state.step / (double)r->steps_per_epoch;
     follow_pass(r);
     if (r->state.step == r->total_steps) warn_misplanned(r);
@@ -371,7 +404,7 @@ static enum status level_servers(struct train_run *r, struct error *err)
     TRY(trainer_settle(r->trainer, err));
     TRY(rebalance_plan(r->spec->client, r->spec->crew, steps, &plan, err));
     if (!plan.moves) return ST_OK;
-    TRY(settle(r, err));
+    TRY(run_settle(r, err));
     r->base = (struct saver_base){0};
     return rebalance_move(r->spec->client, r->spec->crew, &plan, err);
 }
@@ -379,7 +412,7 @@ static enum status level_servers(struct train_run *r, struct error *err)
 /* What may happen at the edge after a step. */
 static enum status edge(struct train_run *r, uint32_t flags, struct error *err)
 {
-    if (r->saving && saver_is_over(r->saving, flags & WIRE_SAVING)) TRY(settle(r, err));
+    if (r->saving && saver_is_over(r->saving, flags & WIRE_SAVING)) TRY(run_settle(r, err));
     const struct train_cfg *t = &r->settings->train;
     uint64_t step = r->state.step;
     bool last = step == r->total_steps;
@@ -393,7 +426,7 @@ static enum status edge(struct train_run *r, uint32_t flags, struct error *err)
     if (r->spec->session->valid && r->looked) TRY(validate(r, err));
     bool commit_due = due(r, &r->settings->checkpoint.every, step) || flags & WIRE_CHECKPOINT;
     bool must = last || flags & WIRE_STOP || r->state.stopped_early;
-    if ((commit_due || must) && r->last_commit != step) TRY(commit(r, must, err));
+    if ((commit_due || must) && r->last_commit != step) TRY(run_commit(r, must, err));
     return ST_OK;
 }
 
@@ -429,7 +462,7 @@ static enum status wait_at_pause(struct train_run *r, uint32_t *flags, struct er
 {
     uint64_t step = r->state.step;
     if (step == r->total_steps || r->state.stopped_early) return ST_OK;
-    TRY(settle(r, err));
+    TRY(run_settle(r, err));
     report_state(r->spec->report, "paused", step, NULL);
     double since = clock_seconds();
     uint64_t answer = pause_wait(r->spec->pause_fd);
@@ -440,7 +473,7 @@ static enum status wait_at_pause(struct train_run *r, uint32_t *flags, struct er
                          (unsigned long long)step, (unsigned long long)expected_end(r));
     if (answer == PAUSE_SAVE) {
         *flags |= WIRE_STOP;
-        return r->last_commit == step ? ST_OK : commit(r, true, err);
+        return r->last_commit == step ? ST_OK : run_commit(r, true, err);
     }
     double waited = clock_seconds() - since;
     r->started_s += waited;
@@ -458,24 +491,30 @@ static enum status look_at_start(struct train_run *r, struct error *err)
 {
     if (!r->spec->starts_trained || !r->settings->train.early_stop || !r->spec->session->valid) return ST_OK;
     TRY(validate(r, err));
-    TRY(settle(r, err));
+    TRY(run_settle(r, err));
     r->base = (struct saver_base){0};
     return ST_OK;
 }
 
-static enum status loop(struct train_run *r, struct error *err)
+static enum status make_trainer(struct train_run *r, uint64_t end_step, struct error *err)
 {
+    bool one_pass = r->settings->data.one_pass && !follows(r);
     struct trainer_spec spec = {.session = r->spec->session,
                                 .client = r->spec->client,
                                 .threads = r->spec->threads,
                                 .worker = r->spec->crew->worker,
                                 .n_workers = r->spec->crew->n_workers,
                                 .start_step = r->state.step,
-                                .end_step = r->total_steps,
-                                .position = r->settings->data.one_pass ? &r->spec->start.position : NULL,
+                                .end_step = end_step,
+                                .position = one_pass ? &r->spec->start.position : NULL,
                                 .dwa = r->dwa,
-                                .ckpt = r->spec->start_ckpt};
-    TRY(trainer_create(&spec, &r->trainer, err));
+                                .ckpt = follows(r) ? NULL : r->spec->start_ckpt};
+    return trainer_create(&spec, &r->trainer, err);
+}
+
+static enum status loop(struct train_run *r, struct error *err)
+{
+    TRY(make_trainer(r, r->total_steps, err));
     follow_pass(r);
     if (r->pass_is_over) { /* it was finished before */
         r->looked = due(r, &r->settings->train.eval_every, r->state.step);
@@ -494,13 +533,56 @@ static enum status loop(struct train_run *r, struct error *err)
         if (paused(r)) TRY(look_at_pause(r, err));
         if (paused(r) && !(flags & WIRE_STOP)) TRY(wait_at_pause(r, &flags, err));
         if (flags & WIRE_STOP && r->state.step < r->total_steps) {
-            TRY(settle(r, err));
+            TRY(run_settle(r, err));
             error_set(err, ST_STOPPED, "stopped at step %llu of %llu after saving a checkpoint",
                       (unsigned long long)r->state.step, (unsigned long long)expected_end(r));
             return error_hint(err, ST_STOPPED, "run the same command again to resume");
         }
     }
     return ST_OK;
+}
+
+/* ---- passes of a followed log ---- */
+
+static enum status end_pass(struct train_run *r, struct error *err)
+{
+    struct worker_progress *own = mem_zeroed(1, progress_bytes(r));
+    if (!own) return mem_error(err, "progress", progress_bytes(r));
+    take_progress(r, own);
+    mem_free(r->earlier);
+    r->earlier = own;
+    r->skipped_earlier = r->state.skipped;
+    r->state.position.rows += dataset_rows(r->spec->session->train);
+    trainer_destroy(r->trainer);
+    r->trainer = NULL;
+    return ST_OK;
+}
+
+enum status run_pass(struct train_run *r, step_observer *observe, void *arg, uint32_t *requests,
+                     struct error *err)
+{
+    const struct every_cfg *reports = &r->settings->log.every;
+    uint64_t n_steps = session_epoch_steps(r->spec->session);
+    TRY(make_trainer(r, r->state.step + n_steps, err));
+    if (leads(r) && r->spec->crew->net && !r->waits)
+        TRY(wait_times_create(r->settings, r->spec->crew, &r->waits, err));
+    TRY(trainer_begin(r->trainer, err));
+    for (uint64_t i = 0; i < n_steps; i++) {
+        uint32_t flags;
+        TRY(one_step(r, &flags, err));
+        TRY(observe(arg, r->trainer, i, n_steps, err));
+        *requests |= flags & (WIRE_STOP | WIRE_CHECKPOINT);
+        if (r->saving && saver_is_over(r->saving, flags & WIRE_SAVING)) TRY(run_settle(r, err));
+        if (dwa_ends(r->dwa, r->state.step)) TRY(trainer_settle(r->trainer, err));
+        TRY(dwa_edge(r->dwa, r->state.step, err));
+        if (due(r, reports, r->state.step) || flags & WIRE_REPORT) TRY(progress(r, err));
+    }
+    return end_pass(r, err);
+}
+
+enum status run_last_progress(struct train_run *r, struct error *err)
+{
+    return r->reported_step < r->state.step ? progress(r, err) : ST_OK;
 }
 
 /* ---- the end ---- */
@@ -587,7 +669,7 @@ static enum status publish_result(const struct train_run *r, uint64_t step, stru
 
 static enum status finish(struct train_run *r, bool trained, json_t **result, struct error *err)
 {
-    TRY(settle(r, err));
+    TRY(run_settle(r, err));
     TRY(look_at_end(r, err));
     bool better, unseen = !r->settings->train.early_stop && r->valid_step != r->state.step;
     if (unseen && ends_with_validation(r)) TRY(validation_look(r, &better, err));
@@ -618,14 +700,18 @@ static enum status prepare_run(struct train_run *r, struct error *err)
     r->started_s = clock_seconds();
     if (r->spec->start_ckpt) saver_base_make(r->spec->start_ckpt, &r->base);
     r->last_commit = r->spec->start_path ? r->state.step : UINT64_MAX;
-    r->total_steps = session_step_limit(s);
-    r->steps_per_epoch = session_epoch_steps(s);
+    r->reported_s = r->last_commit_s = r->started_s;
+    r->reported_step = r->state.step;
+    r->skipped_earlier = r->state.skipped;
+    r->total_steps = follows(r) ? TRAINER_NO_END : session_step_limit(s);
+    r->steps_per_epoch = follows(r) ? TRAINER_NO_END : session_epoch_steps(s);
+    r->earlier = mem_zeroed(1, progress_bytes(r));
     r->looked = r->state.step && due(r, &r->settings->train.eval_every, r->state.step);
     r->results = mem_zeroed(r->settings->n_scores * (1 + model_n_members(r->spec->session->model)),
                             sizeof *r->results);
     r->undefined = mem_zeroed(r->settings->n_scores, sizeof *r->undefined);
     r->valid = mem_zeroed(r->settings->n_scores, sizeof *r->valid);
-    if (!r->results || !r->undefined || !r->valid) return mem_error(err, "results", sizeof *r->results);
+    if (!r->earlier || !r->results || !r->undefined || !r->valid) return mem_error(err, "results", sizeof *r->results);
     if (r->spec->start_path && !(r->path = mem_strdup(r->spec->start_path)))
         return mem_error(err, "path", strlen(r->spec->start_path));
     return ST_OK;
@@ -639,30 +725,45 @@ static void leave_saving(struct train_run *r, enum status st)
     if (st == ST_PEER) {
         saver_drop(r->saving);
         r->saving = NULL;
-    } else if (settle(r, &why) != ST_OK) {
+    } else if (run_settle(r, &why) != ST_OK) {
         log_line(LOG_WARN, "ckpt", "%s", why.text);
     }
+}
+
+/* The sums of dynamic weight averaging are kept by lane, and so begin anew with other lanes. */
+enum status run_open(struct train_run *r, struct error *err)
+{
+    const struct run_spec *spec = r->spec;
+    struct ckpt *ckpt = spec->start_ckpt;
+    TRY(prepare_run(r, err));
+    if (ckpt && ckpt_meta(ckpt)->lanes != r->settings->train.lanes) ckpt = NULL;
+    return dwa_create(spec->session, spec->crew, ckpt, &r->dwa, err);
+}
+
+void run_close(struct train_run *r, enum status st)
+{
+    leave_saving(r, st);
+    trainer_destroy(r->trainer);
+    wait_times_destroy(r->waits);
+    dwa_destroy(r->dwa);
+    mem_free(r->path);
+    mem_free(r->results);
+    mem_free(r->valid);
+    mem_free(r->undefined);
+    mem_free(r->earlier);
 }
 
 enum status run_train(const struct run_spec *spec, json_t **result, struct error *err)
 {
     struct train_run r = {.spec = spec};
-    enum status st = prepare_run(&r, err);
+    enum status st = run_open(&r, err);
     if (st == ST_OK) st = name_best(&r, err);
-    if (st == ST_OK) st = dwa_create(spec->session, spec->crew, spec->start_ckpt, &r.dwa, err);
     bool train = st == ST_OK && r.state.step < r.total_steps && !r.state.stopped_early;
     if (train) st = look_at_start(&r, err);
     if (train && st == ST_OK) st = loop(&r, err);
     /* A run of no steps (max_steps 0) still leaves its first checkpoint. */
-    if (st == ST_OK && !train && !spec->start_path) st = commit(&r, true, err);
+    if (st == ST_OK && !train && !spec->start_path) st = run_commit(&r, true, err);
     if (st == ST_OK) st = finish(&r, r.state.step > spec->start.step, result, err);
-    leave_saving(&r, st);
-    trainer_destroy(r.trainer);
-    wait_times_destroy(r.waits);
-    dwa_destroy(r.dwa);
-    mem_free(r.path);
-    mem_free(r.results);
-    mem_free(r.valid);
-    mem_free(r.undefined);
+    run_close(&r, st);
     return st;
 }

@@ -1,8 +1,10 @@
-/* The state of a training run at one worker, which run.c and validation.c share. */
+/* The state of a training run at one worker, which run.c shares with validation.c and
+ * with the loop that follows a log. */
 #ifndef MTPS_WORKER_TRAIN_RUN_H
 #define MTPS_WORKER_TRAIN_RUN_H
 
 #include "worker/run.h"
+#include "worker/step/trainer.h"
 
 struct train_run {
     const struct run_spec *spec;
@@ -30,13 +32,38 @@ struct train_run {
     uint64_t valid_step;
     bool *undefined; /* [n_scores] scratch of early stopping */
     bool said_undefined;
-    bool looked;    /* data.valid is due at this step */
-    uint32_t asked; /* requests by the clock that are not answered yet */
+    bool looked;                     /* data.valid is due at this step */
+    uint32_t asked;                  /* requests by the clock that are not answered yet */
+    struct worker_progress *earlier; /* of the trainers of earlier passes */
+    uint64_t skipped_earlier, reported_step;
+    const struct named_array *more; /* [n_more] state for the next checkpoint */
+    size_t n_more;
 };
 
 static inline bool leads(const struct train_run *r)
 {
     return r->spec->crew->worker == 0;
 }
+
+/* ---- for a run that trains pass by pass; collective, unless said otherwise ---- */
+
+/* r has its spec, and is zeroed otherwise. Close it also after a failure, with the outcome. */
+enum status run_open(struct train_run *r, struct error *err) MUST_USE;
+void run_close(struct train_run *r, enum status st);
+
+typedef enum status step_observer(void *arg, const struct trainer *t, uint64_t index,
+                                  uint64_t n_steps, struct error *err);
+/* Trains once on the session's training data, with a trainer of its own, and waits for the
+ * servers. Requests to stop or to save are added to *requests. */
+enum status run_pass(struct train_run *r, step_observer *observe, void *arg,
+                     uint32_t *requests, struct error *err) MUST_USE;
+/* Reports the steps since the last report, if there are any. */
+enum status run_last_progress(struct train_run *r, struct error *err) MUST_USE;
+
+/* Begins a checkpoint of this step, after the one before. Unless it is a `must`, a failure is a
+ * warning at first. */
+enum status run_commit(struct train_run *r, bool must, struct error *err) MUST_USE;
+/* Waits for the checkpoint on its way; not collective. */
+enum status run_settle(struct train_run *r, struct error *err) MUST_USE;
 
 #endif

@@ -7,6 +7,7 @@
 #include "build_id.h"
 #include "cli/cli.h"
 #include "cli/plan/estimate.h"
+#include "cli/job/follow_job.h"
 #include "cli/job/job.h"
 #include "cli/job/layout.h"
 #include "cli/report/run_page.h"
@@ -15,6 +16,7 @@
 #include "common/base/mem.h"
 #include "common/base/rng.h"
 #include "common/base/os/file.h"
+#include "common/store/journal.h"
 #include "common/store/lock.h"
 #include "worker/early_stop.h"
 #include "worker/hot/hot_report.h"
@@ -23,7 +25,7 @@
 #include "worker/ckpt/saver.h"
 #include "worker/session/signals.h"
 
-enum { LOCK_WAIT_S = 3, KEY_PAUSE_FD = 0x200, KEY_FOLLOW, KEY_PUBLISH };
+enum { LOCK_WAIT_S = 3, KEY_PAUSE_FD = 0x200, KEY_FOLLOW, KEY_PUBLISH, KEY_REPLAY };
 
 enum resume { RESUME_AUTO, RESUME_REQUIRE, RESUME_NEVER };
 
@@ -33,7 +35,8 @@ struct args {
     char servers_on[4096]; /* as an assignment */
     char publish[4 * PATH_MAX]; /* likewise */
     enum resume resume;
-    bool dry_run;
+    bool dry_run, follow;
+    const char *replay;
     uint64_t until; /* 0: the end */
     int pause_fd;   /* 0: none */
     bool pretraining; /* its result is not printed */
@@ -65,6 +68,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         a->common.sets[a->common.n_sets++] = a->servers_on;
         return 0;
     case KEY_FOLLOW:
+    case KEY_REPLAY:
+        a->follow |= key == KEY_FOLLOW;
+        if (key == KEY_REPLAY) a->replay = arg;
         a->common.sets[a->common.n_sets++] = "follow.enabled=true";
         return 0;
     case KEY_PUBLISH:
@@ -92,6 +98,9 @@ static const struct argp_option options[] = {
      0},
     {"follow", KEY_FOLLOW, NULL, 0,
      "train on the files of data.train as they arrive, until the job is stopped", 0},
+    {"replay", KEY_REPLAY, "RUN", 0,
+     "train on the passes in the journal of another run directory, and end there unless --follow "
+     "is given too", 0},
     {"publish", KEY_PUBLISH, "DIR", 0,
      "write the model to this folder as numbered versions for 'mtps serve'", 0},
     {"pause-fd", KEY_PAUSE_FD, "FD", OPTION_HIDDEN, "for mtps compare: see worker/pause.h", 0},
@@ -117,6 +126,7 @@ struct place {
     char uuid[40];
     char *resume; /* checkpoint to go on from, or NULL */
     struct hot_start hot;
+    struct settings *stage_settings; /* of a job that follows a log, or NULL */
 };
 
 static void warn_skipped(void *n_skipped, const char *text)
@@ -243,12 +253,9 @@ static enum status log_unused_keys(const struct settings *s, struct error *err)
     return ST_OK;
 }
 
-/* Leader: take the run directory and decide what to go on from. */
-static enum status take_place(const struct args *a, struct job *j, struct place *p, struct error *err)
+static enum status lock_run_dir(const struct args *a, struct job *j, struct place *p, struct error *err)
 {
     const struct settings *s = j->settings;
-    char dir[4096];
-    snprintf(dir, sizeof dir, "%s/checkpoints", s->run_dir);
     TRY(file_mkdirs(s->run_dir, err));
     TRY(lock_take(s->run_dir, LOCK_WAIT_S, &p->lock, err));
     char logs[4096];
@@ -261,14 +268,27 @@ static enum status take_place(const struct args *a, struct job *j, struct place 
                                   "stops at its next checkpoint", s->run_dir);
     if (s->follow.publish && !p->publisher && !a->dry_run && !a->pretraining)
         TRY(publisher_open(s->follow.publish, MTPS_BUILD_ID, &p->publisher, err));
-    TRY(log_unused_keys(s, err));
+    make_uuid(p->uuid);
+    return log_unused_keys(s, err);
+}
+
+/* Leader: take the run directory and decide what to go on from. */
+static enum status take_place(const struct args *a, struct job *j, struct place *p, struct error *err)
+{
+    const struct settings *s = j->settings;
+    char dir[4096];
+    snprintf(dir, sizeof dir, "%s/checkpoints", s->run_dir);
+    TRY(lock_run_dir(a, j, p, err));
+    if (!a->dry_run && journal_exists(s->run_dir)) {
+        error_set(err, ST_MISMATCH, "%s belongs to a job that follows a log", s->run_dir);
+        return error_hint(err, ST_MISMATCH, "add --follow, or name another folder with --run-dir");
+    }
     TRY(find_checkpoint(a, dir, &p->resume, err));
     TRY(choose_lanes(j, p->resume, err));
     if (p->resume) TRY(check_config(s, p->resume, err));
     if (!p->resume && s->hot_start.from) TRY(hot_start_find(s, a->dry_run, &p->hot, err));
     if (!a->dry_run) TRY(report_open(s->run_dir, s, &p->report, err)); /* it leaves what a run said */
     report_state(p->report, "preparing", 0, NULL);
-    make_uuid(p->uuid);
     return ST_OK;
 }
 
@@ -345,21 +365,12 @@ static enum status load_resumed(struct job *j, struct ckpt **ckpt, struct train_
     return st == ST_OK ? ckpt_mark_skipped(dir, *ckpt, err) : st;
 }
 
-static enum status report_hot(const struct job *j, const struct hot_start *hot, struct error *err)
-{
-    struct hot_coverage *coverage = NULL;
-    if (hot->plan->n_loaded) TRY(hot_coverage_make(hot, j->session, j->net, &coverage, err));
-    enum status st = hot_report_run(hot, coverage, j->settings->run_dir, err);
-    hot_coverage_destroy(coverage);
-    return st;
-}
-
 /* Reading has failed with st, which stands unless the checkpoint is damaged. */
 static enum status replace_hot(struct job *j, struct hot_start *hot, enum status st, struct error *err)
 {
     if (!saver_may_be_damage(st) || !hot->path || !ckpt_is_damaged(hot->path)) return st;
     TRY(hot_start_replace(hot, j->session, err));
-    return report_hot(j, hot, err);
+    return hot_report_start(hot, j->session, j->net, err);
 }
 
 static enum status load_hot(struct job *j, struct hot_start *hot, struct train_state *start, struct error *err)
@@ -444,16 +455,12 @@ static enum status work(const struct args *a, struct job *j, struct place *p,
 
 static void describe(const struct job *j)
 {
-    char *text;
-    struct error err;
-    if (!j->leader || model_describe(j->session->model, &text, &err) != ST_OK) return;
-    for (char *line = strtok(text, "\n"); line; line = strtok(NULL, "\n"))
-        log_line(LOG_INFO, "model", "%s", line);
+    if (!j->leader) return;
+    session_log_model(j->session);
     const char *about = j->settings->data.one_pass ? "about " : "";
     log_line(LOG_INFO, "data", "%s%llu rows to train on, %s%llu steps", about,
              (unsigned long long)dataset_expected_rows(j->session->train), about,
              (unsigned long long)session_total_steps(j->session));
-    mem_free(text);
 }
 
 /* Every worker has the checkpoint of a hot start and a session that knows of it. */
@@ -472,7 +479,7 @@ static enum status plan_hot(struct job *j, struct place *p, struct error *err)
     TRY(hot_start_plan(&p->hot, j->session, err));
     TRY(session_rates(j->session, NULL, p->hot.plan, err));
     if (!j->leader) return ST_OK;
-    enum status st = report_hot(j, &p->hot, err);
+    enum status st = hot_report_start(&p->hot, j->session, j->net, err);
     return st == ST_OK ? st : replace_hot(j, &p->hot, st, err);
 }
 
@@ -578,6 +585,68 @@ static enum status train(const struct args *a, struct job *j, struct place *p, s
     return st;
 }
 
+/* ---- following a log ---- */
+
+struct pretraining {
+    const struct args *args;
+    struct job *job;
+    struct place *place;
+};
+
+static enum status pretrain_stage(void *arg, struct error *err)
+{
+    const struct pretraining *t = arg;
+    return pretrain(t->args, t->job, t->place, err);
+}
+
+static enum status take_followed_place(const struct args *a, struct job *j, struct place *p,
+                                       struct error *err)
+{
+    const char *dir = j->settings->run_dir;
+    if (a->until)
+        return error_set(err, ST_USAGE, "--until cannot stop a job that follows a log; set "
+                                        "train.max_steps, which ends it after that step's pass");
+    if (a->replay && file_is_same(a->replay, dir)) {
+        error_set(err, ST_USAGE, "--replay %s: that is this job's own run directory", dir);
+        return error_hint(err, ST_USAGE, "name another folder with --run-dir");
+    }
+    TRY(lock_run_dir(a, j, p, err));
+    if (a->resume == RESUME_NEVER && journal_exists(dir))
+        return error_set(err, ST_CANTCREATE, "--resume never: %s already contains a journal", dir);
+    if (a->resume == RESUME_REQUIRE && !journal_exists(dir))
+        return error_set(err, ST_NOINPUT, "--resume require: no journal in %s", dir);
+    return ST_OK;
+}
+
+static enum status follow(const struct args *a, struct job *j, struct place *p, struct error *err)
+{
+    const char *run_dir = j->settings->run_dir;
+    json_t *result = NULL;
+    TRY(job_agree(j, j->leader ? take_followed_place(a, j, p, err) : ST_OK, "run directory", err));
+    TRY(start_check_clocks(j, err));
+    TRY(start_check_shared(j, run_dir, "the run directory", err));
+    if (!j->leader) open_log_file(j);
+    const struct follow_job spec = {.job = j,
+                                    .replay = a->replay,
+                                    .follows = a->follow || !a->replay,
+                                    .run = {.crew = &j->crew,
+                                            .threads = j->threads,
+                                            .run_dir = run_dir,
+                                            .lock = p->lock,
+                                            .publisher = p->publisher,
+                                            .run_uuid = p->uuid,
+                                            .build = MTPS_BUILD_ID},
+                                    .report = &p->report,
+                                    .hot = &p->hot,
+                                    .settings = &p->stage_settings,
+                                    .pretrain = pretrain_stage,
+                                    .arg = &(struct pretraining){a, j, p}};
+    enum status st = follow_job_run(&spec, &result, err);
+    if (st == ST_OK && result) print_result(a, result);
+    json_decref(result);
+    return st;
+}
+
 enum status train_settings(int argc, char **argv, struct settings **out, struct error *err)
 {
     struct args a = {.servers = SIZE_MAX};
@@ -598,10 +667,11 @@ int cmd_train(int argc, char **argv)
     enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
     if (st == ST_OK) st = cli_settings(&a.common, &settings, &err);
     st = job_open(&job, settings, a.servers, st, &err);
-    if (st == ST_OK) st = train(&a, &job, &place, &err);
+    if (st == ST_OK) st = (settings->follow.enabled && !a.dry_run ? follow : train)(&a, &job, &place, &err);
     st = job_outcome(&job, st, &err);
     leave_place(&job, &place, st, &err);
     int code = job_close(&job, st, &err);
+    settings_destroy(place.stage_settings);
     settings_destroy(settings);
     free(a.common.sets);
     return code;

@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "common/base/clock.h"
 #include "common/base/containers/buffer.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
@@ -268,13 +268,10 @@ void journal_close(struct journal *j)
 static enum status complete(const struct journal *j, const char *kind, json_t *record,
                             struct buffer *line, struct error *err)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    double seconds = (double)now.tv_sec + 1e-9 * (double)now.tv_nsec;
     if (json_object_set_new(record, "n", json_integer((json_int_t)j->end + 1)) ||
         json_object_set_new(record, "kind", json_string(kind)) ||
         (!json_object_get(record, "time") &&
-         json_object_set_new(record, "time", json_real(seconds))))
+         json_object_set_new(record, "time", json_real(clock_unix_seconds()))))
         return mem_error(err, "a journal record", sizeof *record);
     return format(record, line, err);
 }

@@ -31,6 +31,7 @@ struct dataset {
     /* With one_pass: the segments' bytes, and the raw bytes that they stand for. */
     struct buffer sample;
     double sample_bytes;
+    uint64_t first_step;     /* of a pass of a followed log: where its stream begins */
     struct parsers *counted; /* with data.counters: of this worker's ranges (feed.h) */
     /* The cache's list of the segments, which is locked while they are in use. */
     char path[PATH_MAX];

@@ -70,6 +70,8 @@ struct raw {
     uint32_t *side;           /* [n_joins] */
     struct raw_row row;
     uint64_t join_bytes;
+    enum column_use *uses; /* [n_main], or NULL */
+    bool plain;    /* raw_allow_plain() has taken effect */
     bool direct;   /* the columns are those of the main rows, in their order */
     bool rejected; /* the last row, after the limit was last checked */
     bool shared;   /* the side tables are another's */
@@ -330,12 +332,23 @@ static enum status set_up(struct raw *r, const struct source_cfg *source,
     raw_columns_close(&known);
     TRY(st);
     TRY(read_sides(r, err));
+    return raw_switch(r, source, err);
+}
+
+enum status raw_switch(struct raw *r, const struct source_cfg *source, struct error *err)
+{
+    struct raw_reader *main;
     struct raw_wanted wanted = {.source = source,
                                 .slot = &r->data->slot,
                                 .names = r->names,
                                 .missing = r->missing,
                                 .n = r->n_main};
-    return raw_reader_open(&wanted, r->bad, &r->main, err);
+    TRY(raw_reader_open(&wanted, r->bad, &main, err));
+    if (r->plain) raw_reader_allow_plain(main);
+    enum status st = r->uses ? raw_reader_set_uses(main, r->uses, r->n_main, err) : ST_OK;
+    raw_reader_close(st == ST_OK ? r->main : main);
+    if (st == ST_OK) r->main = main;
+    return st;
 }
 
 static enum status create(const struct data_cfg *data, const struct raw_followed *followed,
@@ -418,12 +431,14 @@ enum status raw_set_uses(struct raw *r, const enum column_use *uses, struct erro
     }
     for (size_t j = 0; j < r->data->n_joins; j++)
         if (r->joins[j].table && r->joins[j].key_owner < 0) main[r->joins[j].key] = COLUMN_TEXT;
+    r->uses = main;
     return raw_reader_set_uses(r->main, main, r->n_main, err);
 }
 
 void raw_allow_plain(struct raw *r)
 {
-    if (r->direct && !r->data->n_joins && !r->counted.n) raw_reader_allow_plain(r->main);
+    r->plain = r->direct && !r->data->n_joins && !r->counted.n;
+    if (r->plain) raw_reader_allow_plain(r->main);
 }
 
 static enum status copy_plan(struct raw *to, const struct raw *from, struct error *err)

@@ -130,6 +130,9 @@ enum status raw_open_followed(const struct raw_followed *f, const struct source_
                               size_t n, struct bad_rows *bad, struct raw **out,
                               struct error *err) MUST_USE;
 void raw_close(struct raw *r);
+/* Opens other files in place of the source's, for readers that are shared afterwards. The side
+ * tables stay. After a failure nothing has changed. */
+enum status raw_switch(struct raw *r, const struct source_cfg *source, struct error *err) MUST_USE;
 /* Lets the readers that raw_share() makes afterwards give typed values instead of texts, where
  * the files have them. uses: one for each of the columns that were asked for. */
 enum status raw_set_uses(struct raw *r, const enum column_use *uses, struct error *err) MUST_USE;

@@ -38,7 +38,7 @@ struct saving {
     struct saver_base base, next; /* that it builds on, if it does; that it makes */
     bool changes;                 /* it holds those since the base alone */
     struct train_state state;
-    struct named_array balance;
+    struct arena copies; /* of the spec's arrays */
     struct ckpt_save *save;
     struct dense dense;
     struct ckpt_file_info *files; /* the servers', dense, state */
@@ -115,7 +115,8 @@ static enum status write_state(const struct saver_spec *s, const struct train_st
     const struct settings *settings = session->spec.settings;
     struct train_state_arrays memory;
     uint64_t shape[2] = {settings->train.lanes, settings->train.batch_size};
-    uint64_t rows = settings->data.one_pass ? state->position.rows : dataset_rows(session->train);
+    bool endless = settings->data.one_pass || session_follows(session);
+    uint64_t rows = endless ? state->position.rows : dataset_rows(session->train);
     size_t n;
     const struct named_array *fit = fit_arrays(session->fit, &n);
     const struct rates *rates = session->rates;
@@ -125,7 +126,7 @@ static enum status write_state(const struct saver_spec *s, const struct train_st
     char *names;
     size_t n_names;
     TRY(raw_columns_pack(&columns, &names, &n_names, err));
-    struct named_array *all = mem_array(n + TRAIN_STATE_ARRAYS + 5 + session->n_lists + n_rates + STALE_STATE_ARRAYS, sizeof *all);
+    struct named_array *all = mem_array(n + TRAIN_STATE_ARRAYS + 5 + s->n_more + session->n_lists + n_rates + STALE_STATE_ARRAYS, sizeof *all);
     if (!all) {
         mem_free(names);
         return mem_error(err, "state", n * sizeof *all);
@@ -141,6 +142,7 @@ static enum status write_state(const struct saver_spec *s, const struct train_st
     if (n_rates) memcpy(all + n, rates->arrays, n_rates * sizeof *all);
     n += n_rates;
     if (s->balance) all[n++] = *s->balance;
+    for (size_t i = 0; i < s->n_more; i++) all[n++] = s->more[i];
     enum status st = s->stale_state ? stale_state_list(s->stale_state, all + n, err) : ST_OK;
     if (s->stale_state) n += STALE_STATE_ARRAYS;
     if (st == ST_OK) st = ckpt_state_write(temp, all, n, info, err);
@@ -295,30 +297,38 @@ static void saving_free(struct saving *g)
     pthread_cond_destroy(&g->told);
     pthread_mutex_destroy(&g->lock);
     dense_close(&g->dense);
-    mem_free(g->balance.data);
+    arena_close(&g->copies);
     stale_state_destroy(g->spec.stale_state);
     mem_free(g->files);
     mem_free(g);
 }
 
-static enum status copy_balance(struct saving *g, struct error *err)
+static enum status copy_arrays(struct saving *g, const struct named_array **arrays, size_t n,
+                               struct error *err)
 {
-    if (!g->spec.balance) return ST_OK;
-    struct named_array *a = &g->balance;
-    *a = *g->spec.balance;
-    size_t bytes = a->rows * (a->cols ? a->cols : 1) * dtype_bytes(a->type);
-    const void *from = a->data;
-    if (!(a->data = mem_alloc(bytes))) return mem_error(err, a->name, bytes);
-    memcpy(a->data, from, bytes);
-    g->spec.balance = a;
-    return ST_OK;
+    struct named_array *copies;
+    if (!*arrays) return ST_OK;
+    ARENA_ARRAY(&g->copies, copies, n + 1);
+    for (size_t i = 0; copies && i < n; i++) {
+        const struct named_array *a = &(*arrays)[i];
+        size_t bytes = a->rows * (a->cols ? a->cols : 1) * dtype_bytes(a->type);
+        char *data;
+        ARENA_WITH(mem_array, &g->copies, data, bytes + 1);
+        if (data && bytes) memcpy(data, a->data, bytes);
+        copies[i] = *a;
+        copies[i].name = arena_strdup(&g->copies, a->name);
+        copies[i].data = data;
+    }
+    *arrays = copies;
+    return arena_status(&g->copies, "the state of a checkpoint", err);
 }
 
 /* The checkpoint's contents are those of this moment. */
 static enum status take_snapshot(struct saving *g, struct error *err)
 {
     uint64_t step, updates;
-    TRY(copy_balance(g, err));
+    TRY(copy_arrays(g, &g->spec.balance, 1, err));
+    TRY(copy_arrays(g, &g->spec.more, g->spec.n_more, err));
     TRY(dense_make(g->spec.session, &g->dense, err));
     TRY(client_dense_get(g->spec.client, g->dense.params, g->dense.slots, &step, &updates, err));
     return client_save_as(g->spec.client, ckpt_save_path(g->save), &g->how, err);

@@ -219,3 +219,13 @@ enum status hot_report_run(const struct hot_start *h, const struct hot_coverage 
     write_file(h, coverage, run_dir);
     return ST_OK;
 }
+
+enum status hot_report_start(const struct hot_start *h, const struct session *s,
+                             struct transport *net, struct error *err)
+{
+    struct hot_coverage *coverage = NULL;
+    if (h->plan->n_loaded) TRY(hot_coverage_make(h, s, net, &coverage, err));
+    enum status st = hot_report_run(h, coverage, s->spec.settings->run_dir, err);
+    hot_coverage_destroy(coverage);
+    return st;
+}

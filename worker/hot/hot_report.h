@@ -26,4 +26,8 @@ enum status hot_report_text(const struct hot_start *h, const struct hot_coverage
 enum status hot_report_run(const struct hot_start *h, const struct hot_coverage *coverage,
                            const char *run_dir, struct error *err) MUST_USE;
 
+/* Measures the coverage, and makes that report in the session's run directory. */
+enum status hot_report_start(const struct hot_start *h, const struct session *s,
+                             struct transport *net, struct error *err) MUST_USE;
+
 #endif

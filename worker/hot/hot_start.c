@@ -272,19 +272,33 @@ static struct wire_past past_of(const struct hot_plan *p, const struct train_sta
     return past;
 }
 
+/* Only the optimisers' counts begin anew. */
+static void continue_run(const struct train_state *old, uint64_t step, struct train_state *start)
+{
+    struct wire_past past = start->past;
+    past.steps = old->past.steps;
+    *start = *old;
+    start->step = step;
+    start->updates = 0;
+    start->past = past;
+}
+
 enum status hot_start_load(const struct hot_start *h, const struct session *s,
                            struct client *client, struct train_state *start, struct error *err)
 {
     struct train_state old;
     struct dense d;
     *start = (struct train_state){0};
-    if (!h->plan->n_loaded) {
+    if (!h->plan->n_loaded && !h->plan->first_step) {
         TRY(saver_init(s, client, err));
         return s->rates ? rates_put(s->rates, client, err) : ST_OK;
     }
     TRY(train_state_read(h->ckpt, &old, err));
     start->past = past_of(h->plan, &old);
-    if (start->past.steps) train_state_next_day(&old, start);
+    if (h->plan->first_step)
+        continue_run(&old, h->plan->first_step, start);
+    else if (start->past.steps)
+        train_state_next_day(&old, start);
     TRY(dense_make(s, &d, err));
     enum status st = fill_dense(h, s, &d, err);
     if (st == ST_OK) st = load_rows(h, client, err);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/log.h"
 #include "common/base/mem.h"
 #include "data/prepared/stream/stream.h"
 #include "model/assemble/assemble.h"
@@ -144,6 +145,16 @@ enum status session_model(struct session *s, struct ckpt *ckpt, struct error *er
         TRY(choose_forms(s, err));
     }
     return make_model(s, &s->model, err);
+}
+
+void session_log_model(const struct session *s)
+{
+    char *text;
+    struct error err;
+    if (model_describe(s->model, &text, &err) != ST_OK) return;
+    for (char *line = strtok(text, "\n"); line; line = strtok(NULL, "\n"))
+        log_line(LOG_INFO, "model", "%s", line);
+    mem_free(text);
 }
 
 enum status session_count_params(const struct session *s, const struct settings *settings,

@@ -23,6 +23,9 @@ struct session_spec {
     const char *const *keep;         /* columns whose text is kept */
     size_t n_keep;
     const char *keep_option;         /* who asks for them: "--keep" */
+    /* The columns of a followed log, or NULL. With them no data is opened: each pass becomes
+     * the training data in turn. */
+    const struct raw_columns *columns;
 };
 
 enum { SESSION_DIGEST = 2 * DATASET_DIGEST };
@@ -48,6 +51,11 @@ struct session {
     struct hot_changes *changes; /* of features and tasks since that checkpoint, or NULL */
 };
 
+static inline bool session_follows(const struct session *s)
+{
+    return s->spec.columns != NULL;
+}
+
 /* Reads the headers, and opens the data sets in use. A training with data.one_pass leaves
  * data.eval to session_open_eval(), so that its first step does not wait for it. */
 enum status session_open(const struct session_spec *spec, struct session **out, struct error *err) MUST_USE;
@@ -65,6 +73,9 @@ enum status session_schema(const struct settings *settings, const struct source_
 /* Statistics and model: from a checkpoint (its statistics and forms), or with
  * ckpt NULL fitted on the training rows. */
 enum status session_model(struct session *s, struct ckpt *ckpt, struct error *err) MUST_USE;
+
+/* Logs the parts of the model. */
+void session_log_model(const struct session *s);
 
 /* After session_model: the rates that a checkpoint of this run holds, or those of a plan. */
 struct hot_plan;

@@ -259,6 +259,11 @@ enum status session_open_data(struct session *s, struct error *err)
     const struct data_cfg *data = &s->spec.settings->data;
     unsigned uses = s->spec.uses;
     raw_command_stop_when(signals_stopping);
+    if (session_follows(s)) {
+        enum status st =
+            schema_build(s->spec.settings, s->spec.columns, false, &s->schema, err);
+        return team_agree(s->team, st == ST_OK ? count_lists(s, err) : st, err);
+    }
     TRY(build_schema(s, err));
     TRY(data->one_pass && uses & SESSION_TRAIN
             ? team_agree(s->team, check_eval(s, err), err)

@@ -28,6 +28,7 @@ enum status file_error(enum status st, struct error *err, const char *what, cons
 /* Renames, but never onto anything that exists, not even an empty folder. False sets errno. */
 bool file_rename_new(const char *from, const char *to) MUST_USE;
 bool file_exists(const char *path);
+bool file_is_same(const char *a, const char *b); /* both exist, and are one file or folder */
 bool file_is_dir(const char *path);
 enum status file_size(const char *path, uint64_t *bytes, struct error *err) MUST_USE;
 /* Names in a folder, sorted; one block (mem_free). */

@@ -41,8 +41,8 @@ static const struct option follow_rows[] = {
      .unit = "passes", AT(follow_cfg, checkpoint_passes), .unhashed = UNHASHED_ALWAYS,
      .help = "A checkpoint is saved after this many passes, even if checkpoint.every has "
              "not elapsed. This limits the passes that are kept on disk."},
-    {"journal_size", OPTION_BYTES, .def = "16 MiB", .min = 4096, UP_TO_ANY,
-     .unit = "bytes", AT(follow_cfg, journal_bytes), .unhashed = UNHASHED_ALWAYS,
+    {"journal_size", OPTION_BYTES, .def = "16 MiB", UP_TO_ANY, .unit = "bytes",
+     AT(follow_cfg, journal_bytes), .unhashed = UNHASHED_ALWAYS,
      .help = "Beyond this size the journal loses its oldest records, unless a checkpoint "
              "needs them. A pass takes about 400 bytes."},
     {"stop_when_idle", OPTION_SECONDS, .def_text = "never", .min = 0, .max = 1e9,

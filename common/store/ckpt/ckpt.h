@@ -134,6 +134,8 @@ struct ckpt;
 enum status ckpt_mark_skipped(const char *dir, const struct ckpt *resumed, struct error *err) MUST_USE;
 /* It and its bases have turned out valid, as after a restored file. */
 void ckpt_unmark_skipped(const struct ckpt *c);
+/* Deletes one, so that it is whole or gone. No other may build on it. */
+enum status ckpt_remove(const char *path, struct error *err) MUST_USE;
 /* Remove temp and trash folders of dead attempts. */
 enum status ckpt_sweep(const char *dir, struct error *err) MUST_USE;
 

@@ -286,6 +286,14 @@ static enum status remove_checkpoint(const char *dir, const char *name, struct e
     return ST_OK;
 }
 
+enum status ckpt_remove(const char *path, struct error *err)
+{
+    char dir[CKPT_PATH];
+    const char *slash = strrchr(path, '/');
+    snprintf(dir, sizeof dir, "%.*s", slash ? (int)(slash - path) : 1, slash ? path : ".");
+    return remove_checkpoint(dir, slash ? slash + 1 : path, err);
+}
+
 static const char skipped_name[] = "SKIPPED";
 
 static bool was_skipped(const char *path)

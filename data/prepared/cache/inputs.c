@@ -113,7 +113,7 @@ static enum status add_side_tables(const struct dataset_spec *spec, struct sourc
     return ST_OK;
 }
 
-static void add_form(struct source_hash *h, const struct source_cfg *s)
+void inputs_hash_form(struct source_hash *h, const struct source_cfg *s)
 {
     char text[256];
     snprintf(text, sizeof text, "source %d %d %zu %d %d", (int)s->format, s->header,
@@ -146,7 +146,7 @@ enum status dataset_released_digest(const struct dataset *d, bool side_filters,
     struct source_hash h = {1, HASH_VERSION};
     bool parquet = false;
     source_hash_text(&h, d->spec.schema->plan->text);
-    add_form(&h, d->spec.source);
+    inputs_hash_form(&h, d->spec.source);
     TRY(add_files(&d->spec, d->spec.source, &h, &parquet, err));
     TRY(add_side_tables(&d->spec, &h, &parquet, err));
     if (side_filters) h.b ^= hash_side_filters(&d->spec.schema->settings->data);
@@ -217,7 +217,7 @@ static enum status hash_meaning(const struct dataset_spec *spec, struct source_h
     bool parquet = false;
     *h = (struct source_hash){HASH_VERSION, 0};
     source_hash_text(h, spec->schema->plan->text);
-    add_form(h, spec->source);
+    inputs_hash_form(h, spec->source);
     for (size_t j = 0; j < data->n_joins; j++) {
         const char *where = data->joins[j].source.where.text;
         source_hash_text(h, where ? where : "");
@@ -284,7 +284,7 @@ static enum status unpack_list(struct inputs *in, struct error *err)
     source_hash_add(&in->rules, kept, (size_t)(u.at - kept));
     in->meaning = *(const struct source_hash *)unpack(&u, 1, sizeof in->meaning);
     source_hash_add(&in->rules, &in->meaning, sizeof in->meaning);
-    add_form(&in->form, in->spec->source);
+    inputs_hash_form(&in->form, in->spec->source);
     return ST_OK;
 }
 

@@ -37,6 +37,9 @@ void inputs_close(struct inputs *in);
 enum status inputs_check(const struct inputs *in, size_t first, size_t end,
                          struct error *err) MUST_USE;
 
+/* Adds how a source's files are read. */
+void inputs_hash_form(struct source_hash *h, const struct source_cfg *s);
+
 /* Replaces the ranges of each file f with whole[f] by one. */
 void inputs_join_ranges(struct inputs *in, const bool *whole);
 

@@ -158,6 +158,13 @@ enum status parsers_count(struct parsers *all, const struct raw_assignment *assi
     return raw_count(all->raw, all->source, assignment, cut, err);
 }
 
+enum status parsers_switch(struct parsers *all, const struct source_cfg *source,
+                           struct error *err)
+{
+    all->source = source;
+    return raw_switch(all->raw, source, err);
+}
+
 void parsers_close(struct parsers *all)
 {
     if (!all) return;

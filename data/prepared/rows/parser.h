@@ -20,6 +20,10 @@ enum status parsers_open_followed(const struct layout *l, const struct source_cf
 /* With data.counters, this must precede the parsing; it is collective (raw_count()). */
 enum status parsers_count(struct parsers *all, const struct raw_assignment *assignment,
                           bool *cut, struct error *err) MUST_USE;
+/* Continues with the files of another source of the same columns, and keeps the side tables.
+ * No parser may be open. After a failure, none may be opened before the next call. */
+enum status parsers_switch(struct parsers *all, const struct source_cfg *source,
+                           struct error *err) MUST_USE;
 void parsers_close(struct parsers *all);
 
 /* Used by one thread at a time. */

@@ -11,6 +11,7 @@ struct stream {
     struct record record;
     struct windows *windows; /* one of these two */
     struct passes *passes;
+    uint64_t first_step; /* the steps of spec and of all below count from here */
     uint64_t step;
     struct ahead *ahead;
 };
@@ -43,6 +44,10 @@ enum status stream_open(struct dataset *train, const struct fit *fit,
     if (!s) return mem_error(err, "stream", sizeof *s);
     s->spec = *spec;
     if (!spec->n_slots) s->spec.n_slots = STREAM_SLOTS;
+    s->first_step = train->first_step;
+    s->spec.start_step -= s->first_step;
+    s->spec.end_step -= s->first_step;
+    if (s->first_step) s->spec.seed = hash_pair(spec->seed, s->first_step);
     enum status st = fill(s, train, fit, err);
     if (st == ST_OK)
         *out = s;
@@ -63,9 +68,9 @@ void stream_close(struct stream *s)
 
 enum status stream_reach(struct stream *s, uint64_t step, bool *ended, struct error *err)
 {
-    s->step = step;
+    s->step = step - s->first_step;
     *ended = false;
-    return s->passes ? passes_reach(s->passes, step, ended, err) : ST_OK;
+    return s->passes ? passes_reach(s->passes, s->step, ended, err) : ST_OK;
 }
 
 static enum status rows_of(void *arg, size_t lane, struct batch_rows *rows,

@@ -54,6 +54,9 @@ struct hot_plan {
     struct hot_note *notes; /* [n_notes] changes of meaning; texts are those of the changes */
     size_t n_notes;
     bool *new_task; /* [n_tasks] nothing of it is in the checkpoint */
+    /* Above 0 for a hot start within a run, whose steps continue here. The steps in `hot_start`
+     * count from it. */
+    uint64_t first_step;
     const struct settings *settings; /* borrowed */
     struct ckpt *ckpt;               /* borrowed; NULL: there is none */
     const char *path;                /* of the checkpoint */

@@ -191,7 +191,9 @@ static enum status mark_all(struct rates *r, const struct hot_plan *plan,
         TRY(place_of(r, rate_of(plan, &plan->targets[i]), &r->tables[i], err));
     for (size_t i = 0; i < m->n_tensors; i++)
         TRY(mark_tensor(r, &plan->targets[m->n_tables + i], &m->tensors[i], plan, &old, err));
-    r->ramp_from = n->only_new;
+    for (struct wire_rate *v = r->v + 1; v < r->v + r->n; v++)
+        if (v->from != UINT64_MAX) v->from += plan->first_step;
+    r->ramp_from = plan->first_step + n->only_new;
     r->ramp = n->ramp;
     for (size_t k = 0; k < r->n_tasks; k++) r->ramped[k] = n->ramp && plan->new_task[k];
     return ST_OK;

@@ -1,0 +1,307 @@
+/* The leader plans each stage, and tells the other ranks what they need as JSON. */
+#include "cli/job/follow_job.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "build_id.h"
+#include "cli/job/layout.h"
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "data/raw/raw.h"
+#include "worker/follow/follow.h"
+#include "worker/hot/hot_report.h"
+#include "worker/session/signals.h"
+
+struct following {
+    const struct follow_job *f;
+    struct job *j;
+    struct settings *wanted;
+    json_t *plan; /* of the stage */
+    struct ckpt *resumed;
+    struct raw_columns columns;
+    /* At the leader. */
+    struct follow_request request;
+    struct journal *journal;
+    struct stage stage;
+};
+
+/* Gives every rank the leader's object, or its failure. *doc is the caller's. */
+static enum status share(struct job *j, enum status st, json_t **doc, struct error *err)
+{
+    char *dumped = st == ST_OK && j->leader ? json_dumps(*doc, JSON_COMPACT) : NULL;
+    char *text = dumped ? mem_strdup(dumped) : NULL;
+    free(dumped);
+    if (st == ST_OK && j->leader && !text) st = mem_error(err, "the next stage", 1024);
+    st = job_agree(j, st, "planning the next passes", err);
+    if (st == ST_OK) st = job_tell(j, &text, err);
+    if (st == ST_OK && !j->leader) *doc = json_loads(text, 0, NULL);
+    mem_free(text);
+    TRY(st);
+    return job_agree(j, *doc ? ST_OK : mem_error(err, "the next stage", 1024),
+                     "planning the next passes", err);
+}
+
+static const char *planned(const struct following *g, const char *key)
+{
+    return json_string_value(json_object_get(g->plan, key));
+}
+
+static bool configures(const struct following *g)
+{
+    return json_is_true(json_object_get(g->plan, "configures"));
+}
+
+/* ---- the beginning of a stage ---- */
+
+static enum status plan_stage(struct following *g, struct error *err)
+{
+    const struct stage *s = &g->stage;
+    TRY(stage_plan(&g->request, &g->stage, err));
+    g->plan =
+        json_pack("{s:s*, s:s*, s:b, s:I}", "checkpoint", s->checkpoint, "config",
+                  s->config, "configures", s->configures, "lanes", (json_int_t)s->lanes);
+    return ST_OK;
+}
+
+static enum status take_settings(struct following *g, struct error *err)
+{
+    struct job *j = g->j;
+    const char *config = planned(g, "config");
+    report_close(*g->f->report);
+    *g->f->report = NULL;
+    j->settings = g->wanted;
+    settings_destroy(*g->f->settings);
+    *g->f->settings = NULL;
+    if (config) TRY(stage_settings(config, g->wanted, g->f->settings, err));
+    if (config) j->settings = *g->f->settings;
+    TRY(settings_set_lanes(j->settings, journal_number(g->plan, "lanes"), err));
+    if (j->leader) TRY(report_open(j->settings->run_dir, j->settings, g->f->report, err));
+    report_state(*g->f->report, "preparing", 0, NULL);
+    return ST_OK;
+}
+
+static enum status open_checkpoint(struct following *g, struct error *err)
+{
+    const char *own = planned(g, "checkpoint");
+    struct hot_start *hot = g->f->hot;
+    if (g->j->is_server || hot->ckpt) return ST_OK;
+    if (!own)
+        return g->j->leader ? hot_start_find(g->j->settings, false, hot, err) : ST_OK;
+    if (!configures(g)) return ckpt_open(own, false, &g->resumed, err);
+    TRY(hot_start_open(own, hot, err));
+    ckpt_trust(hot->ckpt);
+    return ST_OK;
+}
+
+static enum status start_intake(struct following *g, struct error *err)
+{
+    const struct job *j = g->j;
+    struct ckpt *past = g->resumed ? g->resumed : g->f->hot->ckpt;
+    TRY(stage_start(&g->stage, &g->request, j->settings, past, g->journal,
+                    j->net ? threads_size(j->threads) : 0, err));
+    if (g->stage.configures && g->stage.next == g->stage.end) {
+        log_line(LOG_INFO, "follow", "the model will be built with the next pass from %s",
+                 j->settings->data.train.files.v[0]);
+        report_state(*g->f->report, "idle",
+                     g->stage.checkpoint ? ckpt_meta(past)->step : 0, NULL);
+    }
+    return ST_OK;
+}
+
+/* An empty object means "not yet". */
+static enum status await_columns(struct following *g, json_t **doc, struct error *err)
+{
+    const struct stage *s = &g->stage;
+    bool ready;
+    TRY(stage_await(&g->stage, g->journal, FOLLOW_TICK_S, &ready, err));
+    if (ready)
+        *doc = json_pack("{s:o, s:I, s:s*}", "columns", columns_json(&s->columns), "pass",
+                         (json_int_t)s->first_pass, "hot", g->f->hot->path);
+    else if (stage_is_over(&g->stage, &g->wanted->follow))
+        *doc = json_pack("{s:b}", "over", true);
+    else
+        *doc = json_object();
+    return ST_OK;
+}
+
+/* Adds the columns and the first pass to the plan, or "over". */
+static enum status await_first_pass(struct following *g, struct error *err)
+{
+    for (bool known = false; !known;) {
+        json_t *doc = NULL;
+        enum status st = g->j->leader ? await_columns(g, &doc, err) : ST_OK;
+        if (st == ST_OK && signals_stopping())
+            st = error_set(err, ST_STOPPED, "stopped before the next pass");
+        st = share(g->j, st, &doc, err);
+        known = json_object_size(doc) > 0;
+        json_object_update(g->plan, doc);
+        json_decref(doc);
+        TRY(st);
+    }
+    return ST_OK;
+}
+
+static enum status begin_stage(struct following *g, struct error *err)
+{
+    struct job *j = g->j;
+    TRY(share(j, j->leader ? plan_stage(g, err) : ST_OK, &g->plan, err));
+    TRY(job_agree(j, take_settings(g, err), "the configuration", err));
+    if (!planned(g, "checkpoint") && j->settings->pretrain.settings)
+        TRY(g->f->pretrain(g->f->arg, err));
+    enum status st = open_checkpoint(g, err);
+    if (st == ST_OK && j->leader) st = start_intake(g, err);
+    TRY(job_agree(j, st, "opening the checkpoint", err));
+    return await_first_pass(g, err);
+}
+
+/* ---- its model ---- */
+
+static enum status open_first_pass(struct following *g, struct error *err)
+{
+    struct session *s = g->j->session;
+    struct hot_start *hot = g->f->hot;
+    const char *path = planned(g, "hot");
+    TRY(follow_open_pass(s, journal_number(g->plan, "pass"), 0, err));
+    if (path && !hot->ckpt) TRY(hot_start_open(path, hot, err));
+    s->hot = hot->ckpt;
+    return ST_OK;
+}
+
+static enum status plan_hot_start(struct following *g, struct error *err)
+{
+    struct job *j = g->j;
+    struct hot_start *hot = g->f->hot;
+    if (!hot->ckpt) return ST_OK;
+    TRY(hot_start_plan(hot, j->session, err));
+    /* Steps continue, and one is left out so that the next checkpoint has a name of its own. */
+    if (planned(g, "checkpoint")) hot->plan->first_step = ckpt_meta(hot->ckpt)->step + 1;
+    TRY(session_rates(j->session, NULL, hot->plan, err));
+    return j->leader ? hot_report_start(hot, j->session, j->net, err) : ST_OK;
+}
+
+static enum status make_model(struct following *g, struct error *err)
+{
+    struct job *j = g->j;
+    const struct session_spec data = {.settings = j->settings,
+                                      .net = j->net,
+                                      .uses = SESSION_TRAIN,
+                                      .columns = &g->columns};
+    enum status st =
+        columns_of_json(json_object_get(g->plan, "columns"), &g->columns, err);
+    TRY(job_agree(j, st, "the columns", err));
+    TRY(job_data(j, &data, err));
+    if (configures(g) && !j->is_server) st = open_first_pass(g, err);
+    TRY(st == ST_PEER ? st : job_agree(j, st, "opening the first pass", err));
+    TRY(job_make_model(j, g->resumed, err));
+    if (!j->is_server)
+        st = g->resumed ? session_rates(j->session, g->resumed, NULL, err)
+                        : plan_hot_start(g, err);
+    struct publisher *publisher = g->f->run.publisher;
+    if (st == ST_OK && publisher) st = publisher_check(publisher, j->session, err);
+    return job_agree(j, st, "planning the hot start", err);
+}
+
+static enum status load(struct following *g, struct train_state *start, struct error *err)
+{
+    const struct job *j = g->j;
+    if (g->f->hot->plan)
+        return hot_start_load(g->f->hot, j->session, j->client, start, err);
+    if (!g->resumed) return saver_init(j->session, j->client, err);
+    TRY(saver_load(j->session, j->client, ckpt_path(g->resumed), g->resumed, start, err));
+    log_line(LOG_INFO, "train", "resumed from %s at step %llu", ckpt_path(g->resumed),
+             (unsigned long long)start->step);
+    return ST_OK;
+}
+
+static enum status work(struct following *g, bool *again, json_t **result,
+                        struct error *err)
+{
+    struct job *j = g->j;
+    struct run_spec run = g->f->run;
+    run.session = j->session;
+    run.client = j->client;
+    run.report = *g->f->report;
+    run.start_ckpt = g->resumed;
+    run.start_path = g->resumed ? ckpt_path(g->resumed) : NULL;
+    if (j->leader) TRY(load(g, &run.start, err));
+    TRY(crew_tell(&j->crew, &run.start, sizeof run.start, "the initial state", err));
+    if (j->leader && !g->resumed) session_log_model(j->session);
+    const struct follow_spec spec = {.run = &run,
+                                     .own_hot = planned(g, "checkpoint") ? g->f->hot->ckpt
+                                                                         : NULL,
+                                     .request = &g->request,
+                                     .stage = &g->stage,
+                                     .journal = g->journal};
+    return follow_stage(&spec, again, result, err);
+}
+
+/* ---- all stages ---- */
+
+static enum status run_stage(struct following *g, bool *again, json_t **result,
+                             struct error *err)
+{
+    struct job *j = g->j;
+    *again = false;
+    TRY(begin_stage(g, err));
+    if (json_object_get(g->plan, "over")) {
+        report_state(*g->f->report, "done", 0, NULL);
+        return ST_OK;
+    }
+    TRY(make_model(g, err));
+    enum status st = job_serve(j, err);
+    if (!j->serving) return st;
+    if (st == ST_OK && !j->is_server) st = work(g, again, result, err);
+    TRY(job_reset(j, job_outcome(j, st, err), err));
+    json_t *outcome = j->leader ? json_pack("{s:b}", "again", *again) : NULL;
+    st = share(j, ST_OK, &outcome, err);
+    *again = json_is_true(json_object_get(outcome, "again"));
+    json_decref(outcome);
+    return st;
+}
+
+static void close_stage(struct following *g)
+{
+    stage_close(&g->stage);
+    raw_columns_close(&g->columns);
+    ckpt_close(g->resumed);
+    json_decref(g->plan);
+    hot_start_close(g->f->hot);
+    g->resumed = NULL;
+    g->plan = NULL;
+}
+
+static enum status open_journal(struct following *g, struct error *err)
+{
+    const struct job *j = g->j;
+    size_t least;
+    bool lanes_auto = settings_lanes_auto(g->wanted, &least);
+    g->request = (struct follow_request){.settings = g->wanted,
+                                         .lanes = lanes_auto ? layout_lanes(j, least)
+                                                             : g->wanted->train.lanes,
+                                         .lanes_auto = lanes_auto,
+                                         .n_workers = j->crew.n_workers,
+                                         .replay = g->f->replay,
+                                         .follows = g->f->follows};
+    TRY(stage_check_settings(g->wanted, err));
+    TRY(stage_open_journal(&g->request, &g->journal, err));
+    json_t *start = json_pack("{s:s, s:i}", "build", MTPS_BUILD_ID, "ranks",
+                              j->net ? transport_size(j->net) : 1);
+    enum status st = journal_add(g->journal, "start", start, err);
+    json_decref(start);
+    return st;
+}
+
+enum status follow_job_run(const struct follow_job *f, json_t **result, struct error *err)
+{
+    struct job *j = f->job;
+    struct following g = {.f = f, .j = j, .wanted = j->settings};
+    enum status st = job_agree(j, j->leader ? open_journal(&g, err) : ST_OK,
+                               "opening the journal", err);
+    for (bool again = true; st == ST_OK && again;) {
+        st = run_stage(&g, &again, result, err);
+        close_stage(&g);
+    }
+    journal_close(g.journal);
+    return st;
+}

@@ -1,0 +1,28 @@
+/* The ranks of a job that follows or replays a log. For each stage (worker/follow/stage.h)
+ * they build a model and servers, and free them again. Collective over all ranks. */
+#ifndef MTPS_CLI_JOB_FOLLOW_JOB_H
+#define MTPS_CLI_JOB_FOLLOW_JOB_H
+
+#include "cli/job/job.h"
+#include "worker/hot/hot_start.h"
+#include "worker/run.h"
+
+struct follow_job {
+    struct job *job; /* the leader has locked its run directory */
+    const char *replay;
+    bool follows;        /* after the journal's end */
+    struct run_spec run; /* with the members that all stages share */
+    /* Each stage opens these anew. The caller closes the last ones. */
+    struct report **report;
+    struct hot_start *hot;
+    struct settings **settings; /* of a stage that has its own; they outlive the job */
+    /* Runs the pretraining of job->settings, and opens *hot at the leader. */
+    enum status (*pretrain)(void *arg, struct error *err);
+    void *arg;
+};
+
+/* The leader gets *result (a new reference), unless there has been no pass. */
+enum status follow_job_run(const struct follow_job *f, json_t **result,
+                           struct error *err) MUST_USE;
+
+#endif

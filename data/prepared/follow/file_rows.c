@@ -1,0 +1,195 @@
+/* The ranges from the current one on have a slot each. When the current slot runs empty, a
+ * *wave* of threads fills all empty slots. */
+#include "data/prepared/follow/file_rows.h"
+
+#include "common/base/parallel.h"
+
+enum {
+    RANGE_BYTES = 1 << 20,
+    SLOTS_OF_THREAD = 4,
+    PAGES_OF_WAVE = 64 /* for each slot, which matters for compressed files */
+};
+
+struct slot {
+    struct parser *parser;
+    struct buffer pages; /* each followed by its report; the last one may be empty */
+    struct unpacker unread;
+    struct buffer report;
+    bool complete, cut, gave_up;
+};
+
+struct file_rows {
+    struct file_rows_spec spec;
+    struct raw_ranges ranges;
+    struct slot *slots; /* range i has slot i % n_slots */
+    size_t n_slots, current;
+    struct page page;
+    size_t taken; /* rows of that page */
+    struct file_position at;
+    uint64_t skip_to; /* earlier rows are dropped */
+};
+
+static void empty_slot(struct slot *s)
+{
+    parser_close(s->parser);
+    *s = (struct slot){.pages = s->pages, .report = s->report};
+}
+
+static enum status fill(struct file_rows *r, struct error *err)
+{
+    const struct file_position *from = &r->spec.from;
+    TRY(raw_ranges_list(r->spec.source, RANGE_BYTES, &r->ranges, err));
+    r->skip_to = from->row;
+    for (size_t i = 1; i < r->ranges.n; i++) {
+        if (r->ranges.v[i].begin != from->range_begin) continue;
+        r->current = i;
+        r->at = *from;
+        r->at.row = from->range_first_row;
+    }
+    size_t n = SLOTS_OF_THREAD * parallel_threads(r->spec.threads, r->ranges.n);
+    r->slots = mem_zeroed(n, sizeof *r->slots);
+    if (!r->slots) return mem_error(err, "ranges of a file", n * sizeof *r->slots);
+    r->n_slots = n;
+    return page_open(r->spec.layout, &r->page, err);
+}
+
+enum status file_rows_open(const struct file_rows_spec *spec, struct file_rows **out,
+                           struct error *err)
+{
+    struct file_rows *r = mem_zeroed(1, sizeof *r);
+    if (!r) return mem_error(err, "rows of a file", sizeof *r);
+    r->spec = *spec;
+    enum status st = fill(r, err);
+    if (st == ST_OK)
+        *out = r;
+    else
+        file_rows_close(r);
+    return st;
+}
+
+void file_rows_close(struct file_rows *r)
+{
+    if (!r) return;
+    for (size_t i = 0; i < r->n_slots; i++) {
+        parser_close(r->slots[i].parser);
+        buffer_close(&r->slots[i].pages);
+        buffer_close(&r->slots[i].report);
+    }
+    mem_free(r->slots);
+    page_close(&r->page);
+    raw_ranges_close(&r->ranges);
+    mem_free(r);
+}
+
+/* ---- parsing ---- */
+
+static enum status parse_page(struct slot *s, struct error *err)
+{
+    const struct page *page;
+    struct report_summary summary;
+    TRY(parser_next(s->parser, PAGE_ROWS, &page, err));
+    buffer_clear(&s->report);
+    TRY(parser_report(s->parser, &s->report, &summary, err));
+    pack_text(&s->pages, page ? page->bytes.s : NULL, page ? page->bytes.n : 0);
+    pack_text(&s->pages, s->report.text, s->report.n);
+    s->complete = !page;
+    s->gave_up = !page && !parser_is_complete(s->parser);
+    s->cut = summary.cut;
+    return packed_status(&s->pages, "parsed rows", err);
+}
+
+static enum status fill_slot(void *arg, UNUSED size_t thread, size_t i, struct error *err)
+{
+    struct file_rows *r = arg;
+    size_t range = r->current + i;
+    struct slot *s = &r->slots[range % r->n_slots];
+    if (s->complete || s->unread.left) return ST_OK;
+    if (!s->parser)
+        TRY(parser_open(r->spec.parsers, r->ranges.files[0], &r->ranges.v[range],
+                        &s->parser, err));
+    buffer_clear(&s->pages);
+    for (size_t n = 0; n < PAGES_OF_WAVE && !s->complete; n++) {
+        if (*r->spec.cancelled) return error_set(err, ST_STOPPED, "stopped on request");
+        TRY(parse_page(s, err));
+    }
+    s->unread = unpacker_of(&s->pages);
+    if (!s->complete) return ST_OK;
+    parser_close(s->parser);
+    s->parser = NULL;
+    return ST_OK;
+}
+
+/* The next range began inside a quoted cell, so the current one takes the rest of the file. */
+static void join_ranges(struct file_rows *r)
+{
+    struct raw_range *range = &r->ranges.v[r->current];
+    for (size_t i = 0; i < r->n_slots; i++) empty_slot(&r->slots[i]);
+    while (r->ranges.n > r->current + 1) range->bytes += r->ranges.v[--r->ranges.n].bytes;
+    range->end = UINT64_MAX;
+    if (r->skip_to < r->at.row) r->skip_to = r->at.row;
+    r->at.row = r->at.range_first_row;
+}
+
+static enum status end_range(struct file_rows *r, struct slot *s, struct error *err)
+{
+    if (s->gave_up)
+        return error_set(err, ST_DATA, "%s: has more bad rows than data.bad_rows allows",
+                         r->ranges.files[0]);
+    if (s->cut && r->current + 1 < r->ranges.n) {
+        join_ranges(r);
+        return ST_OK;
+    }
+    empty_slot(s);
+    if (++r->current == r->ranges.n) return ST_OK;
+    r->at.range_begin = r->ranges.v[r->current].begin;
+    r->at.range_first_row = r->at.row;
+    return ST_OK;
+}
+
+/* ---- giving rows ---- */
+
+static enum status begin_page(struct file_rows *r, struct slot *s,
+                              struct parse_report *report, struct error *err)
+{
+    struct text bytes = unpack_text(&s->unread), counts = unpack_text(&s->unread);
+    if (bytes.n && !page_view(&r->page, bytes))
+        return error_set(err, ST_INTERNAL, "a new page of rows cannot be read back");
+    if (bytes.n) r->taken = 0;
+    uint64_t skip = r->skip_to > r->at.row ? r->skip_to - r->at.row : 0;
+    if (!skip) return parse_report_add(report, counts, !r->at.range_begin, err);
+    if (skip > r->page.n_rows - r->taken) skip = r->page.n_rows - r->taken;
+    r->taken += skip;
+    r->at.row += skip;
+    return ST_OK;
+}
+
+enum status file_rows_next(struct file_rows *r, uint64_t most,
+                           struct parse_report *report, struct page_rows *out,
+                           struct error *err)
+{
+    *out = (struct page_rows){0};
+    while (r->taken == r->page.n_rows) {
+        if (r->current == r->ranges.n) return ST_OK;
+        struct slot *s = &r->slots[r->current % r->n_slots];
+        size_t left = r->ranges.n - r->current;
+        if (s->unread.left)
+            TRY(begin_page(r, s, report, err));
+        else if (s->complete)
+            TRY(end_range(r, s, err));
+        else
+            TRY(parallel_for(r->spec.threads, left < r->n_slots ? left : r->n_slots,
+                             fill_slot, r, err));
+    }
+    size_t n = r->page.n_rows - r->taken < most ? r->page.n_rows - r->taken : most;
+    *out = (struct page_rows){&r->page, r->taken, r->taken + n};
+    r->taken += n;
+    r->at.row += n;
+    return ST_OK;
+}
+
+struct file_position file_rows_position(const struct file_rows *r)
+{
+    struct file_position at = r->at;
+    if (at.row < r->skip_to) at.row = r->skip_to;
+    return at;
+}

@@ -1,0 +1,327 @@
+/* The thread hands each item over through a slot, and continues once it has been taken. */
+#include "data/prepared/follow/intake.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "common/base/os/atomic_file.h"
+#include "common/base/os/file.h"
+#include "data/prepared/follow/pass_file.h"
+#include "data/prepared/follow/pass_maker.h"
+
+struct intake {
+    struct intake_spec spec;
+    pthread_t thread;
+    bool running;
+    _Atomic bool cancelled;
+
+    /* The thread's own. */
+    struct pass_maker *maker;
+    struct watch *watch;
+    struct log_file file; /* that is being read, if it has a path */
+    bool continues;       /* the delivery has more rows */
+    uint64_t next_pass, part;
+    size_t awaited_task; /* whose labels the first pass was said to wait for, plus 1 */
+
+    pthread_mutex_t lock; /* guards the rest */
+    pthread_cond_t changed;
+    struct intake_item slot;
+    enum status status;
+    struct error err;
+    struct backlog backlog;
+    double idle_since; /* 0: at work */
+};
+
+/* ---- handing over ---- */
+
+static enum status hand_over(struct intake *in, enum intake_kind kind, json_t *record,
+                             struct error *err)
+{
+    pthread_mutex_lock(&in->lock);
+    in->slot = (struct intake_item){kind, record};
+    if (in->watch) in->backlog = watch_backlog(in->watch);
+    pthread_cond_broadcast(&in->changed);
+    while (in->slot.kind != INTAKE_NOTHING && !in->cancelled)
+        pthread_cond_wait(&in->changed, &in->lock);
+    pthread_mutex_unlock(&in->lock);
+    return in->cancelled ? error_set(err, ST_STOPPED, "stopped on request") : ST_OK;
+}
+
+static void set_idle(struct intake *in, bool idle)
+{
+    pthread_mutex_lock(&in->lock);
+    in->backlog = watch_backlog(in->watch);
+    if (idle != (in->idle_since > 0)) {
+        in->idle_since = idle ? clock_seconds() : 0;
+        pthread_cond_broadcast(&in->changed);
+    }
+    pthread_mutex_unlock(&in->lock);
+}
+
+/* ---- files that give no pass ---- */
+
+static bool is_utf8(const char *text)
+{
+    json_t *string = json_string(text);
+    json_decref(string);
+    return string != NULL;
+}
+
+static enum status skip_file(struct intake *in, const char *path, enum status st,
+                             const struct error *why, struct error *err)
+{
+    if (!watch_fail(in->watch, st != ST_DATA && st != ST_USAGE)) return ST_OK;
+    bool named = strstr(why->text, path) != NULL;
+    log_line(LOG_WARN, "follow",
+             "%s%s%s; the file is left out until it changes or the job is restarted",
+             named ? "" : path, named ? "" : ": ", why->text);
+    json_t *record = json_pack("{s:s, s:s}", "path", path, "why", why->text);
+    return record ? hand_over(in, INTAKE_SKIP, record, err) : ST_OK;
+}
+
+static enum status skip_renamed(struct intake *in, const struct log_file *f,
+                                struct error *err)
+{
+    log_line(LOG_INFO, "follow", "%s was read under another name, and is not read again",
+             f->path);
+    json_t *record = json_pack("{s:s, s:s, s:[o]}", "path", f->path, "why", "renamed",
+                               "files", log_file_json(f, f->next.row));
+    return record ? hand_over(in, INTAKE_SKIP, record, err) : ST_OK;
+}
+
+/* ---- new passes ---- */
+
+/* Until a file has given the columns, a missing one is more likely a mistake in the
+ * configuration. */
+static bool ends_job(const struct intake *in, enum status st)
+{
+    return st == ST_STOPPED || st == ST_NOMEM || st == ST_INTERNAL ||
+           (st == ST_USAGE && !pass_maker_schema(in->maker));
+}
+
+static enum status read_file(struct intake *in, struct error *err)
+{
+    struct log_file *f = &in->file;
+    struct error why = {0};
+    uint64_t pass_rows = in->spec.settings->follow.pass_rows, first_row = f->next.row;
+    uint64_t most = pass_rows - pass_maker_open_pass(in->maker).accepted % pass_rows;
+    enum status st = is_utf8(f->path)
+                         ? pass_maker_add(in->maker, f, most, &why)
+                         : error_set(&why, ST_DATA, "its name is not valid UTF-8");
+    const char *path = f->path;
+    if (st != ST_OK && ends_job(in, st)) {
+        *err = why;
+        return st;
+    }
+    if (st == ST_OK) TRY(watch_note(in->watch, f, err));
+    if (st == ST_OK && f->complete && !first_row && !f->next.row)
+        log_line(LOG_INFO, "follow", "%s has no rows", path);
+    if (st != ST_OK || f->complete) f->path = NULL;
+    in->continues = f->path || watch_delivery_continues(in->watch);
+    return st == ST_OK ? ST_OK : skip_file(in, path, st, &why, err);
+}
+
+/* Without them the model cannot be made; a full pass leaves it to that to say so. */
+static bool has_labels(struct intake *in)
+{
+    const struct settings *s = in->spec.settings;
+    if (in->next_pass > in->spec.next_pass || !in->spec.new_tasks ||
+        pass_maker_open_pass(in->maker).selected >= s->follow.pass_rows)
+        return true;
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        if (!in->spec.new_tasks[k] || pass_maker_has_labels(in->maker, k)) continue;
+        if (in->awaited_task != k + 1)
+            log_line(LOG_WARN, "follow",
+                     "task %s has no labels so far, or only one class; the first pass "
+                     "waits for more files",
+                     s->tasks[k].name);
+        in->awaited_task = k + 1;
+        return false;
+    }
+    return true;
+}
+
+static bool is_pass_over(struct intake *in)
+{
+    const struct follow_cfg *cfg = &in->spec.settings->follow;
+    struct open_pass open = pass_maker_open_pass(in->maker);
+    return (!in->continues || open.accepted % cfg->pass_rows == 0) &&
+           open.selected >= cfg->min_rows && has_labels(in);
+}
+
+static enum status finish_pass(struct intake *in, struct error *err)
+{
+    json_t *record;
+    TRY(pass_maker_finish(in->maker, in->next_pass++, &record, err));
+    if (json_object_set_new(record, "part", json_integer((json_int_t)in->part)) ||
+        json_object_set_new(record, "more", json_boolean(in->continues))) {
+        json_decref(record);
+        return mem_error(err, "a journal record", sizeof *record);
+    }
+    in->part = in->continues ? in->part + 1 : 0;
+    return hand_over(in, INTAKE_PASS, record, err);
+}
+
+/* Sets in->file, or returns after a sleep. */
+static enum status await_file(struct intake *in, struct error *err)
+{
+    struct arrival a;
+    TRY(watch_next(in->watch, &a, err));
+    bool rests = !a.file.path && !in->continues;
+    set_idle(in, rests && !watch_backlog(in->watch).settling);
+    if (rests) watch_sleep(in->watch, INFINITY);
+    if (!a.file.path) in->continues = false;
+    if (a.is_renamed) return skip_renamed(in, &a.file, err);
+    in->file = a.file;
+    return ST_OK;
+}
+
+static enum status follow_folder(struct intake *in, struct error *err)
+{
+    while (!in->cancelled) {
+        bool continued = in->continues;
+        if (!in->file.path) TRY(await_file(in, err));
+        if (!in->file.path && continued == in->continues) continue;
+        if (in->file.path) TRY(read_file(in, err));
+        if (is_pass_over(in)) TRY(finish_pass(in, err));
+    }
+    return ST_OK;
+}
+
+static enum status work(struct intake *in, struct error *err)
+{
+    for (size_t i = 0; i < json_array_size(in->spec.recorded); i++) {
+        const json_t *record = json_array_get(in->spec.recorded, i);
+        enum status st = pass_maker_restore(in->maker, record, in->spec.donor, err);
+        bool needed =
+            !json_object_get(record, "aside") || json_object_get(record, "config");
+        if (st != ST_OK && (needed || ends_job(in, st))) return st;
+        TRY(hand_over(in, st == ST_OK ? INTAKE_RESTORED : INTAKE_MISSING, NULL, err));
+    }
+    return in->watch ? follow_folder(in, err) : ST_OK;
+}
+
+static void *run_thread(void *intake)
+{
+    struct intake *in = intake;
+    enum status st = work(in, &in->err);
+    pthread_mutex_lock(&in->lock);
+    in->status = st;
+    pthread_cond_broadcast(&in->changed);
+    pthread_mutex_unlock(&in->lock);
+    return NULL;
+}
+
+/* ---- the caller's side ---- */
+
+static enum status open_watch(struct intake *in, struct error *err)
+{
+    const struct settings *s = in->spec.settings;
+    TRY(watch_open(&s->data.train.files, &s->follow, &in->watch, err));
+    for (size_t i = 0; i < json_array_size(in->spec.files); i++) {
+        const struct log_file f =
+            log_file_of_json(json_array_get(in->spec.files, i), NULL);
+        TRY(watch_note(in->watch, &f, err));
+    }
+    return ST_OK;
+}
+
+static enum status start(struct intake *in, struct error *err)
+{
+    char folder[PATH_MAX];
+    const struct intake_spec *spec = &in->spec;
+    const struct pass_maker_spec maker = {spec->settings, spec->columns, spec->threads,
+                                          &in->cancelled};
+    snprintf(folder, sizeof folder, "%s/" PASS_FOLDER, spec->settings->run_dir);
+    TRY(file_mkdirs(folder, err));
+    atomic_file_sweep(folder);
+    TRY(pass_maker_create(&maker, &in->maker, err));
+    if (spec->files) TRY(open_watch(in, err));
+    in->running = !pthread_create(&in->thread, NULL, run_thread, in);
+    return in->running
+               ? ST_OK
+               : error_set(err, ST_NOMEM, "cannot start the thread that reads new files");
+}
+
+enum status intake_open(const struct intake_spec *spec, struct intake **out,
+                        struct error *err)
+{
+    pthread_condattr_t monotonic;
+    struct intake *in = mem_zeroed(1, sizeof *in);
+    if (!in) return mem_error(err, "passes", sizeof *in);
+    in->spec = *spec;
+    in->next_pass = spec->next_pass;
+    in->part = spec->next_part;
+    pthread_mutex_init(&in->lock, NULL);
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init(&in->changed, &monotonic);
+    pthread_condattr_destroy(&monotonic);
+    enum status st = start(in, err);
+    if (st == ST_OK)
+        *out = in;
+    else
+        intake_close(in);
+    return st;
+}
+
+void intake_close(struct intake *in)
+{
+    if (!in) return;
+    pthread_mutex_lock(&in->lock);
+    in->cancelled = true;
+    pthread_cond_broadcast(&in->changed);
+    pthread_mutex_unlock(&in->lock);
+    if (in->watch) watch_interrupt(in->watch);
+    if (in->running) pthread_join(in->thread, NULL);
+    json_decref(in->slot.record);
+    watch_close(in->watch);
+    pass_maker_destroy(in->maker);
+    pthread_cond_destroy(&in->changed);
+    pthread_mutex_destroy(&in->lock);
+    mem_free(in);
+}
+
+enum status intake_next(struct intake *in, double seconds, struct intake_item *out,
+                        struct error *err)
+{
+    double end = clock_seconds() + seconds;
+    const struct timespec at = {(time_t)end, (long)(1e9 * (end - floor(end)))};
+    pthread_mutex_lock(&in->lock);
+    if (in->slot.kind == INTAKE_NOTHING && in->status == ST_OK)
+        pthread_cond_timedwait(&in->changed, &in->lock, &at);
+    enum status st = in->status;
+    if (st != ST_OK && err) *err = in->err;
+    *out = in->slot;
+    in->slot = (struct intake_item){0};
+    if (out->kind != INTAKE_NOTHING) pthread_cond_broadcast(&in->changed);
+    pthread_mutex_unlock(&in->lock);
+    return st;
+}
+
+struct raw_columns intake_columns(const struct intake *in)
+{
+    return schema_columns(pass_maker_schema(in->maker));
+}
+
+struct backlog intake_backlog(struct intake *in)
+{
+    pthread_mutex_lock(&in->lock);
+    struct backlog b = in->backlog;
+    pthread_mutex_unlock(&in->lock);
+    return b;
+}
+
+double intake_idle_s(struct intake *in)
+{
+    pthread_mutex_lock(&in->lock);
+    double since = in->idle_since;
+    pthread_mutex_unlock(&in->lock);
+    return since > 0 ? clock_seconds() - since : -1;
+}

@@ -1,0 +1,54 @@
+/* The thread that prepares passes, one ahead of training: first those that the journal has,
+ * then new ones from the followed folder.
+ *
+ * A new pass is one delivery (watch.h), cut at follow.pass_rows and extended to
+ * follow.min_rows. So passes depend on the files and their order, not on when they arrive.
+ * A file that cannot be read is left out with a warning. */
+#ifndef MTPS_DATA_PREPARED_FOLLOW_INTAKE_H
+#define MTPS_DATA_PREPARED_FOLLOW_INTAKE_H
+
+#include "data/feature/schema.h"
+#include "data/prepared/follow/watch.h"
+
+/* Everything that this points to is borrowed, and must not change meanwhile. */
+struct intake_spec {
+    const struct settings *settings;
+    const struct raw_columns *columns; /* NULL: those of the first file */
+    size_t threads;
+    const json_t *recorded; /* array of the records of passes to restore */
+    const char *donor;      /* as in pass_maker_restore() */
+    /* For new passes. */
+    const json_t *files; /* array of log_file_json(), the files that were read; NULL: none
+                            are wanted */
+    uint64_t next_pass, next_part; /* its number, and its index in its delivery */
+    const bool *new_tasks; /* [n_tasks] the first pass must have their labels; or NULL */
+};
+
+struct intake;
+enum status intake_open(const struct intake_spec *spec, struct intake **out,
+                        struct error *err) MUST_USE;
+void intake_close(struct intake *in);
+
+enum intake_kind {
+    INTAKE_NOTHING,  /* within the time */
+    INTAKE_RESTORED, /* the file of the next recorded pass is there */
+    INTAKE_MISSING,  /* that pass was set aside, and its rows are gone */
+    INTAKE_PASS,     /* a new pass has its file */
+    INTAKE_SKIP      /* a file gives no pass */
+};
+struct intake_item {
+    enum intake_kind kind;
+    json_t *record; /* for the journal, of the last two kinds; the caller's */
+};
+/* Waits up to so long for the next item; less if the intake becomes idle or busy. A failure
+ * is final. */
+enum status intake_next(struct intake *in, double seconds, struct intake_item *out,
+                        struct error *err) MUST_USE;
+
+/* The columns of the passes, once one has been given. */
+struct raw_columns intake_columns(const struct intake *in);
+struct backlog intake_backlog(struct intake *in);
+/* For how many seconds there has been nothing to do; below 0 if there is something. */
+double intake_idle_s(struct intake *in);
+
+#endif

@@ -1,0 +1,40 @@
+/* A file of a followed log: which contents it had, and how far it has been read. The
+ * journal stores this as a JSON object. */
+#ifndef MTPS_DATA_PREPARED_FOLLOW_LOG_FILE_H
+#define MTPS_DATA_PREPARED_FOLLOW_LOG_FILE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/status.h"
+
+/* A position in a file, counted in accepted rows. The range in which it lies saves
+ * parsing the ranges before it (data/raw/raw_range.h). */
+struct file_position {
+    uint64_t row;
+    uint64_t range_begin, range_first_row;
+};
+
+struct log_file {
+    const char *path; /* borrowed */
+    uint64_t bytes;
+    int64_t modified_ns;
+    uint64_t hash;             /* log_file_hash() of these bytes */
+    struct file_position next; /* the first row that no pass has */
+    bool complete;             /* there is no such row */
+};
+
+/* Hashes the first `bytes` bytes of a file: all of them up to 256 KiB, otherwise 16 evenly
+ * spaced samples that include both ends. ST_NOINPUT if they cannot be read. */
+enum status log_file_hash(const char *path, uint64_t bytes, uint64_t *out,
+                          struct error *err) MUST_USE;
+/* ST_NOINPUT unless the file still begins with the bytes that it had. */
+enum status log_file_check(const struct log_file *f, struct error *err) MUST_USE;
+
+/* Describes the rows from first_row up to f->next. NULL when memory is short. */
+json_t *log_file_json(const struct log_file *f, uint64_t first_row);
+/* The reverse; the path is borrowed from the entry. first_row may be NULL. */
+struct log_file log_file_of_json(const json_t *entry, uint64_t *first_row);
+
+#endif

@@ -1,0 +1,38 @@
+/* The prepared rows of a pass, RUN_DIR/passes/000000000012.segment. The leader writes the
+ * file before the journal names the pass, and every worker reads it as a data set. It is
+ * kept until no checkpoint needs it, so the raw files may be deleted.
+ *
+ * It is a segment (data/prepared/cache/segment.h) of selected rows, whose report begins
+ * with a hash of the rules that made it and with its kept columns. */
+#ifndef MTPS_DATA_PREPARED_FOLLOW_PASS_FILE_H
+#define MTPS_DATA_PREPARED_FOLLOW_PASS_FILE_H
+
+#include <limits.h>
+
+#include "data/prepared/dataset.h"
+
+#define PASS_FOLDER "passes"
+
+void pass_file_path(const char *run_dir, uint64_t pass, char out[PATH_MAX]);
+
+struct pass_contents {
+    const struct layout *layout;
+    struct text kept;           /* as layout_choose_kept() packs it */
+    const struct buffer *pages; /* each by pack_text() */
+    /* The counts of the accepted rows. Those of the selected ones replace them. */
+    struct parse_report *report;
+};
+/* Returns once the file is on the disk. */
+enum status pass_file_write(const char *path, const struct pass_contents *c,
+                            struct error *err) MUST_USE;
+
+/* Whether the file is whole, and has the rows that this schema would make. */
+bool pass_file_is_usable(const char *path, const struct schema *schema);
+
+/* Collective. Of the spec, only the schema, the team and the threads are used. A stream
+ * over the data set begins at first_step, which also seeds its order. */
+enum status pass_file_open(const char *path, const struct dataset_spec *spec,
+                           uint64_t first_step, struct dataset **out,
+                           struct error *err) MUST_USE;
+
+#endif

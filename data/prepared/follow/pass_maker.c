@@ -1,0 +1,385 @@
+/* The open pass is a buffer of pages. A page of which only some rows belong to it is written
+ * anew. */
+#include "data/prepared/follow/pass_maker.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <stdio.h>
+
+#include "common/base/log.h"
+#include "common/base/os/file.h"
+#include "common/store/journal.h"
+#include "data/prepared/follow/file_rows.h"
+#include "data/prepared/follow/pass_file.h"
+#include "data/prepared/rows/filter.h"
+
+/* A share as the limit of bad rows must not cost a small file for a single line. */
+enum { ALWAYS_TOLERATED = 10 };
+
+struct pass_maker {
+    struct pass_maker_spec spec;
+    struct schema *schema;
+    struct bad_rows limit;
+
+    /* The file that is being read, as a source. */
+    char path[PATH_MAX], pattern[2 * PATH_MAX];
+    const char *patterns[1];
+    struct source_cfg source;
+    struct file_rows *rows;
+    uint64_t hash;
+
+    /* These are opened with the first file that is parsed. */
+    bool can_parse;
+    struct buffer kept;
+    struct layout layout;
+    struct filter filter;
+    struct page_writer writer;
+    struct page page;
+    struct parsers *parsers;
+
+    /* The open pass. */
+    struct open_pass open;
+    struct buffer pages, scratch;
+    struct parse_report report;
+    json_t *files;
+    bool said_notes;
+};
+
+enum status pass_maker_create(const struct pass_maker_spec *spec, struct pass_maker **out,
+                              struct error *err)
+{
+    struct pass_maker *m = mem_zeroed(1, sizeof *m);
+    if (!m) return mem_error(err, "passes", sizeof *m);
+    m->spec = *spec;
+    m->source = spec->settings->data.train;
+    m->patterns[0] = m->pattern;
+    m->source.files.v = m->patterns;
+    m->source.files.n = 1;
+    bad_rows_init(&m->limit, &spec->settings->data);
+    m->files = json_array();
+    enum status st = m->files ? ST_OK : mem_error(err, "passes", sizeof *m);
+    if (st == ST_OK && spec->columns)
+        st = schema_build(spec->settings, spec->columns, false, &m->schema, err);
+    if (st == ST_OK)
+        *out = m;
+    else
+        pass_maker_destroy(m);
+    return st;
+}
+
+static void close_file(struct pass_maker *m)
+{
+    file_rows_close(m->rows);
+    m->rows = NULL;
+}
+
+static void close_parsing(struct pass_maker *m)
+{
+    close_file(m);
+    parsers_close(m->parsers);
+    parse_report_close(&m->report);
+    page_close(&m->page);
+    page_writer_close(&m->writer);
+    filter_close(&m->filter);
+    layout_close(&m->layout);
+    buffer_close(&m->kept);
+    m->parsers = NULL;
+    m->can_parse = false;
+    memset(&m->report, 0, sizeof m->report);
+    memset(&m->page, 0, sizeof m->page);
+    memset(&m->writer, 0, sizeof m->writer);
+    memset(&m->filter, 0, sizeof m->filter);
+    memset(&m->layout, 0, sizeof m->layout);
+}
+
+void pass_maker_destroy(struct pass_maker *m)
+{
+    if (!m) return;
+    close_parsing(m);
+    schema_destroy(m->schema);
+    buffer_close(&m->pages);
+    buffer_close(&m->scratch);
+    json_decref(m->files);
+    mem_free(m);
+}
+
+const struct schema *pass_maker_schema(const struct pass_maker *m)
+{
+    return m->schema;
+}
+
+struct open_pass pass_maker_open_pass(const struct pass_maker *m)
+{
+    return m->open;
+}
+
+/* ---- opening a file ---- */
+
+/* The source takes patterns, in which a name's own glob signs must be escaped. */
+static void name_file(struct pass_maker *m, const char *path)
+{
+    bool escapes = strpbrk(path, "*?[") != NULL;
+    char *to = m->pattern;
+    snprintf(m->path, sizeof m->path, "%s", path);
+    for (const char *c = m->path; *c; *to++ = *c++)
+        if (escapes && strchr("*?[\\", *c)) *to++ = '\\';
+    *to = '\0';
+}
+
+static enum status read_schema(struct pass_maker *m, struct error *err)
+{
+    const struct settings *s = m->spec.settings;
+    struct raw_columns columns;
+    TRY(raw_columns_read(&s->data, &m->source, &columns, err));
+    enum status st = schema_build(s, &columns, false, &m->schema, err);
+    raw_columns_close(&columns);
+    return st;
+}
+
+static enum status open_parsing(struct pass_maker *m, struct error *err)
+{
+    if (!m->schema) TRY(read_schema(m, err));
+    TRY(layout_choose_kept(m->schema, &m->source, &(struct keep_request){0}, &m->kept,
+                           err));
+    TRY(packed_status(&m->kept, "kept columns", err));
+    struct unpacker kept = unpacker_of(&m->kept);
+    TRY(layout_open(m->schema, &kept, &m->layout, err));
+    /* This use applies `where`, and leaves no rows to validation. */
+    TRY(filter_open(&m->layout, &m->source, USE_EVAL, &m->filter, err));
+    TRY(page_writer_open(&m->layout, &m->writer, err));
+    TRY(page_open(&m->layout, &m->page, err));
+    TRY(parse_report_open(m->schema, &m->report, err));
+    TRY(parsers_open(&m->layout, &m->source, &m->limit, &m->parsers, err));
+    m->can_parse = true;
+    return ST_OK;
+}
+
+static enum status open_file(struct pass_maker *m, const struct log_file *f,
+                             struct error *err)
+{
+    if (m->rows && !strcmp(m->path, f->path) && m->hash == f->hash &&
+        file_rows_position(m->rows).row == f->next.row)
+        return ST_OK;
+    close_file(m);
+    TRY(log_file_check(f, err));
+    name_file(m, f->path);
+    m->hash = f->hash;
+    enum status st =
+        m->can_parse ? parsers_switch(m->parsers, &m->source, err) : open_parsing(m, err);
+    if (!m->can_parse) close_parsing(m);
+    TRY(st);
+    const struct file_rows_spec spec = {.parsers = m->parsers,
+                                        .layout = &m->layout,
+                                        .source = &m->source,
+                                        .from = f->next,
+                                        .threads = m->spec.threads,
+                                        .cancelled = m->spec.cancelled};
+    return file_rows_open(&spec, &m->rows, err);
+}
+
+/* ---- adding rows ---- */
+
+static enum status add_selected(struct pass_maker *m, const struct page_rows *rows,
+                                struct error *err)
+{
+    struct page_slice s;
+    TRY(filter_page(&m->filter, rows->page, 0, &s, err));
+    for (; s.n && s.rows[0] < rows->first; s.n--) s.rows++, s.offsets++;
+    while (s.n && s.rows[s.n - 1] >= rows->end) s.n--;
+    m->open.accepted += rows->end - rows->first;
+    m->open.selected += s.n;
+    if (!s.n) return ST_OK;
+    struct text bytes = rows->page->bytes;
+    if (s.n < rows->page->n_rows) {
+        buffer_clear(&m->scratch);
+        page_write_slice(&m->writer, &s, &m->scratch);
+        TRY(packed_status(&m->scratch, "the rows of a pass", err));
+        bytes = (struct text){m->scratch.text, m->scratch.n};
+    }
+    pack_text(&m->pages, bytes.s, bytes.n);
+    return packed_status(&m->pages, "the rows of a pass", err);
+}
+
+static enum status read_rows(struct pass_maker *m, struct log_file *f, uint64_t most,
+                             struct parse_report *report, struct error *err)
+{
+    struct page_rows rows;
+    TRY(parse_report_open(m->schema, report, err));
+    report->has_side_rows = true; /* the side tables have had their own check */
+    do {
+        TRY(file_rows_next(m->rows, most, report, &rows, err));
+        if (rows.end > rows.first) TRY(add_selected(m, &rows, err));
+        most -= rows.end - rows.first;
+    } while (rows.end > rows.first);
+    f->next = file_rows_position(m->rows);
+    f->complete = !rows.page;
+    return ST_OK;
+}
+
+static enum status check_bad_rows(const struct pass_maker *m, struct bad_rows *bad,
+                                  struct error *err)
+{
+    bool tolerant = m->limit.max_is_share && m->limit.max > 0;
+    bad->max = m->limit.max;
+    bad->max_is_share = m->limit.max_is_share;
+    if (!tolerant || bad->n_bad > ALWAYS_TOLERATED) TRY(bad_rows_check(bad, true, err));
+    if (bad->n_bad)
+        log_line(LOG_WARN, "data", "skipped %" PRIu64 " bad rows; the first: %s",
+                 bad->n_bad, bad->shown[0]);
+    return ST_OK;
+}
+
+static enum status add_to_record(struct pass_maker *m, const struct log_file *f,
+                                 uint64_t first_row, const struct parse_report *report,
+                                 struct error *err)
+{
+    static const struct bad_rows none;
+    buffer_clear(&m->scratch);
+    parse_report_pack(report, &none, &m->scratch);
+    TRY(packed_status(&m->scratch, "counts of rows", err));
+    TRY(parse_report_add(&m->report, (struct text){m->scratch.text, m->scratch.n}, 0,
+                         err));
+    if (!json_array_append_new(m->files, log_file_json(f, first_row))) return ST_OK;
+    return mem_error(err, "the files of a pass", strlen(f->path));
+}
+
+static enum status add(struct pass_maker *m, struct log_file *f, uint64_t most,
+                       bool checked, struct error *err)
+{
+    const struct open_pass before = m->open;
+    size_t bytes_before = m->pages.n;
+    struct log_file after = *f;
+    struct parse_report report = {0};
+    enum status st = open_file(m, f, err);
+    if (st == ST_OK) st = read_rows(m, &after, most, &report, err);
+    if (st == ST_OK && checked) st = check_bad_rows(m, &report.bad, err);
+    if (st == ST_OK) st = add_to_record(m, &after, f->next.row, &report, err);
+    parse_report_close(&report);
+    if (st != ST_OK || after.complete) close_file(m);
+    if (st == ST_OK) {
+        *f = after;
+        return ST_OK;
+    }
+    m->open = before;
+    m->pages.n = bytes_before;
+    return st;
+}
+
+/* A file that grows while it is read may give rows that its hash does not cover. */
+enum status pass_maker_add(struct pass_maker *m, struct log_file *f, uint64_t most,
+                           struct error *err)
+{
+    uint64_t bytes;
+    TRY(file_size(f->path, &bytes, err));
+    if (bytes == f->bytes) return add(m, f, most, true, err);
+    return error_set(err, ST_NOINPUT, "%s: the file changed while it was being read",
+                     f->path);
+}
+
+bool pass_maker_has_labels(struct pass_maker *m, size_t task)
+{
+    bool binary = m->spec.settings->tasks[task].loss == LOSS_BCE;
+    float low = INFINITY, high = -INFINITY;
+    for (struct unpacker u = unpacker_of(&m->pages);
+         u.left && page_view(&m->page, unpack_text(&u));) {
+        const struct column *c = &m->page.columns[m->layout.labels + task];
+        for (size_t v = 0; v < c->n_values; v++) {
+            low = fminf(low, c->numbers[v]);
+            high = fmaxf(high, c->numbers[v]);
+        }
+        if (binary ? low < high : low <= high) return true;
+    }
+    return false;
+}
+
+/* ---- finishing ---- */
+
+static enum status empty_pass(struct pass_maker *m, struct error *err)
+{
+    m->open = (struct open_pass){0};
+    buffer_clear(&m->pages);
+    json_array_clear(m->files);
+    if (!m->can_parse) return ST_OK;
+    parse_report_close(&m->report);
+    return parse_report_open(m->schema, &m->report, err);
+}
+
+static enum status write_pass(struct pass_maker *m, uint64_t pass, struct error *err)
+{
+    char path[PATH_MAX];
+    const struct pass_contents contents = {
+        &m->layout, {m->kept.text, m->kept.n}, &m->pages, &m->report};
+    pass_file_path(m->spec.settings->run_dir, pass, path);
+    TRY(pass_file_write(path, &contents, err));
+    if (!m->said_notes) parse_report_log_notes(&m->report);
+    if (!m->said_notes && *filter_warning(&m->filter))
+        log_line(LOG_WARN, "data", "%s", filter_warning(&m->filter));
+    m->said_notes = true;
+    return empty_pass(m, err);
+}
+
+enum status pass_maker_finish(struct pass_maker *m, uint64_t pass, json_t **record,
+                              struct error *err)
+{
+    json_t *made =
+        json_pack("{s:I, s:I, s:I, s:o}", "pass", (json_int_t)pass, "rows",
+                  (json_int_t)m->open.selected, "bad_rows",
+                  (json_int_t)m->report.bad.n_bad, "files", json_copy(m->files));
+    enum status st = made ? write_pass(m, pass, err)
+                          : mem_error(err, "a journal record", sizeof *made);
+    if (st == ST_OK)
+        *record = made;
+    else
+        json_decref(made);
+    return st;
+}
+
+/* ---- restoring ---- */
+
+static bool is_usable(const struct pass_maker *m, const char *run_dir, uint64_t pass,
+                      char path[PATH_MAX])
+{
+    pass_file_path(run_dir, pass, path);
+    return m->schema && pass_file_is_usable(path, m->schema);
+}
+
+static enum status copy_file(const char *from, const char *to, struct error *err)
+{
+    char *bytes;
+    size_t n;
+    TRY(file_read_all(from, &bytes, &n, SIZE_MAX - 1, err));
+    enum status st = file_write_atomic(to, bytes, n, err);
+    mem_free(bytes);
+    return st;
+}
+
+/* Another configuration may accept more rows of a file, or fewer. */
+static enum status add_entry(struct pass_maker *m, const json_t *entry, struct error *err)
+{
+    uint64_t first_row, bytes;
+    struct log_file f = log_file_of_json(entry, &first_row);
+    TRY(file_size(f.path, &bytes, err));
+    uint64_t rows = f.complete && bytes == f.bytes ? UINT64_MAX : f.next.row - first_row;
+    f.next = (struct file_position){.row = first_row};
+    return add(m, &f, rows, false, err);
+}
+
+enum status pass_maker_restore(struct pass_maker *m, const json_t *record,
+                               const char *donor, struct error *err)
+{
+    char own[PATH_MAX], other[PATH_MAX];
+    uint64_t pass = journal_number(record, "pass");
+    const json_t *files = json_object_get(record, "files");
+    if (is_usable(m, m->spec.settings->run_dir, pass, own)) return ST_OK;
+    if (donor && is_usable(m, donor, pass, other)) return copy_file(other, own, err);
+    enum status st = json_array_size(files)
+                         ? ST_OK
+                         : error_set(err, ST_NOINPUT, "the journal lists no files");
+    for (size_t i = 0; st == ST_OK && i < json_array_size(files); i++)
+        st = add_entry(m, json_array_get(files, i), err);
+    if (st == ST_OK) return write_pass(m, pass, err);
+    TRY(empty_pass(m, err));
+    if (st == ST_STOPPED) return st;
+    error_wrap(err, st, "pass %" PRIu64 " must be read again", pass);
+    return st != ST_NOINPUT ? st : error_hint(err, st, "restore that file as it was");
+}

@@ -1,0 +1,52 @@
+/* Makes passes out of raw files: their prepared rows (pass_file.h), and the record for the
+ * journal from which the same rows can be made again. It holds the side tables.
+ *
+ * Rows are added to the *open* pass, which is then finished. One thread at a time. */
+#ifndef MTPS_DATA_PREPARED_FOLLOW_PASS_MAKER_H
+#define MTPS_DATA_PREPARED_FOLLOW_PASS_MAKER_H
+
+#include <stdatomic.h>
+
+#include "data/feature/schema.h"
+#include "data/prepared/follow/log_file.h"
+
+/* Everything that this points to is borrowed. */
+struct pass_maker_spec {
+    const struct settings *settings;
+    const struct raw_columns *columns; /* NULL: those of the first file */
+    size_t threads;
+    const _Atomic bool *cancelled; /* once it is set, calls give ST_STOPPED */
+};
+
+struct pass_maker;
+enum status pass_maker_create(const struct pass_maker_spec *spec, struct pass_maker **out,
+                              struct error *err) MUST_USE;
+void pass_maker_destroy(struct pass_maker *m);
+/* NULL while the columns are not known. */
+const struct schema *pass_maker_schema(const struct pass_maker *m);
+
+/* Adds up to `most` accepted rows from f->next on, and moves f past them. After a failure
+ * the pass and f are as before. */
+enum status pass_maker_add(struct pass_maker *m, struct log_file *f, uint64_t most,
+                           struct error *err) MUST_USE;
+
+struct open_pass {
+    uint64_t accepted, selected; /* rows before and after `where` */
+};
+struct open_pass pass_maker_open_pass(const struct pass_maker *m);
+/* Whether the open pass has the labels that a new task's statistics need: any, and for a
+ * binary task both classes. */
+bool pass_maker_has_labels(struct pass_maker *m, size_t task);
+
+/* Writes the open pass as this pass of the run, and opens an empty one. *record has
+ * "pass", "rows", "bad_rows" and "files". */
+enum status pass_maker_finish(struct pass_maker *m, uint64_t pass, json_t **record,
+                              struct error *err) MUST_USE;
+
+/* Sees to it that the run has the file of a recorded pass. It is kept if it fits the schema,
+ * else copied from the run directory `donor` (or NULL), else made from the raw files.
+ * ST_NOINPUT if these have changed. The open pass must be empty. */
+enum status pass_maker_restore(struct pass_maker *m, const json_t *record,
+                               const char *donor, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,440 @@
+/* Keeps an entry for each file. A scan updates the entries and queues the complete files;
+ * the folder is scanned again when the queue is empty. */
+#include "data/prepared/follow/watch.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <math.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/containers/array.h"
+#include "common/base/containers/sets.h"
+#include "common/base/hash.h"
+#include "common/base/log.h"
+#include "data/prepared/follow/listing.h"
+#include "data/raw/io/source_guard.h"
+
+enum {
+    IDLE_PER_SCAN = 200, /* seconds without a scan, for each second that one takes */
+    IDLE_PER_PROMPTED_SCAN = 4,
+    RETRY_S = 60,
+    SETTLES_OF_OPEN_LINE = 10,
+    SETTLES_TO_KEEP_ORDER = 2, /* for which later files wait for an earlier one */
+    LEAST_GONE = 256           /* entries of deleted files before they are forgotten */
+};
+
+struct entry {
+    char *path;
+    struct listed_file listed;
+    struct source_guard state;
+    uint64_t scan;                 /* the last one that has met it */
+    double first_seen, changed_at; /* by clock_seconds() */
+    double retry_at;               /* 0: never */
+    bool pending;                  /* it may have rows to give */
+    bool failed, was_read;
+    struct log_file read; /* if it was */
+};
+
+struct watch {
+    const struct follow_cfg *cfg;
+    struct listing *listing;
+    struct text_set paths;
+    struct entry *entries; /* [paths.n] */
+    size_t max_entries;
+    struct key_set contents; /* of the files that were read, and ... */
+    uint32_t *last_with;     /* ... [contents.n] the entry that had each last */
+    size_t max_contents;
+    uint32_t *queue; /* entries; [head, n_queued) are still to be given */
+    size_t head, n_queued, max_queued;
+    uint32_t last; /* the entry that was given last */
+    uint64_t scan;
+    bool thorough; /* this scan also checks the files that are not pending */
+    bool prompted, settling, said_waiting;
+    double now, next_scan, next_prompted_scan, next_thorough_scan;
+};
+
+enum status watch_open(const struct list_cfg *patterns, const struct follow_cfg *cfg,
+                       struct watch **out, struct error *err)
+{
+    struct watch *w = mem_zeroed(1, sizeof *w);
+    if (!w) return mem_error(err, "the followed folder", sizeof *w);
+    w->cfg = cfg;
+    enum status st = listing_open(patterns, &cfg->done_files, &w->listing, err);
+    if (st == ST_OK)
+        *out = w;
+    else
+        watch_close(w);
+    return st;
+}
+
+void watch_close(struct watch *w)
+{
+    if (!w) return;
+    listing_close(w->listing);
+    for (size_t i = 0; i < w->paths.n; i++) mem_free(w->entries[i].path);
+    text_set_close(&w->paths);
+    key_set_close(&w->contents);
+    mem_free(w->entries);
+    mem_free(w->last_with);
+    mem_free(w->queue);
+    mem_free(w);
+}
+
+/* ---- entries ---- */
+
+static enum status find_entry(struct watch *w, const char *path, struct entry **out,
+                              struct error *err)
+{
+    const struct text name = {path, strlen(path)};
+    uint32_t i = text_set_find(&w->paths, name);
+    if (i == SET_NONE) {
+        TRY(ARRAY_NEED(w->entries, w->max_entries, w->paths.n + 1, "followed files",
+                       err));
+        char *copy = mem_strdup(path);
+        if (copy) i = text_set_add(&w->paths, name);
+        if (i == SET_NONE) {
+            mem_free(copy);
+            return mem_error(err, "followed files", name.n);
+        }
+        w->entries[i] = (struct entry){.path = copy};
+    }
+    *out = &w->entries[i];
+    return ST_OK;
+}
+
+static uint64_t contents_key(const struct log_file *f)
+{
+    return hash_pair(f->hash, (uint64_t)f->modified_ns);
+}
+
+static enum status index_contents(struct watch *w, const struct entry *e,
+                                  struct error *err)
+{
+    TRY(ARRAY_NEED(w->last_with, w->max_contents, w->contents.n + 1, "followed files",
+                   err));
+    uint32_t i = key_set_add(&w->contents, contents_key(&e->read));
+    if (i == SET_NONE) return mem_error(err, "followed files", w->contents.n);
+    w->last_with[i] = (uint32_t)(e - w->entries);
+    return ST_OK;
+}
+
+enum status watch_note(struct watch *w, const struct log_file *f, struct error *err)
+{
+    struct entry *e;
+    TRY(find_entry(w, f->path, &e, err));
+    e->read = *f;
+    e->read.path = e->path;
+    e->was_read = true;
+    return index_contents(w, e, err);
+}
+
+/* Called when a new file has arrived, which shows that the folder is mounted. The sets keep
+ * their memory, so adding to them cannot fail. */
+static enum status forget_deleted(struct watch *w, struct error *err)
+{
+    size_t n = w->paths.n, n_gone = 0;
+    for (size_t i = 0; i < n; i++) n_gone += w->entries[i].scan != w->scan;
+    if (n_gone < LEAST_GONE || n_gone < n / 4) return ST_OK;
+    text_set_clear(&w->paths);
+    key_set_clear(&w->contents);
+    for (size_t i = 0; i < n; i++) {
+        struct entry e = w->entries[i];
+        if (e.scan != w->scan && source_guard_take(e.path, &e.state, NULL) != ST_OK)
+            mem_free(e.path);
+        else
+            w->entries[text_set_add(&w->paths, (struct text){e.path, strlen(e.path)})] =
+                e;
+    }
+    for (size_t i = 0; i < w->paths.n; i++)
+        if (w->entries[i].was_read) TRY(index_contents(w, &w->entries[i], err));
+    return ST_OK;
+}
+
+/* Returns whether the file is there, and is as the entry knew it. */
+static bool refresh(struct watch *w, struct entry *e)
+{
+    struct source_guard state;
+    if (source_guard_take(e->path, &state, NULL) != ST_OK) return false;
+    if (source_guard_equal(&state, &e->state)) return true;
+    double age =
+        e->listed.local ? clock_unix_seconds() - 1e-9 * (double)state.changed_ns : 0;
+    if (!e->pending) e->first_seen = w->now;
+    e->state = state;
+    e->changed_at = w->now - fmax(age, 0);
+    e->listed.renamed = e->failed = false;
+    e->pending = !e->was_read || !e->read.complete || e->read.bytes != state.bytes ||
+                 e->read.modified_ns != state.modified_ns;
+    return false;
+}
+
+static enum status meet(void *watch, const struct listed_file *f, struct error *err)
+{
+    struct watch *w = watch;
+    struct entry *e;
+    TRY(find_entry(w, f->path, &e, err));
+    bool is_new = !e->scan || e->scan + 1 < w->scan, renamed = e->listed.renamed;
+    e->scan = w->scan;
+    e->listed = *f;
+    e->listed.renamed = renamed;
+    if (e->retry_at > 0 && w->now >= e->retry_at) e->pending = true;
+    if (is_new || e->pending || e->failed || f->renamed || w->thorough) refresh(w, e);
+    e->listed.renamed |= f->renamed;
+    return ST_OK;
+}
+
+/* ---- when a file is complete ---- */
+
+/* A read lease is refused while any process of this host has the file open for writing. Only
+ * its owner may ask. A writer that comes meanwhile raises a signal that is ignored. */
+static bool has_writer(int fd)
+{
+    if (fcntl(fd, F_SETSIG, SIGURG)) return false;
+    if (fcntl(fd, F_SETLEASE, F_RDLCK)) return errno == EAGAIN;
+    fcntl(fd, F_SETLEASE, F_UNLCK);
+    return false;
+}
+
+/* Whether the file is text whose last line has no end. */
+static bool ends_within_line(int fd, uint64_t bytes)
+{
+    unsigned char tail[256];
+    size_t n = bytes < sizeof tail ? bytes : sizeof tail;
+    if (pread(fd, tail, n, (off_t)(bytes - n)) != (ssize_t)n) return false;
+    for (size_t i = 0; i < n; i++)
+        if (tail[i] < '\t') return false;
+    return tail[n - 1] != '\n' && tail[n - 1] != '\r';
+}
+
+static bool is_marked_done(const struct watch *w, const struct entry *e)
+{
+    return (w->cfg->complete == COMPLETE_AUTO ||
+            w->cfg->complete == COMPLETE_DONE_FILE) &&
+           e->listed.done_length && e->state.modified_ns <= e->listed.done_ns;
+}
+
+static bool awaits_done_file(const struct watch *w, const struct entry *e)
+{
+    return !e->listed.done_length &&
+           (w->cfg->complete == COMPLETE_DONE_FILE ||
+            (w->cfg->complete == COMPLETE_AUTO && !e->listed.in_root &&
+             listing_has_done_files(w->listing)));
+}
+
+/* When the file will be complete if nothing changes; infinity if that takes a change. */
+static double complete_at(const struct watch *w, const struct entry *e)
+{
+    if (!e->state.bytes || awaits_done_file(w, e)) return INFINITY;
+    if (w->cfg->complete == COMPLETE_RENAME || is_marked_done(w, e)) return w->now;
+    double at = e->listed.renamed ? w->now : e->changed_at + w->cfg->settle_s;
+    int fd = at > w->now ? -1 : open(e->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) return at;
+    if (e->listed.local && has_writer(fd))
+        at = INFINITY;
+    else if (!e->listed.renamed && ends_within_line(fd, e->state.bytes))
+        at = e->changed_at + SETTLES_OF_OPEN_LINE * w->cfg->settle_s;
+    close(fd);
+    return at;
+}
+
+/* ---- scanning ---- */
+
+/* A file that a pass has begun comes first. Numbers in names count by their value. */
+static int compare_entries(const void *a, const void *b, void *entries)
+{
+    const struct entry *x = (struct entry *)entries + *(const uint32_t *)a;
+    const struct entry *y = (struct entry *)entries + *(const uint32_t *)b;
+    int begun = (y->was_read && !y->read.complete) - (x->was_read && !x->read.complete);
+    return begun ? begun : strverscmp(x->path, y->path);
+}
+
+static void warn_deleted(struct entry *e)
+{
+    if (e->pending && e->state.bytes && !e->failed)
+        log_line(LOG_WARN, "follow", "%s was deleted or renamed before it was read",
+                 e->path);
+    e->pending = false;
+    e->state = (struct source_guard){0};
+}
+
+/* Keeps the complete files in the queue. Those after a file that has only just appeared wait
+ * for it, so that files which arrive together keep their order. */
+static void keep_complete(struct watch *w)
+{
+    size_t n = 0;
+    double blocked_until = 0;
+    w->settling = false;
+    for (size_t i = 0; i < w->n_queued; i++) {
+        const struct entry *e = &w->entries[w->queue[i]];
+        double at = complete_at(w, e);
+        if (awaits_done_file(w, e) && !w->said_waiting) {
+            log_line(LOG_INFO, "follow", "%s waits for a done file (follow.done_files)",
+                     e->path);
+            w->said_waiting = true;
+        }
+        if (isinf(at)) continue;
+        double patience = e->first_seen + SETTLES_TO_KEEP_ORDER * w->cfg->settle_s;
+        if (at > w->now) blocked_until = fmax(blocked_until, fmin(at, patience));
+        at = fmax(at, blocked_until);
+        if (at <= w->now) {
+            w->queue[n++] = w->queue[i];
+            continue;
+        }
+        w->next_scan = fmin(w->next_scan, fmax(at, w->next_prompted_scan));
+        w->settling = true;
+    }
+    w->n_queued = n;
+}
+
+static enum status queue_pending(struct watch *w, struct error *err)
+{
+    w->head = w->n_queued = 0;
+    for (size_t i = 0; i < w->paths.n; i++) {
+        struct entry *e = &w->entries[i];
+        if (e->scan != w->scan) warn_deleted(e);
+        if (!e->pending) continue;
+        TRY(ARRAY_NEED(w->queue, w->max_queued, w->n_queued + 1, "followed files", err));
+        w->queue[w->n_queued++] = (uint32_t)i;
+    }
+    if (w->n_queued)
+        qsort_r(w->queue, w->n_queued, sizeof *w->queue, compare_entries, w->entries);
+    return ST_OK;
+}
+
+static double thread_seconds(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
+}
+
+static enum status scan(struct watch *w, struct error *err)
+{
+    double began = thread_seconds();
+    w->scan++;
+    w->prompted = false;
+    w->thorough = w->now >= w->next_thorough_scan;
+    TRY(listing_walk(w->listing, meet, w, err));
+    TRY(queue_pending(w, err));
+    double took = thread_seconds() - began;
+    if (w->thorough) w->next_thorough_scan = w->now + 2 * IDLE_PER_SCAN * took;
+    w->next_scan = w->now + fmax(w->cfg->poll_s, IDLE_PER_SCAN * took);
+    w->next_prompted_scan = w->now + IDLE_PER_PROMPTED_SCAN * took;
+    keep_complete(w);
+    return ST_OK;
+}
+
+/* ---- giving files ---- */
+
+/* A file that was read before gives the rows that have been appended, and no others. */
+static void continue_file(struct entry *e, struct log_file *f)
+{
+    bool begins_alike = log_file_check(&e->read, NULL) == ST_OK;
+    f->next =
+        begins_alike ? e->read.next : (struct file_position){e->read.next.row, 0, 0};
+    if (!e->read.complete || (begins_alike && f->bytes > e->read.bytes)) return;
+    if (!begins_alike)
+        log_line(LOG_WARN, "follow",
+                 "%s was replaced after it was read, and is not read again; deliver new "
+                 "rows under a new name",
+                 e->path);
+    f->path = NULL;
+}
+
+static const struct entry *find_old_name(const struct watch *w, const struct log_file *f)
+{
+    uint32_t i = key_set_find(&w->contents, contents_key(f));
+    if (i == SET_NONE) return NULL;
+    const struct entry *old = &w->entries[w->last_with[i]];
+    return log_file_check(&old->read, NULL) == ST_OK ? NULL : old;
+}
+
+static enum status give(struct watch *w, struct entry *e, struct arrival *out,
+                        struct error *err)
+{
+    struct log_file *f = &out->file;
+    *f = (struct log_file){
+        .path = e->path, .bytes = e->state.bytes, .modified_ns = e->state.modified_ns};
+    e->pending = false;
+    e->retry_at = 0;
+    /* Whoever reads the file gets the same error, and reports it. */
+    if (log_file_hash(f->path, f->bytes, &f->hash, NULL) != ST_OK) {
+        f->next = e->read.next;
+        return ST_OK;
+    }
+    const struct entry *old = find_old_name(w, f);
+    if (old && old != e) {
+        f->next = old->read.next;
+        f->complete = out->is_renamed = old->read.complete;
+        return watch_note(w, f, err);
+    }
+    if (e->was_read) continue_file(e, f);
+    return ST_OK;
+}
+
+enum status watch_next(struct watch *w, struct arrival *out, struct error *err)
+{
+    *out = (struct arrival){0};
+    for (bool scanned = false; !out->file.path;) {
+        w->now = clock_seconds();
+        if (w->head == w->n_queued) {
+            if (scanned) break;
+            if (w->n_queued) TRY(forget_deleted(w, err));
+            w->prompted |= w->n_queued > 0;
+            w->head = w->n_queued = 0;
+            if (!w->prompted && w->now < w->next_scan) break;
+            TRY(scan(w, err));
+            scanned = true;
+            continue;
+        }
+        struct entry *e = &w->entries[w->last = w->queue[w->head++]];
+        if (refresh(w, e)) TRY(give(w, e, out, err));
+        w->settling |= e->pending;
+    }
+    return ST_OK;
+}
+
+bool watch_delivery_continues(const struct watch *w)
+{
+    if (w->head == w->n_queued) return false;
+    const struct entry *a = &w->entries[w->last], *b = &w->entries[w->queue[w->head]];
+    return is_marked_done(w, a) && is_marked_done(w, b) && !a->listed.done_in_root &&
+           a->listed.done_length == b->listed.done_length &&
+           !strncmp(a->path, b->path, a->listed.done_length);
+}
+
+bool watch_fail(struct watch *w, bool retry)
+{
+    struct entry *e = &w->entries[w->last];
+    bool is_news = !e->failed;
+    e->failed = true;
+    e->retry_at = retry ? clock_seconds() + RETRY_S : 0;
+    return is_news;
+}
+
+struct backlog watch_backlog(const struct watch *w)
+{
+    struct backlog b = {.files = w->n_queued - w->head, .settling = w->settling};
+    if (b.files)
+        b.oldest = 1e-9 * (double)w->entries[w->queue[w->head]].state.modified_ns;
+    return b;
+}
+
+/* A burst of changes must not keep the job scanning. */
+void watch_sleep(struct watch *w, double seconds)
+{
+    double now = clock_seconds(), end = fmin(now + seconds, w->next_scan);
+    if (w->prompted || w->head < w->n_queued) return;
+    w->prompted = listing_sleep(w->listing, end - now);
+    double early = fmin(w->next_prompted_scan, end) - clock_seconds();
+    if (w->prompted && early > 0) usleep((useconds_t)(1e6 * fmin(early, 0.5)));
+}
+
+void watch_interrupt(struct watch *w)
+{
+    listing_interrupt(w->listing);
+}

@@ -1,0 +1,50 @@
+/* A followed source: gives its files once they are complete, in the order of their names,
+ * and each row of them once. docs/follow.md states the rules.
+ *
+ * A *delivery* is one file, or the files of one subfolder with a done file. A watch is
+ * used by one thread, except for watch_interrupt(). */
+#ifndef MTPS_DATA_PREPARED_FOLLOW_WATCH_H
+#define MTPS_DATA_PREPARED_FOLLOW_WATCH_H
+
+#include "common/config/settings.h"
+#include "data/prepared/follow/log_file.h"
+
+struct watch;
+/* The arguments are borrowed. */
+enum status watch_open(const struct list_cfg *patterns, const struct follow_cfg *cfg,
+                       struct watch **out, struct error *err) MUST_USE;
+void watch_close(struct watch *w);
+
+struct arrival {
+    /* The path is NULL if no file is ready, and valid until the next watch_next(). `next`
+     * is where reading continues. */
+    struct log_file file;
+    /* It is a file that was read under another name. `file` has its state, which must be
+     * stored like that of a file that was read. */
+    bool is_renamed;
+};
+/* Gives the next file without waiting. It is not given again unless it changes. */
+enum status watch_next(struct watch *w, struct arrival *out, struct error *err) MUST_USE;
+/* Whether the delivery of the last file has more files. */
+bool watch_delivery_continues(const struct watch *w);
+
+/* Records how far a file has been read, by this job or by an earlier one. */
+enum status watch_note(struct watch *w, const struct log_file *f,
+                       struct error *err) MUST_USE;
+/* The last file could not be read. It is given again when it changes, and with `retry`
+ * also after a minute. Returns false if it has failed before in the same state. */
+bool watch_fail(struct watch *w, bool retry);
+
+struct backlog {
+    size_t files;  /* complete, and not given yet */
+    double oldest; /* when the first of them was written, in Unix seconds; 0: no files */
+    bool settling; /* some other file is about to be complete */
+};
+struct backlog watch_backlog(const struct watch *w);
+
+/* Sleeps until watch_next() may have a file, but at most so long. */
+void watch_sleep(struct watch *w, double seconds);
+/* Ends the current sleep and all later ones. Any thread may call it. */
+void watch_interrupt(struct watch *w);
+
+#endif

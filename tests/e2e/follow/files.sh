@@ -1,0 +1,108 @@
+#!/usr/bin/env bash
+# What --follow does with each kind of file: every row is trained on once, and no file ends the job.
+# shellcheck source=tests/e2e/lib.sh
+. "$(dirname "$0")/../lib.sh"
+# shellcheck source=tests/e2e/follow/follow_lib.sh
+. "$TOP/tests/e2e/follow/follow_lib.sh"
+
+said() { grep -qE -e "$1" "$err"; }
+
+# ---- a running job
+in_background "${follow[@]}" --run-dir live
+until_true is_idle live
+deliver part-1.csv 1 300
+eventually "a job that began on an empty folder trains on the first file" has_pass live 1
+log_rows 9001 9100 >logs/part-2.csv.tmp
+: >logs/empty.csv
+log_rows 1 0 >header.csv && mv header.csv logs/
+log_rows 9001 9100 | sed 1s/item/article/ >other.csv && mv other.csv logs/
+eventually "a file that lacks a column is left out" said 'other.csv.*item.*left out'
+log_rows 301 2000 | gzip >whole.gz
+head -c 3000 whole.gz >cut.gz && mv cut.gz logs/part-3.csv.gz
+eventually "so is a truncated one" said 'part-3.csv.gz.*left out'
+mv whole.gz logs/part-3.csv.gz
+eventually "  until it is whole" has_pass live 2
+deliver part-0.csv 2001 2200
+eventually "a late file is trained on" has_pass live 3
+log_rows 2201 2300 | tail -n +2 >more.csv
+cat logs/part-0.csv more.csv >longer.csv && mv longer.csv logs/part-0.csv
+eventually "so are rows that are appended to a file" has_pass live 4
+deliver part-1.csv 9001 9300
+eventually "a replaced file is not read again" said 'part-1.csv was replaced'
+mv logs/part-0.csv logs/rotated.csv
+eventually "nor is a renamed one" said 'rotated.csv was read under another name'
+{ log_rows 2301 2400 | awk -F, -v OFS=, '{ print $2, $1, $3, $4, $5, $6, "new" }' && echo broken; } >swapped.csv
+mv swapped.csv 'logs/a[1]*.csv'
+eventually "columns may be moved and added" has_pass live 5
+check "  and a bad row is skipped with a warning" said 'skipped 1 bad row'
+eventually "the job is idle afterwards" is_idle live
+stop TERM
+same "a signal stops it" "$code" 75
+trained_once "  with every row trained on once" live 1 2400
+rm logs/part-3.csv.gz
+touch logs/rotated.csv
+before=$(digest live)
+expect_exit 0 "a restart finds nothing to do" "${catch_up[@]}" --run-dir live
+same "  and leaves the model as it is" "$(digest live)" "$before"
+
+# ---- order, done files
+rm -r logs
+deliver 20260101/2355/part-10 1 100
+deliver 20260101/2355/part-9 101 200
+deliver 20260102/0000/part-0 201 300
+deliver 20260102/0005/part-0 301 400
+touch logs/20260101/2355/_SUCCESS logs/20260102/0005/_SUCCESS
+expect_exit 0 "folders with done files" "${catch_up[@]}" --run-dir marked --set follow.complete=auto
+same "  are a pass each, in the order of their numbers" "$(passes marked)" \
+    "20260101/2355/part-9+20260101/2355/part-10 20260102/0005/part-0"
+touch logs/20260102/0000/ready
+expect_exit 0 "a folder that is marked later" "${catch_up[@]}" --run-dir marked \
+    --set follow.complete=done_file --set 'follow.done_files=[_SUCCESS, ready]'
+trained_once "  is trained on then" marked 1 400
+expect_exit 0 "a pattern" "${catch_up[@]}" --run-dir pattern --set 'data.train.files=logs/*2/0*5'
+same "  selects files" "$(passes pattern)" 20260102/0005/part-0
+
+# ---- files that are written in place
+rm -r logs
+deliver a.csv 1 100
+exec 7>logs/b.csv
+log_rows 101 200 | head -c 1000 >&7
+deliver c.csv 201 300
+unchanged=("${catch_up[@]}" --run-dir slow --set follow.complete=unchanged --set 'follow.settle=20 ms')
+if [[ $(stat -f -c %T .) =~ ext|xfs|btrfs|tmpfs|overlay ]]; then
+    expect_exit 0 "a file that is open for writing" "${unchanged[@]}"
+    same "  waits, and holds no other up" "$(passes slow)" "a.csv c.csv"
+fi
+log_rows 101 200 | tail -c +1001 >&7
+exec 7>&-
+expect_exit 0 "once it is closed" "${unchanged[@]}"
+trained_once "  it is trained on whole" slow 1 300
+
+# ---- the size of passes
+rm -r logs
+deliver a.csv 1 7000 400
+log_rows 7001 10000 | gzip >logs/b.csv.gz
+for i in 0 1 2; do deliver "c$i.csv" $((10001 + 100 * i)) $((10100 + 100 * i)); done
+# Cells with line breaks, which look like rows, cross the border of a range.
+log_rows 10301 10900 | awk -F, -v OFS=, 'NR > 1 { for (i = 0; i < 200; i++) $7 = $7 "1,2,i3,,4,1,\n"; $7 = "\"" $7 "\"" } 1' >logs/d.csv
+sized=(--set follow.pass_rows=2500 --set follow.min_rows=200)
+expect_exit 0 "large files are cut, and small ones joined" "${catch_up[@]}" --run-dir sized "${sized[@]}" --set cluster.threads=2
+same "  into passes" "$(records sized pass | while read -r line; do json rows <<<"$line"; done | xargs)" "2500 2500 2000 2500 500 200 700"
+trained_once "  with every row once" sized 1 10900
+for steps in 1 30 60; do "${catch_up[@]}" --run-dir parts "${sized[@]}" --set train.max_steps=$steps -q >/dev/null; done
+expect_exit 0 "a job that stops inside these files" "${catch_up[@]}" --run-dir parts "${sized[@]}"
+same "  continues to the same bits" "$(digest parts)" "$(digest sized)"
+
+# ---- the first pass
+rm -r logs
+mkdir logs
+log_rows 1 100 | awk -F, '$6 != 1' >logs/a.csv
+deliver b.csv 101 200
+expect_exit 0 "a first file with one class" "${catch_up[@]}" --run-dir classes --set 'data.train.where=row % 2'
+same "  waits for the next" "$(passes classes)" a.csv+b.csv
+expect_error 64 'nosuch' "a column that the first file lacks is a mistake in the configuration" \
+    "${catch_up[@]}" --run-dir wrong --set tasks.click.label=nosuch
+expect_error 64 'cosine needs the last step' "a cosine decay is refused" \
+    "${catch_up[@]}" --run-dir wrong --set train.schedule.decay=cosine
+expect_error 78 'follows a log' "the run directory needs --follow" "$MTPS" train -c job.yaml --run-dir classes
+finish

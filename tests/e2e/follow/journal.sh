@@ -1,0 +1,107 @@
+#!/usr/bin/env bash
+# The journal as a write-ahead log: recovery, replay, rollback, new lanes and a new task.
+# shellcheck source=tests/e2e/lib.sh
+. "$(dirname "$0")/../lib.sh"
+# shellcheck source=tests/e2e/follow/follow_lib.sh
+. "$TOP/tests/e2e/follow/follow_lib.sh"
+
+hour() { deliver "$1.csv" $(($1 * 300 - 299)) $(($1 * 300)); }
+feature=(--set 'features=[{name: row, key: uint64}, {names: [user, item]}, {name: tags, split: " "},
+    {name: price, kind: dense, default: mean, transform: [log1p, standardize]}, {name: item2, column: item}]')
+answer() { cat "$1/requests/r.answer"; }
+
+for i in 1 2 3 4 5 6; do hour $i; done
+expect_exit 0 "six passes" "${catch_up[@]}" --run-dir whole --set follow.checkpoint_passes=2
+whole=$(digest whole)
+
+# ---- recovery
+in_background "${follow[@]}" --run-dir killed
+until_true has_pass killed 6
+until_true is_idle killed
+stop KILL
+printf '{"n":99,"kind":"pa' >>killed/journal/000000000001.jsonl
+mv logs gone
+expect_exit 0 "a killed job recovers without its raw files, on other ranks" ranks 3 "${catch_up[@]}" --run-dir killed
+check "  by replaying passes" grep -q 'pass 6 (replayed)' "$err"
+same "  to the same bits" "$(digest killed)" "$whole"
+mv gone logs
+rm -r killed/checkpoints killed/passes/000000000003.segment
+printf 'damage' | dd of=killed/passes/000000000004.segment bs=1 seek=200 conv=notrunc status=none
+expect_exit 0 "lost checkpoints and damaged passes" "${catch_up[@]}" --run-dir killed
+same "  are made again" "$(digest killed)" "$whole"
+sed -i '3s/"rows":300/"rows":200/' killed/journal/000000000001.jsonl
+expect_error 66 'journal record 3 is damaged' "a changed journal is refused" "${catch_up[@]}" --run-dir killed
+
+stale=(--set train.staleness=2 --set train.fresh_steps=0 --set model.balance=dwa)
+expect_exit 0 "with staleness" "${catch_up[@]}" --run-dir stale "${stale[@]}"
+"${catch_up[@]}" --run-dir stale-ranks "${stale[@]}" --set train.max_steps=7 -q >/dev/null
+expect_exit 0 "  a job resumes on other ranks" ranks 3 "${catch_up[@]}" --run-dir stale-ranks "${stale[@]}"
+same "  to the same bits" "$(digest stale-ranks)" "$(digest stale)"
+
+# ---- replay with another configuration
+other=("${feature[@]}" --set train.batch_size=64)
+expect_exit 0 "a replay with another configuration" "$MTPS" train -c job.yaml --replay whole --run-dir other "${other[@]}"
+"${catch_up[@]}" --run-dir other-live "${other[@]}" -q >/dev/null
+same "  gives the model of a job that followed the log" "$(digest other)" "$(digest other-live)"
+cp logs/5.csv 5.csv
+deliver 5.csv 9001 9300
+expect_error 66 'pass 5 must be read again: logs/5.csv' "  but not from a changed file" \
+    "$MTPS" train -c job.yaml --replay whole --run-dir changed "${other[@]}"
+mv 5.csv logs
+
+# ---- rollback
+cp -r whole back
+request back '{"kind": "rollback", "pass": 4, "last": 4}'
+expect_exit 0 "a rollback of one pass" "${catch_up[@]}" --run-dir back
+same "  is granted" "$(answer back)" '{}'
+expect_exit 0 "a job that never saw its file" "${catch_up[@]}" --run-dir without --set 'data.train.files=logs/[12356].csv'
+same "  has the same bits" "$(digest back)" "$(digest without)"
+request back '{"kind": "rollback", "pass": 5}'
+"${catch_up[@]}" --run-dir back -q >/dev/null
+trained_once "a rollback to before a pass drops the later ones too" back 1 900
+request back '{"kind": "accept", "pass": 5}'
+"${catch_up[@]}" --run-dir back -q >/dev/null
+trained_once "a dropped pass can be accepted" back 1 900 1201 1500
+request back '{"kind": "accept", "pass": 5}'
+expect_exit 0 "  but only once" "${catch_up[@]}" --run-dir back
+same "  as the answer says" "$(answer back | json error)" "pass 5 has been trained on already"
+
+# ---- new lanes, and a new task
+hour 7
+expect_exit 0 "the job continues with other lanes" "${catch_up[@]}" --run-dir back --set train.lanes=2
+like=(--set 'tasks.like={label: "click and user % 2"}' "${feature[@]}")
+expect_error 78 'does not match the configuration' "a new task" "${catch_up[@]}" --run-dir back "${like[@]}"
+check "  needs a hot start" grep -q 'hot_start.mode=all' "$err"
+hour 8
+in_background "${follow[@]}" --run-dir back
+until_true has_pass back 8
+stop KILL
+hour 9
+hour 10
+like+=(--set hot_start.mode=all)
+expect_exit 0 "with one, a killed job catches up and takes the task" ranks 3 "${catch_up[@]}" --run-dir back "${like[@]}"
+check "  whose tower the checkpoint has" grep -q like <("$MTPS" ckpt show back)
+trained_once "  keeping its tables and its position in the log" back 1 900 1201 1500 1801 3000
+before=$(digest back)
+expect_exit 0 "the same command again" "${catch_up[@]}" --run-dir back "${like[@]}"
+same "  only resumes" "$(digest back)" "$before"
+expect_exit 0 "a replay of all this" "$MTPS" train -c job.yaml --replay back --run-dir again "${like[@]}" --set train.lanes=auto
+same "  gives the same bits" "$(digest again)" "$before"
+request back '{"kind": "rollback", "pass": 8, "last": 9}'
+expect_exit 0 "a rollback across the new task" "${catch_up[@]}" --run-dir back "${like[@]}"
+trained_once "  drops these passes alone" back 1 900 1201 1500 1801 2100 2701 3000
+
+# ---- what is kept
+for i in $(seq 11 60); do hour "$i"; done
+small=(--set follow.checkpoint_passes=4 --set follow.journal_size=4096 --set checkpoint.keep=2)
+for steps in 30 60 90 120 150 180; do "${catch_up[@]}" --run-dir small "${small[@]}" --set train.max_steps=$steps -q >/dev/null; done
+check "the journal loses its oldest file" test ! -e small/journal/000000000001.jsonl
+check "passes that all checkpoints cover are deleted" test "$(find small/passes -name '*.segment' | wc -l)" -le 10
+expect_exit 0 "a restart" "${catch_up[@]}" --run-dir small "${small[@]}"
+trained_once "  still knows which files were read" small 1 18000
+expect_exit 0 "a replay starts from the oldest checkpoint" "$MTPS" train -c job.yaml --replay small --run-dir small-again
+same "  and gives the same bits" "$(digest small-again)" "$(digest small)"
+request small '{"kind": "rollback", "pass": 2}'
+expect_exit 0 "a rollback beyond the journal" "${catch_up[@]}" --run-dir small "${small[@]}"
+check "  is refused" grep -q error small/requests/r.answer
+finish

@@ -1,0 +1,222 @@
+/* Carries out the leader's orders (orders.c). */
+#include <inttypes.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "data/prepared/follow/pass_file.h"
+#include "worker/follow/follow_run.h"
+#include "worker/follow/retention.h"
+#include "worker/session/signals.h"
+
+/* ---- checkpoints ---- */
+
+/* Failing to delete old files is no reason to stop training. */
+static void apply_retention(struct follow_run *f)
+{
+    struct error why;
+    if (!f->owes_retention || f->run.saving) return;
+    if (retention_apply(f->settings, f->journal, f->has_new_files, &why) != ST_OK)
+        log_line(LOG_WARN, "follow", "old passes cannot be deleted: %s", why.text);
+    f->owes_retention = f->has_new_files = false;
+}
+
+static enum status checkpoint(struct follow_run *f, bool must, struct error *err)
+{
+    struct train_run *r = &f->run;
+    struct session *session = f->spec->session;
+    f->asked &= ~(uint32_t)WIRE_CHECKPOINT;
+    f->passes = 0;
+    if (leads(r)) TRY(run_settle(r, err));
+    /* The checkpoint of this step may have failed, which only the leader knows. */
+    bool has_one = r->last_commit == r->state.step && !r->failed_saves;
+    TRY(crew_tell(f->spec->crew, &has_one, sizeof has_one, "the last checkpoint", err));
+    if (has_one) return ST_OK;
+    if (leads(r)) {
+        journal_position_text(f->stage->at, session->data_digest,
+                              sizeof session->data_digest);
+        TRY(hooks_list_state(f, &r->n_more, err));
+        r->more = f->arrays;
+        f->owes_retention = true;
+    }
+    TRY(run_commit(r, must, err));
+    return must ? run_settle(r, err) : ST_OK;
+}
+
+/* ---- passes ---- */
+
+enum status follow_open_pass(struct session *s, uint64_t pass, uint64_t first_step,
+                             struct error *err)
+{
+    char path[PATH_MAX];
+    const struct dataset_spec spec = {
+        .schema = s->schema, .team = s->team, .threads = s->spec.threads};
+    dataset_close(s->train);
+    s->train = NULL;
+    pass_file_path(s->spec.settings->run_dir, pass, path);
+    return pass_file_open(path, &spec, first_step, &s->train, err);
+}
+
+static void log_pass(const struct follow_run *f, const struct follow_pass *p)
+{
+    const json_t *files = json_object_get(p->record, "files");
+    size_t n = json_array_size(files);
+    char more[64] = "";
+    if (n > 1) snprintf(more, sizeof more, " and %zu more", n - 1);
+    log_line(LOG_INFO, "follow",
+             "pass %" PRIu64 "%s: %" PRIu64 " rows of %s%s, step %" PRIu64, p->number,
+             p->replayed   ? " (replayed)"
+             : p->accepted ? " (accepted)"
+                           : "",
+             dataset_rows(p->data), journal_text(json_array_get(files, 0), "path"), more,
+             f->run.state.step);
+}
+
+static void set_idle(struct follow_run *f, bool idle)
+{
+    if (f->is_idle == idle) return;
+    f->is_idle = idle;
+    report_state(f->spec->report, idle ? "idle" : "running", f->run.state.step, NULL);
+}
+
+static enum status take_pass(struct follow_run *f, struct follow_pass *p,
+                             struct error *err)
+{
+    struct train_run *r = &f->run;
+    struct session *session = f->spec->session;
+    set_idle(f, false);
+    TRY(follow_open_pass(session, p->number, r->state.step, err));
+    p->data = session->train;
+    if (!dataset_rows(p->data)) return ST_OK;
+    TRY(hooks_judge(f, p, err));
+    if (!p->replayed)
+        TRY(team_agree(session->team, leads(r) ? order_record(f, p, err) : ST_OK, err));
+    f->first_taken = true;
+    if (!p->aside) {
+        TRY(hooks_before_pass(f, p, err));
+        TRY(run_pass(r, hooks_after_step, f, &f->asked, err));
+        if (leads(r)) log_pass(f, p);
+    }
+    f->passes++;
+    return hooks_after_pass(f, p, err);
+}
+
+/* ---- the loop ---- */
+
+static enum status add_flags(void *run, UNUSED size_t worker, const struct message *m,
+                             UNUSED struct error *err)
+{
+    struct follow_run *f = run;
+    uint32_t flags = 0;
+    if (m->bytes == sizeof flags) memcpy(&flags, m->data, sizeof flags);
+    f->asked |= flags;
+    return ST_OK;
+}
+
+/* Asking the servers also finds one that is lost, and shows them that the job lives. */
+static enum status look_around(struct follow_run *f, bool waited, struct error *err)
+{
+    struct train_run *r = &f->run;
+    struct wire_stats servers;
+    if (waited && f->spec->crew->net) TRY(client_stats(f->spec->client, &servers, err));
+    if (r->saving && saver_is_over(r->saving, !waited)) TRY(run_settle(r, err));
+    apply_retention(f);
+    if (!waited || !f->caught_up) return ST_OK;
+    if (intake_idle_s(f->stage->intake) >= 0) set_idle(f, true);
+    hooks_idle(f);
+    return ST_OK;
+}
+
+/* Replaces the last order by the next. */
+static enum status next_order(struct follow_run *f, struct order *o, struct error *err)
+{
+    const struct crew *crew = f->spec->crew;
+    uint32_t flags = signals_take();
+    TRY(crew_gather(crew, &flags, sizeof flags, "requests by signal", add_flags, f, err));
+    if (leads(&f->run)) {
+        TRY(look_around(f, o->kind == ORDER_WAIT, err));
+        TRY(order_next(f, o, err));
+    }
+    TRY(crew_tell(crew, o, sizeof *o, "the next pass", err));
+    if (leads(&f->run)) return ST_OK;
+    o->pass.record = NULL;
+    o->pass.notes = NULL;
+    return ST_OK;
+}
+
+static enum status loop(struct follow_run *f, enum order_kind *end, struct error *err)
+{
+    struct order o = {.kind = ORDER_PASS};
+    report_state(f->spec->report, "running", f->run.state.step, NULL);
+    while (o.kind < ORDER_ROLL_BACK) {
+        TRY(next_order(f, &o, err));
+        if (o.kind == ORDER_CAUGHT_UP) TRY(hooks_caught_up(f, err));
+        if (o.kind == ORDER_CHECKPOINT) TRY(checkpoint(f, false, err));
+        if (o.kind != ORDER_PASS) continue;
+        enum status st = take_pass(f, &o.pass, err);
+        json_decref(o.pass.record);
+        TRY(st);
+    }
+    *end = o.kind;
+    TRY(run_last_progress(&f->run, err));
+    if (o.kind == ORDER_ROLL_BACK) return run_settle(&f->run, err);
+    TRY(checkpoint(f, true, err));
+    apply_retention(f);
+    return ST_OK;
+}
+
+static enum status finish(struct follow_run *f, json_t **result, struct error *err)
+{
+    const struct train_run *r = &f->run;
+    uint64_t rows = r->state.position.rows, fresh = rows - f->spec->start.position.rows;
+    *result = json_pack(
+        "{s:I, s:I, s:I, s:I, s:f, s:f, s:s}", "steps", (json_int_t)r->state.step,
+        "passes", (json_int_t)journal_number(journal_last(f->journal, "pass"), "pass"),
+        "rows", (json_int_t)rows, "skipped", (json_int_t)r->state.skipped,
+        "samples_per_s", r->train_s > 0 ? (double)fresh / r->train_s : 0.0, "wall_s",
+        clock_seconds() - r->started_s, "checkpoint", r->path ? r->path : "");
+    if (!*result) return mem_error(err, "result", sizeof **result);
+    TRY(report_result(f->spec->report, *result, err));
+    report_state(f->spec->report, "done", r->state.step, NULL);
+    return ST_OK;
+}
+
+static bool ends_with_rollback(const struct stage *s)
+{
+    const struct history *h = &s->history;
+    return h->n_events && s->at.rollback > h->events[h->n_events - 1].n;
+}
+
+enum status follow_stage(const struct follow_spec *spec, bool *again, json_t **result,
+                         struct error *err)
+{
+    struct follow_run f = {.follow = spec,
+                           .spec = spec->run,
+                           .settings = spec->run->session->spec.settings,
+                           .run.spec = spec->run,
+                           .past = spec->run->start_ckpt ? spec->run->start_ckpt
+                                                         : spec->own_hot,
+                           .journal = spec->journal,
+                           .stage = spec->stage};
+    enum order_kind end = ORDER_STOP;
+    f.same_bits = !f.past || !strcmp(ckpt_meta(f.past)->build, f.spec->build);
+    f.rolled_back = leads(&f.run) && ends_with_rollback(f.stage);
+    enum status st = run_open(&f.run, err);
+    if (leads(&f.run) && f.stage->borrowed) {
+        f.run.base = (struct saver_base){0};
+        f.run.last_commit = UINT64_MAX;
+    }
+    if (st == ST_OK) st = hooks_open(&f, err);
+    if (st == ST_OK) st = loop(&f, &end, err);
+    hooks_close(&f);
+    if (st == ST_OK && end == ORDER_FINISH && leads(&f.run)) st = finish(&f, result, err);
+    run_close(&f.run, st);
+    json_decref(f.owed);
+    *again = end == ORDER_ROLL_BACK || end == ORDER_NEXT_STAGE;
+    if (st != ST_OK || end != ORDER_STOP) return st;
+    report_at(f.spec->report, f.run.state.step);
+    error_set(err, ST_STOPPED, "stopped at step %" PRIu64 " after saving a checkpoint",
+              f.run.state.step);
+    return error_hint(err, ST_STOPPED, "run the same command again to resume");
+}

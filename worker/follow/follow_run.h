@@ -1,0 +1,94 @@
+/* The state of a stage at one worker, which the files of this folder share. */
+#ifndef MTPS_WORKER_FOLLOW_FOLLOW_RUN_H
+#define MTPS_WORKER_FOLLOW_FOLLOW_RUN_H
+
+#include "worker/follow/follow.h"
+#include "worker/train_run.h"
+
+/* The pass at work. All workers have the same, but for the last three members. */
+struct follow_pass {
+    uint64_t number;
+    double time;            /* of its record, in Unix seconds */
+    double modified;        /* of its newest file, likewise */
+    struct backlog backlog; /* after it */
+    bool replayed;          /* the journal had it when the stage began */
+    bool accepted; /* it was set aside or rolled back, and is trained on after all */
+    bool aside;
+    struct dataset
+        *data;      /* the session's training data; a replayed one may have no rows */
+    json_t *record; /* at the leader */
+    const json_t *notes; /* there, if it is replayed: the records about it, by kind */
+};
+
+/* What the leader tells the workers to do next. */
+struct order {
+    enum order_kind {
+        ORDER_WAIT,
+        ORDER_PASS,
+        ORDER_CAUGHT_UP, /* with the journal's end */
+        ORDER_CHECKPOINT,
+        ORDER_ROLL_BACK,
+        /* These end the stage with a checkpoint. */
+        ORDER_NEXT_STAGE,
+        ORDER_FINISH,
+        ORDER_STOP
+    } kind;
+    struct follow_pass pass;
+};
+
+enum { FOLLOW_MOST_ARRAYS = 8 };
+
+struct follow_run {
+    const struct follow_spec *follow;
+    const struct run_spec *spec;
+    const struct settings *settings;
+    struct train_run run; /* run.state has the step */
+    /* The checkpoint with the state of the hooks: resumed, or this run's own that the stage
+     * hot-starts from. NULL in a new run. */
+    struct ckpt *past;
+    bool same_bits;   /* that checkpoint is of this build */
+    uint32_t asked;   /* wire_flags of any rank that are still to be served */
+    uint64_t passes;  /* since the last checkpoint */
+    bool first_taken; /* the stage has had a pass */
+
+    /* At the leader. */
+    struct journal *journal;
+    struct stage *stage;
+    bool rolled_back; /* no pass has followed the newest rollback */
+    bool caught_up, is_idle, has_new_files, owes_retention;
+    json_t *owed; /* array of the passes that the newest one accepts */
+    size_t next_owed;
+    char granted[NAME_MAX + 1]; /* the request that the next record answers, or "" */
+    struct named_array arrays[FOLLOW_MOST_ARRAYS];
+};
+
+/* orders.c, at the leader. It waits for at most FOLLOW_TICK_S. */
+enum status order_next(struct follow_run *f, struct order *out,
+                       struct error *err) MUST_USE;
+/* Writes a new pass to the journal. */
+enum status order_record(struct follow_run *f, const struct follow_pass *p,
+                         struct error *err) MUST_USE;
+
+/* ---- hooks.c: what happens around training. Collective, unless said otherwise. ---- */
+
+enum status hooks_open(struct follow_run *f, struct error *err) MUST_USE;
+/* Also after a failure, and not collective. */
+void hooks_close(struct follow_run *f);
+/* May set a new pass aside; the leader then gives its record "aside". */
+enum status hooks_judge(struct follow_run *f, struct follow_pass *p,
+                        struct error *err) MUST_USE;
+enum status hooks_before_pass(struct follow_run *f, const struct follow_pass *p,
+                              struct error *err) MUST_USE;
+/* A step_observer for the follow_run; not collective. */
+enum status hooks_after_step(void *follow_run, const struct trainer *t, uint64_t index,
+                             uint64_t n_steps, struct error *err) MUST_USE;
+/* Also for a pass that is set aside. The servers have done all steps. */
+enum status hooks_after_pass(struct follow_run *f, const struct follow_pass *p,
+                             struct error *err) MUST_USE;
+enum status hooks_caught_up(struct follow_run *f, struct error *err) MUST_USE;
+/* At the leader: lists more state for a checkpoint in f->arrays. It is copied. */
+enum status hooks_list_state(struct follow_run *f, size_t *n, struct error *err) MUST_USE;
+/* At the leader, once for each tick without a pass. */
+void hooks_idle(struct follow_run *f);
+
+#endif

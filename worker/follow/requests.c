@@ -1,0 +1,188 @@
+/* A request is checked before the journal gets it, since the journal must stay playable. */
+#include "worker/follow/requests.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "data/prepared/follow/pass_file.h"
+#include "data/prepared/follow/pass_maker.h"
+
+static enum status no_memory(struct error *err)
+{
+    return mem_error(err, "a request", sizeof(json_t));
+}
+
+/* ---- files ---- */
+
+static void request_path(const char *run_dir, const char *name, const char *suffix,
+                         char out[PATH_MAX])
+{
+    snprintf(out, PATH_MAX, "%s/" REQUEST_FOLDER "/%s%s", run_dir, name, suffix);
+}
+
+json_t *request_next(const char *run_dir, char name[NAME_MAX + 1])
+{
+    char path[PATH_MAX];
+    const char **names;
+    size_t n;
+    json_t *request = NULL;
+    request_path(run_dir, "", "", path);
+    if (!file_is_dir(path) || file_list(path, &names, &n, NULL) != ST_OK) return NULL;
+    for (size_t i = 0; i < n && !request; i++) {
+        const char *suffix = strrchr(names[i], '.');
+        if (!suffix || strcmp(suffix, ".json") != 0) continue;
+        snprintf(name, NAME_MAX + 1, "%.*s", (int)(suffix - names[i]), names[i]);
+        request_path(run_dir, name, ".json", path);
+        request = json_load_file(path, 0, NULL);
+        if (!request) request = json_object();
+    }
+    mem_free(names);
+    return request;
+}
+
+enum status request_answer(const char *run_dir, const char *name, const struct error *why,
+                           struct error *err)
+{
+    char path[PATH_MAX];
+    json_t *answer = why ? json_pack("{s:s, s:s}", "error", why->text, "hint", why->hint)
+                         : json_object();
+    char *text = json_dumps(answer, JSON_COMPACT);
+    const char *shown = text ? text : "{\"error\":\"the request was refused\"}";
+    request_path(run_dir, name, ".answer", path);
+    enum status st = file_write_atomic(path, shown, strlen(shown), err);
+    free(text);
+    json_decref(answer);
+    request_path(run_dir, name, ".json", path);
+    return st == ST_OK ? file_remove_tree(path, err) : st;
+}
+
+/* ---- accept ---- */
+
+static enum status unknown_pass(uint64_t pass, struct error *err)
+{
+    return error_set(err, ST_USAGE, "the journal has no pass %" PRIu64, pass);
+}
+
+static enum status restore(const struct schema *schema, const json_t *record,
+                           struct error *err)
+{
+    static const _Atomic bool never;
+    const struct raw_columns columns = schema_columns(schema);
+    const struct pass_maker_spec spec = {
+        .settings = schema->settings, .columns = &columns, .cancelled = &never};
+    struct pass_maker *maker;
+    TRY(pass_maker_create(&spec, &maker, err));
+    enum status st = pass_maker_restore(maker, record, NULL, err);
+    pass_maker_destroy(maker);
+    return st;
+}
+
+static enum status make_accept(const struct schema *schema, const struct pass_event *e,
+                               bool dropped_too, json_t **out, struct error *err)
+{
+    static const char *const left_out[] = {"time", "aside", "accepts", "config",
+                                           "columns"};
+    if (e->dropped ? !dropped_too : !e->aside)
+        return error_set(err, ST_USAGE, "pass %" PRIu64 " has been trained on already",
+                         e->pass);
+    TRY(restore(schema, e->record, err));
+    *out = json_deep_copy(e->record);
+    for (size_t i = 0; i < sizeof left_out / sizeof *left_out; i++)
+        json_object_del(*out, left_out[i]);
+    return *out ? ST_OK : no_memory(err);
+}
+
+enum status request_accept(const struct schema *schema, uint64_t pass, bool dropped_too,
+                           json_t **record, struct error *err)
+{
+    struct history h;
+    const struct history_query query = {.after = UINT64_MAX, .pass = pass};
+    enum status st = history_read(schema->settings->run_dir, query, &h, err);
+    const struct pass_event *e = history_find(&h, pass);
+    if (st == ST_OK)
+        st = e ? make_accept(schema, e, dropped_too, record, err)
+               : unknown_pass(pass, err);
+    history_close(&h);
+    return st;
+}
+
+/* ---- rollback ---- */
+
+struct dropping {
+    const char *run_dir;
+    uint64_t first, last;
+};
+
+static bool drops(const struct dropping *d, const struct pass_event *e)
+{
+    return e->pass >= d->first && e->pass <= d->last;
+}
+
+/* Finds the record from which training would be repeated. */
+static enum status find_start(struct dropping *d, const struct history *h,
+                              uint64_t *after, struct error *err)
+{
+    struct kept_checkpoint *kept;
+    size_t n, i = 0;
+    if (!history_find(h, d->first)) return unknown_pass(d->first, err);
+    uint64_t newest = 0;
+    for (size_t k = 0; k < h->n_events; k++)
+        if (h->events[k].pass > newest) newest = h->events[k].pass;
+    if (!d->last || d->last > newest) d->last = newest;
+    while (i < h->n_events &&
+           !(drops(d, &h->events[i]) && pass_event_trains(&h->events[i])))
+        i++;
+    if (i == h->n_events)
+        return error_set(err, ST_USAGE,
+                         "the model has not learnt from passes %" PRIu64 " to %" PRIu64,
+                         d->first, d->last);
+    TRY(history_checkpoints(d->run_dir, &kept, &n, err));
+    while (n && kept[n - 1].at.record >= h->events[i].n) n--;
+    *after = n ? kept[n - 1].at.record : 0;
+    mem_free(kept);
+    if (*after || h->first_record == 1) return ST_OK;
+    error_set(err, ST_NOINPUT, "no checkpoint is older than pass %" PRIu64, d->first);
+    return error_hint(err, ST_NOINPUT, "raise checkpoint.keep to reach further back");
+}
+
+static enum status check_repeatable(const struct dropping *d, const struct pass_event *e,
+                                    struct error *err)
+{
+    char path[PATH_MAX];
+    const json_t *files = json_object_get(e->record, "files");
+    if (!e->record || !(e->configures || (pass_event_trains(e) && !drops(d, e))))
+        return ST_OK;
+    pass_file_path(d->run_dir, e->pass, path);
+    for (size_t i = 0; !file_exists(path) && i < json_array_size(files); i++) {
+        const struct log_file f = log_file_of_json(json_array_get(files, i), NULL);
+        if (log_file_check(&f, err) == ST_OK) continue;
+        error_wrap(err, ST_NOINPUT, "pass %" PRIu64 " would have to be read again",
+                   e->pass);
+        return error_hint(err, ST_NOINPUT,
+                          "restore that file, or raise checkpoint.keep for the future");
+    }
+    return ST_OK;
+}
+
+enum status request_rollback(const char *run_dir, const json_t *request, json_t **record,
+                             struct error *err)
+{
+    struct dropping d = {run_dir, journal_number(request, "pass"),
+                         journal_number(request, "last")};
+    struct history_query query = {.after = UINT64_MAX};
+    struct history h;
+    enum status st = history_read(run_dir, query, &h, err);
+    if (st == ST_OK) st = find_start(&d, &h, &query.after, err);
+    history_close(&h);
+    if (st == ST_OK) st = history_read(run_dir, query, &h, err);
+    for (size_t i = 0; st == ST_OK && i < h.n_events; i++)
+        st = check_repeatable(&d, &h.events[i], err);
+    history_close(&h);
+    TRY(st);
+    *record =
+        json_pack("{s:I, s:I}", "pass", (json_int_t)d.first, "last", (json_int_t)d.last);
+    return *record ? ST_OK : no_memory(err);
+}

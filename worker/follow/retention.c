@@ -1,0 +1,92 @@
+/* What is needed follows from the oldest checkpoint, to which a rollback may return. */
+#include "worker/follow/retention.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "common/base/containers/sets.h"
+#include "common/base/mem.h"
+#include "data/prepared/follow/pass_file.h"
+#include "worker/follow/history.h"
+
+static enum status no_memory(struct error *err)
+{
+    return mem_error(err, "deleting old passes", sizeof(struct key_set));
+}
+
+static enum status find_needed(const struct history *h, uint64_t covered,
+                               struct key_set *needed, struct error *err)
+{
+    size_t left_out = 0;
+    for (size_t i = h->n_events; i > 0; i--) {
+        const struct pass_event *e = &h->events[i - 1];
+        if (e->n <= covered && (pass_event_trains(e) || ++left_out > RETENTION_LEFT_OUT))
+            continue;
+        if (key_set_add(needed, e->pass) == SET_NONE) return no_memory(err);
+    }
+    return ST_OK;
+}
+
+/* Passes after `newest` are being prepared. */
+static enum status delete_passes(const char *run_dir, const struct key_set *needed,
+                                 uint64_t newest, struct error *err)
+{
+    char path[PATH_MAX];
+    const char **names;
+    size_t n;
+    snprintf(path, sizeof path, "%s/" PASS_FOLDER, run_dir);
+    TRY(file_list(path, &names, &n, err));
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < n; i++) {
+        uint64_t pass = strtoull(names[i], NULL, 10);
+        if (!pass || pass > newest || key_set_find(needed, pass) != SET_NONE) continue;
+        snprintf(path, sizeof path, "%s/" PASS_FOLDER "/%s", run_dir, names[i]);
+        st = file_remove_tree(path, err);
+    }
+    mem_free(names);
+    return st;
+}
+
+static enum status rotate(struct journal *journal, const struct history *h,
+                          uint64_t max_bytes, uint64_t covered, struct error *err)
+{
+    const char *path;
+    json_t *entry, *snapshot = json_pack("{s:[]}", "files");
+    json_t *files = json_object_get(snapshot, "files");
+    enum status st = ST_OK;
+    json_object_foreach(h->files, path, entry)
+    {
+        bool deleted = access(path, F_OK) && errno == ENOENT;
+        if (!deleted && json_array_append(files, entry)) st = no_memory(err);
+    }
+    if (st == ST_OK) st = journal_rotate(journal, snapshot, max_bytes, covered, err);
+    json_decref(snapshot);
+    return st;
+}
+
+enum status retention_apply(const struct settings *s, struct journal *journal,
+                            bool has_new_files, struct error *err)
+{
+    struct kept_checkpoint *kept;
+    struct key_set needed = {0};
+    struct history h;
+    size_t n;
+    TRY(history_checkpoints(s->run_dir, &kept, &n, err));
+    /* While none has been deleted, a rollback may go back to the very beginning. */
+    uint64_t covered = n >= s->checkpoint.keep ? kept[0].at.record : 0;
+    mem_free(kept);
+    bool rotates = has_new_files && journal_is_full(journal, s->follow.journal_bytes);
+    const struct history_query query = {.after = UINT64_MAX, .files = rotates};
+    enum status st = history_read(s->run_dir, query, &h, err);
+    if (st == ST_OK) st = find_needed(&h, covered, &needed, err);
+    if (st == ST_OK)
+        st = delete_passes(s->run_dir, &needed,
+                           journal_number(journal_last(journal, "pass"), "pass"), err);
+    if (st == ST_OK && rotates)
+        st = rotate(journal, &h, s->follow.journal_bytes, covered, err);
+    key_set_close(&needed);
+    history_close(&h);
+    return st;
+}

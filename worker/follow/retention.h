@@ -1,0 +1,17 @@
+/* Keeps the run directory of a job that follows a log from growing. */
+#ifndef MTPS_WORKER_FOLLOW_RETENTION_H
+#define MTPS_WORKER_FOLLOW_RETENTION_H
+
+#include "common/config/settings.h"
+#include "common/store/journal.h"
+
+/* The prepared rows of so many passes that were set aside or rolled back stay. */
+enum { RETENTION_LEFT_OUT = 32 };
+
+/* Deletes the files of the passes that every checkpoint covers. With `has_new_files`, which
+ * shows that the followed folder is mounted, it also rotates a full journal, and forgets the
+ * raw files that have been deleted. */
+enum status retention_apply(const struct settings *s, struct journal *journal,
+                            bool has_new_files, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,76 @@
+/* A job that follows a log runs in *stages*. A stage has one configuration and one number of
+ * lanes, and starts from a checkpoint or from scratch. It first repeats the passes that the
+ * journal has after that checkpoint. Then it follows the folder, or it ends with a
+ * checkpoint because the next pass needs another stage.
+ *
+ * So recovery, replay, a rollback, a new task and new lanes are all the same thing: the
+ * journal and the checkpoints say which stage is next. Only the leader plans stages. */
+#ifndef MTPS_WORKER_FOLLOW_STAGE_H
+#define MTPS_WORKER_FOLLOW_STAGE_H
+
+#include "data/prepared/follow/columns_json.h"
+#include "data/prepared/follow/intake.h"
+#include "worker/follow/history.h"
+
+/* What the user asks for. Everything that this points to is borrowed. */
+struct follow_request {
+    const struct settings *settings;
+    size_t lanes;
+    bool lanes_auto; /* then `lanes` is for a new job, or for one with too few */
+    size_t n_workers;
+    const char *replay; /* the run directory whose journal is replayed, or NULL */
+    bool follows;       /* new files are wanted after the journal's end */
+};
+
+/* ST_USAGE if the configuration cannot follow a log. Logs the keys that are ignored. */
+enum status stage_check_settings(const struct settings *s, struct error *err) MUST_USE;
+/* Opens the run's journal. For a replay, a run without one gets a copy. */
+enum status stage_open_journal(const struct follow_request *r, struct journal **out,
+                               struct error *err) MUST_USE;
+
+struct stage {
+    char *checkpoint; /* or NULL */
+    bool configures;  /* it makes a new model, by a hot start if there is a checkpoint */
+    char *config;     /* as text; NULL: the user's */
+    size_t lanes;
+    bool is_last;  /* the journal has no pass for a later stage */
+    bool is_live;  /* it follows the folder after its recorded passes */
+    bool borrowed; /* the checkpoint is that of the replayed run */
+    struct journal_position at;
+    struct history history;
+    size_t next, end; /* its events in the history that are still to be repeated */
+
+    /* From stage_start() on. */
+    struct intake *intake;
+    struct raw_columns columns;
+    /* If it configures: the pass that gives the statistics, once stage_await() has it. */
+    uint64_t first_pass;
+    struct intake_item first_item;
+    json_t *recorded, *files;
+    bool *new_tasks;
+};
+
+/* Deletes the checkpoints that a rollback has undone. ST_MISMATCH if the configuration has
+ * changed without a hot start. Close the stage also after a failure. */
+enum status stage_plan(const struct follow_request *r, struct stage *out,
+                       struct error *err) MUST_USE;
+void stage_close(struct stage *s);
+
+/* Makes the settings of a stage with a configuration of its own. Where and how the job runs
+ * stays as the user says. Any rank may call this. */
+enum status stage_settings(const char *config, const struct settings *wanted,
+                           struct settings **out, struct error *err) MUST_USE;
+
+/* Starts the intake. `past` is the checkpoint that is resumed or hot-started from, or NULL. */
+enum status stage_start(struct stage *s, const struct follow_request *r,
+                        const struct settings *settings, struct ckpt *past,
+                        const struct journal *journal, size_t threads,
+                        struct error *err) MUST_USE;
+/* Waits up to so long for what the model is built from. *ready: s->columns is there, and
+ * the file of s->first_pass. */
+enum status stage_await(struct stage *s, struct journal *journal, double seconds,
+                        bool *ready, struct error *err) MUST_USE;
+/* Whether follow.stop_when_idle asks for the end. */
+bool stage_is_over(struct stage *s, const struct follow_cfg *cfg);
+
+#endif
