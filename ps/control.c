@@ -95,6 +95,35 @@ static enum status handle_rates(struct server *s, struct wire_reader *r,
     return ST_OK;
 }
 
+static enum status expire(struct server *s, size_t table, const struct wire_expiry *e,
+                          struct error *err)
+{
+    uint64_t ids = 0; /* that wait for a row */
+    for (struct shard *h = s->shards; h < s->shards + s->spec.n_shards; h++) {
+        if (h->waiting[table])
+            TRY(table_expire(h->waiting[table], e->min_step, e->first_bucket, e->n_buckets, &ids, err));
+        TRY(table_expire(h->tables[table], e->min_step, e->first_bucket, e->n_buckets,
+                         &s->stats.evicted, err));
+    }
+    return ST_OK;
+}
+
+/* A frozen table keeps its rows, since it could not learn them again. */
+static enum status handle_expire(struct server *s, struct wire_reader *r,
+                                 struct buffer *reply, struct error *err)
+{
+    for (size_t t = 0; t < s->spec.n_tables; t++) {
+        struct wire_expiry e;
+        e.min_step = wire_get(r);
+        e.first_bucket = wire_get(r) % N_BUCKETS;
+        e.n_buckets = wire_get(r);
+        if (rates_of_table(s, t).kind != RATE_FROZEN) TRY(expire(s, t, &e, err));
+    }
+    TRY(wire_close(r, err));
+    wire_begin_reply(reply, ST_OK, NULL);
+    return ST_OK;
+}
+
 enum { MAX_PATH_BYTES = 4096 };
 
 static enum status handle_load(struct server *s, struct wire_reader *r,
@@ -177,8 +206,8 @@ enum status server_control(struct server *s, const struct message *request,
         [WIRE_RATES] = handle_rates, [WIRE_BYE] = handle_bye,
         [WIRE_SAVED] = handle_saved, [WIRE_LOADS] = bucket_move_loads,
         [WIRE_MOVE_IN] = bucket_move_in,    [WIRE_BOUNDARIES] = bucket_move_boundaries,
-        [WIRE_MOVE_OUT] = bucket_move_out,
         [WIRE_LIST_CHANGES] = changed_rows_list, [WIRE_CHANGED_ROWS] = changed_rows_read,
+        [WIRE_MOVE_OUT] = bucket_move_out, [WIRE_EXPIRE] = handle_expire,
     };
     struct wire_reader r;
     TRY(wire_open(request, &r, err));

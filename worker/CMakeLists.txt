@@ -18,7 +18,7 @@ mtps_library(worker
     report/wait_times.c
     session/data_warnings.c session/session.c session/session_data.c
     session/signals.c
-    state/train_state.c
+    state/expiry.c state/train_state.c
     step/batches.c
     step/dwa.c step/lanes.c step/rebalance.c step/reply_queue.c step/stale_state.c step/trainer.c
   PUBLIC mtps::base mtps::config mtps::net mtps::store mtps::prepared mtps::assemble mtps::model PkgConfig::JANSSON

@@ -73,6 +73,7 @@ enum wire_kind {
     WIRE_MOVE_IN,
     WIRE_LIST_CHANGES, /* these two read the rows of a version to publish (ps/changed_rows.c) */
     WIRE_CHANGED_ROWS,
+    WIRE_EXPIRE, /* evicts rows by age: the fields of struct wire_expiry for each table */
     WIRE_KIND_END
 };
 
@@ -265,6 +266,12 @@ struct wire_rates {
 void wire_put_rates(struct buffer *b, const struct wire_rates *r);
 /* rates[WIRE_MAX_RATES] takes the groups, which `out` points to. */
 void wire_get_rates(struct wire_reader *r, struct wire_rate *rates, struct wire_rates *out);
+
+/* A table deletes the rows that were last pushed before min_step, in n_buckets buckets from
+ * first_bucket on. The last bucket is followed by bucket 0. */
+struct wire_expiry {
+    uint64_t min_step, first_bucket, n_buckets;
+};
 
 /* How a table takes rows from the checkpoint of a WIRE_LOAD. Without these every table
  * takes the one of its own name as it is. */

@@ -1,5 +1,5 @@
-/* Evicts rows from tables with a limit on rows or bytes. The least recently used go
- * first. Limits apply to each bucket, so the result does not depend on the number of
+/* Evicts rows by age, and from tables with a limit on rows or bytes. The least recently used
+ * go first. Limits apply to each bucket, so the result does not depend on the number of
  * servers or shards. */
 #include <assert.h>
 #include <stdlib.h>
@@ -113,6 +113,47 @@ enum status table_evict_all(struct table *t, struct error *err)
         enum status st = evict_from(t, p, p->n_rows, uses, err);
         mem_free(uses);
         TRY(st);
+    }
+    return ST_OK;
+}
+
+/* ---- by age ---- */
+
+struct expiry {
+    uint64_t min_step;
+    size_t first_bucket, n_buckets;
+};
+
+static bool is_due(const struct expiry *e, size_t bucket)
+{
+    return (bucket + N_BUCKETS - e->first_bucket) % N_BUCKETS < e->n_buckets;
+}
+
+static enum status expire_part(struct table *t, struct index_part *p,
+                               const struct expiry *e, uint64_t *evicted,
+                               struct error *err)
+{
+    size_t n = p->n_rows;
+    struct row_use *uses = mem_array(n + 1, sizeof *uses);
+    if (!uses) return mem_error(err, t->name, n * sizeof *uses);
+    enum status st = ST_OK;
+    list_part(t, p, 0, uses);
+    for (const struct row_use *u = uses; st == ST_OK && u < uses + n; u++)
+        if (u->last_step < e->min_step && is_due(e, partition_bucket(u->key)))
+            st = table_remove(t, u->key, err);
+    mem_free(uses);
+    *evicted += n - p->n_rows;
+    return st;
+}
+
+enum status table_expire(struct table *t, uint64_t min_step, size_t first_bucket,
+                         size_t n_buckets, uint64_t *evicted, struct error *err)
+{
+    const struct expiry e = {min_step, first_bucket, n_buckets};
+    for (size_t bucket = t->buckets.first; bucket < t->buckets.end; bucket++) {
+        if (!is_due(&e, bucket)) continue;
+        if (t->n_parts == 1) return expire_part(t, t->parts, &e, evicted, err);
+        TRY(expire_part(t, &t->parts[bucket - t->buckets.first], &e, evicted, err));
     }
     return ST_OK;
 }

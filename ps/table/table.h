@@ -130,6 +130,10 @@ enum status table_remove(struct table *t, uint64_t key, struct error *err) MUST_
  * same step those with the lowest count, then the lowest key. So what goes depends on the rows
  * alone, not on how buckets are dealt to shards. Adds to *evicted. */
 enum status table_evict(struct table *t, uint64_t *evicted, struct error *err) MUST_USE;
+/* Removes the rows whose last_step is below min_step from n_buckets buckets, which begin at
+ * first_bucket and wrap around. A large table looks at no other rows. Adds to *evicted. */
+enum status table_expire(struct table *t, uint64_t min_step, size_t first_bucket, size_t n_buckets,
+                         uint64_t *evicted, struct error *err) MUST_USE;
 /* table_remove of every key: unlike table_clear it goes with cuts and increments. */
 enum status table_evict_all(struct table *t, struct error *err) MUST_USE;
 

@@ -88,6 +88,10 @@ enum status client_dense_get(struct client *c, float *params, float *const *slot
 enum status client_rates(struct client *c, const struct wire_rates *r,
                          struct error *err) MUST_USE;
 
+/* Evicts rows by age, with no step on its way: tables[n_tables]. */
+enum status client_expire(struct client *c, const struct wire_expiry *tables,
+                          struct error *err) MUST_USE;
+
 /* Every server loads the rows of its buckets from this checkpoint folder; its
  * tables start empty. Rows are checked on the way: after ST_NOINPUT they must not be used. */
 enum status client_load(struct client *c, const char *ckpt_path,

@@ -177,6 +177,19 @@ enum status client_rates(struct client *c, const struct wire_rates *r, struct er
     return ask_plain(c, "confirmation that the learning rate multipliers are set", err);
 }
 
+enum status client_expire(struct client *c, const struct wire_expiry *tables, struct error *err)
+{
+    begin_all(c, WIRE_EXPIRE, NULL);
+    for (size_t i = 0; i < c->n_links; i++) {
+        for (size_t t = 0; t < c->spec.n_tables; t++) {
+            wire_put(&c->calls[i].request, tables[t].min_step);
+            wire_put(&c->calls[i].request, tables[t].first_bucket);
+            wire_put(&c->calls[i].request, tables[t].n_buckets);
+        }
+    }
+    return ask_plain(c, "confirmation that old embedding rows are evicted", err);
+}
+
 /* What the servers have read must add up to what was written. */
 static enum status check_loaded(struct client *c, const char *path, struct error *err)
 {

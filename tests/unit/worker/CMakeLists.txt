@@ -10,6 +10,7 @@ mtps_test(unit early_stop LINK mtps::worker)
 mtps_test(unit epochs LINK m)
 mtps_test(unit worker_step LINK mtps::worker mtps::ps mtps::prepared mtps::model mtps::math
           SOURCES ../../lib/rows_digest.c)
+mtps_test(unit expiry LINK mtps::worker mtps::ps)
 mtps_test(unit train_state LINK mtps::worker)
 mtps_test(unit hot_names LINK mtps::worker)
 mtps_test(unit hot_plan LINK mtps::worker mtps::math SOURCES hot_sample.c)

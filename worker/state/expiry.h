@@ -1,0 +1,40 @@
+/* Eviction by age (tables.TABLE.evict.unseen) for a job that follows a log.
+ *
+ * Embedding rows know the step of their last update, so the job keeps a *timeline* of the time at
+ * which steps were trained. Scanning whole tables after each pass would take too long. Instead a
+ * hand moves over the hash buckets as time passes, 16 times in each `unseen` period, and only the
+ * buckets that it passes are scanned. A row is deleted 1 to 1.1 periods after its last pass.
+ *
+ * All this depends on the steps and times alone, so it is the same on any layout and in a
+ * replay. Only the leader uses it. */
+#ifndef MTPS_WORKER_STATE_EXPIRY_H
+#define MTPS_WORKER_STATE_EXPIRY_H
+
+#include "common/net/wire.h"
+
+enum { EXPIRY_MARKS = 2048 };
+
+/* Plain data, which checkpoints store up to the last mark. A zeroed timeline is empty. */
+struct timeline {
+    uint64_t by_rows; /* the times are those of the rows, not of the journal */
+    uint64_t n;
+    /* All steps before `step` were trained by `time`. Both rise from mark to mark. */
+    struct time_mark {
+        uint64_t step;
+        double time;
+    } marks[EXPIRY_MARKS];
+};
+
+size_t timeline_bytes(const struct timeline *t);
+/* False, with an empty timeline, if the bytes are not a stored one. */
+bool timeline_read(struct timeline *t, const void *bytes, size_t n);
+
+/* Notes that a pass ended before `step`, which counts like the last_step of rows. Time never goes
+ * back. Returns the previous time, or NaN if there was none. A time of NaN changes nothing and
+ * returns NaN, so that the pass counts as a part of the next one. */
+double timeline_add(struct timeline *t, uint64_t step, double time, bool by_rows);
+
+/* What a table with this period, in seconds, evicts after the time has moved on from `before`. */
+struct wire_expiry expiry_of(const struct timeline *t, double before, double period);
+
+#endif
