@@ -3,19 +3,26 @@ mtps_library(math_core
   SOURCES
     activation.c exact_sum.c fmath.c funnel.c half.c optim.c row_init.c target.c vec.c
     bf16/bf16.c bf16/bf16_kernels_amx.c bf16/bf16_kernels_avx2.c bf16/bf16_kernels_avx512.c
-    bf16/bf16_kernels_plain.c bf16/bf16_pack.c
+    bf16/bf16_kernels_avx512_bf16.c bf16/bf16_kernels_plain.c bf16/bf16_pack.c
     gemm/gemm.c gemm/gemm_kernels_avx2.c gemm/gemm_kernels_avx512.c gemm/gemm_kernels_plain.c
     simd/simd_plain.c
   PUBLIC mtps::base mtps::config_core)
 mtps_library(math
   SOURCES
-    gemm/blas.c gemm/blas_reference.c
+    gemm/blas.c gemm/blas_reference.c simd/restrict.c
   PUBLIC mtps::math_core PRIVATE PkgConfig::OPENBLAS)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64) # see simd/restrict.c
+  set_source_files_properties(simd/restrict.c PROPERTIES COMPILE_OPTIONS "-fno-plt;-fno-sanitize=all")
+  target_link_options(mtps_math INTERFACE
+    -Wl,--wrap=__cpu_indicator_init -Wl,--undefined=__wrap___cpu_indicator_init)
+endif()
 # Loops become vector code at -O3 only (gcc 12 leaves most of them at -O2).
 target_compile_options(mtps_math_core PRIVATE -O3)
 target_compile_options(mtps_math PRIVATE -O3)
-mtps_vector_file(bf16/bf16_kernels_avx2.c -mavx2 -mfma)
-mtps_vector_file(bf16/bf16_kernels_avx512.c -mavx512f -mavx512bf16)
+set(avx2 -mavx2 -mfma -mbmi -mpopcnt)
+mtps_vector_file(bf16/bf16_kernels_avx2.c ${avx2})
+mtps_vector_file(bf16/bf16_kernels_avx512.c ${avx2} -mavx512f -mavx512bw -mavx512vl)
+mtps_vector_file(bf16/bf16_kernels_avx512_bf16.c ${avx2} -mavx512f -mavx512bw -mavx512vl -mavx512bf16)
 mtps_vector_file(bf16/bf16_kernels_amx.c -mamx-tile -mamx-bf16)
-mtps_vector_file(gemm/gemm_kernels_avx2.c -mavx2 -mfma -mbmi -mpopcnt)
-mtps_vector_file(gemm/gemm_kernels_avx512.c -mavx512f -mfma -mbmi -mpopcnt)
+mtps_vector_file(gemm/gemm_kernels_avx2.c ${avx2})
+mtps_vector_file(gemm/gemm_kernels_avx512.c ${avx2} -mavx512f)

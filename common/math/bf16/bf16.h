@@ -20,7 +20,7 @@
  * for permission, which then applies to all threads of the process. */
 struct bf16_kernels;
 const struct bf16_kernels *bf16_pick(const char **refused);
-/* "amx", "avx512_bf16", "avx2" or "plain". */
+/* "amx", "avx512_bf16", "avx512", "avx2" or "plain". */
 const char *bf16_name(const struct bf16_kernels *kernels);
 
 /* Packs b[k, n] into the layout that the kernels read. With `trans`, b is given as [n, k].
@@ -44,18 +44,15 @@ struct bf16_operands {
     const uint16_t *mask;
 };
 /* Computes the product g. Start, bias, ReLU, mask and the rounding of a narrow c are applied
- * while the sums are in the L1 cache. It needs 90 KB of stack. */
+ * before the sums are stored. It needs 90 KB of stack. */
 void bf16_run(const struct bf16_kernels *kernels, const struct gemm *g,
               struct bf16_operands x);
 /* Rounds k up to a length at which the kernels read a narrow a without copying it. Rows of a
  * that are padded to this length with zeros work with the same packed b. */
 size_t bf16_depth(const struct bf16_kernels *kernels, size_t k);
-/* Computes c[m, n] = a b, or c += a b with `add`. a is [m, k], or [k, m] with `trans`. */
-void bf16_gemm(const struct bf16_kernels *kernels, bool trans, size_t m, size_t n,
-               size_t k, const float *a, size_t lda, const uint32_t *packed, bool add,
-               float *c, size_t ldc);
 
-/* Convert x[rows, n] to y. Narrowing rounds, and widening is exact. */
+/* Convert x[rows, n] to y. Narrowing rounds, and may turn subnormal numbers into 0.
+ * Widening is exact. */
 void bf16_narrow(size_t rows, size_t n, const float *x, size_t ldx, uint16_t *y,
                  size_t ldy);
 void bf16_widen(size_t rows, size_t n, const uint16_t *x, size_t ldx, float *y,

@@ -9,48 +9,10 @@
 #include "common/math/bf16/bf16.h"
 
 enum {
-    BF16_PANEL = 16,    /* columns of a panel of b */
-    BF16_DEPTH = 32,    /* rows of b are padded to a multiple of it */
-    BF16_MAX_ROWS = 32, /* the most rows of a block, for any kernels */
-    BF16_MAX_COLS = 32  /* the most columns */
+    BF16_PANEL = 16, /* columns of a panel of b */
+    BF16_DEPTH = 32, /* rows of b are padded to a multiple of it */
+    BF16_ROWS = 32   /* the most rows of a strip */
 };
-
-/* The arguments of c = a b for one block of c. Panel j of b starts at b + j * ldb. For every
- * two rows it has BF16_PANEL words, one per column, with the first row in the low half. */
-struct bf16_block {
-    size_t depth; /* columns of a */
-    const uint16_t *a;
-    const uint32_t *b;
-    float *c;
-    size_t lda, ldb, ldc;
-    bool accumulate; /* sums start from c, not from 0 */
-    bool one_panel;  /* b has one panel left; c's other columns are scratch */
-};
-
-struct bf16_kernels {
-    const char *name;
-    size_t rows, cols; /* of a block of c; cols is a multiple of BF16_PANEL */
-    size_t depth;      /* a block's depth must be a multiple of this */
-    bool (*runs_here)(void);
-    /* The thread calls these before and after all blocks of a product. May be NULL. */
-    void (*begin)(void);
-    void (*end)(void);
-    void (*block)(const struct bf16_block *t);
-};
-
-extern const struct bf16_kernels bf16_kernels_plain;
-#if defined(__x86_64__)
-extern const struct bf16_kernels bf16_kernels_amx, bf16_kernels_avx512, bf16_kernels_avx2;
-#endif
-/* All kernels of this build, fastest first. The list ends with NULL. */
-extern const struct bf16_kernels *const bf16_kernels_all[];
-
-/* ---- packing ---- */
-
-static inline size_t bf16_round_up(size_t n, size_t multiple)
-{
-    return (n + multiple - 1) / multiple * multiple;
-}
 
 /* A matrix that is stored as bf16, or as f32 if `narrow` is NULL. */
 struct bf16_source {
@@ -64,17 +26,87 @@ static inline struct bf16_source bf16_source_at(struct bf16_source x, size_t row
 {
     if (x.narrow != NULL)
         x.narrow += row * x.ld + col;
-    else
+    else if (x.wide != NULL)
         x.wide += row * x.ld + col;
     return x;
 }
 
-/* Packs a[m, k] and pads it with zeros to whole blocks. m is at most BF16_MAX_ROWS. With
- * `trans`, a is given as [k, m]. */
-void bf16_pack_rows(const struct bf16_kernels *kernels, bool trans, size_t m, size_t k,
-                    struct bf16_source a, uint32_t *to);
+/* Some rows of a product. Panel j of b starts at b + j * ldb. For every two rows it has
+ * BF16_PANEL words, one per column, with the first row in the low half. */
+struct bf16_strip {
+    size_t m, n, depth;
+    const uint16_t
+        *a; /* padded to whole tiles; a[i, 2 p] is at i * row_step + p * pair_step */
+    size_t row_step, pair_step;
+    const uint32_t *b;
+    size_t ldb;
+    const float *start; /* these four as in struct gemm */
+    size_t ld_start;
+    const float *bias;
+    bool relu;
+    struct bf16_source mask; /* both pointers are NULL if there is none */
+    float *c;
+    uint16_t *narrow_c; /* replaces c unless it is NULL */
+    size_t ldc;
+};
 
-/* ---- choosing the kernels ---- */
+/* The pair of rows 2 p and 2 p + 1 in column j of a panel is at p * step + j. */
+struct bf16_panels {
+    uint32_t *first;
+    size_t step, panel_step;
+};
+
+/* The passes over memory around a product. The first three implement bf16.h. */
+struct bf16_passes {
+    void (*narrow)(size_t rows, size_t n, const float *x, size_t ldx, uint16_t *y,
+                   size_t ldy);
+    void (*widen)(size_t rows, size_t n, const uint16_t *x, size_t ldx, float *y,
+                  size_t ldy);
+    void (*sum_rows)(size_t rows, size_t n, const uint16_t *x, size_t ldx, float *sum);
+    /* Pads x[rows, n] with zeros to whole pairs and whole panels. */
+    void (*pair_rows)(size_t rows, size_t n, struct bf16_source x, struct bf16_panels to);
+    /* Stores columns [j, j + n) of a strip from their sums[m, n], with bias, ReLU and mask. */
+    void (*finish)(const struct bf16_strip *t, size_t j, size_t n, const float *sums,
+                   size_t ld);
+};
+
+struct bf16_kernels {
+    const char *name;
+    size_t rows, depth; /* a strip's a is padded to multiples of these */
+    bool tiles;         /* rows of a must be contiguous: pair_step is 2 */
+    bool (*runs_here)(void);
+    /* The thread calls these before and after all strips of a product. May be NULL. */
+    void (*begin)(void);
+    void (*end)(void);
+    void (*multiply)(const struct bf16_strip *t);
+    const struct bf16_passes *passes; /* NULL: it has none of its own */
+};
+
+extern const struct bf16_kernels bf16_kernels_plain;
+#if defined(__x86_64__)
+extern const struct bf16_kernels bf16_kernels_amx, bf16_kernels_avx512_bf16,
+    bf16_kernels_avx512, bf16_kernels_avx2;
+#endif
+/* All kernels of this build, fastest first. The list ends with NULL. */
+extern const struct bf16_kernels *const bf16_kernels_all[];
+
+/* Returns the fastest passes of this processor. */
+const struct bf16_passes *bf16_passes_here(void);
+
+static inline size_t bf16_round_up(size_t n, size_t multiple)
+{
+    return (n + multiple - 1) / multiple * multiple;
+}
+
+static inline size_t bf16_smaller(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+/* Sets the a of a strip of t->m rows and k terms. It is packed into space[BF16_ROWS * t->depth
+ * / 2], unless the kernels can read it in place. With `trans`, a is given as [k, m]. */
+void bf16_set_rows(const struct bf16_kernels *kernels, bool trans, size_t k,
+                   struct bf16_source a, uint32_t *space, struct bf16_strip *t);
 
 /* Tells whether a sample product agrees with plain loops, up to rounding. */
 bool bf16_kernels_self_test(const struct bf16_kernels *kernels);

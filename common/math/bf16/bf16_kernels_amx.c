@@ -3,6 +3,7 @@
 #pragma GCC target("amx-tile,amx-bf16")
 #include <cpuid.h>
 #include <immintrin.h>
+#include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -15,6 +16,8 @@ static bool tiles_here(void)
     enum { ARCH_REQ_XCOMP_PERM = 0x1023, XFEATURE_XTILEDATA = 18 };
     const unsigned amx_bf16 = 1u << 22, amx_tile = 1u << 24;
     unsigned a, b, c, d;
+    if (!__builtin_cpu_supports("avx512f"))
+        return false; /* or users have turned it off */
     if (!__get_cpuid_count(7, 0, &a, &b, &c, &d)) return false;
     if (!(d & amx_bf16) || !(d & amx_tile)) return false;
     return syscall(SYS_arch_prctl, ARCH_REQ_XCOMP_PERM, XFEATURE_XTILEDATA) == 0;
@@ -41,57 +44,95 @@ static void tiles_end(void)
     _tile_release();
 }
 
-enum { TILE = 16 /* rows of a tile, and 32-bit words of a row */ };
+enum {
+    TILE = 16,       /* rows of a tile, and 32-bit words of a row */
+    BLOCK = 2 * TILE /* rows and columns of c that the tiles hold */
+};
 
-static void start_sums(const struct bf16_block *t)
+/* Loads a block of sums. A row stride of 0 broadcasts one row. */
+static void load_sums(const float *from, size_t ld)
 {
-    if (t->accumulate) {
-        const size_t row_c = t->ldc * sizeof *t->c;
-        _tile_loadd(0, t->c, row_c);
-        _tile_loadd(1, t->c + TILE, row_c);
-        _tile_loadd(2, t->c + TILE * t->ldc, row_c);
-        _tile_loadd(3, t->c + TILE * t->ldc + TILE, row_c);
-    } else {
+    __asm__ volatile(""
+                     :
+                     : "r"(from)
+                     : "memory"); /* gcc 12 does not know that tiles read it */
+    _tile_loadd(0, from, ld * sizeof *from);
+    _tile_loadd(1, from + TILE, ld * sizeof *from);
+    _tile_loadd(2, from + TILE * ld, ld * sizeof *from);
+    _tile_loadd(3, from + TILE * ld + TILE, ld * sizeof *from);
+}
+
+static void store_sums(float *to, size_t ld)
+{
+    _tile_stored(0, to, ld * sizeof *to);
+    _tile_stored(1, to + TILE, ld * sizeof *to);
+    _tile_stored(2, to + TILE * ld, ld * sizeof *to);
+    _tile_stored(3, to + TILE * ld + TILE, ld * sizeof *to);
+}
+
+/* A block that is cut off by the edge of c goes through `sums`. */
+static void begin_block(const struct bf16_strip *t, size_t j, size_t n, float *sums)
+{
+    if (t->start == NULL) {
         _tile_zero(0);
         _tile_zero(1);
         _tile_zero(2);
         _tile_zero(3);
+    } else if (t->m == BLOCK && n == BLOCK) {
+        load_sums(t->start + j, t->ld_start);
+    } else {
+        for (size_t i = 0; i < t->m; i++)
+            memcpy(sums + i * BLOCK, t->start + i * t->ld_start + j, n * sizeof *sums);
+        load_sums(sums, BLOCK);
     }
 }
 
-/* A block is 2 x 2 tiles of c. A tile of b holds 16 pairs of rows of one panel. */
-static void block(const struct bf16_block *t)
+/* A tile of b holds 16 pairs of rows of one panel. */
+static void add_terms(const struct bf16_strip *t, size_t j, size_t n)
 {
-    const uint32_t *b = t->b;
-    float *c = t->c;
-    const size_t ldc = t->ldc, row_a = t->lda * sizeof *t->a, row_c = ldc * sizeof *c,
-                 row_b = BF16_PANEL * sizeof *b;
-    start_sums(t);
+    const uint32_t *b = t->b + j / BF16_PANEL * t->ldb;
+    const size_t row_a = t->row_step * sizeof *t->a, row_b = BF16_PANEL * sizeof *b;
     for (size_t p = 0; p < t->depth; p += 2 * TILE, b += TILE * BF16_PANEL) {
         _tile_loadd(4, t->a + p, row_a);
         _tile_loadd(6, b, row_b);
         _tile_dpbf16ps(0, 4, 6);
-        _tile_loadd(5, t->a + TILE * t->lda + p, row_a);
+        _tile_loadd(5, t->a + TILE * t->row_step + p, row_a);
         _tile_dpbf16ps(2, 5, 6);
-        if (t->one_panel) continue;
+        if (n <= TILE) continue;
         _tile_loadd(7, b + t->ldb, row_b);
         _tile_dpbf16ps(1, 4, 7);
         _tile_dpbf16ps(3, 5, 7);
     }
-    _tile_stored(0, c, row_c);
-    _tile_stored(1, c + TILE, row_c);
-    _tile_stored(2, c + TILE * ldc, row_c);
-    _tile_stored(3, c + TILE * ldc + TILE, row_c);
+}
+
+/* Sums that need no further step go from the tiles straight to c. */
+static void multiply(const struct bf16_strip *t)
+{
+    _Alignas(64) float sums[BLOCK * BLOCK];
+    const struct bf16_passes *passes = bf16_passes_here();
+    const bool plain = t->narrow_c == NULL && t->bias == NULL && !t->relu &&
+                       t->mask.wide == NULL && t->mask.narrow == NULL;
+    for (size_t j = 0; j < t->n; j += BLOCK) {
+        size_t n = bf16_smaller(t->n - j, BLOCK);
+        begin_block(t, j, n, sums);
+        add_terms(t, j, n);
+        if (plain && t->m == BLOCK && n == BLOCK) {
+            store_sums(t->c + j, t->ldc);
+        } else {
+            store_sums(sums, BLOCK);
+            passes->finish(t, j, n, sums, BLOCK);
+        }
+    }
 }
 
 const struct bf16_kernels bf16_kernels_amx = {.name = "amx",
-                                              .rows = 2 * TILE,
-                                              .cols = 2 * TILE,
+                                              .rows = BLOCK,
                                               .depth = 2 * TILE,
+                                              .tiles = true,
                                               .runs_here = tiles_here,
                                               .begin = tiles_begin,
                                               .end = tiles_end,
-                                              .block = block};
+                                              .multiply = multiply};
 #else
 typedef int bf16_no_amx; /* a file must declare something */
 #endif

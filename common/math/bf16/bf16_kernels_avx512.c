@@ -1,24 +1,17 @@
-/* The bf16 kernels for AVX-512 BF16. */
+/* The bf16 kernels for AVX-512 without BF16, which widen each operand to f32. */
 #if defined(__x86_64__)
-#ifndef MTPS_EMULATED_AVX512 /* tests bring their own intrinsics */
-#pragma GCC target("avx512f,avx512bf16")
-#include <immintrin.h>
-#endif
+#include "common/math/bf16/bf16_halves_avx512.h"
 
-#define VW 16
-#define V __m512
-#define PAIRS __m512bh
-#define LOAD(p) _mm512_loadu_ps(p)
-#define STORE(p, v) _mm512_storeu_ps(p, v)
-#define LOAD_PAIRS(p) ((__m512bh)_mm512_loadu_si512(p))
-#define BROADCAST_PAIR(x) ((__m512bh)_mm512_set1_epi32((int)(x)))
-#define DOT(s, x, y) _mm512_dpbf16_ps(s, x, y)
-#define ROWS 8
-#define VECTORS 2
+ALWAYS_INLINE void store_halves(uint16_t *x, size_t n, words w)
+{
+    store_packed(x, n, _mm512_cvtepi32_epi16((__m512i)w));
+}
+
+#define ROWS 4
+#define VECTORS 4
 #define KERNELS bf16_kernels_avx512
-#define NAME "avx512_bf16"
-#define RUNS_HERE()                                                                      \
-    (__builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512bf16"))
+#define NAME "avx512"
+#define RUNS_HERE() HAS_AVX512_HALVES()
 #include "common/math/bf16/bf16_kernels_vector.inc"
 #else
 typedef int bf16_no_avx512; /* a file must declare something */

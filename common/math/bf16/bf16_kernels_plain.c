@@ -1,22 +1,22 @@
 /* The bf16 kernels in plain C, for processors without AVX2. */
-#include <stdint.h>
+#include "common/math/simd/simd_plain.h"
 
-#include "common/base/compiler.h"
+typedef uint32_t words VECTOR_OF(16);
 
-typedef float v4 LOOSE_VECTOR_OF(16);
-typedef uint32_t u4 LOOSE_VECTOR_OF(16);
+static words load_halves(const uint16_t *x, size_t n)
+{
+    words w = {0};
+    for (size_t i = 0; i < n; i++) w[i] = x[i];
+    return w;
+}
 
-#define VW 4
-#define V v4
-#define PAIRS u4
-#define LOAD(p) (*(const v4 *)(p))
-#define STORE(p, v) (*(v4 *)(p) = (v))
-#define LOAD_PAIRS(p) (*(const u4 *)(p))
-#define BROADCAST_PAIR(x) ((u4){x, x, x, x})
-#define LOW(x) ((v4)((x) << 16))
-#define HIGH(x) ((v4)((x)&0xffff0000u))
-/* A product of two bf16 is exact, so this gives the same bits as the fused AVX2 kernels. */
-#define DOT(s, x, y) ((s) + LOW(x) * LOW(y) + HIGH(x) * HIGH(y))
+static void store_halves(uint16_t *x, size_t n, words w)
+{
+    for (size_t i = 0; i < n; i++) x[i] = (uint16_t)w[i];
+}
+
+/* A product of two bf16 is exact, so it need not be fused to give the same bits. */
+#define MULTIPLY_ADD(a, b, c) ((c) + (a) * (b))
 #define ROWS 2
 #define VECTORS 4
 #define KERNELS bf16_kernels_plain

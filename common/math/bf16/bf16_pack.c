@@ -1,54 +1,28 @@
 /* Rounding to bf16, and the layouts in which the kernels read their operands. */
 #include <assert.h>
-#include <math.h>
 #include <string.h>
 
-#include "common/base/bfloat16.h"
 #include "common/base/compiler.h"
 #include "common/math/bf16/bf16_kernels.h"
 #include "common/math/transpose.h"
 
-/* ---- rounding ---- */
-
-ALWAYS_INLINE uint32_t pair(float first, float second)
-{
-    return bfloat16_upper(first) >> 16 | (bfloat16_upper(second) & 0xffff0000u);
-}
-
-/* This converts pairs, because AVX-512F has no vectors of 16-bit numbers. */
-VECTOR_CLONES
-void bf16_narrow(size_t rows, size_t n, const float *restrict x, size_t ldx,
-                 uint16_t *restrict y, size_t ldy)
-{
-    for (size_t r = 0; r < rows; r++, x += ldx, y += ldy) {
-        for (size_t p = 0; p < n / 2; p++) {
-            uint32_t both = pair(x[2 * p], x[2 * p + 1]);
-            memcpy(y + 2 * p, &both, sizeof both);
-        }
-        if (n % 2) y[n - 1] = (uint16_t)pair(x[n - 1], 0);
-    }
-}
-
 /* ---- matrices that are stored as bf16 ---- */
 
-ALWAYS_INLINE float widened(uint16_t x)
+void bf16_narrow(size_t rows, size_t n, const float *x, size_t ldx, uint16_t *y,
+                 size_t ldy)
 {
-    return bfloat16_value((uint32_t)x << 16);
+    bf16_passes_here()->narrow(rows, n, x, ldx, y, ldy);
 }
 
-VECTOR_CLONES
 void bf16_widen(size_t rows, size_t n, const uint16_t *x, size_t ldx, float *y,
                 size_t ldy)
 {
-    for (size_t r = 0; r < rows; r++, x += ldx, y += ldy)
-        for (size_t j = 0; j < n; j++) y[j] = widened(x[j]);
+    bf16_passes_here()->widen(rows, n, x, ldx, y, ldy);
 }
 
-VECTOR_CLONES
 void bf16_sum_rows(size_t rows, size_t n, const uint16_t *x, size_t ldx, float *sum)
 {
-    for (size_t r = 0; r < rows; r++, x += ldx)
-        for (size_t j = 0; j < n; j++) sum[j] += widened(x[j]);
+    bf16_passes_here()->sum_rows(rows, n, x, ldx, sum);
 }
 
 VECTOR_CLONES void bf16_relu(size_t rows, size_t n, uint16_t *x, size_t ldx)
@@ -61,61 +35,20 @@ VECTOR_CLONES void bf16_relu(size_t rows, size_t n, uint16_t *x, size_t ldx)
 
 /* ---- packing: pairs of rows or of columns, padded with zeros ---- */
 
-ALWAYS_INLINE uint32_t number(const bool narrow, struct bf16_source x, size_t at)
-{
-    return narrow ? x.narrow[at] : bfloat16_upper(x.wide[at]) >> 16;
-}
-
-/* The pair of rows 2 p and 2 p + 1 in column j of a panel is at p * step + j. */
-struct panels {
-    uint32_t *first;
-    size_t step, panel_step;
-};
-
-ALWAYS_INLINE void pair_rows_of(const bool narrow, size_t rows, size_t n,
-                                struct bf16_source x, struct panels to)
-{
-    for (size_t r = 0; r < rows; r += 2, to.first += to.step) {
-        size_t j = 0, upper = r * x.ld, lower = upper + x.ld;
-        for (; j + BF16_PANEL <= n && r + 1 < rows; j += BF16_PANEL) {
-            uint32_t *panel = to.first + j / BF16_PANEL * to.panel_step;
-            /* gcc does not vectorise a loop that it has fully unrolled. */
-#pragma GCC unroll 2
-            for (size_t i = 0; i < BF16_PANEL; i++)
-                panel[i] = number(narrow, x, upper + j + i) |
-                           number(narrow, x, lower + j + i) << 16;
-        }
-        for (; j < n; j++)
-            to.first[j / BF16_PANEL * to.panel_step + j % BF16_PANEL] =
-                number(narrow, x, upper + j) |
-                (r + 1 < rows ? number(narrow, x, lower + j) << 16 : 0);
-    }
-}
-
-VECTOR_CLONES
-static void pair_rows(size_t rows, size_t n, struct bf16_source x, struct panels to)
-{
-    if (x.narrow != NULL)
-        pair_rows_of(true, rows, n, x, to);
-    else
-        pair_rows_of(false, rows, n, x, to);
-}
-
 /* to[r * step + p] = the pair of columns 2 p and 2 p + 1 of row r of x[rows, n]. */
 static void pair_columns(size_t rows, size_t n, struct bf16_source x, size_t step,
                          uint32_t *to)
 {
-    size_t even = n - n % 2;
-    bool narrow = x.narrow != NULL;
-    if (!narrow) bf16_narrow(rows, even, x.wide, x.ld, (uint16_t *)to, 2 * step);
-    for (size_t r = 0; r < rows && narrow; r++)
-        memcpy(to + r * step, x.narrow + r * x.ld, even * sizeof *x.narrow);
-    for (size_t r = 0; r < rows && even < n; r++)
-        to[r * step + n / 2] = number(narrow, x, r * x.ld + even);
+    uint16_t *halves = (uint16_t *)to;
+    if (x.narrow == NULL) bf16_narrow(rows, n, x.wide, x.ld, halves, 2 * step);
+    for (size_t r = 0; r < rows; r++, halves += 2 * step) {
+        if (x.narrow != NULL) memcpy(halves, x.narrow + r * x.ld, n * sizeof *halves);
+        if (n % 2) memset(halves + n, 0, sizeof *halves);
+    }
 }
 
 /* A transposed operand is paired in its stored order, piece by piece, and then transposed. */
-enum { PIECE_ROWS = BF16_PANEL, PIECE_COLS = 2 * BF16_MAX_ROWS };
+enum { PIECE_ROWS = BF16_PANEL, PIECE_COLS = 2 * BF16_ROWS };
 
 /* to[j * step + i] = piece[i, j], for rows x n pairs. */
 VECTOR_CLONES
@@ -132,16 +65,17 @@ static void transpose_piece(size_t rows, size_t n, const uint32_t *piece, size_t
             to[j * step + i] = piece[i * PIECE_COLS + j];
 }
 
-/* Like pair_rows, but writes to[j * step + p]. */
+/* to[j * step + p] = the pair of rows 2 p and 2 p + 1 in column j of x[rows, n]. */
 static void pair_rows_transposed(size_t rows, size_t n, struct bf16_source x, size_t step,
                                  uint32_t *to)
 {
     _Alignas(64) uint32_t piece[PIECE_ROWS * PIECE_COLS];
+    const struct bf16_passes *passes = bf16_passes_here();
     assert(n <= PIECE_COLS);
     for (size_t r = 0; r < rows; r += 2 * PIECE_ROWS) {
-        size_t part = rows - r < 2 * PIECE_ROWS ? rows - r : 2 * PIECE_ROWS;
-        pair_rows(part, n, bf16_source_at(x, r, 0),
-                  (struct panels){piece, PIECE_COLS, BF16_PANEL});
+        size_t part = bf16_smaller(rows - r, 2 * PIECE_ROWS);
+        passes->pair_rows(part, n, bf16_source_at(x, r, 0),
+                          (struct bf16_panels){piece, PIECE_COLS, BF16_PANEL});
         transpose_piece((part + 1) / 2, n, piece, step, to + r / 2);
     }
 }
@@ -153,11 +87,13 @@ static void pair_columns_transposed(size_t rows, size_t n, struct bf16_source x,
     _Alignas(64) uint32_t piece[PIECE_ROWS * PIECE_COLS];
     assert(rows <= PIECE_ROWS);
     for (size_t j = 0; j < n; j += 2 * PIECE_COLS) {
-        size_t part = n - j < 2 * PIECE_COLS ? n - j : 2 * PIECE_COLS;
+        size_t part = bf16_smaller(n - j, 2 * PIECE_COLS);
         pair_columns(rows, part, bf16_source_at(x, 0, j), PIECE_COLS, piece);
         transpose_piece(rows, (part + 1) / 2, piece, step, to + j / 2 * step);
     }
 }
+
+/* ---- b ---- */
 
 size_t bf16_packed(size_t k, size_t n)
 {
@@ -169,15 +105,16 @@ static void pack_b(bool trans, size_t k, size_t n, struct bf16_source b, uint32_
     size_t pairs = bf16_round_up(k, BF16_DEPTH) / 2;
     for (size_t j = 0; j < n; j += BF16_PANEL) {
         uint32_t *panel = packed + j * pairs;
-        size_t cols = n - j < BF16_PANEL ? n - j : BF16_PANEL;
-        size_t filled = cols < BF16_PANEL ? 0 : (k + 1) / 2;
+        size_t cols = bf16_smaller(n - j, BF16_PANEL);
+        size_t filled = trans && cols < BF16_PANEL ? 0 : (k + 1) / 2;
         memset(panel + filled * BF16_PANEL, 0,
                (pairs - filled) * BF16_PANEL * sizeof *packed);
         if (trans)
             pair_columns_transposed(cols, k, bf16_source_at(b, j, 0), BF16_PANEL, panel);
     }
     if (!trans)
-        pair_rows(k, n, b, (struct panels){packed, BF16_PANEL, pairs * BF16_PANEL});
+        bf16_passes_here()->pair_rows(
+            k, n, b, (struct bf16_panels){packed, BF16_PANEL, pairs * BF16_PANEL});
 }
 
 void bf16_pack(bool trans, size_t k, size_t n, const float *b, size_t ldb,
@@ -193,7 +130,7 @@ void bf16_pack_part(struct gemm_operand b, size_t k, size_t n, size_t part,
     size_t j = panels * part / n_parts * BF16_PANEL,
            end = panels * (part + 1) / n_parts * BF16_PANEL;
     if (j == end) return;
-    bf16_pack(b.trans, k, (end < n ? end : n) - j, b.v + (b.trans ? j * b.ld : j), b.ld,
+    bf16_pack(b.trans, k, bf16_smaller(end, n) - j, b.v + (b.trans ? j * b.ld : j), b.ld,
               packed + bf16_packed(k, j));
 }
 
@@ -202,16 +139,34 @@ void bf16_pack_narrow(size_t k, size_t n, const uint16_t *b, size_t ldb, uint32_
     pack_b(false, k, n, (struct bf16_source){NULL, b, ldb}, packed);
 }
 
-void bf16_pack_rows(const struct bf16_kernels *kernels, bool trans, size_t m, size_t k,
-                    struct bf16_source a, uint32_t *to)
+/* ---- a ---- */
+
+void bf16_set_rows(const struct bf16_kernels *kernels, bool trans, size_t k,
+                   struct bf16_source a, uint32_t *space, struct bf16_strip *t)
 {
-    assert(m <= BF16_MAX_ROWS);
-    size_t pairs = bf16_round_up(k, kernels->depth) / 2, filled = (k + 1) / 2;
+    const size_t m = t->m, pairs = t->depth / 2, filled = (k + 1) / 2;
+    assert(m <= BF16_ROWS);
+    t->a = (const uint16_t *)space;
+    t->row_step = t->depth;
+    t->pair_step = 2;
+    if (!trans && a.narrow != NULL && k == t->depth && m % kernels->rows == 0) {
+        t->a = a.narrow;
+        t->row_step = a.ld;
+        return;
+    }
+    if (trans && !kernels->tiles) {
+        bf16_passes_here()->pair_rows(k, m, a,
+                                      (struct bf16_panels){space, BF16_ROWS, BF16_PANEL});
+        t->row_step = 2;
+        t->pair_step = 2 * BF16_ROWS;
+        return;
+    }
     for (size_t i = 0; i < m && filled < pairs; i++)
-        memset(to + i * pairs + filled, 0, (pairs - filled) * sizeof *to);
-    memset(to + m * pairs, 0, (bf16_round_up(m, kernels->rows) - m) * pairs * sizeof *to);
+        memset(space + i * pairs + filled, 0, (pairs - filled) * sizeof *space);
+    memset(space + m * pairs, 0,
+           (bf16_round_up(m, kernels->rows) - m) * pairs * sizeof *space);
     if (trans)
-        pair_rows_transposed(k, m, a, pairs, to);
+        pair_rows_transposed(k, m, a, pairs, space);
     else
-        pair_columns(m, k, a, pairs, to);
+        pair_columns(m, k, a, pairs, space);
 }

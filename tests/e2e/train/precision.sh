@@ -8,7 +8,7 @@ bf16=("${common[@]}" --set train.precision=bf16)
 
 expect_exit 0 "a run in f32" "$MTPS" train "${common[@]}" --run-dir runs/f32
 expect_exit 0 "a run on bf16" "$MTPS" train "${bf16[@]}" --run-dir runs/bf16 --set cluster.threads=1
-check "the log names the instructions" grep -qE 'bf16 matrix products use (amx|avx512_bf16|avx2|plain)' "$err"
+check "the log names the instructions" grep -qE 'bf16 matrix products use (amx|avx512_bf16|avx512|avx2|plain)' "$err"
 want=$(digest runs/bf16)
 check "its model is another one" test "$want" != "$(digest runs/f32)"
 expect_exit 0 "bf16 on 2 servers and 2 workers" ranks 4 "$MTPS" train "${bf16[@]}" --servers 2 --run-dir runs/ranks

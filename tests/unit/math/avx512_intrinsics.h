@@ -7,28 +7,21 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "common/base/bfloat16.h"
+
 #define MTPS_EMULATED_AVX512
 
 /* NOLINTBEGIN: the names are those of the compiler's header. */
-typedef struct {
-    float v[16];
-} __m512;
-typedef struct {
-    uint32_t v[16];
-} __m512bh;
+typedef float __m512 __attribute__((vector_size(64)));
+typedef uint32_t __m512i __attribute__((vector_size(64)));
+typedef uint16_t __m512bh __attribute__((vector_size(64)));
+typedef uint16_t __m256i __attribute__((vector_size(32)));
 
 #define EACH_LANE for (size_t i = 0; i < 16; i++)
 
 static inline __m512 _mm512_loadu_ps(const void *p)
 {
     __m512 a;
-    memcpy(&a, p, sizeof a);
-    return a;
-}
-
-static inline __m512bh _mm512_loadu_si512(const void *p)
-{
-    __m512bh a;
     memcpy(&a, p, sizeof a);
     return a;
 }
@@ -40,21 +33,14 @@ static inline void _mm512_storeu_ps(void *p, __m512 a)
 
 static inline __m512 _mm512_set1_ps(float x)
 {
-    __m512 a;
-    EACH_LANE a.v[i] = x;
-    return a;
-}
-
-static inline __m512bh _mm512_set1_epi32(int x)
-{
-    __m512bh a;
-    EACH_LANE a.v[i] = (uint32_t)x;
+    __m512 a = {0};
+    EACH_LANE a[i] = x;
     return a;
 }
 
 static inline __m512 _mm512_fmadd_ps(__m512 a, __m512 b, __m512 c)
 {
-    EACH_LANE c.v[i] = fmaf(a.v[i], b.v[i], c.v[i]);
+    EACH_LANE c[i] = fmaf(a[i], b[i], c[i]);
     return c;
 }
 
@@ -67,35 +53,70 @@ enum { _CMP_NEQ_UQ, _CMP_NLE_UQ, _CMP_LT_OQ };
 
 static inline __m512 _mm512_maskz_loadu_ps(__mmask16 k, const float *p)
 {
-    __m512 a;
-    EACH_LANE a.v[i] = k >> i & 1 ? p[i] : 0;
+    __m512 a = {0};
+    EACH_LANE a[i] = k >> i & 1 ? p[i] : 0;
     return a;
 }
 
 static inline void _mm512_mask_storeu_ps(float *p, __mmask16 k, __m512 a)
 {
-    EACH_LANE if (k >> i & 1) p[i] = a.v[i];
+    EACH_LANE if (k >> i & 1) p[i] = a[i];
 }
 
 static inline __m512 _mm512_maskz_mov_ps(__mmask16 k, __m512 a)
 {
-    return _mm512_maskz_loadu_ps(k, a.v);
+    EACH_LANE if (!(k >> i & 1)) a[i] = 0;
+    return a;
 }
 
 static inline __mmask16 _mm512_cmp_ps_mask(__m512 a, __m512 b, int how)
 {
     unsigned k = 0;
-    EACH_LANE k |= (unsigned)(how == _CMP_NEQ_UQ   ? a.v[i] != b.v[i]
-                              : how == _CMP_NLE_UQ ? !(a.v[i] <= b.v[i])
-                                                   : a.v[i] < b.v[i])
+    EACH_LANE k |= (unsigned)(how == _CMP_NEQ_UQ   ? a[i] != b[i]
+                              : how == _CMP_NLE_UQ ? !(a[i] <= b[i])
+                                                   : a[i] < b[i])
                    << i;
     return (__mmask16)k;
 }
 
+static inline __m256i _mm256_maskz_loadu_epi16(__mmask16 k, const uint16_t *p)
+{
+    __m256i a = {0};
+    EACH_LANE if (k >> i & 1) a[i] = p[i];
+    return a;
+}
+
+static inline void _mm256_mask_storeu_epi16(uint16_t *p, __mmask16 k, __m256i a)
+{
+    EACH_LANE if (k >> i & 1) p[i] = a[i];
+}
+
+#define _mm512_cvtepu16_epi32(a) __builtin_convertvector(a, __m512i)
+
+static inline __m256i _mm512_cvtneps_pbh(__m512 a)
+{
+    __m256i halves = {0};
+    EACH_LANE halves[i] = (uint16_t)(bfloat16_upper(a[i]) >> 16);
+    return halves;
+}
+
+static inline __m512bh _mm512_cvtne2ps_pbh(__m512 high, __m512 low)
+{
+    const __m256i parts[] = {_mm512_cvtneps_pbh(low), _mm512_cvtneps_pbh(high)};
+    return (__m512bh)_mm512_loadu_ps(parts);
+}
+
+static inline __m512i _mm512_permutexvar_epi16(__m512i indices, __m512i a)
+{
+    __m512bh halves = {0};
+    for (size_t i = 0; i < 32; i++)
+        halves[i] = ((__m512bh)a)[((__m512bh)indices)[i] % 32];
+    return (__m512i)halves;
+}
+
 static inline __m512 halves(__m512bh a, unsigned shift)
 {
-    EACH_LANE a.v[i] = a.v[i] >> shift << 16;
-    return _mm512_loadu_ps(&a);
+    return (__m512)((__m512i)a >> shift << 16);
 }
 
 /* The upper halves first. The processor also takes subnormal numbers as 0. */

@@ -72,6 +72,17 @@ static void reference(struct space *s, struct shape d, size_t lda, size_t ldb, s
         }
 }
 
+static void multiply(const struct bf16_kernels *kernels, bool trans, size_t m, size_t n,
+                     size_t k, const float *a, size_t lda, const uint32_t *packed,
+                     bool add, float *c, size_t ldc)
+{
+    struct gemm g = {
+        .m = m, .n = n, .k = k, .a = {a, lda, trans}, .ldc = ldc, .ld_start = ldc};
+    g.c = c;
+    g.start = add ? c : NULL;
+    bf16_run(kernels, &g, (struct bf16_operands){.b = packed});
+}
+
 static void same_as_reference(struct space *s, const struct bf16_kernels *kernels,
                               struct shape d, bool bits)
 {
@@ -82,7 +93,7 @@ static void same_as_reference(struct space *s, const struct bf16_kernels *kernel
     reference(s, d, lda, ldb, ldc);
     assert_true(bf16_packed(d.k, d.n) <= sizeof s->packed / sizeof *s->packed);
     bf16_pack(d.trans_b, d.k, d.n, s->b, ldb, s->packed);
-    bf16_gemm(kernels, d.trans_a, d.m, d.n, d.k, s->a, lda, s->packed, d.add, s->c, ldc);
+    multiply(kernels, d.trans_a, d.m, d.n, d.k, s->a, lda, s->packed, d.add, s->c, ldc);
     for (size_t i = 0; i < d.m * ldc; i++) {
         float c = s->c[i], want = i % ldc < d.n ? s->want[i] : guard;
         float most = i % ldc < d.n && !bits ? s->bound[i] : 0;
@@ -107,7 +118,7 @@ static void every_kernel(struct space *s, struct shape d)
     same_as_reference(s, &bf16_kernels_amx, d, false);
     same_as_reference(s, &avx512_bf16, d, false);
     for (const struct bf16_kernels *const *k = bf16_kernels_all; *k; k++) {
-        bool f32 = !strcmp((*k)->name, "plain") || !strcmp((*k)->name, "avx2");
+        bool f32 = *k != &bf16_kernels_amx && *k != &bf16_kernels_avx512_bf16;
         if ((*k)->runs_here()) same_as_reference(s, *k, d, f32);
     }
 }
@@ -172,10 +183,11 @@ static void test_narrow_matrices_give_the_same_bits(void **state)
     static const size_t shapes[][3] = {
         {1, 1, 1}, {64, 48, 64}, {37, 135, 33}, {40, 7, 1058}};
     const struct bf16_kernels *kernels[] = {&bf16_kernels_amx, &avx512_bf16,
-                                            bf16_pick(NULL), &bf16_kernels_plain};
+                                            bf16_pick(NULL), &bf16_kernels_avx2,
+                                            &bf16_kernels_plain};
     struct space *s = *state;
     use_tiles();
-    for (size_t i = 0; i < 4 * 4; i++)
+    for (size_t i = 0; i < 5 * 4; i++)
         for (unsigned form = 0; form < 8; form++) {
             const size_t *size = shapes[i % 4];
             struct gemm g = {
@@ -183,8 +195,90 @@ static void test_narrow_matrices_give_the_same_bits(void **state)
             g.relu = form & 2;
             g.bias = g.relu ? s->b + 5 : NULL;
             g.mask = form & 4 ? s->a + 9 : NULL;
-            same_when_narrow(s, kernels[i / 4], g);
+            if (kernels[i / 4] != &bf16_kernels_avx2 || bf16_kernels_avx2.runs_here())
+                same_when_narrow(s, kernels[i / 4], g);
         }
+}
+
+/* Threads and rounds split the rows of a lane, which are the terms of a weight's gradient. */
+static void test_a_product_may_be_split_at_multiples_of_32_terms(void **state)
+{
+    enum { M = 37, N = 40, K = 107, FIRST = 64 };
+    struct space *s = *state;
+    use_tiles();
+    for (const struct bf16_kernels *const *k = bf16_kernels_all; *k; k++) {
+        if (*k != &bf16_kernels_amx && !(*k)->runs_here()) continue;
+        bf16_pack(false, K, N, s->b, N, s->packed);
+        multiply(*k, true, M, N, K, s->a, M, s->packed, false, s->want, N);
+        bf16_pack(false, FIRST, N, s->b, N, s->packed);
+        multiply(*k, true, M, N, FIRST, s->a, M, s->packed, false, s->c, N);
+        bf16_pack(false, K - FIRST, N, s->b + FIRST * N, N, s->packed);
+        multiply(*k, true, M, N, K - FIRST, s->a + FIRST * M, M, s->packed, true, s->c,
+                 N);
+        assert_memory_equal(s->c, s->want, M * N * sizeof(float));
+    }
+}
+
+static uint32_t half_of(float x)
+{
+    return bfloat16_upper(x) >> 16;
+}
+
+static void check_pairs(const struct bf16_passes *passes, size_t rows, size_t n,
+                        const float *x, struct bf16_source source)
+{
+    enum { PAIRS = 12, PANEL = PAIRS * BF16_PANEL };
+    uint32_t packed[6 * PANEL];
+    memset(packed, 0xff, sizeof packed);
+    passes->pair_rows(rows, n, source, (struct bf16_panels){packed, BF16_PANEL, PANEL});
+    for (size_t i = 0; i < sizeof packed / sizeof *packed; i++) {
+        size_t r = i % PANEL / BF16_PANEL * 2,
+               j = i / PANEL * BF16_PANEL + i % BF16_PANEL;
+        uint32_t want = r < rows && j < bf16_round_up(n, BF16_PANEL) ? 0 : UINT32_MAX;
+        if (r < rows && j < n) want = half_of(x[r * n + j]);
+        if (r + 1 < rows && j < n) want |= half_of(x[(r + 1) * n + j]) << 16;
+        assert_int_equal(packed[i], want);
+    }
+}
+
+static void check_passes(struct space *s, const struct bf16_passes *passes, size_t rows,
+                         size_t n)
+{
+    uint16_t *halves = malloc(rows * n * sizeof *halves);
+    assert_non_null(halves);
+    passes->narrow(rows, n, s->a, n, halves, n);
+    s->c[rows * n] = s->want[n] = guard;
+    passes->widen(rows, n, halves, n, s->c, n);
+    for (size_t i = 0; i < rows * n; i++) {
+        assert_int_equal(halves[i], half_of(s->a[i]));
+        assert_int_equal(halves[i], half_of(s->c[i]));
+    }
+    memcpy(s->want, s->b, n * sizeof *s->b);
+    passes->sum_rows(rows, n, halves, n, s->want);
+    for (size_t j = 0; j < n; j++) {
+        float sum = s->b[j];
+        for (size_t r = 0; r < rows; r++) sum += s->c[r * n + j];
+        assert_true(isnan(sum) ? isnan(s->want[j]) : s->want[j] == sum);
+    }
+    assert_true(s->c[rows * n] == guard && s->want[n] == guard);
+    check_pairs(passes, rows, n, s->a, (struct bf16_source){s->a, NULL, n});
+    check_pairs(passes, rows, n, s->a, (struct bf16_source){NULL, halves, n});
+    free(halves);
+}
+
+static void test_the_passes_of_every_instruction_set_round_alike(void **state)
+{
+    static const float special[] = {0x1.01p0f,       0x1.03p0f, -0.0f,
+                                    0x1.fffffep127f, -INFINITY, NAN};
+    struct space *s = *state;
+    memcpy(s->a + 1, special, sizeof special);
+    memset(s->a + 7, 0xff, sizeof *s->a); /* a NaN that rounding would carry into 0 */
+    for (size_t n = 1; n <= 90; n += n < 18 ? 1 : 9) {
+        check_passes(s, avx512_bf16.passes, 1 + n % 22, n);
+        for (const struct bf16_kernels *const *k = bf16_kernels_all; *k; k++)
+            if ((*k)->passes != NULL && (*k)->runs_here())
+                check_passes(s, (*k)->passes, 1 + n % 22, n);
+    }
 }
 
 static void test_relu_of_every_number(void **state)
@@ -209,10 +303,10 @@ static void test_a_row_does_not_depend_on_its_neighbours(void **state)
     const struct bf16_kernels *kernels[] = {&bf16_kernels_amx, bf16_pick(NULL),
                                             &bf16_kernels_plain};
     for (size_t i = 0; i < 3; i++) {
-        bf16_gemm(kernels[i], false, M, N, K, s->a, K, s->packed, false, s->c, N);
+        multiply(kernels[i], false, M, N, K, s->a, K, s->packed, false, s->c, N);
         for (size_t r = 0; r < M; r += 11) {
-            bf16_gemm(kernels[i], false, 1, N, K, s->a + r * K, K, s->packed, false,
-                      s->want, N);
+            multiply(kernels[i], false, 1, N, K, s->a + r * K, K, s->packed, false,
+                     s->want, N);
             assert_memory_equal(s->want, s->c + r * N, N * sizeof(float));
         }
     }
@@ -244,11 +338,11 @@ static void test_rounding(void **state)
 }
 
 /* The self-test of the start passes on what this machine has, and finds a wrong product. */
-static void wrong_block(const struct bf16_block *t)
+static void wrong_strip(const struct bf16_strip *t)
 {
-    struct bf16_block shorter = *t;
+    struct bf16_strip shorter = *t;
     shorter.depth -= 2;
-    bf16_kernels_plain.block(&shorter);
+    bf16_kernels_plain.multiply(&shorter);
 }
 
 static void test_kernels_with_wrong_products_are_found(void **state)
@@ -261,7 +355,7 @@ static void test_kernels_with_wrong_products_are_found(void **state)
     assert_true(bf16_kernels_self_test(here));
     assert_true(bf16_kernels_self_test(&bf16_kernels_amx));
     struct bf16_kernels wrong = bf16_kernels_plain;
-    wrong.block = wrong_block;
+    wrong.multiply = wrong_strip;
     assert_false(bf16_kernels_self_test(&wrong));
 }
 
@@ -276,6 +370,10 @@ int main(void)
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_narrow_matrices_give_the_same_bits, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_product_may_be_split_at_multiples_of_32_terms, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_the_passes_of_every_instruction_set_round_alike, set_up, tear_down),
         cmocka_unit_test(test_relu_of_every_number),
         cmocka_unit_test(test_rounding),
         cmocka_unit_test(test_kernels_with_wrong_products_are_found),
