@@ -1,6 +1,7 @@
 /* Statistics once they are known: transforms, and what they say. fit_compute.c makes
  * them, fit_arrays.c stores them. */
 #include <math.h>
+#include <stdatomic.h>
 
 #include "common/base/mem.h"
 #include "common/math/fmath.h"
@@ -8,8 +9,21 @@
 
 /* ---- transforms ---- */
 
+/* Most inputs of log1p are small counts. Whichever thread first needs one stores its result. */
+enum { KNOWN_COUNTS = 2048 };
+static double log1p_of_count(size_t count)
+{
+    static _Atomic double known[KNOWN_COUNTS]; /* 0 until then */
+    double y = atomic_load_explicit(&known[count], memory_order_relaxed);
+    if (y != 0) return y;
+    y = fmath_log1p((double)count);
+    atomic_store_explicit(&known[count], y, memory_order_relaxed);
+    return y;
+}
+
 static double log1p_above(double x)
 {
+    if (x >= 1 && x < KNOWN_COUNTS && x == (int)x) return log1p_of_count((size_t)(int)x);
     /* log1p ends at -1; what is at or below it (never in training: fit_compute
      * refuses it) counts as the last number above. */
     double lowest = -1 + 0x1p-53;

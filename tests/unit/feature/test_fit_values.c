@@ -1,6 +1,7 @@
 /* From counted values to bucket boundaries and scales. */
 #include <math.h>
 
+#include "data/feature/fit_impl.h"
 #include "data/feature/fit_values.h"
 #include "tests/unit/prepared/data_sample.h"
 
@@ -84,11 +85,25 @@ static void test_rounding_noise_is_no_scale(void **state)
     }
 }
 
+/* The logarithms of small counts are stored, so each value is asked for twice. */
+static void test_log1p_of_counts_and_their_neighbours(void **state)
+{
+    (void)state;
+    const struct feature_cfg cfg = {.transform = {{.kind = TRANSFORM_LOG1P}},
+                                    .n_transforms = 1};
+    const struct fit_column column = {.cfg = &cfg};
+    for (int i = 0; i < 20000; i++) {
+        double x = (i % 10000) / 4.0;
+        assert_true(fabs(fit_transform_first(&column, x, 1) - log1p(x)) < 1e-14);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_distinct_values_give_quantiles),
         cmocka_unit_test(test_frequent_values_get_their_own_buckets),
+        cmocka_unit_test(test_log1p_of_counts_and_their_neighbours),
         cmocka_unit_test(test_fewer_values_than_buckets),
         cmocka_unit_test_setup_teardown(test_rounding_noise_is_no_scale,
                                         data_sample_setup, data_sample_teardown),
