@@ -60,8 +60,12 @@ struct wire_step link_slice_step(struct link *l, const struct wire_step *m)
     out.n_parts = m->flags & WIRE_NO_PUSH ? 0 : m->n_parts;
     assert(out.n_parts <= l->spec->max_parts);
     out.n_dense = l->dense.end - l->dense.first;
+    if (m->flags & WIRE_NO_PULL) out.pulls = NULL;
+    bool owns_all =
+        l->buckets.end - l->buckets.first == N_BUCKETS && out.n_dense == m->n_dense;
+    if (owns_all) return out;
     out.parts = l->parts;
-    out.pulls = m->flags & WIRE_NO_PULL || !m->pulls ? NULL : l->pulls;
+    if (out.pulls) out.pulls = l->pulls;
     for (size_t i = 0; i < out.n_parts; i++) slice_part(l, i, &m->parts[i]);
     for (size_t t = 0; out.pulls && t < m->n_tables; t++)
         l->pulls[t] = link_slice_keys(l, &m->pulls[t]);

@@ -5,11 +5,13 @@
 #include "ps/table/heap.h"
 
 #include <stdbool.h>
+#include <sys/mman.h>
 
 #include "common/base/mem.h"
 
 enum {
     LINE = 64,
+    PAGE = 4096,
     MIN_CHUNK = 64 << 10,
     MAX_CHUNK = 64 << 20, /* unless one block needs more */
     /* A smaller heap fits the TLB anyway, and a partly used huge page would be much of it. */
@@ -122,4 +124,16 @@ void heap_free(struct heap *h, void *memory)
     }
     h->bytes -= size + LINE;
     mem_free(block_at(b, HEAD - LINE));
+}
+
+/* The huge pages around them are given up too, or the kernel would fill the gaps again. */
+void heap_release(void *memory, size_t bytes)
+{
+    size_t skip = -(uintptr_t)memory % PAGE;
+    if (bytes < skip + PAGE) return;
+    char *first = (char *)memory + skip;
+    size_t n = (bytes - skip) / PAGE * PAGE, before = (uintptr_t)first % MEM_HUGE_PAGE;
+    size_t after = -((uintptr_t)first + n) % MEM_HUGE_PAGE;
+    (void)madvise(first - before, before + n + after, MADV_NOHUGEPAGE);
+    (void)madvise(first, n, MADV_DONTNEED);
 }

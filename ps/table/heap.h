@@ -26,5 +26,8 @@ struct heap {
 void *heap_alloc(struct heap *h, size_t bytes) MUST_USE;
 /* NULL is fine. */
 void heap_free(struct heap *h, void *memory);
+/* Gives the whole pages within these bytes of a block back to the system. They stay part of the
+ * block, but lose their contents. */
+void heap_release(void *memory, size_t bytes);
 
 #endif

@@ -3,8 +3,6 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <unistd.h>
 #ifdef __SSE2__
 #include <emmintrin.h>
 #endif
@@ -530,10 +528,8 @@ static void release_rows(struct table *t)
 {
     for (size_t b = 0, first = 0; first < t->most_rows; first += block_rows(b++)) {
         size_t used = t->n_rows > first ? t->n_rows - first : 0;
-        uintptr_t block = (uintptr_t)t->blocks[b];
-        uintptr_t from = (block + used * t->stride + PAGE - 1) / PAGE * PAGE;
-        uintptr_t end = (block + block_rows(b) * t->stride) / PAGE * PAGE;
-        if (from < end) (void)madvise((void *)from, end - from, MADV_DONTNEED);
+        if (used < block_rows(b))
+            heap_release(t->blocks[b] + used * t->stride, (block_rows(b) - used) * t->stride);
     }
     t->most_rows = t->n_rows;
 }

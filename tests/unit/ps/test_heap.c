@@ -55,6 +55,21 @@ static void test_outgrown_space_is_reused(void **state)
     for (size_t i = 0; i < BLOCKS; i++) heap_free(&heap, blocks[i]);
 }
 
+/* Released pages read as zeros, and the bytes around them stay. */
+static void test_release_keeps_the_rest(void **state)
+{
+    (void)state;
+    enum { BYTES = 5 << 20, FIRST = 10001, END = BYTES - 7001, PAGE = 4096 };
+    struct heap heap = {0};
+    unsigned char *block = heap_alloc(&heap, BYTES);
+    assert_non_null(block);
+    memset(block, 1, BYTES);
+    heap_release(block + FIRST, END - FIRST);
+    assert_true(!memchr(block, 0, FIRST) && !memchr(block + END, 0, BYTES - END));
+    assert_null(memchr(block + FIRST + PAGE, 1, END - FIRST - 2 * PAGE));
+    heap_free(&heap, block);
+}
+
 /* A request that fails leaves the heap usable. */
 static void test_out_of_memory(void **state)
 {
@@ -74,6 +89,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_blocks_do_not_overlap),
         cmocka_unit_test(test_outgrown_space_is_reused),
+        cmocka_unit_test(test_release_keeps_the_rest),
         cmocka_unit_test(test_out_of_memory),
     };
     return cmocka_run_group_tests_name("heap", tests, NULL, NULL);
