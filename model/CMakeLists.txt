@@ -1,17 +1,16 @@
 mtps_library(model
   SOURCES
-    ensemble.c level.c model.c
+    chunk.c ensemble.c level.c model.c
     infer/infer.c infer/infer_ensemble.c infer/infer_project.c
-    layer1/layer1.c layer1/layer1_bf16.c layer1/layer1_kernels_avx2.c layer1/layer1_kernels_avx512.c
+    layer1/layer1.c layer1/layer1_kernels_avx2.c layer1/layer1_kernels_avx512.c
     layer1/layer1_kernels_plain.c layer1/layer1_project.c
-    layers/attention.c layers/attention_train.c
-    layers/bf16_weights.c layers/dropout.c layers/gather.c layers/layers.c layers/mix.c
-    layers/norm.c
+    layers/attention.c layers/attention_train.c layers/dropout.c layers/gather.c layers/layers.c
+    layers/matrix.c layers/mix.c layers/norm.c layers/row_grads.c layers/sums.c layers/weights.c
     metrics/health.c metrics/metric.c metrics/metric_pairs.c metrics/metric_parts.c metrics/metric_rank.c
     metrics/metric_top.c metrics/progressive.c metrics/watch.c
     ops/op_cross.c ops/op_fm.c ops/op_joint.c ops/op_match.c ops/op_sum.c ops/op_transfer.c
     plan/plan.c plan/plan_block.c plan/plan_funnel.c plan/plan_level.c plan/plan_two_tower.c plan/tensors.c
-    train/balance.c train/loss.c train/step.c train/step_ensemble.c train/surgery.c
+    train/balance.c train/chunk_loss.c train/loss.c train/step.c train/surgery.c train/work.c
   PUBLIC mtps::base mtps::math)
 # The meeting point of data and model: features and statistics -> a model.
 mtps_library(assemble

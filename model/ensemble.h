@@ -8,7 +8,7 @@
  *
  * Every member is a complete struct model whose fields describe that member only. Callers
  * hold member 0, which owns the ensemble: the functions of model.h see its `ensemble` and
- * act on all members. train/step_ensemble.c and infer/infer_ensemble.c run the passes. */
+ * act on all members. train/step.c and infer/infer_ensemble.c run the passes. */
 #ifndef MTPS_MODEL_ENSEMBLE_H
 #define MTPS_MODEL_ENSEMBLE_H
 

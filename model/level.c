@@ -10,70 +10,6 @@
 
 enum { MIX_ROWS = 8 }; /* rows whose experts and branches stay in the first-level cache */
 
-/* ---- memory ---- */
-
-static size_t most_experts(const struct net *net)
-{
-    size_t n = 1;
-    for (size_t i = 0; i < net->n_mixes; i++)
-        if (net->mixes[i].n > n) n = net->mixes[i].n;
-    return n;
-}
-
-static void alloc_buffers(const struct net *net, bool backward, struct level_chunk *c)
-{
-    for (size_t i = 0; i < net->n_buffers; i++) {
-        size_t n = net->buffers[i].width * c->max;
-        if (i != NET_Y) ARENA_ARRAY(&c->arena, c->act[i], n);
-        if (net->buffers[i].pre) ARENA_ARRAY(&c->arena, c->pre[i], n);
-        if (i != NET_Y && backward) ARENA_ARRAY(&c->arena, c->grad[i], n);
-    }
-    for (size_t i = 0; i < net->n_layers && backward; i++) {
-        const struct net_layer *l = &net->layers[i];
-        if (l->norm != NET_NONE) ARENA_ARRAY(&c->arena, c->norm[l->norm], NORM_MEMORY(c->max, l->out));
-    }
-}
-
-enum status level_chunk_create(const struct net *net, bool backward, size_t rows,
-                               struct level_chunk **out, struct error *err)
-{
-    struct level_chunk *c = *out = mem_zeroed(1, sizeof *c);
-    if (c == NULL) return mem_error(err, "activations", sizeof *c);
-    c->max = rows;
-    ARENA_ARRAY(&c->arena, c->act, net->n_buffers);
-    ARENA_ARRAY(&c->arena, c->grad, net->n_buffers);
-    ARENA_ARRAY(&c->arena, c->act16, net->n_buffers);
-    ARENA_ARRAY(&c->arena, c->grad16, net->n_buffers);
-    ARENA_ARRAY(&c->arena, c->pre, net->n_buffers);
-    ARENA_ARRAY(&c->arena, c->norm, net->n_norms);
-    ARENA_ARRAY(&c->arena, c->rows, most_experts(net));
-    ARENA_ARRAY(&c->arena, c->uses, net->n_mixes);
-    if (arena_status(&c->arena, "activations", err) == ST_OK) alloc_buffers(net, backward, c);
-    if (arena_status(&c->arena, "activations", err) == ST_OK) return ST_OK;
-    level_chunk_destroy(c);
-    *out = NULL;
-    return ST_NOMEM;
-}
-
-enum status level_chunk_round(struct level_chunk *c, const struct net *net,
-                              const struct bf16_weights *rounded, struct error *err)
-{
-    c->rounded = rounded;
-    for (size_t i = 0; i < net->n_layers; i++) {
-        size_t buf = net->layers[i].dst, n = net->buffers[buf].width * c->max;
-        if (!bf16_weights_narrow_output(rounded, i) || buf == NET_Y || c->act16[buf] != NULL) continue;
-        ARENA_ARRAY(&c->arena, c->act16[buf], n);
-        ARENA_ARRAY(&c->arena, c->grad16[buf], c->grad[buf] != NULL ? n : 0);
-    }
-    return arena_status(&c->arena, "activations", err);
-}
-
-void level_chunk_destroy(struct level_chunk *c)
-{
-    if (c != NULL) arena_close(&c->arena);
-    mem_free(c);
-}
-
 /* ---- blocks and layers ---- */
 
 /* Columns [col, col + n) of buffer number buf through their activation, and back. */
@@ -121,12 +57,11 @@ static void layer_norm(const struct net *net, const struct net_layer *l,
 }
 
 static void layer_norm_backward(const struct net *net, const struct net_layer *l,
-                                const float *params, struct level_chunk *c, float *grad)
+                                const float *params, struct level_chunk *c)
 {
     if (l->norm == NET_NONE) return;
     norm_backward(c->n, l->out, params + l->gain, c->norm[l->norm],
-                  c->grad[l->dst] + l->dst_col, net->buffers[l->dst].width,
-                  grad + l->gain, grad + l->bias);
+                  c->grad[l->dst] + l->dst_col, net->buffers[l->dst].width);
 }
 
 /* The first layer of unit number i of a block. */
@@ -156,21 +91,21 @@ static void after_product(const struct net *net, const struct net_layer *l, bool
 
 /* last: l is the last layer of its unit. */
 static void after_product_backward(const struct net *net, const struct net_layer *l, bool last,
-                                   const float *params, struct level_chunk *c, float *grad)
+                                   const float *params, struct level_chunk *c)
 {
     if (!l->linear) {
         struct net_run all = run_of(l);
         layer_dropout(net, l, c, c->grad);
         if (last || !is_relu(l)) activate_backward(net, &all, l->dst, c);
     }
-    layer_norm_backward(net, l, params, c, grad);
+    layer_norm_backward(net, l, params, c);
 }
 
 /* The layer's columns of act16 or grad16; NULL: they are floats. */
 static uint16_t *narrow(const struct net *net, const struct net_layer *l,
                         const struct level_chunk *c, uint16_t *const *base)
 {
-    bool has = base[l->dst] != NULL && bf16_weights_narrow_output(c->rounded, (size_t)(l - net->layers));
+    bool has = base[l->dst] != NULL && weights_narrow_output(c->weights, (size_t)(l - net->layers));
     return has ? base[l->dst] + l->dst_col : NULL;
 }
 
@@ -191,13 +126,13 @@ static void narrow_y_forward(const struct net *net, const struct net_block *b,
 }
 
 static void narrow_y_backward(const struct net *net, const struct net_block *b,
-                              const float *params, struct level_chunk *c, float *grad)
+                              const float *params, struct level_chunk *c)
 {
     for (size_t i = 0; i < b->n_units; i++) {
         const struct net_layer *l = first_layer(net, b, i);
         bool last = net->units[b->first_unit + i].n_layers == 1;
         if (narrow(net, l, c, c->grad16) != NULL) continue;
-        after_product_backward(net, l, last, params, c, grad);
+        after_product_backward(net, l, last, params, c);
         bf16_narrow(c->n, l->out, c->grad[NET_Y] + l->dst_col, b->n,
                     c->grad16[NET_Y] + l->dst_col, b->n);
     }
@@ -222,20 +157,13 @@ static bool block_fuses_backward(const struct net *net, const struct net_block *
     return true;
 }
 
-static float *const *packed_of(const struct level_chunk *c, size_t i)
-{
-    return c->packed != NULL ? &c->packed[2 * i] : NULL;
-}
-
 static struct layers_dense block_dense(const struct net *net, const struct net_block *b,
                                        const float *params, const struct level_chunk *c)
 {
     return (struct layers_dense){
-        .rows = c->n, .in = b->in, .out = b->n,
+        .rows = c->n, .w = weights_of_block(c->weights, net, (size_t)(b - net->blocks)),
         .x = c->act[b->src], .ldx = net->buffers[b->src].width,
-        .w = params + b->w, .ldw = b->n, .b = params + b->b,
-        .rounded = bf16_weights_of_block(c->rounded, (size_t)(b - net->blocks)),
-        .packed = packed_of(c, (size_t)(b - net->blocks)),
+        .params = params, .b = params + b->b,
         .y16 = c->act16[b->dst]};
 }
 
@@ -259,10 +187,10 @@ static void block_forward(const struct net *net, const struct net_block *b,
 }
 
 static void block_backward(const struct net *net, const struct net_block *b,
-                           const float *params, struct level_chunk *c, float *grad)
+                           const float *params, struct level_chunk *c)
 {
     if (b->src == NET_X && c->act16[NET_Y] != NULL) {
-        narrow_y_backward(net, b, params, c, grad);
+        narrow_y_backward(net, b, params, c);
         return;
     }
     bool fused = block_fuses_backward(net, b);
@@ -271,27 +199,26 @@ static void block_backward(const struct net *net, const struct net_block *b,
     for (size_t i = 0; i < b->n_runs && !fused; i++)
         activate_backward(net, &b->runs[i], b->dst, c);
     for (size_t i = 0; i < b->n_units; i++)
-        layer_norm_backward(net, first_layer(net, b, i), params, c, grad);
+        layer_norm_backward(net, first_layer(net, b, i), params, c);
     if (b->src == NET_X) return;
-    bool meeting = c->surgery != NULL && b->meeting;
+    if (c->surgery != NULL && b->meeting) {
+        surgery_towers(net, b, params, c);
+        return;
+    }
     struct layers_dense d = block_dense(net, b, params, c);
     struct layers_grads g = {.dy = c->grad[b->dst], .ldy = net->buffers[b->dst].width,
-                             .dx = meeting ? NULL : c->grad[b->src], .lddx = d.ldx,
-                             .dw = grad + b->w, .db = grad + b->b, .add = b->add,
-                             .dy16 = c->grad16[b->dst]};
+                             .dx = c->grad[b->src], .lddx = d.ldx,
+                             .add = b->add, .dy16 = c->grad16[b->dst]};
     layers_dense_backward(&d, &g);
-    if (meeting) surgery_towers(net, b, params, c);
 }
 
 static struct layers_dense layer_dense(const struct net *net, const struct net_layer *l,
                                        const float *params, const struct level_chunk *c)
 {
     return (struct layers_dense){
-        .rows = c->n, .in = l->in, .out = l->out,
+        .rows = c->n, .w = weights_of_layer(c->weights, net, (size_t)(l - net->layers)),
         .x = c->act[l->src] + l->src_col, .ldx = net->buffers[l->src].width,
-        .w = params + l->w, .ldw = l->ldw, .b = params + l->b,
-        .rounded = bf16_weights_of_layer(c->rounded, (size_t)(l - net->layers)),
-        .packed = packed_of(c, net->n_blocks + (size_t)(l - net->layers)),
+        .params = params, .b = params + l->b,
         .x16 = narrow(net, l - 1, c, c->act16), .y16 = narrow(net, l, c, c->act16)};
 }
 
@@ -307,14 +234,14 @@ static void layer_forward(const struct net *net, const struct net_layer *l,
 
 /* l is not the first layer of its unit; last: it is the last one. */
 static void layer_backward(const struct net *net, const struct net_layer *l, bool last,
-                           const float *params, struct level_chunk *c, float *grad)
+                           const float *params, struct level_chunk *c)
 {
-    after_product_backward(net, l, last, params, c, grad);
+    after_product_backward(net, l, last, params, c);
     struct layers_dense d = layer_dense(net, l, params, c);
     struct layers_grads g = {.dy = c->grad[l->dst] + l->dst_col,
                              .ldy = net->buffers[l->dst].width,
                              .dx = c->grad[l->src] + l->src_col, .lddx = d.ldx,
-                             .dw = grad + l->w, .db = grad + l->b, .relu = is_relu(l - 1),
+                             .relu = is_relu(l - 1),
                              .dy16 = narrow(net, l, c, c->grad16),
                              .dx16 = narrow(net, l - 1, c, c->grad16)};
     layers_dense_backward(&d, &g);
@@ -404,24 +331,76 @@ void level_forward(const struct net *net, const struct net_level *level,
     mixes_forward(net, level, c);
     for (size_t i = 0; i < level->n_ops; i++) {
         const struct net_op *op = &net->ops[level->first_op + i];
-        op->kind->forward(&(struct op_run){net, op, params, NULL, kind, c});
+        op->kind->forward(&(struct op_run){net, op, params, kind, c});
     }
 }
 
 void level_backward(const struct net *net, const struct net_level *level,
-                    const float *params, struct level_chunk *c, float *grad)
+                    const float *params, struct level_chunk *c)
 {
     for (size_t i = level->n_ops; i-- > 0;) {
         const struct net_op *op = &net->ops[level->first_op + i];
-        op->kind->backward(&(struct op_run){net, op, params, grad, PRODUCT_BLAS, c});
+        op->kind->backward(&(struct op_run){net, op, params, PRODUCT_BLAS, c});
     }
     mixes_backward(net, level, c);
     for (size_t i = level->n_units; i-- > 0;) {
         const struct net_unit *u = &net->units[level->first_unit + i];
         for (size_t j = u->n_layers; j-- > 1;)
-            layer_backward(net, &net->layers[u->first + j], j + 1 == u->n_layers, params, c,
-                           grad);
+            layer_backward(net, &net->layers[u->first + j], j + 1 == u->n_layers, params, c);
     }
     for (size_t i = level->n_blocks; i-- > 0;)
-        block_backward(net, &net->blocks[level->first_block + i], params, c, grad);
+        block_backward(net, &net->blocks[level->first_block + i], params, c);
+}
+
+/* ---- gradients of parameters ---- */
+
+static void block_sums(const struct net *net, size_t i, const struct level_chunk *c,
+                       struct sums *s)
+{
+    const struct net_block *b = &net->blocks[i];
+    if (b->src == NET_X) return;
+    struct matrix w = weights_of_block(c->weights, net, i);
+    sums_product(s, &w, b->b, c->n,
+                 (struct sums_rows){c->act[b->src], NULL, net->buffers[b->src].width},
+                 (struct sums_rows){c->grad[b->dst], c->grad16[b->dst], net->buffers[b->dst].width});
+}
+
+/* Layer i is not the first of its unit. */
+static void layer_sums(const struct net *net, size_t i, const struct level_chunk *c,
+                       struct sums *s)
+{
+    const struct net_layer *l = &net->layers[i];
+    struct matrix w = weights_of_layer(c->weights, net, i);
+    sums_product(s, &w, l->b, c->n,
+                 (struct sums_rows){c->act[l->src] + l->src_col, narrow(net, l - 1, c, c->act16),
+                                    net->buffers[l->src].width},
+                 (struct sums_rows){c->grad[l->dst] + l->dst_col, narrow(net, l, c, c->grad16),
+                                    net->buffers[l->dst].width});
+}
+
+static void norm_sums(const struct net_layer *l, const struct level_chunk *c, struct sums *s)
+{
+    if (l->norm == NET_NONE) return;
+    struct sums_rows terms = {c->norm[l->norm], NULL, NORM_MEMORY(l->out)};
+    sums_columns(s, l->gain, c->n, l->out, terms);
+    terms.wide += l->out;
+    sums_columns(s, l->bias, c->n, l->out, terms);
+}
+
+void level_sums(const struct net *net, const struct net_level *level,
+                const struct level_chunk *c, struct sums *s)
+{
+    for (size_t i = 0; i < level->n_blocks; i++) block_sums(net, level->first_block + i, c, s);
+    for (size_t i = 0; i < level->n_units; i++) {
+        const struct net_unit *u = &net->units[level->first_unit + i];
+        for (size_t j = u->first; j < u->first + u->n_layers; j++) {
+            if (j > u->first) layer_sums(net, j, c, s);
+            norm_sums(&net->layers[j], c, s);
+        }
+    }
+    for (size_t i = 0; i < level->n_ops; i++) {
+        const struct net_op *op = &net->ops[level->first_op + i];
+        if (op->kind->sums != NULL)
+            op->kind->sums(&(struct op_run){.net = net, .op = op, .chunk = c}, s);
+    }
 }

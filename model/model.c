@@ -1,7 +1,7 @@
 /* A model's creation from its specification, and small questions about it. */
 #include "model/layers/attention.h"
 #include "model/ensemble.h"
-#include "model/layers/bf16_weights.h"
+#include "model/layers/weights.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -355,10 +355,10 @@ static enum status model_build(struct model *m, const struct model_spec *s,
     TRY(plan_build(m, err));
     TRY(tensors_build(m, err));
     if (n == 0 || m->net.x_block == NET_NONE) return ST_OK;
-    TRY(layer1_create(in_x, n, m->table_dim, m->n_tables + m->n_attention,
-                      m->net.buffers[NET_Y].width, &m->layer1, err));
-    if (bf16_weights_allow_block(&m->net, m->net.x_block)) layer1_use_bf16(m->layer1, m->bf16);
-    return ST_OK;
+    const struct net_block *x = &m->net.blocks[m->net.x_block];
+    const struct layer1_spec layer1 = {.inputs = in_x, .n_inputs = n, .n_out = x->n, .w = x->w, .b = x->b,
+                                       .bf16 = weights_allow_bf16(&m->net, m->net.x_block) ? m->bf16 : NULL};
+    return layer1_create(&layer1, &m->layer1, err);
 }
 
 enum status model_create(const struct model_spec *spec, struct model **out,

@@ -1,6 +1,6 @@
 /* A multi-task model as pure arithmetic: parameters in one flat vector, a
  * forward and backward pass for a lane, an inference pass for any rows. No MPI,
- * no files, no threads: the caller owns all of that.
+ * no files; threads are the caller's.
  *
  * Letters: B rows, D width of the layer-1 input, N width of the fused layer 1,
  * K tasks, P floats in the parameter vector.
@@ -173,42 +173,47 @@ struct model_rows {
     float *const *pooled;          /* [n_ids] -> [B, part's width] or NULL entries; or NULL */
 };
 
-/* Memory of one lane: activations and gradients, sized once. */
+/* The memory of a training step on n_lanes lanes, sized once. Its steps run on all threads of
+ * the pool, which is borrowed, or with NULL on the caller's thread alone. */
 struct model_work;
 struct model_caps {
     size_t max_rows;            /* B at most */
     const size_t *max_distinct; /* [n_ids] U_f at most; N for a list that attention pools */
 };
-enum status model_work_create(const struct model *m, const struct model_caps *caps,
-                              struct model_work **out, struct error *err) MUST_USE;
+struct threads;
+enum status model_work_create(const struct model *m, const struct model_caps *caps, size_t n_lanes,
+                              struct threads *threads, struct model_work **out,
+                              struct error *err) MUST_USE;
 void model_work_destroy(struct model_work *w);
 
-/* dwa: factors of the tasks' losses besides their weights, [K], from the next step on
- * (copied); 1 at first. */
-void model_work_weigh(struct model_work *w, const double *weight);
-/* The next model_step gets the parameters of the last one, unchanged, as the lanes of a step
- * do: weights that were packed are used again. */
-void model_work_same_params(struct model_work *w);
+/* A lane's rows, and where its results go. A lane of zero rows gives zeros. */
+struct model_lane {
+    const struct batch *batch;
+    struct model_rows rows;
+    /* [P] d(sum of weighted losses)/d(params), balanced as model.balance says (balance.h,
+     * surgery.h). Padding floats are not written: clear the vector before its first use. */
+    float *grad;
+    float *const *row_grad; /* [n_tables] -> [U_t, dim] */
+    double *loss;  /* [K] sum of row_weight * loss * scale, neither weighted nor balanced */
+    float *logits; /* [B, K] of the forward pass, with dropout; may be NULL */
+};
 
-/* One lane, forward and backward. Never allocates. Dropout and pcgrad's order follow from
- * the model's seed, the batch's step and its rows' numbers (dropout.h, balance.h).
- *   params      [P]
- *   scale       [K] 1 / (batch_size * r_k), r_k the share of training rows with a label of
- *               the task: factor of every row's loss; the task's weight is applied inside
- *   grad        [P] out, overwritten: d(sum of weighted losses)/d(params), balanced as
- *               model.balance says (balance.h, surgery.h)
- *   row_grad    [n_tables] out, [U_t, dim] each, overwritten
- *   loss        [K] out: sum of row_weight * loss * scale, in double, rows in order;
- *               neither weighted nor balanced
+struct model_step {
+    const float *params; /* [P] */
+    /* [K] 1 / (batch_size * r_k), r_k the share of training rows with a label of the task:
+     * factor of every row's loss; the task's weight is applied inside */
+    const double *scale;
+    const double *weight;           /* [K] dwa's factors of the tasks' losses; NULL: 1 */
+    const struct model_lane *lanes; /* [n_lanes of the work] */
+};
+
+/* Forward and backward. A lane's bits depend neither on the other lanes nor on the threads.
+ * Never allocates. Dropout and pcgrad's order follow from the model's seed, the batch's step and
+ * its rows' numbers (dropout.h, balance.h).
  * Returns false when a loss is not finite, or a gradient not or beyond 2^50, whose square
- * an optimiser could not keep (then grad and row_grad must not be used). A lane of zero rows gives zeros. */
-bool model_step(const struct model *m, const float *params, const struct batch *b,
-                const struct model_rows *rows, const double *scale, struct model_work *w,
-                float *grad, float *const *row_grad, double *loss);
-
+ * an optimiser could not keep (then grad and row_grad must not be used). */
+bool model_step(const struct model *m, const struct model_step *step, struct model_work *w);
 bool model_has_dropout(const struct model *m);
-/* The logits [B, K] of the last step's forward pass, with dropout where the model has it. */
-const float *model_work_logits(const struct model_work *w);
 
 /* The inference forward: a row's bits depend on the row and
  * the parameters alone. logits[B, K]; apply model_link() for what users see.

@@ -13,7 +13,7 @@
  *
  *        x -- block --> experts, gates -- mix --> branch -- block --> ... towers --> z
  *
- * Two ways for x: the block that reads NET_X is computed by layer1 for a whole batch,
+ * Two ways for x: the block that reads NET_X is computed by layer1,
  * without x itself; where something else than a block reads x, the input stage gathers
  * a chunk's rows of x into buffer net.x_buf, and its gradient is scattered to the
  * embedding rows. One model may have both. With an input stage features stand in x in
@@ -35,8 +35,10 @@
 enum {
     NET_PAD = 8,    /* floats: widths of buffers and of experts are multiples */
     NET_PAD_X = 16, /* width of the block that reads x */
-    NET_CHUNK = 128, /* rows that go through all levels together, to stay in cache; a whole
-                        lane where the tasks' gradients are compared (surgery.h) */
+    NET_CHUNK = 128, /* rows that go through all levels together, to stay in cache; all of a
+                        thread's where the tasks' gradients are compared (surgery.h) */
+    NET_BLOCK = 16,  /* rows that stay on one thread. Losses and other sums of few values are
+                        added up within each block, then over the blocks */
     NET_PARTS = N_SIDES /* of x at most */
 };
 #define NET_X ((size_t)-1)    /* "reads x" in place of a buffer */
@@ -205,6 +207,11 @@ enum { NET_Y = 0 };
 static inline size_t net_round(size_t n, size_t multiple)
 {
     return (n + multiple - 1) / multiple * multiple;
+}
+
+static inline size_t net_blocks(size_t rows)
+{
+    return (rows + NET_BLOCK - 1) / NET_BLOCK;
 }
 
 /* Some part of the model reads x itself. */

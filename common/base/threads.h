@@ -25,6 +25,18 @@ void threads_run(struct threads *p, const char *phase, void (*work)(void *arg, s
 /* Inside a run: waits until all threads have called it, and begins the next phase. */
 void threads_barrier(struct threads *p, size_t thread, const char *phase);
 
+/* Threads [first, first + n) of a pool that is divided into groups of one size. */
+struct thread_group {
+    struct threads *pool;
+    size_t first, n;
+};
+/* A barrier for a group's members. All groups must pass the same barriers, because they wait
+ * for each other too, unless each is a single thread. */
+static inline void thread_group_barrier(const struct thread_group *g, size_t member, const char *phase)
+{
+    if (g->n > 1 || threads_size(g->pool) == 1) threads_barrier(g->pool, g->first + member, phase);
+}
+
 /* Processor time by phase, without the time spent waiting. It shows what limits a host that
  * has a core for every thread, even if this one has fewer. */
 enum { THREADS_MAX_PHASES = 32 };

@@ -121,7 +121,7 @@ static enum status round_layer1(struct infer *f, struct error *err)
 {
     const struct net *net = &f->m->net;
     size_t ld = net->buffers[NET_Y].width, n = 0;
-    if (net->x_block == NET_NONE || !bf16_weights_allow_block(net, net->x_block)) return ST_OK;
+    if (net->x_block == NET_NONE || !weights_allow_bf16(net, net->x_block)) return ST_OK;
     for (size_t i = 0; i < f->n_segments; i++) {
         f->segments[i].rounded = n;
         n += bf16_packed(f->segments[i].k, ld);
@@ -138,15 +138,15 @@ enum status infer_use_bf16(struct infer *f, struct error *err)
 {
     for (size_t i = 0; i < f->n_others; i++) TRY(infer_use_bf16(f->others[i], err));
     f->bf16 = bf16_pick(NULL);
-    TRY(bf16_weights_create(&f->m->net, f->bf16, 0, &f->rounded, err));
-    bf16_weights_update(f->rounded, f->params);
+    TRY(weights_create(&f->m->net, f->bf16, false, &f->rounded, err));
+    weights_pack(f->rounded, f->params, &(struct share){.end = UINT64_MAX});
     return round_layer1(f, err);
 }
 
 void infer_destroy(struct infer *f)
 {
     if (f == NULL) return;
-    bf16_weights_destroy(f->rounded);
+    weights_destroy(f->rounded);
     for (size_t i = 0; i < f->n_others; i++) infer_destroy(f->others[i]);
     arena_close(&f->arena);
     mem_free(f);
@@ -166,7 +166,7 @@ enum status infer_work_create(const struct infer *f, size_t max_rows,
     if (infer_projected_width(f) > 0) w->lists = infer_lists_create(&w->arena);
     enum status st = arena_status(&w->arena, "buffers for scoring", err);
     if (st == ST_OK) st = level_chunk_create(&f->m->net, false, NET_CHUNK, &w->chunk, err);
-    if (st == ST_OK) st = level_chunk_round(w->chunk, &f->m->net, f->rounded, err);
+    if (st == ST_OK) st = level_chunk_use(w->chunk, &f->m->net, f->rounded, err);
     if (st == ST_OK) st = attention_work_create(f->m, NET_CHUNK, &w->attention, err);
     if (st == ST_OK && f->m->ensemble != NULL)
         st = infer_ensemble_work_create(f->m->ensemble, max_rows, &w->arena, &w->ensemble, err);
@@ -193,7 +193,7 @@ enum status infer_work_show(struct infer_work *w, infer_see *see, void *arg,
     struct level_chunk *with_gradients;
     TRY(level_chunk_create(&w->f->m->net, true, NET_CHUNK, &with_gradients, err));
     level_chunk_destroy(w->chunk);
-    with_gradients->rounded = w->f->rounded;
+    with_gradients->weights = w->f->rounded;
     w->chunk = with_gradients;
     w->see = see;
     w->see_arg = arg;

@@ -65,7 +65,7 @@ void infer_ensemble_forward(const struct infer *f, const struct batch *b,
         const struct infer *member = i == 0 ? f : f->others[i - 1];
         struct model_rows own = ensemble_rows(e, i, rows);
         own.pooled = w->ensemble->pooled;
-        w->chunk->rounded = member->rounded;
+        w->chunk->weights = member->rounded;
         w->has_user = false; /* the cached sum belongs to the previous member */
         infer_one_model(member, b, &own, w, w->ensemble->logits[i]);
         w->see = NULL; /* health statistics cover member 0 only */

@@ -33,7 +33,7 @@ struct infer {
     struct segment *segments;
     size_t n_segments, n_shared_segments; /* the first ones, of the shared inputs */
     const struct bf16_kernels *bf16; /* NULL: f32 */
-    struct bf16_weights *rounded;
+    struct weights *rounded;
     uint32_t *rounded_w; /* w for products on bf16; NULL: layer 1 gives logits, which stay f32 */
 };
 

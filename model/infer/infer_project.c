@@ -147,7 +147,7 @@ static void add_shared(const struct infer *f, const struct batch *b,
     infer_spread(f, n, w);
 }
 
-static void layer1_sums(const struct infer *f, const struct batch *b,
+static void sum_projected(const struct infer *f, const struct batch *b,
                         const struct model_rows *rows, const struct infer_projected *projected,
                         size_t first, size_t n, struct infer_work *w)
 {
@@ -177,7 +177,7 @@ void infer_forward_projected(const struct infer *f, const struct batch *b,
         size_t left = b->n_rows - first, n = left < NET_CHUNK ? left : NET_CHUNK;
         w->chunk->n = n;
         w->chunk->act[NET_Y] = w->y;
-        layer1_sums(f, b, rows, projected, first, n, w);
+        sum_projected(f, b, rows, projected, first, n, w);
         infer_after_layer1(f, b, rows, first, w, logits);
     }
 }

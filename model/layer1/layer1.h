@@ -8,48 +8,56 @@
  *   project  multiply each distinct row by its feature's slice W_f once, then add
  *            up projected rows per example; backward sums dy per distinct row
  * one_hot features add rows of W directly; they are never multiplied.
- * Sums follow one sequence fixed by the batch.
+ * Sums follow one sequence fixed by the batch, however threads divide the work.
  * The gather form is the oracle of the project form in tests. */
 #ifndef MTPS_MODEL_LAYER1_LAYER1_H
 #define MTPS_MODEL_LAYER1_LAYER1_H
 
-#include "model/model.h"
+#include "model/layers/row_grads.h"
+#include "model/layers/sums.h"
+
+struct layer1_spec {
+    const struct model_input *inputs; /* copied; they lie in x one after the other */
+    size_t n_inputs;
+    size_t n_out; /* N, a multiple of 16 */
+    size_t w, b;  /* the offsets of W[D, N] and b[N] in the parameters */
+    /* The gather form multiplies on bf16 (bf16.h), and dy is stored so. NULL: f32. */
+    const struct bf16_kernels *bf16;
+};
 
 struct layer1; /* shapes; read-only */
-struct layer1_work; /* scratch of one lane at a time */
-
-/* inputs are copied; offset of input i in x is the sum of the widths before it. */
-enum status layer1_create(const struct model_input *inputs, size_t n_inputs, const size_t *table_dim,
-                          size_t n_tables, size_t n_out, struct layer1 **out, struct error *err) MUST_USE;
+enum status layer1_create(const struct layer1_spec *spec, struct layer1 **out, struct error *err) MUST_USE;
 void layer1_destroy(struct layer1 *l);
+bool layer1_is_bf16(const struct layer1 *l);
 
-enum status layer1_work_create(const struct layer1 *l, const struct model_caps *caps,
-                               struct layer1_work **out, struct error *err) MUST_USE;
+/* The memory of one lane at a time, shared by n_threads threads. The gradients of the
+ * layer's id features become sources of row_grads. */
+struct layer1_work;
+enum status layer1_work_create(const struct layer1 *l, const struct model_caps *caps, size_t n_threads,
+                               struct row_grads *row_grads, struct layer1_work **out,
+                               struct error *err) MUST_USE;
 void layer1_work_destroy(struct layer1_work *w);
 
-/* y[B, ldy >= N] = x W + b. W is [D, ldw], b [N]. */
-void layer1_forward(const struct layer1 *l, const float *W, size_t ldw, const float *bias,
-                    const struct batch *b, const struct model_rows *rows, struct layer1_work *w,
-                    float *y, size_t ldy);
-/* dW[D, ldw] and dbias[N] are overwritten, row_grad[t][U_t, dim] is added to.
- * Must follow the forward of the same batch with the same work. */
-void layer1_backward(const struct layer1 *l, const float *W, size_t ldw, const struct batch *b,
-                     struct layer1_work *w, const float *dy, size_t ldy,
-                     float *dW, float *dbias, float *const *row_grad);
+/* A step consists of these stages. Each must be complete on all threads before the next begins,
+ * except that backward needs only the forward of the same examples. */
 
-/* The layer on bf16 (bf16.h). Both forms multiply by these kernels, which round rows, W and
- * sums of dy; y and dy are stored as bf16. Before any work is made; NULL: f32. */
-struct bf16_kernels;
-void layer1_use_bf16(struct layer1 *l, const struct bf16_kernels *kernels);
-bool layer1_is_bf16(const struct layer1 *l);
-/* Rounds and packs W for the next two calls, whenever it has changed. All strides are N. */
-void layer1_bf16_set(const struct layer1 *l, const float *W, struct layer1_work *w);
-/* Writes y or, where that is NULL, the same as floats to `wide`. */
-void layer1_bf16_forward(const struct layer1 *l, const float *W, const float *bias,
-                         const struct batch *b, const struct model_rows *rows,
-                         struct layer1_work *w, uint16_t *y, float *wide);
-void layer1_bf16_backward(const struct layer1 *l, const struct batch *b, struct layer1_work *w,
-                          const uint16_t *dy, float *dW, float *dbias, float *const *row_grad);
+/* 1. On one thread. The arguments are borrowed until the step ends. */
+void layer1_begin(struct layer1_work *w, const float *params, const struct batch *b,
+                  const struct model_rows *rows);
+/* 2. Packs the weights and projects the distinct rows. */
+void layer1_prepare(const struct layer1_work *w, struct share *share);
+/* 3. Computes y[n, N] of n examples. With y16 the result goes there, and y is scratch. */
+void layer1_forward(const struct layer1_work *w, struct range examples, float *y, uint16_t *y16);
+/* dy is that of the whole lane, with stride N, here and below. */
+void layer1_backward(const struct layer1_work *w, struct range examples, struct sums_rows dy);
+/* 4. The gradients of b and of W for gathered features; */
+void layer1_sums(const struct layer1_work *w, struct sums_rows dy, struct sums *s);
+/* those of W for levels, and the sums of dy for the project form. */
+void layer1_sums_by_id(const struct layer1_work *w, size_t thread, struct sums_rows dy, struct sums *s);
+/* 5. Where a feature is projected: the gradients of its W. Its source of row_grads is ready too;
+ * the other sources are after stage 3. */
+bool layer1_projects(const struct layer1 *l);
+void layer1_project_sums(const struct layer1_work *w, struct sums *s);
 
 /* Which form a feature should use: true = project. From counts alone
  * (distinct share U_f/B, occurrences per row, dim, N), never from timing. */

@@ -128,10 +128,9 @@ struct attention_work {
     const uint32_t **place; /* the same */
     const float *const **at; /* the same */
     struct model_part *part; /* the same */
-    float **row_grad;       /* the same */
     const uint32_t **one_hot;
     uint32_t *identity;            /* [max_rows] 0, 1, 2, ... */
-    float **pooled, **grad;        /* [n_attention] -> [max_rows, dim] */
+    float **pooled;                /* [n_attention] -> [max_rows, dim] */
     struct activations x, *layers; /* x: the MLP's input; layers: of the longest MLP */
     struct occurrence piece[PIECE];
     size_t n_layers, max_rows;
@@ -177,18 +176,15 @@ static enum status take_all(const struct model *m, struct attention_work *w, str
     w->place = arena_take(a, n_tables, sizeof *w->place);
     w->at = arena_take(a, n_tables, sizeof *w->at);
     w->part = arena_take(a, n_tables, sizeof *w->part);
-    w->row_grad = arena_take(a, n_tables, sizeof *w->row_grad);
     w->one_hot = arena_take(a, m->n_one_hot + 1, sizeof *w->one_hot);
     w->identity = arena_take(a, w->max_rows + 1, sizeof *w->identity);
     w->pooled = arena_take(a, n, sizeof *w->pooled);
-    w->grad = arena_take(a, n, sizeof *w->grad);
     take_layers(m, w);
     TRY(arena_status(a, "attention", err));
     for (size_t i = 0; i < w->max_rows; i++) w->identity[i] = (uint32_t)i;
     for (size_t i = 0; i < n; i++) {
         size_t floats = w->max_rows * m->attention[i].list.width + 1;
         w->pooled[i] = arena_take(a, floats, sizeof *w->pooled[i]);
-        w->grad[i] = arena_take(a, floats, sizeof *w->grad[i]);
     }
     return arena_status(a, "attention", err);
 }
@@ -241,7 +237,7 @@ static void view_batch(const struct model *m, const struct batch *b, size_t firs
 }
 
 static void view_rows(const struct model *m, const struct model_rows *rows,
-                      float *const *row_grad, struct attention_work *w)
+                      struct attention_work *w)
 {
     for (size_t t = 0; t < m->n_tables; t++) {
         w->rows[t] = rows->rows[t];
@@ -249,25 +245,22 @@ static void view_rows(const struct model *m, const struct model_rows *rows,
         w->at[t] = rows->at != NULL ? rows->at[t] : NULL;
         w->part[t] = rows->part != NULL ? rows->part[t]
                                         : (struct model_part){0, m->table_dim[t]};
-        w->row_grad[t] = row_grad != NULL ? row_grad[t] : NULL;
     }
     for (size_t i = 0; i < m->n_attention; i++) {
         w->rows[m->n_tables + i] = w->pooled[i];
         w->part[m->n_tables + i] = (struct model_part){0, m->attention[i].list.width};
-        w->row_grad[m->n_tables + i] = w->grad[i];
     }
     w->view.rows = (struct model_rows){w->rows, w->place, w->at, w->part, NULL};
-    w->view.row_grad = w->row_grad;
     w->view.pooled = w->pooled;
 }
 
 const struct attention_view *attention_view_of(const struct model *m, const struct batch *b,
                                                const struct model_rows *rows,
-                                               float *const *row_grad, size_t first, size_t n,
+                                               size_t first, size_t n,
                                                struct attention_work *w)
 {
     view_batch(m, b, first, n, w);
-    view_rows(m, rows, row_grad, w);
+    view_rows(m, rows, w);
     return &w->view;
 }
 
@@ -326,7 +319,7 @@ const struct attention_view *attention_score(const struct model *m, const float 
                                              const struct batch *b, const struct model_rows *rows,
                                              size_t first, size_t n, struct attention_work *w)
 {
-    attention_view_of(m, b, rows, NULL, first, n, w);
+    attention_view_of(m, b, rows, first, n, w);
     for (size_t i = 0; i < m->n_attention; i++) {
         const struct attention *a = &m->attention[i];
         size_t dim = a->list.width, some;

@@ -45,15 +45,13 @@ void attention_work_destroy(struct attention_work *w);
 struct attention_view {
     struct batch batch;
     struct model_rows rows;
-    float *const *row_grad; /* [n_tables and attentions] */
     float *const *pooled;   /* [n_attention] -> [n, dim] the rows of the added tables */
 };
 
-/* The view of examples [first, first + n), n <= max_rows, before they are pooled. row_grad may
- * be NULL. */
+/* The view of examples [first, first + n), n <= max_rows, before they are pooled. */
 const struct attention_view *attention_view_of(const struct model *m, const struct batch *b,
                                                const struct model_rows *rows,
-                                               float *const *row_grad, size_t first, size_t n,
+                                               size_t first, size_t n,
                                                struct attention_work *w);
 
 /* Pools those examples for scoring. It computes the formula above as it is written, because

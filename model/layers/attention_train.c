@@ -17,9 +17,8 @@
 #include "model/layers/gather.h"
 
 enum {
-    BLOCK = ATTENTION_BLOCK,
+    BLOCK = NET_BLOCK,
     PIECE = 64, /* items that go through the network together */
-    AHEAD = 16, /* items between a prefetch and its use */
     V8 = 8
 };
 typedef float v8 LOOSE_VECTOR_OF(32);
@@ -41,7 +40,9 @@ struct attention_lane {
     const struct model_rows *rows;
     const struct attention_view *view;
     struct attention_work *work;
-    size_t *max_items;   /* [n_attention] */
+    size_t *max_items; /* [n_attention] */
+    const struct row_grads *row_grads;
+    float **pooled_grad; /* [n_attention] -> [examples, dim] */
     float **item_grad;   /* [n_attention] -> [occurrences, dim] */
     float **target_grad; /* [n_attention] -> [examples, dim] */
     float *partials;     /* [n_blocks, n_params] */
@@ -50,8 +51,8 @@ struct attention_lane {
 };
 
 static enum status make_lane(const struct model *m, const struct model_caps *caps,
-                             size_t round_rows, struct attention_lane *lane,
-                             struct error *err)
+                             size_t round_rows, struct row_grads *row_grads,
+                             struct attention_lane *lane, struct error *err)
 {
     const struct attention *last = &m->attention[m->n_attention - 1];
     lane->first_param = m->attention[0].layers[0].w;
@@ -60,6 +61,7 @@ static enum status make_lane(const struct model *m, const struct model_caps *cap
     lane->n_blocks = net_round(round_rows, BLOCK) / BLOCK;
     ARENA_WITH(mem_hot, &lane->arena, lane->partials, lane->n_blocks * lane->n_params);
     ARENA_ARRAY(&lane->arena, lane->max_items, m->n_attention);
+    ARENA_ARRAY(&lane->arena, lane->pooled_grad, m->n_attention);
     ARENA_ARRAY(&lane->arena, lane->item_grad, m->n_attention);
     ARENA_ARRAY(&lane->arena, lane->target_grad, m->n_attention);
     TRY(arena_status(&lane->arena, "attention", err));
@@ -69,20 +71,28 @@ static enum status make_lane(const struct model *m, const struct model_caps *cap
         ARENA_WITH(mem_array, &lane->arena, lane->item_grad[i], items * list->width);
         ARENA_WITH(mem_array, &lane->arena, lane->target_grad[i],
                    caps->max_rows * list->width);
+        ARENA_WITH(mem_array, &lane->arena, lane->pooled_grad[i],
+                   caps->max_rows * list->width);
+        TRY(arena_status(&lane->arena, "attention", err));
+        TRY(row_grads_add(row_grads, row_source_items(list, lane->item_grad[i]), err));
+        TRY(row_grads_add(
+            row_grads,
+            row_source_pooled(&m->attention[i].target, lane->target_grad[i], list->width),
+            err));
     }
-    TRY(arena_status(&lane->arena, "attention", err));
+    lane->row_grads = row_grads;
     return attention_work_create(m, caps->max_rows, &lane->work, err);
 }
 
 enum status attention_lane_create(const struct model *m, const struct model_caps *caps,
-                                  size_t round_rows, struct attention_lane **out,
-                                  struct error *err)
+                                  size_t round_rows, struct row_grads *row_grads,
+                                  struct attention_lane **out, struct error *err)
 {
     *out = NULL;
     if (m->n_attention == 0) return ST_OK;
     struct attention_lane *lane = mem_zeroed(1, sizeof *lane);
     if (lane == NULL) return mem_error(err, "attention", sizeof *lane);
-    enum status st = make_lane(m, caps, round_rows, lane, err);
+    enum status st = make_lane(m, caps, round_rows, row_grads, lane, err);
     if (st == ST_OK)
         *out = lane;
     else
@@ -100,8 +110,7 @@ void attention_lane_destroy(struct attention_lane *lane)
 
 const struct attention_view *
 attention_lane_begin(const struct model *m, const float *params, const struct batch *b,
-                     const struct model_rows *rows, float *const *row_grad,
-                     struct attention_lane *lane)
+                     const struct model_rows *rows, struct attention_lane *lane)
 {
     for (size_t i = 0; i < m->n_attention; i++)
         assert(b->ids[m->attention[i].list.place].n <= lane->max_items[i]);
@@ -109,13 +118,14 @@ attention_lane_begin(const struct model *m, const float *params, const struct ba
     lane->params = params;
     lane->b = b;
     lane->rows = rows;
-    lane->view = attention_view_of(m, b, rows, row_grad, 0, b->n_rows, lane->work);
+    lane->view = attention_view_of(m, b, rows, 0, b->n_rows, lane->work);
     return lane->view;
 }
 
-struct attention_partials attention_partials(const struct attention_lane *lane)
+void attention_sums(const struct attention_lane *lane, size_t rows, struct sums *s)
 {
-    return (struct attention_partials){lane->first_param, lane->n_params, lane->partials};
+    sums_columns(s, lane->first_param, net_blocks(rows), lane->n_params,
+                 (struct sums_rows){lane->partials, NULL, lane->n_params});
 }
 
 /* ---- a thread's memory ---- */
@@ -411,8 +421,7 @@ VECTOR_CLONES static void pool(const struct block *k, const struct segment *s)
 
 static float *pooled_gradient(const struct block *k)
 {
-    return k->lane->view->row_grad[k->lane->m->n_tables + k->number] +
-           k->first * k->t->dim;
+    return k->lane->pooled_grad[k->number] + k->first * k->t->dim;
 }
 
 static void block_forward(struct block *k)
@@ -426,7 +435,6 @@ static void block_forward(struct block *k)
     }
     for (size_t r = 0; r < k->n; r++)
         copy_row(t->dim, t->pooled + r * t->ld, out + r * t->dim);
-    memset(pooled_gradient(k), 0, k->n * t->dim * sizeof(float));
 }
 
 /* ---- backward ---- */
@@ -625,66 +633,10 @@ void attention_forward(struct attention_lane *lane, size_t first, size_t n,
 void attention_backward(struct attention_lane *lane, size_t first, size_t n,
                         struct attention_scratch *s)
 {
+    const struct model *m = lane->m;
+    for (size_t i = 0; i < m->n_attention; i++)
+        row_grads_of_examples(lane->row_grads, m->n_tables + i,
+                              m->attention[i].list.width,
+                              (struct range){first, first + n}, lane->pooled_grad[i]);
     run(lane, first, n, true, s);
-}
-
-/* ---- gradients of embedding rows ---- */
-
-/* Returns the number of a feature's distinct keys that come before a row of its table. */
-static uint32_t keys_before(const struct batch_id *f, size_t row)
-{
-    size_t low = 0, high = f->n_distinct;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (f->row[middle] < row)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return (uint32_t)low;
-}
-
-/* Adds grad[occurrences, dim] to those embedding rows that are in the range, in order. The
- * occurrences are first listed without a branch, because most belong to other threads. */
-VECTOR_CLONES static void scatter(const struct batch_id *f, const float *grad, size_t dim,
-                                  struct range rows, float *row_grad)
-{
-    enum { SPAN = 4096 };
-    const uint32_t first = keys_before(f, rows.first),
-                   n_keys = keys_before(f, rows.end) - first;
-    const uint32_t *idx = f->idx, *row = f->row;
-    uint32_t own[SPAN];
-    for (size_t o = 0; o < f->n && n_keys > 0;) {
-        size_t n = 0;
-        for (size_t end = f->n - o < SPAN ? f->n : o + SPAN; o < end; o++) {
-            own[n] = (uint32_t)o;
-            n += idx[o] - first < n_keys;
-        }
-        for (size_t i = 0; i < n; i++) {
-            if (i + AHEAD < n) {
-                PREFETCH(grad + own[i + AHEAD] * dim);
-                PREFETCH(row_grad + row[idx[own[i + AHEAD]]] * dim);
-            }
-            const float *from = grad + own[i] * dim;
-            float *to = row_grad + row[idx[own[i]]] * dim;
-            size_t j = 0;
-            for (; j + V8 <= dim; j += V8) AT(to + j) += READ(from + j);
-            for (; j < dim; j++) to[j] += from[j];
-        }
-    }
-}
-
-void attention_row_gradients(const struct attention_lane *lane, size_t table,
-                             struct range rows)
-{
-    float *row_grad = lane->view->row_grad[table];
-    for (size_t i = 0; i < lane->m->n_attention; i++) {
-        const struct attention *a = &lane->m->attention[i];
-        if (a->list.table == table)
-            scatter(&lane->b->ids[a->list.place], lane->item_grad[i], a->list.width, rows,
-                    row_grad);
-        if (a->target.table == table)
-            scatter(&lane->b->ids[a->target.place], lane->target_grad[i], a->list.width,
-                    rows, row_grad);
-    }
 }

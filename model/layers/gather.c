@@ -5,6 +5,8 @@
 #include "common/base/compiler.h"
 #include "common/math/vec.h"
 
+enum { AHEAD = 12 }; /* rows between a prefetch and its use */
+
 float gather_scale(enum pool pool, size_t n)
 {
     if (n == 0) return 0;
@@ -46,26 +48,18 @@ void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
                         size_t ld)
 {
     size_t width = in->width;
-    if (f->off != NULL || f->factor != NULL || width % 8 != 0) {
+    if (f->off != NULL || f->factor != NULL) {
         for (size_t r = 0; r < n; r++) gather_pooled(f, in, rows, first + r, out + r * ld);
         return;
     }
     typedef float v8 LOOSE_VECTOR_OF(32);
     for (size_t r = first; r < first + n; r++, out += ld) {
         const float *row = gather_row(rows, in->table, f->row[f->idx[r]], width);
-        for (size_t j = 0; j < width; j += 8) *(v8 *)(out + j) = 0.0f + *(const v8 *)(row + j);
+        size_t j = 0;
+        PREFETCH(out + AHEAD * ld);
+        for (; j + 8 <= width; j += 8) *(v8 *)(out + j) = 0.0f + *(const v8 *)(row + j);
+        for (; j < width; j++) out[j] = 0.0f + row[j];
     }
-}
-
-/* row_grad += factor * d for each occurrence of example r. */
-static void scatter_pooled(const struct batch_id *f, const struct model_input *in,
-                           size_t r, const float *d, float *row_grad)
-{
-    size_t first = gather_first(f, r), end = gather_first(f, r + 1);
-    float scale = gather_scale(in->pool, end - first);
-    for (size_t o = first; o < end; o++)
-        vec_axpy(in->width, gather_factor(f, o, scale), d,
-                 row_grad + (size_t)f->row[f->idx[o]] * in->width);
 }
 
 /* ---- input stage ---- */
@@ -99,26 +93,17 @@ void gather_x_forward(const struct model *m, const struct batch *b,
     }
 }
 
-void gather_x_backward(const struct model *m, const struct batch *b, size_t first,
-                       const struct level_chunk *c, float *const *row_grad)
-{
-    for (size_t r = 0; r < c->n; r++) {
-        for (size_t i = 0; i < m->n_inputs; i++) {
-            const struct model_input *in = &m->inputs[i];
-            if (m->x_offset[i] == NET_NONE || in->kind != INPUT_ID) continue;
-            scatter_pooled(&b->ids[in->place], in, first + r, columns_of(m, c->grad, i, r),
-                           row_grad[in->table]);
-        }
-    }
-}
-
 /* ---- direct inputs ---- */
 
 /* The tasks' logits stand side by side (plan_build sees to it). */
-static float *logits_of(const struct net *net, float *const *base, size_t r)
+static float *logits_of(const struct net *net, float *const *base)
 {
-    const struct net_head *h = &net->heads[0];
-    return base[h->buf] + r * net->buffers[h->buf].width + h->col;
+    return base[net->heads[0].buf] + net->heads[0].col;
+}
+
+static size_t logits_ld(const struct net *net)
+{
+    return net->buffers[net->heads[0].buf].width;
 }
 
 /* First of the input's rows of the weights of direct numbers. */
@@ -127,14 +112,36 @@ static size_t weight_of(const struct model *m, size_t input)
     return m->net.direct.w + m->direct_row[input] * m->net.direct.ld;
 }
 
-static void direct_id_forward(const struct model_input *in, const struct batch_id *f,
-                              const struct model_rows *rows, size_t r, float *z)
+/* z[n, ldz] += the rows of a single-valued feature, for the examples from `first` on. */
+ALWAYS_INLINE void add_direct_rows(size_t width, const struct model_input *in, const struct batch_id *f,
+                                   const struct model_rows *rows, size_t first, size_t n,
+                                   float *restrict z, size_t ldz)
 {
-    size_t first = gather_first(f, r), end = gather_first(f, r + 1);
-    float scale = gather_scale(in->pool, end - first);
-    for (size_t o = first; o < end; o++)
-        vec_axpy(in->width, gather_factor(f, o, scale),
-                 gather_row(rows, in->table, f->row[f->idx[o]], in->width), z);
+    for (size_t r = first; r < first + n; r++, z += ldz) {
+        const float *row = gather_row(rows, in->table, f->row[f->idx[r]], width);
+        for (size_t k = 0; k < width; k++) z[k] += row[k];
+    }
+}
+
+static void direct_id_forward(const struct model_input *in, const struct batch_id *f,
+                              const struct model_rows *rows, size_t first, size_t n, float *z, size_t ldz)
+{
+    if (f->off == NULL && f->factor == NULL) {
+        if (in->width == 1)
+            add_direct_rows(1, in, f, rows, first, n, z, ldz);
+        else
+            add_direct_rows(in->width, in, f, rows, first, n, z, ldz);
+        return;
+    }
+    for (size_t r = first; r < first + n; r++, z += ldz) {
+        size_t begin = gather_first(f, r), end = gather_first(f, r + 1);
+        float scale = gather_scale(in->pool, end - begin);
+        for (size_t o = begin; o < end; o++) {
+            const float *row = gather_row(rows, in->table, f->row[f->idx[o]], in->width);
+            float factor = gather_factor(f, o, scale);
+            for (size_t k = 0; k < in->width; k++) z[k] += factor * row[k];
+        }
+    }
 }
 
 void gather_direct_forward(const struct model *m, const size_t *input, size_t n_inputs,
@@ -142,45 +149,64 @@ void gather_direct_forward(const struct model *m, const size_t *input, size_t n_
                            const struct model_rows *rows, size_t first,
                            struct level_chunk *c)
 {
-    size_t K = m->n_tasks, ld = m->net.direct.ld;
-    for (size_t r = 0; r < c->n; r++) {
-        float *z = logits_of(&m->net, c->act, r);
-        for (size_t i = 0; i < n_inputs; i++) {
-            const struct model_input *in = &m->inputs[input[i]];
-            const float *w = params + weight_of(m, input[i]);
-            if (in->kind == INPUT_ID) {
-                direct_id_forward(in, &b->ids[in->place], rows, first + r, z);
-            } else if (in->kind == INPUT_ONE_HOT) {
-                uint32_t level = b->one_hot[in->place][first + r];
+    size_t K = m->n_tasks, ld = m->net.direct.ld, ldz = logits_ld(&m->net);
+    for (size_t i = 0; i < n_inputs; i++) {
+        const struct model_input *in = &m->inputs[input[i]];
+        const float *w = params + weight_of(m, input[i]);
+        float *z = logits_of(&m->net, c->act);
+        if (in->kind == INPUT_ID) {
+            direct_id_forward(in, &b->ids[in->place], rows, first, c->n, z, ldz);
+            continue;
+        }
+        for (size_t r = first; r < first + c->n; r++, z += ldz) {
+            if (in->kind == INPUT_ONE_HOT) {
+                uint32_t level = b->one_hot[in->place][r];
                 if (level != ONE_HOT_NONE) vec_add(K, w + level * ld, z);
-            } else {
-                const float *x = b->dense + (first + r) * b->n_dense + in->place;
-                for (size_t j = 0; j < in->width; j++) vec_axpy(K, x[j], w + j * ld, z);
+                continue;
             }
+            const float *x = b->dense + r * b->n_dense + in->place;
+            for (size_t j = 0; j < in->width; j++)
+                for (size_t k = 0; k < K; k++) z[k] += x[j] * w[j * ld + k];
         }
     }
 }
 
-void gather_direct_backward(const struct model *m, const struct batch *b, size_t first,
-                            const struct level_chunk *c, float *grad,
-                            float *const *row_grad)
+/* ---- backward ---- */
+
+enum status gather_add_sources(const struct model *m, const struct level_chunk *lane,
+                               struct row_grads *row_grads, struct error *err)
 {
-    size_t K = m->n_tasks, ld = m->net.direct.ld;
-    for (size_t r = 0; r < c->n; r++) {
-        const float *dz = logits_of(&m->net, c->grad, r);
-        for (size_t i = 0; i < m->n_direct; i++) {
-            const struct model_input *in = &m->inputs[m->direct[i]];
-            float *dw = grad + weight_of(m, m->direct[i]);
-            if (in->kind == INPUT_ID) {
-                scatter_pooled(&b->ids[in->place], in, first + r, dz,
-                               row_grad[in->table]);
-            } else if (in->kind == INPUT_ONE_HOT) {
-                uint32_t level = b->one_hot[in->place][first + r];
-                if (level != ONE_HOT_NONE) vec_add(K, dz, dw + level * ld);
-            } else {
-                const float *x = b->dense + (first + r) * b->n_dense + in->place;
-                for (size_t j = 0; j < in->width; j++) vec_axpy(K, x[j], dz, dw + j * ld);
-            }
+    const struct net *net = &m->net;
+    for (size_t i = 0; i < m->n_inputs; i++) {
+        const struct model_input *in = &m->inputs[i];
+        if (in->kind != INPUT_ID || (!in->direct && net->x_buf[0] == NET_NONE)) continue;
+        struct row_source source =
+            in->direct ? row_source_pooled(in, logits_of(net, lane->grad), logits_ld(net))
+                       : row_source_pooled(in, columns_of(m, lane->grad, i, 0),
+                                           net->buffers[net->x_buf[m->part[i]]].width);
+        TRY(row_grads_add(row_grads, source, err));
+    }
+    return ST_OK;
+}
+
+void gather_direct_sums(const struct model *m, const struct batch *b,
+                        const struct level_chunk *lane, struct sums *s)
+{
+    size_t K = m->n_tasks, B = b->n_rows, ldz = logits_ld(&m->net);
+    for (size_t i = 0; i < m->n_direct;) {
+        const struct model_input *in = &m->inputs[m->direct[i]];
+        const float *dz = logits_of(&m->net, lane->grad);
+        struct matrix w = {.in = in->width, .out = K, .w = weight_of(m, m->direct[i++]), .ldw = m->net.direct.ld};
+        if (in->kind == INPUT_ONE_HOT && share_take_one(&s->share, 8 * (B + w.in)))
+            sums_levels(s, w.w, w.ldw, w.in, b->one_hot[in->place], B, K, dz, ldz);
+        if (in->kind != INPUT_DENSE) continue;
+        /* Neighbours in the batch make one product. */
+        for (; i < m->n_direct; i++) {
+            const struct model_input *next = &m->inputs[m->direct[i]];
+            if (next->kind != INPUT_DENSE || next->place != in->place + w.in) break;
+            w.in += next->width;
         }
+        sums_product(s, &w, SUMS_NO_BIAS, B, (struct sums_rows){b->dense + in->place, NULL, b->n_dense},
+                     (struct sums_rows){dz, NULL, ldz});
     }
 }

@@ -4,6 +4,7 @@
 #ifndef MTPS_MODEL_LAYERS_GATHER_H
 #define MTPS_MODEL_LAYERS_GATHER_H
 
+#include "model/layers/row_grads.h"
 #include "model/level.h"
 
 /* Row u of a table's pulled rows. */
@@ -43,12 +44,9 @@ void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
                         size_t ld);
 
 /* The input stage of rows [first, first + c->n): x into the buffers net.x_buf of its
- * parts, features at m->x_offset; and its gradient on to row_grad (added to), rows in order, features in
- * config order, occurrences in order. */
+ * parts, features at m->x_offset. */
 void gather_x_forward(const struct model *m, const struct batch *b,
                       const struct model_rows *rows, size_t first, struct level_chunk *c);
-void gather_x_backward(const struct model *m, const struct batch *b, size_t first,
-                       const struct level_chunk *c, float *const *row_grad);
 
 /* Direct inputs of rows [first, first + c->n) of the batch, in the order of
  * input[n_inputs]: added to the logits that the levels left in the chunk. */
@@ -56,10 +54,12 @@ void gather_direct_forward(const struct model *m, const size_t *input, size_t n_
                            const float *params, const struct batch *b,
                            const struct model_rows *rows, size_t first,
                            struct level_chunk *c);
-/* From the logits' gradients to grad and row_grad (added to), rows in order, inputs in
- * the order of m->direct, occurrences in order. */
-void gather_direct_backward(const struct model *m, const struct batch *b, size_t first,
-                            const struct level_chunk *c, float *grad,
-                            float *const *row_grad);
+
+/* Backward, for both: `lane` has the gradients of x and of the logits for all rows of a lane.
+ * Ids become sources of row gradients, and other direct inputs have parameters. */
+enum status gather_add_sources(const struct model *m, const struct level_chunk *lane,
+                               struct row_grads *row_grads, struct error *err) MUST_USE;
+void gather_direct_sums(const struct model *m, const struct batch *b,
+                        const struct level_chunk *lane, struct sums *s);
 
 #endif

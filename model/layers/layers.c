@@ -2,36 +2,30 @@
 
 #include <string.h>
 
-#include "common/base/compiler.h"
-#include "common/math/gemm/gemm.h"
 #include "common/math/vec.h"
-#include "model/layers/bf16_weights.h"
 
 /* ---- product ---- */
 
-static bool is_column(const struct layers_dense *d)
+static bool is_column(const struct matrix *w)
 {
-    return d->rounded == NULL && d->out == 1 && d->ldw == 1;
+    return w->bf16 == NULL && w->out == 1 && w->ldw == 1;
 }
 
 void layers_dense_forward(const struct layers_dense *d, enum product kind, bool relu, float *y,
                           size_t ldy)
 {
-    struct gemm g = {.m = d->rows, .n = d->out, .k = d->in,
-                     .a = {d->x, d->ldx, false}, .b = {d->w, d->ldw, false},
-                     .c = y, .ldc = ldy, .bias = d->b, .relu = relu,
-                     .packed = d->packed != NULL ? d->packed[0] : NULL};
-    if (d->rounded != NULL) {
-        bf16_run(d->rounded->kernels, &g,
-                 (struct bf16_operands){.b = d->rounded->forward, .a = d->x16, .c = d->y16});
-    } else if (kind == PRODUCT_CHAIN) {
+    const struct matrix *w = &d->w;
+    struct gemm g = {.m = d->rows, .n = w->out, .k = w->in,
+                     .a = {d->x, d->ldx, false}, .b = {d->params + w->w, w->ldw, false},
+                     .c = y, .ldc = ldy, .bias = d->b, .relu = relu};
+    if (w->bf16 == NULL && kind == PRODUCT_CHAIN) {
         gemm_chain(&g);
-    } else if (is_column(d)) {
+    } else if (is_column(w)) {
         for (size_t r = 0; r < g.m; r++)
-            y[r * ldy] = vec_dot(g.k, d->x + r * d->ldx, d->w) + (d->b != NULL ? d->b[0] : 0);
+            y[r * ldy] = vec_dot(g.k, d->x + r * d->ldx, g.b.v) + (d->b != NULL ? d->b[0] : 0);
         if (relu) layers_activate(ACT_RELU, g.m, g.n, y, NULL, ldy);
     } else {
-        gemm_run(&g);
+        matrix_forward(w, d->params, g, (struct bf16_operands){.a = d->x16, .c = d->y16});
     }
 }
 
@@ -39,100 +33,31 @@ void layers_product(enum product kind, size_t rows, size_t in, size_t out, const
                     size_t ldx, const float *w, size_t ldw, const float *b, float *y,
                     size_t ldy)
 {
-    const struct layers_dense d = {rows, in, out, x, w, b, ldx, ldw, NULL, NULL, NULL, NULL};
+    const struct layers_dense d = {.rows = rows, .w = {.in = in, .out = out, .ldw = ldw},
+                                   .params = w, .b = b, .x = x, .ldx = ldx};
     layers_dense_forward(&d, kind, false, y, ldy);
-}
-
-typedef float v8 LOOSE_VECTOR_OF(32);
-
-ALWAYS_INLINE void sum_columns(const size_t vectors, size_t rows, const float *dy, size_t ldy,
-                               float *db)
-{
-    v8 s[8];
-#pragma GCC unroll 8
-    for (size_t j = 0; j < vectors; j++) s[j] = ((v8 *)db)[j];
-    for (size_t r = 0; r < rows; r++, dy += ldy)
-#pragma GCC unroll 8
-        for (size_t j = 0; j < vectors; j++) s[j] += ((const v8 *)dy)[j];
-#pragma GCC unroll 8
-    for (size_t j = 0; j < vectors; j++) ((v8 *)db)[j] = s[j];
-}
-
-VECTOR_CLONES
-void layers_sum_rows(size_t rows, size_t n, const float *dy, size_t ldy, float *db)
-{
-    size_t j = 0;
-    for (; j + 64 <= n; j += 64) sum_columns(8, rows, dy + j, ldy, db + j);
-    for (; j + 16 <= n; j += 16) sum_columns(2, rows, dy + j, ldy, db + j);
-    for (; j < n; j++) {
-        float s = db[j];
-        for (size_t r = 0; r < rows; r++) s += dy[r * ldy + j];
-        db[j] = s;
-    }
-}
-
-/* One output: dw += dy x, dx = dy w, row by row. */
-VECTOR_CLONES
-static void column_backward(bool add, size_t rows, size_t in, const float *x, size_t ldx,
-                            const float *w, const float *dy, size_t ldy,
-                            float *restrict dx, size_t lddx, float *restrict dw)
-{
-    for (size_t r = 0; r < rows; r++) {
-        float d = dy[r * ldy];
-        const float *xr = x + r * ldx;
-        for (size_t i = 0; i < in; i++) dw[i] += d * xr[i];
-        if (dx == NULL) continue;
-        float *dxr = dx + r * lddx;
-        for (size_t i = 0; i < in; i++) dxr[i] = add ? dxr[i] + d * w[i] : d * w[i];
-    }
-}
-
-static void rounded_backward(const struct layers_dense *d, const struct layers_grads *g,
-                             const struct gemm *dw, const struct gemm *dx)
-{
-    const struct bf16_matrix *w = d->rounded;
-    if (g->dy16 != NULL)
-        bf16_pack_narrow(d->rows, d->out, g->dy16, g->ldy, w->scratch);
-    else
-        bf16_pack(false, d->rows, d->out, g->dy, g->ldy, w->scratch);
-    bf16_run(w->kernels, dw, (struct bf16_operands){.b = w->scratch, .a = d->x16});
-    bf16_run(w->kernels, dx,
-             (struct bf16_operands){w->backward, g->dy16, g->dx16, g->relu ? d->x16 : NULL});
 }
 
 void layers_dense_backward(const struct layers_dense *d, const struct layers_grads *g)
 {
-    const struct gemm dw = {.m = d->in, .n = d->out, .k = d->rows,
-                            .a = {d->x, d->ldx, true}, .b = {g->dy, g->ldy, false},
-                            .c = g->dw, .ldc = d->ldw, .start = g->dw, .ld_start = d->ldw};
-    const struct gemm dx = {.m = g->dx != NULL ? d->rows : 0, .n = d->in, .k = d->out,
-                            .a = {g->dy, g->ldy, false}, .b = {d->w, d->ldw, true},
+    const struct gemm dx = {.m = d->rows, .a = {g->dy, g->ldy, false},
                             .c = g->dx, .ldc = g->lddx,
                             .start = g->add ? g->dx : NULL, .ld_start = g->lddx,
-                            .mask = g->relu ? d->x : NULL,
-                            .packed = d->packed != NULL ? d->packed[1] : NULL};
-    if (g->db != NULL && g->dy16 != NULL)
-        bf16_sum_rows(d->rows, d->out, g->dy16, g->ldy, g->db);
-    else if (g->db != NULL)
-        layers_sum_rows(d->rows, d->out, g->dy, g->ldy, g->db);
-    if (d->rounded != NULL) {
-        rounded_backward(d, g, &dw, &dx);
-    } else if (is_column(d)) {
-        column_backward(g->add, d->rows, d->in, d->x, d->ldx, d->w, g->dy, g->ldy, g->dx,
-                        g->lddx, g->dw);
-        gemm_end(&dx);
+                            .mask = g->relu ? d->x : NULL};
+    const struct bf16_operands narrow = {.a = g->dy16, .c = g->dx16, .mask = g->relu ? d->x16 : NULL};
+    if (is_column(&d->w)) { /* its transpose is a row, as it is stored */
+        const struct matrix row = {.in = 1, .out = d->w.in, .w = d->w.w, .ldw = d->w.in};
+        matrix_forward(&row, d->params, dx, narrow);
     } else {
-        gemm_run(&dw);
-        gemm_run(&dx);
+        matrix_backward(&d->w, d->params, dx, narrow);
     }
 }
 
-void layers_product_backward(bool add, size_t rows, size_t in, size_t out, const float *x,
-                             size_t ldx, const float *w, size_t ldw, const float *dy,
-                             size_t ldy, float *dx, size_t lddx, float *dw, float *db)
+void layers_product_backward(bool add, size_t rows, size_t in, size_t out, const float *w,
+                             size_t ldw, const float *dy, size_t ldy, float *dx, size_t lddx)
 {
-    const struct layers_dense d = {rows, in, out, x, w, NULL, ldx, ldw, NULL, NULL, NULL, NULL};
-    layers_dense_backward(&d, &(struct layers_grads){dy, dx, dw, db, ldy, lddx, add, false, NULL, NULL});
+    const struct layers_dense d = {.rows = rows, .w = {.in = in, .out = out, .ldw = ldw}, .params = w};
+    layers_dense_backward(&d, &(struct layers_grads){.dy = dy, .dx = dx, .ldy = ldy, .lddx = lddx, .add = add});
 }
 
 /* ---- activation ---- */

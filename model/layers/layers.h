@@ -2,8 +2,7 @@
  * backward of each are neighbours in layers.c, a plain reference is below.
  *
  * Shapes: x[rows, in] (stride ldx), w[in, out] (ldw), b[out], y[rows, out] (ldy).
- * b and db may be NULL: no bias. Gradients of parameters are added to what is there; those of activations are
- * overwritten. */
+ * b may be NULL: no bias. The gradients of w and b are computed by sums.h. */
 #ifndef MTPS_MODEL_LAYERS_LAYERS_H
 #define MTPS_MODEL_LAYERS_LAYERS_H
 
@@ -12,34 +11,31 @@
 #include <stdint.h>
 
 #include "common/config/settings.h"
+#include "model/layers/matrix.h"
 
 /* BLAS: fast, a row's bits depend on the shape. CHAIN: a row's bits depend on the
  * row and the weights alone (vec.h). */
 enum product { PRODUCT_BLAS, PRODUCT_CHAIN };
 
-/* b may be NULL: no bias; db is NULL then. */
 void layers_product(enum product kind, size_t rows, size_t in, size_t out, const float *x,
                     size_t ldx, const float *w, size_t ldw, const float *b, float *y,
                     size_t ldy);
-/* dx may be NULL; add: dx is added to. */
-void layers_product_backward(bool add, size_t rows, size_t in, size_t out, const float *x,
-                             size_t ldx, const float *w, size_t ldw, const float *dy,
-                             size_t ldy, float *dx, size_t lddx, float *dw, float *db);
+/* dx = dy w^T; with `add`, dx += dy w^T. */
+void layers_product_backward(bool add, size_t rows, size_t in, size_t out, const float *w,
+                             size_t ldw, const float *dy, size_t ldy, float *dx, size_t lddx);
 
 /* The same two, also on bf16, and with a relu computed while results are stored. */
-struct bf16_matrix;
 struct layers_dense {
-    size_t rows, in, out;
-    const float *x, *w, *b;
-    size_t ldx, ldw;
-    const struct bf16_matrix *rounded; /* w for products on bf16; NULL: f32 */
-    const uint16_t *x16; /* with rounded: x and y where they are stored as bf16, else NULL */
+    size_t rows;
+    struct matrix w;
+    const float *params, *b, *x;
+    size_t ldx;
+    const uint16_t *x16; /* on bf16: x and y where they are stored as bf16, else NULL */
     uint16_t *y16;
-    float *const *packed; /* [2] w and w transposed after gemm_pack, or NULL */
 };
 struct layers_grads {
     const float *dy;
-    float *dx, *dw, *db;
+    float *dx;
     size_t ldy, lddx;
     bool add;
     bool relu; /* x is a relu's output: dx is the gradient of its input. lddx = ldx */
@@ -49,9 +45,6 @@ struct layers_grads {
 void layers_dense_forward(const struct layers_dense *d, enum product kind, bool relu, float *y,
                           size_t ldy);
 void layers_dense_backward(const struct layers_dense *d, const struct layers_grads *g);
-
-/* db += column sums of dy, rows in order. */
-void layers_sum_rows(size_t rows, size_t n, const float *dy, size_t ldy, float *db);
 
 /* y = f(y). pre (stride ldy, may be NULL unless gelu or silu) keeps the input. */
 void layers_activate(enum activation act, size_t rows, size_t n, float *y, float *pre,

@@ -27,8 +27,8 @@ void norm_forward(size_t rows, size_t n, const float *gain, const float *bias, f
         float scale = 1.0f / __builtin_sqrtf(variance + NORM_EPS);
         vec_scale(n, scale, y);
         if (memory != NULL) {
-            memcpy(memory + r * n, y, n * sizeof *y);
-            memory[rows * n + r] = scale;
+            memcpy(memory + r * NORM_MEMORY(n), y, n * sizeof *y);
+            memory[r * NORM_MEMORY(n) + 2 * n] = scale;
         }
         gain_and_bias(n, gain, bias, y);
     }
@@ -48,15 +48,14 @@ static void centre(size_t n, float scale, float mean, float along,
     for (size_t i = 0; i < n; i++) dy[i] = scale * (dy[i] - mean - xhat[i] * along);
 }
 
-void norm_backward(size_t rows, size_t n, const float *gain, const float *memory,
-                   float *dy, size_t ld, float *dgain, float *dbias)
+void norm_backward(size_t rows, size_t n, const float *gain, float *memory, float *dy,
+                   size_t ld)
 {
-    for (size_t r = 0; r < rows; r++, dy += ld) {
-        const float *xhat = memory + r * n;
-        vec_mul_add(n, dy, xhat, dgain);
-        vec_add(n, dy, dbias);
+    for (size_t r = 0; r < rows; r++, dy += ld, memory += NORM_MEMORY(n)) {
+        float *xhat = memory, *dbias = memcpy(memory + n, dy, n * sizeof *dy);
         multiply(n, gain, dy);
-        centre(n, memory[rows * n + r], vec_sum(n, dy) / (float)n,
+        centre(n, memory[2 * n], vec_sum(n, dy) / (float)n,
                vec_dot(n, dy, xhat) / (float)n, xhat, dy);
+        multiply(n, dbias, xhat);
     }
 }

@@ -12,16 +12,16 @@
 
 #define NORM_EPS 1e-5f
 
-/* Floats that backward needs of forward: xhat[rows, n], then 1 / sd of each row. */
-#define NORM_MEMORY(rows, n) ((rows) * ((n) + 1))
+/* Floats of a row's memory. Forward leaves xhat in its first n and 1 / sd after 2 n. Backward
+ * leaves the row's terms of the gain's gradient in the first n, and of the bias's after them. */
+#define NORM_MEMORY(n) (2 * (n) + 8)
 
-/* y[rows, n] in place; gain[n], bias[n]. memory[NORM_MEMORY(rows, n)], or NULL when there
+/* y[rows, n] in place; gain[n], bias[n]. memory[rows, NORM_MEMORY(n)], or NULL when there
  * is no backward pass. */
 void norm_forward(size_t rows, size_t n, const float *gain, const float *bias, float *y,
                   size_t ld, float *memory);
-/* dy[rows, n] in place, from y's gradient to x's; dgain[n] and dbias[n] are added to,
- * rows in order. */
-void norm_backward(size_t rows, size_t n, const float *gain, const float *memory,
-                   float *dy, size_t ld, float *dgain, float *dbias);
+/* dy[rows, n] in place, from y's gradient to x's. */
+void norm_backward(size_t rows, size_t n, const float *gain, float *memory, float *dy,
+                   size_t ld);
 
 #endif

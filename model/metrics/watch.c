@@ -1,7 +1,7 @@
 #include "model/metrics/watch.h"
 
 #include "common/math/fmath.h"
-#include "model/train/step.h"
+#include "model/train/chunk_loss.h"
 #include "model/train/surgery.h"
 
 _Static_assert((int)HEALTH_ROWS == (int)NET_CHUNK, "the first chunk of a block");
@@ -53,10 +53,9 @@ size_t watch_n_units(const struct model *m)
 static void alloc_gradients(struct watch *w, const struct model *m, struct meeting at)
 {
     size_t K = m->n_tasks, width = at.block != NULL ? m->net.buffers[at.block->src].width : 0;
-    ARENA_ARRAY(&w->arena, w->grad, m->net.n_params);
     ARENA_ARRAY(&w->arena, w->d, K);
     ARENA_ARRAY(&w->arena, w->ones, K);
-    ARENA_ARRAY(&w->arena, w->loss, K);
+    ARENA_ARRAY(&w->arena, w->loss, NET_CHUNK / NET_BLOCK * K);
     for (size_t k = 0; w->ones != NULL && k < K; k++) w->ones[k] = 1;
     for (size_t k = 0; w->d != NULL && k < K && width > 0; k++) ARENA_ARRAY(&w->arena, w->d[k], HEALTH_ROWS * width);
 }
@@ -126,13 +125,13 @@ static void watch_gradients(struct watch *w, const float *params, const struct b
     struct meeting at = last_meeting(net);
     if (at.level == NET_NONE) return;
     c->grad[NET_Y] = w->dy;
-    step_losses(m, b, first, w->ones, w->ones, c, w->loss);
+    chunk_losses(m, b, first, w->ones, w->ones, c, w->loss);
     for (size_t i = net->n_levels; i-- > at.level + (at.block == NULL);)
-        level_backward(net, &net->levels[i], params, c, w->grad);
+        level_backward(net, &net->levels[i], params, c);
     if (at.block != NULL)
-        surgery_gram_towers(net, at.block, params, c, m->n_tasks, w->d, gram);
+        surgery_gram_towers(net, at.block, params, c, m->n_tasks, w->d, gram, 0);
     else
-        surgery_gram_mixes(net, &net->levels[at.level], c, m->n_tasks, gram);
+        surgery_gram_mixes(net, &net->levels[at.level], c, m->n_tasks, gram, 0);
 }
 
 static void watch_chunk(void *arg, const float *params, const struct batch *b,

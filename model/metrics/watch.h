@@ -15,10 +15,9 @@ struct watch {
     uint8_t *alive; /* [n_units] relu units, layer after layer: 1 once not 0; never reset */
     size_t *dead;   /* [n_layers] units of the layer that are not alive yet */
     float *dy;      /* [NET_CHUNK, N] gradient of layer 1, which nobody reads */
-    float *grad;    /* [P] nor those of parameters */
     float **d;      /* [K] of surgery.h */
     double *ones;   /* [K] */
-    double *loss;   /* [K] */
+    double *loss;   /* [blocks of a chunk, K] */
 };
 
 /* A layer whose units may be dead. */

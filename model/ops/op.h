@@ -4,16 +4,15 @@
  *   1. a file op_KIND.c with the functions below, its struct op_kind declared here;
  *   2. in it, or beside it, a function that makes the node for a plan: buffers by
  *      plan_buffer (results first, then whatever backward needs of forward: every buffer
- *      has activations and gradients for chunk->max rows), parameters by plan_params,
+ *      has activations and gradients for the chunk's rows), parameters by plan_params,
  *      shape in a spec of the plan's arena, then plan_op(); it joins the level begun
  * last;
  *   3. a place in plan.c that calls it, and its equation in reference.c's architecture;
  *   4. tests: golden tensors (tests/golden/generate.py), ONNX (tests/e2e/export/onnx.sh), finite differences
  *      (test_model_gradient.c, test_option_gradient.c), a row's bits (test_infer.c).
  *
- * Rules for forward and backward: at most chunk->max rows, chunk->n of them; never
- * allocate; sums in one fixed order; with PRODUCT_CHAIN (inference) a row's bits depend
- * on the row and the parameters alone. Padding columns of results stay 0. */
+ * Rules for forward and backward: chunk->n rows, possibly none; never allocate; a row's
+ * bits depend on the row and the parameters alone. Padding columns of results stay 0. */
 #ifndef MTPS_MODEL_OPS_OP_H
 #define MTPS_MODEL_OPS_OP_H
 
@@ -26,9 +25,8 @@ struct op_run {
     const struct net *net;
     const struct net_op *op;
     const float *params; /* the whole vector */
-    float *grad;         /* backward: the whole vector, added to */
     enum product product;
-    struct level_chunk *chunk;
+    const struct level_chunk *chunk;
 };
 
 struct op_kind {
@@ -36,8 +34,11 @@ struct op_kind {
     /* act of sources -> act of dst. */
     void (*forward)(const struct op_run *r);
     /* grad of the results -> grad of sources (overwritten, or added to where op->add
-     * says so) and of parameters (added to). grad of its memory is free to use. */
+     * says so). grad of its memory is free to use. */
     void (*backward)(const struct op_run *r);
+    /* The gradients of its parameters (sums.h), from what backward has left in the buffers
+     * of a whole round; NULL when there are none. */
+    void (*sums)(const struct op_run *r, struct sums *s);
     /* Adds the logical tensors (tensors_add); NULL when there are none. */
     enum status (*tensors)(struct model *m, const struct net_op *op, struct error *err);
     /* One row once more, plain loops in double: sources and results without padding. For
@@ -60,6 +61,16 @@ static inline float *op_grad(const struct op_run *r, size_t buf)
 static inline size_t op_ld(const struct op_run *r, size_t buf)
 {
     return r->net->buffers[buf].width;
+}
+
+/* Columns of a buffer from `col` on, for sums.h. */
+static inline struct sums_rows op_act_rows(const struct op_run *r, size_t buf, size_t col)
+{
+    return (struct sums_rows){op_act(r, buf) + col, NULL, op_ld(r, buf)};
+}
+static inline struct sums_rows op_grad_rows(const struct op_run *r, size_t buf, size_t col)
+{
+    return (struct sums_rows){op_grad(r, buf) + col, NULL, op_ld(r, buf)};
 }
 
 /* z_k = the sum of n logits of task k, in order: terms[n][K]. Nothing else reads them.

@@ -72,26 +72,38 @@ static void backward(const struct op_run *r)
     const struct op_cross_spec *s = r->op->spec;
     const size_t *src = r->op->src, *dst = r->op->dst;
     size_t rows = r->chunk->n, ld = op_ld(r, dst[DST_X]);
-    const float *x = op_act(r, src[SRC_X]), *dy = op_grad(r, dst[DST_X]), *p = r->params;
-    float *du = op_grad(r, dst[DST_U]), *dx = op_grad(r, src[SRC_X]), *g = r->grad;
+    const float *dy = op_grad(r, dst[DST_X]), *p = r->params;
+    float *du = op_grad(r, dst[DST_U]), *dx = op_grad(r, src[SRC_X]);
     bool same = src[SRC_X] == src[SRC_X0];
     product_backward(same ? r->op->add[SRC_X] : r->op->add[SRC_X0], rows * ld, dy,
                      op_act(r, src[SRC_X0]), op_act(r, dst[DST_U]), du,
                      op_grad(r, src[SRC_X0]));
     bool add = same || r->op->add[SRC_X];
     if (s->R == 0) {
-        layers_product_backward(add, rows, s->D, s->D, x, ld, p + s->w, s->ld, du, ld, dx,
-                                ld, g + s->w, g + s->b);
+        layers_product_backward(add, rows, s->D, s->D, p + s->w, s->ld, du, ld, dx, ld);
     } else {
-        const float *v = op_act(r, dst[DST_V]);
         float *dv = op_grad(r, dst[DST_V]);
         size_t ldv = op_ld(r, dst[DST_V]);
-        layers_product_backward(false, rows, s->R, s->D, v, ldv, p + s->u, s->ld, du, ld,
-                                dv, ldv, g + s->u, g + s->b);
-        layers_product_backward(add, rows, s->D, s->R, x, ld, p + s->v, s->ldv, dv, ldv,
-                                dx, ld, g + s->v, NULL);
+        layers_product_backward(false, rows, s->R, s->D, p + s->u, s->ld, du, ld, dv, ldv);
+        layers_product_backward(add, rows, s->D, s->R, p + s->v, s->ldv, dv, ldv, dx, ld);
     }
     vec_add(rows * ld, dy, dx);
+}
+
+static void sums(const struct op_run *r, struct sums *to)
+{
+    const struct op_cross_spec *s = r->op->spec;
+    const size_t *dst = r->op->dst, rows = r->chunk->n;
+    struct sums_rows x = op_act_rows(r, r->op->src[SRC_X], 0), du = op_grad_rows(r, dst[DST_U], 0);
+    if (s->R == 0) {
+        const struct matrix w = {.in = s->D, .out = s->D, .w = s->w, .ldw = s->ld};
+        sums_product(to, &w, s->b, rows, x, du);
+        return;
+    }
+    const struct matrix v = {.in = s->D, .out = s->R, .w = s->v, .ldw = s->ldv};
+    const struct matrix u = {.in = s->R, .out = s->D, .w = s->u, .ldw = s->ld};
+    sums_product(to, &v, SUMS_NO_BIAS, rows, x, op_grad_rows(r, dst[DST_V], 0));
+    sums_product(to, &u, s->b, rows, op_act_rows(r, dst[DST_V], 0), du);
 }
 
 /* ---- tensors ---- */
@@ -196,7 +208,7 @@ static void trace(const struct net_op *op, const struct op_trace *t)
              trace_step(t, STEP_ADD, trace_step(t, STEP_MUL, x0, u), x));
 }
 
-const struct op_kind op_cross = {"cross", forward, backward, tensors, reference, trace};
+const struct op_kind op_cross = {"cross", forward, backward, sums, tensors, reference, trace};
 
 /* ---- making ---- */
 

@@ -100,18 +100,14 @@ static void forward(const struct op_run *r)
     }
 }
 
-/* dp of one row; gradients of h and b. */
+/* dp of one row. */
 static void logits_backward(const struct op_fm_spec *f, const float *params,
-                            const float *p, const float *dz, float *dp, float *grad)
+                            const float *dz, float *dp)
 {
-    for (size_t k = 0; k < f->K && f->b != NET_NONE; k++) grad[f->b + k] += dz[k];
     for (size_t j = 0; j < f->d; j++) {
         float sum = 0;
-        for (size_t k = 0; k < f->K; k++) {
-            size_t at = f->h + j * f->ld_h + k;
-            sum += f->h != NET_NONE ? params[at] * dz[k] : dz[k];
-            if (f->h != NET_NONE) grad[at] += p[j] * dz[k];
-        }
+        for (size_t k = 0; k < f->K; k++)
+            sum += f->h != NET_NONE ? params[f->h + j * f->ld_h + k] * dz[k] : dz[k];
         dp[j] = sum;
     }
 }
@@ -146,17 +142,31 @@ static void backward(const struct op_run *r)
                         op_grad(r, dst[DST_MADE]) + row * n_made};
         const float *s = op_act(r, dst[DST_SUMS]) + row * op_ld(r, dst[DST_SUMS]);
         float *dp = op_grad(r, dst[DST_SUMS]) + row * op_ld(r, dst[DST_SUMS]);
-        logits_backward(f, r->params, s + f->ld,
-                        op_grad(r, dst[DST_Z]) + row * op_ld(r, dst[DST_Z]), dp, r->grad);
+        logits_backward(f, r->params, op_grad(r, dst[DST_Z]) + row * op_ld(r, dst[DST_Z]), dp);
         vectors_backward(f, base, s, dp, r->op->add[0], to);
     }
     for (size_t i = 0; i < f->n_numbers; i++) {
         const struct fm_numbers *u = &f->numbers[i];
-        float *dx = op_grad(r, x) + u->col;
-        layers_product_backward(r->op->add[0], r->chunk->n, u->width, f->d,
-                                op_act(r, x) + u->col, op_ld(r, x), r->params + u->v,
-                                f->ld, op_grad(r, dst[DST_MADE]) + u->at, n_made, dx,
-                                op_ld(r, x), r->grad + u->v, NULL);
+        layers_product_backward(r->op->add[0], r->chunk->n, u->width, f->d, r->params + u->v,
+                                f->ld, op_grad(r, dst[DST_MADE]) + u->at, n_made,
+                                op_grad(r, x) + u->col, op_ld(r, x));
+    }
+}
+
+static void parameter_sums(const struct op_run *r, struct sums *to)
+{
+    const struct op_fm_spec *f = r->op->spec;
+    const size_t *dst = r->op->dst, rows = r->chunk->n;
+    const struct sums_rows dz = op_grad_rows(r, dst[DST_Z], 0);
+    const struct matrix h = {.in = f->d, .out = f->K, .w = f->h, .ldw = f->ld_h};
+    if (f->b != NET_NONE) sums_columns(to, f->b, rows, f->K, dz);
+    if (f->h != NET_NONE)
+        sums_product(to, &h, SUMS_NO_BIAS, rows, op_act_rows(r, dst[DST_SUMS], f->ld), dz);
+    for (size_t i = 0; i < f->n_numbers; i++) {
+        const struct fm_numbers *u = &f->numbers[i];
+        const struct matrix v = {.in = u->width, .out = f->d, .w = u->v, .ldw = f->ld};
+        sums_product(to, &v, SUMS_NO_BIAS, rows, op_act_rows(r, r->op->src[0], u->col),
+                     op_grad_rows(r, dst[DST_MADE], u->at));
     }
 }
 
@@ -233,7 +243,7 @@ static void trace(const struct net_op *op, const struct op_trace *t)
     t->write(t->arg, op->dst[DST_Z], 0, f->K, z);
 }
 
-const struct op_kind op_fm = {"fm", forward, backward, tensors, NULL, trace};
+const struct op_kind op_fm = {"fm", forward, backward, parameter_sums, tensors, NULL, trace};
 
 /* ---- making ---- */
 

@@ -97,7 +97,7 @@ static void trace(const struct net_op *op, const struct op_trace *t)
     }
 }
 
-const struct op_kind op_joint = {"joint", forward, backward, NULL, reference, trace};
+const struct op_kind op_joint = {"joint", forward, backward, NULL, NULL, reference, trace};
 
 enum status op_joint_add(struct plan *p)
 {

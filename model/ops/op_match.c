@@ -85,13 +85,18 @@ static void backward(const struct op_run *r)
         const float *sums = op_act(r, dst[MATCH_SUMS]) + row * op_ld(r, dst[MATCH_SUMS]);
         for (size_t k = 0; k < s->K; k++, a += s->ld, b += s->ld, sums += N_SUMS) {
             float d = dz[k] * s->inverse;
-            r->grad[s->bias + k] += dz[k];
             vector_backward(r->op->add[SIDE_USER], s->width, d * sums[SUM_USER],
                             sums[SUM_DOT], a, b, du + s->user_col[k]);
             vector_backward(r->op->add[SIDE_ITEM], s->width, d * sums[SUM_ITEM],
                             sums[SUM_DOT], b, a, dv + s->item_col[k]);
         }
     }
+}
+
+static void bias_sums(const struct op_run *r, struct sums *to)
+{
+    const struct op_match_spec *s = r->op->spec;
+    sums_columns(to, s->bias, r->chunk->n, s->K, op_grad_rows(r, r->op->dst[MATCH_Z], 0));
 }
 
 /* ---- tensors, reference ---- */
@@ -156,7 +161,7 @@ static void trace(const struct net_op *op, const struct op_trace *t)
     }
 }
 
-const struct op_kind op_match = {"match", forward, backward, tensors, reference, trace};
+const struct op_kind op_match = {"match", forward, backward, bias_sums, tensors, reference, trace};
 
 /* ---- making ---- */
 

@@ -51,7 +51,7 @@ static void trace(const struct net_op *op, const struct op_trace *t)
     }
 }
 
-const struct op_kind op_sum = {"sum", forward, backward, NULL, NULL, trace};
+const struct op_kind op_sum = {"sum", forward, backward, NULL, NULL, NULL, trace};
 
 enum status op_sum_add(struct plan *p, const struct net_head *terms, size_t n)
 {

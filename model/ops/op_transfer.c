@@ -16,7 +16,7 @@ struct transfer_task {
     size_t width, out;     /* floats of g without padding; buffer of g' */
     bool told;             /* a step after the first */
     size_t before;         /* out of the step before */
-    size_t u, of_u, of_g;  /* buffers: u; value, query, key of u and of g */
+    size_t pair, parts;    /* buffers: u beside g; value, query, key of u beside those of g */
     size_t a;              /* buffer: weight of u */
     size_t info_w, info_b; /* [dim, ld], [ld] */
     size_t vqk;            /* [dim, 3 ld]: value, query and key side by side */
@@ -43,13 +43,14 @@ static void copy_rows(size_t n, size_t width, struct mix_rows from, struct mix_r
 
 /* ---- attention over the pair {u, g} ---- */
 
-/* out = a_u value_u + a_g value_g; parts [n, 3 ld] value, query, key. */
+/* out = a_u value_u + a_g value_g; u [n, 6 ld] is value, query, key of u, then of g. */
 VECTOR_CLONES
-static void attend(size_t n, size_t dim, size_t ld, const float *u, const float *g,
+static void attend(size_t n, size_t dim, size_t ld, const float *u,
                    float *out, float *a, size_t lda)
 {
     double root = __builtin_sqrt((double)dim);
-    for (size_t row = 0; row < n; row++, u += 3 * ld, g += 3 * ld, out += ld, a += lda) {
+    for (size_t row = 0; row < n; row++, u += 6 * ld, out += ld, a += lda) {
+        const float *g = u + 3 * ld;
         double su = (double)vec_dot(dim, u + ld, u + 2 * ld);
         double sg = (double)vec_dot(dim, g + ld, g + 2 * ld);
         double d = (su - sg) / root;
@@ -59,14 +60,15 @@ static void attend(size_t n, size_t dim, size_t ld, const float *u, const float 
     }
 }
 
-/* d: gradient of out -> du, dg: gradients of the parts. */
+/* d: gradient of out -> du: gradients of the parts. */
 VECTOR_CLONES
 static void attend_backward(size_t n, size_t dim, size_t ld, const float *u,
-                            const float *g, const float *a, size_t lda, const float *d,
-                            float *du, float *dg)
+                            const float *a, size_t lda, const float *d, float *du)
 {
     float root = (float)__builtin_sqrt((double)dim);
     for (size_t row = 0; row < n; row++) {
+        const float *g = u + 3 * ld;
+        float *dg = du + 3 * ld;
         float change = vec_dot(dim, d, u) - vec_dot(dim, d, g);
         float s = a[0] * a[1] * change / root; /* of <query, key> of u; of g: -s */
         for (size_t j = 0; j < ld; j++) {
@@ -77,27 +79,26 @@ static void attend_backward(size_t n, size_t dim, size_t ld, const float *u,
             du[2 * ld + j] = s * u[ld + j];
             dg[2 * ld + j] = -s * g[ld + j];
         }
-        u += 3 * ld, g += 3 * ld, du += 3 * ld, dg += 3 * ld;
+        u += 6 * ld, du += 6 * ld;
         d += ld, a += lda;
     }
 }
 
 /* ---- forward and backward ---- */
 
+/* u and g share their weights, so they are multiplied as 2 n rows of one matrix. */
 static void told_forward(const struct op_run *r, const struct transfer_task *t)
 {
     const struct op_transfer_spec *s = r->op->spec;
     size_t n = r->chunk->n, dim = s->dim, ld = s->ld;
-    struct mix_rows g = head_rows(r, r->chunk->act, &t->g);
+    float *pair = op_act(r, t->pair);
     layers_product(r->product, n, dim, ld, op_act(r, t->before), ld, r->params + t->info_w,
-                   ld, r->params + t->info_b, op_act(r, t->u), ld);
-    vec_relu(n * ld, op_act(r, t->u), op_act(r, t->u));
-    layers_product(r->product, n, dim, 3 * ld, op_act(r, t->u), ld, r->params + t->vqk,
-                   3 * ld, NULL, op_act(r, t->of_u), 3 * ld);
-    layers_product(r->product, n, dim, 3 * ld, g.p, g.ld, r->params + t->vqk, 3 * ld, NULL,
-                   op_act(r, t->of_g), 3 * ld);
-    attend(n, dim, ld, op_act(r, t->of_u), op_act(r, t->of_g), op_act(r, t->out),
-           op_act(r, t->a), op_ld(r, t->a));
+                   ld, r->params + t->info_b, pair, 2 * ld);
+    layers_activate(ACT_RELU, n, ld, pair, NULL, 2 * ld);
+    copy_rows(n, dim, head_rows(r, r->chunk->act, &t->g), (struct mix_rows){pair + ld, 2 * ld});
+    layers_product(r->product, 2 * n, dim, 3 * ld, pair, ld, r->params + t->vqk, 3 * ld, NULL,
+                   op_act(r, t->parts), 3 * ld);
+    attend(n, dim, ld, op_act(r, t->parts), op_act(r, t->out), op_act(r, t->a), op_ld(r, t->a));
 }
 
 static void forward(const struct op_run *r)
@@ -119,22 +120,16 @@ static void told_backward(const struct op_run *r, const struct transfer_task *t)
 {
     const struct op_transfer_spec *s = r->op->spec;
     size_t n = r->chunk->n, dim = s->dim, ld = s->ld;
-    struct mix_rows g = head_rows(r, r->chunk->act, &t->g),
-                    dg = head_rows(r, r->chunk->grad, &t->g);
-    attend_backward(n, dim, ld, op_act(r, t->of_u), op_act(r, t->of_g), op_act(r, t->a),
-                    op_ld(r, t->a), op_grad(r, t->out), op_grad(r, t->of_u),
-                    op_grad(r, t->of_g));
-    layers_product_backward(false, n, dim, 3 * ld, g.p, g.ld, r->params + t->vqk, 3 * ld,
-                            op_grad(r, t->of_g), 3 * ld, dg.p, dg.ld, r->grad + t->vqk,
-                            NULL);
-    layers_product_backward(false, n, dim, 3 * ld, op_act(r, t->u), ld, r->params + t->vqk,
-                            3 * ld, op_grad(r, t->of_u), 3 * ld, op_grad(r, t->u), ld,
-                            r->grad + t->vqk, NULL);
-    vec_relu_backward(n * ld, op_act(r, t->u), op_grad(r, t->u), op_grad(r, t->u));
-    layers_product_backward(true, n, dim, ld, op_act(r, t->before), ld,
-                            r->params + t->info_w, ld, op_grad(r, t->u), ld,
-                            s->stop ? NULL : op_grad(r, t->before), ld,
-                            r->grad + t->info_w, r->grad + t->info_b);
+    float *pair = op_grad(r, t->pair);
+    attend_backward(n, dim, ld, op_act(r, t->parts), op_act(r, t->a), op_ld(r, t->a),
+                    op_grad(r, t->out), op_grad(r, t->parts));
+    layers_product_backward(false, 2 * n, dim, 3 * ld, r->params + t->vqk, 3 * ld,
+                            op_grad(r, t->parts), 3 * ld, pair, ld);
+    copy_rows(n, dim, (struct mix_rows){pair + ld, 2 * ld}, head_rows(r, r->chunk->grad, &t->g));
+    layers_activate_backward(ACT_RELU, n, ld, op_act(r, t->pair), NULL, pair, 2 * ld);
+    if (!s->stop)
+        layers_product_backward(true, n, dim, ld, r->params + t->info_w, ld, pair, 2 * ld,
+                                op_grad(r, t->before), ld);
 }
 
 static void backward(const struct op_run *r)
@@ -147,6 +142,21 @@ static void backward(const struct op_run *r)
             told_backward(r, t);
         else
             copy_rows(r->chunk->n, t->width, out, head_rows(r, r->chunk->grad, &t->g));
+    }
+}
+
+static void sums(const struct op_run *r, struct sums *to)
+{
+    const struct op_transfer_spec *s = r->op->spec;
+    size_t n = r->chunk->n, ld = s->ld;
+    for (size_t k = 0; k < s->K; k++) {
+        const struct transfer_task *t = &s->task[k];
+        if (!t->told) continue;
+        const struct matrix info = {.in = s->dim, .out = ld, .w = t->info_w, .ldw = ld};
+        const struct matrix vqk = {.in = s->dim, .out = 3 * ld, .w = t->vqk, .ldw = 3 * ld};
+        sums_product(to, &info, t->info_b, n, op_act_rows(r, t->before, 0), op_grad_rows(r, t->pair, 0));
+        sums_product(to, &vqk, SUMS_NO_BIAS, 2 * n, (struct sums_rows){op_act(r, t->pair), NULL, ld},
+                     (struct sums_rows){op_grad(r, t->parts), NULL, 3 * ld});
     }
 }
 
@@ -285,7 +295,7 @@ static void trace(const struct net_op *op, const struct op_trace *t)
     }
 }
 
-const struct op_kind op_transfer = {"transfer", forward, backward, tensors, reference, trace};
+const struct op_kind op_transfer = {"transfer", forward, backward, sums, tensors, reference, trace};
 
 /* ---- planning ---- */
 
@@ -308,9 +318,8 @@ static size_t *order_of(struct plan *p)
 static void place(struct plan *p, const struct op_transfer_spec *s, struct transfer_task *t)
 {
     size_t dim = s->dim, ld = s->ld;
-    t->u = plan_buffer(p, dim);
-    t->of_u = plan_buffer(p, 3 * ld);
-    t->of_g = plan_buffer(p, 3 * ld);
+    t->pair = plan_buffer(p, 2 * ld);
+    t->parts = plan_buffer(p, 6 * ld);
     t->a = plan_buffer(p, 2);
     t->info_w = plan_params(p, dim * ld);
     t->info_b = plan_params(p, ld);

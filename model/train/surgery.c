@@ -18,44 +18,71 @@ static size_t widest_source(const struct net *net)
     return n;
 }
 
-enum status surgery_create(const struct net *net, size_t n_tasks, enum balance_kind kind,
-                           size_t rows, struct surgery **out, struct error *err)
+struct surgery_lane {
+    struct arena arena;
+    struct surgery_spec spec;
+    struct surgery *thread; /* [n_threads] */
+    /* [blocks, K, K]. Places alternate between the two, so one barrier each is enough. */
+    double *gram[2];
+};
+
+static void allocate_thread(struct surgery_lane *lane, size_t floats, struct surgery *s)
 {
-    size_t floats = rows * widest_source(net);
-    struct surgery *s = *out = mem_zeroed(1, sizeof *s);
-    if (s == NULL) return mem_error(err, "model.balance", sizeof *s);
-    s->kind = kind;
-    s->K = n_tasks;
-    ARENA_ARRAY(&s->arena, s->gram, n_tasks * n_tasks);
-    ARENA_ARRAY(&s->arena, s->coef, n_tasks);
-    ARENA_ARRAY(&s->arena, s->scratch, n_tasks);
-    ARENA_ARRAY(&s->arena, s->order, n_tasks * n_tasks);
-    ARENA_ARRAY(&s->arena, s->d, n_tasks);
-    for (size_t k = 0; s->d != NULL && k < n_tasks && floats > 0; k++) ARENA_ARRAY(&s->arena, s->d[k], floats);
-    if (arena_status(&s->arena, "model.balance", err) == ST_OK) return ST_OK;
-    surgery_destroy(s);
+    struct arena *a = &lane->arena;
+    size_t K = lane->spec.n_tasks;
+    ARENA_ARRAY(a, s->gram, K * K);
+    ARENA_ARRAY(a, s->coef, K);
+    ARENA_ARRAY(a, s->scratch, K);
+    ARENA_ARRAY(a, s->order, K * K);
+    ARENA_ARRAY(a, s->d, K);
+    for (size_t k = 0; s->d != NULL && k < K && floats > 0; k++) ARENA_ARRAY(a, s->d[k], floats);
+}
+
+enum status surgery_create(const struct net *net, const struct surgery_spec *spec,
+                           struct surgery_lane **out, struct error *err)
+{
+    size_t n = spec->group.n, K = spec->n_tasks;
+    struct surgery_lane *lane = *out = mem_zeroed(1, sizeof *lane);
+    if (lane == NULL) return mem_error(err, "model.balance", sizeof *lane);
+    lane->spec = *spec;
+    for (size_t i = 0; i < 2; i++) ARENA_ARRAY(&lane->arena, lane->gram[i], net_blocks(spec->lane_rows) * K * K);
+    ARENA_ARRAY(&lane->arena, lane->thread, n);
+    for (size_t i = 0; lane->thread != NULL && i < n; i++) {
+        lane->thread[i] = (struct surgery){.lane = lane, .thread = i};
+        allocate_thread(lane, spec->chunk_rows * widest_source(net), &lane->thread[i]);
+    }
+    if (arena_status(&lane->arena, "model.balance", err) == ST_OK) return ST_OK;
+    surgery_destroy(lane);
     *out = NULL;
     return ST_NOMEM;
 }
 
-void surgery_destroy(struct surgery *s)
+void surgery_destroy(struct surgery_lane *lane)
 {
-    if (s != NULL) arena_close(&s->arena);
-    mem_free(s);
+    if (lane != NULL) arena_close(&lane->arena);
+    mem_free(lane);
 }
 
-void surgery_begin(struct surgery *s, const struct surgery_turn *turn)
+struct surgery *surgery_of(struct surgery_lane *lane, size_t thread)
+{
+    return &lane->thread[thread];
+}
+
+void surgery_begin(struct surgery *s, const struct surgery_turn *turn, size_t first, size_t rows)
 {
     s->turn = *turn;
+    s->first = first;
+    s->rows = rows;
     s->place = 0;
 }
 
 /* ---- inner products ---- */
 
-static void mirror(size_t K, double *gram)
+/* Adds a row's inner product of tasks k and l to its block's gram matrix. */
+static void add_product(double *gram, size_t K, size_t k, size_t l, double product)
 {
-    for (size_t j = 0; j < K; j++)
-        for (size_t k = 0; k < j; k++) gram[j * K + k] = gram[k * K + j];
+    gram[k * K + l] += product;
+    if (k != l) gram[l * K + k] += product;
 }
 
 /* d_k = dL_k/dz of the rows: the task's columns of the block times their weights. */
@@ -75,7 +102,7 @@ static void tower_gradients(const struct net *net, const struct net_block *b,
 
 void surgery_gram_towers(const struct net *net, const struct net_block *b,
                          const float *params, const struct level_chunk *c, size_t K,
-                         float *const *d, double *gram)
+                         float *const *d, double *gram, size_t step)
 {
     size_t ldz = net->buffers[b->src].width;
     tower_gradients(net, b, params, c, d);
@@ -83,12 +110,10 @@ void surgery_gram_towers(const struct net *net, const struct net_block *b,
         for (size_t j = i; j < b->n_units; j++) {
             size_t k = net->units[b->first_unit + i].task,
                    l = net->units[b->first_unit + j].task;
-            double sum = 0;
             for (size_t r = 0; r < c->n; r++)
-                sum += (double)vec_dot(b->in, d[k] + r * ldz, d[l] + r * ldz);
-            gram[k * K + l] += sum;
+                add_product(gram + r / NET_BLOCK * step, K, k, l,
+                            (double)vec_dot(b->in, d[k] + r * ldz, d[l] + r * ldz));
         }
-    mirror(K, gram);
 }
 
 /* Sum over the experts where tasks meet of the product of both mixes' weights. */
@@ -109,48 +134,55 @@ static double weights_product(const struct net *net, const struct level_chunk *c
 }
 
 static double mixes_product(const struct net *net, const struct net_level *level,
-                            const struct level_chunk *c, const struct net_mix *a,
+                            const struct level_chunk *c, size_t r, const struct net_mix *a,
                             const struct net_mix *b)
 {
     size_t ld = level->width;
     const float *da = c->grad[a->dst], *db = c->grad[b->dst];
-    double sum = 0;
-    for (size_t r = 0; r < c->n; r++)
-        sum += weights_product(net, c, r, a, b) *
-               (double)vec_dot(ld, da + r * ld, db + r * ld);
-    return sum;
+    return weights_product(net, c, r, a, b) * (double)vec_dot(ld, da + r * ld, db + r * ld);
 }
 
 void surgery_gram_mixes(const struct net *net, const struct net_level *level,
-                        const struct level_chunk *c, size_t K, double *gram)
+                        const struct level_chunk *c, size_t K, double *gram, size_t step)
 {
     const struct net_mix *mixes = net->mixes + level->first_mix;
     for (size_t i = 0; i < level->n_mixes; i++)
         for (size_t j = i; j < level->n_mixes; j++) {
             size_t k = mixes[i].task, l = mixes[j].task;
             if (k == NET_NONE || l == NET_NONE) continue;
-            gram[k * K + l] += mixes_product(net, level, c, &mixes[i], &mixes[j]);
+            for (size_t r = 0; r < c->n; r++)
+                add_product(gram + r / NET_BLOCK * step, K, k, l,
+                            mixes_product(net, level, c, r, &mixes[i], &mixes[j]));
         }
-    mirror(K, gram);
 }
 
 /* ---- surgery ---- */
 
-/* Coefficients from s->gram for the place that is next on the way back. */
-static void operate(struct surgery *s)
+/* The gram matrices of the thread's blocks, for the place that is next on the way back. */
+static double *cleared_grams(const struct surgery *s, size_t rows)
 {
-    if (s->kind == BALANCE_MGDA) {
-        balance_mgda(s->K, s->gram, s->scratch, s->coef);
-    } else {
-        balance_order(s->turn.seed, s->turn.step, s->turn.row, s->place, s->K, s->order);
-        balance_pcgrad(s->K, s->gram, s->order, s->scratch, s->coef);
-    }
-    s->place++;
+    size_t size = s->lane->spec.n_tasks * s->lane->spec.n_tasks;
+    double *own = s->lane->gram[s->place % 2] + s->first / NET_BLOCK * size;
+    return memset(own, 0, net_blocks(rows) * size * sizeof *own);
 }
 
-static void forget(struct surgery *s)
+/* Waits for the other threads' blocks, and computes the coefficients of that place. */
+static void operate(struct surgery *s)
 {
-    memset(s->gram, 0, s->K * s->K * sizeof *s->gram);
+    const struct surgery_spec *spec = &s->lane->spec;
+    const double *block = s->lane->gram[s->place % 2];
+    size_t K = spec->n_tasks;
+    thread_group_barrier(&spec->group, s->thread, "balance");
+    memset(s->gram, 0, K * K * sizeof *s->gram);
+    for (size_t i = 0; i < net_blocks(s->rows); i++, block += K * K)
+        for (size_t j = 0; j < K * K; j++) s->gram[j] += block[j];
+    if (spec->kind == BALANCE_MGDA) {
+        balance_mgda(K, s->gram, s->scratch, s->coef);
+    } else {
+        balance_order(s->turn.seed, s->turn.step, s->turn.row, s->place, K, s->order);
+        balance_pcgrad(K, s->gram, s->order, s->scratch, s->coef);
+    }
+    s->place++;
 }
 
 void surgery_towers(const struct net *net, const struct net_block *b, const float *params,
@@ -158,8 +190,8 @@ void surgery_towers(const struct net *net, const struct net_block *b, const floa
 {
     struct surgery *s = c->surgery;
     size_t ldz = net->buffers[b->src].width;
-    forget(s);
-    surgery_gram_towers(net, b, params, c, s->K, s->d, s->gram);
+    size_t K = s->lane->spec.n_tasks;
+    surgery_gram_towers(net, b, params, c, K, s->d, cleared_grams(s, c->n), K * K);
     operate(s);
     for (size_t r = 0; r < c->n; r++) {
         float *dz = c->grad[b->src] + r * ldz;
@@ -174,7 +206,7 @@ void surgery_towers(const struct net *net, const struct net_block *b, const floa
 void surgery_mixes(const struct net *net, const struct net_level *level,
                    struct level_chunk *c)
 {
-    forget(c->surgery);
-    surgery_gram_mixes(net, level, c, c->surgery->K, c->surgery->gram);
+    size_t K = c->surgery->lane->spec.n_tasks;
+    surgery_gram_mixes(net, level, c, K, cleared_grams(c->surgery, c->n), K * K);
     operate(c->surgery);
 }

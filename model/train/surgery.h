@@ -11,10 +11,14 @@
  * vector, the gradient sum_k g_k of z becomes sum_k coef_k g_k, coef from the inner
  * products of the lane (balance.h). Nothing else changes: towers, the tasks' gates and own
  * experts learn as ever, and what a shared gate of ple sends down, a combination made a
- * level above, is added as it is. */
+ * level above, is added as it is.
+ *
+ * Each thread has one chunk of the lane. At every such place the threads meet at a barrier, and
+ * each adds up the inner products of all blocks of NET_BLOCK rows, in order. */
 #ifndef MTPS_MODEL_TRAIN_SURGERY_H
 #define MTPS_MODEL_TRAIN_SURGERY_H
 
+#include "common/base/threads.h"
 #include "model/level.h"
 
 /* What the random order of pcgrad follows from: balance_order(). */
@@ -22,12 +26,13 @@ struct surgery_turn {
     uint64_t seed, step, row;
 };
 
+/* One thread's part. */
 struct surgery {
-    struct arena arena;
-    enum balance_kind kind;
+    const struct surgery_lane *lane;
+    size_t thread;
     struct surgery_turn turn;
-    size_t K;
-    size_t place;    /* places met so far on the way back */
+    size_t first, rows; /* its chunk's first row, and the rows of the lane */
+    size_t place;       /* places met so far on the way back */
     float **d;       /* [K] -> [rows, widest src] gradients of each task at towers */
     double *gram;    /* [K, K] */
     double *coef;    /* [K] */
@@ -35,20 +40,28 @@ struct surgery {
     uint32_t *order; /* [K, K - 1] */
 };
 
-/* For chunks of at most `rows` rows. */
-enum status surgery_create(const struct net *net, size_t n_tasks, enum balance_kind kind,
-                           size_t rows, struct surgery **out, struct error *err) MUST_USE;
-void surgery_destroy(struct surgery *s);
+struct surgery_spec {
+    enum balance_kind kind;
+    size_t n_tasks;
+    size_t lane_rows, chunk_rows; /* at most */
+    struct thread_group group;
+};
+struct surgery_lane;
+enum status surgery_create(const struct net *net, const struct surgery_spec *spec,
+                           struct surgery_lane **out, struct error *err) MUST_USE;
+void surgery_destroy(struct surgery_lane *lane);
+struct surgery *surgery_of(struct surgery_lane *lane, size_t thread);
 /* The way back starts. */
-void surgery_begin(struct surgery *s, const struct surgery_turn *turn);
+void surgery_begin(struct surgery *s, const struct surgery_turn *turn, size_t first, size_t rows);
 
-/* gram[K, K] += inner products over the chunk's rows. grad of the tower's first layers,
+/* gram[K, K] += inner products over the chunk's rows, with a stride of `step` doubles between
+ * the gram matrices of its blocks; 0 adds all to one. grad of the tower's first layers,
  * or of the mixtures, must be there; d: scratch as in struct surgery. */
 void surgery_gram_towers(const struct net *net, const struct net_block *b,
                          const float *params, const struct level_chunk *c, size_t K,
-                         float *const *d, double *gram);
+                         float *const *d, double *gram, size_t step);
 void surgery_gram_mixes(const struct net *net, const struct net_level *level,
-                        const struct level_chunk *c, size_t K, double *gram);
+                        const struct level_chunk *c, size_t K, double *gram, size_t step);
 
 /* A meeting block's gradient of its source: overwritten, or added to (b->add). */
 void surgery_towers(const struct net *net, const struct net_block *b, const float *params,

@@ -1,6 +1,4 @@
 # Timed programs are run by hand; they are no tests.
-add_executable(bench_layer1 bench_layer1.c ../lib/random_batch.c)
-target_link_libraries(bench_layer1 PRIVATE mtps_options mtps::model mtps::math)
 
 add_executable(bench_synth_mmoe synth_mmoe.c)
 target_link_libraries(bench_synth_mmoe PRIVATE mtps_options mtps::synth mtps::prepared mtps::model mtps::math)

@@ -131,7 +131,7 @@ static void trainee_open(struct trainee *t, int which, uint64_t seed)
     t->grad = need(mem_zeroed(t->n, sizeof *t->grad));
     for (size_t s = 0; s < 2; s++)
         t->slots[s] = need(mem_zeroed(t->n, sizeof *t->slots[s]));
-    need_ok(model_work_create(t->model, &caps, &t->work, &err), &err);
+    need_ok(model_work_create(t->model, &caps, 1, NULL, &t->work, &err), &err);
     model_init_params(t->model, seed, t->params);
 }
 
@@ -151,8 +151,8 @@ static void trainee_step(struct trainee *t, const struct batch *b, uint64_t step
         .kind = OPT_ADAM, .lr = 0.001, .beta1 = 0.9, .beta2 = 0.999, .eps = 1e-8};
     const double scale[K] = {1.0 / BATCH, 1.0 / BATCH};
     double loss[K] = {0};
-    struct model_rows rows = {.rows = NULL};
-    if (!model_step(t->model, t->params, b, &rows, scale, t->work, t->grad, NULL, loss)) {
+    const struct model_lane lane = {.batch = b, .grad = t->grad, .loss = loss};
+    if (!model_step(t->model, &(struct model_step){t->params, scale, NULL, &lane}, t->work)) {
         fputs("error: a loss is not finite\n", stderr);
         exit(70);
     }

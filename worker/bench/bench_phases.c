@@ -5,24 +5,26 @@
 
 #include "common/base/mem.h"
 
-enum { ROUND_STEPS = 8 };
+enum { MIN_STEPS = 8 };
 
 static enum status measure_round(struct trainer *t, struct threads *threads,
                                  struct step_phases *p, struct error *err)
 {
+    /* Batches are built for as many steps at once as there are threads. */
+    size_t n = threads_size(threads), steps = (MIN_STEPS + n - 1) / n * n;
     enum status st = ST_OK;
     threads_measure(threads, &p->account);
-    for (; st == ST_OK && p->steps < ROUND_STEPS; p->steps++) {
+    for (; st == ST_OK && p->steps < steps; p->steps++) {
         uint32_t flags = 0;
         st = trainer_step(t, &flags, err);
     }
     threads_measure(threads, NULL);
-    p->total_s = p->critical_s = p->account.serial_s / ROUND_STEPS;
+    p->total_s = p->critical_s = p->account.serial_s / (double)steps;
     for (size_t i = 0; i < p->account.n_phases; i++) {
         const struct threads_phase *phase = &p->account.phases[i];
-        p->total_s += phase->total_s / ROUND_STEPS;
-        p->critical_s += phase->busiest_s / ROUND_STEPS;
-        p->barriers += (double)phase->barriers / ROUND_STEPS;
+        p->total_s += phase->total_s / (double)steps;
+        p->critical_s += phase->busiest_s / (double)steps;
+        p->barriers += (double)phase->barriers / (double)steps;
     }
     return st;
 }

@@ -48,7 +48,7 @@ struct step_slot {
     struct part_run *runs;        /* [n_parts * n_tables] */
     struct wire_keys *pull;       /* [n_tables] */
     const uint32_t **place;       /* [n_local * n_tables] */
-    bool *has_dense;              /* [n_local] a dense gradient that is in no other lane's sum */
+    bool *has_dense;              /* [n_local] the lane has rows */
 };
 
 struct lanes {
@@ -503,17 +503,6 @@ static void reduce_pieces(const struct step_slot *slot, size_t first, size_t end
     for (struct range piece = r; piece.first < r.end; piece.first = piece.end) {
         piece.end = r.end - piece.first > DENSE_PIECE ? piece.first + DENSE_PIECE : r.end;
         reduce_dense(slot, first, end, grad, piece, bf16);
-    }
-}
-
-void lanes_reduce_own(struct lanes *l, size_t s, float *const *grad, struct range own)
-{
-    const struct step_slot *slot = &l->slots[s];
-    for (size_t lane = own.first, end; lane < own.end; lane = end) {
-        end = lane + ((size_t)1 << wire_largest_node(l->first + lane, l->first + own.end).level);
-        reduce_pieces(slot, lane, end, grad, (struct range){0, l->n_params}, l->bf16);
-        while (lane < end && !slot->has_dense[lane]) lane++;
-        while (++lane < end) slot->has_dense[lane] = false;
     }
 }
 

@@ -46,9 +46,6 @@ const struct wire_keys *lanes_pull(const struct lanes *l, size_t slot);
 /* Place of lane i's keys in the pulled rows, per table (NULL: the same place). */
 const uint32_t *const *lanes_place(const struct lanes *l, size_t slot, size_t lane);
 
-/* Optional, before lanes_reduce: a thread that has computed the lanes `own`
- * sums their dense gradients as far as the tree lets it, so that fewer cross to other cores. */
-void lanes_reduce_own(struct lanes *l, size_t slot, float *const *grad, struct range own);
 /* Sum gradients of the step in the slot. grad[i][P] of lane i (its subtree's
  * sum ends in the grad of the subtree's first present lane), row_grad[i][t]. Call for
  * every thread of n_threads, then lanes_parts(). */

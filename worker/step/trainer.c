@@ -13,16 +13,6 @@
 #include "worker/step/lanes.h"
 #include "worker/hot/plan/rates.h"
 
-/* What one lane owns. */
-struct trainer_lane {
-    struct model_work *work; /* of the thread with this lane's number; NULL: there is none */
-    float *grad;      /* [P] */
-    float **row_grad; /* [n_tables] -> [max_keys, dim] */
-    double *loss;     /* [n_tasks] */
-    float *logits;    /* [max_rows, n_tasks] */
-    bool finite;
-};
-
 /* A step from its message until the answer to it: whether it counts is known then. */
 struct in_flight_step {
     double *loss; /* [n_local, n_tasks] */
@@ -39,9 +29,10 @@ struct trainer {
     struct lanes **outgrown; /* [n_outgrown] earlier ones, to which messages may still point */
     size_t n_outgrown, max_outgrown;
     struct batches *batches;
-    struct trainer_lane *lane;                   /* [n_local] */
+    struct model_work *work; /* NULL: a worker without lanes */
+    struct model_lane *lane;             /* [n_local] */
     float **grads;                       /* [n_local] = lane[i].grad */
-    float *const **row_grads;            /* [n_local] = lane[i].row_grad */
+    float ***row_grads;                  /* [n_local] = lane[i].row_grad */
     size_t n_slots;                      /* steps whose batches are held */
     uint64_t built;                      /* next step whose batches are to be built */
     double *scale;                       /* [n_tasks] of a loss, without what rises */
@@ -49,8 +40,6 @@ struct trainer {
     uint64_t step;                       /* next one to compute */
     struct reply_queue *replies;
     struct stale_state *restored; /* of the checkpoint that this run goes on from, or NULL */
-    const float *dense;                  /* parameters and rows of the step at work */
-    const float *const *pulled;
     struct in_flight_step *in_flight; /* [n_in_flight] by step */
     size_t n_in_flight;
     uint32_t flags; /* of the answers since the last edge; WIRE_SAVING when none came */
@@ -66,10 +55,10 @@ struct trainer {
 static enum status make_lane(struct trainer *t, size_t i, struct error *err)
 {
     const struct session *s = t->spec.session;
-    struct trainer_lane *lane = &t->lane[i];
+    struct model_lane *lane = &t->lane[i];
     struct arena *a = &t->arena;
     t->grads[i] = ARENA_WITH(mem_hot, a, lane->grad, model_n_params(s->model));
-    t->row_grads[i] = ARENA_ARRAY(a, lane->row_grad, t->n_tables);
+    lane->row_grad = ARENA_ARRAY(a, t->row_grads[i], t->n_tables);
     ARENA_ARRAY(a, lane->loss, t->n_tasks);
     ARENA_ARRAY(a, lane->logits, t->caps.caps.max_rows * t->n_tasks);
     return arena_status(a, "trainer", err);
@@ -95,15 +84,12 @@ static enum status make_buffers(struct trainer *t, struct error *err)
         t->lanes = NULL;
     }
     TRY(lanes_create(&spec, &t->lanes, err));
-    for (size_t i = 0; i < t->n_local; i++) {
-        struct trainer_lane *lane = &t->lane[i];
-        model_work_destroy(lane->work);
-        lane->work = NULL;
-        if (i < threads_size(t->spec.threads))
-            TRY(model_work_create(s->model, &t->caps.caps, &lane->work, err));
+    model_work_destroy(t->work);
+    t->work = NULL;
+    if (t->n_local) TRY(model_work_create(s->model, &t->caps.caps, t->n_local, t->spec.threads, &t->work, err));
+    for (size_t i = 0; i < t->n_local; i++)
         for (size_t k = 0; k < t->n_tables; k++)
-            ARENA_ARRAY(&t->arena, lane->row_grad[k], t->caps.max_keys[k] * s->tables->dim[k]);
-    }
+            ARENA_ARRAY(&t->arena, t->row_grads[i][k], t->caps.max_keys[k] * s->tables->dim[k]);
     return arena_status(&t->arena, "trainer", err);
 }
 
@@ -219,59 +205,48 @@ void trainer_destroy(struct trainer *t)
     for (size_t i = 0; i < t->n_outgrown; i++) lanes_destroy(t->outgrown[i]);
     mem_free(t->outgrown);
     session_caps_close(&t->caps);
-    for (size_t i = 0; t->lane && i < t->n_local; i++) {
-        struct trainer_lane *lane = &t->lane[i];
-        model_work_destroy(lane->work);
-    }
+    model_work_destroy(t->work);
     reply_queue_destroy(t->replies);
     stale_state_destroy(t->restored);
     arena_close(&t->arena);
     mem_free(t);
 }
 
-/* ---- phases, each run by all threads ---- */
+/* ---- gradients ---- */
 
-/* The gradients of a lane's rows as they travel, before any sum. */
-static void round_lane(const struct trainer *t, struct trainer_lane *lane, const struct batch *b)
+/* Returns whether all losses and gradients are finite. */
+static bool compute_lanes(struct trainer *t)
 {
-    const struct session *s = t->spec.session;
-    for (size_t i = 0; i < t->n_tables; i++)
-        bfloat16_round(b->tables[i].n * s->tables->dim[i], lane->row_grad[i]);
-}
-
-/* Neighbours in the tree of lanes. */
-static struct range lanes_of(const struct trainer *t, size_t thread)
-{
-    size_t n = threads_size(t->spec.threads);
-    if (n > t->n_local) n = t->n_local;
-    return thread < n ? partition_part(t->n_local, thread, n) : (struct range){0, 0};
-}
-
-static void compute_phase(void *arg, size_t thread)
-{
-    struct trainer *t = arg;
-    const struct session *s = t->spec.session;
-    size_t slot = t->step % t->n_slots;
-    struct range own = lanes_of(t, thread);
-    for (size_t i = own.first; i < own.end; i++) {
-        struct trainer_lane *lane = &t->lane[i];
-        const struct batch *batch = batches_of(t->batches, t->step)[i];
-        struct model_rows rows = {.rows = t->pulled, .place = lanes_place(t->lanes, slot, i)};
-        struct model_work *work = t->lane[thread].work;
-        if (i != own.first) model_work_same_params(work);
-        if (t->spec.dwa) model_work_weigh(work, dwa_weight(t->spec.dwa));
-        lane->finite = model_step(s->model, t->dense, batch, &rows, t->scale_now,
-                                  work, lane->grad, lane->row_grad, lane->loss);
-        memcpy(lane->logits, model_work_logits(work), batch->n_rows * t->n_tasks * sizeof(float));
-        if (t->bf16 && lane->finite) round_lane(t, lane, batch);
+    const struct model_step step = {.params = reply_queue_dense(t->replies, t->step),
+                                    .scale = t->scale_now,
+                                    .weight = t->spec.dwa ? dwa_weight(t->spec.dwa) : NULL,
+                                    .lanes = t->lane};
+    for (size_t i = 0; i < t->n_local; i++) {
+        t->lane[i].batch = batches_of(t->batches, t->step)[i];
+        t->lane[i].rows = (struct model_rows){.rows = reply_queue_rows(t->replies, t->step),
+                                              .place = lanes_place(t->lanes, t->step % t->n_slots, i)};
     }
-    lanes_reduce_own(t->lanes, slot, t->grads, own);
+    return t->n_local == 0 || model_step(t->spec.session->model, &step, t->work);
+}
+
+/* The gradients of the lanes' rows as they travel, before any sum. */
+static void round_rows(const struct trainer *t, size_t thread)
+{
+    const size_t *dim = t->spec.session->tables->dim;
+    for (size_t i = 0; i < t->n_local; i++)
+        for (size_t k = 0; k < t->n_tables; k++) {
+            size_t rows = batches_of(t->batches, t->step)[i]->tables[k].n;
+            struct range own = partition_part(rows, thread, threads_size(t->spec.threads));
+            bfloat16_round((own.end - own.first) * dim[k], t->lane[i].row_grad[k] + own.first * dim[k]);
+        }
+    if (t->n_local > 1) threads_barrier(t->spec.threads, thread, "reduce");
 }
 
 static void reduce_phase(void *arg, size_t thread)
 {
     struct trainer *t = arg;
-    lanes_reduce(t->lanes, t->step % t->n_slots, t->grads, t->row_grads, thread,
+    if (t->bf16) round_rows(t, thread);
+    lanes_reduce(t->lanes, t->step % t->n_slots, t->grads, (float *const *const *)t->row_grads, thread,
                  threads_size(t->spec.threads));
 }
 
@@ -410,13 +385,6 @@ enum status trainer_begin(struct trainer *t, struct error *err)
     return exchange(t, &first, t->step, err);
 }
 
-static bool all_finite(const struct trainer *t)
-{
-    for (size_t i = 0; i < t->n_local; i++)
-        if (!t->lane[i].finite) return false;
-    return true;
-}
-
 /* A lane's loss is divided by the rows of a full batch. Gives the rows of the step. */
 static uint64_t note_losses(struct trainer *t)
 {
@@ -439,7 +407,6 @@ static void sleep_instead(struct trainer *t)
     struct timespec time = {.tv_sec = (time_t)t->spec.sleep_s};
     time.tv_nsec = (long)(1e9 * (t->spec.sleep_s - (double)time.tv_sec));
     nanosleep(&time, NULL);
-    for (size_t i = 0; i < t->n_local; i++) t->lane[i].finite = true;
 }
 
 enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
@@ -448,24 +415,23 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
     struct wire_step message = empty_message(t, t->step + 1);
     message.flags = *flags;
     t->flags = (t->flags & WIRE_REQUESTS) | WIRE_SAVING;
-    t->dense = reply_queue_dense(t->replies, t->step);
-    t->pulled = reply_queue_rows(t->replies, t->step);
     t->rows_lag = reply_queue_lag(t->replies, t->step, &t->network_lag);
     double start = clock_seconds();
     for (size_t k = 0; k < t->n_tasks; k++)
         t->scale_now[k] = t->scale[k] * rates_loss(t->spec.session->rates, k, t->step);
+    bool finite = true;
     if (t->spec.sleep_s > 0)
         sleep_instead(t);
     else
-        threads_run(t->spec.threads, "compute", compute_phase, t);
+        finite = compute_lanes(t);
     t->times.model += busy_since(t, start);
     t->rows += note_losses(t);
-    if (!all_finite(t)) {
+    if (!finite) {
         message.flags |= WIRE_NONFINITE;
     } else if (t->n_local) {
         start = clock_seconds();
         if (t->n_local > 1 || t->bf16) threads_run(t->spec.threads, "reduce", reduce_phase, t);
-        message.parts = lanes_parts(t->lanes, slot, t->grads, t->row_grads, &message.n_parts);
+        message.parts = lanes_parts(t->lanes, slot, t->grads, (float *const *const *)t->row_grads, &message.n_parts);
         t->times.keys += clock_seconds() - start;
     }
     TRY(exchange(t, &message, t->step + 1, err));

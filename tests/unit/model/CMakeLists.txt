@@ -3,6 +3,7 @@ mtps_test(unit option_gradient LINK mtps::reference SOURCES test_model_toy.c toy
 mtps_test(unit model_tensors LINK mtps::reference SOURCES test_model_toy.c)
 mtps_test(unit model_routing LINK mtps::reference SOURCES test_model_toy.c)
 mtps_test(unit model_step LINK mtps::reference SOURCES test_model_toy.c)
+mtps_test(unit step_threads LINK mtps::reference SOURCES test_model_toy.c)
 mtps_test(unit members LINK mtps::reference SOURCES test_model_toy.c)
 mtps_test(unit model_create LINK mtps::reference SOURCES test_model_toy.c)
 mtps_test(unit model_funnel LINK mtps::reference SOURCES test_model_toy.c)

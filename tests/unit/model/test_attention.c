@@ -79,7 +79,8 @@ static void close_fixture(struct fixture *f)
     arena_close(&f->arena);
 }
 
-/* Takes ranges of `step` examples, and of `step` embedding rows, from the last to the first. */
+/* Takes ranges of `step` examples, and `step` shares of the embedding rows, from the last to the
+ * first. */
 static struct result train(struct fixture *f, size_t step, size_t round_rows)
 {
     const size_t dim = f->shape.dim, caps[] = {ROWS, f->batch.ids[LIST].n};
@@ -90,31 +91,40 @@ static struct result train(struct fixture *f, size_t step, size_t round_rows)
     assert_non_null(ARENA_ARRAY(&f->arena, r.pooled, ROWS * dim));
     assert_non_null(ARENA_ARRAY(&f->arena, r.grad, f->n_params));
     assert_non_null(ARENA_ARRAY(&f->arena, r.row_grad, f->n_table));
+    const struct model_input pooled = {.table = 1, .width = dim};
+    struct row_grads *sources;
+    assert_int_equal(row_grads_create(2, &sources, &err), ST_OK);
+    assert_int_equal(row_grads_add(sources, row_source_pooled(&pooled, f->d, dim), &err),
+                     ST_OK);
     assert_int_equal(attention_lane_create(f->m, &(struct model_caps){ROWS, caps},
-                                           round_rows, &lane, &err),
+                                           round_rows, sources, &lane, &err),
                      ST_OK);
     assert_int_equal(attention_scratch_create(f->m, &scratch, &err), ST_OK);
     const struct attention_view *v = attention_lane_begin(
-        f->m, f->params, &f->batch.batch, &f->batch.model_rows, &r.row_grad, lane);
-    const struct attention_partials p = attention_partials(lane);
+        f->m, f->params, &f->batch.batch, &f->batch.model_rows, lane);
     for (size_t round = 0; round < ROWS; round += round_rows) {
         size_t rows = ROWS - round < round_rows ? ROWS - round : round_rows;
         for (size_t i = (rows + step - 1) / step; i-- > 0;) {
             size_t first = round + i * step,
                    n = rows - i * step < step ? rows - i * step : step;
             attention_forward(lane, first, n, scratch);
-            memcpy(v->row_grad[1] + first * dim, f->d + first * dim,
-                   n * dim * sizeof *f->d);
             attention_backward(lane, first, n, scratch);
         }
-        for (size_t block = 0; block * ATTENTION_BLOCK < rows; block++)
-            for (size_t i = 0; i < p.n; i++) r.grad[p.at + i] += p.v[block * p.n + i];
+        attention_sums(
+            lane, rows,
+            &(struct sums){.share.end = UINT64_MAX, .grad = r.grad, .resume = round > 0});
     }
-    for (size_t i = f->n_table / dim / step + 1; i-- > 0;)
-        attention_row_gradients(lane, 0, (struct range){i * step, (i + 1) * step});
+    const struct row_target to = {r.row_grad, dim};
+    struct share all = {0};
+    row_grads_of_table(sources, &f->batch.batch, 0, dim, to, &all);
+    for (size_t i = step; i-- > 0;) {
+        struct share share = share_of(&all, i, step);
+        assert_true(row_grads_of_table(sources, &f->batch.batch, 0, dim, to, &share));
+    }
     memcpy(r.pooled, v->pooled[0], ROWS * dim * sizeof *r.pooled);
     attention_scratch_destroy(scratch);
     attention_lane_destroy(lane);
+    row_grads_destroy(sources);
     return r;
 }
 

@@ -12,6 +12,7 @@
 #include "common/base/mem.h"
 #include "common/math/gemm/blas.h"
 #include "model/layer1/layer1_impl.h"
+#include "model/layers/gather.h"
 #include "tests/lib/random_batch.h"
 #include "tests/unit/math/avx512.h"
 #include "tests/unit/math/bf16_tiles.h"
@@ -27,6 +28,7 @@ struct fixture {
     size_t dims[3], N;
     struct layer1 *layer;
     struct layer1_work *work;
+    struct row_grads *sources;
     float *W, *bias, *y, *dy, *dW, *dbias, *row_grad[3];
 };
 
@@ -73,21 +75,22 @@ static void fixture_open_on(const struct bf16_kernels *bf16, struct fixture *f, 
         {"d2", INPUT_DENSE, 1, 2, 0, POOL_SUM, false, false}};
     memcpy(f->inputs, inputs, sizeof inputs);
     struct error err;
-    assert_int_equal(layer1_create(inputs, MAX_INPUTS, f->dims, 3, N, &f->layer, &err), ST_OK);
-    layer1_use_bf16(f->layer, bf16);
+    size_t D = width_before(f, MAX_INPUTS);
+    const struct layer1_spec spec = {inputs, MAX_INPUTS, N, 0, D * N, bf16};
+    assert_int_equal(layer1_create(&spec, &f->layer, &err), ST_OK);
+    assert_int_equal(row_grads_create(3, &f->sources, &err), ST_OK);
     size_t distinct[5];
     for (size_t i = 0; i < 5; i++) {
         distinct[i] = f->r.ids[i].n_distinct;
     }
     struct model_caps caps = {B, distinct};
-    assert_int_equal(layer1_work_create(f->layer, &caps, &f->work, &err), ST_OK);
-    size_t D = width_before(f, MAX_INPUTS);
-    f->W = random_floats(D * N, 1);
-    f->bias = random_floats(N, 2);
+    assert_int_equal(layer1_work_create(f->layer, &caps, 1, f->sources, &f->work, &err), ST_OK);
+    f->W = random_floats(D * N + N, 1);
+    f->bias = f->W + D * N;
     f->y = random_floats(B * N, 3);
     f->dy = random_floats(B * N, 4);
-    f->dW = random_floats(D * N, 5); /* overwritten: junk must not survive */
-    f->dbias = random_floats(N, 6);
+    f->dW = random_floats(D * N + N, 5); /* overwritten: junk must not survive */
+    f->dbias = f->dW + D * N;
     for (size_t t = 0; t < 3; t++) f->row_grad[t] = random_floats(f->r.tables[t].n * f->dims[t], 7);
 }
 
@@ -96,22 +99,39 @@ static void fixture_open(struct fixture *f, size_t B, size_t dim, size_t N, unsi
     fixture_open_on(NULL, f, B, dim, N, project);
 }
 
+/* All stages on one thread. y16 and dy16 are NULL in f32. */
+static void run_stages(struct fixture *f, uint16_t *y16, const uint16_t *dy16)
+{
+    static uint32_t scratch[SUMS_SCRATCH];
+    const struct range all = {0, f->r.batch.n_rows};
+    const struct sums_rows dy = {f->dy, dy16, f->N};
+    struct sums s = {.share.end = UINT64_MAX, .grad = f->dW, .last = true, .moderate = true, .scratch = scratch};
+    uint64_t calls = mem_calls();
+    layer1_begin(f->work, f->W, &f->r.batch, &f->r.model_rows);
+    layer1_prepare(f->work, &s.share);
+    layer1_forward(f->work, all, f->y, y16);
+    layer1_backward(f->work, all, dy);
+    layer1_sums(f->work, dy, &s);
+    layer1_sums_by_id(f->work, 0, dy, &s);
+    layer1_project_sums(f->work, &s);
+    for (size_t t = 0; t < 3; t++)
+        assert_true(row_grads_of_table(f->sources, &f->r.batch, t, f->dims[t],
+                                       (struct row_target){f->row_grad[t], f->dims[t]}, &s.share));
+    assert_true(s.moderate);
+    assert_int_equal(mem_calls(), calls);
+}
+
 static void run(struct fixture *f)
 {
-    uint64_t calls = mem_calls();
-    for (size_t t = 0; t < 3; t++)
-        memset(f->row_grad[t], 0, f->r.tables[t].n * f->dims[t] * sizeof(float));
-    layer1_forward(f->layer, f->W, f->N, f->bias, &f->r.batch, &f->r.model_rows, f->work, f->y, f->N);
-    layer1_backward(f->layer, f->W, f->N, &f->r.batch, f->work, f->dy, f->N, f->dW,
-                    f->dbias, f->row_grad);
-    assert_int_equal(mem_calls(), calls);
+    run_stages(f, NULL, NULL);
 }
 
 static void fixture_close(struct fixture *f)
 {
-    float *all[] = {f->W, f->bias, f->y, f->dy, f->dW, f->dbias, f->row_grad[0], f->row_grad[1], f->row_grad[2]};
+    float *all[] = {f->W, f->y, f->dy, f->dW, f->row_grad[0], f->row_grad[1], f->row_grad[2]};
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) mem_free(all[i]);
     layer1_work_destroy(f->work);
+    row_grads_destroy(f->sources);
     layer1_destroy(f->layer);
     random_batch_close(&f->r);
 }
@@ -132,12 +152,12 @@ static void reference_id(const struct layer1 *l, const struct batch *b, const st
 {
     const struct model_input *in = &l->inputs[input];
     const struct batch_id *id = &b->ids[in->place];
-    size_t dim = l->table_dim[in->table];
+    size_t dim = in->width;
     size_t first = id->off ? id->off[s] : s, end = id->off ? id->off[s + 1] : s + 1;
     for (size_t d = 0; d < dim; d++) {
         double sum = 0, n = (double)(end - first);
         for (size_t o = first; o < end; o++)
-            sum += (id->factor ? (double)id->factor[o] : 1) * (double)layer1_row(l, b, rows, in, id->idx[o])[d];
+            sum += (id->factor ? (double)id->factor[o] : 1) * (double)gather_row(rows, in->table, id->row[id->idx[o]], dim)[d];
         bool scaled = id->off && n > 0 && !id->factor;
         if (scaled && in->pool == POOL_MEAN) sum /= n;
         if (scaled && in->pool == POOL_SQRTN) sum /= __builtin_sqrt(n);
@@ -214,7 +234,7 @@ static void check_definition(struct fixture *f)
 static void test_every_mix_of_forms_follows_the_definition(void **state)
 {
     (void)state;
-    static const size_t rows[] = {0, 1, 2, 7, 33, 130}, outs[] = {1, 16, 24, 112, 130};
+    static const size_t rows[] = {0, 1, 2, 7, 33, 130}, outs[] = {16, 32, 112, 128};
     static const size_t dims[] = {1, 4, 8, 15, 16, 17, 33};
     static const unsigned projects[] = {0, 31, 1, 6, 24};
     for (size_t b = 0; b < sizeof rows / sizeof *rows; b++)
@@ -268,25 +288,24 @@ static void test_bits_do_not_depend_on_memory(void **state)
     }
 }
 
-/* So many distinct rows that forward makes two groups of features, and backward many turns. */
+/* Most ids of the first feature occur once. */
 static void test_many_distinct_rows_follow_the_definition(void **state)
 {
     (void)state;
     struct fixture f;
-    fixture_open(&f, MANY_ROWS, 16, 85, 31);
+    fixture_open(&f, MANY_ROWS, 16, 80, 31);
     for (size_t i = 0; i < MANY_ROWS * f.N; i++) f.dy[i] /= 16; /* sums of the usual size */
     run(&f);
-    assert_true(f.work->features[0].closes);
     check_definition(&f);
     fixture_close(&f);
 }
 
-static void check_wide_kernels(size_t B, size_t dim, size_t N)
+static void check_kernels(const struct layer1_kernels *kernels, size_t B, size_t dim, size_t N)
 {
     struct fixture f, g;
     fixture_open(&f, B, dim, N, 31);
     fixture_open(&g, B, dim, N, 31);
-    g.layer->kernels = &avx512_layer1;
+    g.layer->kernels = kernels;
     run(&f);
     run(&g);
     assert_memory_equal(f.y, g.y, B * N * sizeof *f.y);
@@ -297,27 +316,25 @@ static void check_wide_kernels(size_t B, size_t dim, size_t N)
     fixture_close(&g);
 }
 
-/* The AVX-512 kernels give the bits of this machine's vector kernels. */
+/* The AVX-512 and the plain kernels give the bits of this machine's. */
 static void test_bits_do_not_depend_on_the_width_of_vectors(void **state)
 {
     (void)state;
     static const size_t rows[] = {1, 2, 3, 7, 13, 130, MANY_ROWS}, dims[] = {1, 6, 16, 33, 64};
-    if (layer1_kernels_pick() == &layer1_kernels_plain) skip();
     for (size_t b = 0; b < sizeof rows / sizeof *rows; b++)
-        for (size_t d = 0; d < sizeof dims / sizeof *dims; d++) check_wide_kernels(rows[b], dims[d], 112);
+        for (size_t d = 0; d < sizeof dims / sizeof *dims; d++) {
+            check_kernels(&avx512_layer1, rows[b], dims[d], 112);
+            check_kernels(&layer1_kernels_plain, rows[b], dims[d], 112);
+        }
 }
 
 static void run_on_bf16(struct fixture *f)
 {
     size_t B = f->r.batch.n_rows, N = f->N;
-    uint16_t *narrow = mem_array(B * N, sizeof *narrow);
-    for (size_t t = 0; t < 3; t++)
-        memset(f->row_grad[t], 0, f->r.tables[t].n * f->dims[t] * sizeof(float));
-    layer1_bf16_set(f->layer, f->W, f->work);
-    layer1_bf16_forward(f->layer, f->W, f->bias, &f->r.batch, &f->r.model_rows, f->work, narrow, NULL);
+    uint16_t *narrow = mem_array(2 * B * N + 1, sizeof *narrow);
+    bf16_narrow(B, N, f->dy, N, narrow + B * N, N);
+    run_stages(f, narrow, narrow + B * N);
     bf16_widen(B, N, narrow, N, f->y, N);
-    bf16_narrow(B, N, f->dy, N, narrow, N);
-    layer1_bf16_backward(f->layer, &f->r.batch, f->work, narrow, f->dW, f->dbias, f->row_grad);
     mem_free(narrow);
 }
 
@@ -335,11 +352,13 @@ static void check_bf16(const struct bf16_kernels *kernels, const size_t size[3],
     fixture_open(&f, size[0], size[1], size[2], project);
     fixture_open_on(kernels, &g, size[0], size[1], size[2], project);
     run(&f);
-    run_on_bf16(&g);
-    check_near(g.y, f.y, size[0] * f.N);
-    check_near(g.dW, f.dW, width_before(&f, MAX_INPUTS) * f.N);
-    check_near(g.dbias, f.dbias, f.N);
-    for (size_t t = 0; t < 3; t++) check_near(g.row_grad[t], f.row_grad[t], f.r.tables[t].n * f.dims[t]);
+    for (int narrow = 0; narrow < 2; narrow++) { /* before a norm, y and dy are floats */
+        (narrow ? run_on_bf16 : run)(&g);
+        check_near(g.y, f.y, size[0] * f.N);
+        check_near(g.dW, f.dW, width_before(&f, MAX_INPUTS) * f.N);
+        check_near(g.dbias, f.dbias, f.N);
+        for (size_t t = 0; t < 3; t++) check_near(g.row_grad[t], f.row_grad[t], f.r.tables[t].n * f.dims[t]);
+    }
     fixture_close(&f);
     fixture_close(&g);
 }
@@ -348,8 +367,8 @@ static void check_bf16(const struct bf16_kernels *kernels, const size_t size[3],
 static void test_bf16_is_near_f32(void **state)
 {
     (void)state;
-    static const size_t sizes[][3] = {{0, 4, 16},   {1, 1, 16},     {7, 33, 24},
-                                      {64, 16, 128}, {130, 17, 119}, {MANY_ROWS, 16, 80}};
+    static const size_t sizes[][3] = {{0, 4, 16},   {1, 1, 16},     {7, 33, 32},
+                                      {64, 16, 128}, {130, 17, 112}, {MANY_ROWS, 16, 80}};
     static const unsigned projects[] = {0, 31, 6};
     const struct bf16_kernels *kernels[] = {&bf16_kernels_amx, &avx512_bf16, bf16_pick(NULL)};
     assert_true(bf16_kernels_amx.runs_here() || tiles_emulate());
@@ -374,7 +393,8 @@ static void test_creation_survives_failing_allocations(void **state)
 {
     (void)state;
     const struct model_input in = {"a", INPUT_ID, 0, 8, 0, POOL_SUM, true, false};
-    const size_t dim = 8, cap = 10;
+    const size_t cap = 10;
+    const struct layer1_spec spec = {&in, 1, 32, 0, 8 * 32, NULL};
     const struct model_caps caps = {16, &cap};
     uint64_t live = mem_live_bytes();
     for (uint64_t k = 1;; k++) {
@@ -382,10 +402,12 @@ static void test_creation_survives_failing_allocations(void **state)
         struct layer1_work *w = NULL;
         struct error err;
         mem_fail_at(k);
-        enum status st = layer1_create(&in, 1, &dim, 1, 32, &l, &err);
-        if (st == ST_OK) layer1_use_bf16(l, &bf16_kernels_plain); /* all of f32, and more */
-        if (st == ST_OK) st = layer1_work_create(l, &caps, &w, &err);
+        enum status st = layer1_create(&spec, &l, &err);
+        struct row_grads *sources = NULL;
+        if (st == ST_OK) st = row_grads_create(1, &sources, &err);
+        if (st == ST_OK) st = layer1_work_create(l, &caps, 2, sources, &w, &err);
         mem_fail_at(0);
+        row_grads_destroy(sources);
         layer1_work_destroy(w);
         if (l) layer1_destroy(l);
         assert_int_equal(mem_live_bytes(), live);

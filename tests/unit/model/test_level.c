@@ -12,6 +12,7 @@
 #include "common/base/rng.h"
 #include "common/math/gemm/blas.h"
 #include "model/layers/layers.h"
+#include "model/layers/sums.h"
 #include "model/layers/mix.h"
 #include "tests/lib/reference.h"
 
@@ -179,7 +180,13 @@ static void check_product_backward(size_t in, size_t out, size_t ldw)
     float *dy = random_floats(rows * ldy, 3), *dx = random_floats(rows * ldx, 4);
     float *dw = random_floats(in * ldw, 5), *db = random_floats(out, 6);
     float *dw0 = random_floats(in * ldw, 5), *db0 = random_floats(out, 6);
-    layers_product_backward(false, rows, in, out, x, ldx, w, ldw, dy, ldy, dx, ldx, dw, db);
+    layers_product_backward(false, rows, in, out, w, ldw, dy, ldy, dx, ldx);
+    struct sums sums = {.share.end = UINT64_MAX, .grad = dw, .resume = true};
+    const struct sums_rows rows_of_dy = {dy, NULL, ldy};
+    sums_product(&sums, &(struct matrix){.in = in, .out = out, .ldw = ldw}, SUMS_NO_BIAS, rows,
+                 (struct sums_rows){x, NULL, ldx}, rows_of_dy);
+    sums.grad = db;
+    sums_columns(&sums, 0, rows, out, rows_of_dy);
     for (size_t i = 0; i < in; i++)
         for (size_t j = 0; j < out; j++) {
             double want = (double)dw0[i * ldw + j];

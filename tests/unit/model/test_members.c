@@ -44,7 +44,7 @@ static void create(struct both *b, const struct toy_cfg *cfg)
     if (model_create(&spec, &b->all, &err) != ST_OK) fail_msg("%s", err.text);
     b->n_params = model_n_params(b->all);
     b->params = mem_zeroed(b->n_params, sizeof(float));
-    b->grad = mem_array(b->n_params, sizeof(float));
+    b->grad = mem_zeroed(b->n_params, sizeof(float));
     model_init_params(b->all, 5, b->params);
     for (size_t t = 0; t < spec.n_tables; t++) {
         struct rng r = rng_make(9, RNG_TEST, t);
@@ -86,7 +86,7 @@ static void become(struct both *b, size_t i)
     model_work_destroy(t->work);
     model_destroy(t->model);
     assert_int_equal(model_create(&spec, &t->model, &err), ST_OK);
-    assert_int_equal(model_work_create(t->model, &caps, &t->work, &err), ST_OK);
+    assert_int_equal(model_work_create(t->model, &caps, 1, NULL, &t->work, &err), ST_OK);
     memcpy(t->params, b->params + i * (b->n_params / N), t->n_params * sizeof(float));
     for (size_t k = 0; k < spec.n_tables; k++)
         for (size_t u = 0; u < t->batch.tables[k].n; u++)
@@ -105,9 +105,10 @@ static void learn_as_if_alone(const struct toy_cfg *cfg)
     create(&b, cfg);
     struct toy *t = &b.toy;
     struct model_caps caps = caps_of(&b);
-    assert_int_equal(model_work_create(b.all, &caps, &work, &err), ST_OK);
-    assert_true(model_step(b.all, b.params, &t->batch, &b.at, t->scale, work, b.grad,
-                           b.row_grad, loss));
+    assert_int_equal(model_work_create(b.all, &caps, 1, NULL, &work, &err), ST_OK);
+    const struct model_lane lane = {&t->batch, b.at, b.grad, b.row_grad, loss, NULL};
+    assert_true(
+        model_step(b.all, &(struct model_step){b.params, t->scale, NULL, &lane}, work));
     for (size_t i = 0; i < N; i++) {
         become(&b, i);
         assert_true(toy_step(t));

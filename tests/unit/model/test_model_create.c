@@ -128,7 +128,7 @@ static void check_failing_allocations(const struct toy_cfg *cfg)
         struct error err;
         mem_fail_at(k);
         st = model_create(&t.spec, &m, &err);
-        if (st == ST_OK) st = model_work_create(m, &caps, &w, &err);
+        if (st == ST_OK) st = model_work_create(m, &caps, 1, NULL, &w, &err);
         mem_fail_at(0);
         assert_true(st == ST_OK || st == ST_NOMEM);
         model_work_destroy(w);

@@ -336,7 +336,7 @@ static void make_work(struct toy *t)
     for (size_t f = 0; f < TOY_IDS; f++) cap[f] = VOCABULARY + t->batch.ids[f].n;
     struct model_caps caps = {t->batch.n_rows, cap};
     struct error err;
-    assert_int_equal(model_work_create(t->model, &caps, &t->work, &err), ST_OK);
+    assert_int_equal(model_work_create(t->model, &caps, 1, NULL, &t->work, &err), ST_OK);
 }
 
 int toy_setup(void **state)
@@ -391,8 +391,8 @@ void toy_randomise(struct toy *t)
 
 bool toy_step(struct toy *t)
 {
-    return model_step(t->model, t->params, &t->batch, &t->rows, t->scale, t->work,
-                      t->grad, t->row_grad, t->loss);
+    const struct model_lane lane = {&t->batch, t->rows, t->grad, t->row_grad, t->loss, NULL};
+    return model_step(t->model, &(struct model_step){t->params, t->scale, t->weight, &lane}, t->work);
 }
 
 /* Weight of row r's label of task k in the loss, 0 where there is none. */

@@ -76,6 +76,7 @@ struct toy {
     float *table[TOY_TABLES]; /* [U, dim] what rows points at (place is a permutation) */
     float *grad, *row_grad[TOY_TABLES];
     double *scale, *loss; /* [K] */
+    const double *weight; /* [K] of dwa, or NULL */
     struct model_work *work;
     void *memory[128]; /* owned arrays */
     size_t n_memory;

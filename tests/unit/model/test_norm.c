@@ -43,7 +43,7 @@ static void near(float got, double want)
 struct sample {
     size_t n, ld;
     float x[ROWS * (WIDEST + GAP)], y[ROWS * (WIDEST + GAP)], gain[WIDEST], bias[WIDEST];
-    float memory[NORM_MEMORY(ROWS, WIDEST)];
+    float memory[ROWS * NORM_MEMORY(WIDEST)];
 };
 
 static void sample_make(size_t n, struct sample *s)
@@ -95,7 +95,12 @@ static void backward_is_the_derivative(void **state)
         memcpy(was, dy, sizeof was);
         for (size_t j = 0; j < n; j++)
             want_gain[j] = want_bias[j] = dgain[j] = dbias[j] = 2;
-        norm_backward(ROWS, n, s.gain, s.memory, dy, s.ld, dgain, dbias);
+        norm_backward(ROWS, n, s.gain, s.memory, dy, s.ld);
+        for (size_t r = 0; r < ROWS; r++)
+            for (size_t j = 0; j < n; j++) {
+                dgain[j] += s.memory[r * NORM_MEMORY(n) + j];
+                dbias[j] += s.memory[r * NORM_MEMORY(n) + n + j];
+            }
         for (size_t r = 0; r < ROWS; r++) {
             double xhat[WIDEST], N = (double)n;
             const float *d = was + r * s.ld;
@@ -121,7 +126,7 @@ static void backward_is_the_derivative(void **state)
 static void constant_rows_become_the_bias(void **state)
 {
     (void)state;
-    float y[20], gain[20], bias[20], memory[NORM_MEMORY(1, 20)];
+    float y[20], gain[20], bias[20], memory[NORM_MEMORY(20)];
     fill(20, 1, gain);
     fill(20, 2, bias);
     for (size_t j = 0; j < 20; j++) y[j] = 1024;

@@ -42,7 +42,7 @@ static void run(const struct toy_cfg *cfg, enum balance_kind kind, const double 
     c.balance.kind = kind;
     toy_create(t, &c);
     toy_randomise(t);
-    if (weight != NULL) model_work_weigh(t->work, weight);
+    t->weight = weight;
     for (size_t k = 0; scale != NULL && k < c.n_tasks; k++) t->scale[k] = scale[k];
     assert_true(toy_step(t));
 }

@@ -61,7 +61,11 @@ void toy_check_gradients(const struct toy_cfg *cfg)
     toy_randomise(&t);
     for (size_t i = 0; i < t.spec.n_tables; i++) /* the step must overwrite, not add */
         memset(t.row_grad[i], 0x7f, t.batch.tables[i].n * t.table_dim[i] * sizeof(float));
-    memset(t.grad, 0x7f, t.n_params * sizeof(float));
+    size_t n;
+    const struct model_tensor *list = model_tensors(t.model, &n);
+    for (size_t i = 0; i < n; i++)
+        for (size_t r = 0; r < list[i].rows; r++)
+            memset(t.grad + list[i].offset + r * list[i].stride, 0x7f, list[i].cols * sizeof(float));
     assert_true(toy_step(&t));
     double sum = 0;
     for (size_t k = 0; k < cfg->n_tasks; k++) sum += t.loss[k] * t.tasks[k].weight;

@@ -108,8 +108,6 @@ static void check(size_t n_lanes, size_t first, size_t end, uint32_t empty_mask,
     }
     uint64_t allocations = mem_calls();
     lanes_set(l, 1, batches);
-    for (size_t thread = 0; thread < seed % 4; thread++)
-        lanes_reduce_own(l, 1, grad, partition_part(f->n, thread, seed % 4));
     lanes_reduce(l, 1, grad, row_grad, 0, 2);
     lanes_reduce(l, 1, grad, row_grad, 1, 2);
     size_t n_parts;

@@ -1,0 +1,41 @@
+/* The activations of some rows and their gradients, for every buffer of a net. A chunk either
+ * owns its memory or is a view of some rows of other chunks. */
+#ifndef MTPS_MODEL_CHUNK_H
+#define MTPS_MODEL_CHUNK_H
+
+#include "model/layers/mix.h"
+#include "model/layers/weights.h"
+
+/* Each buffer is [n, buffer.width]. Those of NET_Y are set by the caller; grad is all NULL
+ * when there is no backward pass. */
+struct level_chunk {
+    struct arena arena;
+    size_t n, max;       /* rows now, and at most */
+    float **act, **grad; /* [n_buffers] */
+    /* [n_buffers] in place of these, the columns of narrow layers (weights.h); NULL where
+     * there is none. If those of NET_Y are set, they are what layer 1 writes and reads, and
+     * act and grad of NET_Y serve its other columns. */
+    uint16_t **act16, **grad16;
+    float **pre;           /* [n_buffers], NULL where not needed */
+    const uint64_t *keys;  /* [n] the rows' keys of dropout; NULL: none, as in scoring */
+    float **norm;          /* [n_norms] memory of norm.h; NULL without a backward pass */
+    struct mix_rows *rows; /* scratch: [most experts of a mix] */
+    struct mix_use *uses;  /* scratch: [most mixes of a level] */
+    const struct weights *weights; /* the caller's packed weights; NULL: none */
+    struct surgery *surgery;       /* the caller's, for pcgrad and mgda; NULL: none */
+};
+
+/* Allocates every buffer but NET_Y for `rows` rows, zeroed so that padding stays 0. With 0
+ * rows it makes a view. */
+enum status level_chunk_create(const struct net *net, bool backward, size_t rows,
+                               struct level_chunk **out, struct error *err) MUST_USE;
+/* The chunk's products use these weights, which may be NULL. Call it at most once. */
+enum status level_chunk_use(struct level_chunk *c, const struct net *net,
+                            const struct weights *weights, struct error *err) MUST_USE;
+void level_chunk_destroy(struct level_chunk *c);
+
+/* Points the view at the buffers that `of` has, from its row `first` on. */
+void level_chunk_view(struct level_chunk *view, const struct net *net,
+                      const struct level_chunk *of, size_t first);
+
+#endif

@@ -1,0 +1,102 @@
+/* Body of the kernels. The including file includes a header of common/math/simd, and defines
+ * KERNELS, the table's identifier. Every sum is one chain in a fixed order, so the bits do not
+ * depend on the width of vectors. */
+#include "common/base/compiler.h"
+#include "model/layer1/layer1_kernels.h"
+
+enum {
+    MAX_VECTORS = KERNEL_COLS / SIMD_WIDTH,
+    LINE = 16, /* floats of a cache line; columns are a multiple of it */
+    AHEAD = 6, /* rows of y between a prefetch and its use */
+};
+
+#define EACH(i, n) _Pragma("GCC unroll 16") for (size_t i = 0; i < (n); i++)
+
+/* Calls f(vectors, ...) with the vectors of a block as a constant. */
+#define WITH_VECTORS(cols, f, ...)                                                       \
+    ((cols) == 64   ? f(64 / SIMD_WIDTH, __VA_ARGS__)                                            \
+     : (cols) == 32 ? f(32 / SIMD_WIDTH, __VA_ARGS__)                                            \
+                    : f(16 / SIMD_WIDTH, __VA_ARGS__))
+
+/* ---- forward ---- */
+
+ALWAYS_INLINE void gather_block(const size_t vectors, struct kernel_index index, struct kernel_block p,
+                                struct kernel_sums y)
+{
+    for (size_t s = 0; s < index.B; s++, y.from += y.ld_from, y.to += y.ld_to) {
+        simd acc[MAX_VECTORS];
+        EACH(j, vectors * SIMD_WIDTH / LINE) {
+            PREFETCH(y.from + AHEAD * y.ld_from + j * LINE);
+            PREFETCH(y.to + AHEAD * y.ld_to + j * LINE);
+        }
+        EACH(j, vectors) acc[j] = simd_load(y.from + j * SIMD_WIDTH);
+#pragma GCC unroll 2
+        for (size_t f = 0; f < index.F; f++) {
+            const float *from = p.p + index.row[s * index.F + f] * p.ld;
+            EACH(j, vectors) acc[j] = simd_add(acc[j], simd_load(from + j * SIMD_WIDTH));
+        }
+        EACH(j, vectors) simd_store(y.to + j * SIMD_WIDTH, acc[j]);
+    }
+}
+
+static void gather(struct kernel_index index, struct kernel_block p, struct kernel_sums y)
+{
+    WITH_VECTORS(p.cols, gather_block, index, p, y);
+}
+
+ALWAYS_INLINE void gather_lists_block(const size_t vectors, const struct kernel_lists l,
+                                      struct kernel_block p, float *y, size_t ldy)
+{
+    for (size_t s = 0; s < l.B; s++, y += ldy) {
+        if (l.off[s] == l.off[s + 1]) continue;
+        simd acc[MAX_VECTORS], times = simd_all(l.scale ? l.scale[s] : 1.0f);
+        EACH(j, vectors) acc[j] = simd_all(0);
+        for (uint32_t o = l.off[s]; o < l.off[s + 1]; o++) {
+            const float *from = p.p + l.idx[o] * p.ld;
+            if (l.factor) {
+                simd weight = simd_all(l.factor[o]);
+                EACH(j, vectors) acc[j] = simd_fma(weight, simd_load(from + j * SIMD_WIDTH), acc[j]);
+            } else {
+                EACH(j, vectors) acc[j] = simd_add(acc[j], simd_load(from + j * SIMD_WIDTH));
+            }
+        }
+        EACH(j, vectors) simd_store(y + j * SIMD_WIDTH, simd_fma(times, acc[j], simd_load(y + j * SIMD_WIDTH)));
+    }
+}
+
+static void gather_lists(const struct kernel_lists *lists, struct kernel_block p, float *y, size_t ldy)
+{
+    WITH_VECTORS(p.cols, gather_lists_block, *lists, p, y, ldy);
+}
+
+/* ---- backward ---- */
+
+ALWAYS_INLINE void sum_block(const size_t vectors, const bool weighted, const struct kernel_ids ids,
+                             const float *dy, float *s, size_t lds)
+{
+    for (size_t u = 0; u < ids.n; u++, s += lds) {
+        simd acc[MAX_VECTORS];
+        EACH(j, vectors * SIMD_WIDTH / LINE) PREFETCH(s + AHEAD * lds + j * LINE);
+        EACH(j, vectors) acc[j] = simd_all(0);
+        for (size_t o = ids.t_off[u]; o < ids.t_off[u + 1]; o++) {
+            const float *from = dy + (size_t)ids.t_row[o] * vectors * SIMD_WIDTH;
+            if (weighted) {
+                simd factor = simd_all(ids.factor ? ids.factor[o] : ids.scale[ids.t_row[o]]);
+                EACH(j, vectors) acc[j] = simd_fma(factor, simd_load(from + j * SIMD_WIDTH), acc[j]);
+            } else {
+                EACH(j, vectors) acc[j] = simd_add(acc[j], simd_load(from + j * SIMD_WIDTH));
+            }
+        }
+        EACH(j, vectors) simd_store(s + j * SIMD_WIDTH, acc[j]);
+    }
+}
+
+static void sum(const struct kernel_ids *ids, const float *dy, size_t cols, float *s, size_t lds)
+{
+    if (ids->factor || ids->scale)
+        WITH_VECTORS(cols, sum_block, true, *ids, dy, s, lds);
+    else
+        WITH_VECTORS(cols, sum_block, false, *ids, dy, s, lds);
+}
+
+const struct layer1_kernels KERNELS = {gather, gather_lists, sum};

@@ -1,0 +1,30 @@
+/* A weight matrix w[in, out] of the parameter vector, packed for y = x w and for
+ * dx = dy w^T. Training packs it once per step, and all threads read that copy. */
+#ifndef MTPS_MODEL_LAYERS_MATRIX_H
+#define MTPS_MODEL_LAYERS_MATRIX_H
+
+#include "common/base/mem.h"
+#include "common/base/share.h"
+#include "common/math/bf16/bf16.h"
+
+struct matrix {
+    const struct bf16_kernels *bf16; /* NULL: its products are in f32 */
+    size_t in, out;
+    size_t w, ldw;            /* its offset and row stride in the parameters */
+    void *forward, *backward; /* NULL: that product reads the parameters themselves */
+};
+
+/* Allocate the packed copy for one of the products. Failures show in arena_status(). */
+void matrix_keep_forward(struct matrix *m, struct arena *arena);
+void matrix_keep_backward(struct matrix *m, struct arena *arena);
+/* Packs a thread's share of the copies. */
+void matrix_pack(const struct matrix *m, const float *params, struct share *share);
+
+/* Run g with w, or with w transposed, as its right operand: g's n, k and b are ignored, as
+ * is x.b. The other fields of x are for bf16 only. */
+void matrix_forward(const struct matrix *m, const float *params, struct gemm g,
+                    struct bf16_operands x);
+void matrix_backward(const struct matrix *m, const float *params, struct gemm g,
+                     struct bf16_operands x);
+
+#endif

@@ -1,0 +1,224 @@
+/* Gradients of embedding rows, divided among threads (row_grads.h). */
+#include "model/layers/row_grads.h"
+
+#include <string.h>
+
+#include "common/base/compiler.h"
+#include "common/base/containers/array.h"
+#include "common/math/vec.h"
+#include "model/layers/gather.h"
+
+enum { AHEAD = 16 }; /* occurrences between a prefetch and its use */
+
+struct table_sources {
+    struct row_source *v;
+    size_t n, capacity;
+};
+
+struct row_grads {
+    struct table_sources *tables;
+    size_t n_tables;
+};
+
+enum status row_grads_create(size_t n_tables, struct row_grads **out, struct error *err)
+{
+    struct row_grads *g = mem_zeroed(1, sizeof *g);
+    if (g != NULL) g->tables = mem_zeroed(n_tables + 1, sizeof *g->tables);
+    if (g == NULL || g->tables == NULL) {
+        mem_free(g);
+        return mem_error(err, "gradients of embedding rows", sizeof *g);
+    }
+    g->n_tables = n_tables;
+    *out = g;
+    return ST_OK;
+}
+
+void row_grads_destroy(struct row_grads *g)
+{
+    if (g == NULL) return;
+    for (size_t t = 0; t < g->n_tables; t++) mem_free(g->tables[t].v);
+    mem_free(g->tables);
+    mem_free(g);
+}
+
+enum status row_grads_add(struct row_grads *g, struct row_source source,
+                          struct error *err)
+{
+    struct table_sources *t = &g->tables[source.input->table];
+    TRY(ARRAY_NEED(t->v, t->capacity, t->n + 1, "gradients of embedding rows", err));
+    t->v[t->n++] = source;
+    return ST_OK;
+}
+
+/* ---- pooled vectors ---- */
+
+/* vec_axpy without a call, which costs more than a short row. */
+ALWAYS_INLINE void add_row(size_t n, float a, const float *x, float *y)
+{
+    typedef float v8 LOOSE_VECTOR_OF(32);
+    size_t i = 0;
+    for (; i + 8 <= n; i += 8) *(v8 *)(y + i) += a * *(const v8 *)(x + i);
+    for (; i < n; i++) y[i] += a * x[i];
+}
+
+/* With all ids of a feature, the examples are read in order; each row gets the same sum. */
+ALWAYS_INLINE void add_singles(size_t width, const struct row_source *s,
+                               const struct batch_id *id, struct range distinct,
+                               struct row_target to)
+{
+    const uint32_t *row = id->row, *idx = id->idx, *example = id->t_row;
+    const float *d = s->d;
+    size_t ld = s->ld, end = id->t_off[distinct.end];
+    if (distinct.end - distinct.first == id->n_distinct) {
+        for (size_t r = 0; r < end; r++) {
+            if (width > 1) PREFETCH(d + (r + AHEAD) * ld);
+            add_row(width, 1, d + r * ld, to.rows + row[idx[r]] * to.ld);
+        }
+        return;
+    }
+    for (size_t o = id->t_off[distinct.first]; o < end; o++) {
+        size_t r = example[o];
+        if (o + AHEAD < end) PREFETCH(d + example[o + AHEAD] * ld);
+        add_row(width, 1, d + r * ld, to.rows + row[idx[r]] * to.ld);
+    }
+}
+
+VECTOR_CLONES
+static void add_pooled(const struct row_source *s, const struct batch_id *id,
+                       struct range distinct, struct row_target to)
+{
+    size_t width = s->input->width;
+    if (id->off == NULL && id->factor == NULL) {
+        if (width == 1)
+            add_singles(1, s, id, distinct, to);
+        else if (width == 16)
+            add_singles(16, s, id, distinct, to);
+        else
+            add_singles(width, s, id, distinct, to);
+        return;
+    }
+    for (size_t u = distinct.first; u < distinct.end; u++)
+        for (size_t o = id->t_off[u]; o < id->t_off[u + 1]; o++) {
+            size_t r = id->t_row[o];
+            size_t length = gather_first(id, r + 1) - gather_first(id, r);
+            float factor = id->factor != NULL ? id->t_factor[o]
+                                              : gather_scale(s->input->pool, length);
+            add_row(width, factor, s->d + r * s->ld, to.rows + id->row[u] * to.ld);
+        }
+}
+
+struct row_source row_source_pooled(const struct model_input *input, const float *d,
+                                    size_t ld)
+{
+    return (struct row_source){.input = input,
+                               .add = add_pooled,
+                               .occurrence_cost = 4 + input->width / 2,
+                               .d = d,
+                               .ld = ld};
+}
+
+/* ---- items of lists ---- */
+
+/* The occurrences are first listed without a branch, because most belong to other threads. */
+VECTOR_CLONES
+static void add_items(const struct row_source *s, const struct batch_id *id,
+                      struct range distinct, struct row_target to)
+{
+    enum { SPAN = 4096 };
+    const uint32_t first = (uint32_t)distinct.first,
+                   n_ids = (uint32_t)distinct.end - first;
+    const uint32_t *idx = id->idx, *row = id->row;
+    uint32_t own[SPAN];
+    for (size_t o = 0; o < id->n;) {
+        size_t n = 0;
+        for (size_t end = id->n - o < SPAN ? id->n : o + SPAN; o < end; o++) {
+            own[n] = (uint32_t)o;
+            n += idx[o] - first < n_ids;
+        }
+        for (size_t i = 0; i < n; i++) {
+            if (i + AHEAD < n) {
+                PREFETCH(s->d + own[i + AHEAD] * s->ld);
+                PREFETCH(to.rows + row[idx[own[i + AHEAD]]] * to.ld);
+            }
+            add_row(s->ld, 1, s->d + own[i] * s->ld, to.rows + row[idx[own[i]]] * to.ld);
+        }
+    }
+}
+
+struct row_source row_source_items(const struct model_input *input, const float *d)
+{
+    struct row_source s = row_source_pooled(input, d, input->width);
+    s.add = add_items;
+    return s;
+}
+
+/* ---- tables ---- */
+
+struct table_job {
+    const struct table_sources *sources;
+    const struct batch *b;
+    size_t dim;
+};
+
+/* The number of a feature's distinct ids that lie before a row of the table. */
+static size_t ids_before(const struct batch_id *id, size_t row)
+{
+    size_t low = 0, high = id->n_distinct;
+    if (high == 0 || id->row[high - 1] < row) return high;
+    if (id->row[high - 1] == high - 1) return row;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (id->row[middle] < row)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static uint64_t cost_before(const void *arg, size_t row)
+{
+    const struct table_job *job = arg;
+    uint64_t cost = row * (1 + job->dim / 4);
+    for (size_t i = 0; i < job->sources->n; i++) {
+        const struct row_source *s = &job->sources->v[i];
+        const struct batch_id *id = &job->b->ids[s->input->place];
+        size_t u = ids_before(id, row);
+        if (u > 0) cost += u * s->id_cost + id->t_off[u] * s->occurrence_cost;
+    }
+    return cost;
+}
+
+bool row_grads_of_table(const struct row_grads *g, const struct batch *b, size_t table,
+                        size_t dim, struct row_target to, struct share *share)
+{
+    const struct table_job job = {&g->tables[table], b, dim};
+    struct range own = share_take_uneven(share, b->tables[table].n, cost_before, &job);
+    if (own.first == own.end) return true;
+    /* Rows without gaps between them count as one. */
+    size_t rows = own.end - own.first, pieces = dim == to.ld ? 1 : rows;
+    size_t floats = rows / pieces * dim;
+    float *first = to.rows + own.first * to.ld;
+    for (size_t i = 0; i < pieces; i++)
+        memset(first + i * to.ld, 0, floats * sizeof *first);
+    for (size_t i = 0; i < job.sources->n; i++) {
+        const struct row_source *s = &job.sources->v[i];
+        const struct batch_id *id = &b->ids[s->input->place];
+        struct range distinct = {ids_before(id, own.first), ids_before(id, own.end)};
+        if (distinct.first < distinct.end) s->add(s, id, distinct, to);
+    }
+    bool moderate = true;
+    for (size_t i = 0; i < pieces; i++)
+        moderate &= vec_is_moderate(floats, first + i * to.ld);
+    return moderate;
+}
+
+void row_grads_of_examples(const struct row_grads *g, size_t table, size_t dim,
+                           struct range examples, float *rows)
+{
+    const struct table_sources *t = &g->tables[table];
+    for (size_t r = examples.first; r < examples.end; r++) {
+        float *row = memset(rows + r * dim, 0, dim * sizeof *rows);
+        for (size_t i = 0; i < t->n; i++) vec_add(dim, t->v[i].d + r * t->v[i].ld, row);
+    }
+}

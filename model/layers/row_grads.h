@@ -1,0 +1,53 @@
+/* The gradients of a lane's embedding rows. Several parts of a model may read one table, and
+ * each is a *source* of its gradients. The threads divide the tables' rows among themselves, so
+ * a row is written by one thread: the sources in the order in which they were added, and each
+ * source's occurrences in the order of the examples. */
+#ifndef MTPS_MODEL_LAYERS_ROW_GRADS_H
+#define MTPS_MODEL_LAYERS_ROW_GRADS_H
+
+#include "common/base/share.h"
+#include "model/model.h"
+
+/* The gradient of row u of a table begins at rows + u * ld. */
+struct row_target {
+    float *rows;
+    size_t ld;
+};
+
+struct row_source {
+    const struct model_input *input; /* an id feature */
+    /* Adds the gradients of some of the feature's distinct ids. */
+    void (*add)(const struct row_source *s, const struct batch_id *id,
+                struct range distinct, struct row_target to);
+    uint64_t id_cost, occurrence_cost; /* in cycles, roughly */
+    /* The rest is for `add`. */
+    const float *d;
+    size_t ld, which;
+    const void *owner;
+};
+
+/* The source for an input whose pooled vectors have the gradients d[B, width]. */
+struct row_source row_source_pooled(const struct model_input *input, const float *d,
+                                    size_t ld);
+
+/* The source for a list whose items have the gradients d[occurrences, width]. */
+struct row_source row_source_items(const struct model_input *input, const float *d);
+
+struct row_grads;
+enum status row_grads_create(size_t n_tables, struct row_grads **out,
+                             struct error *err) MUST_USE;
+void row_grads_destroy(struct row_grads *g);
+enum status row_grads_add(struct row_grads *g, struct row_source source,
+                          struct error *err) MUST_USE;
+
+/* Overwrites a thread's share of the first `dim` floats of a table's rows. Returns false
+ * unless all of them pass vec_is_moderate(). */
+bool row_grads_of_table(const struct row_grads *g, const struct batch *b, size_t table,
+                        size_t dim, struct row_target to, struct share *share);
+
+/* For a table that has one row for each example and only pooled sources, as the results of
+ * attention have: overwrites the gradients of these examples' rows. */
+void row_grads_of_examples(const struct row_grads *g, size_t table, size_t dim,
+                           struct range examples, float *rows);
+
+#endif

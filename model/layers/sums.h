@@ -1,0 +1,51 @@
+/* The gradients of dense parameters, which are sums over the rows of a lane. The threads
+ * divide the parameters among themselves (common/base/share.h), so each gradient is written by
+ * one thread. It is one chain over the rows in their order, whichever thread computes it, and
+ * whether the rows come at once or in several rounds. */
+#ifndef MTPS_MODEL_LAYERS_SUMS_H
+#define MTPS_MODEL_LAYERS_SUMS_H
+
+#include "model/layers/matrix.h"
+
+#define SUMS_NO_BIAS ((size_t)-1)
+
+enum {
+    SUMS_ROUND = GEMM_TERMS, /* a round before the last has a multiple of so many rows */
+    SUMS_SCRATCH = SUMS_ROUND * 128 /* words */
+};
+
+/* One thread's walk through the sums. Costs are in cycles, roughly. */
+struct sums {
+    struct share share;
+    float *grad;       /* the whole vector */
+    bool resume;       /* grad holds the sums of earlier rounds */
+    bool last;         /* no round follows */
+    bool moderate;     /* cleared if a finished sum fails vec_is_moderate() */
+    uint32_t *scratch; /* [SUMS_SCRATCH] for bf16 */
+};
+
+/* A matrix of rows, stored as f32 or, where `narrow` is set, as bf16. */
+struct sums_rows {
+    const float *wide;
+    const uint16_t *narrow;
+    size_t ld;
+};
+
+/* dw = x^T dy for x[rows, w->in] and dy[rows, w->out], and the bias's gradient at grad + b. */
+void sums_product(struct sums *s, const struct matrix *w, size_t b, size_t rows,
+                  struct sums_rows x, struct sums_rows dy);
+/* The sums of the columns of dy[rows, n], at grad + at. */
+void sums_columns(struct sums *s, size_t at, size_t rows, size_t n, struct sums_rows dy);
+
+/* The rows of dy[rows, n] summed by level (or ONE_HOT_NONE) into [n_levels, ld] at grad + at. The
+ * caller has taken this job from the share, and gives all rows of the lane. */
+void sums_levels(struct sums *s, size_t at, size_t ld, size_t n_levels,
+                 const uint32_t *level, size_t rows, size_t n, const float *dy,
+                 size_t ldy);
+
+/* For callers that compute a finished sum[rows, n] themselves: updates s->moderate. */
+void sums_check(struct sums *s, size_t rows, size_t n, const float *sum, size_t ld);
+/* Adds the rows of dy to sum[n], in order. */
+void sums_add_rows(size_t rows, size_t n, const float *dy, size_t ldy, float *sum);
+
+#endif

@@ -1,0 +1,140 @@
+/* Decides which dense layers run in bf16, and keeps their packed weights. */
+#include "model/layers/weights.h"
+
+#include <assert.h>
+
+struct weights {
+    struct arena arena;
+    size_t n, n_blocks;
+    struct matrix *matrices; /* [n] blocks, then layers; `in` is 0 where none is needed */
+    bool *narrow;            /* [n_layers] the layer's output is stored as bf16 */
+};
+
+bool weights_allow_bf16(const struct net *net, size_t block)
+{
+    assert(block < net->n_blocks);
+    const struct net_block *b = &net->blocks[block];
+    for (size_t i = 0; i < b->n_units; i++) {
+        const struct net_unit *u = &net->units[b->first_unit + i];
+        if (u->role == UNIT_TOWER && net->layers[u->first].linear) return false;
+    }
+    return true;
+}
+
+static struct matrix block_matrix(const struct net_block *b)
+{
+    return (struct matrix){.in = b->in, .out = b->n, .w = b->w, .ldw = b->n};
+}
+
+static struct matrix layer_matrix(const struct net_layer *l)
+{
+    return (struct matrix){.in = l->in, .out = l->out, .w = l->w, .ldw = l->ldw};
+}
+
+/* The first layers of units are multiplied by their blocks, or by layer 1. */
+static void choose_products(const struct net *net, const struct bf16_kernels *bf16,
+                            struct weights *r)
+{
+    for (size_t i = 0; i < net->n_blocks; i++) {
+        if (net->blocks[i].src == NET_X) continue;
+        r->matrices[i] = block_matrix(&net->blocks[i]);
+        if (weights_allow_bf16(net, i)) r->matrices[i].bf16 = bf16;
+    }
+    for (size_t i = 0; i < net->n_units; i++) {
+        const struct net_unit *u = &net->units[i];
+        for (size_t j = u->first + 1; j < u->first + u->n_layers; j++) {
+            struct matrix *m = &r->matrices[net->n_blocks + j];
+            *m = layer_matrix(&net->layers[j]);
+            if (!net->layers[j].linear || u->role != UNIT_TOWER) m->bf16 = bf16;
+        }
+    }
+}
+
+static void choose_narrow_layers(const struct net *net, struct weights *r)
+{
+    for (size_t i = 0; i < net->n_units; i++) {
+        const struct net_unit *u = &net->units[i];
+        for (size_t j = u->first; j + 1 < u->first + u->n_layers; j++) {
+            const struct net_layer *l = &net->layers[j];
+            r->narrow[j] = !l->linear && l->act == ACT_RELU && l->norm == NET_NONE &&
+                           l->dropout.below == 0 &&
+                           r->matrices[r->n_blocks + j + 1].bf16 != NULL;
+        }
+    }
+}
+
+/* One product writes the first layers of all units of a block, so either all of their
+ * outputs are bf16 or none is. Gradient surgery (surgery.h) needs f32 gradients of a block
+ * that several tasks' towers share. */
+static void choose_narrow_blocks(const struct net *net, struct weights *r)
+{
+    for (size_t i = 0; i < net->n_blocks; i++) {
+        const struct net_block *b = &net->blocks[i];
+        const struct net_unit *units = &net->units[b->first_unit];
+        bool all = !b->meeting;
+        if (b->src == NET_X) continue;
+        for (size_t j = 0; j < b->n_units; j++) all &= r->narrow[units[j].first];
+        for (size_t j = 0; j < b->n_units; j++) r->narrow[units[j].first] = all;
+    }
+}
+
+static enum status allocate(const struct net *net, const struct bf16_kernels *bf16,
+                            bool backward, struct weights *r, struct error *err)
+{
+    r->n_blocks = net->n_blocks;
+    r->n = net->n_blocks + net->n_layers;
+    ARENA_ARRAY(&r->arena, r->matrices, r->n);
+    ARENA_ARRAY(&r->arena, r->narrow, net->n_layers);
+    TRY(arena_status(&r->arena, "packed weights", err));
+    choose_products(net, bf16, r);
+    choose_narrow_layers(net, r);
+    choose_narrow_blocks(net, r);
+    for (size_t i = 0; i < r->n; i++) {
+        struct matrix *m = &r->matrices[i];
+        if (m->bf16 == NULL && (!backward || m->ldw <= 1)) continue;
+        matrix_keep_forward(m, &r->arena);
+        if (backward) matrix_keep_backward(m, &r->arena);
+    }
+    return arena_status(&r->arena, "packed weights", err);
+}
+
+enum status weights_create(const struct net *net, const struct bf16_kernels *bf16,
+                           bool backward, struct weights **out, struct error *err)
+{
+    struct weights *r = *out = mem_zeroed(1, sizeof *r);
+    if (!r) return mem_error(err, "packed weights", sizeof *r);
+    enum status st = allocate(net, bf16, backward, r, err);
+    if (st != ST_OK) {
+        weights_destroy(r);
+        *out = NULL;
+    }
+    return st;
+}
+
+void weights_destroy(struct weights *r)
+{
+    if (r) arena_close(&r->arena);
+    mem_free(r);
+}
+
+void weights_pack(const struct weights *r, const float *params, struct share *share)
+{
+    for (size_t i = 0; i < r->n; i++) matrix_pack(&r->matrices[i], params, share);
+}
+
+struct matrix weights_of_block(const struct weights *r, const struct net *net, size_t i)
+{
+    assert(i < net->n_blocks);
+    return r ? r->matrices[i] : block_matrix(&net->blocks[i]);
+}
+
+struct matrix weights_of_layer(const struct weights *r, const struct net *net, size_t i)
+{
+    assert(i < net->n_layers);
+    return r ? r->matrices[r->n_blocks + i] : layer_matrix(&net->layers[i]);
+}
+
+bool weights_narrow_output(const struct weights *r, size_t i)
+{
+    return r != NULL && r->narrow[i];
+}

@@ -1,0 +1,74 @@
+/* The losses of all tasks on one chunk of rows (chunk_loss.h). */
+#include "model/train/chunk_loss.h"
+
+#include "model/train/loss.h"
+
+/* Some rows of a chunk, whose first row is row `first` of the batch. */
+struct loss_block {
+    const struct model *m;
+    const struct batch *b;
+    const struct level_chunk *c;
+    size_t first, row, n;
+};
+
+static float *head_of(const struct loss_block *k, float *const *base, size_t task)
+{
+    const struct net_head *h = &k->m->net.heads[task];
+    return base[h->buf] + k->row * k->m->net.buffers[h->buf].width + h->col;
+}
+
+static struct loss_rows task_rows(const struct loss_block *k, size_t task)
+{
+    const struct model *m = k->m;
+    size_t at = (k->first + k->row) * m->n_tasks + task;
+    return (struct loss_rows){.n = k->n,
+                              .z = head_of(k, k->c->act, task),
+                              .ldz = m->net.buffers[m->net.heads[task].buf].width,
+                              .label = k->b->labels + at,
+                              .weight = k->b->weights + at,
+                              .duration = k->b->durations ? k->b->durations + at : NULL,
+                              .ld = m->n_tasks};
+}
+
+/* A step of aitm is not more likely than the one before. */
+static void add_constraints(const struct loss_block *k, const double *scale,
+                            const double *factor, double *loss)
+{
+    const struct model_cfg *cfg = &k->m->cfg;
+    if (cfg->type != MODEL_AITM || !(cfg->aitm_constraint > 0)) return;
+    for (size_t i = 1; i < cfg->steps.n; i++) {
+        size_t task = cfg->steps.v[i], before = cfg->steps.v[i - 1];
+        struct loss_rows rows = task_rows(k, task), above = task_rows(k, before);
+        loss_constraint(cfg->aitm_constraint, &rows, above.z, above.ldz, scale[task],
+                        factor[task], &loss[task], head_of(k, k->c->grad, task),
+                        head_of(k, k->c->grad, before));
+    }
+}
+
+void chunk_losses(const struct model *m, const struct batch *b, size_t first,
+                  const double *scale, const double *factor, struct level_chunk *c,
+                  double *loss)
+{
+    struct loss_block k = {.m = m, .b = b, .c = c, .first = first};
+    for (; k.row < c->n; k.row += NET_BLOCK, loss += m->n_tasks) {
+        k.n = c->n - k.row < NET_BLOCK ? c->n - k.row : NET_BLOCK;
+        for (size_t task = 0; task < m->n_tasks; task++) {
+            const struct model_task *t = &m->tasks[task];
+            struct loss_rows rows = task_rows(&k, task);
+            loss[task] = 0;
+            loss_forward_backward(t->loss, t->huber_delta, &rows, scale[task],
+                                  factor[task], &loss[task], head_of(&k, c->grad, task));
+        }
+        add_constraints(&k, scale, factor, loss);
+    }
+}
+
+void chunk_logits(const struct model *m, const struct level_chunk *c, float *logits)
+{
+    for (size_t task = 0; task < m->n_tasks; task++) {
+        const struct net_head *h = &m->net.heads[task];
+        size_t ld = m->net.buffers[h->buf].width;
+        for (size_t r = 0; r < c->n; r++)
+            logits[r * m->n_tasks + task] = c->act[h->buf][r * ld + h->col];
+    }
+}

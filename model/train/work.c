@@ -1,0 +1,200 @@
+/* Allocates the memory of a training step (work.h). */
+#include "model/train/work.h"
+
+#include <assert.h>
+
+#include "model/ensemble.h"
+#include "model/layers/gather.h"
+
+static const char WHAT[] = "a lane's buffers";
+
+/* With so many rows, a thread's activations stay in the last-level cache until the sums. */
+enum { THREAD_ROWS = SUMS_ROUND };
+
+static bool has_surgery(const struct model *m)
+{
+    enum balance_kind kind = m->cfg.balance.kind;
+    return (kind == BALANCE_PCGRAD || kind == BALANCE_MGDA) && m->n_tasks > 1;
+}
+
+/* Surgery compares the gradients of a whole lane, so each thread has one chunk of it. */
+static void choose_rows(struct lane_work *w)
+{
+    size_t blocks = net_blocks(w->max_rows > 0 ? w->max_rows : 1);
+    w->round_rows = blocks * NET_BLOCK;
+    w->chunk_rows = NET_CHUNK;
+    if (has_surgery(w->m))
+        w->chunk_rows = (blocks + w->group.n - 1) / w->group.n * NET_BLOCK;
+    else if (w->round_rows > w->group.n * THREAD_ROWS)
+        w->round_rows = w->group.n * THREAD_ROWS;
+}
+
+static bool y_has_norm(const struct net *net)
+{
+    for (size_t i = 0; i < net->n_layers; i++)
+        if (net->layers[i].dst == NET_Y && net->layers[i].norm != NET_NONE) return true;
+    return false;
+}
+
+/* Layer 1's output and its gradient, as bf16 where its products are. A norm reads floats: it
+ * subtracts the mean, which would magnify the rounding. */
+static void make_y(struct lane_work *w)
+{
+    const struct model *m = w->m;
+    size_t width = m->net.buffers[NET_Y].width;
+    size_t round = w->round_rows * width, lane = w->max_rows * width;
+    ARENA_WITH(mem_hot, &w->arena, w->round->act[NET_Y], round);
+    if (m->layer1 == NULL || !layer1_is_bf16(m->layer1) || y_has_norm(&m->net)) {
+        ARENA_WITH(mem_hot, &w->arena, w->lane->grad[NET_Y], lane);
+        return;
+    }
+    ARENA_WITH(mem_hot, &w->arena, w->round->act16[NET_Y], round);
+    ARENA_WITH(mem_hot, &w->arena, w->round->grad[NET_Y], round);
+    ARENA_WITH(mem_hot, &w->arena, w->lane->grad16[NET_Y], lane);
+}
+
+static void keep_for_lane(struct lane_work *w, size_t buf)
+{
+    if (buf == NET_NONE || w->lane->grad[buf] != NULL) return;
+    ARENA_WITH(mem_hot, &w->arena, w->lane->grad[buf],
+               w->max_rows * w->m->net.buffers[buf].width);
+}
+
+static enum status make_chunks(struct lane_work *w, struct error *err)
+{
+    const struct net *net = &w->m->net;
+    TRY(weights_create(net, w->m->bf16, true, &w->weights, err));
+    TRY(level_chunk_create(net, true, w->round_rows, &w->round, err));
+    TRY(level_chunk_use(w->round, net, w->weights, err));
+    TRY(level_chunk_create(net, true, 0, &w->lane, err));
+    make_y(w);
+    for (size_t i = 0; i < w->m->n_parts; i++) keep_for_lane(w, net->x_buf[i]);
+    if (w->m->n_direct > 0) keep_for_lane(w, net->heads[0].buf);
+    return arena_status(&w->arena, WHAT, err);
+}
+
+static enum status make_threads(struct lane_work *w, struct error *err)
+{
+    const struct model *m = w->m;
+    if (has_surgery(m)) {
+        const struct surgery_spec spec = {.kind = m->cfg.balance.kind,
+                                          .n_tasks = m->n_tasks,
+                                          .lane_rows = w->max_rows,
+                                          .chunk_rows = w->chunk_rows,
+                                          .group = w->group};
+        TRY(surgery_create(&m->net, &spec, &w->surgery, err));
+    }
+    ARENA_ARRAY(&w->arena, w->thread, w->group.n);
+    TRY(arena_status(&w->arena, WHAT, err));
+    for (size_t i = 0; i < w->group.n; i++) {
+        struct work_thread *t = &w->thread[i];
+        TRY(level_chunk_create(&m->net, true, 0, &t->view, err));
+        TRY(attention_scratch_create(m, &t->attention, err));
+        ARENA_ARRAY(&w->arena, t->keys, w->chunk_rows);
+        ARENA_ARRAY(&w->arena, t->factor, m->n_tasks);
+        if (m->bf16 != NULL) ARENA_WITH(mem_array, &w->arena, t->scratch, SUMS_SCRATCH);
+        t->view->weights = w->weights;
+        t->view->keys = m->net.dropout ? t->keys : NULL;
+        t->view->surgery = w->surgery != NULL ? surgery_of(w->surgery, i) : NULL;
+    }
+    return arena_status(&w->arena, WHAT, err);
+}
+
+static enum status make_results(struct lane_work *w, struct error *err)
+{
+    const struct model *m = w->m;
+    ARENA_ARRAY(&w->arena, w->block_loss, net_blocks(w->max_rows) * m->n_tasks);
+    if (m->ensemble != NULL) ARENA_ARRAY(&w->arena, w->member_logits, m->ensemble->n);
+    for (size_t i = 0; w->member_logits != NULL && i < m->ensemble->n; i++)
+        ARENA_ARRAY(&w->arena, w->member_logits[i], w->max_rows * m->n_tasks);
+    return arena_status(&w->arena, WHAT, err);
+}
+
+static enum status fill(struct lane_work *w, const struct model_caps *caps,
+                        struct error *err)
+{
+    const struct model *m = w->m;
+    choose_rows(w);
+    TRY(make_chunks(w, err));
+    TRY(make_threads(w, err));
+    TRY(make_results(w, err));
+    TRY(row_grads_create(m->n_tables + m->n_attention, &w->row_grads, err));
+    TRY(gather_add_sources(m, w->lane, w->row_grads, err));
+    if (m->layer1 != NULL)
+        TRY(layer1_work_create(m->layer1, caps, w->group.n, w->row_grads, &w->layer1,
+                               err));
+    return attention_lane_create(m, caps, w->round_rows, w->row_grads, &w->attention,
+                                 err);
+}
+
+static void lane_work_close(struct lane_work *w)
+{
+    for (size_t i = 0; w->thread != NULL && i < w->group.n; i++) {
+        level_chunk_destroy(w->thread[i].view);
+        attention_scratch_destroy(w->thread[i].attention);
+    }
+    level_chunk_destroy(w->round);
+    level_chunk_destroy(w->lane);
+    layer1_work_destroy(w->layer1);
+    attention_lane_destroy(w->attention);
+    row_grads_destroy(w->row_grads);
+    surgery_destroy(w->surgery);
+    weights_destroy(w->weights);
+    arena_close(&w->arena);
+}
+
+/* The most groups that have equal numbers of threads and of lanes. */
+static size_t count_groups(size_t threads, size_t lanes)
+{
+    size_t n = threads < lanes ? threads : lanes;
+    while (threads % n != 0 || lanes % n != 0) n--;
+    return n;
+}
+
+static enum status make_groups(const struct model *m, const struct model_caps *caps,
+                               struct model_work *w, struct error *err)
+{
+    if (w->threads == NULL) {
+        TRY(threads_create(1, &w->own_threads, err));
+        w->threads = w->own_threads;
+    }
+    size_t n = count_groups(threads_size(w->threads), w->n_lanes);
+    size_t size = threads_size(w->threads) / n;
+    ARENA_ARRAY(&w->arena, w->groups, n);
+    ARENA_ARRAY(&w->arena, w->steps, n);
+    TRY(arena_status(&w->arena, WHAT, err));
+    w->n_groups = n;
+    for (size_t i = 0; i < n; i++) {
+        w->groups[i] = (struct lane_work){
+            .m = m, .group = {w->threads, i * size, size}, .max_rows = caps->max_rows};
+        TRY(fill(&w->groups[i], caps, err));
+    }
+    return ST_OK;
+}
+
+enum status model_work_create(const struct model *m, const struct model_caps *caps,
+                              size_t n_lanes, struct threads *threads,
+                              struct model_work **out, struct error *err)
+{
+    assert(n_lanes > 0);
+    *out = NULL;
+    struct model_work *w = mem_zeroed(1, sizeof *w);
+    if (w == NULL) return mem_error(err, WHAT, sizeof *w);
+    *w = (struct model_work){.threads = threads, .n_lanes = n_lanes};
+    enum status st = make_groups(m, caps, w, err);
+    if (st != ST_OK) {
+        model_work_destroy(w);
+        return st;
+    }
+    *out = w;
+    return ST_OK;
+}
+
+void model_work_destroy(struct model_work *w)
+{
+    if (w == NULL) return;
+    for (size_t i = 0; i < w->n_groups; i++) lane_work_close(&w->groups[i]);
+    threads_destroy(w->own_threads);
+    arena_close(&w->arena);
+    mem_free(w);
+}

@@ -1,0 +1,65 @@
+/* The memory of a training step, for step.c. */
+#ifndef MTPS_MODEL_TRAIN_WORK_H
+#define MTPS_MODEL_TRAIN_WORK_H
+
+#include "common/base/threads.h"
+#include "model/layers/attention_train.h"
+#include "model/level.h"
+#include "model/train/surgery.h"
+
+/* What only one thread uses. */
+struct work_thread {
+    _Alignas(64) struct level_chunk *view; /* of the rows that it works on */
+    uint64_t *keys;                        /* [chunk_rows] of dropout */
+    double *factor;                        /* [K] what multiplies a task's gradient */
+    struct attention_scratch *attention;   /* NULL: none */
+    uint32_t *scratch;                     /* of struct sums; NULL in f32 */
+    bool moderate; /* all gradients that it wrote in this step are */
+};
+
+/* The memory of one lane at a time, which a group of threads shares. */
+struct lane_work {
+    const struct model
+        *m; /* of an ensemble the first member; all members use this memory */
+    struct arena arena;
+    struct thread_group group;
+    struct work_thread *thread;              /* [group.n] */
+    size_t max_rows, round_rows, chunk_rows; /* the most of a lane, a round and a chunk */
+    /* Activations and their gradients are kept for one round. The gradients that reach the
+     * model's inputs are kept for the whole lane, and take their place. */
+    struct level_chunk *round, *lane;
+    struct weights *weights;
+    struct layer1_work *layer1;       /* NULL: none */
+    struct attention_lane *attention; /* NULL: none */
+    struct row_grads *row_grads;
+    struct surgery_lane *surgery; /* NULL: balance does without */
+    double *block_loss;           /* [blocks of a lane, K] */
+    float **member_logits; /* [members] -> [max_rows, K]; NULL without an ensemble */
+};
+
+/* The step of one member of an ensemble, or of the only model, on one lane. */
+struct member_step {
+    struct lane_work *w;
+    const struct model *m;
+    const struct model_lane *lane;
+    size_t member;
+    const float *params;
+    const double *scale, *weight;
+    float *grad;
+    const struct batch *b; /* as the model sees them: with the results of attention */
+    const struct model_rows *rows;
+    struct model_rows member_rows;
+    size_t rounds;
+    bool packs; /* the packed weights are out of date */
+};
+
+struct model_work {
+    struct arena arena;
+    struct threads *threads, *own_threads;
+    size_t n_lanes;
+    size_t n_groups;           /* lanes that are computed at the same time */
+    struct lane_work *groups;  /* [n_groups] */
+    struct member_step *steps; /* [n_groups] what each group is working on */
+};
+
+#endif
