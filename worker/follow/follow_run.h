@@ -54,7 +54,8 @@ struct follow_run {
     /* At the leader. */
     struct journal *journal;
     struct stage *stage;
-    bool rolled_back; /* no pass has followed the newest rollback */
+    bool rolled_back;      /* no pass has followed the newest rollback */
+    uint64_t last_trained; /* the stage's newest such pass, or 0 */
     bool caught_up, is_idle, has_new_files, owes_retention;
     json_t *owed; /* array of the passes that the newest one accepts */
     size_t next_owed;

@@ -1,5 +1,6 @@
 /* Connects the loop with the guard, the publisher and eviction by time. */
 #include "worker/follow/follow_run.h"
+#include "worker/follow/versions.h"
 
 enum status hooks_open(UNUSED struct follow_run *f, UNUSED struct error *err)
 {
@@ -30,15 +31,22 @@ enum status hooks_after_step(UNUSED void *follow_run, UNUSED const struct traine
     return ST_OK;
 }
 
-enum status hooks_after_pass(UNUSED struct follow_run *f,
-                             UNUSED const struct follow_pass *p, UNUSED struct error *err)
+static struct version_offer offer_of(UNUSED const struct follow_run *f)
 {
-    return ST_OK;
+    return (struct version_offer){.fit = true};
 }
 
-enum status hooks_caught_up(UNUSED struct follow_run *f, UNUSED struct error *err)
+enum status hooks_after_pass(struct follow_run *f, const struct follow_pass *p,
+                             struct error *err)
 {
-    return ST_OK;
+    const struct version_offer offer = offer_of(f);
+    return p->aside ? ST_OK : versions_after_pass(f, p, &offer, err);
+}
+
+enum status hooks_caught_up(struct follow_run *f, struct error *err)
+{
+    const struct version_offer offer = offer_of(f);
+    return versions_caught_up(f, &offer, err);
 }
 
 enum status hooks_list_state(UNUSED struct follow_run *f, size_t *n,

@@ -1,2 +1,3 @@
 mtps_e2e(follow_files files)
 mtps_e2e(follow_journal journal COST 10)
+mtps_e2e(follow_versions versions COST 8)
