@@ -27,6 +27,7 @@ enum {
     MAX_RETRIES = 1000000,
     MAX_WAIT_S = 86400
 };
+static const double HEALTHY_IDLE_S = 60;
 static const double PROBE_TIMEOUT_S = 10; /* the longest wait for a host to answer */
 
 struct args {
@@ -72,7 +73,8 @@ static const struct argp_option options[] = {
      "worker and one server)",
      0},
     {"retries", 't', "N", 0,
-     "give up after N consecutive restarts that produce no new checkpoint (default: 5)",
+     "give up after N consecutive restarts that produce no new checkpoint or pass "
+     "(default: 5)",
      0},
     {"wait", 'w', "SECONDS", 0,
      "before the first attempt, wait up to this long for hosts that are not reachable "
@@ -102,6 +104,7 @@ struct launch {
     struct hosts hosts;
     struct restart_policy policy;
     size_t n;             /* attempts so far */
+    size_t n_healthy;     /* those that have waited for files for HEALTHY_IDLE_S */
     bool message_printed; /* the job itself has printed why it ended */
     /* The line that the last attempt wrote into the run directory's lock file. */
     char owner[OWNER_SIZE];
@@ -222,6 +225,16 @@ static bool locked_by_other_job(struct launch *l, const struct attempt *a)
     return a->st == ST_BUSY && strcmp(a->owner, l->owner) != 0;
 }
 
+/* A number that grows unless the job fails in the same way again. A job that follows a log loses
+ * nothing of what its journal has, and may have no new checkpoint for lack of files. */
+static uint64_t progress_of(struct launch *l, const struct attempt *a)
+{
+    if (!l->settings->follow.enabled) return a->pretrain_checkpoint + a->checkpoint;
+    l->n_healthy += a->idle_s >= HEALTHY_IDLE_S;
+    return a->pretrain_checkpoint + a->checkpoint + attempt_passes(l->settings->run_dir) +
+           l->n_healthy;
+}
+
 static enum status run_attempts(struct launch *l, struct error *err)
 {
     for (;;) {
@@ -236,8 +249,7 @@ static enum status run_attempts(struct launch *l, struct error *err)
             report_failed(l->settings->run_dir, a.st, a.message);
         bool again =
             !locked_by_other_job(l, &a) &&
-            restart_policy_retry(&l->policy, a.st, a.pretrain_checkpoint + a.checkpoint,
-                                 a.trained) &&
+            restart_policy_retry(&l->policy, a.st, progress_of(l, &a), a.trained) &&
             !attempt_stopping();
         write_attempt(l, &a, again);
         mem_free((char *)a.hosts);
@@ -291,8 +303,9 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
     TRY(train_settings(argc, argv, &l->settings, err));
     TRY(hosts_read(l->args.hosts, &l->hosts, err));
     TRY(file_mkdirs(l->settings->run_dir, err));
+    const struct attempt none = {.checkpoint = attempt_checkpoint(l->settings->run_dir)};
     l->policy = (struct restart_policy){.retries = l->args.retries,
-                                        .step = attempt_checkpoint(l->settings->run_dir)};
+                                        .step = progress_of(l, &none)};
     attempt_signals();
     /* Without this, every srun (also the one inside mpirun) would wait for the
      * previous job step, which Slurm may still be ending on a lost host. */

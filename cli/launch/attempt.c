@@ -18,12 +18,13 @@
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
 #include "common/base/os/file.h"
+#include "common/store/journal.h"
 
 static const double EXIT_WAIT_S =
     4; /* for mpirun, after the job has reported a failure */
 static const double STOP_REPEAT_S = 2; /* a stop request is lost if mpirun is not ready */
 static const double SECOND_SIGINT_S = 2; /* an earlier second Ctrl-C is ignored */
-enum { POLL_MS = 100, MAX_OPTIONS = 32 };
+enum { POLL_MS = 100, IDLE_POLL_MS = 500, MAX_OPTIONS = 32 };
 
 /* ---- signals ---- */
 
@@ -70,6 +71,18 @@ uint64_t attempt_checkpoint(const char *run_dir)
         if (sscanf(names[i], "step-%" SCNu64, &step) == 1 && step > newest) newest = step;
     mem_free(names);
     return newest;
+}
+
+static enum status note_pass(void *passes, json_t *record, UNUSED struct error *err)
+{
+    if (journal_is(record, "pass")) *(uint64_t *)passes = journal_number(record, "pass");
+    return ST_OK;
+}
+
+uint64_t attempt_passes(const char *run_dir)
+{
+    uint64_t passes = 0;
+    return journal_read(run_dir, note_pass, &passes, NULL) == ST_OK ? passes : 0;
 }
 
 /* The contents of status.json, and the lock's owner. */
@@ -196,7 +209,7 @@ static double exit_wait_s(const struct attempt *a, const struct job_status *s)
 }
 
 /* Waits for mpirun and gives its exit code. *killed is set if it outlived the job. */
-static int supervise(const struct attempt *a, pid_t mpirun, struct stderr_relay *relay,
+static int supervise(struct attempt *a, pid_t mpirun, struct stderr_relay *relay,
                      const struct job_status *before, bool *killed)
 {
     double stop_sent_at = 0, ended_at = 0;
@@ -214,7 +227,10 @@ static int supervise(const struct attempt *a, pid_t mpirun, struct stderr_relay 
             *killed = true;
             kill(-mpirun, SIGKILL);
         }
-        stderr_relay_forward(relay, POLL_MS);
+        double slept_at = clock_seconds();
+        bool idle = begun && !strcmp(s.name, "idle");
+        stderr_relay_forward(relay, idle ? IDLE_POLL_MS : POLL_MS);
+        if (idle) a->idle_s += clock_seconds() - slept_at;
     }
     return end.code;
 }

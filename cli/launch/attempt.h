@@ -24,7 +24,7 @@ struct attempt {
     uint64_t checkpoint;          /* step of the newest checkpoint */
     uint64_t pretrain_checkpoint; /* step of the newest pretraining checkpoint */
     bool trained;                 /* training or pretraining has begun */
-    double seconds;
+    double seconds, idle_s; /* in all, and waiting for the files of a followed log */
     char message[600];      /* why it ended */
     bool message_printed;   /* the job has already printed that message */
     bool owned_run_dir;     /* this attempt locked the run directory */
@@ -43,5 +43,8 @@ enum status attempt_run(struct attempt *a, struct error *err) MUST_USE;
 
 /* The step of the newest checkpoint in a run directory, or 0 if there is none. */
 uint64_t attempt_checkpoint(const char *run_dir);
+
+/* The number of passes in a run directory's journal; 0 if it has none. */
+uint64_t attempt_passes(const char *run_dir);
 
 #endif
