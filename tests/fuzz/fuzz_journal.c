@@ -1,0 +1,81 @@
+/* Lines of a journal. Any bytes are a record or damage. Since a fuzzer cannot guess the hash
+ * of a line, each line is also given a valid one, so that it reaches the readers of records. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/containers/buffer.h"
+#include "common/base/hash.h"
+#include "common/base/os/file.h"
+#include "data/prepared/follow/columns_json.h"
+#include "data/prepared/follow/log_file.h"
+#include "data/raw/raw.h"
+#include "tests/fuzz/fuzz.h"
+#include "worker/follow/history.h"
+
+static void read_members(const json_t *record)
+{
+    struct raw_columns columns;
+    const json_t *files = json_object_get(record, "files");
+    if (columns_of_json(json_object_get(record, "columns"), &columns, NULL) == ST_OK)
+        raw_columns_close(&columns);
+    for (size_t i = 0; i < json_array_size(files); i++) {
+        uint64_t first_row;
+        const struct log_file f = log_file_of_json(json_array_get(files, i), &first_row);
+        FUZZ_CHECK(f.path && f.next.row >= first_row);
+    }
+}
+
+static void sign_lines(const char *text, size_t n, struct buffer *out)
+{
+    for (const char *line = text, *end; line < text + n; line = end + 1) {
+        end = memchr(line, '\n', (size_t)(text + n - line));
+        if (!end) end = text + n;
+        size_t length = (size_t)(end - line), start = out->n;
+        json_decref(journal_parse((struct text){line, length}));
+        if (length && line[length - 1] == '}') length--;
+        buffer_add(out, line, length);
+        buffer_printf(out, ",\"check\":\"%016" PRIx64 "\"}\n",
+                      hash_bytes(line, length, 0));
+        json_t *record =
+            journal_parse((struct text){out->text + start, out->n - start - 1});
+        if (record) read_members(record);
+        json_decref(record);
+    }
+}
+
+/* Whatever can be opened can be added to, and read back. */
+static void use_journal(const char *run_dir)
+{
+    struct history h;
+    struct journal *j;
+    struct error err;
+    if (history_read(run_dir, (struct history_query){.files = true}, &h, &err) == ST_OK)
+        history_undoes(&h, (struct journal_position){1, 0});
+    history_close(&h);
+    if (journal_open(run_dir, &j, &err) != ST_OK) return;
+    json_t *record = json_object();
+    FUZZ_CHECK(journal_add(j, "start", record, &err) == ST_OK);
+    uint64_t end = journal_end(j);
+    json_decref(record);
+    journal_close(j);
+    FUZZ_CHECK(journal_open(run_dir, &j, &err) == ST_OK && journal_end(j) == end);
+    journal_close(j);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
+{
+    char run_dir[256], path[512];
+    struct buffer lines = {0};
+    sign_lines((const char *)data, n, &lines);
+    snprintf(run_dir, sizeof run_dir, "%s.run", fuzz_file(data, 0));
+    snprintf(path, sizeof path, "%s/" JOURNAL_FOLDER, run_dir);
+    FUZZ_CHECK(file_mkdirs(path, NULL) == ST_OK);
+    snprintf(path, sizeof path, "%s/" JOURNAL_FOLDER "/000000000001.jsonl", run_dir);
+    FUZZ_CHECK(file_write_atomic(path, lines.text, lines.n, NULL) == ST_OK);
+    use_journal(run_dir);
+    FUZZ_CHECK(file_remove_tree(run_dir, NULL) == ST_OK);
+    buffer_close(&lines);
+    return 0;
+}

@@ -1,0 +1,169 @@
+/* common/store/journal: records survive a writer that is killed at any byte, other damage is
+ * found, and old files go only when they may. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/containers/buffer.h"
+#include "common/base/mem.h"
+#include "common/base/os/file.h"
+#include "common/store/journal.h"
+#include "tests/lib/tmpdir.h"
+
+#define FIRST_FILE JOURNAL_FOLDER "/000000000001.jsonl"
+
+static struct error err;
+
+static struct journal *open_in(const struct tmpdir *d)
+{
+    struct journal *j;
+    assert_int_equal(journal_open(d->path, &j, &err), ST_OK);
+    return j;
+}
+
+static void add(struct journal *j, const char *kind, int pass)
+{
+    json_t *record = json_pack("{s:i}", "pass", pass);
+    assert_int_equal(journal_add(j, kind, record, &err), ST_OK);
+    json_decref(record);
+}
+
+static void rotate(struct journal *j, uint64_t max_bytes, uint64_t covered)
+{
+    json_t *snapshot = json_object();
+    assert_int_equal(journal_rotate(j, snapshot, max_bytes, covered, &err), ST_OK);
+    json_decref(snapshot);
+}
+
+static enum status note(void *seen, json_t *record, UNUSED struct error *unused)
+{
+    buffer_printf(seen, "%d%c ", (int)journal_number(record, "n"),
+                  *journal_text(record, "kind"));
+    return ST_OK;
+}
+
+/* Each record as its number and the first letter of its kind. */
+static void assert_records(const struct tmpdir *d, const char *expected)
+{
+    struct buffer seen = {0};
+    buffer_puts(&seen, "");
+    assert_int_equal(journal_read(d->path, note, &seen, &err), ST_OK);
+    assert_string_equal(seen.text, expected);
+    buffer_close(&seen);
+}
+
+/* Gives the text of a journal with three records. */
+static char *three_records(struct tmpdir *d)
+{
+    char path[512], *text;
+    size_t n;
+    tmpdir_create(d);
+    assert_false(journal_exists(d->path));
+    struct journal *j = open_in(d);
+    for (int pass = 1; pass <= 3; pass++) add(j, "pass", pass);
+    journal_close(j);
+    tmpdir_path(d, FIRST_FILE, path, sizeof path);
+    assert_int_equal(file_read_all(path, &text, &n, 4096, &err), ST_OK);
+    return text;
+}
+
+static void a_record_that_was_cut_short_is_replaced(UNUSED void **state)
+{
+    struct tmpdir d;
+    char *text = three_records(&d);
+    size_t third = (size_t)(strstr(text, "{\"n\":3") - text);
+    for (size_t n = strlen(text) - 1; n > third; n -= n > third + 9 ? 9 : 1) {
+        text[n] = '\0';
+        tmpdir_write(&d, FIRST_FILE, text);
+        assert_records(&d, "1p 2p ");
+        struct journal *j = open_in(&d);
+        assert_int_equal(journal_number(journal_last(j, "pass"), "pass"), 2);
+        add(j, "accept", 1);
+        journal_close(j);
+        assert_records(&d, "1p 2p 3a ");
+    }
+    mem_free(text);
+    tmpdir_remove(&d);
+}
+
+static void any_changed_byte_and_a_lost_line_are_found(UNUSED void **state)
+{
+    struct tmpdir d;
+    struct journal *j;
+    char *text = three_records(&d), *second = strchr(text, '\n') + 1;
+    for (char *c = text; c < second; c++) {
+        *c ^= 1;
+        tmpdir_write(&d, FIRST_FILE, text);
+        assert_int_equal(journal_open(d.path, &j, &err), ST_NOINPUT);
+        assert_non_null(strstr(err.text, "record 1 is damaged"));
+        *c ^= 1;
+    }
+    const char *third = strchr(second, '\n') + 1;
+    memmove(second, third, strlen(third) + 1);
+    tmpdir_write(&d, FIRST_FILE, text);
+    assert_int_equal(journal_open(d.path, &j, &err), ST_NOINPUT);
+    assert_non_null(strstr(err.text, "record 2 is damaged or missing"));
+    mem_free(text);
+    tmpdir_remove(&d);
+}
+
+static void only_old_files_that_are_covered_go(UNUSED void **state)
+{
+    struct tmpdir d;
+    tmpdir_create(&d);
+    struct journal *j = open_in(&d);
+    add(j, "version", 7);
+    add(j, "pass", 1);
+    assert_false(journal_is_full(j, 1 << 20));
+    rotate(j, 1 << 20, 2);
+    assert_false(journal_is_full(j, 1));
+    add(j, "pass", 2);
+    rotate(j, 1, 1);
+    assert_records(&d, "1v 2p 3s 4p 5s ");
+    rotate(j, 1, 3);
+    assert_records(&d, "3s 4p 5s 6s ");
+    rotate(j, 1, 6);
+    assert_records(&d, "7s ");
+    journal_close(j);
+    j = open_in(&d);
+    assert_int_equal(journal_end(j), 7);
+    assert_int_equal(journal_number(journal_last(j, "version"), "pass"), 7);
+    assert_int_equal(journal_number(journal_last(j, "pass"), "pass"), 2);
+    assert_null(journal_last(j, "accept"));
+    journal_close(j);
+    tmpdir_remove(&d);
+}
+
+static bool is_odd(UNUSED void *arg, json_t *record)
+{
+    return journal_number(record, "pass") % 2;
+}
+
+static void a_copy_is_numbered_without_gaps(UNUSED void **state)
+{
+    struct tmpdir from, to;
+    mem_free(three_records(&from));
+    tmpdir_create(&to);
+    assert_int_equal(journal_copy(from.path, to.path, is_odd, NULL, &err), ST_OK);
+    assert_records(&to, "1p 2p ");
+    struct journal *j = open_in(&to);
+    assert_int_equal(journal_number(journal_last(j, "pass"), "pass"), 3);
+    journal_close(j);
+    tmpdir_remove(&from);
+    tmpdir_remove(&to);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_record_that_was_cut_short_is_replaced),
+        cmocka_unit_test(any_changed_byte_and_a_lost_line_are_found),
+        cmocka_unit_test(only_old_files_that_are_covered_go),
+        cmocka_unit_test(a_copy_is_numbered_without_gaps),
+    };
+    return cmocka_run_group_tests_name("journal", tests, NULL, NULL);
+}
