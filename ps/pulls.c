@@ -40,7 +40,10 @@ static enum status begin_pull(struct pull *pull, size_t n_tables,
     /* A shard's share varies from step to step, and steps should not allocate. */
     if (bytes >= pull->memory.capacity) bytes += bytes / 2 + spare;
     uint64_t *keys = wire_scratch(&pull->memory, bytes);
-    if (!keys) return mem_error(err, "embedding rows of a reply", bytes);
+    if (!keys) {
+        mem_error(err, "embedding rows of a reply", bytes);
+        return ST_NOMEM;
+    }
     struct row **rows = (void *)(keys + n);
     const float **initial = (void *)(rows + n);
     *drawn = (void *)(initial + n);
