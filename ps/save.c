@@ -418,11 +418,12 @@ enum status server_save_end(struct server *s, struct wire_file **files, size_t *
     save->has_thread = false;
     enum status st = save->status;
     if (st != ST_OK && err) *err = save->err;
-    if (st == ST_OK && !(*files = mem_zeroed(save->how.files, sizeof **files)))
-        st = mem_error(err, "list of files", save->how.files * sizeof **files);
     *n = save->how.files;
-    for (size_t i = 0; i < *n && st == ST_OK; i++)
-        fill_file(&save->info[i], &(*files)[i]);
+    if (st == ST_OK) {
+        *files = mem_zeroed(*n, sizeof **files);
+        if (!*files) st = mem_error(err, "list of files", *n * sizeof **files);
+        for (size_t i = 0; *files && i < *n; i++) fill_file(&save->info[i], &(*files)[i]);
+    }
     close_save(s);
     return st;
 }

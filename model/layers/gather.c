@@ -117,9 +117,18 @@ ALWAYS_INLINE void add_direct_rows(size_t width, const struct model_input *in, c
                                    const struct model_rows *rows, size_t first, size_t n,
                                    float *restrict z, size_t ldz)
 {
-    for (size_t r = first; r < first + n; r++, z += ldz) {
-        const float *row = gather_row(rows, in->table, f->row[f->idx[r]], width);
-        for (size_t k = 0; k < width; k++) z[k] += row[k];
+    /* This is gather_row() with the table's look-ups outside the loop, as they would take longer
+     * than a short row. */
+    const size_t t = in->table;
+    const struct model_part part = rows->part != NULL ? rows->part[t] : (struct model_part){0, width};
+    const float *const *at = rows->at != NULL ? rows->at[t] : NULL;
+    const uint32_t *row_of = f->row, *idx = f->idx + first;
+    const uint32_t *place = at == NULL && rows->place != NULL ? rows->place[t] : NULL;
+    const float *all = at == NULL ? rows->rows[t] : NULL;
+    for (size_t r = 0; r < n; r++, z += ldz) {
+        size_t u = row_of[idx[r]];
+        const float *row = at != NULL ? at[u] : all + (place != NULL ? place[u] : u) * part.width;
+        for (size_t k = 0; k < width; k++) z[k] += row[part.first + k];
     }
 }
 
@@ -144,6 +153,11 @@ static void direct_id_forward(const struct model_input *in, const struct batch_i
     }
 }
 
+static void add_column(size_t n, float weight, const float *x, size_t ldx, float *z, size_t ldz)
+{
+    for (size_t r = 0; r < n; r++) z[r * ldz] += x[r * ldx] * weight;
+}
+
 void gather_direct_forward(const struct model *m, const size_t *input, size_t n_inputs,
                            const float *params, const struct batch *b,
                            const struct model_rows *rows, size_t first,
@@ -158,16 +172,16 @@ void gather_direct_forward(const struct model *m, const size_t *input, size_t n_
             direct_id_forward(in, &b->ids[in->place], rows, first, c->n, z, ldz);
             continue;
         }
-        for (size_t r = first; r < first + c->n; r++, z += ldz) {
-            if (in->kind == INPUT_ONE_HOT) {
+        if (in->kind == INPUT_ONE_HOT) {
+            for (size_t r = first; r < first + c->n; r++, z += ldz) {
                 uint32_t level = b->one_hot[in->place][r];
                 if (level != ONE_HOT_NONE) vec_add(K, w + level * ld, z);
-                continue;
             }
-            const float *x = b->dense + r * b->n_dense + in->place;
-            for (size_t j = 0; j < in->width; j++)
-                for (size_t k = 0; k < K; k++) z[k] += x[j] * w[j * ld + k];
+            continue;
         }
+        const float *x = b->dense + first * b->n_dense + in->place;
+        for (size_t j = 0; j < in->width; j++)
+            for (size_t k = 0; k < K; k++) add_column(c->n, w[j * ld + k], x + j, b->n_dense, z + k, ldz);
     }
 }
 

@@ -102,7 +102,7 @@ static void test_plain_rows_are_read_like_others(void **state)
         write_rows(s, "\"");
         read_pages(s, settings[i], &quoted);
         assert_int_equal(plain.n, quoted.n);
-        assert_true(!memcmp(plain.text, quoted.text, plain.n));
+        assert_memory_equal(plain.text, quoted.text, plain.n);
         buffer_close(&plain);
         buffer_close(&quoted);
     }
