@@ -10,9 +10,12 @@
 #include "common/base/clock.h"
 #include "common/base/mem.h"
 
-/* A phase of a step lasts 0.1 to 10 ms: spinning this long (some 20 us) hides
- * the wake-up between phases and costs little while a message is waited for. */
-enum { SPINS = 4000 };
+/* A waiting thread spins for a few microseconds, and then yields: while parsers or a checkpoint
+ * use the cores too, the thread that it waits for may be queued on its own core. */
+enum { SPINS = 128 };
+/* A phase of a step lasts 0.1 to 10 ms. Staying awake this long hides the wake-up between phases,
+ * and costs little while a message is waited for. */
+static const double LEAST_AWAKE_S = 100e-6;
 /* A thread that has done its share stays awake for the others as long as its share took, and
  * this long at most. Waking an idle processor is slow, most of all in a virtual machine. */
 static const double AWAKE_S = 8e-3;
@@ -70,6 +73,9 @@ static void announce(struct threads *p, struct event *e)
 static void await(struct threads *p, struct event *e, uint64_t seen, double awake_until)
 {
     for (int i = 0; i < SPINS && !p->crowded && atomic_load(&e->count) == seen; i++) pause_cpu();
+    if (atomic_load(&e->count) != seen) return;
+    double least = clock_seconds() + LEAST_AWAKE_S;
+    if (awake_until < least) awake_until = least;
     while (!p->crowded && atomic_load(&e->count) == seen && clock_seconds() < awake_until)
         sched_yield();
     if (atomic_load(&e->count) != seen) return;
