@@ -8,6 +8,7 @@ mtps_library(worker
     eval/unseen_ids.c
     guard/baseline.c guard/fitness.c guard/guard.c guard/profile.c guard/rules.c guard/sample.c guard/seen.c
     guard/series.c
+    follow/carried.c
     follow/follow.c follow/history.c follow/hooks.c follow/orders.c follow/requests.c
     follow/retention.c follow/stage.c follow/versions.c
     hot/hot_coverage.c hot/hot_report.c hot/hot_start.c

@@ -17,8 +17,10 @@ static void apply_retention(struct follow_run *f)
 {
     struct error why;
     if (!f->owes_retention || f->run.saving) return;
-    if (retention_apply(f->settings, f->journal, f->has_new_files, &why) != ST_OK)
+    uint64_t covered = 0;
+    if (retention_apply(f->settings, f->journal, f->has_new_files, &covered, &why) != ST_OK)
         log_line(LOG_WARN, "follow", "old passes cannot be deleted: %s", why.text);
+    if (covered) carry_cover(f->stage->carried.carry, covered);
     f->owes_retention = f->has_new_files = false;
 }
 
@@ -37,6 +39,7 @@ static enum status checkpoint(struct follow_run *f, bool must, struct error *err
         journal_position_text(f->stage->at, session->data_digest,
                               sizeof session->data_digest);
         TRY(hooks_list_state(f, &r->n_more, err));
+        TRY(carried_list(&f->stage->carried, session, f->arrays, &r->n_more, err));
         r->more = f->arrays;
         f->owes_retention = true;
     }
@@ -80,6 +83,17 @@ static void set_idle(struct follow_run *f, bool idle)
     report_state(f->spec->report, idle ? "idle" : "running", f->run.state.step, NULL);
 }
 
+/* The other workers wait, so that none pulls a row while it is being deleted. */
+static enum status evict(struct follow_run *f, const struct follow_pass *p, struct error *err)
+{
+    const struct train_state *state = &f->run.state;
+    enum status st = leads(&f->run)
+                         ? carried_evict(&f->stage->carried, f->spec->session, f->spec->client,
+                                         state->past.steps + state->step, p->time, err)
+                         : ST_OK;
+    return team_agree(f->spec->session->team, st, err);
+}
+
 static enum status take_pass(struct follow_run *f, struct follow_pass *p,
                              struct error *err)
 {
@@ -96,6 +110,7 @@ static enum status take_pass(struct follow_run *f, struct follow_pass *p,
     if (!p->aside) {
         TRY(hooks_before_pass(f, p, err));
         TRY(run_pass(r, hooks_after_step, f, &f->asked, err));
+        TRY(evict(f, p, err));
         if (leads(r)) log_pass(f, p);
     }
     f->passes++;

@@ -77,6 +77,8 @@ enum status order_record(struct follow_run *f, const struct follow_pass *p,
     TRY(add_record(f, p->accepted ? "accept" : "pass", record, err));
     f->stage->at.record = journal_end(f->journal);
     f->rolled_back = false;
+    struct carried *c = &f->stage->carried;
+    TRY(carry_pass(c->carry, record, !p->aside, &c->rows_time, err));
     if (p->accepted) return ST_OK;
     f->has_new_files = true;
     owe_accepts(f, record);
@@ -103,6 +105,9 @@ static enum status order_recorded(struct follow_run *f, struct order *out,
     if (item.kind == INTAKE_NOTHING) return ST_OK;
     s->next++;
     s->at.record = e->n;
+    TRY(carry_pass(s->carried.carry, e->record,
+                   pass_event_trains(e) && item.kind != INTAKE_MISSING,
+                   &s->carried.rows_time, err));
     if (e->dropped || item.kind == INTAKE_MISSING) return ST_OK;
     order_pass(f, json_incref(e->record), out);
     out->pass.replayed = true;

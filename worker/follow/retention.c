@@ -67,7 +67,7 @@ static enum status rotate(struct journal *journal, const struct history *h,
 }
 
 enum status retention_apply(const struct settings *s, struct journal *journal,
-                            bool has_new_files, struct error *err)
+                            bool has_new_files, uint64_t *covered_pass, struct error *err)
 {
     struct kept_checkpoint *kept;
     struct key_set needed = {0};
@@ -80,6 +80,8 @@ enum status retention_apply(const struct settings *s, struct journal *journal,
     bool rotates = has_new_files && journal_is_full(journal, s->follow.journal_bytes);
     const struct history_query query = {.after = UINT64_MAX, .files = rotates};
     enum status st = history_read(s->run_dir, query, &h, err);
+    for (size_t i = 0; st == ST_OK && i < h.n_events && h.events[i].n <= covered; i++)
+        if (!h.events[i].accepted) *covered_pass = h.events[i].pass;
     if (st == ST_OK) st = find_needed(&h, covered, &needed, err);
     if (st == ST_OK)
         st = delete_passes(s->run_dir, &needed,

@@ -10,8 +10,8 @@ enum { RETENTION_LEFT_OUT = 32 };
 
 /* Deletes the files of the passes that every checkpoint covers. With `has_new_files`, which
  * shows that the followed folder is mounted, it also rotates a full journal, and forgets the
- * raw files that have been deleted. */
+ * raw files that have been deleted. *covered_pass is the last pass that every checkpoint has. */
 enum status retention_apply(const struct settings *s, struct journal *journal,
-                            bool has_new_files, struct error *err) MUST_USE;
+                            bool has_new_files, uint64_t *covered_pass, struct error *err) MUST_USE;
 
 #endif

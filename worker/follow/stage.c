@@ -350,6 +350,8 @@ enum status stage_plan(const struct follow_request *r, struct stage *out,
 void stage_close(struct stage *s)
 {
     intake_close(s->intake);
+    carried_close(&s->carried);
+    json_decref(s->uncarried);
     history_close(&s->history);
     raw_columns_close(&s->columns);
     json_decref(s->first_item.record);
@@ -408,6 +410,23 @@ static enum status list_work(struct stage *s, struct error *err)
     return s->files ? ST_OK : no_memory(err);
 }
 
+/* Passes before the stage's first are not trained on, but their joins may have changed. */
+static enum status open_carried(struct stage *s, const struct settings *settings,
+                                struct ckpt *past, struct error *err)
+{
+    TRY(carried_open(settings, s->checkpoint ? past : NULL, &s->carried, err));
+    s->uncarried = json_array();
+    for (size_t i = 0; s->uncarried && i < s->end; i++) {
+        const struct pass_event *e = &s->history.events[i];
+        if (e->n <= s->at.record || e->accepted) continue;
+        if (i < s->next)
+            TRY(carry_pass(s->carried.carry, e->record, false, &s->carried.rows_time, err));
+        else if (json_array_append(s->uncarried, e->record))
+            return no_memory(err);
+    }
+    return s->uncarried ? ST_OK : no_memory(err);
+}
+
 enum status stage_start(struct stage *s, const struct follow_request *r,
                         const struct settings *settings, struct ckpt *past,
                         const struct journal *journal, size_t threads, struct error *err)
@@ -416,12 +435,15 @@ enum status stage_start(struct stage *s, const struct follow_request *r,
     if (past) TRY(ckpt_read_state(past, err));
     TRY(read_columns(s, past, err));
     TRY(list_work(s, err));
+    TRY(open_carried(s, settings, past, err));
     if (s->configures) TRY(find_new_tasks(s, settings, past, err));
     const struct intake_spec spec = {.settings = settings,
                                      .columns = s->columns.names ? &s->columns : NULL,
                                      .threads = threads,
                                      .recorded = s->recorded,
                                      .donor = r->replay,
+.carry = s->carried.carry,
+.uncarried = s->uncarried,
                                      .files = s->files,
                                      .next_pass = journal_number(last, "pass") + 1,
                                      .next_part =

@@ -10,6 +10,7 @@
 
 #include "data/prepared/follow/columns_json.h"
 #include "data/prepared/follow/intake.h"
+#include "worker/follow/carried.h"
 #include "worker/follow/history.h"
 
 /* What the user asks for. Everything that this points to is borrowed. */
@@ -41,12 +42,13 @@ struct stage {
     size_t next, end; /* its events in the history that are still to be repeated */
 
     /* From stage_start() on. */
+    struct carried carried;
     struct intake *intake;
     struct raw_columns columns;
     /* If it configures: the pass that gives the statistics, once stage_await() has it. */
     uint64_t first_pass;
     struct intake_item first_item;
-    json_t *recorded, *files;
+    json_t *recorded, *uncarried, *files;
     bool *new_tasks;
 };
 

@@ -14,9 +14,11 @@ static bool has_name(const json_t *names, const char *name)
 }
 
 static enum status publish_record(struct follow_run *f, const json_t *record,
-                                  const struct version_offer *offer, struct error *err)
+                                  struct error *err)
 {
     const struct settings *s = f->settings;
+    const struct data_cfg *side_tables;
+    TRY(carry_side_tables(f->stage->carried.carry, &side_tables, err));
     bool *withheld = mem_zeroed(s->n_tasks, sizeof *withheld);
     if (!withheld) return mem_error(err, "tasks to publish", s->n_tasks);
     for (size_t k = 0; k < s->n_tasks; k++)
@@ -26,7 +28,7 @@ static enum status publish_record(struct follow_run *f, const json_t *record,
                                             .version = journal_number(record, "version"),
                                             .step = f->run.state.step,
                                             .withheld = withheld,
-                                            .side_tables = offer->side_tables};
+                                            .side_tables = side_tables};
     enum status st = publisher_publish(f->spec->publisher, &request, err);
     mem_free(withheld);
     return st;
@@ -53,7 +55,7 @@ static enum status publish_new(struct follow_run *f, uint64_t pass,
                                "version", (json_int_t)version, "step",
                                (json_int_t)f->run.state.step, "withheld", names);
     enum status st = journal_add(f->journal, "version", complete ? record : NULL, err);
-    if (st == ST_OK) st = publish_record(f, record, offer, err);
+    if (st == ST_OK) st = publish_record(f, record, err);
     json_decref(record);
     return st;
 }
@@ -71,7 +73,7 @@ enum status versions_after_pass(struct follow_run *f, const struct follow_pass *
     if (!p->replayed) return offer->fit ? publish_new(f, p->number, offer, err) : ST_OK;
     /* A rollback changes the steps of the passes after it, and voids their versions. */
     const json_t *record = json_object_get(p->notes, "version");
-    return is_of_this_step(f, record) ? publish_record(f, record, offer, err) : ST_OK;
+    return is_of_this_step(f, record) ? publish_record(f, record, err) : ST_OK;
 }
 
 enum status versions_caught_up(struct follow_run *f, const struct version_offer *offer,
@@ -80,7 +82,7 @@ enum status versions_caught_up(struct follow_run *f, const struct version_offer 
     if (!f->spec->publisher) return ST_OK;
     const json_t *last = journal_last(f->journal, "version");
     bool undone = last && journal_number(last, "n") < f->stage->at.rollback;
-    if (!undone && is_of_this_step(f, last)) return publish_record(f, last, offer, err);
+    if (!undone && is_of_this_step(f, last)) return publish_record(f, last, err);
     if (undone || (offer->fit && f->run.state.step))
         return publish_new(f, f->last_trained, offer, err);
     return ST_OK;

@@ -10,9 +10,8 @@
 
 /* The model at this moment. */
 struct version_offer {
-    bool fit;                           /* to be served */
-    const bool *withheld;               /* [n_tasks] or NULL */
-    const struct data_cfg *side_tables; /* those that it was trained with, or NULL */
+    bool fit;             /* to be served */
+    const bool *withheld; /* [n_tasks] or NULL */
 };
 
 /* After a pass that was trained on. */

@@ -262,7 +262,7 @@ enum status session_open_data(struct session *s, struct error *err)
     if (session_follows(s)) {
         enum status st =
             schema_build(s->spec.settings, s->spec.columns, false, &s->schema, err);
-        return team_agree(s->team, st == ST_OK ? count_lists(s, err) : st, err);
+        return team_agree(s->team, st, err);
     }
     TRY(build_schema(s, err));
     TRY(data->one_pass && uses & SESSION_TRAIN

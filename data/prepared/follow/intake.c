@@ -22,6 +22,7 @@ struct intake {
     _Atomic bool cancelled;
 
     /* The thread's own. */
+    struct joiner *joiner;
     struct pass_maker *maker;
     struct watch *watch;
     struct log_file file; /* that is being read, if it has a path */
@@ -53,8 +54,9 @@ static enum status hand_over(struct intake *in, enum intake_kind kind, json_t *r
     return in->cancelled ? error_set(err, ST_STOPPED, "stopped on request") : ST_OK;
 }
 
-static void set_idle(struct intake *in, bool idle)
+static void set_idle(void *intake, bool idle)
 {
+    struct intake *in = intake;
     pthread_mutex_lock(&in->lock);
     in->backlog = watch_backlog(in->watch);
     if (idle != (in->idle_since > 0)) {
@@ -102,7 +104,8 @@ static enum status skip_renamed(struct intake *in, const struct log_file *f,
 static bool ends_job(const struct intake *in, enum status st)
 {
     return st == ST_STOPPED || st == ST_NOMEM || st == ST_INTERNAL ||
-           (st == ST_USAGE && !pass_maker_schema(in->maker));
+           (st == ST_USAGE &&
+            (!pass_maker_schema(in->maker) || joiner_is_misconfigured(in->joiner)));
 }
 
 static enum status read_file(struct intake *in, struct error *err)
@@ -189,6 +192,7 @@ static enum status follow_folder(struct intake *in, struct error *err)
         if (!in->file.path) TRY(await_file(in, err));
         if (!in->file.path && continued == in->continues) continue;
         if (in->file.path) TRY(read_file(in, err));
+        if (!in->continues) TRY(pass_maker_end_delivery(in->maker, err));
         if (is_pass_over(in)) TRY(finish_pass(in, err));
     }
     return ST_OK;
@@ -204,6 +208,7 @@ static enum status work(struct intake *in, struct error *err)
         if (st != ST_OK && (needed || ends_job(in, st))) return st;
         TRY(hand_over(in, st == ST_OK ? INTAKE_RESTORED : INTAKE_MISSING, NULL, err));
     }
+    TRY(joiner_end_replay(in->joiner, err));
     return in->watch ? follow_folder(in, err) : ST_OK;
 }
 
@@ -232,17 +237,33 @@ static enum status open_watch(struct intake *in, struct error *err)
     return ST_OK;
 }
 
+static enum status open_maker(struct intake *in, struct error *err)
+{
+    const struct intake_spec *spec = &in->spec;
+    const struct joiner_spec joiner = {.settings = spec->settings,
+                                       .carry = spec->carry,
+                                       .records = spec->uncarried,
+                                       .donor = spec->donor,
+                                       .watch = in->watch,
+                                       .threads = spec->threads,
+                                       .cancelled = &in->cancelled,
+                                       .set_idle = set_idle,
+                                       .arg = in};
+    TRY(joiner_open(&joiner, &in->joiner, err));
+    const struct pass_maker_spec maker = {spec->settings, spec->columns, spec->threads,
+                                          &in->cancelled, in->joiner};
+    return pass_maker_create(&maker, &in->maker, err);
+}
+
 static enum status start(struct intake *in, struct error *err)
 {
     char folder[PATH_MAX];
     const struct intake_spec *spec = &in->spec;
-    const struct pass_maker_spec maker = {spec->settings, spec->columns, spec->threads,
-                                          &in->cancelled};
     snprintf(folder, sizeof folder, "%s/" PASS_FOLDER, spec->settings->run_dir);
     TRY(file_mkdirs(folder, err));
     atomic_file_sweep(folder);
-    TRY(pass_maker_create(&maker, &in->maker, err));
     if (spec->files) TRY(open_watch(in, err));
+    TRY(open_maker(in, err));
     in->running = !pthread_create(&in->thread, NULL, run_thread, in);
     return in->running
                ? ST_OK
@@ -279,10 +300,12 @@ void intake_close(struct intake *in)
     pthread_cond_broadcast(&in->changed);
     pthread_mutex_unlock(&in->lock);
     if (in->watch) watch_interrupt(in->watch);
+    joiner_interrupt(in->joiner);
     if (in->running) pthread_join(in->thread, NULL);
     json_decref(in->slot.record);
     watch_close(in->watch);
     pass_maker_destroy(in->maker);
+    joiner_close(in->joiner);
     pthread_cond_destroy(&in->changed);
     pthread_mutex_destroy(&in->lock);
     mem_free(in);

@@ -8,6 +8,7 @@
 #define MTPS_DATA_PREPARED_FOLLOW_INTAKE_H
 
 #include "data/feature/schema.h"
+#include "data/prepared/follow/joins/carry.h"
 #include "data/prepared/follow/watch.h"
 
 /* Everything that this points to is borrowed, and must not change meanwhile. */
@@ -17,6 +18,8 @@ struct intake_spec {
     size_t threads;
     const json_t *recorded; /* array of the records of passes to restore */
     const char *donor;      /* as in pass_maker_restore() */
+    struct carry *carry;    /* whose owner judges each pass before the next is needed */
+    const json_t *uncarried; /* array of the records of all passes after the carry's */
     /* For new passes. */
     const json_t *files; /* array of log_file_json(), the files that were read; NULL: none
                             are wanted */

@@ -2,10 +2,13 @@
 #include "data/prepared/follow/log_file.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/hash.h"
@@ -44,6 +47,48 @@ enum status log_file_check(const struct log_file *f, struct error *err)
     if (hash == f->hash) return ST_OK;
     return error_set(err, ST_NOINPUT, "%s: the file has changed since it was read",
                      f->path);
+}
+
+/* A read lease is refused while any process of this host has the file open for writing. Only
+ * its owner may ask. A writer that comes meanwhile raises a signal that is ignored. */
+static bool has_writer(int fd)
+{
+    if (fcntl(fd, F_SETSIG, SIGURG)) return false;
+    if (fcntl(fd, F_SETLEASE, F_RDLCK)) return errno == EAGAIN;
+    fcntl(fd, F_SETLEASE, F_UNLCK);
+    return false;
+}
+
+/* Whether the file is text whose last line has no end. */
+static bool ends_within_line(int fd, uint64_t bytes)
+{
+    unsigned char tail[256];
+    size_t n = bytes < sizeof tail ? bytes : sizeof tail;
+    if (pread(fd, tail, n, (off_t)(bytes - n)) != (ssize_t)n) return false;
+    for (size_t i = 0; i < n; i++)
+        if (tail[i] < '\t') return false;
+    return tail[n - 1] != '\n' && tail[n - 1] != '\r';
+}
+
+struct file_progress log_file_progress(const char *path)
+{
+    struct file_progress p = {0};
+    struct stat info;
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) return p;
+    p.has_writer = has_writer(fd);
+    p.ends_within_line =
+        !fstat(fd, &info) && info.st_size > 0 && ends_within_line(fd, (uint64_t)info.st_size);
+    close(fd);
+    return p;
+}
+
+void log_file_pattern(const char *path, char out[2 * PATH_MAX])
+{
+    bool escapes = strpbrk(path, "*?[") != NULL;
+    for (const char *c = path; *c && c < path + PATH_MAX - 1; *out++ = *c++)
+        if (escapes && strchr("*?[\\", *c)) *out++ = '\\';
+    *out = '\0';
 }
 
 json_t *log_file_json(const struct log_file *f, uint64_t first_row)

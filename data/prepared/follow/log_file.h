@@ -4,6 +4,7 @@
 #define MTPS_DATA_PREPARED_FOLLOW_LOG_FILE_H
 
 #include <jansson.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -31,6 +32,16 @@ enum status log_file_hash(const char *path, uint64_t bytes, uint64_t *out,
                           struct error *err) MUST_USE;
 /* ST_NOINPUT unless the file still begins with the bytes that it had. */
 enum status log_file_check(const struct log_file *f, struct error *err) MUST_USE;
+
+/* Signs that a file is unfinished. One that cannot be opened has none. */
+struct file_progress {
+    bool has_writer; /* a process of this host has it open for writing */
+    bool ends_within_line;
+};
+struct file_progress log_file_progress(const char *path);
+
+/* A source takes patterns, in which a name's own glob signs must be escaped. */
+void log_file_pattern(const char *path, char out[2 * PATH_MAX]);
 
 /* Describes the rows from first_row up to f->next. NULL when memory is short. */
 json_t *log_file_json(const struct log_file *f, uint64_t first_row);

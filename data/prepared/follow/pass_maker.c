@@ -12,6 +12,7 @@
 #include "data/prepared/follow/file_rows.h"
 #include "data/prepared/follow/pass_file.h"
 #include "data/prepared/rows/filter.h"
+#include "data/raw/io/source_guard.h"
 
 /* A share as the limit of bad rows must not cost a small file for a single line. */
 enum { ALWAYS_TOLERATED = 10 };
@@ -36,6 +37,7 @@ struct pass_maker {
     struct page_writer writer;
     struct page page;
     struct parsers *parsers;
+    uint64_t joins_version; /* of their side tables */
 
     /* The open pass. */
     struct open_pass open;
@@ -115,22 +117,12 @@ struct open_pass pass_maker_open_pass(const struct pass_maker *m)
 
 /* ---- opening a file ---- */
 
-/* The source takes patterns, in which a name's own glob signs must be escaped. */
-static void name_file(struct pass_maker *m, const char *path)
-{
-    bool escapes = strpbrk(path, "*?[") != NULL;
-    char *to = m->pattern;
-    snprintf(m->path, sizeof m->path, "%s", path);
-    for (const char *c = m->path; *c; *to++ = *c++)
-        if (escapes && strchr("*?[\\", *c)) *to++ = '\\';
-    *to = '\0';
-}
-
 static enum status read_schema(struct pass_maker *m, struct error *err)
 {
     const struct settings *s = m->spec.settings;
     struct raw_columns columns;
-    TRY(raw_columns_read(&s->data, &m->source, &columns, err));
+    TRY(m->spec.joiner ? joiner_columns(m->spec.joiner, &m->source, &columns, err)
+                       : raw_columns_read(&s->data, &m->source, &columns, err));
     enum status st = schema_build(s, &columns, false, &m->schema, err);
     raw_columns_close(&columns);
     return st;
@@ -139,8 +131,9 @@ static enum status read_schema(struct pass_maker *m, struct error *err)
 static enum status open_parsing(struct pass_maker *m, struct error *err)
 {
     if (!m->schema) TRY(read_schema(m, err));
-    TRY(layout_choose_kept(m->schema, &m->source, &(struct keep_request){0}, &m->kept,
-                           err));
+    const struct raw_columns columns = schema_columns(m->schema);
+    TRY(layout_choose_among(&columns, &m->spec.settings->data, &m->source,
+                            &(struct keep_request){0}, &m->kept, err));
     TRY(packed_status(&m->kept, "kept columns", err));
     struct unpacker kept = unpacker_of(&m->kept);
     TRY(layout_open(m->schema, &kept, &m->layout, err));
@@ -149,9 +142,27 @@ static enum status open_parsing(struct pass_maker *m, struct error *err)
     TRY(page_writer_open(&m->layout, &m->writer, err));
     TRY(page_open(&m->layout, &m->page, err));
     TRY(parse_report_open(m->schema, &m->report, err));
-    TRY(parsers_open(&m->layout, &m->source, &m->limit, &m->parsers, err));
     m->can_parse = true;
     return ST_OK;
+}
+
+/* The joiner may wait for a long time, in which the file can change. */
+static enum status open_parsers(struct pass_maker *m, const struct log_file *f,
+                                struct error *err)
+{
+    uint64_t version, before, after;
+    TRY(file_size(f->path, &before, err));
+    TRY(joiner_prepare(m->spec.joiner, &m->layout, f, json_array_size(m->files), err));
+    TRY(file_size(f->path, &after, err));
+    if (after != before) return source_guard_error(f->path, err);
+    if (m->spec.joiner) TRY(log_file_check(f, err));
+    const struct raw_followed *joins = joiner_followed(m->spec.joiner, &version);
+    if (m->parsers && version == m->joins_version)
+        return parsers_switch(m->parsers, &m->source, err);
+    parsers_close(m->parsers);
+    m->parsers = NULL;
+    m->joins_version = version;
+    return parsers_open_followed(&m->layout, &m->source, joins, &m->limit, &m->parsers, err);
 }
 
 static enum status open_file(struct pass_maker *m, const struct log_file *f,
@@ -162,12 +173,13 @@ static enum status open_file(struct pass_maker *m, const struct log_file *f,
         return ST_OK;
     close_file(m);
     TRY(log_file_check(f, err));
-    name_file(m, f->path);
+    snprintf(m->path, sizeof m->path, "%s", f->path);
+    log_file_pattern(m->path, m->pattern);
     m->hash = f->hash;
-    enum status st =
-        m->can_parse ? parsers_switch(m->parsers, &m->source, err) : open_parsing(m, err);
+    enum status st = m->can_parse ? ST_OK : open_parsing(m, err);
     if (!m->can_parse) close_parsing(m);
     TRY(st);
+    TRY(open_parsers(m, f, err));
     const struct file_rows_spec spec = {.parsers = m->parsers,
                                         .layout = &m->layout,
                                         .source = &m->source,
@@ -258,6 +270,7 @@ static enum status add(struct pass_maker *m, struct log_file *f, uint64_t most,
     if (st != ST_OK || after.complete) close_file(m);
     if (st == ST_OK) {
         *f = after;
+        joiner_added(m->spec.joiner);
         return ST_OK;
     }
     m->open = before;
@@ -274,6 +287,11 @@ enum status pass_maker_add(struct pass_maker *m, struct log_file *f, uint64_t mo
     if (bytes == f->bytes) return add(m, f, most, true, err);
     return error_set(err, ST_NOINPUT, "%s: the file changed while it was being read",
                      f->path);
+}
+
+enum status pass_maker_end_delivery(struct pass_maker *m, struct error *err)
+{
+    return joiner_end_delivery(m->spec.joiner, json_array_size(m->files), err);
 }
 
 bool pass_maker_has_labels(struct pass_maker *m, size_t task)
@@ -327,6 +345,7 @@ enum status pass_maker_finish(struct pass_maker *m, uint64_t pass, json_t **reco
                   (json_int_t)m->report.bad.n_bad, "files", json_copy(m->files));
     enum status st = made ? write_pass(m, pass, err)
                           : mem_error(err, "a journal record", sizeof *made);
+    if (st == ST_OK) st = joiner_finish(m->spec.joiner, pass, made, err);
     if (st == ST_OK)
         *record = made;
     else
@@ -370,14 +389,24 @@ enum status pass_maker_restore(struct pass_maker *m, const json_t *record,
     char own[PATH_MAX], other[PATH_MAX];
     uint64_t pass = journal_number(record, "pass");
     const json_t *files = json_object_get(record, "files");
-    if (is_usable(m, m->spec.settings->run_dir, pass, own)) return ST_OK;
-    if (donor && is_usable(m, donor, pass, other)) return copy_file(other, own, err);
+    bool has_note;
+    TRY(joiner_replay(m->spec.joiner, record, &has_note, err));
+    if (has_note && is_usable(m, m->spec.settings->run_dir, pass, own))
+        return joiner_skip(m->spec.joiner, err);
+    if (has_note && donor && is_usable(m, donor, pass, other)) {
+        TRY(copy_file(other, own, err));
+        return joiner_skip(m->spec.joiner, err);
+    }
     enum status st = json_array_size(files)
                          ? ST_OK
                          : error_set(err, ST_NOINPUT, "the journal lists no files");
     for (size_t i = 0; st == ST_OK && i < json_array_size(files); i++)
         st = add_entry(m, json_array_get(files, i), err);
-    if (st == ST_OK) return write_pass(m, pass, err);
+    if (st == ST_OK) {
+        TRY(write_pass(m, pass, err));
+        return joiner_finish(m->spec.joiner, pass, NULL, err);
+    }
+    TRY(joiner_skip(m->spec.joiner, err));
     TRY(empty_pass(m, err));
     if (st == ST_STOPPED) return st;
     error_wrap(err, st, "pass %" PRIu64 " must be read again", pass);

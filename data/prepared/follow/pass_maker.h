@@ -8,7 +8,7 @@
 #include <stdatomic.h>
 
 #include "data/feature/schema.h"
-#include "data/prepared/follow/log_file.h"
+#include "data/prepared/follow/joins/joiner.h"
 
 /* Everything that this points to is borrowed. */
 struct pass_maker_spec {
@@ -16,6 +16,7 @@ struct pass_maker_spec {
     const struct raw_columns *columns; /* NULL: those of the first file */
     size_t threads;
     const _Atomic bool *cancelled; /* once it is set, calls give ST_STOPPED */
+    struct joiner *joiner;
 };
 
 struct pass_maker;
@@ -29,6 +30,9 @@ const struct schema *pass_maker_schema(const struct pass_maker *m);
  * the pass and f are as before. */
 enum status pass_maker_add(struct pass_maker *m, struct log_file *f, uint64_t most,
                            struct error *err) MUST_USE;
+
+/* Says that the delivery of the last file has no more rows. */
+enum status pass_maker_end_delivery(struct pass_maker *m, struct error *err) MUST_USE;
 
 struct open_pass {
     uint64_t accepted, selected; /* rows before and after `where` */

@@ -2,10 +2,7 @@
  * the folder is scanned again when the queue is empty. */
 #include "data/prepared/follow/watch.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <math.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -189,27 +186,6 @@ static enum status meet(void *watch, const struct listed_file *f, struct error *
 
 /* ---- when a file is complete ---- */
 
-/* A read lease is refused while any process of this host has the file open for writing. Only
- * its owner may ask. A writer that comes meanwhile raises a signal that is ignored. */
-static bool has_writer(int fd)
-{
-    if (fcntl(fd, F_SETSIG, SIGURG)) return false;
-    if (fcntl(fd, F_SETLEASE, F_RDLCK)) return errno == EAGAIN;
-    fcntl(fd, F_SETLEASE, F_UNLCK);
-    return false;
-}
-
-/* Whether the file is text whose last line has no end. */
-static bool ends_within_line(int fd, uint64_t bytes)
-{
-    unsigned char tail[256];
-    size_t n = bytes < sizeof tail ? bytes : sizeof tail;
-    if (pread(fd, tail, n, (off_t)(bytes - n)) != (ssize_t)n) return false;
-    for (size_t i = 0; i < n; i++)
-        if (tail[i] < '\t') return false;
-    return tail[n - 1] != '\n' && tail[n - 1] != '\r';
-}
-
 static bool is_marked_done(const struct watch *w, const struct entry *e)
 {
     return (w->cfg->complete == COMPLETE_AUTO ||
@@ -231,13 +207,11 @@ static double complete_at(const struct watch *w, const struct entry *e)
     if (!e->state.bytes || awaits_done_file(w, e)) return INFINITY;
     if (w->cfg->complete == COMPLETE_RENAME || is_marked_done(w, e)) return w->now;
     double at = e->listed.renamed ? w->now : e->changed_at + w->cfg->settle_s;
-    int fd = at > w->now ? -1 : open(e->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    if (fd < 0) return at;
-    if (e->listed.local && has_writer(fd))
-        at = INFINITY;
-    else if (!e->listed.renamed && ends_within_line(fd, e->state.bytes))
-        at = e->changed_at + SETTLES_OF_OPEN_LINE * w->cfg->settle_s;
-    close(fd);
+    if (at > w->now) return at;
+    const struct file_progress p = log_file_progress(e->path);
+    if (e->listed.local && p.has_writer) return INFINITY;
+    if (!e->listed.renamed && p.ends_within_line)
+        return e->changed_at + SETTLES_OF_OPEN_LINE * w->cfg->settle_s;
     return at;
 }
 
@@ -398,13 +372,25 @@ enum status watch_next(struct watch *w, struct arrival *out, struct error *err)
     return ST_OK;
 }
 
-bool watch_delivery_continues(const struct watch *w)
+static bool is_in_delivery(const struct watch *w, size_t queued)
 {
-    if (w->head == w->n_queued) return false;
-    const struct entry *a = &w->entries[w->last], *b = &w->entries[w->queue[w->head]];
+    if (queued >= w->n_queued) return false;
+    const struct entry *a = &w->entries[w->last], *b = &w->entries[w->queue[queued]];
     return is_marked_done(w, a) && is_marked_done(w, b) && !a->listed.done_in_root &&
            a->listed.done_length == b->listed.done_length &&
            !strncmp(a->path, b->path, a->listed.done_length);
+}
+
+bool watch_delivery_continues(const struct watch *w)
+{
+    return is_in_delivery(w, w->head);
+}
+
+struct log_file watch_peek(const struct watch *w, size_t i)
+{
+    if (!is_in_delivery(w, w->head + i)) return (struct log_file){0};
+    const struct entry *e = &w->entries[w->queue[w->head + i]];
+    return (struct log_file){.path = e->path, .next = e->read.next};
 }
 
 bool watch_fail(struct watch *w, bool retry)

@@ -27,6 +27,8 @@ struct arrival {
 enum status watch_next(struct watch *w, struct arrival *out, struct error *err) MUST_USE;
 /* Whether the delivery of the last file has more files. */
 bool watch_delivery_continues(const struct watch *w);
+/* The path and `next` of the i-th of those files. The path is NULL after the last. */
+struct log_file watch_peek(const struct watch *w, size_t i);
 
 /* Records how far a file has been read, by this job or by an earlier one. */
 enum status watch_note(struct watch *w, const struct log_file *f,

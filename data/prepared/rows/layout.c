@@ -116,18 +116,29 @@ static void pack_distinct(struct choice *c, struct buffer *out)
     }
 }
 
+enum status layout_choose_among(const struct raw_columns *columns,
+                                const struct data_cfg *data, const struct source_cfg *source,
+                                const struct keep_request *keep, struct buffer *out,
+                                struct error *err)
+{
+    struct choice c = {.columns = *columns};
+    enum status st = add_filters(&c, data, source, err);
+    if (st == ST_OK) st = add_requested(&c, keep, err);
+    if (st == ST_OK) pack_distinct(&c, out);
+    mem_free(c.v);
+    arena_close(&c.names);
+    return st;
+}
+
 enum status layout_choose_kept(const struct schema *s, const struct source_cfg *source,
                                const struct keep_request *keep, struct buffer *out,
                                struct error *err)
 {
-    struct choice c = {0};
-    TRY(raw_columns_read(&s->settings->data, source, &c.columns, err));
-    enum status st = add_filters(&c, &s->settings->data, source, err);
-    if (st == ST_OK) st = add_requested(&c, keep, err);
-    if (st == ST_OK) pack_distinct(&c, out);
-    raw_columns_close(&c.columns);
-    mem_free(c.v);
-    arena_close(&c.names);
+    const struct data_cfg *data = &s->settings->data;
+    struct raw_columns columns;
+    TRY(raw_columns_read(data, source, &columns, err));
+    enum status st = layout_choose_among(&columns, data, source, keep, out, err);
+    raw_columns_close(&columns);
     return st;
 }
 

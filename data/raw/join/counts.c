@@ -55,7 +55,7 @@ static void close_map(struct group_map *m)
     mem_free(m->v);
 }
 
-static uint64_t hash_definition(const struct counter_cfg *cfg)
+uint64_t counts_definition(const struct counter_cfg *cfg)
 {
     uint64_t h = hash_bytes(&cfg->gap, sizeof cfg->gap, counter_key_begin(cfg->name));
     h = hash_bytes(cfg->time.text, strlen(cfg->time.text) + 1, h + cfg->gives);
@@ -77,7 +77,7 @@ enum status counts_create(const struct data_cfg *data, struct counts **out,
     c->most_groups = data->join_memory / GROUP_BYTES / (c->n ? c->n : 1);
     for (size_t i = 0; i < c->n; i++) {
         c->v[i].cfg = &data->counters[i];
-        c->v[i].head.definition = hash_definition(&data->counters[i]);
+        c->v[i].head.definition = counts_definition(&data->counters[i]);
     }
     *out = c;
     return ST_OK;

@@ -21,6 +21,9 @@ struct moment_list {
     size_t n, capacity;
 };
 
+/* A hash of all that decides a counter's values. */
+uint64_t counts_definition(const struct counter_cfg *cfg);
+
 struct counts;
 enum status counts_create(const struct data_cfg *data, struct counts **out,
                           struct error *err) MUST_USE;

@@ -394,6 +394,7 @@ static enum status read_rows(struct events_reader *r, struct error *err)
         TRY(raw_reader_next(r->rows, &got, err));
         if (!got) return ST_OK;
         enum status st = add_row(r, &why);
+        r->read.n_rows += st == ST_OK;
         if (st == ST_OK) continue;
         if (st != ST_DATA) {
             if (err) *err = why;

@@ -23,6 +23,7 @@ const char *const *events_columns(const struct events *e, size_t *n);
 
 /* What reading a batch has found. */
 struct events_read {
+    uint64_t n_rows;  /* that are not bad */
     uint64_t n;       /* events that have a key and a time, and pass `where` */
     uint64_t n_until; /* those of them with a time up to events_batch.until */
     double earliest;  /* of those events; NaN if there is none */

@@ -1,0 +1,197 @@
+/* A copy is written to a temporary folder, which is renamed once its hash is known. */
+#include "data/prepared/follow/joins/copies.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/os/file.h"
+#include "common/base/os/input.h"
+#include "common/store/journal.h"
+#include "data/prepared/follow/log_file.h"
+#include "data/raw/io/source_guard.h"
+#include "data/raw/io/source_hash.h"
+
+enum { HASH_TEXT = 33 };
+static const char TEMPORARY[] = "incomplete";
+
+static void folder_of(const char *run_dir, const char *hash, char out[PATH_MAX])
+{
+    snprintf(out, PATH_MAX, "%s/joins/%s", run_dir, hash);
+}
+
+/* The copy of file i keeps its name, and the folders such as date=20240501 that give columns. */
+static void path_of(const char *run_dir, const char *hash, size_t i, const char *original,
+                    char out[PATH_MAX])
+{
+    size_t at = (size_t)snprintf(out, PATH_MAX, "%s/joins/%s/%zu", run_dir, hash, i);
+    for (const char *part = original; *part && at < PATH_MAX;) {
+        size_t n = strcspn(part, "/");
+        if (!part[n] || memchr(part, '=', n))
+            at += (size_t)snprintf(out + at, PATH_MAX - at, "/%.*s", (int)n, part);
+        part += n + (part[n] != '\0');
+    }
+}
+
+static enum status copy_bytes(int in, const char *from, int out, const char *to,
+                              struct source_hash *hash, struct error *err)
+{
+    char *chunk = mem_alloc(SOURCE_HASH_CHUNK);
+    enum status st = chunk ? ST_OK : mem_error(err, "copying a file", SOURCE_HASH_CHUNK);
+    for (size_t n = SOURCE_HASH_CHUNK; st == ST_OK && n == SOURCE_HASH_CHUNK;) {
+        ssize_t got = 1;
+        for (n = 0; n < SOURCE_HASH_CHUNK && got > 0; n += got > 0 ? (size_t)got : 0)
+            got = read(in, chunk + n, SOURCE_HASH_CHUNK - n);
+        source_hash_add(hash, chunk, n);
+        st = got < 0 ? file_error(ST_NOINPUT, err, "cannot be read", from)
+                     : file_write_all(out, to, chunk, n, err);
+    }
+    mem_free(chunk);
+    if (st == ST_OK && fsync(out)) return file_error(ST_IO, err, "cannot be written", to);
+    return st;
+}
+
+/* Syncs the folders from that of the file up to the one of length `top`. */
+static enum status sync_folders(char *path, size_t top, struct error *err)
+{
+    while (strlen(path) > top) {
+        *strrchr(path, '/') = '\0';
+        TRY(file_fsync(path, err));
+    }
+    return ST_OK;
+}
+
+static enum status copy_file(const char *from, char *to, struct source_hash *hash,
+                             struct error *err)
+{
+    struct source_guard before;
+    const char *why;
+    char *slash = strrchr(to, '/');
+    TRY(source_guard_take(from, &before, err));
+    *slash = '\0';
+    TRY(file_mkdirs(to, err));
+    *slash = '/';
+    int in = input_open(from, &why);
+    if (in < 0) return error_set(err, ST_NOINPUT, "%s: cannot be read: %s", from, why);
+    int out = open(to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    enum status st = out < 0 ? file_error(ST_CANTCREATE, err, "cannot be created", to)
+                             : copy_bytes(in, from, out, to, hash, err);
+    close(in);
+    if (out >= 0) close(out);
+    return st == ST_OK ? source_guard_check(&before, from, err) : st;
+}
+
+/* Reads the originals or, with a donor, its copy of this hash. */
+static enum status write_copy(const char *run_dir, const json_t *files, const char *donor,
+                              char hash_text[HASH_TEXT], struct error *err)
+{
+    char temporary[PATH_MAX], from[PATH_MAX], to[PATH_MAX];
+    struct source_hash hash = source_hash_contents();
+    folder_of(run_dir, TEMPORARY, temporary);
+    TRY(file_remove_tree(temporary, err));
+    for (size_t i = 0; i < json_array_size(files); i++) {
+        const char *original = json_string_value(json_array_get(files, i));
+        source_hash_text(&hash, original);
+        if (donor) path_of(donor, hash_text, i, original, from);
+        path_of(run_dir, TEMPORARY, i, original, to);
+        TRY(copy_file(donor ? from : original, to, &hash, err));
+        TRY(sync_folders(to, strlen(temporary), err));
+    }
+    snprintf(hash_text, HASH_TEXT, "%016" PRIx64 "%016" PRIx64, hash.a, hash.b);
+    folder_of(run_dir, hash_text, to);
+    if (file_exists(to)) return file_remove_tree(temporary, err);
+    if (rename(temporary, to)) return file_error(ST_CANTCREATE, err, "cannot be created", to);
+    return sync_folders(to, strlen(run_dir), err);
+}
+
+enum status copies_make(const char *run_dir, const char *const *files, size_t n,
+                        json_t **out, struct error *err)
+{
+    char hash[HASH_TEXT];
+    json_t *names = json_array();
+    enum status st = ST_OK;
+    for (size_t i = 0; i < n && st == ST_OK; i++)
+        if (json_array_append_new(names, json_string(files[i])))
+            st = error_set(err, ST_NOINPUT, "%s: its name is not valid UTF-8", files[i]);
+    if (st == ST_OK) st = write_copy(run_dir, names, NULL, hash, err);
+    *out = st == ST_OK ? json_pack("{s:s, s:O}", "hash", hash, "files", names) : NULL;
+    json_decref(names);
+    return st != ST_OK || *out ? st : mem_error(err, "a journal record", sizeof hash);
+}
+
+bool copies_exist(const char *run_dir, const json_t *copy)
+{
+    char folder[PATH_MAX];
+    folder_of(run_dir, journal_text(copy, "hash"), folder);
+    return copy && file_is_dir(folder);
+}
+
+enum status copies_restore(const char *run_dir, const json_t *copy, const char *donor,
+                           struct error *err)
+{
+    const json_t *files = json_object_get(copy, "files");
+    char hash[HASH_TEXT];
+    if (copies_exist(run_dir, copy)) return ST_OK;
+    snprintf(hash, sizeof hash, "%s", journal_text(copy, "hash"));
+    TRY(write_copy(run_dir, files, donor && copies_exist(donor, copy) ? donor : NULL, hash,
+                   err));
+    if (!strcmp(hash, journal_text(copy, "hash"))) return ST_OK;
+    return error_set(err, ST_NOINPUT,
+                     "%s: has changed since it was read, and its copy has been deleted",
+                     json_string_value(json_array_get(files, 0)));
+}
+
+enum status copies_list(const char *run_dir, const json_t *copy, struct arena *arena,
+                        struct list_cfg *out, struct error *err)
+{
+    const json_t *files = json_object_get(copy, "files");
+    out->n = json_array_size(files);
+    ARENA_ARRAY(arena, out->v, out->n);
+    for (size_t i = 0; out->v && i < out->n; i++) {
+        char path[PATH_MAX], pattern[2 * PATH_MAX];
+        path_of(run_dir, journal_text(copy, "hash"), i,
+                json_string_value(json_array_get(files, i)), path);
+        log_file_pattern(path, pattern);
+        out->v[i] = arena_strdup(arena, pattern);
+    }
+    return arena_status(arena, "side tables", err);
+}
+
+void copies_name_originals(const char *run_dir, const json_t *copy, struct error *err)
+{
+    const json_t *files = json_object_get(copy, "files");
+    for (size_t i = 0; i < json_array_size(files); i++) {
+        const char *original = json_string_value(json_array_get(files, i));
+        char path[PATH_MAX];
+        path_of(run_dir, journal_text(copy, "hash"), i, original, path);
+        for (char *at; (at = strstr(err->text, path));) {
+            const struct error before = *err;
+            size_t offset = (size_t)(at - err->text);
+            snprintf(at, sizeof err->text - offset, "%s%s", original,
+                     before.text + offset + strlen(path));
+        }
+    }
+}
+
+/* A copy is renamed first, so that one which is half deleted is never taken for whole. */
+void copies_prune(const char *run_dir, const json_t *wanted)
+{
+    char folder[PATH_MAX], temporary[PATH_MAX];
+    const char **names;
+    size_t n;
+    folder_of(run_dir, "", folder);
+    folder_of(run_dir, TEMPORARY, temporary);
+    if (file_remove_tree(temporary, NULL) != ST_OK ||
+        file_list(folder, &names, &n, NULL) != ST_OK)
+        return;
+    for (size_t i = 0; i < n; i++) {
+        if (json_object_get(wanted, names[i])) continue;
+        folder_of(run_dir, names[i], folder);
+        if (rename(folder, temporary) || file_remove_tree(temporary, NULL) != ST_OK) break;
+    }
+    mem_free(names);
+}

@@ -1,0 +1,23 @@
+/* Reads the times of a delivery's rows, and their moments for each counter, before the rows are
+ * parsed. Only the columns that these need are read. */
+#ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_SCAN_H
+#define MTPS_DATA_PREPARED_FOLLOW_JOINS_SCAN_H
+
+#include <stdatomic.h>
+
+#include "data/raw/join/counts.h"
+#include "data/raw/raw.h"
+
+struct moment_scan;
+/* The arguments are borrowed. Side tables are read with the first file, if they are needed. */
+enum status moment_scan_open(const struct raw_followed *followed, size_t threads,
+                             const _Atomic bool *cancelled, struct moment_scan **out,
+                             struct error *err) MUST_USE;
+void moment_scan_close(struct moment_scan *s);
+
+/* Appends the moments of a file's rows, from row `from` on, to lists[n_counters + 1]: one for each
+ * counter, then one for data.time. Bad rows and missing moments are left out. */
+enum status moment_scan_file(struct moment_scan *s, const char *path, uint64_t from,
+                             struct moment_list *lists, struct error *err) MUST_USE;
+
+#endif

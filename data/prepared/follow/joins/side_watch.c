@@ -1,0 +1,323 @@
+/* A changed table is copied first, and then the copy is read on trial. */
+#include "data/prepared/follow/joins/side_watch.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/store/journal.h"
+#include "data/feature/feature.h"
+#include "data/feature/schema_plan.h"
+#include "data/prepared/follow/joins/copies.h"
+#include "data/prepared/follow/log_file.h"
+#include "data/raw/io/source_guard.h"
+#include "data/raw/io/source_hash.h"
+#include "data/raw/join/raw_join.h"
+
+enum { ALWAYS_TOLERATED = 10 /* bad rows, if the limit is a share */ };
+static const double LEAST_KEPT = 0.9; /* of its rows; a table with fewer may be cut off */
+
+static const struct join_cfg *join_of(const struct side_watch *w)
+{
+    return &w->settings->data.joins[w->join];
+}
+
+/* ---- the files ---- */
+
+struct side_files {
+    const char **v;
+    size_t n;
+    uint64_t state;     /* a hash of their names, sizes and times */
+    double age;         /* seconds since one has changed */
+    bool written;       /* a process has one open for writing */
+    bool open_line;     /* one ends within a line */
+    bool marked_done;   /* each has a done file that is not older */
+};
+
+static bool is_done(const char *marker, const struct source_guard *file)
+{
+    struct source_guard done;
+    return source_guard_take(marker, &done, NULL) == ST_OK &&
+           done.modified_ns >= file->modified_ns;
+}
+
+/* A file of the table's own folder may also have that folder's done file. */
+static bool has_done_file(const struct side_watch *w, const char *path,
+                          const struct source_guard *file)
+{
+    const struct list_cfg *names = &w->settings->follow.done_files;
+    const char *slash = strrchr(path, '/');
+    char marker[PATH_MAX + NAME_MAX];
+    snprintf(marker, sizeof marker, "%s.done", path);
+    bool done = is_done(marker, file);
+    for (size_t i = 0; slash && !done && i < names->n; i++) {
+        snprintf(marker, sizeof marker, "%.*s/%s", (int)(slash - path), path, names->v[i]);
+        done = is_done(marker, file);
+    }
+    return done;
+}
+
+static enum status list_files(const struct side_watch *w, struct side_files *f,
+                              struct error *err)
+{
+    struct source_hash h = {0};
+    mem_free(f->v);
+    *f = (struct side_files){.age = INFINITY, .marked_done = true};
+    TRY(raw_expand(&join_of(w)->source, &f->v, &f->n, err));
+    for (size_t i = 0; i < f->n; i++) {
+        struct source_guard g;
+        TRY(source_guard_take(f->v[i], &g, err));
+        source_hash_text(&h, f->v[i]);
+        source_hash_add(&h, &g.bytes, sizeof g.bytes);
+        source_hash_add(&h, &g.modified_ns, sizeof g.modified_ns);
+        source_hash_add(&h, &g.changed_ns, sizeof g.changed_ns);
+        f->age = fmin(f->age, clock_unix_seconds() - 1e-9 * (double)g.changed_ns);
+        f->marked_done = f->marked_done && has_done_file(w, f->v[i], &g);
+    }
+    f->state = h.a >> 1; /* JSON has signed numbers */
+    return ST_OK;
+}
+
+static void look_inside(struct side_files *f)
+{
+    for (size_t i = 0; i < f->n; i++) {
+        const struct file_progress p = log_file_progress(f->v[i]);
+        f->written |= p.has_writer;
+        f->open_line |= p.ends_within_line;
+    }
+}
+
+/* Sets *settled if the files, as they are listed afterwards, are no longer being written. */
+static enum status await_files(struct side_watch *w, struct side_files *f, bool *settled,
+                               struct error *err)
+{
+    const struct follow_cfg *cfg = &w->settings->follow;
+    uint64_t state = f->state;
+    /* The time of a file may come from another clock, so it can only shorten the wait. */
+    double left = f->marked_done || cfg->complete == COMPLETE_RENAME
+                      ? 0
+                      : cfg->settle_s - fmax(f->age, 0);
+    look_inside(f);
+    *settled = !f->written;
+    if (!*settled || left <= 0) return ST_OK;
+    if (w->unsettled) { /* it is being written, and must not hold up one delivery after another */
+        *settled = false;
+        return ST_OK;
+    }
+    usleep((useconds_t)(1e6 * fmin(left, 5)));
+    TRY(list_files(w, f, err));
+    look_inside(f);
+    *settled = f->state == state && !f->written && left <= 5;
+    return ST_OK;
+}
+
+/* ---- reading on trial ---- */
+
+struct trial {
+    const struct schema *schema;
+    struct join_cfg cfg;
+    int join;
+    const char **names; /* [n] the table's columns that are read */
+    const struct list_cfg **missing;
+    size_t *column, n; /* their indices in the schema */
+    struct text *texts;
+    struct raw_field *cells, *fields; /* of the table, and of the schema */
+    float *numbers;
+    struct feature_scratch *scratch;
+    struct feature_keys keys;
+    struct raw_join *table;
+    struct bad_rows bad;
+    struct arena arena;
+};
+
+static enum status list_columns(struct trial *t, struct error *err)
+{
+    const struct schema_plan *p = t->schema->plan;
+    ARENA_ARRAY(&t->arena, t->names, p->n_columns);
+    ARENA_ARRAY(&t->arena, t->missing, p->n_columns);
+    ARENA_ARRAY(&t->arena, t->column, p->n_columns);
+    ARENA_ARRAY(&t->arena, t->texts, p->n_columns);
+    ARENA_ARRAY(&t->arena, t->cells, p->n_columns);
+    ARENA_ARRAY(&t->arena, t->fields, p->n_columns);
+    ARENA_ARRAY(&t->arena, t->numbers, p->n_number + 1);
+    TRY(arena_status(&t->arena, "side table", err));
+    for (size_t c = 0; c < p->n_columns; c++) {
+        if (p->columns[c].owner != t->join) continue;
+        t->names[t->n] = p->columns[c].name;
+        t->missing[t->n] = p->columns[c].missing;
+        t->cells[t->n].v = &t->texts[t->n];
+        t->column[t->n++] = c;
+    }
+    return feature_scratch_create(t->schema, &t->scratch, err);
+}
+
+static bool reads_table(const struct trial *t, const struct feature_plan *f)
+{
+    for (size_t i = 0; f->from == FROM_EXPR && i < f->expr.n; i++)
+        if (t->schema->plan->columns[f->expr.inputs[i]].owner == t->join) return true;
+    return f->owner == t->join;
+}
+
+/* Computes the features that read this table, with all other columns missing. */
+static enum status try_row(struct trial *t, uint32_t row, struct error *err)
+{
+    const struct schema *s = t->schema;
+    uint64_t key;
+    bool present;
+    raw_join_get(t->table, row, t->texts, t->cells);
+    for (size_t i = 0; i < t->n; i++) t->fields[t->column[i]] = t->cells[i];
+    for (size_t f = 0; f < s->n_features; f++) {
+        enum feature_store store = s->plan->features[f].store;
+        if (!reads_table(t, &s->plan->features[f])) continue;
+        if (store == STORE_SINGLE) TRY(feature_id(s, f, t->fields, t->scratch, &key, err));
+        if (store == STORE_MULTI)
+            TRY(feature_ids(s, f, t->fields, t->scratch, &t->keys, err));
+        if (store == STORE_ONE_HOT)
+            TRY(feature_level(s, f, t->fields, t->scratch, &key, &present, err));
+        if (store == STORE_NUMBER)
+            TRY(feature_numbers(s, f, t->fields, t->scratch, t->numbers, err));
+    }
+    return ST_OK;
+}
+
+enum status side_watch_check_rows(const struct data_cfg *data, struct bad_rows *bad,
+                                  uint64_t n_good, struct error *err)
+{
+    bool tolerant = data->bad_rows_is_share && data->bad_rows_max > 0;
+    bad->n_good = n_good;
+    bad->max = data->bad_rows_max;
+    bad->max_is_share = data->bad_rows_is_share;
+    if (tolerant && bad->n_bad <= ALWAYS_TOLERATED && bad->n_bad <= n_good) return ST_OK;
+    return bad_rows_check(bad, true, err);
+}
+
+static enum status try_table(struct trial *t, const struct data_cfg *data, uint64_t *rows,
+                             struct error *err)
+{
+    uint64_t used = 0;
+    if (t->schema) TRY(list_columns(t, err));
+    const struct raw_join_spec spec = {&t->cfg, t->names,          t->missing,
+                                       t->n,    data->join_memory, &used};
+    TRY(raw_join_create(&spec, &t->bad, &t->table, err));
+    uint64_t n_good = *rows = raw_join_rows(t->table);
+    for (uint32_t row = 0; t->n && row < *rows; row++) {
+        struct error why;
+        uint64_t line;
+        enum status st = try_row(t, row, &why);
+        if (st == ST_OK) continue;
+        if (st != ST_DATA) return error_set(err, st, "%s", why.text);
+        const char *file = raw_join_place(t->table, row, &line);
+        bad_rows_add(&t->bad, file, line, 0, why.text, (struct text){0});
+        n_good--;
+    }
+    return side_watch_check_rows(data, &t->bad, n_good, err);
+}
+
+static enum status read_copy(const struct side_watch *w, const struct schema *schema,
+                             const json_t *copy, uint64_t *rows, struct error *err)
+{
+    struct trial t = {
+        .schema = schema, .cfg = *join_of(w), .join = (int)w->join, .bad.max = INFINITY};
+    t.cfg.kept = NULL;
+    t.cfg.source.as_listed = true;
+    enum status st =
+        copies_list(w->settings->run_dir, copy, &t.arena, &t.cfg.source.files, err);
+    if (st == ST_OK) st = try_table(&t, &w->settings->data, rows, err);
+    if (st != ST_OK) copies_name_originals(w->settings->run_dir, copy, err);
+    raw_join_destroy(t.table);
+    feature_scratch_destroy(t.scratch);
+    mem_free(t.keys.v);
+    arena_close(&t.arena);
+    return st;
+}
+
+/* ---- versions ---- */
+
+static enum status check_whole(const struct side_files *f, const json_t *current,
+                               uint64_t rows, struct error *err)
+{
+    uint64_t before = journal_number(current, "rows");
+    if (!current || f->marked_done) return ST_OK;
+    if ((double)rows < LEAST_KEPT * (double)before)
+        return error_set(err, ST_DATA,
+                         "it has %" PRIu64 " rows instead of %" PRIu64 " and may be cut "
+                         "off; if it is whole, create %s.done",
+                         rows, before, f->v[0]);
+    if (f->open_line && !json_is_true(json_object_get(current, "open_line")))
+        return error_set(err, ST_DATA,
+                         "it ends within a line and may be cut off; if it is whole, create "
+                         "%s.done",
+                         f->v[0]);
+    return ST_OK;
+}
+
+static enum status make_version(const struct side_watch *w, const struct schema *schema,
+                                const struct side_files *f, const json_t *current,
+                                json_t **version, struct error *err)
+{
+    uint64_t rows = journal_number(current, "rows");
+    TRY(copies_make(w->settings->run_dir, f->v, f->n, version, err));
+    if (strcmp(journal_text(*version, "hash"), journal_text(current, "hash")) != 0) {
+        TRY(read_copy(w, schema, *version, &rows, err));
+        TRY(check_whole(f, current, rows, err));
+        if (current)
+            log_line(LOG_INFO, "follow", "side table %s has changed, and has %" PRIu64 " rows",
+                     join_of(w)->source.files.v[0], rows);
+    }
+    json_t *more = json_pack("{s:I, s:I, s:b}", "state", (json_int_t)f->state, "rows",
+                             (json_int_t)rows, "open_line", f->open_line);
+    bool failed = json_object_update(*version, more);
+    json_decref(more);
+    return failed ? mem_error(err, "a journal record", sizeof *more) : ST_OK;
+}
+
+/* A done file changes the verdict on the same contents. */
+static uint64_t verdict_state(const struct side_files *f)
+{
+    return 2 * f->state + 2 + f->marked_done;
+}
+
+static enum status check(struct side_watch *w, const struct schema *schema,
+                         const json_t *current, struct side_files *f, json_t **version,
+                         struct error *err)
+{
+    bool settled;
+    TRY(list_files(w, f, err));
+    if (current && f->state == journal_number(current, "state")) w->refused = 0;
+    if ((current && f->state == journal_number(current, "state")) ||
+        verdict_state(f) == w->refused)
+        return ST_OK;
+    TRY(await_files(w, f, &settled, err));
+    w->unsettled = !settled;
+    return settled ? make_version(w, schema, f, current, version, err) : ST_OK;
+}
+
+enum status side_watch_check(struct side_watch *w, const struct schema *schema,
+                             const json_t *current, json_t **version, struct error *err)
+{
+    struct side_files f = {0};
+    struct error why;
+    *version = NULL;
+    enum status st = check(w, schema, current, &f, version, &why);
+    uint64_t state = verdict_state(&f);
+    mem_free(f.v);
+    if (st == ST_OK) return ST_OK;
+    json_decref(*version);
+    *version = NULL;
+    if (!current && (st == ST_NOMEM || st == ST_USAGE)) {
+        if (err) *err = why;
+        return st;
+    }
+    if (state != w->refused)
+        log_line(LOG_WARN, "follow", "side table %s is not used: %s; %s",
+                 join_of(w)->source.files.v[0], why.text,
+                 current ? "its previous version stays in use" : "the job waits for it");
+    /* Trouble with the disk may pass without a change to the table. */
+    w->refused = st == ST_IO || st == ST_CANTCREATE ? 0 : state;
+    return ST_OK;
+}

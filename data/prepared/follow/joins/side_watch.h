@@ -1,0 +1,31 @@
+/* Notices that an ordinary side table has changed, and decides whether its new contents are
+ * fit to be used. docs/joins.md states the rules. */
+#ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_SIDE_WATCH_H
+#define MTPS_DATA_PREPARED_FOLLOW_JOINS_SIDE_WATCH_H
+
+#include <jansson.h>
+
+#include "data/feature/schema.h"
+
+/* The last two fields are zero at first. */
+struct side_watch {
+    const struct settings *settings;
+    size_t join;
+    uint64_t refused; /* the state of the files when they were last refused */
+    bool unsettled;   /* they were still being written at the last check */
+};
+
+/* Gives a new version (ledger.h) to replace `current`, or NULL. Both may be NULL. If the files
+ * have only just changed, it waits up to follow.settle for them. The values are checked against
+ * the schema, unless that is NULL. A table that is refused is a warning, once. */
+enum status side_watch_check(struct side_watch *w, const struct schema *schema,
+                             const json_t *current, json_t **version,
+                             struct error *err) MUST_USE;
+
+/* ST_DATA if a file that is joined has more bad rows than data.bad_rows allows. `bad` has
+ * counted them without a limit. */
+struct bad_rows;
+enum status side_watch_check_rows(const struct data_cfg *data, struct bad_rows *bad,
+                                  uint64_t n_good, struct error *err) MUST_USE;
+
+#endif
