@@ -178,6 +178,7 @@ static enum status handle_stats(struct server *s, struct wire_reader *r,
     struct wire_stats stats = s->stats;
     stats.resident = memory_use_peak();
     stats.updates = s->updates;
+    stats.saving = server_saves(s);
     stats.bytes = server_bytes(s);
     stats.file_bytes = server_file_bytes(s);
     for (size_t i = 0; i < s->spec.n_shards; i++) stats.changed_bytes += s->shards[i].changed_bytes;

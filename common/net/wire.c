@@ -374,7 +374,7 @@ void wire_get_file(struct wire_reader *r, struct wire_file *f)
 
 #define STATS_COUNTS(F)                                                                  \
     F(steps) F(updates) F(skipped) F(keys_pulled) F(keys_pushed) F(rows) F(bytes)     \
-    F(evicted) F(file_bytes) F(changed_bytes) F(traffic) F(resident)
+    F(evicted) F(file_bytes) F(changed_bytes) F(traffic) F(resident) F(saving)
 #define PUT_COUNT(name) wire_put(b, s->name);
 #define GET_COUNT(name) s->name = wire_get(r);
 

@@ -325,6 +325,7 @@ struct wire_stats {
     uint64_t evicted;      /* rows deleted since max_rows was reached */
     uint64_t file_bytes;   /* of these rows in a checkpoint, about; and of those alone that */
     uint64_t changed_bytes; /* have changed since the last one was begun, or loaded */
+    uint64_t saving;        /* servers that still write their files of a checkpoint */
     double busy_s, wait_s; /* joining, applying, copying; waiting for messages */
 };
 void wire_put_stats(struct buffer *b, const struct wire_stats *s);

@@ -304,6 +304,7 @@ static void add_stats(struct wire_stats *sum, const struct wire_stats *s)
     sum->evicted += s->evicted;
     sum->file_bytes += s->file_bytes;
     sum->changed_bytes += s->changed_bytes;
+    sum->saving += s->saving;
     sum->busy_s = s->busy_s > sum->busy_s ? s->busy_s : sum->busy_s;
     sum->wait_s = s->wait_s > sum->wait_s ? s->wait_s : sum->wait_s;
 }

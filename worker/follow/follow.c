@@ -133,9 +133,10 @@ static enum status add_flags(void *run, UNUSED size_t worker, const struct messa
 static enum status look_around(struct follow_run *f, bool waited, struct error *err)
 {
     struct train_run *r = &f->run;
-    struct wire_stats servers;
-    if (waited && f->spec->crew->net) TRY(client_stats(f->spec->client, &servers, err));
-    if (r->saving && saver_is_over(r->saving, !waited)) TRY(run_settle(r, err));
+    struct wire_stats servers = {0};
+    if (r->saving || (waited && f->spec->crew->net))
+        TRY(client_stats(f->spec->client, &servers, err));
+    if (r->saving && saver_is_over(r->saving, servers.saving)) TRY(run_settle(r, err));
     apply_retention(f);
     if (!waited || !f->caught_up) return ST_OK;
     if (intake_idle_s(f->stage->intake) >= 0) set_idle(f, true);

@@ -38,15 +38,19 @@ children+=("$!")
 until_true grep -q '"url"' serve.out
 url=$(json url <serve.out)
 same "a server starts on an empty folder, and is not ready" "503 503" "$(status "$url/v2/health/ready") $(ask)"
-in_background "${follow[@]}" --publish out
+touch hold
+in_background env LD_PRELOAD="$BUILD/tests/libmtps_faults.so" FAULTS='fsync sparse hold -1 0;' "${follow[@]}" --publish out
 deliver 1 1
 eventually "it serves the first version without a scan" serves 1
 same "and is ready" 200 "$(status "$url/v2/health/ready")"
 (until [ -e enough ]; do ask; done >answers) &
 asking=$!
 children+=("$asking")
+until_true grep -q '"idle"' runs/m/status.json
 deliver 2 20
-until_true serves 20
+eventually "versions do not wait for a checkpoint" serves 20
+check "(which is still being written)" bash -c '! grep committed "$1"' _ "$err"
+rm hold
 check "later versions have only the changed rows" grep -q 'version=20 step=40 changed_rows=' "$err"
 deliver 21 24
 kill -KILL "$job"
