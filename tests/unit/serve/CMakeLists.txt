@@ -19,3 +19,4 @@ mtps_test_properties(unit.serve_load_long LABELS unit serve/http TIMEOUT 600 EXT
 add_test(NAME unit.serve_load_full COMMAND test_unit_serve_load full)
 set_tests_properties(unit.serve_load_full PROPERTIES LABELS thorough TIMEOUT 3600)
 mtps_test(unit compactor LINK mtps::publish)
+mtps_test(unit infer_published LINK mtps::export SOURCES bundle_sample.c)

@@ -231,13 +231,14 @@ static void fill(struct bundle_sample *s, struct bundle_writer *w, enum section_
 /* Two texts: the second stands in place of the first. */
 struct change {
     const char *old, *new;
+    const char *members; /* more of the header, or NULL */
 };
 
 static char *changed_settings(struct bundle_sample *s, const struct change *change)
 {
     char *settings, *text;
     must(s, settings_print_flow(s->settings, &settings, &s->err));
-    if (!change) return settings;
+    if (!change || !change->old) return settings;
     const char *at = strstr(settings, change->old);
     if (!at) fail_msg("the settings have no %s", change->old);
     struct buffer b = {0};
@@ -253,6 +254,7 @@ static char *make_head(struct bundle_sample *s, bool whole, const struct change 
     char *settings = changed_settings(s, change), *text;
     buffer_puts(&head, "\"created_by\": \"a test\", \"model_version\": 3, \"step\": 12, \"settings\": ");
     flow_put_string(&head, settings);
+    if (change && change->members) buffer_printf(&head, ", %s", change->members);
     if (whole) buffer_puts(&head, ", \"projected\": 1, \"joins\": [[-1, [\"price\"]]]");
     buffer_puts(&head, ", \"columns\": [[user, -1], [tags, -1], [item, -1], [color, -1], [price, 0], "
                        "[age, -1], [hourmin, -1], [length, -1]]");
@@ -284,7 +286,12 @@ void bundle_sample_write(struct bundle_sample *s, const char *path, enum section
 
 void bundle_sample_write_changed(struct bundle_sample *s, const char *path, const char *old, const char *new)
 {
-    write_file(s, path, SECTION_F32, NULL, &(struct change){old, new});
+    write_file(s, path, SECTION_F32, NULL, &(struct change){old, new, NULL});
+}
+
+void bundle_sample_write_with(struct bundle_sample *s, const char *path, const char *members)
+{
+    write_file(s, path, SECTION_F32, NULL, &(struct change){.members = members});
 }
 
 void bundle_sample_write_whole(struct bundle_sample *s, const char *path)
