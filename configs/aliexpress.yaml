@@ -40,7 +40,6 @@ model:
 
 train:
   batch_size: 2048
-  lanes: 4
   epochs: 1
   optimizer: {adam: {lr: 0.001}}
 

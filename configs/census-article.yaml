@@ -42,7 +42,6 @@ model:
 
 train:
   batch_size: 32
-  lanes: 4
   epochs: 10
   optimizer: {adam: {lr: 0.001}}
 

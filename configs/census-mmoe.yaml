@@ -55,7 +55,6 @@ model:
 
 train:
   batch_size: 512
-  lanes: 4
   epochs: 20
   optimizer: {adam: {lr: 0.001}}
   eval_every: 1 epoch             # validate on data.valid

@@ -44,7 +44,6 @@ model:
 
 train:
   batch_size: 1024
-  lanes: 4
   epochs: 1
   optimizer: {adam: {lr: 0.001}}
 

@@ -121,7 +121,6 @@ model:
 
 train:
   batch_size: 512
-  lanes: 2
   epochs: 2
   optimizer: {adam: {lr: 0.003, beta1: 0.8, weight_decay: 0.3}}
   schedule: {warmup_steps: 20, decay: cosine}

@@ -64,7 +64,6 @@ model:
 
 train:
   batch_size: 1024                # global: independent of the number of workers
-  lanes: 4                        # parts of a batch that are computed in parallel
   epochs: 1                       # a second epoch makes every task worse
   optimizer: {adam: {lr: 0.001}}  # for all parameters except the embedding tables
 

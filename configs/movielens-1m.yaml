@@ -58,7 +58,6 @@ model:
 
 train:
   batch_size: 16384
-  lanes: 4
   epochs: 16
   optimizer: {adam: {lr: 0.004, weight_decay: 0.3}}
   schedule: {decay: cosine}

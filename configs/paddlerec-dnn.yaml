@@ -17,4 +17,4 @@ tables:
 tasks:
   click: {label: click}
 model: {type: dnn, bottom: {layers: [512, 256, 128, 32]}}
-train: {batch_size: 16, lanes: 4, epochs: 1, optimizer: {adam: {lr: 0.001}}}
+train: {batch_size: 16, epochs: 1, optimizer: {adam: {lr: 0.001}}}

@@ -16,4 +16,4 @@ tables:
 tasks:
   click: {label: "1"}
 model: {type: dnn, bottom: {layers: [512, 256, 128, 128, 128]}}
-train: {batch_size: 32, lanes: 4, epochs: 1, optimizer: {adam: {lr: 0.001}}}
+train: {batch_size: 32, epochs: 1, optimizer: {adam: {lr: 0.001}}}

@@ -173,6 +173,9 @@ struct model_rows {
     float *const *pooled;          /* [n_ids] -> [B, part's width] or NULL entries; or NULL */
 };
 
+/* Threads divide the examples of a lane in blocks of so many. */
+enum { MODEL_THREAD_ROWS = 16 };
+
 /* The memory of a training step on n_lanes lanes, sized once. Its steps run on all threads of
  * the pool, which is borrowed, or with NULL on the caller's thread alone. */
 struct model_work;

@@ -37,8 +37,9 @@ enum {
     NET_PAD_X = 16, /* width of the block that reads x */
     NET_CHUNK = 128, /* rows that go through all levels together, to stay in cache; all of a
                         thread's where the tasks' gradients are compared (surgery.h) */
-    NET_BLOCK = 16,  /* rows that stay on one thread. Losses and other sums of few values are
-                        added up within each block, then over the blocks */
+    /* Losses and other sums of few values are added up within each block of so many rows, and
+     * then over the blocks. */
+    NET_BLOCK = MODEL_THREAD_ROWS,
     NET_PARTS = N_SIDES /* of x at most */
 };
 #define NET_X ((size_t)-1)    /* "reads x" in place of a buffer */

@@ -12,7 +12,7 @@
 #include "common/base/mem.h"
 #include "common/math/gemm/blas.h"
 
-enum { MAX_VALUE = 1000000, MIN_LANE_ROWS = 64 /* in a lane */ };
+enum { MAX_VALUE = 1000000 };
 
 struct args {
     struct common_args common;
@@ -72,16 +72,6 @@ static const struct argp argp = {
     NULL,
     NULL};
 
-/* The number of lanes that training would choose for this many threads. */
-static size_t lanes_for(const struct settings *s, size_t threads)
-{
-    size_t lanes = s->train.lanes, batch = s->train.batch_size;
-    while (lanes < threads && batch % (2 * lanes) == 0 &&
-           batch / (2 * lanes) >= MIN_LANE_ROWS)
-        lanes *= 2;
-    return lanes;
-}
-
 /* Prints an option and its value, quoted for a shell where necessary. */
 static void print_option(const char *option, const char *value)
 {
@@ -113,23 +103,27 @@ static void advise_command(const struct args *a, const struct step_advice *speed
     putchar('\n');
 }
 
-/* A lane is computed by one core, so cores beyond the number of lanes are idle. */
+/* A host needs a lane, and a core needs a block of examples. */
 static void advise_lanes(const struct args *a, const struct settings *s, uint64_t steps)
 {
-    size_t threads = a->hosts * a->cores, lanes = s->train.lanes,
+    size_t cores = a->hosts * a->cores, lanes = s->train.lanes,
            batch = s->train.batch_size;
-    size_t more = lanes_for(s, threads), hosts = (lanes + a->cores - 1) / a->cores;
-    if (lanes >= threads) return;
-    printf("advice            only %zu of %zu cores would be used", lanes, threads);
-    for (; more < threads && steps / 2 >= STEP_ADVICE_MIN_STEPS; steps /= 2) {
-        more *= 2;
+    size_t used = (lanes < a->hosts ? lanes : a->hosts) * a->cores;
+    size_t blocks = lanes * ((batch / lanes + MODEL_THREAD_ROWS - 1) / MODEL_THREAD_ROWS);
+    size_t more = settings_lanes_for(s, a->hosts);
+    if (blocks < used) used = blocks;
+    if (used >= cores) return;
+    size_t hosts = (used + a->cores - 1) / a->cores;
+    printf("advice            only %zu of %zu cores would be used", used, cores);
+    for (; batch < cores * MODEL_THREAD_ROWS && steps / 2 >= STEP_ADVICE_MIN_STEPS;
+         steps /= 2)
         batch *= 2;
-    }
-    if (more > lanes)
-        printf(": plan again with --set train.lanes=%zu", more);
-    else if (hosts < a->hosts)
-        printf(": plan again with --hosts %zu", hosts);
-    if (batch > s->train.batch_size) printf(" --set train.batch_size=%zu", batch);
+    bool more_lanes = lanes < a->hosts && more > lanes,
+         larger = batch > s->train.batch_size;
+    if (more_lanes || larger || hosts < a->hosts) printf(": plan again with");
+    if (more_lanes) printf(" --set train.lanes=%zu", more);
+    if (larger) printf(" --set train.batch_size=%zu", batch);
+    if (!more_lanes && !larger && hosts < a->hosts) printf(" --hosts %zu", hosts);
     putchar('\n');
 }
 
@@ -204,9 +198,8 @@ static enum status plan(const struct args *a, struct settings *s, struct error *
     struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN};
     struct session *session;
     struct estimate e = {0};
-    size_t least;
-    if (settings_lanes_auto(s, &least))
-        TRY(settings_set_lanes(s, lanes_for(s, a->hosts * a->cores), err));
+    if (settings_lanes_auto(s))
+        TRY(settings_set_lanes(s, settings_lanes_for(s, a->hosts), err));
     TRY(blas_select(s->train.products == PRODUCTS_BLAS, err));
     TRY(session_open(&spec, &session, err));
     enum status st = session_model(session, NULL, err);

@@ -205,15 +205,15 @@ static enum status check_config(const struct settings *now, const char *path, st
 /* Lanes that the configuration leaves open are those of the checkpoint, or chosen now. */
 static enum status choose_lanes(struct job *j, const char *resume, struct error *err)
 {
-    size_t least, lanes;
+    size_t lanes;
     struct ckpt *ckpt;
-    if (!settings_lanes_auto(j->settings, &least)) return ST_OK;
+    if (!settings_lanes_auto(j->settings)) return ST_OK;
     if (resume) {
         TRY(ckpt_open(resume, false, &ckpt, err));
         lanes = (size_t)ckpt_meta(ckpt)->lanes;
         ckpt_close(ckpt);
     } else {
-        lanes = layout_lanes(j, least);
+        lanes = settings_lanes_for(j->settings, j->crew.n_workers);
     }
     return settings_set_lanes(j->settings, lanes, err);
 }
@@ -553,8 +553,7 @@ static enum status check_cache(struct job *j, struct error *err)
 static enum status train(const struct args *a, struct job *j, struct place *p, struct error *err)
 {
     const struct settings *s = j->settings;
-    size_t least;
-    bool lanes_open = settings_lanes_auto(s, &least);
+    bool lanes_open = settings_lanes_auto(s);
     enum status st = j->leader ? take_place(a, j, p, err) : ST_OK;
     TRY(job_agree(j, st, "run directory", err));
     if (lanes_open) TRY(tell_lanes(j, err));

@@ -128,7 +128,7 @@ static enum status write_config(struct crowd *w, const struct compare_run *r)
     struct settings *s;
     char *text = NULL;
     TRY(settings_load(cell->file, sets, n, &s, w->err));
-    /* Not by the threads that a run happens to get: all are compared with the same lanes. */
+    /* All runs are compared with the same lanes. */
     enum status st = settings_set_lanes(s, s->train.lanes, w->err);
     if (st == ST_OK) st = settings_print(s, false, &text, w->err);
     if (st == ST_OK) st = file_mkdirs(r->dir, w->err);

@@ -147,7 +147,6 @@ struct guess_plan {
     const char *optimizer;       /* dense part */
     const char *schedule; /* how rates fall: "cosine: {}"; NULL: they stay */
     size_t batch_size;
-    size_t lanes; /* 0: not written */
     const char *epochs;
     const char *max_steps; /* NULL: not written */
     size_t patience; /* of early stopping; 0: none */

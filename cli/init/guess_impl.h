@@ -249,8 +249,6 @@ enum status guess_leave_out(struct guess_column *c, const char *why);
 void guess_unsupported(struct guess *g, const char *what, const char *name,
                        const char *why);
 
-/* The most lanes, up to 4, that divide an imported batch size. */
-size_t guess_lanes(size_t batch_size);
 /* Whether the planned model has first-order weights, which need an optimizer. */
 bool guess_has_wide_part(const struct guess_plan *p);
 

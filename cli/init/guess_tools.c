@@ -157,11 +157,6 @@ void guess_unsupported(struct guess *g, const char *what, const char *name,
         buffer_puts(&g->unsupported, line);
 }
 
-size_t guess_lanes(size_t batch_size)
-{
-    return batch_size % 4 == 0 ? 4 : batch_size % 2 == 0 ? 2 : 1;
-}
-
 bool guess_has_wide_part(const struct guess_plan *p)
 {
     static const char *const types[] = {"fm", "deepfm", "wide_deep"};

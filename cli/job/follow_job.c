@@ -274,15 +274,15 @@ static void close_stage(struct following *g)
 static enum status open_journal(struct following *g, struct error *err)
 {
     const struct job *j = g->j;
-    size_t least;
-    bool lanes_auto = settings_lanes_auto(g->wanted, &least);
-    g->request = (struct follow_request){.settings = g->wanted,
-                                         .lanes = lanes_auto ? layout_lanes(j, least)
-                                                             : g->wanted->train.lanes,
-                                         .lanes_auto = lanes_auto,
-                                         .n_workers = j->crew.n_workers,
-                                         .replay = g->f->replay,
-                                         .follows = g->f->follows};
+    bool lanes_auto = settings_lanes_auto(g->wanted);
+    g->request = (struct follow_request){
+        .settings = g->wanted,
+        .lanes = lanes_auto ? settings_lanes_for(g->wanted, j->crew.n_workers)
+                            : g->wanted->train.lanes,
+        .lanes_auto = lanes_auto,
+        .n_workers = j->crew.n_workers,
+        .replay = g->f->replay,
+        .follows = g->f->follows};
     TRY(stage_check_settings(g->wanted, err));
     TRY(stage_open_journal(&g->request, &g->journal, err));
     json_t *start = json_pack("{s:s, s:i}", "build", MTPS_BUILD_ID, "ranks",

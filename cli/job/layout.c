@@ -13,11 +13,7 @@
 #include "common/base/mem.h"
 #include "common/math/gemm/blas.h"
 
-enum {
-    MIN_LANES = 4,
-    MIN_LANE_ROWS = 64,   /* in a lane: fewer are not worth a thread */
-    MAX_LOGGED_HOSTS = 16 /* hosts that get a log line each */
-};
+enum { MAX_LOGGED_HOSTS = 16 }; /* hosts that get a log line each */
 
 /* ---- cores ---- */
 
@@ -123,17 +119,6 @@ enum status layout_gather(struct job *j, struct error *err)
     return ST_OK;
 }
 
-size_t layout_lanes(const struct job *j, size_t least)
-{
-    size_t batch = j->settings->train.batch_size, lanes = j->settings->train.lanes;
-    assert(j->leader && lanes > 0);
-    while (lanes < least && batch % (2 * lanes) == 0) lanes *= 2;
-    while (lanes >= MIN_LANES && lanes < j->all_threads && batch % (2 * lanes) == 0 &&
-           batch / (2 * lanes) >= MIN_LANE_ROWS)
-        lanes *= 2;
-    return lanes;
-}
-
 /* ---- the log ---- */
 
 /* Lists the ranks on the host of rank `first`, with their roles and threads. *busy is
@@ -186,22 +171,25 @@ void layout_log(const struct job *j)
     const char *products = gemm_is_blas() ? blas_describe() : gemm_name();
     if (!j->leader) return;
     if (!j->net) {
-        log_line(LOG_INFO, "job", "one process, %zu threads, %zu lanes  %s",
-                 j->all_threads, lanes, products);
+        log_line(LOG_INFO, "job", "one process, %zu threads, %zu lane%s  %s",
+                 j->all_threads, lanes, lanes == 1 ? "" : "s", products);
     } else {
         log_line(LOG_INFO, "job",
-                 "%zu servers, %zu workers with %zu threads, %zu lanes  %s",
-                 j->topology.n_servers, workers, j->all_threads, lanes, products);
+                 "%zu servers, %zu workers with %zu threads, %zu lane%s  %s",
+                 j->topology.n_servers, workers, j->all_threads, lanes,
+                 lanes == 1 ? "" : "s", products);
         log_hosts(j);
     }
+    size_t batch = j->settings->train.batch_size;
+    size_t busy = (batch + MODEL_THREAD_ROWS - 1) / MODEL_THREAD_ROWS;
     if (workers > lanes)
         log_line(LOG_WARN, "job",
-                 "%zu workers share %zu lanes (train.lanes), so some "
-                 "workers are idle",
-                 workers, lanes);
-    else if (j->all_threads > lanes)
-        log_line(LOG_WARN, "job",
-                 "%zu threads share %zu lanes (train.lanes), so %zu threads are idle; "
-                 "more lanes need a larger train.batch_size",
-                 j->all_threads, lanes, j->all_threads - lanes);
+                 "%zu workers share %zu lane%s (train.lanes), so some workers are idle; "
+                 "a run keeps the lanes that it began with",
+                 workers, lanes, lanes == 1 ? "" : "s");
+    else if (j->all_threads > busy)
+        log_line(LOG_INFO, "job",
+                 "a batch of %zu rows keeps only %zu of %zu threads fully busy; "
+                 "more need a larger train.batch_size",
+                 batch, busy, j->all_threads);
 }

@@ -28,11 +28,6 @@ size_t layout_threads(const struct job *j);
 /* Gathers the resources of all ranks at the leader. Collective. */
 enum status layout_gather(struct job *j, struct error *err) MUST_USE;
 
-/* Chooses train.lanes when the configuration does not set it: 4 for up to 4 threads,
- * otherwise enough for all threads of the job, as long as each lane keeps enough rows.
- * Only the leader calls it. */
-size_t layout_lanes(const struct job *j, size_t least);
-
 /* Logs the role and host of each rank, and warns about idle cores. */
 void layout_log(const struct job *j);
 

@@ -50,9 +50,10 @@ struct step_time step_model(const struct step_cost *c, const struct step_setup *
     assert(s->hosts > 0 && s->cores > 0 && s->servers > 0);
     double hosts = (double)s->hosts, cores = (double)s->cores;
     double serving = fmin((double)s->servers, hosts); /* hosts with servers */
-    struct step_time t = {
-        .compute = c->lane_s * ceil(ceil((double)s->lanes / hosts) / cores),
-        .serve = apply_s(c, 1 / serving, hosts / serving) / fmin(cores, SERVER_THREADS)};
+    double server_cores = s->hosts == 1 ? cores : fmin(cores, SERVER_THREADS);
+    struct step_time t = {.compute = c->lane_s * ceil((double)s->lanes / hosts),
+                          .serve =
+                              apply_s(c, 1 / serving, hosts / serving) / server_cores};
     t.step = t.compute + t.serve;
     if (s->hosts == 1) return t;
 

@@ -8,7 +8,8 @@
 
 /* The cost of one worker's share of a batch. Times are in seconds. */
 struct step_cost {
-    double lane_s;  /* one lane on one core: batch building, model and gradient sums */
+    double
+        lane_s; /* one lane on a host's cores: batch building, model and gradient sums */
     double apply_s; /* optimizers on one core: all dense parameters and these rows */
     double spread;  /* standard deviation of the compute time, relative to that time */
     double byte_s;  /* copying a byte that is in no cache */

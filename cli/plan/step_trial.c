@@ -9,10 +9,11 @@
 #include "common/base/clock.h"
 #include "common/base/mem.h"
 #include "worker/bench/bench.h"
+#include "worker/bench/bench_phases.h"
 #include "worker/ckpt/saver.h"
 #include "worker/step/trainer.h"
 
-enum { MIN_STEPS = 5, MAX_STEPS = 200 };
+enum { MIN_STEPS = 5, MAX_STEPS = 200, MAX_THREADS = 256 };
 static const double TRIAL_S = 1;
 
 /* One sample for each step. Their medians ignore the outliers: the first steps, which
@@ -22,9 +23,27 @@ struct samples {
     size_t n;
 };
 
-static enum status sample(struct trainer *t, const struct model_tables *tables,
-                          struct samples *s, struct error *err)
+/* The time of a step with a core for every thread, and the server's processor time. */
+static void times_from_account(const struct threads_account *a, double *compute,
+                               double *apply)
 {
+    *compute = a->serial_s;
+    *apply = 0;
+    for (size_t i = 0; i < a->n_phases; i++) {
+        const struct threads_phase *p = &a->phases[i];
+        if (!strcmp(p->name, "apply") || !strcmp(p->name, "join"))
+            *apply += p->total_s;
+        else
+            *compute += p->busiest_s + (double)p->barriers * BENCH_BARRIER_S;
+    }
+}
+
+/* The clock is believed only if this machine has a core for every thread. */
+static enum status sample(const struct job *j, struct trainer *t, struct samples *s,
+                          struct error *err)
+{
+    const struct model_tables *tables = j->session->tables;
+    struct threads_account account = {0};
     struct stage_times before, after;
     uint32_t flags = 0;
     assert(s->n < MAX_STEPS);
@@ -34,11 +53,15 @@ static enum status sample(struct trainer *t, const struct model_tables *tables,
         s->floats[s->n] += (double)(keys * tables->dim[i]);
     }
     trainer_times(t, &before);
-    TRY(trainer_step(t, &flags, err));
+    threads_measure(j->threads, &account);
+    enum status st = trainer_step(t, &flags, err);
+    threads_measure(j->threads, NULL);
     trainer_times(t, &after);
-    s->compute[s->n] = after.model + after.keys - before.model - before.keys;
-    s->apply[s->n++] = after.apply - before.apply;
-    return ST_OK;
+    times_from_account(&account, &s->compute[s->n], &s->apply[s->n]);
+    if (threads_size(j->threads) <= layout_threads(j))
+        s->compute[s->n] = after.model + after.keys - before.model - before.keys;
+    s->n++;
+    return st;
 }
 
 static enum status train(struct job *j, size_t workers, struct samples *s,
@@ -57,7 +80,7 @@ static enum status train(struct job *j, size_t workers, struct samples *s,
     enum status st = trainer_begin(t, err);
     double end = clock_seconds() + TRIAL_S;
     while (st == ST_OK && s->n < (clock_seconds() < end ? MAX_STEPS : MIN_STEPS))
-        st = sample(t, j->session->tables, s, err);
+        st = sample(j, t, s, err);
     trainer_destroy(t);
     return st;
 }
@@ -100,19 +123,18 @@ enum status step_trial(struct session *session, struct settings *settings,
     struct samples s = {0};
     struct range own = partition_part(setup->lanes, setup->hosts - 1, setup->hosts);
     double lanes = (double)(own.end - own.first);
-    double threads = fmin(lanes, fmin((double)setup->cores, (double)layout_threads(&j)));
-    TRY(threads_create((size_t)threads, &j.threads, err));
+    TRY(threads_create(setup->cores < MAX_THREADS ? setup->cores : MAX_THREADS,
+                       &j.threads, err));
     enum status st = train(&j, setup->hosts, &s, err);
     client_destroy(j.client);
     server_destroy(j.server);
     threads_destroy(j.threads);
     TRY(st);
-    *out =
-        (struct step_cost){.lane_s = bench_median(s.compute, s.n) / ceil(lanes / threads),
-                           .apply_s = bench_median(s.apply, s.n) * threads,
-                           .spread = spread_of(s.compute, s.n),
-                           .params = (double)model_n_params(session->model),
-                           .keys = bench_median(s.keys, s.n),
-                           .row_floats = bench_median(s.floats, s.n)};
+    *out = (struct step_cost){.lane_s = bench_median(s.compute, s.n) / lanes,
+                              .apply_s = bench_median(s.apply, s.n),
+                              .spread = spread_of(s.compute, s.n),
+                              .params = (double)model_n_params(session->model),
+                              .keys = bench_median(s.keys, s.n),
+                              .row_floats = bench_median(s.floats, s.n)};
     return time_copies(&out->byte_s, err);
 }

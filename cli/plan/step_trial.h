@@ -6,8 +6,9 @@
 #include "cli/plan/step_model.h"
 #include "worker/session/session.h"
 
-/* Trains one host's lanes against a temporary server. It uses as many of the planned
- * cores as this process has, because cores compete for caches and memory. Call it after
+/* Trains one host's lanes against a temporary server. It uses a thread for each
+ * planned core. If this process has fewer cores, the time of a step is its critical path
+ * (worker/bench/bench_phases.h). Call it after
  * session_model(), with the session's settings. */
 enum status step_trial(struct session *session, struct settings *settings,
                        const struct step_setup *setup, struct step_cost *out,

@@ -669,9 +669,11 @@ enum status settings_print_flow(const struct settings *s, char **out, struct err
 enum status settings_parse_flow(const char *text, size_t n, const char *name, struct settings **out,
                                 struct error *err) MUST_USE;
 
-/* Is train.lanes left to the training (auto, or not given)? *least: what `auto` in words is at
- * least, by this machine's cores; 1 when the key is not given. */
-bool settings_lanes_auto(const struct settings *s, size_t *least);
+/* Is train.lanes left to the training (auto, or not given)? */
+bool settings_lanes_auto(const struct settings *s);
+/* What auto means for so many workers: one lane each if they are a power of two, and otherwise
+ * enough lanes to load them evenly. */
+size_t settings_lanes_for(const struct settings *s, size_t workers);
 /* The training's choice, which the effective configuration then has. */
 enum status settings_set_lanes(struct settings *s, size_t lanes, struct error *err) MUST_USE;
 

@@ -241,5 +241,4 @@ void easyrec_train(struct easyrec *e)
                         : "1"; /* the steps end the training */
     p->max_steps = steps;
     p->batch_size = batch ? (size_t)strtoul(batch, NULL, 10) : e->torch ? 1024 : 32;
-    p->lanes = guess_lanes(p->batch_size);
 }

@@ -119,7 +119,6 @@ static enum status start(struct trial_runner *r, const struct trial_fold *fold,
     TRY(guess_status(g, ST_OK, err));
     run->dir = dir;
     TRY(write_config(r, fold, config, err));
-    /* With fixed lanes, the result does not depend on the number of processors. */
     const char *argv[] = {"mtps",
                           "train",
                           "-q",
@@ -130,7 +129,6 @@ static enum status start(struct trial_runner *r, const struct trial_fold *fold,
                           cache,
                           once,
                           "--set=cluster.threads=1",
-                          "--set=train.lanes=1",
                           "--set=data.bad_rows.max=100%",
                           NULL};
     const struct child_spec spec = {.argv = argv,

@@ -317,7 +317,6 @@ static void write_train(const struct guess *g, struct buffer *b)
     buffer_printf(b, "train:\n  batch_size: %zu\n", p->batch_size);
     if (p->warmup_steps && !p->schedule)
         buffer_printf(b, "  schedule: {warmup_steps: %s}\n", p->warmup_steps);
-    if (p->lanes) buffer_printf(b, "  lanes: %zu\n", p->lanes);
     buffer_printf(b, "  epochs: %s\n", p->epochs);
     if (p->max_steps) buffer_printf(b, "  max_steps: %s\n", p->max_steps);
     buffer_printf(b, "  optimizer: {%s}\n", p->optimizer);

@@ -6,7 +6,10 @@
 #include "common/config/config.h"
 #include "common/base/text/nearest.h"
 
-enum { MAX_KNOWN = 256, MAX_AUTO_LANES = 64 };
+enum { MAX_KNOWN = 256 };
+/* Lanes are doubled until the average worker has this share of the busiest one's, unless they
+ * would get fewer rows than this. */
+enum { EVEN_PERCENT = 85, MIN_LANE_ROWS = 64 };
 
 /* ---- data ---- */
 
@@ -291,33 +294,22 @@ static enum status check_tasks(struct settings *s, struct error *err)
 
 /* ---- training ---- */
 
-static size_t auto_lanes(size_t batch_size)
-{
-    long cores = sysconf(_SC_NPROCESSORS_ONLN);
-    size_t lanes = 4;
-    while ((long)lanes < cores && lanes < MAX_AUTO_LANES) lanes *= 2;
-    while (batch_size % lanes) lanes /= 2;
-    return lanes;
-}
-
-/* Today's number for up to 4 threads; an odd batch is an error of its own below. */
-static void resolve_lanes(struct settings *s)
-{
-    bool is_default;
-    if (s->train.lanes) return;
-    config_origin(s, "train.lanes", &is_default);
-    s->train.lanes = 4;
-    while (!is_default && s->train.batch_size % s->train.lanes) s->train.lanes /= 2;
-}
-
-bool settings_lanes_auto(const struct settings *s, size_t *least)
+bool settings_lanes_auto(const struct settings *s)
 {
     const struct node *train = config_node(s, "train");
     size_t i = node_find(train, "lanes");
-    bool is_default;
-    config_origin(s, "train.lanes", &is_default);
-    *least = is_default ? 1 : auto_lanes(s->train.batch_size);
     return i < train->n && !strcmp(train->items[i]->text, "auto");
+}
+
+size_t settings_lanes_for(const struct settings *s, size_t workers)
+{
+    size_t batch = s->train.batch_size, lanes = 1;
+    for (; batch % (2 * lanes) == 0; lanes *= 2) {
+        size_t most = (lanes + workers - 1) / workers; /* lanes of the busiest worker */
+        bool even = 100 * lanes >= EVEN_PERCENT * most * workers;
+        if (lanes >= workers && (even || batch / (2 * lanes) < MIN_LANE_ROWS)) break;
+    }
+    return lanes;
 }
 
 enum status settings_set_lanes(struct settings *s, size_t lanes, struct error *err)
@@ -333,7 +325,7 @@ enum status settings_set_lanes(struct settings *s, size_t lanes, struct error *e
 
 static enum status check_lanes(struct settings *s, struct error *err)
 {
-    resolve_lanes(s);
+    if (!s->train.lanes) s->train.lanes = 1; /* auto, until a job knows its workers */
     if (!s->train.has_network_staleness) s->train.network_staleness = s->train.staleness;
     size_t lanes = s->train.lanes, batch = s->train.batch_size;
     bool lanes_default, batch_default;

@@ -73,11 +73,12 @@ static const struct option train_rows[] = {
      .help = "Global batch size, over all workers. It does not depend on the number of workers."},
     {"lanes", OPTION_COUNT, .def = "auto", .min = 1, .max = 65536, .word = "auto",
      .unit = "lanes", AT(train_cfg, lanes),
-     .help = "Equal parts of a batch that are computed in parallel: a power of two that divides "
-             "batch_size. A thread computes one lane at a time, so threads beyond the number of "
-             "lanes are idle. With the same lanes, any number of workers gives a bit-identical "
-             "model. auto: chosen from the job's total threads when training starts (4 lanes for "
-             "up to 4 threads), and stored in the checkpoints."},
+     .help = "Equal parts of a batch, which are divided among the workers: a power of two that "
+             "divides batch_size. The threads of a worker share its lanes, and workers beyond the "
+             "number of lanes are idle. With the same lanes, any number of workers and threads "
+             "gives a bit-identical model. auto: chosen from the number of workers when training "
+             "starts (1 for a single process), and stored in the checkpoints. Set it if the run "
+             "may later resume on more workers."},
     {"epochs", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, .unit = "epochs",
      AT(train_cfg, epochs),
      .flags = OPTION_RESUMABLE,

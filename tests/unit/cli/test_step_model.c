@@ -9,7 +9,7 @@
 
 /* A million parameters; links carry a million bytes of messages in 10 ms. */
 static const struct step_cost cost = {
-    .lane_s = 10e-3, .apply_s = 2e-3, .byte_s = 1e-10, .params = 1e6};
+    .lane_s = 5e-3, .apply_s = 2e-3, .byte_s = 1e-10, .params = 1e6};
 static const struct step_setup four = {.hosts = 4,
                                        .cores = 2,
                                        .servers = 4,
