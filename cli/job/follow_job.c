@@ -22,6 +22,7 @@ struct following {
     struct raw_columns columns;
     /* At the leader. */
     struct follow_request request;
+    struct postponed_change change;
     struct journal *journal;
     struct stage stage;
 };
@@ -115,7 +116,9 @@ static enum status await_columns(struct following *g, json_t **doc, struct error
     const struct stage *s = &g->stage;
     bool ready;
     TRY(stage_await(&g->stage, g->journal, FOLLOW_TICK_S, &ready, err));
-    if (ready)
+    if (s->first_item.kind == INTAKE_END)
+        *doc = json_pack("{s:b}", "postponed", true);
+    else if (ready)
         *doc = json_pack("{s:o, s:I, s:s*}", "columns", columns_json(&s->columns), "pass",
                          (json_int_t)s->first_pass, "hot", g->f->hot->path);
     else if (stage_is_over(&g->stage, &g->wanted->follow))
@@ -125,7 +128,7 @@ static enum status await_columns(struct following *g, json_t **doc, struct error
     return ST_OK;
 }
 
-/* Adds the columns and the first pass to the plan, or "over". */
+/* Adds the columns and the first pass to the plan, or "postponed" or "over". */
 static enum status await_first_pass(struct following *g, struct error *err)
 {
     for (bool known = false; !known;) {
@@ -242,8 +245,9 @@ static enum status run_stage(struct following *g, bool *again, json_t **result,
                              struct error *err)
 {
     struct job *j = g->j;
-    *again = false;
     TRY(begin_stage(g, err));
+    *again = json_object_get(g->plan, "postponed") != NULL;
+    if (*again) return ST_OK;
     if (json_object_get(g->plan, "over")) {
         report_state(*g->f->report, "done", 0, NULL);
         return ST_OK;
@@ -281,6 +285,7 @@ static enum status open_journal(struct following *g, struct error *err)
                             : g->wanted->train.lanes,
         .lanes_auto = lanes_auto,
         .n_workers = j->crew.n_workers,
+        .change = &g->change,
         .replay = g->f->replay,
         .follows = g->f->follows};
     TRY(stage_check_settings(g->wanted, err));
@@ -295,7 +300,8 @@ static enum status open_journal(struct following *g, struct error *err)
 enum status follow_job_run(const struct follow_job *f, json_t **result, struct error *err)
 {
     struct job *j = f->job;
-    struct following g = {.f = f, .j = j, .wanted = j->settings};
+    struct following g = {
+        .f = f, .j = j, .wanted = j->settings, .change.settings = j->settings};
     enum status st = job_agree(j, j->leader ? open_journal(&g, err) : ST_OK,
                                "opening the journal", err);
     for (bool again = true; st == ST_OK && again;) {
@@ -303,5 +309,9 @@ enum status follow_job_run(const struct follow_job *f, json_t **result, struct e
         close_stage(&g);
     }
     journal_close(g.journal);
-    return st;
+    text_set_close(&g.change.files);
+    TRY(st);
+    /* No file has had the columns, so a mistake in their names must not look like a success. */
+    if (g.change.active) *err = g.change.why;
+    return job_agree(j, g.change.active ? ST_USAGE : ST_OK, "the new configuration", err);
 }

@@ -1,5 +1,6 @@
 /* Carries out the leader's orders (orders.c). */
 #include <inttypes.h>
+#include <malloc.h>
 #include <string.h>
 
 #include "common/base/clock.h"
@@ -18,10 +19,15 @@ static void apply_retention(struct follow_run *f)
     struct error why;
     if (!f->owes_retention || f->run.saving) return;
     uint64_t covered = 0;
-    if (retention_apply(f->settings, f->journal, f->has_new_files, &covered, &why) != ST_OK)
+    if (retention_apply(f->settings, f->journal, f->has_new_files, &covered, &why) !=
+        ST_OK)
         log_line(LOG_WARN, "follow", "old passes cannot be deleted: %s", why.text);
     if (covered) carry_cover(f->stage->carried.carry, covered);
     f->owes_retention = f->has_new_files = false;
+#ifdef __GLIBC__
+    malloc_trim(
+        0); /* each pass has new threads, which spread free memory over all arenas */
+#endif
 }
 
 static enum status checkpoint(struct follow_run *f, bool must, struct error *err)
@@ -84,13 +90,15 @@ static void set_idle(struct follow_run *f, bool idle)
 }
 
 /* The other workers wait, so that none pulls a row while it is being deleted. */
-static enum status evict(struct follow_run *f, const struct follow_pass *p, struct error *err)
+static enum status evict(struct follow_run *f, const struct follow_pass *p,
+                         struct error *err)
 {
     const struct train_state *state = &f->run.state;
-    enum status st = leads(&f->run)
-                         ? carried_evict(&f->stage->carried, f->spec->session, f->spec->client,
-                                         state->past.steps + state->step, p->time, err)
-                         : ST_OK;
+    enum status st =
+        leads(&f->run)
+            ? carried_evict(&f->stage->carried, f->spec->session, f->spec->client,
+                            state->past.steps + state->step, p->time, err)
+            : ST_OK;
     return team_agree(f->spec->session->team, st, err);
 }
 

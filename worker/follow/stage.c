@@ -310,20 +310,28 @@ static enum status plan(const struct follow_request *r, struct stage *s,
                         const char *differences, struct error *err)
 {
     const struct pass_event *first = choose_events(s);
-    size_t lanes = wanted_lanes(r, &s->history);
+    const struct history *h = &s->history;
+    size_t lanes = wanted_lanes(r, h);
+    /* New lanes may not fit the old configuration. */
+    if (differences && r->change->active && h->n_events)
+        lanes = h->events[h->n_events - 1].lanes;
     s->lanes = first ? first->lanes : lanes;
-    s->configures = first ? first->configures : !s->checkpoint || differences;
+    bool postponed = differences && r->change->active;
+    s->changes = differences;
+    s->configures =
+        first ? first->configures : !s->checkpoint || (differences && !postponed);
     if (!first && s->configures) s->next = s->end;
-    if (!first && differences)
+    if (!first && differences && !r->change->files.n)
         log_line(LOG_INFO, "follow", "the configuration changes with the next pass: %s",
                  differences);
     if (first && first->configures) {
         s->config = mem_strdup(journal_text(first->record, "config"));
         if (!s->config) return no_memory(err);
-    } else if (first && (differences || !s->is_last)) {
+    } else if (!s->configures && (differences || !s->is_last)) {
         TRY(checkpoint_config(s->checkpoint, &s->config, err));
     }
-    s->is_live = r->follows && s->is_last && !s->config && s->lanes == lanes;
+    s->is_live = r->follows && s->is_last &&
+                 (postponed ? !s->configures : !s->config && s->lanes == lanes);
     return ST_OK;
 }
 
@@ -420,7 +428,8 @@ static enum status open_carried(struct stage *s, const struct settings *settings
         const struct pass_event *e = &s->history.events[i];
         if (e->n <= s->at.record || e->accepted) continue;
         if (i < s->next)
-            TRY(carry_pass(s->carried.carry, e->record, false, &s->carried.rows_time, err));
+            TRY(carry_pass(s->carried.carry, e->record, false, &s->carried.rows_time,
+                           err));
         else if (json_array_append(s->uncarried, e->record))
             return no_memory(err);
     }
@@ -442,14 +451,15 @@ enum status stage_start(struct stage *s, const struct follow_request *r,
                                      .threads = threads,
                                      .recorded = s->recorded,
                                      .donor = r->replay,
-.carry = s->carried.carry,
-.uncarried = s->uncarried,
+                                     .carry = s->carried.carry,
+                                     .uncarried = s->uncarried,
                                      .files = s->files,
                                      .next_pass = journal_number(last, "pass") + 1,
                                      .next_part =
                                          json_is_true(json_object_get(last, "more"))
                                              ? journal_number(last, "part") + 1
                                              : 0,
+                                     .change = s->changes ? r->change : NULL,
                                      .new_tasks = s->new_tasks};
     return intake_open(&spec, &s->intake, err);
 }
@@ -467,7 +477,7 @@ enum status stage_await(struct stage *s, struct journal *journal, double seconds
         *item = (struct intake_item){0};
     }
     *ready = item->kind != INTAKE_NOTHING;
-    if (!*ready) return ST_OK;
+    if (!*ready || item->kind == INTAKE_END) return ST_OK;
     s->first_pass = item->record ? journal_number(item->record, "pass")
                                  : s->history.events[s->next].pass;
     if (s->columns.names) return ST_OK;

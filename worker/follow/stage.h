@@ -20,7 +20,8 @@ struct follow_request {
     bool lanes_auto; /* then `lanes` is for a new job, or for one with too few */
     size_t n_workers;
     const char *replay; /* the run directory whose journal is replayed, or NULL */
-    bool follows;       /* new files are wanted after the journal's end */
+    struct postponed_change *change; /* which lasts from stage to stage */
+    bool follows;                    /* new files are wanted after the journal's end */
 };
 
 /* ST_USAGE if the configuration cannot follow a log. Logs the keys that are ignored. */
@@ -36,6 +37,7 @@ struct stage {
     size_t lanes;
     bool is_last;  /* the journal has no pass for a later stage */
     bool is_live;  /* it follows the folder after its recorded passes */
+    bool changes;  /* the user's configuration is not yet the run's */
     bool borrowed; /* the checkpoint is that of the replayed run */
     struct journal_position at;
     struct history history;
@@ -69,7 +71,7 @@ enum status stage_start(struct stage *s, const struct follow_request *r,
                         const struct journal *journal, size_t threads,
                         struct error *err) MUST_USE;
 /* Waits up to so long for what the model is built from. *ready: s->columns is there, and
- * the file of s->first_pass. */
+ * the file of s->first_pass; or s->first_item is INTAKE_END. */
 enum status stage_await(struct stage *s, struct journal *journal, double seconds,
                         bool *ready, struct error *err) MUST_USE;
 /* Whether follow.stop_when_idle asks for the end. */

@@ -28,7 +28,8 @@ struct intake {
     struct log_file file; /* that is being read, if it has a path */
     bool continues;       /* the delivery has more rows */
     uint64_t next_pass, part;
-    size_t awaited_task; /* whose labels the first pass was said to wait for, plus 1 */
+    bool past_postponing; /* the file that has postponed the change has been met */
+    size_t awaited_task;  /* whose labels the first pass was said to wait for, plus 1 */
 
     pthread_mutex_t lock; /* guards the rest */
     pthread_cond_t changed;
@@ -97,6 +98,45 @@ static enum status skip_renamed(struct intake *in, const struct log_file *f,
     return record ? hand_over(in, INTAKE_SKIP, record, err) : ST_OK;
 }
 
+/* ---- a change of the configuration ---- */
+
+/* Each file postpones it only once, in case the old configuration cannot read it either. */
+static bool postpones_change(struct intake *in, struct text path)
+{
+    struct postponed_change *c = in->spec.change;
+    size_t known = c->files.n;
+    if (pass_maker_schema(in->maker) ||
+        pass_maker_check_columns(c->settings, path.s, &c->why) != ST_USAGE ||
+        text_set_add(&c->files, path) != known)
+        return false;
+    log_line(
+        LOG_WARN, "follow",
+        "%s; the old configuration continues until a file has the columns of the new one",
+        c->why.text);
+    return true;
+}
+
+static bool resumes_change(struct intake *in, struct text path)
+{
+    struct postponed_change *c = in->spec.change;
+    struct error why;
+    in->past_postponing |= text_set_find(&c->files, path) == c->files.n - 1;
+    if (!in->past_postponing || pass_maker_open_pass(in->maker).accepted) return false;
+    enum status st = pass_maker_check_columns(c->settings, path.s, &why);
+    if (st == ST_USAGE) c->why = why;
+    return st == ST_OK;
+}
+
+static bool is_for_other_configuration(struct intake *in)
+{
+    struct postponed_change *c = in->spec.change;
+    const struct text path = {in->file.path, strlen(in->file.path)};
+    if (!c || !(c->active ? resumes_change(in, path) : postpones_change(in, path)))
+        return false;
+    c->active = !c->active;
+    return true;
+}
+
 /* ---- new passes ---- */
 
 /* Until a file has given the columns, a missing one is more likely a mistake in the
@@ -104,8 +144,8 @@ static enum status skip_renamed(struct intake *in, const struct log_file *f,
 static bool ends_job(const struct intake *in, enum status st)
 {
     return st == ST_STOPPED || st == ST_NOMEM || st == ST_INTERNAL ||
-           (st == ST_USAGE &&
-            (!pass_maker_schema(in->maker) || joiner_is_misconfigured(in->joiner)));
+           (st == ST_USAGE && ((!pass_maker_schema(in->maker) && !in->spec.change) ||
+                               joiner_is_misconfigured(in->joiner)));
 }
 
 static enum status read_file(struct intake *in, struct error *err)
@@ -178,6 +218,7 @@ static enum status await_file(struct intake *in, struct error *err)
     TRY(watch_next(in->watch, &a, err));
     bool rests = !a.file.path && !in->continues;
     set_idle(in, rests && !watch_backlog(in->watch).settling);
+    in->past_postponing |= rests && !watch_backlog(in->watch).settling;
     if (rests) watch_sleep(in->watch, INFINITY);
     if (!a.file.path) in->continues = false;
     if (a.is_renamed) return skip_renamed(in, &a.file, err);
@@ -191,6 +232,8 @@ static enum status follow_folder(struct intake *in, struct error *err)
         bool continued = in->continues;
         if (!in->file.path) TRY(await_file(in, err));
         if (!in->file.path && continued == in->continues) continue;
+        if (in->file.path && is_for_other_configuration(in))
+            return hand_over(in, INTAKE_END, NULL, err);
         if (in->file.path) TRY(read_file(in, err));
         if (!in->continues) TRY(pass_maker_end_delivery(in->maker, err));
         if (is_pass_over(in)) TRY(finish_pass(in, err));

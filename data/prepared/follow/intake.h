@@ -7,23 +7,34 @@
 #ifndef MTPS_DATA_PREPARED_FOLLOW_INTAKE_H
 #define MTPS_DATA_PREPARED_FOLLOW_INTAKE_H
 
+#include "common/base/containers/sets.h"
 #include "data/feature/schema.h"
 #include "data/prepared/follow/joins/carry.h"
 #include "data/prepared/follow/watch.h"
+
+/* A new configuration waits while the next files lack its columns, and the old one takes them. */
+struct postponed_change {
+    bool active;
+    const struct settings *settings; /* the new ones */
+    struct text_set files; /* that it has waited for; the last is the current one */
+    struct error why;
+};
 
 /* Everything that this points to is borrowed, and must not change meanwhile. */
 struct intake_spec {
     const struct settings *settings;
     const struct raw_columns *columns; /* NULL: those of the first file */
     size_t threads;
-    const json_t *recorded; /* array of the records of passes to restore */
-    const char *donor;      /* as in pass_maker_restore() */
-    struct carry *carry;    /* whose owner judges each pass before the next is needed */
+    const json_t *recorded;  /* array of the records of passes to restore */
+    const char *donor;       /* as in pass_maker_restore() */
+    struct carry *carry;     /* whose owner judges each pass before the next is needed */
     const json_t *uncarried; /* array of the records of all passes after the carry's */
     /* For new passes. */
     const json_t *files; /* array of log_file_json(), the files that were read; NULL: none
                             are wanted */
     uint64_t next_pass, next_part; /* its number, and its index in its delivery */
+    struct postponed_change
+        *change;           /* or NULL; the thread changes it before INTAKE_END */
     const bool *new_tasks; /* [n_tasks] the first pass must have their labels; or NULL */
 };
 
@@ -36,6 +47,7 @@ enum intake_kind {
     INTAKE_NOTHING,  /* within the time */
     INTAKE_RESTORED, /* the file of the next recorded pass is there */
     INTAKE_MISSING,  /* that pass was set aside, and its rows are gone */
+    INTAKE_END,      /* the next file is for the other configuration of the change */
     INTAKE_PASS,     /* a new pass has its file */
     INTAKE_SKIP      /* a file gives no pass */
 };

@@ -12,6 +12,7 @@
 #include "data/prepared/follow/file_rows.h"
 #include "data/prepared/follow/pass_file.h"
 #include "data/prepared/rows/filter.h"
+#include "data/raw/convert/raw_convert.h"
 #include "data/raw/io/source_guard.h"
 
 /* A share as the limit of bad rows must not cost a small file for a single line. */
@@ -27,6 +28,7 @@ struct pass_maker {
     const char *patterns[1];
     struct source_cfg source;
     struct file_rows *rows;
+    struct raw_convert_hold converted;
     uint64_t hash;
 
     /* These are opened with the first file that is parsed. */
@@ -57,6 +59,7 @@ enum status pass_maker_create(const struct pass_maker_spec *spec, struct pass_ma
     m->patterns[0] = m->pattern;
     m->source.files.v = m->patterns;
     m->source.files.n = 1;
+    m->source.cache = NULL; /* converted text is needed only once */
     bad_rows_init(&m->limit, &spec->settings->data);
     m->files = json_array();
     enum status st = m->files ? ST_OK : mem_error(err, "passes", sizeof *m);
@@ -73,6 +76,7 @@ static void close_file(struct pass_maker *m)
 {
     file_rows_close(m->rows);
     m->rows = NULL;
+    raw_convert_release(&m->converted);
 }
 
 static void close_parsing(struct pass_maker *m)
@@ -128,6 +132,26 @@ static enum status read_schema(struct pass_maker *m, struct error *err)
     return st;
 }
 
+enum status pass_maker_check_columns(const struct settings *s, const char *path,
+                                     struct error *err)
+{
+    char pattern[2 * PATH_MAX];
+    struct source_cfg source = s->data.train;
+    struct raw_convert_hold converted;
+    struct raw_columns columns = {0};
+    struct schema *schema = NULL;
+    log_file_pattern(path, pattern);
+    source.files = (struct list_cfg){.v = (const char *[]){pattern}, .n = 1};
+    source.cache = NULL;
+    raw_convert_hold(&converted, path);
+    enum status st = raw_columns_read(&s->data, &source, &columns, err);
+    if (st == ST_OK) st = schema_build(s, &columns, false, &schema, err);
+    schema_destroy(schema);
+    raw_columns_close(&columns);
+    raw_convert_release(&converted);
+    return st;
+}
+
 static enum status open_parsing(struct pass_maker *m, struct error *err)
 {
     if (!m->schema) TRY(read_schema(m, err));
@@ -162,7 +186,8 @@ static enum status open_parsers(struct pass_maker *m, const struct log_file *f,
     parsers_close(m->parsers);
     m->parsers = NULL;
     m->joins_version = version;
-    return parsers_open_followed(&m->layout, &m->source, joins, &m->limit, &m->parsers, err);
+    return parsers_open_followed(&m->layout, &m->source, joins, &m->limit, &m->parsers,
+                                 err);
 }
 
 static enum status open_file(struct pass_maker *m, const struct log_file *f,
@@ -176,6 +201,7 @@ static enum status open_file(struct pass_maker *m, const struct log_file *f,
     snprintf(m->path, sizeof m->path, "%s", f->path);
     log_file_pattern(m->path, m->pattern);
     m->hash = f->hash;
+    raw_convert_hold(&m->converted, m->path);
     enum status st = m->can_parse ? ST_OK : open_parsing(m, err);
     if (!m->can_parse) close_parsing(m);
     TRY(st);

@@ -26,6 +26,10 @@ void pass_maker_destroy(struct pass_maker *m);
 /* NULL while the columns are not known. */
 const struct schema *pass_maker_schema(const struct pass_maker *m);
 
+/* ST_USAGE if the file lacks a column that these settings read. */
+enum status pass_maker_check_columns(const struct settings *s, const char *path,
+                                     struct error *err) MUST_USE;
+
 /* Adds up to `most` accepted rows from f->next on, and moves f past them. After a failure
  * the pass and f are as before. */
 enum status pass_maker_add(struct pass_maker *m, struct log_file *f, uint64_t most,

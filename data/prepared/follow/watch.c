@@ -13,6 +13,7 @@
 #include "common/base/containers/sets.h"
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/base/os/file.h"
 #include "data/prepared/follow/listing.h"
 #include "data/raw/io/source_guard.h"
 
@@ -34,6 +35,7 @@ struct entry {
     double retry_at;               /* 0: never */
     bool pending;                  /* it may have rows to give */
     bool failed, was_read;
+    bool known; /* a file with its size and time was read, perhaps under another name */
     struct log_file read; /* if it was */
 };
 
@@ -43,8 +45,8 @@ struct watch {
     struct text_set paths;
     struct entry *entries; /* [paths.n] */
     size_t max_entries;
-    struct key_set contents; /* of the files that were read, and ... */
-    uint32_t *last_with;     /* ... [contents.n] the entry that had each last */
+    struct key_set contents;    /* size and time of the files that were read, and ... */
+    struct log_file *last_read; /* ... [contents.n] the state under their newest name */
     size_t max_contents;
     uint32_t *queue; /* entries; [head, n_queued) are still to be given */
     size_t head, n_queued, max_queued;
@@ -77,7 +79,7 @@ void watch_close(struct watch *w)
     text_set_close(&w->paths);
     key_set_close(&w->contents);
     mem_free(w->entries);
-    mem_free(w->last_with);
+    mem_free(w->last_read);
     mem_free(w->queue);
     mem_free(w);
 }
@@ -104,19 +106,34 @@ static enum status find_entry(struct watch *w, const char *path, struct entry **
     return ST_OK;
 }
 
-static uint64_t contents_key(const struct log_file *f)
+static uint64_t contents_key(uint64_t bytes, int64_t modified_ns)
 {
-    return hash_pair(f->hash, (uint64_t)f->modified_ns);
+    return hash_pair(bytes, (uint64_t)modified_ns);
+}
+
+/* The state in which these contents were read last, or NULL. */
+static const struct log_file *find_contents(const struct watch *w,
+                                            const struct log_file *f)
+{
+    uint64_t key = hash_pair(contents_key(f->bytes, f->modified_ns), f->hash);
+    uint32_t i = key_set_find(&w->contents, key);
+    return i == SET_NONE ? NULL : &w->last_read[i];
 }
 
 static enum status index_contents(struct watch *w, const struct entry *e,
                                   struct error *err)
 {
-    TRY(ARRAY_NEED(w->last_with, w->max_contents, w->contents.n + 1, "followed files",
+    const struct log_file *f = &e->read;
+    const uint64_t key = contents_key(f->bytes, f->modified_ns);
+    /* Files that arrive together may agree in size and time, so the hash is a second key. */
+    const uint64_t keys[] = {key, hash_pair(key, f->hash)};
+    TRY(ARRAY_NEED(w->last_read, w->max_contents, w->contents.n + 2, "followed files",
                    err));
-    uint32_t i = key_set_add(&w->contents, contents_key(&e->read));
-    if (i == SET_NONE) return mem_error(err, "followed files", w->contents.n);
-    w->last_with[i] = (uint32_t)(e - w->entries);
+    for (size_t k = 0; k < 2; k++) {
+        uint32_t i = key_set_add(&w->contents, keys[k]);
+        if (i == SET_NONE) return mem_error(err, "followed files", w->contents.n);
+        w->last_read[i] = *f;
+    }
     return ST_OK;
 }
 
@@ -217,13 +234,13 @@ static double complete_at(const struct watch *w, const struct entry *e)
 
 /* ---- scanning ---- */
 
-/* A file that a pass has begun comes first. Numbers in names count by their value. */
+/* Renamed files come first, since a new file may have taken the old name. A file that a pass has
+ * begun is among them. Numbers in names count by their value. */
 static int compare_entries(const void *a, const void *b, void *entries)
 {
     const struct entry *x = (struct entry *)entries + *(const uint32_t *)a;
     const struct entry *y = (struct entry *)entries + *(const uint32_t *)b;
-    int begun = (y->was_read && !y->read.complete) - (x->was_read && !x->read.complete);
-    return begun ? begun : strverscmp(x->path, y->path);
+    return x->known != y->known ? y->known - x->known : strverscmp(x->path, y->path);
 }
 
 static void warn_deleted(struct entry *e)
@@ -264,6 +281,14 @@ static void keep_complete(struct watch *w)
     w->n_queued = n;
 }
 
+static bool is_known(const struct watch *w, const struct entry *e)
+{
+    struct log_file f = {.bytes = e->state.bytes, .modified_ns = e->state.modified_ns};
+    return key_set_find(&w->contents, contents_key(f.bytes, f.modified_ns)) != SET_NONE &&
+           log_file_hash(e->path, f.bytes, &f.hash, NULL) == ST_OK &&
+           find_contents(w, &f);
+}
+
 static enum status queue_pending(struct watch *w, struct error *err)
 {
     w->head = w->n_queued = 0;
@@ -271,6 +296,7 @@ static enum status queue_pending(struct watch *w, struct error *err)
         struct entry *e = &w->entries[i];
         if (e->scan != w->scan) warn_deleted(e);
         if (!e->pending) continue;
+        e->known = is_known(w, e);
         TRY(ARRAY_NEED(w->queue, w->max_queued, w->n_queued + 1, "followed files", err));
         w->queue[w->n_queued++] = (uint32_t)i;
     }
@@ -304,10 +330,14 @@ static enum status scan(struct watch *w, struct error *err)
 
 /* ---- giving files ---- */
 
-/* A file that was read before gives the rows that have been appended, and no others. */
-static void continue_file(struct entry *e, struct log_file *f)
+/* A file that was read before gives the rows that have been appended, and no others. If what was
+ * read has moved to another name, this is a new file. */
+static void continue_file(const struct watch *w, const struct entry *e,
+                          struct log_file *f)
 {
     bool begins_alike = log_file_check(&e->read, NULL) == ST_OK;
+    const struct log_file *moved = find_contents(w, &e->read);
+    if (!begins_alike && moved && moved->path != e->path) return;
     f->next =
         begins_alike ? e->read.next : (struct file_position){e->read.next.row, 0, 0};
     if (!e->read.complete || (begins_alike && f->bytes > e->read.bytes)) return;
@@ -319,12 +349,14 @@ static void continue_file(struct entry *e, struct log_file *f)
     f->path = NULL;
 }
 
-static const struct entry *find_old_name(const struct watch *w, const struct log_file *f)
+/* A copy whose original is still there is a file of its own, and left to the guard. */
+static const struct log_file *find_old_name(const struct watch *w,
+                                            const struct log_file *f)
 {
-    uint32_t i = key_set_find(&w->contents, contents_key(f));
-    if (i == SET_NONE) return NULL;
-    const struct entry *old = &w->entries[w->last_with[i]];
-    return log_file_check(&old->read, NULL) == ST_OK ? NULL : old;
+    const struct log_file *old = find_contents(w, f);
+    if (!old || old->path == f->path) return NULL;
+    return file_is_same(old->path, f->path) || log_file_check(old, NULL) != ST_OK ? old
+                                                                                  : NULL;
 }
 
 static enum status give(struct watch *w, struct entry *e, struct arrival *out,
@@ -340,13 +372,13 @@ static enum status give(struct watch *w, struct entry *e, struct arrival *out,
         f->next = e->read.next;
         return ST_OK;
     }
-    const struct entry *old = find_old_name(w, f);
-    if (old && old != e) {
-        f->next = old->read.next;
-        f->complete = out->is_renamed = old->read.complete;
+    const struct log_file *old = find_old_name(w, f);
+    if (old) {
+        f->next = old->next;
+        f->complete = out->is_renamed = old->complete;
         return watch_note(w, f, err);
     }
-    if (e->was_read) continue_file(e, f);
+    if (e->was_read) continue_file(w, e, f);
     return ST_OK;
 }
 

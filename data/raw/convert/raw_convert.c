@@ -40,6 +40,8 @@ struct conversion {
     struct source_guard guard; /* the input before its cache key was computed */
     struct raw_converted text;
     char path[PATH_MAX + 64];
+    uint64_t file; /* the hash of its name */
+    int scratch;   /* the descriptor of a temporary file, or -1 */
 };
 
 /* Standard input can be read only once and a command must run only once, so the
@@ -47,6 +49,7 @@ struct conversion {
 static pthread_mutex_t lock =
     PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP; /* `items` may read a converted file */
 static struct conversion *conversions;
+static struct raw_convert_hold *holds;
 
 /* ---- kinds of files ---- */
 
@@ -289,6 +292,7 @@ static enum status convert_to_scratch(const struct source_cfg *source,
     snprintf(m->path, sizeof m->path, "/proc/self/fd/%d", fd);
     st = write_text(source, kind, file, fd, m, err);
     if (st != ST_OK) close(fd);
+    m->scratch = fd;
     return st;
 }
 
@@ -381,6 +385,8 @@ static enum status find_or_convert(const struct source_cfg *source, enum input_k
         m = mem_zeroed(1, sizeof *m);
         if (!m) return mem_error(err, file, sizeof *m);
         m->key = key;
+        m->file = hash_id(file, strlen(file));
+        m->scratch = -1;
         m->text.path = m->path;
         enum status st = convert(source, kind, file, m, err);
         if (st != ST_OK) {
@@ -415,6 +421,44 @@ enum status raw_convert_path(const struct raw_form *form, const char *file,
     TRY(raw_convert_find(form, file, &converted, err));
     *path = converted ? converted->path : file;
     return ST_OK;
+}
+
+void raw_convert_hold(struct raw_convert_hold *h, const char *file)
+{
+    pthread_mutex_lock(&lock);
+    *h = (struct raw_convert_hold){holds, hash_id(file, strlen(file)), true};
+    holds = h;
+    pthread_mutex_unlock(&lock);
+}
+
+static void forget(uint64_t file)
+{
+    for (struct conversion **at = &conversions, *m; (m = *at);) {
+        if (m->file != file) {
+            at = &m->next;
+            continue;
+        }
+        *at = m->next;
+        if (m->scratch >= 0) close(m->scratch);
+        mem_free(m);
+    }
+}
+
+void raw_convert_release(struct raw_convert_hold *h)
+{
+    bool shared = false;
+    if (!h->is_held) return;
+    pthread_mutex_lock(&lock);
+    for (struct raw_convert_hold **at = &holds; *at;) {
+        shared |= *at != h && (*at)->file == h->file;
+        if (*at == h)
+            *at = h->next;
+        else
+            at = &(*at)->next;
+    }
+    if (!shared) forget(h->file);
+    h->is_held = false;
+    pthread_mutex_unlock(&lock);
 }
 
 uint64_t raw_convert_bytes(const struct source_cfg *source, const char *file)

@@ -45,6 +45,17 @@ enum status raw_convert_find(const struct raw_form *form, const char *file,
 /* Gives the path from which the file's text is read, after converting it if need be. */
 enum status raw_convert_path(const struct raw_form *form, const char *file,
                              const char **path, struct error *err) MUST_USE;
+
+/* For a process that reads ever new files: their text is forgotten when the last hold on a file is
+ * released. A zeroed hold is released. */
+struct raw_convert_hold {
+    struct raw_convert_hold *next;
+    uint64_t file;
+    bool is_held;
+};
+void raw_convert_hold(struct raw_convert_hold *h, const char *file);
+void raw_convert_release(struct raw_convert_hold *h);
+
 /* Returns the size of the converted file if there is one yet, else of the file itself. */
 uint64_t raw_convert_bytes(const struct source_cfg *source, const char *file);
 

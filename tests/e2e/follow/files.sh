@@ -93,6 +93,15 @@ for steps in 1 30 60; do "${catch_up[@]}" --run-dir parts "${sized[@]}" --set tr
 expect_exit 0 "a job that stops inside these files" "${catch_up[@]}" --run-dir parts "${sized[@]}"
 same "  continues to the same bits" "$(digest parts)" "$(digest sized)"
 
+# ---- converted files
+rm -r logs
+for i in $(seq 60); do deliver "$i.csv" $((i * 10 - 9)) $((i * 10)); done
+expect_exit 0 "the text of a command needs no descriptor for long" \
+    bash -c 'ulimit -n 50 && exec "$@"' - "${catch_up[@]}" --run-dir converted --set 'data.train.command=cat {file}' \
+    --set data.cache=cache
+trained_once "  every row is trained on" converted 1 600
+check "  and nothing is cached" test ! -e cache
+
 # ---- the first pass
 rm -r logs
 mkdir logs

@@ -91,6 +91,19 @@ request back '{"kind": "rollback", "pass": 8, "last": 9}'
 expect_exit 0 "a rollback across the new task" "${catch_up[@]}" --run-dir back "${like[@]}"
 trained_once "  drops these passes alone" back 1 900 1201 1500 1801 2100 2701 3000
 
+# ---- a new column
+cp -r whole column
+hour 11
+log_rows 3301 3600 | awk '{ print $0 "," (NR == 1 ? "share" : NR % 3 == 0) }' >logs/12.csv
+echo 'no,such,columns' >logs/07.csv
+share=(--run-dir column --set hot_start.mode=all)
+expect_error 64 'shares' "a column that no file has is an error in the end" \
+    "${catch_up[@]}" "${share[@]}" --set tasks.share.label=shares --set train.max_steps=25
+expect_exit 0 "a task whose column begins in a later file" "${catch_up[@]}" "${share[@]}" --set tasks.share.label=share
+same "  begins there" "$(records column pass | grep '"config"' | tail -n 1 | json path)" logs/12.csv
+trained_once "  and the files before it are not lost" column 1 3600
+rm logs/07.csv
+
 # ---- what is kept
 for i in $(seq 11 60); do hour "$i"; done
 small=(--set follow.checkpoint_passes=4 --set follow.journal_size=4096 --set checkpoint.keep=2)
