@@ -133,4 +133,6 @@ same "  and are counted" 233 "$(total whole unknown_rows)"
 expect_error 64 'comes from an event log' "a feature must not read an event" \
     "${catch_up[@]}" --run-dir leak --set 'features=[{name: liked}]' --set 'tables={}'
 expect_error 64 'data.time' "a time that is no column" "${catch_up[@]}" --run-dir typo --set data.time=when
+expect_error 64 "no column 'ts'" "and one that the events lack" \
+    "${catch_up[@]}" --run-dir other --set data.joins.1.events.time=ts
 finish

@@ -37,6 +37,7 @@ struct event_log {
     struct pending_file *pending;
     size_t n_pending, max_pending;
     double watermark, advanced_at; /* the second is a Unix time */
+    struct error mismatch; /* of the last file that lacked a configured column */
     struct events *table;
     struct event_counts counts;
     double warned_delayed, warned_unknown; /* Unix times */
@@ -144,7 +145,7 @@ static enum status add_pending(struct event_log *l, const struct log_file *f,
                                struct error *err)
 {
     struct pending_file p = {.file = *f};
-    struct error why;
+    struct error why = {0};
     for (size_t i = l->n_pending; i-- > 0;)
         if (!strcmp(l->pending[i].file.path, f->path)) remove_pending(l, i);
     p.file.complete = true;
@@ -152,6 +153,7 @@ static enum status add_pending(struct event_log *l, const struct log_file *f,
     if (st == ST_NOMEM && err) *err = why;
     if (st == ST_NOMEM) return st;
     p.broken = st != ST_OK;
+    if (st == ST_USAGE) l->mismatch = why;
     if (p.broken && watch_fail(l->watch, st != ST_DATA && st != ST_USAGE))
         warn_broken(&p, &why);
     if (!p.broken) TRY(watch_note(l->watch, &p.file, err));
@@ -217,12 +219,15 @@ void event_log_interrupt(struct event_log *l)
     watch_interrupt(l->watch);
 }
 
-const char *event_log_sample(const struct event_log *l)
+enum status event_log_sample(const struct event_log *l, const char **path, struct error *err)
 {
     const struct pending_file *best = NULL;
     for (const struct pending_file *p = l->pending; p < l->pending + l->n_pending; p++)
         if (!p->broken && (!best || !best->n)) best = p;
-    return best ? best->file.path : NULL;
+    *path = best ? best->file.path : NULL;
+    if (best || !*l->mismatch.text) return ST_OK;
+    if (err) *err = l->mismatch;
+    return ST_USAGE;
 }
 
 /* ---- how far the log is complete ---- */
@@ -262,7 +267,7 @@ static double complete_before(const struct event_log *l, const json_t *state,
     for (const struct pending_file *p = l->pending; p < l->pending + l->n_pending; p++) {
         if (!p->broken) continue;
         struct time_span gap = gap_of(l, state, &p->file);
-        if (gap.last + cfg->delay >= rows.first - cfg->early) time = fmin(time, gap.first);
+        if (gap.last + cfg->delay > rows.first - cfg->early) time = fmin(time, gap.first);
     }
     return time - cfg->delay;
 }

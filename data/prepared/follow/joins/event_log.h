@@ -32,8 +32,10 @@ bool event_log_is_settling(const struct event_log *l);
 void event_log_sleep(struct event_log *l, double seconds);
 /* Ends the current sleep and all later ones. */
 void event_log_interrupt(struct event_log *l);
-/* A file that has the log's columns, or NULL. Valid until the next call on the log. */
-const char *event_log_sample(const struct event_log *l);
+/* Gives a file that has the log's columns, or NULL; valid until the next call on the log. ST_USAGE
+ * if the only files so far lack a column that the configuration names. */
+enum status event_log_sample(const struct event_log *l, const char **path,
+                             struct error *err) MUST_USE;
 
 /* The Unix time until which rows of these times wait, if they arrived at `arrival`. It is 0 once
  * the log has passed them. */

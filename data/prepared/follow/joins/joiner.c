@@ -295,13 +295,15 @@ static enum status name_sample(struct joiner *j, size_t i, struct join_cfg *out,
     struct event_log *log = j->joins[i].log;
     double due = out->events.flag ? j->opened_at + out->events.timeout : (double)INFINITY;
     char pattern[2 * PATH_MAX];
+    const char *sample;
     for (;; sleep_for_events(j, i, event_log_is_settling(log) ? (double)INFINITY : due)) {
         if (*j->spec.cancelled) return stopped(err);
         TRY(event_log_poll(log, state_of(j, i), err));
-        if (event_log_sample(log)) break;
+        TRY(event_log_sample(log, &sample, err));
+        if (sample) break;
         if (clock_unix_seconds() >= due && !event_log_is_settling(log)) return ST_OK;
     }
-    log_file_pattern(event_log_sample(log), pattern);
+    log_file_pattern(sample, pattern);
     ARENA_ARRAY(arena, out->source.files.v, 1);
     if (out->source.files.v) out->source.files.v[0] = arena_strdup(arena, pattern);
     out->source.files.n = 1;
