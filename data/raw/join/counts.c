@@ -43,6 +43,7 @@ struct running_counter {
 struct counts {
     struct running_counter *v;
     size_t n, most_groups; /* of one counter */
+    size_t ended_bytes;    /* of the changes that the maps `ended` have */
     struct group_map current;
     struct key_set moments; /* of the delivery's rows */
     double *values;         /* [moments.n] */
@@ -132,6 +133,29 @@ static enum status no_memory(struct error *err)
     return mem_error(err, "counters", GROUP_BYTES);
 }
 
+/* ---- blocks ---- */
+
+typedef enum status block_reader(struct counts *c, struct running_counter *r,
+                                 const struct block_head *head, const char *items,
+                                 struct error *err);
+
+static enum status read_blocks(struct counts *c, struct text bytes, size_t item_size,
+                               block_reader *read, struct error *err)
+{
+    for (size_t at = 0; at < bytes.n;) {
+        struct block_head head = {.n = UINT64_MAX};
+        if (bytes.n - at >= sizeof head) memcpy(&head, bytes.s + at, sizeof head);
+        at += sizeof head;
+        if (at > bytes.n || head.n > (bytes.n - at) / item_size)
+            return error_set(err, ST_DATA, "the stored counts are truncated");
+        for (struct running_counter *r = c->v; r < c->v + c->n; r++)
+            if (r->head.definition == head.definition)
+                TRY(read(c, r, &head, bytes.s + at, err));
+        at += head.n * item_size;
+    }
+    return ST_OK;
+}
+
 /* ---- a delivery ---- */
 
 static uint64_t hash_moment(struct moment m)
@@ -167,8 +191,28 @@ static enum status add_value(struct counts *c, const struct running_counter *r,
     return ST_OK;
 }
 
-enum status counts_begin(struct counts *c, struct moment_list *rows, struct error *err)
+static enum status add_ended(UNUSED struct counts *c, struct running_counter *r,
+                             const struct block_head *head, const char *items,
+                             struct error *err)
 {
+    for (size_t i = 0; i < head->n; i++) {
+        struct moment m;
+        memcpy(&m, items + i * sizeof m, sizeof m);
+        struct counter_entry *e = entry_in(&r->ended, m.key, r);
+        if (!e) return no_memory(err);
+        counter_add(r->cfg, e, m.time);
+    }
+    return ST_OK;
+}
+
+enum status counts_begin(struct counts *c, struct moment_list *rows, struct text changes,
+                         struct error *err)
+{
+    if (changes.n > c->ended_bytes) {
+        const struct text more = {changes.s + c->ended_bytes, changes.n - c->ended_bytes};
+        TRY(read_blocks(c, more, sizeof(struct moment), add_ended, err));
+        c->ended_bytes = changes.n;
+    }
     key_set_clear(&c->moments);
     for (size_t i = 0; i < c->n; i++) {
         key_set_clear(&c->current.index);
@@ -185,18 +229,14 @@ double counts_find(const struct counts *c, struct moment row)
     return i == SET_NONE ? (double)NAN : c->values[i];
 }
 
-enum status counts_end(struct counts *c, const struct moment_list *rows,
+enum status counts_end(const struct data_cfg *data, struct moment_list *rows,
                        struct buffer *changes, struct error *err)
 {
-    for (size_t i = 0; i < c->n; i++) {
-        struct running_counter *r = &c->v[i];
-        const struct block_head head = {.definition = r->head.definition, .n = rows[i].n};
+    for (size_t i = 0; i < data->n_counters; i++) {
+        const struct block_head head = {
+            .definition = counts_definition(&data->counters[i]), .n = rows[i].n};
         if (!head.n) continue;
-        for (const struct moment *m = rows[i].v; m < rows[i].v + head.n; m++) {
-            struct counter_entry *e = entry_in(&r->ended, m->key, r);
-            if (!e) return no_memory(err);
-            counter_add(r->cfg, e, m->time);
-        }
+        sort_by_time(&rows[i]);
         buffer_add(changes, &head, sizeof head);
         buffer_add(changes, rows[i].v, head.n * sizeof *rows[i].v);
     }
@@ -245,28 +285,7 @@ static enum status sweep(const struct counts *c, struct running_counter *r, doub
     return ST_OK;
 }
 
-/* ---- blocks ---- */
-
-typedef enum status block_reader(struct counts *c, struct running_counter *r,
-                                 const struct block_head *head, const char *items,
-                                 struct error *err);
-
-static enum status read_blocks(struct counts *c, struct text bytes, size_t item_size,
-                               block_reader *read, struct error *err)
-{
-    for (size_t at = 0; at < bytes.n;) {
-        struct block_head head = {.n = UINT64_MAX};
-        if (bytes.n - at >= sizeof head) memcpy(&head, bytes.s + at, sizeof head);
-        at += sizeof head;
-        if (at > bytes.n || head.n > (bytes.n - at) / item_size)
-            return error_set(err, ST_DATA, "the stored counts are truncated");
-        for (struct running_counter *r = c->v; r < c->v + c->n; r++)
-            if (r->head.definition == head.definition)
-                TRY(read(c, r, &head, bytes.s + at, err));
-        at += head.n * item_size;
-    }
-    return ST_OK;
-}
+/* ---- committing and saving ---- */
 
 static enum status commit_block(struct counts *c, struct running_counter *r,
                                 const struct block_head *head, const char *items,
@@ -288,6 +307,7 @@ static enum status commit_block(struct counts *c, struct running_counter *r,
 enum status counts_commit(struct counts *c, struct text changes, struct error *err)
 {
     for (size_t i = 0; i < c->n; i++) key_set_clear(&c->v[i].ended.index);
+    c->ended_bytes = 0;
     return read_blocks(c, changes, sizeof(struct moment), commit_block, err);
 }
 

@@ -30,17 +30,16 @@ enum status counts_create(const struct data_cfg *data, struct counts **out,
 void counts_destroy(struct counts *c);
 
 /* Works out the values of a delivery. rows[data->n_counters] have the moments that are not
- * missing, and are sorted here. */
-enum status counts_begin(struct counts *c, struct moment_list *rows,
+ * missing, and are sorted here. `changes` are those of the deliveries since the last commit. */
+enum status counts_begin(struct counts *c, struct moment_list *rows, struct text changes,
                          struct error *err) MUST_USE;
 /* The value for a row of that delivery, whose key tells the counter; NaN is missing. */
 double counts_find(const struct counts *c, struct moment row);
-/* Ends the delivery, and appends its rows to the `changes` of the pass that is being made.
- * Further deliveries see them until the next commit. */
-enum status counts_end(struct counts *c, const struct moment_list *rows,
+/* Sorts the rows of a delivery that has been read, and appends them to the changes of its pass. */
+enum status counts_end(const struct data_cfg *data, struct moment_list *rows,
                        struct buffer *changes, struct error *err) MUST_USE;
 
-/* Adds the changes, which may be empty, and forgets the deliveries that have been ended.
+/* Adds the changes of a pass, or none if it is set aside.
  * Changes to counters with another definition are ignored. ST_DATA if they are damaged. */
 enum status counts_commit(struct counts *c, struct text changes,
                           struct error *err) MUST_USE;

@@ -114,7 +114,7 @@ static void link_from(struct events *e, size_t first)
 static enum status index_from(struct events *e, size_t first, struct error *err)
 {
     size_t n = e->n_slots ? e->n_slots : FIRST_SLOTS;
-    while (n < e->n) n *= 2;
+    while (n < 2 * e->n) n *= 2;
     if (n != e->n_slots) {
         if (!ARRAY_RESIZE(e->slots, n)) return mem_error(err, "event log", n * 4);
         e->n_slots = n;
@@ -333,7 +333,7 @@ static enum status check_memory(struct events_reader *r, struct error *err)
     const struct events *e = r->e;
     size_t n = e->n - e->n_dropped;
     double per_event =
-        sizeof *e->v + sizeof *e->slots + (double)e->cells.n / (double)e->n;
+        sizeof *e->v + 2 * sizeof *e->slots + (double)e->cells.n / (double)e->n;
     if ((double)n * per_event <= (double)e->limit && e->n < NO_EVENT) return ST_OK;
     error_set(err, ST_NOMEM,
               "%s: the event log needs more than data.join_memory, %llu bytes, after %zu "

@@ -33,9 +33,9 @@ static void deliver(struct counts *c, const struct moment *rows, size_t n, bool 
     struct moment_list list = {copy, n, n};
     struct buffer changes = {0};
     for (size_t i = 0; i < n; i++) copy[i] = rows[n - 1 - i];
-    assert_int_equal(counts_begin(c, &list, NULL), ST_OK);
+    assert_int_equal(counts_begin(c, &list, (struct text){0}, NULL), ST_OK);
     for (size_t i = 0; i < n; i++) values[i] = counts_find(c, rows[i]);
-    assert_int_equal(counts_end(c, &list, &changes, NULL), ST_OK);
+    assert_int_equal(counts_end(&data, &list, &changes, NULL), ST_OK);
     const struct text kept = {changes.text, trained ? changes.n : 0};
     assert_int_equal(counts_commit(c, kept, NULL), ST_OK);
     buffer_close(&changes);
@@ -111,6 +111,29 @@ static void test_late_rows_and_passes_that_are_set_aside(UNUSED void **state)
     counts_destroy(c);
 }
 
+/* The files of a delivery are not in the order of time, and a pass has several deliveries. */
+static void test_deliveries_of_one_pass_see_each_other(UNUSED void **state)
+{
+    struct counts *c = create(15, COUNTER_ROWS, 1 << 20);
+    struct buffer changes = {0};
+    for (int k = 0; k < 3; k++) {
+        const struct moment rows[] = {{7, 30 * k + 20}, {7, 30 * k}, {7, 30 * k + 10}};
+        struct moment copy[] = {rows[0], rows[1], rows[2]},
+                      taken[] = {rows[0], rows[1], rows[2]};
+        assert_int_equal(counts_begin(c, &(struct moment_list){copy, 3, 3},
+                                      (struct text){changes.text, changes.n}, NULL),
+                         ST_OK);
+        assert_true(counts_find(c, rows[0]) == 3 * k + 2);
+        assert_int_equal(
+            counts_end(&data, &(struct moment_list){taken, 3, 3}, &changes, NULL), ST_OK);
+    }
+    assert_int_equal(counts_commit(c, (struct text){changes.text, changes.n}, NULL),
+                     ST_OK);
+    assert_true(one(c, 7, 90, true) == 9);
+    buffer_close(&changes);
+    counts_destroy(c);
+}
+
 /* The number of groups levels off by the gap, or else by the memory. A busy group stays. */
 static void test_groups_are_forgotten(UNUSED void **state)
 {
@@ -130,6 +153,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_deliveries_give_the_values_of_the_finished_log),
         cmocka_unit_test(test_late_rows_and_passes_that_are_set_aside),
+        cmocka_unit_test(test_deliveries_of_one_pass_see_each_other),
         cmocka_unit_test(test_groups_are_forgotten),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

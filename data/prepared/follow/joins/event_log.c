@@ -37,7 +37,7 @@ struct event_log {
     struct pending_file *pending;
     size_t n_pending, max_pending;
     double watermark, advanced_at; /* the second is a Unix time */
-    struct error mismatch; /* of the last file that lacked a configured column */
+    struct error mismatch;         /* of the last file that lacked a configured column */
     struct events *table;
     struct event_counts counts;
     double warned_delayed, warned_unknown; /* Unix times */
@@ -129,7 +129,8 @@ static enum status read_times(const struct event_log *l, struct pending_file *p,
 static void remove_pending(struct event_log *l, size_t i)
 {
     mem_free((void *)l->pending[i].file.path);
-    memmove(&l->pending[i], &l->pending[i + 1], (--l->n_pending - i) * sizeof *l->pending);
+    memmove(&l->pending[i], &l->pending[i + 1],
+            (--l->n_pending - i) * sizeof *l->pending);
 }
 
 static void warn_broken(const struct pending_file *p, const struct error *why)
@@ -173,8 +174,9 @@ static enum status learn_ledger(struct event_log *l, const json_t *state,
 {
     const char *path;
     json_t *entry;
-    json_object_foreach (json_object_get(state, "read"), path, entry) {
-        const struct log_file f = log_file_of_json(entry, NULL);
+    json_object_foreach(json_object_get(state, "read"), path, entry)
+    {
+        const struct log_file f = ledger_file(path, entry);
         TRY(watch_note(l->watch, &f, err));
     }
     for (size_t i = 0; i < json_array_size(batches_of(state)); i++)
@@ -219,7 +221,8 @@ void event_log_interrupt(struct event_log *l)
     watch_interrupt(l->watch);
 }
 
-enum status event_log_sample(const struct event_log *l, const char **path, struct error *err)
+enum status event_log_sample(const struct event_log *l, const char **path,
+                             struct error *err)
 {
     const struct pending_file *best = NULL;
     for (const struct pending_file *p = l->pending; p < l->pending + l->n_pending; p++)
@@ -272,13 +275,15 @@ static double complete_before(const struct event_log *l, const json_t *state,
     return time - cfg->delay;
 }
 
-double event_log_due(const struct event_log *l, const json_t *state, struct time_span rows,
-                     double arrival)
+double event_log_due(const struct event_log *l, const json_t *state,
+                     struct time_span rows, double arrival)
 {
     const struct events_cfg *cfg = &l->cfg->events;
-    if (isnan(rows.last) || complete_before(l, state, rows) > rows.last + cfg->wait) return 0;
+    if (isnan(rows.last) || complete_before(l, state, rows) > rows.last + cfg->wait)
+        return 0;
     /* Old rows need not wait for time to pass, unless the log is still catching up with them. */
-    double since = fmax(arrival, fmax(rows.last + cfg->wait + cfg->delay, l->advanced_at));
+    double since =
+        fmax(arrival, fmax(rows.last + cfg->wait + cfg->delay, l->advanced_at));
     return fmin(since, arrival + cfg->wait + cfg->delay) + cfg->timeout;
 }
 
@@ -358,8 +363,8 @@ static enum status add_batch(struct event_log *l, const json_t *state,
     return ST_OK;
 }
 
-enum status event_log_plan(struct event_log *l, const json_t *state, struct time_span rows,
-                           json_t **change, struct error *err)
+enum status event_log_plan(struct event_log *l, const json_t *state,
+                           struct time_span rows, json_t **change, struct error *err)
 {
     const struct events_cfg *cfg = &l->cfg->events;
     double needed = or_never(rows.last + cfg->wait);
@@ -369,7 +374,8 @@ enum status event_log_plan(struct event_log *l, const json_t *state, struct time
     double from =
         fmax(ledger_time(state, "from"), oldest - cfg->early - cfg->wait - cfg->timeout);
     json_t *batches = json_array();
-    enum status st = batches ? ST_OK : mem_error(err, "a journal record", sizeof *batches);
+    enum status st =
+        batches ? ST_OK : mem_error(err, "a journal record", sizeof *batches);
     for (size_t i = 0; st == ST_OK && i < l->n_pending;) {
         struct pending_file *p = &l->pending[i];
         if (p->broken || p->earliest > needed + 1) {
@@ -380,9 +386,10 @@ enum status event_log_plan(struct event_log *l, const json_t *state, struct time
         remove_pending(l, i);
     }
     *change = json_pack("{s:s, s:s, s:f, s:f, s:o}", "kind", "events", "id",
-                        ledger_id(l->cfg).text, "from", from, "until", fmin(until, needed),
-                        "batches", batches);
-    return st != ST_OK || *change ? st : mem_error(err, "a journal record", sizeof *batches);
+                        ledger_id(l->cfg).text, "from", from, "until",
+                        fmin(until, needed), "batches", batches);
+    return st != ST_OK || *change ? st
+                                  : mem_error(err, "a journal record", sizeof *batches);
 }
 
 /* ---- the table ---- */
@@ -495,13 +502,15 @@ json_t *event_log_report(struct event_log *l, const json_t *state)
                  c.delayed, name_of(l));
     if (may_warn(&l->warned_unknown, c.unknown_rows))
         log_line(LOG_WARN, "follow",
-                 "%" PRIu64 " rows get no labels from the event log %s: it has stalled, or "
+                 "%" PRIu64
+                 " rows get no labels from the event log %s: it has stalled, or "
                  "the rows are too old for it, or they lack their key or time",
                  c.unknown_rows, name_of(l));
     l->counts = (struct event_counts){0};
     return json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "log", name_of(l),
-                     "read", (json_int_t)c.read, "joined", (json_int_t)c.joined, "repeated",
-                     (json_int_t)c.repeated, "expired", (json_int_t)c.expired, "waiting",
-                     (json_int_t)waiting, "delayed", (json_int_t)c.delayed, "bad",
-                     (json_int_t)c.bad, "unknown_rows", (json_int_t)c.unknown_rows);
+                     "read", (json_int_t)c.read, "joined", (json_int_t)c.joined,
+                     "repeated", (json_int_t)c.repeated, "expired", (json_int_t)c.expired,
+                     "waiting", (json_int_t)waiting, "delayed", (json_int_t)c.delayed,
+                     "bad", (json_int_t)c.bad, "unknown_rows",
+                     (json_int_t)c.unknown_rows);
 }

@@ -47,7 +47,8 @@ struct joiner {
 
     /* The ledger's delivery, if `is_loaded`. */
     bool is_loaded, said_no_time;
-    bool ends_with_record; /* it is in no record, and ends with the first that has no "more" */
+    bool
+        ends_with_record; /* it is in no record, and ends with the first that has no "more" */
     struct delivery delivery;
     size_t file; /* that is being read */
 
@@ -105,7 +106,8 @@ enum status joiner_open(const struct joiner_spec *spec, struct joiner **out,
     if (!cfg->n_joins && !carry_has_notes(cfg)) return ST_OK;
     struct joiner *j = mem_zeroed(1, sizeof *j);
     if (!j) return no_memory(err);
-    *j = (struct joiner){.spec = *spec, .cfg = cfg, .opened_at = clock_unix_seconds(), .time = NAN};
+    *j = (struct joiner){
+        .spec = *spec, .cfg = cfg, .opened_at = clock_unix_seconds(), .time = NAN};
     enum status st = set_up(j, err);
     if (st == ST_OK)
         *out = j;
@@ -132,7 +134,8 @@ void joiner_close(struct joiner *j)
     if (!j) return;
     if (j->ledger && j->spec.watch) prune(j);
     moment_scan_close(j->scan);
-    for (size_t i = 0; j->joins && i < j->cfg->n_joins; i++) event_log_close(j->joins[i].log);
+    for (size_t i = 0; j->joins && i < j->cfg->n_joins; i++)
+        event_log_close(j->joins[i].log);
     delivery_close(&j->delivery);
     buffer_close(&j->counted);
     json_decref(j->changes);
@@ -182,7 +185,8 @@ static enum status decide(struct joiner *j, json_t *change, uint64_t *expired,
 
 /* ---- side tables ---- */
 
-static enum status check_side(struct joiner *j, size_t i, bool *has_one, struct error *err)
+static enum status check_side(struct joiner *j, size_t i, bool *has_one,
+                              struct error *err)
 {
     const json_t *current = ledger_side(j->ledger, &j->cfg->joins[i]);
     const char *run_dir = j->spec.settings->run_dir;
@@ -212,7 +216,8 @@ static enum status await_side(struct joiner *j, size_t i, struct error *err)
         if (j->record && !has_one && !j->joins[i].side->unsettled)
             return error_set(err, ST_NOINPUT, "the side table %s cannot be used",
                              j->cfg->joins[i].source.files.v[0]);
-        if (!j->record) j->spec.set_idle(j->spec.arg, !has_one && !j->joins[i].side->unsettled);
+        if (!j->record)
+            j->spec.set_idle(j->spec.arg, !has_one && !j->joins[i].side->unsettled);
         if (has_one) return ST_OK;
     }
 }
@@ -278,8 +283,8 @@ static enum status plan_events(struct joiner *j, size_t i, struct error *err)
     struct event_log *log = j->joins[i].log;
     struct time_span rows;
     json_t *change = NULL;
-    TRY(delivery_span(&j->delivery, j->cfg->joins[i].events.wait, clock_unix_seconds() + FUTURE_S,
-                      &rows, err));
+    TRY(delivery_span(&j->delivery, j->cfg->joins[i].events.wait,
+                      clock_unix_seconds() + FUTURE_S, &rows, err));
     TRY(await_events(j, i, rows, err));
     if (!j->record) j->spec.set_idle(j->spec.arg, false);
     enum status st = event_log_plan(log, state_of(j, i), rows, &change, err);
@@ -330,7 +335,8 @@ enum status joiner_columns(struct joiner *j, const struct source_cfg *source,
 static enum status scan(struct joiner *j, const json_t *files, struct error *err)
 {
     if (!j->scan && carry_has_notes(j->cfg))
-        TRY(moment_scan_open(&j->followed, j->spec.threads, j->spec.cancelled, &j->scan, err));
+        TRY(moment_scan_open(&j->followed, j->spec.threads, j->spec.cancelled, &j->scan,
+                             err));
     TRY(delivery_scan(&j->delivery, files, j->cfg->n_counters, j->scan, err));
     return delivery_copy(&j->delivery, false, err);
 }
@@ -343,8 +349,10 @@ static enum status load(struct joiner *j, struct error *err)
             TRY(event_log_load(j->joins[i].log, state_of(j, i), j->spec.donor, err));
     j->file = 0;
     if (j->cfg->n_counters) {
-        if (!carry_acquire(j->spec.carry, j->previous, j->spec.cancelled)) return stopped(err);
-        enum status st = counts_begin(carry_counts(j->spec.carry), j->delivery.copy, err);
+        if (!carry_acquire(j->spec.carry, j->previous, j->spec.cancelled))
+            return stopped(err);
+        enum status st = counts_begin(carry_counts(j->spec.carry), j->delivery.copy,
+                                      (struct text){j->counted.text, j->counted.n}, err);
         carry_release(j->spec.carry);
         TRY(st);
     }
@@ -448,11 +456,7 @@ static enum status note_delivery(struct joiner *j, struct error *err)
     TRY(delivery_copy(d, true, err));
     TRY(delivery_span(d, 0, clock_unix_seconds() + FUTURE_S, &span, err));
     j->time = fmax(j->time, span.last);
-    if (!j->cfg->n_counters) return ST_OK;
-    if (!carry_acquire(j->spec.carry, j->previous, j->spec.cancelled)) return stopped(err);
-    enum status st = counts_end(carry_counts(j->spec.carry), d->copy, &j->counted, err);
-    carry_release(j->spec.carry);
-    return st;
+    return counts_end(j->cfg, d->copy, &j->counted, err);
 }
 
 enum status joiner_end_delivery(struct joiner *j, size_t entries, struct error *err)
@@ -464,8 +468,9 @@ enum status joiner_end_delivery(struct joiner *j, size_t entries, struct error *
     json_t *used = json_object();
     for (size_t i = 0; used && i < j->cfg->n_joins; i++) {
         const struct followed_join *join = &j->joins[i];
-        if (!join->log || !json_object_set_new(used, join->id.text,
-                                               event_log_take_used(join->log, state_of(j, i))))
+        if (!join->log ||
+            !json_object_set_new(used, join->id.text,
+                                 event_log_take_used(join->log, state_of(j, i))))
             continue;
         json_decref(used);
         used = NULL;
@@ -480,7 +485,8 @@ static enum status follow_record(struct joiner *j, size_t entries, bool parses,
                                  struct error *err)
 {
     const json_t *changes = json_object_get(j->record, "joins");
-    for (uint64_t expired = 0; j->next_change < json_array_size(changes); j->next_change++) {
+    for (uint64_t expired = 0; j->next_change < json_array_size(changes);
+         j->next_change++) {
         const json_t *change = json_array_get(changes, j->next_change);
         if (journal_number(change, "at") > entries) break;
         if (parses && journal_is(change, "end") && ledger_delivery(j->ledger))
@@ -518,7 +524,8 @@ static enum status bind(struct joiner *j, const struct layout *layout, struct er
     j->misconfigured = st != ST_OK;
     TRY(st);
     for (size_t i = 0; i < j->cfg->n_joins; i++)
-        if (j->joins[i].log) TRY(event_log_bind(j->joins[i].log, layout, &j->tables[i], err));
+        if (j->joins[i].log)
+            TRY(event_log_bind(j->joins[i].log, layout, &j->tables[i], err));
     j->schema = layout->schema;
     return ST_OK;
 }
@@ -571,18 +578,20 @@ static enum status complete_record(struct joiner *j, json_t *record, struct erro
     bool failed = !events;
     for (size_t i = 0; !failed && i < j->cfg->n_joins; i++)
         if (j->joins[i].log)
-            failed = json_array_append_new(events,
-                                           event_log_report(j->joins[i].log, state_of(j, i)));
+            failed = json_array_append_new(
+                events, event_log_report(j->joins[i].log, state_of(j, i)));
     if (json_array_size(events)) failed |= json_object_set(record, "events", events) != 0;
     json_decref(events);
-    if (!isnan(j->time)) failed |= json_object_set_new(record, "latest", json_real(j->time)) != 0;
+    if (!isnan(j->time))
+        failed |= json_object_set_new(record, "latest", json_real(j->time)) != 0;
     failed |= json_object_set_new(record, "joins", json_copy(j->changes)) != 0;
     return failed ? no_memory(err) : ST_OK;
 }
 
 static void warn_no_time(struct joiner *j)
 {
-    if (j->said_no_time || !j->cfg->time.text || !isnan(j->time) || ledger_delivery(j->ledger))
+    if (j->said_no_time || !j->cfg->time.text || !isnan(j->time) ||
+        ledger_delivery(j->ledger))
         return;
     log_line(LOG_WARN, "follow",
              "data.time: no row of this pass has a usable time; it is missing, cannot be "

@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/os/file.h"
@@ -93,10 +94,31 @@ static const char *path_of(const json_t *batch)
     return journal_text(json_object_get(batch, "file"), "path");
 }
 
+/* There is an entry for every file in the folder, and a text takes a tenth of an object's memory. */
+static bool note_file(json_t *read, const json_t *entry)
+{
+    const struct log_file f = log_file_of_json(entry, NULL);
+    return !json_object_set_new(
+        read, f.path,
+        json_sprintf("%" PRIu64 " %" PRId64 " %" PRIx64, f.bytes, f.modified_ns, f.hash));
+}
+
+struct log_file ledger_file(const char *path, const json_t *entry)
+{
+    struct log_file f = {.path = path, .complete = true};
+    char *end;
+    if (!json_is_string(entry)) return f;
+    f.bytes = strtoull(json_string_value(entry), &end, 10);
+    f.modified_ns = strtoll(end, &end, 10);
+    f.hash = strtoull(end, NULL, 16);
+    return f;
+}
+
 /* A file that has grown replaces its earlier batch. */
 static bool add_batch(json_t *ledger, json_t *log, const json_t *batch)
 {
-    json_t *batches = json_object_get(log, "batches"), *read = json_object_get(log, "read");
+    json_t *batches = json_object_get(log, "batches"),
+           *read = json_object_get(log, "read");
     uint64_t used = 0;
     size_t n = json_object_get(read, path_of(batch)) ? json_array_size(batches) : 0;
     for (size_t i = 0; i < n; i++) {
@@ -109,7 +131,7 @@ static bool add_batch(json_t *ledger, json_t *log, const json_t *batch)
     }
     json_t *copy = json_deep_copy(batch);
     return !json_array_append_new(batches, copy) && set_number(copy, "used", used) &&
-           set_copy(read, path_of(batch), json_object_get(batch, "file"));
+           note_file(read, json_object_get(batch, "file"));
 }
 
 static bool drop_batches(json_t *ledger, json_t *log, uint64_t *expired)
@@ -150,7 +172,8 @@ static bool end_delivery(json_t *ledger, const json_t *change)
     const char *id;
     json_t *log;
     json_object_del(ledger, "delivery");
-    json_object_foreach (json_object_get(ledger, "events"), id, log) {
+    json_object_foreach(json_object_get(ledger, "events"), id, log)
+    {
         const json_t *batches = json_object_get(log, "batches");
         for (size_t i = 0; i < json_array_size(batches); i++) {
             json_t *batch = json_array_get(batches, i);
@@ -216,7 +239,8 @@ static void forget_other_joins(json_t *by_id, const struct data_cfg *data)
     const char *id;
     json_t *value;
     void *next;
-    json_object_foreach_safe (by_id, next, id, value) {
+    json_object_foreach_safe(by_id, next, id, value)
+    {
         size_t j = 0;
         while (j < data->n_joins && strcmp(ledger_id(&data->joins[j]).text, id) != 0) j++;
         if (j == data->n_joins) json_object_del(by_id, id);
@@ -228,14 +252,15 @@ void ledger_forget(json_t *ledger, const struct data_cfg *data, uint64_t covered
     json_t *retired = json_object_get(ledger, "retired"), *value;
     const char *key;
     void *next;
-    json_object_foreach_safe (retired, next, key, value)
-        if (journal_number(retired, key) <= covered) json_object_del(retired, key);
+    json_object_foreach_safe(retired, next, key,
+                             value) if (journal_number(retired, key) <= covered)
+        json_object_del(retired, key);
     forget_other_joins(json_object_get(ledger, "sides"), data);
     forget_other_joins(json_object_get(ledger, "events"), data);
     for (size_t j = 0; j < data->n_joins; j++) {
         json_t *read = json_object_get(ledger_events(ledger, &data->joins[j]), "read");
-        json_object_foreach_safe (read, next, key, value)
-            if (!file_exists(key)) json_object_del(read, key);
+        json_object_foreach_safe(read, next, key, value) if (!file_exists(key))
+            json_object_del(read, key);
     }
 }
 
@@ -249,9 +274,10 @@ json_t *ledger_copies(const json_t *ledger)
     json_t *set = json_copy(json_object_get(ledger, "retired")), *value;
     const char *id;
     bool ok = set != NULL;
-    json_object_foreach (json_object_get(ledger, "sides"), id, value)
-        ok = ok && add_hash(set, value);
-    json_object_foreach (json_object_get(ledger, "events"), id, value) {
+    json_object_foreach(json_object_get(ledger, "sides"), id, value) ok =
+        ok && add_hash(set, value);
+    json_object_foreach(json_object_get(ledger, "events"), id, value)
+    {
         const json_t *batches = json_object_get(value, "batches");
         for (size_t i = 0; i < json_array_size(batches); i++)
             ok = ok && add_hash(set, json_array_get(batches, i));

@@ -19,6 +19,7 @@
 
 #include "common/base/mem.h"
 #include "common/config/settings.h"
+#include "data/prepared/follow/log_file.h"
 
 /* Earlier than all times; JSON has no infinity. */
 #define LEDGER_NEVER (-1e18)
@@ -33,7 +34,8 @@ enum status ledger_change(json_t *ledger, const json_t *change, uint64_t *expire
                           struct error *err) MUST_USE;
 enum status ledger_end_pass(json_t *ledger, uint64_t pass, struct error *err) MUST_USE;
 /* Both of these for a whole record, unless the ledger is past it. */
-enum status ledger_apply(json_t *ledger, const json_t *record, struct error *err) MUST_USE;
+enum status ledger_apply(json_t *ledger, const json_t *record,
+                         struct error *err) MUST_USE;
 
 /* Names a join across changes of the configuration. It covers the files and, of an event log,
  * whatever decides which events a row needs. */
@@ -45,6 +47,8 @@ struct join_id ledger_id(const struct join_cfg *join);
  * "from", "until", "batches", and "read", the entries of all files so far by their paths. */
 json_t *ledger_side(const json_t *ledger, const struct join_cfg *join);
 json_t *ledger_events(const json_t *ledger, const struct join_cfg *join);
+/* The file of an entry of "read". */
+struct log_file ledger_file(const char *path, const json_t *entry);
 /* The files of the delivery that has begun and not ended, or NULL. */
 json_t *ledger_delivery(const json_t *ledger);
 /* A time in a change or in the ledger; LEDGER_NEVER if it is not there. */
