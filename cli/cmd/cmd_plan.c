@@ -203,7 +203,8 @@ static enum status plan(const struct args *a, struct settings *s, struct error *
     TRY(blas_select(s->train.products == PRODUCTS_BLAS, err));
     TRY(session_open(&spec, &session, err));
     enum status st = session_model(session, NULL, err);
-    if (st == ST_OK) st = estimate_make(session, a->hosts, &e, err);
+    size_t threads = at_most(a->cores, s->cluster.threads);
+    if (st == ST_OK) st = estimate_make(session, a->hosts, threads, &e, err);
     if (st == ST_OK) st = print_plan(a, s, session, &e, err);
     estimate_close(&e);
     session_close(session);

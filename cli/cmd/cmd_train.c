@@ -489,7 +489,8 @@ static enum status dry_run(struct job *j, struct error *err)
     struct estimate e;
     enum status st = ST_OK;
     TRY(job_make_model(j, NULL, err));
-    if (j->leader) st = estimate_make(j->session, j->crew.n_workers, &e, err);
+    if (j->leader)
+        st = estimate_make(j->session, j->crew.n_workers, threads_size(j->threads), &e, err);
     if (j->leader && st == ST_OK) {
         estimate_print(&e, j->session, j->net ? j->topology.n_servers : 1, j->crew.n_workers, j->settings->run_dir);
         estimate_close(&e);

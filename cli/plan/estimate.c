@@ -14,6 +14,8 @@
 #include "common/base/mem.h"
 #include "common/base/os/unique.h"
 #include "common/math/optim.h"
+#include "data/prepared/stream/ahead.h"
+#include "model/train/work.h"
 
 enum {
     SCAN_ROWS = 4096,
@@ -21,6 +23,7 @@ enum {
     ROW_HEADER = 32,
     CACHE_LINE = 64,       /* a row in memory fills whole cache lines */
     INDEX_ENTRY = 32,      /* bytes of a row's entry in the table's index */
+    BATCH_KEY = 28,        /* bytes of a key in a batch, with its indices */
     TRIAL_BYTES = 32 << 20 /* written to measure a disk */
 };
 
@@ -72,9 +75,22 @@ static void fill_tables(const struct session *s, const struct key_set *sets,
     e->memory += e->memory / 4;
 }
 
+/* The bytes of a lane's batches: those that are in use, and those that are built ahead. */
+static uint64_t batch_bytes(const struct session *s, const struct model_caps *caps,
+                            size_t lanes, size_t threads)
+{
+    const struct settings *settings = s->spec.settings;
+    size_t floats = s->schema->n_dense + s->schema->n_one_hot + 2 * settings->n_tasks;
+    uint64_t bytes = caps->max_rows * (floats * sizeof(float) + sizeof(uint64_t));
+    for (size_t i = 0; i < s->schema->n_ids; i++)
+        bytes += caps->max_distinct[i] * BATCH_KEY;
+    return bytes *
+           (settings->train.staleness + STREAM_SLOTS + ahead_steps(lanes, threads) - 1);
+}
+
 /* The largest number of distinct ids in a lane bounds the messages and gradients. */
-static enum status fill_steps(const struct session *s, size_t workers, struct estimate *e,
-                              struct error *err)
+static enum status fill_steps(const struct session *s, size_t workers, size_t threads,
+                              struct estimate *e, struct error *err)
 {
     struct session_caps caps;
     size_t lanes = s->spec.settings->train.lanes, own = (lanes + workers - 1) / workers;
@@ -85,15 +101,16 @@ static enum status fill_steps(const struct session *s, size_t workers, struct es
         grads += caps.max_keys[t] * floats;
         keys += caps.max_keys[t] * (2 * sizeof(uint64_t) + sizeof(uint32_t) + 2 * floats);
     }
-    session_caps_close(&caps);
     e->step = lanes * keys + workers * e->n_params * sizeof(float);
-    /* Each lane has two sets of gradients and three batches in flight. */
-    e->worker = own * (2 * grads + 3 * keys);
+    /* Each lane has two sets of gradients and the keys of three steps in flight. */
+    e->worker = own * (2 * grads + 3 * keys + batch_bytes(s, &caps.caps, own, threads)) +
+                work_bytes(s->model, &caps.caps, own, threads);
+    session_caps_close(&caps);
     return ST_OK;
 }
 
-enum status estimate_make(const struct session *s, size_t workers, struct estimate *out,
-                          struct error *err)
+enum status estimate_make(const struct session *s, size_t workers, size_t threads,
+                          struct estimate *out, struct error *err)
 {
     size_t n = s->schema->n_tables;
     *out = (struct estimate){.n = s->tables->n, .n_params = model_n_params(s->model)};
@@ -112,7 +129,7 @@ enum status estimate_make(const struct session *s, size_t workers, struct estima
         uint64_t dense = out->n_params * (1 + slots) * sizeof(float);
         out->memory += dense;
         out->file += dense;
-        st = fill_steps(s, workers, out, err);
+        st = fill_steps(s, workers, threads, out, err);
     }
     for (size_t t = 0; sets && t < n; t++) key_set_close(&sets[t]);
     mem_free(sets);

@@ -24,9 +24,9 @@ struct estimate {
 };
 
 /* Reads the training rows once; call it after session_model(). `workers` share the
- * lanes. */
-enum status estimate_make(const struct session *s, size_t workers, struct estimate *out,
-                          struct error *err) MUST_USE;
+ * lanes, and each has so many threads. */
+enum status estimate_make(const struct session *s, size_t workers, size_t threads,
+                          struct estimate *out, struct error *err) MUST_USE;
 void estimate_close(struct estimate *e);
 
 /* Prints the estimate for this many servers and workers. The time to save a checkpoint

@@ -17,16 +17,19 @@ static bool has_surgery(const struct model *m)
     return (kind == BALANCE_PCGRAD || kind == BALANCE_MGDA) && m->n_tasks > 1;
 }
 
-/* Surgery compares the gradients of a whole lane, so each thread has one chunk of it. */
+/* Surgery compares the gradients of a whole lane, so it has one round. */
+static size_t round_rows(const struct model *m, size_t max_rows, size_t threads)
+{
+    size_t all = net_blocks(max_rows > 0 ? max_rows : 1) * NET_BLOCK;
+    return has_surgery(m) || all < threads * THREAD_ROWS ? all : threads * THREAD_ROWS;
+}
+
+/* With surgery, each thread has one chunk of that round. */
 static void choose_rows(struct lane_work *w)
 {
-    size_t blocks = net_blocks(w->max_rows > 0 ? w->max_rows : 1);
-    w->round_rows = blocks * NET_BLOCK;
-    w->chunk_rows = NET_CHUNK;
-    if (has_surgery(w->m))
-        w->chunk_rows = (blocks + w->group.n - 1) / w->group.n * NET_BLOCK;
-    else if (w->round_rows > w->group.n * THREAD_ROWS)
-        w->round_rows = w->group.n * THREAD_ROWS;
+    w->round_rows = round_rows(w->m, w->max_rows, w->group.n);
+    size_t blocks = (net_blocks(w->round_rows) + w->group.n - 1) / w->group.n;
+    w->chunk_rows = has_surgery(w->m) ? blocks * NET_BLOCK : NET_CHUNK;
 }
 
 static bool y_has_norm(const struct net *net)
@@ -188,6 +191,34 @@ enum status model_work_create(const struct model *m, const struct model_caps *ca
     }
     *out = w;
     return ST_OK;
+}
+
+/* The floats that a lane keeps for one input of the first layer, with their gradients. */
+static size_t input_floats(const struct model *m, const struct model_input *in,
+                           const struct model_caps *caps)
+{
+    if (in->direct || in->kind == INPUT_ONE_HOT) return 0;
+    if (in->kind == INPUT_DENSE) return caps->max_rows * in->width;
+    size_t distinct = caps->max_distinct[in->place];
+    size_t items = in->pool == POOL_ATTENTION ? distinct * in->width : 0;
+    if (!in->project) return items + 2 * caps->max_rows * in->width;
+    return items + distinct * (2 * in->width + m->net.buffers[NET_Y].width);
+}
+
+uint64_t work_bytes(const struct model *m, const struct model_caps *caps, size_t n_lanes,
+                    size_t n_threads)
+{
+    const struct net *net = &m->net;
+    size_t groups = count_groups(n_threads, n_lanes);
+    uint64_t round = round_rows(m, caps->max_rows, n_threads / groups);
+    uint64_t floats = 2 * net->n_params; /* packed for both directions */
+    for (size_t i = 0; i < net->n_buffers; i++) {
+        uint64_t grads = i == NET_Y ? caps->max_rows : round;
+        floats += net->buffers[i].width * (round * (net->buffers[i].pre ? 2 : 1) + grads);
+    }
+    for (size_t i = 0; i < m->n_inputs; i++)
+        floats += input_floats(m, &m->inputs[i], caps);
+    return groups * floats * sizeof(float);
 }
 
 void model_work_destroy(struct model_work *w)

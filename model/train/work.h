@@ -1,4 +1,4 @@
-/* The memory of a training step, for step.c. */
+/* The memory of a training step. */
 #ifndef MTPS_MODEL_TRAIN_WORK_H
 #define MTPS_MODEL_TRAIN_WORK_H
 
@@ -61,5 +61,9 @@ struct model_work {
     struct lane_work *groups;  /* [n_groups] */
     struct member_step *steps; /* [n_groups] what each group is working on */
 };
+
+/* Roughly the bytes that model_work_create() takes: its large arrays, in f32. */
+uint64_t work_bytes(const struct model *m, const struct model_caps *caps, size_t n_lanes,
+                    size_t n_threads);
 
 #endif

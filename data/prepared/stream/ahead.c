@@ -21,8 +21,7 @@ struct ahead {
     struct batch_rows *rows; /* [most_steps, n_lanes] of those steps */
 };
 
-/* The fewest steps whose batches divide evenly among the threads. */
-static size_t even_steps(size_t n_lanes, size_t n_threads)
+size_t ahead_steps(size_t n_lanes, size_t n_threads)
 {
     size_t steps = 1;
     while (steps * n_lanes % n_threads) steps++;
@@ -35,7 +34,8 @@ static void divide_parts(struct ahead *a, const double *costs)
     for (size_t part = 0; part < a->n_parts; part++) total += costs[part];
     for (size_t i = 1, part = 0; i < a->n_threads; i++) {
         double start = total * (double)i / (double)a->n_threads;
-        while (part < a->n_parts && before + costs[part] / 2 < start) before += costs[part++];
+        while (part < a->n_parts && before + costs[part] / 2 < start)
+            before += costs[part++];
         a->first_part[i] = part;
     }
     a->first_part[a->n_threads] = a->n_parts;
@@ -68,7 +68,7 @@ enum status ahead_create(const struct record *record, const struct stream_spec *
     a->n_threads = a->pool ? threads_size(a->pool) : 1;
     a->n_lanes = spec->lane_end - spec->lane_first;
     a->n_parts = builder_n_parts(record);
-    a->most_steps = even_steps(a->n_lanes, a->n_threads);
+    a->most_steps = ahead_steps(a->n_lanes, a->n_threads);
     if (a->most_steps > most_steps) a->most_steps = most_steps;
     a->n_ring = spec->n_slots + a->most_steps - 1;
     enum status st = fill(a, record, spec->batch_size / spec->n_lanes, err);
@@ -108,8 +108,9 @@ static void build_stretch(void *arg, size_t thread)
         stop = end < begin + unit ? end : begin + unit;
         struct range parts = {a->first_part[at - begin], a->first_part[stop - begin]};
         if (parts.first == parts.end) continue;
-        own->status = builder_build(own->builder, &a->rows[i], parts,
-                                    buffer_of(a, a->rows[i].step, i % a->n_lanes), &own->err);
+        own->status =
+            builder_build(own->builder, &a->rows[i], parts,
+                          buffer_of(a, a->rows[i].step, i % a->n_lanes), &own->err);
     }
 }
 

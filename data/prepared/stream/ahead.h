@@ -10,10 +10,14 @@
 #include "data/prepared/read/builder.h"
 #include "data/prepared/stream/stream.h"
 
+/* The steps of a run: the fewest whose batches divide evenly among the threads. */
+size_t ahead_steps(size_t n_lanes, size_t n_threads);
+
 struct ahead;
 /* The arguments are borrowed. No run builds more than most_steps steps. */
 enum status ahead_create(const struct record *record, const struct stream_spec *spec,
-                         size_t most_steps, struct ahead **out, struct error *err) MUST_USE;
+                         size_t most_steps, struct ahead **out,
+                         struct error *err) MUST_USE;
 void ahead_destroy(struct ahead *a);
 
 /* Fills in the rows of one of this worker's lanes, counted from 0, for rows->step. */
