@@ -30,7 +30,7 @@ for round in $(seq "$rounds"); do
     step one taskset -c 0 "$mtps"
     options+=(--form gather)
     step gather taskset -c 0 "$mtps"
-    options=(--set train.lanes=2 --set cluster.threads=2)
+    options=(--set train.lanes=1 --set cluster.threads=2)
     step two taskset -c 0,1 "$mtps"
     options=(--set train.lanes=2 --set cluster.threads=1 --set cluster.servers=1)
     step mpirun taskset -c 0,1 launch/local.sh 3 "$mtps"

@@ -9,6 +9,7 @@ if [ "${1:-}" = kuairand ]; then
 include: $TOP/configs/kuairand-w2.yaml
 name: daily
 vars: {day: 20220425}
+train: {lanes: 2}
 data:
   train: {files: ["datasets/kuairand-pure/log_standard*.csv.zst"], where: "date == \${day}"}
   eval: null

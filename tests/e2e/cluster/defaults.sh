@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Without a word about threads, lanes and servers a job uses the machine, and the model is that of
-# `lanes: 4` for up to four threads.
+# Without a word about threads, lanes and servers a job uses the machine. Its lanes follow the number
+# of workers, never that of threads, and a resumed run keeps them.
 . "${TOP:?}/tests/e2e/lib.sh"
 small_data
 sed -i 's/lanes: 4, //; s/batch_size: 128/batch_size: 512/' small.yaml
@@ -13,16 +13,27 @@ train() { # RUN [option...]
 lanes() { "$MTPS" ckpt show "runs/$1" --json | json lanes; }
 
 expect_exit 0 "nothing said" train plain
-expect_exit 0 "four lanes" train four --set train.lanes=4
-same "are the same for up to four threads" "$(digest runs/four)" "$(digest runs/plain)"
-
+same "one process has one lane" 1 "$(lanes plain)"
 expect_exit 0 "seven threads" train seven --set cluster.threads=7 --set train.max_steps=5
-same "get eight lanes" 8 "$(lanes seven)"
-expect_exit 0 "and go on with one" train seven --set cluster.threads=1
-expect_exit 0 "eight lanes" train eight --set train.lanes=8
-same "as a run that names them" "$(digest runs/eight)" "$(digest runs/seven)"
+expect_exit 0 "resume with one" train seven --set cluster.threads=1
+same "threads do not change the model" "$(digest runs/plain)" "$(digest runs/seven)"
 expect_exit 0 "more threads than a batch has work for" train many --set cluster.threads=40 --set train.max_steps=1
-check "are warned of" grep -q '40 threads share 8 lanes' "$err"
+check "are reported" grep -q 'a batch of 512 rows keeps only 32 of 40 threads fully busy' "$err"
+
+on_workers() { # N RUN [option...]
+    ranks $(($1 + 1)) "$MTPS" train "${common[@]}" --servers 1 --set cluster.threads=1 --run-dir "runs/$2" "${@:3}"
+}
+expect_exit 0 "three workers" on_workers 3 three --set train.max_steps=5
+same "get eight lanes, which load them evenly" 8 "$(lanes three)"
+expect_exit 0 "resume in one process" train three
+expect_exit 0 "eight lanes" train eight --set train.lanes=8
+same "as a run that names them" "$(digest runs/eight)" "$(digest runs/three)"
+
+expect_exit 0 "a run that begins in one process" train grown --set train.max_steps=5
+expect_exit 0 "resumes on two workers" on_workers 2 grown
+check "with a warning" grep -q '2 workers share 1 lane (train.lanes), so some workers are idle' "$err"
+same "and the same model" "$(digest runs/plain)" "$(digest runs/grown)"
+expect_exit 0 "an odd batch size" train odd --set train.batch_size=333 --set train.max_steps=3
 
 flags=()
 if [ "$(id -u)" = 0 ]; then flags+=(--allow-run-as-root); fi

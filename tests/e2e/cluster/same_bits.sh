@@ -5,7 +5,33 @@
 #   same_bits.sh all      every layout, a whole epoch of all users
 #   same_bits.sh types    every type of model, one layout, some steps
 #   same_bits.sh late     updates that come late, floats that travel rounded
+#   same_bits.sh threads  1, 3 and 32 threads that share a lane
 . "${TOP:?}/tests/e2e/lib.sh"
+
+if [ "${1:-}" = threads ]; then
+    small_data
+    # No width is a whole tile, and a lane of 600 rows takes one thread several rounds.
+    model=(-c small.yaml -q --set data.eval=null --set data.cache=cache --set train.lanes=1 --set train.batch_size=600
+        --set 'features.tags.pool={attention: {target: item, layers: [9]}}' --set 'model.gates.layers=[5]'
+        --set 'model.experts={count: 3, layers: [37, 19], norm: layer, dropout: 0.2}' --set model.members=2)
+    digest_of() { # RUN option...
+        "$MTPS" train "${model[@]}" --run-dir "runs/$1" "${@:2}" >"$out" 2>"$err" </dev/null && digest "runs/$1"
+    }
+    seen=()
+    for options in "train.form=gather" "train.form=project model.balance=pcgrad" \
+        "train.form=project train.precision=bf16" "train.form=gather train.precision=bf16 model.balance=pcgrad train.lanes=2"; do
+        n=${#seen[@]} sets=()
+        for option in $options; do sets+=(--set "$option"); done
+        want=$(digest_of "$n-1" "${sets[@]}" --set cluster.threads=1) || true
+        seen+=("$want")
+        for t in 3 32; do
+            same "$options: 1 and $t threads" "$want" "$(digest_of "$n-$t" "${sets[@]}" --set "cluster.threads=$t")"
+        done
+    done
+    same "they are different models" 4 "$(printf '%s\n' "${seen[@]}" | sort -u | wc -l)"
+    finish
+fi
+
 if [ "${1:-}" = all ]; then cd "$TOP" || exit; else small_kuairand; fi
 layouts="1,2 2,2 2,3"
 length=(--set train.max_steps=12)

@@ -19,7 +19,7 @@ check "a click on 4 of 10" grep -qE '"click": ?\{"rows": ?10,"sum": ?4[.,]' "$wo
 expect_exit 0 "slot_dnn trains" "$MTPS" train "${slot[@]}" --run-dir "$work/slot"
 same "each distinct key has a row" 2894 "$("$MTPS" ckpt digest "$work/slot" --json | json rows)"
 
-dnn=(-c configs/paddlerec-dnn.yaml --set "vars.dir=$samples/dnn" "${common[@]}")
+dnn=(-c configs/paddlerec-dnn.yaml --set "vars.dir=$samples/dnn" --set train.lanes=2 "${common[@]}")
 expect_exit 0 "data stats of dnn" "$MTPS" data stats "${dnn[@]}" --json
 same "80 rows" 80 "$(json rows <"$out")"
 check "a click on 23" grep -qE '"click": ?\{"rows": ?80,"sum": ?23[.,]' "$out"

@@ -24,6 +24,29 @@ bound() { # option...: the bound of a small model
 plain=$(bound)
 attends=$(bound --set 'features.tags.pool={attention: {target: item, layers: [256, 256]}}')
 check "products of attention are in the bound ($plain, $attends samples/s)" awk -v a="$plain" -v b="$attends" 'BEGIN { exit !(b > 0 && b < a / 2) }'
+
+wide=(bench step -q -c small.yaml --rounds 1 --seconds 0.02 --set train.lanes=1 --set train.batch_size=512
+    --set 'model.experts.layers=[256, 128]')
+expect_exit 0 "bench step with more threads than cores" "$MTPS" "${wide[@]}" --threads 8 --json
+same "names them" 8 "$(json threads <"$out")"
+phase_sum() { # KEY: its sum over the phases in $out
+    sed 's/.*"phases"//' "$out" | grep -oE "\"$1\":[^,}]+" | awk -F: '{ sum += $2 } END { print sum }'
+}
+near() { awk -v a="$1" "BEGIN { b = $2; exit !(a > 0 && a > 0.999 * b && a < 1.001 * b) }"; }
+total=$(json total_us <"$out") critical=$(json critical_path_us <"$out")
+serial=$(json serial_us <"$out") barriers=$(json barriers <"$out")
+check "the total is the sum of the phases and the serial time" near "$total" "$(phase_sum total_us) + $serial"
+check "the critical path is that of their busiest threads" near "$critical" "$(phase_sum busiest_us) + $serial"
+check "the barriers are those of the phases" near "$barriers" "$(phase_sum barriers)"
+check "the prediction adds 5 us for each" near "$(json predicted_us <"$out")" "$critical + 5 * $barriers"
+check "the threads share the lane ($critical of $total us)" awk "BEGIN { exit !($critical < $total / 2) }"
+expect_exit 0 "the same as a table" "$MTPS" "${wide[@]}" --threads 3
+for phase in batches prepare examples weights apply serial; do
+    check "with the phase $phase" grep -qE "^$phase +[0-9]+ +[0-9]+" "$out"
+done
+check "and the prediction" grep -qE '^total [0-9]+ us, critical path [0-9]+ us, .* a step takes [0-9]+ us$' "$out"
+expect_error 64 'threads' "no threads" "$MTPS" "${wide[@]}" --threads 0
+
 expect_exit 0 "bench step runs under mpirun" ranks 3 "$MTPS" bench step -q -c small.yaml --rounds 1 --seconds 0.05 --json
 same "one JSON document from all ranks" 1 "$(wc -l <"$out")"
 check "the busiest server's time is there" positive server_us

@@ -7,7 +7,27 @@ users=$(cut -d, -f2 train.csv | tail -n +2 | sort -u | wc -l)
 expect_exit 0 "plan" "$MTPS" plan -c small.yaml --hosts 2 --cores 4
 check "counts the rows of each table" grep -qE "^user +8 +$users " "$out"
 check "names checkpoint, step and memory" grep -q '^a checkpoint .*measured in' "$out"
-check "finds that a batch is too small for the cores" grep -q 'advice .*4 of 8 cores would be used' "$out"
+check "finds work for all cores in a batch of 128" test "$(grep -c 'cores would be used' "$out")" = 0
+expect_exit 0 "plan for more cores" "$MTPS" plan -c small.yaml --hosts 2 --cores 8
+check "finds the batch too small, and the run too short for a larger one" \
+    grep -q 'advice .*8 of 16 cores would be used: plan again with --hosts 1$' "$out"
+expect_exit 0 "plan for a long run" "$MTPS" plan -c small.yaml --cores 32 --set train.epochs=500
+check "names the batch size that gives all cores work" grep -q '8 of 32 cores would be used: plan again with --set train.batch_size=512$' "$out"
+expect_exit 0 "plan with the lanes left open" "$MTPS" plan -c small.yaml --hosts 2 --cores 1 --set train.lanes=auto --json
+same "has one for each host" 2 "$(json lanes <"$out")"
+
+# Both numbers of cores exceed the one that plan may use, so both times are critical paths.
+on_cores() { # N
+    taskset -c "$(taskset -cp $$ | sed -E 's/.*: ([0-9]+).*/\1/')" "$MTPS" plan -c small.yaml --json --cores "$1" --set train.lanes=1 \
+        --set train.batch_size=1024 --set 'model.experts.layers=[256, 128]' 2>"$err" </dev/null
+}
+on_cores 2 >2.json
+on_cores 32 >32.json
+few=$(json compute_ms <2.json) many=$(json compute_ms <32.json)
+check "cores that this machine lacks shorten the step ($few, $many ms)" awk "BEGIN { exit !($many > 0 && $many < $few / 2) }"
+check "a worker's memory includes the activations of 1,024 rows and their gradients" \
+    test "$(json worker_memory <32.json)" -gt $((2 * 1024 * 4 * (256 + 128) * 4))
+check "and grows with the threads" test "$(json worker_memory <32.json)" -gt "$(json worker_memory <2.json)"
 expect_exit 0 "plan as JSON, with servers of the configuration" "$MTPS" plan -c small.yaml --hosts 2 --set cluster.servers=3 --json
 check "has the same rows" grep -qE "\"name\":\"user\",\"dim\":8,\"rows\":$users," "$out"
 check "and that layout" grep -q '"servers":3,"workers":2,' "$out"
@@ -15,9 +35,9 @@ check "and the time of a step" grep -q '"speed":\[{"set":"","compute_ms":' "$out
 expect_exit 0 "plan for a very slow network" "$MTPS" plan -c small.yaml --hosts 2 --cores 2 --bandwidth 0.00001
 check "says what half the bytes gain" grep -q '^+ cluster.wire=bf16' "$out"
 check "and that one host is faster" grep -q '^advice .*one host is faster' "$out"
-expect_exit 0 "plan with settings" "$MTPS" plan -c small.yaml --cores 8 --set train.batch_size=512 --set "data.cache=it's; here"
-check "names the key that gives all cores work" grep -q 'plan again with --set train.lanes=8$' "$out"
-expect_exit 0 "its command runs as printed" env "PATH=${MTPS%/*}:$PATH" bash -c "$(sed -n 's/^advice *mtps/mtps/p' "$out")"
+expect_exit 0 "plan with settings" "$MTPS" plan -c small.yaml --hosts 8 --cores 1 --bandwidth 0.00001 --set train.batch_size=512 --set "data.cache=it's; here"
+check "names the key that gives all hosts work" grep -q 'plan again with --set train.lanes=8$' "$out"
+expect_exit 0 "its command runs as printed" env "PATH=${MTPS%/*}:$PATH" bash -c "$(sed -n 's/^advice *one host is faster: //p' "$out")"
 check "with those settings" grep -q 'step-000000000008$' "$out"
 expect_exit 0 "plan with servers on one of four hosts" "$MTPS" plan -c small.yaml --hosts 4 --bandwidth 0.00001 --set 'cluster.servers_on=[a]'
 check "says what servers on all gain" grep -qF '+ cluster.servers_on=[]' "$out"

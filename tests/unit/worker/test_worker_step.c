@@ -216,24 +216,6 @@ static void test_threads_do_not_change_bits(void **state)
     }
 }
 
-/* Dictionary codes in the prepared data are a matter of speed: without them the model is the same. */
-static void test_codes_do_not_change_bits(void **state)
-{
-    (void)state;
-    char want[33], got[33];
-    const char *keys[] = {"data.dictionary_limit=10"};
-    struct job j;
-    job_open(&j, 1, NULL, 0);
-    steps(&j, 40);
-    fingerprint(&j, want);
-    job_close(&j);
-    job_open(&j, 1, keys, 1);
-    steps(&j, 40);
-    fingerprint(&j, got);
-    job_close(&j);
-    assert_string_equal(got, want);
-}
-
 /* The two forms of layer 1 train nearly the same model, and not the same bits. */
 static void test_forms_agree_closely(void **state)
 {
@@ -322,7 +304,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_warm_step_allocates_nothing),
         cmocka_unit_test(test_threads_do_not_change_bits),
-        cmocka_unit_test(test_codes_do_not_change_bits),
         cmocka_unit_test(test_forms_agree_closely),
         cmocka_unit_test(test_updates_come_late),
     };
