@@ -1,11 +1,12 @@
 /* GFLOP/s of a layer's three products (y, dw, dx) on one core, at the shapes of the deep
- * MMoE and of kuairand-w2, by every kernel in turn.
+ * MMoE, the click log's network and kuairand-w2, by every kernel in turn.
  *
  *   OMP_NUM_THREADS=1 bench_gemm
  *
  * -DMTPS_BENCH_PEERS=ON adds oneDNN and libxsmm. Operands lie as in training, as floats or
  * as bf16. What a kernel packs or turns is timed; not timed are generating code, and packing
- * weights for oneDNN and for the kernels on bf16. Every result is checked.
+ * weights for oneDNN and mtps. "mtps zeros" has half of a set to zero, as after a ReLU, and
+ * counts the terms that it skips. Every result is checked.
  * "-": the kernel does not run on this processor. */
 #include <math.h>
 #include <stdio.h>
@@ -14,6 +15,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/mem.h"
+#include "common/base/rng.h"
 #include "common/math/bf16/bf16.h"
 #include "common/math/gemm/blas.h"
 #include "common/math/gemm/gemm.h"
@@ -27,6 +29,7 @@ enum { FLOATS = 1 << 20, ROUNDS = 41 };
 
 struct space {
     float a[FLOATS], b[FLOATS], c[FLOATS], want[FLOATS], turned[FLOATS];
+    float sparse[FLOATS], weights[FLOATS];
     uint32_t packed[FLOATS];
     uint16_t a16[FLOATS], b16[FLOATS];
     const struct bf16_kernels *bf16;
@@ -37,18 +40,31 @@ struct space {
 static double by_blas(UNUSED struct space *s, const struct gemm *g)
 {
     double start = clock_seconds();
-    gemm_run_blas(g);
-    return clock_seconds() - start;
-}
-
-static double by_mtps(UNUSED struct space *s, const struct gemm *g)
-{
-    double start = clock_seconds();
-    gemm_run(g);
+    blas_gemm(g->a.trans, g->b.trans, g->m, g->n, g->k, 1, g->a.v, g->a.ld, g->b.v,
+              g->b.ld, 0, g->c, g->ldc);
     return clock_seconds() - start;
 }
 
 /* b is dy where a is transposed, else weights, which are packed once a step. */
+static double by_mtps(struct space *s, const struct gemm *g)
+{
+    struct gemm own = *g;
+    if (!g->a.trans) {
+        gemm_pack(g->b, g->k, g->n, 0, 1, s->weights);
+        own.packed = s->weights;
+    }
+    double start = clock_seconds();
+    gemm_run(&own);
+    return clock_seconds() - start;
+}
+
+static double by_mtps_with_zeros(struct space *s, const struct gemm *g)
+{
+    struct gemm own = *g;
+    own.a.v = s->sparse;
+    return by_mtps(s, &own);
+}
+
 static double by_mtps_bf16(struct space *s, const struct gemm *g)
 {
     if (!g->a.trans) bf16_pack(g->b.trans, g->k, g->n, g->b.v, g->b.ld, s->packed);
@@ -195,6 +211,7 @@ static const struct {
     const char *name;
     double (*run)(struct space *s, const struct gemm *g);
 } kernels[] = {{"mtps", by_mtps},
+               {"mtps zeros", by_mtps_with_zeros},
                {"OpenBLAS", by_blas},
 #ifdef MTPS_BENCH_PEERS
                {"oneDNN", by_onednn},
@@ -216,6 +233,9 @@ static int by_value(const void *a, const void *b)
 /* The numbers are small integers, so every order of sums is exact. */
 static void check(struct space *s, size_t kernel, const struct gemm *g)
 {
+    const float *a = kernels[kernel].run == by_mtps_with_zeros ? s->sparse : s->a;
+    blas_gemm(g->a.trans, g->b.trans, g->m, g->n, g->k, 1, a, g->a.ld, g->b.v, g->b.ld, 0,
+              s->want, g->ldc);
     memset(s->c, 0, g->m * g->n * sizeof *s->c);
     if (isnan(kernels[kernel].run(s, g))) return;
     for (size_t i = 0; i < g->m * g->n; i++) {
@@ -232,8 +252,6 @@ static void time_product(struct space *s, struct gemm g, double seconds[KERNELS]
     g.a = (struct gemm_operand){s->a, g.a.trans ? g.m : g.k, g.a.trans};
     g.b = (struct gemm_operand){s->b, g.b.trans ? g.k : g.n, g.b.trans};
     g.ldc = g.n;
-    g.c = s->want;
-    gemm_run_blas(&g);
     g.c = s->c;
     for (size_t i = 0; i < KERNELS; i++) check(s, i, &g);
     for (size_t r = 0; r < ROUNDS; r++)
@@ -275,8 +293,9 @@ static void fill(size_t period, float *x, uint16_t *upper_half)
 int main(void)
 {
     static const size_t layers[][3] = {{512, 272, 1040}, {128, 256, 192}, {128, 192, 128},
-                                       {128, 128, 64},   {128, 64, 256},  {256, 64, 544},
-                                       {256, 16, 544},   {128, 64, 32}};
+                                       {128, 128, 64},   {128, 64, 256},  {128, 400, 400},
+                                       {32, 400, 400},   {256, 64, 544},  {256, 16, 544},
+                                       {128, 64, 32}};
     struct error err;
     if (blas_setup(&err) != ST_OK) return EXIT_FAILURE;
     struct space *s = mem_zeroed(1, sizeof *s);
@@ -284,6 +303,9 @@ int main(void)
     s->bf16 = bf16_pick(NULL);
     fill(19, s->a, s->a16);
     fill(23, s->b, s->b16);
+    const struct rng r = rng_make(1, RNG_TEST, 0);
+    for (size_t i = 0; i < FLOATS; i++)
+        s->sparse[i] = rng_uniform(&r, i, 0) < 0.5 ? s->a[i] : 0;
     printf("%s; mtps: %s, bf16 by %s\nrows   in  out", blas_describe(), gemm_name(),
            bf16_name(s->bf16));
     for (size_t i = 0; i < KERNELS; i++) printf(" %12s", kernels[i].name);

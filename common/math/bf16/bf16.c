@@ -19,11 +19,6 @@ const struct bf16_kernels *const bf16_kernels_all[] = {
 
 /* ---- products ---- */
 
-size_t bf16_depth(const struct bf16_kernels *kernels, size_t k)
-{
-    return bf16_round_up(k, kernels->depth);
-}
-
 /* Returns the strip of rows from i on and of columns [j, j + n), without its a and b. */
 static struct bf16_strip strip_at(const struct gemm *g, const struct bf16_operands *x,
                                   size_t i, size_t j, size_t n)
@@ -43,6 +38,18 @@ static struct bf16_strip strip_at(const struct gemm *g, const struct bf16_operan
                                .ldc = g->ldc};
 }
 
+/* Returns the memory of a transposed a that the strip after row i reads first. */
+static struct prefetch_rows next_a(const struct gemm *g, struct bf16_source a, size_t i)
+{
+    size_t next = i + BF16_ROWS,
+           size = a.narrow != NULL ? sizeof *a.narrow : sizeof *a.wide;
+    if (next >= g->m || g->k == 0 || !g->a.trans) return (struct prefetch_rows){0};
+    a = bf16_source_at(a, 0, next);
+    return (struct prefetch_rows){
+        a.narrow != NULL ? (const char *)a.narrow : (const char *)a.wide, a.ld * size,
+        BF16_ROWS * size, bf16_smaller(g->k, DEPTH)};
+}
+
 /* Computes a strip. Between blocks of terms, its sums are kept in sums[m, n]. */
 static void run_strip(const struct bf16_kernels *kernels, const struct gemm *g,
                       const struct bf16_operands *x, size_t i, size_t j, size_t n,
@@ -51,6 +58,7 @@ static void run_strip(const struct bf16_kernels *kernels, const struct gemm *g,
     _Alignas(64) uint32_t space[BF16_ROWS * DEPTH / 2];
     const struct bf16_source a = {g->a.v, x->a, g->a.ld};
     struct bf16_strip last = strip_at(g, x, i, j, n);
+    last.next_a = next_a(g, a, i);
     size_t p = 0;
     do { /* once if k is 0 */
         size_t k = bf16_smaller(g->k - p, DEPTH);

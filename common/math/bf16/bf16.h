@@ -47,9 +47,6 @@ struct bf16_operands {
  * before the sums are stored. It needs 90 KB of stack. */
 void bf16_run(const struct bf16_kernels *kernels, const struct gemm *g,
               struct bf16_operands x);
-/* Rounds k up to a length at which the kernels read a narrow a without copying it. Rows of a
- * that are padded to this length with zeros work with the same packed b. */
-size_t bf16_depth(const struct bf16_kernels *kernels, size_t k);
 
 /* Convert x[rows, n] to y. Narrowing rounds, and may turn subnormal numbers into 0.
  * Widening is exact. */

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "common/math/bf16/bf16.h"
+#include "common/math/prefetch.h"
 
 enum {
     BF16_PANEL = 16, /* columns of a panel of b */
@@ -48,6 +49,7 @@ struct bf16_strip {
     float *c;
     uint16_t *narrow_c; /* replaces c unless it is NULL */
     size_t ldc;
+    struct prefetch_rows next_a;
 };
 
 /* The pair of rows 2 p and 2 p + 1 in column j of a panel is at p * step + j. */

@@ -112,10 +112,12 @@ static void multiply(const struct bf16_strip *t)
     const struct bf16_passes *passes = bf16_passes_here();
     const bool plain = t->narrow_c == NULL && t->bias == NULL && !t->relu &&
                        t->mask.wide == NULL && t->mask.narrow == NULL;
+    struct prefetch_rows next_a = t->next_a;
     for (size_t j = 0; j < t->n; j += BLOCK) {
         size_t n = bf16_smaller(t->n - j, BLOCK);
         begin_block(t, j, n, sums);
         add_terms(t, j, n);
+        prefetch_some(&next_a, t->depth / 2);
         if (plain && t->m == BLOCK && n == BLOCK) {
             store_sums(t->c + j, t->ldc);
         } else {

@@ -127,10 +127,14 @@ ALWAYS_INLINE void run_tile(const size_t vectors, const bool whole, const struct
 static void multiply(const struct bf16_strip *t)
 {
     enum { COLUMNS = VECTORS * VW, OF_PANEL = BF16_PANEL / VW };
+    struct prefetch_rows next_a = t->next_a;
     size_t j = 0;
     for (; j + COLUMNS <= t->n; j += COLUMNS) {
         size_t i = 0;
-        for (; i + ROWS <= t->m; i += ROWS) run_tile(VECTORS, true, t, i, j);
+        for (; i + ROWS <= t->m; i += ROWS) {
+            prefetch_some(&next_a, t->depth / 8);
+            run_tile(VECTORS, true, t, i, j);
+        }
         if (i < t->m) run_tile(VECTORS, false, t, i, j);
     }
     for (; j < t->n; j += BF16_PANEL)
@@ -199,14 +203,26 @@ ALWAYS_INLINE void pair_vector(size_t rows, size_t count, struct bf16_source x, 
     }
 }
 
+enum { RUN = 16 }; /* rows */
+
+/* Prefetches a panel's share of the lines of a run: a line of a narrow x spans two panels. */
+ALWAYS_INLINE void prefetch_run(struct bf16_source x, size_t j)
+{
+    if (x.narrow != NULL) {
+        UNROLLED(r, RUN / 2) PREFETCH(x.narrow + (2 * r + j / BF16_PANEL % 2) * x.ld);
+    } else {
+        UNROLLED(r, RUN) PREFETCH(x.wide + r * x.ld);
+    }
+}
+
 /* A few rows at a time, so that both x and the panels are visited in runs of cache lines. */
 static void pair_rows(size_t rows, size_t n, struct bf16_source x, struct bf16_panels to)
 {
-    enum { RUN = 16 };
     for (size_t r = 0; r < rows; r += RUN)
         for (size_t j = 0; j < bf16_round_up(n, BF16_PANEL); j += VW) {
             const struct bf16_source from = bf16_source_at(x, r, bf16_smaller(j, n));
             uint32_t *at = to.first + r / 2 * to.step + j / BF16_PANEL * to.panel_step + j % BF16_PANEL;
+            if (j % BF16_PANEL == 0 && n > BF16_ROWS) prefetch_run(bf16_source_at(from, RUN, 0), j);
             if (r + RUN <= rows && j + VW <= n)
                 pair_vector(RUN, VW, from, at, to.step);
             else

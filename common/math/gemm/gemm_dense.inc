@@ -69,18 +69,18 @@ struct ahead {
 };
 
 ALWAYS_INLINE void run_tile(const size_t rows, const size_t vectors, const struct gemm *g,
-                            size_t i, struct ahead ahead)
+                            struct gemm_operand panel, size_t i, struct ahead ahead)
 {
     const size_t row_step = g->a.trans ? 1 : g->a.ld, k_step = g->a.trans ? g->a.ld : 1,
-                 ldb = g->b.ld;
-    const float *a = g->a.v + i * row_step, *b = g->b.v;
+                 ldb = panel.ld;
+    const float *a = g->a.v + i * row_step, *b = panel.v;
     simd s[TILE_ROWS * VECTORS];
     begin_sums(rows, vectors, g, i, s);
 #pragma GCC unroll 2
     for (size_t left = g->k; left > 0; left--, a += k_step, b += ldb) {
         simd y[WIDE_VECTORS];
         UNROLLED(v, vectors) y[v] = simd_load(b + v * VW);
-        if (rows > 1) PREFETCH_FAR(ahead.at);
+        if (rows > 1 && vectors > 1) PREFETCH_FAR(ahead.at);
         ahead.at += ahead.step;
         EACH_SUM s[r * vectors + v] = simd_fma(simd_all(a[r * row_step]), y[v], s[r * vectors + v]);
     }
@@ -104,39 +104,40 @@ ALWAYS_INLINE struct ahead ahead_of(const struct gemm *g, size_t i, struct ahead
     size_t column = i / TILE_ROWS * LINE;
     if (next_b.at != NULL && column < PANEL) return (struct ahead){next_b.at + column, next_b.step};
     if (g->a.trans) return (struct ahead){g->a.v + i + 2 * LINE, g->a.ld};
-    return (struct ahead){g->b.v, 0};
+    return (struct ahead){g->a.v, 0};
 }
 
 /* Eight rows are split 4 + 4, not 6 + 2, because a tile of two rows would stall on the
  * latency of its own sums. */
-ALWAYS_INLINE void run_tiles(const size_t vectors, const struct gemm *g, struct ahead next_b)
+ALWAYS_INLINE void run_tiles(const size_t vectors, const struct gemm *g, struct gemm_operand b,
+                             struct ahead next_b)
 {
     for (size_t i = 0, rows; i < g->m; i += rows) {
         size_t left = g->m - i;
         struct ahead ahead = ahead_of(g, i, next_b);
         rows = left == 7 || left == 8 ? 4 : smaller(left, TILE_ROWS);
-        if (vectors == 1 && left >= THIN_ROWS) rows = THIN_ROWS;
-        prefetch_sums(vectors, g, i + rows);
-        if (rows == TILE_ROWS) run_tile(TILE_ROWS, vectors, g, i, ahead);
-        else if (vectors == 1 && rows == THIN_ROWS) run_tile(THIN_ROWS, 1, g, i, ahead);
-        else if (rows == 5) run_tile(5, vectors, g, i, ahead);
-        else if (rows == 4) run_tile(4, vectors, g, i, ahead);
-        else if (rows == 3) run_tile(3, vectors, g, i, ahead);
-        else if (rows == 2) run_tile(2, vectors, g, i, ahead);
-        else run_tile(1, vectors, g, i, ahead);
+        if (vectors == 1 && left >= THIN_ROWS && (left == THIN_ROWS || left > 11)) rows = THIN_ROWS;
+        if (g->ldc > PANEL) prefetch_sums(vectors, g, i + rows);
+        if (rows == TILE_ROWS) run_tile(TILE_ROWS, vectors, g, b, i, ahead);
+        else if (vectors == 1 && rows == THIN_ROWS) run_tile(THIN_ROWS, 1, g, b, i, ahead);
+        else if (rows == 5) run_tile(5, vectors, g, b, i, ahead);
+        else if (rows == 4) run_tile(4, vectors, g, b, i, ahead);
+        else if (rows == 3) run_tile(3, vectors, g, b, i, ahead);
+        else if (rows == 2) run_tile(2, vectors, g, b, i, ahead);
+        else run_tile(1, vectors, g, b, i, ahead);
     }
 }
 
-/* g has at most PANEL columns. Its b is not transposed and can be read in whole vectors. */
-static void run_panel(const struct gemm *g, struct ahead next_b)
+/* g has at most PANEL columns. b replaces its b, and can be read in whole vectors. */
+static void run_panel(const struct gemm *g, struct gemm_operand b, struct ahead next_b)
 {
     switch ((g->n + VW - 1) / VW) {
-    case 1: run_tiles(1, g, next_b); break;
+    case 1: run_tiles(1, g, b, next_b); break;
 #if VECTORS == 4
-    case 2: run_tiles(2, g, next_b); break;
-    case 3: run_tiles(3, g, next_b); break;
+    case 2: run_tiles(2, g, b, next_b); break;
+    case 3: run_tiles(3, g, b, next_b); break;
 #endif
-    default: run_tiles(VECTORS, g, next_b);
+    default: run_tiles(VECTORS, g, b, next_b);
     }
 }
 
@@ -146,13 +147,12 @@ static bool reads_b_in_place(const struct gemm *g)
     return !g->b.trans && g->n % VW == 0 && (g->m <= 2 * TILE_ROWS || g->b.ld <= PANEL);
 }
 
-NEVER_INLINE void copy_and_run_panel(struct gemm *g, struct ahead next_b)
+NEVER_INLINE void copy_and_run_panel(const struct gemm *g, struct ahead next_b)
 {
     _Alignas(64) float copy[DENSE_K * PANEL];
     size_t ld = panel_width(g->n);
     pack_block(g->b, g->k, g->n, copy, ld);
-    g->b = (struct gemm_operand){copy, ld, false};
-    run_panel(g, next_b);
+    run_panel(g, (struct gemm_operand){copy, ld, false}, next_b);
 }
 
 /* Computes the terms [p, p + k) of g. */
@@ -172,7 +172,7 @@ static void dense_block(const struct gemm *g, size_t p, size_t k)
             next_b = (struct ahead){operand_at(g->b, next_p, next).v, g->b.ld};
         }
         if (g->packed != NULL || reads_b_in_place(&panel))
-            run_panel(&panel, next_b);
+            run_panel(&panel, panel.b, next_b);
         else
             copy_and_run_panel(&panel, next_b);
     }
@@ -193,14 +193,28 @@ static size_t one_row_product(const struct gemm *g)
             if (block.start != NULL) tile.start = block.start + j;
             if (block.bias != NULL) tile.bias = block.bias + j;
             if (block.mask != NULL) tile.mask = block.mask + j;
-            run_tile(1, WIDE_VECTORS, &tile, 0, (struct ahead){tile.b.v, 0});
+            run_tile(1, WIDE_VECTORS, &tile, tile.b, 0, (struct ahead){tile.b.v, 0});
         }
     }
     return n;
 }
 
+/* Cutting a small product into its only block would take a noticeable share of its time. */
+static bool run_single_panel(const struct gemm *g)
+{
+    if (g->n > PANEL || g->k > DENSE_K) return false;
+    if (g->packed != NULL)
+        run_panel(g, (struct gemm_operand){g->packed, panel_width(g->n), false}, (struct ahead){0});
+    else if (reads_b_in_place(g))
+        run_panel(g, g->b, (struct ahead){0});
+    else
+        copy_and_run_panel(g, (struct ahead){0});
+    return true;
+}
+
 static void dense_product(const struct gemm *g)
 {
+    if (run_single_panel(g)) return;
     size_t j = g->m == 1 && g->packed == NULL && !g->b.trans ? one_row_product(g) : 0;
     size_t m = block_size(g->m, DENSE_M, TILE_ROWS), k = block_size(g->k, DENSE_K, 8);
     for (size_t i = 0; i < g->m && j < g->n; i += m) {

@@ -20,6 +20,8 @@ static void transpose(size_t rows, size_t n, const float *from, size_t ld_from, 
     for (size_t i = 0; i < rows; i += 8)
         for (size_t j = 0; j < n; j += 8) {
             size_t row = smaller(i, rows - 8), column = smaller(j, n - 8);
+            /* Each square prefetches half of the lines that are two squares below it. */
+            UNROLLED(r, 4) PREFETCH(from + (i + 16 + j % LINE / 2 + r) * ld_from + j);
             transpose_8x8(from + row * ld_from + column, ld_from, to + column * ld_to + row,
                           ld_to);
         }

@@ -46,25 +46,26 @@ struct panels {
     size_t k, p;        /* the rows of each panel, and the first one to read */
 };
 
-/* One bit for each element of some rows of a, set if it is not zero. A row may be read in
- * words that begin at any byte. */
-typedef uint8_t nonzeros[ZEROS_K / 8 + sizeof(uint64_t)];
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "bytes of bits are read as words");
+/* One bit for each element of a row of a, set if it is not zero. The bits may be read in words
+ * that begin at any byte. */
+typedef uint64_t nonzeros[ZEROS_K / 64 + 1];
+_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "words begin at any byte");
 
 static void find_nonzeros(const float *a, size_t lda, size_t m, size_t k, nonzeros *bits)
 {
     for (size_t i = 0; i < m; i++, a += lda) {
-        for (size_t p = 0; p < k; p += 16) {
-            uint16_t found = 0;
-            if (LIKELY(p + 16 <= k)) {
-                UNROLLED(v, 16 / VW) found |= (uint16_t)(simd_nonzeros(simd_load(a + p + v * VW)) << v * VW);
-            } else {
-                for (size_t q = 0; p + q < k; q += VW)
-                    found |= (uint16_t)(simd_nonzeros(simd_load_first(a + p + q, smaller(k - p - q, VW))) << q);
-            }
-            memcpy(bits[i] + p / 8, &found, sizeof found);
+        uint64_t *word = bits[i], rest = 0;
+        size_t p = 0;
+        for (; p + 64 <= k; p += 64) {
+            uint64_t found = 0;
+            UNROLLED(line, 64 / LINE) PREFETCH(a + 3 * lda + p + line * LINE);
+            UNROLLED(v, 64 / VW) found |= (uint64_t)simd_nonzeros(simd_load(a + p + v * VW)) << v * VW;
+            *word++ = found;
         }
-        memset(bits[i] + round_up(k, 16) / 8, 0, sizeof(uint64_t));
+        for (size_t q = p; q < k; q += VW)
+            rest |= (uint64_t)simd_nonzeros(simd_load_first(a + q, smaller(k - q, VW))) << (q - p);
+        *word = rest;
+        if (p < k) word[1] = 0;
     }
 }
 
@@ -73,16 +74,22 @@ struct skip_block {
     const struct gemm *g; /* all terms of these columns */
     const uint8_t *bits;  /* nonzeros of a[0, p] on */
     size_t p, k;
-    struct panels b, next; /* next.first is NULL if there is nothing to prefetch */
+    struct panels b;
+    struct prefetch_rows next_b[MAX_GROUP / VECTORS];
+    size_t n_next_b;
+    struct prefetch_rows *next_a;
 };
 
-/* Each of the first rows prefetches two rows of the next block of b. */
-ALWAYS_INLINE void prefetch_panels(const size_t vectors, const struct panels *next, size_t i)
+/* Each row prefetches a little of the next block of b, and after that of the next a. */
+ALWAYS_INLINE void prefetch_next(struct skip_block *t)
 {
-    const float *rows = next->first + (next->p + 2 * i) * PANEL;
-    UNROLLED(panel, vectors / VECTORS)
-        UNROLLED(line, (2 * PANEL + LINE - 1) / LINE)
-            PREFETCH_FAR(rows + panel * PANEL * next->k + line * LINE);
+    if (t->n_next_b == 0) {
+        prefetch_some(t->next_a, 1);
+        return;
+    }
+    struct prefetch_rows *b = &t->next_b[t->n_next_b - 1];
+    prefetch_some(b, 1);
+    t->n_next_b -= b->rows == 0;
 }
 
 ALWAYS_INLINE void prefetch_row(const size_t vectors, const float *row)
@@ -109,13 +116,12 @@ ALWAYS_INLINE void add_nonzeros(const size_t vectors, uint64_t left, const float
     }
 }
 
-ALWAYS_INLINE void skip_in_rows(const size_t vectors, const bool finish, const struct skip_block *t)
+ALWAYS_INLINE void skip_in_rows(const size_t vectors, const bool finish, struct skip_block *t)
 {
     static const float zeros[MAX_GROUP * VW];
     const struct gemm *g = t->g;
     const size_t m = g->m, lda = g->a.ld, ldc = g->ldc, last = g->n - (vectors - 1) * VW,
-                 ld_from = t->p > 0 ? ldc : g->start != NULL ? g->ld_start : 0,
-                 prefetching = t->next.first != NULL ? t->k / 2 : 0;
+                 ld_from = t->p > 0 ? ldc : g->start != NULL ? g->ld_start : 0;
     const float *from = t->p > 0 ? g->c : g->start != NULL ? g->start : zeros;
     const float *a = g->a.v + t->p, *panels[MAX_GROUP / VECTORS];
     const uint64_t terms = UINT64_MAX >> (64 - t->k);
@@ -129,7 +135,7 @@ ALWAYS_INLINE void skip_in_rows(const size_t vectors, const bool finish, const s
         uint64_t word;
         memcpy(&word, bits, sizeof word);
         UNROLLED(v, vectors) s[v] = load_of(from, v, vectors, last);
-        if (i < prefetching) prefetch_panels(vectors, &t->next, i);
+        prefetch_next(t);
         if (first) prefetch_row(vectors, c + 2 * ldc);
         if (finish && g->mask != NULL) prefetch_row(vectors, g->mask + (i + 1) * ldc);
         add_nonzeros(vectors, word & terms, a, panels, s);
@@ -143,7 +149,7 @@ ALWAYS_INLINE void skip_in_rows(const size_t vectors, const bool finish, const s
 
 /* Each width is a function of its own, which leaves the most registers to its loops. */
 #define SKIP_IN_ROWS(vectors)                                                            \
-    static void skip_in_rows_##vectors(const struct skip_block *t)                       \
+    static void skip_in_rows_##vectors(struct skip_block *t)                             \
     {                                                                                    \
         if (t->p + t->k == t->g->k)                                                      \
             skip_in_rows(vectors, true, t);                                              \
@@ -154,9 +160,9 @@ ALWAYS_INLINE void skip_in_rows(const size_t vectors, const bool finish, const s
 #define EACH_GROUP(X) X(4) X(5) X(6) X(7) X(8) X(9) X(10) X(11) X(12)
 EACH_GROUP(SKIP_IN_ROWS)
 
-static void skip_in_block(const struct skip_block *t)
+static void skip_in_block(struct skip_block *t)
 {
-    static void (*const of_width[])(const struct skip_block *) = {EACH_GROUP(NAME_OF_SKIP)};
+    static void (*const of_width[])(struct skip_block *) = {EACH_GROUP(NAME_OF_SKIP)};
     of_width[(t->g->n + VW - 1) / VW](t);
 }
 
@@ -168,43 +174,73 @@ NEVER_INLINE void copy_and_skip(struct skip_block *t)
     skip_in_block(t);
 }
 
+static struct prefetch_rows rows_at(const float *first, size_t ld, size_t rows, size_t n)
+{
+    return (struct prefetch_rows){(const char *)first, ld * sizeof *first, n * sizeof *first, rows};
+}
+
+/* Returns the width of the tile that begins `left` columns before the end. */
+static size_t group_columns(size_t left)
+{
+    return left <= MAX_GROUP * VW ? left : GROUP * VW;
+}
+
+/* Lets a block prefetch t->k terms of b from row p and column j on. */
+static void set_next_b(struct skip_block *t, const struct gemm *g, struct panels packed, size_t p, size_t j)
+{
+    enum { RUN = 256 }; /* floats of a packed b that one row prefetches */
+    size_t k = smaller(t->k, g->k - p), n = group_columns(g->n - j);
+    if (packed.first == NULL && !g->b.trans)
+        t->next_b[t->n_next_b++] = rows_at(operand_at(g->b, p, j).v, g->b.ld, k, n);
+    for (size_t end = j + n; packed.first != NULL && j + PANEL <= end; j += PANEL)
+        t->next_b[t->n_next_b++] = rows_at(packed.first + j * packed.k + (packed.p + p) * PANEL, RUN,
+                                           (k * PANEL + RUN - 1) / RUN, RUN);
+}
+
 /* g has at most ZEROS_M rows and ZEROS_K terms, and its a is not transposed. `packed` holds
  * these terms, unless packed.first is NULL. */
-NEVER_INLINE void skip_in_groups(const struct gemm *g, struct panels packed)
+NEVER_INLINE void skip_in_groups(const struct gemm *g, struct panels packed, struct prefetch_rows next_a)
 {
     nonzeros bits[ZEROS_M];
     find_nonzeros(g->a.v, g->a.ld, g->m, g->k, bits);
     for (size_t j = 0, n; j < g->n; j += n) {
-        n = g->n - j <= MAX_GROUP * VW ? g->n - j : GROUP * VW;
+        n = group_columns(g->n - j);
         const struct gemm group = gemm_part(g, 0, g->m, j, n);
         size_t most = smaller(64, ZEROS_B / round_up(n, VW) / 8 * 8);
         for (size_t p = 0, k = block_size(g->k, most, 8); p < g->k; p += k) {
-            struct skip_block t = {.g = &group, .bits = bits[0] + p / 8, .p = p, .k = smaller(k, g->k - p)};
+            struct skip_block t = {.g = &group, .bits = (const uint8_t *)bits + p / 8, .p = p,
+                                   .k = smaller(k, g->k - p), .next_a = &next_a};
+            if (p + k < g->k)
+                set_next_b(&t, g, packed, p + k, j);
+            else if (j + n < g->n)
+                set_next_b(&t, g, packed, 0, j + n);
             if (packed.first == NULL) {
                 copy_and_skip(&t);
-                continue;
+            } else {
+                t.b = (struct panels){packed.first + j * packed.k, packed.k, packed.p + p};
+                skip_in_block(&t);
             }
-            t.b = (struct panels){packed.first + j * packed.k, packed.k, packed.p + p};
-            if (p + k < g->k)
-                t.next = (struct panels){t.b.first, packed.k, t.b.p + k};
-            else if (j + n < g->n)
-                t.next = (struct panels){t.b.first + n * packed.k, packed.k, packed.p};
-            skip_in_block(&t);
         }
     }
 }
 
 /* ---- products ---- */
 
-NEVER_INLINE void transpose_and_skip(const struct gemm *g)
+/* In the transposed a, `more` further rows of the product follow those of g. */
+NEVER_INLINE void transpose_and_skip(const struct gemm *g, size_t more)
 {
     enum { LD = TRANSPOSED_K + LINE }; /* spreads the rows over the sets of the cache */
     _Alignas(64) float a[ZEROS_M * LD];
     for (size_t p = 0, k = block_size(g->k, TRANSPOSED_K, 8); p < g->k; p += k) {
         struct gemm terms = gemm_terms(g, p, smaller(k, g->k - p));
+        struct prefetch_rows next = {0};
+        if (p + k < g->k)
+            next = rows_at(g->a.v + (p + k) * g->a.ld, g->a.ld, smaller(k, g->k - p - k), g->m);
+        else if (more > 0)
+            next = rows_at(g->a.v + g->m, g->a.ld, k, smaller(more, g->m));
         transpose(terms.k, g->m, terms.a.v, terms.a.ld, a, LD);
         terms.a = (struct gemm_operand){a, LD, false};
-        skip_in_groups(&terms, (struct panels){g->packed, g->k, p});
+        skip_in_groups(&terms, (struct panels){g->packed, g->k, p}, next);
     }
 }
 
@@ -213,12 +249,12 @@ static void skipping_product(const struct gemm *g)
     for (size_t i = 0, m = block_size(g->m, ZEROS_M, 16); i < g->m; i += m) {
         const struct gemm rows = gemm_part(g, i, smaller(m, g->m - i), 0, g->n);
         if (g->a.trans) {
-            transpose_and_skip(&rows);
+            transpose_and_skip(&rows, g->m - i - rows.m);
             continue;
         }
         for (size_t p = 0, k = block_size(g->k, ZEROS_K, 48); p < g->k; p += k) {
             const struct gemm terms = gemm_terms(&rows, p, smaller(k, g->k - p));
-            skip_in_groups(&terms, (struct panels){g->packed, g->k, p});
+            skip_in_groups(&terms, (struct panels){g->packed, g->k, p}, (struct prefetch_rows){0});
         }
     }
 }
@@ -261,7 +297,7 @@ NEVER_INLINE void swap_and_skip(const struct gemm *g)
                 transpose(part.m, part.n, part.start, part.ld_start, c, LD);
                 t.start = c;
             }
-            transpose_and_skip(&t);
+            transpose_and_skip(&t, g->n - j - part.n);
             transpose(t.m, t.n, c, LD, part.c, part.ldc);
         }
 }
