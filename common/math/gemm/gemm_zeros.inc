@@ -6,8 +6,9 @@
 
 enum {
     GROUP = 8,         /* vectors of a tile, which hide the latency of the sums */
-    MAX_GROUP = 12,    /* ... of the last tile of a row */
+    MAX_GROUP = 11,    /* ... of the last tile of a row */
     MIN_GROUP = 4,     /* ... of the only tile of a row */
+    MAX_PANELS = (MAX_GROUP + VECTORS - 1) / VECTORS,
     ZEROS_B = 6144,    /* floats of a block of b */
     ZEROS_K = 576,     /* the most terms whose zeros are found at once */
     ZEROS_M = 144,     /* the most rows of a block */
@@ -75,7 +76,7 @@ struct skip_block {
     const uint8_t *bits;  /* nonzeros of a[0, p] on */
     size_t p, k;
     struct panels b;
-    struct prefetch_rows next_b[MAX_GROUP / VECTORS];
+    struct prefetch_rows next_b[MAX_PANELS];
     size_t n_next_b;
     struct prefetch_rows *next_a;
 };
@@ -123,7 +124,7 @@ ALWAYS_INLINE void skip_in_rows(const size_t vectors, const bool finish, struct 
     const size_t m = g->m, lda = g->a.ld, ldc = g->ldc, last = g->n - (vectors - 1) * VW,
                  ld_from = t->p > 0 ? ldc : g->start != NULL ? g->ld_start : 0;
     const float *from = t->p > 0 ? g->c : g->start != NULL ? g->start : zeros;
-    const float *a = g->a.v + t->p, *panels[MAX_GROUP / VECTORS];
+    const float *a = g->a.v + t->p, *panels[MAX_PANELS];
     const uint64_t terms = UINT64_MAX >> (64 - t->k);
     const uint8_t *bits = t->bits;
     const bool first = t->p == 0;
@@ -157,7 +158,7 @@ ALWAYS_INLINE void skip_in_rows(const size_t vectors, const bool finish, struct 
             skip_in_rows(vectors, false, t);                                             \
     }
 #define NAME_OF_SKIP(vectors) [vectors] = skip_in_rows_##vectors,
-#define EACH_GROUP(X) X(4) X(5) X(6) X(7) X(8) X(9) X(10) X(11) X(12)
+#define EACH_GROUP(X) X(4) X(5) X(6) X(7) X(8) X(9) X(10) X(11)
 EACH_GROUP(SKIP_IN_ROWS)
 
 static void skip_in_block(struct skip_block *t)
