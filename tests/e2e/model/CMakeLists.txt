@@ -1,6 +1,7 @@
 mtps_e2e(members members COST 10)
 mtps_e2e(options options COST 30)
 mtps_e2e(keys keys COST 40 ROOMS common/config model)
+mtps_e2e(instructions instructions ROOMS common/math model)
 mtps_e2e(watch watch)
 mtps_e2e(cross cross COST 15)
 mtps_e2e(two_tower two_tower COST 15)
