@@ -9,15 +9,41 @@
 #include "common/base/hash.h"
 #include "common/base/os/file.h"
 #include "data/prepared/follow/columns_json.h"
+#include "data/prepared/follow/joins/carry.h"
+#include "data/prepared/follow/joins/ledger.h"
 #include "data/prepared/follow/log_file.h"
 #include "data/raw/raw.h"
 #include "tests/fuzz/fuzz.h"
 #include "worker/follow/history.h"
 
+static void read_joins(const json_t *record)
+{
+    json_t *ledger = ledger_create();
+    if (ledger_apply(ledger, record, NULL) == ST_OK) json_decref(ledger_copies(ledger));
+    json_decref(ledger);
+}
+
+/* The same bytes also serve as the state that a checkpoint has of these joins. */
+static void read_state(struct text bytes)
+{
+    static struct counter_cfg counter = {.name = "n", .time.text = "t"};
+    static const struct settings settings = {
+        .data = {.counters = &counter, .n_counters = 1}};
+    struct carry *carry;
+    struct counts *counts;
+    if (bytes.n % 8 == 0 && carry_open(&settings, bytes, &carry, NULL) == ST_OK)
+        carry_close(carry);
+    FUZZ_CHECK(counts_create(&settings.data, &counts, NULL) == ST_OK);
+    enum status st = counts_load(counts, bytes, NULL);
+    FUZZ_CHECK(st == ST_OK || st == ST_DATA);
+    counts_destroy(counts);
+}
+
 static void read_members(const json_t *record)
 {
     struct raw_columns columns;
     const json_t *files = json_object_get(record, "files");
+    read_joins(record);
     if (columns_of_json(json_object_get(record, "columns"), &columns, NULL) == ST_OK)
         raw_columns_close(&columns);
     for (size_t i = 0; i < json_array_size(files); i++) {
@@ -68,6 +94,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     char run_dir[256], path[512];
     struct buffer lines = {0};
+    read_state((struct text){(const char *)data, n});
     sign_lines((const char *)data, n, &lines);
     snprintf(run_dir, sizeof run_dir, "%s.run", fuzz_file(data, 0));
     snprintf(path, sizeof path, "%s/" JOURNAL_FOLDER, run_dir);

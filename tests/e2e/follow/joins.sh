@@ -48,6 +48,7 @@ model: {type: lr}
 train: {batch_size: 64, lanes: 2}
 cluster: {threads: 1}
 checkpoint: {keep: 2}
+guard: {passes: "off", models: "off"}
 follow: {settle: 10 ms, poll: 50 ms, pass_rows: 150, min_rows: 1, checkpoint_passes: 5}
 YAML
 
@@ -129,6 +130,26 @@ check "  rows beyond it are learnt without its task" \
     diff <(learnt whole) <(expected 2400 '(i < 2000 ? 1 : 5)' '(3 * i + 100 < 6600 ? liked[i] + 0 : "?")')
 check "  with a warning" grep -q 'rows get no labels from the event log likes' "$err"
 same "  and are counted" 233 "$(total whole unknown_rows)"
+
+# ---- a side table of several files, and eviction by the journal's time
+mkdir -p parts few
+users 1 21 >parts/a.csv
+users 1 | sed 2,23d >parts/b.csv
+touch parts/_SUCCESS
+plain=("${catch_up[@]}" --run-dir plain --set data.train=few --set data.time=null --set tasks.like=null
+    --set 'data.joins=[{files: parts, key: user}]' --set tables.recent.evict.unseen=1ms)
+for p in 0 1 2; do
+    impressions $p | put few/$p.csv
+    expect_exit 0 "a job without data.time, delivery $p" "${plain[@]}" --set follow.pass_rows=200
+    rm -f parts/*
+    users 2 21 >parts/a.csv
+    [ $p = 0 ] || { users 2 | sed 2,23d >parts/b.csv && touch parts/_SUCCESS; }
+done
+check "  takes up a folder only with its done file" \
+    diff <("$MTPS" ckpt dump --table seen plain | awk -F, 'NR > 1 { print int($1 / 100000), $1 % 10 }' | sort -n) \
+    <(seq 0 599 | awk '{ print $1, ($1 < 400 ? 1 : 2) }')
+same "  and keeps only the ids of its last pass" "$(seq 400 599)" \
+    "$("$MTPS" ckpt dump --table recent plain | tail -n +2 | cut -d, -f1 | sort -n)"
 
 expect_error 64 'comes from an event log' "a feature must not read an event" \
     "${catch_up[@]}" --run-dir leak --set 'features=[{name: liked}]' --set 'tables={}'

@@ -19,6 +19,12 @@
 enum { HASH_TEXT = 33 };
 static const char TEMPORARY[] = "incomplete";
 
+static const char *name_at(const json_t *files, size_t i)
+{
+    const char *name = json_string_value(json_array_get(files, i));
+    return name ? name : "";
+}
+
 static void folder_of(const char *run_dir, const char *hash, char out[PATH_MAX])
 {
     snprintf(out, PATH_MAX, "%s/joins/%s", run_dir, hash);
@@ -94,7 +100,7 @@ static enum status write_copy(const char *run_dir, const json_t *files, const ch
     folder_of(run_dir, TEMPORARY, temporary);
     TRY(file_remove_tree(temporary, err));
     for (size_t i = 0; i < json_array_size(files); i++) {
-        const char *original = json_string_value(json_array_get(files, i));
+        const char *original = name_at(files, i);
         source_hash_text(&hash, original);
         if (donor) path_of(donor, hash_text, i, original, from);
         path_of(run_dir, TEMPORARY, i, original, to);
@@ -104,7 +110,8 @@ static enum status write_copy(const char *run_dir, const json_t *files, const ch
     snprintf(hash_text, HASH_TEXT, "%016" PRIx64 "%016" PRIx64, hash.a, hash.b);
     folder_of(run_dir, hash_text, to);
     if (file_exists(to)) return file_remove_tree(temporary, err);
-    if (rename(temporary, to)) return file_error(ST_CANTCREATE, err, "cannot be created", to);
+    if (rename(temporary, to))
+        return file_error(ST_CANTCREATE, err, "cannot be created", to);
     return sync_folders(to, strlen(run_dir), err);
 }
 
@@ -137,12 +144,12 @@ enum status copies_restore(const char *run_dir, const json_t *copy, const char *
     char hash[HASH_TEXT];
     if (copies_exist(run_dir, copy)) return ST_OK;
     snprintf(hash, sizeof hash, "%s", journal_text(copy, "hash"));
-    TRY(write_copy(run_dir, files, donor && copies_exist(donor, copy) ? donor : NULL, hash,
-                   err));
+    TRY(write_copy(run_dir, files, donor && copies_exist(donor, copy) ? donor : NULL,
+                   hash, err));
     if (!strcmp(hash, journal_text(copy, "hash"))) return ST_OK;
     return error_set(err, ST_NOINPUT,
                      "%s: has changed since it was read, and its copy has been deleted",
-                     json_string_value(json_array_get(files, 0)));
+                     name_at(files, 0));
 }
 
 enum status copies_list(const char *run_dir, const json_t *copy, struct arena *arena,
@@ -153,8 +160,7 @@ enum status copies_list(const char *run_dir, const json_t *copy, struct arena *a
     ARENA_ARRAY(arena, out->v, out->n);
     for (size_t i = 0; out->v && i < out->n; i++) {
         char path[PATH_MAX], pattern[2 * PATH_MAX];
-        path_of(run_dir, journal_text(copy, "hash"), i,
-                json_string_value(json_array_get(files, i)), path);
+        path_of(run_dir, journal_text(copy, "hash"), i, name_at(files, i), path);
         log_file_pattern(path, pattern);
         out->v[i] = arena_strdup(arena, pattern);
     }
@@ -165,7 +171,7 @@ void copies_name_originals(const char *run_dir, const json_t *copy, struct error
 {
     const json_t *files = json_object_get(copy, "files");
     for (size_t i = 0; i < json_array_size(files); i++) {
-        const char *original = json_string_value(json_array_get(files, i));
+        const char *original = name_at(files, i);
         char path[PATH_MAX];
         path_of(run_dir, journal_text(copy, "hash"), i, original, path);
         for (char *at; (at = strstr(err->text, path));) {
@@ -191,7 +197,8 @@ void copies_prune(const char *run_dir, const json_t *wanted)
     for (size_t i = 0; i < n; i++) {
         if (json_object_get(wanted, names[i])) continue;
         folder_of(run_dir, names[i], folder);
-        if (rename(folder, temporary) || file_remove_tree(temporary, NULL) != ST_OK) break;
+        if (rename(folder, temporary) || file_remove_tree(temporary, NULL) != ST_OK)
+            break;
     }
     mem_free(names);
 }

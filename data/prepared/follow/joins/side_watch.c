@@ -32,11 +32,12 @@ static const struct join_cfg *join_of(const struct side_watch *w)
 struct side_files {
     const char **v;
     size_t n;
-    uint64_t state;     /* a hash of their names, sizes and times */
-    double age;         /* seconds since one has changed */
-    bool written;       /* a process has one open for writing */
-    bool open_line;     /* one ends within a line */
-    bool marked_done;   /* each has a done file that is not older */
+    uint64_t state;   /* a hash of their names, sizes and times */
+    double age;       /* seconds since one has changed */
+    bool written;     /* a process has one open for writing */
+    bool open_line;   /* one ends within a line */
+    bool marked_done; /* each has a done file that is not older */
+    bool folder_done; /* and it is that of its folder */
 };
 
 static bool is_done(const char *marker, const struct source_guard *file)
@@ -46,20 +47,21 @@ static bool is_done(const char *marker, const struct source_guard *file)
            done.modified_ns >= file->modified_ns;
 }
 
-/* A file of the table's own folder may also have that folder's done file. */
-static bool has_done_file(const struct side_watch *w, const char *path,
-                          const struct source_guard *file)
+static void find_done_files(const struct side_watch *w, const char *path,
+                            const struct source_guard *file, struct side_files *f)
 {
     const struct list_cfg *names = &w->settings->follow.done_files;
     const char *slash = strrchr(path, '/');
     char marker[PATH_MAX + NAME_MAX];
-    snprintf(marker, sizeof marker, "%s.done", path);
-    bool done = is_done(marker, file);
+    bool done = false;
     for (size_t i = 0; slash && !done && i < names->n; i++) {
-        snprintf(marker, sizeof marker, "%.*s/%s", (int)(slash - path), path, names->v[i]);
+        snprintf(marker, sizeof marker, "%.*s/%s", (int)(slash - path), path,
+                 names->v[i]);
         done = is_done(marker, file);
     }
-    return done;
+    snprintf(marker, sizeof marker, "%s.done", path);
+    f->folder_done &= done;
+    f->marked_done &= done || is_done(marker, file);
 }
 
 static enum status list_files(const struct side_watch *w, struct side_files *f,
@@ -67,7 +69,7 @@ static enum status list_files(const struct side_watch *w, struct side_files *f,
 {
     struct source_hash h = {0};
     mem_free(f->v);
-    *f = (struct side_files){.age = INFINITY, .marked_done = true};
+    *f = (struct side_files){.age = INFINITY, .marked_done = true, .folder_done = true};
     TRY(raw_expand(&join_of(w)->source, &f->v, &f->n, err));
     for (size_t i = 0; i < f->n; i++) {
         struct source_guard g;
@@ -77,7 +79,7 @@ static enum status list_files(const struct side_watch *w, struct side_files *f,
         source_hash_add(&h, &g.modified_ns, sizeof g.modified_ns);
         source_hash_add(&h, &g.changed_ns, sizeof g.changed_ns);
         f->age = fmin(f->age, clock_unix_seconds() - 1e-9 * (double)g.changed_ns);
-        f->marked_done = f->marked_done && has_done_file(w, f->v[i], &g);
+        find_done_files(w, f->v[i], &g, f);
     }
     f->state = h.a >> 1; /* JSON has signed numbers */
     return ST_OK;
@@ -98,7 +100,6 @@ static enum status await_files(struct side_watch *w, struct side_files *f, bool 
 {
     const struct follow_cfg *cfg = &w->settings->follow;
     uint64_t state = f->state;
-    /* The time of a file may come from another clock, so it can only shorten the wait. */
     double left = f->marked_done || cfg->complete == COMPLETE_RENAME
                       ? 0
                       : cfg->settle_s - fmax(f->age, 0);
@@ -174,7 +175,8 @@ static enum status try_row(struct trial *t, uint32_t row, struct error *err)
     for (size_t f = 0; f < s->n_features; f++) {
         enum feature_store store = s->plan->features[f].store;
         if (!reads_table(t, &s->plan->features[f])) continue;
-        if (store == STORE_SINGLE) TRY(feature_id(s, f, t->fields, t->scratch, &key, err));
+        if (store == STORE_SINGLE)
+            TRY(feature_id(s, f, t->fields, t->scratch, &key, err));
         if (store == STORE_MULTI)
             TRY(feature_ids(s, f, t->fields, t->scratch, &t->keys, err));
         if (store == STORE_ONE_HOT)
@@ -243,16 +245,19 @@ static enum status check_whole(const struct side_files *f, const json_t *current
 {
     uint64_t before = journal_number(current, "rows");
     if (!current || f->marked_done) return ST_OK;
+    if (json_is_true(json_object_get(current, "folder_done")))
+        return error_set(err, ST_DATA, "its folder has no new done file yet");
     if ((double)rows < LEAST_KEPT * (double)before)
         return error_set(err, ST_DATA,
                          "it has %" PRIu64 " rows instead of %" PRIu64 " and may be cut "
                          "off; if it is whole, create %s.done",
                          rows, before, f->v[0]);
     if (f->open_line && !json_is_true(json_object_get(current, "open_line")))
-        return error_set(err, ST_DATA,
-                         "it ends within a line and may be cut off; if it is whole, create "
-                         "%s.done",
-                         f->v[0]);
+        return error_set(
+            err, ST_DATA,
+            "it ends within a line and may be cut off; if it is whole, create "
+            "%s.done",
+            f->v[0]);
     return ST_OK;
 }
 
@@ -266,11 +271,13 @@ static enum status make_version(const struct side_watch *w, const struct schema 
         TRY(read_copy(w, schema, *version, &rows, err));
         TRY(check_whole(f, current, rows, err));
         if (current)
-            log_line(LOG_INFO, "follow", "side table %s has changed, and has %" PRIu64 " rows",
+            log_line(LOG_INFO, "follow",
+                     "side table %s has changed, and has %" PRIu64 " rows",
                      join_of(w)->source.files.v[0], rows);
     }
-    json_t *more = json_pack("{s:I, s:I, s:b}", "state", (json_int_t)f->state, "rows",
-                             (json_int_t)rows, "open_line", f->open_line);
+    json_t *more = json_pack("{s:I, s:I, s:b, s:b}", "state", (json_int_t)f->state,
+                             "rows", (json_int_t)rows, "open_line", f->open_line,
+                             "folder_done", f->folder_done);
     bool failed = json_object_update(*version, more);
     json_decref(more);
     return failed ? mem_error(err, "a journal record", sizeof *more) : ST_OK;
