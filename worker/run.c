@@ -338,11 +338,12 @@ static enum status check_skipped(struct train_run *r, uint64_t skipped_before, s
     uint64_t now = r->skipped_earlier + trainer_skipped(r->trainer);
     r->skipped_in_row = now > skipped_before ? r->skipped_in_row + 1 : 0;
     r->state.skipped = now;
-    if (now > skipped_before && leads(r))
+    if (now > skipped_before && leads(r) && r->skipped_in_row <= MAX_SKIPPED_IN_ROW)
         log_line(LOG_WARN, "train",
                  "step %llu skipped: a loss or gradient is NaN, infinite or larger than 2^50",
                  (unsigned long long)r->state.step);
-    if (r->skipped_in_row < MAX_SKIPPED_IN_ROW) return ST_OK;
+    /* The next file of a log may be sound, and a restart would only replay this one. */
+    if (r->skipped_in_row < MAX_SKIPPED_IN_ROW || follows(r)) return ST_OK;
     error_set(err, ST_INTERNAL,
               "training diverged at step %llu: %d steps in a row had a NaN or infinite loss or "
               "gradient",

@@ -284,17 +284,31 @@ static enum status open_journal(struct following *g, struct error *err)
         .lanes = lanes_auto ? settings_lanes_for(g->wanted, j->crew.n_workers)
                             : g->wanted->train.lanes,
         .lanes_auto = lanes_auto,
-        .n_workers = j->crew.n_workers,
+
         .change = &g->change,
         .replay = g->f->replay,
         .follows = g->f->follows};
     TRY(stage_check_settings(g->wanted, err));
     TRY(stage_open_journal(&g->request, &g->journal, err));
+    /* Lanes may grow only after an orderly stop, so that a kill never changes the bits. */
+    if (journal_number(journal_last(g->journal, "stop"), "n") >
+        journal_number(journal_last(g->journal, "pass"), "n"))
+        g->request.n_workers = j->crew.n_workers;
     json_t *start = json_pack("{s:s, s:i}", "build", MTPS_BUILD_ID, "ranks",
                               j->net ? transport_size(j->net) : 1);
     enum status st = journal_add(g->journal, "start", start, err);
     json_decref(start);
     return st;
+}
+
+/* Without this record the next start only keeps its lanes. */
+static void record_stop(struct journal *journal)
+{
+    struct error why;
+    json_t *stop = json_object();
+    if (journal_add(journal, "stop", stop, &why) != ST_OK)
+        log_line(LOG_WARN, "follow", "%s", why.text);
+    json_decref(stop);
 }
 
 enum status follow_job_run(const struct follow_job *f, json_t **result, struct error *err)
@@ -308,6 +322,7 @@ enum status follow_job_run(const struct follow_job *f, json_t **result, struct e
         st = run_stage(&g, &again, result, err);
         close_stage(&g);
     }
+    if (g.journal && (st == ST_OK || st == ST_STOPPED)) record_stop(g.journal);
     journal_close(g.journal);
     text_set_close(&g.change.files);
     TRY(st);

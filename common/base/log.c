@@ -23,6 +23,7 @@ static struct {
     atomic_int moving; /* the last line on the terminal is one of progress */
     int unfinished;    /* it says a time left, so a newer one will come */
     struct append_file file;
+    char path[4096]; /* of that file */
 } sink = {.lock = PTHREAD_MUTEX_INITIALIZER, .level = LOG_INFO};
 
 void log_setup(const char *role, int rank, enum log_level level)
@@ -40,9 +41,23 @@ int log_file(const char *path)
 {
     pthread_mutex_lock(&sink.lock);
     append_file_close(&sink.file);
+    snprintf(sink.path, sizeof sink.path, "%s", path ? path : "");
     int ok = !path || append_file_open_lines(path, &sink.file);
     pthread_mutex_unlock(&sink.lock);
     return ok;
+}
+
+void log_rotate(uint64_t max_bytes)
+{
+    char older[sizeof sink.path + 2];
+    pthread_mutex_lock(&sink.lock);
+    snprintf(older, sizeof older, "%s.1", sink.path);
+    off_t bytes = sink.file.is_open ? lseek(sink.file.fd, 0, SEEK_END) : 0;
+    if (bytes > 0 && (uint64_t)bytes > max_bytes && !rename(sink.path, older)) {
+        append_file_close(&sink.file);
+        append_file_open_lines(sink.path, &sink.file);
+    }
+    pthread_mutex_unlock(&sink.lock);
 }
 
 void log_quiet_terminal(int quiet)

@@ -9,6 +9,8 @@
 #ifndef MTPS_BASE_LOG_H
 #define MTPS_BASE_LOG_H
 
+#include <stdint.h>
+
 #include "common/base/compiler.h"
 
 enum log_level { LOG_ERROR, LOG_WARN, LOG_INFO, LOG_DEBUG };
@@ -18,6 +20,8 @@ enum log_level { LOG_ERROR, LOG_WARN, LOG_INFO, LOG_DEBUG };
 void log_setup(const char *role, int rank, enum log_level level);
 /* Lines also go to this file (append); NULL closes. False when it cannot be opened. */
 int log_file(const char *path);
+/* If that file is larger than this, it becomes PATH.1, and a new one is begun. */
+void log_rotate(uint64_t max_bytes);
 /* When not the leader, INFO goes to the file only. */
 void log_quiet_terminal(int quiet);
 

@@ -24,6 +24,7 @@ static void apply_retention(struct follow_run *f)
         log_line(LOG_WARN, "follow", "old passes cannot be deleted: %s", why.text);
     if (covered) carry_cover(f->stage->carried.carry, covered);
     f->owes_retention = f->has_new_files = false;
+    log_rotate(f->settings->follow.journal_bytes / 2);
 #ifdef __GLIBC__
     malloc_trim(
         0); /* each pass has new threads, which spread free memory over all arenas */

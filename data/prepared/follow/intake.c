@@ -15,6 +15,8 @@
 #include "data/prepared/follow/pass_file.h"
 #include "data/prepared/follow/pass_maker.h"
 
+enum { MOST_MISFITS = 10 };
+
 struct intake {
     struct intake_spec spec;
     pthread_t thread;
@@ -28,6 +30,9 @@ struct intake {
     struct log_file file; /* that is being read, if it has a path */
     bool continues;       /* the delivery has more rows */
     uint64_t next_pass, part;
+    /* Files that have not fitted the configuration, while none has. */
+    size_t n_misfits, n_foreign;
+    struct error misfit;
     bool past_postponing; /* the file that has postponed the change has been met */
     size_t awaited_task;  /* whose labels the first pass was said to wait for, plus 1 */
 
@@ -139,13 +144,29 @@ static bool is_for_other_configuration(struct intake *in)
 
 /* ---- new passes ---- */
 
-/* Until a file has given the columns, a missing one is more likely a mistake in the
- * configuration. */
 static bool ends_job(const struct intake *in, enum status st)
 {
     return st == ST_STOPPED || st == ST_NOMEM || st == ST_INTERNAL ||
-           (st == ST_USAGE && ((!pass_maker_schema(in->maker) && !in->spec.change) ||
-                               joiner_is_misconfigured(in->joiner)));
+           (st == ST_USAGE && joiner_is_misconfigured(in->joiner));
+}
+
+static void note_misfit(struct intake *in, const struct error *why)
+{
+    bool foreign = pass_maker_met_foreign_file(in->maker);
+    if (!foreign || !in->n_misfits) in->misfit = *why;
+    ++*(foreign ? &in->n_foreign : &in->n_misfits);
+}
+
+/* A configuration that fits none of the files is probably wrong, unless these are no logs at
+ * all. A job that is about to end must not look like a success either way. */
+static enum status check_misfits(const struct intake *in, bool idle, struct error *err)
+{
+    size_t n =
+        in->n_misfits + (in->spec.settings->follow.stops_when_idle ? in->n_foreign : 0);
+    if (pass_maker_can_parse(in->maker) || !(idle ? n : in->n_misfits >= MOST_MISFITS))
+        return ST_OK;
+    *err = in->misfit;
+    return ST_USAGE;
 }
 
 static enum status read_file(struct intake *in, struct error *err)
@@ -162,6 +183,7 @@ static enum status read_file(struct intake *in, struct error *err)
         *err = why;
         return st;
     }
+    if (st == ST_USAGE && !pass_maker_can_parse(in->maker)) note_misfit(in, &why);
     if (st == ST_OK) TRY(watch_note(in->watch, f, err));
     if (st == ST_OK && f->complete && !first_row && !f->next.row)
         log_line(LOG_INFO, "follow", "%s has no rows", path);
@@ -217,8 +239,10 @@ static enum status await_file(struct intake *in, struct error *err)
     struct arrival a;
     TRY(watch_next(in->watch, &a, err));
     bool rests = !a.file.path && !in->continues;
-    set_idle(in, rests && !watch_backlog(in->watch).settling);
-    in->past_postponing |= rests && !watch_backlog(in->watch).settling;
+    bool idle = rests && !watch_backlog(in->watch).settling;
+    TRY(check_misfits(in, idle, err));
+    set_idle(in, idle);
+    in->past_postponing |= idle;
     if (rests) watch_sleep(in->watch, INFINITY);
     if (!a.file.path) in->continues = false;
     if (a.is_renamed) return skip_renamed(in, &a.file, err);

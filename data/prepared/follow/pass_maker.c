@@ -32,7 +32,7 @@ struct pass_maker {
     uint64_t hash;
 
     /* These are opened with the first file that is parsed. */
-    bool can_parse;
+    bool can_parse, foreign_file;
     struct buffer kept;
     struct layout layout;
     struct filter filter;
@@ -114,6 +114,16 @@ const struct schema *pass_maker_schema(const struct pass_maker *m)
     return m->schema;
 }
 
+bool pass_maker_can_parse(const struct pass_maker *m)
+{
+    return m->can_parse;
+}
+
+bool pass_maker_met_foreign_file(const struct pass_maker *m)
+{
+    return m->foreign_file;
+}
+
 struct open_pass pass_maker_open_pass(const struct pass_maker *m)
 {
     return m->open;
@@ -121,13 +131,27 @@ struct open_pass pass_maker_open_pass(const struct pass_maker *m)
 
 /* ---- opening a file ---- */
 
+static bool has_feature(const struct settings *s, const struct raw_columns *c)
+{
+    for (size_t i = 0; i < c->n; i++)
+        for (const struct feature_cfg *f = s->features; f < s->features + s->n_features;
+             f++)
+            if (c->owner[i] == -1 &&
+                (f->column ? !strcmp(f->column, c->names[i])
+                           : settings_names_fit(&f->names, c->names[i])))
+                return true;
+    return false;
+}
+
 static enum status read_schema(struct pass_maker *m, struct error *err)
 {
     const struct settings *s = m->spec.settings;
     struct raw_columns columns;
+    m->foreign_file = false;
     TRY(m->spec.joiner ? joiner_columns(m->spec.joiner, &m->source, &columns, err)
                        : raw_columns_read(&s->data, &m->source, &columns, err));
     enum status st = schema_build(s, &columns, false, &m->schema, err);
+    m->foreign_file = st != ST_OK && !has_feature(s, &columns);
     raw_columns_close(&columns);
     return st;
 }

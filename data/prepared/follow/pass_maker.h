@@ -26,6 +26,11 @@ void pass_maker_destroy(struct pass_maker *m);
 /* NULL while the columns are not known. */
 const struct schema *pass_maker_schema(const struct pass_maker *m);
 
+/* Whether the configuration has fitted some file. */
+bool pass_maker_can_parse(const struct pass_maker *m);
+/* Whether the last file, from which the columns were to come, had that of no feature. */
+bool pass_maker_met_foreign_file(const struct pass_maker *m);
+
 /* ST_USAGE if the file lacks a column that these settings read. */
 enum status pass_maker_check_columns(const struct settings *s, const char *path,
                                      struct error *err) MUST_USE;

@@ -102,6 +102,15 @@ expect_exit 0 "the text of a command needs no descriptor for long" \
 trained_once "  every row is trained on" converted 1 600
 check "  and nothing is cached" test ! -e cache
 
+# ---- steps that are not finite
+rm -r logs
+deliver a.csv 1 200
+log_rows 201 2200 | awk -F, -v OFS=, 'NR > 1 { $6 = "1e30" } 1' >logs/b.csv
+deliver c.csv 2201 2400
+expect_exit 0 "a file on which every step overflows does not end the job" "${catch_up[@]}" --run-dir huge --json \
+    --set tasks.click.loss=mse
+same "  its steps are skipped" "$(json skipped <"$out")" 16
+
 # ---- the first pass
 rm -r logs
 mkdir logs
@@ -109,8 +118,15 @@ log_rows 1 100 | awk -F, '$6 != 1' >logs/a.csv
 deliver b.csv 101 200
 expect_exit 0 "a first file with one class" "${catch_up[@]}" --run-dir classes --set 'data.train.where=row % 2'
 same "  waits for the next" "$(passes classes)" a.csv+b.csv
-expect_error 64 'nosuch' "a column that the first file lacks is a mistake in the configuration" \
-    "${catch_up[@]}" --run-dir wrong --set tasks.click.label=nosuch
+echo 'These are the logs of the shop.' >logs/README
+for key in tasks.click.label data.train.where; do
+    expect_error 64 'nosuch' "a column in $key that no file has is a mistake" "${follow[@]}" --run-dir wrong --set $key=nosuch
+done
+log_rows 9001 9100 | sed 1s/item/article/ >logs/0.csv
+expect_exit 0 "first files that do not fit are left out like later ones" "${catch_up[@]}" --run-dir misfits
+same "  if another one fits" "$(passes misfits)" a.csv+b.csv
+expect_error 64 'follow.enabled' "a comparison cannot follow a log" \
+    "$MTPS" compare -c job.yaml --set follow.enabled=true --vary model.type=mmoe,omoe -o study
 expect_error 64 'cosine needs the last step' "a cosine decay is refused" \
     "${catch_up[@]}" --run-dir wrong --set train.schedule.decay=cosine
 expect_error 78 'follows a log' "the run directory needs --follow" "$MTPS" train -c job.yaml --run-dir classes

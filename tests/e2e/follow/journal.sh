@@ -38,6 +38,18 @@ expect_exit 0 "with staleness" "${catch_up[@]}" --run-dir stale "${stale[@]}"
 expect_exit 0 "  a job resumes on other ranks" ranks 3 "${catch_up[@]}" --run-dir stale-ranks "${stale[@]}"
 same "  to the same bits" "$(digest stale-ranks)" "$(digest stale)"
 
+lanes() { records "$1" pass | while read -r line; do json lanes <<<"$line"; done | xargs; }
+open_lanes=(--run-dir grown --set train.lanes=auto)
+in_background "${follow[@]}" "${open_lanes[@]}"
+until_true has_pass grown 6
+stop KILL
+for i in 7 8; do
+    hour $i
+    ranks 3 "${catch_up[@]}" "${open_lanes[@]}" -q >/dev/null
+done
+same "more workers get more lanes after a stop, but not after a kill" "$(lanes grown)" "1 1 1 1 1 1 1 2"
+rm logs/[78].csv
+
 # ---- replay with another configuration
 other=("${feature[@]}" --set train.batch_size=64)
 expect_exit 0 "a replay with another configuration" "$MTPS" train -c job.yaml --replay whole --run-dir other "${other[@]}"

@@ -85,8 +85,17 @@ for i in $(seq "$n_kills"); do
     n_done=$i
 done
 same "all kills were made" $n_done "$n_kills"
-expect_exit 0 "after them the job catches up" \
-    "${catch_up[@]}" --run-dir killed --publish killed-versions "${options[@]}"
+# No checkpoint is due, so only the passes show that these attempts have made progress.
+in_background "$MTPS" launch --retries 1 "${follow[@]:1}" --run-dir killed --publish killed-versions \
+    "${options[@]}" --set follow.checkpoint_passes=1000
+for _ in 1 2 3; do
+    more_files
+    until_true grep -q "rows of logs/$n_files.csv" "$err"
+    until_true is_idle killed
+    [ "$(grep -c 'attempt [0-9]*:' "$err")" = 3 ] || kill -KILL "$(json pid <killed/status.json)"
+done
+stop TERM
+same "mtps launch restarts the job by itself, until it is stopped" "$code" 75
 expect_exit 0 "a job without kills" "${catch_up[@]}" --run-dir whole --publish whole-versions "${options[@]}"
 same "  has the same bits" "$(digest killed)" "$(digest whole)"
 trained_once "every row was trained on once" killed 1 $((n_files * 500))
