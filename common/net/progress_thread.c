@@ -63,7 +63,7 @@ static bool nap(struct transport *t, bool moving)
     double now = clock_seconds(), interval = interval_s(t);
     if (p->busy_since > 0)
         interval = fmin(interval, moving ? TRANSFER_INTERVAL
-                                         : fmin(TRANSFER_INTERVAL + now - p->busy_since,
+                                         : fmin(p->first_interval + now - p->busy_since,
                                                 AWAIT_INTERVAL));
     for (p->nap_end = now + interval; !p->stopping && clock_seconds() < p->nap_end;) {
         struct timespec at = {(time_t)p->nap_end,
@@ -106,13 +106,17 @@ void transport_async_progress(struct transport *t, bool on)
     struct progress_thread *p = &t->progress_thread;
     if (!p->running) return;
     pthread_mutex_lock(&t->mutex);
+    bool moving = on && t->ops->moving(t);
+    /* A poll interrupts the threads that compute, and is needless if the kernel holds the reply. */
+    bool buffered = !moving && t->ops->buffered && t->ops->buffered(t);
     double now = clock_seconds(),
-           latest = now + (on && t->ops->moving(t) ? TRANSFER_INTERVAL : AWAIT_INTERVAL);
+           latest = now + (moving ? TRANSFER_INTERVAL : AWAIT_INTERVAL);
     pthread_mutex_unlock(&t->mutex);
     pthread_mutex_lock(&p->mutex);
     p->busy_since = on ? now : 0;
+    p->first_interval = buffered ? AWAIT_INTERVAL : TRANSFER_INTERVAL;
     if (on && p->nap_end > latest) {
-        p->nap_end = now + TRANSFER_INTERVAL;
+        p->nap_end = now + p->first_interval;
         pthread_cond_signal(&p->wake);
     }
     pthread_mutex_unlock(&p->mutex);

@@ -17,6 +17,7 @@ enum {
 
 /* s; naps where nothing ends a sleep, and the shortest sleep where everything does */
 static const double MIN_NAP = 1e-6, MAX_NAP = 200e-6, MIN_SLEEP = 4e-3;
+static const double MAX_IDLE_NAP = 10e-3, MAX_SLEEP = 0.25; /* s; the same in a long wait */
 static const double MAX_TICK = 1.0; /* see struct transport */
 static const double BEATS_PER_DEADLINE = 8;
 static const double CHECK_GAP = 0.02;       /* s between looks at who is alive */
@@ -278,12 +279,22 @@ static double within(double x, double low, double high)
     return x < low ? low : x > high ? high : x;
 }
 
-/* Where messages wake nobody, naps add a 32nd to the wait at most. */
+/* The limit of a sleep that a message ends. It is short while the job starts, because a new
+ * connection wakes nobody until it is watched. */
+static double longest_sleep(const struct transport *t)
+{
+    double longest = within(t->now / 16, CHECK_GAP, MAX_SLEEP);
+    return longest < t->deadline / 16 ? longest : t->deadline / 16;
+}
+
+/* Where messages wake nobody, naps add a 32nd to the wait at most. They stay short while a
+ * message is moving, which may need many polls. */
 static void rest(struct transport *t, struct wait *w)
 {
-    double waited = t->now - w->start, nap = within(waited / 32, MIN_NAP, MAX_NAP);
+    double waited = t->now - w->start,
+           nap = within(waited / 32, MIN_NAP, t->ops->moving(t) ? MAX_NAP : MAX_IDLE_NAP);
     if (w->wakes > MAX_WAKES) nanosleep(&(struct timespec){.tv_nsec = (long)(1e9 * nap)}, NULL);
-    double limit = t->ops->wakes(t) ? within(waited, MIN_SLEEP, CHECK_GAP) : nap;
+    double limit = t->ops->wakes(t) ? within(waited, MIN_SLEEP, longest_sleep(t)) : nap;
     w->wakes = t->ops->sleep(t, limit) ? w->wakes + 1 : 0;
 }
 
@@ -309,13 +320,14 @@ static enum status wait_round(struct transport *t, struct wait *w, struct error 
 static enum status wait_box(struct transport *t, const struct inbox *boxes, size_t n,
                             const char *what, size_t *which, struct error *err)
 {
+    TRY(check_broken(t, err));
     for (struct wait w = {.boxes = boxes, .n = n, .what = what};;) {
-        TRY(wait_round(t, &w, err));
         for (size_t i = 0; i < n; i++) {
             if (!t->ops->ready(t, boxes[i].peer, boxes[i].channel)) continue;
             *which = i;
             return ST_OK;
         }
+        TRY(wait_round(t, &w, err));
     }
 }
 

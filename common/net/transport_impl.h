@@ -27,6 +27,9 @@ struct transport_ops {
     /* Instead of send, through shared memory; false: not this message. May be NULL. */
     bool (*share)(struct transport *t, int peer, int ch, const struct message_writer *w);
     bool (*moving)(const struct transport *t);           /* a message is partly on its way */
+    /* The kernel's buffers hold messages like those so far, so they arrive without polls. May be
+     * NULL. */
+    bool (*buffered)(const struct transport *t);
     bool (*wakes)(struct transport *t);                  /* whatever comes ends a sleep */
     bool (*sleep)(struct transport *t, double seconds);  /* true: woken before the time */
     bool (*gone)(const struct transport *t,
@@ -57,9 +60,10 @@ struct transport_peer {
 struct progress_thread {
     bool running, stopping;
     double busy_since; /* when messages were last sent asynchronously; 0: none is in flight */
+    double first_interval; /* from then until the first poll */
     double nap_end;
     pthread_t thread;
-    pthread_mutex_t mutex; /* guards stopping, busy_since and nap_end */
+    pthread_mutex_t mutex; /* guards stopping and the three times above */
     pthread_cond_t wake;
     clockid_t owner;    /* the CPU clock of the rank's own thread */
     double cpu_s;       /* its reading at the last check */

@@ -8,7 +8,6 @@
  * stand; small ones are packed together first. A receive for the next head of
  * every peer and channel is always posted; two places per peer and channel take
  * turns, so that a message can be used while the next one comes in. */
-#include <dlfcn.h>
 #include <errno.h>
 #include <mpi.h>
 #include <signal.h>
@@ -21,6 +20,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/net/identity.h"
+#include "common/net/mpi_tuning.h"
 #include "common/net/transport_impl.h"
 #include "common/net/transport_shared.h"
 #include "common/net/wake.h"
@@ -30,9 +30,8 @@ enum {
     HEAD_WORDS = 8, /* before segment sizes or the message itself */
     MAX_SEGMENTS = HEAD_BYTES / 8 - HEAD_WORDS,
     BIG_PIECE = 32 * 1024, /* sent from where it stands */
-    /* Over TCP Open MPI hands up to 64 KiB to the kernel, which sends them while both ranks
-     * compute; for more it first waits until the receiver has polled. */
-    EAGER_BYTES = 63 * 1024,
+    EAGER_MESSAGE = 16 << 20,   /* at most; it is cut into segments that leave at once */
+    BUFFERED_MESSAGE = 1 << 20, /* at most; a socket's buffer grows to hold it */
     MIN_START = 15,        /* s for coming to MPI: starting takes its time */
     MAX_LIMIT = 24 * 3600, /* s for coming to MPI and for leaving it */
 };
@@ -94,6 +93,8 @@ struct mpi_transport {
     struct wake wake;
     int *wake_of;       /* [size] for wake_up; -1 = none */
     uint64_t far_bytes; /* received from ranks that cannot call wake_up */
+    size_t far_step;    /* bytes of the largest step message or reply among these */
+    size_t eager_bytes; /* see mpi_tuning_before_init() */
     bool woken;         /* all of them came over sockets, so every message ends a sleep */
     double next_watch;
 };
@@ -312,10 +313,12 @@ static bool mpi_ready(const struct transport *t, int peer, int ch)
 
 static void mpi_take(struct transport *t, int peer, int ch, struct message *out)
 {
-    struct mpi_lane *l = &mpi_of(t)->lanes[lane_index(peer, ch)];
+    struct mpi_transport *m = mpi_of(t);
+    struct mpi_lane *l = &m->lanes[lane_index(peer, ch)];
     struct mpi_inbox *p = &l->in[l->taking];
     *out = (struct message){.data = p->data, .bytes = p->bytes};
-    if (!mpi_of(t)->shares[peer]) mpi_of(t)->far_bytes += p->bytes;
+    if (!m->shares[peer]) m->far_bytes += p->bytes;
+    if (!m->shares[peer] && ch == CHANNEL_STEP && p->bytes > m->far_step) m->far_step = p->bytes;
     p->state = PLACE_TAKEN;
     l->taking ^= 1;
 }
@@ -419,8 +422,8 @@ static enum status send_large(struct mpi_transport *m, int lane, const struct pi
 {
     struct mpi_lane *l = &m->lanes[lane];
     struct mpi_segmenter c = {.limit = m->base.segment_limit};
-    l->eager = !m->shares[lane / CHANNEL_ALL] && bytes / EAGER_BYTES < MAX_SEGMENTS / 2;
-    if (l->eager && c.limit > EAGER_BYTES) c.limit = EAGER_BYTES;
+    l->eager = !m->shares[lane / CHANNEL_ALL] && bytes <= EAGER_MESSAGE;
+    if (l->eager && c.limit > m->eager_bytes) c.limit = m->eager_bytes;
     size_t small = 0;
     for (size_t i = 0; i < n; i++) small += v[i].bytes < BIG_PIECE ? v[i].bytes : 0;
     if (!transport_grow(&l->packed, &l->packed_capacity, small))
@@ -491,6 +494,11 @@ static bool mpi_moving(const struct transport *t)
     return mpi_of(t)->n_bodies > 0;
 }
 
+static bool mpi_buffered(const struct transport *t)
+{
+    return mpi_of(t)->woken && mpi_of(t)->far_step <= BUFFERED_MESSAGE;
+}
+
 static bool mpi_wakes(struct transport *t)
 {
     struct mpi_transport *m = mpi_of(t);
@@ -511,16 +519,6 @@ static bool mpi_wakes(struct transport *t)
 static bool mpi_sleep(struct transport *t, double seconds)
 {
     return wake_sleep(&mpi_of(t)->wake, seconds);
-}
-
-/* With more ranks than cores Open MPI gives up the core at every poll that finds nothing,
- * for a whole time slice. That suits its own waits at the start; ours sleep. */
-static void stop_yielding(void)
-{
-    bool (*set)(bool);
-    void *symbol = dlsym(RTLD_DEFAULT, "opal_progress_set_yield_when_idle");
-    memcpy(&set, &symbol, sizeof set);
-    if (symbol) set(false);
 }
 
 /* ---- start and end ---- */
@@ -626,6 +624,7 @@ static const struct transport_ops mpi_ops = {.poll = mpi_poll,
                                              .send = mpi_send,
                                              .share = mpi_share,
                                              .moving = mpi_moving,
+                                             .buffered = mpi_buffered,
                                              .wakes = mpi_wakes,
                                              .sleep = mpi_sleep,
                                              .gone = mpi_gone,
@@ -728,6 +727,7 @@ static enum status make_lanes(struct mpi_transport *m, struct error *err)
 static enum status open_world(struct mpi_transport *m, struct error *err)
 {
     int provided = 0, rank = 0, size = 0;
+    m->eager_bytes = mpi_tuning_before_init();
     if (MPI_Init_thread(NULL, NULL, MPI_THREAD_SERIALIZED, &provided) != MPI_SUCCESS)
         return error_set(err, ST_PEER, "MPI cannot be initialised");
     if (provided < MPI_THREAD_SERIALIZED)
@@ -768,7 +768,7 @@ enum status transport_mpi_open(double deadline, struct transport **out, struct e
     }
     /* Naps of a microsecond take what they say, not 50 more. */
     prctl(PR_SET_TIMERSLACK, 1);
-    stop_yielding();
+    mpi_tuning_stop_yielding();
     for (int i = 0; i < m->base.size * CHANNEL_ALL; i++) post_head(m, i);
     *out = &m->base;
     return transport_start_progress(&m->base, err);

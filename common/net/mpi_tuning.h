@@ -1,0 +1,17 @@
+/* Settings of Open MPI that suit the messages of a step. Other MPI libraries ignore them. */
+#ifndef MTPS_NET_MPI_TUNING_H
+#define MTPS_NET_MPI_TUNING_H
+
+#include <stddef.h>
+
+/* Call it before MPI_Init. It sets environment variables, unless the user has set them. Gives the
+ * size of a message that Open MPI hands to the kernel at once over TCP; the kernel then sends it
+ * while both ranks compute. A larger message waits until the receiver has polled. */
+size_t mpi_tuning_before_init(void);
+
+/* Call it once the ranks have met. With more ranks than cores, Open MPI gives up the core for a
+ * whole time slice at every poll that finds nothing. That suits its own waits at the start, but
+ * the transport's waits sleep. */
+void mpi_tuning_stop_yielding(void);
+
+#endif
