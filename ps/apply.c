@@ -65,19 +65,26 @@ static void apply_block(struct server *s, struct shard *h, size_t f, size_t n)
     rates_after(s, f, n, &before);
 }
 
-static void round_block(struct server *s, size_t f, size_t n)
+static void prefetch_bytes(const void *start, size_t bytes)
 {
-    uint16_t bits[DENSE_BLOCK];
-    bfloat16_from_floats(n, s->params + f, bits);
-    dense_delta_update(&s->sent, f, n, bits);
+    for (size_t at = 0; at < bytes; at += LINE_FLOATS * sizeof(float))
+        PREFETCH_FAR((const char *)start + at);
 }
 
-/* The gradient comes from other cores, and is read alone first, for the check that it is
- * finite. Its next block loads while the optimiser divides. */
+/* The gradient comes from other cores, and is read alone first, to be widened or checked. Its
+ * next block loads while the optimiser divides. */
 static void prefetch_block(const struct server *s, size_t f, size_t n)
 {
-    const float *grad = s->plan.n_parts == 1 ? s->plan.parts[0]->dense : NULL;
-    for (size_t at = f; grad && at < f + n; at += LINE_FLOATS) PREFETCH_FAR(grad + at);
+    for (size_t i = 0; i < s->plan.n_parts; i++) {
+        const struct wire_part *p = s->plan.parts[i];
+        if (p->dense16)
+            prefetch_bytes(p->dense16 + f, n * sizeof *p->dense16);
+        else if (s->plan.n_parts == 1)
+            prefetch_bytes(p->dense + f, n * sizeof *p->dense);
+    }
+    if (!s->spec.bf16) return;
+    prefetch_bytes(s->sent.last + f, n * sizeof *s->sent.last);
+    prefetch_bytes(s->sent.differences + f, n);
 }
 
 static void step_dense(struct server *s, struct shard *h)
@@ -87,7 +94,7 @@ static void step_dense(struct server *s, struct shard *h)
         size_t n = smaller(h->dense.end - f, DENSE_BLOCK);
         if (learns) prefetch_block(s, f + n, smaller(h->dense.end - f - n, DENSE_BLOCK));
         if (learns && h->status == ST_OK) apply_block(s, h, f, n);
-        if (s->spec.bf16) round_block(s, f, n);
+        if (s->spec.bf16) dense_delta_update(&s->sent, f, n, s->params + f);
     }
 }
 

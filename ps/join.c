@@ -150,12 +150,17 @@ static const float *join_two(const struct join_work *w, size_t i, size_t n, bool
     return sum;
 }
 
-/* Where they stand, or widened into room. */
-static const float *dense_of(const struct wire_part *part, struct range floats, float *room)
+/* In the part itself, or widened or rounded into `buffer`. */
+static const float *dense_of(const struct wire_part *part, struct range floats, bool bf16,
+                             float *buffer)
 {
-    if (!part->dense16) return part->dense + floats.first;
-    bfloat16_to_floats(floats.end - floats.first, part->dense16 + floats.first, room);
-    return room;
+    size_t n = floats.end - floats.first;
+    if (!bf16 && !part->dense16) return part->dense + floats.first;
+    if (part->dense16)
+        bfloat16_to_floats(n, part->dense16 + floats.first, buffer);
+    else
+        bfloat16_round(n, memcpy(buffer, part->dense + floats.first, n * sizeof *buffer));
+    return buffer;
 }
 
 /* Runs the program over w->values, one pointer per part, NULL when the part has
@@ -167,7 +172,7 @@ ALWAYS_INLINE const float *run_plan(const struct join_plan *p, struct join_work 
     size_t top = 0;
     for (size_t i = 0; i < p->n_ops; i++) {
         if (p->ops[i] != JOIN_ADD) {
-            w->slots[top] = dense ? dense_of(p->parts[p->ops[i]], *dense, place(w, top, out))
+            w->slots[top] = dense ? dense_of(p->parts[p->ops[i]], *dense, p->bf16, place(w, top, out))
                                   : w->values[p->ops[i]];
             top++;
             continue;

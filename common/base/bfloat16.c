@@ -24,7 +24,7 @@ void bfloat16_round(size_t n, float *x)
     for (size_t i = 0; i < n; i++) x[i] = rounded(x[i]);
 }
 
-VECTOR_CLONES
+NARROWING_CLONES
 void bfloat16_from_floats(size_t n, const float *x, uint16_t *restrict y)
 {
     for (size_t i = 0; i < n; i++) y[i] = (uint16_t)(bfloat16_upper(x[i]) >> 16);
@@ -46,12 +46,6 @@ VECTOR_CLONES
 void bfloat16_sum(size_t n, const float *a, const float *b, float *restrict y)
 {
     for (size_t i = 0; i < n; i++) y[i] = rounded(a[i] + b[i]);
-}
-
-VECTOR_CLONES
-void bfloat16_pack(size_t n, const float *x, uint16_t *restrict out)
-{
-    for (size_t i = 0; i < n; i++) out[i] = (uint16_t)(bits_of(x[i]) >> 16);
 }
 
 VECTOR_CLONES

@@ -13,6 +13,14 @@
 
 #include "common/base/compiler.h"
 
+/* VECTOR_CLONES for loops that narrow floats. AVX-512F lacks instructions for 16-bit elements,
+ * so AVX2 is faster there. */
+#if defined(__x86_64__) && !defined(MTPS_NO_CLONES)
+#define NARROWING_CLONES __attribute__((target_clones("avx2", "default")))
+#else
+#define NARROWING_CLONES
+#endif
+
 /* ---- one value; inline, so that the caller's loop becomes vector code ---- */
 
 /* The upper half of the result is x rounded; the lower half means nothing. x is no NaN. */
@@ -52,8 +60,6 @@ void bfloat16_add_both(size_t n, const float *x, float *y);
 /* Floats to 16 bits, rounded, and back, which is exact. */
 void bfloat16_from_floats(size_t n, const float *x, uint16_t *out);
 void bfloat16_to_floats(size_t n, const uint16_t *x, float *out);
-/* A faster bfloat16_from_floats() for floats that are rounded already. */
-void bfloat16_pack(size_t n, const float *x, uint16_t *out);
 
 /* Stochastic rounding of finite floats: to one of the two neighbours, so that the mean over
  * seeds is x. The result depends on x[i], i and the seed alone. */

@@ -21,11 +21,14 @@ static void copy_part(const struct copy *c, size_t first, size_t end)
     void *to = (char *)c->to + first;
     const char *from = c->from;
     if (c->kind == COPY_PACK)
-        bfloat16_pack((end - first) / sizeof(uint16_t), (const void *)(from + 2 * first),
-                      to);
+        bfloat16_from_floats((end - first) / sizeof(uint16_t),
+                             (const void *)(from + 2 * first), to);
     else if (c->kind == COPY_WIDEN)
         bfloat16_to_floats((end - first) / sizeof(float),
                            (const void *)(from + first / 2), to);
+    else if (c->kind == COPY_DELTA)
+        dense_delta_apply(c->delta, first / sizeof(float), end / sizeof(float), c->from,
+                          c->to);
     else
         memcpy(to, from + first, end - first);
 }
@@ -44,22 +47,37 @@ static void copy_share(void *arg, size_t thread)
 
 void copies_begin(struct copies *c, struct threads *threads)
 {
-    c->threads = threads;
+    c->threads = threads && threads_size(threads) > 1 ? threads : NULL;
     c->n = c->bytes = 0;
+}
+
+static void add(struct copies *c, const struct copy *x)
+{
+    if (!x->bytes) return;
+    if (!c->threads) {
+        copy_part(x, 0, x->bytes);
+        return;
+    }
+    if (c->n == COPIES_CAPACITY) copies_finish(c);
+    c->v[c->n++] = *x;
+    c->bytes += lines_of(x->bytes) * LINE;
 }
 
 void copies_add(struct copies *c, enum copy_kind kind, void *to, const void *from,
                 size_t bytes)
 {
-    if (!bytes) return;
-    if (c->n == COPIES_CAPACITY) copies_finish(c);
-    c->v[c->n++] = (struct copy){kind, to, from, bytes};
-    c->bytes += lines_of(bytes) * LINE;
+    add(c, &(struct copy){kind, to, from, bytes, NULL});
+}
+
+void copies_add_delta(struct copies *c, float *after, const float *before,
+                      const struct dense_delta *delta)
+{
+    add(c, &(struct copy){COPY_DELTA, after, before, delta->n * sizeof *after, delta});
 }
 
 void copies_finish(struct copies *c)
 {
-    if (c->threads && c->bytes >= SPREAD_BYTES)
+    if (c->bytes >= SPREAD_BYTES)
         threads_run(c->threads, "copy messages", copy_share, c);
     else
         for (size_t i = 0; i < c->n; i++) copy_part(&c->v[i], 0, c->v[i].bytes);

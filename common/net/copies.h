@@ -11,11 +11,13 @@
 #define MTPS_NET_COPIES_H
 
 #include "common/base/threads.h"
+#include "common/net/dense_delta.h"
 
 enum copy_kind {
     COPY_BYTES,
-    COPY_PACK, /* floats that are rounded already, to bfloat16 */
-    COPY_WIDEN /* bfloat16 to floats */
+    COPY_PACK,  /* floats to bfloat16, rounded */
+    COPY_WIDEN, /* bfloat16 to floats */
+    COPY_DELTA  /* see copies_add_delta() */
 };
 
 enum { COPIES_CAPACITY = 512 };
@@ -28,6 +30,7 @@ struct copies {
         void *to;
         const void *from;
         size_t bytes;
+        const struct dense_delta *delta;
     } v[COPIES_CAPACITY];
 };
 
@@ -36,6 +39,9 @@ void copies_begin(struct copies *c, struct threads *threads);
 /* bytes: of the destination. */
 void copies_add(struct copies *c, enum copy_kind kind, void *to, const void *from,
                 size_t bytes);
+/* dense_delta_apply() for the whole vector. */
+void copies_add_delta(struct copies *c, float *after, const float *before,
+                      const struct dense_delta *delta);
 void copies_finish(struct copies *c);
 
 #endif

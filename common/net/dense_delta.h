@@ -1,7 +1,9 @@
 /* Lossless delta encoding of a bfloat16 vector against the version that was sent last. An
  * update moves most parameters by a few units in the last place, so the difference of
- * their bits fits in a byte; the others are sent as literals. Both sides start from
- * zeros, and the receiver must see every message. */
+ * their bits fits in a byte. The other parameters also get a patch with the high byte. Both
+ * sides start from zeros, and the receiver must see every message.
+ *
+ * Blocks are independent, so threads can share the work on both sides. */
 #ifndef MTPS_NET_DENSE_DELTA_H
 #define MTPS_NET_DENSE_DELTA_H
 
@@ -11,34 +13,46 @@
 
 #include "common/base/mem.h"
 
-enum { DENSE_DELTA_ESCAPE = INT8_MIN };
+enum { DENSE_DELTA_BLOCK = 256 }; /* elements; an index in a block fits in a byte */
 
-/* A delta is never larger than the vector. If it would be, n_literals is n and there are
- * no differences. */
 struct dense_delta {
-    size_t n, n_literals;
-    const int8_t *differences; /* [n]; DENSE_DELTA_ESCAPE: take the next literal */
-    const uint16_t *literals;  /* [n_literals] */
+    size_t n, n_patches;
+    const int8_t *differences; /* [n] */
+    const uint16_t *counts;    /* [blocks] the number of patches of each */
+    /* [n_patches] by block. The low byte is an index in the block, and the rest is added to
+     * that element. */
+    const uint16_t *patches;
 };
+
+static inline size_t dense_delta_blocks(size_t n)
+{
+    return (n + DENSE_DELTA_BLOCK - 1) / DENSE_DELTA_BLOCK;
+}
 
 struct dense_delta_encoder {
     size_t n;
     uint16_t *last; /* [n] the current vector */
-    uint16_t *literals;
     int8_t *differences;
+    uint16_t *counts;
+    uint16_t
+        *patches; /* [n] until they are encoded, a block's begin at its first element */
 };
 /* The arena owns its memory and remembers a failure. */
 void dense_delta_encoder_init(struct arena *a, size_t n, struct dense_delta_encoder *s);
 
-/* Sets the elements [first, first + n) to x. Every element must be set once for each
- * message. Threads may set different ranges at the same time. */
+/* Sets the elements [first, first + n), which are whole blocks, to x rounded. Every element
+ * must be set once for each message. Threads may set different ranges at the same time. */
 void dense_delta_update(struct dense_delta_encoder *s, size_t first, size_t n,
-                        const uint16_t *x);
-/* Gives the delta once all elements are set. It is valid until the next update. */
-struct dense_delta dense_delta_encode(struct dense_delta_encoder *s);
+                        const float *x);
+/* Gives the delta; call it once after all elements are set. It is valid until the next update.
+ * False: it would be no smaller than the vector, so send s->last instead. */
+bool dense_delta_encode(struct dense_delta_encoder *s, struct dense_delta *out) MUST_USE;
 
-/* Updates x[n] to the sender's vector. False when the number of literals does not match
- * the escapes. */
-bool dense_delta_apply(const struct dense_delta *c, uint16_t *x) MUST_USE;
+/* Whether a received delta may be applied: its counts and indices are within bounds. */
+bool dense_delta_is_valid(const struct dense_delta *c) MUST_USE;
+/* Writes the sender's vector to after[n], in the blocks that begin in [first, end). before[n]
+ * is the previous one, and may be the same array. */
+void dense_delta_apply(const struct dense_delta *c, size_t first, size_t end,
+                       const float *before, float *after);
 
 #endif

@@ -107,6 +107,31 @@ void link_release(struct link *l)
     transport_release(l->spec->net, l->rank, l->spec->in);
 }
 
+void link_copy_dense(const struct link *l, const float *before, float *after,
+                     struct copies *c)
+{
+    const struct wire_answer *a = &l->answer;
+    float *to = after + l->dense.first;
+    if (a->delta)
+        copies_add_delta(c, to, before + l->dense.first, a->delta);
+    else if (a->dense16)
+        copies_add(c, COPY_WIDEN, to, a->dense16, a->n_dense * sizeof *to);
+    else
+        copies_add(c, COPY_BYTES, to, a->dense, a->n_dense * sizeof *to);
+}
+
+void link_copy_rows(const struct link *l, size_t table, size_t first, size_t n, float *to,
+                    struct copies *c)
+{
+    const struct wire_answer *a = &l->answer;
+    size_t dim = l->spec->dim[table], bytes = n * dim * sizeof *to;
+    if (!bytes) return;
+    if (a->narrow_rows && a->narrow_rows[table])
+        copies_add(c, COPY_WIDEN, to, a->narrow_rows[table] + first * dim, bytes);
+    else
+        copies_add(c, COPY_BYTES, to, a->rows[table] + first * dim, bytes);
+}
+
 enum status link_check_rows(const struct link *links, size_t n, size_t table,
                             size_t asked, struct error *err)
 {

@@ -6,6 +6,7 @@
 
 #include "common/base/mem.h"
 #include "common/base/partition.h"
+#include "common/net/copies.h"
 #include "common/net/wire.h"
 
 /* The most replies that may be outstanding. A rank buffers two unread messages of a peer;
@@ -57,6 +58,15 @@ enum status link_send_all(struct link *links, size_t n, size_t first,
  * the server's status. */
 enum status link_receive(struct link *l, uint64_t step, struct error *err) MUST_USE;
 void link_release(struct link *l);
+
+/* Adds the copy that writes the reply's parameters, as floats, to the server's share of the
+ * whole vector `after`. `before` holds those of the previous reply, or zeros at first, and may
+ * be the same array. */
+void link_copy_dense(const struct link *l, const float *before, float *after,
+                     struct copies *c);
+/* Adds the copy that writes the reply's rows [first, first + n) of a table to `to`, as floats. */
+void link_copy_rows(const struct link *l, size_t table, size_t first, size_t n, float *to,
+                    struct copies *c);
 
 /* Gives ST_PEER unless the replies of links[n] together have `asked` rows of the
  * table. */

@@ -15,7 +15,7 @@
  *          gradient, and per table keys, counts, gradients; then per table the keys asked for
  * answer:  server -> worker. Fields: step, flags, updates, n_tables, n_dense, per table the
  *          number of rows. Sections: parameters, per table rows in the order asked. With
- *          WIRE_DENSE_DELTA parameters are the field n_literals and the sections of struct dense_delta.
+ *          WIRE_DENSE_DELTA parameters are the field n_patches and the sections of struct dense_delta.
  *          The top bit of a number of rows: they have two bytes a value also without WIRE_BF16
  *
  * Control requests and their replies (kinds from WIRE_PULL on) go on
@@ -108,7 +108,7 @@ struct wire_run {
 /* A maximal aligned subtree of a worker's lanes, already summed. */
 struct wire_part {
     struct wire_node node;
-    const float *dense;          /* [n_dense of this server] */
+    const float *dense;          /* [n_dense of this server]; with bf16, its reader rounds it */
     const struct wire_run *runs; /* [n_tables] */
     const uint16_t *dense16;     /* in place of `dense` in a decoded message with WIRE_BF16 */
 };
@@ -126,10 +126,13 @@ struct wire_answer {
     uint32_t flags;
     uint64_t updates; /* optimiser updates done so far (skipped steps do not count) */
     size_t n_tables, n_dense;
-    const float *dense;       /* [n_dense] parameters */
-    const uint16_t *dense16;  /* in their place with WIRE_BF16 */
-    const struct dense_delta *delta; /* not NULL: these are encoded in place of dense16 */
+    /* [n_dense] parameters, as the first of these that is not NULL. The first two need WIRE_BF16. */
+    const struct dense_delta *delta;
+    const uint16_t *dense16;
+    const float *dense;
     const float *const *rows; /* [n_tables] -> [n, dim] */
+    /* Decoded, [n_tables] or NULL: a table's rows are here instead if they came in two bytes. */
+    const uint16_t *const *narrow_rows;
     const size_t *n_rows;     /* [n_tables] */
     const bool *rows16;       /* to encode, [n_tables] or NULL: the rows are bf16 values */
 };
@@ -149,7 +152,7 @@ struct wire_pieces {
     bool bf16;   /* floats of this message are narrowed; it is then copied too */
     struct buffer head;
     struct piece *v;
-    bool *narrow; /* the piece stands for floats, of which the upper halves travel */
+    bool *narrow; /* the piece stands for floats, which travel as bfloat16 */
     size_t n, capacity;
     size_t bytes; /* of the message */
 };
@@ -174,10 +177,11 @@ struct wire_room {
     struct wire_run *runs;   /* [max_parts, n_tables] */
     struct wire_keys *pulls; /* [n_tables] */
     const float **rows;      /* [n_tables] */
+    const uint16_t **narrow_rows; /* [n_tables] */
     size_t *n_rows;          /* [n_tables] */
-    float *floats;           /* [capacity] rows of a message with WIRE_BF16 */
+    float *floats;           /* [capacity] gradients of rows in a message with WIRE_BF16 */
     size_t n_floats, capacity;
-    uint16_t *params; /* [n_dense] as all answers with WIRE_DENSE_DELTA so far have left them */
+    struct dense_delta delta;
 };
 enum status wire_room_make(size_t max_parts, size_t n_tables, struct wire_room *out,
                            struct error *err) MUST_USE;

@@ -137,13 +137,14 @@ enum status wire_encode_step(const struct wire_step *m, const size_t *dims,
 static void put_params(struct wire_pieces *p, const struct wire_answer *m)
 {
     const struct dense_delta *c = m->delta;
-    if (!(m->flags & WIRE_BF16)) {
-        put_section(p, m->dense, m->n_dense * sizeof *m->dense);
-    } else if (!c) {
+    if (c) {
+        put_section(p, c->differences, c->n);
+        put_section(p, c->counts, dense_delta_blocks(c->n) * sizeof *c->counts);
+        put_section(p, c->patches, c->n_patches * sizeof *c->patches);
+    } else if (m->dense16) {
         put_section(p, m->dense16, m->n_dense * sizeof *m->dense16);
     } else {
-        put_section(p, c->differences, c->n_literals < c->n ? c->n : 0);
-        put_section(p, c->literals, c->n_literals * sizeof *c->literals);
+        put_floats(p, m->dense, m->n_dense, m->flags & WIRE_BF16);
     }
 }
 
@@ -157,13 +158,13 @@ enum status wire_encode_answer(const struct wire_answer *view, const size_t *dim
 {
     struct wire_answer flagged = *view, *m = &flagged;
     if (m->delta) m->flags |= WIRE_DENSE_DELTA;
-    TRY(reserve_pieces(out, 1 + 2 * (2 + m->n_tables), err));
+    TRY(reserve_pieces(out, 1 + 2 * (3 + m->n_tables), err));
     struct buffer *head = &out->head;
     wire_begin(head, WIRE_ANSWER);
     ANSWER_FIELDS(PUT_FIELD)
     for (size_t t = 0; t < m->n_tables; t++)
         wire_put(head, m->n_rows[t] | (has_rows16(m, t) ? ROWS16 : 0));
-    if (m->delta) wire_put(head, m->delta->n_literals);
+    if (m->delta) wire_put(head, m->delta->n_patches);
     TRY(put_head(out, m->flags, err));
     put_params(out, m);
     for (size_t t = 0; t < m->n_tables; t++)
@@ -180,8 +181,10 @@ enum status wire_room_make(size_t max_parts, size_t n_tables, struct wire_room *
     out->runs = mem_array(max_parts * n_tables, sizeof *out->runs);
     out->pulls = mem_array(n_tables, sizeof *out->pulls);
     out->rows = mem_array(n_tables, sizeof *out->rows);
+    out->narrow_rows = mem_array(n_tables, sizeof *out->narrow_rows);
     out->n_rows = mem_array(n_tables, sizeof *out->n_rows);
-    if (out->parts && out->runs && out->pulls && out->rows && out->n_rows) return ST_OK;
+    if (out->parts && out->runs && out->pulls && out->rows && out->narrow_rows && out->n_rows)
+        return ST_OK;
     wire_room_close(out);
     return mem_error(err, "message views", max_parts * n_tables * sizeof *out->runs);
 }
@@ -192,9 +195,9 @@ void wire_room_close(struct wire_room *r)
     mem_free(r->runs);
     mem_free(r->pulls);
     mem_free(r->rows);
+    mem_free(r->narrow_rows);
     mem_free(r->n_rows);
     mem_free(r->floats);
-    mem_free(r->params);
     *r = (struct wire_room){0};
 }
 
@@ -227,24 +230,21 @@ static const float *get_floats(struct wire_reader *r, struct wire_room *room, ui
     return out;
 }
 
-/* Dense floats stay as they came: who uses them widens them while they are in the cache. */
-static void get_dense(struct wire_reader *r, uint64_t flags, size_t n, const float **dense,
-                      const uint16_t **dense16)
+/* The same, but the floats stay as they came: their user widens them to where it needs them. */
+static void get_in_place(struct wire_reader *r, bool is_narrow, uint64_t n, size_t floats,
+                         const float **wide, const uint16_t **narrow)
 {
-    *dense = flags & WIRE_BF16 ? NULL : wire_get_array(r, n, sizeof **dense);
-    *dense16 = flags & WIRE_BF16 ? wire_get_array(r, n, sizeof **dense16) : NULL;
+    *wide = is_narrow ? NULL : wire_get_array(r, n, floats * sizeof **wide);
+    *narrow = is_narrow ? wire_get_array(r, n, floats * sizeof **narrow) : NULL;
 }
 
-static enum status get_delta(struct wire_reader *r, struct wire_room *room, size_t n,
-                               struct error *err)
+static void get_delta(struct wire_reader *r, size_t n, struct dense_delta *c)
 {
-    struct dense_delta c = {.n = n, .n_literals = (size_t)wire_get(r)};
-    c.differences = wire_get_array(r, c.n_literals == n ? 0 : n, sizeof *c.differences);
-    c.literals = wire_get_array(r, c.n_literals, sizeof *c.literals);
-    if (!room->params && !(room->params = mem_zeroed(n, sizeof *room->params)))
-        return mem_error(err, "dense parameters", n * sizeof *room->params);
-    if (!r->bad && !dense_delta_apply(&c, room->params)) r->bad = true;
-    return ST_OK;
+    *c = (struct dense_delta){.n = n, .n_patches = (size_t)wire_get(r)};
+    c->differences = wire_get_array(r, n, sizeof *c->differences);
+    c->counts = wire_get_array(r, dense_delta_blocks(n), sizeof *c->counts);
+    c->patches = wire_get_array(r, c->n_patches, sizeof *c->patches);
+    if (!r->bad && !dense_delta_is_valid(c)) r->bad = true;
 }
 
 static enum status wrong(struct error *err, const char *what, uint64_t is,
@@ -281,7 +281,7 @@ static void get_step_sections(struct wire_reader *r, struct wire_room *room, uin
     struct copies widening;
     copies_begin(&widening, room->threads);
     for (size_t i = 0; i < n_parts; i++) {
-        get_dense(r, flags, n_dense, &room->parts[i].dense, &room->parts[i].dense16);
+        get_in_place(r, flags & WIRE_BF16, n_dense, 1, &room->parts[i].dense, &room->parts[i].dense16);
         for (size_t t = 0; t < room->n_tables; t++) {
             struct wire_run *run = &room->runs[i * room->n_tables + t];
             run->keys = wire_get_array(r, run->n, sizeof *run->keys);
@@ -324,22 +324,18 @@ enum status wire_decode_step(const struct message *msg, const size_t *dims,
     return ST_OK;
 }
 
-/* room->n_rows are as the message has them. */
-static enum status get_rows(struct wire_reader *r, struct wire_room *room, uint64_t flags,
-                            const size_t *dims, struct error *err)
+/* room->n_rows are as the message has them. True when some table's rows are narrow. */
+static bool get_rows(struct wire_reader *r, struct wire_room *room, uint64_t flags,
+                     const size_t *dims)
 {
-    uint64_t any = 0;
-    for (size_t t = 0; t < room->n_tables; t++) any |= room->n_rows[t] & ROWS16;
-    TRY(reserve_floats(room, any ? WIRE_BF16 : flags, r->bytes, err));
-    struct copies widening;
-    copies_begin(&widening, room->threads);
+    bool any = false;
     for (size_t t = 0; t < room->n_tables; t++) {
-        uint64_t form = room->n_rows[t] & ROWS16 ? WIRE_BF16 : flags;
+        bool narrow = flags & WIRE_BF16 || room->n_rows[t] & ROWS16;
         room->n_rows[t] &= ~ROWS16;
-        room->rows[t] = get_floats(r, room, form, room->n_rows[t], dims[t], &widening);
+        get_in_place(r, narrow, room->n_rows[t], dims[t], &room->rows[t], &room->narrow_rows[t]);
+        any |= narrow;
     }
-    copies_finish(&widening);
-    return ST_OK;
+    return any;
 }
 
 enum status wire_decode_answer(const struct message *msg, const size_t *dims,
@@ -357,24 +353,21 @@ enum status wire_decode_answer(const struct message *msg, const size_t *dims,
     if (n_tables != room->n_tables) return wrong(err, "tables", n_tables, room->n_tables);
     if (n_dense != expect_dense) return wrong(err, "dense parameters", n_dense, expect_dense);
     for (size_t t = 0; t < room->n_tables; t++) room->n_rows[t] = (size_t)wire_get(&r);
-    const float *dense = NULL;
-    const uint16_t *dense16;
+    struct wire_answer a = {.step = step,
+                            .flags = (uint32_t)flags & ~(uint32_t)WIRE_DENSE_DELTA,
+                            .updates = updates,
+                            .n_tables = room->n_tables,
+                            .n_dense = expect_dense,
+                            .rows = room->rows,
+                            .n_rows = room->n_rows};
     if (flags & WIRE_BF16 && flags & WIRE_DENSE_DELTA) {
-        TRY(get_delta(&r, room, expect_dense, err));
-        dense16 = room->params;
+        get_delta(&r, expect_dense, &room->delta);
+        a.delta = &room->delta;
     } else {
-        get_dense(&r, flags, expect_dense, &dense, &dense16);
+        get_in_place(&r, flags & WIRE_BF16, expect_dense, 1, &a.dense, &a.dense16);
     }
-    TRY(get_rows(&r, room, flags, dims, err));
+    if (get_rows(&r, room, flags, dims)) a.narrow_rows = room->narrow_rows;
     TRY(wire_close(&r, err));
-    *out = (struct wire_answer){.step = step,
-                                .flags = (uint32_t)flags & ~(uint32_t)WIRE_DENSE_DELTA,
-                                .updates = updates,
-                                .n_tables = room->n_tables,
-                                .n_dense = expect_dense,
-                                .dense = dense,
-                                .dense16 = dense16,
-                                .rows = room->rows,
-                                .n_rows = room->n_rows};
+    *out = a;
     return ST_OK;
 }

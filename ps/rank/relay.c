@@ -3,7 +3,6 @@
 #include "ps/rank/relay.h"
 
 #include <assert.h>
-#include <string.h>
 
 #include "common/net/copies.h"
 #include "common/base/mem.h"
@@ -31,7 +30,7 @@ struct relay {
     uint64_t n_sent, n_answered;
 
     /* The answer to a worker. */
-    float *dense;       /* [n_dense] floats, or bfloat16 */
+    float *dense;       /* [n_dense] */
     const float **rows; /* [n_tables] into memory */
     size_t *n_rows;     /* [n_tables] */
     struct buffer memory;
@@ -45,7 +44,7 @@ static enum status allocate(struct relay *r, struct error *err)
     ARENA_ARRAY(a, r->workers, r->n_workers);
     ARENA_ARRAY(a, r->messages, r->n_workers);
     ARENA_ARRAY(a, r->links, r->n_servers);
-    ARENA_WITH(mem_array, a, r->dense, r->spec.server->n_dense);
+    ARENA_ARRAY(a, r->dense, r->spec.server->n_dense);
     ARENA_ARRAY(a, r->rows, r->n_tables);
     ARENA_ARRAY(a, r->n_rows, r->n_tables);
     for (size_t i = 0; i < LINK_MAX_AWAITED; i++)
@@ -164,18 +163,13 @@ static struct wire_answer common_answer(struct relay *r)
                               .n_tables = r->n_tables,
                               .n_dense = r->spec.server->n_dense,
                               .dense = r->dense,
-                              .dense16 = (const void *)r->dense,
                               .rows = r->rows,
                               .n_rows = r->n_rows};
     struct copies copies;
     copies_begin(&copies, r->spec.threads);
     for (const struct link *l = r->links; l < r->links + r->n_servers; l++) {
-        const struct wire_answer *a = &l->answer;
-        bool narrow = a->flags & WIRE_BF16;
-        size_t size = narrow ? sizeof *a->dense16 : sizeof *a->dense;
-        all.flags |= a->flags;
-        copies_add(&copies, COPY_BYTES, (char *)r->dense + l->dense.first * size,
-                   narrow ? (const void *)a->dense16 : a->dense, a->n_dense * size);
+        all.flags |= l->answer.flags;
+        link_copy_dense(l, r->dense, r->dense, &copies);
     }
     copies_finish(&copies);
     return all;
@@ -187,12 +181,14 @@ static void pick_rows(const struct relay *r, size_t table, const uint32_t *indic
 {
     const struct link *l = r->links;
     size_t dim = r->spec.dim[table], before = 0;
+    struct copies copies;
+    copies_begin(&copies, NULL);
     for (size_t i = 0; i < n; i++) {
         for (; indices[i] >= before + l->answer.n_rows[table]; l++)
             before += l->answer.n_rows[table];
-        memcpy(out + i * dim, l->answer.rows[table] + (indices[i] - before) * dim,
-               dim * sizeof *out);
+        link_copy_rows(l, table, indices[i] - before, 1, out + i * dim, &copies);
     }
+    copies_finish(&copies);
 }
 
 /* The rows of one worker's answer. */

@@ -137,14 +137,14 @@ static enum status answer_all(struct server_loop *r, struct error *err)
     struct server *s = r->server;
     size_t n = s->n_senders, first = partition_part(n, s->spec.index, s->spec.n_servers).end;
     struct dense_delta delta;
-    if (s->spec.bf16) delta = dense_delta_encode(&s->sent);
+    bool has_delta = s->spec.bf16 && dense_delta_encode(&s->sent, &delta);
     s->stats.traffic = 0;
     for (size_t k = 0; k < n; k++) {
         size_t i = (first + k) % n;
         struct wire_answer a;
         enum status st = server_answer(s, i, &a, err);
         if (st != ST_OK) return answer_failure(r, st, err);
-        if (s->spec.bf16) a.delta = &delta;
+        if (has_delta) a.delta = &delta;
         TRY(sender_answer(&r->senders[i], &a, err));
         sender_release(&r->senders[i]);
         s->stats.traffic += r->senders[i].bytes;

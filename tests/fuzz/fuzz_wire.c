@@ -44,8 +44,13 @@ static void decode_answer(const struct message *m, struct wire_room *room)
     struct wire_answer a;
     struct error err;
     if (wire_decode_answer(m, dims, DENSE, room, &a, &err) != ST_OK) return;
-    sink += sum_dense(a.flags, a.dense, a.dense16);
-    for (size_t t = 0; t < a.n_tables; t++) sink += sum(a.rows[t], a.n_rows[t] * dims[t] * 4);
+    float params[DENSE] = {0};
+    if (a.delta) dense_delta_apply(a.delta, 0, DENSE, params, params);
+    sink += a.delta ? sum(params, sizeof params) : sum_dense(a.flags, a.dense, a.dense16);
+    for (size_t t = 0; t < a.n_tables; t++) {
+        size_t n = a.n_rows[t] * dims[t];
+        sink += a.narrow_rows && a.narrow_rows[t] ? sum(a.narrow_rows[t], n * 2) : sum(a.rows[t], n * 4);
+    }
 }
 
 static void decode_dense(struct wire_reader *r)

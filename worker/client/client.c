@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "common/net/copies.h"
 #include "worker/client/client_impl.h"
 
 /* ---- create ---- */
@@ -188,61 +187,73 @@ static enum status make_room(const struct client *c, struct exchange *x, size_t 
     return ST_OK;
 }
 
-static void copy_dense(const struct client *c, const struct link *l, struct exchange *x)
+/* The previous parameters. If nobody needs them, x takes over their array: that one is in the
+ * cache, and a delta is applied in place. */
+static const float *previous_dense(struct client *c, struct exchange *x)
 {
-    const struct wire_answer *a = &l->answer;
-    bool narrow = a->flags & WIRE_BF16;
-    struct copies dense;
-    copies_begin(&dense, c->spec.threads);
-    copies_add(&dense, narrow ? COPY_WIDEN : COPY_BYTES, x->dense + l->dense.first,
-               narrow ? (const void *)a->dense16 : a->dense, a->n_dense * sizeof *x->dense);
-    copies_finish(&dense);
+    struct exchange *previous = &c->exchanges[(c->n_here + c->depth - 1) % c->depth];
+    float *dense = previous->dense;
+    if (previous->step < c->oldest_dense) {
+        previous->dense = x->dense;
+        x->dense = dense;
+    }
+    return dense;
 }
 
 /* Rows of several servers, laid end to end. */
-static enum status lay_out(struct client *c, struct exchange *x, struct error *err)
+static enum status lay_out(struct client *c, struct exchange *x, struct copies *todo,
+                           struct error *err)
 {
-    struct copies rows;
-    copies_begin(&rows, c->spec.threads);
     for (size_t t = 0; t < c->spec.n_tables; t++) {
         TRY(make_room(c, x, t, err));
         float *at = x->rows[t];
-        for (size_t i = 0; i < c->n_route; i++) {
-            size_t n = c->route[i].answer.n_rows[t] * c->dim[t];
-            copies_add(&rows, COPY_BYTES, at, c->route[i].answer.rows[t], n * sizeof *at);
-            at += n;
+        for (const struct link *l = c->route; x->asked[t] && l < c->route + c->n_route; l++) {
+            link_copy_rows(l, t, 0, l->answer.n_rows[t], at, todo);
+            at += l->answer.n_rows[t] * c->dim[t];
         }
     }
-    copies_finish(&rows);
-    x->answer.n_dense = c->spec.n_dense;
-    x->answer.dense = x->dense;
     x->answer.rows = (const float *const *)x->rows;
     x->answer.n_rows = x->asked;
     return ST_OK;
 }
 
-/* Of the next step, of all servers. That of this host comes first, and is copied while the
- * others travel. */
+/* Of the next step, of all servers. That of this host comes first. */
 static enum status take_answers(struct client *c, struct error *err)
 {
     struct exchange *x = &c->exchanges[c->n_here % c->depth];
+    const float *before = previous_dense(c, x);
     uint32_t flags = 0;
+    struct copies todo;
     assert(c->n_here < c->n_begun);
+    copies_begin(&todo, c->spec.threads);
     for (size_t i = 0; i < c->n_route; i++) {
         struct link *l = &c->route[(c->first_sent + c->n_route - 1 - i) % c->n_route];
         TRY(receive(c, l, x->step, err));
-        if (copies(c)) copy_dense(c, l, x);
+        if (copies(c)) link_copy_dense(l, before, x->dense, &todo);
         flags |= l->answer.flags;
     }
     for (size_t t = 0; t < c->spec.n_tables; t++)
         TRY(link_check_rows(c->route, c->n_route, t, x->asked[t], err));
-    x->answer = c->route[0].answer;
-    x->answer.flags = flags;
-    if (copies(c)) TRY(lay_out(c, x, err));
+    const struct wire_answer *first = &c->route->answer;
+    x->answer = (struct wire_answer){.step = first->step,
+                                     .flags = flags,
+                                     .updates = first->updates,
+                                     .n_tables = c->spec.n_tables,
+                                     .n_dense = c->spec.n_dense,
+                                     .dense = copies(c) ? x->dense : first->dense,
+                                     .rows = first->rows,
+                                     .n_rows = first->n_rows};
+    if (copies(c) || first->narrow_rows) TRY(lay_out(c, x, &todo, err));
+    copies_finish(&todo);
     for (size_t i = 0; c->net && copies(c) && i < c->n_route; i++) link_release(&c->route[i]);
     c->n_here++;
     if (c->net && c->n_here == c->n_begun) transport_async_progress(c->net, false);
     return ST_OK;
+}
+
+void client_retire_dense(struct client *c, uint64_t step)
+{
+    c->oldest_dense = step;
 }
 
 enum status client_step_end(struct client *c, struct wire_answer *out, struct error *err)

@@ -31,7 +31,7 @@ struct client_spec {
     size_t n_dense;    /* P */
     size_t max_parts;  /* parts of one push at most */
     size_t depth;      /* steps begun whose answers are awaited or in use; 0 is 1 */
-    bool bf16;         /* gradients are rounded (common/base/bfloat16.h), and travel so */
+    bool bf16;         /* gradients travel as bfloat16 (common/base/bfloat16.h) */
     struct threads *threads; /* borrowed; they share the copying in steps. May be NULL */
 };
 
@@ -64,6 +64,10 @@ enum status client_update(struct client *c, struct threads *threads, struct erro
  * gradient is not finite. */
 enum status client_step_end(struct client *c, struct wire_answer *out,
                             struct error *err) MUST_USE;
+
+/* The dense parameters in the answers to messages before this step are not read again, so the next
+ * answer may overwrite them. Optional. */
+void client_retire_dense(struct client *c, uint64_t step);
 
 /* ---- control: between steps; any worker unless said otherwise ---- */
 

@@ -41,6 +41,7 @@ struct client {
     struct exchange *exchanges; /* [depth] */
     size_t depth;
     uint64_t n_begun, n_here, n_ended; /* steps sent, answered, and answered to the caller */
+    uint64_t oldest_dense;             /* see client_retire_dense() */
     size_t *done; /* [n_tables] rows copied so far */
 };
 

@@ -416,16 +416,6 @@ static size_t reduce_dense(const struct step_slot *slot, size_t first, size_t en
     return left;
 }
 
-/* Sums round what they add; this is for a part in which one lane alone has rows. */
-static void round_single(const struct step_slot *slot, const struct lane_subtree *p, float *const *grad,
-                         struct range r)
-{
-    size_t n = 0, single = 0;
-    for (size_t lane = p->first; lane < p->end; lane++)
-        if (present(slot, lane) && !n++) single = lane;
-    if (n == 1) bfloat16_round(r.end - r.first, grad[single] + r.first);
-}
-
 /* Long rows are summed piece by piece; the tree is the same for each float. train.lanes is
  * 2^MAX_LEVELS at most. */
 enum { ROW_PIECE = 256, MAX_LEVELS = 16 };
@@ -521,7 +511,6 @@ void lanes_reduce(struct lanes *l, size_t s, float *const *grad, float *const *c
     struct range dense = whole_lines(l->n_params, thread, n_threads);
     for (size_t p = 0; p < l->n_parts; p++) {
         const struct lane_subtree *part = &l->parts[p];
-        if (l->bf16) round_single(slot, part, grad, dense);
         if (part->end - part->first == 1) continue;
         reduce_pieces(slot, part->first, part->end, grad, dense, l->bf16);
         for (size_t t = 0; t < l->n_tables; t++) {

@@ -25,7 +25,7 @@ struct lanes_spec {
     const size_t *max_keys; /* [n_tables] distinct keys of one lane at most */
     size_t n_params;
     size_t n_slots; /* steps in flight */
-    bool bf16; /* dense gradients and all sums are rounded (common/base/bfloat16.h); rows come so */
+    bool bf16; /* sums and their terms are rounded (common/base/bfloat16.h); rows come so */
     struct threads *threads; /* borrowed */
 };
 

@@ -80,7 +80,11 @@ uint64_t reply_queue_prefetch_end(const struct reply_queue *q, uint64_t updates)
 void reply_queue_push(struct reply_queue *q, const struct wire_step *m,
                       uint64_t pull_step)
 {
+    const struct staleness *s = &q->spec.staleness;
     assert(q->n_sent - q->n_received < q->depth);
+    /* The steps before m->step are computed. */
+    client_retire_dense(q->spec.client,
+                        staleness_version(m->step, s->network, s->warmup));
     q->ring[q->n_sent++ % q->depth] = (struct step_reply){
         .updates = m->step, .pull_step = pull_step, .pushed = !(m->flags & WIRE_NO_PUSH)};
     if (pull_step != NO_STEP) q->next_pull++;

@@ -430,7 +430,7 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
         message.flags |= WIRE_NONFINITE;
     } else if (t->n_local) {
         start = clock_seconds();
-        if (t->n_local > 1 || t->bf16) threads_run(t->spec.threads, "reduce", reduce_phase, t);
+        if (t->n_local > 1) threads_run(t->spec.threads, "reduce", reduce_phase, t);
         message.parts = lanes_parts(t->lanes, slot, t->grads, (float *const *const *)t->row_grads, &message.n_parts);
         t->times.keys += clock_seconds() - start;
     }

@@ -40,7 +40,7 @@ static void test_every_value(void **state)
             exponent ? ldexp(128 + fraction, exponent - 134) : ldexp(fraction, -133);
         assert_true((double)x == (h & 0x8000 ? -want : want));
         assert_true(rounded(x) == x);
-        bfloat16_pack(1, &x, &back);
+        bfloat16_from_floats(1, &x, &back);
         assert_int_equal(back, h);
     }
 }

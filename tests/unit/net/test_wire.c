@@ -200,10 +200,12 @@ static void test_rows_of_16_bits(void **state)
     assert_int_equal(before - bytes, sizeof narrow / 2);
     assert_int_equal(wire_room_make(1, TABLES, &room, NULL), ST_OK);
     assert_int_equal(wire_decode_answer(&(struct message){data, bytes}, dims, 0, &room, &got, NULL), ST_OK);
-    for (size_t t = 0; t < TABLES; t++) {
-        assert_int_equal(got.n_rows[t], n_rows[t]);
-        assert_memory_equal(got.rows[t], rows[t], n_rows[t] * dims[t] * sizeof(float));
-    }
+    assert_memory_equal(got.n_rows, n_rows, sizeof n_rows);
+    float widened[12];
+    bfloat16_to_floats(12, got.narrow_rows[0], widened);
+    assert_memory_equal(widened, narrow, sizeof narrow);
+    assert_null(got.narrow_rows[1]);
+    assert_memory_equal(got.rows[1], wide, n_rows[1] * dims[1] * sizeof(float));
     wire_room_close(&room);
     wire_pieces_close(&pieces);
     mem_free(data);
@@ -425,7 +427,7 @@ static void test_out_of_memory(void **state)
     (void)state;
     struct sample s;
     make_sample(&s);
-    for (uint64_t k = 1; k < 10; k++) {
+    for (uint64_t k = 1; k <= 10; k++) {
         struct wire_pieces pieces = {0};
         struct wire_room room;
         mem_fail_at(k);
@@ -433,7 +435,7 @@ static void test_out_of_memory(void **state)
         if (st == ST_OK) st = wire_room_make(2, TABLES, &room, NULL);
         if (st == ST_OK) wire_room_close(&room);
         mem_fail_at(0);
-        assert_int_equal(st, k <= 8 ? ST_NOMEM : ST_OK);
+        assert_int_equal(st, k <= 9 ? ST_NOMEM : ST_OK);
         wire_pieces_close(&pieces);
     }
 }
