@@ -15,6 +15,7 @@ add_executable(mtps
   cmd/cmd_init.c cmd/cmd_launch.c cmd/cmd_plan.c cmd/cmd_predict.c cmd/cmd_report.c cmd/cmd_serve.c
   cmd/cmd_top.c cmd/cmd_train.c cmd/cmd_verify_export.c cmd/predict_bundle.c cmd/verify_onnx.c
   job/follow_job.c job/job.c job/layout.c job/scoring.c job/start_check.c
+  passes/cmd_passes.c passes/pass_list.c passes/pass_request.c
   plan/estimate.c plan/step_trial.c)
 target_link_libraries(mtps PRIVATE
   mtps::compare mtps::report mtps::init mtps::launch mtps::cli mtps::export mtps::http mtps::worker mtps::ps mtps::synth mtps::prepared mtps::model mtps::store mtps::net mtps::math PkgConfig::JANSSON)

@@ -104,6 +104,7 @@ int cmd_serve(int argc, char **argv);
 int cmd_bench(int argc, char **argv);
 int cmd_version(int argc, char **argv);
 int cmd_launch(int argc, char **argv);
+int cmd_passes(int argc, char **argv);
 int cmd_top(int argc, char **argv);
 int cmd_plan(int argc, char **argv);
 

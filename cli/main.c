@@ -23,6 +23,7 @@ static const struct command commands[] = {
     {"plan", cmd_plan, "estimate the memory, traffic and time of a training run"},
     {"launch", cmd_launch, "train on many hosts and restart after failures"},
     {"top", cmd_top, "show the live status of a training run"},
+    {"passes", cmd_passes, "list, accept or roll back the passes of a followed log"},
     {"eval", cmd_eval, "print the metrics of a checkpoint on held-out data"},
     {"predict", cmd_predict, "write a score for every row"},
     {"export", cmd_export, "export a checkpoint as a bundle or as ONNX, for inference"},

@@ -82,7 +82,8 @@ static void visit_metrics(void *arg, const struct run_log_line *line)
     if (number(line->json, "version") > 0) replace_line(&latest->version, line);
     if (strcmp(line->kind, "pass") != 0) return;
     replace_line(&latest->pass, line);
-    replace_line(number(line->json, "aside") > 0 ? &latest->aside : &latest->learnt, line);
+    replace_line(number(line->json, "aside") > 0 ? &latest->aside : &latest->learnt,
+                 line);
 }
 
 static void visit_attempt(void *arg, const struct run_log_line *line)
@@ -107,7 +108,8 @@ static void show_progress(const json_t *train)
     double epoch = number(train, "epoch"), speed = number(train, "rows_per_s");
     printf("progress     step %.0f", step);
     if (total > 0) printf(" of %.0f (%.0f%%)", total, 100 * step / total);
-    printf("  epoch %.2f  %.3gk rows/s", epoch, speed / 1e3);
+    if (epoch > 0) printf("  epoch %.2f", epoch);
+    printf("  %.3gk rows/s", speed / 1e3);
     if (total > step && speed > 0)
         printf("  %s left",
                duration_text((total - step) * number(train, "batch_size") / speed, left));
@@ -139,7 +141,9 @@ static void show_finding(const char *title, const json_t *pass, const char *key)
 {
     char text[1024];
     const char *why = json_string_value(json_object_get(pass, key));
-    if (why) printf("%-11s  pass %.0f: %s\n", title, number(pass, "pass"), printable(why, text));
+    if (why)
+        printf("%-11s  pass %.0f: %s\n", title, number(pass, "pass"),
+               printable(why, text));
 }
 
 static void show_passes(const struct latest_lines *latest, double now)
@@ -148,15 +152,20 @@ static void show_passes(const struct latest_lines *latest, double now)
     const char *task;
     json_t *values;
     printf("%-11s  %.0f, %.0f rows, %s ago\n", "pass", number(latest->pass, "pass"),
-           number(latest->pass, "rows"), duration_text(now - number(latest->pass, "t"), age));
+           number(latest->pass, "rows"),
+           duration_text(now - number(latest->pass, "t"), age));
     if (json_object_get(latest->pass, "lag_s"))
         printf("%-11s  %s, %.0f files waiting\n", "lag",
-               duration_text(number(latest->pass, "lag_s"), age), number(latest->pass, "backlog"));
-    if (latest->version) printf("%-11s  %.0f\n", "version", number(latest->version, "version"));
+               duration_text(number(latest->pass, "lag_s"), age),
+               number(latest->pass, "backlog"));
+    if (latest->version)
+        printf("%-11s  %.0f\n", "version", number(latest->version, "version"));
     show_finding("set aside", latest->aside, "why");
-    if (number(latest->learnt, "held") > 0) show_finding("held back", latest->learnt, "model_why");
+    if (number(latest->learnt, "held") > 0)
+        show_finding("held back", latest->learnt, "model_why");
     show_finding("new task", latest->learnt, "waiting");
-    if (latest->learnt) printf("pass %.0f, before it was learnt\n", number(latest->learnt, "pass"));
+    if (latest->learnt)
+        printf("pass %.0f, before it was learnt\n", number(latest->learnt, "pass"));
     json_object_foreach(json_object_get(latest->learnt, "tasks"), task, values)
         show_values(task, values);
 }

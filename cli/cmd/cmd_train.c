@@ -25,7 +25,7 @@
 #include "worker/ckpt/saver.h"
 #include "worker/session/signals.h"
 
-enum { LOCK_WAIT_S = 3, KEY_PAUSE_FD = 0x200, KEY_FOLLOW, KEY_PUBLISH, KEY_REPLAY };
+enum { LOCK_WAIT_S = 3, KEY_PAUSE_FD = 0x200, KEY_FOLLOW, KEY_PUBLISH, KEY_REPLAY, KEY_REQUESTS_ONLY };
 
 enum resume { RESUME_AUTO, RESUME_REQUIRE, RESUME_NEVER };
 
@@ -35,7 +35,7 @@ struct args {
     char servers_on[4096]; /* as an assignment */
     char publish[4 * PATH_MAX]; /* likewise */
     enum resume resume;
-    bool dry_run, follow;
+    bool dry_run, requests_only, follow;
     const char *replay;
     uint64_t until; /* 0: the end */
     int pause_fd;   /* 0: none */
@@ -73,6 +73,10 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         if (key == KEY_REPLAY) a->replay = arg;
         a->common.sets[a->common.n_sets++] = "follow.enabled=true";
         return 0;
+    case KEY_REQUESTS_ONLY:
+        a->requests_only = true;
+        a->common.sets[a->common.n_sets++] = "follow.stop_when_idle=0";
+        return 0;
     case KEY_PUBLISH:
         if (settings_assign_bytes("follow.publish", arg) > sizeof a->publish)
             argp_error(state, "--publish: the path is too long");
@@ -103,6 +107,7 @@ static const struct argp_option options[] = {
      "is given too", 0},
     {"publish", KEY_PUBLISH, "DIR", 0,
      "write the model to this folder as numbered versions for 'mtps serve'", 0},
+    {"requests-only", KEY_REQUESTS_ONLY, NULL, OPTION_HIDDEN, "for mtps passes: end after the requests", 0},
     {"pause-fd", KEY_PAUSE_FD, "FD", OPTION_HIDDEN, "for mtps compare: see worker/pause.h", 0},
     {"resume", 'r', "WHEN", 0,
      "whether to resume from the newest checkpoint in the run directory: auto resumes if there is "
@@ -629,6 +634,7 @@ static enum status follow(const struct args *a, struct job *j, struct place *p, 
     const struct follow_job spec = {.job = j,
                                     .replay = a->replay,
                                     .follows = a->follow || !a->replay,
+                                    .requests_only = a->requests_only,
                                     .run = {.crew = &j->crew,
                                             .threads = j->threads,
                                             .run_dir = run_dir,

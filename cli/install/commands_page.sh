@@ -17,6 +17,7 @@ printf '%s\n' "$records" | awk -F '\t' '
     BEGIN { # A test runs all other examples.
         untested["init"] = "needs your own data files"
         untested["launch"] = "needs several hosts"
+        untested["passes"] = "needs a job that follows a log"
         untested["serve"] = "runs until it is stopped"
     }
     function escape(text) { gsub(/[|*<]/, "\\\\&", text); return text }

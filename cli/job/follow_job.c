@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "build_id.h"
 #include "cli/job/layout.h"
@@ -287,7 +288,8 @@ static enum status open_journal(struct following *g, struct error *err)
 
         .change = &g->change,
         .replay = g->f->replay,
-        .follows = g->f->follows};
+        .follows = g->f->follows,
+        .requests_only = g->f->requests_only};
     TRY(stage_check_settings(g->wanted, err));
     TRY(stage_open_journal(&g->request, &g->journal, err));
     /* Lanes may grow only after an orderly stop, so that a kill never changes the bits. */
@@ -296,6 +298,9 @@ static enum status open_journal(struct following *g, struct error *err)
         g->request.n_workers = j->crew.n_workers;
     json_t *start = json_pack("{s:s, s:i}", "build", MTPS_BUILD_ID, "ranks",
                               j->net ? transport_size(j->net) : 1);
+    char directory[PATH_MAX]; /* for `mtps passes`, which may start the job again */
+    if (getcwd(directory, sizeof directory))
+        json_object_set_new(start, "directory", json_string(directory));
     enum status st = journal_add(g->journal, "start", start, err);
     json_decref(start);
     return st;

@@ -11,6 +11,7 @@ struct follow_job {
     struct job *job; /* the leader has locked its run directory */
     const char *replay;
     bool follows;        /* after the journal's end */
+    bool requests_only;  /* as in struct follow_request */
     struct run_spec run; /* with the members that all stages share */
     /* Each stage opens these anew. The caller closes the last ones. */
     struct report **report;

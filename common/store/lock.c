@@ -138,6 +138,17 @@ enum status lock_take(const char *dir, double wait_s, struct lock **out,
     return st;
 }
 
+bool lock_is_held(const char *dir)
+{
+    char path[4096];
+    snprintf(path, sizeof path, "%s/LOCK", dir);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return errno != ENOENT;
+    bool is_held = flock(fd, LOCK_SH | LOCK_NB) != 0;
+    close(fd);
+    return is_held;
+}
+
 bool lock_is_weak(const struct lock *l)
 {
     return l->weak;

@@ -20,4 +20,7 @@ bool lock_is_weak(const struct lock *l);
 bool lock_is_ours(const struct lock *l); /* re-reads the owner record */
 void lock_release(struct lock *l);
 
+/* Whether a job holds the lock, without taking it. True if the file system cannot tell. */
+bool lock_is_held(const char *dir);
+
 #endif

@@ -42,6 +42,7 @@ struct follow_run {
     const struct follow_spec *follow;
     const struct run_spec *spec;
     const struct settings *settings;
+    struct gates *gates;
     struct train_run run; /* run.state has the step */
     /* The checkpoint with the state of the hooks: resumed, or this run's own that the stage
      * hot-starts from. NULL in a new run. */

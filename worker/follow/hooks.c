@@ -1,20 +1,21 @@
 /* Connects the loop with the guard, the publisher and eviction by time. */
 #include "worker/follow/follow_run.h"
+#include "worker/follow/gates.h"
 #include "worker/follow/versions.h"
 
-enum status hooks_open(UNUSED struct follow_run *f, UNUSED struct error *err)
+enum status hooks_open(struct follow_run *f, struct error *err)
 {
-    return ST_OK;
+    return gates_open(f, err);
 }
 
-void hooks_close(UNUSED struct follow_run *f)
+void hooks_close(struct follow_run *f)
 {
+    gates_close(f->gates);
 }
 
-enum status hooks_judge(UNUSED struct follow_run *f, UNUSED struct follow_pass *p,
-                        UNUSED struct error *err)
+enum status hooks_judge(struct follow_run *f, struct follow_pass *p, struct error *err)
 {
-    return ST_OK;
+    return gates_judge(f, p, err);
 }
 
 enum status hooks_before_pass(UNUSED struct follow_run *f,
@@ -24,36 +25,42 @@ enum status hooks_before_pass(UNUSED struct follow_run *f,
     return ST_OK;
 }
 
-enum status hooks_after_step(UNUSED void *follow_run, UNUSED const struct trainer *t,
-                             UNUSED uint64_t index, UNUSED uint64_t n_steps,
-                             UNUSED struct error *err)
+enum status hooks_after_step(void *follow_run, const struct trainer *t, uint64_t index,
+                             uint64_t n_steps, UNUSED struct error *err)
 {
+    const struct follow_run *f = follow_run;
+    gates_after_step(f->gates, t, index, n_steps);
     return ST_OK;
 }
 
-static struct version_offer offer_of(UNUSED const struct follow_run *f)
+static struct version_offer offer_of(const struct follow_run *f)
 {
-    return (struct version_offer){.fit = true};
+    const struct review *review = gates_review(f->gates);
+    return (struct version_offer){.fit = review->fit, .withheld = review->withheld};
 }
 
 enum status hooks_after_pass(struct follow_run *f, const struct follow_pass *p,
                              struct error *err)
 {
+    TRY(gates_after_pass(f, p, err));
     const struct version_offer offer = offer_of(f);
-    return p->aside ? ST_OK : versions_after_pass(f, p, &offer, err);
+    if (!p->aside) TRY(versions_after_pass(f, p, &offer, err));
+    if (leads(&f->run)) gates_report_pass(f, p);
+    return ST_OK;
 }
 
 enum status hooks_caught_up(struct follow_run *f, struct error *err)
 {
     const struct version_offer offer = offer_of(f);
-    return versions_caught_up(f, &offer, err);
+    TRY(versions_caught_up(f, &offer, err));
+    if (leads(&f->run)) gates_report_version(f);
+    return ST_OK;
 }
 
-enum status hooks_list_state(UNUSED struct follow_run *f, size_t *n,
-                             UNUSED struct error *err)
+enum status hooks_list_state(struct follow_run *f, size_t *n, struct error *err)
 {
     *n = 0;
-    return ST_OK;
+    return gates_state(f->gates, &f->arrays[(*n)++], err);
 }
 
 void hooks_idle(UNUSED struct follow_run *f)

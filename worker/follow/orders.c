@@ -181,6 +181,15 @@ static enum status serve_request(struct follow_run *f, const json_t *request,
     return st;
 }
 
+static enum status serve_sync(const struct follow_run *f, const char *name,
+                              struct error *err)
+{
+    struct error why = {0};
+    struct publisher *publisher = f->spec->publisher;
+    bool failed = publisher && publisher_wait(publisher, &why) != ST_OK;
+    return request_answer(f->spec->run_dir, name, failed ? &why : NULL, err);
+}
+
 /* ---- the choice ---- */
 
 static bool is_checkpoint_due(const struct follow_run *f)
@@ -204,8 +213,14 @@ static enum status order_live(struct follow_run *f, struct order *out, struct er
         return ST_OK;
     }
     json_t *request = request_next(f->spec->run_dir, name);
-    if (!request) return order_new(f, out, err);
-    enum status st = serve_request(f, request, name, out, err);
+    if (!request && !f->follow->request->requests_only) return order_new(f, out, err);
+    if (!request) {
+        out->kind = ORDER_FINISH;
+        return ST_OK;
+    }
+    enum status st = journal_is(request, "sync")
+                         ? serve_sync(f, name, err)
+                         : serve_request(f, request, name, out, err);
     json_decref(request);
     return st;
 }

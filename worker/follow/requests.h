@@ -3,6 +3,7 @@
  *
  *   RUN_DIR/requests/NAME.json     {"kind": "accept", "pass": N}
  *                                  {"kind": "rollback", "pass": N, "last": M}
+ *                                  {"kind": "sync"}, answered when all before it is published
  *   RUN_DIR/requests/NAME.answer   {}, or {"error": TEXT, "hint": TEXT}
  *
  * The job writes the answer once the journal has the request, and deletes the request.

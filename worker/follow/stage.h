@@ -22,6 +22,7 @@ struct follow_request {
     const char *replay; /* the run directory whose journal is replayed, or NULL */
     struct postponed_change *change; /* which lasts from stage to stage */
     bool follows;                    /* new files are wanted after the journal's end */
+    bool requests_only; /* but the job ends once it has served the requests */
 };
 
 /* ST_USAGE if the configuration cannot follow a log. Logs the keys that are ignored. */

@@ -57,11 +57,12 @@ static void put_label(struct buffer *b, const char *name, const char *value)
 
 static void put_family(struct pass_report *r, const char *name, const char *help)
 {
-    buffer_printf(&r->text, "# HELP mtps_follow_%s %s\n# TYPE mtps_follow_%s %s\n", name, help,
-                  name, strstr(name, "_total") ? "counter" : "gauge");
+    buffer_printf(&r->text, "# HELP mtps_follow_%s %s\n# TYPE mtps_follow_%s %s\n", name,
+                  help, name, strstr(name, "_total") ? "counter" : "gauge");
 }
 
-static void put_sample(struct pass_report *r, const char *name, const char *task, double value)
+static void put_sample(struct pass_report *r, const char *name, const char *task,
+                       double value)
 {
     buffer_printf(&r->text, "mtps_follow_%s{", name);
     put_label(&r->text, "run", r->settings->name);
@@ -81,12 +82,15 @@ static void put_job(struct pass_report *r)
         {"pass_timestamp_seconds", r->time, "When the latest pass ended."},
         {"lag_seconds", r->lag_s, "The age of its newest file at that time."},
         {"backlog_files", (double)r->backlog, "Complete files that were waiting then."},
-        {"version", (double)r->version, "The newest published version; 0 if there is none."},
+        {"version", (double)r->version,
+         "The newest published version; 0 if there is none."},
         {"passes_learnt_total", (double)r->learnt, "Passes that were learnt."},
         {"passes_set_aside_total", (double)r->aside, "Passes that were set aside."},
         {"rows_total", (double)r->rows, "Rows that were learnt."},
-        {"set_aside_in_a_row", (double)r->aside_in_a_row, "Passes set aside since one was learnt."},
-        {"held_in_a_row", (double)r->held_in_a_row, "Passes learnt since the model was last fit."},
+        {"set_aside_in_a_row", (double)r->aside_in_a_row,
+         "Passes set aside since one was learnt."},
+        {"held_in_a_row", (double)r->held_in_a_row,
+         "Passes learnt since the model was last fit."},
     };
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
         put_family(r, all[i].name, all[i].help);
@@ -96,17 +100,21 @@ static void put_job(struct pass_report *r)
 
 static void put_tasks(struct pass_report *r)
 {
-    static const char *const metrics[] = {"auc", "logloss", "pcoc", "mae", "rmse", "label_mean"};
+    static const char *const metrics[] = {"auc", "logloss", "pcoc",
+                                          "mae", "rmse",    "label_mean"};
     const struct settings *s = r->settings;
     for (size_t i = 0; i < sizeof metrics / sizeof *metrics; i++) {
         for (size_t k = 0, n = 0; k < s->n_tasks; k++) {
-            json_t *v = json_object_get(json_object_get(r->tasks, s->tasks[k].name), metrics[i]);
+            json_t *v =
+                json_object_get(json_object_get(r->tasks, s->tasks[k].name), metrics[i]);
             if (v && !n++)
-                put_family(r, metrics[i], "On the latest pass, before its rows were learnt.");
+                put_family(r, metrics[i],
+                           "On the latest pass, before its rows were learnt.");
             if (v) put_sample(r, metrics[i], s->tasks[k].name, json_number_value(v));
         }
     }
-    if (r->withheld) put_family(r, "task_withheld", "1 for a new task that is not served yet.");
+    if (r->withheld)
+        put_family(r, "task_withheld", "1 for a new task that is not served yet.");
     for (size_t k = 0; r->withheld && k < s->n_tasks; k++)
         put_sample(r, "task_withheld", s->tasks[k].name, r->withheld[k]);
 }
@@ -123,8 +131,8 @@ static void write_prometheus(struct pass_report *r)
     if (st == ST_OK)
         st = atomic_file_write(path, r->text.text, r->text.n, ATOMIC_SYNC_NONE, &err);
     if (st != ST_OK && !r->warned)
-        log_line(LOG_WARN, "report", "%s; training continues, but the file is out of date",
-                 err.text);
+        log_line(LOG_WARN, "report",
+                 "%s; training continues, but the file is out of date", err.text);
     r->warned = st != ST_OK;
 }
 
@@ -151,7 +159,8 @@ static json_t *tasks_json(const struct settings *s, const struct metric_result *
     return tasks;
 }
 
-static void add_review(const struct pass_report *r, const struct review *review, json_t *line)
+static void add_review(const struct pass_report *r, const struct review *review,
+                       json_t *line)
 {
     json_object_set(line, "tasks", r->tasks);
     json_object_set_new(line, "held", json_integer(!review->fit));
@@ -161,10 +170,11 @@ static void add_review(const struct pass_report *r, const struct review *review,
 
 static void write_line(const struct pass_report *r, const struct pass_summary *p)
 {
-    json_t *line = json_pack("{s:I, s:I, s:I, s:i, s:I, s:b, s:b}", "pass", (json_int_t)p->pass,
-                             "rows", (json_int_t)p->rows, "bad_rows", (json_int_t)p->bad_rows,
-                             "aside", (int)p->verdict->aside, "version", (json_int_t)p->version,
-                             "accepted", p->accepted, "replayed", p->replayed);
+    json_t *line =
+        json_pack("{s:I, s:I, s:I, s:i, s:I, s:b, s:b}", "pass", (json_int_t)p->pass,
+                  "rows", (json_int_t)p->rows, "bad_rows", (json_int_t)p->bad_rows,
+                  "aside", (int)p->verdict->aside, "version", (json_int_t)p->version,
+                  "accepted", p->accepted, "replayed", p->replayed);
     if (!line) return;
     set_text(line, "file", p->file);
     set_text(line, "why", p->verdict->why);
@@ -184,15 +194,17 @@ static void log_verdict(const struct pass_report *r, const struct pass_summary *
     const struct verdict *v = p->verdict;
     if (v->aside)
         log_line(LOG_WARN, "guard",
-                 "pass %" PRIu64 " (%s) is set aside: %s. To learn it: mtps passes accept %s "
+                 "pass %" PRIu64
+                 " (%s) is set aside: %s. To learn it: mtps passes accept %s "
                  "%" PRIu64,
                  p->pass, p->file, v->why, r->run_dir, p->pass);
     else if (v->changed)
         log_line(LOG_WARN, "guard", "pass %" PRIu64 " (%s) confirms a lasting change: %s",
                  p->pass, p->file, v->why);
     else if (v->why[0])
-        log_line(LOG_WARN, "guard", "pass %" PRIu64 " (%s) looks broken, but is learnt: %s",
-                 p->pass, p->file, v->why);
+        log_line(LOG_WARN, "guard",
+                 "pass %" PRIu64 " (%s) looks broken, but is learnt: %s", p->pass,
+                 p->file, v->why);
 }
 
 static void log_review(const struct pass_report *r, const struct pass_summary *p)
@@ -203,11 +215,13 @@ static void log_review(const struct pass_report *r, const struct pass_summary *p
                  review->fit ? "looks worse than the one before" : "is not published",
                  review->why);
     else if (r->held_in_a_row && review->fit)
-        log_line(LOG_INFO, "guard", "the model after pass %" PRIu64 " is fit again", p->pass);
+        log_line(LOG_INFO, "guard", "the model after pass %" PRIu64 " is fit again",
+                 p->pass);
     if (review->waiting[0]) log_line(LOG_INFO, "guard", "the new %s", review->waiting);
     for (size_t k = 0; k < r->settings->n_tasks; k++)
         if (review->released[k])
-            log_line(LOG_INFO, "guard", "the new task %s is fit to be served after pass %" PRIu64,
+            log_line(LOG_INFO, "guard",
+                     "the new task %s is fit to be served after pass %" PRIu64,
                      r->settings->tasks[k].name, p->pass);
 }
 
@@ -216,7 +230,7 @@ static void log_metrics(struct pass_report *r, const struct pass_summary *p)
     char lag[DURATION_SIZE];
     struct buffer *b = &r->text;
     buffer_clear(b);
-    buffer_printf(b, "%" PRIu64 "  %" PRIu64 " rows", p->pass, p->rows);
+    buffer_printf(b, "pass %" PRIu64 ":", p->pass);
     for (size_t k = 0; k < r->settings->n_tasks; k++) {
         const struct metric_result *m = &p->review->metrics[k];
         if (m->rows) buffer_printf(b, "  %s", r->settings->tasks[k].name);
@@ -225,10 +239,9 @@ static void log_metrics(struct pass_report *r, const struct pass_summary *p)
         if (isfinite(m->rmse)) buffer_printf(b, " rmse %.4g", m->rmse);
         if (isfinite(m->pcoc)) buffer_printf(b, " pcoc %.2f", m->pcoc);
     }
-    buffer_puts(b, p->replayed ? "  replayed" : "  lag ");
-    if (!p->replayed) buffer_puts(b, duration_text(r->lag_s, lag));
-    if (p->version) buffer_printf(b, "  version %" PRIu64, p->version);
-    if (!b->failed) log_line(LOG_INFO, "pass", "%s", b->text);
+    if (!p->replayed) buffer_printf(b, "  lag %s", duration_text(r->lag_s, lag));
+    if (p->version && !p->replayed) buffer_printf(b, "  version %" PRIu64, p->version);
+    if (!b->failed) log_line(LOG_INFO, "metrics", "%s", b->text);
 }
 
 /* ---- passes ---- */
@@ -268,6 +281,7 @@ void pass_report_version(struct pass_report *r, uint64_t step, uint64_t version)
 {
     if (version == r->version) return;
     r->version = version;
-    report_line(r->report, "version", step, json_pack("{s:I}", "version", (json_int_t)version));
+    report_line(r->report, "version", step,
+                json_pack("{s:I}", "version", (json_int_t)version));
     write_prometheus(r);
 }

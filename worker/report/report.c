@@ -241,8 +241,11 @@ static void draw_progress(struct report *r, const struct progress *p, bool logge
 {
     char left[2 * DURATION_SIZE + 32], text[sizeof r->measured + 128];
     tell_left(r, p, left, sizeof left);
-    snprintf(text, sizeof text, "step %llu/%llu  epoch %.2f  %s", (unsigned long long)p->step,
-             (unsigned long long)p->total_steps, p->epoch, r->measured);
+    if (p->total_steps)
+        snprintf(text, sizeof text, "step %llu/%llu  epoch %.2f  %s", (unsigned long long)p->step,
+                 (unsigned long long)p->total_steps, p->epoch, r->measured);
+    else
+        snprintf(text, sizeof text, "step %llu  %s", (unsigned long long)p->step, r->measured);
     if (logged) log_progress("train", left, r->valid, text);
     else log_progress_again(left, r->valid, text);
     r->drawn_s = clock_seconds();
@@ -299,7 +302,7 @@ static json_t *per_task(const struct settings *s, const double *v)
 void report_progress(struct report *r, const struct progress *p)
 {
     if (!r) return;
-    r->epoch_steps = round((double)p->step / p->epoch);
+    r->epoch_steps = p->epoch > 0 ? round((double)p->step / p->epoch) : 0;
     say_progress(r, p);
     json_t *line = json_pack("{s:f, s:I, s:I, s:I, s:f, s:o}", "epoch", p->epoch, "rows",
                              (json_int_t)p->rows, "updates", (json_int_t)p->updates, "skipped",

@@ -16,7 +16,7 @@
 #include "worker/step/stage_times.h"
 
 struct progress {
-    uint64_t step, total_steps, updates, skipped;
+    uint64_t step, total_steps, updates, skipped; /* a followed log has no total_steps or epoch: 0 */
     uint64_t rows; /* trained so far, with those before a resume */
     double epoch, seconds, rows_per_s;
     const double *loss; /* [n_tasks] mean since the last report */
@@ -32,7 +32,7 @@ enum status report_open(const char *run_dir, const struct settings *s, struct re
                         struct error *err) MUST_USE;
 void report_close(struct report *r);
 
-/* status.json: state is preparing, running, saving, stopped, done or failed; with the last
+/* status.json: state is preparing, running, idle, saving, stopped, done or failed; with the last
  * three, code is the exit code. From the first progress on it has total_steps, and while the
  * run goes on left_s: the seconds until its last step, at the speed so far. A process that
  * was killed leaves the state it was in: see whether `pid` lives. */

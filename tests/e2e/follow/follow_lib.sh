@@ -19,6 +19,7 @@ tasks: {click: {label: click}}
 model: {type: mmoe, experts: {count: 2, layers: [8]}, towers: {layers: [4]}}
 train: {batch_size: 128, lanes: 4, optimizer: {adam: {lr: 0.01}}}
 cluster: {threads: 1}
+guard: {passes: "off", models: "off"}
 follow: {complete: rename, poll: 50 ms}
 YAML
 follow=("$MTPS" train -c job.yaml --follow)

@@ -1,0 +1,166 @@
+/* mtps passes: lists the passes of a job that follows a log, accepts one, or rolls back. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/cli.h"
+#include "cli/passes/pass_list.h"
+#include "cli/passes/pass_request.h"
+#include "common/base/log.h"
+#include "common/base/text/number.h"
+#include "common/store/journal.h"
+
+enum { KEY_FINDINGS = 1, KEY_LAST, KEY_QUEUE, KEY_TIMEOUT };
+
+struct args {
+    struct common_args common;
+    const char *verb;
+    struct pass_request request;
+    uint64_t pass, last; /* 0: not given */
+    bool findings;
+};
+
+static void parse_word(struct args *a, const char *word, struct argp_state *state)
+{
+    if (!a->verb)
+        a->verb = word;
+    else if (!a->request.run_dir)
+        a->request.run_dir = word;
+    else if (!a->pass)
+        a->pass = cli_whole(state, "PASS", word, 1, INT64_MAX);
+    else
+        argp_error(state, "unexpected argument '%s'", word);
+}
+
+static error_t parse(int key, char *arg, struct argp_state *state)
+{
+    struct args *a = state->input;
+    switch (key) {
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = &a->common;
+        return 0;
+    case KEY_FINDINGS:
+        a->findings = true;
+        return 0;
+    case KEY_LAST:
+        a->last = cli_whole(state, "--last", arg, 1, INT64_MAX);
+        return 0;
+    case KEY_QUEUE:
+        a->request.queues = true;
+        return 0;
+    case KEY_TIMEOUT:
+        if (!number_seconds(arg, &a->request.timeout_s))
+            argp_error(state, "--timeout: '%s' is not a duration, such as 30s or 10min", arg);
+        return 0;
+    case ARGP_KEY_ARG:
+        parse_word(a, arg, state);
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp_option options[] = {
+    {"findings", KEY_FINDINGS, NULL, 0, "list: leave out the passes that were learnt as usual", 0},
+    {"last", KEY_LAST, "PASS", 0,
+     "rollback: the last pass to drop; later ones are learnt again (default: the newest)", 0},
+    {"queue", KEY_QUEUE, NULL, 0,
+     "only leave the request for the job, for example if the model does not fit on this host", 0},
+    {"timeout", KEY_TIMEOUT, "TIME", 0, "how long to wait for a running job (default: 10min)", 0},
+    {0}};
+static const struct argp_child children[] = {{&cli_plain_argp, 0, NULL, 0}, {0}};
+static const struct argp argp = {
+    options,
+    parse,
+    "list RUN\naccept RUN PASS\nrollback RUN PASS",
+    "List, accept or roll back the passes of a job that follows a log. The job may be running "
+    "or stopped.\v"
+    "list      show each pass with the guard's verdict and its version\n"
+    "accept    train on a pass that was set aside or rolled back\n"
+    "rollback  take the job and the served model back to before a pass\n\n"
+    "Examples:\n"
+    "  mtps passes list runs/my --findings\n"
+    "  mtps passes accept runs/my 17\n"
+    "  mtps passes rollback runs/my 17",
+    children,
+    NULL,
+    NULL};
+
+static enum status check(const struct args *a, struct error *err)
+{
+    static const char *const verbs[] = {"list", "accept", "rollback"};
+    TRY(cli_subcommand("mtps passes", a->verb, verbs, 3, err));
+    bool lists = !strcmp(a->verb, "list");
+    if (!a->request.run_dir || lists != !a->pass)
+        return error_set(err, ST_USAGE, "expected: mtps passes %s RUN%s", a->verb,
+                         lists ? "" : " PASS");
+    if (a->last && strcmp(a->verb, "rollback") != 0)
+        return error_set(err, ST_USAGE, "--last applies only to rollback");
+    if (a->last && a->last < a->pass)
+        return error_set(err, ST_USAGE, "--last %" PRIu64 " is before pass %" PRIu64, a->last,
+                         a->pass);
+    if (a->findings && !lists) return error_set(err, ST_USAGE, "--findings applies only to list");
+    if (journal_exists(a->request.run_dir)) return ST_OK;
+    error_set(err, ST_NOINPUT, "%s: has no journal", a->request.run_dir);
+    return error_hint(err, ST_NOINPUT, "name the run directory of a job with --follow");
+}
+
+/* What the journal says since the newest record of the request. */
+struct outcome {
+    const struct args *args;
+    uint64_t last, version;
+};
+
+static enum status note_outcome(void *outcome, json_t *record, UNUSED struct error *err)
+{
+    struct outcome *o = outcome;
+    if (journal_is(record, o->args->verb) && journal_number(record, "pass") == o->args->pass)
+        *o = (struct outcome){o->args, journal_number(record, "last"), 0};
+    if (journal_is(record, "version")) o->version = journal_number(record, "version");
+    return ST_OK;
+}
+
+static enum status print_outcome(const struct args *a, struct error *err)
+{
+    struct outcome o = {.args = a};
+    if (!a->request.queues) TRY(journal_read(a->request.run_dir, note_outcome, &o, err));
+    if (a->common.json)
+        return cli_print_json(
+            json_pack("{s:I, s:o*, s:o*, s:b}", "pass", (json_int_t)a->pass, "last",
+                      o.last ? json_integer((json_int_t)o.last) : NULL, "version",
+                      o.version ? json_integer((json_int_t)o.version) : NULL, "queued",
+                      a->request.queues),
+            0, err);
+    if (a->request.queues)
+        printf("the request waits for the job");
+    else if (o.last > a->pass)
+        printf("passes %" PRIu64 " to %" PRIu64 " are rolled back", a->pass, o.last);
+    else
+        printf("pass %" PRIu64 " is %s", a->pass, o.last ? "rolled back" : "learnt");
+    if (o.version) printf("; version %" PRIu64 " is published", o.version);
+    putchar('\n');
+    return ST_OK;
+}
+
+static enum status run(const struct args *a, struct error *err)
+{
+    TRY(check(a, err));
+    if (!strcmp(a->verb, "list"))
+        return pass_list_print(a->request.run_dir, a->findings, a->common.json, err);
+    TRY(pass_request_send(&a->request,
+                          json_pack("{s:s, s:I, s:I}", "kind", a->verb, "pass",
+                                    (json_int_t)a->pass, "last", (json_int_t)a->last),
+                          err));
+    return print_outcome(a, err);
+}
+
+int cmd_passes(int argc, char **argv)
+{
+    struct args a = {.request.timeout_s = 600};
+    struct error err = {0};
+    enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
+    if (a.common.verbosity < 0) log_setup("", 0, LOG_WARN);
+    a.request.verbose = a.common.verbosity > 0;
+    if (st == ST_OK) st = run(&a, &err);
+    return cli_finish(st, &err);
+}

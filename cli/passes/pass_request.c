@@ -1,0 +1,152 @@
+#include "cli/passes/pass_request.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "common/base/os/child.h"
+#include "common/base/os/file.h"
+#include "common/base/os/unique.h"
+#include "common/store/lock.h"
+#include "worker/follow/requests.h"
+
+enum { POLL_MS = 20 };
+
+struct letter {
+    const struct pass_request *spec;
+    char run_dir[PATH_MAX]; /* absolute */
+    char request[PATH_MAX + 64], answer[PATH_MAX + 64];
+    bool ran_job; /* to its end, so everything has been carried out */
+};
+
+/* Requests are served in the order of their names, which begin with the time. */
+static enum status post(struct letter *l, json_t *body, struct error *err)
+{
+    char stem[PATH_MAX + 48], *text = json_dumps(body, JSON_COMPACT);
+    json_decref(body);
+    if (!text) return mem_error(err, "a request", sizeof stem);
+    snprintf(stem, sizeof stem, "%s/" REQUEST_FOLDER, l->run_dir);
+    enum status st = file_mkdirs(stem, err);
+    snprintf(stem, sizeof stem, "%s/" REQUEST_FOLDER "/%016" PRIu64 "-%08" PRIx32, l->run_dir,
+             (uint64_t)(clock_unix_seconds() * 1e6), unique_number());
+    snprintf(l->request, sizeof l->request, "%s.json", stem);
+    snprintf(l->answer, sizeof l->answer, "%s.answer", stem);
+    if (st == ST_OK) st = file_write_atomic(l->request, text, strlen(text), err);
+    free(text);
+    return st;
+}
+
+/* ---- without a running job ---- */
+
+static enum status note_directory(void *directory, json_t *record, UNUSED struct error *err)
+{
+    if (journal_is(record, "snapshot"))
+        record = json_object_get(json_object_get(record, "last"), "start");
+    if (journal_is(record, "start"))
+        snprintf(directory, PATH_MAX, "%s", journal_text(record, "directory"));
+    return ST_OK;
+}
+
+/* Paths in the configuration are relative to the folder in which the job was started. */
+static enum status enter_job_directory(const struct letter *l, struct error *err)
+{
+    char directory[PATH_MAX] = "";
+    TRY(journal_read(l->run_dir, note_directory, directory, err));
+    if (*directory && chdir(directory))
+        log_line(LOG_WARN, "passes",
+                 "the job was started in %s (%s); its relative paths are looked up here",
+                 directory, strerror(errno));
+    return ST_OK;
+}
+
+/* Only the child stays in the job's folder. */
+static enum status start_job(const struct letter *l, const struct child_spec *job, pid_t *pid,
+                             struct error *err)
+{
+    int here = open(".", O_PATH | O_CLOEXEC);
+    if (here < 0) return error_set(err, ST_IO, "the current folder: %s", strerror(errno));
+    enum status st = enter_job_directory(l, err);
+    if (st == ST_OK) st = child_start(job, pid, err);
+    if (fchdir(here) && st == ST_OK)
+        st = error_set(err, ST_IO, "the current folder: %s", strerror(errno));
+    close(here);
+    return st;
+}
+
+static enum status run_job(struct letter *l, struct error *err)
+{
+    char config[PATH_MAX + 16];
+    snprintf(config, sizeof config, "%s/config.yaml", l->run_dir);
+    const char *argv[] = {"mtps",      "train",    "--requests-only",
+                          "-c",        config,     "--run-dir",
+                          l->run_dir,  l->spec->verbose ? NULL : "-q", NULL};
+    const struct child_spec job = {
+        .argv = argv, .program = CHILD_SELF, .out.path = "/dev/null", .death_signal = SIGTERM};
+    pid_t pid = 0;
+    log_line(LOG_INFO, "passes", "the job is not running, so its model is loaded here");
+    TRY(start_job(l, &job, &pid, err));
+    struct child_exit end = child_wait(pid);
+    if (end.code == status_exit_code(ST_BUSY) && lock_is_held(l->run_dir)) return ST_OK;
+    l->ran_job = true;
+    enum status st = ST_INTERNAL;
+    for (int i = 1; i < ST_COUNT; i++)
+        if (status_exit_code((enum status)i) == end.code) st = (enum status)i;
+    if (child_check(end, "mtps train", st, err) == ST_OK) return ST_OK;
+    return error_hint(err, st, "the request is kept, and the job carries it out when it starts");
+}
+
+/* ---- answers ---- */
+
+static enum status read_answer(const struct letter *l, struct error *err)
+{
+    json_t *answer = json_load_file(l->answer, 0, NULL);
+    enum status st = ST_OK;
+    unlink(l->answer);
+    if (!answer) st = error_set(err, ST_IO, "%s: the job's answer cannot be read", l->answer);
+    if (*journal_text(answer, "error")) {
+        error_set(err, ST_USAGE, "%s", journal_text(answer, "error"));
+        const char *hint = journal_text(answer, "hint");
+        st = *hint ? error_hint(err, ST_USAGE, "%s", hint)
+                   : error_hint(err, ST_USAGE, "see 'mtps passes list %s'", l->spec->run_dir);
+    }
+    json_decref(answer);
+    return st;
+}
+
+static enum status await_answer(struct letter *l, struct error *err)
+{
+    double deadline = clock_seconds() + l->spec->timeout_s;
+    while (!file_exists(l->answer)) {
+        if (l->ran_job || clock_seconds() > deadline) {
+            error_set(err, ST_BUSY, "%s: the job has not carried out the request yet",
+                      l->spec->run_dir);
+            return error_hint(err, ST_BUSY, "the request is kept; 'mtps top %s' shows the job",
+                              l->spec->run_dir);
+        }
+        if (lock_is_held(l->run_dir))
+            nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+        else
+            TRY(run_job(l, err));
+    }
+    return read_answer(l, err);
+}
+
+enum status pass_request_send(const struct pass_request *r, json_t *body, struct error *err)
+{
+    struct letter l = {.spec = r};
+    if (!realpath(r->run_dir, l.run_dir)) {
+        json_decref(body);
+        return error_set(err, ST_NOINPUT, "%s: %s", r->run_dir, strerror(errno));
+    }
+    TRY(post(&l, body, err));
+    if (r->queues) return ST_OK;
+    TRY(await_answer(&l, err));
+    if (l.ran_job) return ST_OK;
+    TRY(post(&l, json_pack("{s:s}", "kind", "sync"), err));
+    return await_answer(&l, err);
+}

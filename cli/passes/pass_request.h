@@ -1,0 +1,23 @@
+/* Sends a request (worker/follow/requests.h) to the job of a run directory, and waits until
+ * it has been carried out. If no job is running, one is started on this host that does
+ * nothing else. */
+#ifndef MTPS_CLI_PASSES_PASS_REQUEST_H
+#define MTPS_CLI_PASSES_PASS_REQUEST_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "common/base/status.h"
+
+struct pass_request {
+    const char *run_dir;
+    bool queues;      /* only leaves the request for the job */
+    double timeout_s; /* for an answer of a running job; then ST_BUSY */
+    bool verbose;     /* a job that is started shows its log */
+};
+
+/* Takes over the reference to `body`; NULL is ST_NOMEM. A refusal has the job's message. */
+enum status pass_request_send(const struct pass_request *r, json_t *body,
+                              struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,188 @@
+#include "worker/follow/gates.h"
+
+#include <stdio.h>
+
+#include "common/base/clock.h"
+#include "common/base/text/raw_text.h"
+#include "worker/report/pass_report.h"
+
+#define STATE_NAME "guard"
+
+struct gates {
+    struct guard *guard;
+    struct verdict verdict; /* on the pass at work */
+    /* At the leader. */
+    struct pass_report *report;
+    struct buffer state;
+};
+
+static enum status restore(const struct follow_run *f, struct error *err)
+{
+    TRY(ckpt_read_state(f->past, err));
+    const struct named_array *state = ckpt_find_state(f->past, STATE_NAME);
+    if (!state || state->type != DTYPE_U64) return ST_OK;
+    const struct text bytes = {state->data, state->rows * sizeof(uint64_t)};
+    return guard_unpack(f->gates->guard, bytes, f->past != f->spec->start_ckpt, err);
+}
+
+static enum status make(struct follow_run *f, struct error *err)
+{
+    const struct run_spec *run = f->spec;
+    const struct scorer_spec scorer = {.session = run->session,
+                                       .client = run->client,
+                                       .crew = run->crew,
+                                       .threads = run->threads};
+    struct gates *g = f->gates = mem_zeroed(1, sizeof *g);
+    if (!g) return mem_error(err, "the guard", sizeof *g);
+    TRY(guard_create(&scorer, &g->guard, err));
+    if (!leads(&f->run)) return ST_OK;
+    TRY(pass_report_open(run->report, run->run_dir, f->settings, &g->report, err));
+    return f->past ? restore(f, err) : ST_OK;
+}
+
+enum status gates_open(struct follow_run *f, struct error *err)
+{
+    return team_agree(f->spec->session->team, make(f, err), err);
+}
+
+void gates_close(struct gates *g)
+{
+    if (!g) return;
+    pass_report_close(g->report);
+    guard_destroy(g->guard);
+    buffer_close(&g->state);
+    mem_free(g);
+}
+
+enum status gates_state(struct gates *g, struct named_array *out, struct error *err)
+{
+    buffer_clear(&g->state);
+    guard_pack(g->guard, &g->state);
+    *out = (struct named_array){.name = STATE_NAME,
+                                .type = DTYPE_U64,
+                                .rows = g->state.n / sizeof(uint64_t),
+                                .data = g->state.text};
+    return packed_status(&g->state, "the guard's state", err);
+}
+
+/* ---- passes ---- */
+
+/* A line that was cut short may end within a character. */
+static json_t *line_json(const char *line)
+{
+    struct text t = raw_text_of(line);
+    while (!raw_text_is_utf8(t)) t.n--;
+    return json_stringn(t.s, t.n);
+}
+
+static enum status record_verdict(const struct verdict *v, json_t *record,
+                                  struct error *err)
+{
+    if (!v->rule) return ST_OK;
+    int failed =
+        json_object_set_new(record, "rule", json_string(v->rule)) ||
+        json_object_set_new(record, v->aside ? "aside" : "finding", line_json(v->why)) ||
+        (v->n_cleared && json_object_set_new(record, "accepts", json_array()));
+    for (size_t i = 0; i < v->n_cleared && !failed; i++)
+        failed = json_array_append_new(json_object_get(record, "accepts"),
+                                       json_integer((json_int_t)v->cleared[i]));
+    return failed ? mem_error(err, "a journal record", sizeof *record) : ST_OK;
+}
+
+enum status gates_judge(struct follow_run *f, struct follow_pass *p, struct error *err)
+{
+    struct verdict *v = &f->gates->verdict;
+    enum guard_order order = p->accepted    ? GUARD_ACCEPTED
+                             : !p->replayed ? GUARD_DECIDE
+                             : p->aside     ? GUARD_WAS_ASIDE
+                                            : GUARD_WAS_LEARNT;
+    TRY(guard_judge(f->gates->guard, p->number, p->data, order, v, err));
+    p->aside = v->aside;
+    if (p->record && order == GUARD_WAS_ASIDE)
+        snprintf(v->why, sizeof v->why, "%s", journal_text(p->record, "aside"));
+    if (order != GUARD_DECIDE) return ST_OK;
+    return team_agree(f->spec->session->team,
+                      p->record ? record_verdict(v, p->record, err) : ST_OK, err);
+}
+
+void gates_after_step(struct gates *g, const struct trainer *t, uint64_t index,
+                      uint64_t n_steps)
+{
+    for (size_t lane = 0; lane < trainer_n_lanes(t); lane++) {
+        const struct batch *b;
+        const float *logits = trainer_logits(t, lane, &b);
+        guard_step(g->guard, b, logits, index, n_steps);
+    }
+}
+
+/* ---- models ---- */
+
+const struct review *gates_review(const struct gates *g)
+{
+    return guard_latest(g->guard);
+}
+
+/* A replayed pass lacks its record if the job was killed before it. After a rollback, the
+ * model differs from the one that an earlier record was about. */
+static enum status record_review(struct follow_run *f, const struct follow_pass *p,
+                                 struct error *err)
+{
+    const struct review *r = gates_review(f->gates);
+    const json_t *earlier = json_object_get(p->notes, "gate");
+    json_t *released = json_array();
+    for (size_t k = 0; k < f->settings->n_tasks; k++)
+        if (r->released[k])
+            json_array_append_new(released, json_string(f->settings->tasks[k].name));
+    bool is_news = earlier ? json_is_true(json_object_get(earlier, "held")) == r->fit
+                           : r->why[0] || r->waiting[0] || json_array_size(released);
+    json_t *record = json_pack("{s:I, s:b, s:o, s:o, s:o}", "pass", (json_int_t)p->number,
+                               "held", !r->fit, "why", line_json(r->why), "waiting",
+                               line_json(r->waiting), "released", released);
+    enum status st = is_news ? journal_add(f->journal, "gate", record, err) : ST_OK;
+    json_decref(record);
+    return st;
+}
+
+enum status gates_after_pass(struct follow_run *f, const struct follow_pass *p,
+                             struct error *err)
+{
+    if (p->aside) return ST_OK;
+    TRY(guard_review(f->gates->guard, err));
+    return team_agree(f->spec->session->team,
+                      leads(&f->run) ? record_review(f, p, err) : ST_OK, err);
+}
+
+/* ---- reports ---- */
+
+static uint64_t newest_version(const struct follow_run *f)
+{
+    const json_t *record = journal_last(f->journal, "version");
+    return f->spec->publisher ? journal_number(record, "version") : 0;
+}
+
+void gates_report_pass(const struct follow_run *f, const struct follow_pass *p)
+{
+    const json_t *first_file = json_array_get(json_object_get(p->record, "files"), 0);
+    double now = clock_unix_seconds();
+    const struct pass_summary summary = {.pass = p->number,
+                                         .step = f->run.state.step,
+                                         .rows = dataset_rows(p->data),
+                                         .bad_rows =
+                                             journal_number(p->record, "bad_rows"),
+                                         .file = journal_text(first_file, "path"),
+                                         .backlog = p->backlog.files,
+                                         .time = p->replayed ? p->time : now,
+                                         .lag_s = now - p->modified,
+                                         .replayed = p->replayed,
+                                         .accepted = p->accepted,
+                                         .events = json_object_get(p->record, "events"),
+                                         .verdict = &f->gates->verdict,
+                                         .review = gates_review(f->gates),
+                                         .version = newest_version(f)};
+    pass_report_add(f->gates->report, &summary);
+}
+
+void gates_report_version(const struct follow_run *f)
+{
+    pass_report_version(f->gates->report, f->run.state.step, newest_version(f));
+}
