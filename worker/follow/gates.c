@@ -37,7 +37,12 @@ static enum status make(struct follow_run *f, struct error *err)
     TRY(guard_create(&scorer, &g->guard, err));
     if (!leads(&f->run)) return ST_OK;
     TRY(pass_report_open(run->report, run->run_dir, f->settings, &g->report, err));
-    return f->past ? restore(f, err) : ST_OK;
+    if (f->past) TRY(restore(f, err));
+    const json_t *last = journal_last(f->journal, "pass");
+    pass_report_resume(g->report, journal_number(last, "pass"),
+                       json_number_value(json_object_get(last, "time")),
+                       guard_latest(g->guard));
+    return ST_OK;
 }
 
 enum status gates_open(struct follow_run *f, struct error *err)

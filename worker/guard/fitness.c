@@ -13,12 +13,14 @@ static const double MOST_BIAS = 1.5;    /* scores over labels, or the reverse */
 static const double RECENT_ROWS = 8192; /* that a record remembers */
 /* The served model ages, so the tolerance grows by this share with each held pass. */
 static const double AGEING = 0.1;
+static const double MOST_HARM =
+    10; /* on one row: in nats, or in mean losses of real labels */
 enum { LEAST_ROWS = 20 };
 
 /* ---- evidence ---- */
 
-struct task_scores task_scores_of(const struct task_cfg *task, const struct scored_row *rows,
-                                  size_t n)
+struct task_scores task_scores_of(const struct task_cfg *task,
+                                  const struct scored_row *rows, size_t n)
 {
     struct task_scores s = {0};
     bool has_mean = task->loss == LOSS_BCE && !task->row_weight.text;
@@ -39,19 +41,39 @@ struct task_scores task_scores_of(const struct task_cfg *task, const struct scor
     return (struct task_scores){s.mean, zy / sqrt(zz * yy), (double)n};
 }
 
-static double loss_of(const struct task_cfg *task, double logit, const struct scored_row *r)
+static double loss_of(const struct task_cfg *task, double logit,
+                      const struct scored_row *r)
 {
     double slope;
     return loss_value(task->loss, task->huber_delta, logit, (double)r->target, &slope);
 }
 
-static void add_losses(struct loss_pair *p, double weight, double own, double other)
+/* A row counts as worse by at most `most`. Otherwise the few rows on which a diverged model is
+ * wrong by far would pass for noise. */
+static void add_losses(struct loss_pair *p, const struct task_cfg *task,
+                       const struct scored_row *r, double own_logit, double other_logit,
+                       double most)
 {
+    double weight = (double)r->weight, other = loss_of(task, other_logit, r);
+    double own = fmin(loss_of(task, own_logit, r), other + most);
     p->rows++;
     p->weight += weight;
     p->own += weight * own;
     p->other += weight * other;
     p->squares += weight * weight * (own - other) * (own - other);
+    if (task->loss != LOSS_BCE) return;
+    double rate = fmath_sigmoid(other_logit);
+    double gap = weight * fmin(fabs(own_logit - other_logit), most);
+    p->noise += rate * (1 - rate) * gap * gap;
+}
+
+static double most_harm(const struct task_cfg *task, const struct scored_row *rows,
+                        size_t n)
+{
+    double sum = 0;
+    if (target_is_share(task->loss)) return MOST_HARM;
+    for (size_t i = 0; i < n; i++) sum += loss_of(task, (double)rows[i].before, &rows[i]);
+    return n ? MOST_HARM * sum / (double)n : 0;
 }
 
 /* The best constant logit. Half a positive and half a negative keep it finite. */
@@ -78,17 +100,17 @@ static void add_calibration(struct task_evidence *e, const struct scored_row *r)
     e->variance += fmax(error * error, weight * weight * after * (1 - after));
 }
 
-void task_evidence_of(const struct task_cfg *task, const struct scored_row *rows, size_t n,
-                      struct task_evidence *out)
+void task_evidence_of(const struct task_cfg *task, const struct scored_row *rows,
+                      size_t n, struct task_evidence *out)
 {
     *out = (struct task_evidence){.finite = true};
     double constant = n ? constant_logit(task->loss, rows, n) : 0;
+    double most = most_harm(task, rows, n);
     for (const struct scored_row *r = rows; r < rows + n; r++) {
-        double weight = (double)r->weight, before = loss_of(task, (double)r->before, r);
-        double unlearnt = isnan(r->late) ? before : loss_of(task, (double)r->late, r);
-        if (!isnan(r->late)) add_losses(&out->unlearnt, weight, unlearnt, before);
-        add_losses(&out->learnt, weight, loss_of(task, (double)r->after, r), before);
-        add_losses(&out->skill, weight, unlearnt, loss_of(task, constant, r));
+        double before = (double)r->before, late = (double)r->late;
+        if (!isnan(late)) add_losses(&out->unlearnt, task, r, late, before, most);
+        add_losses(&out->learnt, task, r, (double)r->after, before, most);
+        add_losses(&out->skill, task, r, isnan(late) ? before : late, constant, most);
         if (task->loss == LOSS_BCE) add_calibration(out, r);
         out->finite = out->finite && isfinite(r->after);
     }
@@ -96,11 +118,12 @@ void task_evidence_of(const struct task_cfg *task, const struct scored_row *rows
 
 /* ---- comparisons ---- */
 
-/* The standard deviation of own - other. */
+/* The standard deviation of own - other. The rows alone understate it if they happen to have
+ * no positives. */
 static double deviation(const struct loss_pair *p)
 {
     double difference = p->own - p->other;
-    return sqrt(fmax(p->squares - difference * difference / p->rows, 0));
+    return sqrt(fmax(p->squares - difference * difference / p->rows, p->noise));
 }
 
 static bool is_worse(const struct loss_pair *p, double tolerance)
@@ -124,9 +147,10 @@ static void remember(struct loss_pair *p, const struct loss_pair *more, double r
 {
     if (!(more->other > 0) || !isfinite(more->own)) return;
     double keep = p->rows ? fmin(fmax(rows - more->rows, 0) / p->rows, 1) : 0;
-    *p = (struct loss_pair){keep * p->rows + more->rows, keep * p->weight + more->weight,
-                            keep * p->own + more->own, keep * p->other + more->other,
-                            keep * p->squares + more->squares};
+    *p = (struct loss_pair){
+        keep * p->rows + more->rows,       keep * p->weight + more->weight,
+        keep * p->own + more->own,         keep * p->other + more->other,
+        keep * p->squares + more->squares, keep * p->noise + more->noise};
 }
 
 /* ---- verdicts ---- */
@@ -138,8 +162,8 @@ static bool unfit_by_bias(const struct task_evidence *e, char *why, size_t size)
     return false;
 }
 
-static bool new_task_is_fit(struct task_record *r, const struct task_evidence *e, char *why,
-                            size_t size)
+static bool new_task_is_fit(struct task_record *r, const struct task_evidence *e,
+                            char *why, size_t size)
 {
     const struct loss_pair *s = &r->skill;
     remember(&r->skill, &e->skill, fmin(RECENT_ROWS, e->skill.rows + 0.8 * s->rows));
@@ -153,7 +177,8 @@ static bool new_task_is_fit(struct task_record *r, const struct task_evidence *e
 static bool pass_did_no_harm(const struct task_evidence *e, double tolerance, char *why,
                              size_t size)
 {
-    const struct loss_pair *p = is_worse(&e->unlearnt, tolerance) ? &e->unlearnt : &e->learnt;
+    const struct loss_pair *p =
+        is_worse(&e->unlearnt, tolerance) ? &e->unlearnt : &e->learnt;
     if (is_worse(p, tolerance)) {
         snprintf(why, size, "has a loss of %.4g, against %.4g before the pass",
                  p->own / p->weight, p->other / p->weight);
@@ -174,11 +199,12 @@ static bool matches_served(const struct task_record *r, const struct task_eviden
     double served = r->skill.other > 0 ? r->skill.own / r->skill.other : 1;
     double limit = fmin(served * (1 + tolerance * (1 + AGEING * r->held)),
                         fmax(served * (1 + tolerance), 1));
-    double slack = r->state == TASK_DOUBTED ? CLEARLY_WORSE * deviation(s) : 0;
+    double slack = deviation(s) * (r->state == TASK_DOUBTED ? CLEARLY_WORSE : 1);
     if (s->own - slack <= limit * s->other) return true;
-    snprintf(why, size,
-             "has %.3g times the loss of a constant score, against %.3g for the served model",
-             s->own / s->other, served);
+    snprintf(
+        why, size,
+        "has %.3g times the loss of a constant score, against %.3g for the served model",
+        s->own / s->other, served);
     return false;
 }
 

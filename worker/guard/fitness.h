@@ -29,13 +29,15 @@ struct task_scores {
     double mean;           /* for a binary task without row weights */
     double correlation, n; /* of logits and targets, and the rows that this rests on */
 };
-struct task_scores task_scores_of(const struct task_cfg *task, const struct scored_row *rows,
-                                  size_t n);
+struct task_scores task_scores_of(const struct task_cfg *task,
+                                  const struct scored_row *rows, size_t n);
 
 /* Weighted sums over the rows, of a model's loss and of the loss that it is compared with. */
 struct loss_pair {
     double rows, weight, own, other;
     double squares; /* of the rows' differences */
+    double
+        noise; /* the variance of own - other that binary labels are expected to cause */
 };
 
 struct task_evidence {
@@ -48,8 +50,8 @@ struct task_evidence {
     double labels, before, after, variance;
 };
 
-void task_evidence_of(const struct task_cfg *task, const struct scored_row *rows, size_t n,
-                      struct task_evidence *out);
+void task_evidence_of(const struct task_cfg *task, const struct scored_row *rows,
+                      size_t n, struct task_evidence *out);
 
 enum task_state {
     TASK_NEW,     /* it is not served yet */

@@ -46,7 +46,8 @@ static int rate_change(double value, double usual)
 }
 
 /* The direction of a change from `usual` that is large enough to matter, or 0. */
-static int large_change(const struct reading *r, const struct series *history, double usual)
+static int large_change(const struct reading *r, const struct series *history,
+                        double usual)
 {
     double value = (double)r->point.value;
     switch (r->rule) {
@@ -83,7 +84,8 @@ static bool may_be_broken(const struct reading *r, const struct series *history)
     int from_low = large_change(r, history, range.low),
         from_high = large_change(r, history, range.high);
     if (r->rule == RULE_VARIED) return history->n >= 4 && range.low >= 0.2 && from_low;
-    if (r->rule == RULE_SCALE) return history->n >= 4 && from_low && from_low == from_high;
+    if (r->rule == RULE_SCALE)
+        return history->n >= 4 && from_low && from_low == from_high;
     return from_low || from_high;
 }
 
@@ -110,8 +112,10 @@ struct finding rule_check(const struct reading *r, const struct series *history,
     if (!history->n || !may_be_broken(r, history)) return holds;
     struct forecast f = series_forecast(history, rules[r->rule].kind, r->point);
     int direction = large_change(r, history, f.level);
-    bool of_labels = r->rule == RULE_RATE || r->rule == RULE_SIZE;
-    if (!direction || f.chance > (of_labels ? LABEL_CHANCE / (double)n_tasks : OTHER_CHANCE))
+    bool of_labels =
+        r->rule == RULE_RATE || r->rule == RULE_SIZE || r->rule == RULE_SIGNAL;
+    if (!direction ||
+        f.chance > (of_labels ? LABEL_CHANCE / (double)n_tasks : OTHER_CHANCE))
         return holds;
     /* A return from the newest point to the level before it is no change. */
     double value = (double)r->point.value;
@@ -133,7 +137,7 @@ static void explain_factor(const char *what, const struct reading *r, struct fin
 {
     double factor = fmath_exp(fabs((double)r->point.value - f.usual) * M_LN2);
     snprintf(out, size, "the %s %s are about %.*f times %s than usual", what, r->name,
-             factor < 10, factor, f.direction > 0 ? "larger" : "smaller");
+             factor<10, factor, f.direction> 0 ? "larger" : "smaller");
 }
 
 void rule_explain(const struct reading *r, struct finding f, char *out, size_t size)
@@ -154,9 +158,10 @@ void rule_explain(const struct reading *r, struct finding f, char *out, size_t s
         explain_share("feature ", r, "has a value in", "of the rows", f.usual, out, size);
         return;
     case RULE_VARIED:
-        snprintf(out, size,
-                 "feature %s has the same value in %.3g%% of the rows, but %.3g%% is usual",
-                 r->name, 100 * (1 - value), 100 * (1 - f.usual));
+        snprintf(
+            out, size,
+            "feature %s has the same value in %.3g%% of the rows, but %.3g%% is usual",
+            r->name, 100 * (1 - value), 100 * (1 - f.usual));
         return;
     case RULE_SCALE:
         explain_factor("values of feature", r, f, out, size);
@@ -174,9 +179,10 @@ void rule_explain(const struct reading *r, struct finding f, char *out, size_t s
         explain_factor("labels of task", r, f, out, size);
         return;
     default:
-        snprintf(out, size,
-                 "the labels of task %s do not match their rows: their correlation with the "
-                 "scores is %.2f, but %.2f is usual",
-                 r->name, value, f.usual);
+        snprintf(
+            out, size,
+            "the labels of task %s do not match their rows: their correlation with the "
+            "scores is %.2f, but %.2f is usual",
+            r->name, value, f.usual);
     }
 }

@@ -262,6 +262,15 @@ static void count(struct pass_report *r, const struct pass_summary *p)
     r->rows += aside ? 0 : p->rows;
 }
 
+void pass_report_resume(struct pass_report *r, uint64_t pass, double time,
+                        const struct review *review)
+{
+    r->pass = pass;
+    r->time = time;
+    r->withheld = review->withheld;
+    r->held_in_a_row = !review->fit;
+}
+
 void pass_report_add(struct pass_report *r, const struct pass_summary *p)
 {
     count(r, p);
@@ -274,6 +283,7 @@ void pass_report_add(struct pass_report *r, const struct pass_summary *p)
         r->held_in_a_row = p->review->fit ? 0 : r->held_in_a_row + 1;
     }
     write_line(r, p);
+    report_trim(r->report, r->settings->follow.journal_bytes);
     write_prometheus(r);
 }
 

@@ -31,6 +31,9 @@ enum status pass_report_open(struct report *report, const char *run_dir,
                              struct error *err) MUST_USE;
 void pass_report_close(struct pass_report *r);
 
+/* Tells a new report where the job was, so that Prometheus sees no stall after a restart. */
+void pass_report_resume(struct pass_report *r, uint64_t pass, double time,
+                        const struct review *review);
 void pass_report_add(struct pass_report *r, const struct pass_summary *p);
 /* Reports a version that was published between passes, as after a rollback. It does nothing
  * if the version is known. */

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -460,6 +461,33 @@ void report_line(struct report *r, const char *kind, uint64_t step, json_t *line
 {
     if (r && line) append_metrics(r, kind, step, line);
     else json_decref(line);
+}
+
+/* Keeps the whole lines among the last `bytes`. */
+static void keep_newest_metrics(struct report *r, const char *path, uint64_t bytes)
+{
+    char *text;
+    size_t n;
+    struct error err;
+    enum status st = file_read_all(path, &text, &n, SIZE_MAX - 1, &err);
+    if (st == ST_OK) {
+        const char *end = n > bytes ? memchr(text + n - bytes, '\n', bytes) : NULL;
+        if (end) st = file_write_atomic(path, end + 1, (size_t)(text + n - end - 1), &err);
+        mem_free(text);
+    }
+    if (st != ST_OK) warn(r, FILE_METRICS, err.text);
+    append_file_close(&r->metrics);
+    if (!append_file_open_lines(path, &r->metrics)) warn(r, FILE_METRICS, strerror(errno));
+}
+
+void report_trim(struct report *r, uint64_t max_bytes)
+{
+    char path[4096];
+    struct stat s;
+    if (!r) return;
+    snprintf(path, sizeof path, "%s/" RUN_LOG_METRICS, r->dir);
+    if (stat(path, &s) == 0 && (uint64_t)s.st_size > max_bytes) keep_newest_metrics(r, path, max_bytes / 2);
+    r->tensorboard = tensorboard_trim(r->tensorboard, r->dir, max_bytes, now_s());
 }
 
 enum status report_result(struct report *r, const json_t *result, struct error *err)

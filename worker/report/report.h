@@ -52,6 +52,9 @@ void report_metrics(struct report *r, const char *kind, uint64_t step,
 void report_commit(struct report *r, uint64_t step, const char *path, double seconds);
 /* Appends any other line to metrics.jsonl and TensorBoard, and releases it. It may be NULL. */
 void report_line(struct report *r, const char *kind, uint64_t step, json_t *line);
+/* For a job that never ends: metrics.jsonl and the event files each lose their oldest records when they
+ * exceed this size. */
+void report_trim(struct report *r, uint64_t max_bytes);
 
 /* One result as JSON: {"auc":…,"logloss":…,…}; absent metrics are left out. New reference. */
 json_t *report_metric_json(const struct metric_result *m);

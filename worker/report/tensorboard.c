@@ -6,15 +6,20 @@
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/file.h"
 #include "common/base/os/append_file.h"
 #include "common/base/text/number.h"
 #include "common/base/text/protobuf.h"
 #include "common/config/print/flat.h"
 
+#define FILE_PREFIX "events.out.tfevents."
+
 struct tensorboard {
+    double opened; /* the time in its name */
     struct append_file file;
     int lost; /* errno of the latest event that could not be written, or 0 */
     uint32_t crc_table[256];
@@ -235,13 +240,14 @@ struct tensorboard *tensorboard_open(const char *run_dir, double time)
     char path[4096], host[256] = "";
     struct tensorboard *tb = mem_zeroed(1, sizeof *tb);
     gethostname(host, sizeof host - 1);
-    int n = snprintf(path, sizeof path, "%s/events.out.tfevents.%.0f.%s.%d", run_dir,
+    int n = snprintf(path, sizeof path, "%s/" FILE_PREFIX "%.0f.%s.%d", run_dir,
                      floor(time), host, (int)getpid());
     if (tb && n > 0 && (size_t)n < sizeof path) append_file_open(path, &tb->file);
     if (!tb || !tb->file.is_open) {
         mem_free(tb);
         return NULL;
     }
+    tb->opened = floor(time);
     fill_crc_table(tb->crc_table);
     struct buffer event = {0};
     protobuf_double(&event, 1, time);
@@ -266,6 +272,39 @@ void tensorboard_start_at(struct tensorboard *tb, uint64_t step, double time)
     put_record(tb, &event);
     put_record(tb, &event);
     buffer_close(&event);
+}
+
+/* The names sort by time. */
+static void delete_oldest(const char *run_dir, uint64_t max_bytes)
+{
+    char path[4096];
+    const char **names;
+    size_t n;
+    uint64_t bytes = 0;
+    struct stat s;
+    if (file_list(run_dir, &names, &n, NULL) != ST_OK) return;
+    while (n--) {
+        snprintf(path, sizeof path, "%s/%s", run_dir, names[n]);
+        if (strncmp(names[n], FILE_PREFIX, strlen(FILE_PREFIX)) != 0 || stat(path, &s))
+            continue;
+        if (bytes > max_bytes) unlink(path);
+        bytes += (uint64_t)s.st_size;
+    }
+    mem_free(names);
+}
+
+struct tensorboard *tensorboard_trim(struct tensorboard *tb, const char *run_dir,
+                                     uint64_t max_bytes, double time)
+{
+    struct stat s;
+    if (!tb || time < tb->opened + 1 || fstat(tb->file.fd, &s) ||
+        (uint64_t)s.st_size < max_bytes / 4)
+        return tb;
+    struct tensorboard *next = tensorboard_open(run_dir, time);
+    if (!next) return tb;
+    tensorboard_close(tb);
+    delete_oldest(run_dir, max_bytes / 2);
+    return next;
 }
 
 int tensorboard_lost(const struct tensorboard *tb)

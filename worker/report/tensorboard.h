@@ -20,6 +20,10 @@ struct tensorboard;
  * NULL when the file cannot be written, and every function does nothing with NULL. */
 struct tensorboard *tensorboard_open(const char *run_dir, double time);
 void tensorboard_close(struct tensorboard *tb);
+/* Once the file has a quarter of max_bytes, continues in a new one, and deletes the folder's
+ * oldest event files beyond max_bytes. Returns the writer to use from then on. */
+struct tensorboard *tensorboard_trim(struct tensorboard *tb, const char *run_dir,
+                                     uint64_t max_bytes, double time);
 
 /* Makes TensorBoard discard the events of earlier files from this step on. */
 void tensorboard_start_at(struct tensorboard *tb, uint64_t step, double time);

@@ -42,6 +42,16 @@ expect_exit 0 "trains" "$MTPS" train -c m/config.yaml --json
 rmse=$(json rmse <"$out")
 check "the first label is learnt in part" awk -v r="$rmse" -F, 'NR > 1 { n++; s += $101; q += $101 * $101 } END { exit !(r * r < 0.97 * (q / n - s / n * s / n)) }' m/eval.csv
 
+# ---- stream
+expect_exit 0 "a stream" "$MTPS" data synth stream -o s --hours 30 --rows 200
+expect_exit 0 "and a later part of it" "$MTPS" data synth stream -o later --first-hour 29 --hours 1 --rows 200
+check "have the same hour" cmp s/log/hour-00029.csv later/log/hour-00029.csv
+newest_item() { cut -d, -f3 "$1" | sort -n | tail -n 1; }
+check "new items keep coming" test "$(newest_item s/log/hour-00029.csv)" -gt $(($(newest_item s/log/hour-00000.csv) + 250))
+same "the evening has four times the rows of the morning" "321 81" "$(wc -l <s/log/hour-00020.csv) $(wc -l <s/log/hour-00008.csv)"
+cat s/log/* | grep -v time >stream.csv
+check "the true column predicts its label" at_least "$(auc 10 7 stream.csv)" 0.7
+
 # ---- refused
 expect_error 64 "terms does not apply to 'tasks'" "an option of another kind" "$MTPS" data synth tasks -o x --terms 3
 expect_error 64 "correlation: 2 is out of range: expected 0 to 1" "a correlation above 1" "$MTPS" data synth mmoe -o x --correlation 2

@@ -18,7 +18,8 @@ static const struct task_cfg click = {.name = "click", .loss = LOSS_BCE};
 struct model_like {
     double slope, noise, bias;
 };
-static const struct model_like good = {1, 0.2, 0}, noisy = {1, 2, 0}, blind = {0, 0, 0.15};
+static const struct model_like good = {1, 0.2, 0}, noisy = {1, 2, 0},
+                               blind = {0, 0, 0.15};
 
 struct trial {
     struct task_record record;
@@ -34,7 +35,8 @@ static double centred(const struct rng *r, size_t row, uint32_t sub)
 
 static float logit(struct model_like m, const struct rng *r, size_t row, uint32_t sub)
 {
-    return (float)(-1 + m.slope * centred(r, row, 0) + m.noise * centred(r, row, sub) + m.bias);
+    return (float)(-1 + m.slope * centred(r, row, 0) + m.noise * centred(r, row, sub) +
+                   m.bias);
 }
 
 static void draw(struct trial *t, struct model_like before, struct model_like late,
@@ -93,6 +95,15 @@ static void test_equal_models_are_fit_on_few_rows_and_on_many(void **state)
     }
 }
 
+static void test_a_few_rows_without_a_positive_prove_nothing(void **state)
+{
+    (void)state;
+    struct trial t;
+    serve_good_model(&t);
+    for (size_t i = 0; i < 50; i++) t.rows[i] = (struct scored_row){0, 1, -4.2f, -4, -4};
+    assert_true(judge(&t, 50));
+}
+
 static void test_a_worse_model_is_held_until_it_has_recovered(void **state)
 {
     (void)state;
@@ -123,6 +134,17 @@ static void test_a_biased_model_is_held(void **state)
     serve_good_model(&t);
     assert_false(is_fit(&t, blind, blind, (struct model_like){1, 0, -0.75}));
     assert_non_null(strstr(t.why, "mean score"));
+}
+
+static void test_one_wild_row_does_not_hide_a_worse_model(void **state)
+{
+    (void)state;
+    struct trial t;
+    serve_good_model(&t);
+    draw(&t, good, good, noisy);
+    t.rows[0] = (struct scored_row){0, 1, -1, NAN, 1e6f};
+    assert_false(judge(&t, ROWS));
+    assert_non_null(strstr(t.why, "before the pass"));
 }
 
 static void test_scores_must_be_finite(void **state)
@@ -161,9 +183,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_evidence_has_the_weighted_losses),
         cmocka_unit_test(test_equal_models_are_fit_on_few_rows_and_on_many),
+        cmocka_unit_test(test_a_few_rows_without_a_positive_prove_nothing),
         cmocka_unit_test(test_a_worse_model_is_held_until_it_has_recovered),
         cmocka_unit_test(test_a_model_that_only_fits_its_training_rows_is_held),
         cmocka_unit_test(test_a_biased_model_is_held),
+        cmocka_unit_test(test_one_wild_row_does_not_hide_a_worse_model),
         cmocka_unit_test(test_scores_must_be_finite),
         cmocka_unit_test(test_harm_from_a_hot_start_is_found),
         cmocka_unit_test(test_a_new_task_waits_for_skill_and_calibration),

@@ -124,9 +124,34 @@ static void test_a_full_disk_loses_whole_lines_only(void **state)
     tmpdir_remove(&dir);
 }
 
+static void test_trimming_keeps_the_newest_whole_lines(void **state)
+{
+    (void)state;
+    struct tmpdir dir;
+    struct settings *settings;
+    struct report *report;
+    char path[300], *text;
+    size_t n;
+    tmpdir_create(&dir);
+    assert_int_equal(settings_parse(config, "job.yaml", NULL, 0, &settings, NULL), ST_OK);
+    assert_int_equal(report_open(dir.path, settings, &report, NULL), ST_OK);
+    for (int i = 1; i <= 200; i++) {
+        report_line(report, "pass", 0, json_pack("{s:i}", "pass", i));
+        report_trim(report, 4096);
+    }
+    report_close(report);
+    tmpdir_path(&dir, RUN_LOG_METRICS, path, sizeof path);
+    assert_int_equal(file_read_all(path, &text, &n, 4096, NULL), ST_OK);
+    assert_true(n > 1900 && text[0] == '{' && strstr(text, " 200,"));
+    mem_free(text);
+    settings_destroy(settings);
+    tmpdir_remove(&dir);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_trimming_keeps_the_newest_whole_lines),
         cmocka_unit_test(test_the_next_job_removes_a_half_written_status),
         cmocka_unit_test(test_a_full_disk_loses_whole_lines_only),
     };
