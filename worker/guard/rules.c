@@ -110,7 +110,10 @@ struct finding rule_check(const struct reading *r, const struct series *history,
     const struct finding holds = {0};
     if (r->rule == RULE_SEEN) return check_seen(r, history);
     if (!history->n || !may_be_broken(r, history)) return holds;
-    struct forecast f = series_forecast(history, rules[r->rule].kind, r->point);
+    struct point next = r->point;
+    /* The correlation drifts because the model learns, which it does not from passes that are set aside. */
+    if (r->rule == RULE_SIGNAL) next.turn = history->points[history->n - 1].turn + 1;
+    struct forecast f = series_forecast(history, rules[r->rule].kind, next);
     int direction = large_change(r, history, f.level);
     bool of_labels =
         r->rule == RULE_RATE || r->rule == RULE_SIZE || r->rule == RULE_SIGNAL;

@@ -142,7 +142,7 @@ static void test_trimming_keeps_the_newest_whole_lines(void **state)
     report_close(report);
     tmpdir_path(&dir, RUN_LOG_METRICS, path, sizeof path);
     assert_int_equal(file_read_all(path, &text, &n, 4096, NULL), ST_OK);
-    assert_true(n > 1900 && text[0] == '{' && strstr(text, " 200,"));
+    assert_true(n > 1900 && text[0] == '{' && strstr(text, "200,\"step"));
     mem_free(text);
     settings_destroy(settings);
     tmpdir_remove(&dir);
