@@ -107,7 +107,7 @@ static enum status place_sections(struct bundle_writer *w, struct error *err)
 {
     char *text, id[BUNDLE_ID];
     struct bundle_plan *p = w->plan;
-    qsort(p->sections, p->n, sizeof *p->sections, by_name);
+    if (p->n) qsort(p->sections, p->n, sizeof *p->sections, by_name);
     TRY(make_id(w, id, err)); /* as long as the last one */
     TRY(header_text(w, id, &text, err));
     w->header_bytes = strlen(text);

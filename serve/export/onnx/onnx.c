@@ -308,6 +308,7 @@ static enum status check(const struct mtps_model *m, struct error *err)
         error_set(err, ST_USAGE, "attention pooling cannot be exported to ONNX");
         return error_hint(err, ST_USAGE, "export a bundle instead, or train a model without attention pooling");
     }
+    if (m->parts.n) return error_set(err, ST_USAGE, "a published version cannot be exported to ONNX");
     if (m->base) return error_set(err, ST_USAGE, "a delta cannot be exported to ONNX, because it contains only some "
                                                  "of the embedding rows");
     for (size_t t = 0; t < m->kinds->n; t++)

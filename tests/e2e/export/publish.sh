@@ -45,6 +45,20 @@ expect_exit 0 "a run that stops early" train --run-dir runs/early --publish earl
 check "(after its best step)" test "$(json best_step <"$out")" -lt "$(json steps <"$out")"
 same "publishes the best model" "$(scores --ckpt runs/early)" "$(scores --bundle early)"
 
+# ---- other kinds of models
+awk 'BEGIN { print "who,seen,liked"; for (i = 0; i < 99; i++) print i ",i" i % 83 " i" i * 7 % 83 ",i" i % 83 }' >lists.csv
+published_like_its_checkpoint() { # NAME option...
+    expect_exit 0 "a run with $1" train --run-dir "runs/$1" --publish "$1" --set train.max_steps=5 "${@:2}"
+    local want
+    want=$(scores --ckpt "runs/$1")
+    rm -f lists.csv # the version has the statistics
+    same "  publishes the scores of its checkpoint" "$want" "$(scores --bundle "$1")"
+}
+published_like_its_checkpoint lists --set 'features=[{name: times, kind: dense}, {name: user}]' \
+    --set 'data.joins=[{files: lists.csv, key: item, items: {of: seen, name: item, in: {share: liked}, count: times}}]'
+published_like_its_checkpoint no_tables --set 'features=[{name: price, kind: dense}]'
+published_like_its_checkpoint members --set model.type=deepfm --set model.members=2 --set tables.default.dtype=bf16
+
 # ---- errors
 expect_error 64 "publish.shared: no feature matches 'usr'" "a wrong key is found before training" \
     train --run-dir runs/wrong --publish wrong --set publish.shared=usr
