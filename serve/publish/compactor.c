@@ -92,6 +92,14 @@ static bool finish(struct compactor *c, struct compaction *job)
     return st != ST_DATA && st != ST_NOINPUT;
 }
 
+bool compactor_has_finished(const struct compactor *c)
+{
+    for (size_t i = 0; i < COMPACTOR_THREADS; i++)
+        if (c->compactions[i].running && atomic_load(&c->compactions[i].done))
+            return true;
+    return false;
+}
+
 void compactor_collect(struct compactor *c)
 {
     bool intact = true, must_wait = c->n >= LONGEST_CHAIN;

@@ -42,6 +42,8 @@ void compactor_clear(struct compactor *c);
 /* Puts finished merges into the chain, and makes sure that one more part fits. It empties
  * the chain if a part is damaged or missing. Failures are logged. */
 void compactor_collect(struct compactor *c);
+/* Is there a merge for compactor_collect() to put in? */
+bool compactor_has_finished(const struct compactor *c);
 /* Adds the newest part, after compactor_collect(). */
 void compactor_add(struct compactor *c, const struct stored_part *part);
 /* Starts a merge if one is due. */

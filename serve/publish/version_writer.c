@@ -103,6 +103,11 @@ enum status version_writer_prepare(struct version_writer *w,
     return side_parts_update(w->sides, &w->model, sides, w->folder, err);
 }
 
+void version_writer_tidy(struct version_writer *w)
+{
+    if (compactor_has_finished(&w->rows)) compactor_collect(&w->rows);
+}
+
 void version_writer_forget_rows(struct version_writer *w)
 {
     compactor_clear(&w->rows);
@@ -281,13 +286,11 @@ static enum status write_version(struct version_writer *w,
 
 /* ---- the whole ---- */
 
-static void remove_old(struct version_writer *w)
+static void remove_old(struct version_writer *w, size_t keep,
+                       const struct part_ids *in_use)
 {
-    struct part_ids ids;
     struct error why;
-    list_parts(w, &ids);
-    if (version_folder_trim(w->folder, w->model.settings->publish.keep, &ids, &why) !=
-        ST_OK)
+    if (version_folder_trim(w->folder, keep, in_use, &why) != ST_OK)
         log_line(LOG_WARN, "publish", "old versions could not be removed: %s", why.text);
 }
 
@@ -296,6 +299,7 @@ enum status version_writer_write(struct version_writer *w,
                                  struct error *err)
 {
     char temp[PATH_MAX];
+    struct part_ids in_use;
     *bytes = 0;
     version_folder_temp(w->folder, temp);
     enum status st = write_rows(w, v, bytes, err);
@@ -305,7 +309,8 @@ enum status version_writer_write(struct version_writer *w,
         compactor_clear(&w->rows);
     if (st != ST_OK) version_folder_discard(temp);
     compactor_start(&w->rows);
-    remove_old(w);
+    list_parts(w, &in_use);
+    remove_old(w, w->model.settings->publish.keep, &in_use);
     return st;
 }
 
@@ -333,7 +338,10 @@ enum status version_writer_open(const char *dir, const char *build,
 void version_writer_close(struct version_writer *w)
 {
     if (!w) return;
+    bool has_written = w->rows.n > 0;
     forget_model(w);
+    /* No version may have come to use the last merged part. */
+    if (has_written) remove_old(w, SIZE_MAX, &(struct part_ids){0});
     version_folder_close(w->folder);
     mem_free(w);
 }

@@ -28,6 +28,8 @@ enum status version_writer_describe(struct version_writer *w,
 enum status version_writer_prepare(struct version_writer *w,
                                    const struct side_source *sides, bool *needs_all,
                                    struct error *err) MUST_USE;
+/* Between versions: gives the results of finished merges their names. */
+void version_writer_tidy(struct version_writer *w);
 /* Call it if changed rows were taken from the servers but not written. */
 void version_writer_forget_rows(struct version_writer *w);
 

@@ -24,6 +24,7 @@ struct publication {
     double begun; /* clock_seconds() */
     pthread_t thread;
     bool has_thread;
+    atomic_bool written; /* the thread has ended */
 };
 
 struct publisher {
@@ -65,6 +66,13 @@ enum status publisher_wait(struct publisher *p, struct error *err)
     end_publication(&p->current);
     if (p->status != ST_OK && err) *err = p->err;
     return p->status;
+}
+
+void publisher_tidy(struct publisher *p)
+{
+    if (!p || (p->current.has_thread && !atomic_load(&p->current.written))) return;
+    end_publication(&p->current);
+    version_writer_tidy(p->writer);
 }
 
 void publisher_close(struct publisher *p)
@@ -121,6 +129,7 @@ static void *write_version(void *arg)
     } else if (p->status != ST_STOPPED) {
         warn_failed(p, v->contents.number);
     }
+    atomic_store(&v->written, true);
     return NULL;
 }
 

@@ -46,6 +46,9 @@ struct publish_request {
  * is lost. Any other failure is a warning, and the next version makes up for it. */
 enum status publisher_publish(struct publisher *p, const struct publish_request *r,
                               struct error *err) MUST_USE;
+/* For an idle job: frees the copies of a version that is written, and finishes merges. It
+ * does not wait. NULL is fine. */
+void publisher_tidy(struct publisher *p);
 /* Waits until the last requested version is on disk, and gives its outcome. */
 enum status publisher_wait(struct publisher *p, struct error *err) MUST_USE;
 
