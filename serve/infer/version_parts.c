@@ -66,13 +66,14 @@ static enum status read_part(const struct bundle *version, const char *id, int f
     struct bundle *b;
     TRY(part_path(version, id, path, err));
     TRY(bundle_read(path, fd, flags, &b, err));
-    enum status st = ST_OK;
-    if (strcmp(b->id, id) != 0)
-        st = error_set(err, ST_DATA, "%s: the file is not this part: its id is %s", path,
-                       b->id);
-    else if (!(*out = mem_zeroed(1, sizeof **out)))
-        st = mem_error(err, path, sizeof **out);
-    if (st != ST_OK) {
+    bool is_right = !strcmp(b->id, id);
+    *out = is_right ? mem_zeroed(1, sizeof **out) : NULL;
+    if (!*out) {
+        enum status st =
+            is_right
+                ? mem_error(err, path, sizeof **out)
+                : error_set(err, ST_DATA, "%s: the file is not this part: its id is %s",
+                            path, b->id);
         bundle_close(b);
         return st;
     }

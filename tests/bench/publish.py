@@ -42,6 +42,7 @@ tasks: {{click: {{label: click}}}}
 model: {{type: dnn, bottom: {{layers: [128, 64]}}}}
 train: {{batch_size: 512}}
 follow: {{pass_rows: 10000000}}
+guard: {{passes: warn, models: warn}}  # it checks everything, but every file gives a version
 """
 
 

@@ -63,6 +63,7 @@ enum status hooks_list_state(struct follow_run *f, size_t *n, struct error *err)
     return gates_state(f->gates, &f->arrays[(*n)++], err);
 }
 
-void hooks_idle(UNUSED struct follow_run *f)
+void hooks_idle(struct follow_run *f)
 {
+    publisher_tidy(f->spec->publisher);
 }
