@@ -52,6 +52,22 @@ struct bf16_strip {
     struct prefetch_rows next_a;
 };
 
+/* Prefetches what a tile of a strip needs at its end: c and the mask. */
+ALWAYS_INLINE void bf16_prefetch_results(const struct bf16_strip *t, size_t i,
+                                         size_t rows, size_t j, size_t n)
+{
+    for (size_t at = i * t->ldc + j; rows > 0; rows--, at += t->ldc) {
+        for (size_t q = 0; q < n && t->narrow_c != NULL; q += 32) {
+            PREFETCH(t->narrow_c + at + q);
+            if (t->mask.narrow != NULL) PREFETCH(t->mask.narrow + at + q);
+        }
+        for (size_t q = 0; q < n && t->narrow_c == NULL; q += 16) {
+            PREFETCH(t->c + at + q);
+            if (t->mask.wide != NULL) PREFETCH(t->mask.wide + at + q);
+        }
+    }
+}
+
 /* The pair of rows 2 p and 2 p + 1 in column j of a panel is at p * step + j. */
 struct bf16_panels {
     uint32_t *first;

@@ -116,6 +116,7 @@ static void multiply(const struct bf16_strip *t)
     for (size_t j = 0; j < t->n; j += BLOCK) {
         size_t n = bf16_smaller(t->n - j, BLOCK);
         begin_block(t, j, n, sums);
+        bf16_prefetch_results(t, 0, t->m, j, n);
         add_terms(t, j, n);
         prefetch_some(&next_a, t->depth / 2);
         if (plain && t->m == BLOCK && n == BLOCK) {

@@ -133,6 +133,7 @@ static void multiply(const struct bf16_strip *t)
         size_t i = 0;
         for (; i + ROWS <= t->m; i += ROWS) {
             prefetch_some(&next_a, t->depth / 8);
+            bf16_prefetch_results(t, i, ROWS, j, COLUMNS);
             run_tile(VECTORS, true, t, i, j);
         }
         if (i < t->m) run_tile(VECTORS, false, t, i, j);

@@ -7,6 +7,11 @@
 #include "common/base/compiler.h"
 #include "common/math/gemm/gemm_kernels.h"
 
+static const float *advanced(const float *x, size_t floats)
+{
+    return x != NULL ? x + floats : NULL;
+}
+
 /* ---- choosing the kernels ---- */
 
 const struct gemm_kernels *const gemm_kernels_all[] = {
@@ -37,6 +42,32 @@ bool gemm_is_blas(void)
 const char *gemm_name(void)
 {
     return gemm_is_blas() ? "BLAS" : fastest()->name;
+}
+
+/* ---- the steps before and after a product ---- */
+
+void gemm_begin(const struct gemm *g)
+{
+    if (g->start == NULL || g->start == g->c) return;
+    for (size_t i = 0; i < g->m; i++)
+        memcpy(g->c + i * g->ldc, g->start + i * g->ld_start, g->n * sizeof *g->c);
+}
+
+ALWAYS_INLINE void end_row(size_t n, const float *bias, bool relu, const float *mask,
+                           float *restrict c)
+{
+    if (bias != NULL)
+        for (size_t j = 0; j < n; j++) c[j] += bias[j];
+    if (relu)
+        for (size_t j = 0; j < n; j++) c[j] = c[j] <= 0 ? 0 : c[j];
+    if (mask != NULL)
+        for (size_t j = 0; j < n; j++) c[j] = mask[j] > 0 ? c[j] : 0;
+}
+
+VECTOR_CLONES void gemm_end(const struct gemm *g)
+{
+    for (size_t i = 0; i < g->m; i++)
+        end_row(g->n, g->bias, g->relu, advanced(g->mask, i * g->ldc), g->c + i * g->ldc);
 }
 
 /* ---- products ---- */
@@ -78,11 +109,6 @@ void gemm_pack(struct gemm_operand b, size_t k, size_t n, size_t part, size_t n_
 
 /* ---- parts ---- */
 
-static const float *advanced(const float *x, size_t floats)
-{
-    return x != NULL ? x + floats : NULL;
-}
-
 struct gemm gemm_part(const struct gemm *g, size_t i, size_t m, size_t j, size_t n)
 {
     assert(i + m <= g->m && j + n <= g->n);
@@ -116,30 +142,4 @@ struct gemm gemm_terms(const struct gemm *g, size_t p, size_t k)
         part.relu = false;
     }
     return part;
-}
-
-/* ---- the steps before and after a product ---- */
-
-void gemm_begin(const struct gemm *g)
-{
-    if (g->start == NULL || g->start == g->c) return;
-    for (size_t i = 0; i < g->m; i++)
-        memcpy(g->c + i * g->ldc, g->start + i * g->ld_start, g->n * sizeof *g->c);
-}
-
-ALWAYS_INLINE void end_row(size_t n, const float *bias, bool relu, const float *mask,
-                           float *restrict c)
-{
-    if (bias != NULL)
-        for (size_t j = 0; j < n; j++) c[j] += bias[j];
-    if (relu)
-        for (size_t j = 0; j < n; j++) c[j] = c[j] <= 0 ? 0 : c[j];
-    if (mask != NULL)
-        for (size_t j = 0; j < n; j++) c[j] = mask[j] > 0 ? c[j] : 0;
-}
-
-VECTOR_CLONES void gemm_end(const struct gemm *g)
-{
-    for (size_t i = 0; i < g->m; i++)
-        end_row(g->n, g->bias, g->relu, advanced(g->mask, i * g->ldc), g->c + i * g->ldc);
 }

@@ -144,7 +144,7 @@ static void run_panel(const struct gemm *g, struct gemm_operand b, struct ahead 
 /* Copying b pays from a few tiles on, unless its rows are adjacent already. */
 static bool reads_b_in_place(const struct gemm *g)
 {
-    return !g->b.trans && g->n % VW == 0 && (g->m <= 2 * TILE_ROWS || g->b.ld <= PANEL);
+    return !g->b.trans && g->n % VW == 0 && (g->m <= 4 * TILE_ROWS || g->b.ld <= PANEL);
 }
 
 NEVER_INLINE void copy_and_run_panel(const struct gemm *g, struct ahead next_b)

@@ -194,6 +194,15 @@ static void test_zeros_change_no_bit(void **state)
     }
 }
 
+static void test_zeros_change_no_bit_across_blocks(void **state)
+{
+    check_bits(*state, (struct shape){33, 70, 1200}, ZEROS_IN_A | START | BIAS | RELU);
+    check_bits(*state, (struct shape){150, 70, 530}, ZEROS_IN_A | TRANS_A | MASK);
+    check_bits(*state, (struct shape){300, 150, 130},
+               ZEROS_IN_B | TRANS_A | START | IN_PLACE);
+    check_bits(*state, (struct shape){420, 33, 270}, ZEROS_IN_B | TRANS_A);
+}
+
 static void test_parts_give_the_bits_of_the_whole(void **state)
 {
     struct space *s = *state;
@@ -294,6 +303,7 @@ int main(void)
         TEST(test_every_remainder_of_a_tile_is_one_chain),
         TEST(test_products_of_many_blocks_are_one_chain),
         TEST(test_zeros_change_no_bit),
+        TEST(test_zeros_change_no_bit_across_blocks),
         TEST(test_parts_give_the_bits_of_the_whole),
         TEST(test_every_back_end_agrees_with_doubles),
         TEST(test_selecting_blas_changes_only_the_products_of_training),
