@@ -108,15 +108,12 @@ static enum status allocate_run(struct layer1_work *w, size_t i, struct row_grad
     return ST_OK;
 }
 
-static enum status allocate(struct layer1_work *w, const struct model_caps *caps, size_t n_threads,
+static enum status allocate(struct layer1_work *w, const struct model_caps *caps,
                             struct row_grads *row_grads, struct error *err)
 {
     const struct layer1 *l = w->l;
     ARENA_ARRAY(&w->arena, w->runs, l->n_runs);
-    ARENA_ARRAY(&w->arena, w->block, n_threads);
     TRY(arena_status(&w->arena, "layer 1", err));
-    for (size_t t = 0; t < n_threads && l->n_project + l->n_one_hot > 0; t++)
-        ARENA_WITH(mem_array, &w->arena, w->block[t], w->max_rows * KERNEL_COLS);
     for (size_t i = 0; i < l->n_runs; i++) TRY(allocate_run(w, i, row_grads, err));
     return layer1_project_allocate(w, caps, row_grads, err);
 }
@@ -128,7 +125,8 @@ enum status layer1_work_create(const struct layer1 *l, const struct model_caps *
     if (!w) return mem_error(err, "layer 1", sizeof *w);
     w->l = l;
     w->max_rows = caps->max_rows;
-    enum status st = allocate(w, caps, n_threads, row_grads, err);
+    w->n_threads = n_threads;
+    enum status st = allocate(w, caps, row_grads, err);
     if (st != ST_OK) {
         layer1_work_destroy(w);
         return st;
@@ -155,13 +153,12 @@ void layer1_begin(struct layer1_work *w, const float *params, const struct batch
     layer1_project_begin(w);
 }
 
-void layer1_prepare(const struct layer1_work *w, struct share *share)
+void layer1_pack(const struct layer1_work *w, struct share *share)
 {
     for (size_t i = 0; i < w->l->n_runs; i++) {
         matrix_pack(&w->runs[i].all, w->params, share);
         matrix_pack(&w->runs[i].ids, w->params, share);
     }
-    layer1_project_prepare(w, share);
 }
 
 /* Fills a run's x for the examples. Dense inputs that are neighbours in the batch are copied together. */
@@ -203,22 +200,24 @@ void layer1_forward(const struct layer1_work *w, struct range examples, float *y
 {
     const struct layer1 *l = w->l;
     size_t N = l->n_out, n = examples.end - examples.first;
-    bool only_runs = l->n_project + l->n_one_hot == 0;
-    /* The first term is added to the bias, later ones to y. */
+    bool finished = l->n_runs > 0 && l->n_one_hot == 0; /* by the last product */
+    /* The first term is added to the bias and the projected features, later ones to y. */
     struct gemm g = {.m = n, .n = N, .c = y, .ldc = N, .start = w->params + l->b};
+    if (l->n_project > 0) {
+        g.start = w->projected + examples.first * N;
+        g.ld_start = N;
+    }
     for (size_t i = 0; i < l->n_runs; i++) {
         const struct layer1_run_work *r = &w->runs[i];
         fill_x(w, i, examples);
         g.a = (struct gemm_operand){r->x + examples.first * r->ld, r->ld, false};
-        matrix_forward(&r->all, w->params, g, (struct bf16_operands){.c = only_runs ? y16 : NULL});
+        matrix_forward(&r->all, w->params, g,
+                       (struct bf16_operands){.c = finished && i + 1 == l->n_runs ? y16 : NULL});
         g.start = y;
         g.ld_start = N;
     }
-    if (only_runs) return; /* then there is a single run */
-    if (l->n_project > 0)
-        layer1_project_forward(w, examples, (struct kernel_sums){g.start, g.ld_start, y, N});
-    else
-        gemm_begin(&g);
+    if (finished) return;
+    gemm_begin(&g);
     add_levels(w, examples, y);
     if (y16 != NULL) bf16_narrow(n, N, y, N, y16, N);
 }

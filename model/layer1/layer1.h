@@ -44,20 +44,19 @@ void layer1_work_destroy(struct layer1_work *w);
 /* 1. On one thread. The arguments are borrowed until the step ends. */
 void layer1_begin(struct layer1_work *w, const float *params, const struct batch *b,
                   const struct model_rows *rows);
-/* 2. Packs the weights and projects the distinct rows. */
-void layer1_prepare(const struct layer1_work *w, struct share *share);
+/* 2. Pack the weights of gathered features, and compute the projected features' part of y. */
+void layer1_pack(const struct layer1_work *w, struct share *share);
+void layer1_project(const struct layer1_work *w, size_t thread);
 /* 3. Computes y[n, N] of n examples. With y16 the result goes there, and y is scratch. */
 void layer1_forward(const struct layer1_work *w, struct range examples, float *y, uint16_t *y16);
 /* dy is that of the whole lane, with stride N, here and below. */
 void layer1_backward(const struct layer1_work *w, struct range examples, struct sums_rows dy);
 /* 4. The gradients of b and of W for gathered features; */
 void layer1_sums(const struct layer1_work *w, struct sums_rows dy, struct sums *s);
-/* those of W for levels, and the sums of dy for the project form. */
+/* those of W for levels and projected features. */
 void layer1_sums_by_id(const struct layer1_work *w, size_t thread, struct sums_rows dy, struct sums *s);
-/* 5. Where a feature is projected: the gradients of its W. Its source of row_grads is ready too;
- * the other sources are after stage 3. */
+/* 5. The sources of row_grads are ready; after stage 3 already unless a feature is projected. */
 bool layer1_projects(const struct layer1 *l);
-void layer1_project_sums(const struct layer1_work *w, struct sums *s);
 
 /* Which form a feature should use: true = project. From counts alone
  * (distinct share U_f/B, occurrences per row, dim, N), never from timing. */

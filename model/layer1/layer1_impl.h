@@ -41,27 +41,33 @@ struct layer1_run_work {
 struct layer1_feature {
     const struct model_input *input;
     const struct batch_id *id; /* of the current batch */
-    struct matrix w;           /* its rows of W */
-    float *e, *de;             /* [U_f, ld] its distinct rows, and their gradients */
-    size_t ld;
-    float *scale; /* [B] pooling factors of a list */
-    size_t base;  /* its first row of p */
+    size_t w;                  /* the offset of its rows of W */
+    float *de;                 /* [blocks of columns, U_f, width] each block's part of dE */
+    size_t base;               /* single-valued: its first row of p */
+    bool opens;                /* it begins a new group of features, which fills p again */
+};
+
+/* What one thread needs for the project form. */
+struct layer1_scratch {
+    float *p;        /* [rows, KERNEL_COLS] projected rows; backward, sums of dy */
+    float *e;        /* some distinct rows */
+    uint32_t *index; /* [examples, n_single] rows of p, for the single-valued features */
+    float *scale;    /* [examples] pooling factors of a list */
+    float *block;    /* [B, KERNEL_COLS] one block of the columns of dy */
 };
 
 struct layer1_work {
     const struct layer1 *l;
     struct arena arena;
-    size_t max_rows;
+    size_t max_rows, n_threads;
     const float *params; /* of the step, as are b and rows */
     const struct batch *b;
     const struct model_rows *rows;
     struct layer1_run_work *runs;    /* [n_runs] */
     struct layer1_feature *features; /* [n_project] */
-    float *p; /* [sum of U_f, ldp] projected rows; from stage 4 on, dy summed by distinct id */
-    size_t ldp;
-    uint32_t *index; /* [B, n_single] rows of p, for the single-valued features */
-    size_t n_single;
-    float **block; /* [n_threads] -> [B, KERNEL_COLS] one block of the columns of dy */
+    struct layer1_scratch *scratch;  /* [n_threads] */
+    float *projected;                /* [B, N] the bias and the projected features' part of y */
+    size_t n_single, n_blocks, column_parts;
 };
 
 static inline size_t layer1_padded(size_t floats)
@@ -69,19 +75,9 @@ static inline size_t layer1_padded(size_t floats)
     return (floats + LINE - 1) / LINE * LINE;
 }
 
-/* The width of the block of y that begins at a column: 64, 32 or 16, and 0 at the end. */
-static inline size_t layer1_block_cols(const struct layer1 *l, size_t first)
-{
-    size_t left = l->n_out - first;
-    return left >= KERNEL_COLS ? KERNEL_COLS : left >= 32 ? 32 : left;
-}
-
-/* The project form's part of each stage, in layer1_project.c. */
+/* The project form's part of layer1_work_create and of layer1_begin. */
 enum status layer1_project_allocate(struct layer1_work *w, const struct model_caps *caps,
                                     struct row_grads *row_grads, struct error *err) MUST_USE;
 void layer1_project_begin(struct layer1_work *w);
-void layer1_project_prepare(const struct layer1_work *w, struct share *share);
-/* y.to = y.from + the features' part. */
-void layer1_project_forward(const struct layer1_work *w, struct range examples, struct kernel_sums y);
 
 #endif

@@ -10,12 +10,6 @@
 
 enum { KERNEL_COLS = 64 }; /* widest block */
 
-/* A block of the projected rows. */
-struct kernel_block {
-    const float *p;
-    size_t ld, cols;
-};
-
 /* Rows that something is added to: read at `from`, written at `to`, which may be the same. */
 struct kernel_sums {
     const float *from;
@@ -24,9 +18,9 @@ struct kernel_sums {
     size_t ld_to;
 };
 
-/* Rows of p for F single-valued features: that of example s and feature f is row[s * F + f]. */
+/* Rows of p for F single-valued features: that of example s and feature f is row[s * ld + f]. */
 struct kernel_index {
-    size_t B, F;
+    size_t B, F, ld;
     const uint32_t *row;
 };
 
@@ -46,13 +40,14 @@ struct kernel_ids {
     const float *scale;  /* of each example, or NULL */
 };
 
+/* p, dy and s have a row stride of `cols`. */
 struct layer1_kernels {
     /* y[s] += sum over f of p[index[s, f]], in order of f. F may be 0: a copy. */
-    void (*gather)(struct kernel_index index, struct kernel_block p, struct kernel_sums y);
+    void (*gather)(struct kernel_index index, const float *p, size_t cols, struct kernel_sums y);
     /* y[s] += scale[s] * sum over the occurrences of factor * p[idx]. */
-    void (*gather_lists)(const struct kernel_lists *lists, struct kernel_block p, float *y, size_t ldy);
+    void (*gather_lists)(const struct kernel_lists *lists, const float *p, size_t cols, float *y, size_t ldy);
     /* s[u] = sum over the occurrences of factor or scale times dy[B, cols]. */
-    void (*sum)(const struct kernel_ids *ids, const float *dy, size_t cols, float *s, size_t lds);
+    void (*sum)(const struct kernel_ids *ids, const float *dy, size_t cols, float *s);
 };
 
 extern const struct layer1_kernels layer1_kernels_avx512, layer1_kernels_avx2, layer1_kernels_plain;

@@ -20,7 +20,7 @@ enum {
 
 /* ---- forward ---- */
 
-ALWAYS_INLINE void gather_block(const size_t vectors, struct kernel_index index, struct kernel_block p,
+ALWAYS_INLINE void gather_block(const size_t vectors, struct kernel_index index, const float *p,
                                 struct kernel_sums y)
 {
     for (size_t s = 0; s < index.B; s++, y.from += y.ld_from, y.to += y.ld_to) {
@@ -32,27 +32,27 @@ ALWAYS_INLINE void gather_block(const size_t vectors, struct kernel_index index,
         EACH(j, vectors) acc[j] = simd_load(y.from + j * SIMD_WIDTH);
 #pragma GCC unroll 2
         for (size_t f = 0; f < index.F; f++) {
-            const float *from = p.p + index.row[s * index.F + f] * p.ld;
+            const float *from = p + (size_t)index.row[s * index.ld + f] * vectors * SIMD_WIDTH;
             EACH(j, vectors) acc[j] = simd_add(acc[j], simd_load(from + j * SIMD_WIDTH));
         }
         EACH(j, vectors) simd_store(y.to + j * SIMD_WIDTH, acc[j]);
     }
 }
 
-static void gather(struct kernel_index index, struct kernel_block p, struct kernel_sums y)
+static void gather(struct kernel_index index, const float *p, size_t cols, struct kernel_sums y)
 {
-    WITH_VECTORS(p.cols, gather_block, index, p, y);
+    WITH_VECTORS(cols, gather_block, index, p, y);
 }
 
 ALWAYS_INLINE void gather_lists_block(const size_t vectors, const struct kernel_lists l,
-                                      struct kernel_block p, float *y, size_t ldy)
+                                      const float *p, float *y, size_t ldy)
 {
     for (size_t s = 0; s < l.B; s++, y += ldy) {
         if (l.off[s] == l.off[s + 1]) continue;
         simd acc[MAX_VECTORS], times = simd_all(l.scale ? l.scale[s] : 1.0f);
         EACH(j, vectors) acc[j] = simd_all(0);
         for (uint32_t o = l.off[s]; o < l.off[s + 1]; o++) {
-            const float *from = p.p + l.idx[o] * p.ld;
+            const float *from = p + (size_t)l.idx[o] * vectors * SIMD_WIDTH;
             if (l.factor) {
                 simd weight = simd_all(l.factor[o]);
                 EACH(j, vectors) acc[j] = simd_fma(weight, simd_load(from + j * SIMD_WIDTH), acc[j]);
@@ -64,19 +64,18 @@ ALWAYS_INLINE void gather_lists_block(const size_t vectors, const struct kernel_
     }
 }
 
-static void gather_lists(const struct kernel_lists *lists, struct kernel_block p, float *y, size_t ldy)
+static void gather_lists(const struct kernel_lists *lists, const float *p, size_t cols, float *y, size_t ldy)
 {
-    WITH_VECTORS(p.cols, gather_lists_block, *lists, p, y, ldy);
+    WITH_VECTORS(cols, gather_lists_block, *lists, p, y, ldy);
 }
 
 /* ---- backward ---- */
 
 ALWAYS_INLINE void sum_block(const size_t vectors, const bool weighted, const struct kernel_ids ids,
-                             const float *dy, float *s, size_t lds)
+                             const float *dy, float *s)
 {
-    for (size_t u = 0; u < ids.n; u++, s += lds) {
+    for (size_t u = 0; u < ids.n; u++, s += vectors * SIMD_WIDTH) {
         simd acc[MAX_VECTORS];
-        EACH(j, vectors * SIMD_WIDTH / LINE) PREFETCH(s + AHEAD * lds + j * LINE);
         EACH(j, vectors) acc[j] = simd_all(0);
         for (size_t o = ids.t_off[u]; o < ids.t_off[u + 1]; o++) {
             const float *from = dy + (size_t)ids.t_row[o] * vectors * SIMD_WIDTH;
@@ -91,12 +90,12 @@ ALWAYS_INLINE void sum_block(const size_t vectors, const bool weighted, const st
     }
 }
 
-static void sum(const struct kernel_ids *ids, const float *dy, size_t cols, float *s, size_t lds)
+static void sum(const struct kernel_ids *ids, const float *dy, size_t cols, float *s)
 {
     if (ids->factor || ids->scale)
-        WITH_VECTORS(cols, sum_block, true, *ids, dy, s, lds);
+        WITH_VECTORS(cols, sum_block, true, *ids, dy, s);
     else
-        WITH_VECTORS(cols, sum_block, false, *ids, dy, s, lds);
+        WITH_VECTORS(cols, sum_block, false, *ids, dy, s);
 }
 
 const struct layer1_kernels KERNELS = {gather, gather_lists, sum};

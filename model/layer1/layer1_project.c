@@ -1,187 +1,301 @@
 /* Project -> gather: P = E W_f once per distinct row, then sums per example; and backward
- * S[u] = sum of dy, dW_f = E^T S, dE = S W_f^T. The sums go column block by column block, so
- * that what they read stays in the cache. Levels of one_hot features are summed in the same
- * way, straight into dW. These products are always in f32. */
+ * S[u] = sum of dy, dW_f = E^T S, dE = S W_f^T. A thread goes through its part of the columns
+ * block by block, so that P and S never leave its cache. Levels of one_hot features are summed
+ * from the same blocks of dy. These products are always in f32. */
 #include <string.h>
 
 #include "common/math/vec.h"
 #include "model/layer1/layer1_impl.h"
 #include "model/layers/gather.h"
 
-static bool has_scale(const struct layer1_feature *f)
+enum {
+    GROUP_ROWS = 1024, /* of P; a group of features ends with the one that brings it to so many */
+    PIECE = 96         /* distinct rows that are multiplied together */
+};
+
+/* Costs are in cycles for LINE columns. Adding one occurrence takes about this many. */
+enum { ADD_COST = 2 };
+
+static size_t smaller(size_t a, size_t b)
 {
-    return f->id->off != NULL && f->input->pool != POOL_SUM && f->id->factor == NULL;
+    return a < b ? a : b;
 }
 
-/* The cycles of a product of one distinct row with its weights. */
-static uint64_t row_cost(const struct layer1_feature *f)
+/* The width of the block that begins at a column: 64, 32 or 16, and 0 at the end. */
+static size_t block_cols(size_t first, size_t end)
 {
-    return (f->ld + 4) * f->w.out / LINE;
+    return end - first >= KERNEL_COLS ? KERNEL_COLS : smaller(end - first, 32);
+}
+
+static size_t count_blocks(size_t N)
+{
+    size_t n = 0;
+    for (size_t j = 0; j < N; j += block_cols(j, N)) n++;
+    return n;
 }
 
 /* ---- memory ---- */
 
-/* The source of a feature's row gradients: dE = S W_f^T. */
+/* The source of a feature's row gradients: the sum of the blocks' parts of dE. */
+VECTOR_CLONES
 static void add_gradients(const struct row_source *s, const struct batch_id *id, struct range distinct,
                           struct row_target to)
 {
     const struct layer1_work *w = s->owner;
     const struct layer1_feature *f = &w->features[s->which];
-    gemm_chain(&(struct gemm){.m = distinct.end - distinct.first, .n = f->w.in, .k = f->w.out,
-                              .a = {w->p + (f->base + distinct.first) * w->ldp, w->ldp, false},
-                              .b = {w->params + f->w.w, f->w.ldw, true},
-                              .c = f->de + distinct.first * f->ld, .ldc = f->ld});
-    for (size_t u = distinct.first; u < distinct.end; u++)
-        vec_add(f->w.in, f->de + u * f->ld, to.rows + id->row[u] * to.ld);
+    size_t dim = f->input->width, block = id->n_distinct * dim;
+    float *de = f->de + distinct.first * dim;
+    for (size_t i = 1; i < w->n_blocks; i++) vec_add((distinct.end - distinct.first) * dim, de + i * block, de);
+    for (size_t u = distinct.first; u < distinct.end; u++, de += dim)
+        vec_add(dim, de, to.rows + id->row[u] * to.ld);
+}
+
+static void allocate_scratch(struct layer1_work *w, size_t most_distinct, struct layer1_scratch *s)
+{
+    const struct layer1 *l = w->l;
+    ARENA_WITH(mem_array, &w->arena, s->block, w->max_rows * KERNEL_COLS);
+    if (l->n_project == 0) return;
+    ARENA_WITH(mem_array, &w->arena, s->p, (GROUP_ROWS + most_distinct) * KERNEL_COLS);
+    ARENA_WITH(mem_array, &w->arena, s->e, (size_t)PIECE * MAX_PROJECT_DIM);
+    ARENA_WITH(mem_array, &w->arena, s->index, w->max_rows * l->n_project);
+    ARENA_WITH(mem_array, &w->arena, s->scale, w->max_rows);
 }
 
 enum status layer1_project_allocate(struct layer1_work *w, const struct model_caps *caps,
                                     struct row_grads *row_grads, struct error *err)
 {
     const struct layer1 *l = w->l;
-    size_t N = l->n_out, rows = 0;
+    size_t N = l->n_out, most = 0;
+    w->n_blocks = count_blocks(N);
     ARENA_ARRAY(&w->arena, w->features, l->n_project);
+    ARENA_ARRAY(&w->arena, w->scratch, w->n_threads);
     TRY(arena_status(&w->arena, "layer 1", err));
     for (size_t i = 0; i < l->n_project; i++) {
         struct layer1_feature *f = &w->features[i];
         const struct model_input *in = f->input = &l->inputs[l->project[i]];
-        size_t most = caps->max_distinct[in->place];
-        f->w = (struct matrix){.in = in->width, .out = N, .w = l->w + l->offset[l->project[i]] * N, .ldw = N};
-        f->ld = layer1_padded(in->width);
-        ARENA_WITH(mem_array, &w->arena, f->e, most * f->ld);
-        ARENA_WITH(mem_array, &w->arena, f->de, most * f->ld);
-        ARENA_WITH(mem_array, &w->arena, f->scale, w->max_rows);
-        rows += most;
-        const struct row_source source = {
-            .input = in, .add = add_gradients, .id_cost = row_cost(f), .which = i, .owner = w};
+        size_t cap = caps->max_distinct[in->place];
+        if (cap > most) most = cap;
+        f->w = l->w + l->offset[l->project[i]] * N;
+        ARENA_WITH(mem_array, &w->arena, f->de, w->n_blocks * cap * in->width);
+        const struct row_source source = {.input = in, .add = add_gradients,
+                                          .id_cost = w->n_blocks * (1 + in->width / 4), .which = i, .owner = w};
         TRY(row_grads_add(row_grads, source, err));
     }
-    w->ldp = N % 128 == 0 ? N + LINE : N; /* a block's rows must not share few sets of the cache */
-    ARENA_WITH(mem_hot, &w->arena, w->p, rows * w->ldp);
-    ARENA_WITH(mem_array, &w->arena, w->index, w->max_rows * l->n_project);
+    for (size_t t = 0; t < w->n_threads && l->n_project + l->n_one_hot > 0; t++)
+        allocate_scratch(w, most, &w->scratch[t]);
+    if (l->n_project > 0) ARENA_WITH(mem_huge, &w->arena, w->projected, w->max_rows * N);
     return arena_status(&w->arena, "layer 1", err);
+}
+
+/* ---- what both directions need ---- */
+
+/* At most PIECE distinct rows of a feature, from u on. They are copied unless they are
+ * neighbours already. */
+static struct gemm_operand rows_from(const struct layer1_work *w, const struct layer1_feature *f, size_t u,
+                                     size_t n, float *copy)
+{
+    const struct model_rows *rows = w->rows;
+    const uint32_t *row = f->id->row + u;
+    size_t table = f->input->table, dim = f->input->width;
+    if (n > 0 && row[n - 1] - row[0] == n - 1 && (rows->place == NULL || rows->place[table] == NULL))
+        return (struct gemm_operand){gather_row(rows, table, row[0], dim),
+                                     rows->part != NULL ? rows->part[table].width : dim, false};
+    for (size_t i = 0; i < n; i++) memcpy(copy + i * dim, gather_row(rows, table, row[i], dim), dim * sizeof *copy);
+    return (struct gemm_operand){copy, dim, false};
+}
+
+/* Fills scale[examples] with a list's pooling factors and returns it, or NULL if it has none. */
+static const float *scale_of(const struct layer1_feature *f, struct range examples, float *scale)
+{
+    const uint32_t *off = f->id->off;
+    if (off == NULL || f->input->pool == POOL_SUM || f->id->factor != NULL) return NULL;
+    for (size_t r = examples.first; r < examples.end; r++)
+        scale[r - examples.first] = gather_scale(f->input->pool, off[r + 1] - off[r]);
+    return scale;
+}
+
+/* Feature i's rows of a block of a matrix with W's shape. They are too short for the processor
+ * to fetch them ahead by itself. */
+ALWAYS_INLINE void prefetch_block(const struct layer1_work *w, size_t i, const float *block, size_t cols)
+{
+    if (i >= w->l->n_project) return;
+    block += w->features[i].w;
+    for (size_t d = 0; d < w->features[i].input->width; d++, block += w->l->n_out)
+        for (size_t c = 0; c < cols; c += LINE) PREFETCH_FAR(block + c);
 }
 
 /* ---- forward ---- */
 
+/* The threads form a grid of columns by examples. Threads with the same columns repeat the same
+ * products, while many parts of the columns are narrow and uneven. */
+static size_t choose_column_parts(const struct layer1_work *w, uint64_t products, uint64_t adds)
+{
+    size_t lines = w->l->n_out / LINE, best = 1;
+    uint64_t least = UINT64_MAX;
+    for (size_t parts = 1; parts <= smaller(w->n_threads, lines); parts++) {
+        size_t widest = (lines + parts - 1) / parts;
+        /* Reading an occurrence's index costs as much as half a line, for each block. */
+        uint64_t halves = 2 * widest + (widest + 3) / 4;
+        uint64_t cost = 2 * widest * products + halves * adds / (w->n_threads / parts);
+        if (cost < least) best = parts;
+        if (cost < least) least = cost;
+    }
+    return best;
+}
+
 void layer1_project_begin(struct layer1_work *w)
 {
+    uint64_t products = 0, adds = 0;
     w->n_single = 0;
     for (size_t i = 0, base = 0; i < w->l->n_project; i++) {
         struct layer1_feature *f = &w->features[i];
         f->id = &w->b->ids[f->input->place];
-        f->base = base;
-        base += f->id->n_distinct;
-        w->n_single += f->id->off == NULL;
+        products += (f->id->n_distinct + 4) * f->input->width;
+        adds += ADD_COST * f->id->n;
+        if (f->id->off != NULL) continue;
+        f->base = base < GROUP_ROWS ? base : 0;
+        f->opens = base >= GROUP_ROWS;
+        base = f->base + f->id->n_distinct;
+        w->n_single++;
+    }
+    if (w->l->n_project > 0) w->column_parts = choose_column_parts(w, products, adds);
+}
+
+/* A thread's examples in one block of columns. */
+struct tile {
+    const struct layer1_work *w;
+    const struct layer1_scratch *s;
+    struct range examples;
+    size_t column, cols;
+};
+
+/* Feature i's distinct rows times its weights, into p[U, cols]. */
+static void project(const struct tile *t, size_t i, float *p)
+{
+    const struct layer1_work *w = t->w;
+    const struct layer1_feature *f = &w->features[i];
+    prefetch_block(w, i + 1, w->params + t->column, t->cols);
+    for (size_t u = 0; u < f->id->n_distinct; u += PIECE) {
+        size_t n = smaller(f->id->n_distinct - u, PIECE);
+        gemm_chain(&(struct gemm){.m = n, .n = t->cols, .k = f->input->width,
+                                  .a = rows_from(w, f, u, n, t->s->e),
+                                  .b = {w->params + f->w + t->column, w->l->n_out, false},
+                                  .c = p + u * t->cols, .ldc = t->cols});
     }
 }
 
-/* Reading a feature's weights costs as much as so many of its rows. */
-enum { WEIGHTS_ROWS = 4 };
-
-static uint64_t product_cost(const void *feature, size_t rows)
+static void forward_tile(const struct tile *t)
 {
-    return rows > 0 ? (rows + WEIGHTS_ROWS) * row_cost(feature) : 0;
+    const struct layer1_work *w = t->w;
+    const struct layer1 *l = w->l;
+    size_t N = l->n_out, first = t->examples.first, n = t->examples.end - first;
+    struct kernel_index index = {.B = n, .ld = w->n_single, .row = t->s->index};
+    struct kernel_sums y = {w->params + l->b + t->column, 0, w->projected + first * N + t->column, N};
+    for (size_t i = 0; i < l->n_project; i++) {
+        const struct layer1_feature *f = &w->features[i];
+        if (f->id->off != NULL) continue;
+        if (f->opens) {
+            l->kernels->gather(index, t->s->p, t->cols, y);
+            y = (struct kernel_sums){y.to, N, y.to, N};
+            index.row += index.F;
+            index.F = 0;
+        }
+        project(t, i, t->s->p + f->base * t->cols);
+        index.F++;
+    }
+    l->kernels->gather(index, t->s->p, t->cols, y);
+    for (size_t i = 0; i < l->n_project && w->n_single < l->n_project; i++) {
+        const struct layer1_feature *f = &w->features[i];
+        if (f->id->off == NULL) continue;
+        const struct kernel_lists lists = {n, f->id->off + first, f->id->idx, f->id->factor,
+                                           scale_of(f, t->examples, t->s->scale)};
+        project(t, i, t->s->p);
+        l->kernels->gather_lists(&lists, t->s->p, t->cols, y.to, N);
+    }
 }
 
-void layer1_project_prepare(const struct layer1_work *w, struct share *share)
+static void index_examples(const struct tile *t)
 {
+    const struct layer1_work *w = t->w;
+    size_t F = w->n_single, n = t->examples.end - t->examples.first;
+    uint32_t *index = t->s->index;
     for (size_t i = 0; i < w->l->n_project; i++) {
         const struct layer1_feature *f = &w->features[i];
-        size_t dim = f->w.in;
-        struct range own = share_take_uneven(share, f->id->n_distinct, product_cost, f);
-        if (own.first == own.end) continue;
-        for (size_t u = own.first; u < own.end; u++)
-            memcpy(f->e + u * f->ld, gather_row(w->rows, f->input->table, f->id->row[u], dim), dim * sizeof *f->e);
-        gemm_chain(&(struct gemm){.m = own.end - own.first, .n = f->w.out, .k = dim,
-                                  .a = {f->e + own.first * f->ld, f->ld, false},
-                                  .b = {w->params + f->w.w, f->w.ldw, false},
-                                  .c = w->p + (f->base + own.first) * w->ldp, .ldc = w->ldp});
+        if (f->id->off != NULL) continue;
+        const uint32_t *idx = f->id->idx + t->examples.first, base = (uint32_t)f->base;
+        for (size_t r = 0; r < n; r++) index[r * F] = base + idx[r];
+        index++;
     }
 }
 
-/* Fills the examples' part of w->index and of the lists' pooling factors. */
-static void index_examples(const struct layer1_work *w, struct range examples)
+void layer1_project(const struct layer1_work *w, size_t thread)
 {
-    for (size_t i = 0, column = 0; i < w->l->n_project; i++) {
-        const struct layer1_feature *f = &w->features[i];
-        const uint32_t *idx = f->id->idx, *off = f->id->off;
-        uint32_t *index = w->index + column, base = (uint32_t)f->base;
-        column += off == NULL;
-        if (off == NULL)
-            for (size_t r = examples.first; r < examples.end; r++) index[r * w->n_single] = base + idx[r];
-        else if (has_scale(f))
-            for (size_t r = examples.first; r < examples.end; r++)
-                f->scale[r] = gather_scale(f->input->pool, off[r + 1] - off[r]);
-    }
-}
-
-void layer1_project_forward(const struct layer1_work *w, struct range examples, struct kernel_sums y)
-{
-    const struct layer1 *l = w->l;
-    size_t first = examples.first, n = examples.end - first;
-    const struct kernel_index singles = {n, w->n_single, w->index + first * w->n_single};
-    index_examples(w, examples);
-    for (size_t j = 0, cols; (cols = layer1_block_cols(l, j)) > 0; j += cols) {
-        l->kernels->gather(singles, (struct kernel_block){w->p + j, w->ldp, cols}, y);
-        for (size_t i = 0; i < l->n_project && w->n_single < l->n_project; i++) {
-            const struct layer1_feature *f = &w->features[i];
-            if (f->id->off == NULL) continue;
-            const struct kernel_lists lists = {n, f->id->off + first, f->id->idx, f->id->factor,
-                                               has_scale(f) ? f->scale + first : NULL};
-            l->kernels->gather_lists(&lists, (struct kernel_block){w->p + f->base * w->ldp + j, w->ldp, cols},
-                                     y.to, y.ld_to);
-        }
-        y.from += cols;
-        y.to += cols;
-    }
+    if (w->l->n_project == 0) return;
+    size_t row_parts = w->n_threads / w->column_parts;
+    if (thread >= row_parts * w->column_parts) return;
+    struct range lines = partition_part(w->l->n_out / LINE, thread / row_parts, w->column_parts);
+    struct tile t = {w, &w->scratch[thread], partition_part(w->b->n_rows, thread % row_parts, row_parts),
+                     lines.first * LINE, 0};
+    if (t.examples.first == t.examples.end) return;
+    index_examples(&t);
+    for (; (t.cols = block_cols(t.column, lines.end * LINE)) > 0; t.column += t.cols) forward_tile(&t);
 }
 
 /* ---- backward ---- */
 
-/* Columns [first, first + cols) of dy. A thread copies them when it first needs them. */
+/* One block of the columns of dy. A thread copies it when it first needs it. These blocks do not
+ * depend on the threads, because each has a part of dE. */
 struct dy_block {
     const struct layer1_work *w;
+    const struct layer1_scratch *scratch;
     struct sums_rows dy;
-    size_t first, cols;
-    float *copy;
+    size_t number, column, cols;
     bool copied;
 };
 
 static const float *block_rows(struct dy_block *k)
 {
     size_t B = k->w->b->n_rows;
-    if (k->copied) return k->copy;
+    float *copy = k->scratch->block;
+    if (k->copied) return copy;
     if (k->dy.narrow != NULL)
-        bf16_widen(B, k->cols, k->dy.narrow + k->first, k->dy.ld, k->copy, k->cols);
+        bf16_widen(B, k->cols, k->dy.narrow + k->column, k->dy.ld, copy, k->cols);
     else
-        k->w->l->kernels->gather((struct kernel_index){.B = B}, (struct kernel_block){.cols = k->cols},
-                                 (struct kernel_sums){k->dy.wide + k->first, k->dy.ld, k->copy, k->cols});
+        k->w->l->kernels->gather((struct kernel_index){.B = B}, NULL, k->cols,
+                                 (struct kernel_sums){k->dy.wide + k->column, k->dy.ld, copy, k->cols});
     k->copied = true;
-    return k->copy;
+    return copy;
 }
 
-struct sum_job {
-    const struct batch_id *id;
-    size_t lines;
-};
-
-static uint64_t sum_cost(const void *arg, size_t distinct)
-{
-    const struct sum_job *job = arg;
-    /* Storing a sum, and leaving its loop at an unforeseen point, costs about four additions. */
-    return distinct > 0 ? (job->id->t_off[distinct] + 4 * distinct) * job->lines : 0;
-}
-
-static void sum_feature(struct dy_block *k, const struct layer1_feature *f, struct sums *s)
+static void feature_backward(struct dy_block *k, size_t i, struct sums *s)
 {
     const struct layer1_work *w = k->w;
-    const struct sum_job job = {f->id, k->cols / LINE};
-    struct range own = share_take_uneven(&s->share, f->id->n_distinct, sum_cost, &job);
-    if (own.first == own.end) return;
-    const struct kernel_ids ids = {own.end - own.first, f->id->t_off + own.first, f->id->t_row,
-                                   f->id->t_factor, has_scale(f) ? f->scale : NULL};
-    w->l->kernels->sum(&ids, block_rows(k), k->cols, w->p + (f->base + own.first) * w->ldp + k->first, w->ldp);
+    const struct layer1_feature *f = &w->features[i];
+    const struct batch_id *id = f->id;
+    size_t U = id->n_distinct, dim = f->input->width, N = w->l->n_out;
+    if (!share_take_one(&s->share, (ADD_COST * id->n + (U + 4) * (2 * dim + 8)) * k->cols / LINE)) return;
+    const float *dy = block_rows(k);
+    const float *scale = scale_of(f, (struct range){0, w->b->n_rows}, k->scratch->scale);
+    float *sums = k->scratch->p, *transposed = sums + (size_t)PIECE * KERNEL_COLS;
+    struct gemm dw = {.m = dim, .n = k->cols, .b = {sums, k->cols, false},
+                      .c = s->grad + f->w + k->column, .ldc = N, .ld_start = N};
+    struct gemm de = {.n = dim, .k = k->cols, .a = {sums, k->cols, false},
+                      .b = {w->params + f->w + k->column, N, true}, .packed = transposed, .ldc = dim};
+    gemm_pack(de.b, de.k, de.n, 0, 1, transposed);
+    prefetch_block(w, i + 1, w->params + k->column, k->cols);
+    prefetch_block(w, i, s->grad + k->column, k->cols);
+    /* The loop runs once even without ids, because that clears dW. */
+    for (size_t u = 0; u == 0 || u < U; u += PIECE, dw.start = dw.c) {
+        dw.k = de.m = smaller(U - u, PIECE);
+        const struct kernel_ids ids = {de.m, id->t_off + u, id->t_row, id->t_factor, scale};
+        w->l->kernels->sum(&ids, dy, k->cols, sums);
+        dw.a = rows_from(w, f, u, dw.k, k->scratch->e);
+        dw.a.trans = true;
+        de.c = f->de + (k->number * U + u) * dim;
+        gemm_chain(&dw);
+        gemm_chain(&de);
+    }
+    sums_check(s, dim, k->cols, dw.c, N);
 }
 
 static void sum_levels(struct dy_block *k, size_t input, struct sums *s)
@@ -189,16 +303,16 @@ static void sum_levels(struct dy_block *k, size_t input, struct sums *s)
     const struct layer1 *l = k->w->l;
     const struct model_input *in = &l->inputs[input];
     size_t B = k->w->b->n_rows, N = l->n_out;
-    if (!share_take_one(&s->share, 3 * (B + in->width) * k->cols / LINE)) return;
-    sums_levels(s, l->w + l->offset[input] * N + k->first, N, in->width, k->w->b->one_hot[in->place], B,
+    if (!share_take_one(&s->share, (B + in->width) * 2 * ADD_COST * k->cols / LINE)) return;
+    sums_levels(s, l->w + l->offset[input] * N + k->column, N, in->width, k->w->b->one_hot[in->place], B,
                 k->cols, block_rows(k), k->cols);
 }
 
 static void sum_bias(struct dy_block *k, struct sums *s)
 {
     size_t B = k->w->b->n_rows;
-    if (!share_take_one(&s->share, B * k->cols / LINE)) return;
-    float *sum = memset(s->grad + k->w->l->b + k->first, 0, k->cols * sizeof *sum);
+    if (!share_take_one(&s->share, ADD_COST * B * k->cols / LINE)) return;
+    float *sum = memset(s->grad + k->w->l->b + k->column, 0, k->cols * sizeof *sum);
     sums_add_rows(B, k->cols, block_rows(k), k->cols, sum);
     sums_check(s, 1, k->cols, sum, k->cols);
 }
@@ -206,19 +320,11 @@ static void sum_bias(struct dy_block *k, struct sums *s)
 void layer1_sums_by_id(const struct layer1_work *w, size_t thread, struct sums_rows dy, struct sums *s)
 {
     const struct layer1 *l = w->l;
-    for (size_t j = 0, cols; (cols = layer1_block_cols(l, j)) > 0; j += cols) {
-        struct dy_block k = {w, dy, j, cols, w->block[thread], false};
+    struct dy_block k = {.w = w, .scratch = &w->scratch[thread], .dy = dy};
+    for (; (k.cols = block_cols(k.column, l->n_out)) > 0; k.column += k.cols, k.number++) {
+        k.copied = false;
         if (l->n_runs == 0) sum_bias(&k, s);
-        for (size_t i = 0; i < l->n_project; i++) sum_feature(&k, &w->features[i], s);
+        for (size_t i = 0; i < l->n_project; i++) feature_backward(&k, i, s);
         for (size_t i = 0; i < l->n_one_hot; i++) sum_levels(&k, l->one_hot[i], s);
-    }
-}
-
-void layer1_project_sums(const struct layer1_work *w, struct sums *s)
-{
-    for (size_t i = 0; i < w->l->n_project; i++) {
-        const struct layer1_feature *f = &w->features[i];
-        sums_product(s, &f->w, SUMS_NO_BIAS, f->id->n_distinct, (struct sums_rows){f->e, NULL, f->ld},
-                     (struct sums_rows){w->p + f->base * w->ldp, NULL, w->ldp});
     }
 }

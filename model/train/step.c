@@ -1,7 +1,7 @@
 /* The step of a worker's lanes. Threads share a lane, and its phases divide the work among them in
  * different ways:
  *
- *   prepare     by weights and ids: packs the weights, projects distinct embedding rows
+ *   prepare     by weights: packs them, and computes the project form of layer 1
  *   examples    by examples: forward, losses and backward, in chunks that stay in the cache
  *   weights     by parameters: their gradients, as sums over the examples (sums.h)
  *   embeddings  by embedding rows: their gradients (row_grads.h)
@@ -58,14 +58,10 @@ static void take_share(const struct member_step *s, size_t thread, step_walk *wa
 
 /* ---- prepare ---- */
 
-static void walk_inputs(const struct member_step *s, UNUSED size_t thread, struct sums *sums)
-{
-    if (s->w->layer1 != NULL) layer1_prepare(s->w->layer1, &sums->share);
-}
-
 static void walk_packing(const struct member_step *s, UNUSED size_t thread, struct sums *sums)
 {
-    if (s->packs) weights_pack(s->w->weights, s->params, &sums->share);
+    weights_pack(s->w->weights, s->params, &sums->share);
+    if (s->w->layer1 != NULL) layer1_pack(s->w->layer1, &sums->share);
 }
 
 /* What multiplies the gradient of each task's loss in this step. */
@@ -198,12 +194,6 @@ static void walk_embeddings(const struct member_step *s, UNUSED size_t thread,
     }
 }
 
-static void walk_projected(const struct member_step *s, UNUSED size_t thread,
-                           struct sums *sums)
-{
-    layer1_project_sums(s->w->layer1, sums);
-}
-
 /* ---- a step ---- */
 
 /* Each walk is divided among all threads by itself, because costs are comparable only between
@@ -214,8 +204,8 @@ static void thread_step(const struct member_step *s, size_t thread)
     size_t B = s->b->n_rows;
     struct sums sums = {.grad = s->grad, .moderate = true, .scratch = w->thread[thread].scratch};
     set_factors(s, w->thread[thread].factor);
-    take_share(s, thread, walk_packing, &sums);
-    take_share(s, thread, walk_inputs, &sums);
+    if (s->packs) take_share(s, thread, walk_packing, &sums);
+    if (w->layer1 != NULL) layer1_project(w->layer1, thread);
     for (size_t i = 0; i < s->rounds; i++) {
         const struct range round = {smaller(i * w->round_rows, B), smaller((i + 1) * w->round_rows, B)};
         thread_group_barrier(&w->group, thread, "examples");
@@ -228,10 +218,8 @@ static void thread_step(const struct member_step *s, size_t thread)
     }
     sums.resume = false;
     take_share(s, thread, walk_sums_by_id, &sums);
-    if (w->layer1 != NULL && layer1_projects(s->m->layer1)) {
+    if (w->layer1 != NULL && layer1_projects(s->m->layer1))
         thread_group_barrier(&w->group, thread, "embeddings");
-        take_share(s, thread, walk_projected, &sums);
-    }
     take_share(s, thread, walk_embeddings, &sums);
     w->thread[thread].moderate = sums.moderate;
 }

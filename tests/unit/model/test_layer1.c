@@ -108,12 +108,12 @@ static void run_stages(struct fixture *f, uint16_t *y16, const uint16_t *dy16)
     struct sums s = {.share.end = UINT64_MAX, .grad = f->dW, .last = true, .moderate = true, .scratch = scratch};
     uint64_t calls = mem_calls();
     layer1_begin(f->work, f->W, &f->r.batch, &f->r.model_rows);
-    layer1_prepare(f->work, &s.share);
+    layer1_pack(f->work, &s.share);
+    layer1_project(f->work, 0);
     layer1_forward(f->work, all, f->y, y16);
     layer1_backward(f->work, all, dy);
     layer1_sums(f->work, dy, &s);
     layer1_sums_by_id(f->work, 0, dy, &s);
-    layer1_project_sums(f->work, &s);
     for (size_t t = 0; t < 3; t++)
         assert_true(row_grads_of_table(f->sources, &f->r.batch, t, f->dims[t],
                                        (struct row_target){f->row_grad[t], f->dims[t]}, &s.share));
@@ -288,14 +288,15 @@ static void test_bits_do_not_depend_on_memory(void **state)
     }
 }
 
-/* Most ids of the first feature occur once. */
+/* So many distinct rows that forward makes two groups of features, and backward many pieces. */
 static void test_many_distinct_rows_follow_the_definition(void **state)
 {
     (void)state;
     struct fixture f;
-    fixture_open(&f, MANY_ROWS, 16, 80, 31);
-    for (size_t i = 0; i < MANY_ROWS * f.N; i++) f.dy[i] /= 16; /* sums of the usual size */
+    fixture_open(&f, 2 * MANY_ROWS, 16, 80, 31);
+    for (size_t i = 0; i < 2 * MANY_ROWS * f.N; i++) f.dy[i] /= 16; /* sums of the usual size */
     run(&f);
+    assert_true(f.work->features[1].opens);
     check_definition(&f);
     fixture_close(&f);
 }
