@@ -247,18 +247,3 @@ void layer1_sums(const struct layer1_work *w, struct sums_rows dy, struct sums *
                      (struct sums_rows){r->x, NULL, r->ld}, dy);
     }
 }
-
-/* Work per batch row, in multiply-adds of a large product. Gather: three products
- * over dim x n_out. Project: the same per distinct row, in smaller products
- * (1.4 times the cost), plus reading and adding n_out floats per occurrence, forward
- * and backward (3 each). Measured with `mtps bench step --form`; only counts enter,
- * so the choice is the same everywhere. */
-bool layer1_prefers_project(double distinct_share, double mean_per_row, size_t dim, size_t n_out)
-{
-    if (dim > MAX_PROJECT_DIM) return false;
-    double product = 3.0 * (double)dim * (double)n_out;
-    double padded = (double)layer1_padded(dim);
-    double project =
-        1.4 * distinct_share * 3.0 * padded * (double)n_out + 6.0 * mean_per_row * (double)n_out;
-    return project < product;
-}

@@ -58,8 +58,4 @@ void layer1_sums_by_id(const struct layer1_work *w, size_t thread, struct sums_r
 /* 5. The sources of row_grads are ready; after stage 3 already unless a feature is projected. */
 bool layer1_projects(const struct layer1 *l);
 
-/* Which form a feature should use: true = project. From counts alone
- * (distinct share U_f/B, occurrences per row, dim, N), never from timing. */
-bool layer1_prefers_project(double distinct_share, double mean_per_row, size_t dim, size_t n_out);
-
 #endif

@@ -1,5 +1,5 @@
 /* Inner loops of the project form, once per instruction set, all with the same bits. They
- * work on a block of 16, 32 or 64 columns of layer 1's output, so that what a block needs stays
+ * work on a block of 16, 32, 48 or 64 columns of layer 1's output, so that what a block needs stays
  * in the cache. Which set is used is decided once, at layer1_create. */
 #ifndef MTPS_MODEL_LAYER1_LAYER1_KERNELS_H
 #define MTPS_MODEL_LAYER1_LAYER1_KERNELS_H

@@ -15,6 +15,7 @@ enum {
 /* Calls f(vectors, ...) with the vectors of a block as a constant. */
 #define WITH_VECTORS(cols, f, ...)                                                       \
     ((cols) == 64   ? f(64 / SIMD_WIDTH, __VA_ARGS__)                                            \
+     : (cols) == 48 ? f(48 / SIMD_WIDTH, __VA_ARGS__)                                    \
      : (cols) == 32 ? f(32 / SIMD_WIDTH, __VA_ARGS__)                                            \
                     : f(16 / SIMD_WIDTH, __VA_ARGS__))
 

@@ -21,17 +21,10 @@ static size_t smaller(size_t a, size_t b)
     return a < b ? a : b;
 }
 
-/* The width of the block that begins at a column: 64, 32 or 16, and 0 at the end. */
+/* The width of the block that begins at a column, or 0 at the end. */
 static size_t block_cols(size_t first, size_t end)
 {
-    return end - first >= KERNEL_COLS ? KERNEL_COLS : smaller(end - first, 32);
-}
-
-static size_t count_blocks(size_t N)
-{
-    size_t n = 0;
-    for (size_t j = 0; j < N; j += block_cols(j, N)) n++;
-    return n;
+    return smaller(end - first, KERNEL_COLS);
 }
 
 /* ---- memory ---- */
@@ -66,7 +59,7 @@ enum status layer1_project_allocate(struct layer1_work *w, const struct model_ca
 {
     const struct layer1 *l = w->l;
     size_t N = l->n_out, most = 0;
-    w->n_blocks = count_blocks(N);
+    w->n_blocks = (N + KERNEL_COLS - 1) / KERNEL_COLS;
     ARENA_ARRAY(&w->arena, w->features, l->n_project);
     ARENA_ARRAY(&w->arena, w->scratch, w->n_threads);
     TRY(arena_status(&w->arena, "layer 1", err));

@@ -8,9 +8,11 @@
 #include "common/math/vec.h"
 #include "data/feature/batch.h"
 
-/* A unit of a product is GROUP rows of PANEL columns of dw. */
-enum { GROUP = GEMM_ROWS, PANEL = GEMM_COLUMNS, LINE = 16 };
-enum { FETCH = 3 };                              /* cycles to fetch a cache line */
+/* A unit of a product is GROUP rows of a stripe of dw. Stripes are wide, because products skip
+ * zeros faster then. */
+enum { GROUP = GEMM_ROWS, PANEL = GEMM_COLUMNS, STRIPE = 2 * PANEL, LINE = 16 };
+/* The cycles to fetch a cache line that follows the last one, and one that lies a row apart. */
+enum { FETCH = 3, FETCH_STRIDED = 24 };
 enum { PACKED = 2 * SUMS_SCRATCH / SUMS_ROUND }; /* columns of dy that fit the scratch */
 
 static size_t smaller(size_t a, size_t b)
@@ -163,7 +165,7 @@ static void multiply(struct sums *s, const struct product_sum *p, struct range i
 static void sum_single_output(struct sums *s, const struct product_sum *p)
 {
     size_t lines = pieces(smaller(p->w->in, PANEL), LINE);
-    struct range own = take_panels(s, p->w->in, p->rows * (FETCH + 1) * lines);
+    struct range own = take_panels(s, p->w->in, p->rows * FETCH_STRIDED / 2 * lines);
     float *dw = s->grad + p->w->w + own.first;
     size_t n = own.end - own.first;
     if (n > 0) {
@@ -188,12 +190,12 @@ void sums_product(struct sums *s, const struct matrix *w, size_t b, size_t rows,
         sum_single_output(s, &p);
         return;
     }
-    /* Neighbouring panels with the same rows are multiplied together. */
+    /* Neighbouring stripes with the same rows are multiplied together. */
     struct range in = {0, 0}, out = {0, 0};
-    for (size_t j = 0; j < w->out; j += PANEL) {
-        size_t n = smaller(w->out - j, PANEL), groups = pieces(w->in, GROUP);
-        size_t lines = pieces(n, LINE);
-        uint64_t cost = rows * (lines * (w->in + 2 * FETCH) + groups * FETCH);
+    for (size_t j = 0, n; j < w->out; j += n) {
+        n = w->out - j < STRIPE + PANEL ? w->out - j : STRIPE;
+        size_t groups = pieces(w->in, GROUP);
+        uint64_t cost = rows * (pieces(n, LINE) * w->in * 3 / 4 + groups * FETCH_STRIDED);
         struct range own = share_take(&s->share, groups, cost / groups);
         own = (struct range){smaller(own.first * GROUP, w->in),
                              smaller(own.end * GROUP, w->in)};

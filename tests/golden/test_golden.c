@@ -35,6 +35,8 @@ enum {
  * some dozen terms below 10 (1e-6); steps of adagrad and adam divide by the root of
  * small squares, which multiplies the relative error of a small gradient. */
 static const double TOLERANCE = 5e-6, TOLERANCE_AFTER = 5e-5;
+/* The norms of mmoe_norm magnify rounding errors in its gradients about a hundred times. */
+static const double TOLERANCE_GRAD = 2e-5;
 
 /* ---- the batch ---- */
 
@@ -493,13 +495,13 @@ static void check_step(struct golden_case *c)
     check_logits(c, &p);
     step(c, &p, loss);
     for (size_t k = 0; k < K; k++) expect(line(c, "loss", NULL), k, loss[k], TOLERANCE);
-    expect_tensors(c, "grad", c->grad, TOLERANCE);
+    expect_tensors(c, "grad", c->grad, TOLERANCE_GRAD);
     for (size_t t = 0; t < c->n_tables; t++)
         for (size_t u = 0; u < p.tables[t].n; u++)
             for (size_t j = 0; j < c->dim[t]; j++)
                 expect(line(c, "row_grad", table_names[t]),
                        p.codes[t][u] * c->dim[t] + j,
-                       (double)c->row_grad[t][u * c->dim[t] + j], TOLERANCE);
+                       (double)c->row_grad[t][u * c->dim[t] + j], TOLERANCE_GRAD);
 }
 
 /* ---- three steps ---- */

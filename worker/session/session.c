@@ -6,7 +6,7 @@
 #include "common/base/mem.h"
 #include "data/prepared/stream/stream.h"
 #include "model/assemble/assemble.h"
-#include "model/layer1/layer1.h"
+#include "model/layer1/layer1_forms.h"
 #include "worker/hot/plan/hot_changes.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/session/data_warnings.h"
@@ -63,33 +63,39 @@ static enum status make_model(struct session *s, struct model **out, struct erro
     return assemble_model(&a, out, err);
 }
 
-/* With `discount` below 1, ids count as repeating that much more often. */
-static bool prefers_project(const struct session *s, size_t feature, size_t width, double discount)
+static struct layer1_form_choice form_choice(const struct session *s, size_t feature)
 {
     const struct schema_feature *f = &s->schema->features[feature];
-    enum layer1_form form = s->spec.settings->train.form;
-    if (f->kind != FEATURE_ID || !s->tables->deep[feature] || form == FORM_GATHER) return false;
-    size_t dim = s->tables->dim[s->tables->deep_table[f->table]] / s->spec.settings->model.members;
-    return form == FORM_PROJECT ||
-           layer1_prefers_project(discount * fit_distinct_share(s->fit, f->place),
-                                  fit_mean_per_row(s->fit, f->place), dim, width);
+    if (f->kind != FEATURE_ID)
+        return (struct layer1_form_choice){.kind = f->kind == FEATURE_DENSE ? INPUT_DENSE : INPUT_ONE_HOT};
+    return (struct layer1_form_choice){
+        .kind = INPUT_ID,
+        .dim = s->tables->dim[s->tables->deep_table[f->table]] / s->spec.settings->model.members,
+        .distinct_share = fit_distinct_share(s->fit, f->place),
+        .mean_per_row = fit_mean_per_row(s->fit, f->place)};
 }
 
-/* The form of each feature follows from how often its ids repeat in a lane and
- * from the width of layer 1, which a first model (any form) tells. Without a layer 1
- * nothing is projected. */
+/* The form of each feature follows from how often its ids repeat in a lane. Without a layer 1,
+ * which a first model (any form) tells, nothing is projected. */
 static enum status choose_forms(struct session *s, struct error *err)
 {
+    enum layer1_form form = s->spec.settings->train.form;
     struct model *probe;
     TRY(make_model(s, &probe, err));
-    size_t width = model_layer1_width(probe);
+    size_t width = model_layer1_width(probe), n = s->schema->n_features, in_x = 0;
     model_destroy(probe);
-    size_t n = width > 0 ? s->schema->n_features : 0;
-    for (size_t i = 0; i < n; i++) s->project[i] = prefers_project(s, i, width, 1);
-    /* A gathered feature between two projected ones needs matrix products of its own, each with a
-     * pass over the layer's output, so it must be clearly cheaper. */
-    for (size_t i = 1; i + 1 < n; i++)
-        if (s->project[i - 1] && s->project[i + 1]) s->project[i] = prefers_project(s, i, width, 0.75);
+    if (width == 0 || form == FORM_GATHER) return ST_OK;
+    struct layer1_form_choice *choices = mem_array(n, sizeof *choices);
+    if (choices == NULL) return mem_error(err, "model", n * sizeof *choices);
+    for (size_t i = 0; i < n; i++)
+        if (s->tables->deep[i]) choices[in_x++] = form_choice(s, i);
+    layer1_choose_forms(choices, in_x);
+    for (size_t i = 0, j = 0; i < n; i++) {
+        if (!s->tables->deep[i]) continue;
+        s->project[i] = form == FORM_PROJECT ? choices[j].kind == INPUT_ID : choices[j].project;
+        j++;
+    }
+    mem_free(choices);
     return ST_OK;
 }
 

@@ -11,6 +11,7 @@
 
 #include "common/base/mem.h"
 #include "common/math/gemm/blas.h"
+#include "model/layer1/layer1_forms.h"
 #include "model/layer1/layer1_impl.h"
 #include "model/layers/gather.h"
 #include "tests/lib/random_batch.h"
@@ -378,15 +379,30 @@ static void test_bf16_is_near_f32(void **state)
             for (size_t p = 0; p < 3; p++) check_bf16(kernels[k], sizes[i], projects[p]);
 }
 
-/* Ids that repeat are projected, ids that do not are gathered. */
+/* Features by letter: ids that are few, all different, few but in long lists, or very wide;
+ * numbers; levels. Capitals mark the ones that must be projected. */
+static void check_forms(const char *features)
+{
+    struct layer1_form_choice f[16];
+    size_t n = strlen(features);
+    for (size_t i = 0; i < n; i++) {
+        int c = features[i] | ' ';
+        f[i] = (struct layer1_form_choice){.kind = c == 'n' ? INPUT_DENSE : c == 'o' ? INPUT_ONE_HOT : INPUT_ID,
+                                           .dim = c == 'w' ? 1000 : 16,
+                                           .distinct_share = c == 'd' ? 1 : 0.1,
+                                           .mean_per_row = c == 'l' ? 30 : 1};
+    }
+    layer1_choose_forms(f, n);
+    for (size_t i = 0; i < n; i++)
+        if (f[i].project != (features[i] < 'a')) fail_msg("%s: feature %zu", features, i);
+}
+
+/* Ids that repeat are projected, unless that saves less than the extra products cost. */
 static void test_the_form_follows_repetition(void **state)
 {
     (void)state;
-    assert_true(layer1_prefers_project(0.05, 1, 16, 544));
-    assert_true(layer1_prefers_project(0.3, 1, 16, 544));
-    assert_false(layer1_prefers_project(1.0, 1, 16, 544));
-    assert_false(layer1_prefers_project(0.1, 30, 16, 544));
-    assert_false(layer1_prefers_project(0.01, 1, 1000, 544));
+    static const char *const cases[] = {"FFF", "ddd", "lll", "ww", "fd", "ddFFFn", "dfdfdFF", "dFFFFd", "FoFod", "non", ""};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) check_forms(cases[i]);
 }
 
 /* Every failing allocation of layer1_create and layer1_work_create is reported and leaks nothing. */

@@ -1,0 +1,59 @@
+/* The choice between gather and project (layer1_forms.h). Costs are in multiply-adds of a large
+ * product, for each example and each output of the layer. They were measured with
+ * `mtps bench step --form`. */
+#include "model/layer1/layer1_forms.h"
+
+#include <math.h>
+
+#include "model/layer1/layer1_impl.h"
+
+/* The three products of each form, for one float of an embedding row. Those of gather skip the
+ * zeros that ReLU leaves in dy, and those of project are small. */
+static const double GATHER_COST = 2.3, PROJECT_COST = 5.4;
+/* Adding an occurrence's projected row, forward and backward. */
+static const double OCCURRENCE_COST = 6;
+/* Each run of neighbouring gathered features has products of its own, with their passes over y
+ * and dy. The project form as a whole has such passes too. */
+static const double PASS_COST = 25;
+
+/* The cost that projecting a feature saves. Levels are never multiplied, and so end a run. */
+static double saving_of(const struct layer1_form_choice *f)
+{
+    if (f->kind == INPUT_ONE_HOT) return INFINITY;
+    if (f->kind == INPUT_DENSE || f->dim > MAX_PROJECT_DIM) return -INFINITY;
+    return GATHER_COST * (double)f->dim - OCCURRENCE_COST * f->mean_per_row -
+           PROJECT_COST * f->distinct_share * (double)layer1_padded(f->dim);
+}
+
+static double total_cost(const struct layer1_form_choice *features, size_t n,
+                         bool with_project)
+{
+    double cost = with_project ? PASS_COST : 0;
+    bool in_run = false;
+    for (const struct layer1_form_choice *f = features; f < features + n; f++) {
+        bool projected = with_project && f->project;
+        bool gathered = f->kind != INPUT_ONE_HOT && !projected;
+        if (projected) cost -= saving_of(f);
+        if (gathered && !in_run) cost += PASS_COST;
+        in_run = gathered;
+    }
+    return cost;
+}
+
+/* A shortest path through the features, with the two forms as states. A feature's lead is by how
+ * much the cheapest path that projects it beats the cheapest one that gathers it. */
+void layer1_choose_forms(struct layer1_form_choice *features, size_t n)
+{
+    double lead = PASS_COST;
+    for (size_t i = 0; i < n; i++) {
+        lead = lead < 0 ? 0 : lead > PASS_COST ? PASS_COST : lead;
+        features[i].lead = lead += saving_of(&features[i]);
+    }
+    bool next_gathered = false;
+    for (size_t i = n; i-- > 0;) {
+        next_gathered = features[i].lead <= (next_gathered ? PASS_COST : 0);
+        features[i].project = !next_gathered && features[i].kind == INPUT_ID;
+    }
+    if (total_cost(features, n, true) < total_cost(features, n, false)) return;
+    for (size_t i = 0; i < n; i++) features[i].project = false;
+}
