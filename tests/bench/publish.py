@@ -1,7 +1,8 @@
 """Measures `mtps train --follow --publish` together with `mtps serve`.
 
-  publish.py latency [--rows 40000 4000000] [--versions 100]
-      The time from a complete file of 2,000 rows to a changed score at the server.
+  publish.py latency [--rows 40000 4000000] [--versions 100] [--during-checkpoint]
+      The time from a complete file of 2,000 rows to a changed score at the server. A first file
+      fills the tables. The timing starts after the checkpoint that follows it, or while that is written.
   publish.py throughput FOLDER [--model dnn]
       Rows a second with a version after each file, against one pass without publishing. FOLDER is
       written by `peers/click_log.py FOLDER --rows 2000000 --files 20`.
@@ -107,6 +108,8 @@ def mean_latency(rows: int, args: argparse.Namespace) -> float:
     ids = rows // len(COLUMNS)
     with pipeline(args.sets) as p:
         p.deliver(ids, lambda row: row)
+        while not args.during_checkpoint and not (p.folder / "runs/m/checkpoints/LATEST").exists():
+            time.sleep(0.1)
         times = [p.deliver(2000, lambda _: p.random.randrange(ids)) for _ in range(args.versions)]
     mean = statistics.mean(times)
     print(f"| {rows:,} | {1e3 * mean:.0f} | {1e3 * statistics.median(times):.0f} | {1e3 * max(times):.0f} |")
@@ -176,6 +179,7 @@ def main() -> None:
     command = commands.add_parser("latency")
     command.add_argument("--rows", type=int, nargs="+", default=[40_000, 4_000_000])
     command.add_argument("--versions", type=int, default=100)
+    command.add_argument("--during-checkpoint", action="store_true")
     command.set_defaults(run=latency)
     command = commands.add_parser("throughput")
     command.add_argument("folder", type=Path)
