@@ -1,3 +1,4 @@
+#!/usr/bin/env python3
 """Measures `mtps train --follow --publish` together with `mtps serve`.
 
   publish.py latency [--rows 40000 4000000] [--versions 100] [--during-checkpoint]
@@ -5,7 +6,7 @@
       fills the tables. The timing starts after the checkpoint that follows it, or while that is written.
   publish.py throughput FOLDER [--model dnn]
       Rows a second with a version after each file, against one pass without publishing. FOLDER is
-      written by `peers/click_log.py FOLDER --rows 2000000 --files 20`.
+      written by `peers/click_log.py FOLDER --rows 800000 --files 8`.
   publish.py endurance [--versions 2000]
       Disk, memory and descriptors, while every file brings new ids and old ones are evicted.
 
