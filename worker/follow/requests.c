@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "data/prepared/follow/joins/ledger.h"
 #include "data/prepared/follow/pass_file.h"
 #include "data/prepared/follow/pass_maker.h"
 
@@ -66,6 +67,24 @@ static enum status unknown_pass(uint64_t pass, struct error *err)
     return error_set(err, ST_USAGE, "the journal has no pass %" PRIu64, pass);
 }
 
+/* Side tables, events and counters have moved on, so such a pass cannot be made again. */
+static enum status check_kept(const struct schema *schema, uint64_t pass,
+                              struct error *err)
+{
+    const struct settings *s = schema->settings;
+    char path[PATH_MAX];
+    pass_file_path(s->run_dir, pass, path);
+    if (pass_file_is_usable(path, schema) &&
+        (!carry_has_notes(&s->data) || carry_find_note(s, pass, NULL, NULL)))
+        return ST_OK;
+    error_set(err, ST_NOINPUT,
+              "the rows of pass %" PRIu64
+              " are not kept for this configuration, and cannot be "
+              "joined again as they were",
+              pass);
+    return error_hint(err, ST_NOINPUT, "deliver its files again under new names");
+}
+
 static enum status restore(const struct schema *schema, const json_t *record,
                            struct error *err)
 {
@@ -73,7 +92,10 @@ static enum status restore(const struct schema *schema, const json_t *record,
     const struct raw_columns columns = schema_columns(schema);
     const struct pass_maker_spec spec = {
         .settings = schema->settings, .columns = &columns, .cancelled = &never};
+    const struct data_cfg *data = &schema->settings->data;
     struct pass_maker *maker;
+    if (data->n_joins || carry_has_notes(data))
+        return check_kept(schema, journal_number(record, "pass"), err);
     TRY(pass_maker_create(&spec, &maker, err));
     enum status st = pass_maker_restore(maker, record, NULL, err);
     pass_maker_destroy(maker);
@@ -148,18 +170,41 @@ static enum status find_start(struct dropping *d, const struct history *h,
     return error_hint(err, ST_NOINPUT, "raise checkpoint.keep to reach further back");
 }
 
+static bool is_repeated(const struct dropping *d, const struct pass_event *e)
+{
+    return e->record && (e->configures || (pass_event_trains(e) && !drops(d, e)));
+}
+
 static enum status check_repeatable(const struct dropping *d, const struct pass_event *e,
                                     struct error *err)
 {
     char path[PATH_MAX];
     const json_t *files = json_object_get(e->record, "files");
-    if (!e->record || !(e->configures || (pass_event_trains(e) && !drops(d, e))))
-        return ST_OK;
+    if (!is_repeated(d, e)) return ST_OK;
     pass_file_path(d->run_dir, e->pass, path);
     for (size_t i = 0; !file_exists(path) && i < json_array_size(files); i++) {
         const struct log_file f = log_file_of_json(json_array_get(files, i), NULL);
         if (log_file_check(&f, err) == ST_OK) continue;
         error_wrap(err, ST_NOINPUT, "pass %" PRIu64 " would have to be read again",
+                   e->pass);
+        return error_hint(err, ST_NOINPUT,
+                          "restore that file, or raise checkpoint.keep for the future");
+    }
+    return ST_OK;
+}
+
+/* Passes that are read again need the side tables and events of all passes up to theirs. */
+static enum status check_joins(const struct dropping *d, const struct history *h,
+                               struct error *err)
+{
+    bool needed = false;
+    for (size_t i = h->n_events; i-- > 0;) {
+        const struct pass_event *e = &h->events[i];
+        char path[PATH_MAX];
+        pass_file_path(d->run_dir, e->pass, path);
+        needed = needed || (is_repeated(d, e) && !file_exists(path));
+        if (!needed || ledger_check_record(d->run_dir, e->record, err) == ST_OK) continue;
+        error_wrap(err, ST_NOINPUT, "pass %" PRIu64 " would have to be joined again",
                    e->pass);
         return error_hint(err, ST_NOINPUT,
                           "restore that file, or raise checkpoint.keep for the future");
@@ -180,6 +225,7 @@ enum status request_rollback(const char *run_dir, const json_t *request, json_t 
     if (st == ST_OK) st = history_read(run_dir, query, &h, err);
     for (size_t i = 0; st == ST_OK && i < h.n_events; i++)
         st = check_repeatable(&d, &h.events[i], err);
+    if (st == ST_OK) st = check_joins(&d, &h, err);
     history_close(&h);
     TRY(st);
     *record =

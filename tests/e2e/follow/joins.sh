@@ -106,9 +106,13 @@ same "  and so are all others" "$(total live read)" \
     "$(($(total live joined) + $(total live repeated) + $(total live expired) + $(records live pass | tail -n 1 | json waiting)))"
 check "  copies that no checkpoint needs are deleted" test -z "$(find live/joins -name 0.csv)"
 
-# ---- the same bits
 mv 0 7 logs
 mv 7.csv likes
+request live '{"kind": "rollback", "pass": 3}'
+expect_exit 0 "a rollback to before the oldest checkpoint" "${catch_up[@]}" --run-dir live
+check "  is refused if a side table of that time is gone" grep -q 'joined again: users.csv: has changed' live/requests/r.answer
+
+# ---- the same bits
 rm -r logs/10
 users 1 >users.csv
 expect_exit 0 "a backlog in one go" "${catch_up[@]}" --run-dir whole --set checkpoint.keep=10
@@ -130,6 +134,14 @@ check "  rows beyond it are learnt without its task" \
     diff <(learnt whole) <(expected 2400 '(i < 2000 ? 1 : 5)' '(3 * i + 100 < 6600 ? liked[i] + 0 : "?")')
 check "  with a warning" grep -q 'rows get no labels from the event log likes' "$err"
 same "  and are counted" 233 "$(total whole unknown_rows)"
+
+# The rollback goes back to the beginning, so its passes are joined again from the original files.
+for p in 0 1 2 3 4 5; do likes $p >likes/$p.csv; done
+users 1 >users.csv
+request halves '{"kind": "rollback", "pass": 3, "last": 4}'
+expect_exit 0 "a rollback of the second delivery" "${catch_up[@]}" --run-dir halves --set data.joins.1.events.timeout=0
+check "  leaves its rows out of the counters" diff <(learnt halves | cut -d' ' -f1,2) \
+    <(seq 0 2399 | awk '$1 < 200 || $1 >= 400 { print $1, n[$1 * $1 % 23]++ }')
 
 # ---- a side table of several files, and eviction by the journal's time
 mkdir -p parts few

@@ -37,19 +37,29 @@ uint64_t carry_covered(const struct carry *c);
 
 /* Waits until the pass has been judged, and gives the counts to the caller alone until
  * carry_release(). Returns false, without them, once `cancelled` is set. */
-bool carry_acquire(struct carry *c, uint64_t pass, const _Atomic bool *cancelled) MUST_USE;
+bool carry_acquire(struct carry *c, uint64_t pass,
+                   const _Atomic bool *cancelled) MUST_USE;
 void carry_release(struct carry *c);
 /* Makes carry_acquire() notice that `cancelled` has been set. */
 void carry_interrupt(struct carry *c);
 /* Without carry_acquire(), only counts_find() may be called. */
 struct counts *carry_counts(const struct carry *c);
 
+/* A hash of all changes that have been counted. It needs carry_acquire(). */
+uint64_t carry_lineage(const struct carry *c);
+
+struct pass_note {
+    double time;         /* of the rows; NaN if it is not known */
+    uint64_t lineage;    /* of the counts from which the pass has its values */
+    struct text changes; /* to the counts */
+};
 /* Whether the passes of this configuration have notes. */
 bool carry_has_notes(const struct data_cfg *data);
-enum status carry_write_note(const struct settings *settings, uint64_t pass, double time,
-                             struct text changes, struct error *err) MUST_USE;
+enum status carry_write_note(const struct settings *settings, uint64_t pass,
+                             const struct pass_note *note, struct error *err) MUST_USE;
 /* Whether the run has a note that fits the configuration. It is copied from the run directory
- * `donor`, unless that is NULL, if only that has one. */
-bool carry_find_note(const struct settings *settings, uint64_t pass, const char *donor);
+ * `donor`, unless that is NULL, if only that has one. `lineage` may be NULL. */
+bool carry_find_note(const struct settings *settings, uint64_t pass, const char *donor,
+                     uint64_t *lineage);
 
 #endif

@@ -25,6 +25,11 @@ static const char *name_at(const json_t *files, size_t i)
     return name ? name : "";
 }
 
+static void print_hash(struct source_hash hash, char out[HASH_TEXT])
+{
+    snprintf(out, HASH_TEXT, "%016" PRIx64 "%016" PRIx64, hash.a, hash.b);
+}
+
 static void folder_of(const char *run_dir, const char *hash, char out[PATH_MAX])
 {
     snprintf(out, PATH_MAX, "%s/joins/%s", run_dir, hash);
@@ -43,6 +48,7 @@ static void path_of(const char *run_dir, const char *hash, size_t i, const char 
     }
 }
 
+/* With `out` below 0 it only hashes the bytes. */
 static enum status copy_bytes(int in, const char *from, int out, const char *to,
                               struct source_hash *hash, struct error *err)
 {
@@ -53,11 +59,12 @@ static enum status copy_bytes(int in, const char *from, int out, const char *to,
         for (n = 0; n < SOURCE_HASH_CHUNK && got > 0; n += got > 0 ? (size_t)got : 0)
             got = read(in, chunk + n, SOURCE_HASH_CHUNK - n);
         source_hash_add(hash, chunk, n);
-        st = got < 0 ? file_error(ST_NOINPUT, err, "cannot be read", from)
-                     : file_write_all(out, to, chunk, n, err);
+        if (got < 0) st = file_error(ST_NOINPUT, err, "cannot be read", from);
+        if (st == ST_OK && out >= 0) st = file_write_all(out, to, chunk, n, err);
     }
     mem_free(chunk);
-    if (st == ST_OK && fsync(out)) return file_error(ST_IO, err, "cannot be written", to);
+    if (st == ST_OK && out >= 0 && fsync(out))
+        return file_error(ST_IO, err, "cannot be written", to);
     return st;
 }
 
@@ -107,7 +114,7 @@ static enum status write_copy(const char *run_dir, const json_t *files, const ch
         TRY(copy_file(donor ? from : original, to, &hash, err));
         TRY(sync_folders(to, strlen(temporary), err));
     }
-    snprintf(hash_text, HASH_TEXT, "%016" PRIx64 "%016" PRIx64, hash.a, hash.b);
+    print_hash(hash, hash_text);
     folder_of(run_dir, hash_text, to);
     if (file_exists(to)) return file_remove_tree(temporary, err);
     if (rename(temporary, to))
@@ -137,6 +144,35 @@ bool copies_exist(const char *run_dir, const json_t *copy)
     return copy && file_is_dir(folder);
 }
 
+static enum status compare_hash(const json_t *copy, const char *hash, struct error *err)
+{
+    const json_t *files = json_object_get(copy, "files");
+    if (!strcmp(hash, journal_text(copy, "hash"))) return ST_OK;
+    return error_set(err, ST_NOINPUT,
+                     "%s: has changed since it was read, and its copy has been deleted",
+                     name_at(files, 0));
+}
+
+enum status copies_check(const char *run_dir, const json_t *copy, struct error *err)
+{
+    const json_t *files = json_object_get(copy, "files");
+    struct source_hash hash = source_hash_contents();
+    char text[HASH_TEXT];
+    if (!files || copies_exist(run_dir, copy)) return ST_OK;
+    for (size_t i = 0; i < json_array_size(files); i++) {
+        const char *path = name_at(files, i), *why;
+        int in = input_open(path, &why);
+        if (in < 0)
+            return error_set(err, ST_NOINPUT, "%s: cannot be read: %s", path, why);
+        source_hash_text(&hash, path);
+        enum status st = copy_bytes(in, path, -1, NULL, &hash, err);
+        close(in);
+        TRY(st);
+    }
+    print_hash(hash, text);
+    return compare_hash(copy, text, err);
+}
+
 enum status copies_restore(const char *run_dir, const json_t *copy, const char *donor,
                            struct error *err)
 {
@@ -146,10 +182,7 @@ enum status copies_restore(const char *run_dir, const json_t *copy, const char *
     snprintf(hash, sizeof hash, "%s", journal_text(copy, "hash"));
     TRY(write_copy(run_dir, files, donor && copies_exist(donor, copy) ? donor : NULL,
                    hash, err));
-    if (!strcmp(hash, journal_text(copy, "hash"))) return ST_OK;
-    return error_set(err, ST_NOINPUT,
-                     "%s: has changed since it was read, and its copy has been deleted",
-                     name_at(files, 0));
+    return compare_hash(copy, hash, err);
 }
 
 enum status copies_list(const char *run_dir, const json_t *copy, struct arena *arena,

@@ -20,6 +20,9 @@ bool copies_exist(const char *run_dir, const json_t *copy);
  * originals. ST_NOINPUT if these have changed. */
 enum status copies_restore(const char *run_dir, const json_t *copy, const char *donor,
                            struct error *err) MUST_USE;
+/* Fails if copies_restore() without a donor would, but writes nothing. */
+enum status copies_check(const char *run_dir, const json_t *copy,
+                         struct error *err) MUST_USE;
 /* The copied files as the patterns of a source. */
 enum status copies_list(const char *run_dir, const json_t *copy, struct arena *arena,
                         struct list_cfg *out, struct error *err) MUST_USE;

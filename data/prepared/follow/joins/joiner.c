@@ -610,6 +610,25 @@ static enum status close_pass(struct joiner *j, uint64_t pass, struct error *err
     return pass > ledger_pass(j->ledger) ? ledger_end_pass(j->ledger, pass, err) : ST_OK;
 }
 
+/* Of the counts before the open pass. */
+static enum status get_lineage(struct joiner *j, uint64_t *out, struct error *err)
+{
+    *out = 0;
+    if (!j->cfg->n_counters) return ST_OK;
+    if (!carry_acquire(j->spec.carry, j->previous, j->spec.cancelled))
+        return stopped(err);
+    *out = carry_lineage(j->spec.carry);
+    carry_release(j->spec.carry);
+    return ST_OK;
+}
+
+static enum status write_note(struct joiner *j, uint64_t pass, struct error *err)
+{
+    struct pass_note note = {.time = j->time, .changes = {j->counted.text, j->counted.n}};
+    TRY(get_lineage(j, &note.lineage, err));
+    return carry_write_note(j->spec.settings, pass, &note, err);
+}
+
 enum status joiner_finish(struct joiner *j, uint64_t pass, json_t *record,
                           struct error *err)
 {
@@ -617,9 +636,7 @@ enum status joiner_finish(struct joiner *j, uint64_t pass, json_t *record,
     if (j->record) TRY(follow_record(j, SIZE_MAX, true, err));
     if (j->ends_with_record && !json_is_true(json_object_get(j->record, "more")))
         TRY(joiner_end_delivery(j, j->entries, err));
-    if (carry_has_notes(j->cfg))
-        TRY(carry_write_note(j->spec.settings, pass, j->time,
-                             (struct text){j->counted.text, j->counted.n}, err));
+    if (carry_has_notes(j->cfg)) TRY(write_note(j, pass, err));
     warn_no_time(j);
     if (record) TRY(complete_record(j, record, err));
     TRY(close_pass(j, pass, err));
@@ -661,6 +678,28 @@ enum status joiner_end_replay(struct joiner *j, struct error *err)
     return j ? catch_up(j, UINT64_MAX, err) : ST_OK;
 }
 
+static bool has_raw_files(const json_t *record)
+{
+    const json_t *files = json_object_get(record, "files");
+    for (size_t i = 0; i < json_array_size(files); i++) {
+        const struct log_file f = log_file_of_json(json_array_get(files, i), NULL);
+        if (log_file_check(&f, NULL) != ST_OK) return false;
+    }
+    return true;
+}
+
+/* After a rollback, the counters of later passes still include the dropped rows. */
+static enum status check_note(struct joiner *j, uint64_t pass, bool *fits,
+                              struct error *err)
+{
+    uint64_t then, now;
+    *fits = carry_find_note(j->spec.settings, pass, j->spec.donor, &then);
+    if (!*fits || pass <= ledger_pass(j->ledger)) return ST_OK;
+    TRY(get_lineage(j, &now, err));
+    *fits = then == now || !has_raw_files(j->record);
+    return ST_OK;
+}
+
 enum status joiner_replay(struct joiner *j, const json_t *record, bool *has_note,
                           struct error *err)
 {
@@ -671,7 +710,5 @@ enum status joiner_replay(struct joiner *j, const json_t *record, bool *has_note
     j->record = record;
     /* A pass that is accepted later must not take the ledger back. */
     if (pass <= ledger_pass(j->ledger)) j->next_change = SIZE_MAX;
-    *has_note = !carry_has_notes(j->cfg) ||
-                carry_find_note(j->spec.settings, pass, j->spec.donor);
-    return ST_OK;
+    return carry_has_notes(j->cfg) ? check_note(j, pass, has_note, err) : ST_OK;
 }

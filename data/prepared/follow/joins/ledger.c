@@ -234,6 +234,20 @@ enum status ledger_data(const json_t *ledger, const struct settings *settings,
     return ST_OK;
 }
 
+enum status ledger_check_record(const char *run_dir, const json_t *record,
+                                struct error *err)
+{
+    const json_t *changes = json_object_get(record, "joins");
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        const json_t *change = json_array_get(changes, i);
+        const json_t *batches = json_object_get(change, "batches");
+        TRY(copies_check(run_dir, json_object_get(change, "version"), err));
+        for (size_t k = 0; k < json_array_size(batches); k++)
+            TRY(copies_check(run_dir, json_array_get(batches, k), err));
+    }
+    return ST_OK;
+}
+
 static void forget_other_joins(json_t *by_id, const struct data_cfg *data)
 {
     const char *id;

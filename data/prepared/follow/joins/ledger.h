@@ -59,6 +59,10 @@ enum status ledger_data(const json_t *ledger, const struct settings *settings,
                         struct arena *arena, struct data_cfg *out,
                         struct error *err) MUST_USE;
 
+/* ST_NOINPUT if a side table or a batch that the record brings can no longer be read. */
+enum status ledger_check_record(const char *run_dir, const json_t *record,
+                                struct error *err) MUST_USE;
+
 /* Forgets what only passes up to `covered` need, the joins that are not configured, and the event
  * files that have been deleted. */
 void ledger_forget(json_t *ledger, const struct data_cfg *data, uint64_t covered);
