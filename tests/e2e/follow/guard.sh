@@ -96,6 +96,8 @@ tasks=(--set 'tasks.finish={label: finish}' --set 'tasks.noise={label: "time % 7
 expect_exit 0 "two tasks are added" "${catch_up[@]}" --run-dir job --publish served "${tasks[@]}"
 check "one becomes fit" grep -q 'the new task finish is fit to be served' "$err"
 same "and the other, which cannot be learnt, is withheld" "0 0 0 1" "$(metric job task_withheld | xargs)"
+same "so clients get only the one that is fit" finish \
+    "$(sed -n '/^## Outputs/,$p' "served/$(newest_version served)/MODEL_CARD.md" | grep -oE '^\| (finish|noise)' | cut -c3-)"
 
 # ---- a worse model
 version=$(newest_version served)
