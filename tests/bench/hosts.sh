@@ -8,7 +8,7 @@
 #                                             brackets, the error of the step time of `mtps plan`
 #   tests/bench/hosts.sh --short [GBIT...]    the best setting at batch 1,024, as a fraction of the bound
 #                                             or of the link's limit, whichever is lower (2 minutes)
-#   tests/bench/hosts.sh --account [GBIT...]  the microseconds of a step on one host, by `perf record`
+#   tests/bench/hosts.sh --account [GBIT...]  the mean microseconds of a step on one host, by `perf record`
 #
 # GBIT is "" and 1 by default; "" is as fast as it goes. MTPS names the program. WORKLOADS has names of
 # configs/ and `click`, the network of peers/click_log.py; PYTHON writes its log to the folder CLICK if it
@@ -175,13 +175,15 @@ profile() { # HOSTS
 account() { # GBIT START_OF_ROW
     local hz=2000
     local recorder=(perf record -q -g -e cpu-clock -F "$hz" -o "$work/perf.data" --)
-    bound >/dev/null
-    profile 1 >figures/us
-    two_hosts "$both" >/dev/null
-    profile 2 >>figures/us
-    awk -v start="$2" '
+    for _ in $(seq "${ROUNDS:-3}"); do
+        bound >/dev/null
+        profile 1
+        two_hosts "$both" >/dev/null
+        profile 2
+    done >figures/us
+    awk -v start="$2" -v rounds="${ROUNDS:-3}" '
         function row(name, alone, worker, server) { printf "%s %s | %.0f | %.0f | %.0f | %+.0f |\n", start, name, alone, worker, server, worker + server - alone }
-        { us[$1, $2] = $3; if ($2 != "step") busy[$1] += $3 }
+        { us[$1, $2] += $3 / rounds; if ($2 != "step") busy[$1] += $3 / rounds }
         END {
             n = split("work:model, keys, optimisers, tables;pack:packing and unpacking;copy:copies;mpi:MPI and transport;" \
                 "send:kernel, sending;receive:kernel, receiving;wake:kernel, polls and wake-ups;kernel:kernel, other", items, ";")
