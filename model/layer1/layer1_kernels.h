@@ -40,14 +40,14 @@ struct kernel_ids {
     const float *scale;  /* of each example, or NULL */
 };
 
-/* p, dy and s have a row stride of `cols`. */
+/* p and s have a row stride of `cols`. */
 struct layer1_kernels {
     /* y[s] += sum over f of p[index[s, f]], in order of f. F may be 0: a copy. */
     void (*gather)(struct kernel_index index, const float *p, size_t cols, struct kernel_sums y);
     /* y[s] += scale[s] * sum over the occurrences of factor * p[idx]. */
     void (*gather_lists)(const struct kernel_lists *lists, const float *p, size_t cols, float *y, size_t ldy);
     /* s[u] = sum over the occurrences of factor or scale times dy[B, cols]. */
-    void (*sum)(const struct kernel_ids *ids, const float *dy, size_t cols, float *s);
+    void (*sum)(const struct kernel_ids *ids, const float *dy, size_t ldy, size_t cols, float *s);
 };
 
 extern const struct layer1_kernels layer1_kernels_avx512, layer1_kernels_avx2, layer1_kernels_plain;

@@ -73,13 +73,13 @@ static void gather_lists(const struct kernel_lists *lists, const float *p, size_
 /* ---- backward ---- */
 
 ALWAYS_INLINE void sum_block(const size_t vectors, const bool weighted, const struct kernel_ids ids,
-                             const float *dy, float *s)
+                             const float *dy, size_t ldy, float *s)
 {
     for (size_t u = 0; u < ids.n; u++, s += vectors * SIMD_WIDTH) {
         simd acc[MAX_VECTORS];
         EACH(j, vectors) acc[j] = simd_all(0);
         for (size_t o = ids.t_off[u]; o < ids.t_off[u + 1]; o++) {
-            const float *from = dy + (size_t)ids.t_row[o] * vectors * SIMD_WIDTH;
+            const float *from = dy + ids.t_row[o] * ldy;
             if (weighted) {
                 simd factor = simd_all(ids.factor ? ids.factor[o] : ids.scale[ids.t_row[o]]);
                 EACH(j, vectors) acc[j] = simd_fma(factor, simd_load(from + j * SIMD_WIDTH), acc[j]);
@@ -91,12 +91,12 @@ ALWAYS_INLINE void sum_block(const size_t vectors, const bool weighted, const st
     }
 }
 
-static void sum(const struct kernel_ids *ids, const float *dy, size_t cols, float *s)
+static void sum(const struct kernel_ids *ids, const float *dy, size_t ldy, size_t cols, float *s)
 {
     if (ids->factor || ids->scale)
-        WITH_VECTORS(cols, sum_block, true, *ids, dy, s);
+        WITH_VECTORS(cols, sum_block, true, *ids, dy, ldy, s);
     else
-        WITH_VECTORS(cols, sum_block, false, *ids, dy, s);
+        WITH_VECTORS(cols, sum_block, false, *ids, dy, ldy, s);
 }
 
 const struct layer1_kernels KERNELS = {gather, gather_lists, sum};

@@ -9,7 +9,7 @@
 #include "model/layers/gather.h"
 
 enum {
-    GROUP_ROWS = 1024, /* of P; a group of features ends with the one that brings it to so many */
+    GROUP_ROWS = 256, /* of P; a group of features ends with the one that brings it to so many */
     PIECE = 96         /* distinct rows that are multiplied together */
 };
 
@@ -144,7 +144,7 @@ void layer1_project_begin(struct layer1_work *w)
         struct layer1_feature *f = &w->features[i];
         f->id = &w->b->ids[f->input->place];
         products += (f->id->n_distinct + 4) * f->input->width;
-        adds += ADD_COST * f->id->n;
+        adds += 2 * ADD_COST * f->id->n; /* with its index, and its share of writing y */
         if (f->id->off != NULL) continue;
         f->base = base < GROUP_ROWS ? base : 0;
         f->opens = base >= GROUP_ROWS;
@@ -236,28 +236,38 @@ void layer1_project(const struct layer1_work *w, size_t thread)
 
 /* ---- backward ---- */
 
-/* One block of the columns of dy. A thread copies it when it first needs it. These blocks do not
+/* One block of the columns of dy. A thread fetches it when it first needs it. These blocks do not
  * depend on the threads, because each has a part of dE. */
 struct dy_block {
     const struct layer1_work *w;
     const struct layer1_scratch *scratch;
     struct sums_rows dy;
     size_t number, column, cols;
-    bool copied;
+    const float *rows; /* NULL until then */
+    size_t ld;
 };
 
+/* Rows that are a multiple of 512 bytes apart would share few sets of the cache, so they are
+ * copied. Others are only fetched, in the order of memory. */
 static const float *block_rows(struct dy_block *k)
 {
     size_t B = k->w->b->n_rows;
     float *copy = k->scratch->block;
-    if (k->copied) return copy;
-    if (k->dy.narrow != NULL)
+    if (k->rows != NULL) return k->rows;
+    k->rows = copy;
+    k->ld = k->cols;
+    if (k->dy.narrow != NULL) {
         bf16_widen(B, k->cols, k->dy.narrow + k->column, k->dy.ld, copy, k->cols);
-    else
-        k->w->l->kernels->gather((struct kernel_index){.B = B}, NULL, k->cols,
-                                 (struct kernel_sums){k->dy.wide + k->column, k->dy.ld, copy, k->cols});
-    k->copied = true;
-    return copy;
+    } else if (k->dy.ld % 128 == 0) {
+        const struct kernel_sums rows = {k->dy.wide + k->column, k->dy.ld, copy, k->cols};
+        k->w->l->kernels->gather((struct kernel_index){.B = B}, NULL, k->cols, rows);
+    } else {
+        k->rows = k->dy.wide + k->column;
+        k->ld = k->dy.ld;
+        for (size_t r = 0; r < B; r++)
+            for (size_t c = 0; c < k->cols; c += LINE) PREFETCH_FAR(k->rows + r * k->ld + c);
+    }
+    return k->rows;
 }
 
 static void feature_backward(struct dy_block *k, size_t i, struct sums *s)
@@ -266,7 +276,7 @@ static void feature_backward(struct dy_block *k, size_t i, struct sums *s)
     const struct layer1_feature *f = &w->features[i];
     const struct batch_id *id = f->id;
     size_t U = id->n_distinct, dim = f->input->width, N = w->l->n_out;
-    if (!share_take_one(&s->share, (ADD_COST * id->n + (U + 4) * (2 * dim + 8)) * k->cols / LINE)) return;
+    if (!share_take_one(&s->share, (ADD_COST * id->n + (U + 4) * (3 * dim / 2)) * k->cols / LINE)) return;
     const float *dy = block_rows(k);
     const float *scale = scale_of(f, (struct range){0, w->b->n_rows}, k->scratch->scale);
     float *sums = k->scratch->p, *transposed = sums + (size_t)PIECE * KERNEL_COLS;
@@ -281,7 +291,7 @@ static void feature_backward(struct dy_block *k, size_t i, struct sums *s)
     for (size_t u = 0; u == 0 || u < U; u += PIECE, dw.start = dw.c) {
         dw.k = de.m = smaller(U - u, PIECE);
         const struct kernel_ids ids = {de.m, id->t_off + u, id->t_row, id->t_factor, scale};
-        w->l->kernels->sum(&ids, dy, k->cols, sums);
+        w->l->kernels->sum(&ids, dy, k->ld, k->cols, sums);
         dw.a = rows_from(w, f, u, dw.k, k->scratch->e);
         dw.a.trans = true;
         de.c = f->de + (k->number * U + u) * dim;
@@ -297,8 +307,9 @@ static void sum_levels(struct dy_block *k, size_t input, struct sums *s)
     const struct model_input *in = &l->inputs[input];
     size_t B = k->w->b->n_rows, N = l->n_out;
     if (!share_take_one(&s->share, (B + in->width) * 2 * ADD_COST * k->cols / LINE)) return;
+    const float *dy = block_rows(k);
     sums_levels(s, l->w + l->offset[input] * N + k->column, N, in->width, k->w->b->one_hot[in->place], B,
-                k->cols, block_rows(k), k->cols);
+                k->cols, dy, k->ld);
 }
 
 static void sum_bias(struct dy_block *k, struct sums *s)
@@ -306,7 +317,8 @@ static void sum_bias(struct dy_block *k, struct sums *s)
     size_t B = k->w->b->n_rows;
     if (!share_take_one(&s->share, ADD_COST * B * k->cols / LINE)) return;
     float *sum = memset(s->grad + k->w->l->b + k->column, 0, k->cols * sizeof *sum);
-    sums_add_rows(B, k->cols, block_rows(k), k->cols, sum);
+    const float *dy = block_rows(k);
+    sums_add_rows(B, k->cols, dy, k->ld, sum);
     sums_check(s, 1, k->cols, sum, k->cols);
 }
 
@@ -315,7 +327,7 @@ void layer1_sums_by_id(const struct layer1_work *w, size_t thread, struct sums_r
     const struct layer1 *l = w->l;
     struct dy_block k = {.w = w, .scratch = &w->scratch[thread], .dy = dy};
     for (; (k.cols = block_cols(k.column, l->n_out)) > 0; k.column += k.cols, k.number++) {
-        k.copied = false;
+        k.rows = NULL;
         if (l->n_runs == 0) sum_bias(&k, s);
         for (size_t i = 0; i < l->n_project; i++) feature_backward(&k, i, s);
         for (size_t i = 0; i < l->n_one_hot; i++) sum_levels(&k, l->one_hot[i], s);

@@ -182,29 +182,43 @@ static void sum_single_output(struct sums *s, const struct product_sum *p)
     if (p->b != SUMS_NO_BIAS) sums_columns(s, p->b, p->rows, 1, p->dy);
 }
 
+static void take_stripes(struct sums *s, const struct product_sum *p, struct share *share)
+{
+    const struct matrix *w = p->w;
+    /* Neighbouring stripes with the same rows are multiplied together. */
+    struct range in = {0, 0}, out = {0, 0};
+    for (size_t j = 0, n; j < w->out; j += n) {
+        n = w->out - j < STRIPE + PANEL ? w->out - j : STRIPE;
+        size_t groups = pieces(w->in, GROUP);
+        uint64_t cost =
+            p->rows * (pieces(n, LINE) * w->in * 3 / 4 + groups * FETCH_STRIDED);
+        struct range own = share_take(share, groups, cost / groups);
+        own = (struct range){smaller(own.first * GROUP, w->in),
+                             smaller(own.end * GROUP, w->in)};
+        if (own.first != in.first || own.end != in.end) {
+            multiply(s, p, in, out);
+            in = own;
+            out.first = j;
+        }
+        out.end = j + n;
+    }
+    multiply(s, p, in, out);
+}
+
+/* The cost of a product depends on its zeros, which nobody has counted. So one that is large
+ * enough is divided among all threads by itself. */
 void sums_product(struct sums *s, const struct matrix *w, size_t b, size_t rows,
                   struct sums_rows x, struct sums_rows dy)
 {
     const struct product_sum p = {w, b, rows, x, dy};
     if (w->bf16 == NULL && w->ldw == 1) {
         sum_single_output(s, &p);
-        return;
+    } else if (s->n_threads < 2 || w->in * w->out < s->n_threads * STRIPE * PANEL) {
+        take_stripes(s, &p, &s->share);
+    } else if (s->share.end > 0) { /* it adds no cost to the walk that only counts */
+        struct share own = {0};
+        take_stripes(s, &p, &own);
+        own = share_of(&own, s->thread, s->n_threads);
+        take_stripes(s, &p, &own);
     }
-    /* Neighbouring stripes with the same rows are multiplied together. */
-    struct range in = {0, 0}, out = {0, 0};
-    for (size_t j = 0, n; j < w->out; j += n) {
-        n = w->out - j < STRIPE + PANEL ? w->out - j : STRIPE;
-        size_t groups = pieces(w->in, GROUP);
-        uint64_t cost = rows * (pieces(n, LINE) * w->in * 3 / 4 + groups * FETCH_STRIDED);
-        struct range own = share_take(&s->share, groups, cost / groups);
-        own = (struct range){smaller(own.first * GROUP, w->in),
-                             smaller(own.end * GROUP, w->in)};
-        if (own.first != in.first || own.end != in.end) {
-            multiply(s, &p, in, out);
-            in = own;
-            out.first = j;
-        }
-        out.end = j + n;
-    }
-    multiply(s, &p, in, out);
 }

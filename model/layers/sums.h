@@ -17,6 +17,7 @@ enum {
 /* One thread's walk through the sums. Costs are in cycles, roughly. */
 struct sums {
     struct share share;
+    size_t thread, n_threads;
     float *grad;       /* the whole vector */
     bool resume;       /* grad holds the sums of earlier rounds */
     bool last;         /* no round follows */

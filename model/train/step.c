@@ -202,7 +202,7 @@ static void thread_step(const struct member_step *s, size_t thread)
 {
     struct lane_work *w = s->w;
     size_t B = s->b->n_rows;
-    struct sums sums = {.grad = s->grad, .moderate = true, .scratch = w->thread[thread].scratch};
+    struct sums sums = {.thread = thread, .n_threads = w->group.n, .grad = s->grad, .moderate = true, .scratch = w->thread[thread].scratch};
     set_factors(s, w->thread[thread].factor);
     if (s->packs) take_share(s, thread, walk_packing, &sums);
     if (w->layer1 != NULL) layer1_project(w->layer1, thread);
