@@ -60,17 +60,19 @@ ALWAYS_INLINE size_t count_at(size_t j, size_t n)
     do {                                                                                 \
         size_t j = 0;                                                                    \
         for (const size_t count = VW; j + VW <= (n); j += VW) __VA_ARGS__;               \
-        const size_t count = (n) - j;                                                    \
+        const size_t count = (n)-j;                                                      \
         if (count > 0) __VA_ARGS__;                                                      \
     } while (0)
 
 /* ---- products ---- */
 
 /* Stores a vector of sums from column j on of `rows` rows from i on, of which `valid` exist. */
-ALWAYS_INLINE void store_sums(const size_t rows, size_t valid, const struct bf16_strip *t, size_t i,
-                              size_t j, size_t count, simd *s)
+ALWAYS_INLINE void store_sums(const size_t rows, size_t valid, const struct bf16_strip *t,
+                              size_t i, size_t j, size_t count, simd *s)
 {
-#define EACH_ROW UNROLLED(r, rows) if (r < valid)
+#define EACH_ROW                                                                         \
+    UNROLLED(r, rows)                                                                    \
+        if (r < valid)
     const size_t ldc = t->ldc, at = i * ldc + j;
     if (t->bias != NULL) {
         const simd bias = simd_load_first(t->bias + j, count);
@@ -80,9 +82,11 @@ ALWAYS_INLINE void store_sums(const size_t rows, size_t valid, const struct bf16
         UNROLLED(r, rows) s[r] = simd_relu(s[r]);
     }
     if (t->mask.narrow != NULL) {
-        EACH_ROW s[r] = simd_where_positive(load_widened(t->mask.narrow + at + r * ldc, count), s[r]);
+        EACH_ROW s[r] =
+            simd_where_positive(load_widened(t->mask.narrow + at + r * ldc, count), s[r]);
     } else if (t->mask.wide != NULL) {
-        EACH_ROW s[r] = simd_where_positive(simd_load_first(t->mask.wide + at + r * ldc, count), s[r]);
+        EACH_ROW s[r] = simd_where_positive(
+            simd_load_first(t->mask.wide + at + r * ldc, count), s[r]);
     }
     uint16_t *narrow = t->narrow_c;
     float *wide = t->c;
@@ -95,24 +99,29 @@ ALWAYS_INLINE void store_sums(const size_t rows, size_t valid, const struct bf16
 }
 
 /* A tile that is not `whole` has rows or columns beyond the strip, which it does not store. */
-ALWAYS_INLINE void run_tile(const size_t vectors, const bool whole, const struct bf16_strip *t,
-                            size_t i, size_t j)
+ALWAYS_INLINE void run_tile(const size_t vectors, const bool whole,
+                            const struct bf16_strip *t, size_t i, size_t j)
 {
-    const size_t valid = whole ? ROWS : bf16_smaller(t->m - i, ROWS), row_step = t->row_step,
-                 pair_step = t->pair_step, ldb = t->ldb;
+    const size_t valid = whole ? ROWS : bf16_smaller(t->m - i, ROWS),
+                 row_step = t->row_step, pair_step = t->pair_step, ldb = t->ldb;
     const uint16_t *a = t->a + i * row_step;
     const uint32_t *b = t->b + j / BF16_PANEL * ldb;
     simd s[VECTORS][ROWS];
-    UNROLLED(v, vectors) UNROLLED(r, ROWS) s[v][r] = simd_all(0);
+    UNROLLED(v, vectors)
+        UNROLLED(r, ROWS) s[v][r] = simd_all(0);
     if (t->start != NULL) {
-        UNROLLED(v, vectors) UNROLLED(r, ROWS) if (r < valid)
-            s[v][r] = simd_load_first(t->start + (i + r) * t->ld_start + j + v * VW,
-                                      whole ? VW : count_at(j + v * VW, t->n));
+        UNROLLED(v, vectors)
+            UNROLLED(r, ROWS)
+                if (r < valid)
+                    s[v][r] =
+                        simd_load_first(t->start + (i + r) * t->ld_start + j + v * VW,
+                                        whole ? VW : count_at(j + v * VW, t->n));
     }
     for (size_t left = t->depth / 2; left > 0; left--, a += pair_step, b += BF16_PANEL) {
         words y[VECTORS];
         UNROLLED(v, vectors)
-            y[v] = (words)simd_load((const float *)(b + v * VW / BF16_PANEL * ldb + v * VW % BF16_PANEL));
+            y[v] = (words)simd_load(
+                (const float *)(b + v * VW / BF16_PANEL * ldb + v * VW % BF16_PANEL));
         UNROLLED(r, ROWS) {
             uint32_t pair;
             memcpy(&pair, a + r * row_step, sizeof pair);
@@ -120,7 +129,8 @@ ALWAYS_INLINE void run_tile(const size_t vectors, const bool whole, const struct
         }
     }
     UNROLLED(v, vectors)
-        store_sums(ROWS, valid, t, i, j + v * VW, whole ? VW : count_at(j + v * VW, t->n), s[v]);
+        store_sums(ROWS, valid, t, i, j + v * VW, whole ? VW : count_at(j + v * VW, t->n),
+                   s[v]);
 }
 
 /* The columns after the last whole tile go one panel at a time. */
@@ -144,35 +154,40 @@ static void multiply(const struct bf16_strip *t)
 
 /* ---- passes ---- */
 
-ALWAYS_INLINE void finish_rows(const size_t rows, const struct bf16_strip *t, size_t i, size_t j,
-                               size_t count, const float *sums, size_t ld)
+ALWAYS_INLINE void finish_rows(const size_t rows, const struct bf16_strip *t, size_t i,
+                               size_t j, size_t count, const float *sums, size_t ld)
 {
     simd s[ROWS];
     UNROLLED(r, rows) s[r] = simd_load_first(sums + (i + r) * ld, count);
     store_sums(rows, rows, t, i, j, count, s);
 }
 
-static void finish(const struct bf16_strip *t, size_t first, size_t n, const float *sums, size_t ld)
+static void finish(const struct bf16_strip *t, size_t first, size_t n, const float *sums,
+                   size_t ld)
 {
     size_t i = 0;
-    for (; i + ROWS <= t->m; i += ROWS) EACH_VECTOR(n, finish_rows(ROWS, t, i, first + j, count, sums + j, ld));
-    for (; i < t->m; i++) EACH_VECTOR(n, finish_rows(1, t, i, first + j, count, sums + j, ld));
+    for (; i + ROWS <= t->m; i += ROWS)
+        EACH_VECTOR(n, finish_rows(ROWS, t, i, first + j, count, sums + j, ld));
+    for (; i < t->m; i++)
+        EACH_VECTOR(n, finish_rows(1, t, i, first + j, count, sums + j, ld));
 }
 
-static void narrow(size_t rows, size_t n, const float *x, size_t ldx, uint16_t *y, size_t ldy)
+static void narrow(size_t rows, size_t n, const float *x, size_t ldx, uint16_t *y,
+                   size_t ldy)
 {
     for (size_t r = 0; r < rows; r++, x += ldx, y += ldy)
         EACH_VECTOR(n, store_rounded(y + j, count, simd_load_first(x + j, count)));
 }
 
-static void widen(size_t rows, size_t n, const uint16_t *x, size_t ldx, float *y, size_t ldy)
+static void widen(size_t rows, size_t n, const uint16_t *x, size_t ldx, float *y,
+                  size_t ldy)
 {
     for (size_t r = 0; r < rows; r++, x += ldx, y += ldy)
         EACH_VECTOR(n, simd_store_first(y + j, count, load_widened(x + j, count)));
 }
 
-ALWAYS_INLINE void sum_columns(const size_t vectors, size_t count, size_t rows, const uint16_t *x,
-                               size_t ldx, float *sum)
+ALWAYS_INLINE void sum_columns(const size_t vectors, size_t count, size_t rows,
+                               const uint16_t *x, size_t ldx, float *sum)
 {
     simd s[4];
     UNROLLED(v, vectors) s[v] = simd_load_first(sum + v * VW, count);
@@ -183,23 +198,27 @@ ALWAYS_INLINE void sum_columns(const size_t vectors, size_t count, size_t rows, 
 
 static void sum_rows(size_t rows, size_t n, const uint16_t *x, size_t ldx, float *sum)
 {
-    for (; n >= 4 * VW; n -= 4 * VW, x += 4 * VW, sum += 4 * VW) sum_columns(4, VW, rows, x, ldx, sum);
+    for (; n >= 4 * VW; n -= 4 * VW, x += 4 * VW, sum += 4 * VW)
+        sum_columns(4, VW, rows, x, ldx, sum);
     EACH_VECTOR(n, sum_columns(1, count, rows, x + j, ldx, sum + j));
 }
 
 /* Pairs `count` columns of some rows, and pads them to a vector. */
-ALWAYS_INLINE void pair_vector(size_t rows, size_t count, struct bf16_source x, uint32_t *to,
-                               size_t step)
+ALWAYS_INLINE void pair_vector(size_t rows, size_t count, struct bf16_source x,
+                               uint32_t *to, size_t step)
 {
     for (size_t r = 0; r < rows; r += 2, to += step) {
         const size_t upper = r * x.ld, lower = upper + x.ld;
         words pairs;
         if (x.narrow != NULL)
             pairs = load_halves(x.narrow + upper, count) |
-                    (LIKELY(r + 1 < rows) ? load_halves(x.narrow + lower, count) << 16 : (words){0});
+                    (LIKELY(r + 1 < rows) ? load_halves(x.narrow + lower, count) << 16
+                                          : (words){0});
         else
             pairs = rounded_pairs(simd_load_first(x.wide + upper, count),
-                                  LIKELY(r + 1 < rows) ? simd_load_first(x.wide + lower, count) : simd_all(0));
+                                  LIKELY(r + 1 < rows)
+                                      ? simd_load_first(x.wide + lower, count)
+                                      : simd_all(0));
         simd_store((float *)to, (simd)pairs);
     }
 }
@@ -222,12 +241,15 @@ static void pair_rows(size_t rows, size_t n, struct bf16_source x, struct bf16_p
     for (size_t r = 0; r < rows; r += RUN)
         for (size_t j = 0; j < bf16_round_up(n, BF16_PANEL); j += VW) {
             const struct bf16_source from = bf16_source_at(x, r, bf16_smaller(j, n));
-            uint32_t *at = to.first + r / 2 * to.step + j / BF16_PANEL * to.panel_step + j % BF16_PANEL;
-            if (j % BF16_PANEL == 0 && n > BF16_ROWS) prefetch_run(bf16_source_at(from, RUN, 0), j);
+            uint32_t *at = to.first + r / 2 * to.step + j / BF16_PANEL * to.panel_step +
+                           j % BF16_PANEL;
+            if (j % BF16_PANEL == 0 && n > BF16_ROWS)
+                prefetch_run(bf16_source_at(from, RUN, 0), j);
             if (r + RUN <= rows && j + VW <= n)
                 pair_vector(RUN, VW, from, at, to.step);
             else
-                pair_vector(bf16_smaller(rows - r, RUN), count_at(j, n), from, at, to.step);
+                pair_vector(bf16_smaller(rows - r, RUN), count_at(j, n), from, at,
+                            to.step);
         }
 }
 
@@ -237,6 +259,9 @@ static bool runs_here(void)
 }
 
 static const struct bf16_passes passes = {narrow, widen, sum_rows, pair_rows, finish};
-const struct bf16_kernels KERNELS = {
-    .name = NAME, .rows = ROWS, .depth = 2, .runs_here = runs_here, .multiply = multiply,
-    .passes = &passes};
+const struct bf16_kernels KERNELS = {.name = NAME,
+                                     .rows = ROWS,
+                                     .depth = 2,
+                                     .runs_here = runs_here,
+                                     .multiply = multiply,
+                                     .passes = &passes};

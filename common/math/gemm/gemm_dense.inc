@@ -7,15 +7,19 @@ enum {
     WIDE_VECTORS = 8, /* of a tile of one row, for the same reason */
     DENSE_K = 256,    /* of a block */
     DENSE_M = 384,    /* of a block; its part of a stays in the L2 cache */
-    ONE_ROW_K = 8     /* of a block, if one row reads b in the order in which it is stored */
+    ONE_ROW_K = 8 /* of a block, if one row reads b in the order in which it is stored */
 };
 
-#define EACH_SUM UNROLLED(r, rows) UNROLLED(v, vectors)
+#define EACH_SUM                                                                         \
+    UNROLLED(r, rows)                                                                    \
+        UNROLLED(v, vectors)
 
 /* These access vector v of a row of c. Only `last` floats of the last vector exist. */
-ALWAYS_INLINE simd load_of(const float *row, const size_t v, const size_t vectors, size_t last)
+ALWAYS_INLINE simd load_of(const float *row, const size_t v, const size_t vectors,
+                           size_t last)
 {
-    return v + 1 < vectors ? simd_load(row + v * VW) : simd_load_first(row + v * VW, last);
+    return v + 1 < vectors ? simd_load(row + v * VW)
+                           : simd_load_first(row + v * VW, last);
 }
 
 ALWAYS_INLINE void store_of(float *row, const size_t v, const size_t vectors, size_t last,
@@ -28,12 +32,13 @@ ALWAYS_INLINE void store_of(float *row, const size_t v, const size_t vectors, si
 }
 
 /* Loads the sums s[rows * vectors] with which rows [i, i + rows) of g begin. */
-ALWAYS_INLINE void begin_sums(const size_t rows, const size_t vectors, const struct gemm *g,
-                              size_t i, simd *s)
+ALWAYS_INLINE void begin_sums(const size_t rows, const size_t vectors,
+                              const struct gemm *g, size_t i, simd *s)
 {
     const size_t last = g->n - (vectors - 1) * VW;
     if (g->start != NULL) {
-        EACH_SUM s[r * vectors + v] = load_of(g->start + (i + r) * g->ld_start, v, vectors, last);
+        EACH_SUM s[r * vectors + v] =
+            load_of(g->start + (i + r) * g->ld_start, v, vectors, last);
     } else {
         EACH_SUM s[r * vectors + v] = simd_all(0);
     }
@@ -69,11 +74,10 @@ struct ahead {
 };
 
 ALWAYS_INLINE void run_tile(const size_t rows, const size_t vectors, const struct gemm *g,
-                            struct gemm_operand panel, size_t i, struct ahead ahead)
+                            const float *b, size_t ldb, size_t i, struct ahead ahead)
 {
-    const size_t row_step = g->a.trans ? 1 : g->a.ld, k_step = g->a.trans ? g->a.ld : 1,
-                 ldb = panel.ld;
-    const float *a = g->a.v + i * row_step, *b = panel.v;
+    const size_t row_step = g->a.trans ? 1 : g->a.ld, k_step = g->a.trans ? g->a.ld : 1;
+    const float *a = g->a.v + i * row_step;
     simd s[TILE_ROWS * VECTORS];
     begin_sums(rows, vectors, g, i, s);
 #pragma GCC unroll 2
@@ -82,12 +86,13 @@ ALWAYS_INLINE void run_tile(const size_t rows, const size_t vectors, const struc
         UNROLLED(v, vectors) y[v] = simd_load(b + v * VW);
         if (rows > 1 && vectors > 1) PREFETCH_FAR(ahead.at);
         ahead.at += ahead.step;
-        EACH_SUM s[r * vectors + v] = simd_fma(simd_all(a[r * row_step]), y[v], s[r * vectors + v]);
+        EACH_SUM s[r * vectors + v] =
+            simd_fma(simd_all(a[r * row_step]), y[v], s[r * vectors + v]);
     }
     end_sums(rows, vectors, g, i, s);
 }
 
-/* Prefetches what the tile at row i reads or writes of c's size. */
+/* Prefetches c and the mask for the tile at row i. */
 ALWAYS_INLINE void prefetch_sums(const size_t vectors, const struct gemm *g, size_t i)
 {
     for (size_t r = i; r < smaller(i + TILE_ROWS, g->m); r++)
@@ -102,42 +107,59 @@ ALWAYS_INLINE void prefetch_sums(const size_t vectors, const struct gemm *g, siz
 ALWAYS_INLINE struct ahead ahead_of(const struct gemm *g, size_t i, struct ahead next_b)
 {
     size_t column = i / TILE_ROWS * LINE;
-    if (next_b.at != NULL && column < PANEL) return (struct ahead){next_b.at + column, next_b.step};
+    if (next_b.at != NULL && column < PANEL)
+        return (struct ahead){next_b.at + column, next_b.step};
     if (g->a.trans) return (struct ahead){g->a.v + i + 2 * LINE, g->a.ld};
     return (struct ahead){g->a.v, 0};
 }
 
 /* Eight rows are split 4 + 4, not 6 + 2, because a tile of two rows would stall on the
  * latency of its own sums. */
-ALWAYS_INLINE void run_tiles(const size_t vectors, const struct gemm *g, struct gemm_operand b,
-                             struct ahead next_b)
+ALWAYS_INLINE void run_tiles(const size_t vectors, const struct gemm *g, const float *b,
+                             size_t ldb, struct ahead next_b)
 {
     for (size_t i = 0, rows; i < g->m; i += rows) {
         size_t left = g->m - i;
         struct ahead ahead = ahead_of(g, i, next_b);
         rows = left == 7 || left == 8 ? 4 : smaller(left, TILE_ROWS);
-        if (vectors == 1 && left >= THIN_ROWS && (left == THIN_ROWS || left > 11)) rows = THIN_ROWS;
-        if (g->ldc > PANEL) prefetch_sums(vectors, g, i + rows);
-        if (rows == TILE_ROWS) run_tile(TILE_ROWS, vectors, g, b, i, ahead);
-        else if (vectors == 1 && rows == THIN_ROWS) run_tile(THIN_ROWS, 1, g, b, i, ahead);
-        else if (rows == 5) run_tile(5, vectors, g, b, i, ahead);
-        else if (rows == 4) run_tile(4, vectors, g, b, i, ahead);
-        else if (rows == 3) run_tile(3, vectors, g, b, i, ahead);
-        else if (rows == 2) run_tile(2, vectors, g, b, i, ahead);
-        else run_tile(1, vectors, g, b, i, ahead);
+        if (vectors == 1 && left >= THIN_ROWS && (left == THIN_ROWS || left > 11))
+            rows = THIN_ROWS;
+        if (g->ldc > PANEL && rows < left) prefetch_sums(vectors, g, i + rows);
+        if (rows == TILE_ROWS)
+            run_tile(TILE_ROWS, vectors, g, b, ldb, i, ahead);
+        else if (vectors == 1 && rows == THIN_ROWS)
+            run_tile(THIN_ROWS, 1, g, b, ldb, i, ahead);
+        else if (rows == 5)
+            run_tile(5, vectors, g, b, ldb, i, ahead);
+        else if (rows == 4)
+            run_tile(4, vectors, g, b, ldb, i, ahead);
+        else if (rows == 3)
+            run_tile(3, vectors, g, b, ldb, i, ahead);
+        else if (rows == 2)
+            run_tile(2, vectors, g, b, ldb, i, ahead);
+        else
+            run_tile(1, vectors, g, b, ldb, i, ahead);
     }
 }
 
 /* g has at most PANEL columns. b replaces its b, and can be read in whole vectors. */
-static void run_panel(const struct gemm *g, struct gemm_operand b, struct ahead next_b)
+static void run_panel(const struct gemm *g, const float *b, size_t ldb,
+                      struct ahead next_b)
 {
     switch ((g->n + VW - 1) / VW) {
-    case 1: run_tiles(1, g, b, next_b); break;
+    case 1:
+        run_tiles(1, g, b, ldb, next_b);
+        break;
 #if VECTORS == 4
-    case 2: run_tiles(2, g, b, next_b); break;
-    case 3: run_tiles(3, g, b, next_b); break;
+    case 2:
+        run_tiles(2, g, b, ldb, next_b);
+        break;
+    case 3:
+        run_tiles(3, g, b, ldb, next_b);
+        break;
 #endif
-    default: run_tiles(VECTORS, g, b, next_b);
+    default:
+        run_tiles(VECTORS, g, b, ldb, next_b);
     }
 }
 
@@ -152,27 +174,41 @@ NEVER_INLINE void copy_and_run_panel(const struct gemm *g, struct ahead next_b)
     _Alignas(64) float copy[DENSE_K * PANEL];
     size_t ld = panel_width(g->n);
     pack_block(g->b, g->k, g->n, copy, ld);
-    run_panel(g, (struct gemm_operand){copy, ld, false}, next_b);
+    run_panel(g, copy, ld, next_b);
+}
+
+/* Moves a part of a product n columns to the right, except for its b. This is cheaper than
+ * gemm_part, which matters if k and m are small. */
+static inline void move_right(struct gemm *part, size_t n)
+{
+    part->c += n;
+    if (part->start != NULL) part->start += n;
+    if (part->bias != NULL) part->bias += n;
+    if (part->mask != NULL) part->mask += n;
 }
 
 /* Computes the terms [p, p + k) of g. */
 static void dense_block(const struct gemm *g, size_t p, size_t k)
 {
-    const struct gemm block = gemm_terms(g, p, k);
+    struct gemm panel = gemm_terms(g, p, k);
     for (size_t j = 0; j < g->n; j += PANEL) {
-        struct gemm panel = gemm_part(&block, 0, g->m, j, smaller(g->n - j, PANEL));
         size_t next = j + PANEL < g->n ? j + PANEL : 0, next_p = next > 0 ? p : p + k;
         struct ahead next_b = {NULL, 0};
+        if (j > 0) move_right(&panel, PANEL);
+        panel.n = smaller(g->n - j, PANEL);
         if (g->packed != NULL) {
             size_t ld = panel_width(g->n - j), next_ld = panel_width(g->n - next);
             if (next_p < g->k)
-                next_b = (struct ahead){g->packed + next * g->k + next_p * next_ld, next_ld};
-            panel.b = (struct gemm_operand){g->packed + j * g->k + p * ld, ld, false};
-        } else if (!g->b.trans && next_p < g->k) {
-            next_b = (struct ahead){operand_at(g->b, next_p, next).v, g->b.ld};
+                next_b =
+                    (struct ahead){g->packed + next * g->k + next_p * next_ld, next_ld};
+            run_panel(&panel, g->packed + j * g->k + p * ld, ld, next_b);
+            continue;
         }
-        if (g->packed != NULL || reads_b_in_place(&panel))
-            run_panel(&panel, panel.b, next_b);
+        panel.b.v = operand_at(g->b, p, j).v;
+        if (!g->b.trans && next_p < g->k)
+            next_b = (struct ahead){operand_at(g->b, next_p, next).v, g->b.ld};
+        if (reads_b_in_place(&panel))
+            run_panel(&panel, panel.b.v, panel.b.ld, next_b);
         else
             copy_and_run_panel(&panel, next_b);
     }
@@ -184,17 +220,11 @@ static size_t one_row_product(const struct gemm *g)
     enum { WIDE = WIDE_VECTORS * VW };
     size_t n = g->n / WIDE * WIDE, k = n > WIDE ? ONE_ROW_K : g->k;
     for (size_t p = 0; p < g->k && n > 0; p += k) {
-        const struct gemm block = gemm_terms(g, p, smaller(k, g->k - p));
-        struct gemm tile = block;
+        struct gemm tile = gemm_terms(g, p, smaller(k, g->k - p));
         tile.n = WIDE;
-        for (size_t j = 0; j < n; j += WIDE) {
-            tile.b.v = block.b.v + j;
-            tile.c = block.c + j;
-            if (block.start != NULL) tile.start = block.start + j;
-            if (block.bias != NULL) tile.bias = block.bias + j;
-            if (block.mask != NULL) tile.mask = block.mask + j;
-            run_tile(1, WIDE_VECTORS, &tile, tile.b, 0, (struct ahead){tile.b.v, 0});
-        }
+        for (size_t j = 0; j < n; j += WIDE, move_right(&tile, WIDE))
+            run_tile(1, WIDE_VECTORS, &tile, tile.b.v + j, tile.b.ld, 0,
+                     (struct ahead){tile.b.v, 0});
     }
     return n;
 }
@@ -204,9 +234,9 @@ static bool run_single_panel(const struct gemm *g)
 {
     if (g->n > PANEL || g->k > DENSE_K) return false;
     if (g->packed != NULL)
-        run_panel(g, (struct gemm_operand){g->packed, panel_width(g->n), false}, (struct ahead){0});
+        run_panel(g, g->packed, panel_width(g->n), (struct ahead){0});
     else if (reads_b_in_place(g))
-        run_panel(g, g->b, (struct ahead){0});
+        run_panel(g, g->b.v, g->b.ld, (struct ahead){0});
     else
         copy_and_run_panel(g, (struct ahead){0});
     return true;

@@ -22,8 +22,8 @@ static void transpose(size_t rows, size_t n, const float *from, size_t ld_from, 
             size_t row = smaller(i, rows - 8), column = smaller(j, n - 8);
             /* Each square prefetches half of the lines that are two squares below it. */
             UNROLLED(r, 4) PREFETCH(from + (i + 16 + j % LINE / 2 + r) * ld_from + j);
-            transpose_8x8(from + row * ld_from + column, ld_from, to + column * ld_to + row,
-                          ld_to);
+            transpose_8x8(from + row * ld_from + column, ld_from,
+                          to + column * ld_to + row, ld_to);
         }
 }
 
@@ -32,7 +32,8 @@ static void pack_block(struct gemm_operand b, size_t k, size_t n, float *to, siz
 {
     size_t whole = n / VW * VW;
     if (b.trans) {
-        for (size_t p = 0; p < k && whole < n; p++) simd_store(to + p * ld + whole, simd_all(0));
+        for (size_t p = 0; p < k && whole < n; p++)
+            simd_store(to + p * ld + whole, simd_all(0));
         transpose(n, k, b.v, b.ld, to, ld);
         return;
     }
@@ -40,11 +41,13 @@ static void pack_block(struct gemm_operand b, size_t k, size_t n, float *to, siz
         size_t j = 0;
         for (; j + PANEL <= n; j += PANEL)
             UNROLLED(v, VECTORS) simd_store(to + j + v * VW, simd_load(b.v + j + v * VW));
-        for (; j < n; j += VW) simd_store(to + j, simd_load_first(b.v + j, smaller(n - j, VW)));
+        for (; j < n; j += VW)
+            simd_store(to + j, simd_load_first(b.v + j, smaller(n - j, VW)));
     }
 }
 
-static inline struct gemm_operand operand_at(struct gemm_operand x, size_t row, size_t column)
+static inline struct gemm_operand operand_at(struct gemm_operand x, size_t row,
+                                             size_t column)
 {
     x.v += x.trans ? column * x.ld + row : row * x.ld + column;
     return x;

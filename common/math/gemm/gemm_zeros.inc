@@ -5,15 +5,15 @@
  * every multiply-add, and the block of b that the rows share must stay in the L1 cache. */
 
 enum {
-    GROUP = 8,         /* vectors of a tile, which hide the latency of the sums */
-    MAX_GROUP = 11,    /* ... of the last tile of a row */
-    MIN_GROUP = 4,     /* ... of the only tile of a row */
+    GROUP = 8,      /* vectors of a tile, which hide the latency of the sums */
+    MAX_GROUP = 11, /* ... of the last tile of a row */
+    MIN_GROUP = 4,  /* ... of the only tile of a row */
     MAX_PANELS = (MAX_GROUP + VECTORS - 1) / VECTORS,
-    ZEROS_B = 6144,    /* floats of a block of b */
-    ZEROS_K = 576,     /* the most terms whose zeros are found at once */
-    ZEROS_M = 144,     /* the most rows of a block */
+    ZEROS_B = 6144,     /* floats of a block of b */
+    ZEROS_K = 576,      /* the most terms whose zeros are found at once */
+    ZEROS_M = 144,      /* the most rows of a block */
     TRANSPOSED_K = 256, /* terms of a that are transposed at once */
-    SWAPPED_N = 288    /* columns of a transposed c that are computed at once */
+    SWAPPED_N = 288     /* columns of a transposed c that are computed at once */
 };
 
 /* ---- choosing the method ---- */
@@ -60,11 +60,13 @@ static void find_nonzeros(const float *a, size_t lda, size_t m, size_t k, nonzer
         for (; p + 64 <= k; p += 64) {
             uint64_t found = 0;
             UNROLLED(line, 64 / LINE) PREFETCH(a + 3 * lda + p + line * LINE);
-            UNROLLED(v, 64 / VW) found |= (uint64_t)simd_nonzeros(simd_load(a + p + v * VW)) << v * VW;
+            UNROLLED(v, 64 / VW)
+                found |= (uint64_t)simd_nonzeros(simd_load(a + p + v * VW)) << v * VW;
             *word++ = found;
         }
         for (size_t q = p; q < k; q += VW)
-            rest |= (uint64_t)simd_nonzeros(simd_load_first(a + q, smaller(k - q, VW))) << (q - p);
+            rest |= (uint64_t)simd_nonzeros(simd_load_first(a + q, smaller(k - q, VW)))
+                    << (q - p);
         *word = rest;
         if (p < k) word[1] = 0;
     }
@@ -112,17 +114,21 @@ ALWAYS_INLINE void add_nonzeros(const size_t vectors, uint64_t left, const float
             /* Indexed addresses would cost Intel processors an operation for each load. */
             KEEP_IN_REGISTER(row);
             UNROLLED(v, width / VW)
-                s[j * VECTORS + v] = simd_fma(x, simd_load(row + v * VW), s[j * VECTORS + v]);
+                s[j * VECTORS + v] =
+                    simd_fma(x, simd_load(row + v * VW), s[j * VECTORS + v]);
         }
     }
 }
 
-ALWAYS_INLINE void skip_in_rows(const size_t vectors, const bool finish, struct skip_block *t)
+ALWAYS_INLINE void skip_in_rows(const size_t vectors, const bool finish,
+                                struct skip_block *t)
 {
     static const float zeros[MAX_GROUP * VW];
     const struct gemm *g = t->g;
     const size_t m = g->m, lda = g->a.ld, ldc = g->ldc, last = g->n - (vectors - 1) * VW,
-                 ld_from = t->p > 0 ? ldc : g->start != NULL ? g->ld_start : 0;
+                 ld_from = t->p > 0           ? ldc
+                           : g->start != NULL ? g->ld_start
+                                              : 0;
     const float *from = t->p > 0 ? g->c : g->start != NULL ? g->start : zeros;
     const float *a = g->a.v + t->p, *panels[MAX_PANELS];
     const uint64_t terms = UINT64_MAX >> (64 - t->k);
@@ -131,7 +137,8 @@ ALWAYS_INLINE void skip_in_rows(const size_t vectors, const bool finish, struct 
     float *c = g->c;
     UNROLLED(j, (vectors + VECTORS - 1) / VECTORS)
         panels[j] = t->b.first + j * PANEL * t->b.k + t->b.p * WIDTH_OF(j);
-    for (size_t i = 0; i < m; i++, a += lda, from += ld_from, c += ldc, bits += sizeof(nonzeros)) {
+    for (size_t i = 0; i < m;
+         i++, a += lda, from += ld_from, c += ldc, bits += sizeof(nonzeros)) {
         simd s[MAX_GROUP];
         uint64_t word;
         memcpy(&word, bits, sizeof word);
@@ -177,7 +184,8 @@ NEVER_INLINE void copy_and_skip(struct skip_block *t)
 
 static struct prefetch_rows rows_at(const float *first, size_t ld, size_t rows, size_t n)
 {
-    return (struct prefetch_rows){(const char *)first, ld * sizeof *first, n * sizeof *first, rows};
+    return (struct prefetch_rows){(const char *)first, ld * sizeof *first,
+                                  n * sizeof *first, rows};
 }
 
 /* Returns the width of the tile that begins `left` columns before the end. */
@@ -187,20 +195,23 @@ static size_t group_columns(size_t left)
 }
 
 /* Lets a block prefetch t->k terms of b from row p and column j on. */
-static void set_next_b(struct skip_block *t, const struct gemm *g, struct panels packed, size_t p, size_t j)
+static void set_next_b(struct skip_block *t, const struct gemm *g, struct panels packed,
+                       size_t p, size_t j)
 {
     enum { RUN = 256 }; /* floats of a packed b that one row prefetches */
     size_t k = smaller(t->k, g->k - p), n = group_columns(g->n - j);
     if (packed.first == NULL && !g->b.trans)
         t->next_b[t->n_next_b++] = rows_at(operand_at(g->b, p, j).v, g->b.ld, k, n);
     for (size_t end = j + n; packed.first != NULL && j + PANEL <= end; j += PANEL)
-        t->next_b[t->n_next_b++] = rows_at(packed.first + j * packed.k + (packed.p + p) * PANEL, RUN,
-                                           (k * PANEL + RUN - 1) / RUN, RUN);
+        t->next_b[t->n_next_b++] =
+            rows_at(packed.first + j * packed.k + (packed.p + p) * PANEL, RUN,
+                    (k * PANEL + RUN - 1) / RUN, RUN);
 }
 
 /* g has at most ZEROS_M rows and ZEROS_K terms, and its a is not transposed. `packed` holds
  * these terms, unless packed.first is NULL. */
-NEVER_INLINE void skip_in_groups(const struct gemm *g, struct panels packed, struct prefetch_rows next_a)
+NEVER_INLINE void skip_in_groups(const struct gemm *g, struct panels packed,
+                                 struct prefetch_rows next_a)
 {
     nonzeros bits[ZEROS_M];
     find_nonzeros(g->a.v, g->a.ld, g->m, g->k, bits);
@@ -209,8 +220,11 @@ NEVER_INLINE void skip_in_groups(const struct gemm *g, struct panels packed, str
         const struct gemm group = gemm_part(g, 0, g->m, j, n);
         size_t most = smaller(64, ZEROS_B / round_up(n, VW) / 8 * 8);
         for (size_t p = 0, k = block_size(g->k, most, 8); p < g->k; p += k) {
-            struct skip_block t = {.g = &group, .bits = (const uint8_t *)bits + p / 8, .p = p,
-                                   .k = smaller(k, g->k - p), .next_a = &next_a};
+            struct skip_block t = {.g = &group,
+                                   .bits = (const uint8_t *)bits + p / 8,
+                                   .p = p,
+                                   .k = smaller(k, g->k - p),
+                                   .next_a = &next_a};
             if (p + k < g->k)
                 set_next_b(&t, g, packed, p + k, j);
             else if (j + n < g->n)
@@ -218,7 +232,8 @@ NEVER_INLINE void skip_in_groups(const struct gemm *g, struct panels packed, str
             if (packed.first == NULL) {
                 copy_and_skip(&t);
             } else {
-                t.b = (struct panels){packed.first + j * packed.k, packed.k, packed.p + p};
+                t.b =
+                    (struct panels){packed.first + j * packed.k, packed.k, packed.p + p};
                 skip_in_block(&t);
             }
         }
@@ -236,7 +251,8 @@ NEVER_INLINE void transpose_and_skip(const struct gemm *g, size_t more)
         struct gemm terms = gemm_terms(g, p, smaller(k, g->k - p));
         struct prefetch_rows next = {0};
         if (p + k < g->k)
-            next = rows_at(g->a.v + (p + k) * g->a.ld, g->a.ld, smaller(k, g->k - p - k), g->m);
+            next = rows_at(g->a.v + (p + k) * g->a.ld, g->a.ld, smaller(k, g->k - p - k),
+                           g->m);
         else if (more > 0)
             next = rows_at(g->a.v + g->m, g->a.ld, k, smaller(more, g->m));
         transpose(terms.k, g->m, terms.a.v, terms.a.ld, a, LD);
@@ -255,7 +271,8 @@ static void skipping_product(const struct gemm *g)
         }
         for (size_t p = 0, k = block_size(g->k, ZEROS_K, 48); p < g->k; p += k) {
             const struct gemm terms = gemm_terms(&rows, p, smaller(k, g->k - p));
-            skip_in_groups(&terms, (struct panels){g->packed, g->k, p}, (struct prefetch_rows){0});
+            skip_in_groups(&terms, (struct panels){g->packed, g->k, p},
+                           (struct prefetch_rows){0});
         }
     }
 }
@@ -265,15 +282,18 @@ static void skipping_product(const struct gemm *g)
 
 static bool can_swap(const struct gemm *g)
 {
-    return g->a.trans && !g->b.trans && g->packed == NULL && g->bias == NULL && !g->relu &&
-           g->mask == NULL && (g->start == NULL || g->ld_start == g->ldc);
+    return g->a.trans && !g->b.trans && g->packed == NULL && g->bias == NULL &&
+           !g->relu && g->mask == NULL && (g->start == NULL || g->ld_start == g->ldc);
 }
 
 /* The result has no c and no start. */
 static struct gemm swapped(const struct gemm *g)
 {
-    return (struct gemm){.m = g->n, .n = g->m, .k = g->k,
-                         .a = {g->b.v, g->b.ld, true}, .b = {g->a.v, g->a.ld, false}};
+    return (struct gemm){.m = g->n,
+                         .n = g->m,
+                         .k = g->k,
+                         .a = {g->b.v, g->b.ld, true},
+                         .b = {g->a.v, g->a.ld, false}};
 }
 
 /* Returns the size of the next block of a dimension that ends in tiles of whole groups. */
