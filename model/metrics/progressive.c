@@ -24,9 +24,17 @@ struct totals {
     uint64_t rows;
 };
 
+/* A training step pushes the histogram out of the caches, so rows enter it in bulk. */
+enum { MOST_WAITING = 32768 };
+struct waiting_row {
+    float logit, label, weight;
+};
+
 struct task_sums {
     struct totals totals;
-    struct bin *bins; /* [N_BINS] of a binary task, else NULL */
+    struct bin *bins;            /* [N_BINS] of a binary task, else NULL */
+    struct waiting_row *waiting; /* [MOST_WAITING] likewise */
+    size_t n_waiting;
 };
 
 struct progressive {
@@ -45,8 +53,11 @@ enum status progressive_create(const struct task_cfg *tasks, size_t n_tasks,
     p->tasks = tasks;
     p->n_tasks = n_tasks;
     ARENA_ARRAY(&p->arena, p->sums, n_tasks);
-    for (size_t k = 0; p->sums && k < n_tasks; k++)
-        if (tasks[k].loss == LOSS_BCE) ARENA_ARRAY(&p->arena, p->sums[k].bins, N_BINS);
+    for (size_t k = 0; p->sums && k < n_tasks; k++) {
+        if (tasks[k].loss != LOSS_BCE) continue;
+        ARENA_ARRAY(&p->arena, p->sums[k].bins, N_BINS);
+        ARENA_WITH(mem_array, &p->arena, p->sums[k].waiting, MOST_WAITING);
+    }
     enum status st = arena_status(&p->arena, "metrics of a pass", err);
     if (st == ST_OK)
         *out = p;
@@ -83,6 +94,12 @@ static void add_binary(struct task_sums *s, float z, float y, float w)
     s->totals.label_logit += (__int128_t)positive * logit;
 }
 
+static void add_waiting(struct task_sums *s)
+{
+    for (const struct waiting_row *r = s->waiting; s->n_waiting; r++, s->n_waiting--)
+        add_binary(s, r->logit, r->label, r->weight);
+}
+
 static void add_real(struct totals *t, double value, double y, double w)
 {
     exact_sum_add(&t->weight, w, 1);
@@ -101,7 +118,9 @@ void progressive_add(struct progressive *p, size_t n, const float *logits,
             if (isnan(labels[i]) || weights[i] == 0 || !isfinite(logits[i])) continue;
             s->totals.rows++;
             if (s->bins) {
-                add_binary(s, logits[i], labels[i], weights[i]);
+                s->waiting[s->n_waiting++] =
+                    (struct waiting_row){logits[i], labels[i], weights[i]};
+                if (s->n_waiting == MOST_WAITING) add_waiting(s);
                 continue;
             }
             double value = target_value(p->tasks[k].loss, (double)logits[i],
@@ -163,7 +182,8 @@ static enum status merge(void *arg, size_t from, struct text bytes, struct error
     struct progressive *p = arg;
     for (size_t k = 0; from && k < p->n_tasks; k++)
         if (!merge_task(&p->sums[k], &bytes))
-            return error_set(err, ST_INTERNAL, "the metrics of worker %zu are truncated", from);
+            return error_set(err, ST_INTERNAL, "the metrics of worker %zu are truncated",
+                             from);
     return ST_OK;
 }
 
@@ -194,7 +214,8 @@ static void finish_binary(const struct task_sums *s, struct metric_result *r)
     r->pcoc = ratio(scores, positives);
 }
 
-static void finish_real(const struct totals *t, enum loss_kind loss, struct metric_result *r)
+static void finish_real(const struct totals *t, enum loss_kind loss,
+                        struct metric_result *r)
 {
     double weight = exact_sum_value(&t->weight), labels = exact_sum_value(&t->label);
     r->label_mean = ratio(labels, weight);
@@ -206,6 +227,7 @@ static void finish_real(const struct totals *t, enum loss_kind loss, struct metr
 enum status progressive_take(struct progressive *p, const struct team *team,
                              struct metric_result *out, struct error *err)
 {
+    for (size_t k = 0; k < p->n_tasks; k++) add_waiting(&p->sums[k]);
     buffer_clear(&p->message);
     if (team_self(team)) pack_sums(p, &p->message);
     TRY(team_gather(team, &p->message, merge, p, err));
