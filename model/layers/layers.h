@@ -13,8 +13,8 @@
 #include "common/config/settings.h"
 #include "model/layers/matrix.h"
 
-/* BLAS: fast, a row's bits depend on the shape. CHAIN: a row's bits depend on the
- * row and the weights alone (vec.h). */
+/* Training uses PRODUCT_BLAS, which follows train.products. Scoring uses PRODUCT_CHAIN, with
+ * which a row's bits always depend on the row and the weights alone (gemm.h). */
 enum product { PRODUCT_BLAS, PRODUCT_CHAIN };
 
 void layers_product(enum product kind, size_t rows, size_t in, size_t out, const float *x,
