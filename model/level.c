@@ -340,7 +340,7 @@ void level_backward(const struct net *net, const struct net_level *level,
 {
     for (size_t i = level->n_ops; i-- > 0;) {
         const struct net_op *op = &net->ops[level->first_op + i];
-        op->kind->backward(&(struct op_run){net, op, params, PRODUCT_BLAS, c});
+        op->kind->backward(&(struct op_run){net, op, params, PRODUCT_TRAINING, c});
     }
     mixes_backward(net, level, c);
     for (size_t i = level->n_units; i-- > 0;) {

@@ -401,7 +401,7 @@ static void levels_forward(const struct infer *f, const struct batch *b,
 {
     const struct net *net = &f->m->net;
     for (size_t i = 0; i < net->n_levels; i++)
-        level_forward(net, &net->levels[i], f->params, PRODUCT_CHAIN, w->chunk);
+        level_forward(net, &net->levels[i], f->params, PRODUCT_SCORING, w->chunk);
     gather_direct_forward(f->m, f->direct, f->m->n_direct, f->params, b, rows, first,
                           w->chunk);
 }

@@ -306,7 +306,7 @@ static const struct activations *score(const struct attention *a, const float *p
     for (size_t j = 0; j < a->n_layers; j++) {
         const struct net_layer *l = &a->layers[j];
         struct activations *y = &w->layers[j];
-        layers_product(PRODUCT_CHAIN, n, l->in, l->out, x->y, x->ld, params + l->w, l->ldw,
+        layers_product(PRODUCT_SCORING, n, l->in, l->out, x->y, x->ld, params + l->w, l->ldw,
                        params + l->b, y->y, y->ld);
         if (j + 1 < a->n_layers)
             layers_activate(a->activation, n, l->out, y->y, NULL, y->ld);

@@ -18,7 +18,7 @@ void layers_dense_forward(const struct layers_dense *d, enum product kind, bool 
     struct gemm g = {.m = d->rows, .n = w->out, .k = w->in,
                      .a = {d->x, d->ldx, false}, .b = {d->params + w->w, w->ldw, false},
                      .c = y, .ldc = ldy, .bias = d->b, .relu = relu};
-    if (w->bf16 == NULL && kind == PRODUCT_CHAIN) {
+    if (w->bf16 == NULL && kind == PRODUCT_SCORING) {
         gemm_chain(&g);
     } else if (is_column(w)) {
         for (size_t r = 0; r < g.m; r++)

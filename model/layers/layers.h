@@ -13,9 +13,9 @@
 #include "common/config/settings.h"
 #include "model/layers/matrix.h"
 
-/* Training uses PRODUCT_BLAS, which follows train.products. Scoring uses PRODUCT_CHAIN, with
- * which a row's bits always depend on the row and the weights alone (gemm.h). */
-enum product { PRODUCT_BLAS, PRODUCT_CHAIN };
+/* Training follows train.products. In scoring, the bits of a row always depend on the row and the
+ * weights alone (gemm.h). */
+enum product { PRODUCT_TRAINING, PRODUCT_SCORING };
 
 void layers_product(enum product kind, size_t rows, size_t in, size_t out, const float *x,
                     size_t ldx, const float *w, size_t ldw, const float *b, float *y,

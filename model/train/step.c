@@ -126,7 +126,7 @@ static void chunk_step(const struct member_step *s, size_t thread, size_t round,
     if (w->attention != NULL) attention_forward(w->attention, first, c->n, scratch);
     input_forward(s, examples, c);
     for (size_t i = 0; i < net->n_levels; i++)
-        level_forward(net, &net->levels[i], s->params, PRODUCT_BLAS, c);
+        level_forward(net, &net->levels[i], s->params, PRODUCT_TRAINING, c);
     gather_direct_forward(m, m->direct, m->n_direct, s->params, b, s->rows, first, c);
     keep_logits(s, first, c);
     chunk_losses(m, b, first, s->scale, w->thread[thread].factor, c,

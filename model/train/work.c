@@ -8,8 +8,11 @@
 
 static const char WHAT[] = "a lane's buffers";
 
-/* With so many rows, a thread's activations stay in the last-level cache until the sums. */
-enum { THREAD_ROWS = SUMS_ROUND };
+/* A thread's rows of a round. Fewer cost more barriers and more passes over the gradients of
+ * the weights; more cost only memory. */
+enum { THREAD_ROWS = 2 * SUMS_ROUND };
+/* Every chunk reads more weights than these from beyond the second-level cache, so it is long. */
+enum { CACHED_WEIGHTS = 128 * 1024, LONG_CHUNK = 2 * NET_CHUNK };
 
 static bool has_surgery(const struct model *m)
 {
@@ -29,7 +32,11 @@ static void choose_rows(struct lane_work *w)
 {
     w->round_rows = round_rows(w->m, w->max_rows, w->group.n);
     size_t blocks = (net_blocks(w->round_rows) + w->group.n - 1) / w->group.n;
-    w->chunk_rows = has_surgery(w->m) ? blocks * NET_BLOCK : NET_CHUNK;
+    const struct net *net = &w->m->net;
+    size_t weights = net->n_params;
+    if (w->m->layer1 != NULL) weights -= w->m->n_x * net->buffers[NET_Y].width;
+    w->chunk_rows = weights > CACHED_WEIGHTS ? LONG_CHUNK : NET_CHUNK;
+    if (has_surgery(w->m)) w->chunk_rows = blocks * NET_BLOCK;
 }
 
 static bool y_has_norm(const struct net *net)

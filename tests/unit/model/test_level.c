@@ -166,7 +166,7 @@ static void check_product(enum product kind, size_t rows, size_t in, size_t out,
 static void test_product_equals_plain_loops(void **state)
 {
     (void)state;
-    for (int kind = PRODUCT_BLAS; kind <= PRODUCT_CHAIN; kind++) {
+    for (int kind = PRODUCT_TRAINING; kind <= PRODUCT_SCORING; kind++) {
         check_product((enum product)kind, 9, 33, 17, 24);
         check_product((enum product)kind, 9, 33, 1, 1);
         check_product((enum product)kind, 1, 1, 1, 8);

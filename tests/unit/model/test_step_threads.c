@@ -12,7 +12,7 @@
 #include "tests/unit/model/toy_types.h"
 
 /* One thread takes ROWS in three rounds, and two threads take them in two. */
-enum { ROWS = 587, MAX_LANES = 4, MAX_DISTINCT = 5 * ROWS };
+enum { ROWS = 1043, MAX_LANES = 4, MAX_DISTINCT = 5 * ROWS };
 
 /* The results of a lane. */
 struct results {
