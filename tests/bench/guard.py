@@ -184,7 +184,7 @@ def gain(args: argparse.Namespace, seed: int, folder: Path) -> bool:
         follow(args.mtps, config, folder / "log", folder / "followed", *args.set)
         for name in ("frozen", "followed"):
             result = json.loads(run(args.mtps, "eval", "--ckpt", folder / name, "--data", folder / "eval.csv", "--json"))
-            figures = "  ".join(f"{task} auc {m['auc']:.4f} logloss {m['logloss']:.4f}" for task, m in result["tasks"].items())
+            figures = "  ".join(f"{task} auc {m['auc']:.4f} logloss {m['logloss']:.4f}" for task, m in result["eval"].items())
             print(f"seed {seed}, {later:3} hours later, {name:8}  {figures}")
     return True
 

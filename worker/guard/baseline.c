@@ -133,10 +133,12 @@ static void add_sound_pass(struct baseline *base, const struct readings *r)
 {
     for (const struct reading *own = r->v; own < r->v + r->n; own++) {
         struct track *t = track_of(base, own);
-        if (t->direction)
-            *t = (struct track){.usual = t->changed};
-        else
+        if (!t->direction)
             series_add(&t->usual, point_now(base, own));
+        else if (own->rule == RULE_KNOWN || own->rule == RULE_SIGNAL)
+            *t = (struct track){0}; /* these recover once the new rows are learnt */
+        else
+            *t = (struct track){.usual = t->changed};
     }
 }
 

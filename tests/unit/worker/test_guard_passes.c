@@ -192,6 +192,17 @@ static void test_a_lasting_change_clears_its_passes_and_is_the_new_norm(void **s
     baseline_close(&s.baseline);
 }
 
+static void test_ids_are_guarded_again_soon_after_a_new_spelling(void **state)
+{
+    (void)state;
+    struct stream s = steady(RULE_KNOWN, 0.9, 200);
+    for (int i = 1; i <= PATIENCE; i++)
+        assert_int_equal(is_aside(&s, reading(RULE_KNOWN, 0, 200)), i < PATIENCE);
+    for (int i = 0; i < 2; i++) assert_false(is_aside(&s, reading(RULE_KNOWN, 0.9, 200)));
+    assert_true(is_aside(&s, reading(RULE_KNOWN, 0, 200)));
+    baseline_close(&s.baseline);
+}
+
 static void test_interrupted_or_opposite_damage_never_lasts(void **state)
 {
     (void)state;
@@ -319,6 +330,7 @@ int main(void)
         cmocka_unit_test(test_the_hour_as_a_number_may_jump_at_midnight),
         cmocka_unit_test(test_the_cause_is_named_before_its_effects),
         cmocka_unit_test(test_a_lasting_change_clears_its_passes_and_is_the_new_norm),
+        cmocka_unit_test(test_ids_are_guarded_again_soon_after_a_new_spelling),
         cmocka_unit_test(test_interrupted_or_opposite_damage_never_lasts),
         cmocka_unit_test(test_a_task_without_positives_needs_more_patience),
         cmocka_unit_test(test_an_accepted_change_holds_until_a_usual_pass),
