@@ -15,6 +15,9 @@ static const double RECENT_ROWS = 8192; /* that a record remembers */
 static const double AGEING = 0.1;
 static const double MOST_HARM =
     10; /* on one row: in nats, or in mean losses of real labels */
+/* A leap is this many times the usual movement, and this many times the tolerance. */
+static const double LEAP = 5;
+enum { LEAST_UNLEARNT = 100 }; /* rows that can vouch for a leap */
 enum { LEAST_ROWS = 20 };
 
 /* ---- evidence ---- */
@@ -94,8 +97,10 @@ static void add_calibration(struct task_evidence *e, const struct scored_row *r)
 {
     double weight = (double)r->weight, after = fmath_sigmoid((double)r->after);
     double error = weight * (after - (double)r->target);
+    double before = fmath_sigmoid((double)r->before);
+    e->movement += weight * (after - before) * ((double)r->after - (double)r->before) / 2;
     e->labels += weight * (double)r->target;
-    e->before += weight * fmath_sigmoid((double)r->before);
+    e->before += weight * before;
     e->after += weight * after;
     e->variance += fmax(error * error, weight * weight * after * (1 - after));
 }
@@ -189,6 +194,19 @@ static bool pass_did_no_harm(const struct task_evidence *e, double tolerance, ch
     return true;
 }
 
+static double movement_of(const struct task_evidence *e)
+{
+    return e->learnt.other > 0 ? e->movement / e->learnt.other : 0;
+}
+
+static bool is_unproven_leap(const struct task_record *r, const struct task_evidence *e,
+                             double tolerance)
+{
+    return r->state != TASK_HELD && r->movement > 0 && e->learnt.rows >= LEAST_UNLEARNT &&
+           e->unlearnt.rows < LEAST_UNLEARNT &&
+           movement_of(e) > LEAP * fmax(r->movement, tolerance);
+}
+
 /* A held model has to show that it has recovered; a doubted one is held only on clear
  * evidence. Age never excuses a model that is worse than a constant. */
 static bool matches_served(const struct task_record *r, const struct task_evidence *e,
@@ -223,10 +241,15 @@ bool task_is_fit(struct task_record *r, const struct task_evidence *e, double to
         fit = new_task_is_fit(r, e, why, size);
     else if (r->state == TASK_HELD && !e->skill.rows)
         snprintf(why, size, "has no labels that could show its recovery");
+    else if (is_unproven_leap(r, e, tolerance))
+        snprintf(why, size,
+                 "has changed its scores far more than usual, which the next pass must "
+                 "confirm");
     else
         fit = pass_did_no_harm(e, tolerance, why, size) &&
               (r->state == TASK_TRUSTED || matches_served(r, e, tolerance, why, size));
     if (fit && r->state != TASK_NEW) remember(&r->skill, &e->skill, RECENT_ROWS);
+    if (fit) r->movement = fmax(movement_of(e), 0.8 * r->movement);
     if (fit || r->state != TASK_NEW) r->state = fit ? TASK_TRUSTED : TASK_HELD;
     r->held = fit ? 0 : r->held + 1;
     return fit;

@@ -7,6 +7,9 @@
  *              update. This finds a model that fits its training rows at the cost of others.
  *   learnt     by its scores after the pass. These flatter it, but include the last update.
  *
+ * A pass of one step has no second half. If it moves the scores far more than usual, the model
+ * waits for the next pass, whose rows it has not learnt.
+ *
  * While a model is held back, the served one cannot score new rows. Losses are then compared
  * relative to the loss of a constant score, which allows for easier and harder passes. */
 #ifndef MTPS_WORKER_GUARD_FITNESS_H
@@ -48,6 +51,8 @@ struct task_evidence {
     /* For binary tasks, the sums of the labels and scores, and the variance of their
      * difference; otherwise 0. */
     double labels, before, after, variance;
+    double
+        movement; /* and the loss that the pass has added if all its changes were noise */
 };
 
 void task_evidence_of(const struct task_cfg *task, const struct scored_row *rows,
@@ -65,6 +70,7 @@ struct task_record {
     uint32_t state;
     uint32_t held;          /* passes in a row */
     struct loss_pair skill; /* of the served models, or of a new task, on recent rows */
+    double movement;        /* relative to the loss, in recent passes */
 };
 
 /* For a task whose labels have a new meaning: it stays served if it was, but starts anew. */

@@ -126,6 +126,21 @@ static void test_a_model_that_only_fits_its_training_rows_is_held(void **state)
     assert_false(is_fit(&t, good, noisy, good));
 }
 
+static void test_a_leap_in_one_step_waits_for_the_next_pass(void **state)
+{
+    (void)state;
+    struct trial t;
+    serve_good_model(&t);
+    draw(&t, good, good, good);
+    for (struct scored_row *r = t.rows; r < t.rows + ROWS; r++) {
+        r->late = NAN;
+        r->after += 4 * (r->target - 0.3f);
+    }
+    assert_false(judge(&t, ROWS));
+    assert_non_null(strstr(t.why, "far more than usual"));
+    assert_true(is_fit(&t, good, good, good));
+}
+
 /* The bias is paid for by a better ranking, so the loss alone does not show it. */
 static void test_a_biased_model_is_held(void **state)
 {
@@ -186,6 +201,7 @@ int main(void)
         cmocka_unit_test(test_a_few_rows_without_a_positive_prove_nothing),
         cmocka_unit_test(test_a_worse_model_is_held_until_it_has_recovered),
         cmocka_unit_test(test_a_model_that_only_fits_its_training_rows_is_held),
+        cmocka_unit_test(test_a_leap_in_one_step_waits_for_the_next_pass),
         cmocka_unit_test(test_a_biased_model_is_held),
         cmocka_unit_test(test_one_wild_row_does_not_hide_a_worse_model),
         cmocka_unit_test(test_scores_must_be_finite),
