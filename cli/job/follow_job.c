@@ -285,7 +285,6 @@ static enum status open_journal(struct following *g, struct error *err)
         .lanes = lanes_auto ? settings_lanes_for(g->wanted, j->crew.n_workers)
                             : g->wanted->train.lanes,
         .lanes_auto = lanes_auto,
-
         .change = &g->change,
         .replay = g->f->replay,
         .follows = g->f->follows,

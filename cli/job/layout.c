@@ -183,10 +183,13 @@ void layout_log(const struct job *j)
     size_t batch = j->settings->train.batch_size;
     size_t busy = (batch + MODEL_THREAD_ROWS - 1) / MODEL_THREAD_ROWS;
     if (workers > lanes)
-        log_line(LOG_WARN, "job",
-                 "%zu workers share %zu lane%s (train.lanes), so some workers are idle; "
-                 "a run keeps the lanes that it began with",
-                 workers, lanes, lanes == 1 ? "" : "s");
+        log_line(
+            LOG_WARN, "job",
+            "%zu workers share %zu lane%s (train.lanes), so some workers are idle; %s",
+            workers, lanes, lanes == 1 ? "" : "s",
+            j->settings->follow.enabled
+                ? "with auto, they grow once the job has caught up after an orderly stop"
+                : "a run keeps the lanes that it began with");
     else if (j->all_threads > busy)
         log_line(LOG_INFO, "job",
                  "a batch of %zu rows keeps only %zu of %zu threads fully busy; "

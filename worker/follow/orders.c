@@ -225,6 +225,20 @@ static enum status order_live(struct follow_run *f, struct order *out, struct er
     return st;
 }
 
+/* A rollback does not wait for the journal's end, since it may be the way past a pass on which the
+ * job fails. */
+static enum status order_replayed(struct follow_run *f, struct order *out,
+                                  struct error *err)
+{
+    char name[NAME_MAX + 1];
+    json_t *request = request_next(f->spec->run_dir, name);
+    enum status st = journal_is(request, "rollback")
+                         ? serve_request(f, request, name, out, err)
+                         : order_recorded(f, out, err);
+    json_decref(request);
+    return st;
+}
+
 enum status order_next(struct follow_run *f, struct order *out, struct error *err)
 {
     const struct train_cfg *train = &f->settings->train;
@@ -243,7 +257,7 @@ enum status order_next(struct follow_run *f, struct order *out, struct error *er
     } else if (is_checkpoint_due(f)) {
         out->kind = ORDER_CHECKPOINT;
     } else if (replays) {
-        return order_recorded(f, out, err);
+        return order_replayed(f, out, err);
     } else if (!f->caught_up && (s->is_live || ends)) {
         out->kind = ORDER_CAUGHT_UP;
         f->caught_up = true;

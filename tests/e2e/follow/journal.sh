@@ -19,6 +19,10 @@ in_background "${follow[@]}" --run-dir killed
 until_true has_pass killed 6
 until_true is_idle killed
 stop KILL
+cp -r killed failing
+request failing '{"kind": "rollback", "pass": 6}'
+expect_exit 0 "a rollback that waits for a killed job" "${catch_up[@]}" --run-dir failing
+same "  is served before its pass is replayed" "$(grep -c 'pass 6 (replayed)' "$err")" 0
 printf '{"n":99,"kind":"pa' >>killed/journal/000000000001.jsonl
 mv logs gone
 expect_exit 0 "a killed job recovers without its raw files, on other ranks" ranks 3 "${catch_up[@]}" --run-dir killed
