@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# docs/tutorial.md as one script: data, training, comparing, tuning, a task more, export,
-# scores, a server. Under 15 minutes on two cores.
+# docs/tutorial.md as one script: from a folder of logs to a served model that learns, then a new
+# task, a replay and a comparison. It takes a few minutes on two cores.
 #
 #   launch/tutorial.sh [DIR]     everything goes into DIR (default: tutorial)
 #
 # MTPS names the program (default: build/release/bin/mtps, which is built when it is not
-# there). Run again, it goes on where it was interrupted.
+# there). A second run replaces the logs, runs and bundle of the first.
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -19,86 +19,117 @@ if [ ! -x "$mtps" ]; then
 fi
 mkdir -p "$dir"
 dir=$(cd "$dir" && pwd)
+if [ -e "$dir/.tutorial" ]; then rm -rf "${dir:?}"/{days,logs,bundle,runs/video,runs/ple}; fi
+mkdir "$dir/days" "$dir/logs"
+touch "$dir/.tutorial"
+trap 'jobs -p | xargs -r kill 2>/dev/null' EXIT
 
 step() { printf '\n== %s\n' "$1"; }
 exec 3>&1
-# Shows a command as it would be typed in DIR, also where its output is filtered, and runs it.
+# Shows a command as it would be typed in DIR, also where its output is filtered.
+show() { printf '$ mtps %s\n' "${*//$dir\//}" >&3; }
 run() {
-    printf '$ mtps %s\n' "${*//$dir\//}" >&3
+    show "$@"
     "$mtps" "$@"
 }
 
-step "1/7 write a configuration and look at the data"
-cat >"$dir/first.yaml" <<YAML
+# await PID command...: waits until the command succeeds, as long as that process runs.
+await() {
+    until "${@:2}"; do
+        kill -0 "$1" || { cat "$dir/train.log" && exit 1; }
+        sleep 0.2
+    done
+}
+
+# http METHOD PATH [BODY]: the body of the server's response. curl may not be installed.
+http() {
+    local body=${3:-}
+    exec 4<>"/dev/tcp/127.0.0.1/$port"
+    printf '%s %s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s' \
+        "$1" "$2" ${#body} "$body" >&4
+    tail -n 1 <&4
+}
+
+serves() { # VERSION
+    [[ $(http GET /v1/models/video) == *"\"version\":\"$1\""* ]]
+}
+
+# score VERSION: scores one request, once the server has that version.
+score() {
+    local body='{"instances": [{"user_id": 0, "video_id": 0, "tab": 1, "hourmin": 900}]}'
+    await "$server" serves "$1"
+    printf '$ curl -H '\''Content-Type: application/json'\'' 127.0.0.1:%s/v1/models/video:predict -d '\''%s'\''\n' "$port" "$body"
+    printf '%s\n' "$(http POST /v1/models/video:predict "$body")"
+}
+
+step "1/7 make a folder of logs, and look at the data"
+zstd -dc datasets/kuairand-pure/log_standard*.zst | awk -F, -v days="$dir/days/" '
+    NR == 1 { header = $0; next } { file = days $3 ".csv" } !seen[file]++ { print header >file } { print >file }'
+mv "$dir"/days/2022042?.csv "$dir/logs"
+cat >"$dir/job.yaml" <<YAML
 version: 2
-name: first
+name: video
+run_dir: $dir/runs/video
 include: $top/configs/kuairand-w2.yaml
 data:
-  valid: {where: "date == 20220503"}     # the last training day is held out for tuning
+  train: {files: $dir/logs, where: null}
+  eval: null
 tasks:
-  like: null                             # this task is added in step 5
+  like: null    # this task is added in step 5
 YAML
-run data stats -c "$dir/first.yaml" 2>/dev/null | grep -E 'rows selected|^task'
+run data stats -c "$dir/job.yaml" 2>/dev/null | grep -E 'rows selected|^task'
 
-step "2/7 train"
-run train -q -c "$dir/first.yaml" --run-dir "$dir/runs/first"
+step "2/7 train on the folder, and publish a version after each file"
+follow=(train -c "$dir/job.yaml" --follow --publish "$dir/bundle")
+show "${follow[@]}"
+"$mtps" "${follow[@]}" 2>"$dir/train.log" &
+job=$!
+await "$job" test -d "$dir/bundle/5"
+run passes list "$dir/runs/video"
 
-step "3/7 compare architectures with equal parameter counts, each with three seeds"
-run compare -q -c "$dir/first.yaml" --vary model.type=share_bottom,mmoe,ple --seeds 3 --equal-params --on valid \
-    --out "$dir/architectures"
-
-step "4/7 tune gates and experts of mmoe"
-run compare -q -c "$dir/first.yaml" --vary model.experts.count=4,8 --vary 'model.gates.layers=[],[16]' --seeds 2 --on valid \
-    --out "$dir/tuning"
-
-step "5/7 add the task 'like', hot-starting from the first model"
-cat >"$dir/second.yaml" <<YAML
-version: 2
-name: second
-include: $top/configs/kuairand-w2.yaml
-hot_start: {from: $dir/runs/first, mode: sparse+shared}
-YAML
-run hotstart plan -c "$dir/second.yaml" 2>/dev/null | grep -E '^mode|/like'
-run train -q -c "$dir/second.yaml" --run-dir "$dir/runs/before" --set train.max_steps=0
-run predict -q --ckpt "$dir/runs/first" -o "$dir/first.csv"
-run predict -q --ckpt "$dir/runs/before" -o "$dir/before.csv"
-# Columns by name: the new task stands between the old ones.
-columns() {
-    awk -F, -v names="click,long_view,finish" 'NR == 1 { n = split(names, want, ","); for (i = 1; i <= NF; i++) at[$i] = i }
-        { for (i = 1; i <= n; i++) printf "%s%s", $(at[want[i]]), i < n ? "," : "\n" }' "$1"
-}
-cmp <(columns "$dir/first.csv") <(columns "$dir/before.csv")
-echo "before any training, the new model's scores for click, long_view and finish equal the old model's, bit for bit"
-run train -q -c "$dir/second.yaml" --run-dir "$dir/runs/second"
-
-step "6/7 export, with the side tables inside, and check it"
-[ -d "$dir/bundle/1" ] || run export --ckpt "$dir/runs/second" -o "$dir/bundle" --version 1 --with-joins
-run verify-export -q --ckpt "$dir/runs/second" --bundle "$dir/bundle"
-
-step "7/7 score requests; with the side tables in the bundle, they need only four columns"
-printf 'user_id,video_id,tab,hourmin\n0,0,1,900\n1,2,1,2130\n7,4711,4,1200\n' >"$dir/requests.csv"
-run predict -q --bundle "$dir/bundle" --input "$dir/requests.csv" --keep user_id,video_id -o -
-# The same over HTTP; curl is not asked for, bash can say it.
-printf '$ mtps serve --bundle m=bundle --port 0\n'
+step "3/7 serve"
+show serve --bundle video=bundle --port 0
 : >"$dir/serve.json"
-"$mtps" serve -q --json --bundle "m=$dir/bundle" --port 0 >"$dir/serve.json" &
+"$mtps" serve -q --json --bundle "video=$dir/bundle" --port 0 >"$dir/serve.json" &
 server=$!
-trap 'kill "$server" 2>/dev/null || true' EXIT
-for _ in $(seq 100); do [ -s "$dir/serve.json" ] && break || sleep 0.1; done
+await "$server" test -s "$dir/serve.json"
 port=$(grep -oE ':[0-9]+"' "$dir/serve.json" | head -n 1 | tr -d ':"')
-body='{"instances": [{"user_id": 0, "video_id": 0, "tab": 1, "hourmin": 900}]}'
-exec 4<>"/dev/tcp/127.0.0.1/$port"
-printf 'POST /v1/models/m:predict HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s' \
-    ${#body} "$body" >&4
-printf '$ curl -H '\''Content-Type: application/json'\'' 127.0.0.1:%s/v1/models/m:predict -d '\''%s'\''\n' "$port" "$body"
-tail -n 1 <&4
-echo
-kill -TERM "$server"
+score 5
+
+step "4/7 let a day arrive, and then a broken one"
+mv "$dir/days/20220430.csv" "$dir/logs"
+await "$job" test -d "$dir/bundle/6"
+score 6
+awk -F, -v OFS=, 'NR > 1 { $6 = 0 } 1' "$dir/days/20220501.csv" >"$dir/logs/20220501-broken.csv"
+await "$job" grep 'set aside' "$dir/train.log"
+
+step "5/7 stop the job, add the task 'like', and continue"
+kill "$job"
+wait "$job" || true
+cat >"$dir/with-like.yaml" <<YAML
+version: 2
+name: video
+include: job.yaml
+tasks:
+  like: {label: is_like}
+hot_start: {mode: all}
+YAML
+mv "$dir"/days/*.csv "$dir/logs"
+run train -q -c "$dir/with-like.yaml" --follow --publish "$dir/bundle" --set follow.stop_when_idle=0
+score "$(find "$dir/bundle" -mindepth 1 -maxdepth 1 -name '[0-9]*' -printf '%f\n' | sort -n | tail -n 1)"
+kill "$server"
 wait "$server"
-trap - EXIT
+
+step "6/7 replay the same stream with another model"
+run train -q -c "$dir/with-like.yaml" --replay "$dir/runs/video" --run-dir "$dir/runs/ple" --set model.type=ple
+run report "$dir/runs/video" "$dir/runs/ple" -o "$dir/replay.html"
+
+step "7/7 compare model types with equal parameter counts, each with three seeds"
+run compare -q -c "$dir/job.yaml" --set 'data.valid={where: "date == 20220505"}' --set "data.train.files=$dir/logs/????????.csv" \
+    --vary model.type=share_bottom,mmoe,ple --seeds 3 --equal-params --on valid --out "$dir/architectures"
 
 cat <<NEXT
 
-Results: $dir/architectures/compare.html, $dir/tuning/compare.html, $dir/bundle/1/MODEL_CARD.md.
-docs/tutorial.md explains each step; docs/deployment.md explains how to get scores from a program or a server.
+Results: $dir/replay.html, $dir/architectures/compare.html, and the versions in $dir/bundle.
+docs/tutorial.md explains each step; docs/follow.md explains how to run such a job on your own log.
 NEXT
