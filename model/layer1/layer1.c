@@ -238,12 +238,11 @@ void layer1_backward(const struct layer1_work *w, struct range examples, struct 
     }
 }
 
-/* The bias goes with the first run, or without one with the sums by id. */
 void layer1_sums(const struct layer1_work *w, struct sums_rows dy, struct sums *s)
 {
     for (size_t i = 0; i < w->l->n_runs; i++) {
         const struct layer1_run_work *r = &w->runs[i];
-        sums_product(s, &r->all, i == 0 ? w->l->b : SUMS_NO_BIAS, w->b->n_rows,
+        sums_product(s, &r->all, i == 0 && !layer1_sums_bias_by_id(w->l) ? w->l->b : SUMS_NO_BIAS, w->b->n_rows,
                      (struct sums_rows){r->x, NULL, r->ld}, dy);
     }
 }

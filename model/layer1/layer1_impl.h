@@ -37,6 +37,8 @@ struct layer1_run_work {
     size_t ld;
 };
 
+#define NO_USUAL UINT32_MAX
+
 /* A feature in project form. */
 struct layer1_feature {
     const struct model_input *input;
@@ -44,6 +46,7 @@ struct layer1_feature {
     size_t w;                  /* the offset of its rows of W */
     float *de;                 /* [blocks of columns, U_f, width] each block's part of dE */
     size_t base;               /* single-valued: its first row of p */
+    uint32_t usual;            /* the id of many examples (layer1_project.c), or NO_USUAL */
     bool opens;                /* it begins a new group of features, which fills p again */
 };
 
@@ -52,6 +55,7 @@ struct layer1_scratch {
     float *p;        /* [rows, KERNEL_COLS] projected rows; backward, sums of dy */
     float *e;        /* some distinct rows */
     uint32_t *index; /* [examples, n_single] rows of p, for the single-valued features */
+    uint32_t *count; /* [groups, examples] how many of them each group has */
     float *scale;    /* [examples] pooling factors of a list */
     float *block;    /* [B, KERNEL_COLS] one block of the columns of dy */
 };
@@ -73,6 +77,12 @@ struct layer1_work {
 static inline size_t layer1_padded(size_t floats)
 {
     return (floats + LINE - 1) / LINE * LINE;
+}
+
+/* Otherwise the gradient of the bias is summed with the first run's product. */
+static inline bool layer1_sums_bias_by_id(const struct layer1 *l)
+{
+    return l->n_runs == 0 || l->n_project > 0;
 }
 
 /* The project form's part of layer1_work_create and of layer1_begin. */

@@ -18,10 +18,11 @@ struct kernel_sums {
     size_t ld_to;
 };
 
-/* Rows of p for F single-valued features: that of example s and feature f is row[s * ld + f]. */
+/* Rows of p for B examples: example s has row[s * ld + i] for i below count[s]. */
 struct kernel_index {
-    size_t B, F, ld;
-    const uint32_t *row;
+    size_t B, ld;
+    const uint32_t *row, *count;
+    const float *common; /* [cols] is added to every example */
 };
 
 /* The lists of B examples: example s has the occurrences [off[s], off[s + 1]). */
@@ -42,7 +43,7 @@ struct kernel_ids {
 
 /* p and s have a row stride of `cols`. */
 struct layer1_kernels {
-    /* y[s] += sum over f of p[index[s, f]], in order of f. F may be 0: a copy. */
+    /* y[s] += common, and then its rows of p in order. */
     void (*gather)(struct kernel_index index, const float *p, size_t cols, struct kernel_sums y);
     /* y[s] += scale[s] * sum over the occurrences of factor * p[idx]. */
     void (*gather_lists)(const struct kernel_lists *lists, const float *p, size_t cols, float *y, size_t ldy);

@@ -30,9 +30,9 @@ ALWAYS_INLINE void gather_block(const size_t vectors, struct kernel_index index,
             PREFETCH(y.from + AHEAD * y.ld_from + j * LINE);
             PREFETCH(y.to + AHEAD * y.ld_to + j * LINE);
         }
-        EACH(j, vectors) acc[j] = simd_load(y.from + j * SIMD_WIDTH);
-#pragma GCC unroll 2
-        for (size_t f = 0; f < index.F; f++) {
+        EACH(j, vectors) acc[j] = simd_add(simd_load(y.from + j * SIMD_WIDTH),
+                                           simd_load(index.common + j * SIMD_WIDTH));
+        for (size_t f = 0; f < index.count[s]; f++) {
             const float *from = p + (size_t)index.row[s * index.ld + f] * vectors * SIMD_WIDTH;
             EACH(j, vectors) acc[j] = simd_add(acc[j], simd_load(from + j * SIMD_WIDTH));
         }

@@ -1,7 +1,11 @@
 /* Project -> gather: P = E W_f once per distinct row, then sums per example; and backward
  * S[u] = sum of dy, dW_f = E^T S, dE = S W_f^T. A thread goes through its part of the columns
  * block by block, so that P and S never leave its cache. Levels of one_hot features are summed
- * from the same blocks of dy. These products are always in f32. */
+ * from the same blocks of dy. These products are always in f32.
+ *
+ * Many features have one *usual* id, such as a flag that is mostly 0. Its occurrences are not
+ * visited: its row of P is added to all examples at once and taken off the other rows, and its
+ * row of S is what the others leave of the sum of all examples. */
 #include <string.h>
 
 #include "common/math/vec.h"
@@ -51,6 +55,7 @@ static void allocate_scratch(struct layer1_work *w, size_t most_distinct, struct
     ARENA_WITH(mem_array, &w->arena, s->p, (GROUP_ROWS + most_distinct) * KERNEL_COLS);
     ARENA_WITH(mem_array, &w->arena, s->e, (size_t)PIECE * MAX_PROJECT_DIM);
     ARENA_WITH(mem_array, &w->arena, s->index, w->max_rows * l->n_project);
+    ARENA_WITH(mem_array, &w->arena, s->count, w->max_rows * l->n_project);
     ARENA_WITH(mem_array, &w->arena, s->scale, w->max_rows);
 }
 
@@ -136,6 +141,26 @@ static size_t choose_column_parts(const struct layer1_work *w, uint64_t products
     return best;
 }
 
+/* The most frequent id of a single-valued feature with few ids, if a quarter of the examples
+ * have it. */
+static uint32_t usual_id(const struct batch_id *id)
+{
+    uint32_t usual = NO_USUAL, most = (uint32_t)(id->n / 4);
+    for (uint32_t u = 0; u < id->n_distinct && id->n_distinct <= PIECE && id->off == NULL; u++) {
+        if (id->t_off[u + 1] - id->t_off[u] <= most) continue;
+        usual = u;
+        most = id->t_off[u + 1] - id->t_off[u];
+    }
+    return usual;
+}
+
+/* The occurrences that are visited. */
+static size_t visited(const struct layer1_feature *f)
+{
+    const uint32_t *t_off = f->id->t_off;
+    return f->id->n - (f->usual != NO_USUAL ? t_off[f->usual + 1] - t_off[f->usual] : 0);
+}
+
 void layer1_project_begin(struct layer1_work *w)
 {
     uint64_t products = 0, adds = 0;
@@ -143,8 +168,9 @@ void layer1_project_begin(struct layer1_work *w)
     for (size_t i = 0, base = 0; i < w->l->n_project; i++) {
         struct layer1_feature *f = &w->features[i];
         f->id = &w->b->ids[f->input->place];
+        f->usual = usual_id(f->id);
         products += (f->id->n_distinct + 4) * f->input->width;
-        adds += 2 * ADD_COST * f->id->n; /* with its index, and its share of writing y */
+        adds += ADD_COST * (visited(f) + f->id->n); /* the second for the index and y */
         if (f->id->off != NULL) continue;
         f->base = base < GROUP_ROWS ? base : 0;
         f->opens = base >= GROUP_ROWS;
@@ -177,24 +203,39 @@ static void project(const struct tile *t, size_t i, float *p)
     }
 }
 
+VECTOR_CLONES
+static void move_usual_to_common(const struct layer1_feature *f, size_t cols, float *p, float *common)
+{
+    float usual[KERNEL_COLS];
+    memcpy(usual, p + f->usual * cols, cols * sizeof *p);
+    for (size_t c = 0; c < cols; c++) common[c] += usual[c];
+    for (size_t u = 0; u < f->id->n_distinct; u++, p += cols)
+        for (size_t c = 0; c < cols; c += LINE)
+            for (size_t i = 0; i < LINE; i++) p[c + i] -= usual[c + i];
+}
+
 static void forward_tile(const struct tile *t)
 {
     const struct layer1_work *w = t->w;
     const struct layer1 *l = w->l;
     size_t N = l->n_out, first = t->examples.first, n = t->examples.end - first;
-    struct kernel_index index = {.B = n, .ld = w->n_single, .row = t->s->index};
+    float common[KERNEL_COLS] = {0};
+    struct kernel_index index = {n, w->n_single, t->s->index, t->s->count, common};
     struct kernel_sums y = {w->params + l->b + t->column, 0, w->projected + first * N + t->column, N};
-    for (size_t i = 0; i < l->n_project; i++) {
+    for (size_t i = 0, column = 0; i < l->n_project; i++) {
         const struct layer1_feature *f = &w->features[i];
         if (f->id->off != NULL) continue;
         if (f->opens) {
             l->kernels->gather(index, t->s->p, t->cols, y);
             y = (struct kernel_sums){y.to, N, y.to, N};
-            index.row += index.F;
-            index.F = 0;
+            index.row = t->s->index + column;
+            index.count += n;
+            memset(common, 0, sizeof common);
         }
-        project(t, i, t->s->p + f->base * t->cols);
-        index.F++;
+        float *p = t->s->p + f->base * t->cols;
+        project(t, i, p);
+        if (f->usual != NO_USUAL) move_usual_to_common(f, t->cols, p, common);
+        column++;
     }
     l->kernels->gather(index, t->s->p, t->cols, y);
     for (size_t i = 0; i < l->n_project && w->n_single < l->n_project; i++) {
@@ -211,13 +252,21 @@ static void index_examples(const struct tile *t)
 {
     const struct layer1_work *w = t->w;
     size_t F = w->n_single, n = t->examples.end - t->examples.first;
-    uint32_t *index = t->s->index;
-    for (size_t i = 0; i < w->l->n_project; i++) {
+    uint32_t *index = t->s->index, *count = memset(t->s->count, 0, n * sizeof *count);
+    for (size_t i = 0, column = 0; i < w->l->n_project; i++) {
         const struct layer1_feature *f = &w->features[i];
         if (f->id->off != NULL) continue;
         const uint32_t *idx = f->id->idx + t->examples.first, base = (uint32_t)f->base;
-        for (size_t r = 0; r < n; r++) index[r * F] = base + idx[r];
-        index++;
+        if (f->opens) {
+            index = t->s->index + column;
+            count = memset(count + n, 0, n * sizeof *count);
+        }
+        for (size_t r = 0, usual = f->usual; r < n; r++) {
+            size_t id = idx[r], at = count[r];
+            index[r * F + at] = base + (uint32_t)id;
+            count[r] = (uint32_t)at + (id != usual);
+        }
+        column++;
     }
 }
 
@@ -245,6 +294,8 @@ struct dy_block {
     size_t number, column, cols;
     const float *rows; /* NULL until then */
     size_t ld;
+    float total[KERNEL_COLS]; /* the sum of all rows */
+    bool has_total;
 };
 
 /* Rows that are a multiple of 512 bytes apart would share few sets of the cache, so they are
@@ -259,8 +310,8 @@ static const float *block_rows(struct dy_block *k)
     if (k->dy.narrow != NULL) {
         bf16_widen(B, k->cols, k->dy.narrow + k->column, k->dy.ld, copy, k->cols);
     } else if (k->dy.ld % 128 == 0) {
-        const struct kernel_sums rows = {k->dy.wide + k->column, k->dy.ld, copy, k->cols};
-        k->w->l->kernels->gather((struct kernel_index){.B = B}, NULL, k->cols, rows);
+        for (size_t r = 0; r < B; r++)
+            memcpy(copy + r * k->cols, k->dy.wide + r * k->dy.ld + k->column, k->cols * sizeof *copy);
     } else {
         k->rows = k->dy.wide + k->column;
         k->ld = k->dy.ld;
@@ -270,13 +321,38 @@ static const float *block_rows(struct dy_block *k)
     return k->rows;
 }
 
+static const float *block_total(struct dy_block *k)
+{
+    const float *dy = block_rows(k);
+    if (k->has_total) return k->total;
+    memset(k->total, 0, sizeof k->total);
+    sums_add_rows(k->w->b->n_rows, k->cols, dy, k->ld, k->total);
+    k->has_total = true;
+    return k->total;
+}
+
+/* S for all ids of a feature. */
+static void sum_with_usual(struct dy_block *k, struct kernel_ids ids, size_t usual, float *sums)
+{
+    const float *total = block_total(k);
+    float *own = memset(sums + usual * k->cols, 0, k->cols * sizeof *sums), others[KERNEL_COLS] = {0};
+    struct kernel_ids before = ids, after = ids;
+    before.n = usual;
+    after.n -= usual + 1;
+    after.t_off += usual + 1;
+    k->w->l->kernels->sum(&before, k->rows, k->ld, k->cols, sums);
+    k->w->l->kernels->sum(&after, k->rows, k->ld, k->cols, own + k->cols);
+    sums_add_rows(ids.n, k->cols, sums, k->cols, others);
+    for (size_t c = 0; c < k->cols; c++) own[c] = total[c] - others[c];
+}
+
 static void feature_backward(struct dy_block *k, size_t i, struct sums *s)
 {
     const struct layer1_work *w = k->w;
     const struct layer1_feature *f = &w->features[i];
     const struct batch_id *id = f->id;
     size_t U = id->n_distinct, dim = f->input->width, N = w->l->n_out;
-    if (!share_take_one(&s->share, (ADD_COST * id->n + (U + 4) * (3 * dim / 2)) * k->cols / LINE)) return;
+    if (!share_take_one(&s->share, (ADD_COST * visited(f) + (U + 4) * (3 * dim / 2)) * k->cols / LINE)) return;
     const float *dy = block_rows(k);
     const float *scale = scale_of(f, (struct range){0, w->b->n_rows}, k->scratch->scale);
     float *sums = k->scratch->p, *transposed = sums + (size_t)PIECE * KERNEL_COLS;
@@ -291,7 +367,10 @@ static void feature_backward(struct dy_block *k, size_t i, struct sums *s)
     for (size_t u = 0; u == 0 || u < U; u += PIECE, dw.start = dw.c) {
         dw.k = de.m = smaller(U - u, PIECE);
         const struct kernel_ids ids = {de.m, id->t_off + u, id->t_row, id->t_factor, scale};
-        w->l->kernels->sum(&ids, dy, k->ld, k->cols, sums);
+        if (f->usual != NO_USUAL)
+            sum_with_usual(k, ids, f->usual, sums);
+        else
+            w->l->kernels->sum(&ids, dy, k->ld, k->cols, sums);
         dw.a = rows_from(w, f, u, dw.k, k->scratch->e);
         dw.a.trans = true;
         de.c = f->de + (k->number * U + u) * dim;
@@ -316,9 +395,7 @@ static void sum_bias(struct dy_block *k, struct sums *s)
 {
     size_t B = k->w->b->n_rows;
     if (!share_take_one(&s->share, ADD_COST * B * k->cols / LINE)) return;
-    float *sum = memset(s->grad + k->w->l->b + k->column, 0, k->cols * sizeof *sum);
-    const float *dy = block_rows(k);
-    sums_add_rows(B, k->cols, dy, k->ld, sum);
+    float *sum = memcpy(s->grad + k->w->l->b + k->column, block_total(k), k->cols * sizeof *sum);
     sums_check(s, 1, k->cols, sum, k->cols);
 }
 
@@ -328,7 +405,8 @@ void layer1_sums_by_id(const struct layer1_work *w, size_t thread, struct sums_r
     struct dy_block k = {.w = w, .scratch = &w->scratch[thread], .dy = dy};
     for (; (k.cols = block_cols(k.column, l->n_out)) > 0; k.column += k.cols, k.number++) {
         k.rows = NULL;
-        if (l->n_runs == 0) sum_bias(&k, s);
+        k.has_total = false;
+        if (layer1_sums_bias_by_id(l)) sum_bias(&k, s);
         for (size_t i = 0; i < l->n_project; i++) feature_backward(&k, i, s);
         for (size_t i = 0; i < l->n_one_hot; i++) sum_levels(&k, l->one_hot[i], s);
     }

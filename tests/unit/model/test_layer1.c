@@ -55,7 +55,7 @@ static void fixture_open_on(const struct bf16_kernels *bf16, struct fixture *f, 
 {
     bool weighted = N % 2 == 0 && dim % 2 == 0;
     const struct random_id ids[] = {{0, B < MANY_ROWS ? 40 : 5000, 2, 0, false},
-                                    {0, 25, 1, 0, false},
+                                    {0, 25, N % 32 == 0 ? 6 : 1, 0, false} /* in some, one id is usual */,
                                     {1, 30, 1, 3, false},
                                     {2, 9, 1, 4, weighted},
                                     {1, 12, 1, 2, weighted}};
