@@ -87,7 +87,7 @@ def ids_respelled(rows: Rows, log: Log, rng: random.Random) -> None:
 
 
 def labels_shuffled(rows: Rows, log: Log, rng: random.Random) -> None:
-    for row, other in zip(rows, rng.sample([dict(row) for row in rows], len(rows))):
+    for row, other in zip(rows, rng.sample([dict(row) for row in rows], len(rows)), strict=True):
         row.update({label: other[label] for label in log.labels})
 
 

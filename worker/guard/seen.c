@@ -30,7 +30,8 @@ void row_sketch_add(struct row_sketch *s, uint64_t features, uint64_t whole)
     }
     s->n += s->n < SKETCH_ROWS;
     memmove(s->hashes + at + 1, s->hashes + at, (s->n - 1 - at) * sizeof *s->hashes);
-    memmove(s->repeated + at + 1, s->repeated + at, (s->n - 1 - at) * sizeof *s->repeated);
+    memmove(s->repeated + at + 1, s->repeated + at,
+            (s->n - 1 - at) * sizeof *s->repeated);
     s->hashes[at] = features;
     s->repeated[at] = false;
 }
@@ -75,7 +76,8 @@ static bool exceeds_chance(double share, size_t n, double chance)
 }
 
 /* Only the hashes up to the end of both sketches can be compared. */
-static double share_in(const struct seen_pass *p, const struct row_sketch *s, double repeated)
+static double share_in(const struct seen_pass *p, const struct row_sketch *s,
+                       double repeated)
 {
     size_t n = 0, common = 0;
     for (size_t j = 0; n < s->n && j < p->n;) {
@@ -127,19 +129,13 @@ bool seen_has_id(const struct seen *m, uint64_t subject, uint64_t id)
 
 void seen_pack(const struct seen *m, struct buffer *out)
 {
-    pack_u64(out, m->n_passes);
-    pack(out, m->passes, passes_kept(m) * sizeof *m->passes);
-    pack(out, m->ids, sizeof m->ids);
+    pack(out, m, sizeof *m);
 }
 
 void seen_unpack(struct seen *m, struct unpacker *u)
 {
-    m->n_passes = unpack_u64(u);
-    const struct seen_pass *passes = unpack(u, passes_kept(m), sizeof *passes);
-    const uint16_t *ids = unpack(u, SEEN_IDS, sizeof *ids);
-    for (size_t i = 0; !u->bad && i < passes_kept(m); i++) {
-        m->passes[i] = passes[i];
-        u->bad = passes[i].n > SEEN_ROWS;
-    }
-    if (!u->bad) memcpy(m->ids, ids, sizeof m->ids);
+    const struct seen *stored = unpack(u, 1, sizeof *stored);
+    for (size_t i = 0; stored && i < SEEN_PASSES; i++)
+        u->bad = u->bad || stored->passes[i].n > SEEN_ROWS;
+    if (stored && !u->bad) memcpy(m, stored, sizeof *m);
 }
