@@ -113,7 +113,10 @@ enum status pass_file_open(const char *path, const struct dataset_spec *spec,
                            uint64_t first_step, struct dataset **out, struct error *err)
 {
     struct dataset *d = mem_zeroed(1, sizeof *d);
-    if (!d) return team_agree(spec->team, mem_error(err, "data set", sizeof *d), err);
+    if (!d) {
+        TRY(team_agree(spec->team, mem_error(err, "data set", sizeof *d), err));
+        return ST_NOMEM;
+    }
     /* Without a source, all rows are selected. */
     *d = (struct dataset){
         .spec = {.schema = spec->schema, .team = spec->team, .threads = spec->threads},
