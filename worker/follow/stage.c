@@ -8,6 +8,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "data/raw/raw.h"
+#include "model/assemble/tables.h"
 #include "worker/hot/plan/hot_changes.h"
 
 static enum status no_memory(struct error *err)
@@ -61,11 +62,20 @@ enum status stage_settings(const char *config, const struct settings *wanted,
     return ST_OK;
 }
 
+static bool evicts_otherwise(const struct settings *a, const struct settings *b)
+{
+    for (const struct table_cfg *t = a->tables; t < a->tables + a->n_tables; t++)
+        if (t->evict.unseen != model_tables_cfg(b, t->name).evict.unseen) return true;
+    return false;
+}
+
 /* An ordinary run may change these when it resumes, but a replay could not follow. */
 static const char *changed_numerics(const struct settings *a, const struct settings *b)
 {
     if (a->train.precision != b->train.precision) return "train.precision";
     if (a->train.table_memory != b->train.table_memory) return "train.table_memory";
+    if (a->train.products != b->train.products) return "train.products";
+    if (evicts_otherwise(a, b) || evicts_otherwise(b, a)) return "evict.unseen";
     return a->cluster.wire != b->cluster.wire ? "cluster.wire" : NULL;
 }
 

@@ -88,6 +88,9 @@ expect_exit 0 "the job continues with other lanes" "${catch_up[@]}" --run-dir ba
 like=(--set 'tasks.like={label: "click and user % 2"}' "${feature[@]}")
 expect_error 78 'does not match the configuration' "a new task" "${catch_up[@]}" --run-dir back "${like[@]}"
 check "  needs a hot start" grep -q 'hot_start.mode=all' "$err"
+for change in train.precision=bf16 tables.default.evict.unseen=1d; do
+    expect_error 78 'does not match' "so does $change, which a replay must know of" "${catch_up[@]}" --run-dir back --set $change
+done
 hour 8
 in_background "${follow[@]}" --run-dir back
 until_true has_pass back 8
