@@ -12,6 +12,7 @@ import argparse
 import csv
 import io
 import json
+import os
 import random
 import subprocess
 import sys
@@ -191,7 +192,7 @@ def gain(args: argparse.Namespace, seed: int, folder: Path) -> bool:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("mtps")
+    parser.add_argument("--mtps", default=os.environ.get("MTPS", "mtps"), help="the program")
     parser.add_argument("what", choices=["kuairand", "stream", "gain"])
     parser.add_argument("--seeds", type=int, nargs="+", default=[1])
     parser.add_argument("--damage", choices=DAMAGES, default="usual")
