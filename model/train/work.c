@@ -114,8 +114,9 @@ static enum status make_results(struct lane_work *w, struct error *err)
 {
     const struct model *m = w->m;
     ARENA_ARRAY(&w->arena, w->block_loss, net_blocks(w->max_rows) * m->n_tasks);
-    if (m->ensemble != NULL) ARENA_ARRAY(&w->arena, w->member_logits, m->ensemble->n);
-    for (size_t i = 0; w->member_logits != NULL && i < m->ensemble->n; i++)
+    size_t members = m->ensemble != NULL ? m->ensemble->n : 0;
+    if (members > 0) ARENA_ARRAY(&w->arena, w->member_logits, members);
+    for (size_t i = 0; w->member_logits != NULL && i < members; i++)
         ARENA_ARRAY(&w->arena, w->member_logits[i], w->max_rows * m->n_tasks);
     return arena_status(&w->arena, WHAT, err);
 }
