@@ -17,7 +17,8 @@ enum {
     MAX_SLUG = 60,
     ID_HEX = 10,
     DRAWS_PER_CELL = 100,
-    CURVE_POINTS = 100
+    CURVE_POINTS = 100,
+    NAMED_LANES = 4 /* what train.lanes: auto means in a name, as in release 0.1.0 */
 };
 
 const char *const compare_on_names[N_ON] = {"eval", "valid", "train"};
@@ -144,7 +145,7 @@ static enum status start_cell(struct planner *p, const char *const *values,
 {
     struct compare *c = p->c;
     const struct compare_args *args = c->args;
-    size_t n = args->n_sets + c->n_keys + WIDTHS_MAX_PARTS + 1;
+    size_t n = args->n_sets + c->n_keys + WIDTHS_MAX_PARTS + 2; /* lanes, log.every */
     *cell = (struct compare_cell){.file = args->files[0],
                                   .values =
                                       arena_take(c->arena, c->n_keys + 1, sizeof(char *)),
@@ -330,16 +331,44 @@ static enum status start_digest(const struct settings *s, char hex[33], struct e
     return st == ST_NOMEM ? mem_error(err, "checkpoint of a hot start", 0) : ST_OK;
 }
 
-static enum status name_cell(struct planner *p, struct compare_cell *cell,
-                             const struct settings *s)
+static const char *run_dir(const struct compare *c, const char *id, uint64_t seed)
 {
+    return arena_printf(c->arena, "%s/cells/%s/seed-%llu", c->out, id, (unsigned long long)seed);
+}
+
+/* Like a run that resumes, a cell with train.lanes: auto keeps the lanes of the runs in its
+ * folder. `s` has the lanes of the name, and gets `fresh` unless a run has those too. */
+static enum status settle_lanes(struct planner *p, struct compare_cell *cell,
+                                struct settings *s, size_t fresh)
+{
+    struct compare *c = p->c;
+    for (size_t k = 0; k < c->n_seeds; k++) {
+        const char *dir = run_dir(c, cell->id, c->first_seed + k);
+        const char *path = dir ? arena_printf(c->arena, "%s/cell.yaml", dir) : NULL;
+        if (!path) return no_memory(p->err);
+        if (!file_exists(path)) continue;
+        struct settings *stored = NULL;
+        if (settings_load(path, NULL, 0, &stored, p->err) == ST_NOMEM) return ST_NOMEM;
+        bool same = stored && stored->train.lanes == s->train.lanes;
+        settings_destroy(stored);
+        if (same)
+            return add_set(p, cell, arena_printf(c->arena, "train.lanes=%zu", s->train.lanes));
+    }
+    return settings_set_lanes(s, fresh, p->err);
+}
+
+static enum status name_cell(struct planner *p, struct compare_cell *cell, struct settings *s)
+{
+    bool is_auto = settings_lanes_auto(s);
+    size_t fresh = s->train.lanes, named = NAMED_LANES;
+    while (s->train.batch_size % named) named /= 2;
+    if (is_auto) TRY(settings_set_lanes(s, named, p->err));
     char more[4 * SHA256_HEX], hex[SHA256_HEX], exact[SHA256_HEX], slug[MAX_SLUG + 1], start[33];
     TRY(start_digest(s, start, p->err));
     char data[SESSION_DATA_NAME];
     TRY(session_data_name(p->session, data, p->err));
     snprintf(more, sizeof more, "%s%s%s", data, *start ? " " : "", start);
     TRY(hash_settings(p->c, s, is_in_name, more, hex, p->err));
-    TRY(fingerprint(s, SHAPES_RESULT, exact, p->err));
     size_t n = 0;
     for (const char *t = cell->label; *t && n < MAX_SLUG; t++)
         slug[n++] =
@@ -349,13 +378,11 @@ static enum status name_cell(struct planner *p, struct compare_cell *cell,
                 : '_';
     slug[n] = '\0';
     cell->id = arena_printf(p->c->arena, "%s-%.*s", slug, ID_HEX, hex);
+    if (!cell->id) return no_memory(p->err);
+    if (is_auto) TRY(settle_lanes(p, cell, s, fresh));
+    TRY(fingerprint(s, SHAPES_RESULT, exact, p->err));
     cell->fingerprint = arena_printf(p->c->arena, "%s %s", hex, exact);
-    return cell->id && cell->fingerprint ? ST_OK : no_memory(p->err);
-}
-
-static const char *run_dir(const struct compare *c, const char *id, uint64_t seed)
-{
-    return arena_printf(c->arena, "%s/cells/%s/seed-%llu", c->out, id, (unsigned long long)seed);
+    return cell->fingerprint ? ST_OK : no_memory(p->err);
 }
 
 /* Sets *other when the folder has a run of this seed that the cell would train differently,
