@@ -115,6 +115,7 @@ key tables.user.admit.min_count 4
 key tables.user.evict.max_rows 100
 elsewhere tables.TABLE.evict.unseen_days # of a hot start: e2e.hot_start
 on train.epochs=2 train.max_steps=40
+elsewhere tables.TABLE.evict.unseen      # of a followed log: e2e.follow_joins
 key tables.user.evict.each_epoch true
 
 # ---- the model
@@ -200,6 +201,7 @@ key train.schedule.decay.step '{every: 3}'
 key train.clip_norm 0.01
 key train.table_memory '220 KiB'
 key train.precision bf16
+elsewhere train.products # only the last bits differ: e2e.instructions
 on train.form=project
 key train.form gather
 on 'train.schedule.decay={cosine: {floor: 0.1}}'
