@@ -11,6 +11,9 @@
 
 #define MTPS_EMULATED_AVX512
 
+/* These vectors are passed only between static functions, so their ABI does not matter. */
+#pragma GCC diagnostic ignored "-Wpsabi"
+
 /* NOLINTBEGIN: the names are those of the compiler's header. */
 typedef float __m512 __attribute__((vector_size(64)));
 typedef uint32_t __m512i __attribute__((vector_size(64)));
