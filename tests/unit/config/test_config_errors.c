@@ -132,12 +132,12 @@ static void lanes_must_divide_the_batch(void **state)
     (void)state;
     config_more_refused("train: {lanes: 3}\n",
                         "c.yaml:5:16: train.lanes: 3 is not a power of two", "write 2 or 4");
-    config_more_refused("train: {batch_size: 2}\n",
-                        "c.yaml:5:21: train.batch_size: 2 is smaller than train.lanes (4), the "
+    config_more_refused("train: {batch_size: 2, lanes: 4}\n",
+                        "c.yaml:5:31: train.batch_size: 2 is smaller than train.lanes (4), the "
                         "number of parts that a batch is split into",
                         "reduce train.lanes");
-    config_more_refused("train: {batch_size: 1022}\n",
-                        "c.yaml:5:21: train.batch_size: 1022 is not a multiple of train.lanes "
+    config_more_refused("train: {batch_size: 1022, lanes: 4}\n",
+                        "c.yaml:5:34: train.batch_size: 1022 is not a multiple of train.lanes "
                         "(4), the number of equal parts that a batch is split into", "such as 1024");
 }
 

@@ -201,7 +201,7 @@ static void defaults_are_filled_in(void **state)
     assert_true(d->tables[0].optimizer.initial_accumulator == 1e-7);
     assert_true(d->tables[0].init.scale == 1e-4);
     assert_int_equal(d->train.batch_size, 1024);
-    assert_int_equal(d->train.lanes, 4);
+    assert_int_equal(d->train.lanes, 1);
     assert_false(d->train.has_max_steps);
     assert_false(d->train.early_stop);
     assert_int_equal(d->train.optimizer.kind, OPT_ADAM);
@@ -281,7 +281,20 @@ static void auto_lanes_are_resolved(void **state)
 {
     (void)state;
     struct settings *d = config_more("train: {lanes: auto, batch_size: 12}\n");
-    assert_true(d->train.lanes == 4);
+    assert_true(settings_lanes_auto(d));
+    assert_int_equal(d->train.lanes, 1);
+    assert_int_equal(settings_lanes_for(d, 8), 4);
+    settings_destroy(d);
+
+    /* Three workers get 3, 3 and 2 lanes. Five would need lanes of 32 rows to be as even. */
+    static const size_t workers[] = {1, 2, 3, 4, 5, 64}, lanes[] = {1, 2, 8, 4, 16, 64};
+    d = config_more("train: {batch_size: 1024}\n");
+    for (size_t i = 0; i < sizeof workers / sizeof *workers; i++)
+        assert_int_equal(settings_lanes_for(d, workers[i]), lanes[i]);
+    settings_destroy(d);
+
+    d = config_more("train: {batch_size: 333}\n");
+    assert_int_equal(settings_lanes_for(d, 2), 1);
     settings_destroy(d);
 }
 
@@ -291,7 +304,7 @@ static void null_is_not_given(void **state)
     (void)state;
     struct settings *d = config_more("train: {early_stop: null, lanes: ~, max_steps:}\n");
     assert_false(d->train.early_stop);
-    assert_int_equal(d->train.lanes, 4);
+    assert_int_equal(d->train.lanes, 1);
     assert_false(d->train.has_max_steps);
     settings_destroy(d);
 }
