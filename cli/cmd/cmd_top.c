@@ -101,10 +101,10 @@ static void show_values(const char *title, const json_t *values)
     putchar('\n');
 }
 
-static void show_progress(const json_t *train)
+static void show_progress(const json_t *train, double step)
 {
     char left[DURATION_SIZE];
-    double step = number(train, "step"), total = number(train, "total_steps");
+    double total = number(train, "total_steps");
     double epoch = number(train, "epoch"), speed = number(train, "rows_per_s");
     printf("progress     step %.0f", step);
     if (total > 0) printf(" of %.0f (%.0f%%)", total, 100 * step / total);
@@ -198,7 +198,9 @@ static enum status show(const char *dir, struct error *err)
     run_log_read(dir, RUN_LOG_METRICS, TAIL_BYTES, visit_metrics, &latest);
     run_log_read(dir, RUN_LOG_ATTEMPTS, TAIL_BYTES, visit_attempt, &latest);
     json_t *attempt = latest.attempt;
-    if (latest.train) show_progress(latest.train);
+    /* An idle job has made steps since its last line of progress. */
+    const json_t *newest = state && !strcmp(state, "idle") ? status : latest.train;
+    if (latest.train) show_progress(latest.train, number(newest, "step"));
     printf("%-11s  step %llu\n", "checkpoint",
            (unsigned long long)attempt_checkpoint(dir));
     const char *why = json_string_value(json_object_get(attempt, "message"));

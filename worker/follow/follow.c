@@ -70,8 +70,9 @@ enum status follow_open_pass(struct session *s, uint64_t pass, uint64_t first_st
 
 static void log_pass(const struct follow_run *f, const struct follow_pass *p)
 {
-    const json_t *files = json_object_get(p->record, "files");
-    size_t n = json_array_size(files);
+    json_t *paths = pass_record_paths(p->record);
+    const char *first = json_string_value(json_array_get(paths, 0));
+    size_t n = json_array_size(paths);
     char more[64] = "";
     if (n > 1) snprintf(more, sizeof more, " and %zu more", n - 1);
     log_line(LOG_INFO, "follow",
@@ -79,15 +80,31 @@ static void log_pass(const struct follow_run *f, const struct follow_pass *p)
              p->replayed   ? " (replayed)"
              : p->accepted ? " (accepted)"
                            : "",
-             dataset_rows(p->data), journal_text(json_array_get(files, 0), "path"), more,
-             f->run.state.step);
+             dataset_rows(p->data), first ? first : "", more, f->run.state.step);
+    json_decref(paths);
 }
 
-static void set_idle(struct follow_run *f, bool idle)
+static void report_running(struct follow_run *f)
 {
-    if (f->is_idle == idle) return;
-    f->is_idle = idle;
-    report_state(f->spec->report, idle ? "idle" : "running", f->run.state.step, NULL);
+    if (f->is_idle) report_state(f->spec->report, "running", f->run.state.step, NULL);
+    f->is_idle = false;
+}
+
+static void report_idle(struct follow_run *f)
+{
+    const struct held_rows held = intake_held_rows(f->stage->intake);
+    if (f->is_idle && held.join == f->held.join && held.rows == f->held.rows) return;
+    f->is_idle = true;
+    f->held = held;
+    char why[PATH_MAX] = "";
+    if (held.join)
+        snprintf(why, sizeof why, "rows wait for the %s %s",
+                 held.join->events.given ? "event log" : "side table",
+                 held.join->source.files.v[0]);
+    else if (held.rows)
+        snprintf(why, sizeof why, "%" PRIu64 " rows wait for more files to fill a pass",
+                 held.rows);
+    report_state(f->spec->report, "idle", f->run.state.step, *why ? why : NULL);
 }
 
 /* The other workers wait, so that none pulls a row while it is being deleted. */
@@ -108,7 +125,7 @@ static enum status take_pass(struct follow_run *f, struct follow_pass *p,
 {
     struct train_run *r = &f->run;
     struct session *session = f->spec->session;
-    set_idle(f, false);
+    report_running(f);
     TRY(follow_open_pass(session, p->number, r->state.step, err));
     p->data = session->train;
     if (!dataset_rows(p->data)) return ST_OK;
@@ -117,7 +134,6 @@ static enum status take_pass(struct follow_run *f, struct follow_pass *p,
         TRY(team_agree(session->team, leads(r) ? order_record(f, p, err) : ST_OK, err));
     f->first_taken = true;
     if (!p->aside) {
-        TRY(hooks_before_pass(f, p, err));
         TRY(run_pass(r, hooks_after_step, f, &f->asked, err));
         TRY(evict(f, p, err));
         if (leads(r)) log_pass(f, p);
@@ -148,7 +164,7 @@ static enum status look_around(struct follow_run *f, bool waited, struct error *
     if (r->saving && saver_is_over(r->saving, servers.saving)) TRY(run_settle(r, err));
     apply_retention(f);
     if (!waited || !f->caught_up) return ST_OK;
-    if (intake_idle_s(f->stage->intake) >= 0) set_idle(f, true);
+    if (intake_idle_s(f->stage->intake) >= 0) report_idle(f);
     hooks_idle(f);
     return ST_OK;
 }
@@ -207,12 +223,6 @@ static enum status finish(struct follow_run *f, json_t **result, struct error *e
     return ST_OK;
 }
 
-static bool ends_with_rollback(const struct stage *s)
-{
-    const struct history *h = &s->history;
-    return h->n_events && s->at.rollback > h->events[h->n_events - 1].n;
-}
-
 enum status follow_stage(const struct follow_spec *spec, bool *again, json_t **result,
                          struct error *err)
 {
@@ -226,7 +236,6 @@ enum status follow_stage(const struct follow_spec *spec, bool *again, json_t **r
                            .stage = spec->stage};
     enum order_kind end = ORDER_STOP;
     f.same_bits = !f.past || !strcmp(ckpt_meta(f.past)->build, f.spec->build);
-    f.rolled_back = leads(&f.run) && ends_with_rollback(f.stage);
     enum status st = run_open(&f.run, err);
     if (leads(&f.run) && f.stage->borrowed) {
         f.run.base = (struct saver_base){0};

@@ -55,10 +55,10 @@ struct follow_run {
     /* At the leader. */
     struct journal *journal;
     struct stage *stage;
-    bool rolled_back;      /* no pass has followed the newest rollback */
     uint64_t last_trained; /* the stage's newest such pass, or 0 */
     bool caught_up, is_idle, has_new_files, owes_retention;
-    json_t *owed; /* array of the passes that the newest one accepts */
+    struct held_rows held; /* as reported with the state `idle` */
+    json_t *owed;          /* array of the passes that the newest one accepts */
     size_t next_owed;
     char granted[NAME_MAX + 1]; /* the request that the next record answers, or "" */
     struct named_array arrays[FOLLOW_MOST_ARRAYS];
@@ -79,8 +79,6 @@ void hooks_close(struct follow_run *f);
 /* May set a new pass aside; the leader then gives its record "aside". */
 enum status hooks_judge(struct follow_run *f, struct follow_pass *p,
                         struct error *err) MUST_USE;
-enum status hooks_before_pass(struct follow_run *f, const struct follow_pass *p,
-                              struct error *err) MUST_USE;
 /* A step_observer for the follow_run; not collective. */
 enum status hooks_after_step(void *follow_run, const struct trainer *t, uint64_t index,
                              uint64_t n_steps, struct error *err) MUST_USE;

@@ -167,14 +167,15 @@ static uint64_t newest_version(const struct follow_run *f)
 
 void gates_report_pass(const struct follow_run *f, const struct follow_pass *p)
 {
-    const json_t *first_file = json_array_get(json_object_get(p->record, "files"), 0);
+    json_t *paths = pass_record_paths(p->record);
+    const char *first = json_string_value(json_array_get(paths, 0));
     double now = clock_unix_seconds();
     const struct pass_summary summary = {.pass = p->number,
                                          .step = f->run.state.step,
                                          .rows = dataset_rows(p->data),
                                          .bad_rows =
                                              journal_number(p->record, "bad_rows"),
-                                         .file = journal_text(first_file, "path"),
+                                         .file = first ? first : "",
                                          .backlog = p->backlog.files,
                                          .time = p->replayed ? p->time : now,
                                          .lag_s = now - p->modified,
@@ -185,6 +186,7 @@ void gates_report_pass(const struct follow_run *f, const struct follow_pass *p)
                                          .review = gates_review(f->gates),
                                          .version = newest_version(f)};
     pass_report_add(f->gates->report, &summary);
+    json_decref(paths);
 }
 
 void gates_report_version(const struct follow_run *f)

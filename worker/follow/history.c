@@ -67,6 +67,21 @@ static enum status add_rollback(struct history *h, const json_t *record,
     return ST_OK;
 }
 
+json_t *pass_record_paths(const json_t *record)
+{
+    const json_t *files = json_object_get(record, "files");
+    json_t *paths = json_array();
+    for (size_t i = 0; paths && i < json_array_size(files); i++) {
+        const json_t *entry = json_array_get(files, i);
+        if (!journal_number(entry, "rows") ||
+            !json_array_append(paths, json_object_get(entry, "path")))
+            continue;
+        json_decref(paths);
+        paths = NULL;
+    }
+    return paths;
+}
+
 static enum status add_files(struct history *h, const json_t *record, struct error *err)
 {
     const json_t *files = json_object_get(record, "files");

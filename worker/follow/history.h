@@ -24,6 +24,10 @@ static inline bool pass_event_trains(const struct pass_event *e)
     return !e->aside && !e->dropped;
 }
 
+/* The paths of the files that gave a pass its rows, as a new array; NULL without memory. Its
+ * record also lists the files without rows that preceded it. */
+json_t *pass_record_paths(const json_t *record);
+
 struct history_query {
     uint64_t after; /* the records of later events are kept, ... */
     uint64_t pass;  /* ... and those of this pass */

@@ -18,13 +18,6 @@ enum status hooks_judge(struct follow_run *f, struct follow_pass *p, struct erro
     return gates_judge(f, p, err);
 }
 
-enum status hooks_before_pass(UNUSED struct follow_run *f,
-                              UNUSED const struct follow_pass *p,
-                              UNUSED struct error *err)
-{
-    return ST_OK;
-}
-
 enum status hooks_after_step(void *follow_run, const struct trainer *t, uint64_t index,
                              uint64_t n_steps, UNUSED struct error *err)
 {

@@ -76,7 +76,6 @@ enum status order_record(struct follow_run *f, const struct follow_pass *p,
     if (f->stage->configures && !f->first_taken) TRY(add_configuration(f, record, err));
     TRY(add_record(f, p->accepted ? "accept" : "pass", record, err));
     f->stage->at.record = journal_end(f->journal);
-    f->rolled_back = false;
     struct carried *c = &f->stage->carried;
     TRY(carry_pass(c->carry, record, !p->aside, &c->rows_time, err));
     if (p->accepted) return ST_OK;

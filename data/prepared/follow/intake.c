@@ -43,6 +43,7 @@ struct intake {
     struct error err;
     struct backlog backlog;
     double idle_since; /* 0: at work */
+    struct held_rows held;
 };
 
 /* ---- handing over ---- */
@@ -60,16 +61,21 @@ static enum status hand_over(struct intake *in, enum intake_kind kind, json_t *r
     return in->cancelled ? error_set(err, ST_STOPPED, "stopped on request") : ST_OK;
 }
 
-static void set_idle(void *intake, bool idle)
+static void set_idle(struct intake *in, bool idle, struct held_rows held)
 {
-    struct intake *in = intake;
     pthread_mutex_lock(&in->lock);
+    in->held = held;
     in->backlog = watch_backlog(in->watch);
     if (idle != (in->idle_since > 0)) {
         in->idle_since = idle ? clock_seconds() : 0;
         pthread_cond_broadcast(&in->changed);
     }
     pthread_mutex_unlock(&in->lock);
+}
+
+static void set_awaited(void *intake, const struct join_cfg *awaited)
+{
+    set_idle(intake, awaited != NULL, (struct held_rows){.join = awaited});
 }
 
 /* ---- files that give no pass ---- */
@@ -241,7 +247,8 @@ static enum status await_file(struct intake *in, struct error *err)
     bool rests = !a.file.path && !in->continues;
     bool idle = rests && !watch_backlog(in->watch).settling;
     TRY(check_misfits(in, idle, err));
-    set_idle(in, idle);
+    set_idle(in, idle,
+             (struct held_rows){.rows = pass_maker_open_pass(in->maker).selected});
     in->past_postponing |= idle;
     if (rests) watch_sleep(in->watch, INFINITY);
     if (!a.file.path) in->continues = false;
@@ -314,7 +321,7 @@ static enum status open_maker(struct intake *in, struct error *err)
                                        .watch = in->watch,
                                        .threads = spec->threads,
                                        .cancelled = &in->cancelled,
-                                       .set_idle = set_idle,
+                                       .set_awaited = set_awaited,
                                        .arg = in};
     TRY(joiner_open(&joiner, &in->joiner, err));
     const struct pass_maker_spec maker = {spec->settings, spec->columns, spec->threads,
@@ -406,6 +413,14 @@ struct backlog intake_backlog(struct intake *in)
     struct backlog b = in->backlog;
     pthread_mutex_unlock(&in->lock);
     return b;
+}
+
+struct held_rows intake_held_rows(struct intake *in)
+{
+    pthread_mutex_lock(&in->lock);
+    struct held_rows held = in->held;
+    pthread_mutex_unlock(&in->lock);
+    return held;
 }
 
 double intake_idle_s(struct intake *in)

@@ -66,4 +66,11 @@ struct backlog intake_backlog(struct intake *in);
 /* For how many seconds there has been nothing to do; below 0 if there is something. */
 double intake_idle_s(struct intake *in);
 
+/* Why an idle intake does not give the rows that have arrived. Zeroed if there are none. */
+struct held_rows {
+    const struct join_cfg *join; /* they wait for its files, or else ... */
+    uint64_t rows;               /* ... so many are not enough for a pass */
+};
+struct held_rows intake_held_rows(struct intake *in);
+
 #endif

@@ -22,6 +22,9 @@ head -c 3000 whole.gz >cut.gz && mv cut.gz logs/part-3.csv.gz
 eventually "so is a truncated one" said 'part-3.csv.gz.*left out'
 mv whole.gz logs/part-3.csv.gz
 eventually "  until it is whole" has_pass live 2
+check "  and the pass is not named after an earlier file without rows" \
+    grep -qE '^ +2 .* logs/part-3.csv.gz$' <("$MTPS" passes list live)
+eventually "  nor is it in the log" said 'pass 2: 1700 rows of logs/part-3.csv.gz, step'
 deliver part-0.csv 2001 2200
 eventually "a late file is trained on" has_pass live 3
 log_rows 2201 2300 | tail -n +2 >more.csv
@@ -92,6 +95,13 @@ trained_once "  with every row once" sized 1 10900
 for steps in 1 30 60; do "${catch_up[@]}" --run-dir parts "${sized[@]}" --set train.max_steps=$steps -q >/dev/null; done
 expect_exit 0 "a job that stops inside these files" "${catch_up[@]}" --run-dir parts "${sized[@]}"
 same "  continues to the same bits" "$(digest parts)" "$(digest sized)"
+
+in_background "${follow[@]}" --run-dir few --set 'data.train.files=logs/c*' --set follow.min_rows=200
+eventually "top tells of rows that are too few for a pass" top_shows few 'idle.* 100 rows wait for more files'
+deliver c3.csv 10901 11100
+eventually "  until more come" has_pass few 2
+eventually "  and then nothing waits" top_shows few 'idle, [^ ]+ s ago (progress|checkpoint) '
+stop TERM
 
 # ---- converted files
 rm -r logs

@@ -52,6 +52,10 @@ is_idle() { # RUN
     [ "$(json state <"$1/status.json")" = idle ]
 }
 
+top_shows() { # RUN REGEX: in the output of mtps top, joined into one line
+    "$MTPS" top "$1" --once | paste -sd' ' | grep -E -e "$2" >/dev/null
+}
+
 # trained_once SENTENCE RUN FIRST LAST [FIRST LAST]...: the run has trained once on each of these
 # rows, and on no other.
 trained_once() {

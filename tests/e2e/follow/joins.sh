@@ -71,6 +71,7 @@ in_background "${follow[@]}" --run-dir live
 until_true has_pass live 4
 until_true is_idle live
 same "rows wait until the event log has passed them" 4 "$(records live pass | wc -l)"
+eventually "  and top says so" top_shows live 'rows wait for the event log likes'
 users 2 | put users.csv
 periods 3
 until_true has_pass live 6

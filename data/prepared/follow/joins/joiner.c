@@ -185,6 +185,12 @@ static enum status decide(struct joiner *j, json_t *change, uint64_t *expired,
 
 /* ---- side tables ---- */
 
+/* A recorded pass never waits for long. */
+static void set_idle(const struct joiner *j, size_t i, bool idle)
+{
+    if (!j->record) j->spec.set_awaited(j->spec.arg, idle ? &j->cfg->joins[i] : NULL);
+}
+
 static enum status check_side(struct joiner *j, size_t i, bool *has_one,
                               struct error *err)
 {
@@ -216,8 +222,7 @@ static enum status await_side(struct joiner *j, size_t i, struct error *err)
         if (j->record && !has_one && !j->joins[i].side->unsettled)
             return error_set(err, ST_NOINPUT, "the side table %s cannot be used",
                              j->cfg->joins[i].source.files.v[0]);
-        if (!j->record)
-            j->spec.set_idle(j->spec.arg, !has_one && !j->joins[i].side->unsettled);
+        set_idle(j, i, !has_one && !j->joins[i].side->unsettled);
         if (has_one) return ST_OK;
     }
 }
@@ -256,7 +261,7 @@ static void sleep_for_events(struct joiner *j, size_t i, double until)
         log_line(LOG_INFO, "follow", "rows wait until the event log %s has passed them",
                  j->cfg->joins[i].source.files.v[0]);
     join->said_waiting |= idle;
-    if (!j->record) j->spec.set_idle(j->spec.arg, idle);
+    set_idle(j, i, idle);
     event_log_sleep(join->log, until - clock_unix_seconds());
 }
 
@@ -286,7 +291,7 @@ static enum status plan_events(struct joiner *j, size_t i, struct error *err)
     TRY(delivery_span(&j->delivery, j->cfg->joins[i].events.wait,
                       clock_unix_seconds() + FUTURE_S, &rows, err));
     TRY(await_events(j, i, rows, err));
-    if (!j->record) j->spec.set_idle(j->spec.arg, false);
+    set_idle(j, i, false);
     enum status st = event_log_plan(log, state_of(j, i), rows, &change, err);
     if (st == ST_OK) return decide(j, change, &event_log_counts(log)->expired, err);
     json_decref(change);
@@ -324,7 +329,7 @@ enum status joiner_columns(struct joiner *j, const struct source_cfg *source,
     if (st == ST_OK) st = ledger_data(j->ledger, j->spec.settings, &arena, &data, err);
     for (size_t i = 0; st == ST_OK && !j->record && i < data.n_joins; i++)
         if (j->joins[i].log) st = name_sample(j, i, &data.joins[i], &arena, err);
-    if (!j->record) j->spec.set_idle(j->spec.arg, false);
+    set_idle(j, 0, false);
     if (st == ST_OK) st = raw_columns_read(&data, source, out, err);
     arena_close(&arena);
     return st;

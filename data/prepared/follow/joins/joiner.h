@@ -23,8 +23,9 @@ struct joiner_spec {
     const struct watch *watch; /* of the log; NULL if all passes are recorded */
     size_t threads;
     const _Atomic bool *cancelled; /* once it is set, calls give ST_STOPPED */
-    /* Is told when only new files of side tables or events, or time, can let the joiner go on. */
-    void (*set_idle)(void *arg, bool idle);
+    /* Is told when only new files of side tables or events, or time, can let the joiner go on.
+     * `awaited` is that join, or NULL while the joiner is at work. */
+    void (*set_awaited)(void *arg, const struct join_cfg *awaited);
     void *arg;
 };
 
