@@ -188,6 +188,7 @@ HARMLESS = {
     "they describe the files, which may change their form and keep their values": "data.format data.columns data.header data.delimiter data.skip_lines data.encoding data.quotes "
     "data.backslash data.short_rows data.command data.slot*",
     "they choose rows": "data.*.files data.*.where data.valid* data.eval* data.bad_rows*",
+    "they choose the events of a row, as `where` chooses the rows of a side table": "data.joins[].events.* data.time",
     "they change no value": "data.group data.join_memory data.dictionary_limit data.shuffle* data.one_pass",
 }
 
