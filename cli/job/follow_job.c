@@ -96,6 +96,14 @@ static enum status open_checkpoint(struct following *g, struct error *err)
     return ST_OK;
 }
 
+/* For a stage that awaits its first pass. */
+static void report_idle(const struct following *g, const char *why)
+{
+    struct ckpt *past = g->resumed ? g->resumed : g->f->hot->ckpt;
+    report_state(*g->f->report, "idle", g->stage.checkpoint ? ckpt_meta(past)->step : 0,
+                 *why ? why : NULL);
+}
+
 static enum status start_intake(struct following *g, struct error *err)
 {
     const struct job *j = g->j;
@@ -105,8 +113,7 @@ static enum status start_intake(struct following *g, struct error *err)
     if (g->stage.configures && g->stage.next == g->stage.end) {
         log_line(LOG_INFO, "follow", "the model will be built with the next pass from %s",
                  j->settings->data.train.files.v[0]);
-        report_state(*g->f->report, "idle",
-                     g->stage.checkpoint ? ckpt_meta(past)->step : 0, NULL);
+        report_idle(g, "");
     }
     return ST_OK;
 }
@@ -117,7 +124,10 @@ static enum status await_columns(struct following *g, json_t **doc, struct error
     const struct stage *s = &g->stage;
     bool ready;
     TRY(stage_await(&g->stage, g->journal, FOLLOW_TICK_S, &ready, err));
-    if (s->first_item.kind == INTAKE_END)
+    char why[PATH_MAX];
+    if (!ready && stage_idle_reason(&g->stage, why)) report_idle(g, why);
+    if (s->first_item.kind == INTAKE_END ||
+        (!ready && stage_yields(s, g->wanted->run_dir)))
         *doc = json_pack("{s:b}", "postponed", true);
     else if (ready)
         *doc = json_pack("{s:o, s:I, s:s*}", "columns", columns_json(&s->columns), "pass",
@@ -331,6 +341,7 @@ enum status follow_job_run(const struct follow_job *f, json_t **result, struct e
     text_set_close(&g.change.files);
     TRY(st);
     /* No file has had the columns, so a mistake in their names must not look like a success. */
-    if (g.change.active) *err = g.change.why;
-    return job_agree(j, g.change.active ? ST_USAGE : ST_OK, "the new configuration", err);
+    bool fits_no_file = g.change.active && g.change.why.text[0];
+    if (fits_no_file) *err = g.change.why;
+    return job_agree(j, fits_no_file ? ST_USAGE : ST_OK, "the new configuration", err);
 }

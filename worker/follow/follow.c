@@ -92,18 +92,9 @@ static void report_running(struct follow_run *f)
 
 static void report_idle(struct follow_run *f)
 {
-    const struct held_rows held = intake_held_rows(f->stage->intake);
-    if (f->is_idle && held.join == f->held.join && held.rows == f->held.rows) return;
+    char why[PATH_MAX];
+    if (!stage_idle_reason(f->stage, why) && f->is_idle) return;
     f->is_idle = true;
-    f->held = held;
-    char why[PATH_MAX] = "";
-    if (held.join)
-        snprintf(why, sizeof why, "rows wait for the %s %s",
-                 held.join->events.given ? "event log" : "side table",
-                 held.join->source.files.v[0]);
-    else if (held.rows)
-        snprintf(why, sizeof why, "%" PRIu64 " rows wait for more files to fill a pass",
-                 held.rows);
     report_state(f->spec->report, "idle", f->run.state.step, *why ? why : NULL);
 }
 

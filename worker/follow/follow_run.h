@@ -57,8 +57,7 @@ struct follow_run {
     struct stage *stage;
     uint64_t last_trained; /* the stage's newest such pass, or 0 */
     bool caught_up, is_idle, has_new_files, owes_retention;
-    struct held_rows held; /* as reported with the state `idle` */
-    json_t *owed;          /* array of the passes that the newest one accepts */
+    json_t *owed; /* array of the passes that the newest one accepts */
     size_t next_owed;
     char granted[NAME_MAX + 1]; /* the request that the next record answers, or "" */
     struct named_array arrays[FOLLOW_MOST_ARRAYS];

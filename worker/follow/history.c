@@ -27,6 +27,23 @@ struct pass_event *history_find(const struct history *h, uint64_t pass)
     return NULL;
 }
 
+const char *history_config(const struct history *h)
+{
+    for (size_t i = h->n_events; i > 0; i--)
+        if (h->events[i - 1].configures)
+            return json_string_value(h->events[i - 1].config);
+    return NULL;
+}
+
+const char *history_undone_config(const struct history *h)
+{
+    for (size_t i = h->n_events; i > 0; i--) {
+        const struct pass_event *e = &h->events[i - 1];
+        if (e->config) return e->configures ? NULL : json_string_value(e->config);
+    }
+    return NULL;
+}
+
 static enum status add_event(const struct reading *r, json_t *record, struct error *err)
 {
     struct history *h = r->h;
@@ -41,10 +58,7 @@ static enum status add_event(const struct reading *r, json_t *record, struct err
     if (!e->pass || !e->lanes || e->lanes & (e->lanes - 1))
         return error_set(err, ST_NOINPUT,
                          "journal record %" PRIu64 " has no valid pass or lanes", e->n);
-    if (e->configures) {
-        json_decref(h->configuring);
-        h->configuring = json_incref(record);
-    }
+    e->config = json_incref(json_object_get(record, "config"));
     if (e->n <= r->query.after && e->pass != r->query.pass) return ST_OK;
     e->record = json_incref(record);
     e->notes = json_object();
@@ -56,13 +70,16 @@ static enum status add_rollback(struct history *h, const json_t *record,
 {
     uint64_t first = journal_number(record, "pass"),
              last = journal_number(record, "last");
+    bool undoes_config = json_is_true(json_object_get(record, "undoes_config"));
     struct rollback *r = ARRAY_PUSH(h->rollbacks, h->n_rollbacks, h->max_rollbacks);
     if (!r) return no_memory(err);
     *r = (struct rollback){journal_number(record, "n"), UINT64_MAX};
     for (struct pass_event *e = h->events; e < h->events + h->n_events; e++) {
         if (e->pass < first || e->pass > last) continue;
-        if (pass_event_trains(e) && e->n < r->before) r->before = e->n;
+        bool undone = pass_event_trains(e) || (undoes_config && e->configures);
+        if (undone && e->n < r->before) r->before = e->n;
         e->dropped = true;
+        e->configures &= !undoes_config;
     }
     return ST_OK;
 }
@@ -125,10 +142,10 @@ void history_close(struct history *h)
     for (size_t i = 0; i < h->n_events; i++) {
         json_decref(h->events[i].record);
         json_decref(h->events[i].notes);
+        json_decref(h->events[i].config);
     }
     mem_free(h->events);
     mem_free(h->rollbacks);
-    json_decref(h->configuring);
     json_decref(h->files);
     *h = (struct history){0};
 }

@@ -14,7 +14,8 @@ struct pass_event {
     size_t lanes;
     bool accepted, aside;
     bool dropped;    /* by a later rollback */
-    bool configures; /* it is the first pass of a configuration */
+    bool configures; /* it is the first pass of a configuration that is not undone */
+    json_t *config;  /* the text of that configuration, also if it is undone; or NULL */
     /* Only if the query asks for them: the record, and the later ones about it by kind. */
     json_t *record, *notes;
 };
@@ -42,7 +43,6 @@ struct history {
     } * rollbacks;
     size_t n_rollbacks, max_rollbacks;
     uint64_t first_record; /* above 1 if the journal has been trimmed */
-    json_t *configuring;   /* the record of the newest configuration, or NULL */
     json_t *files;         /* the newest log_file_json() of each file, by its path */
 };
 
@@ -52,6 +52,10 @@ enum status history_read(const char *run_dir, struct history_query query,
 void history_close(struct history *h);
 /* The newest event of a pass, or NULL. */
 struct pass_event *history_find(const struct history *h, uint64_t pass);
+/* The text of the newest configuration that is not undone, or NULL if the journal has lost it. */
+const char *history_config(const struct history *h);
+/* The text of the newest configuration if a rollback has undone it, or NULL. */
+const char *history_undone_config(const struct history *h);
 
 /* ---- checkpoints ---- */
 

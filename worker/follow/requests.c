@@ -136,11 +136,28 @@ enum status request_accept(const struct schema *schema, uint64_t pass, bool drop
 struct dropping {
     const char *run_dir;
     uint64_t first, last;
+    bool
+        undoes_config; /* the configurations that began with these passes are dropped too */
 };
 
 static bool drops(const struct dropping *d, const struct pass_event *e)
 {
     return e->pass >= d->first && e->pass <= d->last;
+}
+
+/* A configuration is undone if the model learnt from passes before it, and from none since. */
+static bool undoes_config(const struct dropping *d, const struct history *h)
+{
+    bool learnt_before = false, changed = false;
+    for (const struct pass_event *e = h->events; e < h->events + h->n_events; e++) {
+        if (drops(d, e)) {
+            changed |= e->configures;
+        } else if (pass_event_trains(e) || e->configures) {
+            if (changed) return false;
+            learnt_before |= pass_event_trains(e);
+        }
+    }
+    return changed && learnt_before;
 }
 
 /* Finds the record from which training would be repeated. */
@@ -161,6 +178,9 @@ static enum status find_start(struct dropping *d, const struct history *h,
         return error_set(err, ST_USAGE,
                          "the model has not learnt from passes %" PRIu64 " to %" PRIu64,
                          d->first, d->last);
+    d->undoes_config = undoes_config(d, h);
+    for (size_t k = 0; d->undoes_config && k < i; k++)
+        if (h->events[k].configures && drops(d, &h->events[k])) i = k;
     TRY(history_checkpoints(d->run_dir, &kept, &n, err));
     while (n && kept[n - 1].at.record >= h->events[i].n) n--;
     *after = n ? kept[n - 1].at.record : 0;
@@ -172,7 +192,8 @@ static enum status find_start(struct dropping *d, const struct history *h,
 
 static bool is_repeated(const struct dropping *d, const struct pass_event *e)
 {
-    return e->record && (e->configures || (pass_event_trains(e) && !drops(d, e)));
+    if (drops(d, e)) return e->record && e->configures && !d->undoes_config;
+    return e->record && (e->configures || pass_event_trains(e));
 }
 
 static enum status check_repeatable(const struct dropping *d, const struct pass_event *e,
@@ -215,8 +236,9 @@ static enum status check_joins(const struct dropping *d, const struct history *h
 enum status request_rollback(const char *run_dir, const json_t *request, json_t **record,
                              struct error *err)
 {
-    struct dropping d = {run_dir, journal_number(request, "pass"),
-                         journal_number(request, "last")};
+    struct dropping d = {.run_dir = run_dir,
+                         .first = journal_number(request, "pass"),
+                         .last = journal_number(request, "last")};
     struct history_query query = {.after = UINT64_MAX};
     struct history h;
     enum status st = history_read(run_dir, query, &h, err);
@@ -228,7 +250,7 @@ enum status request_rollback(const char *run_dir, const json_t *request, json_t 
     if (st == ST_OK) st = check_joins(&d, &h, err);
     history_close(&h);
     TRY(st);
-    *record =
-        json_pack("{s:I, s:I}", "pass", (json_int_t)d.first, "last", (json_int_t)d.last);
+    *record = json_pack("{s:I, s:I, s:b}", "pass", (json_int_t)d.first, "last",
+                        (json_int_t)d.last, "undoes_config", d.undoes_config);
     return *record ? ST_OK : no_memory(err);
 }

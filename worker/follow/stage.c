@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "data/raw/raw.h"
 #include "model/assemble/tables.h"
+#include "worker/follow/requests.h"
 #include "worker/hot/plan/hot_changes.h"
 
 static enum status no_memory(struct error *err)
@@ -114,8 +115,7 @@ static enum status compare_newest(const struct history *h, const char *checkpoin
 {
     char *config;
     *out = NULL;
-    if (h->configuring)
-        return compare(journal_text(h->configuring, "config"), now, out, err);
+    if (history_config(h)) return compare(history_config(h), now, out, err);
     if (!checkpoint) return ST_OK;
     TRY(checkpoint_config(checkpoint, &config, err));
     enum status st = compare(config, now, out, err);
@@ -295,6 +295,55 @@ static enum status check_change(const struct follow_request *r, const char *diff
                                  : "use a new run directory (--run-dir NEW)");
 }
 
+/* The earlier configuration runs until the next file that fits the user's. */
+static void postpone(struct postponed_change *c)
+{
+    if (c->active) return;
+    text_set_close(&c->files);
+    *c = (struct postponed_change){
+        .active = true, .settings = c->settings, .rollback = c->rollback};
+}
+
+static bool has_request(const char *run_dir)
+{
+    char name[NAME_MAX + 1];
+    json_t *request = request_next(run_dir, name);
+    json_decref(request);
+    return request != NULL;
+}
+
+/* After a rollback to before the user's configuration, the earlier one serves its model. A hot
+ * start then repeats the change with the next file. Without one, *stays is true. */
+static enum status postpone_undone(const struct follow_request *r, const struct stage *s,
+                                   bool *stays, struct error *err)
+{
+    const char *undone = history_undone_config(&s->history);
+    char *differences = NULL;
+    if (!undone || !r->follows) return ST_OK;
+    if (!r->settings->hot_start.given) {
+        TRY(compare(undone, r->settings, &differences, err));
+        *stays = !differences;
+        mem_free(differences);
+    }
+    if (r->change->rollback == s->at.rollback) return ST_OK;
+    r->change->rollback = s->at.rollback;
+    postpone(r->change);
+    if (*stays)
+        log_line(
+            LOG_WARN, "follow",
+            "a rollback has undone this configuration, so the earlier one continues; "
+            "restart with --set hot_start.mode=all to repeat the change");
+    return ST_OK;
+}
+
+/* Those of the newest pass whose configuration is not undone. */
+static size_t standing_lanes(const struct history *h)
+{
+    size_t i = h->n_events - 1;
+    while (i > 0 && h->events[i].dropped && !h->events[i].configures) i--;
+    return h->events[i].lanes;
+}
+
 static bool needs_stage(const struct pass_event *e)
 {
     return pass_event_trains(e) || e->configures;
@@ -323,15 +372,14 @@ static enum status plan(const struct follow_request *r, struct stage *s,
     const struct history *h = &s->history;
     size_t lanes = wanted_lanes(r, h);
     /* New lanes may not fit the old configuration. */
-    if (differences && r->change->active && h->n_events)
-        lanes = h->events[h->n_events - 1].lanes;
+    if (differences && r->change->active && h->n_events) lanes = standing_lanes(h);
     s->lanes = first ? first->lanes : lanes;
     bool postponed = differences && r->change->active;
-    s->changes = differences;
+    s->changes = differences && r->settings->hot_start.given;
     s->configures =
         first ? first->configures : !s->checkpoint || (differences && !postponed);
     if (!first && s->configures) s->next = s->end;
-    if (!first && differences && !r->change->files.n)
+    if (!first && differences && !postponed && !r->change->files.n)
         log_line(LOG_INFO, "follow", "the configuration changes with the next pass: %s",
                  differences);
     if (first && first->configures) {
@@ -359,7 +407,12 @@ enum status stage_plan(const struct follow_request *r, struct stage *out,
                      err));
     if (h->n_rollbacks) out->at.rollback = h->rollbacks[h->n_rollbacks - 1].n;
     TRY(compare_newest(h, out->checkpoint, r->settings, &differences, err));
-    enum status st = check_change(r, differences, err);
+    bool stays = false;
+    enum status st = differences ? postpone_undone(r, out, &stays, err) : ST_OK;
+    if (st == ST_OK && !stays) st = check_change(r, differences, err);
+    /* A new model would not exist before its first pass, which may be far off. */
+    if (differences && out->checkpoint && (r->requests_only || has_request(run_dir)))
+        postpone(r->change);
     if (st == ST_OK) st = plan(r, out, differences, err);
     mem_free(differences);
     return st;
@@ -496,6 +549,27 @@ enum status stage_await(struct stage *s, struct journal *journal, double seconds
     enum status st = text ? columns_of_json(text, &s->columns, err) : no_memory(err);
     json_decref(text);
     return st;
+}
+
+bool stage_yields(const struct stage *s, const char *run_dir)
+{
+    return s->changes && s->checkpoint && s->next == s->end && has_request(run_dir);
+}
+
+bool stage_idle_reason(struct stage *s, char out[PATH_MAX])
+{
+    const struct held_rows held = intake_held_rows(s->intake);
+    bool is_new = held.join != s->held.join || held.rows != s->held.rows;
+    s->held = held;
+    *out = '\0';
+    if (held.join)
+        snprintf(out, PATH_MAX, "rows wait for the %s %s",
+                 held.join->events.given ? "event log" : "side table",
+                 held.join->source.files.v[0]);
+    else if (held.rows)
+        snprintf(out, PATH_MAX, "%" PRIu64 " rows wait for more files to fill a pass",
+                 held.rows);
+    return is_new;
 }
 
 bool stage_is_over(struct stage *s, const struct follow_cfg *cfg)

@@ -53,6 +53,7 @@ struct stage {
     struct intake_item first_item;
     json_t *recorded, *uncarried, *files;
     bool *new_tasks;
+    struct held_rows held; /* as of stage_idle_reason() */
 };
 
 /* Deletes the checkpoints that a rollback has undone. ST_MISMATCH if the configuration has
@@ -75,6 +76,12 @@ enum status stage_start(struct stage *s, const struct follow_request *r,
  * the file of s->first_pass; or s->first_item is INTAKE_END. */
 enum status stage_await(struct stage *s, struct journal *journal, double seconds,
                         bool *ready, struct error *err) MUST_USE;
+/* Whether a stage that awaits its first pass should end, so that the earlier configuration can
+ * serve a request (requests.h). */
+bool stage_yields(const struct stage *s, const char *run_dir);
+/* Says why an idle stage has rows but no pass, or gives "". Returns whether that has changed
+ * since the last call. */
+bool stage_idle_reason(struct stage *s, char out[PATH_MAX]);
 /* Whether follow.stop_when_idle asks for the end. */
 bool stage_is_over(struct stage *s, const struct follow_cfg *cfg);
 

@@ -83,7 +83,11 @@ enum status versions_caught_up(struct follow_run *f, const struct version_offer 
     const json_t *last = journal_last(f->journal, "version");
     bool undone = last && journal_number(last, "n") < f->stage->at.rollback;
     if (!undone && is_of_this_step(f, last)) return publish_record(f, last, err);
-    if (undone || (offer->fit && f->run.state.step))
+    /* Even an unfit model must replace a version that has learnt from dropped passes. */
+    uint64_t n = journal_number(last, "n");
+    bool tainted =
+        undone && history_undoes(&f->stage->history, (struct journal_position){n, n});
+    if (tainted || (offer->fit && (undone || f->run.state.step)))
         return publish_new(f, f->last_trained, offer, err);
     return ST_OK;
 }

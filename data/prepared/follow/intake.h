@@ -12,12 +12,14 @@
 #include "data/prepared/follow/joins/carry.h"
 #include "data/prepared/follow/watch.h"
 
-/* A new configuration waits while the next files lack its columns, and the old one takes them. */
+/* A new configuration waits while the next files lack its columns, and the old one takes them.
+ * It also waits while the old one serves a request or the model of a rollback; `why` is empty then. */
 struct postponed_change {
     bool active;
     const struct settings *settings; /* the new ones */
     struct text_set files; /* that it has waited for; the last is the current one */
     struct error why;
+    uint64_t rollback; /* the record of the newest one that has postponed it, or 0 */
 };
 
 /* Everything that this points to is borrowed, and must not change meanwhile. */

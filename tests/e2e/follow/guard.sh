@@ -106,4 +106,9 @@ expect_exit 0 "the learning rate becomes far too high" \
     "${catch_up[@]}" --run-dir job --publish served "${tasks[@]}" --set train.optimizer.adam.lr=3
 check "a line says that the model is worse" grep -q 'the model after pass 33 is not published: task click has a loss' "$err"
 same "and no version is published" "$version" "$(newest_version served)"
+expect_exit 0 "a rollback to a model that was held back" "$MTPS" passes rollback job 34
+same "does not publish it" "$version" "$(newest_version served)"
+check "nor claims to" test "$(grep -c published "$out")" = 0
+expect_exit 0 "a rollback to before the change" "$MTPS" passes rollback job 33
+expect_exit 0 "lets the earlier learning rate continue" "${catch_up[@]}" --run-dir job --publish served "${tasks[@]:0:4}"
 finish

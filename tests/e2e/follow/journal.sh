@@ -110,6 +110,32 @@ request back '{"kind": "rollback", "pass": 8, "last": 9}'
 expect_exit 0 "a rollback across the new task" "${catch_up[@]}" --run-dir back "${like[@]}"
 trained_once "  drops these passes alone" back 1 900 1201 1500 1801 2100 2701 3000
 
+# ---- a rollback to before a new configuration
+served() { "$MTPS" predict -q --bundle "$1" -i logs/1.csv -o - | cksum; }
+undone=("${catch_up[@]}" --run-dir undone --publish undone.versions)
+"${undone[@]}" --set train.max_steps=18 -q >/dev/null
+old_scores=$(served undone.versions)
+"${undone[@]}" "${like[@]}" -q >/dev/null
+request undone '{"kind": "rollback", "pass": 7}'
+expect_exit 0 "a rollback of all passes of a new configuration" "${undone[@]}" "${like[@]}"
+same "  serves the earlier model" "$(served undone.versions)" "$old_scores"
+expect_exit 0 "  which continues with its own configuration" "${undone[@]}"
+same "  and has its bits" "$(digest undone)" "$whole"
+in_background "${follow[@]}" --run-dir undone "${like[@]}"
+until_true is_idle undone
+deliver next/99.csv 9901 9999
+until_true has_pass undone 11
+check "  until the next file repeats the change" grep -q '"pass":11,.*"config"' <(records undone pass)
+stop TERM
+rm -r logs/next
+cp -r whole waiting
+in_background "${follow[@]}" --run-dir waiting "${like[@]}" --set 'data.train.files=logs/[1-6].csv'
+until_true is_idle waiting
+request waiting '{"kind": "rollback", "pass": 6}'
+eventually "a job that awaits the first pass of a new configuration serves requests" test -e waiting/requests/r.answer
+stop TERM
+trained_once "  with the earlier one" waiting 1 1500
+
 # ---- a new column
 cp -r whole column
 hour 11

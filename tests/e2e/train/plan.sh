@@ -64,6 +64,9 @@ mkdir odd
 echo '{"state": "failed", "message": "\u001b[2Jgone", "step": 1, "time": 1}' >odd/status.json
 expect_exit 0 "top of a message with control characters" "$MTPS" top odd
 check "shows them as text" grep -qF '?[2Jgone' "$out"
+echo '{"state": "idle", "step": 12, "time": 1}' >odd/status.json
+echo '{"kind": "train", "step": 5}' >odd/metrics.jsonl
+check "top has the last step of an idle job" grep -q '^progress  *step 12 ' <("$MTPS" top odd)
 echo '{"state": ' >odd/status.json
 expect_error 65 'odd/status.json:[0-9]*: invalid JSON' "a state that was cut" "$MTPS" top odd
 expect_error 66 'not a run directory' "top of another folder" "$MTPS" top .
