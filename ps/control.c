@@ -6,6 +6,7 @@
 
 #include "common/base/mem.h"
 #include "common/base/os/memory_use.h"
+#include "common/net/key_order.h"
 #include "ps/server_impl.h"
 
 /* Rows of keys for evaluation: {dense wanted, tables, per table n and keys} ->
@@ -24,6 +25,7 @@ static enum status handle_pull(struct server *s, struct wire_reader *r,
         uint64_t n = wire_get(r);
         const uint64_t *keys = wire_get_array(r, n, sizeof *keys);
         if (r->bad) break;
+        TRY(key_order_check(keys, (size_t)n, err));
         wire_put(reply, n);
         size_t at = wire_put_room(reply, (size_t)n * s->tables[t].dim * sizeof(float));
         if (reply->failed) break;

@@ -171,7 +171,7 @@ enum status wire_send(const struct wire_pieces *p, struct transport *t, int peer
 /* Room for views, made once. What is decoded stays valid until the next decode
  * with the same room, and while the message does. */
 struct wire_room {
-    struct threads *threads; /* that share the widening of floats, or NULL; set it after the make */
+    struct threads *threads; /* that share the decoding, or NULL; set it after the make */
     size_t max_parts, n_tables;
     struct wire_part *parts; /* [max_parts] */
     struct wire_run *runs;   /* [max_parts, n_tables] */

@@ -4,6 +4,7 @@
 
 #include "common/net/copies.h"
 #include "common/base/mem.h"
+#include "common/net/key_order.h"
 #include "common/net/wire_impl.h"
 
 static const unsigned char zeros[8];
@@ -321,7 +322,7 @@ enum status wire_decode_step(const struct message *msg, const size_t *dims,
                               .n_dense = expect_dense,
                               .parts = room->parts,
                               .pulls = room->pulls};
-    return ST_OK;
+    return key_order_check_step(out, room->threads, err);
 }
 
 /* room->n_rows are as the message has them. True when some table's rows are narrow. */

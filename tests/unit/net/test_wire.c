@@ -1,18 +1,21 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
 
 #include "common/base/mem.h"
+#include "common/base/partition.h"
 #include "common/base/rng.h"
+#include "common/base/threads.h"
 #include "common/base/bfloat16.h"
 #include "common/net/wire.h"
 
-enum { TABLES = 2, DENSE = 5 };
+enum { TABLES = 2, DENSE = 5, MANY = 6000 };
 static const size_t dims[TABLES] = {3, 1};
-static const uint64_t keys[4] = {11, 22, 33, 44};
+static const uint64_t keys[4] = {11, 33, 44, 22}; /* in (bucket, key) order */
 static const uint32_t counts[4] = {1, 2, 3, 4};
 static const float floats[16] = {1, -2,  3,  -4,  5,  -6,  7,  -8,
                                  9, -10, 11, -12, 13, -14, 15, -16};
@@ -277,6 +280,61 @@ static void test_changed_bytes_never_crash(void **state)
     mem_free(data);
 }
 
+/* Decodes a message that pushes one list of keys and pulls another. */
+static enum status decode_keys(struct wire_keys push, struct wire_keys pull, struct threads *threads)
+{
+    static const uint32_t many_counts[MANY];
+    static const float many_floats[MANY];
+    const struct wire_run runs[TABLES] = {{0}, {push.n, push.keys, many_counts, many_floats}};
+    const struct wire_part part = {.dense = floats, .runs = runs};
+    const struct wire_keys pulls[TABLES] = {pull, {0}};
+    struct wire_step got, step = {.n_parts = 1, .n_tables = TABLES, .n_dense = DENSE, .parts = &part, .pulls = pulls};
+    struct wire_pieces pieces = {0};
+    struct wire_room room;
+    size_t bytes;
+    assert_int_equal(wire_encode_step(&step, dims, &pieces, NULL), ST_OK);
+    unsigned char *data = flatten(&pieces, &bytes);
+    assert_int_equal(wire_room_make(1, TABLES, &room, NULL), ST_OK);
+    room.threads = threads;
+    enum status st = wire_decode_step(&(struct message){data, bytes}, dims, DENSE, &room, &got, NULL);
+    wire_room_close(&room);
+    wire_pieces_close(&pieces);
+    mem_free(data);
+    return st;
+}
+
+static int compare_keys(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+    return partition_before(y, x) - partition_before(x, y);
+}
+
+/* A swapped or repeated key is found in pushes and pulls, also at the ends of a list and where
+ * the shares of two threads meet. */
+static void test_keys_out_of_order_are_refused(void **state)
+{
+    (void)state;
+    static uint64_t sorted[MANY], damaged[MANY];
+    const struct wire_keys good = {MANY, sorted}, bad = {MANY, damaged};
+    const size_t at[] = {0, 255, 256, MANY / 3 - 1, MANY / 3, 2 * MANY / 3 - 1, 2 * MANY / 3, MANY - 2};
+    struct threads *threads[2] = {NULL};
+    assert_int_equal(threads_create(3, &threads[1], NULL), ST_OK);
+    for (size_t i = 0; i < MANY; i++) sorted[i] = i;
+    qsort(sorted, MANY, sizeof *sorted, compare_keys);
+    for (size_t t = 0; t < 2; t++) {
+        assert_int_equal(decode_keys(good, good, threads[t]), ST_OK);
+        for (size_t i = 0; i < sizeof at / sizeof *at; i++)
+            for (size_t swap = 0; swap < 2; swap++) {
+                memcpy(damaged, sorted, sizeof sorted);
+                damaged[at[i]] = sorted[at[i] + 1];
+                if (swap) damaged[at[i] + 1] = sorted[at[i]];
+                assert_int_equal(decode_keys(bad, good, threads[t]), ST_PEER);
+                assert_int_equal(decode_keys(good, bad, threads[t]), ST_PEER);
+            }
+    }
+    threads_destroy(threads[1]);
+}
+
 /* Sizes near 2^64 do not wrap around. */
 static void test_huge_sizes_are_refused(void **state)
 {
@@ -450,6 +508,7 @@ int main(void)
         cmocka_unit_test(test_neighbouring_sections_become_one_piece),
         cmocka_unit_test(test_every_truncation_is_refused),
         cmocka_unit_test(test_changed_bytes_never_crash),
+        cmocka_unit_test(test_keys_out_of_order_are_refused),
         cmocka_unit_test(test_huge_sizes_are_refused),
         cmocka_unit_test(test_foreign_messages_are_named),
         cmocka_unit_test(test_failures_travel),

@@ -318,6 +318,27 @@ static void test_protocol_errors_are_refused(void **state)
     job_stop(&j);
 }
 
+/* Shards find their keys of a read-only pull by bisection. */
+static void test_pull_out_of_order_is_refused(void **state)
+{
+    (void)state;
+    struct toy t;
+    toy_make(&t, 10);
+    struct job j;
+    struct toy_state got;
+    struct error err;
+    job_start(&j, &t, 1, 3);
+    toy_state_make(&t, &got);
+    struct client *c = job_client(&j);
+    const uint64_t swapped[] = {t.keys[0][TOY_KEYS - 1], t.keys[0][0]};
+    const struct wire_keys keys[TOY_TABLES] = {{2, swapped}};
+    assert_int_equal(client_pull(c, keys, got.rows, NULL, &err), ST_PEER);
+    assert_non_null(strstr(err.text, "out of order"));
+    client_destroy(c);
+    toy_state_close(&got);
+    job_stop(&j);
+}
+
 /* Warm steps allocate nothing, on the client's side nor on the server's. */
 static void test_warm_step_allocates_nothing(void **state)
 {
@@ -460,6 +481,7 @@ int main(void)
         cmocka_unit_test(test_overflow_in_the_join_is_an_error),
         cmocka_unit_test(test_pull_inserts_nothing),
         cmocka_unit_test(test_protocol_errors_are_refused),
+        cmocka_unit_test(test_pull_out_of_order_is_refused),
         cmocka_unit_test(test_warm_step_allocates_nothing),
         cmocka_unit_test(test_dense_get_and_put),
         cmocka_unit_test(test_step_number_goes_on_after_a_hot_start),

@@ -1,0 +1,14 @@
+/* Checks the order of keys that came from another process. Threads find their shares of a list
+ * by that order, and index memory with what they find. */
+#ifndef MTPS_NET_KEY_ORDER_H
+#define MTPS_NET_KEY_ORDER_H
+
+#include "common/net/wire.h"
+
+/* Both fail with ST_PEER unless every list is strictly increasing in (bucket, key) order. */
+enum status key_order_check(const uint64_t *keys, size_t n, struct error *err) MUST_USE;
+/* `threads` share the work, and may be NULL. */
+enum status key_order_check_step(const struct wire_step *m, struct threads *threads,
+                                 struct error *err) MUST_USE;
+
+#endif
