@@ -250,6 +250,13 @@ static void reduce_phase(void *arg, size_t thread)
                  threads_size(t->spec.threads));
 }
 
+/* A single lane has nothing to sum. Its rows are rounded when the message is packed, but the
+ * message to a server in this process is never packed. */
+static bool needs_reduce(const struct trainer *t)
+{
+    return t->n_local > 1 || (t->bf16 && client_is_local(t->spec.client));
+}
+
 /* ---- steps ---- */
 
 /* Seconds since start, without waits for the reader: these go to times.read. */
@@ -430,7 +437,7 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
         message.flags |= WIRE_NONFINITE;
     } else if (t->n_local) {
         start = clock_seconds();
-        if (t->n_local > 1) threads_run(t->spec.threads, "reduce", reduce_phase, t);
+        if (needs_reduce(t)) threads_run(t->spec.threads, "reduce", reduce_phase, t);
         message.parts = lanes_parts(t->lanes, slot, t->grads, (float *const *const *)t->row_grads, &message.n_parts);
         t->times.keys += clock_seconds() - start;
     }

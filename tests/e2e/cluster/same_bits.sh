@@ -84,6 +84,11 @@ if [ "${1:-}" = late ]; then
         same "and after an interruption" "$want" "$(digest "$work/late-$n-parts")"
     done
     check "they are different models" test "$(for i in 1 2 3; do digest "$work/late-$i"; done | sort -u | wc -l)" = 3
+    sets=(--set train.lanes=1 --set cluster.wire=bf16 --set train.max_steps=3)
+    train lane "${sets[@]}"
+    start=(ranks 2)
+    train lane-2 "${sets[@]}"
+    same "one process rounds a single lane as the wire does" "$(digest "$work/lane")" "$(digest "$work/lane-2")"
     sets=(--set train.staleness=2 --set train.fresh_steps=3 --set 'model.balance={dwa: {window: 4}}')
     start=()
     train quiet "${sets[@]}" --set checkpoint.every=never
