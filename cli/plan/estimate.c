@@ -174,6 +174,7 @@ static const char *size_text(uint64_t bytes, char out[32])
 void estimate_print(const struct estimate *e, const struct session *s, size_t servers,
                     size_t workers, const char *run_dir)
 {
+    size_t lanes = s->spec.settings->train.lanes;
     char a[32], b[32];
     printf("%-24s %6s %14s %12s %12s\n", "table", "dim", "rows", "memory", "checkpoint");
     for (size_t t = 0; t < e->n; t++)
@@ -181,9 +182,9 @@ void estimate_print(const struct estimate *e, const struct session *s, size_t se
                (unsigned long long)e->tables[t].rows, size_text(e->tables[t].memory, a),
                size_text(e->tables[t].file, b));
     printf("dense parameters  %llu\n", (unsigned long long)e->n_params);
-    printf("steps             %llu of %zu rows, %zu lanes\n",
+    printf("steps             %llu of %zu rows, %zu lane%s\n",
            (unsigned long long)session_total_steps(s), s->spec.settings->train.batch_size,
-           s->spec.settings->train.lanes);
+           lanes, lanes == 1 ? "" : "s");
     printf("layout            %zu servers, %zu workers\n", servers, workers);
     printf("a server          about %s\n", size_text((e->memory + e->step) / servers, a));
     printf("a worker          about %s, plus the reader's row buffer\n",
