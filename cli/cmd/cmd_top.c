@@ -214,7 +214,7 @@ static enum status show(const char *dir, struct error *err)
     json_decref(status);
     json_t *lines[] = {latest.train, latest.valid,  latest.eval,  attempt,
                        latest.pass,  latest.learnt, latest.aside, latest.version};
-    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) json_decref(lines[i]);
+    for (size_t i = 0; i < sizeof lines / sizeof(json_t *); i++) json_decref(lines[i]);
     return ST_OK;
 }
 

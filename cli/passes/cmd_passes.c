@@ -50,7 +50,8 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_TIMEOUT:
         if (!number_seconds(arg, &a->request.timeout_s))
-            argp_error(state, "--timeout: '%s' is not a duration, such as 30s or 10min", arg);
+            argp_error(state, "--timeout: '%s' is not a duration, such as 30s or 10min",
+                       arg);
         return 0;
     case ARGP_KEY_ARG:
         parse_word(a, arg, state);
@@ -61,19 +62,25 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp_option options[] = {
-    {"findings", KEY_FINDINGS, NULL, 0, "list: leave out the passes that were learnt as usual", 0},
+    {"findings", KEY_FINDINGS, NULL, 0,
+     "list: leave out the passes that were learnt as usual", 0},
     {"last", KEY_LAST, "PASS", 0,
-     "rollback: the last pass to drop; later ones are learnt again (default: the newest)", 0},
+     "rollback: the last pass to drop; later ones are learnt again (default: the newest)",
+     0},
     {"queue", KEY_QUEUE, NULL, 0,
-     "only leave the request for the job, for example if the model does not fit on this host", 0},
-    {"timeout", KEY_TIMEOUT, "TIME", 0, "how long to wait for a running job (default: 10min)", 0},
+     "only leave the request for the job, for example if the model does not fit on this "
+     "host",
+     0},
+    {"timeout", KEY_TIMEOUT, "TIME", 0,
+     "how long to wait for a running job (default: 10min)", 0},
     {0}};
 static const struct argp_child children[] = {{&cli_plain_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {
     options,
     parse,
     "list RUN\naccept RUN PASS\nrollback RUN PASS",
-    "List, accept or roll back the passes of a job that follows a log. The job may be running "
+    "List, accept or roll back the passes of a job that follows a log. The job may be "
+    "running "
     "or stopped.\v"
     "list      show each pass with the guard's verdict and its version\n"
     "accept    train on a pass that was set aside or rolled back\n"
@@ -97,9 +104,10 @@ static enum status check(const struct args *a, struct error *err)
     if (a->last && strcmp(a->verb, "rollback") != 0)
         return error_set(err, ST_USAGE, "--last applies only to rollback");
     if (a->last && a->last < a->pass)
-        return error_set(err, ST_USAGE, "--last %" PRIu64 " is before pass %" PRIu64, a->last,
-                         a->pass);
-    if (a->findings && !lists) return error_set(err, ST_USAGE, "--findings applies only to list");
+        return error_set(err, ST_USAGE, "--last %" PRIu64 " is before pass %" PRIu64,
+                         a->last, a->pass);
+    if (a->findings && !lists)
+        return error_set(err, ST_USAGE, "--findings applies only to list");
     if (journal_exists(a->request.run_dir)) return ST_OK;
     error_set(err, ST_NOINPUT, "%s: has no journal", a->request.run_dir);
     return error_hint(err, ST_NOINPUT, "name the run directory of a job with --follow");
@@ -114,7 +122,8 @@ struct outcome {
 static enum status note_outcome(void *outcome, json_t *record, UNUSED struct error *err)
 {
     struct outcome *o = outcome;
-    if (journal_is(record, o->args->verb) && journal_number(record, "pass") == o->args->pass)
+    if (journal_is(record, o->args->verb) &&
+        journal_number(record, "pass") == o->args->pass)
         *o = (struct outcome){o->args, journal_number(record, "last"), 0};
     if (journal_is(record, "version")) o->version = journal_number(record, "version");
     return ST_OK;

@@ -32,8 +32,8 @@ static enum status post(struct letter *l, json_t *body, struct error *err)
     if (!text) return mem_error(err, "a request", sizeof stem);
     snprintf(stem, sizeof stem, "%s/" REQUEST_FOLDER, l->run_dir);
     enum status st = file_mkdirs(stem, err);
-    snprintf(stem, sizeof stem, "%s/" REQUEST_FOLDER "/%016" PRIu64 "-%08" PRIx32, l->run_dir,
-             (uint64_t)(clock_unix_seconds() * 1e6), unique_number());
+    snprintf(stem, sizeof stem, "%s/" REQUEST_FOLDER "/%016" PRIu64 "-%08" PRIx32,
+             l->run_dir, (uint64_t)(clock_unix_seconds() * 1e6), unique_number());
     snprintf(l->request, sizeof l->request, "%s.json", stem);
     snprintf(l->answer, sizeof l->answer, "%s.answer", stem);
     if (st == ST_OK) st = file_write_atomic(l->request, text, strlen(text), err);
@@ -43,7 +43,8 @@ static enum status post(struct letter *l, json_t *body, struct error *err)
 
 /* ---- without a running job ---- */
 
-static enum status note_directory(void *directory, json_t *record, UNUSED struct error *err)
+static enum status note_directory(void *directory, json_t *record,
+                                  UNUSED struct error *err)
 {
     if (journal_is(record, "snapshot"))
         record = json_object_get(json_object_get(record, "last"), "start");
@@ -65,8 +66,8 @@ static enum status enter_job_directory(const struct letter *l, struct error *err
 }
 
 /* Only the child stays in the job's folder. */
-static enum status start_job(const struct letter *l, const struct child_spec *job, pid_t *pid,
-                             struct error *err)
+static enum status start_job(const struct letter *l, const struct child_spec *job,
+                             pid_t *pid, struct error *err)
 {
     int here = open(".", O_PATH | O_CLOEXEC);
     if (here < 0) return error_set(err, ST_IO, "the current folder: %s", strerror(errno));
@@ -82,11 +83,14 @@ static enum status run_job(struct letter *l, struct error *err)
 {
     char config[PATH_MAX + 16];
     snprintf(config, sizeof config, "%s/config.yaml", l->run_dir);
-    const char *argv[] = {"mtps",      "train",    "--requests-only",
-                          "-c",        config,     "--run-dir",
-                          l->run_dir,  l->spec->verbose ? NULL : "-q", NULL};
-    const struct child_spec job = {
-        .argv = argv, .program = CHILD_SELF, .out.path = "/dev/null", .death_signal = SIGTERM};
+    const char *argv[] = {
+        "mtps", "train",     "--requests-only", "-c",
+        config, "--run-dir", l->run_dir,        l->spec->verbose ? NULL : "-q",
+        NULL};
+    const struct child_spec job = {.argv = argv,
+                                   .program = CHILD_SELF,
+                                   .out.path = "/dev/null",
+                                   .death_signal = SIGTERM};
     pid_t pid = 0;
     log_line(LOG_INFO, "passes", "the job is not running, so its model is loaded here");
     TRY(start_job(l, &job, &pid, err));
@@ -97,7 +101,8 @@ static enum status run_job(struct letter *l, struct error *err)
     for (int i = 1; i < ST_COUNT; i++)
         if (status_exit_code((enum status)i) == end.code) st = (enum status)i;
     if (child_check(end, "mtps train", st, err) == ST_OK) return ST_OK;
-    return error_hint(err, st, "the request is kept, and the job carries it out when it starts");
+    return error_hint(err, st,
+                      "the request is kept, and the job carries it out when it starts");
 }
 
 /* ---- answers ---- */
@@ -107,12 +112,14 @@ static enum status read_answer(const struct letter *l, struct error *err)
     json_t *answer = json_load_file(l->answer, 0, NULL);
     enum status st = ST_OK;
     unlink(l->answer);
-    if (!answer) st = error_set(err, ST_IO, "%s: the job's answer cannot be read", l->answer);
+    if (!answer)
+        st = error_set(err, ST_IO, "%s: the job's answer cannot be read", l->answer);
     if (*journal_text(answer, "error")) {
         error_set(err, ST_USAGE, "%s", journal_text(answer, "error"));
         const char *hint = journal_text(answer, "hint");
         st = *hint ? error_hint(err, ST_USAGE, "%s", hint)
-                   : error_hint(err, ST_USAGE, "see 'mtps passes list %s'", l->spec->run_dir);
+                   : error_hint(err, ST_USAGE, "see 'mtps passes list %s'",
+                                l->spec->run_dir);
     }
     json_decref(answer);
     return st;
@@ -125,7 +132,8 @@ static enum status await_answer(struct letter *l, struct error *err)
         if (l->ran_job || clock_seconds() > deadline) {
             error_set(err, ST_BUSY, "%s: the job has not carried out the request yet",
                       l->spec->run_dir);
-            return error_hint(err, ST_BUSY, "the request is kept; 'mtps top %s' shows the job",
+            return error_hint(err, ST_BUSY,
+                              "the request is kept; 'mtps top %s' shows the job",
                               l->spec->run_dir);
         }
         if (lock_is_held(l->run_dir))
@@ -136,7 +144,8 @@ static enum status await_answer(struct letter *l, struct error *err)
     return read_answer(l, err);
 }
 
-enum status pass_request_send(const struct pass_request *r, json_t *body, struct error *err)
+enum status pass_request_send(const struct pass_request *r, json_t *body,
+                              struct error *err)
 {
     struct letter l = {.spec = r};
     if (!realpath(r->run_dir, l.run_dir)) {

@@ -239,7 +239,8 @@ static enum status read_passes(const char *run_dir, json_t *passes, json_t *find
     json_array_foreach(found, i, line)
     {
         if (has_finding(line)) json_array_append(findings, line);
-        if (json_array_size(findings) > RUN_SUMMARY_MAX_WARNINGS) json_array_remove(findings, 0);
+        if (json_array_size(findings) > RUN_SUMMARY_MAX_WARNINGS)
+            json_array_remove(findings, 0);
     }
     json_array_extend(passes, found);
     json_decref(found);
@@ -275,10 +276,11 @@ enum status run_summary(const char *run_dir, json_t **out, struct error *err)
     json_t *status = read_object(run_dir, "status.json", warnings);
     json_t *result = read_object(run_dir, "result.json", warnings);
     json_t *environment = read_object(run_dir, "environment.json", warnings);
-    *out = json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name",
-                     text_json(run_dir), "status", status, "result", result,
-                     "environment", environment, "lines", lines, "checkpoints",
-                     checkpoints, "config", config, "warnings", warnings, "passes", passes, "findings", findings);
+    *out =
+        json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name",
+                  text_json(run_dir), "status", status, "result", result, "environment",
+                  environment, "lines", lines, "checkpoints", checkpoints, "config",
+                  config, "warnings", warnings, "passes", passes, "findings", findings);
     if (st == ST_OK && !*out) st = mem_error(err, "report", 1);
     if (st != ST_OK) json_decref(*out);
     return st;

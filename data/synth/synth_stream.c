@@ -5,7 +5,7 @@
 #include "data/synth/synth_random.h"
 
 enum { CATEGORIES = 20, DEVICES = 4, OLD_ITEMS = 1000, DAY = 24, HOUR = 3600 };
-enum { OLDEST_HOURS = 10 * DAY };        /* of an item that fades */
+enum { OLDEST_HOURS = 10 * DAY };         /* of an item that fades */
 static const uint64_t START = 1767225600; /* 2026-01-01 00:00 UTC */
 static const double OLD_SHARE = 0.2, MEAN_AGE_HOURS = 16;
 static const double biases[SYNTH_STREAM_TASKS] = {-1.4, -3.3, -2};
@@ -59,22 +59,24 @@ static double effect(const struct synth_stream_spec *s, enum effect kind, uint64
 {
     struct rng r = stream_of(s, kind);
     uint32_t shared = set * (SYNTH_STREAM_TASKS + 1);
-    return M_SQRT1_2 * (synth_normal(&r, id, shared) + synth_normal(&r, id, shared + 1 + task));
+    return M_SQRT1_2 *
+           (synth_normal(&r, id, shared) + synth_normal(&r, id, shared + 1 + task));
 }
 
-static double drifting_effect(const struct synth_stream_spec *s, enum effect kind, uint64_t id,
-                              uint32_t task, uint64_t hour)
+static double drifting_effect(const struct synth_stream_spec *s, enum effect kind,
+                              uint64_t id, uint32_t task, uint64_t hour)
 {
     double turns = s->drift * (double)hour / DAY / (2 * M_PI);
     return wave(turns) * effect(s, kind, id, task, 0) +
            wave(turns - 0.25) * effect(s, kind, id, task, 1);
 }
 
-static double logit_of(const struct synth_stream_spec *s, const struct synth_stream_row *row,
-                       uint32_t task, uint64_t hour)
+static double logit_of(const struct synth_stream_spec *s,
+                       const struct synth_stream_row *row, uint32_t task, uint64_t hour)
 {
     double length = fmath_log2((double)row->length / 60);
-    return biases[task] + s->rhythm * time_of_day(hour) - (task == 2 ? 0.6 : 0.1) * length +
+    return biases[task] + s->rhythm * time_of_day(hour) -
+           (task == 2 ? 0.6 : 0.1) * length +
            0.9 * effect(s, OF_ITEM, row->item, task, 0) +
            0.6 * drifting_effect(s, OF_USER, row->user, task, hour) +
            0.5 * drifting_effect(s, OF_CATEGORY, row->category, task, hour) +

@@ -75,7 +75,8 @@ static enum status count_lists(struct carried *c, const struct data_cfg *data,
     TRY(arena_status(&c->lists, "statistics of lists", err));
     for (size_t j = 0; j < data->n_joins; j++)
         if (data->joins[j].source.items.given)
-            TRY(lists_count(data, j, &c->lists, &session->lists[session->n_lists++], err));
+            TRY(lists_count(data, j, &c->lists, &session->lists[session->n_lists++],
+                            err));
     return ST_OK;
 }
 

@@ -33,6 +33,7 @@ enum status carried_evict(struct carried *c, const struct session *session,
 /* Appends up to two arrays for a checkpoint, valid until the next call, and gives the session the
  * statistics of the current side tables' lists. No checkpoint may be on its way. */
 enum status carried_list(struct carried *c, struct session *session,
-                         struct named_array *arrays, size_t *n, struct error *err) MUST_USE;
+                         struct named_array *arrays, size_t *n,
+                         struct error *err) MUST_USE;
 
 #endif

@@ -38,8 +38,8 @@ void seen_add_pass(struct seen *m, uint64_t pass, const struct row_sketch *s);
 
 struct overlap {
     uint64_t pass; /* the earlier pass that has most of the rows */
-    double share;  /* of the distinct rows; 0 unless it is far more than chance explains */
-    bool same;     /* both have exactly the same rows and labels */
+    double share; /* of the distinct rows; 0 unless it is far more than chance explains */
+    bool same;    /* both have exactly the same rows and labels */
 };
 struct overlap seen_overlap(const struct seen *m, const struct row_sketch *s);
 

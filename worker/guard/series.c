@@ -13,7 +13,8 @@ struct choice {
 };
 static const struct choice scatters[] = {{0, 0.3},     {0.03, 0.3},  {0.07, 0.25},
                                          {0.15, 0.12}, {0.3, 0.028}, {0.8, 0.002}};
-static const struct choice drifts[] = {{0.003, 0.4}, {0.02, 0.3}, {0.05, 0.2}, {0.12, 0.1}};
+static const struct choice drifts[] = {
+    {0.003, 0.4}, {0.02, 0.3}, {0.05, 0.2}, {0.12, 0.1}};
 static const struct choice clusterings[] = {{1, 0.5}, {1.6, 0.35}, {3, 0.13}, {8, 0.02}};
 enum {
     N_SCATTERS = sizeof scatters / sizeof *scatters,
@@ -96,11 +97,11 @@ static struct filter make_filter(size_t index, struct units u)
     struct choice scatter = scatters[index % N_SCATTERS],
                   drift = drifts[index / N_SCATTERS % N_DRIFTS],
                   clustering = clusterings[index / N_SCATTERS / N_DRIFTS];
-    return (struct filter){
-        .scatter = scatter.size * scatter.size * u.scale * u.scale,
-        .drift = drift.size * drift.size * u.scale * u.scale,
-        .sampling = clustering.size * u.variance,
-        .log_weight = fmath_log(scatter.prior * drift.prior * clustering.prior)};
+    return (struct filter){.scatter = scatter.size * scatter.size * u.scale * u.scale,
+                           .drift = drift.size * drift.size * u.scale * u.scale,
+                           .sampling = clustering.size * u.variance,
+                           .log_weight =
+                               fmath_log(scatter.prior * drift.prior * clustering.prior)};
 }
 
 /* P(Z > z) of a standard normal, within 10 % (Boyd's bound on Mills' ratio). */
@@ -117,15 +118,16 @@ static double divergence_term(double observed, double expected)
 
 /* The distance of the next value from the level, in standard deviations. A share uses the
  * binomial deviance, because a few positives are far from normally distributed. */
-static double distance(const struct filter *f, const struct series *s, enum series_kind kind,
-                       struct units u, struct point next)
+static double distance(const struct filter *f, const struct series *s,
+                       enum series_kind kind, struct units u, struct point next)
 {
     double variance = f->variance + f->drift * (next.turn - s->points[s->n - 1].turn) +
                       noise_of(f, next);
     double value = (double)next.value;
     if (kind != SERIES_SHARE) return fabs(value - f->level) / sqrt(variance);
     double level = fmin(fmax(f->level, u.least), 1 - u.least);
-    double divergence = divergence_term(value, level) + divergence_term(1 - value, 1 - level);
+    double divergence =
+        divergence_term(value, level) + divergence_term(1 - value, 1 - level);
     return sqrt(fmax(2 * divergence * u.variance / variance, 0));
 }
 

@@ -75,7 +75,8 @@ static void add_pass(void *lines, const struct run_log_line *line)
 {
     if (strcmp(line->kind, "pass") != 0) return;
     size_t n = json_array_size(lines);
-    while (n && undoes(line->json, json_array_get(lines, n - 1))) json_array_remove(lines, --n);
+    while (n && undoes(line->json, json_array_get(lines, n - 1)))
+        json_array_remove(lines, --n);
     json_array_append(lines, line->json);
 }
 

@@ -25,7 +25,7 @@ static void (*run_blas)(const struct gemm *g);
 static const struct gemm_kernels *fastest(void)
 {
     const struct gemm_kernels *const *kernels = gemm_kernels_all;
-    while (!(*kernels)->runs_here()) kernels++;
+    while (kernels[1] != NULL && !kernels[0]->runs_here()) kernels++;
     return *kernels;
 }
 

@@ -77,8 +77,8 @@ struct file_progress log_file_progress(const char *path)
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0) return p;
     p.has_writer = has_writer(fd);
-    p.ends_within_line =
-        !fstat(fd, &info) && info.st_size > 0 && ends_within_line(fd, (uint64_t)info.st_size);
+    p.ends_within_line = !fstat(fd, &info) && info.st_size > 0 &&
+                         ends_within_line(fd, (uint64_t)info.st_size);
     close(fd);
     return p;
 }

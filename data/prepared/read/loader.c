@@ -14,7 +14,8 @@ struct loader {
 struct load {
     struct loader *loader;
     const struct block_order *order;
-    const uint64_t *before; /* selected rows before each block of the load, and after the last */
+    const uint64_t
+        *before; /* selected rows before each block of the load, and after the last */
     uint64_t first, end;
     struct store *store;
 };
@@ -67,6 +68,7 @@ enum status loader_load(struct loader *l, const struct block_order *o, uint64_t 
     size_t block = block_order_find(l->d, o, first);
     size_t n_blocks = block_order_find(l->d, o, end - 1) + 1 - block;
     struct load load = {l, o, before + block, first, end, store};
-    if (l->n_threads == 1 || n_blocks <= FEW_BLOCKS) return load_rows(&load, 0, first, end, err);
+    if (l->n_threads == 1 || n_blocks <= FEW_BLOCKS)
+        return load_rows(&load, 0, first, end, err);
     return parallel_for(l->n_threads, n_blocks, load_block, &load, err);
 }

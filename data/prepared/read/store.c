@@ -28,7 +28,7 @@ struct store_writer {
     size_t next; /* row */
     struct field *fields;
     size_t n_fields, max_fields;
-    uint64_t *keys; /* of bucketized numbers */
+    uint64_t *keys;  /* of bucketized numbers */
     uint32_t *words; /* of levels and dense columns */
     size_t max_keys, max_words;
 };
@@ -158,7 +158,8 @@ static uint32_t *take_words(struct store *s, size_t n)
 {
     uint32_t *words = NULL;
     pthread_mutex_lock(&s->lock);
-    for (; s->block < s->n_blocks && s->used_words + n > s->blocks[s->block].n; s->block++)
+    for (; s->block < s->n_blocks && s->used_words + n > s->blocks[s->block].n;
+         s->block++)
         s->used_words = 0;
     if (s->block < s->n_blocks || add_block(s, n)) {
         words = s->blocks[s->block].words + s->used_words;
@@ -169,7 +170,8 @@ static uint32_t *take_words(struct store *s, size_t n)
 }
 
 /* Gives each row of the slice the memory of its record. */
-static bool place_rows(struct store *s, const struct page_slice *slice, uint32_t **records)
+static bool place_rows(struct store *s, const struct page_slice *slice,
+                       uint32_t **records)
 {
     const struct schema *schema = s->record->schema;
     size_t sizes[PAGE_ROWS], total = 0;
@@ -178,7 +180,8 @@ static bool place_rows(struct store *s, const struct page_slice *slice, uint32_t
         const uint32_t *starts = page_starts(slice->page, m);
         size_t item_words = record_item_words(&schema->features[schema->plan->multi[m]]);
         for (size_t i = 0; i < slice->n; i++)
-            sizes[i] += item_words * (starts[slice->rows[i] + 1] - starts[slice->rows[i]]);
+            sizes[i] +=
+                item_words * (starts[slice->rows[i] + 1] - starts[slice->rows[i]]);
     }
     for (size_t i = 0; i < slice->n; i++) total += sizes[i];
     uint32_t *next = total <= UINT32_MAX ? take_words(s, total) : NULL;
@@ -226,12 +229,15 @@ static void list_key_fields(struct store_writer *w, const struct page *p)
         if (!r->bucket_keys[id]) continue;
         for (size_t v = 0; v < c->n_values; v++) {
             float x = c->numbers[v];
-            keys[v] = r->bucket_keys[id][isnan(x) ? n : fit_bucket(r->fit->borders[f], n - 1, x)];
+            keys[v] =
+                r->bucket_keys[id]
+                              [isnan(x) ? n : fit_bucket(r->fit->borders[f], n - 1, x)];
         }
         c->keys = keys;
         keys += c->n_values;
     }
-    if (r->group < r->row) add_field(w, &p->columns[p->layout->group], r->group, KEY_WORDS);
+    if (r->group < r->row)
+        add_field(w, &p->columns[p->layout->group], r->group, KEY_WORDS);
 }
 
 static void list_word_fields(struct store_writer *w, const struct page *p)
@@ -241,14 +247,16 @@ static void list_word_fields(struct store_writer *w, const struct page *p)
     _Static_assert((uint32_t)SET_NONE == (uint32_t)ONE_HOT_NONE,
                    "an unknown level is none");
     for (size_t o = 0; o < r->schema->n_one_hot; o++) {
-        struct column *c = add_field(w, &p->columns[p->layout->levels + o], r->levels + o, 1);
+        struct column *c =
+            add_field(w, &p->columns[p->layout->levels + o], r->levels + o, 1);
         for (size_t v = 0; v < c->n_values; v++)
             words[v] = key_set_find(&r->level_keys[o], c->keys[v]);
         c->words = words;
         words += c->n_values;
     }
     for (size_t k = 0; k < r->schema->n_dense; k++) {
-        struct column *c = add_field(w, &p->columns[p->layout->numbers + k], r->dense + k, 1);
+        struct column *c =
+            add_field(w, &p->columns[p->layout->numbers + k], r->dense + k, 1);
         for (size_t v = 0; v < c->n_values; v++) {
             float x = fit_transform(&r->fit->columns[k], c->numbers[v]);
             memcpy(&words[v], &x, sizeof x);
@@ -270,8 +278,8 @@ struct tile {
     size_t n;
 };
 
-ALWAYS_INLINE void copy_cells(const struct tile *tile, const struct field *f, size_t words,
-                              size_t code_bytes)
+ALWAYS_INLINE void copy_cells(const struct tile *tile, const struct field *f,
+                              size_t words, size_t code_bytes)
 {
     /* These are copies, which the records cannot alias. */
     const struct tile t = *tile;
@@ -288,10 +296,18 @@ ALWAYS_INLINE void copy_cells(const struct tile *tile, const struct field *f, si
 ALWAYS_INLINE void copy_field(const struct tile *t, const struct field *f, size_t words)
 {
     switch (f->column.code_bytes) {
-    case 0: copy_cells(t, f, words, 0); break;
-    case 1: copy_cells(t, f, words, 1); break;
-    case 2: copy_cells(t, f, words, 2); break;
-    default: copy_cells(t, f, words, 4); break;
+    case 0:
+        copy_cells(t, f, words, 0);
+        break;
+    case 1:
+        copy_cells(t, f, words, 1);
+        break;
+    case 2:
+        copy_cells(t, f, words, 2);
+        break;
+    default:
+        copy_cells(t, f, words, 4);
+        break;
     }
 }
 
@@ -336,7 +352,8 @@ static void multiply_labels(const struct record *r, uint32_t *record)
     }
 }
 
-static void copy_tile(const struct store_writer *w, const struct page_slice *s, size_t first)
+static void copy_tile(const struct store_writer *w, const struct page_slice *s,
+                      size_t first)
 {
     const struct record *r = w->store->record;
     const struct tile t = {s->page, s->rows + first, w->store->rows + w->next + first,
@@ -365,7 +382,8 @@ enum status store_add(void *writer, const struct page_slice *rows, struct error 
     struct store_writer *w = writer;
     struct store *s = w->store;
     if (!place_rows(s, rows, s->rows + w->next) || !reserve_fields(w, rows->page))
-        return mem_error(err, "rows in memory", s->n * s->record->lists * sizeof(uint32_t));
+        return mem_error(err, "rows in memory",
+                         s->n * s->record->lists * sizeof(uint32_t));
     list_key_fields(w, rows->page);
     list_word_fields(w, rows->page);
     for (size_t first = 0; first < rows->n; first += TILE) copy_tile(w, rows, first);

@@ -117,7 +117,8 @@ static void pack_distinct(struct choice *c, struct buffer *out)
 }
 
 enum status layout_choose_among(const struct raw_columns *columns,
-                                const struct data_cfg *data, const struct source_cfg *source,
+                                const struct data_cfg *data,
+                                const struct source_cfg *source,
                                 const struct keep_request *keep, struct buffer *out,
                                 struct error *err)
 {

@@ -50,7 +50,8 @@ enum status layout_choose_kept(const struct schema *s, const struct source_cfg *
                                struct error *err) MUST_USE;
 /* The same for a source whose columns are known. */
 enum status layout_choose_among(const struct raw_columns *columns,
-                                const struct data_cfg *data, const struct source_cfg *source,
+                                const struct data_cfg *data,
+                                const struct source_cfg *source,
                                 const struct keep_request *keep, struct buffer *out,
                                 struct error *err) MUST_USE;
 /* Unpacks that list, whose bytes stay borrowed. Close the layout also after a failure. */

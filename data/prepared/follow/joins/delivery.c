@@ -59,7 +59,8 @@ enum status delivery_copy(struct delivery *d, bool only_taken, struct error *err
         struct moment_list *to = &d->copy[i];
         TRY(ARRAY_NEED(to->v, to->capacity, d->lists[i].n + 1, "times of rows", err));
         to->n = 0;
-        for (size_t f = 0, first = 0; f < d->n_files; first = d->ends[f++ * d->n_lists + i]) {
+        for (size_t f = 0, first = 0; f < d->n_files;
+             first = d->ends[f++ * d->n_lists + i]) {
             size_t n = d->ends[f * d->n_lists + i] - first;
             if (!n || (only_taken && !d->taken[f])) continue;
             memcpy(to->v + to->n, d->lists[i].v + first, n * sizeof *to->v);

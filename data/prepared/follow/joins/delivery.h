@@ -23,7 +23,8 @@ void delivery_close(struct delivery *d);
 enum status delivery_scan(struct delivery *d, const json_t *files, size_t n_counters,
                           struct moment_scan *scan, struct error *err) MUST_USE;
 /* Sets d->copy to the moments of all files, or of those that were taken. */
-enum status delivery_copy(struct delivery *d, bool only_taken, struct error *err) MUST_USE;
+enum status delivery_copy(struct delivery *d, bool only_taken,
+                          struct error *err) MUST_USE;
 /* The span of data.time in d->copy, as of moments_span(). */
 enum status delivery_span(const struct delivery *d, double slack, double limit,
                           struct time_span *out, struct error *err) MUST_USE;

@@ -39,11 +39,12 @@ enum status event_log_sample(const struct event_log *l, const char **path,
 
 /* The Unix time until which rows of these times wait, if they arrived at `arrival`. It is 0 once
  * the log has passed them. */
-double event_log_due(const struct event_log *l, const json_t *state, struct time_span rows,
-                     double arrival);
+double event_log_due(const struct event_log *l, const json_t *state,
+                     struct time_span rows, double arrival);
 /* Gives the change to the ledger after which it has the events of these rows. */
-enum status event_log_plan(struct event_log *l, const json_t *state, struct time_span rows,
-                           json_t **change, struct error *err) MUST_USE;
+enum status event_log_plan(struct event_log *l, const json_t *state,
+                           struct time_span rows, json_t **change,
+                           struct error *err) MUST_USE;
 
 /* Creates the table, with the columns that the layout reads. It must precede planning. */
 enum status event_log_bind(struct event_log *l, const struct layout *layout,
@@ -54,7 +55,8 @@ enum status event_log_load(struct event_log *l, const json_t *state, const char 
 
 /* What has happened to events and rows. */
 struct event_counts {
-    uint64_t read, bad, delayed; /* delayed: read after rows of their time had been released */
+    uint64_t read, bad,
+        delayed; /* delayed: read after rows of their time had been released */
     uint64_t joined, repeated, expired;
     uint64_t unknown_rows;
 };

@@ -100,7 +100,8 @@ static enum status read_rows(const struct moment_scan *s, struct raw *reader,
         TRY(raw_next(reader, &row, err));
         if (!row) break;
         TRY(ARRAY_NEED(l->v, l->capacity, l->n + s->moments.n, "times of rows", err));
-        enum status st = moments_read(&s->moments, row->fields, scratch, l->v + l->n, err);
+        enum status st =
+            moments_read(&s->moments, row->fields, scratch, l->v + l->n, err);
         if (st == ST_OK) l->n += s->moments.n;
         if (st != ST_DATA) TRY(st);
     }
@@ -109,7 +110,8 @@ static enum status read_rows(const struct moment_scan *s, struct raw *reader,
     return ST_OK;
 }
 
-static enum status read_range(void *arg, UNUSED size_t thread, size_t i, struct error *err)
+static enum status read_range(void *arg, UNUSED size_t thread, size_t i,
+                              struct error *err)
 {
     const struct moment_scan *s = arg;
     struct bad_rows ignored = {.max = INFINITY};
