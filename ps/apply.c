@@ -8,6 +8,7 @@
 
 #include "common/base/bfloat16.h"
 #include "common/base/bucket_range.h"
+#include "common/math/smaller.h"
 #include "common/math/vec.h"
 #include "ps/server_impl.h"
 
@@ -19,11 +20,6 @@ enum status server_not_finite(const struct server *s, const char *what, struct e
               "step %llu: the gradient of %s overflowed when it was summed over the batch",
               (unsigned long long)s->step, what);
     return error_hint(err, ST_INTERNAL, "lower the learning rate, or set train.clip_norm");
-}
-
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
 }
 
 /* Floats [f, f + n), each with its optimiser. */

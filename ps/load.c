@@ -7,6 +7,7 @@
 #include "common/base/os/numa.h"
 #include "common/base/rng.h"
 #include "common/math/perturb.h"
+#include "common/math/smaller.h"
 #include "common/store/ckpt/ckpt.h"
 #include "ps/server_impl.h"
 
@@ -21,11 +22,6 @@ struct sink {
     float *row;                 /* [dim] a row on its way */
     atomic_uint_fast64_t *rows; /* of all shards so far */
 };
-
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 /* Columns of n floats of a row from those of `old` saved ones; others stay as they are. */
 static void copy_columns(const struct wire_load *how, size_t n, size_t old,

@@ -8,6 +8,7 @@
  * row of S is what the others leave of the sum of all examples. */
 #include <string.h>
 
+#include "common/math/smaller.h"
 #include "common/math/vec.h"
 #include "model/layer1/layer1_impl.h"
 #include "model/layers/gather.h"
@@ -19,11 +20,6 @@ enum {
 
 /* Costs are in cycles for LINE columns. Adding one occurrence takes about this many. */
 enum { ADD_COST = 2 };
-
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 /* The width of the block that begins at a column, or 0 at the end. */
 static size_t block_cols(size_t first, size_t end)

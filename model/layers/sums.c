@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/compiler.h"
+#include "common/math/smaller.h"
 #include "common/math/vec.h"
 #include "data/feature/batch.h"
 
@@ -14,11 +15,6 @@ enum { GROUP = GEMM_ROWS, PANEL = GEMM_COLUMNS, STRIPE = 2 * PANEL, LINE = 16 };
 /* The cycles to fetch a cache line that follows the last one, and one that lies a row apart. */
 enum { FETCH = 3, FETCH_STRIDED = 24 };
 enum { PACKED = 2 * SUMS_SCRATCH / SUMS_ROUND }; /* columns of dy that fit the scratch */
-
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 static size_t pieces(size_t n, size_t size)
 {

@@ -5,6 +5,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "common/math/smaller.h"
 
 enum {
     PART_ROWS = 8192, /* are sorted within a core's cache */
@@ -14,11 +15,6 @@ enum {
     DIGITS = 1 << DIGIT_BITS,
     WORD_DIGITS = 3
 };
-
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 /* ---- splitting ---- */
 

@@ -13,17 +13,13 @@
 #include <string.h>
 
 #include "common/math/fmath.h"
+#include "common/math/smaller.h"
 #include "common/math/vec.h"
 #include "model/ensemble.h"
 #include "model/layers/gather.h"
 #include "model/train/balance.h"
 #include "model/train/chunk_loss.h"
 #include "model/train/work.h"
-
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 /* Points the thread's view at some examples of the round that begins at `round`. */
 static struct level_chunk *view_of(const struct member_step *s, size_t thread,

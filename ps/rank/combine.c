@@ -24,17 +24,16 @@ struct table_sum {
 };
 
 /* A thread's share of a merge, in the staging array. */
-struct share {
+struct staged {
     size_t first, n;
 };
 
 /* What one thread owns. */
 struct combiner {
     struct join_work work;
-    struct share
-        *shares;        /* [n_tables, n_subtrees + 1] of each subtree, then of the pull */
-    struct range *keys; /* [n_tables, n_workers] its part of each worker's pull */
-    size_t *at;         /* [n_workers] cursors in these */
+    struct staged *shares; /* [n_tables, n_subtrees + 1]; the last is of the pull */
+    struct range *keys;    /* [n_tables, n_workers] its part of each worker's pull */
+    size_t *at;            /* [n_workers] cursors in these */
 };
 
 /* A maximal aligned subtree of the lanes, with the sum of its gradients. */
@@ -176,8 +175,8 @@ static uint64_t *pull_keys(const struct combine *c, size_t table, size_t thread)
 static const struct range all_buckets = {0, N_BUCKETS};
 
 /* which: a subtree, or n_subtrees for the pull. */
-static struct share *share_of(const struct combine *c, size_t thread, size_t table,
-                              size_t which)
+static struct staged *staged_by(const struct combine *c, size_t thread, size_t table,
+                                size_t which)
 {
     return &c->combiners[thread].shares[table * (c->n_subtrees + 1) + which];
 }
@@ -187,7 +186,7 @@ static size_t keys_before(const struct combine *c, size_t thread, size_t table,
                           size_t which)
 {
     size_t n = 0;
-    for (size_t i = 0; i < thread; i++) n += share_of(c, i, table, which)->n;
+    for (size_t i = 0; i < thread; i++) n += staged_by(c, i, table, which)->n;
     return n;
 }
 
@@ -214,7 +213,7 @@ static void sum_rows(const struct combine *c, size_t thread, size_t table, size_
         thread ? &s->sums[table].staged : &s->sums[table].joined;
     struct join_work *work = &c->combiners[thread].work;
     size_t dim = c->spec.dim[table];
-    struct share share = {0};
+    struct staged share = {0};
     join_runs_begin(&s->plan, work, table, all_buckets,
                     partition_buckets(thread, c->n_threads));
     for (size_t i = 0; i < s->plan.n_parts; i++)
@@ -222,7 +221,7 @@ static void sum_rows(const struct combine *c, size_t thread, size_t table, size_
     for (struct join_rows r; join_runs_next(&s->plan, work, dim, &r); share.n += r.n)
         put_rows(to, share.first + share.n,
                  &(struct wire_run){r.n, r.keys, r.counts, r.grads}, dim);
-    *share_of(c, thread, table, subtree) = share;
+    *staged_by(c, thread, table, subtree) = share;
 }
 
 static void place_rows(const struct combine *c, size_t thread, size_t table,
@@ -230,7 +229,7 @@ static void place_rows(const struct combine *c, size_t thread, size_t table,
 {
     const struct subtree *s = &c->subtrees[subtree];
     const struct run_arrays *from = &s->sums[table].staged, *to = &s->sums[table].joined;
-    const struct share *share = share_of(c, thread, table, subtree);
+    const struct staged *share = staged_by(c, thread, table, subtree);
     size_t at = keys_before(c, thread, table, subtree), dim = c->spec.dim[table];
     const struct wire_run staged = {share->n, from->keys + share->first,
                                     from->counts + share->first,
@@ -260,7 +259,7 @@ static void unite_keys(const struct combine *c, size_t thread, size_t table)
     const struct combine_pull *p = &c->pulls[table];
     size_t workers = c->spec.n_workers, *at = c->combiners[thread].at;
     struct range *own = c->combiners[thread].keys + table * workers;
-    struct share share = {0};
+    struct staged share = {0};
     for (size_t w = 0; w < workers; w++) {
         const struct wire_keys *k = &c->in[w].pulls[table];
         own[w] = bucket_range(k->keys, k->n, all_buckets,
@@ -273,13 +272,13 @@ static void unite_keys(const struct combine *c, size_t thread, size_t table)
         for (size_t w = 0; w < workers; w++)
             if (at[w] < own[w].end && c->in[w].pulls[table].keys[at[w]] == *key)
                 p->indices[p->first[w] + at[w]++] = (uint32_t)share.n;
-    *share_of(c, thread, table, c->n_subtrees) = share;
+    *staged_by(c, thread, table, c->n_subtrees) = share;
 }
 
 static void place_keys(const struct combine *c, size_t thread, size_t table)
 {
     struct combine_pull *p = &c->pulls[table];
-    const struct share *share = share_of(c, thread, table, c->n_subtrees);
+    const struct staged *share = staged_by(c, thread, table, c->n_subtrees);
     const struct range *own = c->combiners[thread].keys + table * c->spec.n_workers;
     size_t at = keys_before(c, thread, table, c->n_subtrees);
     uint64_t *keys = pull_keys(c, table, 0);

@@ -7,6 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/math/smaller.h"
 #include "common/store/output.h"
 
 enum {
@@ -31,11 +32,6 @@ struct prediction {
     struct output *output; /* the leader's */
     struct arena arena;
 };
-
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 static enum status keep_block(void *arg, uint64_t block, const struct batch *b, const float *z,
                               UNUSED struct error *err)

@@ -188,7 +188,7 @@ void lanes_destroy(struct lanes *l)
 /* ---- unions: each thread takes an equal range of buckets, of every table ---- */
 
 /* One thread's share of one table. */
-struct share {
+struct table_share {
     const struct lanes *lanes;
     struct step_slot *slot;
     size_t thread, table;
@@ -196,21 +196,21 @@ struct share {
     size_t *n_united;      /* [n_parts + 1] */
 };
 
-static struct share share_of(const struct lanes *l, struct step_slot *slot, size_t thread, size_t table)
+static struct table_share table_share_of(const struct lanes *l, struct step_slot *slot, size_t thread, size_t table)
 {
     const struct uniter *u = &l->uniters[thread];
-    return (struct share){l, slot, thread, table, u->shares + table * l->n_local,
+    return (struct table_share){l, slot, thread, table, u->shares + table * l->n_local,
                           u->n_united + table * (l->n_parts + 1)};
 }
 
-static const struct batch_table *lane_keys(const struct share *s, size_t lane)
+static const struct batch_table *lane_keys(const struct table_share *s, size_t lane)
 {
     return &s->slot->batches[lane]->tables[s->table];
 }
 
 /* Where the share's keys of this lane and the later ones are merged: after all keys of earlier
  * threads, and after the share's own of earlier lanes. */
-static size_t merge_offset(const struct share *s, size_t lane)
+static size_t merge_offset(const struct table_share *s, size_t lane)
 {
     size_t at = 0;
     for (size_t i = 0; i < s->lanes->n_local; i++) at += i < lane ? s->of_lane[i].end : s->of_lane[i].first;
@@ -236,7 +236,7 @@ static size_t merge_keys(const uint64_t *a, size_t na, const uint64_t *b, size_t
 
 /* The union of the lanes [first, end), in `keys` or in a lane; scratch is of the same size.
  * Halves are merged first, so that each key moves log2(lanes) times. */
-static struct wire_keys unite(const struct share *s, size_t first, size_t end, uint64_t *keys,
+static struct wire_keys unite(const struct table_share *s, size_t first, size_t end, uint64_t *keys,
                               uint64_t *scratch)
 {
     if (end - first == 1) {
@@ -249,7 +249,7 @@ static struct wire_keys unite(const struct share *s, size_t first, size_t end, u
     return (struct wire_keys){merge_keys(a.keys, a.n, b.keys, b.n, keys), keys};
 }
 
-static void merge_share(const struct share *s)
+static void merge_share(const struct table_share *s)
 {
     const struct lanes *l = s->lanes;
     const struct merge_space *space = &l->spaces[s->table];
@@ -269,7 +269,7 @@ static void merge_share(const struct share *s)
 }
 
 /* Copies the share of union number `which` to its place among all keys of that union. */
-static struct range copy_share(const struct share *s, size_t which, const uint64_t *merged, uint64_t *keys)
+static struct range copy_share(const struct table_share *s, size_t which, const uint64_t *merged, uint64_t *keys)
 {
     size_t first = 0, index = s->table * (s->lanes->n_parts + 1) + which;
     for (size_t i = 0; i < s->thread; i++) first += s->lanes->uniters[i].n_united[index];
@@ -278,7 +278,7 @@ static struct range copy_share(const struct share *s, size_t which, const uint64
 }
 
 /* Sets the index of each of a lane's keys in all[], of which the share has the range r. */
-static const uint32_t *find_places(const struct share *s, size_t lane, const uint64_t *all, struct range r)
+static const uint32_t *find_places(const struct table_share *s, size_t lane, const uint64_t *all, struct range r)
 {
     const uint64_t *keys = lane_keys(s, lane)->keys;
     uint32_t *place = s->slot->unions[s->table].place[lane];
@@ -292,7 +292,7 @@ static const uint32_t *find_places(const struct share *s, size_t lane, const uin
 }
 
 /* Gives the end of the share in the part's run. */
-static size_t write_run(const struct share *s, size_t p, struct part_run *run)
+static size_t write_run(const struct table_share *s, size_t p, struct part_run *run)
 {
     const struct lane_subtree *part = &s->lanes->parts[p];
     const uint64_t *merged = s->lanes->spaces[s->table].of_parts + merge_offset(s, part->first);
@@ -311,7 +311,7 @@ static size_t write_run(const struct share *s, size_t p, struct part_run *run)
 }
 
 /* The last thread knows the sizes of the unions. */
-static void write_share(const struct share *s)
+static void write_share(const struct table_share *s)
 {
     const struct lanes *l = s->lanes;
     bool last = s->thread + 1 == threads_size(l->threads);
@@ -340,12 +340,12 @@ static void unite_phases(void *arg, size_t thread)
 {
     const struct uniting *u = arg;
     for (size_t t = 0; t < u->lanes->n_tables; t++) {
-        const struct share s = share_of(u->lanes, u->slot, thread, t);
+        const struct table_share s = table_share_of(u->lanes, u->slot, thread, t);
         merge_share(&s);
     }
     threads_barrier(u->lanes->threads, thread, "index keys of lanes");
     for (size_t t = 0; t < u->lanes->n_tables; t++) {
-        const struct share s = share_of(u->lanes, u->slot, thread, t);
+        const struct table_share s = table_share_of(u->lanes, u->slot, thread, t);
         write_share(&s);
     }
 }

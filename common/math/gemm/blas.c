@@ -10,6 +10,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/memory_use.h"
 #include "common/base/threads.h"
+#include "common/math/smaller.h"
 
 /* ---- no threads of OpenBLAS ----
  * Its constructor starts a thread for each CPU that the process may use. mtps never uses them,
@@ -81,11 +82,6 @@ void blas_gemm(bool trans_a, bool trans_b, size_t m, size_t n, size_t k, float a
     cblas_sgemm(CblasRowMajor, op(trans_a), op(trans_b), (blasint)m, (blasint)n, (blasint)k, alpha, a,
                 (blasint)(lda ? lda : 1), b, (blasint)(ldb ? ldb : 1), beta, c, (blasint)ldc);
     if (rationed) sem_post(&free_buffers);
-}
-
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
 }
 
 static void run_tile(const struct gemm *g)

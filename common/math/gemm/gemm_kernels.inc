@@ -6,6 +6,7 @@
 #include "common/base/compiler.h"
 #include "common/math/gemm/gemm_kernels.h"
 #include "common/math/prefetch.h"
+#include "common/math/smaller.h"
 #include "common/math/transpose.h"
 
 #define VECTORS (SIMD_REGISTERS / 8) /* of a panel */
@@ -17,11 +18,6 @@ enum {
 _Static_assert(GEMM_COLUMNS % PANEL == 0, "a part of a packed b is whole panels");
 
 #define UNROLLED(i, n) _Pragma("GCC unroll 16") for (size_t i = 0; i < (n); i++)
-
-static inline size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 static inline size_t round_up(size_t n, size_t multiple)
 {

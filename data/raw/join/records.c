@@ -10,6 +10,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/os/scratch.h"
+#include "common/math/smaller.h"
 
 enum { FIRST_RECORDS = 4096 };
 
@@ -29,11 +30,6 @@ struct records {
     struct sorted_run *runs; /* [n_runs] a min-heap by the next record */
     size_t n_runs, part_records;
 };
-
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 enum status records_create(const struct records_spec *spec, struct records **out,
                            struct error *err)
