@@ -30,7 +30,6 @@ static size_t block_cols(size_t first, size_t end)
 /* ---- memory ---- */
 
 /* The source of a feature's row gradients: the sum of the blocks' parts of dE. */
-VECTOR_CLONES
 static void add_gradients(const struct row_source *s, const struct batch_id *id, struct range distinct,
                           struct row_target to)
 {

@@ -84,8 +84,8 @@ ALWAYS_INLINE void add_singles(size_t width, const struct row_source *s,
 }
 
 VECTOR_CLONES
-static void add_pooled(const struct row_source *s, const struct batch_id *id,
-                       struct range distinct, struct row_target to)
+static void add_pooled_clones(const struct row_source *s, const struct batch_id *id,
+                              struct range distinct, struct row_target to)
 {
     size_t width = s->input->width;
     if (id->off == NULL && id->factor == NULL) {
@@ -107,6 +107,13 @@ static void add_pooled(const struct row_source *s, const struct batch_id *id,
         }
 }
 
+/* A source cannot point to clones: with debugging information, ld 2.40 aborts on them. */
+static void add_pooled(const struct row_source *s, const struct batch_id *id,
+                       struct range distinct, struct row_target to)
+{
+    add_pooled_clones(s, id, distinct, to);
+}
+
 struct row_source row_source_pooled(const struct model_input *input, const float *d,
                                     size_t ld)
 {
@@ -121,8 +128,8 @@ struct row_source row_source_pooled(const struct model_input *input, const float
 
 /* The occurrences are first listed without a branch, because most belong to other threads. */
 VECTOR_CLONES
-static void add_items(const struct row_source *s, const struct batch_id *id,
-                      struct range distinct, struct row_target to)
+static void add_items_clones(const struct row_source *s, const struct batch_id *id,
+                             struct range distinct, struct row_target to)
 {
     enum { SPAN = 4096 };
     const uint32_t first = (uint32_t)distinct.first,
@@ -143,6 +150,12 @@ static void add_items(const struct row_source *s, const struct batch_id *id,
             add_row(s->ld, 1, s->d + own[i] * s->ld, to.rows + row[idx[own[i]]] * to.ld);
         }
     }
+}
+
+static void add_items(const struct row_source *s, const struct batch_id *id,
+                      struct range distinct, struct row_target to)
+{
+    add_items_clones(s, id, distinct, to);
 }
 
 struct row_source row_source_items(const struct model_input *input, const float *d)

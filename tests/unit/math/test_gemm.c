@@ -152,10 +152,10 @@ static void check_kernels(struct space *s, const struct gemm_kernels *kernels,
 static void check_bits(struct space *s, struct shape d, unsigned form)
 {
     expect(s, d, form, chain_of);
+    if (!gemm_kernels_all[0]->runs_here()) check_kernels(s, &avx512_gemm, d, form);
     for (const struct gemm_kernels *const *kernels = gemm_kernels_all; *kernels;
          kernels++)
         if ((*kernels)->runs_here()) check_kernels(s, *kernels, d, form);
-    if (!gemm_kernels_all[0]->runs_here()) check_kernels(s, &avx512_gemm, d, form);
 }
 
 static void test_every_remainder_of_a_tile_is_one_chain(void **state)
