@@ -8,7 +8,7 @@
 
 #include "common/base/bfloat16.h"
 #include "common/base/bucket_range.h"
-#include "common/math/smaller.h"
+#include "common/base/smaller.h"
 #include "common/math/vec.h"
 #include "ps/server_impl.h"
 

@@ -7,7 +7,7 @@
 #include "common/base/os/numa.h"
 #include "common/base/rng.h"
 #include "common/math/perturb.h"
-#include "common/math/smaller.h"
+#include "common/base/smaller.h"
 #include "common/store/ckpt/ckpt.h"
 #include "ps/server_impl.h"
 

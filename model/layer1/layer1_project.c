@@ -8,7 +8,7 @@
  * row of S is what the others leave of the sum of all examples. */
 #include <string.h>
 
-#include "common/math/smaller.h"
+#include "common/base/smaller.h"
 #include "common/math/vec.h"
 #include "model/layer1/layer1_impl.h"
 #include "model/layers/gather.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/base/compiler.h"
-#include "common/math/smaller.h"
+#include "common/base/smaller.h"
 #include "common/math/vec.h"
 #include "data/feature/batch.h"
 

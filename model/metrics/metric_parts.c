@@ -5,7 +5,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
-#include "common/math/smaller.h"
+#include "common/base/smaller.h"
 
 enum {
     PART_ROWS = 8192, /* are sorted within a core's cache */

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "common/math/fmath.h"
-#include "common/math/smaller.h"
+#include "common/base/smaller.h"
 #include "common/math/vec.h"
 #include "model/ensemble.h"
 #include "model/layers/gather.h"

@@ -7,7 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/base/mem.h"
-#include "common/math/smaller.h"
+#include "common/base/smaller.h"
 #include "common/store/output.h"
 
 enum {

@@ -10,7 +10,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/memory_use.h"
 #include "common/base/threads.h"
-#include "common/math/smaller.h"
+#include "common/base/smaller.h"
 
 /* ---- no threads of OpenBLAS ----
  * Its constructor starts a thread for each CPU that the process may use. mtps never uses them,

@@ -6,7 +6,7 @@
 #include "common/base/compiler.h"
 #include "common/math/gemm/gemm_kernels.h"
 #include "common/math/prefetch.h"
-#include "common/math/smaller.h"
+#include "common/base/smaller.h"
 #include "common/math/transpose.h"
 
 #define VECTORS (SIMD_REGISTERS / 8) /* of a panel */

@@ -10,7 +10,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/base/os/scratch.h"
-#include "common/math/smaller.h"
+#include "common/base/smaller.h"
 
 enum { FIRST_RECORDS = 4096 };
 

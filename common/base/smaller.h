@@ -1,6 +1,6 @@
 /* The minimum of two sizes, such as a block's length and what is left of an array. */
-#ifndef MTPS_MATH_SMALLER_H
-#define MTPS_MATH_SMALLER_H
+#ifndef MTPS_BASE_SMALLER_H
+#define MTPS_BASE_SMALLER_H
 
 #include <stddef.h>
 
