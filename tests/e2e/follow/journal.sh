@@ -135,8 +135,8 @@ request waiting '{"kind": "rollback", "pass": 6}'
 eventually "a job that awaits the first pass of a new configuration serves requests" test -e waiting/requests/r.answer
 stop TERM
 # The answer says that the journal has the rollback. If the stop came first, a restart completes it.
-"${catch_up[@]}" --run-dir waiting --set train.max_steps=15 -q >/dev/null
-trained_once "  with the earlier one" waiting 1 1500
+"${catch_up[@]}" --run-dir waiting -q >/dev/null
+trained_once "  with the earlier one" waiting 1 1500 1801 3000
 
 # ---- a new column
 cp -r whole column
