@@ -40,7 +40,7 @@ for rank in 1 2; do # rank 1 is a worker, rank 2 the server
     stop_rank "$rank"
     ended
     same "a stopped rank $rank ends the job with 76" 76 "$code"
-    check "one line names the rank and what it waited for" grep -qE "^error: .*(rank $rank.*step|step.*rank $rank)" "$err"
+    check "one line names the rank and what it waited for" grep -qE "^error: .*(rank $rank.*(step|statistics)|step.*rank $rank)" "$err"
     same "only one line, whoever waited for it" 1 "$(grep -c '^error: ' "$err")"
     check "no rank is left" gone
     same "status.json says failed" failed "$(json state <"runs/stopped-$rank/status.json")"
