@@ -12,7 +12,7 @@
 #include "worker/session/data_warnings.h"
 #include "worker/step/trainer.h"
 
-/* Names of the scores that are marked, for a message. */
+/* Lists the names of the scores i for which marked[i] is set, for a message. */
 static void put_names(const struct settings *s, const bool *marked, char *out,
                       size_t size)
 {

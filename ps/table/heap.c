@@ -14,7 +14,8 @@ enum {
     PAGE = 4096,
     MIN_CHUNK = 64 << 10,
     MAX_CHUNK = 64 << 20, /* unless one block needs more */
-    /* A smaller heap fits the TLB anyway, and a partly used huge page would be much of it. */
+    /* Heaps use huge pages from this size on. A smaller one fits the TLB without them, and
+     * would waste most of its last huge page. */
     HUGE_FROM = 4 << 20,
     IN_USE = 1 /* a bit of `size` */
 };

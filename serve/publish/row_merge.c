@@ -17,7 +17,7 @@ struct merging {
     struct arena arena;
     struct bundle *files[PARTS_MAX_OF_ROWS];
     struct lookup *inputs; /* [n_tables, n_inputs] */
-    uint8_t **decisions;   /* [n_tables], each with one for every input row, in order */
+    uint8_t **decisions;   /* [n_tables] -> one for each input row, in merged order */
     uint64_t *counts;      /* [n_tables] of the output */
 };
 

@@ -26,7 +26,7 @@ struct pass_contents {
 enum status pass_file_write(const char *path, const struct pass_contents *c,
                             struct error *err) MUST_USE;
 
-/* Whether the file is whole, and has the rows that this schema would make. */
+/* Tells whether the file is undamaged and was prepared with this schema. */
 bool pass_file_is_usable(const char *path, const struct schema *schema);
 
 /* Collective. Of the spec, only the schema, the team and the threads are used. A stream

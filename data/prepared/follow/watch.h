@@ -19,8 +19,8 @@ struct arrival {
     /* The path is NULL if no file is ready, and valid until the next watch_next(). `next`
      * is where reading continues. */
     struct log_file file;
-    /* It is a file that was read under another name. `file` has its state, which must be
-     * stored like that of a file that was read. */
+    /* The file was read before, under another name. The caller must store the state in
+     * `file`, as it does after reading a file. */
     bool is_renamed;
 };
 /* Gives the next file without waiting. It is not given again unless it changes. */

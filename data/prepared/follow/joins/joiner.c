@@ -265,7 +265,8 @@ static void sleep_for_events(struct joiner *j, size_t i, double until)
     event_log_sleep(join->log, until - clock_unix_seconds());
 }
 
-/* Files that are about to be complete may still save rows whose time is up. */
+/* Waits until the rows' events are due. It waits a little longer while an event file is about
+ * to become complete, because that file may hold their events. */
 static enum status await_events(struct joiner *j, size_t i, struct time_span rows,
                                 struct error *err)
 {
