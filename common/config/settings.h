@@ -195,6 +195,12 @@ struct slot_cfg {
     struct list_cfg fixed; /* names of leading plain columns */
 };
 
+/* Training rows without any positive label (docs/ranking.md). Both are shares above 0. */
+struct negatives_cfg {
+    double keep;    /* of those in the files, which training uses */
+    double sampled; /* of those in the log, which the files hold */
+};
+
 struct data_cfg {
     struct source_cfg train, eval;
     struct valid_cfg valid;
@@ -203,6 +209,7 @@ struct data_cfg {
     struct counter_cfg *counters;
     size_t n_counters;
     struct slot_cfg slot;
+    struct negatives_cfg negatives;
     struct values_cfg values; /* of all sources, requests and expressions */
     struct text_cfg group;    /* column for per-user metrics */
     struct text_cfg time;     /* when a row happened, for event logs and eviction */
@@ -268,6 +275,7 @@ struct feature_cfg {
     bool default_mean;
     size_t max_levels; /* one_hot */
     bool has_missing;
+    bool training_only; /* read by the bias tower alone, and absent when scoring */
     struct list_cfg missing;
     struct origin at;
 };
@@ -395,6 +403,7 @@ struct model_cfg {
     struct mlp_cfg experts; /* layers of one expert */
     struct mlp_cfg gates;   /* hidden layers; none = one linear layer */
     struct mlp_cfg towers;
+    struct mlp_cfg bias_tower; /* hidden layers over the features for training only */
     size_t cross_layers; /* every type but lr and fm */
     size_t cross_rank;   /* 0 = full matrices */
     struct balance_cfg balance;
@@ -579,6 +588,22 @@ struct metrics_cfg {
     struct sizes_cfg top_k; /* at most MOST_TOP_K, all different */
 };
 
+/* ---- ranking: docs/ranking.md ---- */
+
+struct ranking_cfg {
+    struct pairs_cfg scores; /* name: an expression over tasks, inputs and parameters */
+    struct text_cfg *expr;   /* [scores.n] filled in */
+    struct pairs_cfg params; /* name: a number */
+    double *value;           /* [params.n] filled in */
+};
+
+struct calibration_cfg {
+    bool given;
+    struct list_cfg tasks; /* empty = all that can be calibrated */
+    struct text_cfg by;    /* a row's segment; not given = one for all rows */
+    size_t min_rows;       /* with which a segment is calibrated on its own */
+};
+
 enum { SETTINGS_VERSION = 2 }; /* the newest version of the configuration format */
 
 struct settings {
@@ -599,6 +624,8 @@ struct settings {
     struct model_cfg model;
     struct train_cfg train;
     struct metrics_cfg metrics;
+    struct ranking_cfg ranking;
+    struct calibration_cfg calibration;
     struct checkpoint_cfg checkpoint;
     struct publish_cfg publish;
     struct cluster_cfg cluster;
