@@ -79,6 +79,9 @@ struct model_spec {
     struct model_cfg cfg;             /* type and parts */
     const struct model_input *inputs; /* borrowed during create, copied */
     size_t n_inputs;
+    /* Numbers and levels that only training has. They feed the bias tower (train/bias_tower.h). */
+    const struct model_input *bias_inputs;
+    size_t n_bias_inputs;
     const struct model_task *tasks;
     size_t n_tasks;
     const size_t *table_dim; /* [n_tables] floats of a row, of all members */

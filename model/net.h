@@ -162,6 +162,11 @@ struct net {
     struct net_direct {
         size_t w, ld, n; /* weights [n, ld >= K] of direct numbers and levels */
     } direct;
+    /* The bias tower is levels[n_levels], so that only training meets it. */
+    struct net_bias {
+        size_t x;               /* buffer of its inputs */
+        struct net_head *heads; /* [K] its outputs; NULL: there is no such tower */
+    } bias;
 };
 
 /* A list pooled by attention: attention.h. */
@@ -184,6 +189,8 @@ struct model {
     size_t *direct;     /* [n_direct] inputs that bypass x, in config order */
     size_t *direct_row; /* [n_inputs] first row of net.direct; ids have none */
     size_t n_direct;
+    struct model_input *bias_inputs; /* in config order, side by side in net.bias.x */
+    size_t n_bias_inputs;
     struct model_task *tasks;
     size_t n_tasks;
     size_t *table_dim;

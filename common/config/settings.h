@@ -199,6 +199,8 @@ struct slot_cfg {
 struct negatives_cfg {
     double keep;    /* of those in the files, which training uses */
     double sampled; /* of those in the log, which the files hold */
+    struct list_cfg tasks;    /* whose labels make a row positive; empty = all with bce */
+    struct sizes_cfg decisive; /* the same as indices of tasks, filled in */
 };
 
 struct data_cfg {

@@ -17,6 +17,7 @@ struct schema_column {
         next; /* the next column of this name, which has another `missing`; or SIZE_MAX */
     const struct list_cfg *missing;
     int owner; /* -1 the main rows, else the join */
+    bool for_training; /* only training needs it, so files of other rows may lack it */
 };
 
 /* A parsed expression, and the indices of its inputs among the schema's columns. */
