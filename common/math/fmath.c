@@ -21,22 +21,34 @@ ALWAYS_INLINE uint64_t to_bits(double x)
     return b;
 }
 
-/* x = k ln 2 + r, |r| <= ln 2 / 2, e^x = 2^k e^r; e^r by its Taylor series, whose
- * 14th term is below 2^-60. ln 2 in two parts keeps r exact to 2^-90. */
-ALWAYS_INLINE double exp_of(double x)
+/* ln 2 in two parts. The first has 32 bits, so its product with an exponent is exact. */
+static const double ln2_high = 0x1.62e42fee00000p-1, ln2_low = 0x1.a39ef35793c76p-33;
+
+/* e^r - 1 - r for |r| <= ln 2 / 2 by its Taylor series, whose 14th term is below 2^-60. */
+ALWAYS_INLINE double exp_tail(double r)
 {
-    static const double ln2_high = 0x1.62e42fee00000p-1, ln2_low = 0x1.a39ef35793c76p-33;
-    double k = floor(x * 0x1.71547652b82fep+0 + 0.5);
-    double r = (x - k * ln2_high) - k * ln2_low;
     double p = 1.0 / 87178291200.0;
     static const double inverse[] = {1.0 / 6227020800.0, 1.0 / 479001600.0, 1.0 / 39916800.0,
                                      1.0 / 3628800.0,    1.0 / 362880.0,    1.0 / 40320.0,
                                      1.0 / 5040.0,       1.0 / 720.0,       1.0 / 120.0,
                                      1.0 / 24.0,         1.0 / 6.0,         0.5};
     for (unsigned i = 0; i < sizeof inverse / sizeof *inverse; i++) p = p * r + inverse[i];
-    p = 1 + (r + r * r * p);
-    int n = (int)k, half = n / 2; /* two factors, so that results near 0 round once */
+    return r * r * p;
+}
+
+/* p 2^n by two factors, so that results near 0 round once. */
+ALWAYS_INLINE double scaled(double p, int n)
+{
+    int half = n / 2;
     return p * from_bits((uint64_t)(1023 + half) << 52) * from_bits((uint64_t)(1023 + n - half) << 52);
+}
+
+/* x = k ln 2 + r, |r| <= ln 2 / 2, e^x = 2^k e^r. r is exact to 2^-90. */
+ALWAYS_INLINE double exp_of(double x)
+{
+    double k = floor(x * 0x1.71547652b82fep+0 + 0.5);
+    double r = (x - k * ln2_high) - k * ln2_low;
+    return scaled(1 + (r + exp_tail(r)), (int)k);
 }
 
 double fmath_exp(double x)
@@ -63,15 +75,22 @@ static double split(double x, int *k)
     return m * 0.5;
 }
 
+/* (atanh(f) / f - 1) / s for s = f^2. */
+ALWAYS_INLINE double atanh_tail(double s)
+{
+    double p = 0;
+#pragma GCC unroll 11
+    for (int i = 23; i >= 3; i -= 2) p = p * s + 1.0 / i;
+    return p;
+}
+
 /* log(2^k m) with log m = 2 atanh(f), f = (m-1)/(m+1). */
 ALWAYS_INLINE double log_of(double m, double k)
 {
-    double f = (m - 1) / (m + 1), s = f * f, p = 0;
-#pragma GCC unroll 11
-    for (int i = 23; i >= 3; i -= 2) p = p * s + 1.0 / i;
+    double f = (m - 1) / (m + 1), s = f * f, p = atanh_tail(s);
     /* 2f + 2f s p; with d = m - 1: 2f = d - f d, exact enough where m is near 1. */
     double d = m - 1;
-    return k * 0x1.62e42fee00000p-1 + (d - (f * (d - 2 * s * p) - k * 0x1.a39ef35793c76p-33));
+    return k * ln2_high + (d - (f * (d - 2 * s * p) - k * ln2_low));
 }
 
 double fmath_log(double x)
@@ -144,6 +163,60 @@ double fmath_log1mexp(double x)
     double u = fmath_exp(x);
     if (u < 0.5) return fmath_log1p(-u);
     return fmath_log(u == 1 ? -x : (1 - u) * (x / fmath_log(u)));
+}
+
+/* ---- powers: x^y = e^(y log x). The exponent multiplies the error of log x, so that is
+ * computed as the sum of two doubles. fma() is exact, and so the same in every libm. ---- */
+
+struct wide {
+    double high, low;
+};
+
+/* a + b without an error. */
+static struct wide wide_sum(double a, double b)
+{
+    double sum = a + b, of_b = sum - a;
+    return (struct wide){sum, (a - (sum - of_b)) + (b - of_b)};
+}
+
+static struct wide wide_log(double x)
+{
+    int k;
+    double m = split(x, &k);
+    struct wide below = wide_sum(m, 1);
+    double f = (m - 1) / below.high, s = f * f;
+    double f_low = (fma(-f, below.high, m - 1) - f * below.low) / below.high;
+    struct wide most = wide_sum(k * ln2_high, 2 * f);
+    double rest = 2 * (f * s * atanh_tail(s) + f_low * (1 + s));
+    return wide_sum(most.high, rest + (most.low + k * ln2_low));
+}
+
+/* x is finite and above 0, and y is no NaN. */
+static double positive_pow(double x, double y)
+{
+    struct wide of_x = wide_log(x);
+    double high = y * of_x.high;
+    if (!(fabs(high) < 750)) return x == 1 ? 1 : high > 0 ? INFINITY : 0;
+    double low = fma(y, of_x.high, -high) + y * of_x.low;
+    double k = floor(high * 0x1.71547652b82fep+0 + 0.5);
+    struct wide r = wide_sum(high - k * ln2_high, low - k * ln2_low);
+    struct wide most = wide_sum(1, r.high);
+    double rest = exp_tail(r.high) + (most.low + r.low * most.high);
+    return scaled(most.high + rest, (int)k);
+}
+
+double fmath_pow(double x, double y)
+{
+    if (y == 0 || x == 1) return 1;
+    if (x != x || y != y) return NAN;
+    bool whole = y == floor(y), odd = whole && y * 0.5 != floor(y * 0.5);
+    double size = fabs(x), sign = odd ? copysign(1, x) : 1;
+    if (size == 0 || size == INFINITY) return sign * ((size > 1) == (y > 0) ? INFINITY : 0);
+    if (x < 0 && !whole) return NAN;
+    if (y == 1) return x;
+    if (y == 2) return x * x;
+    if (y == -1) return 1 / x;
+    return y == 0.5 ? sqrt(x) : sign * positive_pow(size, y);
 }
 
 /* ---- the normal quantile: a ratio of polynomials for the centre, the tail and the far tail ---- */

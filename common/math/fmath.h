@@ -13,6 +13,9 @@ double fmath_exp(double x);
 double fmath_log(double x);   /* log(0) = -inf; NaN below */
 double fmath_log1p(double x); /* log1p(-1) = -inf; NaN below */
 double fmath_log2(double x);
+/* x^y with the special cases of C's pow. The relative error is at most 1 + |y log x| / 32 in the
+ * units above. Whole results up to 2^40, such as 10^3 and 81^0.25, are exact. */
+double fmath_pow(double x, double y);
 double fmath_sigmoid(double z);
 /* p = fmath_sigmoid(z) of many, with its bits. The arrays do not overlap. */
 void fmath_sigmoids(size_t n, const float *z, float *p);

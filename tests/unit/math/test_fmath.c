@@ -2,6 +2,7 @@
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -209,6 +210,47 @@ static void test_sigmoids_have_the_bits_of_single_calls(void **state)
     for (size_t i = 1; i < N; i++) assert_true(p[i] == (float)fmath_sigmoid((double)z[i]));
 }
 
+static void test_pow_stays_within_its_bound(void **state)
+{
+    (void)state;
+    static const double exponents[] = {-300.5, -7, -1.5, 1e-9, 0.3, 3, 17.25, 900};
+    for (size_t e = 0; e < sizeof exponents / sizeof *exponents; e++)
+        for (int i = 0; i < 1000; i++) {
+            double y = exponents[e], reach = fmin(700 / fabs(y), 700);
+            double x = exp(reach * pow((i - 499.63) / 500, 3));
+            long double want = powl(x, y);
+            double error = (double)(fabsl(fmath_pow(x, y) - want) / want * 0x1p52L);
+            if (!(error <= 1 + fabs(y * log(x)) / 32)) fail_msg("%a^%g: %g", x, y, error);
+        }
+}
+
+/* floor(pow(x, y)) is a common feature. */
+static void test_whole_powers_are_exact(void **state)
+{
+    (void)state;
+    for (double x = 2; x <= 2000; x++)
+        for (double y = 1, want = x; want <= 0x1p40; y++, want *= x) {
+            assert_true(fmath_pow(x, y) == want);
+            assert_true(fmath_pow(x * x, y / 2) == want);
+            assert_true(fmath_pow(x * x * x * x, y / 4) == want);
+        }
+}
+
+static void test_pow_has_the_special_cases_of_c(void **state)
+{
+    (void)state;
+    static const double sizes[] = {0, 0x1p-1074, 0.25, 0.5, 1, 2, 3, 4, 1e300, INFINITY, NAN};
+    enum { N = 2 * sizeof sizes / sizeof *sizes };
+    for (size_t i = 0; i < N * N; i++) {
+        double x = copysign(sizes[i / N / 2], i / N % 2 ? -1 : 1);
+        double y = copysign(sizes[i % N / 2], i % 2 ? -1 : 1);
+        double got = fmath_pow(x, y), want = pow(x, y);
+        bool near = got == want || (isfinite(want) && fabs(got - want) <= 1e-14 * fabs(want));
+        if (isnan(want) ? !isnan(got) : !near || !signbit(got) != !signbit(want))
+            fail_msg("%g^%g: %g instead of %g", x, y, got, want);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -223,6 +265,9 @@ int main(void)
         cmocka_unit_test(test_sigmoid_and_softplus_at_the_ends),
         cmocka_unit_test(test_normal_quantile_inverts_erfc),
         cmocka_unit_test(test_cos_pi),
+        cmocka_unit_test(test_pow_stays_within_its_bound),
+        cmocka_unit_test(test_whole_powers_are_exact),
+        cmocka_unit_test(test_pow_has_the_special_cases_of_c),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
