@@ -1,0 +1,13 @@
+# One score to rank the videos of KuaiRand-Pure by (docs/ranking.md). It is the model of
+# kuairand-mmoe.yaml, trained on seven days. The next two days are for choosing the weights,
+# and the last two for evaluation.
+#
+#   mtps train -c configs/kuairand-ranking.yaml
+version: 2
+name: kuairand-ranking
+include: kuairand-mmoe.yaml
+
+data:
+  valid: {where: "date >= 20220502"}
+
+metrics: {top_k: [5]}

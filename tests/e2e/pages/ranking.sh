@@ -1,0 +1,5 @@
+# docs/ranking.md, on few rows.
+# shellcheck shell=bash
+before() {
+    few_rows
+}
