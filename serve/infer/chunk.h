@@ -95,6 +95,19 @@ void chunk_capture_free(struct mtps_scorer *s);
  * says what does not fit. */
 enum status chunk_add_values(struct mtps_scorer *s, const struct mtps_value *values,
                               struct error *err) MUST_USE;
+/* Some of the work on a row. A NULL array chooses all. */
+struct chunk_part {
+    const bool *columns;  /* [n_columns] all that the chosen work reads */
+    const bool *features; /* [n_features] the others get no keys */
+    bool features_only;   /* skips what is read after the logits, such as durations */
+};
+/* chunk_add_values() for a part. s->fields keeps the row's chosen columns. */
+enum status chunk_add_part(struct mtps_scorer *s, const struct mtps_value *values,
+                           const struct chunk_part *part, struct error *err) MUST_USE;
+/* Fills s->fields from a row of raw values and from side tables. Columns that are not chosen
+ * in columns[n_columns] are missing; NULL chooses all. */
+enum status chunk_fill_fields(struct mtps_scorer *s, const struct mtps_value *values,
+                              const bool *columns, struct error *err) MUST_USE;
 /* The empty chunk from rows [first, first + n) of a batch of keys, n <= CHUNK_ROWS. ST_DATA
  * and ST_USAGE say what does not fit; then row first + n_rows is the first such row, and
  * the chunk is to be emptied. */

@@ -230,7 +230,24 @@ static struct text side_text(const struct mtps_scorer *s, const struct loaded_co
     return (struct text){join->bytes + ends[0], (size_t)(ends[1] - ends[0])};
 }
 
-/* The row of each side table that the row's keys lead to. */
+static bool is_chosen(const bool *chosen, size_t i)
+{
+    return !chosen || chosen[i];
+}
+
+/* Leaves SIZE_MAX in s->side for the side tables that these columns do not need. */
+static void choose_sides(struct mtps_scorer *s, const bool *columns)
+{
+    const struct mtps_model *m = s->model;
+    size_t n = m->joins ? m->settings->data.n_joins : 0;
+    for (size_t j = 0; j < n; j++) s->side[j] = !columns && m->joins[j].used ? 0 : SIZE_MAX;
+    for (size_t c = 0; n && columns && c < m->schema->plan->n_columns; c++)
+        if (columns[c] && m->columns[c].join) s->side[m->columns[c].join->index] = 0;
+    for (size_t j = n; j-- > 0;)
+        if (s->side[j] != SIZE_MAX && m->joins[j].key.join) s->side[m->joins[j].key.join->index] = 0;
+}
+
+/* The row of each chosen side table that the row's keys lead to. */
 static enum status find_sides(struct mtps_scorer *s, const struct mtps_value *values,
                               struct error *err)
 {
@@ -238,8 +255,8 @@ static enum status find_sides(struct mtps_scorer *s, const struct mtps_value *va
     for (size_t j = 0; m->joins && j < m->settings->data.n_joins; j++) {
         const struct loaded_join *join = &m->joins[j];
         struct text t;
+        if (s->side[j] == SIZE_MAX) continue;
         s->side[j] = SIZE_MAX;
-        if (!join->used) continue;
         if (join->key.join)
             t = side_text(s, &join->key);
         else
@@ -261,23 +278,25 @@ static enum status fill_side(struct mtps_scorer *s, size_t column, struct error 
     return ST_OK;
 }
 
-static enum status fill_fields(struct mtps_scorer *s, const struct mtps_value *values,
-                               struct error *err)
+enum status chunk_fill_fields(struct mtps_scorer *s, const struct mtps_value *values,
+                              const bool *columns, struct error *err)
 {
     const struct mtps_model *m = s->model;
     size_t n = m->schema->plan->n_columns, bytes = NUMBER_TEXT;
     TRY(chunk_bytes_to_texts(s, &values, err));
     for (size_t c = 0; c < n; c++)
-        if (m->columns[c].input != SIZE_MAX)
+        if (is_chosen(columns, c) && m->columns[c].input != SIZE_MAX)
             bytes += value_bytes(&values[m->columns[c].input], between(&m->columns[c]));
     for (size_t j = 0; m->joins && j < m->settings->data.n_joins; j++)
         if (m->joins[j].used && !m->joins[j].key.join) bytes += value_bytes(&values[m->joins[j].key.input], 0);
     /* At once: texts that stand there already must not move. */
     if (!ARRAY_RESERVE(s->digits, s->max_digits, bytes)) return mem_error(err, "values", bytes);
     s->n_digits = 0;
+    choose_sides(s, columns);
     TRY(find_sides(s, values, err));
     for (size_t c = 0; c < n; c++) {
         s->fields[c].n = 0;
+        if (!is_chosen(columns, c)) continue;
         if (m->columns[c].join) TRY(fill_side(s, c, err));
         if (m->columns[c].input != SIZE_MAX)
             TRY(fill_field(s, c, &values[m->columns[c].input], err));
@@ -335,12 +354,14 @@ static enum status add_feature(struct mtps_scorer *s, size_t feature, struct err
 }
 
 static enum status add_row(struct mtps_scorer *s, const struct mtps_value *values,
-                           struct error *err)
+                           const struct chunk_part *part, struct error *err)
 {
     const struct mtps_model *m = s->model;
     size_t tasks = m->settings->n_tasks;
-    TRY(fill_fields(s, values, err));
-    for (size_t i = 0; i < m->schema->n_features; i++) TRY(add_feature(s, i, err));
+    TRY(chunk_fill_fields(s, values, part->columns, err));
+    for (size_t i = 0; i < m->schema->n_features; i++)
+        if (is_chosen(part->features, i)) TRY(add_feature(s, i, err));
+    if (part->features_only) return ST_OK;
     for (size_t k = 0; m->has_durations && k < tasks; k++)
         if (m->settings->tasks[k].loss == LOSS_COMPLETION)
             TRY(feature_duration(m->schema, k, s->fields, s->scratch, &s->durations[s->n_rows * tasks + k], err));
@@ -362,11 +383,17 @@ static enum status end_row(struct mtps_scorer *s, enum status st)
     return st;
 }
 
+enum status chunk_add_part(struct mtps_scorer *s, const struct mtps_value *values,
+                           const struct chunk_part *part, struct error *err)
+{
+    begin_row(s);
+    return end_row(s, add_row(s, values, part, err));
+}
+
 enum status chunk_add_values(struct mtps_scorer *s, const struct mtps_value *values,
                               struct error *err)
 {
-    begin_row(s);
-    return end_row(s, add_row(s, values, err));
+    return chunk_add_part(s, values, &(struct chunk_part){0}, err);
 }
 
 /* ---- showing ---- */
@@ -401,7 +428,7 @@ enum status chunk_see_values(struct mtps_scorer *s, const struct mtps_value *val
                              void *arg, float *durations, struct error *err)
 {
     const struct mtps_model *m = s->model;
-    TRY(fill_fields(s, values, err));
+    TRY(chunk_fill_fields(s, values, NULL, err));
     for (size_t i = 0; i < m->schema->n_features; i++) TRY(see_feature(s, i, see, arg, err));
     for (size_t k = 0; k < m->settings->n_tasks; k++) {
         durations[k] = 0;
