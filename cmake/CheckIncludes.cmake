@@ -57,7 +57,6 @@ set(home_archive.h data/raw/io/source_archive.c;data/raw/io/source_compress.c te
 set(home_zlib.h data/raw/io/source_gzip.c)
 set(home_xxhash.h common/base/hash_inline.h)
 set(home_microhttpd.h serve/http/transport/http.c)
-set(home_Random123/philox.h common/base/rng.c)
 
 set(problems "")
 function(complain text)

@@ -50,6 +50,11 @@ if(MTPS_SANITIZE)
   target_compile_definitions(mtps_options INTERFACE MTPS_NO_CLONES)
 endif()
 
+# Before version 19, clang gives a function with several variants a name that other files do not find.
+if(CMAKE_C_COMPILER_ID STREQUAL Clang AND CMAKE_C_COMPILER_VERSION VERSION_LESS 19)
+  target_compile_definitions(mtps_options INTERFACE MTPS_NO_CLONES)
+endif()
+
 # mtps_library(NAME SOURCES a.c ... [PUBLIC targets] [PRIVATE targets])
 function(mtps_library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;PUBLIC;PRIVATE" ${ARGN})

@@ -10,7 +10,7 @@ mtps_library(team_run SOURCES lib/team_run.c PUBLIC mtps::loopback PRIVATE mtps:
 
 # A library that tests preload: calls that are slow or fail.
 add_library(mtps_faults MODULE lib/faults.c)
-target_link_libraries(mtps_faults PRIVATE mtps_options)
+target_link_libraries(mtps_faults PRIVATE mtps_options Threads::Threads ${CMAKE_DL_LIBS})
 set_target_properties(mtps_faults PROPERTIES C_VISIBILITY_PRESET default)
 
 # mtps_test_folder(FOLDER [room...]): adds a folder of tests. `rooms` are the source folders that

@@ -6,7 +6,8 @@ mtps_library(base
     os/append_file.c os/memory_use.c os/numa.c os/scratch.c os/terminal.c
     text/duration.c text/json_quote.c text/jsonin.c text/nearest.c text/number.c text/protobuf.c
     text/csv_quote.c text/raw_text.c text/shortest.c text/utf8.c
-  PUBLIC Threads::Threads m)
+  PUBLIC Threads::Threads m
+  PRIVATE mtps_xxhash)
 set_source_files_properties(bfloat16.c PROPERTIES COMPILE_OPTIONS -O3) # its loops become vector code
 mtps_vector_file(hash_avx2.c -mavx2)
 mtps_vector_file(rng_avx2.c -mavx2)

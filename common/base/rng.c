@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-#include <Random123/philox.h>
-
 #include "common/base/hash.h"
 
 struct rng rng_make(uint64_t seed, enum rng_purpose purpose, uint64_t stream)
@@ -23,13 +21,22 @@ static uint64_t key_of(const struct rng *r)
     return r->seed ^ (r->stream & UINT64_C(0xffffffff00000000));
 }
 
+/* The first two words of Philox4x32-10. */
 uint64_t rng_u64(const struct rng *r, uint64_t index, uint32_t sub)
 {
-    philox4x32_ctr_t counter = {{(uint32_t)index, (uint32_t)(index >> 32), sub, (uint32_t)r->stream}};
-    uint64_t k = key_of(r);
-    philox4x32_key_t key = {{(uint32_t)k, (uint32_t)(k >> 32)}};
-    philox4x32_ctr_t out = philox4x32(counter, key);
-    return (uint64_t)out.v[1] << 32 | out.v[0];
+    uint32_t a = (uint32_t)index, b = (uint32_t)(index >> 32), c = sub, d = (uint32_t)r->stream;
+    uint32_t key_a = (uint32_t)key_of(r), key_c = (uint32_t)(key_of(r) >> 32);
+#pragma GCC unroll 10
+    for (int round = 0; round < 10; round++) {
+        uint64_t of_a = UINT64_C(0xd2511f53) * a, of_c = UINT64_C(0xcd9e8d57) * c;
+        a = (uint32_t)(of_c >> 32) ^ b ^ key_a;
+        b = (uint32_t)of_c;
+        c = (uint32_t)(of_a >> 32) ^ d ^ key_c;
+        d = (uint32_t)of_a;
+        key_a += 0x9e3779b9;
+        key_c += 0xbb67ae85;
+    }
+    return (uint64_t)b << 32 | a;
 }
 
 double rng_uniform(const struct rng *r, uint64_t index, uint32_t sub)

@@ -6,4 +6,4 @@ mtps_library(store
     ckpt/ckpt_sums.c ckpt/ckpt_verify.c ckpt/ckpt_walk.c ckpt/digest.c ckpt/manifest.c ckpt/verified_files.c
     h5/fletcher.c h5/h5.c h5/h5_array.c h5/h5_names.c h5/h5_why.c
   PUBLIC mtps::base PkgConfig::JANSSON
-  PRIVATE hdf5::hdf5 PkgConfig::CRYPTO)
+  PRIVATE mtps_hdf5 PkgConfig::CRYPTO)

@@ -25,6 +25,6 @@ mtps_library(raw
     parquet/arrow_batch.c parquet/arrow_rows.c parquet/arrow_text.c parquet/parquet_decoder.c
     parquet/parquet_file.c parquet/raw_parquet.c
   PUBLIC mtps::base mtps::config mtps::feature
-  PRIVATE PkgConfig::ARCHIVE PkgConfig::ZLIB)
+  PRIVATE PkgConfig::ARCHIVE PkgConfig::ZLIB mtps_iconv mtps_xxhash)
 # Their loops become vector code.
 set_source_files_properties(format/plain_row.c io/source_lines.c PROPERTIES COMPILE_OPTIONS -O3)

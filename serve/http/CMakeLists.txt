@@ -10,6 +10,11 @@ mtps_library(http
     ${page_c} batcher.c counts.c folder_watch.c metrics.c models.c router.c served.c server.c service.c
     protocol/ask.c protocol/describe.c protocol/jsonout.c protocol/kserve.c protocol/names.c protocol/pad.c
     protocol/rows_json.c protocol/tensor.c
-    transport/closing.c transport/deadlines.c transport/door.c transport/head.c transport/http.c
-    transport/target.c
-  PUBLIC mtps::infer_core Threads::Threads PRIVATE PkgConfig::MICROHTTPD)
+    transport/closing.c transport/deadlines.c transport/door.c transport/head.c transport/target.c
+  PUBLIC mtps::infer_core Threads::Threads)
+if(MICROHTTPD_FOUND)
+  target_sources(mtps_http PRIVATE transport/http.c)
+  target_link_libraries(mtps_http PRIVATE PkgConfig::MICROHTTPD)
+else()
+  target_sources(mtps_http PRIVATE transport/http_absent.c)
+endif()

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "common/base/log.h"
@@ -28,7 +29,7 @@ size_t compactor_plan(const struct stored_part *parts, size_t n)
 static void *run_compaction(void *arg)
 {
     struct compaction *job = arg;
-    id_t self = (id_t)gettid();
+    id_t self = (id_t)syscall(SYS_gettid); /* glibc has gettid() from 2.30 on */
     (void)setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, self) + NICE);
     job->status = row_merge_write(&job->merge, job->temp, &job->output, &job->err);
     atomic_store(&job->done, true);

@@ -236,7 +236,7 @@ static bool loop_sleep(struct transport *t, double seconds)
     }
     double end = clock_seconds() + (self->holds ? NAP : seconds);
     const struct timespec at = {(time_t)end, (long)(1e9 * (end - (double)(time_t)end))};
-    if (self->asleep) pthread_cond_clockwait(&self->wake, &l->lock, CLOCK_MONOTONIC, &at);
+    if (self->asleep) pthread_cond_timedwait(&self->wake, &l->lock, &at);
     l->n_asleep -= self->asleep;
     self->asleep = self->woken = false;
     pthread_mutex_unlock(&l->lock);
@@ -278,7 +278,11 @@ static enum status make_rank(struct loop *l, int rank, struct error *err)
 {
     struct loop_transport *t = &l->ranks[rank];
     t->loop = l;
-    pthread_cond_init(&t->wake, NULL);
+    pthread_condattr_t monotonic;
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init(&t->wake, &monotonic);
+    pthread_condattr_destroy(&monotonic);
     TRY(transport_init(&t->base, &loop_ops, rank, l->n, err));
     for (int r = 0; r < l->n; r++)
         memcpy(t->base.peers[r].host, "loopback", sizeof "loopback");

@@ -186,6 +186,10 @@ size_t serve_open_files(void)
 
 size_t serve_memory_in_use(void)
 {
+#if __GLIBC_PREREQ(2, 33)
     struct mallinfo2 m = mallinfo2();
-    return m.uordblks + m.hblkhd;
+#else
+    struct mallinfo m = mallinfo();
+#endif
+    return (size_t)m.uordblks + (size_t)m.hblkhd;
 }

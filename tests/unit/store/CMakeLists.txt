@@ -1,7 +1,7 @@
 mtps_test(unit h5 LINK mtps::store)
 mtps_test(unit ckpt LINK mtps::store SOURCES ckpt_sample.c)
 mtps_test(unit ckpt_chain LINK mtps::store)
-mtps_test(unit h5_hostile LINK mtps::store hdf5::hdf5)
+mtps_test(unit h5_hostile LINK mtps::store mtps_hdf5)
 mtps_test(unit verified_files LINK mtps::store)
 mtps_test(unit output LINK mtps::store)
 mtps_test(unit lock LINK mtps::store)
