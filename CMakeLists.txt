@@ -18,7 +18,7 @@ option(MTPS_FUZZ "Build the fuzz targets as libFuzzer programs (clang)" OFF)
 set(MTPS_SANITIZE "" CACHE STRING "address,undefined or thread: build with these sanitizers")
 
 include(GNUInstallDirs)
-include(Dependencies) # with the options MTPS_TESTS, MTPS_MPI and MTPS_SERVER
+include(Dependencies) # with the options MTPS_TESTS, MTPS_MPI, MTPS_BLAS and MTPS_SERVER
 include(MtpsTargets)
 include(BuildIdTarget)
 add_subdirectory(common/base)

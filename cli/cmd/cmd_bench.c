@@ -6,6 +6,7 @@
 #include "cli/cli.h"
 #include "cli/job/job.h"
 #include "common/base/mem.h"
+#include "common/math/gemm/blas.h"
 #include "worker/bench/bench_cluster.h"
 #include "worker/bench/bench_phases.h"
 #include "worker/ckpt/saver.h"
@@ -159,7 +160,9 @@ static void print_phases(const json_t *p, double threads)
 static void print_step(const json_t *r)
 {
     printf("step   %.0f samples/s", number(r, "samples_per_s"));
-    if (json_is_null(json_object_get(r, "ratio")))
+    if (!blas_available())
+        puts("; this build has no OpenBLAS to measure the bound with");
+    else if (json_is_null(json_object_get(r, "ratio")))
         puts("; the model has no matrix products, so there is no bound");
     else
         printf(", %.2f x the bound of %.0f samples/s (matrix products alone, on one core)\n",
@@ -180,6 +183,7 @@ static bool is_slow(const struct args *a, const struct job *j, size_t worker)
 /* All ranks come to the same result. */
 static enum status check_cluster(const struct args *a, const struct job *j, struct error *err)
 {
+    TRY(transport_mpi_require(err));
     if (!j->net) {
         error_set(err, ST_USAGE, "bench cluster: only one process is running, so there is no "
                                  "communication to measure");

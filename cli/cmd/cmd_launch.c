@@ -298,6 +298,7 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
         error_set(err, ST_USAGE, "mtps launch: the 'train' command is missing");
         return error_hint(err, ST_USAGE, "usage: mtps launch --hosts a,b train -c FILE");
     }
+    TRY(transport_mpi_require(err));
     TRY(check_single_instance(err));
     TRY(make_command(l, argc, argv, err));
     TRY(train_settings(argc, argv, &l->settings, err));

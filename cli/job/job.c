@@ -108,6 +108,7 @@ static enum status check_launcher(struct error *err)
 {
     long n = transport_mpi_strangers();
     if (!n) return ST_OK;
+    TRY(transport_mpi_require(err));
     if (strcmp(getenv("SLURM_PROCID"), "0") != 0) {
         sleep(1);
         _exit(status_exit_code(ST_USAGE));

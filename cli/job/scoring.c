@@ -66,6 +66,7 @@ enum status scoring_settings_from(const struct common_args *c, const char *text,
         return st;
     }
     cli_verbosity(c, now);
+    now->train.products = PRODUCTS_OWN; /* scoring never needs OpenBLAS */
     *out = now;
     return ST_OK;
 }

@@ -9,8 +9,14 @@ mtps_library(math_core
   PUBLIC mtps::base mtps::config_core)
 mtps_library(math
   SOURCES
-    gemm/blas.c gemm/blas_reference.c simd/restrict.c
-  PUBLIC mtps::math_core PRIVATE PkgConfig::OPENBLAS)
+    gemm/blas_reference.c simd/restrict.c
+  PUBLIC mtps::math_core)
+if(MTPS_BLAS)
+  target_sources(mtps_math PRIVATE gemm/blas.c)
+  target_link_libraries(mtps_math PRIVATE PkgConfig::OPENBLAS)
+else()
+  target_sources(mtps_math PRIVATE gemm/blas_absent.c)
+endif()
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64) # see simd/restrict.c
   set_source_files_properties(simd/restrict.c PROPERTIES COMPILE_OPTIONS "-fno-plt;-fno-sanitize=all")
   target_link_options(mtps_math INTERFACE

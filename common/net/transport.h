@@ -177,6 +177,11 @@ bool transport_mpi_launched(void);
 /* Number of processes that srun has started, when it has not told them of each other: each
  * would be a job of its own. 0: all is well. */
 long transport_mpi_strangers(void);
+/* The rank that mpirun or srun has given to this process, or 0 if neither started it. */
+long transport_mpi_rank(void);
+/* ST_USAGE in a build without MPI (transport_absent.c). Of several ranks only the first
+ * returns to print the error; the others exit with its code. */
+enum status transport_mpi_require(struct error *err) MUST_USE;
 /* MPI's own start waits for all ranks; when one does not come within the deadline, in
  * seconds (15 at least), the process ends with exit code 76. */
 enum status transport_mpi_open(double deadline, struct transport **out, struct error *err) MUST_USE;

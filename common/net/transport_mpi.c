@@ -631,29 +631,6 @@ static const struct transport_ops mpi_ops = {.poll = mpi_poll,
                                              .abort = mpi_abort,
                                              .close = mpi_close};
 
-static long environment_number(const char *name)
-{
-    const char *s = getenv(name);
-    return s ? strtol(s, NULL, 10) : 0;
-}
-
-bool transport_mpi_launched(void)
-{
-    if (getenv("OMPI_COMM_WORLD_SIZE"))
-        return environment_number("OMPI_COMM_WORLD_SIZE") > 1;
-    if (getenv("PMI_SIZE")) return environment_number("PMI_SIZE") > 1;
-    return getenv("PMIX_RANK") && environment_number("SLURM_STEP_NUM_TASKS") > 1;
-}
-
-long transport_mpi_strangers(void)
-{
-    static const char *const told[] = {"OMPI_COMM_WORLD_SIZE", "PMIX_RANK", "PMI_RANK", "PMI_SIZE"};
-    for (size_t i = 0; i < sizeof told / sizeof *told; i++)
-        if (getenv(told[i])) return 0;
-    long n = getenv("SLURM_PROCID") ? environment_number("SLURM_STEP_NUM_TASKS") : 0;
-    return n > 1 ? n : 0;
-}
-
 /* readable[r]: this rank can read memory of rank r. */
 static void learn_peers(struct mpi_transport *m, const struct identity *all,
                         unsigned char *readable)
@@ -749,9 +726,14 @@ static enum status open_world(struct mpi_transport *m, struct error *err)
 static void limit_start(double deadline)
 {
     enum { APART = 2, LAST = 4 }; /* s between ranks; the rank from which all are alike */
-    long rank = environment_number(getenv("PMIX_RANK") ? "PMIX_RANK" : "OMPI_COMM_WORLD_RANK");
+    long rank = transport_mpi_rank();
     double wait = deadline > MIN_START ? deadline : MIN_START;
     limit(wait + (double)(APART * (rank < LAST ? rank : LAST)), on_late_start);
+}
+
+enum status transport_mpi_require(struct error *err UNUSED)
+{
+    return ST_OK;
 }
 
 enum status transport_mpi_open(double deadline, struct transport **out, struct error *err)

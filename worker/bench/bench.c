@@ -45,6 +45,7 @@ static size_t larger(size_t a, size_t b)
 static enum status bound_make(const struct session *s, struct bound *b, struct error *err)
 {
     *b = (struct bound){.batch = s->spec.settings->train.batch_size};
+    if (!blas_available()) return ST_OK;
     b->n = model_products(s->model, b->products, MAX_PRODUCTS);
     size_t x = 1, w = 1, y = 1;
     for (size_t i = 0; i < b->n; i++) {

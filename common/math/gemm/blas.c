@@ -155,6 +155,11 @@ static enum status test_form(struct test_space *spaces, bool trans_a, bool trans
     return code ? threads_error(err, "a thread for the BLAS self-test", code) : ST_OK;
 }
 
+bool blas_available(void)
+{
+    return true;
+}
+
 enum status blas_setup(struct error *err)
 {
     openblas_set_num_threads(1);

@@ -21,6 +21,8 @@ void blas_gemm_reference(bool trans_a, bool trans_b, size_t m, size_t n, size_t 
 /* Computes g with blas_gemm. It reads b, not `packed`. */
 void gemm_run_blas(const struct gemm *g);
 
+/* False in a build without OpenBLAS (blas_absent.c), where blas_setup gives ST_USAGE. */
+bool blas_available(void);
 /* Set one thread per call and check that the kernel gives the same bits from
  * several threads at once and at another alignment; once per process, before
  * any other call. ST_NOMEM if a limit leaves too little for its buffer or its threads. */

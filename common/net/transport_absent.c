@@ -1,0 +1,27 @@
+/* Takes the place of transport_mpi.c in a build without MPI. Such a program refuses to be
+ * one of several ranks, because each of them would run the whole job by itself. */
+#include <unistd.h>
+
+#include "common/net/transport.h"
+
+enum status transport_mpi_require(struct error *err)
+{
+    if (transport_mpi_rank() != 0) {
+        sleep(1); /* the launcher ends rank 0 as soon as another rank fails */
+        _exit(status_exit_code(ST_USAGE));
+    }
+    error_set(err, ST_USAGE,
+              "this build of mtps has no MPI, so it cannot run on several ranks");
+    return error_hint(err, ST_USAGE,
+                      "run 'mtps train' without mpirun, srun or launch, and it uses all "
+                      "cores of this host; "
+                      "for several hosts, build mtps with MPI (docs/install.md), which "
+                      "can resume the same run");
+}
+
+enum status transport_mpi_open(double deadline UNUSED, struct transport **out,
+                               struct error *err)
+{
+    *out = NULL;
+    return transport_mpi_require(err);
+}
