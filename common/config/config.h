@@ -106,6 +106,8 @@ enum status check_unused(struct settings *s, struct error *err) MUST_USE;
 enum status check_features(struct settings *s, struct error *err) MUST_USE;
 /* check_metrics.c, called by it. */
 enum status check_metrics(const struct settings *s, struct error *err) MUST_USE;
+/* check_ranking.c, called by it: also fills ranking.expr and ranking.value. */
+enum status check_ranking(struct settings *s, struct error *err) MUST_USE;
 /* check_hot_start.c, called by it: also fills what follows from the mode. */
 enum status check_hot_start(struct settings *s, struct error *err) MUST_USE;
 /* The parts of two_tower (sides.c): both are there, with vectors of one width, and share

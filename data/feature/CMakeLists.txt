@@ -6,6 +6,7 @@ mtps_library(feature
     schema_compare.c
     expr/expr_build.c expr/expr_eval.c expr/expr_lex.c expr/expr_parse.c expr/expr_text.c expr/expr_time.c
     expr/expr_value.c
+    ranking/ranking.c ranking/ranking_compute.c
     values/values.c values/values_compose.c values/values_items.c values/values_time.c
     values/values_typed.c values/values_vector.c
   PUBLIC mtps::base mtps::config_core

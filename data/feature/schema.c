@@ -8,6 +8,7 @@
 #include "common/base/mem.h"
 #include "common/base/text/nearest.h"
 #include "common/config/name_match.h"
+#include "data/feature/ranking/ranking.h"
 #include "data/feature/schema_index.h"
 
 static enum status no_memory(struct error *err)
@@ -66,7 +67,7 @@ size_t schema_column_add(struct schema *s, const char *name,
     if (name_index_add(&p->index->columns, name, p->n_columns, err) != ST_OK) return SIZE_MAX;
     if (last != SIZE_MAX) p->columns[last].next = p->n_columns;
     p->columns[p->n_columns] =
-        (struct schema_column){copy, SIZE_MAX, missing, schema_owner(p, name)};
+        (struct schema_column){copy, SIZE_MAX, missing, schema_owner(p, name), false};
     return p->n_columns++;
 }
 
@@ -670,6 +671,22 @@ static enum status check_no_events(const struct schema *s, size_t f, struct erro
     return ST_OK;
 }
 
+/* Named scores are no part of a schema, but a mistake in them should not wait for the end of
+ * training. Like features, they cannot read events. */
+static enum status check_scores(struct schema *s, struct error *err)
+{
+    const struct schema_plan *p = s->plan;
+    const char **known = arena_take(s->arena, p->n_known + 1, sizeof *known);
+    struct ranking *ranking;
+    size_t n = 0;
+    if (!known) return no_memory(err);
+    for (size_t i = 0; i < p->n_known; i++)
+        if (!is_event_log(s, p->known_owner[i])) known[n++] = p->known[i];
+    TRY(ranking_create(s->settings, known, n, &ranking, err));
+    ranking_destroy(ranking);
+    return ST_OK;
+}
+
 static enum status build_features(struct schema *s, struct error *err)
 {
     TRY(expand(s, err));
@@ -696,6 +713,7 @@ static enum status build(struct schema *s, const struct raw_columns *columns,
     TRY(build_tasks(s, err));
     if (features) TRY(build_features(s, err));
     TRY(find_group(s, err));
+    if (s->settings->ranking.scores.n && !labels_optional) TRY(check_scores(s, err));
     s->plan->text = schema_describe(s);
     return s->plan->text ? ST_OK : no_memory(err);
 }

@@ -85,6 +85,9 @@ void dataset_caps(const struct dataset *d, size_t rows, size_t *max_distinct);
 /* Gives the text of a kept column on an accepted row; valid until the next call. */
 enum status dataset_kept(struct dataset *d, const char *column, uint64_t row,
                          struct text *out, struct error *err) MUST_USE;
+/* The same for n columns, except that the s of a missing value is NULL. */
+enum status dataset_kept_values(struct dataset *d, const char *const *columns, size_t n,
+                                uint64_t row, struct text *out, struct error *err) MUST_USE;
 /* The number of bad rows; how many accepted rows precede bad row i; and, after that call,
  * the text of one of its kept columns ("" if it has none). */
 size_t dataset_skipped(const struct dataset *d);

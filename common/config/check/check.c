@@ -475,6 +475,7 @@ enum status check_settings(struct settings *s, struct error *err)
     TRY(check_wide(s, err));
     TRY(check_funnel(s, err));
     TRY(check_metrics(s, err));
+    TRY(check_ranking(s, err));
     TRY(check_train(s, err));
     TRY(check_hot_start(s, err));
     TRY(check_unused(s, err));

@@ -20,5 +20,7 @@ extern const struct option_group option_sparse_optimizer, option_dense_optimizer
 /* option_model.c */
 extern const struct option_group option_model, option_task;
 extern const char *const option_activations[];
+/* option_ranking.c */
+extern const struct option_group option_ranking;
 
 #endif

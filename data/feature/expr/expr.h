@@ -42,6 +42,11 @@ struct text_set;
 enum status expr_parse_indexed(const struct text_cfg *text, const char *const *known,
                                size_t n_known, const struct text_set *index,
                                struct expr **out, struct error *err) MUST_USE;
+/* Parses an expression whose result must be a number. The names in `numbers` are accepted
+ * besides `known`, and are columns of numbers. */
+enum status expr_parse_number(const struct text_cfg *text, const char *const *known,
+                              size_t n_known, const char *const *numbers, size_t n_numbers,
+                              struct expr **out, struct error *err) MUST_USE;
 void expr_destroy(struct expr *e);
 
 /* Columns the expression reads, each once; the order of expr_eval's inputs. */

@@ -1,5 +1,5 @@
 /* What an expression is parsed to: postfix instructions for a small stack.
- * Inside data/expr_*.c only.
+ * Inside data/feature/expr and data/feature/ranking only.
  *
  *   duration_ms > 0 and tab in [1, 2]
  *     COLUMN 0 | CONST 0 | GREATER | TEST_AND -> end | COLUMN 1 | IN list 0 | AND | end
@@ -55,6 +55,7 @@ enum expr_op {
     OP_LOG,
     OP_LOG2,
     OP_LOG1P,
+    OP_POW,
     OP_MIN,
     OP_MAX,
     OP_CLIP,

@@ -277,6 +277,7 @@ static struct expr_cell on_numbers(const struct expr *e, enum expr_op op, const 
     if (op >= OP_EQUAL && op <= OP_GREATER_EQUAL) return compare(op, &a[0], &a[1]);
     if (op >= OP_FLOOR && op <= OP_ROUND) return rounded(op, a);
     if (op >= OP_SQRT && op <= OP_LOG1P) return real_function(op, a);
+    if (op == OP_POW) return expr_cell_float(fmath_pow(expr_cell_number(&a[0]), expr_cell_number(&a[1])));
     if (op == OP_MIN || op == OP_MAX) return extreme(op, a, n);
     if (op == OP_CLIP) return clip(a);
     return op == OP_NOT ? expr_cell_int(is_zero(a)) : absolute(a, op == OP_NEG);

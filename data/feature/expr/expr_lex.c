@@ -132,7 +132,7 @@ static bool lex_sign(struct expr_lexer *l, struct expr_token *t)
         {"&&", "write 'and'"},
         {"||", "write 'or'"},
         {"<>", "write '!='"},
-        {"**", "there is no power operator: write exp(y * log(x))"},
+        {"**", "there is no power operator: write pow(x, y)"},
         {"//", "write floor(x / y)"},
         {"+", NULL},
         {"-", NULL},

@@ -23,6 +23,8 @@ struct parser {
     const char *const *known;
     size_t n_known;
     const struct text_set *index; /* of known, or NULL */
+    const char *const *numbers;   /* of expr_parse_number(), else NULL */
+    size_t n_numbers;
     struct expr_lexer lexer;
     struct expr_token now; /* the word looked at */
     struct expr_build build;
@@ -49,6 +51,7 @@ static const struct function {
     {"log", "n", TYPE_NUMBER, OP_LOG},
     {"log2", "n", TYPE_NUMBER, OP_LOG2},
     {"log1p", "n", TYPE_NUMBER, OP_LOG1P},
+    {"pow", "nn", TYPE_NUMBER, OP_POW},
     {"min", "nn*", TYPE_NUMBER, OP_MIN},
     {"max", "nn*", TYPE_NUMBER, OP_MAX},
     {"clip", "nnn", TYPE_NUMBER, OP_CLIP},
@@ -201,8 +204,16 @@ static bool typed(struct parser *p, enum expr_type type, size_t at, struct expr_
 
 /* ---- names ---- */
 
+static bool is_number(const struct parser *p, struct text name)
+{
+    for (size_t i = 0; i < p->n_numbers; i++)
+        if (raw_text_equal(raw_text_of(p->numbers[i]), name)) return true;
+    return false;
+}
+
 static bool is_known(const struct parser *p, struct text name)
 {
+    if (is_number(p, name)) return true;
     if (p->index) return text_set_find(p->index, name) != SET_NONE;
     for (size_t i = 0; i < p->n_known; i++)
         if (raw_text_equal(raw_text_of(p->known[i]), name)) return true;
@@ -224,6 +235,11 @@ static bool hint_nearest(struct parser *p, struct text name, bool function_only)
     memcpy(word, name.s, name.n);
     word[name.n] = '\0';
     for (size_t i = 0; i < N_FUNCTIONS; i++) names[i] = functions[i].name;
+    const char *number = function_only ? NULL : nearest_word(word, p->numbers, p->n_numbers);
+    if (number) {
+        error_hint(p->err, p->status, "did you mean '%s'?", number);
+        return false;
+    }
     const char *column = function_only ? NULL : nearest_word(word, p->known, p->n_known);
     const char *function = column ? NULL : nearest_word(word, names, N_FUNCTIONS);
     if (column) error_hint(p->err, p->status, "did you mean the column '%s'?", column);
@@ -237,7 +253,8 @@ static bool parse_column(struct parser *p, struct text name, size_t at,
 {
     if (p->known && !is_known(p, name)) {
         char what[120], word[80];
-        snprintf(what, sizeof what, "there is no column %s", shown(name, word));
+        snprintf(what, sizeof what, "there is no %scolumn %s",
+                 p->numbers ? "task, parameter or " : "", shown(name, word));
         fail(p, at, what);
         return hint_nearest(p, name, false);
     }
@@ -245,6 +262,7 @@ static bool parse_column(struct parser *p, struct text name, size_t at,
     size_t column;
     if (!kept || !expr_build_column(&p->build, kept, at, &column)) return fail_memory(p);
     *out = (struct expr_part){p->build.column_type[column], at, p->build.n_code + 1};
+    if (is_number(p, name)) (void)expr_build_bind(&p->build, out->type, TYPE_NUMBER, at);
     return emit(p, OP_COLUMN, 0, column, 1);
 }
 
@@ -637,31 +655,21 @@ static bool parse_all(struct parser *p, struct expr *e)
         return fail(
             p, 0,
             "the expression is too complex: it needs more than 256 intermediate values");
+    if (p->numbers && !need(p, &part, TYPE_NUMBER, "a score")) return false;
     e->is_column = p->build.n_code == 1 && p->build.code[0].op == OP_COLUMN;
     e->gives_string = expr_build_type(&p->build, part.type, NULL) != TYPE_NUMBER;
     return expr_build_finish(&p->build, e) ? true : fail_memory(p);
 }
 
-enum status expr_parse(const struct text_cfg *text, const char *const *known,
-                       size_t n_known, struct expr **out, struct error *err)
+/* p has the text and the names. */
+static enum status parse(struct parser p, struct expr **out, struct error *err)
 {
-    return expr_parse_indexed(text, known, n_known, NULL, out, err);
-}
-
-enum status expr_parse_indexed(const struct text_cfg *text, const char *const *known,
-                               size_t n_known, const struct text_set *index,
-                               struct expr **out, struct error *err)
-{
+    const struct text_cfg *text = p.cfg;
     struct arena *arena;
     TRY(arena_create(&arena, err));
     struct expr *e = arena_take(arena, 1, sizeof *e);
-    struct parser p = {.cfg = text,
-                       .known = known,
-                       .n_known = n_known,
-                       .index = index,
-                       .arena = arena,
-                       .err = err,
-                       .status = ST_OK};
+    p.arena = arena;
+    p.err = err;
     p.lexer =
         (struct expr_lexer){.text = text->text, .n = strlen(text->text), .arena = arena, .values = text->values};
     bool ok = e != NULL;
@@ -679,6 +687,27 @@ enum status expr_parse_indexed(const struct text_cfg *text, const char *const *k
     }
     *out = e;
     return ST_OK;
+}
+
+enum status expr_parse(const struct text_cfg *text, const char *const *known,
+                       size_t n_known, struct expr **out, struct error *err)
+{
+    return expr_parse_indexed(text, known, n_known, NULL, out, err);
+}
+
+enum status expr_parse_indexed(const struct text_cfg *text, const char *const *known,
+                               size_t n_known, const struct text_set *index,
+                               struct expr **out, struct error *err)
+{
+    return parse((struct parser){.cfg = text, .known = known, .n_known = n_known, .index = index}, out, err);
+}
+
+enum status expr_parse_number(const struct text_cfg *text, const char *const *known,
+                              size_t n_known, const char *const *numbers, size_t n_numbers,
+                              struct expr **out, struct error *err)
+{
+    struct parser p = {.cfg = text, .known = known, .n_known = n_known, .numbers = numbers, .n_numbers = n_numbers};
+    return parse(p, out, err);
 }
 
 void expr_destroy(struct expr *e)

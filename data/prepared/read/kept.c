@@ -1,11 +1,13 @@
 /* The texts of kept columns, by row number. */
 #include "data/prepared/read/cursor.h"
 
+static const char missing[] = "";
+
 static struct text text_at(const struct cursor *c, size_t kept, size_t cell)
 {
     const struct column *column = &c->page.columns[c->page.layout->texts + kept];
     struct text t = column_text(column, column_code(column, cell));
-    return t.s ? t : (struct text){"", 0};
+    return t.s ? t : (struct text){missing, 0};
 }
 
 enum status dataset_kept(struct dataset *d, const char *column, uint64_t row,
@@ -20,6 +22,16 @@ enum status dataset_kept(struct dataset *d, const char *column, uint64_t row,
     d->kept = c;
     TRY(cursor_seek(c, row, err));
     *out = text_at(c, kept, row - c->first_row);
+    return ST_OK;
+}
+
+enum status dataset_kept_values(struct dataset *d, const char *const *columns, size_t n,
+                                uint64_t row, struct text *out, struct error *err)
+{
+    for (size_t i = 0; i < n; i++) {
+        TRY(dataset_kept(d, columns[i], row, &out[i], err));
+        if (out[i].s == missing) out[i].s = NULL;
+    }
     return ST_OK;
 }
 

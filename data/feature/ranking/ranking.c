@@ -1,0 +1,398 @@
+/* Compiles scores. The parser's code is read once, with a stack of parts. A part stays a
+ * range of that code for as long as it involves no task and no parameter; what is still
+ * such a range at the end becomes a term, or a constant if it reads no column. */
+#include "data/feature/ranking/ranking_program.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "common/base/text/nearest.h"
+
+struct part {
+    size_t begin, end; /* its instructions */
+    bool is_range;     /* then it has one step, which is filled in at the end */
+    bool is_string;
+};
+
+/* A call of if() or coalesce() whose last argument has not been read yet. */
+struct open_call {
+    enum expr_op op;
+    size_t end;
+};
+
+struct compiler {
+    struct ranking *r;
+    bool numeric;       /* as ranking_create_numeric() */
+    const char **names; /* of the tasks, then of the parameters */
+    struct expr_scratch *scratch;
+    struct error *err;
+    /* The current score. Its arrays have one element for each instruction. */
+    size_t score;
+    struct ranking_program *program;
+    struct part *parts, *of_step;
+    struct open_call *calls;
+    size_t n_parts, n_calls;
+    struct arena arena;
+};
+
+static size_t find_name(const char *const *names, size_t n, const char *name)
+{
+    size_t i = 0;
+    while (i < n && strcmp(names[i], name) != 0) i++;
+    return i;
+}
+
+static size_t n_names(const struct ranking *r)
+{
+    return r->settings->n_tasks + r->n_params;
+}
+
+static enum status no_memory(struct error *err)
+{
+    return mem_error(err, "ranking.scores", sizeof(struct ranking));
+}
+
+static enum status refuse_strings(const struct compiler *c)
+{
+    const struct ranking_cfg *cfg = &c->r->settings->ranking;
+    const char *name = cfg->scores.key[c->score];
+    if (c->numeric) {
+        error_set(c->err, ST_USAGE,
+                  "ranking.scores.%s: it uses strings or times, but an ONNX graph takes "
+                  "columns only as numbers",
+                  name);
+        return error_hint(c->err, ST_USAGE,
+                          "export a bundle, or leave this score out with --set "
+                          "ranking.scores.%s=null",
+                          name);
+    }
+    config_fail(c->err, cfg->expr[c->score].at,
+                "ranking.scores.%s: a string or a time depends on a task or a parameter",
+                name);
+    return error_hint(c->err, ST_USAGE,
+                      "compute strings and times from columns and constants only");
+}
+
+/* ---- parts ---- */
+
+static void push(struct compiler *c, struct part part, struct ranking_step step)
+{
+    struct ranking_program *p = c->program;
+    c->parts[c->n_parts++] = c->of_step[p->n_steps] = part;
+    p->steps[p->n_steps++] = step;
+}
+
+static void push_column(struct compiler *c, size_t at)
+{
+    const struct expr *e = c->program->expr;
+    const struct expr_column *column = &e->columns[e->code[at].arg];
+    size_t n_tasks = c->r->settings->n_tasks;
+    size_t i = find_name(c->names, n_names(c->r), column->name);
+    struct part part = {at, at + 1, i == n_names(c->r), column->is_string};
+    bool is_task = i < n_tasks;
+    push(c, part,
+         (struct ranking_step){.kind = is_task ? RANKING_TASK : RANKING_PARAM,
+                               .index = is_task ? i : i - n_tasks});
+}
+
+static bool reads_column(const struct expr *e, const struct part *part)
+{
+    for (size_t at = part->begin; at < part->end; at++)
+        if (e->code[at].op == OP_COLUMN) return true;
+    return false;
+}
+
+static enum status copy_list(struct compiler *c, size_t list, struct ranking_step *step)
+{
+    const struct expr *e = c->program->expr;
+    double *v = arena_take(&c->r->arena, e->lists[list].n, sizeof *v);
+    if (!v) return no_memory(c->err);
+    for (; step->n_list < e->lists[list].n; step->n_list++)
+        v[step->n_list] =
+            expr_cell_number(&e->constants[e->lists[list].first + step->n_list]);
+    step->list = v;
+    return ST_OK;
+}
+
+/* Replaces the topmost n parts with an operation whose code ends before `end`. */
+static enum status combine(struct compiler *c, enum expr_op op, size_t n, size_t end)
+{
+    const struct expr *e = c->program->expr;
+    const struct part *args = c->parts + (c->n_parts -= n);
+    struct part part = {args[0].begin, end, .is_range = true};
+    bool branches = op == OP_IF || op == OP_COALESCE, strings = false;
+    for (size_t i = 0; i < n; i++) {
+        part.is_range &= args[i].is_range && !(c->numeric && reads_column(e, &args[i]));
+        strings |= args[i].is_string;
+    }
+    part.is_string =
+        branches ? strings : op == OP_ITEM || (op >= OP_CONCAT && op <= OP_SUBSTR);
+    struct ranking_step step = {.kind = RANKING_OPERATION, .op = op, .n_args = n};
+    if (part.is_range)
+        c->program->n_steps -= n;
+    else if (strings || (op > OP_IS_MISSING && !branches))
+        return refuse_strings(c);
+    else if (op == OP_IN || op == OP_NOT_IN)
+        TRY(copy_list(c, e->code[end - 1].arg, &step));
+    push(c, part, step);
+    return ST_OK;
+}
+
+/* min(a, b, c) is min(a, min(b, c)), unless it stays a range. */
+static enum status combine_extreme(struct compiler *c, const struct expr_instr *now,
+                                   size_t end)
+{
+    const struct part *args = c->parts + c->n_parts - now->n_args;
+    bool is_range = !c->numeric;
+    for (size_t i = 0; i < now->n_args; i++) is_range &= args[i].is_range;
+    if (is_range) return combine(c, (enum expr_op)now->op, now->n_args, end);
+    struct part whole = {.begin = args[0].begin, .end = end};
+    struct ranking_step step = {RANKING_OPERATION, .op = now->op, .n_args = 2};
+    for (size_t i = 1; i < now->n_args; i++) {
+        c->n_parts -= 2;
+        push(c, whole, step);
+    }
+    return ST_OK;
+}
+
+static enum status read_instruction(struct compiler *c, size_t at)
+{
+    const struct expr *e = c->program->expr;
+    const struct expr_instr *now = &e->code[at];
+    enum expr_op op = (enum expr_op)now->op;
+    switch (op) {
+    case OP_COLUMN:
+        push_column(c, at);
+        return ST_OK;
+    case OP_CONST:
+        push(c,
+             (struct part){at, at + 1, true, e->constants[now->arg].kind == VALUE_STRING},
+             (struct ranking_step){0});
+        return ST_OK;
+    case OP_TEST_MISSING:
+    case OP_TEST_COALESCE:
+        c->calls[c->n_calls++] =
+            (struct open_call){op == OP_TEST_MISSING ? OP_IF : OP_COALESCE, now->arg};
+        return ST_OK;
+    case OP_TEST_AND:
+    case OP_TEST_OR:
+    case OP_TEST_IF:
+    case OP_JUMP:
+        return ST_OK;
+    case OP_AND:
+    case OP_OR:
+        return combine(c, op, 2, at + 1);
+    case OP_MIN:
+    case OP_MAX:
+        return combine_extreme(c, now, at + 1);
+    default:
+        return combine(c, op, now->n_args, at + 1);
+    }
+}
+
+static enum status read_code(struct compiler *c)
+{
+    for (size_t at = 0; at < c->program->expr->n_code; at++) {
+        TRY(read_instruction(c, at));
+        while (c->n_calls && c->calls[c->n_calls - 1].end == at + 1) {
+            enum expr_op op = c->calls[--c->n_calls].op;
+            TRY(combine(c, op, op == OP_IF ? 3 : 2, at + 1));
+        }
+    }
+    return ST_OK;
+}
+
+/* ---- terms ---- */
+
+static bool is_jump(enum expr_op op)
+{
+    return op >= OP_TEST_AND && op <= OP_JUMP;
+}
+
+static size_t add_column(struct expr *e, const struct expr_column *column)
+{
+    size_t i = 0;
+    while (i < e->n_columns && e->columns[i].name != column->name) i++;
+    if (i == e->n_columns) e->columns[e->n_columns++] = *column;
+    return i;
+}
+
+/* The part as an expression of its own; NULL when out of memory. */
+static struct expr *cut_out(struct arena *a, const struct expr *whole,
+                            const struct part *part)
+{
+    size_t n = part->end - part->begin;
+    struct expr *e = arena_take(a, 1, sizeof *e);
+    if (!e) return NULL;
+    *e = (struct expr){.values = whole->values,
+                       .code = arena_take(a, n, sizeof *e->code),
+                       .n_code = n,
+                       .constants = whole->constants,
+                       .lists = whole->lists,
+                       .columns = arena_take(a, n, sizeof *e->columns)};
+    if (!e->code || !e->columns) return NULL;
+    memcpy(e->code, whole->code + part->begin, n * sizeof *e->code);
+    for (struct expr_instr *now = e->code; now < e->code + n; now++) {
+        if (is_jump((enum expr_op)now->op)) now->arg -= (uint32_t)part->begin;
+        if (now->op == OP_COLUMN)
+            now->arg = (uint32_t)add_column(e, &whole->columns[now->arg]);
+    }
+    return e;
+}
+
+static enum status add_term(struct compiler *c, struct expr *e, struct ranking_step *step)
+{
+    struct ranking *r = c->r;
+    size_t *columns = arena_take(&r->arena, e->n_columns, sizeof *columns);
+    if (!columns) return no_memory(c->err);
+    for (size_t i = 0; i < e->n_columns; i++) {
+        columns[i] = find_name(r->columns, r->n_columns, e->columns[i].name);
+        if (columns[i] == r->n_columns) r->columns[r->n_columns++] = e->columns[i].name;
+    }
+    *step = (struct ranking_step){.kind = RANKING_TERM, .index = r->n_terms};
+    r->terms[r->n_terms++] = (struct ranking_term){e, columns, c->score};
+    return ST_OK;
+}
+
+static enum status finish_range(struct compiler *c, const struct part *part,
+                                struct ranking_step *step)
+{
+    struct expr *e = cut_out(&c->r->arena, c->program->expr, part);
+    if (!e) return no_memory(c->err);
+    if (e->n_columns) return add_term(c, e, step);
+    struct value v;
+    enum status st = expr_eval_values(e, NULL, c->scratch, &v, c->err);
+    if (st == ST_DATA)
+        return error_wrap(c->err, ST_USAGE, "ranking.scores.%s",
+                          c->r->settings->ranking.scores.key[c->score]);
+    TRY(st);
+    *step = (struct ranking_step){.kind = RANKING_CONSTANT, .constant = NAN};
+    (void)value_number(&v, &step->constant);
+    return ST_OK;
+}
+
+/* ---- the whole ---- */
+
+static enum status compile_score(struct compiler *c)
+{
+    struct ranking_program *p = c->program = &c->r->programs[c->score];
+    size_t n = 2 * p->expr->n_code, depth = 0; /* an argument of min() adds a step */
+    ARENA_ARRAY(&c->arena, c->parts, n);
+    ARENA_ARRAY(&c->arena, c->of_step, n);
+    ARENA_ARRAY(&c->arena, c->calls, n);
+    TRY(arena_status(&c->arena, "ranking.scores", c->err));
+    p->steps = arena_take(&c->r->arena, n, sizeof *p->steps);
+    if (!p->steps) return no_memory(c->err);
+    c->n_parts = 0;
+    TRY(read_code(c));
+    for (size_t i = 0; i < p->n_steps; i++) {
+        if (c->of_step[i].is_range) TRY(finish_range(c, &c->of_step[i], &p->steps[i]));
+        depth = depth + 1 - p->steps[i].n_args;
+        if (depth > p->depth) p->depth = depth;
+    }
+    return ST_OK;
+}
+
+/* An unused parameter is most often a misspelt one, whose new value would have no effect. */
+static enum status check_param(const struct ranking *r, size_t param, struct error *err)
+{
+    const struct pairs_cfg *params = &r->settings->ranking.params;
+    for (size_t i = 0; i < r->n_scores; i++)
+        if (ranking_uses_param(r, i, param)) return ST_OK;
+    config_fail(err, params->where[param],
+                "ranking.params.%s: no score uses this parameter", params->key[param]);
+    const char *near = nearest_word(params->key[param], params->key, param);
+    if (near) return error_hint(err, ST_USAGE, "did you mean '%s'?", near);
+    return error_hint(err, ST_USAGE, "use it in ranking.scores, or set it to null");
+}
+
+static enum status parse_scores(struct compiler *c, const char *const *known,
+                                size_t n_known)
+{
+    struct ranking *r = c->r;
+    const struct settings *s = r->settings;
+    size_t n_code = 1;
+    ARENA_ARRAY(&c->arena, c->names, n_names(r) + 1);
+    ARENA_ARRAY(&r->arena, r->programs, r->n_scores + 1);
+    if (!c->names || !r->programs) return no_memory(c->err);
+    for (size_t k = 0; k < s->n_tasks; k++) c->names[k] = s->tasks[k].name;
+    for (size_t i = 0; i < r->n_params; i++)
+        c->names[s->n_tasks + i] = s->ranking.params.key[i];
+    for (size_t i = 0; i < r->n_scores; i++) {
+        TRY(expr_parse_number(&s->ranking.expr[i], known, n_known, c->names, n_names(r),
+                              &r->programs[i].expr, c->err));
+        n_code += r->programs[i].expr->n_code;
+    }
+    ARENA_ARRAY(&r->arena, r->columns, n_code);
+    ARENA_ARRAY(&r->arena, r->terms, n_code);
+    return arena_status(&r->arena, "ranking.scores", c->err);
+}
+
+static enum status compile(struct compiler *c, const char *const *known, size_t n_known)
+{
+    TRY(parse_scores(c, known, n_known));
+    TRY(expr_scratch_create(&c->scratch, c->err));
+    for (c->score = 0; c->score < c->r->n_scores; c->score++) TRY(compile_score(c));
+    for (size_t i = 0; c->r->n_scores && i < c->r->n_params; i++)
+        TRY(check_param(c->r, i, c->err));
+    return ST_OK;
+}
+
+static enum status create(const struct settings *s, const char *const *known,
+                          size_t n_known, bool numeric, struct ranking **out,
+                          struct error *err)
+{
+    struct ranking *r = mem_zeroed(1, sizeof *r);
+    if (!r) return no_memory(err);
+    r->settings = s;
+    r->n_scores = s->ranking.scores.n;
+    r->n_params = s->ranking.params.n;
+    struct compiler c = {.r = r, .numeric = numeric, .err = err};
+    enum status st = compile(&c, known, n_known);
+    expr_scratch_destroy(c.scratch);
+    arena_close(&c.arena);
+    if (st == ST_OK)
+        *out = r;
+    else
+        ranking_destroy(r);
+    return st;
+}
+
+enum status ranking_create(const struct settings *s, const char *const *known,
+                           size_t n_known, struct ranking **out, struct error *err)
+{
+    return create(s, known, n_known, false, out, err);
+}
+
+enum status ranking_create_numeric(const struct settings *s, struct ranking **out,
+                                   struct error *err)
+{
+    return create(s, NULL, 0, true, out, err);
+}
+
+void ranking_destroy(struct ranking *r)
+{
+    if (!r) return;
+    for (size_t i = 0; r->programs && i < r->n_scores; i++)
+        expr_destroy(r->programs[i].expr);
+    arena_close(&r->arena);
+    mem_free(r);
+}
+
+static bool uses(const struct ranking_program *p, enum ranking_step_kind kind,
+                 size_t index)
+{
+    for (size_t i = 0; i < p->n_steps; i++)
+        if (p->steps[i].kind == kind && p->steps[i].index == index) return true;
+    return false;
+}
+
+bool ranking_uses_task(const struct ranking *r, size_t score, size_t task)
+{
+    return uses(&r->programs[score], RANKING_TASK, task);
+}
+
+bool ranking_uses_param(const struct ranking *r, size_t score, size_t param)
+{
+    return uses(&r->programs[score], RANKING_PARAM, param);
+}

@@ -1,0 +1,90 @@
+/* The named scores of `ranking.scores` (docs/ranking.md): expressions over the scores of
+ * tasks, parameters and input columns. A name means a task or a parameter if there is
+ * one, and otherwise a column.
+ *
+ *   click * pow(like, a) * if(tab == "feed", log1p(duration_ms), 1)
+ *                          ^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^ a term
+ *
+ * A score is computed in two stages. Its *terms* are the largest parts that read columns
+ * but no task and no parameter. They may use the whole expression language, are evaluated
+ * row by row, and can be stored. The rest is arithmetic on doubles, which is done for
+ * many rows at once. The result is rounded to float once, and has the same bits on every
+ * processor and in every batch.
+ *
+ * NaN stands for missing, in terms and in results, and follows the rules of
+ * docs/expressions.md. Whatever is not finite is missing too, so no result is infinite.
+ * A row whose score is missing ranks last.
+ *
+ * A ranking is read-only and may be used by any thread, each with its own work. */
+#ifndef MTPS_DATA_FEATURE_RANKING_RANKING_H
+#define MTPS_DATA_FEATURE_RANKING_RANKING_H
+
+#include "common/base/mem.h"
+#include "data/feature/expr/expr.h"
+
+struct ranking {
+    const struct settings *settings; /* borrowed */
+    size_t n_scores, n_params;       /* as in settings->ranking, which has their names */
+    const char **columns;            /* [n_columns] that the terms read, each once */
+    size_t n_columns;
+    struct ranking_term *terms; /* [n_terms] of all scores */
+    size_t n_terms;
+    struct ranking_program *programs; /* [n_scores] (ranking_program.h) */
+    struct arena arena;
+};
+
+struct ranking_term {
+    struct expr *expr;
+    size_t *columns; /* for each column of expr, its index in ranking.columns */
+    size_t score;    /* that it is a part of */
+};
+
+/* Compiles the scores; there may be none. `known` lists the columns that exist, and NULL
+ * accepts any name. ST_USAGE, with the place in the configuration, for a mistake in an
+ * expression and for a parameter that no score uses. */
+enum status ranking_create(const struct settings *s, const char *const *known,
+                           size_t n_known, struct ranking **out,
+                           struct error *err) MUST_USE;
+/* The same for a graph that takes columns as numbers: every term is a bare column.
+ * ST_USAGE if a score needs a column as a string or a time. */
+enum status ranking_create_numeric(const struct settings *s, struct ranking **out,
+                                   struct error *err) MUST_USE;
+void ranking_destroy(struct ranking *r);
+
+bool ranking_uses_task(const struct ranking *r, size_t score, size_t task);
+bool ranking_uses_param(const struct ranking *r, size_t score, size_t param);
+
+/* The memory of one thread. It borrows the ranking. */
+struct ranking_work;
+enum status ranking_work_create(const struct ranking *r, struct ranking_work **out,
+                                struct error *err) MUST_USE;
+void ranking_work_destroy(struct ranking_work *w);
+
+/* Computes terms[n_terms] of one row from the texts of columns[n_columns]; a text whose s
+ * is NULL is missing. ST_DATA names the score, the column and a text that is no number. */
+enum status ranking_terms(struct ranking_work *w, const struct text *columns,
+                          double *terms, struct error *err) MUST_USE;
+/* The same for one term, which reads only its own columns. */
+enum status ranking_term(struct ranking_work *w, size_t term, const struct text *columns,
+                         double *out, struct error *err) MUST_USE;
+/* As ranking_terms(), but a term that meets such a text is missing, because one bad row
+ * should not end the scoring of a file. ranking_warning() describes the first such text,
+ * or is NULL. */
+enum status ranking_terms_of_file(struct ranking_work *w, const struct text *columns,
+                                  double *terms, struct error *err) MUST_USE;
+const char *ranking_warning(const struct ranking_work *w);
+
+struct ranking_rows {
+    size_t n;
+    const float *tasks; /* [n, stride] begins with the scores of settings->tasks */
+    size_t stride;
+    const double *terms; /* [n, n_terms]; may be NULL if there are none */
+};
+
+/* Writes one score of row i to out[i * out_stride]. params[n_params] are the values of
+ * the parameters, and NULL stands for those of the settings. */
+void ranking_compute(struct ranking_work *w, size_t score,
+                     const struct ranking_rows *rows, const double *params, float *out,
+                     size_t out_stride);
+
+#endif

@@ -1,0 +1,82 @@
+#include "worker/eval/named_scores.h"
+
+#include "common/base/log.h"
+#include "common/base/smaller.h"
+
+enum { ROWS_AT_ONCE = 256 };
+
+static bool append_columns(const struct ranking *r, struct arena *arena,
+                           struct keep_request *keep)
+{
+    const char **names = arena_take(arena, keep->n + r->n_columns, sizeof *names);
+    if (!names) return false;
+    for (size_t i = 0; i < keep->n; i++) names[i] = keep->names[i];
+    for (size_t i = 0; i < r->n_columns; i++) {
+        names[keep->n + i] = arena_strdup(arena, r->columns[i]);
+        if (!names[keep->n + i]) return false;
+    }
+    const char *option = keep->n
+                             ? arena_printf(arena, "%s or ranking.scores", keep->option)
+                             : "ranking.scores";
+    *keep = (struct keep_request){names, keep->n + r->n_columns, option};
+    return option != NULL;
+}
+
+enum status named_scores_keep(const struct settings *s, struct arena *arena,
+                              struct keep_request *keep, struct error *err)
+{
+    struct ranking *r;
+    TRY(ranking_create(s, NULL, 0, &r, err));
+    bool done = !r->n_columns || append_columns(r, arena, keep);
+    ranking_destroy(r);
+    return done ? ST_OK : mem_error(err, "ranking.scores", sizeof *keep);
+}
+
+enum status named_scores_open(struct dataset *d, struct named_scores *out,
+                              struct error *err)
+{
+    *out = (struct named_scores){.data = d};
+    TRY(ranking_create(dataset_schema(d)->settings, NULL, 0, &out->ranking, err));
+    TRY(ranking_work_create(out->ranking, &out->work, err));
+    ARENA_ARRAY(&out->arena, out->texts, out->ranking->n_columns + 1);
+    ARENA_ARRAY(&out->arena, out->terms, ROWS_AT_ONCE * out->ranking->n_terms + 1);
+    return arena_status(&out->arena, "ranking.scores", err);
+}
+
+void named_scores_close(struct named_scores *s)
+{
+    ranking_work_destroy(s->work);
+    ranking_destroy(s->ranking);
+    arena_close(&s->arena);
+    *s = (struct named_scores){0};
+}
+
+enum status named_scores_terms(struct named_scores *s, const uint64_t *rows, size_t n,
+                               double *terms, struct error *err)
+{
+    const struct ranking *r = s->ranking;
+    for (size_t i = 0; r->n_terms && i < n; i++) {
+        TRY(dataset_kept_values(s->data, r->columns, r->n_columns, rows[i], s->texts,
+                                err));
+        TRY(ranking_terms_of_file(s->work, s->texts, terms + i * r->n_terms, err));
+    }
+    const char *warning = ranking_warning(s->work);
+    if (warning && !s->warned) log_line(LOG_WARN, "data", "%s", warning);
+    s->warned = warning != NULL;
+    return ST_OK;
+}
+
+enum status named_scores_of(struct named_scores *s, const uint64_t *rows, size_t n,
+                            const float *tasks, size_t stride, float *out,
+                            size_t out_stride, struct error *err)
+{
+    for (size_t first = 0; first < n; first += ROWS_AT_ONCE) {
+        struct ranking_rows some = {smaller(n - first, ROWS_AT_ONCE),
+                                    tasks + first * stride, stride, s->terms};
+        TRY(named_scores_terms(s, rows + first, some.n, s->terms, err));
+        for (size_t i = 0; i < s->ranking->n_scores; i++)
+            ranking_compute(s->work, i, &some, NULL, out + first * out_stride + i,
+                            out_stride);
+    }
+    return ST_OK;
+}

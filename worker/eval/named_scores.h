@@ -1,0 +1,41 @@
+/* The named scores (data/feature/ranking/ranking.h) of the rows of a data set. Their input
+ * columns are among its kept columns. A text that should be a number but is none counts as
+ * missing, with one warning.
+ *
+ * Used by one thread at a time, and fastest in the order of the rows. */
+#ifndef MTPS_WORKER_EVAL_NAMED_SCORES_H
+#define MTPS_WORKER_EVAL_NAMED_SCORES_H
+
+#include "data/feature/ranking/ranking.h"
+#include "data/prepared/dataset.h"
+#include "data/prepared/rows/layout.h"
+
+/* Appends the columns that the scores read to `keep`. The new list is in the arena. */
+enum status named_scores_keep(const struct settings *s, struct arena *arena,
+                              struct keep_request *keep, struct error *err) MUST_USE;
+
+struct named_scores {
+    struct ranking *ranking; /* of the data set's settings */
+    struct ranking_work *work;
+    struct dataset *data;
+    struct text *texts; /* [n_columns] of one row */
+    double *terms;      /* of some rows */
+    bool warned;
+    struct arena arena;
+};
+
+/* Close it also after a failure. */
+enum status named_scores_open(struct dataset *d, struct named_scores *out,
+                              struct error *err) MUST_USE;
+void named_scores_close(struct named_scores *s);
+
+/* Writes terms[n, n_terms]. rows[n] are numbers in the data set, as in batch.row. */
+enum status named_scores_terms(struct named_scores *s, const uint64_t *rows, size_t n,
+                               double *terms, struct error *err) MUST_USE;
+/* Writes all scores of row i from out[i * out_stride] on, with the configured parameters.
+ * tasks[n, stride] begins with the scores of the tasks. */
+enum status named_scores_of(struct named_scores *s, const uint64_t *rows, size_t n,
+                            const float *tasks, size_t stride, float *out,
+                            size_t out_stride, struct error *err) MUST_USE;
+
+#endif
