@@ -1,16 +1,34 @@
 #!/usr/bin/env bash
-# Configures (when needed) and builds: launch/build.sh DIR [cmake option...]
-# Prints the compiler's messages only when the build fails.
+# Configures (when needed) and builds: launch/build.sh DIR [cmake option...] [-- target...]
+# Prints the compiler's messages only when the build fails. Uses the environment that
+# launch/install.sh has made in build/env, if there is one; MTPS_ENV names another folder.
 set -euo pipefail
 export LC_ALL=C
 top=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+# shellcheck source=launch/conda.sh
+. "$top/launch/conda.sh"
 dir=${1:?directory to build in}
 shift
 case "$dir" in /*) ;; *) dir=$top/$dir ;; esac
+options=()
+while (($#)) && [ "$1" != -- ]; do options+=("$1") && shift; done
+(($# == 0)) || set -- --target "${@:2}"
+
+environment=${MTPS_ENV:-$top/build/env}
+conda_use "$environment"
 mkdir -p "$dir"
+# CMake remembers the compiler and the libraries that it found first, even if it failed then.
+packages=$(cat "$environment/mtps-packages" 2>/dev/null || true)
+if [ ! -f "$dir/cmake_install.cmake" ] || [ "$packages" != "$(cat "$dir/mtps-packages" 2>/dev/null)" ]; then
+    rm -rf "$dir"/{CMakeCache.txt,CMakeFiles,cmake_install.cmake}
+    echo "$packages" >"$dir/mtps-packages"
+    if command -v ninja >/dev/null; then options+=(-G Ninja); fi
+fi
+
 log=$dir/build.log
 {
-    cmake -S "$top" -B "$dir" -G Ninja "$@" && cmake --build "$dir"
+    cmake -S "$top" -B "$dir" "${options[@]}" &&
+        cmake --build "$dir" --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" "$@"
 } >"$log" 2>&1 </dev/null || {
     grep -E -A 12 'error|warning|FAILED|CMake Error' "$log" | head -n 60 >&2 || tail -n 40 "$log" >&2
     printf 'error: build: %s: failed\nhint: the whole log is %s\n' "$dir" "$log" >&2

@@ -1,33 +1,50 @@
 #!/usr/bin/env bash
-# Installs what mtps needs from Debian's packages, and nothing when it is there.
+# Provides what mtps needs, and installs nothing when it is there.
 #
-#   launch/install.sh            the packages to build and run mtps
-#   launch/install.sh test       also those for tests/run.sh
-#   launch/install.sh extended   also those for tests/extended.sh: Slurm, Chromium, linters
+#   launch/install.sh            what it takes to build and run mtps
+#   launch/install.sh test       also the tools of tests/run.sh
+#   launch/install.sh extended   also those of tests/extended.sh: Slurm, Chromium, linters
 #
-# A run that finds everything installed needs neither network nor root.
+# It takes the first of these that works, and otherwise says what is missing:
+#
+#   1. what CMake finds: the system's libraries, loaded modules, an active environment
+#   2. Debian's packages, if it runs as root
+#   3. an environment from conda-forge in build/env, if micromamba, mamba or conda is installed
+#
+# MTPS_USE_CONDA=1 goes straight to the third. Once build/env exists, it is used until you remove it.
 set -euo pipefail
 export LC_ALL=C
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+# shellcheck source=launch/conda.sh
+. launch/conda.sh
 
-build=(
+debian_build=(
     gcc libc6-dev cmake ninja-build pkg-config
     libopenmpi-dev openmpi-bin
     libopenblas-pthread-dev
     libhdf5-dev
     libfyaml-dev libjansson-dev libarchive-dev zlib1g-dev
-    libxxhash-dev librandom123-dev libssl-dev libhwloc-dev libmicrohttpd-dev
+    libxxhash-dev libssl-dev libmicrohttpd-dev
     libcmocka-dev
     dpkg-dev file # cpack
 )
-test=(
+debian_test=(
     hdf5-tools zstd lz4 xz-utils bzip2 procps strace curl iproute2 g++ make git
     python3 python3-numpy python3-pandas python3-zstandard python3-pip python3-setuptools python3-wheel
     python3-matplotlib python3-venv pipx
 )
-extended=(
-    chromium-headless-shell
+debian_extended=(
+    dpkg-dev file chromium-headless-shell
     slurmctld slurmd slurm-client munge # without a configuration they start nothing
     clang-format clang-tidy shellcheck mypy
+)
+# Elsewhere the tests' tools go into an environment of their own, build/tools, so that they cannot
+# change the libraries of a build.
+test_programs=(zstd lz4 xz bzip2 pgrep strace curl python3)
+test_modules=(numpy pandas zstandard matplotlib pyarrow duckdb)
+conda_test=(
+    zstd lz4-c xz bzip2 procps-ng strace curl
+    python numpy pandas zstandard matplotlib-base pyarrow python-duckdb pip setuptools
 )
 ruff=0.17.5        # a linter
 duckdb=2.0.1       # reads Parquet where pyarrow is absent
@@ -41,44 +58,79 @@ fail() { # what, hint
     exit "${3:-70}"
 }
 
-installed() { # prints the wanted packages that dpkg holds
-    dpkg-query -W -f '${db:Status-Abbrev} ${Package}\n' "$@" 2>/dev/null |
-        awk '$1 == "ii" { print $2 }' | sort -u || true
+# ---- Debian
+
+debian_missing() { # PACKAGE...: prints those that are not installed
+    comm -23 <(printf '%s\n' "$@" | sort -u) \
+        <(dpkg-query -W -f '${db:Status-Abbrev} ${Package}\n' "$@" 2>/dev/null | sed -n 's/^ii  *//p' | sort -u)
 }
 
-wanted=("${build[@]}")
-case "${1:-}" in
-'') ;;
-test) wanted+=("${test[@]}") ;;
-extended) wanted+=("${test[@]}" "${extended[@]}") ;;
-*) fail "$1: unknown package group" "launch/install.sh [test | extended]" 64 ;;
-esac
+debian_has() { [ -z "$(debian_missing "$@")" ]; }
 
-command -v dpkg-query >/dev/null ||
-    fail "this is not a Debian system" "install these by hand: ${wanted[*]}"
+is_debian() { command -v dpkg-query >/dev/null && command -v apt-get >/dev/null; }
 
-quietly() { # runs apt-get; its output is shown when it fails
-    apt-get -q -o DPkg::Lock::Timeout=120 -o Acquire::Retries=3 "$@" >"$log" 2>&1 </dev/null || {
-        tail -n 20 "$log" >&2
-        fail "apt-get $1 failed" "the messages above say why; the network and /etc/apt are the usual causes"
+may_install() { is_debian && [ "$(id -u)" = 0 ]; }
+
+apt_get() { # its output is shown when it fails
+    DEBIAN_FRONTEND=noninteractive apt-get -q -o DPkg::Lock::Timeout=120 -o Acquire::Retries=3 "$@" \
+        >"$scratch/apt.log" 2>&1 </dev/null || {
+        tail -n 20 "$scratch/apt.log" >&2
+        fail "apt-get $1 failed" "the messages above say why, or try MTPS_USE_CONDA=1"
     }
 }
 
-mapfile -t missing < <(comm -23 <(printf '%s\n' "${wanted[@]}" | sort -u) \
-    <(installed "${wanted[@]}"))
-if ((${#missing[@]})); then
-    if [ "$(id -u)" != 0 ]; then
-        fail "missing packages: ${missing[*]}" "apt-get install ${missing[*]} (as root)"
-    fi
+debian_install() { # PACKAGE...
+    local missing
+    mapfile -t missing < <(debian_missing "$@")
+    ((${#missing[@]})) || return 0
     echo "installing ${missing[*]}"
-    export DEBIAN_FRONTEND=noninteractive
-    log=$(mktemp)
-    trap 'rm -f "$log"' EXIT
-    quietly update
-    quietly install -y --no-install-recommends "${missing[@]}"
-fi
+    apt_get update
+    apt_get install -y --no-install-recommends "${missing[@]}"
+}
 
-# What Debian 12 does not have comes from PyPI. Without it, the tests that need it are skipped.
+# ---- compiler and libraries
+
+# lacks [CMAKE-OPTION...]: prints what stands in the way of a build, one thing on each line.
+lacks() {
+    local log=$scratch/probe.log
+    rm -rf "$scratch/probe"
+    {
+        command -v cmake >/dev/null || echo "cmake 3.25 or newer is missing"
+        command -v ninja >/dev/null || command -v make >/dev/null || echo "ninja or make is missing"
+        [ -n "${CC:-}" ] || [ -n "$(type -P cc gcc clang)" ] || echo "a C compiler is missing (gcc 11, clang 14 or newer)"
+    } | grep . && {
+        echo "without that, these were not looked for: pkg-config, MPI, HDF5, OpenBLAS, libfyaml," \
+            "jansson, libarchive, zlib, libcrypto, xxHash"
+        return
+    }
+    if command -v ninja >/dev/null; then set -- -G Ninja "$@"; fi
+    cmake -S cmake/probe -B "$scratch/probe" "$@" >"$log" 2>&1 </dev/null ||
+        sed -n 's/^  *- //p' "$log" | grep . ||
+        sed -n '/^CMake Error/,/^\(--\|Call Stack\)/s/^  *//p' "$log" | xargs -d '\n' echo "CMake fails:"
+}
+
+provide_libraries() {
+    local options=(-DMTPS_TESTS=OFF) missing packages hint
+    [ -z "$group" ] || options=(-DMTPS_TESTS=ON)
+    if [ -z "${MTPS_USE_CONDA:-}" ] && [ ! -f build/env/mtps-packages ]; then
+        if may_install && ! debian_has "${debian_build[@]}" && [ -n "$(lacks "${options[@]}" -DMTPS_SERVER=ON)" ]; then
+            debian_install "${debian_build[@]}"
+        fi
+        missing=$(lacks "${options[@]}")
+        [ -n "$missing" ] || return 0
+        printf 'mtps cannot be built with what is installed:\n  %s\n' "${missing//$'\n'/$'\n'  }" >&2
+        hint="load modules that provide it, or put micromamba, mamba or conda on the PATH and run this again"
+        if is_debian && ! debian_has "${debian_build[@]}"; then
+            hint+="; or, as root: apt-get install $(debian_missing "${debian_build[@]}" | xargs)"
+        fi
+        conda_program >/dev/null || fail "something is missing (see above)" "$hint"
+    fi
+    mapfile -t packages < <(conda_packages)
+    conda_make build/env "${packages[@]}"
+}
+
+# ---- the tools of the tests. A test whose tool is missing is skipped.
+
 pypi_program() { # PROGRAM PACKAGE==VERSION [a module for the same environment]
     if command -v "$1" >/dev/null; then return; fi
     if [ "$(id -u)" = 0 ]; then export PIPX_HOME=/opt/pipx PIPX_BIN_DIR=/usr/local/bin; fi
@@ -89,25 +141,51 @@ pypi_program() { # PROGRAM PACKAGE==VERSION [a module for the same environment]
         echo "warning: ${*:2} could not be installed from PyPI; the tests that need it will be skipped"
 }
 
-# Modules go into build/python, a virtual environment that also sees Debian's modules.
+# Modules go into build/python, a virtual environment that also sees the modules of $python.
 pypi_module() { # PACKAGE==VERSION
-    local venv
-    venv=$(dirname "${BASH_SOURCE[0]}")/../build/python
-    if compgen -G "$venv/lib/*/site-packages/${1/==/-}.dist-info" >/dev/null; then return; fi
+    if compgen -G "build/python/lib/*/site-packages/${1/==/-}.dist-info" >/dev/null; then return; fi
     {
-        /usr/bin/python3 -m venv --system-site-packages --without-pip "$venv" &&
-            "$venv/bin/python" -m pip install --retries 1 --no-compile "$1"
+        "$python" -m venv --system-site-packages --without-pip build/python &&
+            build/python/bin/python -m pip install --retries 1 --no-compile "$1"
     } >/dev/null 2>&1 </dev/null ||
         echo "warning: $1 could not be installed from PyPI; the tests that need it will be skipped"
 }
 
-if [ -n "${1:-}" ]; then
-    pypi_program duckdb "duckdb-cli==$duckdb" "pyarrow==$pyarrow"
-    pypi_module "pyarrow==$old_pyarrow"
-    pypi_module "duckdb==$duckdb"
-fi
-if [ "${1:-}" = extended ]; then
-    pypi_program ruff "ruff==$ruff"
-    pypi_module "onnxruntime==$onnxruntime"
-    pypi_module "tensorboard==$tensorboard"
-fi
+missing_tools() {
+    local name
+    for name in "${test_programs[@]}"; do command -v "$name" >/dev/null || echo "$name"; done
+    for name in "${test_modules[@]}"; do python3 -c "import $name" 2>/dev/null || echo "$name (for Python)"; done
+}
+
+provide_tools() {
+    local wanted=("${debian_test[@]}") python=python3 missing
+    [ "$group" = test ] || wanted+=("${debian_extended[@]}")
+    if [ -n "${MTPS_USE_CONDA:-}" ] || [ -f build/tools/mtps-packages ]; then
+        conda_make build/tools "${conda_test[@]}"
+    elif may_install || debian_has "${debian_test[@]}"; then
+        if may_install; then debian_install "${wanted[@]}"; fi
+        python=/usr/bin/python3 # which Debian's modules are for
+        pypi_program duckdb "duckdb-cli==$duckdb" "pyarrow==$pyarrow"
+        pypi_module "pyarrow==$old_pyarrow"
+        pypi_module "duckdb==$duckdb"
+    elif missing=$(missing_tools) && [ -n "$missing" ]; then
+        if conda_program >/dev/null; then
+            conda_make build/tools "${conda_test[@]}"
+        else
+            echo "warning: the tests that need these will be skipped: ${missing//$'\n'/, }"
+        fi
+    fi
+    if [ "$group" = extended ]; then
+        if conda_is_made build/tools; then python=build/tools/bin/python3; fi
+        pypi_program ruff "ruff==$ruff"
+        pypi_module "onnxruntime==$onnxruntime"
+        pypi_module "tensorboard==$tensorboard"
+    fi
+}
+
+group=${1:-}
+[[ $group =~ ^(test|extended)?$ ]] || fail "$group: unknown package group" "launch/install.sh [test | extended]" 64
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+provide_libraries
+[ -z "$group" ] || provide_tools

@@ -28,3 +28,6 @@ The model is in runs/kuairand-mmoe (config, metrics, checkpoints). Next:
   $mtps config explain train.batch_size
 README.md explains how to train on your own data.
 NEXT
+if [ -f build/env/mtps-packages ]; then
+    echo "The program needs no activated environment. Its mpirun is $PWD/build/env/bin/mpirun."
+fi

@@ -2,6 +2,6 @@
 # Runs the tests that tests/run.sh leaves out because they need Slurm, a browser, large Python
 # packages, packaging or long waits, and the linters. Arguments go to ctest (docs/testing.md).
 . "$(dirname "${BASH_SOURCE[0]}")/lib/sets.sh"
-launch/install.sh extended
+provide extended
 build_tests
 run_set extended -L '^extended$' "$@"

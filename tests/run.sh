@@ -2,6 +2,6 @@
 # Installs what is missing, builds with warnings as errors in build/tests and runs the tests that
 # every change must pass. Arguments go to ctest: -L data/raw, -R e2e.resume (docs/testing.md).
 . "$(dirname "${BASH_SOURCE[0]}")/lib/sets.sh"
-launch/install.sh test
+provide test
 build_tests
 run_set default -LE '^(extended|thorough)$' "$@"

@@ -9,7 +9,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib/sets.sh"
 seconds=${1:-3600}
 [[ $seconds =~ ^[0-9]+$ ]] || { printf 'error: thorough: %s: not a number of seconds\nhint: tests/thorough.sh 600\n' "$seconds" >&2; exit 64; }
-launch/install.sh test
+provide test
 
 echo "== thorough tests"
 build_tests

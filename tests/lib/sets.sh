@@ -3,6 +3,14 @@
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+# shellcheck source=launch/conda.sh
+. launch/conda.sh
+
+# provide GROUP: installs what is missing for a set, and uses the environments that this has made.
+provide() {
+    launch/install.sh "$1"
+    conda_use build/env
+}
 
 # Builds in build/tests with warnings as errors. Assertions are part of the tests: no NDEBUG.
 build_tests() {
@@ -20,6 +28,8 @@ run_set() {
     local jobs=$((3 * $(nproc)))
     ((jobs <= 24)) || jobs=24
     rm -f "$results"
+    local PATH=$PATH
+    if conda_is_made build/tools; then PATH=$PWD/build/tools/bin:$PATH; fi
     # The whole output of a passed test is kept, because it says which cases were skipped.
     ctest --test-dir build/tests -j "$jobs" --output-on-failure --no-tests=error --no-label-summary \
         --output-junit "$results" --test-output-size-passed 10000000 "$@" </dev/null || code=$?
