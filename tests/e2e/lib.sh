@@ -168,6 +168,16 @@ have() { # PROGRAM: whether it is installed; if not, says that cases are skipped
     command -v "$1" >/dev/null || { skip_cases "the cases that need $1" && return 1; }
 }
 
+need() { # PROGRAM...: skips the rest of the script if one is not installed
+    local program
+    for program in "$@"; do command -v "$program" >/dev/null || skip "$program is not installed"; done
+}
+
+need_server() { # skips the rest of the script if it cannot talk to `mtps serve`
+    need curl
+    [[ ! $("$MTPS" version) =~ libmicrohttpd\ +none ]] || skip "this build has no HTTP server"
+}
+
 # report_skips: passes on the `skipped:` lines that the last command printed.
 report_skips() {
     grep -h '^skipped: ' "$out" "$err" || true
@@ -247,6 +257,7 @@ small_data() {
 # Lets the shipped KuaiRand configurations run in the current folder, on every eighth user.
 small_kuairand() {
     local file
+    need zstd
     ln -s "$TOP/configs" configs
     mkdir -p datasets/kuairand-pure
     cp "$TOP"/datasets/kuairand-pure/video_*.zst datasets/kuairand-pure

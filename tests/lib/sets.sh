@@ -12,10 +12,13 @@ provide() {
     conda_use build/env
 }
 
-# Builds in build/tests with warnings as errors. Assertions are part of the tests: no NDEBUG.
+# Builds in build/tests. Assertions are part of the tests: no NDEBUG. Warnings are errors with
+# gcc 12 only, so that a new compiler cannot keep a user from testing; tests/stacks.sh checks others.
 build_tests() {
+    local strict=OFF
+    if [[ $("${CC:-cc}" -dumpversion 2>/dev/null) =~ ^12(\.|$) ]]; then strict=ON; fi
     launch/build.sh build/tests -DCMAKE_BUILD_TYPE=RelWithDebInfo "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g" \
-        -DMTPS_TESTS=ON -DMTPS_WERROR=ON
+        -DMTPS_TESTS=ON -DMTPS_WERROR=$strict
 }
 
 # run_set NAME CTEST-ARGUMENT...: runs tests, writes their results to build/tests/NAME.xml (JUnit)

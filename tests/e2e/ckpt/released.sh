@@ -89,11 +89,12 @@ while read -ra line; do
 done <surface.txt
 same "0.2.0: every flag and key is still offered" "gone:" "gone:${gone[*]}"
 
-# ---- Python; /usr/bin/python3 has pandas after `launch/install.sh test`
+# ---- Python
+python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"
 library=${BUILD:?the build folder}/serve/libmtps_infer.so
 if ! nm -D "$library" | grep -qE '__(asan|tsan)_init'; then # Python lacks a sanitizer's runtime
     expect_exit 0 "0.2.0: a program that uses the Python packages runs" env MTPS_PROGRAM="$MTPS" \
-        MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python" PYTHONDONTWRITEBYTECODE=1 /usr/bin/python3 use.py
+        MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python" PYTHONDONTWRITEBYTECODE=1 "$python" use.py
     same "  and prints what it printed" "$(cat scores/use.txt)" "$(cat "$out")"
 fi
 finish

@@ -2,6 +2,7 @@
 # Interrupted and resumed is uninterrupted, bit for bit: by a step limit, by
 # signals, by a kill, with another number of servers and workers.
 . "${TOP:?}/tests/e2e/lib.sh"
+need pgrep
 small_data
 common=(-c small.yaml --set data.eval=null --set train.epochs=4)
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A rank that dies, hangs or differs ends the whole job: nothing hangs.
 . "${TOP:?}/tests/e2e/lib.sh"
+need pgrep
 small_data
 endless=(-c small.yaml --set train.epochs=100000 --set data.eval=null --set 'cluster.deadline=3 s' --set 'log.every=20 steps')
 

@@ -2,6 +2,7 @@
 # mtps compare: cells and seeds side by side, the same models as train alone; runs
 # that are finished stay, interrupted ones go on, failed ones stop nobody.
 . "${TOP:?}/tests/e2e/lib.sh"
+need pgrep
 small_data
 compare() { "$MTPS" compare -c small.yaml "$@"; }
 

@@ -126,7 +126,7 @@ done
 run "$MTPS" eval --ckpt runs/c --set data.eval.files=b.csv
 check "and so does eval" grep -q 'start at zero' "$err"
 
-have curl || finish
+need_server
 "$MTPS" serve --port 0 --json --bundle bundles >serve.out 2>serve.err </dev/null &
 pid=$!
 children+=("$pid")

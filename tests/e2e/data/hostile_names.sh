@@ -42,7 +42,7 @@ check "the log file shows the bad row" grep -rqa 'too.x1b' run/logs
 check "and has no escape either" test -z "$(grep -rla $'\e' run/logs)"
 
 run "$MTPS" data stats odd.yaml --json
-check "JSON stays valid" python3 -m json.tool "$out"
+if have python3; then check "JSON stays valid" python3 -m json.tool "$out"; fi
 run "$MTPS" predict run -i "$file" --keep kind -o -
 check "a kept column is unchanged in a pipe" grep -qaF "k$odd" "$out"
 finish

@@ -50,6 +50,7 @@ expect_error 65 'ambiguous date: set data.dates' "a date that can be two is refu
 "$MTPS" predict -q --ckpt run --input row.csv -o ckpt.csv 2>"$err"
 same "a checkpoint scores as its bundle" "$(tail -n +2 ckpt.csv)" "$("$MTPS" predict -q --bundle bundle --input row.csv -o - | tail -n +2)"
 
+need_server
 in_background "$MTPS" serve --bundle m=bundle --port 0
 until_true grep -q 'http://' "$out" "$err"
 url=$(grep -ohE 'http://[0-9.:]+' "$out" "$err" | head -n 1)/v1/models/m:predict

@@ -43,6 +43,7 @@ printf 'emb,click\n"[1, 2, 3]",1\n"[1, 2]",0\n' >short.csv
 expect_error 65 'short.csv:3.*emb: found 2 numbers, expected 3' "a short vector is a bad row" \
     "$MTPS" train -c v.yaml --run-dir short --set data.train=short.csv
 
+need_server
 in_background "$MTPS" serve --bundle m=json.bundle --port 0
 until_true grep -q 'http://' "$out" "$err"
 url=$(grep -ohE 'http://[0-9.:]+' "$out" "$err" | head -n 1)/v1/models/m:predict

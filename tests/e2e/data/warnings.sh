@@ -176,6 +176,7 @@ expect_error 65 'rows.jsonl:1:.*: malformed quotes in the header line' "JSON Lin
 check "with what to do" grep -q '^hint: the file looks like JSON Lines: set format: jsonl' "$err"
 
 # What the decoder refuses to read is no bad row, and nothing of it is kept.
+need zstd
 zstd -q --long=31 -c <train.csv >wide.csv.zst
 expect_error 74 'wide.csv.zst: cannot decompress it' "a window that is too wide is an input/output error" \
     "$MTPS" data prepare -c small.yaml --set 'data={train: {files: [wide.csv.zst]}, cache: wide}'

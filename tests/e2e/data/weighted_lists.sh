@@ -115,7 +115,7 @@ if have "$python" && ! nm -D "$lib" | grep -qE '__(asan|tsan)_init'; then
 fi
 
 # ---- requests
-have curl || finish
+need_server
 "$MTPS" serve --port 0 --json --bundle bundles >serve.out 2>serve.err </dev/null &
 pid=$!
 children+=("$pid")

@@ -3,6 +3,8 @@
 # layouts, while a client scores. It must end as a job that was never interrupted.
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/../lib.sh"
+need pgrep
+need_server
 # shellcheck source=tests/e2e/follow/follow_lib.sh
 . "$TOP/tests/e2e/follow/follow_lib.sh"
 

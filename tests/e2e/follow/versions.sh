@@ -2,7 +2,7 @@
 # train --follow --publish with a server: every version has the scores of an export at its step, on
 # any layout, through eviction, compaction, a kill and a full disk, and no request fails.
 . "${TOP:?}/tests/e2e/lib.sh"
-command -v curl >/dev/null || skip "curl is not installed"
+need_server
 rows 1 6000 | awk -F, -v OFS=, 'NR > 1 { $2 = "u" (NR % 3 ? NR : NR % 50) } 1' >all.csv
 awk 'NR % 13 == 1' all.csv >asked.csv
 awk 'BEGIN { print "item,shop"; for (i = 0; i < 83; i++) print "i" i ",s" i % 7 }' >shops.csv

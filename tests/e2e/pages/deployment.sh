@@ -21,6 +21,7 @@ YAML
 
 after() {
     same "only the rows of May are scored" "$(wc -l <may.csv)" "$(wc -l <scores.csv)"
+    need python3
     expect_exit 0 "the Python example runs" env PYTHONPATH="$TOP/serve/python" PYTHONDONTWRITEBYTECODE=1 \
         MTPS_INFER_LIBRARY="$BUILD/serve/libmtps_infer.so" python3 score.py
     check "and prints scores" grep -q "'click': 0\." "$out"

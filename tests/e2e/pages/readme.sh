@@ -27,6 +27,7 @@ if [ -z "${PAGE_ALONE:-}" ] && grep -q '^```[a-z]* background' "${TOP:?}/$page" 
 fi
 # shellcheck source=tests/e2e/lib.sh
 . "$TOP/tests/e2e/lib.sh"
+if grep -q '^```sh background' "$TOP/$page"; then need_server; fi
 
 for entry in "$TOP"/*; do
     case "${entry##*/}" in
@@ -64,6 +65,7 @@ shrink() {
 # Leaves every 20th user in KuaiRand-Pure, so that a shipped configuration trains in a moment.
 few_rows() {
     local file
+    need zstd
     rm datasets
     mkdir -p datasets/kuairand-pure
     for file in "$TOP"/datasets/*; do
@@ -117,6 +119,9 @@ name=${page##*/}
 
 # ---- commands that are not run ----
 
+# Programs that a page may name although this machine lacks them.
+elsewhere='sbatch|srun|apt-get|ldconfig|pip|python3|cc'
+
 # Prints one line for each thing that is wrong with a command.
 faults_of() { # COMMAND
     local words word previous='' help='' program=''
@@ -124,7 +129,7 @@ faults_of() { # COMMAND
     for word in "${words[@]}"; do
         if [ -z "$program" ] && [[ ! "$word" =~ ^[A-Z_]+= ]]; then
             program=$word
-            [[ "$program" =~ ^(build/|sbatch$|srun$) ]] || type "$program" >/dev/null 2>&1 || echo "no program $program"
+            [[ "$program" =~ ^(build/|($elsewhere)$) ]] || type "$program" >/dev/null 2>&1 || echo "no program $program"
         fi
         if [[ "$word" =~ ^(\./)?(configs|datasets|launch|tests)/[a-z0-9_./-]+$ ]] && [ ! -e "$word" ]; then
             echo "no file $word"

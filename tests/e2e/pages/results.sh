@@ -8,5 +8,6 @@ before() {
 }
 
 after() {
+    need python3
     expect_exit 0 "the pictures are up to date" python3 "$TOP/docs/images/draw.py" --check
 }

@@ -1,5 +1,6 @@
 # Data and checks of the tests of data.one_pass; sourced after lib.sh.
 # shellcheck shell=bash
+need zstd
 
 # log_rows FIRST LAST [PAD]: csv rows whose column `row` is their number. PAD is the width of an
 # unused column, which makes a file large enough to be read in several ranges.

@@ -2,6 +2,7 @@
 # A folder of days: a new day's text is read alone, an old one may leave, and the model is the one
 # that all days prepared at once give.
 . "${TOP:?}/tests/e2e/lib.sh"
+need zstd
 day() { # NUMBER FIRST-ROW LAST-ROW: written long ago
     mkdir -p "logs/dt=2026-01-0$1"
     rows "$2" "$3" >"logs/dt=2026-01-0$1/part.csv"

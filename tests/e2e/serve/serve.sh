@@ -2,7 +2,7 @@
 # mtps serve over a socket: the scores of predict in both protocols, every limit with its
 # status, new versions without a failed request, an end without a cut answer.
 . "${TOP:?}/tests/e2e/lib.sh"
-command -v curl >/dev/null || skip "curl is not installed"
+need_server
 small_data
 "$MTPS" train -c small.yaml >/dev/null 2>&1
 "$MTPS" export --ckpt runs/small -o bundles --version 7 >/dev/null 2>&1

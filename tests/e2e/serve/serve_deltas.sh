@@ -2,7 +2,7 @@
 # A server follows deltas, deleted ids included, without a restart. They are exported from a chain of checkpoints
 # whose links are so large that they are checked as they are read.
 . "${TOP:?}/tests/e2e/lib.sh"
-command -v curl >/dev/null || skip "curl is not installed"
+need_server
 small_data
 awk -F, -v OFS=, 'NR > 1 { $2 = "u" NR } 1' train.csv >many.csv
 head -n 300 many.csv >asked.csv

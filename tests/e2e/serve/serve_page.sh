@@ -2,7 +2,7 @@
 # The page of mtps serve. With the argument `browser`, a headless browser uses it: the form has the
 # inputs of the model, filled-in values are scored, and invalid values are reported.
 . "${TOP:?}/tests/e2e/lib.sh"
-command -v curl >/dev/null || skip "curl is not installed"
+need_server
 
 small_data
 "$MTPS" train -c small.yaml >/dev/null 2>&1

@@ -46,6 +46,7 @@ expect_exit 0 "lists that are not flat" "$MTPS" predict runs/values nested.jsonl
 same "are bad rows, as in a request" 2 "$(grep -c 'nested.jsonl:[12]:10: expected a list of single values' "$err")"
 check "and so is a list for a single id" grep -q 'nested.jsonl:5:8: got a list, but a feature takes a single value' "$err"
 
+need_server
 in_background "$MTPS" serve --bundle m=bundle --port 0 --json
 until_true grep -q '"url"' "$out"
 url=$(json url <"$out")/v1/models/m:predict
@@ -61,6 +62,7 @@ wait "$job" || true
 
 lib=$BUILD/serve/libmtps_infer.so
 if nm -D "$lib" 2>/dev/null | grep -qE '__(asan|tsan)_init'; then finish; fi # it needs a sanitizer's runtime
+need python3
 expect_exit 0 "and so does the library" env MTPS_INFER_LIBRARY="$lib" PYTHONPATH="$TOP/serve/python" python3 -B -c '
 import json, math, mtps_infer
 got = mtps_infer.Model("bundle").score(map(json.loads, open("rows.jsonl")))

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # docs/tutorial.md by its script: every step does what it says, within a quarter of an hour.
 . "${TOP:?}/tests/e2e/lib.sh"
+need zstd
+need_server
 start=$(date +%s)
 expect_exit 0 "the tutorial runs" "$TOP/launch/tutorial.sh" "$work/t"
 cp "$out" log
