@@ -103,9 +103,10 @@ static struct origin event_origin(struct reader *r, struct fy_event *event)
     if (event->type == FYET_SCALAR) {
         enum fy_scalar_style style = fy_token_scalar_style(event->scalar.value);
         block = style == FYSS_LITERAL || style == FYSS_FOLDED;
+        /* An empty value is where its key is; only some versions of libfyaml give it a place. */
+        if (style == FYSS_PLAIN && !fy_token_get_text_length(event->scalar.value)) return r->last;
     }
     const struct fy_mark *mark = fy_event_start_mark(event);
-    /* An empty value has no place of its own: it is where its key is. */
     if (!mark) return r->last;
     return r->last = origin_of(r, mark, block);
 }
