@@ -10,11 +10,11 @@
 #include "common/base/mem.h"
 #include "serve/export/export.h"
 
-enum { KEY_JSON = 1000, KEY_VERSION, KEY_ROWS, KEY_MIN_COUNT, KEY_MAX_AGE, KEY_WITH_JOINS, KEY_RECOUNT, KEY_PROJECT, KEY_DELTA_FROM, KEY_MMAP, KEY_TO, KEY_ONNX_ROWS, KEY_ITEM_VECTORS, KEY_ITEM_KEY, KEY_SHARED, MAX_FILES = 4096, MAX_SHARED = 4096 };
+enum { KEY_JSON = 1000, KEY_VERSION, KEY_ROWS, KEY_MIN_COUNT, KEY_MAX_AGE, KEY_WITH_JOINS, KEY_RECOUNT, KEY_PROJECT, KEY_DELTA_FROM, KEY_MMAP, KEY_TO, KEY_ONNX_ROWS, KEY_ITEM_VECTORS, KEY_ITEM_KEY, KEY_SHARED, KEY_SET, MAX_SETS = 1024, MAX_FILES = 4096, MAX_SHARED = 4096 };
 
 struct args {
     struct export_spec spec;
-    const char *item_files[MAX_FILES], *shared[MAX_SHARED];
+    const char *item_files[MAX_FILES], *shared[MAX_SHARED], *sets[MAX_SETS];
     bool json, onnx_rows_given;
 };
 
@@ -65,6 +65,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         for (char *name = strtok(arg, ","); name; name = strtok(NULL, ",")) {
             cli_append(state, a->shared, &a->spec.shared.n, MAX_SHARED, name, "names for --shared");
         }
+        return 0;
+    case KEY_SET:
+        cli_append(state, a->sets, &a->spec.n_sets, MAX_SETS, arg, "values for --set");
         return 0;
     case KEY_DELTA_FROM:
         a->spec.delta_from = arg;
@@ -117,6 +120,9 @@ static const struct argp_option options[] = {
                                          "otherwise in separate files (default: 2000000)", 0},
     {"version", KEY_VERSION, "N", 0, "version number (default: the checkpoint's step, plus the steps of "
                                      "the runs that it hot-started from; at least 1)", 0},
+    {"set", KEY_SET, "KEY=VALUE", 0, "change a named score or a parameter, as in ranking.params.a=4 (repeatable); "
+                                     "if DIR has the checkpoint's version already, the export gets the "
+                                     "number after the highest one", 0},
     {"rows", KEY_ROWS, "f32|f16|int8", 0, "data type of the exported embedding rows (default: f32)", 0},
     {"min-count", KEY_MIN_COUNT, "N", 0, "drop ids that occurred fewer than N times in training", 0},
     {"max-age", KEY_MAX_AGE, "STEPS", 0, "drop ids that did not occur in the last STEPS training "
@@ -180,6 +186,7 @@ int cmd_export(int argc, char **argv)
                                      .onnx_rows = 2000000,
                                      .item_files = a.item_files,
                                      .shared.v = a.shared,
+                                     .sets = a.sets,
                                      .build = MTPS_BUILD_ID,
                                      .warn = warn}};
     struct export_result result = {0};

@@ -8,6 +8,7 @@
 #include "common/base/mem.h"
 #include "common/store/output.h"
 #include "data/raw/raw.h"
+#include "worker/eval/named_scores.h"
 #include "worker/eval/predictor.h"
 
 enum { MAX_NAMES = 4096 };
@@ -118,7 +119,7 @@ static const struct argp_child children[] = {{&scoring_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {
     options, parse, "PATH [FILE...]",
     "Score every row, in input order. The output has a header line, the columns named by --keep, "
-    "and one column for each task. With --bundle, metrics are also printed if the rows have "
+    "and one column for each task and named score. With --bundle, metrics are also printed if the rows have "
     "labels.\v"
     "Example:\n"
     "  mtps predict runs/my new.csv -o scores.csv",
@@ -185,6 +186,8 @@ static bool is_score_column(const struct args *a, const struct settings *s, cons
     const struct sizes_cfg *layers = &s->model.user.mlp.layers;
     for (size_t k = 0; k < s->n_scores; k++)
         if (!strcmp(name, s->scores[k].name)) return true;
+    for (size_t k = 0; k < s->ranking.scores.n; k++)
+        if (!strcmp(name, s->ranking.scores.key[k])) return true;
     for (size_t k = 0; k < s->n_tasks && a->vectors != N_SIDES; k++)
         if (is_column_of(name, s->tasks[k].name, layers->v[layers->n - 1])) return true;
     return false;
@@ -237,6 +240,7 @@ static enum status run(struct args *a, struct job *j, const char *path, struct e
     enum status st = j->leader ? check_vectors(a, j->settings, err) : ST_OK;
     if (st == ST_OK) st = name_kept(a, j->settings, err);
     if (st == ST_OK && j->leader) st = check_output(a, j->settings, &input, path, err);
+    if (st == ST_OK && a->vectors == N_SIDES) st = named_scores_keep_in(&data, &a->arena, err);
     TRY(job_agree(j, st, "checking --keep, --vectors and -o", err));
     TRY(scoring_open(j, &data, path, a->scoring.ckpt, err));
     if (j->is_server) return ST_OK;

@@ -11,6 +11,7 @@
 #include "cli/cmd/verify_onnx.h"
 #include "common/base/mem.h"
 #include "common/store/ckpt/ckpt.h"
+#include "worker/eval/named_scores.h"
 #include "worker/eval/predictor.h"
 
 enum { EXIT_BEYOND = 1 }; /* beyond the promise: no failure of the program */
@@ -36,11 +37,12 @@ struct verifying {
     FILE *trainer; /* its scores as tsv */
     char *line;
     size_t line_room;
-    float *want, *again; /* [SCORE_ROWS_BLOCK, n_tasks] */
-    size_t n_tasks;
-    struct difference *library; /* [n_tasks] */
+    float *want;  /* [n_outputs] of one row */
+    float *again; /* [SCORE_ROWS_BLOCK, n_tasks] */
+    size_t n_tasks, n_outputs;  /* the outputs are the tasks, then the named scores */
+    struct difference *library; /* [n_outputs] */
     struct verify_onnx *onnx;   /* NULL: not compared, `why` */
-    double *by_onnx;            /* [n_tasks] largest differences */
+    double *by_onnx;            /* [n_outputs] largest differences */
     uint64_t onnx_rows;
     char why[256];
     uint64_t rows;
@@ -89,7 +91,7 @@ static const struct argp argp = {
     options, parse, "PATH",
     "Check that an exported bundle gives the same scores as its checkpoint. Scores data.eval with "
     "the checkpoint and with the inference library, at many batch sizes, and prints the largest "
-    "difference for each task.\n"
+    "difference for each task and named score.\n"
     "The tolerance is 0 for f32 embedding rows, and 1e-6 for a bundle exported with --project or "
     "--shared. There is no default tolerance with quantised or dropped embedding rows, or with "
     "--precision bf16. If python3 (or the interpreter in MTPS_PYTHON) has onnxruntime, the model "
@@ -138,7 +140,7 @@ static enum status check_checkpoint(const struct mtps_model *model, const char *
 /* ---- the trainer ---- */
 
 static enum status score_with_trainer(struct job *j, const char *ckpt, const char *path,
-                                      struct error *err)
+                                      struct arena *arena, struct error *err)
 {
     struct session_spec data = {.settings = j->settings, .net = j->net, .uses = SESSION_EVAL};
     if (!j->settings->data.eval.files.n) {
@@ -146,6 +148,7 @@ static enum status score_with_trainer(struct job *j, const char *ckpt, const cha
                                  "scores on");
         return error_hint(err, ST_USAGE, "name its files: --set 'data.eval={files: [FILE]}'");
     }
+    TRY(named_scores_keep_in(&data, arena, err));
     TRY(scoring_open(j, &data, ckpt, ckpt, err));
     if (j->is_server) return ST_OK;
     struct predict_spec spec = {.scorer = {j->session, j->session->eval, j->client, &j->crew, j->threads},
@@ -154,29 +157,36 @@ static enum status score_with_trainer(struct job *j, const char *ckpt, const cha
     return predict(&spec, err);
 }
 
-/* Next line of the trainer's scores: want[n_tasks]. An empty field is no number. */
+/* Next line of the trainer's scores: want[n_outputs], without the conditional scores that stand
+ * between the tasks and the named scores. An empty field is no number. */
 static enum status next_line(struct verifying *v, float *want, struct error *err)
 {
     if (getline(&v->line, &v->line_room, v->trainer) <= 0)
         return error_set(err, ST_MISMATCH, "the inference library scored more rows than the "
                                            "checkpoint (which scored at least %llu)",
                          (unsigned long long)v->rows);
-    const char *at = v->line;
-    for (size_t k = 0; k < v->n_tasks; k++) {
-        char *end;
-        want[k] = strtof(at, &end);
-        if (end == at) want[k] = NAN;
-        at = end + (*end == '\t');
+    char *rest = v->line;
+    size_t n_scores = v->model->settings->n_scores;
+    for (size_t k = 0; k < n_scores + v->model->n_named; k++) {
+        char *field = strsep(&rest, "\t"), *end = NULL;
+        float x = field ? strtof(field, &end) : NAN;
+        if (k < v->n_tasks || k >= n_scores) *want++ = end == field ? NAN : x;
     }
     return ST_OK;
 }
 
 /* ---- comparing ---- */
 
-static void compare(struct verifying *v, const float *got, const float *want)
+static const char *output_name(const struct verifying *v, size_t k)
 {
-    for (size_t k = 0; k < v->n_tasks; k++) {
-        double d = verify_difference(got[k], want[k]);
+    return k < v->n_tasks ? mtps_task(v->model, k)->name : mtps_named_score(v->model, k - v->n_tasks)->name;
+}
+
+static void compare(struct verifying *v, const struct scored_block *b, size_t row)
+{
+    for (size_t k = 0; k < v->n_outputs; k++) {
+        float got = k < v->n_tasks ? v->again[row * v->n_tasks + k] : b->named[row * v->model->n_named + k - v->n_tasks];
+        double d = verify_difference(got, v->want[k]);
         struct difference *x = &v->library[k];
         if (d == 0) continue;
         if (d > x->most) x->most = d;
@@ -203,7 +213,7 @@ static enum status take_block(void *arg, const struct scored_block *b, struct er
     TRY(score_again(v, b, err));
     for (size_t i = 0; i < b->n; i++) {
         TRY(next_line(v, v->want, err));
-        compare(v, v->again + i * v->n_tasks, v->want);
+        compare(v, b, i);
         if (v->onnx)
             TRY(verify_onnx_add(v->onnx, v->scorer, b->values + i * mtps_n_inputs(v->model), v->want, err));
         /* The block's own scores went through in other batches. */
@@ -221,10 +231,11 @@ static enum status open_verifying(struct verifying *v, struct mtps_model *model,
                                   struct error *err)
 {
     *v = (struct verifying){.model = model, .n_tasks = mtps_n_tasks(model), .path = path};
-    ARENA_ARRAY(&v->arena, v->want, v->n_tasks);
+    v->n_outputs = v->n_tasks + model->n_named;
+    ARENA_ARRAY(&v->arena, v->want, v->n_outputs);
     ARENA_ARRAY(&v->arena, v->again, SCORE_ROWS_BLOCK * v->n_tasks);
-    ARENA_ARRAY(&v->arena, v->library, v->n_tasks);
-    ARENA_ARRAY(&v->arena, v->by_onnx, v->n_tasks);
+    ARENA_ARRAY(&v->arena, v->library, v->n_outputs);
+    ARENA_ARRAY(&v->arena, v->by_onnx, v->n_outputs);
     TRY(arena_status(&v->arena, "scores", err));
     struct mtps_error api;
     if (mtps_scorer_create(model, &v->scorer, &api) != MTPS_OK) return error_set(err, ST_NOMEM, "%s", api.text);
@@ -278,21 +289,27 @@ static double promise_of(const struct args *a, const struct mtps_model *model)
 static bool onnx_is_kept(const struct verifying *v, double promise)
 {
     bool kept = true;
-    for (size_t k = 0; k < v->n_tasks; k++) kept &= v->by_onnx[k] <= fmax(promise, ONNX_PROMISE);
+    for (size_t k = 0; k < v->n_outputs; k++) kept &= v->by_onnx[k] <= fmax(promise, ONNX_PROMISE);
     return kept;
+}
+
+/* An expression can magnify a difference at will, so named scores count only where the tasks
+ * must be exact. */
+static double largest_difference(const struct verifying *v, double promise)
+{
+    double largest = 0;
+    for (size_t k = 0; k < (promise == 0 ? v->n_outputs : v->n_tasks); k++) largest = fmax(largest, v->library[k].most);
+    return largest;
 }
 
 static bool is_kept(const struct verifying *v, double promise)
 {
-    bool kept = true;
-    for (size_t k = 0; k < v->n_tasks; k++) kept &= promise < 0 || v->library[k].most <= promise;
-    return kept && onnx_is_kept(v, promise);
+    return (promise < 0 || largest_difference(v, promise) <= promise) && onnx_is_kept(v, promise);
 }
 
 static void print_verdict(const struct verifying *v, double promise)
 {
-    double largest = 0;
-    for (size_t k = 0; k < v->n_tasks; k++) largest = fmax(largest, v->library[k].most);
+    double largest = largest_difference(v, promise);
     if (promise >= 0 && largest > promise)
         printf("FAILED: largest difference %.3g (tolerance %g)\n", largest, promise);
     else if (!onnx_is_kept(v, promise))
@@ -308,8 +325,8 @@ static void print_library(const struct verifying *v)
 {
     printf("%llu rows; largest difference between the inference library and the checkpoint:\n",
            (unsigned long long)v->rows);
-    for (size_t k = 0; k < v->n_tasks; k++)
-        printf("%-13s %.3g in %llu rows%s\n", mtps_task(v->model, k)->name, v->library[k].most,
+    for (size_t k = 0; k < v->n_outputs; k++)
+        printf("%-13s %.3g in %llu rows%s\n", output_name(v, k), v->library[k].most,
                (unsigned long long)v->library[k].n_different, v->library[k].n_different ? "" : ": bit-identical");
     fflush(stdout);
 }
@@ -322,15 +339,15 @@ static void print_onnx(const struct verifying *v, double promise)
     }
     printf("ONNX Runtime, on the %llu rows without unknown ids (tolerance %g):\n",
            (unsigned long long)v->onnx_rows, fmax(promise, ONNX_PROMISE));
-    for (size_t k = 0; k < v->n_tasks; k++) printf("%-13s %.3g\n", mtps_task(v->model, k)->name, v->by_onnx[k]);
+    for (size_t k = 0; k < v->n_outputs; k++) printf("%-13s %.3g\n", output_name(v, k), v->by_onnx[k]);
 }
 
 /* failed: what ONNX Runtime did, or NULL. */
 static void print_json(const struct verifying *v, double promise, const char *failed)
 {
-    json_t *tasks = json_object();
-    for (size_t k = 0; k < v->n_tasks; k++)
-        json_object_set_new(tasks, mtps_task(v->model, k)->name,
+    json_t *tasks = json_object(), *named = json_object();
+    for (size_t k = 0; k < v->n_outputs; k++)
+        json_object_set_new(k < v->n_tasks ? tasks : named, output_name(v, k),
                             json_pack("{s:f, s:I}", "library", v->library[k].most, "different",
                                       (json_int_t)v->library[k].n_different));
     json_t *doc = json_pack("{s:I, s:b, s:o}", "rows", (json_int_t)v->rows, "ok", !failed && is_kept(v, promise), "tasks", tasks);
@@ -339,8 +356,11 @@ static void print_json(const struct verifying *v, double promise, const char *fa
     if (failed) json_object_set_new(doc, "onnx_failed", json_string(failed));
     if (*v->why) json_object_set_new(doc, "onnx_skipped", json_string(v->why));
     if (compared) json_object_set_new(doc, "onnx_rows", json_integer((json_int_t)v->onnx_rows));
-    for (size_t k = 0; k < v->n_tasks && compared; k++)
-        json_object_set_new(json_object_get(tasks, mtps_task(v->model, k)->name), "onnx", json_real(v->by_onnx[k]));
+    for (size_t k = 0; k < v->n_outputs && compared; k++)
+        json_object_set_new(json_object_get(k < v->n_tasks ? tasks : named, output_name(v, k)), "onnx",
+                            json_real(v->by_onnx[k]));
+    if (v->model->n_named) json_object_set(doc, "named_scores", named);
+    json_decref(named);
     cli_print_json(doc, JSON_REAL_PRECISION(12), NULL);
 }
 
@@ -351,7 +371,7 @@ static enum status show(const struct args *a, struct verifying *v, double promis
     struct error why;
     enum status st = ST_OK;
     if (!json) print_library(v);
-    if (v->onnx) st = verify_onnx_run(v->onnx, v->by_onnx, &v->onnx_rows, v->why, &why);
+    if (v->onnx) st = verify_onnx_run(v->onnx, v->scorer, v->by_onnx, &v->onnx_rows, v->why, &why);
     if (st != ST_OK) *err = why;
     if (json) print_json(v, promise, st == ST_OK ? NULL : why.text);
     if (json || st != ST_OK) return st;
@@ -392,6 +412,7 @@ int cmd_verify_export(int argc, char **argv)
     struct settings *settings = NULL, *own = NULL;
     struct mtps_model *model = NULL;
     struct error err = {0};
+    struct arena arena = {0};
     struct job job;
     char *path = NULL, scores[4096] = "";
     bool kept = true;
@@ -399,16 +420,18 @@ int cmd_verify_export(int argc, char **argv)
     if (st == ST_OK) st = predict_bundle_open(a.bundle, a.precision | a.mmap, &a.scoring.common, &model, &own, &err);
     a.scoring.hash_first = true; /* as export has chosen */
     if (st == ST_OK) st = scoring_settings(&a.scoring, &path, &settings, &err);
+    if (st == ST_OK) settings->ranking = own->ranking; /* an export may have changed it */
     if (st == ST_OK) st = check_checkpoint(model, path, &err);
     if (st == ST_OK) st = temp_file(scores, sizeof scores, &err);
     st = job_open(&job, settings, a.scoring.servers, st, &err);
-    if (st == ST_OK) st = score_with_trainer(&job, path, scores, &err);
+    if (st == ST_OK) st = score_with_trainer(&job, path, scores, &arena, &err);
     if (st == ST_OK && job.leader) st = verify(&a, model, settings, scores, &kept, &err);
     int code = job_close(&job, st, &err);
     if (*scores) unlink(scores);
     settings_destroy(settings);
     settings_destroy(own);
     mtps_close(model);
+    arena_close(&arena);
     mem_free(path);
     free(a.scoring.common.sets);
     return code ? code : kept ? 0 : EXIT_BEYOND;

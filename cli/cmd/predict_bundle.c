@@ -1,5 +1,6 @@
 #include "cli/cmd/predict_bundle.h"
 
+#include <limits.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,6 +39,25 @@ static enum status find_lists(void *model, const char *name, struct text *out, s
     return ST_OK;
 }
 
+static bool same_pairs(const struct pairs_cfg *a, const struct pairs_cfg *b)
+{
+    bool same = a->n == b->n;
+    for (size_t i = 0; same && i < a->n; i++) same = !strcmp(a->key[i], b->key[i]) && !strcmp(a->value[i], b->value[i]);
+    return same;
+}
+
+/* Other named scores may read other inputs, so the model is opened again. */
+static enum status adopt_ranking(const struct ranking_cfg *now, unsigned flags, struct mtps_model **model,
+                                 struct error *err)
+{
+    const struct ranking_cfg *own = &(*model)->settings->ranking;
+    char path[PATH_MAX];
+    if (same_pairs(&own->scores, &now->scores) && same_pairs(&own->params, &now->params)) return ST_OK;
+    snprintf(path, sizeof path, "%s", (*model)->bundle->path);
+    mtps_close(*model);
+    return loaded_open_ranked(path, flags | LOADED_ALL_TASKS, now, model, err);
+}
+
 enum status predict_bundle_open(const char *path, unsigned flags, const struct common_args *common,
                                 struct mtps_model **model, struct settings **settings,
                                 struct error *err)
@@ -50,6 +70,10 @@ enum status predict_bundle_open(const char *path, unsigned flags, const struct c
         const struct lists_source lists = {find_lists, *model};
         st = scoring_settings_from(common, text, (*model)->bundle->path, lists, settings, err);
         mem_free(text);
+    }
+    if (st == ST_OK && (st = adopt_ranking(&(*settings)->ranking, flags, model, err)) != ST_OK) {
+        settings_destroy(*settings);
+        *settings = NULL;
     }
     if (st == ST_OK) return ST_OK;
     mtps_close(*model);
@@ -98,6 +122,7 @@ static void begin(struct predicting *p)
     for (size_t k = 0; k < rows->n_keep; k++) score_text_name(&p->text, p->spec->keep_as[k]);
     for (size_t k = 0; k < rows->settings->n_scores; k++)
         score_text_name(&p->text, rows->settings->scores[k].name);
+    for (size_t k = 0; k < rows->model->n_named; k++) score_text_name(&p->text, rows->model->named[k].name);
     score_text_end(&p->text);
 }
 
@@ -123,6 +148,8 @@ static enum status write_block(void *arg, const struct scored_block *b, struct e
             score_text_field(&p->text, p->spec->keep_as[k], b->kept[i * rows->n_keep + k]);
         for (size_t k = 0; k < s->n_scores; k++)
             score_text_value(&p->text, s->scores[k].name, p->scores[i * s->n_scores + k]);
+        for (size_t k = 0, n = rows->model->n_named; k < n; k++)
+            score_text_value(&p->text, rows->model->named[k].name, b->named[i * n + k]);
         score_text_end(&p->text);
     }
     TRY(write_lines(p, err));

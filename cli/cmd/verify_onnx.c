@@ -38,7 +38,8 @@ static const char script[] =
     "for line in open(folder + '/inputs'):\n"
     "    number, name, kind, width = line.rstrip('\\n').split('\\t')\n"
     "    read = lambda part, t: np.fromfile(folder + '/' + number + '.' + part, t)\n"
-    "    v = read('values', np.float32).reshape(rows, int(width)) if kind == 'numbers' else read('values', np.int64)\n"
+    "    v = read('values', {'numbers': np.float32, 'column': np.float64}.get(kind, np.int64))\n"
+    "    v = v.reshape(rows, int(width)) if kind == 'numbers' else v\n"
     "    if name in known:\n"
     "        inputs.append((name, v, read('offsets', np.int64) if kind in ('list', 'weighted') else None,\n"
     "                       read('weights', np.float32) if kind == 'weighted' else None))\n"
@@ -74,6 +75,11 @@ struct verify_onnx {
     float *scores;                       /* [rows, n_tasks] of the rows that are compared */
     size_t rows, max_scores;
     float *row_durations;
+    struct onnx_input *columns; /* [n_number_columns] of named scores */
+    double *row_columns;
+    double *terms; /* [rows, n_terms] */
+    size_t max_terms;
+    float *row_got, *row_named; /* [n_tasks + n_named], [n_named] */
     bool known, failed;
 };
 
@@ -139,6 +145,10 @@ static enum status open_streams(struct verify_onnx *v, struct error *err)
         fprintf(list, "%zu\t%s.duration\tnumbers\t1\n", features + k, mtps_task(m, k)->name);
         ok &= (v->durations[k].values = open_part(v, features + k, "values")) != NULL;
     }
+    for (size_t i = 0; i < m->n_number_columns; i++) {
+        fprintf(list, "%zu\tcolumns/%s\tcolumn\t1\n", features + tasks + i, mtps_score_column(m, i));
+        ok &= (v->columns[i].values = open_part(v, features + tasks + i, "values")) != NULL;
+    }
     ok &= fclose(list) == 0;
     return ok ? ST_OK : cannot_write(v, err);
 }
@@ -150,6 +160,10 @@ static enum status make(struct verify_onnx *v, char why[256], struct error *err)
     ARENA_ARRAY(&v->arena, v->features, features + 1);
     ARENA_ARRAY(&v->arena, v->durations, tasks);
     ARENA_ARRAY(&v->arena, v->row_durations, tasks);
+    ARENA_ARRAY(&v->arena, v->columns, v->m->n_number_columns + 1);
+    ARENA_ARRAY(&v->arena, v->row_columns, v->m->n_number_columns + 1);
+    ARENA_ARRAY(&v->arena, v->row_got, tasks + v->m->n_named);
+    ARENA_ARRAY(&v->arena, v->row_named, v->m->n_named + 1);
     TRY(arena_status(&v->arena, "comparison with ONNX Runtime", err));
     snprintf(v->folder, sizeof v->folder, "%s/mtps-onnx-XXXXXX", dir && *dir ? dir : "/tmp");
     if (!mkdtemp(v->folder)) {
@@ -188,6 +202,8 @@ void verify_onnx_close(struct verify_onnx *v)
     if (!v) return;
     for (size_t i = 0; v->features && i < mtps_n_features(v->m); i++) close_stream(&v->features[i]);
     for (size_t k = 0; v->durations && k < mtps_n_tasks(v->m); k++) close_stream(&v->durations[k]);
+    for (size_t i = 0; v->columns && i < v->m->n_number_columns; i++) close_stream(&v->columns[i]);
+    mem_free(v->terms);
     if (*v->folder && file_remove_tree(v->folder, NULL) != ST_OK)
         log_line(LOG_WARN, "verify", "the temporary folder %s cannot be removed", v->folder);
     mem_free(v->scores);
@@ -250,6 +266,21 @@ static void put_row(struct verify_onnx *v)
         if (v->durations[k].values) fwrite(&v->row_durations[k], sizeof(float), 1, v->durations[k].values);
 }
 
+/* Writes the columns of named scores, and keeps the terms. A row with a text that is no number
+ * cannot be given to the graph, and is not compared. */
+static enum status put_columns(struct verify_onnx *v, struct mtps_scorer *s, const struct mtps_value *values,
+                               struct error *err)
+{
+    size_t n_terms = v->m->ranking->n_terms;
+    if (!n_terms) return ST_OK;
+    TRY(ARRAY_NEED(v->terms, v->max_terms, (v->rows + 1) * n_terms, "comparison with ONNX Runtime", err));
+    TRY(ranking_terms_of_file(s->named.work, named_texts(s), v->terms + v->rows * n_terms, err));
+    v->known = mtps_make_score_columns(s, values, 1, v->row_columns, NULL) == MTPS_OK;
+    for (size_t i = 0; v->known && i < v->m->n_number_columns; i++)
+        fwrite(&v->row_columns[i], sizeof(double), 1, v->columns[i].values);
+    return ST_OK;
+}
+
 enum status verify_onnx_add(struct verify_onnx *v, struct mtps_scorer *s, const struct mtps_value *values,
                             const float *scores, struct error *err)
 {
@@ -258,6 +289,7 @@ enum status verify_onnx_add(struct verify_onnx *v, struct mtps_scorer *s, const 
     TRY(chunk_see_values(s, values, take_feature, v, v->row_durations, err));
     v->failed |= !ARRAY_RESERVE(v->scores, v->max_scores, (v->rows + 1) * tasks);
     if (v->failed) return mem_error(err, "comparison with ONNX Runtime", v->rows);
+    if (v->known) TRY(put_columns(v, s, values, err));
     if (!v->known) return ST_OK;
     put_row(v);
     memcpy(v->scores + v->rows++ * tasks, scores, tasks * sizeof *scores);
@@ -304,33 +336,44 @@ static enum status run_script(const struct verify_onnx *v, char why[256], struct
     return ST_OK;
 }
 
-static enum status read_scores(const struct verify_onnx *v, double *most, struct error *err)
+static void compare_row(const struct verify_onnx *v, struct mtps_scorer *s, size_t row, double *most)
+{
+    size_t tasks = mtps_n_tasks(v->m);
+    const struct ranking_rows own = {1, v->row_got, tasks, v->terms ? v->terms + row * v->m->ranking->n_terms : NULL};
+    named_compute(s, &own, NULL, v->row_named, v->m->n_named);
+    for (size_t k = 0; k < tasks + v->m->n_named; k++) {
+        float want = k < tasks ? v->scores[row * tasks + k] : v->row_named[k - tasks];
+        most[k] = fmax(most[k], verify_difference(v->row_got[k], want));
+    }
+}
+
+static enum status read_scores(const struct verify_onnx *v, struct mtps_scorer *s, double *most, struct error *err)
 {
     char path[PATH_MAX + 64];
-    size_t tasks = mtps_n_tasks(v->m);
+    size_t outputs = mtps_n_tasks(v->m) + v->m->n_named;
     snprintf(path, sizeof path, "%s/out", v->folder);
     FILE *f = fopen(path, "rbe");
     if (!f) return error_set(err, ST_IO, "%s: cannot read it", path);
     bool ok = true;
-    for (size_t i = 0; ok && i < v->rows * tasks; i++) {
-        float got;
-        ok = fread(&got, sizeof got, 1, f) == 1;
-        double d = ok ? verify_difference(got, v->scores[i]) : 0;
-        if (d > most[i % tasks]) most[i % tasks] = d;
+    for (size_t row = 0; ok && row < v->rows; row++) {
+        ok = fread(v->row_got, sizeof *v->row_got, outputs, f) == outputs;
+        if (ok) compare_row(v, s, row, most);
     }
     fclose(f);
     return ok ? ST_OK : error_set(err, ST_INTERNAL,
                                   "ONNX Runtime returned fewer scores than expected");
 }
 
-enum status verify_onnx_run(struct verify_onnx *v, double *most, uint64_t *rows, char why[256], struct error *err)
+enum status verify_onnx_run(struct verify_onnx *v, struct mtps_scorer *s, double *most, uint64_t *rows,
+                            char why[256], struct error *err)
 {
     bool ok = true;
     for (size_t i = 0; i < mtps_n_features(v->m); i++) ok &= close_stream(&v->features[i]);
     for (size_t k = 0; k < mtps_n_tasks(v->m); k++) ok &= close_stream(&v->durations[k]);
+    for (size_t i = 0; i < v->m->n_number_columns; i++) ok &= close_stream(&v->columns[i]);
     *rows = v->rows;
     *why = '\0';
     if (!ok) return cannot_write(v, err);
     TRY(run_script(v, why, err));
-    return *why ? ST_OK : read_scores(v, most, err);
+    return *why ? ST_OK : read_scores(v, s, most, err);
 }

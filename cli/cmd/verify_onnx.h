@@ -19,10 +19,12 @@ void verify_onnx_close(struct verify_onnx *v);
 /* The next row: its raw values, and the scores to be compared with. */
 enum status verify_onnx_add(struct verify_onnx *v, struct mtps_scorer *s, const struct mtps_value *values,
                             const float *scores, struct error *err) MUST_USE;
-/* After the last row: most[n_tasks] differences over *rows rows. *why is set when there is no
+/* After the last row: most[n_tasks + n_named] differences over *rows rows. A named score is
+ * compared with what the library makes of the graph's own tasks, because an expression can
+ * magnify their small differences at will. *why is set when there is no
  * such Python, or when it fails. */
-enum status verify_onnx_run(struct verify_onnx *v, double *most, uint64_t *rows, char why[256],
-                            struct error *err) MUST_USE;
+enum status verify_onnx_run(struct verify_onnx *v, struct mtps_scorer *s, double *most, uint64_t *rows,
+                            char why[256], struct error *err) MUST_USE;
 
 /* Of two scores; numbers above 1 by their size. */
 double verify_difference(float got, float want);

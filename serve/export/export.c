@@ -28,6 +28,7 @@ void export_close(struct export *e)
     mem_free(e->kept);
     mem_free(e->table);
     model_tables_destroy(e->kinds);
+    ranking_destroy(e->ranking);
     schema_destroy(e->schema);
     settings_destroy(e->settings);
 }
@@ -109,14 +110,24 @@ enum status export_describe(struct export *e, struct error *err)
 {
     TRY(schema_build(e->settings, &e->columns, true, &e->schema, err));
     TRY(model_tables_make(e->settings, e->schema, &e->kinds, err));
+    TRY(ranking_create(e->settings, e->schema->plan->known, e->schema->plan->n_known, &e->ranking, err));
     TRY(find_used(e, err));
     TRY(export_make_joins(e, err));
     return check_shared(e, err);
 }
 
+/* Other named scores or parameters make another version of the same checkpoint. */
+static void avoid_taken_version(struct export *e)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/%llu", e->spec->dir, (unsigned long long)e->version);
+    if (file_exists(path)) e->version = bundle_newest_version(e->spec->dir) + 1;
+}
+
 static enum status open_export(struct export *e, struct error *err)
 {
-    TRY(settings_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), NULL, 0, &e->settings, err));
+    TRY(settings_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), e->spec->sets, e->spec->n_sets, &e->settings,
+                       err));
     TRY(ckpt_read_state(e->ckpt, err));
     TRY(export_columns(e, err));
     TRY(export_describe(e, err));
@@ -126,6 +137,7 @@ static enum status open_export(struct export *e, struct error *err)
     e->steps = all_steps(e->ckpt);
     /* Versions are from 1 on, and a hot start's are above that of the model it started from. */
     e->version = e->spec->version ? e->spec->version : e->steps + !ckpt_meta(e->ckpt)->step;
+    if (e->spec->n_sets && !e->spec->version) avoid_taken_version(e);
     return export_count_rows(e, err);
 }
 
@@ -447,6 +459,18 @@ static enum status write_folder(struct export *e, struct export_result *out, str
     return out->path ? ST_OK : mem_error(err, final, strlen(final));
 }
 
+static enum status check_sets(const struct export_spec *s, struct error *err)
+{
+    for (size_t i = 0; i < s->n_sets; i++) {
+        size_t n = strcspn(s->sets[i], ".=");
+        if (n == strlen("ranking") && !strncmp(s->sets[i], "ranking", n)) continue;
+        error_set(err, ST_USAGE, "--set: '%.100s' is not a key under `ranking`, and an export can change no other",
+                  s->sets[i]);
+        return error_hint(err, ST_USAGE, "for example --set ranking.params.a=4");
+    }
+    return ST_OK;
+}
+
 /* What does not go together. */
 static enum status check_spec(const struct export_spec *s, struct error *err)
 {
@@ -526,5 +550,6 @@ enum status export_bundle(const struct export_spec *spec, struct export_result *
 {
     *out = (struct export_result){0};
     TRY(check_spec(spec, err));
+    TRY(check_sets(spec, err));
     return ckpt_use(spec->ckpt, spec->warn, export_from, &(struct request){spec, out}, err);
 }

@@ -29,6 +29,8 @@ struct export_spec {
     const char *const *item_files; /* two_tower: the items' vectors, too, of the rows of these files ... */
     size_t n_item_files;
     const char *item_key;   /* ... and this column of them */
+    const char *const *sets; /* [n_sets] KEY=VALUE, for keys under `ranking` */
+    size_t n_sets;
     const char *build;      /* that exports */
 };
 
@@ -39,7 +41,8 @@ struct export_result {
     uint64_t rows, rows_all; /* kept, of the checkpoint */
 };
 
-/* ST_CANTCREATE when the version is there already. */
+/* ST_CANTCREATE when the version is there already. But with spec.sets and without spec.version,
+ * the export then follows the highest version. */
 enum status export_bundle(const struct export_spec *spec, struct export_result *out,
                           struct error *err) MUST_USE;
 

@@ -34,6 +34,8 @@ static bool is_of_side_table(const struct export *e, const char *name)
     const struct schema_plan *p = e->schema->plan;
     for (size_t c = name_index_find(&p->index->columns, name); c != SIZE_MAX; c = p->columns[c].next)
         if (e->used[c] && p->columns[c].owner >= 0) return true;
+    for (size_t c = 0; c < e->ranking->n_columns; c++)
+        if (!strcmp(e->ranking->columns[c], name)) return export_owner(e, name) >= 0;
     return false;
 }
 
@@ -118,6 +120,22 @@ static void put_tasks(struct buffer *b, const struct export *e, const struct mtp
     }
 }
 
+static void put_named_scores(struct buffer *b, const struct mtps_model *m)
+{
+    char number[32];
+    if (!m->n_named) return;
+    buffer_puts(b, "\n| named score | expression |\n| --- | --- |\n");
+    for (size_t i = 0; i < m->n_named; i++) {
+        buffer_printf(b, "| `%s` | ", m->named[i].name);
+        export_put_code(b, m->named[i].expression);
+        buffer_puts(b, " |\n");
+    }
+    if (!mtps_n_params(m)) return;
+    buffer_puts(b, "\nA request can give these parameters other values.\n\n| parameter | value |\n| --- | ---: |\n");
+    for (size_t i = 0; i < mtps_n_params(m); i++)
+        buffer_printf(b, "| `%s` | %s |\n", m->params[i].name, number_print_real(m->params[i].value, number, sizeof number));
+}
+
 static void put_tables(struct buffer *b, const struct export *e)
 {
     const struct export_spec *s = e->spec;
@@ -175,6 +193,18 @@ static void put_onnx_input(struct buffer *b, const struct export *e, size_t i, b
     }
 }
 
+static void put_onnx_ranking(struct buffer *b, const struct ranking *r)
+{
+    for (size_t c = 0; c < r->n_columns; c++) {
+        buffer_puts(b, "| columns/");
+        export_put_cell(b, r->columns[c]);
+        buffer_puts(b, " | double [batch] | a column that named scores read; NaN means missing |\n");
+    }
+    for (size_t i = 0; r->n_scores && i < r->n_params; i++)
+        buffer_printf(b, "| `params/%s` | double [1] | optional: another value for this parameter |\n",
+                      r->settings->ranking.params.key[i]);
+}
+
 static void put_onnx(struct buffer *b, const struct export *e)
 {
     char ids[160], vectors[160];
@@ -196,6 +226,7 @@ static void put_onnx(struct buffer *b, const struct export *e)
             export_put_cell(b, e->settings->tasks[k].name);
             buffer_puts(b, ".duration | float [batch, 1] | duration |\n");
         }
+    put_onnx_ranking(b, e->ranking);
     if (export_onnx_has_tables(e)) return;
     buffer_puts(b, "\n| table | file of keys (uint64) | file of embeddings (float32) |\n| --- | --- | --- |\n");
     for (size_t t = 0; t < e->kinds->n; t++) {
@@ -246,6 +277,7 @@ void export_card_interface(const struct export *e, const struct mtps_model *m, s
     put_counters(b, e, m);
     if (e->spec->onnx) put_onnx(b, e);
     put_tasks(b, e, m);
+    put_named_scores(b, m);
 }
 
 enum status export_card(const struct export *e, const struct mtps_model *m, const struct export_result *r,

@@ -2,6 +2,7 @@
 #ifndef MTPS_SERVE_EXPORT_IMPL_H
 #define MTPS_SERVE_EXPORT_IMPL_H
 
+#include "data/feature/ranking/ranking.h"
 #include "data/feature/schema_plan.h"
 #include "model/assemble/tables.h"
 #include "serve/export/bundle_write.h"
@@ -16,6 +17,7 @@ struct export {
     struct model_tables *kinds; /* the model's tables */
     struct raw_columns columns; /* there were in training */
     bool *used;                 /* [schema columns] scoring reads it */
+    struct ranking *ranking;
     uint64_t version;
     uint64_t steps; /* of this run and of those that it started from */
     uint64_t *kept; /* [kinds->n] rows */
@@ -64,7 +66,8 @@ enum status export_read_join(struct export *e, const struct data_cfg *data, size
 void export_drop_join(struct export *e, size_t join);
 enum status export_plan_join(const struct export *e, size_t join, struct bundle_plan *p, struct error *err) MUST_USE;
 enum status export_write_join(const struct export *e, size_t join, struct bundle_writer *w, struct error *err) MUST_USE;
-void export_put_joins(const struct export *e, struct buffer *b); /* member of the header */
+void export_put_joins(const struct export *e, struct buffer *b); /* members of the header */
+int export_owner(const struct export *e, const char *column);    /* its side table, or -1 */
 bool export_has_join(const struct export *e, size_t join);       /* it is inside */
 /* The bundle `plain` as FOLDER/model.onnx, with files of ids and vectors beside it when
  * there are more rows than go inside; with spec.triton DIR/config.pbtxt, too: one that is

@@ -41,7 +41,7 @@ static void add_name(struct export_join *j, const char *name)
     j->names[j->n++] = name;
 }
 
-static int owner_of(const struct export *e, const char *name)
+int export_owner(const struct export *e, const char *name)
 {
     for (size_t i = 0; i < e->columns.n; i++)
         if (!strcmp(e->columns.names[i], name) && e->columns.owner[i] >= 0) return e->columns.owner[i];
@@ -51,7 +51,7 @@ static int owner_of(const struct export *e, const char *name)
 enum status export_make_joins(struct export *e, struct error *err)
 {
     const struct schema_plan *p = e->schema->plan;
-    size_t n = e->settings->data.n_joins, most = p->n_columns + n + 1;
+    size_t n = e->settings->data.n_joins, most = p->n_columns + e->ranking->n_columns + n + 1;
     e->joins = mem_zeroed(n + 1, sizeof *e->joins);
     if (!e->joins) return mem_error(err, "side tables", n * sizeof *e->joins);
     for (size_t j = 0; j < n; j++) {
@@ -65,10 +65,14 @@ enum status export_make_joins(struct export *e, struct error *err)
     if (!e->spec->with_joins) return ST_OK;
     for (size_t c = 0; c < p->n_columns; c++)
         if (e->used[c] && p->columns[c].owner >= 0) add_name(&e->joins[p->columns[c].owner], p->columns[c].name);
+    for (size_t c = 0; c < e->ranking->n_columns; c++) {
+        int owner = export_owner(e, e->ranking->columns[c]);
+        if (owner >= 0) add_name(&e->joins[owner], e->ranking->columns[c]);
+    }
     /* Last tables first: a key may be a column of an earlier one. */
     for (size_t j = n; j-- > 0;) {
         const char *key = e->settings->data.joins[j].key.text;
-        int owner = owner_of(e, key);
+        int owner = export_owner(e, key);
         if (e->joins[j].n && owner >= 0) add_name(&e->joins[owner], key);
     }
     return ST_OK;
@@ -299,14 +303,30 @@ enum status export_read_joins(struct export *e, struct error *err)
     return ST_OK;
 }
 
+/* The columns of side tables that named scores read. */
+static void put_score_columns(const struct export *e, struct buffer *b)
+{
+    bool any = false;
+    for (size_t c = 0; c < e->ranking->n_columns; c++) {
+        int owner = export_owner(e, e->ranking->columns[c]);
+        if (owner < 0) continue;
+        buffer_puts(b, any ? ", [" : "\"score_columns\": [[");
+        flow_put_string(b, e->ranking->columns[c]);
+        buffer_printf(b, ", %d]", owner);
+        any = true;
+    }
+    if (any) buffer_puts(b, "],\n");
+}
+
 /* Whose column each side table's key is (-1 the main rows), and the columns inside. */
 void export_put_joins(const struct export *e, struct buffer *b)
 {
+    put_score_columns(e, b);
     if (!e->spec->with_joins) return;
     buffer_puts(b, "\"joins\": [");
     for (size_t j = 0; j < e->settings->data.n_joins; j++) {
         const struct export_join *x = &e->joins[j];
-        buffer_printf(b, "%s[%d, [", j ? ", " : "", owner_of(e, e->settings->data.joins[j].key.text));
+        buffer_printf(b, "%s[%d, [", j ? ", " : "", export_owner(e, e->settings->data.joins[j].key.text));
         for (size_t c = 0; c < x->n; c++) {
             buffer_puts(b, c ? ", " : "");
             flow_put_string(b, x->names[c]);

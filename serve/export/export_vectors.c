@@ -92,7 +92,8 @@ enum status export_vectors(const struct export *e, const char *path, const char 
 {
     struct writing w = {.folder = folder};
     struct mtps_model *m;
-    TRY(loaded_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &m, err));
+    static const struct ranking_cfg none; /* files of items lack the columns of named scores */
+    TRY(loaded_open_ranked(path, MTPS_SKIP_BIG_CHECKS | MTPS_MMAP, &none, &m, err));
     w.ids = open_file(&w, "item_ids.txt");
     w.vectors = open_file(&w, "item_vectors.f32");
     enum status st = w.ids && w.vectors ? write_rows(e, m, &w, err) : cannot_write(&w, err);

@@ -46,6 +46,7 @@ static enum status make(struct mtps_scorer *s, struct error *err)
 static enum status create(struct mtps_scorer *s, struct error *err)
 {
     TRY(make(s, err));
+    TRY(named_work_open(s, err));
     TRY(feature_scratch_create(s->model->schema, &s->scratch, err));
     return infer_work_create(s->model->infer, CHUNK_ROWS, &s->work, err);
 }
@@ -83,6 +84,7 @@ void mtps_scorer_destroy(struct mtps_scorer *s)
     for (size_t t = 0; s->rows && t < s->model->kinds->n; t++) mem_free(s->rows[t]);
     for (size_t t = 0; s->at && t < s->model->kinds->n; t++) mem_free(s->at[t]);
     chunk_capture_free(s);
+    named_work_close(&s->named);
     feature_scratch_destroy(s->scratch);
     infer_work_destroy(s->work);
     void *blocks[] = {s->digits, s->places, s->identity, s->list.v, s->born};

@@ -5,7 +5,7 @@
 
 #include "data/feature/feature_uses.h"
 #include "data/feature/feature.h"
-#include "serve/infer/loaded.h"
+#include "serve/infer/named.h"
 
 enum { CHUNK_ROWS = 128 };
 
@@ -72,6 +72,7 @@ struct mtps_scorer {
     struct infer_work *work;
     float *logits; /* [CHUNK_ROWS, n_tasks] */
     float *all_scores; /* the same, for a model with withheld tasks */
+    struct named_work named;
     struct captured_feature *captured; /* [n_features] of chunk_capture; NULL before the first call */
 };
 

@@ -8,12 +8,14 @@
 
 #include "data/feature/feature.h"
 #include "model/assemble/assemble.h"
+#include "serve/infer/named.h"
 
 struct loaded_options {
     unsigned flags; /* enum bundle_flags */
     bool all_tasks;
     struct mtps_model *const *open;
     size_t n_open;
+    const struct ranking_cfg *ranking; /* NULL: the bundle's */
 };
 
 enum mtps_status loaded_fail(enum status st, const struct error *err, struct mtps_error *out)
@@ -414,6 +416,13 @@ static enum status describe(struct mtps_model *m, struct error *err)
     return bundle_number(b, "step", &m->info.step, err);
 }
 
+static enum status load_named(struct mtps_model *m, const struct ranking_cfg *other, struct error *err)
+{
+    if (other && !m->above) m->settings->ranking = *other;
+    enum status st = named_load(m, err);
+    return st == ST_USAGE && !other ? as_fault(m, st, err) : st;
+}
+
 static enum status load(struct mtps_model *m, const char *path, const struct loaded_options *options,
                         struct error *err)
 {
@@ -427,14 +436,17 @@ static enum status load(struct mtps_model *m, const char *path, const struct loa
     TRY(open_tables(m, check, err));
     TRY(find_projected(m, check, err));
     TRY(sort_levels(m, err));
+    TRY(load_named(m, options->ranking, err));
     TRY(loaded_list_inputs(m, check, err));
     TRY(loaded_list_tasks(m, options->all_tasks, err));
+    TRY(named_list(m, err));
     TRY(loaded_list_features(m, err));
     return describe(m, err);
 }
 
 static void destroy(struct mtps_model *m)
 {
+    ranking_destroy(m->ranking);
     infer_destroy(m->infer);
     model_destroy(m->model);
     model_tables_destroy(m->kinds);
@@ -494,10 +506,10 @@ enum status loaded_open(const char *path, unsigned flags, struct mtps_model **ou
     return open_newest(path, &(struct loaded_options){.flags = flags}, out, err);
 }
 
-enum status loaded_open_to_score(const char *path, unsigned open_flags, struct mtps_model *const *open,
-                                 size_t n_open, struct mtps_model **out, struct error *err)
+static enum status open_with_flags(const char *path, unsigned open_flags, struct loaded_options options,
+                                   struct mtps_model **out, struct error *err)
 {
-    struct loaded_options options = {.all_tasks = open_flags & LOADED_ALL_TASKS, .open = open, .n_open = n_open};
+    options.all_tasks = open_flags & LOADED_ALL_TASKS;
     if (open_flags & MTPS_SKIP_BIG_CHECKS) options.flags |= BUNDLE_CHECK_SMALL;
     if (open_flags & MTPS_MMAP) options.flags |= BUNDLE_MAPPED;
     TRY(open_newest(path, &options, out, err));
@@ -506,6 +518,18 @@ enum status loaded_open_to_score(const char *path, unsigned open_flags, struct m
     loaded_release(*out);
     *out = NULL;
     return st;
+}
+
+enum status loaded_open_to_score(const char *path, unsigned open_flags, struct mtps_model *const *open,
+                                 size_t n_open, struct mtps_model **out, struct error *err)
+{
+    return open_with_flags(path, open_flags, (struct loaded_options){.open = open, .n_open = n_open}, out, err);
+}
+
+enum status loaded_open_ranked(const char *path, unsigned open_flags, const struct ranking_cfg *ranking,
+                               struct mtps_model **out, struct error *err)
+{
+    return open_with_flags(path, open_flags, (struct loaded_options){.ranking = ranking}, out, err);
 }
 
 void loaded_release(struct mtps_model *m)

@@ -81,6 +81,17 @@ struct mtps_model {
     struct mtps_feature *features;
     size_t n_inputs;
     bool has_durations; /* some score is a share of a duration */
+    /* named scores (named.h) */
+    struct ranking *ranking;
+    size_t *ranking_columns;        /* [ranking.n_columns] their places among the schema's */
+    bool *is_ranking_column;        /* [columns of the schema] */
+    size_t *number_columns;         /* those of ranking.columns that are read as numbers */
+    size_t n_number_columns;
+    struct schema_expr *term_exprs; /* [ranking.n_terms] */
+    struct mtps_named_score *named; /* [n_named] those that are not withheld */
+    size_t *named_score;            /* [n_named] the index of each among all scores */
+    size_t n_named;
+    struct mtps_param *params; /* [ranking.n_params] */
     struct mtps_info info;
     locale_t plain; /* numbers have a point, whatever the program around says */
 };
@@ -93,6 +104,10 @@ enum { LOADED_ALL_TASKS = 1 << 16 };
  * instead of loading them again; they must have been opened with the same flags. */
 enum status loaded_open_to_score(const char *path, unsigned open_flags, struct mtps_model *const *open,
                                  size_t n_open, struct mtps_model **out, struct error *err) MUST_USE;
+/* Opens a model with other named scores than its own. `ranking` is borrowed for as long as the model
+ * is used. */
+enum status loaded_open_ranked(const char *path, unsigned open_flags, const struct ranking_cfg *ranking,
+                               struct mtps_model **out, struct error *err) MUST_USE;
 void loaded_release(struct mtps_model *m);
 /* The file that has this section of a side table: the model's own, a part or a base. If none has
  * it, the model's own. *is_new (or NULL): no other model has checked that file. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "data/feature/feature_uses.h"
+#include "data/feature/ranking/ranking.h"
 #include "data/feature/schema_index.h"
 
 /* ---- columns ---- */
@@ -122,7 +123,8 @@ static enum status find_vectors(struct mtps_model *m, struct error *err)
     enum column_use *uses = arena_take(m->arena, n + 1, sizeof *uses);
     if (!uses) return loaded_no_memory(err);
     feature_uses(m->schema, uses);
-    for (size_t c = 0; c < n; c++) m->columns[c].vector = uses[c] == COLUMN_VECTOR && !m->columns[c].list;
+    for (size_t c = 0; c < n; c++)
+        m->columns[c].vector = uses[c] == COLUMN_VECTOR && !m->columns[c].list && !m->is_ranking_column[c];
     return ST_OK;
 }
 
@@ -243,10 +245,12 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
         m->has_durations = true;
         use_duration(m, &p->tasks[k].duration);
     }
+    for (size_t t = 0; t < m->ranking->n_terms; t++) use_expr(m, &m->term_exprs[t]);
     share_joints(m);
     TRY(find_vectors(m, err));
     for (size_t i = 0; i < m->schema->n_features; i++)
         if (p->features[i].from == FROM_EXPR) TRY(use_list_functions(m, &p->features[i].expr, err));
+    for (size_t t = 0; t < m->ranking->n_terms; t++) TRY(use_list_functions(m, &m->term_exprs[t], err));
     return find_sides(m, check, err);
 }
 

@@ -36,7 +36,9 @@ struct scoring {
     /* the block */
     struct scored_block block;
     float *scores, *logits, *labels, *weights, *vectors;
-    size_t width; /* of a row's vectors */
+    float *named;
+    size_t n_named; /* of a row */
+    size_t width;   /* of a row's vectors */
     uint64_t *group;
     struct text *kept;
     struct mtps_value *values;
@@ -121,6 +123,8 @@ static enum status make_block(struct scoring *s, struct error *err)
     ARENA_WITH(mem_array, &s->arena, s->logits, n * tasks);
     ARENA_WITH(mem_array, &s->arena, s->labels, n * tasks);
     ARENA_WITH(mem_array, &s->arena, s->weights, n * tasks);
+    s->n_named = s->spec->vectors ? 0 : s->model->n_named;
+    if (s->n_named) ARENA_WITH(mem_array, &s->arena, s->named, n * s->n_named);
     ARENA_WITH(mem_array, &s->arena, s->group, n);
     ARENA_ARRAY(&s->arena, s->n_matched, s->files.data.n_joins);
     ARENA_WITH(mem_array, &s->arena, s->kept, n * (s->spec->n_keep + 1));
@@ -292,6 +296,8 @@ static enum status score_chunk(struct scoring *s, struct error *err)
         return ST_OK;
     }
     TRY(chunk_run(s->scorer, s->scores + s->n_scored * tasks, err));
+    const struct ranking_rows rows = {n, s->scores + s->n_scored * tasks, tasks, s->scorer->named.terms};
+    if (s->n_named) named_compute(s->scorer, &rows, NULL, s->named + s->n_scored * s->n_named, s->n_named);
     score_warnings_add_chunk(&s->warnings, s->scorer);
     memcpy(s->logits + s->n_scored * tasks, s->scorer->logits, n * tasks * sizeof *s->logits);
     s->n_scored += n;
@@ -304,6 +310,7 @@ static enum status give_block(struct scoring *s, struct error *err)
     if (!s->block.n) return ST_OK;
     s->block.scores = s->scores;
     s->block.logits = s->logits;
+    s->block.named = s->named;
     s->block.vectors = s->vectors;
     s->block.labels = s->labels;
     s->block.weights = s->weights;
@@ -334,6 +341,7 @@ static enum status skip_rows(struct scoring *s, uint64_t n, const struct raw_row
             s->weights[k] = 0;
         }
         for (size_t k = at * s->width; k < (at + 1) * s->width; k++) s->vectors[k] = NAN;
+        for (size_t k = at * s->n_named; k < (at + 1) * s->n_named; k++) s->named[k] = NAN;
         s->group[at] = feature_missing_key();
         for (size_t i = 0; i < n_keep; i++)
             TRY(keep_text(s, row ? first_text(&row->fields[s->keep[i]]) : (struct text){0},
@@ -365,6 +373,15 @@ static enum status take_row(struct scoring *s, const struct raw_row *row, bool *
     return st;
 }
 
+/* The terms of the row that was just added to the chunk. */
+static enum status add_terms(struct scoring *s, struct error *err)
+{
+    struct named_work *w = &s->scorer->named;
+    size_t n_terms = s->n_named ? s->model->ranking->n_terms : 0;
+    if (!n_terms) return ST_OK;
+    return ranking_terms_of_file(w->work, named_texts(s->scorer), w->terms + (s->scorer->n_rows - 1) * n_terms, err);
+}
+
 static enum status next_row(struct scoring *s, const struct raw_row *row, struct error *err)
 {
     bool selected;
@@ -380,6 +397,7 @@ static enum status next_row(struct scoring *s, const struct raw_row *row, struct
         return st;
     }
     if (!selected) return ST_OK;
+    TRY(add_terms(s, err));
     TRY(keep_row(s, row, err));
     score_warnings_add_row(&s->warnings, s->scorer, s->row);
     if (s->scorer->n_rows == CHUNK_ROWS) TRY(score_chunk(s, err));
@@ -398,6 +416,8 @@ static void warn_inputs(const struct scoring *s)
     const char *what = s->spec->labels_optional ? "--input" : "data.eval";
     for (size_t j = 0; j < data->n_joins; j++)
         if (raw_reads_side(s->raw, j)) join_warn_unmatched(&data->joins[j], s->n_matched[j], s->n_read, what);
+    const char *bad_text = s->n_named ? ranking_warning(s->scorer->named.work) : NULL;
+    if (bad_text) s->spec->warn(NULL, bad_text);
     if (s->spec->vectors) return; /* the other tower's columns may be empty */
     for (size_t j = 0; j < s->model->settings->data.n_joins; j++)
         if (j >= data->n_joins || !raw_reads_side(s->raw, j)) score_warnings_log_join(&s->warnings, j, what);

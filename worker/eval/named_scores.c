@@ -32,6 +32,17 @@ enum status named_scores_keep(const struct settings *s, struct arena *arena,
     return done ? ST_OK : mem_error(err, "ranking.scores", sizeof *keep);
 }
 
+enum status named_scores_keep_in(struct session_spec *spec, struct arena *arena,
+                                 struct error *err)
+{
+    struct keep_request keep = {spec->keep, spec->n_keep, spec->keep_option};
+    TRY(named_scores_keep(spec->settings, arena, &keep, err));
+    spec->keep = keep.names;
+    spec->n_keep = keep.n;
+    spec->keep_option = keep.option;
+    return ST_OK;
+}
+
 enum status named_scores_open(struct dataset *d, struct named_scores *out,
                               struct error *err)
 {

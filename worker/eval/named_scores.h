@@ -9,10 +9,14 @@
 #include "data/feature/ranking/ranking.h"
 #include "data/prepared/dataset.h"
 #include "data/prepared/rows/layout.h"
+#include "worker/session/session.h"
 
 /* Appends the columns that the scores read to `keep`. The new list is in the arena. */
 enum status named_scores_keep(const struct settings *s, struct arena *arena,
                               struct keep_request *keep, struct error *err) MUST_USE;
+/* The same for the kept columns of a session. */
+enum status named_scores_keep_in(struct session_spec *spec, struct arena *arena,
+                                 struct error *err) MUST_USE;
 
 struct named_scores {
     struct ranking *ranking; /* of the data set's settings */

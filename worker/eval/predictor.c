@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "common/base/smaller.h"
 #include "common/store/output.h"
+#include "worker/eval/named_scores.h"
 
 enum {
     STRIPE_VALUES = 1 << 18, /* about 3 MB of text */
@@ -28,6 +29,7 @@ struct prediction {
     float *logits;        /* [width] scratch */
     float *nothing;       /* [width] NaN */
     size_t skipped;       /* the next row that cannot be read */
+    struct named_scores named;
     struct score_text text;
     struct output *output; /* the leader's */
     struct arena arena;
@@ -58,6 +60,8 @@ static void put_header(struct prediction *p)
         score_text_vector_name(&p->text, settings->tasks[k].name, p->width / settings->n_tasks);
     for (size_t k = 0; k < settings->n_scores && !spec->scorer.vectors; k++)
         score_text_name(&p->text, settings->scores[k].name);
+    for (size_t k = 0; k < settings->ranking.scores.n && !spec->scorer.vectors; k++)
+        score_text_name(&p->text, settings->ranking.scores.key[k]);
     score_text_end(&p->text);
 }
 
@@ -70,6 +74,8 @@ static void put_scores(struct prediction *p, const float *values)
         score_text_vector(&p->text, settings->tasks[k].name, values + k * n, n);
     for (size_t k = 0; k < settings->n_scores && !spec->scorer.vectors; k++)
         score_text_value(&p->text, settings->scores[k].name, values[k]);
+    for (size_t k = 0; k < settings->ranking.scores.n && !spec->scorer.vectors; k++)
+        score_text_value(&p->text, settings->ranking.scores.key[k], values[settings->n_scores + k]);
     score_text_end(&p->text);
 }
 
@@ -120,6 +126,15 @@ static enum status put_row(struct prediction *p, size_t i, struct error *err)
     return ST_OK;
 }
 
+/* They follow the other scores of each row. */
+static enum status add_named_scores(struct prediction *p, size_t first, size_t n, struct error *err)
+{
+    if (!p->named.ranking) return ST_OK;
+    float *values = p->values + first * p->width;
+    return named_scores_of(&p->named, p->rows + first, n, values, p->width,
+                           values + p->named.ranking->settings->n_scores, p->width, err);
+}
+
 /* The first stripe has the header, and the last one the unreadable rows at the end. Data
  * without rows has one empty stripe. */
 static enum status make_stripe(struct prediction *p, size_t stripe, struct error *err)
@@ -137,6 +152,7 @@ static enum status make_stripe(struct prediction *p, size_t stripe, struct error
     else
         TRY(find_skipped(p, p->rows[0], err));
     for (size_t i = 0; i < n_rows; i++) {
+        if (i % SCORE_BLOCK == 0) TRY(add_named_scores(p, i, smaller(n_rows - i, SCORE_BLOCK), err));
         TRY(put_row(p, i, err));
         if ((i + 1) % SCORE_BLOCK == 0) score_text_flush(&p->text); /* alike on any layout */
     }
@@ -198,6 +214,7 @@ static enum status open_prediction(struct prediction *p, struct error *err)
     ARENA_WITH(mem_array, &p->arena, p->nothing, p->width);
     TRY(arena_status(&p->arena, "scores", err));
     for (size_t i = 0; i < p->width; i++) p->nothing[i] = NAN;
+    if (!p->spec->scorer.vectors) TRY(named_scores_open(p->spec->scorer.data, &p->named, err));
     TRY(scorer_open(&p->spec->scorer, NULL, &p->scorer, err));
     return p->team.self == 0 ? output_open(p->spec->path, &p->output, err) : ST_OK;
 }
@@ -205,10 +222,11 @@ static enum status open_prediction(struct prediction *p, struct error *err)
 enum status predict(const struct predict_spec *spec, struct error *err)
 {
     const struct scorer_spec *scorer = &spec->scorer;
+    const struct settings *settings = scorer->session->spec.settings;
     struct prediction p = {
         .spec = spec,
         .team = crew_team(scorer->crew),
-        .width = scorer->vectors ? scorer_width(scorer) : scorer->session->spec.settings->n_scores,
+        .width = scorer->vectors ? scorer_width(scorer) : settings->n_scores + settings->ranking.scores.n,
         .text = score_text_for(spec->path, spec->format, spec->escape_formulas)};
     p.stripe_blocks = choose_stripe_blocks(&p);
     TRY(crew_tell(scorer->crew, &p.stripe_blocks, sizeof p.stripe_blocks, "the start of scoring", err));
@@ -216,6 +234,7 @@ enum status predict(const struct predict_spec *spec, struct error *err)
     if (st == ST_OK) st = write_stripes(&p, err);
     if (p.output) st = output_close(p.output, st, err);
     scorer_close(p.scorer);
+    named_scores_close(&p.named);
     score_text_close(&p.text);
     arena_close(&p.arena);
     return st;

@@ -1,6 +1,6 @@
 /* Scores as a file: a header, then for every row in input order the kept
- * columns' text and one column per task (probability, or value), or a vector per task
- * (scorer.vectors). */
+ * columns' text and one column per task (probability, or value) and per named score, or a
+ * vector per task (scorer.vectors). The data set keeps the columns that named scores read. */
 #ifndef MTPS_WORKER_EVAL_PREDICTOR_H
 #define MTPS_WORKER_EVAL_PREDICTOR_H
 

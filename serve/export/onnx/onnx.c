@@ -323,6 +323,7 @@ static void reserve_names(struct onnx_graph *g)
 {
     for (size_t i = 0; i < g->m->schema->n_features; i++) onnx_reserve(g->o, g->m->schema->features[i].name);
     for (size_t k = 0; k < g->m->model->n_tasks; k++) onnx_reserve(g->o, g->m->tasks[k].name);
+    for (size_t i = 0; i < g->m->n_named; i++) onnx_reserve(g->o, g->m->named[i].name);
 }
 
 /* The model, or a member of it, becomes what is written; its inputs are its columns of the rows. */
@@ -380,9 +381,14 @@ static void put_net(struct onnx_graph *g)
 
 static enum status write_graph(struct onnx_graph *g, char **bytes, size_t *n, struct error *err)
 {
+    struct ranking *ranking;
+    TRY(ranking_create_numeric(g->m->settings, &ranking, err));
     put_net(g);
+    onnx_ranking(g->o, ranking);
     if (g->opt->triton) onnx_triton(g->o, g->opt->triton);
-    return onnx_finish(g->o, g->m->info.name, bytes, n, err);
+    enum status st = onnx_finish(g->o, g->m->info.name, bytes, n, err);
+    ranking_destroy(ranking);
+    return st;
 }
 
 enum status onnx_write(struct mtps_model *m, const struct onnx_options *opt, char **bytes, size_t *n,

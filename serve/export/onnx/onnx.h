@@ -21,7 +21,10 @@ struct onnx_options {
  * A feature that is also in the wide part has one input for both; without tables the wide
  * part has inputs of its own, wide/NAME.
  *
- * Outputs float [batch] are named after tasks; a task that predicts a share of a time
+ * Named scores have the inputs columns/NAME, double [batch], and params/NAME, double [1], which
+ * are optional.
+ *
+ * Outputs float [batch] are named after tasks and named scores; a task that predicts a share of a time
  * has an input TASK.duration, too. A key without a row has a row of zeros. ST_USAGE when
  * the model has parts that this writer does not know, or two of these names are one. */
 enum status onnx_write(struct mtps_model *m, const struct onnx_options *opt, char **bytes, size_t *n,

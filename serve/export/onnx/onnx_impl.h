@@ -2,6 +2,7 @@
 #ifndef MTPS_SERVE_EXPORT_ONNX_ONNX_IMPL_H
 #define MTPS_SERVE_EXPORT_ONNX_ONNX_IMPL_H
 
+#include "data/feature/ranking/ranking.h"
 #include "model/net.h"
 #include "serve/export/onnx/onnx.h"
 
@@ -33,6 +34,9 @@ const char *onnx_product_of(struct onnx_graph *g, size_t input, const float *w, 
 const char *onnx_one_hot(struct onnx_graph *g, const char *index, size_t width);
 const char *onnx_number(struct onnx_graph *g, float v); /* a scalar constant */
 const char *onnx_columns(struct onnx_graph *g, const char *value, size_t first, size_t end);
+
+/* Adds the named scores, which read the outputs of the tasks. r is of ranking_create_numeric(). */
+void onnx_ranking(struct onnx *o, const struct ranking *r);
 
 /* Inputs and outputs in the text form of Triton's ModelConfig. */
 void onnx_triton(const struct onnx *o, struct buffer *out);

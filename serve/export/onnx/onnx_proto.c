@@ -118,11 +118,11 @@ static void put_dimension(struct buffer *shape, size_t value, const char *name)
     protobuf_message(shape, 1, &d);
 }
 
-/* ValueInfoProto */
+/* ValueInfoProto. Without `batch`, the first dimension is 1. */
 static void put_value(struct buffer *to, unsigned field, const char *name, int type, const char *batch, size_t cols)
 {
     struct buffer shape = {0}, tensor = {0}, kind = {0}, value = {0};
-    put_dimension(&shape, 0, batch);
+    put_dimension(&shape, 1, batch);
     if (cols) put_dimension(&shape, cols, NULL);
     protobuf_int(&tensor, 1, (uint64_t)type); /* TypeProto.Tensor.elem_type */
     protobuf_message(&tensor, 2, &shape);
@@ -153,20 +153,20 @@ void onnx_input(struct onnx *o, const char *name, const char *what, const char *
                 size_t cols)
 {
     put_value(&o->inputs, 11, name, type, batch, cols);
-    note_value(o, (struct onnx_value){name, what, owner, type, cols, false});
+    note_value(o, (struct onnx_value){name, what, owner, type, cols, .output = false});
 }
 
 void onnx_output(struct onnx *o, const char *name, const char *what, const char *owner, const char *batch, size_t cols)
 {
     put_value(&o->outputs, 12, name, ONNX_FLOAT, batch, cols);
-    note_value(o, (struct onnx_value){name, what, owner, ONNX_FLOAT, cols, true});
+    note_value(o, (struct onnx_value){name, what, owner, ONNX_FLOAT, cols, .output = true});
 }
 
 /* ---- constants ---- */
 
-static const char *put_tensor(struct onnx *o, int type, size_t rows, size_t cols, struct buffer *raw)
+static const char *put_named_tensor(struct onnx *o, const char *name, int type, size_t rows, size_t cols,
+                                    struct buffer *raw)
 {
-    const char *name = onnx_new(o, "c");
     struct buffer t = {0};
     if (rows || cols) protobuf_int(&t, 1, rows); /* TensorProto.dims */
     if (cols) protobuf_int(&t, 1, cols);
@@ -175,6 +175,21 @@ static const char *put_tensor(struct onnx *o, int type, size_t rows, size_t cols
     protobuf_message(&t, 9, raw); /* .raw_data */
     protobuf_message(&o->initializers, 5, &t);
     return name;
+}
+
+static const char *put_tensor(struct onnx *o, int type, size_t rows, size_t cols, struct buffer *raw)
+{
+    return put_named_tensor(o, onnx_new(o, "c"), type, rows, cols, raw);
+}
+
+/* A constant that is also listed as an input is that input's default. */
+void onnx_optional_input(struct onnx *o, const char *name, const char *what, const char *owner, double value)
+{
+    struct buffer raw = {0};
+    buffer_add(&raw, (const char *)&value, sizeof value);
+    put_named_tensor(o, name, ONNX_DOUBLE, 1, 0, &raw);
+    put_value(&o->inputs, 11, name, ONNX_DOUBLE, NULL, 0);
+    note_value(o, (struct onnx_value){name, what, owner, ONNX_DOUBLE, .optional = true});
 }
 
 const char *onnx_floats(struct onnx *o, size_t rows, size_t cols, size_t stride, const float *v)

@@ -22,6 +22,7 @@ struct onnx_value {
     int type;
     size_t cols; /* 0: one-dimensional */
     bool output;
+    bool optional; /* an input of one number, with a default */
 };
 
 struct onnx {
@@ -51,6 +52,8 @@ const char *onnx_new(struct onnx *o, const char *what);
  * the name of a free dimension; what and owner stay the caller's. */
 void onnx_input(struct onnx *o, const char *name, const char *what, const char *owner, int type, const char *batch,
                 size_t cols);
+/* An input double [1] that has this value unless the caller gives another. */
+void onnx_optional_input(struct onnx *o, const char *name, const char *what, const char *owner, double value);
 void onnx_output(struct onnx *o, const char *name, const char *what, const char *owner, const char *batch, size_t cols);
 
 /* Constants. Give their names. cols 0: one-dimensional; rows 0 and cols 0: a scalar.

@@ -16,6 +16,11 @@ void onnx_triton_text(struct buffer *b, const char *s)
     buffer_puts(b, "\"");
 }
 
+static const char *type_name(int type)
+{
+    return type == ONNX_INT64 ? "TYPE_INT64" : type == ONNX_DOUBLE ? "TYPE_FP64" : "TYPE_FP32";
+}
+
 /* The first dimension is free: a batch, the keys of a batch's lists, or one more than a
  * batch; so the server does not batch by itself (max_batch_size 0). */
 static void put_values(const struct onnx *o, bool output, struct buffer *b)
@@ -27,9 +32,9 @@ static void put_values(const struct onnx *o, bool output, struct buffer *b)
         if (v->output != output) continue;
         buffer_puts(b, first ? "\n  {\n    name: " : ",\n  {\n    name: ");
         onnx_triton_text(b, v->name);
-        buffer_printf(b, "\n    data_type: %s\n    dims: [ -1", v->type == ONNX_INT64 ? "TYPE_INT64" : "TYPE_FP32");
+        buffer_printf(b, "\n    data_type: %s\n    dims: [ %d", type_name(v->type), v->optional ? 1 : -1);
         if (v->cols) buffer_printf(b, ", %zu", v->cols);
-        buffer_puts(b, " ]\n  }");
+        buffer_puts(b, v->optional ? " ]\n    optional: true\n  }" : " ]\n  }");
         first = false;
     }
     buffer_puts(b, "\n]\n");

@@ -100,7 +100,7 @@ MTPS_API void mtps_describe(const struct mtps_model *model, struct mtps_info *in
 
 /* ---- what a row holds ---- */
 
-/* Inputs are the raw columns that features are made of (hourmin, not hour). */
+/* Inputs are the raw columns that features and named scores are made of (hourmin, not hour). */
 struct mtps_input {
     const char *name;
     int is_list;   /* several values may be given */
@@ -156,6 +156,51 @@ MTPS_API void mtps_scorer_destroy(struct mtps_scorer *scorer); /* NULL is fine *
  * once rows as large were scored. */
 MTPS_API enum mtps_status mtps_score(struct mtps_scorer *scorer, const struct mtps_value *rows,
                                      size_t n_rows, float *scores, struct mtps_error *error);
+
+/* ---- named scores ---- */
+
+/* A named score combines the tasks into one number to rank by: it is an expression over
+ * tasks, parameters and inputs (`ranking.scores` of the configuration). */
+struct mtps_named_score {
+    const char *name;
+    const char *expression;
+};
+MTPS_API size_t mtps_n_named_scores(const struct mtps_model *model);
+/* NULL unless i < mtps_n_named_scores. */
+MTPS_API const struct mtps_named_score *mtps_named_score(const struct mtps_model *model, size_t i);
+
+struct mtps_param {
+    const char *name;
+    double value; /* that the bundle was exported with */
+};
+MTPS_API size_t mtps_n_params(const struct mtps_model *model);
+/* NULL unless i < mtps_n_params. */
+MTPS_API const struct mtps_param *mtps_param(const struct mtps_model *model, size_t i);
+/* Place of a parameter by name; -1 when there is none. */
+MTPS_API ptrdiff_t mtps_find_param(const struct mtps_model *model, const char *name);
+
+/* Computes named[n_rows][n_named_scores] from the scores[n_rows][n_tasks] of mtps_score or
+ * mtps_score_keys. It does not run the model, so several sets of parameters cost little.
+ *
+ *   rows    [n_rows][n_inputs]; may be NULL if no named score reads an input
+ *   params  [n_params] finite values for all parameters; NULL for those of the bundle
+ *
+ * A result is NaN if it is missing, as when an input that it needs is missing, or is not
+ * finite. Faults as of mtps_score. */
+MTPS_API enum mtps_status mtps_combine(struct mtps_scorer *scorer, const struct mtps_value *rows,
+                                       const float *scores, size_t n_rows, const double *params,
+                                       float *named, struct mtps_error *error);
+
+/* The columns that named scores read as numbers. An exported graph has the input
+ * "columns/NAME" for each. */
+MTPS_API size_t mtps_n_score_columns(const struct mtps_model *model);
+/* NULL unless i < mtps_n_score_columns. */
+MTPS_API const char *mtps_score_column(const struct mtps_model *model, size_t i);
+/* Fills numbers[n_rows][n_score_columns] from rows[n_rows][n_inputs] and the bundle's side
+ * tables; NaN is missing. Faults as of mtps_score. */
+MTPS_API enum mtps_status mtps_make_score_columns(struct mtps_scorer *scorer,
+                                                  const struct mtps_value *rows, size_t n_rows,
+                                                  double *numbers, struct mtps_error *error);
 
 /* ---- scoring prepared keys ---- */
 

@@ -1,0 +1,254 @@
+/* Computes named scores, and implements the functions of mtps.h about them. */
+#include "serve/infer/named.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "common/base/smaller.h"
+#include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
+#include "serve/infer/chunk.h"
+
+enum status named_work_open(struct mtps_scorer *s, struct error *err)
+{
+    const struct ranking *r = s->model->ranking;
+    if (!r->n_scores) return ST_OK;
+    ARENA_ARRAY(&s->arena, s->named.texts, r->n_columns + 1);
+    ARENA_ARRAY(&s->arena, s->named.terms, CHUNK_ROWS * r->n_terms + 1);
+    ARENA_ARRAY(&s->arena, s->named.tasks, CHUNK_ROWS * r->settings->n_tasks);
+    TRY(arena_status(&s->arena, "scorer", err));
+    return ranking_work_create(r, &s->named.work, err);
+}
+
+void named_work_close(struct named_work *w)
+{
+    ranking_work_destroy(w->work);
+}
+
+enum status named_check_params(const struct mtps_model *m, const double *params,
+                               struct error *err)
+{
+    for (size_t i = 0; params && i < m->ranking->n_params; i++)
+        if (!isfinite(params[i]))
+            return error_set(err, ST_USAGE,
+                             "parameter %s: expected a finite number, not %g",
+                             m->params[i].name, params[i]);
+    return ST_OK;
+}
+
+/* ---- terms ---- */
+
+static struct text first_text(const struct raw_field *f)
+{
+    return f->n ? f->v[0] : (struct text){NULL, 0};
+}
+
+const struct text *named_texts(struct mtps_scorer *s)
+{
+    for (size_t i = 0; i < s->model->ranking->n_columns; i++)
+        s->named.texts[i] = first_text(&s->fields[s->model->ranking_columns[i]]);
+    return s->named.texts;
+}
+
+enum status named_term(struct mtps_scorer *s, size_t term, double *out, struct error *err)
+{
+    return ranking_term(s->named.work, term, named_texts(s), out, err);
+}
+
+/* ---- scores ---- */
+
+/* Moves the tasks of at most CHUNK_ROWS rows to the places that they have in the settings. */
+static void place_tasks(struct mtps_scorer *s, struct ranking_rows *rows)
+{
+    const struct mtps_model *m = s->model;
+    size_t n_tasks = m->settings->n_tasks;
+    for (size_t i = 0; i < rows->n; i++)
+        for (size_t k = 0; k < m->n_outputs; k++)
+            s->named.tasks[i * n_tasks + m->output_task[k]] =
+                rows->tasks[i * rows->stride + k];
+    rows->tasks = s->named.tasks;
+    rows->stride = n_tasks;
+}
+
+void named_compute(struct mtps_scorer *s, const struct ranking_rows *rows,
+                   const double *params, float *out, size_t out_stride)
+{
+    const struct mtps_model *m = s->model;
+    for (size_t first = 0; m->n_named && first < rows->n; first += CHUNK_ROWS) {
+        struct ranking_rows some = {
+            smaller(rows->n - first, CHUNK_ROWS), rows->tasks + first * rows->stride,
+            rows->stride, rows->terms ? rows->terms + first * m->ranking->n_terms : NULL};
+        if (m->n_outputs < m->settings->n_tasks) place_tasks(s, &some);
+        for (size_t i = 0; i < m->n_named; i++)
+            ranking_compute(s->named.work, m->named_score[i], &some, params,
+                            out + first * out_stride + i, out_stride);
+    }
+}
+
+/* ---- batches of raw rows ---- */
+
+struct batch_of_rows {
+    struct mtps_scorer *scorer;
+    const struct mtps_value *values;
+    size_t n;
+    size_t row; /* the one being read; after ST_DATA the one at fault */
+    locale_t before;
+    struct error err;
+};
+
+static enum status read_row(struct batch_of_rows *b)
+{
+    const struct mtps_model *m = b->scorer->model;
+    return chunk_fill_fields(b->scorer, b->values + b->row * m->n_inputs,
+                             m->is_ranking_column, &b->err);
+}
+
+static enum mtps_status finish(struct batch_of_rows *b, enum status st,
+                               struct mtps_error *error)
+{
+    uselocale(b->before);
+    if (st == ST_OK) return MTPS_OK;
+    if (st == ST_DATA) error_wrap(&b->err, st, "row %zu", b->row);
+    enum mtps_status code = loaded_fail(st, &b->err, error);
+    if (error) error->row = b->row;
+    return code;
+}
+
+static enum status combine(struct batch_of_rows *b, const float *tasks, size_t stride,
+                           const double *params, float *out, size_t out_stride)
+{
+    struct mtps_scorer *s = b->scorer;
+    size_t n_terms = s->model->ranking->n_terms;
+    TRY(named_check_params(s->model, params, &b->err));
+    for (size_t first = 0; s->model->n_named && first < b->n; first += CHUNK_ROWS) {
+        struct ranking_rows some = {smaller(b->n - first, CHUNK_ROWS),
+                                    tasks + first * stride, stride, s->named.terms};
+        for (b->row = first; n_terms && b->row < first + some.n; b->row++) {
+            TRY(read_row(b));
+            TRY(ranking_terms(s->named.work, named_texts(s),
+                              s->named.terms + (b->row - first) * n_terms, &b->err));
+        }
+        named_compute(s, &some, params, out + first * out_stride, out_stride);
+    }
+    return ST_OK;
+}
+
+enum mtps_status named_complete(struct mtps_scorer *s, const struct mtps_value *rows,
+                                size_t n_rows, const double *params, float *scores,
+                                struct mtps_error *error)
+{
+    const struct mtps_model *m = s->model;
+    struct batch_of_rows b = {s, rows, n_rows, .before = uselocale(m->plain)};
+    size_t width = m->n_outputs + m->n_named;
+    return finish(&b, combine(&b, scores, width, params, scores + m->n_outputs, width),
+                  error);
+}
+
+static enum status read_number(const struct mtps_model *m, size_t column, struct text t,
+                               double *out, struct error *err)
+{
+    struct value v;
+    *out = NAN;
+    enum values_result fit =
+        t.s ? values_number(&m->settings->data.values, t, &v) : VALUES_NONE;
+    if (fit == VALUES_OK) (void)value_number(&v, out);
+    if (fit == VALUES_OK || fit == VALUES_NONE) return ST_OK;
+    *out = values_truth(t);
+    if (*out >= 0) return ST_OK;
+    char shown[160];
+    raw_text_print(t, 40, shown, sizeof shown);
+    return error_set(err, ST_DATA, "column %s: '%s' is not a number",
+                     m->ranking->columns[column], shown);
+}
+
+static enum status make_numbers(struct batch_of_rows *b, double *numbers)
+{
+    const struct mtps_model *m = b->scorer->model;
+    for (b->row = 0; m->n_number_columns && b->row < b->n; b->row++) {
+        TRY(read_row(b));
+        const struct text *texts = named_texts(b->scorer);
+        for (size_t i = 0; i < m->n_number_columns; i++) {
+            size_t column = m->number_columns[i];
+            TRY(read_number(m, column, texts[column], numbers++, &b->err));
+        }
+    }
+    return ST_OK;
+}
+
+/* ---- mtps.h ---- */
+
+size_t mtps_n_named_scores(const struct mtps_model *model)
+{
+    return model ? model->n_named : 0;
+}
+
+const struct mtps_named_score *mtps_named_score(const struct mtps_model *model, size_t i)
+{
+    return i < mtps_n_named_scores(model) ? &model->named[i] : NULL;
+}
+
+size_t mtps_n_params(const struct mtps_model *model)
+{
+    return model ? model->ranking->n_params : 0;
+}
+
+const struct mtps_param *mtps_param(const struct mtps_model *model, size_t i)
+{
+    return i < mtps_n_params(model) ? &model->params[i] : NULL;
+}
+
+ptrdiff_t mtps_find_param(const struct mtps_model *model, const char *name)
+{
+    for (size_t i = 0; name && i < mtps_n_params(model); i++)
+        if (!strcmp(model->params[i].name, name)) return (ptrdiff_t)i;
+    return -1;
+}
+
+size_t mtps_n_score_columns(const struct mtps_model *model)
+{
+    return model ? model->n_number_columns : 0;
+}
+
+const char *mtps_score_column(const struct mtps_model *model, size_t i)
+{
+    if (i >= mtps_n_score_columns(model)) return NULL;
+    return model->ranking->columns[model->number_columns[i]];
+}
+
+static enum mtps_status is_null(const char *function, const char *argument,
+                                struct mtps_error *error)
+{
+    struct error err;
+    error_set(&err, ST_USAGE, "%s: %s is NULL", function, argument);
+    return loaded_fail(ST_USAGE, &err, error);
+}
+
+enum mtps_status mtps_combine(struct mtps_scorer *scorer, const struct mtps_value *rows,
+                              const float *scores, size_t n_rows, const double *params,
+                              float *named, struct mtps_error *error)
+{
+    if (!scorer) return is_null(__func__, "scorer", error);
+    const struct mtps_model *m = scorer->model;
+    if (n_rows && m->n_named) {
+        if (!rows && m->ranking->n_terms) return is_null(__func__, "rows", error);
+        if (!scores) return is_null(__func__, "scores", error);
+        if (!named) return is_null(__func__, "named", error);
+    }
+    struct batch_of_rows b = {scorer, rows, n_rows, .before = uselocale(m->plain)};
+    return finish(&b, combine(&b, scores, m->n_outputs, params, named, m->n_named),
+                  error);
+}
+
+enum mtps_status mtps_make_score_columns(struct mtps_scorer *scorer,
+                                         const struct mtps_value *rows, size_t n_rows,
+                                         double *numbers, struct mtps_error *error)
+{
+    if (!scorer) return is_null(__func__, "scorer", error);
+    if (n_rows && scorer->model->n_number_columns) {
+        if (!rows) return is_null(__func__, "rows", error);
+        if (!numbers) return is_null(__func__, "numbers", error);
+    }
+    struct batch_of_rows b = {scorer, rows, n_rows,
+                              .before = uselocale(scorer->model->plain)};
+    return finish(&b, make_numbers(&b, numbers), error);
+}

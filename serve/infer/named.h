@@ -1,0 +1,45 @@
+/* The named scores (data/feature/ranking/ranking.h) of an open model. The columns that they
+ * read are columns of its schema, which requests and side tables fill like all others. A
+ * score that reads a withheld task is withheld too. Inside serve/. */
+#ifndef MTPS_SERVE_INFER_NAMED_H
+#define MTPS_SERVE_INFER_NAMED_H
+
+#include "data/feature/ranking/ranking.h"
+#include "serve/infer/loaded.h"
+
+/* Compiles the scores, and adds their columns to m->schema. */
+enum status named_load(struct mtps_model *m, struct error *err) MUST_USE;
+/* Lists the scores that callers see, once the tasks are listed. */
+enum status named_list(struct mtps_model *m, struct error *err) MUST_USE;
+
+/* The part of a scorer that named scores use. */
+struct named_work {
+    struct ranking_work *work;
+    struct text *texts; /* [ranking.n_columns] of the current row */
+    double *terms;      /* [CHUNK_ROWS, n_terms] */
+    float *tasks;       /* [CHUNK_ROWS, n_tasks] with the withheld ones */
+};
+enum status named_work_open(struct mtps_scorer *s, struct error *err) MUST_USE;
+void named_work_close(struct named_work *w);
+
+/* ST_USAGE unless all of params[n_params] are finite. NULL is fine. */
+enum status named_check_params(const struct mtps_model *m, const double *params,
+                               struct error *err) MUST_USE;
+
+/* The texts of ranking.columns on the row that is in s->fields. */
+const struct text *named_texts(struct mtps_scorer *s);
+/* One term of that row. ST_DATA says what does not fit. */
+enum status named_term(struct mtps_scorer *s, size_t term, double *out,
+                       struct error *err) MUST_USE;
+
+/* Writes the n_named scores of row i from out[i * out_stride] on. rows->tasks begins with
+ * the n_outputs tasks that callers see, and may lie between the results. */
+void named_compute(struct mtps_scorer *s, const struct ranking_rows *rows,
+                   const double *params, float *out, size_t out_stride);
+
+/* mtps_combine() for scores[n_rows, n_outputs + n_named], whose tasks are filled in. */
+enum mtps_status named_complete(struct mtps_scorer *s, const struct mtps_value *rows,
+                                size_t n_rows, const double *params, float *scores,
+                                struct mtps_error *error);
+
+#endif
